@@ -93,6 +93,8 @@ func messagesPage(t *testing.T) string {
 						command(code.Value, fields["text"])
 					case len(n.Elts) == 1 && fmt.Sprint(n.Type) == "usageError":
 						command("2", n.Elts[0])
+					case len(n.Elts) == 1 && fmt.Sprint(n.Type) == "refusal":
+						command("1", n.Elts[0])
 					}
 				}
 				return true

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/actions"
 	"certbook/actions/plugin"
 	"certbook/engine"
+	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
 
@@ -26,7 +26,7 @@ that are installed on this machine are included; docs/plugins.md says how to
 write one.`,
 		Args: arguments(0, 1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return slices.Sorted(maps.Keys(knownActions())), cobra.ShellCompDirectiveNoFileComp
+			return slices.Sorted(maps.Keys(launch.Actions())), cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			width := std.style(std.out, false).Width
@@ -38,7 +38,7 @@ write one.`,
 				}
 				return display.Table(std.out, width, make([]display.Column, 2), rows)
 			}
-			registry := knownActions()
+			registry := launch.Actions()
 			spec, ok := registry[args[0]]
 			if !ok {
 				return usageError{fmt.Errorf("no action %q%s", args[0], schema.Suggest(args[0], slices.Sorted(maps.Keys(registry))))}
@@ -56,23 +56,11 @@ write one.`,
 	return cmd
 }
 
-// withPlugins adds plug-ins to the actions of Certbook, which they cannot replace.
-func withPlugins(own, plugins engine.Registry) engine.Registry {
-	all := maps.Clone(plugins)
-	maps.Copy(all, own)
-	return all
-}
-
-// knownActions returns all actions. Plug-ins are not loaded.
-func knownActions() engine.Registry {
-	return withPlugins(actions.Registry(actions.Context{}), plugin.Installed(plugin.Dirs(home())))
-}
-
 // loadedActions returns the descriptions of all actions. It leaves out plug-ins that do not work,
 // and says so.
 func loadedActions(std streams) engine.Registry {
 	all := engine.Registry{}
-	for name, spec := range knownActions() {
+	for name, spec := range launch.Actions() {
 		if spec.Load != nil {
 			var err error
 			if spec, err = spec.Load(); err != nil {

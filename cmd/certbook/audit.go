@@ -11,6 +11,7 @@ import (
 	"certbook/engine/audit"
 	"certbook/engine/history"
 	"certbook/engine/report"
+	"certbook/playbooks/launch"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -68,7 +69,7 @@ func auditShowCommand(std streams) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "text", "output `format`: text or json")
-	cmd.Flags().StringVar(&runDir, "run-dir", defaultRunDir(), runDirUsage)
+	cmd.Flags().StringVar(&runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
 	return cmd
 }
 

@@ -20,18 +20,13 @@ type copyVerdict struct {
 
 // copyComparer returns a function that compares a log with the copies on the selected hosts.
 func (v verification) copyComparer(ctx context.Context, file string, signers *audit.Signers) (func(audit.Summary) []copyVerdict, error) {
-	prompts := newPrompter(v.std, v.conn)
-	inv, err := v.docs.inventoryOnce(ctx, v.std, prompts.ask)()
-	if err != nil {
-		return nil, usageError{err}
-	}
-	names, err := v.docs.selected(inv)
+	cluster, names, err := v.docs.hosts(ctx, v.std, v.conn)
 	if err != nil {
 		return nil, err
 	}
 	return func(sum audit.Summary) []copyVerdict {
 		list := make([]copyVerdict, len(names))
-		for i, err := range prompts.dialer(inv, v.docs.root).forEach(ctx, names, func(i int, h engine.Machine) error {
+		for i, err := range cluster.Each(ctx, names, func(i int, h engine.Machine) error {
 			doc, sig, err := history.ReadCheckpoint(ctx, h, sum.Run)
 			if err == nil {
 				list[i] = verifyCopy(file, doc, sig, signers)

@@ -13,6 +13,7 @@ import (
 	"certbook/engine/audit"
 	"certbook/engine/history"
 	"certbook/engine/report"
+	"certbook/playbooks/launch"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -47,7 +48,7 @@ Hashes alone cannot show that a whole log was rewritten. Signed checkpoints can:
 	}
 	f := cmd.Flags()
 	f.StringVarP(&v.output, "output", "o", "text", "output `format`: text or json")
-	f.StringVar(&v.runDir, "run-dir", defaultRunDir(), runDirUsage)
+	f.StringVar(&v.runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
 	f.StringVar(&v.signersFile, "allowed-signers", "", "require checkpoints signed by the keys in this `file`, which has the format of ssh-keygen -Y verify")
 	f.BoolVar(&v.copies, "copies", false, "compare the log with the checkpoints on the hosts")
 	v.docs.hostFlags(f)
@@ -66,9 +67,6 @@ type verification struct {
 
 func (v verification) run(ctx context.Context, args []string) error {
 	if err := checkOutput(v.output, "text", "json"); err != nil {
-		return err
-	}
-	if err := v.conn.check(); err != nil {
 		return err
 	}
 	return withLog(args, v.runDir, func(file string) error { return v.verify(ctx, file) })

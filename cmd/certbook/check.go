@@ -14,6 +14,7 @@ import (
 	"certbook/actions/evidence"
 	"certbook/cmd/certbook/advice"
 	"certbook/engine"
+	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
 
@@ -35,7 +36,7 @@ type view struct {
 
 func checkCommand(std streams) *cobra.Command {
 	var docs documents
-	opt := options{runDir: defaultRunDir()}
+	opt := options{runDir: launch.DefaultRunDir()}
 	var v view
 	cmd := &cobra.Command{
 		Use:        "check",
@@ -99,29 +100,23 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 	if err := opt.conn.check(); err != nil {
 		return err
 	}
-	prompts := newPrompter(std, opt.conn)
-	loaded, err := docs.load("check", docs.inventoryOnce(ctx, std, prompts.ask))
+	l, err := newJob(std, docs, opt).load(ctx, "check")
 	if err != nil {
 		return err
 	}
-	loaded.set["renew_before"] = schema.Literal(v.warn, "--warn")
-	l := launch{options: opt, prompts: prompts, docs: loaded}
-	plan, err := l.compile(true) // as a plan, since an overlay may add steps that change something
-	if err != nil {
-		return err
-	}
-	progress := std.progress("", false)
-	progress.Quiet = true // what is found is shown at the end
-	prompts.out.Start(progress)
-	rep := l.execute(ctx, plan, func(e engine.Event) error {
-		if e.Origin != nil {
-			shown := *e.Origin
-			e.Origin, shown.Plan = &shown, false // people know it as a check
+	rep, err := l.execute(ctx, true, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
+		ctl.Events = func(e engine.Event) {
+			if e.Origin != nil {
+				shown := *e.Origin
+				e.Origin, shown.Plan = &shown, false // people know it as a check
+			}
+			l.prompts.out.Emit(e)
 		}
-		prompts.out.Emit(e)
-		return nil
+		return l.Check(ctx, v.warn, ctl)
 	})
-	prompts.out.Stop()
+	if err != nil {
+		return err
+	}
 	reportNotRun(std, rep.Report)
 	found := overview.New(rep.Report, time.Now())
 	if v.output == "nagios" {
@@ -223,7 +218,7 @@ func reportNotRun(std streams, rep *engine.Report) {
 }
 
 // checkOutcome returns the exit code for what was found, as an *exitError, or nil.
-func checkOutcome(l launch, rep result, found overview.Overview) error {
+func checkOutcome(l job, rep result, found overview.Overview) error {
 	code := map[certs.Urgency]int{certs.Fine: 0, certs.Needed: 3, certs.Urgent: 4}[found.Urgency()]
 	if code == 4 || rep.Err == nil {
 		if code == 0 {

@@ -1,15 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
 	"syscall"
 
-	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
+	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -49,9 +50,8 @@ func (e usageError) Unwrap() error { return e.error }
 
 // exitError sets the exit code. Its text is printed, unless it is empty.
 type exitError struct {
-	code   int
-	text   string
-	locked bool // another run is working on the hosts; it may help to try again later
+	code int
+	text string
 }
 
 func (e *exitError) Error() string { return e.text }
@@ -61,6 +61,9 @@ func exitCode(std streams, err error) int {
 	if err == nil {
 		return 0
 	}
+	if errors.Is(err, launch.ErrInterrupted) {
+		err = &exitError{code: 130, text: display.Message("interrupted, nothing was changed")}
+	}
 	var exit *exitError
 	var usage usageError
 	var unknown *history.NotFoundError
@@ -68,7 +71,7 @@ func exitCode(std streams, err error) int {
 	switch {
 	case errors.As(err, &exit):
 		code = exit.code
-	case errors.As(err, &usage), errors.As(err, &unknown):
+	case errors.As(err, &usage), errors.As(err, &unknown), errors.Is(err, launch.ErrInvalid):
 		code = 2
 	}
 	style := std.style(std.err, false)
@@ -131,37 +134,20 @@ func signalCode(sig os.Signal) int {
 
 // outcome returns the exit code and message for a result, as an *exitError, or nil for
 // success.
-func (l launch) outcome(r result) error {
-	var text string
-	if r.Err != nil {
-		text = r.Err.Error()
-	}
-	if r.Run.Plan {
-		text = report.Failures(r.Report)
-	}
-	code := map[engine.Outcome]int{
-		engine.OutcomeOK: 0, engine.OutcomeUnchanged: 1, engine.OutcomeReverted: 1, engine.OutcomePartial: 5,
-	}[r.Outcome]
+func (l job) outcome(r result) error {
 	switch {
-	case r.Outcome == engine.OutcomeUnchanged && r.AttentionOnly:
-		code = 3
-	case r.Outcome == engine.OutcomeOK && !r.Run.Plan && needsAttention(r.Report):
-		code = 3
-	case r.Outcome == engine.OutcomeInterrupted:
-		code, text = signalCode(r.signal), l.advice(r.Report).Interrupted(l.prompts.std.style(l.prompts.std.err, false).Language)
-	}
-	if code == 0 {
+	case r.Outcome == launch.Interrupted:
+		return &exitError{code: signalCode(r.signal), text: l.advice(r).Interrupted(l.prompts.std.style(l.prompts.std.err, false).Language)}
+	case len(r.Irreversible) > 0:
+		return &exitError{code: 5, text: display.Message("the files were restored, but a rollback cannot undo these steps: %s", strings.Join(r.Irreversible, ", "))}
+	case r.Outcome.OK() && r.Attention && !r.Report.Run.Plan:
+		return &exitError{code: 3}
+	case r.Outcome.OK():
 		return nil
 	}
-	return &exitError{code: code, text: text, locked: r.Outcome == engine.OutcomeUnchanged && engine.IsLocked(r.Err)}
-}
-
-// needsAttention reports whether a host has a problem that the run does not fix.
-func needsAttention(rep *engine.Report) bool {
-	for _, h := range rep.Hosts {
-		if len(h.Findings) > 0 {
-			return true
-		}
+	exit := &exitError{code: cmp.Or(map[launch.Outcome]int{launch.Waiting: 3, launch.Manual: 5}[r.Outcome], 1)}
+	if r.Err != nil {
+		exit.text = r.Err.Error()
 	}
-	return false
+	return exit
 }

@@ -26,7 +26,7 @@ type first struct {
 }
 
 func initCommand(std streams) *cobra.Command {
-	o := first{docs: documents{root: "/"}}
+	var o first
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Write an inventory of your masters, and check that they work",
@@ -46,8 +46,8 @@ with -i.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "find the masters with this kubeconfig `file` (default "+adminConf+" if it is readable, else that of kubectl)")
-	f.StringVarP(&o.docs.inventory, "inventory", "i", "", "take the masters from this inventory `file` or comma-separated list of hosts")
-	f.StringVarP(&o.docs.limit, "limit", "l", "masters", "take only these `hosts` or groups of the inventory: NAME[,NAME...], or !NAME to exclude one")
+	f.StringVarP(&o.docs.Inventory, "inventory", "i", "", "take the masters from this inventory `file` or comma-separated list of hosts")
+	f.StringVarP(&o.docs.Limit, "limit", "l", "masters", "take only these `hosts` or groups of the inventory: NAME[,NAME...], or !NAME to exclude one")
 	f.StringVar(&o.user, "user", "", "login `name` for all masters")
 	f.StringVar(&o.dir, "dir", ".", "`directory` for the new files")
 	o.conn.flags(f)
@@ -60,7 +60,7 @@ func (o *first) run(ctx context.Context, std streams) error {
 	if err := o.conn.check(); err != nil {
 		return err
 	}
-	if o.kubeconfig != "" && o.docs.inventory != "" {
+	if o.kubeconfig != "" && o.docs.Inventory != "" {
 		return usageError{errors.New("use either --kubeconfig or --inventory, not both")}
 	}
 	ctx, done := untilSignal(ctx)
@@ -88,11 +88,11 @@ func (o *first) run(ctx context.Context, std streams) error {
 		return err
 	}
 	wrote := fmt.Sprintf("Wrote %s with %s from %s, and the overlay %s.", hosts, display.Count(len(inv.Hosts), "master"), display.Line(source), site)
-	o.docs.limit = ""
-	if o.docs.inventory == "" && starter.OnlyThisMachine(inv) {
+	o.docs.Limit = ""
+	if o.docs.Inventory == "" && starter.OnlyThisMachine(inv) {
 		wrote = fmt.Sprintf("This machine is the only master, so it needs no inventory. Wrote the overlay %s.", site)
 	} else {
-		o.docs.inventory = hosts
+		o.docs.Inventory = hosts
 		if err := starter.Create(hosts, append([]byte(schemaLine(o.dir, schema.KindInventory)), text...)); err != nil {
 			return err
 		}
@@ -106,9 +106,9 @@ func (o *first) run(ctx context.Context, std streams) error {
 
 // masters returns an inventory of the masters, and where it is from.
 func (o *first) masters(ctx context.Context, std streams) (inv *schema.Inventory, source string, err error) {
-	if o.docs.inventory != "" {
+	if o.docs.Inventory != "" {
 		inv, err := o.docs.readSelected(std)
-		return inv, o.docs.inventory, err
+		return inv, o.docs.Inventory, err
 	}
 	if o.kubeconfig == "" {
 		if f, err := os.Open(adminConf); err == nil {

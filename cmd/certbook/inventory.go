@@ -30,11 +30,11 @@ comma-separated list of hosts. Passwords are left out, with a warning.`,
 			if err := checkOutput(output, "yaml", "json"); err != nil {
 				return err
 			}
-			docs.inventory, docs.root = args[0], "/"
+			docs.Inventory = args[0]
 			return printInventory(std, docs, output)
 		},
 	}
-	cmd.Flags().StringVarP(&docs.limit, "limit", "l", "", "print only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
+	cmd.Flags().StringVarP(&docs.Limit, "limit", "l", "", "print only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
 	cmd.Flags().StringVarP(&output, "output", "o", "yaml", "output `format`: yaml or json")
 	return cmd
 }
@@ -62,12 +62,13 @@ func printInventory(std streams, docs documents, output string) error {
 // readSelected returns the inventory with only the hosts that --limit selects. It prints what
 // Certbook does not use, such as passwords.
 func (o *documents) readSelected(std streams) (*schema.Inventory, error) {
-	inv, err := o.readInventory(std.in)
+	o.Stdin = std.in
+	inv, err := o.ReadInventory()
 	if err != nil {
 		return nil, usageError{err}
 	}
 	var diagnostics schema.Diagnostics
-	names := inv.Select(parseLimit(o.limit), &diagnostics)
+	names := inv.Select(o.Selection(), &diagnostics)
 	for _, name := range names {
 		refused := inv.Hosts[name].Refused
 		diagnostics.Append(&refused)

@@ -1,13 +1,14 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
-	"certbook/actions"
 	"certbook/engine"
 	"certbook/playbooks"
+	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
 
@@ -35,16 +36,16 @@ The inventory's secrets are decrypted only with --age-identity. Without it, lint
 lists the variables that they must contain.`,
 		ValidArgsFunction: completePlaybooks,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			inventory := docs.inventoryOnce(cmd.Context(), std, nil)
+			cluster := docs.examined(std)
 			if len(args) == 0 {
-				args = playbooksFor(inventory)
-				if len(docs.overlays) > 0 { // an overlay is for one playbook, usually this one
+				args = playbooksFor(cmd.Context(), cluster)
+				if len(docs.Overlays) > 0 { // an overlay is for one playbook, usually this one
 					args = []string{"renew"}
 				}
 			}
 			var errs *multierror.Error
 			for _, name := range args {
-				if err := lint(std, docs, inventory, name); err != nil {
+				if err := lint(cmd.Context(), std, cluster, name); err != nil {
 					errs = multierror.Append(errs, err)
 					continue
 				}
@@ -63,13 +64,13 @@ lists the variables that they must contain.`,
 
 // playbooksFor returns the shipped playbooks whose groups are in the inventory: not everyone
 // has an external etcd.
-func playbooksFor(read func() (*schema.Inventory, error)) []string {
-	inventory, err := read()
+func playbooksFor(ctx context.Context, cluster *launch.Cluster) []string {
+	inventory, err := cluster.Inventory(ctx)
 	if err != nil {
 		return playbooks.Names() // lint reports the error
 	}
 	return slices.DeleteFunc(playbooks.Names(), func(name string) bool {
-		book, err := loadPlaybook(name)
+		book, err := launch.ReadPlaybook(name)
 		return err == nil && slices.ContainsFunc(book.Plays, func(p schema.Play) bool {
 			return slices.ContainsFunc(p.Hosts, func(h schema.Text) bool {
 				_, group := inventory.Groups[h.Value]
@@ -83,7 +84,7 @@ func playbooksFor(read func() (*schema.Inventory, error)) []string {
 // or play which another one has.
 func changedBy(overlay *schema.Overlay) string {
 	for _, name := range append([]string{"renew"}, playbooks.Names()...) {
-		if book, err := loadPlaybook(name); err == nil {
+		if book, err := launch.ReadPlaybook(name); err == nil {
 			if _, err := book.With(overlay); err == nil {
 				return name
 			}
@@ -93,38 +94,39 @@ func changedBy(overlay *schema.Overlay) string {
 }
 
 // lint compiles one playbook. An overlay is checked with the playbook that it changes.
-func lint(std streams, docs documents, inventory func() (*schema.Inventory, error), name string) error {
-	if _, err := loadPlaybook(name); err != nil {
-		if overlay, err := loadOverlay(name); err == nil {
-			docs.overlays = append(slices.Clone(docs.overlays), name)
+func lint(ctx context.Context, std streams, cluster *launch.Cluster, name string) error {
+	var overlays []string
+	if _, err := launch.ReadPlaybook(name); err != nil {
+		if overlay, err := launch.ReadOverlay(name); err == nil {
+			overlays = []string{name}
 			if name = changedBy(overlay); name != "renew" {
 				fmt.Fprintf(std.err, "%s is for the playbook %s\n", overlay.Source.Name, name)
 			}
 		}
 	}
-	l, err := docs.load(name, inventory)
+	l, err := cluster.Load(ctx, name, overlays...)
 	if err != nil {
 		return err
 	}
-	plan, err := l.compile(actions.Context{}, true)
+	plan, err := l.Compile()
 	if err != nil {
 		return err
 	}
 	for _, unread := range plan.Unused {
 		fmt.Fprintln(std.err, unread)
 	}
-	if l.inventory.SecretsUnopened() {
-		reportUnopened(std, name, l, plan)
+	if inv, err := cluster.Inventory(ctx); err == nil && inv.SecretsUnopened() {
+		reportUnopened(std, name, inv, plan)
 	}
 	return nil
 }
 
 // reportUnopened says that the inventory's secrets were not decrypted, and which variables
 // they must contain.
-func reportUnopened(std streams, name string, l *loaded, plan *engine.Plan) {
+func reportUnopened(std streams, name string, inv *schema.Inventory, plan *engine.Plan) {
 	needs := "this playbook needs no variables from it"
 	if len(plan.AssumedSecret) > 0 {
 		needs = "it must contain the variables " + strings.Join(plan.AssumedSecret, ", ")
 	}
-	fmt.Fprintf(std.err, "%s: %s was not decrypted, as --age-identity was not given; %s\n", name, l.inventory.Sealed.Name, needs)
+	fmt.Fprintf(std.err, "%s: %s was not decrypted, as --age-identity was not given; %s\n", name, inv.Sealed.Name, needs)
 }

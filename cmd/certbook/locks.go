@@ -59,7 +59,7 @@ func locks(ctx context.Context, std streams, docs documents, conn connection, ou
 	if err := checkOutput(output, "table", "json"); err != nil {
 		return err
 	}
-	prompts, inv, names, err := docs.hosts(ctx, std, conn)
+	cluster, names, err := docs.hosts(ctx, std, conn)
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func locks(ctx context.Context, std streams, docs documents, conn connection, ou
 	defer done()
 	list := make([]hostLock, len(names))
 	failed := false
-	for i, err := range prompts.dialer(inv, docs.root).forEach(ctx, names, func(i int, h engine.Machine) error {
+	for i, err := range cluster.Each(ctx, names, func(i int, h engine.Machine) error {
 		lock, err := h.ReadLock(ctx)
 		list[i] = describeLock(lock)
 		return err

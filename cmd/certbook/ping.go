@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions/ping"
 	"certbook/engine"
+	"certbook/playbooks/launch"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -47,19 +48,19 @@ func pingHosts(ctx context.Context, std streams, docs documents, conn connection
 	if err := checkOutput(output, "text", "json"); err != nil {
 		return err
 	}
-	if docs.limit == "" {
-		docs.limit = "masters"
+	if docs.Limit == "" {
+		docs.Limit = "masters"
 	}
-	prompts, inv, names, err := docs.hosts(ctx, std, conn)
+	cluster, names, err := docs.hosts(ctx, std, conn)
 	if err != nil {
 		return err
 	}
 	ctx, done := untilSignal(ctx)
 	defer done()
-	if len(names) > conn.forks && output == "text" {
-		fmt.Fprintf(std.err, "checking %d hosts, %d at a time\n", len(names), conn.forks)
+	if len(names) > conn.Forks && output == "text" {
+		fmt.Fprintf(std.err, "checking %d hosts, %d at a time\n", len(names), conn.Forks)
 	}
-	list := prompts.dialer(inv, docs.root).ping(ctx, names)
+	list := pingEach(ctx, cluster, names)
 	if ctx.Err() != nil {
 		return &exitError{code: 130, text: display.Message("interrupted")}
 	}
@@ -84,17 +85,18 @@ func pingHosts(ctx context.Context, std streams, docs documents, conn connection
 // command returns a command line of Certbook for the same hosts.
 func (o *documents) command(words ...string) string {
 	argv := append([]string{"certbook"}, words...)
-	if o.inventory != "" {
-		argv = append(argv, "-i", o.inventory)
+	if o.Inventory != "" {
+		argv = append(argv, "-i", o.Inventory)
 	}
 	return engine.Command{Argv: argv}.Line()
 }
 
-// ping checks hosts in parallel.
-func (d *dialer) ping(ctx context.Context, names []string) []ping.Result {
+// pingEach checks hosts in parallel.
+func pingEach(ctx context.Context, cluster *launch.Cluster, names []string) []ping.Result {
 	list := make([]ping.Result, len(names))
-	masters, _ := d.inventory.Members("masters")
-	for i, err := range d.forEach(ctx, names, func(i int, m engine.Machine) error {
+	inv, _ := cluster.Inventory(ctx) // the names are from it
+	masters, _ := inv.Members("masters")
+	for i, err := range cluster.Each(ctx, names, func(i int, m engine.Machine) error {
 		list[i] = ping.Reached(ctx, names[i], m, slices.Contains(masters, names[i]), time.Now)
 		return nil
 	}) {

@@ -5,14 +5,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"certbook/actions/evidence"
-	"certbook/cmd/certbook/advice"
 	"certbook/engine"
-	"certbook/engine/history"
 	"certbook/engine/report"
-	"certbook/engine/report/live"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -65,15 +61,12 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 	if err := cmp.Or(opt.check(evidence.Formats()...), checkPage(std, opt.output)); err != nil {
 		return err
 	}
-	l, err := newLaunch(ctx, std, docs, opt, playbook)
+	opt.sign = signing{} // prune has these flags, but plans are not signed
+	l, err := newJob(std, docs, opt).load(ctx, playbook)
 	if err != nil {
 		return err
 	}
-	plan, err := l.compile(true)
-	if err != nil {
-		return err
-	}
-	rep, err := l.dryRun(ctx, plan)
+	rep, err := l.dryRun(ctx)
 	if err != nil {
 		return err
 	}
@@ -87,9 +80,7 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 			report.Files(&text, rep.Report, std.style(std.out, opt.verbose))
 		}
 	default:
-		origin := l.fullOrigin()
-		origin.Playbook, origin.Documents = plan.Name, plan.Documents
-		err = evidence.Evidence{Report: rep.Report, Time: rep.Ended, Origin: origin}.Write(&text, opt.output)
+		err = evidence.Evidence{Report: rep.Report, Time: rep.Report.Ended, Origin: rep.Origin}.Write(&text, opt.output)
 	}
 	if err != nil {
 		return err
@@ -104,60 +95,25 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 		return err
 	}
 	if opt.out != "" {
-		if err := l.savePlan(plan, rep.Report); err != nil {
+		if err := l.savePlan(rep); err != nil {
 			return err
 		}
 		next = engine.Command{Argv: []string{"certbook", "run", opt.out}}.Line()
 	}
-	if opt.output == "text" && hasStep(rep.Report, engine.StatusPlanned) {
+	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) {
 		fmt.Fprintf(std.out, "\n%s\n  %s\n", std.style(std.out, false).Say("To do this:"), next)
 	}
-	if detailed && (hasStep(rep.Report, engine.StatusPlanned) || needsAttention(rep.Report)) {
+	if detailed && (rep.HasStep(engine.StatusPlanned) || rep.Attention) {
 		return &exitError{code: 3}
 	}
 	return nil
 }
 
-// dryRun finds out what a run would change, and writes a log. If the log cannot be written,
-// as on a full disk, the plan is still shown, but with --run-queries it fails.
-func (l launch) dryRun(ctx context.Context, plan *engine.Plan) (result, error) {
-	log, failed := history.Dir(l.runDir).CreatePlan(plan.Run.ID)
-	if failed != nil && l.queries {
-		return result{}, fmt.Errorf("--run-queries: %w\nnext: %s", failed, advice.WritableDir(l.runDir))
+// dryRun finds out what a run would change.
+func (l job) dryRun(ctx context.Context) (result, error) {
+	rep, err := l.execute(ctx, !l.verbose, l.Plan) // the plan will say it all
+	if err == nil && rep.LogErr != nil {
+		fmt.Fprintf(l.prompts.std.err, "the log of this plan is incomplete: %s\n", display.Line(rep.LogErr.Error()))
 	}
-	progress := l.prompts.std.progress(live.Mode(l.progress), l.verbose)
-	progress.Quiet = !l.verbose // the plan will say it all
-	l.prompts.out.Start(progress)
-	rep := l.execute(ctx, plan, func(e engine.Event) error {
-		if failed == nil {
-			failed = log.Write(e)
-		}
-		if failed != nil && l.queries {
-			return failed
-		}
-		l.prompts.out.Emit(e)
-		return nil
-	})
-	l.prompts.out.Stop()
-	if log != nil {
-		if err := log.Close(); failed == nil {
-			failed = err
-		}
-	}
-	if failed != nil {
-		fmt.Fprintf(l.prompts.std.err, "the log of this plan is incomplete: %s\n", display.Line(failed.Error()))
-	}
-	return rep, nil
-}
-
-// hasStep reports whether a step ended with one of these statuses.
-func hasStep(rep *engine.Report, statuses ...engine.Status) bool {
-	for _, steps := range rep.Steps {
-		for _, s := range steps {
-			if slices.Contains(statuses, s.Status) {
-				return true
-			}
-		}
-	}
-	return false
+	return rep, err
 }

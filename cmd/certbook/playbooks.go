@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"certbook/playbooks"
+	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
 
@@ -32,7 +33,7 @@ func playbooksCommand(std streams) *cobra.Command {
 				return listPlaybooks(std)
 			}
 			if vars {
-				book, err := loadPlaybook(args[0])
+				book, err := launch.ReadPlaybook(args[0])
 				if err != nil {
 					return usageError{err}
 				}

@@ -8,55 +8,27 @@ import (
 	"strings"
 	"sync"
 
-	"golang.org/x/term"
-
-	"certbook/engine/host"
 	"certbook/engine/report/live"
 	"certbook/schema/display"
+
+	"golang.org/x/term"
 )
 
-// prompter asks questions on the terminal. It asks for each password once, and prints each
-// notice about a connection once.
+// prompter asks questions on the terminal.
 type prompter struct {
-	connection
-	std      streams
-	out      *live.Output // std.err, also during a run
-	asking   sync.Mutex   // one question at a time
-	mu       sync.Mutex
-	answers  map[string]string
-	printed  map[string]bool
-	newHosts map[string]bool // hosts whose keys were recorded in this run
-	trials   passwordTrials
+	std     streams
+	out     *live.Output // std.err, also during a run
+	asking  sync.Mutex   // one question at a time
+	mu      sync.Mutex
+	answers map[string]string
 }
 
-// addNewHost remembers that the key of a host was recorded in this run.
-func (p *prompter) addNewHost(host string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.newHosts[host] = true
+func newPrompter(std streams) *prompter {
+	return &prompter{std: std, out: live.New(std.err), answers: map[string]string{}}
 }
 
-func (p *prompter) isNewHost(host string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.newHosts[host]
-}
-
-func (p *prompter) printOnce(text string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if !p.printed[text] {
-		p.printed[text] = true
-		fmt.Fprintln(p.out, display.Line(text))
-	}
-}
-
-func newPrompter(std streams, conn connection) *prompter {
-	return &prompter{connection: conn, std: std, out: live.New(std.err), answers: map[string]string{}, printed: map[string]bool{}, newHosts: map[string]bool{}}
-}
-
-// confirm asks a yes/no question.
-func (p *prompter) confirm(ctx context.Context, question string) (bool, error) {
+// Confirm asks a yes/no question.
+func (p *prompter) Confirm(ctx context.Context, question string) (bool, error) {
 	if !p.std.terminal() {
 		return false, fmt.Errorf("no terminal to ask %q; use --yes", question)
 	}
@@ -79,23 +51,10 @@ func (p *prompter) confirm(ctx context.Context, question string) (bool, error) {
 	}
 }
 
-// passphrase asks for the passphrase for a key file.
-func (p *prompter) passphrase(ctx context.Context, file string) (string, error) {
-	return p.ask(ctx, "passphrase for "+file, fmt.Errorf("key %s has a passphrase, and there is no terminal to ask for it; load the key into ssh-agent", file))
-}
-
-// sudo returns the sudo password, which is the same for all hosts.
-func (p *prompter) sudo(ctx context.Context) (string, error) {
-	switch {
-	case p.sudoPassword != "":
-		return p.password, nil
-	case p.askSudo:
-		return p.ask(ctx, "sudo password", errors.New("--ask-sudo-pass: no terminal to ask for the password; use --sudo-password-file"))
-	}
-	return "", errors.New("a password is required; use --ask-sudo-pass or --sudo-password-file, or add it to the inventory's secrets")
-}
-
-func (p *prompter) ask(ctx context.Context, what string, noTerminal error) (string, error) {
+// Password asks for each password once. Ctrl-C also cancels the questions that wait for their turn.
+func (p *prompter) Password(ctx context.Context, what string, noTerminal error) (string, error) {
+	ctx, stop := untilSignal(ctx)
+	defer stop()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if a, ok := p.answers[what]; ok {
@@ -112,12 +71,14 @@ func (p *prompter) ask(ctx context.Context, what string, noTerminal error) (stri
 	return secret, nil
 }
 
-// askCode asks for something that is valid only once, such as a one-time password.
-func (p *prompter) askCode(ctx context.Context, what string) (string, error) {
+// Code asks for something that is valid only once, such as a one-time password.
+func (p *prompter) Code(ctx context.Context, what string, noTerminal error) (string, error) {
+	ctx, stop := untilSignal(ctx)
+	defer stop()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.std.terminal() {
-		return "", host.ErrNobodyToAsk
+		return "", noTerminal
 	}
 	return p.readHidden(ctx, what)
 }

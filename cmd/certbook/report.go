@@ -10,6 +10,7 @@ import (
 	"certbook/actions/evidence"
 	"certbook/engine"
 	"certbook/engine/audit"
+	"certbook/playbooks/launch"
 
 	"github.com/spf13/cobra"
 )
@@ -50,7 +51,7 @@ The exit code is 1 if the log was changed; the report then ends before that.`,
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "html", "output `format`: "+strings.Join(evidence.Formats(), ", "))
-	cmd.Flags().StringVar(&runDir, "run-dir", defaultRunDir(), runDirUsage)
+	cmd.Flags().StringVar(&runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
 	cmd.Flags().StringVar(&signersFile, "allowed-signers", "", "require checkpoints signed by the keys in this `file`, as 'certbook audit verify' does")
 	return cmd
 }

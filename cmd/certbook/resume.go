@@ -2,14 +2,10 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
-	"certbook/actions"
 	"certbook/cmd/certbook/advice"
-	"certbook/engine"
-	"certbook/engine/history"
-	"certbook/schema/display"
+	"certbook/playbooks/launch"
 
 	"github.com/spf13/cobra"
 )
@@ -41,42 +37,18 @@ run left on the hosts.`,
 		},
 	}
 	opt.runFlags(cmd.Flags())
-	cmd.Flags().StringVarP(&docs.inventory, "inventory", "i", "", "inventory `file` (default: that of the run)")
-	cmd.Flags().StringArrayVar(&docs.identities, "age-identity", nil, "`file` with a key to decrypt the inventory's secrets; see 'certbook run --help'")
+	cmd.Flags().StringVarP(&docs.Inventory, "inventory", "i", "", "inventory `file` (default: that of the run)")
+	cmd.Flags().StringArrayVar(&docs.Identities, "age-identity", nil, "`file` with a key to decrypt the inventory's secrets; see 'certbook run --help'")
 	return cmd
 }
 
-func resume(ctx context.Context, std streams, docs documents, opt options, name string) error {
+func resume(ctx context.Context, std streams, docs documents, opt options, name string) (err error) {
 	if err := opt.check(); err != nil {
 		return err
 	}
-	past, err := history.Dir(opt.runDir).Resume(name)
-	if err != nil {
+	l := newJob(std, docs, opt)
+	if l.Job, err = launch.New(l.settings).Resume(ctx, name); err != nil {
 		return advice.Untrusted(err)
 	}
-	run, in := past.Run, past.Run.Origin.Invocation
-	if err := docs.repeat(run, &opt); err != nil {
-		return err
-	}
-	prompts := newPrompter(std, opt.conn)
-	l, err := docs.load(in.Playbook, docs.inventoryOnce(ctx, std, prompts.ask))
-	if err != nil {
-		return err
-	}
-	plan, err := l.compile(actions.Context{}, true)
-	if err != nil {
-		return err
-	}
-	if run.Origin.Version != version() {
-		fmt.Fprintf(std.err, "warning: run %s was started by certbook %s, but this is %s, where steps may differ\n", display.Line(run.ID), display.Line(run.Origin.Version), version())
-	}
-	if err := run.CheckDocuments(plan.Documents, launch{options: opt}.runDirFlag()); err != nil {
-		return err
-	}
-	fmt.Fprintf(std.err, "resuming run %s of %s: %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook), display.Line(ended(run)))
-	l.playbook = past.Playbook(l.playbook)
-	return launch{
-		options: opt, prompts: prompts, docs: l, done: past.Done, ownsLock: past.Owns,
-		origin: engine.Origin{Invocation: in, Resumes: run.ID},
-	}.run(ctx)
+	return l.run(ctx)
 }

@@ -2,18 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
-	"certbook/actions"
 	"certbook/cmd/certbook/advice"
-	"certbook/engine"
 	"certbook/engine/history"
-	"certbook/schema"
-	"certbook/schema/display"
+	"certbook/playbooks/launch"
 
 	"github.com/spf13/cobra"
 )
@@ -48,11 +41,11 @@ playbook, use 'certbook playbooks rollback'.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVarP(&docs.inventory, "inventory", "i", "", "inventory `file` (default: that of the run)")
-	f.StringArrayVarP(&docs.overlays, "overlay", "f", nil, "overlay `file` for the playbook rollback; can be repeated")
-	f.StringVarP(&docs.limit, "limit", "l", "", "use only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
-	f.StringArrayVar(&docs.set, "set", nil, "set a variable of the playbook rollback: `NAME=VALUE`, with VALUE in YAML")
-	f.StringArrayVar(&docs.identities, "age-identity", nil, "`file` with a key to decrypt the inventory's secrets; see 'certbook run --help'")
+	f.StringVarP(&docs.Inventory, "inventory", "i", "", "inventory `file` (default: that of the run)")
+	f.StringArrayVarP(&docs.Overlays, "overlay", "f", nil, "overlay `file` for the playbook rollback; can be repeated")
+	f.StringVarP(&docs.Limit, "limit", "l", "", "use only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
+	f.StringArrayVar(&docs.Set, "set", nil, "set a variable of the playbook rollback: `NAME=VALUE`, with VALUE in YAML")
+	f.StringArrayVar(&docs.Identities, "age-identity", nil, "`file` with a key to decrypt the inventory's secrets; see 'certbook run --help'")
 	f.BoolVar(&force, "force", false, "also restore certificates that have expired, and overwrite files that were changed since")
 	opt.runFlags(f)
 	return cmd
@@ -67,92 +60,20 @@ func chooseRun(opt options) error {
 	if run == nil {
 		return usageError{fmt.Errorf("which run? %s has none that can be rolled back; use --run-dir for other runs", opt.runDir)}
 	}
-	flag := launch{options: opt}.runDirFlag()
+	flag := launch.RunDirFlag(opt.runDir)
 	return usageError{fmt.Errorf("which run? 'certbook runs%s' lists them\nnext: to roll back the last one: certbook rollback %s%s", flag, run.ID, flag)}
 }
 
-func rollback(ctx context.Context, std streams, docs documents, opt options, name string, force bool) error {
+func rollback(ctx context.Context, std streams, docs documents, opt options, name string, force bool) (err error) {
+	if force {
+		docs.Set = append(docs.Set, "force=true")
+	}
 	if err := opt.check(); err != nil {
 		return err
 	}
-	past, err := history.Dir(opt.runDir).Rollback(name)
-	if err != nil {
+	l := newJob(std, docs, opt)
+	if l.Job, err = launch.New(l.settings).Rollback(ctx, name); err != nil {
 		return advice.Untrusted(err)
 	}
-	if err := docs.useHostsOf(past.Run); err != nil {
-		return err
-	}
-	if force {
-		docs.set = append(docs.set, "force=true")
-	}
-	prompts := newPrompter(std, opt.conn)
-	inventory := docs.inventoryOnce(ctx, std, prompts.ask)
-	if err := docs.limitTo(past.Hosts, inventory); err != nil {
-		return err
-	}
-	loaded, err := docs.load("rollback", inventory)
-	if err != nil {
-		return err
-	}
-	loaded.inherit("renew_before", past.Run.Origin.Invocation)
-	maps.Copy(loaded.set, past.Variables())
-	in, err := docs.invocation("rollback", opt.exchange)
-	if err != nil {
-		return err
-	}
-	l := launch{
-		options: opt, prompts: prompts, docs: loaded, ownsLock: past.Owns,
-		origin: engine.Origin{Invocation: in, Undoes: past.Run.ID},
-	}
-	err = l.run(ctx)
-	var exit *exitError
-	if onlyFindings := errors.As(err, &exit) && exit.code == 3 && exit.text == ""; err != nil && !onlyFindings {
-		return err
-	}
-	if steps := past.Irreversible(actions.Registry(l.actions())); len(steps) > 0 {
-		return &exitError{code: 5, text: display.Message("the files were restored, but a rollback cannot undo these steps: %s", strings.Join(steps, ", "))}
-	}
-	return err
-}
-
-// inherit gives a variable the value that it had in an earlier run, unless it is set now. An overlay
-// of that run which can no longer be read is ignored.
-func (l *loaded) inherit(name string, run *engine.Invocation) {
-	var before []*schema.Overlay
-	for _, file := range run.Overlays {
-		if overlay, err := loadOverlay(file); err == nil && overlay.Vars[name].Node != nil {
-			overlay.Vars = map[string]schema.Value{name: overlay.Vars[name]}
-			overlay.Plays, overlay.Steps, overlay.Insert = nil, nil, nil
-			before = append(before, overlay)
-		}
-	}
-	l.overlays = append(before, l.overlays...)
-	if set, err := schema.ParseSet(run.Set); err == nil {
-		maps.Copy(set, l.set)
-		if value, ok := set[name]; ok {
-			l.set[name] = value
-		}
-	}
-}
-
-// limitTo narrows --limit to the hosts that the run changed.
-func (o *documents) limitTo(changed []string, inventory func() (*schema.Inventory, error)) error {
-	if o.limit == "" {
-		o.limit = strings.Join(changed, ",")
-		return nil
-	}
-	inv, err := inventory()
-	if err != nil {
-		return usageError{err}
-	}
-	chosen, err := o.selected(inv)
-	if err != nil {
-		return err
-	}
-	both := slices.DeleteFunc(chosen, func(h string) bool { return !slices.Contains(changed, h) })
-	if len(both) == 0 {
-		return usageError{fmt.Errorf("--limit %s: the run changed nothing there, only on %s", o.limit, strings.Join(changed, ", "))}
-	}
-	o.limit = strings.Join(both, ",")
-	return nil
+	return l.run(ctx)
 }

@@ -2,12 +2,11 @@ package main
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"certbook/engine/history"
+	"certbook/playbooks/launch"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -52,7 +51,7 @@ the files that it replaced.`,
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "table", "output `format`: table or json")
-	cmd.Flags().StringVar(&runDir, "run-dir", defaultRunDir(), runDirUsage)
+	cmd.Flags().StringVar(&runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
 	return cmd
 }
 
@@ -66,7 +65,7 @@ func printRuns(std streams, list history.Runs) error {
 		if width > 0 {
 			hosts = display.Names(p.Hosts, 3)
 		}
-		rows = append(rows, []string{p.ID, p.Origin.Playbook, p.Started.UTC().Format("2006-01-02 15:04:05"), took(p), hosts, ended(p)})
+		rows = append(rows, []string{p.ID, p.Origin.Playbook, p.Started.UTC().Format("2006-01-02 15:04:05"), took(p), hosts, p.Ended()})
 	}
 	return display.Table(std.out, width, []display.Column{{Title: "RUN"}, {Title: "PLAYBOOK"}, {Title: "STARTED (UTC)", Spare: 3}, {Title: "TOOK", Spare: 2}, {Title: "HOSTS", Spare: 1}, {Title: "ENDED"}}, rows)
 }
@@ -76,24 +75,6 @@ func took(p *history.Run) string {
 		return "-"
 	}
 	return p.Finished.Sub(p.Started).Round(time.Second).String()
-}
-
-// ended returns the run's state, the steps that were interrupted, and which run it resumed or
-// rolled back.
-func ended(p *history.Run) string {
-	text := p.State()
-	if p.Finished.IsZero() {
-		for _, host := range slices.Sorted(maps.Keys(p.InFlight)) {
-			text += fmt.Sprintf(", %s in %s", host, p.InFlight[host])
-		}
-	}
-	if p.Origin.Resumes != "" {
-		text += ", resumed " + p.Origin.Resumes
-	}
-	if p.Origin.Undoes != "" {
-		text += ", rolled back " + p.Origin.Undoes
-	}
-	return text
 }
 
 // runLine is the JSON that runs prints for each run.

@@ -10,27 +10,28 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/saved"
+	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
 
 // savePlan saves a plan in the file of --out, for 'certbook run FILE'.
-func (l launch) savePlan(plan *engine.Plan, rep *engine.Report) error {
+func (l job) savePlan(rep result) error {
 	var text bytes.Buffer
-	err := saved.New(rep, version(), plan.Documents, l.queries).Write(&text)
+	err := saved.New(rep.Report, version(), rep.Origin.Documents, l.settings.Queries).Write(&text)
 	if err == nil {
-		err = history.Dir(l.runDir).SavePlan(rep.Run.ID, l.out, text.Bytes())
+		err = history.Dir(l.runDir).SavePlan(rep.Report.Run.ID, l.out, text.Bytes())
 	}
 	if err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	fmt.Fprintf(l.prompts.std.err, "saved; to make exactly these changes: %s%s\n", engine.Command{Argv: []string{"certbook", "run", l.out}}.Line(), l.runDirFlag())
+	fmt.Fprintf(l.prompts.std.err, "saved; to make exactly these changes: %s%s\n", engine.Command{Argv: []string{"certbook", "run", l.out}}.Line(), launch.RunDirFlag(l.runDir))
 	return nil
 }
 
 // expectedPlan returns the saved plan that the run has to match: that of --expect, or the one
 // that was named instead of a playbook. The latter also sets the playbook and all flags that it
 // was made with. The plan is nil if there is none.
-func expectedPlan(docs *documents, opt *options, playbook *string) (*saved.Plan, error) {
+func expectedPlan(docs *launch.Options, opt options, playbook *string) (*saved.Plan, error) {
 	file := cmp.Or(opt.expect, *playbook)
 	if opt.expect == "" && !strings.ContainsAny(file, "/.") {
 		return nil, nil
@@ -44,25 +45,25 @@ func expectedPlan(docs *documents, opt *options, playbook *string) (*saved.Plan,
 	case opt.forTimer:
 		return nil, usageError{errors.New("--unattended: cannot be used with a saved plan")}
 	case opt.expect != "":
-		opt.queries = plan.Queries && opt.yes // otherwise a plan from somebody else could run programs before the question
+		docs.Queries = plan.Queries && opt.yes // otherwise a plan from somebody else could run programs before the question
 		return plan, nil
-	case docs.inventory != "" || docs.root != "/" || docs.limit != "" || len(docs.overlays)+len(docs.set) > 0:
+	case docs.Inventory != "" || docs.Root != "/" || docs.Limit != "" || len(docs.Overlays)+len(docs.Set) > 0:
 		return nil, usageError{fmt.Errorf("%s is a saved plan, which is run with the flags that it was made with; to give them again, name the playbook and use --expect %[1]s", file)}
 	}
 	run, err := history.Dir(opt.runDir).SavedPlan(plan.Run, data)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w\nnext: name the playbook, the inventory and everything else yourself, and use --expect %[1]s", file, err)
 	}
-	*playbook, opt.queries = run.Origin.Invocation.Playbook, plan.Queries
-	return plan, docs.repeat(run, opt)
+	*playbook, docs.Queries = run.Origin.Invocation.Playbook, plan.Queries
+	return plan, docs.Repeat(run)
 }
 
 // checkExpected returns an error if the plan differs from the one that was saved.
-func (l launch) checkExpected(plan *engine.Plan, rep *engine.Report) error {
+func (l job) checkExpected(rep result) error {
 	if l.expected == nil {
 		return nil
 	}
-	differences := l.expected.Differences(saved.New(rep, version(), plan.Documents, l.queries))
+	differences := l.expected.Differences(saved.New(rep.Report, version(), rep.Origin.Documents, l.settings.Queries))
 	if len(differences) == 0 {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"certbook/actions/status"
 	"certbook/engine/history"
 	"certbook/engine/timer"
+	"certbook/playbooks/launch"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -30,7 +31,7 @@ expired.`,
 			if err := checkOutput(output, "text", "json"); err != nil {
 				return err
 			}
-			return showStatus(std, launch{options: opt}, output)
+			return showStatus(std, opt.runDir, output)
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "text", "output `format`: text or json")
@@ -38,11 +39,11 @@ expired.`,
 	return cmd
 }
 
-func showStatus(std streams, l launch, output string) error {
-	list, errs := status.In(l.runDir).All()
-	runs, unread := history.Dir(l.runDir).Runs()
+func showStatus(std streams, runDir, output string) error {
+	list, errs := status.In(runDir).All()
+	runs, unread := history.Dir(runDir).Runs()
 	now := time.Now()
-	list = status.WithRuns(list, runs, l.runDirFlag(), now)
+	list = status.WithRuns(list, runs, launch.RunDirFlag(runDir), now)
 	if output == "json" {
 		if err := printJSON(std, statusDocument{apiVersion, list}); err != nil {
 			return err
@@ -55,7 +56,7 @@ func showStatus(std streams, l launch, output string) error {
 		fmt.Fprintln(std.err, display.Line(err.Error()))
 	}
 	if len(errs) > 0 {
-		return &exitError{code: 1, text: display.Message("cannot read all files in %s; for details, use 'certbook audit verify'", l.runDir)}
+		return &exitError{code: 1, text: display.Message("cannot read all files in %s; for details, use 'certbook audit verify'", runDir)}
 	}
 	code := 0
 	for _, c := range list {

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/actions"
 	"certbook/engine/history"
 	"certbook/engine/timer"
 	"certbook/schema"
@@ -107,17 +106,17 @@ func checkTimer(ctx context.Context, std streams, docs documents, opt options, p
 	switch {
 	case opt.conn.askSudo:
 		return usageError{errors.New("--ask-sudo-pass: a timer cannot ask; use --sudo-password-file, or sudo_password in the inventory's secrets")}
-	case docs.inventory == foreign.Stdin:
+	case docs.Inventory == foreign.Stdin:
 		return usageError{errors.New("-i -: a timer has no standard input; save the inventory in a file")}
 	}
 	if err := errors.Join(opt.conn.check(), opt.reporting.check()); err != nil {
 		return err
 	}
-	loaded, err := docs.load(playbook, docs.inventoryOnce(ctx, std, nil))
+	loaded, err := docs.examined(std).Load(ctx, playbook)
 	if err != nil {
 		return err
 	}
-	plan, err := loaded.compile(actions.Context{}, true)
+	plan, err := loaded.Compile()
 	if err != nil {
 		return err
 	}

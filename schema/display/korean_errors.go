@@ -135,7 +135,6 @@ var koreanErrors = map[string]string{
 	"no terminal to ask %q; use --yes":                                                         "질문할 터미널이 없습니다: %s. --yes를 사용하십시오",
 	"which run? %s has none that can be rolled back; use --run-dir for other runs":             "어느 실행입니까? %s에는 되돌릴 수 있는 실행이 없습니다. 다른 곳의 실행은 --run-dir로 지정하십시오",
 	"%w; see '%s --help'":                                                                      "%s. '%s --help'를 참고하십시오",
-	"--unattended: a saved plan is for one run; give the playbook":                             "--unattended: 저장된 계획은 한 번만 실행할 수 있습니다. 플레이북을 지정하십시오",
 	"no terminal to ask for confirmation; check the plan with 'certbook plan', then use --yes": "확인을 받을 터미널이 없습니다. 'certbook plan'으로 계획을 확인한 다음 --yes를 사용하십시오",
 	"root %s is not allowed, as programs in it would run on this machine; if you trust this sandbox, set %s to it or to a parent directory":   "root %s: 허용되지 않습니다. 그 안의 프로그램이 이 머신에서 실행되기 때문입니다. 이 샌드박스를 신뢰하면 %s 환경 변수에 그 디렉터리나 상위 디렉터리를 지정하십시오",
 	"%s is a saved plan, which is run with the flags that it was made with; to give them again, name the playbook and use --expect %[1]s":     "%s: 저장된 계획입니다. 만들 때의 플래그로 실행됩니다. 플래그를 다시 지정하려면 플레이북 이름과 --expect %[1]s를 사용하십시오",

@@ -1,4 +1,4 @@
-package main
+package launch
 
 import (
 	"context"
@@ -6,38 +6,17 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
-	"sync"
 
 	"certbook/schema"
-	"certbook/schema/display"
 	"certbook/schema/sealed"
 )
 
 // maxSealed is the maximum size of a secrets file, in bytes.
 const maxSealed = 1 << 20
 
-// asker asks for a passphrase or password. Without a terminal it returns the error noTerminal.
-type asker func(ctx context.Context, what string, noTerminal error) (string, error)
-
-// inventoryOnce returns a function that reads the inventory with its secrets. It reads only
-// once, as a pipe cannot be read again, and prints what it ignores in the inventory. If ask is
-// nil, secrets are decrypted only if there is an --age-identity.
-func (o *documents) inventoryOnce(ctx context.Context, std streams, ask asker) func() (*schema.Inventory, error) {
-	return sync.OnceValues(func() (*schema.Inventory, error) {
-		inv, err := o.readInventory(std.in)
-		if err != nil {
-			return nil, err
-		}
-		for _, line := range inv.Notes.Lines() {
-			fmt.Fprintln(std.err, display.Text(line))
-		}
-		return o.withSecrets(ctx, inv, ask)
-	})
-}
-
 // withSecrets returns the inventory with its secrets. Errors start with the position of the key
 // secrets in the inventory.
-func (o *documents) withSecrets(ctx context.Context, inv *schema.Inventory, ask asker) (*schema.Inventory, error) {
+func (c *Cluster) withSecrets(ctx context.Context, inv *schema.Inventory) (*schema.Inventory, error) {
 	if inv.Secrets.Pos.Source == nil {
 		return inv, nil
 	}
@@ -46,12 +25,11 @@ func (o *documents) withSecrets(ctx context.Context, inv *schema.Inventory, ask 
 	if out.Sealed, err = readSealed(inv); err != nil {
 		return nil, secretsError(inv, err)
 	}
-	identities := o.identityFiles()
-	if ask == nil && len(identities) == 0 {
+	if c.opt.Lint && len(c.opt.Identities) == 0 {
 		return &out, nil
 	}
-	text, err := unseal(ctx, out.Sealed, identities, ask)
-	if ctx.Err() != nil || errors.As(err, new(*exitError)) {
+	text, err := c.unseal(ctx, out.Sealed)
+	if errors.Is(err, ErrInterrupted) {
 		return nil, err
 	}
 	if err != nil {
@@ -96,18 +74,20 @@ func readSealed(inv *schema.Inventory) (*schema.Source, error) {
 	return src, nil
 }
 
-// unseal decrypts the secrets file. It asks for a passphrase if needed, unless ask is nil.
-func unseal(ctx context.Context, file *schema.Source, identities []string, ask asker) ([]byte, error) {
-	ctx, stop := untilSignal(ctx)
-	defer stop()
-	text, err := sealed.Open(file.Name, file.Data, identities, func(what string, noTerminal error) (string, error) {
-		if ask == nil {
+// unseal decrypts the secrets file. It asks for a passphrase if needed.
+func (c *Cluster) unseal(ctx context.Context, file *schema.Source) ([]byte, error) {
+	var asked error
+	text, err := sealed.Open(file.Name, file.Data, c.opt.Identities, func(what string, nobody error) (phrase string, _ error) {
+		if c.opt.Lint {
 			return "", fmt.Errorf("lint does not ask for the %s; use a key without a passphrase, or leave out --age-identity", what)
 		}
-		return ask(ctx, what, noTerminal)
+		if !errors.Is(asked, context.Canceled) {
+			phrase, asked = c.opt.Prompter.Password(ctx, what, nobody)
+		}
+		return phrase, asked
 	})
-	if ctx.Err() != nil {
-		return nil, &exitError{code: 130, text: display.Message("interrupted")}
+	if errors.Is(asked, context.Canceled) {
+		return nil, ErrInterrupted
 	}
 	return text, err
 }

@@ -1,4 +1,4 @@
-package main
+package launch
 
 import (
 	"errors"
@@ -22,7 +22,7 @@ func TestAnswers(t *testing.T) {
 	require.NoError(t, err)
 	inventory, err = inventory.With(secrets)
 	require.NoError(t, err)
-	d := newPrompter(streams{}, connection{}).dialer(inventory, "/")
+	d := New(Options{}).dialer(inventory)
 	ask := func(q host.Question) error {
 		q.User, q.Address = "ops", "10.0.0.1:22"
 		answer, err := d.answer(t.Context(), q)
@@ -38,7 +38,7 @@ func TestAnswers(t *testing.T) {
 		require.ErrorIs(t, ask(host.Question{Host: "m1", Text: text}), host.ErrNobodyToAsk, text)
 	}
 	require.ErrorIs(t, ask(host.Question{Host: "m1", Text: "Password: ", Jump: true}), host.ErrNobodyToAsk, "it is another machine")
-	d.prompts.addNewHost("m2")
+	d.newHosts.Store("m2", true)
 	require.ErrorIs(t, ask(host.Question{Host: "m2", Text: "Password: "}), errNewHost)
 }
 

@@ -1,14 +1,9 @@
-package main
+package launch
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 )
-
-// sandboxEnv is the environment variable with the directory in which an inventory may set root
-// directories for its hosts.
-const sandboxEnv = "CERTBOOK_SANDBOX"
 
 // checkRoot returns an error for a root directory that only the inventory names. Certbook runs
 // the programs in it, so even a plan could run those of whoever wrote the inventory.
@@ -20,16 +15,16 @@ func (d *dialer) checkRoot(root string) error {
 	if err != nil {
 		return fmt.Errorf("root directory: %w", err)
 	}
-	allowed := []string{os.Getenv(sandboxEnv)}
-	if d.root != "/" { // set by --root
-		allowed = append(allowed, d.root)
+	allowed := []string{d.Sandbox}
+	if d.Root != "/" { // set by --root
+		allowed = append(allowed, d.Root)
 	}
 	for _, dir := range allowed {
 		if parent, err := realPath(dir); dir != "" && err == nil && within(parent, real) {
 			return nil
 		}
 	}
-	return fmt.Errorf("root %s is not allowed, as programs in it would run on this machine; if you trust this sandbox, set %s to it or to a parent directory", root, sandboxEnv)
+	return fmt.Errorf("root %s is not allowed, as programs in it would run on this machine; if you trust this sandbox, set %s to it or to a parent directory", root, "CERTBOOK_SANDBOX")
 }
 
 // within reports whether path is dir or inside it. Both must be free of links.

@@ -1,0 +1,165 @@
+package launch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"strings"
+	"time"
+
+	"certbook/actions"
+	"certbook/actions/plugin"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/playbooks"
+	"certbook/schema"
+	"certbook/schema/display"
+	"certbook/schema/foreign"
+
+	"github.com/hashicorp/go-multierror"
+)
+
+// loaded are the parsed documents.
+type loaded struct {
+	playbook  *schema.Playbook
+	overlays  []*schema.Overlay
+	inventory *schema.Inventory
+	set       map[string]schema.Value
+	limit     schema.Hosts
+	plugins   engine.Registry // actions that are not part of Certbook
+}
+
+// load reads all documents and returns their errors together. If the playbook can be parsed
+// far enough, these include errors that only show when the steps are compiled.
+func (c *Cluster) load(ctx context.Context, playbook string) (*loaded, error) {
+	o := c.opt
+	out := loaded{plugins: plugin.Installed(plugin.Dirs(home()))}
+	var errs *multierror.Error
+	add := func(err error) {
+		if err != nil {
+			errs = multierror.Append(errs, err)
+		}
+	}
+	var err error
+	var broken error
+	out.playbook, broken = ReadPlaybook(playbook)
+	for _, name := range o.Overlays {
+		overlay, err := ReadOverlay(name)
+		add(err)
+		out.overlays = append(out.overlays, overlay)
+	}
+	out.inventory, err = c.Inventory(ctx)
+	add(err)
+	out.set, err = schema.ParseSet(o.Set)
+	add(err)
+	out.limit = o.Selection()
+	if broken != nil {
+		if out.playbook != nil && errs == nil {
+			_, err := out.compile(actions.Context{}, "", true)
+			add(err)
+		}
+		errs = multierror.Append(&multierror.Error{Errors: []error{broken}}, errs.WrappedErrors()...)
+	}
+	if errs != nil {
+		errs.ErrorFormat = display.Errors
+		return nil, usageError{errs}
+	}
+	return &out, nil
+}
+
+// ReadPlaybook reads a shipped playbook, given its name, or a file.
+func ReadPlaybook(name string) (*schema.Playbook, error) {
+	isPath := strings.ContainsAny(name, "/.")
+	if !isPath {
+		src, err := playbooks.Source(name)
+		if err == nil {
+			return schema.ParsePlaybook(src)
+		}
+		if _, statErr := os.Stat(name); statErr != nil {
+			if strings.HasSuffix(err.Error(), "?") { // it suggests a name
+				return nil, err
+			}
+			return nil, fmt.Errorf("%w; to use your own file, give its path, such as ./%s.yaml", err, name)
+		}
+	}
+	src, err := schema.ReadSource(name)
+	if err != nil {
+		return nil, err
+	}
+	return schema.ParsePlaybook(src)
+}
+
+// ReadOverlay reads the file of an overlay.
+func ReadOverlay(name string) (*schema.Overlay, error) {
+	src, err := schema.ReadSource(name)
+	if err != nil {
+		return nil, err
+	}
+	return schema.ParseOverlay(src)
+}
+
+// ReadInventory reads the inventory without its secrets.
+func (o Documents) ReadInventory() (*schema.Inventory, error) {
+	if o.Inventory == "" {
+		if o.Root != "/" && o.Root != "" {
+			if info, err := os.Stat(o.Root); err != nil || !info.IsDir() {
+				return nil, fmt.Errorf("--root %s: not a directory", o.Root)
+			}
+		}
+		return schema.LocalInventory(o.Root), nil
+	}
+	if o.Root != "/" && o.Root != "" {
+		return nil, errors.New("--root cannot be used with an inventory; set root for the host there")
+	}
+	if o.Stdin == nil {
+		o.Stdin = strings.NewReader("")
+	}
+	return foreign.Read(o.Inventory, o.Stdin)
+}
+
+// Selection returns Limit in the form that [schema.Inventory.Select] takes.
+func (o Documents) Selection() schema.Hosts {
+	s := o.Limit
+	if s == "" {
+		return nil
+	}
+	var hosts schema.Hosts
+	src := &schema.Source{Name: "--limit", Data: []byte(s), Flag: true}
+	at := 1
+	for name := range strings.SplitSeq(s, ",") {
+		hosts = append(hosts, schema.Text{Value: strings.TrimSpace(name), Pos: schema.Pos{Source: src, Line: 1, Column: at}})
+		at += len(name) + 1
+	}
+	return hosts
+}
+
+// compile compiles the documents for the run or plan with this ID; "" is a new one.
+func (l *loaded) compile(ctx actions.Context, id string, plan bool) (*engine.Plan, error) {
+	now := time.Now().UTC()
+	if id = cmp.Or(id, history.NewID(now)); !history.IsID(id) {
+		return nil, fmt.Errorf("%w: %q is not an ID from history.NewID", ErrInvalid, id)
+	}
+	compiled, err := engine.Compiler{
+		Registry: withPlugins(actions.Registry(ctx), l.plugins), Playbook: l.playbook, Overlays: l.overlays, Inventory: l.inventory,
+		Set: l.set, Limit: l.limit, Declared: playbooks.Declares, Run: engine.RunInfo{ID: id, Started: now, Plan: plan},
+	}.Compile()
+	if err != nil {
+		return nil, usageError{err}
+	}
+	return compiled, nil
+}
+
+// Actions returns the actions that playbooks can use here. Plug-ins are not loaded.
+func Actions() engine.Registry {
+	return withPlugins(actions.Registry(actions.Context{}), plugin.Installed(plugin.Dirs(home())))
+}
+
+// withPlugins adds plug-ins to the actions of Certbook, which they cannot replace.
+func withPlugins(own, plugins engine.Registry) engine.Registry {
+	all := maps.Clone(plugins)
+	maps.Copy(all, own)
+	return all
+}

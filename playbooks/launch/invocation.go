@@ -1,0 +1,72 @@
+package launch
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema/foreign"
+)
+
+// invocation returns the flags of a run as its log records them. Paths are absolute, so that
+// the run can be resumed from any directory.
+func (o *Options) invocation(playbook string) (*engine.Invocation, error) {
+	in := &engine.Invocation{Playbook: playbook, Set: o.Set, Limit: o.Limit}
+	if o.Root != "/" {
+		in.Root = o.Root
+	}
+	var errs []error
+	absolute := func(name string) string {
+		if name == "" {
+			return ""
+		}
+		full, err := filepath.Abs(name)
+		errs = append(errs, err)
+		return full
+	}
+	if strings.ContainsAny(playbook, "/.") {
+		in.Playbook = absolute(playbook)
+	}
+	if in.Inventory, in.Root = o.Inventory, absolute(in.Root); foreign.IsFile(o.Inventory) {
+		in.Inventory = absolute(o.Inventory)
+	}
+	for _, name := range o.Overlays {
+		in.Overlays = append(in.Overlays, absolute(name))
+	}
+	in.Exchange = absolute(cmp.Or(o.Exchange, DefaultExchange))
+	return in, errors.Join(errs...)
+}
+
+// useHostsOf sets the flags that select hosts to those of an earlier run, except where they
+// were given now.
+func (o *Options) useHostsOf(run *history.Run) error {
+	in := run.Origin.Invocation
+	given := o.Inventory != ""
+	if !given {
+		o.Inventory = in.Inventory
+	}
+	o.Root = cmp.Or(in.Root, "/")
+	if o.Inventory == foreign.Stdin && in.Inventory == foreign.Stdin && !given {
+		return fmt.Errorf("run %s read its inventory from standard input; pipe it in again, with -i -", run.ID)
+	}
+	if o.Inventory != "" && foreign.IsFile(o.Inventory) {
+		if _, err := os.Stat(o.Inventory); err != nil {
+			return fmt.Errorf("inventory of run %s: %w; if it was moved, give its path with -i", run.ID, err)
+		}
+	}
+	return nil
+}
+
+// Repeat sets the documents to those of an earlier run or plan, except the inventory and Exchange
+// if they were given now.
+func (o *Options) Repeat(run *history.Run) error {
+	in := run.Origin.Invocation
+	o.Overlays, o.Set, o.Limit = in.Overlays, in.Set, in.Limit
+	o.Exchange = cmp.Or(o.Exchange, in.Exchange)
+	return o.useHostsOf(run)
+}

@@ -1,0 +1,117 @@
+package launch
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"certbook/engine"
+	"certbook/engine/host/openssh"
+	"certbook/engine/notify"
+)
+
+// Options are the settings for a cluster. The zero value means this machine, with the defaults of
+// the command line. Errors call an option by its flag.
+type Options struct {
+	Documents
+	Connection
+
+	RunDir   string // for logs and status; "" is [DefaultRunDir]
+	Exchange string // where copy-file may read and write secrets; "" is that of a repeated run, or [DefaultExchange]
+	Version  string // of Certbook, for the log
+
+	Yes       bool // answer yes where a playbook asks for confirmation
+	BreakLock bool // take over the locks that any other run has left behind
+	Queries   bool // let a plan run the read-only programs of documents
+	Lint      bool // documents are only examined: ask nothing, and open secrets only with Identities
+
+	SignKey string         // file with a key that signs the log
+	Metrics string         // file to write metrics to
+	Notify  *notify.Config // where to send messages
+
+	Prompter Prompter  // nil if there is nobody to ask
+	Notices  io.Writer // gets warnings as lines, from several goroutines; may be nil
+}
+
+// Documents say on which hosts a playbook runs, and with which variables.
+type Documents struct {
+	Inventory  string    // a file, a list of hosts, or "-" for Stdin; "" is this machine
+	Stdin      io.Reader // has the inventory "-"
+	Overlays   []string  // files; the last one wins
+	Set        []string  // NAME=VALUE, with VALUE in YAML
+	Limit      string    // hosts and groups, separated by commas; !NAME excludes one
+	Root       string    // the root directory of this machine; only without an inventory
+	Identities []string  // files with keys that decrypt the inventory's secrets
+}
+
+// Connection says how hosts are reached.
+type Connection struct {
+	AcceptNew bool   // trust unknown hosts, and record their keys
+	SSHConfig string // file, or "none"; "" is those of OpenSSH
+	Forks     int    // how many hosts to work on at once; 0 is 10
+	Sandbox   string // directory in which the inventory may give hosts a root directory
+
+	// SudoPassword returns the password for all hosts. If it is nil, the inventory's secrets have it.
+	SudoPassword func(ctx context.Context) (string, error)
+}
+
+// Prompter asks a person. Its methods are called concurrently. If the person breaks off, their
+// error is [context.Canceled].
+type Prompter interface {
+	// Confirm asks a question that is answered with yes or no.
+	Confirm(ctx context.Context, question string) (bool, error)
+
+	// Password returns a password or passphrase, or the error nobody if it cannot ask. Each host
+	// needs it, so it should remember the answer.
+	Password(ctx context.Context, what string, nobody error) (string, error)
+
+	// Code is like Password, for an answer that is valid only once.
+	Code(ctx context.Context, what string, nobody error) (string, error)
+}
+
+// absent is the prompter if there is none.
+type absent struct{}
+
+func (absent) Confirm(_ context.Context, question string) (bool, error) {
+	return false, fmt.Errorf("no terminal to ask %q; use --yes", question)
+}
+
+func (absent) Password(_ context.Context, _ string, nobody error) (string, error) { return "", nobody }
+
+func (absent) Code(_ context.Context, _ string, nobody error) (string, error) { return "", nobody }
+
+// DefaultExchange is the default of [Options.Exchange], in the current directory.
+const DefaultExchange = "certbook-exchange"
+
+// DefaultRunDir returns the run directory that the command line uses by default.
+func DefaultRunDir() string {
+	if dir := os.Getenv("CERTBOOK_RUN_DIR"); dir != "" {
+		return dir
+	}
+	if os.Geteuid() == 0 {
+		return "/var/lib/certbook/runs"
+	}
+	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
+		return filepath.Join(dir, "certbook", "runs")
+	}
+	return filepath.Join(home(), ".local", "state", "certbook", "runs")
+}
+
+// home returns the user's home directory, even if $HOME is not set, as in some services and jobs.
+func home() string {
+	dir, err := os.UserHomeDir()
+	if err != nil {
+		return openssh.Home()
+	}
+	return dir
+}
+
+// RunDirFlag returns the flag by which commands find the runs of a directory, "" if they need none.
+func RunDirFlag(dir string) string {
+	if dir == DefaultRunDir() {
+		return ""
+	}
+	return " --run-dir " + engine.Command{Argv: []string{dir}}.String()
+}

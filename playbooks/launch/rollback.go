@@ -1,0 +1,75 @@
+package launch
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"certbook/actions"
+	"certbook/engine"
+	"certbook/schema"
+)
+
+// Rollback prepares a run that undoes another one. Overlays and variables of the options are for
+// the playbook rollback.
+func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
+	past, err := c.runs().Rollback(name)
+	if err != nil {
+		return nil, err
+	}
+	o := c.opt
+	if err := o.useHostsOf(past.Run); err != nil {
+		return nil, err
+	}
+	c = c.with(o)
+	if o.Limit, err = c.limitTo(ctx, past.Hosts); err != nil {
+		return nil, err
+	}
+	j, err := c.with(o).Load(ctx, "rollback")
+	if err != nil {
+		return nil, err
+	}
+	j.docs.inherit("renew_before", past.Run.Origin.Invocation)
+	maps.Copy(j.docs.set, past.Variables())
+	j.ownsLock, j.origin.Undoes = past.Owns, past.Run.ID
+	j.irreversible = past.Irreversible(actions.Registry(j.actions()))
+	return j, nil
+}
+
+// inherit gives a variable the value that it had in an earlier run, unless it is set now. An overlay
+// of that run which can no longer be read is ignored.
+func (l *loaded) inherit(name string, run *engine.Invocation) {
+	var before []*schema.Overlay
+	for _, file := range run.Overlays {
+		if overlay, err := ReadOverlay(file); err == nil && overlay.Vars[name].Node != nil {
+			overlay.Vars = map[string]schema.Value{name: overlay.Vars[name]}
+			overlay.Plays, overlay.Steps, overlay.Insert = nil, nil, nil
+			before = append(before, overlay)
+		}
+	}
+	l.overlays = append(before, l.overlays...)
+	if set, err := schema.ParseSet(run.Set); err == nil {
+		maps.Copy(set, l.set)
+		if value, ok := set[name]; ok {
+			l.set[name] = value
+		}
+	}
+}
+
+// limitTo returns Limit, narrowed to the hosts that the run changed.
+func (c *Cluster) limitTo(ctx context.Context, changed []string) (string, error) {
+	if c.opt.Limit == "" {
+		return strings.Join(changed, ","), nil
+	}
+	chosen, err := c.Hosts(ctx)
+	if err != nil {
+		return "", err
+	}
+	both := slices.DeleteFunc(chosen, func(h string) bool { return !slices.Contains(changed, h) })
+	if len(both) == 0 {
+		return "", usageError{fmt.Errorf("--limit %s: the run changed nothing there, only on %s", c.opt.Limit, strings.Join(changed, ", "))}
+	}
+	return strings.Join(both, ","), nil
+}

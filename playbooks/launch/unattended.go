@@ -1,0 +1,106 @@
+package launch
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"certbook/actions/gate"
+	"certbook/actions/status"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema/display"
+)
+
+// Unattended runs the job if it would change something, and asks for no confirmation. Otherwise it
+// writes no log and has no events, and the result is that of its plan. While another run works on
+// the hosts, it waits, at most for about the given time.
+func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (*Result, error) {
+	alone, o := *j, j.cluster.opt
+	o.Yes, o.Queries = true, true // a run would run these programs, too
+	alone.cluster, alone.unattended = j.cluster.with(o), true
+	waited := time.Duration(0)
+	for pause := time.Second; ; pause = min(2*pause, 5*time.Minute) {
+		r, err := alone.due(ctx, ctl.Stop)
+		if err == nil && r.Outcome == Due {
+			r, err = alone.Run(ctx, ctl)
+		}
+		if err != nil || r.Outcome != Busy {
+			return r, err
+		}
+		if waited >= wait || r.Report.Run.ID == ctl.ID { // an ID is for one run
+			j.conclude(ctx, status.Failed(j.origin.Invocation, r.Err.Error(), time.Now()), history.NewID(time.Now().UTC()))
+			return r, nil
+		}
+		if waited == 0 {
+			fmt.Fprintf(o.Notices, "waiting up to %s for another run: %s\n", display.Duration(wait), display.Text(r.Err.Error()))
+		}
+		select {
+		case <-time.After(pause):
+			waited += pause
+		case <-ctl.Stop:
+			return nil, ErrInterrupted
+		case <-ctx.Done():
+			return nil, ErrInterrupted
+		}
+	}
+}
+
+// due finds out whether a run is to follow. If not, or if it cannot be found out, it concludes the
+// check.
+func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
+	r, err := j.Check(ctx, "", Control{Stop: stop})
+	if err != nil {
+		return nil, err
+	}
+	if r.Outcome == Due {
+		r.Outcome, r.Err = j.decide(ctx, r.Report)
+	}
+	switch r.Outcome {
+	case Due, Busy, Interrupted:
+		return r, nil
+	case Postponed:
+		for _, reason := range notNow(r.Report) {
+			fmt.Fprintf(j.cluster.opt.Notices, "not now: %s\n", display.Line(reason))
+		}
+	}
+	found := status.Of(r.Report, j.origin.Invocation, time.Now())
+	if r.Err != nil {
+		found.Fail(r.Err.Error())
+	}
+	if message, _ := j.conclude(ctx, found, r.Report.Run.ID); message != nil {
+		r.News = message.Text
+	}
+	return r, nil
+}
+
+// decide returns Due if a run may make the changes of a plan: not where another run is working, or
+// could be working unnoticed.
+func (j *Job) decide(ctx context.Context, rep *engine.Report) (Outcome, error) {
+	if reason := gate.Unlocked(rep); reason != "" {
+		return Failed, refusal{display.Message("something is due, but nothing was changed: the cluster cannot be locked, so another run could be working on it: %s", reason) +
+			"\nnext: " + display.Message("check the API server, then renew with 'certbook run', or 'certbook run recover' if certificates have expired")}
+	}
+	if err := j.checkLocks(ctx, rep.Order); err != nil {
+		return Busy, err
+	}
+	return Due, nil
+}
+
+// checkLocks returns an error if another run is working on one of the hosts. The run itself would
+// find out, too, but each try would leave a log.
+func (j *Job) checkLocks(ctx context.Context, hosts []string) error {
+	var locked error
+	for i, err := range j.cluster.Each(ctx, hosts, func(_ int, h engine.Machine) error {
+		lock, err := h.ReadLock(ctx)
+		if err == nil && lock != nil && lock.Living {
+			err = &engine.LockedError{Lock: *lock}
+		}
+		return err
+	}) {
+		if engine.IsLocked(err) { // the run reports other errors
+			locked = fmt.Errorf("%s: %w", hosts[i], err)
+		}
+	}
+	return locked
+}
