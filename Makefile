@@ -3,7 +3,7 @@ BIN := bin/certbook
 FUZZTIME ?= 10m
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-all faults security mutants
+.PHONY: help build demo test compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-all faults security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -23,6 +23,9 @@ demo: build ## renew a sandbox of three masters; needs only Go
 
 test: ## set up what the tests need and run them all
 	@sh lab/test.sh
+
+compat: ## check that what worked with each release still does; RUN=TestName for a part
+	go test -tags compat -count=1 -parallel 6 -timeout 30m $(if $(RUN),-run '$(RUN)') ./lab/compat
 
 race: ## run the command line's tests with the race detector, which make test does not
 	go test -race -count=1 -timeout 90m ./cmd/certbook

@@ -1,0 +1,107 @@
+//go:build compat
+
+package compat
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+	"github.com/stretchr/testify/require"
+)
+
+// sealed encrypts a text for a new key, which it writes to age.key.
+func (u *upgrade) sealed(text string) string {
+	key, err := age.GenerateX25519Identity()
+	require.NoError(u, err)
+	u.write("age.key", key.String()+"\n")
+	var out strings.Builder
+	w, err := age.Encrypt(&out, key.Recipient())
+	require.NoError(u, err)
+	_, err = w.Write([]byte(text))
+	require.NoError(u, err)
+	require.NoError(u, w.Close())
+	return out.String()
+}
+
+// take returns the text of a file, and removes it.
+func (u *upgrade) take(name string) string {
+	u.Helper()
+	text := read(u, u.dir, name)
+	require.NoError(u, os.Remove(u.path(name)))
+	return text
+}
+
+func TestSecrets(t *testing.T) {
+	eachRelease(t, func(u *upgrade) {
+		u.write("secrets.age", u.sealed(`version: 1
+sudo_password: for all hosts
+key_passphrases: {~/.ssh/id_ed25519: of that key}
+vars: {token: 'one ${and} #all'}
+groups: {masters: {sudo_password: for the group}}
+hosts: {m2: {sudo_password: for the host, vars: {token: only-m2}}}
+`))
+		u.emptyHosts("secrets: secrets.age")
+		u.playbook(`{id: tell, action: run-command, with: {argv: [tee, -a, ` + u.path("told") + `], stdin: "${vars.token};"}}`)
+		for _, v := range []version{u.old, u.now} {
+			e := u.want(0, v, runOwn+" --age-identity age.key -o json")
+			require.Equal(u, "one ${and} #all;only-m2;", u.take("told"), v.name)
+			require.NotContains(u, e.stdout+e.stderr, "only-m2", v.name)
+		}
+	})
+}
+
+// TestPlugins compares what both programs tell a plug-in, and what they make of its answers.
+func TestPlugins(t *testing.T) {
+	eachRelease(t, func(u *upgrade) {
+		if !u.had("actions", "test") {
+			u.Skip("the release has no plug-ins")
+		}
+		u.emptyHosts("")
+		u.write(".config/certbook/actions/certbook-action-pool", read(u, "testdata/pool.sh"))
+		const (
+			drain = "{id: drain, action: pool, with: {state: drained, ports: [443]}}"
+			left  = `{id: left, action: assert, with: {that: "${steps.drain.left == 2}", message: wrong output}}`
+		)
+		for _, c := range []struct {
+			code  int
+			steps []string
+			told  string
+		}{
+			{0, []string{drain, left}, "apply"},
+			{1, []string{drain, "{id: refused, action: pool, with: {state: gone}}"}, "revert"},
+		} {
+			u.playbook(c.steps...)
+			var told [][]string
+			var reports []facts
+			for _, v := range []version{u.old, u.now} {
+				u.write("pool", "")
+				reports = append(reports, u.fields(u.want(c.code, v, runOwn+" -o json").stdout))
+				told = append(told, slices.Compact(strings.Split(u.take("told"), "\n")))
+			}
+			require.Contains(u, strings.Join(told[0], "\n"), c.told)
+			require.Equal(u, told[0], told[1])
+			u.keeps("the JSON of a run with a plug-in", reports[0], reports[1])
+		}
+	})
+}
+
+// TestSavedPlans: a plan is for the version that made it. It is read whole, so that is the only difference.
+func TestSavedPlans(t *testing.T) {
+	eachRelease(t, func(u *upgrade) {
+		if !u.had("plan", "--out") {
+			u.Skip("the release saves no plans")
+		}
+		u.emptyHosts("")
+		u.playbook("{id: note, action: write-file, with: {dest: /run/note, text: hello}}")
+		u.want(0, u.old, "plan ./own.yaml --out plan.json"+hosts)
+		for _, line := range []string{"run plan.json --yes", runOwn + " --expect plan.json"} {
+			require.Contains(u, u.want(1, u.now, line).stderr, "is out of date:\n  this is certbook today; the plan was made by "+u.old.name+"\nnext: ")
+			require.NoFileExists(u, u.path("m1/run/note"))
+		}
+		u.want(0, u.now, "plan ./own.yaml --out new.json"+hosts)
+		u.keeps("a saved plan", u.fields(u.take("plan.json")), u.fields(u.take("new.json")))
+	})
+}

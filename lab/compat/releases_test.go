@@ -1,0 +1,123 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+
+	"certbook/lab/binaries"
+
+	"github.com/stretchr/testify/require"
+)
+
+// releases are the commits or tags that were released.
+var releases = []string{
+	"f7f4b40",
+}
+
+// checkout is the root of today's source.
+const checkout = "../.."
+
+// scratch is a directory for what all tests share.
+var scratch string
+
+func TestMain(m *testing.M) {
+	var err error
+	if scratch, err = os.MkdirTemp("", "compat-"); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	defer os.RemoveAll(scratch)
+	m.Run()
+}
+
+// version is a certbook and its source.
+type version struct{ name, source, program string }
+
+// tool runs a program in a directory, and returns its output.
+func tool(dir string, argv ...string) (string, error) {
+	var stderr strings.Builder
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w\n%s%s", strings.Join(argv, " "), err, out, &stderr)
+	}
+	return string(out), nil
+}
+
+func (v version) build() error {
+	_, err := tool(v.source, "go", "build", "-buildvcs=false", "-ldflags=-s -w -X main.buildVersion="+v.name, "-o", v.program, "./cmd/certbook")
+	return err
+}
+
+var buildToday = sync.OnceValues(func() (version, error) {
+	v := version{"today", checkout, filepath.Join(scratch, "certbook")}
+	return v, v.build()
+})
+
+func today(t *testing.T) version {
+	t.Helper()
+	v, err := buildToday()
+	require.NoError(t, err)
+	return v
+}
+
+var filling sync.Mutex
+
+// cached returns a directory outside the checkout, which fill has filled now or in an earlier run.
+func cached(t *testing.T, name string, fill func(dir string) error) string {
+	t.Helper()
+	filling.Lock()
+	defer filling.Unlock()
+	base, err := binaries.Cache()
+	require.NoError(t, err)
+	dir := filepath.Join(base, "compat", runtime.Version(), name)
+	if _, err := os.Stat(dir); err == nil {
+		return dir
+	}
+	require.NoError(t, os.MkdirAll(filepath.Dir(dir), 0o755))
+	draft, err := os.MkdirTemp(filepath.Dir(dir), "draft-")
+	require.NoError(t, err)
+	defer os.RemoveAll(draft)
+	require.NoError(t, fill(draft))
+	if err := os.Rename(draft, dir); err != nil {
+		require.DirExists(t, dir, "%v", err) // another process was faster
+	}
+	return dir
+}
+
+func release(t *testing.T, name string) version {
+	t.Helper()
+	in := func(dir string) version {
+		return version{name, filepath.Join(dir, "source"), filepath.Join(dir, "certbook")}
+	}
+	return in(cached(t, name, func(dir string) error {
+		archive := filepath.Join(scratch, name+".tar")
+		if _, err := tool(checkout, "git", "archive", "--prefix=source/", "-o", archive, name); err != nil {
+			return fmt.Errorf("%w\nreleases are built from the history; in a shallow clone, run: git fetch --unshallow", err)
+		}
+		if _, err := tool(dir, "tar", "-xf", archive); err != nil {
+			return err
+		}
+		return in(dir).build()
+	}))
+}
+
+// eachRelease runs a test for every release.
+func eachRelease(t *testing.T, test func(*upgrade)) {
+	t.Parallel()
+	for _, name := range releases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(newUpgrade(t, name))
+		})
+	}
+}

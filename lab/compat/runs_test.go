@@ -1,0 +1,204 @@
+//go:build compat
+
+package compat
+
+import (
+	"bufio"
+	"crypto/ed25519"
+	"crypto/tls"
+	"encoding/pem"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/crypto/ssh"
+)
+
+// masters starts those of 'certbook demo', with --try or --expired, and writes an inventory of m1 and m2.
+func (u *upgrade) masters(flag string) {
+	demo := u.command(u.now, "demo "+flag+" --keep "+u.path("box"))
+	out, err := demo.StdoutPipe()
+	require.NoError(u, err)
+	demo.Stderr = u.Output()
+	require.NoError(u, demo.Start())
+	u.Cleanup(func() {
+		require.NoError(u, demo.Process.Signal(syscall.SIGTERM))
+		require.NoError(u, demo.Wait())
+	})
+	for lines := bufio.NewScanner(out); !strings.Contains(lines.Text(), "Ctrl-C"); {
+		require.True(u, lines.Scan(), "the demo has ended")
+	}
+	u.write("inventory.yaml", regexp.MustCompile(`  m3:.*\n|, m3`).ReplaceAllString(read(u, u.dir, "box/inventory.yaml"), ""))
+}
+
+// files returns the text of all files in /etc/kubernetes of some masters.
+func (u *upgrade) files(masters ...string) map[string]string {
+	all := map[string]string{}
+	for _, m := range masters {
+		require.NoError(u, filepath.WalkDir(u.path("box/"+m+"/etc/kubernetes"), func(name string, e fs.DirEntry, err error) error {
+			if err == nil && !e.IsDir() {
+				all[name] = read(u, name)
+			}
+			return err
+		}))
+	}
+	return all
+}
+
+// requireRenewed checks the API server's pair of files in a directory, and returns its expiry.
+func (u *upgrade) requireRenewed(dir string) time.Time {
+	u.Helper()
+	pair, err := tls.LoadX509KeyPair(dir+"/apiserver.crt", dir+"/apiserver.key")
+	require.NoError(u, err)
+	require.Greater(u, time.Until(pair.Leaf.NotAfter), 360*24*time.Hour, dir)
+	return pair.Leaf.NotAfter
+}
+
+// lastRun returns the ID and the log of the run whose log was written last.
+func (u *upgrade) lastRun() (id, log string) {
+	var last time.Time
+	for _, file := range glob(u, u.dir, "runs/*/audit.jsonl") {
+		info, err := os.Stat(file)
+		require.NoError(u, err)
+		if info.ModTime().After(last) {
+			last, id = info.ModTime(), filepath.Base(filepath.Dir(file))
+		}
+	}
+	return id, read(u, u.dir, "runs", id, "audit.jsonl")
+}
+
+// signingKey writes sign.key, and signers with its public key.
+func (u *upgrade) signingKey() {
+	public, private, err := ed25519.GenerateKey(nil)
+	require.NoError(u, err)
+	block, err := ssh.MarshalPrivateKey(private, "")
+	require.NoError(u, err)
+	u.write("sign.key", string(pem.EncodeToMemory(block)))
+	key, err := ssh.NewPublicKey(public)
+	require.NoError(u, err)
+	u.write("signers", "ops "+string(ssh.MarshalAuthorizedKey(key)))
+}
+
+// metrics returns the names of the metrics in a text for Prometheus, and of their labels.
+func metrics(text string) facts {
+	all := facts{}
+	for _, sample := range regexp.MustCompile(`(?m)^(\w+)(.*)`).FindAllStringSubmatch(text, -1) {
+		all[sample[1]] = ""
+		for _, label := range regexp.MustCompile(`[{,](\w+)="`).FindAllStringSubmatch(sample[2], -1) {
+			all[sample[1]+"{"+label[1]+"}"] = ""
+		}
+	}
+	return all
+}
+
+// TestRunFinished reads all that a renewal of the release has stored, rolls it back, and repeats it.
+func TestRunFinished(t *testing.T) {
+	eachRelease(t, func(u *upgrade) {
+		u.masters("--try")
+		u.signingKey()
+		u.copyPlaybooks()
+		before := u.files("m1", "m2")
+		u.alike("check" + hosts)
+		u.alike("plan --detailed-exitcode" + hosts)
+		if old := u.run(u.old, "check -o prometheus"+hosts); old.code != 2 {
+			u.keeps("the metrics", metrics(old.stdout), metrics(u.want(old.code, u.now, "check -o prometheus"+hosts).stdout))
+		}
+
+		const flags = " --yes -o json --sign-key sign.key --copy-checkpoint" + hosts + logs
+		report := u.want(0, u.old, "run renew"+flags).stdout
+		id, log := u.lastRun()
+		expiry := u.requireRenewed(u.path("box/m1/etc/kubernetes/pki"))
+		require.Contains(u, u.alike("runs"+logs), id)
+		u.alike("audit verify" + logs)
+		u.want(0, u.now, "audit verify --allowed-signers signers --copies"+hosts)
+		require.Contains(u, u.want(0, u.now, "audit show").stdout, "apiserver")
+		require.Contains(u, u.want(0, u.now, "report -o markdown "+id).stdout, "apiserver")
+		require.Contains(u, u.want(0, u.now, "status").stdout, "first expiry")
+		require.Contains(u, u.want(0, u.now, "status -o json").stdout, expiry.UTC().Format(time.RFC3339))
+		if u.had("", "status") {
+			u.alike("status")
+		}
+
+		u.want(0, u.now, "rollback --yes "+id)
+		require.Equal(u, before, u.files("m1", "m2"))
+
+		again := u.want(0, u.now, "run copies/renew.yaml"+flags).stdout
+		u.requireRenewed(u.path("box/m2/etc/kubernetes/pki"))
+		u.keeps("the JSON of a run", u.fields(report), u.fields(again))
+		_, newLog := u.lastRun()
+		timing := regexp.MustCompile(`(?m)^.*"event":("step-waiting"|"step-retry"|"command".*"error":).*$`)
+		u.keeps("the log", u.fields(timing.ReplaceAllString(log, "")), u.fields(newLog))
+		u.want(0, u.now, "audit verify") // and the logs before it
+
+		backup := "/var/backups/certbook/" + id
+		u.playbook("{id: restore, action: restore-dir, with: {src: " + backup + "/etc@kubernetes, dest: /etc/kubernetes}}")
+		u.want(0, u.now, runOwn)
+		require.Equal(u, before, u.files("m1", "m2"))
+		u.want(0, u.now, "prune --yes --set keep_backups=1"+hosts)
+		require.NoDirExists(u, u.path("box/m1"+backup))
+		require.NoDirExists(u, u.path("box/m1/var/lib/certbook/replaced/"+id))
+	})
+}
+
+// killedRun has the release run a playbook, and kills it when it is about to stop a container on m2. A step
+// of the site, after the step renew, appends the name of each host to the file told.
+func (u *upgrade) killedRun(playbook string) {
+	const crictl = "box/m2/usr/bin/crictl"
+	original := read(u, u.dir, crictl)
+	u.write(crictl, "#!/bin/sh\ncase \" $* \" in *' stop '*) kill -KILL $(cat "+u.path("pid")+"); exit 1 ;; esac\n"+original)
+	u.write("site.yaml", `version: 1
+name: site
+steps: [{id: kubelet, with: {health_url: null}}] # the sandbox has other ports
+insert:
+- after: renew
+  steps: [{id: tell, action: run-command, with: {argv: [tee, -a, `+u.path("told")+`], stdin: "${host.name} "}}]
+`)
+	require.Equal(u, -1, u.runExposed(u.old, "run "+playbook+" --yes -f site.yaml"+hosts+logs), read(u, u.dir, "output"))
+	require.Eventually(u, func() bool {
+		return !strings.Contains(u.run(u.now, "locks -o json"+hosts).stdout, `"living"`)
+	}, time.Minute, 100*time.Millisecond)
+	u.write(crictl, original)
+}
+
+// requireResumed follows the advice of status. The release then finds everything renewed and in use.
+func (u *upgrade) requireResumed() {
+	advice := regexp.MustCompile(`certbook (resume .*)`).FindStringSubmatch(u.run(u.now, "status").stdout)
+	require.NotNil(u, advice)
+	u.want(0, u.now, advice[1]+" --yes")
+	require.ElementsMatch(u, []string{"m1", "m2"}, strings.Fields(u.take("told")), "no command is repeated")
+	for _, m := range []string{"m1", "m2"} {
+		u.requireRenewed(u.path("box/" + m + "/etc/kubernetes/pki"))
+	}
+	u.want(0, u.old, "check"+hosts)
+	require.NotContains(u, u.alike("locks"+hosts), `"left"`)
+}
+
+func TestRunKilled(t *testing.T) {
+	eachRelease(t, func(u *upgrade) {
+		u.masters("--try")
+		u.killedRun("renew")
+		id, _ := u.lastRun()
+		finished := u.files("m1")
+		require.Contains(u, u.alike("locks"+hosts), id)
+		require.Contains(u, u.alike("runs"+logs), "cut off")
+		require.Contains(u, u.want(1, u.now, "run --yes --run-dir elsewhere"+hosts).stderr, id, "its locks hold")
+		u.requireResumed()
+		require.Equal(u, finished, u.files("m1"))
+	})
+}
+
+func TestRunKilledDuringARecovery(t *testing.T) {
+	eachRelease(t, func(u *upgrade) {
+		u.masters("--expired")
+		u.want(4, u.old, "check"+hosts)
+		u.alike("check" + hosts)
+		u.killedRun("recover")
+		u.requireResumed()
+	})
+}
