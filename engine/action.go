@@ -168,6 +168,7 @@ type Spec struct {
 	Object    string                 // what these subjects are, in the singular, such as "certificate"
 	Outputs   any                    // zero value of the struct of outputs, whose fields have expr and doc tags; nil if there are none
 	Logged    bool                   // the outputs are evidence: the log has all of them, not only those that other steps use
+	Outdates  bool                   // Apply may make the evidence of earlier steps untrue: it can replace certificates
 	Summary   string                 // one line, without a period
 	Doc       string                 // paragraphs: what it guarantees and what it refuses
 	Example   string                 // YAML of one step

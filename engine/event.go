@@ -97,6 +97,9 @@ type Origin struct {
 	Resumes    string      `json:"resumes,omitempty"` // the run that this one resumes
 	Undoes     string      `json:"undoes,omitempty"`  // the run that this one rolls back
 
+	BreakLock bool                `json:"break_lock,omitempty"` // it takes the place of unfinished runs on its hosts
+	Displaces map[string][]string `json:"displaces,omitempty"`  // by run: the hosts where it cleans up after that one
+
 	Previous *PreviousRun `json:"previous,omitempty"` // the run before this one on the same controller
 }
 
@@ -116,6 +119,7 @@ type Invocation struct {
 	Limit     string   `json:"limit,omitempty"`
 	Root      string   `json:"root,omitempty"`
 	Exchange  string   `json:"exchange,omitempty"`
+	Cluster   string   `json:"cluster,omitempty"` // its name
 }
 
 // Outcome is how a run, or a host in it, ended.

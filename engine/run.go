@@ -44,6 +44,10 @@ type Runner struct {
 // Run runs the plan. If plan.Run.Plan is set, it finds out what the plan would change,
 // and changes nothing. It always returns a report; errors are in Report.Err.
 func (r *Runner) Run(ctx context.Context, plan *Plan, origin Origin) *Report {
+	r, err := r.checked(plan)
+	if err != nil {
+		return &Report{Run: plan.Run, Outcome: OutcomeUnchanged, Err: err}
+	}
 	x := &execution{Runner: r, plan: plan, secrets: plan.secrets.clone(), hosts: map[string]*hostState{}, specs: plan.specs(), views: map[string]map[string]any{}, controllerFiles: map[string]string{}, ranOn: plan.ranOn(), undoes: origin.Undoes}
 	origin.Playbook, origin.Documents, origin.Plan = plan.Name, plan.Documents, plan.Run.Plan
 	names := plan.HostNames()

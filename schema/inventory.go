@@ -11,6 +11,7 @@ import (
 // Inventory is a YAML document that defines hosts, groups, connections and variables.
 type Inventory struct {
 	Version     int              `yaml:"version" required:"true" doc:"the version of the language; 1"`
+	Name        Text             `yaml:"name" examples:"[prod]" doc:"what the cluster is called in its status, messages and metrics"`
 	Description string           `yaml:"description" doc:"a description of these hosts"`
 	Vars        map[string]Value `yaml:"vars" examples:"[{renew_before: 60d}]" doc:"variables of all hosts; they override those of the playbook and the overlay"`
 	SSH         SSH              `yaml:"ssh" doc:"connection settings of all hosts"`
@@ -116,6 +117,9 @@ const (
 )
 
 func (inv *Inventory) check(d *Decoder, top Value) {
+	if inv.Name.Value != "" {
+		CheckName(&d.Diagnostics, "cluster", inv.Name.Value, inv.Name.Pos)
+	}
 	if inv.Hosts != nil && len(inv.Hosts) == 0 {
 		d.Add(top.keyPos("hosts"), "hosts is empty; an inventory needs at least one host")
 	}

@@ -18,6 +18,7 @@ import (
 
 // Cluster is what is known of the hosts that one inventory names.
 type Cluster struct {
+	Given     string `json:"name,omitempty" doc:"its name, from --cluster or the inventory"`
 	Inventory string `json:"inventory,omitempty" doc:"as given with -i; missing for the machine itself"`
 	Root      string `json:"root,omitempty" doc:"as given with --root"`
 
@@ -118,7 +119,7 @@ func Failed(in *engine.Invocation, reason string, now time.Time) Cluster {
 
 func newCluster(in *engine.Invocation, now time.Time) Cluster {
 	machine, _ := os.Hostname() // "" if unknown
-	return Cluster{Inventory: in.Inventory, Root: in.Root, Machine: machine, Checked: now.UTC().Truncate(time.Second)}
+	return Cluster{Given: in.Cluster, Inventory: in.Inventory, Root: in.Root, Machine: machine, Checked: now.UTC().Truncate(time.Second)}
 }
 
 // Fail records that a check has failed without a change.
@@ -153,8 +154,10 @@ func (c *Cluster) with(old Cluster) {
 	}
 }
 
-// Name returns what people call the cluster: its inventory, or the name of this machine.
-func (c Cluster) Name() string { return display.Line(cmp.Or(c.Inventory, c.Machine, "this machine")) }
+// Name returns what people call the cluster: its name, its inventory, or the name of this machine.
+func (c Cluster) Name() string {
+	return display.Line(cmp.Or(c.Given, c.Inventory, c.Machine, "this machine"))
+}
 
 // overview returns what was found, as of the time when it was found.
 func (c Cluster) overview() overview.Overview {

@@ -17,17 +17,17 @@ const forgotten = 400 * 24 * time.Hour
 // which only runs are known, and what to do about a run that did not succeed. flags are added to
 // the commands that it suggests. Of several inventories for one cluster, it keeps the last one.
 func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []Cluster {
-	seen := map[[2]string]bool{}
+	seen := map[string]bool{}
 	for _, r := range slices.Backward(runs) {
 		in := r.Origin.Invocation
-		if in == nil || seen[[2]string{in.Inventory, in.Root}] {
+		if in == nil || seen[keyOf(in)] {
 			continue
 		}
-		seen[[2]string{in.Inventory, in.Root}] = true // only the last run matters
-		i := slices.IndexFunc(list, func(c Cluster) bool { return c.Inventory == in.Inventory && c.Root == in.Root })
+		seen[keyOf(in)] = true // only the last run matters
+		i := slices.IndexFunc(list, func(c Cluster) bool { return c.key() == keyOf(in) })
 		if i < 0 {
 			i = len(list)
-			list = append(list, Cluster{Inventory: in.Inventory, Root: in.Root, Machine: r.Origin.Machine, Checked: lastSign(r), Outcome: r.Outcome})
+			list = append(list, Cluster{Given: in.Cluster, Inventory: in.Inventory, Root: in.Root, Machine: r.Origin.Machine, Checked: lastSign(r), Outcome: r.Outcome})
 		}
 		list[i].addRun(r, flags)
 		if list[i].Outcome == "" {
@@ -107,6 +107,9 @@ func (c *Cluster) addUnchecked(flags string) {
 	}
 	if c.Root != "" {
 		argv = append(argv, "--root", c.Root)
+	}
+	if c.Given != "" {
+		argv = append(argv, "--cluster", c.Given)
 	}
 	c.Next = append(c.Next, "check the certificates: "+engine.Command{Argv: argv}.String()+flags)
 }

@@ -38,6 +38,9 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 	}
 	m.Title = c.title(m.About[0], ran)
 	m.Text = strings.TrimSpace(m.Title + "\n\n" + strings.TrimSpace(strings.TrimPrefix(c.details(ran), m.Title)))
+	if c.Given != "" {
+		m.Title, m.Text = c.Name()+": "+m.Title, c.Name()+": "+m.Text
+	}
 	return &m
 }
 

@@ -13,8 +13,8 @@ import (
 )
 
 // WriteMetrics replaces a file for the textfile collector of node_exporter. It has the metrics of
-// 'certbook check -o prometheus' and those of runs. If the cluster has an inventory, it is a
-// label of all, so that one machine can have files for several clusters. It returns an error for
+// 'certbook check -o prometheus' and those of runs. The inventory and the name of the cluster are
+// labels of all, so that one machine can have files for several clusters. It returns an error for
 // anything but a regular file, such as /dev/stdout, which it would replace by one.
 func (c Cluster) WriteMetrics(name string) error {
 	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
@@ -48,7 +48,7 @@ func (c Cluster) families() []metrics.Family {
 	}
 	for _, f := range families {
 		for i := range f.Samples {
-			f.Samples[i].Labels = append(f.Samples[i].Labels, metrics.Label{Name: "inventory", Value: c.Inventory})
+			f.Samples[i].Labels = append(f.Samples[i].Labels, metrics.Label{Name: "inventory", Value: c.Inventory}, metrics.Label{Name: "cluster_name", Value: c.Given})
 		}
 	}
 	return families

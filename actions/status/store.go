@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"certbook/actions/kube"
+	"certbook/engine"
 	"certbook/engine/notify"
 	"certbook/engine/system"
 )
@@ -33,8 +34,21 @@ type file struct {
 // repeat is after what time a problem that is still there is reported again.
 const repeat = 7 * 24 * time.Hour
 
+// key tells a cluster from all others. The name alone would not: a copy of an inventory has it, too.
+func (c Cluster) key() string {
+	key := c.Inventory + "\x00" + c.Root
+	if c.Given != "" {
+		key += "\x00" + c.Given
+	}
+	return key
+}
+
+func keyOf(in *engine.Invocation) string {
+	return Cluster{Given: in.Cluster, Inventory: in.Inventory, Root: in.Root}.key()
+}
+
 func (s Store) path(c Cluster) string {
-	key := sha256.Sum256([]byte(c.Inventory + "\x00" + c.Root))
+	key := sha256.Sum256([]byte(c.key()))
 	return filepath.Join(string(s), hex.EncodeToString(key[:8])+".json")
 }
 

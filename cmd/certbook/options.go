@@ -20,6 +20,7 @@ type options struct {
 	output    string // format of the report: text or json, and for a plan also those of package evidence
 	progress  string // how to show the progress, see package live
 	runDir    string
+	cluster   string // its name
 	exchange  string // directory in which copy-file may read and write secrets
 	yes       bool
 	verbose   bool
@@ -57,6 +58,7 @@ func (o *options) timerFlags(f *pflag.FlagSet) {
 	o.sign.flags(f)
 	o.reporting.flags(f)
 	o.runDirFlag(f)
+	f.StringVar(&o.cluster, "cluster", "", "`name` of the cluster in its status, messages and metrics (default: that in the inventory)")
 }
 
 // runFlags adds the flags of every command that starts a run.

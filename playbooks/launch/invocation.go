@@ -50,7 +50,7 @@ func (o *Options) useHostsOf(run *history.Run) error {
 	if !given {
 		o.Inventory = in.Inventory
 	}
-	o.Root = cmp.Or(in.Root, "/")
+	o.Root, o.Name = cmp.Or(in.Root, "/"), cmp.Or(in.Cluster, o.Name)
 	if o.Inventory == foreign.Stdin && in.Inventory == foreign.Stdin && !given {
 		return fmt.Errorf("run %s read its inventory from standard input; pipe it in again, with -i -", run.ID)
 	}

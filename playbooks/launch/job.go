@@ -42,6 +42,9 @@ func (c *Cluster) Load(ctx context.Context, playbook string, overlays ...string)
 	if j.origin.Invocation, err = o.invocation(playbook); err != nil {
 		return nil, err
 	}
+	if j.origin.Invocation.Cluster, err = o.name(j.docs.inventory); err != nil {
+		return nil, err
+	}
 	if j.key, err = c.signKey(ctx); err != nil {
 		return nil, err
 	}

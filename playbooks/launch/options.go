@@ -18,6 +18,7 @@ type Options struct {
 	Documents
 	Connection
 
+	Name     string // of the cluster in its status, messages and metrics; "" is that in the inventory
 	RunDir   string // for logs and status; "" is [DefaultRunDir]
 	Exchange string // where copy-file may read and write secrets; "" is that of a repeated run, or [DefaultExchange]
 	Version  string // of Certbook, for the log

@@ -1,0 +1,36 @@
+package launch
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"certbook/schema"
+	"certbook/schema/foreign"
+)
+
+// name returns the name of the cluster, or "". An inventory from standard input has no path that
+// would tell it from others. Without a name it gets one from its masters and where they are.
+func (o *Options) name(inv *schema.Inventory) (string, error) {
+	if o.Name != "" {
+		var errs schema.Diagnostics
+		schema.CheckName(&errs, "cluster", o.Name, schema.Pos{Source: &schema.Source{Name: "--cluster", Flag: true}})
+		if err := errs.Err(); err != nil {
+			return "", usageError{err}
+		}
+	}
+	if name := cmp.Or(o.Name, inv.Name.Value); name != "" || o.Inventory != foreign.Stdin {
+		return name, nil
+	}
+	masters, _ := inv.Members("masters")
+	if len(masters) == 0 {
+		masters, _ = inv.Members("all")
+	}
+	sum := sha256.New()
+	for _, name := range slices.Sorted(slices.Values(masters)) {
+		h, via := inv.Hosts[name], inv.SSHOf(name)
+		fmt.Fprintln(sum, name, h.Address.Value, h.Root, via.Port, values(via.Jump))
+	}
+	return fmt.Sprintf("stdin-%x", sum.Sum(nil)[:4]), nil
+}
