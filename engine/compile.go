@@ -41,7 +41,7 @@ func (c Compiler) Compile() (*Plan, error) {
 	}
 	read := map[string]bool{}
 	b := &builder{Compiler: c, playbook: playbook, plan: &Plan{
-		Name: playbook.Name.Value, Run: c.Run,
+		Name: playbook.Name.Value, Run: c.Run, Warnings: slices.Clone(playbook.Warnings),
 		Documents: c.documents(playbook), registry: c.Registry, loops: map[string]*PlannedStep{}, secrets: &secrets{}, outputs: map[string]bool{},
 	}, secret: map[string]bool{}, unknown: map[string]bool{}, previous: types.Map{}, varNames: map[string]bool{}, playVars: map[string]string{}, readVars: read, readIn: map[string]map[string]bool{"": read}, assigned: map[string][]schema.Value{}, expressions: map[expressionKey]*language.Expression{}, budget: language.NewBudget(), scopes: map[string]language.Scope{}, numbers: map[variableValue]int{}}
 	b.plan.Hosts = b.hosts(nil)
@@ -66,6 +66,7 @@ func (c Compiler) Compile() (*Plan, error) {
 		return nil, err
 	}
 	b.budget.Lift()
+	slices.Sort(b.plan.Warnings)
 	b.plan.AssumedSecret = slices.Sorted(maps.Keys(b.unknown))
 	return b.plan, nil
 }
@@ -168,7 +169,7 @@ func (b *builder) hosts(play map[string]schema.Value) map[string]PlannedHost {
 		raw := map[string]schema.Value{}
 		for v, declared := range b.playbook.Vars {
 			b.varNames[v] = true
-			if declared.HasDefault() {
+			if declared.HasDefault() && (!h.openEnded || !declared.Bare()) { // which may be a secret of any type
 				raw[v] = declared.Default
 			}
 		}
@@ -182,7 +183,7 @@ func (b *builder) hosts(play map[string]schema.Value) map[string]PlannedHost {
 		host := h.hostValues()
 		delete(host, "vars")
 		v := &variables{raw: raw, declared: b.playbook.Vars, readVars: b.readVars, host: host, run: b.Run.values(), values: map[string]any{}, invalid: map[string]bool{},
-			secret: b.secret, openEnded: h.openEnded, unknown: b.unknown, budget: b.budget, d: &b.d}
+			secret: b.secret, openEnded: h.openEnded, unknown: b.unknown, budget: b.budget, d: &b.d, warn: b.warn}
 		v.resolveAll()
 		h.Vars, h.invalid = v.values, v.invalid
 		h.signature = language.Signature(h.Vars)
@@ -356,7 +357,7 @@ func (b *builder) steps(steps []schema.Step, in PlannedPlay) []PlannedStep {
 		p := PlannedStep{
 			ID: s.ID.Value, Name: s.Name, Action: s.Action.Value, Off: s.Off, Timeout: s.Timeout.Std(), Once: s.Once, Warns: s.OnError == "warn",
 			spec: spec, pos: s.ID.Pos, hosts: map[string]*boundStep{}, Retry: schema.Retry{Attempts: 1, Backoff: 1},
-			args: withDefaults(s, spec), documentID: s.ID.Value, workspace: s.ID.Value,
+			args: withDefaults(b.withoutFormer(s), spec), documentID: s.ID.Value, workspace: s.ID.Value,
 		}
 		if s.Each != nil {
 			p.items = map[string][]*PlannedStep{}

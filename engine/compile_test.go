@@ -180,7 +180,7 @@ func TestMisspelledVariables(t *testing.T) {
 	c := compiler(t, "vars: {renew_before: 30d}\n"+one("  - {id: a, action: look, with: {before: '${vars.renew_before}'}}\n"))
 	c.Overlays = append(c.Overlays, overlay(t, "vars: {renew_befor: 60d, region: x}"))
 	_, err := c.Compile()
-	require.Equal(t, []string{`site.yaml:3:21 variable "renew_befor" is not used; did you mean "renew_before"?`, `site.yaml:3:34 variable "region" is not used`}, complaints(t, err))
+	require.Equal(t, []string{`site.yaml:3:21 variable "renew_befor" is not used; did you mean "renew_before"?`, `site.yaml:3:34 variable "region" is not used; remove it`}, complaints(t, err))
 
 	c = compiler(t, "vars: {renew_before: 30d}\n"+one("  - {id: a, action: look, when: vars.renew_befor == '60d'}\n"))
 	c.Overlays = append(c.Overlays, overlay(t, "vars: {renew_befor: 60d}"))

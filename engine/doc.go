@@ -59,7 +59,8 @@
 //
 // A step has a status on every host, and outputs only where it ran. A missing output
 // is nil, and an expression that needs it fails with an explanation (X ?? Y gives Y
-// instead). An overlay cannot disable a step whose outputs are used by others. A
+// instead), unless the step was skipped: then it gets empty outputs. An overlay
+// cannot disable a step whose outputs are used by others. A
 // failed step keeps the status failed after it is reverted, so that steps in finally
 // can test for it.
 //

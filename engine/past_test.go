@@ -189,12 +189,12 @@ func TestFinallySeesWhatFailed(t *testing.T) {
 func TestWhatDidNotRunIsNotZero(t *testing.T) {
 	const skipped = "  - {id: x, action: look, when: 'false'}\n"
 	w := newWorld()
-	rep := w.run(t, one(skipped+"  - {id: y, action: put, when: steps.x.count == 0, with: {key: a}}\n"))
-	require.ErrorContains(t, rep.Err, "step x has no outputs on m1: its status is skipped")
+	rep := w.run(t, one(skipped+"  - {id: y, action: put, when: hosts.m3.steps.x.count == 0, with: {key: a}}\n"))
+	require.ErrorContains(t, rep.Err, "step x has no outputs on m3: its status is not-run")
 	require.Empty(t, w.did())
 
-	rep = w.run(t, one(skipped+"  - {id: y, action: put, with: {key: a, value: '${steps.x.have}'}}\n"))
-	require.ErrorContains(t, rep.Err, "step x has no outputs on m1: its status is skipped")
+	rep = w.run(t, one(skipped+"  - {id: y, action: put, with: {key: a, value: '${hosts.m3.steps.x.have}'}}\n"))
+	require.ErrorContains(t, rep.Err, "step x has no outputs on m3: its status is not-run")
 
 	w = newWorld()
 	rep = w.run(t, one(skipped+"  - {id: y, action: put, with: {key: a, value: \"${steps.x.have ?? steps.x.status}\"}}\n"))

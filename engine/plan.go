@@ -34,6 +34,7 @@ type Plan struct {
 	Hosts         map[string]PlannedHost // every host of the inventory
 	Documents     map[string]string      // name to SHA-256 of each document
 	Unused        []string               // what this playbook does not use, with its place: values in the inventory, and optional changes of overlays
+	Warnings      []string               // the former names that the documents use, with their places
 	AssumedSecret []string               // variables that are assumed to be in the inventory's secrets, which are not open
 
 	registry Registry

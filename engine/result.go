@@ -155,7 +155,7 @@ func (s *stepRun) explainMissing(e *language.Expression, err error) error {
 		switch _, logged := r.outputs.(map[string]any); {
 		case logged:
 			return fmt.Errorf("%w; the log of the run being resumed does not contain all outputs of step %s on %s, because they may be secret; start a new run instead", err, n.Step, host)
-		case r.outputs == nil && r.status != StatusOK && r.status != StatusChanged:
+		case r.outputs == nil && r.status != StatusOK && r.status != StatusChanged && r.status != StatusSkipped:
 			return fmt.Errorf("%w; step %s has no outputs on %s: its status is %s (use X ?? Y to get Y if X is missing)", err, n.Step, host, r.status)
 		}
 	}
@@ -190,7 +190,7 @@ func (s *stepRun) values(exprs ...*language.Expression) map[string]any {
 	run["failed"] = s.anyFailed
 	return map[string]any{
 		"vars": host.Vars, "host": host.hostValues(), "run": run, "hosts": hosts, language.HostList: list,
-		"steps": steps, language.Item: s.step.bound(s.h.name).item,
+		"steps": steps, language.Fallback: s.emptySkipped, language.Item: s.step.bound(s.h.name).item,
 	}
 }
 

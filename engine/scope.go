@@ -41,7 +41,7 @@ func (b *builder) newScope(h PlannedHost) language.Scope {
 	for _, s := range b.playbook.Steps() {
 		steps[s.ID.Value] = true
 	}
-	in := language.Scope{Statuses: Statuses, AllSteps: steps, Signature: h.signature, AnyHostVars: b.varNames, Budget: b.budget, Secret: b.secret, OpenEnded: h.openEnded, ReadVars: b.readVars, OtherPlays: b.playVars, Types: types.Map{
+	in := language.Scope{Statuses: Statuses, AllSteps: steps, Signature: h.signature, AnyHostVars: b.varNames, Budget: b.budget, Secret: b.secret, OpenEnded: h.openEnded, ReadVars: b.readVars, OtherPlays: b.playVars, Playbook: b.plan.Name, Warn: b.warn, Types: types.Map{
 		"vars": h.varTypes(), "host": h.hostTypes(),
 		"steps": b.previous, "hosts": b.hostTypes, "run": runTypes,
 	}}

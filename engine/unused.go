@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,18 +36,19 @@ func (b *builder) checkUnused() {
 	declared := slices.Sorted(maps.Keys(b.Playbook.Vars))
 	used := func(name string) bool { return slices.Contains(declared, name) || read[name] }
 	elsewhere := func(name string) bool { return b.Declared != nil && b.Declared(name) }
+	advice := func(name string) string { return cmp.Or(schema.Suggest(name, declared), "; remove it") }
 	checked := map[*schema.Source]bool{} // documents other than the inventory's
 	for _, name := range slices.Sorted(maps.Keys(b.Set)) {
 		checked[b.Set[name].Source] = true
-		if !secret[name] && !used(name) {
-			b.d.Add(b.Set[name].Pos(), "no variable %q in playbook %q%s", name, b.playbook.Name.Value, schema.Suggest(name, declared))
+		if !secret[name] && !used(name) && !b.formerVariable(name, b.Set[name]) {
+			b.d.Add(b.Set[name].Pos(), "no variable %q in playbook %q%s", name, b.playbook.Name.Value, advice(name))
 		}
 	}
 	for _, o := range b.Overlays {
 		checked[o.Source] = !partly[o.Source]
 		for _, name := range slices.Sorted(maps.Keys(o.Vars)) {
-			if !partly[o.Source] && !used(name) && !elsewhere(name) {
-				b.d.Add(o.Vars[name].Pos(), "variable %q is not used%s", name, schema.Suggest(name, declared))
+			if !partly[o.Source] && !used(name) && !elsewhere(name) && !b.formerVariable(name, o.Vars[name]) {
+				b.d.Add(o.Vars[name].Pos(), "variable %q is not used%s", name, advice(name))
 			}
 		}
 	}
@@ -60,7 +62,7 @@ func (b *builder) checkUnused() {
 			if other := b.reader(name); other != "" {
 				b.d.Add(play.Vars[name].Pos(), "variable %q is not used in play %q, only in play %q", name, play.Name.Value, other)
 			} else if !used(name) {
-				b.d.Add(play.Vars[name].Pos(), "variable %q is not used%s", name, schema.Suggest(name, declared))
+				b.d.Add(play.Vars[name].Pos(), "variable %q is not used%s", name, advice(name))
 			}
 		}
 	}

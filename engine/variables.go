@@ -29,6 +29,7 @@ type variables struct {
 	unknown   map[string]bool // the names of those that are used
 	budget    *language.Budget
 	d         *schema.Diagnostics
+	warn      func(text string)
 }
 
 // resolveAll evaluates all variables. Errors are added to d.
@@ -114,7 +115,7 @@ func (v *variables) eval(code string, at language.Places) (any, bool) {
 	e := language.Compile(code, at, language.Scope{Types: types.Map{
 		"vars": known, "host": language.TypesOfValues(v.host), "run": runTypes,
 		"steps": types.Any, "hosts": types.Any,
-	}, OpenEnded: v.openEnded, ReadVars: v.readVars, Budget: v.budget}, v.d)
+	}, OpenEnded: v.openEnded, ReadVars: v.readVars, Budget: v.budget, Warn: v.warn}, v.d)
 	if e == nil {
 		return nil, false
 	}

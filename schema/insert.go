@@ -53,6 +53,9 @@ type inserter struct {
 
 func (p *inserter) insert(in Insertion) {
 	p.checkNew(in)
+	if in.Plays == nil {
+		in.Before, in.After = p.presentID(in.Before), p.presentID(in.After)
+	}
 	switch anchor := cmp.Or(in.Before, in.After, in.Finally); {
 	case in.Finally != nil:
 		if play := p.findPlay(*anchor, in.Optional, p.d); play != nil {

@@ -136,7 +136,7 @@ func (p *Playbook) With(o *Overlay) (*Playbook, error) {
 		}
 	}
 	for _, patch := range o.Steps {
-		if s := out.find(patch.ID, patch.Optional, &d); s != nil {
+		if s := out.find(*out.presentID(&patch.ID), patch.Optional, &d); s != nil {
 			s.patch(patch, &d)
 		}
 	}

@@ -17,6 +17,7 @@ type Playbook struct {
 	Plays       []Play              `yaml:"plays" required:"true" doc:"the plays, in the order in which they run"`
 
 	NotApplied []*Diagnostic // optional changes of overlays for steps and plays that it does not have
+	Warnings   []string      // former ids of steps that overlays use
 	Source     *Source
 }
 

@@ -21,16 +21,35 @@ type Variable struct {
 
 func (o *Variable) unmarshal(d *Decoder, v Value) {
 	o.Declared = v.Pos()
-	if v.Node.Kind == yaml.MappingNode {
-		known := func(f Field) bool { _, ok := v.lookup(f.Name); return ok }
-		if fields := Fields(reflect.TypeFor[Variable]()); len(v.Node.Content) > 0 && !slices.ContainsFunc(fields, known) {
-			d.Add(v.Pos(), "a mapping here declares the variable; write its value as {default: {...}}")
-			return
-		}
+	if isDeclaration(v) {
 		d.structure(v, reflect.ValueOf(o).Elem())
 		return
 	}
 	o.Default.unmarshal(d, v)
+}
+
+// isDeclaration reports whether a value is a mapping with keys of a Variable, and no others except
+// misspellings of these.
+func isDeclaration(v Value) bool {
+	var keys []string
+	for _, f := range Fields(reflect.TypeFor[Variable]()) {
+		keys = append(keys, f.Name)
+	}
+	known := false
+	for i := 0; v.Node.Kind == yaml.MappingNode && i < len(v.Node.Content); i += 2 {
+		given := v.Node.Content[i].Value
+		if !slices.ContainsFunc(keys, func(key string) bool { return len(given) <= len(key)+1 && distance(given, key) <= 1 }) {
+			return false
+		}
+		known = known || slices.Contains(keys, given)
+	}
+	return known
+}
+
+// Bare reports whether the variable is written as {}. That is an empty mapping, and also a declaration
+// that allows any type.
+func (o Variable) Bare() bool {
+	return o.HasDefault() && o.Default.Node.Kind == yaml.MappingNode && len(o.Default.Node.Content) == 0 && o.Default.Pos() == o.Declared
 }
 
 // HasDefault reports whether the variable has a default value.
@@ -39,7 +58,7 @@ func (o Variable) HasDefault() bool { return o.Default.Node != nil }
 // Kind returns the type that values must have: the declared one, otherwise that of the
 // default, and "" if any type is allowed.
 func (o Variable) Kind() string {
-	if o.Type != "" || !o.HasDefault() || strings.Contains(o.Default.Node.Value, "${") {
+	if o.Type != "" || !o.HasDefault() || o.Bare() || strings.Contains(o.Default.Node.Value, "${") {
 		return o.Type
 	}
 	switch o.Default.Plain().(type) {

@@ -44,6 +44,9 @@ type Scope struct {
 	AnyHostVars map[string]bool // variables that some host has
 
 	OtherPlays map[string]string // variables that only the steps of some play have, and its name
+
+	Playbook string            // its name, by which former names are known
+	Warn     func(text string) // is told of former names; if nil, they are not accepted
 }
 
 // markRead records that a variable is read.
@@ -106,6 +109,12 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 		ast.Walk(&tree.Node, stepRenamer(src.StepIDs))
 		options = append(slices.Clone(options), expr.Patch(stepRenamer(src.StepIDs)))
 	}
+	if before := in; in.Warn != nil {
+		ast.Walk(&tree.Node, formerNames{&in, tree.Node, func(f schema.Former, n ast.Node) {
+			in.Warn(f.Warning(at(byteIndex(text, n.Location().From))))
+			options = append(slices.Clone(options), expr.Patch(formerNames{in: &before, tree: tree.Node}))
+		}})
+	}
 	names := &nameChecker{Scope: in, text: text, at: at, d: d, elements: elements{}, e: &Expression{Text: text, Pos: at(0), roots: map[string]bool{}, Members: map[string]bool{}}}
 	ast.Walk(&tree.Node, &names.optional)
 	ast.Walk(&tree.Node, names.elements)
@@ -144,9 +153,16 @@ func duration(params ...any) (any, error) {
 	return d.Std(), err
 }
 
+// Fallback is the key of a function in an environment. It makes another environment of it, for
+// expressions that have no value in this one. Documents cannot use this name.
+const Fallback = "fallback environment"
+
 // Eval evaluates the expression in env. Errors begin with its position and text.
 func (e *Expression) Eval(env map[string]any) (any, error) {
 	v, err := expr.Run(e.program, env)
+	if other, ok := env[Fallback].(func(map[string]any) map[string]any); ok && (err != nil || v == nil && len(e.Requires) > 0) {
+		v, err = expr.Run(e.program, other(env))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %q: %s", e.Pos, e.Text, Reason(err))
 	}
