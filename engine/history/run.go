@@ -114,6 +114,7 @@ func CheckLocation(log, run string) error {
 
 // replay calls add for every event in the log.
 func (r *Run) replay(add func(engine.Event)) error {
+	add = upgraded(add)
 	err := audit.Read(r.Log, func(record audit.Record) error {
 		add(record.Event)
 		return nil

@@ -3,6 +3,7 @@ package launch
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"os/user"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"certbook/actions"
 	"certbook/engine"
+	"certbook/schema/display"
 
 	"golang.org/x/crypto/ssh"
 )
@@ -60,6 +62,11 @@ func (j *Job) compile(id string, plan bool) (*engine.Plan, error) {
 	compiled, err := j.docs.compile(j.actions(), id, plan)
 	if err != nil {
 		return nil, err
+	}
+	for _, text := range compiled.Warnings {
+		if _, again := j.cluster.noticed.LoadOrStore(text, true); !again {
+			fmt.Fprintf(j.cluster.opt.Notices, "warning: %s\n", display.Line(text))
+		}
 	}
 	return compiled.Remaining(j.done), nil
 }

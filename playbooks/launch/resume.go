@@ -23,14 +23,7 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan, err := j.Compile()
-	if err != nil {
-		return nil, err
-	}
-	if run.Origin.Version != o.Version {
-		fmt.Fprintf(o.Notices, "warning: run %s was started by certbook %s, but this is %s, where steps may differ\n", display.Line(run.ID), display.Line(run.Origin.Version), o.Version)
-	}
-	if err := run.CheckDocuments(plan.Documents, RunDirFlag(o.RunDir)); err != nil {
+	if err := j.useDocumentsOf(run); err != nil {
 		return nil, err
 	}
 	fmt.Fprintf(o.Notices, "resuming run %s of %s: %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook), display.Line(run.Ended()))

@@ -41,6 +41,7 @@ func (j *Job) Run(ctx context.Context, ctl Control) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	j.keepPlaybook(plan.Run.ID)
 	if j.key != nil {
 		log.SignWith(j.key)
 	}

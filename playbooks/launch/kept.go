@@ -1,0 +1,53 @@
+package launch
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+
+	"certbook/engine/history"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// shipped reports whether the playbook is part of the program.
+func (l *loaded) shipped() bool { return strings.HasPrefix(l.playbook.Source.Name, "<") }
+
+// keepPlaybook stores a shipped playbook beside the log of a run.
+func (j *Job) keepPlaybook(run string) {
+	if !j.docs.shipped() {
+		return
+	}
+	if err := j.cluster.runs().KeepPlaybook(run, j.docs.playbook.Source); err != nil {
+		fmt.Fprintf(j.cluster.opt.Notices, "warning: cannot keep the playbook of this run: %s\n", display.Line(err.Error()))
+	}
+}
+
+// useDocumentsOf makes sure that the job has the documents of an earlier run. Users can restore their own,
+// but not a shipped playbook that an upgrade has changed: that is the one which the run has kept, or else
+// the present one, whose plays and steps have the same names.
+func (j *Job) useDocumentsOf(run *history.Run) error {
+	o, present := j.cluster.opt, j.docs.playbook.Source
+	then, known := run.Origin.Documents[present.Name]
+	upgraded := j.docs.shipped() && known && then != present.SHA256()
+	if upgraded {
+		kept, err := run.KeptPlaybook(present.Name)
+		if err != nil {
+			return err
+		}
+		if kept == nil {
+			fmt.Fprintf(o.Notices, "warning: certbook %s has not kept the playbook of run %s; it is resumed with that of %s, where steps may differ\n", display.Line(run.Origin.Version), display.Line(run.ID), o.Version)
+		} else if j.docs.playbook, err = schema.ParsePlaybook(kept); err != nil {
+			return err
+		}
+	}
+	plan, err := j.Compile()
+	if err != nil {
+		return err
+	}
+	documents := maps.Clone(plan.Documents)
+	if upgraded {
+		documents[present.Name] = then
+	}
+	return run.CheckDocuments(documents, RunDirFlag(o.RunDir))
+}
