@@ -34,6 +34,7 @@ type Cluster struct {
 	Next []string `json:"next,omitempty" examples:"[[fix the problem and try again]]" doc:"what to do about the last run"`
 
 	Unchecked []string `json:"unchecked,omitempty" examples:"[[m2]]" doc:"hosts whose files a run has changed without checking the certificates afterwards"`
+	FromLogs  bool     `json:"from_logs,omitempty" doc:"no check was stored: hosts has only the certificates that runs have replaced"`
 
 	partial bool     // it is about some of the hosts only
 	changed []string // hosts whose certificates the run may have replaced after it checked them

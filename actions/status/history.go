@@ -28,6 +28,7 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 		if i < 0 {
 			i = len(list)
 			list = append(list, Cluster{Given: in.Cluster, Inventory: in.Inventory, Root: in.Root, Machine: r.Origin.Machine, Checked: lastSign(r), Outcome: r.Outcome})
+			list[i].addLogged(runs)
 		}
 		list[i].addRun(r, flags)
 		if list[i].Outcome == "" {

@@ -88,6 +88,9 @@ func (c Cluster) text(w io.Writer, now time.Time, width int) {
 	if len(c.Unchecked) > 0 {
 		line("certificates", "unknown on %s since a run changed them", display.Names(c.Unchecked, most))
 	}
+	if c.FromLogs {
+		line("certificates", "only those that runs have replaced are known; 'certbook check' shows all")
+	}
 	if end := c.firstEnd(); !end.IsZero() {
 		line("first expiry", "%s", display.Until(end, now))
 	}
