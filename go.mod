@@ -12,12 +12,13 @@ require (
 	github.com/hashicorp/go-multierror v1.1.1 // all mistakes at once; one of the libraries that this project is built on
 	github.com/hiddeco/sshsig v0.2.0 // signatures that ssh-keygen -Y verifies; small, needs only x/crypto
 	github.com/rogpeppe/go-internal v1.16.0 // diff, as Go's own tools have it; testscript: the command line as a user types it
+	github.com/smallstep/pkcs7 v0.2.3 // certificates that a CA returns as PKCS#7; the maintained fork of Mozilla's
 	github.com/spf13/cobra v1.10.2 // the command line, as kubectl and kubeadm have it
 	github.com/spf13/pflag v1.0.9 // cobra's flags
 	github.com/standard-webhooks/standard-webhooks/libraries v1.3.0 // signed webhooks; by the authors of that standard, needs nothing else
 	golang.org/x/crypto v0.58.0 // ssh
 	golang.org/x/term v0.47.0 // is this a terminal; read a passphrase
-	golang.org/x/text v0.43.0 // which characters take two columns on a terminal
+	golang.org/x/text v0.43.0 // which characters take two columns on a terminal; UTF-16
 	gopkg.in/yaml.v3 v3.0.1 // documents with the place of every value
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/controller"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/actions/renew"
 	"certbook/actions/replaced"
@@ -24,7 +24,8 @@ type InstallCerts struct {
 	Force  bool            `yaml:"force" doc:"also replace certificates that are not due"`
 	Dir    string          `yaml:"dir" default:"/var/lib/certbook/requests" doc:"the directory on the host with the keys; the same as for request-certs"`
 
-	targets   []kube.Found // the certificates to replace, as Check found them
+	targets   []kube.Found      // the certificates to replace, as Check found them
+	signed    map[string]answer // the new certificate of each, as judge accepted it
 	replaced  replaced.Stash
 	applied   bool
 	workspace engine.Workspace
@@ -43,8 +44,11 @@ func InstallCertsSpec() engine.Spec {
 		Verb:    "install",
 		Object:  "certificate",
 		Summary: "install certificates that were signed elsewhere",
-		Doc: `Uses NAME.crt from the controller and the key that request-certs has created on
-the host. Every certificate is checked before anything is replaced: it must have a
+		Doc: `Takes the certificate that fits the key which request-certs has created on the
+host. Its file in from can have any name, and be PEM, DER, base64 or PKCS#7, with
+a chain in any order. Files that fit no request are named if one is unsigned.
+
+Every certificate is checked before anything is replaced: it must have a
 new serial number, a later expiry, the same subject, names, usages and key type as
 the old one, match the new key on this host, and be signed by the CA on disk. If
 any check fails, it is reported and nothing is installed.
@@ -83,7 +87,7 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 		_, notAfter := t.Validity()
 		state := t.State(now, a.Before.Std())
 		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), Why: state.Why(a.Before.Std()), Cost: node.KeepsAPI(100 * time.Millisecond),
-			From: fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), To: "as in " + controller.Exchange(a.From).File(t.Name, ".crt")})
+			From: fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), To: "as in " + a.signed[t.Name].path})
 	}
 	return res, nil
 }
@@ -102,23 +106,35 @@ func (a *InstallCerts) judge(ctx context.Context, p engine.Probe) error {
 		return err
 	}
 	found := kube.Inventory(layout, nil)
+	returned, err := readAnswers(a.From)
+	if err != nil {
+		return err
+	}
+	a.signed = map[string]answer{}
 	var problems, absent []string
 	for _, t := range a.targets {
-		chain, err := signed(a.From, t.Name)
+		signed, err := returned.to(t.Name, have.public[t.Name])
 		switch {
 		case err != nil:
 			problems = append(problems, fmt.Sprintf("%s: %v", t.Name, err))
 			continue
-		case len(chain) == 0:
+		case len(signed) == 0:
 			absent = append(absent, t.Name+".crt")
 			continue
 		}
-		findings := kube.Judge(t.Leaf(), chain[0], kube.ChainOf(found, t.CA), have.public[t.Name], now)
-		if kube.HasFatal(findings) {
-			problems = append(problems, fmt.Sprintf("%s: %s", controller.Exchange(a.From).File(t.Name, ".crt"), kube.Explain(findings)))
+		var wrong []string // a CA may have been asked again after a wrong certificate
+		for _, s := range signed {
+			findings := kube.Judge(t.Leaf(), s.certs[0], kube.ChainOf(found, t.CA), have.public[t.Name], now)
+			if !kube.HasFatal(findings) {
+				a.signed[t.Name], wrong = s, nil
+				break
+			}
+			wrong = append(wrong, fmt.Sprintf("%s: %s", s.path, kube.Explain(findings)))
 		}
+		problems = append(problems, wrong...)
 	}
 	if len(absent) > 0 {
+		problems = append(problems, returned.unused(nil)...)
 		problems = append(problems, fmt.Sprintf("not signed yet: %s; sign the requests in %s, save the certificates next to them, and run again", strings.Join(absent, ", "), a.From))
 	}
 	if len(problems) > 0 {
@@ -135,10 +151,7 @@ func (a *InstallCerts) Apply(ctx context.Context, h engine.Host) error {
 	}
 	var files []engine.Copy
 	for _, t := range a.targets {
-		data, err := controller.Exchange(a.From).Read(t.Name, ".crt")
-		if err != nil {
-			return err
-		}
+		data := certificate.EncodeChain(a.signed[t.Name].certs)
 		wait := path.Join(a.Dir, t.Name)
 		if err := h.WriteFile(ctx, wait+".crt", data, engine.FileOptions{Mode: 0o600}); err != nil {
 			return fmt.Errorf("%s: %w", t.Name, err)

@@ -78,6 +78,12 @@ func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	}
 	out := Requests{To: a.To}
 	res := engine.Result{}
+	var returned answers
+	if len(targets) > 0 {
+		if returned, err = readAnswers(a.To); err != nil {
+			return res, err
+		}
+	}
 	for _, t := range targets {
 		problem := have.problem(t)
 		if problem == "" {
@@ -100,13 +106,16 @@ func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 		}
 		out.Requested = append(out.Requested, t.Name)
 		res.Done = append(res.Done, engine.Change{Subject: t.Name, To: "requested: " + controller.Exchange(a.To).File(t.Name, ".csr")})
-		chain, err := signed(a.To, t.Name)
+		signed, err := returned.to(t.Name, have.public[t.Name])
 		if err != nil {
 			return res, err
 		}
-		if len(chain) == 0 || !bytes.Equal(chain[0].RawSubjectPublicKeyInfo, have.public[t.Name]) {
+		if len(signed) == 0 {
 			out.Unsigned = append(out.Unsigned, t.Name)
 		}
+	}
+	if len(out.Unsigned) > 0 {
+		res.Warnings = returned.unused(targets)
 	}
 	res.Outputs = out
 	return res, nil

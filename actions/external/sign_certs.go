@@ -159,8 +159,12 @@ func (w *waiting) judge(ca []*x509.Certificate) (isSigned bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	chain, err := signed(string(w.dir), w.name)
-	return len(chain) > 0 && bytes.Equal(chain[0].RawSubjectPublicKeyInfo, req.RawSubjectPublicKeyInfo), err
+	returned, err := readAnswers(string(w.dir))
+	if err != nil {
+		return false, err
+	}
+	signed, err := returned.to(w.name, req.RawSubjectPublicKeyInfo)
+	return len(signed) > 0, err
 }
 
 // Check implements engine.Action.
@@ -246,18 +250,5 @@ func (a *SignCerts) sign(ctx context.Context, h engine.Host, ca kube.Found, w wa
 	if err := kube.SameRequest(req, chain[0]); err != nil {
 		return fmt.Errorf("openssl's certificate: %w", err)
 	}
-	return w.dir.Write(w.name, ".crt", out.Stdout)
-}
-
-// signed returns the certificate for a request, or nil if there is none.
-func signed(dir, name string) ([]*x509.Certificate, error) {
-	data, err := controller.Exchange(dir).Read(name, ".crt")
-	if err != nil || data == nil {
-		return nil, err
-	}
-	chain, err := certificate.ParseChain(data)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", controller.Exchange(dir).File(name, ".crt"), err)
-	}
-	return chain, nil
+	return w.dir.Write(w.name, ".crt", certificate.EncodeChain(chain))
 }
