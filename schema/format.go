@@ -17,13 +17,14 @@ import (
 //   - Comments move with the lines that they belong to. Those after a value keep their column
 //     if there is room, so that they stay aligned.
 //
-// It returns the errors of [Parse] if the document is not valid.
+// The encoding and the line ends stay. It returns the errors of [Parse] if the document is not valid.
 //
 // This is our own code because the formatters that build on an encoder do more than that:
 // google/yamlfmt 0.21 changes {m1: } to {m1: ""}, which is another value, moves comments to
 // another level, and joins the lines of a long expression.
 func Format(src *Source) ([]byte, error) {
 	var d Diagnostics
+	src = new(*src) // the caller compares the result with the data as it was saved
 	before, ok := Parse(src, &d)
 	if !ok {
 		return nil, d.Err()
@@ -43,7 +44,7 @@ func Format(src *Source) ([]byte, error) {
 		d.Add(before.Pos(), "fmt would change what this document means, so it did not format it; please report this error")
 		return nil, d.Err()
 	}
-	return out.Data, nil
+	return src.form.encode(out.Data)
 }
 
 // same reports whether two nodes have the same value, written in the same style.

@@ -113,7 +113,7 @@ func FuzzTextFile(f *testing.F) {
 			return
 		}
 		text := p.Steps()[0].With["text"]
-		if text.Node.Value != string(data) {
+		if text.Node.Value != string(schema.PlainText(data)) {
 			t.Fatalf("%q is not %q", text.Node.Value, data)
 		}
 		for n := range len(data) {

@@ -120,7 +120,7 @@ func Parse(src *Source, d *Diagnostics) (Value, bool) {
 
 // parseSteps is Parse for documents with steps.
 func parseSteps(src *Source, d *Diagnostics) (Value, bool) {
-	if len(src.Data) <= MaxDocument && countValues(src.Data) > maxStepValues {
+	if src.decode(); len(src.Data) <= MaxDocument && countValues(src.Data) > maxStepValues {
 		d.Add(Pos{Source: src, Line: 1, Column: 1}, "the document has more than %d values, the limit for playbooks and overlays", maxStepValues)
 		return Value{}, false
 	}
@@ -136,6 +136,7 @@ func Documents(src *Source, limit int, d *Diagnostics) ([]Value, bool) {
 	}
 	dec := yaml.NewDecoder(bytes.NewReader(src.Data))
 	var list []Value
+	pasted := bytes.ContainsFunc(src.Data, isFalseSpace)
 	for len(list) < limit {
 		var doc yaml.Node
 		if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
@@ -144,13 +145,17 @@ func Documents(src *Source, limit int, d *Diagnostics) ([]Value, bool) {
 			syntaxError(src, err, d)
 			return nil, false
 		}
+		if pasted && !mendSpaces(Value{Node: &doc, Source: src}, nil, d) {
+			return nil, false
+		}
 		list = append(list, Value{Node: &doc, Source: src})
 	}
 	return list, true
 }
 
-// checkEncoding rejects data that is not text as editors on Linux write it.
+// checkEncoding decodes the data of src, and rejects it if it is not text.
 func checkEncoding(src *Source, d *Diagnostics) bool {
+	src.decode()
 	data := src.Data
 	start := Pos{Source: src, Line: 1, Column: 1}
 	switch {
@@ -160,12 +165,10 @@ func checkEncoding(src *Source, d *Diagnostics) bool {
 		d.Add(start, "the document has %d bytes; the limit is %d", len(data), MaxDocument)
 	case countValues(data) > MaxValues:
 		d.Add(start, "the document has more than %d values", MaxValues)
-	case bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")):
-		d.Add(start, "the file is UTF-16; save it as UTF-8")
-	case bytes.HasPrefix(data, []byte("\xef\xbb\xbf")):
-		d.Add(start, "the file begins with a byte order mark; save it as UTF-8 without one")
+	case utf16Of(data) != nil:
+		d.Add(start, "the file begins as UTF-16, but is cut off or continues in another encoding; save it as UTF-8")
 	case bytes.IndexByte(data, '\r') >= 0:
-		d.Add(src.pos(bytes.IndexByte(data, '\r')), "this line ends with a carriage return; save the file with Unix line endings (sed -i 's/\\r$//' FILE)")
+		d.Add(src.pos(bytes.IndexByte(data, '\r')), "there is a carriage return inside this line; delete it")
 	case !utf8.Valid(data):
 		for i := 0; i < len(data); {
 			r, n := utf8.DecodeRune(data[i:])
@@ -202,6 +205,9 @@ var yamlLine = regexp.MustCompile(`^yaml: (?:line \d+: )*`)
 // its message is often the one before. The position is therefore the end of the
 // shortest prefix of the document that produces the same message.
 func syntaxError(src *Source, err error, d *Diagnostics) {
+	if blameSpaces(src, d) {
+		return
+	}
 	message := err.Error()
 	n := sort.Search(len(src.Data), func(n int) bool {
 		failed := readAll(src.Data[:n])
@@ -220,6 +226,10 @@ func syntaxError(src *Source, err error, d *Diagnostics) {
 	}
 	if src.Secret {
 		d.Add(p, "not valid YAML from here on; put text with special characters in single quotes, and double any single quote in it")
+		return
+	}
+	if strings.Contains(message, "escape") || strings.Contains(message, "hexdecimal") {
+		d.Add(p, "in double quotes, a backslash begins an escape such as \\n; %s", backslashes)
 		return
 	}
 	d.Add(p, "not valid YAML: %s", strings.TrimPrefix(message, yamlLine.FindString(message)))

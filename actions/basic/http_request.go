@@ -143,7 +143,7 @@ func (a *HTTPRequest) roots() (*x509.CertPool, error) {
 		return nil, fmt.Errorf("ca: %w", err)
 	}
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(data) {
+	if !roots.AppendCertsFromPEM(schema.PlainText(data)) {
 		return nil, fmt.Errorf("ca: on the controller: %s has no certificate in PEM", a.CA)
 	}
 	return roots, nil

@@ -104,7 +104,7 @@ func documentsIn(name string) ([]string, error) {
 			return nil
 		}
 		src, err := schema.ReadSource(path)
-		if err == nil && ours(src.Data) {
+		if err == nil && ours(schema.PlainText(src.Data)) {
 			files = append(files, path)
 		}
 		return err

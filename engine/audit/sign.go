@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"certbook/engine/system"
+	"certbook/schema"
 
 	"github.com/hiddeco/sshsig"
 	"golang.org/x/crypto/ssh"
@@ -52,7 +53,7 @@ func ReadKey(file string, passphrase func() (string, error)) (ssh.Signer, error)
 	return key, nil
 }
 
-// ReadPrivate reads up to 1 MiB of a file that only its owner may access. It returns an
+// ReadPrivate reads up to 1 MiB of a text file that only its owner may access. It returns an
 // error if others have any permission.
 func ReadPrivate(file string) ([]byte, error) {
 	f, err := os.Open(file)
@@ -68,5 +69,6 @@ func ReadPrivate(file string) ([]byte, error) {
 	if _, _, ok := system.Owner(info); ok && mode&0o077 != 0 {
 		return nil, fmt.Errorf("%s: other users have access to it (mode %04o); run chmod 600", file, mode)
 	}
-	return io.ReadAll(io.LimitReader(f, 1<<20))
+	data, err := io.ReadAll(io.LimitReader(f, 1<<20))
+	return schema.PlainText(data), err
 }

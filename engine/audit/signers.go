@@ -10,6 +10,8 @@ import (
 
 	"github.com/hiddeco/sshsig"
 	"golang.org/x/crypto/ssh"
+
+	"certbook/schema"
 )
 
 // Signers are the keys whose signatures are accepted, as in OpenSSH's allowed_signers
@@ -35,7 +37,7 @@ func ReadSigners(file string) (*Signers, error) {
 	}
 	s := &Signers{file: file}
 	n := 0
-	for line := range strings.Lines(string(data)) {
+	for line := range strings.Lines(string(schema.PlainText(data))) {
 		n++
 		line = strings.TrimSpace(line)
 		if line == "" || strings.HasPrefix(line, "#") {

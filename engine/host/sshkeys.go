@@ -18,6 +18,7 @@ import (
 
 	"certbook/engine/host/openssh"
 	"certbook/engine/system"
+	"certbook/schema"
 )
 
 // keyring contains the keys that are offered to a hop, in the order of OpenSSH's
@@ -244,7 +245,8 @@ func readSmall(name string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, 1<<20))
+	data, err := io.ReadAll(io.LimitReader(f, 1<<20))
+	return schema.PlainText(data), err
 }
 
 func unlock(ctx context.Context, name string, data []byte, opt SSHOptions, untimed func(func())) (ssh.Signer, error) {

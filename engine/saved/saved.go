@@ -17,6 +17,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -56,6 +57,7 @@ func Read(file string) (*Plan, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	data = schema.PlainText(data)
 	plan, err := Parse(data)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", file, err)

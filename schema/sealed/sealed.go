@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/schema"
+
 	"filippo.io/age"
 	"filippo.io/age/agessh"
 	"filippo.io/age/armor"
@@ -21,11 +23,11 @@ const ageHeader = "age-encryption.org/"
 
 // Is reports whether data is encrypted with age, armored or not.
 func Is(data []byte) bool {
-	return bytes.HasPrefix(data, []byte(ageHeader)) || isArmored(data)
+	return bytes.HasPrefix(schema.PlainText(data), []byte(ageHeader)) || isArmored(data)
 }
 
 func isArmored(data []byte) bool {
-	return bytes.HasPrefix(bytes.TrimSpace(data), []byte(armor.Header))
+	return bytes.HasPrefix(bytes.TrimSpace(schema.PlainText(data)), []byte(armor.Header))
 }
 
 // Ask asks for a passphrase. It returns noTerminal if nobody can answer.
@@ -61,7 +63,9 @@ func Open(name string, data []byte, files []string, ask Ask) ([]byte, error) {
 func decrypt(data []byte, identities []age.Identity) ([]byte, error) {
 	var in io.Reader = bytes.NewReader(data)
 	if isArmored(data) {
-		in = armor.NewReader(in)
+		in = armor.NewReader(bytes.NewReader(schema.PlainText(data)))
+	} else if first, _, _ := bytes.Cut(data, []byte("\n")); Is(data) && (!bytes.HasPrefix(first, []byte(ageHeader)) || bytes.HasSuffix(first, []byte("\r"))) {
+		return nil, errors.New("it was converted as if it were text, as by Git or by > in PowerShell, which only files of age --armor survive")
 	}
 	out, err := age.Decrypt(in, identities...)
 	if err != nil {
@@ -96,6 +100,7 @@ func (k *keyring) identities(file string) ([]age.Identity, error) {
 			return nil, fmt.Errorf("cannot be decrypted: %w", err)
 		}
 	}
+	data = schema.PlainText(data)
 	if bytes.HasPrefix(bytes.TrimSpace(data), []byte("-----BEGIN")) {
 		id, err := k.sshIdentity(file, data)
 		return []age.Identity{id}, err

@@ -99,3 +99,23 @@ func TestWorkFactor(t *testing.T) {
 	_, err = Open("s.age", data, nil, func(string, error) (string, error) { return "right", nil })
 	require.ErrorContains(t, err, "work factor too large")
 }
+
+// TestSavedByPowerShell: its > writes UTF-16 with Windows line ends.
+func TestSavedByPowerShell(t *testing.T) {
+	saved := func(data []byte) []byte {
+		out := []byte("\xff\xfe")
+		for _, b := range bytes.ReplaceAll(data, []byte("\n"), []byte("\r\n")) {
+			out = append(out, b, 0)
+		}
+		return out
+	}
+	to, key := identity(t)
+	data, err := os.ReadFile(key)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(key, saved(data), 0o600))
+	text, err := Open("s.age", saved(encrypt(t, "x", to, true)), []string{key}, never(t))
+	require.NoError(t, err)
+	require.Equal(t, "x", string(text))
+	_, err = Open("s.age", saved(encrypt(t, "x", to, false)), []string{key}, never(t))
+	require.ErrorContains(t, err, "converted as if it were text")
+}
