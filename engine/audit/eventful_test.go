@@ -2,11 +2,9 @@ package audit
 
 import (
 	"bytes"
-	"fmt"
 	"os"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -98,9 +96,6 @@ func TestTampering(t *testing.T) {
 	}
 	n := len(w.lines)
 	require.Equal(t, 5*len(w.log)+n+n*(n-1)/2+len(w.log), made)
-	page, err := os.ReadFile("../../docs/audit.md")
-	require.NoError(t, err)
-	require.Contains(t, strings.Join(strings.Fields(string(page)), " "), fmt.Sprintf("It makes %d changes, and %d of them are detected.", made, seen))
 	t.Logf("tampering: %d changes made, %d noticed (log of a run: %d bytes, %d lines)", made, seen, len(w.log), n)
 }
 

@@ -11,7 +11,7 @@
 //     text. An object with format and arguments would not survive the log, from which a resumed run, a
 //     report and the status read findings, nor could a plug-in send it.
 //
-// The translations are in korean.go. A test compares them with all formats in the source code.
+// The translations are below korean. A test compares them with all formats in the source code.
 //
 // golang.org/x/text/message would do the first of these. It adds 600 KB to the program, mostly for
 // plurals, scripts and digits that Korean does not need, and writes 1000 as 1,000 in English too.

@@ -45,16 +45,16 @@ func LocaleLanguage(locale string) Language {
 
 // Say is [fmt.Sprintf] in the language. The format is the English one.
 func (l Language) Say(format string, args ...any) string {
-	if l == Korean && korean[format] != "" {
-		return fmt.Sprintf(korean[format], args...)
+	if l == Korean && korean()[format] != "" {
+		return fmt.Sprintf(korean()[format], args...)
 	}
 	return fmt.Sprintf(format, args...)
 }
 
 // Count is [Count] in the language.
 func (l Language) Count(n int, noun string) string {
-	if l == Korean && korean[noun] != "" {
-		return fmt.Sprintf(korean[noun], n)
+	if l == Korean && korean()[noun] != "" {
+		return fmt.Sprintf(korean()[noun], n)
 	}
 	return Count(n, noun)
 }
@@ -118,7 +118,7 @@ func translateEnd(english string) (text string, found bool) {
 
 // translate returns a message in Korean, if there is one.
 func translate(english string) (text string, found bool) {
-	if text, found := koreanMessages[english]; found {
+	if text, found := koreanMessages()[english]; found {
 		return text, true
 	}
 	for _, p := range patterns() {
@@ -187,11 +187,9 @@ func newPattern(english, korean string) pattern {
 
 // patterns returns those of all messages, the ones with the most text first.
 var patterns = sync.OnceValue(func() (list []pattern) {
-	for _, texts := range []map[string]string{koreanMessages, koreanErrors} {
-		for english, korean := range texts {
-			if strings.Contains(english, " ") {
-				list = append(list, newPattern(english, korean))
-			}
+	for english, korean := range koreanMessages() {
+		if strings.Contains(english, " ") {
+			list = append(list, newPattern(english, korean))
 		}
 	}
 	slices.SortFunc(list, func(a, b pattern) int {

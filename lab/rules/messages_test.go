@@ -1,4 +1,4 @@
-package certbook_test
+package rules_test
 
 import (
 	"cmp"

@@ -1,11 +1,13 @@
-package certbook_test
+package rules_test
 
 import (
 	"fmt"
 	"go/ast"
 	"go/token"
 	"maps"
+	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -114,13 +116,18 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 		messages[state] = true
 	}
 	translated := translations(t)
-	for name, used := range map[string]map[string]bool{"korean": said, "koreanMessages": messages, "koreanErrors": errors} {
-		maps.DeleteFunc(used, func(_ string, used bool) bool { return !used })
+	maps.DeleteFunc(errors, func(_ string, used bool) bool { return !used })
+	maps.Copy(messages, errors)
+	for name, used := range map[string]map[string]bool{"say": said, "messages": messages} {
 		for _, text := range slices.Sorted(maps.Keys(used)) {
-			assert.NotEmpty(t, translated[name][text], "%s*.go: add %q to the map %s", koreanFiles, text, name)
+			if translated[name][text] == "" {
+				t.Errorf("%s/%s: add %q", koreanFiles, name, text)
+			}
 		}
 		for text := range translated[name] {
-			require.True(t, used[text], "%s*.go: nothing uses %q of the map %s", koreanFiles, text, name)
+			if !used[text] {
+				t.Errorf("%s/%s: nothing uses %q", koreanFiles, name, text)
+			}
 		}
 	}
 }
@@ -128,14 +135,13 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 // TestKoreanHasTheSameArguments also checks that each message is recognized when it is finished.
 func TestKoreanHasTheSameArguments(t *testing.T) {
 	translated := translations(t)
-	for english, korean := range translated["korean"] {
+	for english, korean := range translated["say"] {
 		if !strings.Contains(english, "%") && strings.Contains(korean, "%") {
 			english = "%d " + english // a noun
 		}
 		require.Equal(t, arguments(english), arguments(korean), english)
 	}
-	maps.Copy(translated["koreanMessages"], translated["koreanErrors"])
-	for english, korean := range translated["koreanMessages"] {
+	for english, korean := range translated["messages"] {
 		english = strings.ReplaceAll(english, "%w", "%v")
 		var values, texts []any
 		for _, verb := range verbs.FindAllStringSubmatch(english, -1) {
@@ -169,25 +175,26 @@ func arguments(format string) []string {
 	return slices.Compact(list)
 }
 
-// translations returns the maps in korean.go by their names.
+// translations returns the Korean texts by their directories.
 func translations(t *testing.T) map[string]map[string]string {
 	t.Helper()
-	all := map[string]map[string]string{}
-	for _, s := range sources(t) {
-		if !strings.HasPrefix(s.path, koreanFiles) {
-			continue
-		}
-		for _, decl := range s.file.Decls {
-			spec := decl.(*ast.GenDecl).Specs[0].(*ast.ValueSpec)
-			texts := map[string]string{}
-			for _, e := range spec.Values[0].(*ast.CompositeLit).Elts {
-				pair := e.(*ast.KeyValueExpr)
-				english, ok := constantTexts(nil).value(pair.Key)
-				korean, also := constantTexts(nil).value(pair.Value)
-				require.True(t, ok && also, "%s", s.set.Position(e.Pos()))
+	all := map[string]map[string]string{"say": {}, "messages": {}}
+	for dir, texts := range all {
+		names, err := filepath.Glob(filepath.Join(koreanFiles, dir, "*.txt"))
+		require.NoError(t, err)
+		for _, name := range names {
+			data, err := os.ReadFile(name)
+			require.NoError(t, err)
+			for line := range strings.Lines(string(data)) {
+				if line[0] == '#' || line == "\n" {
+					continue
+				}
+				var english, korean string
+				_, err := fmt.Sscanf(line, "%q: %q\n", &english, &korean)
+				require.NoError(t, err, `%s: write "English": "Korean", not %s`, name, line)
+				assert.Empty(t, texts[english], "%s: %q is translated twice", name, english)
 				texts[english] = korean
 			}
-			all[spec.Names[0].Name] = texts
 		}
 	}
 	return all
