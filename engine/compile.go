@@ -260,7 +260,7 @@ func (b *builder) stepSpecs() map[string]Spec {
 			spec = loaded
 			b.plan.Documents[spec.Program] = spec.SHA256
 		}
-		specs[s.ID.Value] = spec
+		specs[s.ID.Value] = spec.withDeprecated()
 	}
 	return specs
 }

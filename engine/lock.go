@@ -150,6 +150,9 @@ type Locking struct {
 
 	Resumable func(run string) bool // reports whether this controller can resume the given run; nil for none
 	Flag      string                // what 'certbook resume RUN' needs to find it, such as " --run-dir runs"
+
+	// Deprecated: use Related.
+	Own func(run string) bool
 }
 
 // CanResume reports whether this controller can resume a run, whose process has ended.
@@ -158,7 +161,7 @@ func (l Locking) CanResume(run string) bool { return l.Resumable != nil && l.Res
 // takesOver returns why an abandoned lock is taken over, or an error if it is not.
 func (l Locking) takesOver(left Lock) (string, error) {
 	switch {
-	case left.Owner != "" && l.Related != nil && l.Related(left.Run):
+	case left.Owner != "" && (l.Related != nil && l.Related(left.Run) || l.Own != nil && l.Own(left.Run)):
 		return "that run has ended, or this run resumes it or rolls it back", nil
 	case !left.Changed:
 		return "that run changed nothing on this host", nil

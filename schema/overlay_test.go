@@ -64,7 +64,7 @@ steps:
 	require.Contains(t, p.Vars, "extra")
 	require.Contains(t, p.Vars, "list")
 	require.Equal(t, "m1", p.Plays[1].Hosts.String())
-	require.Equal(t, serial(schema.Amount{Count: 2}), p.Plays[1].Serial)
+	require.Equal(t, serial(schema.Amount{Count: 2}), p.Plays[1].Serial.Sizes)
 	require.Equal(t, "stop", p.Plays[1].OnFailure)
 	require.Equal(t, "continue", p.Plays[0].OnFailure)
 	require.Equal(t, "masters", p.Plays[0].Hosts.String())
@@ -153,7 +153,7 @@ steps: [{id: reload, timeout: 1s}]
 	require.Equal(t, []string{"reload", "check"}, ids(p.Plays[3].Steps))
 	require.Equal(t, []string{"bell"}, ids(p.Plays[3].Finally))
 	require.Equal(t, []string{"bye", "tell", "count"}, ids(p.Plays[2].Finally))
-	require.Equal(t, serial(schema.Amount{Count: 1}), p.Plays[3].Serial, "an inserted play can be patched")
+	require.Equal(t, serial(schema.Amount{Count: 1}), p.Plays[3].Serial.Sizes, "an inserted play can be patched")
 	require.Equal(t, "rollback", p.Plays[3].OnFailure)
 	require.Equal(t, "1s", step(t, p, "reload").Timeout.String())
 }

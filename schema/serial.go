@@ -44,7 +44,13 @@ func (a Amount) Of(all int) int {
 
 // Serial is how many hosts a play works on at a time: the size of each batch. The last size is
 // also that of all further batches. The zero value is all hosts at once.
-type Serial struct{ Sizes []Amount }
+type Serial struct {
+	Sizes []Amount
+
+	// Deprecated: use Sizes; these are the first of them.
+	Count, Percent int
+	parsed         Amount // what they were in the document
+}
 
 func (s *Serial) unmarshal(d *Decoder, v Value) {
 	items := []*yaml.Node{v.Node}
@@ -54,12 +60,14 @@ func (s *Serial) unmarshal(d *Decoder, v Value) {
 	if len(items) == 0 {
 		d.Add(v.Pos(), "serial: the list is empty")
 	}
-	s.Sizes = nil
+	*s = Serial{}
 	for _, n := range items {
 		item := Value{Node: n, Source: v.Source}
 		size, ok := parseAmount(item)
 		if n.Kind == yaml.ScalarNode && n.Value == "all" {
 			size, ok = Amount{Percent: 100}, true
+		} else if s.Sizes == nil {
+			s.Count, s.Percent, s.parsed = size.Count, size.Percent, size
 		}
 		if !ok || size == (Amount{}) {
 			d.Add(item.Pos(), "serial: want a number from 1, a percentage or all, not %s", item.described())
@@ -73,8 +81,8 @@ func (s Serial) Batches(hosts []string) [][]string {
 	var batches [][]string
 	for left := hosts; len(left) > 0; {
 		size := len(left)
-		if len(s.Sizes) > 0 {
-			next := s.Sizes[min(len(batches), len(s.Sizes)-1)]
+		if sizes := s.sizes(); len(sizes) > 0 {
+			next := sizes[min(len(batches), len(sizes)-1)]
 			size = min(size, max(1, next.Of(len(hosts))))
 		}
 		batches = append(batches, slices.Clone(left[:size]))

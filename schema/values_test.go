@@ -63,14 +63,14 @@ func TestPlaybook(t *testing.T) {
 	require.Equal(t, "book.yaml:6:17", p.Vars["renew_before"].Default.Pos().String())
 
 	survey, renew := p.Plays[0], p.Plays[1]
-	require.Equal(t, serial(schema.Amount{Percent: 100}), survey.Serial)
+	require.Equal(t, serial(schema.Amount{Percent: 100}), survey.Serial.Sizes)
 	require.Equal(t, "rollback", survey.OnFailure)
 	require.Equal(t, 10*time.Minute, survey.Steps[0].Timeout.Std())
 	require.Nil(t, survey.Steps[0].Retry)
 	require.Nil(t, survey.Steps[0].When)
 
 	require.Equal(t, "masters,!m3", renew.Hosts.String())
-	require.Equal(t, serial(schema.Amount{Percent: 30}), renew.Serial)
+	require.Equal(t, serial(schema.Amount{Percent: 30}), renew.Serial.Sizes)
 	require.Equal(t, "stop", renew.OnFailure)
 	backup := renew.Steps[0]
 	require.Equal(t, "keep the old ones", backup.Name)
@@ -98,7 +98,7 @@ func TestPlaybook(t *testing.T) {
 	require.Equal(t, []string{"expiry", "backup", "again", "bye"}, ids)
 }
 
-func serial(sizes ...schema.Amount) schema.Serial { return schema.Serial{Sizes: sizes} }
+func serial(sizes ...schema.Amount) []schema.Amount { return sizes }
 
 func TestSerial(t *testing.T) {
 	for text, want := range map[string]map[int]string{ // by number of hosts: the sizes of the batches

@@ -30,6 +30,9 @@ type SignCerts struct {
 	Validity schema.Duration `yaml:"validity" default:"365d" doc:"validity of the certificates, in whole days"`
 
 	workspace engine.Workspace
+
+	// Deprecated: the workspace has the directories.
+	Scratch string
 }
 
 // Signatures is what SignCerts did.
@@ -169,6 +172,7 @@ func (w *waiting) judge(ca []*x509.Certificate) (isSigned bool, err error) {
 
 // Check implements engine.Action.
 func (a *SignCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	a.workspace = a.workspace.At("", a.Scratch, "")
 	layout, err := node.Survey(ctx, p)
 	if err != nil {
 		return engine.Result{}, err

@@ -18,6 +18,9 @@ type RestoreDir struct {
 
 	replaced  replaced.Stash
 	workspace engine.Workspace
+
+	// Deprecated: the workspace has the directories.
+	Save string
 }
 
 // RestoreDirSpec describes the action restore-dir.
@@ -53,6 +56,7 @@ func (a *RestoreDir) Validate() error {
 
 // Check implements engine.Action.
 func (a *RestoreDir) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	a.workspace = a.workspace.At(a.Save, "", "")
 	exists, err := exist(ctx, p, a.Src)
 	if err != nil {
 		return engine.Result{}, err

@@ -30,6 +30,9 @@ type RestartContainer struct {
 	restartedBefore map[string]string // what was restarted before that
 	drained         bool              // the API server was stopped before its etcd, and must still come up
 	workspace       engine.Workspace
+
+	// Deprecated: the workspace has the directories.
+	Park string
 }
 
 // Restarts is what RestartContainer did.
@@ -103,6 +106,7 @@ func (a *RestartContainer) Follow() {
 
 // Check implements engine.Action.
 func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	a.workspace = a.workspace.At("", "", a.Park)
 	out := Restarts{}
 	for _, c := range a.Components {
 		if _, done := a.restarted[c]; done {

@@ -27,6 +27,9 @@ type UndoRun struct {
 	homes     map[string]error // why the files of a user could not be restored
 	before    []replaced.File  // the files before Apply
 	workspace engine.Workspace
+
+	// Deprecated: the workspace has the directories.
+	Save string
 }
 
 // UndoRunSpec describes the action undo-run.
@@ -63,6 +66,7 @@ func (a *UndoRun) Validate() error { return engine.ValidRun(a.Run) }
 
 // Check implements engine.Action.
 func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	a.workspace = a.workspace.At(a.Save, "", "")
 	left, err := findLeftovers(ctx, p, a.Run, a.replaced.Dir == "")
 	if err != nil {
 		return engine.Result{}, err

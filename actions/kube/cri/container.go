@@ -46,6 +46,9 @@ type Container struct {
 	StartedAt time.Time // when its process was started, or the container created if that is all the tool reports
 	Pid       int       // of its first process on the host; 0 if unknown
 	Attempt   int       // 0 for the first container of the pod; -1 if unknown
+
+	// Deprecated: use StartedAt.
+	CreatedAt time.Time
 }
 
 // UnitProcess describes a component that runs as a systemd unit in the form of a container;
@@ -154,6 +157,7 @@ func ParseCrictlPS(data []byte) ([]Container, error) {
 		one.ID, one.State, one.Attempt = c.ID, crictlState(c.State), c.Metadata.Attempt
 		if ns, err := strconv.ParseInt(c.CreatedAt, 10, 64); err == nil && ns > 0 {
 			one.StartedAt = time.Unix(0, ns).UTC()
+			one.CreatedAt = one.StartedAt
 		}
 		out = append(out, one)
 	}

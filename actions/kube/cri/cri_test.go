@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"certbook/actions/kube"
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubetest"
 
@@ -56,8 +55,8 @@ func FuzzContainers(f *testing.F) {
 				t.Fatal(err)
 			}
 		}
-		for _, c := range Select(all, kube.Etcd) {
-			if c.Name != kube.Etcd || c.Namespace != systemNamespace {
+		for _, c := range Select(all, "etcd") {
+			if c.Name != "etcd" || c.Namespace != systemNamespace {
 				t.Fatalf("%+v was taken for etcd", c)
 			}
 		}
@@ -80,12 +79,12 @@ func TestCrictl(t *testing.T) {
 	all, err := ParseCrictlPS(kubetest.Testdata(t, "runtime/crictl-ps.json"))
 	require.NoError(t, err)
 	require.Len(t, all, 5)
-	got := Select(all, kube.APIServer)
+	got := Select(all, "kube-apiserver")
 	require.Len(t, got, 2, "a namespace, a container or a pod that only looks alike is not ours")
 	require.Equal(t, Container{
 		ID:   "4c1e7d6b3a2f9e8d7c6b5a4f3e2d1c0b9a8f7e6d5c4b3a2f1e0d9c8b7a6f5e4d",
-		Name: kube.APIServer, PodName: "kube-apiserver-m1", Namespace: "kube-system", PodUID: "b0e56e3a92c2a3b1d9d3b9ad3c1e2f4a",
-		State: Running, StartedAt: time.Unix(0, 1780315200123456789).UTC(), Attempt: 2,
+		Name: "kube-apiserver", PodName: "kube-apiserver-m1", Namespace: "kube-system", PodUID: "b0e56e3a92c2a3b1d9d3b9ad3c1e2f4a",
+		State: Running, StartedAt: time.Unix(0, 1780315200123456789).UTC(), CreatedAt: time.Unix(0, 1780315200123456789).UTC(), Attempt: 2,
 	}, got[0])
 	require.Equal(t, Exited, got[1].State)
 	require.Empty(t, Select(all, "kube"))
@@ -103,22 +102,22 @@ func TestCrictl(t *testing.T) {
 
 func TestSelectIsExact(t *testing.T) {
 	const static, uuid = "b0e56e3a92c2a3b1d9d3b9ad3c1e2f4a", "5a3f2b1c-9d8e-4f70-a1b2-c3d4e5f60718"
-	ours := Container{ID: "1", Name: kube.APIServer, PodName: "kube-apiserver-m1", Namespace: "kube-system", PodUID: static}
+	ours := Container{ID: "1", Name: "kube-apiserver", PodName: "kube-apiserver-m1", Namespace: "kube-system", PodUID: static}
 	all := []Container{
 		ours,
-		{ID: "2", Name: kube.APIServer, PodName: "kube-apiserver-m1", Namespace: "team-a", PodUID: static},
-		{ID: "3", Name: kube.APIServer, PodName: "kube-apiserver-m1", Namespace: "kube-system", PodUID: uuid},
+		{ID: "2", Name: "kube-apiserver", PodName: "kube-apiserver-m1", Namespace: "team-a", PodUID: static},
+		{ID: "3", Name: "kube-apiserver", PodName: "kube-apiserver-m1", Namespace: "kube-system", PodUID: uuid},
 		{ID: "4", Name: "manager", PodName: "etcd-operator-kube-apiserver-x", Namespace: "kube-system", PodUID: static},
 		{ID: "5", Name: "kube-apiserver-proxy", PodName: "kube-apiserver-m1", Namespace: "kube-system", PodUID: static},
 	}
-	require.Equal(t, []Container{ours}, Select(all, kube.APIServer))
+	require.Equal(t, []Container{ours}, Select(all, "kube-apiserver"))
 }
 
 func TestDocker(t *testing.T) {
 	all, err := ParseDockerInspect(kubetest.Testdata(t, "runtime/docker-inspect.json"))
 	require.NoError(t, err)
 	require.Len(t, all, 3, "the sandbox is left out")
-	got := Select(all, kube.Etcd)
+	got := Select(all, "etcd")
 	require.Len(t, got, 2, "a container that is merely called etcd is not ours")
 	require.Equal(t, 815, got[0].Pid)
 	require.Equal(t, 3, got[0].Attempt)
@@ -142,12 +141,12 @@ func TestCtr(t *testing.T) {
 	got, err := ParseCtrList([]byte(tasks + "\n=" + c.ID + "\n" + info + "\n=0\n" + gone + "\n"))
 	require.NoError(t, err)
 	require.Len(t, got, 2)
-	require.Equal(t, kube.Scheduler, got[0].Name)
+	require.Equal(t, "kube-scheduler", got[0].Name)
 	require.Equal(t, 4711, got[0].Pid)
 	require.Equal(t, Running, got[0].State)
 	require.Equal(t, -1, got[0].Attempt, "ctr does not tell")
 	require.Equal(t, Exited, got[1].State, "it has no task")
-	require.Equal(t, got[:1], Select(got[:1], kube.Scheduler))
+	require.Equal(t, got[:1], Select(got[:1], "kube-scheduler"))
 
 	none, err := ParseCtrList([]byte(tasks))
 	require.NoError(t, err)
@@ -160,7 +159,7 @@ func TestCtr(t *testing.T) {
 	require.ErrorContains(t, err, "too large")
 	s, err := parseCtrInfo([]byte(strings.Replace(info, `"io.cri-containerd.kind": "container"`, `"io.cri-containerd.kind": "sandbox"`, 1)))
 	require.NoError(t, err)
-	require.Empty(t, Select([]Container{s}, kube.Scheduler))
+	require.Empty(t, Select([]Container{s}, "kube-scheduler"))
 
 	runs, err := CtrRuns(c.ID, []byte(tasks))
 	require.NoError(t, err)
@@ -171,8 +170,8 @@ func TestCtr(t *testing.T) {
 }
 
 func TestUnitProcess(t *testing.T) {
-	c := UnitProcess(kube.Etcd, "feed", kubetest.Noon)
-	require.Equal(t, []Container{c}, Select([]Container{c}, kube.Etcd))
+	c := UnitProcess("etcd", "feed", kubetest.Noon)
+	require.Equal(t, []Container{c}, Select([]Container{c}, "etcd"))
 	require.Equal(t, -1, c.Attempt, "systemd does not tell")
 }
 
@@ -245,7 +244,7 @@ tasks) printf 'TASK PID STATUS\n%s 4711 RUNNING\nfeed 12 RUNNING\n' `+c.ID+` ;;
 containers) case $6 in ls) printf '%s\ndead\nfeed\n' `+c.ID+` ;; info) [ "$7" != feed ] && cat "`+info+`" ;; esac ;;
 esac
 `), 0o755))
-	argv := CtrListArgv("/run/c.sock", kube.Etcd, kube.Scheduler)
+	argv := CtrListArgv("/run/c.sock", "etcd", "kube-scheduler")
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
 	out, err := cmd.Output()

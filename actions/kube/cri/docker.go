@@ -80,7 +80,8 @@ func ParseDockerInspect(data []byte) ([]Container, error) {
 		}
 		one := labelled(labels)
 		one.ID, one.State, one.Pid = c.ID, dockerState(c.State.Status), max(c.State.Pid, 0)
-		one.StartedAt = cmp.Or(input.Timestamp(c.State.StartedAt), input.Timestamp(c.Created))
+		one.CreatedAt = input.Timestamp(c.Created)
+		one.StartedAt = cmp.Or(input.Timestamp(c.State.StartedAt), one.CreatedAt)
 		// k8s_CONTAINER_POD_NAMESPACE_UID_ATTEMPT
 		if parts := strings.Split(c.Name, "_"); len(parts) == 6 {
 			if n, err := strconv.Atoi(parts[5]); err == nil {
@@ -171,6 +172,7 @@ func parseCtrInfo(data []byte) (Container, error) {
 	}
 	c := labelled(info.Labels)
 	c.ID, c.State, c.StartedAt = info.ID, Unknown, input.Timestamp(info.CreatedAt)
+	c.CreatedAt = c.StartedAt
 	if info.Labels["io.cri-containerd.kind"] == "sandbox" {
 		c.Name = "" // a sandbox is not a container of the pod
 	}

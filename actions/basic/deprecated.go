@@ -1,0 +1,6 @@
+package basic
+
+// Waits does nothing.
+//
+// Deprecated: see [certbook/engine.Spec.Effect].
+func (*Confirm) Waits() {}

@@ -1,0 +1,6 @@
+package sandbox
+
+// Left is [ValidFor].
+//
+// Deprecated: use that.
+const Left = ValidFor
