@@ -22,7 +22,10 @@ type Variable struct {
 func (o *Variable) unmarshal(d *Decoder, v Value) {
 	o.Declared = v.Pos()
 	if isDeclaration(v) {
-		d.structure(v, reflect.ValueOf(o).Elem())
+		before := d.Len()
+		if d.structure(v, reflect.ValueOf(o).Elem()); d.Len() > before && !o.HasDefault() {
+			d.list[before].Hint = "if this mapping is the value, write {default: {...}}"
+		}
 		return
 	}
 	o.Default.unmarshal(d, v)

@@ -21,7 +21,7 @@ func resumeCommand(std streams) *cobra.Command {
 Ctrl-C, or that failed and left changes. Without RUN it resumes the newest one,
 ignoring runs that failed before they changed anything.
 
-The playbook, overlays and inventory of the run must be unchanged. On hosts that
+Your playbook, overlays and inventory must be unchanged. On the hosts that
 the run did not finish, resume first cleans up what an interrupted run can leave
 behind (a manifest that was moved away, a key without its certificate, scratch
 directories). Then it checks the state of the host and does what is left. Hosts
