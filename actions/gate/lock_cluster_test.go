@@ -340,5 +340,5 @@ func TestKubeconfigOfOthers(t *testing.T) {
 	a := LockCluster{Run: "r1", Kubeconfig: "/etc/kubernetes/super-admin.conf"}
 	require.NoError(t, a.Validate())
 	a.Kubeconfig = "/home/ops/admin.conf"
-	require.EqualError(t, a.Validate(), `kubeconfig: "/home/ops/admin.conf" is not below /etc/kubernetes; others than root could have written it`)
+	require.EqualError(t, a.Validate(), `kubeconfig: "/home/ops/admin.conf" is not below /etc/kubernetes; others than root could have written it, so copy it there`)
 }

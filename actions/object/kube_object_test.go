@@ -206,7 +206,7 @@ func TestKubeObjectRefuses(t *testing.T) {
 		"files: only for a Secret, with verb apply":                                                                      func(a *KubeObject) { a.Manifest["kind"] = text("ConfigMap") },
 		"files: cannot be combined with data in the manifest; use stringData for other values":                           func(a *KubeObject) { a.Manifest["data"] = text("x") },
 		`files: "a b" is not a key of a Secret: only letters, digits, -, _ and . are allowed`:                            func(a *KubeObject) { a.Files = map[string]string{"a b": "/x"} },
-		`kubeconfig: "/etc/kubernetes/../../tmp/x" is not below /etc/kubernetes; others than root could have written it`: func(a *KubeObject) { a.Kubeconfig = "/etc/kubernetes/../../tmp/x" },
+		`kubeconfig: "/etc/kubernetes/../../tmp/x" is not below /etc/kubernetes; others than root could have written it, so copy it there`: func(a *KubeObject) { a.Kubeconfig = "/etc/kubernetes/../../tmp/x" },
 		`files: "x" is not an absolute path`:                                                                             func(a *KubeObject) { a.Files = map[string]string{"a": "x"} },
 	} {
 		a := action(t, "r1", etcdClient)

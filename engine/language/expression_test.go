@@ -13,7 +13,7 @@ func TestMisspelledNames(t *testing.T) {
 	for marked, message := range map[string]string{
 		"steps.¦xx.count > 0":                `no step "xx"; did you mean "x"?`,
 		"'ü' == 'ü' && steps.¦xx.changed":    `no step "xx"; did you mean "x"?`,
-		"steps.¦later.changed":               `step "later" has no result yet, because it runs later`,
+		"steps.¦later.changed":               `step "later" has no result yet, because it runs later; use it in a step after that one`,
 		"steps.x.¦cuont > 0":                 `step "x" has no output "cuont"; did you mean "count"?`,
 		"hosts.¦m9.steps.x.changed":          `no host "m9"; did you mean "m1"?`,
 		`hosts["m2"].steps.¦xx.changed`:      `no step "xx"; did you mean "x"?`,

@@ -363,7 +363,7 @@ func (c *nameChecker) check(path []string, last ast.Node) {
 				return
 			}
 			if len(path) == 2 && path[0] == "steps" && c.AllSteps[name] {
-				c.fail(last, "step %q has no result yet, because it runs later", name)
+				c.fail(last, "step %q has no result yet, because it runs later; use it in a step after that one", name)
 				return
 			}
 			if len(path) == 2 && path[0] == "vars" && c.AnyHostVars[name] {
