@@ -60,7 +60,7 @@ func TestGoNames(t *testing.T) {
 }
 
 var (
-	private   = regexp.MustCompile(`/(lab|internal)\b`)
+	private   = regexp.MustCompile(`/(lab|internal)\b|package certbook$`) // the root only had tests
 	qualifier = regexp.MustCompile(`certbook[\w/]*\.`)
 )
 
@@ -130,4 +130,19 @@ func typeText(t types.Type) string {
 		text += "(" + strings.Join(list, ", ") + ")"
 	}
 	return text
+}
+
+// TestGoPrograms runs a program that was written against a release with that release's packages, and with
+// today's.
+func TestGoPrograms(t *testing.T) {
+	t.Parallel()
+	for _, file := range glob(t, "testdata/*/main.go") {
+		file, err := filepath.Abs(file)
+		require.NoError(t, err)
+		old, err := tool(release(t, filepath.Base(filepath.Dir(file))).source, "go", "run", file, t.TempDir())
+		require.NoError(t, err)
+		now, err := tool(checkout, "go", "run", file, t.TempDir())
+		require.NoError(t, err)
+		require.Equal(t, old, now)
+	}
 }
