@@ -156,6 +156,8 @@ type Cost struct {
 	Takes time.Duration // how long it typically takes, as measured
 	Keeps string        // the service of the host that stays up for its clients meanwhile, such as "API"
 	Stops string        // the service that is down meanwhile
+
+	Restores string // the service that is down until the change is made
 }
 
 // Spec describes an action to the compiler, the documentation and the JSON Schemas.

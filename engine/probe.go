@@ -231,6 +231,12 @@ type planProbe struct {
 func (f *planProbe) ReadFiles(ctx context.Context, patterns ...string) ([]File, error) {
 	files, err := recall(f.memory, "files\x00"+strings.Join(patterns, "\x00"), func() ([]File, error) { return f.Probe.ReadFiles(ctx, patterns...) })
 	files = slices.Clone(files)
+	for _, name := range slices.Sorted(maps.Keys(f.pending)) { // one that would be created is there, but still empty
+		matches := func(pattern string) bool { ok, _ := path.Match(pattern, name); return ok }
+		if err == nil && !slices.ContainsFunc(files, func(f File) bool { return f.Path == name }) && slices.ContainsFunc(patterns, matches) {
+			files = append(files, File{Path: name, Data: []byte{}})
+		}
+	}
 	for i := range files {
 		step, ok := f.pending[files[i].Path]
 		if !ok {

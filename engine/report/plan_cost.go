@@ -101,7 +101,11 @@ func (p *planned) failed() map[string][]string {
 	for _, host := range p.rep.Order {
 		for _, s := range p.rep.Steps[host] {
 			for _, c := range s.Changes {
-				if service := c.Cost.Stops; s.Effect == engine.Waits && service != "" && !slices.Contains(hosts[service], host) {
+				service := c.Cost.Restores
+				if s.Effect == engine.Waits {
+					service = c.Cost.Stops
+				}
+				if service != "" && !slices.Contains(hosts[service], host) {
 					hosts[service] = append(hosts[service], host)
 				}
 			}
