@@ -2,6 +2,7 @@
 # Functions that end a command and everything that it has started: with SIGTERM, and with
 # SIGKILL a little before grace (transport.go) is over.
 # shellcheck disable=SC2046,SC2086 # split lists of processes
+# Parents come first: a shell that outlives its child would go on with its next command.
 family() { # MARK, prints NUMBER/START of each process
 	{
 		# shellcheck disable=SC2062 # the pattern is what grep reads; these are files
@@ -11,12 +12,17 @@ family() { # MARK, prints NUMBER/START of each process
 		{ split($0, at, "/"); id = at[3] }
 		at[4] == "environ" { of[id] = 1; next }
 		sub(/^.*\) /, "") { parent[id] = $2; start[id] = $20 }
+		function show(id) {
+			if (!(id in of) || shown[id]++) return
+			show(parent[id])
+			print id "/" start[id]
+		}
 		END {
 			for (more = 1; more;) {
 				more = 0
 				for (id in parent) if (!(id in of) && (parent[id] in of)) { of[id] = 1; more = 1 }
 			}
-			for (id in of) print id "/" start[id]
+			for (id in of) show(id)
 		}'
 }
 living() { # NUMBER/START..., prints the numbers of those that are still running
