@@ -17,11 +17,14 @@ import (
 	"certbook/actions/kube"
 )
 
-// kubeadm supports version and certs renew, with the same output as the real one.
+// kubeadm supports version, certs renew and kubeconfig user, with the same output as the real one.
 func kubeadm(root string, args []string, out io.Writer) error {
 	if len(args) > 0 && args[0] == "version" {
 		fmt.Fprintln(out, Version)
 		return nil
+	}
+	if len(args) > 1 && args[0] == "kubeconfig" && args[1] == "user" {
+		return kubeconfigUser(root, args[2:], out)
 	}
 	if len(args) < 3 || args[0] != "certs" || args[1] != "renew" {
 		return fmt.Errorf("%s is not emulated", strings.Join(args, " "))
@@ -119,6 +122,11 @@ func reissue(old []byte, ca string) (cert, key []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	return issueLike(was, ca)
+}
+
+// issueLike is reissue for a certificate that is parsed.
+func issueLike(was *x509.Certificate, ca string) (cert, key []byte, err error) {
 	data, err := os.ReadFile(ca + ".crt")
 	if err != nil {
 		return nil, nil, err

@@ -105,11 +105,15 @@ healthzPort: %d
 }
 
 func (m *master) kubeconfig(cas authorities, user string, credentials ...string) []byte {
+	return kubeconfigText(certPEM(cas["ca"].cert), fmt.Sprintf("127.0.0.1:%d", m.ports.apiserver), user, credentials...)
+}
+
+func kubeconfigText(ca []byte, server, user string, credentials ...string) []byte {
 	return fmt.Appendf(nil, `apiVersion: v1
 clusters:
 - cluster:
     certificate-authority-data: %s
-    server: https://127.0.0.1:%d
+    server: https://%s
   name: kubernetes
 contexts:
 - context:
@@ -122,7 +126,7 @@ users:
 - name: %s
   user:
     %s
-`, base64.StdEncoding.EncodeToString(certPEM(cas["ca"].cert)), m.ports.apiserver, user, user, user, user, strings.Join(credentials, "\n    "))
+`, base64.StdEncoding.EncodeToString(ca), server, user, user, user, user, strings.Join(credentials, "\n    "))
 }
 
 // manifests returns the static pods, with kubeadm's flags for certificates and ports.
