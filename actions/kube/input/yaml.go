@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"strings"
 
 	"gopkg.in/yaml.v3"
 )
@@ -46,8 +45,7 @@ func ParseDocs(data []byte, limit int) ([]*yaml.Node, error) {
 		return nil, fmt.Errorf("more than %d values and lines", MaxNodes)
 	}
 	var docs []*yaml.Node
-	short, words := shorten(data)
-	dec := yaml.NewDecoder(bytes.NewReader(short))
+	dec := yaml.NewDecoder(bytes.NewReader(data))
 	for len(docs) < limit {
 		var doc yaml.Node
 		err := dec.Decode(&doc)
@@ -64,61 +62,9 @@ func ParseDocs(data []byte, limit int) ([]*yaml.Node, error) {
 		if err := count.check(doc.Content[0], 0, false); err != nil {
 			return nil, err
 		}
-		if words != nil {
-			restore(doc.Content[0], words)
-		}
 		docs = append(docs, doc.Content[0])
 	}
 	return docs, nil
-}
-
-const (
-	pemWord     = "LS0tLS1CRUdJTi" // base64 of -----BEGIN
-	shortWord   = "LS0t_"          // followed by a number and _, which is not in base64
-	base64Chars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/="
-)
-
-// shorten replaces encoded PEM at the ends of lines by short words; the returned Replacer
-// undoes that. Most of a kubeconfig is encoded PEM, and yaml.v3 reads it one character at a
-// time.
-func shorten(data []byte) ([]byte, *strings.Replacer) {
-	if bytes.Contains(data, []byte(shortWord)) {
-		return data, nil
-	}
-	var short []byte
-	var words []string
-	rest := data
-	for {
-		at := bytes.Index(rest, []byte(pemWord))
-		if at < 0 {
-			break
-		}
-		after := bytes.TrimLeft(rest[at:], base64Chars)
-		word := rest[at : len(rest)-len(after)]
-		short = append(short, rest[:at]...)
-		if bytes.HasSuffix(rest[:at], []byte(" ")) && (len(after) == 0 || after[0] == '\n') { // a value, and no key or tag
-			name := fmt.Sprintf("%s%d_", shortWord, len(words))
-			short = append(short, name...)
-			words = append(words, name, string(word))
-		} else {
-			short = append(short, word...)
-		}
-		rest = after
-	}
-	if words == nil {
-		return data, nil
-	}
-	return append(short, rest...), strings.NewReplacer(words...)
-}
-
-// restore puts the words that shorten has replaced back into the values below a node.
-func restore(n *yaml.Node, words *strings.Replacer) {
-	if strings.Contains(n.Value, shortWord) {
-		n.Value = words.Replace(n.Value)
-	}
-	for _, c := range n.Content {
-		restore(c, words)
-	}
 }
 
 // SyntaxError reduces a YAML error to its line number, because its text may quote the

@@ -1,12 +1,10 @@
 package input
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"gopkg.in/yaml.v3"
 )
 
 // TestParseYAMLBounds rejects documents that are expensive to work with, wherever in the document
@@ -35,35 +33,4 @@ func TestParseYAMLBounds(t *testing.T) {
 	docs, err := ParseDocs([]byte(strings.Repeat("---\na: 1\n", 5)), 3)
 	require.NoError(t, err)
 	require.Len(t, docs, 3)
-}
-
-// FuzzShorten compares the values of a document with those that yaml.v3 finds without shorten.
-func FuzzShorten(f *testing.F) {
-	word := pemWord + strings.Repeat("Bz0/+aLS0t", 120)
-	for _, text := range []string{
-		"a: " + word + "\nb: [1, " + word + "]\nc: " + word + "==\r\nd: " + word,
-		"a: |\n  " + word + "\n  " + word + "\nb: \"" + word + "\n  " + word + "\"\n",
-		word + ": 1\n", "? " + word + "\n: " + word, "a: &" + word + "\n  1\nb: *" + word + "\n", "a: !" + word + "\n  1\n", "a: # " + word + "\n",
-		"a: " + word + "\nb: LS0t_0_\n", "a:\n- " + word + "\n- x" + word + "\n-" + word + "\n", "a: !!binary " + word + "\n", "a: 1\n" + word + "\n", "'" + word,
-	} {
-		f.Add([]byte(text))
-	}
-	f.Fuzz(func(t *testing.T, data []byte) {
-		got, err := ParseYAML(data)
-		var want yaml.Node
-		wantErr := yaml.NewDecoder(bytes.NewReader(data)).Decode(&want)
-		if err != nil || got == nil {
-			return // also for limits of ours
-		}
-		require.NoError(t, wantErr, "%q", data)
-		same(t, want.Content[0], got)
-	})
-}
-
-func same(t *testing.T, want, got *yaml.Node) {
-	require.Equal(t, []any{want.Kind, want.Style, want.Tag, want.Value, want.Anchor, want.Line, want.Column, len(want.Content)},
-		[]any{got.Kind, got.Style, got.Tag, got.Value, got.Anchor, got.Line, got.Column, len(got.Content)})
-	for i := range want.Content {
-		same(t, want.Content[i], got.Content[i])
-	}
 }
