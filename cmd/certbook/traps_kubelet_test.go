@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/base64"
+	"encoding/json"
 	"encoding/pem"
 	"math/big"
 	"os"
@@ -17,6 +18,8 @@ import (
 	"time"
 
 	"certbook/cmd/certbook/sandbox"
+	"certbook/engine"
+	"certbook/engine/report"
 	"certbook/lab/kubeadm"
 
 	"github.com/stretchr/testify/require"
@@ -279,8 +282,16 @@ func TestTrapKubeletServing(t *testing.T) {
 	})
 	t.Run("the gates stay", func(t *testing.T) {
 		m := local(t, fresh.Copy(t))
-		_, out, stderr := certbook(t, append([]string{"plan", "renew", "--verbose"}, m.flags...)...)
-		require.NotContains(t, out+stderr, "condition is false: steps.expiry.control_plane_expired", "the gates are asked")
+		_, out, stderr := certbook(t, append([]string{"plan", "renew", "-o", "json"}, m.flags...)...)
+		var plan report.Document
+		require.NoError(t, json.Unmarshal([]byte(out), &plan), stderr)
+		var asked []string
+		for _, step := range plan.Hosts[0].Steps {
+			if step.Status != engine.StatusSkipped {
+				asked = append(asked, step.Action)
+			}
+		}
+		require.Subset(t, asked, []string{"health-gate"}, out)
 		_, out, stderr = certbook(t, append([]string{"plan", "recover"}, m.flags...)...)
 		require.Contains(t, out+stderr, "the control plane still works with the certificates that have not expired; use 'certbook run renew'")
 	})

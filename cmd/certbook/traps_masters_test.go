@@ -104,8 +104,9 @@ func TestTrapCopiesInHomes(t *testing.T) {
 	}
 	code, stdout, stderr := m.run(t, "run", "renew")
 	require.Equal(t, 0, code, stderr)
-	require.Contains(t, stdout+stderr, "/home/jane/.kube/config has an older certificate for kubernetes-admin than admin.conf")
-	require.NotContains(t, stdout+stderr, "/root/.kube/config holds")
+	const older = "/.kube/config has an older certificate for kubernetes-admin than admin.conf"
+	require.Contains(t, stdout+stderr, "/home/jane"+older)
+	require.NotContains(t, stdout+stderr, "/root"+older)
 	_, stdout, _ = m.run(t, "check")
 	require.Contains(t, stdout, "localhost: warning: /home/jane/.kube/config has an older certificate for kubernetes-admin than admin.conf")
 }
