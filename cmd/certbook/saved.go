@@ -14,10 +14,19 @@ import (
 	"certbook/schema/display"
 )
 
+// planOf returns a plan as it is saved.
+func (l job) planOf(rep result) *saved.Plan {
+	var overlays []string
+	for _, name := range l.settings.Overlays {
+		overlays = append(overlays, rep.Origin.Documents[name])
+	}
+	return saved.New(rep.Report, version(), rep.Origin.Documents, l.settings.Queries).With(l.settings.Set, overlays)
+}
+
 // savePlan saves a plan in the file of --out, for 'certbook run FILE'.
 func (l job) savePlan(rep result) error {
 	var text bytes.Buffer
-	err := saved.New(rep.Report, version(), rep.Origin.Documents, l.settings.Queries).Write(&text)
+	err := l.planOf(rep).Write(&text)
 	if err == nil {
 		err = history.Dir(l.runDir).SavePlan(rep.Report.Run.ID, l.out, text.Bytes())
 	}
@@ -63,7 +72,7 @@ func (l job) checkExpected(rep result) error {
 	if l.expected == nil {
 		return nil
 	}
-	differences := l.expected.Differences(saved.New(rep.Report, version(), rep.Origin.Documents, l.settings.Queries))
+	differences := l.expected.Differences(l.planOf(rep))
 	if len(differences) == 0 {
 		return nil
 	}

@@ -24,6 +24,8 @@ type Document struct {
 
 	Version   string            `json:"version,omitempty" doc:"in a saved plan: the version of Certbook that made it"`
 	Documents map[string]string `json:"documents,omitempty" examples:"[{renew.yaml: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855}]" doc:"in a saved plan: name and SHA-256 of each document"`
+	Set       map[string]string `json:"set,omitempty" examples:"[{force: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855}]" doc:"in a saved plan: name and salted hash of each value of --set, without what looks like a secret"`
+	Overlays  []string          `json:"overlays,omitempty" examples:"[[e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855]]" doc:"in a saved plan: the SHA-256 of the overlays, in their order"`
 	Queries   bool              `json:"queries,omitempty" doc:"in a saved plan: whether it ran the read-only programs of documents (--run-queries)"`
 }
 

@@ -29,7 +29,8 @@ func (p *Plan) byHost() map[string]map[fact]string {
 				facts[fact{step: s.ID}] = ""
 			}
 			for _, c := range s.Changes {
-				facts[fact{s.ID, general(c.Subject)}] = strings.Join([]string{general(c.To), c.Before["serial"], c.Before["sha256"], c.After["sha256"]}, "\n")
+				facts[fact{s.ID, general(c.Subject)}] = strings.Join([]string{general(c.To), c.Before["serial"], c.Before["sha256"], c.After["sha256"],
+					c.Before["modified"], c.After["modified"], c.After["without_secrets"]}, "\n")
 			}
 		}
 		hosts[h.Name] = facts

@@ -23,11 +23,15 @@ import (
 
 // Plan is a saved plan: what 'certbook plan -o json' prints, without outputs, and what the plan
 // was made of.
-type Plan struct{ report.Document }
+type Plan struct {
+	report.Document
+
+	values map[string]string // of --set; not in the file
+}
 
 // New returns the plan to save for a report. documents are those of the engine.Plan.
 func New(rep *engine.Report, version string, documents map[string]string, queries bool) *Plan {
-	p := &Plan{report.NewDocument(rep)}
+	p := &Plan{Document: report.NewDocument(rep)}
 	p.Version, p.Documents, p.Queries = version, documents, queries
 	for _, h := range p.Hosts {
 		for i := range h.Steps {
@@ -97,5 +101,5 @@ func (p *Plan) Differences(now *Plan) []string {
 	if len(lines) == 0 && len(p.Documents) != len(now.Documents) {
 		lines = append(lines, fmt.Sprintf("the plan was made with %s, not %d", display.Count(len(p.Documents), "document"), len(now.Documents)))
 	}
-	return append(lines, hostDifferences(p.byHost(), now.byHost())...)
+	return slices.Concat(lines, p.flagDifferences(now), hostDifferences(p.byHost(), now.byHost()))
 }
