@@ -200,11 +200,7 @@ func (c Command) String() string {
 func (c Command) Line() string {
 	words := make([]string, len(c.Argv))
 	for i, a := range c.Argv {
-		for _, m := range c.Mask {
-			if m != "" {
-				a = strings.ReplaceAll(a, m, "***")
-			}
-		}
+		a = mask(a, c.Mask)
 		if a == "" || strings.ContainsAny(a, " \t\n'\"\\$`*?[]{}()<>|&;~#!") {
 			a = script.Quote(a)
 		}

@@ -1,18 +1,16 @@
 package engine
 
 import (
-	"cmp"
-	"encoding/base64"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"unicode/utf8"
 
-	"certbook/engine/script"
+	"certbook/engine/internal/secret"
 	"certbook/schema"
 )
 
@@ -22,7 +20,7 @@ import (
 type secrets struct {
 	mu     sync.RWMutex
 	values []string // as they are
-	forms  []string // in all forms in which they may be written, longest first
+	forms  []string // see formsOf
 }
 
 // clone returns an independent copy; for nil, one without secrets.
@@ -51,14 +49,15 @@ func (s *secrets) add(value any) {
 			}
 		}
 	}
-	slices.SortStableFunc(s.forms, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
 }
 
-// formsOf returns a text in the forms in which messages may contain it: as it is,
-// quoted by Go or for a shell, in base64, and line by line.
+// formsOf returns what gives a text away: the text, its hash, and each of its lines. Package
+// secret finds these in any encoding.
 func formsOf(text string) []string {
-	quoted, word := strconv.Quote(text), script.Quote(text)
-	forms := []string{text, quoted[1 : len(quoted)-1], word[1 : len(word)-1], base64.StdEncoding.EncodeToString([]byte(text))}
+	forms := []string{text, fmt.Sprintf("%x", sha256.Sum256([]byte(text))), fmt.Sprintf("%x", sha256.Sum256([]byte(text+"\n")))}
+	if trimmed := strings.TrimSpace(text); utf8.RuneCountInString(trimmed) >= schema.MinSecret {
+		forms = append(forms, trimmed)
+	}
 	for line := range strings.SplitSeq(text, "\n") {
 		if line = strings.TrimSpace(line); utf8.RuneCountInString(line) >= 2*schema.MinSecret {
 			forms = append(forms, line)
@@ -94,7 +93,7 @@ func (s *secrets) contains(value any) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return len(s.values) > 0 && slices.ContainsFunc(textsOf(value), func(text string) bool {
-		return slices.ContainsFunc(s.values, func(secret string) bool { return strings.Contains(text, secret) })
+		return slices.ContainsFunc(s.values, func(value string) bool { return strings.Contains(text, value) })
 	})
 }
 
@@ -108,12 +107,7 @@ func (s *secrets) masks() []string {
 
 // mask returns a text without secrets, and how many it removed.
 func (s *secrets) mask(text string) (masked string, found int) {
-	for _, form := range s.masks() {
-		if n := strings.Count(text, form); n > 0 {
-			text, found = strings.ReplaceAll(text, form, "***"), found+n
-		}
-	}
-	return text, found
+	return secret.Mask(text, s.masks())
 }
 
 // clean returns a text without secrets and without anything that looks like one, and

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/engine/internal/secret"
 	"certbook/schema"
 )
 
@@ -207,12 +208,7 @@ func tail(out engine.Output, mask []string) string {
 	if len(b) == 0 {
 		b = bytes.TrimSpace(out.Stdout)
 	}
-	s := string(b[max(0, len(b)-searched):])
-	for _, m := range mask {
-		if m != "" {
-			s = strings.ReplaceAll(s, m, "***")
-		}
-	}
+	s, _ := secret.Mask(string(b[max(0, len(b)-searched):]), mask)
 	s, _ = schema.Scrub("", s)
 	if len(s) > maxErrorText {
 		s = s[len(s)-maxErrorText:]
