@@ -3,6 +3,9 @@ package kube
 import (
 	"path"
 	"slices"
+	"strings"
+
+	"certbook/actions/kube/kubeconfig"
 )
 
 // Kind is the kind of file that contains a certificate.
@@ -181,11 +184,17 @@ func (l Layout) caCerts() []Cert {
 		if err != nil {
 			continue
 		}
-		if cluster, _, err := k.Current(); err == nil && len(cluster.CAData) > 0 {
+		if cluster, _, err := k.Current(); err == nil && l.embedsCA(cluster) {
 			out = append(out, Cert{Name: path.Base(file) + "/ca", Path: file, Kind: KindCA, Optional: true})
 		}
 	}
 	return out
+}
+
+// embedsCA reports whether the entry of a kubeconfig has a CA, or needs one. Without any, clients trust
+// the CAs of the system, which only helps with a certificate that is not kubeadm's.
+func (l Layout) embedsCA(c kubeconfig.Cluster) bool {
+	return c.HasCA || c.CAFile == "" && !c.Insecure && strings.HasPrefix(c.Server, "https:") && !l.Worker && len(l.alsoServed()) == 0
 }
 
 // kubeconfigFiles returns the paths of kubeadm's kubeconfigs.

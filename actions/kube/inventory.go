@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,6 +26,7 @@ const (
 	NotYetValid State = "not-yet-valid"
 	Missing     State = "missing"
 	Unreadable  State = "unreadable"
+	Broken      State = "broken" // it has a Fault; Found.State only looks at dates
 	Unused      State = "unused" // no process uses it, so its expiry does not matter
 )
 
@@ -32,7 +34,8 @@ const (
 type Found struct {
 	Cert
 	Chain    []*x509.Certificate // the leaf first; nil if there is none
-	Reason   string              // why Chain is nil
+	Reason   string              // why Chain is nil, or what the Fault is
+	Fault    Fault               // set by Examine
 	Absent   bool                // the file does not exist
 	Target   string              // the real path if Path is a symbolic link
 	ModTime  time.Time           // modification time of the file
@@ -101,6 +104,8 @@ func (l Layout) certificates(c Cert, data []byte, files map[string]File) ([]*x50
 	switch {
 	case err != nil:
 		return nil, err
+	case kubeconfigCA && len(cluster.CAData) == 0:
+		return nil, errors.New("certificate-authority-data is missing, or is not base64")
 	case kubeconfigCA:
 		return l.chains.ParseChain(cluster.CAData)
 	case len(user.CertData) == 0 && user.CertFile != "":

@@ -44,6 +44,9 @@ type Cluster struct {
 	Server string
 	CAData []byte // PEM, decoded; nil if missing or not base64
 	CAFile string
+
+	HasCA    bool // whether it has certificate-authority-data, readable or not
+	Insecure bool // whether the server is not verified
 }
 
 // User is one entry of users.
@@ -73,6 +76,9 @@ func ParseKubeconfig(data []byte) (Kubeconfig, error) {
 			Server: input.Text(n, "cluster", "server"),
 			CAData: decoded(input.Text(n, "cluster", "certificate-authority-data")),
 			CAFile: input.Text(n, "cluster", "certificate-authority"),
+
+			HasCA:    input.Text(n, "cluster", "certificate-authority-data") != "",
+			Insecure: input.Text(n, "cluster", "insecure-skip-tls-verify") == "true",
 		})
 	}
 	for _, n := range input.Items(root, "users") {

@@ -1,0 +1,211 @@
+package kube
+
+import (
+	"bytes"
+	"crypto/x509"
+	"errors"
+	"slices"
+	"strings"
+
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/input"
+	"certbook/schema/display"
+)
+
+// Fault is why a certificate that can be read does not work, whatever its dates are.
+type Fault string
+
+// Faults of a certificate. It has the first that applies.
+const (
+	OtherSigner  Fault = "other-signer"  // whom it is presented to does not trust its signer
+	OtherAddress Fault = "other-address" // it lacks a name by which clients connect; see Layout.Lacks
+	OtherKey     Fault = "other-key"     // its private key is missing, unreadable, or that of another one
+	OtherCA      Fault = "other-ca"      // its kubeconfig has a damaged, foreign or outdated copy of the CA
+)
+
+// Examine returns the certificates of a host with their Fault, and its description in Reason. public
+// has the public keys by the paths of the private ones; if it is nil, keys are not compared.
+//
+// Nothing is blamed for disagreeing with a CA that is damaged itself.
+func Examine(l Layout, found []Found, public map[string][]byte) []Found {
+	found = slices.Clone(found)
+	for _, kinds := range [][]Kind{{KindCA}, {KindPKI, KindPEM}, {KindKubeconfig}} { // each relies on those before it
+		for i, f := range found {
+			if slices.Contains(kinds, f.Kind) && f.Leaf() != nil && !f.Unused && !f.IsCopy() {
+				found[i].Fault, found[i].Reason = l.fault(f, found, public)
+			}
+		}
+	}
+	for i, f := range found { // kubelet.conf usually has a CA, but no certificate of its own
+		if f.IsCopy() && f.Leaf() != nil {
+			if found[i].Reason = l.copyProblem(f, found); found[i].Reason != "" {
+				found[i].Fault = OtherCA
+			}
+		}
+	}
+	return found
+}
+
+// IsCopy reports whether it is the copy of a CA in a kubeconfig.
+func (c Cert) IsCopy() bool { return c.Kind == KindCA && strings.HasSuffix(c.Name, "/ca") }
+
+// Sound reports whether the certificate can be read and has no Fault.
+func (f Found) Sound() bool { return f.Leaf() != nil && f.Fault == "" }
+
+func (l Layout) fault(f Found, found []Found, public map[string][]byte) (Fault, string) {
+	if ca := Find(found, f.CA); ca.Sound() && !l.accepted(f, ca) {
+		return OtherSigner, display.Message("%s is not signed by the CA in %s", f.Path, ca.Path)
+	}
+	if names := l.Lacks(f); len(names) > 0 {
+		return OtherAddress, display.Message("%s is not valid for %s, which clients use to connect", f.Path, input.Clip(strings.Join(names, ", ")))
+	}
+	if problem := l.keyProblem(f, public); problem != "" {
+		return OtherKey, problem
+	}
+	if copied := Find(found, f.Name+"/ca"); !copied.Absent {
+		if problem := l.copyProblem(copied, found); problem != "" {
+			return OtherCA, problem
+		}
+	}
+	return "", ""
+}
+
+// verifier returns the component that decides whether a certificate is accepted, and its flag with the
+// CAs that it trusts.
+func verifier(c Cert) (component, flag string) {
+	switch {
+	case c.Name == "apiserver":
+		return ControllerManager, "root-ca-file" // which it hands to all pods
+	case c.Name == "kubelet-server":
+		return APIServer, "kubelet-certificate-authority"
+	case c.Name == "etcd-server":
+		return APIServer, "etcd-cafile"
+	case c.Name == "etcd-peer":
+		return Etcd, "peer-trusted-ca-file"
+	case c.CA == "etcd-ca":
+		return Etcd, "trusted-ca-file"
+	case c.CA == "front-proxy-ca":
+		return APIServer, "requestheader-client-ca-file"
+	}
+	return APIServer, "client-ca-file"
+}
+
+// accepted reports whether a certificate is signed by its CA, or by another one that its verifier
+// trusts.
+func (l Layout) accepted(f, ca Found) bool {
+	if Leads(f.Chain, ca.Chain) {
+		return true
+	}
+	component, flag := verifier(f.Cert)
+	m, _ := l.Pods.Component(component)
+	if m.Args.Value(flag) == "" { // it is elsewhere, and may trust other CAs, but hardly two of one name
+		return !bytes.Equal(f.Leaf().RawIssuer, ca.Leaf().RawSubject)
+	}
+	trusted, _ := l.Chain(m.onHost(m.Args.Value(flag)))
+	return Leads(f.Chain, trusted)
+}
+
+// Leads reports whether a chain, the leaf first, leads to one of the CAs, whatever their dates are.
+// Signatures that this program cannot check, but an old or a new server can, count as right.
+func Leads(chain, cas []*x509.Certificate) bool {
+	if len(chain) == 0 {
+		return false
+	}
+	c, rest := chain[0], slices.Clone(chain[1:min(len(chain), maxLinks)])
+	signed := func(ca *x509.Certificate) bool {
+		if !bytes.Equal(c.RawIssuer, ca.RawSubject) {
+			return false
+		}
+		err := ca.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) // unlike CheckSignatureFrom, it knows SHA-1
+		return err == nil || ca.PublicKey == nil && errors.Is(err, x509.ErrUnsupportedAlgorithm)
+	}
+	for !slices.ContainsFunc(cas, signed) {
+		i := slices.IndexFunc(rest, func(ca *x509.Certificate) bool { return ca.IsCA && signed(ca) })
+		if i < 0 {
+			return false
+		}
+		c = rest[i]
+		rest = slices.Delete(rest, i, i+1)
+	}
+	return true
+}
+
+// maxLinks is how many certificates of a chain are followed.
+const maxLinks = 8
+
+// Lacks returns the names and addresses by which clients connect to the server with a certificate,
+// and for which it is not valid.
+func (l Layout) Lacks(f Found) (names []string) {
+	if f.Leaf() == nil || !slices.Contains([]string{"apiserver", "etcd-server", "etcd-peer"}, f.Name) {
+		return nil
+	}
+	for _, s := range l.reached() {
+		valid := func(chain []*x509.Certificate) bool { return chain[0].VerifyHostname(s.host) == nil }
+		if s.name != f.Name || valid(f.Chain) || reachable(s.host) != s.host || slices.Contains(names, s.host) {
+			continue
+		}
+		if f.Name != "apiserver" || !slices.ContainsFunc(l.alsoServed(), valid) {
+			names = append(names, s.host)
+		}
+	}
+	return names
+}
+
+// alsoServed returns the chains that the API server serves beside kubeadm's, or in its place.
+func (l Layout) alsoServed() (chains [][]*x509.Certificate) {
+	api, _ := l.Pods.Component(APIServer)
+	for _, p := range append(api.pairs(), servingPair{cert: api.Args.Value("tls-cert-file")}) {
+		if chain, err := l.Chain(api.onHost(p.cert)); err == nil && api.onHost(p.cert) != l.pki("apiserver.crt") {
+			chains = append(chains, chain)
+		}
+	}
+	return chains
+}
+
+// keyProblem says what is wrong with the private key of a certificate, or returns "".
+func (l Layout) keyProblem(f Found, public map[string][]byte) string {
+	switch key := public[f.KeyFile]; {
+	case f.KeyFile == "", f.Kind == KindCA && !l.Exists(f.KeyFile): // an external CA
+		return ""
+	case !l.Exists(f.KeyFile):
+		return display.Message("the private key %s is missing", f.KeyFile)
+	case public == nil, certificate.HasKeyOf(key, f.Leaf()):
+		return ""
+	case key == nil:
+		return display.Message("%s has no readable private key", f.KeyFile)
+	case f.Kind == KindCA:
+		return display.Message("%s does not match its private key %s: no certificate can be signed with them", f.Path, f.KeyFile)
+	}
+	return display.Message("%s does not match its private key %s: what uses them will not start again", f.Path, f.KeyFile)
+}
+
+// copyProblem says what is wrong with the copy of the CA in a kubeconfig, or returns "".
+func (l Layout) copyProblem(f Found, found []Found) string {
+	ca := Find(found, "ca")
+	switch {
+	case f.Leaf() == nil:
+		return display.Message("the CA in %s cannot be read", f.Path)
+	case !ca.Sound(), slices.ContainsFunc(f.Chain, ca.Leaf().Equal):
+		return ""
+	}
+	for _, c := range f.Chain {
+		if bytes.Equal(c.RawSubjectPublicKeyInfo, ca.Leaf().RawSubjectPublicKeyInfo) && bytes.Equal(c.RawSubject, ca.Leaf().RawSubject) {
+			if c.NotAfter.Before(ca.Leaf().NotAfter) {
+				return display.Message("the CA in %s ends before the one in %s", f.Path, ca.Path)
+			}
+			return ""
+		}
+	}
+	served := l.alsoServed()
+	if api := Find(found, "apiserver"); api.Leaf() == nil { // as on a worker: any CA of the file may have signed it
+		for i := range ca.Chain {
+			served = append(served, ca.Chain[i:])
+		}
+	} else if api.Fault != OtherSigner {
+		served = append(served, api.Chain)
+	}
+	if slices.ContainsFunc(served, func(chain []*x509.Certificate) bool { return Leads(chain, f.Chain) }) {
+		return ""
+	}
+	return display.Message("the CA in %s is not the one in %s", f.Path, ca.Path)
+}
