@@ -290,8 +290,12 @@ func (b *builder) play(play schema.Play, limit map[string]bool) {
 		out.vars = b.hosts(play.Vars)
 	}
 	before := b.d.Len()
-	hosts := b.Inventory.Select(play.Hosts, &b.d)
-	if len(hosts) == 0 && b.d.Len() == before {
+	unknown := &b.d
+	if play.MayBeEmpty {
+		unknown = &schema.Diagnostics{}
+	}
+	hosts := b.Inventory.Select(play.Hosts, unknown)
+	if len(hosts) == 0 && b.d.Len() == before && !play.MayBeEmpty {
 		b.d.Add(play.Hosts[0].Pos, "play %q has no hosts: %s is empty in inventory %s", play.Name.Value, play.Hosts, b.Inventory.Source.Name)
 	}
 	if limit != nil {

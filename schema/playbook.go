@@ -30,6 +30,7 @@ type Play struct {
 	OnFailure string           `yaml:"on_failure" default:"rollback" enum:"rollback|isolate|stop|continue" doc:"what happens if a step fails: rollback reverts the hosts of the batch and ends the run, isolate reverts the failed host and continues with the others, stop ends the run, continue continues with the other hosts"`
 
 	MaxFailures *MaxFailures `yaml:"max_failures" examples:"[1, 5%]" doc:"with on_failure: isolate or continue, how many hosts may fail: a number or a percentage; if more have failed, the run ends after the current batch; by default all may"`
+	MayBeEmpty  bool         `yaml:"may_be_empty" doc:"the inventory need not have the groups in hosts; without any host, the play does nothing"`
 
 	Steps   Steps `yaml:"steps" required:"true" doc:"the steps, in the order in which they run"`
 	Finally Steps `yaml:"finally" doc:"steps that always run on every host of a batch, even after a failure"`
