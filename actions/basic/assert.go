@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Assert fails unless a value is true.
@@ -35,12 +36,12 @@ var _ engine.Action = (*Assert)(nil)
 func (a *Assert) Check(context.Context, engine.Probe) (engine.Result, error) {
 	switch {
 	case !a.That && a.Attention:
-		return engine.Result{}, &engine.AttentionError{What: a.Message}
+		return engine.Result{}, &engine.AttentionError{What: display.Verbatim(a.Message)}
 	case !a.That:
-		return engine.Result{}, errors.New(a.Message)
+		return engine.Result{}, errors.New(display.Verbatim(a.Message))
 	}
 	if a.Warning != "" {
-		return engine.Result{Warnings: []string{a.Warning}}, nil
+		return engine.Result{Warnings: []string{display.Verbatim(a.Warning)}}, nil
 	}
 	return engine.Result{}, nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Confirm asks the user for confirmation.
@@ -37,7 +38,7 @@ func (a *Confirm) Check(context.Context, engine.Probe) (engine.Result, error) {
 	if a.answered {
 		return engine.Result{}, nil
 	}
-	return engine.Result{Changes: []engine.Change{{Subject: "confirmation", To: fmt.Sprintf("asked: %s", a.Message), Why: a.Message}}}, nil
+	return engine.Result{Changes: []engine.Change{{Subject: "confirmation", To: fmt.Sprintf("asked: %s", a.Message), Why: display.Verbatim(a.Message)}}}, nil
 }
 
 // Apply implements engine.Applier.

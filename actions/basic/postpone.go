@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Postpone ends a play on a host, without an error.
@@ -31,5 +32,5 @@ var _ engine.Action = (*Postpone)(nil)
 
 // Check implements engine.Action.
 func (a *Postpone) Check(context.Context, engine.Probe) (engine.Result, error) {
-	return engine.Result{Postponed: a.Reason}, nil
+	return engine.Result{Postponed: display.Verbatim(a.Reason)}, nil
 }

@@ -18,6 +18,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/internal/secret"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 var _ engine.Machine = (*Host)(nil)
@@ -176,7 +177,7 @@ func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.O
 		return out, fmt.Errorf("%s: %w", c, err)
 	}
 	if out.Code != 0 {
-		return out, &engine.ExitError{Command: c.String(), Code: out.Code, Stderr: tail(out, c.Mask), NotStarted: notStarted(argv[0], out)}
+		return out, &engine.ExitError{Command: c.String(), Code: out.Code, Stderr: display.Verbatim(tail(out, c.Mask)), NotStarted: notStarted(argv[0], out)}
 	}
 	return out, nil
 }

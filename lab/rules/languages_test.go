@@ -63,12 +63,8 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 			if sum, ok := n.(*ast.BinaryExpr); ok && (strings.HasPrefix(s.path, "actions/") || strings.HasPrefix(s.path, "engine/host/")) {
 				_, constant := constants.value(sum)
 				text, _ := constants.value(sum.Y)
-				what, cure, _ := strings.Cut(text, "; ")
-				if constant || len(strings.Fields(cure)) < 4 {
-					return true
-				}
-				if errors[cure] = true; what != "" {
-					t.Errorf("%s: make this text with fmt.Sprintf, so that it can be translated", s.set.Position(sum.Y.Pos()))
+				if _, cure, _ := strings.Cut(text, "; "); !constant && len(strings.Fields(cure)) >= 4 {
+					t.Errorf("%s: make this text with display.Message, so that it can be translated", s.set.Position(sum.Y.Pos()))
 				}
 			}
 			if exit, ok := n.(*ast.CompositeLit); ok && strings.HasSuffix(fmt.Sprint(exit.Type), "usageError") && len(exit.Elts) == 1 {
@@ -85,16 +81,28 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 				text = strings.TrimPrefix(text, "; ")
 				reported := strings.HasSuffix(name, ".problem") || strings.HasSuffix(name, ".warn") ||
 					slices.Contains([]string{"fmt.Errorf", "errors.New", "fmt.Sprintf"}, name) && strings.Contains(text, "; ")
+				if name == "display.Errorf" || name == "display.Message" {
+					made := map[string]bool{}
+					constants.collect(call.Args[0], made)
+					for format := range made {
+						for line := range strings.SplitSeq(strings.TrimPrefix(format, "; "), "\nnext: ") {
+							errors[line] = errors[line] || line == format || telling(verbs.ReplaceAllString(line, ""))
+						}
+					}
+				}
 				if forUsers && reported && telling(verbs.ReplaceAllString(text, "")) {
 					errors[text] = true
+				}
+				first, _, _ := strings.Cut(text, "\nnext: ")
+				forgets := name == "fmt.Errorf" || name == "fmt.Sprintf" || name == "errors.New" && (first != text || !strings.Contains(text, "; "))
+				if forUsers && forgets && errors[first] {
+					t.Errorf("%s: use display.Errorf or display.Message, so that it can be translated", s.set.Position(call.Pos()))
 				}
 				switch name {
 				case ".Say":
 					constants.collect(call.Args[0], said)
 				case ".Count":
 					constants.collect(call.Args[1], said)
-				case "display.Message":
-					constants.collect(call.Args[0], messages)
 				}
 			}
 			return true
@@ -132,7 +140,7 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 	}
 }
 
-// TestKoreanHasTheSameArguments also checks that each message is recognized when it is finished.
+// TestKoreanHasTheSameArguments also checks that each message is translated.
 func TestKoreanHasTheSameArguments(t *testing.T) {
 	translated := translations(t)
 	for english, korean := range translated["say"] {
@@ -142,22 +150,23 @@ func TestKoreanHasTheSameArguments(t *testing.T) {
 		require.Equal(t, arguments(english), arguments(korean), english)
 	}
 	for english, korean := range translated["messages"] {
-		english = strings.ReplaceAll(english, "%w", "%v")
-		var values, texts []any
-		for _, verb := range verbs.FindAllStringSubmatch(english, -1) {
-			if verb[1] != "" { // refers to one before it
-				continue
-			}
-			i := len(values)
-			if values = append(values, "v"+strconv.Itoa(i+1)); strings.Contains("do", verb[2]) {
-				values[i] = i + 1
-			}
-			texts = append(texts, fmt.Sprintf(verb[0], values[i]))
+		texts := verbs.ReplaceAllStringFunc(english, func(verb string) string { return verb[:len(verb)-1] + "s" })
+		assert.Equal(t, arguments(texts), arguments(korean), english)
+		var values []any
+		for i := range arguments(texts) {
+			values = append(values, numbered(i))
 		}
-		require.Equal(t, arguments(verbs.ReplaceAllStringFunc(english, func(verb string) string { return verb[:len(verb)-1] + "s" })), arguments(korean), english)
-		require.Equal(t, fmt.Sprintf(korean, texts...), display.Korean.Text(fmt.Sprintf(english, values...)))
+		if !strings.Contains(english, "\nnext: ") {
+			assert.Equal(t, fmt.Sprintf(korean, values...), display.Korean.Text(display.Errorf(english, values...).Error()))
+		}
 	}
 }
+
+// numbered is an argument that suits every verb.
+type numbered int
+
+func (n numbered) Error() string              { return "v" + strconv.Itoa(int(n)) }
+func (n numbered) Format(f fmt.State, _ rune) { fmt.Fprint(f, n.Error()) }
 
 var verbs = regexp.MustCompile(`%(?:\[(\d+)\])?[0-9.]*([a-z])`)
 

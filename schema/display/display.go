@@ -6,10 +6,10 @@
 // the language is, so that programs and other people understand them.
 //
 //   - A sentence that is made to be printed is made with [Language.Say], by its English format.
-//   - A text that is also logged, stored or written as JSON, such as a finding, is made with [Message],
-//     in English. [Language.Text] finds its translation by the format, and takes the arguments from the
-//     text. An object with format and arguments would not survive the log, from which a resumed run, a
-//     report and the status read findings, nor could a plug-in send it.
+//   - A text that is also logged, stored or written as JSON, such as a finding, is made with [Message]
+//     or [Errorf], in English. It is a plain string, and the package remembers its format and arguments.
+//     [Language.Text] looks these up, so a text that only resembles a message is never changed.
+//   - Whoever stores such a text to print it later stores its [Phrases] too, and calls [Learn].
 //
 // The translations are below korean. A test compares them with all formats in the source code.
 //

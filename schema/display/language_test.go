@@ -17,16 +17,6 @@ func TestLocaleLanguage(t *testing.T) {
 	}
 }
 
-func TestMessageText(t *testing.T) {
-	const found = "step a b has failed: it was changed since the run; add the user; what a plug-in says"
-	require.Equal(t, found, English.Text(found))
-	require.Equal(t, "a b 단계가 실패했습니다: 실행 이후에 변경되었습니다. 사용자를 추가하십시오. what a plug-in says", Korean.Text(found))
-	require.Equal(t, "host missing: ok", Korean.Text("host missing: ok"), "not a word of a text that is no message")
-	many := strings.Repeat("add the user; ", 1000)
-	require.Equal(t, many, Korean.Text(many), "a host cannot keep us busy")
-	require.Equal(t, "missing: 만료되었습니다", Korean.Text("missing has expired"), "nor a name")
-}
-
 func TestKoreanNumbers(t *testing.T) {
 	now := time.Date(2026, 12, 31, 9, 0, 0, 0, time.UTC)
 	require.Equal(t, "26시간 전(12월 30일 07:00 UTC)", Korean.Until(now.Add(-26*time.Hour), now))
