@@ -94,7 +94,7 @@ func (l Lock) String() string {
 type LockedError struct{ Lock Lock }
 
 func (e *LockedError) Error() string {
-	return fmt.Sprintf("locked by %s; wait for it, or stop it there (--break-lock does not break the lock of a running process)", e.Lock)
+	return display.Message("locked by %s; wait for it, or stop it there (--break-lock does not break the lock of a running process)", e.Lock)
 }
 
 // ClusterLockedError is returned if another run has locked the cluster.
@@ -110,7 +110,7 @@ func (e *ClusterLockedError) Error() string {
 	if e.Resumable {
 		return fmt.Sprintf("an earlier run was interrupted and still locks the cluster: finish it with 'certbook resume %s', or wait until %s UTC", e.Lock.Run+e.Flag, expires)
 	}
-	return fmt.Sprintf("the cluster is locked by %s; wait for that run or stop it; if it has crashed, its lock expires at %s UTC", e.Lock, expires)
+	return display.Message("the cluster is locked by %s; wait for that run or stop it; if it has crashed, its lock expires at %s UTC", e.Lock, expires)
 }
 
 // IsLocked reports whether err says that another run is working on a host or on the cluster,
@@ -128,16 +128,16 @@ type AbandonedError struct {
 
 func (e *AbandonedError) Error() string {
 	if e.Lock.Owner == "" {
-		return fmt.Sprintf("locked by an unknown owner that is no longer running: %s does not contain a lock of Certbook; use --break-lock to take it over", LockFile)
+		return display.Message("locked by an unknown owner that is no longer running: %s does not contain a lock of Certbook; use --break-lock to take it over", LockFile)
 	}
 	if e.Resumable {
-		return fmt.Sprintf("an earlier run of %s was interrupted here and must be finished first: 'certbook resume %s'; or undo it: 'certbook rollback %[2]s'", display.Line(e.Lock.Playbook), e.Lock.Run+e.Flag)
+		return display.Message("an earlier run of %s was interrupted here and must be finished first: 'certbook resume %s'; or undo it: 'certbook rollback %[2]s'", display.Line(e.Lock.Playbook), e.Lock.Run+e.Flag)
 	}
 	fix := fmt.Sprintf("'certbook resume %[1]s' or 'certbook rollback %[1]s'", e.Lock.Run)
 	if e.Lock.Undoes != "" {
 		fix = fmt.Sprintf("'certbook rollback %s'", e.Lock.Undoes)
 	}
-	return fmt.Sprintf("locked by %s, which is no longer running (last seen %s ago); run %s on that controller, or take over the lock with --break-lock", e.Lock, display.Duration(e.Lock.Silence()), fix)
+	return display.Message("locked by %s, which is no longer running (last seen %s ago); run %s on that controller, or take over the lock with --break-lock", e.Lock, display.Duration(e.Lock.Silence()), fix)
 }
 
 // Locking says in whose name a run locks its hosts, and which abandoned locks it takes
@@ -231,7 +231,7 @@ func (x *execution) lockHost(ctx context.Context, h *hostState, holder Holder) e
 		if err != nil {
 			return err
 		}
-		x.emit(Event{Kind: LockTakenOver, Host: h.name, Message: fmt.Sprintf("abandoned by %s; taken over: %s", left, reason)})
+		x.emit(Event{Kind: LockTakenOver, Host: h.name, Message: display.Message("abandoned by %s; taken over: %s", left, reason)})
 		return x.eventLogErr()
 	})
 	var locked *LockedError

@@ -2,7 +2,8 @@ package engine
 
 import (
 	"context"
-	"fmt"
+
+	"certbook/schema/display"
 )
 
 // Peers is implemented by the Host that Apply gets from a Runner. With it, a file passes from one
@@ -16,7 +17,7 @@ type Peers interface {
 func (r *recorder) ReadSecretOf(ctx context.Context, host, path string) ([]byte, error) {
 	other := r.s.hosts[host]
 	if other == nil || other.conn == nil || r.s.plan.isController(host) {
-		return nil, fmt.Errorf("this run is not connected to %q; start a new one that includes this host", host)
+		return nil, display.Errorf("this run is not connected to %q; start a new one that includes this host", host)
 	}
 	return other.conn.ReadSecret(ctx, path)
 }

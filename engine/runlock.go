@@ -2,10 +2,11 @@ package engine
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
+
+	"certbook/schema/display"
 )
 
 // releaseTimeout is the time limit for releasing a lock.
@@ -30,7 +31,7 @@ func (s *stepRun) acquire(ctx context.Context, locker RunLocker) (Result, error)
 	k.tasks.Go(func() {
 		for s.Sleep(ctx, every) == nil {
 			if err := k.Renew(ctx, s.h.host); err != nil && ctx.Err() == nil {
-				s.loseRunLock(fmt.Errorf("%s: %w; no further step was started", s.step.ID, err))
+				s.loseRunLock(display.Errorf("%s: %w; no further step was started", s.step.ID, err))
 				return
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+
+	"certbook/schema/display"
 )
 
 // Locked is [Inventory.SecretsUnopened].
@@ -25,7 +27,7 @@ func CheckJSONSchema(file, kind string, actions []ActionDoc) error {
 		return fmt.Errorf("schema of the %s: %s: %v", kind, file, cause(err))
 	}
 	if !bytes.Equal(have, want) {
-		return fmt.Errorf("%s is not the schema of the %s any more; generate it again", file, kind)
+		return display.Errorf("%s is not the schema of the %s any more; generate it again", file, kind)
 	}
 	return nil
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"certbook/schema/display"
 )
 
 // Kinds of documents.
@@ -39,7 +41,7 @@ func JSONSchema(kind string, actions []ActionDoc) ([]byte, error) {
 		KindSteps:     reflect.TypeFor[StepFile](),
 	}[kind]
 	if !ok {
-		return nil, fmt.Errorf("unknown kind of document %q; want %s, %s, %s, %s or %s", kind, KindPlaybook, KindOverlay, KindSteps, KindInventory, KindSecrets)
+		return nil, display.Errorf("unknown kind of document %q; want %s, %s, %s, %s or %s", kind, KindPlaybook, KindOverlay, KindSteps, KindInventory, KindSecrets)
 	}
 	g := generator{actions: slices.Clone(actions)}
 	slices.SortFunc(g.actions, func(a, b ActionDoc) int { return strings.Compare(a.Name, b.Name) })

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"unicode/utf8"
+
+	"certbook/schema/display"
 )
 
 // MaxDocument is the maximum size of a document in bytes.
@@ -49,13 +51,13 @@ func ReadSource(name string) (*Source, error) {
 		return nil, fmt.Errorf("%s: %v", name, cause(err))
 	}
 	if info.IsDir() {
-		return nil, fmt.Errorf("%s is a directory; use the path of the YAML file in it", name)
+		return nil, display.Errorf("%s is a directory; use the path of the YAML file in it", name)
 	}
 	if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", name)
 	}
 	if info.Size() > MaxDocument {
-		return nil, fmt.Errorf("%s has %d bytes; the limit for documents is %d", name, info.Size(), MaxDocument)
+		return nil, display.Errorf("%s has %d bytes; the limit for documents is %d", name, info.Size(), MaxDocument)
 	}
 	if info.Size() == 0 { // the kernel reports 0 for its own files, some of which are endless
 		return &Source{Name: name, file: true}, nil

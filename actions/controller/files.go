@@ -11,6 +11,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/system"
+	"certbook/schema/display"
 )
 
 // Read returns the content of a regular file of at most engine.MaxFileSize bytes.
@@ -58,10 +59,10 @@ func CheckOwner(dir string) error {
 			return nil
 		}
 		if user != 0 && user != os.Geteuid() && fmt.Sprint(user) != os.Getenv("SUDO_UID") {
-			return fmt.Errorf("on the controller: %s belongs to another user (%d); use a directory of your own", dir, user)
+			return display.Errorf("on the controller: %s belongs to another user (%d); use a directory of your own", dir, user)
 		}
 		if info.IsDir() && info.Mode()&0o002 != 0 {
-			return fmt.Errorf("on the controller: %s is world-writable; fix that with 'chmod o-w'", dir)
+			return display.Errorf("on the controller: %s is world-writable; fix that with 'chmod o-w'", dir)
 		}
 	}
 	return nil

@@ -122,7 +122,7 @@ func (a *SignCerts) find(found []kube.Found) (q queue, err error) {
 			case errors.As(err, &refused):
 				q.refused = append(q.refused, engine.Finding{What: display.Message("the request of host %s is not signed: %v", filepath.Base(string(w.dir)), err), Cure: rejoin})
 			case err != nil:
-				return q, fmt.Errorf("%s: %w; it is not signed", f, err)
+				return q, display.Errorf("%s: %w; it is not signed", f, err)
 			case isSigned:
 				q.done = append(q.done, w)
 			default:

@@ -73,9 +73,9 @@ func (a *BackupDir) Validate() error {
 	case !path.IsAbs(a.Dest) || path.Clean(a.Dest) == "/":
 		return fmt.Errorf("dest: %q is not an absolute path", a.Dest)
 	case inside(a.Dest, a.Src):
-		return fmt.Errorf("dest: %q is inside src %q; the backup would contain itself", a.Dest, a.Src)
+		return display.Errorf("dest: %q is inside src %q; the backup would contain itself", a.Dest, a.Src)
 	case strings.Contains(path.Clean(a.Dest)+"/", "/manifests/"):
-		return fmt.Errorf("dest: %q is in a manifests directory; the kubelet would run the files copied there", a.Dest)
+		return display.Errorf("dest: %q is in a manifests directory; the kubelet would run the files copied there", a.Dest)
 	case a.Run == "" || strings.ContainsAny(a.Run, "/ \t\n*?[") || strings.HasPrefix(a.Run, "."):
 		return fmt.Errorf("run: %q is not a plain name", a.Run)
 	case a.Keep < 0 || a.KeepFor < 0:
@@ -130,7 +130,7 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		if err != nil {
 			return res, err
 		}
-		res.Done = []engine.Change{{Subject: a.Src, Backup: a.target(), To: fmt.Sprintf("copied to %s, %d files, verified; %s", a.target(), out.Files, replaced.KeptUntil(now, a.Keep, a.KeepFor.Std()))}}
+		res.Done = []engine.Change{{Subject: a.Src, Backup: a.target(), To: display.Message("copied to %s, %d files, verified; %s", a.target(), out.Files, replaced.KeptUntil(now, a.Keep, a.KeepFor.Std()))}}
 	}
 	return res, nil
 }
@@ -225,7 +225,7 @@ func (a *BackupDir) checkSpace(ctx context.Context, h engine.Host) error {
 	}
 	const reserve = 16 << 10 // KiB
 	if free < need+reserve {
-		return fmt.Errorf("%s: only %d KiB free, but the copy of %s needs %d and a reserve of %d; free up space, or use leave_out to exclude large files that are not configuration", a.Dest, free, a.Src, need, reserve)
+		return display.Errorf("%s: only %d KiB free, but the copy of %s needs %d and a reserve of %d; free up space, or use leave_out to exclude large files that are not configuration", a.Dest, free, a.Src, need, reserve)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // HealthGate fails if the cluster could not run without this host.
@@ -80,7 +81,7 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	members.out.Servers = servers.out.Servers
 	res := engine.Result{Outputs: members.out, Warnings: append(members.warnings, servers.warnings...)}
 	if problems := append(members.problems, servers.problems...); len(problems) > 0 {
-		return res, errors.New(strings.Join(problems, "; ") + "; fix that first; if a master no longer exists, remove it from etcd ('etcdctl member remove ID') and from the cluster ('kubectl delete node NAME'); if certificates have expired on one master, renew that one first (--limit); if on several, use 'certbook run recover'")
+		return res, errors.New(strings.Join(problems, "; ") + display.Message("; fix that first; if a master no longer exists, remove it from etcd ('etcdctl member remove ID') and from the cluster ('kubectl delete node NAME'); if certificates have expired on one master, renew that one first (--limit); if on several, use 'certbook run recover'"))
 	}
 	return res, nil
 }
@@ -93,11 +94,11 @@ type gate struct {
 }
 
 func (g *gate) problem(format string, args ...any) {
-	g.problems = append(g.problems, fmt.Sprintf(format, args...))
+	g.problems = append(g.problems, display.Message(format, args...))
 }
 
 func (g *gate) warn(format string, args ...any) {
-	g.warnings = append(g.warnings, fmt.Sprintf(format, args...))
+	g.warnings = append(g.warnings, display.Message(format, args...))
 }
 
 // unhealthy reports members or servers that are not healthy: as problems only if too few are
@@ -169,7 +170,7 @@ func (g *gate) metrics(ctx context.Context, p engine.Probe, m kube.Manifest, why
 	case !q.HasLeader:
 		g.problem("etcd has no leader: too few of its %d members are running", q.Members)
 	case q.Connected < q.Members-1:
-		g.unhealthy([]string{fmt.Sprintf("the etcd member on this host is connected to %d of the %d others; without it, etcd needs %d for a quorum", q.Connected, q.Members-1, q.Needed())},
+		g.unhealthy([]string{display.Message("the etcd member on this host is connected to %d of the %d others; without it, etcd needs %d for a quorum", q.Connected, q.Members-1, q.Needed())},
 			g.out.Healthy, g.out.Members)
 	}
 }

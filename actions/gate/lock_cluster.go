@@ -210,7 +210,7 @@ func (a *LockCluster) Release(ctx context.Context, h engine.Host) error {
 			_ = a.reread(ctx, h) // sets lost
 		}
 	}
-	return fmt.Errorf("cannot release the cluster's lock; it expires at %s UTC: %w", a.lease.expires().UTC().Format("15:04:05"), last)
+	return display.Errorf("cannot release the cluster's lock; it expires at %s UTC: %w", a.lease.expires().UTC().Format("15:04:05"), last)
 }
 
 // Unlocked returns why no step of a run could lock the cluster. It is "" if one could, or if

@@ -79,9 +79,9 @@ func ClusterRenewals(answers [][]byte) ([]string, error) {
 						o.annotation("cluster.x-k8s.io/owner-kind"), o.annotation("cluster.x-k8s.io/owner-name"), machine))
 				}
 			case 1:
-				out = append(out, fmt.Sprintf("kucero (DaemonSet %s) also renews certificates; disable one of the two", o.fullName()))
+				out = append(out, display.Message("kucero (DaemonSet %s) also renews certificates; disable one of the two", o.fullName()))
 			case 2:
-				out = append(out, fmt.Sprintf("ekco (Deployment %s) also renews certificates; disable one of the two", o.fullName()))
+				out = append(out, display.Message("ekco (Deployment %s) also renews certificates; disable one of the two", o.fullName()))
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"certbook/actions/kube/input"
 
+	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
@@ -60,9 +61,9 @@ func (v Version) Known() bool { return v != Version{} }
 func (v Version) Supported() error {
 	switch {
 	case v.Major != 1:
-		return fmt.Errorf("kubeadm %s is not supported; use %s or a later 1.x", v, KubeconfigsRenewed.Since())
+		return display.Errorf("kubeadm %s is not supported; use %s or a later 1.x", v, KubeconfigsRenewed.Since())
 	case !v.Has(KubeconfigsRenewed):
-		return fmt.Errorf("kubeadm %s does not renew kubeconfigs; use kubeadm %s or later", v, KubeconfigsRenewed.Since())
+		return display.Errorf("kubeadm %s does not renew kubeconfigs; use kubeadm %s or later", v, KubeconfigsRenewed.Since())
 	}
 	return nil
 }
@@ -71,7 +72,7 @@ func (v Version) Supported() error {
 // own minor version and the previous one.
 func Skew(kubeadm, cluster Version) error {
 	if d := kubeadm.Minor - cluster.Minor; kubeadm.Major != cluster.Major || d < 0 || d > 1 {
-		return fmt.Errorf("kubeadm %s does not support cluster version %s; use kubeadm v%d.%d", kubeadm, cluster, cluster.Major, cluster.Minor)
+		return display.Errorf("kubeadm %s does not support cluster version %s; use kubeadm v%d.%d", kubeadm, cluster, cluster.Major, cluster.Minor)
 	}
 	return nil
 }
@@ -94,7 +95,7 @@ func RenewArgv(v Version, name string, opt RenewOptions) ([]string, error) {
 		return nil, fmt.Errorf("kubeadm %s has no certificate %q: %s", v, input.Clip(name), strings.Join(v.Names(), ", "))
 	}
 	if opt.Config != "" && opt.CertDir != "" {
-		return nil, fmt.Errorf("renew %s: kubeadm ignores --cert-dir %q if --config %q is set; set certificatesDir in the configuration", name, opt.CertDir, opt.Config)
+		return nil, display.Errorf("renew %s: kubeadm ignores --cert-dir %q if --config %q is set; set certificatesDir in the configuration", name, opt.CertDir, opt.Config)
 	}
 	argv := []string{"kubeadm"}
 	if !v.Has(CertsCommand) {

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // AwaitHealthy waits until a component's health URLs return 200. After a restart they must
@@ -67,7 +68,7 @@ func unhealthy(ctx context.Context, p engine.Probe, ca []*x509.Certificate, url 
 	case err != nil:
 		return fmt.Sprintf("%s: %v", url, err)
 	case len(ca) > 0 && len(r.Chain) > 0 && !certificate.IsServerOf(r.Chain, ca):
-		return fmt.Sprintf("%s: the server's certificate is not signed by the cluster's CA; check which process uses the port (ss -ltnp)", url)
+		return display.Message("%s: the server's certificate is not signed by the cluster's CA; check which process uses the port (ss -ltnp)", url)
 	case r.Status == 401 || r.Status == 403:
 		return unhealthyToAdmin(ctx, p, url)
 	case r.Status != 200:

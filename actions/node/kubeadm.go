@@ -16,7 +16,7 @@ func KubeadmVersion(ctx context.Context, p engine.Probe) (kube.Version, error) {
 	out, err := p.Query(ctx, engine.Command{Argv: []string{"kubeadm", "version", "-o", "short"}})
 	var exit *engine.ExitError
 	if errors.As(err, &exit) && exit.Code == 127 {
-		return kube.Version{}, fmt.Errorf("there is no kubeadm on this host; install the version of the cluster")
+		return kube.Version{}, display.Errorf("there is no kubeadm on this host; install the version of the cluster")
 	}
 	if err != nil {
 		return kube.Version{}, err

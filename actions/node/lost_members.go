@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -84,7 +83,7 @@ func LostQuorum(ctx context.Context, p engine.Probe, m kube.Manifest, err error)
 	if q.HasLeader || q.Connected+1 >= all/2+1 {
 		return err
 	}
-	return fmt.Errorf("%w; etcd has no quorum: this member is connected to %d of the %d others. Start the others and run 'certbook run recover' again. "+
+	return display.Errorf("%w; etcd has no quorum: this member is connected to %d of the %d others. Start the others and run 'certbook run recover' again. "+
 		"If they no longer exist, restore a snapshot ('etcdutl snapshot restore') or start this member with --force-new-cluster; Certbook does neither", err, q.Connected, all-1)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // ClusterTimeout is the timeout for a set of requests to the API server.
@@ -47,7 +48,7 @@ func KubectlCommand(p engine.Probe, kubeconfig string, args ...string) engine.Co
 // which would get what is sent to the cluster.
 func CheckKubeconfig(file string) error {
 	if !strings.HasPrefix(path.Clean(file), kube.ConfigDir+"/") {
-		return fmt.Errorf("kubeconfig: %q is not below %s; others than root could have written it, so copy it there", file, kube.ConfigDir)
+		return display.Errorf("kubeconfig: %q is not below %s; others than root could have written it, so copy it there", file, kube.ConfigDir)
 	}
 	return nil
 }

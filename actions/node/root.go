@@ -3,11 +3,11 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // CheckKeys returns an error if the host has certificates of kubeadm, but commands do not run as
@@ -34,5 +34,5 @@ func CheckRoot(ctx context.Context, p engine.Probe) error {
 	if l, ok := p.(interface{ Login() string }); ok && l.Login() == "" { // this machine
 		return errors.New("reading the keys needs root; run the same command with sudo")
 	}
-	return fmt.Errorf("commands run as user %s, but kubeadm needs root; log in as root, or allow the user to use sudo", user)
+	return display.Errorf("commands run as user %s, but kubeadm needs root; log in as root, or allow the user to use sudo", user)
 }

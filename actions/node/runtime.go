@@ -5,13 +5,13 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Containers accesses a host's container runtime with the available tool: docker, crictl, or
@@ -74,7 +74,7 @@ func (c Containers) Missing() error {
 	if want == "" {
 		want = "crictl"
 	}
-	return fmt.Errorf("%w: the kubelet uses %s (%s), but there is no %s; install it, or use method: manifest", ErrNoTool, c.Runtime.Kind, c.Runtime.From, want)
+	return display.Errorf("%w: the kubelet uses %s (%s), but there is no %s; install it, or use method: manifest", ErrNoTool, c.Runtime.Kind, c.Runtime.From, want)
 }
 
 // Listing is a list of running containers of the control plane.
@@ -100,7 +100,7 @@ func (c Containers) List(ctx context.Context, p engine.Probe, components ...stri
 	all = append(all, units...)
 	var exit *engine.ExitError
 	if unit := c.Runtime.Unit(); errors.As(err, &exit) && unit != "" {
-		err = fmt.Errorf("cannot list the containers of %s: %w; check 'systemctl status %s' on this host", unit, err, unit)
+		err = display.Errorf("cannot list the containers of %s: %w; check 'systemctl status %s' on this host", unit, err, unit)
 	}
 	return slices.DeleteFunc(all, func(one cri.Container) bool { return one.State != cri.Running }), err
 }

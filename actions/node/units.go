@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Unit is the state of a systemd unit.
@@ -100,7 +101,7 @@ func (c Containers) runningUnits(ctx context.Context, p engine.Probe, components
 		case u.Active == "active":
 			running = append(running, cri.UnitProcess(names[i], u.Invocation, u.Started))
 		case u.Active == "inactive" && slices.Contains([]string{"disabled", "masked"}, u.file):
-			return nil, others, fmt.Errorf("%s exists, but is stopped and %s; start it ('systemctl enable --now %s'), or remove the unit if it is no longer used", name, u.file, name)
+			return nil, others, display.Errorf("%s exists, but is stopped and %s; start it ('systemctl enable --now %s'), or remove the unit if it is no longer used", name, u.file, name)
 		}
 	}
 	return running, others, nil

@@ -18,6 +18,7 @@ import (
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // KubeObject creates, changes, deletes or reads an object of the cluster.
@@ -292,7 +293,7 @@ func (a *KubeObject) Revert(ctx context.Context, h engine.Host) error {
 		return true, "", nil
 	})
 	if err != nil {
-		return fmt.Errorf("%w; the old object is in %s", err, a.old())
+		return display.Errorf("%w; the old object is in %s", err, a.old())
 	}
 	return nil
 }

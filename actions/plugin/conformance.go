@@ -10,6 +10,7 @@ import (
 
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // Test checks whether a program does what the protocol asks for, and calls passed for each rule
@@ -99,7 +100,7 @@ func setArguments(a engine.Parametric, spec engine.Spec, set map[string]schema.V
 		switch {
 		case given:
 		case strings.Contains(f.Default, "${"):
-			return fmt.Errorf("argument %s: its default %s has a value only in a playbook; give one with --set %[1]s=VALUE", f.Name, f.Default)
+			return display.Errorf("argument %s: its default %s has a value only in a playbook; give one with --set %[1]s=VALUE", f.Name, f.Default)
 		case f.Default != "":
 			args[f.Name] = schema.Value{Node: f.DefaultNode(nil), Source: &schema.Source{Name: "default of " + f.Name, Flag: true}}
 		}

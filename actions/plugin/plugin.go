@@ -23,6 +23,7 @@ import (
 	"certbook/engine/history"
 	"certbook/engine/host"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 const (
@@ -175,7 +176,7 @@ func (p *program) title() string { return prefix + p.name }
 func (p *program) run(ctx context.Context, operation string, c engine.Command) ([]byte, error) {
 	now, err := hashOf(p.file)
 	if err == nil && now != p.sha256 {
-		err = fmt.Errorf("%s has changed since this command was started; start it again", p.file)
+		err = display.Errorf("%s has changed since this command was started; start it again", p.file)
 	}
 	if err != nil {
 		return nil, &refusal{err}

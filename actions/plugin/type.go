@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"certbook/schema/display"
 )
 
 // property is a JSON Schema, as far as Certbook uses it. Other keywords are ignored.
@@ -44,7 +46,7 @@ func structOf(schema json.RawMessage, reserved ...string) (reflect.Type, error) 
 	}
 	for _, name := range reserved {
 		if p.Properties[name] != nil {
-			return nil, fmt.Errorf("%s: every step has an output of this name; choose another one", name)
+			return nil, display.Errorf("%s: every step has an output of this name; choose another one", name)
 		}
 	}
 	return p.object()

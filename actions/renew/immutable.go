@@ -2,7 +2,6 @@ package renew
 
 import (
 	"context"
-	"fmt"
 	"path"
 	"slices"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // immutable returns an error if some files cannot be replaced even by root, before anything
@@ -35,5 +35,5 @@ func immutable(ctx context.Context, p engine.Probe, files []string) error {
 		return nil
 	}
 	names := strings.Join(found[:min(len(found), node.MaxNamed)], " ")
-	return fmt.Errorf("cannot replace %s: immutable by chattr; run 'chattr -i -a %s' first, and set the attributes again afterwards", strings.ReplaceAll(names, " ", ", "), names)
+	return display.Errorf("cannot replace %s: immutable by chattr; run 'chattr -i -a %s' first, and set the attributes again afterwards", strings.ReplaceAll(names, " ", ", "), names)
 }

@@ -12,6 +12,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // moveManifest moves the manifest out of the kubelet's directory, waits until the container
@@ -63,7 +64,7 @@ func MoveBack(ctx context.Context, h engine.Host, parked, home string) error {
 		_, err = h.Exec(ctx, engine.Command{Argv: []string{"mv", "-T", "--", h.Path(parked), h.Path(home)}})
 	}
 	if err != nil {
-		return fmt.Errorf("the manifest may still be at %s; move it back to %s: %w", parked, home, err)
+		return display.Errorf("the manifest may still be at %s; move it back to %s: %w", parked, home, err)
 	}
 	return nil
 }

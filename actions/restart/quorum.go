@@ -2,11 +2,11 @@ package restart
 
 import (
 	"context"
-	"fmt"
 
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // awaitSpare waits until etcd can run without this member.
@@ -39,7 +39,7 @@ func quorumProblem(ctx context.Context, p engine.Probe, layout kube.Layout, m ku
 		q = kube.QuorumOf(members, m.Args.Value("name"))
 	}
 	if !q.MayStop() {
-		return fmt.Sprintf("this member is connected to %d of the %d others, and without it etcd needs %d for a quorum; start the missing members first",
+		return display.Message("this member is connected to %d of the %d others, and without it etcd needs %d for a quorum; start the missing members first",
 			q.Connected, q.Members-1, q.Needed())
 	}
 	return ""

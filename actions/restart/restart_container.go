@@ -11,6 +11,7 @@ import (
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // RestartContainer restarts static pods whose process was started before its certificates
@@ -181,7 +182,7 @@ func (a *RestartContainer) others(layout kube.Layout, running node.Listing) []st
 			continue
 		}
 		if older := a.older(layout, m, containers[0].StartedAt); older != "" {
-			list = append(list, fmt.Sprintf("the static pod %s is %s, and is not restarted; add it to components if it reads that file only at startup", m.Component, older))
+			list = append(list, display.Message("the static pod %s is %s, and is not restarted; add it to components if it reads that file only at startup", m.Component, older))
 		}
 	}
 	return list

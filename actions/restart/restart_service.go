@@ -110,7 +110,7 @@ func (a *RestartService) notFound(ctx context.Context, p engine.Probe) error {
 	if len(list) > limit {
 		list = append(list[:limit], "...")
 	}
-	return fmt.Errorf("no unit %q on this host; existing units: %s", a.Name, strings.Join(list, ", "))
+	return display.Errorf("no unit %q on this host; existing units: %s", a.Name, strings.Join(list, ", "))
 }
 
 // Check implements engine.Action.

@@ -1,10 +1,10 @@
 package main
 
 import (
-	"fmt"
 	"os"
 
 	"certbook/engine"
+	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
 )
@@ -19,7 +19,7 @@ func onlyFlags(cmd *cobra.Command, args []string) error {
 		hosts = args[0]
 	}
 	line := engine.Command{Argv: []string{"certbook", cmd.Name(), "-i", hosts}}.Line()
-	return usageError{fmt.Errorf("unexpected argument %q; hosts and inventories are given with -i: %s", args[0], line)}
+	return usageError{display.Errorf("unexpected argument %q; hosts and inventories are given with -i: %s", args[0], line)}
 }
 
 // arguments is for commands with at least and at most so many arguments.
@@ -27,9 +27,9 @@ func arguments(least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) < least:
-			return usageError{fmt.Errorf("an argument is missing; usage: %s", cmd.UseLine())}
+			return usageError{display.Errorf("an argument is missing; usage: %s", cmd.UseLine())}
 		case len(args) > most:
-			return usageError{fmt.Errorf("unexpected argument %q; usage: %s", args[most], cmd.UseLine())}
+			return usageError{display.Errorf("unexpected argument %q; usage: %s", args[most], cmd.UseLine())}
 		}
 		return nil
 	}

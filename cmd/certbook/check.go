@@ -143,11 +143,11 @@ func (v view) check() (time.Duration, error) {
 		return 0, err
 	}
 	if !slices.Contains(overview.Orders(), v.sort) {
-		return 0, usageError{fmt.Errorf("--sort %s: want %s", v.sort, strings.Join(overview.Orders(), ", "))}
+		return 0, usageError{display.Errorf("--sort %s: want %s", v.sort, strings.Join(overview.Orders(), ", "))}
 	}
 	for _, s := range v.states {
 		if !slices.Contains(overview.States(), s) {
-			return 0, usageError{fmt.Errorf("--state %s: want %s", s, strings.Join(overview.States(), ", "))}
+			return 0, usageError{display.Errorf("--state %s: want %s", s, strings.Join(overview.States(), ", "))}
 		}
 	}
 	warn, err := schema.ParseDuration(v.warn)

@@ -9,6 +9,7 @@ import (
 
 	"certbook/engine/audit"
 	"certbook/playbooks/launch"
+	"certbook/schema/display"
 
 	"github.com/spf13/pflag"
 )
@@ -36,7 +37,7 @@ func (o *connection) flags(f *pflag.FlagSet) {
 // check returns an error for invalid values of flags, and reads the sudo password file.
 func (o *connection) check() error {
 	if o.Forks < 1 {
-		return usageError{fmt.Errorf("--forks %d: must be at least 1", o.Forks)}
+		return usageError{display.Errorf("--forks %d: must be at least 1", o.Forks)}
 	}
 	if o.sudoPassword == "" {
 		return nil

@@ -51,7 +51,7 @@ func emulateCommand(std streams) *cobra.Command {
 		DisableFlagParsing: true,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return usageError{errors.New("demo-emulate: no command")}
+				return usageError{display.Errorf("demo-emulate: no command")}
 			}
 			if code := sandbox.Emulate(args[0], args[1:], std.in, std.out, std.err); code != 0 {
 				return &exitError{code: code}

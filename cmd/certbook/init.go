@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -61,7 +60,7 @@ func (o *first) run(ctx context.Context, std streams) error {
 		return err
 	}
 	if o.kubeconfig != "" && o.docs.Inventory != "" {
-		return usageError{errors.New("use either --kubeconfig or --inventory, not both")}
+		return usageError{display.Errorf("use either --kubeconfig or --inventory, not both")}
 	}
 	ctx, done := untilSignal(ctx)
 	defer done()

@@ -1,13 +1,12 @@
 package main
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"certbook/engine/report/live"
 	"certbook/playbooks/launch"
+	"certbook/schema/display"
 
 	"github.com/spf13/pflag"
 )
@@ -40,13 +39,13 @@ func (o *options) check(formats ...string) error {
 		return err
 	}
 	if modes := []string{"", string(live.Auto), string(live.TTY), string(live.Plain), string(live.JSON)}; !slices.Contains(modes, o.progress) {
-		return usageError{fmt.Errorf("--progress %s: must be one of %s", o.progress, strings.Join(modes[1:], ", "))}
+		return usageError{display.Errorf("--progress %s: must be one of %s", o.progress, strings.Join(modes[1:], ", "))}
 	}
 	if err := o.reporting.check(); err != nil {
 		return err
 	}
 	if o.sign.copies && o.sign.file == "" {
-		return usageError{errors.New("--copy-checkpoint requires --sign-key")}
+		return usageError{display.Errorf("--copy-checkpoint requires --sign-key")}
 	}
 	return o.conn.check()
 }
@@ -86,5 +85,5 @@ func checkOutput(format string, allowed ...string) error {
 	if slices.Contains(allowed, format) {
 		return nil
 	}
-	return usageError{fmt.Errorf("--output %s: must be one of %s", format, strings.Join(allowed, ", "))}
+	return usageError{display.Errorf("--output %s: must be one of %s", format, strings.Join(allowed, ", "))}
 }

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"sync"
 
@@ -30,7 +29,7 @@ func newPrompter(std streams) *prompter {
 // Confirm asks a yes/no question.
 func (p *prompter) Confirm(ctx context.Context, question string) (bool, error) {
 	if !p.std.terminal() {
-		return false, fmt.Errorf("no terminal to ask %q; use --yes", question)
+		return false, display.Errorf("no terminal to ask %q; use --yes", question)
 	}
 	p.asking.Lock()
 	defer p.asking.Unlock()

@@ -11,6 +11,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/audit"
 	"certbook/playbooks/launch"
+	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
 )
@@ -90,7 +91,7 @@ func reportRun(std streams, file, format string, signers *audit.Signers) error {
 // checkPage returns an error if a web page would be written to a terminal.
 func checkPage(std streams, format string) error {
 	if format == "html" && std.style(std.out, false).Width > 0 {
-		return usageError{errors.New("--output html writes a web page: save it with '> FILE.html', and open it in a browser")}
+		return usageError{display.Errorf("--output html writes a web page: save it with '> FILE.html', and open it in a browser")}
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"certbook/engine/audit"
 	"certbook/engine/history"
 	"certbook/engine/notify"
+	"certbook/schema/display"
 
 	"github.com/spf13/pflag"
 )
@@ -40,7 +41,7 @@ func (o *reporting) check() error {
 	}
 	for _, program := range o.channels.Programs() {
 		if err := history.CheckWriters(program); err != nil {
-			return usageError{fmt.Errorf("--notify: command %s: %w", program, err)}
+			return usageError{display.Errorf("--notify: command %s: %w", program, err)}
 		}
 	}
 	return nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"certbook/schema/display"
@@ -19,7 +18,7 @@ func run(args []string, std streams) int {
 	used, err := cmd.ExecuteContextC(context.Background())
 	if _, done := errors.AsType[usageError](err); !done && err != nil && isCobraUsage(err) {
 		if !strings.Contains(err.Error(), "\n") { // it suggests nothing
-			err = fmt.Errorf("%w; see '%s --help'", err, used.CommandPath())
+			err = display.Errorf("%w; see '%s --help'", err, used.CommandPath())
 		}
 		err = usageError{err}
 	}
@@ -50,7 +49,7 @@ and rolls back if a step fails. Each run has a tamper-evident audit log.
 	root.SetErr(std.err)
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate()))
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return usageError{fmt.Errorf("%w; see '%s --help'", err, cmd.CommandPath())}
+		return usageError{display.Errorf("%w; see '%s --help'", err, cmd.CommandPath())}
 	})
 	root.PersistentFlags().Func("lang", "`language` of results: en or ko (default: the locale's)", func(code string) (err error) {
 		*std.language, err = display.ParseLanguage(code)

@@ -52,12 +52,12 @@ func expectedPlan(docs *launch.Options, opt options, playbook *string) (*saved.P
 	case err != nil: // it is a playbook, or the error is reported when it is read as one
 		return nil, nil
 	case opt.forTimer:
-		return nil, usageError{errors.New("--unattended: cannot be used with a saved plan")}
+		return nil, usageError{display.Errorf("--unattended: cannot be used with a saved plan")}
 	case opt.expect != "":
 		docs.Queries = plan.Queries && opt.yes // otherwise a plan from somebody else could run programs before the question
 		return plan, nil
 	case docs.Inventory != "" || docs.Root != "/" || docs.Limit != "" || len(docs.Overlays)+len(docs.Set) > 0:
-		return nil, usageError{fmt.Errorf("%s is a saved plan, which is run with the flags that it was made with; to give them again, name the playbook and use --expect %[1]s", file)}
+		return nil, usageError{display.Errorf("%s is a saved plan, which is run with the flags that it was made with; to give them again, name the playbook and use --expect %[1]s", file)}
 	}
 	run, err := history.Dir(opt.runDir).SavedPlan(plan.Run, data)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"certbook/engine/history"
 	"certbook/engine/timer"
 	"certbook/schema"
+	"certbook/schema/display"
 	"certbook/schema/foreign"
 
 	"github.com/spf13/cobra"
@@ -86,7 +87,7 @@ func uninstallTimerCommand(std streams) *cobra.Command {
 				return rootHint(err)
 			}
 			if !found {
-				return usageError{fmt.Errorf("there is no %s.timer in %s", unit.Name, unit.Dir)}
+				return usageError{display.Errorf("there is no %s.timer in %s", unit.Name, unit.Dir)}
 			}
 			fmt.Fprintf(std.err, "removed %s.timer and %[1]s.service\n", unit.Name)
 			return nil
@@ -161,7 +162,7 @@ func timerCommand(f *pflag.FlagSet, playbook string, skip ...string) ([]string, 
 				errs = append(errs, err)
 				value = full
 			} else if _, found := schema.Scrub("", value); found > 0 {
-				errs = append(errs, fmt.Errorf("--%s: looks like a secret, and all users could read it in the unit; put it into the inventory's secrets", flag.Name))
+				errs = append(errs, display.Errorf("--%s: looks like a secret, and all users could read it in the unit; put it into the inventory's secrets", flag.Name))
 			}
 			words = append(words, "--"+flag.Name+"="+value)
 		}
@@ -193,7 +194,7 @@ func setFromEnvironment(f *pflag.FlagSet) error {
 // better is a directory where they cannot.
 func trusted(file, better string) error {
 	if writers, ok := errors.AsType[*history.UntrustedError](history.CheckWriters(file)); ok {
-		return fmt.Errorf("%s: %w, and could change what the timer does; move it, for example to %s", file, writers, better)
+		return display.Errorf("%s: %w, and could change what the timer does; move it, for example to %s", file, writers, better)
 	}
 	return nil
 }
@@ -212,7 +213,7 @@ func isPath(flag *pflag.Flag, value string) bool {
 
 func rootHint(err error) error {
 	if os.Geteuid() != 0 {
-		return fmt.Errorf("%w; run it as root", err)
+		return display.Errorf("%w; run it as root", err)
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"certbook/engine/system"
 	"certbook/schema"
+	"certbook/schema/display"
 
 	"github.com/hiddeco/sshsig"
 	"golang.org/x/crypto/ssh"
@@ -48,7 +49,7 @@ func ReadKey(file string, passphrase func() (string, error)) (ssh.Signer, error)
 		return nil, fmt.Errorf("%s: not a private key: %w", file, err)
 	}
 	if kind := key.PublicKey().Type(); kind != ssh.KeyAlgoED25519 {
-		return nil, fmt.Errorf("%s: key type is %s, want %s; create one with ssh-keygen -t ed25519", file, kind, ssh.KeyAlgoED25519)
+		return nil, display.Errorf("%s: key type is %s, want %s; create one with ssh-keygen -t ed25519", file, kind, ssh.KeyAlgoED25519)
 	}
 	return key, nil
 }
@@ -67,7 +68,7 @@ func ReadPrivate(file string) ([]byte, error) {
 	}
 	mode := info.Mode().Perm()
 	if _, _, ok := system.Owner(info); ok && mode&0o077 != 0 {
-		return nil, fmt.Errorf("%s: other users have access to it (mode %04o); run chmod 600", file, mode)
+		return nil, display.Errorf("%s: other users have access to it (mode %04o); run chmod 600", file, mode)
 	}
 	data, err := io.ReadAll(io.LimitReader(f, 1<<20))
 	return schema.PlainText(data), err

@@ -20,6 +20,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/audit"
+	"certbook/schema/display"
 )
 
 // Dir is a controller's run directory. It has one directory per run, named after the run's
@@ -87,9 +88,9 @@ type NotFoundError struct {
 
 func (e *NotFoundError) Error() string {
 	if e.Name == "" {
-		return fmt.Sprintf("no runs in %s; give the path of a log, or use --run-dir", string(e.Dir))
+		return display.Message("no runs in %s; give the path of a log, or use --run-dir", string(e.Dir))
 	}
-	return fmt.Sprintf("no log file %q and no such run in %s; list runs with 'certbook runs'", e.Name, string(e.Dir))
+	return display.Message("no log file %q and no such run in %s; list runs with 'certbook runs'", e.Name, string(e.Dir))
 }
 
 // Create creates the log of a new run. If other users could write to it, the error is an

@@ -2,13 +2,13 @@ package history
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
 	"certbook/engine/system"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // keptName is the file beside a run's log with the shipped playbook that the run began with, including
@@ -32,7 +32,7 @@ func (r *Run) KeptPlaybook(name string) (*schema.Source, error) {
 		return nil, err
 	}
 	if kept.SHA256() != r.Origin.Documents[name] {
-		return nil, fmt.Errorf("%s is not the playbook that run %s began with; restore it, or remove it to resume with that of this version", file, r.ID)
+		return nil, display.Errorf("%s is not the playbook that run %s began with; restore it, or remove it to resume with that of this version", file, r.ID)
 	}
 	return &schema.Source{Name: name, Data: kept.Data}, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/audit"
+	"certbook/schema/display"
 )
 
 // Run is a run as recorded in its log.
@@ -186,7 +187,7 @@ func (r *Run) changedHosts() []string { return slices.Sorted(maps.Keys(r.changed
 // another user could have written it.
 func (r *Run) checkTrusted() error {
 	if r.Origin.Invocation == nil {
-		return fmt.Errorf("run %s: its log does not say how it was started; start a new run instead", r.ID)
+		return display.Errorf("run %s: its log does not say how it was started; start a new run instead", r.ID)
 	}
 	if err := checkLog(r.Log); err != nil {
 		return fmt.Errorf("run %s: %w, so they could make you run anything by editing its log", r.ID, err)

@@ -14,6 +14,7 @@ import (
 
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // SSHOptions describe a machine behind SSH. Options that are not set are taken from the
@@ -117,7 +118,7 @@ func dial(ctx context.Context, opt SSHOptions) (*Host, error) {
 		h.ip, _, _ = net.SplitHostPort(r.client().RemoteAddr().String())
 	}
 	r.freeSession = h.shells.stopIdle
-	errTimeout := fmt.Errorf("%s accepts the login of user %s, but runs no command within %v; check what its processes are waiting for", hops[len(hops)-1].address(), h.user, opt.ConnectTimeout)
+	errTimeout := display.Errorf("%s accepts the login of user %s, but runs no command within %v; check what its processes are waiting for", hops[len(hops)-1].address(), h.user, opt.ConnectTimeout)
 	ctx, untimed, stop := pausableTimeout(ctx, opt.ConnectTimeout, errTimeout)
 	defer stop()
 	if ask := opt.SudoPassword; ask != nil {
@@ -179,7 +180,7 @@ func (h *Host) becomeRoot(ctx context.Context, opt SSHOptions) error {
 
 // handshake runs the SSH handshake and logs in.
 func (p *hop) handshake(ctx context.Context, conn net.Conn, opt SSHOptions) (*ssh.Client, error) {
-	errTimeout := fmt.Errorf("%s accepts connections, but the SSH handshake takes longer than %v; check whether sshd hangs there, or another program uses its port", p.address(), p.ConnectTimeout)
+	errTimeout := display.Errorf("%s accepts connections, but the SSH handshake takes longer than %v; check whether sshd hangs there, or another program uses its port", p.address(), p.ConnectTimeout)
 	ctx, untimed, stop := pausableTimeout(ctx, p.ConnectTimeout, errTimeout)
 	defer stop()
 	keys, err := p.keyring(ctx, opt, untimed)
@@ -213,7 +214,7 @@ func (p *hop) handshake(ctx context.Context, conn net.Conn, opt SSHOptions) (*ss
 	case errors.As(err, &none) && none.What == "host key" && len(trust.recorded()) > 0:
 		return nil, trust.otherType(none)
 	case errors.As(err, &none):
-		return nil, fmt.Errorf("%s only offers algorithms that are no longer secure; allow others in its sshd_config, or update OpenSSH there (%w)", p.address(), err)
+		return nil, display.Errorf("%s only offers algorithms that are no longer secure; allow others in its sshd_config, or update OpenSSH there (%w)", p.address(), err)
 	}
 	if err = in.explainDisconnect(err); trust.checked {
 		err = failedAt(StageLogin, err)

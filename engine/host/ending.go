@@ -2,13 +2,13 @@ package host
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 	"os/exec"
 	"strconv"
 	"strings"
 
 	"certbook/engine/system"
+	"certbook/schema/display"
 )
 
 // When a command is cancelled, everything that it has started is ended too, even
@@ -49,5 +49,5 @@ func addSurvivors(err error, stderr []byte) error {
 	if len(names) == 0 {
 		return err
 	}
-	return fmt.Errorf("%w; could not end these processes, which are still running: %s", err, strings.Join(names, ", "))
+	return display.Errorf("%w; could not end these processes, which are still running: %s", err, strings.Join(names, ", "))
 }

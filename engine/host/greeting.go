@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"certbook/schema/display"
 )
 
 // packages maps the programs that every host needs to the packages that contain them.
@@ -64,13 +66,13 @@ func (h *Host) checkPrograms(ctx context.Context) (greeting, error) {
 	hello, ok := parseGreeting(string(text))
 	switch {
 	case code != 0 && len(reason) == 0:
-		return greeting{}, fmt.Errorf("user %s can log in, but the login shell runs no commands (exit status %d); check the shell in /etc/passwd there", h.user, code)
+		return greeting{}, display.Errorf("user %s can log in, but the login shell runs no commands (exit status %d); check the shell in /etc/passwd there", h.user, code)
 	case code != 0:
 		return greeting{}, fmt.Errorf("user %s can log in, but the host runs no commands: %s", h.user, strings.TrimSpace(string(reason)))
 	case !ok:
 		return greeting{}, errors.New("first command: unexpected output")
 	case strings.HasSuffix(hello.shell, "csh"):
-		return greeting{}, fmt.Errorf("the login shell of user %s is %s, which Certbook does not support; change it: chsh -s /bin/sh %s", h.user, hello.shell, h.user)
+		return greeting{}, display.Errorf("the login shell of user %s is %s, which Certbook does not support; change it: chsh -s /bin/sh %s", h.user, hello.shell, h.user)
 	}
 	return hello, nil
 }
@@ -87,5 +89,5 @@ func (h *Host) missingPrograms() error {
 			from = append(from, packages[p])
 		}
 	}
-	return fmt.Errorf("missing on the host: %s; install %s", strings.Join(h.missing, ", "), strings.Join(from, ", "))
+	return display.Errorf("missing on the host: %s; install %s", strings.Join(h.missing, ", "), strings.Join(from, ", "))
 }

@@ -16,6 +16,7 @@ import (
 
 	"certbook/engine/host/openssh"
 	"certbook/engine/system"
+	"certbook/schema/display"
 )
 
 // Errors of host key verification, for errors.Is.
@@ -121,7 +122,7 @@ func (t *hostKeyVerifier) check(_ string, _ net.Addr, key ssh.PublicKey) error {
 
 func (t *hostKeyVerifier) verify(key ssh.PublicKey) error {
 	if r := t.known.Revoked(t.name, key); r != nil {
-		return &hostKeyError{ErrHostKeyRevoked, fmt.Sprintf(
+		return &hostKeyError{ErrHostKeyRevoked, display.Message(
 			"the host key %s is revoked in %s:%d; do not connect until the host has a new key",
 			ssh.FingerprintSHA256(key), r.File, r.Line)}
 	}
@@ -152,7 +153,7 @@ func (t *hostKeyVerifier) verify(key ssh.PublicKey) error {
 		newlyRecorded.Store(string(key.Marshal()), true)
 		return t.reportRecorded(key)
 	}
-	return &hostKeyError{ErrHostKeyUnknown, fmt.Sprintf(
+	return &hostKeyError{ErrHostKeyUnknown, display.Message(
 		"unknown host key: %s presents %s %s, and there is no key for it in %s; compare the fingerprint on the host with 'ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub', then record it with ssh or use --accept-new",
 		t.name, key.Type(), ssh.FingerprintSHA256(key), strings.Join(t.files, ", "))}
 }
@@ -169,7 +170,7 @@ func (t *hostKeyVerifier) reportRecorded(key ssh.PublicKey) error {
 func (t *hostKeyVerifier) certificate(cert *ssh.Certificate) error {
 	checker := ssh.CertChecker{IsHostAuthority: func(ssh.PublicKey, string) bool { return true }}
 	if err := checker.CheckHostKey(net.JoinHostPort(t.name.Host, "22"), nil, cert); err != nil {
-		return &hostKeyError{ErrHostKeyChanged, fmt.Sprintf("the host certificate %q of %s is invalid: %s; sign a new one",
+		return &hostKeyError{ErrHostKeyChanged, display.Message("the host certificate %q of %s is invalid: %s; sign a new one",
 			cert.KeyId, t.name, strings.TrimPrefix(err.Error(), "ssh: "))}
 	}
 	return nil
@@ -180,7 +181,7 @@ func (t *hostKeyVerifier) keyChanged(key ssh.PublicKey, want []openssh.Recorded)
 	if t.pinned != nil {
 		fix = "pin the new key there"
 	}
-	return &hostKeyError{ErrHostKeyChanged, fmt.Sprintf(
+	return &hostKeyError{ErrHostKeyChanged, display.Message(
 		"THE HOST KEY HAS CHANGED: %s presents %s %s, but the recorded key is%s; this may be a man-in-the-middle attack, or the host was reinstalled: find out which, and only then %s",
 		t.name, key.Type(), ssh.FingerprintSHA256(key), describeKeys(want), fix)}
 }
@@ -190,9 +191,9 @@ func (t *hostKeyVerifier) keyChanged(key ssh.PublicKey, want []openssh.Recorded)
 func (t *hostKeyVerifier) otherType(none *ssh.AlgorithmNegotiationError) error {
 	if slices.Contains(none.RequestedAlgorithms, ssh.KeyAlgoRSA) &&
 		slices.ContainsFunc(t.recorded(), func(r openssh.Recorded) bool { return r.Key.Type() == ssh.KeyAlgoRSA }) {
-		return fmt.Errorf("%s only supports ssh-rsa (SHA-1) for its host key, which is no longer secure; allow rsa-sha2-512 in HostKeyAlgorithms of its sshd_config, or update OpenSSH there", t.name)
+		return display.Errorf("%s only supports ssh-rsa (SHA-1) for its host key, which is no longer secure; allow rsa-sha2-512 in HostKeyAlgorithms of its sshd_config, or update OpenSSH there", t.name)
 	}
-	return &hostKeyError{ErrHostKeyChanged, fmt.Sprintf(
+	return &hostKeyError{ErrHostKeyChanged, display.Message(
 		"THE HOST KEY HAS CHANGED: %s has no key of a recorded type; the recorded key is%s; check its current keys with ssh-keyscan, and compare them on the host (%v)",
 		t.name, describeKeys(t.recorded()), none)}
 }

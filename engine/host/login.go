@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+
+	"certbook/schema/display"
 )
 
 // ErrAuth is returned if a server rejects the login.
@@ -109,15 +111,15 @@ func (l *login) refused() error {
 	case l.answered:
 		return authError(fmt.Sprintf("%s rejects the password of user %s", at, user))
 	case !slices.Contains(l.allowed, "publickey"):
-		return authError(fmt.Sprintf("%s accepts no keys from user %s, only %s; run on a terminal, or add ssh_password to the secrets of the inventory", at, user, strings.Join(l.allowed, " or ")))
+		return authError(display.Message("%s accepts no keys from user %s, only %s; run on a terminal, or add ssh_password to the secrets of the inventory", at, user, strings.Join(l.allowed, " or ")))
 	case len(l.keys.list) == 0:
-		text := fmt.Sprintf("user %s: no key to log in with; add one to the agent, or set identity in the inventory or IdentityFile in ~/.ssh/config", user)
+		text := display.Message("user %s: no key to log in with; add one to the agent, or set identity in the inventory or IdentityFile in ~/.ssh/config", user)
 		if tried != "" {
 			text += "; tried: " + tried
 		}
 		return authError(text)
 	}
-	return authError(fmt.Sprintf("%s rejects the login of user %s with these keys: %s; check the name of the user, or add one of the keys to authorized_keys there", at, user, tried))
+	return authError(display.Message("%s rejects the login of user %s with these keys: %s; check the name of the user, or add one of the keys to authorized_keys there", at, user, tried))
 }
 
 // explainDisconnect explains why the server closed the connection during login.
@@ -126,7 +128,7 @@ func (l *login) explainDisconnect(err error) error {
 		return reason
 	}
 	if strings.Contains(err.Error(), "Too many authentication failures") {
-		return authError(fmt.Sprintf("%s closes the connection of user %s after too many keys (MaxAuthTries); choose one with identity in the inventory, or with IdentityFile and IdentitiesOnly yes in ~/.ssh/config; tried: %s",
+		return authError(display.Message("%s closes the connection of user %s after too many keys (MaxAuthTries); choose one with identity in the inventory, or with IdentityFile and IdentitiesOnly yes in ~/.ssh/config; tried: %s",
 			l.hop.address(), l.hop.User, strings.Join(l.keys.tried, ", ")))
 	}
 	return err

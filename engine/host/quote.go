@@ -1,10 +1,10 @@
 package host
 
 import (
-	"fmt"
 	"strings"
 
 	"certbook/engine/script"
+	"certbook/schema/display"
 )
 
 // maxLine is the maximum length of a command line in bytes. Linux accepts no longer
@@ -19,7 +19,7 @@ func commandLine(argv []string) (string, error) {
 
 func checkLine(line string) error {
 	if len(line) > maxLine {
-		return fmt.Errorf("the command line has %d bytes; the limit is %d", len(line), maxLine)
+		return display.Errorf("the command line has %d bytes; the limit is %d", len(line), maxLine)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 const (
@@ -31,9 +32,9 @@ var reasons = map[string]string{
 // TooLarge returns the message for a file of size bytes that is too large to read.
 func TooLarge(size int64) string {
 	if size <= engine.MaxFileSize {
-		return fmt.Sprintf("is larger than its reported size; the limit is %d bytes", engine.MaxFileSize)
+		return display.Message("is larger than its reported size; the limit is %d bytes", engine.MaxFileSize)
 	}
-	return fmt.Sprintf("has %d bytes; the limit is %d", size, engine.MaxFileSize)
+	return display.Message("has %d bytes; the limit is %d", size, engine.MaxFileSize)
 }
 
 // ReadFiles implements engine.Probe.
@@ -176,7 +177,7 @@ func dataFrame(f *engine.File, complete bool, data []byte) {
 func statFrame(f *engine.File, value string) error {
 	w := strings.Fields(value)
 	if len(w) != 5 {
-		return fmt.Errorf("unexpected output of stat: %.80q; GNU coreutils are required", value)
+		return display.Errorf("unexpected output of stat: %.80q; GNU coreutils are required", value)
 	}
 	mode, err := strconv.ParseUint(w[0], 16, 32)
 	if err == nil {
@@ -195,7 +196,7 @@ func statFrame(f *engine.File, value string) error {
 		f.ModTime, err = parseTime(w[4])
 	}
 	if err != nil {
-		return fmt.Errorf("unexpected output of stat: %.80q; GNU coreutils are required", value)
+		return display.Errorf("unexpected output of stat: %.80q; GNU coreutils are required", value)
 	}
 	return nil
 }

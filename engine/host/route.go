@@ -10,6 +10,7 @@ import (
 
 	"certbook/engine/host/openssh"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // maxHops is the maximum number of jump hosts; it also detects cycles.
@@ -50,7 +51,7 @@ func route(ctx context.Context, opt SSHOptions) ([]*hop, error) {
 // hopsTo returns the hops before p, and p.
 func hopsTo(ctx context.Context, opt SSHOptions, p *hop, depth int) ([]*hop, error) {
 	if depth > maxHops {
-		return nil, fmt.Errorf("more than %d jump hosts to %s; check ProxyJump for a cycle", maxHops, p.HostName)
+		return nil, display.Errorf("more than %d jump hosts to %s; check ProxyJump for a cycle", maxHops, p.HostName)
 	}
 	var hops []*hop
 	for i, spec := range p.ProxyJump {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"certbook/schema/display"
 )
 
 const (
@@ -94,7 +96,7 @@ func (r *remote) sendKeepAlives(every time.Duration) {
 			timeout.Stop()
 			return
 		case <-timeout.C:
-			r.setLostErr(fmt.Errorf("no response from the host for %v; check that it is running", maxMissedKeepAlives*every))
+			r.setLostErr(display.Errorf("no response from the host for %v; check that it is running", maxMissedKeepAlives*every))
 			r.hangUp()
 			return
 		}
@@ -187,7 +189,7 @@ func (r *remote) open(ctx context.Context, option bool) (*ssh.Session, error) {
 			return s, err
 		case r.freeSession != nil && r.freeSession(): // a session will be free soon
 		case len(r.slots)-lasting < 2 && lasting > 0:
-			return nil, fmt.Errorf("the SSH server allows only one session per connection, which is used by the lock; set MaxSessions in its sshd_config to 2 or more (%w)", err)
+			return nil, display.Errorf("the SSH server allows only one session per connection, which is used by the lock; set MaxSessions in its sshd_config to 2 or more (%w)", err)
 		case len(r.slots) < 2 && try > 10: // the server may not have ended the last one yet
 			return s, err
 		}

@@ -19,6 +19,7 @@ import (
 	"certbook/engine/host/openssh"
 	"certbook/engine/system"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // keyring contains the keys that are offered to a hop, in the order of OpenSSH's
@@ -181,7 +182,7 @@ func (k *keyring) readKey(ctx context.Context, name string, opt SSHOptions, unti
 	}
 	switch {
 	case locked != nil && pub == nil:
-		return nil, fmt.Errorf("key file %s is encrypted in an old format, and %s.pub is missing; convert it with ssh-keygen -p -o -f %s", name, name, name)
+		return nil, display.Errorf("key file %s is encrypted in an old format, and %s.pub is missing; convert it with ssh-keygen -p -o -f %s", name, name, name)
 	case locked != nil:
 		return &lockedKey{pub: pub, unlock: sync.OnceValues(func() (ssh.Signer, error) {
 			s, err := unlock(ctx, name, data, opt, untimed)
@@ -191,9 +192,9 @@ func (k *keyring) readKey(ctx context.Context, name string, opt SSHOptions, unti
 			return s, err
 		})}, checkPermissions(name)
 	case pub != nil && strings.HasPrefix(pub.Type(), "sk-"):
-		return nil, fmt.Errorf("key file %s: the key is on a hardware token; add it to the agent with ssh-add", name)
+		return nil, display.Errorf("key file %s: the key is on a hardware token; add it to the agent with ssh-add", name)
 	case pub != nil:
-		return nil, fmt.Errorf("key file %s only contains a public key, and the agent does not have the private key; add it with ssh-add", name)
+		return nil, display.Errorf("key file %s only contains a public key, and the agent does not have the private key; add it with ssh-add", name)
 	}
 	return nil, fmt.Errorf("key file %s: %w", name, err)
 }
@@ -206,7 +207,7 @@ func checkPermissions(name string) error {
 		return err
 	}
 	if user, _, ok := system.Owner(info); ok && user == os.Getuid() && info.Mode().Perm()&0o077 != 0 {
-		return fmt.Errorf("key file %s can be read by other users; run chmod 600 %s", name, name)
+		return display.Errorf("key file %s can be read by other users; run chmod 600 %s", name, name)
 	}
 	return nil
 }
@@ -251,7 +252,7 @@ func readSmall(name string) ([]byte, error) {
 
 func unlock(ctx context.Context, name string, data []byte, opt SSHOptions, untimed func(func())) (ssh.Signer, error) {
 	if opt.Passphrase == nil {
-		return nil, authError(fmt.Sprintf("key file %s has a passphrase; add the key to the agent with ssh-add", name))
+		return nil, authError(display.Message("key file %s has a passphrase; add the key to the agent with ssh-add", name))
 	}
 	var phrase string
 	var err error

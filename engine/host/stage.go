@@ -2,11 +2,12 @@ package host
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"syscall"
 
 	"golang.org/x/crypto/ssh"
+
+	"certbook/schema/display"
 )
 
 // Stage is a part of connecting to a machine. Dial goes through them in this order.
@@ -65,19 +66,19 @@ func explainDial(address string, err error) error {
 	var text string
 	switch {
 	case errors.As(err, &dns) && dns.IsNotFound:
-		text = fmt.Sprintf("the name %s does not resolve; check it for typos, or set the host's address in the inventory", dns.Name)
+		text = display.Message("the name %s does not resolve; check it for typos, or set the host's address in the inventory", dns.Name)
 	case errors.As(err, &dns):
-		text = fmt.Sprintf("cannot resolve the name %s (%s); check DNS on this machine, or set the host's address in the inventory", dns.Name, dns.Err)
+		text = display.Message("cannot resolve the name %s (%s); check DNS on this machine, or set the host's address in the inventory", dns.Name, dns.Err)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		text = fmt.Sprintf("%s: connection refused; check the address and port in the inventory, and that sshd is running", address)
+		text = display.Message("%s: connection refused; check the address and port in the inventory, and that sshd is running", address)
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		text = fmt.Sprintf("%s: no route to this address; check it in the inventory, and that the host is running", address)
+		text = display.Message("%s: no route to this address; check it in the inventory, and that the host is running", address)
 	case errors.As(err, &timeout) && timeout.Timeout():
-		text = fmt.Sprintf("%s: connection timed out; check the address and port in the inventory, and firewalls", address)
+		text = display.Message("%s: connection timed out; check the address and port in the inventory, and firewalls", address)
 	case errors.As(err, &refused) && refused.Reason == ssh.Prohibited:
-		text = fmt.Sprintf("the jump host before %s does not allow forwarding; enable it in its sshd_config: AllowTcpForwarding yes, PermitOpen any", address)
+		text = display.Message("the jump host before %s does not allow forwarding; enable it in its sshd_config: AllowTcpForwarding yes, PermitOpen any", address)
 	case errors.As(err, &refused):
-		text = fmt.Sprintf("the jump host cannot connect to %s: %s; check the address and port in the inventory, and that sshd is running", address, refused.Message)
+		text = display.Message("the jump host cannot connect to %s: %s; check the address and port in the inventory, and that sshd is running", address, refused.Message)
 	default:
 		return err
 	}

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"certbook/schema/display"
 )
 
 // SudoMode says whether commands on a machine run through sudo.
@@ -57,13 +59,13 @@ func probeSudo(ctx context.Context, h *Host, mode SudoMode, refusal string, ask 
 		return s, nil
 	}
 	if s.doas {
-		return nil, sudoError(fmt.Sprintf("%s may not use doas without a password; add \"permit nopass %s\" to doas.conf (%v)", h.userLabel(), h.user, err))
+		return nil, sudoError(display.Message("%s may not use doas without a password; add \"permit nopass %s\" to doas.conf (%v)", h.userLabel(), h.user, err))
 	}
 	if !wantsPassword.MatchString(err.Error()) {
 		return nil, explainSudo(h, err)
 	}
 	if ask == nil {
-		return nil, sudoError(fmt.Sprintf("%s needs a password for sudo; use --ask-sudo-pass, or set NOPASSWD in sudoers", h.userLabel()))
+		return nil, sudoError(display.Message("%s needs a password for sudo; use --ask-sudo-pass, or set NOPASSWD in sudoers", h.userLabel()))
 	}
 	if s.password, err = ask(ctx, h.name); err != nil {
 		return nil, fmt.Errorf("%s: sudo: %w", h.name, err)
@@ -86,9 +88,9 @@ func explainSudo(h *Host, err error) error {
 	case errors.Is(err, ErrSudo):
 		return sudoError(h.userLabel() + ": " + text)
 	case strings.Contains(text, "must have a tty"):
-		return sudoError(fmt.Sprintf("%s: sudo requires a terminal; add \"Defaults:%s !requiretty\" to sudoers", h.userLabel(), h.user))
+		return sudoError(display.Message("%s: sudo requires a terminal; add \"Defaults:%s !requiretty\" to sudoers", h.userLabel(), h.user))
 	case strings.Contains(text, "sh: Permission denied"):
-		return sudoError(fmt.Sprintf("%s: sudo does not allow commands to start others; add \"Defaults:%s !noexec\" to sudoers", h.userLabel(), h.user))
+		return sudoError(display.Message("%s: sudo does not allow commands to start others; add \"Defaults:%s !noexec\" to sudoers", h.userLabel(), h.user))
 	case strings.Contains(text, "sudo: not found"), strings.Contains(text, "sudo: command not found"):
 		return sudoError(h.userLabel() + " is not root, and sudo is not installed")
 	case strings.Contains(text, "not in the sudoers"), strings.Contains(text, "not allowed"), strings.Contains(text, "may not run"):

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -15,6 +14,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // An SSH server accepts a limited number of connections that have not logged in yet
@@ -45,7 +45,7 @@ func (p *hop) connect(ctx context.Context, via *ssh.Client, opt SSHOptions) (*ss
 			return c, err
 		}
 		if time.Since(begin) > 3*p.ConnectTimeout {
-			return nil, fmt.Errorf("%s closes the connection without a response (%d attempts in %v); check its log for the reason, and increase MaxStartups in its sshd_config if there are many connections at once",
+			return nil, display.Errorf("%s closes the connection without a response (%d attempts in %v); check its log for the reason, and increase MaxStartups in its sshd_config if there are many connections at once",
 				p.address(), try, time.Since(begin).Round(time.Second))
 		}
 		throttled.LoadOrStore(p.address(), make(chan struct{}, maxLogins))
@@ -70,7 +70,7 @@ func (p *hop) connectOnce(ctx context.Context, via *ssh.Client, opt SSHOptions) 
 		}
 	}
 	dialCtx, cancel := context.WithTimeoutCause(ctx, p.ConnectTimeout,
-		fmt.Errorf("no connection to %s within %v; check the address, the port and firewalls", p.address(), p.ConnectTimeout))
+		display.Errorf("no connection to %s within %v; check the address, the port and firewalls", p.address(), p.ConnectTimeout))
 	defer cancel()
 	leave, enter := engine.Places(ctx)
 	silence := time.AfterFunc(quickAnswer, leave)

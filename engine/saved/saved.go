@@ -87,7 +87,7 @@ func Parse(data []byte) (*Plan, error) {
 func (p *Plan) Differences(now *Plan) []string {
 	var lines []string
 	if p.Version != now.Version {
-		lines = append(lines, fmt.Sprintf("this is certbook %s; the plan was made by %s", now.Version, display.Line(p.Version)))
+		lines = append(lines, display.Message("this is certbook %s; the plan was made by %s", now.Version, display.Line(p.Version)))
 	}
 	if p.Queries && !now.Queries {
 		lines = append(lines, "the plan ran the read-only programs of its documents (--run-queries), which this run does only with --yes")

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"certbook/engine/system"
+	"certbook/schema/display"
 )
 
 // Dir is the directory for units of the administrator.
@@ -64,7 +65,7 @@ func (t Timer) Check() error {
 	case !validSetting.MatchString(t.Calendar) || !validSetting.MatchString(t.Delay):
 		return fmt.Errorf("not a time for systemd: %q, %q", t.Calendar, t.Delay)
 	case len(t.Command) == 0 || !validProgram.MatchString(t.Command[0]):
-		return fmt.Errorf("systemd cannot start a program with this path: %q; move it, for example to /usr/local/bin/certbook", strings.Join(t.Command[:min(1, len(t.Command))], ""))
+		return display.Errorf("systemd cannot start a program with this path: %q; move it, for example to /usr/local/bin/certbook", strings.Join(t.Command[:min(1, len(t.Command))], ""))
 	}
 	return nil
 }
@@ -92,7 +93,7 @@ func (t Timer) Install(ctx context.Context) error {
 		return err
 	}
 	if err := t.Run(ctx, "systemd-analyze", "calendar", t.Calendar); err != nil {
-		return fmt.Errorf("calendar %q: %w; 'man systemd.time' has examples", t.Calendar, err)
+		return display.Errorf("calendar %q: %w; 'man systemd.time' has examples", t.Calendar, err)
 	}
 	if err := t.Run(ctx, "systemd-analyze", "timespan", t.Delay); err != nil {
 		return fmt.Errorf("delay %q: %w", t.Delay, err)
@@ -149,7 +150,7 @@ func (t Timer) installed() (found bool, err error) {
 			return false, err
 		}
 		if !strings.HasPrefix(string(text), mark+"\n") {
-			return false, fmt.Errorf("%s was not written by Certbook; use another --name, or remove the file yourself", file)
+			return false, display.Errorf("%s was not written by Certbook; use another --name, or remove the file yourself", file)
 		}
 		found = true
 	}

@@ -2,13 +2,15 @@ package launch
 
 import (
 	"errors"
+
+	"certbook/schema/display"
 )
 
 // Why a job could not begin, for [errors.Is].
 var (
 	ErrInvalid     = errors.New("invalid options or documents")
 	ErrNoLog       = errors.New("the run directory cannot be written to")
-	ErrInterrupted = errors.New("interrupted") // at a question, or while waiting for another run
+	ErrInterrupted = display.Errorf("interrupted") // at a question, or while waiting for another run
 )
 
 // usageError is an [ErrInvalid].

@@ -3,13 +3,13 @@ package launch
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/schema/display"
 	"certbook/schema/foreign"
 )
 
@@ -52,11 +52,11 @@ func (o *Options) useHostsOf(run *history.Run) error {
 	}
 	o.Root, o.Name = cmp.Or(in.Root, "/"), cmp.Or(in.Cluster, o.Name)
 	if o.Inventory == foreign.Stdin && in.Inventory == foreign.Stdin && !given {
-		return fmt.Errorf("run %s read its inventory from standard input; pipe it in again, with -i -", run.ID)
+		return display.Errorf("run %s read its inventory from standard input; pipe it in again, with -i -", run.ID)
 	}
 	if o.Inventory != "" && foreign.IsFile(o.Inventory) {
 		if _, err := os.Stat(o.Inventory); err != nil {
-			return fmt.Errorf("inventory of run %s: %w; if it was moved, give its path with -i", run.ID, err)
+			return display.Errorf("inventory of run %s: %w; if it was moved, give its path with -i", run.ID, err)
 		}
 	}
 	return nil

@@ -2,7 +2,6 @@ package launch
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -10,6 +9,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/host/openssh"
 	"certbook/engine/notify"
+	"certbook/schema/display"
 )
 
 // Options are the settings for a cluster. The zero value means this machine, with the defaults of
@@ -76,7 +76,7 @@ type Prompter interface {
 type absent struct{}
 
 func (absent) Confirm(_ context.Context, question string) (bool, error) {
-	return false, fmt.Errorf("no terminal to ask %q; use --yes", question)
+	return false, display.Errorf("no terminal to ask %q; use --yes", question)
 }
 
 func (absent) Password(_ context.Context, _ string, nobody error) (string, error) { return "", nobody }

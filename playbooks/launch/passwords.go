@@ -9,6 +9,7 @@ import (
 
 	"certbook/engine/host"
 	"certbook/engine/host/openssh"
+	"certbook/schema/display"
 )
 
 // needsSecrets reports whether the run may send secrets to a host: its own, or those of another
@@ -25,9 +26,9 @@ func (d *dialer) checkKeySource(name string) error {
 	case d.inventory.HostKeys(name) != nil: // the connection fails unless the host has one of them
 		return nil
 	case d.inventory.PinsHostKeys():
-		return fmt.Errorf("the inventory's secrets have the keys of other hosts but not of this one, so no passwords or secrets are sent to it; %s", pin)
+		return display.Errorf("the inventory's secrets have the keys of other hosts but not of this one, so no passwords or secrets are sent to it; %s", pin)
 	case d.inventory.SSHOf(name).KnownHosts != nil:
-		return fmt.Errorf("the inventory sets known_hosts, so anyone who can edit it could have passwords and secrets sent to another machine; %s, or remove known_hosts from the inventory to use your own ~/.ssh/known_hosts", pin)
+		return display.Errorf("the inventory sets known_hosts, so anyone who can edit it could have passwords and secrets sent to another machine; %s, or remove known_hosts from the inventory to use your own ~/.ssh/known_hosts", pin)
 	}
 	return nil
 }
@@ -35,7 +36,7 @@ func (d *dialer) checkKeySource(name string) error {
 // keyRecorded is called when --accept-new records the key of an unknown host. No secrets are
 // sent to such a host in this run, as its address may have been changed in the inventory.
 func (d *dialer) keyRecorded(name, key string) error {
-	d.notice(fmt.Sprintf("%s: recorded the key of a new host: %s; to verify it, run on the host: ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub", name, key))
+	d.notice(display.Message("%s: recorded the key of a new host: %s; to verify it, run on the host: ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub", name, key))
 	d.newHosts.Store(name, true)
 	if d.needsSecrets(name) {
 		return errNewHost
@@ -55,7 +56,7 @@ func (d *dialer) passphrase(ctx context.Context, file string) (string, error) {
 	if phrase, ok := d.inventory.KeyPassphrase(file, openssh.Home()); ok {
 		return phrase, nil
 	}
-	return d.Prompter.Password(ctx, "passphrase for "+file, fmt.Errorf("key %s has a passphrase, and there is no terminal to ask for it; load the key into ssh-agent", file))
+	return d.Prompter.Password(ctx, "passphrase for "+file, display.Errorf("key %s has a passphrase, and there is no terminal to ask for it; load the key into ssh-agent", file))
 }
 
 // sudo returns the sudo password for a host. Options take precedence over the secrets.

@@ -3,6 +3,8 @@ package launch
 import (
 	"fmt"
 	"path/filepath"
+
+	"certbook/schema/display"
 )
 
 // checkRoot returns an error for a root directory that only the inventory names. Certbook runs
@@ -24,7 +26,7 @@ func (d *dialer) checkRoot(root string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("root %s is not allowed, as programs in it would run on this machine; if you trust this sandbox, set %s to it or to a parent directory", root, "CERTBOOK_SANDBOX")
+	return display.Errorf("root %s is not allowed, as programs in it would run on this machine; if you trust this sandbox, set %s to it or to a parent directory", root, "CERTBOOK_SANDBOX")
 }
 
 // within reports whether path is dir or inside it. Both must be free of links.

@@ -3,11 +3,11 @@ package launch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
 
 	"certbook/schema"
+	"certbook/schema/display"
 	"certbook/schema/sealed"
 )
 
@@ -63,13 +63,13 @@ func readSealed(inv *schema.Inventory) (*schema.Source, error) {
 	case err != nil:
 		return nil, err
 	case len(src.Data) > maxSealed:
-		return nil, fmt.Errorf("%s: is too large: %d bytes; a secrets file can have up to %d", name, len(src.Data), maxSealed)
+		return nil, display.Errorf("%s: is too large: %d bytes; a secrets file can have up to %d", name, len(src.Data), maxSealed)
 	case !sealed.Is(src.Data):
 		encrypted := func(name string) string { return strings.TrimSuffix(name, filepath.Ext(name)) + ".age" }
 		if encrypted(name) == name {
-			return nil, fmt.Errorf("%s: is not encrypted with age; rename it, encrypt it under this name (age -e -r RECIPIENT -o %s PLAIN), and delete the unencrypted file", name, name)
+			return nil, display.Errorf("%s: is not encrypted with age; rename it, encrypt it under this name (age -e -r RECIPIENT -o %s PLAIN), and delete the unencrypted file", name, name)
 		}
-		return nil, fmt.Errorf("%s: is not encrypted with age; encrypt it (age -e -r RECIPIENT -o %s %s), use %s here, and delete the unencrypted file", name, encrypted(name), name, encrypted(inv.Secrets.Value))
+		return nil, display.Errorf("%s: is not encrypted with age; encrypt it (age -e -r RECIPIENT -o %s %s), use %s here, and delete the unencrypted file", name, encrypted(name), name, encrypted(inv.Secrets.Value))
 	}
 	return src, nil
 }
@@ -79,7 +79,7 @@ func (c *Cluster) unseal(ctx context.Context, file *schema.Source) ([]byte, erro
 	var asked error
 	text, err := sealed.Open(file.Name, file.Data, c.opt.Identities, func(what string, nobody error) (phrase string, _ error) {
 		if c.opt.Lint {
-			return "", fmt.Errorf("lint does not ask for the %s; use a key without a passphrase, or leave out --age-identity", what)
+			return "", display.Errorf("lint does not ask for the %s; use a key without a passphrase, or leave out --age-identity", what)
 		}
 		if !errors.Is(asked, context.Canceled) {
 			phrase, asked = c.opt.Prompter.Password(ctx, what, nobody)

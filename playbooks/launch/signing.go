@@ -21,7 +21,7 @@ func (c *Cluster) signKey(ctx context.Context) (ssh.Signer, error) {
 	}
 	var asked error
 	key, err := audit.ReadKey(file, func() (phrase string, _ error) {
-		phrase, asked = c.opt.Prompter.Password(ctx, "passphrase for "+file, fmt.Errorf("%s has a passphrase, and there is no terminal to ask for it; use a key without one", file))
+		phrase, asked = c.opt.Prompter.Password(ctx, "passphrase for "+file, display.Errorf("%s has a passphrase, and there is no terminal to ask for it; use a key without one", file))
 		return phrase, asked
 	})
 	if errors.Is(asked, context.Canceled) {

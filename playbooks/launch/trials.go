@@ -3,10 +3,10 @@ package launch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 
 	"certbook/engine/host"
+	"certbook/schema/display"
 )
 
 // passwordTrials makes sure that a password is sent to a single host until one has accepted it.
@@ -48,7 +48,7 @@ func (t *passwordTrials) begin(ctx context.Context, key, name string) error {
 		case one.accepted:
 			return nil
 		case one.rejected:
-			return fmt.Errorf("%s rejected the password; it was not tried on this host, so as not to lock the account", one.host)
+			return display.Errorf("%s rejected the password; it was not tried on this host, so as not to lock the account", one.host)
 		}
 	}
 }

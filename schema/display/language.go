@@ -20,7 +20,7 @@ const (
 func ParseLanguage(code string) (Language, error) {
 	i := slices.Index([]string{"en", "ko"}, code)
 	if i < 0 {
-		return English, fmt.Errorf("no language %q; use en or ko", code)
+		return English, Errorf("no language %q; use en or ko", code)
 	}
 	return Language(i), nil
 }

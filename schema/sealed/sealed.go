@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"certbook/schema"
+	"certbook/schema/display"
 
 	"filippo.io/age"
 	"filippo.io/age/agessh"
@@ -51,11 +52,11 @@ func Open(name string, data []byte, files []string, ask Ask) ([]byte, error) {
 	case k.err != nil:
 		return nil, fmt.Errorf("%s: %w", k.file, k.err)
 	case errors.As(err, &none) && len(files) == 0:
-		return nil, fmt.Errorf("%s: is encrypted to a key (%s); give the file with that key: --age-identity FILE, or CERTBOOK_AGE_IDENTITY", k.file, kinds(none))
+		return nil, display.Errorf("%s: is encrypted to a key (%s); give the file with that key: --age-identity FILE, or CERTBOOK_AGE_IDENTITY", k.file, kinds(none))
 	case errors.As(err, &none):
-		return nil, fmt.Errorf("%s: cannot be decrypted with %s; use another --age-identity, or encrypt the file again with that key as an additional recipient", k.file, strings.Join(files, " or "))
+		return nil, display.Errorf("%s: cannot be decrypted with %s; use another --age-identity, or encrypt the file again with that key as an additional recipient", k.file, strings.Join(files, " or "))
 	case err != nil:
-		return nil, fmt.Errorf("%s: is corrupt: %v; restore it from a backup", k.file, err)
+		return nil, display.Errorf("%s: is corrupt: %v; restore it from a backup", k.file, err)
 	}
 	return text, nil
 }
@@ -123,7 +124,7 @@ func (k *keyring) sshIdentity(file string, data []byte) (age.Identity, error) {
 	case !errors.As(err, &locked):
 		return nil, fmt.Errorf("is not a private key that age can use (ed25519 or RSA): %w", err)
 	case locked.PublicKey == nil:
-		return nil, fmt.Errorf("is encrypted in an old format; convert it with ssh-keygen -p -o -f %s", file)
+		return nil, display.Errorf("is encrypted in an old format; convert it with ssh-keygen -p -o -f %s", file)
 	}
 	return agessh.NewEncryptedSSHIdentity(locked.PublicKey, data, func() ([]byte, error) {
 		phrase, err := k.ask("passphrase for "+file, fmt.Errorf("key %s has a passphrase, and there is no terminal to ask for it", file))

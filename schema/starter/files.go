@@ -2,20 +2,20 @@ package starter
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"os"
 	"strings"
 
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // Free returns an error if one of the files exists.
 func Free(names ...string) error {
 	for _, name := range names {
 		if _, err := os.Lstat(name); err == nil {
-			return fmt.Errorf("%s exists and is never overwritten; move it away, or choose another directory with --dir", name)
+			return display.Errorf("%s exists and is never overwritten; move it away, or choose another directory with --dir", name)
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

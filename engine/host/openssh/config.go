@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"certbook/schema/display"
 )
 
 // Client evaluates the configuration of OpenSSH's client.
@@ -118,7 +120,7 @@ func (d Destination) check() error {
 	}
 	for _, file := range slices.Concat(d.IdentityFiles, d.KnownHosts) {
 		if strings.Contains(file, "${") { // file names appear in messages, and the variable may be secret
-			return fmt.Errorf("ssh: %s: environment variables are only supported in the ssh configuration; write the full name, or use ~ for your home directory", file)
+			return display.Errorf("ssh: %s: environment variables are only supported in the ssh configuration; write the full name, or use ~ for your home directory", file)
 		}
 	}
 	if d.Host == "" {
@@ -161,7 +163,7 @@ func newSettings(v values, d Destination, me *user.User) (*Settings, error) {
 		s.ProxyCommand = x.tokens("ProxyCommand", p)
 	}
 	if s.User == "" {
-		return nil, fmt.Errorf("ssh: no user to log in to %s; set one in the inventory (ssh: {user: ...}) or in the ssh configuration", d.Host)
+		return nil, display.Errorf("ssh: no user to log in to %s; set one in the inventory (ssh: {user: ...}) or in the ssh configuration", d.Host)
 	}
 	switch {
 	case len(d.IdentityFiles) == 0:

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+
+	"certbook/schema/display"
 )
 
 // maxKnown is the maximum size of a known_hosts file in bytes.
@@ -72,7 +74,7 @@ func ReadKnownHosts(files ...string) (KnownHosts, error) {
 			switch line.marker {
 			case "@revoked":
 				if _, ok := line.read(); !ok {
-					return nil, fmt.Errorf("known hosts: %s:%d revokes an invalid key; fix or remove the line", name, n)
+					return nil, display.Errorf("known hosts: %s:%d revokes an invalid key; fix or remove the line", name, n)
 				}
 			case "", "@cert-authority":
 			default:

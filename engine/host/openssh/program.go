@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"certbook/schema/display"
 )
 
 // UnsupportedError reports a line of a configuration that only OpenSSH's client
@@ -24,7 +26,7 @@ func (e *UnsupportedError) Error() string {
 	if e.Line > 0 {
 		place += ":" + strconv.Itoa(e.Line)
 	}
-	return fmt.Sprintf("ssh configuration %s: %s is only supported by OpenSSH's client, which is not installed; install openssh-client, simplify the line, or ignore the configuration with --ssh-config none", place, e.What)
+	return display.Message("ssh configuration %s: %s is only supported by OpenSSH's client, which is not installed; install openssh-client, simplify the line, or ignore the configuration with --ssh-config none", place, e.What)
 }
 
 // queryProgram runs ssh -G to evaluate the configuration.
