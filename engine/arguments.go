@@ -33,6 +33,9 @@ func (b *builder) arguments(p *PlannedStep, at schema.Pos, host PlannedHost, in 
 	action := p.spec.New(Workspace{})
 	decoder.Arguments(known, at, argumentsOf(action))
 	out.effect = p.spec.effect(action)
+	if repeater, ok := action.(Repeater); ok {
+		out.repeat = repeater.Repeat()
+	}
 	if decoder.Empty() && len(r.future) == 0 && b.d.Len() == before {
 		if v, ok := action.(Validator); ok {
 			if err := v.Validate(); err != nil {
@@ -151,7 +154,7 @@ func withDefaults(s schema.Step, spec Spec) map[string]schema.Value {
 
 // action returns the step's action for a host, with arguments evaluated in env. Secrets
 // that the arguments contain are added to hidden.
-func (s *PlannedStep) action(host string, env map[string]any, hidden *secrets, explain func(*language.Expression, error) error) (Action, error) {
+func (s *PlannedStep) action(run, host string, env map[string]any, hidden *secrets, explain func(*language.Expression, error) error) (Action, error) {
 	bound := s.bound(host)
 	var d schema.Decoder
 	var failure error
@@ -180,7 +183,7 @@ func (s *PlannedStep) action(host string, env map[string]any, hidden *secrets, e
 	if failure != nil {
 		return nil, failure
 	}
-	action := s.spec.New(Workspace{Run: env["run"].(map[string]any)["id"].(string), Step: s.workspace, On: s.On})
+	action := s.spec.New(Workspace{Run: run, Step: s.workspace, On: s.On})
 	d.Arguments(args, s.pos, argumentsOf(action))
 	if err := d.Err(); err != nil {
 		return nil, fmt.Errorf("arguments: %v", err)

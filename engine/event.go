@@ -26,6 +26,7 @@ const (
 	StepWaiting     Kind = "step-waiting" // for what Message says
 	StepRetry       Kind = "step-retry"
 	StepFailed      Kind = "step-failed"
+	StepReverting   Kind = "step-reverting" // a rollback is about to undo it
 	StepReverted    Kind = "step-reverted"
 	RevertFailed    Kind = "revert-failed"
 	CommandRun      Kind = "command"
@@ -41,7 +42,7 @@ const (
 // run continues.
 func (k Kind) Durable() bool {
 	switch k {
-	case RunStarted, LockTakenOver, HostLocked, LockLost, StepIntent, StepChanged, StepFailed, StepReverted, RevertFailed, HostFinished, Interrupted, RunFinished:
+	case RunStarted, LockTakenOver, HostLocked, LockLost, StepIntent, StepChanged, StepFailed, StepReverting, StepReverted, RevertFailed, HostFinished, Interrupted, RunFinished:
 		return true
 	}
 	return false
@@ -81,6 +82,11 @@ type Event struct {
 	Due       time.Time      `json:"due,omitzero"`        // of a step: when a run will next have something to do on the host
 	Void      bool           `json:"void,omitempty"`      // at the end of a step: the intent before it changed nothing on the host that has to be undone
 	Tolerated bool           `json:"tolerated,omitempty"` // on step-failed: on_error is warn, and the run continues; on host-unreachable: the run does not need the host; on step-reverted and revert-failed: of that step alone
+	Stands    bool           `json:"stands,omitempty"`    // of a step in a resumed run: what an earlier attempt has logged about it stands
+	CutOff    bool           `json:"cut_off,omitempty"`   // on step-failed, step-retry and revert-failed: the run was cancelled or has lost the host, and did not see the step end
+	Digest    string         `json:"digest,omitempty"`    // at the end of a query: a salted, short hash of outputs that are used, but not logged
+	Undoes    string         `json:"undoes,omitempty"`    // of a step of a rollback: the step of the operation that it undoes
+	Closes    string         `json:"closes,omitempty"`    // likewise: the step in finally that it makes up for, as PLAY/STEP
 	Redacted  int            `json:"-"`                   // number of values that were removed because they are, or look like, secrets
 }
 
@@ -95,7 +101,7 @@ type Origin struct {
 
 	Invocation *Invocation `json:"invocation,omitempty"`
 	Resumes    string      `json:"resumes,omitempty"` // the run that this one resumes
-	Undoes     string      `json:"undoes,omitempty"`  // the run that this one rolls back
+	Undoes     string      `json:"undoes,omitempty"`  // the run that this one rolls back, with those that resumed it
 
 	BreakLock bool                `json:"break_lock,omitempty"` // it takes the place of unfinished runs on its hosts
 	Displaces map[string][]string `json:"displaces,omitempty"`  // by run: the hosts where it cleans up after that one

@@ -192,17 +192,14 @@ func (x *execution) queryExcluded(ctx context.Context, p *PlannedPlay) bool {
 // restoreExcluded uses the results of an earlier run for a play on an excluded host,
 // and reports whether there are any.
 func (x *execution) restoreExcluded(p *PlannedPlay, h *hostState) bool {
-	if x.plan.past.excluded == nil {
+	known := x.plan.past.excluded[h.name]
+	if slices.ContainsFunc(stepsOn(h.name, p.Steps), func(s *PlannedStep) bool { return s.readBy != "" && known[s.ID] == nil }) || known == nil {
 		return false
 	}
-	known := x.plan.past.excluded.results[h.name]
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	delete(x.views, h.name)
 	for _, s := range stepsOn(h.name, p.Steps) {
-		if s.readBy != "" && known[s.ID] == nil {
-			return false
-		}
 		if r := known[s.ID]; r != nil {
 			h.results[s.ID] = r
 		}
@@ -219,13 +216,4 @@ func (p *Plan) excludedHosts() []string {
 		}
 	}
 	return slices.Sorted(maps.Keys(all))
-}
-
-// hasResults reports whether an earlier run has results of all steps that this play
-// runs on excluded hosts.
-func (p PlannedPlay) hasResults(host string, results map[string]pastResult) bool {
-	return !slices.ContainsFunc(stepsOn(host, p.Steps), func(s *PlannedStep) bool {
-		_, ok := results[s.ID]
-		return s.readBy != "" && !ok
-	})
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,7 +11,8 @@ import (
 
 // fail ends a failed step. With on_error: warn, only the step has failed, not the host.
 func (s *stepRun) fail(ctx context.Context, err error, res Result) {
-	failed := Event{Kind: StepFailed, Error: err.Error(), Attempt: s.attempt}
+	err = s.hold(ctx, err)
+	failed := Event{Kind: StepFailed, Error: err.Error(), Attempt: s.attempt, CutOff: s.cutOff(ctx, err)}
 	if s.step.Warns {
 		lost := s.lost(ctx)
 		if lost == nil {
@@ -19,6 +21,7 @@ func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 				What: display.Message("step %s%s has failed: %v", s.step.ID, s.step.place(), err),
 				Cure: display.Message("the run continued without it; do now by hand what is still needed, and fix the problem before the next run"),
 			}))
+			s.stands = false
 			s.undoOwn(ctx)
 			return
 		}
@@ -28,6 +31,19 @@ func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 	s.execution.fail()
 	s.h.err = hostError{fmt.Errorf("%s%s: %w", s.step.ID, s.step.place(), err)}
 	s.end(StatusFailed, failed, res)
+}
+
+// cutOff reports whether an error says nothing about the step: the run was cancelled, or has lost
+// the machine on which a command was running.
+func (s *stepRun) cutOff(ctx context.Context, err error) bool {
+	if ctx.Err() != nil {
+		return true
+	}
+	if !s.wasApplied() || s.step.bound(s.h.name).repeat != RepeatActs || errors.As(err, new(*ExitError)) {
+		return false
+	}
+	lock := s.machine().lock
+	return lock != nil && lock.Check(ctx) != nil
 }
 
 // hostError is an error that may quote a host. Only its first line begins at the left: others could
@@ -65,11 +81,12 @@ func (s *stepRun) lost(ctx context.Context) error {
 // undoOwn reverts what a failed step has done, if its action can, and nothing else.
 func (s *stepRun) undoOwn(ctx context.Context) {
 	for i, a := range slices.Backward(s.h.applied) {
-		if a.step != s.step || a.rollback() != Reverted {
+		if a.step != s.step || s.rollbackOf(a) != Reverted {
 			continue
 		}
-		if s.revert(ctx, a.action.(Reverter)) {
-			s.h.applied, s.h.dirty = slices.Delete(s.h.applied, i, i+1), s.dirtyBefore
+		if s.revert(ctx, a) {
+			s.h.applied = slices.Delete(s.h.applied, i, i+1)
+			s.h.dirty = s.dirtyBefore && (len(a.earlier) == 0 || s.keepsChanges(s.h) || slices.ContainsFunc(s.h.applied, (*appliedStep).changes))
 		} else {
 			a.final = true // it is not tried again
 		}

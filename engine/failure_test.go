@@ -32,7 +32,7 @@ func TestOnErrorWarn(t *testing.T) {
 	require.Equal(t, engine.OutcomeOK, rep.Outcome)
 	require.Equal(t, "m1 set a, m1 set w, m1 set w, m1 undo w, m1 set c, m1 set e, m1 set z", w.did(), "only this step is reverted, after its last attempt")
 	require.Empty(t, rep.Left)
-	require.Contains(t, w.story("m1"), "w:intent w:failed w:reverted c:started")
+	require.Contains(t, w.story("m1"), "w:intent w:failed w:reverting w:reverted c:started")
 	const cure = "the run continued without it; do now by hand what is still needed, and fix the problem before the next run"
 	require.Equal(t, []engine.Finding{
 		{What: "step w has failed: set w done: exit status 1: broken", Cure: cure}, {What: "step e has failed: set e done: exit status 1: broken", Cure: cure},

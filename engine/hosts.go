@@ -29,28 +29,26 @@ type hostState struct {
 	pendingAny   string            // plan: the earlier step that may change anything, including files
 	dirty        bool              // something was changed and not reverted
 	aborted      bool              // it failed because the run was cancelled
+	held         bool              // it failed because of an interruption, and is not rolled back
+	entered      []string          // the plays that have started there
 	findings     []actionFinding
 	due          time.Time // when a run will next have something to do
 	outcome      Outcome
 	err          error
 }
 
-// appliedStep is a step whose Apply was called.
+// appliedStep is a step whose Apply was called, by this run or by earlier attempts.
 type appliedStep struct {
-	step   *PlannedStep
-	action Applier
-	final  bool // not reverted any more: it is in finally, or its batch has finished
+	step    *PlannedStep
+	action  Applier   // nil if this run has not applied it
+	earlier []Attempt // oldest first
+	final   bool      // not reverted any more: it is in finally, its batch has finished, or other hosts rely on it
+	shared  bool      // the latter
 }
 
 // changes reports whether the step may have changed the host.
-func (a *appliedStep) changes() bool { return a.step.spec.effect(a.action) == Changes }
-
-// rollback returns what a rollback does with the step.
-func (a *appliedStep) rollback() Rollback {
-	if a.final {
-		return NothingToRevert
-	}
-	return a.step.spec.rollback(a.action)
+func (a *appliedStep) changes() bool {
+	return len(a.earlier) > 0 || a.step.spec.effect(a.action) == Changes
 }
 
 // dial connects to a host unless that was already tried.

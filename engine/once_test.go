@@ -39,20 +39,19 @@ func TestOnce(t *testing.T) {
 	require.Equal(t, "its condition depends on step a", rep.Steps["m3"][1].Reason)
 }
 
-// TestOnceAfterAFailure: if the step fails, or is rolled back, the next host runs it.
+// TestOnceAfterAFailure: if the step fails, the next host runs it. If its host fails later, it stays
+// for the hosts that rely on it.
 func TestOnceAfterAFailure(t *testing.T) {
-	for _, fails := range []string{"m2 set a", "m2 set b"} {
+	for fails, on := range map[string]string{"m2 set a": "m3", "m2 set b": "m2"} {
 		w := newWorld()
 		w.fail[fails] = 1
 		rep := w.run(t, oncePlays)
 		require.ErrorContains(t, rep.Err, "m2: ")
-		require.Equal(t, "done", w.keys["m3/a"], fails)
-		require.NotContains(t, w.keys, "m2/a")
+		require.Equal(t, "done", w.keys[on+"/a"], fails)
+		require.NotEqual(t, w.keys["m2/a"], w.keys["m3/a"])
 
-		rep = w.again(t, oncePlays, &engine.Past{})
-		require.NoError(t, rep.Err)
-		require.Equal(t, "it runs once, on m3", rep.Steps["m2"][0].Reason, "a resumed run knows it")
-		require.Equal(t, "done", w.keys["m2/b"])
+		require.NoError(t, w.again(t, oncePlays, &engine.Past{}).Err)
+		require.Equal(t, "m2 set b", w.did(), "a resumed run knows it")
 	}
 
 	// With other policies the first failure ends the step everywhere.

@@ -3,89 +3,230 @@ package engine
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
-// Past is what earlier runs did that a new run resumes. Add builds it from the events
-// in their logs, starting with the oldest run.
+// Past is what the attempts of an operation have done: a run, and the runs that resumed it. Add
+// builds it from the events in their logs, starting with the oldest run. It only has facts;
+// [Plan.Remaining] and [Plan.Undoing] say what follows from them.
 type Past struct {
-	Done    map[string][]string              // by play: hosts that it changed and finished; on other hosts it can run again
-	Ended   map[string][]string              // by play: hosts on which every step has finished, but something in finally failed
-	results map[string]map[string]pastResult // by host and step
+	Done  map[string][]string // by play: hosts that it changed and finished; on other hosts it can run again
+	Ended map[string][]string // by play: hosts on which every step has finished, but something in finally failed
 
-	intents  map[[2]string]string          // by play and host: the run and step that first started to change it
-	findings map[[2]string][]actionFinding // by play and host
-	due      map[string]time.Time          // by host
+	// What no log can tell, and the user has decided. Steps are named HOST/STEP.
+	Again   []string // these run again
+	Settled []string // these count as done; in a rollback, as undone
+
+	records map[string]map[string]*record // by host and step
+	intents map[[2]string]string          // by play and host: the run and step that first started to change it
+	due     map[string]time.Time          // by host
+	clock   int                           // the number of the last event
+	closed  map[[2]string]int             // by play and host: that of its last end, unless a step was cut off
+	started int                           // that of the last attempt's first event
 }
 
-// pastResult is how a step ended, as recorded in the log.
-type pastResult struct {
-	status     Status // "" if it did not finish, or failed; StatusFailed if it failed with on_error: warn
-	started    bool   // it may have changed something, so the rest of it counts as changed
-	outputs    map[string]any
-	play       string
-	rolledBack bool // its play was rolled back there afterwards, or a rollback was tried
+// record is what the logs say about a step on a host.
+type record struct {
+	play, action, on string
+
+	status    Status // "" if it has not finished; StatusFailed only with on_error: warn
+	failed    bool   // it has failed by itself, not because its run ended
+	doubtful  bool   // nobody saw its last Apply end, or its last Revert succeed
+	stuck     bool   // it has failed with on_error: warn, and could not be reverted
+	reverted  bool
+	postponed string
+	outputs   map[string]any
+	digest    string // see Event.Digest
+	findings  []Finding
+	changes   []Change  // of its last intent
+	applied   []Attempt // those that may have changed something and were not reverted, oldest first
+
+	// The numbers of its last events; 0 for none.
+	intent int // it began to change something
+	ended  int // it got its result
+	passed int // a run went past it, perhaps with the result of an earlier one
+	undone int // a rollback worked on it
 }
 
 // Add processes the next event of a log.
 func (p *Past) Add(e Event) {
-	if p.Done == nil {
-		*p = Past{Done: map[string][]string{}, Ended: map[string][]string{}, results: map[string]map[string]pastResult{}, intents: map[[2]string]string{}, findings: map[[2]string][]actionFinding{}, due: map[string]time.Time{}}
+	if p.records == nil {
+		p.Done, p.Ended = map[string][]string{}, map[string][]string{}
+		p.closed = map[[2]string]int{}
+		p.records, p.intents, p.due = map[string]map[string]*record{}, map[[2]string]string{}, map[string]time.Time{}
 	}
-	if p.results[e.Host] == nil {
-		p.results[e.Host] = map[string]pastResult{}
-	}
-	known, at := p.results[e.Host], [2]string{e.Play, e.Host}
-	p.findings[at] = append(p.findings[at], findingsOf(e.Action, e.Tolerated, e.Findings)...)
+	p.clock++
 	if !e.Due.IsZero() {
 		p.due[e.Host] = e.Due
 	}
-	if e.Void && p.intents[at] == e.Run+"/"+e.Step {
-		delete(p.intents, at)
+	switch {
+	case e.Kind == RunStarted:
+		p.started = p.clock
+	case e.Kind == HostFinished:
+		p.finish(e)
+	case e.Step != "":
+		p.step(p.record(e), e)
 	}
+}
+
+// AddRollback processes the next event in the log of a run that rolls the operation back.
+func (p *Past) AddRollback(e Event) {
+	if e.Kind == RunStarted {
+		p.Add(e)
+	}
+	if r := p.records[e.Host][e.Undoes]; r != nil {
+		kind := map[Kind]Kind{StepIntent: StepReverting, StepChanged: StepReverted, StepOK: StepReverted}[e.Kind]
+		if kind != "" {
+			p.Add(Event{Kind: kind, Host: e.Host, Play: r.play, Step: e.Undoes})
+		}
+	}
+	if play, step, ok := strings.Cut(e.Closes, "/"); ok {
+		e.Play, e.Step, e.Void = play, step, true // what closes a play is not undone
+		p.Add(e)
+	}
+}
+
+// Restored records that a rollback has begun to restore the files of a host, or has completed
+// that: those that an attempt and all later ones have replaced.
+func (p *Past) Restored(host, since string, complete bool) {
+	p.clock++
+	for _, r := range p.records[host] {
+		for i, a := range r.applied {
+			if a.Run >= since {
+				r.applied[i].restored, r.undone = complete || a.restored, p.clock
+				p.unfinish(r.play, host)
+			}
+		}
+	}
+}
+
+// record returns the record of an event's step.
+func (p *Past) record(e Event) *record {
+	if p.records[e.Host] == nil {
+		p.records[e.Host] = map[string]*record{}
+	}
+	r := p.records[e.Host][e.Step]
+	if r == nil || r.play != e.Play { // the plays that repair runs use the same ids
+		r = &record{play: e.Play, action: e.Action, on: e.On}
+		p.records[e.Host][e.Step] = r
+	}
+	return r
+}
+
+// step processes an event of a step.
+func (p *Past) step(r *record, e Event) {
 	switch e.Kind {
+	case StepOK, StepChanged, StepSkipped, StepFailed:
+		if r.passed = p.clock; !e.Stands {
+			p.end(r, e)
+		}
+	case StepReverting, StepReverted, RevertFailed:
+		p.revert(r, e)
+	case StepIntent, StepRetry, CommandRun, FileWritten:
+		switch {
+		case e.Stands:
+		case r.passed <= p.started:
+			p.work(r, e)
+		case r.status != StatusFailed: // after its end only a rollback works on a step; older logs do not announce that
+			r.undone = p.clock
+		}
+	}
+}
+
+// work processes an event of a step that is running.
+func (p *Past) work(r *record, e Event) {
+	switch last := len(r.applied) - 1; e.Kind {
 	case StepIntent:
-		if p.intents[at] == "" {
+		if at := [2]string{e.Play, e.Host}; p.intents[at] == "" {
 			p.intents[at] = e.Run + "/" + e.Step
 		}
-		known[e.Step] = pastResult{started: true, play: e.Play}
-	case StepChanged:
-		known[e.Step] = pastResult{status: StatusChanged, outputs: e.Outputs, play: e.Play}
-	case StepOK:
-		r := pastResult{status: StatusOK, outputs: e.Outputs, play: e.Play}
-		if before := known[e.Step]; !e.Void && (before.started || before.status == StatusChanged) { // by the run before
-			r.status = StatusChanged
+		if r.intent <= p.started || last < 0 {
+			r.applied = append(r.applied, Attempt{Workspace: Workspace{Run: e.Run, On: e.On}, Changes: e.Changes, Replaced: map[string]string{}})
 		}
-		known[e.Step] = r
-	case StepSkipped:
-		if known[e.Step].status != StatusChanged { // by the run before
-			known[e.Step] = pastResult{status: StatusSkipped, play: e.Play}
+		r.status, r.failed, r.stuck, r.doubtful, r.changes, r.intent = "", false, false, true, e.Changes, p.clock
+	case StepRetry:
+		r.doubtful = r.doubtful && (e.CutOff || r.intent <= p.started)
+	case FileWritten:
+		if last >= 0 && e.Before != "" && r.applied[last].Replaced[e.Path] == "" {
+			r.applied[last].Replaced[e.Path] = e.Before
 		}
-	case StepFailed:
-		known[e.Step] = pastResult{started: known[e.Step].started || known[e.Step].status == StatusChanged, play: e.Play}
-		if e.Tolerated {
-			known[e.Step] = pastResult{status: StatusFailed, play: e.Play}
+	}
+}
+
+// end processes the last event of a step.
+func (p *Past) end(r *record, e Event) {
+	applies := r.intent > p.started
+	if at := [2]string{e.Play, e.Host}; e.Void && p.intents[at] == e.Run+"/"+e.Step {
+		delete(p.intents, at)
+	}
+	switch {
+	case e.Void && e.Kind == StepChanged: // it is harmless
+		r.applied = nil
+	case e.Void && applies && len(r.applied) > 0:
+		r.applied = r.applied[:len(r.applied)-1]
+	case applies && len(r.applied) > 0:
+		r.applied[len(r.applied)-1].Verified = e.Kind == StepChanged
+	}
+	r.doubtful = r.doubtful && e.Kind == StepFailed && (e.CutOff || !applies)
+	r.ended, r.failed, r.reverted = p.clock, false, false
+	changed := slices.ContainsFunc(r.applied, func(a Attempt) bool { return !a.restored })
+	if e.Kind == StepSkipped && changed { // in older logs: by the run before
+		r.status = StatusChanged
+		return
+	}
+	r.outputs, r.digest, r.findings, r.postponed = e.Outputs, e.Digest, e.Findings, ""
+	switch {
+	case e.Kind == StepSkipped:
+		r.status = StatusSkipped
+	case e.Tolerated:
+		r.status = StatusFailed
+	case e.Kind == StepFailed:
+		r.status, r.failed = "", !e.CutOff
+	case e.Kind == StepChanged, changed:
+		r.status = StatusChanged
+	default:
+		r.status = StatusOK
+		if reason, ok := strings.CutPrefix(e.Message, notNow); ok {
+			r.postponed = reason
 		}
-	case StepReverted, RevertFailed:
-		if e.Tolerated { // only this step, not the play
-			break
-		}
-		if e.Kind == StepReverted {
-			delete(known, e.Step)
-		}
-		for id, r := range known {
-			r.rolledBack = r.rolledBack || r.play == e.Play
-			known[id] = r
-		}
-	case HostFinished:
-		back := false
-		for _, r := range known {
-			back = back || r.play == e.Play && r.rolledBack
-		}
-		if p.intents[at] != "" && e.Ended && e.Outcome == OutcomeOK {
-			p.Done[e.Play] = append(p.Done[e.Play], e.Host)
-		} else if p.intents[at] != "" && e.Ended && !back {
-			p.Ended[e.Play] = append(p.Ended[e.Play], e.Host)
+	}
+}
+
+// revert processes an event about the rollback of a step.
+func (p *Past) revert(r *record, e Event) {
+	r.passed, r.stuck = p.clock, e.Tolerated && e.Kind == RevertFailed && !e.CutOff
+	r.doubtful = e.Kind != StepReverted && !r.stuck
+	r.findings = slices.Concat(r.findings, e.Findings)
+	if e.Kind == StepReverted {
+		r.applied, r.reverted = nil, true
+	}
+	if !e.Tolerated { // otherwise only this step, not the play
+		r.undone = p.clock
+		p.unfinish(r.play, e.Host)
+	}
+}
+
+// finish processes the end of a play on a host.
+func (p *Past) finish(e Event) {
+	p.unfinish(e.Play, e.Host)
+	records := slices.DeleteFunc(slices.Collect(maps.Values(p.records[e.Host])), func(r *record) bool { return r.play != e.Play })
+	if !slices.ContainsFunc(records, func(r *record) bool { return r.status == "" && !r.failed }) {
+		p.closed[[2]string{e.Play, e.Host}] = p.clock
+	}
+	switch {
+	case p.intents[[2]string{e.Play, e.Host}] == "" || !e.Ended:
+	case e.Outcome == OutcomeOK:
+		p.Done[e.Play] = append(p.Done[e.Play], e.Host)
+	case !slices.ContainsFunc(records, func(r *record) bool { return r.undone > r.ended }):
+		p.Ended[e.Play] = append(p.Ended[e.Play], e.Host)
+	}
+}
+
+func (p *Past) unfinish(play, host string) {
+	for _, hosts := range []map[string][]string{p.Done, p.Ended} {
+		if i := slices.Index(hosts[play], host); i >= 0 {
+			hosts[play] = slices.Delete(hosts[play], i, i+1)
 		}
 	}
 }
@@ -102,114 +243,44 @@ func (p *Past) Unfinished() []string {
 	return slices.Sorted(maps.Keys(hosts))
 }
 
-// begun returns the plays and hosts on which something was changed and not rolled back.
-func (p *Past) begun() map[[2]string]bool {
-	all := map[[2]string]bool{}
-	for host, results := range p.results {
-		for _, r := range results {
-			if (r.started || r.status == StatusChanged) && !r.rolledBack {
-				all[[2]string{r.play, host}] = true
+// Applied is a step that may have changed something, and was not reverted.
+type Applied struct {
+	Host, Step string
+	Action, On string
+	Attempts   []Attempt // oldest first
+}
+
+// String returns HOST/STEP (ACTION), or HOST/STEP (ACTION on MACHINE).
+func (a Applied) String() string {
+	return a.Host + "/" + a.Step + " (" + a.Action + (&PlannedStep{On: a.On}).place() + ")"
+}
+
+// Applied returns these steps, sorted by host, and there in the order in which they ran.
+func (p *Past) Applied() []Applied { return p.applied(false) }
+
+// applied is Applied. With unclosed it also has the harmless steps of plays that were cut off, for
+// which finally may have had something to do.
+func (p *Past) applied(unclosed bool) []Applied {
+	var list []Applied
+	for _, host := range slices.Sorted(maps.Keys(p.records)) {
+		records := p.records[host]
+		for _, id := range slices.SortedFunc(maps.Keys(records), func(a, b string) int { return records[a].intent - records[b].intent }) {
+			if r := records[id]; len(r.applied) > 0 || unclosed && !r.reverted && r.intent > p.closed[[2]string{r.play, host}] {
+				list = append(list, Applied{host, id, r.action, r.on, slices.Clone(r.applied)})
 			}
 		}
 	}
-	return all
+	return list
 }
 
-// past is the form of Past that a plan uses.
-type past struct {
-	finished []string // hosts that have finished some play; the run may have left them locked
-	results  map[string]map[string]*stepResult
-	recheck  map[string]map[string]bool // steps that run again; true if they had changed something
-	findings map[string][]actionFinding // of finished plays, by host
-	due      map[string]time.Time       // by host
-	begun    map[[2]string]bool         // by play and host: something was changed and not rolled back
-	excluded *past                      // results of hosts that --limit excludes; nil if there was no earlier run
-}
-
-// changedBefore reports whether a step that runs again had changed something.
-func (p past) changedBefore(host, step string) bool { return p.recheck[host][step] }
-
-// Remaining returns the plan without what earlier runs have done. Later steps see the
-// results of finished plays. A host that has not finished a play starts it again,
-// because its state determines what is left to do; what a step changed there still
-// counts as changed. Steps without a state to check, such as commands, are not
-// repeated, unless the play was rolled back there.
-func (p *Plan) Remaining(before Past) *Plan {
-	out := *p
-	out.Plays = slices.Clone(p.Plays)
-	out.past = past{results: map[string]map[string]*stepResult{}, recheck: map[string]map[string]bool{}, findings: map[string][]actionFinding{}, due: before.due, begun: before.begun(),
-		excluded: &past{results: map[string]map[string]*stepResult{}, recheck: map[string]map[string]bool{}}}
-	for i, play := range p.Plays {
-		done, ended := before.Done[play.Name], before.Ended[play.Name]
-		out.past.finished = append(out.past.finished, done...)
-		for _, h := range done {
-			out.past.findings[h] = append(out.past.findings[h], before.findings[[2]string{play.Name, h}]...)
-		}
-		out.Plays[i].Batches, out.Plays[i].ended = nil, ended
-		for _, batch := range play.Batches {
-			left := slices.DeleteFunc(slices.Clone(batch), func(h string) bool { return slices.Contains(done, h) })
-			if len(left) > 0 {
-				out.Plays[i].Batches = append(out.Plays[i].Batches, left)
-			}
-		}
-		for host, results := range before.results {
-			if slices.Contains(play.excluded, host) {
-				if play.hasResults(host, results) {
-					out.past.excluded.restore(host, play, results, true)
-				}
-				continue
-			}
-			finished := slices.Contains(done, host) || slices.Contains(ended, host)
-			out.past.restore(host, play, results, finished)
-		}
+// result returns the step's result as expressions see it. One that has not finished has failed.
+func (r *record) result(step *PlannedStep) *stepResult {
+	if r.status == "" {
+		return &stepResult{status: StatusFailed}
 	}
-	slices.Sort(out.past.finished)
-	out.past.finished = slices.Compact(out.past.finished)
-	return &out
-}
-
-// ranOn returns the steps that run once and have done so in an earlier run, with their hosts.
-func (p *Plan) ranOn() map[string]string {
-	hosts := map[string]string{}
-	for _, play := range p.Plays {
-		for host, results := range p.past.results {
-			for _, step := range stepsOn(host, play.Steps) {
-				if r := results[step.ID]; step.Once && r != nil && r.countsOnce() {
-					hosts[step.ID] = host
-				}
-			}
-		}
+	out := &stepResult{status: r.status, tolerated: r.status == StatusFailed, reverted: r.reverted, postponed: r.postponed}
+	if (r.status == StatusOK || r.status == StatusChanged) && step.spec.Outputs != nil {
+		out.outputs = r.outputs // even if the log has none: they are unknown, not zero
 	}
-	return hosts
-}
-
-// isCommand reports whether a step has no state to check, and must not be repeated for no
-// reason.
-func (s *PlannedStep) isCommand(host string) bool {
-	bound := s.bound(host)
-	return s.spec.Rollback() == NotReverted && (bound == nil || bound.effect != Waits)
-}
-
-func (p *past) restore(host string, play PlannedPlay, results map[string]pastResult, finished bool) {
-	known, recheck := map[string]*stepResult{}, map[string]bool{}
-	for _, step := range stepsOn(host, play.Steps, play.Finally) {
-		r, ok := results[step.ID]
-		switch {
-		case !ok:
-		case r.status == "":
-			recheck[step.ID] = r.started
-		case finished, r.status == StatusChanged && step.isCommand(host) && !r.rolledBack:
-			known[step.ID] = &stepResult{status: r.status, tolerated: r.status == StatusFailed}
-			if r.status != StatusSkipped && r.status != StatusFailed && step.spec.Outputs != nil {
-				known[step.ID].outputs = r.outputs // even if the log has none: they are unknown, not zero
-			}
-		default:
-			recheck[step.ID] = r.status == StatusChanged
-		}
-	}
-	if p.results[host] == nil {
-		p.results[host], p.recheck[host] = map[string]*stepResult{}, map[string]bool{}
-	}
-	maps.Copy(p.results[host], known)
-	maps.Copy(p.recheck[host], recheck)
+	return out
 }

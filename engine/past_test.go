@@ -65,7 +65,7 @@ func TestResumedAgainAndAgain(t *testing.T) {
 	w.fail["m1 set b"] = 2
 	require.Error(t, w.run(t, plays).Err)
 	require.Error(t, w.again(t, plays, past).Err)
-	w.fail["m1 get a"] = 1
+	w.fail["m1 get b"] = 1
 	require.Error(t, w.again(t, plays, past).Err)
 	require.NoError(t, w.again(t, plays, past).Err)
 	require.Equal(t, "m1 set b, m1 set c", w.did())
@@ -123,7 +123,7 @@ func TestSecretOutputsAreNotRestored(t *testing.T) {
 	w.fail["m2 set b"] = 1
 	require.Error(t, w.runner().Run(t.Context(), plan, engine.Origin{}).Err)
 	rep := w.runner().Run(t.Context(), plan.Remaining(w.past(t, &engine.Past{})), engine.Origin{})
-	require.ErrorContains(t, rep.Err, "the log of the run being resumed does not contain all outputs of step one on m1, because they may be secret; start a new run instead")
+	require.ErrorContains(t, rep.Err, "it needs text of step one on m1, which is not in the log, because it may be secret (see log_output); to run that step again and continue with its new output: certbook resume run-1 --again m1/one")
 }
 
 // dueAction knows when a run will next have something to do.

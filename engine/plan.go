@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -16,13 +17,17 @@ type RunInfo struct {
 	ID      string    // sorts by time, and is a valid file name
 	Started time.Time // UTC
 	Plan    bool      // nothing is changed
+
+	Operation string // of a run that resumes another: the ID of the first attempt, which is run.id in expressions
 }
+
+func (r RunInfo) operation() string { return cmp.Or(r.Operation, r.ID) }
 
 // failed changes during the run; everything else is known from the start.
 var runTypes = types.Map{"id": types.String, "started": types.String, "dry": types.Bool, "failed": types.Bool}
 
 func (r RunInfo) values() map[string]any {
-	return map[string]any{"id": r.ID, "started": r.Started.UTC().Format(time.RFC3339), "dry": r.Plan, "failed": false}
+	return map[string]any{"id": r.operation(), "started": r.Started.UTC().Format(time.RFC3339), "dry": r.Plan, "failed": false}
 }
 
 // Plan is a playbook compiled for an inventory: everything is decoded, type-checked and
@@ -42,6 +47,9 @@ type Plan struct {
 	secrets  *secrets
 	outputs  map[string]bool // names that expressions select, including outputs of steps
 	past     past
+
+	original *Plan             // of a rollback: the plan of the operation, with its results
+	debts    map[string][]debt // and what it has to undo, by host
 }
 
 // PlannedHost is one host of the inventory and what is known about it.
@@ -75,11 +83,21 @@ type PlannedPlay struct {
 	excluded       []string               // hosts that --limit excludes, and that are queried anyway; see excluded.go
 	excludedByName map[string]bool        // those that --limit excludes by name
 
-	ended []string // hosts on which an earlier run has finished every step; only finally is left
+	ended []string   // hosts on which an earlier run has finished every step; only finally is left
+	all   [][]string // Batches with the hosts that earlier runs have finished; nil if there were none
 }
 
 // Hosts returns the hosts of all batches.
 func (p PlannedPlay) Hosts() []string { return slices.Concat(p.Batches...) }
+
+// from returns the hosts in the batch of a host and in those after it, in the whole operation.
+func (p PlannedPlay) from(host string) []string {
+	batches := p.all
+	if batches == nil {
+		batches = p.Batches
+	}
+	return slices.Concat(batches[slices.IndexFunc(batches, func(batch []string) bool { return slices.Contains(batch, host) }):]...)
+}
 
 // continues reports whether the play continues on the other hosts after one has failed.
 func (p PlannedPlay) continues() bool { return p.OnFailure == "continue" || p.OnFailure == "isolate" }
@@ -108,6 +126,9 @@ type PlannedStep struct {
 	items      map[string][]*PlannedStep // with each, instead of hosts: what the step stands for on each host
 	documentID string                    // as in expressions; the ID of an item's step also names the item
 	workspace  string                    // the name of its directories
+
+	original *originalStep         // in a rollback: the step of the operation that it stands for
+	own      func(*stepRun) Action // returns the action of a step that no document has
 }
 
 // boundStep is a step for one host.
@@ -118,6 +139,7 @@ type boundStep struct {
 	exprs map[string]*language.Expression // those in the arguments, by their text
 
 	effect Effect // of the action with these arguments
+	repeat Repeat // likewise
 }
 
 // specs returns the Spec of each step's action.

@@ -253,7 +253,10 @@ func checkReports(t *testing.T, w *world, rep *engine.Report, note string) {
 	for host, list := range rep.Steps {
 		for _, s := range list {
 			reports[host+"/"+s.ID]++
-			require.Equal(t, s.Status == engine.StatusFailed && !s.Tolerated || s.Status == engine.StatusReverted, slices.Contains(rep.Left, host+"/"+s.ID), "%s/%s %s\n%s", host, s.ID, s.Status, note)
+			unreverted := slices.ContainsFunc(w.events, func(e engine.Event) bool {
+				return e.Kind == engine.RevertFailed && e.CutOff && e.Host == host && e.Step == s.ID
+			})
+			require.Equal(t, s.Status == engine.StatusFailed && !s.Tolerated || unreverted || s.Status == engine.StatusReverted, slices.Contains(rep.Left, host+"/"+s.ID), "%s/%s %s\n%s", host, s.ID, s.Status, note)
 		}
 	}
 	require.Equal(t, started, reports, note)
@@ -313,7 +316,7 @@ func checkReverts(t *testing.T, w *world, plan *engine.Plan, rep *engine.Report,
 				applied = append(applied, e.Step)
 			case e.Kind == engine.CommandRun && (strings.HasPrefix(e.Argv, "undo ") || strings.HasPrefix(e.Argv, "unsay ")):
 				undone = append(undone, e.Step)
-			case e.Tolerated && e.Kind != engine.StepFailed: // reverted alone
+			case e.Tolerated && e.Kind != engine.StepFailed && e.Kind != engine.StepReverting: // reverted alone
 				alone := func(step string) bool { return step == e.Step }
 				applied, undone = slices.DeleteFunc(applied, alone), slices.DeleteFunc(undone, alone)
 			}

@@ -91,7 +91,8 @@ func (x *execution) report(ctx context.Context, names []string) *Report {
 	for _, p := range x.plan.Plays {
 		rep.Plays = append(rep.Plays, PlayReport{p.Name, p.Group, p.Batches})
 	}
-	broken, changed, failed := false, false, false // any host
+	broken, changed, failed := false, x.changedElsewhere, x.undecided != nil // any host
+	errs = multierror.Append(errs, x.undecided)
 	left := map[string]bool{}
 	rep.Left = x.remaining()
 	interrupted := len(rep.Left) > 0 && x.halted(ctx) && x.logErr == nil && x.runLockErr == nil

@@ -36,15 +36,16 @@ type stepResult struct {
 	status    Status
 	outputs   any  // the action's struct, or a map from the log of an earlier run; nil if there are none
 	reverted  bool // its changes were reverted
-	changed   bool // the run that this one resumes had changed something with it
 	tolerated bool // it has failed with on_error: warn
+
+	postponed string // see Result.Postponed
 
 	items []*stepResult // of a step with each, whose outputs are lists
 }
 
 // hasChanged reports whether the step, or one of its items, has changed something.
 func (r *stepResult) hasChanged() bool {
-	return r.status == StatusChanged || r.changed && r.status == StatusOK || slices.ContainsFunc(r.items, (*stepResult).hasChanged)
+	return r.status == StatusChanged || slices.ContainsFunc(r.items, (*stepResult).hasChanged)
 }
 
 // ended reports whether the step has finished, and does not have to run again.
@@ -154,7 +155,7 @@ func (s *stepRun) explainMissing(e *language.Expression, err error) error {
 		r := s.result(host, n.Step)
 		switch _, logged := r.outputs.(map[string]any); {
 		case logged:
-			return fmt.Errorf("%w; the log of the run being resumed does not contain all outputs of step %s on %s, because they may be secret; start a new run instead", err, n.Step, host)
+			return fmt.Errorf("%w; the log of the run being resumed does not contain all outputs of step %s on %s; to run it again: %s", err, n.Step, host, s.plan.resumeWith(s.Lock.Flag, "--again", host+"/"+n.Step))
 		case r.outputs == nil && r.status != StatusOK && r.status != StatusChanged && r.status != StatusSkipped:
 			return fmt.Errorf("%w; step %s has no outputs on %s: its status is %s (use X ?? Y to get Y if X is missing)", err, n.Step, host, r.status)
 		}
@@ -212,6 +213,9 @@ func (x *execution) view(host string) map[string]any {
 
 // setResult sets the result of the step on the host.
 func (s *stepRun) setResult(r *stepResult) {
+	if of := s.step.original; of != nil && of.attempts == nil {
+		s.source().setResult(r)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.h.results[s.step.ID] = r

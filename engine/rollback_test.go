@@ -81,7 +81,7 @@ func TestRevertThatFailsIsPartial(t *testing.T) {
 	rep := w.run(t, one("  - {id: a, action: put, with: {key: a}}\n  - {id: b, action: put, with: {key: b}}\n  - {id: c, action: put, with: {key: c}}\n"))
 	require.Equal(t, "m1 set a, m1 set b, m1 set c, m1 undo c, m1 undo b, m1 undo a", w.did(), "the others are reverted all the same")
 	require.Equal(t, engine.OutcomePartial, rep.Outcome)
-	require.Contains(t, w.story("m1"), "c:reverted b:revert-failed a:reverted")
+	require.Contains(t, w.story("m1"), "c:reverted b:reverting b:revert-failed a:reverting a:reverted")
 }
 
 func TestWhatCannotBeUndoneIsPartial(t *testing.T) {

@@ -48,10 +48,33 @@ func (r *Runner) Run(ctx context.Context, plan *Plan, origin Origin) *Report {
 	if err != nil {
 		return &Report{Run: plan.Run, Outcome: OutcomeUnchanged, Err: err}
 	}
-	x := &execution{Runner: r, plan: plan, secrets: plan.secrets.clone(), hosts: map[string]*hostState{}, specs: plan.specs(), views: map[string]map[string]any{}, controllerFiles: map[string]string{}, ranOn: plan.ranOn(), undoes: origin.Undoes}
+	x := newExecution(r, plan)
+	x.undoes, x.undecided = origin.Undoes, plan.Undecided(r.Lock.Flag)
 	origin.Playbook, origin.Documents, origin.Plan = plan.Name, plan.Documents, plan.Run.Plan
 	names := plan.HostNames()
-	for _, name := range names {
+	x.emit(Event{Kind: RunStarted, Hosts: names, Origin: &origin})
+	if x.undecided != nil {
+		return x.report(ctx, names)
+	}
+	if !x.halted(ctx) && !x.allSeparable() { // all hosts, so that the report names all that cannot be reached
+		x.each(plan.machines(), func(h *hostState) { x.dial(ctx, h) })
+	}
+	if x.reachedElsewhere() && x.lock(ctx) {
+		x.inherit()
+		x.plays(ctx)
+		x.closeOpen(ctx)
+	}
+	x.close(ctx)
+	return x.report(ctx, names)
+}
+
+func newExecution(r *Runner, plan *Plan) *execution {
+	x := &execution{
+		Runner: r, plan: plan, secrets: plan.secrets.clone(), specs: plan.specs(), reads: sync.OnceValue(plan.readOutputs),
+		hosts: map[string]*hostState{}, views: map[string]map[string]any{}, controllerFiles: map[string]string{}, ranOn: map[string]string{},
+	}
+	maps.Copy(x.ranOn, plan.past.ranOn)
+	for _, name := range plan.HostNames() {
 		x.hosts[name] = &hostState{name: name, results: map[string]*stepResult{}, findings: slices.Clone(plan.past.findings[name]), due: plan.past.due[name]}
 	}
 	for _, name := range slices.Concat(plan.excludedHosts(), plan.machines()) {
@@ -60,15 +83,11 @@ func (r *Runner) Run(ctx context.Context, plan *Plan, origin Origin) *Report {
 			x.others = append(x.others, x.hosts[name])
 		}
 	}
-	x.emit(Event{Kind: RunStarted, Hosts: names, Origin: &origin})
-	if !x.halted(ctx) && !x.allSeparable() { // all hosts, so that the report names all that cannot be reached
-		x.each(plan.machines(), func(h *hostState) { x.dial(ctx, h) })
+	if plan.original != nil {
+		x.original = newExecution(r, plan.original)
+		x.original.secrets, x.original.anyFailed = x.secrets, true
 	}
-	if x.reachedElsewhere() && x.lock(ctx) {
-		x.plays(ctx)
-	}
-	x.close(ctx)
-	return x.report(ctx, names)
+	return x
 }
 
 // execution is the state of one run.
@@ -81,6 +100,11 @@ type execution struct {
 	hosts    map[string]*hostState
 	others   []*hostState // hosts that no play works on: --limit excludes them, or only steps of other hosts run there
 	finished []*hostState // hosts that an earlier run has finished, but may have left locked
+
+	reads            func() outputReads
+	original         *execution // of a rollback: evaluates the expressions of the operation
+	undecided        error      // why the run cannot start
+	changedElsewhere bool       // something stays changed that makes no host of this run dirty
 
 	mu              sync.Mutex                // guards writing events, hosts' results, and what follows
 	views           map[string]map[string]any // hosts as expressions see them
@@ -186,7 +210,10 @@ func (x *execution) batch(ctx context.Context, p *PlannedPlay, names []string) i
 		x.each(names, func(h *hostState) { x.alone(ctx, p, h) })
 		return x.failures(names)
 	}
-	x.each(names, func(h *hostState) { x.connect(ctx, p, h) })
+	x.each(names, func(h *hostState) {
+		x.connect(ctx, p, h)
+		x.adopt(p, h)
+	})
 	for i := range p.Steps {
 		step := &p.Steps[i]
 		if x.halted(ctx) || !p.continues() && x.failed(names) {
@@ -194,7 +221,7 @@ func (x *execution) batch(ctx context.Context, p *PlannedPlay, names []string) i
 		}
 		work := func(h *hostState) {
 			for i, one := range step.itemsFor(h.name) {
-				if h.err == nil && !slices.Contains(p.ended, h.name) && (i == 0 || !x.halted(ctx)) {
+				if h.err == nil && (!slices.Contains(p.ended, h.name) || one.locks()) && (i == 0 || !x.halted(ctx)) {
 					x.step(ctx, p, one, h)
 				}
 			}
@@ -210,11 +237,16 @@ func (x *execution) batch(ctx context.Context, p *PlannedPlay, names []string) i
 		}
 	}
 	if x.failed(names) && !x.plan.Run.Plan && ctx.Err() == nil { // else stop at once: the log lists what is left
-		x.each(names, func(h *hostState) {
-			if p.OnFailure == "rollback" || p.OnFailure == "isolate" && h.err != nil {
-				x.rollback(ctx, p, h)
-			}
-		})
+		x.rollbackBatch(ctx, p, names)
+	}
+	x.conclude(ctx, p, names)
+	return x.failures(names)
+}
+
+// conclude runs finally of a play, and ends the play on these hosts.
+func (x *execution) conclude(ctx context.Context, p *PlannedPlay, names []string) {
+	for _, name := range names {
+		x.rolledBack(p, x.hosts[name])
 	}
 	for i := range p.Finally {
 		if ctx.Err() != nil { // stop at once
@@ -235,7 +267,6 @@ func (x *execution) batch(ctx context.Context, p *PlannedPlay, names []string) i
 		}
 		x.finish(p, h)
 	})
-	return x.failures(names)
 }
 
 // separable reports whether each host can do all steps of a play without waiting for the
@@ -245,7 +276,7 @@ func (x *execution) separable(p *PlannedPlay) bool {
 		return false
 	}
 	return !slices.ContainsFunc(p.Steps, func(s PlannedStep) bool {
-		if s.Once || s.On != "" || s.items != nil {
+		if s.Once || s.On != "" || s.items != nil || s.own != nil {
 			return true
 		}
 		for _, b := range s.hosts {

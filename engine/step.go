@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,8 @@ import (
 
 // step runs one step on one host: Check, Apply, Check.
 func (x *execution) step(ctx context.Context, p *PlannedPlay, step *PlannedStep, h *hostState) {
-	s := &stepRun{execution: x, play: p, step: step, h: h, started: x.Now(), dirtyBefore: h.dirty}
+	s := &stepRun{execution: x, play: p, step: step, h: h, started: x.Now(), dirtyBefore: h.dirty, precedent: x.plan.past.steps[[2]string{h.name, step.ID}]}
+	s.stands = s.precedent.verdict == askAgain
 	s.event(Event{Kind: StepStarted})
 	s.run(ctx)
 }
@@ -30,24 +32,33 @@ type stepRun struct {
 	attempt int
 	intent  []Change // of the last attempt
 
+	precedent precedent // what earlier attempts mean for it
+	stands    bool      // see Event.Stands
+
 	dirtyBefore bool // whether the host was dirty before the step
 	reverting   bool // the play is rolled back: continues without a log, because an incomplete rollback is worse than an unlogged one
 }
 
 func (s *stepRun) event(e Event) {
 	e.Play, e.Host, e.On, e.Step, e.Action = s.play.Name, s.h.name, s.step.On, s.step.ID, s.step.Action
+	e.Stands = s.stands
+	if of := s.step.original; of != nil && of.attempts == nil {
+		e.Closes = of.play.Name + "/" + of.step.ID
+	} else if of != nil && !s.reverting {
+		e.Undoes = of.step.ID
+	}
 	s.emit(e)
 }
 
 // end records how the step ended, for expressions and the report.
 func (s *stepRun) end(st Status, e Event, res Result) {
-	if res.Postponed != "" && s.plan.past.begun[[2]string{s.play.Name, s.h.name}] {
+	s.setResult(s.overall(&stepResult{status: st, tolerated: e.Tolerated, outputs: res.Outputs, postponed: res.Postponed}, res))
+	if res.Postponed != "" && !s.stands && s.begun() {
 		res.Postponed, res.Warnings = "", append(slices.Clone(res.Warnings), "not postponed, because the run that this one resumes has already changed something here: "+res.Postponed)
 	}
 	if res.Postponed != "" {
 		e.Message = notNow + res.Postponed
 	}
-	s.setResult(&stepResult{status: st, tolerated: e.Tolerated, outputs: res.Outputs, changed: s.plan.past.changedBefore(s.h.name, s.step.ID)})
 	s.h.addFindings(s.step, st, e.Tolerated, res.Findings)
 	if !res.Due.IsZero() {
 		s.h.due = res.Due
@@ -68,7 +79,13 @@ func (s *stepRun) end(st Status, e Event, res Result) {
 	})
 	e.Void = e.Void || s.appliedNothing()
 	e.Millis, e.Warnings, e.Findings, e.Due = took.Milliseconds(), res.Warnings, res.Findings, res.Due
-	if (st == StatusOK || st == StatusChanged) && !s.plan.Run.Plan { // nobody resumes a plan
+	if (st == StatusOK || st == StatusChanged) && !s.plan.Run.Plan && s.precedent.verdict != settled { // nobody resumes a plan
+		if res.Outputs == nil && !s.step.spec.Logged { // expressions see zero values
+			res.Outputs, res.Public = s.step.spec.Outputs, true
+		}
+		if !s.stands && (e.Void || !s.wasApplied()) {
+			e.Digest = s.digest(s.plan.Run.ID, res)
+		}
 		e.Outputs = publicOutputs(res)
 		maps.DeleteFunc(e.Outputs, func(name string, _ any) bool { return !s.step.spec.Logged && !s.plan.outputs[name] })
 	}
@@ -82,14 +99,32 @@ func (s *stepRun) inFinally() bool {
 	return slices.ContainsFunc(s.play.Finally, func(f PlannedStep) bool { return f.documentID == s.step.documentID })
 }
 
-// postponed returns why an earlier step has ended the play on this host, or "".
-func (s *stepRun) postponed() string {
+// begun reports whether an earlier attempt has left the play half done on the host.
+func (s *stepRun) begun() bool {
+	at := s.plan.past.plays[[2]string{s.play.Name, s.h.name}]
+	return at.changed || at.open
+}
+
+// postponed returns why an earlier step has ended the play on this host, or "". If that step
+// runs once, it may have run on another host, and the report of this one does not have it yet.
+func (s *stepRun) postponed() (reason string, reported bool) {
 	for _, r := range s.h.reports {
 		if r.Play == s.play.Name && r.Postponed != "" {
-			return r.Postponed
+			return r.Postponed, true
 		}
 	}
-	return ""
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range s.play.Steps {
+		if step := &s.play.Steps[i]; step.Once && step.spec.Postpones && !s.begun() {
+			for _, one := range step.itemsFor(s.h.name) {
+				if s.h.results[one.ID] != nil {
+					reason = cmp.Or(reason, s.sharedResult(s.h.name, one.ID).postponed)
+				}
+			}
+		}
+	}
+	return reason, false
 }
 
 // unknown ends a step of a plan that cannot be checked yet. It is unknown what it
@@ -101,50 +136,70 @@ func (s *stepRun) unknown(reason string) {
 	s.end(StatusPending, Event{Kind: StepPending, Message: reason}, Result{})
 }
 
-func (s *stepRun) run(ctx context.Context) {
-	if r := s.plan.past.results[s.h.name][s.step.ID]; r != nil {
-		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "done by the run that this one resumes"}, Result{})
-		s.setResult(r)
-		return
-	}
-	if s.step.Off != "" {
-		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "disabled: " + s.step.Off, Disabled: true}, Result{})
-		return
-	}
-	if reason := s.postponed(); reason != "" && !s.inFinally() {
-		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: notNow + reason}, Result{})
-		return
-	}
+// skips ends a step that does not run on this host, whatever its condition is, and reports
+// whether it has.
+func (s *stepRun) skips(ctx context.Context) bool {
+	reason, reported := s.postponed()
 	s.mu.Lock()
 	ranOn := s.ranOn[s.step.ID]
 	s.mu.Unlock()
-	if ranOn != "" {
+	switch {
+	case s.precedent.verdict == stands:
+		s.stand(ctx)
+	case s.precedent.verdict == settled:
+		s.settle()
+	case s.step.Off != "":
+		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "disabled: " + s.step.Off, Disabled: true}, Result{})
+	case reason != "" && !s.inFinally() && reported:
+		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: notNow + reason}, Result{})
+	case reason != "" && !s.inFinally():
+		s.end(StatusSkipped, Event{Kind: StepSkipped}, Result{Postponed: reason})
+	case ranOn != "" && ranOn != s.h.name:
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "it runs once, on " + ranOn}, Result{})
-		return
+	default:
+		return false
 	}
-	bound := s.step.bound(s.h.name)
-	if pendingStep := s.dependsOnPending(bound.when); pendingStep != "" {
+	return true
+}
+
+// holds reports whether the condition of the step is true. Otherwise it ends the step.
+func (s *stepRun) holds(ctx context.Context, when *language.Expression) bool {
+	if when == nil || s.precedent.verdict != fresh {
+		return true
+	}
+	if pendingStep := s.source().dependsOnPending(when); pendingStep != "" {
 		s.unknown(display.Message("its condition depends on step %s", pendingStep))
-		return
+		return false
 	}
-	if bound.when != nil {
-		ok, err := bound.when.EvalBool(s.values(bound.when))
-		if err != nil {
-			s.fail(ctx, s.explainMissing(bound.when, err), Result{})
-			return
-		}
-		if !ok {
-			s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "condition is false: " + bound.when.Text}, Result{})
-			return
-		}
+	if err := s.source().lostOutput(when); err != nil {
+		s.fail(ctx, err, Result{})
+		return false
+	}
+	ok, err := when.EvalBool(s.source().values(when))
+	if err != nil {
+		s.fail(ctx, s.source().explainMissing(when, err), Result{})
+	} else if !ok {
+		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "condition is false: " + when.Text}, Result{})
+	}
+	return ok
+}
+
+func (s *stepRun) run(ctx context.Context) {
+	bound := s.step.bound(s.h.name)
+	if s.skips(ctx) || !s.holds(ctx, bound.when) {
+		return
 	}
 	for _, e := range bound.exprs {
-		if pendingStep := s.dependsOnPending(e); pendingStep != "" {
+		if pendingStep := s.source().dependsOnPending(e); pendingStep != "" {
 			s.unknown(display.Message("its arguments depend on step %s", pendingStep))
 			return
 		}
 	}
-	action, err := s.newAction(bound)
+	action, err := s.newAction()
+	if lost, ok := errors.AsType[*lostError](err); ok && !lost.differs && s.precedent.verdict == askAgain { // it has passed with that output
+		s.stand(ctx)
+		return
+	}
 	if err == nil && s.machine().dialErr != nil {
 		err = fmt.Errorf("cannot reach it: %w", s.machine().dialErr)
 	}
@@ -165,8 +220,23 @@ func (s *stepRun) run(ctx context.Context) {
 }
 
 // newAction returns the step's action with the values of its arguments.
-func (s *stepRun) newAction(bound *boundStep) (Action, error) {
-	return s.step.action(s.h.name, s.values(slices.Collect(maps.Values(bound.exprs))...), s.secrets, s.explainMissing)
+func (s *stepRun) newAction() (Action, error) {
+	if s.step.own != nil {
+		return s.step.own(s), nil
+	}
+	if of := s.step.original; of != nil && of.attempts != nil {
+		return s.source().undoing(of.attempts)
+	}
+	return s.source().actionIn(s.plan.Run.ID)
+}
+
+// actionIn returns it with the workspace that the step has in a run.
+func (s *stepRun) actionIn(run string) (Action, error) {
+	exprs := slices.Collect(maps.Values(s.step.bound(s.h.name).exprs))
+	if err := s.lostOutput(exprs...); err != nil {
+		return nil, err
+	}
+	return s.step.action(run, s.h.name, s.values(exprs...), s.secrets, s.explainMissing)
 }
 
 // pause waits before the next attempt, unless the run is ending. It reports whether
@@ -198,11 +268,11 @@ func (s *stepRun) attempts(ctx context.Context, bound *boundStep, action Action)
 	for s.attempt = 1; ; s.attempt++ {
 		done, res, err := s.once(ctx, action)
 		if err == nil && bound.until != nil {
-			err = s.until(bound.until, done && !res.Unchanged, res)
+			err = s.source().until(bound.until, done && !res.Unchanged, res)
 			if err != nil && s.step.spec.Rollback() == NotReverted { // a command has to run again for a new result
-				fresh, failed := s.newAction(bound)
+				next, failed := s.newAction()
 				if failed == nil {
-					action = fresh
+					action = next
 				}
 			}
 		}
@@ -219,7 +289,7 @@ func (s *stepRun) attempts(ctx context.Context, bound *boundStep, action Action)
 		if retry.Jitter > 0 {
 			wait -= time.Duration(pause * retry.Jitter * s.Rand())
 		}
-		s.event(Event{Kind: StepRetry, Attempt: s.attempt, Error: err.Error(), Until: s.Now().Add(wait).UTC(),
+		s.event(Event{Kind: StepRetry, Attempt: s.attempt, Error: err.Error(), CutOff: s.cutOff(ctx, err), Until: s.Now().Add(wait).UTC(),
 			Message: fmt.Sprintf("attempt %d of %d failed, next in %s", s.attempt, retry.Attempts, wait.Round(time.Millisecond))})
 		if !s.pause(ctx, wait) {
 			s.h.aborted = ctx.Err() != nil
@@ -289,7 +359,7 @@ func (s *stepRun) once(ctx context.Context, action Action) (changed bool, res Re
 	if err := s.eventLogErr(); err != nil && !s.reverting {
 		return false, res, err
 	}
-	first, dirty := !s.wasApplied(), s.h.dirty
+	first, dirty := s.applied() == nil, s.h.dirty
 	s.markApplied(applier)
 	if err := applier.Apply(ctx, host); err != nil {
 		return false, res, err
@@ -319,16 +389,28 @@ func (e *timeoutError) Unwrap() error { return e.err }
 
 // markApplied records, before Apply, that the step may have changed the host.
 func (s *stepRun) markApplied(a Applier) {
-	if !s.wasApplied() {
+	if known := s.applied(); known == nil {
 		s.h.applied = append(s.h.applied, &appliedStep{step: s.step, action: a})
+	} else if known.action == nil {
+		known.action = a
 	}
 	if s.step.spec.effect(a) == Changes {
 		s.h.dirty = true
 	}
 }
 
+// applied returns what this run or earlier attempts have applied with the step, or nil.
+func (s *stepRun) applied() *appliedStep {
+	if i := slices.IndexFunc(s.h.applied, func(a *appliedStep) bool { return a.step == s.step }); i >= 0 {
+		return s.h.applied[i]
+	}
+	return nil
+}
+
+// wasApplied reports whether this run has applied the step.
 func (s *stepRun) wasApplied() bool {
-	return slices.ContainsFunc(s.h.applied, func(a *appliedStep) bool { return a.step == s.step })
+	a := s.applied()
+	return a != nil && a.action != nil
 }
 
 // appliedNothing reports whether Apply was called, but changed nothing that has to be undone: the

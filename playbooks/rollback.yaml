@@ -1,25 +1,29 @@
 # yaml-language-server: $schema=../schema/playbook.schema.json
-# Restores every file that a run replaced.
+# Restores every file that a run and its resumes replaced.
 #
 #   certbook rollback RUN              run this, with the hashes from the run's log
 #   certbook rollback RUN --limit m1   only on this host
 #
-# One host at a time: save the current files, restore the old ones, restart what
-# still uses the newer ones, and check health. If a step fails, that host is
-# returned to its previous state and the run ends.
+# One host at a time: check that the cluster can do without it, save the current
+# files, restore the old ones, restart what still uses the newer ones, and check
+# health. If a step fails, the files of that host are returned to their previous
+# state and the run ends. certbook rollback adds the undo of the run's own steps.
 version: 1
 name: rollback
 description: Restore every file that a run replaced, and restart what still uses the newer ones.
 
 vars:
-  # certbook rollback sets the first three.
+  # certbook rollback sets the first five.
   undo: {default: none, about: The run to undo.}
   force: {default: false, about: "Also restore expired certificates, and overwrite files that were changed since the run."}
   hashes: {default: {}, about: "Original SHA-256 of each file, by host and path, from the run's log."}
+  resumes: {default: {}, about: "The same for the runs that resumed it, by host, run and path."}
+  other_hosts: {default: [], about: "Hosts on which the run had nothing to do with Kubernetes, such as a bastion."}
   # By default that of the run.
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}
   verify_served: {default: true, about: Prove that the restored certificates are in use.}
+  health_gate: {default: true, about: Only change a master if the cluster can do without it.}
 
 plays:
   # Prevents two runs from changing the same cluster at once, wherever they were
@@ -32,45 +36,65 @@ plays:
     steps:
       - id: cluster_lock
         action: lock-cluster
-        when: not any(values(hosts), .steps?.cluster_lock?.held ?? false)
+        when: host.name not in vars.other_hosts && not any(values(hosts), .steps?.cluster_lock?.held ?? false)
 
   - name: rollback
     hosts: all
     serial: 1
     on_failure: rollback
     steps:
+      # Nothing is undone on a host unless its files can be restored.
+      - id: restorable
+        action: undo-run
+        with:
+          run: ${vars.undo}
+          force: ${vars.force}
+          hashes: ${vars.hashes[host.name] ?? {}}
+          resumes: ${vars.resumes[host.name] ?? {}}
+          verify_only: true
+
+      # As in renew.
+      - id: rollback_gate
+        action: health-gate
+        when: vars.health_gate && vars.restart != "none" && ("masters" in host.groups || host.name not in vars.other_hosts)
+        retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
+
       - id: undo
         action: undo-run
         with:
           run: ${vars.undo}
           force: ${vars.force}
           hashes: ${vars.hashes[host.name] ?? {}}
+          resumes: ${vars.resumes[host.name] ?? {}}
 
       - id: kubelet
         action: restart-service
-        when: vars.restart != "none"
+        when: vars.restart != "none" && host.name not in vars.other_hosts
         with:
           name: kubelet
           reads: [/etc/kubernetes/kubelet.conf, /var/lib/kubelet/pki/kubelet.crt]
 
       - id: restart
         action: restart-container
+        when: host.name not in vars.other_hosts
         with: {method: "${vars.restart}", memory_before: 0} # only for restored files
         timeout: 20m
 
       - id: healthy
         action: wait-ready
-        when: vars.restart != "none"
+        when: vars.restart != "none" && host.name not in vars.other_hosts
         with: {within: 5m}
 
       - id: verify
         name: use of the certificates
         action: verify-certs
+        when: host.name not in vars.other_hosts
         with: {enabled: "${vars.verify_served}"}
         retry: {attempts: 15, delay: 2s}
 
       # Restored certificates may be due: 'certbook status' has to know.
       - id: result
         action: check-expiry
+        when: host.name not in vars.other_hosts
         with: {before: "${vars.renew_before}"}
         on_error: warn

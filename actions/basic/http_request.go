@@ -23,7 +23,9 @@ type HTTPRequest struct {
 	CA       string          `yaml:"ca" examples:"[/etc/ssl/certs/our-ca.pem]" doc:"a file on the controller with the CAs that may sign the server's certificate; those of the system if left out"`
 	Within   schema.Duration `yaml:"within" default:"10s" doc:"how long one attempt may take"`
 	Undo     *call           `yaml:"undo" secret:"true" doc:"the request that undoes this one: url, method, headers and body; a rollback sends it, also if this one has failed"`
-	Harmless bool            `yaml:"harmless" doc:"a rollback has nothing to undo: the request only tells somebody, or a step in finally undoes it; a resumed run repeats it"`
+	Harmless bool            `yaml:"harmless" doc:"a rollback has nothing to undo: the request only tells somebody, or a step in finally undoes it; a resumed run repeats it if it was cut off, or if finally has run since"`
+
+	LogOutput bool `yaml:"log_output" doc:"the response is not secret: it is logged and reported, and available to a resumed run"`
 
 	elsewhere bool // not from the controller
 
@@ -123,7 +125,7 @@ func (c call) String() string {
 // Check implements engine.Action.
 func (a *HTTPRequest) Check(context.Context, engine.Probe) (engine.Result, error) {
 	if a.result != nil {
-		return engine.Result{Outputs: *a.result}, nil
+		return engine.Result{Outputs: *a.result, Public: a.LogOutput}, nil
 	}
 	res := engine.Result{Changes: []engine.Change{{Subject: a.String(), To: "sent"}}}
 	if a.CA != "" {
@@ -161,10 +163,21 @@ func (a *HTTPRequest) Apply(ctx context.Context, h engine.Host) error {
 	return nil
 }
 
+// Repeat implements engine.Repeater.
+func (a *HTTPRequest) Repeat() engine.Repeat {
+	if a.Method == http.MethodGet || a.Method == http.MethodHead {
+		return engine.RepeatAsks
+	}
+	return engine.RepeatActs
+}
+
+// UndoLine returns the request that Revert sends, for the plan of a rollback.
+func (a *HTTPRequest) UndoLine() string { return a.Undo.String() }
+
 // Rollback implements engine.Undoer.
 func (a *HTTPRequest) Rollback() engine.Rollback {
 	switch {
-	case a.Harmless, a.unsent, a.Method == http.MethodGet, a.Method == http.MethodHead:
+	case a.Harmless, a.unsent, a.Repeat() == engine.RepeatAsks:
 		return engine.NothingToRevert
 	case a.Undo != nil:
 		return engine.Reverted

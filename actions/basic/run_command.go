@@ -24,7 +24,7 @@ type RunCommand struct {
 	LogOutput   bool     `yaml:"log_output" doc:"the output is not secret: it is logged and reported, and available to a resumed run"`
 	FailedWhen  string   `yaml:"failed_when" default:"rc != 0" doc:"an expression with rc, stdout and stderr: whether the command failed"`
 	Undo        []string `yaml:"undo" examples:"[[systemctl, start, haproxy]]" doc:"the program and its arguments that undo the command, with the same env and stdin; a rollback runs it, also if the command has failed"`
-	Harmless    bool     `yaml:"harmless" doc:"a rollback has nothing to undo: the command only tells somebody, or a step in finally undoes it; a resumed run repeats it"`
+	Harmless    bool     `yaml:"harmless" doc:"a rollback has nothing to undo: the command only tells somebody, or a step in finally undoes it; a resumed run repeats it if it was cut off, or if finally has run since"`
 
 	ran     bool
 	absent  bool // every attempt has failed because there is no such program
@@ -145,7 +145,7 @@ func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 			return engine.Result{}, err
 		}
 		if len(files) > 0 {
-			return engine.Result{Outputs: a.result}, nil
+			return engine.Result{Outputs: a.result, Public: a.LogOutput || !a.ran}, nil
 		}
 		if a.ran {
 			return engine.Result{}, fmt.Errorf("%s: the command ran, but did not create %s", a.command(), a.Creates)
@@ -169,6 +169,17 @@ func (a *RunCommand) Apply(ctx context.Context, h engine.Host) error {
 	a.ran = true
 	return nil
 }
+
+// Repeat implements engine.Repeater.
+func (a *RunCommand) Repeat() engine.Repeat {
+	if a.Creates != "" {
+		return engine.RepeatChecks
+	}
+	return engine.RepeatActs
+}
+
+// UndoLine returns the command that Revert runs, for the plan of a rollback.
+func (a *RunCommand) UndoLine() string { return engine.Command{Argv: a.Undo}.Line() }
 
 // Rollback implements engine.Undoer.
 func (a *RunCommand) Rollback() engine.Rollback {

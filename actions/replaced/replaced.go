@@ -16,6 +16,7 @@ import (
 // File is a file that a run has replaced, created or removed.
 type File struct {
 	Path      string
+	Run       string // the first one that has replaced it
 	User      string // the owner, if the file is in a home directory
 	Saved     string // path of the old version
 	Old       string // SHA-256 before the run; "-" if there was no file, "link" for a symbolic link
@@ -46,6 +47,20 @@ func (f File) Restored() bool {
 // Untouched reports whether the file is unchanged since the run.
 func (f File) Untouched() bool {
 	return f.Now == f.New || f.New == "link" || f.New == Regenerated && f.Now != f.Last.Old
+}
+
+// Verify returns an error if the old version is not what the run has saved. logged are the hashes in
+// its log, by path.
+func (f File) Verify(logged map[string]string) error {
+	switch hash, known := logged[f.Path]; {
+	case known && hash != f.Old:
+		return fmt.Errorf("%s: the stored hash does not match the run's log", f.Path)
+	case f.Old != "-" && f.Old != "link" && f.SavedHash != f.Old:
+		return fmt.Errorf("%s: its old version %s is missing or was altered", f.Path, f.Saved)
+	case f.Old == "link" && !strings.HasPrefix(f.SavedHash, "link "):
+		return fmt.Errorf("%s: its old version %s is not a symbolic link", f.Path, f.Saved)
+	}
+	return nil
 }
 
 // Regenerated stands for the hash of a file that was moved aside for its owner to generate a
@@ -87,9 +102,23 @@ func hashes(ctx context.Context, p engine.Probe, script engine.Command, files []
 // Read lists the files that a run has replaced on a host. A file that several steps have
 // replaced is listed once, with its first old version and its last new one.
 func Read(ctx context.Context, p engine.Probe, run string) ([]File, error) {
-	lists, err := p.ReadFiles(ctx, path.Join(engine.ReplacedDir, run, "*", engine.ReplacedList))
+	return read(ctx, p, "*", run)
+}
+
+// ReadAll is Read for all attempts of an operation.
+func ReadAll(ctx context.Context, p engine.Probe, runs []string) ([]File, error) {
+	return read(ctx, p, "*", runs...)
+}
+
+// read is ReadAll for the steps that match a pattern.
+func read(ctx context.Context, p engine.Probe, steps string, runs ...string) ([]File, error) {
+	var patterns []string
+	for _, run := range runs {
+		patterns = append(patterns, path.Join(engine.ReplacedDir, run, steps, engine.ReplacedList))
+	}
+	lists, err := p.ReadFiles(ctx, patterns...)
 	if err != nil {
-		return nil, fmt.Errorf("files that run %s has replaced: %w", run, err)
+		return nil, fmt.Errorf("files that run %s has replaced: %w", strings.Join(runs, ", "), err)
 	}
 	type line struct {
 		engine.Replaced
@@ -110,7 +139,7 @@ func Read(ctx context.Context, p engine.Probe, run string) ([]File, error) {
 		i := slices.IndexFunc(files, func(f File) bool { return f.Path == l.Path })
 		if i < 0 {
 			i = len(files)
-			files = append(files, File{Path: l.Path, User: l.User, Saved: path.Join(l.dir, l.Path), Old: l.Old})
+			files = append(files, File{Path: l.Path, Run: path.Base(path.Dir(l.dir)), User: l.User, Saved: path.Join(l.dir, l.Path), Old: l.Old})
 		}
 		files[i].New, files[i].Last = l.New, batch{l.Time, l.Old, path.Join(l.dir, l.Path)}
 	}
@@ -139,6 +168,11 @@ func Read(ctx context.Context, p engine.Probe, run string) ([]File, error) {
 			if err := f.resolve(ctx, p); err != nil {
 				return nil, err
 			}
+		}
+	}
+	for i, f := range files { // a later attempt may have been reverted, or cut off before its rename
+		if len(runs) > 1 && slices.ContainsFunc(all, func(l line) bool { return l.Path == f.Path && l.New == f.Now }) {
+			files[i].New = f.Now
 		}
 	}
 	return files, ctx.Err()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -20,6 +21,9 @@ type UndoRun struct {
 	Run    string            `yaml:"run" required:"true" examples:"[20261124T080000Z-0a1b2c]" doc:"id of the run"`
 	Force  bool              `yaml:"force" doc:"also restore expired certificates, and overwrite files that were changed since the run"`
 	Hashes map[string]string `yaml:"hashes" examples:"[{/etc/kubernetes/admin.conf: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855}]" doc:"original SHA-256 of each file, from the run's log; set by certbook rollback"`
+
+	Resumes    map[string]map[string]string `yaml:"resumes" examples:"[{20261124T090000Z-3d4e5f: {}}]" doc:"the runs that resumed it, which are undone with it, each with its hashes; set by certbook rollback"`
+	VerifyOnly bool                         `yaml:"verify_only" doc:"change nothing, but fail if the files cannot be restored"`
 
 	now       func() time.Time // the controller's clock
 	clock     node.Clock       // the host's, when it was last checked
@@ -62,25 +66,53 @@ var (
 )
 
 // Validate implements engine.Validator.
-func (a *UndoRun) Validate() error { return engine.ValidRun(a.Run) }
+func (a *UndoRun) Validate() error {
+	var errs []error
+	for _, run := range a.runs() {
+		errs = append(errs, engine.ValidRun(run))
+	}
+	return errors.Join(errs...)
+}
+
+// runs returns the attempts to undo, oldest first.
+func (a *UndoRun) runs() []string {
+	return append([]string{a.Run}, slices.Sorted(maps.Keys(a.Resumes))...)
+}
+
+// logged returns the hashes in the log of an attempt.
+func (a *UndoRun) logged(run string) map[string]string {
+	if run == a.Run {
+		return a.Hashes
+	}
+	return a.Resumes[run]
+}
+
+// read returns the files that the attempts have replaced.
+func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]replaced.File, error) {
+	files, err := replaced.ReadAll(ctx, p, a.runs())
+	if err != nil {
+		return nil, err
+	}
+	for i, run := range a.runs() {
+		kept := func(f replaced.File) bool {
+			return f.Run == run || a.logged(run)[f.Path] != "" && slices.Contains(a.runs()[:i], f.Run)
+		}
+		if len(a.logged(run)) > 0 && !slices.ContainsFunc(files, kept) {
+			return nil, fmt.Errorf("cannot undo the run: its files in %s have been removed (files are kept for the last %d runs, and for %d days)", path.Join(engine.ReplacedDir, run), replaced.KeepReplaced, int(replaced.KeepFor.Hours()/24))
+		}
+	}
+	return files, nil
+}
 
 // Check implements engine.Action.
 func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	a.workspace = a.workspace.At(a.Save, "", "")
-	left, err := findLeftovers(ctx, p, a.Run, a.replaced.Dir == "")
+	files, err := a.read(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
-	}
-	files, err := replaced.Read(ctx, p, a.Run)
-	if err != nil {
-		return engine.Result{}, err
-	}
-	if len(files) == 0 && len(a.Hashes) > 0 {
-		return engine.Result{}, fmt.Errorf("cannot undo the run: its files in %s have been removed (files are kept for the last %d runs, and for %d days)", path.Join(engine.ReplacedDir, a.Run), replaced.KeepReplaced, int(replaced.KeepFor.Hours()/24))
 	}
 	err = a.judge(ctx, p, files)
 	res := engine.Result{Findings: a.clock.Findings()}
-	if err != nil {
+	if err != nil || a.VerifyOnly {
 		return res, err
 	}
 	files, notRestored, err := a.passOver(ctx, p, files)
@@ -99,10 +131,17 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 			res.Done = append(res.Done, engine.Change{Subject: f.Path, To: "restored", After: map[string]string{"sha256": f.Old}})
 		}
 	}
-	if len(res.Changes) > 0 {
-		left.trash = nil // it is removed as well, but is not what the rollback is about
+	restores := len(res.Changes) > 0
+	for _, run := range a.runs() {
+		left, err := findLeftovers(ctx, p, run, a.replaced.Dir == "")
+		if err != nil {
+			return engine.Result{}, err
+		}
+		if restores {
+			left.trash = nil // it is removed as well, but is not what the rollback is about
+		}
+		res.Changes = append(left.changes(), res.Changes...)
 	}
-	res.Changes = append(left.changes(), res.Changes...)
 	return res, nil
 }
 
@@ -116,16 +155,11 @@ func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []replaced.Fi
 	var saved, restored []string
 	var changed []replaced.File
 	for _, f := range files {
-		logged, known := a.Hashes[f.Path]
-		switch {
+		switch altered := f.Verify(a.logged(f.Run)); {
 		case f.Restored():
 			continue
-		case known && logged != f.Old:
-			problems = append(problems, fmt.Sprintf("%s: the stored hash does not match the run's log", f.Path))
-		case f.Old != "-" && f.Old != "link" && f.SavedHash != f.Old:
-			problems = append(problems, fmt.Sprintf("%s: its old version %s is missing or was altered", f.Path, f.Saved))
-		case f.Old == "link" && !strings.HasPrefix(f.SavedHash, "link "):
-			problems = append(problems, fmt.Sprintf("%s: its old version %s is not a symbolic link", f.Path, f.Saved))
+		case altered != nil:
+			problems = append(problems, altered.Error())
 		case f.User != "": // see passOver
 			continue
 		case !f.Untouched() && !a.Force:
@@ -165,7 +199,7 @@ func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []repl
 		what = display.Count(len(files), "file") + " were"
 	}
 	later, err := replaced.LastWriter(ctx, p, files)
-	if err != nil || later == "" || later == a.Run {
+	if err != nil || later == "" || slices.Contains(a.runs(), later) {
 		return what + " changed since the run" + such(files) + "; use --force to restore the old version anyway", err
 	}
 	return fmt.Sprintf("%s changed by a later run, %s; undo that one first: 'certbook rollback %[2]s'; or use --force", what, later), nil
@@ -218,14 +252,12 @@ func (a *UndoRun) passOver(ctx context.Context, p engine.Probe, files []replaced
 // Apply implements engine.Applier.
 func (a *UndoRun) Apply(ctx context.Context, h engine.Host) error {
 	a.replaced.Dir, a.replaced.Undoes = a.workspace.Replaced(), true
-	left, err := findLeftovers(ctx, h, a.Run, true)
-	if err != nil {
-		return err
+	for _, run := range slices.Backward(a.runs()) {
+		if err := (&RepairRun{Run: run}).Apply(ctx, h); err != nil {
+			return err
+		}
 	}
-	if err := left.repair(ctx, h); err != nil {
-		return err
-	}
-	files, err := replaced.Read(ctx, h, a.Run)
+	files, err := a.read(ctx, h)
 	if err != nil {
 		return err
 	}
@@ -253,7 +285,7 @@ func (a *UndoRun) Revert(ctx context.Context, h engine.Host) error {
 	if _, err = replaced.Restore(ctx, h, files, engine.Workspace{Run: a.workspace.Run, Step: "undone"}.Replaced()); err != nil {
 		return err
 	}
-	now, err := replaced.Read(ctx, h, a.Run)
+	now, err := replaced.ReadAll(ctx, h, a.runs())
 	if err != nil {
 		return err
 	}

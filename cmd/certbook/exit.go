@@ -138,8 +138,7 @@ func (l job) outcome(r result) error {
 	switch {
 	case r.Outcome == launch.Interrupted:
 		return &exitError{code: signalCode(r.signal), text: l.advice(r).Interrupted(l.prompts.std.style(l.prompts.std.err, false).Language)}
-	case len(r.Irreversible) > 0:
-		return &exitError{code: 5, text: display.Message("the files were restored, but a rollback cannot undo these steps: %s", strings.Join(r.Irreversible, ", "))}
+
 	case r.Outcome.OK() && r.Attention && !r.Report.Run.Plan:
 		return &exitError{code: 3}
 	case r.Outcome.OK():

@@ -15,6 +15,7 @@ func rollbackCommand(std streams) *cobra.Command {
 	var docs documents
 	var opt options
 	var force bool
+	var done []string
 	cmd := &cobra.Command{
 		Use:        "rollback RUN",
 		SuggestFor: []string{"undo", "revert", "restore"},
@@ -22,7 +23,15 @@ func rollbackCommand(std streams) *cobra.Command {
 		Long: `Restores the files that a run replaced, one host at a time, and restarts the
 processes that use the newer ones. It first verifies the old files by their
 hashes, and checks the health of each host before it continues with the next.
-The run may have succeeded, failed or been interrupted.
+The run may have succeeded, failed or been interrupted. It is undone together
+with the runs that it resumed, and those that resumed it.
+
+If the documents of the run are unchanged, rollback also runs the undo of their
+steps, and a finally that the run did not reach. It names the steps that it
+cannot undo, and exits with code 5.
+
+A master is only changed if the cluster can do without it. If the run itself has
+broken the cluster, use --set health_gate=false.
 
 Without --force, rollback does not restore certificates that have expired since,
 and does not overwrite files that somebody else changed after the run.
@@ -37,7 +46,7 @@ playbook, use 'certbook playbooks rollback'.`,
 			if len(args) == 0 {
 				return chooseRun(opt)
 			}
-			return rollback(cmd.Context(), std, docs, opt, args[0], force)
+			return rollback(cmd.Context(), std, docs, opt, args[0], force, done)
 		},
 	}
 	f := cmd.Flags()
@@ -47,6 +56,7 @@ playbook, use 'certbook playbooks rollback'.`,
 	f.StringArrayVar(&docs.Set, "set", nil, "set a variable of the playbook rollback: `NAME=VALUE`, with VALUE in YAML")
 	f.StringArrayVar(&docs.Identities, "age-identity", nil, "`file` with a key to decrypt the inventory's secrets; see 'certbook run --help'")
 	f.BoolVar(&force, "force", false, "also restore certificates that have expired, and overwrite files that were changed since")
+	f.StringArrayVar(&done, "done", nil, "this `HOST/STEP` was undone by hand; can be repeated")
 	opt.runFlags(f)
 	return cmd
 }
@@ -64,7 +74,7 @@ func chooseRun(opt options) error {
 	return usageError{fmt.Errorf("which run? 'certbook runs%s' lists them\nnext: to roll back the last one: certbook rollback %s%s", flag, run.ID, flag)}
 }
 
-func rollback(ctx context.Context, std streams, docs documents, opt options, name string, force bool) (err error) {
+func rollback(ctx context.Context, std streams, docs documents, opt options, name string, force bool, done []string) (err error) {
 	if force {
 		docs.Set = append(docs.Set, "force=true")
 	}
@@ -75,5 +85,6 @@ func rollback(ctx context.Context, std streams, docs documents, opt options, nam
 	if l.Job, err = launch.New(l.settings).Rollback(ctx, name); err != nil {
 		return advice.Untrusted(err)
 	}
+	l.Job = l.Decide(done, nil)
 	return l.run(ctx)
 }

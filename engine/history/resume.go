@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,17 +13,17 @@ import (
 	"certbook/schema"
 )
 
-// Resumption is what is needed to resume a run.
+// Resumption is what is needed to resume an operation.
 type Resumption struct {
-	Run  *Run        // Run.Origin.Invocation has the flags it was started with
-	Done engine.Past // what it did, and what the runs that it resumed did
+	Run       *Run        // its last attempt; Run.Origin.Invocation has the flags it was started with
+	Done      engine.Past // what all attempts did
+	Operation Operation
 
-	chain []*Run // the run and those that it resumed, newest first
+	each map[string]*engine.Past // by attempt: what it did
 }
 
-// Resume finds the run to resume and what it already did. "" means the newest run. If that
-// one failed before it changed anything, as when a host did not answer, "" means the last
-// unfinished run before it.
+// Resume finds the operation to resume, given any of its attempts, and what it already did. ""
+// means the newest one; runs that have changed nothing do not hide an unfinished one.
 func (d Dir) Resume(name string) (*Resumption, error) {
 	run, err := d.Run(name)
 	if err != nil {
@@ -32,62 +33,41 @@ func (d Dir) Resume(name string) (*Resumption, error) {
 	if name == "" {
 		run = all.newestResumable(run)
 	}
-	if err := run.checkResumable(); err != nil {
+	op := all.Operation(run)
+	if i := slices.IndexFunc(op.Attempts, (*Run).succeeded); i >= 0 && !run.succeeded() {
+		return nil, fmt.Errorf("run %s was finished by run %s; there is nothing to resume", run.ID, op.Attempts[i].ID)
+	}
+	if err := cmp.Or(run.checkResumable(), d.checkWhole(op)); err != nil {
 		return nil, err
 	}
-	if by := all.rollbackOf(run); by != nil {
+	if by := op.UndoneBy(); by != nil {
 		return nil, fmt.Errorf("run %s was rolled back by run %s; start a new run instead", run.ID, by.ID)
 	}
-	r := &Resumption{Run: run}
-	if r.chain, err = d.chain(run); err != nil {
+	if err := op.checkTrusted(); err != nil {
 		return nil, err
 	}
-	if err := run.checkTrusted(); err != nil {
-		return nil, err
-	}
-	for _, part := range slices.Backward(r.chain) {
-		undone := all.rolledBackHosts(part)
-		err := part.replay(func(e engine.Event) {
-			if !undone[e.Host] { // otherwise none of the run's changes are left there
-				r.Done.Add(e)
-			}
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return r, nil
+	r := &Resumption{Run: op.Last(), Operation: op, each: map[string]*engine.Past{}}
+	r.Done, err = op.fold(func(e engine.Event) {
+		r.each[e.Run] = cmp.Or(r.each[e.Run], &engine.Past{})
+		r.each[e.Run].Add(e)
+	})
+	return r, err
 }
 
-// newestResumable returns the newest run, ignoring those that failed before they changed
-// anything. If that one cannot be resumed, it returns the newest of all.
+// newestResumable returns the newest run, ignoring those that have ended without a change. If that
+// one cannot be resumed, it returns the newest of all.
 func (all Runs) newestResumable(newest *Run) *Run {
 	for _, r := range slices.Backward(all) {
-		if r.Finished.IsZero() || r.Outcome != engine.OutcomeUnchanged {
-			if r.Resumable() {
-				return r
-			}
-			break
+		idle := r.succeeded() && len(r.changedHosts()) == 0 && r.Origin.Resumes == "" && r.Origin.Undoes == "" && !r.Origin.BreakLock
+		if idle || r.Outcome == engine.OutcomeUnchanged {
+			continue
 		}
+		if r.Resumable() && (!newest.succeeded() || all.Operation(r).Unfinished()) {
+			return r
+		}
+		break
 	}
 	return newest
-}
-
-// chain returns the run, the run that it resumed, and so on.
-func (d Dir) chain(r *Run) ([]*Run, error) {
-	chain := []*Run{r}
-	for r.Origin.Resumes != "" {
-		before, err := d.Run(r.Origin.Resumes)
-		if err != nil {
-			return nil, fmt.Errorf("run %s resumed another: %w", r.ID, err)
-		}
-		if slices.ContainsFunc(chain, func(c *Run) bool { return c.ID == before.ID }) {
-			return nil, fmt.Errorf("the logs of runs %s and %s say that each resumed the other", r.ID, before.ID)
-		}
-		chain = append(chain, before)
-		r = before
-	}
-	return chain, nil
 }
 
 // Resumable reports whether the run can be resumed.
@@ -114,7 +94,7 @@ func (r *Run) checkResumable() error {
 // Owns reports whether a run is among those being resumed, so that the locks it left behind
 // may be taken over.
 func (r *Resumption) Owns(run string) bool {
-	return slices.ContainsFunc(r.chain, func(c *Run) bool { return c.ID == run })
+	return r.Operation.Owns(run)
 }
 
 // CheckDocuments returns an error if the documents differ from those of the run. It names
@@ -153,9 +133,9 @@ func (r *Resumption) Playbook(playbook *schema.Playbook) *schema.Playbook {
 		return schema.Text{Value: value, Pos: schema.Pos{Source: &schema.Source{Name: source, Flag: true}}}
 	}
 	var repairs []schema.Play
-	for _, run := range r.chain {
+	for _, run := range slices.Backward(r.Operation.Attempts) {
 		var hosts schema.Hosts
-		for _, name := range run.past.Unfinished() {
+		for _, name := range cmp.Or(r.each[run.ID], &engine.Past{}).Unfinished() {
 			hosts = append(hosts, text(name))
 		}
 		if hosts == nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestResumeTheNewestHalfDone checks that a run which failed before it changed anything does not
-// hide an earlier interrupted one, but one that succeeded does.
+// TestResumeTheNewestHalfDone checks that a run which has changed nothing does not
+// hide an earlier interrupted one, but one that has changed something does.
 func TestResumeTheNewestHalfDone(t *testing.T) {
 	d := Dir(t.TempDir())
 	d.write(t, id(1), engine.Origin{}, []string{"m1"}, stepEvent(engine.StepIntent, "m1", "copy"))
@@ -26,8 +26,13 @@ func TestResumeTheNewestHalfDone(t *testing.T) {
 	require.False(t, d.Resumable("../"+id(1)))
 
 	d.write(t, id(3), engine.Origin{}, []string{"m1"}, runFinished(engine.OutcomeOK))
+	r, err = d.Resume("")
+	require.NoError(t, err)
+	require.Equal(t, id(1), r.Run.ID)
+
+	d.write(t, id(4), engine.Origin{}, []string{"m1"}, stepEvent(engine.StepIntent, "m1", "copy"), runFinished(engine.OutcomeOK))
 	_, err = d.Resume("")
-	require.EqualError(t, err, "run "+id(3)+" succeeded; there is nothing to resume")
+	require.EqualError(t, err, "run "+id(4)+" succeeded; there is nothing to resume")
 }
 
 // TestNotResumable checks the reasons why a run cannot be resumed.

@@ -9,127 +9,119 @@ import (
 	"certbook/schema"
 )
 
-// Rollback is what is needed to undo a run.
+// Rollback is what is needed to undo an operation.
 type Rollback struct {
-	Run   *Run     // Run.Origin.Invocation has the flags it was started with
-	Hosts []string // those on which it changed something
+	Run     *Run                // its first attempt; Run.Origin.Invocation has the flags it was started with
+	Hosts   []string            // those on which it changed something, or may have left a play open
+	Done    engine.Past         // what it did, without what was undone since
+	Actions map[string][]string // by host: the actions that ran there
 
-	related map[string]bool
+	op Operation
 }
 
-// Rollback finds the run to undo. Runs that resumed it have to be rolled back first.
+// Rollback finds the operation to undo, given any of its attempts.
 func (d Dir) Rollback(name string) (*Rollback, error) {
 	run, err := d.Run(name)
 	if err != nil {
 		return nil, err
 	}
 	all, _ := d.Runs()
-	r := &Rollback{Run: run, Hosts: run.changedHosts(), related: all.descendants(run.ID, func(r *Run) []string { return []string{r.Origin.Resumes, r.Origin.Undoes} })}
-	switch {
-	case run.Running:
-		return nil, fmt.Errorf("run %s is still running; stop it first", run.ID)
-	case len(r.Hosts) == 0:
-		return nil, fmt.Errorf("run %s changed nothing; there is nothing to roll back", run.ID)
-	}
-	if by, host := all.laterChange(run); by != nil {
-		return nil, fmt.Errorf("run %s was resumed by run %s, which changed %s; roll that one back first: certbook rollback %[2]s", run.ID, by.ID, host)
-	}
-	return r, run.checkTrusted()
+	return d.rollback(all.Operation(run))
 }
 
-// LastChange returns the newest run that can be rolled back and was not, or nil. It ignores
-// rollbacks.
+func (d Dir) rollback(op Operation) (*Rollback, error) {
+	err := d.checkWhole(op)
+	if err != nil {
+		return nil, err
+	}
+	r := &Rollback{Run: op.First(), Hosts: op.changedHosts(), Actions: map[string][]string{}, op: op}
+	open := map[[2]string]bool{} // by play and host
+	r.Done, err = op.fold(func(e engine.Event) {
+		switch at := [2]string{e.Play, e.Host}; {
+		case e.Kind == engine.StepIntent:
+			open[at] = true
+		case e.Kind == engine.HostFinished && e.Outcome == engine.OutcomeOK:
+			delete(open, at)
+		}
+		if (e.Kind == engine.StepIntent || e.Kind == engine.StepOK) && !slices.Contains(r.Actions[e.Host], e.Action) {
+			r.Actions[e.Host] = append(r.Actions[e.Host], e.Action)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	if op.Unfinished() {
+		for at := range open {
+			r.Hosts = append(r.Hosts, at[1])
+		}
+	}
+	slices.Sort(r.Hosts)
+	if r.Hosts = slices.Compact(r.Hosts); len(r.Hosts) == 0 {
+		return nil, fmt.Errorf("run %s changed nothing; there is nothing to roll back", r.Run.ID)
+	}
+	return r, op.checkTrusted()
+}
+
+// LastChange returns the first attempt of the newest operation that can be rolled back and was not, or
+// nil. It ignores rollbacks.
 func (d Dir) LastChange() (*Run, error) {
 	if err := d.readable(); err != nil {
 		return nil, err
 	}
 	all, _ := d.Runs()
 	for _, run := range slices.Backward(all) {
-		if run.Origin.Undoes != "" || all.rollbackOf(run) != nil {
+		if run.Origin.Undoes != "" || run.succeeded() && len(run.changedHosts()) == 0 {
 			continue
 		}
-		if _, err := d.Rollback(run.ID); err == nil {
-			return run, nil
+		if op := all.Operation(run); op.UndoneBy() == nil {
+			if r, err := d.rollback(op); err == nil {
+				return r.Run, nil
+			}
 		}
 	}
 	return nil, nil
 }
 
-// Owns reports whether a run is the one to undo, resumed it, or tried to undo it. Locks that
+// Owns reports whether a run is an attempt of the operation, or tried to undo it. Locks that
 // these left behind may be taken over.
-func (r *Rollback) Owns(run string) bool { return r.related[run] }
+func (r *Rollback) Owns(run string) bool { return r.op.Owns(run) }
 
-// Variables returns the variables of the playbook rollback that come from the log: the run's
-// ID, and the SHA-256 that each file had before the run.
+// Variables returns the variables of the playbook rollback that come from the logs: the IDs of the
+// attempts, and the SHA-256 that each file had before each of them.
 func (r *Rollback) Variables() map[string]schema.Value {
-	hashes := map[string]map[string]string{}
+	hashes := map[string]map[string]map[string]string{} // by host, attempt and file
 	for _, host := range r.Hosts {
-		hashes[host] = map[string]string{} // even if no file was replaced there
-		maps.Copy(hashes[host], r.Run.replaced[host])
+		hashes[host] = map[string]map[string]string{}
+		for _, run := range r.op.Attempts {
+			hashes[host][run.ID] = map[string]string{} // even if no file was replaced there
+		}
+	}
+	for _, step := range slices.Backward(r.Done.Applied()) { // the first one counts
+		for _, a := range step.Attempts {
+			if files := hashes[step.Host][a.Run]; files != nil {
+				maps.Copy(files, a.Replaced)
+			}
+		}
+	}
+	first := map[string]map[string]string{}
+	for host, attempts := range hashes {
+		first[host] = attempts[r.Run.ID]
+		delete(attempts, r.Run.ID)
 	}
 	from := "the log of run " + r.Run.ID
-	return map[string]schema.Value{"undo": schema.Literal(r.Run.ID, from), "hashes": schema.Literal(hashes, from)}
+	return map[string]schema.Value{"undo": schema.Literal(r.Run.ID, from), "hashes": schema.Literal(first, from), "resumes": schema.Literal(hashes, from)}
 }
 
-// Irreversible returns the steps that changed something no rollback can undo, as HOST/STEP
-// (ACTION), or HOST/STEP (ACTION on MACHINE) for a step that ran on another machine.
+// Irreversible returns the steps that changed something which a rollback cannot undo without the
+// documents of the run, as HOST/STEP (ACTION), or HOST/STEP (ACTION on MACHINE) for a step that ran on
+// another machine.
 func (r *Rollback) Irreversible(known engine.Registry) []string {
 	var list []string
-	for _, step := range slices.Sorted(maps.Keys(r.Run.steps)) {
-		did := r.Run.steps[step]
-		if action := known[did.action]; action.New != nil && action.Rollback() != engine.NotReverted {
-			continue
+	for _, step := range r.Done.Applied() {
+		if action := known[step.Action]; action.New == nil || action.Rollback() == engine.NotReverted {
+			list = append(list, step.String())
 		}
-		if did.on != "" {
-			did.action += " on " + did.on
-		}
-		list = append(list, fmt.Sprintf("%s (%s)", step, did.action))
 	}
+	slices.Sort(list)
 	return list
-}
-
-// laterChange returns the newest run that resumed the given one and whose changes are still
-// in place on some host, and that host; nil if there is none.
-func (all Runs) laterChange(run *Run) (newer *Run, host string) {
-	undone := map[[2]string]bool{} // keys are run and host
-	for _, r := range all {
-		if r.succeeded() {
-			for _, h := range r.Hosts {
-				undone[[2]string{r.Origin.Undoes, h}] = true
-			}
-		}
-	}
-	resumes := all.descendants(run.ID, func(r *Run) []string { return []string{r.Origin.Resumes} })
-	for _, r := range slices.Backward(all) {
-		for _, h := range r.changedHosts() {
-			if r.ID != run.ID && resumes[r.ID] && !undone[[2]string{r.ID, h}] {
-				return r, h
-			}
-		}
-	}
-	return nil, ""
-}
-
-// rollbackOf returns the run that undid all changes of the given one, or nil.
-func (all Runs) rollbackOf(run *Run) *Run {
-	for _, r := range all {
-		left := func(h string) bool { return !slices.Contains(r.Hosts, h) }
-		if r.Origin.Undoes == run.ID && r.succeeded() && !slices.ContainsFunc(run.changedHosts(), left) {
-			return r
-		}
-	}
-	return nil
-}
-
-// rolledBackHosts returns the hosts on which a run was rolled back.
-func (all Runs) rolledBackHosts(run *Run) map[string]bool {
-	hosts := map[string]bool{}
-	for _, r := range all {
-		if r.Origin.Undoes == run.ID {
-			for _, h := range r.past.Done["rollback"] { // the name of the play in the playbook rollback
-				hosts[h] = true
-			}
-		}
-	}
-	return hosts
 }

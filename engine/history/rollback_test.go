@@ -33,21 +33,21 @@ func TestRollbackKnowsWhatWasThere(t *testing.T) {
 	require.True(t, r.Run.HasReplaced())
 }
 
-// TestRollbackOfTheNewestFirst checks that runs have to be rolled back before those they resumed.
-func TestRollbackOfTheNewestFirst(t *testing.T) {
+// TestRollbackOfAllAttempts names any attempt of an operation. Earlier versions undid one at a time.
+func TestRollbackOfAllAttempts(t *testing.T) {
 	d := Dir(t.TempDir())
 	changes := []engine.Event{stepEvent(engine.StepIntent, "m1", "copy"), stepEvent(engine.StepChanged, "m1", "copy")}
 	d.write(t, id(1), engine.Origin{}, []string{"m1"}, changes...)
 	d.write(t, id(2), engine.Origin{Resumes: id(1)}, []string{"m1"}, changes...)
 	d.write(t, id(3), engine.Origin{Resumes: id(2)}, []string{"m1"}, runFinished(engine.OutcomeUnchanged))
-	_, err := d.Rollback(id(1))
-	require.EqualError(t, err, "run "+id(1)+" was resumed by run "+id(2)+", which changed m1; roll that one back first: certbook rollback "+id(2))
-	_, err = d.Rollback(id(3))
-	require.ErrorContains(t, err, "changed nothing")
+	for n := 1; n <= 3; n++ {
+		r, err := d.Rollback(id(n))
+		require.NoError(t, err)
+		require.Equal(t, id(1), r.Run.ID)
+		require.Equal(t, map[string]any{"m1": map[string]any{id(2): map[string]any{}, id(3): map[string]any{}}}, r.Variables()["resumes"].Plain())
+	}
 
 	d.write(t, id(4), engine.Origin{Undoes: id(2)}, []string{"m1"}, append(changes, runFinished(engine.OutcomeReverted))...)
-	_, err = d.Rollback(id(1))
-	require.ErrorContains(t, err, "roll that one back first", "it was not undone in the end")
 	d.write(t, id(5), engine.Origin{Undoes: id(2)}, []string{"m1"}, append(changes, runFinished(engine.OutcomeOK))...)
 	r, err := d.Rollback(id(1))
 	require.NoError(t, err)
@@ -56,9 +56,10 @@ func TestRollbackOfTheNewestFirst(t *testing.T) {
 	}
 	last, err := d.LastChange()
 	require.NoError(t, err)
-	require.Equal(t, id(1), last.ID, "the others changed nothing, were rolled back, or are rollbacks")
+	require.Equal(t, id(1), last.ID, "only its second attempt was undone")
+	d.write(t, id(6), engine.Origin{Undoes: id(1)}, []string{"m1"}, append(changes, runFinished(engine.OutcomeOK))...)
 	_, err = d.Resume(id(2))
-	require.EqualError(t, err, "run "+id(2)+" was rolled back by run "+id(5)+"; start a new run instead")
+	require.EqualError(t, err, "run "+id(2)+" was rolled back by run "+id(6)+"; start a new run instead")
 }
 
 // revertible is an action that a rollback can undo.

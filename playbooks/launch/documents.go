@@ -30,6 +30,9 @@ type loaded struct {
 	set       map[string]schema.Value
 	limit     schema.Hosts
 	plugins   engine.Registry // actions that are not part of Certbook
+
+	operation string    // the ID of the first attempt, if there was one
+	started   time.Time // zero for now
 }
 
 // load reads all documents and returns their errors together. If the playbook can be parsed
@@ -144,7 +147,7 @@ func (l *loaded) compile(ctx actions.Context, id string, plan bool) (*engine.Pla
 	}
 	compiled, err := engine.Compiler{
 		Registry: withPlugins(actions.Registry(ctx), l.plugins), Playbook: l.playbook, Overlays: l.overlays, Inventory: l.inventory,
-		Set: l.set, Limit: l.limit, Declared: playbooks.Declares, Run: engine.RunInfo{ID: id, Started: now, Plan: plan},
+		Set: l.set, Limit: l.limit, Declared: playbooks.Declares, Run: engine.RunInfo{ID: id, Operation: l.operation, Started: cmp.Or(l.started, now), Plan: plan},
 	}.Compile()
 	if err != nil {
 		return nil, usageError{err}

@@ -27,8 +27,8 @@ type Job struct {
 	done     engine.Past           // what earlier runs did, which is not repeated
 	ownsLock func(run string) bool // reports whether to take over the locks of a run; may be nil
 
-	irreversible []string // of a rollback: the steps that it cannot undo
-	unattended   bool
+	undo       *engine.Undo // of a rollback: the operation
+	unattended bool
 }
 
 // Load reads the documents of a new run. playbook is the name of a shipped one, or a path. The
@@ -68,7 +68,7 @@ func (j *Job) compile(id string, plan bool) (*engine.Plan, error) {
 			fmt.Fprintf(j.cluster.opt.Notices, "warning: %s\n", display.Line(text))
 		}
 	}
-	return compiled.Remaining(j.done), nil
+	return j.continued(compiled)
 }
 
 // actions returns what the actions need from the controller.

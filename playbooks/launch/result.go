@@ -38,8 +38,7 @@ type Result struct {
 	Log    string // path of the log of a run
 	LogErr error  // why the log is incomplete
 
-	Irreversible []string // of a rollback: the steps that it could not undo
-	News         string   // of an unattended check: its message, unless that was sent recently
+	News string // of an unattended check: its message, unless that was sent recently
 
 	checkpoint, signature []byte // the last ones of a signed log
 }

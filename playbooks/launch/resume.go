@@ -2,6 +2,7 @@ package launch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"certbook/engine"
@@ -29,5 +30,30 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	fmt.Fprintf(o.Notices, "resuming run %s of %s: %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook), display.Line(run.Ended()))
 	j.docs.playbook, j.done, j.ownsLock = past.Playbook(j.docs.playbook), past.Done, past.Owns
 	j.origin = engine.Origin{Invocation: run.Origin.Invocation, Resumes: run.ID}
+	j.docs.operation = past.Operation.First().ID
 	return j, nil
+}
+
+// Decide returns the job with what the user knows about steps, as HOST/STEP, that no log can tell; see
+// [engine.UndecidedError]. In a rollback, done are steps that were undone by hand.
+func (j *Job) Decide(done, again []string) *Job {
+	out := *j
+	out.done.Settled, out.done.Again = done, again
+	return &out
+}
+
+// continued returns a plan with what follows from the earlier runs of its operation.
+func (j *Job) continued(plan *engine.Plan) (*engine.Plan, error) {
+	if j.undo == nil {
+		plan = plan.Remaining(j.done)
+	} else {
+		u := *j.undo
+		u.Past.Settled, u.Covers = j.done.Settled, covered(plan)
+		plan = plan.Undoing(u)
+	}
+	err := plan.Undecided(RunDirFlag(j.cluster.opt.RunDir))
+	if err != nil && !errors.As(err, new(*engine.UndecidedError)) {
+		err = usageError{err}
+	}
+	return plan, err
 }

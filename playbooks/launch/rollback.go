@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/actions"
 	"certbook/engine"
 	"certbook/schema"
 )
 
-// Rollback prepares a run that undoes another one. Overlays and variables of the options are for
+// Rollback prepares a run that undoes an operation, given any of its attempts.
+// Overlays and variables of the options are for
 // the playbook rollback.
 func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	past, err := c.runs().Rollback(name)
@@ -34,7 +34,8 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	j.docs.inherit("renew_before", past.Run.Origin.Invocation)
 	maps.Copy(j.docs.set, past.Variables())
 	j.ownsLock, j.origin.Undoes = past.Owns, past.Run.ID
-	j.irreversible = past.Irreversible(actions.Registry(j.actions()))
+	j.docs.set["other_hosts"] = schema.Literal(otherHosts(past, j.docs.inventory), "the log of run "+past.Run.ID)
+	j.undo = c.undo(ctx, past)
 	return j, nil
 }
 

@@ -52,9 +52,6 @@ func (j *Job) Run(ctx context.Context, ctl Control) (*Result, error) {
 	})
 	r.Log, r.LogErr = j.cluster.runs().Log(plan.Run.ID), cmp.Or(failed, log.Close())
 	r.checkpoint, r.signature = log.LastCheckpoint()
-	if r.Outcome.OK() && len(j.irreversible) > 0 {
-		r.Outcome, r.Irreversible = Manual, j.irreversible
-	}
 	return r, nil
 }
 

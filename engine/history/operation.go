@@ -1,0 +1,179 @@
+package history
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"certbook/engine"
+)
+
+// Operation is a run with all that resumed it. It is resumed and rolled back as a whole, whichever
+// of them is named.
+type Operation struct {
+	Attempts  Runs // oldest first; never empty
+	Rollbacks Runs // the runs that undid it, or tried to, oldest first
+}
+
+// Operation returns the operation that a run is an attempt of.
+func (all Runs) Operation(run *Run) Operation {
+	find := func(id string) int { return slices.IndexFunc(all, func(r *Run) bool { return r.ID == id }) }
+	if find(run.ID) < 0 { // its log is elsewhere
+		all = append(slices.Clip(all), run)
+	}
+	for seen := map[string]bool{}; !seen[run.ID] && find(run.Origin.Resumes) >= 0; run = all[find(run.Origin.Resumes)] {
+		seen[run.ID] = true
+	}
+	op := Operation{Attempts: Runs{run}}
+	for i := 0; i < len(op.Attempts); i++ { // by their links, as the clock may have been set back
+		for _, r := range all {
+			if r.Origin.Resumes == op.Attempts[i].ID && r.ID != run.ID {
+				op.Attempts = append(op.Attempts, r)
+			}
+		}
+	}
+	if op.forks() {
+		slices.SortFunc(op.Attempts[1:], func(a, b *Run) int { return strings.Compare(a.ID, b.ID) })
+	}
+	for _, r := range all {
+		if op.Attempts.has(r.Origin.Undoes) {
+			op.Rollbacks = append(op.Rollbacks, r)
+		}
+	}
+	return op
+}
+
+// forks reports whether an attempt was resumed twice, which earlier versions allowed.
+func (op Operation) forks() bool {
+	for i, r := range op.Attempts[1:] {
+		if r.Origin.Resumes != op.Attempts[i].ID {
+			return true
+		}
+	}
+	return false
+}
+
+func (all Runs) has(id string) bool {
+	return slices.ContainsFunc(all, func(r *Run) bool { return r.ID == id })
+}
+
+// First returns the attempt that began the operation.
+func (op Operation) First() *Run { return op.Attempts[0] }
+
+// Last returns the newest attempt.
+func (op Operation) Last() *Run { return op.Attempts[len(op.Attempts)-1] }
+
+// Owns reports whether a run is an attempt or a rollback of the operation, so that the locks it
+// left behind may be taken over.
+func (op Operation) Owns(run string) bool { return op.Attempts.has(run) || op.Rollbacks.has(run) }
+
+// changedHosts returns the hosts that any attempt has changed, or started to change.
+func (op Operation) changedHosts() []string {
+	var hosts []string
+	for _, r := range op.Attempts {
+		hosts = append(hosts, r.changedHosts()...)
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// UndoneBy returns the rollback after which nothing of the operation was left, or nil.
+func (op Operation) UndoneBy() *Run {
+	left := map[[2]string]bool{} // by attempt and host
+	for _, r := range op.Attempts {
+		for _, host := range r.changedHosts() {
+			left[[2]string{r.ID, host}] = true
+		}
+	}
+	for _, by := range op.Rollbacks {
+		if !by.succeeded() {
+			continue
+		}
+		for at := range left {
+			if by.Origin.Undoes <= at[0] && at[0] < by.ID && slices.Contains(by.Hosts, at[1]) {
+				delete(left, at)
+			}
+		}
+		if len(left) == 0 {
+			return by
+		}
+	}
+	return nil
+}
+
+// Unfinished reports whether the operation has stopped halfway, and was neither finished nor undone.
+func (op Operation) Unfinished() bool {
+	if op.UndoneBy() != nil || slices.ContainsFunc(op.Attempts, (*Run).succeeded) {
+		return false
+	}
+	for _, r := range slices.Backward(op.Attempts) {
+		if r.Outcome != engine.OutcomeUnchanged { // which leaves the operation as it was
+			return !r.Running && r.Outcome != engine.OutcomeReverted
+		}
+	}
+	return false
+}
+
+// checkWhole returns an error if the log of an attempt is missing, or a run is still working on the
+// operation.
+func (d Dir) checkWhole(op Operation) error {
+	if first := op.First(); first.Origin.Resumes != "" {
+		if _, err := d.Run(first.Origin.Resumes); err != nil {
+			return fmt.Errorf("run %s resumed another: %w", first.ID, err)
+		}
+		return fmt.Errorf("the logs of runs %s and %s say that each resumed the other", first.ID, first.Origin.Resumes)
+	}
+	for _, r := range slices.Concat(op.Attempts, op.Rollbacks) {
+		if r.Running {
+			return fmt.Errorf("run %s is still running; stop it first", r.ID)
+		}
+	}
+	return nil
+}
+
+// checkTrusted returns an error unless all logs of the operation can be trusted.
+func (op Operation) checkTrusted() error {
+	for _, r := range slices.Concat(op.Attempts, op.Rollbacks) {
+		if err := r.checkTrusted(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fold returns what the operation has done and what its rollbacks have undone. It passes the events of
+// its attempts to also.
+func (op Operation) fold(also func(engine.Event)) (engine.Past, error) {
+	var past engine.Past
+	rollbacks := op.Rollbacks
+	for i, attempt := range op.Attempts {
+		err := attempt.replay(func(e engine.Event) {
+			past.Add(e)
+			also(e)
+		})
+		for ; err == nil && len(rollbacks) > 0 && (attempt == op.Last() || rollbacks[0].ID < op.Attempts[i+1].ID); rollbacks = rollbacks[1:] {
+			err = rollbacks[0].replay(func(e engine.Event) { addRollback(&past, rollbacks[0].Origin.Undoes, e) })
+		}
+		if err != nil {
+			return past, err
+		}
+	}
+	return past, nil
+}
+
+// The play and the step of the playbook rollback that restore files.
+const (
+	rollbackPlay = "rollback"
+	rollbackStep = "undo"
+)
+
+func addRollback(past *engine.Past, undoes string, e engine.Event) {
+	past.AddRollback(e)
+	switch {
+	case e.Play != rollbackPlay:
+	case e.Kind == engine.StepIntent && e.Step == rollbackStep:
+		past.Restored(e.Host, undoes, false)
+	case e.Kind == engine.HostFinished && e.Ended:
+		past.Restored(e.Host, undoes, true)
+	}
+}
