@@ -116,6 +116,9 @@ type Result struct {
 	// ok, not changed.
 	Unchanged bool
 
+	// Noticed is set by a query that has seen a change. The step is ok, but changed for expressions.
+	Noticed bool
+
 	// Postponed is why nothing more is to be done in this play on the host for now, in a
 	// few words. The play then ends there without an error. Only actions whose Spec
 	// says Postpones may set it.

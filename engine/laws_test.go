@@ -225,7 +225,7 @@ func lawfulPlays(r *rand.Rand) (string, map[string]int) {
 	when := func() string {
 		return pick("", `, when: "`+pick(conditions...)+`"`, `, when: "`+conditions[len(conditions)-1]+`"`)
 	}
-	fatal := r.Intn(25)
+	fatal := r.Intn(8)
 	for p := range 1 + r.Intn(3) {
 		text += fmt.Sprintf("- name: p%d\n  hosts: %s\n  serial: %s\n  on_failure: %s\n  steps:\n", p, pick("all", "all", "m2", "[m1, m2]"), pick("1", "1", "2", "all"), pick("rollback", "rollback", "isolate", "stop", "continue"))
 		if r.Intn(5) == 0 {

@@ -35,6 +35,7 @@ type record struct {
 	doubtful  bool   // nobody saw its last Apply end, or its last Revert succeed
 	stuck     bool   // it has failed with on_error: warn, and could not be reverted
 	reverted  bool
+	noticed   bool
 	postponed string
 	outputs   map[string]any
 	digest    string // see Event.Digest
@@ -175,7 +176,7 @@ func (p *Past) end(r *record, e Event) {
 		r.status = StatusChanged
 		return
 	}
-	r.outputs, r.digest, r.findings, r.postponed = e.Outputs, e.Digest, e.Findings, ""
+	r.outputs, r.digest, r.findings, r.noticed, r.postponed = e.Outputs, e.Digest, e.Findings, e.Noticed, ""
 	switch {
 	case e.Kind == StepSkipped:
 		r.status = StatusSkipped
@@ -278,7 +279,7 @@ func (r *record) result(step *PlannedStep) *stepResult {
 	if r.status == "" {
 		return &stepResult{status: StatusFailed}
 	}
-	out := &stepResult{status: r.status, tolerated: r.status == StatusFailed, reverted: r.reverted, postponed: r.postponed}
+	out := &stepResult{status: r.status, tolerated: r.status == StatusFailed, reverted: r.reverted, noticed: r.noticed, postponed: r.postponed}
 	if (r.status == StatusOK || r.status == StatusChanged) && step.spec.Outputs != nil {
 		out.outputs = r.outputs // even if the log has none: they are unknown, not zero
 	}

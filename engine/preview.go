@@ -144,9 +144,12 @@ func (s *stepRun) dependsOnPending(e *language.Expression) string {
 	}
 	if e.Remote {
 		for _, name := range slices.Sorted(maps.Keys(s.hosts)) {
-			for _, id := range slices.Sorted(maps.Keys(s.hosts[name].results)) {
-				r := s.hosts[name].results[id]
-				if r.status == StatusPlanned || r.status == StatusPending {
+			ids := e.RemoteSteps
+			if e.AnyRemoteStep || len(ids) == 0 {
+				ids = slices.Sorted(maps.Keys(s.hosts[name].results))
+			}
+			for _, id := range ids {
+				if r := s.result(name, id); r.status == StatusPlanned || r.status == StatusPending {
 					return name + "/" + id
 				}
 			}

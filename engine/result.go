@@ -38,6 +38,7 @@ type stepResult struct {
 	reverted  bool // its changes were reverted
 	tolerated bool // it has failed with on_error: warn
 
+	noticed   bool   // see Result.Noticed
 	postponed string // see Result.Postponed
 
 	items []*stepResult // of a step with each, whose outputs are lists
@@ -45,7 +46,7 @@ type stepResult struct {
 
 // hasChanged reports whether the step, or one of its items, has changed something.
 func (r *stepResult) hasChanged() bool {
-	return r.status == StatusChanged || slices.ContainsFunc(r.items, (*stepResult).hasChanged)
+	return r.status == StatusChanged || r.noticed || slices.ContainsFunc(r.items, (*stepResult).hasChanged)
 }
 
 // ended reports whether the step has finished, and does not have to run again.

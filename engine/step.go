@@ -52,7 +52,7 @@ func (s *stepRun) event(e Event) {
 
 // end records how the step ended, for expressions and the report.
 func (s *stepRun) end(st Status, e Event, res Result) {
-	s.setResult(s.overall(&stepResult{status: st, tolerated: e.Tolerated, outputs: res.Outputs, postponed: res.Postponed}, res))
+	s.setResult(s.overall(&stepResult{status: st, tolerated: e.Tolerated, outputs: res.Outputs, noticed: res.Noticed, postponed: res.Postponed}, res))
 	if res.Postponed != "" && !s.stands && s.begun() {
 		res.Postponed, res.Warnings = "", append(slices.Clone(res.Warnings), "not postponed, because the run that this one resumes has already changed something here: "+res.Postponed)
 	}
@@ -77,7 +77,7 @@ func (s *stepRun) end(st Status, e Event, res Result) {
 		Finally: s.inFinally(),
 		Changes: changes, Done: e.Done, Warnings: res.Warnings, Outputs: res.Outputs, public: res.Public, Started: s.started, Duration: took,
 	})
-	e.Void = e.Void || s.appliedNothing()
+	e.Void, e.Noticed = e.Void || s.appliedNothing(), res.Noticed
 	e.Millis, e.Warnings, e.Findings, e.Due = took.Milliseconds(), res.Warnings, res.Findings, res.Due
 	if (st == StatusOK || st == StatusChanged) && !s.plan.Run.Plan && s.precedent.verdict != settled { // nobody resumes a plan
 		if res.Outputs == nil && !s.step.spec.Logged { // expressions see zero values
@@ -307,7 +307,7 @@ func (s *stepRun) until(e *language.Expression, changed bool, res Result) error 
 		st = StatusChanged
 	}
 	steps := maps.Clone(env["steps"].(map[string]any))
-	steps[s.step.documentID] = stepValues(s.step.spec, &stepResult{status: st, outputs: res.Outputs})
+	steps[s.step.documentID] = stepValues(s.step.spec, &stepResult{status: st, outputs: res.Outputs, noticed: res.Noticed})
 	env["steps"] = steps
 	ok, err := e.EvalBool(env)
 	if err == nil && !ok {

@@ -156,7 +156,7 @@ func (b *undoBuilder) undo(a Applied, afterFiles bool) {
 		step.ID, step.Name, step.original, step.Once, step.Warns = "undo "+a.Step, "", &of, false, true
 		step.Timeout, step.hosts, step.shared = max(step.Timeout, rollbackTimeout), nil, &boundStep{}
 		if how == Reverted {
-			step.Retry, step.spec = schema.Retry{Attempts: 1}, Spec{New: func(Workspace) Action { return &undoAction{} }, Verb: "undo", Object: "step"}
+			step.Retry, step.spec = schema.Retry{Attempts: 1}, Spec{New: func(Workspace) Action { return &undoAction{} }, Verb: "revert", Object: "step"}
 		}
 		list := &b.after
 		switch {

@@ -20,7 +20,7 @@ type RunCommand struct {
 	Stdin       string   `yaml:"stdin" secret:"true" examples:"[\"${vars.chat_token}\"]" doc:"standard input; never logged, so use it for secret variables"`
 	Creates     string   `yaml:"creates" examples:"[/etc/haproxy/client.pem]" doc:"a path that the command creates; if it exists, the command is not run"`
 	ReadOnly    bool     `yaml:"read_only" doc:"the command only reads; a plan shows it, and runs it only with --run-queries"`
-	ChangedWhen string   `yaml:"changed_when" default:"true" doc:"an expression with rc, stdout and stderr: whether the command changed something"`
+	ChangedWhen string   `yaml:"changed_when" default:"true" doc:"an expression with rc, stdout and stderr: whether the command changed something; with read_only, whether the step counts as changed for others, which by default it does not"`
 	LogOutput   bool     `yaml:"log_output" doc:"the output is not secret: it is logged and reported, and available to a resumed run"`
 	FailedWhen  string   `yaml:"failed_when" default:"rc != 0" doc:"an expression with rc, stdout and stderr: whether the command failed"`
 	Undo        []string `yaml:"undo" examples:"[[systemctl, start, haproxy]]" doc:"the program and its arguments that undo the command, with the same env and stdin; a rollback runs it, also if the command has failed"`
@@ -137,7 +137,8 @@ func (a *RunCommand) QueryLine() string {
 func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	if a.ReadOnly {
 		err := a.run(ctx, p.Query)
-		return engine.Result{Outputs: a.result, Public: a.LogOutput}, err
+		changed := a.result.Changed && a.ChangedWhen != "true" // which is the default
+		return engine.Result{Outputs: a.result, Public: a.LogOutput, Noticed: changed}, err
 	}
 	if a.Creates != "" {
 		files, err := p.ReadFiles(ctx, a.Creates)

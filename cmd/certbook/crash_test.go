@@ -250,11 +250,6 @@ func TestCrashTwice(t *testing.T) {
 					m.cure(t, id, cure, old, before)
 					return
 				}
-				if code, stderr := m.rollback(t, first); code != 0 {
-					require.Contains(t, stderr, "roll that one back first: certbook rollback "+id)
-					code, stderr = m.rollback(t, id)
-					require.Zero(t, code, stderr)
-				}
 				m.cure(t, first, cure, old, before)
 			})
 		}

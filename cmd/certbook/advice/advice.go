@@ -68,7 +68,7 @@ func (r Run) Next(logged error) []Step {
 		if r.AttentionOnly || engine.IsLocked(r.Err) || errors.As(r.Err, new(*engine.AbandonedError)) {
 			return list // the message says what to do
 		}
-		if first := cmp.Or(r.Origin.Resumes, r.Origin.Undoes); first != "" {
+		if first := cmp.Or(r.Origin.Resumes, r.Origin.Undoes); first != "" && (r.Origin.Undoes != "" || r.Outcome == engine.OutcomeUnchanged) {
 			return append(list, Step{Text: display.Message("the changes of run %s are still in place: fix the problem and try again", first)})
 		}
 		return append(list, Step{Text: display.Message("no changes were left on the hosts: fix the problem and try again")})
