@@ -301,6 +301,5 @@ func (a leftAction) Check(context.Context, Probe) (Result, error) {
 		return Result{Warnings: []string{"a rollback cannot undo these steps: " + steps}}, nil
 	}
 	s.h.dirty = true
-	return Result{}, errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s", steps) +
-		"; when you have undone them by hand: " + Command{Argv: argv}.Line() + s.Lock.Flag)
+	return Result{}, errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, Command{Argv: argv}.Line()+s.Lock.Flag))
 }

@@ -18,14 +18,13 @@ import (
 
 // cures says what to do after messages of commands that do not say it themselves.
 var cures = map[string]string{
-	"cancelled, nothing was changed":                                       "nothing",
-	"interrupted, nothing was changed":                                     "run it again",
-	"interrupted while waiting for another run":                            "run it again",
-	"the demo was interrupted":                                             "run it again",
-	"could not read the locks of all hosts":                                "`certbook ping` says why a host cannot be reached",
-	"could not send ...":                                                   "the lines before it have the reason",
-	"the checkpoint was not copied to ...":                                 "the lines before it have the reason; the run itself has succeeded",
-	"the files were restored, but a rollback cannot undo these steps: ...": "undo by hand what these steps have done",
+	"cancelled, nothing was changed":            "nothing",
+	"interrupted, nothing was changed":          "run it again",
+	"interrupted while waiting for another run": "run it again",
+	"the demo was interrupted":                  "run it again",
+	"could not read the locks of all hosts":     "`certbook ping` says why a host cannot be reached",
+	"could not send ...":                        "the lines before it have the reason",
+	"the checkpoint was not copied to ...":      "the lines before it have the reason; the run itself has succeeded",
 }
 
 // TestMessagesPage checks that docs/messages.md lists the messages that the source code has. With
