@@ -4,7 +4,6 @@ import (
 	"context"
 	"unicode/utf8"
 
-	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"
 	"certbook/schema"
 )
@@ -32,7 +31,7 @@ func (a *CopyFile) compare(ctx context.Context, p engine.Probe, change *engine.C
 	}
 	after = src.file.Data
 	if a.Merge == "kubeconfig" && have != nil {
-		merged, err := kubeconfig.MergeUser(have.Data, src.file.Data, a.mergeOptions(ctx, p))
+		merged, err := a.merge(ctx, p, have.Data, src.file.Data)
 		if err != nil {
 			return
 		}

@@ -49,6 +49,7 @@ type CopyFile struct {
 	written   map[string]bool            // dests that were written
 	failures  map[string]engine.Finding  // why a user did not get an optional copy, which is not retried
 	cas       []*x509.Certificate        // of the cluster
+	context   string                     // of the administrator in src, if it is not the current one
 	workspace engine.Workspace
 }
 
@@ -64,10 +65,11 @@ file is saved for a rollback. A file may have any size, except with merge or fro
 a host to the controller: then at most 1 MiB.
 
 With merge: kubeconfig, dest may be a kubeconfig with several clusters: only the
-entry of the user in src (its certificate and key) is replaced. The entry is found
-by the certificate's common name and CA, because several clusters may use the same
-name; if several entries match, all are replaced. If dest does not exist, it
-becomes a copy of src.
+entry of the user in src (its certificate and key) is replaced, and an outdated or
+damaged copy of that cluster's CA. The entry is found by the certificate's common
+name and CA, because several clusters may use the same name; if several match, all
+are replaced. If none does, and src is on the host, it is the one with the same name
+and server. If dest does not exist, it becomes a copy of src.
 
 Files in home directories are read and written with the user's own rights. With
 users, dest may be a link to src, which needs no copy, but no other link out of
@@ -329,7 +331,8 @@ func (a *CopyFile) problem(ctx context.Context, p engine.Probe, src source, have
 		return "missing", nil
 	case src.file.Pending:
 		if a.Merge == "kubeconfig" {
-			if _, err := a.mergeProblem(ctx, p, src, have, d); err != nil {
+			_, damaged := a.merge(ctx, p, src.file.Data, src.file.Data) // then it will be another file
+			if _, err := a.mergeProblem(ctx, p, src, have, d); err != nil && damaged == nil {
 				return "", err
 			}
 		}
@@ -359,7 +362,7 @@ func (a *CopyFile) problem(ctx context.Context, p engine.Probe, src source, have
 // was read without its private keys; one of the controller has them.
 func (a *CopyFile) mergeProblem(ctx context.Context, p engine.Probe, src source, have *engine.File, d destination) (string, error) {
 	from, _ := host.Redact(src.file.Data)
-	merged, err := kubeconfig.MergeUser(have.Data, from, a.mergeOptions(ctx, p))
+	merged, err := a.merge(ctx, p, have.Data, from)
 	switch {
 	case errors.Is(err, kubeconfig.ErrNoUser):
 		return "", &replaced.Problem{What: display.Message("%s has no certificate of this cluster's administrator, and was not changed", d.path), Cure: display.Message("if it should be a copy of %s, %s", a.Src, a.byHand(d))}
@@ -371,21 +374,21 @@ func (a *CopyFile) mergeProblem(ctx context.Context, p engine.Probe, src source,
 	return "", nil
 }
 
-// mergeOptions includes the CAs of the cluster, so that an entry of another cluster with the
-// same user name is not replaced. CAs never change during a run, so they are read once.
-func (a *CopyFile) mergeOptions(ctx context.Context, p engine.Probe) kubeconfig.MergeOptions {
+// merge copies the user of src to dst. It uses the CAs of the cluster, so that an entry of another
+// cluster with the same user name is not replaced. CAs never change during a run, so they are read
+// once; without them, the CA in src is used.
+func (a *CopyFile) merge(ctx context.Context, p engine.Probe, dst, src []byte) (merged []byte, err error) {
 	if a.cas == nil {
-		layout, err := node.Survey(ctx, p)
-		if err != nil {
-			return kubeconfig.MergeOptions{User: a.User} // uses the CA in src
-		}
-		for _, f := range kube.Inventory(layout, nil) {
-			if f.Name == "ca" {
-				a.cas = append(a.cas, f.Chain...)
-			}
+		if layout, err := node.Survey(ctx, p); err == nil {
+			a.cas, a.context = kube.ChainOf(kube.Inventory(layout, nil), "ca"), layout.OwnContext(a.Src)
 		}
 	}
-	return kubeconfig.MergeOptions{User: a.User, CA: a.cas}
+	if a.context != "" && a.From == "host" {
+		if src, err = kubeconfig.WithContext(src, a.context); err != nil {
+			return nil, err
+		}
+	}
+	return kubeconfig.MergeUser(dst, src, kubeconfig.MergeOptions{User: a.User, CA: a.cas, SameHost: a.From == "host"})
 }
 
 // Apply implements engine.Applier.
@@ -441,7 +444,7 @@ func (a *CopyFile) put(ctx context.Context, h engine.Host, src source, have *eng
 		if err != nil {
 			return err
 		}
-		merged, err := kubeconfig.MergeUser(into, full, a.mergeOptions(ctx, h))
+		merged, err := a.merge(ctx, h, into, full)
 		if err != nil {
 			return err
 		}

@@ -301,6 +301,7 @@ func keys(layout kube.Layout, found []kube.Found, public map[string][]byte, prob
 		}
 		key, ok := public[f.KeyFile]
 		switch {
+		case kube.IsKubeletClient(f.Name) && !f.External: // gen-kubeconfig replaces it
 		case !ok:
 			problem("%s: %s has no readable private key; keys with a passphrase are not supported", f.Name, f.KeyFile)
 		case !certificate.HasKeyOf(key, leaf):

@@ -2,14 +2,12 @@ package kube
 
 import (
 	"crypto/x509"
-	"errors"
-	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
 	"certbook/actions/kube/certificate"
-	"certbook/actions/kube/input"
 
 	"gopkg.in/yaml.v3"
 )
@@ -69,18 +67,14 @@ func ConfigAPIVersion(kubeadm Version) string {
 // --config) if the API is down. Otherwise kubeadm would silently use its defaults: another
 // key algorithm, validity and directory, and a local etcd.
 //
-// Algorithm and validity are those of the certificates in found. A validity of at most least
+// Algorithm and validity are those of most certificates in found. A validity of at most least
 // is ignored, because renewed certificates would immediately be due again; kubeadm's default
-// is used instead. It fails if the cluster's version or the API server's address is unknown,
-// or if this kubeadm does not support the algorithm.
+// is used instead. It fails if this kubeadm does not support the cluster's version.
 func ClusterConfig(l Layout, kubeadm Version, found []Found, least time.Duration) ([]byte, error) {
 	if err := kubeadm.Supported(); err != nil {
 		return nil, err
 	}
-	at, err := l.endpoint(kubeadm)
-	if err != nil {
-		return nil, fmt.Errorf("configuration for kubeadm: %w", err)
-	}
+	at := l.endpoint(kubeadm)
 	if err := Skew(kubeadm, at.version); err != nil {
 		return nil, err
 	}
@@ -91,8 +85,12 @@ func ClusterConfig(l Layout, kubeadm Version, found []Found, least time.Duration
 	}
 	second := clusterConfiguration{APIVersion: version, Kind: "ClusterConfiguration",
 		KubernetesVersion: at.version.String(), CertificatesDir: l.CertificatesDir, ControlPlaneEndpoint: l.ControlPlaneEndpoint()}
-	if err := second.algorithm(kubeadm, found); err != nil {
-		return nil, err
+	switch algorithm := UsualAlgorithm(kubeadm, found); {
+	case algorithm == defaultAlgorithm:
+	case kubeadm.Has(ConfigV1beta4):
+		second.EncryptionAlgorithm = algorithm
+	default:
+		second.FeatureGates = map[string]bool{"PublicKeysECDSA": true}
 	}
 	if kubeadm.Has(ConfigV1beta4) {
 		if d := validity(found); d > max(least, 24*time.Hour) {
@@ -120,38 +118,30 @@ type endpoint struct {
 	port    int
 }
 
-// endpoint reads them from the API server's manifest. On a host with only etcd, it returns
-// etcd's address and kubeadm's version.
-func (l Layout) endpoint(kubeadm Version) (endpoint, error) {
-	if l.EtcdOnly {
-		etcd, _ := l.Pods.Component(Etcd)
-		for _, u := range etcd.Args.List("advertise-client-urls") {
-			if ip := net.ParseIP(hostname(u)); ip != nil && !ip.IsUnspecified() {
-				return endpoint{kubeadm, ip.String(), 6443}, nil
-			}
-		}
-		return endpoint{}, errors.New("etcd has no usable --advertise-client-urls")
+// anyAddress stands for an address that the host's files do not have. kubeadm requires one, but
+// neither connects to it nor writes it to a renewed certificate. It is reserved for examples.
+const anyAddress = "192.0.2.1"
+
+// endpoint reads them from the manifest of the API server, or else of etcd. An image without a
+// version is taken to have that of kubeadm.
+func (l Layout) endpoint(kubeadm Version) endpoint {
+	at := endpoint{kubeadm, anyAddress, 6443}
+	api, _ := l.Pods.Component(APIServer)
+	if version, err := api.Version(); err == nil {
+		at.version = version
 	}
-	api, ok := l.Pods.Component(APIServer)
-	if !ok {
-		return endpoint{}, fmt.Errorf("no static pod kube-apiserver in %q", l.ManifestsDir)
+	if port, err := strconv.ParseUint(api.securePort(), 10, 16); err == nil && port > 0 {
+		at.port = int(port)
 	}
-	version, err := api.Version()
-	if api.Unit != "" {
-		version, err = kubeadm, nil // no file has the version
+	addresses := []string{api.Args.Value("advertise-address"), api.host()}
+	etcd, _ := l.Pods.Component(Etcd)
+	for _, u := range etcd.Args.List("advertise-client-urls") {
+		addresses = append(addresses, hostname(u))
 	}
-	if err != nil {
-		return endpoint{}, fmt.Errorf("kube-apiserver: %v", err)
+	if i := slices.IndexFunc(addresses, func(a string) bool { return net.ParseIP(a).IsGlobalUnicast() }); i >= 0 {
+		at.address = addresses[i]
 	}
-	address := api.Args.Value("advertise-address")
-	if ip := net.ParseIP(address); ip == nil || ip.IsUnspecified() {
-		return endpoint{}, errors.New("kube-apiserver has no usable --advertise-address")
-	}
-	port, err := strconv.Atoi(api.securePort())
-	if err != nil || port < 1 || port > 65535 {
-		return endpoint{}, fmt.Errorf("kube-apiserver: --secure-port %q is not a port", input.Clip(api.securePort()))
-	}
-	return endpoint{version, address, port}, nil
+	return at
 }
 
 // defaultAlgorithm is kubeadm's default.
@@ -166,51 +156,32 @@ func criSocket(l Layout) string {
 	return r.Endpoint
 }
 
-// algorithm sets the key algorithm to that of the renewable certificates. Kubeconfigs with
-// RSA-2048 are ignored: older versions of kubeadm always created them with it, but renew them
-// with the configured algorithm.
-func (c *clusterConfiguration) algorithm(kubeadm Version, found []Found) error {
-	name, from := "", ""
+// UsualAlgorithm returns the type of key that most renewable certificates have, among the types that
+// kubeadm can generate. Kubeconfigs with RSA-2048 do not count: older versions of kubeadm always
+// created them with it, but renew them with the configured algorithm.
+func UsualAlgorithm(kubeadm Version, found []Found) string {
+	supported := []string{defaultAlgorithm, "ECDSA-P256"}
+	if kubeadm.Has(ConfigV1beta4) {
+		supported = append(supported, "RSA-3072", "RSA-4096")
+	}
+	if kubeadm.Has(AlgorithmP384) {
+		supported = append(supported, "ECDSA-P384")
+	}
+	count := map[string]int{}
 	for _, f := range found {
-		leaf := f.Leaf()
-		if leaf == nil || !f.Renewable {
-			continue
-		}
-		switch a := certificate.KeyAlgorithm(leaf); {
-		case f.Kind == KindKubeconfig && a == defaultAlgorithm:
-		case name == "":
-			name, from = a, f.Name
-		case a != name:
-			return fmt.Errorf("configuration for kubeadm: %s has a key of type %s, but %s one of type %s; a configuration can only set one type", from, name, f.Name, a)
+		if leaf := f.Leaf(); leaf != nil && f.Renewable && !f.External {
+			if a := certificate.KeyAlgorithm(leaf); f.Kind != KindKubeconfig || a != defaultAlgorithm {
+				count[a]++
+			}
 		}
 	}
-	switch name {
-	case "", defaultAlgorithm:
-		return nil
-	case "ECDSA-P256":
-		if !kubeadm.Has(ConfigV1beta4) {
-			c.FeatureGates = map[string]bool{"PublicKeysECDSA": true}
-			return nil
-		}
-	case "ECDSA-P384":
-		if !kubeadm.Has(AlgorithmP384) {
-			return fmt.Errorf("configuration for kubeadm: %s has a key of type %s, which kubeadm %s does not support", from, name, kubeadm)
-		}
-	case "RSA-3072", "RSA-4096":
-		if !kubeadm.Has(ConfigV1beta4) {
-			return fmt.Errorf("configuration for kubeadm: %s has a key of type %s, which kubeadm %s does not support", from, name, kubeadm)
-		}
-	default:
-		return fmt.Errorf("configuration for kubeadm: %s has a key of type %s, which kubeadm does not support", from, name)
-	}
-	c.EncryptionAlgorithm = name
-	return nil
+	return slices.MaxFunc(supported, func(a, b string) int { return count[a] - count[b] })
 }
 
 // backdating is how far in the past kubeadm 1.31 and later sets NotBefore.
 const backdating = 5 * time.Minute
 
-// validity returns the longest validity of the renewable certificates, or 0 if unknown.
+// validity returns the median validity of the renewable certificates, or 0 if unknown.
 func validity(found []Found) time.Duration {
 	var cas []*x509.Certificate
 	for _, f := range found {
@@ -218,7 +189,7 @@ func validity(found []Found) time.Duration {
 			cas = append(cas, f.Chain...)
 		}
 	}
-	longest := time.Duration(0)
+	var periods []time.Duration
 	for _, f := range found {
 		leaf := f.Leaf()
 		if leaf == nil || !f.Renewable {
@@ -228,9 +199,14 @@ func validity(found []Found) time.Duration {
 		if d%time.Hour != 0 {
 			d -= backdating // whole hours are not backdated
 		}
-		if known {
-			longest = max(longest, d)
+		if !known {
+			d = 0
 		}
+		periods = append(periods, d)
 	}
-	return longest.Round(time.Minute)
+	if len(periods) == 0 {
+		return 0
+	}
+	slices.Sort(periods)
+	return periods[len(periods)/2].Round(time.Minute)
 }

@@ -80,8 +80,9 @@ func TestClusterConfigOldKubeconfigs(t *testing.T) {
 	require.Contains(t, string(got), "PublicKeysECDSA: true")
 
 	h.put("/etc/kubernetes/pki/apiserver.crt", kubetest.Sign(t, kubetest.Leaf(t, "kube-apiserver"), &h.ca, key).PEM())
-	_, err = ClusterConfig(l, version(t, "v1.19.16"), Inventory(l, h.files), 0)
-	require.ErrorContains(t, err, "a configuration can only set one type")
+	odd, err := ClusterConfig(l, version(t, "v1.19.16"), Inventory(l, h.files), 0)
+	require.NoError(t, err)
+	require.Equal(t, got, odd)
 }
 
 func TestClusterConfigExternalEtcd(t *testing.T) {
@@ -144,39 +145,40 @@ func TestClusterConfigValidity(t *testing.T) {
 }
 
 func TestClusterConfigRefuses(t *testing.T) {
-	h, l, found := at(t, "v1.34.4")
+	_, l, found := at(t, "v1.34.4")
 	_, err := ClusterConfig(l, version(t, "v1.37.2"), found, 0)
 	require.ErrorContains(t, err, "does not support cluster version v1.34.4")
-	_, err = ClusterConfig(Survey(nil), version(t, "v1.34.4"), nil, 0)
-	require.ErrorContains(t, err, "no static pod kube-apiserver")
 	_, err = ClusterConfig(l, version(t, "v1.14.1"), found, 0)
 	require.ErrorContains(t, err, "does not renew kubeconfigs")
+}
 
+// TestClusterConfigOddOne lets no single certificate decide about the others.
+func TestClusterConfigOddOne(t *testing.T) {
+	h, l, found := at(t, "v1.34.4")
+	want, err := ClusterConfig(l, version(t, "v1.34.4"), found, 0)
+	require.NoError(t, err)
 	key, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
 	require.NoError(t, err)
-	odd := kubetest.Sign(t, kubetest.Leaf(t, "kube-apiserver"), &h.ca, key)
-	h.put("/etc/kubernetes/pki/apiserver.crt", odd.PEM())
-	_, err = ClusterConfig(Survey(h.files), version(t, "v1.34.4"), Inventory(Survey(h.files), nil), 0)
-	require.ErrorContains(t, err, "apiserver has a key of type ECDSA-P384, but apiserver-etcd-client one of type ECDSA-P256")
-
-	one := []Found{{Cert: Cert{Name: "apiserver", Renewable: true}}}
-	one[0].Chain = append(one[0].Chain, odd.Cert)
-	_, l33, _ := at(t, "v1.33.1")
-	_, err = ClusterConfig(l33, version(t, "v1.33.1"), one, 0)
-	require.ErrorContains(t, err, "which kubeadm v1.33.1 does not support")
-	got, err := ClusterConfig(l, version(t, "v1.34.4"), one, 0)
+	template := kubetest.Leaf(t, "kube-apiserver")
+	template.NotAfter = template.NotAfter.AddDate(9, 0, 0)
+	h.put("/etc/kubernetes/pki/apiserver.crt", kubetest.Sign(t, template, &h.ca, key).PEM())
+	found = Inventory(Survey(h.files), nil)
+	got, err := ClusterConfig(l, version(t, "v1.34.4"), found, 0)
 	require.NoError(t, err)
-	require.Contains(t, string(got), "encryptionAlgorithm: ECDSA-P384\n")
+	require.Equal(t, string(want), string(got))
 
-	_, l, found = at(t, "latest")
-	_, err = ClusterConfig(l, version(t, "v1.34.4"), found, 0)
-	require.ErrorContains(t, err, `"latest" is not a version`)
+	one := []Found{Find(found, "apiserver")}
+	require.Equal(t, "ECDSA-P384", UsualAlgorithm(version(t, "v1.34.4"), one))
+	require.Equal(t, "RSA-2048", UsualAlgorithm(version(t, "v1.33.1"), one), "which cannot generate the other type")
+}
 
-	for port, ok := range map[string]bool{"0": false, "1": true, "65535": true, "65536": false, "https": false} {
-		h := newHost(t)
-		const api = "/etc/kubernetes/manifests/kube-apiserver.yaml"
-		h.put(api, bytes.Replace(h.data(api), []byte("--secure-port=6443"), []byte("--secure-port="+port), 1))
-		_, err := ClusterConfig(Survey(h.files), version(t, "v1.34.4"), found, 0)
-		require.Equal(t, ok, err == nil, "port %s: %v", port, err)
+// TestClusterConfigUnknown needs neither the version nor the address of the API server.
+func TestClusterConfigUnknown(t *testing.T) {
+	_, latest, _ := at(t, "latest")
+	for address, l := range map[string]Layout{"172.30.0.11": latest, anyAddress: Survey(nil)} {
+		got, err := ClusterConfig(l, version(t, "v1.34.2"), nil, 0)
+		require.NoError(t, err)
+		require.Contains(t, string(got), "kubernetesVersion: v1.34.2\n")
+		require.Contains(t, string(got), "advertiseAddress: "+address+"\n    bindPort: 6443\n")
 	}
 }

@@ -15,6 +15,7 @@ const Renew = "certbook run renew"
 func (l Layout) Cure(f Found) (cure string, renewed bool) {
 	_, own := OwnPair([]Found{f})
 	switch {
+	case f.IsCopy() && !l.Worker && l.copyProblem(f, Inventory(l, nil)) != "": // the CA itself is newer
 	case f.Kind == KindCA:
 		return display.Message("rotate the CA, a renewal cannot do that: https://kubernetes.io/docs/tasks/tls/manual-rotation-of-ca-certificates/"), false
 	case own:

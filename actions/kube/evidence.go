@@ -57,7 +57,8 @@ type Finding struct {
 // findings, it is the same certificate with a new serial number, a new key and a later
 // expiry.
 //
-// before may be nil if there was none or it is unreadable. ca are the certificates in the
+// before may be nil if there was none or it is unreadable, or a template without a serial number,
+// of which only subject, names and extended key usages count. ca are the certificates in the
 // CA's file, any of which may have signed it. keySPKI has the public keys of the private keys
 // on disk, see HasKeyOf; without any, the key does not match.
 func Judge(before, after *x509.Certificate, ca []*x509.Certificate, keySPKI []byte, now time.Time) []Finding {
@@ -65,6 +66,10 @@ func Judge(before, after *x509.Certificate, ca []*x509.Certificate, keySPKI []by
 		return []Finding{{Kind: NoCertificate, Severity: Fatal, Text: "there is no certificate"}}
 	}
 	j := judgement{}
+	if before != nil && before.SerialNumber == nil {
+		j.identity(before, after)
+		before = nil
+	}
 	if before != nil {
 		j.compare(before, after, now)
 	}
@@ -94,16 +99,7 @@ func (j *judgement) compare(before, after *x509.Certificate, now time.Time) {
 	if !after.NotAfter.After(before.NotAfter) && !now.Before(before.NotBefore) { // one from the future was created with a wrong clock
 		j.add(NotLater, Fatal, "the certificate does not expire later than the old one", stamp(before.NotAfter), stamp(after.NotAfter))
 	}
-	if a, b := certificate.Subject(before), certificate.Subject(after); a != b {
-		severity, text := subjectChange(before, after)
-		j.add(SubjectChanged, severity, text, a, b)
-	}
-	if a, b := certificate.SANs(before), certificate.SANs(after); !slices.Equal(a, b) {
-		j.add(SANsChanged, Fatal, "the subject alternative names are different", list(a), list(b))
-	}
-	if a, b := certificate.EKUs(before), certificate.EKUs(after); !slices.Equal(a, b) {
-		j.add(EKUChanged, Fatal, "the extended key usages are different", list(a), list(b))
-	}
+	j.identity(before, after)
 	if before.KeyUsage != after.KeyUsage {
 		severity := Warning
 		if before.KeyUsage&^after.KeyUsage != 0 || after.KeyUsage&x509.KeyUsageCertSign != 0 {
@@ -120,6 +116,19 @@ func (j *judgement) compare(before, after *x509.Certificate, now time.Time) {
 	}
 	if bytes.Equal(before.RawSubjectPublicKeyInfo, after.RawSubjectPublicKeyInfo) {
 		j.add(KeyKept, Warning, "the key was not replaced", certificate.SPKIHash(before), certificate.SPKIHash(after))
+	}
+}
+
+func (j *judgement) identity(before, after *x509.Certificate) {
+	if a, b := certificate.Subject(before), certificate.Subject(after); a != b {
+		severity, text := subjectChange(before, after)
+		j.add(SubjectChanged, severity, text, a, b)
+	}
+	if a, b := certificate.SANs(before), certificate.SANs(after); !slices.Equal(a, b) {
+		j.add(SANsChanged, Fatal, "the subject alternative names are different", list(a), list(b))
+	}
+	if a, b := certificate.EKUs(before), certificate.EKUs(after); !slices.Equal(a, b) {
+		j.add(EKUChanged, Fatal, "the extended key usages are different", list(a), list(b))
 	}
 }
 

@@ -30,6 +30,8 @@ const (
 	KubeletClientReread
 	LoopbackThreeYears
 	LoopbackInLivez
+	GroupsKept
+	KubeletClientUngrouped
 )
 
 // release is a release 1.minor.patch.
@@ -80,6 +82,10 @@ var facts = [...]struct {
 		"apiserver 0.33.0 `pkg/server/options/serving_with_loopback.go:57`; 0.32.0 uses client-go's year on line 54"},
 	LoopbackInLivez: {[]release{{36, 0}}, "/livez and /healthz of kube-apiserver fail if that certificate has expired; /readyz does not",
 		"apiserver 0.36.0 `pkg/server/options/serving_with_loopback.go:121`"},
+	GroupsKept: {[]release{{30, 0}}, "a renewal keeps the groups of all certificates again",
+		"kubernetes 1.34.4 `cmd/kubeadm/app/phases/certs/renewal/manager.go:436`; the changes were added for 1.29 only (kubernetes#121841)"},
+	KubeletClientUngrouped: {[]release{{37, 0}}, "a new apiserver-kubelet-client has no group; its user is bound instead",
+		"kubernetes 1.37.2 `cmd/kubeadm/app/phases/certs/certlist.go:319`"},
 }
 
 // etcdctlV3 is the first release of etcd whose etcdctl uses version 3 of the API by default

@@ -77,6 +77,8 @@ type Layout struct {
 	index   map[string]int // index into files, by path
 	configs *kubeconfig.Cache
 	chains  *certificate.Cache
+
+	switched []string // kubeconfigs whose current context is not the administrator's; see focus
 }
 
 // Node is the node's name in Kubernetes, which may differ from the hostname.
@@ -110,6 +112,7 @@ func Survey(files []File) Layout {
 	l.addUnits()
 	l.CertificatesDir = l.certificatesDir()
 	l.Etcd = l.etcd()
+	l.focus()
 	l.kubeconfigs()
 	l.Node = l.node()
 	for _, ca := range authorities {

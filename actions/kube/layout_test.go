@@ -190,8 +190,6 @@ func TestEtcdOnly(t *testing.T) {
 	require.Contains(t, string(got), "advertiseAddress: 172.30.0.11\n")
 	require.Contains(t, string(got), "kubernetesVersion: v1.34.4\n")
 	h.drop("/etc/kubernetes/manifests/etcd.yaml")
-	_, err = ClusterConfig(Survey(h.files), version(t, "v1.34.4"), nil, 0)
-	require.ErrorContains(t, err, "etcd has no usable --advertise-client-urls")
 
 	h.drop("/etc/kubernetes/pki/etcd/server.crt")
 	require.False(t, Survey(h.files).EtcdOnly, "nothing is here")

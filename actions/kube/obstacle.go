@@ -6,6 +6,8 @@ import (
 )
 
 // Obstacle says why kubeadm cannot renew a readable certificate, and how to fix that, or "".
+//
+// Deprecated: renew-certs renews such certificates.
 func (f Found) Obstacle() string {
 	leaf := f.Leaf()
 	var missing string

@@ -95,22 +95,9 @@ func migration(config string, kubeadm Version) (by []string) {
 // certificates lack. Somebody added them for the next certificate, but a renewal keeps the
 // names of the old one. Names that Warnings reports are omitted.
 func NameWarnings(l Layout, found []Found, data []byte) ([]string, error) {
-	list, err := parseObjects(data)
-	if err != nil || len(list) == 0 {
-		return nil, err // a cluster may not have one
-	}
-	config, err := input.ParseYAML([]byte(list[0].Data["ClusterConfiguration"]))
+	wanted, err := configuredNames(data)
 	if err != nil {
-		return nil, fmt.Errorf("ConfigMap kube-system/kubeadm-config: ClusterConfiguration: %w", err)
-	}
-	endpoint := input.Text(config, "controlPlaneEndpoint")
-	if host, _, err := net.SplitHostPort(endpoint); err == nil {
-		endpoint = host
-	}
-	wanted := map[string][]string{
-		"apiserver":   append(input.Texts(config, "apiServer", "certSANs"), endpoint),
-		"etcd-server": input.Texts(config, "etcd", "local", "serverCertSANs"),
-		"etcd-peer":   input.Texts(config, "etcd", "local", "peerCertSANs"),
+		return nil, err
 	}
 	reported := l.reached()
 	var out []string

@@ -16,6 +16,18 @@ const KubeletRestart = 2 * time.Second
 // KeepsAPI returns the cost of a change that leaves a master's API server running.
 func KeepsAPI(takes time.Duration) engine.Cost { return engine.Cost{Takes: takes, Keeps: API} }
 
+// ReplacementCost returns the cost of replacing a certificate. If the API needs it and it has expired,
+// the API is down already.
+func ReplacementCost(f kube.Found, now time.Time, takes time.Duration) engine.Cost {
+	if f.Vital && f.Kind == kube.KindPKI && f.State(now, 0) == kube.Expired {
+		return engine.Cost{Takes: takes, Restores: API}
+	}
+	if f.Vital && f.Kind == kube.KindPKI && !f.Sound() { // processes may still have an earlier file
+		return engine.Cost{}
+	}
+	return KeepsAPI(takes)
+}
+
 // RestartCost returns the cost of restarting a component until it is healthy again. The times
 // are measured: see "What a renewal costs" in docs/lab.md. An API server without its etcd
 // member is as good as down.

@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"certbook/actions/kube"
-	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/schema"
@@ -59,15 +57,6 @@ func TestGivenConfiguration(t *testing.T) {
 			require.ErrorContains(t, err, want)
 		}
 	}
-	layout := kube.Survey(nil)
-	_, err := (&RenewCerts{}).chooseConfig(t.Context(), n, basis{now: now, layout: layout})
-	require.ErrorContains(t, err, "admin.conf is missing, so the cluster's configuration cannot be read, and none can be generated from the files on disk: ")
-	require.ErrorContains(t, (&RenewCerts{}).checkConfig(t.Context(), n, basis{now: now, layout: layout}), "admin.conf is missing")
-
-	n.Kubeadm = "" // which is only asked if a configuration must be generated
-	require.NoError(t, (&RenewCerts{Config: "/none"}).checkConfig(t.Context(), n, basis{now: now, layout: layout}))
-	layout, err = node.Survey(t.Context(), n)
-	require.NoError(t, err)
-	require.NoError(t, (&RenewCerts{}).checkConfig(t.Context(), n, basis{now: now, layout: layout}))
-	require.ErrorContains(t, (&RenewCerts{}).checkConfig(t.Context(), n, basis{now: now.AddDate(2, 0, 0), layout: layout}), "there is no kubeadm")
+	_, err := (&RenewCerts{Before: schema.Duration(30 * nodetest.Day), Config: "/none"}).Check(t.Context(), n)
+	require.ErrorContains(t, err, "config: no file /none", "a plan says so")
 }

@@ -16,6 +16,7 @@ import (
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // GenKubeconfig generates a kubeconfig with a new client certificate.
@@ -34,6 +35,7 @@ type GenKubeconfig struct {
 	old       kube.Found // the previous client certificate
 	link      string     // kubelet-client-current.pem, if it was changed
 	made      bool
+	onlyCA    bool // the certificate is good, but not the copy of the CA
 	workspace engine.Workspace
 }
 
@@ -52,7 +54,9 @@ atomically, with the same owner and mode. If anything fails, the old file is
 unchanged.
 
 A valid file is not changed: renew-certs already renews admin.conf,
-controller-manager.conf and scheduler.conf.
+controller-manager.conf and scheduler.conf. One that is damaged, lacks its key or is
+not signed by the CA is replaced. If only its copy of the CA is damaged, foreign or
+outdated, only that is replaced, for which the CA's key is not needed.
 
 For kubelet, the node's name is taken from the existing certificate, never from
 the hostname. If kubelet.conf embeds a certificate or refers to another one, but
@@ -108,17 +112,40 @@ type existing struct {
 	file    kube.File
 	cluster kubeconfig.Cluster
 	there   bool
+	wrongCA bool // its copy of the CA is damaged, foreign or outdated
 }
 
-// look reads the existing file.
-func (a *GenKubeconfig) look(ctx context.Context, p engine.Probe) (existing, error) {
+// look reads and examines the existing file.
+func (a *GenKubeconfig) look(ctx context.Context, p engine.Probe, layout kube.Layout) (existing, error) {
+	e, err := a.read(ctx, p, layout)
+	if err != nil || e.found.Leaf() == nil {
+		return e, err
+	}
+	for _, f := range kube.Examine(layout, kube.Inventory(layout, nil), nil) {
+		if f.IsCopy() && f.Path == a.path() {
+			e.wrongCA = !f.Sound()
+		} else if f.Fault == kube.OtherSigner && f.Leaf().Equal(e.found.Leaf()) {
+			e.found.Fault = f.Fault
+		}
+	}
+	public, err := p.PublicKeys(ctx, e.found.KeyFile)
+	if !certificate.HasKeyOf(public[e.found.KeyFile], e.found.Leaf()) {
+		e.found.Fault = kube.OtherKey
+	}
+	return e, err
+}
+
+func (a *GenKubeconfig) read(ctx context.Context, p engine.Probe, layout kube.Layout) (existing, error) {
 	var e existing
 	f, err := node.ReadFile(ctx, p, a.path())
 	if err != nil || f == nil {
 		return e, err
 	}
-	e.there, e.file = true, kube.File(*f)
-	config, err := kubeconfig.ParseKubeconfig(f.Data)
+	e.there, e.file, e.found.KeyFile = true, kube.File(*f), a.path()
+	if layout.OwnContext(a.path()) != "" {
+		e.file, _ = layout.File(a.path())
+	}
+	config, err := kubeconfig.ParseKubeconfig(e.file.Data)
 	if err != nil {
 		e.found.Reason = err.Error()
 		return e, nil // it is replaced
@@ -131,6 +158,9 @@ func (a *GenKubeconfig) look(ctx context.Context, p engine.Probe) (existing, err
 	e.cluster = cluster
 	data := user.CertData
 	for _, n := range config.FileRefs(a.path()) {
+		if n.Key() {
+			e.found.KeyFile = n.Path
+		}
 		if !n.Certificate() {
 			continue
 		}
@@ -186,12 +216,21 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	if err != nil {
 		return engine.Result{}, err
 	}
-	e, err := a.look(ctx, p)
+	e, err := a.look(ctx, p, layout)
 	if err != nil {
 		return engine.Result{}, err
 	}
 	problem := a.problem(e, layout, now)
+	a.onlyCA = problem == "" && e.wrongCA
 	switch {
+	case a.onlyCA:
+		return engine.Result{Changes: []engine.Change{{Subject: a.path(), Path: a.path(), From: display.Message("has a wrong copy of the CA"), To: "as in ca.crt", Cost: node.KeepsAPI(renewalTakes)}}}, nil
+	case problem != "" && !a.possible(e, layout, now):
+		what := display.Message("%s needs a new certificate, but the key of the CA is not on this host", a.path())
+		if a.Name == kubelet && e.found.Sound() && e.found.State(now, 0) == kube.OK { // it still works
+			return engine.Result{Findings: []engine.Finding{{What: what, Cure: kube.Renew}}}, nil
+		}
+		return engine.Result{}, fmt.Errorf("%s (%s); have one signed by the CA, or restore the file from a backup", what, problem)
 	case problem != "":
 		return engine.Result{Changes: []engine.Change{{Subject: a.path(), Path: a.path(), From: problem, To: "a new certificate", Before: e.found.Evidence(),
 			Why: a.why(e, now), Cost: node.KeepsAPI(renewalTakes)}}}, nil
@@ -199,6 +238,14 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 		return engine.Result{Done: []engine.Change{{Subject: a.path(), Path: a.path(), To: e.found.Expiry(), After: e.found.Evidence()}}}, nil
 	}
 	return engine.Result{}, nil
+}
+
+// possible reports whether the file can get a good certificate on this host, or will get one from an
+// earlier step of a plan.
+func (a *GenKubeconfig) possible(e existing, layout kube.Layout, now time.Time) bool {
+	found := kube.Inventory(layout, nil)
+	return !slices.Contains(layout.ExternalCAs, "ca") || e.file.Pending ||
+		a.rotates() && (kube.Find(found, "kubelet-client").Pending || layout.Kubelet.Embedded && a.rotated(layout, found, now))
 }
 
 // why returns the reason for a new file, if it is the time that its certificate has left.
@@ -220,6 +267,8 @@ func (a *GenKubeconfig) problem(e existing, layout kube.Layout, now time.Time) s
 		}
 		_, notAfter := e.found.Validity()
 		return fmt.Sprintf("%s (%s)", s, kube.TimeLeft(now, notAfter))
+	case e.found.Fault != "":
+		return damageOf(e.found)
 	case a.ClientName != "" && e.found.Leaf().Subject.CommonName != a.ClientName:
 		return "for " + e.found.Leaf().Subject.CommonName
 	case a.rotates() && layout.Kubelet.Embedded && a.path() == layout.Kubelet.Kubeconfig &&
@@ -238,7 +287,7 @@ func (a *GenKubeconfig) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	e, err := a.look(ctx, h)
+	e, err := a.look(ctx, h, layout)
 	if err != nil {
 		return err
 	}
@@ -251,8 +300,17 @@ func (a *GenKubeconfig) Apply(ctx context.Context, h engine.Host) error {
 	return err
 }
 
-// renew makes kubelet.conf refer to an existing valid certificate, or generates a new one.
+// renew does the least that helps: it replaces the copy of the CA, makes kubelet.conf refer to an
+// existing valid certificate, or generates a new one.
 func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.Layout, e existing) error {
+	if a.onlyCA {
+		if done, err := a.replaceCA(ctx, h, layout, e); done || err != nil {
+			return err
+		}
+	}
+	if e.wrongCA && !e.cluster.HasCA {
+		e.file.Data = nil // it lacks a line, so its text cannot be kept
+	}
 	if a.rotates() {
 		if done, err := a.repoint(ctx, h, layout, e); done || err != nil {
 			return err

@@ -3,10 +3,12 @@ package renew
 import (
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"path"
 	"slices"
 	"strings"
@@ -41,7 +43,7 @@ func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, layout kube
 	argv = append(argv, "--rootfs="+h.Path(a.workspace.Scratch()))
 	if !version.Has(kube.KubeconfigConfig) {
 		argv = append(argv, "--cert-dir="+layout.CertificatesDir)
-		if api, ok := layout.Pods.Component(kube.APIServer); ok && api.Args.Value("advertise-address") != "" {
+		if api, ok := layout.Pods.Component(kube.APIServer); ok && net.ParseIP(api.Args.Value("advertise-address")).IsGlobalUnicast() {
 			argv = append(argv, "--apiserver-advertise-address="+api.Args.Value("advertise-address"))
 		}
 	}
@@ -70,11 +72,7 @@ func (a *GenKubeconfig) scratch(ctx context.Context, h engine.Host, layout kube.
 
 func (a *GenKubeconfig) configuration(ctx context.Context, h engine.Host, layout kube.Layout, version kube.Version) ([]byte, error) {
 	if a.Config == "" {
-		data, err := diskConfig(layout, version, a.Before)
-		if err != nil {
-			return nil, fmt.Errorf("cannot generate a kubeadm configuration from the files on disk: %w; provide one with config", err)
-		}
-		return data, nil
+		return diskConfig(layout, version, a.Before)
 	}
 	f, err := node.ReadFile(ctx, h, a.Config)
 	if err != nil {
@@ -138,21 +136,22 @@ func (a *GenKubeconfig) rotates() bool { return a.Name == "kubelet" && a.Rotate 
 // cluster returns the cluster entry for the generated file: the old file's CA and server, or
 // for a new file the server of another kubeconfig on this host.
 func (a *GenKubeconfig) cluster(layout kube.Layout, e existing, ca []*x509.Certificate) kubeconfig.Cluster {
-	want := kubeconfig.Cluster{CAData: kubeconfig.KeptCA(e.file.Data, ca)}
-	switch {
-	case e.cluster.Server != "":
-		want.Server = e.cluster.Server
-	case a.Server != "":
-		want.Server = a.Server
-	default:
-		for _, f := range []string{layout.Kubelet.Kubeconfig, path.Join(kube.ConfigDir, "admin.conf")} {
-			if s := layout.Servers[f]; s != "" {
-				want.Server = s
-				break
-			}
-		}
+	want := kubeconfig.Cluster{CAData: kubeconfig.KeptCA(e.file.Data, ca), Server: cmp.Or(e.cluster.Server, a.Server, layout.ServerFor(a.path()))}
+	if want.CAData == nil {
+		want.CAData = certificate.EncodeChain(ca)
 	}
 	return want
+}
+
+// replaceCA replaces the copy of the CA with the host's. It returns false if the file has no line
+// for that.
+func (a *GenKubeconfig) replaceCA(ctx context.Context, h engine.Host, layout kube.Layout, e existing) (bool, error) {
+	ca := certificate.EncodeChain(kube.ChainOf(kube.Inventory(layout, nil), "ca"))
+	text, swaps, ok := kubeconfig.ClusterLines(e.file.Data, kubeconfig.Cluster{CAData: ca})
+	if !ok || len(swaps) == 0 {
+		return false, nil
+	}
+	return a.installChanged(ctx, h, e.file, text, swaps)
 }
 
 func sameSet(a, b []string) bool {
@@ -192,7 +191,12 @@ func (a *GenKubeconfig) point(ctx context.Context, h engine.Host, layout kube.La
 	if !ok {
 		return false, nil
 	}
-	out := path.Join(a.workspace.Scratch(), "pointing")
+	return a.installChanged(ctx, h, conf, text, swaps)
+}
+
+// installChanged installs conf with some lines replaced. It returns false if they cannot be.
+func (a *GenKubeconfig) installChanged(ctx context.Context, h engine.Host, conf kube.File, text string, swaps []kubeconfig.Swap) (bool, error) {
+	out := path.Join(a.workspace.Scratch(), "changed")
 	err := swap{text: text, file: real(conf), out: out, swaps: swaps}.apply(ctx, h)
 	if errors.Is(err, errFormat) {
 		return false, nil

@@ -24,6 +24,8 @@ func TestHalfRenewed(t *testing.T) {
 	res, err := preflight.Check(t.Context(), n)
 	require.NoError(t, err)
 	require.Equal(t, []string{"apiserver"}, res.Outputs.(gate.Readiness).HalfRenewed)
-	_, err = (&RenewCerts{}).Check(t.Context(), n)
-	require.ErrorContains(t, err, "apiserver: ", "it is to be renewed, which this one cannot be")
+	res, err = (&RenewCerts{}).Check(t.Context(), n)
+	require.NoError(t, err)
+	require.Len(t, res.Changes, 1)
+	require.Equal(t, "apiserver does not match its private key", res.Changes[0].Subject+" "+res.Changes[0].From)
 }

@@ -21,6 +21,14 @@ type Judged struct {
 // JudgeAll checks the certificates on disk against the previous ones. want describes the
 // expected result, for messages.
 func JudgeAll(ctx context.Context, p engine.Probe, before []kube.Found, want string) ([]Judged, error) {
+	var targets []target
+	for _, f := range before {
+		targets = append(targets, target{Found: f, want: f.Leaf()})
+	}
+	return judgeAll(ctx, p, targets, want)
+}
+
+func judgeAll(ctx context.Context, p engine.Probe, before []target, want string) ([]Judged, error) {
 	var keys []string
 	for _, b := range before {
 		keys = append(keys, b.KeyPath)
@@ -39,7 +47,7 @@ func JudgeAll(ctx context.Context, p engine.Probe, before []kube.Found, want str
 	var list []Judged
 	for _, b := range before {
 		after := kube.Find(found, b.Name)
-		j := Judged{Name: b.Name, findings: kube.Judge(b.Leaf(), after.Leaf(), kube.ChainOf(found, b.CA), public[b.KeyPath], now)}
+		j := Judged{Name: b.Name, findings: b.judge(after.Leaf(), kube.ChainOf(found, b.CA), public[b.KeyPath], now)}
 		j.change = engine.Change{Subject: b.Name, Path: b.Path, Before: b.Evidence(), After: after.Evidence(), From: b.Expiry(), To: after.Expiry()}
 		_, end := after.Validity()
 		j.left = end.Sub(now)

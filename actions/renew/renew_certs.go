@@ -3,6 +3,7 @@ package renew
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,13 +20,15 @@ import (
 // RenewCerts renews the certificates of a control plane with the host's kubeadm.
 type RenewCerts struct {
 	Before   schema.Duration `yaml:"before" default:"30d" doc:"renew certificates that expire within this time"`
-	Names    []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates, by kubeadm's names; all if not set"`
+	Names    []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates, by kubeadm's names; all if not set, or [all]"`
 	Force    bool            `yaml:"force" doc:"also renew certificates that are not due"`
-	Missing  string          `yaml:"missing" default:"fail" enum:"fail|skip" doc:"what to do if a required certificate is missing"`
+	Missing  string          `yaml:"missing" default:"fail" enum:"fail|skip|generate" doc:"what to do if a required certificate is missing"`
 	External string          `yaml:"external" default:"fail" enum:"fail|skip" doc:"what to do if a certificate is due, but the key of its CA is not on this host"`
 	Config   string          `yaml:"config" examples:"[/etc/kubernetes/kubeadm.yaml]" doc:"a kubeadm configuration file on the host; by default the cluster's, or one generated from the files on disk if the API cannot be reached"`
 
-	targets   []kube.Found // the certificates to renew, as Check found them
+	version   kube.Version // of kubeadm
+	config    []byte       // see chooseConfig
+	targets   []target     // the certificates to renew, as Check found them
 	skipped   []Outcome    // the certificates that Check skipped
 	replaced  replaced.Stash
 	applied   bool
@@ -55,7 +58,7 @@ func RenewCertsSpec() engine.Spec {
 		Outputs: Renewal{},
 		Verb:    "renew",
 		Object:  "certificate",
-		Summary: "renew the certificates that are due, with the host's kubeadm",
+		Summary: "renew the certificates that are due or damaged, with the host's kubeadm",
 		Doc: `kubeadm overwrites keys and certificates in place, the key first, and stops at
 the first error, halfway through its list. Certbook therefore runs it on copies in
 a temporary directory (kubeadm --rootfs). Each new certificate is checked before
@@ -71,11 +74,17 @@ Certbook avoids that.) If kubeadm cannot read the cluster's configuration, it
 would use defaults (RSA, one year, the default directory); Certbook then provides
 a configuration generated from the certificates on disk.
 
-A certificate that does not match its private key, as after an interrupted
-renewal, is renewed even if it is not due. CAs are never renewed. If the CA
-expires before the new certificate, there is a warning. The step fails before
-anything is changed if the CA has expired, if its key is missing or does not
-match, or if a certificate or CA file is damaged, even if nothing else is due.`,
+A certificate is also issued again, whatever its dates are, if it is missing (see missing) or
+damaged, is not signed by its CA, lacks its key or the host's address, or is in a
+kubeconfig with a damaged, foreign or outdated copy of the CA. It keeps its names. A
+lost one gets the names in the host's files and the cluster's configuration, and
+those of the certificate that is still served or was last replaced. What kubeadm
+does not keep of a certificate made with another tool (country, unit, URIs, more
+key usages, an odd type of key) is a warning, also in a plan.
+
+CAs are never renewed. If the CA expires before the new certificate, there is a
+warning. The step fails before anything is changed if the CA has expired, if its
+key does not match, or if its file is damaged, even if nothing is due.`,
 		Example: `- id: renew
   action: renew-certs
   with: {before: 30d}
@@ -104,84 +113,110 @@ const renewalTakes = 1200 * time.Millisecond
 
 // find lists the certificates to renew, and fails if one cannot be renewed.
 func (a *RenewCerts) find(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (engine.Result, error) {
-	found := kube.Inventory(layout, nil)
+	var res engine.Result
+	found, problems, err := a.examine(ctx, p, layout, now, &res)
+	if err != nil {
+		return res, err
+	}
+	if res.Outputs = (Renewal{Outcomes: a.skipped}); len(problems) > 0 {
+		return res, errors.New(strings.Join(problems, "; "))
+	}
+	if len(a.targets) == 0 {
+		return res, nil
+	}
+	warnings, err := a.prepare(ctx, p, basis{layout: layout, now: now}, found)
+	if err != nil {
+		return res, err
+	}
+	res.Warnings = append(res.Warnings, warnings...)
+	if valid := kube.RenewedFor(found); valid <= a.Before.Std() {
+		res.Findings = []engine.Finding{dueAgain(valid, a.Before)}
+	}
+	for _, t := range a.targets {
+		_, notAfter := t.Validity()
+		state := t.State(now, a.Before.Std())
+		from, why := fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), cmp.Or(state.Why(a.Before.Std()), display.Message("forced"))
+		if t.damage != "" {
+			from, why = t.damage, ""
+		}
+		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), From: from, To: "renewed", Why: why,
+			Cost: node.ReplacementCost(t.Found, now, renewalTakes/time.Duration(len(a.targets)))})
+	}
+	return res, nil
+}
+
+// examine sorts the certificates into targets, skipped ones and problems.
+func (a *RenewCerts) examine(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time, res *engine.Result) (found []kube.Found, problems []string, err error) {
+	found = kube.Inventory(layout, nil)
 	if err := a.checkNames(found); err != nil {
-		return engine.Result{}, err
+		return nil, nil, err
 	}
 	public, err := node.PublicKeysOf(ctx, p, layout, found)
 	if err != nil {
-		return engine.Result{}, err
+		return nil, nil, err
 	}
-	out := Renewal{}
-	var problems []string
-	a.targets = nil
+	found = kube.Examine(layout, found, public)
+	a.targets, a.skipped = nil, nil
 	for _, f := range found {
 		if !a.selects(f) {
 			continue
 		}
-		outcome, problem, target := a.triage(f, f.State(now, a.Before.Std()))
-		if kube.HalfRenewed(layout, f, public) {
-			outcome, problem, target = Outcome{}, "", true
-		}
+		state := f.State(now, a.Before.Std())
+		outcome, problem, renew := a.triage(f, state)
 		if outcome.Name != "" {
-			out.Outcomes = append(out.Outcomes, outcome)
+			a.skipped = append(a.skipped, outcome)
 		}
 		if problem != "" {
 			problems = append(problems, problem)
 		}
-		if target {
-			a.targets = append(a.targets, f)
-			if obstacle := f.Obstacle(); obstacle != "" {
-				problems = append(problems, f.Name+": "+obstacle)
-			}
+		if renew {
+			a.targets = append(a.targets, target{Found: f, damage: damageOf(f), early: state == kube.OK || state == kube.Unused})
 		}
 	}
-	a.skipped = out.Outcomes
-	res := engine.Result{Outputs: out}
-	if problems = append(problems, a.authorities(found, public, now, &res)...); len(problems) > 0 {
-		return res, fmt.Errorf("%s", strings.Join(problems, "; "))
+	return found, append(problems, a.authorities(found, public, now, res)...), nil
+}
+
+// prepare makes every decision for Apply, so that a plan fails wherever a run would.
+func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, b basis, found []kube.Found) (warnings []string, err error) {
+	var files, problems []string
+	for _, t := range a.targets {
+		files = append(files, t.Path, t.KeyPath)
 	}
-	if len(a.targets) > 0 {
-		var files []string
-		for _, f := range a.targets {
-			files = append(files, f.Path)
-			if base, pair := strings.CutSuffix(f.Path, ".crt"); pair {
-				files = append(files, base+".key")
-			}
+	err = node.Parallel(
+		func() error { return immutable(ctx, p, files) },
+		func() (err error) { b.version, err = node.KubeadmVersion(ctx, p); return err },
+	)
+	if err != nil {
+		return nil, err
+	}
+	for i := range a.targets {
+		t := &a.targets[i]
+		warnings = append(warnings, t.design(ctx, p, b, found)...)
+		if obstacle := t.obstacle(b.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
+			problems = append(problems, t.Name+": "+obstacle)
 		}
-		if err := immutable(ctx, p, files); err != nil {
-			return res, err
-		}
-		if err := a.checkConfig(ctx, p, basis{layout: layout, now: now}); err != nil {
-			return res, err
+		if !slices.Contains(b.version.Names(), t.Name) {
+			problems = append(problems, fmt.Sprintf("kubeadm %s does not know %s; %s", b.version, t.Name, moveAway(t.Path)))
 		}
 	}
-	if valid := kube.RenewedFor(found); len(a.targets) > 0 && valid <= a.Before.Std() {
-		res.Findings = []engine.Finding{dueAgain(valid, a.Before)}
+	if len(problems) > 0 {
+		return nil, errors.New(strings.Join(problems, "; "))
 	}
-	for _, f := range a.targets {
-		_, notAfter := f.Validity()
-		state := f.State(now, a.Before.Std())
-		from, why := fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), cmp.Or(state.Why(a.Before.Std()), display.Message("forced"))
-		if kube.HalfRenewed(layout, f, public) {
-			from, why = "does not match its private key", ""
-		}
-		res.Changes = append(res.Changes, engine.Change{Subject: f.Name, Path: f.Path, Before: f.Evidence(), From: from, To: "renewed", Why: why,
-			Cost: node.KeepsAPI(renewalTakes / time.Duration(len(a.targets)))})
-	}
-	return res, nil
+	a.version, a.warnings = b.version, slices.Clone(warnings)
+	a.config, err = a.chooseConfig(ctx, p, b)
+	return warnings, err
 }
 
 // checkNames returns an error if a name in Names is unknown.
 func (a *RenewCerts) checkNames(found []kube.Found) error {
 	var names []string
 	for _, f := range found {
-		if f.Renewable {
+		if f.Renewable || f.External && a.External == "skip" {
 			names = append(names, f.Name)
 		}
 	}
 	for _, n := range a.Names {
-		if !slices.Contains(names, n) {
+		if n != "all" && !slices.Contains(names, n) {
 			return fmt.Errorf("names: this host has no certificate %q that kubeadm renews%s", n, schema.Suggest(n, names))
 		}
 	}
@@ -189,31 +224,31 @@ func (a *RenewCerts) checkNames(found []kube.Found) error {
 }
 
 // triage decides what one certificate needs.
-func (a *RenewCerts) triage(f kube.Found, s kube.State) (outcome Outcome, problem string, target bool) {
+func (a *RenewCerts) triage(f kube.Found, s kube.State) (outcome Outcome, problem string, renew bool) {
 	switch {
 	case s == kube.Missing && f.Optional, s == kube.Unused && (!a.Force || f.Leaf() == nil):
-	case s == kube.Missing:
+	case s == kube.Missing && (a.Missing != "generate" || f.External):
 		outcome = Outcome{Name: f.Name, Result: "missing", Detail: f.Path + " does not exist"}
-		if a.Missing == "fail" {
-			problem = fmt.Sprintf("%s: %s does not exist, and kubeadm only renews existing files; restore it, or set missing: skip", f.Name, f.Path)
+		if a.Missing != "skip" {
+			problem = fmt.Sprintf("%s: %s does not exist; restore it, or set missing: skip", f.Name, f.Path)
 		}
-	case s == kube.Unreadable:
+	case s == kube.Unreadable && f.External:
 		problem = fmt.Sprintf("%s: %s: %s; restore it from a backup, or exclude it with names", f.Name, f.Path, f.Reason)
-	case s == kube.OK && !a.Force:
+	case s == kube.OK && !a.Force && (f.Fault == "" || f.External):
 	case f.External:
 		outcome = Outcome{Name: f.Name, Result: "external-ca", Detail: "the key of CA " + f.CA + " is not on this host"}
 		if a.External == "fail" {
 			problem = fmt.Sprintf("%s is due, but the key of CA %s is not on this host (external CA); have it signed there, or set external: skip", f.Name, f.CA)
 		}
 	default:
-		target = true
+		renew = true
 	}
-	return outcome, problem, target
+	return outcome, problem, renew
 }
 
 // selects reports whether the step is about a certificate.
 func (a *RenewCerts) selects(f kube.Found) bool {
-	return f.Renewable && (a.Names == nil || slices.Contains(a.Names, f.Name))
+	return f.Renewable && kube.Among(a.Names, f.Name)
 }
 
 // authorities checks the CAs that sign the targets, and finds unreadable ones.
@@ -223,7 +258,7 @@ func (a *RenewCerts) authorities(found []kube.Found, public map[string][]byte, n
 		signs := func(f kube.Found) bool { return f.CA == ca.Name }
 		switch {
 		case ca.Kind != kube.KindCA:
-		case slices.ContainsFunc(a.targets, signs):
+		case slices.ContainsFunc(a.targets, func(t target) bool { return signs(t.Found) }):
 			cas = append(cas, ca)
 		case ca.Leaf() == nil && slices.ContainsFunc(found, func(f kube.Found) bool { return signs(f) && a.selects(f) && !f.Absent }):
 			problems = append(problems, unreadableCA(ca))
@@ -255,7 +290,7 @@ func unreadableCA(ca kube.Found) string {
 func (a *RenewCerts) prove(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	out := Renewal{FellBack: a.fellBack, Outcomes: slices.Clone(a.skipped)}
 	res := engine.Result{Warnings: slices.Clone(a.warnings)}
-	list, err := JudgeAll(ctx, p, a.targets, "a proven renewal")
+	list, err := judgeAll(ctx, p, a.targets, "a proven renewal")
 	if err != nil {
 		return res, err
 	}

@@ -3,9 +3,11 @@ package renew
 import (
 	"context"
 	"crypto/x509"
+	"slices"
 	"testing"
 	"time"
 
+	"certbook/actions/kube"
 	"certbook/actions/kube/kubetest"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
@@ -42,17 +44,15 @@ func TestRenewCertsFinds(t *testing.T) {
 		warning string
 		err     string
 	}{
-		"due":           {renewed: "apiserver", from: "due (10d left)", why: "less than 30d left"},
-		"not due":       {options: func(a *RenewCerts) { a.Before = schema.Duration(9 * nodetest.Day) }},
-		"forced":        {options: func(a *RenewCerts) { a.Before, a.Names, a.Force = 0, []string{"apiserver"}, true }, renewed: "apiserver", from: "ok (10d left)", why: "forced"},
-		"not selected":  {options: func(a *RenewCerts) { a.Names = []string{"front-proxy-client"} }},
-		"a wrong name":  {options: func(a *RenewCerts) { a.Names = []string{"apiservr"} }, err: `this host has no certificate "apiservr" that kubeadm renews; did you mean "apiserver"`},
-		"a CA's name":   {options: func(a *RenewCerts) { a.Names = []string{"ca"} }, err: `no certificate "ca" that kubeadm renews`},
-		"not kubeadm's": {options: func(a *RenewCerts) { a.Names, a.Force = []string{"front-proxy-client"}, true }, err: "was not created by kubeadm"},
-		"missing":       {change: remove(apiserver + ".crt"), err: "kubeadm only renews existing files", outcome: "missing"},
+		"due":          {renewed: "apiserver", from: "due (10d left)", why: "less than 30d left"},
+		"not due":      {options: func(a *RenewCerts) { a.Before = schema.Duration(9 * nodetest.Day) }},
+		"forced":       {options: func(a *RenewCerts) { a.Before, a.Names, a.Force = 0, []string{"apiserver"}, true }, renewed: "apiserver", from: "ok (10d left)", why: "forced"},
+		"not selected": {options: func(a *RenewCerts) { a.Names = []string{"front-proxy-client"} }},
+		"a wrong name": {options: func(a *RenewCerts) { a.Names = []string{"apiservr"} }, err: `this host has no certificate "apiservr" that kubeadm renews; did you mean "apiserver"`},
+		"a CA's name":  {options: func(a *RenewCerts) { a.Names = []string{"ca"} }, err: `no certificate "ca" that kubeadm renews`},
+		"missing":      {change: remove(apiserver + ".crt"), err: "does not exist; restore it", outcome: "missing"},
 		"missing, skipped": {change: remove(apiserver + ".crt"),
 			options: func(a *RenewCerts) { a.Missing = "skip" }, outcome: "missing"},
-		"damaged":     {change: damage(apiserver + ".crt"), err: "apiserver: " + apiserver + ".crt: "},
 		"external CA": {change: remove(pki + "ca.key"), err: "the key of CA ca is not on this host", outcome: "external-ca"},
 		"external CA, skipped": {change: remove(pki + "ca.key"),
 			options: func(a *RenewCerts) { a.External = "skip" }, outcome: "external-ca"},
@@ -107,6 +107,40 @@ func TestRenewCertsFinds(t *testing.T) {
 			got := res.Changes[0]
 			require.Equal(t, engine.Change{Subject: c.renewed, Path: apiserver + ".crt", From: c.from, To: "renewed", Why: c.why, Before: got.Before, Cost: got.Cost}, got)
 		})
+	}
+}
+
+// TestLostNames takes the names of a lost certificate from the cluster's configuration, and from the
+// process that still serves it, unless anybody could have made that one.
+func TestLostNames(t *testing.T) {
+	n, ca, _ := master(t)
+	n.Put(apiserver+".crt", nil)
+	n.API = map[string]string{kube.ConfigurationPath: `{"items":[{"data":{"ClusterConfiguration":"apiServer: {certSANs: [configured]}"}}]}`}
+	template := kubetest.Leaf(t, "kube-apiserver")
+	template.DNSNames, template.ExtKeyUsage = []string{"served"}, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	for trusted, signer := range map[bool]kubetest.Signer{true: kubetest.Signer(ca), false: kubetest.NewCA(t, "kubernetes")} {
+		n.Serve("172.30.0.11:6443", func() ([][]byte, error) { return [][]byte{kubetest.Issue(t, signer, template).Cert.Raw}, nil })
+		a := &RenewCerts{}
+		res, err := a.Check(t.Context(), n)
+		require.NoError(t, err)
+		require.Empty(t, res.Warnings)
+		require.Contains(t, a.targets[0].want.DNSNames, "configured")
+		require.Equal(t, trusted, slices.Contains(a.targets[0].want.DNSNames, "served"))
+	}
+}
+
+// TestGroupIsKept lets kubeadm change the group of apiserver-kubelet-client only in a cluster that
+// binds the new one.
+func TestGroupIsKept(t *testing.T) {
+	const name = "apiserver-kubelet-client"
+	a := &RenewCerts{targets: []target{{Found: kube.Found{Cert: kube.Cert{Name: name}}, want: kubetest.Leaf(t, name, "system:masters")}}}
+	for _, c := range []struct {
+		kubeadm          int
+		image, disguised string
+	}{{29, ":v1.28.9", name}, {29, "@sha256:00", name}, {29, ":v1.29.1", ""}, {28, ":v1.28.9", ""}, {30, "@sha256:00", ""}} {
+		layout := kube.Layout{Pods: kube.Pods{Manifests: []kube.Manifest{{Component: kube.APIServer, Image: "kube-apiserver" + c.image}}}}
+		_, disguised := a.commands(basis{layout: layout, version: kube.Version{Major: 1, Minor: c.kubeadm}})
+		require.Equal(t, c.disguised, disguised, c)
 	}
 }
 

@@ -57,22 +57,13 @@ type basis struct {
 // Apply implements engine.Applier: renew copies, check them, install them.
 func (a *RenewCerts) Apply(ctx context.Context, h engine.Host) error {
 	a.replaced.Dir = a.workspace.Replaced()
-	var b basis
+	b := basis{version: a.version}
 	err := node.Parallel(
-		func() (err error) { b.version, err = node.KubeadmVersion(ctx, h); return err },
-		func() error {
-			err := node.Parallel(
-				func() (err error) { b.layout, b.now, err = node.SurveyNow(ctx, h); return err },
-				func() (err error) { b.network, err = h.ReadFiles(ctx, networkFiles...); return err },
-			)
-			if err != nil {
-				return err
-			}
-			return a.copies(ctx, h, b.layout, b.network)
-		},
+		func() (err error) { b.layout, b.now, err = node.SurveyNow(ctx, h); return err },
+		func() (err error) { b.network, err = h.ReadFiles(ctx, networkFiles...); return err },
 	)
 	if err == nil {
-		err = a.onCopies(ctx, h, b)
+		err = a.onCopies(ctx, h, b, a.config)
 	}
 	if removeErr := a.removeScratch(context.WithoutCancel(ctx), h); err == nil {
 		err = removeErr
@@ -83,36 +74,42 @@ func (a *RenewCerts) Apply(ctx context.Context, h engine.Host) error {
 	return err
 }
 
-func (a *RenewCerts) onCopies(ctx context.Context, h engine.Host, b basis) error {
-	config, err := a.chooseConfig(ctx, h, b)
-	if err != nil {
+// onCopies tries the chosen configuration, and a generated one if the cluster's is of no use.
+func (a *RenewCerts) onCopies(ctx context.Context, h engine.Host, b basis, config []byte) error {
+	if err := a.copies(ctx, h, b.layout, b.network); err != nil {
 		return err
 	}
 	output, err := a.renewCopies(ctx, h, b, config)
-	if err != nil {
-		return err
+	unread := output.Fallback && config == nil
+	if err == nil && !unread {
+		err = a.judgeCopies(ctx, h, b.layout)
 	}
-	if output.Fallback && config == nil {
-		a.fellBack = true
+	switch {
+	case config == nil && errors.Is(err, errKeyType):
+		a.warnings = append(a.warnings, "the cluster's configuration has another type of key than the certificates; "+fromDisk)
+	case err != nil:
+		return err
+	case unread:
 		a.warnings = append(a.warnings, configurationWarning(ctx, h, b, output))
-		if config, err = diskConfig(b.layout, b.version, a.Before); err != nil {
-			return fmt.Errorf("cannot read the cluster's configuration, nor generate one from the files on disk: %w; provide one with config", err)
-		}
-		if err = a.copies(ctx, h, b.layout, b.network); err != nil {
-			return err
-		}
-		if _, err = a.renewCopies(ctx, h, b, config); err != nil {
-			return err
-		}
+	default:
+		return a.installCopies(ctx, h)
 	}
-	if err := a.judgeCopies(ctx, h, b.layout); err != nil {
+	a.fellBack = true
+	if config, err = diskConfig(b.layout, b.version, a.Before); err != nil {
 		return err
 	}
-	return a.installCopies(ctx, h)
+	return a.onCopies(ctx, h, b, config)
 }
 
+// Errors of judgeCopies.
+var (
+	errWrong   = errors.New("kubeadm generated wrong certificates; nothing was installed")
+	errKeyType = fmt.Errorf("%w", errWrong) // another configuration may help
+)
+
 // chooseConfig returns the configuration for kubeadm, or nil to let it read the cluster's.
-// That is pointless if admin.conf has expired.
+// That is pointless if admin.conf does not work. It fails if a configuration could not be
+// generated, whether or not one is needed now: the API may stop answering.
 func (a *RenewCerts) chooseConfig(ctx context.Context, p engine.Probe, b basis) ([]byte, error) {
 	if a.Config != "" {
 		files, err := p.ReadFiles(ctx, a.Config)
@@ -126,33 +123,26 @@ func (a *RenewCerts) chooseConfig(ctx context.Context, p engine.Probe, b basis) 
 		}
 		return files[0].Data, nil
 	}
-	admin := adminState(b)
-	if admin == kube.OK || admin == kube.Due {
-		return nil, nil
+	config, err := diskConfig(b.layout, b.version, a.Before)
+	why := a.adminProblem(b)
+	if err != nil || why == "" {
+		return nil, err
 	}
 	a.fellBack = true
-	a.warnings = []string{fmt.Sprintf("admin.conf is %s, so the cluster's configuration cannot be read; %s", admin, fromDisk)}
-	config, err := diskConfig(b.layout, b.version, a.Before)
-	if err != nil {
-		return nil, fmt.Errorf("admin.conf is %s, so the cluster's configuration cannot be read, and none can be generated from the files on disk: %w; provide one with config", admin, err)
-	}
+	a.warnings = append(a.warnings, fmt.Sprintf("admin.conf is %s, so the cluster's configuration cannot be read; %s", why, fromDisk))
 	return config, nil
 }
 
-func adminState(b basis) kube.State {
-	return kube.Find(kube.Inventory(b.layout, nil), "admin.conf").State(b.now, 0)
-}
-
-// checkConfig fails early if it is already clear from the files that kubeadm will have no
-// configuration: neither the cluster's nor a generated one.
-func (a *RenewCerts) checkConfig(ctx context.Context, p engine.Probe, b basis) (err error) {
-	if admin := adminState(b); a.Config != "" || admin == kube.OK || admin == kube.Due {
-		return nil
+// adminProblem says why kubeadm cannot use the copy of admin.conf, or "".
+func (a *RenewCerts) adminProblem(b basis) string {
+	admin := kube.Find(kube.Inventory(b.layout, nil), "admin.conf")
+	switch s := admin.State(b.now, 0); {
+	case s != kube.OK && s != kube.Due:
+		return string(s)
+	case !plain(b.layout, admin.Path), slices.ContainsFunc(a.targets, func(t target) bool { return t.Name == admin.Name && t.needsStandIn(b.layout) }):
+		return "not as kubeadm wrote it"
 	}
-	if b.version, err = node.KubeadmVersion(ctx, p); err == nil {
-		_, err = a.chooseConfig(ctx, p, b)
-	}
-	return err
+	return ""
 }
 
 // fromDisk ends the warning that kubeadm cannot read the cluster's configuration.
@@ -194,21 +184,7 @@ func (a *RenewCerts) copies(ctx context.Context, h engine.Host, layout kube.Layo
 	if _, err := h.Exec(ctx, makeCopies(h.Path("/"), h.Path(a.workspace.Scratch()), copies)); err != nil {
 		return fmt.Errorf("copies in %s: %w", a.workspace.Scratch(), err)
 	}
-	for _, t := range a.targets {
-		f, _ := layout.File(t.Path)
-		config, err := kubeconfig.ParseKubeconfig(f.Data)
-		if t.Kind != kube.KindKubeconfig || err != nil {
-			continue
-		}
-		named := config.FileRefs(t.Path)
-		if len(named) == 0 {
-			continue
-		}
-		if err := embedFiles(ctx, h, named, path.Join(a.workspace.Scratch(), t.Path)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return a.writeStandIns(ctx, h, layout)
 }
 
 // renewCopies runs kubeadm to renew the copies of the targets.
@@ -223,8 +199,15 @@ func (a *RenewCerts) renewCopies(ctx context.Context, h engine.Host, b basis, co
 		opt.CertDir = b.layout.CertificatesDir
 	}
 	var all kube.RenewOutput
-	for _, name := range a.commands() {
-		output, err := renewOne(ctx, h, b.version, name, opt)
+	names, disguised := a.commands(b)
+	for _, name := range names {
+		var output kube.RenewOutput
+		var err error
+		if name == disguised {
+			output, err = renewDisguised(ctx, h, b, name, opt)
+		} else {
+			output, err = renewOne(ctx, h, b.version, name, opt)
+		}
 		if err != nil {
 			return all, err
 		}
@@ -242,7 +225,7 @@ func kubeadmFiles(layout kube.Layout, others ...string) [][2]string {
 	var list [][2]string
 	seen := map[string]bool{}
 	add := func(p string) {
-		if f, ok := layout.File(p); ok && !seen[p] {
+		if f, ok := layout.File(p); ok && f.Err == "" && !seen[p] {
 			seen[p] = true
 			list = append(list, copyPaths(f))
 		}
@@ -257,9 +240,7 @@ func kubeadmFiles(layout kube.Layout, others ...string) [][2]string {
 	add(path.Join(layout.CertificatesDir, "sa.key"))
 	add(path.Join(layout.CertificatesDir, "sa.pub"))
 	for _, p := range others {
-		if f, _ := layout.File(p); f.Err == "" { // kubeadm does not need it
-			add(p)
-		}
+		add(p)
 	}
 	return list
 }
@@ -270,18 +251,35 @@ func copyPaths(f kube.File) [2]string {
 }
 
 // commands returns the arguments for kubeadm: "all" if every certificate is a target,
-// otherwise their names, one command each.
-func (a *RenewCerts) commands() []string {
-	var names []string
+// otherwise their names, one command each. disguised is the one for renewDisguised, if any.
+func (a *RenewCerts) commands(b basis) (names []string, disguised string) {
 	for _, t := range a.targets {
 		names = append(names, t.Name)
-	}
-	for _, c := range kube.AllIssued() {
-		if !c.Optional() && !slices.Contains(names, c.Name) {
-			return names
+		if b.layout.Regroups(b.version, t.Name, t.want) {
+			disguised = t.Name
 		}
 	}
-	return []string{"all"}
+	for _, c := range kube.AllIssued() {
+		if disguised != "" || !c.Optional() && !slices.Contains(names, c.Name) {
+			return names, disguised
+		}
+	}
+	return []string{"all"}, ""
+}
+
+// renewDisguised renews a certificate whose groups kubeadm would change. kubeadm goes by the name
+// of the file, so the copy takes the place of another one of the same CA meanwhile.
+func renewDisguised(ctx context.Context, h engine.Host, b basis, name string, opt kube.RenewOptions) (kube.RenewOutput, error) {
+	const other = "apiserver"
+	exchange := engine.Script("exchange the copies of "+name+" and "+other, exchangeScript, path.Join(opt.RootFS, b.layout.CertificatesDir), name, other)
+	if _, err := h.Exec(ctx, exchange); err != nil {
+		return kube.RenewOutput{}, err
+	}
+	output, err := renewOne(ctx, h, b.version, other, opt)
+	if err == nil {
+		_, err = h.Exec(ctx, exchange)
+	}
+	return output, err
 }
 
 func renewOne(ctx context.Context, h engine.Host, version kube.Version, name string, opt kube.RenewOptions) (kube.RenewOutput, error) {
@@ -339,27 +337,30 @@ func (a *RenewCerts) judgeCopies(ctx context.Context, h engine.Host, layout kube
 	}
 	after, before := kube.Inventory(layout, copies), kube.Inventory(layout, nil)
 	var problems []string
+	wrong := errWrong
 	for _, t := range a.targets {
-		findings := kube.Judge(t.Leaf(), kube.Find(after, t.Name).Leaf(), kube.ChainOf(before, t.CA), public[path.Join(a.workspace.Scratch(), t.KeyPath)], now)
+		findings := t.judge(kube.Find(after, t.Name).Leaf(), kube.ChainOf(before, t.CA), public[path.Join(a.workspace.Scratch(), t.KeyPath)], now)
 		if kube.HasFatal(findings) {
 			problems = append(problems, fmt.Sprintf("%s: %s", t.Name, kube.Explain(findings)))
 		}
+		if slices.ContainsFunc(findings, func(f kube.Finding) bool { return f.Kind == kube.AlgorithmChanged && f.Severity == kube.Fatal }) {
+			wrong = errKeyType
+		}
 	}
 	if len(problems) > 0 {
-		return fmt.Errorf("kubeadm generated wrong certificates; nothing was installed: %s", strings.Join(problems, "; "))
+		return fmt.Errorf("%w: %s", wrong, strings.Join(problems, "; "))
 	}
 	for _, t := range a.targets {
 		fresh, ca := path.Join(a.workspace.Scratch(), t.Path), kube.ChainOf(before, t.CA)
 		i := slices.IndexFunc(copies, func(f kube.File) bool { return f.Path == t.Path })
-		data, err := keepChain(ctx, h, t, fresh, copies[i].Data, ca)
+		data, err := keepChain(ctx, h, t.Found, fresh, copies[i].Data, ca)
 		if err != nil {
 			return err
 		}
 		if t.Kind != kube.KindKubeconfig {
 			continue
 		}
-		old, _ := layout.File(t.Path)
-		if err := restoreRest(ctx, h, old, fresh, data, ca); err != nil {
+		if err := restoreRest(ctx, h, layout, t, fresh, data, ca); err != nil {
 			return err
 		}
 	}
@@ -407,10 +408,19 @@ func keepChain(ctx context.Context, h engine.Host, t kube.Found, fresh string, d
 // restoreRest undoes other changes of kubeadm to a kubeconfig than the new certificate and key:
 // it changes the order, and drops comments and all but the first CA of a bundle. If the file
 // does not have one field per line, only the bundle is restored.
-func restoreRest(ctx context.Context, h engine.Host, old kube.File, fresh string, renewed []byte, ca []*x509.Certificate) error {
-	done, err := carryOver(ctx, h, old, fresh, renewed, ca)
+func restoreRest(ctx context.Context, h engine.Host, layout kube.Layout, t target, fresh string, renewed []byte, ca []*x509.Certificate) error {
+	old, _ := layout.File(t.Path)
+	if len(ca) > 1 && kubeconfig.KeptCA(old.Data, ca) == nil {
+		if err := setCluster(ctx, h, fresh, renewed, kubeconfig.Cluster{CAData: certificate.EncodeChain(ca)}); err != nil {
+			return err
+		}
+	}
+	done, err := carryOver(ctx, h, t.text(layout), fresh, renewed, ca)
 	if done || err != nil {
 		return err
+	}
+	if t.needsStandIn(layout) && hasMore(old.Data) {
+		return fmt.Errorf("%s: %w", t.Path, errFormat)
 	}
 	return setCluster(ctx, h, fresh, renewed, kubeconfig.Cluster{CAData: kubeconfig.KeptCA(old.Data, ca)})
 }

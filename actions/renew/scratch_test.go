@@ -58,7 +58,7 @@ func TestCertificatesDirectory(t *testing.T) {
 	nodetest.Put(t, at("/usr/bin/kubeadm"), "#!/bin/sh\necho \"$@\" >"+at("/arguments")+"\n", 0o755)
 	version, err := kube.ParseVersion("v1.34.4")
 	require.NoError(t, err)
-	a := &RenewCerts{targets: []kube.Found{{Cert: kube.Cert{Name: "apiserver"}}}, workspace: engine.Workspace{Run: "run", Step: "renew"}}
+	a := &RenewCerts{targets: []target{{Found: kube.Found{Cert: kube.Cert{Name: "apiserver"}}}}, workspace: engine.Workspace{Run: "run", Step: "renew"}}
 	nodetest.Put(t, at(a.workspace.Scratch()+"/etc/kubernetes/admin.conf"), "", 0o600)
 	for _, c := range []struct{ dir, config, want string }{
 		{kube.DefaultCertificatesDir, "", ""},

@@ -1,12 +1,12 @@
 package renew
 
 import (
-	"encoding/base64"
 	"os"
 	"path"
 	"testing"
 	"time"
 
+	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
@@ -15,20 +15,23 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestScratch, TestEditedKubeconfig, TestEmbed, TestImmutable, TestRotatingLink)
+	hosttest.EachShell(t, TestScratch, TestEditedKubeconfig, TestDisguised, TestImmutable, TestRotatingLink)
 }
 
-// TestEmbed writes lines for a kubeconfig that embeds its certificates.
-func TestEmbed(t *testing.T) {
+// TestDisguised has a kubeadm that changes apiserver-kubelet-client, but only under that name.
+func TestDisguised(t *testing.T) {
 	h, at := nodetest.TempHost(t)
-	nodetest.Put(t, at("/ca.crt"), "ca", 0o644)
-	nodetest.Put(t, at("/my client.crt"), "client", 0o644)
-	_, err := h.Exec(t.Context(), engine.Script("test", embedScript, at("/new/lines"), "certificate-authority-data", at("/ca.crt")))
-	require.Error(t, err, "there is no such directory")
-	_, err = h.Exec(t.Context(), engine.Script("test", embedScript, at("/lines"), "certificate-authority-data", at("/ca.crt"), "client-certificate-data", at("/my client.crt")))
+	const client = pki + "apiserver-kubelet-client"
+	nodetest.Put(t, at("/usr/bin/kubeadm"), "#!/bin/sh\nfor e in crt key; do printf ', renewed as %s' \"$3\" >>"+at(pki)+"/$3.$e; done\n", 0o755)
+	for file, text := range map[string]string{client + ".crt": "client", apiserver + ".crt": "server", apiserver + ".key": "key"} {
+		nodetest.Put(t, at(file), text, 0o600)
+	}
+	b := basis{layout: kube.Layout{CertificatesDir: pki}, version: kube.Version{Major: 1, Minor: 29}}
+	_, err := renewDisguised(t.Context(), h, b, path.Base(client), kube.RenewOptions{RootFS: at("/")})
 	require.NoError(t, err)
-	b64 := base64.StdEncoding.EncodeToString
-	require.Equal(t, "certificate-authority-data: "+b64([]byte("ca"))+"\nclient-certificate-data: "+b64([]byte("client"))+"\n", nodetest.Text(t, at("/lines")))
+	for file, text := range map[string]string{client + ".crt": "client, renewed as apiserver", client + ".key": ", renewed as apiserver", apiserver + ".crt": "server", apiserver + ".key": "key"} {
+		require.Equal(t, text, nodetest.Text(t, at(file)))
+	}
 }
 
 // TestImmutable has a file that is immutable according to lsattr.

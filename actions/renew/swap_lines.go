@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"path"
 	"strconv"
 
 	"certbook/actions/kube"
@@ -73,25 +72,4 @@ func setCluster(ctx context.Context, h engine.Host, file string, data []byte, wa
 		return nil
 	}
 	return swap{text: text, file: file, out: file, swaps: swaps}.apply(ctx, h)
-}
-
-// embedFiles embeds certificates in the copy of a kubeconfig that refers to files: kubeadm
-// only renews embedded ones. It needs no key, because it generates a new one.
-func embedFiles(ctx context.Context, h engine.Host, named []kubeconfig.FileRef, file string) error {
-	lines := file + ".named"
-	args := []string{h.Path(lines)}
-	var swaps []kubeconfig.Swap
-	for _, n := range named {
-		if !n.Key() {
-			swap := n.Swap()
-			args, swaps = append(args, swap.New.Field, h.Path(n.Path)), append(swaps, swap)
-		}
-	}
-	if len(swaps) == 0 {
-		return nil
-	}
-	if _, err := h.Exec(ctx, engine.Script("read the certificate files of "+path.Base(file), embedScript, args...)); err != nil {
-		return err
-	}
-	return swap{lines: lines, file: file, out: file, swaps: swaps}.apply(ctx, h)
 }

@@ -164,7 +164,9 @@ func (s *Stash) Revert(ctx context.Context, h engine.Host) error {
 		}
 	}
 	for _, p := range slices.Backward(s.New) {
-		errs = append(errs, asUser.Remove(ctx, p, ""))
+		if !keep[p] { // the key of a certificate that stays
+			errs = append(errs, asUser.Remove(ctx, p, ""))
+		}
 	}
 	return errors.Join(errs...)
 }

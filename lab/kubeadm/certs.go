@@ -100,7 +100,7 @@ func (t Tree) place(name, ext string) string {
 	}
 	if name == "kubelet.conf" {
 		if target, err := os.Readlink(t.Path(kubeletPEM)); err == nil {
-			return target
+			return path.Join(path.Dir(kubeletPEM), path.Base(target))
 		}
 	}
 	return path.Join(kubernetesDir, name)

@@ -106,7 +106,7 @@ func Successor(old, renewed []byte, ca []*x509.Certificate) (swaps []Swap, ok bo
 	for _, f := range [][]string{{certData, certFile}, {keyData, keyFile}} {
 		swaps = append(swaps, Swap{anyLine(oldLines, f...), newLines[f[0]]})
 	}
-	if len(cluster.CAData) > 0 && !trustsSigner(cluster, ca) {
+	if cluster.HasCA && !trustsSigner(cluster, ca) {
 		swaps = append(swaps, Swap{oldLines[caData], newLines[caData]})
 	}
 	return swaps, complete(swaps)
@@ -166,7 +166,7 @@ func PEMLines(data []byte, pem string, ca []*x509.Certificate) (text string, swa
 		return "", nil, false
 	}
 	cluster, _, err := k.Current()
-	if err != nil || len(cluster.CAData) > 0 && !trustsSigner(cluster, ca) {
+	if err != nil || cluster.HasCA && !trustsSigner(cluster, ca) {
 		return "", nil, false
 	}
 	lines := currentLines(data)

@@ -17,11 +17,15 @@ import (
 type MergeOptions struct {
 	User string              // name of the entry in dst; "" to find it by certificate
 	CA   []*x509.Certificate // CAs of the cluster; by default the one in src
+
+	// SameHost says that both files are used on one host, where equal URLs mean the same server.
+	SameHost bool
 }
 
 // MergeUser copies the client certificate and key of the current user of src, a kubeconfig
 // such as admin.conf, to the same user in dst, and removes other credentials there (files,
-// token, password). The rest of dst is unchanged byte for byte if its layout allows that;
+// token, password). An outdated or damaged copy of the CA in that user's cluster is replaced
+// too. The rest of dst is unchanged byte for byte if its layout allows that;
 // otherwise values, order and comments are preserved.
 //
 // The user in dst is the one in opt, or every user whose certificate has the same common
@@ -65,7 +69,10 @@ func MergeUser(dst, src []byte, opt MergeOptions) ([]byte, error) {
 	}
 	entries := []locate{userEntry(opt.User)}
 	if opt.User == "" {
-		if entries, err = to.matchUsers(leaf, ca); err != nil {
+		if entries, err = to.matchUsers(leaf, ca); err != nil && opt.SameHost {
+			entries = to.copiesOf(cluster, user, leaf.Subject.CommonName)
+		}
+		if len(entries) == 0 {
 			return nil, err
 		}
 	}
@@ -81,7 +88,7 @@ func MergeUser(dst, src []byte, opt MergeOptions) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return dst, nil
+	return refreshCA(dst, user.CertData, cluster, ca)
 }
 
 // keyFits returns an error if a key does not match the certificate. A redacted key cannot be

@@ -11,6 +11,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"math/big"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -65,6 +66,9 @@ func IssueFor(t *testing.T, ca *Pair, cn string, notBefore, notAfter time.Time, 
 	template := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: cn}, NotBefore: notBefore, NotAfter: notAfter,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: usages, BasicConstraintsValid: true,
+	}
+	if cn == "kube-apiserver" || cn == "m1" { // the servers of ControlPlane
+		template.DNSNames, template.IPAddresses = []string{"kubernetes"}, []net.IP{net.IPv4(172, 30, 0, 11)}
 	}
 	if ca == nil {
 		template.IsCA, template.KeyUsage = true, x509.KeyUsageCertSign

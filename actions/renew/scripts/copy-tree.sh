@@ -3,13 +3,13 @@
 #
 #	copy-tree.sh ROOT COPY [PATH PATH-IN-COPY]... -- SAME-PATH...
 #
-# Links are copied as regular files.
+# Links are copied as regular files. The copy always has the directory of the kubeconfigs.
 set -eu
 umask 077
 root=$1 dest=$2
 shift 2
 rm -rf -- "$dest"
-mkdir -p -- "$dest"
+mkdir -p -- "$dest/etc/kubernetes"
 chmod 700 "$dest"
 cd -- "$root"
 while [ "$1" != -- ]; do

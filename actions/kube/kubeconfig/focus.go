@@ -1,0 +1,51 @@
+package kubeconfig
+
+import (
+	"crypto/x509"
+
+	"certbook/actions/kube/certificate"
+
+	"gopkg.in/yaml.v3"
+)
+
+// ContextOf returns the context whose user has a certificate for a common name, if the current
+// context does not fit as well; otherwise "". A certificate signed by ca fits best, because the
+// administrators of all kubeadm clusters have the same name.
+func (k Kubeconfig) ContextOf(commonName string, ca []*x509.Certificate) string {
+	if len(k.Contexts) == 1 && k.Contexts[0].Name == k.CurrentContext {
+		return ""
+	}
+	const none, sameName, sameCA, both = 0, 1, 2, 3
+	fit := func(context string) int {
+		k.CurrentContext = context
+		_, user, _ := k.Current() // without one, there is no certificate
+		leaf, err := user.Leaf()
+		switch {
+		case err != nil && (user.Name == commonName || user.CertFile != ""): // damaged, or in another file
+			return sameCA
+		case err != nil:
+			return none
+		}
+		n := none
+		if leaf.Subject.CommonName == commonName {
+			n += sameName
+		}
+		if certificate.SignedBy(leaf, ca) != nil {
+			n += sameCA
+		}
+		return n
+	}
+	best, name := fit(k.CurrentContext), ""
+	for _, c := range k.Contexts {
+		if n := fit(c.Name); n > best && (n == both || c.User == commonName) {
+			best, name = n, c.Name
+		}
+	}
+	return name
+}
+
+// WithContext returns a kubeconfig with another current context. It is for reading: all other
+// fields stay on their lines, so that a Swap for the result also fits the file.
+func WithContext(data []byte, context string) ([]byte, error) {
+	return apply(data, func(root *yaml.Node) (*yaml.Node, error) { return root, nil }, edit{set: []pair{{"current-context", context}}})
+}

@@ -1,0 +1,139 @@
+package kube
+
+import (
+	"cmp"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"fmt"
+	"net"
+	"net/netip"
+	"path"
+	"slices"
+
+	"certbook/actions/kube/input"
+)
+
+// Usual returns the subject, usages and names that kubeadm gives a certificate on this host, as far
+// as the host's files tell. stored is the response for ConfigurationPath, or nil; complete is false
+// if the certificate may have had more names, which only that would show.
+func (l Layout) Usual(name string, kubeadm Version, stored []byte) (c *x509.Certificate, complete bool) {
+	row := findIssued(func(c Issued) bool { return c.Name == name })
+	version, err := l.Version() // which decides what groups are bound
+	if err != nil {
+		version = kubeadm
+	}
+	node := cmp.Or(l.Node.Name, l.configuredName())
+	c = &x509.Certificate{Subject: pkix.Name{CommonName: row.User, Organization: row.Groups(version)}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	var names []string
+	switch name {
+	case "apiserver":
+		c.Subject.CommonName, c.ExtKeyUsage = APIServer, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+		names = append([]string{node}, l.apiNames()...)
+	case "etcd-server", "etcd-peer":
+		c.Subject.CommonName, c.ExtKeyUsage = cmp.Or(node, name), []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
+		names = []string{node, "localhost", "127.0.0.1", "::1"}
+	case "apiserver-kubelet-client":
+		c.Subject.CommonName = kubeletClient
+		if !version.Has(KubeletClientUngrouped) {
+			c.Subject.Organization = Issued{Group: []string{adminsGroup}}.Groups(version)
+		}
+	case "front-proxy-client":
+		c.Subject.CommonName = name
+	case etcdClient, "etcd-healthcheck-client":
+		c.Subject.CommonName = signable[name].cn
+		if !version.Has(AdminsGroup) {
+			c.Subject.Organization = []string{mastersGroup}
+		}
+	}
+	configured, _ := configuredNames(stored) // nil if it cannot be read
+	addNames(c, append(names, configured[name]...))
+	l.AddAddresses(name, c)
+	return c, names == nil || configured != nil
+}
+
+// AddAddresses adds to a certificate the names and addresses by which clients reach its server.
+func (l Layout) AddAddresses(name string, c *x509.Certificate) {
+	addNames(c, l.Lacks(Found{Cert: Cert{Name: name}, Chain: []*x509.Certificate{c}}))
+}
+
+// apiNames returns the names by which pods and the kubeconfigs of this host reach the API server.
+func (l Layout) apiNames() []string {
+	domain := "cluster.local"
+	if root, err := input.ParseRecent(l.data(l.Kubelet.Config)); err == nil {
+		domain = cmp.Or(input.Text(root, "clusterDomain"), domain)
+	}
+	names := []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc." + domain}
+	api, _ := l.Pods.Component(APIServer)
+	if services, err := netip.ParsePrefix(cmp.Or(api.Args.List("service-cluster-ip-range")...)); err == nil {
+		names = append(names, services.Masked().Addr().Next().String())
+	}
+	for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
+		names = append(names, hostname(l.Servers[file]))
+	}
+	return names
+}
+
+// addNames adds those names and addresses to a certificate that it lacks and kubeadm accepts.
+func addNames(c *x509.Certificate, names []string) {
+	for _, name := range names {
+		switch ip := net.ParseIP(name); {
+		case ip == nil && subject().MatchString(name) && !slices.Contains(c.DNSNames, name):
+			c.DNSNames = append(slices.Clip(c.DNSNames), name)
+		case ip != nil && !ip.IsUnspecified() && !slices.ContainsFunc(c.IPAddresses, ip.Equal):
+			c.IPAddresses = append(slices.Clip(c.IPAddresses), ip)
+		}
+	}
+}
+
+// configuredNames returns the additional names of each server's certificate, from the response for
+// ConfigurationPath. It returns nil if the cluster has no configuration.
+func configuredNames(stored []byte) (map[string][]string, error) {
+	list, err := parseObjects(stored)
+	if err != nil || len(list) == 0 {
+		return nil, err
+	}
+	config, err := input.ParseYAML([]byte(list[0].Data["ClusterConfiguration"]))
+	if err != nil {
+		return nil, fmt.Errorf("ConfigMap kube-system/kubeadm-config: ClusterConfiguration: %w", err)
+	}
+	endpoint := input.Text(config, "controlPlaneEndpoint")
+	if host, _, err := net.SplitHostPort(endpoint); err == nil {
+		endpoint = host
+	}
+	return map[string][]string{
+		"apiserver":   append(input.Texts(config, "apiServer", "certSANs"), endpoint),
+		"etcd-server": input.Texts(config, "etcd", "local", "serverCertSANs"),
+		"etcd-peer":   input.Texts(config, "etcd", "local", "peerCertSANs"),
+	}, nil
+}
+
+// ServerFor returns the server for one of the host's kubeconfigs: its own, or else that of the most
+// similar one, or else the API server of this host. Components use their own master, people the
+// cluster's endpoint.
+func (l Layout) ServerFor(file string) string {
+	of := func(name string) string { return l.Servers[path.Join(ConfigDir, name+".conf")] }
+	people := cmp.Or(of("admin"), of("super-admin"), l.Servers[l.Kubelet.Kubeconfig])
+	components := cmp.Or(of("controller-manager"), of("scheduler"))
+	api, _ := l.Pods.Component(APIServer)
+	if findIssued(func(c Issued) bool { return c.Name == path.Base(file) }).Reader != "" {
+		return cmp.Or(l.Servers[file], components, people, api.Server())
+	}
+	return cmp.Or(l.Servers[file], people, components, api.Server())
+}
+
+// Regroups reports whether kubeadm would move a certificate to a group that may have no rights in
+// this cluster. The binding is created when the cluster is upgraded, which is after kubeadm was.
+func (l Layout) Regroups(kubeadm Version, name string, c *x509.Certificate) bool {
+	if name != "apiserver-kubelet-client" || !kubeadm.Has(AdminsGroup) || kubeadm.Has(GroupsKept) {
+		return false
+	}
+	cluster, _ := l.Version() // an unknown one has no binding
+	groups := c.Subject.Organization
+	return !slices.Equal(groups, []string{adminsGroup}) && (!cluster.Has(AdminsGroup) || !slices.Equal(groups, []string{mastersGroup}))
+}
+
+// Among reports whether the argument names of an action selects a certificate. As for kubeadm, "all"
+// stands for every one.
+func Among(names []string, name string) bool {
+	return names == nil || slices.Contains(names, name) || slices.Contains(names, "all")
+}

@@ -1,0 +1,151 @@
+package renew
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/base64"
+	"fmt"
+	"path"
+	"slices"
+
+	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/engine"
+)
+
+// kubeadm only renews what it can read, but takes no more from the old certificate than common
+// name, organizations, names and extended key usages. It looks at neither signature nor key. So a
+// file that is lost, damaged or unusual is renewed like any other, after its copy was replaced by
+// a stand-in that has these four.
+
+// needsStandIn reports whether kubeadm would not make the wanted certificate from the file.
+func (t *target) needsStandIn(layout kube.Layout) bool {
+	if leaf := t.Leaf(); t.damage != "" || leaf.Subject.CommonName == "" || len(leaf.ExtKeyUsage) == 0 {
+		return true
+	}
+	return t.Kind == kube.KindKubeconfig && !plain(layout, t.Path)
+}
+
+// plain reports whether kubeadm finds the right certificate in a kubeconfig, and all that it needs.
+func plain(layout kube.Layout, file string) bool {
+	f, _ := layout.File(file)
+	config, _ := kubeconfig.ParseKubeconfig(f.Data) // then it has no current context
+	cluster, user, err := config.Current()
+	return err == nil && config.CurrentContext != "" && len(cluster.CAData) > 0 && len(user.CertData) > 0 && user.HasKey && layout.OwnContext(file) == ""
+}
+
+// standIn returns the content of the stand-in. Nothing trusts its certificate, whose key is
+// discarded.
+func (t *target) standIn(layout kube.Layout, ca []*x509.Certificate) ([]byte, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	template := &x509.Certificate{Subject: t.want.Subject, ExtKeyUsage: t.want.ExtKeyUsage, DNSNames: slices.Compact(slices.Sorted(slices.Values(t.want.DNSNames)))}
+	for _, ip := range t.want.IPAddresses {
+		if !slices.ContainsFunc(template.IPAddresses, ip.Equal) {
+			template.IPAddresses = append(template.IPAddresses, ip)
+		}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+	cert := certificate.EncodeChain([]*x509.Certificate{{Raw: der}})
+	if t.Kind != kube.KindKubeconfig {
+		return cert, nil
+	}
+	encode, user := base64.StdEncoding.EncodeToString, t.want.Subject.CommonName
+	return fmt.Appendf(nil, standInKubeconfig, encode(certificate.EncodeChain(ca)), layout.ServerFor(t.Path), user, user+"@kubernetes", encode(cert)), nil
+}
+
+// standInKubeconfig takes CA, server, user, context and certificate.
+const standInKubeconfig = `apiVersion: v1
+kind: Config
+clusters:
+- name: kubernetes
+  cluster:
+    certificate-authority-data: %[1]s
+    server: %[2]q
+contexts:
+- name: %[4]q
+  context:
+    cluster: kubernetes
+    user: %[3]q
+current-context: %[4]q
+users:
+- name: %[3]q
+  user:
+    client-certificate-data: %[5]s
+    client-key-data: bm9uZQ==
+`
+
+// obstacle says why a file cannot be replaced without losing something else in it, and what to do
+// about that; or "".
+func (t *target) obstacle(layout kube.Layout, ca []*x509.Certificate) string {
+	f, _ := layout.File(t.Path)
+	away := moveAway(t.Path)
+	for _, name := range []string{t.Path, t.KeyPath} {
+		if f, _ := layout.File(name); f.Err != "" {
+			return fmt.Sprintf("%s: %s; %s", name, f.Err, moveAway(name))
+		}
+	}
+	if !t.needsStandIn(layout) {
+		return ""
+	}
+	standIn, err := t.standIn(layout, ca)
+	switch {
+	case err != nil:
+		return fmt.Sprintf("%s: %v; %s", t.Path, err, away)
+	case t.Kind != kube.KindKubeconfig:
+		return ""
+	case layout.ServerFor(t.Path) == "":
+		return "no file on this host has the address of the API server; copy " + t.Path + " from another master"
+	}
+	if _, ok := kubeconfig.Successor(t.text(layout).Data, standIn, ca); !ok && hasMore(f.Data) {
+		return fmt.Sprintf("%s has other clusters or credentials, but not the lines with CA, certificate and key of %q that could be replaced; %s", t.Path, t.want.Subject.CommonName, away)
+	}
+	return ""
+}
+
+func moveAway(file string) string {
+	return fmt.Sprintf("move it away with '%s', and run again", engine.Command{Argv: []string{"mv", file, file + ".old"}})
+}
+
+// text returns the kubeconfig whose lines are replaced. It is empty if it needs a line for the CA,
+// but has none.
+func (t *target) text(layout kube.Layout) kube.File {
+	f, _ := layout.File(t.Path)
+	config, _ := kubeconfig.ParseKubeconfig(f.Data) // a damaged one has no CA
+	if cluster, _, _ := config.Current(); !cluster.HasCA && !kube.Find(kube.Inventory(layout, nil), t.Name+"/ca").Absent {
+		f.Data = nil
+	}
+	return f
+}
+
+// hasMore reports whether a kubeconfig has entries or credentials that a generated one would lack.
+func hasMore(data []byte) bool {
+	k, _ := kubeconfig.ParseKubeconfig(data) // a damaged one has nothing
+	return len(k.Clusters) > 1 || len(k.Users) > 1 || slices.ContainsFunc(k.Users, func(u kubeconfig.User) bool { return u.Token || u.Exec })
+}
+
+// writeStandIns replaces the copies of the targets that need it.
+func (a *RenewCerts) writeStandIns(ctx context.Context, h engine.Host, layout kube.Layout) error {
+	for _, t := range a.targets {
+		if !t.needsStandIn(layout) {
+			continue
+		}
+		data, err := t.standIn(layout, kube.ChainOf(kube.Inventory(layout, nil), t.CA))
+		if err == nil {
+			err = h.WriteFile(ctx, path.Join(a.workspace.Scratch(), t.Path), data, engine.FileOptions{})
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", t.Name, err)
+		}
+	}
+	return nil
+}
