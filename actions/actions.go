@@ -45,14 +45,16 @@ type Context struct {
 func Registry(c Context) engine.Registry {
 	return engine.Registry{
 		// Checks before a renewal.
-		"check-expiry":  certs.CheckExpirySpec(c.Now), // decides which certificates are due
-		"preflight":     gate.PreflightSpec(c.Now),    // finds what would make a renewal fail halfway
-		"health-gate":   gate.HealthGateSpec(),        // the cluster must be able to run without this master
-		"check-cluster": gate.CheckClusterSpec(),      // nodes and requests that renewing the masters does not fix
-		"lock-cluster":  gate.LockClusterSpec(c.Lock), // prevents two controllers from changing one cluster
-		"confirm":       basic.ConfirmSpec(c.Ask),     // lets a person decide
-		"assert":        basic.AssertSpec(),           // conditions of a site
-		"postpone":      basic.PostponeSpec(),         // maintenance windows
+		"check-expiry":    certs.CheckExpirySpec(c.Now), // decides which certificates are due
+		"preflight":       gate.PreflightSpec(c.Now),    // finds what would make a renewal fail halfway
+		"find-work":       renew.FindWorkSpec(),         // whether a master will be changed
+		"compare-masters": gate.CompareMastersSpec(),    // whether they can be changed one at a time
+		"health-gate":     gate.HealthGateSpec(),        // the cluster must be able to run without this master
+		"check-cluster":   gate.CheckClusterSpec(),      // nodes and requests that renewing the masters does not fix
+		"lock-cluster":    gate.LockClusterSpec(c.Lock), // prevents two controllers from changing one cluster
+		"confirm":         basic.ConfirmSpec(c.Ask),     // lets a person decide
+		"assert":          basic.AssertSpec(),           // conditions of a site
+		"postpone":        basic.PostponeSpec(),         // maintenance windows
 
 		// Backups.
 		"backup-dir":  files.BackupDirSpec(),    // a verified copy of a directory

@@ -27,17 +27,12 @@ vars:
   restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed; see renew.}
 
 plays:
-  # Prevents two runs from changing the same cluster at once, wherever they were
-  # started. The first master whose API answers takes the lock. If none answers, a
-  # warning says so, and only the locks on the hosts protect them.
   - name: lock
     hosts: masters
     serial: 1
     on_failure: stop
     steps:
-      - id: cluster_lock
-        action: lock-cluster
-        when: not any(values(hosts), .steps?.cluster_lock?.held ?? false)
+      - include: steps/lock-cluster.yaml
 
   # Check everything before changing anything.
   - name: survey
@@ -53,6 +48,15 @@ plays:
       # clocks and matching keys. Warns of anything else that renews certificates.
       - id: preflight
         action: preflight
+
+      - id: this_master
+        action: find-work
+        with:
+          before: ${steps.expiry.due_within}
+          names: "${'etcd' in host.groups ? ['all'] : ['apiserver-etcd-client']}"
+          kubelet_server: false
+          restart: ${vars.restart}
+          restart_all: ${vars.restart_all}
 
       # A key that does not match its certificate prevents the component from
       # starting again. On the etcd hosts, the pair is renewed below.
@@ -85,12 +89,12 @@ plays:
 
       - id: etcd_healthy
         action: wait-ready
-        when: steps.expiry.control_plane_expired == 0
+        when: steps.expiry.control_plane_expired == 0 && not steps.this_master.damaged
         with: {components: [etcd], within: 2m}
 
       - id: backup_etcd
         action: backup-dir
-        when: steps.expiry.due > 0 || len(steps?.preflight?.half_renewed ?? []) > 0
+        when: steps.this_master.needs_renewal
         with:
           src: /etc/kubernetes
           # kubeadm's own backups of etcd (one per upgrade), and keys that are
@@ -101,8 +105,8 @@ plays:
 
       - id: renew_etcd
         action: renew-certs
-        when: steps.expiry.due > 0 || len(steps?.preflight?.half_renewed ?? []) > 0
-        with: {before: "${vars.renew_before}"}
+        when: steps.this_master.needs_renewal
+        with: {before: "${vars.renew_before}", missing: generate}
         timeout: 10m
 
       - id: restart_etcd
@@ -153,11 +157,7 @@ plays:
     serial: 1
     on_failure: rollback
     steps:
-      # The cluster must be able to run without this master; see renew.
-      - id: gate
-        action: health-gate
-        when: steps.expiry.api_expired == 0 && vars.restart != "none"
-        retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
+      - include: steps/gate.yaml
 
       - id: healthy_before
         action: wait-ready
@@ -201,3 +201,10 @@ plays:
         action: wait-ready
         when: steps.left.control_plane_expired == 0 && vars.restart != "none"
         with: {within: 3m}
+
+      - id: client_verified
+        name: use of the new certificate
+        action: verify-certs
+        when: len(steps?.install?.installed ?? []) > 0 && steps.left.control_plane_expired == 0 && vars.restart != "none"
+        with: {components: [kube-apiserver]}
+        retry: {attempts: 15, delay: 2s}

@@ -25,17 +25,12 @@ vars:
   exchange: {default: certbook-requests, about: Directory on the controller for certificate requests. It holds no secrets.}
 
 plays:
-  # Prevents two runs from changing the same cluster at once, wherever they were
-  # started. The first master whose API answers takes the lock. If none answers, a
-  # warning says so, and only the locks on the hosts protect them.
   - name: lock
     hosts: masters
     serial: 1
     on_failure: stop
     steps:
-      - id: cluster_lock
-        action: lock-cluster
-        when: not any(values(hosts), .steps?.cluster_lock?.held ?? false)
+      - include: steps/lock-cluster.yaml
 
   # A worker that cannot be reached does not prevent the others from recovering.
   - name: survey

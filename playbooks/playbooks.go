@@ -14,7 +14,7 @@ import (
 	"certbook/schema"
 )
 
-//go:embed *.yaml examples
+//go:embed *.yaml steps examples
 var files embed.FS
 
 // Names returns the names of the shipped playbooks, sorted.
@@ -30,13 +30,40 @@ func Names() []string {
 	return entries
 }
 
-// Source returns the shipped playbook called name.
+// Source returns the shipped playbook called name. The steps that it includes are written in
+// their place, so that the text is complete wherever it is printed, hashed or kept.
 func Source(name string) (*schema.Source, error) {
 	data, err := files.ReadFile(name + ".yaml")
 	if err != nil {
 		return nil, fmt.Errorf("no shipped playbook %q%s", name, schema.Suggest(name, Names()))
 	}
+	if data, err = expand(data); err != nil {
+		return nil, fmt.Errorf("shipped playbook %q: %w", name, err)
+	}
 	return &schema.Source{Name: "<" + name + ".yaml>", Data: data}, nil
+}
+
+// expand replaces each line "- include: FILE" with the steps of that file and their comments.
+func expand(playbook []byte) (out []byte, err error) {
+	for line := range strings.Lines(string(playbook)) {
+		indent, file, ok := strings.Cut(line, "  - include: ")
+		if !ok || strings.TrimSpace(indent) != "" {
+			out = append(out, line...)
+			continue
+		}
+		included, err := files.ReadFile(strings.TrimSpace(file))
+		if err != nil {
+			return nil, err
+		}
+		_, steps, _ := strings.Cut(string(included), "\nsteps:\n")
+		for step := range strings.Lines(steps) {
+			if step != "\n" {
+				step = indent + step
+			}
+			out = append(out, step...)
+		}
+	}
+	return out, nil
 }
 
 // Declares reports whether a shipped playbook declares a variable.

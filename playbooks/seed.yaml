@@ -25,15 +25,12 @@ vars:
   kubeconfig_users: {default: [root], about: Users of each master whose ~/.kube/config gets the renewed admin certificate.}
 
 plays:
-  # Prevents two runs from changing the same cluster at once; see renew.
   - name: lock
     hosts: masters
     serial: 1
     on_failure: stop
     steps:
-      - id: cluster_lock
-        action: lock-cluster
-        when: not any(values(hosts), .steps?.cluster_lock?.held ?? false)
+      - include: steps/lock-cluster.yaml
 
   - name: survey
     hosts: masters
@@ -50,34 +47,26 @@ plays:
           cluster: false
           running: ${vars.restart != "none"}
 
-      # If etcd's certificates have expired on most masters, a single renewed
-      # master finds no quorum to join.
-      - id: quorum
-        action: assert
+      - id: this_master
+        action: find-work
         with:
-          that: >-
-            ${count(values(hosts), (.steps?.expiry?.etcd_expired ?? 0) > 0) < 2
-            || 2 * count(values(hosts), (.steps?.expiry?.etcd_expired ?? 1) == 0) > count(values(hosts), "masters" in .groups)}
-          message: etcd has no quorum, because its certificates have expired on too many masters; renewing one master at a time cannot work; run 'certbook run recover', which renews all of them at once
+          before: ${vars.renew_before}
+          kubelet_before: ${vars.renew_before}
+          restart: ${vars.restart}
+          restart_all: true
 
-      # A master with a different CA would sign certificates that the others do not
-      # trust.
-      - id: same_cas
-        action: assert
-        with:
-          that: ${len(uniq(map(filter(values(hosts), (.steps?.expiry?.cas ?? "") != ""), .steps?.expiry?.cas))) < 2}
-          message: the masters do not all have the same CAs; 'certbook check -o json' shows the fingerprint (sha256) of each
+      - include: steps/compare-masters.yaml
+
+      - include: steps/require-quorum.yaml
+
+      - include: steps/require-same-cas.yaml
 
   - name: seed
     hosts: masters
     serial: 1
     on_failure: rollback
     steps:
-      # The cluster must be able to run without this master; see renew.
-      - id: gate
-        action: health-gate
-        when: steps.expiry.api_expired == 0 && vars.restart != "none"
-        retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
+      - include: steps/gate.yaml
 
       # One copy of everything before the first change, instead of two partial
       # ones.
@@ -92,7 +81,7 @@ plays:
 
       - id: renew
         action: renew-certs
-        with: {before: "${vars.renew_before}"}
+        with: {before: "${vars.renew_before}", missing: generate}
 
       - id: expiry_after
         action: check-expiry

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
+	"certbook/actions/controller"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
@@ -14,18 +16,21 @@ import (
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // InstallCerts installs certificates that were signed elsewhere.
 type InstallCerts struct {
 	From   string          `yaml:"from" required:"true" examples:"[\"requests/${host.name}\"]" doc:"the directory on the controller with NAME.crt; the same as for request-certs"`
 	Before schema.Duration `yaml:"before" default:"30d" doc:"replace certificates that expire within this time"`
-	Names  []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates; all if not set"`
+	Names  []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates; all if not set, or [all]"`
 	Force  bool            `yaml:"force" doc:"also replace certificates that are not due"`
 	Dir    string          `yaml:"dir" default:"/var/lib/certbook/requests" doc:"the directory on the host with the keys; the same as for request-certs"`
+	Partly bool            `yaml:"partly" doc:"install those that are signed, and report the others instead of failing"`
 
 	targets   []kube.Found      // the certificates to replace, as Check found them
 	signed    map[string]answer // the new certificate of each, as judge accepted it
+	waiting   []engine.Finding  // for those that are not signed yet
 	replaced  replaced.Stash
 	applied   bool
 	workspace engine.Workspace
@@ -74,6 +79,11 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	if err != nil {
 		return engine.Result{}, err
 	}
+	if a.Partly {
+		if targets, err = a.onlySigned(ctx, p, targets); err != nil {
+			return engine.Result{}, err
+		}
+	}
 	a.targets = targets
 	if err := a.judge(ctx, p); err != nil {
 		return engine.Result{}, err
@@ -82,14 +92,36 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	if err != nil {
 		return engine.Result{}, err
 	}
-	res := engine.Result{Outputs: Installation{}}
+	res := engine.Result{Outputs: Installation{}, Findings: a.waiting}
 	for _, t := range targets {
 		_, notAfter := t.Validity()
 		state := t.State(now, a.Before.Std())
-		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), Why: state.Why(a.Before.Std()), Cost: node.KeepsAPI(100 * time.Millisecond),
+		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), Why: state.Why(a.Before.Std()), Cost: node.ReplacementCost(t, now, 100*time.Millisecond),
 			From: fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), To: "as in " + a.signed[t.Name].path})
 	}
 	return res, nil
+}
+
+// onlySigned returns the certificates whose request has been signed, and notes the others.
+func (a *InstallCerts) onlySigned(ctx context.Context, p engine.Probe, targets []kube.Found) (ready []kube.Found, err error) {
+	res, err := (&RequestCerts{To: a.From, Before: a.Before, Names: a.Names, Force: a.Force, Dir: a.Dir}).Check(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	requests, _ := res.Outputs.(Requests)
+	exchange := controller.Exchange(a.From)
+	a.waiting = nil
+	for _, t := range targets {
+		if slices.Contains(requests.Requested, t.Name) && !slices.Contains(requests.Unsigned, t.Name) {
+			ready = append(ready, t)
+			continue
+		}
+		a.waiting = append(a.waiting, engine.Finding{
+			What: display.Message("%s %s, and must be signed elsewhere", t.Name, t.Expiry()),
+			Cure: display.Message("sign %s, save the certificate as %s, and run again", exchange.File(t.Name, ".csr"), exchange.File(t.Name, ".crt")),
+		})
+	}
+	return ready, nil
 }
 
 // judge checks that every certificate was signed, and as requested.
@@ -175,7 +207,7 @@ func (a *InstallCerts) Apply(ctx context.Context, h engine.Host) error {
 // prove checks the certificates on disk against the previous ones.
 func (a *InstallCerts) prove(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	out := Installation{}
-	res := engine.Result{}
+	res := engine.Result{Findings: a.waiting}
 	list, err := renew.JudgeAll(ctx, p, a.targets, "a proven certificate")
 	if err != nil {
 		return res, err

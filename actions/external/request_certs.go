@@ -23,7 +23,7 @@ import (
 type RequestCerts struct {
 	To       string          `yaml:"to" required:"true" examples:"[\"requests/${host.name}\"]" doc:"a directory on the controller for NAME.csr; save the signed certificate next to it as NAME.crt"`
 	Before   schema.Duration `yaml:"before" default:"30d" doc:"request certificates that expire within this time"`
-	Names    []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates; all if not set"`
+	Names    []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates; all if not set, or [all]"`
 	Force    bool            `yaml:"force" doc:"also request certificates that are not due"`
 	Identify bool            `yaml:"identify" doc:"also sign the request with the key of the old certificate; required for a kubelet's certificate that a master signs"`
 	Dir      string          `yaml:"dir" default:"/var/lib/certbook/requests" doc:"a directory on the host (0700) for the new private keys"`
@@ -211,7 +211,7 @@ func elsewhere(ctx context.Context, p engine.Probe, before time.Duration, names 
 			continue
 		}
 		known = append(known, f.Name)
-		if names != nil && !slices.Contains(names, f.Name) {
+		if !kube.Among(names, f.Name) {
 			continue
 		}
 		switch s := f.State(now, before); {
@@ -223,7 +223,7 @@ func elsewhere(ctx context.Context, p engine.Probe, before time.Duration, names 
 		}
 	}
 	for _, n := range names {
-		if !slices.Contains(known, n) {
+		if n != "all" && !slices.Contains(known, n) {
 			problems = append(problems, fmt.Sprintf("names: this host has no certificate %q that must be signed elsewhere%s", n, schema.Suggest(n, known)))
 		}
 	}

@@ -454,4 +454,9 @@ containers: [{name: kube-vip, command: [kube-vip, --secure-port=0]}], volumes: [
 	require.Zero(t, code)
 	require.Equal(t, []string{""}, calls)
 	require.Equal(t, strings.ReplaceAll(nodetest.Text(t, m1+admin), "kubernetes-admin", "somebody"), nodetest.Text(t, bastion+home))
+
+	// A forced renewal is a change like any other.
+	code, _, calls = run("--set", "force=true", "--set", "change=CHG2")
+	require.Zero(t, code)
+	require.Equal(t, []string{approved, snapshot, drain, ready}, calls)
 }

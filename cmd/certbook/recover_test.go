@@ -74,11 +74,8 @@ func TestRecoverExplainsItsLimits(t *testing.T) {
 	ends("etcd/peer.crt", map[string]int{"m1": -1, "m2": -1, "m3": 300})
 	require.Contains(t, plan(), "certificates have expired on m1, m2: "+rule)
 
-	for _, file := range []string{"apiserver.crt", "etcd/peer.crt"} { // a second run
-		ends(file, map[string]int{"m1": 300, "m2": 300, "m3": 300})
-	}
-	out = plan()
-	require.NotContains(t, out, refused)
+	code, out, _ := local(t, good(t, "1.34.4")).run(t, "plan", "recover") // as in a second run
+	require.Zero(t, code)
 	require.NotContains(t, out, rule)
 }
 

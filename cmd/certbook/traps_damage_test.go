@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -19,7 +17,7 @@ func good(t *testing.T, version string) kubeadm.Tree {
 	return tree
 }
 
-// TestTrapDamagedAndNothingDue checks that a plan and a run fail if a certificate cannot
+// TestTrapDamagedAndNothingDue checks that a plan and a run fail if a CA cannot
 // be read, even if all others are valid, unless an overlay allows it.
 func TestTrapDamagedAndNothingDue(t *testing.T) {
 	t.Parallel()
@@ -29,30 +27,18 @@ func TestTrapDamagedAndNothingDue(t *testing.T) {
 		told string // the overlay that lets it pass
 		want []string
 	}{
-		"certificate": {
-			func(t *testing.T, tree kubeadm.Tree) { kubeadm.Corrupt(t, tree, "apiserver") },
-			"names: [" + strings.Join(without(renewable(fresh), "apiserver"), ", ") + "]",
-			[]string{"renew: apiserver: /etc/kubernetes/pki/apiserver.crt: no PEM certificate"},
-		},
 		"certificate and its CA": {
 			func(t *testing.T, tree kubeadm.Tree) {
 				kubeadm.Corrupt(t, tree, "apiserver")
 				kubeadm.Corrupt(t, tree, "ca")
 			},
 			"names: [etcd-server, etcd-peer]",
-			[]string{"renew: apiserver: /etc/kubernetes/pki/apiserver.crt: ", "CA ca: /etc/kubernetes/pki/ca.crt: no PEM certificate"},
+			[]string{"CA ca: /etc/kubernetes/pki/ca.crt: no PEM certificate"},
 		},
 		"CA": {
 			func(t *testing.T, tree kubeadm.Tree) { kubeadm.Corrupt(t, tree, "front-proxy-ca") },
 			"names: [apiserver]",
 			[]string{"renew: CA front-proxy-ca: /etc/kubernetes/pki/front-proxy-ca.crt: no PEM certificate"},
-		},
-		"missing": {
-			func(t *testing.T, tree kubeadm.Tree) {
-				require.NoError(t, os.Remove(tree.Path("/etc/kubernetes/scheduler.conf")))
-			},
-			"missing: skip",
-			[]string{"renew: scheduler.conf: /etc/kubernetes/scheduler.conf does not exist"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

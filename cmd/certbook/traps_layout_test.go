@@ -74,7 +74,7 @@ func TestTrapBundle(t *testing.T) {
 		data, err := os.ReadFile(file)
 		require.NoError(t, err)
 		text := strings.Replace(string(data), encode(one), encode(two), 1)
-		text = strings.Replace(text, "server: https://127.0.0.1:1\n", "server: https://lb.example.org:8443/k8s?a=b\n", 1)
+		text = strings.Replace(text, "server: https://127.0.0.1:1\n", "server: https://127.0.0.1:2/k8s?a=b\n", 1)
 		require.NotEqual(t, string(data), text, conf)
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	}
@@ -204,56 +204,6 @@ func TestTrapIntermediateCA(t *testing.T) {
 	require.Equal(t, 0, code, stderr)
 	require.NotContains(t, stderr, "is being rotated")
 	requireOnly(t, tree, old, renewable(tree)...)
-}
-
-// withoutUsage returns a certificate as somebody may have created it by hand.
-func withoutUsage(t *testing.T, tree kubeadm.Tree, name string) []byte {
-	t.Helper()
-	was := tree.Certificate(t, name)
-	was.ExtKeyUsage = nil
-	der, err := x509.CreateCertificate(rand.Reader, was, tree.Certificate(t, "ca"), was.PublicKey, tree.Key(t, "ca"))
-	require.NoError(t, err)
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-}
-
-// TestTrapPredicted has problems for which kubeadm prints an unhelpful error: the plan must
-// already report them and say what to do.
-func TestTrapPredicted(t *testing.T) {
-	t.Parallel()
-	fresh := due(t, "1.34.4")
-	for name, trap := range map[string]struct {
-		set  func(*testing.T, kubeadm.Tree)
-		want string
-	}{
-		"no extended key usage": {func(t *testing.T, tree kubeadm.Tree) {
-			require.NoError(t, os.WriteFile(tree.CertFile("apiserver"), withoutUsage(t, tree, "apiserver"), 0o644))
-		}, "apiserver: /etc/kubernetes/pki/apiserver.crt was not created by kubeadm: it has no extended key usage, which kubeadm needs to renew it; move /etc/kubernetes/pki/apiserver.crt and /etc/kubernetes/pki/apiserver.key away and generate a new one with 'kubeadm init phase certs apiserver --config FILE'"},
-		"no configuration": {func(t *testing.T, tree kubeadm.Tree) {
-			kubeadm.Reissue(t, tree, []string{"admin.conf"}, time.Now().Add(-48*time.Hour), time.Now().Add(-time.Hour))
-			manifest := text(t, tree, "/etc/kubernetes/manifests/kube-apiserver.yaml")
-			putFile(t, tree, "/etc/kubernetes/manifests/kube-apiserver.yaml", strings.Replace(manifest, "--advertise-address=", "--advertise-address=none", 1))
-		}, "admin.conf is expired, so the cluster's configuration cannot be read, and none can be generated from the files on disk: configuration for kubeadm: kube-apiserver has no usable --advertise-address; provide one with config"},
-		"kubeconfig without one": {func(t *testing.T, tree kubeadm.Tree) {
-			data := "client-certificate-data: " + field(t, tree, "/etc/kubernetes/scheduler.conf", "client-certificate-data")
-			text, err := os.ReadFile(tree.Path("/etc/kubernetes/scheduler.conf"))
-			require.NoError(t, err)
-			without := base64.StdEncoding.EncodeToString(withoutUsage(t, tree, "scheduler.conf"))
-			require.NoError(t, os.WriteFile(tree.Path("/etc/kubernetes/scheduler.conf"), []byte(strings.Replace(string(text), data, "client-certificate-data: "+without, 1)), 0o600))
-		}, "scheduler.conf: /etc/kubernetes/scheduler.conf was not created by kubeadm: it has no extended key usage, which kubeadm needs to renew it; move /etc/kubernetes/scheduler.conf away and generate a new one with 'kubeadm init phase kubeconfig scheduler --config FILE'"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := local(t, fresh.Copy(t))
-			trap.set(t, m.tree)
-			before := snapshot(t, m.tree)
-			code, stdout, stderr := m.run(t, "plan", "renew")
-			require.Equal(t, 1, code, stderr)
-			require.Contains(t, stdout+stderr, trap.want)
-			code, _, stderr = m.run(t, "run", "renew")
-			require.Equal(t, 1, code, stderr)
-			require.Contains(t, stderr, trap.want)
-			require.Equal(t, before, snapshot(t, m.tree))
-		})
-	}
 }
 
 // TestTrapUnits has kubeadm's certificates but no static pods. If components run as

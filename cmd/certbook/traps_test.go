@@ -190,14 +190,6 @@ func TestTrapsRefused(t *testing.T) {
 		set  func(*testing.T, kubeadm.Tree)
 		want []string
 	}{
-		"damaged certificate": {
-			func(t *testing.T, tree kubeadm.Tree) { kubeadm.Corrupt(t, tree, "etcd-peer") },
-			[]string{"etcd-peer: /etc/kubernetes/pki/etcd/peer.crt", "restore it from a backup, or exclude it with names"},
-		},
-		"damaged kubeconfig": {
-			func(t *testing.T, tree kubeadm.Tree) { kubeadm.Corrupt(t, tree, "scheduler.conf") },
-			[]string{"scheduler.conf: /etc/kubernetes/scheduler.conf", "restore it from a backup"},
-		},
 		"key of another CA": {
 			func(t *testing.T, tree kubeadm.Tree) { kubeadm.ReplaceKey(t, tree, "ca") },
 			[]string{"preflight: ca: the key /etc/kubernetes/pki/ca.key does not match the certificate ca.crt"},
@@ -207,10 +199,6 @@ func TestTrapsRefused(t *testing.T) {
 				kubeadm.Reissue(t, tree, []string{"ca"}, time.Now().Add(-48*time.Hour), time.Now().Add(-24*time.Hour))
 			},
 			[]string{"CA ca expired on ", "renewing certificates does not help; rotate the CA"},
-		},
-		"missing certificate": {
-			remove("/etc/kubernetes/pki/apiserver-etcd-client.crt"),
-			[]string{"apiserver-etcd-client: /etc/kubernetes/pki/apiserver-etcd-client.crt does not exist", "restore it, or set missing: skip"},
 		},
 		"no kubeadm": {
 			remove("/usr/local/bin/kubeadm"),

@@ -20,7 +20,7 @@ insert:
         steps:
           - id: change
             action: http-request
-            when: steps.expiry.due > 0
+            when: steps.this_master.will_change
             once: true
             with:
               method: GET

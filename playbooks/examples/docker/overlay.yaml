@@ -18,6 +18,6 @@ insert:
     steps:
       - id: ask
         action: confirm
-        when: steps.renew.changed
+        when: steps.this_master.will_change
         with: {message: "the certificates on ${host.name} are renewed; restart its control plane now?"}
         timeout: 1h

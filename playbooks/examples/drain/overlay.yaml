@@ -10,7 +10,7 @@ insert:
     steps:
       - id: drain
         action: run-command
-        when: steps.expiry.due > 0 && steps.expiry.control_plane_expired == 0    # else nothing answers
+        when: steps.this_master.will_change && steps.expiry.control_plane_expired == 0    # else nothing answers
         with:
           argv: [kubectl, --kubeconfig=/etc/kubernetes/admin.conf, drain, "${steps.preflight.node}", --ignore-daemonsets, --delete-emptydir-data, --timeout=5m]
           harmless: true      # because finally uncordons the node

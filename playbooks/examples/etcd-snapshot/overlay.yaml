@@ -13,7 +13,7 @@ insert:
     steps:
       - id: snapshot
         action: run-command
-        when: steps.expiry.due > 0 && steps.expiry.control_plane_expired == 0    # else nothing answers
+        when: steps.this_master.will_change && steps.expiry.control_plane_expired == 0    # else nothing answers
         once: true
         with:
           argv:

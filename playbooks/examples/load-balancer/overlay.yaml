@@ -19,7 +19,7 @@ insert:
     steps:
       - id: leave
         action: http-request
-        when: steps.expiry.due > 0
+        when: steps.this_master.will_change
         with:
           method: PUT
           url: ${vars.haproxy}/v3/services/haproxy/runtime/backends/${vars.backend}/servers/${host.name}

@@ -12,7 +12,7 @@ insert:
     steps:
       - id: silence
         action: http-request
-        when: steps.expiry.due > 0
+        when: steps.this_master.will_change
         with:
           url: ${vars.alertmanager}/api/v2/silences
           body:

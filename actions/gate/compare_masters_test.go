@@ -1,0 +1,40 @@
+package gate
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestCompareMasters(t *testing.T) {
+	kinds := map[rune]master{
+		'L': {Checked: true, CAs: "a", Held: true}, // has taken the lock
+		'.': {Checked: true, CAs: "a"},
+		'c': {Checked: true, CAs: "b"},
+		'a': {Checked: true, CAs: "a", APIExpired: 1},
+		'e': {Checked: true, CAs: "a", APIExpired: 2, EtcdExpired: 2},
+		'?': {},
+	}
+	for masters, want := range map[string][3]bool{ // quorum, the same CAs, down
+		"L..":   {true, true, false},
+		"...":   {true, true, false},
+		"L.?":   {true, true, false},
+		"L.c":   {true, false, false},
+		"L.e":   {true, true, false},
+		"Laa":   {true, true, false},
+		".aa":   {true, true, true},
+		".ee":   {false, true, true},
+		"L..ee": {true, true, false},
+		"L.?ee": {false, true, true},
+		"e":     {true, true, true},
+	} {
+		var a compareMasters
+		for _, kind := range masters {
+			a.Masters = append(a.Masters, kinds[kind])
+		}
+		res, err := a.Check(t.Context(), nil)
+		require.NoError(t, err)
+		got := res.Outputs.(comparison)
+		require.Equal(t, want, [3]bool{got.Quorum, got.SameCAs, got.Down}, masters)
+	}
+}

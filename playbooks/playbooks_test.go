@@ -1,0 +1,28 @@
+package playbooks
+
+import (
+	"fmt"
+	"testing"
+
+	"certbook/schema"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestIncluded compares the text that Source puts together with what include makes of the files.
+func TestIncluded(t *testing.T) {
+	steps := func(src *schema.Source, err error) (list []string) {
+		require.NoError(t, err)
+		book, err := schema.ParsePlaybook(src)
+		require.NoError(t, err)
+		for _, play := range book.Plays {
+			for _, s := range play.Steps {
+				list = append(list, fmt.Sprint(play.Name.Value, " ", s.ID.Value, " ", s.With))
+			}
+		}
+		return list
+	}
+	for _, name := range Names() {
+		require.Equal(t, steps(schema.ReadSource(name+".yaml")), steps(Source(name)), name)
+	}
+}

@@ -1,0 +1,25 @@
+# yaml-language-server: $schema=../../schema/steps.schema.json
+version: 1
+description: Back up the files of a master that gets new ones.
+steps:
+  # A copy, verified by hash. A rollback restores from it.
+  - id: backup_kubernetes
+    action: backup-dir
+    when: steps.this_master.needs_backup
+    with:
+      src: /etc/kubernetes
+      # kubeadm's own backups of etcd (one per upgrade), and keys that are
+      # never renewed
+      leave_out: [tmp, "**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]
+      dest: ${vars.backup_root}
+      keep: ${vars.keep_backups}
+
+  # The certificates directory, if it is somewhere else (certificatesDir).
+  - id: backup_pki
+    action: backup-dir
+    when: steps.this_master.needs_backup && not (steps.expiry.certificates_dir startsWith "/etc/kubernetes/")
+    with:
+      src: ${steps.expiry.certificates_dir}
+      leave_out: ["**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]
+      dest: ${vars.backup_root}
+      keep: ${vars.keep_backups}

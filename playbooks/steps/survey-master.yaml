@@ -1,0 +1,31 @@
+# yaml-language-server: $schema=../../schema/steps.schema.json
+version: 1
+description: Find out how a master is, and what it needs.
+steps:
+  - id: expiry
+    action: check-expiry
+    with: {before: "${vars.renew_before}"}
+
+  # Checks for root, kubeadm's version, another running kubeadm, free space,
+  # clocks and matching keys. Warns of anything else that renews certificates.
+  # The master that holds the cluster lock also checks this for the whole
+  # cluster; without a lock, every master does.
+  - id: preflight
+    action: preflight
+    with:
+      cluster: ${(steps?.cluster_lock?.held ?? false) == any(values(hosts), .steps?.cluster_lock?.held ?? false)}
+      running: ${vars.restart != "none"}
+
+  # What the later steps will do here. For steps of your own:
+  #   when: steps.this_master.will_change
+  - id: this_master
+    action: find-work
+    with:
+      before: ${steps.expiry.due_within}
+      force: ${vars.force}
+      names: ${vars.names}
+      missing: ${vars.missing}
+      kubelet_before: ${vars.kubelet_before}
+      kubelet_server: ${vars.renew_kubelet_server}
+      restart: ${vars.restart}
+      restart_all: ${vars.restart_all}
