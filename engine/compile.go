@@ -27,6 +27,11 @@ type Compiler struct {
 	// Declared reports whether another playbook that may be used with the same
 	// documents declares a variable; nil if there is none.
 	Declared func(name string) bool
+
+	// Facts is the zero value of what [Runner.Gather] returns.
+	//
+	// Deprecated: use the outputs of a step.
+	Facts any
 }
 
 // Compile checks every step for every host. It returns the plan, or all errors together
@@ -68,6 +73,7 @@ func (c Compiler) Compile() (*Plan, error) {
 	b.budget.Lift()
 	slices.Sort(b.plan.Warnings)
 	b.plan.AssumedSecret = slices.Sorted(maps.Keys(b.unknown))
+	b.plan.Assumed, b.plan.facts = b.plan.AssumedSecret, c.Facts
 	return b.plan, nil
 }
 

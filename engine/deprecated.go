@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"reflect"
 	"time"
 
+	"certbook/engine/language"
 	"certbook/schema"
 )
 
@@ -95,6 +97,21 @@ func (s Spec) withDeprecated() Spec {
 		s.Effect = cmp.Or(s.Effect, Prepares)
 	}
 	return s
+}
+
+// gather returns the value of facts in the expressions of a host.
+func (x *execution) gather(ctx context.Context, p Probe) (any, error) {
+	facts := x.plan.facts
+	if x.Gather != nil {
+		found, err := x.Gather(ctx, readOnly{p})
+		if err != nil {
+			return nil, fmt.Errorf("facts: %w", err)
+		}
+		if found != nil {
+			facts = found
+		}
+	}
+	return language.ValueOf(reflect.ValueOf(facts)), nil
 }
 
 // At returns the workspace with other directories, where these are not "". It is for the deprecated

@@ -35,6 +35,8 @@ type hostState struct {
 	due          time.Time // when a run will next have something to do
 	outcome      Outcome
 	err          error
+
+	facts any // see Runner.Gather
 }
 
 // appliedStep is a step whose Apply was called, by this run or by earlier attempts.
@@ -82,8 +84,13 @@ func (x *execution) connect(ctx context.Context, p *PlannedPlay, h *hostState) {
 	if h.host != nil {
 		return
 	}
-	if x.dial(ctx, h); h.dialErr != nil {
-		h.err = hostError{h.dialErr}
+	x.dial(ctx, h)
+	err := h.dialErr
+	if err == nil {
+		h.facts, err = x.gather(ctx, h.conn)
+	}
+	if err != nil {
+		h.err = hostError{err}
 		x.fail()
 		x.emit(Event{Kind: HostUnreachable, Play: p.Name, Host: h.name, Error: h.err.Error()})
 		return

@@ -50,6 +50,10 @@ type Plan struct {
 
 	original *Plan             // of a rollback: the plan of the operation, with its results
 	debts    map[string][]debt // and what it has to undo, by host
+
+	// Deprecated: use AssumedSecret.
+	Assumed []string
+	facts   any // see Compiler.Facts
 }
 
 // PlannedHost is one host of the inventory and what is known about it.

@@ -25,6 +25,9 @@ type Report struct {
 	Order         []string                 // their names in the order of the plan
 	Steps         map[string][]*StepReport // by host, in order
 	Plays         []PlayReport             // in order
+
+	// Deprecated: use AttentionOnly.
+	Waits bool
 }
 
 // PlayReport is a play with the hosts that it works on.
@@ -139,6 +142,7 @@ func (x *execution) report(ctx context.Context, names []string) *Report {
 		rep.Outcome = OutcomeUnchanged
 	}
 	rep.AttentionOnly = failed && !slices.ContainsFunc(errs.Errors, func(err error) bool { return !waits(err) })
+	rep.Waits = rep.AttentionOnly
 	if x.tooMany != nil && len(rep.Left) > 0 {
 		errs = multierror.Append(errs, x.tooMany)
 	}

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 
 	"certbook/engine/language"
@@ -45,6 +46,9 @@ func (b *builder) newScope(h PlannedHost) language.Scope {
 		"vars": h.varTypes(), "host": h.hostTypes(),
 		"steps": b.previous, "hosts": b.hostTypes, "run": runTypes,
 	}}
+	if b.Facts != nil {
+		in.Types["facts"] = language.TypeOf(reflect.TypeOf(b.Facts))
+	}
 	if h.item != nil {
 		in.Types[language.Item] = language.TypeOfValue(h.item)
 	}

@@ -83,7 +83,7 @@ type Expression struct {
 
 // Static reports whether the value is known before any host is contacted.
 func (e *Expression) Static() bool {
-	return !e.roots["steps"] && !e.roots["hosts"] && !e.runtimeOnly
+	return !e.roots["steps"] && !e.roots["hosts"] && !e.roots["facts"] && !e.runtimeOnly
 }
 
 // PerHost reports whether the value may differ between hosts on which Vars are the same.

@@ -22,7 +22,7 @@ func (v formerNames) Visit(node *ast.Node) {
 	case *ast.IdentifierNode:
 		f, former := schema.FormerNames(schema.RootName, v.in.Playbook)[n.Value]
 		switch {
-		case !former || v.declares(n.Value):
+		case !former || v.in.Types[n.Value] != nil || v.declares(n.Value):
 		case v.found == nil:
 			ast.Patch(node, &ast.MapNode{})
 		default: // so that its fields are reported as missing
