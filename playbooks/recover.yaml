@@ -119,6 +119,7 @@ plays:
         action: restart-container
         with:
           components: [kube-apiserver, kube-controller-manager, kube-scheduler]
+          others: true      # such as kube-vip
           method: ${vars.restart}
           all: ${vars.restart_all}
           grace: ${vars.restart_grace}

@@ -122,6 +122,7 @@ plays:
         action: restart-container
         with:
           components: [etcd, kube-apiserver, kube-controller-manager, kube-scheduler]
+          others: true      # such as kube-vip
           method: ${vars.restart}
           all: ${vars.restart_all}
           grace: ${vars.restart_grace}

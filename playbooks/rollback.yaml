@@ -77,7 +77,7 @@ plays:
       - id: restart
         action: restart-container
         when: host.name not in vars.other_hosts
-        with: {method: "${vars.restart}", memory_before: 0} # only for restored files
+        with: {method: "${vars.restart}", others: true, memory_before: 0} # only for restored files
         timeout: 20m
 
       - id: healthy

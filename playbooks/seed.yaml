@@ -132,6 +132,7 @@ plays:
         action: restart-container
         with:
           components: [etcd, kube-apiserver, kube-controller-manager, kube-scheduler]
+          others: true      # such as kube-vip
           method: ${vars.restart}
           all: true
           memory_before: ${vars.renew_before}

@@ -77,6 +77,7 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 	out.NeedsBackup = out.NeedsBackup || len(out.External) > 0 || all && changes(&GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true})
 	containers := restart.RestartContainerSpec().New(a.workspace).(*restart.RestartContainer)
 	containers.Components, containers.Method, containers.All, containers.MemoryBefore = kube.Components(), a.Restart, a.RestartAll, a.Before
+	containers.Others = !layout.EtcdOnly
 	restarts := []engine.Action{containers, &restart.RestartService{Name: kubelet, Reads: []string{kube.ConfigDir + "/kubelet.conf"}}}
 	if all && a.KubeletServer {
 		restarts = append(restarts, &RenewKubeletServer{Before: a.Before})

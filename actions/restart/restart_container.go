@@ -3,6 +3,7 @@ package restart
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,7 @@ type RestartContainer struct {
 	Components   []string        `yaml:"components" default:"[etcd, kube-apiserver, kube-controller-manager, kube-scheduler]" doc:"the components to restart, in this order"`
 	Method       string          `yaml:"method" default:"auto" enum:"auto|container|manifest|none" doc:"container: stop the container, and the kubelet starts a new one; manifest: move the manifest out and back; auto: container if a container tool is available, otherwise manifest; none: restart nothing"`
 	All          bool            `yaml:"all" doc:"also restart components that reload changed files by themselves: etcd, and kube-apiserver from 1.26.2"`
+	Others       bool            `yaml:"others" doc:"then also restart other running static pods, such as kube-vip, that are older than a kubeconfig or certificate that they read"`
 	Force        bool            `yaml:"force" doc:"also restart components that were started after their files were written"`
 	Grace        schema.Duration `yaml:"grace" default:"5s" doc:"how long a container may take to stop before it is killed (at least 30s for etcd); an API server finishes its requests quickly, but waits for watches the whole time"`
 	Wait         schema.Duration `yaml:"wait" default:"3m" doc:"how long to wait until a new container is healthy"`
@@ -132,6 +134,7 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 		return engine.Result{}, err
 	}
 	res := engine.Result{Outputs: out}
+	a.adopt(layout, running)
 	for _, component := range a.Components {
 		m, ok := layout.Pods.Component(component)
 		if !ok {
@@ -153,7 +156,10 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 			res.Done = append(res.Done, *done)
 		}
 	}
-	res.Warnings = a.others(layout, running)
+	for name, older := range a.others(layout, running) {
+		res.Warnings = append(res.Warnings, display.Message("the static pod %s is %s, and is not restarted; add it to components if it reads that file only at startup", name, older))
+	}
+	slices.Sort(res.Warnings)
 	return res, nil
 }
 
@@ -169,10 +175,17 @@ func (a *RestartContainer) list(ctx context.Context, p engine.Probe, c node.Cont
 	return c.List(ctx, p, slices.DeleteFunc(names, func(name string) bool { return !c.CanList(name) })...)
 }
 
-// others warns of other static pods that still use an old kubeconfig, such as a load
-// balancer that uses a lease of the API server.
-func (a *RestartContainer) others(layout kube.Layout, running node.Listing) []string {
-	var list []string
+// adopt makes the other static pods that must restart components of this step.
+func (a *RestartContainer) adopt(layout kube.Layout, running node.Listing) {
+	if a.Others {
+		a.Components = slices.Concat(a.Components, slices.Sorted(maps.Keys(a.others(layout, running))))
+	}
+}
+
+// others returns the other static pods that still use an old file, each with the reason, such as
+// a load balancer that uses a lease of the API server.
+func (a *RestartContainer) others(layout kube.Layout, running node.Listing) map[string]string {
+	list := map[string]string{}
 	for _, m := range layout.Pods.Manifests {
 		if slices.Contains(a.Components, m.Component) || slices.Contains(kube.Components(), m.Component) || len(layout.Reads(m)) == 0 {
 			continue
@@ -182,7 +195,7 @@ func (a *RestartContainer) others(layout kube.Layout, running node.Listing) []st
 			continue
 		}
 		if older := a.older(layout, m, containers[0].StartedAt); older != "" {
-			list = append(list, display.Message("the static pod %s is %s, and is not restarted; add it to components if it reads that file only at startup", m.Component, older))
+			list[m.Component] = older
 		}
 	}
 	return list

@@ -233,6 +233,13 @@ func TestRestartContainerOthers(t *testing.T) {
 		res, err = restart("auto").Check(t.Context(), n)
 		require.NoError(t, err)
 		require.Empty(t, res.Warnings)
+
+		all := restart("auto")
+		all.Others = true
+		nodetest.RequireClean(t, all, n)
+		n.RenewFiles("admin.conf")
+		require.Equal(t, []string{"kube-vip"}, nodetest.RunStep(t, all, n).Outputs.(Restarts).Restarted)
+		require.Equal(t, []string{"stop kube-vip-m1", "stop kube-vip-m1"}, n.Actions)
 	})
 }
 

@@ -372,7 +372,7 @@ printf 'LoadState=loaded\nActiveState=active\nExecMainStartTimestampMonotonic=%s
 // in each of them.
 func TestCustomizationsOfRunbooks(t *testing.T) {
 	t.Parallel()
-	s := newCustomized(t, "change-request", "etcd-snapshot", "load-balancer", "kube-vip", "admin-kubeconfig")
+	s := newCustomized(t, "change-request", "etcd-snapshot", "load-balancer", "admin-kubeconfig")
 	s.program(t, "kubectl", `
 case "$4" in etcd-*) ;; *) exec "${0%/local/bin/*}/bin/kubectl" "$@" ;; esac
 for last; do :; done

@@ -1,8 +1,9 @@
 # yaml-language-server: $schema=../../../schema/overlay.schema.json
 # certbook run -i inventory.yaml -f overlay.yaml
 #
-# For other static pods that read a kubeconfig only at startup, use their names. What
-# happens without this: github.com/aws/eks-anywhere/issues/5219.
+# A run restarts every running static pod that is older than a kubeconfig that it mounts.
+# One that is named here must also be running, and is restarted even on a host without
+# docker, crictl or ctr. Why it matters: github.com/aws/eks-anywhere/issues/5219.
 version: 1
 name: kube-vip
 description: restart kube-vip, which reads admin.conf only at startup, after the control plane
