@@ -9,24 +9,6 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// mastersAliases are other names for the group masters, which the shipped playbooks
-// use.
-var mastersAliases = []string{"kube_control_plane", "kube-master", "kube_master", "control-plane", "control_plane", "controlplane", "master"}
-
-// AddMasters adds the group masters if it is missing and there is a group with one of
-// its usual other names.
-func (inv *Inventory) AddMasters() {
-	if _, taken := inv.Members("masters"); taken {
-		return
-	}
-	for _, name := range mastersAliases {
-		if g, ok := inv.Groups[name]; ok {
-			inv.Groups["masters"] = Group{Hosts: g.Hosts, Groups: g.Groups} // next to it, so that the precedence of variables does not change
-			return
-		}
-	}
-}
-
 // Members returns the names of the hosts in a group, sorted. "all" is every host, and
 // the name of a host is that host. ok is false if the name does not exist.
 func (inv *Inventory) Members(name string) (hosts []string, ok bool) {
@@ -66,10 +48,13 @@ func (inv *Inventory) Only(hosts []string) *Inventory {
 	for _, name := range hosts {
 		out.Hosts[name] = inv.Hosts[name]
 	}
-	empty := func(name Text) bool {
-		members, _ := inv.Members(name.Value)
-		return !slices.ContainsFunc(members, func(h string) bool { return slices.Contains(hosts, h) })
+	used := map[string]bool{}
+	for _, name := range hosts {
+		for _, g := range append(inv.GroupsOf(name), name) {
+			used[g] = true
+		}
 	}
+	empty := func(name Text) bool { return !used[name.Value] }
 	for name, g := range inv.Groups {
 		if !empty(Text{Value: name}) {
 			g.Hosts, g.Groups = slices.DeleteFunc(slices.Clone(g.Hosts), empty), slices.DeleteFunc(slices.Clone(g.Groups), empty)
@@ -112,18 +97,18 @@ func (inv *Inventory) Select(names Hosts, d *Diagnostics) []string {
 }
 
 // addUnknown adds an error for a name that is used at a position and is no host or group. A missing
-// group masters is an error of the inventory, and reported once for all plays.
+// group of the shipped playbooks is an error of the inventory, and reported once for all plays.
 func (inv *Inventory) addUnknown(name string, at Pos, d *Diagnostics) {
-	groups := slices.Sorted(maps.Keys(inv.Groups))
-	hint := Suggest(name, slices.Concat([]string{"all"}, groups, slices.Sorted(maps.Keys(inv.Hosts))))
-	if hint == "" && len(groups) > 0 {
-		hint = "; its groups: " + strings.Join(groups, ", ")
-	}
-	if name != "masters" {
+	text := clip(inv.missingRole(name))
+	if text == "" {
+		groups := slices.Sorted(maps.Keys(inv.Groups))
+		hint := Suggest(name, slices.Concat([]string{"all"}, groups, slices.Sorted(maps.Keys(inv.Hosts))))
+		if hint == "" && len(groups) > 0 {
+			hint = "; its groups: " + some(groups)
+		}
 		d.Add(at, "no host or group %q in inventory %s%s", name, inv.Source.Name, hint)
 		return
 	}
-	text := clip("there is no group \"masters\"; add it, with the hosts of the control plane" + hint)
 	at = Pos{Source: &Source{Name: inv.Source.Name, Flag: true}} // without a line
 	if i := slices.IndexFunc(d.list, func(m *Diagnostic) bool { return m.Message == text }); i >= 0 {
 		at = d.list[i].Pos // Err leaves out duplicates
@@ -138,7 +123,7 @@ func (inv *Inventory) parentsOf() map[string][]string {
 	naming := map[string][]string{}
 	for name, g := range inv.Groups {
 		for _, member := range slices.Concat(g.Hosts, g.Groups) {
-			if list := naming[member.Value]; !slices.Contains(list, name) {
+			if list := naming[member.Value]; len(list) == 0 || list[len(list)-1] != name {
 				naming[member.Value] = append(list, name)
 			}
 		}
@@ -222,7 +207,7 @@ func (l settingPlaces) add(name string, vars map[string]Value, top Value, path .
 	for v, value := range vars {
 		l[name]["variable "+v] = value.Pos()
 	}
-	if set, ok := top.lookup(path...); ok && set.Node.Kind == yaml.MappingNode {
+	if set, ok := top.lookup(path...); ok && !set.IsNull() && set.Node.Kind == yaml.MappingNode {
 		for i := 0; i+1 < len(set.Node.Content); i += 2 {
 			if key := (Value{Node: set.Node.Content[i], Source: top.Source}); key.Node.Value != "vars" {
 				l[name]["setting "+key.Node.Value] = key.Pos()
@@ -235,6 +220,7 @@ func (l settingPlaces) add(name string, vars map[string]Value, top Value, path .
 // contains the other and nothing more specific overrides them. Which one applies would
 // be arbitrary.
 func (inv *Inventory) conflicts(groups, hosts settingPlaces, d *Diagnostics) {
+	maps.DeleteFunc(groups, func(_ string, set map[string]Pos) bool { return len(set) == 0 })
 	parts, members := map[string]map[string]bool{}, map[string][]string{}
 	for name := range groups {
 		parts[name] = map[string]bool{}
@@ -246,12 +232,23 @@ func (inv *Inventory) conflicts(groups, hosts settingPlaces, d *Diagnostics) {
 		return found
 	}
 	names := slices.Sorted(maps.Keys(groups))
-	for i, one := range names {
-		for _, other := range names[:i] {
+	earlier := map[string][]string{} // the groups of each host so far
+	for _, one := range names {
+		sets, overlapping := slices.Sorted(maps.Keys(groups[one])), map[string]bool{}
+		for _, host := range members[one] {
+			for _, other := range earlier[host] {
+				overlapping[other] = true
+			}
+			earlier[host] = append(earlier[host], one)
+		}
+		for _, other := range slices.Sorted(maps.Keys(overlapping)) {
+			if d.Len() > maxReported {
+				return
+			}
 			if parts[one][other] || parts[other][one] {
 				continue
 			}
-			for _, set := range slices.Sorted(maps.Keys(groups[one])) {
+			for _, set := range sets {
 				at, both := groups[other][set]
 				if !both {
 					continue

@@ -16,6 +16,7 @@ type Inventory struct {
 	Vars        map[string]Value `yaml:"vars" examples:"[{renew_before: 60d}]" doc:"variables of all hosts; they override those of the playbook and the overlay"`
 	SSH         SSH              `yaml:"ssh" doc:"connection settings of all hosts"`
 	Secrets     Text             `yaml:"secrets" examples:"[secrets.yaml.age]" doc:"a file encrypted with age that contains passwords and secret variables; the path is relative to the inventory"`
+	Overlays    []Text           `yaml:"overlays" examples:"[[site.yaml]]" doc:"overlays for every run on these hosts, before those of -f; the paths are relative to the inventory"`
 	Hosts       map[string]Host  `yaml:"hosts" required:"true" examples:"[{m1: {address: 10.0.0.1}, m2: {address: 10.0.0.2}}]" doc:"the hosts by name"`
 	Groups      map[string]Group `yaml:"groups" examples:"[{masters: {hosts: [m1, m2]}}]" doc:"the groups by name"`
 
@@ -26,13 +27,20 @@ type Inventory struct {
 	// encrypted passwords.
 	Notes Diagnostics
 
+	// Remarks are notes that matter only when the inventory is examined or converted.
+	Remarks Diagnostics
+
+	// Files are the other files that it was read from, such as group_vars.
+	Files []string
+
+	taken   map[string]string   // the group that was taken for masters, workers or etcd; "" if the user chose
 	opened  *Secrets            // the decrypted secrets; nil if they are not open
 	parents map[string][]string // by name, the groups that list a host or group; see Index
 }
 
 // Host is one machine.
 type Host struct {
-	Address    Text             `yaml:"address" examples:"[10.0.0.1, m1.example.com]" doc:"the address or DNS name to connect to; by default the host's name"`
+	Address    Text             `yaml:"address" examples:"[10.0.0.1, m1.example.com]" doc:"the address or DNS name to connect to, also as user@address:port; by default the host's name"`
 	Connection string           `yaml:"connection" default:"ssh" enum:"ssh|local" doc:"how to reach it"`
 	Root       string           `yaml:"root" examples:"[/srv/sandbox/m1]" doc:"with connection local: a root directory other than /, for tests and sandboxes; CERTBOOK_SANDBOX in the environment must be this directory or one above it"`
 	SSH        SSH              `yaml:"ssh" doc:"connection settings of this host"`
@@ -89,7 +97,7 @@ func ParseInventory(src *Source) (*Inventory, error) {
 	if err := d.Err(); err != nil {
 		return nil, err
 	}
-	inv.AddMasters()
+	inv.AddRoles()
 	inv.Index()
 	return inv, nil
 }
@@ -126,40 +134,52 @@ func (inv *Inventory) check(d *Decoder, top Value) {
 	if _, ok := inv.Groups["all"]; ok {
 		d.Add(top.keyPos("groups", "all"), "the group \"all\" always exists and contains every host; choose another name")
 	}
-	for _, name := range slices.Sorted(maps.Keys(inv.Hosts)) {
-		CheckName(&d.Diagnostics, "host", name, top.keyPos("hosts", name))
-		if _, both := inv.Groups[name]; both {
-			d.Add(top.keyPos("groups", name), "%q is the name of both a host and a group", name)
-		}
-		if h := inv.Hosts[name]; h.Root != "" && h.Connection != "local" {
-			d.Add(top.keyPos("hosts", name, "root"), "host %q: root needs connection: local", name)
-		}
-	}
 	hosts, groups := slices.Sorted(maps.Keys(inv.Hosts)), slices.Sorted(maps.Keys(inv.Groups))
 	if len(hosts) > maxHosts || len(groups) > maxGroups {
 		d.Add(top.Pos(), "%d hosts in %d groups; the limit is %d hosts in %d groups", len(hosts), len(groups), maxHosts, maxGroups)
 		return
 	}
+	hostAt, groupAt := top.index("hosts"), top.index("groups")
+	for _, name := range hosts {
+		h, at := inv.Hosts[name], hostAt[name]
+		CheckName(&d.Diagnostics, "host", name, at.key.Pos())
+		if _, both := inv.Groups[name]; both {
+			d.Add(groupAt[name].key.Pos(), "%q is the name of both a host and a group", name)
+		}
+		if h.Root != "" && h.Connection != "local" {
+			d.Add(at.value.keyPos("root"), "host %q: root needs connection: local", name)
+		}
+		h.SplitAddress(name, at.key.Pos())
+		inv.Hosts[name] = h
+	}
+	suggest := func(name string, known []string) string {
+		if d.Len() > 20 { // each compares the name with thousands
+			return ""
+		}
+		return Suggest(name, known)
+	}
+	inv.SSH.checkPaths(&d.Diagnostics)
 	for _, name := range groups {
-		CheckName(&d.Diagnostics, "group", name, top.keyPos("groups", name))
+		CheckName(&d.Diagnostics, "group", name, groupAt[name].key.Pos())
+		inv.Groups[name].SSH.checkPaths(&d.Diagnostics)
 		for _, h := range inv.Groups[name].Hosts {
 			if _, ok := inv.Hosts[h.Value]; !ok {
-				d.Add(h.Pos, "group %q: no host %q in hosts%s", name, h.Value, Suggest(h.Value, hosts))
+				d.Add(h.Pos, "group %q: no host %q in hosts%s", name, h.Value, suggest(h.Value, hosts))
 			}
 		}
 		for _, child := range inv.Groups[name].Groups {
 			if _, ok := inv.Groups[child.Value]; !ok {
-				d.Add(child.Pos, "group %q: no group %q%s", name, child.Value, Suggest(child.Value, groups))
+				d.Add(child.Pos, "group %q: no group %q%s", name, child.Value, suggest(child.Value, groups))
 			}
 		}
 	}
 	inv.cycles(&d.Diagnostics)
 	own, ofHosts := settingPlaces{}, settingPlaces{}
 	for _, name := range groups {
-		own.add(name, inv.Groups[name].Vars, top, "groups", name, "ssh")
+		own.add(name, inv.Groups[name].Vars, groupAt[name].value, "ssh")
 	}
 	for _, name := range hosts {
-		ofHosts.add(name, inv.Hosts[name].Vars, top, "hosts", name, "ssh")
+		ofHosts.add(name, inv.Hosts[name].Vars, hostAt[name].value, "ssh")
 	}
 	inv.conflicts(own, ofHosts, &d.Diagnostics)
 }

@@ -65,6 +65,18 @@ func (v Value) keyPos(path ...string) Pos {
 	return key.Pos()
 }
 
+// index returns the entries of the mapping at a key, for those who look up many of them.
+func (v Value) index(key string) map[string]entry {
+	all := map[string]entry{}
+	if v, ok := v.lookup(key); ok {
+		entries, _ := new(Decoder).entries(v)
+		for _, e := range entries {
+			all[e.key.Node.Value] = e
+		}
+	}
+	return all
+}
+
 func (v Value) walk(path []string) (key, value Value, ok bool) {
 	key, value = v, v
 	for _, name := range path {
@@ -111,12 +123,14 @@ func Parse(src *Source, d *Diagnostics) (Value, bool) {
 		if top.IsNull() {
 			d.Add(start, "the document is empty")
 		} else {
-			d.Add(top.Pos(), "the document is %s; want a mapping that begins with \"version: 1\"", kindName(top.Node))
+			d.Add(top.Pos(), "the document is %s; %s", kindName(top.Node), wantMapping)
 		}
 		return Value{}, false
 	}
 	return top, true
 }
+
+const wantMapping = `want a mapping that begins with "version: 1"`
 
 // parseSteps is Parse for documents with steps.
 func parseSteps(src *Source, d *Diagnostics) (Value, bool) {
@@ -222,6 +236,10 @@ func syntaxError(src *Source, err error, d *Diagnostics) {
 	if tab := strings.IndexByte(indent, '\t'); tab >= 0 {
 		p.Column = tab + 1
 		d.Add(p, "this line is indented with a tab; use spaces")
+		return
+	}
+	if strings.HasPrefix(text, "```") {
+		d.Add(p, "this line is from Markdown; delete it")
 		return
 	}
 	if src.Secret {

@@ -62,23 +62,23 @@ func ParseSecrets(src *Source) (*Secrets, error) {
 
 func (s *Secrets) check(d *Decoder, top Value) {
 	checkPasswords(d, top)
-	checkSecretVars(d, top, "vars")
+	checkSecretVars(d, top)
 	for _, level := range []struct {
 		name string
 		of   map[string]Secret
 	}{{"groups", s.Groups}, {"hosts", s.Hosts}} {
-		for _, name := range slices.Sorted(maps.Keys(level.of)) {
+		for name, at := range top.index(level.name) {
 			checkHostKeys(d, level.of[name].HostKeys)
-			checkPasswords(d, top, level.name, name)
-			checkSecretVars(d, top, level.name, name, "vars")
+			checkPasswords(d, at.value)
+			checkSecretVars(d, at.value)
 		}
 	}
 }
 
 // checkPasswords reports passwords that cannot be used for sudo or SSH.
-func checkPasswords(d *Decoder, top Value, path ...string) {
+func checkPasswords(d *Decoder, top Value) {
 	for _, key := range []string{"sudo_password", "ssh_password"} {
-		v, ok := top.lookup(append(slices.Clone(path), key)...)
+		v, ok := top.lookup(key)
 		if ok && v.Node.Kind == yaml.ScalarNode && !v.IsNull() && (v.Node.Value == "" || strings.ContainsAny(v.Node.Value, "\n\x00")) {
 			d.Add(v.Pos(), "%s is empty or has more than one line", key)
 		}
@@ -99,8 +99,8 @@ func checkHostKeys(d *Decoder, keys []Text) {
 }
 
 // checkSecretVars checks the lengths of secret variables.
-func checkSecretVars(d *Decoder, top Value, path ...string) {
-	if v, ok := top.lookup(path...); ok {
+func checkSecretVars(d *Decoder, top Value) {
+	if v, ok := top.lookup("vars"); ok {
 		for _, text := range v.scalars() {
 			if utf8.RuneCountInString(text.Node.Value) < MinSecret {
 				d.Add(text.Pos(), "a secret with fewer than %d characters cannot be removed from logs; if it is not secret, move it to the vars of the inventory", MinSecret)
@@ -148,12 +148,13 @@ func (inv *Inventory) With(s *Secrets) (*Inventory, error) {
 		h.Vars = mergeVars(h.Vars, s.Hosts[name].Vars)
 		out.Hosts[name] = h
 	}
+	groupAt, hostAt := s.top.index("groups"), s.top.index("hosts")
 	groups, hosts := settingPlaces{}, settingPlaces{}
 	for name, g := range out.Groups {
-		groups.add(name, g.Vars, s.top, "groups", name)
+		groups.add(name, g.Vars, groupAt[name].value)
 	}
 	for name, h := range out.Hosts {
-		hosts.add(name, h.Vars, s.top, "hosts", name)
+		hosts.add(name, h.Vars, hostAt[name].value)
 	}
 	out.conflicts(groups, hosts, &d)
 	return &out, d.Err()

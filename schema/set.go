@@ -40,3 +40,24 @@ func flagValue(src *Source) Value {
 	}
 	return Value{Node: &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: string(src.Data), Line: 1, Column: 1}, Source: src}
 }
+
+// ParseVars parses a file of --vars: a mapping of names to values, and nothing else. It returns all
+// errors together.
+func ParseVars(src *Source) (map[string]Value, error) {
+	var d Decoder
+	top, ok := Parse(src, &d.Diagnostics)
+	if !ok {
+		d.Each(func(m *Diagnostic) {
+			m.Message = strings.Replace(m.Message, wantMapping, "want NAME: VALUE on each line", 1)
+		})
+		return nil, d.Err()
+	}
+	if _, isDocument := top.lookup("vars"); isDocument {
+		d.Add(top.keyPos("vars"), "want only NAME: VALUE on each line; if this is an overlay, use it with -f")
+		return nil, d.Err()
+	}
+	var vars map[string]Value
+	d.Decode(top, &vars)
+	d.checkVars(top)
+	return vars, d.Err()
+}

@@ -65,6 +65,7 @@ func TestPastedText(t *testing.T) {
 		"vars: {a: 1,_b: 2}\n":           "f:3:13: this is a no-break space",
 		"vars:\n  a:\n    -_x\n":         "f:5:6: this is a no-break space",
 		`vars: {a: "C:\Users\kim"}`:      "backslashes need single quotes",
+		"```\n":                          "this line is from Markdown",
 		`vars: {a: "D:\keys"}`:           "backslashes need single quotes",
 	} {
 		_, err := parse(text)

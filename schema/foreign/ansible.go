@@ -20,11 +20,17 @@ import (
 // variables of both.
 type ansible struct {
 	*reader
-	groups  map[string]*group
-	hosts   map[string]*machine
-	base    string          // directory of group_vars and host_vars, "" for none
-	files   map[string]vars // variables of the files there, by file
-	vaulted []string        // files that are encrypted with ansible-vault
+	groups   map[string]*group
+	hosts    map[string]*machine
+	base     string          // directory of group_vars and host_vars, "" for none
+	files    map[string]vars // variables of the files there, by file
+	vaulted  []string        // files that are encrypted with ansible-vault
+	project  project
+	listOnly bool            // it is a text without groups, whose hosts are the masters
+	dropped  map[string]bool // variables of hosts that a stream has not kept
+
+	inheritances map[membership]inheritance
+	remembered   int // how many variables they have
 }
 
 type vars map[string]schema.Value
@@ -47,7 +53,7 @@ type machine struct {
 }
 
 func newAnsible(r *reader) *ansible {
-	a := &ansible{reader: r, groups: map[string]*group{}, hosts: map[string]*machine{}, files: map[string]vars{}}
+	a := &ansible{reader: r, groups: map[string]*group{}, hosts: map[string]*machine{}, files: map[string]vars{}, dropped: map[string]bool{}, inheritances: map[membership]inheritance{}}
 	a.group("all", schema.Pos{})
 	a.group("ungrouped", schema.Pos{})
 	return a
@@ -118,6 +124,9 @@ func (a *ansible) set(name, key string, v schema.Value) {
 	}
 	g, ok := a.groups[name]
 	if !ok {
+		if old, twice := a.hosts[name].vars[key]; twice && key == "ansible_host" && text(old) != text(v) {
+			a.note(&a.inv.Notes, v.Pos(), "host %q has another address at %s, which is not used; if these are machines of several clusters, give each cluster its own inventory", name, old.Pos())
+		}
 		a.hosts[name].vars[key] = v
 		return
 	}
@@ -165,35 +174,13 @@ func (g *group) depth(known map[*group]int) int {
 	return deepest + 1
 }
 
-// varsOf returns the variables of a host.
-func (a *ansible) varsOf(m *machine) vars {
-	out := vars{}
-	add := func(more vars) {
-		if a.spend(len(more) / 4) {
-			maps.Copy(out, more)
-		}
-	}
-	groups := a.groupsOf(m)
-	add(a.groups["all"].vars)
-	for _, g := range groups {
-		add(g.vars)
-	}
-	add(a.varsFor("group_vars", "all"))
-	for _, g := range groups {
-		add(a.varsFor("group_vars", g.name))
-	}
-	add(m.vars)
-	add(a.varsFor("host_vars", m.name))
-	return out
-}
-
-// varsFor returns the variables in the files next to the inventory for a group or host:
+// varsFor returns the variables in the files below base for a group or host:
 // from one file, or from all files in a directory.
-func (a *ansible) varsFor(dir, name string) vars {
-	if a.base == "" || strings.Contains(name, "/") {
+func (a *ansible) varsFor(base, dir, name string) vars {
+	if strings.Contains(name, "/") || !exists(filepath.Join(base, dir)) {
 		return nil
 	}
-	path := filepath.Join(a.base, dir, name)
+	path := filepath.Join(base, dir, name)
 	if known, ok := a.files[path]; ok {
 		return known
 	}
@@ -208,7 +195,7 @@ func (a *ansible) varsFor(dir, name string) vars {
 			files = a.varFiles(path+ext, map[string]bool{})
 		}
 		for _, file := range files {
-			maps.Copy(out, a.varFile(file))
+			maps.Copy(out, a.varFile(file, base != a.base))
 		}
 		break
 	}
@@ -245,23 +232,27 @@ func (a *ansible) varFiles(dir string, seen map[string]bool) []string {
 }
 
 // varFile reads a file with variables.
-func (a *ansible) varFile(name string) vars {
-	src, err := schema.ReadSource(name)
+func (a *ansible) varFile(name string, ofProject bool) vars {
+	errs := &a.Diagnostics
+	if ofProject {
+		errs = &a.inv.Notes
+	}
+	src, err := a.source(name)
 	if err != nil {
-		a.Add(schema.Pos{}, "%v", err)
+		errs.Add(schema.Pos{}, "%v", err)
 		return nil
 	}
+	a.project.sources[src] = ofProject
 	if strings.HasPrefix(string(src.Data), vault) {
 		a.vaulted = append(a.vaulted, name)
 		a.inv.Notes.Add(schema.Pos{Source: src, Line: 1, Column: 1},
 			"encrypted with ansible-vault and not read; if it contains connection settings, use ansible-inventory -i %s --ask-vault-pass --list | certbook check -i -", a.name)
 		return nil
 	}
-	src = normalize(src)
 	if len(strings.TrimSpace(string(src.Data))) == 0 {
 		return nil
 	}
-	docs, _ := documents(src, 1, &a.Diagnostics)
+	docs, _ := documents(src, 1, errs)
 	out := vars{}
 	for _, doc := range docs {
 		for _, p := range pairs(doc) {
@@ -301,7 +292,7 @@ func (a *ansible) directory(dir string, seen map[string]bool) {
 
 // file reads one inventory of a directory.
 func (a *ansible) file(name string) {
-	src, err := schema.ReadSource(name)
+	src, err := a.source(name)
 	if err != nil {
 		a.Add(schema.Pos{}, "%v", err)
 		return
@@ -311,7 +302,6 @@ func (a *ansible) file(name string) {
 		a.Add(start, program)
 		return
 	}
-	src = normalize(src)
 	var unread schema.Diagnostics
 	docs, ok := documents(src, 1, &unread)
 	switch {
@@ -435,22 +425,8 @@ func (a *ansible) pattern(g *group, pattern string, at schema.Pos) []string {
 func readList(r *reader, top schema.Value) (*schema.Inventory, error) {
 	a := newAnsible(r)
 	for _, p := range pairs(top) {
-		if p.key == "_meta" {
-			continue
-		}
-		g := a.group(p.key, p.at)
-		hosts := items(get(p.value, "hosts"))
-		if p.value.Node.Kind == yaml.SequenceNode {
-			hosts = items(p.value)
-		}
-		for _, h := range hosts {
-			a.addHost(g, text(h), "", h.Pos())
-		}
-		for _, v := range pairs(get(p.value, "vars")) {
-			a.set(g.name, v.key, v.value)
-		}
-		for _, c := range items(get(p.value, "children")) {
-			a.addChild(g, a.group(text(c), c.Pos()), c.Pos())
+		if p.key != "_meta" {
+			a.listedGroup(p)
 		}
 	}
 	for _, p := range pairs(get(top, "_meta", "hostvars")) {
@@ -463,40 +439,113 @@ func readList(r *reader, top schema.Value) (*schema.Inventory, error) {
 	return a.finish()
 }
 
+// listedGroup reads one group of that output.
+func (a *ansible) listedGroup(p pair) {
+	g := a.group(p.key, p.at)
+	hosts := items(get(p.value, "hosts"))
+	if p.value.Node.Kind == yaml.SequenceNode {
+		hosts = items(p.value)
+	}
+	for _, h := range hosts {
+		a.addHost(g, text(h), "", h.Pos())
+	}
+	for _, v := range pairs(get(p.value, "vars")) {
+		a.set(g.name, v.key, v.value)
+	}
+	for _, c := range items(get(p.value, "children")) {
+		a.addChild(g, a.group(text(c), c.Pos()), c.Pos())
+	}
+}
+
 // finish converts the inventory to Certbook's.
 func (a *ansible) finish() (*schema.Inventory, error) {
 	a.refuseOtherClusters()
+	a.readProject()
 	for _, m := range byName(a.hosts) {
 		if !a.spend(10) {
 			return nil, a.Err()
 		}
-		a.host(m.name, m.at, a.connection(m))
+		a.host(m.name, m.at, a.inProject(m, withVariables))
 	}
 	for _, g := range byName(a.groups) {
-		if g.name == "all" || g.name == "ungrouped" {
-			continue
+		if g.name != "all" && g.name != "ungrouped" && !a.isItsHost(g) {
+			a.convert(g)
 		}
-		if m, both := a.hosts[g.name]; both { // kubespray's bastion is both a host and a group
-			if len(g.children) > 0 || len(g.hosts) > 1 || len(g.hosts) == 1 && g.hosts[0] != m {
-				a.Add(g.at, "%q is the name of both a host and a group with other hosts; rename one", g.name)
-			}
-			continue
-		}
-		schema.CheckName(&a.Diagnostics, "group", g.name, g.at)
-		out := schema.Group{}
-		for _, m := range g.hosts {
-			out.Hosts = append(out.Hosts, schema.Text{Value: m.name, Pos: g.at})
-		}
-		for _, c := range g.children {
-			if _, both := a.hosts[c.name]; both {
-				out.Hosts = append(out.Hosts, schema.Text{Value: c.name, Pos: g.at})
-			} else if c.name != "ungrouped" {
-				out.Groups = append(out.Groups, schema.Text{Value: c.name, Pos: g.at})
-			}
-		}
-		a.inv.Groups[g.name] = out
 	}
-	return a.reader.finish()
+	if err := a.identify(); err != nil {
+		return nil, err
+	}
+	for _, m := range byName(a.hosts) {
+		h := a.inv.Hosts[m.name]
+		if len(a.project.defaults) > 0 {
+			h = a.inProject(m, withDefaults)
+		}
+		switch g := a.groups[m.name]; {
+		case g == nil:
+		case a.isItsHost(g):
+			if len(g.hosts) > 0 && m.name != "bastion" { // it may be the only master
+				a.convert(g)
+			}
+		case slices.Contains([]string{"masters", "workers", "etcd"}, g.name): // a play would miss the others
+			h.Refused.Add(g.at, "%q is the name of both a host and a group with other hosts; rename the host", g.name)
+		default:
+			a.inv.Notes.Add(g.at, "%q is the name of both a host and a group; here it means the host, and the group is called %s", g.name, a.nameOf(g))
+		}
+		a.inv.Hosts[m.name] = h
+		if a.listOnly {
+			a.join("masters", m.name, m.at)
+		}
+	}
+	inv, err := a.complete()
+	if err == nil {
+		a.noteClusters(inv)
+	}
+	return inv, err
+}
+
+// isItsHost reports whether a group has no other member than the host of the same name, like
+// kubespray's bastion.
+func (a *ansible) isItsHost(g *group) bool {
+	m, both := a.hosts[g.name]
+	return both && len(g.children) == 0 && (len(g.hosts) == 0 || slices.Equal(g.hosts, []*machine{m}))
+}
+
+// nameOf returns the name of a group in Certbook, where no host may have the same.
+func (a *ansible) nameOf(g *group) string {
+	name := g.name
+	for a.hosts[name] != nil || name != g.name && a.groups[name] != nil {
+		name += "_group"
+	}
+	return name
+}
+
+// convert adds a group to Certbook's inventory.
+func (a *ansible) convert(g *group) {
+	schema.CheckName(&a.Diagnostics, "group", g.name, g.at)
+	out := schema.Group{}
+	for _, m := range g.hosts {
+		out.Hosts = append(out.Hosts, schema.Text{Value: m.name, Pos: g.at})
+	}
+	for _, c := range g.children {
+		if a.isItsHost(c) {
+			out.Hosts = append(out.Hosts, schema.Text{Value: c.name, Pos: g.at})
+		} else if c.name != "ungrouped" {
+			out.Groups = append(out.Groups, schema.Text{Value: a.nameOf(c), Pos: g.at})
+		}
+	}
+	a.inv.Groups[a.nameOf(g)] = out
+}
+
+// noteClusters warns if the masters are from several files of a directory.
+func (a *ansible) noteClusters(inv *schema.Inventory) {
+	masters, _ := inv.Members("masters")
+	files := map[string]bool{}
+	for _, name := range masters {
+		files[a.hosts[name].at.Source.Name] = true
+	}
+	if names := slices.Sorted(maps.Keys(files)); len(names) > 1 && a.base != "" {
+		inv.Notes.Add(schema.Pos{}, "%s: the masters are from %d files; if these are several clusters, work on one at a time, such as -i %s", a.name, len(names), names[0])
+	}
 }
 
 // byName returns the values of a map, sorted by key.
@@ -513,9 +562,9 @@ func byName[T any](m map[string]T) []T {
 func (a *ansible) refuseOtherClusters() {
 	probe := schema.Inventory{Groups: map[string]schema.Group{}}
 	for name := range a.groups {
-		probe.Groups[name] = schema.Group{}
+		probe.Groups[name] = schema.Group{Hosts: texts(schema.Pos{}, "any")}
 	}
-	if probe.AddMasters(); len(probe.Groups) > len(a.groups) || a.groups["masters"] != nil {
+	if probe.AddRoles(); probe.Groups["masters"].Hosts != nil {
 		return
 	}
 	for name, g := range a.groups {

@@ -42,45 +42,76 @@ func isList(name string) bool {
 // file, a directory, a list of hosts, or Stdin. It returns all errors together, see
 // [schema.Diagnostics.Err].
 func Read(name string, stdin io.Reader) (*schema.Inventory, error) {
+	return Options{Stdin: stdin}.Read(name)
+}
+
+// Options say how to read an inventory.
+type Options struct {
+	Stdin io.Reader
+
+	// AnsibleConfig is an ansible.cfg, the directory of a project, or "none". By default it is the
+	// nearest one to the inventory.
+	AnsibleConfig string
+}
+
+// Read is like the function [Read].
+func (o Options) Read(name string) (*schema.Inventory, error) {
+	r := newReader(name)
+	r.config = o.AnsibleConfig
 	if name == Stdin {
-		return readPipe("<standard input>", stdin)
+		r.name, r.piped = "<standard input>", true
+		return r.readFrom(o.Stdin)
 	}
 	if isList(name) {
 		return list(name)
 	}
 	switch info, err := os.Stat(name); {
-	case err == nil && info.IsDir():
-		a := newAnsible(newReader(name))
+	case errors.Is(err, fs.ErrNotExist) && !strings.ContainsAny(name, "/."):
+		return nil, fmt.Errorf("%s: no such file or directory; if it is a host, add a comma: -i %[1]s,", name)
+	case err != nil: // ReadSource explains it
+	case info.IsDir():
+		a := newAnsible(r)
 		a.base = name
 		a.directory(name, map[string]bool{})
 		return a.finish()
-	case err == nil && info.Mode()&os.ModeNamedPipe != 0: // -i <(ansible-inventory --list)
+	case info.Size() > maxList:
+		return nil, fmt.Errorf("%s has %d bytes; %w", name, info.Size(), errLongList)
+	case info.Mode()&os.ModeNamedPipe != 0 || info.Size() > schema.MaxDocument:
+		r.piped = !info.Mode().IsRegular() // -i <(ansible-inventory --list)
 		f, err := os.Open(name)
 		if err != nil {
 			return nil, err
 		}
 		defer f.Close()
-		return readPipe(name, f)
-	case errors.Is(err, fs.ErrNotExist) && !strings.ContainsAny(name, "/."):
-		return nil, fmt.Errorf("%s: no such file or directory; if it is a host, add a comma: -i %[1]s,", name)
+		return r.readFrom(f)
 	}
 	src, err := schema.ReadSource(name)
 	if err != nil {
 		return nil, err
 	}
-	return parse(src, false)
+	if src.Hidden == "" && isLargeList(src.Data) {
+		return readStream(r, bytes.NewReader(src.Data))
+	}
+	return r.parse(src)
 }
 
-func readPipe(name string, from io.Reader) (*schema.Inventory, error) {
-	data, err := io.ReadAll(io.LimitReader(from, schema.MaxDocument+1))
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+// readFrom reads an inventory of any size.
+func (r *reader) readFrom(from io.Reader) (*schema.Inventory, error) {
+	head, err := io.ReadAll(io.LimitReader(from, schema.MaxDocument+1))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", r.name, err)
+	case isLargeList(head):
+		return readStream(r, io.MultiReader(bytes.NewReader(head), from))
+	case len(head) > schema.MaxDocument:
+		return nil, fmt.Errorf("%s has more than %d bytes, the limit for documents; only the JSON of ansible-inventory --list may be larger", r.name, schema.MaxDocument)
 	}
-	return parse(&schema.Source{Name: name, Data: data}, true)
+	return r.parse(&schema.Source{Name: r.name, Data: head})
 }
 
 // parse parses one document of any supported tool.
-func parse(src *schema.Source, piped bool) (*schema.Inventory, error) {
+func (r *reader) parse(src *schema.Source) (*schema.Inventory, error) {
+	src.Data = schema.PlainText(src.Data)
 	start := schema.Pos{Source: src, Line: 1, Column: 1}
 	switch {
 	case bytes.HasPrefix(src.Data, []byte("#!")):
@@ -88,28 +119,35 @@ func parse(src *schema.Source, piped bool) (*schema.Inventory, error) {
 	case bytes.HasPrefix(src.Data, []byte(vault)):
 		return nil, refuse(start, "encrypted with ansible-vault; pipe the output of Ansible instead: ansible-inventory -i FILE --ask-vault-pass --list | certbook check -i -")
 	}
-	text := normalize(src)
-	r := newReader(src.Name)
-	r.piped = piped
 	var unread schema.Diagnostics
-	docs, _ := documents(text, 100, &unread)
-	if filepath.Ext(src.Name) != ".ini" {
-		for _, doc := range docs {
-			top := resolve(doc)
-			switch k := kindOf(top); {
-			case k == nil:
-			case k.read == nil:
-				return nil, refuse(top.Pos(), k.why)
-			default:
-				return k.read(r, top)
+	var docs []schema.Value
+	if filepath.Ext(src.Name) != ".ini" && !section().MatchString(firstLine(src)) {
+		docs, _ = documents(src, 100, &unread)
+	}
+	for i, doc := range docs {
+		top := resolve(doc)
+		switch k := kindOf(top); {
+		case k == nil:
+		case k.read == nil:
+			return nil, refuse(top.Pos(), k.why)
+		default:
+			for _, later := range docs[i+1:] {
+				if k := kindOf(resolve(later)); k != nil && k.read != nil {
+					r.inv.Notes.Add(later.Pos(), "only the first inventory in this file is used; if it has several clusters, give each its own file")
+				}
 			}
+			return k.read(r, top)
 		}
 	}
-	if isINI(text, docs) {
+	if isINI(src, docs) {
 		a := newAnsible(r)
 		a.base = r.dir()
-		a.ini(text)
+		a.ini(src)
+		a.listOnly = len(a.groups) == 2 && len(a.groups["all"].hosts) == 0 && a.hosts["masters"] == nil
 		return a.finish()
+	}
+	if err := unread.Err(); err != nil {
+		return nil, err
 	}
 	return schema.ParseInventory(src)
 }
@@ -120,10 +158,14 @@ func refuse(at schema.Pos, reason string) error {
 	return d.Err()
 }
 
-// normalize removes a byte order mark and carriage returns, which Ansible accepts.
-func normalize(src *schema.Source) *schema.Source {
-	data := bytes.TrimPrefix(src.Data, []byte("\xef\xbb\xbf"))
-	return &schema.Source{Name: src.Name, Data: bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")), Hidden: src.Hidden}
+// firstLine returns the first line that is neither empty nor a comment.
+func firstLine(src *schema.Source) string {
+	for raw := range bytes.Lines(src.Data) {
+		if line := strings.TrimSpace(plainSpaces(string(raw))); line != "" && line[0] != '#' && line[0] != ';' {
+			return line
+		}
+	}
+	return ""
 }
 
 var (
@@ -134,13 +176,7 @@ var (
 // isINI reports whether a text is in Ansible's INI format: it is empty, begins with a
 // section, or neither its name nor its first line looks like YAML.
 func isINI(src *schema.Source, docs []schema.Value) bool {
-	first := ""
-	for line := range strings.Lines(string(src.Data)) {
-		if line = strings.TrimSpace(line); line != "" && line[0] != '#' && line[0] != ';' {
-			first = line
-			break
-		}
-	}
+	first := firstLine(src)
 	ext := filepath.Ext(src.Name)
 	switch {
 	case first == "" || ext == ".ini" || section().MatchString(first):

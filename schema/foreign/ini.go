@@ -2,6 +2,7 @@ package foreign
 
 import (
 	"strings"
+	"unicode"
 
 	"certbook/schema"
 
@@ -34,11 +35,16 @@ func (a *ansible) ini(src *schema.Source) {
 		if number++; !a.spend(1) {
 			return
 		}
+		raw = plainSpaces(raw)
 		line := strings.TrimSpace(raw)
 		if line == "" || line[0] == '#' || line[0] == ';' {
 			continue
 		}
 		at := schema.Pos{Source: src, Line: number, Column: 1 + len([]rune(raw[:strings.Index(raw, line)]))}
+		if name := strings.Fields(line)[0]; part != "vars" && strings.ContainsAny(name, "\x00\ufffd") {
+			a.Add(at, "this line is not text in UTF-8; save the file as UTF-8")
+			return
+		}
 		if m := section().FindStringSubmatch(line); m != nil {
 			g, part = a.group(m[1], at), m[2]
 			switch part {
@@ -90,16 +96,20 @@ func (a *ansible) hostLine(g *group, line string, at schema.Pos) {
 	}
 	names := a.pattern(g, words[0].text, at)
 	for _, w := range words[1:] {
+		if !a.spend(0) {
+			return
+		}
 		key, value, ok := strings.Cut(w.text, "=")
 		if !ok {
 			a.Add(at.Move(w.at), "want name=value after the host")
 			continue
 		}
+		v := iniValue(value, at.Move(w.at+len([]rune(key))+1))
 		for _, name := range names {
 			if !a.spend(0) {
 				return
 			}
-			a.set(name, key, iniValue(value, at.Move(w.at+len([]rune(key))+1)))
+			a.set(name, key, v)
 		}
 	}
 }
@@ -108,4 +118,14 @@ func iniValue(text string, at schema.Pos) schema.Value {
 	n := literal(text)
 	n.Line, n.Column = at.Line, at.Column
 	return schema.Value{Node: n, Source: at.Source}
+}
+
+// plainSpaces replaces no-break spaces and the like, which text from a web page has, with spaces.
+func plainSpaces(line string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.Is(unicode.Zs, r) || r == '\u200b' || r == '\ufeff' {
+			return ' '
+		}
+		return r
+	}, line)
 }

@@ -13,13 +13,19 @@ import (
 // create a million members, and links between directories can be endless.
 const maxCost = 2_000_000
 
+const (
+	maxErrors     = 1000      // after which nothing more is read
+	maxList       = 512 << 20 // bytes in the output of ansible-inventory --list
+	maxRemembered = 100_000   // variables in the inheritances that are kept for other hosts
+)
+
 // fileCost is the cost of a file or directory, which takes longer to read than a line.
 const fileCost = 200
 
 // spend adds n to the cost of the inventory. It returns false, and nothing more is
 // read, if that exceeds the limit.
 func (r *reader) spend(n int) bool {
-	if r.spent > maxCost {
+	if r.spent > maxCost || r.Len() > maxErrors {
 		return false
 	}
 	if r.spent += n; r.spent > maxCost {

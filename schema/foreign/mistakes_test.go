@@ -28,7 +28,7 @@ hosts.ini:4:1: want the name of a group in [a:children]
 hosts.ini:5:1: want the name of a group in [a:children]
 hosts.ini:7:4: want name=value after the host
 hosts.ini:7:10: want name=value after the host`},
-		{"a host and a group", "hosts.ini", "[m1]\nm2\n[a]\nm1\n", `hosts.ini:1:1: "m1" is the name of both a host and a group with other hosts; rename one`},
+		{"a host and a group", "hosts.ini", "[m1]\nm2\n[a]\nm1\n", `hosts.ini:1:1: "m1" is the name of both a host and a group; here it means the host, and the group is called m1_group`},
 		{"sealed as a whole", "hosts", "$ANSIBLE_VAULT;1.1;AES256\n61\n", `hosts:1:1: encrypted with ansible-vault; pipe the output of Ansible instead`},
 		{"an open quote", "hosts.ini", "  m1 x='1\n", `hosts.ini:1:3: a quote is not closed`},
 		{"an open range", "hosts.ini", "m[1:3\nm[01:3]\nm[1]\nm1:\n", `hosts.ini:1:1: host "m[1:3": a [ is not closed
@@ -192,7 +192,7 @@ func TestLists(t *testing.T) {
 func TestInventoryPage(t *testing.T) {
 	code, err := os.ReadFile("settings.go")
 	require.NoError(t, err)
-	page, err := os.ReadFile("../../docs/inventory.md")
+	page, err := os.ReadFile("../../docs/ansible.md")
 	require.NoError(t, err)
 	names := regexp.MustCompile(`"(ansible_[a-z_]*[a-z])"`).FindAllStringSubmatch(string(code), -1)
 	require.Greater(t, len(names), 15)

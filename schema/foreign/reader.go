@@ -1,6 +1,7 @@
 package foreign
 
 import (
+	"fmt"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -12,15 +13,18 @@ import (
 type reader struct {
 	schema.Diagnostics // errors that make the whole inventory unusable
 
-	name    string // name of the inventory as given
-	piped   bool   // read from a pipe: passwords in it are not stored in a file
+	name    string                // name of the inventory as given
+	piped   bool                  // read from a pipe: passwords in it are not stored in a file
+	config  string                // see Options.AnsibleConfig
+	places  map[string]schema.Pos // of the hosts
+	noted   map[schema.Diagnostic]bool
 	inv     *schema.Inventory
 	spent   int                      // see spend
 	secrets map[string]schema.Secret // the passwords of a piped inventory
 }
 
 func newReader(name string) *reader {
-	return &reader{name: name, secrets: map[string]schema.Secret{}, inv: &schema.Inventory{
+	return &reader{name: name, places: map[string]schema.Pos{}, noted: map[schema.Diagnostic]bool{}, secrets: map[string]schema.Secret{}, inv: &schema.Inventory{
 		Version: 1, Hosts: map[string]schema.Host{}, Groups: map[string]schema.Group{},
 	}}
 }
@@ -39,7 +43,25 @@ func (r *reader) host(name string, at schema.Pos, h schema.Host) {
 	if _, twice := r.inv.Hosts[name]; twice {
 		r.Add(at, "host %q is defined twice", name)
 	}
-	r.inv.Hosts[name] = h
+	r.inv.Hosts[name], r.places[name] = h, at
+}
+
+// source reads another file of the inventory.
+func (r *reader) source(name string) (*schema.Source, error) {
+	src, err := schema.ReadSource(name)
+	if err == nil {
+		src.Data = schema.PlainText(src.Data)
+		r.inv.Files = append(r.inv.Files, name)
+	}
+	return src, err
+}
+
+// note adds to the notes or remarks what may concern thousands of hosts, once for each file.
+func (r *reader) note(to *schema.Diagnostics, at schema.Pos, format string, args ...any) {
+	if key := (schema.Diagnostic{Pos: schema.Pos{Source: at.Source}, Message: fmt.Sprintf(format, args...)}); !r.noted[key] {
+		r.noted[key] = true
+		to.Add(at, "%s", key.Message)
+	}
 }
 
 // join adds a host to a group.
@@ -49,9 +71,18 @@ func (r *reader) join(group, host string, at schema.Pos) {
 	r.inv.Groups[group] = g
 }
 
-// finish returns the inventory. Its Source is generated from the result: a resumed run
-// compares it, and it does not contain passwords from standard input.
+// finish returns the inventory.
 func (r *reader) finish() (*schema.Inventory, error) {
+	if err := r.identify(); err != nil {
+		return nil, err
+	}
+	return r.complete()
+}
+
+// identify checks the inventory and generates its Source, which a resumed run compares, also one
+// that an earlier release has started. It has neither passwords, nor timeouts, nor what follows
+// from the rest; ansible.cfg counts no more than ~/.ssh/config does.
+func (r *reader) identify() error {
 	start := schema.Pos{Source: &schema.Source{Name: r.name}, Line: 1, Column: 1}
 	if len(r.inv.Hosts) == 0 && r.Empty() {
 		r.Add(start, "the inventory contains no hosts")
@@ -64,15 +95,30 @@ func (r *reader) finish() (*schema.Inventory, error) {
 		}
 	}
 	if err := r.Err(); err != nil {
-		return nil, err
+		return err
 	}
 	r.inv.AddMasters()
-	r.inv.Index()
-	text, err := r.inv.YAML()
-	if err != nil {
+	written := schema.Inventory{Version: 1, Hosts: map[string]schema.Host{}, Groups: r.inv.Groups}
+	for name, h := range r.inv.Hosts {
+		h.SSH.ConnectTimeout = nil
+		written.Hosts[name] = h
+	}
+	text, err := written.YAML()
+	r.inv.Source = &schema.Source{Name: r.name, Data: text}
+	return err
+}
+
+// complete adds what follows from the hosts and groups.
+func (r *reader) complete() (*schema.Inventory, error) {
+	if err := r.Err(); err != nil {
 		return nil, err
 	}
-	r.inv.Source = &schema.Source{Name: r.name, Data: text}
+	for name, h := range r.inv.Hosts {
+		h.SplitAddress(name, r.places[name])
+		r.inv.Hosts[name] = h
+	}
+	r.inv.AddRoles()
+	r.inv.Index()
 	if len(r.secrets) > 0 {
 		return r.inv.With(&schema.Secrets{Hosts: r.secrets})
 	}

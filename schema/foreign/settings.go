@@ -2,14 +2,13 @@ package foreign
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"certbook/schema"
 
@@ -21,20 +20,26 @@ import (
 // settings converts the variables of one host to Certbook's settings.
 type settings struct {
 	*ansible
-	name string
-	at   schema.Pos
-	vars vars
-	out  schema.Host
+	name      string
+	at        schema.Pos
+	with      layers
+	vars      vars // its own variables, and the settings of its groups
+	inherited vars // all variables of its groups
+	out       schema.Host
 }
 
-// connection returns how Ansible connects to a host, and the variables for Certbook.
-func (a *ansible) connection(m *machine) schema.Host {
-	s := &settings{ansible: a, name: m.name, at: m.at, vars: a.varsOf(m)}
-	s.out.Connection = "ssh"
-	switch kind := strings.TrimPrefix(s.text("ansible_connection"), "ansible.builtin."); kind {
-	case "", "ssh", "smart", "paramiko", "paramiko_ssh":
+func isSSH(connection string) bool {
+	return slices.Contains([]string{"", "ssh", "smart", "paramiko", "paramiko_ssh"}, strings.TrimPrefix(connection, "ansible.builtin."))
+}
+
+// connection returns how Ansible connects to the host, and the variables for Certbook.
+func (s *settings) connection() schema.Host {
+	s.out = schema.Host{Connection: "ssh"}
+	switch kind := strings.TrimPrefix(s.text("ansible_connection"), "ansible.builtin."); {
+	case isSSH(kind):
 		s.ssh()
-	case "local":
+		s.unsupported()
+	case kind == "local":
 		s.out.Connection = "local"
 	default:
 		s.refuse("ansible_connection", "is %s; Certbook only supports ssh and local", kind)
@@ -60,20 +65,48 @@ func (s *settings) ssh() {
 	if exe := s.text("ansible_ssh_executable"); exe != "" && path.Base(exe) != "ssh" {
 		s.refuse("ansible_ssh_executable", "is %s, which Certbook does not support", exe)
 	}
-	if _, defined := s.vars["ansible_ssh_common_args"]; !defined && args.jump == nil {
+	if v, defined := s.vars["ansible_ssh_common_args"]; (!defined || v == s.project.defaults["ansible_ssh_common_args"]) && args.jump == nil {
 		s.bastion(&args)
 	}
 	if args.hostname != "" {
 		address = args.hostname
 	}
 	if address != s.name {
-		s.out.Address = schema.Text{Value: address, Pos: s.at}
+		s.out.Address = schema.Text{Value: address, Pos: s.place("ansible_host", "ansible_ssh_host")}
 	}
 	s.out.SSH.User = schema.Text{Value: args.user, Pos: s.at}
 	port(&s.out, args.port, "ansible_port", s.place("ansible_port", "ansible_ssh_port"))
-	s.out.SSH.Identity = texts(s.at, args.identity...)
+	s.out.SSH.Identity = texts(s.place("ansible_private_key_file", "ansible_ssh_private_key_file"), args.identity...)
 	s.out.SSH.Jump = texts(s.at, args.jump...)
 	s.out.SSH.KnownHosts = texts(s.at, args.known...)
+	if args.timeout == "" {
+		args.timeout = text(s.vars["ansible_ssh_timeout"])
+	}
+	if seconds, err := strconv.ParseUint(args.timeout, 10, 16); err == nil && seconds > 0 {
+		s.out.SSH.ConnectTimeout = new(schema.Duration(time.Duration(seconds) * time.Second))
+	} else if args.timeout != "" {
+		s.note(&s.inv.Remarks, s.place("ansible_ssh_timeout"), "the timeout is not used; want a number of seconds")
+	}
+}
+
+var (
+	unusedLogin  = lazy.Regexp(`^(?:ansible_(?:ssh_pkcs11_provider|(?:ssh_)?private_key|paramiko_(?:host|port|user|private_key_file|proxy_command))|transport|(?:become|connection)_password_file)$`)
+	unusedDetail = lazy.Regexp(`^ansible_(?:\w*host_key_checking|(?:become|sudo)_flags|ssh_retries)$`)
+)
+
+// unsupported names the settings of the connection that have no effect.
+func (s *settings) unsupported() {
+	for name, v := range s.vars {
+		switch {
+		case !isSetting(name) && s.project.defaults[name] != v:
+		case name != strings.ToLower(name) && !strings.HasPrefix(name, "certbook_"):
+			s.note(&s.inv.Notes, v.Pos(), "%s is not used, nor would Ansible use it; write it in lower case", name)
+		case unusedLogin().MatchString(name):
+			s.note(&s.inv.Notes, v.Pos(), "%s is not used; docs/ssh.md says how Certbook logs in", name)
+		case unusedDetail().MatchString(name):
+			s.note(&s.inv.Remarks, v.Pos(), "%s has no effect in Certbook", name)
+		}
+	}
 }
 
 // arguments evaluates a variable that contains arguments of ssh.
@@ -85,6 +118,10 @@ func (s *settings) arguments(args *sshLine, name string) {
 	} else if err = args.read(words, false); err != nil {
 		s.refuse(name, "%v", err)
 	}
+	if len(args.ignored) > 0 {
+		s.note(&s.inv.Remarks, s.place(name), "these options of ssh have no effect in Certbook: %s", strings.Join(args.ignored, ", "))
+		args.ignored = nil
+	}
 }
 
 // bastion adds the jump host that kubespray uses for the other hosts, if there is one.
@@ -94,7 +131,7 @@ func (s *settings) bastion(args *sshLine) {
 	if !ok || !kubespray || s.name == "bastion" {
 		return
 	}
-	h := s.connection(b)
+	h := s.inProject(b, s.with)
 	s.out.Refused.Append(&h.Refused)
 	address, port := h.Address.Value, ""
 	if address == "" {
@@ -144,10 +181,10 @@ func (s *settings) passwords() {
 			if forSudo {
 				hint = "use --ask-sudo-pass, or store it as described in docs/secrets.md"
 			}
-			s.inv.Notes.Add(v.Pos(), "%s %v; %s", name, err, hint)
+			s.note(&s.inv.Notes, v.Pos(), "%s %v; %s", name, err, hint)
 		case value == "":
 		case s.piped && strings.HasSuffix(name, "passphrase"):
-			s.inv.Notes.Add(v.Pos(), "%s is not used; load the key into an ssh-agent", name)
+			s.note(&s.inv.Notes, v.Pos(), "%s is not used; load the key into an ssh-agent", name)
 		case s.piped:
 			secret, text := s.secrets[s.name], schema.Text{Value: value, Pos: s.at}
 			if forSudo {
@@ -207,6 +244,9 @@ func (s *settings) place(names ...string) schema.Pos {
 	return at
 }
 
+// trailingComment matches a comment in [group:vars], which Ansible takes for a part of the value.
+var trailingComment = lazy.Regexp(`\s[#;][^/\\'"]*$`)
+
 // text returns the value of a setting that has several names, of which the last one
 // applies; "" if the host has none.
 func (s *settings) text(names ...string) string {
@@ -221,69 +261,7 @@ func (s *settings) text(names ...string) string {
 			s.refuse(name, "%v; write the value instead", err)
 			continue
 		}
-		out = value
+		out = strings.TrimSpace(trailingComment().ReplaceAllString(value, ""))
 	}
 	return out
-}
-
-var reference = lazy.Regexp(`\{\{\s*([A-Za-z_]\w*)\s*\}\}`)
-
-// value returns the text of a variable. It evaluates templates that only contain names
-// of other variables of the host.
-func (s *settings) value(v schema.Value, depth int) (string, error) {
-	n := v.Node
-	if !s.spend(1 + len(n.Value)/100 + len(n.Content)/4) {
-		return "", errors.New("is too expensive to evaluate")
-	}
-	sealed := n.Tag == "!vault" || get(v, "__ansible_vault").Node != nil
-	if plain := get(v, "__ansible_unsafe"); plain.Node != nil {
-		return text(plain), nil
-	}
-	switch {
-	case sealed:
-		return "", errors.New("is encrypted with ansible-vault, which Certbook does not support")
-	case n.Kind != yaml.ScalarNode:
-		return "", errors.New("is not text")
-	case n.Tag == "!unsafe":
-		return n.Value, nil
-	case depth > 20:
-		return "", errors.New("refers to itself")
-	}
-	var failed error
-	out := reference().ReplaceAllStringFunc(text(v), func(use string) string {
-		name := reference().FindStringSubmatch(use)[1]
-		other, ok := s.vars[name]
-		switch {
-		case failed != nil:
-			return ""
-		case !s.spend(20):
-			failed = errors.New("is too expensive to evaluate")
-			return ""
-		case name == "inventory_hostname":
-			return s.name
-		case name == "inventory_hostname_short":
-			short, _, _ := strings.Cut(s.name, ".")
-			return short
-		case !ok:
-			failed = fmt.Errorf("uses %s, which is not set", name)
-			if len(s.vaulted) > 0 {
-				failed = fmt.Errorf("%w, or only in %s, which is encrypted", failed, filepath.Base(s.vaulted[0]))
-			}
-			return ""
-		case other.Source != v.Source && other.Source != nil && other.Source.Hidden != "":
-			failed = fmt.Errorf("uses %s, which is not shown: %s", name, other.Source.Hidden)
-			return ""
-		}
-		value, err := s.value(other, depth+1)
-		if err != nil {
-			failed = fmt.Errorf("uses %s, which %w", name, err)
-		} else if !s.spend(len(value) / 100) {
-			failed = errors.New("is too expensive to evaluate")
-		}
-		return value
-	})
-	if failed == nil && (strings.Contains(out, "{{") || strings.Contains(out, "{%")) {
-		failed = errors.New("is a template that Certbook does not support")
-	}
-	return out, failed
 }

@@ -19,6 +19,8 @@ type sshLine struct {
 	jump     []string
 	identity []string
 	known    []string
+	timeout  string
+	ignored  []string // settings without an effect
 }
 
 func (l *sshLine) set(to *string, value string) {
@@ -36,7 +38,7 @@ const (
 
 // sshHarmless are settings that affect neither the host, nor the user, nor which keys
 // are trusted: Certbook always verifies host keys.
-var sshHarmless = strings.Fields(`addkeystoagent batchmode canonicalizehostname checkhostip ciphers compression connectionattempts connecttimeout
+var sshHarmless = strings.Fields(`addkeystoagent batchmode canonicalizehostname checkhostip ciphers compression connectionattempts
 	controlmaster controlpath controlpersist escapechar exitonforwardfailure forwardagent forwardx11 forwardx11trusted globalknownhostsfile
 	gssapiauthentication gssapidelegatecredentials hashknownhosts hostkeyalgorithms identitiesonly ipqos kbdinteractiveauthentication kexalgorithms
 	loglevel macs numberofpasswordprompts passwordauthentication preferredauthentications pubkeyacceptedalgorithms pubkeyacceptedkeytypes
@@ -127,6 +129,8 @@ func (l *sshLine) option(key, value string) error {
 		l.set(&l.user, value)
 	case "port":
 		l.set(&l.port, value)
+	case "connecttimeout":
+		l.set(&l.timeout, value)
 	case "hostname":
 		l.set(&l.hostname, value)
 	case "identityfile":
@@ -134,6 +138,8 @@ func (l *sshLine) option(key, value string) error {
 	case "userknownhostsfile":
 		if value != "/dev/null" && value != "none" && l.known == nil {
 			l.known = strings.Fields(value)
+		} else if !slices.Contains(l.ignored, key) {
+			l.ignored = append(l.ignored, key)
 		}
 	case "proxyjump", "proxycommand":
 		if l.jump != nil {
@@ -148,6 +154,7 @@ func (l *sshLine) option(key, value string) error {
 		if !slices.Contains(sshHarmless, key) {
 			return fmt.Errorf("contains the ssh setting %s, which Certbook does not support", key)
 		}
+		l.ignored = append(l.ignored, key)
 	}
 	return nil
 }

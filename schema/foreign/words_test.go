@@ -77,7 +77,7 @@ func TestSSHArguments(t *testing.T) {
 		"-i a -i b -o IdentityFile=c -c x -S none": {identity: []string{"a", "b", "c"}},
 		"-J a,ops@b:22 -o ProxyJump=c -J d":        {jump: []string{"a", "ops@b:22"}},
 		"-o ProxyCommand=none -J a":                {jump: []string{"none"}},
-		"-o UserKnownHostsFile=/dev/null -o UserKnownHostsFile=none -o 'UserKnownHostsFile=a b' -o UserKnownHostsFile=c": {known: []string{"a", "b"}},
+		"-o UserKnownHostsFile=/dev/null -o UserKnownHostsFile=none -o 'UserKnownHostsFile=a b' -o UserKnownHostsFile=c": {known: []string{"a", "b"}, ignored: []string{"userknownhostsfile"}},
 	} {
 		words, err := shlex(line, false)
 		require.NoError(t, err)

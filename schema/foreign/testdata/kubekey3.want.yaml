@@ -8,3 +8,4 @@ groups:
   etcd: {hosts: [node1]}
   masters: {hosts: [node1, node2]}
   worker: {hosts: [node3]}
+  workers: {hosts: [node3]}

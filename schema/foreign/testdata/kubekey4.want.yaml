@@ -9,3 +9,4 @@ groups:
   kube_control_plane: {hosts: [node1, localhost]}
   kube_worker: {hosts: [node2]}
   masters: {hosts: [node1, localhost]}
+  workers: {hosts: [node2]}

@@ -10,3 +10,4 @@ groups:
   kube_control_plane: {hosts: [node1, node2]}
   kube_node: {hosts: [node1, node2, node3]}
   masters: {hosts: [node1, node2]}
+  workers: {hosts: [node3]}

@@ -13,3 +13,4 @@ groups:
   kube_control_plane: {hosts: [node1, node2, node3]}
   kube_node: {hosts: [node4, node5, node6]}
   masters: {hosts: [node1, node2, node3]}
+  workers: {hosts: [node4, node5, node6]}

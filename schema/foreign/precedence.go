@@ -1,0 +1,95 @@
+package foreign
+
+import (
+	"maps"
+	"strings"
+)
+
+// layers says which files the variables of a host come from.
+type layers int
+
+const (
+	inventoryOnly layers = iota // with the group_vars and host_vars beside it
+	withVariables               // and those beside ansible.cfg
+	withDefaults                // and ansible.cfg itself
+)
+
+// inheritance is the variables that a host gets from its groups. Thousands of hosts share one, and
+// few of its hundreds of variables are settings.
+type inheritance struct{ all, settings vars }
+
+// membership identifies the hosts that share an inheritance.
+type membership struct {
+	groups string
+	with   layers
+}
+
+// isSetting reports whether a variable can matter without another one referring to it.
+func isSetting(name string) bool {
+	return strings.HasPrefix(strings.ToLower(name), "ansible_") || strings.HasPrefix(name, "certbook_")
+}
+
+// settingsOf returns the variables of a host, with Ansible's precedence.
+func (a *ansible) settingsOf(m *machine, with layers) *settings {
+	inherited := a.inherit(m, with)
+	s := &settings{ansible: a, name: m.name, at: m.at, with: with, vars: vars{}, inherited: inherited.all}
+	if with == withDefaults {
+		a.copyVars(s.vars, a.project.defaults)
+	}
+	a.copyVars(s.vars, inherited.settings)
+	a.copyVars(s.vars, m.vars)
+	for _, dir := range a.varDirs(with) {
+		a.copyVars(s.vars, a.varsFor(dir, "host_vars", m.name))
+	}
+	return s
+}
+
+func (a *ansible) inherit(m *machine, with layers) inheritance {
+	var names []string
+	for _, g := range m.groups {
+		names = append(names, g.name)
+	}
+	key := membership{strings.Join(names, "\n"), min(with, withVariables)}
+	if known, ok := a.inheritances[key]; ok {
+		return known
+	}
+	out, groups := inheritance{vars{}, vars{}}, a.groupsOf(m)
+	a.copyVars(out.all, a.groups["all"].vars)
+	for _, g := range groups {
+		a.copyVars(out.all, g.vars)
+	}
+	for _, level := range [][]*group{{a.groups["all"]}, groups} {
+		for _, dir := range a.varDirs(with) {
+			for _, g := range level {
+				a.copyVars(out.all, a.varsFor(dir, "group_vars", g.name))
+			}
+		}
+	}
+	for name, v := range out.all {
+		if isSetting(name) {
+			out.settings[name] = v
+		}
+	}
+	if a.remembered += len(out.all); a.remembered < maxRemembered {
+		a.inheritances[key] = out
+	}
+	return out
+}
+
+// varDirs returns the directories with group_vars and host_vars; later ones override earlier ones.
+// The output of ansible-inventory has no such directory: it contains their variables.
+func (a *ansible) varDirs(with layers) []string {
+	if a.base == "" {
+		return nil
+	}
+	if with == inventoryOnly || !a.project.hasVars {
+		return []string{a.base}
+	}
+	return []string{a.base, a.project.dir}
+}
+
+func (a *ansible) copyVars(to, from vars) {
+	if a.spend(len(from) / 4) {
+		maps.Copy(to, from)
+	}
+}
