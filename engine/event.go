@@ -119,10 +119,13 @@ type PreviousRun struct {
 
 // Invocation is what a run was started with, so that it can be resumed.
 type Invocation struct {
+	HostChoice
+
 	Playbook  string   `json:"playbook"` // name or file
 	Inventory string   `json:"inventory,omitempty"`
 	Overlays  []string `json:"overlays,omitempty"`
-	Set       []string `json:"set,omitempty"` // NAME=VALUE
+	Vars      []string `json:"vars,omitempty"` // files
+	Set       []string `json:"set,omitempty"`  // NAME=VALUE
 	Limit     string   `json:"limit,omitempty"`
 	Root      string   `json:"root,omitempty"`
 	Exchange  string   `json:"exchange,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -40,6 +41,14 @@ type Text struct {
 
 // String returns the text.
 func (t Text) String() string { return t.Value }
+
+// Path returns the file that the text names, relative to the directory of its document.
+func (t Text) Path() string {
+	if filepath.IsAbs(t.Value) || t.Pos.Source == nil {
+		return t.Value
+	}
+	return filepath.Join(filepath.Dir(t.Pos.Source.Name), t.Value)
+}
 
 // At returns the position of byte n of the text in its document.
 func (t Text) At(n int) Pos {

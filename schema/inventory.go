@@ -33,6 +33,7 @@ type Inventory struct {
 	// Files are the other files that it was read from, such as group_vars.
 	Files []string
 
+	parts   []*Inventory        // that it was merged from
 	taken   map[string]string   // the group that was taken for masters, workers or etcd; "" if the user chose
 	opened  *Secrets            // the decrypted secrets; nil if they are not open
 	parents map[string][]string // by name, the groups that list a host or group; see Index

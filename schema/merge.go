@@ -45,7 +45,7 @@ func MergeInventories(list ...*Inventory) (*Inventory, error) {
 	if len(list) == 1 {
 		return list[0], nil
 	}
-	out := &Inventory{Version: 1, Hosts: map[string]Host{}, Groups: map[string]Group{}, Source: &Source{},
+	out := &Inventory{Version: 1, Hosts: map[string]Host{}, Groups: map[string]Group{}, Source: &Source{}, parts: list,
 		opened: &Secrets{KeyPassphrases: map[string]Text{}, Hosts: map[string]Secret{}, Groups: map[string]Secret{}}}
 	var parts []*Inventory
 	var names []string

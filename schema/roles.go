@@ -178,6 +178,9 @@ func (inv *Inventory) AboutRole(name string) []string {
 	if _, exists := inv.Groups[name]; !exists || taken && group == "" {
 		return nil
 	}
+	if inv.parts != nil {
+		return inv.aboutParts(name)
+	}
 	if taken {
 		say("using the group %s as %s; --%[2]s GROUP chooses another", group, name)
 	}
@@ -190,6 +193,24 @@ func (inv *Inventory) AboutRole(name string) []string {
 	}
 	if groups, first := inv.clusters(); len(groups) > 1 {
 		say("the masters seem to belong to several clusters (%s); work on one at a time, such as --masters %s, or give each its own inventory", some(groups), strings.Join(first, ","))
+	}
+	return lines
+}
+
+// aboutParts is AboutRole for merged inventories.
+func (inv *Inventory) aboutParts(name string) []string {
+	var lines []string
+	all, _ := inv.Members(name)
+	several := name == "masters"
+	for _, part := range inv.parts {
+		lines = append(lines, part.AboutRole(name)...)
+		hosts, _ := part.Members(name)
+		if several = several && len(hosts) < len(all); name == "masters" && len(hosts) == 0 {
+			lines = append(lines, clip(part.Source.Name+": none of its hosts is taken for a master; --masters GROUP,GROUP names the masters of all inventories"))
+		}
+	}
+	if several {
+		lines = append(lines, clip(inv.Source.Name+": the masters are from several inventories; if these are several clusters, renew one at a time, with a single -i"))
 	}
 	return lines
 }

@@ -62,7 +62,7 @@ func markdown(w io.Writer, v view) error {
 			}
 		}
 		if all > 0 {
-			line("| %s | %d | %d | %s |", inline(host), all, replaced, first.Format(date+", 15:04"))
+			line("| %s | %d | %d | %s |", strings.ReplaceAll(inline(host), "|", `\|`), all, replaced, first.Format(date+", 15:04"))
 		}
 	}
 	_, err := w.Write(out.Bytes())
@@ -84,5 +84,5 @@ func inline(text string) string {
 	for strings.Contains(text, fence) {
 		fence += "`"
 	}
-	return fence + " " + strings.ReplaceAll(text, "|", `\|`) + " " + fence
+	return fence + " " + text + " " + fence
 }

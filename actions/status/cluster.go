@@ -36,8 +36,9 @@ type Cluster struct {
 	Unchecked []string `json:"unchecked,omitempty" examples:"[[m2]]" doc:"hosts whose files a run has changed without checking the certificates afterwards"`
 	FromLogs  bool     `json:"from_logs,omitempty" doc:"no check was stored: hosts has only the certificates that runs have replaced"`
 
-	partial bool     // it is about some of the hosts only
-	changed []string // hosts whose certificates the run may have replaced after it checked them
+	choice  engine.HostChoice // of its last run
+	partial bool              // it is about some of the hosts only
+	changed []string          // hosts whose certificates the run may have replaced after it checked them
 }
 
 // Run is a run that has ended.

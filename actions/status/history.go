@@ -30,6 +30,7 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 			list = append(list, Cluster{Given: in.Cluster, Inventory: in.Inventory, Root: in.Root, Machine: r.Origin.Machine, Checked: lastSign(r), Outcome: r.Outcome})
 			list[i].addLogged(runs)
 		}
+		list[i].choice = in.HostChoice
 		list[i].addRun(r, flags)
 		if list[i].Outcome == "" {
 			list[i].Outcome = list[i].Run.Outcome
@@ -102,10 +103,7 @@ func (c *Cluster) addUnchecked(flags string) {
 	if len(c.Unchecked) == 0 {
 		return
 	}
-	argv := []string{"certbook", "run", "check"}
-	if c.Inventory != "" {
-		argv = append(argv, "-i", c.Inventory)
-	}
+	argv := append([]string{"certbook", "run", "check"}, c.choice.Flags(c.Inventory)...)
 	if c.Root != "" {
 		argv = append(argv, "--root", c.Root)
 	}

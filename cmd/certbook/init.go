@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"certbook/actions/kube"
+	"certbook/engine"
 	"certbook/playbooks"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -45,8 +48,10 @@ with -i.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "find the masters with this kubeconfig `file` (default "+adminConf+" if it is readable, else that of kubectl)")
-	f.StringVarP(&o.docs.Inventory, "inventory", "i", "", "take the masters from this inventory `file` or comma-separated list of hosts")
-	f.StringVarP(&o.docs.Limit, "limit", "l", "masters", "take only these `hosts` or groups of the inventory: NAME[,NAME...], or !NAME to exclude one")
+	f.VarP(inventories{&o.docs.Documents}, "inventory", "i", "take the masters from this inventory `file` or comma-separated list of hosts")
+	f.VarP(hostList{&o.docs.Limit}, "limit", "l", "take only these `hosts` or groups of the inventory: NAME[,NAME...], or !NAME to exclude one")
+	f.Lookup("limit").DefValue = "masters"
+	o.docs.roleFlags(f)
 	f.StringVar(&o.user, "user", "", "login `name` for all masters")
 	f.StringVar(&o.dir, "dir", ".", "`directory` for the new files")
 	o.conn.flags(f)
@@ -72,8 +77,8 @@ func (o *first) run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	if o.user != "" {
-		inv.SSH.User.Value = o.user
+	if inv, err = starter.Adopt(inv, o.dir, o.user); err != nil {
+		return usageError{err}
 	}
 	overlay, err := playbooks.Example("examples/site/overlay.yaml")
 	if err != nil {
@@ -86,8 +91,9 @@ func (o *first) run(ctx context.Context, std streams) error {
 	if err := saveSchemas(std, o.dir, false); err != nil {
 		return err
 	}
-	wrote := fmt.Sprintf("Wrote %s with %s from %s, and the overlay %s.", hosts, display.Count(len(inv.Hosts), "master"), display.Line(source), site)
-	o.docs.Limit = ""
+	masters, _ := inv.Members("masters")
+	wrote := fmt.Sprintf("Wrote %s with %s from %s, and the overlay %s.", hosts, display.Count(len(masters), "master"), display.Line(source), site)
+	o.docs.Limit, o.docs.HostChoice = "", engine.HostChoice{}
 	if o.docs.Inventory == "" && starter.OnlyThisMachine(inv) {
 		wrote = fmt.Sprintf("This machine is the only master, so it needs no inventory. Wrote the overlay %s.", site)
 	} else {
@@ -106,8 +112,9 @@ func (o *first) run(ctx context.Context, std streams) error {
 // masters returns an inventory of the masters, and where it is from.
 func (o *first) masters(ctx context.Context, std streams) (inv *schema.Inventory, source string, err error) {
 	if o.docs.Inventory != "" {
-		inv, err := o.docs.readSelected(std)
-		return inv, o.docs.Inventory, err
+		o.docs.Limit = cmp.Or(o.docs.Limit, "masters")
+		inv, err := o.docs.readSelected(std, true)
+		return inv, strings.Join(o.docs.Inventories(), " and "), err
 	}
 	if o.kubeconfig == "" {
 		if f, err := os.Open(adminConf); err == nil {

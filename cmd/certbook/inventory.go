@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	"certbook/engine/report"
 	"certbook/schema"
@@ -34,13 +35,14 @@ comma-separated list of hosts. Passwords are left out, with a warning.`,
 			return printInventory(std, docs, output)
 		},
 	}
-	cmd.Flags().StringVarP(&docs.Limit, "limit", "l", "", "print only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
+	cmd.Flags().VarP(hostList{&docs.Limit}, "limit", "l", "print only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
 	cmd.Flags().StringVarP(&output, "output", "o", "yaml", "output `format`: yaml or json")
+	docs.roleFlags(cmd.Flags())
 	return cmd
 }
 
 func printInventory(std streams, docs documents, output string) error {
-	inv, err := docs.readSelected(std)
+	inv, err := docs.readSelected(std, false)
 	if err != nil {
 		return err
 	}
@@ -61,7 +63,7 @@ func printInventory(std streams, docs documents, output string) error {
 
 // readSelected returns the inventory with only the hosts that --limit selects. It prints what
 // Certbook does not use, such as passwords.
-func (o *documents) readSelected(std streams) (*schema.Inventory, error) {
+func (o *documents) readSelected(std streams, forInit bool) (*schema.Inventory, error) {
 	o.Stdin = std.in
 	inv, err := o.ReadInventory()
 	if err != nil {
@@ -77,8 +79,14 @@ func (o *documents) readSelected(std streams) (*schema.Inventory, error) {
 		return nil, usageError{diagnostics.Err()}
 	}
 	diagnostics.Append(&inv.Notes)
-	for _, line := range diagnostics.Lines() {
+	diagnostics.Append(&inv.Remarks)
+	only := inv.Only(names)
+	if inv.Secrets.Value != "" && len(only.Hosts)+len(only.Groups) < len(inv.Hosts)+len(inv.Groups) && forInit {
+		diagnostics.Add(inv.Secrets.Pos, "the secrets are left out, as they may name other hosts or groups; give the new inventory its own")
+		only.Secrets = schema.Text{}
+	}
+	for _, line := range slices.Concat(diagnostics.Lines(), inv.AboutRole("masters"), only.AboutRole("workers"), only.AboutRole("etcd")) {
 		fmt.Fprintln(std.err, display.Text(line))
 	}
-	return inv.Only(names), nil
+	return only, nil
 }

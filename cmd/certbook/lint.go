@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,9 +45,14 @@ lists the variables that they must contain.`,
 				}
 			}
 			var errs *multierror.Error
+			seen := map[string]bool{} // every playbook meets the mistakes of the inventory
 			for _, name := range args {
 				if err := lint(cmd.Context(), std, cluster, name); err != nil {
-					errs = multierror.Append(errs, err)
+					for _, mistake := range mistakesIn(err) {
+						if text := mistake.Error(); !seen[text] {
+							seen[text], errs = true, multierror.Append(errs, mistake)
+						}
+					}
 					continue
 				}
 				fmt.Fprintf(std.out, "%s: ok\n", name)
@@ -60,6 +66,19 @@ lists the variables that they must contain.`,
 	}
 	docs.flags(cmd.Flags())
 	return cmd
+}
+
+// mistakesIn returns the single errors of which err consists.
+func mistakesIn(err error) []error {
+	all, ok := errors.AsType[*multierror.Error](err)
+	if !ok || all.Error() != err.Error() {
+		return []error{err}
+	}
+	var list []error
+	for _, err := range all.Errors {
+		list = append(list, mistakesIn(err)...)
+	}
+	return list
 }
 
 // playbooksFor returns the shipped playbooks whose groups are in the inventory: not everyone

@@ -85,9 +85,7 @@ func pingHosts(ctx context.Context, std streams, docs documents, conn connection
 // command returns a command line of Certbook for the same hosts.
 func (o *documents) command(words ...string) string {
 	argv := append([]string{"certbook"}, words...)
-	if o.Inventory != "" {
-		argv = append(argv, "-i", o.Inventory)
-	}
+	argv = append(argv, o.Flags(o.Inventory)...)
 	return engine.Command{Argv: argv}.Line()
 }
 

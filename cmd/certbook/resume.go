@@ -41,7 +41,8 @@ run left on the hosts.`,
 		},
 	}
 	opt.runFlags(cmd.Flags())
-	cmd.Flags().StringVarP(&docs.Inventory, "inventory", "i", "", "inventory `file` (default: that of the run)")
+	docs.ansibleFlag(cmd.Flags())
+	cmd.Flags().VarP(inventories{&docs.Documents}, "inventory", "i", "inventory `file` (default: that of the run)")
 	cmd.Flags().StringArrayVar(&docs.Identities, "age-identity", nil, "`file` with a key to decrypt the inventory's secrets; see 'certbook run --help'")
 	cmd.Flags().StringArrayVar(&done, "done", nil, "do not run this `HOST/STEP`: it has had its effect; can be repeated")
 	cmd.Flags().StringArrayVar(&again, "again", nil, "run this `HOST/STEP` again, and use its new result; can be repeated")

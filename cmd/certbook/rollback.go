@@ -50,9 +50,11 @@ playbook, use 'certbook playbooks rollback'.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVarP(&docs.Inventory, "inventory", "i", "", "inventory `file` (default: that of the run)")
+	docs.ansibleFlag(f)
+	docs.varsFlag(f)
+	f.VarP(inventories{&docs.Documents}, "inventory", "i", "inventory `file` (default: that of the run)")
 	f.StringArrayVarP(&docs.Overlays, "overlay", "f", nil, "overlay `file` for the playbook rollback; can be repeated")
-	f.StringVarP(&docs.Limit, "limit", "l", "", "use only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
+	f.VarP(hostList{&docs.Limit}, "limit", "l", "use only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
 	f.StringArrayVar(&docs.Set, "set", nil, "set a variable of the playbook rollback: `NAME=VALUE`, with VALUE in YAML")
 	f.StringArrayVar(&docs.Identities, "age-identity", nil, "`file` with a key to decrypt the inventory's secrets; see 'certbook run --help'")
 	f.BoolVar(&force, "force", false, "also restore certificates that have expired, and overwrite files that were changed since")

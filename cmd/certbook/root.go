@@ -48,9 +48,7 @@ and rolls back if a step fails. Each run has a tamper-evident audit log.
 	root.SetOut(std.out)
 	root.SetErr(std.err)
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate()))
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return usageError{display.Errorf("%w; see '%s --help'", err, cmd.CommandPath())}
-	})
+	root.SetFlagErrorFunc(flagError)
 	root.PersistentFlags().Func("lang", "`language` of results: en or ko (default: the locale's)", func(code string) (err error) {
 		*std.language, err = display.ParseLanguage(code)
 		return err
@@ -72,6 +70,7 @@ and rolls back if a step fails. Each run has a tamper-evident audit log.
 		root.AddCommand(group.commands...)
 	}
 	root.AddCommand(append(demoCommands(std), versionCommand(std))...)
+	watchRepeats(root, std.err)
 	root.InitDefaultCompletionCmd()
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "completion" { // otherwise cobra accepts an unknown shell

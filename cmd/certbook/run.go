@@ -196,8 +196,9 @@ func (l job) timerHint(rep result) string {
 	case in.Playbook != playbookName(nil): // such as recover, which is not for timers
 		return ""
 	}
-	if in.Inventory != "" {
-		argv = append(argv, "-i", in.Inventory)
+	argv = append(argv, in.Flags(in.Inventory)...)
+	for _, file := range in.Vars {
+		argv = append(argv, "--vars", file)
 	}
 	for _, overlay := range in.Overlays {
 		argv = append(argv, "-f", overlay)

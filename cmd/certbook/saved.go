@@ -56,7 +56,7 @@ func expectedPlan(docs *launch.Options, opt options, playbook *string) (*saved.P
 	case opt.expect != "":
 		docs.Queries = plan.Queries && opt.yes // otherwise a plan from somebody else could run programs before the question
 		return plan, nil
-	case docs.Inventory != "" || docs.Root != "/" || docs.Limit != "" || len(docs.Overlays)+len(docs.Set) > 0:
+	case len(docs.Flags(docs.Inventory)) > 0 || docs.Root != "/" || docs.Limit != "" || len(docs.Overlays)+len(docs.Vars)+len(docs.Set) > 0:
 		return nil, usageError{display.Errorf("%s is a saved plan, which is run with the flags that it was made with; to give them again, name the playbook and use --expect %[1]s", file)}
 	}
 	run, err := history.Dir(opt.runDir).SavedPlan(plan.Run, data)

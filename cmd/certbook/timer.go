@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -56,6 +57,9 @@ refused, too.`,
 				return usageError{err}
 			}
 			if print {
+				if err := unit.CheckTimes(cmd.Context()); err != nil && !errors.Is(err, exec.ErrNotFound) { // the units may be for another machine
+					return usageError{err}
+				}
 				fmt.Fprint(std.out, unit)
 				return nil
 			}
@@ -107,13 +111,14 @@ func checkTimer(ctx context.Context, std streams, docs documents, opt options, p
 	switch {
 	case opt.conn.askSudo:
 		return usageError{errors.New("--ask-sudo-pass: a timer cannot ask; use --sudo-password-file, or sudo_password in the inventory's secrets")}
-	case docs.Inventory == foreign.Stdin:
+	case slices.Contains(docs.Inventories(), foreign.Stdin):
 		return usageError{errors.New("-i -: a timer has no standard input; save the inventory in a file")}
 	}
 	if err := errors.Join(opt.conn.check(), opt.reporting.check()); err != nil {
 		return err
 	}
-	loaded, err := docs.examined(std).Load(ctx, playbook)
+	cluster := docs.examined(std)
+	loaded, err := cluster.Load(ctx, playbook)
 	if err != nil {
 		return err
 	}
@@ -122,7 +127,8 @@ func checkTimer(ctx context.Context, std streams, docs documents, opt options, p
 		return err
 	}
 	var errs []error
-	for _, name := range slices.Sorted(maps.Keys(plan.Documents)) { // also those that others include
+	inv, _ := cluster.Inventory(ctx)                                                      // the plan is made of it
+	for _, name := range append(slices.Sorted(maps.Keys(plan.Documents)), inv.Files...) { // also those that others include
 		if _, err := os.Stat(name); err == nil {
 			errs = append(errs, trusted(name, "/etc/certbook"))
 		}
@@ -205,7 +211,7 @@ func isPath(flag *pflag.Flag, value string) bool {
 	switch flag.Name {
 	case "inventory":
 		return foreign.IsFile(value)
-	case "ssh-config":
+	case "ssh-config", "ansible-config":
 		return value != "none"
 	}
 	return kind == "file" || kind == "directory"

@@ -64,8 +64,21 @@ func (t Timer) Check() error {
 		return fmt.Errorf("name %q: use letters, digits, dots, dashes and underscores", t.Name)
 	case !validSetting.MatchString(t.Calendar) || !validSetting.MatchString(t.Delay):
 		return fmt.Errorf("not a time for systemd: %q, %q", t.Calendar, t.Delay)
+	case len(strings.Fields(t.Calendar)) >= 5 || t.Calendar == "@daily" || t.Calendar == "@weekly":
+		return fmt.Errorf("calendar %q is in the format of cron; for systemd, write it like '03:00' or 'Sat 02:30'", t.Calendar)
 	case len(t.Command) == 0 || !validProgram.MatchString(t.Command[0]):
 		return display.Errorf("systemd cannot start a program with this path: %q; move it, for example to /usr/local/bin/certbook", strings.Join(t.Command[:min(1, len(t.Command))], ""))
+	}
+	return nil
+}
+
+// CheckTimes asks systemd whether it understands Calendar and Delay.
+func (t Timer) CheckTimes(ctx context.Context) error {
+	if err := t.Run(ctx, "systemd-analyze", "calendar", t.Calendar); err != nil {
+		return display.Errorf("calendar %q: %w; 'man systemd.time' has examples", t.Calendar, err)
+	}
+	if err := t.Run(ctx, "systemd-analyze", "timespan", t.Delay); err != nil {
+		return fmt.Errorf("delay %q: %w", t.Delay, err)
 	}
 	return nil
 }
@@ -92,11 +105,8 @@ func (t Timer) Install(ctx context.Context) error {
 	if _, err := t.installed(); err != nil {
 		return err
 	}
-	if err := t.Run(ctx, "systemd-analyze", "calendar", t.Calendar); err != nil {
-		return display.Errorf("calendar %q: %w; 'man systemd.time' has examples", t.Calendar, err)
-	}
-	if err := t.Run(ctx, "systemd-analyze", "timespan", t.Delay); err != nil {
-		return fmt.Errorf("delay %q: %w", t.Delay, err)
+	if err := t.CheckTimes(ctx); err != nil {
+		return err
 	}
 	for file, text := range t.Units() {
 		if err := system.Replace(file, []byte(text), 0o644); err != nil {

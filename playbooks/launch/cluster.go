@@ -3,7 +3,6 @@ package launch
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"slices"
 	"sync"
@@ -11,7 +10,6 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema"
-	"certbook/schema/display"
 )
 
 // Cluster is the hosts of one inventory.
@@ -48,7 +46,7 @@ func New(o Options) *Cluster {
 
 // with returns the cluster with other options.
 func (c *Cluster) with(o Options) *Cluster {
-	if o.Inventory != c.opt.Inventory || o.Root != c.opt.Root {
+	if !slices.Equal(o.Flags(o.Inventory), c.opt.Flags(c.opt.Inventory)) || o.Root != c.opt.Root {
 		return New(o)
 	}
 	return &Cluster{o, c.known}
@@ -59,15 +57,7 @@ func (c *Cluster) runs() history.Dir { return history.Dir(c.opt.RunDir) }
 // Inventory returns the inventory with its secrets. It is read only once, as a pipe cannot be read
 // again.
 func (c *Cluster) Inventory(ctx context.Context) (*schema.Inventory, error) {
-	c.read.Do(func() {
-		if c.inventory, c.inventoryErr = c.opt.ReadInventory(); c.inventoryErr != nil {
-			return
-		}
-		for _, line := range c.inventory.Notes.Lines() {
-			fmt.Fprintln(c.opt.Notices, display.Text(line))
-		}
-		c.inventory, c.inventoryErr = c.withSecrets(ctx, c.inventory)
-	})
+	c.read.Do(func() { c.inventory, c.inventoryErr = c.openInventory(ctx) })
 	return c.inventory, c.inventoryErr
 }
 
@@ -78,6 +68,7 @@ func (c *Cluster) Hosts(ctx context.Context) ([]string, error) {
 		return nil, usageError{err}
 	}
 	var errs schema.Diagnostics
+	c.explain(inv, c.opt.Selection())
 	names := inv.Select(c.opt.Selection(), &errs)
 	if err := errs.Err(); err != nil {
 		return nil, usageError{err}

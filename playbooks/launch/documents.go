@@ -3,10 +3,10 @@ package launch
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,7 +17,6 @@ import (
 	"certbook/playbooks"
 	"certbook/schema"
 	"certbook/schema/display"
-	"certbook/schema/foreign"
 
 	"github.com/hashicorp/go-multierror"
 )
@@ -25,6 +24,7 @@ import (
 // loaded are the parsed documents.
 type loaded struct {
 	playbook  *schema.Playbook
+	site      []*schema.Overlay // those that the inventory names, which come first
 	overlays  []*schema.Overlay
 	inventory *schema.Inventory
 	set       map[string]schema.Value
@@ -59,6 +59,14 @@ func (c *Cluster) load(ctx context.Context, playbook string) (*loaded, error) {
 	out.set, err = schema.ParseSet(o.Set)
 	add(err)
 	out.limit = o.Selection()
+	if out.playbook != nil && errs == nil {
+		out.site, err = c.siteOverlays(out.inventory, playbook, out.playbook)
+		add(err)
+		add(out.addVars(o.Vars))
+		for _, play := range out.playbook.Plays {
+			c.explain(out.inventory, play.Hosts)
+		}
+	}
 	if broken != nil {
 		if out.playbook != nil && errs == nil {
 			_, err := out.compile(actions.Context{}, "", true)
@@ -104,33 +112,16 @@ func ReadOverlay(name string) (*schema.Overlay, error) {
 	return schema.ParseOverlay(src)
 }
 
-// ReadInventory reads the inventory without its secrets.
-func (o Documents) ReadInventory() (*schema.Inventory, error) {
-	if o.Inventory == "" {
-		if o.Root != "/" && o.Root != "" {
-			if info, err := os.Stat(o.Root); err != nil || !info.IsDir() {
-				return nil, fmt.Errorf("--root %s: not a directory", o.Root)
-			}
-		}
-		return schema.LocalInventory(o.Root), nil
-	}
-	if o.Root != "/" && o.Root != "" {
-		return nil, errors.New("--root cannot be used with an inventory; set root for the host there")
-	}
-	if o.Stdin == nil {
-		o.Stdin = strings.NewReader("")
-	}
-	return foreign.Read(o.Inventory, o.Stdin)
-}
-
 // Selection returns Limit in the form that [schema.Inventory.Select] takes.
-func (o Documents) Selection() schema.Hosts {
-	s := o.Limit
+func (o Documents) Selection() schema.Hosts { return hostsOf("--limit", o.Limit) }
+
+// hostsOf returns the names in the value of a flag.
+func hostsOf(flag, s string) schema.Hosts {
 	if s == "" {
 		return nil
 	}
 	var hosts schema.Hosts
-	src := &schema.Source{Name: "--limit", Data: []byte(s), Flag: true}
+	src := &schema.Source{Name: flag, Data: []byte(s), Flag: true}
 	at := 1
 	for name := range strings.SplitSeq(s, ",") {
 		hosts = append(hosts, schema.Text{Value: strings.TrimSpace(name), Pos: schema.Pos{Source: src, Line: 1, Column: at}})
@@ -146,7 +137,7 @@ func (l *loaded) compile(ctx actions.Context, id string, plan bool) (*engine.Pla
 		return nil, fmt.Errorf("%w: %q is not an ID from history.NewID", ErrInvalid, id)
 	}
 	compiled, err := engine.Compiler{
-		Registry: withPlugins(actions.Registry(ctx), l.plugins), Playbook: l.playbook, Overlays: l.overlays, Inventory: l.inventory,
+		Registry: withPlugins(actions.Registry(ctx), l.plugins), Playbook: l.playbook, Overlays: slices.Concat(l.site, l.overlays), Inventory: l.inventory,
 		Set: l.set, Limit: l.limit, Declared: playbooks.Declares, Run: engine.RunInfo{ID: id, Operation: l.operation, Started: cmp.Or(l.started, now), Plan: plan},
 	}.Compile()
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"certbook/engine"
@@ -16,7 +17,7 @@ import (
 // invocation returns the flags of a run as its log records them. Paths are absolute, so that
 // the run can be resumed from any directory.
 func (o *Options) invocation(playbook string) (*engine.Invocation, error) {
-	in := &engine.Invocation{Playbook: playbook, Set: o.Set, Limit: o.Limit}
+	in := &engine.Invocation{HostChoice: o.HostChoice, Playbook: playbook, Set: o.Set, Limit: o.Limit}
 	if o.Root != "/" {
 		in.Root = o.Root
 	}
@@ -35,6 +36,19 @@ func (o *Options) invocation(playbook string) (*engine.Invocation, error) {
 	if in.Inventory, in.Root = o.Inventory, absolute(in.Root); foreign.IsFile(o.Inventory) {
 		in.Inventory = absolute(o.Inventory)
 	}
+	in.MoreInventories = nil
+	for _, name := range o.MoreInventories {
+		if foreign.IsFile(name) {
+			name = absolute(name)
+		}
+		in.MoreInventories = append(in.MoreInventories, name)
+	}
+	if o.AnsibleConfig != "none" {
+		in.AnsibleConfig = absolute(o.AnsibleConfig)
+	}
+	for _, name := range o.Vars {
+		in.Vars = append(in.Vars, absolute(name))
+	}
 	for _, name := range o.Overlays {
 		in.Overlays = append(in.Overlays, absolute(name))
 	}
@@ -48,14 +62,15 @@ func (o *Options) useHostsOf(run *history.Run) error {
 	in := run.Origin.Invocation
 	given := o.Inventory != ""
 	if !given {
-		o.Inventory = in.Inventory
+		o.Inventory, o.MoreInventories = in.Inventory, in.MoreInventories
 	}
+	o.Masters, o.Workers, o.Etcd, o.AnsibleConfig = in.Masters, in.Workers, in.Etcd, cmp.Or(o.AnsibleConfig, in.AnsibleConfig)
 	o.Root, o.Name = cmp.Or(in.Root, "/"), cmp.Or(in.Cluster, o.Name)
-	if o.Inventory == foreign.Stdin && in.Inventory == foreign.Stdin && !given {
+	if slices.Contains(o.Inventories(), foreign.Stdin) && !given {
 		return display.Errorf("run %s read its inventory from standard input; pipe it in again, with -i -", run.ID)
 	}
-	if o.Inventory != "" && foreign.IsFile(o.Inventory) {
-		if _, err := os.Stat(o.Inventory); err != nil {
+	for _, name := range o.Inventories() {
+		if _, err := os.Stat(name); err != nil && foreign.IsFile(name) {
 			return display.Errorf("inventory of run %s: %w; if it was moved, give its path with -i", run.ID, err)
 		}
 	}
@@ -66,7 +81,7 @@ func (o *Options) useHostsOf(run *history.Run) error {
 // if they were given now.
 func (o *Options) Repeat(run *history.Run) error {
 	in := run.Origin.Invocation
-	o.Overlays, o.Set, o.Limit = in.Overlays, in.Set, in.Limit
+	o.Overlays, o.Vars, o.Set, o.Limit = in.Overlays, in.Vars, in.Set, in.Limit
 	o.Exchange = cmp.Or(o.Exchange, in.Exchange)
 	return o.useHostsOf(run)
 }

@@ -26,6 +26,7 @@ type Options struct {
 	Yes       bool // answer yes where a playbook asks for confirmation
 	BreakLock bool // take over the locks that any other run has left behind
 	Queries   bool // let a plan run the read-only programs of documents
+	Terse     bool // do not say how the inventory was understood, as a timer would every night
 	Lint      bool // documents are only examined: ask nothing, and open secrets only with Identities
 
 	SignKey string         // file with a key that signs the log
@@ -38,9 +39,12 @@ type Options struct {
 
 // Documents say on which hosts a playbook runs, and with which variables.
 type Documents struct {
+	engine.HostChoice
+
 	Inventory  string    // a file, a list of hosts, or "-" for Stdin; "" is this machine
 	Stdin      io.Reader // has the inventory "-"
 	Overlays   []string  // files; the last one wins
+	Vars       []string  // files with variables; the last one wins, and Set over all
 	Set        []string  // NAME=VALUE, with VALUE in YAML
 	Limit      string    // hosts and groups, separated by commas; !NAME excludes one
 	Root       string    // the root directory of this machine; only without an inventory

@@ -52,6 +52,11 @@ func (l *loaded) inherit(name string, run *engine.Invocation) {
 	}
 	l.overlays = append(before, l.overlays...)
 	if set, err := schema.ParseSet(run.Set); err == nil {
+		for _, file := range slices.Backward(run.Vars) {
+			if read, err := readVars(file); err == nil && set[name].Node == nil && read.Vars[name].Node != nil {
+				set[name] = read.Vars[name]
+			}
+		}
 		maps.Copy(set, l.set)
 		if value, ok := set[name]; ok {
 			l.set[name] = value

@@ -51,12 +51,9 @@ func secretsError(inv *schema.Inventory, err error) error {
 
 // readSealed reads the encrypted file. Everybody may read it, but it must be encrypted.
 func readSealed(inv *schema.Inventory) (*schema.Source, error) {
-	name := inv.Secrets.Value
-	if name == "" {
+	name := inv.Secrets.Path()
+	if inv.Secrets.Value == "" {
 		return nil, errors.New("must be the name of a file that is encrypted with age")
-	}
-	if !filepath.IsAbs(name) {
-		name = filepath.Join(filepath.Dir(inv.Source.Name), name)
 	}
 	src, err := schema.ReadSource(name)
 	switch {
