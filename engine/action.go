@@ -178,6 +178,9 @@ type Spec struct {
 	Doc       string                 // paragraphs: what it guarantees and what it refuses
 	Example   string                 // YAML of one step
 
+	// Conclude adds to a report what follows from the outputs on all hosts together. It may be nil.
+	Conclude func(*Report)
+
 	// Load returns the Spec of an action that is not part of Certbook. It is called if a
 	// document uses the action; until then, all other fields are unset.
 	Load func() (Spec, error)

@@ -116,7 +116,7 @@ func (e *ClusterLockedError) Error() string {
 // IsLocked reports whether err says that another run is working on a host or on the cluster,
 // so that it may help to try again later.
 func IsLocked(err error) bool {
-	return errors.As(err, new(*LockedError)) || errors.As(err, new(*ClusterLockedError))
+	return errors.As(err, new(*LockedError)) || errors.As(err, new(*ClusterLockedError)) || errors.As(err, new(loggedLockError))
 }
 
 // AbandonedError is returned if another run has ended without releasing its lock.

@@ -6,100 +6,65 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
-	"time"
-
-	"github.com/hashicorp/go-multierror"
 
 	"certbook/schema/display"
+
+	"github.com/hashicorp/go-multierror"
 )
 
-// Replay builds the report of a run or a plan from the events in its log. It knows what the log
-// has: not the titles of steps, what changes cost, or all outputs.
+// Replay folds the events of an operation, a run and those that resumed it, into its report. All
+// that is shown about an operation comes from here, during a run and from its logs. These do not
+// have the titles of steps, what changes cost, or all outputs.
 type Replay struct {
 	Registry Registry // describes the actions
 
 	report      Report
-	hosts       map[string]*hostState
-	started     map[[2]string]time.Time // by host and step
-	intents     map[[2]string][]Change
+	hosts       map[string]*replayedHost
+	clock       int // counts the events
 	interrupted bool
+	locked      bool // the run has failed because another one was working
 }
 
-// Add processes the next event of the log.
-func (r *Replay) Add(e Event) {
-	h := r.hosts[e.Host]
+// Add processes the next event. The logs of an operation come one after the other, oldest first.
+func (r *Replay) Add(e Event) { r.add(e, r.Registry[e.Action]) }
+
+func (r *Replay) add(e Event, spec Spec) {
+	r.clock++
 	switch e.Kind {
 	case RunStarted:
-		r.hosts, r.started, r.intents = map[string]*hostState{}, map[[2]string]time.Time{}, map[[2]string][]Change{}
-		r.report = Report{Run: RunInfo{ID: e.Run, Started: e.Time, Plan: e.Origin != nil && e.Origin.Plan}, Order: e.Hosts}
-		for _, name := range e.Hosts {
-			r.hosts[name] = &hostState{name: name, outcome: OutcomeNotReached}
-		}
+		r.begin(e)
 	case PlayStarted:
 		r.report.Plays = append(r.report.Plays, PlayReport{Name: e.Play, Batches: [][]string{e.Hosts}})
 	case Interrupted:
 		r.interrupted = true
 	case RunFinished:
 		r.report.Ended, r.report.Outcome, r.report.Left = e.Time, e.Outcome, e.Left
+		r.report.AttentionOnly, r.locked = e.Waits, e.Locked
 	}
-	if h != nil { // otherwise only read, or not about a host
-		r.host(h, e)
-	}
-}
-
-// host processes an event about a host of the run.
-func (r *Replay) host(h *hostState, e Event) {
-	at := [2]string{e.Host, e.Step}
-	switch e.Kind {
-	case HostUnreachable:
-		h.dialErr = errors.New(e.Error)
-		h.err, h.outcome = h.dialErr, OutcomeUnchanged
-	case HostFinished:
-		if h.outcome = e.Outcome; e.Error != "" {
-			h.err = errors.New(e.Error)
-		}
-	case StepStarted:
-		r.started[at] = e.Time
-	case StepIntent:
-		r.intents[at] = e.Changes
-	case StepReverted:
-		for _, s := range h.reports {
-			if s.ID == e.Step && !e.Tolerated {
-				s.Status, s.Tolerated = StatusReverted, false
-			}
-		}
-	case RevertFailed:
-		h.findings = append(h.findings, findingsOf(e.Action, e.Tolerated, e.Findings)...)
-	case StepOK, StepChanged, StepSkipped, StepFailed, StepPlanned, StepPending:
-		r.step(h, e)
+	if h := r.hosts[e.Host]; h != nil { // otherwise only read, or not about a host
+		h.add(e, spec, r.clock)
 	}
 }
 
-// step processes the last event of a step.
-func (r *Replay) step(h *hostState, e Event) {
-	spec, status := r.Registry[e.Action], map[Kind]Status{
-		StepOK: StatusOK, StepChanged: StatusChanged, StepSkipped: StatusSkipped, StepFailed: StatusFailed, StepPlanned: StatusPlanned, StepPending: StatusPending,
-	}[e.Kind]
-	effect := spec.Effect
-	if spec.New == nil { // a plug-in, or an action of another version
-		spec.New = func(Workspace) Action { return nil }
-	} else {
-		effect = spec.effect(spec.New(Workspace{}))
+// begin starts an attempt. Hosts that it does not work on stay as earlier ones have left them.
+func (r *Replay) begin(e Event) {
+	origin := cmp.Or(e.Origin, &Origin{})
+	if origin.Resumes == "" || r.hosts == nil {
+		r.hosts, r.report.Order = map[string]*replayedHost{}, nil
 	}
-	at := [2]string{e.Host, e.Step}
-	if status == StatusChanged {
-		e.Changes = r.intents[at]
+	r.report = Report{Run: RunInfo{ID: e.Run, Started: e.Time, Plan: origin.Plan}, Order: r.report.Order}
+	r.interrupted, r.locked = false, false
+	for _, h := range r.hosts {
+		h.err, h.dialErr = nil, nil
 	}
-	h.addFindings(&PlannedStep{Action: e.Action, spec: spec}, status, e.Tolerated, e.Findings)
-	if !e.Due.IsZero() {
-		h.due = e.Due
+	for _, name := range e.Hosts {
+		if r.hosts[name] == nil {
+			r.hosts[name], r.report.Order = &replayedHost{latest: map[[2]string]*replayedStep{}}, append(r.report.Order, name)
+		}
+		r.hosts[name].outcome = OutcomeNotReached
 	}
-	h.reports = append(h.reports, &StepReport{
-		ID: e.Step, Action: e.Action, On: e.On, Play: e.Play, Effect: effect, Verb: spec.Verb, Object: spec.Object, Status: status,
-		Reason: cmp.Or(e.Error, e.Message), Disabled: e.Disabled, Tolerated: e.Tolerated, Changes: e.Changes, Done: e.Done, Warnings: e.Warnings,
-		Outputs: loggedOutputs(e.Outputs, spec.Outputs), logged: e.Outputs, Started: r.started[at], Duration: time.Duration(e.Millis) * time.Millisecond,
-	})
 }
 
 // loggedOutputs converts outputs to the type that the action gives them, or returns nil if
@@ -127,15 +92,79 @@ func (r *Replay) Report() *Report {
 	}
 	for _, name := range rep.Order {
 		h := r.hosts[name]
+		rep.Hosts[name], rep.Steps[name] = h.report()
 		if h.err == nil && left[name] && !rep.Run.Plan {
-			h.outcome = h.unfinished(r.interrupted)
+			rep.Hosts[name].Outcome = (&hostState{reports: rep.Steps[name]}).unfinished(r.interrupted)
 		}
-		rep.Hosts[name] = &HostReport{Outcome: h.outcome, Err: h.err, Findings: h.openFindings(), Unreachable: h.dialErr != nil, Due: h.due}
-		rep.Steps[name] = h.reports
 		if h.err != nil {
 			errs = multierror.Append(errs, fmt.Errorf("%s: %w", name, h.err))
 		}
 	}
-	rep.Err = errs.ErrorOrNil()
+	if rep.Err = errs.ErrorOrNil(); r.locked {
+		rep.Err = loggedLockError{cmp.Or(rep.Err, errors.New("locked by another run"))}
+	}
+	r.Registry.conclude(&rep)
 	return &rep
+}
+
+// conclude calls [Spec.Conclude] once for each action that has a step in a report.
+func (r Registry) conclude(rep *Report) {
+	called := map[string]bool{}
+	for _, name := range rep.Order {
+		for _, s := range rep.Steps[name] {
+			if conclude := r[s.Action].Conclude; conclude != nil && !called[s.Action] {
+				called[s.Action] = true
+				conclude(rep)
+			}
+		}
+	}
+}
+
+// loggedLockError is an error of a log for which [IsLocked] was true.
+type loggedLockError struct{ error }
+
+// complete turns the report of a run, whose events were added, into that of its operation. It keeps
+// what events do not have: the types of errors, and details of the run's own steps.
+func (r *Replay) complete(rep *Report) {
+	rep.Order = r.report.Order
+	for name, h := range r.hosts {
+		for _, own := range rep.Steps[name] {
+			if s := h.latest[[2]string{own.Play, own.ID}]; s != nil && s.run == rep.Run.ID {
+				status, done := s.Status, s.Done
+				s.StepReport = *own
+				s.Status, s.Done = status, done
+			}
+		}
+		own := rep.Hosts[name]
+		if rep.Hosts[name], rep.Steps[name] = h.report(); own != nil {
+			all := rep.Hosts[name]
+			all.Outcome, all.Err, all.Unreachable = own.Outcome, own.Err, own.Unreachable
+		}
+	}
+}
+
+// inherit adds what earlier attempts have found, if their events are not at hand.
+func (r *Replay) inherit(past past) {
+	for name, h := range r.hosts {
+		h.findings, h.due = past.findings[name], past.due[name]
+	}
+}
+
+// Postponed returns the hosts on which work was left to a later run: not those where nothing is
+// due yet.
+func (rep *Report) Postponed() []string {
+	return slices.DeleteFunc(slices.Clone(rep.Order), func(name string) bool {
+		return rep.Hosts[name].Due.After(rep.Run.Started) || !slices.ContainsFunc(rep.Steps[name], func(s *StepReport) bool { return s.Postponed != "" })
+	})
+}
+
+// actions returns the actions that the plan uses.
+func (p *Plan) actions() Registry {
+	used := Registry{}
+	for _, play := range p.Plays {
+		for _, s := range slices.Concat(play.Steps, play.Finally) {
+			used[s.Action] = s.spec
+		}
+	}
+	return used
 }

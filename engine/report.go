@@ -13,7 +13,7 @@ import (
 	"certbook/schema/display"
 )
 
-// Report is how a run ended.
+// Report is how a run ended, together with the runs that it resumed.
 type Report struct {
 	Run           RunInfo
 	Ended         time.Time
@@ -50,6 +50,8 @@ type HostReport struct {
 	Findings    []Finding // problems that are still there
 	Unreachable bool      // connecting to it failed
 	Due         time.Time // when a run will next have something to do there; zero if unknown
+	Outdated    bool      // evidence from before the operation may no longer be true
+	Unchecked   []string  // other masters of its cluster, whose files were not checked
 }
 
 // StepReport is how one step ended on one host.
@@ -71,6 +73,8 @@ type StepReport struct {
 	Done         []Change
 	Warnings     []string
 	Outputs      any
+	Outdated     bool // its outputs are evidence, and the host has changed since
+	Discarded    bool // they even describe a state that was rolled back
 	Started      time.Time
 	Duration     time.Duration // of all attempts, with the pauses between them
 
@@ -146,6 +150,10 @@ func (x *execution) report(ctx context.Context, names []string) *Report {
 	if x.tooMany != nil && len(rep.Left) > 0 {
 		errs = multierror.Append(errs, x.tooMany)
 	}
+	if x.fold != nil {
+		x.fold.complete(rep)
+	}
+	x.actions.conclude(rep)
 	if x.Notify != nil && !x.plan.Run.Plan {
 		rep.Err = errs.ErrorOrNil()
 		x.secrets.report(rep)
@@ -153,7 +161,7 @@ func (x *execution) report(ctx context.Context, names []string) *Report {
 			x.emit(e)
 		}
 	}
-	x.emit(Event{Kind: RunFinished, Outcome: rep.Outcome, Left: rep.Left})
+	x.emit(Event{Kind: RunFinished, Outcome: rep.Outcome, Left: rep.Left, Waits: rep.AttentionOnly, Locked: IsLocked(errs.ErrorOrNil())})
 	if x.logErr != nil { // possibly caused by the last event
 		errs = multierror.Append(errs, x.logErr)
 		rep.Outcome = OutcomeUnchanged

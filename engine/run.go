@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -33,6 +34,10 @@ type Runner struct {
 	// before the run's last event, so that the log has them. It may be nil.
 	Notify func(ctx context.Context, rep *Report) []Event
 
+	// Earlier has the events of the runs that this one resumes, so that the report is about all of
+	// them. The run adds its own. It may be nil.
+	Earlier *Replay
+
 	// Lock says in whose name hosts are locked.
 	Lock Locking
 
@@ -57,7 +62,16 @@ func (r *Runner) Run(ctx context.Context, plan *Plan, origin Origin) *Report {
 	x.undoes, x.undecided = origin.Undoes, plan.Undecided(r.Lock.Flag)
 	origin.Playbook, origin.Documents, origin.Plan = plan.Name, plan.Documents, plan.Run.Plan
 	names := plan.HostNames()
+	x.actions = Registry{}
+	if !plan.Run.Plan {
+		x.fold = cmp.Or(r.Earlier, &Replay{})
+		maps.Copy(x.actions, x.fold.Registry)
+	}
+	maps.Copy(x.actions, plan.actions())
 	x.emit(Event{Kind: RunStarted, Hosts: names, Origin: &origin})
+	if x.fold != nil && r.Earlier == nil {
+		x.fold.inherit(plan.past)
+	}
 	if x.undecided != nil {
 		return x.report(ctx, names)
 	}
@@ -101,6 +115,7 @@ type execution struct {
 	plan     *Plan
 	undoes   string          // the run that this one rolls back
 	secrets  *secrets        // those of the plan, and values that expressions derive from them during the run
+	actions  Registry        // of the plan, and of earlier attempts
 	specs    map[string]Spec // by step
 	hosts    map[string]*hostState
 	others   []*hostState // hosts that no play works on: --limit excludes them, or only steps of other hosts run there
@@ -112,6 +127,7 @@ type execution struct {
 	changedElsewhere bool       // something stays changed that makes no host of this run dirty
 
 	mu              sync.Mutex                // guards writing events, hosts' results, and what follows
+	fold            *Replay                   // of the operation; nil for a plan
 	views           map[string]map[string]any // hosts as expressions see them
 	ranOn           map[string]string         // by step that runs once: the host on which it has run
 	anyPendingOther bool                      // plan: on some host an earlier step would change something other than files
@@ -127,6 +143,10 @@ type execution struct {
 func (x *execution) emit(e Event) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	if bare := e; x.fold != nil { // also what cannot be logged
+		bare.Run, bare.Outputs = x.plan.Run.ID, nil // the report has all outputs
+		x.fold.add(bare, x.actions[e.Action])
+	}
 	if x.logErr != nil {
 		return
 	}

@@ -62,7 +62,7 @@ func newCourse(rep *engine.Report) *course {
 		row := courseRow{Hosts: hosts, Height: max(tall, len(hosts)*lane)}
 		for i, host := range hosts {
 			for _, s := range rep.Steps[host] {
-				if s.Duration <= 0 {
+				if s.Duration <= 0 || s.Started.Before(rep.Run.Started) { // or of a run that this one resumes
 					continue
 				}
 				b := at(s.Started, s.Duration)
@@ -92,7 +92,9 @@ func (c *course) outages(rep *engine.Report, at func(time.Time, time.Duration) b
 				down := time.Duration(change.Down) * time.Millisecond
 				b := at(change.DownSince, down)
 				b.Text = fmt.Sprintf("%s: no answer for at most %s", host, span(down))
-				c.Outages, hosts, longest = append(c.Outages, b), append(hosts, host), max(longest, down)
+				if hosts, longest = append(hosts, host), max(longest, down); !change.DownSince.Before(rep.Run.Started) {
+					c.Outages = append(c.Outages, b)
+				}
 			}
 		}
 	}

@@ -59,6 +59,7 @@ type view struct {
 
 	Run          string
 	Plan         bool
+	Incomplete   bool // it has not succeeded, or its log is not whole
 	Hosts        []string
 	Certificates []certificate
 	Steps        []step
@@ -85,7 +86,7 @@ func (e Evidence) view() view {
 	rep, found := e.Report, overview.New(e.Report, e.Time)
 	v := view{
 		Lead: found.Sentence(), Failures: report.Failures(rep), Problems: report.Problems(rep), Warnings: report.Warnings(rep),
-		Run: rep.Run.ID, Plan: rep.Run.Plan, Hosts: rep.Order, Certificates: certificates(rep, found), Time: e.Time.UTC(),
+		Run: rep.Run.ID, Plan: rep.Run.Plan && !e.Check, Hosts: rep.Order, Certificates: certificates(rep, found), Time: e.Time.UTC(),
 	}
 	v.Title, v.Verdict, v.Tone = e.verdict(found)
 	v.Timeline = newTimeline(v.Certificates, found)
@@ -108,6 +109,7 @@ func (e Evidence) view() view {
 			}
 		}
 	}
+	v.Incomplete = rep.Outcome != engine.OutcomeOK || e.Log != nil && e.Log.Problem != ""
 	v.Steps, v.Facts, v.Files = steps(rep, e.Check), e.facts(), e.files()
 	return v
 }
@@ -141,6 +143,9 @@ func (e Evidence) verdict(found overview.Overview) (title, verdict string, t ton
 	}
 	if n := renewed(rep); n > 0 {
 		title = fmt.Sprintf("%s renewed on %s", display.Count(n, "certificate"), where)
+	}
+	if len(rep.Postponed()) > 0 {
+		return title, "Postponed", minor
 	}
 	if urgency == good {
 		return title, "Succeeded", good

@@ -88,7 +88,7 @@ func TestHostile(t *testing.T) {
 
 	var doc testSuites
 	require.NoError(t, xml.Unmarshal([]byte(write(t, e, "junit")), &doc))
-	require.Len(t, doc.Suites, 3)
+	require.Len(t, doc.Suites, 4, "three hosts, and the problem of the log")
 }
 
 // TestText compares the ticket and the test report with files in testdata, which CERTBOOK_UPDATE=1

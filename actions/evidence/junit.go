@@ -12,7 +12,7 @@ import (
 )
 
 // testSuites is a document of JUnit, which CI servers read. Each host is a suite, with a test for
-// each step, certificate and finding.
+// each step, certificate and finding. A run that has failed in no step has a suite of its own.
 type testSuites struct {
 	XMLName xml.Name    `xml:"testsuites"`
 	Name    string      `xml:"name,attr"`
@@ -23,6 +23,7 @@ type testSuite struct {
 	Name     string     `xml:"name,attr"`
 	Tests    int        `xml:"tests,attr"`
 	Failures int        `xml:"failures,attr"`
+	Errors   int        `xml:"errors,attr"` // always 0; Jenkins requires it
 	Skipped  int        `xml:"skipped,attr"`
 	Time     string     `xml:"time,attr"` // seconds
 	Stamp    string     `xml:"timestamp,attr"`
@@ -80,6 +81,11 @@ func junit(w io.Writer, v view) error {
 			}
 		}
 		s.Time = seconds(took)
+		doc.Suites = append(doc.Suites, s)
+	}
+	if v.Incomplete && !slices.ContainsFunc(v.Steps, func(s step) bool { return s.Status == engine.StatusFailed }) {
+		s := testSuite{Name: v.Run, Time: seconds(0), Stamp: v.Time.Format("2006-01-02T15:04:05")}
+		s.add(testCase{Class: "run", Name: "finished", Time: seconds(0), Failure: &reason{v.Verdict, v.Failures}})
 		doc.Suites = append(doc.Suites, s)
 	}
 	text, err := xml.MarshalIndent(doc, "", "  ")

@@ -64,6 +64,8 @@ in dir until the next request replaces them.`,
 		Example: `- id: install
   action: install-certs
   with: {from: "requests/${host.name}"}`,
+
+		Outdates: true,
 	}
 }
 

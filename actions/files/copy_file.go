@@ -84,6 +84,8 @@ cluster's kubeconfig, is reported, also by a plan.`,
     users: [root, ops]
     merge: kubeconfig
     optional: true`,
+
+		Outdates: true,
 	}
 }
 

@@ -36,6 +36,8 @@ func RestoreDirSpec() engine.Spec {
   with:
     src: /var/backups/certbook/20261124T041500Z-x7k2/etc@kubernetes
     dest: /etc/kubernetes`,
+
+		Outdates: true,
 	}
 }
 

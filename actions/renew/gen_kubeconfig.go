@@ -1,8 +1,6 @@
 package renew
 
 import (
-	"certbook/actions/kube/certificate"
-	"certbook/actions/kube/kubeconfig"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +10,8 @@ import (
 	"time"
 
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -65,6 +65,8 @@ to that file.`,
 		Example: `- id: kubelet_conf
   action: gen-kubeconfig
   with: {name: kubelet}`,
+
+		Outdates: true,
 	}
 }
 

@@ -89,6 +89,8 @@ key does not match, or if its file is damaged, even if nothing is due.`,
   action: renew-certs
   with: {before: 30d}
   timeout: 5m`,
+
+		Outdates: true,
 	}
 }
 

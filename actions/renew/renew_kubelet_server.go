@@ -48,6 +48,8 @@ file that somebody has replaced), nothing is changed.`,
 		Example: `- id: kubelet_server
   action: renew-kubelet-server
   with: {before: 30d}`,
+
+		Outdates: true,
 	}
 }
 

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/engine"
+	"certbook/engine/report"
 	"certbook/schema/display"
 )
 
@@ -36,9 +36,14 @@ type Cluster struct {
 	Unchecked []string `json:"unchecked,omitempty" examples:"[[m2]]" doc:"hosts whose files a run has changed without checking the certificates afterwards"`
 	FromLogs  bool     `json:"from_logs,omitempty" doc:"no check was stored: hosts has only the certificates that runs have replaced"`
 
+	Postponed  []string     `json:"postponed,omitempty" examples:"[[only on Sundays]]" doc:"why the last run or check has left work to a later one"`
+	Unfinished []Unfinished `json:"unfinished,omitempty" doc:"runs that have left changes halfway, and were neither finished nor undone"`
+	Locks      []Lock       `json:"locks,omitempty" doc:"abandoned locks that will stop the next renewal"`
+
 	choice  engine.HostChoice // of its last run
 	partial bool              // it is about some of the hosts only
-	changed []string          // hosts whose certificates the run may have replaced after it checked them
+	changed []string          // hosts whose certificates the run may have replaced
+	holders []string          // hosts that are known to have certificates, unlike a bastion
 }
 
 // Run is a run that has ended.
@@ -49,55 +54,48 @@ type Run struct {
 	Outcome  engine.Outcome `json:"outcome" enum:"ok|unchanged|reverted|partial|interrupted|running|cut off" doc:"how it ended"`
 	Renewed  int            `json:"renewed" doc:"number of certificates that it renewed"`
 	Changed  bool           `json:"changed" doc:"whether it changed anything"`
+
+	Postponed bool `json:"postponed,omitempty" doc:"whether it has left work to a later run"`
 }
 
 // Of returns what a run or a plan found. in says how it was started.
 func Of(rep *engine.Report, in *engine.Invocation, now time.Time) Cluster {
 	c := newCluster(in, now)
-	c.Outcome, c.Hosts = rep.Outcome, overview.New(rep, now).Hosts
+	c.add(rep, in)
+	return c
+}
+
+func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
+	c.Outcome, c.Hosts = rep.Outcome, overview.New(rep, c.Checked).Hosts
 	for i := range c.Hosts {
 		c.Hosts[i].Host = c.hostName(c.Hosts[i].Host)
 	}
 	if rep.Err != nil {
 		c.Error, c.Waits = rep.Err.Error(), rep.AttentionOnly
 	}
-	c.partial = in.Limit != ""
+	c.choice, c.partial, c.Postponed = in.HostChoice, in.Limit != "", report.NotNow(rep, rep.Postponed())
 	if rep.Run.Plan {
-		return c
+		return
 	}
-	c.Run = &Run{ID: rep.Run.ID, Playbook: strings.TrimSuffix(filepath.Base(in.Playbook), ".yaml"), Ended: c.Checked, Outcome: rep.Outcome}
+	c.Run = &Run{ID: rep.Run.ID, Playbook: strings.TrimSuffix(filepath.Base(in.Playbook), ".yaml"), Ended: c.Checked, Outcome: rep.Outcome, Postponed: len(c.Postponed) > 0}
 	for host, steps := range rep.Steps {
-		checked := false
-		for _, s := range slices.Backward(steps) {
-			if _, ok := s.Outputs.(certs.Expiry); ok {
-				checked = true
+		if rep.Hosts[host].Outdated {
+			c.changed = append(c.changed, c.hostName(host))
+		}
+		for _, s := range steps {
+			if s.Outdated {
+				c.holders = append(c.holders, c.hostName(host))
 			}
 			if s.Status != engine.StatusChanged {
 				continue
 			}
 			c.Run.Changed = true
-			if !checked && slices.Contains(replacing, s.Action) {
-				c.forget(c.hostName(host))
-			}
 			for _, change := range s.Done {
 				if change.After["not_after"] != "" {
 					c.Run.Renewed++
+					c.holders = append(c.holders, c.hostName(host))
 				}
 			}
-		}
-	}
-	return c
-}
-
-// replacing are the actions that can replace certificates.
-var replacing = []string{"copy-file", "gen-kubeconfig", "install-certs", "renew-certs", "renew-kubelet-server", "repair-run", "restore-dir", "undo-run"}
-
-// forget removes what was known of a host's certificates before they were replaced.
-func (c *Cluster) forget(host string) {
-	c.changed = append(c.changed, host)
-	for i := range c.Hosts {
-		if c.Hosts[i].Host == host {
-			c.Hosts[i].Expiry, c.Hosts[i].Uses, c.Hosts[i].Warnings = nil, nil, nil
 		}
 	}
 }
@@ -133,6 +131,9 @@ func (c *Cluster) with(old Cluster) {
 		c.Run = old.Run
 	}
 	for _, known := range old.Hosts {
+		if known.Expiry != nil {
+			c.holders = append(c.holders, known.Host)
+		}
 		i := slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool { return h.Host == known.Host })
 		switch {
 		case i < 0 && c.partial:
@@ -145,7 +146,7 @@ func (c *Cluster) with(old Cluster) {
 	c.NextDue, c.Unchecked = time.Time{}, nil
 	for _, h := range c.Hosts {
 		if h.Expiry == nil {
-			if slices.Contains(c.changed, h.Host) || slices.Contains(old.Unchecked, h.Host) {
+			if slices.Contains(c.changed, h.Host) && slices.Contains(c.holders, h.Host) || slices.Contains(old.Unchecked, h.Host) {
 				c.Unchecked = append(c.Unchecked, h.Host)
 			}
 			continue

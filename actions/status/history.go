@@ -17,7 +17,10 @@ const forgotten = 400 * 24 * time.Hour
 // which only runs are known, and what to do about a run that did not succeed. flags are added to
 // the commands that it suggests. Of several inventories for one cluster, it keeps the last one.
 func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []Cluster {
-	seen := map[string]bool{}
+	seen, open := map[string]bool{}, runs.Open()
+	for i := range list {
+		list[i].Unfinished = nil // the logs know better
+	}
 	for _, r := range slices.Backward(runs) {
 		in := r.Origin.Invocation
 		if in == nil || seen[keyOf(in)] {
@@ -28,9 +31,17 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 		if i < 0 {
 			i = len(list)
 			list = append(list, Cluster{Given: in.Cluster, Inventory: in.Inventory, Root: in.Root, Machine: r.Origin.Machine, Checked: lastSign(r), Outcome: r.Outcome})
-			list[i].addLogged(runs)
+			if !list[i].catchUp(r) {
+				list[i].addLogged(runs)
+			}
+		} else if c := &list[i]; !r.Running && (c.Run == nil || c.Run.ID != r.ID) && !r.Started.Before(c.Checked) {
+			c.catchUp(r)
 		}
 		list[i].choice = in.HostChoice
+		list[i].SetUnfinished(open, flags)
+		for _, u := range list[i].Unfinished {
+			list[i].Next = append(list[i].Next, u.Next...)
+		}
 		list[i].addRun(r, flags)
 		if list[i].Outcome == "" {
 			list[i].Outcome = list[i].Run.Outcome
@@ -44,7 +55,7 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 	return slices.DeleteFunc(list, func(c Cluster) bool {
 		again := slices.ContainsFunc(later, c.within)
 		later = append(later, c)
-		return again || now.Sub(c.Checked) > forgotten
+		return len(c.Unfinished) == 0 && (again || now.Sub(c.Checked) > forgotten)
 	})
 }
 
@@ -90,11 +101,8 @@ func (c *Cluster) addRun(r *history.Run, flags string) {
 	case r.Outcome != engine.OutcomePartial && r.Outcome != engine.OutcomeInterrupted:
 		return
 	}
-	if r.Resumable() {
+	if r.Resumable() && !c.isUnfinished(r.ID) { // it has changed nothing
 		c.Next = append(c.Next, fmt.Sprintf("finish the last run: certbook resume %s%s", r.ID, flags))
-	}
-	if r.HasReplaced() && !r.Running {
-		c.Next = append(c.Next, fmt.Sprintf("or undo it: certbook rollback %s%s", r.ID, flags))
 	}
 }
 
@@ -103,6 +111,11 @@ func (c *Cluster) addUnchecked(flags string) {
 	if len(c.Unchecked) == 0 {
 		return
 	}
+	c.Next = append(c.Next, "check the certificates: "+c.check()+flags)
+}
+
+// check returns the command that checks the cluster and records what it finds.
+func (c Cluster) check(flags ...string) string {
 	argv := append([]string{"certbook", "run", "check"}, c.choice.Flags(c.Inventory)...)
 	if c.Root != "" {
 		argv = append(argv, "--root", c.Root)
@@ -110,7 +123,7 @@ func (c *Cluster) addUnchecked(flags string) {
 	if c.Given != "" {
 		argv = append(argv, "--cluster", c.Given)
 	}
-	c.Next = append(c.Next, "check the certificates: "+engine.Command{Argv: argv}.String()+flags)
+	return engine.Command{Argv: append(argv, flags...)}.String()
 }
 
 // States of a last run that has no outcome.

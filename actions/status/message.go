@@ -33,7 +33,7 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 	switch urgency := c.overview().Urgency(); {
 	case urgency == certs.Urgent, m.About[0] == notify.Failed:
 		m.Severity = "critical"
-	case urgency == certs.Needed:
+	case urgency == certs.Needed, len(c.Unfinished)+len(c.Locks) > 0:
 		m.Severity = "warning"
 	}
 	m.Title = c.title(m.About[0], ran)
@@ -63,6 +63,8 @@ func (c Cluster) title(about string, ran bool) string {
 		return fmt.Sprintf("renewed %s on %s", display.Count(c.Run.Renewed, "certificate"), c.hostNames())
 	case about == notify.Renewed:
 		return fmt.Sprintf("%s has changed %s", display.Line(c.Run.Playbook), c.hostNames())
+	case len(c.Unfinished)+len(c.Locks) > 0:
+		return "a run on " + c.hostNames() + " is unfinished"
 	}
 	return c.overview().Sentence()
 }
@@ -88,7 +90,12 @@ func (c Cluster) details(ran bool) string {
 	if more := len(list) - most; more > 0 {
 		line("and %s more", display.Count(more, "problem"))
 	}
-	if ran && (c.Outcome == engine.OutcomePartial || c.Outcome == engine.OutcomeInterrupted) {
+	for _, reason := range c.Postponed[:min(len(c.Postponed), most)] {
+		line("not now: %s", display.Short(display.Line(reason), maxLine))
+	}
+	if open := c.Open(""); open != nil {
+		line("\nas seen from %s:\n%s", display.Line(c.Machine), strings.Join(open, "\n"))
+	} else if ran && (c.Outcome == engine.OutcomePartial || c.Outcome == engine.OutcomeInterrupted) {
 		line("\nto finish the run, on %s: certbook resume %s\nor undo it there: certbook rollback %[2]s", display.Line(c.Machine), c.Run.ID)
 	}
 	return strings.TrimSpace(text.String())

@@ -42,7 +42,9 @@ func (c Cluster) families() []metrics.Family {
 		success.Set(number(c.Run.Outcome == engine.OutcomeOK))
 		renewed.Set(float64(c.Run.Renewed))
 	}
-	families := []metrics.Family{check, due, ended, success, renewed}
+	unfinished := metrics.Family{Name: "certbook_unfinished_runs", Help: "Runs that have left changes halfway, and locks that other runs have abandoned."}
+	unfinished.Set(float64(len(c.Unfinished) + len(c.otherLocks())))
+	families := []metrics.Family{check, due, ended, success, renewed, unfinished}
 	if slices.ContainsFunc(c.Hosts, func(h overview.HostCheck) bool { return h.Expiry != nil || h.Error != "" }) { // the playbook has looked at certificates
 		families = append(overview.Metrics(c.overview()), families...)
 	}

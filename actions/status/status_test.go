@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -174,7 +173,7 @@ func TestChangedWithoutCheck(t *testing.T) {
 	undone := renewed()
 	undone.Order = []string{"m1"}
 	undone.Steps = map[string][]*engine.StepReport{"m1": undone.Steps["m1"]}
-	slices.Reverse(undone.Steps["m1"]) // the check came before the change
+	undone.Hosts["m1"].Outdated, undone.Steps["m1"][1].Outdated = true, true // the check came before the change
 	limited := *inventory
 	limited.Limit = "m1"
 	c, _, _ := save(t, s, undone, &limited, now.Add(time.Hour))

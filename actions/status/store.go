@@ -120,6 +120,14 @@ func read(name string) (f file, err error) {
 // have no digits, as many texts say how long something has lasted.
 func (c Cluster) problems() map[string]string {
 	list := map[string]string{}
+	if c.Outcome == engine.OutcomeOK { // the message about a failure has them anyway
+		for _, u := range c.Unfinished {
+			list["unfinished: "+u.Run] = notify.Findings
+		}
+		for _, l := range c.otherLocks() {
+			list[l.Host+": locked by "+l.Run] = notify.Findings
+		}
+	}
 	for _, h := range c.Hosts {
 		for _, f := range h.Findings {
 			list[h.Host+": "+numbers.ReplaceAllString(f.What, "")] = notify.Findings

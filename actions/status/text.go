@@ -19,7 +19,7 @@ func (c Cluster) Urgency(now time.Time) certs.Urgency {
 	if end := c.firstEnd(); !end.IsZero() && end.Before(now) {
 		return certs.Urgent
 	}
-	if len(c.Next) > 0 || c.Outcome != engine.OutcomeOK || !c.NextDue.IsZero() && c.NextDue.Before(now) {
+	if len(c.Next)+len(c.Locks) > 0 || c.Outcome != engine.OutcomeOK || !c.NextDue.IsZero() && c.NextDue.Before(now) {
 		urgency = max(urgency, certs.Needed)
 	}
 	return urgency
@@ -77,6 +77,9 @@ func (c Cluster) text(w io.Writer, now time.Time, width int) {
 	}
 	if r := c.Run; r != nil {
 		text := fmt.Sprintf("%s, %s: %s", r.Playbook, display.Until(r.Ended, now), outcome(r.Outcome))
+		if r.Postponed && r.Outcome == engine.OutcomeOK {
+			text = fmt.Sprintf("%s, %s: postponed", r.Playbook, display.Until(r.Ended, now))
+		}
 		if r.Renewed > 0 {
 			text += ", renewed " + display.Count(r.Renewed, "certificate")
 		}
@@ -84,6 +87,15 @@ func (c Cluster) text(w io.Writer, now time.Time, width int) {
 	}
 	if c.Run == nil || c.Checked.After(c.Run.Ended) {
 		line("last check", "%s: %s", display.Until(c.Checked, now), outcome(c.Outcome))
+	}
+	for _, reason := range c.Postponed {
+		line("not now", "%s", reason)
+	}
+	for _, u := range c.Unfinished {
+		line("problem", "%s", u)
+	}
+	for _, l := range c.otherLocks() {
+		line("problem", "%s: %s", l.Host, l.What)
 	}
 	if len(c.Unchecked) > 0 {
 		line("certificates", "unknown on %s since a run changed them", display.Names(c.Unchecked, most))

@@ -40,6 +40,8 @@ certbook resume does this first, and then continues the run.`,
 		Example: `- id: repair
   action: repair-run
   with: {run: 20261124T041500Z-0a1b2c}`,
+
+		Outdates: true,
 	}
 }
 

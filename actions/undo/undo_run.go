@@ -57,6 +57,8 @@ repair-run. Afterwards, restart processes that still use the newer certificates.
 		Example: `- id: undo
   action: undo-run
   with: {run: 20261124T041500Z-0a1b2c}`,
+
+		Outdates: true,
 	}
 }
 

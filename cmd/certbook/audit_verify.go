@@ -85,7 +85,7 @@ func (v verification) verify(ctx context.Context, file string) (err error) {
 			return err
 		}
 	}
-	verdict, err := verifyLog(file, signers, copies)
+	verdict, err := verifyLog(file, signers, copies, true)
 	if v.output == "json" {
 		verdict.OK = err == nil
 		if err != nil {
@@ -97,9 +97,9 @@ func (v verification) verify(ctx context.Context, file string) (err error) {
 	return err
 }
 
-// verifyLog verifies a log, its checkpoints, and the logs of earlier runs. signers and copies may
-// be nil.
-func verifyLog(file string, signers *audit.Signers, copies func(audit.Summary) []copyVerdict) (verdict, error) {
+// verifyLog verifies a log, its checkpoints, and on request the logs of earlier runs. signers and
+// copies may be nil.
+func verifyLog(file string, signers *audit.Signers, copies func(audit.Summary) []copyVerdict, earlier bool) (verdict, error) {
 	sum, err := audit.VerifyFile(file)
 	out := newVerdict(file, sum)
 	if errors.As(err, new(*audit.LineError)) {
@@ -108,10 +108,12 @@ func verifyLog(file string, signers *audit.Signers, copies func(audit.Summary) [
 	if err := history.CheckLocation(file, sum.Run); err != nil {
 		return out, err
 	}
-	trail, chainErr := history.VerifyEarlier(file, sum)
-	out.addEarlier(sum.Previous, trail)
-	if chainErr != nil {
-		return out, errors.Join(err, chainErr)
+	if earlier {
+		trail, chainErr := history.VerifyEarlier(file, sum)
+		out.addEarlier(sum.Previous, trail)
+		if chainErr != nil {
+			return out, errors.Join(err, chainErr)
+		}
 	}
 	signed, signErr := audit.VerifyCheckpoints(file, signers)
 	if signErr != nil {

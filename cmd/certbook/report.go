@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
 	"certbook/actions"
 	"certbook/actions/evidence"
 	"certbook/engine"
 	"certbook/engine/audit"
+	"certbook/engine/history"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 
@@ -22,7 +24,8 @@ func reportCommand(std streams) *cobra.Command {
 		Use:   "report [RUN|FILE]",
 		Short: "Show a run to others: a web page, a ticket, a test report",
 		Long: `Writes what a run has done, by default the newest one, for people who were not
-there. It reads only the run's log, which it verifies, and connects to no host.
+there. It reads and verifies only the run's log and those of the runs that it
+resumed, and connects to no host.
 
   html      one file that needs no network: when the certificates expire, what
             happened when, each certificate before and after, what needs
@@ -57,19 +60,28 @@ The exit code is 1 if the log was changed; the report then ends before that.`,
 	return cmd
 }
 
-// reportRun writes what a log says, up to its first line that cannot be verified.
+// reportRun writes what a log says, up to its first line that cannot be verified. Only with signers
+// does it verify all earlier logs, which takes long after years.
 func reportRun(std streams, file, format string, signers *audit.Signers) error {
-	verdict, problem := verifyLog(file, signers, nil)
+	verdict, problem := verifyLog(file, signers, nil, signers != nil)
 	log := evidence.Log{Lines: verdict.Lines, Head: verdict.Head, Notes: verdict.notes()}
 	e := evidence.Evidence{Log: &log}
 	replay := engine.Replay{Registry: actions.Registry(actions.Context{})}
+	add := func(event engine.Event) {
+		e.Time, log.Events = event.Time, append(log.Events, event)
+		replay.Add(event)
+	}
 	err := audit.Read(file, func(r audit.Record) error {
 		if r.Event.Origin != nil {
 			e.Origin = *r.Event.Origin
+			switch err := history.DirOf(file).Events(e.Origin.Resumes, add); {
+			case errors.Is(err, fs.ErrNotExist):
+				log.Notes = append(log.Notes, "the runs that this one resumed are not shown: their logs are not beside it")
+			case err != nil:
+				problem = err
+			}
 		}
-		e.Time = r.Event.Time
-		log.Events = append(log.Events, r.Event)
-		replay.Add(r.Event)
+		add(r.Event)
 		return nil
 	})
 	if len(log.Events) == 0 {

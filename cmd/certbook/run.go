@@ -171,6 +171,9 @@ func (l job) finish(ctx context.Context, rep result) error {
 	if hint := l.timerHint(rep); hint != "" {
 		fmt.Fprintln(std.err, hint)
 	}
+	for _, line := range rep.Unfinished {
+		fmt.Fprintln(std.err, line)
+	}
 	copyErr := l.copyCheckpoint(ctx, rep)
 	if outcome := l.outcome(rep); outcome != nil {
 		if len(next) > 0 {
@@ -222,6 +225,9 @@ func (l job) printReport(rep result, next []advice.Step) error {
 		report.Result(&text, rep.Report, style)
 		found := overview.New(rep.Report, time.Now())
 		found.Language = style.Language
+		if len(rep.Report.Postponed()) > 0 && found.Sentence() != "" {
+			fmt.Fprintln(&text, display.Wrap(found.Sentence(), style.Width, 0))
+		}
 		if again := found.RenewedAgain(); again != "" && rep.Origin.Undoes != "" {
 			fmt.Fprintln(&text, display.Wrap(again, style.Width, 0))
 		}

@@ -60,14 +60,28 @@ the files that it replaced.`,
 func printRuns(std streams, list history.Runs) error {
 	width := std.style(std.out, false).Width
 	var rows [][]string
+	open := openRuns(list)
 	for _, p := range list {
 		hosts := strings.Join(p.Hosts, ",")
 		if width > 0 {
 			hosts = display.Names(p.Hosts, 3)
 		}
-		rows = append(rows, []string{p.ID, p.Origin.Playbook, p.Started.UTC().Format("2006-01-02 15:04:05"), took(p), hosts, p.Ended()})
+		ended := p.Ended()
+		if open[p] {
+			ended += ", unfinished"
+		}
+		rows = append(rows, []string{p.ID, p.Origin.Playbook, p.Started.UTC().Format("2006-01-02 15:04:05"), took(p), hosts, ended})
 	}
 	return display.Table(std.out, width, []display.Column{{Title: "RUN"}, {Title: "PLAYBOOK"}, {Title: "STARTED (UTC)", Spare: 3}, {Title: "TOOK", Spare: 2}, {Title: "HOSTS", Spare: 1}, {Title: "ENDED"}}, rows)
+}
+
+// openRuns returns the last attempts of the operations that are still open.
+func openRuns(list history.Runs) map[*history.Run]bool {
+	open := map[*history.Run]bool{}
+	for _, op := range list.Open() {
+		open[op.Last()] = true
+	}
+	return open
 }
 
 func took(p *history.Run) string {
@@ -89,14 +103,17 @@ type runLine struct {
 	Resumes  string            `json:"resumes,omitempty" doc:"ID of the run that it continues"`
 	Undoes   string            `json:"undoes,omitempty" doc:"ID of the run that it rolls back"`
 	Log      string            `json:"log" doc:"path of its audit log"`
+
+	Postponed  bool `json:"postponed,omitempty" doc:"it has left work to a later run"`
+	Unfinished bool `json:"unfinished,omitempty" doc:"it has left changes halfway, and no later run has resumed, undone or replaced it"`
 }
 
 func printRunsJSON(std streams, list history.Runs) error {
-	lines := []runLine{}
+	lines, open := []runLine{}, openRuns(list)
 	for _, p := range list {
 		lines = append(lines, runLine{
 			Run: p.ID, Playbook: p.Origin.Playbook, Started: p.Started, Finished: p.Finished, State: p.State(), Hosts: p.Hosts,
-			InFlight: p.InFlight, Resumes: p.Origin.Resumes, Undoes: p.Origin.Undoes, Log: p.Log,
+			InFlight: p.InFlight, Resumes: p.Origin.Resumes, Undoes: p.Origin.Undoes, Log: p.Log, Postponed: p.Postponed, Unfinished: open[p],
 		})
 	}
 	return printJSON(std, runsDocument{apiVersion, lines})

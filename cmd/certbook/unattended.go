@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"certbook/playbooks/launch"
@@ -26,7 +28,7 @@ func (l job) unattended(ctx context.Context) error {
 	case !r.Report.Run.Plan:
 		return l.finish(ctx, r)
 	case r.Outcome.OK() && r.Attention:
-		return &exitError{code: 3, text: r.News}
+		return &exitError{code: 3, text: cmp.Or(r.News, strings.Join(r.Unfinished, "\n"))}
 	}
 	return l.outcome(r)
 }

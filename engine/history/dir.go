@@ -46,9 +46,14 @@ func IsID(text string) bool { return runID.MatchString(text) }
 func (d Dir) Log(run string) string { return filepath.Join(string(d), run, logName) }
 
 // Logs returns the paths of all runs' logs, oldest first.
-func (d Dir) Logs() []string {
-	logs, _ := filepath.Glob(d.Log("*")) // fails only for a bad pattern
-	return slices.DeleteFunc(logs, func(file string) bool { return !IsID(runOf(file)) })
+func (d Dir) Logs() (logs []string) {
+	entries, _ := os.ReadDir(filepath.Clean(string(d))) // see readable
+	for _, e := range entries {
+		if _, err := os.Lstat(d.Log(e.Name())); err == nil && IsID(e.Name()) {
+			logs = append(logs, d.Log(e.Name()))
+		}
+	}
+	return logs
 }
 
 // readable returns an error if there is a directory that cannot be listed, which must not look

@@ -10,6 +10,9 @@ import (
 // rolled back.
 func (r *Run) Ended() string {
 	text := r.State()
+	if r.Postponed {
+		text += ", postponed"
+	}
 	if r.Finished.IsZero() {
 		for _, host := range slices.Sorted(maps.Keys(r.InFlight)) {
 			text += fmt.Sprintf(", %s in %s", host, r.InFlight[host])

@@ -1,11 +1,13 @@
 package history
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/engine"
@@ -15,24 +17,21 @@ import (
 
 // Run is a run as recorded in its log.
 type Run struct {
-	ID       string
-	Log      string // path
-	Origin   engine.Origin
-	Started  time.Time
-	Finished time.Time // zero if the run did not finish
-	Outcome  engine.Outcome
-	Running  bool // a process on this machine is writing the log
-	Hosts    []string
-	InFlight map[string]string // by host: the step that was changing it
+	ID        string
+	Log       string // path
+	Origin    engine.Origin
+	Started   time.Time
+	Finished  time.Time // zero if the run did not finish
+	Outcome   engine.Outcome
+	Running   bool // a process on this machine is writing the log
+	Hosts     []string
+	InFlight  map[string]string // by host: the step that was changing it
+	Postponed bool              // it has left work to a later run
 
-	past     engine.Past
-	changed  map[string]string            // by host: the first step that started to change it
-	replaced map[string]map[string]string // by host and file: its SHA-256 before the run
-	steps    map[string]change            // by HOST/STEP, if it changed something and was not reverted
+	changed     map[string]string // by host: the first step that started to change it
+	midway      map[string]bool   // hosts where it has stopped or failed before the end
+	hasReplaced bool
 }
-
-// change is a step that has changed something, by its event.
-type change struct{ action, on string }
 
 // Run reads the run that Find returns for a name. A log that was tampered with is an error;
 // one that ends too early is not, as that is what a crash leaves.
@@ -42,25 +41,6 @@ func (d Dir) Run(name string) (*Run, error) {
 		return nil, err
 	}
 	return read(file)
-}
-
-// Runs reads all runs, oldest first. The errors are those of logs that cannot be read, or of
-// the directory.
-func (d Dir) Runs() (Runs, []error) {
-	var list Runs
-	var errs []error
-	if err := d.readable(); err != nil {
-		errs = append(errs, err)
-	}
-	for _, file := range d.Logs() {
-		r, err := read(file)
-		if err != nil {
-			errs = append(errs, err)
-			continue
-		}
-		list = append(list, r)
-	}
-	return list, errs
 }
 
 // Succeeded reports whether a run succeeded, by its log in this directory. Such a run may
@@ -83,23 +63,25 @@ func (d Dir) Resumable(run string) bool {
 }
 
 func read(file string) (*Run, error) {
-	r := &Run{
-		ID: runOf(file), Log: file, InFlight: map[string]string{},
-		changed: map[string]string{}, replaced: map[string]map[string]string{}, steps: map[string]change{},
-	}
-	run := ""
-	err := r.replay(func(e engine.Event) {
-		run = e.Run
-		r.add(e)
-	})
-	if err == nil {
-		err = CheckLocation(file, run)
-	}
+	running, err := audit.Running(file) // first: a run that ends meanwhile must not seem to be cut off
 	if err != nil {
 		return nil, err
 	}
-	if r.Running, err = audit.Running(file); err != nil {
+	r := &Run{ID: runOf(file), Log: file, Running: running, InFlight: map[string]string{}, changed: map[string]string{}, midway: map[string]bool{}}
+	var fold engine.Replay
+	err = r.replay(func(e engine.Event) {
+		fold.Add(e)
+		r.add(e)
+	})
+	rep := fold.Report()
+	if err := cmp.Or(err, CheckLocation(file, rep.Run.ID)); err != nil {
 		return nil, err
+	}
+	r.Started, r.Finished, r.Outcome, r.Hosts, r.Postponed = rep.Run.Started, rep.Ended, rep.Outcome, rep.Order, len(rep.Postponed()) > 0
+	for name, h := range rep.Hosts {
+		if h.Outcome != engine.OutcomeOK && h.Outcome != engine.OutcomeReverted {
+			r.midway[name] = true
+		}
 	}
 	return r, nil
 }
@@ -126,11 +108,10 @@ func (r *Run) replay(add func(engine.Event)) error {
 	return err
 }
 
+// add notes what a report does not say: how the run was started, and where it was at work.
 func (r *Run) add(e engine.Event) {
-	r.past.Add(e)
 	switch e.Kind {
 	case engine.RunStarted:
-		r.Started, r.Hosts = e.Time, e.Hosts
 		if e.Origin != nil {
 			r.Origin = *e.Origin
 		}
@@ -139,28 +120,17 @@ func (r *Run) add(e engine.Event) {
 			r.changed[e.Host] = e.Step
 		}
 		r.InFlight[e.Host] = e.Step
-		r.steps[e.Host+"/"+e.Step] = change{e.Action, e.On}
-	case engine.StepReverted:
-		delete(r.steps, e.Host+"/"+e.Step)
 	case engine.StepChanged, engine.StepFailed, engine.StepOK, engine.StepSkipped:
-		if e.Void {
-			delete(r.steps, e.Host+"/"+e.Step)
-			if r.changed[e.Host] == e.Step {
-				delete(r.changed, e.Host)
-			}
+		if e.Void && r.changed[e.Host] == e.Step {
+			delete(r.changed, e.Host)
 		}
 		delete(r.InFlight, e.Host)
 	case engine.FileWritten:
-		if r.replaced[e.Host] == nil {
-			r.replaced[e.Host] = map[string]string{}
-		}
-		if _, known := r.replaced[e.Host][e.Path]; !known && e.Before != "" {
-			r.replaced[e.Host][e.Path] = e.Before
-		}
+		r.hasReplaced = true
 	case engine.HostFinished:
 		delete(r.InFlight, e.Host)
-	case engine.RunFinished:
-		r.Finished, r.Outcome = e.Time, e.Outcome
+	case engine.LockTakenOver: // earlier versions say it only here
+		r.Origin.BreakLock = r.Origin.BreakLock || strings.HasSuffix(e.Message, "taken over: --break-lock")
 	}
 }
 
@@ -178,7 +148,7 @@ func (r *Run) State() string {
 func (r *Run) succeeded() bool { return !r.Finished.IsZero() && r.Outcome == engine.OutcomeOK }
 
 // HasReplaced reports whether the run replaced any file.
-func (r *Run) HasReplaced() bool { return len(r.replaced) > 0 }
+func (r *Run) HasReplaced() bool { return r.hasReplaced }
 
 // changedHosts returns the hosts that the run changed, or started to change.
 func (r *Run) changedHosts() []string { return slices.Sorted(maps.Keys(r.changed)) }

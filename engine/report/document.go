@@ -37,6 +37,8 @@ type Host struct {
 	Due      time.Time        `json:"due,omitzero" doc:"when a run will next have something to do there, such as renewing a certificate"`
 	Findings []engine.Finding `json:"findings,omitempty" doc:"problems on the host that the run does not fix"`
 	Steps    []Step           `json:"steps" doc:"the steps, in the order in which they ran"`
+
+	Unchecked []string `json:"unchecked_masters,omitempty" examples:"[[m2, m3]]" doc:"other masters of its cluster, whose files were not checked"`
 }
 
 // Step is a step of a Host.
@@ -72,7 +74,7 @@ func NewDocument(rep *engine.Report, next ...string) Document {
 		doc.Error = rep.Err.Error()
 	}
 	for _, name := range rep.Order {
-		h := Host{Name: name, Outcome: rep.Hosts[name].Outcome, Due: rep.Hosts[name].Due, Findings: rep.Hosts[name].Findings, Steps: []Step{}}
+		h := Host{Name: name, Outcome: rep.Hosts[name].Outcome, Due: rep.Hosts[name].Due, Findings: rep.Hosts[name].Findings, Steps: []Step{}, Unchecked: rep.Hosts[name].Unchecked}
 		if err := rep.Hosts[name].Err; err != nil {
 			h.Error = err.Error()
 		}

@@ -26,6 +26,8 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 		}
 		if failed := tolerated(rep); len(failed) > 0 {
 			text = s.Say("%s; failed: %s", text, s.Names(failed, mostNames))
+		} else if later := rep.Postponed(); len(later) > 0 {
+			text = s.paint(yellow, s.Say("postponed on %s", s.Names(later, mostNames)))
 		} else if !slices.ContainsFunc(list, func(t *tally) bool { return t.changed }) {
 			text, list = s.Say("%s, nothing to change on %s", s.outcome(rep.Outcome), s.Count(len(rep.Order), "host")), nil
 		}
@@ -47,6 +49,13 @@ func Deeds(rep *engine.Report) []Line { return lines(rep, tallies(rep, Style{}),
 func lines(rep *engine.Report, list []*tally, most int, s Style) (all []Line) {
 	for _, t := range list {
 		all = append(all, t.lines(len(rep.Order), most, s)...)
+	}
+	var unchecked []string
+	for _, h := range rep.Hosts {
+		unchecked = append(unchecked, h.Unchecked...)
+	}
+	if slices.Sort(unchecked); unchecked != nil {
+		all = append(all, Line{s.Say("not checked"), s.Names(slices.Compact(unchecked), mostNames)})
 	}
 	later := NotNow(rep, rep.Order)
 	for _, reason := range later {
@@ -190,9 +199,9 @@ func Warnings(rep *engine.Report) []Note {
 	return notes(rep, func(host string) (list []engine.Finding) {
 		for i, step := range rep.Steps[host] {
 			again := func(later *engine.StepReport) bool {
-				return later.Action == step.Action && later.Outputs != nil && later.Effect == engine.Reads && later.Status == engine.StatusOK
+				return later.Action == step.Action && later.Outputs != nil && later.Effect == engine.Reads && later.Status == engine.StatusOK && !later.Discarded
 			}
-			if slices.ContainsFunc(rep.Steps[host][i+1:], again) {
+			if step.Discarded || slices.ContainsFunc(rep.Steps[host][i+1:], again) {
 				continue
 			}
 			for _, text := range step.Warnings {

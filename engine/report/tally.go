@@ -35,7 +35,7 @@ func tallies(rep *engine.Report, s Style) []*tally {
 	for _, host := range rep.Order {
 		for _, step := range rep.Steps[host] {
 			changed := step.Status == engine.StatusChanged && changesHost(step)
-			if !changed && (step.Status != engine.StatusOK || changesHost(step)) {
+			if !changed && (step.Status != engine.StatusOK || changesHost(step) || step.Discarded) {
 				continue
 			}
 			label, done := s.past(step.Verb), step.Done

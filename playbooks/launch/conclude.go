@@ -2,7 +2,9 @@ package launch
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"certbook/actions/status"
@@ -14,13 +16,20 @@ import (
 // conclude records what a run or a check has found, writes the metrics, and sends the message about
 // it, which is nil if there is nothing new. It returns an event for each channel. None of this
 // fails a run: errors are printed.
-func (j *Job) conclude(ctx context.Context, c status.Cluster, id string) (*notify.Message, []engine.Event) {
+func (j *Job) conclude(ctx context.Context, c *status.Cluster, id string) (*notify.Message, []engine.Event) {
 	failed := func(what string, err error) {
 		if err != nil {
 			fmt.Fprintf(j.cluster.opt.Notices, "%s: %s\n", what, display.Line(err.Error()))
 		}
 	}
-	news, err := status.In(j.cluster.opt.RunDir).Save(&c)
+	runs, _ := j.cluster.runs().Runs() // 'certbook status' names logs that cannot be read
+	for _, r := range runs {
+		if r.ID == id { // only its last event is missing
+			r.Running, r.Finished, r.Outcome = false, c.Checked, c.Outcome
+		}
+	}
+	c.SetUnfinished(runs.Open(), RunDirFlag(j.cluster.opt.RunDir))
+	news, err := status.In(j.cluster.opt.RunDir).Save(c)
 	failed("cannot save the status of the cluster", err)
 	if j.cluster.opt.Metrics != "" {
 		failed("--metrics", c.WriteMetrics(j.cluster.opt.Metrics))
@@ -41,11 +50,16 @@ func (j *Job) conclude(ctx context.Context, c status.Cluster, id string) (*notif
 	return message, events
 }
 
-// concludeRun is conclude for the end of a run.
-func (j *Job) concludeRun(ctx context.Context, rep *engine.Report) []engine.Event {
+// concludeRun is conclude for the end of a run. It also returns what other runs have left open.
+func (j *Job) concludeRun(ctx context.Context, rep *engine.Report) (events []engine.Event, open []string) {
 	if j.unattended && engine.IsLocked(rep.Err) { // which tries again
-		return nil
+		return nil, nil
 	}
-	_, events := j.conclude(ctx, status.Of(rep, j.origin.Invocation, time.Now()), rep.Run.ID)
-	return events
+	found := status.Of(rep, j.origin.Invocation, time.Now())
+	refused := slices.DeleteFunc(slices.Clone(rep.Order), func(name string) bool { return !errors.As(rep.Hosts[name].Err, new(*engine.AbandonedError)) })
+	j.findAbandoned(ctx, &found, refused)
+	if _, events = j.conclude(ctx, &found, rep.Run.ID); rep.Outcome == engine.OutcomeOK { // a failure has advice of its own
+		open = found.Open(rep.Run.ID)
+	}
+	return events, open
 }

@@ -59,7 +59,7 @@ func (j *Job) Compile() (*engine.Plan, error) { return j.compile("", true) }
 
 // compile makes a plan that only shows changes if plan is true, else one that makes them.
 func (j *Job) compile(id string, plan bool) (*engine.Plan, error) {
-	compiled, err := j.docs.compile(j.actions(), id, plan)
+	compiled, err := j.docs.cleaningUp(j.origin.Displaces).compile(j.actions(), id, plan)
 	if err != nil {
 		return nil, err
 	}

@@ -40,6 +40,8 @@ type Result struct {
 
 	News string // of an unattended check: its message, unless that was sent recently
 
+	Unfinished []string // lines about other runs that have left changes halfway, and what to do
+
 	checkpoint, signature []byte // the last ones of a signed log
 }
 
@@ -54,7 +56,7 @@ func newResult(rep *engine.Report, origin engine.Origin) *Result {
 		unreachable, other = unreachable || h.Unreachable, other || h.Err != nil && !h.Unreachable
 	}
 	switch unchanged := rep.Outcome == engine.OutcomeUnchanged; {
-	case rep.Outcome == engine.OutcomeInterrupted:
+	case rep.Outcome == engine.OutcomeInterrupted, rep.Outcome == "":
 		r.Outcome = Interrupted
 	case rep.Outcome == engine.OutcomePartial:
 		r.Outcome = Manual
@@ -68,7 +70,7 @@ func newResult(rep *engine.Report, origin engine.Origin) *Result {
 		r.Outcome = Failed
 	case rep.Run.Plan && r.HasStep(engine.StatusPlanned, engine.StatusPending):
 		r.Outcome = Due
-	case len(notNow(rep)) > 0:
+	case len(rep.Postponed()) > 0:
 		r.Outcome = Postponed
 	case r.HasStep(engine.StatusChanged):
 		r.Outcome = Changed
@@ -95,9 +97,4 @@ func (r *Result) HasStep(statuses ...engine.Status) bool {
 		}
 	}
 	return false
-}
-
-// notNow returns why something is left to a later run, unless nothing is due yet.
-func notNow(rep *engine.Report) []string {
-	return report.NotNow(rep, slices.DeleteFunc(slices.Clone(rep.Order), func(host string) bool { return rep.Hosts[host].Due.After(rep.Ended) }))
 }

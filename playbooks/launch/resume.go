@@ -29,7 +29,7 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	}
 	fmt.Fprintf(o.Notices, "resuming run %s of %s: %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook), display.Line(run.Ended()))
 	j.docs.playbook, j.done, j.ownsLock = past.Playbook(j.docs.playbook), past.Done, past.Owns
-	j.origin = engine.Origin{Invocation: run.Origin.Invocation, Resumes: run.ID}
+	j.origin = engine.Origin{Invocation: run.Origin.Invocation, Resumes: run.ID, Displaces: run.Origin.Displaces}
 	j.docs.operation = past.Operation.First().ID
 	return j, nil
 }

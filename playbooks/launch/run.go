@@ -17,7 +17,8 @@ import (
 
 // Control is how a caller follows and stops one run or plan. All fields may be zero.
 type Control struct {
-	// ID is from [history.NewID]. A caller that may have to try again makes it beforehand.
+	// ID is from [history.NewID]. A caller that may have to try again makes it beforehand: if the
+	// run exists, its result is returned and nothing is started.
 	ID string
 
 	// Events gets each event after the log has it, one at a time. The run waits for it.
@@ -33,6 +34,17 @@ type Control struct {
 
 // Run makes the changes. It writes the log, records the status, and sends the messages.
 func (j *Job) Run(ctx context.Context, ctl Control) (*Result, error) {
+	if r, err := j.stored(ctl.ID); r != nil || err != nil {
+		return r, err
+	}
+	j, err := j.breaking(ctx)
+	if err != nil {
+		return nil, err
+	}
+	earlier, err := j.cluster.fold(j.origin.Resumes)
+	if err != nil {
+		return nil, err
+	}
 	plan, err := j.compile(ctl.ID, false)
 	if err != nil {
 		return nil, err
@@ -46,7 +58,7 @@ func (j *Job) Run(ctx context.Context, ctl Control) (*Result, error) {
 		log.SignWith(j.key)
 	}
 	var failed error
-	r := j.execute(ctx, plan, ctl, func(e engine.Event) error {
+	r := j.execute(ctx, plan, earlier, ctl, func(e engine.Event) error {
 		failed = log.Write(e)
 		return failed
 	})
@@ -78,7 +90,7 @@ func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
 	if failed != nil && j.cluster.opt.Queries {
 		return nil, logError{fmt.Errorf("--run-queries: %w", failed)}
 	}
-	r := j.execute(ctx, plan, ctl, func(e engine.Event) error {
+	r := j.execute(ctx, plan, nil, ctl, func(e engine.Event) error {
 		if failed == nil {
 			failed = log.Write(e)
 		}
@@ -105,18 +117,23 @@ func (j *Job) Check(ctx context.Context, warn string, ctl Control) (*Result, err
 	if err != nil {
 		return nil, err
 	}
-	return check.execute(ctx, plan, ctl, func(engine.Event) error { return nil }), nil
+	return check.execute(ctx, plan, nil, ctl, func(engine.Event) error { return nil }), nil
 }
 
 // execute runs a plan. Each event goes to log first, then to the caller.
-func (j *Job) execute(ctx context.Context, plan *engine.Plan, ctl Control, log func(engine.Event) error) *Result {
+func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Replay, ctl Control, log func(engine.Event) error) *Result {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	d := j.cluster.dialer(j.docs.inventory)
 	d.plan = plan
+	var open []string
 	runner := &engine.Runner{
 		Dial: d.dial, Now: time.Now, Sleep: sleep, Rand: rand.Float64, Forks: d.Forks, Queries: d.Queries,
-		Lock: j.locking(), Stop: ctl.Stop, Notify: j.concludeRun,
+		Lock: j.locking(), Stop: ctl.Stop, Earlier: earlier,
+		Notify: func(ctx context.Context, rep *engine.Report) (events []engine.Event) {
+			events, open = j.concludeRun(ctx, rep)
+			return events
+		},
 		Emit: func(e engine.Event) error {
 			err := log(e)
 			if err == nil && ctl.Events != nil {
@@ -133,7 +150,9 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, ctl Control, log f
 			ctl.Alter(runner)
 		}
 	}
-	return newResult(runner.Run(ctx, plan, origin), origin)
+	r := newResult(runner.Run(ctx, plan, origin), origin)
+	r.Unfinished, r.Attention = open, r.Attention || j.unattended && open != nil
+	return r
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

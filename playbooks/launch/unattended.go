@@ -3,12 +3,14 @@ package launch
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"certbook/actions/gate"
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/engine/report"
 	"certbook/schema/display"
 )
 
@@ -16,6 +18,9 @@ import (
 // writes no log and has no events, and the result is that of its plan. While another run works on
 // the hosts, it waits, at most for about the given time.
 func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (*Result, error) {
+	if r, err := j.stored(ctl.ID); r != nil || err != nil {
+		return r, err
+	}
 	alone, o := *j, j.cluster.opt
 	o.Yes, o.Queries = true, true // a run would run these programs, too
 	alone.cluster, alone.unattended = j.cluster.with(o), true
@@ -29,7 +34,9 @@ func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (
 			return r, err
 		}
 		if waited >= wait || r.Report.Run.ID == ctl.ID { // an ID is for one run
-			j.conclude(ctx, status.Failed(j.origin.Invocation, r.Err.Error(), time.Now()), history.NewID(time.Now().UTC()))
+			found := status.Failed(j.origin.Invocation, r.Err.Error(), time.Now())
+			j.findAbandoned(ctx, &found, nil)
+			j.conclude(ctx, &found, history.NewID(time.Now().UTC()))
 			return r, nil
 		}
 		if waited == 0 {
@@ -60,7 +67,7 @@ func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
 	case Due, Busy, Interrupted:
 		return r, nil
 	case Postponed:
-		for _, reason := range notNow(r.Report) {
+		for _, reason := range report.NotNow(r.Report, r.Report.Postponed()) {
 			fmt.Fprintf(j.cluster.opt.Notices, "not now: %s\n", display.Line(reason))
 		}
 	}
@@ -68,9 +75,16 @@ func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
 	if r.Err != nil {
 		found.Fail(r.Err.Error())
 	}
-	if message, _ := j.conclude(ctx, found, r.Report.Run.ID); message != nil {
+	j.findAbandoned(ctx, &found, slices.DeleteFunc(slices.Clone(r.Report.Order), func(name string) bool { return r.Report.Hosts[name].Unreachable }))
+	if j.cluster.opt.BreakLock && r.Outcome == NotDue && len(found.Locks) > 0 {
+		r.Outcome = Due // to clean up
+		return r, nil
+	}
+	if message, _ := j.conclude(ctx, &found, r.Report.Run.ID); message != nil {
 		r.News = message.Text
 	}
+	r.Unfinished = found.Open("")
+	r.Attention = r.Attention || r.Unfinished != nil
 	return r, nil
 }
 
@@ -81,26 +95,9 @@ func (j *Job) decide(ctx context.Context, rep *engine.Report) (Outcome, error) {
 		return Failed, refusal{display.Message("something is due, but nothing was changed: the cluster cannot be locked, so another run could be working on it: %s", reason) +
 			"\nnext: " + display.Message("check the API server, then renew with 'certbook run', or 'certbook run recover' if certificates have expired")}
 	}
-	if err := j.checkLocks(ctx, rep.Order); err != nil {
+	locks, _ := j.readLocks(ctx, rep.Order) // the run would find out, too, but each try would leave a log
+	if err := living(locks); err != nil {
 		return Busy, err
 	}
 	return Due, nil
-}
-
-// checkLocks returns an error if another run is working on one of the hosts. The run itself would
-// find out, too, but each try would leave a log.
-func (j *Job) checkLocks(ctx context.Context, hosts []string) error {
-	var locked error
-	for i, err := range j.cluster.Each(ctx, hosts, func(_ int, h engine.Machine) error {
-		lock, err := h.ReadLock(ctx)
-		if err == nil && lock != nil && lock.Living {
-			err = &engine.LockedError{Lock: *lock}
-		}
-		return err
-	}) {
-		if engine.IsLocked(err) { // the run reports other errors
-			locked = fmt.Errorf("%s: %w", hosts[i], err)
-		}
-	}
-	return locked
 }

@@ -33,7 +33,7 @@ type HostCheck struct {
 }
 
 // New collects it from the outputs of a run's steps. If a host has several steps of an action,
-// the last one counts, which in a renewal is the one after the changes.
+// the last one counts that is still true, which in a renewal is the one after the changes.
 func New(rep *engine.Report, now time.Time) Overview {
 	o := Overview{Time: now}
 	for _, name := range rep.Order {
@@ -48,6 +48,9 @@ func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport)
 		c.Error = display.Line(h.Err.Error())
 	}
 	for _, step := range steps {
+		if step.Outdated {
+			continue
+		}
 		switch out := step.Outputs.(type) {
 		case certs.Expiry:
 			c.Expiry, c.Warnings = &out, step.Warnings

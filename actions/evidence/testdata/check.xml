@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="Certificates on m1, m2, m3">
-  <testsuite name="m1" tests="14" failures="10" skipped="0" time="0.000" timestamp="2026-11-24T08:00:29">
+  <testsuite name="m1" tests="14" failures="10" errors="0" skipped="0" time="0.000" timestamp="2026-11-24T08:00:29">
     <testcase classname="m1.certificates" name="apiserver" time="0.000">
       <failure message="expired">expiry: 3 days ago (21 Nov, 08:00 UTC)</failure>
     </testcase>
@@ -36,7 +36,7 @@
     <testcase classname="m1.certificates" name="etcd-ca" time="0.000"></testcase>
     <testcase classname="m1.certificates" name="front-proxy-ca" time="0.000"></testcase>
   </testsuite>
-  <testsuite name="m2" tests="14" failures="10" skipped="0" time="0.000" timestamp="2026-11-24T08:00:29">
+  <testsuite name="m2" tests="14" failures="10" errors="0" skipped="0" time="0.000" timestamp="2026-11-24T08:00:29">
     <testcase classname="m2.certificates" name="apiserver" time="0.000">
       <failure message="due">expiry: in 7 days (2 Dec, 08:00 UTC)</failure>
     </testcase>
@@ -72,7 +72,7 @@
     <testcase classname="m2.certificates" name="etcd-ca" time="0.000"></testcase>
     <testcase classname="m2.certificates" name="front-proxy-ca" time="0.000"></testcase>
   </testsuite>
-  <testsuite name="m3" tests="14" failures="0" skipped="0" time="0.000" timestamp="2026-11-24T08:00:29">
+  <testsuite name="m3" tests="14" failures="0" errors="0" skipped="0" time="0.000" timestamp="2026-11-24T08:00:29">
     <testcase classname="m3.certificates" name="apiserver" time="0.000"></testcase>
     <testcase classname="m3.certificates" name="apiserver-etcd-client" time="0.000"></testcase>
     <testcase classname="m3.certificates" name="apiserver-kubelet-client" time="0.000"></testcase>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="Run of renew on m1, m2, m3">
-  <testsuite name="m1" tests="20" failures="0" skipped="0" time="8.700" timestamp="2026-11-24T08:00:29">
+  <testsuite name="m1" tests="20" failures="0" errors="0" skipped="0" time="8.700" timestamp="2026-11-24T08:00:29">
     <testcase classname="m1.steps" name="expiry" time="0.600"></testcase>
     <testcase classname="m1.steps" name="backup" time="0.700"></testcase>
     <testcase classname="m1.steps" name="renew" time="1.900"></testcase>
@@ -22,7 +22,7 @@
     <testcase classname="m1.certificates" name="etcd-ca" time="0.000"></testcase>
     <testcase classname="m1.certificates" name="front-proxy-ca" time="0.000"></testcase>
   </testsuite>
-  <testsuite name="m2" tests="18" failures="13" skipped="0" time="8.200" timestamp="2026-11-24T08:00:29">
+  <testsuite name="m2" tests="18" failures="13" errors="0" skipped="0" time="8.200" timestamp="2026-11-24T08:00:29">
     <testcase classname="m2.steps" name="expiry" time="0.600"></testcase>
     <testcase classname="m2.steps" name="backup" time="0.700">
       <failure message=""></failure>
@@ -68,7 +68,7 @@
     <testcase classname="m2.certificates" name="etcd-ca" time="0.000"></testcase>
     <testcase classname="m2.certificates" name="front-proxy-ca" time="0.000"></testcase>
   </testsuite>
-  <testsuite name="m3" tests="15" failures="10" skipped="0" time="0.600" timestamp="2026-11-24T08:00:29">
+  <testsuite name="m3" tests="15" failures="10" errors="0" skipped="0" time="0.600" timestamp="2026-11-24T08:00:29">
     <testcase classname="m3.steps" name="expiry" time="0.600"></testcase>
     <testcase classname="m3.certificates" name="apiserver" time="0.000">
       <failure message="due">expiry: in 7 days (2 Dec, 08:00 UTC)</failure>

@@ -1,0 +1,109 @@
+package status
+
+import (
+	"slices"
+
+	"certbook/actions"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema/display"
+)
+
+// Unfinished is an operation that has left changes halfway.
+type Unfinished struct {
+	Run      string   `json:"run" doc:"ID of its last run"`
+	Playbook string   `json:"playbook" doc:"name of its playbook"`
+	Ended    string   `json:"ended" doc:"how that run ended, as in 'certbook runs'"`
+	Next     []string `json:"next" examples:"[['or undo it: certbook rollback RUN']]" doc:"what to do about it"`
+}
+
+func (u Unfinished) String() string {
+	return display.Message("run %s of %s is unfinished: %s", u.Run, u.Playbook, u.Ended)
+}
+
+// Lock is a lock that a run has abandoned on a host which it had changed.
+type Lock struct {
+	Host string `json:"host" doc:"name of the host"`
+	Run  string `json:"run,omitempty" doc:"ID of the run"`
+	What string `json:"what" doc:"whose lock it is, and what to do"`
+}
+
+// Locks returns the abandoned locks that were last seen on a cluster.
+func (s Store) Locks(c Cluster) []Lock {
+	old, _ := read(s.path(c)) // without it, none are known
+	return old.Locks
+}
+
+// SetUnfinished records which of the open operations are on this cluster. flags are added to the
+// commands that it suggests.
+func (c *Cluster) SetUnfinished(open []history.Operation, flags string) {
+	c.Unfinished = nil
+	for _, op := range open {
+		r := op.Last()
+		if in := r.Origin.Invocation; in == nil || keyOf(in) != c.key() {
+			continue
+		}
+		u := Unfinished{Run: r.ID, Playbook: r.Origin.Playbook, Ended: r.Ended()}
+		if r.Resumable() {
+			u.Next = append(u.Next, display.Message("finish the run: %s", "certbook resume "+r.ID+flags))
+		}
+		if r.Origin.Undoes != "" {
+			u.Next = append(u.Next, display.Message("finish the rollback: %s", "certbook rollback "+r.Origin.Undoes+flags))
+		} else {
+			u.Next = append(u.Next, display.Message("or undo it: %s", "certbook rollback "+r.ID+flags))
+		}
+		u.Next = append(u.Next, display.Message("or, if you have done the rest by hand: %s", c.check("--break-lock")+flags))
+		c.Unfinished = append(c.Unfinished, u)
+	}
+}
+
+func (c Cluster) isUnfinished(run string) bool {
+	return slices.ContainsFunc(c.Unfinished, func(u Unfinished) bool { return u.Run == run })
+}
+
+// otherLocks returns the abandoned locks, without those of the unfinished runs of this machine.
+func (c Cluster) otherLocks() []Lock {
+	return slices.DeleteFunc(slices.Clone(c.Locks), func(l Lock) bool { return c.isUnfinished(l.Run) })
+}
+
+// Open says which runs, except the given one, are unfinished or have abandoned a lock, and what to
+// do, in lines. Of very many it has the last ones.
+func (c Cluster) Open(except string) (lines []string) {
+	for _, u := range c.Unfinished[max(0, len(c.Unfinished)-most):] {
+		if u.Run == except {
+			continue
+		}
+		lines = append(lines, display.Short(display.Line(u.String()), maxLine))
+		for _, next := range u.Next {
+			lines = append(lines, "next: "+display.Line(next))
+		}
+	}
+	locks := c.otherLocks()
+	for _, l := range locks[max(0, len(locks)-most):] {
+		lines = append(lines, display.Short(display.Line(l.Host+": "+l.What), 2*maxLine))
+	}
+	return lines
+}
+
+// catchUp takes from its logs what a run has not recorded itself, as after a crash. It reports
+// whether there is anything to know about certificates.
+func (c *Cluster) catchUp(r *history.Run) bool {
+	replay := engine.Replay{Registry: actions.Registry(actions.Context{})}
+	if history.DirOf(r.Log).Events(r.ID, replay.Add) != nil {
+		return false
+	}
+	now := Cluster{Given: c.Given, Inventory: c.Inventory, Root: c.Root, Machine: r.Origin.Machine, Checked: lastSign(r), Locks: c.Locks}
+	now.add(replay.Report(), r.Origin.Invocation)
+	known := c.Hosts != nil
+	for i, h := range now.Hosts {
+		if h.Expiry != nil && h.Expiry.NextDue == "" { // the first release has logged only some outputs
+			now.Hosts[i].Expiry = nil
+		}
+		known = known || now.Hosts[i].Expiry != nil
+	}
+	if known {
+		now.with(*c)
+		*c = now
+	}
+	return known
+}

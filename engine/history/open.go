@@ -1,0 +1,67 @@
+package history
+
+import (
+	"slices"
+
+	"certbook/engine"
+)
+
+// Open returns the operations and rollbacks that have left changes halfway, oldest first. They
+// stay open until they are finished or undone, or until later runs have taken their place.
+func (all Runs) Open() (list []Operation) {
+	seen := map[string]bool{}
+	for i, r := range all {
+		stopped := r.Finished.IsZero() || r.Outcome == engine.OutcomeInterrupted
+		if seen[r.ID] || r.Origin.Invocation == nil || r.Outcome != engine.OutcomePartial && (!stopped || len(r.changed) == 0) {
+			continue
+		}
+		op := all.Operation(r)
+		for _, attempt := range op.Attempts {
+			seen[attempt.ID] = true
+		}
+		if op.Unfinished() && !all.replaced(op, all[max(i, slices.Index(all, op.Last()))+1:]) {
+			list = append(list, op)
+		}
+	}
+	return list
+}
+
+// replaced reports whether later runs have taken the place of an operation on all hosts that it has
+// changed: by --break-lock, or by doing the same work. Where it has stopped within a play, a run that
+// found nothing to do has not: its conditions may have missed the rest.
+func (all Runs) replaced(op Operation, later Runs) bool {
+	first, left := op.First(), op.changedHosts()
+	var undone Operation // what a rollback was for
+	if i := slices.IndexFunc(all, func(r *Run) bool { return r.ID == first.Origin.Undoes }); i >= 0 {
+		undone = all.Operation(all[i])
+	}
+	for _, r := range later {
+		retries := undone.Owns(r.ID)
+		if !r.succeeded() || !retries && !sameCluster(first, r) && r.Origin.Displaces[op.Last().ID] == nil {
+			continue
+		}
+		by := Operation{Attempts: Runs{r}}
+		if r.Origin.Resumes != "" {
+			by = all.Operation(r)
+		}
+		origin := by.First().Origin
+		repeats := first.Origin.Undoes == "" && origin.Playbook == first.Origin.Playbook && !r.Postponed
+		if !origin.BreakLock && !retries && !repeats {
+			continue
+		}
+		left = slices.DeleteFunc(left, func(host string) bool {
+			return slices.Contains(by.First().Hosts, host) && (origin.BreakLock || retries || !op.Last().midway[host] || slices.Contains(by.changedHosts(), host))
+		})
+		if len(left) == 0 || origin.BreakLock && origin.Invocation != nil && origin.Invocation.Limit == "" { // a host may no longer exist
+			return true
+		}
+	}
+	return false
+}
+
+// sameCluster reports whether two runs were for the same inventory, which may have got its name
+// in between.
+func sameCluster(earlier, later *Run) bool {
+	a, b := earlier.Origin.Invocation, later.Origin.Invocation
+	return a != nil && b != nil && a.Inventory == b.Inventory && a.Root == b.Root && (a.Cluster == "" || a.Cluster == b.Cluster)
+}
