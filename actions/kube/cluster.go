@@ -81,8 +81,24 @@ const maxServers = 64
 // ParseServers parses the response for ServersPath, and returns host:port of each API server
 // that runs as a static pod. port is the default for those without kubeadm's annotation.
 func ParseServers(data []byte, port string) ([]string, error) {
-	list, err := parseObjects(data)
+	servers, err := ParseServerPods(data, port)
 	var out []string
+	for _, s := range servers {
+		out = append(out, s.Address)
+	}
+	return out, err
+}
+
+// Server is the API server of a master.
+type Server struct {
+	Node    string // "" if unknown
+	Address string // host:port
+}
+
+// ParseServerPods is ParseServers with the names of the nodes.
+func ParseServerPods(data []byte, port string) ([]Server, error) {
+	list, err := parseObjects(data)
+	var out []Server
 	for _, o := range list {
 		if o.Metadata.Annotations["kubernetes.io/config.mirror"] == "" {
 			continue
@@ -94,11 +110,17 @@ func ParseServers(data []byte, port string) ([]string, error) {
 		if address == "" && json.Unmarshal(o.Status, &status) == nil {
 			address = net.JoinHostPort(status.HostIP, port)
 		}
-		if isAddress(address) && !slices.Contains(out, address) && len(out) < maxServers {
-			out = append(out, address)
+		var spec struct {
+			NodeName string `json:"nodeName"`
+		}
+		if json.Unmarshal(o.Spec, &spec) != nil || !isObjectName(spec.NodeName) {
+			spec.NodeName = ""
+		}
+		if isAddress(address) && !slices.ContainsFunc(out, func(s Server) bool { return s.Address == address }) && len(out) < maxServers {
+			out = append(out, Server{spec.NodeName, address})
 		}
 	}
-	slices.Sort(out)
+	slices.SortFunc(out, func(a, b Server) int { return strings.Compare(a.Address, b.Address) })
 	return out, err
 }
 

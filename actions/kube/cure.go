@@ -8,20 +8,37 @@ import (
 	"certbook/schema/display"
 )
 
-// Renew is the fix for what a renewal fixes. Who shows it may add the flags for the same hosts.
-const Renew = "certbook run renew"
+// Fixes that are runs of playbooks. Who shows one may add the flags for the same hosts.
+const (
+	Renew    = "certbook run renew"
+	Recover  = "certbook run recover"
+	Kubelets = "certbook run kubelets"
+	Extend   = "certbook run extend-ca"
+	Restore  = "certbook run restore-ca"
+)
 
-// Cure returns the fix for an expired certificate, and whether a renewal does it.
+// Cure returns the fix for a certificate that is due, has expired or is damaged, and whether a renewal
+// does it.
 func (l Layout) Cure(f Found) (cure string, renewed bool) {
 	_, own := OwnPair([]Found{f})
 	switch {
 	case f.IsCopy() && !l.Worker && l.copyProblem(f, Inventory(l, nil)) != "": // the CA itself is newer
+	case f.Kind == KindCA && l.Worker && !f.Sound():
+		return Extend + " --set ca_validity=0", false // which only hands out the CAs of the masters
+	case f.Kind == KindCA && (l.Worker || f.IsCopy() || l.Exists(f.KeyPath)):
+		return Extend, false
 	case f.Kind == KindCA:
-		return display.Message("rotate the CA, a renewal cannot do that: https://kubernetes.io/docs/tasks/tls/manual-rotation-of-ca-certificates/"), false
+		return display.Message("its key is elsewhere: have its owner sign it again with the same key, replace %s on all hosts, then 'certbook run'", f.Path), false
+	case own && !f.Sound():
+		return fmt.Sprintf("rm -f %s %s && systemctl restart kubelet", f.Path, f.KeyPath), false
 	case own:
 		return fmt.Sprintf("rm %s %s && systemctl restart kubelet", f.Path, f.KeyPath), true // the kubelet generates a new pair
 	case f.Name == "kubelet-server":
 		return display.Message("get a new one from its issuer, replace the file and restart the kubelet"), false
+	case l.Worker:
+		return Kubelets, true
+	case f.External && !f.Sound():
+		return display.Message("restore it with its key from a backup, or get a new one from the owner of its CA"), false
 	}
 	return Renew, true
 }

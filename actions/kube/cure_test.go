@@ -82,7 +82,7 @@ func TestCure(t *testing.T) {
 		renewed bool
 	}{
 		"apiserver":      {"certbook run renew", true},
-		"ca":             {"rotate the CA", false},
+		"ca":             {"certbook run extend-ca", false},
 		"kubelet-server": {"rm /var/lib/kubelet/pki/kubelet.crt /var/lib/kubelet/pki/kubelet.key && systemctl restart kubelet", true},
 	} {
 		cure, renewed := l.Cure(Find(found, name))

@@ -1,7 +1,9 @@
 package kube
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"net/url"
 	"slices"
 	"strings"
@@ -21,6 +23,28 @@ const (
 
 // NodeLeasePath is the API path of one node's lease, which its kubelet may read.
 func NodeLeasePath(node string) string { return nodeLeases + "/" + url.PathEscape(node) }
+
+// NodePath is the API path of a list with one node, which is empty if there is no such node.
+func NodePath(node string) string {
+	return "/api/v1/nodes?fieldSelector=" + url.QueryEscape("metadata.name="+node)
+}
+
+// ParseNodeLeases parses a page of the response for NodeLeasesPath. next is the path of the next
+// one, or "".
+func ParseNodeLeases(data []byte) (leases []Lease, next string, err error) {
+	var page struct {
+		Metadata struct{ Continue string } `json:"metadata"`
+		Items    json.RawMessage           `json:"items"`
+	}
+	if err := input.DecodeJSON("response of the API server", data, &page); err != nil || page.Items == nil {
+		return nil, "", cmp.Or(err, errors.New("the response of the API server is no list"))
+	}
+	if page.Metadata.Continue != "" {
+		next = NodeLeasesPath + "&continue=" + url.QueryEscape(page.Metadata.Continue)
+	}
+	leases, err = ParseLeases(data)
+	return leases, next, err
+}
 
 // SigningRequestsPath is the API path of the certificate signing requests. For an unknown
 // version it uses v1.

@@ -1,0 +1,189 @@
+package trust
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/actions/kube"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// Verdict is what follows for one host from the whole cluster.
+type Verdict struct {
+	Findings []engine.Finding
+	Mend     string    // the command that mends its CAs, before which nothing may be renewed; or ""
+	Due      time.Time // when a master that was not checked is due; zero if there is none
+}
+
+// Judge returns the verdicts by host. What concerns a cluster is in that of one of its masters.
+func Judge(hosts []Host) map[string]Verdict {
+	all := map[string]Verdict{}
+	for _, c := range clusters(hosts) {
+		slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return h.Outdated }).compare(all)
+		witness := c.witness()
+		v := all[witness.Name]
+		for _, m := range c.unchecked() {
+			v.addMaster(witness, m)
+		}
+		v.addNodes(witness.View, c)
+		if witness.Problem != "" {
+			v.add(display.Message("the other masters and the nodes were not checked, because no API server could be asked: %s", witness.Problem),
+				display.Message("mend what else is reported, until this works on the master: kubectl --kubeconfig /etc/kubernetes/admin.conf get nodes"))
+		}
+		all[witness.Name] = v
+	}
+	return all
+}
+
+func (v *Verdict) add(what, cure string) {
+	v.Findings = append(v.Findings, engine.Finding{What: what, Cure: cure})
+}
+
+// compare finds the authorities that are damaged on a master, or differ from those of the cluster.
+func (c cluster) compare(all map[string]Verdict) {
+	type problem struct{ host, authority, what string }
+	var problems []problem
+	var names []string
+	right := map[string]Authority{}
+	for _, h := range c {
+		for _, a := range h.Authorities {
+			if _, known := right[a.Name]; !known {
+				right[a.Name] = c.source(a.Name).authority(a.Name)
+			}
+			if !a.Pending && !a.is(right[a.Name]) {
+				differs := display.Message("%s differs from that of %s", a.Path, display.Names(c.with(right[a.Name]), mostNames))
+				problems, names = append(problems, problem{h.Name, a.Name, cmp.Or(a.Damage, differs)}), append(names, a.Name)
+			}
+		}
+	}
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	from := slices.IndexFunc(c, func(h Host) bool { // then one command mends all
+		return !slices.ContainsFunc(names, func(name string) bool {
+			return !h.authority(name).is(right[name]) || h.authority(name).Private != right[name].Private
+		})
+	})
+	for _, p := range problems {
+		cure := restore(c.source(p.authority).Name, p.authority)
+		if from >= 0 {
+			cure = restore(c[from].Name, names...)
+		} else if len(c) == 1 {
+			cure = restore("", names...)
+		}
+		v := all[p.host]
+		if v.add(p.what, cure); p.authority != accounts {
+			v.Mend = cmp.Or(v.Mend, cure)
+		}
+		all[p.host] = v
+	}
+}
+
+// is reports whether an authority is sound, and the same as another one.
+func (a Authority) is(other Authority) bool {
+	return a.Damage == "" && a.Key == other.Key && a.SHA256 == other.SHA256
+}
+
+// restore returns the command that mends authorities, with those of a master unless from is "".
+func restore(from string, names ...string) string {
+	argv := []string{"--set", "cas=[" + strings.Join(names, ",") + "]"}
+	if from != "" {
+		argv = append(argv, "--set", "from="+from)
+	}
+	return kube.Restore + " " + engine.Command{Argv: argv}.Line()
+}
+
+const mostNames = 8
+
+// source returns the master whose authority is the right one, or the zero value if all are damaged.
+// That is the key that most masters have; of two such, the one that has signed more, and then the
+// older one. Of several certificates for that key it is the one that lasts longest.
+func (c cluster) source(name string) Host {
+	type vote struct {
+		masters, signed int
+		written         string
+	}
+	votes := map[string]vote{}
+	var sound []Host
+	for _, h := range c {
+		if a := h.authority(name); a.Key != "" && a.Damage == "" {
+			v := votes[a.Key]
+			votes[a.Key] = vote{v.masters + 1, v.signed + a.Signed, min(cmp.Or(v.written, a.Written), a.Written)}
+			sound = append(sound, h)
+		}
+	}
+	if len(sound) == 0 {
+		return Host{}
+	}
+	return slices.MaxFunc(sound, func(x, y Host) int {
+		a, b := x.authority(name), y.authority(name)
+		va, vb := votes[a.Key], votes[b.Key]
+		private := map[bool]int{true: 1}
+		return cmp.Or(va.masters-vb.masters, va.signed-vb.signed, strings.Compare(vb.written, va.written),
+			strings.Compare(a.NotAfter, b.NotAfter), private[a.Private]-private[b.Private])
+	})
+}
+
+// with returns the masters that have an authority.
+func (c cluster) with(right Authority) (names []string) {
+	for _, h := range c {
+		if h.authority(right.Name).is(right) {
+			names = append(names, h.Name)
+		}
+	}
+	return names
+}
+
+// addMaster judges a master by what it serves.
+func (v *Verdict) addMaster(witness Host, m Master) {
+	look := display.Message("run 'certbook check' with an inventory of all masters, which 'certbook init' writes")
+	if m.Problem != "" {
+		v.add(display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), look)
+	}
+	if len(m.Served) == 0 {
+		return
+	}
+	for _, s := range m.Served {
+		if s.Namesake {
+			v.add(display.Message("the master %s was not checked, and its certificate %s is not signed by %s of this one", m.Node, s.Name, witness.authority(s.CA).Path), look)
+		}
+	}
+	first := slices.MinFunc(m.Served, func(a, b Served) int { return strings.Compare(a.NotAfter, b.NotAfter) })
+	now, end := parse(witness.Time), parse(first.NotAfter)
+	due := end.Add(-witness.Before)
+	if v.Due.IsZero() || due.Before(v.Due) {
+		v.Due = due
+	}
+	cure := display.Message("run 'certbook run' on that master, or here with an inventory that has it")
+	switch {
+	case now.After(end):
+		v.add(display.Message("the master %s was not checked, and its certificate %s expired on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
+	case !now.Before(due):
+		v.add(display.Message("the master %s was not checked, and its certificate %s expires on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
+	}
+}
+
+// addNodes reports the silent nodes.
+func (v *Verdict) addNodes(view View, c cluster) {
+	for _, n := range view.Silent {
+		i := slices.IndexFunc(c, func(h Host) bool { return h.Node == n.Node })
+		switch {
+		case i >= 0 && c[i].Explained:
+		case i >= 0 || slices.ContainsFunc(view.Masters, func(m Master) bool { return m.Node == n.Node }):
+			v.add(display.Message("the kubelet of the master %s has not reported since %s", n.Node, n.Heard),
+				display.Message("on that master: certbook check; journalctl -u kubelet"))
+		default:
+			v.add(display.Message("the kubelet of the worker %s has not reported since %s: its certificate may have expired", n.Node, n.Heard), kube.Kubelets)
+		}
+	}
+	if view.More > 0 {
+		v.add(display.Message("the kubelets of %d more nodes no longer report", view.More), kube.Kubelets)
+	}
+}
+
+// parse returns the time of a stamp, zero if there is none.
+func parse(text string) time.Time {
+	t, _ := time.Parse(time.RFC3339, text)
+	return t
+}
