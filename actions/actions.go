@@ -38,14 +38,19 @@ type Context struct {
 
 	// Lock says who owns the lock of lock-cluster, and which locks it may take over.
 	Lock engine.Locking
+
+	// Unattended and Flags are those of [certs.Controller].
+	Unattended bool
+	Flags      func(playbook string) (flags string, ok bool)
 }
 
 // Registry returns all actions by name. They are listed in the order in which a renewal uses
 // them.
 func Registry(c Context) engine.Registry {
+	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Flags: c.Flags}
 	return engine.Registry{
 		// Checks before a renewal.
-		"check-expiry":    certs.CheckExpirySpec(c.Now), // decides which certificates are due
+		"check-expiry":    expiry.CheckExpirySpec(),     // decides which certificates are due
 		"preflight":       gate.PreflightSpec(c.Now),    // finds what would make a renewal fail halfway
 		"find-work":       renew.FindWorkSpec(),         // whether a master will be changed
 		"compare-masters": gate.CompareMastersSpec(),    // whether they can be changed one at a time

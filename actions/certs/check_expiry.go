@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -20,11 +21,12 @@ import (
 // host cannot be read; its outputs have the results.
 type CheckExpiry struct {
 	Before   schema.Duration `yaml:"before" default:"30d" doc:"a certificate that expires within this time is due"`
-	CABefore schema.Duration `yaml:"ca_before" default:"180d" doc:"a CA that expires within this time is due; renewing certificates does not help then"`
+	CABefore schema.Duration `yaml:"ca_before" default:"365d" doc:"a CA that expires within this time is due; renewing certificates does not help then"`
 	Homes    []string        `yaml:"homes" default:"[/root, '/home/*']" doc:"home directories to search for copies of admin.conf with an older certificate"`
-	Final    bool            `yaml:"final" doc:"no renewal follows: report every expired certificate as a finding, with a fix"`
+	Final    bool            `yaml:"final" doc:"no renewal follows: report every certificate that needs one as a finding, with a fix"`
 
-	now func() time.Time // the controller's clock
+	now        func() time.Time // the controller's clock
+	unattended bool
 }
 
 // Expiry is what CheckExpiry finds.
@@ -35,27 +37,31 @@ type Expiry struct {
 	ExternalDue  int           `expr:"external_due" doc:"certificates that are due, but whose CA's key is not on this host" json:"external_due"`
 	CADue        int           `expr:"ca_due" doc:"CAs that expire within ca_before" json:"ca_due"`
 	Expired      int           `expr:"expired" doc:"expired certificates, including CAs" json:"expired"`
-	PlaneExpired int           `expr:"control_plane_expired" doc:"expired certificates that the control plane needs to work: serving certificates of the API server and etcd, client certificates for etcd, the kubeconfigs of the controller manager and the scheduler, the kubelet's client certificate" json:"control_plane_expired"`
+	PlaneExpired int           `expr:"control_plane_expired" doc:"certificates that have expired or that another CA has signed, and that the control plane needs to work: serving certificates of the API server and etcd, client certificates for etcd, the kubeconfigs of the controller manager and the scheduler, the kubelet's client certificate" json:"control_plane_expired"`
 	APIExpired   int           `expr:"api_expired" doc:"those of them that this host's API server or etcd needs to answer" json:"api_expired"`
-	EtcdExpired  int           `expr:"etcd_expired" doc:"expired certificates that etcd presents to peers and clients" json:"etcd_expired"`
+	EtcdExpired  int           `expr:"etcd_expired" doc:"those of them that etcd presents to peers and clients" json:"etcd_expired"`
 	NotYetValid  int           `expr:"not_yet_valid" doc:"certificates that are not valid yet" json:"not_yet_valid"`
 	Missing      int           `expr:"missing" doc:"certificates that are missing" json:"missing"`
 	Unreadable   int           `expr:"unreadable" doc:"files without a readable certificate" json:"unreadable"`
+	Broken       int           `expr:"broken" doc:"certificates that cannot work whatever their dates are; see fault below" json:"broken"`
 	DaysLeft     int           `expr:"days_left" doc:"whole days until the first certificate expires; negative if one has expired" json:"days_left"`
-	NextDue      string        `expr:"next_due" doc:"when the first certificate that a run renews is due, RFC 3339, UTC; empty if there is none" json:"next_due,omitempty"`
+	NextDue      string        `expr:"next_due" doc:"when the first certificate that a run renews is due, or another one ends, RFC 3339, UTC; empty if there is none" json:"next_due,omitempty"`
 	DueWithin    string        `expr:"due_within" doc:"the argument before: a certificate that expires within this time is due" json:"due_within,omitempty"`
 	StaleCopies  []string      `expr:"stale_copies" examples:"[[/home/ops/.kube/config]]" doc:"files in home directories with an older certificate than admin.conf" json:"stale_copies"`
 	CAs          string        `expr:"cas" doc:"fingerprint of the CA certificates: the same on all masters of a cluster; empty on a worker" json:"cas"`
 	Dir          string        `expr:"certificates_dir" doc:"the certificates directory in use, with symbolic links resolved" json:"certificates_dir"`
 	Node         string        `expr:"node" doc:"the node's name in the cluster" json:"node"`
+	Trust        trust.Held    `expr:"trust" doc:"what this master shares with the others" json:"trust,omitzero"`
 }
 
 // Certificate is one certificate of a host.
 type Certificate struct {
 	Name      string `expr:"name" doc:"kubeadm's name, or kubelet-client, kubelet-server, ca, etcd-ca, front-proxy-ca, FILE/ca, COMPONENT (in memory); the path if kubeadm does not know the certificate" json:"name"`
 	Path      string `expr:"path" doc:"the file; empty if only a process has it, in memory" json:"path"`
-	State     string `expr:"state" doc:"ok, due, expired, not-yet-valid, missing, unreadable, or unused (another one is used in its place)" json:"state"`
-	Reason    string `expr:"reason" doc:"why it is missing or unreadable" json:"reason,omitempty"`
+	State     string `expr:"state" doc:"ok, due, expired, not-yet-valid, missing, unreadable, broken (see fault), or unused (another one is used in its place)" json:"state"`
+	Reason    string `expr:"reason" doc:"why it is missing, unreadable or broken" json:"reason,omitempty"`
+	Fault     string `expr:"fault" doc:"other-signer: its CA has not signed it; other-address: it lacks a name by which clients connect; other-key: its private key is missing or does not fit; other-ca: a foreign or outdated copy of the CA" json:"fault,omitempty"`
+	Due       bool   `expr:"due" doc:"whether it is due, even if its state is a worse one" json:"due,omitempty"`
 	NotBefore string `expr:"not_before" doc:"start of its validity, RFC 3339, UTC" json:"not_before,omitempty"`
 	NotAfter  string `expr:"not_after" doc:"expiry time, RFC 3339, UTC" json:"not_after,omitempty"`
 	DaysLeft  int    `expr:"days_left" doc:"whole days until it expires; negative if it has expired" json:"days_left"`
@@ -76,23 +82,29 @@ type Certificate struct {
 }
 
 // CheckExpirySpec describes the action check-expiry.
-func CheckExpirySpec(now func() time.Time) engine.Spec {
+func CheckExpirySpec(now func() time.Time) engine.Spec { return Controller{Now: now}.CheckExpirySpec() }
+
+// CheckExpirySpec describes the action check-expiry.
+func (c Controller) CheckExpirySpec() engine.Spec {
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &CheckExpiry{now: now} },
-		Outputs: Expiry{},
-		Logged:  true,
-		Summary: "check when each certificate of the control plane expires",
+		Conclude: c.conclude,
+		New:      func(engine.Workspace) engine.Action { return &CheckExpiry{now: c.Now, unattended: c.Unattended} },
+		Outputs:  Expiry{},
+		Logged:   true,
+		Summary:  "check when each certificate of the control plane expires",
 		Doc: `Checks the certificates directory (taken from kube-apiserver's flags, so
 kubespray's /etc/kubernetes/ssl is found), the certificates of a stacked etcd, the
 client certificate and CA in each kubeconfig, the kubelet's client and serving
 certificates, the three CAs, and copies of admin.conf in home directories. It
-warns of problems that a renewal does not fix: a CA that expires soon or is being
-rotated, a certificate without the address that clients use, a kubeconfig that
-trusts a different CA, a copy of admin.conf with an older certificate. An expired
-certificate that no renewal fixes is a finding with a fix, and so is a kubelet
-whose certificate request waits for approval. With final, it also finds
-certificates that do not match their private key, as after an interrupted renewal:
-what uses them works only until it restarts.
+finds certificates that their CA has not signed or that lack the address that
+clients use, and kubeconfigs with a foreign or outdated CA. With final, it also
+compares each certificate, and sa.pub, with its private key. What no renewal fixes
+is a finding with a fix, such as a CA that is due, or a kubelet whose certificate
+request waits for approval; with final, so is everything else.
+
+At the end of the run, the masters are compared with each other: one whose CA or
+sa.key is damaged or differs is a finding. So is what verify-certs has seen of the
+rest of the cluster: another master that is due, a node that no longer reports.
 
 Some processes generate a certificate at startup and keep it only in memory. It
 is read from the process's port and listed as, for example, "kube-apiserver (in
@@ -131,9 +143,12 @@ func Expected(p engine.Probe, ip string) {
 	runtime, _ := node.FindRuntime(ctx, p, kube.Layout{Kubelet: kube.Kubelet{Endpoint: "unix:///run/containerd/containerd.sock"}})
 	runtime.Tool = "crictl"
 	_, _ = runtime.List(ctx, p, kube.Components()...)
-	_, _ = p.PublicKeys(ctx, kube.UsualKeys()...)
-	_, _ = homeConfigs(ctx, p, []string{"/root", "/home/*"}) // a home may hang, so this is last
+	_, _ = p.PublicKeys(ctx, usualKeys()...)
+	_, _ = homeConfigs(ctx, p, []string{"/root", "/home/*"}) // a home may hang, so this comes late
 	_, _ = p.ReadFiles(ctx, "/root/.kube/config")
+	if ip != "" {
+		trust.Expected(ctx, p, ip) // and so may an API server
+	}
 }
 
 // Check implements engine.Action.
@@ -143,8 +158,8 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	var found, memory []kube.Found
 	var configs []engine.File
 	var other []engine.Finding
-	var public map[string][]byte    // see node.PairKeys
-	var configsErr, publicErr error // only warnings
+	var public map[string][]byte // by the path of the private key
+	var configsErr, publicErr error
 	err := node.Parallel(
 		func() error {
 			err := node.Parallel(
@@ -167,7 +182,7 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 				},
 				func() error {
 					if a.Final {
-						public, publicErr = node.PairKeys(ctx, p, layout, found)
+						public, publicErr = publicKeys(ctx, p, layout, found)
 					}
 					return nil
 				},
@@ -179,23 +194,30 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		return engine.Result{}, err
 	}
 	now := clock.Latest()
+	found = kube.Examine(layout, found, public)
 	out := a.summarize(slices.Concat(found, memory), now, layout.IgnoresKubeletConf(found, now))
 	out.Node, out.Dir = short(layout.Node.Name), layout.RealCertificatesDir()
 	if !layout.Worker { // a worker has only the cluster CA, and signs nothing
 		out.CAs = kube.Authorities(found)
 	}
-	warnings := append(authorityWarnings(out), kube.Warnings(layout, found)...)
+	out.Trust = trust.HeldBy(layout, found, public)
+	out.Trust.Unconfirmed = trust.Unconfirmed(ctx, p, layout, found, now)
 	copies, more := olderCopies(configs, found)
-	for _, err := range []error{configsErr, publicErr} {
-		if err != nil {
-			more = append(more, err.Error())
-		}
+	if configsErr != nil {
+		more = append(more, configsErr.Error())
 	}
 	out.StaleCopies = copies
-	others, findings := a.unmanaged(layout, now)
+	foreign := kube.Unmanaged(layout)
+	due := nextDue(slices.Concat(found, memory, foreign), a.Before.Std())
+	if !due.IsZero() {
+		out.NextDue = due.UTC().Format(time.RFC3339)
+	}
+	others, findings := a.unmanaged(foreign, now)
 	findings = slices.Concat(clock.Findings(), clock.Impossible(layout, found), findings, other)
 	out.Certificates = append(out.Certificates, others...)
-	findings = append(findings, mismatched(layout, found, public)...)
+	if publicErr != nil {
+		findings = append(findings, engine.Finding{What: display.Message("the private keys were not checked: %v", publicErr), Cure: display.Message("mend that, and check again")})
+	}
 	if what, cure := layout.RotationProblem(); what != "" {
 		findings = append(findings, engine.Finding{What: what, Cure: cure})
 	}
@@ -206,9 +228,9 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	}
 	return engine.Result{
 		Outputs:  out,
-		Due:      nextDue(slices.Concat(found, memory), a.Before.Std()),
-		Warnings: slices.Concat(warnings, more, node.MemoryWarnings(memory, now, a.Before.Std())),
-		Findings: append(findings, a.expired(layout, found, now)...),
+		Due:      due,
+		Warnings: slices.Concat(kube.Warnings(layout, found), more, node.MemoryWarnings(memory, now, a.Before.Std())),
+		Findings: append(findings, a.findings(layout, found, now)...),
 	}, nil
 }
 
@@ -228,9 +250,9 @@ func (a *CheckExpiry) askAhead(ctx context.Context, p engine.Probe) {
 
 // unmanaged lists the certificates that kubeadm does not manage, with a finding for each
 // that is due.
-func (a *CheckExpiry) unmanaged(layout kube.Layout, now time.Time) (list []Certificate, findings []engine.Finding) {
+func (a *CheckExpiry) unmanaged(foreign []kube.Found, now time.Time) (list []Certificate, findings []engine.Finding) {
 	reported := map[string]bool{}
-	for _, f := range kube.Unmanaged(layout) {
+	for _, f := range foreign {
 		state := f.State(now, a.Before.Std())
 		list = append(list, describeCertificate(f, state, now))
 		if state != kube.OK && !reported[f.Path] {
@@ -253,23 +275,32 @@ func (a *CheckExpiry) summarize(found []kube.Found, now time.Time, confUnused bo
 		if confUnused && f.Name == "kubelet.conf" {
 			f.Vital = false
 		}
-		before := a.Before
-		if f.Kind == kube.KindCA {
-			before = a.CABefore
-		}
-		c := describeCertificate(f, f.State(now, before.Std()), now)
-		out.Certificates = append(out.Certificates, c)
+		c := describeCertificate(f, a.byDate(f, now), now)
 		out.count(f, kube.State(c.State))
-		if byRun := c.RenewedBy != kube.ByKubelet && c.RenewedBy != kube.ByIssuer || c.External; byRun && !c.IsCA && !f.Unused && f.Leaf() != nil {
-			_, end := f.Validity()
-			due := end.Add(-a.Before.Std()).UTC().Format(time.RFC3339)
-			out.NextDue = min(cmp.Or(out.NextDue, due), due)
-		}
+		c.State = string(a.state(f, now))
+		out.Certificates = append(out.Certificates, c)
 		if f.Leaf() != nil && !f.Harmless && !f.Unused {
 			out.DaysLeft = min(out.DaysLeft, c.DaysLeft)
 		}
 	}
 	return out
+}
+
+// byDate returns the state of a certificate by its dates alone.
+func (a *CheckExpiry) byDate(f kube.Found, now time.Time) kube.State {
+	if f.Kind == kube.KindCA {
+		return f.State(now, a.CABefore.Std())
+	}
+	return f.State(now, a.Before.Std())
+}
+
+// state returns the worst state of a certificate. The CA in a kubeconfig has a row of its own.
+func (a *CheckExpiry) state(f kube.Found, now time.Time) kube.State {
+	s := a.byDate(f, now)
+	if (s == kube.OK || s == kube.Due) && f.Fault != "" && (f.Fault != kube.OtherCA || f.IsCopy()) {
+		return kube.Broken
+	}
+	return s
 }
 
 func (e *Expiry) count(f kube.Found, s kube.State) {
@@ -281,12 +312,13 @@ func (e *Expiry) count(f kube.Found, s kube.State) {
 		e.ExternalDue++
 	case expiring && f.Renewable:
 		e.Due++
-	case isKubeletClient(f) && (expiring || s == kube.Missing || s == kube.Unreadable):
+	case isKubeletClient(f) && (expiring || !f.Sound()):
 		e.KubeletDue = 1
 	}
-	switch s {
-	case kube.Expired:
-		e.Expired++
+	if f.Fault != "" {
+		e.Broken++
+	}
+	if s == kube.Expired || f.Fault == kube.OtherSigner {
 		if f.Vital {
 			e.PlaneExpired++
 		}
@@ -296,6 +328,10 @@ func (e *Expiry) count(f kube.Found, s kube.State) {
 		if f.Name == "etcd-server" || f.Name == "etcd-peer" {
 			e.EtcdExpired++
 		}
+	}
+	switch s {
+	case kube.Expired:
+		e.Expired++
 	case kube.NotYetValid:
 		e.NotYetValid++
 	case kube.Missing:
@@ -311,7 +347,7 @@ func isKubeletClient(f kube.Found) bool {
 
 func describeCertificate(f kube.Found, s kube.State, now time.Time) Certificate {
 	c := Certificate{
-		Name: f.Name, Path: f.Path, State: string(s), Reason: f.Reason, CA: f.CA,
+		Name: f.Name, Path: f.Path, State: string(s), Reason: f.Reason, Fault: string(f.Fault), Due: s == kube.Due, CA: f.CA,
 		IsCA: f.Kind == kube.KindCA, Renewable: f.Renewable && !f.External, External: f.External, Optional: f.Optional,
 		RenewedBy: f.RenewedBy, UsedBy: f.Consumers,
 	}

@@ -32,7 +32,7 @@ func TestCheckExpiry(t *testing.T) {
 		}, Expiry{Due: 1, Expired: 1}, -1},
 		"the kubelet's own, expired": {func(f *hosttest.Fake, _ nodetest.Pair, now time.Time) {
 			f.Put("/var/lib/kubelet/pki/kubelet.crt", nodetest.Issue(t, nil, "m1-ca", now.Add(-nodetest.Day), now.Add(-time.Second)).CertPEM())
-		}, Expiry{Expired: 1}, -1},
+		}, Expiry{Expired: 1, Broken: 1}, -1},
 		"kubelet's client, expired": {func(f *hosttest.Fake, ca nodetest.Pair, now time.Time) {
 			p := nodetest.Issue(t, &ca, "system:node:m1", now.Add(-nodetest.Day), now.Add(-time.Second))
 			f.Put("/var/lib/kubelet/pki/kubelet-client-current.pem", append(p.CertPEM(), p.KeyPEM(t)...))
@@ -53,7 +53,7 @@ func TestCheckExpiry(t *testing.T) {
 		}, Expiry{ExternalDue: 1}, 1},
 		"CA": {func(f *hosttest.Fake, _ nodetest.Pair, now time.Time) {
 			f.Put("/etc/kubernetes/pki/front-proxy-ca.crt", nodetest.Issue(t, nil, "front-proxy-ca", now, now.Add(100*nodetest.Day)).CertPEM())
-		}, Expiry{CADue: 1}, 100},
+		}, Expiry{CADue: 1, Broken: 1}, 100},
 		"kubelet": {func(f *hosttest.Fake, ca nodetest.Pair, now time.Time) {
 			p := nodetest.Issue(t, &ca, "system:node:m1", now.Add(-360*nodetest.Day), now.Add(5*nodetest.Day))
 			f.Put("/var/lib/kubelet/pki/kubelet-client-current.pem", append(p.CertPEM(), p.KeyPEM(t)...))
@@ -95,10 +95,12 @@ func TestCheckExpiry(t *testing.T) {
 			require.Len(t, have.CAs, 64)
 			require.Equal(t, "/etc/kubernetes/pki", have.Dir)
 			if have.NotYetValid+have.KubeletDue == 0 {
-				require.Equal(t, have.Due+have.ExternalDue > 0, have.NextDue <= now.UTC().Format(time.RFC3339), "from next_due on, it is due: %s", have.NextDue)
+				require.Equal(t, have.Due+have.ExternalDue+have.Expired > 0, have.NextDue <= now.UTC().Format(time.RFC3339), "from next_due on, it is due: %s", have.NextDue)
 			}
 			require.Equal(t, "30d", have.DueWithin)
 			have.Certificates, have.DaysLeft, have.Node, have.CAs, have.Dir, have.NextDue, have.DueWithin = nil, 0, "", "", "", "", ""
+			require.Len(t, have.Trust.Authorities, 3)
+			c.want.Trust = have.Trust
 			require.Equal(t, c.want, have)
 			require.Empty(t, f.Calls(), "nothing is run")
 		})

@@ -1,23 +1,40 @@
 package certs
 
 import (
-	"slices"
 	"time"
 
 	"certbook/actions/kube"
 )
 
-// nextDue returns when the first certificate is due that a run renews, or zero if there is
-// none. The kubelet renews its own client certificate.
+const (
+	day         = 24 * time.Hour
+	usualBefore = 30 * day
+)
+
+// notice returns how long before its end somebody should renew a certificate. That is before, unless a
+// daily timer would miss so short a time, and the certificate was not made to be renewed more often.
+func notice(f kube.Found, before time.Duration) time.Duration {
+	if start, end := f.Validity(); before < day && end.Sub(start) > usualBefore {
+		return usualBefore
+	}
+	return before
+}
+
+// nextDue returns when a run next has something to do, or zero if never. That is never after the end of
+// a certificate in use, except of those that the kubelet renews by itself.
 func nextDue(found []kube.Found, before time.Duration) time.Time {
 	first := time.Time{}
 	for _, f := range found {
-		if f.Leaf() == nil || f.Unused || f.Harmless || isKubeletClient(f) || slices.Contains([]string{"", kube.ByKubelet, kube.ByIssuer}, f.RenewedBy) {
+		foreign := f.RenewedBy == kube.ByIssuer && !f.External
+		if f.Leaf() == nil || f.Unused || f.Harmless || f.RenewedBy == kube.ByKubelet && !f.External || foreign && len(f.Consumers) == 0 {
 			continue
 		}
-		_, end := f.Validity()
-		if first.IsZero() || end.Add(-before).Before(first) {
-			first = end.Add(-before)
+		_, due := f.Validity()
+		if !foreign { // whose issuer may renew it much later
+			due = due.Add(-notice(f, before))
+		}
+		if first.IsZero() || due.Before(first) {
+			first = due
 		}
 	}
 	return first

@@ -22,4 +22,9 @@ func TestNextDue(t *testing.T) {
 	require.Zero(t, nextDue(nil, 30*day))
 	found := []kube.Found{{Cert: kube.Cert{RenewedBy: kube.ByKubeadm}}, ends(10, kube.ByKubelet), ends(300, kube.ByKubeadm), ends(100, kube.ByKubeadm), ends(200, kube.ByKubeadm)}
 	require.Equal(t, noon.Add(70*day), nextDue(found, 30*day))
+	require.Equal(t, noon.Add(70*day), nextDue(found, time.Hour), "not on the day of expiry")
+	require.Equal(t, noon.Add(10*day), nextDue(append(found, ends(40, "")), 30*day), "a CA")
+	foreign := ends(20, kube.ByIssuer)
+	foreign.Consumers = []string{kube.APIServer}
+	require.Equal(t, noon.Add(20*day), nextDue(append(found, foreign, ends(5, kube.ByIssuer)), 30*day))
 }

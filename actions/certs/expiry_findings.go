@@ -1,71 +1,114 @@
 package certs
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"certbook/actions/kube"
-	"certbook/actions/kube/certificate"
+	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
 )
 
-// mismatched reports certificates that do not match their private key, as after a renewal that was
-// interrupted. Processes that have read the old pair still work.
-func mismatched(layout kube.Layout, found []kube.Found, public map[string][]byte) (list []engine.Finding) {
-	for _, f := range found {
-		key := public[f.KeyFile]
-		if key == nil || f.Leaf() == nil || f.Unused || layout.Pending(f) || certificate.HasKeyOf(key, f.Leaf()) {
-			continue
-		}
-		what := display.Message("%s does not match its private key %s: what uses them will not start again", f.Path, f.KeyFile)
-		if f.Kind == kube.KindCA {
-			what = display.Message("%s does not match its private key %s: no certificate can be signed with them", f.Path, f.KeyFile)
-		}
-		cure, _ := layout.Cure(f)
-		if f.Kind == kube.KindCA || f.External || f.RenewedBy == kube.ByIssuer {
-			cure = display.Message("restore the matching file from a backup")
-		}
-		list = append(list, engine.Finding{What: what, Cure: cure})
+// findings reports the certificates that need attention. Those that a renewal fixes are reported only
+// if none follows (Final). Damage to a CA is left to the verdict, which knows the other masters.
+func (a *CheckExpiry) findings(layout kube.Layout, found []kube.Found, now time.Time) []engine.Finding {
+	if node.Outside(found) {
+		return nil
 	}
-	return list
-}
-
-// expired reports expired certificates, one finding for each fix. Those that a renewal fixes
-// are reported only if none follows (Final).
-func (a *CheckExpiry) expired(layout kube.Layout, found []kube.Found, now time.Time) []engine.Finding {
 	request := kube.ServingRequest(layout, found, now)
-	var cures []string
-	names, byRun := map[string][]string{}, map[string]bool{}
+	lasts := kube.RenewedFor(found) > a.Before.Std() // otherwise a new one would be due, too
+	var list []engine.Finding
+	var groups []group
 	for _, f := range found {
-		if f.State(now, 0) != kube.Expired || f.Name == "kubelet-server" && request != "" {
+		state := a.state(f, now)
+		if state == kube.OK || state == kube.Unused || f.Absent && !f.Vital && (f.Optional || f.Kind == kube.KindKubeconfig) ||
+			layout.Pending(f) || f.Name == "kubelet-server" && request != "" {
 			continue
 		}
 		cure, renewed := layout.Cure(f)
-		if renewed && (!a.Final || layout.Pending(f)) {
-			continue
+		if cure == kube.Extend {
+			cure = a.extension(layout, found, now)
 		}
-		if names[cure] == nil {
-			cures = append(cures, cure)
+		_, own := kube.OwnPair([]kube.Found{f})
+		switch {
+		case renewed && !a.Final, f.Kind == kube.KindCA && !f.IsCopy() && !f.Sound() && !layout.Worker:
+		case f.Leaf() == nil:
+			list = append(list, engine.Finding{What: display.Message("%s cannot be read: %s", f.Path, f.Reason), Cure: cure, Renewal: renewed})
+		case state == kube.Broken:
+			list = append(list, engine.Finding{What: f.Reason, Cure: cure, Renewal: renewed})
+		case f.IsCopy() && f.Sound() && a.state(kube.Find(found, "ca"), now) == state: // that is reported
+		case state == kube.Due && f.Kind == kube.KindCA:
+			list = append(list, engine.Finding{What: display.Message("the CA %s %s, and with it everything that it has signed", f.Name, f.Expiry()), Cure: cure})
+		case state == kube.Due && own && lasts:
+			list = append(list, engine.Finding{What: display.Message("%s %s, and the kubelet does not renew it by itself", f.Name, f.Expiry()), Cure: cure, Renewal: renewed})
+		case state == kube.Expired, state == kube.NotYetValid && renewed, state == kube.Due && lasts && (f.Renewable || !renewed):
+			groups = addTo(groups, group{state, cure, renewed, []string{f.Name}})
 		}
-		names[cure], byRun[cure] = append(names[cure], f.Name), renewed
 	}
-	var list []engine.Finding
-	for _, cure := range cures {
-		what := display.Message("%s has expired", names[cure][0])
-		if len(names[cure]) > 1 {
-			what = display.Message("%s have expired", strings.Join(names[cure], ", "))
-		}
-		list = append(list, engine.Finding{What: what, Cure: cure, Renewal: byRun[cure]})
-	}
-	pair, own := kube.OwnPair(found)
-	lasts := kube.RenewedFor(found) > a.Before.Std() // otherwise a new one would be due, too
-	if own && a.Final && lasts && !layout.Pending(pair) && pair.State(now, a.Before.Std()) == kube.Due {
-		cure, renewed := layout.Cure(pair)
-		list = append(list, engine.Finding{What: display.Message("%s %s, and the kubelet does not renew it by itself", pair.Name, pair.Expiry()), Cure: cure, Renewal: renewed})
+	for _, g := range groups {
+		list = append(list, engine.Finding{What: g.what(), Cure: g.cure, Renewal: g.renewed})
 	}
 	if request != "" {
 		list = append(list, engine.Finding{What: request, Cure: display.Message("kubectl get csr, then kubectl certificate approve NAME")})
 	}
-	return list
+	return append(list, a.heldBack(found, now)...)
+}
+
+// extension returns the one command for all CAs that are due, and whose key is here.
+func (a *CheckExpiry) extension(layout kube.Layout, found []kube.Found, now time.Time) string {
+	var names []string
+	for _, f := range found {
+		if f.Kind == kube.KindCA && f.Sound() && layout.Exists(f.KeyPath) && a.state(f, now) != kube.OK {
+			names = append(names, f.Name)
+		}
+	}
+	if len(names) == 0 { // on a worker
+		return kube.Extend
+	}
+	return kube.Extend + " --set 'cas=[" + strings.Join(names, ",") + "]'"
+}
+
+// group is the certificates with the same state and fix.
+type group struct {
+	state   kube.State
+	cure    string
+	renewed bool
+	names   []string
+}
+
+func addTo(groups []group, g group) []group {
+	i := slices.IndexFunc(groups, func(o group) bool { return o.state == g.state && o.cure == g.cure })
+	if i < 0 {
+		return append(groups, g)
+	}
+	groups[i].names = append(groups[i].names, g.names...)
+	return groups
+}
+
+func (g group) what() string {
+	names := strings.Join(g.names, ", ")
+	switch {
+	case g.state == kube.Due:
+		return display.Message("due to be renewed: %s", names)
+	case g.state == kube.NotYetValid:
+		return display.Message("not valid yet: %s", names)
+	case len(g.names) == 1:
+		return display.Message("%s has expired", names)
+	}
+	return display.Message("%s have expired", names)
+}
+
+// heldBack reports that a timer does not renew because its threshold is shorter than its interval.
+func (a *CheckExpiry) heldBack(found []kube.Found, now time.Time) []engine.Finding {
+	for _, f := range found {
+		if a.unattended && f.Renewable && !f.Pending && a.state(f, now) == kube.OK && f.State(now, notice(f, a.Before.Std())) == kube.Due {
+			return []engine.Finding{{
+				What: display.Message("%s %s, but is not due until %s before that (m is minutes), which a daily run misses", f.Name, f.Expiry(), a.Before),
+				Cure: display.Message("set renew_before in days, such as 30d or 60d"),
+			}}
+		}
+	}
+	return nil
 }

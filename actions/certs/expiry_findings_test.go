@@ -34,10 +34,10 @@ func TestExpiredFindings(t *testing.T) {
 			}
 		}, nil, []engine.Finding{{What: "apiserver, etcd-peer have expired", Cure: "certbook run renew", Renewal: true}}},
 		"the kubelet's own, expired": {func(f *hosttest.Fake, _ nodetest.Pair, now time.Time) {
-			f.Put(servingCrt, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(-time.Second)).CertPEM())
+			putServing(t, f, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(-time.Second)))
 		}, nil, []engine.Finding{{What: "kubelet-server has expired", Cure: remove, Renewal: true}}},
 		"the kubelet's own, due": {func(f *hosttest.Fake, _ nodetest.Pair, now time.Time) {
-			f.Put(servingCrt, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(nodetest.Day)).CertPEM())
+			putServing(t, f, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(nodetest.Day)))
 		}, nil, []engine.Finding{{What: "kubelet-server expires 2026-01-03, and the kubelet does not renew it by itself", Cure: remove, Renewal: true}}},
 		"a pair of which only the key is new": {func(f *hosttest.Fake, ca nodetest.Pair, now time.Time) {
 			pair := nodetest.Issue(t, &ca, "x", now.Add(-nodetest.Day), now.Add(300*nodetest.Day))
@@ -45,8 +45,7 @@ func TestExpiredFindings(t *testing.T) {
 				f.Put("/etc/kubernetes/pki/"+file+".key", pair.KeyPEM(t))
 			}
 		}, nil, []engine.Finding{
-			{What: "/etc/kubernetes/pki/apiserver.crt does not match its private key /etc/kubernetes/pki/apiserver.key: what uses them will not start again", Cure: "certbook run renew"},
-			{What: "/etc/kubernetes/pki/etcd/ca.crt does not match its private key /etc/kubernetes/pki/etcd/ca.key: no certificate can be signed with them", Cure: "restore the matching file from a backup"},
+			{What: "/etc/kubernetes/pki/apiserver.crt does not match its private key /etc/kubernetes/pki/apiserver.key: what uses them will not start again", Cure: "certbook run renew", Renewal: true}, // the CA is left to the verdict
 		}},
 		"good": {func(*hosttest.Fake, nodetest.Pair, time.Time) {}, nil, nil},
 	} {
@@ -70,7 +69,7 @@ func TestAlwaysDue(t *testing.T) {
 	now, err := f.Now(t.Context())
 	require.NoError(t, err)
 	nodetest.ControlPlane(t, f, now)
-	f.Put(servingCrt, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(364*nodetest.Day)).CertPEM())
+	putServing(t, f, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(364*nodetest.Day)))
 	res, err := (&CheckExpiry{Before: schema.Duration(400 * nodetest.Day), Final: true}).Check(t.Context(), f)
 	require.NoError(t, err)
 	require.Empty(t, res.Findings)
@@ -83,7 +82,7 @@ func TestNoRenewalMends(t *testing.T) {
 	require.NoError(t, err)
 	nodetest.ControlPlane(t, f, now)
 	company := nodetest.Issue(t, nil, "Company CA", now.Add(-nodetest.Day), now.Add(300*nodetest.Day))
-	f.Put(servingCrt, nodetest.Issue(t, &company, "m1", now.Add(-nodetest.Day), now.Add(-time.Second)).CertPEM())
+	putServing(t, f, nodetest.Issue(t, &company, "m1", now.Add(-nodetest.Day), now.Add(-time.Second)))
 	f.Put("/etc/kubernetes/pki/front-proxy-ca.crt", nodetest.Issue(t, nil, "front-proxy-ca", now.Add(-nodetest.Day), now.Add(-time.Second)).CertPEM())
 	res, err := (&CheckExpiry{}).Check(t.Context(), f)
 	require.NoError(t, err)
@@ -91,5 +90,11 @@ func TestNoRenewalMends(t *testing.T) {
 	require.Equal(t, "kubelet-server has expired", res.Findings[0].What)
 	require.Contains(t, res.Findings[0].Cure, "get a new one from its issuer")
 	require.Equal(t, "front-proxy-ca has expired", res.Findings[1].What)
-	require.Contains(t, res.Findings[1].Cure, "rotate the CA")
+	require.Contains(t, res.Findings[1].Cure, "certbook run extend-ca --set 'cas=[front-proxy-ca]'")
+}
+
+func putServing(t *testing.T, f *hosttest.Fake, pair nodetest.Pair) {
+	t.Helper()
+	f.Put(servingCrt, pair.CertPEM())
+	f.Put(servingKey, pair.KeyPEM(t))
 }

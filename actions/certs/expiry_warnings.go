@@ -19,20 +19,6 @@ import (
 	"certbook/engine"
 )
 
-// authorityWarnings warns of CAs that are due, which renewing certificates does not fix.
-func authorityWarnings(e Expiry) []string {
-	var list []string
-	for _, c := range e.Certificates {
-		switch kube.State(c.State) {
-		case kube.Due, kube.NotYetValid:
-			if c.IsCA {
-				list = append(list, fmt.Sprintf("CA %s is %s: renewing certificates does not help; rotate the CA", c.Name, c.State))
-			}
-		}
-	}
-	return list
-}
-
 // homeConfigs reads the kubeconfigs in home directories, each with the rights of the
 // directory's owner. Root only checks that there is a .kube directory: the trailing slash
 // prevents opening anything else that a user has put there.

@@ -17,7 +17,8 @@ func (e Expiry) WithUses(uses []node.Use) Expiry {
 		}
 		for i, c := range e.Certificates {
 			good := []string{string(kube.OK), string(kube.Due), string(kube.Stale)}
-			if c.Path == u.Path && !c.IsCA && slices.Contains(good, c.State) {
+			worse := c.State == string(kube.Due) && u.State == string(kube.Stale)
+			if c.Path == u.Path && !c.IsCA && slices.Contains(good, c.State) && !worse {
 				e.Certificates[i].State = u.State
 			}
 		}
@@ -31,7 +32,7 @@ type Urgency int
 // The urgencies, from the least to the greatest.
 const (
 	Fine   Urgency = iota
-	Needed         // due, missing, unreadable or stale
+	Needed         // due, missing, unreadable, broken or stale
 	Urgent         // something is broken, or will be after a restart
 )
 
@@ -46,7 +47,7 @@ func (e Expiry) Urgency() Urgency {
 			if c.RenewedBy != kube.ByIssuer || c.External || len(c.UsedBy) > 0 {
 				return Urgent
 			}
-		case string(kube.Due), string(kube.Missing), string(kube.Unreadable), string(kube.Stale):
+		case string(kube.Due), string(kube.Missing), string(kube.Unreadable), string(kube.Broken), string(kube.Stale):
 			most = Needed
 		}
 	}
@@ -59,3 +60,6 @@ func Unproven(uses []node.Use) []node.Use {
 		return kube.Usage(u.State) == kube.Current || kube.Usage(u.State) == kube.ByVersion
 	})
 }
+
+// describeUse says what is wrong with one of them.
+func describeUse(u node.Use) string { return u.Component + ": " + u.Reason }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -27,6 +28,7 @@ type Proofs struct {
 	Uses    []node.Use `expr:"uses" doc:"one entry for each port and each process" json:"uses"`
 	Stale   int        `expr:"stale" doc:"processes and ports that still use a certificate replaced on disk" json:"stale"`
 	Refused int        `expr:"refused" doc:"processes whose certificate is no longer accepted" json:"refused"`
+	Cluster trust.View `expr:"cluster" doc:"the other masters and the nodes, as this master sees them" json:"cluster,omitzero"`
 }
 
 // VerifyCertsSpec describes the action verify-certs.
@@ -50,8 +52,13 @@ was written, but its version reloads the file, the state is "by-version": known,
 but not proven.
 
 It fails, and names every port and process that uses another certificate; for a
-certificate that kubeadm does not renew this is only a finding. Use it with
-retries: a process may need a second to reload a file.`,
+certificate that kubeadm does not renew, and for other static pods that mount a
+kubeconfig, such as kube-vip, this is only a finding. Use it with retries: a
+process may need a second to reload a file.
+
+With kube-apiserver among the components, it also asks that for the other masters
+and for nodes that no longer report, and asks those masters for the certificates
+that they serve. This never fails the step; see check-expiry.`,
 		Example: `- id: verify
   action: verify-certs
   retry: {attempts: 10, delay: 2s}`,
@@ -87,6 +94,10 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		processes, runtimeProblem = a.processes(ctx, p, layout, manifests, now)
 		return nil
 	}}
+	var view trust.View
+	if slices.Contains(a.Components, kube.APIServer) {
+		ask = append(ask, func() error { view = trust.Look(ctx, p, layout, now); return nil })
+	}
 	ports := make([]node.Use, 0, 2*len(manifests))
 	for _, m := range manifests {
 		for _, e := range m.Serves() {
@@ -96,7 +107,7 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		}
 	}
 	_ = node.Parallel(ask...) // these functions return no errors
-	return a.sumUp(a.unchecked(runtimeProblem), append(ports, processes...), layout.Foreign, runtimeProblem)
+	return a.sumUp(a.unchecked(runtimeProblem), Proofs{Uses: append(ports, processes...), Cluster: view}, layout.Foreign, runtimeProblem)
 }
 
 // unchecked reports that the processes could not be checked. If the step does not fail for
@@ -127,12 +138,20 @@ func (a *VerifyCerts) processes(ctx context.Context, p engine.Probe, layout kube
 	if slices.ContainsFunc(manifests, func(m kube.Manifest) bool { return !c.CanList(m.Component) }) {
 		return nil, c.Missing()
 	}
+	for _, m := range layout.Pods.Manifests {
+		if a.bystander(m.Component) && c.CanList(m.Component) && len(layout.Reads(m)) > 0 {
+			manifests = append(slices.Clip(manifests), m)
+		}
+	}
 	var components []string
 	for _, m := range manifests {
 		components = append(components, m.Component)
 	}
 	running, err := c.List(ctx, p, components...)
 	for i := 0; i < len(manifests) && err == nil; i++ {
+		if name := manifests[i].Component; a.bystander(name) && len(running.Of(name)) == 0 {
+			continue // it uses no certificate
+		}
 		var more []node.Use
 		more, err = node.ProcessUses(ctx, p, running.Of(manifests[i].Component), layout, manifests[i], now)
 		uses = append(uses, more...)
@@ -140,13 +159,18 @@ func (a *VerifyCerts) processes(ctx context.Context, p engine.Probe, layout kube
 	return uses, err
 }
 
+// bystander reports whether a static pod is neither of the control plane nor among the components.
+func (a *VerifyCerts) bystander(component string) bool {
+	return !slices.Contains(kube.Components(), component) && !slices.Contains(a.Components, component)
+}
+
 // inUse is what is proven for each component.
 var inUse = display.Message("they use the certificates on disk")
 
 // sumUp turns the uses into a result. Files that no run renews (foreign) never fail the
 // step.
-func (a *VerifyCerts) sumUp(res engine.Result, uses []node.Use, foreign func(file string) bool, problem error) (engine.Result, error) {
-	out := Proofs{Uses: uses}
+func (a *VerifyCerts) sumUp(res engine.Result, out Proofs, foreign func(file string) bool, problem error) (engine.Result, error) {
+	uses := out.Uses
 	var problems []string
 	for _, u := range uses {
 		switch kube.Usage(u.State) {
@@ -171,11 +195,17 @@ func (a *VerifyCerts) sumUp(res engine.Result, uses []node.Use, foreign func(fil
 		case kube.Refused:
 			out.Refused++
 		}
+		if kube.Usage(u.State) != kube.NotProven && (!a.Fail || a.bystander(u.Component)) {
+			res.Findings = append(res.Findings, engine.Finding{What: describeUse(u), Cure: kube.Renew, Renewal: true})
+			if a.Fail {
+				continue
+			}
+		}
 		if a.Fail && foreign(u.Path) {
-			res.Findings = append(res.Findings, engine.Finding{What: u.Component + ": " + u.Reason, Cure: display.Message("check that %s can read the file, and restart it", u.Component)})
+			res.Findings = append(res.Findings, engine.Finding{What: describeUse(u), Cure: display.Message("check that %s can read the file, and restart it", u.Component)})
 			continue
 		}
-		problems = append(problems, u.Component+": "+u.Reason)
+		problems = append(problems, describeUse(u))
 	}
 	if a.Fail && problem != nil && !errors.Is(problem, node.ErrNoTool) {
 		problems = append(problems, problem.Error())

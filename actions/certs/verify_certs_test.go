@@ -160,3 +160,20 @@ func TestVerifyCertsWithoutRuntime(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, res.Warnings, 1)
 }
+
+// TestOtherStaticPod reports a load balancer that has read the old admin.conf, and fails no renewal.
+func TestOtherStaticPod(t *testing.T) {
+	n, _ := nodetest.Serving(t)
+	n.Put("/etc/kubernetes/manifests/vip.yaml", []byte(`{kind: Pod, apiVersion: v1, metadata: {name: kube-vip, namespace: kube-system},
+  spec: {containers: [{name: kube-vip}], volumes: [{name: c, hostPath: {path: /etc/kubernetes/admin.conf}}]}}`))
+	n.Start("kube-vip", "kube-vip-m1", "kube-system", "0123456789abcdef0123456789abcdef")
+	res, err := verify().Check(t.Context(), n)
+	require.NoError(t, err)
+	require.Empty(t, res.Findings)
+
+	n.RenewFiles("admin.conf")
+	res, err = verify().Check(t.Context(), n)
+	require.NoError(t, err)
+	require.Equal(t, 1, res.Outputs.(Proofs).Stale)
+	require.Regexp(t, "^kube-vip: .*admin.conf was written", res.Findings[0].What)
+}

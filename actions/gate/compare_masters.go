@@ -2,32 +2,35 @@ package gate
 
 import (
 	"context"
+	"slices"
 
 	"certbook/engine"
 )
 
 // compareMasters concludes from what was found on each master how the control plane is.
 type compareMasters struct {
-	Masters []master `yaml:"masters" required:"true" examples:"[[{name: m1, checked: true, etcd_expired: 2}]]" doc:"every master, also those that were not checked: its name; checked; cas, etcd_expired, api_expired and control_plane_expired of check-expiry; held of lock-cluster; due, whether it gets new certificates; cannot_wait of find-work"`
+	Masters []master `yaml:"masters" required:"true" examples:"[[{name: m1, checked: true, etcd_expired: 2}]]" doc:"every master, also those that were not checked: its name; checked; cas, node, unconfirmed, etcd_expired, api_expired and control_plane_expired of check-expiry; held of lock-cluster; due, whether it gets new certificates; cannot_wait of find-work"`
 }
 
 // master is what earlier steps have found on one master.
 type master struct {
-	Name         string `yaml:"name" doc:"its name in the inventory"`
-	Checked      bool   `yaml:"checked" doc:"whether check-expiry has run there"`
-	CAs          string `yaml:"cas" doc:"of check-expiry"`
-	EtcdExpired  int    `yaml:"etcd_expired" doc:"of check-expiry"`
-	APIExpired   int    `yaml:"api_expired" doc:"of check-expiry"`
-	PlaneExpired int    `yaml:"control_plane_expired" doc:"of check-expiry"`
-	Held         bool   `yaml:"held" doc:"of lock-cluster"`
-	Due          bool   `yaml:"due" doc:"whether it gets new certificates"`
-	CannotWait   bool   `yaml:"cannot_wait" doc:"of find-work"`
+	Name         string   `yaml:"name" doc:"its name in the inventory"`
+	Checked      bool     `yaml:"checked" doc:"whether check-expiry has run there"`
+	CAs          string   `yaml:"cas" doc:"of check-expiry"`
+	Node         string   `yaml:"node" doc:"of check-expiry"`
+	Unconfirmed  []string `yaml:"unconfirmed" examples:"[[node-c]]" doc:"of trust of check-expiry"`
+	EtcdExpired  int      `yaml:"etcd_expired" doc:"of check-expiry"`
+	APIExpired   int      `yaml:"api_expired" doc:"of check-expiry"`
+	PlaneExpired int      `yaml:"control_plane_expired" doc:"of check-expiry"`
+	Held         bool     `yaml:"held" doc:"of lock-cluster"`
+	Due          bool     `yaml:"due" doc:"whether it gets new certificates"`
+	CannotWait   bool     `yaml:"cannot_wait" doc:"of find-work"`
 }
 
 // comparison is what compareMasters concludes.
 type comparison struct {
 	Quorum     bool     `expr:"have_quorum" doc:"whether a renewed member of etcd finds a quorum: its certificates have expired on at most one master, or are known to be valid on most" json:"have_quorum"`
-	SameCAs    bool     `expr:"have_same_cas" doc:"whether all checked masters have the same CAs" json:"have_same_cas"`
+	SameCAs    bool     `expr:"have_same_cas" doc:"whether all checked masters have the same CAs, and no other master may disagree about one that was replaced" json:"have_same_cas"`
 	Down       bool     `expr:"are_down" doc:"whether no majority of etcd or no API server is known to have valid certificates, or some have expired and no API server answers" json:"are_down"`
 	Due        bool     `expr:"need_certificates" doc:"whether any master gets new certificates" json:"need_certificates"`
 	CannotWait bool     `expr:"cannot_wait" doc:"whether any master cannot wait for certificates that are signed elsewhere" json:"cannot_wait"`
@@ -74,6 +77,11 @@ func (a *compareMasters) Check(context.Context, engine.Probe) (engine.Result, er
 	}
 	majority := 2*(checked-etcdDown) > len(a.Masters)
 	out.Quorum, out.SameCAs = etcdDown < 2 || majority, len(cas) < 2
+	for _, m := range a.Masters {
+		for _, node := range m.Unconfirmed {
+			out.SameCAs = out.SameCAs && slices.ContainsFunc(a.Masters, func(other master) bool { return other.Checked && other.Node == node })
+		}
+	}
 	out.Down = !majority || apiDown == checked || apiDown > 0 && !answers
 	return engine.Result{Outputs: out}, nil
 }

@@ -38,3 +38,13 @@ func TestCompareMasters(t *testing.T) {
 		require.Equal(t, want, [3]bool{got.Quorum, got.SameCAs, got.Down}, masters)
 	}
 }
+
+// TestReplacedCANeedsAllMasters keeps a master from issuing certificates that the others may refuse.
+func TestReplacedCANeedsAllMasters(t *testing.T) {
+	for _, checked := range []bool{false, true} {
+		a := compareMasters{[]master{{Checked: true, Node: "a", Unconfirmed: []string{"b"}}, {Checked: checked, Node: "b"}}}
+		res, err := a.Check(t.Context(), nil)
+		require.NoError(t, err)
+		require.Equal(t, checked, res.Outputs.(comparison).SameCAs)
+	}
+}

@@ -3,6 +3,7 @@
 package glance
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -40,8 +41,9 @@ func Look(ctx context.Context, p engine.Probe, now func() time.Time, root bool) 
 	}
 	m := &Master{HA: layout.HA, Root: root}
 	m.Cluster, _ = layout.Version() // not Known if there is an error
-	check, _ := certs.CheckExpirySpec(now).New(engine.Workspace{}).(*certs.CheckExpiry)
-	check.Before = schema.Duration(renewBefore)
+	spec := certs.CheckExpirySpec(now)
+	check, _ := spec.New(engine.Workspace{}).(*certs.CheckExpiry)
+	check.Before, check.CABefore, check.Final = schema.Duration(renewBefore), schema.Duration(365*24*time.Hour), root
 	var expiry certs.Expiry
 	var proofs certs.Proofs
 	var found, more []engine.Finding
@@ -67,11 +69,12 @@ func Look(ctx context.Context, p engine.Probe, now func() time.Time, root bool) 
 	if err != nil {
 		return nil, err
 	}
-	m.Due = expiry.Due > 0 || proofs.Stale+proofs.Refused > 0
-	host := overview.HostCheck{Host: layout.Node.Name, Uses: proofs.Uses, Findings: slices.Concat(found, more)}
-	if host.Host == "" {
-		host.Host = "this machine"
-	}
+	m.Due = expiry.Due+expiry.Broken > 0 || proofs.Stale+proofs.Refused > 0
+	name := cmp.Or(layout.Node.Name, "this machine")
+	verdict := &engine.HostReport{Findings: slices.Concat(found, more)}
+	spec.Conclude(&engine.Report{Order: []string{name}, Hosts: map[string]*engine.HostReport{name: verdict},
+		Steps: map[string][]*engine.StepReport{name: {{Outputs: expiry}, {Outputs: proofs}}}})
+	host := overview.HostCheck{Host: name, Uses: proofs.Uses, Findings: verdict.Findings, Unchecked: verdict.Unchecked}
 	if !root {
 		host.Findings = nil
 		readable := slices.DeleteFunc(expiry.Certificates, func(c certs.Certificate) bool { return c.NotAfter == "" })

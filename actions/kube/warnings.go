@@ -25,28 +25,9 @@ func Warnings(l Layout, found []Found) []string {
 	if l.Kubelet.Embedded {
 		warn("%s %s", l.Kubelet.Kubeconfig, l.Kubelet.NotRotated())
 	}
-	byName := map[string]Found{}
 	for _, f := range found {
-		byName[f.Name] = f
 		if f.Kind == KindCA && !certificate.IsChain(f.Chain) && !strings.HasSuffix(f.Name, "/ca") {
 			warn("%s has %d certificates: a CA is being rotated, and kubeadm signs with the first one", f.Path, len(f.Chain))
-		}
-	}
-	api := byName["apiserver"].Chain // with the intermediate CAs that it serves
-	var signers []*x509.Certificate  // usually the same in all kubeconfigs
-	for _, f := range found {
-		if !strings.HasSuffix(f.Name, "/ca") || len(api) == 0 || len(f.Chain) == 0 || slices.Equal(f.Chain, signers) {
-			continue
-		}
-		if slices.ContainsFunc(api, func(c *x509.Certificate) bool { return certificate.SignedBy(c, f.Chain) != nil }) {
-			signers = f.Chain
-		} else {
-			warn("the CA in %s is not the one that signed %s", f.Path, byName["apiserver"].Path)
-		}
-	}
-	for _, s := range l.reached() {
-		if leaf := byName[s.name].Leaf(); leaf != nil && leaf.VerifyHostname(s.host) != nil {
-			warn("%s is not valid for %s, which clients use to connect"+keepsNames, byName[s.name].Path, input.Clip(s.host))
 		}
 	}
 	return list
@@ -93,7 +74,7 @@ func migration(config string, kubeadm Version) (by []string) {
 // NameWarnings warns of names that the cluster's configuration, the response for
 // ConfigurationPath, has for the certificates of this host's servers, but that the
 // certificates lack. Somebody added them for the next certificate, but a renewal keeps the
-// names of the old one. Names that Warnings reports are omitted.
+// names of the old one. Names that Examine reports are omitted.
 func NameWarnings(l Layout, found []Found, data []byte) ([]string, error) {
 	wanted, err := configuredNames(data)
 	if err != nil {

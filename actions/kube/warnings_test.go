@@ -49,13 +49,13 @@ func TestWarnings(t *testing.T) {
 				h.pair("/etc/kubernetes/pki/"+file, kubetest.Issue(t, ca, c))
 			}
 		}, []string{
-			"/etc/kubernetes/pki/apiserver.crt is not valid for 172.30.0.11, which clients use to connect" + keepsNames,
-			"/etc/kubernetes/pki/etcd/server.crt is not valid for 172.30.0.11, which clients use to connect" + keepsNames,
-			"/etc/kubernetes/pki/etcd/peer.crt is not valid for 172.30.0.11, which clients use to connect" + keepsNames,
+			"/etc/kubernetes/pki/apiserver.crt is not valid for 172.30.0.11, which clients use to connect",
+			"/etc/kubernetes/pki/etcd/server.crt is not valid for 172.30.0.11, which clients use to connect",
+			"/etc/kubernetes/pki/etcd/peer.crt is not valid for 172.30.0.11, which clients use to connect",
 		}},
 		"a new load balancer": {func(h *host) {
 			h.put("/etc/kubernetes/admin.conf", kubetest.Kubeconfig("https://lb.example.org:6443", h.ca, kubetest.Issue(t, h.ca, kubetest.Leaf(t, "kubernetes-admin")), kubeconfig.Redacted))
-		}, []string{"/etc/kubernetes/pki/apiserver.crt is not valid for lb.example.org, which clients use to connect" + keepsNames}},
+		}, []string{"/etc/kubernetes/pki/apiserver.crt is not valid for lb.example.org, which clients use to connect"}},
 		"a CA is being rotated": {func(h *host) {
 			h.put("/etc/kubernetes/pki/ca.crt", append(h.ca.PEM(), kubetest.NewCA(t, "kubernetes").PEM()...))
 		}, []string{"/etc/kubernetes/pki/ca.crt has 2 certificates: a CA is being rotated, and kubeadm signs with the first one"}},
@@ -75,11 +75,11 @@ func TestWarnings(t *testing.T) {
 		}, []string{"/etc/kubernetes/pki/ca.crt has 2 certificates: a CA is being rotated, and kubeadm signs with the first one"}},
 		"a kubeconfig of another CA": {func(h *host) {
 			h.put("/etc/kubernetes/scheduler.conf", kubetest.Kubeconfig("https://172.30.0.11:6443", kubetest.NewCA(t, "kubernetes"), kubetest.Issue(t, h.ca, kubetest.Leaf(t, "system:kube-scheduler")), kubeconfig.Redacted))
-		}, []string{"the CA in /etc/kubernetes/scheduler.conf is not the one that signed /etc/kubernetes/pki/apiserver.crt"}},
+		}, []string{"the CA in /etc/kubernetes/scheduler.conf is not the one in /etc/kubernetes/pki/ca.crt"}},
 		"a kubeconfig without a CA": {func(h *host) {
 			conf := kubetest.Kubeconfig("https://172.30.0.11:6443", h.ca, kubetest.Issue(t, h.ca, kubetest.Leaf(t, "system:kube-scheduler")), kubeconfig.Redacted)
 			h.put("/etc/kubernetes/scheduler.conf", regexp.MustCompile(`(?m)^.*certificate-authority-data.*\n`).ReplaceAll(conf, nil))
-		}, nil},
+		}, []string{"the CA in /etc/kubernetes/scheduler.conf cannot be read"}},
 		"no certificate of kube-apiserver": {func(h *host) { h.drop("/etc/kubernetes/pki/apiserver.crt") }, nil},
 		"another certificate of kube-apiserver": {func(h *host) {
 			const api = "/etc/kubernetes/manifests/kube-apiserver.yaml"
@@ -94,7 +94,13 @@ func TestWarnings(t *testing.T) {
 			h := naming(t)
 			tt.set(h)
 			l := Survey(h.files)
-			require.Equal(t, tt.want, Warnings(l, Inventory(l, nil)))
+			said := Warnings(l, Inventory(l, nil))
+			for _, f := range Examine(l, Inventory(l, nil), nil) {
+				if (f.Fault == OtherAddress || f.Fault == OtherCA) && !f.IsCopy() {
+					said = append(said, f.Reason)
+				}
+			}
+			require.Equal(t, tt.want, said)
 		})
 	}
 }

@@ -42,6 +42,8 @@ func PublicKeysOf(ctx context.Context, p engine.Probe, layout kube.Layout, found
 
 // PairKeys returns the public keys of certificates with a key file of their own, by its path. A program
 // that writes such a pair can be interrupted between the two files.
+//
+// Deprecated: use PublicKeysOf, which also has the keys in kubeconfigs.
 func PairKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) (map[string][]byte, error) {
 	var pairs []kube.Found
 	usual := kube.UsualKeys()

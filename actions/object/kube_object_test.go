@@ -199,15 +199,15 @@ func TestKubeObjectUnavailable(t *testing.T) {
 
 func TestKubeObjectRefuses(t *testing.T) {
 	for want, change := range map[string]func(*KubeObject){
-		"manifest: needs apiVersion, kind, and metadata with a name":                                                     func(a *KubeObject) { delete(a.Manifest, "metadata") },
-		"manifest: must be one object, not a list":                                                                       func(a *KubeObject) { a.Manifest["kind"] = text("List") },
-		"verb: get does not read Secrets, so that no key reaches the controller":                                         func(a *KubeObject) { a.Verb = "get" },
-		"verb: deleting a Namespace also deletes what belongs to it, which a rollback could not restore":                 func(a *KubeObject) { a.Manifest["kind"], a.Verb = text("Namespace"), "delete" },
-		"files: only for a Secret, with verb apply":                                                                      func(a *KubeObject) { a.Manifest["kind"] = text("ConfigMap") },
-		"files: cannot be combined with data in the manifest; use stringData for other values":                           func(a *KubeObject) { a.Manifest["data"] = text("x") },
-		`files: "a b" is not a key of a Secret: only letters, digits, -, _ and . are allowed`:                            func(a *KubeObject) { a.Files = map[string]string{"a b": "/x"} },
+		"manifest: needs apiVersion, kind, and metadata with a name":                                                                       func(a *KubeObject) { delete(a.Manifest, "metadata") },
+		"manifest: must be one object, not a list":                                                                                         func(a *KubeObject) { a.Manifest["kind"] = text("List") },
+		"verb: get does not read Secrets, so that no key reaches the controller":                                                           func(a *KubeObject) { a.Verb = "get" },
+		"verb: deleting a Namespace also deletes what belongs to it, which a rollback could not restore":                                   func(a *KubeObject) { a.Manifest["kind"], a.Verb = text("Namespace"), "delete" },
+		"files: only for a Secret, with verb apply":                                                                                        func(a *KubeObject) { a.Manifest["kind"] = text("ConfigMap") },
+		"files: cannot be combined with data in the manifest; use stringData for other values":                                             func(a *KubeObject) { a.Manifest["data"] = text("x") },
+		`files: "a b" is not a key of a Secret: only letters, digits, -, _ and . are allowed`:                                              func(a *KubeObject) { a.Files = map[string]string{"a b": "/x"} },
 		`kubeconfig: "/etc/kubernetes/../../tmp/x" is not below /etc/kubernetes; others than root could have written it, so copy it there`: func(a *KubeObject) { a.Kubeconfig = "/etc/kubernetes/../../tmp/x" },
-		`files: "x" is not an absolute path`:                                                                             func(a *KubeObject) { a.Files = map[string]string{"a": "x"} },
+		`files: "x" is not an absolute path`:                                                                                               func(a *KubeObject) { a.Files = map[string]string{"a": "x"} },
 	} {
 		a := action(t, "r1", etcdClient)
 		a.Files = map[string]string{"tls.key": "/pki/client.key"}

@@ -79,7 +79,7 @@ func TestProblemsAreReportedOnce(t *testing.T) {
 	require.Equal(t, []string{notify.Findings}, news)
 	require.Equal(t, []string{notify.Findings}, m.About)
 	require.Equal(t, "warning", m.Severity)
-	require.Equal(t, "2 masters: all 2 certificates are valid; the first expires in 300 days (23 Sep 2027, 09:00 UTC); 1 other problem found\n\nm2: "+lost.What+"\n    "+lost.Cure, m.Text)
+	require.Equal(t, "2 masters: 1 problem found; the 2 certificates that were checked are valid; the first expires in 300 days (23 Sep 2027, 09:00 UTC)\n\nm2: "+lost.What+"\n    "+lost.Cure, m.Text)
 
 	later := lost
 	later.What = strings.Replace(lost.What, "4m", "26h", 1)
@@ -107,7 +107,7 @@ func TestMessages(t *testing.T) {
 	require.Equal(t, "renewed 2 certificates on m1, m2", m.Title)
 	require.Equal(t, `renewed 2 certificates on m1, m2
 
-2 masters: all 2 certificates are valid; the first expires in 365 days (27 Nov 2027, 09:00 UTC); 1 other problem found
+2 masters: 1 problem found; the 2 certificates that were checked are valid; the first expires in 365 days (27 Nov 2027, 09:00 UTC)
 m2: node w1 is lost: its kubelet was last seen 4m ago
     kubectl describe node w1`, m.Text)
 

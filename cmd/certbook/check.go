@@ -43,8 +43,9 @@ func checkCommand(std streams) *cobra.Command {
 		SuggestFor: []string{"expiry", "expiration", "show"},
 		Short:      "Show which certificates expire soon and whether all are in use",
 		Long: `Checks the control plane's certificates on every host of the group masters: when
-they expire, who signed them, and whether running processes use them. It changes
-nothing.
+they expire, who signed them, and whether running processes use them. It compares
+the masters, and asks the cluster for other masters and for silent nodes. It
+changes nothing.
 
 It prints a summary, and then only what needs attention. --all lists every
 certificate, and so do --sort and --state. Formats:
@@ -61,9 +62,11 @@ certificate, and so do --sort and --state. Formats:
   markdown    a summary for a ticket
   junit       a test for each certificate, for CI servers
 
-The exit code is 3 if a certificate is due, missing, unreadable or stale, and 4
-if one has expired, is not valid yet, or is refused.
+The exit code is 3 if a certificate is due, missing, unreadable, broken or
+stale, or if anything else needs attention, and 4 if one has expired, is not
+valid yet, or is refused.
 
+  broken     signed by another CA, or without its key or the master's address
   stale      renewed on disk, but the process still uses the old certificate,
              which is still valid
   refused    the same, but the old certificate is no longer accepted
@@ -166,13 +169,14 @@ func (v view) print(std streams, found overview.Overview) (err error) {
 	}
 	switch {
 	case v.output == "json":
-		return printJSON(std, checkDocument{apiVersion, listed.Hosts})
+		return printJSON(std, checkDocument{apiVersion, found.Verdict(), listed.Hosts})
 	case v.output == "yaml":
-		return printYAML(std, checkDocument{apiVersion, listed.Hosts})
+		return printYAML(std, checkDocument{apiVersion, found.Verdict(), listed.Hosts})
 	case v.output == "prometheus":
 		err = overview.Prometheus(std.out, found)
 	case v.output == "csv":
 		err = overview.CSV(std.out, listed.Rows(v.sort))
+		overview.Findings(std.err, found)
 	case v.output == "wide" || v.all:
 		err = overview.Table(std.out, found, listed.Rows(v.sort), std.style(std.out, false), v.output == "wide", v.command)
 	default:

@@ -56,8 +56,10 @@ func (o connection) settings(p *prompter) launch.Connection {
 	o.Sandbox = os.Getenv(sandboxEnv)
 	switch {
 	case o.sudoPassword != "":
+		o.SudoFlags = []string{"--sudo-password-file", o.sudoPassword}
 		o.SudoPassword = func(context.Context) (string, error) { return o.password, nil }
 	case o.askSudo:
+		o.SudoFlags = []string{"-K"}
 		o.SudoPassword = func(ctx context.Context) (string, error) {
 			return p.Password(ctx, "sudo password", errors.New("--ask-sudo-pass: no terminal to ask for the password; use --sudo-password-file"))
 		}

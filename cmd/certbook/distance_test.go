@@ -93,12 +93,13 @@ func away(t *testing.T, near, far int, enough float64, do func(port int)) float6
 }
 
 // TestDistantMaster counts the round trips to a master: after the SSH handshake, a check takes
-// two, for everything on its disk and the certificates that its processes use.
+// two, for everything on its disk, the certificates that its processes use, and what its cluster has.
 func TestDistantMaster(t *testing.T) {
 	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4"})
 	address := tree.Serve(t)
 	programs := t.TempDir()
 	require.NoError(t, os.WriteFile(programs+"/crictl", []byte("#!/bin/sh\necho '{\"containers\": []}'\n"), 0o700))
+	require.NoError(t, os.WriteFile(programs+"/kubectl", []byte("#!/bin/sh\necho '"+kubeadm.OnlyMaster+"'\n"), 0o700))
 	s := hosttest.SSHD(t, hosttest.SSHDOptions{HostKeys: []string{"ed25519"}, Binds: map[string]string{
 		"/etc/kubernetes": tree.Path("/etc/kubernetes"), "/var/lib/kubelet": tree.Path("/var/lib/kubelet"), "/root/.kube": t.TempDir(),
 		"/usr/local/sbin": programs,

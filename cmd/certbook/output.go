@@ -25,6 +25,7 @@ const apiVersion = "certbook/v1"
 
 type checkDocument struct {
 	APIVersion string               `json:"apiVersion" enum:"certbook/v1" doc:"the version of this format"`
+	Verdict    string               `json:"verdict" enum:"fine|attention|urgent|unknown" doc:"how the cluster is; unknown if a host could not be checked and nothing is urgent"`
 	Hosts      []overview.HostCheck `json:"hosts" doc:"what was found on each host"`
 }
 

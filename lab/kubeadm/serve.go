@@ -3,6 +3,7 @@ package kubeadm
 import (
 	"bytes"
 	"crypto/tls"
+	"crypto/x509"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -19,6 +20,7 @@ func (t Tree) Serve(tb testing.TB) string {
 	files := map[string]string{"6443": "apiserver", "2379": "etcd-server", "2380": "etcd-peer"}
 	address := freeAddress(tb, files)
 	for port, name := range files {
+		t.resign(tb, []string{name}, func(c *x509.Certificate) { c.IPAddresses = append(c.IPAddresses, net.ParseIP(address)) })
 		pair, err := tls.LoadX509KeyPair(t.CertFile(name), t.KeyFile(name))
 		if err != nil {
 			tb.Fatalf("serve %s: %v", name, err)
@@ -47,6 +49,11 @@ func (t Tree) Serve(tb testing.TB) string {
 	}
 	return address
 }
+
+// OnlyMaster stands in for two answers of an API server, the list of its servers and that of the leases
+// of its nodes, if node-a is the only one.
+const OnlyMaster = `{"items": [{"metadata": {"name": "node-a", "annotations": {"kubernetes.io/config.mirror": "1"}},` +
+	` "spec": {"nodeName": "node-a", "renewTime": "2200-01-01T00:00:00Z"}, "status": {"hostIP": "127.0.0.1"}}]}`
 
 // freeAddress returns an address at which nothing serves these ports. All of 127.0.0.0/8 are
 // addresses of the loopback interface.

@@ -25,12 +25,18 @@ import (
 // Use it to make certificates due, expired or not yet valid, for every version.
 func Reissue(tb testing.TB, t Tree, names []string, notBefore, notAfter time.Time) {
 	tb.Helper()
+	t.resign(tb, names, func(c *x509.Certificate) { c.NotBefore, c.NotAfter = notBefore, notAfter })
+}
+
+// resign signs the named certificates again, with a change.
+func (t Tree) resign(tb testing.TB, names []string, change func(*x509.Certificate)) {
+	tb.Helper()
 	for _, name := range names {
 		old := t.Certificate(tb, name)
 		ca := issuer(name)
 		template := *old
 		template.SerialNumber = serial(tb)
-		template.NotBefore, template.NotAfter = notBefore, notAfter
+		change(&template)
 		template.SignatureAlgorithm = x509.UnknownSignatureAlgorithm // the CA key's own
 		parent := &template
 		if !old.IsCA {

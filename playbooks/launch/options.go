@@ -60,6 +60,7 @@ type Connection struct {
 
 	// SudoPassword returns the password for all hosts. If it is nil, the inventory's secrets have it.
 	SudoPassword func(ctx context.Context) (string, error)
+	SudoFlags    []string // give an advised command that password
 }
 
 // Prompter asks a person. Its methods are called concurrently. If the person breaks off, their

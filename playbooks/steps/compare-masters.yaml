@@ -11,6 +11,8 @@ steps:
         name: .name,
         checked: .steps?.expiry?.cas != nil,
         cas: .steps?.expiry?.cas ?? "",
+        node: .steps?.expiry?.node ?? "",
+        unconfirmed: .steps?.expiry?.trust?.unconfirmed ?? [],
         etcd_expired: .steps?.expiry?.etcd_expired ?? 0,
         api_expired: .steps?.expiry?.api_expired ?? 0,
         control_plane_expired: .steps?.expiry?.control_plane_expired ?? 0,

@@ -8,4 +8,4 @@ steps:
     action: assert
     with:
       that: ${steps.all_masters.have_same_cas}
-      message: the masters do not all have the same CAs; 'certbook check -o json' shows the fingerprint (sha256) of each
+      message: the masters do not all have the same CAs, or one was replaced and other masters were not checked; 'certbook check' with all masters shows which is odd, and the cure

@@ -117,12 +117,15 @@ func (o Overview) problems() (list []problem) {
 			continue
 		}
 		for _, c := range h.Expiry.Certificates {
+			if c.Due && c.State != string(kube.Due) {
+				add(problem{host: h.Host, state: string(kube.Due), what: c.Name, at: parse(c.NotAfter)})
+			}
 			switch kube.State(c.State) {
 			case kube.Due, kube.Expired:
 				add(problem{host: h.Host, state: c.State, what: c.Name, at: parse(c.NotAfter)})
 			case kube.NotYetValid:
 				add(problem{host: h.Host, state: c.State, what: c.Name, at: parse(c.NotBefore)})
-			case kube.Missing:
+			case kube.Missing, kube.Broken:
 				add(problem{host: h.Host, state: c.State, what: c.Name})
 			case kube.Unreadable:
 				add(problem{host: h.Host, state: c.State, what: c.Name + " (" + c.Reason + ")"})

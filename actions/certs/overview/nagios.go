@@ -3,6 +3,7 @@ package overview
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,12 +22,9 @@ func Nagios(w io.Writer, o Overview, warn time.Duration) (code int, err error) {
 			unread, reasons = append(unread, h.Host), append(reasons, h.Error)
 		}
 	}
-	code = map[certs.Urgency]int{certs.Fine: 0, certs.Needed: 1, certs.Urgent: 2}[o.Urgency()]
+	code = slices.Index(verdicts, o.Verdict())
 	text := o.Sentence()
 	if len(unread) > 0 {
-		if code < 2 {
-			code = 3
-		}
 		text = strings.TrimPrefix(text+"; could not check "+display.Names(unread, most)+": "+reasons[0], "; ")
 	}
 	if len(unread) < len(o.Hosts) {
@@ -64,7 +62,8 @@ func (o Overview) performance(warn time.Duration) (list []string) {
 		list = append(list, fmt.Sprintf("first_ends=%ds;%d:;0:", int(first.Sub(o.Time).Seconds()), int(warn.Seconds())))
 	}
 	counts := o.counts()
-	for _, state := range states {
+	broken := string(kube.Broken) // is last, because programs that draw graphs know values by their position
+	for _, state := range append(slices.DeleteFunc(States(), func(s string) bool { return s == broken }), broken) {
 		urgency := certs.Expiry{Certificates: []certs.Certificate{{State: state}}}.Urgency()
 		limits := map[certs.Urgency]string{certs.Fine: "", certs.Needed: ";0", certs.Urgent: ";;0"}[urgency]
 		list = append(list, fmt.Sprintf("%s=%d%s", strings.ReplaceAll(state, "-", "_"), counts[state], limits))

@@ -24,10 +24,7 @@ func (n note) text(l display.Language) string {
 // findings returns the findings of all hosts that a run does not fix, each once. If that makes more
 // than most, 0 being no limit, there is only one for each fix.
 func (o Overview) findings(most int) []note {
-	left := func(h HostCheck) []engine.Finding {
-		return slices.DeleteFunc(slices.Clone(h.Findings), func(f engine.Finding) bool { return f.Renewal })
-	}
-	list := o.notes(left)
+	list := o.notes(HostCheck.unfixed)
 	if most == 0 || len(list) <= most {
 		return list
 	}
@@ -40,12 +37,37 @@ func (o Overview) findings(most int) []note {
 		}
 	}
 	return o.notes(func(h HostCheck) []engine.Finding {
-		list := left(h)
+		list := h.unfixed()
 		for i, f := range list {
 			list[i].What = first[f.Cure]
 		}
 		return list
 	})
+}
+
+// unfixed returns the findings that a run does not fix, and why certificates are broken, which their
+// state does not tell.
+func (h HostCheck) unfixed() []engine.Finding {
+	return slices.DeleteFunc(slices.Clone(h.Findings), func(f engine.Finding) bool {
+		return f.Renewal && (h.Expiry == nil || !slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.Reason == f.What }))
+	})
+}
+
+// unchecked returns the masters that the clusters have beside the hosts.
+func (o Overview) unchecked() (names []string) {
+	for _, h := range o.Hosts {
+		names = append(names, h.Unchecked...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(slices.DeleteFunc(names, func(name string) bool { // a status joins several runs
+		return slices.ContainsFunc(o.Hosts, func(h HostCheck) bool { return h.Expiry != nil && h.Expiry.Node == name && len(h.Unchecked) > 0 })
+	}))))
+}
+
+// Findings writes the findings, one a line, for formats that have no place for them.
+func Findings(w io.Writer, o Overview) {
+	for _, n := range o.findings(0) {
+		fmt.Fprintf(w, "%s: %s\n", n.text(o.Language), display.Line(o.Text(n.Cure)))
+	}
 }
 
 const orSimilar = ", or similar"

@@ -4,6 +4,7 @@ package overview
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/certs"
@@ -30,6 +31,8 @@ type HostCheck struct {
 	Warnings []string      `json:"warnings,omitempty" examples:"[[/etc/kubernetes/pki/apiserver.crt cannot be read]]" doc:"problems with the certificates; uses have their own reasons"`
 
 	Findings []engine.Finding `json:"findings,omitempty" doc:"problems on the host that a renewal does not fix"`
+
+	Unchecked []string `json:"unchecked_masters,omitempty" examples:"[[node-c]]" doc:"other masters of its cluster, by the names of their nodes, whose files were not checked"`
 }
 
 // New collects it from the outputs of a run's steps. If a host has several steps of an action,
@@ -43,7 +46,7 @@ func New(rep *engine.Report, now time.Time) Overview {
 }
 
 func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport) HostCheck {
-	c := HostCheck{Host: name, Findings: h.Findings}
+	c := HostCheck{Host: name, Findings: h.Findings, Unchecked: h.Unchecked}
 	if h.Err != nil {
 		c.Error = display.Line(h.Err.Error())
 	}
@@ -69,7 +72,7 @@ func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport)
 func (o Overview) Urgency() certs.Urgency {
 	most := certs.Fine
 	for _, h := range o.Hosts {
-		if len(h.Findings) > 0 {
+		if len(h.Findings) > 0 || len(certs.Unproven(h.Uses)) > 0 {
 			most = max(most, certs.Needed)
 		}
 		if h.Expiry != nil {
@@ -79,9 +82,26 @@ func (o Overview) Urgency() certs.Urgency {
 	return most
 }
 
+// Verdict says in one word how the clusters are: urgent, unknown (a host could not be checked),
+// attention, or fine.
+func (o Overview) Verdict() string {
+	switch urgency := o.Urgency(); {
+	case urgency == certs.Urgent:
+		return "urgent"
+	case slices.ContainsFunc(o.Hosts, func(h HostCheck) bool { return h.Error != "" || h.Expiry == nil }):
+		return "unknown"
+	case urgency == certs.Needed:
+		return "attention"
+	}
+	return "fine"
+}
+
+// verdicts are in the order of the exit codes of a plugin of Nagios.
+var verdicts = []string{"fine", "attention", "urgent", "unknown"}
+
 // states are the states of certificates, the worst first.
 var states = []string{
-	string(kube.Expired), string(kube.Refused), string(kube.NotYetValid), string(kube.Unreadable), string(kube.Missing),
+	string(kube.Expired), string(kube.Refused), string(kube.NotYetValid), string(kube.Unreadable), string(kube.Missing), string(kube.Broken),
 	string(kube.Due), string(kube.Stale), string(kube.OK), string(kube.Unused),
 }
 
@@ -101,13 +121,26 @@ func (o Overview) counts() map[string]int {
 // renewable reports whether a run has something to do: certificates to renew, or processes to
 // restart.
 func (o Overview) renewable() bool {
+	cured := func(commands ...string) bool {
+		return slices.ContainsFunc(o.Hosts, func(h HostCheck) bool {
+			return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool {
+				return f.Renewal && slices.ContainsFunc(commands, func(c string) bool { return strings.HasPrefix(f.Cure, c) })
+			})
+		})
+	}
+	switch {
+	case cured(kube.Restore, kube.Extend): // the CAs come first
+		return false
+	case cured(kube.Renew, kube.Recover):
+		return true
+	}
 	return slices.ContainsFunc(o.Hosts, func(h HostCheck) bool {
 		if slices.ContainsFunc(h.Uses, func(u node.Use) bool { return u.State == string(kube.Stale) || u.State == string(kube.Refused) }) {
 			return true
 		}
 		return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool {
 			expiring := slices.Contains([]string{string(kube.Due), string(kube.Expired), string(kube.NotYetValid)}, c.State)
-			return expiring && c.RenewedBy != "" && (c.RenewedBy != kube.ByIssuer || c.External)
+			return c.Renewable && c.State == string(kube.Missing) || expiring && c.RenewedBy != "" && (c.RenewedBy != kube.ByIssuer || c.External)
 		})
 	})
 }
@@ -115,15 +148,5 @@ func (o Overview) renewable() bool {
 // quorumLost reports whether etcd's certificates have expired on so many masters that they
 // cannot be renewed one after the other. The playbook renew refuses to run then.
 func (o Overview) quorumLost() bool {
-	expired, good := 0, 0
-	for _, h := range o.Hosts {
-		switch {
-		case h.Expiry == nil:
-		case h.Expiry.EtcdExpired > 0:
-			expired++
-		default:
-			good++
-		}
-	}
-	return expired > 1 && 2*good <= len(o.Hosts)
+	return certs.QuorumLost(len(o.Hosts), func(i int) *certs.Expiry { return o.Hosts[i].Expiry })
 }

@@ -177,3 +177,16 @@ func TestQuorumLost(t *testing.T) {
 		require.Equal(t, c.lost, o.quorumLost(), c)
 	}
 }
+
+// TestStaleHidesNothing counts certificates as due although processes use even older ones, and does not
+// call a process fine whose old file is no certificate.
+func TestStaleHidesNothing(t *testing.T) {
+	var e certs.Expiry
+	for _, name := range []string{"a", "b", "c"} {
+		e.Certificates = append(e.Certificates, certs.Certificate{Name: name, Path: name, State: "due", Due: true, NotAfter: "2030-01-01T00:00:00Z"})
+	}
+	uses := []node.Use{{Component: "x", Path: "a", State: "stale"}, {Component: "y", Path: "b", State: "refused"}}
+	e = e.WithUses(uses)
+	require.Contains(t, Overview{Hosts: []HostCheck{{Expiry: &e, Uses: uses}}}.Sentence(), "3 certificates expire")
+	require.Equal(t, "attention", Overview{Hosts: []HostCheck{{Expiry: &certs.Expiry{}, Uses: []node.Use{{Path: "sa.key", State: "stale"}}}}}.Verdict())
+}

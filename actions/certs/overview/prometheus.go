@@ -4,6 +4,7 @@ import (
 	"io"
 	"math/big"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,12 +27,16 @@ func Metrics(o Overview) []metrics.Family {
 	checked := metrics.Family{Name: "certbook_host_checked", Help: "Whether the host could be checked."}
 	at := metrics.Family{Name: "certbook_check_timestamp_seconds", Help: "When the hosts were checked, in Unix time."}
 	at.Set(float64(o.Time.Unix()))
+	verdict := metrics.Family{Name: "certbook_verdict", Help: "0: fine, 1: needs attention, 2: urgent, 3: a host could not be checked."}
+	verdict.Set(float64(slices.Index(verdicts, o.Verdict())))
+	masters := metrics.Family{Name: "certbook_unchecked_masters", Help: "Masters of the cluster whose files were not checked."}
+	masters.Set(float64(len(o.unchecked())))
 	for _, h := range o.Hosts {
 		checked.Set(number(h.Error == "" && h.Expiry != nil), "host", h.Host)
 		if h.Expiry == nil {
 			continue
 		}
-		findings.Set(float64(len(h.Findings)), "host", h.Host)
+		findings.Set(float64(len(h.unfixed())), "host", h.Host)
 		byState := map[string]int{}
 		for _, c := range h.Expiry.Certificates {
 			byState[c.State]++
@@ -48,7 +53,7 @@ func Metrics(o Overview) []metrics.Family {
 			count.Set(float64(byState[s]), "host", h.Host, "state", s)
 		}
 	}
-	return []metrics.Family{after, before, expired, count, findings, checked, at}
+	return []metrics.Family{after, before, expired, count, findings, checked, masters, verdict, at}
 }
 
 // certificateLabels returns names and values in turn.

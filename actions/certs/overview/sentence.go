@@ -37,6 +37,9 @@ func (o Overview) Sentence() string {
 	if c := o.clause(string(kube.NotProven), problems, true); c != "" {
 		clauses = append(clauses, c)
 	}
+	if others := o.unchecked(); len(others) > 0 {
+		clauses = append(clauses, o.Say("other masters, not checked: %s", o.Names(others, most)))
+	}
 	subject := o.Count(len(checked), "master")
 	if len(o.Hosts) == 1 {
 		subject = display.Line(checked[0])
@@ -140,7 +143,7 @@ func (o Overview) clause(state string, problems []problem, again bool) string {
 		return o.Say("%s expire soon, the first %s", certificates, first)
 	case string(kube.NotYetValid):
 		return o.Say(one("%s is not valid yet", "%s are not valid yet"), certificates)
-	case string(kube.Missing), string(kube.Unreadable):
+	case string(kube.Missing), string(kube.Unreadable), string(kube.Broken):
 		return o.Say(one("%s is %s", "%s are %s"), certificates, o.Text(state))
 	case string(kube.Refused):
 		return o.Say(one("%s uses an old certificate that is no longer accepted", "%s use old certificates that are no longer accepted"), processes)
@@ -181,9 +184,8 @@ func (o Overview) good() []string {
 	if first.RenewedBy == kube.ByKubelet {
 		ends = o.Say("the first expires %s and is renewed by the kubelet", end)
 	}
-	clauses := []string{text, ends}
-	if n := len(o.findings(0)); n > 0 {
-		clauses = append(clauses, o.Say("%s found", o.Count(n, "other problem")))
+	if found := len(o.findings(0)); found > 0 { // then not all is fine, which comes first
+		return []string{o.Say("%s found", o.Count(found, "problem")), o.Say("the %d certificates that were checked are valid", n), ends}
 	}
-	return clauses
+	return []string{text, ends}
 }

@@ -95,7 +95,7 @@ func (o Overview) writeNotes(w io.Writer, s report.Style, most int, command Comm
 	}
 	for _, n := range first(findings, most) {
 		cure := o.Text(n.Cure)
-		if n.Cure == kube.Renew {
+		if strings.HasPrefix(n.Cure, kube.Renew) {
 			cure = command("run")
 		}
 		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(n.text(o.Language), s.Width-2, 4), display.Fix(display.Line(cure), s.Width, 6))

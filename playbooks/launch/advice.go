@@ -1,0 +1,33 @@
+package launch
+
+import (
+	"slices"
+	"strings"
+
+	"certbook/engine"
+)
+
+// flagsFor returns the flags with which 'certbook run' of a playbook reaches the hosts of this job, all
+// of them, with a space in front. ok is false if the inventory lacks the hosts for it.
+func (j *Job) flagsFor(playbook string) (flags string, ok bool) {
+	o := j.cluster.opt
+	argv := slices.Concat([]string{"certbook"}, o.Flags(o.Inventory), o.SudoFlags)
+	add := func(flag string, values ...string) {
+		for _, v := range values {
+			if v != "" {
+				argv = append(argv, flag, v)
+			}
+		}
+	}
+	if o.Root != "/" {
+		add("--root", o.Root)
+	}
+	if playbook == j.docs.playbook.Name.Value { // overlays fit only one playbook
+		add("-f", o.Overlays...)
+		add("--vars", o.Vars...)
+	}
+	add("--age-identity", o.Identities...)
+	add("--ssh-config", o.SSHConfig)
+	workers, _ := j.docs.inventory.Members("workers")
+	return strings.TrimPrefix(engine.Command{Argv: argv}.Line(), "certbook"), playbook != "kubelets" || len(workers) > 0
+}
