@@ -126,7 +126,7 @@ func build(t *testing.T, pkg string) string {
 	return bin
 }
 
-// containers prints what crictl prints on a master, without asking a runtime.
+// containers prints what crictl and kubectl print on a single master, without asking a server.
 func containers(t *testing.T) string {
 	t.Helper()
 	var list []string
@@ -138,6 +138,7 @@ func containers(t *testing.T) string {
 	dir := t.TempDir()
 	text := "#!/bin/sh\nprintf '%s\\n' '{\"containers\": [" + strings.Join(list, ", ") + "]}'\n"
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "crictl"), []byte(text), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "kubectl"), []byte("#!/bin/sh\necho '"+kubeadm.OnlyMaster+"'\n"), 0o700))
 	return dir
 }
 
@@ -200,7 +201,7 @@ func TestCheck(t *testing.T) {
 	certbook, floor := build(t, "certbook/cmd/certbook"), build(t, "certbook/lab/bench/floor")
 	script := "for f in " + strings.Join(files, " ") + "; do openssl x509 -noout -enddate -in $f; done"
 	everything := append(slices.Clone(files), "/etc/kubernetes/admin.conf", "/etc/kubernetes/super-admin.conf", "/etc/kubernetes/controller-manager.conf",
-		"/etc/kubernetes/scheduler.conf", "/etc/kubernetes/kubelet.conf", "/var/lib/kubelet/config.yaml", "/var/lib/kubelet/kubeadm-flags.env")
+		"/etc/kubernetes/scheduler.conf", "/etc/kubernetes/kubelet.conf", "/etc/kubernetes/pki/sa.pub", "/var/lib/kubelet/config.yaml", "/var/lib/kubelet/kubeadm-flags.env")
 	for _, name := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 		everything = append(everything, "/etc/kubernetes/manifests/"+name+".yaml")
 	}

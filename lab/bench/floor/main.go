@@ -5,10 +5,10 @@
 //	floor ADDRESS KEY KNOWN_HOSTS HOSTS AT_ONCE FILE... [HOST:PORT...]
 //
 // If the files are not only certificates, it does what a complete check needs. The host also
-// sends the time, its containers, the attributes of the files, and the public key of each
-// certificate's private key. It sends no keys in kubeconfigs, but their certificates, which
-// are read too. At the same time, TLS handshakes show which certificates the servers at
-// HOST:PORT use.
+// sends the time, its containers, the attributes of the files, the public key of each
+// private key, and the cluster's API servers and nodes. It sends no keys in kubeconfigs, but their
+// certificates, which are read too. A CA must have signed each. At the same time, TLS handshakes
+// show which certificates the servers at HOST:PORT use.
 package main
 
 import (
@@ -104,14 +104,15 @@ func first(address string, config *ssh.ClientConfig, files []string) (time.Time,
 		err = f.add(out, len(files))
 		return f.end, err
 	}
-	var keys []string
+	keys := []string{"/etc/kubernetes/pki/sa.key", "/var/lib/kubelet/pki/kubelet-client-current.pem"}
 	for _, name := range files {
 		if base, pair := strings.CutSuffix(name, ".crt"); pair {
 			keys = append(keys, base+".key")
 		}
 	}
-	out, err := session.Output("cat " + strings.Join(keys, " ") + " | OPENSSL_CONF=/dev/null openssl storeutl -keys -noout -text /dev/stdin | sed -n '/^modulus:/,/^pub/p' | tr -d ': \\n'; echo; " +
-		"date +%s.%N; stat -L -c '%n %f %u %g %s %Y' " + names + "; grep -v client-key-data " + names + "; crictl ps -o json")
+	out, err := session.Output("{ cat " + strings.Join(keys, " ") + "; sed -n 's/.*client-key-data: //p' /etc/kubernetes/*.conf | base64 -d; } | OPENSSL_CONF=/dev/null openssl storeutl -keys -noout -text /dev/stdin | sed -n '/^modulus:/,/^pub/p' | tr -d ': \\n'; echo; " +
+		"date +%s.%N; stat -L -c '%n %f %u %g %s %Y' " + names + "; grep -v client-key-data " + names + "; crictl ps -o json; " +
+		"kubectl get --raw /api/v1/namespaces/kube-system/pods; kubectl get --raw /apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases")
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -134,6 +135,14 @@ func first(address string, config *ssh.ClientConfig, files []string) (time.Time,
 		}
 		if err != nil {
 			return time.Time{}, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	for _, c := range f.all {
+		signed := func(ca *x509.Certificate) bool {
+			return bytes.Equal(c.RawIssuer, ca.RawSubject) && c.CheckSignatureFrom(ca) == nil
+		}
+		if !c.IsCA && !slices.ContainsFunc(f.all, signed) {
+			return time.Time{}, fmt.Errorf("no CA has signed %s", c.Subject)
 		}
 	}
 	for range servers {
@@ -165,16 +174,20 @@ func handshake(host *ssh.Client, server string) error {
 type found struct {
 	end  time.Time
 	last *x509.Certificate
+	all  []*x509.Certificate
 }
 
 // add adds the certificates in a text, which must be at least as many as wanted.
 func (f *found) add(text []byte, wanted int) error {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type != "CERTIFICATE" {
+			continue
+		}
 		cert, err := x509.ParseCertificate(block.Bytes)
 		if err != nil {
 			return err
 		}
-		f.last = cert
+		f.last, f.all = cert, append(f.all, cert)
 		if wanted--; f.end.IsZero() || cert.NotAfter.Before(f.end) {
 			f.end = cert.NotAfter
 		}

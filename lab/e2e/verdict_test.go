@@ -1,0 +1,140 @@
+//go:build e2e
+
+package e2e_test
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/lab/cluster"
+)
+
+// TestForgottenMaster checks and renews from places that do not know the third master.
+func TestForgottenMaster(t *testing.T) {
+	reset(t)
+	m1, m3 := lab.Nodes[0], lab.Nodes[2]
+	all, err := os.ReadFile(lab.Path("inventory.yaml"))
+	require.NoError(t, err)
+	two := lab.Path("two-masters.yaml")
+	require.NoError(t, os.WriteFile(two, regexp.MustCompile(`(?m)^ +m3: .*\n|, m3\b`).ReplaceAll(all, nil), 0o600))
+	installCertbook(t, m1)
+	onMaster := func(args string) string {
+		return shell(t, m1, "certbook "+args+" --run-dir /var/lib/certbook/forgotten 2>&1 && echo exit 0 || echo exit $?")
+	}
+
+	code, said, stderr, _ := call(t, "check", "-i", two)
+	require.Zero(t, code, said+stderr)
+	require.Regexp(t, `^2 masters: .*not checked: `+m3.Name+"\n$", said)
+	require.Equal(t, "exit 0", strings.TrimSpace(onMaster("run --unattended")))
+
+	require.NoError(t, lab.Expire(t.Context(), 48*time.Hour, m3))
+	const due = " was not checked, and its certificate "
+	code, said, _, _ = call(t, "check", "-i", two)
+	require.Equal(t, attention, code, said)
+	require.Contains(t, said, m3.Name+due)
+	for _, args := range []string{"run --unattended", "run --yes"} {
+		require.Regexp(t, "(?s)"+m3.Name+due+".*exit 3", onMaster(args))
+	}
+
+	installCertbook(t, m3)
+	require.Contains(t, shell(t, m3, "certbook run --yes --run-dir /var/lib/certbook/forgotten"), "not checked")
+	code, said, _, _ = call(t, "check", "-i", two)
+	require.Zero(t, code, said)
+}
+
+// TestSilentWorker has sound masters, and a worker whose certificate has expired.
+func TestSilentWorker(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs a lab of its own: make e2e-all")
+	}
+	on(t, cluster.Options{Masters: 1, Worker: true})
+	w, inventory := lab.Workers[0], lab.Path("inventory.yaml")
+	ready := func(want string) {
+		eventually(t, func() error {
+			is, err := lab.Kubectl(t.Context(), "get", "node", w.Name, "-o", `jsonpath={.status.conditions[?(@.type=="Ready")].status}`)
+			if err == nil && is != want {
+				err = errors.New("Ready is " + is)
+			}
+			return err
+		})
+	}
+	shell(t, w, "systemctl stop ssh")
+	code, said, stderr, _ := call(t, "check", "-i", inventory)
+	shell(t, w, "systemctl start ssh")
+	require.Zero(t, code, said+stderr)
+	require.Equal(t, 1, strings.Count(said, "\n"), said)
+
+	require.NoError(t, lab.Expire(t.Context(), -time.Minute, w))
+	require.NoError(t, lab.RestartAll(t.Context(), w))
+	ready("Unknown")
+	advice := "certbook run kubelets -i " + inventory
+	for _, args := range [][]string{{"check"}, {"run", "--unattended", "--run-dir", t.TempDir()}} {
+		code, said, stderr, _ = call(t, append(args, "-i", inventory)...)
+		require.Equal(t, attention, code, said+stderr)
+		require.Contains(t, said+stderr, "the worker "+w.Name)
+		require.Contains(t, said+stderr, advice+"\n")
+	}
+	paste(t, advice)
+	ready("True")
+	code, said, _, _ = call(t, "check", "-i", inventory)
+	require.Zero(t, code, said)
+}
+
+// paste runs an advised command in a shell.
+func paste(t *testing.T, command string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", command+" --yes --run-dir runs")
+	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "SSH_AUTH_SOCK=", "PATH="+dir+":"+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s: %s", command, out)
+}
+
+// TestDamageOnRunningMasters has damage whose cure must pass the gates and restarts of a real cluster.
+func TestDamageOnRunningMasters(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make e2e-all; cmd/certbook has all kinds of damage, on files")
+	}
+	reset(t)
+	const again = "cd /etc/kubernetes/pki; openssl req -x509 -newkey rsa:2048 -nodes -days 3650 "
+	everywhere := func(ca, name string) {
+		files := shell(t, lab.Nodes[0], again+"-subj /CN="+name+" -keyout "+ca+".key -out "+ca+".crt 2>/dev/null; tar -c "+ca+".key "+ca+".crt | base64")
+		for _, n := range lab.Nodes[1:] {
+			_, err := lab.Pipe(t.Context(), n, strings.NewReader(files), "sh", "-c", "base64 -d | tar -xm -C /etc/kubernetes/pki")
+			require.NoError(t, err)
+		}
+	}
+	m2 := func(script string) func() { return func() { shell(t, lab.Nodes[1], script) } }
+	for _, c := range []struct {
+		name   string
+		damage func()
+	}{
+		{"kubeconfigs lost", m2("cd /etc/kubernetes; rm admin.conf; : >scheduler.conf")},
+		{"sa.key written", m2("touch /etc/kubernetes/pki/sa.key")},
+		{"another front-proxy-ca", m2(again + "-subj /CN=front-proxy-ca -keyout front-proxy-ca.key -out front-proxy-ca.crt")},
+		{"etcd-ca made again", func() { everywhere("etcd/ca", "etcd-ca") }},
+		{"ca made again", func() { everywhere("ca", "kubernetes") }},
+	} {
+		ok := t.Run(c.name, func(t *testing.T) {
+			c.damage()
+			code, said, _, _ := call(t, "check", "-i", lab.Path("inventory.yaml"))
+			t.Log(said)
+			require.Contains(t, []int{attention, 4}, code)
+			paste(t, regexp.MustCompile(`(?m)^ +certbook run .*$`).FindString(said))
+			for _, n := range lab.Nodes {
+				shell(t, n, "kubectl --kubeconfig /etc/kubernetes/admin.conf --server https://"+n.Address+":6443 get --raw /api/v1/nodes/"+n.Name+"/proxy/healthz")
+			}
+			code, said, _, _ = call(t, "check", "-i", lab.Path("inventory.yaml"))
+			require.Zero(t, code, said)
+		})
+		if !ok {
+			reset(t)
+		}
+	}
+}
