@@ -183,7 +183,7 @@ func (s *PlannedStep) action(run, host string, env map[string]any, hidden *secre
 	if failure != nil {
 		return nil, failure
 	}
-	action := s.spec.New(Workspace{Run: run, Step: s.workspace, On: s.On})
+	action := s.spec.New(Workspace{Run: run, Step: s.workspace, On: s.On, secrets: hidden})
 	d.Arguments(args, s.pos, argumentsOf(action))
 	if err := d.Err(); err != nil {
 		return nil, fmt.Errorf("arguments: %v", err)

@@ -152,6 +152,9 @@ func (p *Past) work(r *record, e Event) {
 		if last >= 0 && e.Before != "" && r.applied[last].Replaced[e.Path] == "" {
 			r.applied[last].Replaced[e.Path] = e.Before
 		}
+		if last >= 0 && e.After == Withheld { // whoever removes it must not log its hash either
+			r.applied[last].Replaced[e.Path] = Withheld
+		}
 	}
 }
 

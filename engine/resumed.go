@@ -149,6 +149,7 @@ func (s *stepRun) takeBack(ctx context.Context, h Host, action Applier, attempts
 		var errs []error
 		for _, a := range slices.Backward(attempts) {
 			a.Step = s.step.workspace
+			a.secrets = s.secrets
 			errs = append(errs, action.Restore(ctx, h, a))
 		}
 		return errors.Join(errs...)

@@ -21,6 +21,7 @@ type secrets struct {
 	mu     sync.RWMutex
 	values []string // as they are
 	forms  []string // see formsOf
+	files  sync.Map // by path: those whose hashes are withheld
 }
 
 // clone returns an independent copy; for nil, one without secrets.
@@ -127,6 +128,7 @@ func (s *secrets) event(e Event) Event {
 		n += found
 		return text
 	}
+	e.Before, e.After = s.hash(e.Path, e.Before), s.hash(e.Path, e.After)
 	e.Message, e.Error, e.Argv, e.Path = clean("", e.Message), clean("", e.Error), clean("", e.Argv), clean("", e.Path)
 	e.Changes, e.Done = MapTexts(e.Changes, clean), MapTexts(e.Done, clean)
 	e.Warnings, e.Findings = MapTexts(e.Warnings, clean), MapTexts(e.Findings, clean)

@@ -21,6 +21,8 @@ type Workspace struct {
 	On        string // see PlannedStep.On
 
 	replaced, scratch, parked string // see At
+
+	secrets *secrets // of the run; nil outside of one
 }
 
 // Replaced returns the directory for the old versions of files that the step replaces

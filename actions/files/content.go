@@ -5,7 +5,6 @@ import (
 	"unicode/utf8"
 
 	"certbook/engine"
-	"certbook/schema"
 )
 
 // maxContent is the size in bytes up to which the content of a file is compared in a plan.
@@ -16,6 +15,7 @@ const maxContent = 64 << 10
 // plan may be shown to people who cannot read the file. So except for kubeconfigs there is a text
 // only if the mode allows everybody to read the file. have is nil if there is no file yet.
 func (a *CopyFile) compare(ctx context.Context, p engine.Probe, change *engine.Change, src source, have *engine.File, d destination) {
+	defer a.withhold(change, src, have)
 	if src.file.Pending {
 		return // an earlier step writes it first
 	}
@@ -46,8 +46,7 @@ func (a *CopyFile) compare(ctx context.Context, p engine.Probe, change *engine.C
 	if len(before) > maxContent || len(after) > maxContent || !utf8.Valid(before) || !utf8.Valid(after) {
 		return
 	}
-	text, _ := schema.Scrub("", string(after)) // a file of the controller has its secrets
-	change.Content = &engine.Content{Old: string(before), New: text}
+	change.Content = &engine.Content{Old: string(before), New: a.shown(after)} // a file of the controller has its secrets
 }
 
 // public reports whether a file's mode allows everybody to read it.

@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions/controller"
 	"certbook/actions/node/nodetest"
+	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
 )
@@ -34,8 +35,8 @@ func TestContent(t *testing.T) {
 	require.Equal(t, "port: 2\npassword: REDACTED\n", after)
 	res, err := copyOf("/src", "/dest").Check(t.Context(), h)
 	require.NoError(t, err)
-	require.Equal(t, controller.HashOf([]byte("port: 1\npassword: old-"+secret+"\n")), res.Changes[0].Before["sha256"])
-	require.Equal(t, controller.HashOf([]byte("port: 2\npassword: "+secret+"\n")), res.Changes[0].After["sha256"])
+	require.Equal(t, engine.Withheld, res.Changes[0].Before["sha256"])
+	require.Equal(t, engine.Withheld, res.Changes[0].After["sha256"])
 
 	exchange := t.TempDir()
 	push := copyOf(filepath.Join(exchange, "mine"), "/dest")
@@ -62,7 +63,8 @@ func TestContent(t *testing.T) {
 	res, err = copyOf("/src", "/dest").Check(t.Context(), h)
 	require.NoError(t, err)
 	require.Nil(t, res.Changes[0].Content, "too large to be read by people")
-	require.NotEmpty(t, res.Changes[0].Before["sha256"])
+	require.Equal(t, controller.HashOf([]byte(strings.Repeat("x", maxContent+1))), res.Changes[0].Before["sha256"])
+	require.Equal(t, controller.HashOf([]byte("port: 2\n")), res.Changes[0].After["sha256"])
 }
 
 // TestKubeconfigContent checks that a plan shows a kubeconfig as it will be once it has the new

@@ -1,5 +1,7 @@
 package kube
 
+import "certbook/schema"
+
 // Distribution is a way to run Kubernetes without kubeadm.
 type Distribution struct {
 	Name  string
@@ -11,9 +13,9 @@ type Distribution struct {
 // renew certificates that have expired, or soon will, whenever they start.
 func Distributions() []Distribution {
 	return []Distribution{
-		{"k3s", "/var/lib/rancher/k3s/server/tls", "systemctl restart k3s"},
-		{"RKE2", "/var/lib/rancher/rke2/server/tls", "systemctl restart rke2-server"},
-		{"k0s", "/var/lib/k0s/pki", "systemctl restart k0scontroller"},
+		{"k3s", "/var/lib/rancher/k3s/server/tls", schema.RenewK3s},
+		{"RKE2", "/var/lib/rancher/rke2/server/tls", schema.RenewRKE2},
+		{"k0s", "/var/lib/k0s/pki", schema.RenewK0s},
 		{"MicroK8s", "/var/snap/microk8s/current/certs", "microk8s refresh-certs --cert server.crt"},
 	}
 }

@@ -75,7 +75,9 @@ func TestSurveyElsewhere(t *testing.T) {
 	for _, want := range []string{"/srv/pods/*", "/srv/pki/*.crt", "/srv/pki/etcd/*.key", "/srv/kubelet/*"} {
 		require.Contains(t, more, want)
 	}
-	require.NotContains(t, more, "/srv/pki/apiserver-etcd-client.crt.bak")
+	const named = "/srv/pki/apiserver-etcd-client.crt" // by a manifest
+	require.Contains(t, more, named)
+	require.NotContains(t, l.MorePatterns("/srv/pki/*.crt"), named, "a pattern has read it")
 	require.Empty(t, l.MorePatterns(more...), "what was read is not asked for again")
 }
 

@@ -45,6 +45,9 @@ func restoreEarlier(ctx context.Context, h engine.Host, earlier engine.Attempt, 
 		if err := errors.Join(f.Err, f.Verify(earlier.Replaced)); err != nil {
 			return err
 		}
+		if f.Secret(earlier.Replaced) {
+			earlier.Withhold(f.Path)
+		}
 		if !f.Untouched() {
 			return fmt.Errorf("%s was changed since run %s; its old version is %s", f.Path, earlier.Run, f.Saved)
 		}

@@ -53,7 +53,7 @@ func (f File) Untouched() bool {
 // its log, by path.
 func (f File) Verify(logged map[string]string) error {
 	switch hash, known := logged[f.Path]; {
-	case known && hash != f.Old:
+	case known && hash != f.Old && hash != engine.Withheld:
 		return fmt.Errorf("%s: the stored hash does not match the run's log", f.Path)
 	case f.Old != "-" && f.Old != "link" && f.SavedHash != f.Old:
 		return fmt.Errorf("%s: its old version %s is missing or was altered", f.Path, f.Saved)
@@ -61,6 +61,12 @@ func (f File) Verify(logged map[string]string) error {
 		return fmt.Errorf("%s: its old version %s is not a symbolic link", f.Path, f.Saved)
 	}
 	return nil
+}
+
+// Secret reports whether a version of the file may hold a secret: the log says so, or has ended
+// before it could.
+func (f File) Secret(logged map[string]string) bool {
+	return logged[f.Path] == "" || logged[f.Path] == engine.Withheld
 }
 
 // Regenerated stands for the hash of a file that was moved aside for its owner to generate a

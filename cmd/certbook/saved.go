@@ -17,7 +17,7 @@ import (
 // planOf returns a plan as it is saved.
 func (l job) planOf(rep result) *saved.Plan {
 	var overlays []string
-	for _, name := range l.settings.Overlays {
+	for _, name := range slices.Concat(l.settings.Overlays, l.settings.Vars) {
 		overlays = append(overlays, rep.Origin.Documents[name])
 	}
 	return saved.New(rep.Report, version(), rep.Origin.Documents, l.settings.Queries).With(l.settings.Set, overlays)

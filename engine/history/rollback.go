@@ -99,7 +99,11 @@ func (r *Rollback) Variables() map[string]schema.Value {
 	for _, step := range slices.Backward(r.Done.Applied()) { // the first one counts
 		for _, a := range step.Attempts {
 			if files := hashes[step.Host][a.Run]; files != nil {
-				maps.Copy(files, a.Replaced)
+				for file, hash := range a.Replaced {
+					if files[file] != engine.Withheld {
+						files[file] = hash
+					}
+				}
 			}
 		}
 	}

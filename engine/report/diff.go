@@ -88,6 +88,8 @@ func identity(evidence map[string]string) string {
 	switch {
 	case evidence["serial"] != "":
 		return strings.TrimSuffix("serial "+evidence["serial"]+", expires "+evidence["not_after"], ", expires ")
+	case evidence["sha256"] == engine.Withheld:
+		return "secret"
 	case evidence["sha256"] != "":
 		return "sha256 " + evidence["sha256"][:min(12, len(evidence["sha256"]))]
 	}

@@ -17,6 +17,7 @@ import (
 	"certbook/actions"
 	"certbook/actions/certs/overview"
 	"certbook/actions/kube"
+	"certbook/playbooks"
 	"certbook/schema/display"
 
 	"github.com/stretchr/testify/assert"
@@ -122,6 +123,13 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 	}
 	for _, state := range append(overview.States(), string(kube.NotProven)) {
 		messages[state] = true
+	}
+	for _, name := range playbooks.Names() { // their messages with advice, unless they have expressions
+		src, err := playbooks.Source(name)
+		require.NoError(t, err)
+		for _, m := range regexp.MustCompile(`(?m)^ +message: (\w[^$\n]*; [^$\n]*)$`).FindAllSubmatch(src.Data, -1) {
+			messages[string(m[1])] = true
+		}
 	}
 	translated := translations(t)
 	maps.DeleteFunc(errors, func(_ string, used bool) bool { return !used })

@@ -202,7 +202,7 @@ func foreignKinds() []kind {
 		{api: "kubekey.kubesphere.io/v1", name: "Inventory", read: readKubeKey4},
 		{api: "kubekey.kubesphere.io/", name: "Cluster", read: readKubeKey3},
 		{api: "kubeone.", name: "KubeOneCluster", read: readKubeOne},
-		{api: "k0sctl.k0sproject.io/", why: "a configuration of k0sctl; k0s does not use kubeadm; to renew its certificates on a master: systemctl restart k0scontroller"},
+		{api: "k0sctl.k0sproject.io/", why: "a configuration of k0sctl; k0s does not use kubeadm; to renew its certificates on a master: " + schema.RenewK0s},
 		{api: "cluster.x-k8s.io/", why: clusterAPI},
 		{api: "controlplane.cluster.x-k8s.io/", why: clusterAPI},
 		{api: "infrastructure.cluster.x-k8s.io/", why: clusterAPI},
@@ -216,8 +216,8 @@ const (
 	vault      = "$ANSIBLE_VAULT;"
 	program    = "this is a program or plugin that generates an inventory, and Certbook does not run it; pipe its output instead: ansible-inventory -i FILE --list | certbook check -i -"
 	clusterAPI = "a manifest of Cluster API, which replaces machines instead of renewing their certificates: clusterctl alpha rollout restart kubeadmcontrolplane/NAME"
-	k3s        = "k3s does not use kubeadm; to renew its certificates on a master: systemctl restart k3s"
-	rke2       = "RKE2 does not use kubeadm; to renew its certificates on a master: systemctl restart rke2-server"
+	k3s        = "k3s does not use kubeadm; to renew its certificates on a master: " + schema.RenewK3s
+	rke2       = "RKE2 does not use kubeadm; to renew its certificates on a master: " + schema.RenewRKE2
 	rke        = "a cluster.yml of RKE, which does not use kubeadm; its certificates are renewed by 'rke cert rotate'"
 )
 
