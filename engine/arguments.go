@@ -10,6 +10,7 @@ import (
 
 	"certbook/engine/language"
 	"certbook/schema"
+	"certbook/schema/display"
 
 	"gopkg.in/yaml.v3"
 )
@@ -129,7 +130,7 @@ func secretArguments(spec Spec) map[string]bool {
 func secretMisuse(argument, secret, action string, allowed map[string]bool) string {
 	text := fmt.Sprintf("%s: %s is secret, but this argument would show it to other users of the host, on the terminal or in the log", argument, secret)
 	if len(allowed) == 0 {
-		return text + fmt.Sprintf("; no argument of %s may hold a secret; write it to a file on the host with a write-file step", action)
+		return text + display.Message("; no argument of %s may hold a secret; write it to a file on the host with a write-file step", action)
 	}
 	return text + fmt.Sprintf("; pass it with %s, or in a file on the host that an earlier step has written that way", strings.Join(slices.Sorted(maps.Keys(allowed)), " or "))
 }

@@ -2,13 +2,13 @@ package engine
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"certbook/engine/language"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // --limit must not weaken a safety check over a group of hosts. Read-only steps whose
@@ -170,11 +170,11 @@ func (x *execution) queryExcluded(ctx context.Context, p *PlannedPlay) bool {
 		}
 		h.err = nil
 		if x.restoreExcluded(p, h) {
-			err = fmt.Errorf("excluded by --limit, and checking it failed: %w; step %s uses the earlier results of this run", err, first)
+			err = display.Errorf("excluded by --limit, and checking it failed: %w; step %s uses the earlier results of this run", err, first)
 		} else if p.excludedByName[h.name] || p.continues() {
-			err = fmt.Errorf("excluded by --limit, and checking it failed: %w; step %s ignores this host", err, first)
+			err = display.Errorf("excluded by --limit, and checking it failed: %w; step %s ignores this host", err, first)
 		} else {
-			err = fmt.Errorf("excluded by --limit, but step %s needs all hosts, and checking this one failed: %w; if it no longer exists, exclude it by name: add '!%s' to --limit", first, err, h.name)
+			err = display.Errorf("excluded by --limit, but step %s needs all hosts, and checking this one failed: %w; if it no longer exists, exclude it by name: add '!%s' to --limit", first, err, h.name)
 			h.err = err
 		}
 		x.emit(Event{Kind: HostUnreachable, Play: p.Name, Host: h.name, Error: err.Error(), Tolerated: h.err == nil})

@@ -2,12 +2,12 @@ package engine
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 
 	"certbook/engine/language"
+	"certbook/schema/display"
 
 	"github.com/expr-lang/expr/types"
 )
@@ -156,13 +156,13 @@ func (s *stepRun) explainMissing(e *language.Expression, err error) error {
 		r := s.result(host, n.Step)
 		switch _, logged := r.outputs.(map[string]any); {
 		case logged:
-			return fmt.Errorf("%w; the log of the run being resumed does not contain all outputs of step %s on %s; to run it again: %s", err, n.Step, host, s.plan.resumeWith(s.Lock.Flag, "--again", host+"/"+n.Step))
+			return display.Errorf("%w; the log of the run being resumed does not contain all outputs of step %s on %s; to run it again: %s", err, n.Step, host, s.plan.resumeWith(s.Lock.Flag, "--again", host+"/"+n.Step))
 		case r.outputs == nil && r.status != StatusOK && r.status != StatusChanged && r.status != StatusSkipped:
-			return fmt.Errorf("%w; step %s has no outputs on %s: its status is %s (use X ?? Y to get Y if X is missing)", err, n.Step, host, r.status)
+			return display.Errorf("%w; step %s has no outputs on %s: its status is %s (use X ?? Y to get Y if X is missing)", err, n.Step, host, r.status)
 		}
 	}
 	if e.Remote {
-		return fmt.Errorf("%w; a step has no outputs on hosts where it did not run (use X ?? Y to get Y if X is missing)", err)
+		return display.Errorf("%w; a step has no outputs on hosts where it did not run (use X ?? Y to get Y if X is missing)", err)
 	}
 	return err
 }

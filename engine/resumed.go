@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"certbook/schema/display"
 )
 
 // This file has what a run does with the verdicts of [Plan.Remaining].
@@ -62,9 +64,9 @@ func (s *stepRun) hold(ctx context.Context, err error) error {
 	case s.step.Warns, s.step.original != nil, ctx.Err() != nil:
 	case isLost:
 		s.h.held, s.stands = true, true
-		return fmt.Errorf("%w; to run that step again and continue with its new output: %s", err, s.plan.resumeWith(s.Lock.Flag, "--again", lost.host+"/"+lost.step))
+		return display.Errorf("%w; to run that step again and continue with its new output: %s", err, s.plan.resumeWith(s.Lock.Flag, "--again", lost.host+"/"+lost.step))
 	case s.precedent.verdict == askAgain && s.step.ownGate():
-		return fmt.Errorf("%w; it had passed before; if it only fails because of what the run has done since: %s", err, s.plan.resumeWith(s.Lock.Flag, "--done", s.h.name+"/"+s.step.ID))
+		return display.Errorf("%w; it had passed before; if it only fails because of what the run has done since: %s", err, s.plan.resumeWith(s.Lock.Flag, "--done", s.h.name+"/"+s.step.ID))
 	}
 	return err
 }

@@ -71,7 +71,7 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState) 
 	}
 	if len(left) > 0 {
 		failed = true
-		h.err = fmt.Errorf("%w; the rollback could not undo %s", h.err, strings.Join(left, ", "))
+		h.err = display.Errorf("%w; the rollback could not undo %s", h.err, strings.Join(left, ", "))
 	}
 	h.dirty = failed || x.keepsChanges(h) || slices.ContainsFunc(h.applied, func(a *appliedStep) bool { return a.final && !a.shared && a.changes() })
 }

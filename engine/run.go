@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/engine/language"
+	"certbook/schema/display"
 )
 
 // Runner runs plans. It has no access to the outside except through its fields.
@@ -216,7 +217,7 @@ func (x *execution) play(ctx context.Context, p *PlannedPlay) bool {
 		}
 		failed += x.batch(ctx, p, batch)
 		if failed > p.maxFailures && p.continues() {
-			x.tooMany = fmt.Errorf("play %s: %d of %d hosts have failed; max_failures is %d", p.Name, failed, len(p.Hosts()), p.maxFailures)
+			x.tooMany = display.Errorf("play %s: %d of %d hosts have failed; max_failures is %d", p.Name, failed, len(p.Hosts()), p.maxFailures)
 		}
 		if failed > p.maxFailures || ctx.Err() != nil {
 			return false

@@ -169,7 +169,7 @@ func (a *InstallCerts) judge(ctx context.Context, p engine.Probe) error {
 	}
 	if len(absent) > 0 {
 		problems = append(problems, returned.unused(nil)...)
-		problems = append(problems, fmt.Sprintf("not signed yet: %s; sign the requests in %s, save the certificates next to them, and run again", strings.Join(absent, ", "), a.From))
+		problems = append(problems, display.Message("not signed yet: %s; sign the requests in %s, save the certificates next to them, and run again", strings.Join(absent, ", "), a.From))
 	}
 	if len(problems) > 0 {
 		return fmt.Errorf("%s", strings.Join(problems, "; "))

@@ -278,16 +278,16 @@ func (a *CopyFile) wrongMode(have fs.FileMode) string {
 // directory.
 func (a *CopyFile) checkSecret(src, file string) error {
 	if !a.Secret {
-		return fmt.Errorf("%s contains a private key, a token or a password; to copy it to another machine, set secret: true", src)
+		return display.Errorf("%s contains a private key, a token or a password; to copy it to another machine, set secret: true", src)
 	}
 	dir, name := controller.Abs(a.exchange), controller.Abs(file)
 	below, err := filepath.Rel(dir, name)
 	if err != nil || !filepath.IsLocal(below) {
-		return fmt.Errorf("%s on the controller is not below %s, the directory for secrets; use --exchange to set another one", file, dir)
+		return display.Errorf("%s on the controller is not below %s, the directory for secrets; use --exchange to set another one", file, dir)
 	}
 	for ; len(name) >= len(dir); name = filepath.Dir(name) { // a link may have come with the playbook
 		if info, err := os.Lstat(name); err == nil && info.Mode()&fs.ModeSymlink != 0 {
-			return fmt.Errorf("%s on the controller is a symbolic link, which is not allowed for secrets; use --exchange to set another directory", name)
+			return display.Errorf("%s on the controller is a symbolic link, which is not allowed for secrets; use --exchange to set another directory", name)
 		}
 		if err := controller.CheckOwner(name); err != nil {
 			return err

@@ -1,8 +1,9 @@
 package kube
 
 import (
-	"fmt"
 	"strings"
+
+	"certbook/schema/display"
 )
 
 // Obstacle says why kubeadm cannot renew a readable certificate, and how to fix that, or "".
@@ -25,6 +26,6 @@ func (f Found) Obstacle() string {
 	if f.Kind == KindKubeconfig {
 		phase, files = "kubeconfig "+strings.TrimSuffix(f.Name, ".conf"), f.Path
 	}
-	return fmt.Sprintf("%s was not created by kubeadm: it has no %s, which kubeadm needs to renew it; move %s away and generate a new one with 'kubeadm init phase %s --config FILE', where FILE is the cluster's configuration",
+	return display.Message("%s was not created by kubeadm: it has no %s, which kubeadm needs to renew it; move %s away and generate a new one with 'kubeadm init phase %s --config FILE', where FILE is the cluster's configuration",
 		f.Path, missing, files, phase)
 }

@@ -232,7 +232,7 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 		if a.Name == kubelet && e.found.Sound() && e.found.State(now, 0) == kube.OK { // it still works
 			return engine.Result{Findings: []engine.Finding{{What: what, Cure: kube.Renew}}}, nil
 		}
-		return engine.Result{}, fmt.Errorf("%s (%s); have one signed by the CA, or restore the file from a backup", what, problem)
+		return engine.Result{}, display.Errorf("%s (%s); have one signed by the CA, or restore the file from a backup", what, problem)
 	case problem != "":
 		return engine.Result{Changes: []engine.Change{{Subject: a.path(), Path: a.path(), From: problem, To: "a new certificate", Before: e.found.Evidence(),
 			Why: a.why(e, now), Cost: node.KeepsAPI(renewalTakes)}}}, nil

@@ -17,6 +17,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // generate has kubeadm write a new kubeconfig, checks it, and installs it.
@@ -53,7 +54,7 @@ func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, layout kube
 		return err
 	}
 	if err := a.accept(ctx, h, layout, fresh, e, id); err != nil {
-		return fmt.Errorf("kubeadm generated a wrong kubeconfig; nothing was replaced: %w", err)
+		return display.Errorf("kubeadm generated a wrong kubeconfig; nothing was replaced: %w", err)
 	}
 	if a.rotates() {
 		return a.installRotating(ctx, h, layout, e, fresh)

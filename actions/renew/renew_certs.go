@@ -198,7 +198,7 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, b basis, found
 			problems = append(problems, t.Name+": "+obstacle)
 		}
 		if !slices.Contains(b.version.Names(), t.Name) {
-			problems = append(problems, fmt.Sprintf("kubeadm %s does not know %s; %s", b.version, t.Name, moveAway(t.Path)))
+			problems = append(problems, display.Message("kubeadm %s does not know %s; %s", b.version, t.Name, moveAway(t.Path)))
 		}
 	}
 	if len(problems) > 0 {
@@ -232,15 +232,15 @@ func (a *RenewCerts) triage(f kube.Found, s kube.State) (outcome Outcome, proble
 	case s == kube.Missing && (a.Missing != "generate" || f.External):
 		outcome = Outcome{Name: f.Name, Result: "missing", Detail: f.Path + " does not exist"}
 		if a.Missing != "skip" {
-			problem = fmt.Sprintf("%s: %s does not exist; restore it, or set missing: skip", f.Name, f.Path)
+			problem = display.Message("%s: %s does not exist; restore it, or set missing: skip", f.Name, f.Path)
 		}
 	case s == kube.Unreadable && f.External:
-		problem = fmt.Sprintf("%s: %s: %s; restore it from a backup, or exclude it with names", f.Name, f.Path, f.Reason)
+		problem = display.Message("%s: %s: %s; restore it from a backup, or exclude it with names", f.Name, f.Path, f.Reason)
 	case s == kube.OK && !a.Force && (f.Fault == "" || f.External):
 	case f.External:
 		outcome = Outcome{Name: f.Name, Result: "external-ca", Detail: "the key of CA " + f.CA + " is not on this host"}
 		if a.External == "fail" {
-			problem = fmt.Sprintf("%s is due, but the key of CA %s is not on this host (external CA); have it signed there, or set external: skip", f.Name, f.CA)
+			problem = display.Message("%s is due, but the key of CA %s is not on this host (external CA); have it signed there, or set external: skip", f.Name, f.CA)
 		}
 	default:
 		renew = true
@@ -272,20 +272,20 @@ func (a *RenewCerts) authorities(found []kube.Found, public map[string][]byte, n
 		case leaf == nil:
 			problems = append(problems, unreadableCA(ca))
 		case now.After(leaf.NotAfter):
-			problems = append(problems, fmt.Sprintf("CA %s expired on %s: renewing certificates does not help; rotate the CA", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
+			problems = append(problems, display.Message("CA %s expired on %s: renewing certificates does not help; rotate the CA", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
 		case now.Before(leaf.NotBefore):
-			problems = append(problems, fmt.Sprintf("CA %s is not valid before %s, and cannot sign until then; correct the clock if it is wrong now, or rotate the CA if the clock was wrong then", ca.Name, leaf.NotBefore.UTC().Format(time.DateOnly)))
+			problems = append(problems, display.Message("CA %s is not valid before %s, and cannot sign until then; correct the clock if it is wrong now, or rotate the CA if the clock was wrong then", ca.Name, leaf.NotBefore.UTC().Format(time.DateOnly)))
 		case string(public[ca.KeyPath]) != string(leaf.RawSubjectPublicKeyInfo):
 			problems = append(problems, fmt.Sprintf("CA %s: the key %s does not match the certificate %s", ca.Name, ca.KeyPath, ca.Path))
 		case leaf.NotAfter.Sub(now) < a.Before.Std():
-			res.Warnings = append(res.Warnings, fmt.Sprintf("CA %s expires on %s, before the certificates that it signs; rotate the CA", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
+			res.Warnings = append(res.Warnings, display.Message("CA %s expires on %s, before the certificates that it signs; rotate the CA", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
 		}
 	}
 	return problems
 }
 
 func unreadableCA(ca kube.Found) string {
-	return fmt.Sprintf("CA %s: %s: %s; restore it from a backup", ca.Name, ca.Path, ca.Reason)
+	return display.Message("CA %s: %s: %s; restore it from a backup", ca.Name, ca.Path, ca.Reason)
 }
 
 // prove checks the certificates on disk against the previous ones.

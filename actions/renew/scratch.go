@@ -16,6 +16,7 @@ import (
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // kubeadmTimeout is the timeout of one kubeadm command, which may hang reading the cluster's
@@ -129,7 +130,7 @@ func (a *RenewCerts) chooseConfig(ctx context.Context, p engine.Probe, b basis) 
 		return nil, err
 	}
 	a.fellBack = true
-	a.warnings = append(a.warnings, fmt.Sprintf("admin.conf is %s, so the cluster's configuration cannot be read; %s", why, fromDisk))
+	a.warnings = append(a.warnings, display.Message("admin.conf is %s, so the cluster's configuration cannot be read; %s", why, fromDisk))
 	return config, nil
 }
 
@@ -165,7 +166,7 @@ func configurationWarning(ctx context.Context, p engine.Probe, b basis, output k
 	if reason != "" {
 		reason = " (" + reason + ")"
 	}
-	return fmt.Sprintf("kubeadm %s could not read the cluster's configuration, ConfigMap kube-system/kubeadm-config%s; %s", b.version, reason, fromDisk)
+	return display.Message("kubeadm %s could not read the cluster's configuration, ConfigMap kube-system/kubeadm-config%s; %s", b.version, reason, fromDisk)
 }
 
 func diskConfig(layout kube.Layout, version kube.Version, before schema.Duration) ([]byte, error) {

@@ -15,6 +15,7 @@ import (
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // kubeadm only renews what it can read, but takes no more from the old certificate than common
@@ -107,7 +108,7 @@ func (t *target) obstacle(layout kube.Layout, ca []*x509.Certificate) string {
 		return "no file on this host has the address of the API server; copy " + t.Path + " from another master"
 	}
 	if _, ok := kubeconfig.Successor(t.text(layout).Data, standIn, ca); !ok && hasMore(f.Data) {
-		return fmt.Sprintf("%s has other clusters or credentials, but not the lines with CA, certificate and key of %q that could be replaced; %s", t.Path, t.want.Subject.CommonName, away)
+		return display.Message("%s has other clusters or credentials, but not the lines with CA, certificate and key of %q that could be replaced; %s", t.Path, t.want.Subject.CommonName, away)
 	}
 	return ""
 }

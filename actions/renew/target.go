@@ -59,7 +59,7 @@ func (t *target) design(ctx context.Context, p engine.Probe, b basis, found []ku
 	want.KeyUsage &= kubeadmUsage
 	lost := slices.DeleteFunc(traits(old), func(s string) bool { return slices.Contains(traits(&want), s) })
 	if len(lost) > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s was not created by kubeadm, which does not keep %q; Kubernetes does not use that", t.Path, lost[:min(len(lost), node.MaxNamed)]))
+		warnings = append(warnings, display.Message("%s was not created by kubeadm, which does not keep %q; Kubernetes does not use that", t.Path, lost[:min(len(lost), node.MaxNamed)]))
 	}
 	if has := certificate.KeyAlgorithm(old); has != t.algorithm && t.Kind == kube.KindPKI {
 		warnings = append(warnings, fmt.Sprintf("%s has a key of type %s, and gets one of the cluster's type, %s", t.Path, has, t.algorithm))
@@ -101,7 +101,7 @@ func (t *target) reconstruct(ctx context.Context, p engine.Probe, b basis, ca []
 	if complete {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s gets the names in this host's files, %s; if it had more (certSANs), they are unknown, because neither an earlier certificate nor the cluster's configuration can be read",
+	return []string{display.Message("%s gets the names in this host's files, %s; if it had more (certSANs), they are unknown, because neither an earlier certificate nor the cluster's configuration can be read",
 		t.Path, strings.Join(certificate.SANs(t.want), ", "))}
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // RestoreStep is [Stash.Revert] for the files that a step has replaced in an earlier run. As time has
@@ -49,7 +50,7 @@ func restoreEarlier(ctx context.Context, h engine.Host, earlier engine.Attempt, 
 			earlier.Withhold(f.Path)
 		}
 		if !f.Untouched() {
-			return fmt.Errorf("%s was changed since run %s; its old version is %s", f.Path, earlier.Run, f.Saved)
+			return display.Errorf("%s was changed since run %s; its old version is %s", f.Path, earlier.Run, f.Saved)
 		}
 		if f.Old != "-" && f.Old != "link" {
 			copies = append(copies, engine.Copy{Src: f.Saved, Dst: f.Path})

@@ -11,6 +11,7 @@ import (
 
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Stash replaces files for a step, and saves their old versions below Dir on the host, under
@@ -160,7 +161,7 @@ func (s *Stash) Revert(ctx context.Context, h engine.Host) error {
 		}
 		opt := engine.FileOptions{Mode: c.saved.Mode, Owner: fmt.Sprintf("%d:%d", c.saved.UID, c.saved.GID)}
 		if err := asUser.Install(ctx, c.saved.Path, c.path, opt); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w; its old version is %s", c.path, err, c.saved.Path))
+			errs = append(errs, display.Errorf("%s: %w; its old version is %s", c.path, err, c.saved.Path))
 		}
 	}
 	for _, p := range slices.Backward(s.New) {

@@ -204,7 +204,7 @@ func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []repl
 	if err != nil || later == "" || slices.Contains(a.runs(), later) {
 		return what + " changed since the run" + such(files) + "; use --force to restore the old version anyway", err
 	}
-	return fmt.Sprintf("%s changed by a later run, %s; undo that one first: 'certbook rollback %[2]s'; or use --force", what, later), nil
+	return display.Message("%s changed by a later run, %s; undo that one first: 'certbook rollback %[2]s'; or use --force", what, later), nil
 }
 
 // such names the first of several files.
@@ -295,7 +295,7 @@ func (a *UndoRun) Revert(ctx context.Context, h engine.Host) error {
 	for _, was := range a.before {
 		i := slices.IndexFunc(now, func(f replaced.File) bool { return f.Path == was.Path })
 		if was.User == "" && (i < 0 || now[i].Now != was.Now) {
-			problems = append(problems, fmt.Errorf("%s is not restored; its old version should be in %s", was.Path, a.workspace.Replaced()))
+			problems = append(problems, display.Errorf("%s is not restored; its old version should be in %s", was.Path, a.workspace.Replaced()))
 		}
 	}
 	return errors.Join(problems...)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"certbook/schema/display"
 )
 
 // ansibleFlags are flags of ansible-playbook, and what to use in commands that have the flag ours.
@@ -32,5 +34,5 @@ func flagError(cmd *cobra.Command, err error) error {
 			}
 		}
 	}
-	return usageError{fmt.Errorf("%w; see '%s --help'", err, cmd.CommandPath())}
+	return usageError{display.Errorf("%w; see '%s --help'", err, cmd.CommandPath())}
 }

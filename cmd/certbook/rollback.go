@@ -2,11 +2,11 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"certbook/cmd/certbook/advice"
 	"certbook/engine/history"
 	"certbook/playbooks/launch"
+	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
 )
@@ -70,10 +70,10 @@ func chooseRun(opt options) error {
 		return err
 	}
 	if run == nil {
-		return usageError{fmt.Errorf("which run? %s has none that can be rolled back; use --run-dir for other runs", opt.runDir)}
+		return usageError{display.Errorf("which run? %s has none that can be rolled back; use --run-dir for other runs", opt.runDir)}
 	}
 	flag := launch.RunDirFlag(opt.runDir)
-	return usageError{fmt.Errorf("which run? 'certbook runs%s' lists them\nnext: to roll back the last one: certbook rollback %s%s", flag, run.ID, flag)}
+	return usageError{display.Errorf("which run? 'certbook runs%s' lists them\nnext: to roll back the last one: certbook rollback %s%s", flag, run.ID, flag)}
 }
 
 func rollback(ctx context.Context, std streams, docs documents, opt options, name string, force bool, done []string) (err error) {

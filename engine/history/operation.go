@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Operation is a run with all that resumed it. It is resumed and rolled back as a whole, whichever
@@ -125,7 +126,7 @@ func (d Dir) checkWhole(op Operation) error {
 	}
 	for _, r := range slices.Concat(op.Attempts, op.Rollbacks) {
 		if r.Running {
-			return fmt.Errorf("run %s is still running; stop it first", r.ID)
+			return display.Errorf("run %s is still running; stop it first", r.ID)
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // Resumption is what is needed to resume an operation.
@@ -35,13 +36,13 @@ func (d Dir) Resume(name string) (*Resumption, error) {
 	}
 	op := all.Operation(run)
 	if i := slices.IndexFunc(op.Attempts, (*Run).succeeded); i >= 0 && !run.succeeded() {
-		return nil, fmt.Errorf("run %s was finished by run %s; there is nothing to resume", run.ID, op.Attempts[i].ID)
+		return nil, display.Errorf("run %s was finished by run %s; there is nothing to resume", run.ID, op.Attempts[i].ID)
 	}
 	if err := cmp.Or(run.checkResumable(), d.checkWhole(op)); err != nil {
 		return nil, err
 	}
 	if by := op.UndoneBy(); by != nil {
-		return nil, fmt.Errorf("run %s was rolled back by run %s; start a new run instead", run.ID, by.ID)
+		return nil, display.Errorf("run %s was rolled back by run %s; start a new run instead", run.ID, by.ID)
 	}
 	if err := op.checkTrusted(); err != nil {
 		return nil, err
@@ -79,11 +80,11 @@ func (r *Run) checkResumable() error {
 	case r.Running:
 		return fmt.Errorf("run %s is still running", r.ID)
 	case r.Origin.Plan:
-		return fmt.Errorf("%s is a plan, not a run; there is nothing to resume", r.ID)
+		return display.Errorf("%s is a plan, not a run; there is nothing to resume", r.ID)
 	case r.succeeded():
-		return fmt.Errorf("run %s succeeded; there is nothing to resume", r.ID)
+		return display.Errorf("run %s succeeded; there is nothing to resume", r.ID)
 	case r.Origin.Undoes != "":
-		return fmt.Errorf("run %s is a rollback and cannot be resumed; retry with 'certbook rollback %s'", r.ID, r.Origin.Undoes)
+		return display.Errorf("run %s is a rollback and cannot be resumed; retry with 'certbook rollback %s'", r.ID, r.Origin.Undoes)
 	}
 	if in := r.Origin.Invocation; in != nil && slices.ContainsFunc(in.Set, func(set string) bool { return strings.Contains(set, "REDACTED") }) {
 		return errors.New("cannot resume: the log does not have the values of all --set flags, as they looked like secrets; start a new run with the same flags")

@@ -1,12 +1,12 @@
 package history
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // Rollback is what is needed to undo an operation.
@@ -57,7 +57,7 @@ func (d Dir) rollback(op Operation) (*Rollback, error) {
 	}
 	slices.Sort(r.Hosts)
 	if r.Hosts = slices.Compact(r.Hosts); len(r.Hosts) == 0 {
-		return nil, fmt.Errorf("run %s changed nothing; there is nothing to roll back", r.Run.ID)
+		return nil, display.Errorf("run %s changed nothing; there is nothing to roll back", r.Run.ID)
 	}
 	return r, op.checkTrusted()
 }

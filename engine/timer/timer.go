@@ -65,7 +65,7 @@ func (t Timer) Check() error {
 	case !validSetting.MatchString(t.Calendar) || !validSetting.MatchString(t.Delay):
 		return fmt.Errorf("not a time for systemd: %q, %q", t.Calendar, t.Delay)
 	case len(strings.Fields(t.Calendar)) >= 5 || t.Calendar == "@daily" || t.Calendar == "@weekly":
-		return fmt.Errorf("calendar %q is in the format of cron; for systemd, write it like '03:00' or 'Sat 02:30'", t.Calendar)
+		return display.Errorf("calendar %q is in the format of cron; for systemd, write it like '03:00' or 'Sat 02:30'", t.Calendar)
 	case len(t.Command) == 0 || !validProgram.MatchString(t.Command[0]):
 		return display.Errorf("systemd cannot start a program with this path: %q; move it, for example to /usr/local/bin/certbook", strings.Join(t.Command[:min(1, len(t.Command))], ""))
 	}

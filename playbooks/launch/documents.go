@@ -93,7 +93,7 @@ func ReadPlaybook(name string) (*schema.Playbook, error) {
 			if strings.HasSuffix(err.Error(), "?") { // it suggests a name
 				return nil, err
 			}
-			return nil, fmt.Errorf("%w; to use your own file, give its path, such as ./%s.yaml", err, name)
+			return nil, display.Errorf("%w; to use your own file, give its path, such as ./%s.yaml", err, name)
 		}
 	}
 	src, err := schema.ReadSource(name)

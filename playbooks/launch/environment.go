@@ -10,6 +10,7 @@ import (
 
 	"certbook/playbooks"
 	"certbook/schema"
+	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
@@ -36,7 +37,7 @@ func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.
 			list = append(list, overlay)
 		default:
 			if len(overlay.Plays)+len(overlay.Steps)+len(overlay.Insert) > 0 && name != "check" && !c.opt.Terse && !c.opt.Lint {
-				c.noticeOnce(fmt.Sprintf("%s is for another playbook, so %s takes only its variables; to apply all of it, add -f %[1]s", file, name))
+				c.noticeOnce(display.Message("%s is for another playbook, so %s takes only its variables; to apply all of it, add -f %[1]s", file, name))
 			}
 			list = append(list, &schema.Overlay{Name: overlay.Name, Source: overlay.Source, Vars: usedBy(book, overlay.Vars)})
 		}

@@ -2,13 +2,13 @@ package launch
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // Rollback prepares a run that undoes an operation, given any of its attempts.
@@ -75,7 +75,7 @@ func (c *Cluster) limitTo(ctx context.Context, changed []string) (string, error)
 	}
 	both := slices.DeleteFunc(chosen, func(h string) bool { return !slices.Contains(changed, h) })
 	if len(both) == 0 {
-		return "", usageError{fmt.Errorf("--limit %s: the run changed nothing there, only on %s", c.opt.Limit, strings.Join(changed, ", "))}
+		return "", usageError{display.Errorf("--limit %s: the run changed nothing there, only on %s", c.opt.Limit, strings.Join(changed, ", "))}
 	}
 	return strings.Join(both, ","), nil
 }

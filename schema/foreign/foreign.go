@@ -17,6 +17,7 @@ import (
 
 	"certbook/schema"
 
+	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
@@ -67,7 +68,7 @@ func (o Options) Read(name string) (*schema.Inventory, error) {
 	}
 	switch info, err := os.Stat(name); {
 	case errors.Is(err, fs.ErrNotExist) && !strings.ContainsAny(name, "/."):
-		return nil, fmt.Errorf("%s: no such file or directory; if it is a host, add a comma: -i %[1]s,", name)
+		return nil, display.Errorf("%s: no such file or directory; if it is a host, add a comma: -i %[1]s,", name)
 	case err != nil: // ReadSource explains it
 	case info.IsDir():
 		a := newAnsible(r)
@@ -75,7 +76,7 @@ func (o Options) Read(name string) (*schema.Inventory, error) {
 		a.directory(name, map[string]bool{})
 		return a.finish()
 	case info.Size() > maxList:
-		return nil, fmt.Errorf("%s has %d bytes; %w", name, info.Size(), errLongList)
+		return nil, display.Errorf("%s has %d bytes; %w", name, info.Size(), errLongList)
 	case info.Mode()&os.ModeNamedPipe != 0 || info.Size() > schema.MaxDocument:
 		r.piped = !info.Mode().IsRegular() // -i <(ansible-inventory --list)
 		f, err := os.Open(name)
@@ -104,7 +105,7 @@ func (r *reader) readFrom(from io.Reader) (*schema.Inventory, error) {
 	case isLargeList(head):
 		return readStream(r, io.MultiReader(bytes.NewReader(head), from))
 	case len(head) > schema.MaxDocument:
-		return nil, fmt.Errorf("%s has more than %d bytes, the limit for documents; only the JSON of ansible-inventory --list may be larger", r.name, schema.MaxDocument)
+		return nil, display.Errorf("%s has more than %d bytes, the limit for documents; only the JSON of ansible-inventory --list may be larger", r.name, schema.MaxDocument)
 	}
 	return r.parse(&schema.Source{Name: r.name, Data: head})
 }
@@ -231,7 +232,7 @@ func kindOf(top schema.Value) *kind {
 	}
 	switch nodes := items(get(top, "nodes")); {
 	case api != "" && name != "":
-		return &kind{why: fmt.Sprintf("%s of %s contains no hosts that Certbook can read; see docs/inventory.md for supported formats", name, api)}
+		return &kind{why: display.Message("%s of %s contains no hosts that Certbook can read; see docs/inventory.md for supported formats", name, api)}
 	case get(top, "_meta").Node != nil:
 		return &kind{read: readList}
 	case text(get(top, "plugin")) != "":

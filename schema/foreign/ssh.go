@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"certbook/schema/display"
 )
 
 // sshLine contains the settings in the arguments of ssh. As for ssh, the first value of
@@ -183,7 +185,7 @@ func (l *sshLine) proxy(command string) error {
 	for _, key := range hop.identity {
 		if !slices.Contains(l.identity, key) {
 			if len(l.identity) == 0 {
-				return fmt.Errorf("contains a ProxyCommand with the key %s, but the host has no key; set ansible_ssh_private_key_file as well", key)
+				return display.Errorf("contains a ProxyCommand with the key %s, but the host has no key; set ansible_ssh_private_key_file as well", key)
 			}
 			l.identity = append(l.identity, key)
 		}

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"certbook/schema"
+	"certbook/schema/display"
 	"certbook/schema/lazy"
 
 	"golang.org/x/text/encoding/unicode"
@@ -66,7 +67,7 @@ func readStream(r *reader, from io.Reader) (*schema.Inventory, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s: after byte %d: %w", r.name, s.json.InputOffset(), err)
 	case s.json.More():
-		return nil, fmt.Errorf("%s: more text follows the JSON; give each inventory its own -i", r.name)
+		return nil, display.Errorf("%s: more text follows the JSON; give each inventory its own -i", r.name)
 	}
 	for name, m := range s.hosts {
 		maps.Copy(m.vars, s.hostVars[name])
@@ -74,7 +75,7 @@ func readStream(r *reader, from io.Reader) (*schema.Inventory, error) {
 	return s.finish()
 }
 
-var errLongList = fmt.Errorf("the limit for the output of ansible-inventory is %d MiB; add --export to that command, which prints the variables of a group only once", maxList>>20)
+var errLongList = display.Errorf("the limit for the output of ansible-inventory is %d MiB; add --export to that command, which prints the variables of a group only once", maxList>>20)
 
 // object calls member for each key of the next object. member reads the value.
 func (s *stream) object(member func(key string) error) error {
