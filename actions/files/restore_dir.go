@@ -69,6 +69,9 @@ func (a *RestoreDir) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	d, err := differences(ctx, p, a.Src, a.Dest)
 	for i := range d {
 		d[i].Path = path.Join(a.Dest, d[i].Subject)
+		if ext := path.Ext(d[i].Path); ext != ".crt" && ext != ".key" { // it is not read, and may hold a password
+			a.workspace.Withhold(d[i].Path)
+		}
 	}
 	return engine.Result{Changes: d}, err
 }

@@ -89,6 +89,11 @@ func (a *UndoRun) logged(run string) map[string]string {
 	return a.Resumes[run]
 }
 
+// secret reports whether a file may have held a secret in any attempt.
+func (a *UndoRun) secret(f replaced.File) bool {
+	return f.Secret(a.logged(f.Run)) || slices.ContainsFunc(a.runs(), func(run string) bool { return a.logged(run)[f.Path] == engine.Withheld })
+}
+
 // read returns the files that the attempts have replaced.
 func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]replaced.File, error) {
 	files, err := replaced.ReadAll(ctx, p, a.runs())
@@ -123,6 +128,11 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	}
 	res.Findings = append(res.Findings, notRestored...)
 	for _, f := range files {
+		hash := f.Old
+		if a.secret(f) {
+			hash = engine.Withheld
+			a.workspace.Withhold(f.Path)
+		}
 		if !f.Restored() {
 			to := "restored"
 			if f.Old == "-" {
@@ -130,7 +140,7 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 			}
 			res.Changes = append(res.Changes, engine.Change{Subject: f.Path, Path: f.Path, From: "from run " + a.Run, To: to, Why: "to the state before run " + a.Run})
 		} else if a.replaced.Dir != "" {
-			res.Done = append(res.Done, engine.Change{Subject: f.Path, To: "restored", After: map[string]string{"sha256": f.Old}})
+			res.Done = append(res.Done, engine.Change{Subject: f.Path, To: "restored", After: map[string]string{"sha256": hash}})
 		}
 	}
 	restores := len(res.Changes) > 0
@@ -185,7 +195,7 @@ func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []replaced.Fi
 			return err
 		}
 		for _, e := range expired {
-			problems = append(problems, e+"; use --force to restore it anyway")
+			problems = append(problems, e+display.Message("; use --force to restore it anyway"))
 		}
 	}
 	if len(problems) > 0 {
@@ -202,7 +212,7 @@ func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []repl
 	}
 	later, err := replaced.LastWriter(ctx, p, files)
 	if err != nil || later == "" || slices.Contains(a.runs(), later) {
-		return what + " changed since the run" + such(files) + "; use --force to restore the old version anyway", err
+		return what + " changed since the run" + such(files) + display.Message("; use --force to restore the old version anyway"), err
 	}
 	return display.Message("%s changed by a later run, %s; undo that one first: 'certbook rollback %[2]s'; or use --force", what, later), nil
 }
