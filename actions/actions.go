@@ -16,6 +16,7 @@ import (
 	"certbook/actions/external"
 	"certbook/actions/files"
 	"certbook/actions/gate"
+	"certbook/actions/internal/ca"
 	"certbook/actions/object"
 	"certbook/actions/renew"
 	"certbook/actions/replaced"
@@ -81,6 +82,14 @@ func Registry(c Context) engine.Registry {
 		"wait-for":          restart.WaitForSpec(),          // for other servers of a site
 		"wait-ready":        restart.WaitReadySpec(),        // the next master is not changed before this one is healthy
 		"verify-certs":      certs.VerifyCertsSpec(),        // by TLS handshakes and process start times
+
+		// CAs.
+		"read-cas":      ca.ReadCAsSpec(),     // what each host has
+		"choose-cas":    ca.ChooseCAsSpec(),   // what all must have
+		"install-cas":   ca.InstallCAsSpec(),  // signs once, and copies from there
+		"publish-ca":    ca.PublishCASpec(),   // for nodes that join later
+		"roll-pods":     ca.RollPodsSpec(),    // pods read the CA only at startup
+		"find-left-out": ca.FindLeftOutSpec(), // nodes that are not in the inventory
 
 		// Repair and rollback.
 		"repair-run": undo.RepairRunSpec(),    // after an interrupted run

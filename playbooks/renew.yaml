@@ -102,12 +102,7 @@ plays:
     steps:
       - include: steps/gate.yaml
 
-      # This master must be healthy before it is changed, unless expired or
-      # damaged certificates prevent that.
-      - id: healthy_before
-        action: wait-ready
-        when: steps.expiry.control_plane_expired == 0 && not steps.this_master.damaged && vars.restart != "none"
-        with: {within: 2m}
+      - include: steps/await-health.yaml
 
       - include: steps/back-up.yaml
 
@@ -115,23 +110,6 @@ plays:
 
       - include: steps/restart-kubelet.yaml
 
-      # Restarts only what still uses an old certificate, and an API server whose
-      # in-memory certificate would expire before the next renewal. etcd and
-      # kube-apiserver restart one at a time.
-      - id: restart
-        action: restart-container
-        with:
-          components: [etcd, kube-apiserver, kube-controller-manager, kube-scheduler]
-          others: true      # such as kube-vip
-          method: ${vars.restart}
-          all: ${vars.restart_all}
-          grace: ${vars.restart_grace}
-          memory_before: ${vars.renew_before}
-        timeout: 20m
-
-      - id: healthy_after
-        action: wait-ready
-        when: vars.restart != "none"
-        with: {within: 3m}
+      - include: steps/restart-master.yaml
 
       - include: steps/prove.yaml

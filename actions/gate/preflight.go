@@ -25,6 +25,7 @@ type Preflight struct {
 	FreeInodes   int             `yaml:"free_inodes" default:"1000" doc:"free inodes that the file systems of paths need; file systems that do not count inodes are skipped"`
 	Cluster      bool            `yaml:"cluster" default:"true" doc:"also look for software in the cluster that renews certificates, such as kucero and ekco; one host of a cluster is enough"`
 	Running      bool            `yaml:"running" default:"true" doc:"fail if the host has a control plane's certificates, but no static pod or systemd unit uses them"`
+	SkipCAs      bool            `yaml:"skip_cas" doc:"do not compare the CAs with their keys, because a later step restores them"`
 	Paths        []string        `yaml:"paths" default:"[/etc/kubernetes, /var/lib]" doc:"paths whose file systems are checked"`
 
 	now func() time.Time
@@ -133,6 +134,9 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	res.Warnings = append(res.Warnings, s.inCluster...)
 	if !layout.Worker { // a worker needs no kubeadm
 		versions(layout, s.kubeadm, s.kubeadmErr, &out, problem)
+	}
+	if a.SkipCAs {
+		s.found = slices.DeleteFunc(s.found, func(f kube.Found) bool { return f.Kind == kube.KindCA })
 	}
 	for _, name := range keys(layout, s.found, s.public, problem) {
 		out.HalfRenewed = append(out.HalfRenewed, name)

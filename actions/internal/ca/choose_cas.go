@@ -1,0 +1,249 @@
+package ca
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/engine"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// chooseCAs decides which CAs all hosts must have.
+type chooseCAs struct {
+	Found    []held          `yaml:"found" required:"true" examples:"[[{name: ca, host: m1}]]" doc:"the output cas of read-cas, of all masters and hosts of etcd, in one list"`
+	Names    []string        `yaml:"names" default:"[ca, etcd-ca, front-proxy-ca]" doc:"which of ca, etcd-ca, front-proxy-ca and sa"`
+	From     string          `yaml:"from" examples:"[m1]" doc:"the host whose files are right; needed if hosts have different keys"`
+	Minority bool            `yaml:"minority" doc:"accept that host even if more hosts use another key"`
+	Extend   bool            `yaml:"extend" doc:"have CAs signed again that have less than nine tenths of validity left"`
+	Validity schema.Duration `yaml:"validity" default:"3650d" doc:"how long a certificate is valid if it is signed again; with 0, none is"`
+}
+
+// choice is what chooseCAs decides.
+type choice struct {
+	CAs     []wanted `expr:"cas" doc:"what all hosts must have; for install-cas" json:"cas"`
+	Working []string `expr:"working" examples:"[[m2]]" doc:"the hosts that get other files although their own let them work" json:"working"`
+	Down    bool     `expr:"down" doc:"whether expired CAs or certificates leave no API server, or etcd without a quorum" json:"down"`
+}
+
+// wanted is a pair as all hosts must have it.
+type wanted struct {
+	Name    string `yaml:"name" expr:"name" doc:"ca, etcd-ca, front-proxy-ca or sa" json:"name"`
+	From    string `yaml:"from" expr:"from" examples:"[m1]" doc:"the host from which the others get it" json:"from"`
+	File    string `yaml:"file" expr:"file" examples:"[/etc/kubernetes/pki/ca.crt]" doc:"path of the certificate there, or of sa.pub" json:"file"`
+	KeyFile string `yaml:"key_file" expr:"key_file" examples:"[/etc/kubernetes/pki/ca.key]" doc:"path of the private key there; empty if it has none" json:"key_file"`
+	KeyID   string `yaml:"key_id" expr:"key_id" examples:"[9f86d081]" doc:"SHA-256 of the public key" json:"key_id"`
+	Public  string `yaml:"public" expr:"public" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the certificate or the public keys, as PEM; with until, the previous certificate if there is one" json:"public"`
+	Until   string `yaml:"until" expr:"until" examples:"['2036-12-01T08:00:00Z']" doc:"if that host signs a new certificate: its end, RFC 3339" json:"until"`
+}
+
+// ChooseCAsSpec describes the action choose-cas.
+func ChooseCAsSpec() engine.Spec {
+	return engine.Spec{
+		New:     func(engine.Workspace) engine.Action { return &chooseCAs{} },
+		Outputs: choice{},
+		Summary: "decide which CAs all hosts must have, and which are signed again",
+		Doc: `The source of a CA is the host in from, whose certificate must fit its key. Without
+from, all hosts must agree on the key, and the certificate that ends last is taken;
+if none is left, a copy; if there is no copy, a new one is signed for the issuer
+that the certificates of this key name.
+
+It fails if a key is lost, or if a CA must be signed again but is signed by another
+CA or has its key elsewhere. It changes nothing.`,
+		Example: example,
+	}
+}
+
+const example = `- id: own_cas
+  action: read-cas
+- id: chosen
+  action: choose-cas
+  once: true
+  with: {found: "${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}", from: m1}`
+
+// Validate implements engine.Validator.
+func (a *chooseCAs) Validate() error {
+	for _, name := range a.Names {
+		if !slices.Contains(names, name) {
+			return display.Errorf("there is no CA %q; choose among %s", name, strings.Join(names, ", "))
+		}
+	}
+	const day = 24 * time.Hour
+	switch v := a.Validity.Std(); {
+	case len(a.Names) == 0:
+		return display.Errorf("the list of CAs is empty; choose among %s", strings.Join(names, ", "))
+	case a.Extend && slices.Contains(a.Names, sa):
+		return display.Errorf("sa does not expire; leave it out")
+	case v != 0 && (v < day || v > 100*366*day):
+		return display.Errorf("a CA must be valid for between a day and a hundred years, not %s; ten years are 3650d", display.Duration(v))
+	case a.From != "" && !slices.Contains(hostsOf(a.Found), a.From):
+		return display.Errorf("from: %q is not a master of this run; choose among %s", a.From, strings.Join(hostsOf(a.Found), ", "))
+	}
+	return nil
+}
+
+// Check implements engine.Action.
+func (a *chooseCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	now, err := p.Now(ctx)
+	if err != nil {
+		return engine.Result{}, err
+	}
+	out := choice{Down: a.down()}
+	var changed, broken []held
+	for _, name := range names {
+		holders := where(a.Found, func(h held) bool { return h.Name == name && (h.Master || name == etcdCA) })
+		if len(holders) == 0 {
+			continue
+		}
+		if !slices.Contains(a.Names, name) {
+			if err := a.canSkip(holders, now); err != nil {
+				return engine.Result{}, err
+			}
+			continue
+		}
+		w, err := a.choose(holders, now)
+		if err != nil {
+			return engine.Result{}, err
+		}
+		out.CAs = append(out.CAs, w)
+		changed = append(changed, where(holders, func(h held) bool { return !w.is(h.Public) || w.replacesKey(h) })...)
+		broken = append(broken, where(holders, func(h held) bool { return !h.sound() || h.Serves && (h.Expired || h.identity() != w.KeyID) })...)
+	}
+	out.Working = slices.DeleteFunc(hostsOf(changed), func(h string) bool { return slices.Contains(hostsOf(broken), h) })
+	return engine.Result{Outputs: out}, nil
+}
+
+func (a *chooseCAs) down() bool {
+	count := func(name string) (valid, all int) {
+		servers := where(a.Found, func(h held) bool { return h.Name == name && h.Serves })
+		return len(where(servers, func(h held) bool { return !h.Expired })), len(servers)
+	}
+	api, _ := count(clusterCA)
+	etcd, members := count(etcdCA)
+	return api == 0 || members > 0 && 2*etcd <= members
+}
+
+// canSkip returns an error if a CA that was not asked for would keep a host from working afterwards.
+func (a *chooseCAs) canSkip(holders []held, now time.Time) error {
+	for _, h := range holders {
+		switch {
+		case h.Public == "" || h.KeyID != "" && !h.sound():
+			return display.Errorf("%s; run 'certbook run restore-ca' with %s in cas", h.problem(), h.Name)
+		case a.Extend && h.Serves && now.After(h.end()):
+			return display.Errorf("%s on %s has expired, too; add %s to cas", h.File, h.Host, h.Name)
+		}
+	}
+	return nil
+}
+
+// choose decides about one pair.
+func (a *chooseCAs) choose(holders []held, now time.Time) (wanted, error) {
+	src, err := a.source(holders)
+	if err != nil {
+		return wanted{}, err
+	}
+	w := wanted{Name: src.Name, KeyID: src.identity(), Public: src.best()}
+	old, validity := parse(w.Public), a.Validity.Std()
+	invalid := old != nil && (now.After(old.NotAfter) || now.Before(old.NotBefore))
+	switch {
+	case validity > 0 && (w.Public == "" || a.Extend && (invalid || src.end().Sub(now) < validity/10*9)):
+		signers := where(append([]held{src}, holders...), func(h held) bool { return h.KeyID == w.KeyID })
+		if len(signers) == 0 {
+			return w, display.Errorf("no host of this run has the key of CA %s; add the host that has it to the group masters or etcd, or leave %[1]s out of cas and have it extended where its key is", w.Name)
+		}
+		if err := canSignAgain(old); err != nil {
+			return w, display.Errorf("CA %s %w; leave it out of cas, and get a new certificate from its issuer", w.Name, err)
+		}
+		src, w.Until = signers[0], now.Add(validity).UTC().Format(time.RFC3339)
+	case invalid || w.Public == "":
+		return w, display.Errorf("%s has no valid certificate of CA %s; if no other master has one, run 'certbook run extend-ca'", src.Host, w.Name)
+	}
+	if w.From, w.File = src.Host, src.File; src.KeyID != "" {
+		w.KeyFile = src.KeyFile
+	}
+	return w, a.canReach(w, holders, invalid)
+}
+
+// canReach returns an error if a host cannot get what is wanted. An extension reaches all hosts at once,
+// so it only changes keys if the CA is of no use anyway.
+func (a *chooseCAs) canReach(w wanted, holders []held, useless bool) error {
+	for _, h := range holders {
+		switch {
+		case w.replacesKey(h) && (w.KeyFile == "" || !h.Master):
+			return display.Errorf("%s needs the key of %s in %s, and cannot get it from %s; name a master that has it with --set from=HOST, or restore the file from a backup", h.Host, w.Name, h.KeyFile, w.From)
+		case a.Extend && !useless && h.Master && (!h.sound() || h.identity() != w.KeyID):
+			return display.Errorf("CA %s on %s is damaged or another one; run 'certbook run restore-ca' first", w.Name, h.Host)
+		}
+	}
+	return nil
+}
+
+// source returns the host from which the others get a pair.
+func (a *chooseCAs) source(holders []held) (held, error) {
+	if a.From != "" {
+		return a.named(holders)
+	}
+	usable := where(holders, func(h held) bool { return h.sound() || h.restorable() })
+	if len(usable) == 0 {
+		return held{}, display.Errorf("%s, and nothing on this host can replace it; restore it from a backup of your own, or add a master that has it to the inventory", holders[0].problem())
+	}
+	rank := func(better bool) int { return map[bool]int{true: 1}[better] }
+	src := slices.MaxFunc(usable, func(x, y held) int {
+		return cmp.Or(rank(x.sound())-rank(y.sound()), x.end().Compare(y.end()), rank(x.KeyID != "")-rank(y.KeyID != ""))
+	})
+	if others := where(usable, func(h held) bool { return h.identity() != src.identity() }); len(others) > 0 {
+		return src, display.Errorf("%s is not the same on %s and %s; name the master whose files are right with --set from=HOST", src.Name, src.Host, strings.Join(hostsOf(others), ", "))
+	}
+	return src, nil
+}
+
+// named returns the pair of the host in From, unless that looks like a mistake.
+func (a *chooseCAs) named(holders []held) (held, error) {
+	i := slices.IndexFunc(holders, func(h held) bool { return h.Host == a.From })
+	if i < 0 {
+		return held{}, display.Errorf("%s has no %s; name another master in from", a.From, holders[0].Name)
+	}
+	src := holders[i]
+	if !src.sound() {
+		return src, display.Errorf("%s; name another master in from, or none", src.problem())
+	}
+	users := func(of held) []string {
+		return hostsOf(where(holders, func(h held) bool { return h.InUse && h.identity() == of.identity() }))
+	}
+	for _, h := range where(holders, held.sound) {
+		if len(users(h)) > len(users(src)) && !a.Minority {
+			return src, display.Errorf("the cluster seems to use the %s of %s, not that of %s; use --set from=%s, or add --set minority=true if you are sure", src.Name, strings.Join(users(h), ", "), src.Host, h.Host)
+		}
+	}
+	return src, nil
+}
+
+// is reports whether the result of publicOf is the wanted one.
+func (w wanted) is(public string) bool {
+	if w.Until == "" {
+		return public == w.Public
+	}
+	c := parse(public)
+	return c != nil && fits(public, w.KeyID) && c.NotAfter.UTC().Format(time.RFC3339) == w.Until
+}
+
+// replacesKey reports whether a host must get the private key. One that has the right CA, but no key and
+// no use for it, is meant to be so.
+func (w wanted) replacesKey(h held) bool {
+	return h.KeyID != w.KeyID && (h.NeedsKey || h.Master && h.KeyFile != "" && w.KeyFile != "" && !fits(h.Public, w.KeyID))
+}
+
+func where(list []held, keep func(held) bool) []held {
+	return slices.DeleteFunc(slices.Clone(list), func(h held) bool { return !keep(h) })
+}
+
+func hostsOf(list []held) (hosts []string) {
+	for _, h := range list {
+		hosts = append(hosts, h.Host)
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}

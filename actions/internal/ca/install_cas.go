@@ -1,0 +1,264 @@
+package ca
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/actions/replaced"
+	"certbook/engine"
+	"certbook/engine/host"
+	"certbook/schema/display"
+)
+
+// installCAs gives a host the chosen CAs.
+type installCAs struct {
+	CAs    []wanted `yaml:"cas" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output cas of choose-cas, or a part of it"`
+	Host   string   `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
+	Master bool     `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a master; no other host gets a private key"`
+
+	written   []string
+	replaced  replaced.Stash
+	workspace engine.Workspace
+}
+
+// InstallCAsSpec describes the action install-cas.
+func InstallCAsSpec() engine.Spec {
+	return engine.Spec{
+		New: func(w engine.Workspace) engine.Action {
+			return &installCAs{workspace: w, replaced: replaced.Stash{Dir: w.Replaced()}}
+		},
+		Outdates: true,
+		Verb:     "write",
+		Object:   "file",
+		Summary:  "give a host the CAs that choose-cas has chosen",
+		Doc: `Run it on the source of a CA first: there it restores the certificate, or signs a new
+one with openssl. Other hosts get the same bytes from there. Other certificates of
+the same CA are also replaced in the kubeconfigs in /etc/kubernetes, and in bundles
+that components name; other CAs in these stay.
+
+A private key passes from the source to a master through the controller's memory
+only, and is checked before it is written. A master that has the right certificate
+and no key gets none, unless a component names that file. Any other host is refused
+if it seems to belong to another cluster. Replaced files are saved for a rollback.`,
+		Example: example + `
+- id: ca_files
+  action: install-cas
+  with: {cas: "${steps.chosen.cas}"}`,
+	}
+}
+
+var _ engine.Reverter = (*installCAs)(nil)
+
+// gap is what a host lacks of a wanted pair.
+type gap struct {
+	wanted
+	own         pair
+	layout      kube.Layout
+	public, key bool
+	outdated    []kube.File
+}
+
+// gaps compares the host with those of the wanted pairs that it should have.
+func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...wanted) (gaps []gap, err error) {
+	if len(list) == 0 {
+		return nil, nil
+	}
+	layout, err := node.Survey(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	pairs, err := readPairs(ctx, p, layout)
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range list {
+		own, ok := pairs[w.Name]
+		if !ok {
+			continue
+		}
+		if !a.Master && !fits(own.public, w.KeyID) && keyID(own.key) != w.KeyID && !own.signedBy(parse(w.Public)) {
+			return nil, display.Errorf("CA %s of %s is not in %s, and has signed nothing here; remove this host from the inventory if it belongs to another cluster, or let it join again", w.Name, w.From, own.file)
+		}
+		has := held{Master: a.Master, Public: own.public, KeyFile: own.keyFile, KeyID: keyID(own.key), NeedsKey: own.needsKey}
+		gaps = append(gaps, gap{wanted: w, own: own, layout: layout, public: !w.is(own.public), key: a.Master && w.replacesKey(has), outdated: w.copies(layout, own)})
+	}
+	return gaps, nil
+}
+
+// writeTakes is about how long it takes to replace a file.
+const writeTakes = 100 * time.Millisecond
+
+// Check implements engine.Action.
+func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	gaps, err := a.gaps(ctx, p, a.CAs...)
+	for _, g := range gaps {
+		if g.public && g.Until != "" && g.From == a.Host {
+			if _, err := p.Query(ctx, engine.Command{Argv: []string{"openssl", "version"}}); err != nil {
+				return res, display.Errorf("cannot sign CA %s: %w; install the package openssl", g.Name, err)
+			}
+		}
+		res.Changes = append(res.Changes, g.changes(a.Host)...)
+	}
+	for _, file := range a.written {
+		done := engine.Change{Subject: file, Path: file, To: "written"}
+		if i := slices.IndexFunc(gaps, func(g gap) bool { return g.own.file == file }); i >= 0 {
+			done.After = gaps[i].own.evidence()
+		}
+		res.Done = append(res.Done, done)
+	}
+	return res, err
+}
+
+func (g gap) changes(host string) (list []engine.Change) {
+	to, why := "as on "+g.From, display.Message("missing, damaged or different")
+	if day, _, signs := strings.Cut(g.Until, "T"); signs {
+		to, why = "valid until "+day, display.Message("the CA is signed again, until %s", day)
+	} else if g.From == host {
+		to = "restored"
+	}
+	add := func(file string, readable bool, before map[string]string) {
+		from := "different"
+		if !g.layout.Exists(file) {
+			from = string(kube.Missing)
+		} else if !readable {
+			from = string(kube.Unreadable)
+		}
+		list = append(list, engine.Change{Subject: file, Path: file, From: from, To: to, Why: why, Before: before, Cost: engine.Cost{Takes: writeTakes}})
+	}
+	if g.key {
+		add(g.own.keyFile, g.own.key != nil, nil)
+	}
+	if g.public {
+		add(g.own.file, g.own.public != "", g.own.evidence())
+	}
+	for _, f := range g.outdated {
+		add(f.Path, true, nil)
+	}
+	return list
+}
+
+// evidence describes the certificate for the log, if there is one.
+func (p pair) evidence() map[string]string {
+	if c := parse(p.public); c != nil {
+		return kube.Found{Chain: []*x509.Certificate{c}}.Evidence()
+	}
+	return nil
+}
+
+// Apply implements engine.Applier.
+func (a *installCAs) Apply(ctx context.Context, h engine.Host) error {
+	for _, w := range a.CAs {
+		gaps, err := a.gaps(ctx, h, w) // anew for each, as one bundle may have several
+		if len(gaps) > 0 {
+			err = a.fill(ctx, h, gaps[0])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fill writes what is lacking. The key comes first: after an interruption, the right certificate
+// without a key would look intended.
+func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
+	public, err := a.publicFile(ctx, h, g)
+	if err != nil {
+		return err
+	}
+	if g.key {
+		key, err := fetch(ctx, h, g.From, g.KeyFile, func(data []byte) bool { return keyID(host.PublicKey(data)) == g.KeyID })
+		if err == nil {
+			err = a.write(ctx, h, g, g.own.keyFile, key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if g.public {
+		if err := a.write(ctx, h, g, g.own.file, public); err != nil {
+			return err
+		}
+	}
+	for _, f := range g.outdated {
+		if err := a.replaceCopy(ctx, h, g.wanted, f, parse(string(public))); err != nil {
+			return err
+		}
+		a.written = append(a.written, f.Path)
+	}
+	return nil
+}
+
+// publicFile returns the new content of the certificate's file, or of sa.pub.
+func (a *installCAs) publicFile(ctx context.Context, h engine.Host, g gap) (data []byte, err error) {
+	old, _ := g.layout.File(g.own.file)
+	switch {
+	case !g.public:
+		return old.Data, nil
+	case g.From != a.Host:
+		data, err = fetch(ctx, h, g.From, g.File, func(data []byte) bool { return g.is(publicOf(g.Name, data)) })
+	case g.Until != "":
+		data, err = sign(ctx, h, g.own, g.wanted)
+	default:
+		data = []byte(g.Public)
+	}
+	if err != nil || g.Name == sa {
+		return data, err
+	}
+	ca := parse(string(data))
+	if sameCA(parse(g.own.public), ca) {
+		data = old.Data // the host goes on trusting the rest of its bundle
+	}
+	data, _ = swapped(data, ca) // and whatever else the source has in that file stays there
+	return data, nil
+}
+
+// fetch reads a file of another host, which must be right.
+func fetch(ctx context.Context, h engine.Host, from, file string, right func([]byte) bool) ([]byte, error) {
+	peers, ok := h.(engine.Peers)
+	if !ok {
+		return nil, errors.New("other hosts can only be read during a run")
+	}
+	data, err := peers.ReadSecretOf(ctx, from, file)
+	if err != nil {
+		return nil, fmt.Errorf("%s of %s: %w", file, from, err)
+	}
+	if !right(data) {
+		return nil, display.Errorf("%s on %s is not as this run has planned; start a new one that includes that host", file, from)
+	}
+	return data, nil
+}
+
+// write replaces a file, or creates it and its directory as kubeadm would.
+func (a *installCAs) write(ctx context.Context, h engine.Host, g gap, file string, data []byte) error {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(path.Dir(file))}}); err != nil {
+		return err
+	}
+	var opt engine.FileOptions
+	switch old, exists := g.layout.File(file); {
+	case file == g.own.keyFile && old.Mode&0o007 != 0: // a key must not inherit that everybody can read it
+		opt.Mode = 0o600
+	case file == g.own.file && !exists && g.Name != sa:
+		opt.Mode = 0o644
+	}
+	a.written = append(a.written, file)
+	return a.replaced.Write(ctx, h, file, data, opt)
+}
+
+// Revert implements engine.Reverter.
+func (a *installCAs) Revert(ctx context.Context, h engine.Host) error {
+	return a.replaced.Revert(ctx, h)
+}
+
+// Restore implements engine.Restorer.
+func (a *installCAs) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
+	return replaced.RestoreStep(ctx, h, earlier, false)
+}

@@ -1,0 +1,103 @@
+package ca
+
+import (
+	"context"
+	"crypto"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/asn1"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"certbook/actions/kube"
+	"certbook/actions/kube/input"
+	"certbook/engine"
+)
+
+// canSignAgain says why the key of a CA cannot sign a successor of its certificate, if there is one.
+func canSignAgain(c *x509.Certificate) error {
+	switch own := []*x509.Certificate{c}; {
+	case c == nil:
+	case !kube.Leads(own, own):
+		return fmt.Errorf("is signed by another CA, %q", input.Clip(c.Issuer.String()))
+	case c.PublicKeyAlgorithm != x509.RSA && c.PublicKeyAlgorithm != x509.ECDSA:
+		return errors.New("has neither an RSA nor an ECDSA key")
+	case !c.IsCA:
+		return errors.New("lacks the extension that marks a CA")
+	}
+	return nil
+}
+
+// backdate is how long before now a new certificate begins at the latest, as clocks differ.
+const backdate = 5 * time.Minute
+
+// sign makes a new certificate for a CA with its key on the host. It is like the old one, or without
+// that, like one of kubeadm.
+func sign(ctx context.Context, h engine.Host, own pair, w wanted) ([]byte, error) {
+	now, err := h.Now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var t x509.Certificate
+	if old := parse(w.Public); old != nil {
+		t = x509.Certificate{RawSubject: old.RawSubject, ExtraExtensions: old.Extensions, NotBefore: old.NotBefore}
+		if own.namesSerial(old) {
+			t.SerialNumber = old.SerialNumber
+		}
+	} else if leaf := own.witness(); leaf != nil {
+		t = x509.Certificate{RawSubject: leaf.RawIssuer, SubjectKeyId: leaf.AuthorityKeyId, NotBefore: leaf.NotBefore, IsCA: true, BasicConstraintsValid: true,
+			KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment}
+	} else {
+		return nil, fmt.Errorf("%s has signed no certificate of this host", own.keyFile)
+	}
+	if t.NotBefore.After(now) {
+		t.NotBefore = now.Add(-backdate)
+	}
+	if t.NotAfter, err = time.Parse(time.RFC3339, w.Until); err != nil {
+		return nil, err
+	}
+	public, err := x509.ParsePKIXPublicKey(own.key)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", own.keyFile, err)
+	}
+	der, err := x509.CreateCertificate(rand.Reader, &t, &t, public, hostKey{public, func(digest []byte, hash string) ([]byte, error) { // it verifies the signature
+		out, err := h.Exec(ctx, engine.Command{Argv: []string{"openssl", "pkeyutl", "-sign", "-inkey", h.Path(own.keyFile), "-pkeyopt", "digest:" + hash}, Stdin: digest})
+		return out.Stdout, err
+	}})
+	return []byte(encode(&x509.Certificate{Raw: der})), err
+}
+
+// namesSerial reports whether the CA or a leaf names its issuer by the serial number. OpenSSL then
+// accepts no certificate of the CA with another one.
+func (p pair) namesSerial(ca *x509.Certificate) bool {
+	all := []*x509.Certificate{ca}
+	for _, f := range p.leaves {
+		all = append(all, f.Leaf())
+	}
+	const headers = 4 // bytes of an authorityKeyIdentifier beside the key's ID, if it has nothing else
+	for _, c := range all {
+		for _, e := range c.Extensions {
+			if e.Id.Equal(asn1.ObjectIdentifier{2, 5, 29, 35}) && len(e.Value) > len(c.AuthorityKeyId)+headers {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hostKey is a private key that stays on its host.
+type hostKey struct {
+	public crypto.PublicKey
+	sign   func(digest []byte, hash string) ([]byte, error)
+}
+
+// Public implements crypto.Signer.
+func (k hostKey) Public() crypto.PublicKey { return k.public }
+
+// Sign implements crypto.Signer.
+func (k hostKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
+	return k.sign(digest, strings.ReplaceAll(opts.HashFunc().String(), "SHA-", "sha"))
+}
