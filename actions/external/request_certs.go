@@ -101,6 +101,9 @@ func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 			}
 		}
 		if problem != "" {
+			if _, err := kube.RequestConfig(t.Leaf()); err != nil && have.problem(t) != "" {
+				return res, fmt.Errorf("%s: %w", t.Name, err)
+			}
 			res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, From: problem, To: "requested"})
 			continue
 		}

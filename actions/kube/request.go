@@ -46,24 +46,28 @@ func RequestConfig(c *x509.Certificate) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
+// quotable matches values that need no escaping between quotes in openssl's configuration.
+var quotable = lazy.Regexp(`^[\pL\pN][\pL\pN:._@/ ,&()-]*$`)
+
 // requestSubject formats a subject. It supports the attributes that kubeadm and the kubelet
-// use.
+// use, and those that the CA of a company usually adds.
 func requestSubject(n pkix.Name) (string, error) {
+	known := pkix.Name{Country: n.Country, Province: n.Province, Locality: n.Locality, Organization: n.Organization, OrganizationalUnit: n.OrganizationalUnit, CommonName: n.CommonName}
+	if known.String() != n.String() {
+		return "", fmt.Errorf("subject %q has more than C, ST, L, O, OU and CN", input.Clip(n.String()))
+	}
 	var b strings.Builder
-	known := pkix.Name{CommonName: n.CommonName, Organization: n.Organization}
-	if n.CommonName == "" || known.String() != n.String() {
-		return "", fmt.Errorf("subject %q has more than a common name and organizations", input.Clip(n.String()))
-	}
-	for i, o := range n.Organization {
-		if !plain().MatchString(o) {
-			return "", fmt.Errorf("organization %q cannot be requested", input.Clip(o))
+	for _, a := range []struct {
+		name   string
+		values []string
+	}{{"C", n.Country}, {"ST", n.Province}, {"L", n.Locality}, {"O", n.Organization}, {"OU", n.OrganizationalUnit}, {"CN", []string{n.CommonName}}} {
+		for i, value := range a.values {
+			if !quotable().MatchString(value) {
+				return "", fmt.Errorf("%s %q of the subject cannot be requested", a.name, input.Clip(value))
+			}
+			fmt.Fprintf(&b, "%d.%s = \"%s\"\n", i, a.name, value)
 		}
-		fmt.Fprintf(&b, "%d.O = %s\n", i, o)
 	}
-	if !plain().MatchString(n.CommonName) {
-		return "", fmt.Errorf("common name %q cannot be requested", input.Clip(n.CommonName))
-	}
-	fmt.Fprintf(&b, "CN = %s\n", n.CommonName)
 	return b.String(), nil
 }
 
@@ -237,6 +241,8 @@ func SignConfig(name string, req *x509.CertificateRequest) ([]byte, error) {
 		return nil, fmt.Errorf("it requests the usages %q, but only clientAuth is allowed", certificate.EKUs(c))
 	case len(certificate.SANs(c)) > 0:
 		return nil, fmt.Errorf("it requests the names %s, which a client certificate must not have", list(certificate.SANs(c)))
+	case c.Subject.String() != (pkix.Name{CommonName: c.Subject.CommonName, Organization: c.Subject.Organization}).String():
+		return nil, fmt.Errorf("subject %q has more than a common name and organizations", input.Clip(c.Subject.String()))
 	}
 	if _, err := requestSubject(c.Subject); err != nil {
 		return nil, err

@@ -36,6 +36,7 @@ func TestRequest(t *testing.T) {
 		tmpl := kubetest.Leaf(t, "kube-apiserver", "b", "a")
 		tmpl.DNSNames, tmpl.IPAddresses = []string{"kubernetes", "m1"}, []net.IP{net.ParseIP("10.0.0.1")}
 		tmpl.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+		tmpl.Subject.Country, tmpl.Subject.Locality, tmpl.Subject.OrganizationalUnit = []string{"KR"}, []string{"서울"}, []string{"R&D, Ltd."}
 		change(tmpl)
 		return kubetest.Issue(t, ca, tmpl).Cert
 	}

@@ -81,8 +81,8 @@ func TestRequestWithoutKeyUsage(t *testing.T) {
 // TestRequestConfigRefuses: the request must be for exactly the same certificate.
 func TestRequestConfigRefuses(t *testing.T) {
 	for want, change := range map[string]func(*x509.Certificate){
-		"has more than a common name":                   func(c *x509.Certificate) { c.Subject.Country = []string{"DE"} },
-		`common name "a\nb" cannot be`:                  func(c *x509.Certificate) { c.Subject.CommonName = "a\nb" },
+		"has more than C, ST":                           func(c *x509.Certificate) { c.Subject.PostalCode = []string{"1"} },
+		`CN "a\nb" of the subject cannot be`:            func(c *x509.Certificate) { c.Subject.CommonName = "a\nb" },
 		"extended key usages":                           func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageAny} },
 		`subject alternative name "a\nb" cannot`:        func(c *x509.Certificate) { c.DNSNames = []string{"a\nb"} },
 		"subject alternative names email:a@example.org": func(c *x509.Certificate) { c.EmailAddresses = []string{"a@example.org"} },
