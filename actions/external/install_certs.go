@@ -34,6 +34,9 @@ type InstallCerts struct {
 	replaced  replaced.Stash
 	applied   bool
 	workspace engine.Workspace
+
+	// Deprecated: the workspace has the directories.
+	Stash string
 }
 
 // Installation is what InstallCerts did.
@@ -74,6 +77,7 @@ var _ engine.Reverter = (*InstallCerts)(nil)
 // Check implements engine.Action. Before Apply, it finds and checks the certificates to
 // install; after Apply, it verifies the installed ones.
 func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	a.workspace = a.workspace.At(a.Stash, "", "")
 	if a.applied {
 		return a.prove(ctx, p)
 	}

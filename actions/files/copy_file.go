@@ -51,6 +51,9 @@ type CopyFile struct {
 	cas       []*x509.Certificate        // of the cluster
 	context   string                     // of the administrator in src, if it is not the current one
 	workspace engine.Workspace
+
+	// Deprecated: the workspace has the directories.
+	Save string
 }
 
 // CopyFileSpec describes the action copy-file.
@@ -122,6 +125,7 @@ func (a *CopyFile) Validate() error {
 
 // Check implements engine.Action.
 func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	a.workspace = a.workspace.At(a.Save, "", "")
 	if a.To == "controller" {
 		return a.checkPull(ctx, p)
 	}

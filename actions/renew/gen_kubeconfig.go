@@ -37,6 +37,9 @@ type GenKubeconfig struct {
 	made      bool
 	onlyCA    bool // the certificate is good, but not the copy of the CA
 	workspace engine.Workspace
+
+	// Deprecated: the workspace has the directories.
+	Stash, Scratch string
 }
 
 // GenKubeconfigSpec describes the action gen-kubeconfig.
@@ -214,6 +217,7 @@ func (a *GenKubeconfig) want(e existing, layout kube.Layout, v kube.Version) (id
 
 // Check implements engine.Action.
 func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	a.workspace = a.workspace.At(a.Stash, a.Scratch, "")
 	layout, now, err := node.SurveyNow(ctx, p)
 	if err != nil {
 		return engine.Result{}, err

@@ -35,6 +35,9 @@ type RenewCerts struct {
 	fellBack  bool
 	warnings  []string
 	workspace engine.Workspace
+
+	// Deprecated: the workspace has the directories.
+	Stash, Scratch string
 }
 
 // Renewal is what RenewCerts did.
@@ -99,6 +102,7 @@ var _ engine.Reverter = (*RenewCerts)(nil)
 // Check implements engine.Action. Before Apply, it finds the certificates to renew; after
 // Apply, it verifies the renewed ones.
 func (a *RenewCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	a.workspace = a.workspace.At(a.Stash, a.Scratch, "")
 	if a.applied {
 		return a.prove(ctx, p)
 	}
