@@ -2,6 +2,8 @@ package engine
 
 import (
 	"time"
+
+	"certbook/schema/display"
 )
 
 // Kind is the kind of an Event.
@@ -91,6 +93,8 @@ type Event struct {
 	Waits     bool           `json:"waits,omitempty"`     // on run-finished: see Report.AttentionOnly
 	Locked    bool           `json:"locked,omitempty"`    // on run-finished: it has failed because another run was working
 	Redacted  int            `json:"-"`                   // number of values that were removed because they are, or look like, secrets
+
+	Phrases []display.Phrase `json:"phrases,omitempty"` // to translate Findings in a later process
 }
 
 // Origin records who started a run, where, and with which documents.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"certbook/schema/display"
 )
 
 // Past is what the attempts of an operation have done: a run, and the runs that resumed it. Add
@@ -57,6 +59,7 @@ func (p *Past) Add(e Event) {
 		p.closed = map[[2]string]int{}
 		p.records, p.intents, p.due = map[string]map[string]*record{}, map[[2]string]string{}, map[string]time.Time{}
 	}
+	display.Learn(e.Phrases)
 	p.clock++
 	if !e.Due.IsZero() {
 		p.due[e.Host] = e.Due

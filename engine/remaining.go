@@ -1,13 +1,12 @@
 package engine
 
 import (
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"certbook/engine/language"
+	"certbook/schema/display"
 )
 
 // verdict says what a resumed run does with a step on a host.
@@ -253,23 +252,24 @@ func (e *UndecidedError) Error() string { return e.text }
 // [Locking.Flag].
 func (p *Plan) Undecided(flag string) error {
 	if len(p.past.unknown) > 0 {
-		return errors.New(p.past.unknown[0] + ": there is nothing to decide about such a step; name one that has run, as HOST/STEP, with either --done or --again")
+		return display.Errorf("%s: there is nothing to decide about such a step; name one that has run, as HOST/STEP, with either --done or --again", p.past.unknown[0])
 	}
 	if len(p.past.doubtful) == 0 {
 		return nil
 	}
 	e := &UndecidedError{}
 	for _, t := range p.past.doubtful {
-		what, command := "%s was cut off, so it is unknown whether it has had its effect: %s\n", t.Action
-		if t.status != "" || t.undone > t.intent {
-			what = "the undo of %s did not succeed, so it is unknown whether the step still has its effect: %s\n"
-		}
+		command := t.Action
 		if len(t.changes) > 0 {
 			command = t.changes[0].Subject
 		}
-		e.Steps, e.text = append(e.Steps, t.name), e.text+fmt.Sprintf(what, t.name+t.place(), command)
+		what := display.Message("%s was cut off, so it is unknown whether it has had its effect: %s", t.name+t.place(), command)
+		if t.status != "" || t.undone > t.intent {
+			what = display.Message("the undo of %s did not succeed, so it is unknown whether the step still has its effect: %s", t.name+t.place(), command)
+		}
+		e.Steps, e.text = append(e.Steps, t.name), e.text+what+"\n"
 	}
-	e.text += "next: check that; if it has: " + p.resumeWith(flag, "--done", e.Steps...) + "\nnext: if not: " + p.resumeWith(flag, "--again", e.Steps...)
+	e.text += "next: " + display.Message("check that; if it has: %s\nnext: if not: %s", p.resumeWith(flag, "--done", e.Steps...), p.resumeWith(flag, "--again", e.Steps...))
 	return e
 }
 

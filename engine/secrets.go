@@ -12,6 +12,7 @@ import (
 
 	"certbook/engine/internal/secret"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // secrets holds the values of secret variables, and of expressions that use one. Events
@@ -132,6 +133,9 @@ func (s *secrets) event(e Event) Event {
 	e.Message, e.Error, e.Argv, e.Path = clean("", e.Message), clean("", e.Error), clean("", e.Argv), clean("", e.Path)
 	e.Changes, e.Done = MapTexts(e.Changes, clean), MapTexts(e.Done, clean)
 	e.Warnings, e.Findings = MapTexts(e.Warnings, clean), MapTexts(e.Findings, clean)
+	for _, f := range e.Findings { // one that had a secret is another text now, and has no phrase
+		e.Phrases = append(e.Phrases, display.Phrases(f.What, f.Cure)...)
+	}
 	e.Outputs = maps.Clone(e.Outputs)
 	maps.DeleteFunc(e.Outputs, func(_ string, value any) bool {
 		return slices.ContainsFunc(textsOf(value), func(text string) bool { _, found := s.mask(text); return found > 0 })

@@ -12,6 +12,7 @@ import (
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 
+	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
@@ -55,7 +56,7 @@ func StoredConfiguration(data []byte, kubeadm Version) (string, error) {
 		return "it has no ClusterConfiguration", nil
 	}
 	if by := migration(version, kubeadm); len(by) > 0 {
-		return fmt.Sprintf("its version is %s; convert it with 'kubeadm config migrate' of kubeadm %s", version, strings.Join(by, ", then ")), nil
+		return display.Message("its version is %s; convert it with 'kubeadm config migrate' of kubeadm %s", version, strings.Join(by, ", then ")), nil
 	}
 	return "its version is " + version, nil
 }
@@ -90,7 +91,7 @@ func NameWarnings(l Layout, found []Found, data []byte) ([]string, error) {
 			return slices.Contains(reported, reached{f.Name, host})
 		}))
 		if len(missing) > 0 {
-			out = append(out, fmt.Sprintf("%s is not valid for %s, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names"+keepsNames, f.Path, strings.Join(missing, ", ")))
+			out = append(out, display.Message("%s is not valid for %s, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names"+keepsNames, f.Path, strings.Join(missing, ", ")))
 		}
 	}
 	return out, nil

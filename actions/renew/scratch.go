@@ -349,7 +349,7 @@ func (a *RenewCerts) judgeCopies(ctx context.Context, h engine.Host, layout kube
 		}
 	}
 	if len(problems) > 0 {
-		return fmt.Errorf("%w: %s", wrong, strings.Join(problems, "; "))
+		return display.Errorf("%w: %s", wrong, strings.Join(problems, "; "))
 	}
 	for _, t := range a.targets {
 		fresh, ca := path.Join(a.workspace.Scratch(), t.Path), kube.ChainOf(before, t.CA)

@@ -1,13 +1,13 @@
 package status
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/schema/display"
 )
 
 // forgotten is after what time a cluster is left out that no run has looked at.
@@ -102,7 +102,7 @@ func (c *Cluster) addRun(r *history.Run, flags string) {
 		return
 	}
 	if r.Resumable() && !c.isUnfinished(r.ID) { // it has changed nothing
-		c.Next = append(c.Next, fmt.Sprintf("finish the last run: certbook resume %s%s", r.ID, flags))
+		c.Next = append(c.Next, display.Message("finish the last run: %s", "certbook resume "+r.ID+flags))
 	}
 }
 
@@ -111,7 +111,7 @@ func (c *Cluster) addUnchecked(flags string) {
 	if len(c.Unchecked) == 0 {
 		return
 	}
-	c.Next = append(c.Next, "check the certificates: "+c.check()+flags)
+	c.Next = append(c.Next, display.Message("check the certificates: %s", c.check()+flags))
 }
 
 // check returns the command that checks the cluster and records what it finds.

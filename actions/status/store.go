@@ -11,12 +11,14 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/engine/notify"
 	"certbook/engine/system"
+	"certbook/schema/display"
 )
 
 // Store is a directory with one file for each cluster. A new state replaces the old one.
@@ -29,6 +31,7 @@ func In(runDir string) Store { return Store(filepath.Join(runDir, ".status")) }
 type file struct {
 	Cluster
 	Reported map[string]time.Time `json:"reported,omitempty"` // when each problem was reported last
+	Phrases  []display.Phrase     `json:"phrases,omitempty"`  // to translate its texts
 }
 
 // repeat is after what time a problem that is still there is reported again.
@@ -62,7 +65,7 @@ func (s Store) Save(c *Cluster) (news []string, err error) {
 		old = file{} // it is replaced
 	}
 	c.with(old.Cluster)
-	now := file{Cluster: *c, Reported: map[string]time.Time{}}
+	now := file{Cluster: *c, Reported: map[string]time.Time{}, Phrases: c.phrases()}
 	for problem, about := range c.problems() {
 		at, known := old.Reported[problem]
 		if !known || c.Checked.Sub(at) >= repeat {
@@ -113,7 +116,20 @@ func read(name string) (f file, err error) {
 	if err := json.Unmarshal(text, &f); err != nil {
 		return f, fmt.Errorf("%s: %w", name, err)
 	}
+	display.Learn(f.Phrases)
 	return f, nil
+}
+
+// phrases returns what a later process needs to show the cluster in another language.
+func (c Cluster) phrases() []display.Phrase {
+	texts := strings.Split(c.Error, "\n")
+	for _, p := range c.attention() {
+		texts = append(texts, p.What, p.Cure)
+	}
+	for _, lock := range c.Locks {
+		texts = append(texts, lock.What)
+	}
+	return display.Phrases(texts...)
 }
 
 // problems returns what needs attention, as keys, and what a message about it is about. The keys

@@ -43,84 +43,91 @@ const NoTimer = "This machine has no timer that renews certificates. To install 
 // Text writes what is known of the clusters, for a terminal with so many columns; 0 breaks no line.
 // Without a timer it says how to install one.
 func Text(w io.Writer, list []Cluster, now time.Time, timer bool, width int) {
+	TextIn(display.English, w, list, now, timer, width)
+}
+
+// TextIn is Text in a language.
+func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, timer bool, width int) {
 	waiting := 0
 	for _, c := range list {
 		if c.Urgency(now) != certs.Fine {
 			waiting++
 		}
 	}
-	switch all := display.Count(len(list), "cluster"); {
+	switch all := l.Count(len(list), "cluster"); {
 	case len(list) == 0:
-		fmt.Fprintln(w, "No cluster is known here yet. To begin: certbook check")
+		fmt.Fprintln(w, l.Say("No cluster is known here yet. To begin: certbook check"))
 	case waiting == 0:
-		fmt.Fprintf(w, "%s: nothing needs attention\n", all)
+		fmt.Fprintln(w, l.Say("%s: nothing needs attention", all))
 	case waiting == 1:
-		fmt.Fprintf(w, "%s: 1 needs attention\n", all)
+		fmt.Fprintln(w, l.Say("%s: 1 needs attention", all))
 	default:
-		fmt.Fprintf(w, "%s: %d need attention\n", all, waiting)
+		fmt.Fprintln(w, l.Say("%s: %d need attention", all, waiting))
 	}
 	for _, c := range list {
-		c.text(w, now, width)
+		c.text(l, w, now, width)
 	}
 	if len(list) > 0 && !timer {
-		fmt.Fprintf(w, "\n%s\n", display.Wrap(NoTimer, width, 0))
+		fmt.Fprintf(w, "\n%s\n", display.Wrap(l.Say(NoTimer), width, 0))
 	}
 }
 
-func (c Cluster) text(w io.Writer, now time.Time, width int) {
+func (c Cluster) text(l display.Language, w io.Writer, now time.Time, width int) {
 	fmt.Fprintf(w, "\n%s\n", c.Name())
-	line := func(name, format string, args ...any) {
-		fmt.Fprintf(w, "  %-13s %s\n", name, display.Wrap(display.Line(fmt.Sprintf(format, args...)), width, 16))
+	line := func(name, text string) {
+		fmt.Fprintf(w, "  %s %s\n", display.Pad(name, 13), display.Wrap(display.Line(text), width, 16))
 	}
 	if names := c.hostNames(); names != "" && names != c.Name() {
-		line("hosts", "%s", names)
+		line(l.Say("hosts"), names)
 	}
 	if r := c.Run; r != nil {
-		text := fmt.Sprintf("%s, %s: %s", r.Playbook, display.Until(r.Ended, now), outcome(r.Outcome))
+		text := fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(outcome(r.Outcome)))
 		if r.Postponed && r.Outcome == engine.OutcomeOK {
-			text = fmt.Sprintf("%s, %s: postponed", r.Playbook, display.Until(r.Ended, now))
+			text = l.Say("%s, %s: postponed", r.Playbook, l.Until(r.Ended, now))
 		}
 		if r.Renewed > 0 {
-			text += ", renewed " + display.Count(r.Renewed, "certificate")
+			text = l.Say("%s, renewed %s", text, l.Count(r.Renewed, "certificate"))
 		}
-		line("last run", "%s", text)
+		line(l.Say("last run"), text)
 	}
 	if c.Run == nil || c.Checked.After(c.Run.Ended) {
-		line("last check", "%s: %s", display.Until(c.Checked, now), outcome(c.Outcome))
+		line(l.Say("last check"), l.Until(c.Checked, now)+": "+l.Text(outcome(c.Outcome)))
 	}
 	for _, reason := range c.Postponed {
-		line("not now", "%s", reason)
+		line(l.Say("not now"), reason)
 	}
+	wrong := l.Text(display.Message("problem")) // for Say it is a noun with a counter
 	for _, u := range c.Unfinished {
-		line("problem", "%s", u)
+		line(wrong, l.Text(u.String()))
 	}
-	for _, l := range c.otherLocks() {
-		line("problem", "%s: %s", l.Host, l.What)
+	for _, lock := range c.otherLocks() {
+		line(wrong, lock.Host+": "+l.Text(lock.What))
 	}
 	if len(c.Unchecked) > 0 {
-		line("certificates", "unknown on %s since a run changed them", display.Names(c.Unchecked, most))
+		line(l.Say("certificates"), l.Say("unknown on %s since a run changed them", l.Names(c.Unchecked, most)))
 	}
 	if c.FromLogs {
-		line("certificates", "only those that runs have replaced are known; 'certbook check' shows all")
+		line(l.Say("certificates"), l.Say("only those that runs have replaced are known; 'certbook check' shows all"))
 	}
 	if end := c.firstEnd(); !end.IsZero() {
-		line("first expiry", "%s", display.Until(end, now))
+		line(l.Say("first expiry"), l.Until(end, now))
 	}
 	if !c.NextDue.IsZero() {
-		renew := "from " + c.NextDue.Format("2 Jan 2006")
+		day := c.NextDue.Format(l.Say("2 Jan 2006"))
+		renew := l.Say("from %s", day)
 		if c.NextDue.Before(now) {
-			renew = "overdue since " + c.NextDue.Format("2 Jan 2006")
+			renew = l.Say("overdue since %s", day)
 		}
-		line("renew again", "%s", renew)
+		line(l.Say("renew again"), renew)
 	}
 	for problem := range strings.Lines(c.Error) {
-		line("error", "%s", strings.TrimSpace(problem))
+		line(l.Say("error"), l.Text(strings.TrimSpace(problem)))
 	}
 	for _, p := range c.attention() {
-		line("problem", "%s: %s", display.Names(p.hosts, most), p.What)
-		fmt.Fprintf(w, "%16s%s\n", "", display.Fix(display.Line(p.Cure), width, 16))
+		line(wrong, l.Names(p.hosts, most)+": "+l.Text(p.What))
+		fmt.Fprintf(w, "%16s%s\n", "", display.Fix(display.Line(l.Text(p.Cure)), width, 16))
 	}
 	for _, next := range c.Next {
-		fmt.Fprintf(w, "  %-13s %s\n", "next", display.Line(next))
+		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Line(l.Text(next)))
 	}
 }

@@ -49,7 +49,8 @@ func showStatus(std streams, runDir, output string) error {
 			return err
 		}
 	} else {
-		status.Text(std.out, list, now, timer.Installed(timer.Dir), std.style(std.out, false).Width)
+		style := std.style(std.out, false)
+		status.TextIn(style.Language, std.out, list, now, timer.Installed(timer.Dir), style.Width)
 	}
 	errs = append(errs, unread...)
 	for _, err := range errs {

@@ -96,6 +96,7 @@ func body(seq int, prev string, e engine.Event, redacted, cut int) ([]byte, erro
 func withoutLists(e engine.Event) (engine.Event, int) {
 	n := len(e.Changes) + len(e.Done) + len(e.Warnings) + len(e.Findings) + len(e.Outputs) + len(e.Hosts) + len(e.Left)
 	e.Changes, e.Done, e.Warnings, e.Findings, e.Hosts, e.Left, e.Outputs = nil, nil, nil, nil, nil, nil, nil
+	e.Phrases = nil
 	if e.Origin != nil {
 		o := *e.Origin
 		n += len(o.Documents)

@@ -17,6 +17,7 @@ import (
 	"certbook/actions"
 	"certbook/actions/certs/overview"
 	"certbook/actions/kube"
+	"certbook/actions/status"
 	"certbook/playbooks"
 	"certbook/schema/display"
 
@@ -96,7 +97,7 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 				}
 				first, _, _ := strings.Cut(text, "\nnext: ")
 				forgets := name == "fmt.Errorf" || name == "fmt.Sprintf" || name == "errors.New" && (first != text || !strings.Contains(text, "; "))
-				if forUsers && forgets && errors[first] {
+				if forUsers && forgets && errors[first] && telling(verbs.ReplaceAllString(first, "")) {
 					t.Errorf("%s: use display.Errorf or display.Message, so that it can be translated", s.set.Position(call.Pos()))
 				}
 				switch name {
@@ -121,7 +122,7 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 			said[spec.Object], messages[spec.Verb], messages[objects] = true, true, true
 		}
 	}
-	for _, state := range append(overview.States(), string(kube.NotProven)) {
+	for _, state := range append(overview.States(), string(kube.NotProven), string(status.CutOff)) {
 		messages[state] = true
 	}
 	for _, name := range playbooks.Names() { // their messages with advice, unless they have expressions

@@ -101,9 +101,7 @@ func (t translator) message(english string) (text string, found bool) {
 		for len(args) < number {
 			args = append(args, nil)
 		}
-		if args[number-1] == nil { // one that is repeated is taken from its first place
-			args[number-1] = t.text(p[i+1])
-		}
+		args[number-1] = t.text(p[i+1]) // of several places the last, which is often in a command
 	}
 	return fmt.Sprintf(koreanMessages()[p[0]], args...), true
 }
