@@ -154,7 +154,7 @@ func TestBrokenPlaybooks(t *testing.T) {
 		{"declarations", "version: 1\nname: p\nvars:\n  a: {default: 1, typ: text}\n  b: {default: 1, type: string}\n  c: {about: [x]}\n  d: {k: v}\nplays: [{name: a, hosts: b, steps: []}]\n", []mistake{
 			{"4:19", `unknown key "typ"; did you mean "type"?`},
 			{"5:25", `type: want one of text, number, boolean, duration, list, mapping, not "string"`},
-			{"6:14", `want text, not a list`}}},
+			{"6:14", `want text, not a list; if this mapping is the value, write {default: {...}}`}}},
 		{"numbers that YAML takes for octal", head + "      - {id: a, action: x, retry: {attempts: 010}}\n", []mistake{{"7:46", `want a whole number, not "010"`}}},
 		{"variable names", "version: 1\nname: p\nvars:\n  a-b: 1\n  \"1x\": 1\n  ok_1: 1\n  '': 1\nplays: [{name: a, hosts: b, steps: []}]\n", []mistake{
 			{"4:3", `variable name "a-b": want letters, digits and _, not beginning with a digit`},

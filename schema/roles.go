@@ -205,9 +205,7 @@ func (inv *Inventory) aboutParts(name string) []string {
 	for _, part := range inv.parts {
 		lines = append(lines, part.AboutRole(name)...)
 		hosts, _ := part.Members(name)
-		if several = several && len(hosts) < len(all); name == "masters" && len(hosts) == 0 {
-			lines = append(lines, clip(part.Source.Name+": none of its hosts is taken for a master; --masters GROUP,GROUP names the masters of all inventories"))
-		}
+		several = several && len(hosts) < len(all)
 	}
 	if several {
 		lines = append(lines, clip(inv.Source.Name+": the masters are from several inventories; if these are several clusters, renew one at a time, with a single -i"))

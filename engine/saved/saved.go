@@ -7,6 +7,7 @@
 package saved
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -75,7 +76,11 @@ var ErrNoPlan = errors.New("not a saved plan; 'certbook plan --out FILE' saves o
 // Parse reads a saved plan. For any other document, the error is ErrNoPlan.
 func Parse(data []byte) (*Plan, error) {
 	var p Plan
-	if err := json.Unmarshal(data, &p); err != nil || p.APIVersion != report.APIVersion || !p.Plan || p.Documents == nil {
+	err := json.Unmarshal(data, &p)
+	if err != nil && bytes.Contains(data, []byte(`"`+report.APIVersion+`"`)) {
+		return nil, fmt.Errorf("it was edited or cut off (%v): %w", err, ErrNoPlan)
+	}
+	if err != nil || p.APIVersion != report.APIVersion || !p.Plan || p.Documents == nil {
 		return nil, ErrNoPlan
 	}
 	return &p, nil

@@ -78,12 +78,30 @@ func (o Documents) readParts() ([]*schema.Inventory, error) {
 // join makes one inventory of the parts, with the groups that were chosen.
 func (o Documents) join(parts []*schema.Inventory) (*schema.Inventory, error) {
 	inv, err := schema.MergeInventories(parts...)
+	if err == nil && o.Masters == "" && len(parts) > 1 {
+		err = checkCounted(inv, parts)
+	}
 	for _, role := range []struct{ name, members string }{{"masters", o.Masters}, {"workers", o.Workers}, {"etcd", o.Etcd}} {
 		if err == nil && role.members != "" {
 			inv, err = inv.WithRole(role.name, hostsOf("--"+role.name, role.members))
 		}
 	}
 	return inv, err
+}
+
+// checkCounted returns an error if one inventory has masters, and another has hosts that may be
+// masters under some other name. A check would pass without having looked at them.
+func checkCounted(merged *schema.Inventory, parts []*schema.Inventory) error {
+	if _, ok := merged.Members("masters"); !ok {
+		return nil
+	}
+	for _, part := range parts {
+		others := part.Select(schema.Hosts{{Value: "!workers"}, {Value: "!etcd"}}, new(schema.Diagnostics)) // which need not exist
+		if _, ok := part.Members("masters"); !ok && len(others) > 0 {
+			return display.Errorf("%s has no group of masters, unlike another inventory; name it with --masters masters,GROUP, or if it has no masters, add --masters masters", part.Source.Name)
+		}
+	}
+	return nil
 }
 
 // explain says what was taken for those of masters, workers and etcd that are among the names.
