@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// TestInventories reads ten times as many hosts, which should take ten times as long.
+// TestInventories reads ten times as many hosts, which should take ten times as long. The memory
+// that it prints is at least that of this test, which holds the texts.
 func TestInventories(t *testing.T) {
 	certbook, dir := build(t, "certbook/cmd/certbook"), t.TempDir()
 	each := func(n int, format string) string {

@@ -31,6 +31,14 @@ func isArmored(data []byte) bool {
 	return bytes.HasPrefix(bytes.TrimSpace(schema.PlainText(data)), []byte(armor.Header))
 }
 
+// trimmed returns a text without the spaces that copying from a terminal leaves around its lines.
+func trimmed(data []byte) (text []byte) {
+	for line := range bytes.Lines(schema.PlainText(data)) {
+		text = append(append(text, bytes.TrimSpace(line)...), '\n')
+	}
+	return text
+}
+
 // Ask asks for a passphrase. It returns noTerminal if nobody can answer.
 type Ask func(what string, noTerminal error) (string, error)
 
@@ -64,7 +72,7 @@ func Open(name string, data []byte, files []string, ask Ask) ([]byte, error) {
 func decrypt(data []byte, identities []age.Identity) ([]byte, error) {
 	var in io.Reader = bytes.NewReader(data)
 	if isArmored(data) {
-		in = armor.NewReader(bytes.NewReader(schema.PlainText(data)))
+		in = armor.NewReader(bytes.NewReader(trimmed(data)))
 	} else if first, _, _ := bytes.Cut(data, []byte("\n")); Is(data) && (!bytes.HasPrefix(first, []byte(ageHeader)) || bytes.HasSuffix(first, []byte("\r"))) {
 		return nil, errors.New("it was converted as if it were text, as by Git or by > in PowerShell, which only files of age --armor survive")
 	}
@@ -101,7 +109,7 @@ func (k *keyring) identities(file string) ([]age.Identity, error) {
 			return nil, fmt.Errorf("cannot be decrypted: %w", err)
 		}
 	}
-	data = schema.PlainText(data)
+	data = trimmed(data)
 	if bytes.HasPrefix(bytes.TrimSpace(data), []byte("-----BEGIN")) {
 		id, err := k.sshIdentity(file, data)
 		return []age.Identity{id}, err

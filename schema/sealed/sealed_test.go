@@ -104,7 +104,7 @@ func TestWorkFactor(t *testing.T) {
 func TestSavedByPowerShell(t *testing.T) {
 	saved := func(data []byte) []byte {
 		out := []byte("\xff\xfe")
-		for _, b := range bytes.ReplaceAll(data, []byte("\n"), []byte("\r\n")) {
+		for _, b := range bytes.ReplaceAll(data, []byte("\n"), []byte(" \r\n")) { // and a space from the terminal
 			out = append(out, b, 0)
 		}
 		return out
