@@ -16,6 +16,7 @@ import (
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // RequestCerts creates signing requests for certificates that cannot be signed on their
@@ -149,7 +150,7 @@ func (a *RequestCerts) identify(ctx context.Context, p engine.Probe, t kube.Foun
 	}
 	signature, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(out.Stdout)))
 	if err != nil || len(signature) == 0 {
-		return fmt.Errorf("%s has no key that can sign the request; %s", t.KeyPath, rejoin)
+		return display.Errorf("%s has no key that can sign the request; %s", t.KeyPath, rejoin)
 	}
 	return controller.Exchange(a.To).Write(t.Name, identitySuffix, kube.Identity(t.Leaf(), signature))
 }
@@ -220,7 +221,7 @@ func elsewhere(ctx context.Context, p engine.Probe, before time.Duration, names 
 		switch s := f.State(now, before); {
 		case s == kube.Missing && f.Optional || s == kube.OK && !force || s == kube.Unused:
 		case f.Leaf() == nil:
-			problems = append(problems, fmt.Sprintf("%s: %s: %s; without the old certificate, its subject and names are unknown", f.Name, f.Path, f.Reason))
+			problems = append(problems, display.Message("%s: %s: %s; without the old certificate, its subject and names are unknown", f.Name, f.Path, f.Reason))
 		default:
 			list = append(list, f)
 		}
