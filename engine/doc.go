@@ -66,7 +66,7 @@
 //
 // A step with once: true runs on the first host that has not failed and whose condition is
 // true; the others skip it and see its result. If it fails or is reverted there, the next
-// host runs it.
+// host runs it. It is not reverted while a host that is not rolled back relies on it.
 //
 // A step with each stands for one step per item, which may differ between hosts. These are
 // planned, run, retried, reverted and resumed like any other step, and their ids name the
@@ -83,13 +83,15 @@
 //
 // # Resuming a run
 //
-// [Past] holds what the logs of earlier runs contain, and [Plan.Remaining] returns
-// what is left to do. A host is done with a play when every step has finished there.
-// Later plays see the results of finished ones; the log contains the outputs that
-// expressions use, except those that may be secret. A host that has not finished a
-// play starts it again from the first step, and its state decides what is left to do.
-// Only commands, which have no state to check, are not repeated, unless they are harmless:
-// a step in finally may have undone them.
+// A run and its resumes are one operation. [Past] holds the facts in their logs, and
+// [Plan.Remaining] gives each step on each host a verdict. Everything up to the last step that
+// has acted on a host is decided: conditions are not evaluated again, and results stand. Steps
+// that only ask run again, as gates, but expressions see their first result. What was cut off,
+// reverted or taken back by finally is repeated, except a command whose effect nobody has seen
+// ([Repeater], [Plan.Undecided]). The rest runs as in a new run. docs/resuming.md has the cases.
+//
+// Once the run has come as far as the earlier attempts, a rollback includes their steps
+// ([Restorer]). [Plan.Undoing] adds the same to a run that rolls the operation back later.
 //
 // # Hosts excluded by --limit
 //

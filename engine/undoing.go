@@ -65,7 +65,7 @@ func (p *Plan) Undoing(u Undo) *Plan {
 	files := play.index(u.Files)
 	processes := max(files, play.index(u.Processes)) + 1
 	last := PlannedPlay{Name: "left", Group: play.Group, OnFailure: "continue", maxFailures: len(b.hosts), vars: play.vars,
-		Steps: append(b.shared, leftStep(play.Steps[files].Action))}
+		Steps: append(b.shared, ownStep("remains", play.Steps[files].Action, func(s *stepRun) Action { return leftAction{s} }))}
 	slices.Reverse(b.followers)
 	play.Steps = slices.Concat(play.Steps[:files], b.before, play.Steps[files:files+1], b.after, play.Steps[files+1:processes], b.followers, play.Steps[processes:])
 	play.Finally = slices.Concat(play.Finally, b.finally)
@@ -142,6 +142,11 @@ func (b *undoBuilder) readCourse(to *past, c *course) {
 func (b *undoBuilder) undo(a Applied, afterFiles bool) {
 	if name := a.Host + "/" + a.Step; slices.Contains(b.Past.Settled, name) {
 		b.plan.past.unknown = slices.DeleteFunc(b.plan.past.unknown, func(other string) bool { return other == name })
+		step := ownStep("undo "+a.Step, a.Action, func(*stepRun) Action {
+			return &undoAction{change: Change{Subject: a.Step, To: "undone by hand"}, done: true}
+		})
+		step.original = &originalStep{step: &PlannedStep{ID: a.Step}, attempts: []Attempt{}}
+		b.before = append(b.before, step.onlyOn(a.Host)) // so that the log has it
 		return
 	}
 	of := b.steps[[2]string{a.Host, a.Step}]
@@ -270,13 +275,13 @@ func (a *undoAction) Apply(ctx context.Context, h Host) error {
 	return err
 }
 
-// leftStep returns the step that names what a rollback has left on its host.
-func leftStep(action string) PlannedStep {
-	const id = "nothing left"
+// ownStep returns a step that no document has, and that changes nothing.
+func ownStep(id, action string, own func(*stepRun) Action) PlannedStep {
 	return PlannedStep{ID: id, documentID: id, Action: action, Retry: schema.Retry{Attempts: 1}, shared: &boundStep{effect: Reads},
-		spec: Spec{New: func(Workspace) Action { return leftAction{} }}, own: func(s *stepRun) Action { return leftAction{s} }}
+		spec: Spec{New: func(Workspace) Action { return &undoAction{} }}, own: own}
 }
 
+// leftAction names what a rollback has left on its host.
 type leftAction struct{ s *stepRun }
 
 // Check implements Action.

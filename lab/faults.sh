@@ -44,6 +44,8 @@ count() {
 }
 
 faults model '^TestRandomRuns$' ./engine
+faults laws '^TestInterruptedLikeUninterrupted$' ./engine
+faults examples '^TestExamplesKilled$' ./cmd/certbook
 faults steps '^TestFailureAnywhere$' ./cmd/certbook
 faults crash '^TestCrash' ./cmd/certbook
 faults cuts '^(TestConnectionLost|TestNetworkPause|TestSudoRevoked|TestTrapNoRoom|TestTrapKubeadmEnds)$|^TestTrapsRefused$/^clock' ./cmd/certbook
@@ -52,6 +54,8 @@ on_lab crash '^(TestDeadMansSwitch|TestConnectionLostMidway)$/^controller'
 on_lab cuts '^TestConnectionLostMidway$/^(node|kubelet)'
 on_lab cuts '^TestUnhealthyAfterRestart$'
 count "models of 10,000 random playbooks, killed and resumed" model
+count "random playbooks, compared with their uninterrupted run" laws
+count "kills of the shipped examples" examples
 count "steps that fail on a master" steps
 count "crash points" crash
 count "interruptions" cuts

@@ -231,10 +231,10 @@ note "reload $2"
 	require.Regexp(t, `(?m)^  server m1 \S+:6443 check$`, nodetest.Text(t, config))
 }
 
-// TestCustomizationsOfHSM runs the example that has the keys of the CAs in a PKCS#11 token, here of
-// SoftHSM. At first its PIN is wrong.
-func TestCustomizationsOfHSM(t *testing.T) {
-	t.Parallel()
+// withHSM returns a sandbox whose CAs have their keys in SoftHSM, with a wrong PIN, and a function that
+// runs a program with access to it.
+func withHSM(t *testing.T) (customized, func(string, ...string)) {
+	t.Helper()
 	needProgram(t, "softhsm2-util")
 	if out, err := exec.Command("openssl", "engine", "pkcs11").CombinedOutput(); err != nil {
 		require.Empty(t, os.Getenv("CI"), "%s", out)
@@ -260,6 +260,15 @@ func TestCustomizationsOfHSM(t *testing.T) {
 		command("softhsm2-util", "--import", hsm+"/key", "--token", "certbook", "--label", label, "--id", fmt.Sprintf("%x", label), "--pin", "1234")
 		require.NoError(t, errors.Join(os.Remove(hsm+"/key"), os.Remove(pki+file+".key")))
 	}
+	return s, command
+}
+
+// TestCustomizationsOfHSM runs the example that has the keys of the CAs in a PKCS#11 token, here of
+// SoftHSM. At first its PIN is wrong.
+func TestCustomizationsOfHSM(t *testing.T) {
+	t.Parallel()
+	s, command := withHSM(t)
+	hsm, requests, pki := s.dir+"/hsm", s.dir+"/requests", s.dir+"/m1/etc/kubernetes/pki"
 	old := nodetest.Text(t, pki+"/apiserver.crt")
 
 	code, out, _ := s.certbook(t, "plan")
@@ -292,6 +301,20 @@ func TestCustomizationsOfHSM(t *testing.T) {
 	require.True(t, certificate.BasicConstraintsValid && !certificate.IsCA)
 }
 
+// backupUnit is a systemctl that also knows the unit cluster-backup.
+const backupUnit = `
+case "$*" in *cluster-backup*) ;; *) exec "${0%/local/bin/*}/bin/systemctl" "$@" ;; esac
+if [ "$1" = restart ]; then
+	note restart
+	[ ! -e "$dir/no-restart" ] && sed 's/\.//; s/ .*/0000/' /proc/uptime >"$dir/unit"
+	exit
+fi
+printf 'LoadState=loaded\nActiveState=active\nExecMainStartTimestampMonotonic=%s\n' "$(cat "$dir/unit")"`
+
+// kubeVIP is a static pod that reads admin.conf.
+const kubeVIP = `{apiVersion: v1, kind: Pod, metadata: {name: kube-vip, namespace: kube-system}, spec: {
+containers: [{name: kube-vip, command: [kube-vip, --secure-port=0]}], volumes: [{name: config, hostPath: {path: /etc/kubernetes/admin.conf}}]}}`
+
 // TestCustomizationsOfCopies runs the examples that bring renewed certificates to others: to a
 // Secret in the cluster, to a unit of the master, and to a host that is no master.
 func TestCustomizationsOfCopies(t *testing.T) {
@@ -306,14 +329,7 @@ case "$4 $5" in
 "replace -f") note restore; cat >"$dir/secret" ;;
 *) exec "${0%/local/bin/*}/bin/kubectl" "$@" ;;
 esac`)
-	s.program(t, "systemctl", `
-case "$*" in *cluster-backup*) ;; *) exec "${0%/local/bin/*}/bin/systemctl" "$@" ;; esac
-if [ "$1" = restart ]; then
-	note restart
-	[ ! -e "$dir/no-restart" ] && sed 's/\.//; s/ .*/0000/' /proc/uptime >"$dir/unit"
-	exit
-fi
-printf 'LoadState=loaded\nActiveState=active\nExecMainStartTimestampMonotonic=%s\n' "$(cat "$dir/unit")"`)
+	s.program(t, "systemctl", backupUnit)
 	prometheus, copies := filepath.Join(s.dir, "prometheus"), filepath.Join(s.dir, "copies")
 	for file, text := range map[string]string{
 		s.dir + "/secret": "old",
@@ -387,8 +403,7 @@ exec "${0%/local/bin/*}/bin/crictl" "$@"`)
 	const admin, home = "/etc/kubernetes/admin.conf", "/root/.kube/config"
 	for file, text := range map[string]string{
 		bastion + home: strings.ReplaceAll(nodetest.Text(t, m1+admin), "kubernetes-admin", "somebody"),
-		m1 + "/etc/kubernetes/manifests/kube-vip.yaml": `{apiVersion: v1, kind: Pod, metadata: {name: kube-vip, namespace: kube-system}, spec: {
-containers: [{name: kube-vip, command: [kube-vip, --secure-port=0]}], volumes: [{name: config, hostPath: {path: /etc/kubernetes/admin.conf}}]}}`,
+		m1 + "/etc/kubernetes/manifests/kube-vip.yaml": kubeVIP,
 		s.site:      fmt.Sprintf("version: 1\nname: site\nvars: {haproxy: %q, servicenow: %[1]q, copies: %q, admins: [root]}\nsteps: [{id: return, retry: null}, {id: snapshot, retry: null}]\n", s.server, copies),
 		s.inventory: strings.Replace(nodetest.Text(t, s.inventory), "groups:\n", "  bastion: {connection: local, root: "+bastion+"}\ngroups:\n  admins: {hosts: [bastion]}\n", 1),
 	} {

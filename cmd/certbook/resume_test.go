@@ -64,8 +64,8 @@ plays: [{name: one, hosts: all, steps: [{id: no, action: assert, with: {that: "$
 	require.Equal(t, 1, code)
 }
 
-// TestRollbackOfWhatWasResumed checks that runs which resumed a run have to be rolled back
-// before it, and that steps which cannot be undone are named.
+// TestRollbackOfWhatWasResumed checks that a run is rolled back with those that it resumed and that
+// resumed it, and that steps which cannot be undone are named.
 func TestRollbackOfWhatWasResumed(t *testing.T) {
 	t.Parallel()
 	dir, runs := t.TempDir(), t.TempDir()
@@ -92,19 +92,15 @@ plays:
 		require.NoError(t, shaped(doc))
 		return newestRun(t, runs), stderr
 	}
-	first, _ := run(5, "run", playbook, "--root", dir)
+	run(5, "run", playbook, "--root", dir)
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "wanted"), 0o700))
 	second, _ := run(5, "resume")
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "other"), 0o700))
-	third, _ := run(0, "resume")
-	for _, id := range []string{first, second} {
-		code, _, stderr := certbook(t, "rollback", id, "--yes", "--run-dir", runs)
-		require.Equal(t, 1, code)
-		require.Contains(t, stderr, "roll that one back first: certbook rollback "+third)
-	}
-	run(0, "rollback", third, "--set", "restart=none")
+	run(0, "resume")
 	_, stderr := run(5, "rollback", second, "--set", "restart=none")
 	require.Contains(t, stderr, "a rollback cannot undo these steps: localhost/two (run-command)")
+	require.NoFileExists(t, filepath.Join(dir, "one"))
+	require.NoFileExists(t, filepath.Join(dir, "other/three"))
 }
 
 // TestOddNames uses host names that have a special meaning in YAML, a shell or a path.

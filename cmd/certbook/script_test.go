@@ -29,7 +29,7 @@ func TestMain(m *testing.M) {
 	}
 	hosttest.Private()
 	hosttest.Together(4)
-	testscript.Main(tidy{m}, map[string]func(){"certbook": main, "certbook-mortal": mortal})
+	testscript.Main(tidy{m}, map[string]func(){"certbook": main, "certbook-mortal": mortal, "certbook-cut": cutShort})
 }
 
 // tidy keeps logs of plans and runs without --run-dir out of the default directory of this

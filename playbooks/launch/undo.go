@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"certbook/actions"
+	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema"
@@ -57,6 +58,8 @@ func covered(rollback *engine.Plan) func(engine.Applied) bool {
 			return false
 		case step.Action == "restart-service":
 			return restartsKubelet(step) || rollback.Hosts[step.Host].Vars["restart"] == "none"
+		case step.Action == "restart-container":
+			return !hasSubject(step, func(pod string) bool { return !slices.Contains(kube.Components(), pod) }) || rollback.Hosts[step.Host].Vars["restart"] == "none"
 		default:
 			return spec.Rollback() != engine.NotReverted
 		}
@@ -64,8 +67,13 @@ func covered(rollback *engine.Plan) func(engine.Applied) bool {
 }
 
 func restartsKubelet(step engine.Applied) bool {
+	return hasSubject(step, func(unit string) bool { return strings.TrimSuffix(unit, ".service") == "kubelet" })
+}
+
+// hasSubject reports whether a step has changed something that matches.
+func hasSubject(step engine.Applied, matches func(string) bool) bool {
 	return slices.ContainsFunc(step.Attempts, func(a engine.Attempt) bool {
-		return slices.ContainsFunc(a.Changes, func(c engine.Change) bool { return strings.TrimSuffix(c.Subject, ".service") == "kubelet" })
+		return slices.ContainsFunc(a.Changes, func(c engine.Change) bool { return matches(c.Subject) })
 	})
 }
 

@@ -63,6 +63,9 @@ func (r Run) Next(logged error) []Step {
 	if hint := r.unreachable(); hint != "" {
 		list = append(list, Step{Text: hint})
 	}
+	if r.Origin.Undoes != "" && slices.ContainsFunc(r.Order, func(host string) bool { return failedStep(r.Steps[host]).Action == "health-gate" }) {
+		list = append(list, Step{Text: display.Message("if the run that you are rolling back has broken the cluster, add %s", "--set health_gate=false")})
+	}
 	switch r.Outcome {
 	case engine.OutcomeUnchanged, engine.OutcomeReverted:
 		if r.AttentionOnly || engine.IsLocked(r.Err) || errors.As(r.Err, new(*engine.AbandonedError)) {

@@ -22,6 +22,7 @@ insert:
             createdBy: certbook
             comment: run ${run.id}
           harmless: true      # because finally removes the silence, and it ends by itself
+          log_output: true    # so that a resumed run knows its ID
         on_error: warn
 
   - finally: renew

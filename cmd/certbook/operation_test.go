@@ -1,0 +1,269 @@
+package main
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"certbook/actions/node/nodetest"
+	"certbook/engine"
+	"certbook/engine/audit"
+	"certbook/engine/history"
+	"certbook/playbooks/launch"
+
+	"github.com/stretchr/testify/require"
+)
+
+// cutShort is a certbook with two more arguments in front, such as "kill" and "step-started m1/renew". Right
+// before that event it kills itself, or with "stop" acts as after Ctrl-C.
+func cutShort() {
+	how, at := os.Args[1], os.Args[2]
+	os.Exit(run(os.Args[3:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr, alter: func(r *engine.Runner) {
+		emit, stop := r.Emit, make(chan struct{})
+		r.Stop, r.Emit = stop, func(e engine.Event) error {
+			if place(e) == at && how == "stop" {
+				close(stop)
+			} else if place(e) == at {
+				_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+				select {}
+			}
+			return emit(e)
+		}
+	}}))
+}
+
+func place(e engine.Event) string { return fmt.Sprintf("%s %s/%s", e.Kind, e.Host, e.Step) }
+
+func (s customized) runs() history.Dir { return history.Dir(filepath.Join(s.dir, "operations")) }
+
+// exits runs a program, which must have this exit code, and returns its output.
+func (s customized) exits(t *testing.T, code int, argv ...string) string {
+	t.Helper()
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Env = append(slices.Clone(s.env), "CERTBOOK_RUN_DIR="+string(s.runs()))
+	out, _ := cmd.CombinedOutput() // the exit code says it
+	require.Equal(t, code, cmd.ProcessState.ExitCode(), "%s\n%s", cmd, out)
+	return string(out)
+}
+
+// told returns what programs and servers were told since the last call.
+func (s customized) told(t *testing.T) []string {
+	t.Helper()
+	data, _ := os.ReadFile(s.dir + "/calls") // there is none without calls
+	require.NoError(t, os.RemoveAll(s.dir+"/calls"))
+	return strings.Split(strings.TrimSpace(string(data)), "\n")
+}
+
+// files returns the content of the files that renewals change.
+func (s customized) files(t *testing.T) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	for _, dir := range []string{"m1/etc", "m1/root", "m1/var/lib/kubelet/pki", "other/etc", "other/root", "secret"} {
+		require.NoError(t, filepath.WalkDir(filepath.Join(s.dir, dir), func(file string, d fs.DirEntry, err error) error {
+			if err == nil && !d.IsDir() { // not every test has all of them
+				all[file] = nodetest.Text(t, file)
+			}
+			return nil
+		}))
+	}
+	return all
+}
+
+// changedSince returns the names of the files that differ.
+func (s customized) changedSince(t *testing.T, before map[string]string) []string {
+	t.Helper()
+	now := s.files(t)
+	names := slices.AppendSeq(slices.Collect(maps.Keys(now)), maps.Keys(before))
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return now[name] == before[name] })
+}
+
+func (s customized) rollBack(t *testing.T, before map[string]string) {
+	t.Helper()
+	logs := s.runs().Logs()
+	s.exits(t, 0, "certbook", "rollback", "--yes", logs[len(logs)-1])
+	require.Empty(t, s.changedSince(t, before), "the rollback undoes all attempts")
+}
+
+// TestOwnStepsAreResumed interrupts a playbook that only restarts what it has renewed, between the two.
+func TestOwnStepsAreResumed(t *testing.T) {
+	t.Parallel()
+	s := newCustomized(t)
+	book, before := s.dir+"/own.yaml", s.files(t)
+	nodetest.Put(t, book, `version: 1
+name: own
+plays:
+  - name: renew
+    hosts: m1
+    steps:
+      - {id: expiry, action: check-expiry}
+      - {id: renew, action: renew-certs, when: steps.expiry.due > 0}
+      - {id: pods, action: restart-container, when: steps.renew.changed}
+      - {id: test, action: run-command, with: {argv: [test, "!", -e, `+s.dir+`/no-test], read_only: true}}
+`, 0o600)
+	check := []string{"certbook", "check", "-i", s.inventory, "--limit", "m1"}
+	s.exits(t, 130, "certbook-cut", "stop", "step-changed m1/renew", "run", book, "-i", s.inventory, "--yes")
+	require.Contains(t, s.exits(t, 3, check...), "STALE")
+	s.exits(t, -1, "certbook-cut", "kill", "step-started m1/test", "resume", "--yes")
+	require.NotContains(t, s.exits(t, 3, check...), "STALE")
+
+	// The third attempt fails, and reverts what the first two have done.
+	s.breaks(t, "test", true)
+	require.Contains(t, s.exits(t, 1, "certbook", "resume", "--yes"), "all changes were rolled back")
+	require.Empty(t, s.changedSince(t, before))
+	require.NotContains(t, s.exits(t, 3, check...), "STALE")
+}
+
+// TestHalfRenewedCluster plans the rest of a renewal of two masters, and tries to undo it while etcd
+// is not healthy.
+func TestHalfRenewedCluster(t *testing.T) {
+	t.Parallel()
+	s := newCustomized(t)
+	s.exits(t, 130, "certbook-cut", "stop", "step-changed m1/renew", "run", "-i", s.inventory, "--limit", "m1,m2", "--yes")
+	job, err := launch.New(launch.Options{RunDir: string(s.runs()), Connection: launch.Connection{Sandbox: s.dir}}).Resume(t.Context(), "")
+	require.NoError(t, err)
+	var events []string
+	_, err = job.Plan(t.Context(), launch.Control{Events: func(e engine.Event) { events = append(events, place(e)) }})
+	require.NoError(t, err)
+	require.Subset(t, events, []string{"step-skipped m1/renew", "step-planned m1/restart", "step-planned m2/renew", "step-planned m2/restart"})
+
+	sick := httptest.NewServer(http.NotFoundHandler())
+	defer sick.Close()
+	etcd := s.dir + "/m1/etc/kubernetes/manifests/etcd.yaml"
+	nodetest.Put(t, etcd, strings.Replace(nodetest.Text(t, etcd), "--listen-metrics-urls=", "--listen-metrics-urls="+sick.URL+",", 1), 0o600)
+	renewed := s.files(t)
+	nodetest.Put(t, s.site, "version: 1\nname: site\nsteps: [{id: rollback_gate, retry: null}]\n", 0o600)
+	out := s.exits(t, 1, "certbook", "rollback", "--yes", "-f", s.site, s.runs().Logs()[0])
+	require.Contains(t, out, "m1: rollback_gate: ")
+	require.Contains(t, out, "--set health_gate=false")
+	require.Empty(t, s.changedSince(t, renewed))
+}
+
+// TestExamplesKilled runs the shipped overlays together, and rolls that back. Then it kills the same
+// run, and resumes it: files, commands and requests must be the same. It kills one operation at a few
+// places; with FAULTS=all also one before each step, and one before each change is logged as done.
+func TestExamplesKilled(t *testing.T) {
+	t.Parallel()
+	t.Run("all but hsm", func(t *testing.T) {
+		t.Parallel()
+		s := withAllExamples(t)
+		s.sweep(t, []string{"--limit", "m1,other", "--exchange", s.dir + "/copies", "--set", "now=Sun 03:00", "--set", "today=2026-01-18"},
+			"step-started m1/kubelet_conf", "step-changed m1/return")
+	})
+	if os.Getenv("FAULTS") == "all" {
+		t.Run("hsm", func(t *testing.T) {
+			t.Parallel()
+			s, _ := withHSM(t)
+			nodetest.Put(t, s.dir+"/hsm/pin", "1234", 0o600)
+			s.sweep(t, []string{"--limit", "m1"}, "step-changed m1/sign", "step-changed m1/install")
+		})
+	}
+}
+
+func (s customized) sweep(t *testing.T, flags []string, few ...string) {
+	args := append([]string{"run", "--yes", "-i", s.inventory}, flags...)
+	for _, name := range s.examples {
+		args = append(args, "-f", "../../playbooks/examples/"+name+"/overlay.yaml")
+	}
+	args = append(args, "-f", s.site)
+	before := s.files(t)
+	operate := func(t *testing.T, kills []string) (changed, told []string) {
+		next := args
+		for _, at := range kills {
+			s.exits(t, -1, append([]string{"certbook-cut", "kill", at}, next...)...)
+			next = []string{"resume", "--yes"}
+		}
+		s.exits(t, 0, append([]string{"certbook"}, next...)...)
+		s.exits(t, 0, "certbook", "check", "-i", s.inventory, "--limit", "m1")
+		changed, told = s.changedSince(t, before), s.told(t)
+		told = slices.Concat(told[:1], slices.DeleteFunc(told[1:], func(call string) bool { return strings.HasPrefix(call, "change ") })) // a gate
+		if slices.ContainsFunc(kills, func(at string) bool { return strings.HasPrefix(at, "step-changed") }) {
+			told = slices.Compact(told) // a harmless command is repeated if it was cut off
+		}
+		s.rollBack(t, before)
+		for _, dir := range []string{"/copies", "/requests"} {
+			require.NoError(t, os.RemoveAll(s.dir+dir))
+		}
+		return changed, append(told, s.told(t)...)
+	}
+	wantChanged, wantTold := operate(t, nil)
+	require.Contains(t, wantChanged, s.dir+"/m1/etc/kubernetes/pki/apiserver.crt")
+	t.Log(wantTold)
+	operations := [][]string{few}
+	require.NoError(t, audit.Read(s.runs().Logs()[0], func(r audit.Record) error {
+		e := r.Event
+		waited := e.Action == "wait-ready" // which depends on the machine's speed
+		if os.Getenv("FAULTS") == "all" && (e.Host == "m1" || e.Host == "other") && (e.Kind == engine.StepStarted || e.Kind == engine.StepChanged && !waited) {
+			operations = append(operations, []string{place(e)})
+		}
+		return nil
+	}))
+	for _, kills := range operations {
+		t.Run(strings.ReplaceAll(strings.Join(kills, ", "), "/", " "), func(t *testing.T) {
+			changed, told := operate(t, kills)
+			require.Equal(t, wantChanged, changed)
+			require.Equal(t, wantTold, told)
+		})
+		require.Empty(t, s.changedSince(t, before), "the next operation needs the old files")
+	}
+}
+
+// withAllExamples returns a sandbox with all that the overlays need, and a host that is no master.
+func withAllExamples(t *testing.T) customized {
+	t.Helper()
+	s := newCustomized(t)
+	overlays, err := filepath.Glob("../../playbooks/examples/*/overlay.yaml")
+	require.NoError(t, err)
+	for _, file := range overlays {
+		if name := filepath.Base(filepath.Dir(file)); name != "hsm" {
+			s.examples = append(s.examples, name)
+		}
+	}
+	s.program(t, "kubectl", `
+case "$2 $4 $5" in
+drain* | uncordon*) note "$2 $3" ;;
+*" etcd-m1 --") note snapshot ;;
+*" diff --server-side") [ "$(cat)" = "$(cat "$dir/secret")" ] ;;
+*" apply --server-side") note apply; cat >"$dir/secret" ;;
+*" get --ignore-not-found") cat "$dir/secret" ;;
+*" patch --local") for last; do :; done; cat "$last" ;;
+*" replace -f") note restore; cat >"$dir/secret" ;;
+*) exec "${0%/local/bin/*}/bin/kubectl" "$@" ;;
+esac`)
+	s.program(t, "systemctl", backupUnit)
+	s.program(t, "pin", `note "pin $1"`)
+	m1, other := s.dir+"/m1", s.dir+"/other"
+	nodetest.Put(t, other+"/usr/bin/getent", nodetest.Text(t, m1+"/usr/bin/getent"), 0o755)
+	for _, name := range []string{"systemctl", "crictl", "kubectl"} {
+		nodetest.Put(t, other+"/usr/bin/"+name, "#!/bin/sh\nexit 127\n", 0o755)
+	}
+	for file, text := range map[string]string{
+		s.dir + "/secret": "old",
+		s.dir + "/unit":   "1",
+		other + "/etc/prometheus/etcd-client.crt":      "old",
+		m1 + "/root/.kube/config":                      nodetest.Text(t, m1+"/etc/kubernetes/admin.conf"),
+		other + "/root/.kube/config":                   nodetest.Text(t, m1+"/etc/kubernetes/admin.conf"),
+		m1 + "/etc/kubernetes/manifests/kube-vip.yaml": kubeVIP,
+		s.inventory: strings.Replace(nodetest.Text(t, s.inventory), "groups:\n",
+			"  other: {connection: local, root: "+other+"}\ngroups:\n  admins: {hosts: [other]}\n  monitoring: {hosts: [other]}\n", 1),
+		s.site: fmt.Sprintf(`version: 1
+name: site
+vars: {webhook: %s/T0KEN, alertmanager: %[1]q, haproxy: %[1]q, servicenow: %[1]q, change: CHG2, copies: %s/copies, admins: [root], kubeconfig_users: [root]}
+insert: [{after: verify, steps: [{id: reload, action: run-command, when: steps.renew.changed, with: {argv: [pin, new], harmless: true}}]}]
+`, s.server, s.dir),
+	} {
+		nodetest.Put(t, file, text, 0o600)
+	}
+	require.Eventually(t, func() bool { return exec.Command("grep", "-rqs", "kube-vip", m1+"/run/demo/containers").Run() == nil }, time.Minute, 50*time.Millisecond)
+	return s
+}
