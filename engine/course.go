@@ -107,6 +107,11 @@ func (c *course) failed() bool {
 	return slices.ContainsFunc(c.steps, func(t trace) bool { return t.failed || t.stale })
 }
 
+// halfway reports whether some steps have run, and others are left.
+func (c *course) halfway() bool {
+	return !c.ended && c.passed == 0 && slices.ContainsFunc(c.steps, func(t trace) bool { return t.play != "" })
+}
+
 // changed reports whether the steps have changed something that was not reverted.
 func (c *course) changed() bool {
 	return slices.ContainsFunc(c.steps, func(t trace) bool { return len(t.applied) > 0 })

@@ -86,12 +86,19 @@ type judge struct {
 // follow finds out how far a play has come on its hosts.
 func (j *judge) follow(play *PlannedPlay) {
 	play.all = play.Batches
-	for _, host := range play.Hosts() {
-		c := j.course(play, host)
-		j.courses[host] = append(j.courses[host], c)
-		for _, t := range c.steps {
-			if c.acted(t) {
-				j.acted, j.actedIn[play.Name] = max(j.acted, t.intent), max(j.actedIn[play.Name], t.intent)
+	for _, batch := range play.Batches {
+		var courses []*course
+		for _, host := range batch {
+			courses = append(courses, j.course(play, host))
+		}
+		together := play.OnFailure == "rollback" && slices.ContainsFunc(courses, (*course).halfway) // its failure would revert the others
+		for _, c := range courses {
+			c.ended, c.done = c.ended && !together, c.done && !together
+			j.courses[c.host] = append(j.courses[c.host], c)
+			for _, t := range c.steps {
+				if c.acted(t) {
+					j.acted, j.actedIn[play.Name] = max(j.acted, t.intent), max(j.actedIn[play.Name], t.intent)
+				}
 			}
 		}
 	}

@@ -354,6 +354,9 @@ func (s *stepRun) once(ctx context.Context, action Action) (changed bool, res Re
 	if !ok {
 		return false, res, fmt.Errorf("%s cannot make changes, but returned some: %s", s.step.Action, describe(res.Changes))
 	}
+	if err := ctx.Err(); err != nil { // otherwise the log could not tell that nothing was done
+		return false, res, err
+	}
 	s.intent = res.Changes
 	s.event(Event{Kind: StepIntent, Changes: res.Changes, Attempt: s.attempt})
 	if err := s.eventLogErr(); err != nil && !s.reverting {
