@@ -91,7 +91,7 @@ func playbooksFor(ctx context.Context, cluster *launch.Cluster) []string {
 	return slices.DeleteFunc(playbooks.Names(), func(name string) bool {
 		book, err := launch.ReadPlaybook(name)
 		return err == nil && slices.ContainsFunc(book.Plays, func(p schema.Play) bool {
-			return slices.ContainsFunc(p.Hosts, func(h schema.Text) bool {
+			return !p.MayBeEmpty && slices.ContainsFunc(p.Hosts, func(h schema.Text) bool {
 				_, group := inventory.Groups[h.Value]
 				return !group && h.Value != "masters" // every inventory must have this group
 			})
@@ -102,7 +102,7 @@ func playbooksFor(ctx context.Context, cluster *launch.Cluster) []string {
 // changedBy returns the shipped playbook that an overlay changes: renew, unless that lacks a step
 // or play which another one has.
 func changedBy(overlay *schema.Overlay) string {
-	for _, name := range append([]string{"renew"}, playbooks.Names()...) {
+	for _, name := range append([]string{"renew", "external-etcd", "kubelets", "recover"}, playbooks.Names()...) { // extend-ca has steps of all these
 		if book, err := launch.ReadPlaybook(name); err == nil {
 			if _, err := book.With(overlay); err == nil {
 				return name

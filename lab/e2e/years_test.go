@@ -96,7 +96,7 @@ func holdCA(t *testing.T, kind, namespace string) func() string {
 // TestExtendCAUnderLoad extends the CAs while clients work, and waits until the old ones have ended.
 func TestExtendCAUnderLoad(t *testing.T) {
 	extend := onCALab(t, cluster.Options{Worker: true})
-	ends := time.Now().Add(9 * time.Minute)
+	ends := time.Now().Add(7 * time.Minute)
 	endCAs(t, ends)
 	leading(t)
 	system, other := holdCA(t, "DaemonSet", "kube-system"), holdCA(t, "Deployment", "default")
@@ -127,6 +127,21 @@ func TestExtendCAUnderLoad(t *testing.T) {
 	requireUnchanged(t, succeeds(t, extend...))
 }
 
+// TestRestoreCA has a master that has lost its certificates directory, and has made itself a new one.
+func TestRestoreCA(t *testing.T) {
+	onCALab(t, cluster.Options{Worker: true})
+	odd := lab.Nodes[2]
+	shell(t, odd, fmt.Sprintf("find %s -type f -delete; kubeadm init phase certs all --kubernetes-version v%s --apiserver-advertise-address %s --control-plane-endpoint %s", pki, lab.Version, odd.Address, lab.Balancer()))
+	require.NoError(t, lab.RestartAll(t.Context(), odd))
+	restore := []string{"restore-ca", "--set", "from=" + lab.Nodes[0].Host}
+	figures(t, "restore-ca %.1f s", succeeds(t, restore...).took.Seconds())
+	const sums = "cd " + pki + " && sha256sum ca.* etcd/ca.* front-proxy-ca.* sa.*"
+	require.Equal(t, shell(t, lab.Nodes[0], sums), shell(t, odd, sums))
+	requireServesDisk(t)
+	requireWorks(t)
+	requireUnchanged(t, succeeds(t, restore...))
+}
+
 // TestExtendCAExpired brings back clusters whose CAs and certificates have all ended, with one command.
 func TestExtendCAExpired(t *testing.T) {
 	for _, shape := range []struct {
@@ -152,19 +167,4 @@ func TestExtendCAExpired(t *testing.T) {
 			requireUnchanged(t, succeeds(t, extend...))
 		})
 	}
-}
-
-// TestRestoreCA has a master that has lost its certificates directory, and has made itself a new one.
-func TestRestoreCA(t *testing.T) {
-	onCALab(t, cluster.Options{Worker: true})
-	odd := lab.Nodes[2]
-	shell(t, odd, fmt.Sprintf("find %s -type f -delete; kubeadm init phase certs all --kubernetes-version v%s --apiserver-advertise-address %s --control-plane-endpoint %s", pki, lab.Version, odd.Address, lab.Balancer()))
-	require.NoError(t, lab.RestartAll(t.Context(), odd))
-	restore := []string{"restore-ca", "--set", "from=" + lab.Nodes[0].Host}
-	figures(t, "restore-ca %.1f s", succeeds(t, restore...).took.Seconds())
-	const sums = "cd " + pki + " && sha256sum ca.* etcd/ca.* front-proxy-ca.* sa.*"
-	require.Equal(t, shell(t, lab.Nodes[0], sums), shell(t, odd, sums))
-	requireServesDisk(t)
-	requireWorks(t)
-	requireUnchanged(t, succeeds(t, restore...))
 }

@@ -147,7 +147,7 @@ func (a *chooseCAs) choose(holders []held, now time.Time) (wanted, error) {
 	}
 	w := wanted{Name: src.Name, KeyID: src.identity(), Public: src.best()}
 	old, validity := parse(w.Public), a.Validity.Std()
-	invalid := old != nil && (now.After(old.NotAfter) || now.Before(old.NotBefore))
+	invalid := invalidAt(old, now)
 	switch {
 	case validity > 0 && (w.Public == "" || a.Extend && (invalid || src.end().Sub(now) < validity/10*9)):
 		signers := where(append([]held{src}, holders...), func(h held) bool { return h.KeyID == w.KeyID })

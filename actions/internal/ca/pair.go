@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"path"
 	"slices"
+	"time"
 
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -134,6 +135,11 @@ func encodeKey(key []byte) string {
 // sameCA reports whether two certificates verify the same leaves.
 func sameCA(a, b *x509.Certificate) bool {
 	return a != nil && b != nil && bytes.Equal(a.RawSubjectPublicKeyInfo, b.RawSubjectPublicKeyInfo) && bytes.Equal(a.RawSubject, b.RawSubject)
+}
+
+// invalidAt reports whether there is a certificate that has expired, or is not valid yet.
+func invalidAt(c *x509.Certificate, now time.Time) bool {
+	return c != nil && (now.After(c.NotAfter) || now.Before(c.NotBefore))
 }
 
 // signedBy reports whether a CA has signed one of the leaves.

@@ -101,7 +101,7 @@ func (p pair) describe(now time.Time) held {
 	stops := func(f kube.Found) bool { return f.Vital && f.Kind == kube.KindPKI && now.After(f.Leaf().NotAfter) }
 	return held{Name: p.name, File: p.file, Public: p.public, KeyFile: p.keyFile, KeyID: keyID(p.key), NeedsKey: p.needsKey,
 		InUse:   p.name == sa || p.witness() != nil || p.key == nil && p.signedBy(c),
-		Expired: c != nil && now.After(c.NotAfter) || slices.ContainsFunc(p.leaves, stops)}
+		Expired: invalidAt(c, now) || slices.ContainsFunc(p.leaves, stops)}
 }
 
 // spare returns a substitute for the public file, or "". Of several copies it is the one that ends last.
