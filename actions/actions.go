@@ -40,15 +40,16 @@ type Context struct {
 	// Lock says who owns the lock of lock-cluster, and which locks it may take over.
 	Lock engine.Locking
 
-	// Unattended and Flags are those of [certs.Controller].
+	// Unattended, Excluded and Flags are those of [certs.Controller].
 	Unattended bool
+	Excluded   int
 	Flags      func(playbook string) (flags string, ok bool)
 }
 
 // Registry returns all actions by name. They are listed in the order in which a renewal uses
 // them.
 func Registry(c Context) engine.Registry {
-	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Flags: c.Flags}
+	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, Flags: c.Flags}
 	return engine.Registry{
 		// Checks before a renewal.
 		"check-expiry":    expiry.CheckExpirySpec(),     // decides which certificates are due

@@ -27,6 +27,7 @@ type CheckExpiry struct {
 
 	now        func() time.Time // the controller's clock
 	unattended bool
+	excluded   int // see Controller
 }
 
 // Expiry is what CheckExpiry finds.
@@ -88,10 +89,12 @@ func CheckExpirySpec(now func() time.Time) engine.Spec { return Controller{Now: 
 func (c Controller) CheckExpirySpec() engine.Spec {
 	return engine.Spec{
 		Conclude: c.conclude,
-		New:      func(engine.Workspace) engine.Action { return &CheckExpiry{now: c.Now, unattended: c.Unattended} },
-		Outputs:  Expiry{},
-		Logged:   true,
-		Summary:  "check when each certificate of the control plane expires",
+		New: func(engine.Workspace) engine.Action {
+			return &CheckExpiry{now: c.Now, unattended: c.Unattended, excluded: c.Excluded}
+		},
+		Outputs: Expiry{},
+		Logged:  true,
+		Summary: "check when each certificate of the control plane expires",
 		Doc: `Checks the certificates directory (taken from kube-apiserver's flags, so
 kubespray's /etc/kubernetes/ssl is found), the certificates of a stacked etcd, the
 client certificate and CA in each kubeconfig, the kubelet's client and serving
@@ -201,6 +204,7 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		out.CAs = kube.Authorities(found)
 	}
 	out.Trust = trust.HeldBy(layout, found, public)
+	out.Trust.Unattended, out.Trust.Excluded = a.unattended, a.excluded
 	out.Trust.Unconfirmed = trust.Unconfirmed(ctx, p, layout, found, now)
 	copies, more := olderCopies(configs, found)
 	if configsErr != nil {

@@ -13,11 +13,12 @@ import (
 )
 
 // concluded returns the findings of a single master after these steps.
-func concluded(c Controller, findings []engine.Finding, steps ...*engine.StepReport) []engine.Finding {
-	expiry := Expiry{DueWithin: "30d", Node: "node-a", Trust: trust.Held{Authorities: []trust.Authority{{Name: "ca", Key: "1"}}}}
+func concluded(held trust.Held, findings []engine.Finding, steps ...*engine.StepReport) []engine.Finding {
+	held.Authorities = []trust.Authority{{Name: "ca", Key: "1"}}
+	expiry := Expiry{DueWithin: "30d", Node: "node-a", Trust: held}
 	rep := &engine.Report{Order: []string{"m1"}, Hosts: map[string]*engine.HostReport{"m1": {Findings: findings}},
 		Steps: map[string][]*engine.StepReport{"m1": append(steps, &engine.StepReport{Outputs: expiry})}}
-	c.conclude(rep)
+	Controller{}.conclude(rep)
 	return rep.Hosts["m1"].Findings
 }
 
@@ -28,9 +29,10 @@ func TestTimersWaitForEachOther(t *testing.T) {
 		return &engine.StepReport{Outputs: Proofs{Cluster: trust.View{Time: now.Format(time.RFC3339),
 			Masters: []trust.Master{{Node: "node-b", Address: "192.0.2.2:6443", Served: []trust.Served{{NotAfter: now.AddDate(0, 0, days).Format(time.RFC3339)}}}}}}}
 	}
-	require.Len(t, concluded(Controller{}, nil, other(29)), 1)
-	require.Empty(t, concluded(Controller{Unattended: true}, nil, other(29)))
-	require.Len(t, concluded(Controller{Unattended: true}, nil, other(22)), 1)
+	require.Len(t, concluded(trust.Held{}, nil, other(29)), 1)
+	require.Empty(t, concluded(trust.Held{Unattended: true}, nil, other(29)))
+	require.Len(t, concluded(trust.Held{Unattended: true}, nil, other(22)), 1)
+	require.Empty(t, concluded(trust.Held{Excluded: 1}, nil, other(2)), "a script renews one after the other")
 }
 
 func TestPlannedRestartNeedsNoAttention(t *testing.T) {
@@ -39,11 +41,11 @@ func TestPlannedRestartNeedsNoAttention(t *testing.T) {
 	restart := func(component string) *engine.StepReport {
 		return &engine.StepReport{Status: engine.StatusPlanned, Changes: []engine.Change{{Subject: component}}}
 	}
-	require.Empty(t, concluded(Controller{}, stale, restart("kube-vip"), verify))
-	require.Equal(t, stale, concluded(Controller{}, stale, restart("etcd"), verify))
+	require.Empty(t, concluded(trust.Held{}, stale, restart("kube-vip"), verify))
+	require.Equal(t, stale, concluded(trust.Held{}, stale, restart("etcd"), verify))
 }
 
 func TestProcessThatIsDownIsNotFine(t *testing.T) {
 	down := Proofs{Uses: []node.Use{{Component: "etcd", State: string(kube.NotProven), Reason: "it is not running"}}}
-	require.Equal(t, "etcd: it is not running", concluded(Controller{}, nil, &engine.StepReport{Outputs: down})[0].What)
+	require.Equal(t, "etcd: it is not running", concluded(trust.Held{}, nil, &engine.StepReport{Outputs: down})[0].What)
 }

@@ -22,7 +22,7 @@ const (
 func (l Layout) Cure(f Found) (cure string, renewed bool) {
 	_, own := OwnPair([]Found{f})
 	switch {
-	case f.IsCopy() && !l.Worker && l.copyProblem(f, Inventory(l, nil)) != "": // the CA itself is newer
+	case f.IsCopy() && !l.Worker && (!f.Sound() || l.copyProblem(f, Inventory(l, nil)) != ""): // the CA itself is newer
 	case f.Kind == KindCA && l.Worker && !f.Sound():
 		return Extend + " --set ca_validity=0", false // which only hands out the CAs of the masters
 	case f.Kind == KindCA && (l.Worker || f.IsCopy() || l.Exists(f.KeyPath)):
@@ -30,7 +30,7 @@ func (l Layout) Cure(f Found) (cure string, renewed bool) {
 	case f.Kind == KindCA:
 		return display.Message("its key is elsewhere: have its owner sign it again with the same key, replace %s on all hosts, then 'certbook run'", f.Path), false
 	case own && !f.Sound():
-		return fmt.Sprintf("rm -f %s %s && systemctl restart kubelet", f.Path, f.KeyPath), false
+		return fmt.Sprintf("rm -f %s %s && systemctl restart kubelet", f.Path, f.KeyPath), f.Leaf() == nil || !l.Exists(f.KeyPath)
 	case own:
 		return fmt.Sprintf("rm %s %s && systemctl restart kubelet", f.Path, f.KeyPath), true // the kubelet generates a new pair
 	case f.Name == "kubelet-server":

@@ -43,9 +43,9 @@ func checkCommand(std streams) *cobra.Command {
 		SuggestFor: []string{"expiry", "expiration", "show"},
 		Short:      "Show which certificates expire soon and whether all are in use",
 		Long: `Checks the control plane's certificates on every host of the group masters: when
-they expire, who signed them, and whether running processes use them. It compares
-the masters, and asks the cluster for other masters and for silent nodes. It
-changes nothing.
+they expire, who signed them, and whether running processes use them. It
+compares the masters, and asks the cluster for other masters and for silent
+nodes. It changes nothing.
 
 It prints a summary, and then only what needs attention. --all lists every
 certificate, and so do --sort and --state. Formats:

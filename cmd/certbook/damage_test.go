@@ -124,7 +124,7 @@ var saPublic, saPrivate = piece{path: "/etc/kubernetes/pki/sa.pub"}, piece{path:
 // find returns the file of the piece on this machine, its text, and the piece as it stands there.
 func (p piece) find(tree kubeadm.Tree) (file, all, own string) {
 	file = tree.Path(p.path)
-	if target, err := os.Readlink(file); err == nil {
+	if target, _ := os.Readlink(file); strings.HasPrefix(target, "/") {
 		file = tree.Path(target)
 	}
 	data, _ := os.ReadFile(file) // nothing is refused, too

@@ -54,7 +54,7 @@ func TestTrapDamagedAndNothingDue(t *testing.T) {
 				require.Equal(t, before, snapshot(t, m.tree))
 			}
 			code, _, stderr := m.run(t, append([]string{"run", "renew"}, overlay(t, "- {id: renew, with: {"+trap.told+"}}\n")...)...)
-			require.Equal(t, 0, code, stderr)
+			require.Equal(t, 3, code, "the damage is still reported: %s", stderr)
 			require.Equal(t, before, snapshot(t, m.tree))
 		})
 	}

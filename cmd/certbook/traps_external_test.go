@@ -30,6 +30,8 @@ func newOutside(t *testing.T, m machine) outside {
 		f.keys[ca] = key
 		require.NoError(t, os.Remove(m.tree.KeyFile(ca)))
 	}
+	// As kubeadm writes it without the key.
+	byOpenSSL{t, m.tree}.edit("/etc/kubernetes/manifests/kube-controller-manager.yaml", `(--cluster-signing-\w+-file=).*`, "$1")
 	return f
 }
 
@@ -152,7 +154,7 @@ func TestExternalCARefuses(t *testing.T) {
 		"ends too soon": {func(t *testing.T, f outside) { f.sign(t, time.Now().Add(time.Hour)) },
 			1, "apiserver.crt: the certificate does not expire later than the old one"},
 		"no certificate": {func(t *testing.T, f outside) { write(t, f, "apiserver", []byte("hello")) },
-			1, "apiserver.crt: no PEM certificate"},
+			1, "apiserver.crt: contains no whole certificate"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newOutside(t, local(t, fresh.Copy(t)))

@@ -104,7 +104,7 @@ func TestTrapReplacedCA(t *testing.T) {
 	old := serials(t, tree)
 	code, _, stderr := m.run(t, "run", "renew")
 	require.Equal(t, 0, code, stderr)
-	require.Contains(t, stderr, "warning  the CA in /etc/kubernetes/kubelet.conf is not the one that signed /etc/kubernetes/pki/apiserver.crt")
+	byOpenSSL{t, tree}.trusts("/etc/kubernetes/kubelet.conf")
 	requireOnly(t, tree, old, renewable(tree)...)
 	ca := other.Certificate(t, "ca")
 	require.NoError(t, tree.Certificate(t, "apiserver").CheckSignatureFrom(ca))

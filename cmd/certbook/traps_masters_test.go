@@ -70,9 +70,9 @@ func TestTrapAnotherMastersCertificates(t *testing.T) {
 	code, stdout, _ := m.run(t, "check")
 	require.Equal(t, 3, code)
 	for _, file := range []string{"apiserver", "etcd/server", "etcd/peer"} {
-		require.Contains(t, stdout, "m2: warning: /etc/kubernetes/pki/"+file+".crt is not valid for 192.0.2.12, which clients use to connect")
+		require.Contains(t, stdout, "m2: /etc/kubernetes/pki/"+file+".crt is not valid for 192.0.2.12, which clients use to connect")
 	}
-	require.NotContains(t, stdout, "m1: warning: ")
+	require.NotContains(t, stdout, "m1: /etc")
 }
 
 // TestTrapAnotherCA has a master with a different CA: nothing must be renewed on any

@@ -288,7 +288,7 @@ func TestTrapsLeftOut(t *testing.T) {
 			old := serials(t, m.tree)
 			trap.set(t, m.tree)
 			code, stdout, stderr := m.run(t, append([]string{"run", "renew", "-o", "json"}, overlay(t, trap.overlay)...)...)
-			require.Equal(t, 0, code, stderr)
+			require.Equal(t, 3, code, "what is left needs attention: %s", stderr)
 			if name == "names" {
 				require.NoError(t, os.Remove(m.tree.CertFile("etcd-peer"))) // cannot be compared
 			}

@@ -41,8 +41,17 @@ var errNoted = errors.New("not asked yet")
 func (n *notes) run(_ context.Context, p process) (int, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	p.argv = withEnv(p.env, p.argv)
 	n.list = append(n.list, p)
 	return -1, errNoted
+}
+
+// withEnv returns a command line that sets the variables of a program itself.
+func withEnv(env, argv []string) []string {
+	if len(env) == 0 {
+		return argv
+	}
+	return slices.Concat([]string{"env"}, env, argv)
 }
 
 func (n *notes) connect(s server) error {

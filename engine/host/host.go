@@ -286,8 +286,8 @@ func (h *Host) run(ctx context.Context, argv, env []string, stdin input, limit i
 	if h.actAs != "" {
 		argv, all, how = asUser(h.actAs, argv, all), nil, changes
 	}
-	if how != changes && len(env) == 0 {
-		if out, err, ok := h.answered(ctx, argv); ok {
+	if how != changes {
+		if out, err, ok := h.answered(ctx, withEnv(env, argv)); ok {
 			return out, err
 		}
 	}

@@ -70,7 +70,7 @@ insert:
 
 	shell(t, lab.Nodes[0], "touch /run/slow")
 	code, stdout, stderr, _ := call(t, "resume", "--yes", "--run-dir", runs)
-	require.Equal(t, attention, code, "the other masters are still due: %s%s", stdout, stderr)
+	require.Zero(t, code, "%s%s", stdout, stderr)
 	holder := shell(t, lab.Nodes[0], "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system get lease certbook -o jsonpath='{.spec.holderIdentity}'")
 	require.Empty(t, holder)
 	code, said = run(others, "m2,m3")

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"certbook/engine"
+	"certbook/schema"
 )
 
 // flagsFor returns the flags with which 'certbook run' of a playbook reaches the hosts of this job, all
@@ -30,4 +31,19 @@ func (j *Job) flagsFor(playbook string) (flags string, ok bool) {
 	add("--ssh-config", o.SSHConfig)
 	workers, _ := j.docs.inventory.Members("workers")
 	return strings.TrimPrefix(engine.Command{Argv: argv}.Line(), "certbook"), playbook != "kubelets" || len(workers) > 0
+}
+
+// excludedMasters returns how many masters of the inventory Limit leaves out.
+func (j *Job) excludedMasters() (n int) {
+	if j.cluster.opt.Limit == "" {
+		return 0
+	}
+	selected := j.docs.inventory.Select(j.cluster.opt.Selection(), &schema.Diagnostics{}) // compiling reports errors
+	masters, _ := j.docs.inventory.Members("masters")
+	for _, name := range masters {
+		if !slices.Contains(selected, name) {
+			n++
+		}
+	}
+	return n
 }

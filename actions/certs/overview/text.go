@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"certbook/actions/certs"
+	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/engine/report"
 	"certbook/schema/display"
@@ -95,7 +96,7 @@ func (o Overview) writeNotes(w io.Writer, s report.Style, most int, command Comm
 	}
 	for _, n := range first(findings, most) {
 		cure := o.Text(n.Cure)
-		if strings.HasPrefix(n.Cure, kube.Renew) {
+		if strings.HasPrefix(n.Cure, kube.Renew) && !strings.Contains(n.Cure, " --masters ") {
 			cure = command("run")
 		}
 		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(n.text(o.Language), s.Width-2, 4), display.Fix(display.Line(cure), s.Width, 6))
@@ -120,17 +121,47 @@ func (o Overview) writeNext(w io.Writer, s report.Style, hint bool, command Comm
 	if hint {
 		text = o.Say("Certificates: %s; --all lists them.", strings.Join(texts, ", "))
 	}
-	if !o.renewable() {
+	renewals := o.renewals()
+	if len(renewals) == 0 {
 		if len(texts) > 1 { // otherwise the sentence says it
 			fmt.Fprintf(w, "\n%s\n", display.Wrap(text, s.Width, 0))
 		}
 		return
 	}
-	var playbook []string
-	if o.quorumLost() {
-		playbook = []string{"recover"}
-	}
 	text += " " + o.Say("See what a renewal would change, then renew:")
-	fmt.Fprintf(w, "\n%s\n  %s\n  %s\n", display.Wrap(text, s.Width, 0),
-		command(append([]string{"plan"}, playbook...)...), command(append([]string{"run"}, playbook...)...))
+	fmt.Fprintf(w, "\n%s\n", display.Wrap(text, s.Width, 0))
+	for _, args := range renewals[:min(len(renewals), screen)] {
+		fmt.Fprintf(w, "  %s\n  %s\n", command(append([]string{"plan"}, args...)...), command(append([]string{"run"}, args...)...))
+	}
+}
+
+// renewals returns the arguments of a run for each cluster in which it has something to do.
+func (o Overview) renewals() (list [][]string) {
+	add := func(cluster Overview, args ...string) {
+		if cluster.quorumLost() {
+			args = append([]string{"recover"}, args...)
+		}
+		if cluster.renewable() {
+			list = append(list, args)
+		}
+	}
+	var model []trust.Host
+	checks := map[string]HostCheck{}
+	for _, h := range o.Hosts {
+		if checks[h.Host] = h; h.Expiry != nil {
+			model = append(model, trust.Host{Name: h.Host, Held: h.Expiry.Trust})
+		}
+	}
+	several := trust.Several(model)
+	if several == nil {
+		add(o)
+	}
+	for _, masters := range several {
+		var cluster Overview
+		for _, name := range masters {
+			cluster.Hosts = append(cluster.Hosts, checks[name])
+		}
+		add(cluster, "--masters", strings.Join(masters, ","))
+	}
+	return list
 }

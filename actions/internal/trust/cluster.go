@@ -36,6 +36,21 @@ func clusters(hosts []Host) (list []cluster) {
 	return list
 }
 
+// Several returns the names of the masters of each cluster, or nil if there is only one.
+func Several(hosts []Host) (names [][]string) {
+	list := clusters(hosts)
+	if len(list) < 2 {
+		return nil
+	}
+	for i, c := range list {
+		names = append(names, nil)
+		for _, h := range c {
+			names[i] = append(names[i], h.Name)
+		}
+	}
+	return names
+}
+
 // belongsWith reports whether two masters are of one cluster. No single sign is enough: clusters may
 // share a company's CA or an etcd, and sites that were built alike have the same names and addresses.
 func (h Host) belongsWith(other Host) bool {

@@ -17,12 +17,14 @@ import (
 	"certbook/schema/display"
 )
 
-// Held is what a master shares with the others of its cluster.
+// Held is what a master shares with the others of its cluster, and what the run expects of those.
 type Held struct {
 	Address     string      `expr:"address" doc:"IP address of its API server" json:"address,omitempty"`
 	Endpoint    string      `expr:"endpoint" doc:"the address that all API servers share, host:port; empty if there is none" json:"endpoint,omitempty"`
 	Authorities []Authority `expr:"authorities" doc:"its CAs, and its key for service accounts" json:"authorities,omitempty"`
 	Unconfirmed []string    `expr:"unconfirmed" examples:"[[node-c]]" doc:"if a CA of this host has not signed all of its certificates: the node names of the other masters that are not seen to use that CA" json:"unconfirmed,omitempty"`
+	Excluded    int         `expr:"excluded" doc:"how many masters of the inventory --limit has left out" json:"excluded,omitempty"`
+	Unattended  bool        `expr:"unattended" doc:"whether a timer has started the run" json:"unattended,omitempty"`
 }
 
 // Authority is a key that signs for the cluster, as one master has it.

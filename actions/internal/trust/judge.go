@@ -25,8 +25,10 @@ func Judge(hosts []Host) map[string]Verdict {
 		slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return h.Outdated }).compare(all)
 		witness := c.witness()
 		v := all[witness.Name]
-		for _, m := range c.unchecked() {
-			v.addMaster(witness, m)
+		if others := c.unchecked(); len(others) > witness.Excluded { // who renews one by one has not forgotten any
+			for _, m := range others {
+				v.addMaster(witness, m)
+			}
 		}
 		v.addNodes(witness.View, c)
 		if witness.Problem != "" {
@@ -67,9 +69,12 @@ func (c cluster) compare(all map[string]Verdict) {
 	})
 	for _, p := range problems {
 		cure := restore(c.source(p.authority).Name, p.authority)
-		if from >= 0 {
+		switch {
+		case from >= 0:
 			cure = restore(c[from].Name, names...)
-		} else if len(c) == 1 {
+		case right[p.authority].Key == "" && !slices.ContainsFunc(c, func(h Host) bool { return h.authority(p.authority).Private }):
+			cure = display.Message("no master that was checked has that key: copy the file from another master, or from where you keep it")
+		case len(c) == 1:
 			cure = restore("", names...)
 		}
 		v := all[p.host]
@@ -152,6 +157,9 @@ func (v *Verdict) addMaster(witness Host, m Master) {
 	first := slices.MinFunc(m.Served, func(a, b Served) int { return strings.Compare(a.NotAfter, b.NotAfter) })
 	now, end := parse(witness.Time), parse(first.NotAfter)
 	due := end.Add(-witness.Before)
+	if witness.Unattended { // masters fall due on the same day, and each may have a timer of its own
+		due = due.Add(witness.Before / 4)
+	}
 	if v.Due.IsZero() || due.Before(v.Due) {
 		v.Due = due
 	}
