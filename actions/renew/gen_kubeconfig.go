@@ -238,6 +238,9 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 		}
 		return engine.Result{}, display.Errorf("%s (%s); have one signed by the CA, or restore the file from a backup", what, problem)
 	case problem != "":
+		if err := a.foresee(ctx, p, e, layout, now); err != nil {
+			return engine.Result{}, err
+		}
 		return engine.Result{Changes: []engine.Change{{Subject: a.path(), Path: a.path(), From: problem, To: "a new certificate", Before: e.found.Evidence(),
 			Why: a.why(e, now), Cost: node.KeepsAPI(renewalTakes)}}}, nil
 	case a.made:
@@ -252,6 +255,26 @@ func (a *GenKubeconfig) possible(e existing, layout kube.Layout, now time.Time) 
 	found := kube.Inventory(layout, nil)
 	return !slices.Contains(layout.ExternalCAs, "ca") || e.file.Pending ||
 		a.rotates() && (kube.Find(found, "kubelet-client").Pending || layout.Kubelet.Embedded && a.rotated(layout, found, now))
+}
+
+// foresee returns the errors that generating the file would have, so that a plan has them too.
+func (a *GenKubeconfig) foresee(ctx context.Context, p engine.Probe, e existing, layout kube.Layout, now time.Time) error {
+	found := kube.Inventory(layout, nil)
+	ca := kube.Find(found, "ca")
+	if slices.Contains(layout.ExternalCAs, "ca") || ca.Pending || a.rotates() && layout.Kubelet.Embedded && a.rotated(layout, found, now) {
+		return nil // it is not generated, or with another CA
+	}
+	if state := ca.State(now, 0); state != kube.OK {
+		return fmt.Errorf("CA ca cannot sign a certificate for %s: %s is %s", a.path(), ca.Path, state)
+	}
+	version, err := node.KubeadmVersion(ctx, p)
+	if err == nil {
+		_, err = a.want(e, layout, version)
+	}
+	if err == nil && version.Has(kube.KubeconfigConfig) {
+		_, err = a.configuration(ctx, p, layout, version)
+	}
+	return err
 }
 
 // why returns the reason for a new file, if it is the time that its certificate has left.

@@ -71,11 +71,11 @@ func (a *GenKubeconfig) scratch(ctx context.Context, h engine.Host, layout kube.
 	return nil
 }
 
-func (a *GenKubeconfig) configuration(ctx context.Context, h engine.Host, layout kube.Layout, version kube.Version) ([]byte, error) {
+func (a *GenKubeconfig) configuration(ctx context.Context, p engine.Probe, layout kube.Layout, version kube.Version) ([]byte, error) {
 	if a.Config == "" {
 		return diskConfig(layout, version, a.Before)
 	}
-	f, err := node.ReadFile(ctx, h, a.Config)
+	f, err := node.ReadFile(ctx, p, a.Config)
 	if err != nil {
 		return nil, err
 	}

@@ -228,6 +228,12 @@ func TestTrapDeadEnds(t *testing.T) {
 			requireOnly(o.T, o.tree, old, "apiserver")
 			require.Equal(o, kubelet, o.tree.Certificate(o, "kubelet.conf"))
 		},
+		"the plan knows that kubelet.conf cannot be generated": func(o byOpenSSL) {
+			expire(o, "kubelet.conf")
+			code, _, stderr := local(o.T, o.tree).run(o.T, "plan", "renew", "--set", "config=/none")
+			require.Equal(o, 1, code)
+			require.Contains(o, stderr, "config: no file /none")
+		},
 		"a token is not thrown away": func(o byOpenSSL) {
 			o.edit(dir+"admin.conf", `client-certificate-data.*\n.*`, "token: abc")
 			code, _, stderr := local(o.T, o.tree.Copy(o)).run(o.T, "plan", "renew")
