@@ -14,14 +14,14 @@ type compareMasters struct {
 
 // master is what earlier steps have found on one master.
 type master struct {
-	Name         string   `yaml:"name" doc:"its name in the inventory"`
+	Name         string   `yaml:"name" examples:"[m1]" doc:"its name in the inventory"`
 	Checked      bool     `yaml:"checked" doc:"whether check-expiry has run there"`
-	CAs          string   `yaml:"cas" doc:"of check-expiry"`
-	Node         string   `yaml:"node" doc:"of check-expiry"`
+	CAs          string   `yaml:"cas" examples:"[9f86d081]" doc:"of check-expiry"`
+	Node         string   `yaml:"node" examples:"[node-a]" doc:"of check-expiry"`
 	Unconfirmed  []string `yaml:"unconfirmed" examples:"[[node-c]]" doc:"of trust of check-expiry"`
-	EtcdExpired  int      `yaml:"etcd_expired" doc:"of check-expiry"`
-	APIExpired   int      `yaml:"api_expired" doc:"of check-expiry"`
-	PlaneExpired int      `yaml:"control_plane_expired" doc:"of check-expiry"`
+	EtcdExpired  int      `yaml:"etcd_expired" examples:"[2]" doc:"of check-expiry"`
+	APIExpired   int      `yaml:"api_expired" examples:"[4]" doc:"of check-expiry"`
+	PlaneExpired int      `yaml:"control_plane_expired" examples:"[6]" doc:"of check-expiry"`
 	Held         bool     `yaml:"held" doc:"of lock-cluster"`
 	Due          bool     `yaml:"due" doc:"whether it gets new certificates"`
 	CannotWait   bool     `yaml:"cannot_wait" doc:"of find-work"`
@@ -49,7 +49,10 @@ all_masters.`,
 		Example: `- id: all_masters
   action: compare-masters
   with:
-    masters: [{name: m1, checked: true}, {name: m2, checked: true, etcd_expired: 2}, {name: m3}]
+    masters:
+      - {name: m1, checked: true}
+      - {name: m2, checked: true, etcd_expired: 2}
+      - {name: m3}
 - id: quorum
   action: assert
   with: {that: "${steps.all_masters.have_quorum}"}`,

@@ -14,7 +14,7 @@ insert:
     steps:
       - id: tell
         action: http-request
-        when: steps.this_master.will_change || run.failed
+        when: steps.renew.changed || run.failed
         with:
           url: ${vars.webhook}
           body: {text: "certbook: ${host.name} ${run.failed ? \"was not renewed\" : \"is renewed\"}, run ${run.id}"}
