@@ -232,12 +232,13 @@ func TestExamples(t *testing.T) {
 		}
 	}
 	for _, name := range playbooks.Names() {
-		require.True(t, slices.Contains([]string{"check", "external-etcd", "kubelets", "prune", "recover", "renew", "rollback", "seed"}, name), "say in this test what playbook %s is for", name)
+		require.True(t, slices.Contains([]string{"check", "extend-ca", "external-etcd", "kubelets", "prune", "recover", "renew", "restore-ca", "rollback", "seed"}, name), "say in this test what playbook %s is for", name)
 		code, text, _ := certbook(t, "playbooks", name)
 		require.Zero(t, code)
-		committed, err := os.ReadFile("../../playbooks/" + name + ".yaml")
+		shipped, err := playbooks.Source(name)
 		require.NoError(t, err)
-		_, want, _ := strings.Cut(string(committed), "\n") // the first line is for editors of the source code
+		_, want, _ := strings.Cut(string(shipped.Data), "\n") // the first line is for editors of the source code
 		require.Equal(t, want, text)
+		require.NotContains(t, text, "- include:", "a saved copy needs no other file")
 	}
 }
