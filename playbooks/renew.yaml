@@ -63,6 +63,8 @@ vars:
     default: true
     about: Have the kubelet regenerate its own serving certificate when it is due, which restarts the kubelet. If false, only report it, with what to do.
 
+  auto_recover: {default: false, about: "With --unattended: run the playbook recover if expired certificates keep the control plane down, and all masters are reachable."}
+
 plays:
   - name: lock
     hosts: masters

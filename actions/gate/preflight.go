@@ -40,6 +40,7 @@ type Readiness struct {
 	ExternalCAs  []string `expr:"external_cas" doc:"CAs whose key is not on this host" json:"external_cas"`
 	ExternalEtcd bool     `expr:"external_etcd" doc:"whether etcd does not run as a static pod on this host" json:"external_etcd"`
 	HA           bool     `expr:"ha" doc:"whether the cluster has several masters" json:"ha"`
+	EtcdMembers  int      `expr:"etcd_members" doc:"how many members etcd had when this one joined; 0 for an external etcd" json:"etcd_members"`
 	ClockSkew    float64  `expr:"clock_skew" doc:"the host's clock minus the controller's, in seconds" json:"clock_skew"`
 	HalfRenewed  []string `expr:"half_renewed" doc:"certificates that do not match their private key, as after an interrupted renewal; renew-certs renews them" json:"half_renewed"`
 	EmbeddedConf bool     `expr:"kubelet_embedded" doc:"whether kubelet.conf embeds its client certificate" json:"kubelet_embedded"`
@@ -116,9 +117,10 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		return engine.Result{}, node.WhyOutside(ctx, p)
 	}
 	layout := s.layout
+	etcd, _ := layout.Pods.Component(kube.Etcd)
 	out := Readiness{
 		Node: layout.Node.Name, ExternalCAs: layout.ExternalCAs, ExternalEtcd: layout.Etcd.External,
-		HA: layout.HA, EmbeddedConf: layout.Kubelet.Embedded,
+		HA: layout.HA, EtcdMembers: len(etcd.EtcdMembers()), EmbeddedConf: layout.Kubelet.Embedded,
 	}
 	res := engine.Result{Findings: s.copies}
 	var problems []string

@@ -60,6 +60,10 @@ func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	if other := j.recovery(ctx, r); other != nil {
+		*j = *other // which is the copy that Unattended has made
+		return j.due(ctx, stop)
+	}
 	if r.Outcome == Due {
 		r.Outcome, r.Err = j.decide(ctx, r.Report)
 	}
@@ -91,7 +95,7 @@ func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
 // decide returns Due if a run may make the changes of a plan: not where another run is working, or
 // could be working unnoticed.
 func (j *Job) decide(ctx context.Context, rep *engine.Report) (Outcome, error) {
-	if reason := gate.Unlocked(rep); reason != "" {
+	if reason := gate.Unlocked(rep); reason != "" && !j.recovering(rep) {
 		return Failed, refusal{display.Message("something is due, but nothing was changed: the cluster cannot be locked, so another run could be working on it: %s", reason) +
 			"\nnext: " + display.Message("check the API server, then renew with 'certbook run', or 'certbook run recover' if certificates have expired")}
 	}
