@@ -147,6 +147,9 @@ func TestHalfRenewedCluster(t *testing.T) {
 	require.Contains(t, out, "m1: rollback_gate: ")
 	require.Contains(t, out, "--set health_gate=false")
 	require.Empty(t, s.changedSince(t, renewed))
+
+	_, err = job.Run(t.Context(), launch.Control{})
+	require.ErrorContains(t, err, "has worked on the same operation meanwhile")
 }
 
 // TestExamplesKilled runs the shipped overlays together, and rolls that back. Then it kills the same

@@ -132,6 +132,19 @@ func (d Dir) checkWhole(op Operation) error {
 	return nil
 }
 
+// CheckUnchanged returns an error if a run has resumed the operation or rolled it back since it was
+// read, such as while a user was looking at a plan.
+func (d Dir) CheckUnchanged(op Operation) error {
+	all, _ := d.Runs()
+	now := all.Operation(op.First())
+	for _, r := range slices.Concat(now.Attempts, now.Rollbacks) {
+		if !op.Owns(r.ID) {
+			return fmt.Errorf("run %s has worked on the same operation meanwhile; try again", r.ID)
+		}
+	}
+	return nil
+}
+
 // checkTrusted returns an error unless all logs of the operation can be trusted.
 func (op Operation) checkTrusted() error {
 	for _, r := range slices.Concat(op.Attempts, op.Rollbacks) {

@@ -15,7 +15,7 @@ type Rollback struct {
 	Done    engine.Past         // what it did, without what was undone since
 	Actions map[string][]string // by host: the actions that ran there
 
-	op Operation
+	Operation Operation
 }
 
 // Rollback finds the operation to undo, given any of its attempts.
@@ -33,7 +33,7 @@ func (d Dir) rollback(op Operation) (*Rollback, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Rollback{Run: op.First(), Hosts: op.changedHosts(), Actions: map[string][]string{}, op: op}
+	r := &Rollback{Run: op.First(), Hosts: op.changedHosts(), Actions: map[string][]string{}, Operation: op}
 	open := map[[2]string]bool{} // by play and host
 	r.Done, err = op.fold(func(e engine.Event) {
 		switch at := [2]string{e.Play, e.Host}; {
@@ -83,7 +83,7 @@ func (d Dir) LastChange() (*Run, error) {
 
 // Owns reports whether a run is an attempt of the operation, or tried to undo it. Locks that
 // these left behind may be taken over.
-func (r *Rollback) Owns(run string) bool { return r.op.Owns(run) }
+func (r *Rollback) Owns(run string) bool { return r.Operation.Owns(run) }
 
 // Variables returns the variables of the playbook rollback that come from the logs: the IDs of the
 // attempts, and the SHA-256 that each file had before each of them.
@@ -91,7 +91,7 @@ func (r *Rollback) Variables() map[string]schema.Value {
 	hashes := map[string]map[string]map[string]string{} // by host, attempt and file
 	for _, host := range r.Hosts {
 		hashes[host] = map[string]map[string]string{}
-		for _, run := range r.op.Attempts {
+		for _, run := range r.Operation.Attempts {
 			hashes[host][run.ID] = map[string]string{} // even if no file was replaced there
 		}
 	}

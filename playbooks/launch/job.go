@@ -12,6 +12,7 @@ import (
 
 	"certbook/actions"
 	"certbook/engine"
+	"certbook/engine/history"
 	"certbook/schema/display"
 
 	"golang.org/x/crypto/ssh"
@@ -27,7 +28,8 @@ type Job struct {
 	done     engine.Past           // what earlier runs did, which is not repeated
 	ownsLock func(run string) bool // reports whether to take over the locks of a run; may be nil
 
-	undo       *engine.Undo // of a rollback: the operation
+	continues  *history.Operation // what it resumes or rolls back; may be nil
+	undo       *engine.Undo       // of a rollback: the operation
 	unattended bool
 }
 

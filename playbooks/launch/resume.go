@@ -30,7 +30,7 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	fmt.Fprintf(o.Notices, "resuming run %s of %s: %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook), display.Line(run.Ended()))
 	j.docs.playbook, j.done, j.ownsLock = past.Playbook(j.docs.playbook), past.Done, past.Owns
 	j.origin = engine.Origin{Invocation: run.Origin.Invocation, Resumes: run.ID, Displaces: run.Origin.Displaces}
-	j.docs.operation = past.Operation.First().ID
+	j.continues, j.docs.operation = &past.Operation, past.Operation.First().ID
 	return j, nil
 }
 
@@ -44,6 +44,11 @@ func (j *Job) Decide(done, again []string) *Job {
 
 // continued returns a plan with what follows from the earlier runs of its operation.
 func (j *Job) continued(plan *engine.Plan) (*engine.Plan, error) {
+	if j.continues != nil && !plan.Run.Plan {
+		if err := j.cluster.runs().CheckUnchanged(*j.continues); err != nil {
+			return nil, err
+		}
+	}
 	if j.undo == nil {
 		plan = plan.Remaining(j.done)
 	} else {
