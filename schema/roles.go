@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
@@ -145,15 +146,15 @@ func (inv *Inventory) missingRole(name string) string {
 	if i < 0 {
 		return ""
 	}
-	text := fmt.Sprintf("there is no group %q; add it, with %s", name, roles[i].hosts)
+	text := display.Message("there is no group %q; add it, with %s", name, roles[i].hosts)
 	switch related := inv.groupsLike(roles[i].related()); {
 	case len(related) > 1:
-		return fmt.Sprintf("there is no group %q, and several may be meant: %s; if these are several clusters, work on one at a time: --%[1]s %[3]s; if they are one: --%[1]s %[4]s",
+		return display.Message("there is no group %q, and several may be meant: %s; if these are several clusters, work on one at a time: --%[1]s %[3]s; if they are one: --%[1]s %[4]s",
 			name, some(related), related[0], strings.Join(related, ","))
 	case len(related) == 1:
 		return fmt.Sprintf("%s, or name them: --%s %s", text, name, related[0])
 	case len(inv.Groups) > 0:
-		return fmt.Sprintf("%s, or name them with --%s GROUP; its groups: %s", text, name, some(slices.Sorted(maps.Keys(inv.Groups))))
+		return display.Message("%s, or name them with --%s GROUP; its groups: %s", text, name, some(slices.Sorted(maps.Keys(inv.Groups))))
 	}
 	return fmt.Sprintf("%s, or name them: --%s all", text, name)
 }

@@ -10,6 +10,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/language"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // reader is the action of a plug-in without apply.
@@ -59,9 +60,11 @@ func (a *reader) Check(ctx context.Context, _ engine.Probe) (engine.Result, erro
 			return res, err
 		}
 		for _, c := range got.Changes {
-			res.Changes = append(res.Changes, engine.Change{Subject: c.Subject, From: c.From, To: c.To, Why: c.Why})
+			res.Changes = append(res.Changes, engine.Change{Subject: c.Subject, From: c.From, To: c.To, Why: display.Verbatim(c.Why)})
 		}
-		res.Warnings = got.Warnings
+		for _, warning := range got.Warnings {
+			res.Warnings = append(res.Warnings, display.Verbatim(warning))
+		}
 	} else if !a.applied {
 		res.Changes = []engine.Change{{Subject: a.name, To: "run"}}
 	}

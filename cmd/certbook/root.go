@@ -13,6 +13,7 @@ import (
 
 // run executes a command line and returns its exit code.
 func run(args []string, std streams) int {
+	std.language = cmp.Or(std.language, new(display.Language)) // --lang sets it for the error, too
 	cmd := rootCommand(std)
 	cmd.SetArgs(args)
 	used, err := cmd.ExecuteContextC(context.Background())
