@@ -130,9 +130,11 @@ func (r *Replay) complete(rep *Report) {
 	for name, h := range r.hosts {
 		for _, own := range rep.Steps[name] {
 			if s := h.latest[[2]string{own.Play, own.ID}]; s != nil && s.run == rep.Run.ID {
-				status, done := s.Status, s.Done
+				status, changes, done := s.Status, s.Changes, s.Done
 				s.StepReport = *own
-				s.Status, s.Done = status, done
+				if s.Status, s.Done = status, done; len(own.Changes) == 0 {
+					s.Changes = changes
+				}
 			}
 		}
 		own := rep.Hosts[name]

@@ -35,6 +35,7 @@ type replayedStep struct {
 // replayedChange is an attempt to change the host, from its intent on.
 type replayedChange struct {
 	run, step string
+	intent    []Change
 	outdates  bool // see Spec.Outdates
 	at        int
 	undoneAt  int  // when a rollback has last worked on it, or 0
@@ -73,7 +74,7 @@ func (h *replayedHost) add(e Event, spec Spec, now int) {
 		h.started, h.intent = e.Time, nil
 	case StepIntent:
 		h.intent, h.outcome = e.Changes, OutcomeStopped // until the play ends there
-		h.changes = append(h.changes, replayedChange{run: e.Run, step: e.Step, outdates: spec.Outdates, at: now})
+		h.changes = append(h.changes, replayedChange{run: e.Run, step: e.Step, intent: e.Changes, outdates: spec.Outdates, at: now})
 	case StepReverting, StepReverted, RevertFailed:
 		h.revert(e, now)
 	}
@@ -107,6 +108,10 @@ func (h *replayedHost) end(e Event, spec Spec, status Status, now int) bool {
 	}
 	key := [2]string{e.Play, e.Step}
 	s, old := &replayedStep{h.stepReport(e, spec, status), e.Run, now, spec.Logged}, h.latest[key]
+	earlier := slices.IndexFunc(h.changes, func(c replayedChange) bool { return c.step == e.Step && c.run != e.Run && !c.undone })
+	if status == StatusOK && earlier >= 0 { // that attempt has made the change, even if it did not see the step end
+		s.Status, s.Changes = StatusChanged, h.changes[earlier].intent
+	}
 	switch {
 	case old == nil, old.Status == StatusChanged && status == StatusFailed, old.evidence && old.Status == StatusOK && status != StatusSkipped:
 		h.steps, h.latest[key] = append(h.steps, s), s

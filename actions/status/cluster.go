@@ -44,6 +44,8 @@ type Cluster struct {
 	partial bool              // it is about some of the hosts only
 	changed []string          // hosts whose certificates the run may have replaced
 	holders []string          // hosts that are known to have certificates, unlike a bastion
+
+	earlier map[string]time.Time // hosts on which only earlier attempts have worked, and until when
 }
 
 // Run is a run that has ended.
@@ -78,7 +80,11 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 		return
 	}
 	c.Run = &Run{ID: rep.Run.ID, Playbook: strings.TrimSuffix(filepath.Base(in.Playbook), ".yaml"), Ended: c.Checked, Outcome: rep.Outcome, Postponed: len(c.Postponed) > 0}
+	c.earlier = map[string]time.Time{}
 	for host, steps := range rep.Steps {
+		if n := len(steps); n > 0 && steps[n-1].Started.Before(rep.Run.Started) {
+			c.earlier[c.hostName(host)] = steps[n-1].Started
+		}
 		if rep.Hosts[host].Outdated {
 			c.changed = append(c.changed, c.hostName(host))
 		}
@@ -135,10 +141,12 @@ func (c *Cluster) with(old Cluster) {
 			c.holders = append(c.holders, known.Host)
 		}
 		i := slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool { return h.Host == known.Host })
+		at, earlier := c.earlier[known.Host]
 		switch {
 		case i < 0 && c.partial:
 			c.Hosts = append(c.Hosts, known)
-		case i >= 0 && c.Hosts[i].Expiry == nil && !slices.Contains(c.changed, known.Host): // a rollback changes certificates without a check
+		case i >= 0 && earlier && c.Outcome != engine.OutcomeOK && old.Checked.After(at), // it may have been rolled back in between
+			i >= 0 && c.Hosts[i].Expiry == nil && !slices.Contains(c.changed, known.Host): // a rollback changes certificates without a check
 			known.Error = c.Hosts[i].Error
 			c.Hosts[i] = known
 		}

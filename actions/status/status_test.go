@@ -386,3 +386,13 @@ func TestAlerts(t *testing.T) {
 		require.Contains(t, written.String(), name+"\n", "no such metric")
 	}
 }
+
+// TestResumeKeepsNewerFacts resumes a renewal that was rolled back in between, and reaches no host.
+func TestResumeKeepsNewerFacts(t *testing.T) {
+	s := Store(t.TempDir())
+	restored, _, _ := save(t, s, found(false, 8), inventory, now)
+	resumed := renewed() // its steps are those of the first attempt
+	resumed.Run.Started, resumed.Outcome = now.Add(time.Hour), engine.OutcomeUnchanged
+	c, _, _ := save(t, s, resumed, inventory, now.Add(time.Hour))
+	require.Equal(t, restored.NextDue, c.NextDue)
+}

@@ -67,7 +67,8 @@ plays:
 	require.NoError(t, os.Remove(filepath.Join(runs, "full")))
 	code, stdout, stderr = certbook(t, "resume", "--run-dir", runs, "--yes")
 	require.Zero(t, code, stderr)
-	require.Regexp(t, `^run \S+: ok, 1 host in \d+s\n  ran +touch second, touch third\n`, stdout)
+	require.Regexp(t, `^run \S+: ok, 1 host in \d+s\n  ran +touch first, sh -c .*, touch second, touch third\n`, stdout, "of both attempts")
+	require.NotContains(t, stderr, "touch first")
 	require.FileExists(t, filepath.Join(dir, "second"))
 	require.FileExists(t, filepath.Join(dir, "third"))
 }

@@ -63,7 +63,7 @@ func (o *options) timerFlags(f *pflag.FlagSet) {
 // runFlags adds the flags of every command that starts a run.
 func (o *options) runFlags(f *pflag.FlagSet) {
 	o.timerFlags(f)
-	f.BoolVar(&o.breakLock, "break-lock", false, "take over locks that another run left behind; never those of a run that is still running")
+	f.BoolVar(&o.breakLock, "break-lock", false, "take over locks that another run left behind, and clean up after it; never those of a run that is still running")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "show the plan with all steps by host, and every command, every file written and every change")
 	f.StringVar(&o.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty (updated in place), plain (lines), json (events), or auto: tty on a terminal, else plain")

@@ -35,3 +35,10 @@ groups:
     annotations:
       summary: "{{ $value }} problems on {{ $labels.host }} that a renewal does not fix"
       description: "'certbook status' on {{ $labels.instance }} lists them, each with a fix."
+  - alert: CertbookUnfinished
+    expr: certbook_unfinished_runs > 0
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: "A run of Certbook is unfinished"
+      description: "'certbook status' on {{ $labels.instance }} says how to finish or undo it."

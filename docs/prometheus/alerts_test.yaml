@@ -10,7 +10,16 @@ tests:
   - {series: 'certbook_check_timestamp_seconds{instance="ctl"}', values: "3600x1000"}
   - {series: 'certbook_check_success{instance="ctl"}', values: "1x100 0x900"}
   - {series: 'certbook_findings{host="m1",instance="ctl"}', values: "0x10 2x990"}
+  - {series: 'certbook_unfinished_runs{instance="ctl"}', values: "0x10 1x990"}
   alert_rule_test:
+  - {eval_time: 10h, alertname: CertbookUnfinished}
+  - eval_time: 13h
+    alertname: CertbookUnfinished
+    exp_alerts:
+    - exp_labels: {severity: warning, instance: ctl}
+      exp_annotations:
+        summary: A run of Certbook is unfinished
+        description: "'certbook status' on ctl says how to finish or undo it."
   - {eval_time: 6d, alertname: KubernetesCertificateExpiresSoon}
   - eval_time: 9d
     alertname: KubernetesCertificateExpiresSoon

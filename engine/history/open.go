@@ -63,5 +63,6 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 // in between.
 func sameCluster(earlier, later *Run) bool {
 	a, b := earlier.Origin.Invocation, later.Origin.Invocation
-	return a != nil && b != nil && a.Inventory == b.Inventory && a.Root == b.Root && (a.Cluster == "" || a.Cluster == b.Cluster)
+	return a != nil && b != nil && a.Inventory == b.Inventory && a.Root == b.Root &&
+		a.Masters == b.Masters && slices.Equal(a.MoreInventories, b.MoreInventories) && (a.Cluster == "" || a.Cluster == b.Cluster)
 }
