@@ -175,7 +175,7 @@ func (b *builder) hosts(play map[string]schema.Value) map[string]PlannedHost {
 		raw := map[string]schema.Value{}
 		for v, declared := range b.playbook.Vars {
 			b.varNames[v] = true
-			if declared.HasDefault() && (!h.openEnded || !declared.Bare()) { // which may be a secret of any type
+			if declared.HasDefault() {
 				raw[v] = declared.Default
 			}
 		}
@@ -190,6 +190,11 @@ func (b *builder) hosts(play map[string]schema.Value) map[string]PlannedHost {
 		delete(host, "vars")
 		v := &variables{raw: raw, declared: b.playbook.Vars, readVars: b.readVars, host: host, run: b.Run.values(), values: map[string]any{}, invalid: map[string]bool{},
 			secret: b.secret, openEnded: h.openEnded, unknown: b.unknown, budget: b.budget, d: &b.d, warn: b.warn}
+		for name, declared := range b.playbook.Vars {
+			if h.openEnded && declared.Bare() && raw[name].Node == declared.Default.Node {
+				v.invalid[name] = true // the secrets may have a value of any type
+			}
+		}
 		v.resolveAll()
 		h.Vars, h.invalid = v.values, v.invalid
 		h.signature = language.Signature(h.Vars)
