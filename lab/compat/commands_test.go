@@ -107,7 +107,9 @@ func TestExitCodes(t *testing.T) {
 			{5, runOwn, []string{command, failure}},
 		} {
 			u.playbook(c.steps...)
-			old, now := u.want(c.code, u.old, c.line+" -o json"), u.want(c.code, u.now, c.line+" -o json")
+			old := u.want(c.code, u.old, c.line+" -o json")
+			u.write("own.yaml", strings.ReplaceAll(u.take("own.yaml"), "hello]", "hello], log_output: true")) // see docs/upgrading.md
+			now := u.want(c.code, u.now, c.line+" -o json")
 			if c.code != 2 {
 				u.keeps("the JSON of "+c.line, u.fields(old.stdout), u.fields(now.stdout))
 			}

@@ -3,6 +3,9 @@
 package compat
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
@@ -103,5 +106,31 @@ func TestSavedPlans(t *testing.T) {
 		}
 		u.want(0, u.now, "plan ./own.yaml --out new.json"+hosts)
 		u.keeps("a saved plan", u.fields(u.take("plan.json")), u.fields(u.take("new.json")))
+	})
+}
+
+// TestMessages compares what the run of a timer tells others.
+func TestMessages(t *testing.T) {
+	eachRelease(t, func(u *upgrade) {
+		if !u.had("run", "--notify") {
+			u.Skip("the release sends no messages")
+		}
+		bodies := make(chan []byte, 8)
+		server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body) // a part of it is not JSON
+			bodies <- body
+		}))
+		defer server.Close()
+		u.emptyHosts("")
+		u.write("notify.yaml", "version: 1\nchannels: [{webhook: '"+server.URL+"'}]\n")
+		u.playbook("{id: command, action: run-command, with: {argv: [echo]}}")
+		var messages, samples []facts
+		for _, v := range []version{u.old, u.now} {
+			u.want(0, v, "run ./own.yaml --unattended --notify notify.yaml --metrics certbook.prom"+hosts)
+			require.Len(u, bodies, 1)
+			messages, samples = append(messages, u.fields(string(<-bodies))), append(samples, metrics(u.take("certbook.prom")))
+		}
+		u.keeps("the message", messages[0], messages[1])
+		u.keeps("the metrics of a run", samples[0], samples[1])
 	})
 }

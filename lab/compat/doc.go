@@ -2,5 +2,5 @@
 //
 // Nothing is recorded here. Each release is built from the repository's history, once, and is itself
 // the judge of what has to work. A difference is allowed only if docs/upgrading.md names it, in the
-// section of that release.
+// section of that release or a later one.
 package compat

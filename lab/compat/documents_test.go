@@ -69,15 +69,17 @@ func TestDocumentsOfTheRelease(t *testing.T) {
 		names := u.copyPlaybooks()
 		for _, name := range names {
 			u.mustAccept("a copy of "+name, "copies/"+name+".yaml"+hosts)
+			u.mustAccept("a copy of "+name, "copies/"+name+".yaml -i with-secrets.yaml")
 			u.write("printed.yaml", u.want(0, u.now, "playbooks "+name).stdout)
 			u.want(0, u.now, "lint printed.yaml"+hosts)
 		}
 		for _, dir := range glob(u, u.dir, "copies/examples/*") {
 			example, flags := "examples/"+filepath.Base(dir), " -i with-secrets.yaml"
-			for flag, file := range map[string]string{" -i ": "/inventory.yaml", " -f ": "/overlay.yaml"} {
-				if _, err := os.Stat(dir + file); err == nil {
-					flags += flag + "copies/" + example + file
-				}
+			if _, err := os.Stat(dir + "/inventory.yaml"); err == nil {
+				flags = " -i copies/" + example + "/inventory.yaml"
+			}
+			if _, err := os.Stat(dir + "/overlay.yaml"); err == nil {
+				flags += " -f copies/" + example + "/overlay.yaml"
 			}
 			valid := false
 			for _, name := range names {

@@ -19,6 +19,7 @@ import (
 
 // releases are the commits or tags that were released.
 var releases = []string{
+	"973e30b",
 	"f7f4b40",
 }
 

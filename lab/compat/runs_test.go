@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"crypto/ed25519"
 	"crypto/tls"
+	"encoding/json"
 	"encoding/pem"
 	"io/fs"
 	"os"
@@ -175,7 +176,24 @@ func (u *upgrade) requireResumed() {
 	for _, m := range []string{"m1", "m2"} {
 		u.requireRenewed(u.path("box/" + m + "/etc/kubernetes/pki"))
 	}
-	u.want(0, u.old, "check"+hosts)
+	var found struct {
+		Hosts []struct {
+			Expiry struct {
+				Certificates []struct{ Name, State string }
+			}
+		}
+	}
+	require.NoError(u, json.Unmarshal([]byte(u.run(u.old, "check -o json"+hosts).stdout), &found))
+	require.Len(u, found.Hosts, 2)
+	for i, h := range found.Hosts {
+		require.NotEmpty(u, h.Expiry.Certificates)
+		for _, c := range h.Expiry.Certificates {
+			if i > 0 || c.Name != "kubelet-server" || c.State != "due" { // the first release has finished m1 without it
+				require.Equal(u, "ok", c.State, c.Name)
+			}
+		}
+	}
+	u.want(0, u.old, "check --warn 1d"+hosts)
 	require.NotContains(u, u.alike("locks"+hosts), `"left"`)
 }
 

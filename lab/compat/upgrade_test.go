@@ -92,11 +92,11 @@ func (u *upgrade) had(command, word string) bool {
 	return strings.Contains(u.want(0, u.old, command+" --help").stdout, "  "+word+" ")
 }
 
-// broken reports what no longer works, unless the release's section of docs/upgrading.md names it.
+// broken reports what no longer works, unless docs/upgrading.md names it for this release or a later one.
 func (u *upgrade) broken(name, format string, args ...any) {
 	u.Helper()
 	_, section, _ := strings.Cut(read(u, checkout, "docs/upgrading.md"), "\n## What differs from "+u.old.name+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	section, _, _ = strings.Cut(section, "\n## How this is checked\n")
 	if !strings.Contains(section, "`"+name+"`") {
 		u.Errorf("%s: %s", name, fmt.Sprintf(format, args...))
 	}
