@@ -16,6 +16,7 @@ import (
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // Preflight fails on a host where a renewal would fail halfway.
@@ -142,7 +143,7 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	}
 	for _, name := range keys(layout, s.found, s.public, problem) {
 		out.HalfRenewed = append(out.HalfRenewed, name)
-		res.Warnings = append(res.Warnings, fmt.Sprintf("%s: the private key does not match the certificate, as after an interrupted renewal; it must be renewed", name))
+		res.Warnings = append(res.Warnings, display.Message("%s: the private key does not match the certificate, as after an interrupted renewal; it must be renewed", name))
 	}
 	if f := node.Unused(layout); a.Running && layout.Unused() {
 		problem("%s: %s", f.What, f.Cure)
@@ -201,7 +202,7 @@ func (a *Preflight) judge(p engine.Probe, facts engine.Output, problem func(stri
 			}
 		case "renews":
 			if name, file, ok := strings.Cut(value, "\t"); ok && len(res.Warnings) < node.MaxNamed {
-				res.Warnings = append(res.Warnings, fmt.Sprintf("%s also renews certificates on this host; disable one of the two", kube.HostRenewal(name, file)))
+				res.Warnings = append(res.Warnings, display.Message("%s also renews certificates on this host; disable one of the two", kube.HostRenewal(name, file)))
 			}
 		}
 	}

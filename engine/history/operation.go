@@ -139,7 +139,7 @@ func (d Dir) CheckUnchanged(op Operation) error {
 	now := all.Operation(op.First())
 	for _, r := range slices.Concat(now.Attempts, now.Rollbacks) {
 		if !op.Owns(r.ID) {
-			return fmt.Errorf("run %s has worked on the same operation meanwhile; try again", r.ID)
+			return display.Errorf("run %s has worked on the same operation meanwhile; try again", r.ID)
 		}
 	}
 	return nil
