@@ -68,7 +68,10 @@ func TestParentsAreEndedFirst(t *testing.T) {
 	t.Cleanup(func() { _, _ = in.Close(), cmd.Wait() })
 	started, err := bufio.NewReader(out).ReadString('\n')
 	require.NoError(t, err)
-	signals, err := exec.Command("sh", "-c", endFunctions()+`kill() { echo "$* "; exit; }; end "$1" GROUP`, "sh", mark).Output()
-	require.NoError(t, err)
-	require.Equal(t, "-s TERM -- -GROUP "+started, string(signals))
+	for _, awk := range awks(t) { // each has its own order of an array
+		const end = `awk() { "$0" "$@"; }; kill() { echo "$* "; exit; }; end "$1" GROUP`
+		signals, err := exec.Command("sh", "-c", endFunctions()+end, awk, mark).Output()
+		require.NoError(t, err)
+		require.Equal(t, "-s TERM -- -GROUP "+started, string(signals), awk)
+	}
 }
