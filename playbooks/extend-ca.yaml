@@ -22,6 +22,7 @@ vars:
   all_at_once: {default: false, about: "Restart all masters at once, because the control plane is down although its files have not expired."}
   from: {default: "", about: The master whose files are right. Needed if the masters have different keys.}
   minority: {default: false, about: Accept that master even if more masters use another key.}
+  adopt: {default: [], about: Masters that may be changed although most of their keys are those of another cluster.}
 
   # As in renew.
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
@@ -80,6 +81,7 @@ plays:
           names: ${vars.cas}
           from: ${vars.from}
           minority: ${vars.minority}
+          adopt: ${vars.adopt}
           validity: ${vars.ca_validity}
           extend: true
 

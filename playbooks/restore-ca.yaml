@@ -20,6 +20,7 @@ vars:
   cas: {default: [ca, etcd-ca, front-proxy-ca, sa], about: What to restore; sa is sa.key and sa.pub.}
   from: {default: "", about: The master whose files are right. Needed if the masters have different keys.}
   minority: {default: false, about: Accept that master even if more masters use another key.}
+  adopt: {default: [], about: Masters that may be changed although most of their keys are those of another cluster.}
   ca_validity: {default: 3650d, type: duration, about: Validity of a CA's certificate that is lost and must be signed again.}
 
   # As in renew.
@@ -63,6 +64,7 @@ plays:
           names: ${vars.cas}
           from: ${vars.from}
           minority: ${vars.minority}
+          adopt: ${vars.adopt}
           validity: ${vars.ca_validity}
 
   - name: source

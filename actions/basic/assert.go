@@ -26,7 +26,7 @@ func AssertSpec() engine.Spec {
   action: assert
   with:
     that: ${steps.expiry.ca_due == 0}
-    message: a CA is about to expire; rotate it first`,
+    message: a CA is about to expire; extend it first`,
 	}
 }
 

@@ -152,7 +152,7 @@ func (j *judgement) trust(before, after *x509.Certificate, ca []*x509.Certificat
 		return
 	}
 	if now.After(signer.NotAfter) || now.Before(signer.NotBefore) {
-		j.add(CAInvalid, Fatal, display.Message("the CA %q is not valid at %s; renewing certificates does not help, rotate the CA", input.Clip(signer.Subject.CommonName), stamp(now)), "", window(signer))
+		j.add(CAInvalid, Fatal, display.Message("the CA %q is not valid at %s; renewing certificates does not help, run 'certbook run extend-ca'", input.Clip(signer.Subject.CommonName), stamp(now)), "", window(signer))
 	}
 	if after.NotAfter.After(signer.NotAfter) {
 		j.add(OutlivesCA, Warning, fmt.Sprintf("the certificate expires later than its CA %q, which expires at %s", input.Clip(signer.Subject.CommonName), stamp(signer.NotAfter)), "", stamp(after.NotAfter))

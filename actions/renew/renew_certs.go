@@ -276,20 +276,20 @@ func (a *RenewCerts) authorities(found []kube.Found, public map[string][]byte, n
 		case leaf == nil:
 			problems = append(problems, unreadableCA(ca))
 		case now.After(leaf.NotAfter):
-			problems = append(problems, display.Message("CA %s expired on %s: renewing certificates does not help; rotate the CA", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
+			problems = append(problems, display.Message("CA %s expired on %s: renewing certificates does not help; run 'certbook run extend-ca'", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
 		case now.Before(leaf.NotBefore):
-			problems = append(problems, display.Message("CA %s is not valid before %s, and cannot sign until then; correct the clock if it is wrong now, or rotate the CA if the clock was wrong then", ca.Name, leaf.NotBefore.UTC().Format(time.DateOnly)))
+			problems = append(problems, display.Message("CA %s is not valid before %s, and cannot sign until then; correct the clock if it is wrong now, or run 'certbook run extend-ca' if the clock was wrong then", ca.Name, leaf.NotBefore.UTC().Format(time.DateOnly)))
 		case string(public[ca.KeyPath]) != string(leaf.RawSubjectPublicKeyInfo):
 			problems = append(problems, fmt.Sprintf("CA %s: the key %s does not match the certificate %s", ca.Name, ca.KeyPath, ca.Path))
 		case leaf.NotAfter.Sub(now) < a.Before.Std():
-			res.Warnings = append(res.Warnings, display.Message("CA %s expires on %s, before the certificates that it signs; rotate the CA", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
+			res.Warnings = append(res.Warnings, display.Message("CA %s expires on %s, before the certificates that it signs; run 'certbook run extend-ca'", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
 		}
 	}
 	return problems
 }
 
 func unreadableCA(ca kube.Found) string {
-	return display.Message("CA %s: %s: %s; restore it from a backup", ca.Name, ca.Path, ca.Reason)
+	return display.Message("CA %s: %s: %s; run 'certbook run restore-ca'", ca.Name, ca.Path, ca.Reason)
 }
 
 // prove checks the certificates on disk against the previous ones.

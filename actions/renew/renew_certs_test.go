@@ -71,7 +71,7 @@ func TestRenewCertsFinds(t *testing.T) {
 		}, err: "cannot replace " + apiserver + ".crt: immutable by chattr"},
 		"expired CA":      {change: replaceCA(t, -nodetest.Day*9, -nodetest.Day), err: "CA ca expired on "},
 		"CA of tomorrow":  {change: replaceCA(t, nodetest.Day, 9*nodetest.Day), err: "CA ca is not valid before "},
-		"CA expires soon": {change: replaceCA(t, -nodetest.Day, 29*nodetest.Day), renewed: "apiserver", from: "due (10d left)", why: "less than 30d left", warning: "before the certificates that it signs; rotate the CA"},
+		"CA expires soon": {change: replaceCA(t, -nodetest.Day, 29*nodetest.Day), renewed: "apiserver", from: "due (10d left)", why: "less than 30d left", warning: "before the certificates that it signs; run 'certbook run extend-ca'"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, ca, now := master(t)

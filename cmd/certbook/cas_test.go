@@ -172,6 +172,7 @@ func TestRestoreCA(t *testing.T) {
 		s := newCASite(t, map[string]kubeadm.Tree{"m1": m1, "m2": m2, "m3": foreign})
 		s.refuses(t, "name the master whose files are right with --set from=HOST", "restore-ca")
 		s.refuses(t, "use the ca of m1, m2, not that of m3", "restore-ca", "--set", "from=m3")
+		s.refuses(t, "most keys on m3 are not those of m1", "restore-ca", "--set", "from=m1", "--set", "cas=[sa]")
 		s.refuses(t, `"m9" is not a master of this run`, "restore-ca", "--set", "from=m9")
 		s.refuses(t, `there is no CA "etcd"`, "restore-ca", "--set", "cas=[etcd]")
 		s.refuses(t, "run 'certbook run restore-ca' first", "extend-ca", "--set", "from=m1")
@@ -180,7 +181,7 @@ func TestRestoreCA(t *testing.T) {
 		losePKI(t, s.trees["m2"], "ca.key", "sa.key", "sa.pub")
 		kubeadm.Corrupt(t, s.trees["m2"], "front-proxy-ca")
 		s.refuses(t, "ca.key on m2 is missing or unreadable", "restore-ca", "--set", "from=m2")
-		s.mends(t, "restore-ca", "--set", "from=m1")
+		s.mends(t, "restore-ca", "--set", "from=m1", "--set", "adopt=[m3]")
 		require.Equal(t, whole["m1"], s.files(t)["m1"])
 		require.Equal(t, whole["m2"], s.files(t)["m2"], "it gets no key that it has no use for")
 	})
@@ -194,8 +195,9 @@ func TestRestoreCA(t *testing.T) {
 		s := newCASite(t, map[string]kubeadm.Tree{"m1": m1, "m2": foreign})
 		before := s.files(t)
 		fail := overlay(t, "  []\ninsert: [{after: ca_restart, steps: [{id: no, action: assert, with: {that: \"${host.name == 'm1'}\"}}]}]\n")
-		code, _, _ := s.run(t, append([]string{"run", "restore-ca", "--set", "from=m1"}, fail...)...)
+		code, _, stderr := s.run(t, append([]string{"run", "restore-ca", "--set", "from=m1", "--set", "adopt=[m2]"}, fail...)...)
 		require.NotZero(t, code)
+		require.Regexp(t, `m2 +ca_leaves +changed`, stderr)
 		for name, was := range before["m2"] {
 			require.Equal(t, was, s.files(t)["m2"][name], name)
 		}
@@ -324,8 +326,8 @@ func TestCrashWithCAs(t *testing.T) {
 	t.Parallel()
 	m1, m2, foreign := caMasters(t)
 	for command, trees := range map[string]map[string]kubeadm.Tree{
-		"run restore-ca --set from=m1":          {"m1": m1, "m2": foreign},
-		"run extend-ca --set ca_validity=7300d": {"m1": m1, "m2": m2, "w1": worker(t, m1, "w1", time.Now().AddDate(1, 0, 0))},
+		"run restore-ca --set from=m1 --set adopt=[m2]": {"m1": m1, "m2": foreign},
+		"run extend-ca --set ca_validity=7300d":         {"m1": m1, "m2": m2, "w1": worker(t, m1, "w1", time.Now().AddDate(1, 0, 0))},
 	} {
 		args, file := strings.Fields(command), filepath.Join(t.TempDir(), "points")
 		newCASite(t, trees).die(t, 0, file, args...)

@@ -133,7 +133,7 @@ func TestRestoreCA(t *testing.T) {
 	odd := lab.Nodes[2]
 	shell(t, odd, fmt.Sprintf("find %s -type f -delete; kubeadm init phase certs all --kubernetes-version v%s --apiserver-advertise-address %s --control-plane-endpoint %s", pki, lab.Version, odd.Address, lab.Balancer()))
 	require.NoError(t, lab.RestartAll(t.Context(), odd))
-	restore := []string{"restore-ca", "--set", "from=" + lab.Nodes[0].Host}
+	restore := []string{"restore-ca", "--set", "from=" + lab.Nodes[0].Host, "--set", "adopt=[" + odd.Host + "]"}
 	figures(t, "restore-ca %.1f s", succeeds(t, restore...).took.Seconds())
 	const sums = "cd " + pki + " && sha256sum ca.* etcd/ca.* front-proxy-ca.* sa.*"
 	require.Equal(t, shell(t, lab.Nodes[0], sums), shell(t, odd, sums))

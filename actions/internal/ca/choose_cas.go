@@ -18,6 +18,7 @@ type chooseCAs struct {
 	Names    []string        `yaml:"names" default:"[ca, etcd-ca, front-proxy-ca]" doc:"which of ca, etcd-ca, front-proxy-ca and sa"`
 	From     string          `yaml:"from" examples:"[m1]" doc:"the host whose files are right; needed if hosts have different keys"`
 	Minority bool            `yaml:"minority" doc:"accept that host even if more hosts use another key"`
+	Adopt    []string        `yaml:"adopt" examples:"[[m3]]" doc:"masters that may be changed although most of their keys are those of another cluster"`
 	Extend   bool            `yaml:"extend" doc:"have CAs signed again that have less than nine tenths of validity left"`
 	Validity schema.Duration `yaml:"validity" default:"3650d" doc:"how long a certificate is valid if it is signed again; with 0, none is"`
 }
@@ -62,7 +63,9 @@ const example = `- id: own_cas
 - id: chosen
   action: choose-cas
   once: true
-  with: {found: "${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}", from: m1}`
+  with:
+    found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}
+    from: m1`
 
 // Validate implements engine.Validator.
 func (a *chooseCAs) Validate() error {
@@ -105,6 +108,9 @@ func (a *chooseCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 			continue
 		}
 		w, err := a.choose(holders, now)
+		if err == nil {
+			err = a.oneCluster(w.From, hostsOf(holders))
+		}
 		if err != nil {
 			return engine.Result{}, err
 		}
@@ -135,6 +141,27 @@ func (a *chooseCAs) canSkip(holders []held, now time.Time) error {
 		case a.Extend && h.Serves && now.After(h.end()):
 			return display.Errorf("%s on %s has expired, too; add %s to cas", h.File, h.Host, h.Name)
 		}
+	}
+	return nil
+}
+
+// oneCluster returns an error if a host uses more keys of its own than it shares with the source. It
+// may belong to another cluster, which would not survive the change.
+func (a *chooseCAs) oneCluster(source string, hosts []string) error {
+	theirs, balance := map[string]string{}, map[string]int{}
+	for _, h := range where(a.Found, func(h held) bool { return h.Host == source }) {
+		theirs[h.Name] = h.identity()
+	}
+	for _, h := range where(a.Found, func(h held) bool { return theirs[h.Name] != "" }) {
+		if h.identity() == theirs[h.Name] {
+			balance[h.Host]++
+		} else if h.sound() && h.InUse {
+			balance[h.Host]--
+		}
+	}
+	foreign := slices.DeleteFunc(hosts, func(h string) bool { return balance[h] >= 0 || slices.Contains(a.Adopt, h) })
+	if len(foreign) > 0 {
+		return display.Errorf("most keys on %s are not those of %s, as in another cluster; use an inventory of one cluster, or add --set 'adopt=[%[1]s]' if you are sure", strings.Join(foreign, ", "), source)
 	}
 	return nil
 }
