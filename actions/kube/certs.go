@@ -145,7 +145,7 @@ func (l Layout) kubeletCerts() []Cert {
 	k := l.Kubelet
 	reads := []string{"kubelet"}
 	var out []Cert
-	if k.Embedded || !l.Exists(k.Kubeconfig) {
+	if k.Embedded || !l.logsIn(k.Kubeconfig) {
 		out = append(out, Cert{Name: "kubelet.conf", Path: k.Kubeconfig, KeyPath: k.Kubeconfig, CA: "ca", Kind: KindKubeconfig, RenewedBy: ByCertbook, Vital: true, Consumers: reads})
 	}
 	out = append(out, Cert{Name: "kubelet-client", Path: k.ClientPEM, KeyPath: k.ClientPEM, CA: "ca", Kind: KindPEM, RenewedBy: ByKubelet, Optional: k.Embedded, Vital: !k.Embedded, Consumers: reads})
@@ -162,6 +162,16 @@ func (l Layout) kubeletCerts() []Cert {
 		return out // it is configured, and the kubelet generates no other
 	}
 	return append(out, server)
+}
+
+// logsIn reports whether a kubeconfig can be read, and has credentials or refers to them.
+func (l Layout) logsIn(file string) bool {
+	k, err := l.configs.Parse(l.data(file))
+	if err != nil {
+		return false
+	}
+	_, user, err := k.Current()
+	return err == nil && (user.Token || user.Exec || user.HasKey || user.KeyFile != "")
 }
 
 func (l Layout) caCerts() []Cert {
