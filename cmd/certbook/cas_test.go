@@ -154,7 +154,14 @@ func caMasters(t *testing.T) (m1, m2, foreign kubeadm.Tree) {
 	other := kubeadm.Options{Version: m1.Version, ECDSA: true, Node: "node-b", Address: "192.0.2.12"}
 	foreign = kubeadm.Layout(t, other)
 	other.Shared = &m1
-	return m1, kubeadm.Layout(t, other), foreign
+	return onLoopback(t, m1), onLoopback(t, kubeadm.Layout(t, other)), onLoopback(t, foreign)
+}
+
+// onLoopback moves the API server of a master to a closed port of the loopback interface.
+func onLoopback(t *testing.T, tree kubeadm.Tree) kubeadm.Tree {
+	t.Helper()
+	byOpenSSL{t, tree}.edit("/etc/kubernetes/manifests/kube-apiserver.yaml", `--secure-port=6443`, "--secure-port=1\n    - --bind-address=127.0.0.1")
+	return tree
 }
 
 // losePKI removes files of the certificates directory.
@@ -290,12 +297,13 @@ func TestExtendCA(t *testing.T) {
 		s.extends(t)
 	})
 	t.Run("expired RSA without inventory", func(t *testing.T) {
-		tree := due(t, oldest)
+		tree := onLoopback(t, due(t, oldest))
 		endCAs(t, tree, -1)
 		caSite{local(t, tree), map[string]kubeadm.Tree{"m1": tree}}.extends(t)
 	})
 	t.Run("external etcd", func(t *testing.T) {
 		master, etcd := external(t)
+		onLoopback(t, master)
 		kubeadm.Reissue(t, etcd, []string{"etcd-ca", "etcd-server", "etcd-peer"}, time.Now().AddDate(-10, 0, 0), time.Now().AddDate(0, 0, -1))
 		copyFile(t, etcd.CertFile("etcd-ca"), master.CertFile("etcd-ca"))
 		newCASite(t, map[string]kubeadm.Tree{"m1": master}).refuses(t, "no host of this run has the key of CA etcd-ca", "extend-ca")
