@@ -167,18 +167,3 @@ func (r *Run) checkTrusted() error {
 
 // Runs are the runs in one directory, oldest first.
 type Runs []*Run
-
-// descendants returns a run and all that refer to it, directly or through other runs.
-// parents returns the runs that one refers to.
-func (all Runs) descendants(run string, parents func(*Run) []string) map[string]bool {
-	found := map[string]bool{run: true}
-	for grown := true; grown; {
-		grown = false
-		for _, r := range all {
-			if !found[r.ID] && slices.ContainsFunc(parents(r), func(name string) bool { return found[name] }) {
-				found[r.ID], grown = true, true
-			}
-		}
-	}
-	return found
-}
