@@ -116,7 +116,7 @@ func TestVerifyCertsByVersion(t *testing.T) {
 // is unknown how the process reads the file.
 func TestVerifyCertsHandshakeDecides(t *testing.T) {
 	n, ca := nodetest.Serving(t)
-	n.Edit(t, "kube-apiserver", ":v1.34.4", "")
+	n.Edit(t, "kube-apiserver", ":v1.34.3", "")
 	n.Advance(time.Minute)
 	now, err := n.Now(t.Context())
 	require.NoError(t, err)

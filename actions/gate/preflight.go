@@ -35,7 +35,7 @@ type Preflight struct {
 // Readiness is what Preflight finds.
 type Readiness struct {
 	Node         string   `expr:"node" doc:"the node's name in the cluster" json:"node"`
-	Kubeadm      string   `expr:"kubeadm" doc:"version of the host's kubeadm, for example v1.34.4" json:"kubeadm"`
+	Kubeadm      string   `expr:"kubeadm" doc:"version of the host's kubeadm, for example v1.34.3" json:"kubeadm"`
 	Cluster      string   `expr:"cluster" doc:"version of the host's kube-apiserver; empty if unknown" json:"cluster"`
 	Runtime      string   `expr:"runtime" doc:"docker, containerd, crio or cri; empty if unknown" json:"runtime"`
 	ExternalCAs  []string `expr:"external_cas" doc:"CAs whose key is not on this host" json:"external_cas"`

@@ -32,8 +32,8 @@ func TestPreflight(t *testing.T) {
 		"inodes": {func(n *nodetest.FakeNode, _ *Preflight) { n.Facts = "uid 0\nfree 0 999\ninodes 0 12\n" },
 			[]string{"/etc/kubernetes has only 12 inodes free, and needs 1000"}},
 		"kubeadm runs": {func(n *nodetest.FakeNode, _ *Preflight) {
-			n.Facts += "kubeadm 4711 kubeadm upgrade apply v1.34.4 --certificate-key 0123456789abcdef -y \nkubeadm 4712 /bin/sh /usr/local/bin/kubeadm certs renew all \n"
-		}, []string{"kubeadm is running on this host (process 4711: kubeadm upgrade apply v1.34.4 ...); wait for it to finish, or stop it; ", "(process 4712: kubeadm certs renew all)"}},
+			n.Facts += "kubeadm 4711 kubeadm upgrade apply v1.34.3 --certificate-key 0123456789abcdef -y \nkubeadm 4712 /bin/sh /usr/local/bin/kubeadm certs renew all \n"
+		}, []string{"kubeadm is running on this host (process 4711: kubeadm upgrade apply v1.34.3 ...); wait for it to finish, or stop it; ", "(process 4712: kubeadm certs renew all)"}},
 		"kubeadm, ok": {func(n *nodetest.FakeNode, _ *Preflight) {
 			n.Facts += "kubeadm 4711 \nkubeadm 4712 kubeadm version -o short \nkubeadm x kubeadm upgrade \nfree 9 1\nfree x\ninodes 0 -\nnonsense\n\n"
 		}, nil},
@@ -67,7 +67,7 @@ func TestPreflight(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, _ := nodetest.Serving(t)
-			n.Facts, n.Kubeadm = "uid 0\nfree 0 999\nfree 1 999\ninodes 0 1000\nrenews k8s-certs-renew.timer\t/usr/local/bin/kube-scripts/k8s-certs-renew.sh\n", "v1.34.4"
+			n.Facts, n.Kubeadm = "uid 0\nfree 0 999\nfree 1 999\ninodes 0 1000\nrenews k8s-certs-renew.timer\t/usr/local/bin/kube-scripts/k8s-certs-renew.sh\n", "v1.34.3"
 			now, err := n.Now(t.Context())
 			require.NoError(t, err)
 			a := &Preflight{MaxClockSkew: schema.Duration(time.Minute), FreeMiB: 100, FreeInodes: 1000, Paths: []string{"/etc/kubernetes", "/var/lib"}, now: func() time.Time { return now }}
@@ -78,7 +78,7 @@ func TestPreflight(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, "m1", res.Outputs.(Readiness).Node)
 				require.Equal(t, "containerd", res.Outputs.(Readiness).Runtime)
-				require.Equal(t, "v1.34.4", res.Outputs.(Readiness).Kubeadm)
+				require.Equal(t, "v1.34.3", res.Outputs.(Readiness).Kubeadm)
 				require.Equal(t, []string{"k8s-certs-renew.timer of KubeKey (/usr/local/bin/kube-scripts/k8s-certs-renew.sh) also renews certificates on this host; disable one of the two"}, res.Warnings)
 				return
 			}
@@ -116,7 +116,7 @@ func TestPreflightNamesRenewalsInTheCluster(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n, _ := nodetest.Serving(t)
 			n.Put("/etc/kubernetes/admin.conf", []byte("x"))
-			n.Facts, n.Kubeadm = "uid 0\n", "v1.34.4"
+			n.Facts, n.Kubeadm = "uid 0\n", "v1.34.3"
 			n.API, n.NoAPI = map[string]string{c.path: c.answer}, c.noAPI
 			now, err := n.Now(t.Context())
 			require.NoError(t, err)
@@ -241,8 +241,8 @@ func TestPreflightFindsKubeadm(t *testing.T) {
 			_ = cmd.Wait() // it exits at the end of its input with another status
 		}
 	}
-	pid, end := run("kubeadm", "upgrade", "apply", "v1.34.4", "--token", "abcdef.0123456789abcdef")
-	require.Contains(t, look(), fmt.Sprintf("kubeadm is running on this host (process %d: kubeadm upgrade apply v1.34.4 ...)", pid))
+	pid, end := run("kubeadm", "upgrade", "apply", "v1.34.3", "--token", "abcdef.0123456789abcdef")
+	require.Contains(t, look(), fmt.Sprintf("kubeadm is running on this host (process %d: kubeadm upgrade apply v1.34.3 ...)", pid))
 	end()
 	require.NotContains(t, look(), fmt.Sprint(pid))
 

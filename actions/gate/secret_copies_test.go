@@ -106,7 +106,7 @@ func TestPreflightFindsSecretCopies(t *testing.T) {
 	client := nodetest.Issue(t, &ca, "kube-apiserver-etcd-client", now.Add(-nodetest.Day), now.Add(5*nodetest.Day))
 	n.Put("/etc/kubernetes/pki/etcd/ca.crt", ca.CertPEM())
 	n.Put("/etc/kubernetes/pki/etcd/ca.key", ca.KeyPEM(t))
-	n.Facts, n.Kubeadm = "uid 0\n", "v1.34.4"
+	n.Facts, n.Kubeadm = "uid 0\n", "v1.34.3"
 	n.API = map[string]string{kube.SecretsPath(): string(secretList(t, "kube-system", "of-my-own",
 		map[string][]byte{"etcd-cert": client.CertPEM(), "etcd-key": client.KeyPEM(t)}))}
 	a := &Preflight{MaxClockSkew: schema.Duration(time.Minute), Cluster: true, now: func() time.Time { return now }}

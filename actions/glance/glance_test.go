@@ -16,7 +16,7 @@ import (
 
 func TestLook(t *testing.T) {
 	n, _ := nodetest.Serving(t)
-	n.Kubeadm = "v1.34.4"
+	n.Kubeadm = "v1.34.3"
 	now, err := n.Now(t.Context())
 	require.NoError(t, err)
 	look := func(root bool) (*Master, string) {
@@ -31,7 +31,7 @@ func TestLook(t *testing.T) {
 		return m, out.String()
 	}
 	_, text := look(true)
-	require.Contains(t, text, "This machine is a master with Kubernetes v1.34.4 and kubeadm v1.34.4.\nm1: ")
+	require.Contains(t, text, "This machine is a master with Kubernetes v1.34.3 and kubeadm v1.34.3.\nm1: ")
 
 	n.RenewFiles("scheduler.conf")
 	m, text := look(true)
@@ -63,6 +63,6 @@ func TestNext(t *testing.T) {
 	}
 	command, _ := (&Master{Root: true, Due: true, HA: true}).next("inventory.yaml")
 	require.Equal(t, "certbook plan -i inventory.yaml", command)
-	require.Equal(t, "This machine is a master with kubeadm v1.34.4.", (&Master{Kubeadm: v}).versions(display.English))
-	require.Equal(t, "This machine is a master with Kubernetes v1.34.4, but there is none.", (&Master{Cluster: v, NoTool: errors.New("there is none")}).versions(display.English))
+	require.Equal(t, "This machine is a master with kubeadm v1.34.3.", (&Master{Kubeadm: v}).versions(display.English))
+	require.Equal(t, "This machine is a master with Kubernetes v1.34.3, but there is none.", (&Master{Cluster: v, NoTool: errors.New("there is none")}).versions(display.English))
 }

@@ -38,7 +38,7 @@ func TestInventoryTable(t *testing.T) {
 		etcd-server etcd-peer etcd-healthcheck-client admin.conf super-admin.conf controller-manager.conf scheduler.conf
 		kubelet-client kubelet-server ca etcd-ca front-proxy-ca
 		admin.conf/ca super-admin.conf/ca controller-manager.conf/ca scheduler.conf/ca kubelet.conf/ca`), names)
-	v, _ := ParseVersion("v1.34.4")
+	v, _ := ParseVersion("v1.34.3")
 	for name, is := range renewable {
 		require.Equal(t, is, strings.Contains(" "+strings.Join(v.Names(), " ")+" ", " "+name+" "), name)
 	}

@@ -19,7 +19,7 @@ import (
 func TestClusterConfig(t *testing.T) {
 	h := newHost(t)
 	l := Survey(h.files)
-	got, err := ClusterConfig(l, version(t, "v1.34.4"), Inventory(l, nil), 0)
+	got, err := ClusterConfig(l, version(t, "v1.34.3"), Inventory(l, nil), 0)
 	require.NoError(t, err)
 	require.Equal(t, `apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration
@@ -32,13 +32,13 @@ nodeRegistration:
 ---
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
-kubernetesVersion: v1.34.4
+kubernetesVersion: v1.34.3
 certificatesDir: /etc/kubernetes/pki
 controlPlaneEndpoint: 172.30.0.10:6443
 encryptionAlgorithm: ECDSA-P256
 certificateValidityPeriod: 8760h0m0s
 `, string(got))
-	got, err = ClusterConfig(l, version(t, "v1.34.4"), Inventory(l, nil), 366*24*time.Hour)
+	got, err = ClusterConfig(l, version(t, "v1.34.3"), Inventory(l, nil), 366*24*time.Hour)
 	require.NoError(t, err)
 	require.NotContains(t, string(got), "certificateValidityPeriod", "what it makes would be due at once")
 }
@@ -47,7 +47,7 @@ certificateValidityPeriod: 8760h0m0s
 func at(t *testing.T, cluster string) (*host, Layout, []Found) {
 	h := newHost(t)
 	const api = "/etc/kubernetes/manifests/kube-apiserver.yaml"
-	h.put(api, bytes.Replace(h.data(api), []byte(":v1.34.4"), []byte(":"+cluster), 1))
+	h.put(api, bytes.Replace(h.data(api), []byte(":v1.34.3"), []byte(":"+cluster), 1))
 	l := Survey(h.files)
 	return h, l, Inventory(l, nil)
 }
@@ -91,7 +91,7 @@ func TestClusterConfigExternalEtcd(t *testing.T) {
 	h.put(api, bytes.ReplaceAll(h.data(api), []byte("https://127.0.0.1:2379"), []byte("https://10.0.0.1:2379,https://10.0.0.2:2379")))
 	h.drop("/etc/kubernetes/manifests/etcd.yaml")
 	l := Survey(h.files)
-	got, err := ClusterConfig(l, version(t, "v1.34.4"), Inventory(l, nil), 0)
+	got, err := ClusterConfig(l, version(t, "v1.34.3"), Inventory(l, nil), 0)
 	require.NoError(t, err)
 	require.Contains(t, string(got), `etcd:
     external:
@@ -135,7 +135,7 @@ func TestClusterConfigValidity(t *testing.T) {
 					found = append(found, f)
 				}
 			}
-			got, err := ClusterConfig(l, version(t, "v1.34.4"), found, 0)
+			got, err := ClusterConfig(l, version(t, "v1.34.3"), found, 0)
 			require.NoError(t, err)
 			require.NotContains(t, string(got), "controlPlaneEndpoint", "admin.conf leads to this node")
 			_, period, _ := strings.Cut(string(got), "certificateValidityPeriod: ")
@@ -145,17 +145,17 @@ func TestClusterConfigValidity(t *testing.T) {
 }
 
 func TestClusterConfigRefuses(t *testing.T) {
-	_, l, found := at(t, "v1.34.4")
+	_, l, found := at(t, "v1.34.3")
 	_, err := ClusterConfig(l, version(t, "v1.37.2"), found, 0)
-	require.ErrorContains(t, err, "does not support cluster version v1.34.4")
+	require.ErrorContains(t, err, "does not support cluster version v1.34.3")
 	_, err = ClusterConfig(l, version(t, "v1.14.1"), found, 0)
 	require.ErrorContains(t, err, "does not renew kubeconfigs")
 }
 
 // TestClusterConfigOddOne lets no single certificate decide about the others.
 func TestClusterConfigOddOne(t *testing.T) {
-	h, l, found := at(t, "v1.34.4")
-	want, err := ClusterConfig(l, version(t, "v1.34.4"), found, 0)
+	h, l, found := at(t, "v1.34.3")
+	want, err := ClusterConfig(l, version(t, "v1.34.3"), found, 0)
 	require.NoError(t, err)
 	key, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
 	require.NoError(t, err)
@@ -163,12 +163,12 @@ func TestClusterConfigOddOne(t *testing.T) {
 	template.NotAfter = template.NotAfter.AddDate(9, 0, 0)
 	h.put("/etc/kubernetes/pki/apiserver.crt", kubetest.Sign(t, template, &h.ca, key).PEM())
 	found = Inventory(Survey(h.files), nil)
-	got, err := ClusterConfig(l, version(t, "v1.34.4"), found, 0)
+	got, err := ClusterConfig(l, version(t, "v1.34.3"), found, 0)
 	require.NoError(t, err)
 	require.Equal(t, string(want), string(got))
 
 	one := []Found{Find(found, "apiserver")}
-	require.Equal(t, "ECDSA-P384", UsualAlgorithm(version(t, "v1.34.4"), one))
+	require.Equal(t, "ECDSA-P384", UsualAlgorithm(version(t, "v1.34.3"), one))
 	require.Equal(t, "RSA-2048", UsualAlgorithm(version(t, "v1.33.1"), one), "which cannot generate the other type")
 }
 

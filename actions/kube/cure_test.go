@@ -61,7 +61,7 @@ func TestPrivilegedGroups(t *testing.T) {
 		"kubeadm init phase certs apiserver-kubelet-client --cert-dir /etc/kubernetes/pki", cure)
 
 	const api = "/etc/kubernetes/manifests/kube-apiserver.yaml"
-	h.put(api, bytes.ReplaceAll(h.data(api), []byte("kube-apiserver:v1.34.4"), []byte("kube-apiserver:v1.28.15")))
+	h.put(api, bytes.ReplaceAll(h.data(api), []byte("kube-apiserver:v1.34.3"), []byte("kube-apiserver:v1.28.15")))
 	what, _ = told()
 	require.Empty(t, what, "there it is how kubeadm makes it")
 

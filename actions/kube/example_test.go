@@ -11,7 +11,7 @@ import (
 
 // The command that renews a certificate depends on the version of kubeadm.
 func ExampleRenewArgv() {
-	for _, text := range []string{"v1.19.16", "v1.34.4"} {
+	for _, text := range []string{"v1.19.16", "v1.34.3"} {
 		version, err := kube.ParseVersion(text)
 		if err != nil {
 			fmt.Println(err)

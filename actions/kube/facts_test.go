@@ -72,7 +72,7 @@ func TestVersionNumbersAreFacts(t *testing.T) {
 		})
 	}
 	for code, want := range map[string]string{
-		`"not before 1.24"`: "1.24", `"such as v1.34.4"`: "", `"127.0.0.1:2381"`: "", `v.Minor >= 29`: "29", `29 > v.Minor`: "29", `v.Major != 1`: "", `d < 29`: "",
+		`"not before 1.24"`: "1.24", `"such as v1.34.3"`: "", `"127.0.0.1:2381"`: "", `v.Minor >= 29`: "29", `29 > v.Minor`: "29", `v.Major != 1`: "", `d < 29`: "",
 	} {
 		e, err := parser.ParseExpr(code)
 		require.NoError(t, err)

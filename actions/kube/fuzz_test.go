@@ -93,7 +93,7 @@ func FuzzParseQuorum(f *testing.F) {
 // FuzzParseVersion parses arbitrary versions. A formatted version must parse to the same
 // value, and give a command or an error.
 func FuzzParseVersion(f *testing.F) {
-	for _, s := range []string{"v1.34.4", "1.19.16\n", "v1.32.0-rc.1", "v1.30.1+k3s1", "v1.2", "v01.002.3", "v9999.9999.9999", "v1.34.4 --config=/x"} {
+	for _, s := range []string{"v1.34.3", "1.19.16\n", "v1.32.0-rc.1", "v1.30.1+k3s1", "v1.2", "v01.002.3", "v9999.9999.9999", "v1.34.3 --config=/x"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {

@@ -30,7 +30,7 @@ func TestSurvey(t *testing.T) {
 	require.Equal(t, "172.30.0.10:6443", l.ControlPlaneEndpoint())
 	v, err := l.Version()
 	require.NoError(t, err)
-	require.Equal(t, "v1.34.4", v.String())
+	require.Equal(t, "v1.34.3", v.String())
 	require.Len(t, l.Pods.Manifests, 4)
 	require.Empty(t, l.Pods.Unreadable)
 }
@@ -187,10 +187,10 @@ func TestEtcdOnly(t *testing.T) {
 		require.Contains(t, []string{"apiserver-etcd-client", "etcd-server", "etcd-peer", "etcd-healthcheck-client", "etcd-ca", "kubelet.conf", "kubelet-client", "kubelet-server"}, f.Name)
 		require.True(t, f.Optional || !f.Absent, f.Name)
 	}
-	got, err := ClusterConfig(l, version(t, "v1.34.4"), Inventory(l, nil), 0)
+	got, err := ClusterConfig(l, version(t, "v1.34.3"), Inventory(l, nil), 0)
 	require.NoError(t, err)
 	require.Contains(t, string(got), "advertiseAddress: 172.30.0.11\n")
-	require.Contains(t, string(got), "kubernetesVersion: v1.34.4\n")
+	require.Contains(t, string(got), "kubernetesVersion: v1.34.3\n")
 	h.drop("/etc/kubernetes/manifests/etcd.yaml")
 
 	h.drop("/etc/kubernetes/pki/etcd/server.crt")

@@ -191,7 +191,7 @@ func (m Manifest) Mounts(file string) bool {
 }
 
 // Version returns the version in the image's tag, for example
-// registry.k8s.io/kube-apiserver:v1.34.4. Tags cannot contain the + in the version of a
+// registry.k8s.io/kube-apiserver:v1.34.3. Tags cannot contain the + in the version of a
 // vendor's build; kubeadm replaces it with _.
 func (m Manifest) Version() (Version, error) {
 	image, _, _ := strings.Cut(m.Image, "@")

@@ -15,7 +15,7 @@ func manifest(t testing.TB, component string) Manifest {
 	return m
 }
 
-// TestManifests parses the manifests of kubeadm 1.34.4.
+// TestManifests parses the manifests of kubeadm 1.34.3.
 func TestManifests(t *testing.T) {
 	tests := map[string]struct {
 		health string
@@ -86,7 +86,7 @@ func TestReads(t *testing.T) {
 
 func TestManifestVersion(t *testing.T) {
 	for image, want := range map[string]string{
-		"registry.k8s.io/kube-apiserver:v1.34.4":                     "v1.34.4",
+		"registry.k8s.io/kube-apiserver:v1.34.3":                     "v1.34.3",
 		"host:5000/kube-apiserver:v1.19.16@sha256:abc":               "v1.19.16",
 		"projects.registry.vmware.com/tkg/etcd:v3.5.0_vmware.7":      "v3.5.0+vmware.7",
 		"localhost:5000/vmware.io/kube-apiserver:v1.22.5_vmware.1_x": "v1.22.5+vmware.1_x",

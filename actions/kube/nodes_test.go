@@ -94,7 +94,7 @@ func TestSigningRequestsPath(t *testing.T) {
 func TestNodeKubeconfigCommand(t *testing.T) {
 	const config = "kubectl -n kube-system get configmap kubeadm-config -o jsonpath={.data.ClusterConfiguration} >kubeadm.yaml && "
 	const command = "kubeadm kubeconfig user --client-name=system:node:w1 --org=system:nodes --config=kubeadm.yaml >w1.conf"
-	require.Equal(t, config+command, NodeKubeconfigCommand(version(t, "v1.34.4"), "w1"))
+	require.Equal(t, config+command, NodeKubeconfigCommand(version(t, "v1.34.3"), "w1"))
 	require.Equal(t, config+command, NodeKubeconfigCommand(Version{}, "w1"))
 	require.Equal(t, "kubeadm alpha kubeconfig user --client-name=system:node:w1 --org=system:nodes >w1.conf", NodeKubeconfigCommand(version(t, "v1.18.20"), "w1"))
 }

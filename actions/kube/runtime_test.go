@@ -37,7 +37,7 @@ func TestDetectRuntime(t *testing.T) {
 			h.put("/var/lib/kubelet/kubeadm-flags.env", []byte(`KUBELET_KUBEADM_ARGS="`+tt.flags+`"`))
 			const api = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 			if tt.image != "" {
-				h.put(api, []byte(strings.Replace(string(h.data(api)), "v1.34.4", tt.image, 1)))
+				h.put(api, []byte(strings.Replace(string(h.data(api)), "v1.34.3", tt.image, 1)))
 			}
 			got, err := DetectRuntime(Survey(h.files))
 			if tt.err != "" {

@@ -26,7 +26,7 @@ var versionForm = lazy.Regexp(`^v?(\d{1,4})\.(\d{1,4})\.(\d{1,4})([-+][0-9A-Za-z
 func ParseVersion(s string) (Version, error) {
 	m := versionForm().FindStringSubmatch(strings.TrimSpace(s))
 	if m == nil {
-		return Version{}, fmt.Errorf("%q is not a version such as v1.34.4", input.Clip(s))
+		return Version{}, fmt.Errorf("%q is not a version such as v1.34.3", input.Clip(s))
 	}
 	var n [3]int
 	for i := range n {
@@ -35,7 +35,7 @@ func ParseVersion(s string) (Version, error) {
 	return Version{Major: n[0], Minor: n[1], Patch: n[2], Pre: m[4]}, nil
 }
 
-// String returns the version in the form "v1.34.4".
+// String returns the version in the form "v1.34.3".
 func (v Version) String() string {
 	return fmt.Sprintf("v%d.%d.%d%s", v.Major, v.Minor, v.Patch, v.Pre)
 }

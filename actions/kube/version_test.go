@@ -44,11 +44,11 @@ func TestRenewArgv(t *testing.T) {
 	}{
 		{"v1.19.16", "apiserver", RenewOptions{}, "kubeadm alpha certs renew apiserver", ""},
 		{"v1.20.0", "apiserver", RenewOptions{}, "kubeadm certs renew apiserver", ""},
-		{"v1.34.4", "super-admin.conf", RenewOptions{Config: "/c.yaml", Kubeconfig: "/k", RootFS: "/host"}, "kubeadm certs renew super-admin.conf --config=/c.yaml --kubeconfig=/k --rootfs=/host", ""},
-		{"v1.34.4", "all", RenewOptions{CertDir: "/srv/pki"}, "kubeadm certs renew all --cert-dir=/srv/pki", ""},
+		{"v1.34.3", "super-admin.conf", RenewOptions{Config: "/c.yaml", Kubeconfig: "/k", RootFS: "/host"}, "kubeadm certs renew super-admin.conf --config=/c.yaml --kubeconfig=/k --rootfs=/host", ""},
+		{"v1.34.3", "all", RenewOptions{CertDir: "/srv/pki"}, "kubeadm certs renew all --cert-dir=/srv/pki", ""},
 		{"v1.28.1", "super-admin.conf", RenewOptions{}, "", "has no certificate"},
-		{"v1.34.4", "ca", RenewOptions{}, "", "has no certificate"},
-		{"v1.34.4", "all", RenewOptions{Config: "/c", CertDir: "/p"}, "", "ignores --cert-dir"},
+		{"v1.34.3", "ca", RenewOptions{}, "", "has no certificate"},
+		{"v1.34.3", "all", RenewOptions{Config: "/c", CertDir: "/p"}, "", "ignores --cert-dir"},
 		{"v1.14.9", "all", RenewOptions{}, "", "does not renew kubeconfigs"},
 		{"v2.0.0", "all", RenewOptions{}, "", "is not supported"},
 	}
@@ -86,7 +86,7 @@ func TestNodeCommands(t *testing.T) {
 	for _, tt := range []struct{ version, api, command string }{
 		{"v1.18.20", "v1beta1", "kubeadm alpha kubeconfig user --client-name=system:node:w1 --org=system:nodes >w1.conf"},
 		{"v1.20.1", "v1", prepare + "kubeadm alpha kubeconfig user --client-name=system:node:w1 --org=system:nodes --config=kubeadm.yaml >w1.conf"},
-		{"v1.34.4", "v1", prepare + "kubeadm kubeconfig user --client-name=system:node:w1 --org=system:nodes --config=kubeadm.yaml >w1.conf"},
+		{"v1.34.3", "v1", prepare + "kubeadm kubeconfig user --client-name=system:node:w1 --org=system:nodes --config=kubeadm.yaml >w1.conf"},
 		{"unknown", "v1", prepare + "kubeadm kubeconfig user --client-name=system:node:w1 --org=system:nodes --config=kubeadm.yaml >w1.conf"},
 	} {
 		v, _ := ParseVersion(tt.version)
@@ -97,11 +97,11 @@ func TestNodeCommands(t *testing.T) {
 
 func TestMigration(t *testing.T) {
 	for _, tt := range []struct{ config, kubeadm, want string }{
-		{"v1beta1", "v1.34.4", "v1.15 v1.22 v1.31"},
+		{"v1beta1", "v1.34.3", "v1.15 v1.22 v1.31"},
 		{"v1beta1", "v1.28.1", "v1.15 v1.22"},
 		{"v1beta2", "v1.28.1", "v1.22"},
 		{"v1beta3", "v1.37.2", "v1.31"},
-		{"v1beta4", "v1.34.4", ""},
+		{"v1beta4", "v1.34.3", ""},
 		{"v1beta4", "v1.28.1", ""},
 	} {
 		require.Equal(t, tt.want, strings.Join(migration("kubeadm.k8s.io/"+tt.config, version(t, tt.kubeadm)), " "), tt)
@@ -110,8 +110,8 @@ func TestMigration(t *testing.T) {
 
 func TestSkew(t *testing.T) {
 	for pair, ok := range map[[2]string]bool{
-		{"v1.34.4", "v1.34.9"}: true, {"v1.34.4", "v1.33.0"}: true,
-		{"v1.34.4", "v1.32.0"}: false, {"v1.34.4", "v1.35.0"}: false, {"v2.0.0", "v1.0.0"}: false,
+		{"v1.34.3", "v1.34.9"}: true, {"v1.34.3", "v1.33.0"}: true,
+		{"v1.34.3", "v1.32.0"}: false, {"v1.34.3", "v1.35.0"}: false, {"v2.0.0", "v1.0.0"}: false,
 	} {
 		require.Equal(t, ok, Skew(version(t, pair[0]), version(t, pair[1])) == nil, pair)
 	}

@@ -176,12 +176,12 @@ func TestStoredConfiguration(t *testing.T) {
 		`{"items":[{"data":{"ClusterConfiguration":"apiVersion: kubeadm.k8s.io/v1beta4"}}]}`: "its version is kubeadm.k8s.io/v1beta4",
 		`{"items":[{"data":{"ClusterConfiguration":"apiVersion: kubeadm.k8s.io/v1beta3"}}]}`: "its version is kubeadm.k8s.io/v1beta3; convert it with 'kubeadm config migrate' of kubeadm v1.31",
 	} {
-		got, err := StoredConfiguration([]byte(data), version(t, "v1.34.4"))
+		got, err := StoredConfiguration([]byte(data), version(t, "v1.34.3"))
 		require.NoError(t, err)
 		require.Contains(t, got, want)
 	}
 	for _, bad := range []string{"x", `{"items":[{"data":{"ClusterConfiguration":"["}}]}`} {
-		_, err := StoredConfiguration([]byte(bad), version(t, "v1.34.4"))
+		_, err := StoredConfiguration([]byte(bad), version(t, "v1.34.3"))
 		require.Error(t, err)
 	}
 }

@@ -21,7 +21,7 @@ import (
 func TestKubeadmVersion(t *testing.T) {
 	n := nodetest.NewNode(t)
 	for said, want := range map[string]string{
-		"v1.34.4": "", "": "there is no kubeadm on this host; install the version of the cluster", "x": "kubeadm version: ", "v1.2.0": "1.2",
+		"v1.34.3": "", "": "there is no kubeadm on this host; install the version of the cluster", "x": "kubeadm version: ", "v1.2.0": "1.2",
 	} {
 		n.Kubeadm = said
 		v, err := KubeadmVersion(t.Context(), n)
@@ -101,7 +101,7 @@ func TestLostConnection(t *testing.T) {
 		}},
 	} {
 		n := nodetest.Cluster(t, "crictl")
-		n.Kubeadm = "v1.34.4"
+		n.Kubeadm = "v1.34.3"
 		n.Handle("id", func(context.Context, engine.Command) (engine.Output, error) {
 			return engine.Output{Stdout: []byte("root\n")}, nil
 		})

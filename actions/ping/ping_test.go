@@ -25,7 +25,7 @@ func TestReached(t *testing.T) {
 	}{
 		"ready":           {set: func(*nodetest.FakeNode) {}},
 		"no kubeadm":      {set: func(n *nodetest.FakeNode) { n.Kubeadm = "" }, failed: "kubeadm", text: "kubeadm"},
-		"wrong kubeadm":   {set: func(n *nodetest.FakeNode) { n.Kubeadm = "v1.30.1" }, failed: "kubeadm", text: "kubeadm v1.30.1 does not support cluster version v1.34.4; use kubeadm v1.34"},
+		"wrong kubeadm":   {set: func(n *nodetest.FakeNode) { n.Kubeadm = "v1.30.1" }, failed: "kubeadm", text: "kubeadm v1.30.1 does not support cluster version v1.34.3; use kubeadm v1.34"},
 		"clock":           {set: func(n *nodetest.FakeNode) { n.Advance(-time.Hour) }, failed: "clock", text: "the clock is 1h behind the controller's"},
 		"not root":        {set: func(n *nodetest.FakeNode) { n.Handle("id", user("ops")) }, failed: "sudo", text: "commands run as user ops, but kubeadm needs root; log in as root"},
 		"a worker":        {set: worker, failed: "kubeadm", text: "this host is a worker, not a master; remove it"},
@@ -34,7 +34,7 @@ func TestReached(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, _ := nodetest.Serving(t)
-			n.Kubeadm = "v1.34.4"
+			n.Kubeadm = "v1.34.3"
 			n.Handle("id", user("root"))
 			now, err := n.Now(t.Context())
 			require.NoError(t, err)
@@ -85,7 +85,7 @@ func TestCommon(t *testing.T) {
 // TestText checks that three hosts and three hundred fit a screen of 80 columns.
 func TestText(t *testing.T) {
 	ready := func(name string) Result {
-		return Result{Name: name, Ready: true, Role: "master", Kubeadm: "v1.34.4", Login: "ops with sudo"}
+		return Result{Name: name, Ready: true, Role: "master", Kubeadm: "v1.34.3", Login: "ops with sudo"}
 	}
 	refused := func(i int) Result {
 		return Unreachable(fmt.Sprint("m", i), fmt.Errorf("m%d: 10.0.1.%d:22: connection refused; check the address and port in the inventory, and that sshd is running", i, i))
@@ -97,7 +97,7 @@ func TestText(t *testing.T) {
 	}
 	require.Equal(t, `All 3 hosts are ready for a renewal.
 
-ready: m1, m2, m3 (master, kubeadm v1.34.4, login as ops with sudo)
+ready: m1, m2, m3 (master, kubeadm v1.34.3, login as ops with sudo)
 `, print([]Result{ready("m1"), ready("m2"), ready("m3")}))
 
 	list := []Result{Unreachable("m0", errors.New("m0: one\nthing\x1b[31m"))}
@@ -119,6 +119,6 @@ m3, m6 and 97 more: cannot be reached
   10.0.1.9:22: connection refused
   fix: check the address and port in the inventory, and that sshd is running
 
-ready: m1, m2 and 198 more (master, kubeadm v1.34.4, login as ops with sudo)
+ready: m1, m2 and 198 more (master, kubeadm v1.34.3, login as ops with sudo)
 `, print(list))
 }

@@ -24,10 +24,10 @@ func TestUnreadableConfiguration(t *testing.T) {
 			n.API, n.NoAPI = map[string]string{kube.ConfigurationPath: c.answer}, c.refused
 			layout, err := node.Survey(t.Context(), n)
 			require.NoError(t, err)
-			version, err := kube.ParseVersion("v1.34.4")
+			version, err := kube.ParseVersion("v1.34.3")
 			require.NoError(t, err)
 			said := configurationWarning(t.Context(), n, basis{layout: layout, version: version}, kube.RenewOutput{Fallback: true})
-			require.Equal(t, "kubeadm v1.34.4 could not read the cluster's configuration, ConfigMap kube-system/kubeadm-config"+c.want+fromDisk, said)
+			require.Equal(t, "kubeadm v1.34.3 could not read the cluster's configuration, ConfigMap kube-system/kubeadm-config"+c.want+fromDisk, said)
 		})
 	}
 }

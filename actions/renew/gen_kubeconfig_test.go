@@ -19,7 +19,7 @@ import (
 
 // printing stands for a kubeadm that prints the kubeconfig in NEW.
 const printing = `#!/bin/sh
-[ "$1" != version ] || { echo v1.34.4; exit; }
+[ "$1" != version ] || { echo v1.34.3; exit; }
 cat NEW/kubeconfig
 `
 

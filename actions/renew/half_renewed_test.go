@@ -16,7 +16,7 @@ import (
 // the renewal.
 func TestHalfRenewed(t *testing.T) {
 	n, _ := nodetest.Serving(t)
-	n.Facts, n.Kubeadm = "uid 0\n", "v1.34.4"
+	n.Facts, n.Kubeadm = "uid 0\n", "v1.34.3"
 	f, _ := n.File("/etc/kubernetes/pki/front-proxy-client.key")
 	n.Put("/etc/kubernetes/pki/apiserver.key", f.Data)
 	preflight := gate.PreflightSpec(time.Now).New(engine.Workspace{}).(*gate.Preflight)

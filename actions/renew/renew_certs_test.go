@@ -21,7 +21,7 @@ import (
 func master(t *testing.T) (*nodetest.FakeNode, nodetest.Pair, time.Time) {
 	t.Helper()
 	n, ca := nodetest.Serving(t)
-	n.Kubeadm = "v1.34.4"
+	n.Kubeadm = "v1.34.3"
 	now, err := n.Now(t.Context())
 	require.NoError(t, err)
 	api := nodetest.IssueFor(t, &ca, "kube-apiserver", now.Add(-nodetest.Day), now.Add(10*nodetest.Day), x509.ExtKeyUsageServerAuth)

@@ -17,7 +17,7 @@ import (
 // kubeadm stands for the real one. It renews the certificate apiserver below --rootfs with
 // the files in NEW, and does what CASE says before that.
 const kubeadm = `#!/bin/sh
-[ "$1" != version ] || { echo v1.34.4; exit; }
+[ "$1" != version ] || { echo v1.34.3; exit; }
 for arg; do case $arg in --rootfs=*) root=${arg#*=} ;; --config=*) config=$arg ;; esac; done
 CASE
 cp NEW/apiserver.crt NEW/apiserver.key "$root/etc/kubernetes/pki/"
@@ -46,7 +46,7 @@ func TestRenewCertsApplies(t *testing.T) {
 	}{
 		"renews":              {cn: "kube-apiserver"},
 		"a wrong certificate": {cn: "other", err: "kubeadm generated wrong certificates; nothing was installed: apiserver: "},
-		"fails":               {cn: "kube-apiserver", script: "echo 'error: failed to renew certificate apiserver: no space' >&2; exit 1", err: "kubeadm v1.34.4: renew apiserver: failed to renew certificate apiserver: no space"},
+		"fails":               {cn: "kube-apiserver", script: "echo 'error: failed to renew certificate apiserver: no space' >&2; exit 1", err: "kubeadm v1.34.3: renew apiserver: failed to renew certificate apiserver: no space"},
 		"prints its help":     {cn: "kube-apiserver", script: "echo Usage:; exit 0", err: "printed its help and did nothing"},
 		"cannot read the cluster's configuration":        {cn: "kube-apiserver", script: "[ -n \"$config\" ] || { echo 'Falling back to default configuration'; exit 0; }", fellBack: true},
 		"fails without a name, and with a configuration": {cn: "kube-apiserver", script: "echo 'error: no route' >&2; exit 1", err: "no route"},

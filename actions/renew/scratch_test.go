@@ -44,7 +44,7 @@ func TestScratch(t *testing.T) {
 func TestUnproxiedKubeadm(t *testing.T) {
 	h, at := nodetest.TempHost(t)
 	nodetest.Put(t, at("/usr/bin/kubeadm"), "#!/bin/sh\n[ \"$NO_PROXY$no_proxy\" = '**' ] || { echo by proxy >&2; exit 1; }\necho 'certificate for serving the Kubernetes API renewed'\n", 0o755)
-	version, err := kube.ParseVersion("v1.34.4-dirty")
+	version, err := kube.ParseVersion("v1.34.3-dirty")
 	require.NoError(t, err, "one that was patched for certificates of ten years")
 	out, err := renewOne(t.Context(), h, version, "apiserver", kube.RenewOptions{RootFS: at("/")})
 	require.NoError(t, err)
@@ -56,7 +56,7 @@ func TestUnproxiedKubeadm(t *testing.T) {
 func TestCertificatesDirectory(t *testing.T) {
 	h, at := nodetest.TempHost(t)
 	nodetest.Put(t, at("/usr/bin/kubeadm"), "#!/bin/sh\necho \"$@\" >"+at("/arguments")+"\n", 0o755)
-	version, err := kube.ParseVersion("v1.34.4")
+	version, err := kube.ParseVersion("v1.34.3")
 	require.NoError(t, err)
 	a := &RenewCerts{targets: []target{{Found: kube.Found{Cert: kube.Cert{Name: "apiserver"}}}}, workspace: engine.Workspace{Run: "run", Step: "renew"}}
 	nodetest.Put(t, at(a.workspace.Scratch()+"/etc/kubernetes/admin.conf"), "", 0o600)

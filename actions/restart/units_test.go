@@ -91,7 +91,7 @@ func TestUnitsOldSystemd(t *testing.T) {
 // known components, instead of reporting success.
 func TestNoComponentUsesTheCertificates(t *testing.T) {
 	n, _ := nodetest.Serving(t)
-	n.Facts, n.Kubeadm = "uid 0\n", "v1.34.4"
+	n.Facts, n.Kubeadm = "uid 0\n", "v1.34.3"
 	n.Delete("/etc/kubernetes/manifests")
 	preflight := gate.PreflightSpec(time.Now).New(engine.Workspace{}).(*gate.Preflight)
 	preflight.Running, preflight.MaxClockSkew = true, schema.Duration(1e6*time.Hour)

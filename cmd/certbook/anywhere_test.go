@@ -129,7 +129,7 @@ func (h faulty) InstallAll(ctx context.Context, files []engine.Copy, opt engine.
 // renew both masters, and rolling back both runs must restore them.
 func TestFailureAnywhere(t *testing.T) {
 	t.Parallel()
-	first := due(t, "1.34.4")
+	first := due(t, "1.34.3")
 	fresh := []kubeadm.Tree{first, second(t, first)}
 	var ended []kubeadm.Tree
 	for _, tree := range fresh {

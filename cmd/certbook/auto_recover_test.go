@@ -13,7 +13,7 @@ import (
 // TestAutoRecover has masters that were switched off until their certificates had expired.
 func TestAutoRecover(t *testing.T) {
 	t.Parallel()
-	first := good(t, "1.34.4")
+	first := good(t, "1.34.3")
 	expired := []string{"apiserver", "etcd-peer", "admin.conf"}
 	kubeadm.Reissue(t, first, expired, time.Now().AddDate(-1, 0, -1), time.Now().AddDate(0, 0, -1))
 	single, m2, m1 := local(t, first.Copy(t)), local(t, first.Copy(t)), local(t, first)

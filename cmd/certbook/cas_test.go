@@ -150,7 +150,7 @@ func (s caSite) accepted(t *testing.T) {
 // caMasters creates two masters of one cluster, and one of another.
 func caMasters(t *testing.T) (m1, m2, foreign kubeadm.Tree) {
 	t.Helper()
-	m1 = kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true})
+	m1 = kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true})
 	other := kubeadm.Options{Version: m1.Version, ECDSA: true, Node: "node-b", Address: "192.0.2.12"}
 	foreign = kubeadm.Layout(t, other)
 	other.Shared = &m1

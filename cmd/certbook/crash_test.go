@@ -128,7 +128,7 @@ func sample(n int) []int {
 // do.
 func TestCrash(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	for how, connect := range map[string]func(*testing.T, kubeadm.Tree) machine{"local": local, "ssh": remote} {
 		t.Run(how, func(t *testing.T) {
 			names := points(t, connect(t, fresh.Copy(t)))
@@ -233,7 +233,7 @@ func (m machine) cure(t *testing.T, id, cure string, old map[string]*x509.Certif
 // little later.
 func TestCrashTwice(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	names := points(t, local(t, fresh.Copy(t)))
 	at := slices.Index(names, "before localhost files") + 1
 	require.NotZero(t, at)

@@ -143,7 +143,7 @@ func behind(t *testing.T, m machine) (machine, *cutter) {
 // must end with a renewed node, and rollback with a restored one.
 func TestConnectionLost(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	total := traffic(t, fresh)
 	pieces := 3
 	if os.Getenv("FAULTS") == "all" {
@@ -190,7 +190,7 @@ func cutAt(t *testing.T, fresh kubeadm.Tree, at int, cure string) {
 // and resume or rollback repairs what the host did in the meantime.
 func TestNetworkPause(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	total := traffic(t, fresh)
 	pause := func(t *testing.T, keepalive string, d time.Duration, at int) (m machine, code int, stderr string) {
 		m, c := behind(t, remote(t, fresh.Copy(t)))

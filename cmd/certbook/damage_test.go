@@ -77,7 +77,7 @@ func TestDamage(t *testing.T) {
 // offline creates a master whose API server would listen on a closed port of the loopback interface.
 func offline(t *testing.T, opt kubeadm.Options) kubeadm.Tree {
 	t.Helper()
-	opt.Version, opt.ECDSA = "1.34.4", true
+	opt.Version, opt.ECDSA = "1.34.3", true
 	tree := kubeadm.Layout(t, opt)
 	byOpenSSL{t, tree}.edit("/etc/kubernetes/manifests/kube-apiserver.yaml", `--secure-port=6443`, "--secure-port=1\n    - --bind-address=127.0.0.1")
 	return tree

@@ -17,7 +17,7 @@ import (
 // again, resume and rollback must work, too.
 func TestSudoRevoked(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	user := hosttest.SudoUser(t, "")
 	rule := filepath.Join("/etc/sudoers.d", user)
 	granted, err := os.ReadFile(rule)

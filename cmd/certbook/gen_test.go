@@ -24,7 +24,7 @@ func (m machine) generate(t *testing.T, with string) (code int, stderr string) {
 // kubeadm, and checks that a second run does not create another one.
 func TestGenKubeconfigAnyClient(t *testing.T) {
 	t.Parallel()
-	for _, version := range []string{"1.19.16", "1.34.4", "1.37.2"} {
+	for _, version := range []string{"1.19.16", "1.34.3", "1.37.2"} {
 		t.Run(version, func(t *testing.T) {
 			m := local(t, due(t, version).Copy(t))
 			const with = "{name: ops, client_name: jane, organizations: [ops, audit]}"
@@ -58,7 +58,7 @@ func TestGenKubeconfigAnyClient(t *testing.T) {
 // TestGenKubeconfigFails checks that the old file is unchanged if kubeadm fails, or writes
 // nothing and reports success.
 func TestGenKubeconfigFails(t *testing.T) {
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	for name, program := range map[string]string{
 		"exit status": "#!/bin/sh\n[ \"$1\" = version ] && exec %s \"$@\"\necho 'kubeadm: no space left' >&2\nexit 1\n",
 		"nothing":     "#!/bin/sh\n[ \"$1\" = version ] && exec %s \"$@\"\nexit 0\n",

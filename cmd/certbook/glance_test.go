@@ -17,7 +17,7 @@ import (
 // ordinary user.
 func TestAlone(t *testing.T) {
 	t.Parallel()
-	tree := due(t, "1.34.4")
+	tree := due(t, "1.34.3")
 	s := serve(t, tree)
 	program, err := exec.LookPath("certbook") // TestMain has put it into PATH
 	require.NoError(t, err)
@@ -39,7 +39,7 @@ func TestAlone(t *testing.T) {
 		return string(out.Stdout)
 	}
 	text := run("root")
-	require.Regexp(t, `^This machine is a master with Kubernetes v1.34.4 and kubeadm v1.34.4\.
+	require.Regexp(t, `^This machine is a master with Kubernetes v1.34.3 and kubeadm v1.34.3\.
 \S+: \d+ certificates expire .*in 9 days \(.*\); .* could not be checked\.
 
 next: certbook plan   # shows what a renewal would change

@@ -121,7 +121,7 @@ func publicKeyFile(t *testing.T, file string) string {
 // TestMistakesWithMasters has those that show only on a master, here one of a real kubeadm.
 func TestMistakesWithMasters(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	for name, c := range map[string]struct {
 		change func(*testing.T, kubeadm.Tree)
 		code   int

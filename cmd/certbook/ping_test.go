@@ -20,7 +20,7 @@ import (
 func TestPing(t *testing.T) {
 	const password = "correct horse"
 	user := hosttest.SudoUser(t, password)
-	tree := due(t, "1.34.4")
+	tree := due(t, "1.34.3")
 	m := remote(t, tree)
 	data, err := os.ReadFile(m.flags[1])
 	require.NoError(t, err)
@@ -57,7 +57,7 @@ func TestPing(t *testing.T) {
 
 	code, stdout, _ = certbook(t, "ping", "-i", inventory, "--ssh-config", "none", "--limit", "node")
 	require.Zero(t, code)
-	require.Equal(t, "The host is ready for a renewal.\n\nready: node (master, kubeadm v1.34.4, login as root)\n\nnext: certbook check -i "+inventory+"\n", stdout)
+	require.Equal(t, "The host is ready for a renewal.\n\nready: node (master, kubeadm v1.34.3, login as root)\n\nnext: certbook check -i "+inventory+"\n", stdout)
 	require.Equal(t, before, snapshot(t, tree), "it changes nothing")
 	certbook(t, "ping", "-i", inventory, "--ssh-config", "none")
 }

@@ -74,7 +74,7 @@ func TestRecoverExplainsItsLimits(t *testing.T) {
 	ends("etcd/peer.crt", map[string]int{"m1": -1, "m2": -1, "m3": 300})
 	require.Contains(t, plan(), "certificates have expired on m1, m2: "+rule)
 
-	code, out, _ := local(t, good(t, "1.34.4")).run(t, "plan", "recover") // as in a second run
+	code, out, _ := local(t, good(t, "1.34.3")).run(t, "plan", "recover") // as in a second run
 	require.Zero(t, code)
 	require.NotContains(t, out, rule)
 }

@@ -38,7 +38,7 @@ func (m machine) rollbackArgs(run string) []string {
 // the status does not show what was true before it.
 func TestRollbackOfARenewalIsKnown(t *testing.T) {
 	t.Parallel()
-	m := local(t, due(t, "1.34.4"))
+	m := local(t, due(t, "1.34.3"))
 	code, _, stderr := m.run(t, "run", "renew")
 	require.Zero(t, code, stderr)
 	code, stdout, _ := certbook(t, "status", "--run-dir", m.dir)
@@ -55,7 +55,7 @@ func TestRollbackOfARenewalIsKnown(t *testing.T) {
 // done so.
 func TestRollbackKnowsRenewBefore(t *testing.T) {
 	t.Parallel()
-	m := local(t, due(t, "1.34.4")) // for nine days
+	m := local(t, due(t, "1.34.3")) // for nine days
 	overlay := filepath.Join(m.dir, "site.yaml")
 	require.NoError(t, os.WriteFile(overlay, []byte("version: 1\nname: site\nvars: {renew_before: 5d}\nsteps: [{id: renew, timeout: 9m}]\n"), 0o600))
 	code, _, stderr := m.run(t, "run", "renew", "-f", overlay, "--set", "force=true")
@@ -72,7 +72,7 @@ func TestRollbackKnowsRenewBefore(t *testing.T) {
 // forced.
 func TestRollbackRefuses(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	ended := fresh.Copy(t)
 	kubeadm.Reissue(t, ended, []string{"apiserver"}, time.Now().Add(-48*time.Hour), time.Now().Add(-time.Hour))
 	const apiserver = "/etc/kubernetes/pki/apiserver.crt"
@@ -142,7 +142,7 @@ func relist(t *testing.T, list []byte, file string, content []byte) []byte {
 // missing.
 func TestRollbackKubelet(t *testing.T) {
 	t.Parallel()
-	fresh := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true, KubeletEmbedded: true, Endpoint: "127.0.0.1:7"})
+	fresh := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true, KubeletEmbedded: true, Endpoint: "127.0.0.1:7"})
 	kubeadm.Reissue(t, fresh, []string{"kubelet.conf"}, time.Now().Add(-366*24*time.Hour), time.Now().Add(-24*time.Hour))
 	const current = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 	for name, set := range map[string]func(*testing.T, kubeadm.Tree){
@@ -176,7 +176,7 @@ func TestRollbackOfRollback(t *testing.T) {
 	t.Parallel()
 	for how, connect := range map[string]func(*testing.T, kubeadm.Tree) machine{"local": local, "ssh": remote} {
 		t.Run(how, func(t *testing.T) {
-			m := connect(t, due(t, "1.34.4"))
+			m := connect(t, due(t, "1.34.3"))
 			was := snapshot(t, m.tree)
 			code, _, stderr := m.run(t, "run", "renew")
 			require.Zero(t, code, stderr)

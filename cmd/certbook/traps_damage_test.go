@@ -21,7 +21,7 @@ func good(t *testing.T, version string) kubeadm.Tree {
 // be read, even if all others are valid, unless an overlay allows it.
 func TestTrapDamagedAndNothingDue(t *testing.T) {
 	t.Parallel()
-	fresh := good(t, "1.34.4")
+	fresh := good(t, "1.34.3")
 	for name, trap := range map[string]struct {
 		set  func(*testing.T, kubeadm.Tree)
 		told string // the overlay that lets it pass

@@ -105,7 +105,7 @@ func TestTrapDeadEnds(t *testing.T) {
 		api      = dir + "manifests/kube-apiserver.yaml"
 		home     = "/root/.kube/config"
 	)
-	fresh := good(t, "1.34.4")
+	fresh := good(t, "1.34.3")
 	all := renewable(fresh)
 	expire := func(o byOpenSSL, names ...string) {
 		kubeadm.Reissue(o, o.tree, names, time.Now().AddDate(-1, 0, -1), time.Now().AddDate(0, 0, -1))
@@ -277,7 +277,7 @@ func TestTrapAllLost(t *testing.T) {
 // due and not signed yet.
 func TestTrapWaitsForEtcd(t *testing.T) {
 	t.Parallel()
-	o := byOpenSSL{t, good(t, "1.34.4")}
+	o := byOpenSSL{t, good(t, "1.34.3")}
 	const client = "apiserver-etcd-client"
 	kubeadm.Reissue(t, o.tree, []string{client}, time.Now().AddDate(-1, 0, 20), time.Now().AddDate(0, 0, 20))
 	kubeadm.Reissue(t, o.tree, []string{"apiserver", "admin.conf"}, time.Now().AddDate(-1, 0, -1), time.Now().AddDate(0, 0, -1))

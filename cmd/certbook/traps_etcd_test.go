@@ -17,8 +17,8 @@ import (
 // ten days, and etcd's host.
 func external(t *testing.T) (master, etcd kubeadm.Tree) {
 	t.Helper()
-	etcd = due(t, "1.34.4")
-	master = kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true, ExternalEtcd: true, Remaining: 10 * 24 * time.Hour})
+	etcd = due(t, "1.34.3")
+	master = kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true, ExternalEtcd: true, Remaining: 10 * 24 * time.Hour})
 	kubeadm.Reissue(t, master, []string{"kubelet.conf"}, time.Now().Add(-time.Hour), time.Now().Add(300*24*time.Hour))
 	copyFile(t, etcd.CertFile("etcd-ca"), master.CertFile("etcd-ca"))
 	copyFile(t, etcd.CertFile("apiserver-etcd-client"), master.CertFile("apiserver-etcd-client"))

@@ -91,7 +91,7 @@ func TestExternalCA(t *testing.T) {
 	t.Parallel()
 	for how, connect := range map[string]func(*testing.T, kubeadm.Tree) machine{"local": local, "ssh": remote} {
 		t.Run(how, func(t *testing.T) {
-			m := newOutside(t, connect(t, due(t, "1.34.4")))
+			m := newOutside(t, connect(t, due(t, "1.34.3")))
 			old, before := certificates(t, m.tree), snapshot(t, m.tree)
 
 			code, _, stderr := m.run(t, "run", "renew")
@@ -125,7 +125,7 @@ func TestExternalCA(t *testing.T) {
 // not match its request.
 func TestExternalCARefuses(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	write := func(t *testing.T, f outside, name string, data []byte) {
 		require.NoError(t, os.WriteFile(filepath.Join(f.requests, "localhost", name+".crt"), data, 0o644))
 	}

@@ -62,7 +62,7 @@ func fill(t *testing.T, dir string, size int) {
 // files are written.
 func TestTrapNoRoom(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	for name, c := range map[string]struct {
 		options string
 		set     func(t *testing.T, dir string, remount func(uintptr))
@@ -90,10 +90,10 @@ func TestTrapNoRoom(t *testing.T) {
 // of memory after it has renewed.
 func TestTrapKubeadmEnds(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	for name, c := range map[string]struct{ script, timeout, want string }{
 		"hangs":  {"exec sleep 600", "3s", "renew: timed out after 3s: kubeadm certs renew all"},
-		"killed": {"$real \"$@\"\nkill -9 $$", "5m", "renew: kubeadm v1.34.4: renew all: kubeadm gave no reason"},
+		"killed": {"$real \"$@\"\nkill -9 $$", "5m", "renew: kubeadm v1.34.3: renew all: kubeadm gave no reason"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := local(t, fresh.Copy(t))
@@ -117,7 +117,7 @@ func TestTrapKubeadmEnds(t *testing.T) {
 func TestTrapClusterUnreachable(t *testing.T) {
 	t.Parallel()
 	const validity = 2160 * time.Hour
-	for _, v := range []string{"1.34.4", "1.37.2"} {
+	for _, v := range []string{"1.34.3", "1.37.2"} {
 		t.Run(v, func(t *testing.T) {
 			tree := kubeadm.Layout(t, kubeadm.Options{Version: v, ECDSA: true, Validity: validity})
 			names := renewable(tree)
@@ -141,7 +141,7 @@ func TestTrapClusterUnreachable(t *testing.T) {
 // service account tokens, even with force.
 func TestTrapUnchangedKeys(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	ended := fresh.Copy(t)
 	kubeadm.Reissue(t, ended, renewable(ended), time.Now().Add(-48*time.Hour), time.Now().Add(-time.Hour))
 	for name, c := range map[string]struct {

@@ -34,7 +34,7 @@ func putFile(t *testing.T, tree kubeadm.Tree, file, text string) {
 // say so.
 func TestTrapHomes(t *testing.T) {
 	t.Parallel()
-	m := local(t, due(t, "1.34.4"))
+	m := local(t, due(t, "1.34.3"))
 	const config, foreign = "/root/.kube/config", "kind: Config\nusers:\n- name: kubernetes-admin\n  user: {token: abc}\n"
 	putFile(t, m.tree, config, foreign)
 	old := certificates(t, m.tree)
@@ -90,7 +90,7 @@ func changedLines(t *testing.T, before, after string) map[string]string {
 // change.
 func TestTrapEditedKubeconfigs(t *testing.T) {
 	t.Parallel()
-	m := local(t, due(t, "1.34.4"))
+	m := local(t, due(t, "1.34.3"))
 	tree := m.tree
 	b64 := func(file string) string { return base64.StdEncoding.EncodeToString([]byte(text(t, tree, file))) }
 	const pki = "/etc/kubernetes/pki/"
@@ -146,7 +146,7 @@ func TestTrapEditedKubeconfigs(t *testing.T) {
 // rotation disabled.
 func TestTrapKubeletForms(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	const (
 		dir  = "/var/lib/kubelet/pki/"
 		conf = "/etc/kubernetes/kubelet.conf"
@@ -206,7 +206,7 @@ func TestTrapKubeletForms(t *testing.T) {
 // their certificates, and all kubeconfigs trust only the root.
 func TestTrapChain(t *testing.T) {
 	t.Parallel()
-	m := local(t, due(t, "1.34.4"))
+	m := local(t, due(t, "1.34.3"))
 	tree := m.tree
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)

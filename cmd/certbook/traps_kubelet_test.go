@@ -101,7 +101,7 @@ func requirePointed(t *testing.T, tree kubeadm.Tree, was map[string]entry) {
 
 func TestTrapKubeletEmbedded(t *testing.T) {
 	t.Parallel()
-	fresh := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true, KubeletEmbedded: true, Endpoint: "127.0.0.1:7"})
+	fresh := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true, KubeletEmbedded: true, Endpoint: "127.0.0.1:7"})
 	yesterday := func(t *testing.T, tree kubeadm.Tree) {
 		kubeadm.Reissue(t, tree, []string{"kubelet.conf"}, time.Now().Add(-366*24*time.Hour), time.Now().Add(-24*time.Hour))
 	}
@@ -147,7 +147,7 @@ func TestTrapKubeletEmbedded(t *testing.T) {
 // TestTrapKubeletRollback restores the link, the PEM file and kubelet.conf.
 func TestTrapKubeletRollback(t *testing.T) {
 	t.Parallel()
-	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true, Remaining: time.Hour})
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true, Remaining: time.Hour})
 	m := local(t, tree)
 	before := snapshot(t, tree)
 	code, _, stderr := m.run(t, append([]string{"run", "renew"},
@@ -161,7 +161,7 @@ func TestTrapKubeletRollback(t *testing.T) {
 // step fails, and that the run can be resumed.
 func TestTrapExpiredRollback(t *testing.T) {
 	t.Parallel()
-	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true, Remaining: -time.Hour})
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true, Remaining: -time.Hour})
 	m := local(t, tree)
 	code, _, stderr := m.run(t, append([]string{"run", "renew"},
 		overlay(t, "- {id: verify, with: {enabled: true}, retry: {attempts: 2, delay: 10ms}}\n")...)...)
@@ -226,7 +226,7 @@ func TestTrapEverythingExpired(t *testing.T) {
 // anything is changed: without new certificates it cannot answer.
 func TestTrapExamplesNeedAPI(t *testing.T) {
 	t.Parallel()
-	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true})
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true})
 	end := time.Now().Add(-time.Hour)
 	kubeadm.Reissue(t, tree, append(renewable(tree), "kubelet.conf"), end.AddDate(-1, 0, 0), end)
 	code, _, stderr := local(t, tree).run(t, "run", "renew", "-f", "../../playbooks/examples/drain/overlay.yaml", "-f", "../../playbooks/examples/etcd-snapshot/overlay.yaml")
@@ -267,7 +267,7 @@ func selfSigned(t *testing.T, tree kubeadm.Tree, end time.Time) {
 // the gates for a healthy control plane.
 func TestTrapKubeletServing(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	selfSigned(t, fresh, time.Now().AddDate(0, -1, 0))
 	t.Run("the renewal stays", func(t *testing.T) {
 		m := local(t, fresh.Copy(t))

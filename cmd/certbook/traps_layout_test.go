@@ -34,8 +34,8 @@ func TestTrapCertificatesDir(t *testing.T) {
 		leftOver             bool
 	}{
 		"kubespray":                  {"1.19.16", "/etc/kubernetes/ssl", "etc@kubernetes/ssl", 1, false},
-		"minikube":                   {"1.34.4", "/var/lib/minikube/certs", "var@lib@minikube@certs", 2, false},
-		"minikube, and older in pki": {"1.34.4", "/var/lib/minikube/certs", "var@lib@minikube@certs", 2, true},
+		"minikube":                   {"1.34.3", "/var/lib/minikube/certs", "var@lib@minikube@certs", 2, false},
+		"minikube, and older in pki": {"1.34.3", "/var/lib/minikube/certs", "var@lib@minikube@certs", 2, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tree := kubeadm.Layout(t, kubeadm.Options{Version: c.version, ECDSA: c.version != oldest, CertificatesDir: c.dir, Remaining: 10 * 24 * time.Hour})
@@ -63,7 +63,7 @@ func TestTrapCertificatesDir(t *testing.T) {
 // of the bundle to the kubeconfigs.
 func TestTrapBundle(t *testing.T) {
 	t.Parallel()
-	tree, other := due(t, "1.34.4"), kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true})
+	tree, other := due(t, "1.34.3"), kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true})
 	one := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tree.Certificate(t, "ca").Raw})
 	two := append(one, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other.Certificate(t, "ca").Raw})...)
 	require.NoError(t, os.WriteFile(tree.CertFile("ca"), two, 0o644))
@@ -97,7 +97,7 @@ func TestTrapBundle(t *testing.T) {
 // by the new CA, and the kubeconfigs, which still had the old one, must trust it.
 func TestTrapReplacedCA(t *testing.T) {
 	t.Parallel()
-	tree, other := due(t, "1.34.4"), kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true})
+	tree, other := due(t, "1.34.3"), kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true})
 	copyFile(t, other.CertFile("ca"), tree.CertFile("ca"))
 	copyFile(t, other.KeyFile("ca"), tree.KeyFile("ca"))
 	m := local(t, tree)
@@ -118,7 +118,7 @@ func TestTrapReplacedCA(t *testing.T) {
 // certificate of one pair: one run must renew the rest, and that pair again.
 func TestTrapHalfRenewed(t *testing.T) {
 	t.Parallel()
-	tree := due(t, "1.34.4")
+	tree := due(t, "1.34.3")
 	by := []string{"apiserver", "etcd-server", "admin.conf"}
 	for _, name := range by {
 		out := tree.Certs(t, "renew", name, "--config", tree.Config)
@@ -139,7 +139,7 @@ func TestTrapHalfRenewed(t *testing.T) {
 // must remain and refer to the new files, with the same owner and extended attributes.
 func TestTrapLinks(t *testing.T) {
 	t.Parallel()
-	tree := due(t, "1.34.4")
+	tree := due(t, "1.34.3")
 	require.NoError(t, os.MkdirAll(tree.Path("/etc/ssl"), 0o755))
 	require.NoError(t, os.Rename(tree.Path("/etc/kubernetes/pki"), tree.Path("/etc/ssl/kubernetes")))
 	require.NoError(t, os.Symlink("../ssl/kubernetes", tree.Path("/etc/kubernetes/pki")))
@@ -170,7 +170,7 @@ func TestTrapLinks(t *testing.T) {
 // cannot create its default configuration and must be given one.
 func TestTrapNoDefaults(t *testing.T) {
 	t.Parallel()
-	tree := due(t, "1.34.4")
+	tree := due(t, "1.34.3")
 	m := local(t, tree)
 	program := tree.Path("/usr/local/bin/kubeadm")
 	require.NoError(t, os.Remove(program))
@@ -186,7 +186,7 @@ func TestTrapNoDefaults(t *testing.T) {
 // is not a rotation, and every kubeconfig must keep both.
 func TestTrapIntermediateCA(t *testing.T) {
 	t.Parallel()
-	tree := due(t, "1.34.4")
+	tree := due(t, "1.34.3")
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
 	root := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "root"}, NotBefore: time.Now().Add(-time.Hour),
@@ -211,7 +211,7 @@ func TestTrapIntermediateCA(t *testing.T) {
 // changed.
 func TestTrapUnits(t *testing.T) {
 	t.Parallel()
-	tree := due(t, "1.34.4")
+	tree := due(t, "1.34.3")
 	for _, component := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 		manifest := tree.Path("/etc/kubernetes/manifests/" + component + ".yaml")
 		text, err := os.ReadFile(manifest)

@@ -38,7 +38,7 @@ func second(t *testing.T, first kubeadm.Tree) kubeadm.Tree {
 // names, and the second master has no super-admin.conf.
 func TestTrapTwoMasters(t *testing.T) {
 	t.Parallel()
-	first := due(t, "1.34.4")
+	first := due(t, "1.34.3")
 	trees := []kubeadm.Tree{first, second(t, first)}
 	m := masters(t, trees...)
 	was, before := certificates(t, trees[0]), snapshot(t, trees[0])
@@ -60,7 +60,7 @@ func TestTrapTwoMasters(t *testing.T) {
 // one, as after copying the pki directory.
 func TestTrapAnotherMastersCertificates(t *testing.T) {
 	t.Parallel()
-	first := due(t, "1.34.4")
+	first := due(t, "1.34.3")
 	other := second(t, first)
 	for _, name := range []string{"apiserver", "etcd-server", "etcd-peer"} {
 		copyFile(t, first.CertFile(name), other.CertFile(name))
@@ -79,8 +79,8 @@ func TestTrapAnotherMastersCertificates(t *testing.T) {
 // master, even if the run is limited to the other one.
 func TestTrapAnotherCA(t *testing.T) {
 	t.Parallel()
-	first := due(t, "1.34.4")
-	trees := []kubeadm.Tree{first, kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true, Remaining: 10 * 24 * time.Hour})}
+	first := due(t, "1.34.3")
+	trees := []kubeadm.Tree{first, kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true, Remaining: 10 * 24 * time.Hour})}
 	m := masters(t, trees...)
 	before, before2 := snapshot(t, trees[0]), snapshot(t, trees[1])
 	for _, limit := range []string{"all", "m1"} {
@@ -96,7 +96,7 @@ func TestTrapAnotherCA(t *testing.T) {
 // homes of users that were not listed.
 func TestTrapCopiesInHomes(t *testing.T) {
 	t.Parallel()
-	tree := due(t, "1.34.4")
+	tree := due(t, "1.34.3")
 	m := local(t, tree)
 	for _, home := range []string{"/root", "/home/jane"} {
 		require.NoError(t, os.MkdirAll(tree.Path(home+"/.kube"), 0o700))

@@ -45,7 +45,7 @@ func TestTrapNotInUse(t *testing.T) {
 // guides recommend: that must be found before anything is changed.
 func TestTrapImmutableFile(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	for _, name := range []string{"apiserver.crt", "etcd/peer.key", "../scheduler.conf"} {
 		t.Run(name, func(t *testing.T) {
 			m := local(t, fresh.Copy(t))

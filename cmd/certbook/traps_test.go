@@ -152,7 +152,7 @@ func TestTrapAlphaCommand(t *testing.T) {
 // longer has that command: it prints its help and exits with 0.
 func TestTrapHelpInsteadOfRenewal(t *testing.T) {
 	t.Parallel()
-	tree := due(t, "1.34.4")
+	tree := due(t, "1.34.3")
 	m := local(t, tree)
 	program := tree.Path("/usr/local/bin/kubeadm")
 	require.NoError(t, os.Remove(program))
@@ -168,7 +168,7 @@ func TestTrapHelpInsteadOfRenewal(t *testing.T) {
 // TestTrapsRefused has cases that must fail before anything is changed.
 func TestTrapsRefused(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	remove := func(name string) func(*testing.T, kubeadm.Tree) {
 		return func(t *testing.T, tree kubeadm.Tree) { require.NoError(t, os.Remove(tree.Path(name))) }
 	}
@@ -177,7 +177,7 @@ func TestTrapsRefused(t *testing.T) {
 			file := tree.Path("/etc/kubernetes/manifests/kube-apiserver.yaml")
 			data, err := os.ReadFile(file)
 			require.NoError(t, err)
-			require.NoError(t, os.WriteFile(file, bytes.ReplaceAll(data, []byte("kube-apiserver:v1.34.4"), []byte("kube-apiserver:"+version)), 0o600))
+			require.NoError(t, os.WriteFile(file, bytes.ReplaceAll(data, []byte("kube-apiserver:v1.34.3"), []byte("kube-apiserver:"+version)), 0o600))
 		}
 	}
 	clock := func(shift string) func(*testing.T, kubeadm.Tree) {
@@ -205,10 +205,10 @@ func TestTrapsRefused(t *testing.T) {
 			[]string{"preflight: there is no kubeadm on this host; install the version of the cluster"},
 		},
 		"kubeadm is older": {
-			image("v1.35.1"), []string{"preflight: kubeadm v1.34.4 does not support cluster version v1.35.1; use kubeadm v1.35"},
+			image("v1.35.1"), []string{"preflight: kubeadm v1.34.3 does not support cluster version v1.35.1; use kubeadm v1.35"},
 		},
 		"kubeadm is newer": {
-			image("v1.32.0"), []string{"preflight: kubeadm v1.34.4 does not support cluster version v1.32.0; use kubeadm v1.32"},
+			image("v1.32.0"), []string{"preflight: kubeadm v1.34.3 does not support cluster version v1.32.0; use kubeadm v1.32"},
 		},
 		"clock an hour ahead": {
 			clock("+ 3600"), []string{"preflight: the clock differs from the controller's by 1h0m0s; correct it first"},
@@ -246,7 +246,7 @@ func TestTrapsRefused(t *testing.T) {
 // TestTrapsLeftOut renews the other certificates if a step allows that.
 func TestTrapsLeftOut(t *testing.T) {
 	t.Parallel()
-	fresh := due(t, "1.34.4")
+	fresh := due(t, "1.34.3")
 	all := renewable(fresh)
 	signedByCA := []string{"apiserver", "apiserver-kubelet-client", "admin.conf", "super-admin.conf", "controller-manager.conf", "scheduler.conf"}
 	for name, trap := range map[string]struct {

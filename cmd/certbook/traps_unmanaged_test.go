@@ -16,7 +16,7 @@ import (
 // not used, and an expired one that nothing refers to.
 func TestTrapServedFromElsewhere(t *testing.T) {
 	t.Parallel()
-	tree, other := due(t, "1.34.4"), kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true})
+	tree, other := due(t, "1.34.3"), kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true})
 	now := time.Now()
 	kubeadm.Reissue(t, tree, []string{"apiserver"}, now.Add(-48*time.Hour), now.Add(-time.Hour))
 	kubeadm.Reissue(t, other, []string{"apiserver"}, now.Add(-300*24*time.Hour), now.Add(5*24*time.Hour))

@@ -50,7 +50,7 @@ func currentPEMOf(t *testing.T, tree kubeadm.Tree) string {
 // with a request that a master signs, and does not change the other workers.
 func TestTrapWorkers(t *testing.T) {
 	t.Parallel()
-	master := due(t, "1.34.4")
+	master := due(t, "1.34.3")
 	local(t, master)
 	lost := worker(t, master, "w1", time.Now().Add(-40*24*time.Hour))
 	well := worker(t, master, "w2", time.Now().Add(100*24*time.Hour))
@@ -115,7 +115,7 @@ groups: {masters: {hosts: [m1]}, workers: {hosts: [w1, w2, w3]}}
 // system:masters from before kubeadm 1.29.
 func TestTrapPrivileged(t *testing.T) {
 	t.Parallel()
-	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true})
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true})
 	m := local(t, tree)
 	regroup(t, tree, "apiserver-kubelet-client", "system:masters")
 	code, said, _ := m.run(t, "check")
@@ -133,7 +133,7 @@ func TestTrapPrivileged(t *testing.T) {
 
 	// That for admin.conf ends so.
 	require.NoError(t, os.Remove(tree.Path("/etc/kubernetes/admin.conf")))
-	putFile(t, tree, "/root/kubeadm.yaml", "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\nkubernetesVersion: v1.34.4\ncontrolPlaneEndpoint: 10.0.0.9:6443\n")
+	putFile(t, tree, "/root/kubeadm.yaml", "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\nkubernetesVersion: v1.34.3\ncontrolPlaneEndpoint: 10.0.0.9:6443\n")
 	out = tree.Run(t, "init", "phase", "kubeconfig", "admin", "--config", "/root/kubeadm.yaml")
 	require.Zero(t, out.Code, out.Stderr)
 	require.Equal(t, []string{"kubeadm:cluster-admins"}, tree.Certificate(t, "admin.conf").Subject.Organization)

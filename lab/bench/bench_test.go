@@ -152,7 +152,7 @@ type fleet struct {
 
 func newFleet(t *testing.T) fleet {
 	t.Helper()
-	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4"})
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3"})
 	address := tree.Serve(t)
 	s := hosttest.SSHD(t, hosttest.SSHDOptions{
 		HostKeys: []string{"ed25519"}, Config: []string{"MaxStartups 1000", "LogLevel QUIET", "ListenAddress " + address},

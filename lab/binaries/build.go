@@ -1,7 +1,8 @@
-// Package binaries builds the programs that tests and the lab need from published Go
-// modules, once, into a cache outside the checkout:
+// Package binaries puts the programs that tests and the lab need into a cache outside the
+// checkout. They come from conda-forge if it has them and micromamba is installed.
+// Otherwise they are built from published Go modules:
 //
-//	kubernetes-1.34  kubeadm, kubelet, kubectl and the control plane
+//	kubernetes-1.34  kubeadm, kubelet, kubectl, kube-proxy and the control plane
 //	kubernetes-1.23  the same for the last version that supports docker, except
 //	kubernetes-1.24  kube-apiserver
 //	etcd-3.6         etcd, etcdctl, etcdutl
@@ -14,6 +15,7 @@ package binaries
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -29,14 +31,15 @@ import (
 type Source struct {
 	Name     string   // of the cached directory and in messages
 	Version  string   // likewise
-	Dir      string   // the module's directory
+	Dir      string   // the module's directory; "" if the programs only exist as packages
 	Packages []string // packages to build; each program is named after the last element of its package
 	Program  string   // name of the program if there is only one package; "" for that of the package
 	LDFlags  string
+	Conda    []string // packages of conda-forge that have the programs in this version, if any
 }
 
 // Build returns the directory that contains the programs of s and nothing else. It
-// builds them if they are not in the cache. Processes that need the same programs at
+// fetches or builds them if they are not in the cache. Processes that need the same programs at
 // the same time wait for a single build. Progress is written to progress, nothing if
 // the programs are cached.
 //
@@ -60,25 +63,51 @@ func Build(ctx context.Context, s Source, progress io.Writer) (string, error) {
 	if isDir(dir) { // built by the process that had the lock
 		return dir, nil
 	}
-	if err := s.compile(ctx, dir, progress); err != nil {
+	if err := s.produce(ctx, dir, progress); err != nil {
 		return "", fmt.Errorf("%s %s: %w", s.Name, s.Version, err)
 	}
 	return dir, nil
 }
 
-// compile builds the packages and renames the result to dir, so that dir is either
-// complete or missing.
-func (s Source) compile(ctx context.Context, dir string, progress io.Writer) error {
+// produce fetches or builds the programs and renames the result to dir, so that dir is
+// either complete or missing.
+func (s Source) produce(ctx context.Context, dir string, progress io.Writer) error {
 	started := time.Now()
-	fmt.Fprintf(progress, "%s %s: building, a few minutes the first time\n", s.Name, s.Version)
 	draft := dir + ".draft" // no other process uses it, because we hold the lock
 	defer os.RemoveAll(draft)
-	if err := os.RemoveAll(draft); err != nil {
-		return err
+	err := errNoPackage
+	for _, way := range s.ways() {
+		if err := errors.Join(os.RemoveAll(draft), os.Mkdir(draft, 0o755)); err != nil {
+			return err
+		}
+		if !errors.Is(err, errNoPackage) {
+			fmt.Fprintf(progress, "%s %s: %v\n", s.Name, s.Version, err)
+		}
+		if err = way(ctx, draft, progress); err == nil {
+			fmt.Fprintf(progress, "%s %s: ready in %s\n", s.Name, s.Version, time.Since(started).Round(time.Second))
+			return os.Rename(draft, dir)
+		}
 	}
-	if err := os.Mkdir(draft, 0o755); err != nil {
-		return err
+	return err
+}
+
+var errNoPackage = errors.New("this version only exists as a package of conda-forge; install micromamba")
+
+// ways returns the ways to get the programs on this machine, the fastest first.
+func (s Source) ways() []func(context.Context, string, io.Writer) error {
+	var ways []func(context.Context, string, io.Writer) error
+	if len(s.Conda) > 0 && HasConda() {
+		ways = append(ways, s.fetch)
 	}
+	if s.Dir != "" {
+		ways = append(ways, s.compile)
+	}
+	return ways
+}
+
+// compile builds the packages into draft.
+func (s Source) compile(ctx context.Context, draft string, progress io.Writer) error {
+	fmt.Fprintf(progress, "%s %s: building, a few minutes the first time\n", s.Name, s.Version)
 	args := []string{"build", "-mod=readonly", "-buildvcs=false", "-trimpath", "-ldflags", "-s -w " + s.LDFlags, "-o", filepath.Join(draft, s.Program) + s.slash()}
 	cmd := exec.CommandContext(ctx, "go", append(args, s.Packages...)...)
 	cmd.Dir = s.Dir
@@ -88,10 +117,6 @@ func (s Source) compile(ctx context.Context, dir string, progress io.Writer) err
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build in %s: %w (the first build needs the Go module proxy)\n%s", s.Dir, err, tail(out))
 	}
-	if err := os.Rename(draft, dir); err != nil {
-		return fmt.Errorf("keep in cache: %w", err)
-	}
-	fmt.Fprintf(progress, "%s %s: built in %s\n", s.Name, s.Version, time.Since(started).Round(time.Second))
 	return nil
 }
 
@@ -124,15 +149,17 @@ func (s Source) cacheDir() (string, error) {
 	}
 	sum := sha256.New()
 	fmt.Fprintln(sum, runtime.GOOS, runtime.GOARCH, s.LDFlags, s.Packages, s.Program)
-	err = filepath.WalkDir(s.Dir, func(file string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
+	if s.Dir != "" {
+		err = filepath.WalkDir(s.Dir, func(file string, e fs.DirEntry, err error) error {
+			if err != nil || e.IsDir() {
+				return err
+			}
+			data, err := os.ReadFile(file)
+			fmt.Fprintln(sum, strings.TrimPrefix(file, s.Dir), len(data))
+			sum.Write(data)
 			return err
-		}
-		data, err := os.ReadFile(file)
-		fmt.Fprintln(sum, strings.TrimPrefix(file, s.Dir), len(data))
-		sum.Write(data)
-		return err
-	})
+		})
+	}
 	if err != nil {
 		return "", err
 	}

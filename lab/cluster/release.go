@@ -18,7 +18,7 @@ type release struct {
 // releases returns the supported versions, the default first.
 func releases() []release {
 	return []release{
-		{version: "1.34.4", api: "v1beta4", pause: "3.10.1", etcd: "3.6.5-0", kubelet: "failCgroupV1: false\n"},
+		{version: "1.34.3", api: "v1beta4", pause: "3.10.1", etcd: "3.6.5-0", kubelet: "failCgroupV1: false\n"},
 		// The last minor version whose kubelet supports docker directly.
 		{version: "1.23.17", api: "v1beta3", pause: "3.6", etcd: "3.5.6-0", docker: true},
 	}

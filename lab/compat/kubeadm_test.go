@@ -15,7 +15,7 @@ import (
 // TestRunWithTheKubesprayOverlay renews with real kubeadm and the example of the one release that had it.
 func TestRunWithTheKubesprayOverlay(t *testing.T) {
 	t.Parallel()
-	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true, CertificatesDir: "/etc/kubernetes/ssl", Remaining: 20 * 24 * time.Hour})
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true, CertificatesDir: "/etc/kubernetes/ssl", Remaining: 20 * 24 * time.Hour})
 	require.NoError(t, os.MkdirAll(tree.Path("/usr/local/bin"), 0o755))
 	require.NoError(t, os.Symlink(tree.Binary, tree.Path("/usr/local/bin/kubeadm")))
 	require.NoError(t, os.WriteFile(tree.Path("/usr/local/bin/kubectl"), []byte("#!/bin/sh\necho 'The connection to the server was refused' >&2\nexit 1\n"), 0o755))

@@ -86,7 +86,7 @@ func (o Options) config() string {
 // knowsValidity reports whether kubeadm supports certificateValidityPeriod.
 func knowsValidity(version string) bool { return minor(version) >= 31 }
 
-// minor returns 34 for "1.34.4", 0 if version is invalid.
+// minor returns 34 for "1.34.3", 0 if version is invalid.
 func minor(version string) int {
 	_, text, _ := strings.Cut(majorMinor(version), ".")
 	n, _ := strconv.Atoi(text) // 0 when it is no number

@@ -1,9 +1,9 @@
 // Package kubeadm provides several versions of the real kubeadm for tests, and
 // directory trees of control-plane nodes created by them.
 //
-// Each version is built once from published Go modules and cached outside the checkout,
-// so that only the first build needs the network. The directories v1.* are separate
-// modules with upstream's main package.
+// Each version is taken from conda-forge, or built from published Go modules, and cached
+// outside the checkout, so that only the first use needs the network. The directories
+// v1.* are separate modules with upstream's main package.
 //
 //	go run ./lab/kubeadm/build
 //
@@ -29,8 +29,11 @@ import (
 // Versions returns the versions that can be built, oldest first. The oldest one still
 // uses `kubeadm alpha certs` and does not support certificateValidityPeriod.
 func Versions() []string {
-	return []string{"1.19.16", "1.34.4", "1.37.2"}
+	return []string{"1.19.16", "1.34.3", "1.37.2"}
 }
+
+// packages are the packages of conda-forge with the kubeadm of those Versions that it has.
+var packages = map[string][]string{"1.34.3": {"kubernetes-node"}}
 
 // Binary returns the path of a kubeadm of one of Versions, which is the only file in
 // its directory. If it is not cached, it is built, which takes minutes, and needs the
@@ -54,12 +57,12 @@ func Build(ctx context.Context, version string, progress io.Writer) (string, err
 	}
 	dir, err := binaries.Build(ctx, binaries.Source{
 		Name: "kubeadm", Version: version, Dir: source, Packages: []string{"."}, Program: "kubeadm",
-		LDFlags: binaries.Kubernetes(version),
+		LDFlags: binaries.Kubernetes(version), Conda: packages[version],
 	}, progress)
 	return filepath.Join(dir, "kubeadm"), err
 }
 
-// majorMinor returns "1.34" for "1.34.4".
+// majorMinor returns "1.34" for "1.34.3".
 func majorMinor(version string) string {
 	return version[:max(0, strings.LastIndexByte(version, '.'))]
 }

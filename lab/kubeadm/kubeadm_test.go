@@ -78,10 +78,10 @@ func TestBuildFails(t *testing.T) {
 	for _, version := range []string{"1.18.0", "1.34.5", "1", "", "../../x.1"} {
 		_, err := kubeadm.Build(t.Context(), version, io.Discard)
 		require.ErrorContains(t, err, "no module for it", version)
-		require.ErrorContains(t, err, "known: 1.19.16, 1.34.4, 1.37.2")
+		require.ErrorContains(t, err, "known: 1.19.16, 1.34.3, 1.37.2")
 	}
 	t.Setenv("PATH", "")
-	_, err := kubeadm.Build(t.Context(), "1.34.4", io.Discard)
+	_, err := kubeadm.Build(t.Context(), "1.34.3", io.Discard)
 	require.ErrorContains(t, err, "go build in")
 	found, err := filepath.Glob(filepath.Join(cache, "kubeadm", "*", "*"))
 	require.NoError(t, err)

@@ -265,7 +265,7 @@ func base64PEM(der []byte) string {
 }
 
 func TestCopy(t *testing.T) {
-	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4", ECDSA: true})
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", ECDSA: true})
 	twin := tree.Copy(t)
 	require.NotEqual(t, tree.Root, twin.Root)
 	require.Equal(t, tree.Files(t), twin.Files(t))
@@ -281,11 +281,11 @@ func TestCopy(t *testing.T) {
 	}
 	kubeadm.Corrupt(t, twin, "apiserver", "kubelet.conf")
 	require.NotEqual(t, tree.Files(t), twin.Files(t))
-	check(t, tree, "apiserver", table("1.34.4")["apiserver"])
+	check(t, tree, "apiserver", table("1.34.3")["apiserver"])
 }
 
 func TestReplaceKey(t *testing.T) {
-	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.4"})
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3"})
 	for _, name := range []string{"ca", "apiserver", "admin.conf", "kubelet.conf"} {
 		kubeadm.ReplaceKey(t, tree, name)
 		require.NotEqual(t, tree.Certificate(t, name).PublicKey, tree.Key(t, name).Public(), name)

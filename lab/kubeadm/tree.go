@@ -16,7 +16,7 @@ import (
 // are those of the node; Path converts them to paths on this machine.
 type Tree struct {
 	Root    string // the directory, absolute
-	Version string // of the kubeadm that created it, "1.34.4"
+	Version string // of the kubeadm that created it, "1.34.3"
 	Binary  string // that kubeadm, on this machine
 	Config  string // its configuration file, a path of the node
 	PKI     string // certificatesDir, a path of the node

@@ -39,7 +39,7 @@ spec:
     - --service-cluster-ip-range=10.96.0.0/12
     - --tls-cert-file=/etc/kubernetes/pki/apiserver.crt
     - --tls-private-key-file=/etc/kubernetes/pki/apiserver.key
-    image: registry.k8s.io/kube-apiserver:v1.34.4
+    image: registry.k8s.io/kube-apiserver:v1.34.3
     imagePullPolicy: IfNotPresent
     livenessProbe:
       failureThreshold: 8

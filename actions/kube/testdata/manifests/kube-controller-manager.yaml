@@ -24,7 +24,7 @@ spec:
     - --root-ca-file=/etc/kubernetes/pki/ca.crt
     - --service-account-private-key-file=/etc/kubernetes/pki/sa.key
     - --use-service-account-credentials=true
-    image: registry.k8s.io/kube-controller-manager:v1.34.4
+    image: registry.k8s.io/kube-controller-manager:v1.34.3
     imagePullPolicy: IfNotPresent
     livenessProbe:
       failureThreshold: 8

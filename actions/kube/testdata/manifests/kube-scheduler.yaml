@@ -15,7 +15,7 @@ spec:
     - --bind-address=127.0.0.1
     - --kubeconfig=/etc/kubernetes/scheduler.conf
     - --leader-elect=true
-    image: registry.k8s.io/kube-scheduler:v1.34.4
+    image: registry.k8s.io/kube-scheduler:v1.34.3
     imagePullPolicy: IfNotPresent
     livenessProbe:
       failureThreshold: 8
