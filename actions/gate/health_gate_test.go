@@ -88,14 +88,15 @@ func TestHealthGate(t *testing.T) {
 		}, nil, []string{"cannot check etcd's members: its container is not running"}, Health{Servers: all.Servers}},
 		"an API server is not ready": {func(n *nodetest.FakeNode, _ time.Time) {
 			n.Respond("https://172.30.0.12:6443/readyz", 500, "[-]etcd failed: reason withheld")
-		}, []string{"the API server 172.30.0.12:6443 is not ready: https://172.30.0.12:6443/readyz: status 500: [-]etcd failed: reason withheld; fix"}, nil, Health{}},
+		}, []string{"the API server 172.30.0.12:6443 is not ready: https://172.30.0.12:6443/readyz: status 500: etcd failed; fix"}, nil, Health{}},
 		"anonymous requests are off": {func(n *nodetest.FakeNode, _ time.Time) {
 			n.Respond("https://172.30.0.12:6443/readyz", 401, "Unauthorized")
+			n.API["/readyz"] = "ok"
 		}, nil, nil, all},
 		"anonymous requests are off, and it is not ready": {func(n *nodetest.FakeNode, _ time.Time) {
 			n.Respond("https://172.30.0.12:6443/readyz", 403, "Forbidden")
 			n.APIErrors = map[string]string{"/readyz": "[+]ping ok\n[-]poststarthook/rbac/bootstrap-roles failed: reason withheld\nreadyz check failed"}
-		}, []string{"the API server 172.30.0.12:6443 is not ready: https://172.30.0.12:6443/readyz: [+]ping ok [-]poststarthook/rbac/bootstrap-roles failed: reason withheld readyz check failed"}, nil, Health{}},
+		}, []string{"the API server 172.30.0.12:6443 is not ready: https://172.30.0.12:6443/readyz: poststarthook/rbac/bootstrap-roles failed; fix"}, nil, Health{}},
 		"the lease is old": {func(n *nodetest.FakeNode, now time.Time) {
 			n.API[kube.LeasesPath] = nodetest.LeaseList(now.Add(-90*time.Second), now)
 		}, []string{"kube-controller-manager has no leader: its lease, held by m2_1, was last renewed at ", ", 1m30s ago by this host's clock"}, nil, Health{}},

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"certbook/actions/kube/certificate"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -9,8 +9,11 @@ import (
 	"strings"
 
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/input"
 	"certbook/engine"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // AwaitHealthy waits until a component's health URLs return 200. After a restart they must
@@ -69,33 +72,62 @@ func unhealthy(ctx context.Context, p engine.Probe, ca []*x509.Certificate, url 
 		return fmt.Sprintf("%s: %v", url, err)
 	case len(ca) > 0 && len(r.Chain) > 0 && !certificate.IsServerOf(r.Chain, ca):
 		return display.Message("%s: the server's certificate is not signed by the cluster's CA; check which process uses the port (ss -ltnp)", url)
-	case r.Status == 401 || r.Status == 403:
-		return unhealthyToAdmin(ctx, p, url)
+	case (r.Status == 401 || r.Status == 403 || r.Status == 404) && p.Path("/") == "/" && apiHealth().MatchString(url):
+		return unhealthyAPI(ctx, p, ca, url, r.Status)
 	case r.Status != 200:
-		return fmt.Sprintf("%s: status %d: %s", url, r.Status, FirstWords(r.Body))
+		return fmt.Sprintf("%s: status %d: %s", url, r.Status, cmp.Or(failedChecks(string(r.Body)), FirstWords(r.Body)))
 	case strings.Contains(string(r.Body), `"health":"false"`):
 		return fmt.Sprintf("%s: %s", url, FirstWords(r.Body))
 	}
 	return ""
 }
 
-// unhealthyToAdmin checks an API server that rejects anonymous requests, because they are
-// disabled or because it has just started and not loaded its RBAC rules yet. If admin.conf
-// does not work either, it is considered healthy because it responds.
-func unhealthyToAdmin(ctx context.Context, p engine.Probe, url string) string {
-	server, path := strings.TrimSuffix(url, "/readyz"), "/readyz"
-	if server == url {
-		server, path = strings.TrimSuffix(url, "/livez"), "/livez"
+// apiHealth matches the health URLs of an API server: its address, and the path.
+var apiHealth = lazy.Regexp(`^(https://[^/]+)(/readyz|/livez|/healthz)$`)
+
+// unhealthyAPI checks an API server that has answered an anonymous request with a status that says
+// nothing about its health: such requests are disabled, or it has just started and not loaded its RBAC
+// rules yet, or it is 1.15 and has only /healthz. Any user may ask, so the kubelet's kubeconfig will do
+// if admin.conf has expired. Only "ok" is health: while it starts, the server refuses these, too.
+func unhealthyAPI(ctx context.Context, p engine.Probe, ca []*x509.Certificate, url string, status int) string {
+	parts := apiHealth().FindStringSubmatch(url)
+	server, path := parts[1], parts[2]
+	problem, missing := "", status == 404
+	for _, file := range []string{"admin.conf", "kubelet.conf"} {
+		if missing {
+			break
+		}
+		out, err := p.Query(ctx, Kubectl(p, kube.ConfigDir+"/"+file, server, "get", path, nil))
+		var exit *engine.ExitError
+		switch {
+		case err == nil && strings.TrimSpace(string(out.Stdout)) == "ok":
+			return ""
+		case err == nil:
+			return fmt.Sprintf("%s: unexpected response: %s", url, FirstWords(out.Stdout))
+		case errors.As(err, &exit) && failedChecks(exit.Stderr) != "":
+			return fmt.Sprintf("%s: %s", url, failedChecks(exit.Stderr))
+		}
+		missing = exit != nil && strings.Contains(exit.Stderr, "(NotFound)")
+		problem = cmp.Or(problem, fmt.Sprintf("; with %s: %v", file, briefly("kubectl", err)))
 	}
-	if server == url || p.Path("/") != "/" {
-		return ""
+	if missing && path != "/healthz" {
+		return unhealthy(ctx, p, ca, server+"/healthz")
 	}
-	_, err := p.Query(ctx, Kubectl(p, kube.ConfigDir+"/admin.conf", server, "get", path, nil))
-	var exit *engine.ExitError
-	if errors.As(err, &exit) && strings.Contains(exit.Stderr, "check failed") {
-		return fmt.Sprintf("%s: %s", url, FirstWords([]byte(exit.Stderr)))
+	return fmt.Sprintf("%s: status %d%s", url, status, problem)
+}
+
+// failedCheck matches a line of a health endpoint about a check that fails. kubectl prints the lines
+// as one quoted text.
+var failedCheck = lazy.Regexp(`\[-\]([^\s\\]+ failed[^\n\\"]*)`)
+
+// failedChecks names the checks that fail in a response, or returns "". Most of it is about those that
+// pass.
+func failedChecks(response string) string {
+	var list []string
+	for _, check := range failedCheck().FindAllStringSubmatch(response, -1) {
+		list = append(list, input.Clip(strings.TrimSuffix(check[1], ": reason withheld")))
 	}
-	return ""
+	return display.Names(list, 3)
 }
 
 // FirstWords returns the beginning of some output on one line, for a message.

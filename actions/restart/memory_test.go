@@ -83,10 +83,11 @@ func TestRestartContainerMemory(t *testing.T) {
 // TestLoopbackHealth has an API server 1.36 or later whose in-memory certificate has
 // expired: /readyz still reports success.
 func TestLoopbackHealth(t *testing.T) {
-	const ended = "[-]loopback-serving-certificate failed: reason withheld"
+	const ended = "loopback-serving-certificate failed"
+	const body = "[+]ping ok\n[-]" + ended + ": reason withheld\nlivez check failed\n"
 	n := nodetest.Cluster(t, "crictl")
-	n.Respond("https://172.30.0.11:6443/livez", 500, ended)
-	n.Respond("https://172.30.0.12:6443/livez", 500, ended)
+	n.Respond("https://172.30.0.11:6443/livez", 500, body)
+	n.Respond("https://172.30.0.12:6443/livez", 500, body)
 	res, err := (&WaitReady{Components: kube.Components()}).Check(t.Context(), n)
 	require.NoError(t, err)
 	require.Equal(t, []engine.Change{{Subject: "kube-apiserver", From: "https://172.30.0.11:6443/livez: status 500: " + ended, To: "healthy", Why: "not healthy", Cost: engine.Cost{Stops: "API"}}}, res.Changes)
@@ -94,7 +95,7 @@ func TestLoopbackHealth(t *testing.T) {
 	require.ErrorContains(t, err, "the API server 172.30.0.12:6443 is not ready: https://172.30.0.12:6443/livez: status 500: "+ended)
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.NewNode(t, "crictl")
-		n.Respond("https://172.30.0.11:6443/livez", 500, ended)
+		n.Respond("https://172.30.0.11:6443/livez", 500, body)
 		n.RenewFiles(everything...)
 		require.ErrorContains(t, restart("auto").Apply(t.Context(), n), ended)
 	})
