@@ -17,7 +17,7 @@ type Quorum struct {
 }
 
 // ParseQuorum parses the metrics of an etcd member. They have a line for each known member,
-// including itself, and for each other member that it is connected to.
+// including itself, and for each other member that it is connected to. Learners are among both.
 func ParseQuorum(metrics []byte) Quorum {
 	var q Quorum
 	lines := bufio.NewScanner(bytes.NewReader(metrics))

@@ -1,7 +1,9 @@
 package restart
 
 import (
+	"bytes"
 	"context"
+	"slices"
 
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -22,25 +24,34 @@ func (a *RestartContainer) awaitSpare(ctx context.Context, h engine.Host, layout
 // quorumProblem says why this host's etcd member must not stop. It returns "" if it may, or
 // if that is unknown.
 func quorumProblem(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest) string {
-	url := m.MetricsURL()
-	if url == "" {
-		return ""
-	}
-	r, err := p.Get(ctx, url)
-	if err != nil || r.Status != 200 {
-		return "" // the member is down already
-	}
-	q := kube.ParseQuorum(r.Body)
-	if q.HasLeader && q.Members == 0 { // metrics of etcd before 3.6 lack the number of members
-		members, err := node.EtcdMembers(ctx, p, layout, m)
-		if err != nil {
-			return ""
+	var metrics []byte // kubeadm 1.15 gives etcd no address for them
+	if url := m.MetricsURL(); url != "" {
+		r, err := p.Get(ctx, url)
+		if err != nil || bytes.Contains(r.Body, []byte("etcd_server_has_leader 0\n")) {
+			return "" // the member is down already, or has no quorum to lose
 		}
+		metrics = r.Body
+	}
+	members, err := node.EtcdMembers(ctx, p, layout, m)
+	q := kube.ParseQuorum(withoutLearners(metrics, members))
+	if q.Members == 0 && err == nil { // metrics of etcd before 3.6 lack the number of members
 		q = kube.QuorumOf(members, m.Args.Value("name"))
+		q.HasLeader = bytes.Contains(metrics, []byte("etcd_server_has_leader 1\n")) || slices.ContainsFunc(members, func(m kube.EtcdMember) bool { return m.Healthy })
 	}
 	if !q.MayStop() {
 		return display.Message("this member is connected to %d of the %d others, and without it etcd needs %d for a quorum; start the missing members first",
 			q.Connected, q.Members-1, q.Needed())
 	}
 	return ""
+}
+
+// withoutLearners removes the metrics about members that cannot vote. etcd counts them as peers, and
+// only its list of members tells them apart.
+func withoutLearners(metrics []byte, members []kube.EtcdMember) (voters []byte) {
+	for line := range bytes.Lines(metrics) {
+		if !slices.ContainsFunc(members, func(m kube.EtcdMember) bool { return m.Learner && bytes.Contains(line, []byte(`Remote="`+m.ID+`"`)) }) {
+			voters = append(voters, line...)
+		}
+	}
+	return voters
 }
