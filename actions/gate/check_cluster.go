@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/pages"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -65,17 +66,19 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 	}
 	res := engine.Result{Outputs: ClusterState{}, Unchanged: true}
 	version, _ := layout.Version()
-	answers, err := node.QueryCluster(ctx, p, layout, kube.NodeLeasesPath, kube.NodesPath, kube.SigningRequestsPath(version), kube.EtcdPodsPath)
-	if errors.Is(err, node.ErrNoCluster) {
-		return res, nil
-	}
 	var nodes []kube.NodeState
 	var requests []kube.SigningRequest
-	if err == nil {
-		nodes, err = kube.ParseNodes(answers[0], answers[1])
-	}
-	if err == nil {
-		requests, err = kube.ParseSigningRequests(answers[2])
+	var etcdPods [][]byte
+	err = node.Parallel(
+		func() (err error) { nodes, err = listNodes(ctx, p, layout); return err },
+		func() (err error) {
+			requests, err = pages.List(ctx, p, layout, kube.SigningRequestsPath(version), kube.ParseSigningRequests)
+			return err
+		},
+		func() (err error) { etcdPods, err = node.QueryCluster(ctx, p, layout, kube.EtcdPodsPath); return err },
+	)
+	if errors.Is(err, node.ErrNoCluster) {
+		return res, nil
 	}
 	if err != nil {
 		res.Warnings = []string{fmt.Sprintf("cannot check nodes and certificate signing requests: %v", err)}
@@ -102,10 +105,32 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 		res.Findings = append(res.Findings, waitingRequests(requests))
 	}
 	if a.waited || len(res.Changes) == 0 {
-		res.Findings = append(res.Findings, node.LostMembers(ctx, p, layout, answers[3])...)
+		res.Findings = append(res.Findings, node.LostMembers(ctx, p, layout, etcdPods[0])...)
 	}
 	res.Outputs = out
 	return res, nil
+}
+
+// listNodes returns all nodes, each with the time of its lease.
+func listNodes(ctx context.Context, p engine.Probe, layout kube.Layout) (nodes []kube.NodeState, err error) {
+	heard := map[string]time.Time{}
+	err = node.Parallel(
+		func() error {
+			leases, err := pages.List(ctx, p, layout, kube.NodeLeasesPath, kube.ParseLeases)
+			for _, l := range leases {
+				heard[l.Name] = l.Renewed
+			}
+			return err
+		},
+		func() (err error) {
+			nodes, err = pages.List(ctx, p, layout, kube.NodesPath, func(page []byte) ([]kube.NodeState, error) { return kube.ParseNodes(nil, page) })
+			return err
+		},
+	)
+	for i, n := range nodes {
+		nodes[i].Heard = heard[n.Name]
+	}
+	return nodes, err
 }
 
 // missing adds a node that may still recover as a change, or, after the wait, what is wrong

@@ -69,6 +69,31 @@ func TestCheckCluster(t *testing.T) {
 	require.Contains(t, res.Warnings[0], "cannot check nodes and certificate signing requests: kubectl get --raw: exit status 1: The connection")
 }
 
+// TestCheckClusterReadsAllPages finds what only the second page of each list has.
+func TestCheckClusterReadsAllPages(t *testing.T) {
+	n := nodetest.NewNode(t, "crictl")
+	n.Put("/etc/kubernetes/admin.conf", []byte("x"))
+	now, _ := n.Now(t.Context())
+	n.API = map[string]string{}
+	for path, rest := range map[string]string{
+		kube.NodesPath:                           `"status":{"conditions":[{"type":"Ready","status":"False"}]}`,
+		kube.NodeLeasesPath:                      fmt.Sprintf(`"spec":{"renewTime":%q}`, now.Format(time.RFC3339)),
+		kube.SigningRequestsPath(kube.Version{}): `"spec":{}`,
+	} {
+		n.API[path] = `{"metadata":{"continue":"2"},"items":[{"metadata":{"name":"a"},` + rest + `}]}`
+		n.API[path+"&continue=2"] = `{"metadata":{},"items":[{"metadata":{"name":"z"},` + rest + `}]}`
+	}
+	res, err := (&CheckCluster{}).Check(t.Context(), n)
+	require.NoError(t, err)
+	require.Equal(t, ClusterState{Asked: true, Nodes: 2, NotReady: []string{"a", "z"}, Requests: []string{"a", "z"}}, res.Outputs)
+
+	n.API[kube.NodesPath+"&continue=2"] = `{"kind":"Status"}`
+	res, err = (&CheckCluster{}).Check(t.Context(), n)
+	require.NoError(t, err)
+	require.Equal(t, ClusterState{}, res.Outputs, "half a list is none")
+	require.Contains(t, res.Warnings[0], "is no list")
+}
+
 // TestCheckClusterOfManyNodes names a few nodes and requests of many.
 func TestCheckClusterOfManyNodes(t *testing.T) {
 	a, res := &CheckCluster{waited: true}, engine.Result{}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/pages"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -175,18 +176,28 @@ func (g *gate) metrics(ctx context.Context, p engine.Probe, m kube.Manifest, why
 	}
 }
 
+// systemLeases is the first page of the leases in kube-system, where some add-ons have one for each node.
+const systemLeases = kube.LeasesPath + "?limit=5000"
+
 // cluster checks the other masters and the leases, as the API server reports them.
 func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error {
-	answers, err := node.QueryCluster(ctx, p, g.layout, kube.ServersPath, kube.LeasesPath)
+	api, _ := g.layout.Pods.Component(kube.APIServer)
+	var leases []kube.Lease
+	err := node.Parallel(
+		func() error {
+			answers, err := node.QueryCluster(ctx, p, g.layout, kube.ServersPath)
+			if err == nil {
+				g.out.Servers, err = kube.ParseServers(answers[0], api.SecurePort())
+			}
+			return err
+		},
+		func() (err error) {
+			leases, err = pages.List(ctx, p, g.layout, systemLeases, kube.ParseLeases)
+			return err
+		},
+	)
 	if errors.Is(err, node.ErrNoCluster) {
 		return nil
-	}
-	var leases []kube.Lease
-	if err == nil {
-		api, _ := g.layout.Pods.Component(kube.APIServer)
-		if g.out.Servers, err = kube.ParseServers(answers[0], api.SecurePort()); err == nil {
-			leases, err = kube.ParseLeases(answers[1])
-		}
 	}
 	if err != nil {
 		g.warn("cannot check the other masters' API servers and the leases: %v", err)
@@ -195,7 +206,6 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 	var now time.Time
 	problemOf := make([]string, len(g.out.Servers)) // the reason if a server is not ready
 	ask := []func() error{func() (err error) { now, err = p.Now(ctx); return err }}
-	api, _ := g.layout.Pods.Component(kube.APIServer)
 	ca := node.Authorities(g.layout, api)
 	for i, address := range g.out.Servers {
 		ask = append(ask, func() error {

@@ -2,6 +2,7 @@ package kube
 
 import (
 	"encoding/json"
+	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -46,6 +47,9 @@ func parseObjects(data []byte) ([]object, error) {
 		Items []object `json:"items"`
 	}
 	err := input.DecodeJSON("response of the API server", data, &list)
+	if err == nil && list.Items == nil {
+		err = errors.New("the response of the API server is no list")
+	}
 	return list.Items, err
 }
 

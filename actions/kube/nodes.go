@@ -1,9 +1,7 @@
 package kube
 
 import (
-	"cmp"
 	"encoding/json"
-	"errors"
 	"net/url"
 	"slices"
 	"strings"
@@ -13,7 +11,7 @@ import (
 	"certbook/schema/display"
 )
 
-// API paths for nodes and their leases, with limits.
+// API paths of the first pages of nodes and their leases.
 const (
 	NodesPath      = "/api/v1/nodes?limit=250"
 	NodeLeasesPath = nodeLeases + "?limit=5000"
@@ -27,23 +25,6 @@ func NodeLeasePath(node string) string { return nodeLeases + "/" + url.PathEscap
 // NodePath is the API path of a list with one node, which is empty if there is no such node.
 func NodePath(node string) string {
 	return "/api/v1/nodes?fieldSelector=" + url.QueryEscape("metadata.name="+node)
-}
-
-// ParseNodeLeases parses a page of the response for NodeLeasesPath. next is the path of the next
-// one, or "".
-func ParseNodeLeases(data []byte) (leases []Lease, next string, err error) {
-	var page struct {
-		Metadata struct{ Continue string } `json:"metadata"`
-		Items    json.RawMessage           `json:"items"`
-	}
-	if err := input.DecodeJSON("response of the API server", data, &page); err != nil || page.Items == nil {
-		return nil, "", cmp.Or(err, errors.New("the response of the API server is no list"))
-	}
-	if page.Metadata.Continue != "" {
-		next = NodeLeasesPath + "&continue=" + url.QueryEscape(page.Metadata.Continue)
-	}
-	leases, err = ParseLeases(data)
-	return leases, next, err
 }
 
 // SigningRequestsPath is the API path of the certificate signing requests. For an unknown
@@ -71,34 +52,28 @@ const silence = 90 * time.Second
 // Lost reports whether the node's kubelet has stopped reporting.
 func (n NodeState) Lost(now time.Time) bool { return now.Sub(n.Heard) > silence }
 
-// nodesLimit is the limit in NodesPath.
-const nodesLimit = 250
-
-// ParseNodes parses the responses for NodeLeasesPath and NodesPath. A node that is only in
-// the first is assumed to be ready.
+// ParseNodes parses a page of the response for NodesPath, sorted by name. leases is a response for
+// NodeLeasesPath, or nil. Leases may outlive their nodes, so they only tell when a node was heard.
 func ParseNodes(leases, nodes []byte) ([]NodeState, error) {
-	reported, err := ParseLeases(leases)
-	if err != nil {
-		return nil, err
+	heard := map[string]time.Time{}
+	if leases != nil {
+		reported, err := ParseLeases(leases)
+		if err != nil {
+			return nil, err
+		}
+		for _, l := range reported {
+			heard[l.Name] = l.Renewed
+		}
 	}
 	list, err := parseObjects(nodes)
 	if err != nil {
 		return nil, err
 	}
 	var out []NodeState
-	for _, l := range reported {
-		sameName := func(o object) bool { return o.Metadata.Name == l.Name }
-		if isObjectName(l.Name) && (len(list) >= nodesLimit || slices.ContainsFunc(list, sameName)) { // leases may outlive their nodes
-			out = append(out, NodeState{Name: l.Name, Heard: l.Renewed, Ready: true})
-		}
-	}
 	for _, o := range list {
-		i := slices.IndexFunc(out, func(n NodeState) bool { return n.Name == o.Metadata.Name })
-		if i < 0 && isObjectName(o.Metadata.Name) {
-			out, i = append(out, NodeState{Name: o.Metadata.Name}), len(out)
-		}
-		if i >= 0 {
-			out[i].Ready, out[i].Problem = ready(o.Status)
+		if n := (NodeState{Name: o.Metadata.Name, Heard: heard[o.Metadata.Name]}); isObjectName(n.Name) {
+			n.Ready, n.Problem = ready(o.Status)
+			out = append(out, n)
 		}
 	}
 	slices.SortFunc(out, func(a, b NodeState) int { return strings.Compare(a.Name, b.Name) })

@@ -38,25 +38,10 @@ func TestParseNodes(t *testing.T) {
 	require.Equal(t, NodeState{Name: "w2", Problem: "its kubelet has never reported"}, nodes[2])
 	require.Equal(t, NodeState{Name: "w3", Problem: "its status cannot be read"}, nodes[3])
 
-	for _, bad := range [][2]string{{"x", `{"items":[]}`}, {`{"items":[]}`, "x"}} {
+	for _, bad := range [][2]string{{"x", `{"items":[]}`}, {`{"items":[]}`, "x"}, {`{"items":[]}`, `{"kind":"Status"}`}} {
 		_, err = ParseNodes([]byte(bad[0]), []byte(bad[1]))
 		require.Error(t, err)
 	}
-}
-
-// TestParseManyNodes: the list of nodes has a limit, and those beyond it are not removed nodes.
-func TestParseManyNodes(t *testing.T) {
-	var list []string
-	for i := range nodesLimit {
-		list = append(list, fmt.Sprintf(`{"metadata":{"name":"a%d"},"status":{}}`, i))
-	}
-	leases := items(lease("z", kubetest.Noon))
-	nodes, err := ParseNodes(leases, items(list...))
-	require.NoError(t, err)
-	require.Equal(t, NodeState{Name: "z", Heard: kubetest.Noon, Ready: true}, nodes[len(nodes)-1])
-	nodes, err = ParseNodes(leases, items(list[1:]...))
-	require.NoError(t, err)
-	require.Len(t, nodes, nodesLimit-1)
 }
 
 func TestNodeLost(t *testing.T) {

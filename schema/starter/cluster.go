@@ -25,7 +25,6 @@ var roles = []string{"node-role.kubernetes.io/control-plane", "node-role.kuberne
 const (
 	queryTimeout = 20 * time.Second
 	maxAnswer    = 16 << 20 // bytes; a node has some 10 KiB, most of them names of images
-	maxMasters   = 100
 )
 
 // Cluster returns an inventory with the masters of a running cluster and their internal
@@ -35,7 +34,7 @@ func Cluster(ctx context.Context, kubeconfig string) (*schema.Inventory, error) 
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	for _, role := range roles {
-		answer, err := get(ctx, kubeconfig, fmt.Sprintf("/api/v1/nodes?limit=%d&labelSelector=%s", maxMasters, url.QueryEscape(role)))
+		answer, err := get(ctx, kubeconfig, "/api/v1/nodes?labelSelector="+url.QueryEscape(role)) // without a limit, the list is whole
 		if err != nil {
 			return nil, err
 		}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/pages"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -69,17 +70,20 @@ func look(ctx context.Context, p engine.Probe, l kube.Layout, now time.Time) Vie
 	if !master {
 		return View{}
 	}
-	answers, err := node.QueryCluster(ctx, p, l, kube.ServersPath, kube.NodeLeasesPath)
-	if errors.Is(err, node.ErrNoCluster) {
-		return View{}
-	}
 	view := View{Time: stamp(now)}
 	var servers []kube.Server
-	if err == nil {
-		servers, err = kube.ParseServerPods(answers[0], api.SecurePort())
-	}
-	if err == nil {
-		err = view.addSilent(ctx, p, l, answers[1], now)
+	err := node.Parallel(
+		func() error {
+			answers, err := node.QueryCluster(ctx, p, l, kube.ServersPath)
+			if err == nil {
+				servers, err = kube.ParseServerPods(answers[0], api.SecurePort())
+			}
+			return err
+		},
+		func() error { return view.addSilent(ctx, p, l, now) },
+	)
+	if errors.Is(err, node.ErrNoCluster) {
+		return View{}
 	}
 	if err != nil {
 		view.Problem = display.Short(display.Line(err.Error()), maxText)
@@ -124,29 +128,16 @@ const late = 30 * time.Second
 
 // addSilent finds the nodes that no longer report. Leases are small, nodes are not, and only the node
 // tells a silent kubelet from a slow clock or a lease that was left behind.
-func (v *View) addSilent(ctx context.Context, p engine.Probe, l kube.Layout, page []byte, now time.Time) error {
-	var leases []kube.Lease
-	for range maxPages {
-		more, next, err := kube.ParseNodeLeases(page)
-		if err != nil {
-			return err
-		}
-		leases = append(leases, slices.DeleteFunc(more, func(l kube.Lease) bool { return now.Sub(l.Renewed) <= late })...)
-		if next == "" {
-			return v.addNodes(ctx, p, l, leases, now)
-		}
-		answers, err := node.QueryCluster(ctx, p, l, next)
-		if err != nil {
-			return err
-		}
-		page = answers[0]
+func (v *View) addSilent(ctx context.Context, p engine.Probe, l kube.Layout, now time.Time) error {
+	leases, err := pages.List(ctx, p, l, kube.NodeLeasesPath, kube.ParseLeases)
+	if err != nil {
+		return err
 	}
-	return errors.New("the list of leases does not end")
+	return v.addNodes(ctx, p, l, slices.DeleteFunc(leases, func(l kube.Lease) bool { return now.Sub(l.Renewed) <= late }), now)
 }
 
 const (
-	maxPages  = 20 // of 5,000 nodes each
-	maxSilent = 8  // each takes a request
+	maxSilent = 8 // each takes a request
 	abandoned = 10 * time.Minute
 )
 
@@ -163,7 +154,7 @@ func (v *View) addNodes(ctx context.Context, p engine.Probe, l kube.Layout, leas
 	answers, err := node.QueryCluster(ctx, p, l, paths...)
 	for i := 0; i < len(answers) && err == nil; i++ {
 		var nodes []kube.NodeState
-		nodes, err = kube.ParseNodes([]byte("{}"), answers[i])
+		nodes, err = kube.ParseNodes(nil, answers[i])
 		// Without a controller manager, a node stays ready for ever.
 		if len(nodes) > 0 && (!nodes[0].Ready || now.Sub(leases[i].Renewed) > abandoned) {
 			v.Silent = append(v.Silent, Silent{nodes[0].Name, stamp(leases[i].Renewed)})

@@ -170,7 +170,8 @@ func (n *FakeNode) kubectl(_ context.Context, c engine.Command) (engine.Output, 
 	if why := n.APIErrors[path]; why != "" {
 		return engine.Output{Code: 1, Stderr: []byte(why + "\n")}, nil
 	}
-	return engine.Output{Stdout: []byte(cmp.Or(n.API[path], `{"kind":"List","apiVersion":"v1","metadata":{"resourceVersion":"87"},"items":[]}`))}, nil
+	whole, _, _ := strings.Cut(path, "?limit=")
+	return engine.Output{Stdout: []byte(cmp.Or(n.API[path], n.API[whole], `{"kind":"List","apiVersion":"v1","metadata":{"resourceVersion":"87"},"items":[]}`))}, nil
 }
 
 // runEtcdctl is etcdctl in the container of etcd. It exits with 1 if a member is not
