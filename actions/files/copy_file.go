@@ -65,7 +65,8 @@ func CopyFileSpec(exchange string) engine.Spec {
 		Summary: "copy a file on the host, or between host and controller",
 		Doc: `Replaces dest atomically. Owner and mode are preserved unless set. The replaced
 file is saved for a rollback. A file may have any size, except with merge or from
-a host to the controller: then at most 1 MiB.
+a host to the controller: then at most 1 MiB. Missing directories are created, with
+mode 0755, or 0700 with users; a rollback leaves them.
 
 With merge: kubeconfig, dest may be a kubeconfig with several clusters: only the
 entry of the user in src (its certificate and key) is replaced, and an outdated or
@@ -154,6 +155,11 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 			if src.file.Pending && problem != "missing" {
 				change.Why = a.Src + " changes"
 			}
+			if lacks, err := lacksDirectory(ctx, p, have, d); err != nil {
+				return err
+			} else if lacks {
+				change.Why = display.Message("missing, and so is the directory %s", path.Dir(d.path))
+			}
 			a.compare(ctx, p, &change, src, have, d)
 			res.Changes = append(res.Changes, change)
 		case a.written[d.path]:
@@ -162,6 +168,29 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 		return nil
 	})
 	return res, err
+}
+
+// lacksDirectory reports whether the directory of a destination must be created. That in a home
+// directory always is, by its user.
+func lacksDirectory(ctx context.Context, p engine.Probe, have *engine.File, d destination) (bool, error) {
+	if have != nil || d.user != "" {
+		return false, nil
+	}
+	out, err := p.Query(ctx, engine.Script("check whether "+path.Dir(d.path)+" exists", existScript, p.Path(path.Dir(d.path))))
+	return string(out.Stdout) == "no\n", err
+}
+
+// makeDirectory creates the directory of a destination if it is missing.
+func makeDirectory(ctx context.Context, h engine.Host, have *engine.File, d destination) error {
+	dir, umask := path.Dir(d.path), "077"
+	if d.user == "" {
+		if lacks, err := lacksDirectory(ctx, h, have, d); err != nil || !lacks {
+			return err
+		}
+		umask = "022" // the mode of the file decides who can read it
+	}
+	_, err := h.ActAs(d.user).Exec(ctx, engine.Script("make "+dir, makeDirectoryScript, h.Path(dir), umask))
+	return err
 }
 
 // look reads a destination and says why it must be replaced, or "". It returns an error if
@@ -434,11 +463,8 @@ func (a *CopyFile) put(ctx context.Context, h engine.Host, src source, have *eng
 		}
 		a.replaced[d.user] = stash
 	}
-	if d.user != "" {
-		dir := path.Dir(d.path)
-		if _, err := h.ActAs(d.user).Exec(ctx, engine.Script("make "+dir, makeDirectoryScript, h.Path(dir))); err != nil {
-			return err
-		}
+	if err := makeDirectory(ctx, h, have, d); err != nil {
+		return err
 	}
 	switch {
 	case a.Merge == "kubeconfig" && have != nil:

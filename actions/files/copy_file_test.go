@@ -59,6 +59,28 @@ func TestCopyFile(t *testing.T) {
 	require.Len(t, res.Findings, 1)
 }
 
+func TestCopyFileMakesDirectories(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/src"), "new", 0o644)
+	a := copyOf("/src", "/srv/app/config")
+	res, err := a.Check(t.Context(), h)
+	require.NoError(t, err)
+	require.Equal(t, "missing, and so is the directory /srv/app", res.Changes[0].Why)
+	require.NoDirExists(t, at("/srv"))
+
+	nodetest.RunStep(t, a, h)
+	for name, mode := range map[string]os.FileMode{"/srv": 0o755, "/srv/app": 0o755, "/srv/app/config": 0o600} {
+		info, err := os.Stat(at(name))
+		require.NoError(t, err)
+		require.Equal(t, mode, info.Mode().Perm(), name)
+	}
+	require.NoError(t, a.Revert(t.Context(), h))
+	res, err = copyOf("/src", "/srv/app/config").Check(t.Context(), h)
+	require.NoError(t, err)
+	require.Equal(t, "missing", res.Changes[0].From)
+	require.Empty(t, res.Changes[0].Why)
+}
+
 // TestHashOfWhatWasRead: the host computes the hash of a file only if the content that was read lacks a
 // secret.
 func TestHashOfWhatWasRead(t *testing.T) {

@@ -7,5 +7,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestBackupDirGrowingFile, TestBackupDirWithoutKeys, TestRestoreDir, TestCopyFileOptionalWrite, TestCopyLargeFile)
+	hosttest.EachShell(t, TestBackupDirGrowingFile, TestBackupDirWithoutKeys, TestRestoreDir, TestCopyFileOptionalWrite, TestCopyLargeFile, TestCopyFileMakesDirectories)
 }

@@ -82,6 +82,7 @@ plays:
   - {id: three, action: copy-file, with: {src: /src, dest: /other/three}}
 `), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "src"), []byte("x"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "other"), nil, 0o600)) // in the way of the directory
 	run := func(want int, args ...string) (string, string) {
 		second := time.Now().Unix() // runs of one second are in no order
 		require.Eventually(t, func() bool { return time.Now().Unix() != second }, patience, tick)
@@ -95,7 +96,7 @@ plays:
 	run(5, "run", playbook, "--root", dir)
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "wanted"), 0o700))
 	second, _ := run(5, "resume")
-	require.NoError(t, os.Mkdir(filepath.Join(dir, "other"), 0o700))
+	require.NoError(t, os.Remove(filepath.Join(dir, "other")))
 	run(0, "resume")
 	_, stderr := run(5, "rollback", second, "--set", "restart=none")
 	require.Contains(t, stderr, "a rollback cannot undo these steps: localhost/two (run-command)")
@@ -115,6 +116,7 @@ func TestOddNames(t *testing.T) {
 		require.NoError(t, os.MkdirAll(root(i), 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(root(i), "new"), []byte("new"), 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(root(i), "old"), []byte("old"), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(root(i), "there"), nil, 0o600)) // in the way of the directory
 	}
 	inventory, err := yaml.Marshal(map[string]any{"version": 1, "hosts": hosts, "groups": map[string]any{"*g": map[string]any{"hosts": names}}})
 	require.NoError(t, err)
@@ -148,7 +150,7 @@ plays:
 	do(5, "run", book, "-i", file)
 	first := newestRun(t, runs)
 	for i := range names {
-		require.NoError(t, os.Mkdir(filepath.Join(root(i), "there"), 0o700))
+		require.NoError(t, os.Remove(filepath.Join(root(i), "there")))
 	}
 	do(0, "resume", first)
 	for i := range names {

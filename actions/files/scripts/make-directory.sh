@@ -1,4 +1,4 @@
 #!/bin/sh
-# Creates a directory that only its owner can enter: make-directory.sh DIRECTORY
-umask 077
+# Creates a directory and those above it: make-directory.sh DIRECTORY UMASK
+umask "$2"
 mkdir -p -- "$1"
