@@ -3,6 +3,7 @@
 package playbooks
 
 import (
+	"bytes"
 	"embed"
 	"fmt"
 	"io/fs"
@@ -30,16 +31,26 @@ func Names() []string {
 	return entries
 }
 
+// Listed returns the name under which Names lists a playbook. Any other name is returned as it is.
+func Listed(name string) string {
+	if name == "seed" {
+		return "classic"
+	}
+	return name
+}
+
 // Source returns the shipped playbook called name. The steps that it includes are written in
 // their place, so that the text is complete wherever it is printed, hashed or kept.
 func Source(name string) (*schema.Source, error) {
-	data, err := files.ReadFile(name + ".yaml")
+	data, err := files.ReadFile(Listed(name) + ".yaml")
 	if err != nil {
 		return nil, fmt.Errorf("no shipped playbook %q%s", name, schema.Suggest(name, Names()))
 	}
 	if data, err = expand(data); err != nil {
 		return nil, fmt.Errorf("shipped playbook %q: %w", name, err)
 	}
+	// Logs and status keep the name by which a run was started.
+	data = bytes.Replace(data, []byte("\nname: "+Listed(name)+"\n"), []byte("\nname: "+name+"\n"), 1)
 	return &schema.Source{Name: "<" + name + ".yaml>", Data: data}, nil
 }
 

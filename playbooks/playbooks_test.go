@@ -26,3 +26,15 @@ func TestIncluded(t *testing.T) {
 		require.Equal(t, steps(schema.ReadSource(name+".yaml")), steps(Source(name)), name)
 	}
 }
+
+func TestSeedIsClassic(t *testing.T) {
+	books := map[string]*schema.Playbook{}
+	for _, name := range []string{"seed", "classic"} {
+		src, err := Source(name)
+		require.NoError(t, err)
+		books[name], err = schema.ParsePlaybook(src)
+		require.NoError(t, err)
+		require.Equal(t, name, books[name].Name.Value)
+	}
+	require.Len(t, books["seed"].Steps(), len(books["classic"].Steps()))
+}

@@ -20,6 +20,7 @@ import (
 func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.Playbook) ([]*schema.Overlay, error) {
 	var list []*schema.Overlay
 	var errs []error
+	name = playbooks.Listed(name)
 	files, changed := slices.Clone(c.opt.Overlays), map[string]*schema.Playbook{name: book}
 	for _, named := range inv.Overlays {
 		file := named.Path()

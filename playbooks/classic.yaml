@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema/playbook.schema.json
-# The well-known procedure from a blog post for kubeadm 1.20 and older, step by
-# step and in its original order, made safe:
+# The usual manual procedure for kubeadm 1.20 and older, step by step and in its
+# order, made safe:
 #
 #   1. check when apiserver.crt expires        6. kubeconfigs for admin, controller-
 #   2. cp pki aside                               manager, kubelet and scheduler
@@ -15,8 +15,8 @@
 # and the new certificates are proven to be in use. The renew playbook does more;
 # use it unless you want exactly these steps.
 version: 1
-name: seed
-description: The classic procedure for renewing kubeadm's certificates, step by step, made safe.
+name: classic
+description: The classic procedure for renewing kubeadm's certificates, step by step, made safe. Also called seed.
 
 vars:
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
@@ -61,6 +61,7 @@ plays:
 
       - include: steps/require-same-cas.yaml
 
+  # Overlays use this name.
   - name: seed
     hosts: masters
     serial: 1
