@@ -1,9 +1,11 @@
 # The commands of this project. `make` lists them.
 BIN := bin/certbook
 FUZZTIME ?= 10m
+PREFIX ?= /usr/local
+BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-all faults security mutants
+.PHONY: help build install demo test compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-all faults security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -14,6 +16,12 @@ build: ## build bin/certbook, one static file, and print its size and its larges
 	CGO_ENABLED=0 go build -trimpath -ldflags=-w -o $(BIN) ./cmd/certbook
 	@printf '%7d KiB, mostly:\n' $$(($$(wc -c <$(BIN)) / 1024))
 	@$(PARTS) 4
+
+# sudo may not have Go in its PATH: then it installs what 'make build' has left.
+install: $(if $(shell command -v go),build) ## build, and copy the program to PREFIX/bin (/usr/local), below DESTDIR
+	@test -x $(BIN) || { echo "go is not in the PATH; run 'make build' first, without sudo" >&2; exit 1; }
+	mkdir -p '$(BINDIR)'
+	install -m 0755 $(BIN) '$(BINDIR)/certbook'
 
 size: build ## print what takes up space in bin/certbook, by module
 	@$(PARTS) 20
@@ -78,7 +86,7 @@ dist: ## build the files of a release into dist: programs, packages, checksums
 	rm -rf dist
 	go run ./cmd/dist dist
 
-dist-test: ## build a release twice, compare, and install its packages; as root on Debian
+dist-test: ## build a release twice and compare; install from a clone and from packages, and run the demo; as root on Debian
 	command -v rpm >/dev/null || apt-get install -y -qq rpm >/dev/null
 	go test -tags dist -count=1 -timeout 60m -v ./cmd/dist
 

@@ -1,11 +1,13 @@
 // Command dist builds the files of a release, for 'make dist': static programs, packages for
 // Debian and for distributions with rpm, a list of the modules inside (SBOM), and checksums.
-// The same commit always gives the same bytes. $CERTBOOK_RELEASE_KEY is a file with an ed25519
-// private key of OpenSSH, without a passphrase, that signs the checksums.
+// The same commit and maintainer give the same bytes. $CERTBOOK_RELEASE_KEY is a file with an ed25519
+// private key of OpenSSH, without a passphrase, that signs the checksums. The maintainer of the
+// packages is $DEBFULLNAME <$DEBEMAIL>, or else the user of git.
 package main
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -38,7 +40,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: go run ./cmd/dist DIRECTORY")
 		os.Exit(2)
 	}
-	err := build(os.Args[1])
+	err := build(os.Args[1], platforms)
 	if key := os.Getenv("CERTBOOK_RELEASE_KEY"); err == nil && key != "" {
 		err = sign(filepath.Join(os.Args[1], sums), key)
 	} else if err == nil {
@@ -50,7 +52,27 @@ func main() {
 	}
 }
 
-func build(dir string) error {
+// maintainer returns the name and address of whoever builds the packages.
+func maintainer() (string, error) {
+	get := func(variable, key string) string {
+		configured, _ := output("git", "config", key) // it fails if the key is not set
+		return cmp.Or(os.Getenv(variable), configured)
+	}
+	name, address := get("DEBFULLNAME", "user.name"), get("DEBEMAIL", "user.email")
+	if strings.Contains(address, "<") { // Debian's tools allow both in DEBEMAIL
+		return address, nil
+	}
+	if name == "" || address == "" {
+		return "", errors.New("packages need a maintainer; set DEBFULLNAME and DEBEMAIL, or user.name and user.email of git")
+	}
+	return name + " <" + address + ">", nil
+}
+
+func build(dir string, platforms []string) error {
+	builder, err := maintainer()
+	if err != nil {
+		return err
+	}
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return fmt.Errorf("%w; remove it, or choose another directory", err)
 	}
@@ -90,7 +112,7 @@ func build(dir string) error {
 			continue
 		}
 		for _, kind := range []string{"deb", "rpm"} {
-			if err := pack(kind, dir, work, program, processor, version); err != nil {
+			if err := pack(kind, dir, work, program, processor, version, builder); err != nil {
 				return err
 			}
 		}
@@ -165,7 +187,7 @@ func extras(program, work string) error {
 
 // pack creates a package with nfpm. It has no scripts: installing it starts nothing. Its files
 // have the time of the commit, because their own would make each build different.
-func pack(kind, dir, work, program, processor, version string) error {
+func pack(kind, dir, work, program, processor, version, maintainer string) error {
 	seconds, err := strconv.ParseInt(os.Getenv("SOURCE_DATE_EPOCH"), 10, 64)
 	if err != nil {
 		return err
@@ -175,7 +197,7 @@ func pack(kind, dir, work, program, processor, version string) error {
 	if err != nil {
 		return err
 	}
-	text := strings.NewReplacer("@PROGRAM@", program, "@WORK@", work, "@PROCESSOR@", processor, "@VERSION@", version, "@TIME@", committed.Format(time.RFC3339)).Replace(string(config))
+	text := strings.NewReplacer(`"@MAINTAINER@"`, strconv.Quote(maintainer), "@PROGRAM@", program, "@WORK@", work, "@PROCESSOR@", processor, "@VERSION@", version, "@TIME@", committed.Format(time.RFC3339)).Replace(string(config))
 	if err := write(work, "nfpm.yaml", text); err != nil {
 		return err
 	}

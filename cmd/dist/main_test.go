@@ -22,15 +22,66 @@ func command(t *testing.T, dir, name string, args ...string) string {
 	return string(out)
 }
 
+const builder = `The "platform" team <ops@example.org>`
+
+// clone returns a new checkout of the last commit.
+func clone(t *testing.T) string {
+	t.Helper()
+	source, err := filepath.Abs("../..")
+	require.NoError(t, err)
+	checkout := filepath.Join(t.TempDir(), "certbook")
+	command(t, "", "git", "clone", "-q", "file://"+source, checkout)
+	return checkout
+}
+
+// requireDemo removes the checkout, and runs the demo of a program that was installed from it.
+func requireDemo(t *testing.T, checkout, program string) {
+	t.Helper()
+	require.NoError(t, os.RemoveAll(checkout))
+	require.Contains(t, command(t, t.TempDir(), program, "demo"), "\nDone: ")
+}
+
+func TestInstallFromClone(t *testing.T) {
+	checkout, home, stage := clone(t), filepath.Join(t.TempDir(), "my programs"), t.TempDir()
+	command(t, checkout, "make", "install", "PREFIX="+home)
+	command(t, checkout, "make", "install", "DESTDIR="+stage)
+	require.FileExists(t, filepath.Join(stage, "usr/local/bin/certbook"))
+	requireDemo(t, checkout, filepath.Join(home, "bin/certbook"))
+}
+
+// TestInstallFromPackage builds only the packages for this machine. It needs root and dpkg.
+func TestInstallFromPackage(t *testing.T) {
+	checkout, files := clone(t), filepath.Join(t.TempDir(), "dist")
+	t.Chdir(checkout)
+	t.Setenv("DEBEMAIL", builder)
+	t.Setenv("SOURCE_DATE_EPOCH", "") // build sets it
+	require.NoError(t, build(files, []string{"linux/" + runtime.GOARCH}))
+	t.Chdir(files)
+	pkg := "certbook-" + runtime.GOARCH + ".deb"
+	require.Equal(t, builder+"\n", command(t, "", "dpkg-deb", "--field", pkg, "Maintainer"))
+	requireDemo(t, checkout, filepath.Join(installDeb(t, pkg), "usr/bin/certbook"))
+}
+
+// installDeb installs a package in an empty root directory, and returns that.
+func installDeb(t *testing.T, pkg string) string {
+	t.Helper()
+	root := t.TempDir()
+	require.NoError(t, os.MkdirAll(filepath.Join(root, "var/lib/dpkg/info"), 0o755))
+	require.NoError(t, os.MkdirAll(filepath.Join(root, "var/lib/dpkg/updates"), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(root, "var/lib/dpkg/status"), nil, 0o644))
+	command(t, "", "dpkg", "--root="+root, "--log=/dev/null", "-i", pkg)
+	return root
+}
+
 // TestRelease builds a release twice, in two directories, and installs its packages in empty
 // root directories. It needs root, dpkg and rpm.
 func TestRelease(t *testing.T) {
 	require.Zero(t, os.Geteuid(), "this test needs root")
+	t.Setenv("DEBEMAIL", builder)
 	var sums []string
 	var files string
 	for range 2 {
-		checkout := filepath.Join(t.TempDir(), "certbook")
-		command(t, "../..", "git", "clone", "-q", ".", checkout)
+		checkout := clone(t)
 		files = filepath.Join(checkout, "dist")
 		command(t, checkout, "go", "run", "./cmd/dist", "dist")
 		command(t, files, "sha256sum", "--quiet", "-c", "SHA256SUMS")
@@ -41,11 +92,7 @@ func TestRelease(t *testing.T) {
 	require.Equal(t, sums[0], sums[1], "two builds of one commit differ")
 
 	t.Run("deb", func(t *testing.T) {
-		root, pkg := t.TempDir(), filepath.Join(files, "certbook-"+runtime.GOARCH+".deb")
-		require.NoError(t, os.MkdirAll(filepath.Join(root, "var/lib/dpkg/info"), 0o755))
-		require.NoError(t, os.MkdirAll(filepath.Join(root, "var/lib/dpkg/updates"), 0o755))
-		require.NoError(t, os.WriteFile(filepath.Join(root, "var/lib/dpkg/status"), nil, 0o644))
-		command(t, "", "dpkg", "--root="+root, "--log=/dev/null", "-i", pkg)
+		root := installDeb(t, filepath.Join(files, "certbook-"+runtime.GOARCH+".deb"))
 		installed(t, root)
 		command(t, "", "dpkg", "--root="+root, "--log=/dev/null", "--purge", "certbook")
 		require.NoFileExists(t, filepath.Join(root, "usr/bin/certbook"))

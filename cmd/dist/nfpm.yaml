@@ -4,7 +4,7 @@ arch: "@PROCESSOR@"
 version: "@VERSION@"
 mtime: "@TIME@"
 section: admin
-maintainer: The Certbook maintainers <maintainers@users.noreply.certbook.example>
+maintainer: "@MAINTAINER@"
 description: |-
   Renew the certificates of kubeadm clusters
   On one master or on all of them over SSH, one master at a time, with backup,
