@@ -386,7 +386,6 @@ func TestCAsInTheSandbox(t *testing.T) {
 	d := start(t, "demo", "--try")
 	d.stdout.waits(t, "Ctrl-C stops them.\n")
 	lines := regexp.MustCompile(`(?m)^  (export CERTBOOK_SANDBOX=(\S+) .*)\n  certbook check(.*)$`).FindStringSubmatch(d.stdout.String())
-	require.NoError(t, os.Remove(filepath.Join(lines[2], "m3/root/.kube/config"))) // the demo's finding
 	do := func(command string) string {
 		cmd := exec.Command("sh", "-c", lines[1]+"; exec "+d.Path+" "+command+lines[3])
 		cmd.Env = d.Env

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"time"
 
@@ -111,11 +112,11 @@ Emulated: kubeadm, kubectl, crictl, systemctl, getent, the kubelet, and all else
 		fmt.Fprintf(std.out, `
 Try commands on them in another terminal, such as:
 
-  export %s=%s CERTBOOK_RUN_DIR=%s
+  export %s=%s CERTBOOK_RUN_DIR=%s%s
   certbook check -i %s
 
 Ctrl-C stops them.
-`, sandboxEnv, quote(dir), quote(runs), quote(box.Inventory()))
+`, sandboxEnv, quote(dir), quote(runs), pathTo(program), quote(box.Inventory()))
 		<-signaled.Done()
 		return nil
 	}
@@ -123,12 +124,21 @@ Ctrl-C stops them.
 	if keep != "" { // so that the printed commands can be used later
 		program = sandboxEnv + "=" + quote(keep) + " certbook"
 	}
+	std.terse = true
 	err = walkthrough(signaled, std, box, program, runs)
 	var exit *exitError
 	if errors.As(err, &exit) && exit.code == 130 && keep == "" {
 		exit.text += "; its sandbox was removed, so there is nothing to resume (to keep it, use --keep DIR)"
 	}
 	return err
+}
+
+// pathTo returns the assignment with which a shell finds this program as certbook, if it needs one.
+func pathTo(program string) string {
+	if found, err := exec.LookPath("certbook"); err == nil && found == program {
+		return ""
+	}
+	return " PATH=" + quote(filepath.Dir(program)) + `:"$PATH"`
 }
 
 // quote returns a word as one has to type it in a shell.
@@ -147,12 +157,12 @@ func walkthrough(ctx context.Context, std streams, box *sandbox.Sandbox, program
 		code  int
 		args  []string
 	}{
-		{"The certificates expire in nine days, so the exit code is 3.", 3, append([]string{"check"}, inventory...)},
+		{"The certificates expire soon, so the exit code is 3.", 3, append([]string{"check"}, inventory...)},
 		{"What would a renewal change?", 0, append([]string{"plan"}, inventory...)},
-		{"Renew one master at a time, and verify that the new certificates are in use. The exit code is 3, as " + sandbox.OldMaster + " is outdated and has another problem.", 3, append([]string{"run", "renew", "--yes", "--run-dir", runs}, inventory...)},
+		{"Renew one master at a time, and verify that the new certificates are in use.", 0, append([]string{"run", "renew", "--yes", "--run-dir", runs}, inventory...)},
 		{"All certificates are valid for a year.", 0, append([]string{"check"}, inventory...)},
 		{"The log of the run was not tampered with.", 0, []string{"audit", "verify", "--run-dir", runs}},
-		{"A second run changes nothing, and reports the remaining problem again.", 3, append([]string{"run", "renew", "--yes", "--run-dir", runs}, inventory...)},
+		{"A second run changes nothing.", 0, append([]string{"run", "renew", "--yes", "--run-dir", runs}, inventory...)},
 	}
 	for _, s := range steps {
 		fmt.Fprintf(std.out, "\n# %s\n$ %s %s\n", display.Wrap(s.title, std.style(std.out, false).Width, 2), program, engine.Command{Argv: s.args}.Line())
@@ -172,6 +182,14 @@ func walkthrough(ctx context.Context, std streams, box *sandbox.Sandbox, program
 			before = nil
 		}
 	}
+	fmt.Fprintf(std.out, `
+Done: the three masters have new certificates for a year, and serve them. Each
+has a backup, and every change is in the audit log. Try next:
+
+  %[1]s demo --try       # type the commands yourself, or run your own playbook
+  %[1]s demo --expired   # practice a recovery after everything has expired
+  %[1]s check -i m1,m2   # look at your real masters over SSH; changes nothing
+`, quote(os.Args[0]))
 	return nil
 }
 

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"certbook/cmd/certbook/sandbox"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -27,7 +29,7 @@ func TestDemo(t *testing.T) {
 	began := time.Now()
 	var before []string // keys of the sandbox while it is fresh
 	d := start(t, "demo", "--keep", dir)
-	d.stdout.waits(t, "# The certificates expire in nine days, so the exit code is 3.\n")
+	d.stdout.waits(t, "# The certificates expire soon, so the exit code is 3.\n")
 	before = privateKeys(t, dir)
 	require.Zero(t, d.ends(t))
 	t.Logf("the demo took %s", time.Since(began).Round(time.Second))
@@ -36,20 +38,23 @@ func TestDemo(t *testing.T) {
 	rest := d.stdout.String()
 	call := "CERTBOOK_SANDBOX=" + dir + " certbook "
 	for _, text := range []string{
-		"\n# The certificates expire in nine days, so the exit code is 3.\n$ " + call + "check -i ", "3 masters: 34 certificates expire in 8 days (", "\nDUE  in 8 days (", " on m1, m2, m3: apiserver, ", "\n  certbook run -i ",
+		"\n# The certificates expire soon, so the exit code is 3.\n$ " + call + "check -i ", "3 masters: 34 certificates expire in 8 days (", "\nDUE  in 8 days (", " on m1, m2, m3: apiserver, ", "\n  certbook run -i ",
 		"\n# What would a renewal change?\n$ " + call + "plan -i ", "3 masters, one after the other: back up /etc/kubernetes, renew 33 certificates, ",
 		"  renew    apiserver, ", "  restart  kube-apiserver (m3): its in-memory certificate expires ",
-		"\n# Renew one master at a time, and verify that the new certificates are in use. The exit code is 3, as m3 ", "\n$ " + call + "run renew --yes ", ": ok, 3 hosts in ", "\n  renewed    33 certificates, valid until ", "\n             kube-apiserver on m3, down for at most ", "\n  renew      again from ",
-		"\nNeeds attention:\n  m3: /root/.kube/config has ",
+		"\n# Renew one master at a time, and verify that the new certificates are in use.\n$ " + call + "run renew --yes ", ": ok, 3 hosts in ", "\n  renewed    33 certificates, valid until ", "\n             kube-apiserver on m3, down for at most ", "\n  renew      again from ",
 		"\n# The certificates that the ports serve, read without certbook.\n", "etcd peer",
 		"\n# All certificates are valid for a year.\n$ " + call + "check -i ", "3 masters: all 66 certificates are valid and in use; the first expires in ",
 		"\n# The log of the run was not tampered with.\n$ " + call + "audit verify ", " of renew: ok\nhead ",
-		"\n# A second run changes nothing, ", "\n$ " + call + "run renew --yes ", ": ok, nothing to change on 3 hosts\n", "\nNeeds attention:\n",
+		"\n# A second run changes nothing.", "\n$ " + call + "run renew --yes ", ": ok, nothing to change on 3 hosts\n",
+		"\nDone: the three masters have new certificates ", "\n  certbook demo --try ",
 	} {
 		_, after, found := strings.Cut(rest, text)
 		require.Truef(t, found, "no %q in its place", text)
 		rest = after
 	}
+	shown := d.stdout.String() + d.stderr.String()
+	require.NotContains(t, shown, "Needs attention")
+	require.Less(t, strings.Count(shown, "\n"), 100, "it fits a few screens")
 	require.DirExists(t, filepath.Join(dir, "runs/plans"), "the log of the plan is not among those of the machine")
 	requireReadme(t, d.stdout.String())
 	_, good, _ := strings.Cut(d.stdout.String(), "# All certificates are valid for a year.")
@@ -71,8 +76,8 @@ func TestDemo(t *testing.T) {
 	lease, err := os.ReadFile(filepath.Join(dir, "lease.json"))
 	require.NoError(t, err)
 	require.Contains(t, string(lease), `"spec":{}`, "the cluster's lock was given back")
-	require.NotContains(t, d.stderr.String(), "warning  cannot lock the cluster")
 	logs := tree(t, filepath.Join(dir, "runs")) + d.stdout.String() + d.stderr.String()
+	require.NotContains(t, logs, "cannot lock the cluster")
 	for _, line := range append(before, privateKeys(t, dir)...) {
 		require.NotContains(t, logs, line)
 	}
@@ -98,7 +103,46 @@ func requireReadme(t *testing.T, demo string) {
 			require.Contains(t, plain(demo), plain(line), "README.md shows this line")
 		}
 	}
-	require.Greater(t, lines, 10)
+	require.Greater(t, lines, 8)
+}
+
+// TestReadmePlaybook runs the playbook of README.md on the masters of the demo.
+func TestReadmePlaybook(t *testing.T) {
+	t.Parallel()
+	readme, err := os.ReadFile("../../README.md")
+	require.NoError(t, err)
+	_, text, _ := strings.Cut(string(readme), "```yaml\n")
+	text, _, _ = strings.Cut(text, "```")
+	book := filepath.Join(t.TempDir(), "mine.yaml")
+	require.NoError(t, os.WriteFile(book, []byte(text), 0o600))
+	program, err := os.Executable()
+	require.NoError(t, err)
+	box, err := sandbox.New(filepath.Join(t.TempDir(), "sandbox"), program, sandbox.ValidFor)
+	require.NoError(t, err)
+	startSandbox(t, box)
+	require.DirExists(t, filepath.Join(box.Dir, "m1/root"))
+	before, err := box.Served(t.Context())
+	require.NoError(t, err)
+
+	flags := []string{book, "--run-dir", t.TempDir(), "-i", box.Inventory()}
+	code, stdout, stderr := certbook(t, append([]string{"plan"}, flags...)...)
+	require.Zero(t, code, stderr)
+	require.Contains(t, stdout, "missing, and so is the directory /root/.kube")
+	code, stdout, stderr = certbook(t, append([]string{"run", "--yes"}, flags...)...)
+	require.Zero(t, code, stdout+stderr)
+
+	after, err := box.Served(t.Context())
+	require.NoError(t, err)
+	for i, port := range after {
+		require.Equal(t, port.Port == "kubelet", port.Serial == before[i].Serial, "%s of %s", port.Port, port.Master)
+	}
+	for _, master := range []string{"m1", "m2", "m3"} {
+		admin, err := os.ReadFile(filepath.Join(box.Dir, master, "etc/kubernetes/admin.conf"))
+		require.NoError(t, err)
+		copied, err := os.ReadFile(filepath.Join(box.Dir, master, "root/.kube/config"))
+		require.NoError(t, err)
+		require.Equal(t, admin, copied, master)
+	}
 }
 
 // TestDemoInterrupted stops the demo with Ctrl-C during the renewal.
@@ -108,7 +152,9 @@ func TestDemoInterrupted(t *testing.T) {
 		t.Skip("the demo takes a while")
 	}
 	dir := filepath.Join(t.TempDir(), "sandbox")
-	d := start(t, "demo", "--keep", dir)
+	d := prepare(t, "demo", "--keep", dir)
+	d.Env = append(os.Environ(), "CERTBOOK_PROGRESS=plain")
+	d.starts(t)
 	d.stderr.waits(t, "  m1  renew                  changing")
 	require.NotEmpty(t, processes(t, dir), "this test looks at the right processes")
 	// Not its process group: a command that is just being started is in that for a

@@ -63,7 +63,7 @@ func (l job) execute(ctx context.Context, quiet bool, start func(context.Context
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	progress := l.prompts.std.progress(live.Mode(l.progress), l.verbose)
-	progress.Quiet = quiet
+	progress.Quiet = progress.Quiet || quiet
 	l.prompts.out.Start(progress)
 	defer l.prompts.out.Stop() // it may have to wait for the terminal, but the hosts are unlocked
 	signals := make(chan os.Signal, 2)

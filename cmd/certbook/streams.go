@@ -23,6 +23,7 @@ type streams struct {
 	out, err io.Writer
 
 	language *display.Language // that of --lang; nil is English
+	terse    bool              // without a terminal, show progress only if it is asked for
 
 	alter func(*engine.Runner) // changes the runner before a run; only for tests
 }
@@ -69,13 +70,14 @@ func (s streams) progress(mode live.Mode, verbose bool) live.Options {
 	if mode == "" { // a command without --progress
 		mode = live.Mode(defaultProgress())
 	}
-	if mode == live.Auto {
+	auto := mode == live.Auto
+	if auto {
 		mode = live.Plain
 		if f != nil && term.IsTerminal(int(f.Fd())) && !slices.Contains([]string{"", "dumb"}, os.Getenv("TERM")) {
 			mode = live.TTY
 		}
 	}
-	return live.Options{Mode: mode, Style: s.style(s.err, verbose), Now: time.Now, Resumed: watchResume(), Size: func() (columns, rows int) {
+	return live.Options{Mode: mode, Quiet: s.terse && auto && mode == live.Plain, Style: s.style(s.err, verbose), Now: time.Now, Resumed: watchResume(), Size: func() (columns, rows int) {
 		if f != nil {
 			columns, rows, _ = term.GetSize(int(f.Fd())) // zero if the terminal is closed
 		}

@@ -44,7 +44,7 @@ func TestHistory(t *testing.T) {
 		require.NoError(t, log.Close())
 	}
 	in := func(dir history.Dir, command, want string) client {
-		return client{ // one master of the sandbox needs attention
+		return client{ // 3 is a result too
 			name: fmt.Sprintf("%s, %d runs", command, len(dir.Logs())), want: want,
 			argv: []string{"sh", "-c", `"$@" || [ $? = 3 ]`, "sh", bin, command, "--run-dir", string(dir)},
 		}

@@ -26,7 +26,7 @@ const Version = "v1.34.4"
 const ValidFor = 9 * 24 * time.Hour
 
 // OldMaster is the master whose API server has not been restarted for years. Its in-memory
-// certificate expires with the others, and root's kubeconfig there is for another cluster.
+// certificate expires with the others, and root has a copy of admin.conf there.
 const OldMaster = "m3"
 
 // loopbackDays is the validity of that in-memory certificate for this Version.

@@ -40,8 +40,10 @@ func (m *master) writeFiles(cas authorities, program string) error {
 			return err
 		}
 	}
-	if err := os.MkdirAll(filepath.Join(m.root, "run"), 0o755); err != nil {
-		return err
+	for _, dir := range []string{"run", "root"} {
+		if err := os.MkdirAll(filepath.Join(m.root, dir), 0o755); err != nil {
+			return err
+		}
 	}
 	return os.Symlink("kubelet-client-2026.pem", filepath.Join(m.root, "var/lib/kubelet/pki/kubelet-client-current.pem"))
 }
@@ -95,11 +97,7 @@ healthzPort: %d
 		files["etc/kubernetes/manifests/"+name+".yaml"] = []byte(manifest)
 	}
 	if m.old() {
-		other, err := newAuthorities(now)
-		if err != nil {
-			return nil, err
-		}
-		files["root/.kube/config"] = m.kubeconfig(other, "somebody", "token: elsewhere")
+		files["root/.kube/config"] = files["etc/kubernetes/admin.conf"]
 	}
 	return files, nil
 }
