@@ -12,12 +12,18 @@ const (
 )
 
 // notice returns how long before its end somebody should renew a certificate. That is before, unless a
-// daily timer would miss so short a time, and the certificate was not made to be renewed more often.
+// daily timer would miss so short a time. A certificate that was made to be renewed more often gets
+// the usual share of its life.
 func notice(f kube.Found, before time.Duration) time.Duration {
-	if start, end := f.Validity(); before < day && end.Sub(start) > usualBefore {
+	const share = 12 // a month of a year
+	switch start, end := f.Validity(); {
+	case before >= day:
+		return before
+	case end.Sub(start) > usualBefore:
 		return usualBefore
+	default:
+		return max(before, end.Sub(start)/share)
 	}
-	return before
 }
 
 // nextDue returns when a run next has something to do, or zero if never. That is never after the end of

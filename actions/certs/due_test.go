@@ -23,6 +23,9 @@ func TestNextDue(t *testing.T) {
 	found := []kube.Found{{Cert: kube.Cert{RenewedBy: kube.ByKubeadm}}, ends(10, kube.ByKubelet), ends(300, kube.ByKubeadm), ends(100, kube.ByKubeadm), ends(200, kube.ByKubeadm)}
 	require.Equal(t, noon.Add(70*day), nextDue(found, 30*day))
 	require.Equal(t, noon.Add(70*day), nextDue(found, time.Hour), "not on the day of expiry")
+	short := []kube.Found{ends(24, kube.ByKubeadm)}
+	require.Equal(t, noon.Add(22*day), nextDue(short, 2*time.Minute), "nor if it lives for less than a month")
+	require.Equal(t, noon.Add(16*time.Hour), nextDue([]kube.Found{ends(1, kube.ByKubeadm)}, 8*time.Hour), "an hourly timer is meant")
 	require.Equal(t, noon.Add(10*day), nextDue(append(found, ends(40, "")), 30*day), "a CA")
 	foreign := ends(20, kube.ByIssuer)
 	foreign.Consumers = []string{kube.APIServer}
