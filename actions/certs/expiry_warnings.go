@@ -1,9 +1,10 @@
 package certs
 
 import (
-	"certbook/actions/kube/kubeconfig"
+	"bytes"
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +15,8 @@ import (
 	"time"
 
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -64,7 +67,7 @@ func homeConfigs(ctx context.Context, p engine.Probe, homes []string) ([]engine.
 	return slices.Concat(found...), err
 }
 
-// olderCopies finds copies of admin.conf with an older certificate, and returns
+// olderCopies finds copies of admin.conf with an older certificate or CA, and returns
 // their paths and a warning for each.
 func olderCopies(files []engine.File, found []kube.Found) (paths, warnings []string) {
 	admin := kube.Find(found, "admin.conf")
@@ -81,6 +84,32 @@ func olderCopies(files []engine.File, found []kube.Found) (paths, warnings []str
 			warnings = append(warnings, fmt.Sprintf("%s has an older certificate for %s than admin.conf, and it expires on %s: copy admin.conf again, or add the user to kubeconfig_users",
 				f.Path, short(leaf.Subject.CommonName), leaf.NotAfter.UTC().Format(time.DateOnly)))
 		}
+		if old := olderCA(config, admin.Leaf(), kube.Find(found, admin.CA).Leaf()); old != nil && !slices.Contains(paths, f.Path) {
+			paths = append(paths, f.Path)
+			warnings = append(warnings, fmt.Sprintf("%s has an older copy of the CA than this master, and it expires on %s: copy admin.conf again, or add the user to kubeconfig_users",
+				f.Path, old.NotAfter.UTC().Format(time.DateOnly)))
+		}
 	}
 	return slices.Compact(paths), warnings
+}
+
+// olderCA returns what a kubeconfig of the administrator has in place of a CA that was signed again
+// with its own key, or nil.
+func olderCA(config kubeconfig.Kubeconfig, admin, ca *x509.Certificate) *x509.Certificate {
+	if ca == nil || !slices.ContainsFunc(config.Users, func(u kubeconfig.User) bool {
+		leaf, err := u.Leaf()
+		return err == nil && leaf.Subject.CommonName == admin.Subject.CommonName
+	}) {
+		return nil
+	}
+	for _, cluster := range config.Clusters {
+		chain, _ := certificate.ParseChain(cluster.CAData) // it may be of another cluster
+		copies := slices.DeleteFunc(chain, func(c *x509.Certificate) bool {
+			return !bytes.Equal(c.RawSubjectPublicKeyInfo, ca.RawSubjectPublicKeyInfo)
+		})
+		if len(copies) > 0 && !slices.ContainsFunc(copies, func(c *x509.Certificate) bool { return !c.NotAfter.Before(ca.NotAfter) }) {
+			return copies[0]
+		}
+	}
+	return nil
 }

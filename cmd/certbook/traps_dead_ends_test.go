@@ -153,15 +153,28 @@ func TestTrapDeadEnds(t *testing.T) {
 			}
 			require.Equal(o, o.part(dir+"admin.conf", "client-key"), o.part(home, "client-key"))
 		},
+		"a missing one is left out": func(o byOpenSSL) {
+			expire(o, "apiserver")
+			require.NoError(o, os.Remove(o.tree.Path(dir+"scheduler.conf")))
+			code, stdout, _ := local(o.T, o.tree).run(o.T, "run", "renew", "--set", "missing=skip")
+			require.Equal(o, 3, code)
+			require.Contains(o, stdout, dir+"scheduler.conf cannot be read")
+			require.NoFileExists(o, o.tree.Path(dir+"scheduler.conf"))
+			o.accepts("apiserver")
+		},
 		"the CA was signed again": func(o byOpenSSL) {
 			valid := text(o.T, o.tree, pki+"ca.crt")
 			expire(o, "ca")
 			putFile(o.T, o.tree, home, text(o.T, o.tree, dir+"admin.conf"))
 			putFile(o.T, o.tree, pki+"ca.crt", valid)
 			old := serials(o.T, o.tree)
+			_, stdout, _ := local(o.T, o.tree.Copy(o)).run(o.T, "check")
+			require.Contains(o, stdout, home+" has an older copy of the CA")
 			o.renews()
 			o.accepts("admin.conf", "kubelet.conf")
 			o.trusts(home)
+			_, stdout, _ = machine{flags: []string{"--root", o.tree.Root}}.run(o.T, "check")
+			require.NotContains(o, stdout, home)
 			requireOnly(o.T, o.tree, old, "admin.conf", "super-admin.conf", "controller-manager.conf", "scheduler.conf")
 		},
 		"the CA was made again": func(o byOpenSSL) {
