@@ -69,8 +69,11 @@ func Of(rep *engine.Report, in *engine.Invocation, now time.Time) Cluster {
 
 func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 	c.Outcome, c.Hosts = rep.Outcome, overview.New(rep, c.Checked).Hosts
-	for i := range c.Hosts {
-		c.Hosts[i].Host = c.hostName(c.Hosts[i].Host)
+	for i, h := range c.Hosts {
+		if due := rep.Hosts[h.Host].Due; len(h.Unchecked) > 0 && h.Expiry != nil && !due.IsZero() { // those may be due first
+			h.Expiry.NextDue = min(h.Expiry.NextDue, due.UTC().Format(time.RFC3339))
+		}
+		c.Hosts[i].Host = c.hostName(h.Host)
 	}
 	if rep.Err != nil {
 		c.Error, c.Waits = rep.Err.Error(), rep.AttentionOnly

@@ -25,12 +25,13 @@ func (c Cluster) Urgency(now time.Time) certs.Urgency {
 	return urgency
 }
 
-// firstEnd returns when the first certificate expires that was valid at the last check, except
-// those that the kubelet has renewed itself by then.
+// firstEnd returns when the first certificate expires or has expired, except those that the kubelet
+// has renewed itself by then, and those whose expiry before the last check did no harm.
 func (c Cluster) firstEnd() time.Time {
 	for _, row := range c.overview().Rows("ends") {
 		end, err := time.Parse(time.RFC3339, row.NotAfter)
-		if err == nil && end.After(c.Checked) && row.State != string(kube.Unused) && row.RenewedBy != kube.ByKubelet {
+		urgent := certs.Expiry{Certificates: []certs.Certificate{row.Certificate}}.Urgency() == certs.Urgent
+		if err == nil && (urgent || end.After(c.Checked) && row.State != string(kube.Unused) && row.RenewedBy != kube.ByKubelet) {
 			return end
 		}
 	}
@@ -79,6 +80,9 @@ func (c Cluster) text(l display.Language, w io.Writer, now time.Time, width int)
 	}
 	if names := c.hostNames(); names != "" && names != c.Name() {
 		line(l.Say("hosts"), names)
+	}
+	if others := c.overview().Unchecked(); len(others) > 0 {
+		line(l.Say("not checked"), l.Names(others, most))
 	}
 	if r := c.Run; r != nil {
 		text := fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(outcome(r.Outcome)))

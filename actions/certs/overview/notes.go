@@ -53,8 +53,8 @@ func (h HostCheck) unfixed() []engine.Finding {
 	})
 }
 
-// unchecked returns the masters that the clusters have beside the hosts.
-func (o Overview) unchecked() (names []string) {
+// Unchecked returns the masters that the clusters have beside the hosts.
+func (o Overview) Unchecked() (names []string) {
 	for _, h := range o.Hosts {
 		names = append(names, h.Unchecked...)
 	}

@@ -30,7 +30,7 @@ func Metrics(o Overview) []metrics.Family {
 	verdict := metrics.Family{Name: "certbook_verdict", Help: "0: fine, 1: needs attention, 2: urgent, 3: a host could not be checked."}
 	verdict.Set(float64(slices.Index(verdicts, o.Verdict())))
 	masters := metrics.Family{Name: "certbook_unchecked_masters", Help: "Masters of the cluster whose files were not checked."}
-	masters.Set(float64(len(o.unchecked())))
+	masters.Set(float64(len(o.Unchecked())))
 	for _, h := range o.Hosts {
 		checked.Set(number(h.Error == "" && h.Expiry != nil), "host", h.Host)
 		if h.Expiry == nil {

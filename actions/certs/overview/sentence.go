@@ -37,7 +37,7 @@ func (o Overview) Sentence() string {
 	if c := o.clause(string(kube.NotProven), problems, true); c != "" {
 		clauses = append(clauses, c)
 	}
-	if others := o.unchecked(); len(others) > 0 {
+	if others := o.Unchecked(); len(others) > 0 {
 		clauses = append(clauses, o.Say("other masters, not checked: %s", o.Names(others, most)))
 	}
 	subject := o.Count(len(checked), "master")
