@@ -80,6 +80,9 @@ func (c Cluster) details(ran bool) string {
 	if more := len(failures) - most; more > 0 {
 		line("and %s more", display.Count(more, "line"))
 	}
+	for _, next := range c.Next {
+		line("next: %s", display.Line(next))
+	}
 	if sentence := c.overview().Sentence(); sentence != "" {
 		line("%s", sentence)
 	}

@@ -122,7 +122,7 @@ func read(name string) (f file, err error) {
 
 // phrases returns what a later process needs to show the cluster in another language.
 func (c Cluster) phrases() []display.Phrase {
-	texts := strings.Split(c.Error, "\n")
+	texts := append(strings.Split(c.Error, "\n"), c.Next...)
 	for _, p := range c.attention() {
 		texts = append(texts, p.What, p.Cure)
 	}

@@ -146,7 +146,15 @@ func (l job) outcome(r result) error {
 	}
 	exit := &exitError{code: cmp.Or(map[launch.Outcome]int{launch.Waiting: 3, launch.Manual: 5}[r.Outcome], 1)}
 	if r.Err != nil {
-		exit.text = r.Err.Error()
+		exit.text = r.withNext(r.Err.Error())
 	}
 	return exit
+}
+
+// withNext adds the commands that its failure names to a text about a result.
+func (r result) withNext(text string) string {
+	for _, next := range r.Next {
+		text += "\nnext: " + display.Line(next)
+	}
+	return strings.TrimPrefix(text, "\n")
 }

@@ -5,8 +5,34 @@ import (
 	"strings"
 
 	"certbook/engine"
+	"certbook/playbooks"
 	"certbook/schema"
+	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
+
+// named matches a command in the text of an error, and its playbook if it has one.
+var named = lazy.Regexp(`'certbook (?:check|run|run ([a-z-]+))'`)
+
+// next completes the commands that the reason of a failure names. Its step does not know how the hosts
+// were given, and without that they would work on this machine.
+func (j *Job) next(r *Result) (list []string) {
+	if r.Outcome != Failed || r.Err == nil {
+		return nil
+	}
+	for _, m := range named().FindAllStringSubmatch(r.Err.Error(), -1) {
+		command, playbook := strings.Trim(m[0], "'"), m[1]
+		if command == "certbook run" {
+			playbook = "renew"
+		}
+		if flags, ok := j.flagsFor(playbook); ok && flags != "" && (playbook == "" || slices.Contains(playbooks.Names(), playbook)) {
+			if text := display.Message("for these hosts: %s", command+flags); !slices.Contains(list, text) {
+				list = append(list, text)
+			}
+		}
+	}
+	return list
+}
 
 // flagsFor returns the flags with which 'certbook run' of a playbook reaches the hosts of this job, all
 // of them, with a space in front. ok is false if the inventory lacks the hosts for it.

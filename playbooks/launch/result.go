@@ -33,6 +33,8 @@ type Result struct {
 	Err       error // why it has failed
 	Attention bool  // there is a problem that the run does not fix, whatever the outcome
 
+	Next []string // the commands that Err names, each in a sentence and with the flags for the same hosts
+
 	Report *engine.Report // by host and step
 	Origin engine.Origin
 	Log    string // path of the log of a run

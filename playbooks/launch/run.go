@@ -151,6 +151,7 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 		}
 	}
 	r := newResult(runner.Run(ctx, plan, origin), origin)
+	r.Next = j.next(r)
 	r.Unfinished, r.Attention = open, r.Attention || j.unattended && open != nil
 	return r
 }

@@ -66,6 +66,7 @@ func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
 	}
 	if r.Outcome == Due {
 		r.Outcome, r.Err = j.decide(ctx, r.Report)
+		r.Next = j.next(r)
 	}
 	switch r.Outcome {
 	case Due, Busy, Interrupted:
@@ -78,6 +79,7 @@ func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
 	found := status.Of(r.Report, j.origin.Invocation, time.Now())
 	if r.Err != nil {
 		found.Fail(r.Err.Error())
+		found.Next = r.Next
 	}
 	j.findAbandoned(ctx, &found, slices.DeleteFunc(slices.Clone(r.Report.Order), func(name string) bool { return r.Report.Hosts[name].Unreachable }))
 	if j.cluster.opt.BreakLock && r.Outcome == NotDue && len(found.Locks) > 0 {

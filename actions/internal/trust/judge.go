@@ -14,7 +14,7 @@ import (
 // Verdict is what follows for one host from the whole cluster.
 type Verdict struct {
 	Findings []engine.Finding
-	Mend     string    // the command that mends its CAs, before which nothing may be renewed; or ""
+	Mend     string    // what mends or confirms its CAs, before which nothing may be renewed; or ""
 	Due      time.Time // when a master that was not checked is due; zero if there is none
 }
 
@@ -23,6 +23,7 @@ func Judge(hosts []Host) map[string]Verdict {
 	all := map[string]Verdict{}
 	for _, c := range clusters(hosts) {
 		slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return h.Outdated }).compare(all)
+		c.requireOthers(all)
 		witness := c.witness()
 		v := all[witness.Name]
 		if others := c.unchecked(); len(others) > witness.Excluded { // who renews one by one has not forgotten any
@@ -85,6 +86,22 @@ func (c cluster) compare(all map[string]Verdict) {
 	}
 }
 
+// requireOthers finds the masters on which a run would refuse to issue certificates under a replaced
+// CA, because it cannot tell whether all others have that CA.
+func (c cluster) requireOthers(all map[string]Verdict) {
+	for _, h := range c {
+		unknown := slices.DeleteFunc(slices.Clone(h.Unconfirmed), func(node string) bool {
+			return slices.ContainsFunc(c, func(other Host) bool { return other.Node == node })
+		})
+		if v := all[h.Name]; len(unknown) > h.Excluded && !h.Outdated {
+			v.Mend = cmp.Or(v.Mend, checkAll)
+			all[h.Name] = v
+		}
+	}
+}
+
+var checkAll = display.Message("run 'certbook check' with an inventory of all masters, which 'certbook init' writes")
+
 // is reports whether an authority is sound, and the same as another one.
 func (a Authority) is(other Authority) bool {
 	return a.Damage == "" && a.Key == other.Key && a.SHA256 == other.SHA256
@@ -142,16 +159,15 @@ func (c cluster) with(right Authority) (names []string) {
 
 // addMaster judges a master by what it serves.
 func (v *Verdict) addMaster(witness Host, m Master) {
-	look := display.Message("run 'certbook check' with an inventory of all masters, which 'certbook init' writes")
 	if m.Problem != "" {
-		v.add(display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), look)
+		v.add(display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), checkAll)
 	}
 	if len(m.Served) == 0 {
 		return
 	}
 	for _, s := range m.Served {
 		if s.Namesake {
-			v.add(display.Message("the master %s was not checked, and its certificate %s is not signed by %s of this one", m.Node, s.Name, witness.authority(s.CA).Path), look)
+			v.add(display.Message("the master %s was not checked, and its certificate %s is not signed by %s of this one", m.Node, s.Name, witness.authority(s.CA).Path), checkAll)
 		}
 	}
 	first := slices.MinFunc(m.Served, func(a, b Served) int { return strings.Compare(a.NotAfter, b.NotAfter) })
