@@ -37,6 +37,7 @@ func VerifyCertsSpec() engine.Spec {
 		New:     func(engine.Workspace) engine.Action { return &VerifyCerts{} },
 		Outputs: Proofs{},
 		Logged:  true,
+		Object:  "process",
 		Summary: "prove that the certificates on disk are in use",
 		Doc: `Connects by TLS, from the host itself, to kube-apiserver and to etcd's client and
 peer ports: each must serve the certificate on disk. kube-controller-manager and

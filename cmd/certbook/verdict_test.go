@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/node/nodetest"
 	"certbook/lab/kubeadm"
 
 	"github.com/stretchr/testify/require"
@@ -45,8 +46,10 @@ func TestOneVerdict(t *testing.T) {
 	require.Contains(t, stdout, "WARNING - 3 masters: 1 problem found")
 
 	metrics := filepath.Join(t.TempDir(), "certbook.prom")
-	code, stdout, _ = m.run(t, "run", "renew", "--metrics", metrics)
+	sent, notify := channel(t)
+	code, stdout, _ = m.run(t, "run", "renew", "--metrics", metrics, "--notify", notify)
 	require.Equal(t, 3, code)
+	require.Contains(t, nodetest.Text(t, sent), "m2: "+odd)
 	require.Contains(t, stdout, "certbook run restore-ca --set 'cas=[sa]' --set from=m1 -i "+m.flags[1]+"\n")
 	written, err := os.ReadFile(metrics)
 	require.NoError(t, err)
@@ -58,6 +61,15 @@ func TestOneVerdict(t *testing.T) {
 	require.Contains(t, stdout, odd, "the log gives the same verdict")
 }
 
+// channel returns the file that gets the last message, and the document for --notify.
+func channel(t *testing.T) (sent, document string) {
+	t.Helper()
+	dir := t.TempDir()
+	sent, document = filepath.Join(dir, "sent"), filepath.Join(dir, "notify.yaml")
+	nodetest.Put(t, document, "version: 1\nchannels:\n- command: [/usr/bin/tee, "+sent+"]\n", 0o600)
+	return sent, document
+}
+
 // TestCAIsAnnounced has a CA that ends long before the certificates which it has signed.
 func TestCAIsAnnounced(t *testing.T) {
 	t.Parallel()
@@ -65,8 +77,7 @@ func TestCAIsAnnounced(t *testing.T) {
 	for days, want := range map[int]int{5: 3, 360: 3, 370: 0} {
 		m := local(t, fresh.Copy(t))
 		kubeadm.Reissue(t, m.tree, []string{"ca"}, time.Now().AddDate(-9, 0, 0), time.Now().AddDate(0, 0, days))
-		sent, channels := filepath.Join(m.dir, "sent"), filepath.Join(m.dir, "notify.yaml")
-		require.NoError(t, os.WriteFile(channels, []byte("version: 1\nchannels:\n- command: [/usr/bin/tee, "+sent+"]\n"), 0o600))
+		sent, channels := channel(t)
 		code, _, _ := m.run(t, "run", "renew", "--unattended", "--notify", channels)
 		require.Equal(t, want, code, days)
 		if want == 0 {
