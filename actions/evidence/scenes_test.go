@@ -33,7 +33,7 @@ func scenes() map[string]Evidence {
 	rep.Steps["m2"][3].Status, rep.Steps["m2"][3].Reason = engine.StatusFailed, rep.Hosts["m2"].Err.Error()
 
 	check := renewal(3)
-	check.Check, check.Log = true, nil
+	check.Check, check.Report.Run.Plan, check.Log = true, true, nil // a check is a plan
 	for i, host := range check.Report.Order {
 		left := []time.Duration{-3 * day, 8 * day, 200 * day}[i]
 		check.Report.Steps[host] = []*engine.StepReport{{ID: "expiry", Outputs: expiry(host, check.Time.Add(left), "1")}, {ID: "use", Outputs: proofs("1")}}
