@@ -2,10 +2,16 @@
 #
 # On that master, put certbook into /usr/local/bin and an inventory into /etc/certbook, and let root
 # log in to all masters with a key in /root/.ssh. To see what is missing:
-#   certbook ping -i /etc/certbook/inventory.yaml
+#   certbook run --unattended --try -i /etc/certbook/inventory.yaml
+#
+# The pod uses the node's own pause image, so it needs no registry. Its name differs between versions,
+# so apply this file as follows, and again after each upgrade:
+#   node=m1
+#   image=$(kubectl get node $node -o 'jsonpath={.status.images[*].names[*]}' | tr ' ' '\n' | grep '/pause:' | sort -V | tail -n 1)
+#   sed "s|NODE_NAME|$node|; s|PAUSE_IMAGE|$image|" certbook-cronjob.yaml | kubectl apply -f -
 #
 # Kubernetes marks a Job as failed if it ends with exit code 3: something needs attention.
-apiVersion: batch/v1
+apiVersion: batch/v1                           # before Kubernetes 1.21: batch/v1beta1
 kind: CronJob
 metadata:
   name: certbook
@@ -23,14 +29,14 @@ spec:
           terminationGracePeriodSeconds: 900   # to finish the current step
           automountServiceAccountToken: false
           hostNetwork: true
-          nodeSelector: {kubernetes.io/hostname: m1}
+          nodeSelector: {kubernetes.io/hostname: NODE_NAME}
           tolerations: [{operator: Exists}]
           containers:
           - name: certbook
-            image: registry.k8s.io/pause:3.10  # every node has it; Certbook needs nothing of it
+            image: PAUSE_IMAGE                 # Certbook needs nothing of it
             command: [/usr/local/bin/certbook, run, --unattended, -i, /etc/certbook/inventory.yaml, --run-dir, /var/lib/certbook/runs]
             workingDir: /var/lib/certbook      # for certificate requests to an external CA
-            env: [{name: HOME, value: /root}]
+            env: [{name: HOME, value: /root}]  # add HTTPS_PROXY if webhooks need it
             securityContext:
               runAsUser: 0                     # to read the key and to write the logs
               allowPrivilegeEscalation: false
@@ -42,9 +48,11 @@ spec:
             - {name: ssh, mountPath: /root/.ssh, readOnly: true}
             - {name: state, mountPath: /var/lib/certbook}
             - {name: authorities, mountPath: /etc/ssl/certs, readOnly: true}
+            - {name: rhel-authorities, mountPath: /etc/pki/ca-trust, readOnly: true}   # where the links in /etc/ssl/certs lead on RHEL
           volumes:
           - {name: program, hostPath: {path: /usr/local/bin/certbook, type: File}}
           - {name: configuration, hostPath: {path: /etc/certbook, type: Directory}}
           - {name: ssh, hostPath: {path: /root/.ssh, type: Directory}}
           - {name: state, hostPath: {path: /var/lib/certbook, type: DirectoryOrCreate}}
           - {name: authorities, hostPath: {path: /etc/ssl/certs, type: Directory}}
+          - {name: rhel-authorities, hostPath: {path: /etc/pki/ca-trust, type: DirectoryOrCreate}}

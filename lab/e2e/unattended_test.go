@@ -157,7 +157,10 @@ func TestCronJob(t *testing.T) {
 
 	manifest, err := os.ReadFile("../../docs/kubernetes/certbook-cronjob.yaml")
 	require.NoError(t, err)
-	text := strings.NewReplacer("hostname: m1}", "hostname: "+n.Name+"}", "registry.k8s.io/pause:3.10", lab.Image("pause")).Replace(string(manifest))
+	images, err := lab.Kubectl(t.Context(), "get", "node", n.Name, "-o", "jsonpath={.status.images[*].names[*]}")
+	require.NoError(t, err)
+	require.Contains(t, strings.Fields(images), lab.Image("pause"), "where the manifest says to look for it")
+	text := strings.NewReplacer("NODE_NAME", n.Name, "PAUSE_IMAGE", lab.Image("pause")).Replace(string(manifest))
 	file := filepath.Join(t.TempDir(), "cronjob.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	kubectl := func(args ...string) (string, error) {
