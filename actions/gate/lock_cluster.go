@@ -43,6 +43,9 @@ type ClusterLock struct {
 	Reason string `expr:"reason" doc:"why it does not, for example because the API does not answer" json:"reason,omitempty"`
 }
 
+// NoKubectl is the reason in a [ClusterLock] on a host without kubectl.
+const NoKubectl = "the host has no kubectl"
+
 // LockClusterSpec describes the action lock-cluster.
 func LockClusterSpec(by engine.Locking) engine.Spec {
 	return engine.Spec{
@@ -117,7 +120,7 @@ func unlocked(ctx context.Context, err error) (engine.Result, error) {
 	if exit, ok := errors.AsType[*engine.ExitError](err); ok {
 		reason = exit.Stderr
 		if exit.Code == 127 {
-			reason = "the host has no kubectl"
+			reason = NoKubectl
 		}
 	}
 	reason = node.FirstWords([]byte(reason))

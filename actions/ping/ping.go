@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/gate"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -27,11 +28,13 @@ type Result struct {
 	Kubeadm string  `json:"kubeadm,omitempty" doc:"version of the host's kubeadm"`
 	Cluster string  `json:"cluster,omitempty" doc:"version of the host's kube-apiserver"`
 	Ahead   float64 `json:"clock_ahead,omitempty" doc:"the host's clock minus the controller's, in seconds"`
+
+	Unlocked string `json:"unlocked,omitempty" doc:"why a master cannot lock the cluster at present, which a timer needs"`
 }
 
 // Check is one thing that a run needs of a host.
 type Check struct {
-	Name    string `json:"check" enum:"connection|host-key|login|sudo|kubeadm|clock" doc:"what was checked"`
+	Name    string `json:"check" enum:"connection|host-key|login|sudo|kubeadm|kubectl|clock" doc:"what was checked"`
 	State   string `json:"state" enum:"ok|failed|unknown" doc:"unknown: not checked, because an earlier check has failed"`
 	Problem string `json:"problem,omitempty" doc:"why it failed"`
 	Fix     string `json:"fix,omitempty" doc:"what to do about it"`
@@ -47,6 +50,7 @@ const (
 // Names of checks that are not stages of package host.
 const (
 	kubeadmCheck = "kubeadm"
+	kubectlCheck = "kubectl"
 	clockCheck   = "clock"
 )
 
@@ -67,7 +71,7 @@ func Unreachable(name string, err error) Result {
 			h.Checks = append(h.Checks, Check{Name: string(stage), State: Unknown})
 		}
 	}
-	h.Checks = append(h.Checks, Check{Name: kubeadmCheck, State: Unknown}, Check{Name: clockCheck, State: Unknown})
+	h.Checks = append(h.Checks, Check{Name: kubeadmCheck, State: Unknown}, Check{Name: kubectlCheck, State: Unknown}, Check{Name: clockCheck, State: Unknown})
 	return h
 }
 
@@ -111,6 +115,11 @@ func Reached(ctx context.Context, name string, m engine.Machine, master bool, no
 		}
 	}
 	h.add(kubeadmCheck, layoutErr)
+	var kubectlErr error
+	if master && h.Role == "master" {
+		kubectlErr = h.tryLock(ctx, m)
+	}
+	h.add(kubectlCheck, kubectlErr)
 	h.Ahead = clock.Ahead.Seconds()
 	for _, f := range clock.Findings() {
 		clockErr = fmt.Errorf("%s; %s", f.What, f.Cure)
@@ -118,6 +127,17 @@ func Reached(ctx context.Context, name string, m engine.Machine, master bool, no
 	h.add(clockCheck, clockErr)
 	h.Ready = !slices.ContainsFunc(h.Checks, func(c Check) bool { return c.State != OK })
 	return h
+}
+
+// tryLock reads the cluster's lock as a run does. An API server that does not answer is no error: a
+// recovery begins like that.
+func (h *Result) tryLock(ctx context.Context, m engine.Machine) error {
+	res, _ := (&gate.LockCluster{Kubeconfig: kube.ConfigDir + "/admin.conf"}).Check(ctx, m) // another run may hold it
+	lock, _ := res.Outputs.(gate.ClusterLock)
+	if h.Unlocked = lock.Reason; lock.Reason == gate.NoKubectl {
+		return display.Errorf("there is no kubectl to lock the cluster, so a timer will renew nothing; install kubectl in /usr/bin or /usr/local/bin")
+	}
+	return nil
 }
 
 // add adds a check that failed with err, or succeeded.

@@ -28,6 +28,8 @@ func TestReached(t *testing.T) {
 		"wrong kubeadm":   {set: func(n *nodetest.FakeNode) { n.Kubeadm = "v1.30.1" }, failed: "kubeadm", text: "kubeadm v1.30.1 does not support cluster version v1.34.3; use kubeadm v1.34"},
 		"clock":           {set: func(n *nodetest.FakeNode) { n.Advance(-time.Hour) }, failed: "clock", text: "the clock is 1h behind the controller's"},
 		"not root":        {set: func(n *nodetest.FakeNode) { n.Handle("id", user("ops")) }, failed: "sudo", text: "commands run as user ops, but kubeadm needs root; log in as root"},
+		"no kubectl":      {set: func(n *nodetest.FakeNode) { n.Handle("kubectl", missing) }, failed: "kubectl", text: "a timer will renew nothing; install kubectl"},
+		"no API":          {set: func(n *nodetest.FakeNode) { n.NoAPI = "connection refused" }},
 		"a worker":        {set: worker, failed: "kubeadm", text: "this host is a worker, not a master; remove it"},
 		"a worker, ready": {set: worker, worker: true},
 		"no node":         {set: func(n *nodetest.FakeNode) { keep(n, "none") }, failed: "kubeadm", text: "this host is not a node of a kubeadm cluster"},
@@ -40,7 +42,7 @@ func TestReached(t *testing.T) {
 			require.NoError(t, err)
 			c.set(n)
 			h := Reached(t.Context(), "m1", n, !c.worker, func() time.Time { return now })
-			require.Len(t, h.Checks, 6)
+			require.Len(t, h.Checks, 7)
 			require.Equal(t, c.failed == "", h.Ready, "%+v", h)
 			require.Empty(t, n.Calls("Exec", "WriteFile", "Install", "Remove", "Lock"), "it changes nothing")
 			for _, check := range h.Checks {
@@ -59,6 +61,10 @@ func user(name string) func(context.Context, engine.Command) (engine.Output, err
 	return func(context.Context, engine.Command) (engine.Output, error) {
 		return engine.Output{Stdout: []byte(name + "\n")}, nil
 	}
+}
+
+func missing(context.Context, engine.Command) (engine.Output, error) {
+	return engine.Output{Code: 127}, nil
 }
 
 // worker removes everything from a master that a worker does not have.

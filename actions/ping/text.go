@@ -23,9 +23,13 @@ const (
 // hosts. Lines are wrapped at width columns; 0 does not wrap them.
 func Text(w io.Writer, list []Result, width int, l display.Language) {
 	var problems, ready groups
+	var unlocked group
 	for _, h := range list {
 		if h.Ready {
 			ready.add(h, h.facts())
+		}
+		if h.Ready && h.Unlocked != "" {
+			unlocked.hosts = append(unlocked.hosts, h)
 		}
 		for _, c := range h.Checks {
 			if c.State == Failed {
@@ -48,6 +52,10 @@ func Text(w io.Writer, list []Result, width int, l display.Language) {
 	}
 	if more := len(ready.list) - maxGroups; more > 0 {
 		fmt.Fprintln(w, l.Say("ready: more hosts with %d other combinations; -o json lists all", more))
+	}
+	if len(unlocked.hosts) > 0 {
+		why := display.Message("a timer renews nothing while the cluster cannot be locked: %s", display.Line(unlocked.hosts[0].Unlocked))
+		fmt.Fprintf(w, "\n%s\n", display.Wrap(l.Names(unlocked.names(), maxNames)+": "+l.Text(why), width, 0))
 	}
 }
 
@@ -89,6 +97,7 @@ var titles = map[string]string{
 	string(host.StageLogin):   display.Message("cannot log in"),
 	string(host.StageSudo):    display.Message("cannot become root"),
 	kubeadmCheck:              display.Message("cannot renew certificates"),
+	kubectlCheck:              display.Message("cannot lock the cluster"),
 	clockCheck:                display.Message("wrong clock"),
 }
 

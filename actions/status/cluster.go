@@ -149,8 +149,13 @@ func (c *Cluster) with(old Cluster) {
 		case i < 0 && c.partial:
 			c.Hosts = append(c.Hosts, known)
 		case i >= 0 && earlier && c.Outcome != engine.OutcomeOK && old.Checked.After(at), // it may have been rolled back in between
-			i >= 0 && c.Hosts[i].Expiry == nil && !slices.Contains(c.changed, known.Host): // a rollback changes certificates without a check
+			i >= 0 && c.Hosts[i].Expiry == nil && known.Expiry != nil && !slices.Contains(c.changed, known.Host): // a rollback changes certificates without a check
 			known.Error = c.Hosts[i].Error
+			for _, f := range c.Hosts[i].Findings { // or nobody would hear of them
+				if !slices.ContainsFunc(known.Findings, func(k engine.Finding) bool { return timeless(k.What) == timeless(f.What) }) {
+					known.Findings = append(known.Findings, f)
+				}
+			}
 			c.Hosts[i] = known
 		}
 	}

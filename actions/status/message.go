@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -18,7 +19,7 @@ const (
 // Message returns the message about a run or check that has just ended, or nil if there is nothing
 // to say. news is what [Store.Save] has returned.
 func (c Cluster) Message(id string, news []string) *notify.Message {
-	m := notify.Message{APIVersion: "certbook/v1", ID: id, Time: c.Checked, Severity: "info", Cluster: c}
+	m := notify.Message{APIVersion: "certbook/v1", ID: id, Time: c.Checked, Severity: "info", Cluster: c, Name: c.Name()}
 	ran := c.Run != nil && c.Run.ID == id
 	if c.Outcome != engine.OutcomeOK && !c.Waits {
 		m.About = append(m.About, notify.Failed)
@@ -56,7 +57,7 @@ func (c Cluster) hostNames() string {
 func (c Cluster) title(about string, ran bool) string {
 	switch {
 	case about == notify.Failed && !ran:
-		return "could not check " + c.hostNames()
+		return "could not check " + cmp.Or(c.hostNames(), c.Name())
 	case about == notify.Failed:
 		return fmt.Sprintf("%s on %s: %s", display.Line(c.Run.Playbook), c.hostNames(), outcome(c.Outcome))
 	case about == notify.Renewed && c.Run.Renewed > 0:

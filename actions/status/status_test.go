@@ -100,6 +100,34 @@ func TestProblemsAreReportedOnce(t *testing.T) {
 	require.Equal(t, []string{notify.Findings}, news, "it was gone, and is back")
 }
 
+// TestEachAudienceHears reports a problem to channels although it was printed or sent to others, and
+// again when a weekly timer starts a little earlier.
+func TestEachAudienceHears(t *testing.T) {
+	s := Store(t.TempDir())
+	for _, round := range []struct {
+		after time.Duration
+		news  []string
+	}{{0, []string{notify.Findings}}, {24 * time.Hour, nil}, {166 * time.Hour, []string{notify.Findings}}} {
+		for _, channels := range []string{"", "a", "b"} {
+			c := Of(found(true, 300, lost), inventory, now.Add(round.after))
+			news, err := s.SaveFor(&c, channels)
+			require.NoError(t, err)
+			require.Equal(t, round.news, news, "%q after %s", channels, round.after)
+		}
+	}
+}
+
+// TestFindingsWithoutCertificates reports what a playbook finds that does not look at certificates.
+func TestFindingsWithoutCertificates(t *testing.T) {
+	s := Store(t.TempDir())
+	_, _, _ = save(t, s, found(true, 300), inventory, now)
+	other := found(true, 300, lost)
+	other.Steps = nil
+	c, news, _ := save(t, s, other, inventory, now.Add(time.Hour))
+	require.Equal(t, []string{notify.Findings}, news)
+	require.NotNil(t, c.Hosts[1].Expiry)
+}
+
 func TestMessages(t *testing.T) {
 	s := Store(t.TempDir())
 	_, _, m := save(t, s, renewed(lost), inventory, now)

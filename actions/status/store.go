@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -30,12 +31,14 @@ func In(runDir string) Store { return Store(filepath.Join(runDir, ".status")) }
 // file is what a store has of a cluster.
 type file struct {
 	Cluster
-	Reported map[string]time.Time `json:"reported,omitempty"` // when each problem was reported last
-	Phrases  []display.Phrase     `json:"phrases,omitempty"`  // to translate its texts
+	Reported map[string]time.Time            `json:"reported,omitempty"` // when each problem was reported last
+	Notified map[string]map[string]time.Time `json:"notified,omitempty"` // the same for each set of channels
+	Phrases  []display.Phrase                `json:"phrases,omitempty"`  // to translate its texts
 }
 
-// repeat is after what time a problem that is still there is reported again.
-const repeat = 7 * 24 * time.Hour
+// repeat is after what time a problem that is still there is reported again: a week, for a timer
+// that does not start at the same second every time.
+const repeat = 7*24*time.Hour - 12*time.Hour
 
 // key tells a cluster from all others. The name alone would not: a copy of an inventory has it, too.
 func (c Cluster) key() string {
@@ -59,24 +62,41 @@ func (s Store) path(c Cluster) string {
 // were not checked. If there are problems that were not reported in the last seven days, it returns
 // what a message about them is about, and counts them as reported. A machine that has never been a
 // master is not recorded: somebody has only forgotten to name the masters.
-func (s Store) Save(c *Cluster) (news []string, err error) {
+func (s Store) Save(c *Cluster) (news []string, err error) { return s.SaveFor(c, "") }
+
+// SaveFor is Save for the channels with this [notify.Config.Key]. What was reported to others, or
+// only printed, is still news to them.
+func (s Store) SaveFor(c *Cluster, channels string) (news []string, err error) {
 	old, err := read(s.path(*c))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		old = file{} // it is replaced
 	}
 	c.with(old.Cluster)
-	now := file{Cluster: *c, Reported: map[string]time.Time{}, Phrases: c.phrases()}
-	for problem, about := range c.problems() {
-		at, known := old.Reported[problem]
-		if !known || c.Checked.Sub(at) >= repeat {
-			at = c.Checked
-			if !slices.Contains(news, about) {
-				news = append(news, about)
-			}
+	problems := c.problems()
+	lasting := func(reported map[string]time.Time) map[string]time.Time {
+		kept := map[string]time.Time{}
+		maps.Copy(kept, reported)
+		maps.DeleteFunc(kept, func(problem string, at time.Time) bool { return problems[problem] == "" || c.Checked.Sub(at) >= repeat })
+		return kept
+	}
+	now := file{Cluster: *c, Reported: lasting(old.Reported), Notified: map[string]map[string]time.Time{}, Phrases: c.phrases()}
+	for key, reported := range old.Notified {
+		if kept := lasting(reported); len(kept) > 0 {
+			now.Notified[key] = kept
 		}
-		now.Reported[problem] = at
+	}
+	reported := now.Reported
+	if channels != "" {
+		reported = lasting(old.Notified[channels])
+		now.Notified[channels] = reported
+	}
+	for problem, about := range problems {
+		if _, known := reported[problem]; !known {
+			reported[problem], news = c.Checked, append(news, about)
+		}
 	}
 	slices.Sort(news)
+	news = slices.Compact(news)
 	if c.Inventory == "" && old.Hosts == nil && c.overview().NoMaster() {
 		return news, nil
 	}
@@ -89,6 +109,9 @@ func (s Store) Save(c *Cluster) (news []string, err error) {
 	}
 	return news, system.Replace(s.path(*c), text, 0o600)
 }
+
+// Outbox returns the directory for messages about a cluster that have not arrived yet.
+func (s Store) Outbox(c Cluster) string { return strings.TrimSuffix(s.path(c), ".json") + ".outbox" }
 
 // All returns what is known of all clusters. The errors are those of files that cannot be read.
 func (s Store) All() (list []Cluster, errs []error) {
@@ -146,7 +169,7 @@ func (c Cluster) problems() map[string]string {
 	}
 	for _, h := range c.Hosts {
 		for _, f := range h.Findings {
-			list[h.Host+": "+numbers.ReplaceAllString(f.What, "")] = notify.Findings
+			list[h.Host+": "+timeless(f.What)] = notify.Findings
 		}
 		if h.Expiry == nil {
 			continue
@@ -159,5 +182,7 @@ func (c Cluster) problems() map[string]string {
 	}
 	return list
 }
+
+func timeless(text string) string { return numbers.ReplaceAllString(text, "") }
 
 var numbers = regexp.MustCompile(`[0-9]+[smhd]?`)

@@ -32,7 +32,7 @@ prints the results. docs/unattended.md describes the file.`,
 			title := "test message from Certbook on " + machine
 			failed := 0
 			for _, result := range r.channels.Send(ctx, notify.Message{
-				APIVersion: apiVersion, ID: history.NewID(now), Time: now, About: notify.Kinds(), Severity: "info", Title: title, Text: title + "\n\nThere is nothing to do.",
+				APIVersion: apiVersion, ID: history.NewID(now), Time: now, About: notify.Kinds(), Severity: "info", Title: title, Text: title + "\n\nThere is nothing to do.", Name: "test",
 			}) {
 				if result.Err != nil {
 					failed++

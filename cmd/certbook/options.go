@@ -30,6 +30,7 @@ type options struct {
 	expect    string // --expect: the file with a saved plan
 
 	forTimer bool // --unattended
+	try      bool
 }
 
 // check returns an error for invalid values of flags. formats are those of the output besides text
@@ -43,6 +44,9 @@ func (o *options) check(formats ...string) error {
 	}
 	if err := o.reporting.check(); err != nil {
 		return err
+	}
+	if o.try && !o.forTimer {
+		return usageError{display.Errorf("--try requires --unattended")}
 	}
 	if o.sign.copies && o.sign.file == "" {
 		return usageError{display.Errorf("--copy-checkpoint requires --sign-key")}

@@ -22,8 +22,9 @@ func pingCommand(std streams) *cobra.Command {
 		Use:   "ping",
 		Short: "Check that hosts can be reached and are ready for a renewal",
 		Long: `Connects to every host of the group masters and checks what a renewal needs: the
-connection, the host key, the login, root rights, kubeadm and its version, and
-the clock. It says how to fix what is missing, and changes nothing.
+connection, the host key, the login, root rights, kubeadm and its version,
+kubectl and the cluster's lock, and the clock. It says how to fix what is
+missing, and changes nothing.
 
 To check other hosts, name them or their group with --limit; all means every
 host. The exit code is 1 if a host is not ready.`,

@@ -57,7 +57,8 @@ func TestPing(t *testing.T) {
 
 	code, stdout, _ = certbook(t, "ping", "-i", inventory, "--ssh-config", "none", "--limit", "node")
 	require.Zero(t, code)
-	require.Equal(t, "The host is ready for a renewal.\n\nready: node (master, kubeadm v1.34.3, login as root)\n\nnext: certbook check -i "+inventory+"\n", stdout)
+	require.Equal(t, "The host is ready for a renewal.\n\nready: node (master, kubeadm v1.34.3, login as root)\n\n"+
+		"node: a timer renews nothing while the cluster cannot be locked: The connection to the server was refused\n\nnext: certbook check -i "+inventory+"\n", stdout)
 	require.Equal(t, before, snapshot(t, tree), "it changes nothing")
 	certbook(t, "ping", "-i", inventory, "--ssh-config", "none")
 }

@@ -60,6 +60,7 @@ checkpoints are stored next to it; see 'certbook audit verify --help'.`,
 	opt.runFlags(cmd.Flags())
 	cmd.Flags().StringVar(&opt.expect, "expect", "", "run only if the changes are exactly those of the saved plan in `file`")
 	cmd.Flags().BoolVar(&opt.forTimer, "unattended", false, "for timers: ask nothing, print nothing if nothing is due, and wait while another run is working")
+	cmd.Flags().BoolVar(&opt.try, "try", false, "with --unattended: change nothing, but try what it will need on the day when something is due")
 	return cmd
 }
 
@@ -79,11 +80,14 @@ func runPlaybook(ctx context.Context, std streams, docs documents, opt options, 
 	if run.expected, err = expectedPlan(&run.settings, opt, &playbook); err != nil {
 		return err
 	}
+	if opt.forTimer && !opt.try {
+		return run.unattended(ctx, playbook)
+	}
 	if run, err = run.load(ctx, playbook); err != nil {
 		return err
 	}
-	if opt.forTimer {
-		return run.unattended(ctx)
+	if opt.try {
+		return run.rehearse(ctx)
 	}
 	return run.run(ctx)
 }

@@ -25,7 +25,7 @@ func installTimerCommand(std streams) *cobra.Command {
 	var docs documents
 	var opt options
 	var print bool
-	unit := timer.Timer{Dir: timer.Dir, Run: timer.Run}
+	unit := timer.Timer{Dir: timer.Dir, Run: timer.Run, Env: timer.Environment()}
 	cmd := &cobra.Command{
 		Use:   "install-timer [PLAYBOOK]",
 		Short: "Renew certificates regularly, by a systemd timer",
@@ -39,7 +39,11 @@ the cluster.
 
 The units are readable by all users, so flags with secrets are refused: put them
 into the inventory's secrets. Documents that other users can write to are
-refused, too.`,
+refused, too. The timer keeps the present HTTPS_PROXY, HTTP_PROXY, NO_PROXY,
+SSL_CERT_FILE and SSL_CERT_DIR.
+
+It then tries what the timer will need on the day when something is due, and
+changes nothing by that. The exit code is 3 if something is missing.`,
 		Example: `  certbook install-timer
   certbook install-timer --print -i /etc/certbook/inventory.yaml
   certbook install-timer --name prod -i /etc/prod.yaml --calendar 'Sat 02:00'`,
@@ -67,7 +71,7 @@ refused, too.`,
 				return rootHint(err)
 			}
 			fmt.Fprintf(std.err, "installed %s.timer\nto see when it runs next: systemctl list-timers %[1]s.timer\nto try it now:            systemctl start %[1]s.service\nto read what it did:      journalctl -u %[1]s.service\n", unit.Name)
-			return nil
+			return tryTimer(cmd.Context(), std, unit)
 		},
 	}
 	docs.flags(cmd.Flags())
@@ -135,6 +139,19 @@ func checkTimer(ctx context.Context, std streams, docs documents, opt options, p
 	}
 	if err := errors.Join(errs...); err != nil {
 		return usageError{err}
+	}
+	return nil
+}
+
+// tryTimer tries the command of a timer that is installed. What is missing may come later, so the
+// timer stays.
+func tryTimer(ctx context.Context, std streams, unit timer.Timer) error {
+	if hidden := unit.Hidden(); hidden != nil {
+		return &exitError{code: 3, text: display.Message("the timer is installed, but has its own /tmp and /var/tmp, and does not see %s; use another directory, then install it again", strings.Join(hidden, ", "))}
+	}
+	fmt.Fprintln(std.err, "\ntrying it as the timer will run it, without SSH agent and terminal")
+	if err := unit.Try(ctx, std.err, "--try"); err != nil {
+		return &exitError{code: 3, text: display.Message("the timer is installed, but its trial has failed (%v); fix what is named above, then install it again", err)}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -15,15 +16,20 @@ import (
 const maxWait = time.Hour
 
 // unattended runs the job for a timer. If there is nothing to do it prints nothing.
-func (l job) unattended(ctx context.Context) error {
+func (l job) unattended(ctx context.Context, playbook string) error {
 	surviveSIGPIPE()
-	r, err := l.execute(ctx, false, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
-		return l.Unattended(ctx, maxWait, ctl)
-	})
+	var r result
+	l, err := l.load(ctx, playbook)
+	if err == nil {
+		r, err = l.execute(ctx, false, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
+			return l.Unattended(ctx, maxWait, ctl)
+		})
+	}
 	switch {
 	case errors.Is(err, launch.ErrInterrupted):
 		return &exitError{code: 130, text: display.Message("interrupted while waiting for another run; nothing was changed")}
 	case err != nil:
+		launch.New(l.settings).NotStarted(ctx, err)
 		return err
 	case !r.Report.Run.Plan:
 		return l.finish(ctx, r)
@@ -31,4 +37,13 @@ func (l job) unattended(ctx context.Context) error {
 		return &exitError{code: 3, text: cmp.Or(r.News, strings.Join(r.Unfinished, "\n"))}
 	}
 	return l.outcome(r)
+}
+
+// rehearse tries what a timer will need.
+func (l job) rehearse(ctx context.Context) error {
+	if _, err := l.execute(ctx, true, l.Rehearse); err != nil {
+		return err
+	}
+	fmt.Fprintln(l.prompts.std.err, "an unattended run has what it needs")
+	return nil
 }

@@ -41,7 +41,8 @@ type Channel struct {
 	Webhook schema.Text            `yaml:"webhook" doc:"URL that gets a POST request with the message as JSON"`
 	Secret  schema.Text            `yaml:"secret" doc:"key that signs the request, as in Standard Webhooks: whsec_ and at least 24 bytes in base64"`
 	Headers map[string]schema.Text `yaml:"headers" doc:"more headers of the request, such as Authorization"`
-	Body    schema.Value           `yaml:"body" doc:"another body, for services with a format of their own: any YAML, sent as JSON, with ${title}, ${text}, ${severity}, ${about}, ${time} and ${id}"`
+	Body    schema.Value           `yaml:"body" doc:"another body, for services with a format of their own: any YAML, sent as JSON, with ${title}, ${text}, ${severity}, ${about}, ${name}, ${machine}, ${time}, ${until} and ${id}"`
+	MaxText int                    `yaml:"max_text" doc:"bytes to which ${text} is shortened; 4000 if left out"`
 
 	Command []schema.Text `yaml:"command" doc:"program and arguments; it gets the message as JSON on its standard input"`
 
@@ -82,6 +83,12 @@ func (c *Channel) check(n int, top schema.Pos, d *schema.Diagnostics) {
 	if ways != 1 {
 		d.Add(top, "channel %d needs one of webhook, command and mail", n)
 		return
+	}
+	if c.Webhook.Value == "" && len(c.Command)+len(c.Mail) == 0 {
+		d.Add(top, "channel %d has an empty list", n)
+	}
+	if c.MaxText != 0 && c.MaxText < minMaxText {
+		d.Add(top, "channel %d: want a max_text of at least %d", n, minMaxText)
 	}
 	if len(c.Command) > 0 && !filepath.IsAbs(c.Command[0].Value) {
 		d.Add(c.Command[0].Pos, "want the absolute path of the program")

@@ -46,7 +46,7 @@ func start(ctx context.Context, stdin []byte, argv ...string) error {
 		return nil
 	}
 	if ctx.Err() != nil {
-		return errors.New("it took too long")
+		err = errors.New("it took too long")
 	}
 	line, _, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
 	if line == "" {

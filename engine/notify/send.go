@@ -24,6 +24,16 @@ type Message struct {
 	Title      string    `json:"title" doc:"one line"`
 	Text       string    `json:"text" doc:"the title, and what there is to know and to do"`
 	Cluster    any       `json:"cluster" doc:"the cluster after the run, as in 'certbook status -o json'"`
+	Name       string    `json:"name,omitempty" doc:"what people call the cluster: its name, its inventory, or the name of the machine"`
+}
+
+// until returns how long the message holds unless another one follows. A problem that lasts is
+// reported again after a week.
+func (m Message) until() time.Time {
+	if m.Severity == "info" {
+		return m.Time.Add(5 * time.Minute)
+	}
+	return m.Time.Add(8 * 24 * time.Hour)
 }
 
 // Result says how the delivery to one channel went.

@@ -1,11 +1,14 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,12 +17,14 @@ import (
 	"certbook/engine/language"
 	"certbook/engine/request"
 	"certbook/schema"
+	"certbook/schema/display"
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 	"gopkg.in/yaml.v3"
 )
 
-// post delivers a message to a webhook, and tries again if the server could not take it.
+// post delivers a message to a webhook, and tries again if the server could not take it, but no
+// sooner than it asks.
 func (c *Channel) post(ctx context.Context, m Message, body []byte) error {
 	if c.Body.Node != nil {
 		var err error
@@ -28,35 +33,59 @@ func (c *Channel) post(ctx context.Context, m Message, body []byte) error {
 		}
 	}
 	for pause := time.Second; ; pause *= 3 {
-		again, err := c.try(ctx, m, body)
-		if err == nil || !again || pause > 5*time.Second {
+		resp, err := c.try(ctx, m, body)
+		wait := max(pause, resp.RetryAfter)
+		if end, limited := ctx.Deadline(); err == nil || !again(resp.Status, pause) || limited && time.Until(end) < wait {
 			return err
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(wait):
 		case <-ctx.Done():
 			return err
 		}
 	}
 }
 
-// try sends one request. again is whether another try may succeed.
-func (c *Channel) try(ctx context.Context, m Message, body []byte) (again bool, err error) {
+// again reports whether to try again after this pause. The status is 0 without a response.
+func again(status int, pause time.Duration) bool {
+	if status == http.StatusTooManyRequests { // which passes
+		return pause < limit
+	}
+	return pause < 5*time.Second && (status == 0 || status == http.StatusRequestTimeout || status/100 == 5)
+}
+
+// try sends one request. The error is nil if the server has taken the message.
+func (c *Channel) try(ctx context.Context, m Message, body []byte) (request.Response, error) {
 	req := request.Request{Method: http.MethodPost, URL: c.Webhook.Value, Header: http.Header{}, Body: body, Within: request.Limit}
 	for name, value := range c.Headers {
 		req.Header.Set(name, value.Value)
 	}
 	if err := c.sign(req.Header, m.ID, time.Now(), body); err != nil {
-		return false, err
+		return request.Response{}, err
 	}
 	resp, err := req.Send(ctx)
 	if err != nil {
-		return true, err
+		return request.Response{}, err
 	}
 	if resp.Status/100 != 2 {
-		return resp.Status/100 == 5 || resp.Status == http.StatusTooManyRequests, request.StatusError(resp.Status)
+		return resp, request.StatusError(resp.Status)
 	}
-	return false, nil
+	return resp, refusal(resp.Body)
+}
+
+// refusal returns an error for the answers of services that have the status 200 whatever happens:
+// the connectors of Teams, and Slack's Web API.
+func refusal(body []byte) error {
+	var slack struct {
+		OK    *bool  `json:"ok"`
+		Error string `json:"error"`
+	}
+	if why, found := strings.CutPrefix(string(body), "Webhook message delivery failed with error: "); found {
+		slack.Error, _, _ = strings.Cut(why, " with ContextId")
+	} else if json.Unmarshal(body, &slack) != nil || slack.OK == nil || *slack.OK {
+		return nil
+	}
+	return fmt.Errorf("the server has not taken it: %q", display.Short(slack.Error, 100))
 }
 
 // sign adds the headers of Standard Webhooks.
@@ -90,8 +119,11 @@ func (c *Channel) ownBody(m Message) ([]byte, error) {
 
 // fill returns the channel's own body with each ${NAME} replaced by that field of the message.
 func (c *Channel) fill(m Message, d *schema.Diagnostics) schema.Value {
+	machine, _ := os.Hostname() // "" if unknown
 	fields := map[string]any{
-		"id": m.ID, "time": m.Time.Format(time.RFC3339), "about": strings.Join(m.About, ", "), "severity": m.Severity, "title": m.Title, "text": m.Text,
+		"id": m.ID, "time": m.Time.Format(time.RFC3339), "until": m.until().Format(time.RFC3339), "about": strings.Join(m.About, ", "),
+		"severity": m.Severity, "title": m.Title, "text": shorten(m.Text, max(cmp.Or(c.MaxText, defaultMaxText), minMaxText)),
+		"name": m.Name, "machine": machine,
 	}
 	value := func(code string, at language.Places) (any, bool) {
 		field, known := fields[strings.TrimSpace(code)]

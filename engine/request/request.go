@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"strconv"
 	"time"
 
 	"certbook/schema/display"
@@ -49,6 +50,8 @@ type Response struct {
 	Sent   bool // the server may have got the request, even if there is an error
 	Status int
 	Body   []byte
+
+	RetryAfter time.Duration // how long the server asks to wait before another try; 0 if it does not
 }
 
 // Host returns the host of a URL, with its port, for messages: the rest is often a secret, as
@@ -96,7 +99,7 @@ func (r Request) Send(ctx context.Context) (resp Response, err error) {
 	answer, err := client.Do(req)
 	if err == nil {
 		defer answer.Body.Close()
-		resp.Status = answer.StatusCode
+		resp.Status, resp.RetryAfter = answer.StatusCode, retryAfter(answer.Header)
 		resp.Body, err = io.ReadAll(io.LimitReader(answer.Body, MaxBody))
 	}
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
@@ -109,6 +112,18 @@ func (r Request) Send(ctx context.Context) (resp Response, err error) {
 		err = errors.New(display.Short(err.Error(), maxMessage))
 	}
 	return resp, err
+}
+
+// retryAfter reads the header Retry-After, which has seconds or a date.
+func retryAfter(header http.Header) time.Duration {
+	value := header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	if date, err := http.ParseTime(value); err == nil {
+		return max(time.Until(date), 0)
+	}
+	return 0
 }
 
 // StatusError says what the server has answered.

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"certbook/engine/system"
 	"certbook/schema/display"
@@ -33,6 +34,7 @@ type Timer struct {
 	Calendar string   // when to start, as in OnCalendar= (systemd.time)
 	Delay    string   // start up to this much later, as in RandomizedDelaySec=
 	Dir      string   // where the units are; normally Dir
+	Env      []string // variables of the service, as NAME=VALUE; normally Environment()
 
 	// Run runs systemd's programs; normally Run.
 	Run func(ctx context.Context, argv ...string) error
@@ -66,6 +68,8 @@ func (t Timer) Check() error {
 		return fmt.Errorf("not a time for systemd: %q, %q", t.Calendar, t.Delay)
 	case len(strings.Fields(t.Calendar)) >= 5 || t.Calendar == "@daily" || t.Calendar == "@weekly":
 		return display.Errorf("calendar %q is in the format of cron; for systemd, write it like '03:00' or 'Sat 02:30'", t.Calendar)
+	case strings.ContainsFunc(strings.Join(t.Env, ""), unicode.IsControl):
+		return fmt.Errorf("a control character in one of %s", strings.Join(passed, ", "))
 	case len(t.Command) == 0 || !validProgram.MatchString(t.Command[0]):
 		return display.Errorf("systemd cannot start a program with this path: %q; move it, for example to /usr/local/bin/certbook", strings.Join(t.Command[:min(1, len(t.Command))], ""))
 	}
@@ -74,21 +78,48 @@ func (t Timer) Check() error {
 
 // CheckTimes asks systemd whether it understands Calendar and Delay.
 func (t Timer) CheckTimes(ctx context.Context) error {
-	if err := t.Run(ctx, "systemd-analyze", "calendar", t.Calendar); err != nil {
-		return display.Errorf("calendar %q: %w; 'man systemd.time' has examples", t.Calendar, err)
-	}
-	if err := t.Run(ctx, "systemd-analyze", "timespan", t.Delay); err != nil {
-		return fmt.Errorf("delay %q: %w", t.Delay, err)
+	for _, c := range []struct{ what, setting, value, good string }{{"calendar", "OnCalendar", t.Calendar, Calendar}, {"delay", "OnActiveSec", t.Delay, Delay}} {
+		err := t.verify(ctx, c.setting, c.value)
+		if errors.Is(err, exec.ErrNotFound) {
+			return err
+		}
+		if err != nil && t.verify(ctx, c.setting, c.good) == nil { // otherwise the value is not to blame
+			return display.Errorf("--%s %q: systemd does not understand it; 'man systemd.time' has examples", c.what, c.value)
+		}
 	}
 	return nil
+}
+
+// verify lets systemd load a timer with only one time, which it refuses if it cannot read that.
+// 'systemd-analyze calendar' and 'timespan' would do, but RHEL 7 has neither, and RHEL 8 only one.
+func (t Timer) verify(ctx context.Context, setting, value string) error {
+	dir, err := os.MkdirTemp("", "certbook-units")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	const alone = "[Unit]\nDefaultDependencies=no\n"
+	name := filepath.Join(dir, "certbook-time")
+	if err := errors.Join(
+		system.Replace(name+".service", []byte(alone+"[Service]\nExecStart=/bin/true\n"), 0o600),
+		system.Replace(name+".timer", []byte(alone+"[Timer]\n"+setting+"="+strings.ReplaceAll(value, "%", "%%")+"\nPersistent=no\n"), 0o600),
+	); err != nil {
+		return err
+	}
+	return t.Run(ctx, "systemd-analyze", "verify", name+".timer")
 }
 
 func (t Timer) service() string { return filepath.Join(t.Dir, t.Name+".service") }
 func (t Timer) timer() string   { return filepath.Join(t.Dir, t.Name+".timer") }
 
-// String returns both units with their paths, as 'systemctl cat' prints them.
+// String returns both units with their paths, as 'systemctl cat' prints them, and the variables
+// without passwords.
 func (t Timer) String() string {
-	return "# " + t.service() + "\n" + t.serviceUnit() + "\n# " + t.timer() + "\n" + t.timerUnit()
+	text := "# " + t.service() + "\n" + t.serviceUnit() + "\n# " + t.timer() + "\n" + t.timerUnit()
+	if len(t.Env) > 0 {
+		text += "\n# " + t.envFile() + " (mode 0600)\n" + login.ReplaceAllString(t.envText(), "${1}USER:PASSWORD@")
+	}
+	return text
 }
 
 // Units returns the text of both units by their file names.
@@ -106,6 +137,12 @@ func (t Timer) Install(ctx context.Context) error {
 		return err
 	}
 	if err := t.CheckTimes(ctx); err != nil {
+		return err
+	}
+	if err := t.Run(ctx, "mkdir", "-p", "-m", "700", Home); err != nil { // StateDirectory= needs systemd 235
+		return err
+	}
+	if err := t.writeEnv(); err != nil {
 		return err
 	}
 	for file, text := range t.Units() {
@@ -131,7 +168,7 @@ func (t Timer) Uninstall(ctx context.Context) (bool, error) {
 			return false, err
 		}
 	}
-	for _, file := range []string{t.timer(), t.service()} {
+	for _, file := range []string{t.timer(), t.service(), t.envFile()} {
 		if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return false, err
 		}
@@ -151,7 +188,7 @@ func Installed(dir string) bool {
 // installed reports whether there are units of this name. It returns an error if one was not
 // written by Install.
 func (t Timer) installed() (found bool, err error) {
-	for _, file := range []string{t.timer(), t.service()} {
+	for _, file := range []string{t.timer(), t.service(), t.envFile()} {
 		text, err := os.ReadFile(file)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -42,7 +43,7 @@ func TestInstallAndUninstall(t *testing.T) {
 	require.False(t, timer.Installed(unit.Dir))
 	require.NoError(t, unit.Install(t.Context()))
 	require.True(t, timer.Installed(unit.Dir))
-	require.Equal(t, []string{"systemd-analyze calendar *-*-* 03:00:00", "systemd-analyze timespan 2h", "systemctl daemon-reload", "systemctl enable --now certbook.timer"}, c.lines)
+	require.Equal(t, []string{"mkdir -p -m 700 /var/lib/certbook", "systemctl daemon-reload", "systemctl enable --now certbook.timer"}, c.lines[2:])
 	for _, name := range []string{"certbook.service", "certbook.timer"} {
 		text, err := os.ReadFile(filepath.Join(unit.Dir, name))
 		require.NoError(t, err)
@@ -79,7 +80,7 @@ func TestLeavesOtherUnitsAlone(t *testing.T) {
 func TestFailingSystemd(t *testing.T) {
 	c := commands{}
 	unit := example(t.TempDir(), &c)
-	for _, command := range []string{"systemd-analyze calendar", "systemd-analyze timespan", "systemctl daemon-reload", "systemctl enable"} {
+	for _, command := range []string{"mkdir", "systemctl daemon-reload", "systemctl enable"} {
 		c.fail = command
 		require.ErrorContains(t, unit.Install(t.Context()), "exit status 1", command)
 	}
@@ -106,12 +107,66 @@ ExecStart=/usr/local/bin/certbook azAZ09-_./,:=@+ "" "two words" "~" "50%%" "$$H
 `)
 }
 
-func TestWritesNothingForABadCalendar(t *testing.T) {
-	unit := example(t.TempDir(), &commands{fail: "systemd-analyze calendar"})
-	require.ErrorContains(t, unit.Install(t.Context()), "man systemd.time")
-	left, err := os.ReadDir(unit.Dir)
+// TestTimesOnOldSystemd lets the real systemd judge times, with only the verbs that systemd-analyze
+// has on RHEL 7. Nothing is written for a bad one.
+func TestTimesOnOldSystemd(t *testing.T) {
+	hosttest.Needs(t, "systemd-analyze")
+	old := func(ctx context.Context, argv ...string) error {
+		if argv[0] != "systemd-analyze" {
+			return nil
+		}
+		if !slices.Contains([]string{"time", "blame", "critical-chain", "plot", "dot", "dump", "set-log-level", "verify"}, argv[1]) {
+			return errors.New("unknown operation")
+		}
+		return timer.Run(ctx, argv...)
+	}
+	for _, c := range []struct{ calendar, delay, want string }{
+		{"Sat 02:00", "1h 30min", ""}, {timer.Calendar, "0", ""},
+		{"25:00", "2h", `--calendar "25:00": systemd does not understand it`}, {`daily\`, "2h", "--calendar"}, {"daily", "soon", `--delay "soon"`},
+	} {
+		unit := example(t.TempDir(), nil)
+		unit.Run, unit.Calendar, unit.Delay = old, c.calendar, c.delay
+		if err := unit.Install(t.Context()); c.want == "" {
+			require.NoError(t, err)
+		} else {
+			require.ErrorContains(t, err, c.want)
+		}
+		require.Equal(t, c.want == "", timer.Installed(unit.Dir))
+	}
+	unit := example(t.TempDir(), &commands{fail: "systemd-analyze"})
+	require.NoError(t, unit.Install(t.Context()), "no value is to blame if systemd-analyze refuses all")
+	require.Contains(t, unit.String(), "\nWorkingDirectory=/", "RHEL 7 ignores a path that begins with a dash")
+}
+
+// TestVariables passes a proxy on, whose password only root may read. systemd reads such a file as
+// a shell does.
+func TestVariables(t *testing.T) {
+	const proxy = "http://ops:hunter2$\"\\`@x@proxy.example:3128"
+	t.Setenv("HTTPS_PROXY", proxy)
+	t.Setenv("SSH_AUTH_SOCK", "/agent")
+	unit := example(t.TempDir(), &commands{})
+	unit.Env = timer.Environment()
+	require.NoError(t, unit.Install(t.Context()))
+	file := filepath.Join(unit.Dir, "certbook.variables")
+	require.Contains(t, unit.String(), "\nEnvironmentFile=-"+file+"\n")
+	require.Contains(t, unit.String(), `HTTPS_PROXY="http://USER:PASSWORD@proxy.example:3128"`)
+	require.NotRegexp(t, "hunter2|agent", unit.String())
+	out, err := exec.Command("env", "-i", "sh", "-c", `. "$0"; printf %s "$HTTPS_PROXY"`, file).Output()
 	require.NoError(t, err)
-	require.Empty(t, left)
+	require.Equal(t, proxy, string(out))
+	info, err := os.Stat(file)
+	require.NoError(t, err)
+	require.Equal(t, os.FileMode(0o600), info.Mode())
+
+	_, err = unit.Uninstall(t.Context())
+	require.NoError(t, err)
+	require.NoFileExists(t, file)
+	require.NoError(t, unit.Install(t.Context()))
+	unit.Env = nil
+	require.NoError(t, unit.Install(t.Context()))
+	require.NoFileExists(t, file)
+	unit.Env = []string{"NO_PROXY=a\nB=c"}
+	require.ErrorContains(t, unit.Check(), "control character")
 }
 
 func TestCheck(t *testing.T) {

@@ -51,12 +51,14 @@ KillMode=mixed
 TimeoutStopSec=15min
 StateDirectory=certbook
 StateDirectoryMode=0700
-WorkingDirectory=-/var/lib/certbook
+WorkingDirectory=` + Home + `
+EnvironmentFile=-` + t.envFile() + `
 ` + sandbox
 }
 
 // timerUnit returns the text of the timer. The random delay differs between machines and stays
-// the same on each, so that masters with the same timer rarely start together.
+// the same on each (from systemd 247; older ones ignore the settings that they do not know),
+// so that masters with the same timer rarely start together.
 func (t Timer) timerUnit() string {
 	return mark + `
 [Unit]

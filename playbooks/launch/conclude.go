@@ -14,8 +14,8 @@ import (
 )
 
 // conclude records what a run or a check has found, writes the metrics, and sends the message about
-// it, which is nil if there is nothing new. It returns an event for each channel. None of this
-// fails a run: errors are printed.
+// it, which is nil if there is nothing new, and those that have not arrived yet. It returns an event
+// for each message and channel. None of this fails a run: errors are printed.
 func (j *Job) conclude(ctx context.Context, c *status.Cluster, id string) (*notify.Message, []engine.Event) {
 	failed := func(what string, err error) {
 		if err != nil {
@@ -29,17 +29,21 @@ func (j *Job) conclude(ctx context.Context, c *status.Cluster, id string) (*noti
 		}
 	}
 	c.SetUnfinished(runs.Open(), RunDirFlag(j.cluster.opt.RunDir))
-	news, err := status.In(j.cluster.opt.RunDir).Save(c)
+	store, channels, key := status.In(j.cluster.opt.RunDir), j.cluster.opt.Notify, ""
+	if channels != nil {
+		key = channels.Key()
+	}
+	news, err := store.SaveFor(c, key)
 	failed("cannot save the status of the cluster", err)
 	if j.cluster.opt.Metrics != "" {
 		failed("--metrics", c.WriteMetrics(j.cluster.opt.Metrics))
 	}
 	message := c.Message(id, news)
-	if j.cluster.opt.Notify == nil || message == nil {
+	if channels == nil {
 		return message, nil
 	}
 	var events []engine.Event
-	for _, r := range j.cluster.opt.Notify.Send(ctx, *message) {
+	for _, r := range channels.Deliver(ctx, store.Outbox(*c), message) {
 		e := engine.Event{Kind: engine.Notified, Message: r.Channel}
 		if r.Err != nil {
 			e.Error = r.Err.Error()
@@ -49,6 +53,9 @@ func (j *Job) conclude(ctx context.Context, c *status.Cluster, id string) (*noti
 	}
 	return message, events
 }
+
+// undelivered reports whether an event of conclude is about a message that has not arrived.
+func undelivered(e engine.Event) bool { return e.Error != "" }
 
 // concludeRun is conclude for the end of a run. It also returns what other runs have left open.
 func (j *Job) concludeRun(ctx context.Context, rep *engine.Report) (events []engine.Event, open []string) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"certbook/engine"
@@ -127,12 +128,13 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 	d := j.cluster.dialer(j.docs.inventory)
 	d.plan = plan
 	var open []string
+	var sent []engine.Event
 	runner := &engine.Runner{
 		Dial: d.dial, Now: time.Now, Sleep: sleep, Rand: rand.Float64, Forks: d.Forks, Queries: d.Queries,
 		Lock: j.locking(), Stop: ctl.Stop, Earlier: earlier,
-		Notify: func(ctx context.Context, rep *engine.Report) (events []engine.Event) {
-			events, open = j.concludeRun(ctx, rep)
-			return events
+		Notify: func(ctx context.Context, rep *engine.Report) []engine.Event {
+			sent, open = j.concludeRun(ctx, rep)
+			return sent
 		},
 		Emit: func(e engine.Event) error {
 			err := log(e)
@@ -152,7 +154,7 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 	}
 	r := newResult(runner.Run(ctx, plan, origin), origin)
 	r.Next = j.next(r)
-	r.Unfinished, r.Attention = open, r.Attention || j.unattended && open != nil
+	r.Unfinished, r.Attention = open, r.Attention || j.unattended && (open != nil || slices.ContainsFunc(sent, undelivered))
 	return r
 }
 

@@ -11,6 +11,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -76,6 +77,7 @@ func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
 			fmt.Fprintf(j.cluster.opt.Notices, "not now: %s\n", display.Line(reason))
 		}
 	}
+	findNoKubectl(r)
 	found := status.Of(r.Report, j.origin.Invocation, time.Now())
 	if r.Err != nil {
 		found.Fail(r.Err.Error())
@@ -86,12 +88,48 @@ func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
 		r.Outcome = Due // to clean up
 		return r, nil
 	}
-	if message, _ := j.conclude(ctx, &found, r.Report.Run.ID); message != nil {
+	message, sent := j.conclude(ctx, &found, r.Report.Run.ID)
+	if message != nil {
 		r.News = message.Text
 	}
 	r.Unfinished = found.Open("")
-	r.Attention = r.Attention || r.Unfinished != nil
+	r.Attention = r.Attention || r.Unfinished != nil || slices.ContainsFunc(sent, undelivered)
 	return r, nil
+}
+
+// findNoKubectl adds a finding for the hosts of a plan that could not lock the cluster without kubectl.
+// Otherwise nobody would know until something is due.
+func findNoKubectl(r *Result) {
+	if gate.Unlocked(r.Report) == "" {
+		return
+	}
+	for name, steps := range r.Report.Steps {
+		if slices.ContainsFunc(steps, func(s *engine.StepReport) bool {
+			lock, _ := s.Outputs.(gate.ClusterLock)
+			return lock.Reason == gate.NoKubectl
+		}) {
+			r.Attention = true
+			r.Report.Hosts[name].Findings = append(r.Report.Hosts[name].Findings, engine.Finding{
+				What: display.Message("there is no kubectl to lock the cluster, so a timer will renew nothing"),
+				Cure: display.Message("install kubectl in /usr/bin or /usr/local/bin"),
+			})
+		}
+	}
+}
+
+// NotStarted tells the channels that an unattended run could not even begin, as when a document has
+// a mistake. That happens again every time, so the message is not kept.
+func (c *Cluster) NotStarted(ctx context.Context, reason error) {
+	if c.opt.Notify == nil {
+		return
+	}
+	text, _ := schema.Scrub("", reason.Error())
+	found := status.Failed(&engine.Invocation{Cluster: c.opt.Name, Inventory: c.opt.Inventory}, text, time.Now())
+	for _, r := range c.opt.Notify.Send(ctx, *found.Message(history.NewID(found.Checked), nil)) {
+		if r.Err != nil {
+			fmt.Fprintf(c.opt.Notices, "cannot notify: %s: %s\n", r.Channel, display.Line(r.Err.Error()))
+		}
+	}
 }
 
 // decide returns Due if a run may make the changes of a plan: not where another run is working, or
