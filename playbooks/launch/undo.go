@@ -35,9 +35,12 @@ func (c *Cluster) planOf(ctx context.Context, run *history.Run) (*engine.Plan, e
 	if slices.ContainsFunc(in.Set, func(set string) bool { return strings.Contains(set, "REDACTED") }) {
 		return nil, errors.New("its log does not have the values of all --set flags")
 	}
-	o.Overlays, o.Set, o.Limit, o.Notices = in.Overlays, in.Set, in.Limit, io.Discard
+	o.Notices = io.Discard
+	err := o.Repeat(run)
+	if err != nil {
+		return nil, err
+	}
 	j := &Job{cluster: c.with(o)}
-	var err error
 	if j.docs, err = j.cluster.load(ctx, in.Playbook); err != nil {
 		return nil, err
 	}
