@@ -169,19 +169,6 @@ func (e *Expression) Eval(env map[string]any) (any, error) {
 	return v, nil
 }
 
-// Reason returns the message of an error of expr without the position, which is
-// relative to the expression.
-func Reason(err error) string {
-	text := err.Error()
-	if fe, ok := errors.AsType[*file.Error](err); ok {
-		text = fe.Message
-	}
-	if text == "memory budget exceeded" {
-		return "its loops take too long or return too much; the limit is 1 million iterations"
-	}
-	return firstLine(text)
-}
-
 // EvalBool evaluates a condition. It returns an error if the value is not a bool.
 func (e *Expression) EvalBool(env map[string]any) (bool, error) {
 	v, err := e.Eval(env)

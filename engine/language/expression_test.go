@@ -1,6 +1,7 @@
 package language
 
 import (
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -158,6 +159,17 @@ func TestEval(t *testing.T) {
 	} {
 		_, err := compiled(t, text).Eval(values())
 		require.EqualError(t, err, want)
+	}
+	for text, want := range map[string]string{
+		`any(fromJSON("{}").result, # == 1)`: "missing, want a list",
+		`all(fromJSON('{"a": 1}'), # == 1)`:  "a mapping, want a list",
+		`join(fromJSON("[1]"))`:              "a number, want text",
+		`trim(fromJSON("[]"))`:               "a list, want text",
+		`not fromJSON('"no"')`:               "text, want true or false",
+		`int(fromJSON("null"))`:              "missing",
+	} {
+		_, err := compiled(t, text).Eval(values())
+		require.EqualError(t, err, fmt.Sprintf("book.yaml:1:1: %q: a value in it is %s", text, want))
 	}
 	ok, err := compiled(t, "vars.n == 3").EvalBool(values())
 	require.NoError(t, err)
