@@ -31,7 +31,9 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	j.docs.inherit("renew_before", past.Run.Origin.Invocation)
+	then, now := past.Run.Origin.Invocation, j.origin.Invocation
+	now.Inventory, now.MoreInventories = then.Inventory, then.MoreInventories // the status knows the cluster by these, wherever they are now
+	j.docs.inherit("renew_before", then)
 	maps.Copy(j.docs.set, past.Variables())
 	j.ownsLock, j.origin.Undoes = past.Owns, past.Run.ID
 	j.docs.set["other_hosts"] = schema.Literal(otherHosts(past, j.docs.inventory), "the log of run "+past.Run.ID)
