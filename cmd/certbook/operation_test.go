@@ -153,8 +153,9 @@ func TestHalfRenewedCluster(t *testing.T) {
 }
 
 // TestExamplesKilled runs the shipped overlays together, and rolls that back. Then it kills the same
-// run, and resumes it: files, commands and requests must be the same. It kills one operation at a few
-// places; with FAULTS=all also one before each step, and one before each change is logged as done.
+// run, and resumes it: files, commands and requests must be the same. One operation is killed before
+// each of its steps in turn, and one at a few other places. With FAULTS=all, each step and each change
+// that is not logged as done also gets an operation of its own.
 func TestExamplesKilled(t *testing.T) {
 	t.Parallel()
 	t.Run("all but hsm", func(t *testing.T) {
@@ -163,14 +164,12 @@ func TestExamplesKilled(t *testing.T) {
 		s.sweep(t, []string{"--limit", "m1,other", "--exchange", s.dir + "/copies", "--set", "now=Sun 03:00", "--set", "today=2026-01-18"},
 			"step-started m1/kubelet_conf", "step-changed m1/return")
 	})
-	if os.Getenv("FAULTS") == "all" {
-		t.Run("hsm", func(t *testing.T) {
-			t.Parallel()
-			s, _ := withHSM(t)
-			nodetest.Put(t, s.dir+"/hsm/pin", "1234", 0o600)
-			s.sweep(t, []string{"--limit", "m1"}, "step-changed m1/sign", "step-changed m1/install")
-		})
-	}
+	t.Run("hsm", func(t *testing.T) {
+		t.Parallel()
+		s, _ := withHSM(t)
+		nodetest.Put(t, s.dir+"/hsm/pin", "1234", 0o600)
+		s.sweep(t, []string{"--limit", "m1"}, "step-changed m1/sign", "step-changed m1/install")
+	})
 }
 
 func (s customized) sweep(t *testing.T, flags []string, few ...string) {
@@ -202,17 +201,24 @@ func (s customized) sweep(t *testing.T, flags []string, few ...string) {
 	wantChanged, wantTold := operate(t, nil)
 	require.Contains(t, wantChanged, s.dir+"/m1/etc/kubernetes/pki/apiserver.crt")
 	t.Log(wantTold)
-	operations := [][]string{few}
+	operations := map[string][]string{"a few": few}
 	require.NoError(t, audit.Read(s.runs().Logs()[0], func(r audit.Record) error {
 		e := r.Event
+		if e.Host != "m1" && e.Host != "other" {
+			return nil
+		}
+		if e.Kind == engine.StepStarted {
+			operations["every step"] = append(operations["every step"], place(e))
+		}
 		waited := e.Action == "wait-ready" // which depends on the machine's speed
-		if os.Getenv("FAULTS") == "all" && (e.Host == "m1" || e.Host == "other") && (e.Kind == engine.StepStarted || e.Kind == engine.StepChanged && !waited) {
-			operations = append(operations, []string{place(e)})
+		if os.Getenv("FAULTS") == "all" && (e.Kind == engine.StepStarted || e.Kind == engine.StepChanged && !waited) {
+			operations[strings.ReplaceAll(place(e), "/", " ")] = []string{place(e)}
 		}
 		return nil
 	}))
-	for _, kills := range operations {
-		t.Run(strings.ReplaceAll(strings.Join(kills, ", "), "/", " "), func(t *testing.T) {
+	for _, name := range slices.Sorted(maps.Keys(operations)) {
+		t.Run(name, func(t *testing.T) {
+			kills := operations[name]
 			changed, told := operate(t, kills)
 			require.Equal(t, wantChanged, changed)
 			require.Equal(t, wantTold, told)
