@@ -142,8 +142,8 @@ var sshCases = []struct {
 		m.known = "192.0.2.1 " + m.read("/host_ed25519.pub")
 	}, "reached", ""},
 	{"ProxyCommand that fails", hosttest.SSHDOptions{}, func(m *sshCase) {
-		m.lines = []string{"ProxyCommand sh -c 'echo no way >&2; exit 1'"}
-	}, "no way", ""},
+		m.lines = []string{"ProxyCommand sh -c 'echo the error of that command >&2; exit 1'"}
+	}, "the error of that command", ""},
 	{"a quoted name with a space", hosttest.SSHDOptions{}, func(m *sshCase) {
 		name := m.Dir + "/my key"
 		require.NoError(m.t, os.Rename(m.Identity, name))
