@@ -117,6 +117,8 @@ func (r *reader) parse(src *schema.Source) (*schema.Inventory, error) {
 	switch {
 	case bytes.HasPrefix(src.Data, []byte("#!")):
 		return nil, refuse(start, program)
+	case precedesList(src):
+		return nil, refuse(start, "there is other text before the output of ansible-inventory --list, such as its warnings; delete everything before the {, or save it without 2>&1")
 	case bytes.HasPrefix(src.Data, []byte(vault)):
 		return nil, refuse(start, "encrypted with ansible-vault; pipe the output of Ansible instead: ansible-inventory -i FILE --ask-vault-pass --list | certbook check -i -")
 	}
@@ -151,6 +153,12 @@ func (r *reader) parse(src *schema.Source) (*schema.Inventory, error) {
 		return nil, err
 	}
 	return schema.ParseInventory(src)
+}
+
+// precedesList reports whether the JSON of ansible-inventory begins after other lines.
+func precedesList(src *schema.Source) bool {
+	before, _, found := bytes.Cut(src.Data, []byte(`"_meta":`))
+	return found && bytes.HasSuffix(bytes.TrimSpace(before), []byte("\n{")) && !yamlBegin().MatchString(firstLine(src))
 }
 
 func refuse(at schema.Pos, reason string) error {

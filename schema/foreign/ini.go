@@ -95,13 +95,16 @@ func (a *ansible) hostLine(g *group, line string, at schema.Pos) {
 		return
 	}
 	names := a.pattern(g, words[0].text, at)
+	stray := false // the word before this one: several in a row are one mistake
 	for _, w := range words[1:] {
 		if !a.spend(0) {
 			return
 		}
 		key, value, ok := strings.Cut(w.text, "=")
-		if !ok {
+		if !ok && !stray {
 			a.Add(at.Move(w.at), "want name=value after the host")
+		}
+		if stray = !ok; stray {
 			continue
 		}
 		v := iniValue(value, at.Move(w.at+len([]rune(key))+1))

@@ -28,6 +28,9 @@ hosts.ini:4:1: want the name of a group in [a:children]
 hosts.ini:5:1: want the name of a group in [a:children]
 hosts.ini:7:4: want name=value after the host
 hosts.ini:7:10: want name=value after the host`},
+		{"a remark without #", "hosts.ini", "m1 the first one\nm2 x\n", `hosts.ini:1:4: want name=value after the host
+hosts.ini:2:4: want name=value after the host`},
+		{"warnings of Ansible", "hosts", "[WARNING]: Invalid characters were found, use\n-vvvv to see details\n{\n    \"_meta\": {}\n}\n", `hosts:1:1: there is other text before the output of ansible-inventory --list`},
 		{"a host and a group", "hosts.ini", "[m1]\nm2\n[a]\nm1\n", `hosts.ini:1:1: "m1" is the name of both a host and a group; here it means the host, and the group is called m1_group`},
 		{"sealed as a whole", "hosts", "$ANSIBLE_VAULT;1.1;AES256\n61\n", `hosts:1:1: encrypted with ansible-vault; pipe the output of Ansible instead`},
 		{"an open quote", "hosts.ini", "  m1 x='1\n", `hosts.ini:1:3: a quote is not closed`},
