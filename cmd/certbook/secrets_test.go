@@ -366,9 +366,7 @@ func TestSecretsPage(t *testing.T) {
 	}
 	for _, flag := range regexp.MustCompile("--[a-z-]+").FindAllString(string(page), -1) {
 		if flag != "--netrc-file" {
-			cmd, _, err := rootCommand(streams{}).Find([]string{"run"})
-			require.NoError(t, err)
-			require.NotNil(t, cmd.Flags().Lookup(flag[2:]), flag)
+			require.True(t, understands([]string{"run", flag}) == nil || understands([]string{"plan", flag}) == nil, flag)
 		}
 	}
 }
