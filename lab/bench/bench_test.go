@@ -154,6 +154,10 @@ func newFleet(t *testing.T) fleet {
 	t.Helper()
 	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3"})
 	address := tree.Serve(t)
+	etcd := tree.Path("/etc/kubernetes/manifests/etcd.yaml")
+	manifest, err := os.ReadFile(etcd)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(etcd, bytes.ReplaceAll(manifest, []byte("https://127.0.0.1:2379,"), nil), 0o600)) // it is only served at address
 	s := hosttest.SSHD(t, hosttest.SSHDOptions{
 		HostKeys: []string{"ed25519"}, Config: []string{"MaxStartups 1000", "LogLevel QUIET", "ListenAddress " + address},
 		Binds: map[string]string{
