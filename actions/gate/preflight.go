@@ -237,7 +237,7 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 	case errors.Is(err, node.ErrNoCluster):
 		return nil, nil
 	case err != nil:
-		return []string{fmt.Sprintf("cannot look for kucero, ekco and Cluster API, nor check names in the cluster's configuration: %v", err)}, nil
+		return []string{fmt.Sprintf("cannot look for kucero, ekco and Cluster API, nor check names in the cluster's configuration: %v", err)}, copies
 	case copiesErr != nil:
 		warnings = append(warnings, fmt.Sprintf("cannot look for copies of etcd's client certificate in Secrets: %v", copiesErr))
 	}

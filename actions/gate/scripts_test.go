@@ -7,5 +7,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestPreflightNamesRenewals, TestSecretsLeaveOnlyCertificates, TestSecretsPagination)
+	hosttest.EachShell(t, TestPreflightNamesRenewals, TestSecretsLeaveOnlyCertificates, TestSecretsOfAnyLength, TestSecretsNotUnderstood)
 }

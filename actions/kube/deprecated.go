@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"bytes"
 	"crypto/x509"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"certbook/actions/kube/cri"
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
+	"certbook/schema/lazy"
 )
 
 // Cluster is [kubeconfig.Cluster].
@@ -343,4 +345,37 @@ func (q Quorum) Spare() bool { return q.MayStop() }
 // Deprecated: use [Version.Has] or [Version.Compare].
 func (v Version) AtLeast(minor int) bool {
 	return v.Major > 1 || v.Major == 1 && v.Minor >= minor
+}
+
+// secretPart matches a name in the filtered output: a fragment of JSON.
+var secretPart = lazy.Regexp(`^"(?:metadata":\{"name|namespace)":"([-.a-z0-9]{1,253})"$`)
+
+// ParseSecretCopies parses the responses for SecretsPath after the host has removed
+// everything but the names of Secrets, one per line, and certificates in PEM. cas are the
+// certificates of etcd's CA.
+//
+// Deprecated: hosts no longer answer in this form.
+func ParseSecretCopies(data []byte, cas []*x509.Certificate) []SecretCopy {
+	var list []SecretCopy
+	at := SecretCopy{}
+	var block []byte
+	for line := range bytes.Lines(data) {
+		if part := secretPart().FindSubmatch(bytes.TrimSpace(line)); part != nil {
+			if bytes.HasPrefix(line, []byte(`"metadata"`)) {
+				at = SecretCopy{Secret: string(part[1])}
+			} else {
+				at.Namespace = string(part[1])
+			}
+			continue
+		}
+		if block = append(block, line...); !bytes.HasPrefix(line, []byte("-----END ")) {
+			continue
+		}
+		chain, err := certificate.ParseChain(block)
+		block = nil
+		if err == nil && !chain[0].IsCA && certificate.SignedBy(chain[0], cas) != nil && at.Namespace != "" && len(list) < certificate.MaxChain {
+			list = append(list, SecretCopy{at.Namespace, at.Secret, chain[0]})
+		}
+	}
+	return list
 }

@@ -17,10 +17,8 @@ import (
 // address, which the tree's files have from now on.
 func (t Tree) Serve(tb testing.TB) string {
 	tb.Helper()
-	files := map[string]string{"6443": "apiserver", "2379": "etcd-server", "2380": "etcd-peer"}
-	address := freeAddress(tb, files)
-	for port, name := range files {
-		t.resign(tb, []string{name}, func(c *x509.Certificate) { c.IPAddresses = append(c.IPAddresses, net.ParseIP(address)) })
+	address := t.moveToLoopback(tb)
+	for port, name := range served {
 		pair, err := tls.LoadX509KeyPair(t.CertFile(name), t.KeyFile(name))
 		if err != nil {
 			tb.Fatalf("serve %s: %v", name, err)
@@ -31,6 +29,19 @@ func (t Tree) Serve(tb testing.TB) string {
 		}
 		tb.Cleanup(func() { l.Close() })
 		go accept(l)
+	}
+	return address
+}
+
+// served has the certificate of each port.
+var served = map[string]string{"6443": "apiserver", "2379": "etcd-server", "2380": "etcd-peer"}
+
+// moveToLoopback gives the tree a free address of the loopback interface, and returns it.
+func (t Tree) moveToLoopback(tb testing.TB) string {
+	tb.Helper()
+	address := freeAddress(tb, served)
+	for _, name := range served {
+		t.resign(tb, []string{name}, func(c *x509.Certificate) { c.IPAddresses = append(c.IPAddresses, net.ParseIP(address)) })
 	}
 	for _, pattern := range []string{"*.conf", "manifests/*"} {
 		found, err := filepath.Glob(t.Path("/etc/kubernetes/" + pattern))

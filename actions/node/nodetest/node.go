@@ -141,11 +141,11 @@ func (n *FakeNode) Shell(ctx context.Context, c engine.Command) (engine.Output, 
 	case strings.HasPrefix(purpose, "read the log of "):
 		return engine.Output{Stdout: []byte(n.Logs[c.Argv[5]])}, nil
 	case strings.HasPrefix(purpose, "look for copies of etcd's client certificate"):
-		out, err := n.kubectl(ctx, engine.Command{Argv: append(c.Argv[5:], c.Argv[4])})
+		out, err := n.kubectl(ctx, engine.Command{Argv: c.Argv[4:]})
 		if err != nil || out.Code != 0 || !bytes.Contains(out.Stdout, []byte(`"data"`)) {
 			return out, err
 		}
-		filter := exec.CommandContext(ctx, "sh", "-c", c.Argv[2], "sh", "-", "cat") // the real filter
+		filter := exec.CommandContext(ctx, "sh", "-c", c.Argv[2], "sh", "cat") // the real filter
 		filter.Stdin = bytes.NewReader(out.Stdout)
 		out.Stdout, err = filter.Output()
 		return out, err
