@@ -12,7 +12,15 @@ insert:
         action: run-command
         when: steps.this_master.will_change && steps.expiry.control_plane_expired == 0    # else nothing answers
         with:
-          argv: [kubectl, --kubeconfig=/etc/kubernetes/admin.conf, drain, "${steps.preflight.node}", --ignore-daemonsets, --delete-emptydir-data, --timeout=5m]
+          argv:
+            - kubectl
+            - --kubeconfig=/etc/kubernetes/admin.conf
+            - drain
+            - ${steps.preflight.node}
+            - --ignore-daemonsets
+            # kubectl has the new name from 1.20 on, and the old one until 1.30. It may be older or newer than kubeadm.
+            - "${steps.preflight.kubeadm matches '^v1[.](1[0-9]|2[0-4])[.]' ? '--delete-local-data' : '--delete-emptydir-data'}"
+            - --timeout=5m
           harmless: true      # because finally uncordons the node
 
   # If this fails, the next master is not drained: the run ends and names this step.

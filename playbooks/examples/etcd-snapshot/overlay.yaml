@@ -23,7 +23,7 @@ insert:
             - exec
             - etcd-${steps.preflight.node}
             - --
-            - etcdctl
+            - etcdctl    # before Kubernetes 1.17, put two items before it: env and ETCDCTL_API=3
             - --endpoints=https://127.0.0.1:2379
             - --cacert=/etc/kubernetes/pki/etcd/ca.crt
             - --cert=/etc/kubernetes/pki/etcd/healthcheck-client.crt
