@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"certbook/cmd/certbook/sandbox"
+	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -143,6 +144,18 @@ func TestReadmePlaybook(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, admin, copied, master)
 	}
+}
+
+// TestDemoNoexec refuses a directory in which the emulated commands could not hide the real ones.
+func TestDemoNoexec(t *testing.T) {
+	t.Parallel()
+	hosttest.Needs(t, "root", "unshare", "mount")
+	outside, err := os.Readlink("/proc/self/ns/mnt")
+	require.NoError(t, err)
+	const script = `[ "$(readlink /proc/self/ns/mnt)" != "$1" ] && mount -t tmpfs -o noexec tests "$2" && TMPDIR=$2 exec certbook demo`
+	out, err := exec.CommandContext(t.Context(), "unshare", "-m", "--propagation", "private", "sh", "-c", script, "sh", outside, t.TempDir()).CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "runs no programs (noexec); choose another directory with --keep")
 }
 
 // TestDemoInterrupted stops the demo with Ctrl-C during the renewal.

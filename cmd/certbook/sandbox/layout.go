@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -38,6 +39,10 @@ func (m *master) writeFiles(cas authorities, program string) error {
 		text := fmt.Sprintf("#!/bin/sh\n# Emulated for certbook demo.\nexec %s demo-emulate %s \"$@\"\n", script.Quote(program), command)
 		if err := write(m.root, "usr/bin/"+command, []byte(text), 0o755); err != nil {
 			return err
+		}
+		// A shell would pass over it, and run the real command of this machine.
+		if _, err := exec.LookPath(filepath.Join(m.root, "usr/bin", command)); err != nil {
+			return fmt.Errorf("%s is on a file system that runs no programs (noexec); choose another directory with --keep", filepath.Dir(m.root))
 		}
 	}
 	for _, dir := range []string{"run", "root"} {
