@@ -78,7 +78,7 @@ func runtimeAt(endpoint, from string) (Runtime, error) {
 	switch name := path.Base(socket); {
 	case strings.Contains(name, "dockershim"):
 		r.Kind, r.Endpoint = Docker, ""
-	case strings.Contains(socket, "cri-dockerd"):
+	case strings.Contains(socket, "cri-docker"): // its first packages have no d at the end
 		r.Kind = Docker
 	case strings.Contains(name, "containerd"):
 		r.Kind = Containerd

@@ -18,6 +18,7 @@ func TestDetectRuntime(t *testing.T) {
 		"bare path":        {"--container-runtime=remote --container-runtime-endpoint /run/containerd/containerd.sock", "", "", "", Runtime{Containerd, "unix:///run/containerd/containerd.sock", "--container-runtime-endpoint"}, ""},
 		"instance wins":    {"", "unix:///run/containerd/containerd.sock", "unix:///var/run/crio/crio.sock", "", Runtime{CRIO, "unix:///var/run/crio/crio.sock", "containerRuntimeEndpoint"}, ""},
 		"cri-dockerd":      {"--container-runtime-endpoint=unix:///var/run/cri-dockerd.sock", "", "", "", Runtime{Docker, "unix:///var/run/cri-dockerd.sock", "--container-runtime-endpoint"}, ""},
+		"its first socket": {"--container-runtime-endpoint=unix:///var/run/cri-docker.sock", "", "", "", Runtime{Docker, "unix:///var/run/cri-docker.sock", "--container-runtime-endpoint"}, ""},
 		"dockershim":       {"--container-runtime-endpoint=unix:///var/run/dockershim.sock", "", "", "", Runtime{Docker, "", "--container-runtime-endpoint"}, ""},
 		"docker flag":      {"--container-runtime=docker", "", "", "", Runtime{Docker, "", "--container-runtime"}, ""},
 		"old, no endpoint": {"--network-plugin=cni", "", "", "v1.19.16", Runtime{Docker, "", "no endpoint before 1.24"}, ""},

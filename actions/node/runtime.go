@@ -132,7 +132,7 @@ func (c Containers) all(ctx context.Context, p engine.Probe, components []string
 		}
 		return cri.ParseDockerInspect(out.Stdout)
 	case "ctr":
-		out, err := p.Query(ctx, engine.Command{Argv: cri.CtrListArgv(c.Runtime.Socket(), components...), Purpose: "list the containers with ctr"})
+		out, err := p.Query(ctx, engine.Command{Argv: cri.CtrListArgv(c.Runtime.Socket(), components...), Env: c.env(), Purpose: "list the containers with ctr"})
 		if err != nil {
 			return nil, err
 		}
@@ -182,6 +182,15 @@ func (c Containers) tooOld(err error) bool {
 	return c.Tool == "crictl" && c.Runtime.Kind == kube.Containerd && errors.As(err, &exit) && strings.Contains(exit.Stderr, "unknown service runtime.v1.")
 }
 
+// env keeps ctr from printing what is deprecated in containerd's configuration. That would come before
+// each error, of which messages show only the beginning.
+func (c Containers) env() []string {
+	if c.Tool != "ctr" {
+		return nil
+	}
+	return []string{"CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=1"}
+}
+
 func (c Containers) withCtr() Containers {
 	c.Tool = "ctr"
 	return c
@@ -191,7 +200,7 @@ func (c Containers) withCtr() Containers {
 // period.
 func (c Containers) stopTask(ctx context.Context, h engine.Host, id string, grace time.Duration) error {
 	kill := func(signal string) error {
-		_, err := h.Exec(ctx, engine.Command{Argv: cri.CtrKillArgv(c.Runtime.Socket(), id, signal)})
+		_, err := h.Exec(ctx, engine.Command{Argv: cri.CtrKillArgv(c.Runtime.Socket(), id, signal), Env: c.env()})
 		return err
 	}
 	if err := kill("SIGTERM"); err != nil {
@@ -226,7 +235,7 @@ func (c Containers) query(ctx context.Context, p engine.Probe, id string, comman
 	default:
 		return engine.Output{}, c.Missing()
 	}
-	out, err := p.Query(ctx, engine.Command{Argv: argv})
+	out, err := p.Query(ctx, engine.Command{Argv: argv, Env: c.env()})
 	if c.tooOld(err) {
 		return c.withCtr().query(ctx, p, id, command...)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/kube"
+	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
 
@@ -120,4 +121,13 @@ func TestStopWithCtr(t *testing.T) {
 			require.Equal(t, c.sent, strings.Join(signals, " "), name)
 		})
 	}
+}
+
+// TestCtrOfContainerd2 has a ctr that warns of an old configuration unless it is told not to
+// (cmd/ctr/commands/client.go).
+func TestCtrOfContainerd2(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/usr/bin/ctr"), "#!/bin/sh\n[ \"$CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS\" = 1 ] || echo DEPRECATION >&2\necho 'ctr: no running task found' >&2\nexit 1\n", 0o755)
+	_, err := Containers{Tool: "ctr"}.query(t.Context(), h, "id", "etcdctl")
+	require.EqualError(t, briefly("etcdctl", err), "etcdctl: exit status 1: ctr: no running task found")
 }

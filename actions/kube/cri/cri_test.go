@@ -124,6 +124,10 @@ func TestDocker(t *testing.T) {
 	require.Equal(t, kubetest.Noon.Add(time.Second), got[0].StartedAt, "docker restart restarts the same container")
 	require.Equal(t, Exited, got[1].State)
 
+	again, err := ParseDockerInspect([]byte(`[{"Id":"a","Name":"/k8s_etcd_etcd-m1_kube-system_0123_4_9f86d081"}]`))
+	require.NoError(t, err)
+	require.Equal(t, 4, again[0].Attempt)
+
 	ids, err := ParseIDs([]byte(got[0].ID + "\n" + got[1].ID + "\n"))
 	require.NoError(t, err)
 	require.Equal(t, []string{got[0].ID, got[1].ID}, ids)

@@ -82,8 +82,8 @@ func ParseDockerInspect(data []byte) ([]Container, error) {
 		one.ID, one.State, one.Pid = c.ID, dockerState(c.State.Status), max(c.State.Pid, 0)
 		one.CreatedAt = input.Timestamp(c.Created)
 		one.StartedAt = cmp.Or(input.Timestamp(c.State.StartedAt), one.CreatedAt)
-		// k8s_CONTAINER_POD_NAMESPACE_UID_ATTEMPT
-		if parts := strings.Split(c.Name, "_"); len(parts) == 6 {
+		// k8s_CONTAINER_POD_NAMESPACE_UID_ATTEMPT, and a random part if docker had that name already
+		if parts := strings.Split(c.Name, "_"); len(parts) >= 6 {
 			if n, err := strconv.Atoi(parts[5]); err == nil {
 				one.Attempt = n
 			}

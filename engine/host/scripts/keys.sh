@@ -14,7 +14,8 @@
 # in parallel. Their lines cannot mix: bash writes each line by itself, and a pipe keeps what is
 # written at once together.
 #
-# openssl reads no configuration, which takes a third of the time.
+# openssl reads no configuration, which takes a third of the time. In FIPS mode it does: that is
+# where it finds the module that may handle keys.
 # shellcheck disable=SC2086,SC2046 # lists are split at newlines (IFS)
 command -v openssl >/dev/null 2>&1 || {
 	echo none
@@ -22,8 +23,10 @@ command -v openssl >/dev/null 2>&1 || {
 }
 how=$1 most=$2 prog=$3 first=$4 public=$5
 shift 5
-OPENSSL_CONF=/dev/null LC_ALL=C
-export OPENSSL_CONF LC_ALL
+fips=
+read -r fips 2>/dev/null <"${CERTBOOK_ROOT:-}/proc/sys/crypto/fips_enabled"
+[ "$fips" = 1 ] || export OPENSSL_CONF=/dev/null
+export LC_ALL=C
 nl='
 '
 IFS=$nl
