@@ -153,7 +153,12 @@ type fleet struct {
 func newFleet(t *testing.T) fleet {
 	t.Helper()
 	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3"})
-	address := tree.Serve(t)
+	return fleetOf(t, tree, tree.Serve(t), containers(t))
+}
+
+// fleetOf starts the sshd of a tree at its address, with the programs of a directory.
+func fleetOf(t *testing.T, tree kubeadm.Tree, address, programs string) fleet {
+	t.Helper()
 	etcd := tree.Path("/etc/kubernetes/manifests/etcd.yaml")
 	manifest, err := os.ReadFile(etcd)
 	require.NoError(t, err)
@@ -161,7 +166,7 @@ func newFleet(t *testing.T) fleet {
 	s := hosttest.SSHD(t, hosttest.SSHDOptions{
 		HostKeys: []string{"ed25519"}, Config: []string{"MaxStartups 1000", "LogLevel QUIET", "ListenAddress " + address},
 		Binds: map[string]string{
-			"/etc/kubernetes": tree.Path("/etc/kubernetes"), "/var/lib/kubelet": tree.Path("/var/lib/kubelet"), "/usr/local/sbin": containers(t),
+			"/etc/kubernetes": tree.Path("/etc/kubernetes"), "/var/lib/kubelet": tree.Path("/var/lib/kubelet"), "/usr/local/sbin": programs,
 		},
 	})
 	known, err := os.ReadFile(s.KnownHosts)
