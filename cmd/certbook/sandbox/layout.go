@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/engine/script"
+	"certbook/schema/display"
 )
 
 // writeFiles writes a master's files as kubeadm and the kubelet would.
@@ -42,7 +43,7 @@ func (m *master) writeFiles(cas authorities, program string) error {
 		}
 		// A shell would pass over it, and run the real command of this machine.
 		if _, err := exec.LookPath(filepath.Join(m.root, "usr/bin", command)); err != nil {
-			return fmt.Errorf("%s is on a file system that runs no programs (noexec); choose another directory with --keep", filepath.Dir(m.root))
+			return display.Errorf("%s is on a file system that runs no programs (noexec); choose another directory with --keep", filepath.Dir(m.root))
 		}
 	}
 	for _, dir := range []string{"run", "root"} {
