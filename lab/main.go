@@ -31,7 +31,7 @@ const dir = ".lab"
 const usage = `usage: go run ./lab COMMAND
 
   up [FLAGS]                     create the lab, unless it is running
-      --masters 1|3  --worker  --version V  --external-etcd  --external-ca  --aged  --expire DURATION
+      --masters 1|3  --worker  --life  --version V  --external-etcd  --external-ca  --aged  --expire DURATION
   reset                          restore the state after up
   down                           remove the lab
   expire [DURATION] [HOST...]    issue certificates that expire after DURATION; default -1m: expired
@@ -100,6 +100,7 @@ func parseUp(args []string, opt *cluster.Options, expire *time.Duration) ([]stri
 	f := flag.NewFlagSet("lab up", flag.ContinueOnError)
 	f.IntVar(&opt.Masters, "masters", 3, "1 or 3")
 	f.BoolVar(&opt.Worker, "worker", false, "add a worker node")
+	f.BoolVar(&opt.Life, "life", false, "add a worker, kube-proxy, a pod that uses the API, and an aggregated API")
 	f.StringVar(&opt.Version, "version", cluster.Versions()[0], fmt.Sprintf("version of Kubernetes, one of %q", cluster.Versions()))
 	f.BoolVar(&opt.ExternalEtcd, "external-etcd", false, "run etcd on its own node")
 	f.DurationVar(expire, "expire", 0, "issue certificates for the masters that expire after this time; -1m: expired")

@@ -3,8 +3,6 @@
 // Otherwise they are built from published Go modules:
 //
 //	kubernetes-1.34  kubeadm, kubelet, kubectl, kube-proxy and the control plane
-//	kubernetes-1.23  the same for the last version that supports docker, except
-//	kubernetes-1.24  kube-apiserver
 //	etcd-3.6         etcd, etcdctl, etcdutl
 //	node             our own small programs that run on the lab's nodes
 //

@@ -2,40 +2,43 @@ package binaries
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 )
 
-// Nodes returns the programs that the lab's nodes run, for one version of Kubernetes.
-func Nodes(kubernetes string) ([]Source, error) {
+// Versions that can also be built on a machine without micromamba.
+const (
+	KubernetesModule = "1.34.3"
+	EtcdModule       = "3.6.5"
+)
+
+// Nodes returns the programs that the lab's nodes run, for a version of Kubernetes and
+// one of etcd.
+func Nodes(kubernetes, etcd string) ([]Source, error) {
 	dir, err := here()
 	if err != nil {
 		return nil, err
 	}
-	minor := kubernetes[:max(0, len(kubernetes)-len(filepath.Ext(kubernetes)))]
-	module := filepath.Join(dir, "kubernetes-"+minor)
-	if !isDir(module) {
-		return nil, fmt.Errorf("no module for Kubernetes %s: %s is missing", kubernetes, module)
+	k := Source{Name: "kubernetes", Version: kubernetes, Conda: []string{"kubernetes-server", "kubernetes-node", "kubernetes-client"}}
+	if kubernetes == KubernetesModule {
+		k.Dir, k.Packages, k.LDFlags = filepath.Join(dir, "kubernetes-"+minor(kubernetes)), []string{"tool"}, Kubernetes(kubernetes)
 	}
-	list := []Source{{Name: "kubernetes", Version: kubernetes, Dir: module, Packages: []string{"tool"}, LDFlags: Kubernetes(kubernetes)}}
-	if minor == "1.23" {
-		// The kube-apiserver of the published module does not build, because generated
-		// code is missing. That of the next version works as well.
-		next := "1.24.17"
-		list = append(list, Source{Name: "kube-apiserver", Version: next, Dir: filepath.Join(dir, "kubernetes-1.24"), Packages: []string{"tool"}, LDFlags: Kubernetes(next)})
+	e := Source{Name: "etcd", Version: etcd, Conda: []string{"etcd"}} // conda-forge ends with 3.4
+	if etcd == EtcdModule {
+		e.Dir, e.Packages, e.Conda = filepath.Join(dir, "etcd-"+minor(etcd)), []string{"tool", "./etcd"}, nil
 	}
-	return append(list,
-		Source{Name: "etcd", Version: "3.6.5", Dir: filepath.Join(dir, "etcd-3.6"), Packages: []string{"tool", "./etcd"}},
-		Source{Name: "node", Version: "1", Dir: filepath.Join(dir, "node"), Packages: []string{"./crictl", "./pause"}},
-	), nil
+	return []Source{k, e, {Name: "node", Version: "1", Dir: filepath.Join(dir, "node"), Packages: []string{"./crictl", "./life", "./pause"}}}, nil
 }
 
+// minor returns "1.34" for "1.34.3".
+func minor(version string) string { return strings.TrimSuffix(version, filepath.Ext(version)) }
+
 // BuildNodes builds all of them and returns their directories.
-func BuildNodes(ctx context.Context, kubernetes string, progress io.Writer) ([]string, error) {
-	sources, err := Nodes(kubernetes)
+func BuildNodes(ctx context.Context, kubernetes, etcd string, progress io.Writer) ([]string, error) {
+	sources, err := Nodes(kubernetes, etcd)
 	if err != nil {
 		return nil, err
 	}

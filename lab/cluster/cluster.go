@@ -9,6 +9,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -26,8 +28,10 @@ type Options struct {
 	Version      string // of Kubernetes: one of Versions
 	Masters      int    // 1 or 3
 	Worker       bool   // an additional worker node, joined with kubeadm
+	Life         bool   // a worker, kube-proxy, a pod that uses the API, and an aggregated API
 	ExternalEtcd bool   // etcd runs on its own node, and the masters do not have the key of its CA
 	ExternalCA   bool   // no master has the key of a CA; the keys are in the lab's directory
+	Disposable   bool   // no snapshot is made, so Reset does not work
 	Aged         bool   // like a cluster after years of use
 }
 
@@ -51,14 +55,17 @@ type Lab struct {
 	docker  engine
 }
 
-// Addresses of the lab, in a network that only exists on this machine.
-const (
-	network  = "certbook-lab"
-	subnet   = "172.30.0.0/24"
-	balancer = "172.30.0.10"
+// The lab is in a network that only exists on this machine. Another number in CERTBOOK_LAB
+// gives a second checkout a lab of its own.
+var (
+	number   = cmp.Or(os.Getenv("CERTBOOK_LAB"), "0")
+	network  = "certbook-lab" + strings.TrimPrefix(number, "0")
+	prefix   = "172.30." + number + "."
+	subnet   = prefix + "0/24"
+	balancer = prefix + "10"
 
 	// Gateway is this machine in that network.
-	Gateway = "172.30.0.1"
+	Gateway = prefix + "1"
 )
 
 // Open returns the lab whose state is in dir. It does not have to be running, or to
@@ -67,6 +74,9 @@ func Open(dir string, opt Options, out io.Writer) (*Lab, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
+	}
+	if len(number) != 1 || !strings.Contains("0123456789", number) {
+		return nil, fmt.Errorf("CERTBOOK_LAB=%s: want a digit", number)
 	}
 	if opt.Version == "" {
 		opt.Version = Versions()[0]
@@ -85,13 +95,13 @@ func Open(dir string, opt Options, out io.Writer) (*Lab, error) {
 	}
 	l := &Lab{Options: opt, Dir: dir, Out: out, started: time.Now()}
 	for i := 1; i <= opt.Masters; i++ {
-		l.Nodes = append(l.Nodes, Node{Host: fmt.Sprintf("m%d", i), Name: fmt.Sprintf("node-%c", 'a'+i-1), Address: fmt.Sprintf("172.30.0.1%d", i)})
+		l.Nodes = append(l.Nodes, Node{Host: fmt.Sprintf("m%d", i), Name: fmt.Sprintf("node-%c", 'a'+i-1), Address: fmt.Sprint(prefix, 10+i)})
 	}
-	if opt.Worker {
-		l.Workers = []Node{{Host: "w1", Name: "node-w", Address: "172.30.0.31"}}
+	if opt.Worker || opt.Life {
+		l.Workers = []Node{{Host: "w1", Name: "node-w", Address: prefix + "31"}}
 	}
 	if opt.ExternalEtcd {
-		l.Etcd = []Node{{Host: "e1", Name: "etcd-a", Address: "172.30.0.21"}}
+		l.Etcd = []Node{{Host: "e1", Name: "etcd-a", Address: prefix + "21"}}
 	}
 	l.docker, err = newEngine()
 	return l, err
@@ -162,8 +172,10 @@ func (l *Lab) Up(ctx context.Context) error {
 	if err := l.join(ctx); err != nil {
 		return err
 	}
-	if err := l.save(ctx, young); err != nil {
-		return err
+	if !l.Disposable {
+		if err := l.save(ctx, young); err != nil {
+			return err
+		}
 	}
 	if l.Aged {
 		if err := l.grow(ctx); err != nil {
@@ -195,7 +207,7 @@ func (l *Lab) Fresh(ctx context.Context) error {
 	if err := l.docker.start(ctx, l.Out); err != nil {
 		return err
 	}
-	if l.same() && l.Reset(ctx) == nil {
+	if l.same() && !l.Disposable && l.Reset(ctx) == nil {
 		return nil
 	}
 	if err := os.RemoveAll(l.Path("lab.json")); err != nil { // it is not healthy in any case

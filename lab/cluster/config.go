@@ -13,11 +13,18 @@ const (
 	certificateKey = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 )
 
-// registration returns the node settings for kubeadm init and join. The kernel's
-// configuration is not available in a container. Early versions of kubeadm check for
-// proxies with URLs that current Go versions reject, and for images of addons.
-func (l *Lab) registration(n Node) string {
-	return fmt.Sprintf(`{name: %s, criSocket: %q, taints: [], ignorePreflightErrors: [SystemVerification, HTTPProxyCIDR, ImagePull]}`, n.Name, l.release().runtime().socket)
+// registration returns the node settings for kubeadm. more is further settings.
+func (l *Lab) registration(n Node, more ...string) string {
+	return fmt.Sprintf(`{name: %s, criSocket: %q, taints: [], %s}`, n.Name, l.release().runtime().socket, strings.Join(more, ", "))
+}
+
+// sandbox returns the setting that tells a kubelet with docker the image of sandboxes.
+// containerd has it in its own configuration.
+func (l *Lab) sandbox() string {
+	if !l.release().docker() {
+		return ""
+	}
+	return fmt.Sprintf("kubeletExtraArgs: {pod-infra-container-image: %q}", l.Image("pause"))
 }
 
 func (l *Lab) initConfig(n Node) string {
@@ -35,7 +42,12 @@ cgroupDriver: cgroupfs
 failSwapOn: false
 imageGCHighThresholdPercent: 100
 evictionHard: {nodefs.available: "0%%", nodefs.inodesFree: "0%%", imagefs.available: "0%%", imagefs.inodesFree: "0%%", memory.available: "10Mi"}
-%[7]s`, token, certificateKey, n.Address, l.registration(n), l.clusterConfig(l.release().api), l.release().api, l.release().kubelet)
+%[7]s---
+# These settings belong to the kernel, which the nodes share with the machine.
+apiVersion: kubeproxy.config.k8s.io/v1alpha1
+kind: KubeProxyConfiguration
+conntrack: {maxPerCore: 0, tcpEstablishedTimeout: 0s, tcpCloseWaitTimeout: 0s}
+`, token, certificateKey, n.Address, l.registration(n, l.sandbox()), l.clusterConfig(l.release().api()), l.release().api(), l.release().kubelet())
 }
 
 func (l *Lab) clusterConfig(api string) string {
@@ -59,7 +71,7 @@ func (l *Lab) joinConfig(n Node) string {
 kind: JoinConfiguration
 discovery: {bootstrapToken: {apiServerEndpoint: %q, token: %s, unsafeSkipCAVerification: true}}
 nodeRegistration: %s
-%s`, l.release().api, l.Balancer(), token, l.registration(n), master)
+%s`, l.release().api(), l.Balancer(), token, l.registration(n, l.sandbox()), master)
 }
 
 func (l *Lab) haproxy() string {

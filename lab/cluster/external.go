@@ -16,7 +16,7 @@ const pki = "/etc/kubernetes/pki/"
 // etcdConfig returns the etcd section of the ClusterConfiguration.
 func (l *Lab) etcdConfig() string {
 	if len(l.Etcd) == 0 {
-		return ""
+		return fmt.Sprintf("etcd: {local: {imageTag: %s}}\n", l.tag("etcd"))
 	}
 	var endpoints []string
 	for _, n := range l.Etcd {

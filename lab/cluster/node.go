@@ -51,9 +51,11 @@ func (l *Lab) start(ctx context.Context, n Node, m made) error {
 		"--cap-add=ALL", "--cap-drop=SYS_RESOURCE", "--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined",
 		"--security-opt", "systempaths=unconfined", "--device-cgroup-rule", "a *:* rwm", "--cgroupns=private",
 		"--stop-signal", "SIGRTMIN+3", "--tmpfs", "/run", "--tmpfs", "/tmp", "--volume", "/var", "-e", "container=docker",
+		// A kubelet without an API looks up its node's name before it starts each pod.
+		"--add-host", n.Name + ":" + n.Address, "-v", l.Path("nodes/resolv.conf") + ":/etc/resolv.conf:ro",
 		"-v", l.Path("nodes") + ":/etc/lab:ro", "-v", m.archive + ":/opt/lab/images.tar:ro",
 	}
-	for _, p := range []string{"kubeadm", "kubelet", "kubectl", "etcdctl", "etcdutl", "crictl"} {
+	for _, p := range []string{"kubeadm", "kubelet", "kubectl", "crictl"} {
 		if p == "crictl" && !l.crictl(n) {
 			continue
 		}
@@ -90,7 +92,7 @@ func (l *Lab) hostKeys(ctx context.Context) error {
 
 // crictl reports whether a node has crictl. The others only have containerd's ctr, as
 // with recent packages of kubeadm.
-func (l *Lab) crictl(n Node) bool { return n.Host == "m1" && !l.release().docker }
+func (l *Lab) crictl(n Node) bool { return n.Host == "m1" && !l.release().docker() }
 
 // patience is how long the lab waits for something to happen. A busy machine takes many
 // times as long as an idle one.
@@ -155,6 +157,7 @@ func (l *Lab) write(m made) error {
 	files := map[string]string{
 		"nodes/authorized_keys": string(public),
 		"nodes/haproxy.cfg":     l.haproxy(),
+		"nodes/resolv.conf":     "nameserver 127.0.0.1\n", // there is none, so that a question fails at once
 		"inventory.yaml":        l.inventory(),
 		"programs":              strings.Join(m.programs, "\n"),
 	}
@@ -201,12 +204,13 @@ func (l *Lab) Kubectl(ctx context.Context, args ...string) (string, error) {
 // members returns the nodes of Kubernetes, starting with the first master.
 func (l *Lab) members() []Node { return slices.Concat(l.Nodes, l.Workers) }
 
-// join creates the cluster with kubeadm.
+// join creates the cluster with kubeadm. Its preflight would pull images, and look for the
+// kernel's configuration, which a container does not have.
 func (l *Lab) join(ctx context.Context) error {
 	for i, n := range l.members() {
-		argv := []string{"kubeadm", "join", "--config", "/etc/lab/kubeadm-" + n.Host + ".yaml"}
+		argv := []string{"kubeadm", "join", "--config", "/etc/lab/kubeadm-" + n.Host + ".yaml", "--skip-phases=preflight"}
 		if i == 0 {
-			argv = []string{"kubeadm", "init", "--config", "/etc/lab/kubeadm-" + n.Host + ".yaml", "--upload-certs", "--skip-phases=addon"}
+			argv = []string{"kubeadm", "init", "--config", "/etc/lab/kubeadm-" + n.Host + ".yaml", "--upload-certs", "--skip-phases=preflight,addon"}
 		}
 		out, err := l.Run(ctx, n, argv...)
 		if writeErr := os.WriteFile(l.Path(filepath.Base("kubeadm-"+n.Host+".log")), []byte(out), 0o644); writeErr != nil {
@@ -216,6 +220,11 @@ func (l *Lab) join(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", n.Host, err)
 		}
 		l.say("%s: %s %s", n.Host, argv[0], argv[1])
+	}
+	if l.Life {
+		if err := l.populate(ctx); err != nil {
+			return err
+		}
 	}
 	return l.ready(ctx)
 }
@@ -235,6 +244,11 @@ func (l *Lab) ready(ctx context.Context) error {
 	}
 	if err := l.await(ctx, patience, account); err != nil {
 		return err
+	}
+	if l.Life {
+		if err := l.await(ctx, patience, l.Alive); err != nil {
+			return err
+		}
 	}
 	l.say("all nodes are ready")
 	return nil

@@ -3,24 +3,26 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
+
+	"certbook/lab/binaries"
 )
 
-// release is a supported version of Kubernetes, and how it differs from the others.
-type release struct {
-	version string
-	api     string // version of kubeadm's configuration
-	pause   string // tag of the sandbox image
-	etcd    string // tag that kubeadm expects for etcd's image
-	docker  bool   // the nodes' container runtime is docker, not containerd
-	kubelet string // additional lines of the kubelet's configuration
-}
+// release is a version of Kubernetes that the lab can have, and the etcd that it runs with.
+type release struct{ version, etcd string }
 
-// releases returns the supported versions, the default first.
+// releases returns them, the default first. The others need micromamba.
 func releases() []release {
 	return []release{
-		{version: "1.34.3", api: "v1beta4", pause: "3.10.1", etcd: "3.6.5-0", kubelet: "failCgroupV1: false\n"},
-		// The last minor version whose kubelet supports docker directly.
-		{version: "1.23.17", api: "v1beta3", pause: "3.6", etcd: "3.5.6-0", docker: true},
+		{binaries.KubernetesModule, binaries.EtcdModule},
+		{"1.32.3", binaries.EtcdModule},
+		{"1.29.4", binaries.EtcdModule},
+		{"1.25.3", binaries.EtcdModule},
+		{"1.23.6", "3.4.16"},
+		{"1.20.3", "3.4.13"},
+		{"1.18.8", "3.4.3"},
+		{"1.17.5", "3.4.3"},
 	}
 }
 
@@ -39,6 +41,38 @@ func (l *Lab) release() release {
 	return all[slices.IndexFunc(all, func(r release) bool { return r.version == l.Version })] // Open has checked it
 }
 
+// since reports whether the release is 1.minor or later.
+func (r release) since(minor int) bool {
+	own, _ := strconv.Atoi(strings.Split(r.version, ".")[1])
+	return own >= minor
+}
+
+// api returns the version of kubeadm's configuration.
+func (r release) api() string {
+	switch {
+	case r.since(31):
+		return "v1beta4"
+	case r.since(22):
+		return "v1beta3"
+	}
+	return "v1beta2"
+}
+
+// kubelet returns additional lines of the kubelet's configuration.
+func (r release) kubelet() string {
+	switch {
+	case r.since(31):
+		return "failCgroupV1: false\n"
+	case r.since(20) && !r.since(21): // a kubelet that has just registered has no storage yet, and rejects etcd for good
+		return "featureGates: {LocalStorageCapacityIsolation: false}\n"
+	}
+	return ""
+}
+
+// docker reports whether the nodes' container runtime is docker, as long as the kubelet
+// supports it, and not containerd.
+func (r release) docker() bool { return !r.since(24) }
+
 // runtime describes the container runtime of the lab's nodes.
 type runtime struct {
 	service string   // that must be active
@@ -48,21 +82,28 @@ type runtime struct {
 }
 
 func (r release) runtime() runtime {
-	if r.docker {
+	if r.docker() {
 		return runtime{service: "docker", socket: "/var/run/dockershim.sock", load: []string{"docker", "load", "-q", "-i"}, halt: haltDockerScript}
 	}
 	return runtime{service: "containerd", socket: "unix:///run/containerd/containerd.sock", load: []string{"ctr", "-n", "k8s.io", "images", "import"}, halt: haltContainerdScript}
 }
 
+// Software returns the nodes' container runtime and the version of etcd.
+func (l *Lab) Software() (runtime, etcd string) {
+	return l.release().runtime().service, l.release().etcd
+}
+
 // Image returns the name of a program's image in the lab.
 func (l *Lab) Image(program string) string {
-	r := l.release()
-	tag := "v" + r.version
+	return fmt.Sprintf("registry.k8s.io/%s:%s", program, l.tag(program))
+}
+
+func (l *Lab) tag(program string) string {
 	switch program {
 	case "pause":
-		tag = r.pause
+		return "3.10.1" // as in the nodes' configuration of containerd
 	case "etcd":
-		tag = r.etcd
+		return l.release().etcd + "-0"
 	}
-	return fmt.Sprintf("registry.k8s.io/%s:%s", program, tag)
+	return "v" + l.Version
 }

@@ -200,11 +200,10 @@ func (p *prober) sorted() []answer {
 	return list
 }
 
-// longest returns the longest outage, and all of them together.
-func longest(list []outage) (most, sum time.Duration) {
+// total returns how long the outages are together.
+func total(list []outage) (sum time.Duration) {
 	for _, o := range list {
-		most = max(most, o.to.Sub(o.from))
 		sum += o.to.Sub(o.from)
 	}
-	return most, sum
+	return sum
 }

@@ -50,7 +50,7 @@ plays:
 			for _, p := range []*prober{balanced, kept, direct} {
 				p.end()
 			}
-			_, down := longest(direct.outages())
+			down := total(direct.outages())
 			steps := r.steps("m2")
 			figures(t, "%s; restart %.1f s, until all is ready %.1f s; through the load balancer %s; %s by kept connections; directly down %.1f s",
 				name, float64(steps["restart"].Millis)/1000, r.took.Seconds(), balanced, kept, down.Seconds())

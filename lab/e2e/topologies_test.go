@@ -178,7 +178,7 @@ func TestDocker(t *testing.T) {
 	if testing.Short() {
 		t.Skip("its programs take long to build: make e2e-all")
 	}
-	old := cluster.Options{Masters: 1, Version: "1.23.17"}
+	old := cluster.Options{Masters: 1, Version: "1.23.6"}
 	t.Run("renew", func(t *testing.T) {
 		on(t, old)
 		require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))

@@ -1,0 +1,134 @@
+//go:build e2e
+
+package e2e_test
+
+import (
+	"flag"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"certbook/lab/binaries"
+	"certbook/lab/cluster"
+)
+
+var allVersions = flag.Bool("versions", false, "run TestVersions with every version, not only the default")
+
+// TestVersions renews, rolls back and recovers three masters with life on a worker.
+func TestVersions(t *testing.T) {
+	for i, version := range cluster.Versions() {
+		t.Run(version, func(t *testing.T) {
+			if i > 0 && !*allVersions {
+				t.Skip("make e2e-versions")
+			}
+			require.True(t, i == 0 || binaries.HasConda(), "this version needs micromamba")
+			on(t, cluster.Options{Version: version, Life: true, Disposable: i > 0})
+			runtime, etcd := lab.Software()
+			figures(t, "%s, etcd %s", runtime, etcd)
+			_ = t.Run("rollback", rollBackRenewal) && t.Run("renewal", renewAlive) && t.Run("recovery", recoverAlive)
+		})
+	}
+}
+
+// rollBackRenewal renews what kubeadm has made on one master, and takes that back.
+func rollBackRenewal(t *testing.T) {
+	before := serials(t)
+	renewal := succeeds(t, "--set", "force=true", "--limit", "m2")
+	require.NotEqual(t, before, serials(t))
+	requireServesDisk(t)
+	code, stdout, stderr, took := call(t, "rollback", renewal.Run, "--yes", "--run-dir", filepath.Join(dir, "runs"))
+	require.Zero(t, code, stdout+stderr)
+	require.Equal(t, before, serials(t))
+	requireServesDisk(t)
+	eventually(t, func() error { return lab.Alive(t.Context()) })
+	figures(t, "one master: renewal %.0f s, rollback %.0f s", renewal.took.Seconds(), took.Seconds())
+}
+
+// renewAlive renews under load, holds the plan to its word, and lets the old certificates expire.
+func renewAlive(t *testing.T) {
+	lasts, left := 150*time.Second, 90*time.Second
+	if lab.Version < "1.26" { // its API servers restart
+		lasts, left = 200*time.Second, 110*time.Second
+	}
+	if strings.HasPrefix(lab.Version, "1.20.") { // its kubelet starts pods slowly without an API
+		lasts += time.Minute
+	}
+	ends := hold(t, lasts, left, func() {
+		leading(t)
+		eventually(t, func() error { return lab.Alive(t.Context()) })
+	})
+	before, admin := serials(t), lab.Path("admin.conf") // that is the first one, valid for a year
+	promised := promisedDowntime(t)
+	conf := credentials(t, admin)
+	balanced, quorum, during := probe(t, "balanced", lab.Balancer(), conf, time.Second/rate, false), watchQuorum(t), watchLife(t, admin)
+	var direct []*prober
+	for _, n := range lab.Nodes {
+		direct = append(direct, probe(t, n.Host, n.Address+":6443", conf, time.Second/4, false))
+	}
+
+	r := succeeds(t)
+	require.Less(t, time.Now(), ends, "the old certificates must outlast the run")
+	balanced.more(t, 3*rate)
+	balanced.end()
+	quorum.end()
+	var down time.Duration
+	for _, p := range direct {
+		p.end()
+		down = max(down, total(p.outages()))
+		t.Logf("%s: down %v", p.name, p.outages())
+	}
+	during.end(t, admin)
+	printSteps(t, r)
+	figures(t, "%.0f s; an API server down for %.0f s, planned %.0f s; load balancer %d of %d; %s",
+		r.took.Seconds(), down.Seconds(), promised.Seconds(), len(balanced.failed), balanced.requests, during)
+	requireServed(t, before)
+	assert.Empty(t, balanced.failed)
+	assert.GreaterOrEqual(t, quorum.least, 2, "etcd was without quorum")
+	assert.Equal(t, promised == 0, down == 0, "whether the API stays up")
+	during.requireNoRefusal(t)
+
+	time.Sleep(time.Until(ends.Add(time.Second))) // what still held an old certificate fails from now on
+	after := watchLife(t, admin)
+	requireWorks(t)
+	after.end(t, admin)
+	figures(t, "after the old certificates: %s", after)
+	for name, c := range after.all() {
+		assert.Zero(t, c.failed, "%s: %s", name, c.last)
+	}
+	code, stdout, stderr, _ := call(t, "check", "-i", lab.Path("inventory.yaml"))
+	require.Zero(t, code, stdout+stderr)
+}
+
+// promisedDowntime returns for how long the plan says that an API server is down.
+func promisedDowntime(t *testing.T) time.Duration {
+	t.Helper()
+	_, stdout, stderr, _ := call(t, "plan", "-i", lab.Path("inventory.yaml"), "--run-dir", filepath.Join(dir, "runs"))
+	found := regexp.MustCompile(`The\sAPI\s(?:stays\sup|is\sdown[^.]*about\s(\d+)\sseconds)`).FindStringSubmatch(stdout)
+	require.NotNil(t, found, stdout+stderr)
+	seconds, _ := strconv.Atoi(found[1]) // 0 if it stays up
+	return time.Duration(seconds) * time.Second
+}
+
+// recoverAlive brings back a cluster that was switched on after all certificates of its
+// masters had expired.
+func recoverAlive(t *testing.T) {
+	require.NoError(t, lab.Expire(t.Context(), -time.Minute, lab.Nodes...))
+	require.NoError(t, lab.RestartAll(t.Context(), lab.Nodes...))
+	before := serials(t)
+	_, err := lab.Kubectl(t.Context(), "get", "nodes", "--request-timeout=2s")
+	require.Error(t, err, "the API must be gone")
+	code, stdout, stderr, _ := call(t, "check", "-i", lab.Path("inventory.yaml"))
+	require.Equal(t, 4, code, stdout+stderr)
+
+	r := succeeds(t, "recover")
+	requireServed(t, before)
+	requireWorks(t)
+	eventually(t, func() error { return lab.Alive(t.Context()) })
+	figures(t, "recovery %.0f s", r.took.Seconds())
+}
