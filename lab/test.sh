@@ -17,6 +17,7 @@ need setfacl acl
 need keyctl keyutils
 need chattr e2fsprogs
 need iptables iptables
+need ip iproute2
 need gcc gcc
 need ansible-inventory ansible-core
 need csh tcsh
@@ -75,7 +76,9 @@ if [ "$(yaml-language-server --version 2>/dev/null)" != $server ]; then
 fi
 [ "$(id -u)" = 0 ] || echo "not root: the tests with real kubeadm and sshd are skipped" >&2
 
-# The real kubeadm binaries, built once into a cache outside the checkout.
+# The tests of the command line have no network. The real kubeadm binaries are put into a
+# cache outside the checkout.
+go mod download
 [ "$(id -u)" != 0 ] || go run ./lab/kubeadm/build
 
 race=-race

@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "demo-emulate" {
 		main()
 	}
-	hosttest.Private()
+	hosttest.Offline()
 	hosttest.Together(4)
 	testscript.Main(tidy{m}, map[string]func(){"certbook": main, "certbook-mortal": mortal, "certbook-cut": cutShort})
 }

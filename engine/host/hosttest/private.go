@@ -4,10 +4,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"runtime"
 	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -25,7 +27,14 @@ const outside = "CERTBOOK_TESTS_OUTSIDE"
 //
 // The process restarts itself in a new mount namespace. It mounts nothing unless that
 // namespace really is a different one.
-func Private() {
+func Private() { private(syscall.CLONE_NEWNS) }
+
+// Offline is Private with a network of its own, which leads nowhere. The addresses for documentation
+// that files of tests have, 192.0.2.0/24, are on its loopback interface, so that a connection to them
+// is refused at once. Nothing can be downloaded afterwards.
+func Offline() { private(syscall.CLONE_NEWNS | syscall.CLONE_NEWNET) }
+
+func private(namespaces uintptr) {
 	if os.Geteuid() != 0 {
 		return
 	}
@@ -37,7 +46,11 @@ func Private() {
 		return // not Linux
 	}
 	if from, inside := os.LookupEnv(outside); inside {
-		if err := mountOwn(from, here); err != nil {
+		err := mountOwn(from, here)
+		if err == nil && namespaces&syscall.CLONE_NEWNET != 0 {
+			err = raiseLoopback()
+		}
+		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -47,7 +60,7 @@ func Private() {
 	again.Args[0] = os.Args[0]
 	again.Env = append(os.Environ(), outside+"="+here)
 	again.Stdin, again.Stdout, again.Stderr = os.Stdin, os.Stdout, os.Stderr
-	again.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
+	again.SysProcAttr = &syscall.SysProcAttr{Unshareflags: namespaces, Pdeathsig: syscall.SIGKILL}
 	runtime.LockOSThread() // the signal is sent when the thread ends
 	err = again.Run()
 	var exit *exec.ExitError
@@ -65,6 +78,20 @@ func Private() {
 // for each CPU, which is too few for tests that mostly wait. Call it first in TestMain.
 func Together(n int) {
 	_ = flag.Set("test.parallel", strconv.Itoa(n)) // there is such a flag in every test
+}
+
+// raiseLoopback sets up a network that has no address yet, and no other.
+func raiseLoopback() error {
+	if addresses, err := net.InterfaceAddrs(); err != nil || len(addresses) > 0 {
+		return errors.Join(err, errors.New("hosttest: in no network namespace of its own, so that no address is added"))
+	}
+	ip := exec.Command("ip", "-batch", "-")
+	ip.Stdin = strings.NewReader("link set lo up\naddress add 192.0.2.2/24 dev lo\n" +
+		"link add own type veth peer name other\naddress add 198.51.100.2/32 dev own\nlink set own up\n") // kubeadm needs an interface with an address
+	if out, err := ip.CombinedOutput(); err != nil {
+		return fmt.Errorf("the network of the tests needs the package iproute2: %w: %s", err, out)
+	}
+	return nil
 }
 
 func mountOwn(from, here string) error {
