@@ -33,10 +33,10 @@ func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Con
 	}
 	switch {
 	case older != "":
-		return &engine.Change{Subject: m.Component, From: older, To: "restarted", Why: why, Cost: node.RestartCost(m.Component),
+		return &engine.Change{Subject: m.Component, From: older, To: "restarted", Why: why, Cost: a.cost(ctx, p, c, m, newest),
 			Before: map[string]string{"container": newest.ID, "started": newest.StartedAt.Format(time.RFC3339Nano)}}, nil, nil
 	case a.Force && !restarted && !a.following:
-		return &engine.Change{Subject: m.Component, From: "running", To: "restarted", Why: display.Message("forced"), Cost: node.RestartCost(m.Component),
+		return &engine.Change{Subject: m.Component, From: "running", To: "restarted", Why: display.Message("forced"), Cost: a.cost(ctx, p, c, m, newest),
 			Before: map[string]string{"container": newest.ID}}, nil, nil
 	case restarted:
 		done = &engine.Change{Subject: m.Component, From: process(m, stopped), To: process(m, newest.ID),
