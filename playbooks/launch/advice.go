@@ -11,8 +11,9 @@ import (
 	"certbook/schema/lazy"
 )
 
-// named matches a command in the text of an error, and its playbook if it has one.
-var named = lazy.Regexp(`'certbook (?:check|run|run ([a-z-]+))'`)
+// named matches a command in the text of an error, with the condition before it and its playbook, if it
+// has them.
+var named = lazy.Regexp(`(; if [^;']*)?'(certbook (?:check|run|run ([a-z-]+)))'`)
 
 // next completes the commands that the reason of a failure names. Its step does not know how the hosts
 // were given, and without that they would work on this machine.
@@ -21,12 +22,16 @@ func (j *Job) next(r *Result) (list []string) {
 		return nil
 	}
 	for _, m := range named().FindAllStringSubmatch(r.Err.Error(), -1) {
-		command, playbook := strings.Trim(m[0], "'"), m[1]
+		conditional, command, playbook := m[1] != "", m[2], m[3]
 		if command == "certbook run" {
 			playbook = "renew"
 		}
 		if flags, ok := j.flagsFor(playbook); ok && flags != "" && (playbook == "" || slices.Contains(playbooks.Names(), playbook)) {
-			if text := display.Message("for these hosts: %s", command+flags); !slices.Contains(list, text) {
+			text := display.Message("for these hosts: %s", command+flags)
+			if conditional {
+				text = display.Message("only in that case, for these hosts: %s", command+flags)
+			}
+			if !slices.Contains(list, text) {
 				list = append(list, text)
 			}
 		}

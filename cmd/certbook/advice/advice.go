@@ -193,7 +193,7 @@ func (r Run) commands() []Step {
 		return nil // the log could not be written
 	}
 	var list []Step
-	if run.Resumable() {
+	if decided := r.Err != nil && strings.Contains(r.Err.Error(), " --again "); run.Resumable() && !decided { // then the error has the command
 		list = append(list, Step{display.Message("then resume the run"), "certbook resume " + run.ID + r.Flag})
 	}
 	if run.HasReplaced() {
