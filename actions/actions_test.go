@@ -16,7 +16,8 @@ func TestVerbs(t *testing.T) {
 		_, applies := action.(engine.Applier)
 		_, locks := action.(engine.RunLocker)
 		require.Equal(t, applies && !locks, spec.Verb != "", "%s: Verb says what Apply does", name)
-		require.Equal(t, applies && !locks, spec.Object != "", "%s: Object says what Apply changes", name)
+		counted := name == "verify-certs" // a result counts the processes that it has verified
+		require.Equal(t, applies && !locks || counted, spec.Object != "", "%s: Object says what Apply changes", name)
 	}
 }
 

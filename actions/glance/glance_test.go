@@ -51,7 +51,7 @@ func TestLook(t *testing.T) {
 }
 
 func TestNext(t *testing.T) {
-	v := kube.Version{Major: 1, Minor: 34, Patch: 4}
+	v := kube.Version{Major: 1, Minor: 34, Patch: 3}
 	for want, m := range map[string]Master{
 		"certbook check": {Root: true, HA: true},
 		"certbook plan":  {Root: true, Due: true},

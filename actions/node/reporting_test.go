@@ -80,7 +80,7 @@ func TestKubeletReachesIPv6(t *testing.T) {
 	}
 	server := &httptest.Server{Listener: l, TLS: &tls.Config{ClientAuth: tls.RequireAnyClientCert}, Config: &http.Server{
 		ReadHeaderTimeout: time.Minute,
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `{"metadata":{"name":"w1"},"spec":{"renewTime":%q}}`, time.Now().Add(time.Hour).Format(time.RFC3339))
 		}),
 	}}

@@ -245,7 +245,7 @@ func endCAs(t *testing.T, tree kubeadm.Tree, days int) {
 		_, err := os.Stat(tree.KeyFile(name))
 		return err != nil || days > 0 && !slices.Contains(allCAs, name)
 	})
-	kubeadm.Reissue(t, tree, names, time.Now().AddDate(-10, 0, 0), time.Now().AddDate(0, 0, days))
+	kubeadm.Reissue(t, tree, names, time.Date(2016, 1, 1, 0, 0, 0, 0, time.UTC), time.Now().AddDate(0, 0, days)) // the same beginning on all masters
 }
 
 // extends runs extend-ca, and requires that only serial number, end and signature of the CAs are new.
