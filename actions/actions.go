@@ -92,6 +92,16 @@ func Registry(c Context) engine.Registry {
 		"roll-pods":     ca.RollPodsSpec(),    // pods read the CA only at startup
 		"find-left-out": ca.FindLeftOutSpec(), // nodes that are not in the inventory
 
+		// New keys for CAs and service accounts.
+		"plan-rotation":    ca.PlanRotationSpec(),    // the stage is read from the hosts
+		"require-nodes":    ca.RequireNodesSpec(),    // no stage begins without a holder
+		"make-keys":        ca.MakeKeysSpec(),        // on one master
+		"rotate-files":     ca.RotateFilesSpec(),     // who is trusted, and who signs
+		"reissue-certs":    ca.ReissueCertsSpec(),    // all that the old CA has signed
+		"publish-rotation": ca.PublishRotationSpec(), // for pods and nodes that join
+		"find-outsiders":   ca.FindOutsidersSpec(),   // who needs new credentials
+		"forget-keys":      ca.ForgetKeysSpec(),      // when nobody can back out any more
+
 		// Repair and rollback.
 		"repair-run": undo.RepairRunSpec(),    // after an interrupted run
 		"undo-run":   undo.UndoRunSpec(c.Now), // works weeks later

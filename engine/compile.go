@@ -57,6 +57,10 @@ func (c Compiler) Compile() (*Plan, error) {
 	}
 	b.specs = b.stepSpecs()
 	limit := b.limit()
+	for name, h := range b.plan.Hosts {
+		h.excluded = limit != nil && !limit[name]
+		b.plan.Hosts[name] = h
+	}
 	for _, play := range playbook.Plays {
 		b.play(play, limit)
 	}

@@ -65,6 +65,7 @@ type PlannedHost struct {
 	GetsSecret bool // a step passes it a secret, possibly one of another host
 
 	address   string
+	excluded  bool            // by --limit
 	openEnded bool            // it may have more variables, from secrets that are not open
 	signature string          // the names and types of its variables
 	invalid   map[string]bool // variables without a value, because of an error or an unknown secret

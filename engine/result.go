@@ -207,7 +207,7 @@ func (x *execution) view(host string) map[string]any {
 		values[id] = stepValues(spec, x.result(host, id))
 	}
 	v := x.plan.Hosts[host].hostValues()
-	v["steps"] = values
+	v["steps"], v["excluded"] = values, x.plan.Hosts[host].excluded
 	x.views[host] = v
 	return v
 }

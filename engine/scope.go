@@ -80,7 +80,7 @@ func (b *builder) allHosts() types.Map {
 	if b.Inventory.SecretsUnopened() {
 		vars[types.Extra] = types.Any
 	}
-	one := types.Map{"name": types.String, "addr": types.String, "groups": types.Array(types.String), "vars": vars, "steps": steps}
+	one := types.Map{"name": types.String, "addr": types.String, "groups": types.Array(types.String), "vars": vars, "steps": steps, "excluded": types.Bool}
 	hosts := types.Map{types.Extra: one}
 	for name := range b.plan.Hosts {
 		hosts[name] = one

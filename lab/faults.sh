@@ -46,6 +46,7 @@ count() {
 faults model '^TestRandomRuns$' ./engine
 faults laws '^TestInterruptedLikeUninterrupted$' ./engine
 faults examples '^TestExamplesKilled$' ./cmd/certbook
+faults rotations '^TestRotationKilled$' ./cmd/certbook
 faults steps '^TestFailureAnywhere$' ./cmd/certbook
 faults crash '^TestCrash' ./cmd/certbook
 faults cuts '^(TestConnectionLost|TestNetworkPause|TestSudoRevoked|TestTrapNoRoom|TestTrapKubeadmEnds)$|^TestTrapsRefused$/^clock' ./cmd/certbook
@@ -56,6 +57,7 @@ on_lab cuts '^TestUnhealthyAfterRestart$'
 count "models of 10,000 random playbooks, killed and resumed" model
 count "random playbooks, compared with their uninterrupted run" laws
 count "kills of the shipped examples" examples
+count "kills of rotations" rotations
 count "steps that fail on a master" steps
 count "crash points" crash
 count "interruptions" cuts

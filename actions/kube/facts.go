@@ -32,6 +32,7 @@ const (
 	LoopbackInLivez
 	GroupsKept
 	KubeletClientUngrouped
+	BoundTokens
 )
 
 // release is a release 1.minor.patch.
@@ -86,6 +87,8 @@ var facts = [...]struct {
 		"kubernetes 1.34.4 `cmd/kubeadm/app/phases/certs/renewal/manager.go:436`; the changes were added for 1.29 only (kubernetes#121841)"},
 	KubeletClientUngrouped: {[]release{{37, 0}}, "a new apiserver-kubelet-client has no group; its user is bound instead",
 		"kubernetes 1.37.2 `cmd/kubeadm/app/phases/certs/certlist.go:319`"},
+	BoundTokens: {[]release{{21, 0}}, "pods get tokens that the kubelet renews, previously those in their service account's Secret",
+		"kubernetes 1.19.16 `pkg/features/kube_features.go:688` has BoundServiceAccountTokenVolume off; by `kube-apiserver --help`, it is off in 1.20.3 and on in 1.21.2"},
 }
 
 // etcdctlV3 is the first release of etcd whose etcdctl uses version 3 of the API by default

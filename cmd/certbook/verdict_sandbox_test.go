@@ -1,11 +1,6 @@
 package main
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/pem"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -70,17 +65,7 @@ func (s inSandbox) touch(host string, files ...string) {
 // overlay names.
 func TestStaleProcesses(t *testing.T) {
 	t.Parallel()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	require.NoError(t, err)
-	der, err := x509.MarshalECPrivateKey(key)
-	require.NoError(t, err)
-	s := newSandbox(t, sandbox.ValidFor, func(root string) {
-		const manifests, accounts = "/etc/kubernetes/manifests/", "/etc/kubernetes/pki/sa.key"
-		nodetest.Put(t, root+manifests+"kube-vip.yaml", kubeVIP, 0o644)
-		nodetest.Put(t, root+accounts, string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der})), 0o600)
-		file := root + manifests + "kube-controller-manager.yaml"
-		nodetest.Put(t, file, regexp.MustCompile(`(?m)^( +- )--kubeconfig=`).ReplaceAllString(nodetest.Text(t, file), "$1--service-account-private-key-file="+accounts+"\n$0"), 0o644)
-	})
+	s := newSandbox(t, sandbox.ValidFor, func(root string) { nodetest.Put(t, root+"/etc/kubernetes/manifests/kube-vip.yaml", kubeVIP, 0o644) })
 	cure := func(advice string) string {
 		t.Helper()
 		code, stdout, stderr := certbook(t, append(pasted(t, advice), "--yes", "--run-dir", s.runs)...)
@@ -110,8 +95,8 @@ func TestStaleProcesses(t *testing.T) {
 
 	s.touch("m2", "pki/sa.key")
 	said = s.ends(3, "check")
-	require.Regexp(t, `STALE .* on m2: kube-controller-manager\n`, said)
-	require.Contains(t, cure(said), "restarted  kube-controller-manager on m2\n")
+	require.Regexp(t, `STALE .* on m2: kube-apiserver, kube-controller-manager\n`, said)
+	require.Regexp(t, `m2 +restart +changed +kube-apiserver, kube-controller-manager, in`, cure(said))
 }
 
 // TestSwitchedOff has a cluster that was switched off until its certificates had expired.

@@ -233,7 +233,11 @@ func (p *planned) add(r *row) {
 		if d.hosts[subject] == nil {
 			d.subjects = append(d.subjects, subject)
 		}
-		d.hosts[subject] = append(d.hosts[subject], hosts...)
-		d.count += len(r.hosts)
+		fresh := hosts
+		if len(d.hosts[subject]) > 0 { // a later play may do the same again
+			fresh = slices.DeleteFunc(slices.Clone(hosts), func(h string) bool { return slices.Contains(d.hosts[subject], h) })
+		}
+		d.hosts[subject] = append(d.hosts[subject], fresh...)
+		d.count += len(r.hosts) - len(hosts) + len(fresh)
 	}
 }

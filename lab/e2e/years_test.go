@@ -94,13 +94,16 @@ func holdCA(t *testing.T, kind, namespace string) func() string {
 }
 
 // TestExtendCAUnderLoad extends the CAs while clients work, and waits until the old ones have ended.
-func TestExtendCAUnderLoad(t *testing.T) {
-	extend := onCALab(t, cluster.Options{Worker: true})
+func TestExtendCAUnderLoad(t *testing.T) { shapes(t, extendUnderLoad) }
+
+func extendUnderLoad(t *testing.T) {
+	extend := []string{"extend-ca", "--set", "exchange=" + t.TempDir()}
 	ends := time.Now().Add(7 * time.Minute)
 	endCAs(t, ends)
 	leading(t)
 	system, other := holdCA(t, "DaemonSet", "kube-system"), holdCA(t, "Deployment", "default")
 	balanced, quorum := probe(t, "balanced", lab.Balancer(), credentials(t, lab.Path("admin.conf")), time.Second/rate, false), watchQuorum(t)
+	during := watchLife(t, lab.Path("admin.conf"))
 
 	r := play(t, append(extend, "--limit", "masters")...)
 	require.Equal(t, attention, r.code, r.stderr)
@@ -114,6 +117,9 @@ func TestExtendCAUnderLoad(t *testing.T) {
 	require.Less(t, time.Now(), ends, "the old CAs must outlast the runs")
 	balanced.end()
 	quorum.end()
+	during.end(t, lab.Path("admin.conf"))
+	during.requireNoRefusal(t)
+	figures(t, "%s", during)
 	figures(t, "extend-ca %.1f s for the masters, %.1f s for the worker; load balancer: %d requests, %d failed, %d retried", r.took.Seconds(), rest.took.Seconds(), balanced.requests, len(balanced.failed), len(balanced.retried))
 	require.Empty(t, balanced.failed)
 	require.GreaterOrEqual(t, quorum.least, 2, "etcd was without quorum")
@@ -124,6 +130,7 @@ func TestExtendCAUnderLoad(t *testing.T) {
 		eventually(t, func() error { return lab.Healthy(t.Context()) })
 	}
 	requireExtended(t)
+	eventually(t, func() error { return lab.Alive(t.Context()) })
 	requireUnchanged(t, succeeds(t, extend...))
 }
 

@@ -84,7 +84,9 @@ func echoes(script string) []string {
 // name of a file that somebody else has made stands in it. All others get names
 // with a NUL behind each.
 var byLine = map[string]string{
-	"actions/internal/ca/roll_pods.go list":         "fields that the API validates, and owners of pods, which only choose among workloads that may be rolled",
+	"actions/internal/ca/list.go table":             "fields that the API validates, and owners of pods, which only choose among what may be rolled",
+	"actions/internal/ca/evict.go replace":          "names of pods, which the API validates",
+	"actions/internal/ca/evict.go budgeted":         "names of pods, which the API validates",
 	"actions/files/backup_dir.go exist":             "yes or no",
 	"actions/files/backup_dir.go checkSpace":        "sizes",
 	"actions/renew/immutable.go immutable":          "numbers",

@@ -67,17 +67,27 @@ const example = `- id: own_cas
     found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}
     from: m1`
 
-// Validate implements engine.Validator.
-func (a *chooseCAs) Validate() error {
-	for _, name := range a.Names {
+const day = 24 * time.Hour
+
+// validNames returns an error unless a list has names of pairs.
+func validNames(list []string) error {
+	for _, name := range list {
 		if !slices.Contains(names, name) {
 			return display.Errorf("there is no CA %q; choose among %s", name, strings.Join(names, ", "))
 		}
 	}
-	const day = 24 * time.Hour
-	switch v := a.Validity.Std(); {
-	case len(a.Names) == 0:
+	if len(list) == 0 {
 		return display.Errorf("the list of CAs is empty; choose among %s", strings.Join(names, ", "))
+	}
+	return nil
+}
+
+// Validate implements engine.Validator.
+func (a *chooseCAs) Validate() error {
+	if err := validNames(a.Names); err != nil {
+		return err
+	}
+	switch v := a.Validity.Std(); {
 	case a.Extend && slices.Contains(a.Names, sa):
 		return display.Errorf("sa does not expire; leave it out")
 	case v != 0 && (v < day || v > 100*366*day):
@@ -106,6 +116,9 @@ func (a *chooseCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 				return engine.Result{}, err
 			}
 			continue
+		}
+		if rotating := where(holders, func(h held) bool { return h.members().Stage() != "" }); len(rotating) > 0 {
+			return engine.Result{}, display.Errorf("a rotation of %s has begun; finish it, or leave it out of cas; 'certbook check' shows the next command", name)
 		}
 		w, err := a.choose(holders, now)
 		if err == nil {

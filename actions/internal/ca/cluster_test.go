@@ -25,8 +25,8 @@ func (*api) ReadFiles(context.Context, ...string) ([]engine.File, error) { retur
 
 func (a *api) Query(_ context.Context, c engine.Command) (engine.Output, error) {
 	for kind, answer := range a.answers {
-		if strings.Contains(c.Line(), " get "+kind) {
-			return engine.Output{Stdout: []byte(strings.ReplaceAll(answer, "|", "\t"))}, nil
+		if strings.Contains(c.Line(), " get "+kind+" ") || strings.Contains(c.Line(), " get "+kind+",") {
+			return engine.Output{Stdout: []byte(strings.NewReplacer("|", "\t", "\n", "\t\n").Replace(answer))}, nil
 		}
 	}
 	return engine.Output{}, errors.New("connection refused")
@@ -43,16 +43,17 @@ func (a *api) Exec(_ context.Context, c engine.Command) (engine.Output, error) {
 func TestRollPods(t *testing.T) {
 	h := &api{fails: "rollout daemonset/kube-proxy", answers: map[string]string{
 		"configmap": `{"metadata": {"annotations": {"certbook/ca-published": "2030-01-02T00:00:00Z"}}}`,
-		"pods": `kube-system|dns-5d-x|ReplicaSet|dns-5d|5d||2030-01-03T00:00:00Z 2030-01-01T00:00:00Z|token
-kube-system|kube-proxy-x|DaemonSet|kube-proxy|||2030-01-01T00:00:00Z|token
-kube-system|young-x|DaemonSet|young|||2030-01-02T00:00:00Z|token
-kube-system|young-y|DaemonSet|young||2030-01-02T00:00:00Z|2030-01-01T00:00:00Z|token
-kube-system|manual-x|DaemonSet|manual|||2030-01-01T00:00:00Z|token
-kube-system|etcd-m1|Node|m1|||2030-01-01T00:00:00Z|
-shop|db-0|StatefulSet|db|||2030-01-01T00:00:00Z|token
-shop|done|Job|done||||token
+		"pods": `kube-system|dns-5d-x|ReplicaSet|dns-5d|5d||2030-01-03T00:00:00Z 2030-01-01T00:00:00Z|token||
+kube-system|kube-proxy-x|DaemonSet|kube-proxy|||2030-01-01T00:00:00Z|token||
+kube-system|young-x|DaemonSet|young|||2030-01-02T00:00:00Z|token||
+kube-system|young-y|DaemonSet|young||2030-01-02T00:00:00Z|2030-01-01T00:00:00Z|token||
+kube-system|manual-x|DaemonSet|manual|||2030-01-01T00:00:00Z|token||
+kube-system|etcd-m1|Node|m1|||2030-01-01T00:00:00Z|||
+shop|db-0|StatefulSet|db|||2030-01-01T00:00:00Z|token||
+shop|done|Job|done||||token||
 `,
-		"daemonsets": "kube-system|Deployment|dns||\nkube-system|DaemonSet|kube-proxy||\nkube-system|DaemonSet|young||\nkube-system|DaemonSet|manual|OnDelete|\nshop|StatefulSet|db||\n",
+		"poddisruptionbudgets": `{"items": []}`,
+		"daemonsets":           "kube-system|Deployment|dns||\nkube-system|DaemonSet|kube-proxy||\nkube-system|DaemonSet|young||\nkube-system|DaemonSet|manual|OnDelete|\nshop|StatefulSet|db||\n",
 	}}
 	a := &rollPods{Namespaces: []string{"kube-system"}}
 	res, err := a.Check(t.Context(), h)

@@ -38,29 +38,48 @@ func (a *findLeftOut) Check(ctx context.Context, p engine.Probe) (res engine.Res
 		res.Findings = append(res.Findings, engine.Finding{What: what,
 			Cure: display.Message("run extend-ca again with all hosts in the groups masters, workers and etcd of the inventory, before the old certificate ends")})
 	}
+	left, err := leftOut(ctx, p, a.Nodes, a.Etcd, a.Names)
+	if len(left.etcd) > 0 {
+		report(display.Message("not all of these servers of etcd get the CA from this run: %s", display.Names(left.etcd, node.MaxNamed)))
+	}
+	if left.unknown != nil {
+		report(display.Message("it is unknown whether all nodes get the CA from this run: %s", left.unknown.Error()))
+	}
+	if nodes := append(left.masters, left.workers...); len(nodes) > 0 {
+		report(display.Message("these nodes do not get the CA from this run: %s", display.Names(nodes, node.MaxNamed)))
+	}
+	return res, err
+}
+
+// absent are the holders of CAs that a run does not reach.
+type absent struct {
+	etcd             []string // all servers of an external etcd, if some of them are
+	masters, workers []string
+	unknown          error // why the API has not told
+}
+
+// leftOut compares the cluster with the nodes and the number of hosts of etcd that get some CAs.
+func leftOut(ctx context.Context, p engine.Probe, nodes []string, etcd int, cas []string) (left absent, err error) {
 	layout, err := node.Survey(ctx, p)
 	if err != nil {
-		return res, err
+		return left, err
 	}
-	if etcd := layout.Etcd; slices.Contains(a.Names, etcdCA) && etcd.External && etcd.CAFile != "" && len(etcd.Endpoints) > a.Etcd {
-		report(display.Message("not all of these servers of etcd get the CA from this run: %s", display.Names(etcd.Endpoints, node.MaxNamed)))
+	if e := layout.Etcd; slices.Contains(cas, etcdCA) && e.External && e.CAFile != "" && len(e.Endpoints) > etcd {
+		left.etcd = e.Endpoints
 	}
 	if noCluster(p) {
-		return res, nil
+		return left, nil
 	}
-	rows, err := list(ctx, p, "nodes", ".metadata.name", ".metadata.labels")
-	if err != nil {
-		report(display.Message("it is unknown whether all nodes get the CA from this run: %s", err.Error()))
-	}
-	var left []string
+	var rows [][]string
+	rows, left.unknown = list(ctx, p, "nodes", ".metadata.name", ".metadata.labels")
 	for _, row := range rows {
-		master := strings.Contains(row[1], "node-role.kubernetes.io/control-plane") || strings.Contains(row[1], "node-role.kubernetes.io/master")
-		if !slices.Contains(a.Nodes, row[0]) && (master || slices.Contains(a.Names, clusterCA)) {
-			left = append(left, row[0])
+		switch {
+		case slices.Contains(nodes, row[0]):
+		case strings.Contains(row[1], "node-role.kubernetes.io/control-plane") || strings.Contains(row[1], "node-role.kubernetes.io/master"):
+			left.masters = append(left.masters, row[0])
+		case slices.Contains(cas, clusterCA):
+			left.workers = append(left.workers, row[0])
 		}
 	}
-	if len(left) > 0 {
-		report(display.Message("these nodes do not get the CA from this run: %s", display.Names(left, node.MaxNamed)))
-	}
-	return res, ctx.Err()
+	return left, ctx.Err()
 }

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
-	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/engine/host"
@@ -71,11 +71,7 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...wanted) (
 	if len(list) == 0 {
 		return nil, nil
 	}
-	layout, err := node.Survey(ctx, p)
-	if err != nil {
-		return nil, err
-	}
-	pairs, err := readPairs(ctx, p, layout)
+	layout, pairs, err := surveyPairs(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -84,11 +80,11 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...wanted) (
 		if !ok {
 			continue
 		}
-		if !a.Master && !fits(own.public, w.KeyID) && keyID(own.key) != w.KeyID && !own.signedBy(parse(w.Public)) {
+		if !a.Master && !fits(own.public, w.KeyID) && trust.KeyID(own.key) != w.KeyID && !own.signedBy(parse(w.Public)) {
 			return nil, display.Errorf("CA %s of %s is not in %s, and has signed nothing here; remove this host from the inventory if it belongs to another cluster, or let it join again", w.Name, w.From, own.file)
 		}
-		has := held{Master: a.Master, Public: own.public, KeyFile: own.keyFile, KeyID: keyID(own.key), NeedsKey: own.needsKey}
-		gaps = append(gaps, gap{wanted: w, own: own, layout: layout, public: !w.is(own.public), key: a.Master && w.replacesKey(has), outdated: w.copies(layout, own)})
+		has := held{Master: a.Master, Public: own.public, KeyFile: own.keyFile, KeyID: trust.KeyID(own.key), NeedsKey: own.needsKey}
+		gaps = append(gaps, gap{wanted: w, own: own, layout: layout, public: !w.is(own.public), key: a.Master && w.replacesKey(has), outdated: copiesOf(layout, w.renews(parse(w.Public)), own.file)})
 	}
 	return gaps, nil
 }
@@ -175,7 +171,7 @@ func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
 		return err
 	}
 	if g.key {
-		key, err := fetch(ctx, h, g.From, g.KeyFile, func(data []byte) bool { return keyID(host.PublicKey(data)) == g.KeyID })
+		key, err := fetch(ctx, h, g.From, g.KeyFile, func(data []byte) bool { return trust.KeyID(host.PublicKey(data)) == g.KeyID })
 		if err == nil {
 			err = a.write(ctx, h, g, g.own.keyFile, key)
 		}
@@ -189,7 +185,7 @@ func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
 		}
 	}
 	for _, f := range g.outdated {
-		if err := a.replaceCopy(ctx, h, g.wanted, f, parse(string(public))); err != nil {
+		if err := rewrite(ctx, h, &a.replaced, a.workspace, f, g.renews(parse(string(public)))); err != nil {
 			return err
 		}
 		a.written = append(a.written, f.Path)

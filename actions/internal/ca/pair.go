@@ -3,35 +3,47 @@ package ca
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"crypto/x509"
-	"encoding/hex"
 	"encoding/pem"
 	"path"
 	"slices"
 	"time"
 
+	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
+	"certbook/actions/node"
 	"certbook/engine"
 )
 
 const (
-	clusterCA = "ca"
-	etcdCA    = "etcd-ca"
-	sa        = "sa" // sa.pub and sa.key
+	clusterCA    = "ca"
+	etcdCA       = "etcd-ca"
+	frontProxyCA = "front-proxy-ca"
+	sa           = "sa" // sa.pub and sa.key
 )
 
-var names = []string{clusterCA, etcdCA, "front-proxy-ca", sa}
+var names = []string{clusterCA, etcdCA, frontProxyCA, sa}
 
 // pair is the public file and the private key of a CA, or of the service accounts, on one host.
 type pair struct {
 	name, file, keyFile string
 
 	public   string       // see publicOf
+	bundle   trust.Bundle // all of the public file
 	key      []byte       // public part of the private key; nil if that cannot be read
 	needsKey bool         // the file exists, or a component names it
 	leaves   []kube.Found // the readable certificates that it should have signed
+}
+
+// surveyPairs returns the layout of a host, and its pairs.
+func surveyPairs(ctx context.Context, p engine.Probe) (kube.Layout, map[string]pair, error) {
+	layout, err := node.Survey(ctx, p)
+	if err != nil {
+		return layout, nil, err
+	}
+	pairs, err := readPairs(ctx, p, layout)
+	return layout, pairs, err
 }
 
 // readPairs returns the pairs that a host should have, by name.
@@ -52,7 +64,7 @@ func readPairs(ctx context.Context, p engine.Probe, layout kube.Layout) (map[str
 			keyFiles = append(keyFiles, f.KeyPath)
 		}
 		file, _ := layout.File(f.Path)
-		list = append(list, pair{name: name, file: f.Path, keyFile: f.KeyPath, public: publicOf(name, file.Data), needsKey: used(f.KeyPath),
+		list = append(list, pair{name: name, file: f.Path, keyFile: f.KeyPath, public: publicOf(name, file.Data), bundle: trust.ParseBundle(file.Data), needsKey: used(f.KeyPath),
 			leaves: slices.DeleteFunc(slices.Clone(found), func(f kube.Found) bool { return f.CA != name || f.Leaf() == nil })})
 	}
 	keys, err := p.PublicKeys(ctx, keyFiles...)
@@ -98,18 +110,9 @@ func keysIn(text string) (keys [][]byte) {
 	return keys
 }
 
-// keyID returns the SHA-256 of a public key, or "" if there is none.
-func keyID(key []byte) string {
-	if key == nil {
-		return ""
-	}
-	sum := sha256.Sum256(key)
-	return hex.EncodeToString(sum[:])
-}
-
 // fits reports whether a PEM text has the key with an ID.
 func fits(text, id string) bool {
-	return slices.ContainsFunc(keysIn(text), func(key []byte) bool { return keyID(key) == id })
+	return slices.ContainsFunc(keysIn(text), func(key []byte) bool { return trust.KeyID(key) == id })
 }
 
 // parse returns the first certificate of a PEM text, or nil.

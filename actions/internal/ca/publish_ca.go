@@ -56,7 +56,7 @@ func noCluster(p engine.Probe) bool { return p.Path("/") != "/" }
 type configMap struct {
 	Metadata struct {
 		Version     string            `json:"resourceVersion"`
-		Annotations map[string]string `json:"annotations"`
+		Annotations map[string]string `json:"annotations,omitempty"`
 	} `json:"metadata"`
 	Data map[string]string `json:"data"`
 }
@@ -130,10 +130,15 @@ func (a *publishCA) Apply(ctx context.Context, h engine.Host) error {
 	}
 	fresh, _ := withCA(info.Data["kubeconfig"], ca.Leaf())
 	info.Data, info.Metadata.Annotations = map[string]string{"kubeconfig": fresh}, map[string]string{publishedAt: now.UTC().Format(time.RFC3339)}
-	patch, _ := json.Marshal(info) // texts only
-	change := kubectl(h, "patch", "configmap", "cluster-info", "--namespace", "kube-public", "--type", "merge", "--patch", string(patch))
-	change.Purpose = "change cluster-info"
-	_, err = h.Exec(ctx, change)
+	return patchConfigMap(ctx, h, "kube-public", "cluster-info", info)
+}
+
+// patchConfigMap sets the data and annotations of a ConfigMap, unless it has changed since it was read.
+func patchConfigMap(ctx context.Context, h engine.Host, namespace, name string, m configMap) error {
+	patch, _ := json.Marshal(m) // texts only
+	change := kubectl(h, "patch", "configmap", name, "--namespace", namespace, "--type", "merge", "--patch", string(patch))
+	change.Purpose = "change " + name
+	_, err := h.Exec(ctx, change)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -30,18 +31,21 @@ type reading struct {
 
 // held is what a host has of a pair.
 type held struct {
-	Name     string `yaml:"name" expr:"name" doc:"ca, etcd-ca, front-proxy-ca or sa" json:"name"`
-	Host     string `yaml:"host" expr:"host" examples:"[m1]" doc:"the host" json:"host"`
-	Master   bool   `yaml:"master" expr:"master" doc:"whether that is a master" json:"master"`
-	File     string `yaml:"file" expr:"file" examples:"[/etc/kubernetes/pki/ca.crt]" doc:"path of the certificate, or of sa.pub" json:"file"`
-	Public   string `yaml:"public" expr:"public" examples:"['-----BEGIN CERTIFICATE-----']" doc:"its first certificate, or its public keys, as PEM; empty if it is missing or damaged" json:"public"`
-	KeyFile  string `yaml:"key_file" expr:"key_file" examples:"[/etc/kubernetes/pki/ca.key]" doc:"path of the private key" json:"key_file"`
-	KeyID    string `yaml:"key_id" expr:"key_id" examples:"[9f86d081]" doc:"SHA-256 of its public part; empty if it is missing or damaged" json:"key_id"`
-	NeedsKey bool   `yaml:"needs_key" expr:"needs_key" doc:"whether that file exists, or a component names it" json:"needs_key"`
-	Spare    string `yaml:"spare" expr:"spare" examples:"['-----BEGIN CERTIFICATE-----']" doc:"if public is lost or does not fit the key: what the host has in its place" json:"spare"`
-	InUse    bool   `yaml:"in_use" expr:"in_use" doc:"whether the key, or without one the certificate, has signed a certificate of the host" json:"in_use"`
-	Serves   bool   `yaml:"serves" expr:"serves" doc:"whether it is the CA of this host's API server or etcd" json:"serves"`
-	Expired  bool   `yaml:"expired" expr:"expired" doc:"whether it has expired, or a certificate of it that these need" json:"expired"`
+	Name     string   `yaml:"name" expr:"name" doc:"ca, etcd-ca, front-proxy-ca or sa" json:"name"`
+	Host     string   `yaml:"host" expr:"host" examples:"[m1]" doc:"the host" json:"host"`
+	Master   bool     `yaml:"master" expr:"master" doc:"whether that is a master" json:"master"`
+	File     string   `yaml:"file" expr:"file" examples:"[/etc/kubernetes/pki/ca.crt]" doc:"path of the certificate, or of sa.pub" json:"file"`
+	Public   string   `yaml:"public" expr:"public" examples:"['-----BEGIN CERTIFICATE-----']" doc:"its first certificate, or its public keys, as PEM; empty if it is missing or damaged" json:"public"`
+	KeyFile  string   `yaml:"key_file" expr:"key_file" examples:"[/etc/kubernetes/pki/ca.key]" doc:"path of the private key" json:"key_file"`
+	KeyID    string   `yaml:"key_id" expr:"key_id" examples:"[9f86d081]" doc:"SHA-256 of its public part; empty if it is missing or damaged" json:"key_id"`
+	NeedsKey bool     `yaml:"needs_key" expr:"needs_key" doc:"whether that file exists, or a component names it" json:"needs_key"`
+	Spare    string   `yaml:"spare" expr:"spare" examples:"['-----BEGIN CERTIFICATE-----']" doc:"if public is lost or does not fit the key: what the host has in its place" json:"spare"`
+	Bundle   string   `yaml:"bundle" expr:"bundle" examples:"['-----BEGIN CERTIFICATE-----']" doc:"all certificates or public keys of that file, as PEM" json:"bundle"`
+	Kept     []string `yaml:"kept" expr:"kept" examples:"[[9f86d081]]" doc:"the private keys that a rotation keeps on the host, by the SHA-256 of their public parts" json:"kept"`
+	Obstacle string   `yaml:"obstacle" expr:"obstacle" examples:"[a unit signs with it]" doc:"why it cannot be rotated on this host; empty if it can" json:"obstacle"`
+	InUse    bool     `yaml:"in_use" expr:"in_use" doc:"whether the key, or without one the certificate, has signed a certificate of the host" json:"in_use"`
+	Serves   bool     `yaml:"serves" expr:"serves" doc:"whether it is the CA of this host's API server or etcd" json:"serves"`
+	Expired  bool     `yaml:"expired" expr:"expired" doc:"whether it has expired, or a certificate of it that these need" json:"expired"`
 }
 
 // ReadCAsSpec describes the action read-cas.
@@ -86,6 +90,12 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		}
 		h := own.describe(now)
 		h.Host, h.Master, h.Serves = a.Host, a.Master, name == clusterCA && a.Master || name == etcdCA && !layout.Etcd.External
+		if h.Kept, err = keptKeys(ctx, p, name); err != nil {
+			return engine.Result{}, err
+		}
+		if name == clusterCA {
+			h.Obstacle = obstacle(layout, own.file)
+		}
 		if !h.sound() {
 			if h.Spare, err = a.spare(ctx, p, own); err != nil {
 				return engine.Result{}, err
@@ -99,7 +109,7 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 func (p pair) describe(now time.Time) held {
 	c := parse(p.public)
 	stops := func(f kube.Found) bool { return f.Vital && f.Kind == kube.KindPKI && now.After(f.Leaf().NotAfter) }
-	return held{Name: p.name, File: p.file, Public: p.public, KeyFile: p.keyFile, KeyID: keyID(p.key), NeedsKey: p.needsKey,
+	return held{Name: p.name, File: p.file, Public: p.public, Bundle: p.bundle.String(), KeyFile: p.keyFile, KeyID: trust.KeyID(p.key), NeedsKey: p.needsKey,
 		InUse:   p.name == sa || p.witness() != nil || p.key == nil && p.signedBy(c),
 		Expired: invalidAt(c, now) || slices.ContainsFunc(p.leaves, stops)}
 }
@@ -168,7 +178,7 @@ func (h held) best() string {
 // identity returns the ID of the pair's key, also if the host does not have the private one.
 func (h held) identity() string {
 	if keys := keysIn(h.best()); h.KeyID == "" && len(keys) > 0 {
-		return keyID(keys[0])
+		return trust.KeyID(keys[0])
 	}
 	return h.KeyID
 }

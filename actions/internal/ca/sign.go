@@ -59,14 +59,11 @@ func sign(ctx context.Context, h engine.Host, own pair, w wanted) ([]byte, error
 	if t.NotAfter, err = time.Parse(time.RFC3339, w.Until); err != nil {
 		return nil, err
 	}
-	public, err := x509.ParsePKIXPublicKey(own.key)
+	key, err := keyOn(ctx, h, own.keyFile, own.key)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", own.keyFile, err)
+		return nil, err
 	}
-	der, err := x509.CreateCertificate(rand.Reader, &t, &t, public, hostKey{public, func(digest []byte, hash string) ([]byte, error) { // it verifies the signature
-		out, err := h.Exec(ctx, engine.Command{Argv: []string{"openssl", "pkeyutl", "-sign", "-inkey", h.Path(own.keyFile), "-pkeyopt", "digest:" + hash}, Stdin: digest})
-		return out.Stdout, err
-	}})
+	der, err := x509.CreateCertificate(rand.Reader, &t, &t, key.public, key)
 	return []byte(encode(&x509.Certificate{Raw: der})), err
 }
 
@@ -92,6 +89,19 @@ func (p pair) namesSerial(ca *x509.Certificate) bool {
 type hostKey struct {
 	public crypto.PublicKey
 	sign   func(digest []byte, hash string) ([]byte, error)
+}
+
+// keyOn returns the private key in a file of a host, given its public part. Package x509 verifies each
+// signature.
+func keyOn(ctx context.Context, p engine.Probe, file string, spki []byte) (hostKey, error) {
+	public, err := x509.ParsePKIXPublicKey(spki)
+	if err != nil {
+		return hostKey{}, fmt.Errorf("%s: %w", file, err)
+	}
+	return hostKey{public, func(digest []byte, hash string) ([]byte, error) {
+		out, err := p.Query(ctx, engine.Command{Argv: []string{"openssl", "pkeyutl", "-sign", "-inkey", p.Path(file), "-pkeyopt", "digest:" + hash}, Stdin: digest})
+		return out.Stdout, err
+	}}, nil
 }
 
 // Public implements crypto.Signer.

@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"time"
@@ -64,7 +65,11 @@ func (h Host) belongsWith(other Host) bool {
 	}
 	count(h.Endpoint, other.Endpoint)
 	for _, a := range h.Authorities {
-		count(a.Key, other.authority(a.Name).Key)
+		if b := other.authority(a.Name); a.Key == b.Key || a.Former+b.Former == "" {
+			count(a.Key, b.Key)
+		} else {
+			count(cmp.Or(a.Former, a.Key), cmp.Or(b.Former, b.Key))
+		}
 	}
 	// A working API server that does not know the other one settles it, too.
 	known := slices.ContainsFunc(h.Masters, other.is) || slices.ContainsFunc(other.Masters, h.is)

@@ -38,6 +38,8 @@ type Authority struct {
 	Signed   int    `expr:"signed" doc:"how many certificates of this host it has signed" json:"signed,omitempty"`
 	Private  bool   `expr:"private" doc:"whether this host has its private key" json:"private,omitempty"`
 	Damage   string `expr:"damage" doc:"why it cannot be used; empty if it can" json:"damage,omitempty"`
+	Stage    string `expr:"stage" doc:"trust or sign if a rotation has come that far on this host, and has not dropped the old key" json:"stage,omitempty"`
+	Former   string `expr:"former_sha256" doc:"during a rotation: SHA-256 of the old public key" json:"former_sha256,omitempty"`
 	Pending  bool   `expr:"pending" doc:"in a plan: an earlier step would replace one of its files" json:"pending,omitempty"`
 }
 
@@ -74,6 +76,8 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 		return a
 	}
 	a.Key, a.SHA256, a.NotAfter, a.Written = certificate.SPKIHash(leaf), certificate.Fingerprint(leaf), stamp(leaf.NotAfter), stamp(ca.ModTime)
+	public, _ := l.File(ca.Path)
+	a.noteRotation(public.Data)
 	if !private && ca.KeyPath != "" && file(l, kube.ControllerManager, "cluster-signing-key-file") == ca.KeyPath {
 		a.Damage = display.Message("%s is missing, and kube-controller-manager does not start without it unless its flags --cluster-signing-* are empty", ca.KeyPath)
 	}
@@ -83,6 +87,15 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 		}
 	}
 	return a
+}
+
+func (a *Authority) noteRotation(public []byte) {
+	if bytes.Count(public, []byte("-----BEGIN")) < 2 { // not worth parsing
+		return
+	}
+	b := ParseBundle(public)
+	old, _, _ := b.Rotation()
+	a.Stage, a.Former = b.Stage(), old.ID
 }
 
 // AccountsKey returns the path of the key that signs the tokens of service accounts, or "".
@@ -105,6 +118,7 @@ func accountsAuthority(l kube.Layout, public map[string][]byte) Authority {
 	}
 	sum := sha256.Sum256(public[name])
 	a.Key, a.Written = hex.EncodeToString(sum[:]), stamp(key.ModTime)
+	a.noteRotation(accepted.Data)
 	// The flag may be repeated, and may name private keys, of which a survey sees nothing.
 	api, _ := l.Pods.Component(kube.APIServer)
 	visible := len(api.Args.All("service-account-key-file")) == 1 && path.Ext(verifier) == ".pub"

@@ -32,6 +32,7 @@ func Judge(hosts []Host) map[string]Verdict {
 			}
 		}
 		v.addNodes(witness.View, c)
+		v.addRotations(slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return h.Outdated }))
 		if witness.Problem != "" {
 			v.add(display.Message("the other masters and the nodes were not checked, because no API server could be asked: %s", witness.Problem),
 				display.Message("mend what else is reported, until this works on the master: kubectl --kubeconfig /etc/kubernetes/admin.conf get nodes"))
@@ -56,7 +57,12 @@ func (c cluster) compare(all map[string]Verdict) {
 			if _, known := right[a.Name]; !known {
 				right[a.Name] = c.source(a.Name).authority(a.Name)
 			}
-			if !a.Pending && !a.is(right[a.Name]) {
+			if c.rotating(a.Name) { // its next run mends the files
+				if v := all[h.Name]; a.Damage != "" {
+					v.add(a.Damage, Rotate(StageSign, a.Name))
+					all[h.Name] = v
+				}
+			} else if !a.Pending && !a.is(right[a.Name]) {
 				differs := display.Message("%s differs from that of %s", a.Path, display.Names(c.with(right[a.Name]), mostNames))
 				problems, names = append(problems, problem{h.Name, a.Name, cmp.Or(a.Damage, differs)}), append(names, a.Name)
 			}

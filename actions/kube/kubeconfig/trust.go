@@ -37,7 +37,7 @@ func refreshCA(dst, cert []byte, src Cluster, ca []*x509.Certificate) ([]byte, e
 		if at := slices.IndexFunc(bundle, func(old *x509.Certificate) bool { return certificate.HasKeyOf(old.RawSubjectPublicKeyInfo, ca[0]) }); at >= 0 {
 			bundle[at] = ca[0]
 			fresh = certificate.EncodeChain(bundle)
-		} else if len(bundle) > 0 && c.Server != src.Server {
+		} else if len(bundle) > 0 && c.Server != src.Server && !slices.ContainsFunc(ca, bundle[0].Equal) { // that is the old CA of a rotation
 			continue
 		}
 		if dst, err = apply(dst, entry, edit{set: []pair{{caData, base64.StdEncoding.EncodeToString(fresh)}}}); err != nil {

@@ -2,6 +2,7 @@ package sandbox
 
 import (
 	"encoding/base64"
+	"encoding/pem"
 	"fmt"
 	"os"
 	"os/exec"
@@ -65,6 +66,8 @@ func (m *master) files(cas authorities, now time.Time) (map[string][]byte, error
 		}
 		files["etc/kubernetes/pki/"+name+".crt"], files["etc/kubernetes/pki/"+name+".key"] = certPEM(ca.cert), key
 	}
+	files["etc/kubernetes/pki/sa.pub"] = pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: cas["sa"].cert.RawSubjectPublicKeyInfo})
+	delete(files, "etc/kubernetes/pki/sa.crt") // service accounts only have a key
 	for name, l := range m.leafs() {
 		cert, key, err := issue(l.template, cas[l.ca], began, ends)
 		if err != nil {
@@ -151,10 +154,12 @@ func (m *master) manifests() map[string]string {
 			"--etcd-certfile="+pki+"apiserver-etcd-client.crt", "--etcd-keyfile="+pki+"apiserver-etcd-client.key",
 			"--kubelet-client-certificate="+pki+"apiserver-kubelet-client.crt", "--kubelet-client-key="+pki+"apiserver-kubelet-client.key",
 			"--proxy-client-cert-file="+pki+"front-proxy-client.crt", "--proxy-client-key-file="+pki+"front-proxy-client.key",
+			"--service-account-key-file="+pki+"sa.pub", "--service-account-signing-key-file="+pki+"sa.key",
 			"--tls-cert-file="+pki+"apiserver.crt", "--tls-private-key-file="+pki+"apiserver.key"),
 		"kube-controller-manager": pod("kube-controller-manager", "registry.k8s.io/kube-controller-manager:"+Version, "https", "/healthz", p.controllerManager,
 			"--kubeconfig=/etc/kubernetes/controller-manager.conf", fmt.Sprintf("--secure-port=%d", p.controllerManager),
-			"--bind-address=127.0.0.1", "--client-ca-file="+pki+"ca.crt", "--root-ca-file="+pki+"ca.crt"),
+			"--bind-address=127.0.0.1", "--client-ca-file="+pki+"ca.crt", "--root-ca-file="+pki+"ca.crt",
+			"--service-account-private-key-file="+pki+"sa.key"),
 		"kube-scheduler": pod("kube-scheduler", "registry.k8s.io/kube-scheduler:"+Version, "https", "/healthz", p.scheduler,
 			"--kubeconfig=/etc/kubernetes/scheduler.conf", fmt.Sprintf("--secure-port=%d", p.scheduler), "--bind-address=127.0.0.1"),
 	}

@@ -29,7 +29,7 @@ type authorities map[string]authority
 
 func newAuthorities(now time.Time) (authorities, error) {
 	cas := authorities{}
-	for file, name := range map[string]string{"ca": "kubernetes", "etcd/ca": "etcd-ca", "front-proxy-ca": "front-proxy-ca"} {
+	for file, name := range map[string]string{"ca": "kubernetes", "etcd/ca": "etcd-ca", "front-proxy-ca": "front-proxy-ca", "sa": "sa"} {
 		key, err := newKey()
 		if err != nil {
 			return nil, err

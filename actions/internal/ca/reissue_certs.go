@@ -1,0 +1,253 @@
+package ca
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/x509"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"certbook/actions/internal/trust"
+	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/actions/node"
+	"certbook/actions/replaced"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// reissueCerts has the target of a rotation sign a host's certificates.
+type reissueCerts struct {
+	Rotations []rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
+	Node      string     `yaml:"node" required:"true" examples:"[node-a]" doc:"the host's name in the cluster, from preflight; a worker gets certificates for no other"`
+	Groups    []string   `yaml:"groups" default:"${host.groups}" doc:"the host's groups, which say what it may get"`
+
+	issued    []engine.Change
+	replaced  replaced.Stash
+	workspace engine.Workspace
+}
+
+// reissue is what reissueCerts leaves.
+type reissue struct {
+	Others []string `expr:"others" examples:"[[/etc/kubernetes/konnectivity-server.conf]]" doc:"files with a certificate that is not kubeadm's or the kubelet's, and that only the CA which is to go has signed" json:"others"`
+}
+
+// ReissueCertsSpec describes the action reissue-certs.
+func ReissueCertsSpec() engine.Spec {
+	return engine.Spec{
+		New: func(w engine.Workspace) engine.Action {
+			return &reissueCerts{workspace: w, replaced: replaced.Stash{Dir: w.Replaced()}}
+		},
+		Outputs:  reissue{},
+		Outdates: true,
+		Verb:     "renew",
+		Object:   "certificate",
+		Summary:  "have the new CA of a rotation sign the certificates of a host",
+		Doc: `Each certificate of kubeadm and the kubelet that the old CA has signed gets a new key,
+which stays on its host, and the same subject, names and usages. It is valid for a year,
+or as long as before. The CA's key signs on the host that has it. Other certificates of
+the old CA are a finding.
+
+Until the old CA is dropped, the API server also presents the new CA as signed by the
+old one. So clients that only know the old CA go on working.`,
+		Example: rotationExample + `
+- id: leaves
+  action: reissue-certs
+  with: {rotations: "${steps.course.rotations}", node: node-a}`,
+	}
+}
+
+var _ engine.Reverter = (*reissueCerts)(nil)
+
+// leaf is a certificate that must be issued again.
+type leaf struct {
+	kube.Found
+	rotation
+	ca trust.Member // the target; unset in a plan that has yet to make it
+}
+
+// find returns the certificates that the CA which is to go has signed: those that can be issued
+// again, and the paths of the others.
+func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (todo []leaf, others []string, err error) {
+	layout, pairs, err := surveyPairs(ctx, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, r := range a.Rotations {
+		own := pairs[r.Name].bundle
+		target := r.target(own)
+		other, ok := own.Relative(target)
+		if !ok {
+			other = member(r.Other)
+		}
+		signed := func(f kube.Found) bool {
+			return other.Cert != nil && f.Leaf() != nil && !f.Leaf().IsCA && kube.Leads(f.Chain[:1], []*x509.Certificate{other.Cert})
+		}
+		for _, f := range kube.Inventory(layout, nil) {
+			switch {
+			case !signed(f) || f.Unused:
+			case f.KeyFile != f.KeyPath || !a.may(f, r):
+				others = append(others, f.Path)
+			default:
+				todo = append(todo, leaf{f, r, target})
+			}
+		}
+		for _, f := range kube.Unmanaged(layout) {
+			if signed(f) && (f.UsedAs != "" || f.Kind == kube.KindKubeconfig) {
+				others = append(others, f.Path)
+			}
+		}
+	}
+	return todo, others, nil
+}
+
+// may reports whether the host may have a certificate. A worker could show any that it has seen.
+func (a *reissueCerts) may(f kube.Found, r rotation) bool {
+	subject := f.Leaf().Subject
+	own := r.Name == clusterCA && subject.CommonName == "system:node:"+a.Node && slices.Equal(subject.Organization, []string{"system:nodes"})
+	return own || slices.Contains(a.Groups, "masters") || r.Name == etcdCA && slices.Contains(a.Groups, "etcd")
+}
+
+// Check implements engine.Action.
+func (a *reissueCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	todo, others, err := a.find(ctx, p)
+	res := engine.Result{Outputs: reissue{others}, Done: a.issued}
+	for _, l := range todo {
+		if _, err := keyOptions(l.Leaf().RawSubjectPublicKeyInfo); err != nil {
+			return res, fmt.Errorf("%s %w", l.Path, err)
+		}
+		res.Changes = append(res.Changes, engine.Change{Subject: l.Found.Name, Path: l.Path, From: "signed by the other CA", To: "signed by the CA that remains",
+			Why: display.Message("stage 2: sign with the key that remains"), Before: l.Evidence(), Cost: node.KeepsAPI(keyTakes)})
+	}
+	if len(others) > 0 {
+		res.Findings = []engine.Finding{{
+			What: display.Message("the CA that is to go has signed certificates that Certbook does not issue: %s", display.Names(others, node.MaxNamed)),
+			Cure: display.Message("sign them again with the first CA in its file before the stage drop, and restart what uses them"),
+		}}
+	}
+	return res, err
+}
+
+// Apply implements engine.Applier.
+func (a *reissueCerts) Apply(ctx context.Context, h engine.Host) error {
+	todo, _, err := a.find(ctx, h)
+	if err != nil {
+		return err
+	}
+	return inScratch(ctx, h, a.workspace, func(dir string) error {
+		var files []engine.Copy
+		var issued []engine.Change
+		for _, l := range todo {
+			base := path.Join(dir, l.Found.Name)
+			chain, err := l.issue(ctx, h, base)
+			if err != nil {
+				return fmt.Errorf("%s: %w", l.Found.Name, err)
+			}
+			more, err := l.pack(ctx, h, base, chain)
+			if err != nil {
+				return fmt.Errorf("%s: %w", l.Found.Name, err)
+			}
+			fresh := kube.Found{Chain: chain}
+			files, issued = append(files, more...), append(issued, engine.Change{Subject: l.Found.Name, Path: l.Path, To: fresh.Expiry(), Before: l.Evidence(), After: fresh.Evidence()})
+		}
+		a.issued = issued
+		return a.replaced.InstallAll(ctx, h, files)
+	})
+}
+
+// issue creates the key BASE.key, and returns its certificate with what belongs after it.
+func (l leaf) issue(ctx context.Context, h engine.Host, base string) ([]*x509.Certificate, error) {
+	if l.ca.Cert == nil {
+		return nil, display.Errorf("this host does not trust the new CA yet; run rotate-files first")
+	}
+	old := l.Leaf()
+	key, err := newKey(ctx, h, base+".key", old.RawSubjectPublicKeyInfo)
+	if err != nil {
+		return nil, err
+	}
+	now, err := h.Now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	end := slices.MaxFunc([]time.Time{now.Add(365 * day), old.NotAfter}, time.Time.Compare)
+	fresh, err := l.certify(ctx, h, l.ca, key, &x509.Certificate{
+		RawSubject: old.RawSubject, DNSNames: old.DNSNames, IPAddresses: old.IPAddresses, URIs: old.URIs, EmailAddresses: old.EmailAddresses,
+		KeyUsage: old.KeyUsage, ExtKeyUsage: old.ExtKeyUsage, UnknownExtKeyUsage: old.UnknownExtKeyUsage, BasicConstraintsValid: true,
+		NotBefore: now.Add(-backdate), NotAfter: slices.MinFunc([]time.Time{end, l.ca.Cert.NotAfter}, time.Time.Compare),
+	})
+	if err != nil || l.Found.Name != "apiserver" || l.Other == "" {
+		return []*x509.Certificate{fresh}, err
+	}
+	c := l.ca.Cert
+	bridge, err := l.certify(ctx, h, member(l.Other), l.ca.Key, &x509.Certificate{
+		RawSubject: c.RawSubject, SubjectKeyId: c.SubjectKeyId, KeyUsage: c.KeyUsage, IsCA: true, BasicConstraintsValid: true, NotBefore: c.NotBefore, NotAfter: c.NotAfter,
+	})
+	return []*x509.Certificate{fresh, bridge}, err
+}
+
+// certify has a CA of the rotation sign a public key.
+func (r rotation) certify(ctx context.Context, h engine.Host, ca trust.Member, key []byte, template *x509.Certificate) (*x509.Certificate, error) {
+	signer, err := r.signer(ctx, h, ca)
+	if err != nil {
+		return nil, err
+	}
+	public, err := x509.ParsePKIXPublicKey(key)
+	if err != nil {
+		return nil, err
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, ca.Cert, public, signer)
+	if err != nil {
+		return nil, err
+	}
+	return x509.ParseCertificate(der)
+}
+
+// pack brings the new pair into the form of the old one, and returns what to install.
+func (l leaf) pack(ctx context.Context, h engine.Host, base string, chain []*x509.Certificate) ([]engine.Copy, error) {
+	if err := h.WriteFile(ctx, base+".crt", certificate.EncodeChain(chain), engine.FileOptions{}); err != nil {
+		return nil, err
+	}
+	args := []string{h.Path(base)}
+	switch l.Kind {
+	case kube.KindPKI:
+		return []engine.Copy{{Src: base + ".key", Dst: l.KeyPath}, {Src: base + ".crt", Dst: l.Path}}, nil
+	case kube.KindKubeconfig:
+		old, err := l.embedded(ctx, h)
+		if err != nil {
+			return nil, err
+		}
+		args = append(args, h.Path(l.Path), inBase64(old))
+	}
+	_, err := h.Exec(ctx, engine.Script("join certificate and key", joinScript, args...))
+	return []engine.Copy{{Src: base + ".new", Dst: l.Path}}, err
+}
+
+// embedded returns the certificate as its kubeconfig has it.
+func (l leaf) embedded(ctx context.Context, p engine.Probe) ([]byte, error) {
+	files, err := p.ReadFiles(ctx, l.Path)
+	for _, f := range files {
+		config, _ := kubeconfig.ParseKubeconfig(f.Data) // the survey has read it
+		for _, u := range config.Users {
+			if l.Leaf().Equal(parse(string(u.CertData))) {
+				return u.CertData, nil
+			}
+		}
+	}
+	if err == nil {
+		err = fmt.Errorf("%s has changed meanwhile", l.Path)
+	}
+	return nil, err
+}
+
+// Revert implements engine.Reverter.
+func (a *reissueCerts) Revert(ctx context.Context, h engine.Host) error {
+	return a.replaced.Revert(ctx, h)
+}
+
+// Restore implements engine.Restorer.
+func (a *reissueCerts) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
+	return replaced.RestoreStep(ctx, h, earlier, false)
+}

@@ -1,0 +1,66 @@
+package ca
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/trust"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// requireNodes keeps a rotation from going on without a holder.
+type requireNodes struct {
+	Nodes    []string `yaml:"nodes" required:"true" examples:"[[node-a, node-b]]" doc:"the nodes that are ready for the next stage, by their names in the cluster"`
+	Etcd     int      `yaml:"etcd" examples:"[3]" doc:"how many hosts of an external etcd are"`
+	Names    []string `yaml:"names" required:"true" examples:"[[ca]]" doc:"the output names of plan-rotation"`
+	Stage    string   `yaml:"stage" default:"sign" enum:"trust|sign|drop|back" doc:"the stage that the run was asked for, with which it is to be repeated for those left out"`
+	LeaveOut []string `yaml:"leave_out" examples:"[[node-w]]" doc:"workers that may stay behind"`
+}
+
+// RequireNodesSpec describes the action require-nodes.
+func RequireNodesSpec() engine.Spec {
+	return engine.Spec{
+		New:     func(engine.Workspace) engine.Action { return &requireNodes{} },
+		Summary: "fail if a node or member of etcd would be left behind by a rotation",
+		Doc: `Compares like find-left-out, but fails, also if the API does not answer or two hosts
+claim to be one node. Workers in leave_out are only a finding. Masters cannot be left
+out. It changes nothing.`,
+		Example: `- id: everybody
+  action: require-nodes
+  once: true
+  with: {nodes: [node-a, node-b], names: [ca]}`,
+	}
+}
+
+// Check implements engine.Action.
+func (a *requireNodes) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	nodes := slices.DeleteFunc(slices.Sorted(slices.Values(a.Nodes)), func(name string) bool { return name == "" })
+	for i := 1; i < len(nodes); i++ {
+		if nodes[i] == nodes[i-1] && !noCluster(p) {
+			return res, display.Errorf("two hosts say that they are the node %s; remove one from the inventory", nodes[i])
+		}
+	}
+	left, err := leftOut(ctx, p, nodes, a.Etcd, a.Names)
+	switch {
+	case err != nil:
+		return res, err
+	case left.unknown != nil:
+		return res, display.Errorf("cannot tell whether all nodes take part: %w; the API must work during a rotation", left.unknown)
+	case len(left.etcd)+len(left.masters) > 0:
+		return res, display.Errorf("all masters and members of etcd must take part, and some of these do not: %s; add them to the groups masters and etcd, and run without --limit", display.Names(append(left.masters, left.etcd...), node.MaxNamed))
+	}
+	if missing := slices.DeleteFunc(slices.Clone(left.workers), func(name string) bool { return slices.Contains(a.LeaveOut, name) }); len(missing) > 0 {
+		return res, display.Errorf("these nodes are offline, have failed, or are not in the group workers: %s; mend that, or go on without them: --set 'leave_out=[%s]'",
+			display.Names(missing, node.MaxNamed), strings.Join(left.workers, ","))
+	}
+	if len(left.workers) > 0 {
+		res.Findings = []engine.Finding{{
+			What: display.Message("these nodes are left out, and lose the API at the stage drop: %s; run the same stage again when they are back", display.Names(left.workers, node.MaxNamed)),
+			Cure: trust.Rotate(a.Stage, a.Names...),
+		}}
+	}
+	return res, nil
+}

@@ -1,0 +1,16 @@
+package ca
+
+import (
+	"embed"
+
+	"certbook/engine/script"
+)
+
+//go:embed scripts
+var scripts embed.FS
+
+// The comment at the top of each script says what it does, and with which arguments.
+var (
+	joinScript   = script.Read(scripts, "join.sh")
+	newKeyScript = script.Read(scripts, "new-key.sh")
+)

@@ -1,0 +1,119 @@
+package trust
+
+import (
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/pem"
+	"slices"
+	"strings"
+
+	"certbook/schema/lazy"
+)
+
+// Member is one key that a public file trusts: a certificate of a CA, or a key in sa.pub.
+//
+// A key that a rotation has made names the one that it replaces: in the serial number of the
+// certificate's subject, or in a comment before the public key. So the stage of a rotation can be read
+// from any holder's file, and other members of the file are left alone.
+type Member struct {
+	Text     string            // as PEM, with that comment
+	ID       string            // see KeyID
+	Key      []byte            // SubjectPublicKeyInfo
+	Cert     *x509.Certificate // nil for a public key
+	replaces string            // the mark, or ""
+}
+
+// KeyID returns the SHA-256 of a public key, or "" if there is none.
+func KeyID(key []byte) string {
+	if key == nil {
+		return ""
+	}
+	sum := sha256.Sum256(key)
+	return hex.EncodeToString(sum[:])
+}
+
+// Mark returns how the successor of the key with an ID names it. A subject has room for 64 characters.
+func Mark(id string) string { return "replaces-" + id[:min(len(id), 48)] }
+
+var markForm = lazy.Regexp(`replaces-[0-9a-f]{48}`)
+
+// Rotated reports whether a rotation has made the key.
+func (m Member) Rotated() bool { return m.replaces != "" }
+
+// Replaces reports whether m is the successor of the key with an ID.
+func (m Member) Replaces(id string) bool { return m.Rotated() && m.replaces == Mark(id) }
+
+// Related reports whether one of two keys replaces the other.
+func (m Member) Related(other Member) bool { return m.Replaces(other.ID) || other.Replaces(m.ID) }
+
+// Bundle is the members of a public file, in their order. The first one signs.
+type Bundle []Member
+
+// ParseBundle returns the certificates and public keys of a PEM text.
+func ParseBundle(text []byte) (b Bundle) {
+	for {
+		block, rest := pem.Decode(text)
+		if block == nil {
+			return b
+		}
+		m := Member{Text: string(pem.EncodeToMemory(block)), Key: block.Bytes}
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
+			m.Cert, m.Key, m.replaces = c, c.RawSubjectPublicKeyInfo, markForm().FindString(c.Subject.SerialNumber)
+		} else if m.replaces = string(markForm().Find(text[:len(text)-len(rest)])); m.Rotated() {
+			m.Text = "# " + m.replaces + "\n" + m.Text
+		}
+		m.ID = KeyID(m.Key)
+		b, text = append(b, m), rest
+	}
+}
+
+// String returns the text of the file.
+func (b Bundle) String() string {
+	var text strings.Builder
+	for _, m := range b {
+		text.WriteString(m.Text)
+	}
+	return text.String()
+}
+
+// Index returns the place of the key with an ID, or -1.
+func (b Bundle) Index(id string) int {
+	return slices.IndexFunc(b, func(m Member) bool { return m.ID == id })
+}
+
+// Relative returns the member that replaces m, or that m replaces.
+func (b Bundle) Relative(m Member) (Member, bool) {
+	if i := slices.IndexFunc(b, m.Related); i >= 0 {
+		return b[i], true
+	}
+	return Member{}, false
+}
+
+// Rotation returns the two keys of a rotation that has begun.
+func (b Bundle) Rotation() (old, fresh Member, ok bool) {
+	for _, m := range b {
+		if i := slices.IndexFunc(b, func(o Member) bool { return m.Replaces(o.ID) }); i >= 0 {
+			return b[i], m, true
+		}
+	}
+	return Member{}, Member{}, false
+}
+
+// Stages of a rotation, each with what is true when it is over.
+const (
+	StageTrust = "trust" // everybody trusts both keys
+	StageSign  = "sign"  // the new one signs, and has issued everything again
+	StageDrop  = "drop"  // nobody trusts the old one
+)
+
+// Stage returns StageTrust or StageSign if the file shows a rotation, otherwise "".
+func (b Bundle) Stage() string {
+	switch old, fresh, ok := b.Rotation(); {
+	case !ok:
+		return ""
+	case b.Index(fresh.ID) < b.Index(old.ID):
+		return StageSign
+	}
+	return StageTrust
+}

@@ -1,0 +1,260 @@
+# yaml-language-server: $schema=../schema/playbook.schema.json
+# Gives the CAs of a cluster new keys, which revokes all that the old ones have signed.
+#
+#   certbook run rotate-ca -i inventory.yaml                    stages 1 and 2
+#   certbook run rotate-ca -i inventory.yaml --set stage=drop   stage 3
+#   certbook run rotate-ca -i inventory.yaml --set stage=back   instead: back out
+#
+#   1 trust   everybody trusts the old and the new CA
+#   2 sign    the new one signs, and has issued all certificates again
+#   3 drop    nobody trusts the old one
+#
+# The inventory needs every node in the group masters or workers, and the hosts of
+# an external etcd in the group etcd. A run reads the stage from the hosts, and makes
+# up for what any of them lacks of an earlier one. Hosts may differ by one stage, so
+# a run may end anywhere.
+version: 1
+name: rotate-ca
+description: Give the CAs new keys, in stages that may be days apart.
+
+vars:
+  stage: {default: sign, about: "How far to go: trust, sign or drop; back returns to the old CAs."}
+  cas: {default: [ca, etcd-ca, front-proxy-ca], about: The CAs that get new keys.}
+  ca_validity: {default: 3650d, type: duration, about: How long the new CAs are valid.}
+  roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to read the CAs again. Other pods stop the run.}
+  leave_out: {default: [], about: "What may stay behind: workers by their node names, pods as NAMESPACE/POD or NAMESPACE/*, and files."}
+
+  # As in renew.
+  restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, a run makes one stage, and you restart."}
+  restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed; see renew.}
+  verify_served: {default: true, about: Prove that the new files are in use.}
+  backup_root: {default: /var/backups/certbook, about: Directory for backups on each master.}
+  kubeconfig_users: {default: [], about: Users of each master whose ~/.kube/config is updated.}
+
+plays:
+  - name: lock
+    hosts: masters
+    serial: 1
+    on_failure: stop
+    steps:
+      - include: steps/lock-cluster.yaml
+
+  # require-nodes decides whether the run can do without a worker that fails.
+  - name: survey workers
+    hosts: [workers, "!masters"]
+    may_be_empty: true
+    serial: all
+    on_failure: continue
+    steps:
+      - id: worker_expiry
+        action: check-expiry
+        with: {before: 1h}
+
+      - id: worker
+        action: preflight
+        with: {cluster: false, running: '${vars.restart != "none"}'}
+
+  # Check everything before changing anything.
+  - name: survey
+    hosts: [masters, etcd]
+    may_be_empty: true
+    serial: all
+    on_failure: stop
+    steps:
+      - include: steps/survey-for-keys.yaml
+
+      - id: course
+        action: plan-rotation
+        once: true
+        with:
+          found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}
+          names: ${vars.cas}
+          stage: ${vars.stage}
+          stepwise: ${vars.restart == "none"}
+
+      - id: only_cas
+        action: assert
+        with: {that: '${not ("sa" in vars.cas)}', message: "sa is no CA; 'certbook run rotate-sa-key' replaces it"}
+
+      - id: trust_nodes
+        action: require-nodes
+        once: true
+        with:
+          nodes: ${map(filter(values(hosts), not .excluded), .steps?.machine?.node ?? .steps?.worker?.node ?? "")}
+          etcd: ${count(values(hosts), "etcd" in .groups && .steps?.own_cas?.cas != nil)}
+          names: ${steps.course.names}
+          stage: ${vars.stage}
+          leave_out: ${vars.leave_out}
+
+      - id: pods_ahead
+        action: roll-pods
+        once: true
+        when: steps.course.sign && any(steps.course.rotations, .target == "")
+        with: {rotated: "${steps.course.names}", namespaces: "${vars.roll_namespaces}", leave_out: "${vars.leave_out}", ahead: true}
+
+      - id: new_keys
+        action: make-keys
+        with: {rotations: "${steps.course.rotations}", validity: "${vars.ca_validity}"}
+
+  - name: trust
+    hosts: [etcd, masters]
+    may_be_empty: true
+    vars: {play_stage: trust}
+    serial: 1               # never two at once: etcd needs its quorum
+    on_failure: rollback
+    steps:
+      - {include: steps/stage-on-master.yaml, as: trust}
+
+  - name: trust on workers
+    hosts: [workers, "!masters"]
+    may_be_empty: true
+    vars: {play_stage: trust}
+    serial: all
+    on_failure: isolate     # workers do not depend on each other
+    steps:
+      - {include: steps/stage-on-worker.yaml, as: trust_worker}
+
+  # Pods read the CAs at startup, so their age proves that they have the new ones.
+  - name: trust in the cluster
+    hosts: masters
+    serial: all
+    on_failure: stop
+    steps:
+      - id: trust_published
+        action: publish-rotation
+        once: true
+        when: steps.course.open && (vars.restart != "none" || steps.course.sign)
+        with: {rotations: "${steps.course.rotations}", stage: trust}
+
+      - id: trust_pods
+        action: roll-pods
+        once: true
+        when: steps.course.open && vars.stage != "back"
+        with:
+          rotated: ${steps.course.names}
+          namespaces: '${vars.restart == "none" ? [] : vars.roll_namespaces}'
+          leave_out: ${vars.leave_out}
+          require: ${steps.course.sign}
+        timeout: 2h
+
+      - id: sign_nodes
+        action: require-nodes
+        once: true
+        when: steps.course.sign
+        with:
+          nodes: >-
+            ${map(filter(values(hosts), not .excluded), .steps?.machine?.node ??
+            (.steps?.trust_worker_heard?.status in ["ok", "skipped"] ? .steps.worker.node : ""))}
+          etcd: ${count(values(hosts), "etcd" in .groups)}
+          names: ${steps.course.names}
+          stage: ${vars.stage}
+          leave_out: ${vars.leave_out}
+
+  - name: sign
+    hosts: [etcd, masters]
+    may_be_empty: true
+    vars: {play_stage: sign}
+    serial: 1
+    on_failure: rollback
+    steps:
+      - {include: steps/stage-on-master.yaml, as: sign}
+
+      # A convenience: a problem in a home directory is only reported.
+      - id: root_kubeconfig
+        action: copy-file
+        when: steps.course.sign && "masters" in host.groups
+        with: {src: /etc/kubernetes/admin.conf, dest: .kube/config, users: [root], merge: kubeconfig, optional: true, create: false}
+
+      - id: user_kubeconfigs
+        action: copy-file
+        when: steps.course.sign && "masters" in host.groups && len(vars.kubeconfig_users) > 0
+        with: {src: /etc/kubernetes/admin.conf, dest: .kube/config, users: "${vars.kubeconfig_users}", merge: kubeconfig, optional: true}
+
+  - name: sign on workers
+    hosts: [workers, "!masters"]
+    may_be_empty: true
+    vars: {play_stage: sign}
+    serial: all
+    on_failure: isolate
+    steps:
+      - {include: steps/stage-on-worker.yaml, as: sign_worker}
+
+  - name: before the drop
+    hosts: masters
+    serial: all
+    on_failure: stop
+    steps:
+      - id: outsiders
+        action: find-outsiders
+        once: true
+        when: steps.course.sign && not steps.course.drop && vars.stage != "back"
+        with: {names: "${steps.course.names}"}
+
+      - id: drop_nodes
+        action: require-nodes
+        once: true
+        when: steps.course.drop
+        with:
+          nodes: >-
+            ${map(filter(values(hosts), not .excluded), .steps?.machine?.node ??
+            (.steps?.sign_worker_heard?.status in ["ok", "skipped"] ? .steps.worker.node : ""))}
+          etcd: ${count(values(hosts), "etcd" in .groups)}
+          names: ${steps.course.names}
+          stage: ${vars.stage}
+          leave_out: ${vars.leave_out}
+
+      - id: nothing_left
+        action: assert
+        once: true
+        when: steps.course.drop
+        with:
+          that: '${all(flatten(map(values(hosts), .steps?.sign_leaves?.others ?? .steps?.sign_worker_leaves?.others ?? [])), # in vars.leave_out)}'
+          attention: true
+          message: some certificates would stop working, because only the CA that is to go has signed them; sign them again, or name their files in leave_out
+
+  - name: drop
+    hosts: [etcd, masters]
+    may_be_empty: true
+    vars: {play_stage: drop}
+    serial: 1
+    on_failure: rollback
+    steps:
+      - {include: steps/stage-on-master.yaml, as: drop}
+
+  - name: drop on workers
+    hosts: [workers, "!masters"]
+    may_be_empty: true
+    vars: {play_stage: drop}
+    serial: all
+    on_failure: isolate
+    steps:
+      - {include: steps/stage-on-worker.yaml, as: drop_worker}
+
+  - name: finish
+    hosts: [masters, etcd]
+    may_be_empty: true
+    serial: all
+    on_failure: stop
+    steps:
+      - id: drop_published
+        action: publish-rotation
+        once: true
+        when: steps.course.drop
+        with: {rotations: "${steps.course.rotations}", stage: drop}
+
+      - id: drop_pods
+        action: roll-pods
+        once: true
+        when: steps.course.drop
+        with: {rotated: "${steps.course.names}", namespaces: '${vars.restart == "none" ? [] : vars.roll_namespaces}', leave_out: "${vars.leave_out}"}
+        timeout: 2h
+        on_error: warn
+
+      - id: forget
+        action: forget-keys
+        when: steps.course.drop
+        with: {names: "${steps.course.names}"}
+
+      - id: result
+        action: check-expiry
+        with: {final: true}

@@ -1,0 +1,141 @@
+# yaml-language-server: $schema=../schema/playbook.schema.json
+# Replaces the key that signs the tokens of service accounts, which revokes all tokens.
+#
+#   certbook run rotate-sa-key -i inventory.yaml                    stages 1 and 2
+#   certbook run rotate-sa-key -i inventory.yaml --set stage=drop   stage 3
+#   certbook run rotate-sa-key -i inventory.yaml --set stage=back   instead: back out
+#
+#   1 trust   the API servers accept tokens of the old and the new key
+#   2 sign    the new one signs, and pods are rolled to get its tokens
+#   3 drop    tokens of the old one are refused
+#
+# The inventory needs every master. A run reads the stage from them, and makes up
+# for what any of them lacks of an earlier one.
+version: 1
+name: rotate-sa-key
+description: Replace the key of service accounts, in stages that may be days apart.
+
+vars:
+  stage: {default: sign, about: "How far to go: trust, sign or drop; back returns to the old key."}
+  roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to get new tokens. Other pods stop the stage drop.}
+  leave_out: {default: [], about: "Pods that may keep their tokens: NAMESPACE/POD, NAMESPACE/*, or the name of their node."}
+
+  # As in renew.
+  restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, a run makes one stage, and you restart."}
+  restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed; see renew.}
+  verify_served: {default: true, about: Prove that the new files are in use.}
+  backup_root: {default: /var/backups/certbook, about: Directory for backups on each master.}
+
+plays:
+  - name: lock
+    hosts: masters
+    serial: 1
+    on_failure: stop
+    steps:
+      - include: steps/lock-cluster.yaml
+
+  # Check everything before changing anything.
+  - name: survey
+    hosts: masters
+    serial: all
+    on_failure: stop
+    steps:
+      - include: steps/survey-for-keys.yaml
+
+      - id: course
+        action: plan-rotation
+        once: true
+        with:
+          found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}
+          names: [sa]
+          stage: ${vars.stage}
+          stepwise: ${vars.restart == "none"}
+
+      - id: all_masters
+        action: require-nodes
+        once: true
+        with: {nodes: '${map(values(hosts), .steps?.machine?.node ?? "")}', names: [sa]}
+
+      - id: new_keys
+        action: make-keys
+        with: {rotations: "${steps.course.rotations}"}
+
+  - name: trust
+    hosts: masters
+    vars: {play_stage: trust}
+    serial: 1               # never two at once: etcd needs its quorum
+    on_failure: rollback
+    steps:
+      - {include: steps/stage-on-master.yaml, as: trust}
+
+  - name: sign
+    hosts: masters
+    vars: {play_stage: sign}
+    serial: 1
+    on_failure: rollback
+    steps:
+      - {include: steps/stage-on-master.yaml, as: sign}
+
+  # A pod gets its first token when it is created, so its age proves which key has
+  # signed that.
+  - name: tokens
+    hosts: masters
+    serial: all
+    on_failure: stop
+    steps:
+      - id: sign_published
+        action: publish-rotation
+        once: true
+        when: steps.course.open && steps.course.sign && (vars.restart != "none" || steps.course.drop)
+        with: {rotations: "${steps.course.rotations}", stage: sign}
+
+      - id: pods
+        action: roll-pods
+        once: true
+        when: steps.course.open && steps.course.sign
+        with:
+          rotated: [sa]
+          namespaces: '${vars.restart == "none" ? [] : vars.roll_namespaces}'
+          leave_out: ${vars.leave_out}
+          require: ${steps.course.drop}
+        timeout: 2h
+
+      - id: outsiders
+        action: find-outsiders
+        once: true
+        when: steps.course.sign && not steps.course.drop && vars.stage != "back"
+        with: {names: [sa]}
+
+  - name: drop
+    hosts: masters
+    vars: {play_stage: drop}
+    serial: 1
+    on_failure: rollback
+    steps:
+      - {include: steps/stage-on-master.yaml, as: drop}
+
+      # Its controllers may have got their tokens from a master that still had the old key.
+      - id: controllers
+        action: restart-container
+        when: steps.course.drop && steps.course.open
+        with: {components: [kube-controller-manager], force: true, method: "${vars.restart}"}
+
+  - name: finish
+    hosts: masters
+    serial: all
+    on_failure: stop
+    steps:
+      - id: drop_published
+        action: publish-rotation
+        once: true
+        when: steps.course.drop
+        with: {rotations: "${steps.course.rotations}", stage: drop}
+
+      - id: forget
+        action: forget-keys
+        when: steps.course.drop
+        with: {names: [sa]}
+
+      - id: result
+        action: check-expiry
+        with: {final: true}

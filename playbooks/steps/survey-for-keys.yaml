@@ -1,0 +1,30 @@
+# yaml-language-server: $schema=../../schema/steps.schema.json
+version: 1
+description: Find out which keys a host has, and whether it can be changed.
+steps:
+  # One that stayed behind would not trust the others.
+  - id: whole
+    action: assert
+    with:
+      that: ${none(values(hosts), .excluded && ("masters" in .groups || "etcd" in .groups))}
+      message: all masters and members of etcd must take part; --limit can only leave out workers
+
+  - id: own_cas
+    action: read-cas
+    with: {backups: "${vars.backup_root}"}
+
+  - id: expiry
+    action: check-expiry
+    with: {before: 1h}
+
+  # Checks for root, another running kubeadm, free space and clocks. The next
+  # step judges the keys.
+  - id: machine
+    action: preflight
+    with: {cluster: false, skip_cas: true, running: '${vars.restart != "none"}'}
+
+  # That you have restarted after the stage before.
+  - id: restarted
+    action: verify-certs
+    when: vars.restart == "none"
+    with: {enabled: "${vars.verify_served}"}
