@@ -5,7 +5,7 @@ PREFIX ?= /usr/local
 BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 
 .DEFAULT_GOAL := help
-.PHONY: help build install demo test compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-all faults security mutants
+.PHONY: help build install demo test compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-all e2e-versions faults security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -69,11 +69,17 @@ lab-down: ## remove it
 faults: ## interrupt a renewal at every point, and check what it leaves behind
 	@sh lab/faults.sh
 
-e2e: ## run the scenarios on the lab; RUN=TestName for one
-	go test -tags e2e -count=1 -timeout 75m -short -v $(if $(RUN),-run '$(RUN)') ./lab/e2e
+# What catches most in a quarter of an hour.
+SHORT_SCENARIOS := ^Test(ForgottenMaster|MemberDown|RotateOneMaster|Versions)$$
 
-e2e-all: ## run the long scenarios too: docker, everything restarted, figures of restarts, rollback, more faults
-	go test -tags e2e -count=1 -timeout 120m -v $(if $(RUN),-run '$(RUN)') ./lab/e2e
+e2e: ## run the short scenarios on the lab, as CI does; RUN=TestName for another one
+	go test -tags e2e -count=1 -timeout 75m -short -v -run '$(or $(RUN),$(SHORT_SCENARIOS))' ./lab/e2e
+
+e2e-all: ## run all scenarios: timers, CAs, other topologies, faults, figures of restarts
+	go test -tags e2e -count=1 -timeout 300m -v $(if $(RUN),-run '$(RUN)') ./lab/e2e
+
+e2e-versions: ## renew, roll back and recover a cluster of each version; needs micromamba. RUN=1.20 for one
+	go test -tags e2e -count=1 -timeout 180m -v -run 'TestVersions/$(RUN)' ./lab/e2e -versions
 
 schemas: build ## regenerate the JSON Schemas, and the pages that list actions, keys and messages
 	for k in playbook overlay steps inventory secrets report; do $(BIN) schema --no-plugins $$k > schema/$$k.schema.json; done

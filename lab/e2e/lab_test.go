@@ -4,8 +4,9 @@
 // over SSH as a user with sudo. Each scenario starts from the same state of the
 // lab that it asks for.
 //
-//	make e2e                            all of them
-//	make e2e RUN=TestEverythingExpired  one
+//	make e2e                                the short ones
+//	make e2e-all                            all of them
+//	make e2e-all RUN=TestEverythingExpired  one
 package e2e_test
 
 import (

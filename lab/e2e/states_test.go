@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"certbook/lab/cluster"
 )
 
 var errAnswers = errors.New("the API still answers")
@@ -76,7 +78,7 @@ func seed(t *testing.T) {
 // TestMemberDown refuses to touch anything while one of etcd's members is
 // away: the next one would cost the quorum.
 func TestMemberDown(t *testing.T) {
-	reset(t)
+	on(t, cluster.Options{Life: true})
 	require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))
 	require.NoError(t, lab.Fault(t.Context(), "etcd-away", lab.Nodes[2]))
 	eventually(t, func() error {
@@ -94,6 +96,7 @@ func TestMemberDown(t *testing.T) {
 	require.Equal(t, "unchanged", r.Outcome, r.stderr)
 	require.Contains(t, r.stderr, "the etcd member "+lab.Nodes[2].Name+" ")
 	require.Contains(t, r.stderr, "2 of 3 etcd members are healthy, and the quorum is 2")
+	require.Contains(t, r.stderr, "only in that case, for these hosts: certbook run recover ")
 	require.Equal(t, before, serials(t), "nothing was renewed")
 	t.Log(r.stderr)
 }

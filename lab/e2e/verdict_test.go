@@ -18,7 +18,8 @@ import (
 
 // TestForgottenMaster checks and renews from places that do not know the third master.
 func TestForgottenMaster(t *testing.T) {
-	reset(t)
+	on(t, cluster.Options{Life: true})
+	leading(t)
 	m1, m3 := lab.Nodes[0], lab.Nodes[2]
 	all, err := os.ReadFile(lab.Path("inventory.yaml"))
 	require.NoError(t, err)
