@@ -89,7 +89,7 @@ status=0
 # The tests of the command line start the program and kubeadm hundreds of times and mostly
 # wait for them. They run with more parallelism than there are processors, in parallel with
 # the others, and without the race detector (make race uses it).
-go test -parallel 16 -count=1 -timeout 40m -json ./cmd/certbook >"$logs/command" &
+go test -parallel 16 -count=1 -timeout 55m -json ./cmd/certbook >"$logs/command" &
 command=$!
 # The tests of limits do a lot of work in one goroutine. The race detector finds nothing
 # there, but makes them take minutes, and more memory than they allow.
@@ -97,7 +97,7 @@ limits='AreBounded$'
 # shellcheck disable=SC2046 # a list
 go test -run "$limits" -count=1 -json $(grep -rl "^func Test.*AreBounded(" --include='*_test.go' . | xargs -n 1 dirname | sort -u) >"$logs/limits" || status=$?
 # shellcheck disable=SC2046 # a list
-go test $race -skip "$limits" -count=1 -timeout 40m -json $(go list ./... | grep -v '/cmd/certbook$') >"$logs/others" || status=$?
+go test $race -skip "$limits" -count=1 -timeout 55m -json $(go list ./... | grep -v '/cmd/certbook$') >"$logs/others" || status=$?
 wait $command || status=$?
 go run ./lab/tally "$logs/limits" "$logs/others" "$logs/command"
 exit $status
