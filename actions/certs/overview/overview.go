@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"certbook/actions/certs"
+	"certbook/actions/gate"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -20,6 +21,8 @@ type Overview struct {
 
 	Time  time.Time
 	Hosts []HostCheck // in the order of the plan
+
+	Unasked bool // no step has asked an API server for the other masters and the nodes
 }
 
 // HostCheck is what was found on one host.
@@ -38,11 +41,22 @@ type HostCheck struct {
 // New collects it from the outputs of a run's steps. If a host has several steps of an action,
 // the last one counts that is still true, which in a renewal is the one after the changes.
 func New(rep *engine.Report, now time.Time) Overview {
-	o := Overview{Time: now}
+	o := Overview{Time: now, Unasked: true}
 	for _, name := range rep.Order {
+		o.Unasked = o.Unasked && !slices.ContainsFunc(rep.Steps[name], askedCluster)
 		o.Hosts = append(o.Hosts, newHostCheck(name, rep.Hosts[name], rep.Steps[name]))
 	}
 	return o
+}
+
+func askedCluster(step *engine.StepReport) bool {
+	switch out := step.Outputs.(type) {
+	case certs.Proofs:
+		return out.Cluster.Time != ""
+	case gate.ClusterState:
+		return out.Asked
+	}
+	return false
 }
 
 func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport) HostCheck {

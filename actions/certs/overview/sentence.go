@@ -187,5 +187,8 @@ func (o Overview) good() []string {
 	if found := len(o.findings(0)); found > 0 { // then not all is fine, which comes first
 		return []string{o.Say("%s found", o.Count(found, "problem")), o.Say("the %d certificates that were checked are valid", n), ends}
 	}
+	if o.Unasked {
+		return []string{text, ends, o.Say("the cluster was not asked")}
+	}
 	return []string{text, ends}
 }
