@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -34,10 +33,10 @@ func TestFailuresPage(t *testing.T) {
 	unused := maps.Clone(places)
 	for _, c := range cases {
 		for _, ref := range c.tests {
-			require.Empty(t, missing(t, ref), "case %d", c.number)
+			require.Empty(t, missing(t, ref), c.name)
 		}
 		for _, place := range c.sources {
-			require.Contains(t, places, place, "case %d: docs/sources.md has no such place", c.number)
+			require.Contains(t, places, place, "%s: docs/sources.md has no such place", c.name)
 			delete(unused, place)
 		}
 	}
@@ -69,16 +68,15 @@ func TestTablesOfTests(t *testing.T) {
 
 // TestFailuresPageMistakes shows that the test above finds what is wrong.
 func TestFailuresPageMistakes(t *testing.T) {
-	const head = "| 1 | a | b | [s1](sources.md#s1) [versions](sources.md#versions) | `engine TestStepLifecycle` |\n"
+	const head = "| case | what | source | test |\n|---|---|---|---|\n| z | b | [s1](sources.md#s1) [versions](sources.md#versions) | `engine TestStepLifecycle` |\n"
 	for row, want := range map[string]string{
-		"| 2 | a | b | - | |\n":                                              "case 2 names no test",
-		"| 2 | a | b | - | TestStepLifecycle |\n":                            "case 2 names no test",
-		"| 2 | a | b | `engine TestStepLifecycle` |\n":                       "case 2 has 4 cells, want 5: number, case, what Certbook does, source (or -), tests",
-		"| 2 | a | | - | `engine TestStepLifecycle` |\n":                     "case 2: a cell is empty",
-		"| 1 | a | b | - | `engine TestUntil` |\n":                           "case 1 comes after case 1",
-		"| 2 | a | b | | `engine TestStepLifecycle` |\n":                     "case 2 names no source; write - if it needs none",
-		"| 2 | a | b | s1 | `engine TestStepLifecycle` |\n":                  `case 2: "s1" is no link to a place in sources.md`,
-		"| 2 | a | b | [s1](sources.md#s2) | `engine TestStepLifecycle` |\n": `case 2: "[s1](sources.md#s2)" is no link to a place in sources.md`,
+		"| a | b | - | |\n":                                              "a: names no test",
+		"| a | b | - | TestStepLifecycle |\n":                            "a: names no test",
+		"| a | b | `engine TestStepLifecycle` |\n":                       "a: has 3 cells, want 4: case, what Certbook does, source (or -), test",
+		"| a | | - | `engine TestStepLifecycle` |\n":                     "a: a cell is empty",
+		"| a | b | | `engine TestStepLifecycle` |\n":                     "a: names no source; write - if it needs none",
+		"| a | b | s1 | `engine TestStepLifecycle` |\n":                  `a: "s1" is no link to a place in sources.md`,
+		"| a | b | [s1](sources.md#s2) | `engine TestStepLifecycle` |\n": `a: "[s1](sources.md#s2)" is no link to a place in sources.md`,
 	} {
 		_, mistakes := readFailures(head + row)
 		require.Equal(t, []string{want}, mistakes, row)
@@ -116,46 +114,39 @@ func TestFailuresPageMistakes(t *testing.T) {
 
 // failure is one row of the page.
 type failure struct {
-	number  int
+	name    string
 	sources []string // names of places in docs/sources.md
 	tests   []string // "DIRECTORY TestName", "DIRECTORY TestName/CASE" or the path of a script
 }
 
 var (
-	failureRow = regexp.MustCompile(`^\| *\d+ *\|`)
 	sourceLink = regexp.MustCompile(`^\[(\w+)\]\(sources\.md#(\w+)\)$`)
 	quoted     = regexp.MustCompile("`([^`]+)`")
 	testRef    = regexp.MustCompile(`^([a-z0-9/.]+) ((?:Test|Fuzz)[A-Za-z0-9]+)(?:/(.+))?$`)
 	scriptRef  = regexp.MustCompile(`^cmd/certbook/testdata/script/[a-z_]+\.txtar$`)
 )
 
-// readFailures returns the rows that begin with a number and what is wrong with
-// them: number, case, what Certbook does, source, tests.
+// readFailures returns the rows of the tables and what is wrong with them.
 func readFailures(page string) (cases []failure, mistakes []string) {
-	wrong := func(format string, args ...any) { mistakes = append(mistakes, fmt.Sprintf(format, args...)) }
-	last := 0
 	for line := range strings.Lines(page) {
-		line = strings.TrimSpace(line)
-		if !failureRow.MatchString(line) {
+		if !strings.HasPrefix(line, "| ") || strings.HasPrefix(line, "| case |") {
 			continue
 		}
-		cells := strings.Split(strings.Trim(line, "|"), "|")
-		c := failure{}
-		c.number, _ = strconv.Atoi(strings.TrimSpace(cells[0])) // the form is known
-		if len(cells) != 5 {
-			wrong("case %d has %d cells, want 5: number, case, what Certbook does, source (or -), tests", c.number, len(cells))
+		cells := strings.Split(strings.Trim(line, "|\n"), "|")
+		c := failure{name: strings.TrimSpace(cells[0])}
+		wrong := func(format string, args ...any) {
+			mistakes = append(mistakes, c.name+": "+fmt.Sprintf(format, args...))
+		}
+		if len(cells) != 4 {
+			wrong("has %d cells, want 4: case, what Certbook does, source (or -), test", len(cells))
 			continue
 		}
-		if c.number <= last {
-			wrong("case %d comes after case %d", c.number, last)
+		if c.name == "" || strings.TrimSpace(cells[1]) == "" {
+			wrong("a cell is empty")
 		}
-		last = c.number
-		if strings.TrimSpace(cells[1]) == "" || strings.TrimSpace(cells[2]) == "" {
-			wrong("case %d: a cell is empty", c.number)
-		}
-		links := strings.Fields(cells[3])
+		links := strings.Fields(cells[2])
 		if len(links) == 0 {
-			wrong("case %d names no source; write - if it needs none", c.number)
+			wrong("names no source; write - if it needs none")
 		}
 		for _, link := range links {
 			m := sourceLink.FindStringSubmatch(link)
@@ -163,14 +154,14 @@ func readFailures(page string) (cases []failure, mistakes []string) {
 			case m != nil && m[1] == m[2]:
 				c.sources = append(c.sources, m[1])
 			case link != "-" || len(links) > 1:
-				wrong("case %d: %q is no link to a place in sources.md", c.number, link)
+				wrong("%q is no link to a place in sources.md", link)
 			}
 		}
-		for _, m := range quoted.FindAllStringSubmatch(cells[4], -1) {
+		for _, m := range quoted.FindAllStringSubmatch(cells[3], -1) {
 			c.tests = append(c.tests, m[1])
 		}
 		if len(c.tests) == 0 {
-			wrong("case %d names no test", c.number)
+			wrong("names no test")
 		}
 		cases = append(cases, c)
 	}
