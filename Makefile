@@ -73,7 +73,7 @@ faults: ## interrupt a renewal at every point, and check what it leaves behind
 SHORT_SCENARIOS := ^Test(ForgottenMaster|MemberDown|RotateOneMaster|Versions)$$
 
 e2e: ## run the short scenarios on the lab, as CI does; RUN=TestName for another one
-	go test -tags e2e -count=1 -timeout 75m -short -v -run '$(or $(RUN),$(SHORT_SCENARIOS))' ./lab/e2e
+	go test -tags e2e -count=1 -timeout 75m -short $(if $(CI),,-v) -run '$(or $(RUN),$(SHORT_SCENARIOS))' ./lab/e2e
 
 e2e-all: ## run all scenarios: timers, CAs, other topologies, faults, figures of restarts
 	go test -tags e2e -count=1 -timeout 300m -v $(if $(RUN),-run '$(RUN)') ./lab/e2e

@@ -103,6 +103,7 @@ func (l *Lab) await(ctx context.Context, limit time.Duration, try func(context.C
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
+		began := time.Now()
 		attempt, done := context.WithTimeout(ctx, 10*time.Second)
 		err := try(attempt)
 		done()
@@ -112,9 +113,15 @@ func (l *Lab) await(ctx context.Context, limit time.Duration, try func(context.C
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("not within %s: %w", limit, err)
-		case <-time.After(250 * time.Millisecond):
+		case <-time.After(Pause(began)):
 		}
 	}
+}
+
+// Pause returns how long to wait after a failed attempt that began at a time. One that starts kubectl
+// would otherwise take a whole core from the cluster that it waits for.
+func Pause(began time.Time) time.Duration {
+	return min(max(8*time.Since(began), 250*time.Millisecond), 2*time.Second)
 }
 
 // Run runs a command on a node and returns its output.
@@ -216,6 +223,9 @@ func (l *Lab) join(ctx context.Context) error {
 		if writeErr := os.WriteFile(l.Path(filepath.Base("kubeadm-"+n.Host+".log")), []byte(out), 0o644); writeErr != nil {
 			return writeErr
 		}
+		if err != nil && strings.Contains(err.Error(), "phase control-plane-join/update-status") {
+			err = l.finishJoin(ctx, n)
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", n.Host, err)
 		}
@@ -227,6 +237,15 @@ func (l *Lab) join(ctx context.Context) error {
 		}
 	}
 	return l.ready(ctx)
+}
+
+// finishJoin repeats the last phases of a master. etcd has no quorum while its second member starts,
+// and an old kubeadm does not wait until the load balancer has noticed the end of that.
+func (l *Lab) finishJoin(ctx context.Context, n Node) error {
+	return l.await(ctx, patience, func(ctx context.Context) error {
+		_, err := l.Shell(ctx, n, "for p in update-status mark-control-plane; do kubeadm join phase control-plane-join $p --config /etc/lab/kubeadm-"+n.Host+".yaml; done")
+		return err
+	})
 }
 
 // ready waits until the whole cluster is healthy and accepts pods. Pods need a service

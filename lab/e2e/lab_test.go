@@ -254,6 +254,7 @@ func within(t *testing.T, limit time.Duration, try func() error) {
 	t.Helper()
 	deadline := time.Now().Add(limit)
 	for {
+		began := time.Now()
 		err := try()
 		if err == nil {
 			return
@@ -261,7 +262,7 @@ func within(t *testing.T, limit time.Duration, try func() error) {
 		if time.Now().After(deadline) {
 			t.Fatalf("not within %s: %v", limit, err)
 		}
-		time.Sleep(250 * time.Millisecond)
+		time.Sleep(cluster.Pause(began))
 	}
 }
 

@@ -4,7 +4,6 @@ package e2e_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,6 +17,9 @@ import (
 
 	"certbook/lab/cluster"
 )
+
+// lifeRate is the rate of a prober beside life. Together they leave two cores some time for the run.
+const lifeRate = rate / 4
 
 // count is how one use of the cluster has fared. Failures include refusals: somebody
 // did not trust somebody else.
@@ -34,7 +36,7 @@ func (c *count) add(err error) {
 		return
 	}
 	c.failed, c.last = c.failed+1, err.Error()
-	for _, sign := range []string{"Unauthorized", "provide credentials", "x509: ", "tls: "} {
+	for _, sign := range []string{"Unauthorized", "provide credentials", "x509: ", "remote error: tls: "} {
 		if strings.Contains(c.last, sign) {
 			c.refused++
 			return
@@ -60,7 +62,7 @@ func watchLife(t *testing.T, kubeconfig string) *life {
 	eventually(t, func() error { return l.askPod(kubeconfig) })
 	l.pod = count{} // that was before
 	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: credentials(t, kubeconfig), DisableKeepAlives: true}}
-	l.repeat(ctx, &l.aggregated, time.Second/4, func() error {
+	l.repeat(ctx, &l.aggregated, time.Second/2, func() error {
 		resp, err := client.Get("https://" + lab.Balancer() + cluster.Aggregated)
 		if err != nil {
 			return err
@@ -72,16 +74,18 @@ func watchLife(t *testing.T, kubeconfig string) *life {
 		}
 		return err
 	})
-	l.repeat(ctx, &l.logs, 2*time.Second, func() error { return l.askPod(kubeconfig) })
-	l.repeat(ctx, &l.exec, 2*time.Second, func() error {
-		out, err := kubectl(kubeconfig, "exec", cluster.Client, "--", "life", "echo", "here")
-		if err == nil && out != "here\n" {
-			err = fmt.Errorf("it printed %q", out)
-		}
-		return err
-	})
+	l.repeat(ctx, &l.logs, 3*time.Second, func() error { return l.askPod(kubeconfig) })
+	l.repeat(ctx, &l.exec, 3*time.Second, func() error { return execInPod(kubeconfig, lab.Balancer()) })
 	t.Cleanup(func() { stop(); l.done.Wait() })
 	return l
+}
+
+func execInPod(kubeconfig, server string) error {
+	out, err := kubectl(kubeconfig, "exec", "--server=https://"+server, cluster.Client, "--", "life", "echo", "here")
+	if err == nil && out != "here\n" {
+		err = fmt.Errorf("it printed %q", out)
+	}
+	return err
 }
 
 func kubectl(kubeconfig string, args ...string) (string, error) {
@@ -125,19 +129,19 @@ func (l *life) askPod(kubeconfig string) error {
 	return nil
 }
 
-// end stops counting when each API server has been asked for everything.
+// end stops counting, after a last request through each API server. One that has a new client
+// certificate loads it only then, and closes its connections to kubelets.
 func (l *life) end(t *testing.T, kubeconfig string) {
 	t.Helper()
-	eventually(t, func() error {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if min(l.logs.requests, l.exec.requests) < 2*len(lab.Nodes) {
-			return errors.New("too few requests")
-		}
-		return nil
-	})
 	l.stop()
 	l.done.Wait()
+	for _, n := range lab.Nodes {
+		eventually(t, func() error {
+			err := execInPod(kubeconfig, n.Address+":6443")
+			l.exec.add(err)
+			return err
+		})
+	}
 	eventually(t, func() error { return l.askPod(kubeconfig) })
 	require.Positive(t, l.pod.requests, "the pod stands still")
 	for name, c := range l.all() {

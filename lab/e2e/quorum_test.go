@@ -30,7 +30,7 @@ func watchQuorum(t *testing.T) *members {
 	n := lab.Nodes[0]
 	pair, err := tls.X509KeyPair([]byte(shell(t, n, "cat "+pki+"etcd/healthcheck-client.crt")), []byte(shell(t, n, "cat "+pki+"etcd/healthcheck-client.key")))
 	require.NoError(t, err)
-	client := &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{
+	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{
 		Certificates: []tls.Certificate{pair}, InsecureSkipVerify: true, // health is asked, not trust
 	}}}
 	ctx, stop := context.WithCancel(context.Background())

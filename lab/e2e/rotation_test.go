@@ -44,7 +44,7 @@ func adminConf(t *testing.T) string {
 // no request through the load balancer may fail.
 func underLoad(t *testing.T, name, kubeconfig string, do func()) {
 	t.Helper()
-	balanced, during := probe(t, fmt.Sprintf("rotation-%d", time.Now().Unix()), lab.Balancer(), credentials(t, kubeconfig), time.Second/rate, false), watchLife(t, kubeconfig)
+	balanced, during := probe(t, fmt.Sprintf("rotation-%d", time.Now().Unix()), lab.Balancer(), credentials(t, kubeconfig), time.Second/lifeRate, false), watchLife(t, kubeconfig)
 	began := time.Now()
 	do()
 	took := time.Since(began)

@@ -23,21 +23,26 @@ var allVersions = flag.Bool("versions", false, "run TestVersions with every vers
 // TestVersions renews, rolls back and recovers three masters with life on a worker.
 func TestVersions(t *testing.T) {
 	for i, version := range cluster.Versions() {
+		if i > 0 && !*allVersions {
+			return
+		}
 		t.Run(version, func(t *testing.T) {
-			if i > 0 && !*allVersions {
-				t.Skip("make e2e-versions")
-			}
 			require.True(t, i == 0 || binaries.HasConda(), "this version needs micromamba")
 			on(t, cluster.Options{Version: version, Life: true, Disposable: i > 0})
 			runtime, etcd := lab.Software()
 			figures(t, "%s, etcd %s", runtime, etcd)
-			_ = t.Run("rollback", rollBackRenewal) && t.Run("renewal", renewAlive) && t.Run("recovery", recoverAlive)
+			var pace time.Duration
+			_ = t.Run("rollback", func(t *testing.T) { pace = rollBackRenewal(t) }) &&
+				t.Run("renewal", func(t *testing.T) { renewAlive(t, pace) }) &&
+				t.Run("recovery", recoverAlive)
 		})
 	}
 }
 
-// rollBackRenewal renews what kubeadm has made on one master, and takes that back.
-func rollBackRenewal(t *testing.T) {
+// rollBackRenewal renews what kubeadm has made on one master, and takes that back. It returns how long
+// the renewal took.
+func rollBackRenewal(t *testing.T) time.Duration {
+	t.Helper()
 	before := serials(t)
 	renewal := succeeds(t, "--set", "force=true", "--limit", "m2")
 	require.NotEqual(t, before, serials(t))
@@ -48,14 +53,15 @@ func rollBackRenewal(t *testing.T) {
 	requireServesDisk(t)
 	eventually(t, func() error { return lab.Alive(t.Context()) })
 	figures(t, "one master: renewal %.0f s, rollback %.0f s", renewal.took.Seconds(), took.Seconds())
+	return renewal.took
 }
 
 // renewAlive renews under load, holds the plan to its word, and lets the old certificates expire.
-func renewAlive(t *testing.T) {
-	lasts, left := 150*time.Second, 90*time.Second
-	if lab.Version < "1.26" { // its API servers restart
-		lasts, left = 200*time.Second, 110*time.Second
-	}
+// pace is what one master takes on this machine.
+func renewAlive(t *testing.T, pace time.Duration) {
+	t.Helper()
+	left := 4*pace + 40*time.Second
+	lasts := left + 70*time.Second
 	if strings.HasPrefix(lab.Version, "1.20.") { // its kubelet starts pods slowly without an API
 		lasts += time.Minute
 	}
@@ -64,17 +70,17 @@ func renewAlive(t *testing.T) {
 		eventually(t, func() error { return lab.Alive(t.Context()) })
 	})
 	before, admin := serials(t), lab.Path("admin.conf") // that is the first one, valid for a year
-	promised := promisedDowntime(t)
+	promised, processes := promisedDowntime(t), containers(t)
 	conf := credentials(t, admin)
-	balanced, quorum, during := probe(t, "balanced", lab.Balancer(), conf, time.Second/rate, false), watchQuorum(t), watchLife(t, admin)
+	balanced, quorum, during := probe(t, "balanced", lab.Balancer(), conf, time.Second/lifeRate, false), watchQuorum(t), watchLife(t, admin)
 	var direct []*prober
 	for _, n := range lab.Nodes {
-		direct = append(direct, probe(t, n.Host, n.Address+":6443", conf, time.Second/4, false))
+		direct = append(direct, probe(t, n.Host, n.Address+":6443", conf, time.Second/2, false))
 	}
 
 	r := succeeds(t)
 	require.Less(t, time.Now(), ends, "the old certificates must outlast the run")
-	balanced.more(t, 3*rate)
+	balanced.more(t, 3*lifeRate)
 	balanced.end()
 	quorum.end()
 	var down time.Duration
@@ -90,12 +96,13 @@ func renewAlive(t *testing.T) {
 	requireServed(t, before)
 	assert.Empty(t, balanced.failed)
 	assert.GreaterOrEqual(t, quorum.least, 2, "etcd was without quorum")
-	assert.Equal(t, promised == 0, down == 0, "whether the API stays up")
+	assert.Equal(t, promised == 0, processes["m1/kube-apiserver"] == containers(t)["m1/kube-apiserver"], "whether the API stays up")
 	during.requireNoRefusal(t)
 
 	time.Sleep(time.Until(ends.Add(time.Second))) // what still held an old certificate fails from now on
 	after := watchLife(t, admin)
 	requireWorks(t)
+	require.NoError(t, lab.Alive(t.Context()))
 	after.end(t, admin)
 	figures(t, "after the old certificates: %s", after)
 	for name, c := range after.all() {

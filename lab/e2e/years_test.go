@@ -102,7 +102,7 @@ func extendUnderLoad(t *testing.T) {
 	endCAs(t, ends)
 	leading(t)
 	system, other := holdCA(t, "DaemonSet", "kube-system"), holdCA(t, "Deployment", "default")
-	balanced, quorum := probe(t, "balanced", lab.Balancer(), credentials(t, lab.Path("admin.conf")), time.Second/rate, false), watchQuorum(t)
+	balanced, quorum := probe(t, "balanced", lab.Balancer(), credentials(t, lab.Path("admin.conf")), time.Second/lifeRate, false), watchQuorum(t)
 	during := watchLife(t, lab.Path("admin.conf"))
 
 	r := play(t, append(extend, "--limit", "masters")...)
