@@ -39,15 +39,16 @@ func TestPagesNameWhatIsThere(t *testing.T) {
 	}
 }
 
-// TestArchitectureListsThePackages: each has its line, and no other.
-func TestArchitectureListsThePackages(t *testing.T) {
-	page, err := os.ReadFile("docs/architecture.md")
-	require.NoError(t, err)
-	var listed []string
-	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\| .+ \\|$").FindAllStringSubmatch(string(page), -1) {
-		listed = append(listed, row[1])
+// TestPackagesSayWhatTheyAreFor: docs/architecture.md relies on their comments.
+func TestPackagesSayWhatTheyAreFor(t *testing.T) {
+	for _, dir := range packages(t) {
+		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
+		require.NoError(t, err)
+		require.True(t, slices.ContainsFunc(files, func(file string) bool {
+			f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.PackageClauseOnly|parser.ParseComments)
+			return err == nil && f.Doc.Text() != ""
+		}), "%s needs a package comment", dir)
 	}
-	require.ElementsMatch(t, packages(t), listed, "docs/architecture.md has a line for each package")
 }
 
 // packages returns the directories of the module that have Go files, tests included,
