@@ -27,7 +27,7 @@ func TestAnswersOfCAs(t *testing.T) {
 	dir := exchange + "/m1/"
 	request := &RequestCerts{To: dir, Before: before, Dir: requestsDir}
 	nodetest.RunStep(t, request, master)
-	nodetest.RunStep(t, &SignCerts{From: exchange, Names: []string{etcdClient}, Validity: 12 * before, workspace: engine.Workspace{Run: "run", Step: "sign"}}, etcd)
+	nodetest.RunStep(t, &SignCerts{From: exchange, Names: []string{etcdClient}, Validity: 12 * before}, etcd)
 	leaf, root := nodetest.Text(t, dir+etcdClient+".crt"), string(ca.CertPEM())
 	openssl := func(input, args string) string {
 		nodetest.Put(t, exchange+"/input", input, 0o600)

@@ -43,7 +43,7 @@ func TestSignedElsewhere(t *testing.T) {
 
 	exchange, before := t.TempDir(), schema.Duration(30*nodetest.Day)
 	request := &RequestCerts{To: exchange + "/m1", Before: before, Dir: requestsDir}
-	sign := &SignCerts{From: exchange, Names: []string{etcdClient}, Validity: schema.Duration(365 * nodetest.Day), workspace: engine.Workspace{Run: "run", Step: "sign"}}
+	sign := &SignCerts{From: exchange, Names: []string{etcdClient}, Validity: schema.Duration(365 * nodetest.Day)}
 	install := &InstallCerts{From: exchange + "/m1", Before: before, Dir: requestsDir, workspace: engine.Workspace{Run: "run", Step: "install"}}
 
 	res := nodetest.RunStep(t, request, master)
@@ -87,7 +87,7 @@ func TestAllSignedAreInstalled(t *testing.T) {
 
 	exchange, before := t.TempDir(), schema.Duration(30*nodetest.Day)
 	nodetest.RunStep(t, &RequestCerts{To: exchange + "/m1", Before: before, Dir: requestsDir, Names: names}, master)
-	nodetest.RunStep(t, &SignCerts{From: exchange, Names: names, Validity: schema.Duration(365 * nodetest.Day), workspace: engine.Workspace{Run: "run", Step: "sign"}}, etcd)
+	nodetest.RunStep(t, &SignCerts{From: exchange, Names: names, Validity: schema.Duration(365 * nodetest.Day)}, etcd)
 	nodetest.RunStep(t, &InstallCerts{From: exchange + "/m1", Before: before, Dir: requestsDir, workspace: engine.Workspace{Run: "run", Step: "install"}}, master)
 	for _, file := range []string{"apiserver-etcd-client.crt", "etcd/healthcheck-client.crt"} {
 		installed, err := x509.ParseCertificate(nodetest.DER(t, []byte(nodetest.Text(t, at(pki+file)))))

@@ -11,9 +11,7 @@ var scripts embed.FS
 
 // The comment at the top of each script says what it does, and with which arguments.
 var (
-	identifyScript     = script.Read(scripts, "identify.sh")
-	joinScript         = script.Read(scripts, "join.sh")
-	newDirectoryScript = script.Read(scripts, "new-directory.sh")
-	requestScript      = script.Read(scripts, "request.sh")
-	signScript         = script.Read(scripts, "sign.sh")
+	identifyScript = script.Read(scripts, "identify.sh")
+	joinScript     = script.Read(scripts, "join.sh")
+	requestScript  = script.Read(scripts, "request.sh")
 )

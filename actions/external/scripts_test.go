@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/pem"
-	"os"
 	"testing"
 	"time"
 
@@ -19,8 +18,7 @@ import (
 
 func TestEachShell(t *testing.T) { hosttest.EachShell(t, TestCertificateByRequest) }
 
-// TestCertificateByRequest creates a request on a node, signs it on the host of an external
-// etcd, and installs the certificate in both kinds of files.
+// TestCertificateByRequest creates a request on a node, and installs a certificate in both kinds of files.
 func TestCertificateByRequest(t *testing.T) {
 	hosttest.Needs(t, "openssl")
 	h, at := nodetest.TempHost(t)
@@ -40,8 +38,6 @@ func TestCertificateByRequest(t *testing.T) {
 	}
 	ca := nodetest.Issue(t, nil, "etcd-ca", time.Now().Add(-time.Hour), time.Now().Add(100*nodetest.Day))
 	old := nodetest.Issue(t, &ca, "m1", time.Now().Add(-time.Hour), time.Now().Add(nodetest.Day))
-	nodetest.Put(t, at("/ca.crt"), string(ca.CertPEM()), 0o644)
-	nodetest.Put(t, at("/ca.key"), string(ca.KeyPEM(t)), 0o600)
 	nodetest.Put(t, at("/old.pem"), string(old.CertPEM())+string(old.KeyPEM(t)), 0o600)
 	nodetest.Put(t, at("/old.conf"), nodetest.Kubeconfig(t, ca, old, "kubernetes", "m1"), 0o600)
 
@@ -58,20 +54,7 @@ func TestCertificateByRequest(t *testing.T) {
 		require.True(t, ecdsa.VerifyASN1(old.Cert.PublicKey.(*ecdsa.PublicKey), sum[:], signature), file)
 	}
 
-	nodetest.Put(t, at("/scratch/left"), "by an interrupted run", 0o600)
-	run("", newDirectoryScript, at("/scratch"))
-	left, err := os.ReadDir(at("/scratch"))
-	require.NoError(t, err)
-	require.Empty(t, left)
-	nodetest.Put(t, at("/scratch/csr"), text, 0o600)
-	nodetest.Put(t, at("/scratch/extensions"), "extendedKeyUsage = clientAuth\n", 0o600)
-	signed := run("", signScript, at("/scratch"), at("/ca.crt"), at("/ca.key"), "30", "0x1234")
-	certificate, err := x509.ParseCertificate(block(signed))
-	require.NoError(t, err)
-	require.NoError(t, certificate.CheckSignatureFrom(ca.Cert))
-	require.EqualValues(t, 0x1234, certificate.SerialNumber.Int64())
-
-	nodetest.Put(t, at("/new/m1.crt"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Raw})), 0o600)
+	nodetest.Put(t, at("/new/m1.crt"), string(old.CertPEM()), 0o600)
 	key := nodetest.Text(t, at("/new/m1.key"))
 	run("", joinScript, at("/new"), "m1", at("/old.pem"), "pem")
 	require.Equal(t, nodetest.Text(t, at("/new/m1.crt"))+key, nodetest.Text(t, at("/new/m1.new")))

@@ -1,22 +1,18 @@
 package external
 
 import (
-	"bytes"
-	"certbook/actions/kube/certificate"
 	"context"
-	"crypto/rand"
 	"crypto/x509"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"math"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
@@ -29,9 +25,7 @@ type SignCerts struct {
 	Names    []string        `yaml:"names" default:"[apiserver-etcd-client]" doc:"the certificates to sign: client certificates for etcd, or for kubelets (kubelet-client, kubelet.conf)"`
 	Validity schema.Duration `yaml:"validity" default:"365d" doc:"validity of the certificates, in whole days"`
 
-	workspace engine.Workspace
-
-	// Deprecated: the workspace has the directories.
+	// Deprecated: signing needs no directory.
 	Scratch string
 }
 
@@ -43,7 +37,7 @@ type Signatures struct {
 // SignCertsSpec describes the action sign-certs.
 func SignCertsSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(w engine.Workspace) engine.Action { return &SignCerts{workspace: w} },
+		New:     func(engine.Workspace) engine.Action { return &SignCerts{} },
 		Effect:  engine.Prepares,
 		Outputs: Signatures{},
 		Verb:    "sign",
@@ -146,7 +140,7 @@ func (w *waiting) judge(ca []*x509.Certificate) (isSigned bool, err error) {
 	}
 	req, err := kube.ParseRequest(w.data)
 	if err == nil {
-		_, err = kube.SignConfig(w.name, req)
+		_, err = kube.RequestedClient(w.name, req)
 	}
 	if kube.IsKubeletClient(w.name) {
 		if err == nil {
@@ -172,7 +166,6 @@ func (w *waiting) judge(ca []*x509.Certificate) (isSigned bool, err error) {
 
 // Check implements engine.Action.
 func (a *SignCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	a.workspace = a.workspace.At("", a.Scratch, "")
 	layout, err := node.Survey(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
@@ -191,8 +184,8 @@ func (a *SignCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 }
 
 // Apply implements engine.Applier.
-func (a *SignCerts) Apply(ctx context.Context, h engine.Host) (err error) {
-	layout, err := node.Survey(ctx, h)
+func (a *SignCerts) Apply(ctx context.Context, h engine.Host) error {
+	layout, now, err := node.SurveyNow(ctx, h)
 	if err != nil {
 		return err
 	}
@@ -201,58 +194,30 @@ func (a *SignCerts) Apply(ctx context.Context, h engine.Host) (err error) {
 	if err != nil {
 		return err
 	}
-	if _, err := h.Exec(ctx, engine.Script("create "+a.workspace.Scratch(), newDirectoryScript, h.Path(a.workspace.Scratch()))); err != nil {
-		return err
-	}
-	defer func() {
-		_, removeErr := h.Exec(context.WithoutCancel(ctx), engine.Command{Argv: []string{"rm", "-rf", "--", h.Path(a.workspace.Scratch())}})
-		if err == nil {
-			err = removeErr
-		}
-	}()
 	for _, w := range q.todo {
 		ca := kube.Find(found, kube.SigningCA(w.name))
 		if ca.Leaf() == nil || ca.KeyPath == "" {
 			return fmt.Errorf("%s: %s: %s", ca.Name, ca.Path, ca.Reason)
 		}
-		if err := a.sign(ctx, h, ca, w); err != nil {
+		if err := a.sign(ctx, signer.CA{Cert: ca.Leaf(), Host: h, KeyFile: ca.KeyPath}, now, w); err != nil {
 			return fmt.Errorf("%s: %w", w, err)
 		}
 	}
 	return nil
 }
 
-func (a *SignCerts) sign(ctx context.Context, h engine.Host, ca kube.Found, w waiting) error {
+func (a *SignCerts) sign(ctx context.Context, ca signer.CA, now time.Time, w waiting) error {
 	req, err := kube.ParseRequest(w.data)
 	if err != nil {
 		return err
 	}
-	extensions, err := kube.SignConfig(w.name, req)
+	like, err := kube.RequestedClient(w.name, req)
 	if err != nil {
 		return err
 	}
-	for name, data := range map[string][]byte{"csr": w.data, "extensions": extensions} {
-		if err := h.WriteFile(ctx, a.workspace.Scratch()+"/"+name, data, engine.FileOptions{Mode: 0o600}); err != nil {
-			return err
-		}
-	}
-	serial := make([]byte, 16)
-	_, _ = rand.Read(serial) // never fails, see crypto/rand
-	serial[0] &= 0x7f
-	days := int(math.Round(a.Validity.Std().Hours() / 24))
-	out, err := h.Exec(ctx, engine.Script("sign with openssl", signScript, h.Path(a.workspace.Scratch()), h.Path(ca.Path), h.Path(ca.KeyPath), strconv.Itoa(days), "0x"+hex.EncodeToString(serial)))
+	fresh, err := ca.Issue(ctx, like, req.RawSubjectPublicKeyInfo, now, a.Validity.Std())
 	if err != nil {
 		return err
 	}
-	chain, err := certificate.ParseChain(out.Stdout)
-	if err != nil {
-		return fmt.Errorf("openssl's certificate: %w", err)
-	}
-	if !bytes.Equal(chain[0].RawSubjectPublicKeyInfo, req.RawSubjectPublicKeyInfo) || certificate.SignedBy(chain[0], ca.Chain) == nil {
-		return fmt.Errorf("openssl's certificate does not match the request, or is not signed by %s", ca.Path)
-	}
-	if err := kube.SameRequest(req, chain[0]); err != nil {
-		return fmt.Errorf("openssl's certificate: %w", err)
-	}
-	return w.dir.Write(w.name, ".crt", certificate.EncodeChain(chain))
+	return w.dir.Write(w.name, ".crt", certificate.EncodeChain([]*x509.Certificate{fresh}))
 }

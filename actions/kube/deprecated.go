@@ -379,3 +379,15 @@ func ParseSecretCopies(data []byte, cas []*x509.Certificate) []SecretCopy {
 	}
 	return list
 }
+
+// SignConfig returns openssl's configuration of the extensions for signing a request.
+//
+// Deprecated: use RequestedClient.
+func SignConfig(name string, req *x509.CertificateRequest) ([]byte, error) {
+	c, err := RequestedClient(name, req)
+	if err != nil {
+		return nil, err
+	}
+	lines, err := extensionLines(c)
+	return []byte(lines + "authorityKeyIdentifier = keyid\n"), err
+}

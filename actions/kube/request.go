@@ -221,9 +221,9 @@ func SameRequest(req *x509.CertificateRequest, c *x509.Certificate) error {
 	return nil
 }
 
-// SignConfig returns openssl's configuration of the extensions for signing a request. It
-// fails unless the request is for the client certificate called name, and nothing else.
-func SignConfig(name string, req *x509.CertificateRequest) ([]byte, error) {
+// RequestedClient returns the certificate that a request asks for, as a template. It fails
+// unless that is the client certificate called name, and nothing else.
+func RequestedClient(name string, req *x509.CertificateRequest) (*x509.Certificate, error) {
 	if _, ok := signable[name]; !ok {
 		return nil, fmt.Errorf("%q cannot be signed for another host", name)
 	}
@@ -247,6 +247,5 @@ func SignConfig(name string, req *x509.CertificateRequest) ([]byte, error) {
 	if _, err := requestSubject(c.Subject); err != nil {
 		return nil, err
 	}
-	lines, err := extensionLines(c)
-	return []byte(lines + "authorityKeyIdentifier = keyid\n"), err
+	return c, nil
 }

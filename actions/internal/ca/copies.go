@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 
+	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/replaced"
@@ -92,7 +93,7 @@ func rewrite(ctx context.Context, h engine.Host, stash *replaced.Stash, w engine
 
 // sed edits a file on its host.
 func sed(ctx context.Context, h engine.Host, stash *replaced.Stash, w engine.Workspace, f kube.File, expressions ...string) error {
-	return inScratch(ctx, h, w, func(dir string) error {
+	return signer.InScratch(ctx, h, w, func(dir string) error {
 		edit := engine.Command{Argv: []string{"sed"}, Purpose: "edit " + f.Path, Stdout: path.Join(dir, "edited")}
 		for _, e := range expressions {
 			edit.Argv = append(edit.Argv, "-e", e)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/signer"
 	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/replaced"
@@ -97,8 +98,8 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 	gaps, err := a.gaps(ctx, p, a.CAs...)
 	for _, g := range gaps {
 		if g.public && g.Until != "" && g.From == a.Host {
-			if _, err := p.Query(ctx, engine.Command{Argv: []string{"openssl", "version"}}); err != nil {
-				return res, display.Errorf("cannot sign CA %s: %w; install the package openssl", g.Name, err)
+			if err := signer.Ready(ctx, p); err != nil {
+				return res, display.Errorf("cannot sign CA %s: %w", g.Name, err)
 			}
 		}
 		res.Changes = append(res.Changes, g.changes(a.Host)...)

@@ -2,12 +2,12 @@ package ca
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/x509"
 	"fmt"
 	"path"
 	"time"
 
+	"certbook/actions/internal/signer"
 	"certbook/actions/internal/trust"
 	"certbook/engine"
 	"certbook/schema"
@@ -104,7 +104,7 @@ func (a *makeKeys) Apply(ctx context.Context, h engine.Host) error {
 
 func (a *makeKeys) make(ctx context.Context, h engine.Host, r rotation) error {
 	old, file := member(r.Other), path.Join(keysDir, r.Name+".new")
-	key, err := newKey(ctx, h, file, old.Key)
+	key, err := signer.NewKeyLike(ctx, h, file, old.Key)
 	if err != nil {
 		return err
 	}
@@ -127,15 +127,14 @@ func (a *makeKeys) certify(ctx context.Context, h engine.Host, old trust.Member,
 	if err != nil {
 		return "", err
 	}
-	signer, err := keyOn(ctx, h, file, key)
+	t := &x509.Certificate{Subject: old.Cert.Subject, DNSNames: old.Cert.DNSNames, NotBefore: now.Add(-signer.Backdate), NotAfter: now.Add(a.Validity.Std()),
+		IsCA: true, BasicConstraintsValid: true, KeyUsage: old.Cert.KeyUsage | x509.KeyUsageCertSign}
+	t.Subject.SerialNumber = trust.Mark(old.ID)
+	fresh, err := signer.SelfSign(ctx, h, file, t, key)
 	if err != nil {
 		return "", err
 	}
-	t := &x509.Certificate{Subject: old.Cert.Subject, DNSNames: old.Cert.DNSNames, NotBefore: now.Add(-backdate), NotAfter: now.Add(a.Validity.Std()),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: old.Cert.KeyUsage | x509.KeyUsageCertSign}
-	t.Subject.SerialNumber = trust.Mark(old.ID)
-	der, err := x509.CreateCertificate(rand.Reader, t, t, signer.public, signer)
-	return encode(&x509.Certificate{Raw: der}), err
+	return encode(fresh), nil
 }
 
 // forgetKeys removes the keys that a finished rotation has kept.

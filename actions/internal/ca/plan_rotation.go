@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/signer"
 	"certbook/actions/internal/trust"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -196,7 +197,7 @@ func keysOf(holders []held) (old, fresh trust.Member, begun bool, err error) {
 
 // canReplace says why a key cannot get a successor, if there is a reason.
 func canReplace(old trust.Member, now time.Time) error {
-	if _, err := keyOptions(old.Key); err != nil {
+	if _, err := signer.Algorithm(old.Key); err != nil {
 		return err
 	}
 	if invalidAt(old.Cert, now) {

@@ -2,13 +2,12 @@ package ca
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/x509"
 	"fmt"
 	"path"
 	"slices"
-	"time"
 
+	"certbook/actions/internal/signer"
 	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -116,7 +115,7 @@ func (a *reissueCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	todo, others, err := a.find(ctx, p)
 	res := engine.Result{Outputs: reissue{others}, Done: a.issued}
 	for _, l := range todo {
-		if _, err := keyOptions(l.Leaf().RawSubjectPublicKeyInfo); err != nil {
+		if _, err := signer.Algorithm(l.Leaf().RawSubjectPublicKeyInfo); err != nil {
 			return res, fmt.Errorf("%s %w", l.Path, err)
 		}
 		res.Changes = append(res.Changes, engine.Change{Subject: l.Found.Name, Path: l.Path, From: "signed by the other CA", To: "signed by the CA that remains",
@@ -137,7 +136,7 @@ func (a *reissueCerts) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	return inScratch(ctx, h, a.workspace, func(dir string) error {
+	return signer.InScratch(ctx, h, a.workspace, func(dir string) error {
 		var files []engine.Copy
 		var issued []engine.Change
 		for _, l := range todo {
@@ -164,7 +163,7 @@ func (l leaf) issue(ctx context.Context, h engine.Host, base string) ([]*x509.Ce
 		return nil, display.Errorf("this host does not trust the new CA yet; run rotate-files first")
 	}
 	old := l.Leaf()
-	key, err := newKey(ctx, h, base+".key", old.RawSubjectPublicKeyInfo)
+	key, err := signer.NewKeyLike(ctx, h, base+".key", old.RawSubjectPublicKeyInfo)
 	if err != nil {
 		return nil, err
 	}
@@ -172,37 +171,22 @@ func (l leaf) issue(ctx context.Context, h engine.Host, base string) ([]*x509.Ce
 	if err != nil {
 		return nil, err
 	}
-	end := slices.MaxFunc([]time.Time{now.Add(365 * day), old.NotAfter}, time.Time.Compare)
-	fresh, err := l.certify(ctx, h, l.ca, key, &x509.Certificate{
-		RawSubject: old.RawSubject, DNSNames: old.DNSNames, IPAddresses: old.IPAddresses, URIs: old.URIs, EmailAddresses: old.EmailAddresses,
-		KeyUsage: old.KeyUsage, ExtKeyUsage: old.ExtKeyUsage, UnknownExtKeyUsage: old.UnknownExtKeyUsage, BasicConstraintsValid: true,
-		NotBefore: now.Add(-backdate), NotAfter: slices.MinFunc([]time.Time{end, l.ca.Cert.NotAfter}, time.Time.Compare),
-	})
+	ca, err := l.authority(ctx, h, l.ca)
+	if err != nil {
+		return nil, err
+	}
+	fresh, err := ca.Issue(ctx, old, key, now, max(365*day, old.NotAfter.Sub(now)))
 	if err != nil || l.Found.Name != "apiserver" || l.Other == "" {
 		return []*x509.Certificate{fresh}, err
 	}
+	if ca, err = l.authority(ctx, h, member(l.Other)); err != nil {
+		return nil, err
+	}
 	c := l.ca.Cert
-	bridge, err := l.certify(ctx, h, member(l.Other), l.ca.Key, &x509.Certificate{
+	bridge, err := ca.Certify(ctx, &x509.Certificate{
 		RawSubject: c.RawSubject, SubjectKeyId: c.SubjectKeyId, KeyUsage: c.KeyUsage, IsCA: true, BasicConstraintsValid: true, NotBefore: c.NotBefore, NotAfter: c.NotAfter,
-	})
+	}, l.ca.Key)
 	return []*x509.Certificate{fresh, bridge}, err
-}
-
-// certify has a CA of the rotation sign a public key.
-func (r rotation) certify(ctx context.Context, h engine.Host, ca trust.Member, key []byte, template *x509.Certificate) (*x509.Certificate, error) {
-	signer, err := r.signer(ctx, h, ca)
-	if err != nil {
-		return nil, err
-	}
-	public, err := x509.ParsePKIXPublicKey(key)
-	if err != nil {
-		return nil, err
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, ca.Cert, public, signer)
-	if err != nil {
-		return nil, err
-	}
-	return x509.ParseCertificate(der)
 }
 
 // pack brings the new pair into the form of the old one, and returns what to install.

@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 
+	"certbook/actions/internal/signer"
 	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/replaced"
@@ -152,7 +153,7 @@ func (a *rotateFiles) install(ctx context.Context, to engine.Host, h holding, bu
 			return err
 		}
 	}
-	return inScratch(ctx, to, a.workspace, func(dir string) error {
+	return signer.InScratch(ctx, to, a.workspace, func(dir string) error {
 		files := []engine.Copy{{Src: path.Join(dir, "public"), Dst: h.own.file}}
 		if signs {
 			files = append(files, engine.Copy{Src: keptKey(h.Name, h.goal.ID), Dst: h.own.keyFile})

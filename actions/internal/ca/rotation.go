@@ -2,15 +2,13 @@ package ca
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/rsa"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/signer"
 	"certbook/actions/internal/trust"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -87,34 +85,6 @@ func keptKeys(ctx context.Context, p engine.Probe, name string) (ids []string, e
 	return ids, err
 }
 
-// keyOptions returns the options of openssl genpkey for a key like another one.
-func keyOptions(like []byte) ([]string, error) {
-	public, _ := x509.ParsePKIXPublicKey(like) // nil if the algorithm is unknown
-	switch k := public.(type) {
-	case *rsa.PublicKey:
-		return []string{"-algorithm", "RSA", "-pkeyopt", fmt.Sprintf("rsa_keygen_bits:%d", max(k.N.BitLen(), 2048))}, nil
-	case *ecdsa.PublicKey: // openssl 1.0.2 would write the curve's parameters, which Go cannot read
-		return []string{"-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:" + k.Params().Name, "-pkeyopt", "ec_param_enc:named_curve"}, nil
-	}
-	return nil, errors.New("has neither an RSA nor an ECDSA key")
-}
-
-// newKey creates a private key like another one on a host, and returns its public part.
-func newKey(ctx context.Context, h engine.Host, file string, like []byte) ([]byte, error) {
-	options, err := keyOptions(like)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := h.Exec(ctx, engine.Script("create a key with openssl", newKeyScript, append([]string{h.Path(file)}, options...)...)); err != nil {
-		return nil, err
-	}
-	keys, err := h.PublicKeys(ctx, file)
-	if err == nil && keys[file] == nil {
-		err = fmt.Errorf("%s has no readable private key", file)
-	}
-	return keys[file], err
-}
-
 // peer returns another host of the run, or this one, for reading.
 func peer(h engine.Host, name string) (engine.Probe, error) {
 	peers, ok := h.(engine.Peers)
@@ -124,17 +94,14 @@ func peer(h engine.Host, name string) (engine.Probe, error) {
 	return peers.Peer(name)
 }
 
-// signer returns a key of the rotation, which stays on its host.
-func (r rotation) signer(ctx context.Context, h engine.Host, m trust.Member) (hostKey, error) {
+// authority returns a CA of the rotation, whose key stays on its host.
+func (r rotation) authority(ctx context.Context, h engine.Host, m trust.Member) (signer.CA, error) {
 	from, err := peer(h, r.From)
 	if err != nil {
-		return hostKey{}, err
+		return signer.CA{}, err
 	}
 	file, err := r.keyFile(ctx, from, m)
-	if err != nil {
-		return hostKey{}, err
-	}
-	return keyOn(ctx, from, file, m.Key)
+	return signer.CA{Cert: m.Cert, Host: from, KeyFile: file}, err
 }
 
 // keyFile returns where the source has a private key.
@@ -150,14 +117,4 @@ func (r rotation) keyFile(ctx context.Context, from engine.Probe, m trust.Member
 		}
 	}
 	return "", display.Errorf("%s on %s is not as this run has planned; start a new one that includes that host", files[0], r.From)
-}
-
-// inScratch calls do with a new directory that only root can enter, and removes that afterwards.
-func inScratch(ctx context.Context, h engine.Host, w engine.Workspace, do func(dir string) error) error {
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", h.Path(w.Scratch())}}); err != nil {
-		return err
-	}
-	err := do(w.Scratch())
-	_, removeErr := h.Exec(context.WithoutCancel(ctx), engine.Command{Argv: []string{"rm", "-rf", "--", h.Path(w.Scratch())}})
-	return errors.Join(err, removeErr)
 }

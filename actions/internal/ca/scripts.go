@@ -9,8 +9,5 @@ import (
 //go:embed scripts
 var scripts embed.FS
 
-// The comment at the top of each script says what it does, and with which arguments.
-var (
-	joinScript   = script.Read(scripts, "join.sh")
-	newKeyScript = script.Read(scripts, "new-key.sh")
-)
+// The comment at the top of the script says what it does, and with which arguments.
+var joinScript = script.Read(scripts, "join.sh")

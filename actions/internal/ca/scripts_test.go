@@ -11,24 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEachShell(t *testing.T) { hosttest.EachShell(t, TestNewKey, TestJoin) }
+func TestEachShell(t *testing.T) { hosttest.EachShell(t, TestJoin) }
 
 func runScript(t *testing.T, text string, args ...string) error {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "sh", append([]string{"-c", text, "sh"}, args...)...).CombinedOutput()
 	t.Logf("%s", out)
 	return err
-}
-
-func TestNewKey(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "new", "a.key")
-	require.NoError(t, runScript(t, newKeyScript, file, "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256"))
-	require.NoError(t, exec.Command("openssl", "pkey", "-in", file, "-noout").Run())
-	for name, mode := range map[string]os.FileMode{file: 0o600, filepath.Dir(file): 0o700} {
-		info, err := os.Stat(name)
-		require.NoError(t, err)
-		require.Equal(t, mode, info.Mode().Perm())
-	}
 }
 
 func TestJoin(t *testing.T) {

@@ -2,16 +2,13 @@ package ca
 
 import (
 	"context"
-	"crypto"
-	"crypto/rand"
 	"crypto/x509"
 	"encoding/asn1"
 	"errors"
 	"fmt"
-	"io"
-	"strings"
 	"time"
 
+	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/kube/input"
 	"certbook/engine"
@@ -30,9 +27,6 @@ func canSignAgain(c *x509.Certificate) error {
 	}
 	return nil
 }
-
-// backdate is how long before now a new certificate begins at the latest, as clocks differ.
-const backdate = 5 * time.Minute
 
 // sign makes a new certificate for a CA with its key on the host. It is like the old one, or without
 // that, like one of kubeadm.
@@ -54,17 +48,16 @@ func sign(ctx context.Context, h engine.Host, own pair, w wanted) ([]byte, error
 		return nil, fmt.Errorf("%s has signed no certificate of this host", own.keyFile)
 	}
 	if t.NotBefore.After(now) {
-		t.NotBefore = now.Add(-backdate)
+		t.NotBefore = now.Add(-signer.Backdate)
 	}
 	if t.NotAfter, err = time.Parse(time.RFC3339, w.Until); err != nil {
 		return nil, err
 	}
-	key, err := keyOn(ctx, h, own.keyFile, own.key)
+	fresh, err := signer.SelfSign(ctx, h, own.keyFile, &t, own.key)
 	if err != nil {
 		return nil, err
 	}
-	der, err := x509.CreateCertificate(rand.Reader, &t, &t, key.public, key)
-	return []byte(encode(&x509.Certificate{Raw: der})), err
+	return []byte(encode(fresh)), nil
 }
 
 // namesSerial reports whether the CA or a leaf names its issuer by the serial number. OpenSSL then
@@ -83,31 +76,4 @@ func (p pair) namesSerial(ca *x509.Certificate) bool {
 		}
 	}
 	return false
-}
-
-// hostKey is a private key that stays on its host.
-type hostKey struct {
-	public crypto.PublicKey
-	sign   func(digest []byte, hash string) ([]byte, error)
-}
-
-// keyOn returns the private key in a file of a host, given its public part. Package x509 verifies each
-// signature.
-func keyOn(ctx context.Context, p engine.Probe, file string, spki []byte) (hostKey, error) {
-	public, err := x509.ParsePKIXPublicKey(spki)
-	if err != nil {
-		return hostKey{}, fmt.Errorf("%s: %w", file, err)
-	}
-	return hostKey{public, func(digest []byte, hash string) ([]byte, error) {
-		out, err := p.Query(ctx, engine.Command{Argv: []string{"openssl", "pkeyutl", "-sign", "-inkey", p.Path(file), "-pkeyopt", "digest:" + hash}, Stdin: digest})
-		return out.Stdout, err
-	}}, nil
-}
-
-// Public implements crypto.Signer.
-func (k hostKey) Public() crypto.PublicKey { return k.public }
-
-// Sign implements crypto.Signer.
-func (k hostKey) Sign(_ io.Reader, digest []byte, opts crypto.SignerOpts) ([]byte, error) {
-	return k.sign(digest, strings.ReplaceAll(opts.HashFunc().String(), "SHA-", "sha"))
 }
