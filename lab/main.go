@@ -31,10 +31,11 @@ const dir = ".lab"
 const usage = `usage: go run ./lab COMMAND
 
   up [FLAGS]                     create the lab, unless it is running
-      --masters 1|3  --worker  --life  --version V  --external-etcd  --external-ca  --aged  --expire DURATION
+      --masters 1|3  --worker  --life  --version V  --external-etcd  --systemd-etcd  --external-ca  --aged  --expire DURATION
   reset                          restore the state after up
   down                           remove the lab
   expire [DURATION] [HOST...]    issue certificates that expire after DURATION; default -1m: expired
+  expire-etcd DURATION [CA]      the same for all certificates of --systemd-etcd, and for their CA
   restart [HOST...]              restart kubelets and pods at once, like a power failure
   fault NAME HOST                inject a fault; without arguments, list all faults
   kubectl ARG...                 run kubectl through the load balancer
@@ -43,7 +44,7 @@ const usage = `usage: go run ./lab COMMAND
 State, logs, keys and an inventory for Certbook are in the directory .lab.
 `
 
-var commands = []string{"up", "reset", "down", "expire", "restart", "fault", "kubectl", "exec"}
+var commands = []string{"up", "reset", "down", "expire", "expire-etcd", "restart", "fault", "kubectl", "exec"}
 
 func run(ctx context.Context, args []string) error {
 	if len(args) == 0 || slices.Contains([]string{"help", "-h", "--help"}, args[0]) {
@@ -103,6 +104,7 @@ func parseUp(args []string, opt *cluster.Options, expire *time.Duration) ([]stri
 	f.BoolVar(&opt.Life, "life", false, "add a worker, kube-proxy, a pod that uses the API, and an aggregated API")
 	f.StringVar(&opt.Version, "version", cluster.Versions()[0], fmt.Sprintf("version of Kubernetes, one of %q", cluster.Versions()))
 	f.BoolVar(&opt.ExternalEtcd, "external-etcd", false, "run etcd on its own node")
+	f.BoolVar(&opt.SystemdEtcd, "systemd-etcd", false, "run etcd as a systemd unit, as Kubespray and KubeKey do")
 	f.DurationVar(expire, "expire", 0, "issue certificates for the masters that expire after this time; -1m: expired")
 	f.BoolVar(&opt.Aged, "aged", false, "like a cluster after years of use: unusual files, old objects, expired serving certificates of kubelets")
 	f.BoolVar(&opt.ExternalCA, "external-ca", false, "remove the CAs' keys from the masters")
@@ -126,6 +128,8 @@ func runOn(ctx context.Context, l *cluster.Lab, command string, args []string) e
 			return err
 		}
 		return l.Expire(ctx, validity, nodes...)
+	case "expire-etcd":
+		return expireEtcd(ctx, l, args)
 	case "restart":
 		nodes, err := l.Select(args...)
 		if err != nil {
@@ -157,4 +161,18 @@ func runOn(ctx context.Context, l *cluster.Lab, command string, args []string) e
 		fmt.Print(out)
 		return err
 	}
+}
+
+// expireEtcd runs the command expire-etcd.
+func expireEtcd(ctx context.Context, l *cluster.Lab, args []string) (err error) {
+	var validity [2]time.Duration // of the certificates, and of the CA
+	if len(args) == 0 || len(args) > len(validity) || !l.SystemdEtcd {
+		return errors.New("expire-etcd: want one or two durations, and a lab with --systemd-etcd")
+	}
+	for i, arg := range args {
+		if validity[i], err = time.ParseDuration(arg); err != nil {
+			return fmt.Errorf("expire-etcd: want a duration like 3m or -1m: %w", err)
+		}
+	}
+	return l.ExpireEtcdUnits(ctx, validity[0], validity[1])
 }

@@ -30,6 +30,7 @@ type Options struct {
 	Worker       bool   // an additional worker node, joined with kubeadm
 	Life         bool   // a worker, kube-proxy, a pod that uses the API, and an aggregated API
 	ExternalEtcd bool   // etcd runs on its own node, and the masters do not have the key of its CA
+	SystemdEtcd  bool   // etcd is a systemd unit, as with Kubespray and KubeKey; on the masters, or with ExternalEtcd on its own node
 	ExternalCA   bool   // no master has the key of a CA; the keys are in the lab's directory
 	Disposable   bool   // no snapshot is made, so Reset does not work
 	Aged         bool   // like a cluster after years of use
@@ -92,6 +93,9 @@ func Open(dir string, opt Options, out io.Writer) (*Lab, error) {
 	}
 	if opt.Aged && opt.Version != Versions()[0] {
 		return nil, fmt.Errorf("an aged lab has version %s only", Versions()[0])
+	}
+	if opt.SystemdEtcd && (opt.Aged || opt.ExternalCA) {
+		return nil, errors.New("a lab with etcd as a unit is neither aged, nor has it an external CA")
 	}
 	l := &Lab{Options: opt, Dir: dir, Out: out, started: time.Now()}
 	for i := 1; i <= opt.Masters; i++ {

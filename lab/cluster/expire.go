@@ -55,8 +55,5 @@ func (l *Lab) RestartAll(ctx context.Context, nodes ...Node) error {
 	if err := l.Halt(ctx, nodes...); err != nil {
 		return err
 	}
-	return each(nodes, func(n Node) error {
-		_, err := l.Run(ctx, n, "systemctl", "restart", "kubelet")
-		return err
-	})
+	return l.wake(ctx, nodes...)
 }

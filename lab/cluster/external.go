@@ -15,6 +15,9 @@ const pki = "/etc/kubernetes/pki/"
 
 // etcdConfig returns the etcd section of the ClusterConfiguration.
 func (l *Lab) etcdConfig() string {
+	if l.SystemdEtcd {
+		return l.etcdUnitConfig()
+	}
 	if len(l.Etcd) == 0 {
 		return fmt.Sprintf("etcd: {local: {imageTag: %s}}\n", l.tag("etcd"))
 	}
@@ -29,6 +32,9 @@ func (l *Lab) etcdConfig() string {
 // externalEtcd starts etcd on its nodes, and copies the files that the API server needs
 // as a client to the first master.
 func (l *Lab) externalEtcd(ctx context.Context) error {
+	if l.SystemdEtcd {
+		return l.systemdEtcd(ctx)
+	}
 	for _, n := range l.Etcd {
 		config := fmt.Sprintf(`apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration

@@ -65,6 +65,15 @@ func (l *Lab) start(ctx context.Context, n Node, m made) error {
 		}
 		args = append(args, "-v", file+":/usr/bin/"+p+":ro")
 	}
+	if slices.Contains(l.EtcdUnits(), n) {
+		for _, p := range contents["etcd"] {
+			file, err := find(m.programs, p)
+			if err != nil {
+				return err
+			}
+			args = append(args, "-v", file+":/usr/local/bin/"+p+":ro")
+		}
+	}
 	args = append(args, "-v", m.reissue+":/opt/lab/kubeadm:ro")
 	if _, err := l.docker.run(ctx, nil, append(args, m.node)...); err != nil {
 		return err
@@ -297,7 +306,7 @@ func (l *Lab) Healthy(ctx context.Context) error {
 		return err
 	}
 	want := 4 * len(l.Nodes)
-	if l.ExternalEtcd {
+	if l.ExternalEtcd || l.SystemdEtcd {
 		want = 3 * len(l.Nodes)
 	}
 	if n := strings.Count(pods, " 1/1 "); n != want {

@@ -13,6 +13,9 @@ var scripts embed.FS
 var (
 	ageScript               = script.Read(scripts, "age.sh")
 	clientScript            = script.Read(scripts, "client.sh")
+	etcdCertsScript         = script.Read(scripts, "etcd-certs.sh")
+	etcdCopiesScript        = script.Read(scripts, "etcd-copies.sh")
+	etcdUnitScript          = script.Read(scripts, "etcd-unit.sh")
 	etcdScript              = script.Read(scripts, "etcd.sh")
 	expireEtcdScript        = script.Read(scripts, "expire-etcd.sh")
 	fillScript              = script.Read(scripts, "fill.sh")

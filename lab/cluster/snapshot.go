@@ -15,7 +15,22 @@ const (
 // tolerates this, and it is ten times as fast.
 func (l *Lab) Halt(ctx context.Context, nodes ...Node) error {
 	return each(nodes, func(n Node) error {
-		_, err := l.Shell(ctx, n, "systemctl stop kubelet\n"+l.release().runtime().halt)
+		if !l.bare(n) {
+			if _, err := l.Shell(ctx, n, "systemctl stop kubelet\n"+l.release().runtime().halt); err != nil {
+				return err
+			}
+		}
+		return l.etcdUnit(ctx, n, "stop")
+	})
+}
+
+// wake starts what Halt has stopped.
+func (l *Lab) wake(ctx context.Context, nodes ...Node) error {
+	return each(nodes, func(n Node) error {
+		if err := l.etcdUnit(ctx, n, "start", "--no-block"); err != nil || l.bare(n) {
+			return err
+		}
+		_, err := l.Run(ctx, n, "systemctl", "restart", "kubelet")
 		return err
 	})
 }
@@ -97,10 +112,7 @@ func (l *Lab) restore(ctx context.Context, name string) error {
 
 // resume starts the kubelets and waits for the cluster.
 func (l *Lab) resume(ctx context.Context) error {
-	if err := each(l.all(), func(n Node) error {
-		_, err := l.Run(ctx, n, "systemctl", "restart", "kubelet")
-		return err
-	}); err != nil {
+	if err := l.wake(ctx, l.all()...); err != nil {
 		return err
 	}
 	return l.ready(ctx)
