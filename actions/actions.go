@@ -17,6 +17,7 @@ import (
 	"certbook/actions/files"
 	"certbook/actions/gate"
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/etcd"
 	"certbook/actions/object"
 	"certbook/actions/renew"
 	"certbook/actions/replaced"
@@ -83,6 +84,11 @@ func Registry(c Context) engine.Registry {
 		"wait-for":          restart.WaitForSpec(),          // for other servers of a site
 		"wait-ready":        restart.WaitReadySpec(),        // the next master is not changed before this one is healthy
 		"verify-certs":      certs.VerifyCertsSpec(),        // by TLS handshakes and process start times
+
+		// The etcd of Kubespray and KubeKey.
+		"read-etcd-certs":   etcd.ReadSpec(c.Now), // who has the CA's key, and who is down
+		"renew-etcd-certs":  etcd.RenewSpec(),     // kubeadm does not know them
+		"verify-etcd-certs": etcd.VerifySpec(),    // a unit has no probes
 
 		// CAs.
 		"read-cas":      ca.ReadCAsSpec(),     // what each host has

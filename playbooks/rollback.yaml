@@ -13,12 +13,13 @@ name: rollback
 description: Restore every file that a run replaced, and restart what still uses the newer ones.
 
 vars:
-  # certbook rollback sets the first five.
+  # certbook rollback sets the first six.
   undo: {default: none, about: The run to undo.}
   force: {default: false, about: "Also restore expired certificates, and overwrite files that were changed since the run."}
   hashes: {default: {}, about: "Original SHA-256 of each file, by host and path, from the run's log."}
   resumes: {default: {}, about: "The same for the runs that resumed it, by host, run and path."}
   other_hosts: {default: [], about: "Hosts on which the run had nothing to do with Kubernetes, such as a bastion."}
+  etcd_hosts: {default: [], about: Hosts on which the run renewed the etcd of Kubespray or KubeKey.}
   # By default that of the run.
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}
@@ -56,7 +57,8 @@ plays:
       # As in renew.
       - id: rollback_gate
         action: health-gate
-        when: vars.health_gate && vars.restart != "none" && ("masters" in host.groups || host.name not in vars.other_hosts)
+        when: vars.health_gate && vars.restart != "none" && ("masters" in host.groups || host.name in vars.etcd_hosts || host.name not in vars.other_hosts)
+        with: {etcd_unit: "${host.name in vars.etcd_hosts}"}
         retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
 
       - id: undo
@@ -79,6 +81,10 @@ plays:
         when: host.name not in vars.other_hosts
         with: {method: "${vars.restart}", others: true, memory_before: 0} # only for restored files
         timeout: 20m
+
+      - id: etcd_verified
+        action: verify-etcd-certs
+        when: host.name in vars.etcd_hosts && vars.verify_served
 
       - id: healthy
         action: wait-ready

@@ -115,8 +115,8 @@ memory)". Only a restart renews it; see restart-container.
 
 It also lists certificates that kubeadm does not manage: those in flags,
 configuration files and etcd's systemd unit (--tls-cert-file, --tls-sni-cert-key,
-the kubelet's tlsCertFile, webhooks), and other files in kubeadm's directories. No
-run renews them: one that is due is a finding, and none of the counts in the
+the kubelet's tlsCertFile, webhooks), and other files in kubeadm's directories.
+renew leaves them alone: one that is due is a finding, and none of the counts in the
 outputs includes it.
 
 Expiry is checked against the host's clock or the controller's, whichever is
@@ -216,7 +216,7 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	if !due.IsZero() {
 		out.NextDue = due.UTC().Format(time.RFC3339)
 	}
-	others, findings := a.unmanaged(foreign, now)
+	others, findings := a.unmanaged(layout, foreign, now)
 	findings = slices.Concat(clock.Findings(), clock.Impossible(layout, found), findings, other)
 	out.Certificates = append(out.Certificates, others...)
 	if publicErr != nil {
@@ -254,7 +254,7 @@ func (a *CheckExpiry) askAhead(ctx context.Context, p engine.Probe) {
 
 // unmanaged lists the certificates that kubeadm does not manage, with a finding for each
 // that is due.
-func (a *CheckExpiry) unmanaged(foreign []kube.Found, now time.Time) (list []Certificate, findings []engine.Finding) {
+func (a *CheckExpiry) unmanaged(layout kube.Layout, foreign []kube.Found, now time.Time) (list []Certificate, findings []engine.Finding) {
 	reported := map[string]bool{}
 	for _, f := range foreign {
 		state := f.State(now, a.Before.Std())
@@ -262,6 +262,9 @@ func (a *CheckExpiry) unmanaged(foreign []kube.Found, now time.Time) (list []Cer
 		if state != kube.OK && !reported[f.Path] {
 			reported[f.Path] = true
 			what, cure := f.Unrenewed(now)
+			if layout.EtcdDir().Has(f.Path) {
+				cure = kube.SystemdEtcd
+			}
 			findings = append(findings, engine.Finding{What: what, Cure: cure})
 		}
 	}

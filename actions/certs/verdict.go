@@ -32,6 +32,7 @@ type seen struct {
 	changed  bool     // a step has changed the host, or would
 	works    bool     // the playbook has a step that can change the host
 	renews   bool     // and one that renews its certificates
+	etcd     bool     // a plan would renew the etcd of Kubespray or KubeKey
 	planned  []string // the subjects of the changes that a plan would make
 }
 
@@ -46,6 +47,7 @@ func lastSeen(steps []*engine.StepReport) (s seen) {
 			}
 		}
 		if step.Status == engine.StatusPlanned {
+			s.etcd = s.etcd || step.Action == "renew-etcd-certs"
 			for _, c := range step.Changes {
 				s.planned = append(s.planned, c.Subject)
 			}
@@ -144,15 +146,16 @@ func (s seen) extension(findings []engine.Finding) string {
 	return findings[i].Cure
 }
 
-// aboutToMend reports whether a finding is about a process that the plan restarts, or CAs that it
-// replaces.
+// aboutToMend reports whether a finding is about a process that the plan restarts, or CAs or files of
+// etcd that it replaces.
 func (s seen) aboutToMend(f engine.Finding) bool {
 	for _, u := range Unproven(s.proofs.Uses) {
 		if f.What == describeUse(u) && slices.Contains(s.planned, u.Component) {
 			return true
 		}
 	}
-	return strings.HasPrefix(f.Cure, kube.Extend) && slices.ContainsFunc(s.Trust.Authorities, func(a trust.Authority) bool { return a.Pending })
+	return s.etcd && f.Cure == kube.SystemdEtcd ||
+		strings.HasPrefix(f.Cure, kube.Extend) && slices.ContainsFunc(s.Trust.Authorities, func(a trust.Authority) bool { return a.Pending })
 }
 
 // forSameHosts completes a cure that is a run of a playbook. only selects one of several clusters.

@@ -20,6 +20,7 @@ import (
 // HealthGate fails if the cluster could not run without this host.
 type HealthGate struct {
 	MaxLeaseAge schema.Duration `yaml:"max_lease_age" default:"40s" doc:"maximum age of the leases of kube-controller-manager and kube-scheduler, by this host's clock"`
+	EtcdUnit    bool            `yaml:"etcd_unit" doc:"also check the members of an etcd that is a systemd unit here, with the host's etcdctl"`
 
 	leases map[string]time.Time // renewal time of each at the first check
 }
@@ -74,10 +75,19 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	members, servers := gate{layout: layout}, gate{layout: layout}
 	err = node.Parallel(
 		func() error { members.etcd(ctx, p); return nil },
+		func() error {
+			if a.EtcdUnit && layout.Etcd.Unit.Component != "" { // then there is no static pod
+				members.etcdUnit(ctx, p)
+			}
+			return nil
+		},
 		func() error { return servers.cluster(ctx, p, a) },
 	)
 	if err != nil {
 		return engine.Result{}, err
+	}
+	if members.out.Members == 2 {
+		members.warn("etcd has only two members: while one of them restarts, it has no quorum")
 	}
 	members.out.Servers = servers.out.Servers
 	res := engine.Result{Outputs: members.out, Warnings: append(members.warnings, servers.warnings...)}
@@ -139,13 +149,25 @@ func (g *gate) etcd(ctx context.Context, p engine.Probe) {
 	if err != nil {
 		g.metrics(ctx, p, m, err)
 	} else {
-		var problems []string
-		problems, g.out.Healthy, g.out.Members = node.CheckMembers(members)
-		g.unhealthy(problems, g.out.Healthy, g.out.Members)
+		g.count(members)
 	}
-	if g.out.Members == 2 {
-		g.warn("etcd has only two members: while one of them restarts, it has no quorum")
+}
+
+// etcdUnit does the same for a systemd unit, which has no address for its health or metrics.
+func (g *gate) etcdUnit(ctx context.Context, p engine.Probe) {
+	members, err := node.EtcdMembers(ctx, p, g.layout, g.layout.Etcd.Unit)
+	if err != nil {
+		g.problem("cannot check etcd's members: %v", err)
+		return
 	}
+	g.count(members)
+}
+
+// count judges the members that etcdctl has listed.
+func (g *gate) count(members []kube.EtcdMember) {
+	var problems []string
+	problems, g.out.Healthy, g.out.Members = node.CheckMembers(members)
+	g.unhealthy(problems, g.out.Healthy, g.out.Members)
 }
 
 // metrics does the same without etcdctl; why is the reason.
@@ -181,7 +203,10 @@ const systemLeases = kube.LeasesPath + "?limit=5000"
 
 // cluster checks the other masters and the leases, as the API server reports them.
 func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error {
-	api, _ := g.layout.Pods.Component(kube.APIServer)
+	api, master := g.layout.Pods.Component(kube.APIServer)
+	if a.EtcdUnit && !master {
+		return nil
+	}
 	var leases []kube.Lease
 	err := node.Parallel(
 		func() error {

@@ -15,6 +15,8 @@ const (
 	Kubelets = "certbook run kubelets"
 	Extend   = "certbook run extend-ca"
 	Restore  = "certbook run restore-ca"
+
+	SystemdEtcd = "certbook run systemd-etcd"
 )
 
 // Cure returns the fix for a certificate that is due, has expired or is damaged, and whether a renewal
@@ -22,6 +24,8 @@ const (
 func (l Layout) Cure(f Found) (cure string, renewed bool) {
 	_, own := OwnPair([]Found{f})
 	switch {
+	case l.EtcdDir().Has(f.Path) && (f.Sound() || f.Fault == OtherKey):
+		return SystemdEtcd, false
 	case f.IsCopy() && !l.Worker && (!f.Sound() || l.copyProblem(f, Inventory(l, nil)) != ""): // the CA itself is newer
 	case f.Kind == KindCA && l.Worker && !f.Sound():
 		return Extend + " --set ca_validity=0", false // which only hands out the CAs of the masters

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,8 +38,8 @@ func (m EtcdMember) String() string {
 	return m.Name + " (" + m.URLs[0] + ")"
 }
 
-// EtcdctlArgv returns the etcdctl command for the container of a member. It uses the
-// member's own certificate, which kubeadm also issues for clients. Before 3.4, etcdctl uses
+// EtcdctlArgv returns the etcdctl command for the container of a member, or the host of a unit. It uses
+// the member's own certificate, which kubeadm also issues for clients. Before 3.4, etcdctl uses
 // version 2 of the API unless a variable is set; images of those releases have env.
 func (m Manifest) EtcdctlArgv(endpoint string, words ...string) []string {
 	argv := []string{"etcdctl", "--dial-timeout=3s", "--command-timeout=5s", "--write-out=json"}
@@ -48,7 +49,9 @@ func (m Manifest) EtcdctlArgv(endpoint string, words ...string) []string {
 		}
 	}
 	argv = append(argv, "--endpoints="+endpoint)
-	if v, err := m.Version(); err == nil && v.Compare(etcdctlV3) < 0 {
+	if m.Unit != "" { // etcdctl refuses a flag if its variable is set, as in a shell that has read the unit's
+		argv = append([]string{"env", "-i", "PATH=" + path.Dir(path.Join("/", m.program)) + ":/usr/local/bin:/usr/bin", "ETCDCTL_API=3"}, argv...)
+	} else if v, err := m.Version(); err == nil && v.Compare(etcdctlV3) < 0 {
 		argv = append([]string{"env", "ETCDCTL_API=3"}, argv...)
 	}
 	return append(argv, words...)

@@ -8,6 +8,9 @@ import (
 	"certbook/actions/kube/input"
 )
 
+// etcdctlCert is the variable in the unit's environment with the certificate for backups and administrators.
+const etcdctlCert = "ETCDCTL_CERT"
+
 // etcdUnit returns the etcd that runs as a systemd unit, as set up by kubespray and KubeKey.
 // Environment variables (ETCD_CERT_FILE is --cert-file) and the configuration file are
 // converted to flags.

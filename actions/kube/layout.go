@@ -213,7 +213,7 @@ func (l Layout) MorePatterns(read ...string) []string {
 	for _, p := range []string{"*.crt", "*.key", "*.pub", "*.pem", "etcd/*.crt", "etcd/*.key"} {
 		want = append(want, path.Join(l.CertificatesDir, p))
 	}
-	want = append(want, l.Kubelet.ServingCert)
+	want = append(want, l.Kubelet.ServingCert, l.Etcd.Unit.variables[etcdctlCert])
 	for _, m := range append(slices.Clip(l.Pods.Manifests), l.Etcd.Unit) {
 		want = append(want, m.environment...)
 		files, _ := l.configurations(m)

@@ -46,6 +46,7 @@ type Manifest struct {
 
 	probes      map[string]httpProbe // livenessProbe, readinessProbe, startupProbe
 	mounts      []mount              // of the container
+	program     string               // of a unit
 	environment []string             // environment files of a unit
 	variables   map[string]string    // environment variables of a unit
 }

@@ -53,6 +53,7 @@ func (l Layout) unit(component string) (Manifest, bool) {
 		}
 	}
 	m.Args, m.variables = s.args(), s.variables
+	m.program, _, _ = strings.Cut(s.start, " ")
 	return m, true
 }
 

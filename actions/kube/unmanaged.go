@@ -90,6 +90,7 @@ func (l Layout) unmanaged() []Cert {
 			}
 		}
 	}
+	c.add(l.Etcd.Unit.variables[etcdctlCert], "etcdctl", etcdctlCert)
 	if l.Kubelet.ServingCert != "" {
 		c.add(l.Kubelet.ServingCert, "kubelet", "tlsCertFile")
 	}

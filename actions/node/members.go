@@ -15,7 +15,7 @@ import (
 const etcdctlTimeout = 20 * time.Second
 
 // EtcdMembers returns the members of etcd with their health, from etcdctl in the container
-// of this host's member. It fails if etcd has no quorum.
+// of this host's member, or beside its unit. It fails if etcd has no quorum.
 func EtcdMembers(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest) ([]kube.EtcdMember, error) {
 	if p.Path("/") != "/" {
 		return nil, errors.New("there are no containers with a separate root directory")
@@ -24,21 +24,14 @@ func EtcdMembers(ctx context.Context, p engine.Probe, layout kube.Layout, m kube
 	if own == "" {
 		return nil, fmt.Errorf("%s has no client URL", m.Path)
 	}
-	c, err := FindRuntime(ctx, p, layout)
+	query, err := besideEtcd(ctx, p, layout, m)
 	if err != nil {
 		return nil, err
-	}
-	running, err := c.Running(ctx, p, kube.Etcd)
-	switch {
-	case err != nil:
-		return nil, err
-	case len(running) == 0:
-		return nil, errors.New("its container is not running")
 	}
 	etcdctl := func(words ...string) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, etcdctlTimeout)
 		defer cancel()
-		out, err := c.query(ctx, p, running[0].ID, m.EtcdctlArgv(own, words...)...)
+		out, err := query(ctx, m.EtcdctlArgv(own, words...))
 		return out.Stdout, briefly("etcdctl "+strings.Join(words, " "), err)
 	}
 	var list, health []byte
@@ -58,6 +51,29 @@ func EtcdMembers(ctx context.Context, p engine.Probe, layout kube.Layout, m kube
 		return nil, errors.Join(healthErr, bad)
 	}
 	return members, nil
+}
+
+// besideEtcd returns a function that runs a query where a member has its etcdctl.
+func besideEtcd(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest) (func(context.Context, []string) (engine.Output, error), error) {
+	if m.Unit != "" {
+		return func(ctx context.Context, argv []string) (engine.Output, error) {
+			return p.Query(ctx, engine.Command{Argv: argv})
+		}, nil
+	}
+	c, err := FindRuntime(ctx, p, layout)
+	if err != nil {
+		return nil, err
+	}
+	running, err := c.Running(ctx, p, kube.Etcd)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(running) == 0:
+		return nil, errors.New("its container is not running")
+	}
+	return func(ctx context.Context, argv []string) (engine.Output, error) {
+		return c.query(ctx, p, running[0].ID, argv...)
+	}, nil
 }
 
 // CanSpareOne reports whether a majority of all is still healthy with one fewer.

@@ -232,7 +232,7 @@ func TestExamples(t *testing.T) {
 		}
 	}
 	for _, name := range playbooks.Names() {
-		require.True(t, slices.Contains([]string{"check", "classic", "extend-ca", "external-etcd", "kubelets", "prune", "recover", "renew", "restore-ca", "rollback", "rotate-ca", "rotate-sa-key"}, name), "say in this test what playbook %s is for", name)
+		require.True(t, slices.Contains([]string{"check", "classic", "extend-ca", "external-etcd", "kubelets", "prune", "recover", "renew", "restore-ca", "rollback", "rotate-ca", "rotate-sa-key", "systemd-etcd"}, name), "say in this test what playbook %s is for", name)
 		code, text, _ := certbook(t, "playbooks", name)
 		require.Zero(t, code)
 		shipped, err := playbooks.Source(name)

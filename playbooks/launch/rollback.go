@@ -42,6 +42,7 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	maps.Copy(j.docs.set, past.Variables())
 	j.ownsLock, j.origin.Undoes = past.Owns, past.Run.ID
 	j.docs.set["other_hosts"] = schema.Literal(otherHosts(past, j.docs.inventory), "the log of run "+past.Run.ID)
+	j.docs.set["etcd_hosts"] = schema.Literal(etcdHosts(past), "the log of run "+past.Run.ID)
 	j.continues, j.undo = &past.Operation, c.undo(ctx, past)
 	return j, nil
 }

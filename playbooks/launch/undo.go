@@ -96,5 +96,13 @@ func otherHosts(past *history.Rollback, inventory *schema.Inventory) []string {
 			nodes[step.Host] = nodes[step.Host] || listed && slices.ContainsFunc(slices.Collect(maps.Keys(a.Replaced)), clusterFile.MatchString) || restartsKubelet(step)
 		}
 	}
+	for _, host := range etcdHosts(past) { // a member that is no master needs no kubelet
+		nodes[host] = slices.Contains(inventory.GroupsOf(host), "masters")
+	}
 	return slices.DeleteFunc(slices.Clone(past.Hosts), func(host string) bool { return nodes[host] })
+}
+
+// etcdHosts returns the hosts on which an operation has renewed the etcd of Kubespray or KubeKey.
+func etcdHosts(past *history.Rollback) []string {
+	return slices.DeleteFunc(slices.Clone(past.Hosts), func(host string) bool { return !slices.Contains(past.Actions[host], "renew-etcd-certs") })
 }

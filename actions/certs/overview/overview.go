@@ -152,7 +152,11 @@ func (o Overview) renewable() bool {
 		if slices.ContainsFunc(h.Uses, func(u node.Use) bool { return u.State == string(kube.Stale) || u.State == string(kube.Refused) }) {
 			return true
 		}
+		etcd := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return strings.HasPrefix(f.Cure, kube.SystemdEtcd) })
 		return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool {
+			if etcd && c.CA == "etcd-ca" { // it has a playbook of its own
+				return false
+			}
 			expiring := slices.Contains([]string{string(kube.Due), string(kube.Expired), string(kube.NotYetValid)}, c.State)
 			return c.Renewable && c.State == string(kube.Missing) || expiring && c.RenewedBy != "" && (c.RenewedBy != kube.ByIssuer || c.External)
 		})

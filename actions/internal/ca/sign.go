@@ -30,7 +30,7 @@ func canSignAgain(c *x509.Certificate) error {
 
 // sign makes a new certificate for a CA with its key on the host. It is like the old one, or without
 // that, like one of kubeadm.
-func sign(ctx context.Context, h engine.Host, own pair, w wanted) ([]byte, error) {
+func sign(ctx context.Context, h engine.Probe, own pair, w wanted) ([]byte, error) {
 	now, err := h.Now(ctx)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,159 @@
+// Package etcd has the actions of the playbook systemd-etcd, which renews the certificates of an etcd that
+// Kubespray or KubeKey has installed. kubeadm knows nothing of them.
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/actions/internal/signer"
+	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// store is what a host has in its kube.EtcdDir.
+type store struct {
+	layout   kube.Layout
+	dir      kube.EtcdDir
+	now      time.Time
+	ca       kube.Found
+	signs    bool // whether the CA's key is here
+	leaves   []leaf
+	warnings []string // about files that are left alone
+}
+
+// leaf is a certificate that the CA has signed. Its paths are without links.
+type leaf struct {
+	kube.Found
+	used bool   // by etcd or the API server of this host; both installers also leave the pairs of other hosts here
+	key  []byte // public part of the private key; nil if that cannot be read
+}
+
+// open reads the directory. It fails for whatever would make a renewal fail halfway.
+func open(ctx context.Context, p engine.Probe) (s store, err error) {
+	if s.layout, s.now, err = node.SurveyNow(ctx, p); err != nil {
+		return s, err
+	}
+	if s.dir = s.layout.EtcdDir(); s.dir == "" {
+		return s, errOtherLayout()
+	}
+	list, err := p.ReadFiles(ctx, path.Join(string(s.dir), "*.pem"))
+	if err != nil {
+		return s, err
+	}
+	files := map[string]engine.File{}
+	var keyFiles []string
+	for _, f := range list {
+		if files[f.Path] = f; strings.HasSuffix(f.Path, "-key.pem") {
+			keyFiles = append(keyFiles, f.Path)
+		}
+	}
+	keys, err := p.PublicKeys(ctx, keyFiles...)
+	if err != nil {
+		return s, err
+	}
+	if s.ca, err = s.read(files, s.dir.CA()); err != nil {
+		return s, err
+	}
+	s.ca.Kind, s.signs = kube.KindCA, certificate.HasKeyOf(keys[s.dir.KeyOf(s.dir.CA())], s.ca.Leaf())
+	for _, pair := range s.layout.EtcdPairs() {
+		if err := s.add(files, keys, pair.Cert, true); err != nil {
+			return s, err
+		}
+	}
+	for _, f := range list {
+		if _, paired := files[s.dir.KeyOf(f.Path)]; paired && s.dir.Has(f.Path) && f.Path != s.dir.CA() {
+			if err := s.add(files, keys, f.Path, false); err != nil {
+				return s, err
+			}
+		}
+	}
+	return s, nil
+}
+
+func errOtherLayout() error {
+	return display.Errorf("neither etcd.service nor kube-apiserver uses ca.pem with member-HOST.pem or node-HOST.pem here, as with Kubespray and KubeKey up to 3; for an etcd of kubeadm, use the playbook renew or external-etcd")
+}
+
+// read parses a certificate.
+func (s store) read(files map[string]engine.File, file string) (kube.Found, error) {
+	f, exists := files[file]
+	chain, err := certificate.ParseChain(f.Data)
+	switch {
+	case !exists:
+		f.Err = "no such file"
+	case f.Err == "" && err != nil:
+		f.Err = err.Error()
+	}
+	if f.Err != "" {
+		return kube.Found{}, display.Errorf("%s cannot be read: %s; copy it and its key from another member of etcd or from a backup, or remove both if nothing uses them", file, f.Err)
+	}
+	at, key := cmp.Or(f.Target, file), s.dir.KeyOf(file)
+	return kube.Found{Chain: chain, Cert: kube.Cert{Name: path.Base(at), Path: at, KeyPath: cmp.Or(files[key].Target, key)}}, nil
+}
+
+// add adds a leaf, unless it is there under another name.
+func (s *store) add(files map[string]engine.File, keys map[string][]byte, file string, used bool) error {
+	f, err := s.read(files, file)
+	if err != nil || slices.ContainsFunc(s.leaves, func(l leaf) bool { return l.Path == f.Path }) {
+		return err
+	}
+	_, unknown := signer.Algorithm(f.Leaf().RawSubjectPublicKeyInfo)
+	problem, dir := "", path.Dir(s.ca.Path)
+	switch {
+	case path.Dir(f.Path) != dir || path.Dir(f.KeyPath) != dir || f.KeyPath != s.dir.KeyOf(f.Path): // the directory may belong to the user etcd
+		problem = display.Message("%s or its key is a link to something else than a pair in %s", file, dir)
+	case f.Leaf().IsCA || !kube.Leads(f.Chain[:1], s.ca.Chain[:1]):
+		problem = display.Message("%s is not signed by the CA in %s", file, s.ca.Path)
+	case unknown != nil:
+		problem = file + " " + unknown.Error()
+	}
+	switch {
+	case problem == "":
+		s.leaves = append(s.leaves, leaf{f, used, keys[s.dir.KeyOf(file)]})
+	case used:
+		return display.Errorf("%s; have its issuer renew it", problem)
+	case len(s.warnings) < node.MaxNamed:
+		s.warnings = append(s.warnings, display.Message("%s, and is not renewed", problem))
+	}
+	return nil
+}
+
+// why returns the reason for renewing a leaf, or "".
+func (l leaf) why(now time.Time, before time.Duration) string {
+	if !certificate.HasKeyOf(l.key, l.Leaf()) {
+		return display.Message("its private key is missing or does not match")
+	}
+	return l.State(now, before).Why(before)
+}
+
+// down reports whether etcd or the API server of this host cannot make new connections with these files.
+func (s store) down() bool {
+	return s.ca.State(s.now, 0) == kube.Expired || slices.ContainsFunc(s.leaves, func(l leaf) bool { return l.used && l.why(s.now, 0) != "" })
+}
+
+// member reports whether etcd runs on this host.
+func (s store) member() bool { return s.layout.Etcd.Unit.Component != "" }
+
+// ofPlugins reports the hard links that Kubespray makes for network plug-ins, which keep the old pair.
+func (s store) ofPlugins(ctx context.Context, p engine.Probe, before time.Duration) (list []engine.Finding, err error) {
+	files, err := p.ReadFiles(ctx, "/etc/calico/certs/cert.crt", "/etc/cilium/certs/cert.crt")
+	for _, file := range files {
+		chain, _ := certificate.ParseChain(file.Data) // without one, it is no copy
+		if f := (kube.Found{Chain: chain}); kube.Leads(chain, []*x509.Certificate{s.ca.Leaf()}) && f.State(s.now, before) != kube.OK {
+			list = append(list, engine.Finding{
+				What: display.Message("the network plug-in's client certificate for etcd, %s, %s", file.Path, f.Expiry()),
+				Cure: display.Message("after this run, Kubespray's cluster.yml hands the new one to all nodes"),
+			})
+		}
+	}
+	return list, err
+}

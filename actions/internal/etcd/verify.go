@@ -1,0 +1,133 @@
+package etcd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// verifyEtcd waits for the proof that a host's store is in use.
+type verifyEtcd struct {
+	Process bool            `yaml:"process" default:"true" doc:"the unit must also be younger than ca.pem, which it reads only once"`
+	Within  schema.Duration `yaml:"within" default:"3m" doc:"how long to wait"`
+}
+
+// VerifySpec describes the action verify-etcd-certs.
+func VerifySpec() engine.Spec {
+	return engine.Spec{
+		New:     func(engine.Workspace) engine.Action { return &verifyEtcd{} },
+		Effect:  engine.Waits,
+		Verb:    "wait for",
+		Object:  "component",
+		Summary: "prove that an etcd of Kubespray or KubeKey works with its certificates",
+		Doc: `The unit's ports must serve the files on disk, and etcd must report a quorum to its
+own pair and to kube-apiserver's.`,
+		Example: `- id: proof
+  action: verify-etcd-certs`,
+	}
+}
+
+var _ engine.Applier = (*verifyEtcd)(nil)
+
+// Check implements engine.Action.
+func (a *verifyEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	layout, now, err := node.SurveyNow(ctx, p)
+	if err != nil {
+		return res, err
+	}
+	note := func(proof, problem string) {
+		if problem == "" {
+			res.Done = append(res.Done, engine.Change{Subject: kube.Etcd, To: proof})
+		} else if len(res.Changes) == 0 {
+			res.Changes = []engine.Change{{Subject: kube.Etcd, From: problem, To: "healthy", Why: "not healthy"}}
+		}
+	}
+	dir, m := layout.EtcdDir(), layout.Etcd.Unit
+	if dir == "" {
+		return res, errOtherLayout()
+	}
+	if m.Component != "" {
+		note(healthy(ctx, p, dir.CA(), layout.EtcdPairs()[0], m.ClientURL()))
+		for _, e := range m.Serves() {
+			if len(res.Changes) == 0 { // without a quorum, a handshake hangs
+				use := node.PortUse(ctx, p, layout, kube.Etcd, e, now)
+				note("serves "+use.Path+" at "+use.Address+", serial "+use.Serial, use.Reason)
+			}
+		}
+		if ca, _ := layout.File(dir.CA()); a.Process {
+			unit, err := node.ShowUnit(ctx, p, m.Unit)
+			if err != nil {
+				return res, err
+			}
+			if ca.ModTime.After(unit.Started) {
+				note("", display.Message("%s was started before %s was written, and still uses the old one", m.Unit, ca.Path))
+			}
+		}
+	}
+	if api := layout.Etcd; api.CertFile != "" && len(res.Changes) == 0 {
+		note(healthy(ctx, p, api.CAFile, kube.EtcdPair{Cert: api.CertFile, Key: api.KeyFile}, api.Endpoints...))
+	}
+	return res, ctx.Err()
+}
+
+// Apply implements engine.Applier.
+func (a *verifyEtcd) Apply(ctx context.Context, h engine.Host) error {
+	ctx, cancel := context.WithTimeout(ctx, a.Within.Std())
+	defer cancel()
+	return node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
+		res, err := a.Check(ctx, h)
+		if len(res.Changes) > 0 {
+			return false, res.Changes[0].From, err
+		}
+		return err == nil, "", err
+	})
+}
+
+// healthy returns the proof that one of the members accepts a pair and has a quorum, or the problem of the first.
+func healthy(ctx context.Context, p engine.Probe, ca string, pair kube.EtcdPair, urls ...string) (proof, problem string) {
+	for _, url := range urls {
+		body, err := ask(ctx, p, url, ca, pair)
+		if err == nil && bytes.Contains(body, []byte(`"health":"true"`)) {
+			return "accepts " + pair.Cert + " at " + url + ", and has a quorum", ""
+		}
+		if err == nil {
+			err = fmt.Errorf("not healthy: %s", node.FirstWords(body))
+		}
+		problem = cmp.Or(problem, fmt.Sprintf("%s, asked with %s: %v", url, pair.Cert, err))
+	}
+	return "", cmp.Or(problem, "no URL of etcd is known")
+}
+
+// askTimeout is longer than a member waits for its quorum.
+const askTimeout = 20 * time.Second
+
+// ask returns what a member answers to /health, over a new connection with a pair. The key stays on the
+// host, where only members have etcdctl.
+func ask(ctx context.Context, p engine.Probe, url, ca string, pair kube.EtcdPair) ([]byte, error) {
+	address, ok := strings.CutPrefix(url, "https://")
+	if !ok {
+		return nil, fmt.Errorf("%q is not an https URL", url)
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	out, err := p.Query(ctx, engine.Command{Purpose: "openssl s_client", Server: url, Stdin: []byte("GET /health HTTP/1.0\r\n\r\n"), Argv: []string{
+		"openssl", "s_client", "-quiet", "-verify", "8", "-verify_return_error", "-connect", strings.TrimSuffix(address, "/"),
+		"-CAfile", p.Path(ca), "-cert", p.Path(pair.Cert), "-key", p.Path(pair.Key),
+	}})
+	if _, body, ok := bytes.Cut(out.Stdout, []byte("\r\n\r\n")); ok && bytes.HasPrefix(out.Stdout, []byte("HTTP/")) {
+		return body, nil // openssl may not like how the connection ends
+	}
+	if err == nil {
+		err = fmt.Errorf("no answer: %s", node.FirstWords(out.Stderr))
+	}
+	return nil, err
+}

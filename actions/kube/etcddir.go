@@ -1,0 +1,59 @@
+package kube
+
+import (
+	"cmp"
+	"path"
+	"strings"
+
+	"certbook/schema/lazy"
+)
+
+// EtcdDir is the directory in which Kubespray, and KubeKey up to 3, keep etcd's certificates: ca.pem,
+// member-HOST.pem, admin-HOST.pem and node-HOST.pem, each with its key in NAME-key.pem. It is "" on a
+// host without one.
+type EtcdDir string
+
+// EtcdDir returns that directory, according to the flags of etcd's unit or of the API server.
+func (l Layout) EtcdDir() EtcdDir {
+	ca := cmp.Or(l.Etcd.Unit.Args.Value("trusted-ca-file"), l.Etcd.CAFile)
+	if !path.IsAbs(ca) || strings.ContainsAny(ca, "*?[\\\n") {
+		return ""
+	}
+	dir, uses := EtcdDir(path.Dir(ca)), l.EtcdPairs()
+	for _, pair := range uses {
+		if !dir.Has(pair.Cert) || pair.Key != dir.KeyOf(pair.Cert) {
+			return ""
+		}
+	}
+	if len(uses) == 0 || path.Clean(ca) != dir.CA() {
+		return ""
+	}
+	return dir
+}
+
+// EtcdPair is the paths of a certificate and of its key.
+type EtcdPair struct{ Cert, Key string }
+
+// EtcdPairs returns the pairs that etcd's unit presents, and that the API server presents to etcd.
+func (l Layout) EtcdPairs() (list []EtcdPair) {
+	args := l.Etcd.Unit.Args
+	for _, p := range []EtcdPair{{args.Value("cert-file"), args.Value("key-file")}, {args.Value("peer-cert-file"), args.Value("peer-key-file")}, {l.Etcd.CertFile, l.Etcd.KeyFile}} {
+		if p.Cert != "" {
+			list = append(list, EtcdPair{path.Clean(p.Cert), path.Clean(p.Key)})
+		}
+	}
+	return list
+}
+
+// CA returns the path of the CA's certificate.
+func (d EtcdDir) CA() string { return path.Join(string(d), "ca.pem") }
+
+// KeyOf returns the path of a certificate's key.
+func (EtcdDir) KeyOf(file string) string { return strings.TrimSuffix(file, ".pem") + "-key.pem" }
+
+var etcdFile = lazy.Regexp(`^(ca|(member|admin|node)-[\w.-]+)\.pem$`)
+
+// Has reports whether a path is in the directory, and named like its certificates.
+func (d EtcdDir) Has(file string) bool {
+	return d != "" && path.Dir(file) == string(d) && etcdFile().MatchString(path.Base(file))
+}
