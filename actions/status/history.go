@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/access"
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/history"
@@ -23,7 +24,7 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 	}
 	for _, r := range slices.Backward(runs) {
 		in := r.Origin.Invocation
-		if in == nil || seen[keyOf(in)] {
+		if in == nil || in.Playbook == access.Playbook || seen[keyOf(in)] {
 			continue
 		}
 		seen[keyOf(in)] = true // only the last run matters

@@ -172,8 +172,10 @@ func (l job) finish(ctx context.Context, rep result) error {
 	printErr := l.printReport(rep, next)
 	style := std.style(std.err, false)
 	fmt.Fprintln(std.err, style.Say("audit log: %s", rep.Log))
-	if hint := l.timerHint(rep); hint != "" {
-		fmt.Fprintln(std.err, hint)
+	for _, hint := range []string{l.kubeconfigHint(rep), l.timerHint(rep)} {
+		if hint != "" {
+			fmt.Fprintln(std.err, hint)
+		}
 	}
 	for _, line := range rep.Unfinished {
 		fmt.Fprintln(std.err, line)

@@ -59,7 +59,7 @@ func undelivered(e engine.Event) bool { return e.Error != "" }
 
 // concludeRun is conclude for the end of a run. It also returns what other runs have left open.
 func (j *Job) concludeRun(ctx context.Context, rep *engine.Report) (events []engine.Event, open []string) {
-	if j.unattended && engine.IsLocked(rep.Err) { // which tries again
+	if j.aside || j.unattended && engine.IsLocked(rep.Err) { // the latter tries again
 		return nil, nil
 	}
 	found := status.Of(rep, j.origin.Invocation, time.Now())

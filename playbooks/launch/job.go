@@ -31,6 +31,7 @@ type Job struct {
 	continues  *history.Operation // what it resumes or rolls back; may be nil
 	undo       *engine.Undo       // of a rollback: the operation
 	unattended bool
+	aside      bool // it finds out nothing about the cluster, whose status stays as it is
 }
 
 // Load reads the documents of a new run. playbook is the name of a shipped one, or a path. The

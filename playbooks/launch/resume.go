@@ -12,6 +12,9 @@ import (
 // Resume prepares the rest of a run that was interrupted or has failed; "" is the newest one. It
 // uses the documents of that run, which must be unchanged.
 func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
+	if err := c.notKubeconfig(name); err != nil {
+		return nil, err
+	}
 	past, err := c.runs().Resume(name)
 	if err != nil {
 		return nil, err

@@ -17,6 +17,9 @@ import (
 // Overlays and variables of the options are for
 // the playbook rollback.
 func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
+	if err := c.notKubeconfig(name); err != nil {
+		return nil, err
+	}
 	past, err := c.runs().Rollback(name)
 	if err != nil {
 		return nil, err

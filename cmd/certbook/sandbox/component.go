@@ -57,6 +57,7 @@ type server struct {
 	plain     bool
 	loopback  string // the name for which it serves one made in memory all the same
 	since     time.Time
+	clientCA  string // the file with the CAs whose clients may read /api
 }
 
 func listeners(root string, m kube.Manifest, since time.Time) []server {
@@ -75,7 +76,7 @@ func listeners(root string, m kube.Manifest, since time.Time) []server {
 		}
 	case kube.APIServer:
 		at, _ := m.Memory()
-		return []server{{address: port, cert: file("tls-cert-file"), key: file("tls-private-key-file"), loopback: at.ServerName, since: since}}
+		return []server{{address: port, cert: file("tls-cert-file"), key: file("tls-private-key-file"), loopback: at.ServerName, since: since, clientCA: file("client-ca-file")}}
 	}
 	return []server{{address: port, since: since}}
 }
@@ -98,6 +99,11 @@ func (s server) serve() error {
 		case "/metrics":
 			fmt.Fprint(w, metrics)
 			return
+		case "/api":
+			if !s.accepts(r) {
+				http.Error(w, "Unauthorized", http.StatusUnauthorized)
+				return
+			}
 		}
 		fmt.Fprint(w, "ok")
 	})
@@ -110,9 +116,23 @@ func (s server) serve() error {
 		if err != nil {
 			return err
 		}
+		if s.clientCA != "" {
+			config.ClientAuth = tls.RequestClientCert
+		}
 		l = tls.NewListener(l, config)
 	}
 	return (&http.Server{Handler: handler, ReadHeaderTimeout: 5 * time.Second, ErrorLog: nil}).Serve(l)
+}
+
+// accepts reports whether a client has a valid certificate of the cluster's CA.
+func (s server) accepts(r *http.Request) bool {
+	roots := x509.NewCertPool()
+	data, err := os.ReadFile(s.clientCA)
+	if err != nil || !roots.AppendCertsFromPEM(data) || len(r.TLS.PeerCertificates) == 0 {
+		return false
+	}
+	_, err = r.TLS.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
+	return err == nil
 }
 
 // tls reads the certificate on every handshake, like etcd and, in effect, kube-apiserver.

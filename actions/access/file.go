@@ -1,0 +1,140 @@
+package access
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"certbook/actions/controller"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/engine/system"
+	"certbook/schema/display"
+)
+
+// file is a kubeconfig on the controller. It may be empty, or not exist.
+type file struct {
+	kubeconfig.Kubeconfig
+	name string
+	data []byte
+}
+
+func readFiles(names []string) (files []file, err error) {
+	for _, name := range names {
+		f, err := readFile(name)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, f)
+	}
+	return files, nil
+}
+
+func readFile(name string) (f file, err error) {
+	f.name = name
+	if f.data, err = contentOf(name); err != nil || len(bytes.TrimSpace(f.data)) == 0 {
+		return f, err
+	}
+	if f.Kubeconfig, err = kubeconfig.ParseKubeconfig(f.data); err != nil {
+		return f, f.unusable(err)
+	}
+	return f, nil
+}
+
+// contentOf returns nil for a file that does not exist.
+func contentOf(name string) ([]byte, error) {
+	data, err := controller.Read(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return data, err
+}
+
+func (f file) unusable(err error) error {
+	return display.Errorf("%s: %s; nothing was changed: mend the file, or name another one with --kubeconfig", f.name, strings.TrimPrefix(err.Error(), "kubeconfig: "))
+}
+
+// field returns what an entry embeds, or else the file that it refers to; nil if there is neither.
+func (f file) field(embedded []byte, name string) []byte {
+	if embedded != nil || name == "" {
+		return embedded
+	}
+	if !filepath.IsAbs(name) {
+		name = filepath.Join(filepath.Dir(f.name), name)
+	}
+	data, _ := controller.Read(name) // it is then as good as missing
+	return data
+}
+
+// leaf returns the certificate of a user, or nil.
+func (f file) leaf(u kubeconfig.User) *x509.Certificate {
+	chain, err := certificate.ParseChain(f.field(u.CertData, u.CertFile))
+	if err != nil {
+		return nil
+	}
+	return chain[0]
+}
+
+// hasKey reports whether a user has the key of its certificate.
+func (f file) hasKey(u kubeconfig.User) bool {
+	_, err := tls.X509KeyPair(f.field(u.CertData, u.CertFile), f.field(kubeconfig.KeyOf(f.data, u.Name), u.KeyFile))
+	return err == nil
+}
+
+// trusted returns the CAs of a cluster.
+func (f file) trusted(c kubeconfig.Cluster) []*x509.Certificate {
+	chain, _ := certificate.ParseChain(f.field(c.CAData, c.CAFile)) // none if they are damaged
+	return chain
+}
+
+// save replaces the file, or what it links to, and returns the copy of the old one, or "". Neither is
+// readable by everybody afterwards.
+func (f file) save(data []byte, now time.Time) (old string, err error) {
+	if err := os.MkdirAll(filepath.Dir(f.name), 0o700); err != nil {
+		return "", err
+	}
+	real, err := filepath.EvalSymlinks(f.name)
+	if _, absent := os.Lstat(f.name); err != nil && absent == nil {
+		return "", display.Errorf("%s is a link to a file that does not exist; remove it, or name another file with --kubeconfig", f.name)
+	} else if err != nil {
+		real = f.name
+	}
+	lock, err := os.OpenFile(f.name+".lock", os.O_CREATE|os.O_EXCL, 0o600) // as kubectl does
+	if errors.Is(err, fs.ErrExist) {
+		return "", display.Errorf("another program is changing %s; try again, or remove %[1]s.lock if none is", f.name)
+	} else if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, lock.Close(), os.Remove(lock.Name())) }()
+	if present, err := contentOf(real); err != nil || !bytes.Equal(present, f.data) {
+		return "", errors.Join(err, display.Errorf("%s has changed meanwhile; try again", f.name))
+	}
+	if len(f.data) > 0 {
+		stem := real + ".certbook-" + now.UTC().Format("20060102T150405Z")
+		old = stem
+		for n := 2; exists(old); n++ {
+			old = fmt.Sprintf("%s-%d", stem, n)
+		}
+		if err := system.Replace(old, f.data, 0o600); err != nil {
+			return "", err
+		}
+	}
+	if info, err := os.Stat(real); err == nil && info.Mode()&0o007 != 0 { // a group may be meant to use it
+		if err := os.Chmod(real, 0o600); err != nil {
+			return old, err
+		}
+	}
+	return old, system.Replace(real, data, 0)
+}
+
+func exists(name string) bool {
+	_, err := os.Lstat(name)
+	return err == nil
+}

@@ -1,0 +1,177 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"certbook/actions/internal/signer"
+	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// master is what a master has for kubeconfigs.
+type master struct {
+	layout kube.Layout
+	now    time.Time
+	ca     kube.Found
+	admins []kube.Found // admin.conf, and super-admin.conf if there is one
+}
+
+func readMaster(ctx context.Context, p engine.Probe) (m master, err error) {
+	if m.layout, m.now, err = node.SurveyNow(ctx, p); err != nil {
+		return m, err
+	}
+	found := kube.Inventory(m.layout, nil)
+	if node.Outside(found) {
+		return m, node.WhyOutside(ctx, p)
+	}
+	if m.ca = kube.Find(found, "ca"); m.ca.Leaf() == nil {
+		return m, display.Errorf("%s cannot be read: %s; run 'certbook check'", m.ca.Path, m.ca.Reason)
+	}
+	m.admins = []kube.Found{kube.Find(found, "admin.conf")}
+	if super := kube.Find(found, "super-admin.conf"); super.Leaf() != nil {
+		m.admins = append(m.admins, super)
+	}
+	return m, nil
+}
+
+// own returns the CAs of this cluster only: two during a rotation, but not the issuers of an
+// intermediate CA, which other clusters may share.
+func (m master) own() []*x509.Certificate {
+	if certificate.IsChain(m.ca.Chain) {
+		return m.ca.Chain[:1]
+	}
+	return m.ca.Chain
+}
+
+// signerOf returns the CA of this cluster that has signed a certificate, or nil. c may be nil.
+func (m master) signerOf(c *x509.Certificate) *x509.Certificate {
+	if c == nil {
+		return nil
+	}
+	return certificate.SignedBy(c, m.own())
+}
+
+// knows reports whether a certificate has the key of one of the cluster's CAs.
+func (m master) knows(ca *x509.Certificate) bool {
+	return slices.ContainsFunc(m.own(), func(c *x509.Certificate) bool { return certificate.HasKeyOf(ca.RawSubjectPublicKeyInfo, c) })
+}
+
+// api returns the URL of this master's own API server, or "".
+func (m master) api() string {
+	api, _ := m.layout.Pods.Component(kube.APIServer)
+	return api.Server()
+}
+
+// server returns the URL of the API for others. Some installers have a proxy on each host.
+func (m master) server() string {
+	shared := m.layout.ServerFor(m.admins[0].Path)
+	if u, err := url.Parse(shared); err != nil || u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback() {
+		return cmp.Or(m.api(), shared)
+	}
+	return shared
+}
+
+// credentials are a certificate with its issuers, and its private key, as PEM.
+type credentials struct {
+	leaf      *x509.Certificate
+	cert, key []byte
+}
+
+// copy returns the credentials in admin.conf or super-admin.conf.
+func (m master) copy(ctx context.Context, h engine.Host, admin kube.Found) (credentials, error) {
+	data, err := h.ReadSecret(ctx, admin.Path)
+	if err != nil {
+		return credentials{}, err
+	}
+	config, _ := kubeconfig.ParseKubeconfig(data) // the survey has read it
+	for _, u := range config.Users {
+		if leaf, err := u.Leaf(); err == nil && leaf.Equal(admin.Leaf()) {
+			c := credentials{leaf, u.CertData, kubeconfig.KeyOf(data, u.Name)}
+			if _, err := tls.X509KeyPair(c.cert, c.key); err == nil {
+				return c, nil
+			}
+		}
+	}
+	return credentials{}, display.Errorf("%s does not embed a certificate with its key; run 'certbook check'", admin.Path)
+}
+
+// identity is whom a certificate is issued for, and how long.
+type identity struct {
+	name     string
+	groups   []string
+	validity time.Duration
+}
+
+// issue creates a key in memory, and has the CA sign its public part.
+func (m master) issue(ctx context.Context, p engine.Probe, id identity) (credentials, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return credentials{}, err
+	}
+	public, errPublic := x509.MarshalPKIXPublicKey(key.Public())
+	private, errPrivate := x509.MarshalECPrivateKey(key)
+	if err := errors.Join(errPublic, errPrivate); err != nil {
+		return credentials{}, err
+	}
+	leaf, err := signer.CA{Cert: m.ca.Leaf(), Host: p, KeyFile: m.ca.KeyPath}.Issue(ctx, &x509.Certificate{
+		Subject:  pkix.Name{CommonName: id.name, Organization: id.groups},
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}, public, m.now, id.validity)
+	if err != nil {
+		return credentials{}, err
+	}
+	return credentials{leaf, certificate.EncodeChain([]*x509.Certificate{leaf}), pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: private})}, nil
+}
+
+// refuses asks the master's own API server, through the connection to the master, whether it refuses
+// credentials. A user without any rights is still known to it.
+func (m master) refuses(ctx context.Context, h engine.Host, c credentials) (bool, error) {
+	pair, err := tls.X509KeyPair(c.cert, c.key)
+	if err != nil {
+		return false, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, node.ClusterTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, m.api()+"/api", nil)
+	if err != nil {
+		return false, err
+	}
+	presented := false
+	response, err := (&http.Transport{
+		DisableKeepAlives: true,
+		DialContext:       func(ctx context.Context, _, address string) (net.Conn, error) { return h.Dial(ctx, address) },
+		TLSClientConfig: &tls.Config{
+			InsecureSkipVerify:   true, // the host asks itself, nothing secret is sent, and it may serve a certificate of another CA
+			GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { presented = true; return &pair, nil },
+		},
+	}).RoundTrip(request)
+	if err != nil {
+		return false, err
+	}
+	defer response.Body.Close()
+	switch code := response.StatusCode; {
+	case code == http.StatusUnauthorized || !presented:
+		return true, nil
+	case code == http.StatusOK || code == http.StatusForbidden:
+		return false, nil
+	}
+	return false, errors.New(http.StatusText(response.StatusCode))
+}

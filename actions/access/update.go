@@ -1,0 +1,182 @@
+package access
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"certbook/actions/internal/signer"
+	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// Playbook is what logs call a run of this action. It says nothing about the state of a cluster, and
+// is neither resumed nor rolled back.
+const Playbook = "kubeconfig"
+
+// FileError is a problem with a kubeconfig on the controller, for which another master is no help.
+type FileError struct{ error }
+
+func (e FileError) Unwrap() error { return e.error }
+
+// update is the action that fulfils a request. It runs on a master, and changes nothing there.
+type update struct {
+	request Request
+
+	master   master
+	editors  []*editor
+	warnings []string
+	done     []engine.Change
+	unproven []engine.Finding
+}
+
+// Spec describes the action for a request. It is not for playbooks: no document chooses where on the
+// controller the administrator's key goes. Each change has its file in After["file"].
+func Spec(r Request) engine.Spec {
+	return engine.Spec{
+		New:     func(engine.Workspace) engine.Action { return &update{request: r} },
+		Effect:  engine.Waits,
+		Verb:    "update",
+		Object:  "kubeconfig",
+		Summary: "update a kubeconfig on the controller",
+	}
+}
+
+// Check implements engine.Action.
+func (a *update) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	if a.master, err = readMaster(ctx, p); err != nil {
+		return res, err
+	}
+	if a.editors, err = a.request.editors(a.master); err != nil {
+		return res, FileError{err}
+	}
+	res = engine.Result{Done: a.done, Findings: slices.Clone(a.unproven)}
+	for _, e := range a.editors {
+		res.Findings = append(res.Findings, e.findings...)
+		if err := kubeconfig.Editable(e.data); err != nil && len(e.edits) > 0 && len(e.Clusters)+len(e.Users) > 0 {
+			return res, FileError{e.unusable(err)}
+		}
+		for _, edit := range e.edits {
+			if res.Changes = append(res.Changes, edit.Change); edit.grant == nil {
+				continue
+			}
+			if a.warnings, err = a.foresee(ctx, p, edit.grant); err != nil {
+				return res, err
+			}
+		}
+	}
+	res.Warnings = slices.Clone(a.warnings)
+	if admin := a.master.admins[0]; a.request.User == "" && admin.Leaf() != nil && isDue(admin.Leaf(), a.master.now) {
+		res.Warnings = append(res.Warnings, display.Message("admin.conf itself %s; renew it with %s, then run this again", admin.Expiry(), "'certbook run"+a.request.Flags+"'"))
+	}
+	return res, nil
+}
+
+// editors reads the files, and finds what each needs.
+func (r Request) editors(m master) (list []*editor, err error) {
+	files, err := readFiles(r.Files)
+	if err != nil {
+		return nil, err
+	}
+	complete := false
+	for _, f := range files {
+		if e := (&editor{Request: r, master: m, file: f}); e.concerned() {
+			found, err := e.update()
+			if err != nil {
+				return nil, err
+			}
+			list, complete = append(list, e), complete || found
+		}
+	}
+	if complete {
+		return list, nil
+	}
+	if list == nil {
+		list = []*editor{{Request: r, master: m, file: files[0]}}
+	}
+	return list, list[0].addContext()
+}
+
+// foresee returns why the master cannot give a grant, and what to know before it does.
+func (a *update) foresee(ctx context.Context, p engine.Probe, g *grant) (warnings []string, err error) {
+	m := a.master
+	if a.request.User == "" {
+		if state := g.admin.State(m.now, 0); state != kube.OK || m.signerOf(g.admin.Leaf()) == nil {
+			return nil, display.Errorf("%s has no valid certificate; renew it first: 'certbook run'", g.admin.Path)
+		}
+		return nil, nil
+	}
+	if !m.layout.Exists(m.ca.KeyPath) {
+		return nil, display.Errorf("%s is not on this host, so it cannot sign; ask the owner of the CA for a certificate", m.ca.KeyPath)
+	}
+	if m.ca.State(m.now, 0) != kube.OK {
+		return nil, display.Errorf("the CA in %s is not valid now; run 'certbook run extend-ca'", m.ca.Path)
+	}
+	warnings = []string{display.Message("a client certificate cannot be revoked: whoever has the file is %q until it expires", g.name)}
+	if slices.Contains(g.groups, "system:masters") {
+		warnings = append(warnings, display.Message("the group system:masters may do everything, and RBAC cannot take that away"))
+	}
+	return warnings, signer.Ready(ctx, p)
+}
+
+// Apply implements engine.Applier. No file is written before all credentials were tried.
+func (a *update) Apply(ctx context.Context, h engine.Host) error {
+	texts := make([][]byte, len(a.editors))
+	for i, e := range a.editors {
+		texts[i] = e.data
+		for _, edit := range e.edits {
+			c, err := a.obtain(ctx, h, edit)
+			if err != nil {
+				return err
+			}
+			if texts[i], err = edit.apply(texts[i], c); err != nil {
+				return e.unusable(err)
+			}
+		}
+	}
+	for i, e := range a.editors {
+		if len(e.edits) == 0 {
+			continue
+		}
+		old, err := e.save(texts[i], a.master.now)
+		if err != nil {
+			return err
+		}
+		for _, edit := range e.edits {
+			edit.After["saved"] = old
+			a.done = append(a.done, edit.Change)
+		}
+	}
+	return nil
+}
+
+// obtain returns the credentials that an edit needs, and adds them to its evidence.
+func (a *update) obtain(ctx context.Context, h engine.Host, e edit) (c credentials, err error) {
+	switch {
+	case e.grant == nil:
+		return c, nil
+	case a.request.User == "":
+		c, err = a.master.copy(ctx, h, e.grant.admin)
+	default:
+		c, err = a.master.issue(ctx, h, e.grant.identity)
+	}
+	if err != nil {
+		return c, err
+	}
+	e.After["subject"], e.After["serial"], e.After["expires"] = certificate.Subject(c.leaf), certificate.Serial(c.leaf), c.leaf.NotAfter.UTC().Format(time.RFC3339)
+	switch refused, err := a.master.refuses(ctx, h, c); {
+	case refused:
+		return c, display.Errorf("the API server %s refuses the new certificate; nothing was changed: run 'certbook check'", a.master.api())
+	case err != nil:
+		a.unproven = append(a.unproven, engine.Finding{
+			What: display.Message("not proven that the API server accepts the new certificate: %v", err),
+			Cure: display.Message("check the masters: certbook check%s", a.request.Flags),
+		})
+	default:
+		e.After["accepted_by"] = a.master.api()
+	}
+	return c, ctx.Err()
+}
