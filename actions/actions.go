@@ -18,6 +18,7 @@ import (
 	"certbook/actions/gate"
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/etcd"
+	"certbook/actions/internal/kubelets"
 	"certbook/actions/object"
 	"certbook/actions/renew"
 	"certbook/actions/replaced"
@@ -77,6 +78,10 @@ func Registry(c Context) engine.Registry {
 		"sign-certs":           external.SignCertsSpec(),       // on the host that has the CA's key
 		"install-certs":        external.InstallCertsSpec(),    // installs what was signed
 		"copy-file":            files.CopyFileSpec(c.Exchange), // copies admin.conf to users' kubeconfigs
+
+		// Kubelets with serverTLSBootstrap.
+		"read-kubelet":     kubelets.ReadKubeletSpec(),     // whose names are whose
+		"approve-kubelets": kubelets.ApproveKubeletsSpec(), // Kubernetes never does
 
 		// Restarts and proofs.
 		"restart-container": restart.RestartContainerSpec(), // for processes that do not reload their certificates

@@ -1,14 +1,17 @@
 # yaml-language-server: $schema=../schema/playbook.schema.json
-# Recovers workers whose kubelet client certificate has expired, as after a control
-# plane outage of several weeks: no new certificate was signed in time, and without
-# one the kubelet does not start.
+# Renews what kubelets do not renew by themselves:
 #
-#   certbook run recover  -i inventory.yaml     recover the control plane first
+# - the client certificate of a worker, if it has expired, as after a control plane
+#   outage of several weeks. Without one the kubelet does not start.
+# - the serving certificate that the kubelet of a worker has generated for itself.
+# - with approve_requests, the serving certificate of any node with serverTLSBootstrap.
+#
+#   certbook run recover  -i inventory.yaml     if the control plane is down
 #   certbook plan kubelets -i inventory.yaml    show the changes
 #   certbook run  kubelets -i inventory.yaml    make them
 #
 # The inventory needs the nodes in the group workers and the masters in the group
-# masters. Each worker creates a new key and a request, and signs the request with
+# masters. An expired worker creates a new key and a request, and signs the request with
 # its old key. If that signature proves that the request is from the same node, a
 # master signs the certificate, and the worker installs it. No private key leaves
 # its host. Pods keep running.
@@ -16,13 +19,17 @@
 # A second run changes nothing.
 version: 1
 name: kubelets
-description: Recover workers whose kubelet client certificate has expired.
+description: Renew the serving certificates of kubelets, and recover workers whose client certificate has expired.
 
 vars:
   # A kubelet renews its own certificate as long as that is still valid.
   before: {default: 1h, type: duration, about: A kubelet's certificate is renewed here if it expires within this time.}
   validity: {default: 365d, type: duration, about: Validity of the new certificate. The kubelet rotates it long before it expires.}
   exchange: {default: certbook-requests, about: Directory on the controller for certificate requests. It holds no secrets.}
+
+  renew_before: {default: 30d, type: duration, about: A serving certificate is due if it expires within this time.}
+  renew_kubelet_server: {default: true, about: "Have a worker's kubelet regenerate its own serving certificate when it is due, which restarts the kubelet."}
+  approve_requests: {default: false, about: "Approve the requests of kubelets with serverTLSBootstrap that are exactly their node's."}
 
 plays:
   - name: lock
@@ -117,6 +124,29 @@ plays:
         on_error: warn
         with: {before: "${vars.before}"}
 
+  - name: approvals
+    hosts: [masters, workers]
+    serial: all
+    on_failure: continue
+    steps:
+      - include: steps/approve-kubelets.yaml
+
+      - id: master_result
+        action: check-expiry
+        when: steps.approve.changed && "masters" in host.groups
+        with: {before: "${vars.before}"}
+
+  # One worker first, then a tenth at a time. If a kubelet does not come back, no
+  # further batch begins.
+  - name: servers
+    hosts: [workers, "!masters"]
+    serial: [1, 10%]
+    on_failure: isolate
+    max_failures: 0
+    may_be_empty: true
+    steps:
+      - include: steps/renew-worker-server.yaml
+
   # Check whether every node is ready, and report a fix for those that are not.
   - name: cluster
     hosts: masters
@@ -126,3 +156,4 @@ plays:
       - id: cluster
         action: check-cluster
         when: not any(values(hosts), .steps?.cluster?.asked ?? false)
+        with: {skip_serving: "${vars.approve_requests}"}

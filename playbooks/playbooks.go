@@ -16,7 +16,7 @@ import (
 	"certbook/schema/lazy"
 )
 
-//go:embed *.yaml steps examples
+//go:embed *.yaml steps optional examples
 var files embed.FS
 
 // Names returns the names of the shipped playbooks, sorted.
@@ -53,6 +53,19 @@ func Source(name string) (*schema.Source, error) {
 	// Logs and status keep the name by which a run was started.
 	data = bytes.Replace(data, []byte("\nname: "+Listed(name)+"\n"), []byte("\nname: "+name+"\n"), 1)
 	return &schema.Source{Name: "<" + name + ".yaml>", Data: data}, nil
+}
+
+// Optional returns the variables of the playbook renew that add plays to it, in the order in which
+// their overlays apply.
+func Optional() []string { return []string{"approve_requests", "include_workers"} }
+
+// OptionalSource returns the overlay of one of these variables, with its steps in place.
+func OptionalSource(variable string) (*schema.Source, error) {
+	data, err := files.ReadFile("optional/" + variable + ".yaml")
+	if err == nil {
+		data, err = expand(data)
+	}
+	return &schema.Source{Name: "<" + variable + ".yaml>", Data: data}, err
 }
 
 // inclusion matches the line "- include: FILE", or "- {include: FILE, as: NAME}".

@@ -44,6 +44,8 @@ vars:
     about: Have the kubelet regenerate its own serving certificate when it is due, which restarts the kubelet. If false, only report it, with what to do.
 
   auto_recover: {default: false, about: "With --unattended: start without the cluster's lock if all masters are reachable."}
+  include_workers: {default: false, about: No effect here; a renewal that starts this playbook may have it.}
+  approve_requests: {default: false, about: No effect here; a renewal that starts this playbook may have it.}
 
 plays:
   - name: lock

@@ -63,6 +63,9 @@ vars:
     default: true
     about: Have the kubelet regenerate its own serving certificate when it is due, which restarts the kubelet. If false, only report it, with what to do.
 
+  include_workers: {default: false, about: "After the masters, check the group workers, and renew the serving certificates of their kubelets in batches."}
+  approve_requests: {default: false, about: "Approve the requests of kubelets with serverTLSBootstrap that are exactly their node's."}
+
   auto_recover: {default: false, about: "With --unattended: run the playbook recover if expired certificates keep the control plane down, and all masters are reachable."}
 
 plays:

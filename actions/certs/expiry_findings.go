@@ -51,7 +51,7 @@ func (a *CheckExpiry) findings(layout kube.Layout, found []kube.Found, now time.
 		list = append(list, engine.Finding{What: g.what(), Cure: g.cure, Renewal: g.renewed})
 	}
 	if request != "" {
-		list = append(list, engine.Finding{What: request, Cure: display.Message("kubectl get csr, then kubectl certificate approve NAME")})
+		list = append(list, engine.Finding{What: request, Cure: layout.ApprovalCure()})
 	}
 	return append(list, a.heldBack(found, now)...)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +19,8 @@ import (
 // CheckCluster reports nodes, requests and etcd members that have not recovered with the
 // control plane.
 type CheckCluster struct {
-	Within schema.Duration `yaml:"within" default:"1m" doc:"how long to wait for nodes to report again"`
+	Within      schema.Duration `yaml:"within" default:"1m" doc:"how long to wait for nodes to report again"`
+	SkipServing bool            `yaml:"skip_serving" doc:"leave the requests of kubelets for serving certificates to approve-kubelets"`
 
 	waited bool
 }
@@ -95,6 +97,7 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 			a.missing(&res, n, "not ready", engine.Finding{What: display.Message("node %s is not ready: %s", n.Name, n.Problem), Cure: display.Message("kubectl describe node %s; and on the node: journalctl -u kubelet", n.Name)})
 		}
 	}
+	requests = slices.DeleteFunc(requests, func(r kube.SigningRequest) bool { return a.SkipServing && r.Signer == kube.ServingSigner })
 	for _, r := range requests {
 		out.Requests = append(out.Requests, r.Name)
 		if !a.waited && r.Signer == "kubernetes.io/kube-apiserver-client-kubelet" { // approved automatically, once a controller manager leads again

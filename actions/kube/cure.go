@@ -71,6 +71,14 @@ func ServingRequest(l Layout, found []Found, now time.Time) string {
 	return ""
 }
 
+// ApprovalCure returns the fix for a ServingRequest.
+func (l Layout) ApprovalCure() string {
+	if l.Worker {
+		return Kubelets + " --set approve_requests=true"
+	}
+	return Renew + " --set approve_requests=true"
+}
+
 // Privileged reports a certificate with the group system:masters, which bypasses
 // authorization, although newer versions of kubeadm no longer use it there, and a fix. Both
 // are "" otherwise. A renewal only removes the group with the first of these versions;

@@ -108,19 +108,31 @@ func ready(status []byte) (ok bool, problem string) {
 // SigningRequest is a pending certificate signing request in the cluster.
 type SigningRequest struct{ Name, Requestor, Signer string }
 
+// ServingSigner is the signer of the serving certificates of kubelets.
+const ServingSigner = "kubernetes.io/kubelet-serving"
+
+// IsServingRequest reports whether a request is for such a certificate. Old ones name no signer.
+func IsServingRequest(signer string, usages []string) bool {
+	return signer == ServingSigner || signer == "" && slices.Contains(usages, "server auth")
+}
+
 // ParseSigningRequests returns the requests that are neither approved nor denied.
 func ParseSigningRequests(data []byte) ([]SigningRequest, error) {
 	list, err := parseObjects(data)
 	var out []SigningRequest
 	for _, o := range list {
 		var spec struct {
-			Username   string `json:"username"`
-			SignerName string `json:"signerName"`
+			Username   string   `json:"username"`
+			SignerName string   `json:"signerName"`
+			Usages     []string `json:"usages"`
 		}
 		var status struct {
 			Conditions []json.RawMessage `json:"conditions"`
 		}
 		if isObjectName(o.Metadata.Name) && json.Unmarshal(o.Spec, &spec) == nil && (len(o.Status) == 0 || json.Unmarshal(o.Status, &status) == nil) && len(status.Conditions) == 0 {
+			if IsServingRequest(spec.SignerName, spec.Usages) {
+				spec.SignerName = ServingSigner
+			}
 			out = append(out, SigningRequest{o.Metadata.Name, input.Clip(display.Line(spec.Username)), input.Clip(display.Line(spec.SignerName))})
 		}
 	}

@@ -84,17 +84,18 @@ func echoes(script string) []string {
 // name of a file that somebody else has made stands in it. All others get names
 // with a NUL behind each.
 var byLine = map[string]string{
-	"actions/internal/ca/list.go table":             "fields that the API validates, and owners of pods, which only choose among what may be rolled",
-	"actions/internal/ca/evict.go replace":          "names of pods, which the API validates",
-	"actions/internal/ca/evict.go budgeted":         "names of pods, which the API validates",
-	"actions/files/backup_dir.go exist":             "yes or no",
-	"actions/files/backup_dir.go checkSpace":        "sizes",
-	"actions/renew/immutable.go immutable":          "numbers",
-	"actions/gate/preflight.go judge":               "numbers, command lines without newlines, and paths of root's",
-	"actions/restart/restart_service.go notFound":   "names of units",
-	"actions/node/units.go ShowUnit":                "properties of a unit",
-	"engine/history/checkpoints.go WriteCheckpoint": "names in a directory of root's, of which only those of one form count",
-	"engine/host/host.go runScript":                 "the last line of an error",
+	"actions/internal/kubelets/read_kubelet.go addressesOf": "the name of an interface has no white space",
+	"actions/internal/ca/list.go table":                     "fields that the API validates, and owners of pods, which only choose among what may be rolled",
+	"actions/internal/ca/evict.go replace":                  "names of pods, which the API validates",
+	"actions/internal/ca/evict.go budgeted":                 "names of pods, which the API validates",
+	"actions/files/backup_dir.go exist":                     "yes or no",
+	"actions/files/backup_dir.go checkSpace":                "sizes",
+	"actions/renew/immutable.go immutable":                  "numbers",
+	"actions/gate/preflight.go judge":                       "numbers, command lines without newlines, and paths of root's",
+	"actions/restart/restart_service.go notFound":           "names of units",
+	"actions/node/units.go ShowUnit":                        "properties of a unit",
+	"engine/history/checkpoints.go WriteCheckpoint":         "names in a directory of root's, of which only those of one form count",
+	"engine/host/host.go runScript":                         "the last line of an error",
 }
 
 // TestOutputIsNotSplitAtNewlines keeps to that: a name may have a newline in it,

@@ -63,6 +63,7 @@ func (c *Cluster) load(ctx context.Context, playbook string) (*loaded, error) {
 		out.site, err = c.siteOverlays(out.inventory, playbook, out.playbook)
 		add(err)
 		add(out.addVars(o.Vars))
+		add(out.addOptional())
 		for _, play := range out.playbook.Plays {
 			c.explain(out.inventory, play.Hosts)
 		}

@@ -65,7 +65,7 @@ func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
 		*j = *other // which is the copy that Unattended has made
 		return j.due(ctx, stop)
 	}
-	if r.Outcome == Due {
+	if r.Outcome == Due || j.onlyWorkersFail(r) {
 		r.Outcome, r.Err = j.decide(ctx, r.Report)
 		r.Next = j.next(r)
 	}

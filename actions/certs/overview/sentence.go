@@ -1,6 +1,7 @@
 package overview
 
 import (
+	"slices"
 	"strings"
 
 	"certbook/actions/certs"
@@ -40,11 +41,15 @@ func (o Overview) Sentence() string {
 	if others := o.Unchecked(); len(others) > 0 {
 		clauses = append(clauses, o.Say("other masters, not checked: %s", o.Names(others, most)))
 	}
-	subject := o.Count(len(checked), "master")
+	noun := "master"
+	if slices.ContainsFunc(o.Hosts, HostCheck.worker) {
+		noun = "host"
+	}
+	subject := o.Count(len(checked), noun)
 	if len(o.Hosts) == 1 {
 		subject = display.Line(checked[0])
 	} else if len(checked) < len(o.Hosts) {
-		subject = o.Say("%d of %s", len(checked), o.Count(len(o.Hosts), "master"))
+		subject = o.Say("%d of %s", len(checked), o.Count(len(o.Hosts), noun))
 	}
 	return subject + ": " + o.join(clauses...)
 }
@@ -93,6 +98,14 @@ func (o Overview) Resuming(playbook string) string {
 func (o Overview) NoMaster() bool {
 	checked, empty := o.checked()
 	return len(checked) > 0 && len(empty) == len(checked)
+}
+
+// worker reports whether a host has the certificates of a node, but no place for those of a master.
+func (h HostCheck) worker() bool {
+	has := func(name string) bool {
+		return slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.Name == name })
+	}
+	return h.Expiry != nil && has("kubelet.conf/ca") && !has("apiserver") && !has("etcd-server")
 }
 
 // checked returns the hosts that could be checked, and those of them without any certificate.

@@ -21,6 +21,8 @@ type Run struct {
 	Origin engine.Origin
 	Dir    string // --run-dir
 	Flag   string // the flag by which other commands find the run, "" if they need none
+
+	Workers []string // hosts that are only workers, and so no members of etcd
 }
 
 // Step is one thing to do.
@@ -95,7 +97,9 @@ func (r Run) unreachable() string {
 		return ""
 	}
 	text := display.Message("cannot reach %s: start the host or, if it no longer exists, leave it out with %s", display.Names(names, 0), Without(names))
-	if in := r.Origin.Invocation; in == nil || !slices.Contains([]string{"renew", "recover"}, in.Playbook) {
+	worker := func(name string) bool { return slices.Contains(r.Workers, name) }
+	all, names = len(slices.DeleteFunc(slices.Clone(r.Order), worker)), slices.DeleteFunc(names, worker)
+	if in := r.Origin.Invocation; in == nil || len(names) == 0 || !slices.Contains([]string{"renew", "recover"}, in.Playbook) {
 		return text
 	}
 	if quorum := all/2 + 1; all-len(names) < quorum {

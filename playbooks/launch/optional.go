@@ -1,0 +1,80 @@
+package launch
+
+import (
+	"slices"
+
+	"certbook/engine"
+	"certbook/playbooks"
+	"certbook/schema"
+)
+
+// addOptional puts the shipped overlays first that variables of the playbook renew turn on. Their
+// plays cannot be in the playbook, where they would connect to and lock every worker for nothing.
+func (l *loaded) addOptional() error {
+	if !l.shipped() || l.playbook.Name.Value != "renew" {
+		return nil
+	}
+	var list []*schema.Overlay
+	for _, name := range slices.DeleteFunc(playbooks.Optional(), func(name string) bool { return !l.isTrue(name) }) {
+		src, err := playbooks.OptionalSource(name)
+		if err != nil {
+			return err
+		}
+		overlay, err := schema.ParseOverlay(src)
+		if err != nil {
+			return err
+		}
+		list = append(list, overlay)
+	}
+	l.site = append(list, l.site...)
+	return nil
+}
+
+// isTrue reports whether the documents set a variable to true for any host. Compiling reports a
+// value of another type.
+func (l *loaded) isTrue(name string) bool {
+	var common schema.Value
+	for _, overlay := range slices.Concat(l.site, l.overlays) {
+		if v, ok := overlay.Vars[name]; ok {
+			common = v
+		}
+	}
+	for host := range l.inventory.Hosts {
+		value, on := common, false
+		for _, vars := range []map[string]schema.Value{l.inventory.VarsOf(host), l.set} {
+			if v, ok := vars[name]; ok {
+				value = v
+			}
+		}
+		if value.Node != nil && value.Node.Decode(&on) == nil && on {
+			return true
+		}
+	}
+	return false
+}
+
+// onlyWorkersFail reports whether a plan has changes, and has failed only on workers. Among hundreds,
+// one is always down, which must not keep a timer from renewing the others and the masters.
+func (j *Job) onlyWorkersFail(r *Result) bool {
+	if r.Outcome != Offline && r.Outcome != Failed || !r.HasStep(engine.StatusPlanned) {
+		return false
+	}
+	if j.origin.Invocation.Playbook != "kubelets" && (j.origin.Invocation.Playbook != "renew" || !j.docs.isTrue("include_workers")) {
+		return false
+	}
+	failed := false
+	for name, h := range r.Report.Hosts {
+		if h.Err != nil && slices.Contains(j.docs.inventory.GroupsOf(name), "masters") {
+			return false
+		}
+		failed = failed || h.Err != nil
+	}
+	return failed
+}
+
+// Workers returns the workers of the inventory that are no masters.
+func (j *Job) Workers() []string {
+	workers, _ := j.docs.inventory.Members("workers")
+	masters, _ := j.docs.inventory.Members("masters")
+	return slices.DeleteFunc(slices.Clone(workers), func(name string) bool { return slices.Contains(masters, name) })
+}
