@@ -136,6 +136,8 @@ type Invocation struct {
 	Root      string   `json:"root,omitempty"`
 	Exchange  string   `json:"exchange,omitempty"`
 	Cluster   string   `json:"cluster,omitempty"` // its name
+
+	SiteOverlays []string `json:"site_overlays,omitempty"` // that a fleet names for the cluster
 }
 
 // Outcome is how a run, or a host in it, ended.

@@ -20,6 +20,7 @@ const (
 	KindInventory = "inventory"
 	KindSecrets   = "secrets"
 	KindSteps     = "steps"
+	KindFleet     = "fleet"
 )
 
 // ActionDoc describes an action to the JSON Schemas.
@@ -39,6 +40,7 @@ func JSONSchema(kind string, actions []ActionDoc) ([]byte, error) {
 		KindInventory: reflect.TypeFor[Inventory](),
 		KindSecrets:   reflect.TypeFor[Secrets](),
 		KindSteps:     reflect.TypeFor[StepFile](),
+		KindFleet:     reflect.TypeFor[Fleet](),
 	}[kind]
 	if !ok {
 		return nil, display.Errorf("unknown kind of document %q; want %s, %s, %s, %s or %s", kind, KindPlaybook, KindOverlay, KindSteps, KindInventory, KindSecrets)

@@ -16,6 +16,8 @@ func refuseOther(top Value, want string, d *Diagnostics) bool {
 	case has("apiVersion") && has("kind"):
 		name, _ := top.lookup("kind")
 		kind = fmt.Sprintf("a Kubernetes document (%s)", display.Line(name.String()))
+	case hasItem("clusters", "inventory") && want != KindFleet:
+		kind, use = "a fleet", "use it with certbook fleet"
 	case has("hosts") && !has("plays") && want != "inventory":
 		kind, use = "an inventory", "use it with -i"
 	case !has("plays") && !has("hosts") && hasItem("steps", "action") && want != listOfSteps:
@@ -35,7 +37,7 @@ func refuseOther(top Value, want string, d *Diagnostics) bool {
 const listOfSteps = "list of steps"
 
 func article(kind string) string {
-	if kind == "playbook" || kind == listOfSteps {
+	if kind == "playbook" || kind == listOfSteps || kind == KindFleet {
 		return "a " + kind
 	}
 	return "an " + kind

@@ -59,7 +59,7 @@ and rolls back if a step fails. Each run has a tamper-evident audit log.
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Renew certificates", []*cobra.Command{initCommand(std), pingCommand(std), checkCommand(std), planCommand(std), runCommand(std), kubeconfigCommand(std)}},
+		{"Renew certificates", []*cobra.Command{initCommand(std), pingCommand(std), checkCommand(std), planCommand(std), runCommand(std), kubeconfigCommand(std), fleetCommand(std)}},
 		{"Look at past runs, finish or undo them", []*cobra.Command{statusCommand(std), runsCommand(std), reportCommand(std), resumeCommand(std), rollbackCommand(std), locksCommand(std), pruneCommand(std), auditCommand(std)}},
 		{"Run regularly", []*cobra.Command{installTimerCommand(std), uninstallTimerCommand(std), notifyCommand(std)}},
 		{"Write playbooks and inventories", []*cobra.Command{playbooksCommand(std), actionsCommand(std), inventoryCommand(std), lintCommand(std), fmtCommand(std), schemaCommand(std)}},

@@ -8,6 +8,7 @@ package saved
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -84,6 +85,22 @@ func Parse(data []byte) (*Plan, error) {
 		return nil, ErrNoPlan
 	}
 	return &p, nil
+}
+
+// Digest identifies what a run would do, and to what. Plans with the same digest differ at most in
+// their findings, whose texts change with time.
+func (p *Plan) Digest() string {
+	lines := slices.Concat([]string{p.Version, fmt.Sprint(p.values, p.Overlays)}, slices.Collect(maps.Values(p.Documents)))
+	for host, facts := range p.byHost() {
+		for f, value := range facts {
+			if f.step != "" {
+				lines = append(lines, fmt.Sprintf("%q %q %q %q", host, f.step, f.subject, value))
+			}
+		}
+	}
+	slices.Sort(lines)
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", lines))
+	return fmt.Sprintf("%x", sum[:16])
 }
 
 // Differences says in what a plan that was made just now differs from the saved one, one line

@@ -40,6 +40,15 @@ var beyond = windows.Overlapped{OffsetHigh: 1 << 30}
 // locked it.
 func Lock(f *os.File) error { return lock(f, windows.LOCKFILE_EXCLUSIVE_LOCK) }
 
+// TryLock is like Lock, but returns false instead of waiting.
+func TryLock(f *os.File) (bool, error) {
+	err := lock(f, windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY)
+	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // Locked reports whether a process has locked a file.
 func Locked(f *os.File) (bool, error) {
 	err := lock(f, windows.LOCKFILE_FAIL_IMMEDIATELY)

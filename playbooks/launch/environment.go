@@ -22,7 +22,11 @@ func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.
 	var errs []error
 	name = playbooks.Listed(name)
 	files, changed := slices.Clone(c.opt.Overlays), map[string]*schema.Playbook{name: book}
-	for _, named := range inv.Overlays {
+	all := slices.Clone(inv.Overlays)
+	for _, file := range c.opt.SiteOverlays {
+		all = append(all, schema.Text{Value: file})
+	}
+	for _, named := range all {
 		file := named.Path()
 		if slices.ContainsFunc(files, func(other string) bool { return sameFile(file, other) }) {
 			continue
@@ -48,12 +52,15 @@ func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.
 
 func readSiteOverlay(named schema.Text) (*schema.Overlay, error) {
 	src, err := schema.ReadSource(named.Path())
+	if err != nil && named.Pos.Source == nil {
+		return nil, err
+	}
 	if err != nil {
 		var d schema.Diagnostics
 		d.Add(named.Pos, "overlays: %v", err)
 		return nil, d.Err()
 	}
-	if info, err := os.Stat(src.Name); !filepath.IsLocal(named.Value) && (err != nil || info.Mode()&0o004 == 0) {
+	if info, err := os.Stat(src.Name); named.Pos.Source != nil && !filepath.IsLocal(named.Value) && (err != nil || info.Mode()&0o004 == 0) {
 		src.Hidden = "the inventory names a file outside its directory that other users may not read" // it may be a key
 	}
 	return schema.ParseOverlay(src)

@@ -52,6 +52,9 @@ func (o *Options) invocation(playbook string) (*engine.Invocation, error) {
 	for _, name := range o.Overlays {
 		in.Overlays = append(in.Overlays, absolute(name))
 	}
+	for _, name := range o.SiteOverlays {
+		in.SiteOverlays = append(in.SiteOverlays, absolute(name))
+	}
 	in.Exchange = absolute(cmp.Or(o.Exchange, DefaultExchange))
 	return in, errors.Join(errs...)
 }
@@ -65,7 +68,7 @@ func (o *Options) useHostsOf(run *history.Run) error {
 		o.Inventory, o.MoreInventories = in.Inventory, in.MoreInventories
 	}
 	o.Masters, o.Workers, o.Etcd, o.AnsibleConfig = in.Masters, in.Workers, in.Etcd, cmp.Or(o.AnsibleConfig, in.AnsibleConfig)
-	o.Root, o.Name = cmp.Or(in.Root, "/"), cmp.Or(in.Cluster, o.Name)
+	o.Root, o.Name, o.SiteOverlays = cmp.Or(in.Root, "/"), cmp.Or(in.Cluster, o.Name), in.SiteOverlays
 	if slices.Contains(o.Inventories(), foreign.Stdin) && !given {
 		return display.Errorf("run %s read its inventory from standard input; pipe it in again, with -i -", run.ID)
 	}

@@ -49,6 +49,10 @@ type Documents struct {
 	Limit      string    // hosts and groups, separated by commas; !NAME excludes one
 	Root       string    // the root directory of this machine; only without an inventory
 	Identities []string  // files with keys that decrypt the inventory's secrets
+
+	// SiteOverlays are files that apply as if the inventory named them: of one that is for another
+	// playbook, only the variables do.
+	SiteOverlays []string
 }
 
 // Connection says how hosts are reached.

@@ -1,0 +1,69 @@
+package fleet
+
+import "time"
+
+// Step is what is to be done with a cluster next.
+type Step string
+
+// The steps.
+const (
+	Look   Step = "look"   // find out what a run would change
+	Run    Step = "run"    // resume what was cut off, or run what is due
+	Verify Step = "verify" // check that a changed cluster is healthy
+	Done   Step = ""       // nothing, in this rollout
+)
+
+// Task is one step on one cluster.
+type Task struct {
+	Rollout  string `json:"rollout"` // its ID
+	Playbook string `json:"playbook"`
+	Cluster  string `json:"cluster"`
+	Site     string `json:"site"`
+	Step     Step   `json:"step"`
+	Number   int    `json:"number"`           // counts the tasks of this cluster in this rollout
+	Expect   string `json:"expect,omitempty"` // change nothing unless this is still the digest of the plan
+}
+
+// Outcome is how a task has ended.
+type Outcome string
+
+// The outcomes. Those that package launch has, too, mean the same.
+const (
+	NotDue  Outcome = "not-due"
+	Due     Outcome = "due" // of a run: its plan is not the one that was approved, and nothing was changed
+	Changed Outcome = "changed"
+	Healthy Outcome = "healthy"
+	Waiting Outcome = "waiting" // for somebody, such as the owner of an external CA
+
+	// These cost no budget, and are tried again.
+	Offline   Outcome = "offline"
+	Busy      Outcome = "busy"
+	Postponed Outcome = "postponed"
+	Absent    Outcome = "absent" // no controller has taken the task; the others of its site are put off, too
+
+	// These cost budget, unless they are the outcome of a look.
+	Failed      Outcome = "failed" // the hosts are unchanged, or were restored
+	Manual      Outcome = "manual" // changes were left, which need attention
+	Interrupted Outcome = "interrupted"
+	Unhealthy   Outcome = "unhealthy"
+	Lost        Outcome = "lost" // its process or controller has ended, and nobody knows how far it got
+)
+
+// later reports whether another try may have another outcome without anybody's help.
+func (o Outcome) later() bool { return o == Offline || o == Busy || o == Postponed || o == Absent }
+
+// Result is what a rollout needs to know about a task that has ended.
+type Result struct {
+	Outcome   Outcome   `json:"outcome,omitempty"`
+	Expires   time.Time `json:"expires,omitzero"`    // of the first certificate; zero if unknown
+	Plan      string    `json:"plan,omitempty"`      // if it is due: the digest of what a run would change
+	Run       string    `json:"run,omitempty"`       // ID of the run, if there was one
+	Attention bool      `json:"attention,omitempty"` // there is a problem that the playbook does not fix
+}
+
+// Report is a result with what people want to know about it.
+type Report struct {
+	Result
+	Reason string   `json:"reason,omitempty"` // of the outcome, or what needs attention
+	Next   []string `json:"next,omitempty"`   // what to do
+}

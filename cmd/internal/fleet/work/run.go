@@ -1,0 +1,200 @@
+package work
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/engine/system"
+	"certbook/playbooks/launch"
+	"certbook/schema/display"
+)
+
+// record is what is stored about the last task of a rollout that was to change the cluster.
+type record struct {
+	Task   fleet.Task    `json:"task"`
+	Run    string        `json:"run,omitempty"`    // the last one that it has started, stored beforehand
+	Report *fleet.Report `json:"report,omitempty"` // nil until it has ended
+
+	file string
+}
+
+func (c Cluster) record(rollout string) (*record, error) {
+	name := sha256.Sum256([]byte(rollout))
+	r := &record{file: filepath.Join(c.RunDir, "tasks", fmt.Sprintf("%x.json", name[:12]))}
+	data, err := os.ReadFile(r.file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return r, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(data, r)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", r.file, err)
+	}
+	return r, nil
+}
+
+func (r *record) save() error {
+	data, err := json.Marshal(r)
+	if err = errors.Join(err, os.MkdirAll(filepath.Dir(r.file), 0o700)); err != nil {
+		return err
+	}
+	return system.Replace(r.file, data, 0o600)
+}
+
+// run changes the cluster, unless this task already has.
+func (c Cluster) run(ctx context.Context, t fleet.Task) fleet.Report {
+	rec, err := c.record(t.Rollout)
+	switch {
+	case err != nil:
+		return failure(err)
+	case rec.Task.Number > t.Number: // from a controller that was frozen
+		return fleet.Report{Result: fleet.Result{Outcome: fleet.Busy}, Reason: "a later task of this rollout has taken its place"}
+	case rec.Task != t && rec.Report != nil:
+		rec.Run, rec.Report = "", nil
+	case rec.Report != nil:
+		return *rec.Report
+	}
+	rec.Task = t
+	out := c.change(ctx, rec)
+	if left := c.unfinished(); left != nil && left.open { // whatever else has happened, the hosts are not as they were
+		manual := c.manual(left)
+		out.Run, out.Reason, out.Next = manual.Run, cmp.Or(out.Reason, manual.Reason), manual.Next
+		if out.Outcome != fleet.Interrupted {
+			out.Outcome = fleet.Manual
+		}
+	}
+	if rec.Report = &out; out.Outcome != fleet.Interrupted { // then the same task may go on
+		if err := rec.save(); err != nil {
+			out.Attention, out.Reason = true, cmp.Or(out.Reason, err.Error())
+		}
+	}
+	return out
+}
+
+// change returns the result of the task's run if that has ended, resumes what was cut off, or runs what is due.
+func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
+	playbook, left := rec.Task.Playbook, c.unfinished()
+	job, err := c.Load(ctx, playbook)
+	if err != nil {
+		return failure(err)
+	}
+	start := func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
+		return job.Unattended(ctx, 0, ctl)
+	}
+	if ended := c.ended(rec.Run); ended != "" {
+		return concluded(start(ctx, launch.Control{ID: ended}))
+	}
+	resumed, err := c.resumption(ctx, left, playbook)
+	switch {
+	case resumed != nil:
+		start = resumed.Run
+	case err != nil && left.open:
+		return failure(err)
+	case left != nil && left.open:
+		return c.manual(left)
+	case rec.Task.Expect != "":
+		if now := c.plan(ctx, playbook); now.Plan != rec.Task.Expect {
+			return now
+		}
+	}
+	rec.Run = history.NewID(time.Now().UTC())
+	if err := rec.save(); err != nil {
+		return failure(err)
+	}
+	c.Control.ID = rec.Run
+	out := concluded(start(ctx, c.Control))
+	if resumed != nil && left.open && out.Outcome == fleet.NotDue { // only proofs were left
+		out.Outcome = fleet.Changed
+	}
+	return out
+}
+
+func concluded(r *launch.Result, err error) fleet.Report {
+	if err != nil {
+		return failure(err)
+	}
+	return reportOf(r)
+}
+
+// ended returns the last attempt of a run's operation if that has come to its end, and was not undone.
+func (c Cluster) ended(run string) string {
+	all, _ := c.runs().Runs()
+	i := slices.IndexFunc(all, func(r *history.Run) bool { return r.ID == run })
+	if i < 0 {
+		return ""
+	}
+	if op := all.Operation(all[i]); !op.Unfinished() && op.UndoneBy() == nil {
+		return op.Last().ID
+	}
+	return ""
+}
+
+// leftover is an operation that has stopped before its end.
+type leftover struct {
+	history.Operation
+	open bool // it has left changes halfway; otherwise at most locks
+}
+
+// unfinished returns the operation that stands in the way of a new run, or nil.
+func (c Cluster) unfinished() *leftover {
+	all, _ := c.runs().Runs() // the locks on the hosts stop a run after one whose log cannot be read
+	if open := all.Open(); len(open) > 0 {
+		return &leftover{open[len(open)-1], true}
+	}
+	if len(all) > 0 && all.Operation(all[len(all)-1]).Unfinished() {
+		return &leftover{all.Operation(all[len(all)-1]), false}
+	}
+	return nil
+}
+
+// resumes reports whether a rollout of the playbook finishes an operation by itself. One that has
+// failed needs a person.
+func (c Cluster) resumes(left *leftover, playbook string) bool {
+	if strings.ContainsAny(playbook, "/.") {
+		playbook, _ = filepath.Abs(playbook) // as in a log
+	}
+	in, last := left.First().Origin.Invocation, left.Last()
+	for _, attempt := range left.Attempts {
+		if attempt.Outcome != engine.OutcomeUnchanged {
+			last = attempt
+		}
+	}
+	return c.Resume && in != nil && in.Playbook == playbook && len(left.Rollbacks) == 0 && last.Resumable() && last.Outcome != engine.OutcomePartial
+}
+
+// resumption returns the job that finishes an operation, or nil if there is none to resume.
+func (c Cluster) resumption(ctx context.Context, left *leftover, playbook string) (*launch.Job, error) {
+	if left == nil || !c.resumes(left, playbook) {
+		return nil, nil
+	}
+	return launch.New(c.Options).Resume(ctx, left.Last().ID)
+}
+
+// manual returns the report about an operation that somebody has to finish or undo.
+func (c Cluster) manual(left *leftover) fleet.Report {
+	r, flag := left.Last(), launch.RunDirFlag(c.RunDir)
+	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Manual, Run: r.ID}, Reason: display.Message("run %s of %s is unfinished: %s", r.ID, r.Origin.Playbook, r.Ended())}
+	if r.Origin.Undoes != "" {
+		out.Next = []string{display.Message("finish the rollback: %s", "certbook rollback "+r.Origin.Undoes+flag)}
+		return out
+	}
+	if r.Resumable() {
+		out.Next = []string{display.Message("finish the run: %s", "certbook resume "+r.ID+flag)}
+	}
+	out.Next = append(out.Next, display.Message("or undo it: %s", "certbook rollback "+r.ID+flag))
+	return out
+}

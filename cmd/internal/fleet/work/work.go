@@ -1,0 +1,170 @@
+// Package work does the tasks of a rollout on one cluster, in this process. See package fleet.
+package work
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"certbook/actions/certs/overview"
+	"certbook/actions/kube"
+	"certbook/cmd/internal/fleet"
+	"certbook/engine/history"
+	"certbook/engine/report"
+	"certbook/engine/system"
+	"certbook/playbooks/launch"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// Cluster is a cluster of a fleet, with its own run directory.
+type Cluster struct {
+	launch.Options
+	Control launch.Control
+	Resume  bool // runs that were cut off are resumed
+}
+
+func (c Cluster) runs() history.Dir { return history.Dir(c.RunDir) }
+
+// Load reads the documents. Requests to an external CA get a directory for each cluster, as the hosts
+// of several may have the same names.
+func (c Cluster) Load(ctx context.Context, playbook string) (*launch.Job, error) {
+	job, err := launch.New(c.Options).Load(ctx, playbook)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := job.Compile()
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range plan.HostNames() {
+		if dir, ok := plan.Hosts[name].Vars["exchange"].(string); ok && dir != "" {
+			c.Set = append(slices.Clip(c.Set), "exchange="+strconv.Quote(filepath.Join(dir, c.Name)))
+			return launch.New(c.Options).Load(ctx, playbook)
+		}
+	}
+	return job, nil
+}
+
+// Do does a task, when no other task or run of this controller works on the cluster.
+func (c Cluster) Do(ctx context.Context, t fleet.Task) fleet.Report {
+	c.Yes, c.Queries = true, true // as in every unattended run
+	lock, err := c.lock(ctx)
+	if err != nil {
+		return failure(err)
+	}
+	defer lock.Close()
+	switch t.Step {
+	case fleet.Look:
+		return c.Look(ctx, t.Playbook)
+	case fleet.Run:
+		return c.run(ctx, t)
+	case fleet.Verify:
+		return c.verify(ctx)
+	default:
+		return failure(errors.New("unknown step; certbook and certbook-fleet must have the same version"))
+	}
+}
+
+// lock waits for other tasks, and for runs that somebody has started by hand in this directory.
+func (c Cluster) lock(ctx context.Context) (*os.File, error) {
+	if err := os.MkdirAll(c.RunDir, 0o700); err != nil {
+		return nil, err
+	}
+	if err := history.CheckWriters(c.RunDir); err != nil {
+		return nil, err
+	}
+	f, err := os.OpenFile(filepath.Join(c.RunDir, "task.lock"), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	for locked := false; ; {
+		if !locked {
+			locked, err = system.TryLock(f)
+		}
+		if err != nil {
+			return nil, errors.Join(err, f.Close())
+		}
+		if locked && !c.living() {
+			return f, nil
+		}
+		select {
+		case <-time.After(200 * time.Millisecond):
+			continue
+		case <-c.Control.Stop:
+		case <-ctx.Done():
+		}
+		return nil, errors.Join(launch.ErrInterrupted, f.Close())
+	}
+}
+
+func (c Cluster) living() bool {
+	last, err := c.runs().Run("")
+	return err == nil && last.Running
+}
+
+// failure returns the report of a task that could not begin.
+func failure(err error) fleet.Report {
+	r := fleet.Report{Result: fleet.Result{Outcome: fleet.Failed}}
+	if errors.Is(err, launch.ErrInterrupted) {
+		r.Outcome = fleet.Interrupted
+	}
+	text, _ := schema.Scrub("", err.Error())
+	lines := strings.Split(text, "\nnext: ")
+	r.Reason, r.Next = lines[0], lines[1:]
+	return r
+}
+
+// reportOf returns the report of a run or a plan.
+func reportOf(r *launch.Result) fleet.Report {
+	found := overview.New(r.Report, time.Now())
+	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Outcome(r.Outcome), Expires: expires(found), Attention: r.Attention}}
+	if !r.Report.Run.Plan {
+		out.Run = r.Report.Run.ID
+	}
+	switch {
+	case r.Err != nil:
+		failed := failure(r.Err)
+		out.Reason, out.Next = failed.Reason, append(failed.Next, r.Next...)
+	case r.Outcome == launch.Postponed:
+		out.Reason = strings.Join(report.NotNow(r.Report, r.Report.Postponed()), "; ")
+	case r.Attention:
+		out.Reason = cmp.Or(firstFinding(found), strings.Join(r.Unfinished, "\n"))
+	}
+	if r.LogErr != nil {
+		out.Attention, out.Reason = true, cmp.Or(out.Reason, r.LogErr.Error())
+	}
+	return out
+}
+
+func firstFinding(found overview.Overview) string {
+	for _, h := range found.Hosts {
+		if len(h.Findings) > 0 {
+			return display.Message("%s: %s", h.Host, h.Findings[0].What)
+		}
+	}
+	return ""
+}
+
+// expires returns when the first certificate expires, apart from those that kubelets renew in time.
+func expires(found overview.Overview) (first time.Time) {
+	for _, h := range found.Hosts {
+		if h.Expiry == nil {
+			continue
+		}
+		for _, cert := range h.Expiry.Certificates {
+			end, err := time.Parse(time.RFC3339, cert.NotAfter)
+			ignored := cert.State == string(kube.Unused) || cert.State == string(kube.OK) && cert.RenewedBy == kube.ByKubelet
+			if err == nil && !ignored && (first.IsZero() || end.Before(first)) {
+				first = end
+			}
+		}
+	}
+	return first
+}
