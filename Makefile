@@ -82,7 +82,7 @@ e2e-versions: ## renew, roll back and recover a cluster of each version; needs m
 	go test -tags e2e -count=1 -timeout 180m -v -run 'TestVersions/$(RUN)' ./lab/e2e -versions
 
 schemas: build ## regenerate the JSON Schemas, and the pages that list actions, keys and messages
-	for k in playbook overlay steps inventory secrets report; do $(BIN) schema --no-plugins $$k > schema/$$k.schema.json; done
+	for k in playbook overlay steps inventory fleet secrets report; do $(BIN) schema --no-plugins $$k > schema/$$k.schema.json; done
 	CERTBOOK_UPDATE=1 go test -count=1 -run 'TestActionsPage|TestLanguagePage|TestMessagesPage' ./lab/rules ./cmd/certbook
 
 mutants: ## make random small errors in the source, and report which of them the tests of the same package miss

@@ -39,6 +39,6 @@ for e in external-etcd kubespray systemd; do
 	go run ./cmd/certbook lint -i playbooks/examples/$e/inventory.yaml
 done
 go run ./cmd/certbook fmt --check playbooks || fail "go run ./cmd/certbook fmt playbooks"
-for k in playbook overlay steps inventory secrets report; do
+for k in playbook overlay steps inventory fleet secrets report; do
 	go run ./cmd/certbook schema --no-plugins $k | cmp -s - schema/$k.schema.json || fail "schema/$k.schema.json is out of date; run make schemas"
 done

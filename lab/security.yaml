@@ -16,7 +16,7 @@ linters:
     rules:
       - {path: '^(lab|cmd/dist|cmd/certbook/sandbox|engine/host/hosttest|actions/node/nodetest)/', linters: [gosec]} # run by developers, on machines that they created
       - {path: ^actions/controller/exchange.go$, text: G301} # requests and certificates are public; another user may sign them
-      - {path: ^actions/evidence/html.go$, text: G203} # the style sheet and the script that are part of the program
+      - {path: '^(actions/evidence/html|cmd/internal/fleet/view/page).go$', text: G203} # the style sheet and the script that are part of the program
       - {path: ^engine/host/throttle.go$, text: G404} # a random delay, which is not secret
       - {path: ^engine/host/proxy.go$, text: G702} # the user's own ProxyCommand; names from documents contain no shell characters
       - {path: ^engine/host/sshkeys.go$, text: G704} # the agent's socket in SSH_AUTH_SOCK

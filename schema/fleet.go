@@ -34,6 +34,13 @@ type Wave struct {
 	Pos Pos
 }
 
+// IsFleet reports whether a document is meant to be a fleet. It may have errors.
+func IsFleet(src *Source) bool {
+	top, ok := Parse(src, new(Diagnostics))
+	has := func(key string) bool { _, found := top.lookup(key); return found }
+	return ok && (has("clusters") || has("waves")) && !has("plays") && !has("hosts") && !has("apiVersion")
+}
+
 // ParseFleet parses a fleet. It opens none of the files that it names, and returns all errors
 // together, see [Diagnostics.Err].
 func ParseFleet(src *Source) (*Fleet, error) {

@@ -43,7 +43,7 @@ func JSONSchema(kind string, actions []ActionDoc) ([]byte, error) {
 		KindFleet:     reflect.TypeFor[Fleet](),
 	}[kind]
 	if !ok {
-		return nil, display.Errorf("unknown kind of document %q; want %s, %s, %s, %s or %s", kind, KindPlaybook, KindOverlay, KindSteps, KindInventory, KindSecrets)
+		return nil, display.Errorf("unknown kind of document %q; want %s, %s, %s, %s, %s or %s", kind, KindPlaybook, KindOverlay, KindSteps, KindInventory, KindFleet, KindSecrets)
 	}
 	g := generator{actions: slices.Clone(actions)}
 	slices.SortFunc(g.actions, func(a, b ActionDoc) int { return strings.Compare(a.Name, b.Name) })

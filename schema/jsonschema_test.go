@@ -207,5 +207,5 @@ func TestJSONSchemaText(t *testing.T) {
 		require.Contains(t, string(one), want)
 	}
 	_, err = schema.JSONSchema("recipe", nil)
-	require.EqualError(t, err, `unknown kind of document "recipe"; want playbook, overlay, steps, inventory or secrets`)
+	require.EqualError(t, err, `unknown kind of document "recipe"; want playbook, overlay, steps, inventory, fleet or secrets`)
 }

@@ -16,7 +16,7 @@ func refuseOther(top Value, want string, d *Diagnostics) bool {
 	case has("apiVersion") && has("kind"):
 		name, _ := top.lookup("kind")
 		kind = fmt.Sprintf("a Kubernetes document (%s)", display.Line(name.String()))
-	case hasItem("clusters", "inventory") && want != KindFleet:
+	case hasItem("clusters", "inventory") && !has("hosts") && !has("plays") && want != KindFleet:
 		kind, use = "a fleet", "use it with certbook fleet"
 	case has("hosts") && !has("plays") && want != "inventory":
 		kind, use = "an inventory", "use it with -i"

@@ -45,11 +45,21 @@ func html(w io.Writer, v view) error {
 	}
 	return page.Execute(w, struct {
 		view
-		Policy template.HTMLAttr
-		Style  template.CSS
-		Script template.JS
-	}{v, template.HTMLAttr(`content="default-src 'none'; base-uri 'none'; form-action 'none'; style-src ` + hash(pageCSS) + `; script-src ` + hash(pageJS) + `"`),
-		template.CSS(pageCSS), template.JS(pageJS)})
+		Frame
+	}{v, NewFrame("")})
+}
+
+// Frame is what all pages of Certbook have in common.
+type Frame struct {
+	Policy template.HTMLAttr // of the element meta with the Content-Security-Policy
+	Style  template.CSS
+	Script template.JS
+}
+
+// NewFrame returns the frame of a page that has more rules in its style sheet.
+func NewFrame(rules template.CSS) Frame {
+	return Frame{template.HTMLAttr(`content="default-src 'none'; base-uri 'none'; form-action 'none'; style-src ` + hash(pageCSS+string(rules)) + `; script-src ` + hash(pageJS) + `"`),
+		template.CSS(pageCSS) + rules, template.JS(pageJS)}
 }
 
 // hash returns a text's hash as a Content-Security-Policy has it.

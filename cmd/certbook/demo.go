@@ -26,6 +26,7 @@ func demoCommands(std streams) []*cobra.Command {
 func demoCommand(std streams) *cobra.Command {
 	var keep string
 	var try, expired bool
+	var clusters int
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Renew the certificates of three simulated masters here",
@@ -36,10 +37,16 @@ verify, and a second run.
 
 It needs neither root nor Kubernetes, and asks no questions.`,
 		Args: arguments(0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error { return demo(cmd.Context(), std, keep, try, expired) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("fleet") && (clusters < 1 || clusters > maxDemoFleet) {
+				return usageError{display.Errorf("--fleet %d: must be between 1 and %d", clusters, maxDemoFleet)}
+			}
+			return demo(cmd.Context(), std, keep, clusters, try, expired)
+		},
 	}
 	cmd.Flags().BoolVar(&try, "try", false, "run no commands: keep the masters running until Ctrl-C, so that you can try commands yourself")
 	cmd.Flags().BoolVar(&expired, "expired", false, "like --try, with certificates that have expired, to practice a recovery")
+	cmd.Flags().IntVar(&clusters, "fleet", 0, "create this `number` of clusters, and a fleet.yaml for 'certbook fleet'")
 	cmd.Flags().StringVar(&keep, "keep", "", "create the sandbox in `directory` and keep it, with the runs and their audit logs")
 	return cmd
 }
@@ -62,7 +69,7 @@ func emulateCommand(std streams) *cobra.Command {
 	}
 }
 
-func demo(ctx context.Context, std streams, keep string, try, expired bool) (err error) {
+func demo(ctx context.Context, std streams, keep string, clusters int, try, expired bool) (err error) {
 	dir := keep
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "certbook-demo-"); err != nil {
@@ -78,9 +85,18 @@ func demo(ctx context.Context, std streams, keep string, try, expired bool) (err
 	if expired {
 		validFor = -26 * time.Hour
 	}
-	box, err := sandbox.New(dir, program, validFor)
+	boxes := make([]*sandbox.Sandbox, 1)
+	if clusters > 0 {
+		boxes, err = demoFleet(dir, program, clusters, validFor)
+	} else {
+		boxes[0], err = sandbox.New(dir, program, validFor)
+	}
 	if err != nil {
 		return err
+	}
+	what, fleet, first := "Three masters, m1, m2 and m3", filepath.Join(dir, "fleet.yaml"), "check -i "+quote(boxes[0].Inventory())
+	if clusters > 0 {
+		what, first = display.Count(clusters, "cluster")+" of three masters", "fleet check "+quote(fleet)
 	}
 	runs := filepath.Join(dir, "runs")
 	if err := errors.Join(os.Setenv(sandboxEnv, dir), os.Setenv("CERTBOOK_RUN_DIR", runs)); err != nil {
@@ -89,34 +105,40 @@ func demo(ctx context.Context, std streams, keep string, try, expired bool) (err
 	signaled, ignore := untilSignal(ctx)
 	defer ignore()
 	ctx, stop := context.WithCancel(ctx)
-	ready, ended := make(chan struct{}), make(chan error, 1)
-	go func() { ended <- box.Run(ctx, ready) }()
+	ended, running := make(chan error, len(boxes)), 0
 	defer func() {
 		stop()
-		err = errors.Join(err, <-ended)
+		for range running {
+			err = errors.Join(err, <-ended)
+		}
 	}()
-	select {
-	case <-ready:
-	case <-signaled.Done():
-		return &exitError{code: 130, text: display.Message("the demo was interrupted")}
-	case runErr := <-ended:
-		ended <- nil
-		return fmt.Errorf("cannot start the sandbox: %w", runErr)
+	for _, box := range boxes {
+		ready := make(chan struct{})
+		go func() { ended <- box.Run(ctx, ready) }()
+		running++
+		select {
+		case <-ready:
+		case <-signaled.Done():
+			return &exitError{code: 130, text: display.Message("the demo was interrupted")}
+		case runErr := <-ended:
+			ended <- nil
+			return fmt.Errorf("cannot start the sandbox: %w", runErr)
+		}
 	}
-	fmt.Fprintf(std.out, `Three masters, m1, m2 and m3, in %s.
+	fmt.Fprintf(std.out, `%s, in %s.
 Real:     certbook, the certificates, the files, the TLS servers on 127.0.0.1.
 Emulated: kubeadm, kubectl, crictl, systemctl, getent, the kubelet, and all else
           that the components do. Each component is a separate process.
-`, dir)
+`, what, dir)
 	if try || expired {
 		fmt.Fprintf(std.out, `
 Try commands on them in another terminal, such as:
 
   export %s=%s CERTBOOK_RUN_DIR=%s%s
-  certbook check -i %s
+  certbook %s
 
 Ctrl-C stops them.
-`, sandboxEnv, quote(dir), quote(runs), pathTo(program), quote(box.Inventory()))
+`, sandboxEnv, quote(dir), quote(runs), pathTo(program), first)
 		<-signaled.Done()
 		return nil
 	}
@@ -125,7 +147,11 @@ Ctrl-C stops them.
 		program = sandboxEnv + "=" + quote(keep) + " certbook"
 	}
 	std.terse = true
-	err = walkthrough(signaled, std, box, program, runs)
+	if clusters > 0 {
+		err = fleetWalkthrough(signaled, std, boxes, program, fleet, runs)
+	} else {
+		err = walkthrough(signaled, std, boxes[0], program, runs)
+	}
 	var exit *exitError
 	if errors.As(err, &exit) && exit.code == 130 && keep == "" {
 		exit.text += "; its sandbox was removed, so there is nothing to resume (to keep it, use --keep DIR)"
@@ -144,6 +170,27 @@ func pathTo(program string) string {
 // quote returns a word as one has to type it in a shell.
 func quote(word string) string { return engine.Command{Argv: []string{word}}.Line() }
 
+// demoStep is a command of a demo, and its exit code.
+type demoStep struct {
+	title string
+	code  int
+	args  []string
+}
+
+func (s demoStep) run(ctx context.Context, std streams, program string) error {
+	fmt.Fprintf(std.out, "\n# %s\n$ %s %s\n", display.Wrap(s.title, std.style(std.out, false).Width, 2), program, engine.Command{Argv: s.args}.Line())
+	code := run(s.args, std)
+	switch {
+	case code == 143:
+		return &exitError{code: code}
+	case code == 130 || ctx.Err() != nil:
+		return &exitError{code: 130, text: display.Message("the demo was interrupted")}
+	case code != s.code:
+		return fmt.Errorf("demo: exit code %d, expected %d", code, s.code)
+	}
+	return nil
+}
+
 // walkthrough runs the commands that a user would, until one has an unexpected exit code or ctx
 // is cancelled. program is the command to show for Certbook.
 func walkthrough(ctx context.Context, std streams, box *sandbox.Sandbox, program, runs string) error {
@@ -152,11 +199,7 @@ func walkthrough(ctx context.Context, std streams, box *sandbox.Sandbox, program
 		return err
 	}
 	inventory := []string{"-i", box.Inventory()}
-	steps := []struct {
-		title string
-		code  int
-		args  []string
-	}{
+	steps := []demoStep{
 		{"The certificates expire soon, so the exit code is 3.", 3, append([]string{"check"}, inventory...)},
 		{"What would a renewal change?", 0, append([]string{"plan"}, inventory...)},
 		{"Renew one master at a time, and verify that the new certificates are in use.", 0, append([]string{"run", "renew", "--yes", "--run-dir", runs}, inventory...)},
@@ -165,15 +208,8 @@ func walkthrough(ctx context.Context, std streams, box *sandbox.Sandbox, program
 		{"A second run changes nothing.", 0, append([]string{"run", "renew", "--yes", "--run-dir", runs}, inventory...)},
 	}
 	for _, s := range steps {
-		fmt.Fprintf(std.out, "\n# %s\n$ %s %s\n", display.Wrap(s.title, std.style(std.out, false).Width, 2), program, engine.Command{Argv: s.args}.Line())
-		code := run(s.args, std)
-		switch {
-		case code == 143:
-			return &exitError{code: code}
-		case code == 130 || ctx.Err() != nil:
-			return &exitError{code: 130, text: display.Message("the demo was interrupted")}
-		case code != s.code:
-			return fmt.Errorf("demo: exit code %d, expected %d", code, s.code)
+		if err := s.run(ctx, std, program); err != nil {
+			return err
 		}
 		if s.args[0] == "run" && before != nil {
 			if err := compareServed(ctx, std, box, before); err != nil {

@@ -114,7 +114,7 @@ func documentsIn(name string) ([]string, error) {
 
 var (
 	versionKey = regexp.MustCompile(`(?m)^version:[ \t]+1\b`)
-	usualKey   = regexp.MustCompile(`(?m)^(plays|steps|insert|hosts|vars):`)
+	usualKey   = regexp.MustCompile(`(?m)^(plays|steps|insert|hosts|vars|clusters):`)
 )
 
 // ours reports whether a YAML file is a document of Certbook, even if it contains errors.

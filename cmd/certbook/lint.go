@@ -20,7 +20,7 @@ import (
 func lintCommand(std streams) *cobra.Command {
 	var docs documents
 	cmd := &cobra.Command{
-		Use:        "lint [PLAYBOOK...]",
+		Use:        "lint [FLEET] [PLAYBOOK...]",
 		SuggestFor: []string{"validate", "verify"},
 		Short:      "Find errors in playbooks, overlays and inventories",
 		Long: `Checks each playbook together with the overlays and the inventory, and prints
@@ -28,7 +28,8 @@ every error with its file, line and column. It connects to no host. The exit
 code is 2 if there are errors.
 
 An overlay given as PLAYBOOK is checked with the shipped playbook that it
-changes.
+changes. After the file of a fleet, the playbooks (default: renew) are checked
+with all its clusters.
 
 Without PLAYBOOK it checks renew if there are overlays; otherwise every shipped
 playbook whose groups are in the inventory.
@@ -37,6 +38,9 @@ The inventory's secrets are decrypted only with --age-identity. Without it, lint
 lists the variables that they must contain.`,
 		ValidArgsFunction: completePlaybooks,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 && isFleet(args[0]) {
+				return lintFleets(cmd.Context(), std, docs, args)
+			}
 			cluster := docs.examined(std)
 			if len(args) == 0 {
 				args = playbooksFor(cmd.Context(), cluster)

@@ -12,6 +12,7 @@ import (
 
 	"certbook/actions/certs/overview"
 	"certbook/actions/status"
+	fleetview "certbook/cmd/internal/fleet/view"
 	"certbook/engine/notify"
 	"certbook/engine/report"
 	"certbook/schema"
@@ -102,5 +103,5 @@ func writeVisible(w io.Writer, text []byte) error {
 func reportSchema() ([]byte, error) {
 	return schema.OutputSchema("What Certbook prints with -o json", reflect.TypeFor[report.Document](),
 		reflect.TypeFor[checkDocument](), reflect.TypeFor[runsDocument](), reflect.TypeFor[locksDocument](), reflect.TypeFor[pingDocument](),
-		reflect.TypeFor[statusDocument](), reflect.TypeFor[notify.Message](), reflect.TypeFor[verdict]())
+		reflect.TypeFor[statusDocument](), reflect.TypeFor[notify.Message](), reflect.TypeFor[verdict](), reflect.TypeFor[fleetview.FleetDocument]())
 }

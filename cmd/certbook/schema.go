@@ -16,7 +16,7 @@ import (
 )
 
 // schemaKinds are the documents that have a JSON Schema.
-var schemaKinds = []string{schema.KindPlaybook, schema.KindOverlay, schema.KindSteps, schema.KindInventory, schema.KindSecrets, "report"}
+var schemaKinds = []string{schema.KindPlaybook, schema.KindOverlay, schema.KindSteps, schema.KindInventory, schema.KindFleet, schema.KindSecrets, "report"}
 
 // schemaDir is the directory for schemas, beside the documents that name them.
 const schemaDir = ".certbook"
@@ -24,7 +24,7 @@ const schemaDir = ".certbook"
 func schemaCommand(std streams) *cobra.Command {
 	var builtin, save bool
 	cmd := &cobra.Command{
-		Use:   "schema playbook|overlay|steps|inventory|secrets|report",
+		Use:   "schema playbook|overlay|steps|inventory|fleet|secrets|report",
 		Short: "Print the JSON Schema of a document, for editors",
 		Long: `Prints the JSON Schema (draft-07) of a type of document. With --save, it writes
 the schemas of all types into the directory .certbook, as 'certbook init' does;

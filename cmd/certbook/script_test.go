@@ -167,7 +167,7 @@ func edit(ts *testscript.TestScript, _ bool, args []string) {
 
 // TestSchemas checks that the committed schemas are up to date.
 func TestSchemas(t *testing.T) {
-	for _, kind := range []string{"playbook", "overlay", "steps", "inventory", "secrets", "report"} {
+	for _, kind := range []string{"playbook", "overlay", "steps", "inventory", "fleet", "secrets", "report"} {
 		committed, err := os.ReadFile("../../schema/" + kind + ".schema.json")
 		require.NoError(t, err)
 		code, out, _ := certbook(t, "schema", "--no-plugins", kind)

@@ -27,11 +27,11 @@ func installTimerCommand(std streams) *cobra.Command {
 	var print bool
 	unit := timer.Timer{Dir: timer.Dir, Run: timer.Run, Env: timer.Environment()}
 	cmd := &cobra.Command{
-		Use:   "install-timer [PLAYBOOK]",
+		Use:   "install-timer [FLEET] [PLAYBOOK]",
 		Short: "Renew certificates regularly, by a systemd timer",
 		Long: `Installs a systemd timer that runs 'certbook run --unattended' with the playbook
 and flags that are given here. It renews what is due, and does nothing on other
-days.
+days. Given the file of a fleet, it runs 'certbook fleet run --unattended'.
 
 Install it on each master, or with -i on one machine for all masters. The
 masters do not start together, and a run waits while another one is working on
@@ -47,14 +47,25 @@ changes nothing by that. The exit code is 3 if something is missing.`,
 		Example: `  certbook install-timer
   certbook install-timer --print -i /etc/certbook/inventory.yaml
   certbook install-timer --name prod -i /etc/prod.yaml --calendar 'Sat 02:00'`,
-		Args:              arguments(0, 1),
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 && isFleet(args[0]) {
+				return arguments(1, 2)(cmd, args)
+			}
+			return arguments(0, 1)(cmd, args)
+		},
 		ValidArgsFunction: completePlaybooks,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := checkTimer(cmd.Context(), std, docs, opt, playbookName(args)); err != nil {
+			var err error
+			var fleet string
+			if len(args) > 0 && isFleet(args[0]) {
+				fleet, args, err = args[0], args[1:], checkFleetTimer(cmd, std, docs, opt, args)
+			} else {
+				err = checkTimer(cmd.Context(), std, docs, opt, playbookName(args))
+			}
+			if err != nil {
 				return err
 			}
-			var err error
-			if unit.Command, err = timerCommand(cmd.Flags(), playbookName(args), "print", "name", "calendar", "delay"); err != nil {
+			if unit.Command, err = timerCommand(cmd.Flags(), fleet, playbookName(args), "print", "name", "calendar", "delay"); err != nil {
 				return usageError{err}
 			}
 			if err := unit.Check(); err != nil {
@@ -157,8 +168,8 @@ func tryTimer(ctx context.Context, std streams, unit timer.Timer) error {
 }
 
 // timerCommand returns the command of a timer: run with the flags that were given, except the
-// skipped ones. Paths are made absolute, and the environment's defaults become flags.
-func timerCommand(f *pflag.FlagSet, playbook string, skip ...string) ([]string, error) {
+// skipped ones. Paths are made absolute, and the environment's defaults become flags. fleet may be "".
+func timerCommand(f *pflag.FlagSet, fleet, playbook string, skip ...string) ([]string, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -168,6 +179,10 @@ func timerCommand(f *pflag.FlagSet, playbook string, skip ...string) ([]string, 
 	}
 	words := []string{program, "run", "--unattended"}
 	var errs []error
+	if fleet != "" {
+		full, err := filepath.Abs(fleet)
+		words, errs = []string{program, "fleet", "run", "--unattended", full}, []error{err, trusted(full, "/etc/certbook")}
+	}
 	f.Visit(func(flag *pflag.Flag) {
 		if slices.Contains(skip, flag.Name) {
 			return

@@ -67,8 +67,8 @@ func (c client) run(t *testing.T, times int) cost {
 }
 
 // race runs the clients in turns and prints the median of each, and its ratio to
-// the first one.
-func race(t *testing.T, title string, times int, clients []client) {
+// the first one. It returns the medians.
+func race(t *testing.T, title string, times int, clients []client) (medians []cost) {
 	t.Helper()
 	costs := make([][]cost, len(clients))
 	rounds := rounds(t)
@@ -83,6 +83,7 @@ func race(t *testing.T, title string, times int, clients []client) {
 	var floor cost
 	for i, c := range clients {
 		m := median(costs[i])
+		medians = append(medians, m)
 		if i == 0 {
 			floor = m
 		}
@@ -90,6 +91,7 @@ func race(t *testing.T, title string, times int, clients []client) {
 			float64(m.wall)/float64(floor.wall), float64(m.cpu)/float64(floor.cpu), m.memory>>10)
 	}
 	fmt.Println(text.String())
+	return medians
 }
 
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

@@ -29,7 +29,8 @@ type loaded struct {
 	inventory *schema.Inventory
 	set       map[string]schema.Value
 	limit     schema.Hosts
-	plugins   engine.Registry // actions that are not part of Certbook
+	plugins   engine.Registry            // actions that are not part of Certbook
+	declared  func(variable string) bool // by another playbook
 
 	operation string    // the ID of the first attempt, if there was one
 	started   time.Time // zero for now
@@ -39,7 +40,10 @@ type loaded struct {
 // far enough, these include errors that only show when the steps are compiled.
 func (c *Cluster) load(ctx context.Context, playbook string) (*loaded, error) {
 	o := c.opt
-	out := loaded{plugins: plugin.Installed(plugin.Dirs(home()))}
+	out := loaded{plugins: plugin.Installed(plugin.Dirs(home())), declared: playbooks.Declares}
+	if o.AnyVariables {
+		out.declared = func(string) bool { return true }
+	}
 	var errs *multierror.Error
 	add := func(err error) {
 		if err != nil {
@@ -139,7 +143,7 @@ func (l *loaded) compile(ctx actions.Context, id string, plan bool) (*engine.Pla
 	}
 	compiled, err := engine.Compiler{
 		Registry: withPlugins(actions.Registry(ctx), l.plugins), Playbook: l.playbook, Overlays: slices.Concat(l.site, l.overlays), Inventory: l.inventory,
-		Set: l.set, Limit: l.limit, Declared: playbooks.Declares, Run: engine.RunInfo{ID: id, Operation: l.operation, Started: cmp.Or(l.started, now), Plan: plan},
+		Set: l.set, Limit: l.limit, Declared: l.declared, Run: engine.RunInfo{ID: id, Operation: l.operation, Started: cmp.Or(l.started, now), Plan: plan},
 	}.Compile()
 	if err != nil {
 		return nil, usageError{err}

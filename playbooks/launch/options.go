@@ -29,6 +29,8 @@ type Options struct {
 	Terse     bool // do not say how the inventory was understood, as a timer would every night
 	Lint      bool // documents are only examined: ask nothing, and open secrets only with Identities
 
+	AnyVariables bool // the documents are for another playbook, and may set variables that no shipped one has
+
 	SignKey string         // file with a key that signs the log
 	Metrics string         // file to write metrics to
 	Notify  *notify.Config // where to send messages

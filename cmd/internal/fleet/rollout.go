@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -276,6 +277,21 @@ func (r *Rollout) Continue() {
 		case !m.Changed && m.Step != Run:
 			m.Step, m.After = Look, time.Time{}
 		}
+	}
+}
+
+// Adopt takes over what an earlier rollout has done to the clusters for which same is true, and its ID.
+// r must be new; it may be from a document that was edited since.
+func (r *Rollout) Adopt(earlier *Rollout, same func(cluster string) bool) {
+	r.ID, r.Started, r.queues = earlier.ID, earlier.Started, nil
+	for i, m := range r.Members {
+		if at, known := earlier.index().byName[m.Name]; known && same(m.Name) {
+			r.Members[i] = earlier.Members[at]
+			r.Members[i].Site, r.Members[i].Wave = m.Site, m.Wave
+		}
+	}
+	if slices.EqualFunc(r.Members, earlier.Members, func(a, b Member) bool { return a.Name == b.Name && a.Wave == b.Wave }) {
+		r.Open = min(earlier.Open, len(r.Waves)-1)
 	}
 }
 

@@ -90,6 +90,9 @@ func (r Runner) once(ctx context.Context, c Cluster, t Task) (Report, error) {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
+	if t.Step != Run { // which is short, and has nothing to leave behind
+		r.Stop = nil
+	}
 	for stop := r.Stop; ; stop = nil {
 		select {
 		case <-stop:

@@ -49,6 +49,13 @@ const (
 	Lost        Outcome = "lost" // its process or controller has ended, and nobody knows how far it got
 )
 
+// The outcomes that only a check has.
+const (
+	Fine      Outcome = "fine"
+	Attention Outcome = "attention"
+	Urgent    Outcome = "urgent" // a certificate has expired, or is refused
+)
+
 // later reports whether another try may have another outcome without anybody's help.
 func (o Outcome) later() bool { return o == Offline || o == Busy || o == Postponed || o == Absent }
 
@@ -64,6 +71,7 @@ type Result struct {
 // Report is a result with what people want to know about it.
 type Report struct {
 	Result
-	Reason string   `json:"reason,omitempty"` // of the outcome, or what needs attention
-	Next   []string `json:"next,omitempty"`   // what to do
+	Due    time.Time `json:"due,omitzero"`     // when the next certificate is due; zero if unknown
+	Reason string    `json:"reason,omitempty"` // of the outcome, or what needs attention
+	Next   []string  `json:"next,omitempty"`   // what to do
 }

@@ -73,6 +73,9 @@ type Options struct {
 	// Resumed reports whether the program was resumed since the last call, after Ctrl-Z; only
 	// for TTY, and may be nil.
 	Resumed func() bool
+
+	// View returns the lines to show instead of those of a run; only for TTY, and may be nil.
+	View func(columns, rows int) []string
 }
 
 // Start begins to show a run.
@@ -99,7 +102,7 @@ func (o *Output) Start(opt Options) {
 			plain.Width, _ = opt.Size() // it may have changed
 			lines(e)
 		}
-		o.screen = &screen{view: &View{}, size: opt.Size, now: opt.Now, resumed: opt.Resumed}
+		o.screen = &screen{view: &View{}, other: opt.View, size: opt.Size, now: opt.Now, resumed: opt.Resumed}
 	}
 	go o.loop(o.wake, o.stop, o.stopped, o.screen)
 }

@@ -9,9 +9,10 @@ import (
 
 // screen draws a view below the text that is already on the terminal.
 type screen struct {
-	view *View
-	size func() (columns, rows int)
-	now  func() time.Time
+	view  *View
+	other func(columns, rows int) []string // takes its place; may be nil
+	size  func() (columns, rows int)
+	now   func() time.Time
 
 	resumed func() bool // whether the shell has written to the terminal since the last call
 	rows    []string    // the lines that are shown; the cursor is below them
@@ -28,7 +29,9 @@ const (
 func (s *screen) update(text []byte, show bool) []byte {
 	columns, height := s.size()
 	var lines []string
-	if show {
+	if show && s.other != nil {
+		lines = s.other(columns, height)
+	} else if show {
 		lines = s.view.Lines(columns, height, s.now())
 	}
 	if len(text) == 0 && slices.Equal(lines, s.rows) {

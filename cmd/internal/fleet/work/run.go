@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/certs/overview"
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
 	"certbook/engine/history"
@@ -27,6 +28,8 @@ type record struct {
 	Task   fleet.Task    `json:"task"`
 	Run    string        `json:"run,omitempty"`    // the last one that it has started, stored beforehand
 	Report *fleet.Report `json:"report,omitempty"` // nil until it has ended
+
+	Running []component `json:"running,omitempty"` // before the first run of the rollout
 
 	file string
 }
@@ -111,6 +114,11 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 			return now
 		}
 	}
+	if rec.Running == nil {
+		if before, err := c.read(ctx, "check", ""); err == nil { // the run says what is wrong
+			rec.Running = running(overview.New(before.Report, time.Now()))
+		}
+	}
 	rec.Run = history.NewID(time.Now().UTC())
 	if err := rec.save(); err != nil {
 		return failure(err)
@@ -151,7 +159,10 @@ type leftover struct {
 
 // unfinished returns the operation that stands in the way of a new run, or nil.
 func (c Cluster) unfinished() *leftover {
-	all, _ := c.runs().Runs() // the locks on the hosts stop a run after one whose log cannot be read
+	all, _ := c.runs().Runs()                                // the locks on the hosts stop a run after one whose log cannot be read
+	all = slices.DeleteFunc(all, func(r *history.Run) bool { // another fleet may have the same names
+		return r.Origin.Invocation == nil || r.Origin.Invocation.Inventory != c.Inventory
+	})
 	if open := all.Open(); len(open) > 0 {
 		return &leftover{open[len(open)-1], true}
 	}
@@ -173,7 +184,7 @@ func (c Cluster) resumes(left *leftover, playbook string) bool {
 			last = attempt
 		}
 	}
-	return c.Resume && in != nil && in.Playbook == playbook && len(left.Rollbacks) == 0 && last.Resumable() && last.Outcome != engine.OutcomePartial
+	return c.Resume && in.Playbook == playbook && len(left.Rollbacks) == 0 && last.Resumable() && last.Outcome != engine.OutcomePartial
 }
 
 // resumption returns the job that finishes an operation, or nil if there is none to resume.

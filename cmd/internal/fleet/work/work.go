@@ -66,7 +66,7 @@ func (c Cluster) Do(ctx context.Context, t fleet.Task) fleet.Report {
 	case fleet.Run:
 		return c.run(ctx, t)
 	case fleet.Verify:
-		return c.verify(ctx)
+		return c.verify(ctx, t)
 	default:
 		return failure(errors.New("unknown step; certbook and certbook-fleet must have the same version"))
 	}
@@ -80,7 +80,7 @@ func (c Cluster) lock(ctx context.Context) (*os.File, error) {
 	if err := history.CheckWriters(c.RunDir); err != nil {
 		return nil, err
 	}
-	f, err := os.OpenFile(filepath.Join(c.RunDir, "task.lock"), os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := os.OpenFile(c.lockFile(), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -104,6 +104,19 @@ func (c Cluster) lock(ctx context.Context) (*os.File, error) {
 	}
 }
 
+func (c Cluster) lockFile() string { return filepath.Join(c.RunDir, "task.lock") }
+
+// Working reports whether a process does a task on the cluster.
+func (c Cluster) Working() bool {
+	f, err := os.Open(c.lockFile())
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	locked, _ := system.Locked(f)
+	return locked
+}
+
 func (c Cluster) living() bool {
 	last, err := c.runs().Run("")
 	return err == nil && last.Running
@@ -124,7 +137,7 @@ func failure(err error) fleet.Report {
 // reportOf returns the report of a run or a plan.
 func reportOf(r *launch.Result) fleet.Report {
 	found := overview.New(r.Report, time.Now())
-	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Outcome(r.Outcome), Expires: expires(found), Attention: r.Attention}}
+	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Outcome(r.Outcome), Expires: expires(found), Attention: r.Attention}, Due: nextDue(found)}
 	if !r.Report.Run.Plan {
 		out.Run = r.Report.Run.ID
 	}
@@ -135,7 +148,7 @@ func reportOf(r *launch.Result) fleet.Report {
 	case r.Outcome == launch.Postponed:
 		out.Reason = strings.Join(report.NotNow(r.Report, r.Report.Postponed()), "; ")
 	case r.Attention:
-		out.Reason = cmp.Or(firstFinding(found), strings.Join(r.Unfinished, "\n"))
+		out.Reason = cmp.Or(firstFinding(found), strings.Join(r.Unfinished, "\n"), found.Sentence())
 	}
 	if r.LogErr != nil {
 		out.Attention, out.Reason = true, cmp.Or(out.Reason, r.LogErr.Error())
@@ -143,13 +156,29 @@ func reportOf(r *launch.Result) fleet.Report {
 	return out
 }
 
+// firstFinding returns a problem that a renewal does not fix, or "".
 func firstFinding(found overview.Overview) string {
 	for _, h := range found.Hosts {
-		if len(h.Findings) > 0 {
-			return display.Message("%s: %s", h.Host, h.Findings[0].What)
+		for _, f := range h.Findings {
+			if !f.Renewal {
+				return display.Message("%s: %s", h.Host, f.What)
+			}
 		}
 	}
 	return ""
+}
+
+// nextDue returns when the first certificate is due.
+func nextDue(found overview.Overview) (first time.Time) {
+	for _, h := range found.Hosts {
+		if h.Expiry == nil {
+			continue
+		}
+		if due, err := time.Parse(time.RFC3339, h.Expiry.NextDue); err == nil && (first.IsZero() || due.Before(first)) {
+			first = due
+		}
+	}
+	return first
 }
 
 // expires returns when the first certificate expires, apart from those that kubelets renew in time.

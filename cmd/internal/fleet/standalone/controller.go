@@ -1,0 +1,227 @@
+// Package standalone works on a fleet without a server: it checks and plans its clusters in this process,
+// drives a rollout, and stores what it has found.
+package standalone
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/cmd/internal/fleet/view"
+	"certbook/cmd/internal/fleet/work"
+	"certbook/playbooks/launch"
+	"certbook/schema"
+	"certbook/schema/display"
+
+	"github.com/hashicorp/go-multierror"
+)
+
+// Controller is this machine, with the clusters of a fleet.
+type Controller struct {
+	fleet.Runner
+	Options launch.Options // what all clusters have in common
+	Forks   int            // how many clusters are looked at at a time
+	Limited bool           // the fleet has only some clusters of its document
+}
+
+func (c *Controller) dir() string { return fleet.Dir(c.RunDir, c.Fleet.Name) }
+
+func (c *Controller) cluster(of fleet.Cluster) work.Cluster {
+	o := c.Options
+	o.Name, o.Inventory, o.SiteOverlays, o.RunDir = of.Name, of.Inventory, of.Overlays, c.Dir(of.Name)
+	return work.Cluster{Options: o, Resume: c.Fleet.Resume}
+}
+
+// each calls do for the clusters, Forks at a time, until ctx ends.
+func (c *Controller) each(ctx context.Context, do func(i int, cluster work.Cluster)) {
+	slots := make(chan struct{}, c.Forks)
+	var wg sync.WaitGroup
+	for i := 0; i < len(c.Fleet.Clusters) && ctx.Err() == nil; i++ {
+		slots <- struct{}{}
+		wg.Go(func() {
+			do(i, c.cluster(c.Fleet.Clusters[i]))
+			<-slots
+		})
+	}
+	wg.Wait()
+}
+
+// Limit keeps the clusters that have one of these names or, given as KEY=VALUE, labels.
+func (c *Controller) Limit(terms []string) error {
+	has := func(cluster fleet.Cluster, term string) bool {
+		key, value, isLabel := strings.Cut(term, "=")
+		label, ok := cluster.Labels[key]
+		return cluster.Name == term || isLabel && ok && label == value
+	}
+	for _, term := range terms {
+		if !slices.ContainsFunc(c.Fleet.Clusters, func(cluster fleet.Cluster) bool { return has(cluster, term) }) {
+			return display.Errorf("--limit: no cluster has the name or label %q; write NAME or KEY=VALUE", term)
+		}
+	}
+	if c.Limited = len(terms) > 0; c.Limited {
+		c.Fleet.Clusters = slices.DeleteFunc(c.Fleet.Clusters, func(cluster fleet.Cluster) bool {
+			return !slices.ContainsFunc(terms, func(term string) bool { return has(cluster, term) })
+		})
+	}
+	return nil
+}
+
+// Examine returns the errors in the documents of all clusters, and those of clusters that are listed
+// twice. It connects to no host. Unless trust is nil, it is asked about every file.
+func (c *Controller) Examine(ctx context.Context, playbook string, trust func(file string) error) error {
+	errs, masters := make([]error, len(c.Fleet.Clusters)), make([][]string, len(c.Fleet.Clusters))
+	c.each(ctx, func(i int, cluster work.Cluster) { masters[i], errs[i] = examine(ctx, cluster, playbook, trust) })
+	if ctx.Err() != nil {
+		return launch.ErrInterrupted
+	}
+	var twice schema.Diagnostics
+	owners := map[[2]string]fleet.Cluster{}
+	for i, cluster := range c.Fleet.Clusters {
+		for _, master := range masters[i] {
+			key := [2]string{cluster.Site, master}
+			if first, ok := owners[key]; ok && first.Name != cluster.Name {
+				twice.Add(cluster.Pos, "cluster %q is listed twice: %q of line %d also has the master %s; remove one", cluster.Name, first.Name, first.Pos.Line, master)
+				break
+			}
+			owners[key] = cluster
+		}
+	}
+	return errors.Join(twice.Err(), c.joined(errs))
+}
+
+// examine compiles the documents of a cluster, and returns where its masters are.
+func examine(ctx context.Context, of work.Cluster, playbook string, trust func(string) error) (masters []string, err error) {
+	of.Lint, of.Terse, of.AnyVariables = true, true, playbook == "check"
+	cluster := launch.New(of.Options)
+	job, err := cluster.Load(ctx, playbook)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := job.Compile()
+	if err != nil {
+		return nil, err
+	}
+	inv, _ := cluster.Inventory(ctx) // the plan is made of it
+	files := slices.Clone(inv.Files)
+	for name := range plan.Documents {
+		files = append(files, name)
+	}
+	slices.Sort(files)
+	for _, name := range files {
+		if _, missing := os.Stat(name); trust != nil && missing == nil {
+			err = errors.Join(err, trust(name))
+		}
+	}
+	names, _ := inv.Members("masters")
+	for _, name := range names {
+		masters = append(masters, place(inv, name))
+	}
+	return masters, err
+}
+
+// place says how a host is reached. Behind different jump hosts, many have the same address.
+func place(inv *schema.Inventory, name string) string {
+	h, via := inv.Hosts[name], inv.SSHOf(name)
+	if h.Connection == "local" {
+		return "localhost:" + filepath.Clean(cmp.Or(h.Root, "/"))
+	}
+	text := fmt.Sprintf("%s:%d", strings.ToLower(cmp.Or(h.Address.Value, name)), cmp.Or(via.Port, 22))
+	for _, jump := range via.Jump {
+		text += " via " + jump.Value
+	}
+	return text
+}
+
+// joined returns the errors of clusters as one, each once with the names of those that have it.
+func (c *Controller) joined(errs []error) error {
+	const most = 20
+	var order []error
+	names := map[string][]string{}
+	for i, err := range errs {
+		if err == nil {
+			continue
+		}
+		if names[err.Error()] == nil {
+			order = append(order, err)
+		}
+		names[err.Error()] = append(names[err.Error()], c.Fleet.Clusters[i].Name)
+	}
+	if order == nil {
+		return nil
+	}
+	all := &multierror.Error{ErrorFormat: func(errs []error) string { return errors.Join(errs...).Error() }}
+	var more []string
+	for i, err := range order {
+		if i < most {
+			all = multierror.Append(all, fmt.Errorf("cluster %s:\n%w", display.Names(names[err.Error()], 4), err))
+		} else {
+			more = append(more, names[err.Error()]...)
+		}
+	}
+	if more != nil {
+		all = multierror.Append(all, errors.New(display.Message("there are errors in more clusters: %s", display.Names(more, most))))
+	}
+	return all
+}
+
+// Rehearse tries for each cluster what a timer will need.
+func (c *Controller) Rehearse(ctx context.Context, playbook string) error {
+	errs := make([]error, len(c.Fleet.Clusters))
+	c.each(ctx, func(i int, cluster work.Cluster) {
+		if i > 0 { // once is enough for these
+			cluster.Metrics, cluster.Notify = "", nil
+		}
+		errs[i] = cluster.Rehearse(ctx, playbook)
+	})
+	if ctx.Err() != nil {
+		return launch.ErrInterrupted
+	}
+	return c.joined(errs)
+}
+
+// Check checks all clusters. It calls done after each.
+func (c *Controller) Check(ctx context.Context, warn string, done func()) (*view.FleetDocument, error) {
+	return c.survey(ctx, view.Check, done, func(cluster work.Cluster) fleet.Report { return cluster.Check(ctx, warn) })
+}
+
+// Plan finds out what a playbook would change on all clusters. It calls done after each.
+func (c *Controller) Plan(ctx context.Context, playbook string, done func()) (*view.FleetDocument, error) {
+	return c.survey(ctx, view.Plan, done, func(cluster work.Cluster) fleet.Report { return cluster.Look(ctx, playbook) })
+}
+
+func (c *Controller) survey(ctx context.Context, command string, done func(), look func(work.Cluster) fleet.Report) (*view.FleetDocument, error) {
+	found := make([]sighting, len(c.Fleet.Clusters))
+	c.each(ctx, func(i int, cluster work.Cluster) {
+		cluster.Terse = true
+		found[i] = sighting{look(cluster), cluster.Inventory, time.Now().UTC()}
+		done()
+	})
+	if ctx.Err() != nil {
+		return nil, launch.ErrInterrupted
+	}
+	doc, known := c.document(command), c.known()
+	for i, cluster := range c.Fleet.Clusters {
+		found[i].remember(known.of(cluster))
+		known[cluster.Name] = found[i]
+		doc.Clusters = append(doc.Clusters, c.row(cluster, found[i]))
+	}
+	if command == view.Check {
+		c.warn(write(c.knownFile(), known))
+	}
+	return doc, nil
+}
+
+// warn reports an error that makes nothing fail.
+func (c *Controller) warn(err error) {
+	if err != nil && c.Options.Notices != nil {
+		fmt.Fprintf(c.Options.Notices, "warning: %s\n", display.Line(err.Error()))
+	}
+}

@@ -1,0 +1,132 @@
+package standalone
+
+import (
+	"cmp"
+	"maps"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/cmd/internal/fleet/view"
+	"certbook/engine/report"
+	"certbook/schema/display"
+)
+
+func (c *Controller) document(command string) *view.FleetDocument {
+	doc := &view.FleetDocument{APIVersion: report.APIVersion, Fleet: c.Fleet.Name, Command: command, Time: time.Now().UTC()}
+	for _, w := range c.Fleet.Waves {
+		doc.Waves = append(doc.Waves, view.FleetWave{Name: w.Name, Parallel: w.Parallel, MaxFailures: w.MaxFailures, Soak: int(w.Soak.Seconds()), Approval: w.Approval})
+	}
+	return doc
+}
+
+func (c *Controller) row(of fleet.Cluster, s sighting) view.FleetCluster {
+	labels := maps.Clone(of.Labels)
+	delete(labels, "name")
+	return view.FleetCluster{
+		Name: of.Name, Wave: c.Fleet.Waves[of.Wave].Name, Labels: labels, Inventory: of.Inventory, RunDir: c.Dir(of.Name),
+		State: cmp.Or(string(s.Outcome), view.Unknown), Attention: s.Attention, Expires: s.Expires, Seen: s.At, Run: s.Run, Reason: s.Reason, Next: s.Next,
+	}
+}
+
+// Status returns what is stored about the fleet. It connects to no host.
+func (c *Controller) Status() (*view.FleetDocument, error) {
+	rolling := c.rolling() // first: a rollout that ends meanwhile must not seem to be cut off
+	s, err := c.lastRollout()
+	if err != nil {
+		return nil, err
+	}
+	doc := c.status(view.Status, s)
+	if s != nil && !rolling && s.Phase != fleet.Approval && !(fleet.Decision{Phase: s.Phase}).Ended() {
+		doc.Rollout.Phase, doc.Rollout.Until = view.CutOff, time.Time{}
+		for i, row := range doc.Clusters {
+			if row.State == view.Running && !c.cluster(c.Fleet.Clusters[i]).Working() {
+				doc.Clusters[i].State = string(fleet.Interrupted)
+			}
+		}
+	}
+	return doc, nil
+}
+
+// status joins what a rollout, checks and runs by hand have found. s may be nil.
+func (c *Controller) status(command string, s *stored) *view.FleetDocument {
+	doc, known, members := c.document(command), c.known(), map[string]fleet.Member{}
+	if s != nil {
+		doc.Rollout = s.summary()
+		for _, m := range s.Rollout.Members {
+			members[m.Name] = m
+		}
+	}
+	for _, cluster := range c.Fleet.Clusters {
+		seen, state := known.of(cluster), ""
+		m, listed := members[cluster.Name]
+		if listed = listed && s.Clusters[m.Name].Inventory == cluster.Inventory; listed && (m.Step != fleet.Done || m.Failed || !seen.At.After(s.Clusters[m.Name].At)) {
+			seen, state = s.Clusters[m.Name], stateOf(s.Rollout, m)
+		}
+		if report, at, newer := c.cluster(cluster).Since(seen.At); newer {
+			seen, state = sighting{report, cluster.Inventory, at}, ""
+		}
+		row := c.row(cluster, seen)
+		row.State, row.Canary = aged(cmp.Or(state, row.State), seen, doc.Time), listed && m.Changed && (m.StandIn || m.Outcome == fleet.Healthy)
+		if row.State == view.Running {
+			row.Reason, row.Next = c.Progress(cluster.Name), nil
+		}
+		doc.Clusters = append(doc.Clusters, row)
+	}
+	return doc
+}
+
+func (s *stored) summary() *view.FleetRollout {
+	r := s.Rollout
+	out := &view.FleetRollout{ID: r.ID, Playbook: r.Playbook, Phase: string(s.Phase), Started: r.Started, Wave: r.Waves[r.Open].Name, Until: s.Until, Command: s.Command}
+	if w := r.AwaitsApproval(); w >= 0 {
+		out.Approve = r.Waves[w].Name
+	}
+	if w := r.HaltedBy(); w >= 0 {
+		out.Wave = r.Waves[w].Name
+	}
+	if first := r.FirstLeft(); first != nil {
+		out.FirstLeft, out.Expires = first.Name, first.Expires
+	}
+	return out
+}
+
+// stateOf returns the state of a cluster in a rollout.
+func stateOf(r *fleet.Rollout, m fleet.Member) string {
+	switch {
+	case m.Running && m.Step == fleet.Run:
+		return view.Running
+	case m.Failed && m.Changed:
+		return string(fleet.Unhealthy)
+	case m.Step == fleet.Verify:
+		return view.Soaking
+	case m.Outcome == fleet.Healthy:
+		return string(fleet.Changed)
+	case m.Outcome == fleet.Due && r.Unapproved(m):
+		return view.Unapproved
+	}
+	return cmp.Or(string(m.Outcome), view.Unknown)
+}
+
+// aged returns what has become of a good state since the cluster was seen.
+func aged(state string, s sighting, now time.Time) string {
+	passed := func(t time.Time) bool { return t.After(s.At) && t.Before(now) }
+	switch outcome := fleet.Outcome(state); {
+	case outcome != fleet.Fine && outcome != fleet.NotDue && outcome != fleet.Changed && outcome != fleet.Due:
+	case passed(s.Expires):
+		return string(fleet.Urgent)
+	case passed(s.Due):
+		return string(fleet.Due)
+	}
+	return state
+}
+
+// describe returns the line about a task that has ended, or "" if nobody needs one.
+func describe(t fleet.Task, r fleet.Report) string {
+	switch {
+	case t.Step == fleet.Look:
+		return ""
+	case r.Reason == "":
+		return string(r.Outcome)
+	}
+	return string(r.Outcome) + ": " + display.Short(display.Line(r.Reason), 300)
+}

@@ -1,0 +1,184 @@
+package standalone
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/engine/history"
+	"certbook/engine/system"
+	"certbook/playbooks/launch"
+	"certbook/schema/display"
+)
+
+// sighting is the last report about a cluster.
+type sighting struct {
+	fleet.Report
+	Inventory string    `json:"inventory"`
+	At        time.Time `json:"at,omitzero"`
+}
+
+// remember keeps the expiry of a cluster that cannot be seen now.
+func (s *sighting) remember(earlier sighting) {
+	if s.Expires.IsZero() {
+		s.Expires, s.Due = earlier.Expires, earlier.Due
+	}
+}
+
+// sightings are by the names of their clusters.
+type sightings map[string]sighting
+
+// of returns what is known about a cluster, and not about another that had its name.
+func (all sightings) of(c fleet.Cluster) sighting {
+	if s := all[c.Name]; s.Inventory == c.Inventory {
+		return s
+	}
+	return sighting{Inventory: c.Inventory}
+}
+
+func (c *Controller) knownFile() string { return filepath.Join(c.dir(), "clusters.json") }
+
+// known returns what checks and rollouts have found, up to the end of the last one.
+func (c *Controller) known() sightings {
+	all := sightings{}
+	if err := read(c.knownFile(), &all); err != nil || all == nil {
+		c.warn(err)
+		return sightings{}
+	}
+	return all
+}
+
+// stored is a rollout in its file.
+type stored struct {
+	Rollout  *fleet.Rollout `json:"rollout"`
+	Clusters sightings      `json:"clusters"`
+	Command  string         `json:"command"` // that continues it
+	Phase    fleet.Phase    `json:"phase"`
+	Until    time.Time      `json:"until,omitzero"` // when it goes on by itself
+	Saved    time.Time      `json:"saved"`
+
+	file string
+}
+
+// rolloutFile returns the file for rollouts of this playbook, with these variables and overlays, as
+// they are now.
+func (c *Controller) rolloutFile(playbook string) (string, error) {
+	book, err := launch.ReadPlaybook(playbook)
+	if err != nil {
+		return "", err
+	}
+	sum := sha256.New()
+	fmt.Fprintf(sum, "%q %q", book.Source.SHA256(), c.Options.Set)
+	for _, name := range slices.Concat(c.Options.Overlays, c.Options.Vars) {
+		data, err := os.ReadFile(name)
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintf(sum, "%q", data)
+	}
+	for i := 0; c.Limited && i < len(c.Fleet.Clusters); i++ {
+		fmt.Fprintf(sum, "%q", c.Fleet.Clusters[i].Name)
+	}
+	return filepath.Join(c.dir(), "rollouts", fmt.Sprintf("%x.json", sum.Sum(nil)[:12])), nil
+}
+
+// readRollout returns the rollout in a file, or nil if there is no such file.
+func readRollout(file string) (*stored, error) {
+	s := &stored{file: file}
+	err := read(file, s)
+	if r := s.Rollout; err == nil && r != nil && (s.Clusters == nil || r.Open < 0 || r.Open >= len(r.Waves) ||
+		slices.ContainsFunc(r.Members, func(m fleet.Member) bool { return m.Wave < 0 || m.Wave >= len(r.Waves) })) {
+		err = fmt.Errorf("%s: not a rollout", file)
+	}
+	if err != nil {
+		return nil, display.Errorf("%w; to begin a new rollout, use 'certbook fleet run' with --restart", err)
+	}
+	if s.Rollout == nil {
+		return nil, nil
+	}
+	return s, nil
+}
+
+// lastRollout returns the rollout that was worked on last, or nil.
+func (c *Controller) lastRollout() (*stored, error) {
+	dir := filepath.Join(c.dir(), "rollouts")
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	var last fs.FileInfo
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && filepath.Ext(e.Name()) == ".json" && (last == nil || info.ModTime().After(last.ModTime())) {
+			last = info
+		}
+	}
+	if last == nil {
+		return nil, nil
+	}
+	return readRollout(filepath.Join(dir, last.Name()))
+}
+
+// read leaves v as it is if there is no such file.
+func read(file string, v any) error {
+	data, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(data, v); err != nil {
+		return fmt.Errorf("%s: %w", file, err)
+	}
+	return nil
+}
+
+func write(file string, v any) error {
+	data, err := json.Marshal(v)
+	if err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o700)); err != nil {
+		return err
+	}
+	return system.Replace(file, data, 0o600)
+}
+
+// lock keeps other rollouts of the fleet away until the file is closed.
+func (c *Controller) lock() (*os.File, error) {
+	err := os.MkdirAll(c.dir(), 0o700)
+	if err == nil {
+		err = history.CheckWriters(c.dir())
+	}
+	if err != nil {
+		return nil, display.Errorf("--run-dir: %w; use a directory that only you can write to", err)
+	}
+	f, err := os.OpenFile(filepath.Join(c.dir(), "rollout.lock"), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	for range 10 { // 'fleet status' holds it for a moment
+		if locked, err := system.TryLock(f); err != nil {
+			return nil, errors.Join(err, f.Close())
+		} else if locked {
+			return f, nil
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	return nil, errors.Join(display.Errorf("another rollout of fleet %s is running; follow it with 'certbook fleet status'", c.Fleet.Name), f.Close())
+}
+
+// rolling reports whether a process drives a rollout of the fleet.
+func (c *Controller) rolling() bool {
+	f, err := os.Open(filepath.Join(c.dir(), "rollout.lock"))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	locked, _ := system.Locked(f)
+	return locked
+}

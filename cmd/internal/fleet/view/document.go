@@ -1,0 +1,240 @@
+// Package view shows what is known about a fleet: as text, JSON, a web page, metrics and a message, and
+// while a rollout is running.
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// FleetDocument is what 'certbook fleet' prints with -o json.
+type FleetDocument struct {
+	APIVersion string         `json:"apiVersion" enum:"certbook/v1" doc:"the version of this format"`
+	Fleet      string         `json:"fleet" doc:"name of the fleet"`
+	Command    string         `json:"command" enum:"check|plan|run|status" doc:"which command has printed this"`
+	Time       time.Time      `json:"time" doc:"when it has"`
+	Rollout    *FleetRollout  `json:"rollout,omitempty" doc:"of run and status: the last rollout"`
+	Waves      []FleetWave    `json:"waves" doc:"the waves, in their order"`
+	Clusters   []FleetCluster `json:"clusters" doc:"the clusters, in the order of the document"`
+
+	RunCommand string `json:"-"` // with which to change the clusters that are due
+}
+
+// FleetRollout is a rollout in a [FleetDocument].
+type FleetRollout struct {
+	ID        string    `json:"id" doc:"ID of the rollout"`
+	Playbook  string    `json:"playbook" doc:"name or file of its playbook"`
+	Phase     string    `json:"phase" enum:"running|soaking|retrying|approval|halted|cancelled|incomplete|complete|cut off" doc:"what it is doing, or how it has ended"`
+	Started   time.Time `json:"started" doc:"when it began"`
+	Wave      string    `json:"wave" doc:"the wave that has halted it, or else the last that has begun"`
+	Approve   string    `json:"approve,omitempty" doc:"the wave whose plans wait for approval"`
+	Until     time.Time `json:"until,omitzero" doc:"when it verifies or tries a cluster next"`
+	FirstLeft string    `json:"first_left,omitempty" doc:"of the clusters that are not done, the one that expires first"`
+	Expires   time.Time `json:"first_left_expires,omitzero" doc:"when that one expires"`
+	Command   string    `json:"command" doc:"the command line that continues it"`
+}
+
+// FleetWave is a wave in a [FleetDocument].
+type FleetWave struct {
+	Name        string `json:"name" doc:"name of the wave"`
+	Parallel    int    `json:"parallel" doc:"how many clusters are changed at a time"`
+	MaxFailures int    `json:"max_failures" doc:"how many may fail"`
+	Soak        int    `json:"soak_seconds" doc:"how long after its change a cluster is verified"`
+	Approval    bool   `json:"approval" doc:"whether its plans have to be approved"`
+}
+
+// FleetCluster is a cluster in a [FleetDocument].
+type FleetCluster struct {
+	Name      string            `json:"name" doc:"name of the cluster"`
+	State     string            `json:"state" enum:"urgent|manual|lost|unhealthy|interrupted|failed|offline|busy|waiting|attention|postponed|unknown|unapproved|due|running|soaking|changed|healthy|not-due|fine" doc:"how it is, or how far a rollout has got with it"`
+	Attention bool              `json:"attention,omitempty" doc:"there is a problem that the playbook does not fix"`
+	Reason    string            `json:"reason,omitempty" doc:"why it has this state, what needs attention, or what a run would do"`
+	Next      []string          `json:"next,omitempty" examples:"[['or undo it: certbook rollback RUN']]" doc:"what to do about it"`
+	Expires   time.Time         `json:"expires,omitzero" doc:"when its first certificate expires; if it is offline, as last seen"`
+	Seen      time.Time         `json:"seen,omitzero" doc:"when it was last looked at"`
+	Wave      string            `json:"wave" doc:"name of its wave"`
+	Canary    bool              `json:"canary,omitempty" doc:"the rollout has verified it after its change, or has chosen it for that"`
+	Labels    map[string]string `json:"labels" examples:"[{env: prod}]" doc:"its labels"`
+	Inventory string            `json:"inventory" doc:"path of its inventory"`
+	RunDir    string            `json:"run_dir" doc:"the --run-dir with which resume, rollback and report find its runs"`
+	Run       string            `json:"run,omitempty" doc:"ID of its last run"`
+}
+
+// The commands.
+const (
+	Check  = "check"
+	Plan   = "plan"
+	Run    = "run"
+	Status = "status"
+)
+
+// The states of a cluster that are not a [fleet.Outcome].
+const (
+	Unknown    = "unknown"
+	Unapproved = "unapproved"
+	Running    = "running"
+	Soaking    = "soaking"
+)
+
+// CutOff is the phase of a rollout whose process has ended before it.
+const CutOff = "cut off"
+
+// level is what a state asks of people.
+type level int
+
+const (
+	good    level = iota
+	pending       // a rollout will see to it
+	minor         // somebody should look at it
+	failed        // it could not be checked or changed, and is as it was
+	broken
+	urgent
+)
+
+// states are those of clusters, the worst first.
+var states = []struct {
+	name  string
+	level level
+}{
+	{string(fleet.Urgent), urgent}, {string(fleet.Manual), broken}, {string(fleet.Lost), broken}, {string(fleet.Unhealthy), broken}, {string(fleet.Interrupted), broken},
+	{string(fleet.Failed), failed}, {string(fleet.Offline), failed}, {string(fleet.Busy), failed}, {string(fleet.Waiting), minor}, {string(fleet.Attention), minor},
+	{string(fleet.Postponed), pending}, {Unknown, pending}, {Unapproved, pending}, {string(fleet.Due), pending}, {Running, pending}, {Soaking, pending},
+	{string(fleet.Changed), good}, {string(fleet.Healthy), good}, {string(fleet.NotDue), good}, {string(fleet.Fine), good},
+}
+
+// rank returns the index of the cluster's state.
+func (c FleetCluster) rank() int {
+	for i, s := range states {
+		if s.name == c.State {
+			return i
+		}
+	}
+	return 0
+}
+
+func (c FleetCluster) level() level {
+	if c.Attention {
+		return max(minor, states[c.rank()].level)
+	}
+	return states[c.rank()].level
+}
+
+func byExpiry(a, b FleetCluster) int {
+	if a.Expires.IsZero() != b.Expires.IsZero() {
+		return b.Expires.Compare(a.Expires) // unknown ones last
+	}
+	return a.Expires.Compare(b.Expires)
+}
+
+// worstFirst returns the clusters by state, and then by expiry.
+func (d *FleetDocument) worstFirst() []FleetCluster {
+	return slices.SortedStableFunc(slices.Values(d.Clusters), func(a, b FleetCluster) int { return cmp.Or(a.rank()-b.rank(), byExpiry(a, b)) })
+}
+
+// groups returns the clusters that have the same key, in the order of their first ones, without
+// those whose key is "".
+func groups(clusters []FleetCluster, key func(FleetCluster) string) (list [][]FleetCluster) {
+	at := map[string]int{}
+	for _, c := range clusters {
+		k := key(c)
+		if k == "" {
+			continue
+		}
+		if _, known := at[k]; !known {
+			at[k], list = len(list), append(list, nil)
+		}
+		list[at[k]] = append(list[at[k]], c)
+	}
+	return list
+}
+
+func (d *FleetDocument) byState() [][]FleetCluster {
+	return groups(d.worstFirst(), func(c FleetCluster) string { return c.State })
+}
+
+func names(clusters []FleetCluster) (list []string) {
+	for _, c := range clusters {
+		list = append(list, c.Name)
+	}
+	return list
+}
+
+func (d *FleetDocument) worst() (most level) {
+	for _, c := range d.Clusters {
+		most = max(most, c.level())
+	}
+	return most
+}
+
+// Has reports whether a cluster has this state.
+func (d *FleetDocument) Has(state fleet.Outcome) bool {
+	return slices.ContainsFunc(d.Clusters, func(c FleetCluster) bool { return c.State == string(state) })
+}
+
+func (d *FleetDocument) phase() fleet.Phase {
+	if d.Rollout == nil {
+		return ""
+	}
+	return fleet.Phase(d.Rollout.Phase)
+}
+
+// ExitCode returns the exit code of the command, which means the same as that for one cluster. For a
+// plan it is that of --detailed-exitcode.
+func (d *FleetDocument) ExitCode() int {
+	worst, expired := d.worst(), func(c FleetCluster) bool { return !c.Expires.IsZero() && c.Expires.Before(d.Time) }
+	switch phase := d.phase(); {
+	case d.Command == Run && slices.ContainsFunc(d.Clusters, func(c FleetCluster) bool { return c.level() == broken }):
+		return 5
+	case worst == urgent, d.Command == Status && slices.ContainsFunc(d.Clusters, expired):
+		return 4
+	case d.Command != Status && (worst >= failed || phase == fleet.Halted):
+		return 1
+	case worst > good, phase == fleet.Halted, phase == CutOff:
+		return 3
+	}
+	return 0
+}
+
+// Quiet reports whether a timer has nothing to say: all is well, or only waits for a later run.
+func (d *FleetDocument) Quiet() bool {
+	return !slices.ContainsFunc(d.Clusters, func(c FleetCluster) bool {
+		return c.level() > good && (c.State != string(fleet.Postponed) || c.Attention)
+	})
+}
+
+// advice returns what to do about a cluster, each with a command at its end.
+func (c FleetCluster) advice() []string {
+	command := func(args ...string) string { return engine.Command{Argv: append([]string{"certbook"}, args...)}.Line() }
+	switch {
+	case c.level() <= pending:
+		return nil
+	case len(c.Next) > 0:
+		return c.Next
+	case c.Run != "" && c.State == string(fleet.Unhealthy):
+		return []string{display.Message("to undo its change: %s", command("rollback", c.Run, "--run-dir", c.RunDir))}
+	case c.Run != "" && c.State == string(fleet.Failed):
+		return []string{display.Message("for details: %s", command("report", "-o", "markdown", c.Run, "--run-dir", c.RunDir))}
+	case c.State == string(fleet.Offline):
+		return []string{display.Message("for details: %s", command("ping", "-i", c.Inventory))}
+	case c.State == string(fleet.Busy):
+		return []string{display.Message("for details: %s", command("locks", "-i", c.Inventory))}
+	case c.level() == minor && c.State != string(fleet.Waiting), c.level() == urgent:
+		return []string{display.Message("for details: %s", command("check", "-i", c.Inventory))}
+	}
+	return nil
+}
+
+// reason returns the reason in one line.
+func (c FleetCluster) reason(l display.Language) string {
+	lines := strings.Split(strings.TrimSpace(c.Reason), "\n")
+	for i, line := range lines {
+		lines[i] = l.Text(strings.TrimSpace(line))
+	}
+	return display.Line(strings.Join(lines, "; "))
+}

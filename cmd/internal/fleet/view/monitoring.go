@@ -1,0 +1,90 @@
+package view
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/engine/metrics"
+	"certbook/engine/notify"
+	"certbook/engine/report"
+	"certbook/schema/display"
+)
+
+// Metrics writes the result in the text format of Prometheus.
+func (d *FleetDocument) Metrics(w io.Writer) error {
+	checked := metrics.Family{Name: "certbook_fleet_timestamp_seconds", Help: "When these metrics were written, in Unix time."}
+	checked.Set(float64(d.Time.Unix()), "fleet", d.Fleet)
+	counts := metrics.Family{Name: "certbook_fleet_clusters", Help: "Clusters in each state."}
+	n := make([]int, len(states))
+	expiry := metrics.Family{Name: "certbook_fleet_cluster_expiry_timestamp_seconds", Help: "When the first certificate of a cluster expires, as last seen, in Unix time."}
+	state := metrics.Family{Name: "certbook_fleet_cluster_state", Help: "1 for the state that a cluster has."}
+	for _, c := range d.Clusters {
+		n[c.rank()]++
+		labels := []string{"fleet", d.Fleet, "cluster_name", c.Name, "wave", c.Wave}
+		state.Set(1, append(labels, "state", c.State)...)
+		if !c.Expires.IsZero() {
+			expiry.Set(float64(c.Expires.Unix()), labels...)
+		}
+	}
+	for i, s := range states {
+		counts.Set(float64(n[i]), "fleet", d.Fleet, "state", s.name)
+	}
+	phase := metrics.Family{Name: "certbook_fleet_rollout_phase", Help: "1 for the phase of the last rollout."}
+	if d.Rollout != nil {
+		phase.Set(1, "fleet", d.Fleet, "phase", d.Rollout.Phase)
+	}
+	return metrics.Write(w, checked, counts, phase, state, expiry)
+}
+
+// Message returns the one message about a rollout, or nil if there is nothing to say. changed counts the
+// clusters that were changed since the last one.
+func (d *FleetDocument) Message(id string, changed int) *notify.Message {
+	m := notify.Message{APIVersion: d.APIVersion, ID: id, Time: d.Time, Severity: "info", Name: d.Fleet, Title: d.title(display.English)}
+	has := func(l level) bool {
+		return slices.ContainsFunc(d.Clusters, func(c FleetCluster) bool { return c.level() == l })
+	}
+	if has(failed) || has(broken) || d.phase() == fleet.Halted {
+		m.About, m.Severity = append(m.About, notify.Failed), "critical"
+	}
+	if changed > 0 {
+		m.About = append(m.About, notify.Renewed)
+	}
+	if has(pending) || has(urgent) {
+		m.About = append(m.About, notify.Due)
+	}
+	if has(minor) {
+		m.About = append(m.About, notify.Findings)
+	}
+	switch {
+	case m.About == nil:
+		return nil
+	case has(urgent):
+		m.Severity = "critical"
+	case m.Severity == "info" && d.worst() > good:
+		m.Severity = "warning"
+	}
+	var text strings.Builder
+	_ = d.Text(&text, report.Style{}, false) // it writes to memory
+	_, rest, _ := strings.Cut(text.String(), "\n")
+	first := strings.Join(d.conclusion(display.English), "\n") // a chat may cut the end off
+	m.Text = strings.TrimSpace(m.Title + "\n" + first + "\n" + strings.Replace(rest, first+"\n", "", 1))
+	worst := *d
+	worst.Clusters = d.worstFirst()[:min(len(d.Clusters), 50)]
+	m.Cluster = worst
+	return &m
+}
+
+// Problems identifies the clusters that are not well, and their states.
+func (d *FleetDocument) Problems() string {
+	sum := sha256.New()
+	for _, c := range d.Clusters {
+		if c.level() > good {
+			fmt.Fprintln(sum, c.Name, c.State, c.Attention)
+		}
+	}
+	return fmt.Sprintf("%x", sum.Sum(nil))
+}

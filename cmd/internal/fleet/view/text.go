@@ -1,0 +1,221 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/engine"
+	"certbook/engine/report"
+	"certbook/schema/display"
+)
+
+const (
+	screen   = 23 // rows that a result has at most, apart from commands that are longer than a line
+	mostRows = 10 // with more clusters, the table has a row for each state
+)
+
+// Text writes the result for people. Unless all is set, it fits a screen.
+func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
+	var out, end strings.Builder
+	paint := map[level]func(string) string{minor: s.Yellow, failed: s.Red, broken: s.Red, urgent: s.Red}[d.worst()]
+	title := display.Wrap(d.title(s.Language), s.Width, 0)
+	if paint != nil {
+		title = paint(title)
+	}
+	out.WriteString(title + "\n\n")
+	if all || len(d.Clusters) <= mostRows {
+		d.writeClusters(&out, s)
+	} else {
+		d.writeStates(&out, s)
+	}
+	if d.Command == Plan && len(d.Waves) > 1 && d.Has(fleet.Due) {
+		out.WriteString("\n" + display.Wrap(d.course(s.Language, all), s.Width, 0) + "\n")
+	}
+	for _, line := range d.conclusion(s.Language) {
+		end.WriteString(display.Wrap(line, s.Width, 0) + "\n")
+	}
+	if label, command := d.next(s.Language); command != "" {
+		end.WriteString(display.Labeled(label, command, s.Width) + "\n")
+	}
+	room := screen - rows(out.String()+end.String(), s) - 3
+	notes, cut := d.notes(s, all, room)
+	if cut || !all && len(d.Clusters) > mostRows {
+		notes += s.Say("--all lists every cluster and every reason.") + "\n"
+	}
+	for _, part := range []string{notes, end.String()} {
+		if part != "" {
+			out.WriteString("\n" + part)
+		}
+	}
+	_, err := io.WriteString(w, out.String())
+	return err
+}
+
+// rows returns how many rows of a terminal a text takes.
+func rows(text string, s report.Style) (n int) {
+	for line := range strings.Lines(text) {
+		n += 1 + max(0, display.Width(line)-2)/cmp.Or(s.Width, 80)
+	}
+	return n
+}
+
+// title says in one line how the fleet is: "stores: 3 clusters: 1 offline, 2 due".
+func (d *FleetDocument) title(l display.Language) string {
+	var counts []string
+	for _, group := range d.byState() {
+		counts = append(counts, fmt.Sprintf("%d %s", len(group), group[0].State))
+	}
+	return fmt.Sprintf("%s: %s: %s", d.Fleet, l.Count(len(d.Clusters), "cluster"), strings.Join(counts, ", "))
+}
+
+func (d *FleetDocument) until(l display.Language, t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	return l.Until(t, d.Time)
+}
+
+// inOrder returns the clusters as a rollout takes them: by wave, and then by expiry.
+func (d *FleetDocument) inOrder() []FleetCluster {
+	wave := func(c FleetCluster) int {
+		return slices.IndexFunc(d.Waves, func(w FleetWave) bool { return w.Name == c.Wave })
+	}
+	return slices.SortedStableFunc(slices.Values(d.Clusters), func(a, b FleetCluster) int {
+		if d.Command == Check {
+			return byExpiry(a, b)
+		}
+		return cmp.Or(wave(a)-wave(b), byExpiry(a, b))
+	})
+}
+
+func (d *FleetDocument) writeClusters(w io.Writer, s report.Style) {
+	columns := []display.Column{{Title: "CLUSTER"}, {Title: "WAVE", Spare: 1}, {Title: "STATE"}, {Title: "EXPIRES"}}
+	var table [][]string
+	for _, c := range d.inOrder() {
+		table = append(table, []string{c.Name, c.Wave, c.State, d.until(s.Language, c.Expires)})
+	}
+	if len(d.Waves) == 1 {
+		columns = slices.Delete(columns, 1, 2)
+		for i := range table {
+			table[i] = slices.Delete(table[i], 1, 2)
+		}
+	}
+	_ = display.Table(w, s.Width, columns, table) // it writes to memory
+}
+
+func (d *FleetDocument) writeStates(w io.Writer, s report.Style) {
+	var table [][]string
+	for _, group := range d.byState() {
+		table = append(table, []string{group[0].State, strconv.Itoa(len(group)), group[0].Name, d.until(s.Language, group[0].Expires)})
+	}
+	_ = display.Table(w, s.Width, []display.Column{{Title: "STATE"}, {Title: "CLUSTERS"}, {Title: "FIRST"}, {Title: "EXPIRES"}}, table) // it writes to memory
+}
+
+// course says in which order a rollout would change the clusters.
+func (d *FleetDocument) course(l display.Language, all bool) string {
+	var waves []string
+	for _, w := range d.Waves {
+		due := slices.DeleteFunc(d.inOrder(), func(c FleetCluster) bool { return c.Wave != w.Name || c.State != string(fleet.Due) })
+		parts := []string{l.Say("%d due", len(due))}
+		if w.Approval {
+			parts = append(parts, l.Say("after approval"))
+		}
+		if w.Parallel > 1 {
+			parts = append(parts, l.Say("%d at a time", w.Parallel))
+		}
+		if w.MaxFailures > 0 {
+			parts = append(parts, l.Say("%d may fail", w.MaxFailures))
+		}
+		if w.Soak > 0 {
+			parts = append(parts, l.Say("soak %s", l.Duration(time.Duration(w.Soak)*time.Second)))
+		}
+		waves = append(waves, fmt.Sprintf("%s (%s)", w.Name, strings.Join(parts, ", ")))
+	}
+	return l.Say("Waves: %s.", l.Names(waves, map[bool]int{false: 5}[all]))
+}
+
+// reasons returns the clusters that have the same reason, the worst first. What a run would do is a reason
+// only where somebody decides about it.
+func (d *FleetDocument) reasons() [][]FleetCluster {
+	return groups(d.worstFirst(), func(c FleetCluster) string {
+		if c.State == string(fleet.Due) && !c.Attention && d.Command != Plan || c.Reason == "" {
+			return ""
+		}
+		return c.State + c.Reason
+	})
+}
+
+// notes returns the reasons with their advice: all, or those that have room in so many rows, and at least one.
+func (d *FleetDocument) notes(s report.Style, all bool, room int) (text string, cut bool) {
+	for i, group := range d.reasons() {
+		reason, most := group[0].reason(s.Language), 0
+		if short := display.Short(reason, 300); !all {
+			reason, most, cut = short, 4, cut || short != reason
+		}
+		note := display.Wrap(s.Names(names(group), most)+": "+reason, s.Width, 2) + "\n"
+		for _, advice := range group[0].advice() {
+			note += "  " + display.Line(s.Text(advice)) + "\n"
+		}
+		if room -= rows(note, s); room < 0 && i > 0 && !all {
+			return text, true
+		}
+		text += note
+	}
+	return text, cut
+}
+
+// conclusion says where the rollout stands, and what is at stake.
+func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
+	r := d.Rollout
+	if r == nil {
+		return nil
+	}
+	book := display.Line(filepath.Base(r.Playbook))
+	switch d.phase() {
+	case fleet.Complete:
+		return []string{l.Say("The rollout of %s is complete.", book)}
+	case fleet.Halted:
+		lines = append(lines, l.Say("The rollout of %s has halted: more clusters have failed than wave %s allows.", book, r.Wave))
+	case fleet.Approval:
+		lines = append(lines, l.Say("The rollout of %s waits for the approval of wave %s.", book, r.Approve))
+	case fleet.Cancelled:
+		lines = append(lines, l.Say("The rollout of %s was cancelled.", book))
+	case fleet.Incomplete:
+		lines = append(lines, l.Say("The rollout of %s has left clusters out.", book))
+	case CutOff:
+		lines = append(lines, l.Say("The rollout of %s was cut off.", book))
+	case fleet.Soaking, fleet.Retrying:
+		lines = append(lines, l.Say("The rollout of %s is in wave %s, and goes on %s.", book, r.Wave, d.until(l, r.Until)))
+	default:
+		lines = append(lines, l.Say("The rollout of %s is running, in wave %s.", book, r.Wave))
+	}
+	if r.FirstLeft != "" {
+		lines = append(lines, l.Say("Of the clusters that are left, %s expires first: %s.", r.FirstLeft, d.until(l, r.Expires)))
+	}
+	return lines
+}
+
+// next returns the next command for the whole fleet, if there is one.
+func (d *FleetDocument) next(l display.Language) (label, command string) {
+	switch phase := d.phase(); {
+	case phase == fleet.Approval:
+		return l.Say("to approve these plans:"), d.Rollout.Command + " " + engine.Command{Argv: []string{"--approve", d.Rollout.Approve}}.Line()
+	case phase == fleet.Halted, phase == fleet.Incomplete:
+		return l.Say("when that is fixed, continue:"), d.Rollout.Command
+	case phase == fleet.Cancelled, phase == CutOff:
+		return l.Say("to continue:"), d.Rollout.Command
+	case d.Has(fleet.Due) && (phase == "" || phase == fleet.Complete):
+		return l.Say("to change what is due:"), d.RunCommand
+	case d.Command == Run && d.Has(fleet.Changed):
+		c := d.Clusters[slices.IndexFunc(d.Clusters, func(c FleetCluster) bool { return c.State == string(fleet.Changed) })]
+		return l.Say("each cluster has its own log, such as:"), engine.Command{Argv: []string{"certbook", "report", "-o", "markdown", "--run-dir", c.RunDir}}.Line()
+	}
+	return "", ""
+}

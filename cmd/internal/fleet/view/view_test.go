@@ -1,0 +1,101 @@
+package view
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"certbook/engine/report"
+	"certbook/schema/display"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var now = time.Date(2026, 11, 27, 9, 0, 0, 0, time.UTC)
+
+// scene returns a halted rollout on n clusters, which have these states in turn, each for a reason of its own.
+func scene(n int, states ...string) *FleetDocument {
+	d := &FleetDocument{APIVersion: "certbook/v1", Fleet: "stores", Command: Run, Time: now, Waves: []FleetWave{{Name: "canary"}, {Name: "rest"}}, Rollout: &FleetRollout{
+		Playbook: "renew", Phase: "halted", Wave: "rest", FirstLeft: "store-0", Expires: now.Add(72 * time.Hour), Command: "certbook fleet run /etc/certbook/stores.yaml --yes",
+	}}
+	for i := range n {
+		c := FleetCluster{Name: fmt.Sprint("store-", i), State: states[i%len(states)], Wave: "rest", Expires: now.AddDate(0, 0, 3+i*37%420), Inventory: fmt.Sprintf("/etc/certbook/%d.yaml", i)}
+		if c.level() >= minor {
+			c.Reason = fmt.Sprintf("m1: cannot connect to 10.0.%d.1: %s", i, strings.Repeat("no route to host\n", 1+i%40))
+		}
+		d.Clusters = append(d.Clusters, c)
+	}
+	return d
+}
+
+func scenes() map[string]*FleetDocument {
+	hostile := scene(3, "urgent", "failed", "unknown")
+	hostile.Clusters[0].Name, hostile.Clusters[0].Expires = "<script>alert(1)</script>", now.AddDate(0, -2, 0)
+	hostile.Clusters[1].Reason, hostile.Clusters[2].Expires = "\x1b[2J<img src=x onerror=alert(1)>"+strings.Repeat("w", 400), time.Time{}
+	return map[string]*FleetDocument{
+		"fleet-3": scene(3, "failed", "changed", "due"), "fleet-10": scene(10, "offline"), "fleet-hostile": hostile,
+		"fleet-3000": scene(3000, "due", "changed", "not-due", "not-due", "offline", "failed", "manual", "postponed"),
+	}
+}
+
+func TestResultFitsAScreen(t *testing.T) {
+	for name, d := range scenes() {
+		for _, language := range []display.Language{display.English, display.Korean} {
+			var text, all strings.Builder
+			style := report.Style{Width: 80, Language: language}
+			require.NoError(t, d.Text(&text, style, false))
+			assert.LessOrEqual(t, rows(text.String(), style), 24, "%s:\n%s", name, &text)
+			assert.Contains(t, text.String(), "certbook fleet run /etc/certbook/stores.yaml --yes\n")
+			assert.NotContains(t, text.String(), "\x1b")
+			require.NoError(t, d.Text(&all, style, true))
+			assert.Contains(t, all.String(), "\n"+d.Clusters[len(d.Clusters)-1].Name+" ")
+		}
+	}
+}
+
+func TestMessageBeginsWithWhatIsAtStake(t *testing.T) {
+	m := scenes()["fleet-3000"].Message("id", 1)
+	assert.Equal(t, []string{"failed", "renewed", "due"}, m.About)
+	assert.Regexp(t, `^stores: 3000 clusters: 375 manual, .*\nThe rollout of renew has halted.*\nOf the clusters that are left, store-0 expires first: in 3 days`, m.Text)
+	assert.Less(t, len(m.Text), 4000)
+	fine := scene(3, "not-due")
+	fine.Rollout.Phase = "complete"
+	assert.Nil(t, fine.Message("id", 0))
+}
+
+func TestCalendarHasEveryClusterOnce(t *testing.T) {
+	for name, d := range scenes() {
+		c := d.calendar()
+		n := len(c.Before) + len(c.After) + len(c.Unknown)
+		for _, m := range c.Months {
+			for _, week := range m.Weeks {
+				for weekday, day := range week {
+					for _, cluster := range day.Clusters {
+						require.Equal(t, cluster.Expires.Format("Monday "+time.DateOnly), time.Weekday((weekday+1)%7).String()+day.Date.Format(" "+time.DateOnly))
+						n++
+					}
+				}
+			}
+		}
+		assert.Len(t, d.Clusters, n, name)
+	}
+}
+
+// TestPages saves the pages in $PAGES, for 'make report-test'.
+func TestPages(t *testing.T) {
+	for name, d := range scenes() {
+		var page strings.Builder
+		require.NoError(t, d.HTML(&page))
+		assert.Contains(t, page.String(), "<caption>November 2027</caption>")
+		for _, wrong := range []string{"<script>alert", "<img", "ZgotmplZ", "href=", "style="} {
+			assert.NotContains(t, page.String(), wrong, name)
+		}
+		if dir := os.Getenv("PAGES"); dir != "" {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name+".html"), []byte(page.String()), 0o600))
+		}
+	}
+}

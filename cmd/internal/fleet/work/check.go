@@ -1,0 +1,91 @@
+package work
+
+import (
+	"context"
+	"os"
+	"slices"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
+	"certbook/actions/kube"
+	"certbook/actions/status"
+	"certbook/cmd/internal/fleet"
+	"certbook/playbooks/launch"
+)
+
+// Check is 'certbook check'. Unless warn is empty, certificates that expire within this time are due.
+func (c Cluster) Check(ctx context.Context, warn string) fleet.Report {
+	r, err := c.read(ctx, "check", warn)
+	if err != nil {
+		return failure(err)
+	}
+	out, found := reportOf(r), overview.New(r.Report, time.Now())
+	if r.Outcome.OK() || found.Urgency() == certs.Urgent {
+		out = judge(found)
+	}
+	return c.unlessOpen(out)
+}
+
+// judge returns the report about what a check has found.
+func judge(found overview.Overview) fleet.Report {
+	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Fine, Expires: expires(found)}, Due: nextDue(found)}
+	due := slices.ContainsFunc(found.Hosts, func(h overview.HostCheck) bool {
+		return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.State == string(kube.Due) })
+	})
+	switch verdict := found.Verdict(); {
+	case verdict == "urgent":
+		out.Outcome, out.Reason = fleet.Urgent, found.Sentence()
+	case due:
+		out.Outcome, out.Reason = fleet.Due, firstFinding(found)
+		out.Attention = out.Reason != ""
+	case verdict != "fine":
+		if out.Outcome, out.Reason = fleet.Attention, firstFinding(found); out.Reason == "" {
+			out.Reason = found.Sentence()
+		}
+	}
+	return out
+}
+
+// unlessOpen returns the report, or that about a run which has left changes halfway.
+func (c Cluster) unlessOpen(out fleet.Report) fleet.Report {
+	if left := c.unfinished(); left != nil && left.open && out.Outcome != fleet.Urgent {
+		manual := c.manual(left)
+		manual.Expires, manual.Due = out.Expires, out.Due
+		return manual
+	}
+	return out
+}
+
+// Since returns what the run directory says about the cluster if a run has ended there after a time, such
+// as a rollback by hand. It connects to no host.
+func (c Cluster) Since(known time.Time) (out fleet.Report, at time.Time, newer bool) {
+	logs := c.runs().Logs()
+	if logs == nil {
+		return out, at, false
+	}
+	if info, err := os.Stat(logs[len(logs)-1]); err != nil || info.ModTime().Before(known.Add(-time.Second)) { // reading thousands takes long
+		return out, at, false
+	}
+	last, err := c.runs().Run("")
+	if err != nil || !last.Finished.After(known) || last.Origin.Invocation == nil || last.Origin.Invocation.Inventory != c.Inventory {
+		return out, at, false
+	}
+	stored, _ := status.In(c.RunDir).All() // without it, nothing is known to be fine
+	for _, s := range stored {
+		if s.Inventory == c.Inventory && s.Given == c.Name && !s.NextDue.IsZero() {
+			out = judge(overview.Overview{Time: s.Checked, Hosts: s.Hosts})
+		}
+	}
+	out.Run = last.ID
+	return c.unlessOpen(out), last.Finished, true
+}
+
+// Rehearse tries what a timer will need.
+func (c Cluster) Rehearse(ctx context.Context, playbook string) error {
+	job, err := c.Load(ctx, playbook)
+	if err == nil {
+		_, err = job.Rehearse(ctx, launch.Control{Stop: c.Control.Stop})
+	}
+	return err
+}

@@ -1,0 +1,41 @@
+//go:build bench
+
+package bench_test
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestFleetCheck compares a check of CLUSTERS clusters of one master with that of one inventory with as
+// many hosts. All are names of one sshd.
+func TestFleetCheck(t *testing.T) {
+	n, err := strconv.Atoi(cmp.Or(os.Getenv("CLUSTERS"), "1000"))
+	require.NoError(t, err, "CLUSTERS")
+	s, certbook, dir := newFleet(t), build(t, "certbook/cmd/certbook"), t.TempDir()
+	config := write(t, dir, "ssh_config", "Host h*\n  HostName "+s.address+"\n")
+	inventory := func(file string, hosts ...string) string {
+		return write(t, dir, file, fmt.Sprintf("version: 1\nssh: {user: root, port: %d, identity: [%s], known_hosts: [%s]}\nhosts: {%s: {}}\ngroups: {masters: {hosts: [%s]}}\n",
+			s.Port, s.Identity, s.KnownHosts, strings.Join(hosts, ": {}, "), strings.Join(hosts, ", ")))
+	}
+	var hosts []string
+	for i := range n {
+		hosts = append(hosts, fmt.Sprint("h", i))
+		inventory(fmt.Sprintf("cluster-%d.yaml", i), hosts[i])
+	}
+	flags := []string{"--all", "--ssh-config", config, "--forks", "50"}
+	costs := race(t, fmt.Sprintf("A check of %d masters, 50 at once", n), n, []client{
+		{name: "certbook check, one inventory", want: "apiserver-etcd-client", argv: append([]string{certbook, "check", "-i", inventory("all.yaml", hosts...)}, flags...)},
+		{name: "certbook fleet check, an inventory each", want: " fine ", argv: append([]string{
+			certbook, "fleet", "check", write(t, dir, "fleet.yaml", "version: 1\nclusters: [{inventory: cluster-*.yaml}]\n"), "--run-dir", t.TempDir(),
+		}, flags...)},
+	})
+	require.LessOrEqual(t, float64(costs[1].wall), 1.5*float64(costs[0].wall), "the time of the fleet check")
+	require.Less(t, costs[1].memory<<10, int64(300e6), "its memory")
+}

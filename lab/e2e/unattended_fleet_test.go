@@ -1,0 +1,46 @@
+//go:build e2e
+
+package e2e_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/lab/cluster"
+)
+
+// TestFleet renews a real master over SSH as the canary of a fleet. The other cluster is a directory
+// that is not there, and so offline.
+func TestFleet(t *testing.T) {
+	on(t, cluster.Options{Masters: 1})
+	require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))
+	before, site := serials(t), t.TempDir()
+	file, runs := filepath.Join(site, "fleet.yaml"), filepath.Join(site, "runs")
+	require.NoError(t, os.WriteFile(filepath.Join(site, "gone.yaml"),
+		fmt.Appendf(nil, "version: 1\nhosts: {m1: {connection: local, root: %s/gone}}\ngroups: {masters: {hosts: [m1]}}\n", site), 0o600))
+	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, `version: 1
+retries: 0
+clusters: [{name: lab, inventory: %q}, {inventory: gone.yaml}]
+waves: [{name: canary, selector: {name: lab}, soak: 5s}, {name: rest}]
+`, lab.Path("inventory.yaml")), 0o600))
+	ends := func(want int, args ...string) string {
+		t.Helper()
+		code, stdout, stderr, _ := call(t, args...)
+		require.Equal(t, want, code, stdout+stderr)
+		return stdout + stderr
+	}
+
+	require.Contains(t, ends(1, "fleet", "check", file, "--run-dir", runs), "2 clusters: 1 offline, 1 due")
+	said := ends(1, "fleet", "run", file, "--yes", "--run-dir", runs)
+	require.Contains(t, said, "lab: healthy")
+	require.Contains(t, said, "2 clusters: 1 offline, 1 changed")
+	requireServed(t, before)
+	requireWorks(t)
+	ends(0, "audit", "verify", "--run-dir", filepath.Join(runs, "fleets/fleet/clusters/lab"))
+	require.Contains(t, ends(0, "fleet", "check", file, "--limit", "lab", "--run-dir", runs), "1 cluster: 1 fine")
+}
