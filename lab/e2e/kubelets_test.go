@@ -165,7 +165,7 @@ func approveRequests(t *testing.T) {
 		"another-name":      {w.Name, own + ",DNS:kubernetes.default"},
 		"another-requester": {m.Name, own},
 	} {
-		request := here(t, `openssl req -new -newkey rsa:2048 -nodes -keyout "$HOME/key" -subj "/O=system:nodes/CN=system:node:$1" -addext "subjectAltName=$2" 2>/dev/null`, w.Name, c.names)
+		request := here(t, `openssl req -new -newkey rsa:2048 -nodes -keyout "$HOME/key" -subj "/O=system:nodes/CN=system:node:$1" -addext "subjectAltName=$2" 2>/dev/null`, c.requester, c.names)
 		here(t, `printf %s "$2" | kubectl --kubeconfig "$ADMIN" --as "system:node:$1" --as-group system:nodes --as-group system:authenticated create --validate=false -f -`, c.requester, fmt.Sprintf(
 			`{"apiVersion": "certificates.k8s.io/v1", "kind": "CertificateSigningRequest", "metadata": {"name": %q},
 "spec": {"signerName": "kubernetes.io/kubelet-serving", "usages": ["digital signature", "key encipherment", "server auth"], "request": %q}}`, name, base64.StdEncoding.EncodeToString([]byte(request))))
@@ -179,7 +179,7 @@ func approveRequests(t *testing.T) {
 	onLab(t, 0, "plan", "--set", "approve_requests=true", "--set", "include_workers=true")
 	said := onLab(t, attention, run...)
 	require.Contains(t, said, "it names "+w.Address+", kubernetes.default, "+w.Name+", but the node has")
-	require.Contains(t, said, `it is for "CN=system:node:`+w.Name)
+	require.Contains(t, said, "it names "+w.Address+", "+w.Name+", but the node has")
 	require.Subset(t, pending(), []string{"another-name", "another-requester"})
 	for _, n := range []cluster.Node{m, w} {
 		require.Equal(t, "stdin: OK\n", shell(t, n, kubeletServes+" | openssl verify -purpose sslserver -CAfile /etc/kubernetes/pki/ca.crt -verify_ip "+n.Address))
