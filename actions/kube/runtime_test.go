@@ -22,6 +22,7 @@ func TestDetectRuntime(t *testing.T) {
 		"dockershim":       {"--container-runtime-endpoint=unix:///var/run/dockershim.sock", "", "", "", Runtime{Docker, "", "--container-runtime-endpoint"}, ""},
 		"docker flag":      {"--container-runtime=docker", "", "", "", Runtime{Docker, "", "--container-runtime"}, ""},
 		"old, no endpoint": {"--network-plugin=cni", "", "", "v1.19.16", Runtime{Docker, "", "no endpoint before 1.24"}, ""},
+		"old, no version":  {"--network-plugin=cni", "", "", "latest", Runtime{Docker, "", "--network-plugin"}, ""},
 		"new, no endpoint": {"", "", "", "v1.24.0", Runtime{}, "have no endpoint; set containerRuntimeEndpoint"},
 		"its default":      {"", "", "", "v1.27.0", Runtime{Containerd, "unix:///run/containerd/containerd.sock", "the default since 1.27"}, ""},
 		"unknown":          {"", "", "", "latest", Runtime{}, "version is unknown"},

@@ -38,6 +38,9 @@ func FindRuntime(ctx context.Context, p engine.Probe, layout kube.Layout) (Conta
 		return Containers{units: units}, nil // there are no containers
 	}
 	runtime, err := kube.DetectRuntime(layout)
+	if err != nil && len(layout.Pods.Manifests) == 0 {
+		return Containers{}, nil // a worker: nothing to list or restart
+	}
 	if err != nil {
 		return Containers{}, err
 	}

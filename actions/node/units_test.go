@@ -92,6 +92,9 @@ func TestUnitStates(t *testing.T) {
 func TestFindRuntime(t *testing.T) {
 	all := kube.Layout{}
 	all.Pods.Manifests = []kube.Manifest{{Component: kube.Etcd, Unit: "etcd.service"}}
+	none, err := FindRuntime(t.Context(), hosttest.NewFake(), kube.Layout{})
+	require.NoError(t, err, "a worker needs no runtime")
+	require.False(t, none.CanList(kube.APIServer))
 	units, err := FindRuntime(t.Context(), hosttest.NewFake(), all)
 	require.NoError(t, err)
 	require.True(t, units.CanList(kube.Etcd))
