@@ -19,6 +19,7 @@ import (
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/etcd"
 	"certbook/actions/internal/kubelets"
+	"certbook/actions/internal/sans"
 	"certbook/actions/object"
 	"certbook/actions/renew"
 	"certbook/actions/replaced"
@@ -94,6 +95,10 @@ func Registry(c Context) engine.Registry {
 		"read-etcd-certs":   etcd.ReadSpec(c.Now), // who has the CA's key, and who is down
 		"renew-etcd-certs":  etcd.RenewSpec(),     // kubeadm does not know them
 		"verify-etcd-certs": etcd.VerifySpec(),    // a unit has no probes
+		// Names of the API server.
+		"check-sans":   sans.CheckSpec(),   // none that is in use is removed
+		"verify-sans":  sans.VerifySpec(),  // by a handshake under each name
+		"publish-sans": sans.PublishSpec(), // for masters that join later
 
 		// CAs.
 		"read-cas":      ca.ReadCAsSpec(),     // what each host has

@@ -31,6 +31,10 @@ vars:
   names: {default: [all], about: Renew only these certificates if they are due; see renew.}
   missing: {default: generate, about: "What to do about a missing certificate or kubeconfig: generate, skip or fail."}
   config: {default: "", about: "A kubeadm configuration file on each master, in place of the cluster's."}
+  validity: {default: 0, type: duration, about: How long certificates are valid; see renew.}
+  signer: {default: kubeadm, about: "Who signs: kubeadm or certbook; see renew."}
+  add_sans: {default: [], about: Names to add to the API server's certificate; see renew.}
+  remove_sans: {default: [], about: Names to remove from it; see renew.}
   backup_root: {default: /var/backups/certbook, about: "Directory for backups on each master, with one subdirectory (0700) per run."}
   keep_backups: {default: 10, about: How many backups to keep on each master.}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}
@@ -138,12 +142,12 @@ plays:
       - id: revive_leaves
         action: renew-certs
         when: steps.chosen.down || vars.all_at_once
-        with: {before: "${vars.renew_before}", missing: "${vars.missing}", config: "${vars.config}", external: skip}
+        with: {before: "${vars.renew_before}", missing: "${vars.missing}", config: "${vars.config}", signer: "${vars.signer}", external: skip}
 
       - id: revive_kubelet_conf
         action: gen-kubeconfig
         when: (steps.chosen.down || vars.all_at_once) && "masters" in host.groups
-        with: {name: kubelet, before: "${vars.kubelet_before}", config: "${vars.config}"}
+        with: {name: kubelet, before: "${vars.kubelet_before}", config: "${vars.config}", signer: "${vars.signer}"}
 
       - id: revive_kubelet
         action: restart-service

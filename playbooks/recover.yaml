@@ -24,6 +24,10 @@ vars:
   names: {default: [all], about: "Renew only these certificates, by kubeadm's names, such as apiserver or admin.conf."}
   missing: {default: generate, about: "What to do about a missing certificate or kubeconfig: generate, skip or fail."}
   config: {default: "", about: "A kubeadm configuration file on each master, in place of the cluster's."}
+  validity: {default: 0, type: duration, about: How long certificates are valid; see renew.}
+  signer: {default: kubeadm, about: "Who signs: kubeadm or certbook; see renew."}
+  add_sans: {default: [], about: Names to add to the API server's certificate; see renew.}
+  remove_sans: {default: [], about: Names to remove from it; see renew.}
   backup_root: {default: /var/backups/certbook, about: "Directory for backups on each master, with one subdirectory (0700) per run."}
   keep_backups: {default: 10, about: How many backups to keep on each master.}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}

@@ -21,6 +21,10 @@ vars:
   names: {default: [all], about: "Renew only these certificates, by kubeadm's names, such as apiserver or admin.conf."}
   missing: {default: generate, about: "What to do about a missing certificate or kubeconfig: generate, skip or fail."}
   config: {default: "", about: "A kubeadm configuration file on each master, in place of the cluster's."}
+  validity: {default: 0, type: duration, about: "How long certificates are valid, such as 1825d; others are renewed now. With 0, kubeadm decides."}
+  signer: {default: kubeadm, about: "Who signs: kubeadm, or certbook, which needs only openssl on the masters."}
+  add_sans: {default: [], about: Names and addresses to add to the API server's certificate.}
+  remove_sans: {default: [], about: "Names and addresses to remove from it, unless they are in use."}
   backup_root: {default: /var/backups/certbook, about: "Directory for backups on each master, with one subdirectory (0700) per run."}
   keep_backups: {default: 10, about: How many backups to keep on each master.}
 

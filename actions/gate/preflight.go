@@ -2,8 +2,10 @@ package gate
 
 import (
 	"bytes"
+	"certbook/actions/internal/sans"
 	"certbook/actions/kube/certificate"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"path"
@@ -28,6 +30,8 @@ type Preflight struct {
 	Running      bool            `yaml:"running" default:"true" doc:"fail if the host has a control plane's certificates, but no static pod or systemd unit uses them"`
 	SkipCAs      bool            `yaml:"skip_cas" doc:"do not compare the CAs with their keys, because a later step restores them"`
 	Paths        []string        `yaml:"paths" default:"[/etc/kubernetes, /var/lib]" doc:"paths whose file systems are checked"`
+	Signer       string          `yaml:"signer" enum:"kubeadm|certbook" doc:"as for renew-certs; certbook needs no kubeadm"`
+	AddSANs      []string        `yaml:"add_sans" examples:"[[api.example]]" doc:"as for renew-certs; these are not reported as missing"`
 
 	now func() time.Time
 }
@@ -136,7 +140,13 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	}
 	res.Warnings = append(res.Warnings, s.inCluster...)
 	if !layout.Worker { // a worker needs no kubeadm
-		versions(layout, s.kubeadm, s.kubeadmErr, &out, problem)
+		switch err := versions(layout, s.kubeadm, s.kubeadmErr, &out); {
+		case err == nil, a.Signer == "certbook":
+		case a.Signer == "":
+			problem("%v", err)
+		default:
+			problem("%s", display.Message("%v, or renew without kubeadm: --set signer=certbook", err))
+		}
 	}
 	if a.SkipCAs {
 		s.found = slices.DeleteFunc(s.found, func(f kube.Found) bool { return f.Kind == kube.KindCA })
@@ -241,7 +251,7 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 	case copiesErr != nil:
 		warnings = append(warnings, fmt.Sprintf("cannot look for copies of etcd's client certificate in Secrets: %v", copiesErr))
 	}
-	names, err := kube.NameWarnings(layout, found, answers[0])
+	names, err := kube.NameWarnings(layout, a.withAdded(found), answers[0])
 	if err != nil {
 		names = []string{fmt.Sprintf("cannot check names in the cluster's configuration: %v", err)}
 	}
@@ -250,6 +260,17 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 		renewals = []string{fmt.Sprintf("cannot look for kucero, ekco and Cluster API: %v", err)}
 	}
 	return slices.Concat(warnings, names, renewals[:min(len(renewals), node.MaxNamed)]), copies
+}
+
+// withAdded returns the certificates with the names that the run adds.
+func (a *Preflight) withAdded(found []kube.Found) []kube.Found {
+	found = slices.Clone(found)
+	for i, f := range found {
+		if f.Name == sans.Certificate && f.Leaf() != nil {
+			found[i].Chain = []*x509.Certificate{sans.Change{Add: a.AddSANs}.Apply(f.Leaf())}
+		}
+	}
+	return found
 }
 
 // secretsDue is how long before its expiry a copy in a Secret is reported.
@@ -278,20 +299,18 @@ func roughly(d time.Duration) time.Duration {
 }
 
 // versions checks whether the host's kubeadm supports the version of its API server.
-func versions(layout kube.Layout, kubeadm kube.Version, err error, out *Readiness, problem func(string, ...any)) {
+func versions(layout kube.Layout, kubeadm kube.Version, err error, out *Readiness) error {
+	cluster, _ := layout.Version() // unknown without an API server here, or with an image without a version
+	if cluster.Known() {
+		out.Cluster = cluster.String()
+	}
 	if err != nil {
-		problem("%v", err)
-		return
+		return err
 	}
-	out.Kubeadm = kubeadm.String()
-	cluster, err := layout.Version()
-	if err != nil {
-		return // no API server here, or an image without a version
+	if out.Kubeadm = kubeadm.String(); !cluster.Known() {
+		return nil
 	}
-	out.Cluster = cluster.String()
-	if err := kube.Skew(kubeadm, cluster); err != nil {
-		problem("%v", err)
-	}
+	return kube.Skew(kubeadm, cluster)
 }
 
 // keys checks that every private key matches its certificate, and returns the mismatched

@@ -104,7 +104,7 @@ func TestPreflightNamesRenewalsInTheCluster(t *testing.T) {
 		"Cluster API": {"/api/v1/nodes?fieldSelector=metadata.name%3Dm1", `{"items":[{"metadata":{"name":"m1","annotations":{"cluster.x-k8s.io/machine":"cp-7","cluster.x-k8s.io/owner-kind":"KubeadmControlPlane","cluster.x-k8s.io/owner-name":"cp"}}}]}`, "",
 			[]string{"Cluster API manages this node (KubeadmControlPlane cp, machine cp-7): after the renewal, remove the annotation machine.cluster.x-k8s.io/certificates-expiry from the Machine and its KubeadmConfig, otherwise the machine will be replaced because of the old expiry date"}},
 		"names": {kube.ConfigurationPath, `{"items":[{"metadata":{"name":"kubeadm-config"},"data":{"ClusterConfiguration":"apiServer: {certSANs: [api.example.org]}\n"}}]}`, "",
-			[]string{"/etc/kubernetes/pki/apiserver.crt is not valid for api.example.org, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names; a renewal does not change the names, use 'kubeadm init phase certs' for that"}},
+			[]string{"/etc/kubernetes/pki/apiserver.crt is not valid for api.example.org, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names; to add them, renew with --set 'add_sans=[\"api.example.org\"]'"}},
 		"no configuration": {kube.ConfigurationPath, `{"items":[{"data":{"ClusterConfiguration":"a: [secret"}}]}`, "",
 			[]string{"cannot check names in the cluster's configuration: ConfigMap kube-system/kubeadm-config: ClusterConfiguration: not valid YAML, line 1"}},
 		"another node": {"/api/v1/nodes?fieldSelector=metadata.name%3Dm1", `{"items":[{"metadata":{"name":"m1","annotations":{"a":"b"}}}]}`, "", nil},

@@ -2,12 +2,15 @@ package kube
 
 import (
 	"crypto/x509"
+	"fmt"
+	"math"
 	"net"
 	"slices"
 	"strconv"
 	"time"
 
 	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/input"
 
 	"gopkg.in/yaml.v3"
 )
@@ -176,6 +179,37 @@ func UsualAlgorithm(kubeadm Version, found []Found) string {
 		}
 	}
 	return slices.MaxFunc(supported, func(a, b string) int { return count[a] - count[b] })
+}
+
+// CommonAlgorithm is UsualAlgorithm among the types that any version of kubeadm can generate.
+func CommonAlgorithm(found []Found) string { return UsualAlgorithm(Version{Major: math.MaxInt}, found) }
+
+// StoredClusterConfig returns the ClusterConfiguration in the response for ConfigurationPath, if it has one.
+func StoredClusterConfig(response []byte) []byte {
+	if list, _ := parseObjects(response); len(list) > 0 {
+		return []byte(list[0].Data["ClusterConfiguration"])
+	}
+	return nil
+}
+
+// ConfiguredValidity returns the validity of certificates in a configuration of kubeadm, or 0.
+func ConfiguredValidity(config []byte) (time.Duration, error) {
+	docs, err := input.ParseDocs(config, input.MaxDocs)
+	for _, doc := range docs {
+		if text := input.Text(doc, "certificateValidityPeriod"); text != "" {
+			if d, _ := time.ParseDuration(text); d > 0 {
+				return d, nil
+			}
+			return 0, fmt.Errorf("certificateValidityPeriod: %q is not a time such as 8760h", input.Clip(text))
+		}
+	}
+	return 0, err
+}
+
+// IssuedFor reports whether a certificate of a CA is known to have been issued with a validity.
+func IssuedFor(c *x509.Certificate, ca []*x509.Certificate, validity time.Duration) bool {
+	d, known := lifetime(c, ca)
+	return known && !differ(d, validity)
 }
 
 // backdating is how far in the past kubeadm 1.31 and later sets NotBefore.

@@ -58,6 +58,21 @@ func (l Layout) AddAddresses(name string, c *x509.Certificate) {
 
 // apiNames returns the names by which pods and the kubeconfigs of this host reach the API server.
 func (l Layout) apiNames() []string {
+	names := l.serviceNames()
+	for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
+		names = append(names, hostname(l.Servers[file]))
+	}
+	return names
+}
+
+// OwnNames returns the names of the master and of the Service kubernetes, which its API server always needs.
+func (l Layout) OwnNames() []string {
+	api, _ := l.Pods.Component(APIServer)
+	return append(l.serviceNames(), cmp.Or(l.Node.Name, l.configuredName()), api.Args.Value("advertise-address"), hostname(api.Server()))
+}
+
+// serviceNames returns the names by which pods reach the API server.
+func (l Layout) serviceNames() []string {
 	domain := "cluster.local"
 	if root, err := input.ParseRecent(l.data(l.Kubelet.Config)); err == nil {
 		domain = cmp.Or(input.Text(root, "clusterDomain"), domain)
@@ -66,9 +81,6 @@ func (l Layout) apiNames() []string {
 	api, _ := l.Pods.Component(APIServer)
 	if services, err := netip.ParsePrefix(cmp.Or(api.Args.List("service-cluster-ip-range")...)); err == nil {
 		names = append(names, services.Masked().Addr().Next().String())
-	}
-	for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
-		names = append(names, hostname(l.Servers[file]))
 	}
 	return names
 }

@@ -90,7 +90,12 @@ func NameWarnings(l Layout, found []Found, data []byte) ([]string, error) {
 		missing := lacking(f.Leaf(), slices.DeleteFunc(wanted[f.Name], func(host string) bool {
 			return slices.Contains(reported, reached{f.Name, host})
 		}))
-		if len(missing) > 0 {
+		switch {
+		case len(missing) == 0:
+		case f.Name == "apiserver" && !f.External:
+			out = append(out, display.Message("%s is not valid for %s, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names; to add them, renew with %s",
+				f.Path, strings.Join(missing, ", "), `--set 'add_sans=["`+strings.Join(missing, `", "`)+`"]'`))
+		default:
 			out = append(out, display.Message("%s is not valid for %s, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names"+keepsNames, f.Path, strings.Join(missing, ", ")))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"certbook/actions/kube/kubeconfig"
@@ -108,7 +109,11 @@ func TestWarnings(t *testing.T) {
 func TestNameWarnings(t *testing.T) {
 	const pki = "/etc/kubernetes/pki/"
 	lacks := func(file, names string) string {
-		return pki + file + " is not valid for " + names + ", although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names" + keepsNames
+		advice := keepsNames
+		if file == "apiserver.crt" {
+			advice = `; to add them, renew with --set 'add_sans=["` + strings.ReplaceAll(names, ", ", `", "`) + `"]'`
+		}
+		return pki + file + " is not valid for " + names + ", although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names" + advice
 	}
 	for name, tt := range map[string]struct {
 		config string

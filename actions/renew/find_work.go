@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/restart"
@@ -18,12 +19,17 @@ type findWork struct {
 	Force         bool            `yaml:"force" doc:"as for renew-certs"`
 	Names         []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates, and none of the kubelet; all if not set, or [all]"`
 	Missing       string          `yaml:"missing" default:"generate" enum:"fail|skip|generate" doc:"as for renew-certs"`
+	Validity      schema.Duration `yaml:"validity" examples:"[1825d]" doc:"as for renew-certs"`
+	Signer        string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"as for renew-certs"`
+	AddSANs       []string        `yaml:"add_sans" examples:"[[api.example]]" doc:"as for renew-certs"`
+	RemoveSANs    []string        `yaml:"remove_sans" examples:"[[old.example]]" doc:"as for renew-certs"`
 	KubeletBefore schema.Duration `yaml:"kubelet_before" default:"15d" doc:"the kubelet's client certificate is due if it expires within this time"`
 	KubeletServer bool            `yaml:"kubelet_server" default:"true" doc:"whether the kubelet's serving certificate is renewed"`
 	Restart       string          `yaml:"restart" default:"auto" doc:"the method of restart-container"`
 	RestartAll    bool            `yaml:"restart_all" doc:"all of restart-container"`
 
 	workspace engine.Workspace
+	warnings  []string
 }
 
 // work is what findWork finds.
@@ -74,7 +80,7 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 		return err != nil || len(res.Changes) > 0
 	}
 	all := kube.Among(a.Names, "all") && !layout.EtcdOnly
-	out.NeedsBackup = out.NeedsBackup || len(out.External) > 0 || all && changes(&GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true})
+	out.NeedsBackup = out.NeedsBackup || len(out.External) > 0 || all && changes(&GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true, Signer: a.Signer})
 	containers := restart.RestartContainerSpec().New(a.workspace).(*restart.RestartContainer)
 	containers.Components, containers.Method, containers.All, containers.MemoryBefore = kube.Components(), a.Restart, a.RestartAll, a.Before
 	containers.Others = !layout.EtcdOnly
@@ -83,15 +89,24 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 		restarts = append(restarts, &RenewKubeletServer{Before: a.Before})
 	}
 	out.WillChange = out.NeedsRenewal || out.NeedsBackup || a.Restart != "none" && slices.ContainsFunc(restarts, changes)
-	return engine.Result{Outputs: out}, ctx.Err()
+	return engine.Result{Outputs: out, Warnings: a.warnings}, ctx.Err()
 }
 
 // certificates finds the work of renew-certs and install-certs.
 func (a *findWork) certificates(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (work, error) {
-	renewal := RenewCerts{Before: a.Before, Force: a.Force, Names: a.Names, Missing: a.Missing, External: "skip"}
+	renewal := RenewCerts{Before: a.Before, Force: a.Force, Names: a.Names, Missing: a.Missing, External: "skip",
+		Validity: a.Validity, Signer: a.Signer, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs}
 	found, problems, err := renewal.examine(ctx, p, layout, now, &engine.Result{})
 	if err != nil {
 		return work{}, err
+	}
+	if a.warnings, err = renewal.notSigned(found); err != nil {
+		return work{}, err
+	}
+	if renewal.signs() && len(renewal.targets) > 0 { // known before the first master is changed
+		if err := signer.Ready(ctx, p); err != nil {
+			return work{}, err
+		}
 	}
 	out := work{NeedsRenewal: len(renewal.targets)+len(problems) > 0, External: []string{}}
 	var external []kube.Found

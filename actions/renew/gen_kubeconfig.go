@@ -30,6 +30,7 @@ type GenKubeconfig struct {
 	Force         bool            `yaml:"force" doc:"replace the file even if it is valid"`
 	Rotate        bool            `yaml:"rotate" default:"true" doc:"for kubelet: write certificate and key to the file that the kubelet rotates (kubelet-client-current.pem), and refer to it in kubelet.conf"`
 	Config        string          `yaml:"config" examples:"[/etc/kubernetes/kubeadm.yaml]" doc:"a kubeadm configuration file on the host; by default one is generated from the files on disk"`
+	Signer        string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"as for renew-certs"`
 
 	replaced  replaced.Stash
 	old       kube.Found // the previous client certificate
@@ -267,11 +268,11 @@ func (a *GenKubeconfig) foresee(ctx context.Context, p engine.Probe, e existing,
 	if state := ca.State(now, 0); state != kube.OK {
 		return fmt.Errorf("CA ca cannot sign a certificate for %s: %s is %s", a.path(), ca.Path, state)
 	}
-	version, err := node.KubeadmVersion(ctx, p)
+	version, err := a.version(ctx, p, layout)
 	if err == nil {
 		_, err = a.want(e, layout, version)
 	}
-	if err == nil && version.Has(kube.KubeconfigConfig) {
+	if err == nil && a.Signer != byCertbook && version.Has(kube.KubeconfigConfig) {
 		_, err = a.configuration(ctx, p, layout, version)
 	}
 	return err
@@ -345,7 +346,7 @@ func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.La
 			return err
 		}
 	}
-	version, err := node.KubeadmVersion(ctx, h)
+	version, err := a.version(ctx, h, layout)
 	if err != nil {
 		return err
 	}

@@ -20,9 +20,29 @@ import (
 	"certbook/schema/display"
 )
 
-// generate has kubeadm write a new kubeconfig, checks it, and installs it.
+// generate writes a new kubeconfig, checks it, and installs it.
 func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, layout kube.Layout, version kube.Version, e existing, id identity) error {
 	fresh := path.Join(a.workspace.Scratch(), "kubeconfig")
+	var err error
+	if a.Signer == byCertbook {
+		err = a.sign(ctx, h, layout, id, fresh)
+	} else {
+		err = a.runKubeadm(ctx, h, layout, version, id, fresh)
+	}
+	if err != nil {
+		return err
+	}
+	if err := a.accept(ctx, h, layout, fresh, e, id); err != nil {
+		return display.Errorf("kubeadm generated a wrong kubeconfig; nothing was replaced: %w", err)
+	}
+	if a.rotates() {
+		return a.installRotating(ctx, h, layout, e, fresh)
+	}
+	return a.replaced.Install(ctx, h, fresh, a.path(), engine.FileOptions{})
+}
+
+// runKubeadm has kubeadm write the kubeconfig fresh.
+func (a *GenKubeconfig) runKubeadm(ctx context.Context, h engine.Host, layout kube.Layout, version kube.Version, id identity, fresh string) error {
 	if err := a.scratch(ctx, h, layout); err != nil {
 		return err
 	}
@@ -50,16 +70,8 @@ func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, layout kube
 	}
 	cmdCtx, cancel := context.WithTimeout(ctx, kubeadmTimeout)
 	defer cancel()
-	if _, err := h.Exec(cmdCtx, engine.Command{Argv: argv, Stdout: fresh}); err != nil {
-		return err
-	}
-	if err := a.accept(ctx, h, layout, fresh, e, id); err != nil {
-		return display.Errorf("kubeadm generated a wrong kubeconfig; nothing was replaced: %w", err)
-	}
-	if a.rotates() {
-		return a.installRotating(ctx, h, layout, e, fresh)
-	}
-	return a.replaced.Install(ctx, h, fresh, a.path(), engine.FileOptions{})
+	_, err = h.Exec(cmdCtx, engine.Command{Argv: argv, Stdout: fresh})
+	return err
 }
 
 // scratch creates the scratch directory with copies of the files that kubeadm needs.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/sans"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
@@ -17,7 +18,7 @@ import (
 	"certbook/schema/display"
 )
 
-// RenewCerts renews the certificates of a control plane with the host's kubeadm.
+// RenewCerts renews the certificates of a control plane, with the host's kubeadm or without.
 type RenewCerts struct {
 	Before   schema.Duration `yaml:"before" default:"30d" doc:"renew certificates that expire within this time"`
 	Names    []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates, by kubeadm's names; all if not set, or [all]"`
@@ -26,10 +27,16 @@ type RenewCerts struct {
 	External string          `yaml:"external" default:"fail" enum:"fail|skip" doc:"what to do if a certificate is due, but the key of its CA is not on this host"`
 	Config   string          `yaml:"config" examples:"[/etc/kubernetes/kubeadm.yaml]" doc:"a kubeadm configuration file on the host; by default the cluster's, or one generated from the files on disk if the API cannot be reached"`
 
-	version   kube.Version // of kubeadm
-	config    []byte       // see chooseConfig
-	targets   []target     // the certificates to renew, as Check found them
-	skipped   []Outcome    // the certificates that Check skipped
+	Validity   schema.Duration `yaml:"validity" examples:"[1825d]" doc:"Certbook signs, for this long but never past the CA's end, and also renews what was issued for another time"`
+	Signer     string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"certbook needs only openssl on the host"`
+	AddSANs    []string        `yaml:"add_sans" examples:"[[api.example, 192.0.2.7]]" doc:"names and addresses that apiserver must have"`
+	RemoveSANs []string        `yaml:"remove_sans" examples:"[[old.example]]" doc:"those that it must not have"`
+
+	lasts     time.Duration // validity of what Certbook signs
+	version   kube.Version  // of kubeadm
+	config    []byte        // see chooseConfig
+	targets   []target      // the certificates to renew, as Check found them
+	skipped   []Outcome     // the certificates that Check skipped
 	replaced  replaced.Stash
 	applied   bool
 	fellBack  bool
@@ -97,7 +104,20 @@ key does not match, or if its file is damaged, even if nothing is due.`,
 	}
 }
 
-var _ engine.Reverter = (*RenewCerts)(nil)
+var (
+	_ engine.Reverter  = (*RenewCerts)(nil)
+	_ engine.Validator = (*RenewCerts)(nil)
+)
+
+// Validate implements engine.Validator.
+func (a *RenewCerts) Validate() error {
+	if !a.sans().Empty() && !kube.Among(a.Names, sans.Certificate) {
+		return display.Errorf("add_sans and remove_sans change the certificate apiserver; add it to names")
+	}
+	return cmp.Or(a.sans().Validate(), checkValidity(a.Validity, a.Before))
+}
+
+func (a *RenewCerts) sans() sans.Change { return sans.Change{Add: a.AddSANs, Remove: a.RemoveSANs} }
 
 // Check implements engine.Action. Before Apply, it finds the certificates to renew; after
 // Apply, it verifies the renewed ones.
@@ -135,18 +155,22 @@ func (a *RenewCerts) find(ctx context.Context, p engine.Probe, layout kube.Layou
 		return res, err
 	}
 	res.Warnings = append(res.Warnings, warnings...)
-	if valid := kube.RenewedFor(found); valid <= a.Before.Std() {
+	takes := renewalTakes / time.Duration(len(a.targets))
+	if a.signs() {
+		takes = signingTakes
+	}
+	if valid := cmp.Or(a.lasts, kube.RenewedFor(found)); valid <= a.Before.Std() {
 		res.Findings = []engine.Finding{dueAgain(valid, a.Before)}
 	}
 	for _, t := range a.targets {
 		_, notAfter := t.Validity()
 		state := t.State(now, a.Before.Std())
-		from, why := fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), cmp.Or(state.Why(a.Before.Std()), display.Message("forced"))
+		from, why := fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), cmp.Or(t.asked, state.Why(a.Before.Std()), display.Message("forced"))
 		if t.damage != "" {
 			from, why = t.damage, ""
 		}
 		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), From: from, To: "renewed", Why: why,
-			Cost: node.ReplacementCost(t.Found, now, renewalTakes/time.Duration(len(a.targets)))})
+			Cost: node.ReplacementCost(t.Found, now, takes)})
 	}
 	return res, nil
 }
@@ -169,6 +193,21 @@ func (a *RenewCerts) examine(ctx context.Context, p engine.Probe, layout kube.La
 		}
 		state := f.State(now, a.Before.Std())
 		outcome, problem, renew := a.triage(f, state)
+		t := target{Found: f, damage: damageOf(f), early: state == kube.OK || state == kube.Unused, signed: a.signs(), validity: a.Validity.Std()}
+		if f.Name == sans.Certificate && !a.sans().Empty() {
+			problem = cmp.Or(problem, t.rename(layout, a.sans()))
+		}
+		switch ca := kube.Find(found, f.CA); {
+		case f.External || t.damage != "" || state == kube.Unused || state == kube.NotYetValid:
+		case t.asked != "":
+			renew = true
+		case !a.Force && a.endsWithCA(f, ca, now):
+			if renew {
+				outcome, renew = Outcome{Name: f.Name, Result: "ca-ends-first", Detail: "it already lasts as long as CA " + f.CA}, false
+			}
+		case a.Validity != 0 && !kube.IssuedFor(f.Leaf(), ca.Chain, a.Validity.Std()):
+			t.asked, renew = display.Message("to be valid for %s", a.Validity), true
+		}
 		if outcome.Name != "" {
 			a.skipped = append(a.skipped, outcome)
 		}
@@ -176,7 +215,7 @@ func (a *RenewCerts) examine(ctx context.Context, p engine.Probe, layout kube.La
 			problems = append(problems, problem)
 		}
 		if renew {
-			a.targets = append(a.targets, target{Found: f, damage: damageOf(f), early: state == kube.OK || state == kube.Unused})
+			a.targets = append(a.targets, t)
 		}
 	}
 	return found, append(problems, a.authorities(found, public, now, res)...), nil
@@ -190,7 +229,13 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, b basis, found
 	}
 	err = node.Parallel(
 		func() error { return immutable(ctx, p, files) },
-		func() (err error) { b.version, err = node.KubeadmVersion(ctx, p); return err },
+		func() (err error) {
+			if a.signs() {
+				return a.prepareSigning(ctx, p, &b)
+			}
+			b.version, err = node.KubeadmVersion(ctx, p)
+			return err
+		},
 	)
 	if err != nil {
 		return nil, err
@@ -198,10 +243,11 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, b basis, found
 	for i := range a.targets {
 		t := &a.targets[i]
 		warnings = append(warnings, t.design(ctx, p, b, found)...)
+		warnings = append(warnings, t.applyNames(b.now)...)
 		if obstacle := t.obstacle(b.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
 			problems = append(problems, t.Name+": "+obstacle)
 		}
-		if !slices.Contains(b.version.Names(), t.Name) {
+		if !a.signs() && !slices.Contains(b.version.Names(), t.Name) {
 			problems = append(problems, display.Message("kubeadm %s does not know %s; %s", b.version, t.Name, moveAway(t.Path)))
 		}
 	}
@@ -209,6 +255,10 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, b basis, found
 		return nil, errors.New(strings.Join(problems, "; "))
 	}
 	a.version, a.warnings = b.version, slices.Clone(warnings)
+	if a.signs() {
+		a.warnings = append(a.warnings, a.signingWarnings(found, b.now)...)
+		return a.warnings, nil
+	}
 	a.config, err = a.chooseConfig(ctx, p, b)
 	return warnings, err
 }
@@ -303,7 +353,7 @@ func (a *RenewCerts) prove(ctx context.Context, p engine.Probe) (engine.Result, 
 	for _, j := range SortOut(list, &res) {
 		out.Renewed = append(out.Renewed, j.Name)
 		out.Outcomes = append(out.Outcomes, outcomes(j.Name, j.findings)...)
-		if j.left <= a.Before.Std() && res.Findings == nil { // one is enough: kubeadm gives all the same validity
+		if j.left <= a.Before.Std() && a.lasts <= a.Before.Std() && res.Findings == nil { // one is enough: kubeadm gives all the same validity
 			res.Findings = []engine.Finding{dueAgain(j.left, a.Before)}
 		}
 	}

@@ -63,7 +63,11 @@ func (a *RenewCerts) Apply(ctx context.Context, h engine.Host) error {
 		func() (err error) { b.layout, b.now, err = node.SurveyNow(ctx, h); return err },
 		func() (err error) { b.network, err = h.ReadFiles(ctx, networkFiles...); return err },
 	)
-	if err == nil {
+	switch {
+	case err != nil:
+	case a.signs():
+		err = a.signCopies(ctx, h, b)
+	default:
 		err = a.onCopies(ctx, h, b, a.config)
 	}
 	if removeErr := a.removeScratch(context.WithoutCancel(ctx), h); err == nil {
@@ -420,7 +424,7 @@ func restoreRest(ctx context.Context, h engine.Host, layout kube.Layout, t targe
 	if done || err != nil {
 		return err
 	}
-	if t.needsStandIn(layout) && hasMore(old.Data) {
+	if standIn := t.needsStandIn(layout); standIn && hasMore(old.Data) || !standIn && t.signed {
 		return fmt.Errorf("%s: %w", t.Path, errFormat)
 	}
 	return setCluster(ctx, h, fresh, renewed, kubeconfig.Cluster{CAData: kubeconfig.KeptCA(old.Data, ca)})

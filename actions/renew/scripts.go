@@ -12,6 +12,7 @@ var scripts embed.FS
 // The comment at the top of each script says what it does, and with which arguments.
 var (
 	copyTree        = script.Read(scripts, "copy-tree.sh")
+	embedKeyScript  = script.Read(scripts, "embed-key.sh")
 	exchangeScript  = script.Read(scripts, "exchange.sh")
 	immutableScript = script.Read(scripts, "immutable.sh")
 	saveLinkScript  = script.Read(scripts, "keep-link.sh")

@@ -15,7 +15,7 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestScratch, TestEditedKubeconfig, TestDisguised, TestImmutable, TestRotatingLink)
+	hosttest.EachShell(t, TestScratch, TestEditedKubeconfig, TestDisguised, TestImmutable, TestRotatingLink, TestSignsKubeconfig)
 }
 
 // TestDisguised has a kubeadm that changes apiserver-kubelet-client, but only under that name.

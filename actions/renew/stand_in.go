@@ -25,7 +25,7 @@ import (
 
 // needsStandIn reports whether kubeadm would not make the wanted certificate from the file.
 func (t *target) needsStandIn(layout kube.Layout) bool {
-	if leaf := t.Leaf(); t.damage != "" || leaf.Subject.CommonName == "" || len(leaf.ExtKeyUsage) == 0 {
+	if leaf := t.Leaf(); t.damage != "" || !t.names.Empty() || leaf.Subject.CommonName == "" || len(leaf.ExtKeyUsage) == 0 {
 		return true
 	}
 	return t.Kind == kube.KindKubeconfig && !plain(layout, t.Path)
@@ -46,22 +46,37 @@ func (t *target) standIn(layout kube.Layout, ca []*x509.Certificate) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	template := &x509.Certificate{Subject: t.want.Subject, ExtKeyUsage: t.want.ExtKeyUsage, DNSNames: slices.Compact(slices.Sorted(slices.Values(t.want.DNSNames)))}
+	template := t.template()
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+	data := t.file(layout, ca, &x509.Certificate{Raw: der})
+	if t.Kind == kube.KindKubeconfig {
+		data = append(data, "    client-key-data: bm9uZQ==\n"...)
+	}
+	return data, nil
+}
+
+// template returns what kubeadm makes of the wanted certificate, with each name once.
+func (t *target) template() *x509.Certificate {
+	template := &x509.Certificate{Subject: t.want.Subject, KeyUsage: kubeadmUsage, ExtKeyUsage: t.want.ExtKeyUsage, DNSNames: slices.Compact(slices.Sorted(slices.Values(t.want.DNSNames)))}
 	for _, ip := range t.want.IPAddresses {
 		if !slices.ContainsFunc(template.IPAddresses, ip.Equal) {
 			template.IPAddresses = append(template.IPAddresses, ip)
 		}
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		return nil, err
-	}
-	cert := certificate.EncodeChain([]*x509.Certificate{{Raw: der}})
+	return template
+}
+
+// file returns the target's file with a certificate. A kubeconfig lacks its last line, with the key.
+func (t *target) file(layout kube.Layout, ca []*x509.Certificate, c *x509.Certificate) []byte {
+	cert := certificate.EncodeChain([]*x509.Certificate{c})
 	if t.Kind != kube.KindKubeconfig {
-		return cert, nil
+		return cert
 	}
 	encode, user := base64.StdEncoding.EncodeToString, t.want.Subject.CommonName
-	return fmt.Appendf(nil, standInKubeconfig, encode(certificate.EncodeChain(ca)), layout.ServerFor(t.Path), user, user+"@kubernetes", encode(cert)), nil
+	return fmt.Appendf(nil, standInKubeconfig, encode(certificate.EncodeChain(ca)), layout.ServerFor(t.Path), user, user+"@kubernetes", encode(cert))
 }
 
 // standInKubeconfig takes CA, server, user, context and certificate.
@@ -82,7 +97,6 @@ users:
 - name: %[3]q
   user:
     client-certificate-data: %[5]s
-    client-key-data: bm9uZQ==
 `
 
 // obstacle says why a file cannot be replaced without losing something else in it, and what to do
@@ -95,7 +109,7 @@ func (t *target) obstacle(layout kube.Layout, ca []*x509.Certificate) string {
 			return fmt.Sprintf("%s: %s; %s", name, f.Err, moveAway(name))
 		}
 	}
-	if !t.needsStandIn(layout) {
+	if !t.needsStandIn(layout) && !t.signed {
 		return ""
 	}
 	standIn, err := t.standIn(layout, ca)
@@ -107,7 +121,11 @@ func (t *target) obstacle(layout kube.Layout, ca []*x509.Certificate) string {
 	case layout.ServerFor(t.Path) == "":
 		return "no file on this host has the address of the API server; copy " + t.Path + " from another master"
 	}
-	if _, ok := kubeconfig.Successor(t.text(layout).Data, standIn, ca); !ok && hasMore(f.Data) {
+	switch _, ok := kubeconfig.Successor(t.text(layout).Data, standIn, ca); {
+	case ok:
+	case !t.needsStandIn(layout):
+		return display.Message("%s: only kubeadm can renew it, because %v; write it that way", t.Path, errFormat)
+	case hasMore(f.Data):
 		return display.Message("%s has other clusters or credentials, but not the lines with CA, certificate and key of %q that could be replaced; %s", t.Path, t.want.Subject.CommonName, away)
 	}
 	return ""

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/sans"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
@@ -24,6 +25,40 @@ type target struct {
 	early     bool              // it is not due, so its successor may expire sooner
 	want      *x509.Certificate // subject, names and usages of the successor; the rest is the old certificate's
 	algorithm string            // the cluster's type of key
+
+	asked    string        // what the owner wants to be different, or ""
+	names    sans.Change   // of its names
+	signed   bool          // by Certbook, not kubeadm
+	validity time.Duration // that the owner wants, or 0
+}
+
+// rename notes a change of the names, and says why it cannot be made, or "".
+func (t *target) rename(layout kube.Layout, change sans.Change) string {
+	t.names = change
+	left := change.Left(t.Leaf())
+	if !left.Empty() {
+		t.asked = left.String()
+	}
+	err := change.Refuse(layout, t.Leaf())
+	if t.External && !left.Empty() {
+		err = sans.External(t.Found)
+	}
+	if err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// applyNames gives the designed successor the changed names, and warns if that shortens a long validity.
+func (t *target) applyNames(now time.Time) (warnings []string) {
+	if t.names.Empty() {
+		return nil
+	}
+	t.want = t.names.Apply(t.want)
+	if _, end := t.Validity(); t.validity == 0 && end.Sub(now) > year+day {
+		return []string{display.Message("%s is valid until %s, but its successor only as long as kubeadm's configuration says; set validity to keep more", t.Path, end.UTC().Format(time.DateOnly))}
+	}
+	return nil
 }
 
 // damageOf says in a few words what is wrong with a certificate besides its dates, or "".
@@ -47,7 +82,9 @@ const kubeadmUsage = x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEnciphermen
 
 // design decides what the successor must look like, and warns of what will differ.
 func (t *target) design(ctx context.Context, p engine.Probe, b basis, found []kube.Found) (warnings []string) {
-	t.algorithm = kube.UsualAlgorithm(b.version, found)
+	if t.algorithm = kube.UsualAlgorithm(b.version, found); t.signed {
+		t.algorithm = kube.CommonAlgorithm(found)
+	}
 	old := t.Leaf()
 	if old == nil {
 		return t.reconstruct(ctx, p, b, kube.ChainOf(found, t.CA))
@@ -136,9 +173,11 @@ func (t *target) predecessors(ctx context.Context, p engine.Probe, layout kube.L
 func (t *target) judge(after *x509.Certificate, ca []*x509.Certificate, key []byte, now time.Time) []kube.Finding {
 	findings := kube.Judge(t.want, after, ca, key, now)
 	for i, f := range findings {
-		if f.Kind == kube.AlgorithmChanged && f.After == t.algorithm || f.Kind == kube.NotLater && (t.early || t.damage != "") {
+		if f.Kind == kube.AlgorithmChanged && f.After == t.algorithm || f.Kind == kube.NotLater && (t.early || t.signed || t.damage != "") {
 			findings[i].Severity = kube.Warning
 		}
 	}
-	return findings
+	return slices.DeleteFunc(findings, func(f kube.Finding) bool {
+		return t.validity != 0 && (f.Kind == kube.ValidityChanged || f.Kind == kube.NotLater)
+	})
 }

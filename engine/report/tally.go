@@ -93,6 +93,9 @@ func (t *tally) lines(hosts, most int, s Style) []Line {
 		if s.down > 0 {
 			key += " " + s.name // it has a line of its own, with how long it was down
 		}
+		if g := groups[key]; g != nil && !t.changed && g[0].why != "" && s.why != "" && g[0].why != s.why {
+			key += " " + s.why // another kind of proof
+		}
 		if groups[key] == nil {
 			order = append(order, key)
 		}

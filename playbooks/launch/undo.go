@@ -57,7 +57,7 @@ func covered(rollback *engine.Plan) func(engine.Applied) bool {
 	known := actions.Registry(actions.Context{})
 	return func(step engine.Applied) bool {
 		switch spec, ok := known[step.Action]; {
-		case !ok, step.Action == "kube-object":
+		case !ok, step.Action == "kube-object", step.Action == "publish-sans":
 			return false
 		case step.Action == "restart-service":
 			return restartsKubelet(step) || rollback.Hosts[step.Host].Vars["restart"] == "none"

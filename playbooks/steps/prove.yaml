@@ -10,6 +10,23 @@ steps:
     with: {enabled: "${vars.verify_served}"}
     retry: {attempts: 15, delay: 2s}
 
+  - id: verify_sans
+    name: names of the API server
+    action: verify-sans
+    when: len(vars.add_sans) + len(vars.remove_sans) > 0 && vars.verify_served
+    with: {add: "${vars.add_sans}", remove: "${vars.remove_sans}"}
+    retry: {attempts: 5, delay: 2s}
+
+  # Only names that all masters get: one may have its own in the inventory.
+  - id: publish_sans
+    action: publish-sans
+    once: true
+    when: len(vars.add_sans) + len(vars.remove_sans) > 0
+    with:
+      add: ${filter(vars.add_sans, let name = (#); all(values(hosts), .steps?.expiry?.cas == nil || name in .vars.add_sans))}
+      remove: ${filter(vars.remove_sans, let name = (#); all(values(hosts), .steps?.expiry?.cas == nil || name in .vars.remove_sans))}
+    retry: {attempts: 5, delay: 2s}
+
   - id: result
     name: expiry of all certificates
     action: check-expiry

@@ -10,4 +10,4 @@ steps:
   # clocks. The next step judges the keys of the CAs.
   - id: machine
     action: preflight
-    with: {cluster: false, skip_cas: true, running: '${vars.restart != "none"}'}
+    with: {cluster: false, skip_cas: true, signer: "${vars.signer}", running: '${vars.restart != "none"}'}

@@ -15,6 +15,10 @@ steps:
       names: ${vars.names}
       missing: ${vars.missing}
       config: ${vars.config}
+      validity: ${vars.validity}
+      signer: ${vars.signer}
+      add_sans: ${vars.add_sans}
+      remove_sans: ${vars.remove_sans}
       external: skip
     timeout: 10m
 
@@ -36,6 +40,7 @@ steps:
       name: kubelet
       before: ${vars.kubelet_before}
       config: ${vars.config}
+      signer: ${vars.signer}
 
   # A convenience: a problem in a home directory is reported, and does not fail
   # the run.

@@ -15,6 +15,14 @@ steps:
     with:
       cluster: ${(steps?.cluster_lock?.held ?? false) == any(values(hosts), .steps?.cluster_lock?.held ?? false)}
       running: ${vars.restart != "none"}
+      signer: ${vars.signer}
+      add_sans: ${vars.add_sans}
+
+  # No name that is in use is removed.
+  - id: check_sans
+    action: check-sans
+    when: len(vars.add_sans) + len(vars.remove_sans) > 0
+    with: {add: "${vars.add_sans}", remove: "${vars.remove_sans}"}
 
   # What the later steps will do here. For steps of your own:
   #   when: steps.this_master.will_change
@@ -25,6 +33,10 @@ steps:
       force: ${vars.force}
       names: ${vars.names}
       missing: ${vars.missing}
+      validity: ${vars.validity}
+      signer: ${vars.signer}
+      add_sans: ${vars.add_sans}
+      remove_sans: ${vars.remove_sans}
       kubelet_before: ${vars.kubelet_before}
       kubelet_server: ${vars.renew_kubelet_server}
       restart: ${vars.restart}
