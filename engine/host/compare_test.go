@@ -34,8 +34,8 @@ type sshCase struct {
 	answer string   // to every question
 }
 
-// sshCases are the rows of the table in docs/ssh.md. certbook is "" if both clients
-// behave the same.
+// sshCases are what both clients are tried with. certbook is "" if they behave the same;
+// docs/ssh.md lists the others.
 var sshCases = []struct {
 	what     string
 	server   hosttest.SSHDOptions
@@ -200,6 +200,10 @@ func compareTable(t *testing.T, rows []string) {
 	const page = "../../docs/ssh.md"
 	data, err := os.ReadFile(page)
 	require.NoError(t, err)
+	rows = slices.DeleteFunc(rows, func(row string) bool {
+		cells := strings.Split(strings.Trim(row, "| \n"), " | ")
+		return cells[1] == cells[2]
+	})
 	before, rest, ok := strings.Cut(string(data), "| --- | --- | --- |\n")
 	require.True(t, ok, "the page has a table")
 	_, after, _ := strings.Cut(rest, "\n\n")
