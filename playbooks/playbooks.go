@@ -57,7 +57,7 @@ func Source(name string) (*schema.Source, error) {
 
 // Optional returns the variables of the playbook renew that add plays to it, in the order in which
 // their overlays apply.
-func Optional() []string { return []string{"approve_requests", "include_workers"} }
+func Optional() []string { return []string{"approve_requests", "include_workers", "remove_sans"} }
 
 // OptionalSource returns the overlay of one of these variables, with its steps in place.
 func OptionalSource(variable string) (*schema.Source, error) {

@@ -122,6 +122,18 @@ func TestNamesOfThreeMasters(t *testing.T) {
 	last := slices.IndexFunc(own[2], func(name string) bool { return !slices.Contains(own[0], name) })
 	_, name, _ := strings.Cut(own[2][last], ":")
 	require.Contains(t, s.ends(1, "run", "--yes", "--set", "remove_sans=[api.example, "+name+"]"), name+" is in use")
+	nodetest.Put(t, s.dir+"/w1/etc/kubernetes/kubelet.conf", `current-context: c
+contexts: [{name: c, context: {cluster: k, user: u}}]
+clusters: [{name: k, cluster: {server: "https://api.example:6443"}}]
+users: [{name: u, user: {}}]
+`, 0o600)
+	withWorker := s
+	withWorker.inventory = s.dir + "/worker.yaml"
+	nodetest.Put(t, withWorker.inventory, fmt.Sprintf(`version: 1
+hosts: {m1: {connection: local, root: %[1]s/m1, vars: {remove_sans: [api.example]}}, w1: {connection: local, root: %[1]s/w1}}
+groups: {masters: {hosts: [m1]}, workers: {hosts: [w1]}}
+`, s.dir), 0o600)
+	require.Contains(t, withWorker.ends(1, "run", "--yes"), "w1: worker_sans: remove_sans: api.example is in use, by /etc/kubernetes/kubelet.conf")
 	require.Equal(t, added, names(), "not even the first master")
 	s.ends(0, "run", "--yes", "--set", "remove_sans=[api.example]")
 	require.Equal(t, own, names())

@@ -30,8 +30,8 @@ func (l *loaded) addOptional() error {
 	return nil
 }
 
-// isTrue reports whether the documents set a variable to true for any host. Compiling reports a
-// value of another type.
+// isTrue reports whether the documents set a variable to true, or to a list with items, for any host.
+// Compiling reports a value of another type.
 func (l *loaded) isTrue(name string) bool {
 	var common schema.Value
 	for _, overlay := range slices.Concat(l.site, l.overlays) {
@@ -46,7 +46,7 @@ func (l *loaded) isTrue(name string) bool {
 				value = v
 			}
 		}
-		if value.Node != nil && value.Node.Decode(&on) == nil && on {
+		if value.Node != nil && (value.Node.Decode(&on) == nil && on || len(value.Node.Content) > 0) {
 			return true
 		}
 	}
