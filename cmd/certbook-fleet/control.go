@@ -1,0 +1,98 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"certbook/schema"
+	"certbook/schema/display"
+
+	"github.com/spf13/cobra"
+	"go.temporal.io/sdk/client"
+)
+
+func approveCommand(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use:   "approve FILE|FLEET WAVE",
+		Short: "Approve the plans that the clusters of a wave have now",
+		Long: `Approves the plans that the clusters of a wave have now. 'certbook fleet plan'
+shows them at their site. A cluster whose plan changes needs another approval.`,
+		Args: arguments(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			s, err := conn.openNamed(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			return s.approve(cmd.Context(), args[1])
+		},
+	}
+}
+
+func (s session) approve(ctx context.Context, wave string) error {
+	if err := s.requireRunning(ctx); err != nil {
+		return err
+	}
+	now, _, err := s.current(ctx)
+	if err != nil {
+		return err
+	}
+	var waves []string
+	for _, w := range now.Waves {
+		waves = append(waves, w.Name)
+	}
+	if !slices.Contains(waves, wave) {
+		return wrongUsage{display.Errorf("the rollout has no wave %q, only %s%s", wave, display.Names(waves, 10), schema.Suggest(wave, waves))}
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTime)
+	defer cancel()
+	var approved int
+	update, err := s.UpdateWorkflow(ctx, client.UpdateWorkflowOptions{WorkflowID: fleetID(s.name), UpdateName: approveUpdate, Args: []any{wave}, WaitForStage: client.WorkflowUpdateStageCompleted})
+	if err == nil {
+		err = update.Get(ctx, &approved)
+	}
+	switch {
+	case err != nil:
+		return display.Errorf("the approval may not have arrived: %v\nnext: %s", err, s.command("status"))
+	case approved == 0:
+		return display.Errorf("no cluster of wave %q waits for an approval\nnext: %s", wave, s.command("status"))
+	}
+	fmt.Fprintf(s.out, "Approved the plans of %s in wave %s.\n", display.Count(approved, "cluster"), wave)
+	return nil
+}
+
+func cancelCommand(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use:   "cancel FILE|FLEET",
+		Short: "Start no other cluster, and let the running ones end",
+		Args:  arguments(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			s, err := conn.openNamed(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			if err := s.requireRunning(cmd.Context()); err != nil {
+				return err
+			}
+			if err := s.CancelWorkflow(cmd.Context(), fleetID(s.name), ""); err != nil {
+				return err
+			}
+			fmt.Fprintf(s.out, "No other cluster will start; the running ones are finished.\nnext: %s\n", s.command("status", "--wait"))
+			return nil
+		},
+	}
+}
+
+func (s session) requireRunning(ctx context.Context) error {
+	switch _, err := ended(ctx, s, s.name); {
+	case errors.Is(err, errRunning):
+		return nil
+	case err == nil, errors.Is(err, errAborted):
+		return display.Errorf("the last rollout of %q has ended\nnext: %s", s.name, s.command("status"))
+	default:
+		return s.explain(err)
+	}
+}

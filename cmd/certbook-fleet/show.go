@@ -1,0 +1,89 @@
+package main
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/cmd/internal/fleet/view"
+	"certbook/engine/report"
+	"certbook/schema/display"
+)
+
+// document returns a status in the form of 'certbook fleet status'. It has no paths, which only sites know.
+func (s session) document(now state, phase fleet.Phase) *view.FleetDocument {
+	again := s.command("start")
+	if now.Playbook != defaultPlaybook {
+		again = s.command("start", "--playbook", now.Playbook)
+	}
+	r := &view.FleetRollout{ID: now.ID, Playbook: now.Playbook, Phase: string(phase), Started: now.Started, Wave: now.Waves[now.Open].Name, Until: now.Wake, Command: again}
+	if w := now.AwaitsApproval(); w >= 0 {
+		r.Approve = now.Waves[w].Name
+	}
+	if w := now.HaltedBy(); w >= 0 {
+		r.Wave = now.Waves[w].Name
+	}
+	if first := now.FirstLeft(); first != nil {
+		r.FirstLeft, r.Expires = first.Name, first.Expires
+	}
+	doc := &view.FleetDocument{APIVersion: report.APIVersion, Fleet: s.name, Command: view.Status, Time: time.Now().UTC(), Rollout: r}
+	for _, w := range now.Waves {
+		doc.Waves = append(doc.Waves, view.FleetWave{Name: w.Name, Parallel: w.Parallel, MaxFailures: w.MaxFailures, Soak: int(w.Soak.Seconds()), Approval: w.Approval})
+	}
+	for _, m := range now.Members {
+		doc.Clusters = append(doc.Clusters, now.row(m))
+	}
+	return doc
+}
+
+func (s state) row(m fleet.Member) view.FleetCluster {
+	site := cmp.Or(m.Site, fleet.DefaultSite)
+	c := view.FleetCluster{Name: m.Name, Wave: s.Waves[m.Wave].Name, Labels: map[string]string{"site": site}, State: cmp.Or(string(m.Outcome), view.Unknown),
+		Attention: m.Attention, Expires: m.Expires, Run: m.Run, Canary: m.Changed && (m.StandIn || m.Outcome == fleet.Healthy)}
+	explain := func(reason, next string) { c.Reason, c.Next = reason, []string{next} }
+	if m.Attention || !slices.Contains([]fleet.Outcome{"", fleet.NotDue, fleet.Due, fleet.Changed, fleet.Healthy}, m.Outcome) {
+		explain(display.Message("the reason stays at site %s", site), display.Message("read the output of its worker"))
+	}
+	switch {
+	case slices.Contains(s.Silent, m.Name):
+		explain(display.Message("the worker of site %s fell silent during the run, which counts as failed until it has a result", site), startWorker(site))
+	case m.Outcome == fleet.Lost && s.Sites[site] == noWorker:
+		explain(display.Message("the worker of site %s has not come back to this run", site), startWorker(site))
+	case m.Outcome == fleet.Absent:
+		c.State = string(fleet.Offline)
+		explain(s.Sites[site].explain(site))
+	}
+	switch {
+	case m.Running && m.Step == fleet.Run:
+		c.State = view.Running
+	case m.Failed && m.Changed:
+		c.State = string(fleet.Unhealthy)
+	case m.Step == fleet.Verify:
+		c.State = view.Soaking
+	case m.Outcome == fleet.Healthy:
+		c.State = string(fleet.Changed)
+	case m.Outcome == fleet.Due && s.Unapproved(m):
+		c.State = view.Unapproved
+	}
+	return c
+}
+
+func startWorker(site string) string {
+	return display.Message("start 'certbook-fleet worker' there, with --site %s", site)
+}
+
+func (r refusal) explain(site string) (reason, next string) {
+	switch r {
+	case noWorker, "":
+		return display.Message("no worker of site %s has answered", site), startWorker(site)
+	case otherDocument:
+		return display.Message("site %s has another version of the document", site), display.Message("give it that of the rollout, or cancel and start again")
+	case notAllowed:
+		return display.Message("site %s does not allow this playbook", site), display.Message("name it in --playbook of its worker")
+	case badDocument:
+		return display.Message("the document or an inventory has an error at site %s", site), display.Message("read the output of its worker")
+	default:
+		return display.Message("the worker of site %s cannot begin its tasks", site), display.Message("read the output of its worker")
+	}
+}

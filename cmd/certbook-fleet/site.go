@@ -1,0 +1,179 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/engine/history"
+
+	"go.temporal.io/api/serviceerror"
+	"go.temporal.io/sdk/activity"
+	"go.temporal.io/sdk/client"
+	"go.temporal.io/sdk/temporal"
+)
+
+// looksPerSite is how many clusters a worker looks at or verifies at a time.
+const looksPerSite = 10
+
+// site does the tasks for the clusters that one controller reaches. Temporal only chooses among what
+// is configured here.
+type site struct {
+	name      string
+	file      string            // the document
+	playbooks map[string]string // by the names that tasks may have: a shipped playbook, or a path
+	do        func(context.Context, *fleet.Fleet, fleet.Cluster, fleet.Task) (fleet.Report, error)
+	examine   func(context.Context, []fleet.Cluster) error // their inventories
+	log       *slog.Logger
+
+	client client.Client
+	looks  chan struct{}
+
+	mu      sync.Mutex
+	current *document
+}
+
+// document is the fleet as it was when the first task of a rollout arrived.
+type document struct {
+	*fleet.Fleet
+	rollout, digest string
+	clusters        map[string]fleet.Cluster // of this site
+	examined        bool                     // their inventories have no errors
+}
+
+// documentFor returns the document for a task. It reads it once for each rollout, and again while it differs.
+func (s *site) documentFor(a assignment) (*document, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if d := s.current; d != nil && d.rollout == a.Rollout && d.digest == a.Digest {
+		return d, nil
+	}
+	f, err := fleet.Load(s.file)
+	if err != nil {
+		return nil, err
+	}
+	s.current = &document{Fleet: f, rollout: a.Rollout, digest: f.Digest(), clusters: map[string]fleet.Cluster{}}
+	for _, c := range f.Clusters {
+		if c.Site == s.name {
+			s.current.clusters[c.Name] = c
+		}
+	}
+	return s.current, nil
+}
+
+// examineOnce finds broken inventories and clusters that are listed twice. Only looks wait for that: they
+// come before all changes, and a run that was cut off must go on, whatever is wrong with another cluster.
+func (s *site) examineOnce(ctx context.Context, d *document) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if d.examined {
+		return nil
+	}
+	err := s.examine(ctx, slices.DeleteFunc(slices.Clone(d.Clusters), func(c fleet.Cluster) bool { return c.Site != s.name }))
+	d.examined = err == nil
+	return err
+}
+
+// task is the activity. Its result and its errors have no text from documents or hosts.
+func (s *site) task(ctx context.Context, a assignment) (fleet.Result, error) {
+	log := s.log.With("cluster", a.Cluster, "step", a.Step)
+	refuse := func(why refusal, reason any) (fleet.Result, error) {
+		log.Error("refused", "reason", reason)
+		return fleet.Result{}, temporal.NewNonRetryableApplicationError("the worker has refused the task", string(why), nil)
+	}
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	go s.beat(ctx, end)
+
+	doc, err := s.documentFor(a)
+	if err != nil {
+		return refuse(badDocument, err)
+	}
+	t := a.Task
+	cluster, ours := doc.clusters[t.Cluster]
+	switch t.Playbook = s.playbooks[t.Playbook]; {
+	case doc.digest != a.Digest:
+		return refuse(otherDocument, s.file+" is not the document of this rollout")
+	case t.Playbook == "":
+		return refuse(notAllowed, fmt.Sprintf("the playbook %q is not among those of --playbook", a.Playbook))
+	case !ours || !wellFormed(t):
+		return refuse(badTask, fmt.Sprintf("%+v is no task of this site", a.Task))
+	case t.Step == fleet.Look:
+		if err := s.examineOnce(context.WithoutCancel(ctx), doc); err != nil {
+			return refuse(badDocument, err)
+		}
+	}
+
+	if t.Step == fleet.Run {
+		// A worker that was frozen may have a task that the rollout has given up on.
+		if err := s.heartbeat(ctx); err != nil {
+			log.Warn("not begun", "reason", err)
+			return fleet.Result{}, errors.New("the worker could not confirm the task")
+		}
+		log.Info("begun")
+	} else {
+		select {
+		case s.looks <- struct{}{}:
+			defer func() { <-s.looks }()
+		case <-ctx.Done():
+			return fleet.Result{}, ctx.Err()
+		}
+	}
+	report, err := s.do(ctx, doc.Fleet, cluster, t)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		log.Warn("the delivery has timed out; the task goes on")
+		return fleet.Result{}, ctx.Err()
+	case err != nil:
+		return refuse(cannotStart, err)
+	}
+	if report.Reason != "" {
+		log = log.With("reason", report.Reason, "next", report.Next)
+	}
+	log.Info("ended", "outcome", report.Outcome)
+	return report.Result, nil
+}
+
+// wellFormed checks the parts of a task that may become names of files.
+func wellFormed(t fleet.Task) bool {
+	return history.IsID(t.Rollout) && t.Number > 0 && (t.Step == fleet.Look || t.Step == fleet.Run || t.Step == fleet.Verify)
+}
+
+// beat sends heartbeats until ctx ends, and calls end when the server has timed the delivery out. Unlike
+// those of the SDK, they end nothing when the server is merely away.
+func (s *site) beat(ctx context.Context, end func()) {
+	ticker := time.NewTicker(max(activity.GetInfo(ctx).HeartbeatTimeout/4, time.Second/4))
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			if _, gone := errors.AsType[*serviceerror.NotFound](s.heartbeat(ctx)); gone {
+				end()
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (s *site) heartbeat(ctx context.Context) error {
+	return s.client.RecordActivityHeartbeat(ctx, activity.GetInfo(ctx).TaskToken)
+}
+
+// start is the activity of a schedule. A rollout that is still running is left alone.
+func (s *site) start(ctx context.Context, o order) error {
+	f, err := fleet.Load(s.file)
+	if err == nil {
+		_, err = begin(ctx, s.client, f, o, false)
+	}
+	if err != nil && !errors.Is(err, errRunning) {
+		s.log.Error("the scheduled rollout has not started", "reason", err)
+		return fmt.Errorf("see the output of the worker of site %s", s.name)
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/engine/history"
+	"certbook/schema/display"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"go.temporal.io/api/enums/v1"
+	"go.temporal.io/api/serviceerror"
+	"go.temporal.io/sdk/client"
+)
+
+var defaultLimits = limits{AbsentAfter: time.Minute, LostAfter: time.Hour, MaxEvents: 4000}
+
+func (o *order) flags(f *pflag.FlagSet) {
+	o.limits = defaultLimits
+	f.StringVar(&o.Playbook, "playbook", defaultPlaybook, "`name` of a playbook that the workers allow")
+	f.Var((*duration)(&o.AbsentAfter), "absent-after", "how long a worker may be silent before its site counts as absent")
+	f.Var((*duration)(&o.LostAfter), "lost-after", "how long to wait for a worker that fell silent during a run, before that cluster has failed")
+}
+
+// load reads the document for an order.
+func (o order) load(file string) (*fleet.Fleet, error) {
+	if o.Playbook == "" || strings.ContainsAny(o.Playbook, "/") || strings.HasSuffix(o.Playbook, ".yaml") || strings.HasSuffix(o.Playbook, ".yml") {
+		return nil, wrongUsage{display.Errorf("--playbook %q is no name; give the file to --playbook of each worker, and here its name without .yaml", o.Playbook)}
+	}
+	f, err := fleet.Load(file)
+	if err == nil && len(f.Clusters) > maxClusters {
+		err = display.Errorf("%s has %d clusters, and a rollout can have %d; split it into several fleets", file, len(f.Clusters), maxClusters)
+	}
+	if err != nil {
+		return nil, wrongUsage{err}
+	}
+	return f, nil
+}
+
+func startCommand(conn *connection) *cobra.Command {
+	var o order
+	var show showing
+	var anew bool
+	cmd := &cobra.Command{
+		Use:   "start FILE",
+		Short: "Start a rollout, or continue one that was halted or cancelled",
+		Args:  arguments(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f, err := o.load(args[0])
+			if err != nil {
+				return err
+			}
+			s, err := conn.open(cmd, args[0], f.Name)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			continued, err := begin(cmd.Context(), s, f, o, anew)
+			if errors.Is(err, errRunning) {
+				return display.Errorf("a rollout of %q is running, so none was started\nnext: %s", f.Name, s.command("status"))
+			} else if err != nil {
+				return err
+			}
+			verb := "Started a"
+			if continued {
+				verb = "Continued the last"
+			}
+			fmt.Fprintf(s.out, "%s rollout of %s: %s at %s.\n", verb, o.Playbook, display.Count(len(f.Clusters), "cluster"), display.Count(len(sitesOf(f)), "site"))
+			if show.wait {
+				return s.status(cmd.Context(), show)
+			}
+			fmt.Fprintln(s.out, "next:", s.command("status"))
+			return nil
+		},
+	}
+	o.flags(cmd.Flags())
+	show.flags(cmd.Flags())
+	cmd.Flags().BoolVar(&anew, "restart", false, "begin a new rollout, and forget the failures and approvals of the last one")
+	return cmd
+}
+
+// begin starts a rollout. One that was halted or cancelled is continued: a new one would find nothing
+// due on a canary that the playbook has broken, and go on to the next.
+func begin(ctx context.Context, c client.Client, f *fleet.Fleet, o order, anew bool) (continued bool, err error) {
+	last, err := ended(ctx, c, f.Name)
+	if err != nil && !errors.Is(err, errNone) && !errors.Is(err, errAborted) {
+		return false, err
+	}
+	now := time.Now().UTC()
+	s := state{Rollout: f.Rollout(history.NewID(now), o.Playbook, now), limits: o.limits, Digest: f.Digest()}
+	s.Looks = min(looksPerSite*len(sitesOf(f)), 200)
+	continued = err == nil && !anew && last.Playbook == o.Playbook && (last.Phase() == fleet.Halted || last.Phase() == fleet.Cancelled)
+	if continued {
+		s.Adopt(last.Rollout, func(string) bool { return true })
+		s.Continue()
+	}
+	_, err = c.ExecuteWorkflow(ctx, client.StartWorkflowOptions{
+		ID: fleetID(f.Name), TaskQueue: fleetID(f.Name), WorkflowExecutionErrorWhenAlreadyStarted: true,
+		WorkflowTaskTimeout: min(max(o.AbsentAfter, 10*time.Second), 2*time.Minute), // then another worker decides
+	}, rolloutWorkflow, s)
+	if _, running := errors.AsType[*serviceerror.WorkflowExecutionAlreadyStarted](err); running {
+		return false, errRunning
+	}
+	return continued, err
+}
+
+var (
+	errRunning = errors.New("a rollout is running")
+	errNone    = errors.New("there is no rollout")
+	errAborted = errors.New("the rollout was ended from outside")
+)
+
+// ended returns the result of a fleet's last rollout, or errRunning, errNone or errAborted. It needs no worker.
+func ended(ctx context.Context, c client.Client, name string) (s state, err error) {
+	described, err := c.DescribeWorkflowExecution(ctx, fleetID(name), "")
+	if _, none := errors.AsType[*serviceerror.NotFound](err); none {
+		return s, errNone
+	} else if err != nil {
+		return s, err
+	}
+	switch info := described.GetWorkflowExecutionInfo(); info.GetStatus() {
+	case enums.WORKFLOW_EXECUTION_STATUS_RUNNING, enums.WORKFLOW_EXECUTION_STATUS_CONTINUED_AS_NEW:
+		return s, errRunning
+	case enums.WORKFLOW_EXECUTION_STATUS_COMPLETED:
+		err = c.GetWorkflow(ctx, fleetID(name), info.GetExecution().GetRunId()).Get(ctx, &s)
+		return s, err
+	}
+	return s, errAborted
+}

@@ -1,0 +1,169 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/cmd/internal/fleet/standalone"
+	"certbook/playbooks"
+	"certbook/playbooks/launch"
+	"certbook/schema"
+	"certbook/schema/display"
+
+	"github.com/spf13/cobra"
+	"go.temporal.io/sdk/activity"
+	"go.temporal.io/sdk/worker"
+)
+
+func workerCommand(conn *connection) *cobra.Command {
+	var s site
+	var runner fleet.Runner
+	var allowed []string
+	cmd := &cobra.Command{
+		Use:   "worker FILE [-- FLAGS]",
+		Short: "Do the work of one site, with its inventories, keys and logs",
+		Long: `Does the tasks for the clusters of one site, each in a process of certbook.
+FLAGS are those of 'certbook run', for all of them.
+
+Ctrl-C or SIGTERM takes no new task, and waits for the running ones. If the
+worker is killed, they go on, and the next worker collects their results.`,
+		Example: "  certbook-fleet worker fleet.yaml --site seoul -- --sign-key /etc/certbook/key",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+				args = args[:dash]
+			}
+			return arguments(1)(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f, err := fleet.Load(args[0])
+			if err != nil {
+				return wrongUsage{err}
+			}
+			s.file, runner.Flags = f.File, args[1:]
+			if err := errors.Join(s.allow(allowed), s.checkClusters(f), findCertbook(&runner.Program)); err != nil {
+				return wrongUsage{err}
+			}
+			if runner.RunDir, err = filepath.Abs(runner.RunDir); err != nil {
+				return err
+			}
+			s.do = func(ctx context.Context, f *fleet.Fleet, c fleet.Cluster, t fleet.Task) (fleet.Report, error) {
+				runner := runner
+				runner.Fleet = f
+				return runner.Do(ctx, c, t)
+			}
+			s.examine = examine
+			s.log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+			if s.client, err = conn.dial(cmd.Context(), slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn})); err != nil {
+				return err
+			}
+			defer s.client.Close()
+			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			context.AfterFunc(ctx, stop) // a second signal ends the worker at once
+			return s.serve(ctx, f.Name, runner.RunDir)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&s.name, "site", fleet.DefaultSite, "`name` of this site in the document")
+	f.StringVar(&runner.RunDir, "run-dir", launch.DefaultRunDir(), "`directory` for the logs, on a disk that outlives this machine")
+	f.StringVar(&runner.Program, "certbook", "", "the `program` certbook; by default the one beside this program, or in the PATH")
+	f.StringArrayVar(&allowed, "playbook", []string{defaultPlaybook}, "a `playbook` that rollouts may name: a shipped one, or a file, called like it without .yaml; can be repeated")
+	return cmd
+}
+
+// examine reads inventories. Overlays may need the worker's flags, so only the tasks read them.
+func examine(ctx context.Context, clusters []fleet.Cluster) error {
+	for i := range clusters {
+		clusters[i].Overlays = nil
+	}
+	c := standalone.Controller{Runner: fleet.Runner{Fleet: &fleet.Fleet{Clusters: clusters}}, Forks: 4}
+	c.Options.Sandbox = os.Getenv("CERTBOOK_SANDBOX")
+	return c.Examine(ctx, "check", nil)
+}
+
+// allow sets the playbooks of the site.
+func (s *site) allow(list []string) error {
+	s.playbooks = map[string]string{}
+	for _, playbook := range list {
+		name := strings.TrimSuffix(filepath.Base(playbook), filepath.Ext(playbook))
+		if _, err := os.Stat(playbook); err != nil && !slices.Contains(playbooks.Names(), playbook) {
+			return display.Errorf("--playbook %q is neither a file nor a shipped playbook%s", playbook, schema.Suggest(playbook, playbooks.Names()))
+		}
+		if other, twice := s.playbooks[name]; twice && other != playbook {
+			return display.Errorf("--playbook: %s and %s have the same name; rename one", other, playbook)
+		}
+		s.playbooks[name] = playbook
+	}
+	return nil
+}
+
+// checkClusters finds a misspelt site.
+func (s *site) checkClusters(f *fleet.Fleet) error {
+	if sites := sitesOf(f); !slices.Contains(sites, s.name) {
+		return display.Errorf("no cluster of %s has the site %q; use --site with one of: %s", f.File, s.name, display.Names(sites, 10))
+	}
+	return nil
+}
+
+func sitesOf(f *fleet.Fleet) (sites []string) {
+	for _, c := range f.Clusters {
+		sites = append(sites, c.Site)
+	}
+	slices.Sort(sites)
+	return slices.Compact(sites)
+}
+
+// findCertbook makes program the path of certbook.
+func findCertbook(program *string) (err error) {
+	if *program == "" {
+		self, _ := os.Executable()
+		if *program, err = exec.LookPath(filepath.Join(filepath.Dir(self), "certbook")); err != nil || self == "" {
+			*program = "certbook"
+		}
+	}
+	if *program, err = exec.LookPath(*program); err != nil {
+		return display.Errorf("%v; install certbook, or give its path with --certbook", err)
+	}
+	return nil
+}
+
+// serve works for a fleet until ctx ends, and then until the running tasks have ended.
+func (s *site) serve(ctx context.Context, name, runDir string) error {
+	lock, identity, err := s.claim(ctx, name, runDir)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	s.looks = make(chan struct{}, looksPerSite)
+
+	tasks := worker.New(s.client, siteQueue(name, s.name), worker.Options{Identity: identity, OnFatalError: fail, DisableWorkflowWorker: true, WorkerStopTimeout: 24 * time.Hour})
+	tasks.RegisterActivityWithOptions(s.task, activity.RegisterOptions{Name: taskActivity})
+	decisions := worker.New(s.client, fleetID(name), worker.Options{Identity: identity, OnFatalError: fail, DeadlockDetectionTimeout: time.Minute})
+	decisions.RegisterActivityWithOptions(s.start, activity.RegisterOptions{Name: startActivity})
+	registerWorkflows(decisions)
+	for _, w := range []worker.Worker{decisions, tasks} {
+		if err := w.Start(); err != nil {
+			return err
+		}
+		defer w.Stop()
+	}
+	s.log.Info("ready", "fleet", name, "site", s.name, "logs", fleet.Dir(runDir, name))
+	<-ctx.Done()
+	s.log.Info("stopping after the running tasks")
+	if err := context.Cause(ctx); !errors.Is(err, context.Canceled) {
+		return err
+	}
+	return nil
+}
