@@ -1,11 +1,12 @@
 # The commands of this project. `make` lists them.
 BIN := bin/certbook
+FLEET := cmd/certbook-fleet
 FUZZTIME ?= 10m
 PREFIX ?= /usr/local
 BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 
 .DEFAULT_GOAL := help
-.PHONY: help build install demo test compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-all e2e-versions faults security mutants
+.PHONY: help build build-fleet install demo fleet-demo test compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-all e2e-versions faults security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -16,6 +17,9 @@ build: ## build bin/certbook, one static file, and print its size and its larges
 	CGO_ENABLED=0 go build -trimpath -ldflags=-w -o $(BIN) ./cmd/certbook
 	@printf '%7d KiB, mostly:\n' $$(($$(wc -c <$(BIN)) / 1024))
 	@$(PARTS) 4
+
+build-fleet: ## build bin/certbook-fleet, for rollouts with several controllers
+	CGO_ENABLED=0 go build -C $(FLEET) -trimpath -ldflags=-w -o '$(CURDIR)/bin/certbook-fleet' .
 
 # sudo may not have Go in its PATH: then it installs what 'make build' has left.
 install: $(if $(shell command -v go),build) ## build, and copy the program to PREFIX/bin (/usr/local), below DESTDIR
@@ -29,6 +33,10 @@ size: build ## print what takes up space in bin/certbook, by module
 demo: build ## renew a sandbox of three masters; needs only Go
 	$(BIN) demo
 
+fleet-demo: build build-fleet ## renew sandboxes at two sites through Temporal; needs temporal or micromamba. TRY=1 to type the commands yourself
+	go build -o bin/fleet-demo ./lab/temporal/demo
+	bin/fleet-demo $(if $(TRY),-try) bin
+
 test: ## set up what the tests need and run them all
 	@sh lab/test.sh
 
@@ -41,6 +49,7 @@ race: ## run the command line's tests with the race detector, which make test do
 bench: ## compare the speed of a check and of the engine with other tools; as root. HOSTS=500,1000 for more hosts
 	go run ./lab/kubeadm/build >/dev/null
 	go test -tags bench -count=1 -timeout 60m ./lab/bench -v $(if $(RUN),-run '$(RUN)')
+	go test -C $(FLEET) -tags bench -count=1 -timeout 60m -v -run '$(or $(RUN),^TestCostOfRollouts$$)' .
 
 bench-compare: ## compare the Go benchmarks with those of another commit; BASE=origin/main
 	@sh lab/bench-compare.sh
@@ -75,7 +84,10 @@ SHORT_SCENARIOS := ^Test(ForgottenMaster|MemberDown|RotateOneMaster|Versions)$$
 e2e: ## run the short scenarios on the lab, as CI does; RUN=TestName for another one
 	go test -tags e2e -count=1 -timeout 75m -short $(if $(CI),,-v) -run '$(or $(RUN),$(SHORT_SCENARIOS))' ./lab/e2e
 
-e2e-all: ## run all scenarios: timers, CAs, other topologies, faults, figures of restarts
+e2e-fleet: ## kill and freeze workers and the Temporal server during rollouts on sandboxes; needs no lab
+	go test -C $(FLEET) -tags e2e -count=1 -timeout 60m -v -run '$(or $(RUN),^TestFault)' .
+
+e2e-all: e2e-fleet ## run all scenarios: timers, CAs, other topologies, faults, figures of restarts
 	go test -tags e2e -count=1 -timeout 300m -v $(if $(RUN),-run '$(RUN)') ./lab/e2e
 
 e2e-versions: ## renew, roll back and recover a cluster of each version; needs micromamba. RUN=1.20 for one

@@ -28,11 +28,15 @@ else
 	echo "missing: shellcheck; shell scripts are not checked" >&2
 fi
 
-go vet ./...
+lint=github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+top=$PWD
+for module in . cmd/certbook-fleet; do
+	go vet -C $module ./...
+	go run -C $module $lint run ./...
+	go run -C $module $lint run -c "$top/lab/security.yaml" ./... # gosec
+done
 GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 go build -o /dev/null ./cmd/certbook  # a controller can be a Mac
 GOOS=windows GOARCH=amd64 CGO_ENABLED=0 go build -o /dev/null ./cmd/certbook # or a PC
-go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
-go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run -c lab/security.yaml ./... # gosec
 go run ./cmd/certbook lint
 go run ./cmd/certbook lint -i playbooks/examples/docker/inventory.yaml -f playbooks/examples/docker/overlay.yaml
 for e in external-etcd kubespray systemd; do

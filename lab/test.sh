@@ -79,6 +79,7 @@ fi
 # The tests of the command line have no network. The real kubeadm binaries are put into a
 # cache outside the checkout.
 go mod download
+go mod download -C cmd/certbook-fleet
 [ "$(id -u)" != 0 ] || go run ./lab/kubeadm/build
 
 race=-race
@@ -98,6 +99,9 @@ limits='AreBounded$'
 go test -run "$limits" -count=1 -json $(grep -rl "^func Test.*AreBounded(" --include='*_test.go' . | xargs -n 1 dirname | sort -u) >"$logs/limits" || status=$?
 # shellcheck disable=SC2046 # a list
 go test $race -skip "$limits" -count=1 -timeout 55m -json $(go list ./... | grep -v '/cmd/certbook$') >"$logs/others" || status=$?
+# A module of its own. Its tests install Temporal's server with micromamba, unless it is in the PATH.
+# With the race detector, the SDK would be compiled a second time.
+go test -C cmd/certbook-fleet -count=1 -timeout 55m -json ./... >"$logs/fleet" || status=$?
 wait $command || status=$?
-go run ./lab/tally "$logs/limits" "$logs/others" "$logs/command"
+go run ./lab/tally "$logs/limits" "$logs/others" "$logs/fleet" "$logs/command"
 exit $status

@@ -120,16 +120,23 @@ func build(dir string, platforms []string) error {
 	if err := runGo(nil, "run", cyclonedx, "app", "-json", "-licenses", "-noserial", "-notimestamp", "-main", "cmd/certbook", "-output", filepath.Join(dir, "certbook.cdx.json")); err != nil {
 		return err
 	}
+	if err := fleet(dir, platforms, version); err != nil {
+		return err
+	}
 	return checksums(dir)
 }
 
 // compile builds the program for a platform such as linux/arm64, or for this one.
 func compile(file, platform string) error {
+	return runGo(buildEnv(platform), "build", "-buildvcs=true", "-trimpath", "-ldflags=-s -w", "-o", file, "./cmd/certbook")
+}
+
+func buildEnv(platform string) []string {
 	env := []string{"CGO_ENABLED=0"}
 	if system, processor, ok := strings.Cut(platform, "/"); ok {
 		env = append(env, "GOOS="+system, "GOARCH="+processor)
 	}
-	return runGo(env, "build", "-buildvcs=true", "-trimpath", "-ldflags=-s -w", "-o", file, "./cmd/certbook")
+	return env
 }
 
 // versionOf returns the version that the go command has recorded: the tag of this commit, or
