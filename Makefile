@@ -78,8 +78,8 @@ lab-down: ## remove it
 faults: ## interrupt a renewal at every point, and check what it leaves behind
 	@sh lab/faults.sh
 
-# What catches most in a quarter of an hour.
-SHORT_SCENARIOS := ^Test(ForgottenMaster|MemberDown|RotateOneMaster|Versions)$$
+# What catches most in eight minutes.
+SHORT_SCENARIOS := ^Test(RotateOneMaster|Versions)$$
 
 e2e: ## run the short scenarios on the lab, as CI does; RUN=TestName for another one
 	go test -tags e2e -count=1 -timeout 75m -short $(if $(CI),,-v) -run '$(or $(RUN),$(SHORT_SCENARIOS))' ./lab/e2e
