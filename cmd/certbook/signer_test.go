@@ -155,7 +155,7 @@ func TestAsTheOwnerWants(t *testing.T) {
 		}
 		for _, set := range slices.Sorted(maps.Keys(cases)) {
 			args := []string{"run", "renew"}
-			for _, s := range strings.Fields(set) {
+			for s := range strings.FieldsSeq(set) {
 				args = append(args, "--set", s)
 			}
 			code, _, stderr := m.run(t, args...)
