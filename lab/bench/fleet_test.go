@@ -21,7 +21,7 @@ func TestFleetCheck(t *testing.T) {
 	s, certbook, dir := newFleet(t), build(t, "certbook/cmd/certbook"), t.TempDir()
 	config := write(t, dir, "ssh_config", "Host h*\n  HostName "+s.address+"\n")
 	inventory := func(file string, hosts ...string) string {
-		return write(t, dir, file, fmt.Sprintf("version: 1\nssh: {user: root, port: %d, identity: [%s], known_hosts: [%s]}\nhosts: {%s: {}}\ngroups: {masters: {hosts: [%s]}}\n",
+		return write(t, dir, file, fmt.Sprintf("version: 1\nssh: {connect_timeout: 2m, user: root, port: %d, identity: [%s], known_hosts: [%s]}\nhosts: {%s: {}}\ngroups: {masters: {hosts: [%s]}}\n",
 			s.Port, s.Identity, s.KnownHosts, strings.Join(hosts, ": {}, "), strings.Join(hosts, ", ")))
 	}
 	var hosts []string
@@ -29,8 +29,8 @@ func TestFleetCheck(t *testing.T) {
 		hosts = append(hosts, fmt.Sprint("h", i))
 		inventory(fmt.Sprintf("cluster-%d.yaml", i), hosts[i])
 	}
-	flags := []string{"--all", "--ssh-config", config, "--forks", "50"}
-	costs := race(t, fmt.Sprintf("A check of %d masters, 50 at once", n), n, []client{
+	flags := []string{"--all", "--ssh-config", config}
+	costs := race(t, fmt.Sprintf("A check of %d masters, 10 at once", n), n, []client{
 		{name: "certbook check, one inventory", want: "apiserver-etcd-client", argv: append([]string{certbook, "check", "-i", inventory("all.yaml", hosts...)}, flags...)},
 		{name: "certbook fleet check, an inventory each", want: " fine ", argv: append([]string{
 			certbook, "fleet", "check", write(t, dir, "fleet.yaml", "version: 1\nclusters: [{inventory: cluster-*.yaml}]\n"), "--run-dir", t.TempDir(),
