@@ -140,8 +140,8 @@ func (s *stage) runs(name string) history.Runs {
 	return runs
 }
 
-func (s *stage) silent(name string) shown {
-	return s.until(name+" is silent", func(now shown) bool { return slices.Contains(now.Silent, name) })
+func (s *stage) silent(name string) {
+	s.until(name+" is silent", func(now shown) bool { return slices.Contains(now.Silent, name) })
 }
 
 // renewed judges by TLS handshakes and by the logs: one operation has changed the cluster, in so many runs.

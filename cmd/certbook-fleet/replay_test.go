@@ -72,7 +72,7 @@ type recorder struct {
 }
 
 func (r *recorder) InterceptWorkflow(_ workflow.Context, next interceptor.WorkflowInboundInterceptor) interceptor.WorkflowInboundInterceptor {
-	r.WorkflowInboundInterceptorBase.Next = next
+	r.Next = next
 	return r
 }
 

@@ -309,7 +309,7 @@ func TestWrongUsage(t *testing.T) {
 	w := &world{T: t, name: "stores", file: filepath.Join(t.TempDir(), "fleet.yaml"), flags: []string{"--address", "none"}}
 	w.write(w.file, clusters("a1"))
 	for line, want := range map[string]string{
-		"strat":                           "Did you mean",
+		"statis":                          "Did you mean",
 		"start more":                      "2 arguments instead of 1",
 		"start --playbook ./mine.yaml":    "is no name",
 		"start --absent-after 0":          "less than a second",

@@ -117,17 +117,17 @@ var (
 
 // ended returns the result of a fleet's last rollout, or errRunning, errNone or errAborted. It needs no worker.
 func ended(ctx context.Context, c client.Client, name string) (s state, err error) {
-	described, err := c.DescribeWorkflowExecution(ctx, fleetID(name), "")
+	described, err := c.DescribeWorkflow(ctx, fleetID(name), "")
 	if _, none := errors.AsType[*serviceerror.NotFound](err); none {
 		return s, errNone
 	} else if err != nil {
 		return s, err
 	}
-	switch info := described.GetWorkflowExecutionInfo(); info.GetStatus() {
+	switch described.Status {
 	case enums.WORKFLOW_EXECUTION_STATUS_RUNNING, enums.WORKFLOW_EXECUTION_STATUS_CONTINUED_AS_NEW:
 		return s, errRunning
 	case enums.WORKFLOW_EXECUTION_STATUS_COMPLETED:
-		err = c.GetWorkflow(ctx, fleetID(name), info.GetExecution().GetRunId()).Get(ctx, &s)
+		err = c.GetWorkflow(ctx, fleetID(name), described.WorkflowExecution.RunID).Get(ctx, &s)
 		return s, err
 	}
 	return s, errAborted
