@@ -163,6 +163,7 @@ func lostNode(n kube.NodeState, now time.Time, v kube.Version) engine.Finding {
 	}
 }
 
+// waitingRequests gives no command that approves them all: any node may ask for any name.
 func waitingRequests(list []kube.SigningRequest) engine.Finding {
 	var names, details []string
 	for i, r := range list {
@@ -175,7 +176,7 @@ func waitingRequests(list []kube.SigningRequest) engine.Finding {
 	}
 	return engine.Finding{
 		What: display.Message("certificate signing requests are pending (%d): %s", len(list), strings.Join(details, ", ")),
-		Cure: display.Message("check each with 'kubectl describe csr NAME', then 'kubectl certificate approve %s'", strings.Join(names, " ")),
+		Cure: display.Message("look at them with 'kubectl describe csr %s', and approve only those that you expect: 'kubectl certificate approve NAME'", strings.Join(names, " ")),
 	}
 }
 
