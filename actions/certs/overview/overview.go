@@ -132,6 +132,11 @@ func (o Overview) counts() map[string]int {
 	return counts
 }
 
+// needsSystemdEtcd reports whether the host has certificates that only that playbook renews.
+func (h HostCheck) needsSystemdEtcd() bool {
+	return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return strings.HasPrefix(f.Cure, kube.SystemdEtcd) })
+}
+
 // renewable reports whether a run has something to do: certificates to renew, or processes to
 // restart.
 func (o Overview) renewable() bool {
@@ -152,7 +157,7 @@ func (o Overview) renewable() bool {
 		if slices.ContainsFunc(h.Uses, func(u node.Use) bool { return u.State == string(kube.Stale) || u.State == string(kube.Refused) }) {
 			return true
 		}
-		etcd := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return strings.HasPrefix(f.Cure, kube.SystemdEtcd) })
+		etcd := h.needsSystemdEtcd()
 		return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool {
 			if etcd && c.CA == "etcd-ca" { // it has a playbook of its own
 				return false
