@@ -126,6 +126,8 @@ func TestFleetCtrlC(t *testing.T) {
 	require.Equal(t, 130, r.ends(t))
 	require.Contains(t, r.stdout.String(), "was cancelled")
 	require.Equal(t, [][]string{{"ok"}, nil}, [][]string{g.runs("a"), g.runs("b")})
+	_, _, stderr := certbook(t, "status", "--run-dir", g.path("runs"))
+	require.Contains(t, stderr, "Fleets are not shown here (fleet)")
 }
 
 func TestFleetAsks(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/status"
+	"certbook/cmd/internal/fleet"
 	"certbook/engine/history"
 	"certbook/engine/timer"
 	"certbook/playbooks/launch"
@@ -51,6 +52,9 @@ func showStatus(std streams, runDir, output string) error {
 	} else {
 		style := std.style(std.out, false)
 		status.TextIn(style.Language, std.out, list, now, timer.Installed(timer.Dir), style.Width)
+	}
+	if names := fleet.Names(runDir); names != nil {
+		fmt.Fprintln(std.err, std.style(std.err, false).Say("Fleets are not shown here (%s): certbook fleet status FILE", display.Line(display.Names(names, 5))))
 	}
 	errs = append(errs, unread...)
 	for _, err := range errs {

@@ -31,6 +31,15 @@ type Runner struct {
 // Dir returns the directory with all that is stored about a fleet.
 func Dir(runDir, fleet string) string { return filepath.Join(runDir, "fleets", fleet) }
 
+// Names returns the fleets of which something is stored.
+func Names(runDir string) (names []string) {
+	entries, _ := os.ReadDir(Dir(runDir, "")) // most machines have none
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names
+}
+
 // Dir returns the run directory of a cluster.
 func (r Runner) Dir(cluster string) string {
 	return filepath.Join(Dir(r.RunDir, r.Fleet.Name), "clusters", cluster)
