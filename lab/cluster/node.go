@@ -241,7 +241,8 @@ func (l *Lab) join(ctx context.Context) error {
 		l.say("%s: %s %s", n.Host, argv[0], argv[1])
 	}
 	if l.Life {
-		if err := l.populate(ctx); err != nil {
+		// An API server of 1.20 may not see new services after the joins. Saving the lab restarts it, and then waits.
+		if err := l.populate(ctx); err != nil || !l.Disposable {
 			return err
 		}
 	}
@@ -309,11 +310,15 @@ func (l *Lab) Healthy(ctx context.Context) error {
 	if l.ExternalEtcd || l.SystemdEtcd {
 		want = 3 * len(l.Nodes)
 	}
-	if n := strings.Count(pods, " 1/1 "); n != want {
+	ready := " 1/1 "
+	if l.Version < "1.21" { // that kubelet can take minutes to report that a startup probe has succeeded
+		ready = " Running "
+	}
+	if n := strings.Count(pods, ready); n != want {
 		return fmt.Errorf("%d of %d static pods are ready:\n%s", n, want, pods)
 	}
 	return each(l.Nodes, func(n Node) error {
-		_, err := l.Run(ctx, n, "curl", "-sSfk", "-m", "5", "https://"+n.Address+":6443/readyz")
+		_, err := l.Run(ctx, n, "curl", "-sSfk", "-m", "5", "--fail-early", "https://"+n.Address+":6443/readyz", "https://127.0.0.1:10257/healthz", "https://127.0.0.1:10259/healthz")
 		return err
 	})
 }
