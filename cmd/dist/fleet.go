@@ -11,6 +11,9 @@ import (
 // fleetModule is the directory of certbook-fleet, which is a module of its own.
 const fleetModule = "cmd/certbook-fleet"
 
+// unlicensed is the generated code for two options of protobuf, from Temporal's project Nexus.
+const unlicensed = "github.com/nexus-rpc/nexus-proto-annotations"
+
 // fleet builds certbook-fleet for the platforms but Windows, with its SBOM and the licences of its
 // modules. It is in no package, because few of those who install certbook need it.
 func fleet(dir string, platforms []string, version string) error {
@@ -64,7 +67,10 @@ func fleetLicenses() (string, error) {
 			terms += "\n" + strings.TrimSpace(string(data)) + "\n"
 		}
 		if terms == "" {
-			return "", fmt.Errorf("%s has no licence", name)
+			terms = "\nThis module, which Temporal's SDK needs, has no licence file.\n"
+			if name != unlicensed {
+				return "", fmt.Errorf("%s has no licence", name)
+			}
 		}
 		text += "\n" + strings.Repeat("=", 80) + "\n" + name + "\n" + terms
 	}
