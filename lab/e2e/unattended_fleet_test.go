@@ -3,9 +3,11 @@
 package e2e_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,4 +45,29 @@ waves: [{name: canary, selector: {name: lab}, soak: 5s}, {name: rest}]
 	requireWorks(t)
 	ends(0, "audit", "verify", "--run-dir", filepath.Join(runs, "fleets/fleet/clusters/lab"))
 	require.Contains(t, ends(0, "fleet", "check", file, "--limit", "lab", "--run-dir", runs), "1 cluster: 1 fine")
+}
+
+// TestFleetTimer has systemd start a rollout, in the sandbox of the service. The master is its own controller.
+func TestFleetTimer(t *testing.T) {
+	on(t, cluster.Options{Masters: 1})
+	require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))
+	before, n := serials(t), lab.Nodes[0]
+	installCertbook(t, n)
+	shell(t, n, `mkdir -p /etc/certbook; cd /etc/certbook
+echo '{version: 1, hosts: {m1: {connection: local}}, groups: {masters: {hosts: [m1]}}}' >own.yaml
+echo '{version: 1, clusters: [{inventory: own.yaml}]}' >fleet.yaml
+certbook install-timer fleet.yaml --delay 1s --metrics /var/lib/certbook/fleet.prom`)
+	fire(t, n)
+	var said string
+	eventually(t, func() error {
+		if said = shell(t, n, "journalctl -u certbook.service --no-pager"); !strings.Contains(said, "Finished ") && !strings.Contains(said, "Failed ") {
+			return errors.New(said)
+		}
+		return nil
+	})
+	require.Contains(t, said, "1 cluster: 1 changed")
+	require.Contains(t, shell(t, n, "systemctl show -p Result certbook.service"), "Result=success")
+	requireServed(t, before)
+	require.Contains(t, shell(t, n, "cat /var/lib/certbook/fleet.prom"), `state="changed"} 1`)
+	shell(t, n, "certbook fleet status /etc/certbook/fleet.yaml && certbook uninstall-timer")
 }
