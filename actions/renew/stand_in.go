@@ -28,7 +28,10 @@ func (t *target) needsStandIn(layout kube.Layout) bool {
 	if leaf := t.Leaf(); t.damage != "" || !t.names.Empty() || leaf.Subject.CommonName == "" || len(leaf.ExtKeyUsage) == 0 {
 		return true
 	}
-	return t.Kind == kube.KindKubeconfig && !plain(layout, t.Path)
+	if t.Kind == kube.KindKubeconfig {
+		return !plain(layout, t.Path)
+	}
+	return len(t.Chain) > 1 // kubeadm 1.20 wants exactly one certificate in a file
 }
 
 // plain reports whether kubeadm finds the right certificate in a kubeconfig, and all that it needs.

@@ -128,6 +128,21 @@ func TestRotateCA(t *testing.T) {
 		require.False(t, verifies(t, fresh, first["m1"][pkiDir+"apiserver-kubelet-client.crt"].data))
 		s.refuses(t, "there is no rotation of ca, etcd-ca, front-proxy-ca", "rotate-ca", "--set", "stage=back")
 	})
+	t.Run("with a kubeadm that reads no chains", func(t *testing.T) {
+		t.Parallel()
+		s := newCASite(t, map[string]kubeadm.Tree{"m1": onLoopback(t, kubeadm.Layout(t, kubeadm.Options{Version: "1.19.16"}))})
+		old := s.pki(t, "m1", "ca.crt")
+		for range 2 {
+			s.goes(t, attentionCode, "rotate-ca", "--set", "cas=[ca]")
+		}
+		before := s.pki(t, "m1", "apiserver.crt")
+		s.goes(t, attentionCode, "renew", "--set", "force=true", "--set", "names=[apiserver]")
+		require.NotEqual(t, before, s.pki(t, "m1", "apiserver.crt"))
+		require.True(t, verifies(t, old, s.pki(t, "m1", "apiserver.crt")), "clients with the old CA still trust the API server")
+		s.goes(t, 0, drop...)
+		require.Len(t, blocks(s.pki(t, "m1", "apiserver.crt")), 1)
+		s.accepted(t)
+	})
 	t.Run("backed out", func(t *testing.T) {
 		t.Parallel()
 		s := newCASite(t, map[string]kubeadm.Tree{"m1": m1, "m2": m2})
@@ -140,6 +155,7 @@ func TestRotateCA(t *testing.T) {
 		for _, file := range []string{"ca.crt", "ca.key", "etcd/server.crt"} {
 			require.Equal(t, first["m2"][pkiDir+file].data, s.pki(t, "m2", file))
 		}
+		require.Len(t, blocks(s.pki(t, "m2", "apiserver.crt")), 1)
 	})
 	t.Run("a worker comes back after the drop", func(t *testing.T) {
 		t.Parallel()

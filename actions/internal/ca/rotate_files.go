@@ -1,6 +1,7 @@
 package ca
 
 import (
+	"bytes"
 	"context"
 	"path"
 	"slices"
@@ -109,8 +110,11 @@ func (a *rotateFiles) edits(h holding) (list []edit) {
 	}
 	restage := func(text []byte) ([]byte, bool) {
 		b := trust.ParseBundle(text)
-		if len(b) == 0 || b[0].Cert == nil || !b[0].Cert.IsCA || !h.concerns(b) { // such as a chain
+		if len(b) == 0 || b[0].Cert == nil || !h.concerns(b) {
 			return nil, false
+		}
+		if !b[0].Cert.IsCA { // a chain; kubeadm 1.20 would not renew it
+			return []byte(b[0].Text), a.Stage == trust.StageDrop && len(b) == 2 && h.isBridge(b[1])
 		}
 		fresh := staged(b, h.goal, a.Stage).String()
 		return []byte(fresh), h.goal.ID == "" || fresh != b.String()
@@ -124,6 +128,11 @@ func (a *rotateFiles) edits(h holding) (list []edit) {
 		list = append(list, split.reunite()...)
 	}
 	return list
+}
+
+// isBridge reports whether a certificate is the target's as signed by the other CA; see reissueCerts.
+func (h holding) isBridge(m trust.Member) bool {
+	return m.ID == h.goal.ID && m.Cert != nil && !bytes.Equal(m.Cert.RawIssuer, m.Cert.RawSubject)
 }
 
 // keep copies a private key of the source into keysDir.
