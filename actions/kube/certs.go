@@ -128,7 +128,9 @@ func (l Layout) etcdHostCerts() []Cert {
 		}
 	}
 	for _, c := range l.kubeletCerts() {
-		c.Optional = c.Optional || !l.Exists(l.Kubelet.Kubeconfig) // the host may not be a node of a cluster
+		if !l.Exists(l.Kubelet.Kubeconfig) { // the host may not be a node of a cluster
+			c.Optional, c.Vital = true, false
+		}
 		out = append(out, c)
 	}
 	return append(out, Cert{Name: "etcd-ca", Path: l.pki("etcd/ca.crt"), KeyPath: l.pki("etcd/ca.key"), Kind: KindCA})
