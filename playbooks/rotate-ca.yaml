@@ -76,9 +76,11 @@ plays:
         action: assert
         with: {that: '${not ("sa" in vars.cas)}', message: "sa is no CA; 'certbook run rotate-sa-key' replaces it"}
 
+      # Only a master can ask the cluster.
       - id: trust_nodes
         action: require-nodes
         once: true
+        when: '"masters" in host.groups'
         with:
           nodes: ${map(filter(values(hosts), not .excluded), .steps?.machine?.node ?? .steps?.worker?.node ?? "")}
           etcd: ${count(values(hosts), "etcd" in .groups && .steps?.own_cas?.cas != nil)}
@@ -89,7 +91,7 @@ plays:
       - id: pods_ahead
         action: roll-pods
         once: true
-        when: steps.course.sign && any(steps.course.rotations, .target == "")
+        when: steps.course.sign && "masters" in host.groups && any(steps.course.rotations, .target == "")
         with: {rotated: "${steps.course.names}", namespaces: "${vars.roll_namespaces}", leave_out: "${vars.leave_out}", ahead: true}
 
       - id: new_keys
@@ -239,13 +241,13 @@ plays:
       - id: drop_published
         action: publish-rotation
         once: true
-        when: steps.course.drop
+        when: steps.course.drop && "masters" in host.groups
         with: {rotations: "${steps.course.rotations}", stage: drop}
 
       - id: drop_pods
         action: roll-pods
         once: true
-        when: steps.course.drop
+        when: steps.course.drop && "masters" in host.groups
         with: {rotated: "${steps.course.names}", namespaces: '${vars.restart == "none" ? [] : vars.roll_namespaces}', leave_out: "${vars.leave_out}"}
         timeout: 2h
         on_error: warn

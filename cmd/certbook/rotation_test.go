@@ -200,12 +200,15 @@ func TestRotateCA(t *testing.T) {
 		t.Parallel()
 		master, etcd := external(t)
 		onLoopback(t, master)
+		for _, name := range []string{"/etc/kubernetes/kubelet.conf", pkiDir + "ca.crt", "/var/lib/kubelet/pki"} { // it is no node
+			require.NoError(t, os.RemoveAll(etcd.Path(name)))
+		}
 		newCASite(t, map[string]kubeadm.Tree{"m1": master}).refuses(t, "no host of this run has the key of CA etcd-ca", "rotate-ca")
 		s := newCASite(t, map[string]kubeadm.Tree{"m1": master, "e1": etcd})
 		for range 2 {
-			s.goes(t, attentionCode, "rotate-ca")
+			require.Contains(t, s.goes(t, attentionCode, "rotate-ca"), "m1 trust_nodes ok", "a host of etcd cannot ask the cluster")
 		}
-		s.run(t, append([]string{"run"}, drop...)...)
+		require.Contains(t, s.goes(t, 0, drop...), "m1 drop_published ok")
 		s.accepted(t)
 		require.NoFileExists(t, s.trees["m1"].KeyFile("etcd-ca"))
 		require.False(t, verifies(t, s.pki(t, "m1", "etcd/ca.crt"), nodetest.Text(t, etcd.CertFile("etcd-peer"))))
