@@ -19,7 +19,9 @@ import (
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/etcd"
 	"certbook/actions/internal/kubelets"
+	"certbook/actions/internal/rotate"
 	"certbook/actions/internal/sans"
+	"certbook/actions/internal/workloads"
 	"certbook/actions/object"
 	"certbook/actions/renew"
 	"certbook/actions/replaced"
@@ -101,22 +103,22 @@ func Registry(c Context) engine.Registry {
 		"publish-sans": sans.PublishSpec(), // for masters that join later
 
 		// CAs.
-		"read-cas":      ca.ReadCAsSpec(),     // what each host has
-		"choose-cas":    ca.ChooseCAsSpec(),   // what all must have
-		"install-cas":   ca.InstallCAsSpec(),  // signs once, and copies from there
-		"publish-ca":    ca.PublishCASpec(),   // for nodes that join later
-		"roll-pods":     ca.RollPodsSpec(),    // pods read the CA only at startup
-		"find-left-out": ca.FindLeftOutSpec(), // nodes that are not in the inventory
+		"read-cas":      ca.ReadCAsSpec(),            // what each host has
+		"choose-cas":    ca.ChooseCAsSpec(),          // what all must have
+		"install-cas":   ca.InstallCAsSpec(),         // signs once, and copies from there
+		"publish-ca":    workloads.PublishCASpec(),   // for nodes that join later
+		"roll-pods":     workloads.RollPodsSpec(),    // pods read the CA only at startup
+		"find-left-out": workloads.FindLeftOutSpec(), // nodes that are not in the inventory
 
 		// New keys for CAs and service accounts.
-		"plan-rotation":    ca.PlanRotationSpec(),    // the stage is read from the hosts
-		"require-nodes":    ca.RequireNodesSpec(),    // no stage begins without a holder
-		"make-keys":        ca.MakeKeysSpec(),        // on one master
-		"rotate-files":     ca.RotateFilesSpec(),     // who is trusted, and who signs
-		"reissue-certs":    ca.ReissueCertsSpec(),    // all that the old CA has signed
-		"publish-rotation": ca.PublishRotationSpec(), // for pods and nodes that join
-		"find-outsiders":   ca.FindOutsidersSpec(),   // who needs new credentials
-		"forget-keys":      ca.ForgetKeysSpec(),      // when nobody can back out any more
+		"plan-rotation":    rotate.PlanRotationSpec(),       // the stage is read from the hosts
+		"require-nodes":    workloads.RequireNodesSpec(),    // no stage begins without a holder
+		"make-keys":        rotate.MakeKeysSpec(),           // on one master
+		"rotate-files":     rotate.RotateFilesSpec(),        // who is trusted, and who signs
+		"reissue-certs":    rotate.ReissueCertsSpec(),       // all that the old CA has signed
+		"publish-rotation": workloads.PublishRotationSpec(), // for pods and nodes that join
+		"find-outsiders":   workloads.FindOutsidersSpec(),   // who needs new credentials
+		"forget-keys":      rotate.ForgetKeysSpec(),         // when nobody can back out any more
 
 		// Repair and rollback.
 		"repair-run": undo.RepairRunSpec(),    // after an interrupted run

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/pki"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -14,7 +15,7 @@ import (
 
 // chooseCAs decides which CAs all hosts must have.
 type chooseCAs struct {
-	Found    []held          `yaml:"found" required:"true" examples:"[[{name: ca, host: m1}]]" doc:"the output cas of read-cas, of all masters and hosts of etcd, in one list"`
+	Found    []pki.HostCA    `yaml:"found" required:"true" examples:"[[{name: ca, host: m1}]]" doc:"the output cas of read-cas, of all masters and hosts of etcd, in one list"`
 	Names    []string        `yaml:"names" default:"[ca, etcd-ca, front-proxy-ca]" doc:"which of ca, etcd-ca, front-proxy-ca and sa"`
 	From     string          `yaml:"from" examples:"[m1]" doc:"the host whose files are right; needed if hosts have different keys"`
 	Minority bool            `yaml:"minority" doc:"accept that host even if more hosts use another key"`
@@ -25,20 +26,9 @@ type chooseCAs struct {
 
 // choice is what chooseCAs decides.
 type choice struct {
-	CAs     []wanted `expr:"cas" doc:"what all hosts must have; for install-cas" json:"cas"`
-	Working []string `expr:"working" examples:"[[m2]]" doc:"the hosts that get other files although their own let them work" json:"working"`
-	Down    bool     `expr:"down" doc:"whether expired CAs or certificates leave no API server, or etcd without a quorum" json:"down"`
-}
-
-// wanted is a pair as all hosts must have it.
-type wanted struct {
-	Name    string `yaml:"name" expr:"name" doc:"ca, etcd-ca, front-proxy-ca or sa" json:"name"`
-	From    string `yaml:"from" expr:"from" examples:"[m1]" doc:"the host from which the others get it" json:"from"`
-	File    string `yaml:"file" expr:"file" examples:"[/etc/kubernetes/pki/ca.crt]" doc:"path of the certificate there, or of sa.pub" json:"file"`
-	KeyFile string `yaml:"key_file" expr:"key_file" examples:"[/etc/kubernetes/pki/ca.key]" doc:"path of the private key there; empty if it has none" json:"key_file"`
-	KeyID   string `yaml:"key_id" expr:"key_id" examples:"[9f86d081]" doc:"SHA-256 of the public key" json:"key_id"`
-	Public  string `yaml:"public" expr:"public" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the certificate or the public keys, as PEM; with until, the previous certificate if there is one" json:"public"`
-	Until   string `yaml:"until" expr:"until" examples:"['2036-12-01T08:00:00Z']" doc:"if that host signs a new certificate: its end, RFC 3339" json:"until"`
+	CAs     []pki.ChosenCA `expr:"cas" doc:"what all hosts must have; for install-cas" json:"cas"`
+	Working []string       `expr:"working" examples:"[[m2]]" doc:"the hosts that get other files although their own let them work" json:"working"`
+	Down    bool           `expr:"down" doc:"whether expired CAs or certificates leave no API server, or etcd without a quorum" json:"down"`
 }
 
 // ChooseCAsSpec describes the action choose-cas.
@@ -69,31 +59,18 @@ const example = `- id: own_cas
 
 const day = 24 * time.Hour
 
-// validNames returns an error unless a list has names of pairs.
-func validNames(list []string) error {
-	for _, name := range list {
-		if !slices.Contains(names, name) {
-			return display.Errorf("there is no CA %q; choose among %s", name, strings.Join(names, ", "))
-		}
-	}
-	if len(list) == 0 {
-		return display.Errorf("the list of CAs is empty; choose among %s", strings.Join(names, ", "))
-	}
-	return nil
-}
-
 // Validate implements engine.Validator.
 func (a *chooseCAs) Validate() error {
-	if err := validNames(a.Names); err != nil {
+	if err := pki.CheckNames(a.Names); err != nil {
 		return err
 	}
 	switch v := a.Validity.Std(); {
-	case a.Extend && slices.Contains(a.Names, sa):
+	case a.Extend && slices.Contains(a.Names, pki.SA):
 		return display.Errorf("sa does not expire; leave it out")
 	case v != 0 && (v < day || v > 100*366*day):
 		return display.Errorf("a CA must be valid for between a day and a hundred years, not %s; ten years are 3650d", display.Duration(v))
-	case a.From != "" && !slices.Contains(hostsOf(a.Found), a.From):
-		return display.Errorf("from: %q is not a master of this run; choose among %s", a.From, strings.Join(hostsOf(a.Found), ", "))
+	case a.From != "" && !slices.Contains(pki.HostsOf(a.Found), a.From):
+		return display.Errorf("from: %q is not a master of this run; choose among %s", a.From, strings.Join(pki.HostsOf(a.Found), ", "))
 	}
 	return nil
 }
@@ -105,9 +82,9 @@ func (a *chooseCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		return engine.Result{}, err
 	}
 	out := choice{Down: a.down()}
-	var changed, broken []held
-	for _, name := range names {
-		holders := where(a.Found, func(h held) bool { return h.Name == name && (h.Master || name == etcdCA) })
+	var changed, broken []pki.HostCA
+	for _, name := range pki.Names {
+		holders := pki.Where(a.Found, func(h pki.HostCA) bool { return h.Name == name && (h.Master || name == pki.EtcdCA) })
 		if len(holders) == 0 {
 			continue
 		}
@@ -117,41 +94,41 @@ func (a *chooseCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 			}
 			continue
 		}
-		if rotating := where(holders, func(h held) bool { return h.members().Stage() != "" }); len(rotating) > 0 {
+		if rotating := pki.Where(holders, func(h pki.HostCA) bool { return h.Members().Stage() != "" }); len(rotating) > 0 {
 			return engine.Result{}, display.Errorf("a rotation of %s has begun; finish it, or leave it out of cas; 'certbook check' shows the next command", name)
 		}
 		w, err := a.choose(holders, now)
 		if err == nil {
-			err = a.oneCluster(w.From, hostsOf(holders))
+			err = a.oneCluster(w.From, pki.HostsOf(holders))
 		}
 		if err != nil {
 			return engine.Result{}, err
 		}
 		out.CAs = append(out.CAs, w)
-		changed = append(changed, where(holders, func(h held) bool { return !w.is(h.Public) || w.replacesKey(h) })...)
-		broken = append(broken, where(holders, func(h held) bool { return !h.sound() || h.Serves && (h.Expired || h.identity() != w.KeyID) })...)
+		changed = append(changed, pki.Where(holders, func(h pki.HostCA) bool { return !w.Is(h.Public) || w.ReplacesKey(h) })...)
+		broken = append(broken, pki.Where(holders, func(h pki.HostCA) bool { return !h.Sound() || h.Serves && (h.Expired || h.Identity() != w.KeyID) })...)
 	}
-	out.Working = slices.DeleteFunc(hostsOf(changed), func(h string) bool { return slices.Contains(hostsOf(broken), h) })
+	out.Working = slices.DeleteFunc(pki.HostsOf(changed), func(h string) bool { return slices.Contains(pki.HostsOf(broken), h) })
 	return engine.Result{Outputs: out}, nil
 }
 
 func (a *chooseCAs) down() bool {
 	count := func(name string) (valid, all int) {
-		servers := where(a.Found, func(h held) bool { return h.Name == name && h.Serves })
-		return len(where(servers, func(h held) bool { return !h.Expired })), len(servers)
+		servers := pki.Where(a.Found, func(h pki.HostCA) bool { return h.Name == name && h.Serves })
+		return len(pki.Where(servers, func(h pki.HostCA) bool { return !h.Expired })), len(servers)
 	}
-	api, _ := count(clusterCA)
-	etcd, members := count(etcdCA)
+	api, _ := count(pki.ClusterCA)
+	etcd, members := count(pki.EtcdCA)
 	return api == 0 || members > 0 && 2*etcd <= members
 }
 
 // canSkip returns an error if a CA that was not asked for would keep a host from working afterwards.
-func (a *chooseCAs) canSkip(holders []held, now time.Time) error {
+func (a *chooseCAs) canSkip(holders []pki.HostCA, now time.Time) error {
 	for _, h := range holders {
 		switch {
-		case h.Public == "" || h.KeyID != "" && !h.sound():
-			return display.Errorf("%s; run 'certbook run restore-ca' with %s in cas", h.problem(), h.Name)
-		case a.Extend && h.Serves && now.After(h.end()):
+		case h.Public == "" || h.KeyID != "" && !h.Sound():
+			return display.Errorf("%s; run 'certbook run restore-ca' with %s in cas", h.Problem(), h.Name)
+		case a.Extend && h.Serves && now.After(h.End()):
 			return display.Errorf("%s on %s has expired, too; add %s to cas", h.File, h.Host, h.Name)
 		}
 	}
@@ -162,13 +139,13 @@ func (a *chooseCAs) canSkip(holders []held, now time.Time) error {
 // may belong to another cluster, which would not survive the change.
 func (a *chooseCAs) oneCluster(source string, hosts []string) error {
 	theirs, balance := map[string]string{}, map[string]int{}
-	for _, h := range where(a.Found, func(h held) bool { return h.Host == source }) {
-		theirs[h.Name] = h.identity()
+	for _, h := range pki.Where(a.Found, func(h pki.HostCA) bool { return h.Host == source }) {
+		theirs[h.Name] = h.Identity()
 	}
-	for _, h := range where(a.Found, func(h held) bool { return theirs[h.Name] != "" }) {
-		if h.identity() == theirs[h.Name] {
+	for _, h := range pki.Where(a.Found, func(h pki.HostCA) bool { return theirs[h.Name] != "" }) {
+		if h.Identity() == theirs[h.Name] {
 			balance[h.Host]++
-		} else if h.sound() && h.InUse {
+		} else if h.Sound() && h.InUse {
 			balance[h.Host]--
 		}
 	}
@@ -180,21 +157,21 @@ func (a *chooseCAs) oneCluster(source string, hosts []string) error {
 }
 
 // choose decides about one pair.
-func (a *chooseCAs) choose(holders []held, now time.Time) (wanted, error) {
+func (a *chooseCAs) choose(holders []pki.HostCA, now time.Time) (pki.ChosenCA, error) {
 	src, err := a.source(holders)
 	if err != nil {
-		return wanted{}, err
+		return pki.ChosenCA{}, err
 	}
-	w := wanted{Name: src.Name, KeyID: src.identity(), Public: src.best()}
-	old, validity := parse(w.Public), a.Validity.Std()
-	invalid := invalidAt(old, now)
+	w := pki.ChosenCA{Name: src.Name, KeyID: src.Identity(), Public: src.Best()}
+	old, validity := pki.FirstCert(w.Public), a.Validity.Std()
+	invalid := pki.InvalidAt(old, now)
 	switch {
-	case validity > 0 && (w.Public == "" || a.Extend && (invalid || src.end().Sub(now) < validity/10*9)):
-		signers := where(append([]held{src}, holders...), func(h held) bool { return h.KeyID == w.KeyID })
+	case validity > 0 && (w.Public == "" || a.Extend && (invalid || src.End().Sub(now) < validity/10*9)):
+		signers := pki.Where(append([]pki.HostCA{src}, holders...), func(h pki.HostCA) bool { return h.KeyID == w.KeyID })
 		if len(signers) == 0 {
 			return w, display.Errorf("no host of this run has the key of CA %s; add the host that has it to the group masters or etcd, or leave %[1]s out of cas and have it extended where its key is", w.Name)
 		}
-		if err := canSignAgain(old); err != nil {
+		if err := pki.CanSelfSign(old); err != nil {
 			return w, display.Errorf("CA %s %w; leave it out of cas, and get a new certificate from its issuer", w.Name, err)
 		}
 		src, w.Until = signers[0], now.Add(validity).UTC().Format(time.RFC3339)
@@ -209,12 +186,12 @@ func (a *chooseCAs) choose(holders []held, now time.Time) (wanted, error) {
 
 // canReach returns an error if a host cannot get what is wanted. An extension reaches all hosts at once,
 // so it only changes keys if the CA is of no use anyway.
-func (a *chooseCAs) canReach(w wanted, holders []held, useless bool) error {
+func (a *chooseCAs) canReach(w pki.ChosenCA, holders []pki.HostCA, useless bool) error {
 	for _, h := range holders {
 		switch {
-		case w.replacesKey(h) && (w.KeyFile == "" || !h.Master):
+		case w.ReplacesKey(h) && (w.KeyFile == "" || !h.Master):
 			return display.Errorf("%s needs the key of %s in %s, and cannot get it from %s; name a master that has it with --set from=HOST, or restore the file from a backup", h.Host, w.Name, h.KeyFile, w.From)
-		case a.Extend && !useless && h.Master && (!h.sound() || h.identity() != w.KeyID):
+		case a.Extend && !useless && h.Master && (!h.Sound() || h.Identity() != w.KeyID):
 			return display.Errorf("CA %s on %s is damaged or another one; run 'certbook run restore-ca' first", w.Name, h.Host)
 		}
 	}
@@ -222,68 +199,41 @@ func (a *chooseCAs) canReach(w wanted, holders []held, useless bool) error {
 }
 
 // source returns the host from which the others get a pair.
-func (a *chooseCAs) source(holders []held) (held, error) {
+func (a *chooseCAs) source(holders []pki.HostCA) (pki.HostCA, error) {
 	if a.From != "" {
 		return a.named(holders)
 	}
-	usable := where(holders, func(h held) bool { return h.sound() || h.restorable() })
+	usable := pki.Where(holders, func(h pki.HostCA) bool { return h.Sound() || h.Restorable() })
 	if len(usable) == 0 {
-		return held{}, display.Errorf("%s, and nothing on this host can replace it; restore it from a backup of your own, or add a master that has it to the inventory", holders[0].problem())
+		return pki.HostCA{}, display.Errorf("%s, and nothing on this host can replace it; restore it from a backup of your own, or add a master that has it to the inventory", holders[0].Problem())
 	}
 	rank := func(better bool) int { return map[bool]int{true: 1}[better] }
-	src := slices.MaxFunc(usable, func(x, y held) int {
-		return cmp.Or(rank(x.sound())-rank(y.sound()), x.end().Compare(y.end()), rank(x.KeyID != "")-rank(y.KeyID != ""))
+	src := slices.MaxFunc(usable, func(x, y pki.HostCA) int {
+		return cmp.Or(rank(x.Sound())-rank(y.Sound()), x.End().Compare(y.End()), rank(x.KeyID != "")-rank(y.KeyID != ""))
 	})
-	if others := where(usable, func(h held) bool { return h.identity() != src.identity() }); len(others) > 0 {
-		return src, display.Errorf("%s is not the same on %s and %s; name the master whose files are right with --set from=HOST", src.Name, src.Host, strings.Join(hostsOf(others), ", "))
+	if others := pki.Where(usable, func(h pki.HostCA) bool { return h.Identity() != src.Identity() }); len(others) > 0 {
+		return src, display.Errorf("%s is not the same on %s and %s; name the master whose files are right with --set from=HOST", src.Name, src.Host, strings.Join(pki.HostsOf(others), ", "))
 	}
 	return src, nil
 }
 
 // named returns the pair of the host in From, unless that looks like a mistake.
-func (a *chooseCAs) named(holders []held) (held, error) {
-	i := slices.IndexFunc(holders, func(h held) bool { return h.Host == a.From })
+func (a *chooseCAs) named(holders []pki.HostCA) (pki.HostCA, error) {
+	i := slices.IndexFunc(holders, func(h pki.HostCA) bool { return h.Host == a.From })
 	if i < 0 {
-		return held{}, display.Errorf("%s has no %s; name another master in from", a.From, holders[0].Name)
+		return pki.HostCA{}, display.Errorf("%s has no %s; name another master in from", a.From, holders[0].Name)
 	}
 	src := holders[i]
-	if !src.sound() {
-		return src, display.Errorf("%s; name another master in from, or none", src.problem())
+	if !src.Sound() {
+		return src, display.Errorf("%s; name another master in from, or none", src.Problem())
 	}
-	users := func(of held) []string {
-		return hostsOf(where(holders, func(h held) bool { return h.InUse && h.identity() == of.identity() }))
+	users := func(of pki.HostCA) []string {
+		return pki.HostsOf(pki.Where(holders, func(h pki.HostCA) bool { return h.InUse && h.Identity() == of.Identity() }))
 	}
-	for _, h := range where(holders, held.sound) {
+	for _, h := range pki.Where(holders, pki.HostCA.Sound) {
 		if len(users(h)) > len(users(src)) && !a.Minority {
 			return src, display.Errorf("the cluster seems to use the %s of %s, not that of %s; use --set from=%s, or add --set minority=true if you are sure", src.Name, strings.Join(users(h), ", "), src.Host, h.Host)
 		}
 	}
 	return src, nil
-}
-
-// is reports whether the result of publicOf is the wanted one.
-func (w wanted) is(public string) bool {
-	if w.Until == "" {
-		return public == w.Public
-	}
-	c := parse(public)
-	return c != nil && fits(public, w.KeyID) && c.NotAfter.UTC().Format(time.RFC3339) == w.Until
-}
-
-// replacesKey reports whether a host must get the private key. One that has the right CA, but no key and
-// no use for it, is meant to be so.
-func (w wanted) replacesKey(h held) bool {
-	return h.KeyID != w.KeyID && (h.NeedsKey || h.Master && h.KeyFile != "" && w.KeyFile != "" && !fits(h.Public, w.KeyID))
-}
-
-func where(list []held, keep func(held) bool) []held {
-	return slices.DeleteFunc(slices.Clone(list), func(h held) bool { return !keep(h) })
-}
-
-func hostsOf(list []held) (hosts []string) {
-	for _, h := range list {
-		hosts = append(hosts, h.Host)
-	}
-	slices.Sort(hosts)
-	return slices.Compact(hosts)
 }

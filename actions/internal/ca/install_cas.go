@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
-	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -21,9 +21,9 @@ import (
 
 // installCAs gives a host the chosen CAs.
 type installCAs struct {
-	CAs    []wanted `yaml:"cas" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output cas of choose-cas, or a part of it"`
-	Host   string   `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
-	Master bool     `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a master; no other host gets a private key"`
+	CAs    []pki.ChosenCA `yaml:"cas" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output cas of choose-cas, or a part of it"`
+	Host   string         `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
+	Master bool           `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a master; no other host gets a private key"`
 
 	written   []string
 	replaced  replaced.Stash
@@ -60,19 +60,19 @@ var _ engine.Reverter = (*installCAs)(nil)
 
 // gap is what a host lacks of a wanted pair.
 type gap struct {
-	wanted
-	own         pair
+	pki.ChosenCA
+	own         Pair
 	layout      kube.Layout
 	public, key bool
 	outdated    []kube.File
 }
 
 // gaps compares the host with those of the wanted pairs that it should have.
-func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...wanted) (gaps []gap, err error) {
+func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.ChosenCA) (gaps []gap, err error) {
 	if len(list) == 0 {
 		return nil, nil
 	}
-	layout, pairs, err := surveyPairs(ctx, p)
+	layout, pairs, err := Survey(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -81,17 +81,17 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...wanted) (
 		if !ok {
 			continue
 		}
-		if !a.Master && !fits(own.public, w.KeyID) && trust.KeyID(own.key) != w.KeyID && !own.signedBy(parse(w.Public)) {
-			return nil, display.Errorf("CA %s of %s is not in %s, and has signed nothing here; remove this host from the inventory if it belongs to another cluster, or let it join again", w.Name, w.From, own.file)
+		if !a.Master && !pki.HasKey(own.Public, w.KeyID) && pki.KeyID(own.Key) != w.KeyID && !own.signedBy(pki.FirstCert(w.Public)) {
+			return nil, display.Errorf("CA %s of %s is not in %s, and has signed nothing here; remove this host from the inventory if it belongs to another cluster, or let it join again", w.Name, w.From, own.File)
 		}
-		has := held{Master: a.Master, Public: own.public, KeyFile: own.keyFile, KeyID: trust.KeyID(own.key), NeedsKey: own.needsKey}
-		gaps = append(gaps, gap{wanted: w, own: own, layout: layout, public: !w.is(own.public), key: a.Master && w.replacesKey(has), outdated: copiesOf(layout, w.renews(parse(w.Public)), own.file)})
+		has := pki.HostCA{Master: a.Master, Public: own.Public, KeyFile: own.KeyFile, KeyID: pki.KeyID(own.Key), NeedsKey: own.NeedsKey}
+		gaps = append(gaps, gap{ChosenCA: w, own: own, layout: layout, public: !w.Is(own.Public), key: a.Master && w.ReplacesKey(has), outdated: CopiesOf(layout, renews(w, pki.FirstCert(w.Public)), own.File)})
 	}
 	return gaps, nil
 }
 
-// writeTakes is about how long it takes to replace a file.
-const writeTakes = 100 * time.Millisecond
+// WriteTakes is about how long it takes to replace a file.
+const WriteTakes = 100 * time.Millisecond
 
 // Check implements engine.Action.
 func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
@@ -106,7 +106,7 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 	}
 	for _, file := range a.written {
 		done := engine.Change{Subject: file, Path: file, To: "written"}
-		if i := slices.IndexFunc(gaps, func(g gap) bool { return g.own.file == file }); i >= 0 {
+		if i := slices.IndexFunc(gaps, func(g gap) bool { return g.own.File == file }); i >= 0 {
 			done.After = gaps[i].own.evidence()
 		}
 		res.Done = append(res.Done, done)
@@ -128,13 +128,13 @@ func (g gap) changes(host string) (list []engine.Change) {
 		} else if !readable {
 			from = string(kube.Unreadable)
 		}
-		list = append(list, engine.Change{Subject: file, Path: file, From: from, To: to, Why: why, Before: before, Cost: engine.Cost{Takes: writeTakes}})
+		list = append(list, engine.Change{Subject: file, Path: file, From: from, To: to, Why: why, Before: before, Cost: engine.Cost{Takes: WriteTakes}})
 	}
 	if g.key {
-		add(g.own.keyFile, g.own.key != nil, nil)
+		add(g.own.KeyFile, g.own.Key != nil, nil)
 	}
 	if g.public {
-		add(g.own.file, g.own.public != "", g.own.evidence())
+		add(g.own.File, g.own.Public != "", g.own.evidence())
 	}
 	for _, f := range g.outdated {
 		add(f.Path, true, nil)
@@ -143,8 +143,8 @@ func (g gap) changes(host string) (list []engine.Change) {
 }
 
 // evidence describes the certificate for the log, if there is one.
-func (p pair) evidence() map[string]string {
-	if c := parse(p.public); c != nil {
+func (p Pair) evidence() map[string]string {
+	if c := pki.FirstCert(p.Public); c != nil {
 		return kube.Found{Chain: []*x509.Certificate{c}}.Evidence()
 	}
 	return nil
@@ -172,21 +172,21 @@ func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
 		return err
 	}
 	if g.key {
-		key, err := fetch(ctx, h, g.From, g.KeyFile, func(data []byte) bool { return trust.KeyID(host.PublicKey(data)) == g.KeyID })
+		key, err := Fetch(ctx, h, g.From, g.KeyFile, func(data []byte) bool { return pki.KeyID(host.PublicKey(data)) == g.KeyID })
 		if err == nil {
-			err = a.write(ctx, h, g, g.own.keyFile, key)
+			err = a.write(ctx, h, g, g.own.KeyFile, key)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	if g.public {
-		if err := a.write(ctx, h, g, g.own.file, public); err != nil {
+		if err := a.write(ctx, h, g, g.own.File, public); err != nil {
 			return err
 		}
 	}
 	for _, f := range g.outdated {
-		if err := rewrite(ctx, h, &a.replaced, a.workspace, f, g.renews(parse(string(public)))); err != nil {
+		if err := Rewrite(ctx, h, &a.replaced, a.workspace, f, renews(g.ChosenCA, pki.FirstCert(string(public)))); err != nil {
 			return err
 		}
 		a.written = append(a.written, f.Path)
@@ -196,30 +196,30 @@ func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
 
 // publicFile returns the new content of the certificate's file, or of sa.pub.
 func (a *installCAs) publicFile(ctx context.Context, h engine.Host, g gap) (data []byte, err error) {
-	old, _ := g.layout.File(g.own.file)
+	old, _ := g.layout.File(g.own.File)
 	switch {
 	case !g.public:
 		return old.Data, nil
 	case g.From != a.Host:
-		data, err = fetch(ctx, h, g.From, g.File, func(data []byte) bool { return g.is(publicOf(g.Name, data)) })
+		data, err = Fetch(ctx, h, g.From, g.File, func(data []byte) bool { return g.Is(pki.SharedPart(g.Name, data)) })
 	case g.Until != "":
-		data, err = sign(ctx, h, g.own, g.wanted)
+		data, err = sign(ctx, h, g.own, g.ChosenCA)
 	default:
 		data = []byte(g.Public)
 	}
-	if err != nil || g.Name == sa {
+	if err != nil || g.Name == pki.SA {
 		return data, err
 	}
-	ca := parse(string(data))
-	if sameCA(parse(g.own.public), ca) {
+	ca := pki.FirstCert(string(data))
+	if pki.SameCA(pki.FirstCert(g.own.Public), ca) {
 		data = old.Data // the host goes on trusting the rest of its bundle
 	}
-	data, _ = swapped(data, ca) // and whatever else the source has in that file stays there
+	data, _ = pki.ReplaceCert(data, ca) // and whatever else the source has in that file stays there
 	return data, nil
 }
 
-// fetch reads a file of another host, which must be right.
-func fetch(ctx context.Context, h engine.Host, from, file string, right func([]byte) bool) ([]byte, error) {
+// Fetch reads a file of another host, which must be right.
+func Fetch(ctx context.Context, h engine.Host, from, file string, right func([]byte) bool) ([]byte, error) {
 	peers, ok := h.(engine.Peers)
 	if !ok {
 		return nil, errors.New("other hosts can only be read during a run")
@@ -241,9 +241,9 @@ func (a *installCAs) write(ctx context.Context, h engine.Host, g gap, file strin
 	}
 	var opt engine.FileOptions
 	switch old, exists := g.layout.File(file); {
-	case file == g.own.keyFile && old.Mode&0o007 != 0: // a key must not inherit that everybody can read it
+	case file == g.own.KeyFile && old.Mode&0o007 != 0: // a key must not inherit that everybody can read it
 		opt.Mode = 0o600
-	case file == g.own.file && !exists && g.Name != sa:
+	case file == g.own.File && !exists && g.Name != pki.SA:
 		opt.Mode = 0o644
 	}
 	a.written = append(a.written, file)

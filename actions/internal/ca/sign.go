@@ -4,39 +4,23 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/asn1"
-	"errors"
 	"fmt"
 	"time"
 
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
-	"certbook/actions/kube"
-	"certbook/actions/kube/input"
 	"certbook/engine"
 )
 
-// canSignAgain says why the key of a CA cannot sign a successor of its certificate, if there is one.
-func canSignAgain(c *x509.Certificate) error {
-	switch own := []*x509.Certificate{c}; {
-	case c == nil:
-	case !kube.Leads(own, own):
-		return fmt.Errorf("is signed by another CA, %q", input.Clip(c.Issuer.String()))
-	case c.PublicKeyAlgorithm != x509.RSA && c.PublicKeyAlgorithm != x509.ECDSA:
-		return errors.New("has neither an RSA nor an ECDSA key")
-	case !c.IsCA:
-		return errors.New("lacks the extension that marks a CA")
-	}
-	return nil
-}
-
 // sign makes a new certificate for a CA with its key on the host. It is like the old one, or without
 // that, like one of kubeadm.
-func sign(ctx context.Context, h engine.Probe, own pair, w wanted) ([]byte, error) {
+func sign(ctx context.Context, h engine.Probe, own Pair, w pki.ChosenCA) ([]byte, error) {
 	now, err := h.Now(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var t x509.Certificate
-	if old := parse(w.Public); old != nil {
+	if old := pki.FirstCert(w.Public); old != nil {
 		t = x509.Certificate{RawSubject: old.RawSubject, ExtraExtensions: old.Extensions, NotBefore: old.NotBefore}
 		if own.namesSerial(old) {
 			t.SerialNumber = old.SerialNumber
@@ -45,7 +29,7 @@ func sign(ctx context.Context, h engine.Probe, own pair, w wanted) ([]byte, erro
 		t = x509.Certificate{RawSubject: leaf.RawIssuer, SubjectKeyId: leaf.AuthorityKeyId, NotBefore: leaf.NotBefore, IsCA: true, BasicConstraintsValid: true,
 			KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment}
 	} else {
-		return nil, fmt.Errorf("%s has signed no certificate of this host", own.keyFile)
+		return nil, fmt.Errorf("%s has signed no certificate of this host", own.KeyFile)
 	}
 	if t.NotBefore.After(now) {
 		t.NotBefore = now.Add(-signer.Backdate)
@@ -53,16 +37,16 @@ func sign(ctx context.Context, h engine.Probe, own pair, w wanted) ([]byte, erro
 	if t.NotAfter, err = time.Parse(time.RFC3339, w.Until); err != nil {
 		return nil, err
 	}
-	fresh, err := signer.SelfSign(ctx, h, own.keyFile, &t, own.key)
+	fresh, err := signer.SelfSign(ctx, h, own.KeyFile, &t, own.Key)
 	if err != nil {
 		return nil, err
 	}
-	return []byte(encode(fresh)), nil
+	return []byte(pki.EncodeCert(fresh)), nil
 }
 
 // namesSerial reports whether the CA or a leaf names its issuer by the serial number. OpenSSL then
 // accepts no certificate of the CA with another one.
-func (p pair) namesSerial(ca *x509.Certificate) bool {
+func (p Pair) namesSerial(ca *x509.Certificate) bool {
 	all := []*x509.Certificate{ca}
 	for _, f := range p.leaves {
 		all = append(all, f.Leaf())

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -28,7 +29,7 @@ func (s store) same(text []byte) *x509.Certificate {
 	case err != nil:
 		return nil
 	case chain[0].Equal(own):
-	case !bytes.Equal(chain[0].RawSubjectPublicKeyInfo, own.RawSubjectPublicKeyInfo), ca.CanExtend(chain[0]) != nil, !kube.Leads(chain[:1], s.ca.Chain[:1]):
+	case !bytes.Equal(chain[0].RawSubjectPublicKeyInfo, own.RawSubjectPublicKeyInfo), pki.CanSelfSign(chain[0]) != nil, !kube.Leads(chain[:1], s.ca.Chain[:1]):
 		return nil
 	}
 	return chain[0]
@@ -57,7 +58,7 @@ func (a *renewEtcd) agreed(s store) (*x509.Certificate, error) {
 
 // ends reports whether a CA must get a new end.
 func (a *renewEtcd) ends(c *x509.Certificate, now time.Time) bool {
-	return a.CAValidity != 0 && c.NotAfter.Sub(now) <= max(year, a.Before.Std()) && ca.CanExtend(c) == nil
+	return a.CAValidity != 0 && c.NotAfter.Sub(now) <= max(year, a.Before.Std()) && pki.CanSelfSign(c) == nil
 }
 
 // source returns the first other host that has the CA's key, or the zero value.

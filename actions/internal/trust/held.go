@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/pki"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/schema/display"
@@ -93,7 +94,7 @@ func (a *Authority) noteRotation(public []byte) {
 	if bytes.Count(public, []byte("-----BEGIN")) < 2 { // not worth parsing
 		return
 	}
-	b := ParseBundle(public)
+	b := pki.ParseBundle(public)
 	old, _, _ := b.Rotation()
 	a.Stage, a.Former = b.Stage(), old.ID
 }

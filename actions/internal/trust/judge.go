@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/pki"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -59,7 +60,7 @@ func (c cluster) compare(all map[string]Verdict) {
 			}
 			if c.rotating(a.Name) { // its next run mends the files
 				if v := all[h.Name]; a.Damage != "" {
-					v.add(a.Damage, Rotate(StageSign, a.Name))
+					v.add(a.Damage, Rotate(pki.StageSign, a.Name))
 					all[h.Name] = v
 				}
 			} else if !a.Pending && !a.is(right[a.Name]) {

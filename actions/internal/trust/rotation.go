@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/pki"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -34,7 +35,7 @@ func (c cluster) rotating(name string) bool {
 func (c cluster) signsAnew(name string) bool {
 	return !slices.ContainsFunc(c, func(h Host) bool {
 		a := h.authority(name)
-		return a.Stage == StageTrust || a.Stage == "" && a.Key != "" && slices.ContainsFunc(c, func(o Host) bool { return o.authority(name).Former == a.Key })
+		return a.Stage == pki.StageTrust || a.Stage == "" && a.Key != "" && slices.ContainsFunc(c, func(o Host) bool { return o.authority(name).Former == a.Key })
 	})
 }
 
@@ -45,9 +46,9 @@ func (v *Verdict) addRotations(c cluster) {
 		switch list := strings.Join(names, ", "); {
 		case len(names) == 0:
 		case slices.ContainsFunc(names, func(name string) bool { return !c.signsAnew(name) }):
-			v.add(display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; until it is over, do not upgrade or add a master", list), Rotate(StageSign, names...))
+			v.add(display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; until it is over, do not upgrade or add a master", list), Rotate(pki.StageSign, names...))
 		default:
-			v.add(display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; until it is over, do not upgrade or add a master", list), Rotate(StageDrop, names...))
+			v.add(display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; until it is over, do not upgrade or add a master", list), Rotate(pki.StageDrop, names...))
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package ca
+package workloads
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/pki"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -28,7 +28,7 @@ func (o object) String() string { return o.namespace + "/" + o.name }
 
 // oldTokens returns the Secrets whose token is older than the time since which a key signs. Without
 // that time, no other key has ever signed.
-func oldTokens(ctx context.Context, p engine.Probe, since string, key trust.Member) (old []object, err error) {
+func oldTokens(ctx context.Context, p engine.Probe, since string, key pki.Member) (old []object, err error) {
 	if since == "" {
 		return nil, nil
 	}
@@ -42,7 +42,7 @@ func oldTokens(ctx context.Context, p engine.Probe, since string, key trust.Memb
 }
 
 // signAgain empties the tokens of Secrets, so that kube-controller-manager signs new ones.
-func signAgain(ctx context.Context, h engine.Host, secrets []object, key trust.Member) error {
+func signAgain(ctx context.Context, h engine.Host, secrets []object, key pki.Member) error {
 	patch := fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}},"data":{"token":null}}`, signedBy, key.ID)
 	for _, s := range secrets {
 		if _, err := h.Exec(ctx, kubectl(h, "patch", "--type=merge", "--patch", patch, "--namespace="+s.namespace, "--", "secret/"+s.name)); err != nil {

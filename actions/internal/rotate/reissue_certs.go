@@ -1,4 +1,4 @@
-package ca
+package rotate
 
 import (
 	"context"
@@ -7,8 +7,9 @@ import (
 	"path"
 	"slices"
 
+	"certbook/actions/internal/ca"
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
-	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -20,9 +21,9 @@ import (
 
 // reissueCerts has the target of a rotation sign a host's certificates.
 type reissueCerts struct {
-	Rotations []rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
-	Node      string     `yaml:"node" required:"true" examples:"[node-a]" doc:"the host's name in the cluster, from preflight; a worker gets certificates for no other"`
-	Groups    []string   `yaml:"groups" default:"${host.groups}" doc:"the host's groups, which say what it may get"`
+	Rotations []pki.Rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
+	Node      string         `yaml:"node" required:"true" examples:"[node-a]" doc:"the host's name in the cluster, from preflight; a worker gets certificates for no other"`
+	Groups    []string       `yaml:"groups" default:"${host.groups}" doc:"the host's groups, which say what it may get"`
 
 	issued    []engine.Change
 	replaced  replaced.Stash
@@ -52,7 +53,7 @@ the old CA are a finding.
 
 Until the old CA is dropped, the API server also presents the new CA as signed by the
 old one. So clients that only know the old CA go on working.`,
-		Example: rotationExample + `
+		Example: Example + `
 - id: leaves
   action: reissue-certs
   with: {rotations: "${steps.course.rotations}", node: node-a}`,
@@ -64,23 +65,23 @@ var _ engine.Reverter = (*reissueCerts)(nil)
 // leaf is a certificate that must be issued again.
 type leaf struct {
 	kube.Found
-	rotation
-	ca trust.Member // the target; unset in a plan that has yet to make it
+	pki.Rotation
+	ca pki.Member // the target; unset in a plan that has yet to make it
 }
 
 // find returns the certificates that the CA which is to go has signed: those that can be issued
 // again, and the paths of the others.
 func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (todo []leaf, others []string, err error) {
-	layout, pairs, err := surveyPairs(ctx, p)
+	layout, pairs, err := ca.Survey(ctx, p)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, r := range a.Rotations {
-		own := pairs[r.Name].bundle
-		target := r.target(own)
+		own := pairs[r.Name].Bundle
+		target := r.TargetIn(own)
 		other, ok := own.Relative(target)
 		if !ok {
-			other = member(r.Other)
+			other = pki.FirstMember(r.Other)
 		}
 		signed := func(f kube.Found) bool {
 			return other.Cert != nil && f.Leaf() != nil && !f.Leaf().IsCA && kube.Leads(f.Chain[:1], []*x509.Certificate{other.Cert})
@@ -104,10 +105,10 @@ func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (todo []leaf, o
 }
 
 // may reports whether the host may have a certificate. A worker could show any that it has seen.
-func (a *reissueCerts) may(f kube.Found, r rotation) bool {
+func (a *reissueCerts) may(f kube.Found, r pki.Rotation) bool {
 	subject := f.Leaf().Subject
-	own := r.Name == clusterCA && subject.CommonName == "system:node:"+a.Node && slices.Equal(subject.Organization, []string{"system:nodes"})
-	return own || slices.Contains(a.Groups, "masters") || r.Name == etcdCA && slices.Contains(a.Groups, "etcd")
+	own := r.Name == pki.ClusterCA && subject.CommonName == "system:node:"+a.Node && slices.Equal(subject.Organization, []string{"system:nodes"})
+	return own || slices.Contains(a.Groups, "masters") || r.Name == pki.EtcdCA && slices.Contains(a.Groups, "etcd")
 }
 
 // Check implements engine.Action.
@@ -171,7 +172,7 @@ func (l leaf) issue(ctx context.Context, h engine.Host, base string) ([]*x509.Ce
 	if err != nil {
 		return nil, err
 	}
-	ca, err := l.authority(ctx, h, l.ca)
+	ca, err := signingCA(ctx, h, l.Rotation, l.ca)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +180,7 @@ func (l leaf) issue(ctx context.Context, h engine.Host, base string) ([]*x509.Ce
 	if err != nil || l.Found.Name != "apiserver" || l.Other == "" {
 		return []*x509.Certificate{fresh}, err
 	}
-	if ca, err = l.authority(ctx, h, member(l.Other)); err != nil {
+	if ca, err = signingCA(ctx, h, l.Rotation, pki.FirstMember(l.Other)); err != nil {
 		return nil, err
 	}
 	c := l.ca.Cert
@@ -203,19 +204,19 @@ func (l leaf) pack(ctx context.Context, h engine.Host, base string, chain []*x50
 		if err != nil {
 			return nil, err
 		}
-		args = append(args, h.Path(l.Path), inBase64(old))
+		args = append(args, h.Path(l.Path), ca.InBase64(old))
 	}
 	_, err := h.Exec(ctx, engine.Script("join certificate and key", joinScript, args...))
 	return []engine.Copy{{Src: base + ".new", Dst: l.Path}}, err
 }
 
-// embedded returns the certificate as its kubeconfig has it.
+// EmbeddedCAs returns the certificate as its kubeconfig has it.
 func (l leaf) embedded(ctx context.Context, p engine.Probe) ([]byte, error) {
 	files, err := p.ReadFiles(ctx, l.Path)
 	for _, f := range files {
 		config, _ := kubeconfig.ParseKubeconfig(f.Data) // the survey has read it
 		for _, u := range config.Users {
-			if l.Leaf().Equal(parse(string(u.CertData))) {
+			if l.Leaf().Equal(pki.FirstCert(string(u.CertData))) {
 				return u.CertData, nil
 			}
 		}

@@ -1,4 +1,4 @@
-package ca
+package rotate
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"path"
 	"time"
 
+	"certbook/actions/internal/ca"
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/internal/trust"
 	"certbook/engine"
@@ -16,7 +18,7 @@ import (
 
 // makeKeys creates the new keys of a rotation, and their certificates.
 type makeKeys struct {
-	Rotations []rotation      `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
+	Rotations []pki.Rotation  `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
 	Validity  schema.Duration `yaml:"validity" default:"3650d" doc:"how long a new CA is valid"`
 	Host      string          `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 }
@@ -32,7 +34,7 @@ func MakeKeysSpec() engine.Spec {
 		Doc: `openssl creates a key of the same kind as the old one in /var/lib/certbook/rotation.
 A new CA has the old one's name, and a serial number in its subject that says which
 key it replaces. Nobody trusts it before rotate-files. Other hosts are not changed.`,
-		Example: rotationExample + `
+		Example: Example + `
 - id: new_keys
   action: make-keys
   with: {rotations: "${steps.course.rotations}"}`,
@@ -50,25 +52,25 @@ func (a *makeKeys) Validate() error {
 }
 
 // drafted returns the successor of the rotation's old key that a host has made, if it has the key too.
-func (r rotation) drafted(ctx context.Context, p engine.Probe) (m trust.Member, ok bool, err error) {
+func drafted(ctx context.Context, p engine.Probe, r pki.Rotation) (m pki.Member, ok bool, err error) {
 	files, err := p.ReadFiles(ctx, draft(r.Name))
 	if err != nil || len(files) == 0 {
 		return m, false, err
 	}
-	if m = member(string(files[0].Data)); !m.Replaces(member(r.Other).ID) {
+	if m = pki.FirstMember(string(files[0].Data)); !m.Replaces(pki.FirstMember(r.Other).ID) {
 		return m, false, nil
 	}
-	keys, err := p.PublicKeys(ctx, keptKey(r.Name, m.ID))
-	return m, trust.KeyID(keys[keptKey(r.Name, m.ID)]) == m.ID, err
+	keys, err := p.PublicKeys(ctx, ca.KeptKey(r.Name, m.ID))
+	return m, pki.KeyID(keys[ca.KeptKey(r.Name, m.ID)]) == m.ID, err
 }
 
 // missing returns the rotations whose new key this host has yet to make.
-func (a *makeKeys) missing(ctx context.Context, p engine.Probe) (list []rotation, err error) {
+func (a *makeKeys) missing(ctx context.Context, p engine.Probe) (list []pki.Rotation, err error) {
 	for _, r := range a.Rotations {
 		if r.From != a.Host || r.Target != "" {
 			continue
 		}
-		_, ok, err := r.drafted(ctx, p)
+		_, ok, err := drafted(ctx, p, r)
 		if err != nil {
 			return nil, err
 		}
@@ -88,6 +90,8 @@ func (a *makeKeys) Check(ctx context.Context, p engine.Probe) (res engine.Result
 	return res, err
 }
 
+const day = 24 * time.Hour
+
 // keyTakes is about how long it takes to create a key and to sign a certificate.
 const keyTakes = 400 * time.Millisecond
 
@@ -102,19 +106,19 @@ func (a *makeKeys) Apply(ctx context.Context, h engine.Host) error {
 	return err
 }
 
-func (a *makeKeys) make(ctx context.Context, h engine.Host, r rotation) error {
-	old, file := member(r.Other), path.Join(keysDir, r.Name+".new")
+func (a *makeKeys) make(ctx context.Context, h engine.Host, r pki.Rotation) error {
+	old, file := pki.FirstMember(r.Other), path.Join(ca.KeysDir, r.Name+".new")
 	key, err := signer.NewKeyLike(ctx, h, file, old.Key)
 	if err != nil {
 		return err
 	}
-	public := "# " + trust.Mark(old.ID) + "\n" + encodeKey(key)
-	if r.Name != sa {
+	public := "# " + pki.Mark(old.ID) + "\n" + pki.EncodeKey(key)
+	if r.Name != pki.SA {
 		if public, err = a.certify(ctx, h, old, file, key); err != nil {
 			return err
 		}
 	}
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", h.Path(file), h.Path(keptKey(r.Name, trust.KeyID(key)))}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", h.Path(file), h.Path(ca.KeptKey(r.Name, pki.KeyID(key)))}}); err != nil {
 		return err
 	}
 	return h.WriteFile(ctx, draft(r.Name), []byte(public), engine.FileOptions{})
@@ -122,19 +126,19 @@ func (a *makeKeys) make(ctx context.Context, h engine.Host, r rotation) error {
 
 // certify returns the certificate of a new CA. Its subject differs from the old one's, because openssl
 // tries only one CA of a name.
-func (a *makeKeys) certify(ctx context.Context, h engine.Host, old trust.Member, file string, key []byte) (string, error) {
+func (a *makeKeys) certify(ctx context.Context, h engine.Host, old pki.Member, file string, key []byte) (string, error) {
 	now, err := h.Now(ctx)
 	if err != nil {
 		return "", err
 	}
 	t := &x509.Certificate{Subject: old.Cert.Subject, DNSNames: old.Cert.DNSNames, NotBefore: now.Add(-signer.Backdate), NotAfter: now.Add(a.Validity.Std()),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: old.Cert.KeyUsage | x509.KeyUsageCertSign}
-	t.Subject.SerialNumber = trust.Mark(old.ID)
+	t.Subject.SerialNumber = pki.Mark(old.ID)
 	fresh, err := signer.SelfSign(ctx, h, file, t, key)
 	if err != nil {
 		return "", err
 	}
-	return encode(fresh), nil
+	return pki.EncodeCert(fresh), nil
 }
 
 // forgetKeys removes the keys that a finished rotation has kept.
@@ -161,25 +165,25 @@ trusts both keys of a rotation, because then either may be needed.`,
 var _ engine.Applier = (*forgetKeys)(nil)
 
 // Validate implements engine.Validator.
-func (a *forgetKeys) Validate() error { return validNames(a.Names) }
+func (a *forgetKeys) Validate() error { return pki.CheckNames(a.Names) }
 
 // Check implements engine.Action.
 func (a *forgetKeys) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	layout, pairs, err := surveyPairs(ctx, p)
+	layout, pairs, err := ca.Survey(ctx, p)
 	if err != nil {
 		return res, err
 	}
 	for _, name := range a.Names {
 		own := pairs[name]
-		if file, _ := layout.File(own.file); own.bundle.Stage() != "" && !file.Pending {
-			return res, display.Errorf("%s still has both keys of a rotation; finish with: %s", own.file, trust.Rotate(trust.StageDrop, name))
+		if file, _ := layout.File(own.File); own.Bundle.Stage() != "" && !file.Pending {
+			return res, display.Errorf("%s still has both keys of a rotation; finish with: %s", own.File, trust.Rotate(pki.StageDrop, name))
 		}
-		files, err := p.ReadFiles(ctx, path.Join(keysDir, name+".*"))
+		files, err := p.ReadFiles(ctx, path.Join(ca.KeysDir, name+".*"))
 		if err != nil {
 			return res, err
 		}
 		for _, f := range files {
-			res.Changes = append(res.Changes, engine.Change{Subject: f.Path, From: "kept", To: "removed", Cost: engine.Cost{Takes: writeTakes}})
+			res.Changes = append(res.Changes, engine.Change{Subject: f.Path, From: "kept", To: "removed", Cost: engine.Cost{Takes: ca.WriteTakes}})
 		}
 	}
 	return res, nil

@@ -1,4 +1,4 @@
-package ca
+package workloads
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/ca"
+	"certbook/actions/internal/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -71,25 +73,25 @@ func getConfigMap(ctx context.Context, p engine.Probe, namespace, name string) (
 }
 
 // look returns the host's CA and cluster-info.
-func (a *publishCA) look(ctx context.Context, p engine.Probe) (ca kube.Found, info configMap, err error) {
+func (a *publishCA) look(ctx context.Context, p engine.Probe) (own kube.Found, info configMap, err error) {
 	layout, err := node.Survey(ctx, p)
 	if err != nil {
-		return ca, info, err
+		return own, info, err
 	}
-	if ca = kube.Find(kube.Inventory(layout, nil), clusterCA); ca.Leaf() == nil {
-		return ca, info, errors.New("the cluster's CA: " + ca.Reason)
+	if own = kube.Find(kube.Inventory(layout, nil), pki.ClusterCA); own.Leaf() == nil {
+		return own, info, errors.New("the cluster's CA: " + own.Reason)
 	}
 	info, err = getConfigMap(ctx, p, "kube-public", "cluster-info")
-	return ca, info, err
+	return own, info, err
 }
 
 // withCA returns a kubeconfig with ca in the place of its other certificates, and whether it has any.
-func withCA(config string, ca *x509.Certificate) (fresh string, has bool) {
-	for _, old := range embedded([]byte(config)) {
-		bundle, ok := swapped(old, ca)
-		has = has || ok && strings.Contains(config, inBase64(old))
-		if (wanted{Public: encode(ca)}).outdates(old) {
-			config = strings.ReplaceAll(config, inBase64(old), inBase64(bundle))
+func withCA(config string, own *x509.Certificate) (fresh string, has bool) {
+	for _, old := range ca.EmbeddedCAs([]byte(config)) {
+		bundle, ok := pki.ReplaceCert(old, own)
+		has = has || ok && strings.Contains(config, ca.InBase64(old))
+		if (pki.ChosenCA{Public: pki.EncodeCert(own)}).Outdates(old) {
+			config = strings.ReplaceAll(config, ca.InBase64(old), ca.InBase64(bundle))
 		}
 	}
 	return config, has
@@ -100,16 +102,16 @@ func (a *publishCA) Check(ctx context.Context, p engine.Probe) (res engine.Resul
 	if noCluster(p) {
 		return res, nil
 	}
-	ca, info, err := a.look(ctx, p)
+	own, info, err := a.look(ctx, p)
 	if err != nil {
 		return res, err
 	}
-	if fresh, has := withCA(info.Data["kubeconfig"], ca.Leaf()); !has {
+	if fresh, has := withCA(info.Data["kubeconfig"], own.Leaf()); !has {
 		res.Findings = []engine.Finding{{
 			What: display.Message("the ConfigMap cluster-info is missing or has another CA, so it is unknown which pods have the old certificate"),
 			Cure: display.Message("restart all pods that use the API; 'kubeadm init phase bootstrap-token' writes the ConfigMap"),
 		}}
-	} else if ca.Pending || fresh != info.Data["kubeconfig"] {
+	} else if own.Pending || fresh != info.Data["kubeconfig"] {
 		res.Changes = []engine.Change{{Subject: "ConfigMap kube-public/cluster-info", From: "has the old certificate of the CA", To: "as in ca.crt", Cost: node.KeepsAPI(time.Second)}}
 	}
 	return res, nil
@@ -117,18 +119,18 @@ func (a *publishCA) Check(ctx context.Context, p engine.Probe) (res engine.Resul
 
 // Apply implements engine.Applier.
 func (a *publishCA) Apply(ctx context.Context, h engine.Host) error {
-	ca, info, err := a.look(ctx, h)
+	own, info, err := a.look(ctx, h)
 	if err != nil {
 		return err
 	}
-	if err := a.awaitPods(ctx, h, ca.Leaf()); err != nil {
+	if err := a.awaitPods(ctx, h, own.Leaf()); err != nil {
 		return err
 	}
 	now, err := h.Now(ctx)
 	if err != nil {
 		return err
 	}
-	fresh, _ := withCA(info.Data["kubeconfig"], ca.Leaf())
+	fresh, _ := withCA(info.Data["kubeconfig"], own.Leaf())
 	info.Data, info.Metadata.Annotations = map[string]string{"kubeconfig": fresh}, map[string]string{publishedAt: now.UTC().Format(time.RFC3339)}
 	return patchConfigMap(ctx, h, "kube-public", "cluster-info", info)
 }
@@ -143,12 +145,12 @@ func patchConfigMap(ctx context.Context, h engine.Host, namespace, name string, 
 }
 
 // awaitPods waits until new pods get the certificate.
-func (a *publishCA) awaitPods(ctx context.Context, p engine.Probe, ca *x509.Certificate) error {
+func (a *publishCA) awaitPods(ctx context.Context, p engine.Probe, own *x509.Certificate) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Within.Std())
 	defer cancel()
 	err := node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
 		root, err := getConfigMap(ctx, p, "kube-system", "kube-root-ca.crt")
-		return err == nil && !(wanted{Public: encode(ca)}).outdates([]byte(root.Data["ca.crt"])), "new pods still get the old certificate of the CA", err
+		return err == nil && !(pki.ChosenCA{Public: pki.EncodeCert(own)}).Outdates([]byte(root.Data["ca.crt"])), "new pods still get the old certificate of the CA", err
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
 		return display.Errorf("%w; run again with all masters, and have kube-controller-manager restarted on each", err)

@@ -1,4 +1,4 @@
-package ca
+package workloads
 
 import (
 	"context"
@@ -10,7 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/ca"
+	"certbook/actions/internal/pki"
+	"certbook/actions/internal/rotate"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -20,7 +22,7 @@ import (
 
 // publishRotation brings a stage of a rotation to the holders inside the cluster.
 type publishRotation struct {
-	Rotations []rotation      `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
+	Rotations []pki.Rotation  `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
 	Stage     string          `yaml:"stage" required:"true" enum:"trust|sign|drop" doc:"the stage that all masters have reached"`
 	Within    schema.Duration `yaml:"within" default:"3m" doc:"how long to wait until the control plane has handed on what pods get"`
 }
@@ -40,7 +42,7 @@ For sa, service accounts get new token Secrets where pods still use those. With 
 the older Secrets get a token of the new key.
 
 Then it notes the time in the ConfigMap kube-system/certbook-rotation, for roll-pods.`,
-		Example: rotationExample + `
+		Example: rotate.Example + `
 - id: published
   action: publish-rotation
   once: true
@@ -55,7 +57,7 @@ const record = "certbook-rotation"
 
 // sinceOf returns the key of that time. The CAs share one.
 func sinceOf(name string) string {
-	if name == sa {
+	if name == pki.SA {
 		return "sa-since"
 	}
 	return "ca-since"
@@ -64,13 +66,13 @@ func sinceOf(name string) string {
 const authentication = "extension-apiserver-authentication"
 
 // authenticationKeys says where that ConfigMap has each CA.
-var authenticationKeys = map[string]string{clusterCA: "client-ca-file", frontProxyCA: "requestheader-client-ca-file"}
+var authenticationKeys = map[string]string{pki.ClusterCA: "client-ca-file", pki.FrontProxyCA: "requestheader-client-ca-file"}
 
 // handed is a pair of this master that pods get, directly or in effect.
 type handed struct {
 	name    string
-	bundle  trust.Bundle
-	target  trust.Member
+	bundle  pki.Bundle
+	target  pki.Member
 	pending bool // in a plan: an earlier step would change it
 }
 
@@ -82,7 +84,7 @@ func (h handed) state() (now, initial string) {
 		return h.target.ID, ""
 	case !both:
 		return h.target.ID, h.target.ID
-	case h.name == sa:
+	case h.name == pki.SA:
 		return h.target.ID, old.ID
 	}
 	return old.ID + " " + fresh.ID, old.ID
@@ -99,8 +101,8 @@ type publication struct {
 }
 
 func (a *publishRotation) look(ctx context.Context, p engine.Probe) (pub publication, err error) {
-	var pairs map[string]pair
-	if pub.layout, pairs, err = surveyPairs(ctx, p); err != nil {
+	var pairs map[string]ca.Pair
+	if pub.layout, pairs, err = ca.Survey(ctx, p); err != nil {
 		return pub, err
 	}
 	if pub.record, err = getConfigMap(ctx, p, "kube-system", record); err != nil {
@@ -109,12 +111,12 @@ func (a *publishRotation) look(ctx context.Context, p engine.Probe) (pub publica
 	pub.patches = map[string]configMap{}
 	for _, r := range a.Rotations {
 		own := pairs[r.Name]
-		if r.Name == etcdCA {
+		if r.Name == pki.EtcdCA {
 			continue
 		}
-		file, _ := pub.layout.File(own.file)
-		h := handed{name: r.Name, bundle: own.bundle, pending: file.Pending}
-		h.target = r.target(own.bundle)
+		file, _ := pub.layout.File(own.File)
+		h := handed{name: r.Name, bundle: own.Bundle, pending: file.Pending}
+		h.target = r.TargetIn(own.Bundle)
 		now, initial := h.state()
 		noted, known := pub.record.Data[r.Name]
 		pub.pairs, pub.stale = append(pub.pairs, h), pub.stale || h.pending || known && noted != now || !known && initial != now
@@ -127,9 +129,9 @@ func (a *publishRotation) look(ctx context.Context, p engine.Probe) (pub publica
 
 // patch finds the objects that must be changed for a pair.
 func (a *publishRotation) patch(ctx context.Context, p engine.Probe, h handed, pub *publication) (err error) {
-	if h.name == sa {
-		if a.Stage == trust.StageDrop {
-			pub.tokens, err = oldTokens(ctx, p, pub.record.Data[sinceOf(sa)], h.target)
+	if h.name == pki.SA {
+		if a.Stage == pki.StageDrop {
+			pub.tokens, err = oldTokens(ctx, p, pub.record.Data[sinceOf(pki.SA)], h.target)
 		}
 		return err
 	}
@@ -147,21 +149,21 @@ func (a *publishRotation) patch(ctx context.Context, p engine.Probe, h handed, p
 		return nil
 	}
 	restage := func(text string) string {
-		b := trust.ParseBundle([]byte(text))
-		if fresh := staged(b, h.target, a.Stage).String(); (rotation{Target: h.target.Text}).concerns(b) && fresh != b.String() {
+		b := pki.ParseBundle([]byte(text))
+		if fresh := pki.Staged(b, h.target, a.Stage).String(); (pki.Rotation{Target: h.target.Text}).Concerns(b) && fresh != b.String() {
 			return fresh
 		}
 		return text
 	}
-	if h.name == clusterCA {
+	if h.name == pki.ClusterCA {
 		err = change("kube-public", "cluster-info", "kubeconfig", func(config string) string {
-			for _, old := range embedded([]byte(config)) {
-				config = strings.ReplaceAll(config, inBase64(old), inBase64([]byte(restage(string(old)))))
+			for _, old := range ca.EmbeddedCAs([]byte(config)) {
+				config = strings.ReplaceAll(config, ca.InBase64(old), ca.InBase64([]byte(restage(string(old)))))
 			}
 			return config
 		})
 	}
-	if err == nil && a.Stage == trust.StageDrop {
+	if err == nil && a.Stage == pki.StageDrop {
 		err = change("kube-system", authentication, authenticationKeys[h.name], restage)
 	}
 	return err
@@ -202,11 +204,11 @@ func (a *publishRotation) Apply(ctx context.Context, h engine.Host) error {
 	}
 	data := map[string]string{}
 	maps.Copy(data, pub.record.Data)
-	for _, pair := range pub.pairs {
-		if err := errors.Join(signAgain(ctx, h, pub.tokens, pair.target), a.await(ctx, h, pair, pub)); err != nil {
+	for _, published := range pub.pairs {
+		if err := errors.Join(signAgain(ctx, h, pub.tokens, published.target), a.await(ctx, h, published, pub)); err != nil {
 			return err
 		}
-		data[pair.name], _ = pair.state()
+		data[published.name], _ = published.state()
 	}
 	if !pub.stale {
 		return nil
@@ -228,17 +230,17 @@ func (a *publishRotation) Apply(ctx context.Context, h engine.Host) error {
 }
 
 // await waits until new pods get what the masters have.
-func (a *publishRotation) await(ctx context.Context, h engine.Host, pair handed, pub publication) error {
+func (a *publishRotation) await(ctx context.Context, h engine.Host, published handed, pub publication) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Within.Std())
 	defer cancel()
-	if pair.name == sa {
+	if published.name == pki.SA {
 		if v, _ := pub.layout.Version(); !pub.stale || v.Has(kube.BoundTokens) {
 			return nil
 		}
 		return newTokenSecrets(ctx, h)
 	}
 	return node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
-		behind, err := a.behind(ctx, h, pair)
+		behind, err := a.behind(ctx, h, published)
 		if err != nil { // the API server behind the load balancer may be starting
 			return false, err.Error(), nil
 		}
@@ -247,19 +249,19 @@ func (a *publishRotation) await(ctx context.Context, h engine.Host, pair handed,
 }
 
 // behind returns the objects from which pods would get other CAs than the masters have.
-func (a *publishRotation) behind(ctx context.Context, p engine.Probe, pair handed) (names []string, err error) {
-	_, open := pair.bundle.Relative(pair.target)
+func (a *publishRotation) behind(ctx context.Context, p engine.Probe, published handed) (names []string, err error) {
+	_, open := published.bundle.Relative(published.target)
 	judge := func(name, text string) {
-		b := trust.ParseBundle([]byte(text))
-		if _, both := b.Relative(pair.target); both != open || both && b.Index(pair.target.ID) < 0 {
+		b := pki.ParseBundle([]byte(text))
+		if _, both := b.Relative(published.target); both != open || both && b.Index(published.target.ID) < 0 {
 			names = append(names, name)
 		}
 	}
 	m, err := getConfigMap(ctx, p, "kube-system", authentication)
-	if text := m.Data[authenticationKeys[pair.name]]; text != "" {
+	if text := m.Data[authenticationKeys[published.name]]; text != "" {
 		judge("kube-system/"+authentication, text)
 	}
-	if err != nil || pair.name != clusterCA {
+	if err != nil || published.name != pki.ClusterCA {
 		return names, err
 	}
 	for _, kind := range [][]string{{"configmaps", "--field-selector=metadata.name=kube-root-ca.crt"}, {"secrets", tokenSecrets}} {

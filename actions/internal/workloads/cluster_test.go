@@ -1,4 +1,4 @@
-package ca
+package workloads
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"certbook/actions/internal/pki"
 	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
@@ -80,24 +81,9 @@ func TestFindLeftOut(t *testing.T) {
 		}
 		return what
 	}
-	require.Empty(t, found(clusterCA, "a", "b", "c"))
-	require.Regexp(t, "run: c$", found(clusterCA, "a", "b"))
-	require.Regexp(t, "run: b$", found(etcdCA, "a"))
+	require.Empty(t, found(pki.ClusterCA, "a", "b", "c"))
+	require.Regexp(t, "run: c$", found(pki.ClusterCA, "a", "b"))
+	require.Regexp(t, "run: b$", found(pki.EtcdCA, "a"))
 	h.answers = nil
-	require.Contains(t, found(clusterCA, "a"), "it is unknown")
-}
-
-func TestDown(t *testing.T) {
-	for _, c := range []struct {
-		api, etcd string // x for each host on which it has expired
-		down      bool
-	}{{"...", "...", false}, {"xx.", "x..", false}, {"xxx", "...", true}, {"...", "xx.", true}, {"..", "x.", true}, {".", "", false}} {
-		a := chooseCAs{Found: []held{{Name: etcdCA, Expired: true}, {Name: "front-proxy-ca", Expired: true}}}
-		for name, hosts := range map[string]string{clusterCA: c.api, etcdCA: c.etcd} {
-			for _, h := range hosts {
-				a.Found = append(a.Found, held{Name: name, Serves: true, Expired: h == 'x'})
-			}
-		}
-		require.Equal(t, c.down, a.down(), "%+v", c)
-	}
+	require.Contains(t, found(pki.ClusterCA, "a"), "it is unknown")
 }

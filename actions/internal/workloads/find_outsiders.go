@@ -1,10 +1,11 @@
-package ca
+package workloads
 
 import (
 	"context"
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/pki"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -33,7 +34,7 @@ token outside of kube-system. It changes nothing.`,
 // Check implements engine.Action.
 func (a *findOutsiders) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	report := func(what, cure string) { res.Findings = append(res.Findings, engine.Finding{What: what, Cure: cure}) }
-	if slices.Contains(a.Names, clusterCA) {
+	if slices.Contains(a.Names, pki.ClusterCA) {
 		subjects, err := boundSubjects(ctx, p)
 		if err != nil {
 			return res, err
@@ -41,11 +42,11 @@ func (a *findOutsiders) Check(ctx context.Context, p engine.Probe) (res engine.R
 		report(display.Message("kubeconfigs outside the nodes stop working at the stage drop; these need a new one: %s", display.Names(append([]string{"admin.conf"}, subjects...), manyNames)),
 			display.Message("hand out /etc/kubernetes/admin.conf of a master again; make others there with 'kubeadm kubeconfig user'"))
 	}
-	if slices.Contains(a.Names, etcdCA) {
+	if slices.Contains(a.Names, pki.EtcdCA) {
 		report(display.Message("other clients of etcd, such as backups and monitoring, no longer trust it unless they read the masters' files"),
 			display.Message("give them etcd/ca.crt, etcd/healthcheck-client.crt and its key from a master"))
 	}
-	if slices.Contains(a.Names, sa) {
+	if slices.Contains(a.Names, pki.SA) {
 		secrets := []string{"'kubectl create token'"}
 		if !noCluster(p) {
 			rows, err := listWith(ctx, p, []string{"secrets", tokenSecrets + ",metadata.namespace!=kube-system"}, ".metadata.namespace", ".metadata.name")

@@ -1,4 +1,4 @@
-package ca
+package rotate
 
 import (
 	"bytes"
@@ -6,8 +6,9 @@ import (
 	"path"
 	"slices"
 
+	"certbook/actions/internal/ca"
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
-	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -17,9 +18,9 @@ import (
 
 // rotateFiles takes the CAs of a host, and their copies, to a stage of a rotation.
 type rotateFiles struct {
-	Rotations []rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
-	Stage     string     `yaml:"stage" required:"true" enum:"trust|sign|drop" doc:"trust: add the new CA; sign: put it first, with its key; drop: remove the old one"`
-	Groups    []string   `yaml:"groups" default:"${host.groups}" doc:"the host's groups; only masters get private keys, and hosts of etcd that of etcd-ca"`
+	Rotations []pki.Rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
+	Stage     string         `yaml:"stage" required:"true" enum:"trust|sign|drop" doc:"trust: add the new CA; sign: put it first, with its key; drop: remove the old one"`
+	Groups    []string       `yaml:"groups" default:"${host.groups}" doc:"the host's groups; only masters get private keys, and hosts of etcd that of etcd-ca"`
 
 	written   []string
 	replaced  replaced.Stash
@@ -42,7 +43,7 @@ that has a key gets the new one too, through the controller's memory only.
 
 kube-controller-manager signs only with a file of one certificate. While ca.crt has two,
 its manifest names ca-signer.crt. Replaced files are saved for a rollback.`,
-		Example: rotationExample + `
+		Example: Example + `
 - id: files
   action: rotate-files
   with: {rotations: "${steps.course.rotations}", stage: trust}`,
@@ -59,28 +60,28 @@ type edit struct {
 
 // holding is a pair of a host on its way to the target of a rotation.
 type holding struct {
-	rotation
-	own    pair
+	pki.Rotation
+	own    ca.Pair
 	layout kube.Layout
-	goal   trust.Member
+	goal   pki.Member
 	keys   bool     // the host has private keys
-	kept   []string // see keptKeys
+	kept   []string // see KeptKeys
 }
 
 // hold looks at a pair. ok is false if the host has none of that name. goal is unset while only the
 // source knows it.
-func (a *rotateFiles) hold(ctx context.Context, p engine.Probe, r rotation) (h holding, ok bool, err error) {
-	layout, pairs, err := surveyPairs(ctx, p)
+func (a *rotateFiles) hold(ctx context.Context, p engine.Probe, r pki.Rotation) (h holding, ok bool, err error) {
+	layout, pairs, err := ca.Survey(ctx, p)
 	if h.own, ok = pairs[r.Name]; err != nil || !ok {
 		return h, false, err
 	}
-	if !r.concerns(h.own.bundle) {
-		return h, false, display.Errorf("%s has no key of this rotation; remove this host from the inventory if it belongs to another cluster, or let it join again", h.own.file)
+	if !r.Concerns(h.own.Bundle) {
+		return h, false, display.Errorf("%s has no key of this rotation; remove this host from the inventory if it belongs to another cluster, or let it join again", h.own.File)
 	}
-	h.rotation, h.layout = r, layout
-	h.goal = r.target(h.own.bundle)
-	if h.keys = h.own.needsKey && (slices.Contains(a.Groups, "masters") || r.Name == etcdCA && slices.Contains(a.Groups, "etcd")); h.keys {
-		h.kept, err = keptKeys(ctx, p, r.Name)
+	h.Rotation, h.layout = r, layout
+	h.goal = r.TargetIn(h.own.Bundle)
+	if h.keys = h.own.NeedsKey && (slices.Contains(a.Groups, "masters") || r.Name == pki.EtcdCA && slices.Contains(a.Groups, "etcd")); h.keys {
+		h.kept, err = ca.KeptKeys(ctx, p, r.Name)
 	}
 	return h, true, err
 }
@@ -88,12 +89,12 @@ func (a *rotateFiles) hold(ctx context.Context, p engine.Probe, r rotation) (h h
 // edits returns what is left to do for a pair, in an order that may be interrupted anywhere: keys are
 // kept before anybody relies on them, and kube-controller-manager never starts with two certificates.
 func (a *rotateFiles) edits(h holding) (list []edit) {
-	bundle := staged(h.own.bundle, h.goal, a.Stage)
-	both := h.goal.ID == "" && a.Stage != trust.StageDrop || bundle.Stage() != ""
+	bundle := pki.Staged(h.own.Bundle, h.goal, a.Stage)
+	both := h.goal.ID == "" && a.Stage != pki.StageDrop || bundle.Stage() != ""
 	if both && h.keys {
-		for _, m := range []trust.Member{member(h.Other), h.goal} {
+		for _, m := range []pki.Member{pki.FirstMember(h.Other), h.goal} {
 			if !slices.Contains(h.kept, m.ID) {
-				list = append(list, edit{[]string{keysDir}, func(ctx context.Context, to engine.Host) error { return h.keep(ctx, to, m) }})
+				list = append(list, edit{[]string{ca.KeysDir}, func(ctx context.Context, to engine.Host) error { return h.keep(ctx, to, m) }})
 			}
 		}
 	}
@@ -101,27 +102,27 @@ func (a *rotateFiles) edits(h holding) (list []edit) {
 	if both {
 		list = append(list, split.separate(bundle[0])...)
 	}
-	signs := h.keys && a.Stage != trust.StageTrust && (h.goal.ID == "" || trust.KeyID(h.own.key) != h.goal.ID)
-	if files := []string{h.own.file}; signs || h.goal.ID == "" || bundle.String() != h.own.bundle.String() {
+	signs := h.keys && a.Stage != pki.StageTrust && (h.goal.ID == "" || pki.KeyID(h.own.Key) != h.goal.ID)
+	if files := []string{h.own.File}; signs || h.goal.ID == "" || bundle.String() != h.own.Bundle.String() {
 		if signs {
-			files = append(files, h.own.keyFile)
+			files = append(files, h.own.KeyFile)
 		}
 		list = append(list, edit{files, func(ctx context.Context, to engine.Host) error { return a.install(ctx, to, h, bundle, signs) }})
 	}
 	restage := func(text []byte) ([]byte, bool) {
-		b := trust.ParseBundle(text)
-		if len(b) == 0 || b[0].Cert == nil || !h.concerns(b) {
+		b := pki.ParseBundle(text)
+		if len(b) == 0 || b[0].Cert == nil || !h.Concerns(b) {
 			return nil, false
 		}
 		if !b[0].Cert.IsCA { // a chain; kubeadm 1.20 would not renew it
-			return []byte(b[0].Text), a.Stage == trust.StageDrop && len(b) == 2 && h.isBridge(b[1])
+			return []byte(b[0].Text), a.Stage == pki.StageDrop && len(b) == 2 && h.isBridge(b[1])
 		}
-		fresh := staged(b, h.goal, a.Stage).String()
+		fresh := pki.Staged(b, h.goal, a.Stage).String()
 		return []byte(fresh), h.goal.ID == "" || fresh != b.String()
 	}
-	for _, f := range copiesOf(h.layout, restage, h.own.file, split.file()) {
+	for _, f := range ca.CopiesOf(h.layout, restage, h.own.File, split.file()) {
 		list = append(list, edit{[]string{f.Path}, func(ctx context.Context, to engine.Host) error {
-			return rewrite(ctx, to, &a.replaced, a.workspace, f, restage)
+			return ca.Rewrite(ctx, to, &a.replaced, a.workspace, f, restage)
 		}})
 	}
 	if !both {
@@ -131,41 +132,41 @@ func (a *rotateFiles) edits(h holding) (list []edit) {
 }
 
 // isBridge reports whether a certificate is the target's as signed by the other CA; see reissueCerts.
-func (h holding) isBridge(m trust.Member) bool {
+func (h holding) isBridge(m pki.Member) bool {
 	return m.ID == h.goal.ID && m.Cert != nil && !bytes.Equal(m.Cert.RawIssuer, m.Cert.RawSubject)
 }
 
-// keep copies a private key of the source into keysDir.
-func (h holding) keep(ctx context.Context, to engine.Host, m trust.Member) error {
+// keep copies a private key of the source into KeysDir.
+func (h holding) keep(ctx context.Context, to engine.Host, m pki.Member) error {
 	from, err := peer(to, h.From)
 	if err != nil {
 		return err
 	}
-	file, err := h.keyFile(ctx, from, m)
+	file, err := sourceKeyFile(ctx, from, h.Rotation, m)
 	if err != nil {
 		return err
 	}
-	key, err := fetch(ctx, to, h.From, file, func(data []byte) bool { return trust.KeyID(host.PublicKey(data)) == m.ID })
+	key, err := ca.Fetch(ctx, to, h.From, file, func(data []byte) bool { return pki.KeyID(host.PublicKey(data)) == m.ID })
 	if err != nil {
 		return err
 	}
-	if _, err := to.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", to.Path(keysDir)}}); err != nil {
+	if _, err := to.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", to.Path(ca.KeysDir)}}); err != nil {
 		return err
 	}
-	return to.WriteFile(ctx, keptKey(h.Name, m.ID), key, engine.FileOptions{Mode: 0o600})
+	return to.WriteFile(ctx, ca.KeptKey(h.Name, m.ID), key, engine.FileOptions{Mode: 0o600})
 }
 
 // install replaces the public file, and if the target is to sign, the private key with it.
-func (a *rotateFiles) install(ctx context.Context, to engine.Host, h holding, bundle trust.Bundle, signs bool) error {
+func (a *rotateFiles) install(ctx context.Context, to engine.Host, h holding, bundle pki.Bundle, signs bool) error {
 	if signs && !slices.Contains(h.kept, h.goal.ID) {
 		if err := h.keep(ctx, to, h.goal); err != nil {
 			return err
 		}
 	}
 	return signer.InScratch(ctx, to, a.workspace, func(dir string) error {
-		files := []engine.Copy{{Src: path.Join(dir, "public"), Dst: h.own.file}}
+		files := []engine.Copy{{Src: path.Join(dir, "public"), Dst: h.own.File}}
 		if signs {
-			files = append(files, engine.Copy{Src: keptKey(h.Name, h.goal.ID), Dst: h.own.keyFile})
+			files = append(files, engine.Copy{Src: ca.KeptKey(h.Name, h.goal.ID), Dst: h.own.KeyFile})
 		}
 		if err := to.WriteFile(ctx, files[0].Src, []byte(bundle.String()), engine.FileOptions{}); err != nil {
 			return err
@@ -176,7 +177,7 @@ func (a *rotateFiles) install(ctx context.Context, to engine.Host, h holding, bu
 
 // Check implements engine.Action.
 func (a *rotateFiles) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	to := map[string]string{trust.StageTrust: "with both keys", trust.StageSign: "with the key that is to sign first", trust.StageDrop: "with one key"}[a.Stage]
+	to := map[string]string{pki.StageTrust: "with both keys", pki.StageSign: "with the key that is to sign first", pki.StageDrop: "with one key"}[a.Stage]
 	for _, r := range a.Rotations {
 		h, ok, err := a.hold(ctx, p, r)
 		if err != nil {
@@ -188,7 +189,7 @@ func (a *rotateFiles) Check(ctx context.Context, p engine.Probe) (res engine.Res
 		for _, e := range a.edits(h) {
 			for _, file := range e.files {
 				if !slices.ContainsFunc(res.Changes, func(c engine.Change) bool { return c.Path == file }) {
-					res.Changes = append(res.Changes, engine.Change{Subject: file, Path: file, From: "at an earlier stage", To: to, Why: a.why(), Cost: engine.Cost{Takes: writeTakes}})
+					res.Changes = append(res.Changes, engine.Change{Subject: file, Path: file, From: "at an earlier stage", To: to, Why: a.why(), Cost: engine.Cost{Takes: ca.WriteTakes}})
 				}
 			}
 		}
@@ -201,9 +202,9 @@ func (a *rotateFiles) Check(ctx context.Context, p engine.Probe) (res engine.Res
 
 func (a *rotateFiles) why() string {
 	switch a.Stage {
-	case trust.StageTrust:
+	case pki.StageTrust:
 		return display.Message("stage 1: trust both keys")
-	case trust.StageSign:
+	case pki.StageSign:
 		return display.Message("stage 2: sign with the key that remains")
 	}
 	return display.Message("stage 3: drop the other key")
@@ -214,7 +215,7 @@ func (a *rotateFiles) Apply(ctx context.Context, to engine.Host) error {
 	for _, r := range a.Rotations {
 		h, ok, err := a.hold(ctx, to, r) // anew for each, as one bundle may have several
 		if ok && err == nil && h.goal.ID == "" {
-			h.goal, err = r.fetchTarget(ctx, to)
+			h.goal, err = fetchTarget(ctx, to, r)
 		}
 		if err != nil {
 			return err
@@ -233,12 +234,12 @@ func (a *rotateFiles) Apply(ctx context.Context, to engine.Host) error {
 }
 
 // fetchTarget returns the new key that the source has made in this run.
-func (r rotation) fetchTarget(ctx context.Context, h engine.Host) (trust.Member, error) {
+func fetchTarget(ctx context.Context, h engine.Host, r pki.Rotation) (pki.Member, error) {
 	from, err := peer(h, r.From)
 	if err != nil {
-		return trust.Member{}, err
+		return pki.Member{}, err
 	}
-	m, ok, err := r.drafted(ctx, from)
+	m, ok, err := drafted(ctx, from, r)
 	if err == nil && !ok {
 		err = display.Errorf("%s on %s is not as this run has planned; start a new one that includes that host", draft(r.Name), r.From)
 	}

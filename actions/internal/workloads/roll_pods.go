@@ -1,4 +1,4 @@
-package ca
+package workloads
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/ca"
+	"certbook/actions/internal/pki"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
@@ -119,15 +121,15 @@ func (a *rollPods) published(ctx context.Context, p engine.Probe) (string, error
 		info, err := getConfigMap(ctx, p, "kube-public", "cluster-info")
 		return info.Metadata.Annotations[publishedAt], err
 	}
-	if slices.Equal(a.Rotated, []string{etcdCA}) {
+	if slices.Equal(a.Rotated, []string{pki.EtcdCA}) {
 		return "", nil
 	}
-	layout, pairs, err := surveyPairs(ctx, p)
+	layout, pairs, err := ca.Survey(ctx, p)
 	if err != nil {
 		return "", err
 	}
 	for _, name := range a.Rotated {
-		if f, _ := layout.File(pairs[name].file); (f.Pending || a.Ahead) && name != etcdCA {
+		if f, _ := layout.File(pairs[name].File); (f.Pending || a.Ahead) && name != pki.EtcdCA {
 			now, err := p.Now(ctx)
 			return now.UTC().Format(time.RFC3339), err
 		}

@@ -1,10 +1,11 @@
-package ca
+package workloads
 
 import (
 	"context"
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/pki"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -64,7 +65,7 @@ func leftOut(ctx context.Context, p engine.Probe, nodes []string, etcd int, cas 
 	if err != nil {
 		return left, err
 	}
-	if e := layout.Etcd; slices.Contains(cas, etcdCA) && e.External && e.CAFile != "" && len(e.Endpoints) > etcd {
+	if e := layout.Etcd; slices.Contains(cas, pki.EtcdCA) && e.External && e.CAFile != "" && len(e.Endpoints) > etcd {
 		left.etcd = e.Endpoints
 	}
 	if noCluster(p) {
@@ -77,7 +78,7 @@ func leftOut(ctx context.Context, p engine.Probe, nodes []string, etcd int, cas 
 		case slices.Contains(nodes, row[0]):
 		case strings.Contains(row[1], "node-role.kubernetes.io/control-plane") || strings.Contains(row[1], "node-role.kubernetes.io/master"):
 			left.masters = append(left.masters, row[0])
-		case slices.Contains(cas, clusterCA):
+		case slices.Contains(cas, pki.ClusterCA):
 			left.workers = append(left.workers, row[0])
 		}
 	}

@@ -1,0 +1,7 @@
+// Package pki is the model of a cluster's CAs, and makes the decisions about them. It reads no file and
+// runs no command: actions collect the facts, ask this package, and carry out its answer.
+//
+// A cluster has three CAs and one key for the tokens of service accounts; see [Names]. Each consists of
+// a public file and a private key. A [Bundle] is the content of a public file, and a [HostCA] describes
+// what one host has of one of the four.
+package pki
