@@ -7,12 +7,14 @@ godebug x509negativeserial=1
 
 replace certbook => ../..
 
+// Temporal's SDK stays at 1.45, and its API at 1.62. Later versions link the module
+// nexus-proto-annotations, which has no licence; 'make dist' refuses to ship such a module.
 require (
 	certbook v0.0.0
 	github.com/spf13/cobra v1.10.2 // the command line, as in certbook
 	github.com/spf13/pflag v1.0.9 // cobra's flags
-	go.temporal.io/api v1.64.4 // the SDK's errors and messages
-	go.temporal.io/sdk v1.53.0 // task queues, timers and schedules that survive a crash
+	go.temporal.io/api v1.62.12 // the SDK's errors and messages
+	go.temporal.io/sdk v1.45.0 // task queues, timers and schedules that survive a crash
 )
 
 // Only for tests.
@@ -44,7 +46,6 @@ require (
 	github.com/hashicorp/errwrap v1.0.0 // indirect
 	github.com/hashicorp/go-multierror v1.1.1 // indirect
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect
-	github.com/nexus-rpc/nexus-proto-annotations v0.1.0 // indirect
 	github.com/nexus-rpc/sdk-go v0.8.0 // indirect
 	github.com/robfig/cron v1.2.0 // indirect
 	github.com/stretchr/objx v0.5.3 // indirect

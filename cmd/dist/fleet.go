@@ -11,9 +11,6 @@ import (
 // fleetModule is the directory of certbook-fleet, which is a module of its own.
 const fleetModule = "cmd/certbook-fleet"
 
-// unlicensed is the generated code for two options of protobuf, from Temporal's project Nexus.
-const unlicensed = "github.com/nexus-rpc/nexus-proto-annotations"
-
 // fleet builds certbook-fleet for the platforms but Windows, with its SBOM and the licences of its
 // modules. It is in no package, because few of those who install certbook need it.
 func fleet(dir string, platforms []string, version string) error {
@@ -67,10 +64,7 @@ func fleetLicenses() (string, error) {
 			terms += "\n" + strings.TrimSpace(string(data)) + "\n"
 		}
 		if terms == "" {
-			terms = "\nThis module, which Temporal's SDK needs, has no licence file.\n"
-			if name != unlicensed {
-				return "", fmt.Errorf("%s has no licence", name)
-			}
+			return "", fmt.Errorf("%s has no licence file, so it cannot be shipped; use a version of the SDK that does not need it", name)
 		}
 		text += "\n" + strings.Repeat("=", 80) + "\n" + name + "\n" + terms
 	}
