@@ -12,11 +12,11 @@ import (
 	"encoding/pem"
 	"errors"
 	"net"
-	"net/http"
 	"net/url"
 	"slices"
 	"time"
 
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -148,30 +148,5 @@ func (m master) refuses(ctx context.Context, h engine.Host, c credentials) (bool
 	if err != nil {
 		return false, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, node.ClusterTimeout)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, m.api()+"/api", nil)
-	if err != nil {
-		return false, err
-	}
-	presented := false
-	response, err := (&http.Transport{
-		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, address string) (net.Conn, error) { return h.Dial(ctx, address) },
-		TLSClientConfig: &tls.Config{
-			InsecureSkipVerify:   true, // the host asks itself, nothing secret is sent, and it may serve a certificate of another CA
-			GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { presented = true; return &pair, nil },
-		},
-	}).RoundTrip(request)
-	if err != nil {
-		return false, err
-	}
-	defer response.Body.Close()
-	switch code := response.StatusCode; {
-	case code == http.StatusUnauthorized || !presented:
-		return true, nil
-	case code == http.StatusOK || code == http.StatusForbidden:
-		return false, nil
-	}
-	return false, errors.New(http.StatusText(response.StatusCode))
+	return kubeapi.Rejects(ctx, h, m.api(), pair)
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/pages"
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -74,7 +74,7 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 	err = node.Parallel(
 		func() (err error) { nodes, err = listNodes(ctx, p, layout); return err },
 		func() (err error) {
-			requests, err = pages.List(ctx, p, layout, kube.SigningRequestsPath(version), kube.ParseSigningRequests)
+			requests, err = kubeapi.List(ctx, p, layout, kube.SigningRequestsPath(version), kube.ParseSigningRequests)
 			return err
 		},
 		func() (err error) { etcdPods, err = node.QueryCluster(ctx, p, layout, kube.EtcdPodsPath); return err },
@@ -119,14 +119,14 @@ func listNodes(ctx context.Context, p engine.Probe, layout kube.Layout) (nodes [
 	heard := map[string]time.Time{}
 	err = node.Parallel(
 		func() error {
-			leases, err := pages.List(ctx, p, layout, kube.NodeLeasesPath, kube.ParseLeases)
+			leases, err := kubeapi.List(ctx, p, layout, kube.NodeLeasesPath, kube.ParseLeases)
 			for _, l := range leases {
 				heard[l.Name] = l.Renewed
 			}
 			return err
 		},
 		func() (err error) {
-			nodes, err = pages.List(ctx, p, layout, kube.NodesPath, func(page []byte) ([]kube.NodeState, error) { return kube.ParseNodes(nil, page) })
+			nodes, err = kubeapi.List(ctx, p, layout, kube.NodesPath, func(page []byte) ([]kube.NodeState, error) { return kube.ParseNodes(nil, page) })
 			return err
 		},
 	)

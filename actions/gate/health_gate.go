@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/pages"
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -217,7 +217,7 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 			return err
 		},
 		func() (err error) {
-			leases, err = pages.List(ctx, p, g.layout, systemLeases, kube.ParseLeases)
+			leases, err = kubeapi.List(ctx, p, g.layout, systemLeases, kube.ParseLeases)
 			return err
 		},
 	)

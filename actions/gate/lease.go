@@ -3,12 +3,12 @@ package gate
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 	"unicode"
 
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -92,15 +92,14 @@ func (l lease) released() lease {
 // readLease returns the current lease. If there is none, the result has no version.
 func readLease(ctx context.Context, p engine.Probe, kubeconfig string) (lease, error) {
 	l := lease{APIVersion: "coordination.k8s.io/v1", Kind: "Lease", Metadata: leaseMeta{Name: leaseName, Namespace: "kube-system"}}
-	out, err := p.Query(ctx, node.Kubectl(p, kubeconfig, "", "get", kube.LeasesPath+"/"+leaseName, nil))
-	var exit *engine.ExitError
-	if errors.As(err, &exit) && strings.Contains(exit.Stderr, "(NotFound)") {
+	response, err := kubeapi.Client{Host: p, Kubeconfig: kubeconfig}.Get(ctx, kube.LeasesPath+"/"+leaseName)
+	if kubeapi.IsNotFound(err) {
 		return l, nil
 	}
 	if err != nil {
 		return l, err
 	}
-	return parseLease(out.Stdout)
+	return parseLease(response)
 }
 
 // writeLease creates the lease, or replaces its version, and returns it with the new
@@ -110,15 +109,17 @@ func writeLease(ctx context.Context, h engine.Host, kubeconfig string, l lease) 
 	if err != nil {
 		return l, err
 	}
-	verb, url := "replace", kube.LeasesPath+"/"+leaseName
+	client := kubeapi.Client{Host: h, Kubeconfig: kubeconfig}
+	var response []byte
 	if l.Metadata.ResourceVersion == "" {
-		verb, url = "create", kube.LeasesPath
+		response, err = client.Create(ctx, h, kube.LeasesPath, body)
+	} else {
+		response, err = client.Replace(ctx, h, kube.LeasesPath+"/"+leaseName, body)
 	}
-	out, err := h.Exec(ctx, node.Kubectl(h, kubeconfig, "", verb, url, body))
 	if err != nil {
 		return l, err
 	}
-	return parseLease(out.Stdout)
+	return parseLease(response)
 }
 
 // parseLease parses the API server's response.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/pages"
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
@@ -28,10 +28,10 @@ const maxCopies = 1000
 func secretCopies(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, now time.Time, before time.Duration) ([]engine.Finding, error) {
 	api, _ := layout.Pods.Component(kube.APIServer)
 	cas := kube.ChainOf(found, "etcd-ca")
-	copies, err := pages.Follow(kube.SecretsPath(), func(page []byte) ([]kube.SecretCopy, error) { return parseCopies(page, cas) }, func(path string) ([]byte, error) {
+	copies, err := kubeapi.FollowPages(kube.SecretsPath(), func(page []byte) ([]kube.SecretCopy, error) { return parseCopies(page, cas) }, func(path string) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, node.ClusterTimeout)
 		defer cancel()
-		get := node.Kubectl(p, kube.ConfigDir+"/admin.conf", api.Server(), "get", path, nil)
+		get := kubeapi.Client{Host: p, Kubeconfig: kubeapi.AdminConf, Server: api.Server()}.Request("get", path, nil)
 		look := engine.Script("look for copies of etcd's client certificate in Secrets", certificatesOnly, get.Argv...)
 		look.Env = get.Env
 		out, err := p.Query(ctx, look)

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"strings"
 
+	"certbook/actions/internal/excerpt"
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
@@ -72,7 +74,7 @@ func unhealthy(ctx context.Context, p engine.Probe, ca []*x509.Certificate, url 
 		return fmt.Sprintf("%s: %v", url, err)
 	case len(ca) > 0 && len(r.Chain) > 0 && !certificate.IsServerOf(r.Chain, ca):
 		return display.Message("%s: the server's certificate is not signed by the cluster's CA; check which process uses the port (ss -ltnp)", url)
-	case (r.Status == 401 || r.Status == 403 || r.Status == 404) && p.Path("/") == "/" && apiHealth().MatchString(url):
+	case (r.Status == 401 || r.Status == 403 || r.Status == 404) && !kubeapi.Simulated(p) && apiHealth().MatchString(url):
 		return unhealthyAPI(ctx, p, ca, url, r.Status)
 	case r.Status != 200:
 		return fmt.Sprintf("%s: status %d: %s", url, r.Status, cmp.Or(failedChecks(string(r.Body)), FirstWords(r.Body)))
@@ -97,18 +99,18 @@ func unhealthyAPI(ctx context.Context, p engine.Probe, ca []*x509.Certificate, u
 		if missing {
 			break
 		}
-		out, err := p.Query(ctx, Kubectl(p, kube.ConfigDir+"/"+file, server, "get", path, nil))
+		response, err := kubeapi.Client{Host: p, Kubeconfig: kube.ConfigDir + "/" + file, Server: server}.Get(ctx, path)
 		var exit *engine.ExitError
 		switch {
-		case err == nil && strings.TrimSpace(string(out.Stdout)) == "ok":
+		case err == nil && strings.TrimSpace(string(response)) == "ok":
 			return ""
 		case err == nil:
-			return fmt.Sprintf("%s: unexpected response: %s", url, FirstWords(out.Stdout))
+			return fmt.Sprintf("%s: unexpected response: %s", url, FirstWords(response))
 		case errors.As(err, &exit) && failedChecks(exit.Stderr) != "":
 			return fmt.Sprintf("%s: %s", url, failedChecks(exit.Stderr))
 		}
-		missing = exit != nil && strings.Contains(exit.Stderr, "(NotFound)")
-		problem = cmp.Or(problem, fmt.Sprintf("; with %s: %v", file, briefly("kubectl", err)))
+		missing = kubeapi.IsNotFound(err)
+		problem = cmp.Or(problem, fmt.Sprintf("; with %s: %v", file, excerpt.Failure("kubectl", err)))
 	}
 	if missing && path != "/healthz" {
 		return unhealthy(ctx, p, ca, server+"/healthz")
@@ -132,9 +134,5 @@ func failedChecks(response string) string {
 
 // FirstWords returns the beginning of some output on one line, for a message.
 func FirstWords(b []byte) string {
-	words := strings.Fields(string(b))
-	if len(words) > 30 {
-		words = append(words[:30], "...")
-	}
-	return strings.Join(words, " ")
+	return excerpt.Output(b)
 }

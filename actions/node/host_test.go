@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/excerpt"
 	"certbook/actions/kube"
 	"certbook/actions/kube/kubetest"
 	"certbook/actions/node/nodetest"
@@ -146,7 +147,7 @@ func TestQueryCluster(t *testing.T) {
 	require.EqualError(t, err, "cannot query the API server: there is no /etc/kubernetes/admin.conf")
 	_, err = QueryCluster(t.Context(), n, kube.Layout{Worker: true})
 	require.ErrorIs(t, err, ErrNoCluster)
-	require.EqualError(t, briefly("etcdctl", &engine.ExitError{Code: 2}), "etcdctl: exit status 2: no reason given")
+	require.EqualError(t, excerpt.Failure("etcdctl", &engine.ExitError{Code: 2}), "etcdctl: exit status 2: no reason given")
 }
 
 // TestInMemory skips components that do not answer, and warns of certificates that expire.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/excerpt"
 	"certbook/actions/kube"
 	"certbook/engine"
 )
@@ -32,7 +33,7 @@ func EtcdMembers(ctx context.Context, p engine.Probe, layout kube.Layout, m kube
 		ctx, cancel := context.WithTimeout(ctx, etcdctlTimeout)
 		defer cancel()
 		out, err := query(ctx, m.EtcdctlArgv(own, words...))
-		return out.Stdout, briefly("etcdctl "+strings.Join(words, " "), err)
+		return out.Stdout, excerpt.Failure("etcdctl "+strings.Join(words, " "), err)
 	}
 	var list, health []byte
 	var healthErr error // also set if a member is not healthy

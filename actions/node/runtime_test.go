@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"certbook/actions/internal/excerpt"
 	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
@@ -129,5 +130,5 @@ func TestCtrOfContainerd2(t *testing.T) {
 	h, at := nodetest.TempHost(t)
 	nodetest.Put(t, at("/usr/bin/ctr"), "#!/bin/sh\n[ \"$CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS\" = 1 ] || echo DEPRECATION >&2\necho 'ctr: no running task found' >&2\nexit 1\n", 0o755)
 	_, err := Containers{Tool: "ctr"}.query(t.Context(), h, "id", "etcdctl")
-	require.EqualError(t, briefly("etcdctl", err), "etcdctl: exit status 1: ctr: no running task found")
+	require.EqualError(t, excerpt.Failure("etcdctl", err), "etcdctl: exit status 1: ctr: no running task found")
 }

@@ -11,8 +11,7 @@ var scripts embed.FS
 
 // The comment at the top of each script says what it does, and with which arguments.
 var (
-	asNodeScript = script.Read(scripts, "ask-as-node.sh")
-	lastLines    = script.Read(scripts, "last-lines.sh")
-	unitScript   = script.Read(scripts, "unit.sh")
-	whichScript  = script.Read(scripts, "which.sh")
+	lastLines   = script.Read(scripts, "last-lines.sh")
+	unitScript  = script.Read(scripts, "unit.sh")
+	whichScript = script.Read(scripts, "which.sh")
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/pages"
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
@@ -67,14 +67,14 @@ func (a *approveKubelets) Check(ctx context.Context, p engine.Probe) (res engine
 		return res, err
 	}
 	version, _ := a.layout.Version()
-	requests, err := pages.List(ctx, p, a.layout, kube.SigningRequestsPath(version), parseRequests)
+	requests, err := kubeapi.List(ctx, p, a.layout, kube.SigningRequestsPath(version), parseRequests)
 	if errors.Is(err, node.ErrNoCluster) && len(a.Kubelets) == 0 { // a sandbox
 		return res, nil
 	}
 	if err != nil || !slices.ContainsFunc(requests, request.pending) {
 		return res, err
 	}
-	nodes, err := pages.List(ctx, p, a.layout, kube.NodesPath, parseNodes)
+	nodes, err := kubeapi.List(ctx, p, a.layout, kube.NodesPath, parseNodes)
 	if err != nil {
 		return res, err
 	}
@@ -125,10 +125,11 @@ func (a *approveKubelets) Apply(ctx context.Context, h engine.Host) error {
 	list, _, _ := strings.Cut(kube.SigningRequestsPath(version), "?")
 	apiVersion := strings.TrimSuffix(strings.TrimPrefix(list, "/apis/"), "/certificatesigningrequests")
 	api, _ := a.layout.Pods.Component(kube.APIServer)
+	client := kubeapi.Client{Host: h, Kubeconfig: kubeapi.AdminConf, Server: api.Server()}
 	for _, e := range a.todo {
 		body, err := e.approval(apiVersion, a.run)
 		if err == nil {
-			_, err = h.Exec(ctx, node.Kubectl(h, kube.ConfigDir+"/admin.conf", api.Server(), "replace", list+"/"+url.PathEscape(e.Metadata.Name)+"/approval", body))
+			_, err = client.Replace(ctx, h, list+"/"+url.PathEscape(e.Metadata.Name)+"/approval", body)
 		}
 		if err != nil {
 			return fmt.Errorf("request of %s: %w", e.node.name, err)

@@ -80,7 +80,7 @@ func (c Change) possible(layout kube.Layout, f kube.Found) error {
 func (c Change) checkCluster(ctx context.Context, p engine.Probe, layout kube.Layout, f kube.Found) error {
 	config, err := getConfiguration(ctx, p, layout)
 	if err == nil && config.root != nil {
-		_, err = config.patch(p, layout, c)
+		_, err = config.changed(c)
 	}
 	var uses []use
 	if err == nil && len(c.Remove) > 0 {

@@ -3,14 +3,13 @@ package sans
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"reflect"
 	"slices"
 
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/kube/input"
-	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
 
@@ -19,30 +18,18 @@ import (
 
 const configName, configKey = "ConfigMap kube-system/kubeadm-config", "ClusterConfiguration"
 
-// configMap is the part of a ConfigMap that is read and patched.
-type configMap struct {
-	Metadata struct {
-		Version string `json:"resourceVersion"`
-	} `json:"metadata"`
-	Data map[string]string `json:"data"`
-}
-
-// getConfigMap returns a ConfigMap, which is empty if it does not exist.
-func getConfigMap(ctx context.Context, p engine.Probe, layout kube.Layout, namespace, name string) (configMap, error) {
-	answers, err := node.QueryCluster(ctx, p, layout, "/api/v1/namespaces/"+namespace+"/configmaps?fieldSelector=metadata.name%3D"+name)
+// getConfigMap returns a ConfigMap from the host's own API server. It is empty if it does not exist.
+func getConfigMap(ctx context.Context, p engine.Probe, layout kube.Layout, namespace, name string) (kubeapi.ConfigMap, error) {
+	client, err := kubeapi.Local(p, layout)
 	if err != nil {
-		return configMap{}, err
+		return kubeapi.ConfigMap{}, err
 	}
-	var list struct{ Items []configMap }
-	if err := input.DecodeJSON("response of the API server", answers[0], &list); err != nil || len(list.Items) == 0 {
-		return configMap{}, err
-	}
-	return list.Items[0], nil
+	return client.ConfigMap(ctx, namespace, name)
 }
 
 // configuration is kubeadm's, as the cluster stores it.
 type configuration struct {
-	configMap
+	kubeapi.ConfigMap
 	root *yaml.Node // nil if the cluster has none
 }
 
@@ -125,13 +112,9 @@ func rest(config map[string]any) map[string]any {
 	return config
 }
 
-// patch returns the command that changes certSANs, and fails if the ConfigMap was changed since it was read.
-func (c configuration) patch(p engine.Probe, layout kube.Layout, change Change) (engine.Command, error) {
+// changed returns the part of the ConfigMap that a change of certSANs replaces.
+func (c configuration) changed(change Change) (kubeapi.ConfigMap, error) {
 	text, err := withNames(c.Data[configKey], change.apply(c.names()))
-	c.Data = map[string]string{configKey: text}
-	body, _ := json.Marshal(c.configMap) // texts only
-	api, _ := layout.Pods.Component(kube.APIServer)
-	command := node.KubectlCommand(p, kube.ConfigDir+"/admin.conf", "--server="+api.Server(), "patch", "configmap", "kubeadm-config", "--namespace", "kube-system", "--type", "merge", "--patch", string(body))
-	command.Purpose = "change " + configName
-	return command, unusable(err)
+	version := kubeapi.Metadata{Version: c.Metadata.Version}
+	return kubeapi.ConfigMap{Metadata: version, Data: map[string]string{configKey: text}}, unusable(err)
 }

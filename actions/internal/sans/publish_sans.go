@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -93,12 +94,15 @@ func (c Change) publish(ctx context.Context, h engine.Host) (Change, error) {
 	if err != nil || config.root == nil || left.Empty() {
 		return Change{}, err
 	}
-	patch, err := config.patch(h, layout, left)
+	patch, err := config.changed(left)
 	if err != nil {
 		return Change{}, err
 	}
-	_, err = h.Exec(ctx, patch)
-	return left, err
+	client, err := kubeapi.Local(h, layout)
+	if err != nil {
+		return Change{}, err
+	}
+	return left, client.SaveConfigMap(ctx, h, "kube-system", "kubeadm-config", patch)
 }
 
 // revertWithin is longer than the restart of an API server.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/pages"
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -61,7 +61,7 @@ func Look(ctx context.Context, p engine.Probe, l kube.Layout, now time.Time) Vie
 // them.
 func Expected(ctx context.Context, p engine.Probe, ip string) {
 	for _, path := range []string{kube.ServersPath, kube.NodeLeasesPath} {
-		_, _ = p.Query(ctx, node.Kubectl(p, kube.ConfigDir+"/admin.conf", "https://"+net.JoinHostPort(ip, "6443"), "get", path, nil))
+		_, _ = kubeapi.Client{Host: p, Kubeconfig: kubeapi.AdminConf, Server: "https://" + net.JoinHostPort(ip, "6443")}.Get(ctx, path)
 	}
 }
 
@@ -129,7 +129,7 @@ const late = 30 * time.Second
 // addSilent finds the nodes that no longer report. Leases are small, nodes are not, and only the node
 // tells a silent kubelet from a slow clock or a lease that was left behind.
 func (v *View) addSilent(ctx context.Context, p engine.Probe, l kube.Layout, now time.Time) error {
-	leases, err := pages.List(ctx, p, l, kube.NodeLeasesPath, kube.ParseLeases)
+	leases, err := kubeapi.List(ctx, p, l, kube.NodeLeasesPath, kube.ParseLeases)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package pages
+package kubeapi
 
 import (
 	"errors"
@@ -27,7 +27,7 @@ func TestFollow(t *testing.T) {
 			path + "&continue=c":     `{"items":[` + item + `],"metadata":{"continue":"last"}}`,
 			path + "&continue=last":  last,
 		}
-		found, err := Follow(path, kube.ParseLeases, func(path string) ([]byte, error) {
+		found, err := FollowPages(path, kube.ParseLeases, func(path string) ([]byte, error) {
 			if answers[path] == "" {
 				return nil, errors.New("refused")
 			}
@@ -41,10 +41,10 @@ func TestFollow(t *testing.T) {
 		}
 	}
 	asked := 0
-	_, err := Follow(path, kube.ParseLeases, func(string) ([]byte, error) {
+	_, err := FollowPages(path, kube.ParseLeases, func(string) ([]byte, error) {
 		asked++
 		return fmt.Appendf(nil, `{"metadata":{"continue":"%d"},"items":[]}`, asked), nil
 	})
 	require.ErrorContains(t, err, "does not end")
-	require.Equal(t, most, asked)
+	require.Equal(t, maxPages, asked)
 }
