@@ -11,15 +11,19 @@ BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
 
+# The go command records no commit with -buildvcs=false. A source archive has no .git, and contains its commit.
+COMMIT = $(shell test -e .git && git describe --always --dirty --abbrev=40 --exclude='*' 2>/dev/null)
+LDFLAGS_GO = -w -X certbook/internal/release.described=$(COMMIT)
+
 PARTS = go tool nm -size $(BIN) | awk -f lab/size.awk | sort -rn | head -n
 
 build: ## build bin/certbook, one static file, and print its size and its largest parts
-	CGO_ENABLED=0 go build -trimpath -ldflags=-w -o $(BIN) ./cmd/certbook
+	CGO_ENABLED=0 go build -trimpath -ldflags='$(LDFLAGS_GO)' -o $(BIN) ./cmd/certbook
 	@printf '%7d KiB, mostly:\n' $$(($$(wc -c <$(BIN)) / 1024))
 	@$(PARTS) 4
 
 build-fleet: ## build bin/certbook-fleet, for rollouts with several controllers
-	CGO_ENABLED=0 go build -C $(FLEET) -trimpath -ldflags=-w -o '$(CURDIR)/bin/certbook-fleet' .
+	CGO_ENABLED=0 go build -C $(FLEET) -trimpath -ldflags='$(LDFLAGS_GO)' -o '$(CURDIR)/bin/certbook-fleet' .
 
 # sudo may not have Go in its PATH: then it installs what 'make build' has left.
 install: $(if $(shell command -v go),build) ## build, and copy the program to PREFIX/bin (/usr/local), below DESTDIR

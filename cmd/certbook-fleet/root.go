@@ -23,9 +23,6 @@ import (
 	"go.temporal.io/sdk/client"
 )
 
-// buildVersion is set by the linker: -X main.buildVersion=v1.2.3.
-var buildVersion string
-
 const defaultPlaybook = "renew"
 
 // wrongUsage is an error in the command line or in a document: exit code 2.
@@ -80,13 +77,14 @@ Exit codes:
   2  wrong usage or an invalid document
   3  the rollout has not ended, was cancelled, or a cluster needs attention
   5  a cluster has failed and needs manual attention`,
-		Version:       cmp.Or(buildVersion, "(devel)"),
+		Version:       version(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return wrongUsage{display.Errorf("%v; see '%s --help'", err, cmd.CommandPath())}
 	})
+	root.AddCommand(versionCommand())
 	conn := &connection{}
 	conn.flags(root.PersistentFlags())
 	root.AddCommand(workerCommand(conn), startCommand(conn), statusCommand(conn), approveCommand(conn), cancelCommand(conn), scheduleCommand(conn))

@@ -1,28 +1,23 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
 	"runtime"
-	"runtime/debug"
+
+	"certbook/internal/release"
 
 	"github.com/spf13/cobra"
 )
 
-// buildVersion is set by the linker: -X main.buildVersion=v1.2.3.
+// buildVersion replaces the number for those who package Certbook under a version of their own. The linker
+// sets it: -X main.buildVersion=1.2.3.
 var buildVersion string
 
-// version returns the version that the linker set, or else the one that the go command recorded.
-func version() string {
-	if buildVersion != "" {
-		return buildVersion
-	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
-	}
-	return "(devel)"
-}
+// version returns what logs and saved plans record about this program.
+func version() string { return cmp.Or(buildVersion, release.ID()) }
 
 // licenses are the licenses of the modules in this program; TestLicenses writes them.
 //
@@ -44,13 +39,16 @@ func versionCommand(std streams) *cobra.Command {
 				fmt.Fprint(std.out, licenses)
 				return nil
 			}
+			number := cmp.Or(buildVersion, release.Number)
+			commit := cmp.Or(release.Commit(), "unknown")
+			platform := runtime.GOOS + "/" + runtime.GOARCH
 			if output == "json" {
 				return json.NewEncoder(std.out).Encode(map[string]string{
-					"version": version(), "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH,
+					"version": number, "commit": commit, "go": runtime.Version(), "platform": platform,
 					"kubeadm": "1.15 and later 1.x",
 				})
 			}
-			fmt.Fprintf(std.out, "certbook %s (%s %s/%s), for kubeadm 1.15 and later 1.x\n", version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			fmt.Fprintf(std.out, "certbook %s (commit %s, %s %s), for kubeadm 1.15 and later 1.x\n", number, commit, runtime.Version(), platform)
 			return nil
 		},
 	}

@@ -13,7 +13,7 @@ const fleetModule = "cmd/certbook-fleet"
 
 // fleet builds certbook-fleet for the platforms but Windows, with its SBOM and the licences of its
 // modules. It is in no package, because few of those who install certbook need it.
-func fleet(dir string, platforms []string, version string) error {
+func fleet(dir string, platforms []string, commit string) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return err
@@ -23,7 +23,7 @@ func fleet(dir string, platforms []string, version string) error {
 			continue
 		}
 		program := filepath.Join(dir, "certbook-fleet-"+strings.ReplaceAll(platform, "/", "-"))
-		if err := runGo(buildEnv(platform), "build", "-C", fleetModule, "-buildvcs=true", "-trimpath", "-ldflags=-s -w -X main.buildVersion=v"+version, "-o", program, "."); err != nil {
+		if err := compile(fleetModule, ".", program, platform, commit); err != nil {
 			return err
 		}
 	}

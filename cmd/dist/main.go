@@ -9,7 +9,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -24,6 +23,7 @@ import (
 
 	"certbook/engine/audit"
 	"certbook/engine/timer"
+	"certbook/internal/release"
 )
 
 // The tools of other projects, as they are started by 'go run'. They are no dependencies of
@@ -81,19 +81,16 @@ func build(dir string, platforms []string) error {
 		return err
 	}
 	defer os.RemoveAll(work)
-	commit, err := output("git", "log", "-1", "--format=%ct")
+	commit, committed, err := lastCommit()
 	if err != nil {
 		return err
 	}
-	if err := os.Setenv("SOURCE_DATE_EPOCH", commit); err != nil { // for all tools below
+	version := packageVersion(release.Number, commit, committed)
+	if err := os.Setenv("SOURCE_DATE_EPOCH", strconv.FormatInt(committed.Unix(), 10)); err != nil { // for all tools below
 		return err
 	}
 	here := filepath.Join(work, "certbook")
-	if err := compile(here, ""); err != nil {
-		return err
-	}
-	version, err := versionOf(here)
-	if err != nil {
+	if err := compile(".", "./cmd/certbook", here, "", commit); err != nil {
 		return err
 	}
 	if err := extras(here, work); err != nil {
@@ -105,7 +102,7 @@ func build(dir string, platforms []string) error {
 		if system == "windows" {
 			program += ".exe"
 		}
-		if err := compile(program, platform); err != nil {
+		if err := compile(".", "./cmd/certbook", program, platform, commit); err != nil {
 			return err
 		}
 		if system != "linux" {
@@ -120,15 +117,29 @@ func build(dir string, platforms []string) error {
 	if err := runGo(nil, "run", cyclonedx, "app", "-json", "-licenses", "-noserial", "-notimestamp", "-main", "cmd/certbook", "-output", filepath.Join(dir, "certbook.cdx.json")); err != nil {
 		return err
 	}
-	if err := fleet(dir, platforms, version); err != nil {
+	if err := fleet(dir, platforms, commit); err != nil {
 		return err
 	}
 	return checksums(dir)
 }
 
-// compile builds the program for a platform such as linux/arm64, or for this one.
-func compile(file, platform string) error {
-	return runGo(buildEnv(platform), "build", "-buildvcs=true", "-trimpath", "-ldflags=-s -w", "-o", file, "./cmd/certbook")
+// lastCommit returns the commit of the checkout, as the Makefile describes it, and its time.
+func lastCommit() (commit string, committed time.Time, err error) {
+	if commit, err = output("git", "describe", "--always", "--dirty", "--abbrev=40", "--exclude=*"); err != nil {
+		return "", committed, fmt.Errorf("%w; a release is built in a git clone, and 'make build' needs none", err)
+	}
+	date, err := output("git", "log", "-1", "--format=%cI")
+	if err != nil {
+		return "", committed, err
+	}
+	committed, err = time.Parse(time.RFC3339, date)
+	return commit, committed, err
+}
+
+// compile builds a package of a module for a platform such as linux/arm64, or for this one.
+func compile(module, pkg, file, platform, commit string) error {
+	flags := "-ldflags=-s -w -X certbook/internal/release.described=" + commit
+	return runGo(buildEnv(platform), "build", "-C", module, "-buildvcs=true", "-trimpath", flags, "-o", file, pkg)
 }
 
 func buildEnv(platform string) []string {
@@ -139,18 +150,13 @@ func buildEnv(platform string) []string {
 	return env
 }
 
-// versionOf returns the version that the go command has recorded: the tag of this commit, or
-// one that contains the time and ID of the commit.
-func versionOf(program string) (string, error) {
-	out, err := output(program, "version", "-o", "json")
-	if err != nil {
-		return "", err
+// packageVersion returns the version of the packages. Between releases it has the time of the commit, so that
+// package managers see a later commit as an upgrade.
+func packageVersion(number, commit string, committed time.Time) string {
+	if !strings.HasSuffix(number, "-dev") {
+		return number
 	}
-	var info struct{ Version string }
-	if err := json.Unmarshal([]byte(out), &info); err != nil {
-		return "", err
-	}
-	return strings.TrimPrefix(info.Version, "v"), nil
+	return fmt.Sprintf("%s.%s+%.7s", number, committed.UTC().Format("20060102150405"), commit)
 }
 
 // extras writes what packages contain beside the program: manual pages, completions for

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"certbook/internal/release"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -24,11 +26,12 @@ func command(t *testing.T, dir, name string, args ...string) string {
 
 const builder = `The "platform" team <ops@example.org>`
 
+// source is the root of the repository. Some tests change the working directory.
+var source, _ = filepath.Abs("../..")
+
 // clone returns a new checkout of the last commit.
 func clone(t *testing.T) string {
 	t.Helper()
-	source, err := filepath.Abs("../..")
-	require.NoError(t, err)
 	checkout := filepath.Join(t.TempDir(), "certbook")
 	command(t, "", "git", "clone", "-q", "file://"+source, checkout)
 	return checkout
@@ -47,6 +50,29 @@ func TestInstallFromClone(t *testing.T) {
 	command(t, checkout, "make", "install", "DESTDIR="+stage)
 	require.FileExists(t, filepath.Join(stage, "usr/local/bin/certbook"))
 	requireDemo(t, checkout, filepath.Join(home, "bin/certbook"))
+}
+
+// versionAndCommit returns what both programs print about the last commit.
+func versionAndCommit(t *testing.T) string {
+	t.Helper()
+	return " " + release.Number + " (commit " + command(t, source, "git", "rev-parse", "HEAD")[:7]
+}
+
+// TestVersionOfBuilds builds where the go command records no commit.
+func TestVersionOfBuilds(t *testing.T) {
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -buildvcs=false")
+	// The archive is unpacked inside another repository, whose commit is not that of the source.
+	other := t.TempDir()
+	command(t, other, "git", "init", "-q")
+	command(t, other, "git", "-c", "user.name=ops", "-c", "user.email=ops@example.org", "commit", "-q", "--allow-empty", "-m", "Begin")
+	command(t, source, "git", "archive", "--prefix=certbook/", "-o", filepath.Join(other, "source.tar"), "HEAD")
+	command(t, other, "tar", "-xf", "source.tar")
+
+	for _, dir := range []string{clone(t), filepath.Join(other, "certbook")} {
+		command(t, dir, "make", "build", "build-fleet")
+		require.Contains(t, command(t, dir, "bin/certbook", "version"), "certbook"+versionAndCommit(t)+", ")
+		require.Equal(t, "certbook-fleet"+versionAndCommit(t)+")\n", command(t, dir, "bin/certbook-fleet", "version"))
+	}
 }
 
 // TestInstallFromPackage builds only the packages for this machine. It needs root and dpkg.
@@ -110,7 +136,7 @@ func TestRelease(t *testing.T) {
 // nothing was started or enabled.
 func installed(t *testing.T, root string) {
 	t.Helper()
-	require.Contains(t, command(t, "", "chroot", root, "/usr/bin/certbook", "version"), "certbook ")
+	require.Contains(t, command(t, "", "chroot", root, "/usr/bin/certbook", "version"), versionAndCommit(t))
 	for _, file := range []string{"usr/share/man/man1/certbook-run.1", "usr/share/bash-completion/completions/certbook", "usr/lib/systemd/system/certbook.timer"} {
 		text, err := os.ReadFile(filepath.Join(root, file))
 		require.NoError(t, err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/internal/release"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -114,7 +115,7 @@ func (r *Run) CheckDocuments(documents map[string]string, flag string) error {
 		}
 		if file, shipped := strings.CutPrefix(name, "<"); shipped {
 			name = "the shipped playbook " + strings.TrimSuffix(file, ".yaml>")
-			fix = fmt.Sprintf("resume it with certbook %s, which started it", r.Origin.Version)
+			fix = fmt.Sprintf("resume it with certbook %s, which started it", release.Name(r.Origin.Version))
 		}
 		changed = append(changed, name)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/internal/release"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -109,7 +110,7 @@ func (p *Plan) Digest() string {
 func (p *Plan) Differences(now *Plan) []string {
 	var lines []string
 	if p.Version != now.Version {
-		lines = append(lines, display.Message("this is certbook %s; the plan was made by %s", now.Version, display.Line(p.Version)))
+		lines = append(lines, display.Message("this is certbook %s; the plan was made by %s", now.Version, display.Line(release.Name(p.Version))))
 	}
 	if p.Queries && !now.Queries {
 		lines = append(lines, "the plan ran the read-only programs of its documents (--run-queries), which this run does only with --yes")

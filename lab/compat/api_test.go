@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 
+	"certbook/internal/release"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -34,10 +36,10 @@ func TestGoNames(t *testing.T) {
 	}
 	now := t.TempDir()
 	require.NoError(t, describe(checkout, now))
-	for _, name := range releases {
-		t.Run(name, func(t *testing.T) {
-			u := &upgrade{T: t, old: release(t, name)}
-			old := cached(t, name+"-api-"+apidiffVersion, func(dir string) error { return describe(u.old.source, dir) })
+	for _, r := range release.Earlier {
+		t.Run(r.Number, func(t *testing.T) {
+			u := &upgrade{T: t, old: released(t, r.Number)}
+			old := cached(t, r.Commit+"-api-"+apidiffVersion, func(dir string) error { return describe(u.old.source, dir) })
 			changes, err := tool(now, apidiff, "-m", "-incompatible", filepath.Join(old, "api"), "api")
 			require.NoError(t, err)
 			for line := range strings.Lines(changes) {
@@ -139,7 +141,7 @@ func TestGoPrograms(t *testing.T) {
 	for _, file := range glob(t, "testdata/*/main.go") {
 		file, err := filepath.Abs(file)
 		require.NoError(t, err)
-		old, err := tool(release(t, filepath.Base(filepath.Dir(file))).source, "go", "run", file, t.TempDir())
+		old, err := tool(released(t, filepath.Base(filepath.Dir(file))).source, "go", "run", file, t.TempDir())
 		require.NoError(t, err)
 		now, err := tool(checkout, "go", "run", file, t.TempDir())
 		require.NoError(t, err)

@@ -58,10 +58,7 @@ hosts: {m2: {sudo_password: for the host, vars: {token: only-m2}}}
 
 // TestPlugins compares what both programs tell a plug-in, and what they make of its answers.
 func TestPlugins(t *testing.T) {
-	eachRelease(t, func(u *upgrade) {
-		if !u.had("actions", "test") {
-			u.Skip("the release has no plug-ins")
-		}
+	eachReleaseSince(t, "0.2.0", func(u *upgrade) {
 		u.emptyHosts("")
 		u.write(".config/certbook/actions/certbook-action-pool", read(u, "testdata/pool.sh"))
 		const (
@@ -93,10 +90,7 @@ func TestPlugins(t *testing.T) {
 
 // TestSavedPlans: a plan is for the version that made it. It is read whole, so that is the only difference.
 func TestSavedPlans(t *testing.T) {
-	eachRelease(t, func(u *upgrade) {
-		if !u.had("plan", "--out") {
-			u.Skip("the release saves no plans")
-		}
+	eachReleaseSince(t, "0.2.0", func(u *upgrade) {
 		u.emptyHosts("")
 		u.playbook("{id: note, action: write-file, with: {dest: /run/note, text: hello}}")
 		u.want(0, u.old, "plan ./own.yaml --out plan.json"+hosts)
@@ -111,10 +105,7 @@ func TestSavedPlans(t *testing.T) {
 
 // TestMessages compares what the run of a timer tells others.
 func TestMessages(t *testing.T) {
-	eachRelease(t, func(u *upgrade) {
-		if !u.had("run", "--notify") {
-			u.Skip("the release sends no messages")
-		}
+	eachReleaseSince(t, "0.2.0", func(u *upgrade) {
 		bodies := make(chan []byte, 8)
 		server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body) // a part of it is not JSON

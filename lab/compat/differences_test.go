@@ -34,7 +34,7 @@ func TestDifferences(t *testing.T) {
 		{steps: "{id: fetch, action: copy-file, with: {src: /run/key, to: controller, dest: fetched}}", flags: " --limit m1", message: "set secret: true"},
 	} {
 		t.Run("", func(t *testing.T) {
-			u := newUpgrade(t, "973e30b")
+			u := newUpgrade(t, "0.1.0")
 			u.emptyHosts("")
 			u.signingKey()
 			u.write("m1/run/key", u.take("sign.key"))

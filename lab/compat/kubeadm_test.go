@@ -19,7 +19,7 @@ func TestRunWithTheKubesprayOverlay(t *testing.T) {
 	require.NoError(t, os.MkdirAll(tree.Path("/usr/local/bin"), 0o755))
 	require.NoError(t, os.Symlink(tree.Binary, tree.Path("/usr/local/bin/kubeadm")))
 	require.NoError(t, os.WriteFile(tree.Path("/usr/local/bin/kubectl"), []byte("#!/bin/sh\necho 'The connection to the server was refused' >&2\nexit 1\n"), 0o755))
-	u := newUpgrade(t, "973e30b")
+	u := newUpgrade(t, "0.1.0")
 	u.copyPlaybooks()
 	flags := " -f copies/examples/kubespray/overlay.yaml --set verify_served=false --root " + tree.Root // nothing runs there
 	const warning = "finds the certificates directory by itself"

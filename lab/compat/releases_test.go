@@ -8,20 +8,16 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
+	"certbook/internal/release"
 	"certbook/lab/binaries"
 
 	"github.com/stretchr/testify/require"
 )
-
-// releases are the commits or tags that were released.
-var releases = []string{
-	"973e30b",
-	"f7f4b40",
-}
 
 // checkout is the root of today's source.
 const checkout = "../.."
@@ -54,14 +50,15 @@ func tool(dir string, argv ...string) (string, error) {
 	return string(out), nil
 }
 
-func (v version) build() error {
-	_, err := tool(v.source, "go", "build", "-buildvcs=false", "-ldflags=-s -w -X main.buildVersion="+v.name, "-o", v.program, "./cmd/certbook")
+// build builds the program, which records this text as its version.
+func (v version) build(recorded string) error {
+	_, err := tool(v.source, "go", "build", "-buildvcs=false", "-ldflags=-s -w -X main.buildVersion="+recorded, "-o", v.program, "./cmd/certbook")
 	return err
 }
 
 var buildToday = sync.OnceValues(func() (version, error) {
 	v := version{"today", checkout, filepath.Join(scratch, "certbook")}
-	return v, v.build()
+	return v, v.build(v.name)
 })
 
 func today(t *testing.T) version {
@@ -95,30 +92,45 @@ func cached(t *testing.T, name string, fill func(dir string) error) string {
 	return dir
 }
 
-func release(t *testing.T, name string) version {
+// released returns the release with a number, which is built from the history when it is first needed.
+func released(t *testing.T, name string) version {
 	t.Helper()
+	commit := release.Earlier[position(t, name)].Commit
 	in := func(dir string) version {
 		return version{name, filepath.Join(dir, "source"), filepath.Join(dir, "certbook")}
 	}
-	return in(cached(t, name, func(dir string) error {
+	return in(cached(t, commit, func(dir string) error {
 		archive := filepath.Join(scratch, name+".tar")
-		if _, err := tool(checkout, "git", "archive", "--prefix=source/", "-o", archive, name); err != nil {
+		if _, err := tool(checkout, "git", "archive", "--prefix=source/", "-o", archive, commit); err != nil {
 			return fmt.Errorf("%w\nreleases are built from the history; in a shallow clone, run: git fetch --unshallow", err)
 		}
 		if _, err := tool(dir, "tar", "-xf", archive); err != nil {
 			return err
 		}
-		return in(dir).build()
+		return in(dir).build(commit)
 	}))
+}
+
+// position returns the index of a release among the earlier ones.
+func position(t *testing.T, number string) int {
+	t.Helper()
+	i := slices.IndexFunc(release.Earlier, func(r release.Release) bool { return r.Number == number })
+	require.GreaterOrEqual(t, i, 0, "%s is no release", number)
+	return i
 }
 
 // eachRelease runs a test for every release.
 func eachRelease(t *testing.T, test func(*upgrade)) {
+	eachReleaseSince(t, release.Earlier[0].Number, test)
+}
+
+// eachReleaseSince runs a test for the first release that has a feature, and for all later ones.
+func eachReleaseSince(t *testing.T, first string, test func(*upgrade)) {
 	t.Parallel()
-	for _, name := range releases {
-		t.Run(name, func(t *testing.T) {
+	for _, r := range release.Earlier[position(t, first):] {
+		t.Run(r.Number, func(t *testing.T) {
 			t.Parallel()
-			test(newUpgrade(t, name))
+			test(newUpgrade(t, r.Number))
 		})
 	}
 }

@@ -26,7 +26,7 @@ type upgrade struct {
 }
 
 func newUpgrade(t *testing.T, name string) *upgrade {
-	return &upgrade{t, release(t, name), today(t), t.TempDir()}
+	return &upgrade{t, released(t, name), today(t), t.TempDir()}
 }
 
 func (u *upgrade) path(name string) string { return filepath.Join(u.dir, name) }

@@ -9,6 +9,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/internal/release"
 	"certbook/schema"
 )
 
@@ -31,7 +32,7 @@ type known struct {
 
 // New returns the cluster that the options describe. It reads nothing yet.
 func New(o Options) *Cluster {
-	o.Root, o.RunDir, o.Version = cmp.Or(o.Root, "/"), cmp.Or(o.RunDir, DefaultRunDir()), cmp.Or(o.Version, "(devel)")
+	o.Root, o.RunDir, o.Version = cmp.Or(o.Root, "/"), cmp.Or(o.RunDir, DefaultRunDir()), cmp.Or(o.Version, release.ID())
 	if o.Forks < 1 {
 		o.Forks = 10
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"certbook/engine/history"
+	"certbook/internal/release"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -36,7 +37,7 @@ func (j *Job) useDocumentsOf(run *history.Run) error {
 			return err
 		}
 		if kept == nil {
-			fmt.Fprintf(o.Notices, "warning: certbook %s has not kept the playbook of run %s; it is resumed with that of %s, where steps may differ\n", display.Line(run.Origin.Version), display.Line(run.ID), o.Version)
+			fmt.Fprintf(o.Notices, "warning: certbook %s has not kept the playbook of run %s; it is resumed with that of %s, where steps may differ\n", display.Line(release.Name(run.Origin.Version)), display.Line(run.ID), o.Version)
 		} else if j.docs.playbook, err = schema.ParsePlaybook(kept); err != nil {
 			return err
 		}
