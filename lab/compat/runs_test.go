@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"encoding/pem"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -21,9 +22,10 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// masters starts those of 'certbook demo', with --try or --expired, and writes an inventory of m1 and m2.
-func (u *upgrade) masters(flag string) {
-	demo := u.command(u.now, "demo "+flag+" --keep "+u.path("box"))
+// sandbox runs 'certbook demo' with some flags in the directory box, until the test ends. It stands in for
+// Kubernetes, which is no part of a release, so it is always that of today's program.
+func (u *upgrade) sandbox(flags string) {
+	demo := u.command(u.now, "demo "+flags+" --keep "+u.path("box"))
 	out, err := demo.StdoutPipe()
 	require.NoError(u, err)
 	demo.Stderr = u.Output()
@@ -35,6 +37,11 @@ func (u *upgrade) masters(flag string) {
 	for lines := bufio.NewScanner(out); !strings.Contains(lines.Text(), "Ctrl-C"); {
 		require.True(u, lines.Scan(), "the demo has ended")
 	}
+}
+
+// masters starts a sandbox with --try or --expired, and writes an inventory of m1 and m2.
+func (u *upgrade) masters(flag string) {
+	u.sandbox(flag)
 	u.write("inventory.yaml", regexp.MustCompile(`  m3:.*\n|, m3`).ReplaceAllString(read(u, u.dir, "box/inventory.yaml"), ""))
 }
 
@@ -150,9 +157,7 @@ func TestRunFinished(t *testing.T) {
 // killedRun has the release run a playbook, and kills it when it is about to stop a container on m2. A step
 // of the site, after the step renew, appends the name of each host to the file told.
 func (u *upgrade) killedRun(playbook string) {
-	const crictl = "box/m2/usr/bin/crictl"
-	original := read(u, u.dir, crictl)
-	u.write(crictl, "#!/bin/sh\ncase \" $* \" in *' stop '*) kill -KILL $(cat "+u.path("pid")+"); exit 1 ;; esac\n"+original)
+	restore := u.killAtRestart("box/m2", "true")
 	u.write("site.yaml", `version: 1
 name: site
 steps: [{id: kubelet, with: {health_url: null}}] # the sandbox has other ports
@@ -161,10 +166,35 @@ insert:
   steps: [{id: tell, action: run-command, with: {argv: [tee, -a, `+u.path("told")+`], stdin: "${host.name} "}}]
 `)
 	require.Equal(u, -1, u.runExposed(u.old, "run "+playbook+" --yes -f site.yaml"+hosts+logs), read(u, u.dir, "output"))
+	u.awaitAbandonedLocks(hosts)
+	restore()
+}
+
+// killAtRestart prepares a master so that the release is killed when it is about to stop a container there, if
+// a shell condition holds. The victims are the process of runExposed and, in a rollout, the cluster's process.
+func (u *upgrade) killAtRestart(master, condition string) (restore func()) {
+	crictl := master + "/usr/bin/crictl"
+	original := read(u, u.dir, crictl)
+	u.write(crictl, fmt.Sprintf(`#!/bin/sh
+case " $* " in *' stop '*)
+	if %s; then
+		run=$PPID
+		until [ "$run" -le 1 ] || [ "/proc/$run/exe" -ef '%s' ]; do
+			run=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$run/status")
+		done
+		[ "$run" -le 1 ] || kill -KILL "$(cat '%s')" "$run"
+		exit 1
+	fi ;;
+esac
+%s`, condition, u.old.program, u.path("pid"), original))
+	return func() { u.write(crictl, original) }
+}
+
+// awaitAbandonedLocks waits until the processes that held the locks of a killed run have ended.
+func (u *upgrade) awaitAbandonedLocks(inventory string) {
 	require.Eventually(u, func() bool {
-		return !strings.Contains(u.run(u.now, "locks -o json"+hosts).stdout, `"living"`)
+		return !strings.Contains(u.run(u.now, "locks -o json"+inventory).stdout, `"living"`)
 	}, time.Minute, 100*time.Millisecond)
-	u.write(crictl, original)
 }
 
 // requireResumed follows the advice of status. The release then finds everything renewed and in use.
