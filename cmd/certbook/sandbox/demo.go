@@ -5,6 +5,11 @@
 // Emulated are kubeadm, crictl, systemctl and the kubelet, as far as the
 // shipped renew playbook uses them, and what the control plane's components do
 // beside serving TLS and answering health checks.
+//
+// The components authenticate each other with mutual TLS whenever their health
+// is requested: a member of etcd connects to its peers, the API server to etcd,
+// and the controller manager, the scheduler and the kubelet to the API server.
+// Each uses its files as they were when the real component would have read them.
 package sandbox
 
 import (
@@ -85,6 +90,9 @@ func New(dir, program string, validFor time.Duration) (*Sandbox, error) {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 		s.masters = append(s.masters, m)
+	}
+	if err := writeEtcdPeers(s.masters); err != nil {
+		return nil, err
 	}
 	return s, os.WriteFile(s.Inventory(), []byte(s.inventory()), 0o600)
 }

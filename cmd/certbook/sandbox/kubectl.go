@@ -1,6 +1,8 @@
 package sandbox
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,15 +11,19 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 )
 
 // kubectl supports get, create and replace --raw for the lease of lock-cluster. All
-// masters share it, as if they had one API server.
+// masters share it, as if they had one etcd. The API server must accept the request first.
 func kubectl(root string, args []string, in io.Reader, out io.Writer) error {
 	i := slices.Index(args, "--raw")
 	if i < 1 || i+1 == len(args) {
 		return errors.New("only requests with --raw are known")
+	}
+	if err := askAPIServer(root, args, args[i+1]); err != nil {
+		return err
 	}
 	file, err := os.OpenFile(filepath.Join(filepath.Dir(root), "lease.json"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -70,6 +76,31 @@ func kubectl(root string, args []string, in io.Reader, out io.Writer) error {
 	}
 	_, err = out.Write(data)
 	return err
+}
+
+// askAPIServer requests a path with the kubeconfig and from the server that kubectl's arguments name.
+func askAPIServer(root string, args []string, path string) error {
+	// Certbook names the file with the root in front, and a user's command without.
+	kubeconfig := strings.TrimPrefix(flagValue(args, "--kubeconfig"), root)
+	client, err := readKubeconfig(root, below(root, cmp.Or(kubeconfig, "/etc/kubernetes/admin.conf")))
+	if err != nil {
+		return err
+	}
+	client.Server = cmp.Or(flagValue(args, "--server"), client.Server)
+	return client.get(context.Background(), path)
+}
+
+// flagValue returns the value of "--name value" or "--name=value", or "".
+func flagValue(args []string, name string) string {
+	for i, arg := range args {
+		if value, ok := strings.CutPrefix(arg, name+"="); ok {
+			return value
+		}
+		if arg == name && i+1 < len(args) {
+			return args[i+1]
+		}
+	}
+	return ""
 }
 
 // refusal returns an error like the API server's, with its reason.

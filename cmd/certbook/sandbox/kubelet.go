@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -11,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -18,7 +20,10 @@ import (
 )
 
 // tick is how often the emulated kubelet checks its manifests.
-const tick = 100 * time.Millisecond
+const tick = 200 * time.Millisecond
+
+// containerList is the file below a master's root with the present output of 'crictl ps -o json'.
+const containerList = "run/demo/crictl-ps.json"
 
 // container is what the emulated container runtime knows about a running process. It is
 // stored in a file below run/demo while the process runs.
@@ -39,6 +44,7 @@ type kubelet struct {
 	running  map[string]*exec.Cmd // by component
 	attempts map[string]int
 	ended    chan string
+	listing  sync.Mutex // held while containerList is written
 }
 
 func newKubelet(m *master) *kubelet {
@@ -118,7 +124,7 @@ func (k *kubelet) start(name, manifest string) error {
 		since = since.Add(ValidFor).AddDate(0, 0, -loopbackDays)
 	}
 	cmd := exec.Command(program, "demo-emulate", "component", manifest, since.Format(time.RFC3339))
-	cmd.Env = append(os.Environ(), "CERTBOOK_ROOT="+k.root)
+	cmd.Env = append(os.Environ(), "CERTBOOK_ROOT="+k.root, "GOMAXPROCS=1") // More threads would only cost CPU time.
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for the demo, not for what it runs
 	// The process ends when this pipe does: it does not outlive the demo.
@@ -146,9 +152,25 @@ func (k *kubelet) start(name, manifest string) error {
 	go func() {
 		_ = cmd.Wait() // how it ended does not matter: it is started again
 		_ = os.Remove(file + ".json")
+		_ = k.listContainers() // If the directory is gone, nobody asks for the list.
 		k.ended <- name
 	}()
-	return nil
+	return k.listContainers()
+}
+
+// listContainers brings containerList up to date.
+func (k *kubelet) listContainers() error {
+	k.listing.Lock()
+	defer k.listing.Unlock()
+	var list bytes.Buffer
+	if err := crictl(k.root, []string{"ps"}, &list); err != nil {
+		return err
+	}
+	file := filepath.Join(k.root, containerList)
+	if err := os.WriteFile(file+".new", list.Bytes(), 0o600); err != nil {
+		return err
+	}
+	return os.Rename(file+".new", file)
 }
 
 func (k *kubelet) stopAll() {

@@ -1,6 +1,8 @@
 package sandbox
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -17,23 +19,57 @@ const (
 	ownPairNow = "run/demo/kubelet-serves"
 )
 
+// kubeletClientNow has the credentials for the API server that the kubelet read at startup.
+const kubeletClientNow = "run/demo/kubelet-client.json"
+
 // serve responds on the kubelet's port and on its health port.
 func (k *kubelet) serve() error {
 	reads := filepath.Join(k.root, ownPairNow)
 	address := func(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+	health := healthHandler(k.checkAccepted)
 	failed := make(chan error, 2)
 	for _, s := range []server{
-		{address: address(k.ports.kubelet), cert: reads + ".crt", key: reads + ".key"},
-		{address: address(k.ports.kubeletHealth), plain: true},
+		{address: address(k.ports.kubelet), handler: health, certificate: fromFiles(reads+".crt", reads+".key")},
+		{address: address(k.ports.kubeletHealth), handler: health},
 	} {
 		go func() { failed <- s.serve() }() // ends with the demo
 	}
 	return <-failed
 }
 
-// startKubelet does what a kubelet does at startup: it reads its serving certificate and
-// key, and creates them if there are none.
+// checkAccepted returns an error if the kubelet and the API server do not accept each other.
+func (k *kubelet) checkAccepted(ctx context.Context) error {
+	data, err := os.ReadFile(filepath.Join(k.root, kubeletClientNow))
+	if err != nil {
+		return err
+	}
+	var client apiClient
+	if err := json.Unmarshal(data, &client); err != nil {
+		return fmt.Errorf("the kubelet has started without credentials: %s", data)
+	}
+	return client.checkAccepted(ctx)
+}
+
+// loadKubeletClient reads kubelet.conf and the client certificate, and keeps them until the next
+// restart. If they are unusable, it keeps the reason instead.
+func loadKubeletClient(root string) error {
+	client, err := readKubeconfig(root, below(root, "/etc/kubernetes/kubelet.conf"))
+	if err != nil {
+		return write(root, kubeletClientNow, []byte(err.Error()), 0o600)
+	}
+	data, err := json.Marshal(client)
+	if err != nil {
+		return err
+	}
+	return write(root, kubeletClientNow, data, 0o600)
+}
+
+// startKubelet does what a kubelet does at startup: it reads its credentials for the API server,
+// and its serving certificate and key, which it creates if there are none.
 func startKubelet(root string) error {
+	if err := loadKubeletClient(root); err != nil {
+		return err
+	}
 	if _, err := os.Stat(filepath.Join(root, ownPair+".crt")); errors.Is(err, os.ErrNotExist) {
 		if err := writeServingPair(root, time.Now()); err != nil {
 			return err

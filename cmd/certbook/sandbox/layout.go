@@ -14,6 +14,15 @@ import (
 	"certbook/schema/display"
 )
 
+// shortcuts answer the most frequent requests in the shell, which starts ten times faster than certbook.
+var shortcuts = map[string]string{
+	"kubeadm": `[ "${1-}" = version ] && echo ` + Version + " && exit\n",
+	"crictl": `case " $* " in *" ps "*)
+	[ -f "$CERTBOOK_ROOT/` + containerList + `" ] && read -r list <"$CERTBOOK_ROOT/` + containerList + `" && printf '%s\n' "$list" && exit
+esac
+`,
+}
+
 // writeFiles writes a master's files as kubeadm and the kubelet would.
 func (m *master) writeFiles(cas authorities, program string) error {
 	now := time.Now()
@@ -38,7 +47,8 @@ func (m *master) writeFiles(cas authorities, program string) error {
 		return err
 	}
 	for _, command := range []string{"kubeadm", "kubectl", "crictl", "systemctl", "getent"} {
-		text := fmt.Sprintf("#!/bin/sh\n# Emulated for certbook demo.\nexec %s demo-emulate %s \"$@\"\n", script.Quote(program), command)
+		text := fmt.Sprintf("#!/bin/sh\n# Emulated for certbook demo.\n%sexec %s demo-emulate %s \"$@\"\n",
+			shortcuts[command], script.Quote(program), command)
 		if err := write(m.root, "usr/bin/"+command, []byte(text), 0o755); err != nil {
 			return err
 		}
