@@ -222,6 +222,13 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	if publicErr != nil {
 		findings = append(findings, engine.Finding{What: display.Message("the private keys were not checked: %v", publicErr), Cure: display.Message("mend that, and check again")})
 	}
+	if a.Final {
+		stranded, err := trust.StrandedKeys(ctx, p, layout, found)
+		if err != nil {
+			return engine.Result{}, err
+		}
+		findings = append(findings, stranded...)
+	}
 	if what, cure := layout.RotationProblem(); what != "" {
 		findings = append(findings, engine.Finding{What: what, Cure: cure})
 	}

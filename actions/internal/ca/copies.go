@@ -10,10 +10,10 @@ import (
 	"path"
 	"slices"
 
+	"certbook/actions/internal/issue"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
-	"certbook/actions/replaced"
 	"certbook/engine"
 )
 
@@ -62,7 +62,7 @@ func CopiesOf(layout kube.Layout, c change, except ...string) (files []kube.File
 }
 
 // Rewrite changes one of these files. A kubeconfig is changed on the host, where its key stays.
-func Rewrite(ctx context.Context, h engine.Host, stash *replaced.Stash, w engine.Workspace, f kube.File, c change) error {
+func Rewrite(ctx context.Context, h engine.Host, stash *issue.Files, w engine.Workspace, f kube.File, c change) error {
 	if fresh, differs := c(f.Data); differs {
 		return stash.Write(ctx, h, f.Path, fresh, engine.FileOptions{})
 	}
@@ -75,7 +75,7 @@ func Rewrite(ctx context.Context, h engine.Host, stash *replaced.Stash, w engine
 }
 
 // Sed edits a file on its host.
-func Sed(ctx context.Context, h engine.Host, stash *replaced.Stash, w engine.Workspace, f kube.File, expressions ...string) error {
+func Sed(ctx context.Context, h engine.Host, stash *issue.Files, w engine.Workspace, f kube.File, expressions ...string) error {
 	return signer.InScratch(ctx, h, w, func(dir string) error {
 		edit := engine.Command{Argv: []string{"sed"}, Purpose: "edit " + f.Path, Stdout: path.Join(dir, "edited")}
 		for _, e := range expressions {

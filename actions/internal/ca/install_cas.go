@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/issue"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
-	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/engine/host"
 	"certbook/schema/display"
@@ -26,7 +26,7 @@ type installCAs struct {
 	Master bool           `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a master; no other host gets a private key"`
 
 	written   []string
-	replaced  replaced.Stash
+	replaced  issue.Files
 	workspace engine.Workspace
 }
 
@@ -34,7 +34,7 @@ type installCAs struct {
 func InstallCAsSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &installCAs{workspace: w, replaced: replaced.Stash{Dir: w.Replaced()}}
+			return &installCAs{workspace: w, replaced: issue.Files{Dir: w.Replaced()}}
 		},
 		Outdates: true,
 		Verb:     "write",
@@ -257,5 +257,5 @@ func (a *installCAs) Revert(ctx context.Context, h engine.Host) error {
 
 // Restore implements engine.Restorer.
 func (a *installCAs) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return replaced.RestoreStep(ctx, h, earlier, false)
+	return issue.RestoreStep(ctx, h, earlier)
 }

@@ -48,7 +48,7 @@ func (s csrSigner) reunite() []edit {
 	}
 	list := s.point(s.file(), s.ca)
 	if s.layout.Exists(s.file()) {
-		list = append(list, edit{[]string{s.file()}, func(ctx context.Context, h engine.Host) error { return h.Remove(ctx, s.file(), s.replaced.Dir) }})
+		list = append(list, edit{[]string{s.file()}, func(ctx context.Context, h engine.Host) error { return s.replaced.Remove(ctx, h, s.file()) }})
 	}
 	return list
 }

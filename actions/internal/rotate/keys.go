@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 
-	"certbook/actions/internal/ca"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/engine"
@@ -14,7 +13,7 @@ import (
 )
 
 // draft returns the path of the certificate or public key that make-keys has made.
-func draft(name string) string { return path.Join(ca.KeysDir, name+".pem") }
+func draft(name string) string { return path.Join(pki.KeysDir, name+".pem") }
 
 // peer returns another host of the run, or this one, for reading.
 func peer(h engine.Host, name string) (engine.Probe, error) {
@@ -37,7 +36,7 @@ func signingCA(ctx context.Context, h engine.Host, r pki.Rotation, m pki.Member)
 
 // sourceKeyFile returns where the source has a private key.
 func sourceKeyFile(ctx context.Context, from engine.Probe, r pki.Rotation, m pki.Member) (string, error) {
-	files := []string{ca.KeptKey(r.Name, m.ID), r.Key}
+	files := []string{pki.KeptKey(r.Name, m.ID), r.Key}
 	keys, err := from.PublicKeys(ctx, files...)
 	if err != nil {
 		return "", fmt.Errorf("keys of %s: %w", r.From, err)

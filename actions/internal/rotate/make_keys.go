@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/issue"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
-	"certbook/actions/internal/trust"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -60,8 +60,8 @@ func drafted(ctx context.Context, p engine.Probe, r pki.Rotation) (m pki.Member,
 	if m = pki.FirstMember(string(files[0].Data)); !m.Replaces(pki.FirstMember(r.Other).ID) {
 		return m, false, nil
 	}
-	keys, err := p.PublicKeys(ctx, ca.KeptKey(r.Name, m.ID))
-	return m, pki.KeyID(keys[ca.KeptKey(r.Name, m.ID)]) == m.ID, err
+	keys, err := p.PublicKeys(ctx, pki.KeptKey(r.Name, m.ID))
+	return m, pki.KeyID(keys[pki.KeptKey(r.Name, m.ID)]) == m.ID, err
 }
 
 // missing returns the rotations whose new key this host has yet to make.
@@ -107,7 +107,7 @@ func (a *makeKeys) Apply(ctx context.Context, h engine.Host) error {
 }
 
 func (a *makeKeys) make(ctx context.Context, h engine.Host, r pki.Rotation) error {
-	old, file := pki.FirstMember(r.Other), path.Join(ca.KeysDir, r.Name+".new")
+	old, file := pki.FirstMember(r.Other), path.Join(pki.KeysDir, r.Name+".new")
 	key, err := signer.NewKeyLike(ctx, h, file, old.Key)
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func (a *makeKeys) make(ctx context.Context, h engine.Host, r pki.Rotation) erro
 			return err
 		}
 	}
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", h.Path(file), h.Path(ca.KeptKey(r.Name, pki.KeyID(key)))}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", h.Path(file), h.Path(pki.KeptKey(r.Name, pki.KeyID(key)))}}); err != nil {
 		return err
 	}
 	return h.WriteFile(ctx, draft(r.Name), []byte(public), engine.FileOptions{})
@@ -176,9 +176,9 @@ func (a *forgetKeys) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 	for _, name := range a.Names {
 		own := pairs[name]
 		if file, _ := layout.File(own.File); own.Bundle.Stage() != "" && !file.Pending {
-			return res, display.Errorf("%s still has both keys of a rotation; finish with: %s", own.File, trust.Rotate(pki.StageDrop, name))
+			return res, display.Errorf("%s still has both keys of a rotation; finish with: %s", own.File, pki.RotateCommand(pki.StageDrop, name))
 		}
-		files, err := p.ReadFiles(ctx, path.Join(ca.KeysDir, name+".*"))
+		files, err := p.ReadFiles(ctx, path.Join(pki.KeysDir, name+".*"))
 		if err != nil {
 			return res, err
 		}
@@ -192,10 +192,12 @@ func (a *forgetKeys) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 // Apply implements engine.Applier.
 func (a *forgetKeys) Apply(ctx context.Context, h engine.Host) error {
 	res, err := a.Check(ctx, h)
-	for _, c := range res.Changes {
-		if err := h.Remove(ctx, c.Subject, ""); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	var files []string
+	for _, c := range res.Changes {
+		files = append(files, c.Subject)
+	}
+	return issue.Destroy(ctx, h, files...)
 }

@@ -8,7 +8,6 @@ import (
 
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
-	"certbook/actions/internal/trust"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -87,7 +86,7 @@ func (a *planRotation) Check(ctx context.Context, p engine.Probe) (engine.Result
 		return engine.Result{}, display.Errorf("there is no rotation of %s to finish or to back out of; 'certbook check' shows one that has begun", strings.Join(a.Names, ", "))
 	}
 	if a.Stage == pki.StageDrop && reached < signing {
-		return engine.Result{}, display.Errorf("the old key still signs; first run: %s", trust.Rotate(pki.StageSign, out.Names...))
+		return engine.Result{}, display.Errorf("the old key still signs; first run: %s", pki.RotateCommand(pki.StageSign, out.Names...))
 	}
 	goal := map[string]position{pki.StageTrust: trusted, pki.StageSign: signing, pki.StageDrop: dropped, back: dropped}[a.Stage]
 	if a.Stepwise {
@@ -133,7 +132,7 @@ func (a *planRotation) plan(holders []pki.HostCA, now time.Time) (r pki.Rotation
 	case begun && a.Stage == back:
 		r.Target, r.Other = old.Text, fresh.Text
 		if gone := pki.Where(holders, func(h pki.HostCA) bool { return h.Members().Index(old.ID) < 0 }); len(gone) > 0 {
-			return r, false, display.Errorf("%s no longer trusts the old key, so it is too late to back out; finish with: %s", gone[0].Host, trust.Rotate(pki.StageDrop, r.Name))
+			return r, false, display.Errorf("%s no longer trusts the old key, so it is too late to back out; finish with: %s", gone[0].Host, pki.RotateCommand(pki.StageDrop, r.Name))
 		}
 	case begun:
 		r.Target, r.Other = fresh.Text, old.Text

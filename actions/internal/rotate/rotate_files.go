@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/issue"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
-	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/engine/host"
 	"certbook/schema/display"
@@ -23,7 +23,7 @@ type rotateFiles struct {
 	Groups    []string       `yaml:"groups" default:"${host.groups}" doc:"the host's groups; only masters get private keys, and hosts of etcd that of etcd-ca"`
 
 	written   []string
-	replaced  replaced.Stash
+	replaced  issue.Files
 	workspace engine.Workspace
 }
 
@@ -31,7 +31,7 @@ type rotateFiles struct {
 func RotateFilesSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &rotateFiles{workspace: w, replaced: replaced.Stash{Dir: w.Replaced()}}
+			return &rotateFiles{workspace: w, replaced: issue.Files{Dir: w.Replaced()}}
 		},
 		Outdates: true,
 		Verb:     "write",
@@ -80,8 +80,10 @@ func (a *rotateFiles) hold(ctx context.Context, p engine.Probe, r pki.Rotation) 
 	}
 	h.Rotation, h.layout = r, layout
 	h.goal = r.TargetIn(h.own.Bundle)
-	if h.keys = h.own.NeedsKey && (slices.Contains(a.Groups, "masters") || r.Name == pki.EtcdCA && slices.Contains(a.Groups, "etcd")); h.keys {
+	if slices.Contains(a.Groups, "masters") || r.Name == pki.EtcdCA && slices.Contains(a.Groups, "etcd") {
 		h.kept, err = ca.KeptKeys(ctx, p, r.Name)
+		// A host whose key file was taken away during the rotation may keep the only copy of the new key.
+		h.keys = h.own.NeedsKey || slices.Contains(h.kept, h.goal.ID) || slices.Contains(h.kept, pki.FirstMember(r.Other).ID)
 	}
 	return h, true, err
 }
@@ -94,7 +96,7 @@ func (a *rotateFiles) edits(h holding) (list []edit) {
 	if both && h.keys {
 		for _, m := range []pki.Member{pki.FirstMember(h.Other), h.goal} {
 			if !slices.Contains(h.kept, m.ID) {
-				list = append(list, edit{[]string{ca.KeysDir}, func(ctx context.Context, to engine.Host) error { return h.keep(ctx, to, m) }})
+				list = append(list, edit{[]string{pki.KeysDir}, func(ctx context.Context, to engine.Host) error { return h.keep(ctx, to, m) }})
 			}
 		}
 	}
@@ -150,10 +152,10 @@ func (h holding) keep(ctx context.Context, to engine.Host, m pki.Member) error {
 	if err != nil {
 		return err
 	}
-	if _, err := to.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", to.Path(ca.KeysDir)}}); err != nil {
+	if _, err := to.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", to.Path(pki.KeysDir)}}); err != nil {
 		return err
 	}
-	return to.WriteFile(ctx, ca.KeptKey(h.Name, m.ID), key, engine.FileOptions{Mode: 0o600})
+	return to.WriteFile(ctx, pki.KeptKey(h.Name, m.ID), key, engine.FileOptions{Mode: 0o600})
 }
 
 // install replaces the public file, and if the target is to sign, the private key with it.
@@ -166,7 +168,7 @@ func (a *rotateFiles) install(ctx context.Context, to engine.Host, h holding, bu
 	return signer.InScratch(ctx, to, a.workspace, func(dir string) error {
 		files := []engine.Copy{{Src: path.Join(dir, "public"), Dst: h.own.File}}
 		if signs {
-			files = append(files, engine.Copy{Src: ca.KeptKey(h.Name, h.goal.ID), Dst: h.own.KeyFile})
+			files = append(files, engine.Copy{Src: pki.KeptKey(h.Name, h.goal.ID), Dst: h.own.KeyFile})
 		}
 		if err := to.WriteFile(ctx, files[0].Src, []byte(bundle.String()), engine.FileOptions{}); err != nil {
 			return err
@@ -253,5 +255,5 @@ func (a *rotateFiles) Revert(ctx context.Context, h engine.Host) error {
 
 // Restore implements engine.Restorer.
 func (a *rotateFiles) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return replaced.RestoreStep(ctx, h, earlier, false)
+	return issue.RestoreStep(ctx, h, earlier)
 }

@@ -60,7 +60,7 @@ func (c cluster) compare(all map[string]Verdict) {
 			}
 			if c.rotating(a.Name) { // its next run mends the files
 				if v := all[h.Name]; a.Damage != "" {
-					v.add(a.Damage, Rotate(pki.StageSign, a.Name))
+					v.add(a.Damage, pki.RotateCommand(pki.StageSign, a.Name))
 					all[h.Name] = v
 				}
 			} else if !a.Pending && !a.is(right[a.Name]) {

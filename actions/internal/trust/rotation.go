@@ -5,26 +5,8 @@ import (
 	"strings"
 
 	"certbook/actions/internal/pki"
-	"certbook/engine"
 	"certbook/schema/display"
 )
-
-// Playbook returns the playbook that gives an authority a new key.
-func Playbook(authority string) string {
-	if authority == accounts {
-		return "rotate-sa-key"
-	}
-	return "rotate-ca"
-}
-
-// Rotate returns the command that takes a rotation of authorities to a stage.
-func Rotate(stage string, names ...string) string {
-	argv := []string{"--set", "stage=" + stage}
-	if names[0] != accounts {
-		argv = append(argv, "--set", "cas=["+strings.Join(names, ",")+"]")
-	}
-	return "certbook run " + Playbook(names[0]) + " " + engine.Command{Argv: argv}.Line()
-}
 
 // rotating reports whether a master shows a rotation of an authority. Then masters may differ.
 func (c cluster) rotating(name string) bool {
@@ -46,9 +28,9 @@ func (v *Verdict) addRotations(c cluster) {
 		switch list := strings.Join(names, ", "); {
 		case len(names) == 0:
 		case slices.ContainsFunc(names, func(name string) bool { return !c.signsAnew(name) }):
-			v.add(display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; until it is over, do not upgrade or add a master", list), Rotate(pki.StageSign, names...))
+			v.add(display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageSign, names...))
 		default:
-			v.add(display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; until it is over, do not upgrade or add a master", list), Rotate(pki.StageDrop, names...))
+			v.add(display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageDrop, names...))
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/pki"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -59,7 +59,7 @@ func (a *requireNodes) Check(ctx context.Context, p engine.Probe) (res engine.Re
 	if len(left.workers) > 0 {
 		res.Findings = []engine.Finding{{
 			What: display.Message("these nodes are left out, and lose the API at the stage drop: %s; run the same stage again when they are back", display.Names(left.workers, node.MaxNamed)),
-			Cure: trust.Rotate(a.Stage, a.Names...),
+			Cure: pki.RotateCommand(a.Stage, a.Names...),
 		}}
 	}
 	return res, nil

@@ -1,0 +1,44 @@
+package trust
+
+import (
+	"context"
+
+	"certbook/actions/internal/pki"
+	"certbook/actions/kube"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// StrandedKeys reports each CA whose private key is missing from its place on a host, while a rotation
+// still keeps that key in pki.KeysDir. Such a CA looks like an external one, but nobody else may have
+// its key. A host that has all its keys is not asked anything.
+func StrandedKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) ([]engine.Finding, error) {
+	if layout.Worker {
+		return nil, nil
+	}
+	var findings []engine.Finding
+	for _, name := range layout.ExternalCAs {
+		authority := kube.Find(found, name)
+		file, _ := layout.File(authority.Path)
+		bundle := pki.ParseBundle(file.Data)
+		if len(bundle) == 0 || authority.KeyPath == "" {
+			continue
+		}
+		kept, err := p.ReadFiles(ctx, pki.KeptKey(name, bundle[0].ID))
+		if err != nil {
+			return nil, err
+		}
+		if len(kept) == 0 || file.Pending {
+			continue
+		}
+		next := pki.StageDrop
+		if bundle.Stage() == pki.StageTrust {
+			next = pki.StageSign
+		}
+		findings = append(findings, engine.Finding{
+			What: display.Message("%s is missing; this host has that key only in %s, from where the rotation installs it", authority.KeyPath, pki.KeysDir),
+			Cure: pki.RotateCommand(next, name),
+		})
+	}
+	return findings, nil
+}
