@@ -7,10 +7,15 @@ steps:
     when: vars.play_stage in steps.course.stages
     with: {rotations: "${steps.course.rotations}", stage: "${vars.play_stage}"}
 
+  # A worker gets certificates for its own node only, whatever its files say.
   - id: leaves
     action: reissue-certs
     when: vars.play_stage == "sign" && steps.course.sign
-    with: {rotations: "${steps.course.rotations}", node: "${steps.worker.node}"}
+    with:
+      rotations: ${steps.course.rotations}
+      node: ${steps.worker.node}
+      hosts: '${map(values(hosts), ({name: .name, address: .addr, node: .steps?.machine?.node ?? .steps?.worker?.node ?? ""}))}'
+      api_names: ${uniq(flatten(map(values(hosts), map(filter(.steps?.expiry?.certificates ?? [], .name == "apiserver"), .sans))))}
 
   - id: kubelet
     action: restart-service

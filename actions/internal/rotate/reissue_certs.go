@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/issue"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
@@ -24,6 +25,11 @@ type reissueCerts struct {
 	Rotations []pki.Rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
 	Node      string         `yaml:"node" required:"true" examples:"[node-a]" doc:"the host's name in the cluster, from preflight; a worker gets certificates for no other"`
 	Groups    []string       `yaml:"groups" default:"${host.groups}" doc:"the host's groups, which say what it may get"`
+
+	Host     string              `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
+	Address  string              `yaml:"address" default:"${host.addr}" doc:"its address there"`
+	Hosts    []pki.InventoryHost `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all hosts of the inventory; a worker gets no name of another one"`
+	APINames []string            `yaml:"api_names" examples:"[['DNS:api.example']]" doc:"sans of the API servers, from check-expiry; a worker gets none of them"`
 
 	issued    []engine.Change
 	replaced  replaced.Stash
@@ -66,54 +72,89 @@ var _ engine.Reverter = (*reissueCerts)(nil)
 type leaf struct {
 	kube.Found
 	pki.Rotation
-	ca pki.Member // the target; unset in a plan that has yet to make it
+	ca   pki.Member        // the target; unset in a plan that has yet to make it
+	want *x509.Certificate // subject, names and usages of the new certificate
 }
 
-// find returns the certificates that the CA which is to go has signed: those that can be issued
-// again, and the paths of the others.
-func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (todo []leaf, others []string, err error) {
+// reissuing is what the CA that is to go has signed on a host.
+type reissuing struct {
+	todo    []leaf
+	others  []string         // paths of the certificates that are not issued again
+	refused []engine.Finding // why the host may not have some of those
+}
+
+// find sorts the certificates that the CA which is to go has signed.
+func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (found reissuing, err error) {
 	layout, pairs, err := ca.Survey(ctx, p)
 	if err != nil {
-		return nil, nil, err
+		return found, err
 	}
 	for _, r := range a.Rotations {
-		own := pairs[r.Name].Bundle
-		target := r.TargetIn(own)
-		other, ok := own.Relative(target)
-		if !ok {
-			other = pki.FirstMember(r.Other)
-		}
-		signed := func(f kube.Found) bool {
-			return other.Cert != nil && f.Leaf() != nil && !f.Leaf().IsCA && kube.Leads(f.Chain[:1], []*x509.Certificate{other.Cert})
-		}
+		bundle := pairs[r.Name].Bundle
+		target := r.TargetIn(bundle)
+		leaving := r.Leaving(bundle)
 		for _, f := range kube.Inventory(layout, nil) {
-			switch {
-			case !signed(f) || f.Unused:
-			case f.KeyFile != f.KeyPath || !a.may(f, r):
-				others = append(others, f.Path)
-			default:
-				todo = append(todo, leaf{f, r, target})
+			if f.Unused || !leaving.HaveSigned(f.Leaf()) {
+				continue
+			}
+			if f.KeyFile != f.KeyPath { // The kubeconfig refers to files of the site.
+				found.others = append(found.others, f.Path)
+				continue
+			}
+			if err := a.grant(ctx, p, leaf{Found: f, Rotation: r, ca: target}, leaving, &found); err != nil {
+				return found, err
 			}
 		}
 		for _, f := range kube.Unmanaged(layout) {
-			if signed(f) && (f.UsedAs != "" || f.Kind == kube.KindKubeconfig) {
-				others = append(others, f.Path)
+			inUse := f.UsedAs != "" || f.Kind == kube.KindKubeconfig
+			if inUse && leaving.HaveSigned(f.Leaf()) {
+				found.others = append(found.others, f.Path)
 			}
 		}
 	}
-	return todo, others, nil
+	return found, nil
 }
 
-// may reports whether the host may have a certificate. A worker could show any that it has seen.
-func (a *reissueCerts) may(f kube.Found, r pki.Rotation) bool {
-	subject := f.Leaf().Subject
-	own := r.Name == pki.ClusterCA && subject.CommonName == "system:node:"+a.Node && slices.Equal(subject.Organization, []string{"system:nodes"})
-	return own || slices.Contains(a.Groups, "masters") || r.Name == pki.EtcdCA && slices.Contains(a.Groups, "etcd")
+// grant decides what the host gets in place of a certificate, and adds that to found.
+func (a *reissueCerts) grant(ctx context.Context, p engine.Probe, l leaf, leaving pki.Leaving, found *reissuing) error {
+	confirmed := leaving.Confirm(l.Leaf())
+	runsEtcd := l.Rotation.Name == pki.EtcdCA && slices.Contains(a.Groups, "etcd")
+	if slices.Contains(a.Groups, "masters") || runsEtcd && confirmed {
+		l.want = l.Leaf()
+		found.todo = append(found.todo, l)
+		return nil
+	}
+	if l.Rotation.Name != pki.ClusterCA {
+		found.others = append(found.others, l.Path)
+		return nil
+	}
+	holdsKey, err := issue.HoldsKeyOf(ctx, p, l.Found)
+	if err != nil {
+		return err
+	}
+	nodes := pki.Nodes{Hosts: a.Hosts, APINames: a.APINames}
+	decide := nodes.KubeletClient
+	if l.Found.Name == "kubelet-server" {
+		decide = nodes.KubeletServer
+	}
+	var refusal error
+	l.want, refusal = decide(pki.InventoryHost{Name: a.Host, Address: a.Address, Node: a.Node}, l.Leaf(), confirmed && holdsKey)
+	if refusal == nil {
+		found.todo = append(found.todo, l)
+		return nil
+	}
+	found.others = append(found.others, l.Path)
+	found.refused = append(found.refused, engine.Finding{
+		What: display.Message("%s is not signed again: %v", l.Path, refusal),
+		Cure: display.Message("find out how it came to this host; then run 'kubeadm reset' there, and let the node join again"),
+	})
+	return nil
 }
 
 // Check implements engine.Action.
 func (a *reissueCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	todo, others, err := a.find(ctx, p)
+	found, err := a.find(ctx, p)
+	todo, others := found.todo, found.others
 	res := engine.Result{Outputs: reissue{others}, Done: a.issued}
 	for _, l := range todo {
 		if _, err := signer.Algorithm(l.Leaf().RawSubjectPublicKeyInfo); err != nil {
@@ -128,19 +169,20 @@ func (a *reissueCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 			Cure: display.Message("sign them again with the first CA in its file before the stage drop, and restart what uses them"),
 		}}
 	}
+	res.Findings = append(res.Findings, found.refused...)
 	return res, err
 }
 
 // Apply implements engine.Applier.
 func (a *reissueCerts) Apply(ctx context.Context, h engine.Host) error {
-	todo, _, err := a.find(ctx, h)
+	found, err := a.find(ctx, h)
 	if err != nil {
 		return err
 	}
 	return signer.InScratch(ctx, h, a.workspace, func(dir string) error {
 		var files []engine.Copy
 		var issued []engine.Change
-		for _, l := range todo {
+		for _, l := range found.todo {
 			base := path.Join(dir, l.Found.Name)
 			chain, err := l.issue(ctx, h, base)
 			if err != nil {
@@ -176,7 +218,7 @@ func (l leaf) issue(ctx context.Context, h engine.Host, base string) ([]*x509.Ce
 	if err != nil {
 		return nil, err
 	}
-	fresh, err := ca.Issue(ctx, old, key, now, max(365*day, old.NotAfter.Sub(now)))
+	fresh, err := ca.Issue(ctx, l.want, key, now, max(365*day, old.NotAfter.Sub(now)))
 	if err != nil || l.Found.Name != "apiserver" || l.Other == "" {
 		return []*x509.Certificate{fresh}, err
 	}

@@ -1,0 +1,15 @@
+package issue
+
+import (
+	"embed"
+
+	"certbook/engine/script"
+)
+
+//go:embed scripts
+var scripts embed.FS
+
+// The comment at the top of each script says what it does, and with which arguments.
+var (
+	signTextScript = script.Read(scripts, "sign-text.sh")
+)
