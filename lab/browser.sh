@@ -7,8 +7,7 @@ cd "$(dirname "$0")/.."
 for program in chromium npm; do
 	command -v $program >/dev/null 2>&1 && continue
 	echo "installing: $program" >&2
-	apt-get update -qq
-	DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $program >/dev/null
+	sh lab/apt/install.sh $program
 done
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/certbook/tools
 axe=$tools/node_modules/axe-core/axe.min.js

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"certbook/lab/apt"
 	"certbook/lab/binaries"
 )
 
@@ -98,11 +99,7 @@ func install(ctx context.Context, progress io.Writer) error {
 		return nil
 	}
 	fmt.Fprintln(progress, "installing", strings.Join(missing, " "))
-	script := "apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends " + strings.Join(missing, " ")
-	if out, err := exec.CommandContext(ctx, "sh", "-c", script).CombinedOutput(); err != nil {
-		return fmt.Errorf("install %s: %w\n%s", strings.Join(missing, " "), err, out)
-	}
-	return nil
+	return apt.Install(ctx, progress, missing...)
 }
 
 // answers finds the engine that is running.
