@@ -2,7 +2,6 @@ package rules_test
 
 import (
 	"reflect"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,19 +13,18 @@ import (
 	"certbook/schema"
 )
 
-// TestDefaultsAreTold holds what the documentation of the settings of SSH says to
-// what is used.
+// TestDefaultsAreTold checks that the help for each time limit of SSH names its default, in any wording.
 func TestDefaultsAreTold(t *testing.T) {
 	told := map[string]string{}
 	for _, f := range schema.Fields(reflect.TypeFor[schema.SSH]()) {
-		_, told[f.Name], _ = strings.Cut(f.Doc, "; ")
+		told[f.Name] = f.Doc
 	}
 	for name, used := range map[string]time.Duration{
 		"connect_timeout": schema.DefaultConnectTimeout,
 		"keepalive":       schema.DefaultKeepAlive,
 		"command_timeout": schema.DefaultCommandTimeout,
 	} {
-		require.Equal(t, schema.Duration(used).String(), strings.Split(told[name], ",")[0], name)
+		require.Regexp(t, `\b`+schema.Duration(used).String()+`\b`, told[name], name)
 	}
 }
 

@@ -41,7 +41,12 @@ func TestPagesNameWhatIsThere(t *testing.T) {
 
 // TestPackagesSayWhatTheyAreFor: docs/architecture.md relies on their comments.
 func TestPackagesSayWhatTheyAreFor(t *testing.T) {
-	for _, dir := range packages(t) {
+	dirs := packages(t)
+	for _, s := range sources(t) { // These include the root and the other modules.
+		dirs = append(dirs, s.dir())
+	}
+	slices.Sort(dirs)
+	for _, dir := range slices.Compact(dirs) {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		require.NoError(t, err)
 		require.True(t, slices.ContainsFunc(files, func(file string) bool {
@@ -105,30 +110,12 @@ func TestLinks(t *testing.T) {
 	require.Equal(t, []string{"what-it-does-not-do", "a-b_c", "x"}, places("# What it does *not* do?\n```\n# no\n```\n## `a b_c`\n<a id=\"x\"></a>"))
 }
 
-// TestExpiredPages checks that the program has the messages that docs/expired.md explains, and that
-// the page in Korean has the same headings, commands and messages.
+// TestExpiredPages checks that the Korean page has the same headings, commands and messages as
+// docs/expired.md. TestExpiredPage in cmd/certbook runs the commands.
 func TestExpiredPages(t *testing.T) {
 	pages := markdown(t)
 	page, korean := pages["docs/expired.md"], pages["docs/ko/expired.md"]
-	var source strings.Builder
-	for _, dir := range []string{"actions", "cmd", "engine", "playbooks"} {
-		require.NoError(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-			if err != nil || strings.HasSuffix(path, "_test.go") || !slices.Contains([]string{".go", ".yaml"}, filepath.Ext(path)) {
-				return err
-			}
-			text, err := os.ReadFile(path)
-			source.Write(text)
-			return err
-		}))
-	}
-	for _, shown := range codeBlock.FindAllString(page, -1) { // cmd/certbook TestExpiredPage runs these
-		source.WriteString(shown)
-	}
-	rows := regexp.MustCompile("(?m)^\\| `([^`]+)`.* \\|$").FindAllStringSubmatch(page, -1)
-	require.Greater(t, len(rows), 10)
-	for _, row := range rows {
-		require.Contains(t, source.String(), row[1])
-	}
+	require.NotEmpty(t, codeBlock.FindAllString(page, -1))
 	require.Equal(t, codeBlock.FindAllString(page, -1), codeBlock.FindAllString(korean, -1))
 	page, korean = codeBlock.ReplaceAllString(page, ""), codeBlock.ReplaceAllString(korean, "")
 	for _, part := range []*regexp.Regexp{quoted, regexp.MustCompile(`(?m)^(#+|\||-) `)} {

@@ -117,16 +117,6 @@ func TestFilesAreReplacedInOneWay(t *testing.T) {
 	}
 }
 
-func TestEveryPackageHasAComment(t *testing.T) {
-	commented := map[string]bool{}
-	for _, s := range sources(t) {
-		commented[s.dir()] = commented[s.dir()] || s.file.Doc != nil
-	}
-	for dir, ok := range commented {
-		require.True(t, ok, "package %s has no comment", dir)
-	}
-}
-
 type call struct{ name, at string }
 
 // calls returns the calls of functions that a file names directly or with a
