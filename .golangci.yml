@@ -1,6 +1,6 @@
 version: "2"
 run:
-  build-tags: [e2e, bench, compat]
+  build-tags: [full, e2e, bench, compat]
 linters:
   default: standard # errcheck, govet, ineffassign, staticcheck, unused
   enable:

@@ -6,7 +6,7 @@ PREFIX ?= /usr/local
 BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 
 .DEFAULT_GOAL := help
-.PHONY: help build build-fleet install demo fleet-demo test compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-all e2e-versions faults security mutants
+.PHONY: help build build-fleet install demo fleet-demo test test-all test-rest compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-all e2e-versions faults security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -41,19 +41,25 @@ fleet-demo: build build-fleet ## renew sandboxes at two sites through Temporal; 
 	go build -o bin/fleet-demo ./lab/temporal/demo
 	bin/fleet-demo $(if $(TRY),-try) bin
 
-test: ## set up what the tests need and run them all
-	@sh lab/test.sh
+test: ## run the quick tests; needs only Go and openssl. RACE=1 adds the race detector
+	@RACE=$(RACE) sh lab/test.sh quick
+
+test-all: ## install what the other tests need, such as real kubeadm and sshd, and run all tests; as root on Debian
+	@sh lab/test.sh all
+
+test-rest: ## like test-all, but without the tests of make test
+	@sh lab/test.sh rest
 
 compat: ## check that what worked with each release still does; RUN=TestName for a part
 	go test -tags compat -count=1 -parallel 6 -timeout 30m $(if $(RUN),-run '$(RUN)') ./lab/compat
 
-race: ## run the command line's tests with the race detector, which make test does not
-	go test -race -count=1 -timeout 90m ./cmd/certbook
+race: ## run the command line's tests with the race detector, which make test-all does not
+	go test -tags full -race -count=1 -timeout 90m ./cmd/certbook
 
 bench: ## compare the speed of a check and of the engine with other tools; as root. HOSTS=500,1000 for more hosts
 	go run ./lab/kubeadm/build >/dev/null
 	go test -tags bench -count=1 -timeout 60m ./lab/bench -v $(if $(RUN),-run '$(RUN)')
-	go test -C $(FLEET) -tags bench -count=1 -timeout 60m -v -run '$(or $(RUN),^TestCostOfRollouts$$)' .
+	go test -C $(FLEET) -tags full,bench -count=1 -timeout 60m -v -run '$(or $(RUN),^TestCostOfRollouts$$)' .
 
 bench-compare: ## compare the Go benchmarks with those of another commit; BASE=origin/main
 	@sh lab/bench-compare.sh
@@ -89,7 +95,7 @@ e2e: ## run the short scenarios on the lab, as CI does; RUN=TestName for another
 	go test -tags e2e -count=1 -timeout 75m -short $(if $(CI),,-v) -run '$(or $(RUN),$(SHORT_SCENARIOS))' ./lab/e2e
 
 e2e-fleet: ## kill and freeze workers and the Temporal server during rollouts on sandboxes; needs no lab
-	go test -C $(FLEET) -tags e2e -count=1 -timeout 60m -v -run '$(or $(RUN),^TestFault)' .
+	go test -C $(FLEET) -tags full,e2e -count=1 -timeout 60m -v -run '$(or $(RUN),^TestFault)' .
 
 e2e-all: e2e-fleet ## run all scenarios: timers, CAs, other topologies, faults, figures of restarts
 	go test -tags e2e -count=1 -timeout 300m -v $(if $(RUN),-run '$(RUN)') ./lab/e2e
@@ -109,7 +115,7 @@ dist: ## build the files of a release into dist: programs, packages, checksums
 	go run ./cmd/dist dist
 
 dist-test: ## build a release twice and compare; install from a clone and from packages, and run the demo; as root on Debian
-	command -v rpm >/dev/null || apt-get install -y -qq rpm >/dev/null
+	command -v rpm >/dev/null || sh lab/apt/install.sh rpm
 	go test -tags dist -count=1 -timeout 60m -v ./cmd/dist
 
 clean: ## remove what was built

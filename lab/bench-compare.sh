@@ -11,8 +11,8 @@ trap 'exit 130' INT TERM
 git worktree add --quiet --detach "$dir/base" "$base"
 for pkg in $packages; do
 	name=$(echo "$pkg" | tr / -)
-	(cd "$dir/base" && [ -d "$pkg" ] && go test -vet=off -c -o "$dir/old-$name" "./$pkg") || :
-	go test -vet=off -c -o "$dir/new-$name" "./$pkg"
+	(cd "$dir/base" && [ -d "$pkg" ] && go test -tags full -vet=off -c -o "$dir/old-$name" "./$pkg") || :
+	go test -tags full -vet=off -c -o "$dir/new-$name" "./$pkg"
 done
 : >"$dir/old.txt"
 for _ in $(seq "$rounds"); do

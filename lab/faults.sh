@@ -12,7 +12,7 @@ status=0
 
 # faults LOG TESTS PACKAGE: run tests on this machine. They spend most of their time waiting.
 faults() {
-	FAULTS=all CI=true go test -count=1 -parallel 8 -timeout 180m -v -run "$2" "$3" >>"$logs/$1" || status=1
+	FAULTS=all CI=true go test -tags full -count=1 -parallel 8 -timeout 180m -v -run "$2" "$3" >>"$logs/$1" || status=1
 }
 
 # on_lab LOG TESTS

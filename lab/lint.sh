@@ -17,8 +17,7 @@ shfmt="mvdan.cc/sh/v3/cmd/shfmt@v3.15.0 -ln posix"
 go run $shfmt -d $scripts || fail "go run $shfmt -w FILE"
 if ! command -v shellcheck >/dev/null 2>&1 && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
 	echo "installing: shellcheck" >&2
-	apt-get update -qq
-	DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends shellcheck >/dev/null
+	sh lab/apt/install.sh shellcheck
 fi
 if command -v shellcheck >/dev/null 2>&1; then
 	shellcheck $scripts
@@ -32,6 +31,7 @@ lint=github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 top=$PWD
 for module in . cmd/certbook-fleet; do
 	go vet -C $module ./...
+	go vet -C $module -tags full ./...
 	go run -C $module $lint run ./...
 	go run -C $module $lint run -c "$top/lab/security.yaml" ./... # gosec
 done

@@ -35,5 +35,5 @@ sample=$(git rev-parse HEAD)
 git checkout -q "$kept" -- .
 git commit -qm 'Bring the sample back'
 
-GOFLAGS='-vet=off -ldflags=-w -parallel=8' "$dir/bin/gremlins" unleash --diff "$sample" \
+GOFLAGS='-tags=full -vet=off -ldflags=-w -parallel=8' "$dir/bin/gremlins" unleash --diff "$sample" \
 	--invert-logical --invert-loopctrl --output-statuses lctv --timeout-coefficient 3 --workers "${WORKERS:-2}" .

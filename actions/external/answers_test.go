@@ -10,7 +10,6 @@ import (
 
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
-	"certbook/engine/host/hosttest"
 	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
@@ -18,7 +17,6 @@ import (
 
 // TestAnswersOfCAs has openssl convert a signed certificate to the forms in which CAs return one.
 func TestAnswersOfCAs(t *testing.T) {
-	hosttest.Needs(t, "openssl")
 	n, ca, old := masterOfEtcd(t, time.Now())
 	etcd, _ := nodetest.OnDisk(t, n)
 	n.Delete(pki + "etcd/ca.key")

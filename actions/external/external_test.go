@@ -7,7 +7,6 @@ import (
 
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
-	"certbook/engine/host/hosttest"
 	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
@@ -34,7 +33,6 @@ func masterOfEtcd(t *testing.T, now time.Time) (n *nodetest.FakeNode, ca, client
 // TestSignedElsewhere renews a client certificate for etcd on a master without the key of
 // etcd's CA: the master requests it, a host of etcd signs it, and the master installs it.
 func TestSignedElsewhere(t *testing.T) {
-	hosttest.Needs(t, "openssl")
 	now := time.Now()
 	n, ca, old := masterOfEtcd(t, now)
 	etcd, _ := nodetest.OnDisk(t, n)
@@ -75,7 +73,6 @@ func TestSignedElsewhere(t *testing.T) {
 
 // TestAllSignedAreInstalled: two certificates are requested, signed and installed together.
 func TestAllSignedAreInstalled(t *testing.T) {
-	hosttest.Needs(t, "openssl")
 	now, names := time.Now(), []string{"apiserver-etcd-client", "etcd-healthcheck-client"}
 	n, ca, _ := masterOfEtcd(t, now)
 	health := nodetest.IssueFor(t, &ca, "kube-etcd-healthcheck-client", now.Add(-300*nodetest.Day), now.Add(3*nodetest.Day), x509.ExtKeyUsageClientAuth)
@@ -136,7 +133,6 @@ func TestWhatIsRequested(t *testing.T) {
 
 // TestWrongCertificatesAreNotInstalled: nothing is replaced if one certificate is not as requested.
 func TestWrongCertificatesAreNotInstalled(t *testing.T) {
-	hosttest.Needs(t, "openssl")
 	n, ca, old := masterOfEtcd(t, time.Now())
 	n.Delete(pki + "etcd/ca.key")
 	master, at := nodetest.OnDisk(t, n)

@@ -11,16 +11,12 @@ import (
 
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
-	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestEachShell(t *testing.T) { hosttest.EachShell(t, TestCertificateByRequest) }
-
 // TestCertificateByRequest creates a request on a node, and installs a certificate in both kinds of files.
 func TestCertificateByRequest(t *testing.T) {
-	hosttest.Needs(t, "openssl")
 	h, at := nodetest.TempHost(t)
 	run := func(stdin, text string, args ...string) string {
 		t.Helper()

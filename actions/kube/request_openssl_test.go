@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"certbook/actions/kube/kubetest"
-	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -30,7 +29,6 @@ func request(t *testing.T, c *x509.Certificate) *x509.CertificateRequest {
 
 // TestRequest: a request is for the same subject, names and usages as the old certificate.
 func TestRequest(t *testing.T) {
-	hosttest.Needs(t, "openssl")
 	ca := kubetest.NewCA(t, "kubernetes")
 	issue := func(change func(*x509.Certificate)) *x509.Certificate {
 		tmpl := kubetest.Leaf(t, "kube-apiserver", "b", "a")

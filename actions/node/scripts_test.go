@@ -5,14 +5,9 @@ import (
 	"time"
 
 	"certbook/actions/node/nodetest"
-	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
 )
-
-func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestKubeletReachesAPI, TestFirstTool, TestShowUnit, TestTurnedAway)
-}
 
 func TestFirstTool(t *testing.T) {
 	h, at := nodetest.TempHost(t)

@@ -12,16 +12,11 @@ import (
 
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
-	"certbook/engine/host/hosttest"
 	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
 	"gopkg.in/yaml.v3"
 )
-
-func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestKubeObjectSecret, TestKubeObjectDelete)
-}
 
 // cluster is a cluster with room for one object, and a host with a fake kubectl.
 type cluster struct {

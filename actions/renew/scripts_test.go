@@ -9,14 +9,9 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
-	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
 )
-
-func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestScratch, TestEditedKubeconfig, TestDisguised, TestImmutable, TestRotatingLink, TestSignsKubeconfig)
-}
 
 // TestDisguised has a kubeadm that changes apiserver-kubelet-client, but only under that name.
 func TestDisguised(t *testing.T) {

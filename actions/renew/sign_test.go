@@ -10,7 +10,6 @@ import (
 
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
-	"certbook/engine/host/hosttest"
 	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
@@ -27,7 +26,6 @@ func signing(name string, days time.Duration) *RenewCerts {
 
 // TestSignsKubeconfig changes two lines, and not past the end of the CA.
 func TestSignsKubeconfig(t *testing.T) {
-	hosttest.Needs(t, "openssl")
 	now := time.Now()
 	var old string
 	var ca nodetest.Pair

@@ -6,14 +6,9 @@ import (
 
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
-	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
 )
-
-func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestPruneOddNames, TestPruneKept, TestStashReverts, TestRetire, TestLinkIsBroughtBack)
-}
 
 // TestLinkIsBroughtBack undoes a run that has changed a link.
 func TestLinkIsBroughtBack(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -49,14 +51,4 @@ func TestAutoRecover(t *testing.T) {
 	for _, m := range []machine{m1, m2, single} {
 		byOpenSSL{t, m.tree}.accepts(expired...)
 	}
-}
-
-func TestShortThresholdWarns(t *testing.T) {
-	t.Parallel()
-	_, _, stderr := certbook(t, "lint", "renew", "--set", "renew_before=2m")
-	require.Contains(t, stderr, "m means minutes")
-	_, _, stderr = certbook(t, "lint", "renew", "--set", "renew_before=1d")
-	require.Empty(t, stderr)
-	_, _, stderr = certbook(t, "check", "--root", t.TempDir(), "--warn", "2m")
-	require.Contains(t, stderr, "m means minutes")
 }

@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -13,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"certbook/engine/host/hosttest"
 	"certbook/lab/kubeadm"
 
 	"github.com/stretchr/testify/require"
@@ -382,7 +383,6 @@ func (s caSite) survives(t *testing.T, at int, cure string, args []string) {
 // TestCAsInTheSandbox has running processes, which must restart, and proofs.
 func TestCAsInTheSandbox(t *testing.T) {
 	t.Parallel()
-	hosttest.Needs(t, "openssl")
 	d := start(t, "demo", "--try")
 	d.stdout.waits(t, "Ctrl-C stops them.\n")
 	lines := regexp.MustCompile(`(?m)^  (export CERTBOOK_SANDBOX=(\S+) .*)\n  certbook check(.*)$`).FindStringSubmatch(d.stdout.String())

@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -7,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,28 +20,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
-
-// mortal is a certbook that kills itself at the point whose number is in its environment,
-// or writes a list of the points to a file.
-func mortal() {
-	at, _ := strconv.Atoi(os.Getenv("CERTBOOK_TEST_DIES_AT"))
-	n := 0
-	point := func(name string) {
-		n++
-		if file := os.Getenv("CERTBOOK_TEST_POINTS"); file != "" {
-			f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-			if err == nil {
-				fmt.Fprintln(f, name)
-				f.Close()
-			}
-		}
-		if n == at {
-			_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-			select {}
-		}
-	}
-	os.Exit(run(os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr, alter: func(r *engine.Runner) { mark(r, point) }}))
-}
 
 // die runs a playbook up to the point and returns the ID of the run.
 func (m machine) die(t *testing.T, at int, points string, args ...string) string {

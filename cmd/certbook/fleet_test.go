@@ -211,9 +211,6 @@ func TestFleetTaskIsRepeatable(t *testing.T) {
 // A playbook succeeds on the canary, but leaves it without a scheduler.
 func TestFleetUnhealthyCanary(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("sandboxes take a while")
-	}
 	program, err := os.Executable()
 	require.NoError(t, err)
 	g := gated{t, t.TempDir()}

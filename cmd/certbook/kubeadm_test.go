@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -38,15 +40,6 @@ type machine struct {
 	tree  kubeadm.Tree
 	flags []string
 	dir   string // of the controller: runs
-}
-
-// certbook runs the program and returns its exit code and output.
-func certbook(t *testing.T, args ...string) (code int, stdout, stderr string) {
-	t.Helper()
-	var out, errs bytes.Buffer
-	code = run(args, streams{out: &out, err: &errs})
-	t.Logf("certbook %s: exit %d\n%s%s", strings.Join(args, " "), code, out.String(), errs.String())
-	return code, out.String(), errs.String()
 }
 
 // run runs a command on the machine.

@@ -1,8 +1,9 @@
+//go:build full
+
 package main
 
 import (
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -15,26 +16,7 @@ import (
 	"certbook/lab/kubeadm"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 )
-
-// console runs certbook on a terminal of 80 columns without color, and returns its exit code and
-// all that it printed.
-func console(t *testing.T, args ...string) (code int, text string) {
-	t.Helper()
-	c := openTerminal(t)
-	require.NoError(t, unix.IoctlSetWinsize(int(c.tty.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: 24, Col: 80}))
-	printed := make(chan string, 1)
-	go func() {
-		text, _ := io.ReadAll(c.keyboard) // ends with an error when the terminal is closed
-		printed <- strings.ReplaceAll(string(text), "\r\n", "\n")
-	}()
-	code = run(args, streams{out: c.tty, err: c.tty})
-	require.NoError(t, c.tty.Close())
-	text = <-printed
-	t.Logf("$ certbook %s\n%s[exit %d]", strings.Join(args, " "), text, code)
-	return code, text
-}
 
 // explains checks that a text says what is wrong and what to do, in these words, and that in its last
 // message only commands are longer than a line.

@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -17,6 +19,8 @@ import (
 
 	"certbook/actions/kube/kubetest"
 
+	"certbook/engine/host/hosttest"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -31,20 +35,10 @@ func installPlugin(t *testing.T, name, text string) string {
 	return file
 }
 
-// needProgram skips a test if a program is not installed. In CI that is an error.
-func needProgram(t *testing.T, name string) {
-	t.Helper()
-	skip, err := lacks("lacks:" + name)
-	require.NoError(t, err)
-	if skip {
-		t.Skip("no " + name)
-	}
-}
-
 // TestShellPlugin runs the example in docs/plugins.md.
 func TestShellPlugin(t *testing.T) {
-	needProgram(t, "jq")
-	needProgram(t, "curl")
+	hosttest.Needs(t, "jq")
+	hosttest.Needs(t, "curl")
 	var calls []string
 	balancer := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		calls = append(calls, r.Method+" "+r.URL.Path)
@@ -69,7 +63,7 @@ func TestShellPlugin(t *testing.T) {
 }
 
 func TestPythonPlugin(t *testing.T) {
-	needProgram(t, "python3")
+	hosttest.Needs(t, "python3")
 	api := httptest.NewTLSServer(nil)
 	t.Cleanup(api.Close)
 	served := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: api.Certificate().Raw}))
@@ -102,7 +96,7 @@ func TestPythonPlugin(t *testing.T) {
 }
 
 func TestGoPlugin(t *testing.T) {
-	needProgram(t, "go")
+	hosttest.Needs(t, "go")
 	program := filepath.Join(t.TempDir(), "program")
 	out, err := exec.Command("go", "build", "-o", program, "../../docs/plugins/certbook-action-sign-requests").CombinedOutput()
 	require.NoError(t, err, "%s", out)

@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -35,8 +37,6 @@ func (s caSite) goes(t *testing.T, code int, args ...string) string {
 	require.Equal(t, code, got, stdout+stderr)
 	return strings.Join(strings.Fields(stdout+stderr), " ")
 }
-
-const attentionCode = 3
 
 // verifies reports whether openssl accepts a certificate, with the others of its file, under CAs.
 func verifies(t *testing.T, cas, chain string) bool {

@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "demo-emulate" {
 		main()
 	}
-	hosttest.Offline()
+	isolate()
 	hosttest.Together(4)
 	testscript.Main(tidy{m}, map[string]func(){"certbook": main, "certbook-mortal": mortal, "certbook-cut": cutShort})
 }
@@ -53,9 +53,12 @@ func (m tidy) Run() int {
 // TestScript runs the scripts in testdata/script, one behaviour per file. Each starts in
 // its own directory with root, an empty root directory, and has the path of a run
 // directory in $RUNS.
-func TestScript(t *testing.T) {
+func TestScript(t *testing.T) { runScripts(t, "testdata/script") }
+
+func runScripts(t *testing.T, dir string) {
+	t.Helper()
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/script",
+		Dir:                 dir,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
 		Setup: func(env *testscript.Env) error {
@@ -66,23 +69,8 @@ func TestScript(t *testing.T) {
 			env.Setenv("TERM", "xterm")
 			return os.MkdirAll(filepath.Join(env.WorkDir, "root"), 0o755)
 		},
-		Condition: lacks,
-		Cmds:      map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "json": jsonValue, "edit": edit, "seal": seal, "grow": grow},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "json": jsonValue, "edit": edit, "seal": seal, "grow": grow},
 	})
-}
-
-// lacks is the condition lacks:PROGRAM: the program is not installed. In CI that is an
-// error.
-func lacks(condition string) (bool, error) {
-	program, ok := strings.CutPrefix(condition, "lacks:")
-	if !ok {
-		return false, fmt.Errorf("unknown condition %q", condition)
-	}
-	_, err := exec.LookPath(program)
-	if err != nil && os.Getenv("CI") != "" {
-		return false, fmt.Errorf("this test needs the program %s", program)
-	}
-	return err != nil, nil
 }
 
 // exits CODE PROGRAM [ARG...] runs a program and checks its exit code.

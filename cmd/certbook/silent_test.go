@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -18,6 +20,7 @@ import (
 // errors must say what to do about the others.
 func TestSilentHosts(t *testing.T) {
 	t.Parallel()
+	hosttest.Needs(t, "ssh-keygen")
 	dir := t.TempDir()
 	hosttest.Keygen(t, filepath.Join(dir, "key"), "ed25519", "")
 	for name, text := range map[string]string{

@@ -1,9 +1,10 @@
+//go:build full
+
 package main
 
 import (
 	"encoding/base64"
 	"fmt"
-	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -193,22 +194,6 @@ func TestSudo(t *testing.T) {
 	for _, secret := range []string{password, "wrong", base64.StdEncoding.EncodeToString([]byte(password)), strings.Split(string(key), "\n")[2]} {
 		require.NotContains(t, logs, secret)
 	}
-}
-
-// tree returns the content of all files below dir.
-func tree(t *testing.T, dir string) string {
-	t.Helper()
-	var all strings.Builder
-	require.NoError(t, filepath.WalkDir(dir, func(file string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		data, err := os.ReadFile(file)
-		all.Write(data)
-		return err
-	}))
-	require.NotEmpty(t, all.String(), dir)
-	return all.String()
 }
 
 // publicKey returns type and key of one of the server's host keys.

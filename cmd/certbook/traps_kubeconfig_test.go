@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -236,7 +238,8 @@ func TestTrapChain(t *testing.T) {
 	before := text(t, tree, admin)
 	code, _, stderr := m.run(t, "run", "renew")
 	require.Equal(t, 0, code, stderr)
-	require.NotContains(t, stderr, "is not the one that signed")
+	code, stdout, _ := m.run(t, "check")
+	require.Zero(t, code, "a kubeconfig may trust the root of the chain: %s", stdout)
 	changed := changedLines(t, before, text(t, tree, admin))
 	require.Len(t, changed, 2, "the root stays the CA of the cluster")
 	roots := x509.NewCertPool()

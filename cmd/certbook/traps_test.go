@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -30,14 +32,6 @@ func due(t *testing.T, version string) kubeadm.Tree {
 	tree := kubeadm.Layout(t, kubeadm.Options{Version: version, ECDSA: version != oldest, Remaining: 10 * 24 * time.Hour})
 	kubeadm.Reissue(t, tree, []string{"kubelet.conf"}, time.Now().Add(-time.Hour), time.Now().Add(300*24*time.Hour))
 	return tree
-}
-
-// overlay writes an overlay that changes steps, and returns the flags to use it.
-func overlay(t *testing.T, steps string) []string {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "overlay.yaml")
-	require.NoError(t, os.WriteFile(file, []byte("version: 1\nname: trap\nsteps:\n"+steps), 0o600))
-	return []string{"-f", file}
 }
 
 // log reads and verifies the audit log of the machine's only run.

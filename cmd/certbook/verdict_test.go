@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -59,15 +61,6 @@ func TestOneVerdict(t *testing.T) {
 	require.Contains(t, stdout, odd)
 	_, stdout, _ = certbook(t, "report", "-o", "junit", "--run-dir", m.dir)
 	require.Contains(t, stdout, odd, "the log gives the same verdict")
-}
-
-// channel returns the file that gets the last message, and the document for --notify.
-func channel(t *testing.T) (sent, document string) {
-	t.Helper()
-	dir := t.TempDir()
-	sent, document = filepath.Join(dir, "sent"), filepath.Join(dir, "notify.yaml")
-	nodetest.Put(t, document, "version: 1\nchannels:\n- command: [/usr/bin/tee, "+sent+"]\n", 0o600)
-	return sent, document
 }
 
 // TestCAIsAnnounced has a CA that ends long before the certificates which it has signed.

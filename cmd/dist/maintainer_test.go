@@ -1,3 +1,5 @@
+//go:build full
+
 package main
 
 import (
@@ -5,9 +7,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"certbook/engine/host/hosttest"
 )
 
 func TestMaintainer(t *testing.T) {
+	hosttest.Needs(t, "git")
 	t.Chdir(t.TempDir())
 	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
 	t.Setenv("GIT_CONFIG_GLOBAL", "config")

@@ -21,9 +21,6 @@ import (
 // TestKeysTogether reads kubeadm's kinds of keys with one openssl. If one key cannot be read, or is
 // of another kind, it is unknown to which files the others belong.
 func TestKeysTogether(t *testing.T) {
-	if _, err := exec.LookPath("openssl"); err != nil {
-		t.Skip(err)
-	}
 	dir, want := t.TempDir(), map[string][]byte{}
 	put := func(name string, data []byte) string {
 		name = filepath.Join(dir, name)

@@ -1,10 +1,11 @@
+//go:build full
+
 package host_test
 
 import (
 	"os"
 	"os/exec"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -52,10 +53,4 @@ func TestEachShell(t *testing.T) {
 			sh.HasRunAll(t, pkg)
 		})
 	}
-}
-
-// TestExtraPath: scripts search for programs in the same directories as local commands.
-func TestExtraPath(t *testing.T) {
-	text := script.Read(os.DirFS("."), "environment.sh")
-	require.True(t, strings.HasPrefix(text, "PATH=$PATH:"+host.ExtraPath+"\n"), text)
 }

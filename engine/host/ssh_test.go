@@ -1,3 +1,5 @@
+//go:build full
+
 package host_test
 
 import (
@@ -5,18 +7,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
 	"certbook/engine"
 	"certbook/engine/host"
 	"certbook/engine/host/hosttest"
 )
-
-func TestMain(m *testing.M) {
-	hosttest.Private()
-	hosttest.Together(6)
-	goleak.VerifyTestMain(m)
-}
 
 // dialled connects, and closes the connection at the end of the test.
 func dialled(t *testing.T, opt host.SSHOptions) *host.Host {

@@ -4,16 +4,13 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"certbook/engine"
 	"certbook/engine/host"
-	"certbook/engine/host/hosttest"
 )
 
 // tampered returns a host with its own root, in which one program is replaced.
@@ -144,28 +141,6 @@ func TestLongComplaint(t *testing.T) {
 	_, err = h.Exec(t.Context(), engine.Command{Argv: []string{"mktemp"}})
 	require.ErrorContains(t, err, "mktemp: exit status 1: xxx")
 	require.Less(t, len(err.Error()), 3000)
-}
-
-func TestWriteKeepsAttributes(t *testing.T) {
-	hosttest.Needs(t, "setfattr", "setfacl")
-	h, err := host.Local(t.Context(), host.LocalOptions{})
-	require.NoError(t, err)
-	name := filepath.Join(t.TempDir(), "f")
-	require.NoError(t, os.WriteFile(name, []byte("old"), 0o640))
-	if out, err := exec.Command("setfattr", "-n", "user.certbook", "-v", "kept", name).CombinedOutput(); err != nil {
-		hosttest.Lacks(t, "this test needs a file system with extended attributes: "+string(out))
-	}
-	acl := exec.Command("setfacl", "-m", "u:4321:r", name).Run() == nil
-	require.NoError(t, h.WriteFile(t.Context(), name, []byte("new"), engine.FileOptions{}))
-	value := make([]byte, 16)
-	n, err := syscall.Getxattr(name, "user.certbook", value)
-	require.NoError(t, err)
-	require.Equal(t, "kept", string(value[:n]))
-	if acl {
-		out, err := exec.Command("getfacl", "-cn", name).Output()
-		require.NoError(t, err)
-		require.Contains(t, string(out), "user:4321:r--")
-	}
 }
 
 // TestWriteKeepsLabel checks the calls of chcon, because most machines have no SELinux:

@@ -34,21 +34,6 @@ func TestReplace(t *testing.T) {
 	require.Len(t, left, 1, "a temporary file is left")
 }
 
-// TestReplaceKeepsTheOwner needs root, who may replace files of others.
-func TestReplaceKeepsTheOwner(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("needs root")
-	}
-	file := filepath.Join(t.TempDir(), "file")
-	require.NoError(t, os.WriteFile(file, nil, 0o600))
-	require.NoError(t, os.Chown(file, 4711, 4712))
-	require.NoError(t, Replace(file, []byte("new"), 0))
-	info, err := os.Stat(file)
-	require.NoError(t, err)
-	user, group, _ := Owner(info)
-	require.Equal(t, []int{4711, 4712}, []int{user, group})
-}
-
 func TestLock(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "file")
 	open := func() *os.File {

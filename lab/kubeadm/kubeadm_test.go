@@ -3,7 +3,6 @@ package kubeadm_test
 import (
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -13,26 +12,6 @@ import (
 
 	"certbook/lab/kubeadm"
 )
-
-// each runs a test for every version.
-func each(t *testing.T, test func(t *testing.T, version string)) {
-	for _, version := range kubeadm.Versions() {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			test(t, version)
-		})
-	}
-}
-
-func TestBinaryKnowsItsVersion(t *testing.T) {
-	each(t, func(t *testing.T, version string) {
-		path := kubeadm.Binary(t, version)
-		require.Equal(t, "kubeadm", filepath.Base(path))
-		out, err := exec.Command(path, "version", "-o", "short").Output()
-		require.NoError(t, err)
-		require.Equal(t, "v"+version+"\n", string(out))
-	})
-}
 
 // With an empty cache, several at once run one build; with a filled one there
 // is no build, and neither network nor Go is needed.

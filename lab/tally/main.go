@@ -1,10 +1,12 @@
 // Command tally summarizes the output of go test -json: failures with their output,
-// skipped tests with the reason, and a final line.
+// skipped tests with the reason, and a final line. With -no-skips, a skipped test is an error.
 package main
 
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -24,22 +26,34 @@ type tally struct {
 }
 
 func main() {
-	if len(os.Args) < 2 {
-		fmt.Fprintln(os.Stderr, "usage: tally FILE...")
+	noSkips := flag.Bool("no-skips", false, "fail if a test was skipped")
+	flag.Parse()
+	if flag.NArg() == 0 {
+		fmt.Fprintln(os.Stderr, "usage: tally [-no-skips] FILE...")
 		os.Exit(2)
 	}
+	if err := summarize(os.Stdout, flag.Args(), *noSkips); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func summarize(w io.Writer, logs []string, noSkips bool) error {
 	t := tally{output: map[string][]string{}}
-	for _, name := range os.Args[1:] {
+	for _, name := range logs {
 		f, err := os.Open(name)
-		if err == nil {
-			err = t.read(f)
-		}
 		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
+			return err
+		}
+		if err := errors.Join(t.read(f), f.Close()); err != nil {
+			return err
 		}
 	}
-	t.print(os.Stdout)
+	t.print(w)
+	if noSkips && len(t.skipped) > 0 {
+		return errors.New("the tests of make test must not be skipped; a test that needs root or another program belongs in a file with //go:build full")
+	}
+	return nil
 }
 
 func (t *tally) read(r io.Reader) error {
@@ -67,6 +81,9 @@ func (t *tally) add(e event) {
 	case "output", "build-output":
 		t.output[key] = append(t.output[key], e.Output)
 	case "pass", "fail", "skip":
+		if e.Test == "" && e.Action == "skip" {
+			return // The package has no tests.
+		}
 		if e.Test == "" {
 			t.packages = append(t.packages, fmt.Sprintf("%-5s %7.1fs  %s", e.Action, e.Elapsed, e.Package))
 			if e.Action == "fail" {

@@ -6,12 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"certbook/engine/host/hosttest"
-
 	"github.com/stretchr/testify/require"
 )
-
-func TestEachShell(t *testing.T) { hosttest.EachShell(t, TestJoin) }
 
 func runScript(t *testing.T, text string, args ...string) error {
 	t.Helper()

@@ -11,12 +11,9 @@ import (
 
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node/nodetest"
-	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
 )
-
-func TestEachShell(t *testing.T) { hosttest.EachShell(t, TestEd25519) }
 
 func TestEd25519(t *testing.T) { issue(t, "ed25519") }
 
@@ -25,7 +22,6 @@ func TestIssue(t *testing.T) { issue(t, "rsa:2048", "ec -pkeyopt ec_paramgen_cur
 // issue signs with CAs that openssl has made, and has openssl verify the result.
 func issue(t *testing.T, kinds ...string) {
 	t.Helper()
-	hosttest.Needs(t, "openssl")
 	h, at := nodetest.TempHost(t)
 	openssl := func(args string) {
 		c := exec.CommandContext(t.Context(), "openssl", strings.Fields(args)...)

@@ -1,0 +1,13 @@
+//go:build full
+
+package renew
+
+import (
+	"testing"
+
+	"certbook/engine/host/hosttest"
+)
+
+func TestEachShell(t *testing.T) {
+	hosttest.EachShell(t, TestScratch, TestEditedKubeconfig, TestDisguised, TestImmutable, TestRotatingLink, TestSignsKubeconfig)
+}
