@@ -56,15 +56,21 @@ func TestAlerts(t *testing.T) {
 	promtool(docs, "test", "rules", "alerts_test.yaml")
 
 	var dashboard struct {
-		Panels []struct{ Targets []struct{ Expr string } }
+		Panels []struct {
+			Type    string
+			Targets []struct{ Expr string }
+		}
 	}
 	text, err := os.ReadFile(filepath.Join(docs, "dashboard.json"))
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &dashboard))
 	rules := "groups:\n- name: dashboard\n  rules:\n"
 	for i, p := range dashboard.Panels {
+		if p.Type == "row" {
+			continue
+		}
 		require.Len(t, p.Targets, 1)
-		rules += fmt.Sprintf("  - {record: 'panel%d', expr: %q}\n", i, strings.ReplaceAll(p.Targets[0].Expr, "$instance", ".*"))
+		rules += fmt.Sprintf("  - {record: 'panel%d', expr: %q}\n", i, strings.NewReplacer("$instance", ".*", "$fleet", ".*").Replace(p.Targets[0].Expr))
 	}
 	file := filepath.Join(t.TempDir(), "dashboard.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(rules), 0o600))
@@ -77,6 +83,8 @@ func TestAlerts(t *testing.T) {
 	alerts, err := os.ReadFile(filepath.Join(docs, "alerts.yaml"))
 	require.NoError(t, err)
 	for _, name := range regexp.MustCompile(`\b(x509|certbook)_\w+`).FindAllString(rules+string(alerts), -1) {
-		require.Contains(t, written.String(), name+"\n", "no such metric")
+		if !strings.HasPrefix(name, "certbook_fleet_") { // The package that writes those has a test of its own.
+			require.Contains(t, written.String(), name+"\n", "no such metric")
+		}
 	}
 }

@@ -42,3 +42,62 @@ groups:
     annotations:
       summary: "A run of Certbook is unfinished"
       description: "'certbook status' on {{ $labels.instance }} says how to finish or undo it."
+
+# Alerts for the metrics of 'certbook fleet run', 'certbook fleet check' and 'certbook-fleet check'.
+- name: certbook-fleet
+  rules:
+  - alert: CertbookFleetClusterExpiresSoon
+    expr: 0 < (certbook_fleet_cluster_expiry_timestamp_seconds - time()) < 21 * 86400
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: "The cluster {{ $labels.cluster_name }} of {{ $labels.fleet }} expires in {{ $value | humanizeDuration }}"
+      description: A rollout should have renewed it by now. The status of the fleet says what holds it back.
+  - alert: CertbookFleetClusterExpired
+    expr: certbook_fleet_cluster_expiry_timestamp_seconds - time() <= 0
+    labels: {severity: critical}
+    annotations:
+      summary: "A certificate of the cluster {{ $labels.cluster_name }} of {{ $labels.fleet }} has expired"
+      description: A check of the fleet says what to do.
+  - alert: CertbookFleetClusterBroken
+    expr: certbook_fleet_cluster_state{state=~"urgent|manual|lost|unhealthy|interrupted"} == 1
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: "The cluster {{ $labels.cluster_name }} of {{ $labels.fleet }} needs a person: its state is {{ $labels.state }}"
+      description: The status of the fleet has the reason, and the command that helps.
+  - alert: CertbookFleetClusterNotServed
+    # A cluster may alternate between these states. The sum keeps the alert pending when it does.
+    expr: sum without (state) (certbook_fleet_cluster_state{state=~"failed|offline|busy"}) > 0
+    for: 26h # longer than a day, so that a daily timer has had a second try
+    labels: {severity: warning}
+    annotations:
+      summary: "The cluster {{ $labels.cluster_name }} of {{ $labels.fleet }} could not be checked or changed for a day"
+      description: It is offline or locked, its run fails, or its inventory has an error. A check of the fleet says which.
+  - alert: CertbookFleetClusterNeedsAttention
+    expr: certbook_fleet_cluster_attention == 1
+    for: 1h
+    labels: {severity: info}
+    annotations:
+      summary: "The cluster {{ $labels.cluster_name }} of {{ $labels.fleet }} has a problem that a renewal does not fix"
+      description: A check of the fleet names the problem, such as a CA that ends, and the fix.
+  - alert: CertbookFleetRolloutHalted
+    expr: certbook_fleet_rollout_phase{phase=~"halted|cut off"} == 1
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: "The rollout of {{ $labels.fleet }} has stopped ({{ $labels.phase }})"
+      description: The remaining clusters are not renewed until it continues. The status of the fleet says how.
+  - alert: CertbookFleetRolloutAwaitsApproval
+    expr: certbook_fleet_rollout_phase{phase="approval"} == 1
+    for: 1d
+    labels: {severity: warning}
+    annotations:
+      summary: "The rollout of {{ $labels.fleet }} has waited a day for an approval"
+      description: The status of the fleet shows the plans, and the command that approves them.
+  - alert: CertbookFleetNotRunning
+    expr: time() - certbook_fleet_timestamp_seconds > 3 * 86400
+    labels: {severity: warning}
+    annotations:
+      summary: "The metrics of {{ $labels.fleet }} were last written {{ $value | humanizeDuration }} ago"
+      description: "Check the timer on {{ $labels.instance }}. An error in the fleet's document or in one inventory stops every rollout; 'certbook lint' finds it."

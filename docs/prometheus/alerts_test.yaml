@@ -61,3 +61,84 @@ tests:
       exp_annotations:
         summary: 2 problems on m1 that a renewal does not fix
         description: "'certbook status' on ctl lists them, each with a fix."
+
+# A fleet. The cluster b is always well.
+- interval: 1h
+  input_series:
+  - {series: 'certbook_fleet_timestamp_seconds{fleet="stores",instance="ctl"}', values: "3600x1000"}
+  - {series: 'certbook_fleet_cluster_expiry_timestamp_seconds{fleet="stores",cluster_name="a"}', values: "2419200x1000"}
+  - {series: 'certbook_fleet_cluster_expiry_timestamp_seconds{fleet="stores",cluster_name="b"}', values: "31536000x1000"}
+  - {series: 'certbook_fleet_cluster_state{fleet="stores",cluster_name="a",state="offline"}', values: "1x19 stale"}
+  - {series: 'certbook_fleet_cluster_state{fleet="stores",cluster_name="a",state="failed"}', values: "_x20 1x19 stale"}
+  - {series: 'certbook_fleet_cluster_state{fleet="stores",cluster_name="a",state="unhealthy"}', values: "_x40 1x20"}
+  - {series: 'certbook_fleet_cluster_state{fleet="stores",cluster_name="b",state="fine"}', values: "1x1000"}
+  - {series: 'certbook_fleet_cluster_attention{fleet="stores",cluster_name="a"}', values: "0x10 1x990"}
+  - {series: 'certbook_fleet_cluster_attention{fleet="stores",cluster_name="b"}', values: "0x1000"}
+  - {series: 'certbook_fleet_rollout_phase{fleet="stores",phase="approval"}', values: "1x39 stale"}
+  - {series: 'certbook_fleet_rollout_phase{fleet="stores",phase="halted"}', values: "_x40 1x20"}
+  alert_rule_test:
+  - {eval_time: 6d, alertname: CertbookFleetClusterExpiresSoon}
+  - eval_time: 9d
+    alertname: CertbookFleetClusterExpiresSoon
+    exp_alerts:
+    - exp_labels: {severity: warning, fleet: stores, cluster_name: a}
+      exp_annotations:
+        summary: "The cluster a of stores expires in 19d 0h 0m 0s"
+        description: "A rollout should have renewed it by now. The status of the fleet says what holds it back."
+  - {eval_time: 29d, alertname: CertbookFleetClusterExpiresSoon}
+  - {eval_time: 27d, alertname: CertbookFleetClusterExpired}
+  - eval_time: 29d
+    alertname: CertbookFleetClusterExpired
+    exp_alerts:
+    - exp_labels: {severity: critical, fleet: stores, cluster_name: a}
+      exp_annotations:
+        summary: "A certificate of the cluster a of stores has expired"
+        description: "A check of the fleet says what to do."
+  - {eval_time: 30h, alertname: CertbookFleetClusterBroken}
+  - eval_time: 42h
+    alertname: CertbookFleetClusterBroken
+    exp_alerts:
+    - exp_labels: {severity: critical, state: unhealthy, fleet: stores, cluster_name: a}
+      exp_annotations:
+        summary: "The cluster a of stores needs a person: its state is unhealthy"
+        description: "The status of the fleet has the reason, and the command that helps."
+  - {eval_time: 25h, alertname: CertbookFleetClusterNotServed}
+  - eval_time: 27h
+    alertname: CertbookFleetClusterNotServed
+    exp_alerts:
+    - exp_labels: {severity: warning, fleet: stores, cluster_name: a}
+      exp_annotations:
+        summary: "The cluster a of stores could not be checked or changed for a day"
+        description: "It is offline or locked, its run fails, or its inventory has an error. A check of the fleet says which."
+  - {eval_time: 10h, alertname: CertbookFleetClusterNeedsAttention}
+  - eval_time: 13h
+    alertname: CertbookFleetClusterNeedsAttention
+    exp_alerts:
+    - exp_labels: {severity: info, fleet: stores, cluster_name: a}
+      exp_annotations:
+        summary: "The cluster a of stores has a problem that a renewal does not fix"
+        description: "A check of the fleet names the problem, such as a CA that ends, and the fix."
+  - {eval_time: 30h, alertname: CertbookFleetRolloutHalted}
+  - eval_time: 42h
+    alertname: CertbookFleetRolloutHalted
+    exp_alerts:
+    - exp_labels: {severity: critical, fleet: stores, phase: halted}
+      exp_annotations:
+        summary: "The rollout of stores has stopped (halted)"
+        description: "The remaining clusters are not renewed until it continues. The status of the fleet says how."
+  - {eval_time: 23h, alertname: CertbookFleetRolloutAwaitsApproval}
+  - eval_time: 25h
+    alertname: CertbookFleetRolloutAwaitsApproval
+    exp_alerts:
+    - exp_labels: {severity: warning, fleet: stores, phase: approval}
+      exp_annotations:
+        summary: "The rollout of stores has waited a day for an approval"
+        description: "The status of the fleet shows the plans, and the command that approves them."
+  - {eval_time: 3d, alertname: CertbookFleetNotRunning}
+  - eval_time: 97h
+    alertname: CertbookFleetNotRunning
+    exp_alerts:
+    - exp_labels: {severity: warning, fleet: stores, instance: ctl}
+      exp_annotations:
+        summary: "The metrics of stores were last written 4d 0h 0m 0s ago"
+        description: "Check the timer on ctl. An error in the fleet's document or in one inventory stops every rollout; 'certbook lint' finds it."

@@ -22,10 +22,16 @@ func (d *FleetDocument) Metrics(w io.Writer) error {
 	n := make([]int, len(states))
 	expiry := metrics.Family{Name: "certbook_fleet_cluster_expiry_timestamp_seconds", Help: "When the first certificate of a cluster expires, as last seen, in Unix time."}
 	state := metrics.Family{Name: "certbook_fleet_cluster_state", Help: "1 for the state that a cluster has."}
+	attention := metrics.Family{Name: "certbook_fleet_cluster_attention", Help: "1 if a cluster has a problem that a renewal does not fix, such as a CA that ends."}
 	for _, c := range d.Clusters {
 		n[c.rank()]++
 		labels := []string{"fleet", d.Fleet, "cluster_name", c.Name, "wave", c.Wave}
 		state.Set(1, append(labels, "state", c.State)...)
+		if c.Attention || states[c.rank()].level == minor {
+			attention.Set(1, labels...)
+		} else {
+			attention.Set(0, labels...)
+		}
 		if !c.Expires.IsZero() {
 			expiry.Set(float64(c.Expires.Unix()), labels...)
 		}
@@ -37,7 +43,7 @@ func (d *FleetDocument) Metrics(w io.Writer) error {
 	if d.Rollout != nil {
 		phase.Set(1, "fleet", d.Fleet, "phase", d.Rollout.Phase)
 	}
-	return metrics.Write(w, checked, counts, phase, state, expiry)
+	return metrics.Write(w, checked, counts, phase, state, attention, expiry)
 }
 
 // Message returns the one message about a rollout, or nil if there is nothing to say. changed counts the
