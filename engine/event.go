@@ -138,6 +138,9 @@ type Invocation struct {
 	Cluster   string   `json:"cluster,omitempty"` // its name
 
 	SiteOverlays []string `json:"site_overlays,omitempty"` // that a fleet names for the cluster
+
+	Fleet   string `json:"fleet,omitempty"`   // name of the fleet whose rollout has started the run
+	Rollout string `json:"rollout,omitempty"` // ID of that rollout
 }
 
 // Outcome is how a run, or a host in it, ended.

@@ -89,6 +89,9 @@ func (e Evidence) view() view {
 		Run: rep.Run.ID, Plan: rep.Run.Plan && !e.Check, Hosts: rep.Order, Certificates: certificates(rep, found), Time: e.Time.UTC(),
 	}
 	v.Title, v.Verdict, v.Tone = e.verdict(found)
+	if in := e.Origin.Invocation; in != nil && in.Cluster != "" { // The masters of many clusters have the same names.
+		v.Title = in.Cluster + ": " + v.Title
+	}
 	v.Timeline = newTimeline(v.Certificates, found)
 	switch {
 	case e.Check:
@@ -190,6 +193,9 @@ func (e Evidence) facts() []report.Line {
 	facts := []report.Line{{Label: "Run", Text: rep.Run.ID}, {Label: "Started", Text: text}}
 	if rep.Run.Plan {
 		facts[0].Label = "Plan"
+	}
+	if in := o.Invocation; in != nil && in.Rollout != "" {
+		facts = append(facts, report.Line{Label: "Rollout", Text: in.Rollout + " of the fleet " + in.Fleet})
 	}
 	if o.User != "" {
 		facts = append(facts, report.Line{Label: "By", Text: o.User + " on " + o.Machine})

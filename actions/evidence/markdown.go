@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,13 +15,13 @@ import (
 func markdown(w io.Writer, v view) error {
 	var out bytes.Buffer
 	line := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
-	line("# %s\n\n**%s**", inline(v.Title), v.Verdict)
+	line("# %s\n\n**%s**", display.Markdown(v.Title), v.Verdict)
 	if v.Lead != "" {
-		line("\n%s", inline(v.Lead))
+		line("\n%s", display.Markdown(v.Lead))
 	}
 	line("")
 	for _, f := range v.Facts {
-		line("- %s: %s", f.Label, inline(f.Text))
+		line("- %s: %s", f.Label, display.Markdown(f.Text))
 	}
 	if v.Log != nil {
 		line("- Last hash of the log, which has %d lines: `%s`", v.Log.Lines, v.Log.Head)
@@ -31,19 +30,19 @@ func markdown(w io.Writer, v view) error {
 		line("\n## Needs attention\n")
 	}
 	for failure := range strings.Lines(v.Failures) {
-		line("- %s", inline(failure))
+		line("- %s", display.Markdown(failure))
 	}
 	for _, n := range slices.Concat(v.Problems, v.Warnings) {
-		line("- %s: %s", inline(display.Names(n.Hosts, 8)), inline(n.What))
+		line("- %s: %s", display.Markdown(display.Names(n.Hosts, 8)), display.Markdown(n.What))
 		if n.Cure != "" {
-			line("  - %s", inline(n.Cure))
+			line("  - %s", display.Markdown(n.Cure))
 		}
 	}
 	if len(v.Deeds) > 0 {
 		line("\n## %s\n", v.Done)
 	}
 	for _, d := range v.Deeds {
-		line("- %s %s", d.Label, inline(d.Text))
+		line("- %s %s", d.Label, display.Markdown(d.Text))
 	}
 	if len(v.Certificates) > 0 {
 		line("\n## Certificates\n\n| Master | Certificates | Replaced | First expiry (UTC) |\n|---|---|---|---|")
@@ -62,27 +61,9 @@ func markdown(w io.Writer, v view) error {
 			}
 		}
 		if all > 0 {
-			line("| %s | %d | %d | %s |", strings.ReplaceAll(inline(host), "|", `\|`), all, replaced, first.Format(date+", 15:04"))
+			line("| %s | %d | %d | %s |", strings.ReplaceAll(display.Markdown(host), "|", `\|`), all, replaced, first.Format(date+", 15:04"))
 		}
 	}
 	_, err := w.Write(out.Bytes())
 	return err
-}
-
-// special matches what Markdown, or a site that shows it, would turn into something else: markup,
-// links, references to people and issues.
-var special = regexp.MustCompile("[`*_\\[\\]<>|~&@#!\\\\]|://|www\\.")
-
-// inline returns text for one line of Markdown, as code if anything in it is special. A host cannot
-// add a link or an image to a ticket.
-func inline(text string) string {
-	text = strings.Join(strings.Fields(text), " ")
-	if !special.MatchString(text) {
-		return text
-	}
-	fence := "`"
-	for strings.Contains(text, fence) {
-		fence += "`"
-	}
-	return fence + " " + text + " " + fence
 }

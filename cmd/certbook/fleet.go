@@ -47,6 +47,7 @@ go first, how many at a time, and how many may fail; see docs/fleet.md.
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(fleetCheckCommand(std), fleetPlanCommand(std), fleetRunCommand(std), fleetStatusCommand(std), fleetTaskCommand(std))
+	cmd.AddCommand(fleetReportCommand(std))
 	return cmd
 }
 
@@ -70,7 +71,7 @@ func (j *fleetJob) flags(f *pflag.FlagSet) {
 	j.given = f
 	f.StringSliceVarP(&j.limit, "limit", "l", nil, "use only these `clusters`: NAME or LABEL=VALUE, separated by commas")
 	f.BoolVarP(&j.all, "all", "a", false, "list every cluster and every reason")
-	f.StringVarP(&j.output, "output", "o", "text", "output `format`: text, json, html or prometheus")
+	f.StringVarP(&j.output, "output", "o", "text", "output `format`: text, json, html, csv or prometheus")
 	j.runDirFlag(f)
 }
 
@@ -95,7 +96,7 @@ func (j *fleetJob) open(args []string) (err error) {
 	if j.given.Lookup("forks") == nil {
 		j.conn.Forks = 1
 	}
-	if err := cmp.Or(j.check("html", "prometheus"), checkPage(j.std, j.output)); err != nil {
+	if err := cmp.Or(j.check("html", "csv", "prometheus"), checkPage(j.std, j.output)); err != nil {
 		return err
 	}
 	l := newJob(j.std, j.docs, j.options)
@@ -205,6 +206,8 @@ func (j *fleetJob) print(doc *fleetview.FleetDocument) error {
 		return printJSON(j.std, doc)
 	case "html":
 		return doc.HTML(j.std.out)
+	case "csv":
+		return doc.CSV(j.std.out)
 	case "prometheus":
 		return doc.Metrics(j.std.out)
 	}
@@ -238,6 +241,21 @@ func exitWith(code int, besides ...error) error {
 	return &exitError{code: code}
 }
 
+// withLastRollout returns the result of a check together with the last rollout. The metrics of a check replace those
+// of a rollout, and must not end the alert about a halt.
+func (j *fleetJob) withLastRollout(check *fleetview.FleetDocument) (*fleetview.FleetDocument, error) {
+	if j.output != "prometheus" && j.reporting.metrics == "" {
+		return check, nil
+	}
+	status, err := j.Status()
+	if err != nil {
+		return check, err
+	}
+	both := *check
+	both.Rollout = status.Rollout
+	return &both, nil
+}
+
 func fleetCheckCommand(std streams) *cobra.Command {
 	j := &fleetJob{std: std}
 	var warn string
@@ -245,7 +263,8 @@ func fleetCheckCommand(std streams) *cobra.Command {
 		Use:   "check FLEET",
 		Short: "Show when each cluster expires, and which need attention",
 		Long: `Does what 'certbook check' does, on all clusters. It changes nothing. With
--o html it writes a web page with a calendar of the expiries.
+-o html it writes a web page, and with -o csv a table for spreadsheets. A cluster
+whose inventory has an error counts as failed; the others are still checked.
 
 The exit code is 4 if a certificate has expired, else 1 if a cluster could not
 be checked, else 3 if one is due or needs attention.`,
@@ -257,8 +276,9 @@ be checked, else 3 if one is due or needs attention.`,
 			if err := j.open(args); err != nil {
 				return err
 			}
-			if err := j.examine(cmd.Context(), "check", nil); err != nil {
-				return err
+			broken := j.examine(cmd.Context(), "check", nil) // These clusters will fail; the others are still checked.
+			if errors.Is(broken, launch.ErrInterrupted) {
+				return broken
 			}
 			doc, err := j.survey(cmd.Context(), func(ctx context.Context, done func()) (*fleetview.FleetDocument, error) {
 				return j.Check(ctx, warn, done)
@@ -269,7 +289,14 @@ be checked, else 3 if one is due or needs attention.`,
 			if doc.RunCommand = j.runCommand(false); warn != "" {
 				doc.RunCommand += " --set renew_before=" + warn
 			}
-			return cmp.Or(j.print(doc), exitWith(doc.ExitCode(), j.writeMetrics(doc)))
+			doc.AdviseFixes(j.fixCommand)
+			monitored, unreadable := j.withLastRollout(doc)
+			if j.output == "prometheus" {
+				err = j.print(monitored)
+			} else {
+				err = j.print(doc)
+			}
+			return cmp.Or(err, exitWith(doc.ExitCode(), broken, unreadable, j.writeMetrics(monitored)))
 		},
 	}
 	j.flags(cmd.Flags())
@@ -300,6 +327,7 @@ code is 1 if a cluster is offline, or its run would fail.`,
 				return err
 			}
 			doc.RunCommand = j.runCommand(false)
+			doc.AdviseFixes(j.fixCommand)
 			if err := j.print(doc); err != nil || doc.ExitCode() == 3 && !detailed {
 				return err
 			}
@@ -333,6 +361,7 @@ needs attention, or was never looked at.`,
 				return err
 			}
 			doc.RunCommand = j.runCommand(false)
+			doc.AdviseFixes(j.fixCommand)
 			return cmp.Or(j.print(doc), exitWith(doc.ExitCode()))
 		},
 	}

@@ -92,6 +92,7 @@ func (j *fleetJob) run(ctx context.Context, args []string, order standalone.Orde
 		return err
 	}
 	doc.RunCommand = order.Command
+	doc.AdviseFixes(j.fixCommand)
 	code, besides := doc.ExitCode(), []error{j.writeMetrics(doc)}
 	if j.reporting.channels != nil {
 		besides = append(besides, j.Tell(ctx, j.reporting.channels, doc, changed))

@@ -31,6 +31,7 @@ func fleetTaskCommand(std streams) *cobra.Command {
 			surviveSIGPIPE()
 			var out fleet.Report
 			l := newJob(std, docs, opt)
+			l.settings.Fleet = request.Fleet
 			_, _ = l.execute(cmd.Context(), false, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
 				out = work.Cluster{Options: l.settings, Control: ctl, Resume: request.Resume}.Do(ctx, request.Task)
 				return nil, nil

@@ -60,9 +60,25 @@ The exit code is 1 if the log was changed; the report then ends before that.`,
 	return cmd
 }
 
-// reportRun writes what a log says, up to its first line that cannot be verified. Only with signers
-// does it verify all earlier logs, which takes long after years.
+// reportRun writes what a log says, up to its first line that cannot be verified.
 func reportRun(std streams, file, format string, signers *audit.Signers) error {
+	e, problem := readEvidence(file, signers)
+	if e.Report == nil {
+		return problem
+	}
+	if err := e.Write(std.out, format); err != nil {
+		return err
+	}
+	if errors.As(problem, new(*audit.CutOffError)) { // the page says so
+		return nil
+	}
+	return problem
+}
+
+// readEvidence returns what a log says up to its first line that cannot be verified, and what is wrong with that
+// line. The evidence has no report if no line can be read. Only with signers does it verify all earlier logs,
+// which takes long after years.
+func readEvidence(file string, signers *audit.Signers) (evidence.Evidence, error) {
 	verdict, problem := verifyLog(file, signers, nil, signers != nil)
 	log := evidence.Log{Lines: verdict.Lines, Head: verdict.Head, Notes: verdict.notes()}
 	e := evidence.Evidence{Log: &log}
@@ -85,19 +101,13 @@ func reportRun(std streams, file, format string, signers *audit.Signers) error {
 		return nil
 	})
 	if len(log.Events) == 0 {
-		return errors.Join(problem, err)
+		return e, errors.Join(problem, err)
 	}
 	if problem != nil {
 		log.Problem = problem.Error()
 	}
 	e.Report = replay.Report()
-	if err := e.Write(std.out, format); err != nil {
-		return err
-	}
-	if errors.As(problem, new(*audit.CutOffError)) { // the page says so
-		return nil
-	}
-	return problem
+	return e, problem
 }
 
 // checkPage returns an error if a web page would be written to a terminal.

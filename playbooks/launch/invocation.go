@@ -17,7 +17,7 @@ import (
 // invocation returns the flags of a run as its log records them. Paths are absolute, so that
 // the run can be resumed from any directory.
 func (o *Options) invocation(playbook string) (*engine.Invocation, error) {
-	in := &engine.Invocation{HostChoice: o.HostChoice, Playbook: playbook, Set: o.Set, Limit: o.Limit}
+	in := &engine.Invocation{HostChoice: o.HostChoice, Playbook: playbook, Set: o.Set, Limit: o.Limit, Fleet: o.Fleet, Rollout: o.Rollout}
 	if o.Root != "/" {
 		in.Root = o.Root
 	}

@@ -23,6 +23,9 @@ type Options struct {
 	Exchange string // where copy-file may read and write secrets; "" is that of a repeated run, or [DefaultExchange]
 	Version  string // of Certbook, for the log
 
+	Fleet   string // name of the fleet whose rollout starts the run, for the log; "" outside of rollouts
+	Rollout string // ID of that rollout
+
 	Yes       bool // answer yes where a playbook asks for confirmation
 	BreakLock bool // take over the locks that any other run has left behind
 	Queries   bool // let a plan run the read-only programs of documents

@@ -20,6 +20,9 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 		return nil, err
 	}
 	o, run := c.opt, past.Run
+	if in := run.Origin.Invocation; o.Rollout == "" { // A run that somebody resumes by hand still belongs to its rollout.
+		o.Fleet, o.Rollout = in.Fleet, in.Rollout
+	}
 	if err := o.Repeat(run); err != nil {
 		return nil, err
 	}

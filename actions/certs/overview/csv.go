@@ -3,7 +3,6 @@ package overview
 import (
 	"encoding/csv"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 
@@ -18,7 +17,7 @@ func CSV(w io.Writer, rows []Row) error {
 	for _, r := range rows {
 		line := []string{r.Host, r.Name, r.State, r.Reason, r.NotBefore, r.NotAfter, "", r.CA, r.Issuer, r.RenewedBy, strings.Join(r.UsedBy, " "), r.Path, r.Serial, r.SHA256, r.Subject, strings.Join(r.SANs, " ")}
 		for i, text := range line {
-			line[i] = plain(text)
+			line[i] = display.Cell(text)
 		}
 		if r.NotAfter != "" {
 			line[6] = strconv.Itoa(r.DaysLeft)
@@ -27,12 +26,3 @@ func CSV(w io.Writer, rows []Row) error {
 	}
 	return out.WriteAll(lines)
 }
-
-// plain returns text that a spreadsheet does not take for a formula. Where the decimal separator is
-// a comma, spreadsheets begin a new cell after each semicolon, and in East Asia the wide forms of
-// the characters begin a formula, too.
-func plain(text string) string {
-	return formula.ReplaceAllString(display.Line(text), "$1'$2")
-}
-
-var formula = regexp.MustCompile(`(^|;)([\s"]*[=+\-@＝＋－＠])`)

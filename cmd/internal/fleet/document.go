@@ -31,6 +31,7 @@ type Cluster struct {
 	Name, Site string
 	Inventory  string
 	Overlays   []string
+	Set        []string          // NAME=VALUE: variables that a rollout through Temporal gives its tasks
 	Labels     map[string]string // including name and site
 	Wave       int               // index
 	Pos        schema.Pos        // where the document lists it

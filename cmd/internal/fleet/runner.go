@@ -48,7 +48,8 @@ func (r Runner) Dir(cluster string) string {
 // Request is what 'certbook fleet task' reads from its standard input. It prints a [Report].
 type Request struct {
 	Task
-	Resume bool `json:"resume"`
+	Resume bool   `json:"resume"`
+	Fleet  string `json:"fleet,omitempty"` // its name, for the log
 }
 
 // Do does a task on a cluster of r.Fleet, and may be repeated. It waits while another task works on the
@@ -78,7 +79,7 @@ func (r Runner) stopped() bool {
 }
 
 func (r Runner) once(ctx context.Context, c Cluster, t Task) (Report, error) {
-	request, err := json.Marshal(Request{t, r.Fleet.Resume})
+	request, err := json.Marshal(Request{Task: t, Resume: r.Fleet.Resume, Fleet: r.Fleet.Name})
 	if err = errors.Join(err, ctx.Err(), os.MkdirAll(r.Dir(c.Name), 0o700)); err != nil {
 		return Report{}, err
 	}
@@ -91,8 +92,12 @@ func (r Runner) once(ctx context.Context, c Cluster, t Task) (Report, error) {
 	for _, overlay := range c.Overlays {
 		args = append(args, "--site-overlay="+overlay)
 	}
+	args = append(args, r.Flags...)
+	for _, variable := range c.Set {
+		args = append(args, "--set="+variable)
+	}
 	var out bytes.Buffer
-	cmd := exec.CommandContext(context.WithoutCancel(ctx), r.Program, append(args, r.Flags...)...)
+	cmd := exec.CommandContext(context.WithoutCancel(ctx), r.Program, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env, cmd.SysProcAttr = bytes.NewReader(request), &out, progress, r.Env, system.OwnGroup(true)
 	if err := cmd.Start(); err != nil {
 		return Report{}, err

@@ -11,6 +11,8 @@ const (
 	Run    Step = "run"    // resume what was cut off, or run what is due
 	Verify Step = "verify" // check that a changed cluster is healthy
 	Done   Step = ""       // nothing, in this rollout
+
+	Check Step = "check" // what 'certbook check' does; it is no step of a rollout
 )
 
 // Task is one step on one cluster.
@@ -74,4 +76,7 @@ type Report struct {
 	Due    time.Time `json:"due,omitzero"`     // when the next certificate is due; zero if unknown
 	Reason string    `json:"reason,omitempty"` // of the outcome, or what needs attention
 	Next   []string  `json:"next,omitempty"`   // what to do
+
+	Fix     []string `json:"fix,omitempty"`     // the playbook, with its flags, whose rollout fixes what needs attention
+	Outline string   `json:"outline,omitempty"` // what a run would change, in words that may leave the site
 }

@@ -1,5 +1,5 @@
-// Package view shows what is known about a fleet: as text, JSON, a web page, metrics and a message, and
-// while a rollout is running.
+// Package view shows what is known about a fleet: as text, JSON, CSV, a web page, metrics and a message, as the
+// report of a rollout, and while a rollout is running.
 package view
 
 import (
@@ -24,6 +24,9 @@ type FleetDocument struct {
 	Clusters   []FleetCluster `json:"clusters" doc:"the clusters, in the order of the document"`
 
 	RunCommand string `json:"-"` // with which to change the clusters that are due
+
+	// ApproveCommand approves the wave that waits. If it is "", the rollout's own command does, with --approve.
+	ApproveCommand string `json:"-"`
 }
 
 // FleetRollout is a rollout in a [FleetDocument].
@@ -64,6 +67,8 @@ type FleetCluster struct {
 	Inventory string            `json:"inventory" doc:"path of its inventory"`
 	RunDir    string            `json:"run_dir" doc:"the --run-dir with which resume, rollback and report find its runs"`
 	Run       string            `json:"run,omitempty" doc:"ID of its last run"`
+
+	Fix []string `json:"-"` // as in [fleet.Report]; see [FleetDocument.AdviseFixes]
 }
 
 // The commands.

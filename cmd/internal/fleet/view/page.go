@@ -5,6 +5,7 @@ import (
 	"html/template"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/evidence"
@@ -17,97 +18,115 @@ var pageHTML string
 //go:embed page.css
 var pageCSS string
 
-// month is a sheet of the calendar.
-type month struct {
-	Name  string
-	Weeks [][7]day // from Monday
-	Days  []day    // those on which clusters expire, or the first of them
-	More  int      // clusters that expire on the others
+const (
+	// A table with more than foldedAbove rows shows only the first shownRows, until the reader opens the rest.
+	foldedAbove = 100
+	shownRows   = 25
+
+	mostNotes = 10
+)
+
+// page is what the templates get.
+type page struct {
+	evidence.Frame
+	Verdict, Tone, Title string
+	Lead                 []string
+	Facts                []fact
+	NextLabel, Next      string
+
+	Clusters  folded[FleetCluster] // on the page of a check, a plan, a run or a status
+	Runs      folded[reportRow]    // on the page of a rollout's report
+	Notes     [][]FleetCluster
+	MoreNotes int
+	Expiries  expiryChart
 }
 
-type day struct {
-	Date     time.Time // zero outside the month
-	Clusters []FleetCluster
-	Today    bool
-	Tone     string
-}
+// folded is a table whose rows may be too many to show at once.
+type folded[Row any] struct{ Shown, Hidden []Row }
 
-// calendar has the clusters by the day on which they expire, in UTC, from this month to the same one next year.
-type calendar struct {
-	Months                 []month
-	Before, After, Unknown []FleetCluster
-}
-
-func (d *FleetDocument) calendar() (c calendar) {
-	now := d.Time.UTC()
-	first := time.Date(now.Year(), now.Month(), 1, 0, 0, 0, 0, time.UTC)
-	end, on := first.AddDate(1, 1, 0), map[string][]FleetCluster{}
-	for _, cluster := range slices.SortedStableFunc(slices.Values(d.Clusters), byExpiry) {
-		switch at := cluster.Expires.UTC(); {
-		case at.IsZero():
-			c.Unknown = append(c.Unknown, cluster)
-		case at.Before(first):
-			c.Before = append(c.Before, cluster)
-		case !at.Before(end):
-			c.After = append(c.After, cluster)
-		default:
-			on[at.Format(time.DateOnly)] = append(on[at.Format(time.DateOnly)], cluster)
-		}
+func fold[Row any](rows []Row) folded[Row] {
+	if len(rows) <= foldedAbove {
+		return folded[Row]{Shown: rows}
 	}
-	for date := first; date.Before(end); date = date.AddDate(0, 0, 1) {
-		if date.Day() == 1 {
-			c.Months = append(c.Months, month{Name: date.Format("January 2006")})
-		}
-		key := date.Format(time.DateOnly)
-		c.Months[len(c.Months)-1].add(day{Date: date, Clusters: on[key], Today: key == now.Format(time.DateOnly), Tone: tone(on[key]...)})
-	}
-	return c
-}
-
-func (m *month) add(d day) {
-	const mostDays = 4
-	weekday := (int(d.Date.Weekday()) + 6) % 7
-	if weekday == 0 || m.Weeks == nil {
-		m.Weeks = append(m.Weeks, [7]day{})
-	}
-	m.Weeks[len(m.Weeks)-1][weekday] = d
-	if d.Clusters != nil && len(m.Days) < mostDays {
-		m.Days = append(m.Days, d)
-	} else {
-		m.More += len(d.Clusters)
-	}
-}
-
-// tone returns the class with the color for the worst of some clusters.
-func tone(clusters ...FleetCluster) string {
-	return map[level]string{good: "good", pending: "minor", minor: "minor", failed: "bad", broken: "bad", urgent: "bad"}[(&FleetDocument{Clusters: clusters}).worst()]
+	return folded[Row]{Shown: rows[:shownRows], Hidden: rows[shownRows:]}
 }
 
 // HTML writes a web page without any reference to another file.
 func (d *FleetDocument) HTML(w io.Writer) error {
-	page, err := template.New("page").Funcs(template.FuncMap{
-		"names":  func(clusters []FleetCluster) string { return display.Names(names(clusters), 3) },
-		"tone":   func(c FleetCluster) string { return tone(c) },
-		"reason": func(c FleetCluster) string { return c.reason(display.English) },
-		"advice": FleetCluster.advice,
-		"date":   func(layout string, t time.Time) string { return t.UTC().Format(layout) },
-		"days":   func(t time.Time) int { return int(t.Sub(d.Time).Hours() / 24) },
+	p := page{
+		Verdict:  "Fleet " + d.Command + ", " + minute(d.Time),
+		Tone:     tone(d.Clusters...),
+		Title:    d.title(display.English),
+		Lead:     d.conclusion(display.English),
+		Clusters: fold(d.worstFirst()),
+	}
+	p.NextLabel, p.Next = d.next(display.English)
+	return d.writePage(w, p)
+}
+
+func (r *RolloutReport) html(w io.Writer) error {
+	rows := r.rows()
+	if len(rows) > foldedAbove { // What has gone wrong must not be folded away.
+		order := []string{"bad", "minor", "good", "none"}
+		slices.SortStableFunc(rows, func(a, b reportRow) int { return slices.Index(order, a.Tone()) - slices.Index(order, b.Tone()) })
+	}
+	s := r.summary()
+	return r.Status.writePage(w, page{Verdict: "Report of a rollout", Tone: s.Tone, Title: s.Title, Lead: s.Lead, Facts: s.Facts, Runs: fold(rows)})
+}
+
+// writePage adds the parts that all pages of a fleet have, and writes the page.
+func (d *FleetDocument) writePage(w io.Writer, p page) error {
+	templates, err := template.New("page").Funcs(template.FuncMap{
+		"names":     func(clusters []FleetCluster) string { return display.Names(names(clusters), 3) },
+		"tone":      func(c FleetCluster) string { return tone(c) },
+		"reason":    func(c FleetCluster) string { return c.reason(display.English) },
+		"advice":    FleetCluster.advice,
+		"labels":    FleetCluster.labelList,
+		"renewed":   Operation.renewedText,
+		"text":      display.Line,
+		"date":      date,
+		"minute":    minute,
+		"timestamp": timestamp,
+		"timeLeft":  d.timeLeft,
+		"yearLeft":  d.percentOfYearLeft,
 	}).Parse(pageHTML)
 	if err != nil {
 		return err
 	}
-	reasons := d.reasons()
-	label, command := d.next(display.English)
-	return page.Execute(w, struct {
-		*FleetDocument
-		evidence.Frame
-		Title, Tone, Label, Next string
-		Conclusion               []string
-		Calendar                 calendar
-		Reasons                  [][]FleetCluster
-		List                     []FleetCluster
-	}{
-		d, evidence.NewFrame(template.CSS(pageCSS)),
-		d.title(display.English), tone(d.Clusters...), label, command, d.conclusion(display.English), d.calendar(), reasons[:min(len(reasons), 10)], d.worstFirst(),
-	})
+	notes := d.reasons()
+	p.Notes = notes[:min(len(notes), mostNotes)]
+	p.MoreNotes = len(notes) - len(p.Notes)
+	p.Expiries = d.expiryChart()
+	p.Frame = evidence.NewFrame(template.CSS(pageCSS))
+	return templates.Execute(w, p)
+}
+
+// tone returns the class with the color for the worst of some clusters.
+func tone(clusters ...FleetCluster) string {
+	switch worst := (&FleetDocument{Clusters: clusters}).worst(); {
+	case worst >= failed:
+		return "bad"
+	case worst >= pending:
+		return "minor"
+	}
+	return "good"
+}
+
+// timeLeft says how far away an expiry is: "in 3 days", or "expired 5 hours ago".
+func (d *FleetDocument) timeLeft(expires time.Time) string {
+	span, _, _ := strings.Cut(display.Until(expires, d.Time), " (") // The page has the date beside it.
+	if expires.After(d.Time) {
+		return span
+	}
+	return "expired " + span
+}
+
+// percentOfYearLeft returns the length of a cluster's bar. Certificates of kubeadm are valid for a year.
+func (d *FleetDocument) percentOfYearLeft(expires time.Time) int {
+	const year = 365 * 24 * time.Hour
+	if !expires.After(d.Time) {
+		return 0
+	}
+	percent := int(100 * expires.Sub(d.Time).Hours() / year.Hours())
+	return min(max(percent, 1), 100)
 }

@@ -205,6 +205,8 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 // next returns the next command for the whole fleet, if there is one.
 func (d *FleetDocument) next(l display.Language) (label, command string) {
 	switch phase := d.phase(); {
+	case phase == fleet.Approval && d.ApproveCommand != "":
+		return l.Say("to approve these plans:"), d.ApproveCommand
 	case phase == fleet.Approval:
 		return l.Say("to approve these plans:"), d.Rollout.Command + " " + engine.Command{Argv: []string{"--approve", d.Rollout.Approve}}.Line()
 	case phase == fleet.Halted, phase == fleet.Incomplete:

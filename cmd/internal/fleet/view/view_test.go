@@ -67,18 +67,20 @@ func TestMessageBeginsWithWhatIsAtStake(t *testing.T) {
 	assert.Nil(t, fine.Message("id", 0))
 }
 
-func TestCalendarHasEveryClusterOnce(t *testing.T) {
+func TestChartHasEveryClusterOnce(t *testing.T) {
 	for name, d := range scenes() {
-		c := d.calendar()
-		n := len(c.Before) + len(c.After) + len(c.Unknown)
-		for _, m := range c.Months {
-			for _, week := range m.Weeks {
-				for weekday, day := range week {
-					for _, cluster := range day.Clusters {
-						require.Equal(t, cluster.Expires.Format("Monday "+time.DateOnly), time.Weekday((weekday+1)%7).String()+day.Date.Format(" "+time.DateOnly))
-						n++
-					}
+		chart := d.expiryChart()
+		n := len(chart.Unknown)
+		for _, column := range chart.Columns {
+			for _, cluster := range column.Clusters {
+				want := cluster.Expires.Format("Jan")
+				if cluster.Expires.Before(now) {
+					want = "Past"
+				} else if !cluster.Expires.Before(time.Date(2027, 12, 1, 0, 0, 0, 0, time.UTC)) {
+					want = "Later"
 				}
+				require.Equal(t, want, column.Title)
+				n++
 			}
 		}
 		assert.Len(t, d.Clusters, n, name)
@@ -90,7 +92,7 @@ func TestPages(t *testing.T) {
 	for name, d := range scenes() {
 		var page strings.Builder
 		require.NoError(t, d.HTML(&page))
-		assert.Contains(t, page.String(), "<caption>November 2027</caption>")
+		assert.Contains(t, page.String(), "Jan<small>2027</small>")
 		for _, wrong := range []string{"<script>alert", "<img", "ZgotmplZ", "href=", "style="} {
 			assert.NotContains(t, page.String(), wrong, name)
 		}

@@ -8,7 +8,6 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
-	"certbook/actions/kube"
 	"certbook/actions/status"
 	"certbook/cmd/internal/fleet"
 	"certbook/playbooks/launch"
@@ -30,17 +29,15 @@ func (c Cluster) Check(ctx context.Context, warn string) fleet.Report {
 // judge returns the report about what a check has found.
 func judge(found overview.Overview) fleet.Report {
 	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Fine, Expires: expires(found)}, Due: nextDue(found)}
-	due := slices.ContainsFunc(found.Hosts, func(h overview.HostCheck) bool {
-		return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.State == string(kube.Due) })
-	})
+	out.Reason, out.Fix = mainFinding(found)
 	switch verdict := found.Verdict(); {
 	case verdict == "urgent":
 		out.Outcome, out.Reason = fleet.Urgent, found.Sentence()
-	case due:
-		out.Outcome, out.Reason = fleet.Due, firstFinding(found)
+	case slices.ContainsFunc(found.Hosts, renewalIsDue):
+		out.Outcome = fleet.Due
 		out.Attention = out.Reason != ""
 	case verdict != "fine":
-		if out.Outcome, out.Reason = fleet.Attention, firstFinding(found); out.Reason == "" {
+		if out.Outcome = fleet.Attention; out.Reason == "" {
 			out.Reason = found.Sentence()
 		}
 	}

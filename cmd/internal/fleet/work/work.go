@@ -20,7 +20,6 @@ import (
 	"certbook/engine/system"
 	"certbook/playbooks/launch"
 	"certbook/schema"
-	"certbook/schema/display"
 )
 
 // Cluster is a cluster of a fleet, with its own run directory.
@@ -55,6 +54,10 @@ func (c Cluster) Load(ctx context.Context, playbook string) (*launch.Job, error)
 // Do does a task, when no other task or run of this controller works on the cluster.
 func (c Cluster) Do(ctx context.Context, t fleet.Task) fleet.Report {
 	c.Yes, c.Queries = true, true // as in every unattended run
+	if t.Step == fleet.Check {    // A check only reads, so it does not wait for a rollout.
+		return c.Check(ctx, "")
+	}
+	c.Rollout = t.Rollout
 	lock, err := c.lock(ctx)
 	if err != nil {
 		return failure(err)
@@ -148,7 +151,8 @@ func reportOf(r *launch.Result) fleet.Report {
 	case r.Outcome == launch.Postponed:
 		out.Reason = strings.Join(report.NotNow(r.Report, r.Report.Postponed()), "; ")
 	case r.Attention:
-		out.Reason = cmp.Or(firstFinding(found), strings.Join(r.Unfinished, "\n"), found.Sentence())
+		out.Reason, out.Fix = mainFinding(found)
+		out.Reason = cmp.Or(out.Reason, strings.Join(r.Unfinished, "\n"), found.Sentence())
 	}
 	if r.LogErr != nil {
 		out.Attention, out.Reason = true, cmp.Or(out.Reason, r.LogErr.Error())
@@ -158,14 +162,8 @@ func reportOf(r *launch.Result) fleet.Report {
 
 // firstFinding returns a problem that a renewal does not fix, or "".
 func firstFinding(found overview.Overview) string {
-	for _, h := range found.Hosts {
-		for _, f := range h.Findings {
-			if !f.Renewal {
-				return display.Message("%s: %s", h.Host, f.What)
-			}
-		}
-	}
-	return ""
+	problem, _ := mainFinding(found)
+	return problem
 }
 
 // nextDue returns when the first certificate is due.
