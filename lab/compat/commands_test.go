@@ -35,28 +35,34 @@ func flags(command, help string) facts {
 	return all
 }
 
+// keepsCommands checks that today's version of a program has the commands and flags of the release. It returns
+// the commands that it has found.
+func (u *upgrade) keepsCommands(program string, release, today version) []string {
+	help := func(v version, command string) string {
+		cmd := u.command(v, command+" --help")
+		cmd.Env = []string{"HOME=" + u.dir} // others change defaults
+		out, _ := cmd.Output()              // without the command there is no usage
+		_, usage, _ := strings.Cut(string(out), "Usage:")
+		return usage
+	}
+	commands := []string{""}
+	for i := 0; i < len(commands); i++ {
+		name, old, now := program+commands[i], help(release, commands[i]), help(today, commands[i])
+		if !strings.HasPrefix(now, "\n  "+name) {
+			u.broken(name, "the command is gone")
+			continue
+		}
+		u.keeps("the flags", flags(name, old), flags(name, now))
+		for _, row := range commandRow.FindAllStringSubmatch(old, -1) {
+			commands = append(commands, commands[i]+" "+row[1])
+		}
+	}
+	return commands
+}
+
 func TestCommandsAndFlags(t *testing.T) {
 	eachRelease(t, func(u *upgrade) {
-		help := func(v version, command string) string {
-			cmd := u.command(v, command+" --help")
-			cmd.Env = []string{"HOME=" + u.dir} // others change defaults
-			out, _ := cmd.Output()              // without the command there is no usage
-			_, usage, _ := strings.Cut(string(out), "Usage:")
-			return usage
-		}
-		commands := []string{""}
-		for i := 0; i < len(commands); i++ {
-			name, old, now := "certbook"+commands[i], help(u.old, commands[i]), help(u.now, commands[i])
-			if !strings.HasPrefix(now, "\n  "+name) {
-				u.broken(name, "the command is gone")
-				continue
-			}
-			u.keeps("the flags", flags(name, old), flags(name, now))
-			for _, row := range commandRow.FindAllStringSubmatch(old, -1) {
-				commands = append(commands, commands[i]+" "+row[1])
-			}
-		}
-		require.Contains(u, commands, " audit verify")
+		require.Contains(u, u.keepsCommands("certbook", u.old, u.now), " audit verify")
 		u.alike("version")
 	})
 }

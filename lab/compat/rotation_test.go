@@ -4,6 +4,7 @@ package compat
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -42,10 +43,16 @@ type rotation struct {
 	newKeys  map[keyPair]string // those that the release has made
 }
 
-// eachRotation runs a test for both playbooks of every release that has them.
-func eachRotation(t *testing.T, test func(*rotation)) {
+var bothPlaybooks = []string{"rotate-ca", "rotate-sa-key"}
+
+// eachRotation runs a test for some playbooks of every release that has them. A rotation takes long, so not all
+// tests ask for both playbooks. With FAULTS=all they get both.
+func eachRotation(t *testing.T, playbooks []string, test func(*rotation)) {
+	if os.Getenv("FAULTS") == "all" {
+		playbooks = bothPlaybooks
+	}
 	eachReleaseSince(t, "0.3.0", func(u *upgrade) {
-		for playbook := range rotatedPairs {
+		for _, playbook := range playbooks {
 			u.Run(playbook, func(t *testing.T) {
 				t.Parallel()
 				r := &rotation{upgrade: newUpgrade(t, u.old.name), playbook: playbook, oldKeys: map[keyPair]string{}}
@@ -169,7 +176,7 @@ func (r *rotation) requireOnly(keys map[keyPair]string) {
 }
 
 func TestRotationAtStageTrust(t *testing.T) {
-	eachRotation(t, func(r *rotation) {
+	eachRotation(t, bothPlaybooks, func(r *rotation) {
 		r.releaseReaches("trust", "sign")
 		r.want(3, r.now, r.line("sign"))
 		r.succeeds(r.now, r.line("drop"))
@@ -178,7 +185,7 @@ func TestRotationAtStageTrust(t *testing.T) {
 }
 
 func TestRotationAtStageSign(t *testing.T) {
-	eachRotation(t, func(r *rotation) {
+	eachRotation(t, bothPlaybooks, func(r *rotation) {
 		r.releaseReaches("sign", "drop")
 		r.succeeds(r.now, r.line("drop"))
 		r.requireOnly(r.newKeys)
@@ -187,7 +194,7 @@ func TestRotationAtStageSign(t *testing.T) {
 
 // TestRotationBackedOut needs the old keys where the release has kept them, and its log.
 func TestRotationBackedOut(t *testing.T) {
-	eachRotation(t, func(r *rotation) {
+	eachRotation(t, []string{"rotate-sa-key"}, func(r *rotation) {
 		r.releaseReaches("sign", "drop")
 		id, _ := r.lastRun()
 		r.succeeds(r.now, "rollback --yes "+id)
@@ -197,7 +204,7 @@ func TestRotationBackedOut(t *testing.T) {
 
 // TestRotationKilledInStageSign runs the playbook that the release has kept with today's actions.
 func TestRotationKilledInStageSign(t *testing.T) {
-	eachRotation(t, func(r *rotation) {
+	eachRotation(t, []string{"rotate-ca"}, func(r *rotation) {
 		r.releaseIsKilled("sign", rotatedPairs[r.playbook][0].private)
 		r.want(3, r.now, "resume --yes")
 		r.succeeds(r.now, r.line("drop"))
@@ -206,7 +213,7 @@ func TestRotationKilledInStageSign(t *testing.T) {
 }
 
 func TestRotationKilledInStageDrop(t *testing.T) {
-	eachRotation(t, func(r *rotation) {
+	eachRotation(t, []string{"rotate-sa-key"}, func(r *rotation) {
 		r.want(3, r.old, r.line("sign"))
 		r.releaseIsKilled("drop", rotatedPairs[r.playbook][0].trusted)
 		r.succeeds(r.now, "resume --yes")
