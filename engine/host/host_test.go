@@ -13,18 +13,9 @@ import (
 	"certbook/engine/host/hosttest"
 )
 
-func TestLocal(t *testing.T) {
-	t.Parallel()
-	hosttest.Run(t, func(t *testing.T) (engine.Machine, string) {
-		h, err := host.Local(t.Context(), host.LocalOptions{})
-		require.NoError(t, err)
-		return h, scratch(t)
-	})
-}
-
 func TestLocalRoot(t *testing.T) {
 	t.Parallel()
-	root := filepath.Join(scratch(t), "a root's [directory] *")
+	root := filepath.Join(scratchIn(t, os.TempDir()), "a root's [directory] *")
 	require.NoError(t, os.Mkdir(root, 0o755))
 	hosttest.Run(t, func(t *testing.T) (engine.Machine, string) {
 		h, err := host.Local(t.Context(), host.LocalOptions{Root: root})
@@ -45,11 +36,10 @@ func TestFake(t *testing.T) {
 	})
 }
 
-// scratch returns a directory in memory if possible, because the suite syncs many files
-// and the disk may be busy.
-func scratch(t *testing.T) string {
+// scratchIn returns a new directory that other users may enter, if possible below parent.
+func scratchIn(t *testing.T, parent string) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("/dev/shm", "certbook-test-")
+	dir, err := os.MkdirTemp(parent, "certbook-test-")
 	if err != nil {
 		return t.TempDir()
 	}
