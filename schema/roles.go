@@ -33,7 +33,7 @@ func newRole(name, hosts, word, vague string) role {
 }
 
 var roles = []role{
-	newRole("masters", "the hosts of the control plane", `master|(?:control|ctrl)plane|`+kubeWord+`(?:control(?:ler)?|cp)`, `controller|cp`),
+	newRole("masters", "the hosts of the control plane", `master|(?:control|ctrl)plane|`+kubeWord+`(?:control(?:ler)?|cp)`, `controller|manager|cp`),
 	newRole("workers", "the other nodes", `worker|minion`, `node`),
 	newRole("etcd", "the hosts of etcd", `etcd`, `etcd`),
 }
@@ -60,13 +60,13 @@ func (inv *Inventory) AddMasters() {
 	}
 }
 
-// AddRoles adds those of the groups masters, workers and etcd that are missing, where exactly one
-// set of hosts plainly means it. AboutRole says which.
+// AddRoles adds those of the groups masters, workers and etcd that are missing or empty, where exactly
+// one set of hosts plainly means it. AboutRole says which.
 func (inv *Inventory) AddRoles() {
 	inv.AddMasters()
 	inv.taken = map[string]string{}
 	for _, r := range roles {
-		if _, exists := inv.Members(r.name); exists {
+		if members, _ := inv.Members(r.name); len(members) > 0 {
 			continue
 		}
 		groups, except := inv.meaning(r), ""
@@ -91,7 +91,7 @@ func groupOf(hosts []string) (g Group) {
 // else the groups that are plainly its parts.
 func (inv *Inventory) meaning(r role) []string {
 	plain, related := inv.groupsLike(r.plain()), inv.groupsLike(r.related())
-	// A controller may be Ansible's or OpenStack's, unless it has workers.
+	// A controller or manager may be Ansible's or OpenStack's, unless it has workers.
 	if len(related) == 0 && (r.name != "masters" || len(inv.groupsLike(roles[1].plain())) > 0) {
 		plain = inv.groupsLike(r.vague())
 		related = plain

@@ -85,8 +85,8 @@ func mistakesIn(err error) []error {
 	return list
 }
 
-// playbooksFor returns the shipped playbooks whose groups are in the inventory: not everyone
-// has an external etcd.
+// playbooksFor returns the shipped playbooks whose groups have hosts in the inventory: not everyone
+// has workers or an external etcd.
 func playbooksFor(ctx context.Context, cluster *launch.Cluster) []string {
 	inventory, err := cluster.Inventory(ctx)
 	if err != nil {
@@ -96,8 +96,8 @@ func playbooksFor(ctx context.Context, cluster *launch.Cluster) []string {
 		book, err := launch.ReadPlaybook(name)
 		return err == nil && slices.ContainsFunc(book.Plays, func(p schema.Play) bool {
 			return !p.MayBeEmpty && slices.ContainsFunc(p.Hosts, func(h schema.Text) bool {
-				_, group := inventory.Groups[h.Value]
-				return !group && h.Value != "masters" // every inventory must have this group
+				members, _ := inventory.Members(h.Value)
+				return len(members) == 0 && h.Value != "masters" // every inventory must have this group
 			})
 		})
 	})

@@ -1,7 +1,10 @@
 package foreign
 
 import (
+	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"certbook/schema"
 
@@ -20,6 +23,8 @@ func readKubeKey3(r *reader, top schema.Value) (*schema.Inventory, error) {
 		h.Address = first(v, "address", "internalAddress")
 		h.SSH.User = user(v, "user")
 		r.login(&h, v, "port", "privateKeyPath", "privateKey", "password")
+		r.timeout(&h, v, "timeout")
+		r.noteUnused(v, kubeKey3Keys)
 		name := get(v, "name")
 		r.host(text(name), v.Pos(), h)
 	}
@@ -80,6 +85,10 @@ func readKubeKey4(r *reader, top schema.Value) (*schema.Inventory, error) {
 			h.Refused.Add(get(c, "type").Pos(), "connector type is %s; Certbook only supports ssh and local", kind)
 		}
 		r.login(&h, c, "port", "private_key", "private_key_content", "password")
+		if key := first(c, "private_key_path"); key.Value != "" && h.Connection == "ssh" {
+			r.extraKeys[name] = key
+		}
+		r.noteUnused(c, kubeKey4Keys)
 		r.host(name, v.Pos(), h)
 	}
 	return r.finish()
@@ -101,6 +110,12 @@ func readKubeOne(r *reader, top schema.Value) (*schema.Inventory, error) {
 				h.SSH.Jump = texts(get(v, "bastion").Pos(), jumpTo(login, bastion, text(get(v, "bastionPort"))))
 			}
 			name := first(v, "hostname", "publicAddress", "privateAddress").Value
+			if key := first(v, "bastionPrivateKeyFile"); key.Value != "" && len(h.SSH.Identity) > 0 {
+				r.extraKeys[name] = key
+			} else if key.Value != "" { // As the host's only key, it would take the place of the default ones.
+				r.note(&r.inv.Notes, key.Pos, "%s is not used; docs/ssh.md says how Certbook logs in", "bastionPrivateKeyFile")
+			}
+			r.noteUnused(v, kubeOneKeys)
 			r.host(name, v.Pos(), h)
 			r.join(role.group, name, v.Pos())
 		}
@@ -125,6 +140,36 @@ func (r *reader) login(h *schema.Host, v schema.Value, portKey, fileKey, textKey
 	}
 	if secret := get(v, passwordKey); text(secret) != "" {
 		r.refusePlaintext(h, passwordKey, secret.Pos())
+	}
+}
+
+// These are the keys of a host that Certbook either reads, or knows to have nothing to do with connecting to it.
+var (
+	kubeKey3Keys = strings.Fields("name address internalAddress port user password privateKey privateKeyPath timeout arch labels taints")
+	kubeKey4Keys = strings.Fields("type host port user password private_key private_key_path private_key_content")
+	kubeOneKeys  = strings.Fields(`hostname publicAddress privateAddress sshPort sshUsername sshPrivateKeyFile
+		bastion bastionPort bastionUser bastionPrivateKeyFile
+		ipv6Addresses isLeader taints labels annotations kubelet operatingSystem`)
+)
+
+// noteUnused names every other setting of a host, because it may be meant for the connection.
+func (r *reader) noteUnused(host schema.Value, known []string) {
+	for _, setting := range pairs(host) {
+		isSet := text(setting.value) != "" || len(pairs(setting.value))+len(items(setting.value)) > 0
+		isDefault := setting.key == "sshAgentSocket" && text(setting.value) == "env:SSH_AUTH_SOCK" // kubeone config dump adds it.
+		if isSet && !isDefault && !slices.Contains(known, setting.key) {
+			r.note(&r.inv.Notes, setting.value.Pos(), "%s is not used; docs/ssh.md says how Certbook logs in", setting.key)
+		}
+	}
+}
+
+// timeout reads the time limit for connecting to a host, which is a number of seconds.
+func (r *reader) timeout(h *schema.Host, host schema.Value, key string) {
+	value := first(host, key)
+	if seconds, err := strconv.ParseUint(value.Value, 10, 16); err == nil && seconds > 0 {
+		h.SSH.ConnectTimeout = new(schema.Duration(time.Duration(seconds) * time.Second))
+	} else if value.Value != "" {
+		r.note(&r.inv.Remarks, value.Pos, "the timeout is not used; want a number of seconds")
 	}
 }
 

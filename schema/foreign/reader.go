@@ -21,12 +21,16 @@ type reader struct {
 	inv     *schema.Inventory
 	spent   int                      // see spend
 	secrets map[string]schema.Secret // the passwords of a piped inventory
+
+	// extraKeys has key files by host that release 0.3.0 did not read. They are added after identify, so that a
+	// run which that release has started still recognizes its inventory.
+	extraKeys map[string]schema.Text
 }
 
 func newReader(name string) *reader {
 	return &reader{name: name, places: map[string]schema.Pos{}, noted: map[schema.Diagnostic]bool{}, secrets: map[string]schema.Secret{}, inv: &schema.Inventory{
 		Version: 1, Hosts: map[string]schema.Host{}, Groups: map[string]schema.Group{},
-	}}
+	}, extraKeys: map[string]schema.Text{}}
 }
 
 // dir returns the directory of the inventory, or "" if it is not a file.
@@ -115,6 +119,9 @@ func (r *reader) complete() (*schema.Inventory, error) {
 	}
 	for name, h := range r.inv.Hosts {
 		h.SplitAddress(name, r.places[name])
+		if key, ok := r.extraKeys[name]; ok {
+			h.SSH.Identity = append(h.SSH.Identity, key)
+		}
 		r.inv.Hosts[name] = h
 	}
 	r.inv.AddRoles()

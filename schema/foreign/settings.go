@@ -90,8 +90,13 @@ func (s *settings) ssh() {
 }
 
 var (
-	unusedLogin  = lazy.Regexp(`^(?:ansible_(?:ssh_pkcs11_provider|(?:ssh_)?private_key|paramiko_(?:host|port|user|private_key_file|proxy_command))|transport|(?:become|connection)_password_file)$`)
-	unusedDetail = lazy.Regexp(`^ansible_(?:\w*host_key_checking|(?:become|sudo)_flags|ssh_retries)$`)
+	unusedLogin = lazy.Regexp(`^(?:ansible_(?:ssh_pkcs11_provider|(?:ssh_)?private_key|paramiko_(?:host|port|user|private_key_file|proxy_command))|transport|(?:become|connection)_password_file)$`)
+
+	// aboutConnection matches the variables of Ansible's plug-ins for connecting and for becoming root.
+	aboutConnection = lazy.Regexp(`^ansible_(?:(?:ssh|libssh|paramiko|scp|sftp|sshpass|become|sudo|su|doas|control_path)(?:_\w+)?|host_key_checking|pipelining|timeout)$`)
+
+	// usedSetting matches those of them that Certbook reads, apart from passwords.
+	usedSetting = lazy.Regexp(`^ansible_(?:ssh_(?:host|port|user|private_key_file|(?:common_|extra_)?args|executable|timeout)|become(?:_method)?|(?:become|sudo)_(?:user|exe))$`)
 )
 
 // unsupported names the settings of the connection that have no effect.
@@ -103,7 +108,7 @@ func (s *settings) unsupported() {
 			s.note(&s.inv.Notes, v.Pos(), "%s is not used, nor would Ansible use it; write it in lower case", name)
 		case unusedLogin().MatchString(name):
 			s.note(&s.inv.Notes, v.Pos(), "%s is not used; docs/ssh.md says how Certbook logs in", name)
-		case unusedDetail().MatchString(name):
+		case aboutConnection().MatchString(name) && !usedSetting().MatchString(name) && !password().MatchString(name):
 			s.note(&s.inv.Remarks, v.Pos(), "%s has no effect in Certbook", name)
 		}
 	}
