@@ -16,6 +16,13 @@ func PlainText(data []byte) []byte {
 	return text
 }
 
+// InFormOf is the reverse of [PlainText]. It returns a plain text with the encoding, the byte order mark
+// and the line ends that an original file has.
+func InFormOf(original, text []byte) ([]byte, error) {
+	_, form := decodeText(original)
+	return form.encode(text)
+}
+
 // textForm is how a text was saved.
 type textForm struct {
 	wide    encoding.Encoding // UTF-16; nil for UTF-8

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,37 +18,74 @@ import (
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine/system"
+	"certbook/schema"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // file is a kubeconfig on the controller. It may be empty, or not exist.
 type file struct {
 	kubeconfig.Kubeconfig
-	name string
-	data []byte
+	name   string
+	stored []byte // The bytes on disk, which may be UTF-16 or have the line ends of Windows.
+	data   []byte // The same text in the form that package kubeconfig edits.
 }
 
-func readFiles(names []string) (files []file, err error) {
+func readFiles(names []string) (files fileList, err error) {
 	for _, name := range names {
 		f, err := readFile(name)
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, f)
+		// kubectl ignores a file that it has already read under another name, since all its entries are hidden.
+		if !slices.ContainsFunc(files, f.isSameFile) {
+			files = append(files, &f)
+		}
 	}
 	return files, nil
 }
 
+func (f file) isSameFile(other *file) bool {
+	a, errA := os.Stat(f.name)
+	b, errB := os.Stat(other.name)
+	return errA == nil && errB == nil && os.SameFile(a, b)
+}
+
 func readFile(name string) (f file, err error) {
 	f.name = name
-	if f.data, err = contentOf(name); err != nil || len(bytes.TrimSpace(f.data)) == 0 {
+	if f.stored, err = contentOf(name); err != nil {
 		return f, err
+	}
+	f.data = schema.PlainText(f.stored)
+	if len(bytes.TrimSpace(f.data)) == 0 {
+		return f, nil
 	}
 	if f.Kubeconfig, err = kubeconfig.ParseKubeconfig(f.data); err != nil {
 		return f, f.unusable(err)
 	}
 	return f, nil
 }
+
+// changesLayout reports whether an edited text differs from the file in more than the settings of its
+// entries: in its indentation, its line ends, or by being YAML instead of JSON.
+func (f file) changesLayout(edited []byte) bool {
+	if again, err := schema.InFormOf(f.stored, f.data); err != nil || !bytes.Equal(again, f.stored) {
+		return true // The file has mixed line ends.
+	}
+	if json.Valid(f.data) {
+		return !json.Valid(edited)
+	}
+	for line := range bytes.Lines(f.data) {
+		isLost := !bytes.Contains(append([]byte("\n"), edited...), append([]byte("\n"), bytes.TrimRight(line, "\n")...))
+		if isLost && !editedSetting().Match(line) {
+			return true
+		}
+	}
+	return false
+}
+
+// editedSetting matches the lines that an edit may replace or remove.
+var editedSetting = lazy.Regexp(`certificate|client-key|token|username|password|server|current-context|user: \S`)
 
 // contentOf returns nil for a file that does not exist.
 func contentOf(name string) ([]byte, error) {
@@ -95,8 +134,12 @@ func (f file) trusted(c kubeconfig.Cluster) []*x509.Certificate {
 }
 
 // save replaces the file, or what it links to, and returns the copy of the old one, or "". Neither is
-// readable by everybody afterwards.
-func (f file) save(data []byte, now time.Time) (old string, err error) {
+// readable by everybody afterwards. The file keeps its encoding and its line ends.
+func (f file) save(text []byte, now time.Time) (old string, err error) {
+	data, err := schema.InFormOf(f.stored, text)
+	if err != nil {
+		return "", f.unusable(err)
+	}
 	if err := os.MkdirAll(filepath.Dir(f.name), 0o700); err != nil {
 		return "", err
 	}
@@ -113,16 +156,16 @@ func (f file) save(data []byte, now time.Time) (old string, err error) {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, lock.Close(), os.Remove(lock.Name())) }()
-	if present, err := contentOf(real); err != nil || !bytes.Equal(present, f.data) {
+	if present, err := contentOf(real); err != nil || !bytes.Equal(present, f.stored) {
 		return "", errors.Join(err, display.Errorf("%s has changed meanwhile; try again", f.name))
 	}
-	if len(f.data) > 0 {
+	if len(f.stored) > 0 {
 		stem := real + ".certbook-" + now.UTC().Format("20060102T150405Z")
 		old = stem
 		for n := 2; exists(old); n++ {
 			old = fmt.Sprintf("%s-%d", stem, n)
 		}
-		if err := system.Replace(old, f.data, 0o600); err != nil {
+		if err := system.Replace(old, f.stored, 0o600); err != nil {
 			return "", err
 		}
 	}

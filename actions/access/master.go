@@ -14,6 +14,7 @@ import (
 	"net"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/internal/kubeapi"
@@ -32,6 +33,8 @@ type master struct {
 	now    time.Time
 	ca     kube.Found
 	admins []kube.Found // admin.conf, and super-admin.conf if there is one
+
+	serving *x509.Certificate // the certificate of its API server, or nil
 }
 
 func readMaster(ctx context.Context, p engine.Probe) (m master, err error) {
@@ -45,6 +48,7 @@ func readMaster(ctx context.Context, p engine.Probe) (m master, err error) {
 	if m.ca = kube.Find(found, "ca"); m.ca.Leaf() == nil {
 		return m, display.Errorf("%s cannot be read: %s; run 'certbook check'", m.ca.Path, m.ca.Reason)
 	}
+	m.serving = kube.Find(found, "apiserver").Leaf()
 	m.admins = []kube.Found{kube.Find(found, "admin.conf")}
 	if super := kube.Find(found, "super-admin.conf"); super.Leaf() != nil {
 		m.admins = append(m.admins, super)
@@ -87,6 +91,23 @@ func (m master) server() string {
 		return cmp.Or(m.api(), shared)
 	}
 	return shared
+}
+
+// hasAddress reports whether a URL is that of this cluster's API, or of this master's API server.
+func (m master) hasAddress(server string) bool {
+	return sameServer(server, m.server()) || sameServer(server, m.api())
+}
+
+// sameServer reports whether two URLs have the same host, port and path.
+func sameServer(a, b string) bool {
+	normalize := func(server string) string {
+		u, err := url.Parse(server)
+		if err != nil || u.Host == "" {
+			return server
+		}
+		return net.JoinHostPort(strings.ToLower(u.Hostname()), cmp.Or(u.Port(), "443")) + strings.TrimSuffix(u.Path, "/")
+	}
+	return a != "" && normalize(a) == normalize(b)
 }
 
 // credentials are a certificate with its issuers, and its private key, as PEM.

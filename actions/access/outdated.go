@@ -8,6 +8,7 @@ import (
 	"certbook/actions/certs"
 	"certbook/actions/internal/trust"
 	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"
 )
 
@@ -61,12 +62,21 @@ func (f file) olderThan(m certs.Expiry) bool {
 	for _, u := range f.Users {
 		leaf := f.leaf(u)
 		if leaf != nil && certificate.SignedBy(leaf, copies) != nil && slices.ContainsFunc(m.Certificates, func(c certs.Certificate) bool {
-			return (c.Name == "admin.conf" || c.Name == "super-admin.conf") && c.CommonName == leaf.Subject.CommonName && endsBefore(leaf, c.NotAfter)
+			return isCopyOf(leaf, c) && endsBefore(leaf, c.NotAfter)
 		}) {
 			return true
 		}
 	}
 	return false
+}
+
+// isCopyOf reports whether a client certificate has the identity of a master's admin.conf or super-admin.conf.
+func isCopyOf(client *x509.Certificate, c certs.Certificate) bool {
+	if c.Name != "admin.conf" && c.Name != "super-admin.conf" {
+		return false
+	}
+	fromBeforeUpgrade := slices.Equal(kubeconfig.Groups(client), []string{"system:masters"}) // See kubeconfig.SameIdentity.
+	return certificate.Subject(client) == c.Subject || fromBeforeUpgrade && commonName(client) == c.CommonName
 }
 
 func endsBefore(c *x509.Certificate, stamp string) bool {

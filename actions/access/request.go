@@ -22,14 +22,16 @@ import (
 
 // Request says which kubeconfig is wanted.
 type Request struct {
-	Files   []string // those with entries of the cluster are updated; if none has any, the first gets them
-	Context string   // the only context to update, whatever it has now, or the name of a new one; may be ""
+	Files   []string // in the order in which kubectl reads them; if none has an entry of the cluster, the first gets them
+	Context string   // the only context to update, or the name of a new one; may be ""
 	Server  string   // URL of the API; "" keeps that of an entry, and takes the cluster's for a new one
 	Cluster string   // name of a new entry for the cluster; may be ""
 
 	User     string        // common name of a certificate to issue; "" copies that of admin.conf
 	Groups   []string      // nil keeps those of the user's last certificate
 	Validity time.Duration // 0 keeps that of the last certificate, or is a year
+
+	Confirmed bool // Context may be changed even if it seems to be that of another cluster
 
 	Flags string // what makes another command reach the same hosts, with a space in front
 }
@@ -48,16 +50,6 @@ func OwnFiles() []string {
 	return files
 }
 
-// FileOf returns the default file for a user's kubeconfig, in the current directory.
-func FileOf(user string) string {
-	return strings.TrimLeft(strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) || strings.ContainsRune("@._-", r) {
-			return r
-		}
-		return '_'
-	}, user), ".-") + ".kubeconfig"
-}
-
 // shortest is the least validity, as in Kubernetes' own API for certificates.
 const shortest = 10 * time.Minute
 
@@ -70,7 +62,7 @@ func (r Request) Validate() error {
 		return display.Errorf("--validity %s: must be at least 10m (m is minutes); for six months, write 180d", schema.Duration(r.Validity))
 	case r.Server != "" && (err != nil || u.Scheme != "https" || u.Hostname() == ""):
 		return display.Errorf("--server %q: is not the URL of an API server; write it like https://api.example:6443", r.Server)
-	case len(r.Files) == 0 || slices.Contains(r.Files, "-"):
+	case len(r.Files) == 0 || slices.Contains(r.Files, "-") || slices.Contains(r.Files, ""):
 		return display.Errorf("no file for the kubeconfig; name one with --kubeconfig")
 	}
 	errs := []error{CheckName("--user", r.User, true), CheckName("--context", r.Context, true)}

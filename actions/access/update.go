@@ -27,7 +27,7 @@ type update struct {
 	request Request
 
 	master   master
-	editors  []*editor
+	planned  *planner
 	warnings []string
 	done     []engine.Change
 	unproven []engine.Finding
@@ -50,24 +50,30 @@ func (a *update) Check(ctx context.Context, p engine.Probe) (res engine.Result, 
 	if a.master, err = readMaster(ctx, p); err != nil {
 		return res, err
 	}
-	if a.editors, err = a.request.editors(a.master); err != nil {
+	if a.planned, err = a.request.plan(a.master); err != nil {
 		return res, FileError{err}
 	}
-	res = engine.Result{Done: a.done, Findings: slices.Clone(a.unproven)}
-	for _, e := range a.editors {
-		res.Findings = append(res.Findings, e.findings...)
-		if err := kubeconfig.Editable(e.data); err != nil && len(e.edits) > 0 && len(e.Clusters)+len(e.Users) > 0 {
-			return res, FileError{e.unusable(err)}
+	res = engine.Result{Done: a.done, Findings: slices.Concat(a.unproven, a.planned.findings)}
+	for _, f := range a.planned.files {
+		edits := a.planned.editsOf(f)
+		if len(edits) > 0 && len(f.Clusters)+len(f.Users)+len(f.Contexts) > 0 {
+			if err := kubeconfig.Editable(f.data); err != nil {
+				return res, FileError{f.unusable(err)}
+			}
 		}
-		for _, edit := range e.edits {
-			if res.Changes = append(res.Changes, edit.Change); edit.grant == nil {
+		for _, e := range edits {
+			res.Changes = append(res.Changes, e.Change)
+			if e.grant == nil {
 				continue
 			}
-			if a.warnings, err = a.foresee(ctx, p, edit.grant); err != nil {
+			warnings, err := a.foresee(ctx, p, e.grant)
+			if err != nil {
 				return res, err
 			}
+			a.warn(warnings...)
 		}
 	}
+	a.warn(a.planned.warnings...)
 	res.Warnings = slices.Clone(a.warnings)
 	if admin := a.master.admins[0]; a.request.User == "" && admin.Leaf() != nil && isDue(admin.Leaf(), a.master.now) {
 		res.Warnings = append(res.Warnings, display.Message("admin.conf itself %s; renew it with %s, then run this again", admin.Expiry(), "'certbook run"+a.request.Flags+"'"))
@@ -75,29 +81,13 @@ func (a *update) Check(ctx context.Context, p engine.Probe) (res engine.Result, 
 	return res, nil
 }
 
-// editors reads the files, and finds what each needs.
-func (r Request) editors(m master) (list []*editor, err error) {
-	files, err := readFiles(r.Files)
-	if err != nil {
-		return nil, err
-	}
-	complete := false
-	for _, f := range files {
-		if e := (&editor{Request: r, master: m, file: f}); e.concerned() {
-			found, err := e.update()
-			if err != nil {
-				return nil, err
-			}
-			list, complete = append(list, e), complete || found
+// warn adds warnings, each once. They outlast the check after the change, which no longer has a reason for some of them.
+func (a *update) warn(warnings ...string) {
+	for _, w := range warnings {
+		if !slices.Contains(a.warnings, w) {
+			a.warnings = append(a.warnings, w)
 		}
 	}
-	if complete {
-		return list, nil
-	}
-	if list == nil {
-		list = []*editor{{Request: r, master: m, file: files[0]}}
-	}
-	return list, list[0].addContext()
 }
 
 // foresee returns why the master cannot give a grant, and what to know before it does.
@@ -124,30 +114,34 @@ func (a *update) foresee(ctx context.Context, p engine.Probe, g *grant) (warning
 
 // Apply implements engine.Applier. No file is written before all credentials were tried.
 func (a *update) Apply(ctx context.Context, h engine.Host) error {
-	texts := make([][]byte, len(a.editors))
-	for i, e := range a.editors {
-		texts[i] = e.data
-		for _, edit := range e.edits {
-			c, err := a.obtain(ctx, h, edit)
-			if err != nil {
-				return err
-			}
-			if texts[i], err = edit.apply(texts[i], c); err != nil {
-				return e.unusable(err)
-			}
-		}
+	edited := map[*file][]byte{}
+	for _, f := range a.planned.files {
+		edited[f] = f.data
 	}
-	for i, e := range a.editors {
-		if len(e.edits) == 0 {
-			continue
-		}
-		old, err := e.save(texts[i], a.master.now)
+	for _, e := range a.planned.edits {
+		c, err := a.obtain(ctx, h, e)
 		if err != nil {
 			return err
 		}
-		for _, edit := range e.edits {
-			edit.After["saved"] = old
-			a.done = append(a.done, edit.Change)
+		if edited[e.file], err = e.apply(edited[e.file], c); err != nil {
+			return e.file.unusable(err)
+		}
+	}
+	for _, f := range a.planned.files {
+		edits := a.planned.editsOf(f)
+		if len(edits) == 0 {
+			continue
+		}
+		old, err := f.save(edited[f], a.master.now)
+		if err != nil {
+			return err
+		}
+		if f.changesLayout(edited[f]) {
+			a.warn(display.Message("%s is now YAML with uniform indentation and line ends; its other values and its comments are as before", f.name))
+		}
+		for _, e := range edits {
+			e.After["saved"] = old
+			a.done = append(a.done, e.Change)
 		}
 	}
 	return nil

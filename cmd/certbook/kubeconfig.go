@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -18,7 +19,7 @@ func kubeconfigCommand(std streams) *cobra.Command {
 	var docs documents
 	var opt options
 	var request access.Request
-	var file, validity string
+	var validity string
 	var plan bool
 	cmd := &cobra.Command{
 		Use:   "kubeconfig",
@@ -26,7 +27,8 @@ func kubeconfigCommand(std streams) *cobra.Command {
 		Long: `Gives this cluster's entries in your kubeconfig the present certificate of
 admin.conf and the present CA. It recognizes them by the CA, and keeps their
 names, their server address and all other entries. If there are none, it adds
-them. The old file is saved beside it.
+them. The old file is saved beside it. If kubectl still could not use one of
+this cluster's contexts, it says why and how to repair that, and exits with 3.
 
 With --user it issues a certificate for a person or a CI job instead, into
 NAME.kubeconfig. The key is created on this machine, and the CA's key stays on
@@ -43,20 +45,21 @@ changed, and a second run changes nothing.`,
 			if err := opt.conn.check(); err != nil {
 				return err
 			}
-			if err := completeRequest(&request, cmd.Flags().Changed, file, validity); err != nil {
+			if err := completeRequest(&request, cmd.Flags().Changed, validity); err != nil {
 				return usageError{err}
 			}
 			return updateKubeconfig(cmd.Context(), newJob(std, docs, opt), request, plan)
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&file, "kubeconfig", "", "the `file` to update or create (default $KUBECONFIG or ~/.kube/config; with --user, NAME.kubeconfig)")
+	f.StringArrayVar(&request.Files, "kubeconfig", nil, "the `file` to update or create; can be repeated, in the order of $KUBECONFIG (default $KUBECONFIG or ~/.kube/config; with --user, NAME.kubeconfig)")
 	f.StringVar(&request.Context, "context", "", "update only the context with this `name`, even if it has another CA, as after a rotation; or add it")
 	f.StringVar(&request.Server, "server", "", "`URL` of the API server (default: that in the file, or in admin.conf)")
 	f.StringVar(&request.User, "user", "", "issue a certificate for the Kubernetes user with this `name`")
 	f.StringSliceVar(&request.Groups, "group", nil, "`name` of a group of that user; can be repeated (default: those of the certificate in the file)")
 	f.StringVar(&validity, "validity", "", "`time` for which it is valid, such as 8h or 90d; never past the CA's end (default: as the one in the file, or 365d)")
 	f.BoolVar(&plan, "plan", false, "show what would change, without changing it")
+	f.BoolVarP(&opt.yes, "yes", "y", false, "do not ask before changing a context that seems to be another cluster's")
 	docs.hostFlags(f)
 	opt.conn.flags(f)
 	opt.runDirFlag(f)
@@ -65,7 +68,7 @@ changed, and a second run changes nothing.`,
 
 // completeRequest adds the flags that need parsing or have a default. An empty value is a mistake:
 // with an unset variable for --user, a script would hand out the administrator's key.
-func completeRequest(r *access.Request, given func(flag string) bool, file, validity string) error {
+func completeRequest(r *access.Request, given func(flag string) bool, validity string) error {
 	if given("user") && r.User == "" {
 		return access.CheckName("--user", "", false)
 	}
@@ -82,8 +85,6 @@ func completeRequest(r *access.Request, given func(flag string) bool, file, vali
 		}
 	}
 	switch {
-	case file != "":
-		r.Files = []string{file}
 	case given("kubeconfig"):
 	case r.User != "":
 		r.Files = []string{access.FileOf(r.User)}
@@ -96,7 +97,8 @@ func completeRequest(r *access.Request, given func(flag string) bool, file, vali
 func updateKubeconfig(ctx context.Context, l job, request access.Request, plan bool) error {
 	ctx, done := untilSignal(ctx)
 	defer done()
-	r, err := launch.New(l.settings).Kubeconfig(ctx, request, plan)
+	request.Confirmed = l.yes || plan // A plan changes nothing, so it only warns.
+	r, err := runKubeconfig(ctx, l, request, plan)
 	switch {
 	case err != nil:
 		return err
@@ -116,6 +118,23 @@ func updateKubeconfig(ctx context.Context, l job, request access.Request, plan b
 	return r.LogErr
 }
 
+// runKubeconfig fulfils a request. On a terminal, it asks before it changes a context that seems to be another cluster's.
+func runKubeconfig(ctx context.Context, l job, request access.Request, plan bool) (*launch.Result, error) {
+	cluster := launch.New(l.settings)
+	r, err := cluster.Kubeconfig(ctx, request, plan)
+	if err != nil {
+		return nil, err
+	}
+	unconfirmed, needsAnswer := errors.AsType[access.Unconfirmed](r.Err)
+	if !needsAnswer || !l.prompts.std.terminal() {
+		return r, nil
+	}
+	if request.Confirmed, err = l.prompts.Confirm(ctx, unconfirmed.Question()); err != nil || !request.Confirmed {
+		return r, err
+	}
+	return cluster.Kubeconfig(ctx, request, plan)
+}
+
 // printKubeconfig says what was changed in each file, or would be.
 func printKubeconfig(std streams, request access.Request, r *launch.Result) {
 	style, master := std.style(std.out, false), r.Report.Order[0]
@@ -125,7 +144,8 @@ func printKubeconfig(std streams, request access.Request, r *launch.Result) {
 	if r.Report.Run.Plan {
 		changes = step.Changes
 	}
-	if len(changes) == 0 {
+	findings := r.Report.Hosts[master].Findings
+	if len(changes) == 0 && len(findings) == 0 {
 		line("", display.Message("%s: nothing to change", strings.Join(request.Files, ", ")))
 	}
 	for i, c := range changes {
@@ -138,6 +158,9 @@ func printKubeconfig(std streams, request access.Request, r *launch.Result) {
 			line("", display.Message("updated %s from %s:", file, master))
 		}
 		line("  ", display.Message("%s: %s (before: %s)", c.Subject, c.To, c.From))
+		if c.Why != "" {
+			line("    ", c.Why)
+		}
 		if server := c.After["accepted_by"]; server != "" {
 			line("    ", display.Message("the API server %s accepts it", server))
 		}
@@ -148,7 +171,7 @@ func printKubeconfig(std streams, request access.Request, r *launch.Result) {
 	for _, w := range step.Warnings {
 		fmt.Fprintf(std.err, "warning: %s\n", display.Line(style.Text(w)))
 	}
-	for _, f := range r.Report.Hosts[master].Findings {
+	for _, f := range findings {
 		line("", f.What)
 		line("  ", f.Cure)
 	}

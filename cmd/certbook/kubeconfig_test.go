@@ -32,7 +32,7 @@ func TestKubeconfig(t *testing.T) {
 		return regexp.MustCompile(key + `: "?([^"\s]+)`).FindStringSubmatch(text)[1]
 	}
 	old, other := nodetest.Text(t, admin), kubetest.NewCA(t, "kubernetes")
-	namesake := kubetest.Issue(t, other, kubetest.Leaf(t, "kubernetes-admin"))
+	namesake := kubetest.Issue(t, other, kubetest.Leaf(t, "kubernetes-admin", "kubeadm:cluster-admins"))
 	laptop := func(conf string) string {
 		return `# my clusters
 clusters:

@@ -50,6 +50,8 @@ func expectedPlan(docs *launch.Options, opt options, playbook *string) (*saved.P
 	switch {
 	case opt.expect != "" && err != nil:
 		return nil, usageError{fmt.Errorf("--expect: %w", err)}
+	case errors.As(err, new(saved.TooLargeError)): // a playbook cannot be that large either
+		return nil, usageError{err}
 	case err != nil: // it is a playbook, or the error is reported when it is read as one
 		return nil, nil
 	case opt.forTimer:

@@ -57,8 +57,11 @@ func Read(file string) (*Plan, []byte, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if !info.Mode().IsRegular() || info.Size() > maxSize {
+	if !info.Mode().IsRegular() {
 		return nil, nil, fmt.Errorf("%s: %w", file, ErrNoPlan)
+	}
+	if info.Size() > maxSize {
+		return nil, nil, TooLargeError{File: file, Size: info.Size()}
 	}
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -71,6 +74,19 @@ func Read(file string) (*Plan, []byte, error) {
 	}
 	return plan, data, nil
 }
+
+// TooLargeError says that a file is larger than any saved plan that can be read.
+type TooLargeError struct {
+	File string
+	Size int64
+}
+
+func (e TooLargeError) Error() string {
+	return display.Message("%s has %d bytes, and the limit for a saved plan is %d MiB; save plans for fewer hosts each, with --limit", e.File, e.Size, maxSize>>20)
+}
+
+// Is makes the error match ErrNoPlan, as any file does that [Read] cannot use.
+func (e TooLargeError) Is(target error) bool { return target == ErrNoPlan }
 
 // ErrNoPlan means that a file is not a saved plan.
 var ErrNoPlan = errors.New("not a saved plan; 'certbook plan --out FILE' saves one")

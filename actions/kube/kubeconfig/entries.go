@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
+	"fmt"
 
 	"certbook/actions/kube/input"
 
@@ -64,10 +65,44 @@ func Add(data []byte, c Context) ([]byte, error) {
 		appendEntry(root, "user", c.User, pair{certData, unset}, pair{keyData, unset})
 	}
 	appendEntry(root, "context", c.Name, pair{"cluster", c.Cluster}, pair{"user", c.User})
+	return encodeDocument(&doc)
+}
+
+// AddUserTo appends a user, and makes a context use it. The user gets its settings from SetCredentials.
+// Values, order and comments are preserved, but not the indentation.
+func AddUserTo(data []byte, context, user string) ([]byte, error) {
+	data, err := apply(data, contextEntry(context), edit{set: []pair{{"user", user}}})
+	if err != nil {
+		return nil, err
+	}
+	var doc yaml.Node
+	if err := yaml.Unmarshal(data, &doc); err != nil {
+		return nil, input.SyntaxError(err)
+	}
+	root := doc.Content[0]
+	root.Style &^= yaml.FlowStyle // kubectl takes what begins with a brace for JSON
+	appendEntry(root, "user", user, pair{certData, unset}, pair{keyData, unset})
+	return encodeDocument(&doc)
+}
+
+// contextEntry finds the settings of the context with a name.
+func contextEntry(name string) locate {
+	return func(root *yaml.Node) (*yaml.Node, error) {
+		for _, entry := range input.Items(root, "contexts") {
+			settings := input.Get(entry, "context")
+			if input.Text(entry, "name") == name && settings != nil && settings.Kind == yaml.MappingNode {
+				return settings, nil
+			}
+		}
+		return nil, fmt.Errorf("kubeconfig: no context %q", input.Clip(name))
+	}
+}
+
+func encodeDocument(doc *yaml.Node) ([]byte, error) {
 	var out bytes.Buffer
 	enc := yaml.NewEncoder(&out)
 	enc.SetIndent(2)
-	if err := enc.Encode(&doc); err != nil {
+	if err := enc.Encode(doc); err != nil {
 		return nil, input.SyntaxError(err)
 	}
 	return out.Bytes(), nil

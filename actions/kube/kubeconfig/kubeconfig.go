@@ -47,6 +47,8 @@ type Cluster struct {
 
 	HasCA    bool // whether it has certificate-authority-data, readable or not
 	Insecure bool // whether the server is not verified
+
+	ServerName string // tls-server-name: the name that the server's certificate must have, if not that in Server
 }
 
 // User is one entry of users.
@@ -79,6 +81,8 @@ func ParseKubeconfig(data []byte) (Kubeconfig, error) {
 
 			HasCA:    input.Text(n, "cluster", "certificate-authority-data") != "",
 			Insecure: input.Text(n, "cluster", "insecure-skip-tls-verify") == "true",
+
+			ServerName: input.Text(n, "cluster", "tls-server-name"),
 		})
 	}
 	for _, n := range input.Items(root, "users") {
@@ -201,13 +205,13 @@ func (u User) Leaf() (*x509.Certificate, error) {
 	return chain[0], nil
 }
 
-// matchUsers finds the users in k whose certificate has the same common name and CA as leaf.
+// matchUsers finds the users in k whose certificate has the same identity and CA as leaf.
 // It may have expired.
 func (k Kubeconfig) matchUsers(leaf *x509.Certificate, ca []*x509.Certificate) ([]locate, error) {
 	var found []locate
 	for i, u := range k.Users {
 		have, err := u.Leaf()
-		if err == nil && have.Subject.CommonName == leaf.Subject.CommonName && sameIssuer(have, leaf, ca) {
+		if err == nil && SameIdentity(have, leaf) && sameIssuer(have, leaf, ca) {
 			found = append(found, userAt(i))
 		}
 	}

@@ -29,7 +29,7 @@ type MergeOptions struct {
 // otherwise values, order and comments are preserved.
 //
 // The user in dst is the one in opt, or every user whose certificate has the same common
-// name and CA; the name of the entry does not matter. Errors wrap ErrNoUser and
+// name, groups and CA; the name of the entry does not matter. Errors wrap ErrNoUser and
 // ErrAmbiguousUser. Both documents may be redacted, but then the result is only useful for
 // comparison.
 func MergeUser(dst, src []byte, opt MergeOptions) ([]byte, error) {

@@ -1,0 +1,198 @@
+package access
+
+import (
+	"cmp"
+	"slices"
+
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// Unconfirmed is the error for a context that seems to be another cluster's. With [Request.Confirmed], its CA
+// and credentials are replaced all the same.
+type Unconfirmed struct{ File, Context, Server string }
+
+// Question returns what to ask the user.
+func (u Unconfirmed) Question() string {
+	return display.Message("%s: context %q is for %s, which does not seem to be this cluster. Give it this cluster's CA and credentials?",
+		u.File, u.Context, u.Server)
+}
+
+func (u Unconfirmed) Error() string {
+	return display.Message("%s: context %q is for %s, which does not seem to be this cluster, so nothing was changed; "+
+		"to give it this cluster's CA and credentials all the same, add --yes; to add a context, give --context a new name", u.File, u.Context, u.Server)
+}
+
+// updateContext makes the context of --context work with this cluster. After the rotation of a CA, only its
+// address may still show that it is this cluster's.
+func (p *planner) updateContext(context contextEntry) error {
+	cluster, exists := p.files.cluster(context.Cluster)
+	if !exists {
+		return display.Errorf("%s: context %q names the cluster %q, which does not exist; to add a context, give --context a new name",
+			context.file.name, context.Name, context.Cluster)
+	}
+	user, _ := p.files.user(context.User)
+	client := user.certificate()
+	if !p.isForThisCluster(cluster, user) && !p.hasAddress(cluster.Server) {
+		if !p.Confirmed {
+			return Unconfirmed{File: context.file.name, Context: context.Name, Server: cluster.Server}
+		}
+		p.warn(display.Message("context %q is for %s, which does not seem to be this cluster", context.Name, cluster.Server))
+	}
+	if user.Exec {
+		return display.Errorf("%s: context %q gets its credentials from a program; add another context with --context NAME", context.file.name, context.Name)
+	}
+	if p.User == "" && client != nil && !p.isMeantAsAdministrator(client) {
+		return display.Errorf("%s: context %q is for the user %s, not for the administrator; to issue a certificate for that user: %s",
+			context.file.name, context.Name, withGroups(commonName(client), kubeconfig.Groups(client)), p.command(context.Name, client))
+	}
+	p.updateCluster(cluster)
+	if p.mayOverwrite(user, cluster) {
+		p.updateUser(user)
+	} else {
+		p.giveOwnUser(context, user)
+	}
+	p.reviewAddress(cluster)
+	return nil
+}
+
+// isForThisCluster reports whether a context with these entries is for this cluster. If the cluster's entry has
+// no CA, such as an insecure one, the user's certificate decides.
+func (p *planner) isForThisCluster(cluster clusterEntry, user userEntry) bool {
+	return p.isThisCluster(cluster) || !cluster.namesCA() && p.isSignedHere(user)
+}
+
+// mayOverwrite reports whether the credentials of a user can be replaced without taking anything from another cluster.
+func (p *planner) mayOverwrite(user userEntry, cluster clusterEntry) bool {
+	if user.file == nil {
+		return false
+	}
+	if p.isSignedHere(user) {
+		return true
+	}
+	usedForOtherCluster := func(c kubeconfig.Context) bool { return c.User == user.Name && c.Cluster != cluster.Name }
+	for _, f := range p.files {
+		if slices.ContainsFunc(f.Contexts, usedForOtherCluster) {
+			return false
+		}
+	}
+	// A certificate of a CA that this entry trusts is from before a rotation. Any other one may be the only
+	// copy of the credentials for another cluster.
+	client := user.certificate()
+	return client == nil || certificate.SignedBy(client, cluster.cas()) != nil
+}
+
+// giveOwnUser adds a user for a context, and leaves the one that it had as it is.
+func (p *planner) giveOwnUser(context contextEntry, former userEntry) {
+	g := p.grantFor(former.certificate())
+	name := p.files.freeName(g.name)
+	p.add(edit{
+		Change: engine.Change{
+			Subject: display.Message("context %q", context.Name),
+			From:    display.Message("user %q", context.User),
+			To:      display.Message("the new user %q with %s", name, p.describe(g)),
+		},
+		file:  context.file,
+		grant: g,
+		apply: func(text []byte, c credentials) ([]byte, error) {
+			text, err := kubeconfig.AddUserTo(text, context.Name, name)
+			if err != nil {
+				return nil, err
+			}
+			return kubeconfig.SetCredentials(text, name, c.cert, c.key)
+		},
+	})
+}
+
+// addContext adds a context and its user. It also adds the cluster, unless kubectl already uses an entry for it.
+// All names are new in all files, so the new entries hide none and none hides them.
+func (p *planner) addContext() error {
+	g := p.grantFor(nil)
+	cluster, known := p.usableCluster()
+	if known && p.Context != "" { // Without --context, updateAll has already updated the entry.
+		p.updateCluster(cluster)
+	}
+	if !known {
+		cluster = clusterEntry{file: p.files[0]}
+		cluster.Name = p.files.freeName(cmp.Or(p.Cluster, "kubernetes"))
+		cluster.Server = cmp.Or(p.Server, p.formerServer(), p.server())
+		if err := p.refuseTwin(cluster.Server); err != nil {
+			return err
+		}
+	}
+	context := kubeconfig.Context{
+		Name:    cmp.Or(p.Context, p.files.freeName(g.name+"@"+cluster.Name)),
+		Cluster: cluster.Name,
+		User:    p.files.freeName(g.name),
+	}
+	change := engine.Change{
+		Subject: display.Message("context %q", context.Name),
+		From:    "missing",
+		To:      display.Message("%s, at %s", p.describe(g), cmp.Or(p.Server, cluster.Server)),
+	}
+	hasCurrentContext := p.files.currentContext() != ""
+	if hasCurrentContext {
+		change.Why = display.Message("to make it the current context: %s", p.useContext(context.Name))
+	}
+	p.add(edit{Change: change, file: cluster.file, grant: g, apply: func(text []byte, c credentials) ([]byte, error) {
+		text, err := kubeconfig.Add(text, context)
+		if err == nil && hasCurrentContext && cluster.file.CurrentContext == "" {
+			text, err = kubeconfig.WithContext(text, "") // Otherwise this file would override the current context of a later one.
+		}
+		if err == nil && !known {
+			text, err = p.fillCluster(text, cluster)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return kubeconfig.SetCredentials(text, context.User, c.cert, c.key)
+	}})
+	return nil
+}
+
+// fillCluster gives a new entry its address and this cluster's CA.
+func (p *planner) fillCluster(text []byte, cluster clusterEntry) ([]byte, error) {
+	text, err := kubeconfig.SetServer(text, cluster.Name, cluster.Server)
+	if err != nil {
+		return nil, err
+	}
+	return kubeconfig.SetCA(text, cluster.Name, certificate.EncodeChain(p.ca.Chain))
+}
+
+// usableCluster returns an entry of this cluster that no earlier file hides.
+func (p *planner) usableCluster() (clusterEntry, bool) {
+	for _, c := range p.files.clusters() {
+		used, _ := p.files.cluster(c.Name)
+		if used.file == c.file && p.isThisCluster(c) {
+			return c, true
+		}
+	}
+	return clusterEntry{}, false
+}
+
+// formerServer returns the address in a hidden entry of this cluster, which may be that of a tunnel, or "".
+func (p *planner) formerServer() string {
+	for _, c := range p.files.clusters() {
+		if p.isThisCluster(c) {
+			return c.Server
+		}
+	}
+	return ""
+}
+
+// refuseTwin returns an error if a context has the address of this cluster, but not its CA. Only the user
+// knows whether that is this cluster before a rotation, or another one.
+func (p *planner) refuseTwin(server string) error {
+	if p.Context != "" {
+		return nil
+	}
+	for _, context := range p.files.contexts() {
+		if c, _ := p.files.cluster(context.Cluster); sameServer(c.Server, server) {
+			return display.Errorf("%s: context %q has the address of this cluster, but another CA; to replace its CA and certificate, add %s; to add a context, give a new name instead",
+				context.file.name, context.Name, engine.Command{Argv: []string{"--context", context.Name}}.Line())
+		}
+	}
+	return nil
+}
