@@ -34,6 +34,8 @@ type loaded struct {
 
 	operation string    // the ID of the first attempt, if there was one
 	started   time.Time // zero for now
+
+	backsOut *loggedRotation // the only rotation that the run may back out of; nil unless it is a rollback
 }
 
 // load reads all documents and returns their errors together. If the playbook can be parsed
@@ -141,8 +143,12 @@ func (l *loaded) compile(ctx actions.Context, id string, plan bool) (*engine.Pla
 	if id = cmp.Or(id, history.NewID(now)); !history.IsID(id) {
 		return nil, fmt.Errorf("%w: %q is not an ID from history.NewID", ErrInvalid, id)
 	}
+	registry := withPlugins(actions.Registry(ctx), l.plugins)
+	if l.backsOut != nil {
+		l.backsOut.restrict(registry)
+	}
 	compiled, err := engine.Compiler{
-		Registry: withPlugins(actions.Registry(ctx), l.plugins), Playbook: l.playbook, Overlays: slices.Concat(l.site, l.overlays), Inventory: l.inventory,
+		Registry: registry, Playbook: l.playbook, Overlays: slices.Concat(l.site, l.overlays), Inventory: l.inventory,
 		Set: l.set, Limit: l.limit, Declared: l.declared, Run: engine.RunInfo{ID: id, Operation: l.operation, Started: cmp.Or(l.started, now), Plan: plan},
 	}.Compile()
 	if err != nil {

@@ -1,14 +1,12 @@
 package launch
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"strings"
 
 	"certbook/engine"
-	"certbook/engine/history"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -47,28 +45,6 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	j.docs.set["other_hosts"] = schema.Literal(otherHosts(past, j.docs.inventory), "the log of run "+past.Run.ID)
 	j.docs.set["etcd_hosts"] = schema.Literal(etcdHosts(past), "the log of run "+past.Run.ID)
 	j.continues, j.undo = &past.Operation, c.undo(ctx, past)
-	return j, nil
-}
-
-// rotates reports whether an operation was part of a rotation of keys.
-func rotates(past *history.Rollback) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(past.Actions)), func(actions []string) bool { return slices.Contains(actions, "plan-rotation") })
-}
-
-// backOut prepares the rollback of a rotation, which is its own playbook with the stage back. To restore
-// files would leave each master without the trust of those that come after it.
-func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, error) {
-	o := c.opt
-	if err := o.Repeat(past.Run); err != nil {
-		return nil, err
-	}
-	o.Overlays, o.Set = slices.Concat(o.Overlays, c.opt.Overlays), slices.Concat(o.Set, c.opt.Set)
-	o.Set, o.Limit = append(o.Set, "stage=back"), cmp.Or(c.opt.Limit, o.Limit)
-	j, err := c.with(o).Load(ctx, past.Run.Origin.Invocation.Playbook)
-	if err != nil {
-		return nil, err
-	}
-	j.ownsLock, j.origin.Undoes = past.Owns, past.Run.ID
 	return j, nil
 }
 

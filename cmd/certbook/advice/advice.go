@@ -65,7 +65,9 @@ func (r Run) Next(logged error) []Step {
 	if hint := r.unreachable(); hint != "" {
 		list = append(list, Step{Text: hint})
 	}
-	if r.Origin.Undoes != "" && slices.ContainsFunc(r.Order, func(host string) bool { return failedStep(r.Steps[host]).Action == "health-gate" }) {
+	backsOut := r.Origin.Invocation != nil && slices.Contains(r.Origin.Invocation.Set, "stage=back") // A rotation has no health_gate.
+	gateRefused := slices.ContainsFunc(r.Order, func(host string) bool { return failedStep(r.Steps[host]).Action == "health-gate" })
+	if r.Origin.Undoes != "" && gateRefused && !backsOut {
 		list = append(list, Step{Text: display.Message("if the run that you are rolling back has broken the cluster, add %s", "--set health_gate=false")})
 	}
 	switch r.Outcome {

@@ -1,0 +1,184 @@
+package launch
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/json"
+	"encoding/pem"
+	"maps"
+	"slices"
+
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema/display"
+	"certbook/schema/lazy"
+)
+
+// planRotation is the action that reads from the hosts which rotation a run works on.
+const planRotation = "plan-rotation"
+
+// rotates reports whether an operation was part of a rotation of keys.
+func rotates(past *history.Rollback) bool {
+	ranIt := func(actions []string) bool { return slices.Contains(actions, planRotation) }
+	return slices.ContainsFunc(slices.Collect(maps.Values(past.Actions)), ranIt)
+}
+
+// backOut prepares the rollback of a rotation, which is its own playbook with the stage back. To restore
+// files would leave each master without the trust of those that come after it.
+func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, error) {
+	own := newLoggedRotation(past.Run)
+	for _, attempt := range past.Operation.Attempts {
+		if err := c.runs().Events(attempt.ID, own.add); err != nil {
+			return nil, err
+		}
+	}
+	o := c.opt
+	if err := o.Repeat(past.Run); err != nil {
+		return nil, err
+	}
+	o.Overlays = slices.Concat(o.Overlays, c.opt.Overlays)
+	given := slices.DeleteFunc(slices.Clone(c.opt.Set), func(set string) bool { return set == "force=true" }) // No stage can be forced.
+	o.Set = slices.Concat(o.Set, given, []string{stageBack})
+	o.Limit = cmp.Or(c.opt.Limit, o.Limit)
+	j, err := c.with(o).Load(ctx, past.Run.Origin.Invocation.Playbook)
+	if err != nil {
+		return nil, err
+	}
+	j.ownsLock = past.Owns
+	j.origin.Undoes = past.Run.ID
+	j.docs.backsOut = own
+	return j, nil
+}
+
+const stageBack = "stage=back"
+
+// keyChange is one entry of the output rotations of plan-rotation.
+type keyChange struct {
+	Name   string `json:"name"`
+	Target string `json:"target"` // the key that is to remain, as PEM; empty if it is yet to be made
+	Other  string `json:"other"`  // the key that is to go; empty if it is gone from all masters
+}
+
+// keyChanges returns the output rotations, given as the action returns it or as a log has it.
+func keyChanges(outputs any) []keyChange {
+	var decoded struct {
+		Rotations []keyChange `json:"rotations"`
+	}
+	data, err := json.Marshal(outputs)
+	if err != nil || json.Unmarshal(data, &decoded) != nil {
+		return nil
+	}
+	return decoded.Rotations
+}
+
+// keyID returns the SHA-256 of the public key in a PEM certificate or public key, or "" if there is none.
+func keyID(text string) string {
+	block, _ := pem.Decode([]byte(text))
+	if block == nil {
+		return ""
+	}
+	key := block.Bytes
+	if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
+		key = cert.RawSubjectPublicKeyInfo
+	}
+	sum := sha256.Sum256(key)
+	return hex.EncodeToString(sum[:])
+}
+
+// loggedRotation is what the logs of an operation say about the keys that it has rotated.
+type loggedRotation struct {
+	run      string
+	wentBack bool                // the operation had the stage back itself
+	oldKey   map[string]string   // by CA: the key that the rotation replaces; missing if that was already dropped
+	keys     map[string][]string // by CA: the old and the new key, as far as the logs name them
+}
+
+func newLoggedRotation(run *history.Run) *loggedRotation {
+	return &loggedRotation{
+		run:      run.ID,
+		wentBack: slices.Contains(run.Origin.Invocation.Set, stageBack),
+		oldKey:   map[string]string{},
+		keys:     map[string][]string{},
+	}
+}
+
+// keptKey matches the file in which a rotation keeps a key. A key that the run has made is not among
+// the outputs of plan-rotation, so the log only names it in this way.
+var keptKey = lazy.Regexp(`/rotation/([a-z-]+)\.([0-9a-f]{64})\.key`)
+
+// add notes the keys that an event names.
+func (r *loggedRotation) add(e engine.Event) {
+	if e.Action == "make-keys" || e.Action == "rotate-files" {
+		if m := keptKey().FindStringSubmatch(e.Path + " " + e.Argv); m != nil {
+			r.keys[m[1]] = append(r.keys[m[1]], m[2])
+		}
+	}
+	if e.Action != planRotation {
+		return
+	}
+	for _, change := range keyChanges(e.Outputs) {
+		old, fresh := keyID(change.Other), keyID(change.Target)
+		if r.wentBack {
+			old, fresh = fresh, old
+		}
+		r.oldKey[change.Name] = old
+		r.keys[change.Name] = append(r.keys[change.Name], old, fresh)
+	}
+}
+
+// includes reports whether a change that the stage back has planned undoes this rotation, and no other.
+func (r *loggedRotation) includes(back keyChange) bool {
+	old, fresh := keyID(back.Target), keyID(back.Other)
+	if r.oldKey[back.Name] != old {
+		return false
+	}
+	if fresh == "" { // No master trusts the new key, so only its files are left to remove.
+		return true
+	}
+	// After a rotation was backed out, the next one begins with the same old key.
+	isThirdKey := func(id string) bool { return !slices.Contains([]string{"", old, fresh}, id) }
+	return !slices.ContainsFunc(r.keys[back.Name], isThirdKey)
+}
+
+// restrict makes plan-rotation fail if the hosts are in another rotation than this one.
+func (r *loggedRotation) restrict(registry engine.Registry) {
+	spec := registry[planRotation]
+	newAction := spec.New
+	spec.New = func(w engine.Workspace) engine.Action { return &ownRotationOnly{newAction(w), r} }
+	registry[planRotation] = spec
+}
+
+// ownRotationOnly is the action plan-rotation in a rollback.
+type ownRotationOnly struct {
+	engine.Action
+	own *loggedRotation
+}
+
+// Arguments implements engine.Parametric.
+func (a *ownRotationOnly) Arguments() any { return a.Action }
+
+// Validate implements engine.Validator.
+func (a *ownRotationOnly) Validate() error {
+	if validator, ok := a.Action.(engine.Validator); ok {
+		return validator.Validate()
+	}
+	return nil
+}
+
+// Check implements engine.Action.
+func (a *ownRotationOnly) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	res, err := a.Action.Check(ctx, p)
+	if err != nil {
+		return res, err
+	}
+	for _, change := range keyChanges(res.Outputs) {
+		if !a.own.includes(change) {
+			return engine.Result{}, display.Errorf("the hosts are in another rotation of %s than that of run %s, and a rollback undoes only its own; "+
+				"'certbook check' shows how to go on with the present one", change.Name, a.own.run)
+		}
+	}
+	return res, nil
+}
