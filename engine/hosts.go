@@ -141,6 +141,7 @@ func (x *execution) close(ctx context.Context) {
 		all = append(all, x.hosts[name])
 	}
 	var closing sync.WaitGroup
+	closing.Go(x.observed.close)
 	for _, h := range all {
 		if h.conn != nil {
 			closing.Go(func() {

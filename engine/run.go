@@ -15,7 +15,8 @@ import (
 
 // Runner runs plans. It has no access to the outside except through its fields.
 type Runner struct {
-	// Dial connects to a host of the plan. It is called at most once per run and host.
+	// Dial connects to a host of the plan. It is called at most once per run and host, and once more
+	// if a step has to read a host before the run is connected to it.
 	Dial func(ctx context.Context, name string) (Machine, error)
 
 	// Emit receives every event, one at a time and in order. If it returns an error,
@@ -122,6 +123,8 @@ type execution struct {
 	others   []*hostState // hosts that no play works on: --limit excludes them, or only steps of other hosts run there
 	finished []*hostState // hosts that an earlier run has finished, but may have left locked
 
+	observed observedHosts // how steps read other hosts than their own
+
 	reads            func() outputReads
 	original         *execution // of a rollback: evaluates the expressions of the operation
 	undecided        error      // why the run cannot start
@@ -210,6 +213,7 @@ func (x *execution) play(ctx context.Context, p *PlannedPlay) bool {
 	if !x.queryExcluded(ctx, p) {
 		return false
 	}
+	x.observed.note(x.hosts)
 	failed := 0
 	for _, batch := range p.Batches {
 		if x.halted(ctx) {

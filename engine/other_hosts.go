@@ -1,0 +1,131 @@
+package engine
+
+import (
+	"context"
+	"sync"
+)
+
+// Before a step changes a certificate, it may have to know what the other hosts of the cluster trust.
+// --limit, a resumed run and a rollback must not weaken that check, so the step can read every host of
+// the inventory, whether the run works on it or not. Nothing is changed or locked there.
+
+// hostFilter selects hosts by their groups in the inventory. active says whether the run works on the
+// host, and had seen no failure there when the play began.
+type hostFilter = func(groups []string, active bool) bool
+
+// hostObserver is implemented by the Probe and the Host that a Runner gives to an action.
+type hostObserver interface {
+	// OtherHosts returns the selected hosts except the step's own, for reading, by name. It leaves out
+	// hosts that cannot be reached, and those that --limit excludes by name.
+	OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe
+}
+
+// OtherHosts implements hostObserver.
+func (r *recorder) OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe {
+	s := r.s
+	var mu sync.Mutex
+	var dialing sync.WaitGroup
+	probes := map[string]Probe{}
+	for name, host := range s.plan.Hosts {
+		if name == s.machine().name || s.play.excludedByName[name] {
+			continue
+		}
+		other := s.observed.host(name)
+		if !wanted(host.Groups, other.working && !host.excluded) {
+			continue
+		}
+		dialing.Go(func() {
+			conn := other.connect(func() (Machine, error) { return s.Dial(ctx, name) })
+			if conn == nil {
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			probes[name] = readOnly{&recorder{Host: conn, s: s}}
+		})
+	}
+	dialing.Wait()
+	return probes
+}
+
+// OtherHosts implements hostObserver.
+func (r readOnly) OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe {
+	return otherHosts(ctx, r.Probe, wanted)
+}
+
+// OtherHosts implements hostObserver.
+func (f *planProbe) OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe {
+	return otherHosts(ctx, f.Probe, wanted)
+}
+
+func otherHosts(ctx context.Context, p Probe, wanted hostFilter) map[string]Probe {
+	if observer, ok := p.(hostObserver); ok {
+		return observer.OtherHosts(ctx, wanted)
+	}
+	return nil
+}
+
+// observedHosts has the connections through which steps read other hosts. They cannot use hostState,
+// which belongs to the goroutine that works on its host.
+type observedHosts struct {
+	mu    sync.Mutex
+	hosts map[string]*observedHost
+}
+
+// observedHost is a host as the steps of other hosts see it.
+type observedHost struct {
+	working bool    // the run is connected to it, and it has not failed
+	shared  Machine // the run's connection, or nil
+	down    bool    // the run could not connect
+
+	dial sync.Once
+	own  Machine // a connection that was made only for reading, or nil
+}
+
+// host returns the entry of a host.
+func (o *observedHosts) host(name string) *observedHost {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.hosts == nil {
+		o.hosts = map[string]*observedHost{}
+	}
+	if o.hosts[name] == nil {
+		o.hosts[name] = &observedHost{}
+	}
+	return o.hosts[name]
+}
+
+// note records the state of the run's hosts. It is called between plays, when no step is running.
+func (o *observedHosts) note(hosts map[string]*hostState) {
+	for name, state := range hosts {
+		h := o.host(name)
+		h.shared = state.conn
+		h.down = state.dialErr != nil
+		h.working = state.conn != nil && state.err == nil
+	}
+}
+
+// connect returns a connection to the host, or nil if it cannot be reached. It dials at most once.
+func (h *observedHost) connect(dial func() (Machine, error)) Machine {
+	if h.down {
+		return nil
+	}
+	if h.shared != nil {
+		return h.shared
+	}
+	h.dial.Do(func() {
+		if conn, err := dial(); err == nil {
+			h.own = conn
+		}
+	})
+	return h.own
+}
+
+// close closes the connections that were made only for reading.
+func (o *observedHosts) close() {
+	for _, h := range o.hosts {
+		if h.own != nil {
+			_ = h.own.Close() // nothing is pending on this connection
+		}
+	}
+}
