@@ -4,7 +4,8 @@
 #   certbook rollback RUN              run this, with the hashes from the run's log
 #   certbook rollback RUN --limit m1   only on this host
 #
-# One host at a time: check that the cluster can do without it, save the current
+# It first refuses what would cut a host off, with or without force. Then,
+# one host at a time: check that the cluster can do without it, save the current
 # files, restore the old ones, restart what still uses the newer ones, and check
 # health. If a step fails, the files of that host are returned to their previous
 # state and the run ends. certbook rollback adds the undo of the run's own steps.
@@ -38,6 +39,22 @@ plays:
       - id: cluster_lock
         action: lock-cluster
         when: host.name not in vars.other_hosts && not any(values(hosts), .steps?.cluster_lock?.held ?? false)
+
+  # No host is changed unless all would still accept each other afterwards. What
+  # force decides is left to the step restorable.
+  - name: consequences
+    hosts: all
+    serial: all
+    on_failure: stop
+    steps:
+      - id: harmless
+        action: undo-run
+        with:
+          run: ${vars.undo}
+          force: true
+          hashes: ${vars.hashes[host.name] ?? {}}
+          resumes: ${vars.resumes[host.name] ?? {}}
+          verify_only: true
 
   - name: rollback
     hosts: all

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/credentials"
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"
@@ -201,12 +202,13 @@ func (a *BackupDir) Apply(ctx context.Context, h engine.Host) error {
 	if err := a.prove(ctx, h, temp); err != nil {
 		return err
 	}
-	if _, err := h.Exec(ctx, engine.Script("rename the copy", finalScript,
-		append([]string{h.Path(temp), h.Path(a.target())}, replaced.PruneArgs(h, a.runDir(), a.Keep, a.KeepFor.Std())...)...)); err != nil {
+	listOld := append(replaced.PruneArgs(h, a.runDir(), a.Keep, a.KeepFor.Std()), "list")
+	old, err := h.Exec(ctx, engine.Script("rename the copy", finalScript, append([]string{h.Path(temp), h.Path(a.target())}, listOld...)...))
+	if err != nil {
 		return err
 	}
 	a.made = true
-	return nil
+	return credentials.RemoveOldRuns(ctx, h, path.Dir(a.runDir()), old.Stdout)
 }
 
 func (a *BackupDir) checkSpace(ctx context.Context, h engine.Host) error {

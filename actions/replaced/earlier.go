@@ -15,6 +15,16 @@ import (
 // passed, it restores no file of a user if somebody has changed one of them, or an old version.
 // If optional is set, a failure in a home directory is no error.
 func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt, optional bool) error {
+	return restoreStep(ctx, h, earlier, optional, func([]File) error { return nil })
+}
+
+// RestoreStepIf is [RestoreStep] with a last check of the files that it is about to restore for one user.
+// If allowed returns an error, none of them is restored.
+func RestoreStepIf(ctx context.Context, h engine.Host, earlier engine.Attempt, allowed func([]File) error) error {
+	return restoreStep(ctx, h, earlier, false, allowed)
+}
+
+func restoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt, optional bool, allowed func([]File) error) error {
 	files, err := read(ctx, h, earlier.Step, earlier.Run)
 	if err != nil {
 		return err
@@ -30,7 +40,7 @@ func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt, opt
 	}
 	var errs []error
 	for _, user := range slices.Sorted(maps.Keys(byUser)) {
-		back := func(ctx context.Context) error { return restoreEarlier(ctx, h, earlier, user, byUser[user]) }
+		back := func(ctx context.Context) error { return restoreEarlier(ctx, h, earlier, user, byUser[user], allowed) }
 		if user == "" {
 			errs = append(errs, back(ctx))
 		} else if err := InHome(ctx, user, back); !optional {
@@ -40,7 +50,7 @@ func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt, opt
 	return errors.Join(errs...)
 }
 
-func restoreEarlier(ctx context.Context, h engine.Host, earlier engine.Attempt, user string, files []File) error {
+func restoreEarlier(ctx context.Context, h engine.Host, earlier engine.Attempt, user string, files []File, allowed func([]File) error) error {
 	var copies []engine.Copy
 	for _, f := range files {
 		if err := errors.Join(f.Err, f.Verify(earlier.Replaced)); err != nil {
@@ -61,6 +71,9 @@ func restoreEarlier(ctx context.Context, h engine.Host, earlier engine.Attempt, 
 		return err
 	}
 	files = slices.DeleteFunc(files, func(f File) bool { return keep[f.Path] })
+	if err := allowed(files); err != nil {
+		return err
+	}
 	stash := &Stash{Dir: earlier.Workspace.Replaced() + ".undone", User: user, Undoes: true}
 	return errors.Join(restore(ctx, h, files, stash), NotRestored(slices.Sorted(maps.Keys(keep))))
 }

@@ -4,12 +4,15 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"certbook/actions/internal/credentials"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // Marker is the file that marks a directory as a backup of Certbook.
@@ -33,7 +36,9 @@ func PruneKeptSpec() engine.Spec {
 		Verb:    "remove",
 		Object:  "old backup",
 		Summary: "remove old backups and replaced files, which contain private keys",
-		Doc:     `Each run that changes something saves the old files, and removes those of old runs by the same rules as this action. Use this action on hosts where runs no longer change anything. A run whose files are removed can no longer be rolled back. Only directories that Certbook created are removed.`,
+		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules as this action. Use this action on hosts where runs no longer change anything. A run whose files are removed can no longer be rolled back. Only directories that Certbook created are removed.
+
+Whatever their age, it also removes the keys that a rotation has dropped from these directories. It keeps a directory with the last copy of the key of a trusted CA, and reports it.`,
 		Example: `- id: prune
   action: prune-kept
   with: {keep: 3, keep_for: 30d}`,
@@ -57,38 +62,79 @@ func (a *PruneKept) Validate() error {
 
 // Check implements engine.Action.
 func (a *PruneKept) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	old, lastCopies, revoked, err := a.find(ctx, p)
+	if err != nil {
+		return engine.Result{}, err
+	}
 	res := engine.Result{}
-	for _, dir := range a.Dirs {
-		out, err := p.Query(ctx, a.command(p, dir, "list"))
-		if err != nil {
-			return res, fmt.Errorf("%s: %w", dir, err)
-		}
-		for name := range strings.SplitSeq(string(out.Stdout), "\x00") {
-			if name != "" {
-				res.Changes = append(res.Changes, engine.Change{Subject: path.Join(dir, name), Path: path.Join(dir, name), From: "kept", To: "removed"})
-			}
-		}
+	for _, dir := range old {
+		res.Changes = append(res.Changes, engine.Change{Subject: dir, Path: dir, From: "kept", To: "removed"})
+	}
+	for _, file := range revoked {
+		why := display.Message("a rotation has dropped this key")
+		res.Changes = append(res.Changes, engine.Change{Subject: file, Path: file, From: "kept", To: "removed", Why: why})
+	}
+	for _, key := range lastCopies {
+		res.Findings = append(res.Findings, engine.Finding{
+			What: display.Message("%s is kept, because no host has the private key of %s in use, and %s is a copy of it", key.Dir, key.CA.CA, key.Path),
+			Cure: display.Message("copy that file to %s on a master; if you keep the key elsewhere, delete the file yourself", key.CA.KeyPath),
+		})
 	}
 	return res, nil
 }
 
-// Apply implements engine.Applier.
-func (a *PruneKept) Apply(ctx context.Context, h engine.Host) error {
+// find returns the directories to remove, the keys for which old ones stay, and the revoked keys in those that stay.
+func (a *PruneKept) find(ctx context.Context, p engine.Probe) (old []string, lastCopies []credentials.LastCopy, revoked []string, err error) {
+	var markers []string
 	for _, dir := range a.Dirs {
-		if _, err := h.Exec(ctx, a.command(h, dir, "")); err != nil {
-			return fmt.Errorf("%s: %w", dir, err)
+		args := append(PruneArgs(p, path.Join(dir, "-"), a.Keep, a.KeepFor.Std()), "list")
+		out, err := p.Query(ctx, engine.Script("list old backups in "+dir, pruneKeptScript, args...))
+		if err != nil {
+			return nil, nil, nil, fmt.Errorf("%s: %w", dir, err)
+		}
+		dirs, kept, err := credentials.Prunable(ctx, p, dir, out.Stdout)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		old = append(old, dirs...)
+		lastCopies = append(lastCopies, kept...)
+		markers = append(markers, path.Join(dir, "*", Marker))
+	}
+	marked, err := p.ReadFiles(ctx, markers...)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	var staying []string
+	for _, marker := range marked {
+		if dir := path.Dir(marker.Path); !slices.Contains(old, dir) {
+			staying = append(staying, dir)
 		}
 	}
-	return nil
+	revoked, err = credentials.RevokedKeys(ctx, p, staying)
+	return old, lastCopies, revoked, err
 }
 
-func (a *PruneKept) command(p engine.Probe, dir, list string) engine.Command {
-	return engine.Script("list old backups in "+dir, pruneKeptScript, append(PruneArgs(p, path.Join(dir, "-"), a.Keep, a.KeepFor.Std()), list)...)
+// Apply implements engine.Applier.
+func (a *PruneKept) Apply(ctx context.Context, h engine.Host) error {
+	old, _, revoked, err := a.find(ctx, h)
+	if err != nil {
+		return err
+	}
+	argv := []string{"rm", "-rf", "--"}
+	for _, name := range slices.Concat(old, revoked) {
+		argv = append(argv, h.Path(name))
+	}
+	_, err = h.Exec(ctx, engine.Command{Argv: argv})
+	return err
 }
 
 // PruneArgs returns the arguments of PruneScript for the directories next to that of a run.
 func PruneArgs(p engine.Probe, run string, keep int, most time.Duration) []string {
-	return []string{p.Path(run), strconv.Itoa(keep), strconv.Itoa(int(most / time.Minute))}
+	minutes := int(most / time.Minute)
+	if most > 0 {
+		minutes = max(minutes, 1) // 0 would mean for ever
+	}
+	return []string{p.Path(run), strconv.Itoa(keep), strconv.Itoa(minutes)}
 }
 
 // KeptUntil says how long files that are saved now will be kept.

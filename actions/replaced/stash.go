@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/credentials"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -121,16 +122,17 @@ func (s *Stash) note(ctx context.Context, h engine.Host, files ...string) error 
 const KeepReplaced = 10
 
 // Prepare creates and marks the run's directory, the parent of Dir, and removes those of the
-// oldest runs.
+// oldest runs, unless they have the last copy of a trusted CA's key.
 func (s *Stash) Prepare(ctx context.Context, h engine.Host) error {
 	run, keep, most := path.Dir(s.Dir), KeepReplaced, KeepFor
 	if s.Undoes {
 		keep, most = keep+1, 0
 	}
-	if _, err := h.Exec(ctx, engine.Script("create it", prepareScript, PruneArgs(h, run, keep, most)...)); err != nil {
+	old, err := h.Exec(ctx, engine.Script("create it", prepareScript, append(PruneArgs(h, run, keep, most), "list")...))
+	if err != nil {
 		return fmt.Errorf("directory for replaced files: %w", err)
 	}
-	return nil
+	return credentials.RemoveOldRuns(ctx, h, path.Dir(run), old.Stdout)
 }
 
 // Revert restores the replaced files, all together if possible, and removes new ones. If one

@@ -160,10 +160,14 @@ func findLeftovers(ctx context.Context, p engine.Probe, run string, withHomes bo
 	return l, ctx.Err()
 }
 
-// torn returns the files of batches that were only partially replaced.
+// torn returns the files of batches that were only partially replaced. A file that somebody has changed since
+// is not among them: its old version may be of a CA that a rotation has dropped meanwhile.
 func torn(files []replaced.File) []replaced.File {
 	var list []replaced.File
 	for _, f := range files {
+		if !f.Untouched() && f.Now != f.Last.Old {
+			continue
+		}
 		found := [2]bool{}
 		for _, other := range files {
 			if other.Last.Time.Equal(f.Last.Time) && other.Last.Old != other.New {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/issue"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -27,7 +28,7 @@ type UndoRun struct {
 
 	now       func() time.Time // the controller's clock
 	clock     node.Clock       // the host's, when it was last checked
-	replaced  replaced.Stash
+	files     issue.Files
 	homes     map[string]error // why the files of a user could not be restored
 	before    []replaced.File  // the files before Apply
 	workspace engine.Workspace
@@ -53,7 +54,11 @@ back.
 Unless forced, it does not restore certificates that have expired in the
 meantime, or overwrite files that were changed since the run. It never restores an
 old version that was altered. If the run was interrupted, it first cleans up like
-repair-run. Afterwards, restart processes that still use the newer certificates.`,
+repair-run. Afterwards, restart processes that still use the newer certificates.
+
+Even if forced, it restores nothing if another host would then refuse this one or be
+refused by it, if a key that a rotation has dropped would be trusted again, or if
+the last copy of a trusted CA's key would be removed.`,
 		Example: `- id: undo
   action: undo-run
   with: {run: 20261124T041500Z-0a1b2c}`,
@@ -117,6 +122,9 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	if err != nil {
 		return engine.Result{}, err
 	}
+	if err := a.checkRules(ctx, p, files); err != nil {
+		return engine.Result{}, err
+	}
 	err = a.judge(ctx, p, files)
 	res := engine.Result{Findings: a.clock.Findings()}
 	if err != nil || a.VerifyOnly {
@@ -139,13 +147,13 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 				to = "removed"
 			}
 			res.Changes = append(res.Changes, engine.Change{Subject: f.Path, Path: f.Path, From: "from run " + a.Run, To: to, Why: "to the state before run " + a.Run})
-		} else if a.replaced.Dir != "" {
+		} else if a.files.Dir != "" {
 			res.Done = append(res.Done, engine.Change{Subject: f.Path, To: "restored", After: map[string]string{"sha256": hash}})
 		}
 	}
 	restores := len(res.Changes) > 0
 	for _, run := range a.runs() {
-		left, err := findLeftovers(ctx, p, run, a.replaced.Dir == "")
+		left, err := findLeftovers(ctx, p, run, a.files.Dir == "")
 		if err != nil {
 			return engine.Result{}, err
 		}
@@ -155,6 +163,16 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		res.Changes = append(left.changes(), res.Changes...)
 	}
 	return res, nil
+}
+
+// checkRules returns an error if the rollback would do harm that no force permits. It comes before judge,
+// which would advise force. Old versions that were altered are left to judge, who never restores them.
+func (a *UndoRun) checkRules(ctx context.Context, p engine.Probe, files []replaced.File) error {
+	altered := func(f replaced.File) bool { return !f.Restored() && f.Verify(a.logged(f.Run)) != nil }
+	if slices.ContainsFunc(files, altered) {
+		return nil
+	}
+	return issue.CheckRollback(ctx, p, files)
 }
 
 // judge verifies the old versions, and checks that they may be restored.
@@ -263,7 +281,7 @@ func (a *UndoRun) passOver(ctx context.Context, p engine.Probe, files []replaced
 
 // Apply implements engine.Applier.
 func (a *UndoRun) Apply(ctx context.Context, h engine.Host) error {
-	a.replaced.Dir, a.replaced.Undoes = a.workspace.Replaced(), true
+	a.files.Dir = a.workspace.Replaced()
 	for _, run := range slices.Backward(a.runs()) {
 		if err := (&RepairRun{Run: run}).Apply(ctx, h); err != nil {
 			return err
@@ -280,21 +298,14 @@ func (a *UndoRun) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	a.before = files
-	if err := a.replaced.Prepare(ctx, h); err != nil {
-		return err
-	}
-	a.homes, err = replaced.Restore(ctx, h, files, a.workspace.Replaced())
+	a.homes, err = a.files.Rollback(ctx, h, files)
 	return err
 }
 
 // Revert implements engine.Reverter: it restores the files from before this run, and
 // verifies them, except those in home directories.
 func (a *UndoRun) Revert(ctx context.Context, h engine.Host) error {
-	files, err := replaced.Read(ctx, h, a.workspace.Run)
-	if err != nil {
-		return err
-	}
-	if _, err = replaced.Restore(ctx, h, files, engine.Workspace{Run: a.workspace.Run, Step: "undone"}.Replaced()); err != nil {
+	if err := issue.RevertRollback(ctx, h, a.workspace.Run); err != nil {
 		return err
 	}
 	now, err := replaced.ReadAll(ctx, h, a.runs())

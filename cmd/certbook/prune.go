@@ -13,6 +13,9 @@ func pruneCommand(std streams) *cobra.Command {
 /var/lib/certbook/replaced. It keeps those of the newest ten runs, unless they
 are older than 90 days. A run whose files were removed cannot be rolled back.
 
+Whatever their age, it also removes the keys that a rotation has dropped from
+these directories. It never removes the last copy of the key of a trusted CA.
+
 prune runs the shipped playbook of that name, and writes a log like any other
 run.`,
 		Example: `  certbook prune --plan -i inventory.yaml

@@ -36,6 +36,11 @@ broken the cluster, use --set health_gate=false.
 Without --force, rollback does not restore certificates that have expired since,
 and does not overwrite files that somebody else changed after the run.
 
+Even with --force, it changes no host if one would then be refused by its peers,
+if a key that a rotation has dropped would be trusted again, or if the last copy
+of a CA's key would be removed. The rollback of a rotation backs out of that
+rotation, and is refused if it was finished or another one has begun.
+
 rollback starts a new run with its own log and backup, which can be rolled back
 as well. It takes over the locks that the old run left on the hosts. To see the
 playbook, use 'certbook playbooks rollback'.`,

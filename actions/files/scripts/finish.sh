@@ -1,6 +1,6 @@
 #!/bin/sh
 # Renames a copy once it is on disk. prune.sh of the package replaced is appended to this script,
-# to remove old copies.
+# to list old copies.
 #
 #	finish.sh NEW-DIRECTORY COPY ARGUMENT-OF-PRUNE...
 set -eu

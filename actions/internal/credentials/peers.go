@@ -1,0 +1,82 @@
+package credentials
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"certbook/actions/internal/pki"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// observer is implemented by the Probe and the Host that the engine gives to an action.
+type observer interface {
+	OtherHosts(ctx context.Context, wanted func(groups []string, active bool) bool) map[string]engine.Probe
+}
+
+// Peers reads the other hosts of the cluster: every master and host of etcd in the inventory that can be
+// reached, even if --limit excludes it, and the hosts that the run works on. Workers are only read if
+// withWorkers is set; those that the run has left out or given up are never read.
+//
+// Outside a run there are no peers.
+func Peers(ctx context.Context, p engine.Probe, withWorkers bool) ([]pki.Credentials, error) {
+	run, ok := p.(observer)
+	if !ok {
+		return nil, nil
+	}
+	peers, err := readAll(ctx, run.OtherHosts(ctx, func(groups []string, active bool) bool {
+		return isControlPlane(groups) || active && !slices.Contains(groups, "workers")
+	}))
+	if err != nil {
+		return nil, err
+	}
+	if withWorkers {
+		// A worker that fails now is left to its own steps.
+		workers, _ := readAll(ctx, run.OtherHosts(ctx, func(groups []string, active bool) bool {
+			return active && isWorker(groups)
+		}))
+		for _, worker := range workers {
+			worker.Worker = true // whatever its files claim
+			peers = append(peers, worker)
+		}
+	}
+	return peers, ctx.Err()
+}
+
+func isControlPlane(groups []string) bool {
+	return slices.Contains(groups, "masters") || slices.Contains(groups, "etcd")
+}
+
+func isWorker(groups []string) bool {
+	return slices.Contains(groups, "workers") && !isControlPlane(groups)
+}
+
+// maxParallel is how many hosts are read at once.
+const maxParallel = 10
+
+// readAll returns the hosts that can be read, in the order of their names, and the errors of the others.
+func readAll(ctx context.Context, probes map[string]engine.Probe) ([]pki.Credentials, error) {
+	names := slices.Sorted(maps.Keys(probes))
+	hosts := make([]pki.Credentials, len(names))
+	errs := make([]error, len(names))
+	slots := make(chan struct{}, maxParallel)
+	var reading sync.WaitGroup
+	for i, name := range names {
+		slots <- struct{}{}
+		reading.Go(func() {
+			defer func() { <-slots }()
+			read, err := Read(ctx, probes[name])
+			if err != nil {
+				errs[i] = display.Errorf("cannot read what %s trusts: %w", name, err)
+				return
+			}
+			hosts[i] = read
+			hosts[i].Host = name
+		})
+	}
+	reading.Wait()
+	return slices.DeleteFunc(hosts, func(c pki.Credentials) bool { return c.Host == "" }), errors.Join(errs...)
+}

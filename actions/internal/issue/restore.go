@@ -1,0 +1,94 @@
+package issue
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/credentials"
+	"certbook/actions/internal/pki"
+	"certbook/actions/replaced"
+	"certbook/engine"
+)
+
+// CheckRollback returns the error with which Rollback would refuse. files are all that an operation has
+// replaced on the host.
+func CheckRollback(ctx context.Context, p engine.Probe, files []replaced.File) error {
+	kind := pki.Rollback
+	for _, f := range toRestore(files) {
+		if !f.Untouched() {
+			kind = pki.ForcedRollback
+		}
+	}
+	return new(checker).check(ctx, p, kind, restorations(p, files))
+}
+
+// Rollback restores the files that an operation has replaced, and saves the current ones. A failure in a home
+// directory is no error: it is returned in homes, by user.
+func (f *Files) Rollback(ctx context.Context, h engine.Host, files []replaced.File) (homes map[string]error, err error) {
+	if err := CheckRollback(ctx, h, files); err != nil {
+		return nil, err
+	}
+	stash := replaced.Stash{Dir: f.Dir, Undoes: true}
+	if err := stash.Prepare(ctx, h); err != nil {
+		return nil, err
+	}
+	return replaced.Restore(ctx, h, files, f.Dir)
+}
+
+// RevertRollback undoes the Rollback of a run whose later step has failed. Like Revert, it is not checked.
+func RevertRollback(ctx context.Context, h engine.Host, run string) error {
+	files, err := replaced.Read(ctx, h, run)
+	if err != nil {
+		return err
+	}
+	_, err = replaced.Restore(ctx, h, files, engine.Workspace{Run: run, Step: "undone"}.Replaced())
+	return err
+}
+
+// RestoreStep undoes the changes that a step has made in an earlier run. It is the body of an action's Restore.
+// Unlike Revert it is checked, because the other hosts may have moved on since that run.
+func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
+	return replaced.RestoreStepIf(ctx, h, earlier, func(files []replaced.File) error {
+		return new(checker).check(ctx, h, pki.StepReversal, restorations(h, files))
+	})
+}
+
+// toRestore returns the files that differ from their old versions. Those in home directories are only copies,
+// on which no component depends.
+func toRestore(files []replaced.File) []replaced.File {
+	return slices.DeleteFunc(slices.Clone(files), func(f replaced.File) bool { return f.User != "" || f.Restored() })
+}
+
+// restorations returns the edits that bring back the old versions of files.
+func restorations(p engine.Probe, files []replaced.File) (edits []credentials.Edit) {
+	files = toRestore(files)
+	for _, f := range files {
+		edit := credentials.Edit{Path: f.Path, From: f.Saved}
+		switch f.Old {
+		case "-":
+			edit = credentials.Edit{Path: f.Path, Remove: true}
+		case "link":
+			edit.From = linkedContent(p, f, files)
+		}
+		edits = append(edits, edit)
+	}
+	return edits
+}
+
+// linkedContent returns the file that now has the content to which a restored link would lead.
+func linkedContent(p engine.Probe, link replaced.File, restored []replaced.File) string {
+	target := strings.TrimPrefix(link.SavedHash, "link ")
+	if !path.IsAbs(target) {
+		target = path.Join(path.Dir(link.Path), target)
+	} else if below, ok := strings.CutPrefix(target, path.Clean(p.Path("/"))+"/"); ok { // a host with a root directory
+		target = "/" + below
+	}
+	for _, f := range restored {
+		if f.Path == target {
+			return f.Saved
+		}
+	}
+	return target
+}
