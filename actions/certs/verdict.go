@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -178,15 +179,13 @@ func (c Controller) forSameHosts(cure, only string) string {
 // QuorumLost reports whether etcd's certificates fail on so many of n masters that they cannot be
 // renewed one after the other. expiry returns nil for a master that was not checked.
 func QuorumLost(n int, expiry func(i int) *Expiry) bool {
-	expired, good := 0, 0
+	var etcd pki.Servers
 	for i := range n {
-		switch e := expiry(i); {
-		case e == nil:
-		case e.EtcdExpired > 0:
-			expired++
-		default:
-			good++
+		if e := expiry(i); e != nil {
+			etcd.Add(e.EtcdExpired > 0)
+		} else {
+			etcd.Unchecked++
 		}
 	}
-	return expired > 1 && 2*good <= n
+	return pki.QuorumLost(etcd)
 }

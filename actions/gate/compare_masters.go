@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"certbook/actions/internal/pki"
 	"certbook/engine"
 )
 
@@ -61,30 +62,42 @@ all_masters.`,
 
 // Check implements engine.Action.
 func (a *compareMasters) Check(context.Context, engine.Probe) (engine.Result, error) {
-	out := comparison{Expired: []string{}}
-	var checked, etcdDown, apiDown int
-	answers := false
-	cas := map[string]bool{}
+	out := comparison{Expired: []string{}, SameCAs: a.haveSameCAs()}
+	var etcd, api pki.Servers
+	apiAnswers := false
 	for _, m := range a.Masters {
 		if m.Checked {
-			checked++
-		}
-		if m.CAs != "" {
-			cas[m.CAs] = true
+			etcd.Add(m.EtcdExpired > 0)
+			api.Add(m.APIExpired > 0)
+		} else {
+			etcd.Unchecked++
 		}
 		if m.PlaneExpired > 0 {
 			out.Expired = append(out.Expired, m.Name)
 		}
-		etcdDown, apiDown = etcdDown+min(m.EtcdExpired, 1), apiDown+min(m.APIExpired, 1)
-		answers, out.Due, out.CannotWait = answers || m.Held, out.Due || m.Due, out.CannotWait || m.CannotWait
+		apiAnswers = apiAnswers || m.Held // Only a working API server can have granted the cluster's lock.
+		out.Due = out.Due || m.Due
+		out.CannotWait = out.CannotWait || m.CannotWait
 	}
-	majority := 2*(checked-etcdDown) > len(a.Masters)
-	out.Quorum, out.SameCAs = etcdDown < 2 || majority, len(cas) < 2
+	apiIsDown := api.Valid == 0 || api.Expired > 0 && !apiAnswers
+	out.Down = apiIsDown || !etcd.HasMajority()
+	out.Quorum = !pki.QuorumLost(etcd)
+	return engine.Result{Outputs: out}, nil
+}
+
+// haveSameCAs reports whether the masters agree about their CAs. They do not if one has a replaced CA
+// that a master which was not checked may not have.
+func (a *compareMasters) haveSameCAs() bool {
+	fingerprints := map[string]bool{}
 	for _, m := range a.Masters {
+		if m.CAs != "" {
+			fingerprints[m.CAs] = true
+		}
 		for _, node := range m.Unconfirmed {
-			out.SameCAs = out.SameCAs && slices.ContainsFunc(a.Masters, func(other master) bool { return other.Checked && other.Node == node })
+			if !slices.ContainsFunc(a.Masters, func(other master) bool { return other.Checked && other.Node == node }) {
+				return false
+			}
 		}
 	}
-	out.Down = !majority || apiDown == checked || apiDown > 0 && !answers
-	return engine.Result{Outputs: out}, nil
+	return len(fingerprints) < 2
 }

@@ -2,7 +2,7 @@
 version: 1
 description: Find out which keys a host has, and whether it can be changed.
 steps:
-  # One that stayed behind would not trust the others.
+  # A master or member of etcd that stayed behind would not trust the others.
   - id: whole
     action: assert
     with:
@@ -23,7 +23,8 @@ steps:
     action: preflight
     with: {cluster: false, skip_cas: true, running: '${vars.restart != "none"}'}
 
-  # That you have restarted after the stage before.
+  # With restart=none, the user restarts the components between two runs. This
+  # proves that they use the files of the previous stage before the next begins.
   - id: restarted
     action: verify-certs
     when: vars.restart == "none"

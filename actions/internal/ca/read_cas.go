@@ -76,7 +76,7 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		if name == pki.ClusterCA {
 			h.Obstacle = obstacle(layout, own.File)
 		}
-		if !h.Sound() {
+		if !h.Intact() {
 			if h.Spare, err = a.spare(ctx, p, own); err != nil {
 				return engine.Result{}, err
 			}

@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -29,18 +28,26 @@ func (s store) same(text []byte) *x509.Certificate {
 	case err != nil:
 		return nil
 	case chain[0].Equal(own):
-	case !bytes.Equal(chain[0].RawSubjectPublicKeyInfo, own.RawSubjectPublicKeyInfo), pki.CanSelfSign(chain[0]) != nil, !kube.Leads(chain[:1], s.ca.Chain[:1]):
+	case !bytes.Equal(chain[0].RawSubjectPublicKeyInfo, own.RawSubjectPublicKeyInfo):
+		return nil
+	case pki.CanSelfSign(chain[0]) != nil, !kube.Leads(chain[:1], s.ca.Chain[:1]):
 		return nil
 	}
 	return chain[0]
 }
 
-// later returns the certificate that ends last. All hosts choose the same.
+// later returns the right one of two certificates of the same CA; b may be nil. All hosts must choose the
+// same without asking each other, so the order of the arguments does not matter.
 func later(a, b *x509.Certificate) *x509.Certificate {
-	if b != nil && cmp.Or(b.NotAfter.Compare(a.NotAfter), bytes.Compare(b.Raw, a.Raw)) > 0 {
-		return b
+	if b == nil {
+		return a
 	}
-	return a
+	if bytes.Compare(b.Raw, a.Raw) > 0 {
+		a, b = b, a
+	}
+	return pki.ChooseSource([]*x509.Certificate{a, b}, func(c *x509.Certificate) pki.Candidate {
+		return pki.Candidate{NotAfter: c.NotAfter}
+	})
 }
 
 // agreed returns the certificate of the CA that all hosts must have, according to their survey.

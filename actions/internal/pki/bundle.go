@@ -21,7 +21,7 @@ type Member struct {
 	ID       string            // see KeyID
 	Key      []byte            // SubjectPublicKeyInfo
 	Cert     *x509.Certificate // nil for a public key
-	replaces string            // the mark, or ""
+	replaces string            // the Mark of the key that it replaces, or ""
 }
 
 // KeyID returns the SHA-256 of a public key, or "" if there is none.
@@ -33,7 +33,8 @@ func KeyID(key []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Mark returns how the successor of the key with an ID names it. A subject has room for 64 characters.
+// Mark returns the text by which a new key names the key that it replaces. The ID is shortened, because
+// the serial number of a subject has room for only 64 characters.
 func Mark(id string) string { return "replaces-" + id[:min(len(id), 48)] }
 
 var markForm = lazy.Regexp(`replaces-[0-9a-f]{48}`)

@@ -94,6 +94,8 @@ func InvalidAt(c *x509.Certificate, now time.Time) bool {
 	return c != nil && (now.After(c.NotAfter) || now.Before(c.NotBefore))
 }
 
+var errKeyType = errors.New("has neither an RSA nor an ECDSA key")
+
 // CanSelfSign returns the reason why Certbook cannot make a new certificate for a CA by signing it with
 // its own key. The text continues a sentence that begins with the CA. A lost certificate (nil) is no
 // reason.
@@ -105,7 +107,7 @@ func CanSelfSign(c *x509.Certificate) error {
 	case !kube.Leads(itself, itself):
 		return fmt.Errorf("is signed by another CA, %q", input.Clip(c.Issuer.String()))
 	case c.PublicKeyAlgorithm != x509.RSA && c.PublicKeyAlgorithm != x509.ECDSA:
-		return errors.New("has neither an RSA nor an ECDSA key")
+		return errKeyType
 	case !c.IsCA:
 		return errors.New("lacks the extension that marks a CA")
 	}

@@ -8,7 +8,8 @@ import (
 	"certbook/actions/kube/certificate"
 )
 
-// ChosenCA is a pair as all hosts must have it.
+// ChosenCA is a CA, or SA, as all hosts must have it after a restoration or an extension. choose-cas
+// writes it to the log, so the tags of its fields must not change.
 type ChosenCA struct {
 	Name    string `yaml:"name" expr:"name" doc:"ca, etcd-ca, front-proxy-ca or sa" json:"name"`
 	From    string `yaml:"from" expr:"from" examples:"[m1]" doc:"the host from which the others get it" json:"from"`
@@ -19,23 +20,41 @@ type ChosenCA struct {
 	Until   string `yaml:"until" expr:"until" examples:"['2036-12-01T08:00:00Z']" doc:"if that host signs a new certificate: its end, RFC 3339" json:"until"`
 }
 
-// Is reports whether the result of SharedPart is the wanted one.
-func (w ChosenCA) Is(public string) bool {
-	if w.Until == "" {
-		return public == w.Public
+// Is reports whether a host's SharedPart is the chosen one. A certificate that is signed during the run
+// is not known in advance, so it is recognized by its key and its end.
+func (c ChosenCA) Is(public string) bool {
+	if c.Until == "" {
+		return public == c.Public
 	}
-	c := FirstCert(public)
-	return c != nil && HasKey(public, w.KeyID) && c.NotAfter.UTC().Format(time.RFC3339) == w.Until
+	cert := FirstCert(public)
+	if cert == nil || !HasKey(public, c.KeyID) {
+		return false
+	}
+	return cert.NotAfter.UTC().Format(time.RFC3339) == c.Until
 }
 
-// ReplacesKey reports whether a host must get the private key. One that has the right CA, but no key and
-// no use for it, is meant to be so.
-func (w ChosenCA) ReplacesKey(h HostCA) bool {
-	return h.KeyID != w.KeyID && (h.NeedsKey || h.Master && h.KeyFile != "" && w.KeyFile != "" && !HasKey(h.Public, w.KeyID))
+// ReplacesKey reports whether a host must get the chosen private key.
+//
+// A host that needs a key gets it. So does a master that gets another CA, if the source has the key. A
+// master with the right certificate and without a key is left alone: its key is kept elsewhere on purpose.
+func (c ChosenCA) ReplacesKey(h HostCA) bool {
+	switch {
+	case h.KeyID == c.KeyID:
+		return false
+	case h.NeedsKey:
+		return true
+	case h.KeyFile == "" || c.KeyFile == "":
+		return false
+	}
+	return h.Master && !HasKey(h.Public, c.KeyID)
 }
 
-// Outdates reports whether a bundle has another certificate of the wanted CA.
-func (w ChosenCA) Outdates(bundle []byte) bool {
-	chain, _ := certificate.ParseChain(bundle)
-	return slices.ContainsFunc(chain, func(c *x509.Certificate) bool { return SameCA(c, FirstCert(w.Public)) && !w.Is(EncodeCert(c)) })
+// Outdates reports whether a PEM text has another certificate of the chosen CA, such as the one from
+// before an extension.
+func (c ChosenCA) Outdates(bundle []byte) bool {
+	chain, _ := certificate.ParseChain(bundle) // The chain is empty if the text is something else.
+	chosen := FirstCert(c.Public)
+	return slices.ContainsFunc(chain, func(cert *x509.Certificate) bool {
+		return SameCA(cert, chosen) && !c.Is(EncodeCert(cert))
+	})
 }

@@ -4,4 +4,9 @@
 // A cluster has three CAs and one key for the tokens of service accounts; see [Names]. Each consists of
 // a public file and a private key. A [Bundle] is the content of a public file, and a [HostCA] describes
 // what one host has of one of the four.
+//
+// [ChooseCAs] decides what a restoration or an extension gives the hosts. It uses [ChooseSource], the
+// one rule for which host has the right CA. [PlanRotation] decides what a run of a rotation does, and
+// [Staged] what a file contains after each stage. [QuorumLost] says whether expired certificates keep
+// the members of etcd from being renewed one at a time.
 package pki

@@ -7,7 +7,8 @@ import (
 	"certbook/schema/display"
 )
 
-// HostCA is what a host has of a pair.
+// HostCA describes what one host has of one CA, or of SA. It contains no secret. read-cas writes it to
+// the log, so the tags of its fields must not change.
 type HostCA struct {
 	Name     string   `yaml:"name" expr:"name" doc:"ca, etcd-ca, front-proxy-ca or sa" json:"name"`
 	Host     string   `yaml:"host" expr:"host" examples:"[m1]" doc:"the host" json:"host"`
@@ -26,14 +27,23 @@ type HostCA struct {
 	Expired  bool     `yaml:"expired" expr:"expired" doc:"whether it has expired, or a certificate of it that these need" json:"expired"`
 }
 
-// Sound reports whether the public file can be read, and fits the key if the host needs one.
-func (h HostCA) Sound() bool { return h.Public != "" && (!h.NeedsKey || HasKey(h.Public, h.KeyID)) }
+// Intact reports whether the public file can be read and, if the host needs the private key, fits it.
+func (h HostCA) Intact() bool {
+	if h.Public == "" {
+		return false
+	}
+	return !h.NeedsKey || HasKey(h.Public, h.KeyID)
+}
 
-// Restorable reports whether the host can tell by itself what its public file must be.
-func (h HostCA) Restorable() bool { return h.Spare != "" || h.KeyID != "" && h.InUse }
+// restorable reports whether the host can restore its public file without another host. It can if it
+// has a copy, or if its key has signed a certificate that names the issuer.
+func (h HostCA) restorable() bool {
+	keyHasSigned := h.KeyID != "" && h.InUse
+	return h.Spare != "" || keyHasSigned
+}
 
-// Problem says why the pair is not sound.
-func (h HostCA) Problem() string {
+// damage says why the CA is not intact on the host.
+func (h HostCA) damage() string {
 	switch {
 	case h.NeedsKey && h.KeyID == "":
 		return display.Message("%s on %s is missing or unreadable", h.KeyFile, h.Host)
@@ -43,43 +53,69 @@ func (h HostCA) Problem() string {
 	return display.Message("%s on %s does not match %s", h.KeyFile, h.Host, h.File)
 }
 
-// Best returns the public file as it is, or else as it can be restored from a copy.
-func (h HostCA) Best() string {
-	if h.Sound() {
+// errDamaged tells the user to restore a CA that is not intact.
+func (h HostCA) errDamaged() error {
+	return display.Errorf("%s; run 'certbook run restore-ca' with %s in cas", h.damage(), h.Name)
+}
+
+// errDiffers tells the user to restore a CA that is not that of the other hosts.
+func (h HostCA) errDiffers() error {
+	return display.Errorf("CA %s on %s is damaged or another one; run 'certbook run restore-ca' first", h.Name, h.Host)
+}
+
+// usablePublic returns the public file if it is intact, and otherwise the copy that could replace it.
+func (h HostCA) usablePublic() string {
+	if h.Intact() {
 		return h.Public
 	}
 	return h.Spare
 }
 
-// Identity returns the ID of the pair's key, also if the host does not have the private one.
-func (h HostCA) Identity() string {
-	if keys := publicKeys(h.Best()); h.KeyID == "" && len(keys) > 0 {
+// identity returns the ID of the CA's key. A host without the private key knows it from the certificate.
+func (h HostCA) identity() string {
+	if h.KeyID != "" {
+		return h.KeyID
+	}
+	if keys := publicKeys(h.usablePublic()); len(keys) > 0 {
 		return KeyID(keys[0])
 	}
-	return h.KeyID
+	return ""
 }
 
-// End returns when the best certificate expires; zero if there is none.
-func (h HostCA) End() time.Time {
-	if c := FirstCert(h.Best()); c != nil {
+// notAfter returns when the usable certificate expires. It is the zero time if there is none.
+func (h HostCA) notAfter() time.Time {
+	if c := FirstCert(h.usablePublic()); c != nil {
 		return c.NotAfter
 	}
 	return time.Time{}
 }
 
-func (h HostCA) Members() Bundle { return ParseBundle([]byte(h.Bundle)) }
+// trusted returns all members of the public file.
+func (h HostCA) trusted() Bundle { return ParseBundle([]byte(h.Bundle)) }
 
-// Has reports whether the host has a private key.
-func (h HostCA) Has(m Member) bool { return h.KeyID == m.ID || slices.Contains(h.Kept, m.ID) }
+// hasPrivateKey reports whether the host has the private key with an ID, in use or in KeysDir.
+func (h HostCA) hasPrivateKey(id string) bool { return h.KeyID == id || slices.Contains(h.Kept, id) }
 
-func Where(list []HostCA, keep func(HostCA) bool) []HostCA {
-	return slices.DeleteFunc(slices.Clone(list), func(h HostCA) bool { return !keep(h) })
-}
+// HostCAs is what several hosts have.
+type HostCAs []HostCA
 
-func HostsOf(list []HostCA) (hosts []string) {
+// Hosts returns the names of the hosts, sorted and each once.
+func (list HostCAs) Hosts() []string {
+	var hosts []string
 	for _, h := range list {
 		hosts = append(hosts, h.Host)
 	}
 	slices.Sort(hosts)
 	return slices.Compact(hosts)
+}
+
+// where returns the entries that meet a condition.
+func (list HostCAs) where(keep func(HostCA) bool) HostCAs {
+	return slices.DeleteFunc(slices.Clone(list), func(h HostCA) bool { return !keep(h) })
+}
+
+// ownersOf returns the entries that have a say about a CA: those of the masters, and for etcd's CA also
+// those of the hosts of an external etcd.
+func (list HostCAs) ownersOf(name string) HostCAs {
+	return list.where(func(h HostCA) bool { return h.Name == name && (h.Master || name == EtcdCA) })
 }

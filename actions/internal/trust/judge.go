@@ -19,7 +19,8 @@ type Verdict struct {
 	Due      time.Time // when a master that was not checked is due; zero if there is none
 }
 
-// Judge returns the verdicts by host. What concerns a cluster is in that of one of its masters.
+// Judge returns the verdict of each host, by its name. Findings about a whole cluster are reported once,
+// in the verdict of the master with the best view of it.
 func Judge(hosts []Host) map[string]Verdict {
 	all := map[string]Verdict{}
 	for _, c := range clusters(hosts) {
@@ -27,7 +28,9 @@ func Judge(hosts []Host) map[string]Verdict {
 		c.requireOthers(all)
 		witness := c.witness()
 		v := all[witness.Name]
-		if others := c.unchecked(); len(others) > witness.Excluded { // who renews one by one has not forgotten any
+		// Masters that --limit leaves out are in the inventory, and get their own run. So the unchecked
+		// masters are only judged if there are more of them than that.
+		if others := c.unchecked(); len(others) > witness.Excluded {
 			for _, m := range others {
 				v.addMaster(witness, m)
 			}
@@ -58,7 +61,7 @@ func (c cluster) compare(all map[string]Verdict) {
 			if _, known := right[a.Name]; !known {
 				right[a.Name] = c.source(a.Name).authority(a.Name)
 			}
-			if c.rotating(a.Name) { // its next run mends the files
+			if c.rotating(a.Name) { // The next run of the rotation mends the files.
 				if v := all[h.Name]; a.Damage != "" {
 					v.add(a.Damage, pki.RotateCommand(pki.StageSign, a.Name))
 					all[h.Name] = v
@@ -70,7 +73,7 @@ func (c cluster) compare(all map[string]Verdict) {
 		}
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	from := slices.IndexFunc(c, func(h Host) bool { // then one command mends all
+	from := slices.IndexFunc(c, func(h Host) bool { // If one master has all of them right, one command mends all.
 		return !slices.ContainsFunc(names, func(name string) bool {
 			return !h.authority(name).is(right[name]) || h.authority(name).Private != right[name].Private
 		})
@@ -126,31 +129,17 @@ func restore(from string, names ...string) string {
 const mostNames = 8
 
 // source returns the master whose authority is the right one, or the zero value if all are damaged.
-// That is the key that most masters have; of two such, the one that has signed more, and then the
-// older one. Of several certificates for that key it is the one that lasts longest.
 func (c cluster) source(name string) Host {
-	type vote struct {
-		masters, signed int
-		written         string
-	}
-	votes := map[string]vote{}
-	var sound []Host
-	for _, h := range c {
-		if a := h.authority(name); a.Key != "" && a.Damage == "" {
-			v := votes[a.Key]
-			votes[a.Key] = vote{v.masters + 1, v.signed + a.Signed, min(cmp.Or(v.written, a.Written), a.Written)}
-			sound = append(sound, h)
-		}
-	}
-	if len(sound) == 0 {
+	intact := slices.DeleteFunc(slices.Clone(c), func(h Host) bool {
+		a := h.authority(name)
+		return a.Key == "" || a.Damage != ""
+	})
+	if len(intact) == 0 {
 		return Host{}
 	}
-	return slices.MaxFunc(sound, func(x, y Host) int {
-		a, b := x.authority(name), y.authority(name)
-		va, vb := votes[a.Key], votes[b.Key]
-		private := map[bool]int{true: 1}
-		return cmp.Or(va.masters-vb.masters, va.signed-vb.signed, strings.Compare(vb.written, va.written),
-			strings.Compare(a.NotAfter, b.NotAfter), private[a.Private]-private[b.Private])
+	return pki.ChooseSource(intact, func(h Host) pki.Candidate {
+		a := h.authority(name)
+		return pki.Candidate{KeyID: a.Key, Signed: a.Signed, Written: parse(a.Written), NotAfter: parse(a.NotAfter), HasPrivateKey: a.Private}
 	})
 }
 
@@ -180,7 +169,7 @@ func (v *Verdict) addMaster(witness Host, m Master) {
 	first := slices.MinFunc(m.Served, func(a, b Served) int { return strings.Compare(a.NotAfter, b.NotAfter) })
 	now, end := parse(witness.Time), parse(first.NotAfter)
 	due := end.Add(-witness.Before)
-	if witness.Unattended { // masters fall due on the same day, and each may have a timer of its own
+	if witness.Unattended { // The other master may have a timer of its own, which gets some time to act first.
 		due = due.Add(witness.Before / 4)
 	}
 	if v.Due.IsZero() || due.Before(v.Due) {

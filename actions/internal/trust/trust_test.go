@@ -19,7 +19,7 @@ const day = 24 * time.Hour
 func master(name, keys string) Host {
 	h := Host{Name: name, Node: "node-" + name, Before: 30 * day}
 	for i, a := range []string{"ca", "etcd-ca", "front-proxy-ca", accounts} {
-		h.Authorities = append(h.Authorities, Authority{Name: a, Path: a, Key: keys[i : i+1], Written: "2020"})
+		h.Authorities = append(h.Authorities, Authority{Name: a, Path: a, Key: keys[i : i+1], Written: "2020-01-01T00:00:00Z"})
 	}
 	return h
 }
@@ -44,9 +44,9 @@ func TestWhichMasterIsOdd(t *testing.T) {
 
 	for name, prefer := range map[string]func(a, b *Authority){
 		"has signed":   func(_, b *Authority) { b.Signed = 3 },
-		"is older":     func(_, b *Authority) { b.Written = "2019" },
+		"is older":     func(_, b *Authority) { b.Written = "2019-01-01T00:00:00Z" },
 		"is sound":     func(a, _ *Authority) { a.Damage, a.Signed = "cut", 3 },
-		"lasts longer": func(a, b *Authority) { b.Key, b.SHA256, b.NotAfter = a.Key, "new", "2040" },
+		"lasts longer": func(a, b *Authority) { b.Key, b.SHA256, b.NotAfter = a.Key, "new", "2040-01-01T00:00:00Z" },
 	} {
 		a, b := master("a", "1234"), master("b", "x234")
 		prefer(&a.Authorities[0], &b.Authorities[0])

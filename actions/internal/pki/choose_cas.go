@@ -1,0 +1,240 @@
+package pki
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/schema/display"
+)
+
+// ChoiceRequest is what the user asks of a restoration or an extension.
+type ChoiceRequest struct {
+	Names    []string      // The CAs that may be changed.
+	From     string        // The host whose files are right, or "" to have the hosts agree.
+	Minority bool          // Accept From even if more hosts use another key.
+	Adopt    []string      // Masters that may be changed although they look like those of another cluster.
+	Extend   bool          // Sign CAs again that have less than nine tenths of Validity left.
+	Validity time.Duration // How long a certificate that is signed again is valid. With 0, none is signed.
+}
+
+// Choice is the answer of ChooseCAs. It is the output of choose-cas.
+type Choice struct {
+	CAs     []ChosenCA `expr:"cas" doc:"what all hosts must have; for install-cas" json:"cas"`
+	Working []string   `expr:"working" examples:"[[m2]]" doc:"the hosts that get other files although their own let them work" json:"working"`
+	Down    bool       `expr:"down" doc:"whether expired CAs or certificates leave no API server, or etcd without a quorum" json:"down"`
+}
+
+// ChooseCAs decides which CAs all hosts must have, and which of them are signed again. It returns an
+// error, with advice, if the hosts disagree or if a host could not get what it needs.
+func ChooseCAs(found HostCAs, req ChoiceRequest, now time.Time) (Choice, error) {
+	choice := Choice{Down: controlPlaneIsDown(found)}
+	var changed, broken HostCAs
+	for _, name := range Names {
+		owners := found.ownersOf(name)
+		if len(owners) == 0 {
+			continue
+		}
+		if !slices.Contains(req.Names, name) {
+			if err := req.checkLeftOut(owners, now); err != nil {
+				return Choice{}, err
+			}
+			continue
+		}
+		chosen, err := req.choose(owners, now)
+		if err != nil {
+			return Choice{}, err
+		}
+		if err := req.checkOneCluster(found, chosen.From, owners.Hosts()); err != nil {
+			return Choice{}, err
+		}
+		choice.CAs = append(choice.CAs, chosen)
+		for _, h := range owners {
+			if !chosen.Is(h.Public) || chosen.ReplacesKey(h) {
+				changed = append(changed, h)
+			}
+			refusedByPeers := h.Expired || h.identity() != chosen.KeyID
+			if !h.Intact() || h.Serves && refusedByPeers {
+				broken = append(broken, h)
+			}
+		}
+	}
+	choice.Working = slices.DeleteFunc(changed.Hosts(), func(host string) bool { return slices.Contains(broken.Hosts(), host) })
+	return choice, nil
+}
+
+// controlPlaneIsDown reports whether expired certificates leave no API server, or etcd without a majority.
+func controlPlaneIsDown(found HostCAs) bool {
+	servers := func(name string) Servers {
+		var s Servers
+		for _, h := range found {
+			if h.Name == name && h.Serves {
+				s.Add(h.Expired)
+			}
+		}
+		return s
+	}
+	etcd := servers(EtcdCA)
+	etcdIsKnown := etcd.Total() > 0 // The hosts of an external etcd may not be part of the run.
+	return servers(ClusterCA).Valid == 0 || etcdIsKnown && !etcd.HasMajority()
+}
+
+// checkLeftOut returns an error if a CA that was not asked for would keep a host from working afterwards.
+func (req ChoiceRequest) checkLeftOut(owners HostCAs, now time.Time) error {
+	for _, h := range owners {
+		hasWrongKey := h.KeyID != "" && !h.Intact()
+		if h.Public == "" || hasWrongKey {
+			return h.errDamaged()
+		}
+		if req.Extend && h.Serves && now.After(h.notAfter()) {
+			return display.Errorf("%s on %s has expired, too; add %s to cas", h.File, h.Host, h.Name)
+		}
+	}
+	return nil
+}
+
+// checkOneCluster returns an error if one of the hosts uses more keys of its own than it shares with the
+// source. Such a host may belong to another cluster, which would not survive the change.
+func (req ChoiceRequest) checkOneCluster(found HostCAs, source string, hosts []string) error {
+	sourceKeys := map[string]string{}
+	for _, h := range found {
+		if h.Host == source {
+			sourceKeys[h.Name] = h.identity()
+		}
+	}
+	shared, own := map[string]int{}, map[string]int{}
+	for _, h := range found {
+		switch key := sourceKeys[h.Name]; {
+		case key == "":
+		case key == h.identity():
+			shared[h.Host]++
+		case h.Intact() && h.InUse:
+			own[h.Host]++
+		}
+	}
+	var foreign []string
+	for _, host := range hosts {
+		if own[host] > shared[host] && !slices.Contains(req.Adopt, host) {
+			foreign = append(foreign, host)
+		}
+	}
+	if len(foreign) == 0 {
+		return nil
+	}
+	return display.Errorf("most keys on %s are not those of %s, as in another cluster; "+
+		"use an inventory of one cluster, or add --set 'adopt=[%[1]s]' if you are sure", strings.Join(foreign, ", "), source)
+}
+
+// choose decides about one CA.
+func (req ChoiceRequest) choose(owners HostCAs, now time.Time) (ChosenCA, error) {
+	name := owners[0].Name
+	if slices.ContainsFunc(owners, func(h HostCA) bool { return h.trusted().Stage() != "" }) {
+		return ChosenCA{}, display.Errorf("a rotation of %s has begun; "+
+			"finish it, or leave it out of cas; 'certbook check' shows the next command", name)
+	}
+	source, err := req.source(owners)
+	if err != nil {
+		return ChosenCA{}, err
+	}
+	chosen := ChosenCA{Name: name, KeyID: source.identity(), Public: source.usablePublic()}
+	cert := FirstCert(chosen.Public)
+	invalid := InvalidAt(cert, now)
+	lost := chosen.Public == ""
+	endsSoon := source.notAfter().Sub(now) < req.Validity/10*9
+	due := req.Extend && (invalid || endsSoon)
+	switch {
+	case req.Validity > 0 && (lost || due):
+		if source, err = signerOf(chosen, source, owners); err != nil {
+			return ChosenCA{}, err
+		}
+		chosen.Until = now.Add(req.Validity).UTC().Format(time.RFC3339)
+	case lost || invalid:
+		return ChosenCA{}, display.Errorf("%s has no valid certificate of CA %s; "+
+			"if no other master has one, run 'certbook run extend-ca'", source.Host, name)
+	}
+	chosen.From, chosen.File = source.Host, source.File
+	if source.KeyID != "" {
+		chosen.KeyFile = source.KeyFile
+	}
+	// An extension changes all hosts at once. So it only replaces keys if the CA is of no use anyway.
+	mustAgree := req.Extend && !invalid
+	return chosen, checkOwners(chosen, owners, mustAgree)
+}
+
+// signerOf returns the host that signs a new certificate for the chosen CA. That is the source if it has
+// the private key, and otherwise the first host that has it.
+func signerOf(chosen ChosenCA, source HostCA, owners HostCAs) (HostCA, error) {
+	signers := append(HostCAs{source}, owners...).where(func(h HostCA) bool { return h.KeyID == chosen.KeyID })
+	if len(signers) == 0 {
+		return HostCA{}, display.Errorf("no host of this run has the key of CA %s; add the host that has it to the group masters or etcd, "+
+			"or leave %[1]s out of cas and have it extended where its key is", chosen.Name)
+	}
+	if err := CanSelfSign(FirstCert(chosen.Public)); err != nil {
+		return HostCA{}, display.Errorf("CA %s %w; leave it out of cas, and get a new certificate from its issuer", chosen.Name, err)
+	}
+	return signers[0], nil
+}
+
+// checkOwners returns an error if a host needs the chosen key and cannot get it. With mustAgree, it is
+// also an error if a master does not have the chosen key already.
+func checkOwners(chosen ChosenCA, owners HostCAs, mustAgree bool) error {
+	for _, h := range owners {
+		canGetKey := h.Master && chosen.KeyFile != ""
+		if chosen.ReplacesKey(h) && !canGetKey {
+			return display.Errorf("%s needs the key of %s in %s, and cannot get it from %s; "+
+				"name a master that has it with --set from=HOST, or restore the file from a backup", h.Host, chosen.Name, h.KeyFile, chosen.From)
+		}
+		agrees := h.Intact() && h.identity() == chosen.KeyID
+		if mustAgree && h.Master && !agrees {
+			return h.errDiffers()
+		}
+	}
+	return nil
+}
+
+// source returns the host from which the others get a CA. A run never picks one of several keys by
+// itself: the user has to name a host then.
+func (req ChoiceRequest) source(owners HostCAs) (HostCA, error) {
+	if req.From != "" {
+		return req.namedSource(owners)
+	}
+	usable := owners.where(func(h HostCA) bool { return h.Intact() || h.restorable() })
+	if len(usable) == 0 {
+		return HostCA{}, display.Errorf("%s, and nothing on this host can replace it; "+
+			"restore it from a backup of your own, or add a master that has it to the inventory", owners[0].damage())
+	}
+	source := ChooseSource(usable, func(h HostCA) Candidate {
+		return Candidate{KeyID: h.identity(), Damaged: !h.Intact(), NotAfter: h.notAfter(), HasPrivateKey: h.KeyID != ""}
+	})
+	others := usable.where(func(h HostCA) bool { return h.identity() != source.identity() })
+	if len(others) > 0 {
+		return HostCA{}, display.Errorf("%s is not the same on %s and %s; name the master whose files are right with --set from=HOST",
+			source.Name, source.Host, strings.Join(others.Hosts(), ", "))
+	}
+	return source, nil
+}
+
+// namedSource returns the CA of the host in From, unless naming that host looks like a mistake.
+func (req ChoiceRequest) namedSource(owners HostCAs) (HostCA, error) {
+	named := owners.where(func(h HostCA) bool { return h.Host == req.From })
+	if len(named) == 0 {
+		return HostCA{}, display.Errorf("%s has no %s; name another master in from", req.From, owners[0].Name)
+	}
+	source := named[0]
+	if !source.Intact() {
+		return HostCA{}, display.Errorf("%s; name another master in from, or none", source.damage())
+	}
+	if req.Minority {
+		return source, nil
+	}
+	usersOf := func(ca HostCA) []string {
+		return owners.where(func(h HostCA) bool { return h.InUse && h.identity() == ca.identity() }).Hosts()
+	}
+	for _, other := range owners.where(HostCA.Intact) {
+		if users := usersOf(other); len(users) > len(usersOf(source)) {
+			return HostCA{}, display.Errorf("the cluster seems to use the %s of %s, not that of %s; "+
+				"use --set from=%s, or add --set minority=true if you are sure", source.Name, strings.Join(users, ", "), source.Host, other.Host)
+		}
+	}
+	return source, nil
+}
