@@ -111,14 +111,15 @@ func Registry(c Context) engine.Registry {
 		"find-left-out": workloads.FindLeftOutSpec(), // nodes that are not in the inventory
 
 		// New keys for CAs and service accounts.
-		"plan-rotation":    rotate.PlanRotationSpec(),       // the stage is read from the hosts
-		"require-nodes":    workloads.RequireNodesSpec(),    // no stage begins without a holder
-		"make-keys":        rotate.MakeKeysSpec(),           // on one master
-		"rotate-files":     rotate.RotateFilesSpec(),        // who is trusted, and who signs
-		"reissue-certs":    rotate.ReissueCertsSpec(),       // all that the old CA has signed
-		"publish-rotation": workloads.PublishRotationSpec(), // for pods and nodes that join
-		"find-outsiders":   workloads.FindOutsidersSpec(),   // who needs new credentials
-		"forget-keys":      rotate.ForgetKeysSpec(),         // when nobody can back out any more
+		"plan-rotation":        rotate.PlanRotationSpec(),       // the stage is read from the hosts
+		"require-nodes":        workloads.RequireNodesSpec(),    // no stage begins without a holder
+		"make-keys":            rotate.MakeKeysSpec(),           // on one master
+		"rotate-files":         rotate.RotateFilesSpec(),        // who is trusted, and who signs
+		"reissue-certs":        rotate.ReissueCertsSpec(),       // all that the old CA has signed
+		"publish-rotation":     workloads.PublishRotationSpec(), // for pods and nodes that join
+		"find-outsiders":       workloads.FindOutsidersSpec(),   // who needs new credentials
+		"require-nothing-left": rotate.RequireNothingLeftSpec(), // before the old key is dropped
+		"forget-keys":          rotate.ForgetKeysSpec(),         // when nobody can back out any more
 
 		// Repair and rollback.
 		"repair-run": undo.RepairRunSpec(),    // after an interrupted run

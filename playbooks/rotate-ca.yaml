@@ -206,13 +206,13 @@ plays:
           leave_out: ${vars.leave_out}
 
       - id: nothing_left
-        action: assert
+        action: require-nothing-left
         once: true
         when: steps.course.drop
         with:
-          that: '${all(flatten(map(values(hosts), .steps?.sign_leaves?.others ?? .steps?.sign_worker_leaves?.others ?? [])), # in vars.leave_out)}'
-          attention: true
-          message: some certificates would stop working, because only the CA that is to go has signed them; sign them again, or name their files in leave_out
+          certificates: ${flatten(map(values(hosts), .steps?.sign_leaves?.others ?? .steps?.sign_worker_leaves?.others ?? []))}
+          old_key_files: ${flatten(map(values(hosts), .steps?.sign_files?.old_key_files ?? .steps?.sign_worker_files?.old_key_files ?? []))}
+          leave_out: ${vars.leave_out}
 
   - name: drop
     hosts: [etcd, masters]

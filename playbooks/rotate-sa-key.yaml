@@ -18,7 +18,7 @@ description: Replace the key of service accounts, in stages that may be days apa
 vars:
   stage: {default: sign, about: "How far to go: trust, sign or drop; back returns to the old key."}
   roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to get new tokens. Other pods stop the stage drop.}
-  leave_out: {default: [], about: "Pods that may keep their tokens: NAMESPACE/POD, NAMESPACE/*, or the name of their node."}
+  leave_out: {default: [], about: "What may stay behind: pods as NAMESPACE/POD, NAMESPACE/* or the name of their node, and files that have the old key."}
 
   # As in renew.
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, a run makes one stage, and you restart."}
@@ -105,6 +105,14 @@ plays:
         once: true
         when: steps.course.sign && not steps.course.drop && vars.stage != "back"
         with: {names: [sa]}
+
+      - id: nothing_left
+        action: require-nothing-left
+        once: true
+        when: steps.course.drop
+        with:
+          old_key_files: ${flatten(map(values(hosts), .steps?.sign_files?.old_key_files ?? []))}
+          leave_out: ${vars.leave_out}
 
   - name: drop
     hosts: masters

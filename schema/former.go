@@ -29,6 +29,8 @@ type Former struct {
 
 const keptForRollback = "is ignored: old files are always kept where resume and rollback find them; remove it"
 
+const decidedInGo = "is ignored: the step nothing_left is no longer an assertion; remove it, and name files that may stay in leave_out"
+
 var formerNames = []Former{
 	{VariableName, "certificates_dir", nil, "/etc/kubernetes/pki", "is no longer needed: Certbook finds the certificates directory by itself; remove it, and use steps.expiry.certificates_dir in your own steps"},
 	{StepName, "nothing_expired", []string{"renew", "recover"}, "renewed_good", `is now called "renewed_good"; write that`},
@@ -36,6 +38,9 @@ var formerNames = []Former{
 	{ArgumentName, "save", []string{"copy-file", "restore-dir", "undo-run"}, "", keptForRollback},
 	{ArgumentName, "park", []string{"restart-container"}, "", keptForRollback},
 	{ArgumentName, "scratch", []string{"renew-certs", "gen-kubeconfig", "sign-certs"}, "", "is ignored: copies are always made in /run/certbook; remove it"},
+	{ArgumentName, "that", []string{"require-nothing-left"}, "", decidedInGo},
+	{ArgumentName, "attention", []string{"require-nothing-left"}, "", decidedInGo},
+	{ArgumentName, "message", []string{"require-nothing-left"}, "", decidedInGo},
 	{RootName, "facts", nil, "", "is always empty; use outputs of steps, such as steps.preflight.runtime"},
 	{OutputName, "RC", []string{"run-command"}, "rc", ""},
 	{OutputName, "Stdout", []string{"run-command"}, "stdout", ""},

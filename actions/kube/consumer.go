@@ -68,6 +68,9 @@ func (m Manifest) Reads() []Read {
 	for _, f := range fileFlags(m.Component) {
 		live := f.reread == always || f.reread != never && v.Has(f.reread)
 		values := []string{m.Args.Value(f.name)}
+		if f.name == "service-account-key-file" { // The API server reads the file of each repetition.
+			values = m.Args.All(f.name)
+		}
 		if f.name == "tls-sni-cert-key" {
 			values = nil
 			for _, p := range m.pairs() {

@@ -85,8 +85,7 @@ func echoes(script string) []string {
 // with a NUL behind each.
 var byLine = map[string]string{
 	"actions/internal/kubelets/read_kubelet.go addressesOf": "the name of an interface has no white space",
-	"actions/internal/workloads/list.go table":              "fields that the API validates, and owners of pods, which only choose among what may be rolled",
-	"actions/internal/workloads/evict.go replace":           "names of pods, which the API validates",
+	"actions/internal/workloads/evict.go countReady":        "names of pods, which the API validates",
 	"actions/internal/workloads/evict.go budgeted":          "names of pods, which the API validates",
 	"actions/files/backup_dir.go exist":                     "yes or no",
 	"actions/files/backup_dir.go checkSpace":                "sizes",

@@ -3,8 +3,6 @@ package ca
 import (
 	"context"
 	"crypto/x509"
-	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -15,7 +13,6 @@ import (
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/engine"
-	"certbook/engine/host"
 	"certbook/schema/display"
 )
 
@@ -58,17 +55,19 @@ if it seems to belong to another cluster. Replaced files are saved for a rollbac
 
 var _ engine.Reverter = (*installCAs)(nil)
 
-// gap is what a host lacks of a wanted pair.
+// gap is what a host lacks of a chosen CA.
 type gap struct {
-	pki.ChosenCA
-	own         Pair
-	layout      kube.Layout
-	public, key bool
-	outdated    []kube.File
+	chosen pki.ChosenCA
+	own    Pair
+	layout kube.Layout
+
+	lacksPublic    bool        // The certificate, or sa.pub, must be written.
+	lacksKey       bool        // The private key must be written.
+	outdatedCopies []kube.File // These files have another certificate of the same CA.
 }
 
-// gaps compares the host with those of the wanted pairs that it should have.
-func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.ChosenCA) (gaps []gap, err error) {
+// gaps compares the host with the chosen CAs. It leaves out those that the host is not meant to have.
+func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.ChosenCA) ([]gap, error) {
 	if len(list) == 0 {
 		return nil, nil
 	}
@@ -76,18 +75,33 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 	if err != nil {
 		return nil, err
 	}
-	for _, w := range list {
-		own, ok := pairs[w.Name]
+	var gaps []gap
+	for _, chosen := range list {
+		own, ok := pairs[chosen.Name]
 		if !ok {
 			continue
 		}
-		if !a.Master && !pki.HasKey(own.Public, w.KeyID) && pki.KeyID(own.Key) != w.KeyID && !own.signedBy(pki.FirstCert(w.Public)) {
-			return nil, display.Errorf("CA %s of %s is not in %s, and has signed nothing here; remove this host from the inventory if it belongs to another cluster, or let it join again", w.Name, w.From, own.File)
+		if !a.Master && !own.belongsTo(chosen) {
+			return nil, display.Errorf("CA %s of %s is not in %s, and has signed nothing here; "+
+				"remove this host from the inventory if it belongs to another cluster, or let it join again", chosen.Name, chosen.From, own.File)
 		}
 		has := pki.HostCA{Master: a.Master, Public: own.Public, KeyFile: own.KeyFile, KeyID: pki.KeyID(own.Key), NeedsKey: own.NeedsKey}
-		gaps = append(gaps, gap{ChosenCA: w, own: own, layout: layout, public: !w.Is(own.Public), key: a.Master && w.ReplacesKey(has), outdated: CopiesOf(layout, renews(w, pki.FirstCert(w.Public)), own.File)})
+		gaps = append(gaps, gap{
+			chosen:         chosen,
+			own:            own,
+			layout:         layout,
+			lacksPublic:    !chosen.Is(own.Public),
+			lacksKey:       a.Master && chosen.ReplacesKey(has),
+			outdatedCopies: CopiesOf(layout, renews(chosen, pki.FirstCert(chosen.Public)), own.File),
+		})
 	}
 	return gaps, nil
+}
+
+// belongsTo reports whether the host shows any sign of the chosen CA: its certificate, its key, or a leaf.
+func (p Pair) belongsTo(chosen pki.ChosenCA) bool {
+	hasSameKey := pki.HasKey(p.Public, chosen.KeyID) || pki.KeyID(p.Key) == chosen.KeyID
+	return hasSameKey || p.hasLeafOf(pki.FirstCert(chosen.Public))
 }
 
 // WriteTakes is about how long it takes to replace a file.
@@ -97,9 +111,10 @@ const WriteTakes = 100 * time.Millisecond
 func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	gaps, err := a.gaps(ctx, p, a.CAs...)
 	for _, g := range gaps {
-		if g.public && g.Until != "" && g.From == a.Host {
+		signsHere := g.chosen.Until != "" && g.chosen.From == a.Host
+		if g.lacksPublic && signsHere {
 			if err := signer.Ready(ctx, p); err != nil {
-				return res, display.Errorf("cannot sign CA %s: %w", g.Name, err)
+				return res, display.Errorf("cannot sign CA %s: %w", g.chosen.Name, err)
 			}
 		}
 		res.Changes = append(res.Changes, g.changes(a.Host)...)
@@ -114,11 +129,15 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 	return res, err
 }
 
+// changes describes the gap of a host for a plan.
 func (g gap) changes(host string) (list []engine.Change) {
-	to, why := "as on "+g.From, display.Message("missing, damaged or different")
-	if day, _, signs := strings.Cut(g.Until, "T"); signs {
-		to, why = "valid until "+day, display.Message("the CA is signed again, until %s", day)
-	} else if g.From == host {
+	to := "as on " + g.chosen.From
+	why := display.Message("missing, damaged or different")
+	if g.chosen.Until != "" {
+		date, _, _ := strings.Cut(g.chosen.Until, "T")
+		to = "valid until " + date
+		why = display.Message("the CA is signed again, until %s", date)
+	} else if g.chosen.From == host {
 		to = "restored"
 	}
 	add := func(file string, readable bool, before map[string]string) {
@@ -128,21 +147,22 @@ func (g gap) changes(host string) (list []engine.Change) {
 		} else if !readable {
 			from = string(kube.Unreadable)
 		}
-		list = append(list, engine.Change{Subject: file, Path: file, From: from, To: to, Why: why, Before: before, Cost: engine.Cost{Takes: WriteTakes}})
+		cost := engine.Cost{Takes: WriteTakes}
+		list = append(list, engine.Change{Subject: file, Path: file, From: from, To: to, Why: why, Before: before, Cost: cost})
 	}
-	if g.key {
+	if g.lacksKey {
 		add(g.own.KeyFile, g.own.Key != nil, nil)
 	}
-	if g.public {
+	if g.lacksPublic {
 		add(g.own.File, g.own.Public != "", g.own.evidence())
 	}
-	for _, f := range g.outdated {
+	for _, f := range g.outdatedCopies {
 		add(f.Path, true, nil)
 	}
 	return list
 }
 
-// evidence describes the certificate for the log, if there is one.
+// evidence describes the pair's certificate for the log. It returns nil if there is none.
 func (p Pair) evidence() map[string]string {
 	if c := pki.FirstCert(p.Public); c != nil {
 		return kube.Found{Chain: []*x509.Certificate{c}}.Evidence()
@@ -152,8 +172,8 @@ func (p Pair) evidence() map[string]string {
 
 // Apply implements engine.Applier.
 func (a *installCAs) Apply(ctx context.Context, h engine.Host) error {
-	for _, w := range a.CAs {
-		gaps, err := a.gaps(ctx, h, w) // anew for each, as one bundle may have several
+	for _, chosen := range a.CAs {
+		gaps, err := a.gaps(ctx, h, chosen) // The host is read again for each CA, because one file may have several.
 		if len(gaps) > 0 {
 			err = a.fill(ctx, h, gaps[0])
 		}
@@ -164,29 +184,29 @@ func (a *installCAs) Apply(ctx context.Context, h engine.Host) error {
 	return nil
 }
 
-// fill writes what is lacking. The key comes first: after an interruption, the right certificate
-// without a key would look intended.
+// fill writes what the host lacks. The key comes first. If the run were interrupted after the certificate,
+// the next one would take the missing key for one that is kept elsewhere on purpose.
 func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
 	public, err := a.publicFile(ctx, h, g)
 	if err != nil {
 		return err
 	}
-	if g.key {
-		key, err := Fetch(ctx, h, g.From, g.KeyFile, func(data []byte) bool { return pki.KeyID(host.PublicKey(data)) == g.KeyID })
-		if err == nil {
-			err = a.write(ctx, h, g, g.own.KeyFile, key)
-		}
+	if g.lacksKey {
+		key, err := FetchKey(ctx, h, g.chosen.From, g.chosen.KeyFile, g.chosen.KeyID)
 		if err != nil {
 			return err
 		}
+		if err := a.write(ctx, h, g, g.own.KeyFile, key); err != nil {
+			return err
+		}
 	}
-	if g.public {
+	if g.lacksPublic {
 		if err := a.write(ctx, h, g, g.own.File, public); err != nil {
 			return err
 		}
 	}
-	for _, f := range g.outdated {
-		if err := Rewrite(ctx, h, &a.replaced, a.workspace, f, renews(g.ChosenCA, pki.FirstCert(string(public)))); err != nil {
+	for _, f := range g.outdatedCopies {
+		if err := Rewrite(ctx, h, &a.replaced, a.workspace, f, renews(g.chosen, pki.FirstCert(string(public)))); err != nil {
 			return err
 		}
 		a.written = append(a.written, f.Path)
@@ -197,40 +217,26 @@ func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
 // publicFile returns the new content of the certificate's file, or of sa.pub.
 func (a *installCAs) publicFile(ctx context.Context, h engine.Host, g gap) (data []byte, err error) {
 	old, _ := g.layout.File(g.own.File)
-	switch {
-	case !g.public:
+	switch chosen := g.chosen; {
+	case !g.lacksPublic:
 		return old.Data, nil
-	case g.From != a.Host:
-		data, err = Fetch(ctx, h, g.From, g.File, func(data []byte) bool { return g.Is(pki.SharedPart(g.Name, data)) })
-	case g.Until != "":
-		data, err = sign(ctx, h, g.own, g.ChosenCA)
+	case chosen.From != a.Host:
+		data, err = fetch(ctx, h, chosen.From, chosen.File, func(data []byte) bool { return chosen.Is(pki.SharedPart(chosen.Name, data)) })
+	case chosen.Until != "":
+		data, err = sign(ctx, h, g.own, chosen)
 	default:
-		data = []byte(g.Public)
+		data = []byte(chosen.Public)
 	}
-	if err != nil || g.Name == pki.SA {
+	if err != nil || g.chosen.Name == pki.SA {
 		return data, err
 	}
-	ca := pki.FirstCert(string(data))
-	if pki.SameCA(pki.FirstCert(g.own.Public), ca) {
-		data = old.Data // the host goes on trusting the rest of its bundle
+	// A host that has the same CA keeps the other certificates of its own file. Any other host gets those
+	// of the source's file.
+	cert := pki.FirstCert(string(data))
+	if pki.SameCA(pki.FirstCert(g.own.Public), cert) {
+		data = old.Data
 	}
-	data, _ = pki.ReplaceCert(data, ca) // and whatever else the source has in that file stays there
-	return data, nil
-}
-
-// Fetch reads a file of another host, which must be right.
-func Fetch(ctx context.Context, h engine.Host, from, file string, right func([]byte) bool) ([]byte, error) {
-	peers, ok := h.(engine.Peers)
-	if !ok {
-		return nil, errors.New("other hosts can only be read during a run")
-	}
-	data, err := peers.ReadSecretOf(ctx, from, file)
-	if err != nil {
-		return nil, fmt.Errorf("%s of %s: %w", file, from, err)
-	}
-	if !right(data) {
-		return nil, display.Errorf("%s on %s is not as this run has planned; start a new one that includes that host", file, from)
-	}
+	data, _ = pki.ReplaceCert(data, cert)
 	return data, nil
 }
 
@@ -239,11 +245,14 @@ func (a *installCAs) write(ctx context.Context, h engine.Host, g gap, file strin
 	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(path.Dir(file))}}); err != nil {
 		return err
 	}
-	var opt engine.FileOptions
-	switch old, exists := g.layout.File(file); {
-	case file == g.own.KeyFile && old.Mode&0o007 != 0: // a key must not inherit that everybody can read it
+	old, exists := g.layout.File(file)
+	isOpenToAll := old.Mode&0o007 != 0
+	isCertificate := file == g.own.File && g.chosen.Name != pki.SA
+	var opt engine.FileOptions // Without a mode, a file keeps its own, and a new one gets 0600.
+	switch {
+	case file == g.own.KeyFile && isOpenToAll:
 		opt.Mode = 0o600
-	case file == g.own.File && !exists && g.Name != pki.SA:
+	case isCertificate && !exists:
 		opt.Mode = 0o644
 	}
 	a.written = append(a.written, file)

@@ -14,16 +14,19 @@ import (
 
 // Pair is the public file and the private key of a CA, or of the service accounts, on one host.
 type Pair struct {
-	Name, File, KeyFile string
+	Name    string // One of pki.Names.
+	File    string // The path of the certificate, or of sa.pub.
+	KeyFile string // The path of the private key.
 
-	Public   string       // see SharedPart
-	Bundle   pki.Bundle   // all of the public file
-	Key      []byte       // public part of the private key; nil if that cannot be read
-	NeedsKey bool         // the file exists, or a component names it
-	leaves   []kube.Found // the readable certificates that it should have signed
+	Public   string     // The pki.SharedPart of the public file.
+	Bundle   pki.Bundle // All members of the public file.
+	Key      []byte     // The public part of the private key, or nil if that cannot be read.
+	NeedsKey bool       // Whether the key's file exists, or a component names it.
+
+	leaves []kube.Found // The readable certificates of the host that this CA should have signed.
 }
 
-// Survey returns the layout of a host, and its pairs.
+// Survey returns the layout of a host, and the pairs that it should have, by their names.
 func Survey(ctx context.Context, p engine.Probe) (kube.Layout, map[string]Pair, error) {
 	layout, err := node.Survey(ctx, p)
 	if err != nil {
@@ -33,34 +36,55 @@ func Survey(ctx context.Context, p engine.Probe) (kube.Layout, map[string]Pair, 
 	return layout, pairs, err
 }
 
-// readPairs returns the pairs that a host should have, by name.
+// readPairs returns the pairs that a host should have, by their names.
 func readPairs(ctx context.Context, p engine.Probe, layout kube.Layout) (map[string]Pair, error) {
-	found := kube.Inventory(layout, nil)
-	used := func(file string) bool { return layout.Exists(file) || slices.Contains(filesRead(layout), file) }
-	var list []Pair
+	list := pairsOf(layout)
 	var keyFiles []string
-	for _, name := range pki.Names {
-		f := kube.Find(found, name)
-		if key := path.Join(layout.CertificatesDir, "sa.key"); name == pki.SA && used(key) {
-			f.Path, f.KeyPath = path.Join(layout.CertificatesDir, "sa.pub"), key
+	for _, own := range list {
+		if layout.Exists(own.KeyFile) {
+			keyFiles = append(keyFiles, own.KeyFile)
 		}
-		if f.Path == "" {
-			continue
-		}
-		if layout.Exists(f.KeyPath) {
-			keyFiles = append(keyFiles, f.KeyPath)
-		}
-		file, _ := layout.File(f.Path)
-		list = append(list, Pair{Name: name, File: f.Path, KeyFile: f.KeyPath, Public: pki.SharedPart(name, file.Data), Bundle: pki.ParseBundle(file.Data), NeedsKey: used(f.KeyPath),
-			leaves: slices.DeleteFunc(slices.Clone(found), func(f kube.Found) bool { return f.CA != name || f.Leaf() == nil })})
 	}
 	keys, err := p.PublicKeys(ctx, keyFiles...)
+	if err != nil {
+		return nil, err
+	}
 	pairs := map[string]Pair{}
 	for _, own := range list {
 		own.Key = keys[own.KeyFile]
 		pairs[own.Name] = own
 	}
-	return pairs, err
+	return pairs, nil
+}
+
+// pairsOf returns the pairs of a layout without their keys, which a survey does not read.
+func pairsOf(layout kube.Layout) []Pair {
+	found := kube.Inventory(layout, nil)
+	named := filesRead(layout)
+	isNeeded := func(file string) bool { return layout.Exists(file) || slices.Contains(named, file) }
+	var list []Pair
+	for _, name := range pki.Names {
+		authority := kube.Find(found, name)
+		own := Pair{Name: name, File: authority.Path, KeyFile: authority.KeyPath}
+		if saKey := path.Join(layout.CertificatesDir, "sa.key"); name == pki.SA && isNeeded(saKey) {
+			own.File = path.Join(layout.CertificatesDir, "sa.pub")
+			own.KeyFile = saKey
+		}
+		if own.File == "" {
+			continue
+		}
+		file, _ := layout.File(own.File) // A missing file has no data.
+		own.Public = pki.SharedPart(name, file.Data)
+		own.Bundle = pki.ParseBundle(file.Data)
+		own.NeedsKey = isNeeded(own.KeyFile)
+		for _, f := range found {
+			if f.CA == name && f.Leaf() != nil {
+				own.leaves = append(own.leaves, f)
+			}
+		}
+		list = append(list, own)
+	}
+	return list
 }
 
 // filesRead returns the certificates, keys and kubeconfigs that the components of a host name.
@@ -73,19 +97,23 @@ func filesRead(layout kube.Layout) (files []string) {
 	return files
 }
 
-// signedBy reports whether a CA has signed one of the leaves.
-func (p Pair) signedBy(ca *x509.Certificate) bool {
-	return ca != nil && slices.ContainsFunc(p.leaves, func(f kube.Found) bool { return kube.Leads(f.Chain, []*x509.Certificate{ca}) })
+// hasLeafOf reports whether a CA has signed one of the pair's leaves.
+func (p Pair) hasLeafOf(ca *x509.Certificate) bool {
+	if ca == nil {
+		return false
+	}
+	return slices.ContainsFunc(p.leaves, func(f kube.Found) bool { return kube.Leads(f.Chain, []*x509.Certificate{ca}) })
 }
 
-// witness returns a leaf that the private key has signed, or nil.
-func (p Pair) witness() *x509.Certificate {
+// leafOfKey returns a leaf that the pair's private key has signed, or nil. It needs no certificate of the CA.
+func (p Pair) leafOfKey() *x509.Certificate {
 	key, err := x509.ParsePKIXPublicKey(p.Key)
 	if err != nil {
 		return nil
 	}
 	for _, f := range p.leaves {
-		if kube.Leads(f.Chain[:1], []*x509.Certificate{{PublicKey: key, RawSubject: f.Leaf().RawIssuer}}) {
+		issuer := &x509.Certificate{PublicKey: key, RawSubject: f.Leaf().RawIssuer}
+		if kube.Leads(f.Chain[:1], []*x509.Certificate{issuer}) {
 			return f.Leaf()
 		}
 	}

@@ -68,13 +68,9 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		if !ok {
 			continue
 		}
-		h := own.describe(now)
-		h.Host, h.Master, h.Serves = a.Host, a.Master, name == pki.ClusterCA && a.Master || name == pki.EtcdCA && !layout.Etcd.External
+		h := a.describe(own, layout, now)
 		if h.Kept, err = KeptKeys(ctx, p, name); err != nil {
 			return engine.Result{}, err
-		}
-		if name == pki.ClusterCA {
-			h.Obstacle = obstacle(layout, own.File)
 		}
 		if !h.Intact() {
 			if h.Spare, err = a.spare(ctx, p, own); err != nil {
@@ -86,12 +82,38 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	return engine.Result{Outputs: out}, nil
 }
 
-func (p Pair) describe(now time.Time) pki.HostCA {
-	c := pki.FirstCert(p.Public)
-	stops := func(f kube.Found) bool { return f.Vital && f.Kind == kube.KindPKI && now.After(f.Leaf().NotAfter) }
-	return pki.HostCA{Name: p.Name, File: p.File, Public: p.Public, Bundle: p.Bundle.String(), KeyFile: p.KeyFile, KeyID: pki.KeyID(p.Key), NeedsKey: p.NeedsKey,
-		InUse:   p.Name == pki.SA || p.witness() != nil || p.Key == nil && p.signedBy(c),
-		Expired: pki.InvalidAt(c, now) || slices.ContainsFunc(p.leaves, stops)}
+// describe returns what the survey says about a pair.
+func (a *readCAs) describe(own Pair, layout kube.Layout, now time.Time) pki.HostCA {
+	h := pki.HostCA{
+		Name:     own.Name,
+		Host:     a.Host,
+		Master:   a.Master,
+		File:     own.File,
+		Public:   own.Public,
+		Bundle:   own.Bundle.String(),
+		KeyFile:  own.KeyFile,
+		KeyID:    pki.KeyID(own.Key),
+		NeedsKey: own.NeedsKey,
+		Obstacle: rotationObstacle(layout, own),
+	}
+	switch own.Name {
+	case pki.ClusterCA:
+		h.Serves = a.Master
+	case pki.EtcdCA:
+		h.Serves = !layout.Etcd.External
+	}
+	cert := pki.FirstCert(own.Public)
+	switch {
+	case own.Name == pki.SA: // Its tokens are not on the host, so there is nothing to compare it with.
+		h.InUse = true
+	case own.Key != nil:
+		h.InUse = own.leafOfKey() != nil
+	default:
+		h.InUse = own.hasLeafOf(cert)
+	}
+	stopsServer := func(f kube.Found) bool { return f.Vital && f.Kind == kube.KindPKI && now.After(f.Leaf().NotAfter) }
+	h.Expired = pki.InvalidAt(cert, now) || slices.ContainsFunc(own.leaves, stopsServer)
+	return h
 }
 
 // spare returns a substitute for the public file, or "". Of several copies it is the one that ends last.
@@ -103,22 +125,33 @@ func (a *readCAs) spare(ctx context.Context, p engine.Probe, own Pair) (string, 
 		return pki.EncodeKey(own.Key), nil
 	}
 	patterns := []string{kube.ConfigDir + "/*.conf", path.Join(engine.Workspace{Run: "*", Step: "*"}.Replaced(), own.File)}
-	for _, dirs := range []string{"*/*", "*/*/*", "*/*/*/*"} { // RUN/DIRECTORY, and below it pki and etcd
+	for _, dirs := range []string{"*/*", "*/*/*", "*/*/*/*"} { // A backup is RUN/DIRECTORY, and may have pki/etcd below it.
 		patterns = append(patterns, path.Join(a.Backups, dirs, path.Base(own.File)))
 	}
 	files, err := p.ReadFiles(ctx, patterns...)
+	if err != nil {
+		return "", err
+	}
 	var best *x509.Certificate
-	for _, f := range files {
-		for _, text := range append(EmbeddedCAs(f.Data), f.Data) {
-			chain, _ := certificate.ParseChain(text) // empty if it is damaged, too
-			for _, c := range chain {
-				if own.signedBy(c) && (own.Key == nil || certificate.HasKeyOf(own.Key, c)) && (best == nil || c.NotAfter.After(best.NotAfter)) {
-					best = c
-				}
-			}
+	for _, c := range certificatesIn(files) {
+		fitsKey := own.Key == nil || certificate.HasKeyOf(own.Key, c)
+		lastsLonger := best == nil || c.NotAfter.After(best.NotAfter)
+		if fitsKey && lastsLonger && own.hasLeafOf(c) {
+			best = c
 		}
 	}
-	return pki.EncodeCert(best), err
+	return pki.EncodeCert(best), nil
+}
+
+// certificatesIn returns the certificates of PEM files, and the CAs of kubeconfigs.
+func certificatesIn(files []engine.File) (certs []*x509.Certificate) {
+	for _, f := range files {
+		for _, text := range append(EmbeddedCAs(f.Data), f.Data) {
+			chain, _ := certificate.ParseChain(text) // The chain is empty if the text is damaged or something else.
+			certs = append(certs, chain...)
+		}
+	}
+	return certs
 }
 
 // EmbeddedCAs returns the CAs of each cluster in a kubeconfig, and nothing for another file.

@@ -12,8 +12,8 @@ import (
 	"certbook/engine"
 )
 
-// sign makes a new certificate for a CA with its key on the host. It is like the old one, or without
-// that, like one of kubeadm.
+// sign makes a new certificate for a CA with its key on the host. The certificate is like the old one. If
+// that is lost, it is like one of kubeadm, for the issuer that the CA's leaves name.
 func sign(ctx context.Context, h engine.Probe, own Pair, w pki.ChosenCA) ([]byte, error) {
 	now, err := h.Now(ctx)
 	if err != nil {
@@ -25,9 +25,12 @@ func sign(ctx context.Context, h engine.Probe, own Pair, w pki.ChosenCA) ([]byte
 		if own.namesSerial(old) {
 			t.SerialNumber = old.SerialNumber
 		}
-	} else if leaf := own.witness(); leaf != nil {
-		t = x509.Certificate{RawSubject: leaf.RawIssuer, SubjectKeyId: leaf.AuthorityKeyId, NotBefore: leaf.NotBefore, IsCA: true, BasicConstraintsValid: true,
-			KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment}
+	} else if leaf := own.leafOfKey(); leaf != nil {
+		t = x509.Certificate{
+			RawSubject: leaf.RawIssuer, SubjectKeyId: leaf.AuthorityKeyId, NotBefore: leaf.NotBefore,
+			IsCA: true, BasicConstraintsValid: true,
+			KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment,
+		}
 	} else {
 		return nil, fmt.Errorf("%s has signed no certificate of this host", own.KeyFile)
 	}
@@ -51,10 +54,11 @@ func (p Pair) namesSerial(ca *x509.Certificate) bool {
 	for _, f := range p.leaves {
 		all = append(all, f.Leaf())
 	}
-	const headers = 4 // bytes of an authorityKeyIdentifier beside the key's ID, if it has nothing else
+	authorityKeyIdentifier := asn1.ObjectIdentifier{2, 5, 29, 35}
+	const headers = 4 // If that extension has only the key's ID, it is this many bytes longer than the ID.
 	for _, c := range all {
 		for _, e := range c.Extensions {
-			if e.Id.Equal(asn1.ObjectIdentifier{2, 5, 29, 35}) && len(e.Value) > len(c.AuthorityKeyId)+headers {
+			if e.Id.Equal(authorityKeyIdentifier) && len(e.Value) > len(c.AuthorityKeyId)+headers {
 				return true
 			}
 		}

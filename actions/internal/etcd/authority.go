@@ -76,14 +76,6 @@ func (a *renewEtcd) source() holder {
 	return holder{}
 }
 
-func peer(h engine.Host, name string) (engine.Probe, error) {
-	peers, ok := h.(engine.Peers)
-	if !ok {
-		return nil, errors.New("other hosts can only be read during a run")
-	}
-	return peers.Peer(name)
-}
-
 // authority returns the CA that signs, with the certificate that this host must have. If that needs a new
 // end, the first host to come here has it signed, and the others find it there.
 func (a *renewEtcd) authority(ctx context.Context, h engine.Host, s store) (out signer.CA, err error) {
@@ -93,7 +85,7 @@ func (a *renewEtcd) authority(ctx context.Context, h engine.Host, s store) (out 
 	}
 	if from := a.source(); !s.signs && from.Name != "" {
 		out.KeyFile = from.KeyFile
-		if out.Host, err = peer(h, from.Name); err != nil {
+		if out.Host, err = ca.Peer(h, from.Name); err != nil {
 			return out, err
 		}
 	}
@@ -101,7 +93,7 @@ func (a *renewEtcd) authority(ctx context.Context, h engine.Host, s store) (out 
 		if !a.ends(out.Cert, s.now) {
 			break
 		}
-		p, err := peer(h, other.Name)
+		p, err := ca.Peer(h, other.Name)
 		if err != nil {
 			return out, err
 		}

@@ -60,12 +60,22 @@ func ParseBundle(text []byte) (b Bundle) {
 		}
 		m := Member{Text: string(pem.EncodeToMemory(block)), Key: block.Bytes}
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
-			m.Cert, m.Key, m.replaces = c, c.RawSubjectPublicKeyInfo, markForm().FindString(c.Subject.SerialNumber)
-		} else if m.replaces = string(markForm().Find(text[:len(text)-len(rest)])); m.Rotated() {
-			m.Text = "# " + m.replaces + "\n" + m.Text
+			m.Cert = c
+			m.Key = c.RawSubjectPublicKeyInfo
+			m.replaces = markForm().FindString(c.Subject.SerialNumber)
+		} else {
+			blockWithComments := text[:len(text)-len(rest)]
+			m.replaces = string(markForm().Find(blockWithComments))
+			if m.Rotated() {
+				m.Text = "# " + m.replaces + "\n" + m.Text
+			}
+		}
+		if key, err := x509.ParsePKCS1PublicKey(block.Bytes); err == nil { // An RSA key has one ID in both of its forms.
+			m.Key, _ = x509.MarshalPKIXPublicKey(key) // That cannot fail for RSA.
 		}
 		m.ID = KeyID(m.Key)
-		b, text = append(b, m), rest
+		b = append(b, m)
+		text = rest
 	}
 }
 

@@ -7,61 +7,65 @@ import (
 
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/pki"
+	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/engine"
 )
 
-// csrSigner is how kube-controller-manager signs for kubelets. It refuses a file with two certificates,
-// so during a rotation it gets one of its own. Its key stays the CA's.
-type csrSigner struct {
-	*rotateFiles
-	layout kube.Layout
-	ca     string // path of the CA's file; "" if this is not the cluster's CA
-}
+// kube-controller-manager signs the certificates of kubelets with the cluster's CA, and refuses a file
+// with two certificates for that. While ca.crt has two, it therefore gets a file of its own. Its private
+// key is ca.key throughout.
 
-func (a *rotateFiles) signerOf(h holding) csrSigner {
-	if h.Name != pki.ClusterCA {
-		return csrSigner{}
-	}
-	return csrSigner{a, h.layout, h.own.File}
-}
-
-func (s csrSigner) file() string { return ca.SignerFile(s.ca) }
-
-// separate returns the edits that give the signer a file with one certificate.
-func (s csrSigner) separate(first pki.Member) (list []edit) {
-	if s.ca == "" || !ca.SignsWith(s.layout, s.ca) && !ca.SignsWith(s.layout, s.file()) {
+// separateSigner returns the edits that make kube-controller-manager sign with a file that has only the
+// certificate which signs.
+func (a *rotateFiles) separateSigner(s hostState, signs pki.Member) (list []edit) {
+	signerFile := ca.SignerFile(s.own.File)
+	usesTheCA := ca.SignsWith(s.layout, s.own.File) || ca.SignsWith(s.layout, signerFile)
+	if s.rotation.Name != pki.ClusterCA || !usesTheCA {
 		return nil
 	}
-	if f, _ := s.layout.File(s.file()); string(f.Data) != first.Text {
-		list = append(list, edit{[]string{s.file()}, func(ctx context.Context, h engine.Host) error {
-			return s.replaced.Write(ctx, h, s.file(), []byte(first.Text), engine.FileOptions{Mode: 0o644})
+	if f, _ := s.layout.File(signerFile); string(f.Data) != signs.Text {
+		list = append(list, edit{[]string{signerFile}, func(ctx context.Context, h engine.Host) error {
+			return a.replaced.Write(ctx, h, signerFile, []byte(signs.Text), engine.FileOptions{Mode: 0o644})
 		}})
 	}
-	return append(list, s.point(s.ca, s.file())...)
+	return append(list, a.pointSigner(s.layout, s.own.File, signerFile)...)
 }
 
-// reunite returns the edits that undo this. A unit keeps its file, which then has the remaining CA.
-func (s csrSigner) reunite() []edit {
-	if m, _ := s.layout.Pods.Component(kube.ControllerManager); s.ca == "" || m.Unit != "" {
+// rejoinSigner returns the edits that make kube-controller-manager sign with the CA's own file again. A
+// systemd unit is not edited. It keeps the separate file, which by now has the CA that remains.
+func (a *rotateFiles) rejoinSigner(s hostState) []edit {
+	manager, _ := s.layout.Pods.Component(kube.ControllerManager)
+	if s.rotation.Name != pki.ClusterCA || manager.Unit != "" {
 		return nil
 	}
-	list := s.point(s.file(), s.ca)
-	if s.layout.Exists(s.file()) {
-		list = append(list, edit{[]string{s.file()}, func(ctx context.Context, h engine.Host) error { return s.replaced.Remove(ctx, h, s.file()) }})
+	signerFile := ca.SignerFile(s.own.File)
+	list := a.pointSigner(s.layout, signerFile, s.own.File)
+	if s.layout.Exists(signerFile) {
+		list = append(list, edit{[]string{signerFile}, func(ctx context.Context, h engine.Host) error {
+			return a.replaced.Remove(ctx, h, signerFile)
+		}})
 	}
 	return list
 }
 
-// point returns the edit that makes the manifest name another file, if it names the one.
-func (s csrSigner) point(from, to string) []edit {
-	if !ca.SignsWith(s.layout, from) {
+// pointSigner returns the edit that changes the signing flags in the manifest from one file to another. It
+// returns none if no flag names the first file.
+func (a *rotateFiles) pointSigner(layout kube.Layout, from, to string) []edit {
+	if !ca.SignsWith(layout, from) {
 		return nil
 	}
-	m, _ := s.layout.Pods.Component(kube.ControllerManager)
-	f, _ := s.layout.File(m.Path)
+	manager, _ := layout.Pods.Component(kube.ControllerManager)
 	expression := `s|\(--cluster-signing-[a-z-]*cert-file=.*/\)` + regexp.QuoteMeta(path.Base(from)) + `|\1` + path.Base(to) + `|`
-	return []edit{{[]string{m.Path}, func(ctx context.Context, h engine.Host) error {
-		return ca.Sed(ctx, h, &s.replaced, s.workspace, f, expression)
+	return []edit{{[]string{manager.Path}, func(ctx context.Context, h engine.Host) error {
+		// sed runs on the host, because the controller only sees a manifest without its secrets.
+		return signer.InScratch(ctx, h, a.workspace, func(dir string) error {
+			edited := path.Join(dir, "edited")
+			argv := []string{"sed", "-e", expression, h.Path(ca.Resolved(layout, manager.Path))}
+			if _, err := h.Exec(ctx, engine.Command{Argv: argv, Purpose: "edit " + manager.Path, Stdout: edited}); err != nil {
+				return err
+			}
+			return a.replaced.Install(ctx, h, edited, manager.Path, engine.FileOptions{})
+		})
 	}}}
 }

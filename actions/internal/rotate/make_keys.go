@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"certbook/actions/internal/ca"
-	"certbook/actions/internal/issue"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/engine"
@@ -45,23 +44,10 @@ var _ engine.Applier = (*makeKeys)(nil)
 
 // Validate implements engine.Validator.
 func (a *makeKeys) Validate() error {
-	if v := a.Validity.Std(); v < 366*day || v > 100*366*day {
+	if v := a.Validity.Std(); v < 366*day || v > ca.LongestValidity {
 		return display.Errorf("a new CA must be valid for more than a year and at most a hundred, not %s; ten years are 3650d", display.Duration(v))
 	}
 	return nil
-}
-
-// drafted returns the successor of the rotation's old key that a host has made, if it has the key too.
-func drafted(ctx context.Context, p engine.Probe, r pki.Rotation) (m pki.Member, ok bool, err error) {
-	files, err := p.ReadFiles(ctx, draft(r.Name))
-	if err != nil || len(files) == 0 {
-		return m, false, err
-	}
-	if m = pki.FirstMember(string(files[0].Data)); !m.Replaces(pki.FirstMember(r.Other).ID) {
-		return m, false, nil
-	}
-	keys, err := p.PublicKeys(ctx, pki.KeptKey(r.Name, m.ID))
-	return m, pki.KeyID(keys[pki.KeptKey(r.Name, m.ID)]) == m.ID, err
 }
 
 // missing returns the rotations whose new key this host has yet to make.
@@ -70,7 +56,7 @@ func (a *makeKeys) missing(ctx context.Context, p engine.Probe) (list []pki.Rota
 		if r.From != a.Host || r.Target != "" {
 			continue
 		}
-		_, ok, err := drafted(ctx, p, r)
+		_, ok, err := readDraft(ctx, p, r)
 		if err != nil {
 			return nil, err
 		}
@@ -85,7 +71,8 @@ func (a *makeKeys) missing(ctx context.Context, p engine.Probe) (list []pki.Rota
 func (a *makeKeys) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	list, err := a.missing(ctx, p)
 	for _, r := range list {
-		res.Changes = append(res.Changes, engine.Change{Subject: draft(r.Name), From: "missing", To: "a new key", Cost: engine.Cost{Takes: keyTakes}})
+		change := engine.Change{Subject: draftFile(r.Name), From: "missing", To: "a new key", Cost: engine.Cost{Takes: keyTakes}}
+		res.Changes = append(res.Changes, change)
 	}
 	return res, err
 }
@@ -99,105 +86,55 @@ const keyTakes = 400 * time.Millisecond
 func (a *makeKeys) Apply(ctx context.Context, h engine.Host) error {
 	list, err := a.missing(ctx, h)
 	for _, r := range list {
-		if err := a.make(ctx, h, r); err != nil {
+		if err := a.makeKey(ctx, h, r); err != nil {
 			return fmt.Errorf("%s: %w", r.Name, err)
 		}
 	}
 	return err
 }
 
-func (a *makeKeys) make(ctx context.Context, h engine.Host, r pki.Rotation) error {
-	old, file := pki.FirstMember(r.Other), path.Join(pki.KeysDir, r.Name+".new")
-	key, err := signer.NewKeyLike(ctx, h, file, old.Key)
+// makeKey creates the new key of one rotation. The draft is written last, so a run that is interrupted
+// before that begins anew.
+func (a *makeKeys) makeKey(ctx context.Context, h engine.Host, r pki.Rotation) error {
+	old := pki.FirstMember(r.Other)
+	unnamed := path.Join(pki.KeysDir, r.Name+".new") // The final name has the key's ID, which is not known yet.
+	key, err := signer.NewKeyLike(ctx, h, unnamed, old.Key)
 	if err != nil {
 		return err
 	}
 	public := "# " + pki.Mark(old.ID) + "\n" + pki.EncodeKey(key)
 	if r.Name != pki.SA {
-		if public, err = a.certify(ctx, h, old, file, key); err != nil {
+		if public, err = a.certify(ctx, h, old, unnamed, key); err != nil {
 			return err
 		}
 	}
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", h.Path(file), h.Path(pki.KeptKey(r.Name, pki.KeyID(key)))}}); err != nil {
+	kept := pki.KeptKey(r.Name, pki.KeyID(key))
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", h.Path(unnamed), h.Path(kept)}}); err != nil {
 		return err
 	}
-	return h.WriteFile(ctx, draft(r.Name), []byte(public), engine.FileOptions{})
+	return h.WriteFile(ctx, draftFile(r.Name), []byte(public), engine.FileOptions{})
 }
 
-// certify returns the certificate of a new CA. Its subject differs from the old one's, because openssl
-// tries only one CA of a name.
-func (a *makeKeys) certify(ctx context.Context, h engine.Host, old pki.Member, file string, key []byte) (string, error) {
+// certify returns the certificate of a new CA. Its subject must differ from the old one's, because
+// openssl tries only one CA of each name.
+func (a *makeKeys) certify(ctx context.Context, h engine.Host, old pki.Member, keyFile string, key []byte) (string, error) {
 	now, err := h.Now(ctx)
 	if err != nil {
 		return "", err
 	}
-	t := &x509.Certificate{Subject: old.Cert.Subject, DNSNames: old.Cert.DNSNames, NotBefore: now.Add(-signer.Backdate), NotAfter: now.Add(a.Validity.Std()),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: old.Cert.KeyUsage | x509.KeyUsageCertSign}
-	t.Subject.SerialNumber = pki.Mark(old.ID)
-	fresh, err := signer.SelfSign(ctx, h, file, t, key)
+	template := &x509.Certificate{
+		Subject:               old.Cert.Subject,
+		DNSNames:              old.Cert.DNSNames,
+		NotBefore:             now.Add(-signer.Backdate),
+		NotAfter:              now.Add(a.Validity.Std()),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		KeyUsage:              old.Cert.KeyUsage | x509.KeyUsageCertSign,
+	}
+	template.Subject.SerialNumber = pki.Mark(old.ID)
+	cert, err := signer.SelfSign(ctx, h, keyFile, template, key)
 	if err != nil {
 		return "", err
 	}
-	return pki.EncodeCert(fresh), nil
-}
-
-// forgetKeys removes the keys that a finished rotation has kept.
-type forgetKeys struct {
-	Names []string `yaml:"names" required:"true" examples:"[[ca]]" doc:"the output names of plan-rotation"`
-}
-
-// ForgetKeysSpec describes the action forget-keys.
-func ForgetKeysSpec() engine.Spec {
-	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &forgetKeys{} },
-		Effect:  engine.Prepares,
-		Verb:    "remove",
-		Object:  "file",
-		Summary: "remove the keys that a finished rotation has kept",
-		Doc: `Removes the files of these pairs in /var/lib/certbook/rotation. It fails while the host
-trusts both keys of a rotation, because then either may be needed.`,
-		Example: `- id: forget
-  action: forget-keys
-  with: {names: [ca]}`,
-	}
-}
-
-var _ engine.Applier = (*forgetKeys)(nil)
-
-// Validate implements engine.Validator.
-func (a *forgetKeys) Validate() error { return pki.CheckNames(a.Names) }
-
-// Check implements engine.Action.
-func (a *forgetKeys) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	layout, pairs, err := ca.Survey(ctx, p)
-	if err != nil {
-		return res, err
-	}
-	for _, name := range a.Names {
-		own := pairs[name]
-		if file, _ := layout.File(own.File); own.Bundle.Stage() != "" && !file.Pending {
-			return res, display.Errorf("%s still has both keys of a rotation; finish with: %s", own.File, pki.RotateCommand(pki.StageDrop, name))
-		}
-		files, err := p.ReadFiles(ctx, path.Join(pki.KeysDir, name+".*"))
-		if err != nil {
-			return res, err
-		}
-		for _, f := range files {
-			res.Changes = append(res.Changes, engine.Change{Subject: f.Path, From: "kept", To: "removed", Cost: engine.Cost{Takes: ca.WriteTakes}})
-		}
-	}
-	return res, nil
-}
-
-// Apply implements engine.Applier.
-func (a *forgetKeys) Apply(ctx context.Context, h engine.Host) error {
-	res, err := a.Check(ctx, h)
-	if err != nil {
-		return err
-	}
-	var files []string
-	for _, c := range res.Changes {
-		files = append(files, c.Subject)
-	}
-	return issue.Destroy(ctx, h, files...)
+	return pki.EncodeCert(cert), nil
 }

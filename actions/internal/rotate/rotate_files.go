@@ -1,7 +1,6 @@
 package rotate
 
 import (
-	"bytes"
 	"context"
 	"path"
 	"slices"
@@ -11,8 +10,8 @@ import (
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
+	"certbook/actions/node"
 	"certbook/engine"
-	"certbook/engine/host"
 	"certbook/schema/display"
 )
 
@@ -33,13 +32,15 @@ func RotateFilesSpec() engine.Spec {
 		New: func(w engine.Workspace) engine.Action {
 			return &rotateFiles{workspace: w, replaced: issue.Files{Dir: w.Replaced()}}
 		},
+		Outputs:  filesReport{},
 		Outdates: true,
 		Verb:     "write",
 		Object:   "file",
 		Summary:  "take the CAs of a host, and their copies, to a stage of a rotation",
 		Doc: `Changes the CA's file or sa.pub, the kubeconfigs in /etc/kubernetes, and the bundles that
 components name. Other CAs in them stay, and so does what a later stage has done. A host
-that has a key gets the new one too, through the controller's memory only.
+that has a key gets the new one too, through the controller's memory only. Any other file
+from which a component takes the key that is to go is a finding.
 
 kube-controller-manager signs only with a file of one certificate. While ca.crt has two,
 its manifest names ca-signer.crt. Replaced files are saved for a rollback.`,
@@ -52,200 +53,213 @@ its manifest names ca-signer.crt. Replaced files are saved for a rollback.`,
 
 var _ engine.Reverter = (*rotateFiles)(nil)
 
-// edit is a change of files. Without do, the new key is not known yet.
+// filesReport is the output of rotateFiles.
+type filesReport struct {
+	OldKeyFiles []string `expr:"old_key_files" examples:"[[/etc/kubernetes/pki/old-sa.pub]]" doc:"other files from which a component takes the key or CA that is to go, and that the rotation does not change" json:"old_key_files"`
+}
+
+// edit is a change of one or more files that is made as a whole.
 type edit struct {
 	files []string
-	do    func(context.Context, engine.Host) error
+	apply func(context.Context, engine.Host) error
 }
 
-// holding is a pair of a host on its way to the target of a rotation.
-type holding struct {
-	pki.Rotation
-	own    ca.Pair
-	layout kube.Layout
-	goal   pki.Member
-	keys   bool     // the host has private keys
-	kept   []string // see KeptKeys
+// hostState is what a host has of one rotation.
+type hostState struct {
+	rotation pki.Rotation
+	layout   kube.Layout
+	own      ca.Pair
+	keys     pki.HostKeys // This is the zero value on a host that must not get private keys.
+	target   pki.Member   // This is the zero value while only the rotation's source knows the new key.
 }
 
-// hold looks at a pair. ok is false if the host has none of that name. goal is unset while only the
-// source knows it.
-func (a *rotateFiles) hold(ctx context.Context, p engine.Probe, r pki.Rotation) (h holding, ok bool, err error) {
+// read returns the host's state in each rotation. It leaves out CAs that the host does not have.
+func (a *rotateFiles) read(ctx context.Context, p engine.Probe, rotations ...pki.Rotation) ([]hostState, error) {
 	layout, pairs, err := ca.Survey(ctx, p)
-	if h.own, ok = pairs[r.Name]; err != nil || !ok {
-		return h, false, err
+	if err != nil {
+		return nil, err
 	}
-	if !r.Concerns(h.own.Bundle) {
-		return h, false, display.Errorf("%s has no key of this rotation; remove this host from the inventory if it belongs to another cluster, or let it join again", h.own.File)
+	var states []hostState
+	for _, r := range rotations {
+		own, ok := pairs[r.Name]
+		if !ok {
+			continue
+		}
+		if !r.Concerns(own.Bundle) {
+			return nil, display.Errorf("%s has no key of this rotation; "+
+				"remove this host from the inventory if it belongs to another cluster, or let it join again", own.File)
+		}
+		s := hostState{rotation: r, layout: layout, own: own, target: r.TargetIn(own.Bundle)}
+		if a.mayHaveKeyOf(r.Name) {
+			kept, err := ca.KeptKeys(ctx, p, r.Name)
+			if err != nil {
+				return nil, err
+			}
+			s.keys = pki.HostKeys{NeedsKey: own.NeedsKey, InUse: pki.KeyID(own.Key), Kept: kept}
+		}
+		states = append(states, s)
 	}
-	h.Rotation, h.layout = r, layout
-	h.goal = r.TargetIn(h.own.Bundle)
-	if slices.Contains(a.Groups, "masters") || r.Name == pki.EtcdCA && slices.Contains(a.Groups, "etcd") {
-		h.kept, err = ca.KeptKeys(ctx, p, r.Name)
-		// A host whose key file was taken away during the rotation may keep the only copy of the new key.
-		h.keys = h.own.NeedsKey || slices.Contains(h.kept, h.goal.ID) || slices.Contains(h.kept, pki.FirstMember(r.Other).ID)
-	}
-	return h, true, err
+	return states, nil
 }
 
-// edits returns what is left to do for a pair, in an order that may be interrupted anywhere: keys are
-// kept before anybody relies on them, and kube-controller-manager never starts with two certificates.
-func (a *rotateFiles) edits(h holding) (list []edit) {
-	bundle := pki.Staged(h.own.Bundle, h.goal, a.Stage)
-	both := h.goal.ID == "" && a.Stage != pki.StageDrop || bundle.Stage() != ""
-	if both && h.keys {
-		for _, m := range []pki.Member{pki.FirstMember(h.Other), h.goal} {
-			if !slices.Contains(h.kept, m.ID) {
-				list = append(list, edit{[]string{pki.KeysDir}, func(ctx context.Context, to engine.Host) error { return h.keep(ctx, to, m) }})
-			}
-		}
+// mayHaveKeyOf reports whether the inventory allows the host to have the private key of a CA.
+func (a *rotateFiles) mayHaveKeyOf(name string) bool {
+	if name == pki.EtcdCA && slices.Contains(a.Groups, "etcd") {
+		return true
 	}
-	split := a.signerOf(h)
-	if both {
-		list = append(list, split.separate(bundle[0])...)
-	}
-	signs := h.keys && a.Stage != pki.StageTrust && (h.goal.ID == "" || pki.KeyID(h.own.Key) != h.goal.ID)
-	if files := []string{h.own.File}; signs || h.goal.ID == "" || bundle.String() != h.own.Bundle.String() {
-		if signs {
-			files = append(files, h.own.KeyFile)
-		}
-		list = append(list, edit{files, func(ctx context.Context, to engine.Host) error { return a.install(ctx, to, h, bundle, signs) }})
-	}
-	restage := func(text []byte) ([]byte, bool) {
-		b := pki.ParseBundle(text)
-		if len(b) == 0 || b[0].Cert == nil || !h.Concerns(b) {
-			return nil, false
-		}
-		if !b[0].Cert.IsCA { // a chain; kubeadm 1.20 would not renew it
-			return []byte(b[0].Text), a.Stage == pki.StageDrop && len(b) == 2 && h.isBridge(b[1])
-		}
-		fresh := pki.Staged(b, h.goal, a.Stage).String()
-		return []byte(fresh), h.goal.ID == "" || fresh != b.String()
-	}
-	for _, f := range ca.CopiesOf(h.layout, restage, h.own.File, split.file()) {
-		list = append(list, edit{[]string{f.Path}, func(ctx context.Context, to engine.Host) error {
-			return ca.Rewrite(ctx, to, &a.replaced, a.workspace, f, restage)
+	return slices.Contains(a.Groups, "masters")
+}
+
+// edits returns what is left to do for one rotation. The run may be interrupted after any of the edits:
+// a private key is kept before anybody relies on it, and kube-controller-manager is never left to sign
+// with a file of two certificates.
+func (a *rotateFiles) edits(s hostState) (list []edit) {
+	bundle := pki.Staged(s.own.Bundle, s.target, a.Stage)
+	keys := s.rotation.KeyChanges(s.keys, bundle, s.target, a.Stage)
+	for _, key := range keys.Keep {
+		list = append(list, edit{[]string{pki.KeysDir}, func(ctx context.Context, h engine.Host) error {
+			return keepKey(ctx, h, s.rotation, s.own, key)
 		}})
 	}
-	if !both {
-		list = append(list, split.reunite()...)
+	trustsBoth := pki.TrustsBoth(bundle, s.target, a.Stage)
+	if trustsBoth {
+		list = append(list, a.separateSigner(s, bundle[0])...)
+	}
+	bundleChanges := s.target.ID == "" || bundle.String() != s.own.Bundle.String()
+	if bundleChanges || keys.Install {
+		list = append(list, a.installPair(s, bundle, keys.Install))
+	}
+	restage := s.copyChange(a.Stage)
+	for _, f := range ca.CopiesOf(s.layout, restage, s.ownFiles()...) {
+		list = append(list, edit{[]string{f.Path}, func(ctx context.Context, h engine.Host) error {
+			return ca.Rewrite(ctx, h, &a.replaced, a.workspace, f, restage)
+		}})
+	}
+	if !trustsBoth {
+		list = append(list, a.rejoinSigner(s)...)
 	}
 	return list
 }
 
-// isBridge reports whether a certificate is the target's as signed by the other CA; see reissueCerts.
-func (h holding) isBridge(m pki.Member) bool {
-	return m.ID == h.goal.ID && m.Cert != nil && !bytes.Equal(m.Cert.RawIssuer, m.Cert.RawSubject)
+// copyChange returns the change that takes a copy of the CA to a stage.
+func (s hostState) copyChange(stage string) func([]byte) ([]byte, bool) {
+	return func(text []byte) ([]byte, bool) { return s.rotation.StagedCopy(text, s.target, stage) }
 }
 
-// keep copies a private key of the source into KeysDir.
-func (h holding) keep(ctx context.Context, to engine.Host, m pki.Member) error {
-	from, err := peer(to, h.From)
-	if err != nil {
-		return err
+// ownFiles returns the public files that have edits of their own, and are therefore not treated as copies.
+func (s hostState) ownFiles() []string {
+	if s.rotation.Name == pki.ClusterCA {
+		return []string{s.own.File, ca.SignerFile(s.own.File)}
 	}
-	file, err := sourceKeyFile(ctx, from, h.Rotation, m)
-	if err != nil {
-		return err
-	}
-	key, err := ca.Fetch(ctx, to, h.From, file, func(data []byte) bool { return pki.KeyID(host.PublicKey(data)) == m.ID })
-	if err != nil {
-		return err
-	}
-	if _, err := to.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", to.Path(pki.KeysDir)}}); err != nil {
-		return err
-	}
-	return to.WriteFile(ctx, pki.KeptKey(h.Name, m.ID), key, engine.FileOptions{Mode: 0o600})
+	return []string{s.own.File}
 }
 
-// install replaces the public file, and if the target is to sign, the private key with it.
-func (a *rotateFiles) install(ctx context.Context, to engine.Host, h holding, bundle pki.Bundle, signs bool) error {
-	if signs && !slices.Contains(h.kept, h.goal.ID) {
-		if err := h.keep(ctx, to, h.goal); err != nil {
-			return err
-		}
+// installPair returns the edit that replaces the public file. With withKey, the target's private key is
+// installed together with it.
+func (a *rotateFiles) installPair(s hostState, bundle pki.Bundle, withKey bool) edit {
+	files := []string{s.own.File}
+	if withKey {
+		files = append(files, s.own.KeyFile)
 	}
-	return signer.InScratch(ctx, to, a.workspace, func(dir string) error {
-		files := []engine.Copy{{Src: path.Join(dir, "public"), Dst: h.own.File}}
-		if signs {
-			files = append(files, engine.Copy{Src: pki.KeptKey(h.Name, h.goal.ID), Dst: h.own.KeyFile})
-		}
-		if err := to.WriteFile(ctx, files[0].Src, []byte(bundle.String()), engine.FileOptions{}); err != nil {
-			return err
-		}
-		return a.replaced.InstallAll(ctx, to, files)
-	})
+	return edit{files, func(ctx context.Context, h engine.Host) error {
+		return signer.InScratch(ctx, h, a.workspace, func(dir string) error {
+			public := path.Join(dir, "public")
+			if err := h.WriteFile(ctx, public, []byte(bundle.String()), engine.FileOptions{}); err != nil {
+				return err
+			}
+			copies := []engine.Copy{{Src: public, Dst: s.own.File}}
+			if withKey {
+				copies = append(copies, engine.Copy{Src: pki.KeptKey(s.rotation.Name, s.target.ID), Dst: s.own.KeyFile})
+			}
+			return a.replaced.InstallAll(ctx, h, copies)
+		})
+	}}
 }
 
 // Check implements engine.Action.
-func (a *rotateFiles) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	to := map[string]string{pki.StageTrust: "with both keys", pki.StageSign: "with the key that is to sign first", pki.StageDrop: "with one key"}[a.Stage]
-	for _, r := range a.Rotations {
-		h, ok, err := a.hold(ctx, p, r)
-		if err != nil {
-			return res, err
-		}
-		if !ok {
-			continue
-		}
-		for _, e := range a.edits(h) {
-			for _, file := range e.files {
-				if !slices.ContainsFunc(res.Changes, func(c engine.Change) bool { return c.Path == file }) {
-					res.Changes = append(res.Changes, engine.Change{Subject: file, Path: file, From: "at an earlier stage", To: to, Why: a.why(), Cost: engine.Cost{Takes: ca.WriteTakes}})
-				}
-			}
-		}
+func (a *rotateFiles) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	states, err := a.read(ctx, p, a.Rotations...)
+	if err != nil {
+		return engine.Result{}, err
+	}
+	var res engine.Result
+	to, why := describeStage(a.Stage)
+	for _, file := range a.filesToChange(states) {
+		cost := engine.Cost{Takes: ca.WriteTakes}
+		res.Changes = append(res.Changes, engine.Change{Subject: file, Path: file, From: "at an earlier stage", To: to, Why: why, Cost: cost})
 	}
 	for _, file := range slices.Compact(slices.Sorted(slices.Values(a.written))) {
 		res.Done = append(res.Done, engine.Change{Subject: file, Path: file, To: to})
 	}
+	oldKeyFiles, err := findOldKeyFiles(ctx, p, states)
+	if err != nil {
+		return engine.Result{}, err
+	}
+	res.Outputs = filesReport{OldKeyFiles: oldKeyFiles}
+	if len(oldKeyFiles) > 0 {
+		res.Findings = []engine.Finding{{
+			What: display.Message("components also take the key that is to go from files that a rotation does not change: %s",
+				display.Names(oldKeyFiles, node.MaxNamed)),
+			Cure: display.Message("remove the flags and settings that name them, or name kubeadm's files there, and restart these components"),
+		}}
+	}
 	return res, nil
 }
 
-func (a *rotateFiles) why() string {
-	switch a.Stage {
-	case pki.StageTrust:
-		return display.Message("stage 1: trust both keys")
-	case pki.StageSign:
-		return display.Message("stage 2: sign with the key that remains")
+// filesToChange returns the files of all edits, each once.
+func (a *rotateFiles) filesToChange(states []hostState) (files []string) {
+	for _, s := range states {
+		for _, e := range a.edits(s) {
+			for _, file := range e.files {
+				if !slices.Contains(files, file) {
+					files = append(files, file)
+				}
+			}
+		}
 	}
-	return display.Message("stage 3: drop the other key")
+	return files
+}
+
+// describeStage returns what a plan says about a file after a stage, and the reason that it gives.
+func describeStage(stage string) (to, why string) {
+	switch stage {
+	case pki.StageTrust:
+		return "with both keys", display.Message("stage 1: trust both keys")
+	case pki.StageSign:
+		return "with the key that is to sign first", display.Message("stage 2: sign with the key that remains")
+	}
+	return "with one key", display.Message("stage 3: drop the other key")
 }
 
 // Apply implements engine.Applier.
-func (a *rotateFiles) Apply(ctx context.Context, to engine.Host) error {
+func (a *rotateFiles) Apply(ctx context.Context, h engine.Host) error {
 	for _, r := range a.Rotations {
-		h, ok, err := a.hold(ctx, to, r) // anew for each, as one bundle may have several
-		if ok && err == nil && h.goal.ID == "" {
-			h.goal, err = fetchTarget(ctx, to, r)
-		}
-		if err != nil {
+		if err := a.rotate(ctx, h, r); err != nil {
 			return err
-		}
-		if !ok {
-			continue
-		}
-		for _, e := range a.edits(h) {
-			if err := e.do(ctx, to); err != nil {
-				return err
-			}
-			a.written = append(a.written, e.files...)
 		}
 	}
 	return nil
 }
 
-// fetchTarget returns the new key that the source has made in this run.
-func fetchTarget(ctx context.Context, h engine.Host, r pki.Rotation) (pki.Member, error) {
-	from, err := peer(h, r.From)
-	if err != nil {
-		return pki.Member{}, err
+// rotate makes the edits of one rotation. It reads the host again, because one file may have several CAs.
+func (a *rotateFiles) rotate(ctx context.Context, h engine.Host, r pki.Rotation) error {
+	states, err := a.read(ctx, h, r)
+	if err != nil || len(states) == 0 {
+		return err
 	}
-	m, ok, err := drafted(ctx, from, r)
-	if err == nil && !ok {
-		err = display.Errorf("%s on %s is not as this run has planned; start a new one that includes that host", draft(r.Name), r.From)
+	s := states[0]
+	if s.target.ID == "" {
+		if s.target, err = fetchTarget(ctx, h, r); err != nil {
+			return err
+		}
 	}
-	return m, err
+	for _, e := range a.edits(s) {
+		if err := e.apply(ctx, h); err != nil {
+			return err
+		}
+		a.written = append(a.written, e.files...)
+	}
+	return nil
 }
 
 // Revert implements engine.Reverter.

@@ -119,9 +119,14 @@ func accountsAuthority(l kube.Layout, public map[string][]byte) Authority {
 	}
 	sum := sha256.Sum256(public[name])
 	a.Key, a.Written = hex.EncodeToString(sum[:]), stamp(key.ModTime)
-	a.noteRotation(accepted.Data)
 	// The flag may be repeated, and may name private keys, of which a survey sees nothing.
 	api, _ := l.Pods.Component(kube.APIServer)
+	for _, r := range api.Reads() {
+		if r.Flag == "service-account-key-file" && a.Stage == "" {
+			f, _ := l.File(r.Path)
+			a.noteRotation(f.Data)
+		}
+	}
 	visible := len(api.Args.All("service-account-key-file")) == 1 && path.Ext(verifier) == ".pub"
 	if visible && !hasPublicKey(accepted.Data, public[name]) {
 		a.Damage = display.Message("%s lacks the public key of %s: the API server refuses the tokens of pods", verifier, name)

@@ -43,7 +43,7 @@ func (a *api) Exec(_ context.Context, c engine.Command) (engine.Output, error) {
 
 func TestRollPods(t *testing.T) {
 	h := &api{fails: "rollout daemonset/kube-proxy", answers: map[string]string{
-		"configmap": `{"metadata": {"annotations": {"certbook/ca-published": "2030-01-02T00:00:00Z"}}}`,
+		"--raw": `{"items": [{"metadata": {"annotations": {"certbook/ca-published": "2030-01-02T00:00:00Z"}}}]}`,
 		"pods": `kube-system|dns-5d-x|ReplicaSet|dns-5d|5d||2030-01-03T00:00:00Z 2030-01-01T00:00:00Z|token||
 kube-system|kube-proxy-x|DaemonSet|kube-proxy|||2030-01-01T00:00:00Z|token||
 kube-system|young-x|DaemonSet|young|||2030-01-02T00:00:00Z|token||

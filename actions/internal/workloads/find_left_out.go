@@ -5,13 +5,14 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/internal/pki"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
 )
 
-// findLeftOut reports holders of a CA that a run does not reach.
+// findLeftOut reports the nodes and members of etcd that a run does not give the extended CAs.
 type findLeftOut struct {
 	Nodes []string `yaml:"nodes" required:"true" examples:"[[node-a, node-b]]" doc:"the nodes that the run reaches, by their names in the cluster"`
 	Etcd  int      `yaml:"etcd" examples:"[3]" doc:"how many hosts of an external etcd it reaches"`
@@ -36,15 +37,18 @@ if the API does not answer. It changes nothing.`,
 // Check implements engine.Action.
 func (a *findLeftOut) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	report := func(what string) {
-		res.Findings = append(res.Findings, engine.Finding{What: what,
-			Cure: display.Message("run extend-ca again with all hosts in the groups masters, workers and etcd of the inventory, before the old certificate ends")})
+		res.Findings = append(res.Findings, engine.Finding{
+			What: what,
+			Cure: display.Message("run extend-ca again with all hosts in the groups masters, workers and etcd of the inventory, " +
+				"before the old certificate ends"),
+		})
 	}
 	left, err := leftOut(ctx, p, a.Nodes, a.Etcd, a.Names)
 	if len(left.etcd) > 0 {
 		report(display.Message("not all of these servers of etcd get the CA from this run: %s", display.Names(left.etcd, node.MaxNamed)))
 	}
-	if left.unknown != nil {
-		report(display.Message("it is unknown whether all nodes get the CA from this run: %s", left.unknown.Error()))
+	if left.apiErr != nil {
+		report(display.Message("it is unknown whether all nodes get the CA from this run: %s", left.apiErr.Error()))
 	}
 	if nodes := append(left.masters, left.workers...); len(nodes) > 0 {
 		report(display.Message("these nodes do not get the CA from this run: %s", display.Names(nodes, node.MaxNamed)))
@@ -52,34 +56,38 @@ func (a *findLeftOut) Check(ctx context.Context, p engine.Probe) (res engine.Res
 	return res, err
 }
 
-// absent are the holders of CAs that a run does not reach.
+// absent are the machines that have a CA, and that a run does not reach.
 type absent struct {
-	etcd             []string // all servers of an external etcd, if some of them are
+	etcd             []string // If members of an external etcd are missing, this has all, because it is unknown which.
 	masters, workers []string
-	unknown          error // why the API has not told
+	apiErr           error // If the API could not list the nodes, this says why.
 }
 
-// leftOut compares the cluster with the nodes and the number of hosts of etcd that get some CAs.
-func leftOut(ctx context.Context, p engine.Probe, nodes []string, etcd int, cas []string) (left absent, err error) {
+// leftOut compares the cluster with a run that changes some CAs. The run reaches the nodes in reached, and
+// etcdHosts hosts of an external etcd.
+func leftOut(ctx context.Context, p engine.Probe, reached []string, etcdHosts int, cas []string) (left absent, err error) {
 	layout, err := node.Survey(ctx, p)
 	if err != nil {
 		return left, err
 	}
-	if e := layout.Etcd; slices.Contains(cas, pki.EtcdCA) && e.External && e.CAFile != "" && len(e.Endpoints) > etcd {
-		left.etcd = e.Endpoints
+	externalEtcdHasCA := layout.Etcd.External && layout.Etcd.CAFile != ""
+	etcdIsAffected := externalEtcdHasCA && slices.Contains(cas, pki.EtcdCA)
+	if etcdIsAffected && len(layout.Etcd.Endpoints) > etcdHosts {
+		left.etcd = layout.Etcd.Endpoints
 	}
-	if noCluster(p) {
+	if kubeapi.Simulated(p) {
 		return left, nil
 	}
 	var rows [][]string
-	rows, left.unknown = list(ctx, p, "nodes", ".metadata.name", ".metadata.labels")
+	rows, left.apiErr = kubeapi.Admin(p).Fields(ctx, kubeapi.Selection{Kinds: "nodes"}, ".metadata.name", ".metadata.labels")
 	for _, row := range rows {
+		name, labels := row[0], row[1]
 		switch {
-		case slices.Contains(nodes, row[0]):
-		case strings.Contains(row[1], "node-role.kubernetes.io/control-plane") || strings.Contains(row[1], "node-role.kubernetes.io/master"):
-			left.masters = append(left.masters, row[0])
-		case slices.Contains(cas, pki.ClusterCA):
-			left.workers = append(left.workers, row[0])
+		case slices.Contains(reached, name):
+		case strings.Contains(labels, "node-role.kubernetes.io/control-plane"), strings.Contains(labels, "node-role.kubernetes.io/master"):
+			left.masters = append(left.masters, name)
+		case slices.Contains(cas, pki.ClusterCA): // That is the only CA of a worker.
+			left.workers = append(left.workers, name)
 		}
 	}
 	return left, ctx.Err()

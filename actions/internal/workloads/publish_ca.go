@@ -1,15 +1,15 @@
 package workloads
 
 import (
-	"bytes"
 	"context"
 	"crypto/x509"
-	"encoding/json"
+	"encoding/base64"
 	"errors"
 	"strings"
 	"time"
 
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/internal/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -42,84 +42,81 @@ rollback leaves it so, because both certificates verify the same servers.`,
 
 var _ engine.Applier = (*publishCA)(nil)
 
-// publishedAt is the annotation of cluster-info that says since when new pods get the extended CA. The
-// template of a workload that was rolled has the same.
+// publishedAt is the annotation of cluster-info that says since when new pods get the extended CA. A
+// workload that was rolled has the same annotation in its template.
 const publishedAt = "certbook/ca-published"
 
-// kubectl returns a command for the administrator.
-func kubectl(p engine.Probe, args ...string) engine.Command {
-	return node.KubectlCommand(p, kube.ConfigDir+"/admin.conf", args...)
+// readClusterInfo returns the ConfigMap from which joining nodes take the cluster's CA.
+func readClusterInfo(ctx context.Context, p engine.Probe) (kubeapi.ConfigMap, error) {
+	return kubeapi.Admin(p).ConfigMap(ctx, "kube-public", "cluster-info")
 }
 
-// noCluster reports whether the host is only a directory; see node.QueryCluster.
-func noCluster(p engine.Probe) bool { return p.Path("/") != "/" }
-
-// configMap is the part of a ConfigMap that is read and patched.
-type configMap struct {
-	Metadata struct {
-		Version     string            `json:"resourceVersion"`
-		Annotations map[string]string `json:"annotations,omitempty"`
-	} `json:"metadata"`
-	Data map[string]string `json:"data"`
-}
-
-// getConfigMap returns a ConfigMap, which is empty if it does not exist.
-func getConfigMap(ctx context.Context, p engine.Probe, namespace, name string) (m configMap, err error) {
-	out, err := p.Query(ctx, kubectl(p, "get", "configmap", name, "--namespace", namespace, "--ignore-not-found", "-o", "json"))
-	if err == nil && len(bytes.TrimSpace(out.Stdout)) > 0 {
-		err = json.Unmarshal(out.Stdout, &m)
-	}
-	return m, err
-}
-
-// look returns the host's CA and cluster-info.
-func (a *publishCA) look(ctx context.Context, p engine.Probe) (own kube.Found, info configMap, err error) {
+// read returns the host's CA and cluster-info.
+func (a *publishCA) read(ctx context.Context, p engine.Probe) (kube.Found, kubeapi.ConfigMap, error) {
 	layout, err := node.Survey(ctx, p)
 	if err != nil {
-		return own, info, err
+		return kube.Found{}, kubeapi.ConfigMap{}, err
 	}
-	if own = kube.Find(kube.Inventory(layout, nil), pki.ClusterCA); own.Leaf() == nil {
-		return own, info, errors.New("the cluster's CA: " + own.Reason)
+	own := kube.Find(kube.Inventory(layout, nil), pki.ClusterCA)
+	if own.Leaf() == nil {
+		return kube.Found{}, kubeapi.ConfigMap{}, errors.New("the cluster's CA: " + own.Reason)
 	}
-	info, err = getConfigMap(ctx, p, "kube-public", "cluster-info")
+	info, err := readClusterInfo(ctx, p)
 	return own, info, err
 }
 
-// withCA returns a kubeconfig with ca in the place of its other certificates, and whether it has any.
-func withCA(config string, own *x509.Certificate) (fresh string, has bool) {
+// isOutdatedBy reports whether a PEM text has another certificate of the same CA as cert.
+func isOutdatedBy(bundle []byte, cert *x509.Certificate) bool {
+	return pki.ChosenCA{Public: pki.EncodeCert(cert)}.Outdates(bundle)
+}
+
+// withCA returns a kubeconfig that has cert in the place of other certificates of the same CA. found
+// reports whether the kubeconfig has that CA at all.
+func withCA(config string, cert *x509.Certificate) (result string, found bool) {
 	for _, old := range ca.EmbeddedCAs([]byte(config)) {
-		bundle, ok := pki.ReplaceCert(old, own)
-		has = has || ok && strings.Contains(config, ca.InBase64(old))
-		if (pki.ChosenCA{Public: pki.EncodeCert(own)}).Outdates(old) {
-			config = strings.ReplaceAll(config, ca.InBase64(old), ca.InBase64(bundle))
+		bundle, hasCA := pki.ReplaceCert(old, cert)
+		if hasCA && strings.Contains(config, inBase64(old)) {
+			found = true
+		}
+		if isOutdatedBy(old, cert) {
+			config = strings.ReplaceAll(config, inBase64(old), inBase64(bundle))
 		}
 	}
-	return config, has
+	return config, found
 }
+
+func inBase64(data []byte) string { return base64.StdEncoding.EncodeToString(data) }
 
 // Check implements engine.Action.
 func (a *publishCA) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	if noCluster(p) {
+	if kubeapi.Simulated(p) {
 		return res, nil
 	}
-	own, info, err := a.look(ctx, p)
+	own, info, err := a.read(ctx, p)
 	if err != nil {
 		return res, err
 	}
-	if fresh, has := withCA(info.Data["kubeconfig"], own.Leaf()); !has {
+	config, found := withCA(info.Data["kubeconfig"], own.Leaf())
+	switch {
+	case !found:
 		res.Findings = []engine.Finding{{
 			What: display.Message("the ConfigMap cluster-info is missing or has another CA, so it is unknown which pods have the old certificate"),
 			Cure: display.Message("restart all pods that use the API; 'kubeadm init phase bootstrap-token' writes the ConfigMap"),
 		}}
-	} else if own.Pending || fresh != info.Data["kubeconfig"] {
-		res.Changes = []engine.Change{{Subject: "ConfigMap kube-public/cluster-info", From: "has the old certificate of the CA", To: "as in ca.crt", Cost: node.KeepsAPI(time.Second)}}
+	case own.Pending || config != info.Data["kubeconfig"]:
+		res.Changes = []engine.Change{{
+			Subject: "ConfigMap kube-public/cluster-info",
+			From:    "has the old certificate of the CA",
+			To:      "as in ca.crt",
+			Cost:    node.KeepsAPI(time.Second),
+		}}
 	}
 	return res, nil
 }
 
 // Apply implements engine.Applier.
 func (a *publishCA) Apply(ctx context.Context, h engine.Host) error {
-	own, info, err := a.look(ctx, h)
+	own, info, err := a.read(ctx, h)
 	if err != nil {
 		return err
 	}
@@ -130,27 +127,20 @@ func (a *publishCA) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	fresh, _ := withCA(info.Data["kubeconfig"], own.Leaf())
-	info.Data, info.Metadata.Annotations = map[string]string{"kubeconfig": fresh}, map[string]string{publishedAt: now.UTC().Format(time.RFC3339)}
-	return patchConfigMap(ctx, h, "kube-public", "cluster-info", info)
-}
-
-// patchConfigMap sets the data and annotations of a ConfigMap, unless it has changed since it was read.
-func patchConfigMap(ctx context.Context, h engine.Host, namespace, name string, m configMap) error {
-	patch, _ := json.Marshal(m) // texts only
-	change := kubectl(h, "patch", "configmap", name, "--namespace", namespace, "--type", "merge", "--patch", string(patch))
-	change.Purpose = "change " + name
-	_, err := h.Exec(ctx, change)
-	return err
+	config, _ := withCA(info.Data["kubeconfig"], own.Leaf())
+	info.Data = map[string]string{"kubeconfig": config}
+	info.Metadata.Annotations = map[string]string{publishedAt: now.UTC().Format(time.RFC3339)}
+	return kubeapi.Admin(h).SaveConfigMap(ctx, h, "kube-public", "cluster-info", info)
 }
 
 // awaitPods waits until new pods get the certificate.
-func (a *publishCA) awaitPods(ctx context.Context, p engine.Probe, own *x509.Certificate) error {
+func (a *publishCA) awaitPods(ctx context.Context, p engine.Probe, cert *x509.Certificate) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Within.Std())
 	defer cancel()
 	err := node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
-		root, err := getConfigMap(ctx, p, "kube-system", "kube-root-ca.crt")
-		return err == nil && !(pki.ChosenCA{Public: pki.EncodeCert(own)}).Outdates([]byte(root.Data["ca.crt"])), "new pods still get the old certificate of the CA", err
+		root, err := kubeapi.Admin(p).ConfigMap(ctx, "kube-system", "kube-root-ca.crt")
+		done := err == nil && !isOutdatedBy([]byte(root.Data["ca.crt"]), cert)
+		return done, "new pods still get the old certificate of the CA", err
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
 		return display.Errorf("%w; run again with all masters, and have kube-controller-manager restarted on each", err)

@@ -3,14 +3,11 @@ package workloads
 import (
 	"context"
 	"encoding/base64"
-	"encoding/json"
-	"errors"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/rotate"
 	"certbook/actions/kube"
@@ -20,7 +17,7 @@ import (
 	"certbook/schema/display"
 )
 
-// publishRotation brings a stage of a rotation to the holders inside the cluster.
+// publishRotation brings a stage of a rotation to the objects of the API that have a CA or a token.
 type publishRotation struct {
 	Rotations []pki.Rotation  `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
 	Stage     string          `yaml:"stage" required:"true" enum:"trust|sign|drop" doc:"the stage that all masters have reached"`
@@ -52,231 +49,261 @@ Then it notes the time in the ConfigMap kube-system/certbook-rotation, for roll-
 
 var _ engine.Applier = (*publishRotation)(nil)
 
-// The record of rotations in the cluster has, for each pair, the keys that new pods get, and since when.
-const record = "certbook-rotation"
+// recordName is the ConfigMap in kube-system in which Certbook records which keys new pods get, and since
+// when. It has the pki.PodKeys of each CA under the CA's name, and the times under sinceKey.
+const recordName = "certbook-rotation"
 
-// sinceOf returns the key of that time. The CAs share one.
-func sinceOf(name string) string {
+// sinceKey returns the key of the record that says since when new pods get a CA's present keys. All CAs
+// share one time, and SA has its own.
+func sinceKey(name string) string {
 	if name == pki.SA {
 		return "sa-since"
 	}
 	return "ca-since"
 }
 
+// authentication is the ConfigMap in kube-system from which aggregated APIs take the CAs of their clients.
 const authentication = "extension-apiserver-authentication"
 
-// authenticationKeys says where that ConfigMap has each CA.
+// authenticationKeys says under which key that ConfigMap has each CA.
 var authenticationKeys = map[string]string{pki.ClusterCA: "client-ca-file", pki.FrontProxyCA: "requestheader-client-ca-file"}
 
-// handed is a pair of this master that pods get, directly or in effect.
-type handed struct {
+// masterCA is a CA, or SA, as this master has it. Pods get it through the API, as a bundle or in a token.
+type masterCA struct {
 	name    string
 	bundle  pki.Bundle
 	target  pki.Member
-	pending bool // in a plan: an earlier step would change it
+	pending bool // This is a plan, and an earlier step would change the file.
 }
 
-// state returns what pods get, and what they got before any rotation.
-func (h handed) state() (now, initial string) {
-	old, fresh, both := h.bundle.Rotation()
-	switch {
-	case !both && h.target.Rotated():
-		return h.target.ID, ""
-	case !both:
-		return h.target.ID, h.target.ID
-	case h.name == pki.SA:
-		return h.target.ID, old.ID
+// podKeys describes which keys new pods get.
+func (m masterCA) podKeys() string { return pki.PodKeys(m.name, m.bundle, m.target) }
+
+// isRecordedIn reports whether the record already says that new pods get this master's keys.
+func (m masterCA) isRecordedIn(record kubeapi.ConfigMap) bool {
+	recorded, ok := record.Data[m.name]
+	if !ok { // A cluster that was never rotated has no entry.
+		recorded = pki.PodKeysBeforeRotations(m.bundle, m.target)
 	}
-	return old.ID + " " + fresh.ID, old.ID
+	return !m.pending && recorded == m.podKeys()
 }
 
-// publication is what is left to do in the cluster.
-type publication struct {
-	layout  kube.Layout
-	pairs   []handed
-	record  configMap
-	stale   bool                 // the record is
-	patches map[string]configMap // by NAMESPACE/NAME
-	tokens  []object             // Secrets whose token the key that is gone has signed
+// update is what is left to do in the cluster.
+type update struct {
+	layout           kube.Layout
+	cas              []masterCA
+	record           kubeapi.ConfigMap
+	recordIsOutdated bool
+	configMaps       map[object]kubeapi.ConfigMap // These must be saved. They already have their new content.
+	oldTokens        []object                     // These Secrets have a token that the dropped key has signed.
 }
 
-func (a *publishRotation) look(ctx context.Context, p engine.Probe) (pub publication, err error) {
-	var pairs map[string]ca.Pair
-	if pub.layout, pairs, err = ca.Survey(ctx, p); err != nil {
-		return pub, err
+// findUpdate compares the cluster with the files of this master.
+func (a *publishRotation) findUpdate(ctx context.Context, p engine.Probe) (update, error) {
+	layout, pairs, err := ca.Survey(ctx, p)
+	if err != nil {
+		return update{}, err
 	}
-	if pub.record, err = getConfigMap(ctx, p, "kube-system", record); err != nil {
-		return pub, err
+	record, err := kubeapi.Admin(p).ConfigMap(ctx, "kube-system", recordName)
+	if err != nil {
+		return update{}, err
 	}
-	pub.patches = map[string]configMap{}
+	u := update{layout: layout, record: record, configMaps: map[object]kubeapi.ConfigMap{}}
 	for _, r := range a.Rotations {
-		own := pairs[r.Name]
-		if r.Name == pki.EtcdCA {
+		if r.Name == pki.EtcdCA { // No object of the API has it.
 			continue
 		}
-		file, _ := pub.layout.File(own.File)
-		h := handed{name: r.Name, bundle: own.Bundle, pending: file.Pending}
-		h.target = r.TargetIn(own.Bundle)
-		now, initial := h.state()
-		noted, known := pub.record.Data[r.Name]
-		pub.pairs, pub.stale = append(pub.pairs, h), pub.stale || h.pending || known && noted != now || !known && initial != now
-		if !h.pending {
-			err = errors.Join(err, a.patch(ctx, p, h, &pub))
+		own := pairs[r.Name]
+		file, _ := layout.File(own.File)
+		m := masterCA{name: r.Name, bundle: own.Bundle, target: r.TargetIn(own.Bundle), pending: file.Pending}
+		u.cas = append(u.cas, m)
+		if !m.isRecordedIn(record) {
+			u.recordIsOutdated = true
+		}
+		if m.pending {
+			continue
+		}
+		if err := a.findObjects(ctx, p, m, &u); err != nil {
+			return update{}, err
 		}
 	}
-	return pub, err
+	return u, nil
 }
 
-// patch finds the objects that must be changed for a pair.
-func (a *publishRotation) patch(ctx context.Context, p engine.Probe, h handed, pub *publication) (err error) {
-	if h.name == pki.SA {
-		if a.Stage == pki.StageDrop {
-			pub.tokens, err = oldTokens(ctx, p, pub.record.Data[sinceOf(pki.SA)], h.target)
-		}
-		return err
-	}
-	change := func(namespace, name, key string, edit func(string) string) error {
-		m, known := pub.patches[namespace+"/"+name]
-		if !known {
-			if m, err = getConfigMap(ctx, p, namespace, name); err != nil {
-				return err
-			}
-		}
-		if fresh := edit(m.Data[key]); fresh != m.Data[key] {
-			m.Data[key] = fresh
-			pub.patches[namespace+"/"+name] = m
-		}
-		return nil
-	}
-	restage := func(text string) string {
-		b := pki.ParseBundle([]byte(text))
-		if fresh := pki.Staged(b, h.target, a.Stage).String(); (pki.Rotation{Target: h.target.Text}).Concerns(b) && fresh != b.String() {
-			return fresh
-		}
-		return text
-	}
-	if h.name == pki.ClusterCA {
-		err = change("kube-public", "cluster-info", "kubeconfig", func(config string) string {
+// findObjects adds the objects to u that must be changed for one CA.
+func (a *publishRotation) findObjects(ctx context.Context, p engine.Probe, m masterCA, u *update) (err error) {
+	restage := func(text string) string { return stagedText(text, m.target, a.Stage) }
+	if m.name == pki.ClusterCA {
+		err := u.editConfigMap(ctx, p, object{"kube-public", "cluster-info"}, "kubeconfig", func(config string) string {
 			for _, old := range ca.EmbeddedCAs([]byte(config)) {
-				config = strings.ReplaceAll(config, ca.InBase64(old), ca.InBase64([]byte(restage(string(old)))))
+				config = strings.ReplaceAll(config, inBase64(old), inBase64([]byte(restage(string(old)))))
 			}
 			return config
 		})
+		if err != nil {
+			return err
+		}
 	}
-	if err == nil && a.Stage == pki.StageDrop {
-		err = change("kube-system", authentication, authenticationKeys[h.name], restage)
+	if a.Stage != pki.StageDrop {
+		return nil
 	}
-	return err
+	if m.name == pki.SA {
+		u.oldTokens, err = findOldTokens(ctx, p, u.record.Data[sinceKey(pki.SA)], m.target)
+		return err
+	}
+	// API servers add new CAs to this ConfigMap by themselves, but only remove those that have expired.
+	return u.editConfigMap(ctx, p, object{"kube-system", authentication}, authenticationKeys[m.name], restage)
+}
+
+// stagedText returns a PEM text as it must be after a stage. A text without a key of the rotation stays
+// as it is.
+func stagedText(text string, target pki.Member, stage string) string {
+	b := pki.ParseBundle([]byte(text))
+	staged := pki.Staged(b, target, stage).String()
+	if staged == b.String() || !(pki.Rotation{Target: target.Text}).Concerns(b) {
+		return text
+	}
+	return staged
+}
+
+// editConfigMap notes in u that a ConfigMap must be saved, if edit changes the value of a key.
+func (u *update) editConfigMap(ctx context.Context, p engine.Probe, id object, key string, edit func(string) string) (err error) {
+	m, alreadyEdited := u.configMaps[id]
+	if !alreadyEdited {
+		if m, err = kubeapi.Admin(p).ConfigMap(ctx, id.namespace, id.name); err != nil {
+			return err
+		}
+	}
+	if value := edit(m.Data[key]); value != m.Data[key] {
+		m.Data[key] = value
+		u.configMaps[id] = m
+	}
+	return nil
 }
 
 // Check implements engine.Action.
 func (a *publishRotation) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	if noCluster(p) {
+	if kubeapi.Simulated(p) {
 		return res, nil
 	}
-	pub, err := a.look(ctx, p)
+	u, err := a.findUpdate(ctx, p)
+	if err != nil {
+		return res, err
+	}
 	add := func(subject, to string) {
 		res.Changes = append(res.Changes, engine.Change{Subject: subject, From: "at an earlier stage", To: to, Cost: node.KeepsAPI(time.Second)})
 	}
-	for _, name := range slices.Sorted(maps.Keys(pub.patches)) {
-		add("ConfigMap "+name, "with the CAs of the masters")
+	for _, id := range sortedObjects(u.configMaps) {
+		add("ConfigMap "+id.String(), "with the CAs of the masters")
 	}
-	for _, s := range pub.tokens {
-		add("Secret "+s.String(), "with a token of the key that remains")
+	for _, secret := range u.oldTokens {
+		add("Secret "+secret.String(), "with a token of the key that remains")
 	}
-	if pub.stale {
-		add("ConfigMap kube-system/"+record, "says since when new pods get the masters' keys")
+	if u.recordIsOutdated {
+		add("ConfigMap kube-system/"+recordName, "says since when new pods get the masters' keys")
 	}
-	return res, err
+	return res, nil
 }
 
-// Apply implements engine.Applier.
+// Apply implements engine.Applier. The record is written last, because roll-pods trusts every pod that is
+// younger than its time.
 func (a *publishRotation) Apply(ctx context.Context, h engine.Host) error {
-	pub, err := a.look(ctx, h)
+	u, err := a.findUpdate(ctx, h)
 	if err != nil {
 		return err
 	}
-	for id, m := range pub.patches {
-		namespace, name, _ := strings.Cut(id, "/")
-		if err := patchConfigMap(ctx, h, namespace, name, m); err != nil {
+	for _, id := range sortedObjects(u.configMaps) {
+		if err := kubeapi.Admin(h).SaveConfigMap(ctx, h, id.namespace, id.name, u.configMaps[id]); err != nil {
 			return err
 		}
 	}
-	data := map[string]string{}
-	maps.Copy(data, pub.record.Data)
-	for _, published := range pub.pairs {
-		if err := errors.Join(signAgain(ctx, h, pub.tokens, published.target), a.await(ctx, h, published, pub)); err != nil {
+	for _, m := range u.cas {
+		if m.name == pki.SA {
+			err = a.updateTokens(ctx, h, m, u)
+		} else {
+			err = a.awaitBundles(ctx, h, m)
+		}
+		if err != nil {
 			return err
 		}
-		data[published.name], _ = published.state()
 	}
-	if !pub.stale {
+	if !u.recordIsOutdated {
 		return nil
 	}
+	return u.writeRecord(ctx, h)
+}
+
+// writeRecord records that new pods get the master's keys from now on.
+func (u *update) writeRecord(ctx context.Context, h engine.Host) error {
 	now, err := h.Now(ctx)
 	if err != nil {
 		return err
 	}
-	data[sinceOf(pub.pairs[0].name)] = now.UTC().Format(time.RFC3339)
-	body, _ := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]string{"name": record}, "data": data}) // texts only
-	verb := "replace"
-	if pub.record.Metadata.Version == "" {
-		verb = "create"
+	record := u.record
+	record.Data = map[string]string{} // The entries of other CAs stay as they are.
+	for _, m := range u.cas {
+		record.Data[m.name] = m.podKeys()
+		record.Data[sinceKey(m.name)] = now.UTC().Format(time.RFC3339)
 	}
-	write := kubectl(h, verb, "--namespace=kube-system", "--validate=false", "-f", "-")
-	write.Stdin, write.Purpose = body, "write the ConfigMap "+record
-	_, err = h.Exec(ctx, write)
-	return err
+	return kubeapi.Admin(h).SaveConfigMap(ctx, h, "kube-system", recordName, record)
 }
 
-// await waits until new pods get what the masters have.
-func (a *publishRotation) await(ctx context.Context, h engine.Host, published handed, pub publication) error {
+// updateTokens has the target sign the tokens in Secrets. Pods only need new Secrets in versions of
+// Kubernetes whose kubelets do not request tokens for them.
+func (a *publishRotation) updateTokens(ctx context.Context, h engine.Host, m masterCA, u update) error {
+	if err := signTokensAgain(ctx, h, u.oldTokens, m.target); err != nil {
+		return err
+	}
+	version, _ := u.layout.Version() // An unknown version counts as an old one.
+	if !u.recordIsOutdated || version.Has(kube.BoundTokens) {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, a.Within.Std())
 	defer cancel()
-	if published.name == pki.SA {
-		if v, _ := pub.layout.Version(); !pub.stale || v.Has(kube.BoundTokens) {
-			return nil
-		}
-		return newTokenSecrets(ctx, h)
-	}
+	return newTokenSecrets(ctx, h)
+}
+
+// awaitBundles waits until the control plane has copied a CA of the masters to the objects that pods read.
+func (a *publishRotation) awaitBundles(ctx context.Context, p engine.Probe, m masterCA) error {
+	ctx, cancel := context.WithTimeout(ctx, a.Within.Std())
+	defer cancel()
 	return node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
-		behind, err := a.behind(ctx, h, published)
-		if err != nil { // the API server behind the load balancer may be starting
+		behind, err := objectsBehind(ctx, p, m)
+		if err != nil { // The API server behind the load balancer may still be starting, so this is tried again.
 			return false, err.Error(), nil
 		}
 		return len(behind) == 0, display.Message("these do not have the CAs of the masters yet: %s", display.Names(behind, node.MaxNamed)), nil
 	})
 }
 
-// behind returns the objects from which pods would get other CAs than the masters have.
-func (a *publishRotation) behind(ctx context.Context, p engine.Probe, published handed) (names []string, err error) {
-	_, open := published.bundle.Relative(published.target)
-	judge := func(name, text string) {
-		b := pki.ParseBundle([]byte(text))
-		if _, both := b.Relative(published.target); both != open || both && b.Index(published.target.ID) < 0 {
-			names = append(names, name)
+// objectsBehind returns the objects from which pods would get other CAs than the masters have.
+func objectsBehind(ctx context.Context, p engine.Probe, m masterCA) (behind []string, err error) {
+	compare := func(id object, text string) {
+		if text != "" && !pki.HasCaughtUp(pki.ParseBundle([]byte(text)), m.bundle, m.target) {
+			behind = append(behind, id.String())
 		}
 	}
-	m, err := getConfigMap(ctx, p, "kube-system", authentication)
-	if text := m.Data[authenticationKeys[published.name]]; text != "" {
-		judge("kube-system/"+authentication, text)
+	forAggregatedAPIs, err := kubeapi.Admin(p).ConfigMap(ctx, "kube-system", authentication)
+	if err != nil {
+		return nil, err
 	}
-	if err != nil || published.name != pki.ClusterCA {
-		return names, err
+	compare(object{"kube-system", authentication}, forAggregatedAPIs.Data[authenticationKeys[m.name]])
+	if m.name != pki.ClusterCA {
+		return behind, nil
 	}
-	for _, kind := range [][]string{{"configmaps", "--field-selector=metadata.name=kube-root-ca.crt"}, {"secrets", tokenSecrets}} {
-		rows, err := distinct(ctx, p, kind, "ca.crt")
+	rootCAs := kubeapi.Selection{Kinds: "configmaps", Where: "metadata.name=kube-root-ca.crt"}
+	for _, objects := range []kubeapi.Selection{rootCAs, tokenSecrets} {
+		rows, err := kubeapi.Admin(p).DistinctValues(ctx, objects, "ca.crt")
 		if err != nil {
 			return nil, err
 		}
 		for _, row := range rows {
-			if text, err := base64.StdEncoding.DecodeString(row[2]); err == nil {
-				row[2] = string(text)
+			text := row[2]
+			if decoded, err := base64.StdEncoding.DecodeString(text); err == nil { // A Secret has it in base64.
+				text = string(decoded)
 			}
-			if row[2] != "" {
-				judge(row[0]+"/"+row[1], row[2])
-			}
+			compare(object{row[0], row[1]}, text)
 		}
 	}
-	return names, nil
+	return behind, nil
 }

@@ -5,13 +5,15 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/internal/pki"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
 )
 
-// requireNodes keeps a rotation from going on without a holder.
+// requireNodes stops a rotation before a stage if a node or a member of etcd does not take part. That
+// machine would stay at an earlier stage, and the others would refuse it.
 type requireNodes struct {
 	Nodes    []string `yaml:"nodes" required:"true" examples:"[[node-a, node-b]]" doc:"the nodes that are ready for the next stage, by their names in the cluster"`
 	Etcd     int      `yaml:"etcd" examples:"[3]" doc:"how many hosts of an external etcd are"`
@@ -37,30 +39,43 @@ out. It changes nothing.`,
 
 // Check implements engine.Action.
 func (a *requireNodes) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	nodes := slices.DeleteFunc(slices.Sorted(slices.Values(a.Nodes)), func(name string) bool { return name == "" })
-	for i := 1; i < len(nodes); i++ {
-		if nodes[i] == nodes[i-1] && !noCluster(p) {
-			return res, display.Errorf("two hosts say that they are the node %s; remove one from the inventory", nodes[i])
-		}
-	}
-	left, err := leftOut(ctx, p, nodes, a.Etcd, a.Names)
-	switch {
-	case err != nil:
+	if err := a.checkDistinct(); err != nil && !kubeapi.Simulated(p) {
 		return res, err
-	case left.unknown != nil:
-		return res, display.Errorf("cannot tell whether all nodes take part: %w; the API must work during a rotation", left.unknown)
-	case len(left.etcd)+len(left.masters) > 0:
-		return res, display.Errorf("all masters and members of etcd must take part, and some of these do not: %s; add them to the groups masters and etcd, and run without --limit", display.Names(append(left.masters, left.etcd...), node.MaxNamed))
 	}
-	if missing := slices.DeleteFunc(slices.Clone(left.workers), func(name string) bool { return slices.Contains(a.LeaveOut, name) }); len(missing) > 0 {
-		return res, display.Errorf("these nodes are offline, have failed, or are not in the group workers: %s; mend that, or go on without them: --set 'leave_out=[%s]'",
-			display.Names(missing, node.MaxNamed), strings.Join(left.workers, ","))
+	left, err := leftOut(ctx, p, a.Nodes, a.Etcd, a.Names)
+	if err != nil {
+		return res, err
+	}
+	if left.apiErr != nil {
+		return res, display.Errorf("cannot tell whether all nodes take part: %w; the API must work during a rotation", left.apiErr)
+	}
+	if servers := slices.Concat(left.masters, left.etcd); len(servers) > 0 {
+		return res, display.Errorf("all masters and members of etcd must take part, and some of these do not: %s; "+
+			"add them to the groups masters and etcd, and run without --limit", display.Names(servers, node.MaxNamed))
+	}
+	unexcused := slices.DeleteFunc(slices.Clone(left.workers), func(name string) bool { return slices.Contains(a.LeaveOut, name) })
+	if len(unexcused) > 0 {
+		return res, display.Errorf("these nodes are offline, have failed, or are not in the group workers: %s; "+
+			"mend that, or go on without them: --set 'leave_out=[%s]'", display.Names(unexcused, node.MaxNamed), strings.Join(left.workers, ","))
 	}
 	if len(left.workers) > 0 {
 		res.Findings = []engine.Finding{{
-			What: display.Message("these nodes are left out, and lose the API at the stage drop: %s; run the same stage again when they are back", display.Names(left.workers, node.MaxNamed)),
+			What: display.Message("these nodes are left out, and lose the API at the stage drop: %s; "+
+				"run the same stage again when they are back", display.Names(left.workers, node.MaxNamed)),
 			Cure: pki.RotateCommand(a.Stage, a.Names...),
 		}}
 	}
 	return res, nil
+}
+
+// checkDistinct returns an error if two hosts have the same node name. Hosts that are no nodes have none.
+func (a *requireNodes) checkDistinct() error {
+	seen := map[string]bool{}
+	for _, name := range a.Nodes {
+		if name != "" && seen[name] {
+			return display.Errorf("two hosts say that they are the node %s; remove one from the inventory", name)
+		}
+		seen[name] = true
+	}
+	return nil
 }

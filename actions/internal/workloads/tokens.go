@@ -4,95 +4,126 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/internal/pki"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
 )
 
-// Kubernetes never signs the token in a Secret again by itself. No token is read here.
+// Kubernetes never signs the token in a Secret again by itself, so a rotation of SA has to ask for that.
+// Nothing in this file reads a token.
 
-const (
-	tokenSecrets = "--field-selector=type=kubernetes.io/service-account-token"
-	signedBy     = "certbook/signed-by" // the annotation of a Secret that has got a new token, with the key's ID
-)
+// tokenSecrets selects the Secrets that have the token of a service account.
+var tokenSecrets = kubeapi.Selection{Kinds: "secrets", Where: "type=kubernetes.io/service-account-token"}
 
-// object is a name in a namespace.
+// signedBy is the annotation of a Secret that has got a new token. Its value is the ID of the key.
+const signedBy = "certbook/signed-by"
+
+// object is the name of an object of the API.
 type object struct{ namespace, name string }
 
 func (o object) String() string { return o.namespace + "/" + o.name }
 
-// oldTokens returns the Secrets whose token is older than the time since which a key signs. Without
-// that time, no other key has ever signed.
-func oldTokens(ctx context.Context, p engine.Probe, since string, key pki.Member) (old []object, err error) {
+// sortedObjects returns the keys of a map in alphabetical order.
+func sortedObjects[V any](m map[object]V) []object {
+	return slices.SortedFunc(maps.Keys(m), func(a, b object) int { return strings.Compare(a.String(), b.String()) })
+}
+
+// findOldTokens returns the Secrets whose token is from before the time since which a key signs. If that
+// time is "", no other key has ever signed.
+func findOldTokens(ctx context.Context, p engine.Probe, since string, key pki.Member) (old []object, err error) {
 	if since == "" {
 		return nil, nil
 	}
-	rows, err := listWith(ctx, p, []string{"secrets", tokenSecrets}, ".metadata.namespace", ".metadata.name", ".metadata.creationTimestamp", ".metadata.annotations."+signedBy)
+	rows, err := kubeapi.Admin(p).Fields(ctx, tokenSecrets,
+		".metadata.namespace", ".metadata.name", ".metadata.creationTimestamp", ".metadata.annotations."+signedBy)
 	for _, row := range rows {
-		if row[2] < since && row[3] != key.ID { // both are RFC 3339 in UTC
+		created, signer := row[2], row[3]
+		if created < since && signer != key.ID { // Both times are RFC 3339 in UTC, so they compare as texts.
 			old = append(old, object{row[0], row[1]})
 		}
 	}
 	return old, err
 }
 
-// signAgain empties the tokens of Secrets, so that kube-controller-manager signs new ones.
-func signAgain(ctx context.Context, h engine.Host, secrets []object, key pki.Member) error {
-	patch := fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}},"data":{"token":null}}`, signedBy, key.ID)
+// signTokensAgain empties the tokens of Secrets, which makes kube-controller-manager sign new ones.
+func signTokensAgain(ctx context.Context, h engine.Host, secrets []object, key pki.Member) error {
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}},"data":{"token":null}}`, signedBy, key.ID)
 	for _, s := range secrets {
-		if _, err := h.Exec(ctx, kubectl(h, "patch", "--type=merge", "--patch", patch, "--namespace="+s.namespace, "--", "secret/"+s.name)); err != nil {
+		if err := kubeapi.Admin(h).Patch(ctx, h, "secret", s.namespace, s.name, patch); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// newTokenSecrets gives each service account another Secret for its future pods. The old one stays
-// valid for those that run; a new token in it would lock them out at once.
+// newTokenSecrets gives each service account another Secret for its future pods. It takes the present
+// Secrets off the account's list, whereupon kube-controller-manager adds a new one. The old Secrets stay
+// valid for the pods that run, which a new token in them would lock out at once.
 func newTokenSecrets(ctx context.Context, h engine.Host) error {
-	rows, err := listWith(ctx, h, []string{"secrets", tokenSecrets}, ".metadata.namespace", ".metadata.name")
+	rows, err := kubeapi.Admin(h).Fields(ctx, tokenSecrets, ".metadata.namespace", ".metadata.name")
 	if err != nil {
 		return err
 	}
-	old := map[object]bool{}
+	hasToken := map[object]bool{}
 	for _, row := range rows {
-		old[object{row[0], row[1]}] = true
+		hasToken[object{row[0], row[1]}] = true
 	}
-	accounts := func(ctx context.Context) (map[object][]string, error) {
-		rows, err := list(ctx, h, "serviceaccounts", ".metadata.namespace", ".metadata.name", ".secrets[*].name")
-		secrets := map[object][]string{}
-		for _, row := range rows {
-			secrets[object{row[0], row[1]}] = strings.Fields(row[2])
-		}
-		return secrets, err
-	}
-	before, err := accounts(ctx)
+	accounts, err := secretsOfAccounts(ctx, h)
 	if err != nil {
 		return err
 	}
-	for account, secrets := range before {
-		before[account] = slices.DeleteFunc(secrets, func(name string) bool { return old[object{account.namespace, name}] })
-		kept := []map[string]string{}
-		for _, name := range before[account] {
-			kept = append(kept, map[string]string{"name": name})
-		}
-		patch, _ := json.Marshal(map[string]any{"secrets": kept}) // texts only
-		if _, err := h.Exec(ctx, kubectl(h, "patch", "--type=merge", "--patch", string(patch), "--namespace="+account.namespace, "--", "serviceaccount/"+account.name)); err != nil {
+	withoutToken := map[object]int{} // This is how many other Secrets each account lists.
+	for _, account := range sortedObjects(accounts) {
+		others := slices.DeleteFunc(accounts[account], func(name string) bool { return hasToken[object{account.namespace, name}] })
+		withoutToken[account] = len(others)
+		if err := setSecrets(ctx, h, account, others); err != nil {
 			return err
 		}
 	}
 	return node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
-		now, err := accounts(ctx)
-		for account, secrets := range now {
-			if len(secrets) <= len(before[account]) {
-				return false, display.Message("the service account %s has no new token yet", account.String()), err
+		accounts, err := secretsOfAccounts(ctx, h)
+		if err != nil {
+			return false, "", err
+		}
+		for _, account := range sortedObjects(accounts) {
+			if len(accounts[account]) <= withoutToken[account] {
+				return false, display.Message("the service account %s has no new token yet", account.String()), nil
 			}
 		}
-		return err == nil, "", err
+		return true, "", nil
 	})
+}
+
+// secretsOfAccounts returns the names of the Secrets that each service account lists.
+func secretsOfAccounts(ctx context.Context, p engine.Probe) (map[object][]string, error) {
+	all := kubeapi.Selection{Kinds: "serviceaccounts"}
+	rows, err := kubeapi.Admin(p).Fields(ctx, all, ".metadata.namespace", ".metadata.name", ".secrets[*].name")
+	secrets := map[object][]string{}
+	for _, row := range rows {
+		secrets[object{row[0], row[1]}] = strings.Fields(row[2])
+	}
+	return secrets, err
+}
+
+// setSecrets replaces the list of Secrets of a service account.
+func setSecrets(ctx context.Context, h engine.Host, account object, names []string) error {
+	type reference struct {
+		Name string `json:"name"`
+	}
+	references := []reference{}
+	for _, name := range names {
+		references = append(references, reference{name})
+	}
+	patch, err := json.Marshal(map[string][]reference{"secrets": references})
+	if err != nil {
+		return err
+	}
+	return kubeapi.Admin(h).Patch(ctx, h, "serviceaccount", account.namespace, account.name, patch)
 }

@@ -1,0 +1,45 @@
+package rotate
+
+import (
+	"context"
+
+	"certbook/actions/internal/pki"
+	"certbook/engine"
+)
+
+// requireNothingLeft stops a rotation before the drop while files that it does not change depend on the
+// key that is to go.
+type requireNothingLeft struct {
+	Certificates []string `yaml:"certificates" examples:"[[/etc/kubernetes/konnectivity-server.conf]]" doc:"the output others of reissue-certs, of all hosts, in one list"`
+	OldKeyFiles  []string `yaml:"old_key_files" examples:"[[/etc/kubernetes/pki/old-sa.pub]]" doc:"the output old_key_files of rotate-files, of all hosts, in one list"`
+	LeaveOut     []string `yaml:"leave_out" examples:"[[/etc/kubernetes/pki/old-sa.pub]]" doc:"files that may stay as they are"`
+}
+
+// RequireNothingLeftSpec describes the action require-nothing-left.
+func RequireNothingLeftSpec() engine.Spec {
+	return engine.Spec{
+		New:     func(engine.Workspace) engine.Action { return &requireNothingLeft{} },
+		Summary: "stop before the drop while other files depend on the key that is to go",
+		Doc: `Fails and names the files if a certificate would stop working, or if a component would
+go on using the old key from a file that the rotation does not change. If only this
+stops a run before it has changed anything, the exit code is 3. It changes nothing.`,
+		Example: Example + `
+- id: files
+  action: rotate-files
+  with: {rotations: "${steps.course.rotations}", stage: sign}
+- id: nothing_left
+  action: require-nothing-left
+  once: true
+  with:
+    old_key_files: ${flatten(map(values(hosts), .steps?.files?.old_key_files ?? []))}`,
+	}
+}
+
+// Check implements engine.Action.
+func (a *requireNothingLeft) Check(context.Context, engine.Probe) (engine.Result, error) {
+	left := pki.Leftovers{Certificates: a.Certificates, OldKeyFiles: a.OldKeyFiles}
+	if err := pki.CheckDrop(left, a.LeaveOut); err != nil {
+		return engine.Result{}, &engine.AttentionError{What: err.Error()}
+	}
+	return engine.Result{}, nil
+}
