@@ -176,6 +176,7 @@ type simulation struct {
 	runs    []string // clusters, once for each task that has begun
 	tasks   map[fleet.Task]bool
 	renewed map[string]bool
+	changes map[string]fleet.Task // the last one that has changed each cluster
 }
 
 const secret = "hunter2"
@@ -187,6 +188,7 @@ func (s *simulation) do(ctx context.Context, _ *fleet.Fleet, c fleet.Cluster, t 
 	s.mu.Lock()
 	if s.tasks == nil {
 		s.tasks, s.renewed = map[fleet.Task]bool{}, map[string]bool{}
+		s.changes = map[string]fleet.Task{}
 	}
 	if t.Step == fleet.Run && !s.tasks[t] {
 		s.runs, s.tasks[t] = append(s.runs, c.Name), true
@@ -204,9 +206,23 @@ func (s *simulation) do(ctx context.Context, _ *fleet.Fleet, c fleet.Cluster, t 
 		}
 		s.mu.Lock()
 		s.renewed[c.Name] = r.Outcome == fleet.Changed
+		if s.renewed[c.Name] {
+			s.changes[c.Name] = t
+		}
 		s.mu.Unlock()
 	}
 	return r, ctx.Err()
+}
+
+func (s *simulation) standings(d *document, q question) (list []fleet.Standing, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range d.concerned {
+		if t := s.changes[c.Name]; t.Rollout == q.Rollout {
+			list = append(list, fleet.Standing{Cluster: c.Name, Tasks: t.Number, Changed: true})
+		}
+	}
+	return list, nil
 }
 
 func digest(kind, name string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(kind+name))) }
@@ -219,7 +235,7 @@ func (s *simulation) begun() []string {
 
 // site returns a site whose work is simulated.
 func (w *world) site(name string, sim *simulation) *site {
-	return &site{name: name, file: w.file, playbooks: map[string]string{"renew": "renew"}, do: sim.do, log: slog.New(slog.DiscardHandler), client: w.client,
+	return &site{name: name, file: w.file, playbooks: map[string]string{"renew": "renew"}, do: sim.do, standings: sim.standings, log: slog.New(slog.DiscardHandler), client: w.client,
 		examine: func(context.Context, []fleet.Cluster) error { return nil }}
 }
 

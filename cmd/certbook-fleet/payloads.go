@@ -13,6 +13,9 @@ import (
 const (
 	rolloutWorkflow   = "certbook-rollout"
 	scheduledWorkflow = "certbook-scheduled"
+	reminderWorkflow  = "certbook-unproven"
+	reviewActivity    = "review"
+	remindActivity    = "remind"
 	taskActivity      = "task"
 	startActivity     = "start"
 	statusQuery       = "status"
@@ -30,6 +33,8 @@ func siteQueue(name, site string) string { return fleetID(name) + "/" + site }
 type order struct {
 	Playbook string `json:"playbook"` // a name, which each worker looks up in its own list
 	limits
+
+	dismiss []string // clusters; a schedule has none
 }
 
 // limits say how long a rollout waits for a site, and how long its history gets.
@@ -55,6 +60,9 @@ type state struct {
 
 	// Sites has those that have not taken their last task, and why.
 	Sites map[string]refusal `json:"sites,omitempty"`
+
+	reviews
+	Reminded bool `json:"reminded,omitempty"` // an earlier rollout has left a [reminder]
 }
 
 // assignment is the argument of the activity. Its result is a [fleet.Result].

@@ -49,7 +49,7 @@ func requireReplay(t *testing.T, h *history.History) {
 	t.Helper()
 	var stored, replayed []assignment
 	for _, event := range h.Events {
-		if scheduled := event.GetActivityTaskScheduledEventAttributes(); scheduled != nil {
+		if scheduled := event.GetActivityTaskScheduledEventAttributes(); scheduled.GetActivityType().GetName() == taskActivity {
 			var a assignment
 			require.NoError(t, payloads().FromPayloads(scheduled.Input, &a))
 			stored = append(stored, a)
@@ -86,7 +86,9 @@ type outbound struct {
 }
 
 func (o *outbound) ExecuteActivity(ctx workflow.Context, name string, args ...any) workflow.Future {
-	*o.tasks = append(*o.tasks, args[0].(assignment))
+	if name == taskActivity {
+		*o.tasks = append(*o.tasks, args[0].(assignment))
+	}
 	return o.Next.ExecuteActivity(ctx, name, args...)
 }
 

@@ -281,7 +281,7 @@ func TestLongRolloutContinuesAsNew(t *testing.T) {
 	w.serve(w.site("a", sim))
 	f, err := fleet.Load(w.file)
 	require.NoError(t, err)
-	o := order{"renew", defaultLimits}
+	o := order{Playbook: "renew", limits: defaultLimits}
 	o.MaxEvents = 30
 	_, err = begin(t.Context(), w.client, f, o, false)
 	require.NoError(t, err)

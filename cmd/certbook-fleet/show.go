@@ -17,29 +17,22 @@ func (s session) document(now state, phase fleet.Phase) *view.FleetDocument {
 	if now.Playbook != defaultPlaybook {
 		again = s.command("start", "--playbook", now.Playbook)
 	}
-	r := &view.FleetRollout{ID: now.ID, Playbook: now.Playbook, Phase: string(phase), Started: now.Started, Wave: now.Waves[now.Open].Name, Until: now.Wake, Command: again}
-	if w := now.AwaitsApproval(); w >= 0 {
-		r.Approve = now.Waves[w].Name
-	}
-	if w := now.HaltedBy(); w >= 0 {
-		r.Wave = now.Waves[w].Name
-	}
-	if first := now.FirstLeft(); first != nil {
-		r.FirstLeft, r.Expires = first.Name, first.Expires
-	}
+	r := view.Summary(now.Rollout, phase, now.Wake, again)
 	doc := &view.FleetDocument{APIVersion: report.APIVersion, Fleet: s.name, Command: view.Status, Time: time.Now().UTC(), Rollout: r}
 	for _, w := range now.Waves {
 		doc.Waves = append(doc.Waves, view.FleetWave{Name: w.Name, Parallel: w.Parallel, MaxFailures: w.MaxFailures, Soak: int(w.Soak.Seconds()), Approval: w.Approval})
 	}
 	for _, m := range now.Members {
-		doc.Clusters = append(doc.Clusters, now.row(m))
+		if !m.Outside || !m.Settled() {
+			doc.Clusters = append(doc.Clusters, now.row(m))
+		}
 	}
 	return doc
 }
 
 func (s state) row(m fleet.Member) view.FleetCluster {
 	site := cmp.Or(m.Site, fleet.DefaultSite)
-	c := view.FleetCluster{Name: m.Name, Wave: s.Waves[m.Wave].Name, Labels: map[string]string{"site": site}, State: cmp.Or(string(m.Outcome), view.Unknown),
+	c := view.FleetCluster{Name: m.Name, Wave: s.Waves[m.Wave].Name, Labels: map[string]string{"site": site}, State: view.StateOf(s.Rollout, m),
 		Attention: m.Attention, Expires: m.Expires, Run: m.Run, Canary: m.Changed && (m.StandIn || m.Outcome == fleet.Healthy)}
 	explain := func(reason, next string) { c.Reason, c.Next = reason, []string{next} }
 	if m.Attention || !slices.Contains([]fleet.Outcome{"", fleet.NotDue, fleet.Due, fleet.Changed, fleet.Healthy}, m.Outcome) {
@@ -51,20 +44,9 @@ func (s state) row(m fleet.Member) view.FleetCluster {
 	case m.Outcome == fleet.Lost && s.Sites[site] == noWorker:
 		explain(display.Message("the worker of site %s has not come back to this run", site), startWorker(site))
 	case m.Outcome == fleet.Absent:
-		c.State = string(fleet.Offline)
 		explain(s.Sites[site].explain(site))
-	}
-	switch {
-	case m.Running && m.Step == fleet.Run:
-		c.State = view.Running
-	case m.Failed && m.Changed:
-		c.State = string(fleet.Unhealthy)
-	case m.Step == fleet.Verify:
-		c.State = view.Soaking
-	case m.Outcome == fleet.Healthy:
-		c.State = string(fleet.Changed)
-	case m.Outcome == fleet.Due && s.Unapproved(m):
-		c.State = view.Unapproved
+	case m.Outcome == fleet.Attention:
+		explain(display.Message("its change was dismissed, so this rollout goes on without it"), display.Message("read the output of its worker"))
 	}
 	return c
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/cmd/internal/fleet"
+	"certbook/cmd/internal/fleet/standalone"
 	"certbook/engine/history"
 
 	"go.temporal.io/api/serviceerror"
@@ -29,8 +30,10 @@ type site struct {
 	playbooks map[string]string // by the names that tasks may have: a shipped playbook, or a path
 	do        func(context.Context, *fleet.Fleet, fleet.Cluster, fleet.Task) (fleet.Report, error)
 	examine   func(context.Context, []fleet.Cluster) error // their inventories
+	standings func(*document, question) ([]fleet.Standing, error)
 	log       *slog.Logger
 
+	runDir string
 	client client.Client
 	looks  chan struct{}
 
@@ -44,6 +47,9 @@ type document struct {
 	rollout, digest string
 	clusters        map[string]fleet.Cluster // of this site
 	examined        bool                     // their inventories have no errors
+
+	controller *standalone.Controller
+	concerned  []fleet.Cluster // see [standalone.Controller.Concerned]
 }
 
 // documentFor returns the document for a task. It reads it once for each rollout, and again while it differs.
@@ -57,13 +63,17 @@ func (s *site) documentFor(a assignment) (*document, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.current = &document{Fleet: f, rollout: a.Rollout, digest: f.Digest(), clusters: map[string]fleet.Cluster{}}
+	d := &document{Fleet: f, rollout: a.Rollout, digest: f.Digest(), clusters: map[string]fleet.Cluster{}}
 	for _, c := range f.Clusters {
 		if c.Site == s.name {
-			s.current.clusters[c.Name] = c
+			d.clusters[c.Name] = c
 		}
 	}
-	return s.current, nil
+	if err := s.locate(d); err != nil {
+		return nil, err
+	}
+	s.current = d
+	return d, nil
 }
 
 // examineOnce finds broken inventories and clusters that are listed twice. Only looks wait for that: they
@@ -95,7 +105,7 @@ func (s *site) task(ctx context.Context, a assignment) (fleet.Result, error) {
 		return refuse(badDocument, err)
 	}
 	t := a.Task
-	cluster, ours := doc.clusters[t.Cluster]
+	cluster, ours := doc.clusterFor(t)
 	switch t.Playbook = s.playbooks[t.Playbook]; {
 	case doc.digest != a.Digest:
 		return refuse(otherDocument, s.file+" is not the document of this rollout")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"certbook/cmd/internal/fleet"
+	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema/display"
 
@@ -33,6 +34,9 @@ func (o order) load(file string) (*fleet.Fleet, error) {
 		return nil, wrongUsage{display.Errorf("--playbook %q is no name; give the file to --playbook of each worker, and here its name without .yaml", o.Playbook)}
 	}
 	f, err := fleet.Load(file)
+	if err == nil && o.Playbook == fleet.RollbackPlaybook {
+		err = errRollback(file, f.Clusters[len(f.Clusters)-1].Site)
+	}
 	if err == nil && len(f.Clusters) > maxClusters {
 		err = display.Errorf("%s has %d clusters, and a rollout can have %d; split it into several fleets", file, len(f.Clusters), maxClusters)
 	}
@@ -40,6 +44,13 @@ func (o order) load(file string) (*fleet.Fleet, error) {
 		return nil, wrongUsage{err}
 	}
 	return f, nil
+}
+
+// errRollback refuses to roll out the playbook that undoes a single run.
+func errRollback(file, site string) error {
+	command := engine.Command{Argv: []string{"certbook", "fleet", "rollback", file, "--limit", "site=" + site}}.Line()
+	return display.Errorf("the playbook %s undoes a single run, and cannot be rolled out\nnext: at each site, with the --run-dir of its worker: %s",
+		fleet.RollbackPlaybook, command)
 }
 
 func startCommand(conn *connection) *cobra.Command {
@@ -80,12 +91,12 @@ func startCommand(conn *connection) *cobra.Command {
 	}
 	o.flags(cmd.Flags())
 	show.flags(cmd.Flags())
-	cmd.Flags().BoolVar(&anew, "restart", false, "begin a new rollout, and forget the failures and approvals of the last one")
+	cmd.Flags().BoolVar(&anew, "restart", false, "begin a new rollout, without the approvals and failed runs of the last one; unhealthy clusters still stop it")
+	cmd.Flags().StringSliceVar(&o.dismiss, "dismiss", nil, "go on although these `clusters` were changed and not proven healthy since")
 	return cmd
 }
 
-// begin starts a rollout. One that was halted or cancelled is continued: a new one would find nothing
-// due on a canary that the playbook has broken, and go on to the next.
+// begin starts a rollout. One that was halted or cancelled is continued, with its approvals and failures.
 func begin(ctx context.Context, c client.Client, f *fleet.Fleet, o order, anew bool) (continued bool, err error) {
 	last, err := ended(ctx, c, f.Name)
 	if err != nil && !errors.Is(err, errNone) && !errors.Is(err, errAborted) {
@@ -98,6 +109,9 @@ func begin(ctx context.Context, c client.Client, f *fleet.Fleet, o order, anew b
 	if continued {
 		s.Adopt(last.Rollout, func(string) bool { return true })
 		s.Continue()
+	}
+	if err := s.inherit(ctx, c, last.Rollout, o.dismiss); err != nil {
+		return false, err
 	}
 	_, err = c.ExecuteWorkflow(ctx, client.StartWorkflowOptions{
 		ID: fleetID(f.Name), TaskQueue: fleetID(f.Name), WorkflowExecutionErrorWhenAlreadyStarted: true,

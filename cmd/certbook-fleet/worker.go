@@ -62,6 +62,7 @@ worker is killed, they go on, and the next worker collects their results.`,
 				return runner.Do(ctx, c, t)
 			}
 			s.examine = examine
+			s.standings = readStandings
 			s.log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
 			if s.client, err = conn.dial(cmd.Context(), slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn})); err != nil {
 				return err
@@ -98,6 +99,9 @@ func (s *site) allow(list []string) error {
 		name := strings.TrimSuffix(filepath.Base(playbook), filepath.Ext(playbook))
 		if _, err := os.Stat(playbook); err != nil && !slices.Contains(playbooks.Names(), playbook) {
 			return display.Errorf("--playbook %q is neither a file nor a shipped playbook%s", playbook, schema.Suggest(playbook, playbooks.Names()))
+		}
+		if book, err := launch.ReadPlaybook(playbook); err == nil && fleet.UndoesOneRun(book) { // Tasks report other errors.
+			return errRollback(s.file, s.name)
 		}
 		if other, twice := s.playbooks[name]; twice && other != playbook {
 			return display.Errorf("--playbook: %s and %s have the same name; rename one", other, playbook)
@@ -146,12 +150,15 @@ func (s *site) serve(ctx context.Context, name, runDir string) error {
 	defer lock.Close()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
+	s.runDir = runDir
 	s.looks = make(chan struct{}, looksPerSite)
 
 	tasks := worker.New(s.client, siteQueue(name, s.name), worker.Options{Identity: identity, OnFatalError: fail, DisableWorkflowWorker: true, WorkerStopTimeout: 24 * time.Hour})
 	tasks.RegisterActivityWithOptions(s.task, activity.RegisterOptions{Name: taskActivity})
+	tasks.RegisterActivityWithOptions(s.review, activity.RegisterOptions{Name: reviewActivity})
 	decisions := worker.New(s.client, fleetID(name), worker.Options{Identity: identity, OnFatalError: fail, DeadlockDetectionTimeout: time.Minute})
 	decisions.RegisterActivityWithOptions(s.start, activity.RegisterOptions{Name: startActivity})
+	decisions.RegisterActivityWithOptions(s.remind, activity.RegisterOptions{Name: remindActivity})
 	registerWorkflows(decisions)
 	for _, w := range []worker.Worker{decisions, tasks} {
 		if err := w.Start(); err != nil {

@@ -36,6 +36,8 @@ type driver struct {
 	running int
 	alarm   time.Time // the earliest timer that is set; zero if that is not known
 	news    bool      // something has happened since the last decision
+
+	reviewing map[string]bool // the sites that are being asked for their standings
 }
 
 // rollOut is the workflow of a rollout. If it is cancelled, it starts nothing, and lets running tasks end.
@@ -46,7 +48,7 @@ func rollOut(outer workflow.Context, s state) (state, error) {
 	if s.Sites == nil {
 		s.Sites = map[string]refusal{}
 	}
-	d := &driver{state: s}
+	d := &driver{state: s, reviewing: map[string]bool{}}
 	ctx, _ := workflow.NewDisconnectedContext(outer)
 	if err := errors.Join(
 		workflow.SetQueryHandler(ctx, statusQuery, func() (state, error) { return d.state, nil }),
@@ -62,8 +64,12 @@ func rollOut(outer workflow.Context, s state) (state, error) {
 		switch full := workflow.GetInfo(ctx).GetCurrentHistoryLength() >= d.MaxEvents && !d.Cancelled; {
 		case full && d.running == 0:
 			return state{}, workflow.NewContinueAsNewError(ctx, rolloutWorkflow, d.state)
+		case d.ReviewAll && d.running > 0: // The running tasks end first.
+		case d.ReviewAll:
+			d.reviewAll(ctx)
 		case !full && !d.budgetInDoubt():
 			if ended := d.decide(ctx); ended {
+				d.remind(ctx)
 				return d.state, nil
 			}
 		}
@@ -75,7 +81,11 @@ func rollOut(outer workflow.Context, s state) (state, error) {
 
 func (d *driver) approve(_ workflow.Context, wave string) (int, error) {
 	d.news = true
-	return d.Approve(wave), nil
+	approved := d.Approve(wave)
+	if approved > 0 && d.Version > 0 {
+		d.ReviewAll = true // Somebody may have rolled the canary back while the rollout was waiting.
+	}
+	return approved, nil
 }
 
 // decide starts the tasks that are next, and the timer for those after them.
@@ -83,14 +93,11 @@ func (d *driver) decide(ctx workflow.Context) (ended bool) {
 	next := d.Next(workflow.Now(ctx))
 	d.Wake = next.Wake
 	for _, t := range next.Start {
-		d.running++
-		workflow.Go(ctx, func(ctx workflow.Context) {
-			result := d.deliver(ctx, t)
-			d.Record(t, result, workflow.Now(ctx))
-			d.Silent = slices.DeleteFunc(d.Silent, func(name string) bool { return name == t.Cluster })
-			d.running--
-			d.news = true
-		})
+		if slices.Contains(d.Unreviewed, t.Site) {
+			d.review(ctx, t.Site)
+		} else {
+			d.launch(ctx, t)
+		}
 	}
 	if !next.Wake.IsZero() && (d.alarm.IsZero() || next.Wake.Before(d.alarm)) {
 		d.alarm = next.Wake
@@ -102,6 +109,29 @@ func (d *driver) decide(ctx workflow.Context) (ended bool) {
 		})
 	}
 	return next.Ended()
+}
+
+// launch delivers a task in the background, and records its result.
+func (d *driver) launch(ctx workflow.Context, t fleet.Task) {
+	d.running++
+	workflow.Go(ctx, func(ctx workflow.Context) {
+		result := d.deliver(ctx, t)
+		d.Record(t, result, workflow.Now(ctx))
+		d.Silent = slices.DeleteFunc(d.Silent, func(name string) bool { return name == t.Cluster })
+		d.running--
+		d.news = true
+	})
+}
+
+// optionsFor returns the options of an activity that only the worker of a site may run.
+func (d *driver) optionsFor(site string) workflow.ActivityOptions {
+	return workflow.ActivityOptions{
+		TaskQueue:              siteQueue(d.Fleet, site),
+		ScheduleToStartTimeout: d.AbsentAfter,
+		HeartbeatTimeout:       d.AbsentAfter,
+		StartToCloseTimeout:    24 * time.Hour,
+		RetryPolicy:            &temporal.RetryPolicy{MaximumAttempts: 1},
+	}
 }
 
 // budgetInDoubt reports whether the rollout would halt if the silent clusters had failed.
@@ -126,13 +156,7 @@ func (d *driver) budgetInDoubt() bool {
 // to tell a task that no worker has taken from one that may have changed something. A timeout stops no
 // process, so the same task goes to the same site, which waits for that process or resumes its run.
 func (d *driver) deliver(ctx workflow.Context, t fleet.Task) fleet.Result {
-	options := workflow.ActivityOptions{
-		TaskQueue:              siteQueue(d.Fleet, t.Site),
-		ScheduleToStartTimeout: d.AbsentAfter,
-		HeartbeatTimeout:       d.AbsentAfter,
-		StartToCloseTimeout:    24 * time.Hour,
-		RetryPolicy:            &temporal.RetryPolicy{MaximumAttempts: 1},
-	}
+	options := d.optionsFor(t.Site)
 	otherwise := fleet.Absent
 	for range maxDeliveries {
 		var result fleet.Result

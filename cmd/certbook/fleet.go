@@ -42,10 +42,12 @@ go first, how many at a time, and how many may fail; see docs/fleet.md.
 'certbook lint' and 'certbook install-timer' take a fleet, too.`,
 		Example: `  certbook fleet check fleet.yaml
   certbook fleet run fleet.yaml
+  certbook fleet rollback fleet.yaml
   certbook demo --fleet 5 --try`,
 		Args: arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+	cmd.AddCommand(fleetRollbackCommand(std))
 	cmd.AddCommand(fleetCheckCommand(std), fleetPlanCommand(std), fleetRunCommand(std), fleetStatusCommand(std), fleetTaskCommand(std))
 	cmd.AddCommand(fleetReportCommand(std))
 	return cmd
@@ -106,6 +108,7 @@ func (j *fleetJob) open(args []string) (err error) {
 		return err
 	}
 	if j.Fleet, err = fleet.Load(j.file); err == nil {
+		j.Locate()
 		err = j.Limit(j.limit)
 	}
 	if err != nil {
@@ -118,8 +121,13 @@ func (j *fleetJob) open(args []string) (err error) {
 func (j *fleetJob) examine(ctx context.Context, playbook string, trust func(string) error) error {
 	ctx, done := untilSignal(ctx)
 	defer done()
-	if _, err := launch.ReadPlaybook(playbook); err != nil {
+	book, err := launch.ReadPlaybook(playbook)
+	if err != nil {
 		return usageError{err}
+	}
+	if fleet.UndoesOneRun(book) {
+		return usageError{display.Errorf("the playbook %s undoes a single run, and cannot be rolled out\nnext: to undo the last rollout: %s",
+			playbook, j.rollbackCommand())}
 	}
 	if err := j.Examine(ctx, playbook, trust); err != nil {
 		return usageError{err}
@@ -201,6 +209,7 @@ func (j *fleetJob) plan(ctx context.Context) (*fleetview.FleetDocument, error) {
 
 // print prints a result in the format of --output.
 func (j *fleetJob) print(doc *fleetview.FleetDocument) error {
+	doc.RollbackCommand = j.rollbackCommand()
 	switch j.output {
 	case "json":
 		return printJSON(j.std, doc)

@@ -34,6 +34,9 @@ Ctrl-C starts nothing new, and lets the running clusters finish. A second Ctrl-C
 stops them after their current steps. The same command continues a rollout that
 has halted, was cancelled or killed, or has left clusters out.
 
+A cluster that is not healthy after a change stops this and every later rollout,
+of any playbook, until it is healthy, was rolled back, or is named in --dismiss.
+
 Each cluster has its own runs, in RUN-DIR/fleets/FLEET/clusters/NAME. Give that
 directory to resume, rollback and report as their --run-dir.
 
@@ -52,8 +55,9 @@ or stayed offline or busy, else 3 if something is left or needs attention.`,
 	j.reporting.flags(f)
 	f.StringVar(&j.sign.file, "sign-key", os.Getenv("CERTBOOK_SIGN_KEY"), "`file` with a key that signs the logs; see 'certbook run --help'")
 	f.BoolVarP(&j.yes, "yes", "y", false, "do not ask for confirmation; this approves no wave")
-	f.StringSliceVar(&order.Approve, "approve", nil, "approve the plans of these `waves`, as the rollout has last shown them")
-	f.BoolVar(&order.Restart, "restart", false, "begin a new rollout, and forget the failures and approvals of the last one")
+	f.StringSliceVar(&order.Approve, "approve", nil, "approve the plans of these `waves`, as 'fleet plan' or 'fleet run' has last shown them")
+	f.BoolVar(&order.Restart, "restart", false, "begin a new rollout, without the approvals and failed runs of the last one; unhealthy clusters still stop it")
+	f.StringSliceVar(&order.Dismiss, "dismiss", nil, "go on although these `clusters` were changed and not proven healthy since")
 	f.StringVar(&j.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty, plain, json, or auto")
 	f.BoolVar(&j.forTimer, "unattended", false, "for timers: ask nothing, and print nothing if nothing is due")
 	f.BoolVar(&j.try, "try", false, "with --unattended: change nothing, but try what it will need")
@@ -84,6 +88,11 @@ func (j *fleetJob) run(ctx context.Context, args []string, order standalone.Orde
 	if j.yes || j.forTimer {
 		order.Command += " --yes"
 	}
+	return j.rollAndReport(ctx, order)
+}
+
+// rollAndReport drives a rollout or a rollback, reports its result, and returns the error for the exit code.
+func (j *fleetJob) rollAndReport(ctx context.Context, order standalone.Order) error {
 	doc, changed, sig, err := j.roll(ctx, order)
 	if errors.Is(err, launch.ErrInterrupted) {
 		return &exitError{code: signalCode(sig), text: display.Message("left the running clusters to themselves; to continue, repeat the command")}
@@ -93,6 +102,7 @@ func (j *fleetJob) run(ctx context.Context, args []string, order standalone.Orde
 	}
 	doc.RunCommand = order.Command
 	doc.AdviseFixes(j.fixCommand)
+	doc.RollbackCommand = j.rollbackCommand() // also for the message
 	code, besides := doc.ExitCode(), []error{j.writeMetrics(doc)}
 	if j.reporting.channels != nil {
 		besides = append(besides, j.Tell(ctx, j.reporting.channels, doc, changed))
@@ -122,11 +132,21 @@ func (j *fleetJob) prepare(ctx context.Context, args []string, order standalone.
 			return usageError{display.Errorf("--approve %s: the fleet has no such wave that needs approval", name)}
 		}
 	}
-	if j.Program, err = os.Executable(); err != nil {
+	if err := j.CheckDismissed(order.Dismiss); err != nil {
+		return usageError{err}
+	}
+	if err := j.prepareTasks(); err != nil {
 		return err
 	}
-	j.Flags, j.Options.Prompter = j.givenFlags(clusterFlags...), nil // as in the process of a cluster
 	return j.examine(ctx, j.playbook, nil)
+}
+
+// prepareTasks sets what the processes of the clusters are started with.
+func (j *fleetJob) prepareTasks() (err error) {
+	j.Flags = j.givenFlags(clusterFlags...)
+	j.Options.Prompter = nil // as in those processes
+	j.Program, err = os.Executable()
+	return err
 }
 
 func (j *fleetJob) rehearse(ctx context.Context) error {

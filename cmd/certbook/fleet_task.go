@@ -33,7 +33,10 @@ func fleetTaskCommand(std streams) *cobra.Command {
 			l := newJob(std, docs, opt)
 			l.settings.Fleet = request.Fleet
 			_, _ = l.execute(cmd.Context(), false, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
-				out = work.Cluster{Options: l.settings, Control: ctl, Resume: request.Resume}.Do(ctx, request.Task)
+				out = work.Cluster{
+					Options: l.settings, Control: ctl, Resume: request.Resume,
+					FleetID: request.FleetID, FormerInventories: request.FormerInventories,
+				}.Do(ctx, request.Task)
 				return nil, nil
 			})
 			return printJSON(std, out)

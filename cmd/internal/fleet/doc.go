@@ -13,6 +13,7 @@
 // Whoever drives a rollout connects them:
 //
 //	r := f.Rollout(id, playbook, now)
+//	r.Review(AllSites, standings)
 //	for {
 //		d := r.Next(now)
 //		// Store r. For each task of d.Start, call Runner.Do at the task's site.
@@ -30,6 +31,11 @@
 // cluster is due and when it expires. [Run] changes it. [Verify] checks its health after the soak, if
 // later waves depend on it. Until one cluster has passed all three, the waves after the first change
 // only one cluster at a time, which stands in as their canary.
+//
+// A rollout is not what remembers a change. Each cluster's run directory says which rollouts have changed
+// it, and whether it was healthy since: its [Standing]. [Rollout.Review] corrects a rollout by these before
+// it begins or continues. A change that was rolled back is made again, and one that is unproven is verified
+// before any cluster is changed, whichever rollout has made it.
 //
 // A [Task] and a [Result] have only names, digests, times and outcomes. Texts from hosts and
 // documents are in the [Report], which stays on the controller.

@@ -24,6 +24,21 @@ type Fleet struct {
 	Clusters []Cluster
 	Policy
 	Resume bool // runs that were cut off are resumed
+
+	Storage Storage // is empty until a controller has located the fleet
+}
+
+// Storage says where a controller keeps what it knows about a fleet. That need not be under the names which
+// the fleet and its clusters have now.
+type Storage struct {
+	ID       string                    // the name of the fleet's directory
+	Clusters map[string]ClusterStorage // by their names
+}
+
+// ClusterStorage says where the runs of a cluster are.
+type ClusterStorage struct {
+	Dir               string
+	FormerInventories []string // the other paths that its inventory has in the logs there
 }
 
 // Cluster is a cluster of a fleet. Its paths are absolute.

@@ -21,6 +21,11 @@ type queues struct {
 	unproven   int // are being changed, or wait to be verified
 	healthy    int // were changed and verified
 	unfinished int // not settled
+	inherited  int // have an inherited change, and wait to be verified
+	staged     int // wait for the next stage of a rotation
+
+	harmed   map[Budget]int // have failed after a change that was made under this budget
+	exceeded int            // budgets that allow fewer than that
 }
 
 type waveQueue struct {
@@ -37,9 +42,10 @@ func (r *Rollout) index() *queues {
 	}
 	urgent := queue{compare: func(a, b int) int {
 		x, y := &r.Members[a], &r.Members[b]
-		return cmp.Or(one(y.Failed)-one(x.Failed), one(x.Expires.IsZero())-one(y.Expires.IsZero()), x.Expires.Compare(y.Expires))
+		return cmp.Or(one(y.goesFirst())-one(x.goesFirst()), one(x.Expires.IsZero())-one(y.Expires.IsZero()), x.Expires.Compare(y.Expires))
 	}}
 	q := &queues{byName: map[string]int{}, bySite: map[string][]int{}, looks: urgent, waves: make([]waveQueue, len(r.Waves))}
+	q.harmed = map[Budget]int{}
 	q.later.compare = func(a, b int) int { return r.Members[a].After.Compare(r.Members[b].After) }
 	for w := range q.waves {
 		q.waves[w].ready = urgent
@@ -82,6 +88,13 @@ func (r *Rollout) count(m Member, n int) {
 	q.unproven += n * one(m.Running && m.Step == Run || m.Step == Verify)
 	q.healthy += n * one(m.Outcome == Healthy)
 	q.unfinished += n * one(!m.Settled())
+	q.inherited += n * one(m.Inherited && m.Step == Verify)
+	q.staged += n * one(m.NextStage != "")
+	if m.harmed() && m.Budget != (Budget{}) {
+		q.exceeded -= one(q.harmed[m.Budget] > m.Budget.MaxFailures)
+		q.harmed[m.Budget] += n
+		q.exceeded += one(q.harmed[m.Budget] > m.Budget.MaxFailures)
+	}
 	wave.running += n * one(m.Running && m.Step == Run)
 	wave.holding += n * one(m.Step == Run || m.Step == Verify)
 	wave.unapproved += n * one(r.Unapproved(m))

@@ -35,13 +35,18 @@ func Dir(runDir, fleet string) string { return filepath.Join(runDir, "fleets", f
 func Names(runDir string) (names []string) {
 	entries, _ := os.ReadDir(Dir(runDir, "")) // most machines have none
 	for _, e := range entries {
-		names = append(names, e.Name())
+		if e.IsDir() {
+			names = append(names, e.Name())
+		}
 	}
 	return names
 }
 
 // Dir returns the run directory of a cluster.
 func (r Runner) Dir(cluster string) string {
+	if located, ok := r.Fleet.Storage.Clusters[cluster]; ok {
+		return located.Dir
+	}
 	return filepath.Join(Dir(r.RunDir, r.Fleet.Name), "clusters", cluster)
 }
 
@@ -50,6 +55,9 @@ type Request struct {
 	Task
 	Resume bool   `json:"resume"`
 	Fleet  string `json:"fleet,omitempty"` // its name, for the log
+
+	FleetID           string   `json:"fleet_id,omitempty"` // see [Storage]
+	FormerInventories []string `json:"former_inventories,omitempty"`
 }
 
 // Do does a task on a cluster of r.Fleet, and may be repeated. It waits while another task works on the
@@ -79,7 +87,10 @@ func (r Runner) stopped() bool {
 }
 
 func (r Runner) once(ctx context.Context, c Cluster, t Task) (Report, error) {
-	request, err := json.Marshal(Request{Task: t, Resume: r.Fleet.Resume, Fleet: r.Fleet.Name})
+	request, err := json.Marshal(Request{
+		Task: t, Resume: r.Fleet.Resume, Fleet: r.Fleet.Name,
+		FleetID: r.Fleet.Storage.ID, FormerInventories: r.Fleet.Storage.Clusters[c.Name].FormerInventories,
+	})
 	if err = errors.Join(err, ctx.Err(), os.MkdirAll(r.Dir(c.Name), 0o700)); err != nil {
 		return Report{}, err
 	}

@@ -24,6 +24,18 @@ type Task struct {
 	Step     Step   `json:"step"`
 	Number   int    `json:"number"`           // counts the tasks of this cluster in this rollout
 	Expect   string `json:"expect,omitempty"` // change nothing unless this is still the digest of the plan
+
+	Undo string `json:"undo,omitempty"` // the task looks at, or runs, the rollback of the rollout with this ID
+
+	// A run stores these with the cluster before it changes anything, so that later rollouts know them.
+	Budget     Budget        `json:"budget,omitzero"`
+	NeedsProof bool          `json:"needs_proof,omitempty"` // the cluster has to pass a health check afterwards
+	Soak       time.Duration `json:"soak,omitempty"`        // the time between the run and that check
+}
+
+// Same reports whether two tasks are deliveries of the same one.
+func (t Task) Same(other Task) bool {
+	return t.Rollout == other.Rollout && t.Number == other.Number && t.Step == other.Step
 }
 
 // Outcome is how a task has ended.
@@ -48,7 +60,8 @@ const (
 	Manual      Outcome = "manual" // changes were left, which need attention
 	Interrupted Outcome = "interrupted"
 	Unhealthy   Outcome = "unhealthy"
-	Lost        Outcome = "lost" // its process or controller has ended, and nobody knows how far it got
+	Undone      Outcome = "undone" // the change of this rollout is no longer in place
+	Lost        Outcome = "lost"   // its process or controller has ended, and nobody knows how far it got
 )
 
 // The outcomes that only a check has.
@@ -68,7 +81,15 @@ type Result struct {
 	Plan      string    `json:"plan,omitempty"`      // if it is due: the digest of what a run would change
 	Run       string    `json:"run,omitempty"`       // ID of the run, if there was one
 	Attention bool      `json:"attention,omitempty"` // there is a problem that the playbook does not fix
+
+	NextStage string `json:"next_stage,omitempty"` // the playbook rotates keys, and has stopped before this stage
+
+	// NeedsProof says that a run was begun as one that needs it, whatever its wave says by now.
+	NeedsProof bool `json:"needs_proof,omitempty"`
 }
+
+// LastStage is the stage that ends a rotation of keys.
+const LastStage = "drop"
 
 // Report is a result with what people want to know about it.
 type Report struct {

@@ -30,14 +30,28 @@ type Controller struct {
 	Options launch.Options // what all clusters have in common
 	Forks   int            // how many clusters are looked at at a time
 	Limited bool           // the fleet has only some clusters of its document
+	Site    string         // the only one whose clusters have their runs here, or [fleet.AllSites]
+
+	// Locate sets these.
+	listed     []fleet.Cluster // the clusters of Site, whatever Limit says
+	identities []identity      // theirs
+	others     []otherCluster
 }
 
-func (c *Controller) dir() string { return fleet.Dir(c.RunDir, c.Fleet.Name) }
+func (c *Controller) dir() string {
+	return fleet.Dir(c.RunDir, cmp.Or(c.Fleet.Storage.ID, c.Fleet.Name))
+}
 
 func (c *Controller) cluster(of fleet.Cluster) work.Cluster {
+	storage := c.Fleet.Storage.Clusters[of.Name]
+	storage.Dir = c.Dir(of.Name)
+	return c.clusterIn(of, storage)
+}
+
+func (c *Controller) clusterIn(of fleet.Cluster, storage fleet.ClusterStorage) work.Cluster {
 	o := c.Options
-	o.Name, o.Inventory, o.SiteOverlays, o.RunDir = of.Name, of.Inventory, of.Overlays, c.Dir(of.Name)
-	return work.Cluster{Options: o, Resume: c.Fleet.Resume}
+	o.Name, o.Inventory, o.SiteOverlays, o.RunDir = of.Name, of.Inventory, of.Overlays, storage.Dir
+	return work.Cluster{Options: o, Resume: c.Fleet.Resume, FleetID: c.Fleet.Storage.ID, FormerInventories: storage.FormerInventories}
 }
 
 // each calls do for the clusters, Forks at a time, until ctx ends.
@@ -189,15 +203,26 @@ func (c *Controller) Rehearse(ctx context.Context, playbook string) error {
 
 // Check checks all clusters. It calls done after each.
 func (c *Controller) Check(ctx context.Context, warn string, done func()) (*view.FleetDocument, error) {
-	return c.survey(ctx, view.Check, done, func(cluster work.Cluster) fleet.Report { return cluster.Check(ctx, warn) })
+	doc, _, err := c.survey(ctx, view.Check, done, func(cluster work.Cluster) fleet.Report { return cluster.Check(ctx, warn) })
+	if err == nil {
+		c.markUnproven(doc, "")
+	}
+	return doc, err
 }
 
 // Plan finds out what a playbook would change on all clusters. It calls done after each.
 func (c *Controller) Plan(ctx context.Context, playbook string, done func()) (*view.FleetDocument, error) {
-	return c.survey(ctx, view.Plan, done, func(cluster work.Cluster) fleet.Report { return cluster.Look(ctx, playbook) })
+	doc, found, err := c.survey(ctx, view.Plan, done, func(cluster work.Cluster) fleet.Report { return cluster.Look(ctx, playbook) })
+	if err == nil {
+		c.markUnproven(doc, playbook)
+		c.warn(c.notePlan(playbook, found))
+	}
+	return doc, err
 }
 
-func (c *Controller) survey(ctx context.Context, command string, done func(), look func(work.Cluster) fleet.Report) (*view.FleetDocument, error) {
+func (c *Controller) survey(
+	ctx context.Context, command string, done func(), look func(work.Cluster) fleet.Report,
+) (*view.FleetDocument, []sighting, error) {
 	found := make([]sighting, len(c.Fleet.Clusters))
 	c.each(ctx, func(i int, cluster work.Cluster) {
 		cluster.Terse = true
@@ -205,7 +230,7 @@ func (c *Controller) survey(ctx context.Context, command string, done func(), lo
 		done()
 	})
 	if ctx.Err() != nil {
-		return nil, launch.ErrInterrupted
+		return nil, nil, launch.ErrInterrupted
 	}
 	doc, known := c.document(command), c.known()
 	for i, cluster := range c.Fleet.Clusters {
@@ -214,9 +239,13 @@ func (c *Controller) survey(ctx context.Context, command string, done func(), lo
 		doc.Clusters = append(doc.Clusters, c.row(cluster, found[i]))
 	}
 	if command == view.Check {
-		c.warn(write(c.knownFile(), known))
+		err := c.claim(false)
+		if err == nil {
+			err = write(c.knownFile(), known)
+		}
+		c.warn(err)
 	}
-	return doc, nil
+	return doc, found, nil
 }
 
 // warn reports an error that makes nothing fail.

@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -22,6 +23,8 @@ type Order struct {
 	Restart    bool     // begin a new rollout, even if the last one has not come to its end
 	Unattended bool     // only one that is held up is continued
 	Approve    []string // names of waves
+	Dismiss    []string // names of clusters whose unproven changes no longer stop rollouts
+	Undo       string   // the ID of a rollout to roll back, instead of rolling Playbook out
 
 	// Ask asks whether the plans of a wave are approved. It is nil if there is nobody to ask.
 	Ask func(ctx context.Context, wave string, plans *view.FleetDocument) bool
@@ -36,7 +39,7 @@ const forgotten = 7 * 24 * time.Hour
 // continues reports whether an order goes on with a stored rollout.
 func (o Order) continues(s *stored, now time.Time) bool {
 	switch {
-	case s == nil, s.Phase == fleet.Complete:
+	case s == nil, s.Phase == fleet.Complete, s.Phase == fleet.Staged:
 		return false
 	case s.Rollout.HaltedBy() >= 0, s.Phase == fleet.Approval, s.Phase == fleet.Soaking:
 		return true
@@ -44,9 +47,25 @@ func (o Order) continues(s *stored, now time.Time) bool {
 	return now.Sub(s.Saved) < forgotten && (s.Phase != fleet.Incomplete || !o.Unattended)
 }
 
-// begin returns the rollout to work on.
+// newStored returns a rollout in which nothing has happened yet, with what is known about its clusters.
+func (c *Controller) newStored(r *fleet.Rollout, o Order, file string) *stored {
+	s := &stored{Rollout: r, Clusters: sightings{}, Command: o.Command, file: file}
+	r.Looks = c.Forks
+	known := c.known()
+	for i, cluster := range c.Fleet.Clusters {
+		last := known.of(cluster)
+		r.Members[i].Expires = last.Expires // in case it is offline
+		s.Clusters[cluster.Name] = sighting{Report: fleet.Report{Result: fleet.Result{Expires: last.Expires}, Due: last.Due}, Inventory: cluster.Inventory}
+	}
+	return s
+}
+
+// begin returns the rollout to work on. A rollback is always new: the logs of the clusters say what is left to undo.
 func (c *Controller) begin(o Order) (*stored, error) {
 	now := time.Now().UTC()
+	if o.Undo != "" {
+		return c.newStored(c.Fleet.Rollback(history.NewID(now), o.Undo, now), o, c.rollbackFile(o.Undo)), nil
+	}
 	file, err := c.rolloutFile(o.Playbook)
 	if err != nil {
 		return nil, err
@@ -60,16 +79,13 @@ func (c *Controller) begin(o Order) (*stored, error) {
 			return nil, err
 		}
 	}
-	s := &stored{Rollout: c.Fleet.Rollout(history.NewID(now), o.Playbook, now), Clusters: sightings{}, Command: o.Command, file: file}
-	s.Rollout.Looks = c.Forks
-	known := c.known()
-	for i, cluster := range c.Fleet.Clusters {
-		last := known.of(cluster)
-		s.Rollout.Members[i].Expires = last.Expires // in case it is offline
-		s.Clusters[cluster.Name] = sighting{Report: fleet.Report{Result: fleet.Result{Expires: last.Expires}, Due: last.Due}, Inventory: cluster.Inventory}
-	}
+	s := c.newStored(c.Fleet.Rollout(history.NewID(now), o.Playbook, now), o, file)
+	c.warn(read(c.shownFile(file), &s.shown))
 	if o.Restart || !o.continues(earlier, now) {
 		return s, nil
+	}
+	if earlier.Rollout.Version == 0 && earlier.Phase == fleet.Approval { // 0.3.0 has shown these, but has not noted that.
+		s.shown = waitingPlans(earlier.Rollout)
 	}
 	s.Rollout.Adopt(earlier.Rollout, func(name string) bool {
 		same := earlier.Clusters[name].Inventory == s.Clusters[name].Inventory
@@ -86,29 +102,42 @@ func (c *Controller) begin(o Order) (*stored, error) {
 // Roll begins or continues a rollout, and drives it until it ends or needs a person. If ctx ends, it
 // leaves the running clusters to themselves. changed counts the clusters that this call has changed.
 func (c *Controller) Roll(ctx context.Context, o Order) (doc *view.FleetDocument, changed int, err error) {
+	if err := c.Claim(); err != nil {
+		return nil, 0, err
+	}
 	lock, err := c.lock()
 	if err != nil {
 		return nil, 0, err
 	}
 	defer lock.Close()
-	d := &driver{Controller: c, Order: o, clusters: map[string]fleet.Cluster{}, answers: make(chan answer, len(c.Fleet.Clusters))}
-	last, _ := c.lastRollout() // begin reports what matters
+	d := &driver{Controller: c, Order: o, concerned: c.Concerned(), clusters: map[string]fleet.Cluster{}}
+	d.answers = make(chan answer, len(d.concerned))
+	for _, cluster := range d.concerned {
+		d.clusters[cluster.Name] = cluster
+	}
+	if err := c.Import(nil); err != nil { // first, as the new rollout may replace the file of one
+		return nil, 0, err
+	}
 	if d.stored, err = c.begin(o); err != nil {
 		return nil, 0, err
 	}
-	for _, cluster := range c.Fleet.Clusters {
-		d.clusters[cluster.Name] = cluster
+	if err := c.Dismiss(d.concerned, o.Dismiss); err != nil {
+		return nil, 0, err
 	}
-	// The plans that were shown last time are approved, not those of a new look.
-	d.Approve = slices.DeleteFunc(slices.Clone(o.Approve), func(wave string) bool { return d.Rollout.Approve(wave) > 0 })
-	if last != nil && last.Phase == fleet.Approval && last.file != d.file && len(d.Approve) > 0 {
-		d.Approve = nil
-		o.Progress.Line(display.Message("--approve has no effect: the plans that wait for it were made with another playbook, or other overlays or variables"))
+	if err := d.review(); err != nil {
+		return nil, 0, err
 	}
+	d.approveShown()
 	if err := d.drive(ctx); err != nil {
 		return nil, d.changed, err
 	}
 	doc = c.status(view.Run, d.stored)
+	if o.Undo != "" { // Its looks have not asked the clusters how they are.
+		return doc, d.changed, nil
+	}
+	if plans := waitingPlans(d.Rollout); len(plans) > 0 || !isGone(c.shownFile(d.file)) {
+		c.warn(write(c.shownFile(d.file), plans))
+	}
 	known := c.known()
 	for _, cluster := range c.Fleet.Clusters {
 		if seen := d.Clusters[cluster.Name]; seen.At.After(known.of(cluster).At) {
@@ -124,15 +153,45 @@ type driver struct {
 	*Controller
 	Order
 	*stored
-	clusters map[string]fleet.Cluster
-	answers  chan answer
-	unsaved  bool // something has happened that must not be forgotten
-	changed  int
+	concerned []fleet.Cluster
+	clusters  map[string]fleet.Cluster // these by name
+	answers   chan answer
+	unsaved   bool // something has happened that must not be forgotten
+	changed   int
 }
 
 type answer struct {
 	task   fleet.Task
 	report fleet.Report
+}
+
+// review corrects the rollout by the standings of the clusters.
+func (d *driver) review() error {
+	if d.Undo != "" {
+		return nil
+	}
+	standings, err := d.Standings(d.concerned, d.Rollout.ID, d.Rollout.Playbook)
+	if err != nil {
+		return err
+	}
+	d.Rollout.Review(fleet.AllSites, standings)
+	d.unsaved = true
+	for _, m := range d.Rollout.Members {
+		seen := d.Clusters[m.Name]
+		seen.Inventory = d.clusters[m.Name].Inventory
+		switch {
+		case m.Outcome == fleet.Attention:
+			seen.At, seen.Next = time.Now().UTC(), nil
+			seen.Reason = display.Message("its change was dismissed, so this rollout goes on without it")
+		case m.Outcome == fleet.Undone:
+			seen.Reason, seen.Next, seen.Run = "", nil, ""
+		case m.Inherited:
+			seen.Run = m.Run
+			seen.Reason, seen.Next = unprovenReason(m.Run), nil
+		}
+		d.Clusters[m.Name] = seen
+	}
+	return nil
 }
 
 func (d *driver) drive(ctx context.Context) error {
@@ -151,8 +210,14 @@ func (d *driver) drive(ctx context.Context) error {
 		for _, t := range append(start, next.Start...) {
 			d.start(ctx, t)
 		}
-		if next.Phase == fleet.Approval && d.approve(ctx, next.Wake.IsZero()) {
-			continue
+		if next.Phase == fleet.Approval {
+			approved, err := d.approve(ctx, next.Wake.IsZero())
+			if err != nil {
+				return err
+			}
+			if approved {
+				continue
+			}
 		}
 		if next.Ended() || next.Phase == fleet.Approval && next.Wake.IsZero() {
 			return nil
@@ -205,7 +270,7 @@ func (d *driver) record(a answer) {
 	seen, before := sighting{a.report, d.clusters[name].Inventory, now}, d.Clusters[name]
 	seen.remember(before)
 	if a.task.Step == fleet.Verify {
-		if seen.Run = before.Run; seen.Outcome == fleet.Healthy && before.Outcome == fleet.Changed && before.Attention {
+		if seen.Run = cmp.Or(seen.Run, before.Run); seen.Outcome == fleet.Healthy && before.Outcome == fleet.Changed && before.Attention {
 			seen.Attention, seen.Reason = true, before.Reason
 		}
 	}
@@ -213,14 +278,4 @@ func (d *driver) record(a answer) {
 		d.changed++
 	}
 	d.Clusters[name], d.unsaved = seen, d.unsaved || a.task.Step != fleet.Look
-}
-
-// approve approves the plans that the rollout waits for, if the order or a person does. Each is used once.
-func (d *driver) approve(ctx context.Context, mayAsk bool) bool {
-	wave := d.Rollout.Waves[d.Rollout.AwaitsApproval()].Name
-	if !slices.Contains(d.Approve, wave) && (!mayAsk || d.Ask == nil || !d.Ask(ctx, wave, d.status(view.Run, d.stored))) {
-		return false
-	}
-	d.Approve = slices.DeleteFunc(d.Approve, func(name string) bool { return name == wave })
-	return d.Rollout.Approve(wave) > 0
 }

@@ -37,6 +37,7 @@ func (c *Controller) Status() (*view.FleetDocument, error) {
 		return nil, err
 	}
 	doc := c.status(view.Status, s)
+	defer c.markUnproven(doc, "") // last, when the states are final
 	if s != nil && !rolling && s.Phase != fleet.Approval && !(fleet.Decision{Phase: s.Phase}).Ended() {
 		doc.Rollout.Phase, doc.Rollout.Until = view.CutOff, time.Time{}
 		for i, row := range doc.Clusters {
@@ -52,7 +53,7 @@ func (c *Controller) Status() (*view.FleetDocument, error) {
 func (c *Controller) status(command string, s *stored) *view.FleetDocument {
 	doc, known, members := c.document(command), c.known(), map[string]fleet.Member{}
 	if s != nil {
-		doc.Rollout = s.summary()
+		doc.Rollout = view.Summary(s.Rollout, s.Phase, s.Until, s.Command)
 		for _, m := range s.Rollout.Members {
 			members[m.Name] = m
 		}
@@ -60,8 +61,9 @@ func (c *Controller) status(command string, s *stored) *view.FleetDocument {
 	for _, cluster := range c.Fleet.Clusters {
 		seen, state := known.of(cluster), ""
 		m, listed := members[cluster.Name]
-		if listed = listed && s.Clusters[m.Name].Inventory == cluster.Inventory; listed && (m.Step != fleet.Done || m.Failed || !seen.At.After(s.Clusters[m.Name].At)) {
-			seen, state = s.Clusters[m.Name], stateOf(s.Rollout, m)
+		listed = listed && s.Clusters[m.Name].Inventory == cluster.Inventory
+		if listed && s.knowsBetter(m, seen, command) {
+			seen, state = s.Clusters[m.Name], view.StateOf(s.Rollout, m)
 		}
 		if report, at, newer := c.cluster(cluster).Since(seen.At); newer {
 			seen, state = sighting{report, cluster.Inventory, at}, ""
@@ -73,39 +75,45 @@ func (c *Controller) status(command string, s *stored) *view.FleetDocument {
 		}
 		doc.Clusters = append(doc.Clusters, row)
 	}
+	if s != nil && (command == view.Run || !c.Limited) {
+		doc.Clusters = append(doc.Clusters, c.outsideRows(s)...)
+	}
 	return doc
 }
 
-func (s *stored) summary() *view.FleetRollout {
-	r := s.Rollout
-	out := &view.FleetRollout{ID: r.ID, Playbook: r.Playbook, Phase: string(s.Phase), Started: r.Started, Wave: r.Waves[r.Open].Name, Until: s.Until, Command: s.Command}
-	if w := r.AwaitsApproval(); w >= 0 {
-		out.Approve = r.Waves[w].Name
+// knowsBetter reports whether a rollout has more to say about a cluster than the last check or rollout before it.
+func (s *stored) knowsBetter(m fleet.Member, known sighting, command string) bool {
+	switch {
+	case m.Step != fleet.Done, m.Failed:
+		return true
+	case m.Outside, s.Rollout.Undo != "" && command != view.Run: // It has not checked the certificates.
+		return false
 	}
-	if w := r.HaltedBy(); w >= 0 {
-		out.Wave = r.Waves[w].Name
-	}
-	if first := r.FirstLeft(); first != nil {
-		out.FirstLeft, out.Expires = first.Name, first.Expires
-	}
-	return out
+	return !known.At.After(s.Clusters[m.Name].At)
 }
 
-// stateOf returns the state of a cluster in a rollout.
-func stateOf(r *fleet.Rollout, m fleet.Member) string {
-	switch {
-	case m.Running && m.Step == fleet.Run:
-		return view.Running
-	case m.Failed && m.Changed:
-		return string(fleet.Unhealthy)
-	case m.Step == fleet.Verify:
-		return view.Soaking
-	case m.Outcome == fleet.Healthy:
-		return string(fleet.Changed)
-	case m.Outcome == fleet.Due && r.Unapproved(m):
-		return view.Unapproved
+// outsideRows returns the rows of the clusters for which a rollout waits, although they are not selected or not listed.
+func (c *Controller) outsideRows(s *stored) (rows []view.FleetCluster) {
+	waitsFor := map[string]fleet.Member{}
+	for _, m := range s.Rollout.Members {
+		if m.Outside && !m.Settled() {
+			waitsFor[m.Name] = m
+		}
 	}
-	return cmp.Or(string(m.Outcome), view.Unknown)
+	if len(waitsFor) == 0 {
+		return nil
+	}
+	for _, cluster := range c.Fleet.Clusters {
+		delete(waitsFor, cluster.Name)
+	}
+	for _, cluster := range c.Concerned() {
+		if m, ok := waitsFor[cluster.Name]; ok {
+			row := c.row(cluster, s.Clusters[m.Name])
+			row.State = view.StateOf(s.Rollout, m)
+			rows = append(rows, row)
+		}
+	}
+	return rows
 }
 
 // aged returns what has become of a good state since the cluster was seen.
@@ -126,6 +134,8 @@ func describe(t fleet.Task, r fleet.Report) string {
 	switch {
 	case t.Step == fleet.Look:
 		return ""
+	case t.Undo != "" && r.Outcome == fleet.Changed:
+		return view.Undone
 	case r.Reason == "":
 		return string(r.Outcome)
 	}

@@ -64,7 +64,8 @@ type stored struct {
 	Until    time.Time      `json:"until,omitzero"` // when it goes on by itself
 	Saved    time.Time      `json:"saved"`
 
-	file string
+	file  string
+	shown shownPlans // before this command began
 }
 
 // rolloutFile returns the file for rollouts of this playbook, with these variables and overlays, as
@@ -75,7 +76,7 @@ func (c *Controller) rolloutFile(playbook string) (string, error) {
 		return "", err
 	}
 	sum := sha256.New()
-	fmt.Fprintf(sum, "%q %q", book.Source.SHA256(), c.Options.Set)
+	fmt.Fprintf(sum, "%q %q", playbookKey(book), c.Options.Set)
 	for _, name := range slices.Concat(c.Options.Overlays, c.Options.Vars) {
 		data, err := os.ReadFile(name)
 		if err != nil {
@@ -87,6 +88,12 @@ func (c *Controller) rolloutFile(playbook string) (string, error) {
 		fmt.Fprintf(sum, "%q", c.Fleet.Clusters[i].Name)
 	}
 	return filepath.Join(c.dir(), "rollouts", fmt.Sprintf("%x.json", sum.Sum(nil)[:12])), nil
+}
+
+// rollbackFile returns the file for the rollback of a rollout.
+func (c *Controller) rollbackFile(rollout string) string {
+	sum := sha256.Sum256([]byte("rollback " + rollout))
+	return filepath.Join(c.dir(), "rollouts", fmt.Sprintf("%x.json", sum[:12]))
 }
 
 // readRollout returns the rollout in a file, or nil if there is no such file.
@@ -150,26 +157,14 @@ func write(file string, v any) error {
 
 // lock keeps other rollouts of the fleet away until the file is closed.
 func (c *Controller) lock() (*os.File, error) {
-	err := os.MkdirAll(c.dir(), 0o700)
-	if err == nil {
-		err = history.CheckWriters(c.dir())
-	}
-	if err != nil {
+	if err := history.CheckWriters(c.dir()); err != nil {
 		return nil, display.Errorf("--run-dir: %w; use a directory that only you can write to", err)
 	}
-	f, err := os.OpenFile(filepath.Join(c.dir(), "rollout.lock"), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
+	f, err := waitForLock(filepath.Join(c.dir(), "rollout.lock"), 200*time.Millisecond) // 'fleet status' holds it for a moment.
+	if errors.Is(err, errLocked) {
+		return nil, display.Errorf("another rollout of fleet %s is running; follow it with 'certbook fleet status'", c.Fleet.Name)
 	}
-	for range 10 { // 'fleet status' holds it for a moment
-		if locked, err := system.TryLock(f); err != nil {
-			return nil, errors.Join(err, f.Close())
-		} else if locked {
-			return f, nil
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-	return nil, errors.Join(display.Errorf("another rollout of fleet %s is running; follow it with 'certbook fleet status'", c.Fleet.Name), f.Close())
+	return f, err
 }
 
 // rolling reports whether a process drives a rollout of the fleet.

@@ -27,13 +27,15 @@ type FleetDocument struct {
 
 	// ApproveCommand approves the wave that waits. If it is "", the rollout's own command does, with --approve.
 	ApproveCommand string `json:"-"`
+
+	RollbackCommand string `json:"-"` // with which to undo the last rollout that has changed a cluster; may be ""
 }
 
 // FleetRollout is a rollout in a [FleetDocument].
 type FleetRollout struct {
 	ID        string    `json:"id" doc:"ID of the rollout"`
 	Playbook  string    `json:"playbook" doc:"name or file of its playbook"`
-	Phase     string    `json:"phase" enum:"running|soaking|retrying|approval|halted|cancelled|incomplete|complete|cut off" doc:"what it is doing, or how it has ended"`
+	Phase     string    `json:"phase" enum:"running|soaking|retrying|approval|halted|cancelled|incomplete|waiting|complete|cut off" doc:"what it is doing, or how it has ended"`
 	Started   time.Time `json:"started" doc:"when it began"`
 	Wave      string    `json:"wave" doc:"the wave that has halted it, or else the last that has begun"`
 	Approve   string    `json:"approve,omitempty" doc:"the wave whose plans wait for approval"`
@@ -41,6 +43,10 @@ type FleetRollout struct {
 	FirstLeft string    `json:"first_left,omitempty" doc:"of the clusters that are not done, the one that expires first"`
 	Expires   time.Time `json:"first_left_expires,omitzero" doc:"when that one expires"`
 	Command   string    `json:"command" doc:"the command line that continues it"`
+
+	Undoes    string   `json:"undoes,omitempty" doc:"of a rollback: the ID of the rollout that it undoes"`
+	Unproven  []string `json:"unproven,omitempty" examples:"[[dev]]" doc:"the clusters that have halted it because they are not healthy after a change"`
+	NextStage string   `json:"next_stage,omitempty" doc:"in the phase waiting: the stage for which a rotation of keys waits"`
 }
 
 // FleetWave is a wave in a [FleetDocument].
@@ -55,7 +61,7 @@ type FleetWave struct {
 // FleetCluster is a cluster in a [FleetDocument].
 type FleetCluster struct {
 	Name      string            `json:"name" doc:"name of the cluster"`
-	State     string            `json:"state" enum:"urgent|manual|lost|unhealthy|interrupted|failed|offline|busy|waiting|attention|postponed|unknown|unapproved|due|running|soaking|changed|healthy|not-due|fine" doc:"how it is, or how far a rollout has got with it"`
+	State     string            `json:"state" enum:"urgent|manual|lost|unhealthy|interrupted|failed|offline|busy|waiting|attention|postponed|unknown|unapproved|due|running|soaking|changed|healthy|not-due|fine|undone|untouched" doc:"how it is, or how far a rollout has got with it"`
 	Attention bool              `json:"attention,omitempty" doc:"there is a problem that the playbook does not fix"`
 	Reason    string            `json:"reason,omitempty" doc:"why it has this state, what needs attention, or what a run would do"`
 	Next      []string          `json:"next,omitempty" examples:"[['or undo it: certbook rollback RUN']]" doc:"what to do about it"`
@@ -85,6 +91,8 @@ const (
 	Unapproved = "unapproved"
 	Running    = "running"
 	Soaking    = "soaking"
+	Undone     = "undone"    // by a rollback
+	Untouched  = "untouched" // a rollback has nothing to undo there
 )
 
 // CutOff is the phase of a rollout whose process has ended before it.
@@ -111,6 +119,7 @@ var states = []struct {
 	{string(fleet.Failed), failed}, {string(fleet.Offline), failed}, {string(fleet.Busy), failed}, {string(fleet.Waiting), minor}, {string(fleet.Attention), minor},
 	{string(fleet.Postponed), pending}, {Unknown, pending}, {Unapproved, pending}, {string(fleet.Due), pending}, {Running, pending}, {Soaking, pending},
 	{string(fleet.Changed), good}, {string(fleet.Healthy), good}, {string(fleet.NotDue), good}, {string(fleet.Fine), good},
+	{Undone, good}, {Untouched, good},
 }
 
 // rank returns the index of the cluster's state.
@@ -200,7 +209,7 @@ func (d *FleetDocument) ExitCode() int {
 		return 4
 	case d.Command != Status && (worst >= failed || phase == fleet.Halted):
 		return 1
-	case worst > good, phase == fleet.Halted, phase == CutOff:
+	case worst > good, phase == fleet.Halted, phase == fleet.Staged, phase == CutOff:
 		return 3
 	}
 	return 0

@@ -44,6 +44,9 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 	if label, command := d.next(s.Language); command != "" {
 		end.WriteString(display.Labeled(label, command, s.Width) + "\n")
 	}
+	for _, way := range d.waysOut(s.Language) {
+		end.WriteString(display.Labeled(way[0], way[1], s.Width) + "\n")
+	}
 	room := screen - rows(out.String()+end.String(), s) - 3
 	notes, cut := d.notes(s, all, room)
 	if cut || !all && len(d.Clusters) > mostRows {
@@ -177,10 +180,15 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 	if r == nil {
 		return nil
 	}
+	if r.Undoes != "" {
+		return []string{d.rollbackConclusion(l)}
+	}
 	book := display.Line(filepath.Base(r.Playbook))
 	switch d.phase() {
 	case fleet.Complete:
 		return []string{l.Say("The rollout of %s is complete.", book)}
+	case fleet.Staged:
+		return []string{l.Say("The rotation is not over: %s waits for the stage %s.", book, r.NextStage)}
 	case fleet.Halted:
 		lines = append(lines, l.Say("The rollout of %s has halted: more clusters have failed than wave %s allows.", book, r.Wave))
 	case fleet.Approval:
@@ -196,6 +204,9 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 	default:
 		lines = append(lines, l.Say("The rollout of %s is running, in wave %s.", book, r.Wave))
 	}
+	if unproven := d.unproven(); unproven != nil {
+		lines = append(lines, l.Say("No rollout changes a cluster until these are healthy, rolled back or dismissed: %s.", l.Names(unproven, 4)))
+	}
 	if r.FirstLeft != "" {
 		lines = append(lines, l.Say("Of the clusters that are left, %s expires first: %s.", r.FirstLeft, d.until(l, r.Expires)))
 	}
@@ -209,6 +220,10 @@ func (d *FleetDocument) next(l display.Language) (label, command string) {
 		return l.Say("to approve these plans:"), d.ApproveCommand
 	case phase == fleet.Approval:
 		return l.Say("to approve these plans:"), d.Rollout.Command + " " + engine.Command{Argv: []string{"--approve", d.Rollout.Approve}}.Line()
+	case phase == fleet.Staged && d.Rollout.NextStage == fleet.LastStage:
+		return l.Say("when all clients have new credentials, drop the old keys:"), d.Rollout.nextStageCommand()
+	case phase == fleet.Staged:
+		return l.Say("to continue:"), d.Rollout.nextStageCommand()
 	case phase == fleet.Halted, phase == fleet.Incomplete:
 		return l.Say("when that is fixed, continue:"), d.Rollout.Command
 	case phase == fleet.Cancelled, phase == CutOff:

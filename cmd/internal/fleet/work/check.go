@@ -65,7 +65,7 @@ func (c Cluster) Since(known time.Time) (out fleet.Report, at time.Time, newer b
 		return out, at, false
 	}
 	last, err := c.runs().Run("")
-	if err != nil || !last.Finished.After(known) || last.Origin.Invocation == nil || last.Origin.Invocation.Inventory != c.Inventory {
+	if err != nil || !last.Finished.After(known) || !c.owns(last) {
 		return out, at, false
 	}
 	stored, _ := status.In(c.RunDir).All() // without it, nothing is known to be fine

@@ -3,12 +3,6 @@ package work
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,45 +12,9 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
 	"certbook/engine/history"
-	"certbook/engine/system"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
-
-// record is what is stored about the last task of a rollout that was to change the cluster.
-type record struct {
-	Task   fleet.Task    `json:"task"`
-	Run    string        `json:"run,omitempty"`    // the last one that it has started, stored beforehand
-	Report *fleet.Report `json:"report,omitempty"` // nil until it has ended
-
-	Running []component `json:"running,omitempty"` // before the first run of the rollout
-
-	file string
-}
-
-func (c Cluster) record(rollout string) (*record, error) {
-	name := sha256.Sum256([]byte(rollout))
-	r := &record{file: filepath.Join(c.RunDir, "tasks", fmt.Sprintf("%x.json", name[:12]))}
-	data, err := os.ReadFile(r.file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return r, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(data, r)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", r.file, err)
-	}
-	return r, nil
-}
-
-func (r *record) save() error {
-	data, err := json.Marshal(r)
-	if err = errors.Join(err, os.MkdirAll(filepath.Dir(r.file), 0o700)); err != nil {
-		return err
-	}
-	return system.Replace(r.file, data, 0o600)
-}
 
 // run changes the cluster, unless this task already has.
 func (c Cluster) run(ctx context.Context, t fleet.Task) fleet.Report {
@@ -66,12 +24,14 @@ func (c Cluster) run(ctx context.Context, t fleet.Task) fleet.Report {
 		return failure(err)
 	case rec.Task.Number > t.Number: // from a controller that was frozen
 		return fleet.Report{Result: fleet.Result{Outcome: fleet.Busy}, Reason: "a later task of this rollout has taken its place"}
-	case rec.Task != t && rec.Report != nil:
-		rec.Run, rec.Report = "", nil
-	case rec.Report != nil:
-		return *rec.Report
+	case rec.Task.Same(t) && rec.Report != nil:
+		return c.storedReport(rec)
 	}
-	rec.Task = t
+	rec.FleetID = c.FleetID
+	rec.begin(t)
+	if err := rec.save(); err != nil {
+		return failure(err)
+	}
 	out := c.change(ctx, rec)
 	if left := c.unfinished(); left != nil && left.open { // whatever else has happened, the hosts are not as they were
 		manual := c.manual(left)
@@ -80,12 +40,21 @@ func (c Cluster) run(ctx context.Context, t fleet.Task) fleet.Report {
 			out.Outcome = fleet.Manual
 		}
 	}
+	out.NeedsProof = out.Outcome == fleet.Changed && rec.Proof.missing()
 	if rec.Report = &out; out.Outcome != fleet.Interrupted { // then the same task may go on
 		if err := rec.save(); err != nil {
 			out.Attention, out.Reason = true, cmp.Or(out.Reason, err.Error())
 		}
 	}
 	return out
+}
+
+// storedReport returns the report of a task that has ended, unless its change was undone since.
+func (c Cluster) storedReport(rec *record) fleet.Report {
+	if all, _ := c.ownRuns(); rec.madeChange() && !c.changeOf(rec, all, nil).whole {
+		return undone()
+	}
+	return *rec.Report
 }
 
 // change returns the result of the task's run if that has ended, resumes what was cut off, or runs what is due.
@@ -119,7 +88,7 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 			rec.Running = running(overview.New(before.Report, time.Now()))
 		}
 	}
-	rec.Run = history.NewID(time.Now().UTC())
+	rec.setRun(history.NewID(time.Now().UTC()))
 	if err := rec.save(); err != nil {
 		return failure(err)
 	}
@@ -159,10 +128,7 @@ type leftover struct {
 
 // unfinished returns the operation that stands in the way of a new run, or nil.
 func (c Cluster) unfinished() *leftover {
-	all, _ := c.runs().Runs()                                // the locks on the hosts stop a run after one whose log cannot be read
-	all = slices.DeleteFunc(all, func(r *history.Run) bool { // another fleet may have the same names
-		return r.Origin.Invocation == nil || r.Origin.Invocation.Inventory != c.Inventory
-	})
+	all, _ := c.ownRuns() // The locks on the hosts stop a run after one whose log cannot be read.
 	if open := all.Open(); len(open) > 0 {
 		return &leftover{open[len(open)-1], true}
 	}
@@ -197,15 +163,36 @@ func (c Cluster) resumption(ctx context.Context, left *leftover, playbook string
 
 // manual returns the report about an operation that somebody has to finish or undo.
 func (c Cluster) manual(left *leftover) fleet.Report {
-	r, flag := left.Last(), launch.RunDirFlag(c.RunDir)
+	r := left.Last()
 	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Manual, Run: r.ID}, Reason: display.Message("run %s of %s is unfinished: %s", r.ID, r.Origin.Playbook, r.Ended())}
 	if r.Origin.Undoes != "" {
-		out.Next = []string{display.Message("finish the rollback: %s", "certbook rollback "+r.Origin.Undoes+flag)}
+		out.Next = []string{display.Message("finish the rollback: %s", "certbook rollback "+r.Origin.Undoes+c.flagsFor(r))}
 		return out
 	}
 	if r.Resumable() {
-		out.Next = []string{display.Message("finish the run: %s", "certbook resume "+r.ID+flag)}
+		out.Next = []string{display.Message("finish the run: %s", c.command("resume", r))}
 	}
-	out.Next = append(out.Next, display.Message("or undo it: %s", "certbook rollback "+r.ID+flag))
+	out.Next = append(out.Next, display.Message("or undo it: %s", c.command("rollback", r)))
 	return out
+}
+
+// command returns the command line that resumes a run of this cluster, or rolls it back.
+func (c Cluster) command(name string, r *history.Run) string {
+	return "certbook " + name + " " + r.ID + c.flagsFor(r)
+}
+
+// flagsFor returns the flags with which a command finds a run and reaches its hosts, with a space in front.
+func (c Cluster) flagsFor(r *history.Run) string {
+	argv := []string{"certbook"}
+	if r.Origin.Invocation.Inventory != c.Inventory { // It was moved since.
+		argv = append(argv, "-i", c.Inventory)
+	}
+	if c.SSHConfig != "" {
+		argv = append(argv, "--ssh-config", c.SSHConfig)
+	}
+	for _, file := range c.Identities {
+		argv = append(argv, "--age-identity", file)
+	}
+	argv = append(argv, c.SudoFlags...)
+	return launch.RunDirFlag(c.RunDir) + strings.TrimPrefix(engine.Command{Argv: argv}.Line(), "certbook")
 }

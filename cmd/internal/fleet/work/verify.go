@@ -1,8 +1,10 @@
 package work
 
 import (
+	"cmp"
 	"context"
 	_ "embed" // the playbook
+	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,12 +23,75 @@ import (
 //go:embed health.yaml
 var healthPlaybook []byte
 
-// verify finds out whether the control plane works.
+// verify finds out whether the cluster is healthy after the change of the task's rollout, and after all
+// others that are unproven. It stores the answer with them.
 func (c Cluster) verify(ctx context.Context, t fleet.Task) fleet.Report {
-	rec, err := c.record(t.Rollout)
+	changes, err := c.changes()
 	if err != nil {
 		return failure(err)
 	}
+	var own *change // if it is whole
+	if i := slices.IndexFunc(changes, func(ch change) bool { return ch.Task.Rollout == t.Rollout && ch.whole }); i >= 0 {
+		own = &changes[i]
+	}
+	suspects := slices.DeleteFunc(slices.Clone(changes), func(ch change) bool { return !ch.unproven() })
+	if own != nil && !own.unproven() && (len(suspects) == 0 || own.Proof == proofUnknown) {
+		suspects = append(suspects, *own)
+	}
+	if len(suspects) == 0 {
+		return undone()
+	}
+	var before []component
+	for _, ch := range suspects {
+		if ch.open != nil {
+			return c.manual(ch.open)
+		}
+		before = append(before, ch.Running...)
+	}
+
+	out := c.checkHealth(ctx, before)
+	switch out.Outcome {
+	case fleet.Healthy:
+		if own != nil && own.WasUnhealthy {
+			own.TakenOut = !own.AlwaysDue && c.plan(ctx, t.Playbook).Outcome == fleet.Due
+			own.WasUnhealthy = false
+		}
+		for _, ch := range suspects {
+			if ch.Task.Rollout == t.Rollout || !ch.soakEnds().After(time.Now()) || ch.Proof == proofFailed {
+				err = errors.Join(err, ch.prove(proofPassed))
+			}
+		}
+		ownWasUndone := slices.ContainsFunc(changes, func(ch change) bool { return ch.Task.Rollout == t.Rollout && ch.madeChange() && !ch.whole })
+		if ownWasUndone || own != nil && own.TakenOut {
+			out = undone()
+		}
+	case fleet.Unhealthy:
+		if own != nil && !own.WasUnhealthy {
+			own.AlwaysDue = c.plan(ctx, t.Playbook).Outcome == fleet.Due
+		}
+		for _, ch := range slices.Backward(suspects) {
+			err = errors.Join(err, ch.prove(proofFailed))
+			for _, op := range slices.Backward(ch.inPlace) {
+				out.Run = cmp.Or(out.Run, op.Last().ID)
+				out.Next = append(out.Next, display.Message("to undo its change: %s", c.command("rollback", op.Last())))
+			}
+		}
+	default: // Nothing was found out.
+	}
+	if err != nil {
+		return failure(err)
+	}
+	return out
+}
+
+// undone returns the report about a cluster that no longer has the change of the task's rollout.
+func undone() fleet.Report {
+	reason := display.Message("its change is no longer in place, so its health proves nothing about the playbook")
+	return fleet.Report{Result: fleet.Result{Outcome: fleet.Undone}, Reason: reason}
+}
+
+// checkHealth finds out whether the control plane works, and still has the components that ran before.
+func (c Cluster) checkHealth(ctx context.Context, before []component) fleet.Report {
 	file := filepath.Join(c.RunDir, "health.yaml")
 	if err := system.Replace(file, healthPlaybook, 0o600); err != nil {
 		return failure(err)
@@ -36,7 +101,7 @@ func (c Cluster) verify(ctx context.Context, t fleet.Task) fleet.Report {
 		return failure(err)
 	}
 	out, found := reportOf(r), overview.New(r.Report, time.Now())
-	switch down, missing := notReady(r.Report), gone(rec.Running, running(found)); {
+	switch down, missing := notReady(r.Report), gone(before, running(found)); {
 	case r.Outcome == launch.Offline, r.Outcome == launch.Interrupted:
 	case down != "":
 		out.Outcome, out.Reason = fleet.Unhealthy, down
@@ -86,8 +151,8 @@ func running(found overview.Overview) (list []component) {
 
 // gone names the components that no longer run. Without its manifest, nothing else would miss one.
 func gone(before, now []component) (lines []string) {
-	for _, c := range before {
-		if !slices.Contains(now, c) {
+	for i, c := range before {
+		if !slices.Contains(now, c) && !slices.Contains(before[:i], c) {
 			lines = append(lines, display.Message("%s: %s ran before the change, and no longer does", c.Host, c.Name))
 		}
 	}

@@ -27,6 +27,9 @@ type Cluster struct {
 	launch.Options
 	Control launch.Control
 	Resume  bool // runs that were cut off are resumed
+
+	FleetID           string   // see [fleet.Storage]
+	FormerInventories []string // the other paths that its inventory has in the logs of its runs
 }
 
 func (c Cluster) runs() history.Dir { return history.Dir(c.RunDir) }
@@ -63,12 +66,16 @@ func (c Cluster) Do(ctx context.Context, t fleet.Task) fleet.Report {
 		return failure(err)
 	}
 	defer lock.Close()
-	switch t.Step {
-	case fleet.Look:
+	switch {
+	case t.Step == fleet.Look && t.Undo != "":
+		return c.PlanUndo(ctx, t.Undo)
+	case t.Step == fleet.Run && t.Undo != "":
+		return c.undo(ctx, t.Undo)
+	case t.Step == fleet.Look:
 		return c.Look(ctx, t.Playbook)
-	case fleet.Run:
+	case t.Step == fleet.Run:
 		return c.run(ctx, t)
-	case fleet.Verify:
+	case t.Step == fleet.Verify:
 		return c.verify(ctx, t)
 	default:
 		return failure(errors.New("unknown step; certbook and certbook-fleet must have the same version"))
@@ -141,6 +148,9 @@ func failure(err error) fleet.Report {
 func reportOf(r *launch.Result) fleet.Report {
 	found := overview.New(r.Report, time.Now())
 	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Outcome(r.Outcome), Expires: expires(found), Attention: r.Attention}, Due: nextDue(found)}
+	if r.Outcome == launch.Changed || r.Outcome == launch.NotDue {
+		out.NextStage = nextStage(r)
+	}
 	if !r.Report.Run.Plan {
 		out.Run = r.Report.Run.ID
 	}

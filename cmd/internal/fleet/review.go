@@ -1,0 +1,224 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Standing is what the run directory of a cluster says about it. It outlasts every rollout and every
+// edit of a document, so it overrules what a rollout remembers. It has no text from hosts.
+type Standing struct {
+	Cluster string `json:"cluster"`
+	Wave    int    `json:"wave,omitempty"` // matters only if the cluster is no member of the rollout
+
+	// These are about the rollout that asks.
+	Tasks     int       `json:"tasks,omitempty"`     // the number of its last task that began to change the cluster
+	Changed   bool      `json:"changed,omitempty"`   // its change is complete, and nothing of it was undone
+	Run       string    `json:"run,omitempty"`       // the run that made this change
+	Healthy   bool      `json:"healthy,omitempty"`   // the cluster has passed a health check since
+	Dismissed bool      `json:"dismissed,omitempty"` // a person has decided to go on without the cluster
+	Own       *Unproven `json:"own,omitempty"`
+
+	// Earlier is about all other rollouts, of any playbook and any fleet.
+	Earlier *Unproven `json:"earlier,omitempty"`
+}
+
+// Unproven says that a cluster was changed, and has not been proven healthy since.
+type Unproven struct {
+	Run       string    `json:"run,omitempty"`       // the run that changed it
+	SoakEnds  time.Time `json:"soak_ends,omitzero"`  // a health check before this time proves nothing
+	Unhealthy bool      `json:"unhealthy,omitempty"` // a health check has failed, or the run has stopped halfway
+	Budget    Budget    `json:"budget,omitzero"`
+}
+
+// Budget is how many failures a wave allowed when one of its clusters was changed. A change that does
+// harm counts against it, whatever the document says later.
+type Budget struct {
+	Wave        string `json:"wave"`
+	MaxFailures int    `json:"max_failures,omitempty"`
+}
+
+// AllSites stands for every site in [Rollout.Review].
+const AllSites = ""
+
+// Review corrects the rollout by what the clusters of a site say about themselves. A cluster without a
+// standing has nothing to say: this rollout has not changed it, and no earlier change is unproven.
+//
+// Call it before a rollout begins or continues, and after it has waited for a person. The caller must
+// not be waiting for a task of that site.
+func (r *Rollout) Review(site string, standings []Standing) {
+	if r.Undo != "" {
+		return // A rollback is what an unproven change needs, so nothing holds it back.
+	}
+	atSite := func(m Member) bool { return site == AllSites || cmp.Or(m.Site, DefaultSite) == site }
+	r.queues = nil
+	r.Members = slices.DeleteFunc(r.Members, func(m Member) bool { return m.Outside && atSite(m) })
+
+	listed := map[string]bool{}
+	for _, m := range r.Members {
+		listed[m.Name] = true
+	}
+	byName := map[string]Standing{}
+	for _, s := range standings {
+		byName[s.Cluster] = s
+		if !listed[s.Cluster] && cmp.Or(s.Earlier, s.Own) != nil {
+			r.addOutside(s.Cluster, site, s.Wave)
+		}
+	}
+
+	firstUndone := len(r.Waves)
+	for i := range r.Members {
+		m := &r.Members[i]
+		if !atSite(*m) {
+			continue
+		}
+		wasChanged := m.Changed
+		m.review(byName[m.Name])
+		if wasChanged && !m.Changed {
+			firstUndone = min(firstUndone, m.Wave)
+		}
+	}
+	r.rewind(firstUndone)
+}
+
+// addOutside adds a cluster that the rollout will not change, but whose health it has to wait for.
+func (r *Rollout) addOutside(name, site string, wave int) *Member {
+	if site == DefaultSite {
+		site = ""
+	}
+	wave = max(0, min(wave, len(r.Waves)-1))
+	r.Members = append(r.Members, Member{Name: name, Site: site, Wave: wave, Outside: true})
+	return &r.Members[len(r.Members)-1]
+}
+
+// review corrects a member by its standing.
+func (m *Member) review(s Standing) {
+	runHasBegun := m.Running && m.Step == Run && s.Tasks > m.Tasks
+	if runHasBegun && !s.Changed && s.Earlier == nil {
+		return // The same task is given again. It waits for that run, or resumes it.
+	}
+	m.Running = false
+	m.Tasks = max(m.Tasks, s.Tasks)
+	if m.Inherited { // If the standing still has that change, it is inherited again below.
+		failedHere := m.Failed && s.Tasks > 0 && !m.Changed
+		m.endInheritance()
+		m.Failed = failedHere
+	}
+
+	switch {
+	case m.Changed && !s.Changed:
+		// If it had failed, it still costs budget until a look shows that it can be changed again.
+		m.Changed, m.RolledBack = false, true
+		m.StandIn = m.StandIn && m.Failed
+		m.Result = Result{Outcome: Undone, Expires: m.Expires}
+		m.schedule(Look, time.Time{})
+	case s.Changed && !m.Changed && !m.Outside: // The rollout was killed meanwhile, or the cluster had another name.
+		m.Changed, m.Failed = true, false
+		m.Result = Result{Outcome: Changed, Expires: m.Expires, Run: s.Run}
+		if s.Healthy {
+			m.Outcome = Healthy
+		}
+		m.schedule(Done, time.Time{})
+	}
+
+	switch {
+	case s.Earlier != nil:
+		m.inherit(*s.Earlier)
+		if s.Own != nil && s.Own.SoakEnds.After(m.After) {
+			m.After = s.Own.SoakEnds
+		}
+	case s.Own != nil && !m.Changed: // The run has stopped halfway, or a part of it was undone.
+		m.inherit(*s.Own)
+	case s.Own != nil:
+		m.Failed = m.Failed || s.Own.Unhealthy
+		m.Budget = s.Own.Budget
+		if m.Step != Verify {
+			m.schedule(Verify, s.Own.SoakEnds)
+		}
+	case s.Dismissed:
+		m.Failed, m.StandIn = false, false
+		m.Outcome = Attention
+		m.schedule(Done, time.Time{})
+	}
+}
+
+func (m *Member) schedule(step Step, after time.Time) {
+	m.Step, m.After, m.Tries = step, after, 0
+}
+
+// inherit makes the rollout verify a change before it changes any cluster.
+func (m *Member) inherit(change Unproven) {
+	m.Inherited = true
+	m.Failed = change.Unhealthy
+	m.Budget = change.Budget
+	m.Run = cmp.Or(change.Run, m.Run)
+	m.schedule(Verify, change.SoakEnds)
+}
+
+// endInheritance lets a member go on whose inherited change was verified, undone or dismissed.
+func (m *Member) endInheritance() {
+	m.Inherited, m.Failed = false, false
+	switch {
+	case m.Changed:
+		if m.Outcome != Healthy {
+			m.Outcome = Changed
+		}
+		m.schedule(Done, time.Time{})
+	case m.Outside:
+		m.Result = Result{Outcome: NotDue}
+		m.schedule(Done, time.Time{})
+	default:
+		m.Result = Result{Expires: m.Expires} // Its health says nothing about this rollout's playbook.
+		m.schedule(Look, time.Time{})
+	}
+}
+
+// rewind closes the waves after one in which a change was undone: they wait for that wave again.
+func (r *Rollout) rewind(wave int) {
+	if wave >= r.Open {
+		return
+	}
+	r.Open = wave
+	for i := range r.Members {
+		m := &r.Members[i]
+		if m.Wave > wave && m.Failed && !m.Running && !m.harmed() {
+			// A halted rollout would try it again at once. Now it waits for its turn.
+			m.Failed, m.StandIn = false, false
+			m.schedule(Look, time.Time{})
+		}
+	}
+}
+
+// Unproven returns the changes that the rollout knows to be unproven, as the standings that a later
+// rollout would get.
+func (r *Rollout) Unproven() (list []Standing) {
+	for _, m := range r.Members {
+		if m.Step != Verify && !m.harmed() {
+			continue
+		}
+		change := Unproven{Run: m.Run, SoakEnds: m.After, Unhealthy: m.Failed, Budget: cmp.Or(m.Budget, r.budget(m))}
+		list = append(list, Standing{Cluster: m.Name, Wave: m.Wave, Earlier: &change})
+	}
+	return list
+}
+
+// Inherit makes a new rollout wait for the unproven changes of an earlier one, except on the dismissed
+// clusters. This only lasts until their site is reviewed, so it matters while that site does not answer.
+func (r *Rollout) Inherit(earlier *Rollout, dismissed []string) {
+	for _, s := range earlier.Unproven() {
+		site := earlier.Members[earlier.index().byName[s.Cluster]].Site
+		i := slices.IndexFunc(r.Members, func(m Member) bool { return m.Name == s.Cluster })
+		switch {
+		case slices.Contains(dismissed, s.Cluster):
+			if i >= 0 && r.Members[i].Step == Verify { // It was adopted.
+				r.Members[i].review(Standing{Changed: r.Members[i].Changed, Dismissed: r.Members[i].Changed})
+			}
+		case i < 0:
+			r.addOutside(s.Cluster, site, len(r.Waves)-1).inherit(*s.Earlier)
+		case r.Members[i].Step != Verify: // Otherwise it was adopted, and is verified anyway.
+			r.Members[i].inherit(*s.Earlier)
+		}
+	}
+	r.queues = nil
+}

@@ -1,0 +1,160 @@
+package standalone
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/cmd/internal/fleet/view"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// otherCluster has a directory on this controller, but is not in the fleet's document.
+type otherCluster struct {
+	fleet.Cluster
+	storage fleet.ClusterStorage
+}
+
+// Concerned returns the clusters whose unproven changes stop a rollout: all that the document lists, also
+// those that --limit leaves out, and those that it no longer lists, if this fleet has changed them. It
+// adds the latter to the fleet's storage, so that tasks can verify them.
+func (c *Controller) Concerned() []fleet.Cluster {
+	list := slices.Clone(c.listed)
+	names := map[string]bool{}
+	for _, cluster := range slices.Concat(c.listed, c.Fleet.Clusters) {
+		names[cluster.Name] = true
+	}
+	for _, other := range c.others {
+		if !c.clusterIn(other.Cluster, other.storage).HasUnproven(c.Fleet.Storage.ID, c.Site) {
+			continue
+		}
+		for names[other.Name] { // The name of a listed cluster cannot have a colon.
+			other.Name = "former:" + other.Name
+		}
+		names[other.Name] = true
+		other.Wave = len(c.Fleet.Waves) - 1
+		c.Fleet.Storage.Clusters[other.Name] = other.storage
+		list = append(list, other.Cluster)
+	}
+	return list
+}
+
+// Standings returns what the clusters say to a rollout of a playbook, if they have anything to say. It
+// connects to no host.
+func (c *Controller) Standings(clusters []fleet.Cluster, rollout, playbook string) (list []fleet.Standing, err error) {
+	selected := map[string]bool{}
+	for _, cluster := range c.Fleet.Clusters {
+		selected[cluster.Name] = true
+	}
+	for _, cluster := range clusters {
+		runs := playbook
+		if !selected[cluster.Name] {
+			runs = ""
+		}
+		s, err := c.cluster(cluster).Standing(rollout, runs)
+		if err != nil {
+			return nil, fmt.Errorf("cluster %s: %w", cluster.Name, err)
+		}
+		if s != (fleet.Standing{Cluster: s.Cluster}) {
+			s.Cluster, s.Wave = cluster.Name, cluster.Wave
+			list = append(list, s)
+		}
+	}
+	return list, nil
+}
+
+// Dismiss stores that rollouts go on without the proof of the changes on those clusters that have these names.
+func (c *Controller) Dismiss(clusters []fleet.Cluster, names []string) error {
+	for _, cluster := range clusters {
+		if slices.Contains(names, cluster.Name) {
+			if err := c.cluster(cluster).Dismiss(); err != nil {
+				return fmt.Errorf("--dismiss %s: %w", cluster.Name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// CheckDismissed returns an error if a name of --dismiss is that of no cluster.
+func (c *Controller) CheckDismissed(names []string) error {
+	var known []string
+	for _, cluster := range c.listed {
+		known = append(known, cluster.Name)
+	}
+	for _, other := range c.others { // A command with --dismiss may be repeated.
+		known = append(known, other.Name, "former:"+other.Name)
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return display.Errorf("--dismiss %s: the fleet has no such cluster%s", name, schema.Suggest(name, known))
+		}
+	}
+	return nil
+}
+
+// Import stores unproven changes with their clusters, if 0.3.0 has made them and has kept that only in
+// a rollout: those that are given, and those of all rollouts that it has stored on this controller.
+func (c *Controller) Import(unproven []fleet.Standing) error {
+	err := c.importOldRollouts()
+	for _, s := range unproven {
+		if s.Earlier == nil || s.Cluster != filepath.Base(s.Cluster) {
+			continue
+		}
+		err = errors.Join(err, c.importInto(c.Fleet.Storage.ID, s))
+	}
+	return err
+}
+
+// importInto imports a change into the directory that 0.3.0 has used for its cluster.
+func (c *Controller) importInto(fleetID string, s fleet.Standing) error {
+	dir := filepath.Join(fleet.Dir(c.RunDir, fleetID), "clusters", s.Cluster)
+	stored := c.clusterIn(fleet.Cluster{Name: s.Cluster}, fleet.ClusterStorage{Dir: dir})
+	stored.FleetID = fleetID
+	return stored.Import(*s.Earlier)
+}
+
+func (c *Controller) importOldRollouts() (err error) {
+	for _, id := range fleet.Names(c.RunDir) {
+		dir := filepath.Join(fleet.Dir(c.RunDir, id), "rollouts")
+		entries, _ := os.ReadDir(dir) // A fleet that was only checked has none.
+		for _, e := range entries {
+			old, _ := readRollout(filepath.Join(dir, e.Name())) // A damaged one is reported to whoever continues it.
+			if old == nil || old.Rollout.Version > 0 {
+				continue
+			}
+			for _, s := range old.Rollout.Unproven() {
+				err = errors.Join(err, c.importInto(id, s))
+			}
+		}
+	}
+	return err
+}
+
+func unprovenReason(run string) string {
+	return display.Message("run %s has changed it, and it was not proven healthy since; a rollout verifies that first", run)
+}
+
+// markUnproven tells the reader of a plan or a status about the unproven changes that it does not show yet.
+func (c *Controller) markUnproven(doc *view.FleetDocument, playbook string) {
+	for i, cluster := range c.Fleet.Clusters {
+		row := &doc.Clusters[i]
+		shown := []string{string(fleet.Unhealthy), string(fleet.Manual), string(fleet.Interrupted), view.Soaking, view.Running}
+		if slices.Contains(shown, row.State) {
+			continue
+		}
+		s, err := c.cluster(cluster).Standing("", playbook)
+		switch {
+		case err != nil:
+			row.Attention, row.Reason = true, err.Error()
+		case s.Earlier != nil:
+			row.Attention = true
+			row.Run = cmp.Or(s.Earlier.Run, row.Run)
+			row.Reason = unprovenReason(row.Run)
+		}
+	}
+}

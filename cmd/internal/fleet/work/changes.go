@@ -1,0 +1,251 @@
+package work
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/engine"
+	"certbook/engine/history"
+)
+
+// change is what one rollout has done to the cluster, according to the logs of its runs.
+type change struct {
+	*record
+	lastRun string              // the newest run that has changed something, also if it was undone since
+	inPlace []history.Operation // the operations of which something is left on the hosts, oldest first
+	open    *leftover           // the operation, or its rollback, has stopped halfway
+	whole   bool                // the last task has made its change, and nothing of that was undone
+	ended   time.Time           // when the last operation has ended; zero if it has not
+}
+
+// unproven reports whether the cluster was changed, and has not been proven healthy since.
+func (ch change) unproven() bool {
+	if len(ch.inPlace) == 0 || ch.Proof == proofDismissed {
+		return false
+	}
+	return ch.open != nil || ch.Proof.missing()
+}
+
+// soakEnds returns the time from which a health check proves something about the change.
+func (ch change) soakEnds() time.Time {
+	if ch.ended.IsZero() {
+		return time.Now().UTC().Add(ch.Task.Soak)
+	}
+	return ch.ended.Add(ch.Task.Soak)
+}
+
+// ownRuns returns the runs of this cluster. In 0.3.0, clusters with the same name shared a directory.
+func (c Cluster) ownRuns() (history.Runs, []error) {
+	all, unread := c.runs().Runs()
+	return slices.DeleteFunc(all, func(r *history.Run) bool { return !c.owns(r) }), unread
+}
+
+func (c Cluster) owns(r *history.Run) bool {
+	in := r.Origin.Invocation
+	return in != nil && (in.Inventory == c.Inventory || slices.Contains(c.FormerInventories, in.Inventory))
+}
+
+// changes returns what each rollout has done to the cluster, the oldest change first. It connects to no host.
+func (c Cluster) changes() ([]change, error) {
+	records, err := c.records()
+	if err != nil || len(records) == 0 {
+		return nil, err
+	}
+	all, unread := c.ownRuns()
+	open := all.Open()
+	var list []change
+	for _, rec := range records {
+		if err := c.checkReadable(rec, unread); err != nil {
+			return nil, err
+		}
+		list = append(list, c.changeOf(rec, all, open))
+	}
+	slices.SortFunc(list, func(a, b change) int { return strings.Compare(a.lastRun, b.lastRun) })
+	return list, nil
+}
+
+// checkReadable returns an error if the log of a change that lacks its proof is damaged. Such a change
+// must not look as if it had never been made.
+func (c Cluster) checkReadable(rec *record, unread []error) error {
+	if len(unread) == 0 || !rec.Proof.missing() {
+		return nil
+	}
+	for _, id := range rec.runIDs() {
+		if _, err := c.runs().Run(id); err != nil && !errors.As(err, new(*history.NotFoundError)) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c Cluster) changeOf(rec *record, all history.Runs, open []history.Operation) change {
+	ch := change{record: rec}
+	seen := map[string]bool{}
+	for _, id := range rec.runIDs() {
+		i := slices.IndexFunc(all, func(r *history.Run) bool { return r.ID == id })
+		if i < 0 {
+			continue // The task has ended before its run began.
+		}
+		op := all.Operation(all[i])
+		if seen[op.First().ID] || !c.hasChanged(op, rec) {
+			continue
+		}
+		seen[op.First().ID] = true
+		ch.lastRun, ch.whole = op.Last().ID, false
+
+		// A rollback can be rolled back, which brings the change back.
+		op.Rollbacks = slices.DeleteFunc(op.Rollbacks, func(r *history.Run) bool { return !hadEffect(r) || all.Operation(r).UndoneBy() != nil })
+		if op.UndoneBy() != nil {
+			continue
+		}
+		ch.inPlace = append(ch.inPlace, op)
+		ch.ended = op.Last().Finished
+		ch.whole = rec.madeChange() && len(op.Rollbacks) == 0 && !rec.TakenOut
+		if j := slices.IndexFunc(open, func(o history.Operation) bool { return op.Owns(o.First().ID) }); j >= 0 {
+			ch.open = &leftover{open[j], true}
+		}
+	}
+	return ch
+}
+
+func (r *record) madeChange() bool { return r.Report != nil && r.Report.Outcome == fleet.Changed }
+
+// hadEffect reports whether a run may have left the hosts different from how it found them.
+func hadEffect(r *history.Run) bool {
+	return r.Outcome != engine.OutcomeUnchanged && r.Outcome != engine.OutcomeReverted
+}
+
+// hasChanged reports whether an operation of a rollout has changed a host, and has not restored it itself.
+func (c Cluster) hasChanged(op history.Operation, rec *record) bool {
+	if rec.madeChange() && op.Last().ID == rec.Report.Run {
+		return true // This spares reading the log in the usual case.
+	}
+	if !slices.ContainsFunc(op.Attempts, hadEffect) {
+		return false
+	}
+	intents := 0
+	err := c.runs().Events(op.Last().ID, func(e engine.Event) {
+		if e.Kind == engine.StepIntent {
+			intents++
+		}
+		if e.Void {
+			intents--
+		}
+	})
+	return err != nil || intents > 0
+}
+
+// Standing returns what the run directory says about the cluster to a rollout of a playbook. If the
+// playbook is "", the rollout will not run on this cluster. Standing connects to no host.
+func (c Cluster) Standing(rollout, playbook string) (fleet.Standing, error) {
+	s := fleet.Standing{Cluster: c.Name}
+	changes, err := c.changes()
+	for _, ch := range changes {
+		own := ch.Task.Rollout == rollout
+		if own {
+			s.Tasks = ch.Task.Number
+		}
+		// What an earlier version of the playbook has done is no evidence for the present one.
+		if own && ch.whole && !ch.wasEdited(playbook) {
+			s.Changed, s.Run = true, ch.lastRun
+			s.Healthy = ch.Proof == proofPassed
+		}
+		// A task that has outlived its rollout may be about to change the cluster.
+		unproven := ch.unproven() || ch.Report == nil && ch.Proof.missing() && c.Working()
+		switch {
+		case ch.Proof == proofDismissed:
+			s.Dismissed = s.Dismissed || own && len(ch.inPlace) > 0 || ch.open != nil
+		case ch.open != nil && playbook != "" && c.resumes(ch.open, playbook):
+			// The rollout finishes this run, and verifies the cluster afterwards.
+		case own && (unproven || ch.whole && ch.WasUnhealthy):
+			s.Own = ch.addTo(nil)
+		case unproven:
+			s.Earlier = ch.addTo(s.Earlier)
+		}
+	}
+	return s, err
+}
+
+// addTo returns the summary of this unproven change and of older ones, which may be nil.
+func (ch change) addTo(older *fleet.Unproven) *fleet.Unproven {
+	sum := fleet.Unproven{Run: ch.lastRun, SoakEnds: ch.soakEnds(), Budget: ch.Task.Budget}
+	if ch.open != nil || ch.Proof == proofFailed {
+		sum.Unhealthy, sum.SoakEnds = true, time.Time{}
+	}
+	if older == nil {
+		return &sum
+	}
+	sum.Unhealthy = sum.Unhealthy || older.Unhealthy
+	if older.SoakEnds.After(sum.SoakEnds) {
+		sum.SoakEnds = older.SoakEnds
+	}
+	if older.Budget.MaxFailures < sum.Budget.MaxFailures {
+		sum.Budget = older.Budget
+	}
+	return &sum
+}
+
+// HasUnproven reports whether a change that a fleet has made from a site is unproven. site may be
+// [fleet.AllSites]. A record that cannot be read says nothing about its fleet, and does not count.
+func (c Cluster) HasUnproven(fleetID, site string) bool {
+	ours := func(r *record) bool { return r.FleetID == fleetID && (site == fleet.AllSites || r.Task.Site == site) }
+	if records, _ := c.records(); !slices.ContainsFunc(records, ours) {
+		return false
+	}
+	changes, err := c.changes()
+	return err != nil || slices.ContainsFunc(changes, func(ch change) bool { return ours(ch.record) && ch.unproven() })
+}
+
+// Dismiss stores that a person has decided to go on without the proof of the cluster's changes.
+func (c Cluster) Dismiss() error {
+	changes, err := c.changes()
+	for _, ch := range changes {
+		if ch.unproven() {
+			err = errors.Join(err, ch.prove(proofDismissed))
+		}
+	}
+	return err
+}
+
+// Import stores with the cluster what 0.3.0 has stored only in a rollout: that a change is unproven.
+func (c Cluster) Import(unproven fleet.Unproven) error {
+	records, err := c.records()
+	for _, r := range records {
+		isThatChange := r.Run == unproven.Run || r.Report != nil && r.Report.Run == unproven.Run
+		if r.Proof != proofUnknown || !isThatChange {
+			continue
+		}
+		r.FleetID, r.Task.Budget = c.FleetID, unproven.Budget
+		if run, err := c.runs().Run(unproven.Run); err == nil && unproven.SoakEnds.After(run.Finished) {
+			r.Task.Soak = unproven.SoakEnds.Sub(run.Finished)
+		}
+		found := proofPending
+		if unproven.Unhealthy {
+			found = proofFailed
+		}
+		err = errors.Join(err, r.prove(found))
+	}
+	return err
+}
+
+// Rollout is a rollout that has changed the cluster.
+type Rollout struct {
+	ID, Playbook string
+	FleetID      string // "" if 0.3.0 has made the change
+	LastRun      string
+	InPlace      bool // the change was not undone
+}
+
+// Rollouts returns the rollouts that have changed the cluster. It connects to no host.
+func (c Cluster) Rollouts() (list []Rollout, err error) {
+	changes, err := c.changes()
+	for _, ch := range changes {
+		if ch.lastRun != "" {
+			list = append(list, Rollout{ch.Task.Rollout, ch.Task.Playbook, ch.FleetID, ch.lastRun, len(ch.inPlace) > 0})
+		}
+	}
+	return list, err
+}

@@ -1,0 +1,94 @@
+package work
+
+import (
+	"context"
+	"slices"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/engine/report"
+	"certbook/playbooks/launch"
+	"certbook/schema/display"
+)
+
+// toUndo returns the operations of a rollout of which something is left, the newest first.
+func (c Cluster) toUndo(rollout string) ([]history.Operation, error) {
+	changes, err := c.changes()
+	i := slices.IndexFunc(changes, func(ch change) bool { return ch.Task.Rollout == rollout })
+	if i < 0 {
+		return nil, err
+	}
+	slices.Reverse(changes[i].inPlace)
+	return changes[i].inPlace, nil
+}
+
+// PlanUndo finds out what the rollback of a rollout would change. It connects to the cluster only if that
+// rollout has changed it.
+func (c Cluster) PlanUndo(ctx context.Context, rollout string) fleet.Report {
+	operations, err := c.toUndo(rollout)
+	if err != nil {
+		return failure(err)
+	}
+	if len(operations) == 0 {
+		return fleet.Report{Result: fleet.Result{Outcome: fleet.NotDue}}
+	}
+	job, err := launch.New(c.Options).Rollback(ctx, operations[0].First().ID)
+	if err != nil {
+		return failure(err)
+	}
+	r, err := job.Check(ctx, "", launch.Control{Stop: c.Control.Stop})
+	if err != nil {
+		return failure(err)
+	}
+	out := reportOf(r)
+	switch r.Outcome {
+	case launch.Due:
+		out.Reason, _ = report.Planned(r.Report)
+	case launch.NotDue: // Only the log of a rollback makes the change count as undone.
+		out.Outcome = fleet.Due
+		out.Reason = display.Message("The files are as before the rollout. The rollback verifies and records that.")
+	}
+	return out
+}
+
+// undo rolls back what a rollout has changed. It may be repeated: what was undone is not undone again.
+func (c Cluster) undo(ctx context.Context, rollout string) fleet.Report {
+	operations, err := c.toUndo(rollout)
+	if err != nil {
+		return failure(err)
+	}
+	out := fleet.Report{Result: fleet.Result{Outcome: fleet.NotDue}}
+	for _, op := range operations {
+		job, err := launch.New(c.Options).Rollback(ctx, op.First().ID)
+		if err != nil {
+			return failure(err)
+		}
+		r, err := job.Run(ctx, c.Control)
+		if err != nil {
+			return failure(err)
+		}
+		out = reportOf(r)
+		switch out.Outcome {
+		case fleet.Changed, fleet.NotDue:
+			out.Outcome = fleet.Changed
+		case fleet.Failed, fleet.Manual:
+			out.Next = append(out.Next, c.undoAlone(op, r))
+			return out
+		default:
+			return out
+		}
+	}
+	return out
+}
+
+// undoAlone returns the advice after a rollback has failed on the cluster.
+func (c Cluster) undoAlone(op history.Operation, failed *launch.Result) string {
+	command := c.command("rollback", op.First())
+	for _, steps := range failed.Report.Steps {
+		if slices.ContainsFunc(steps, func(s *engine.StepReport) bool { return s.Action == "health-gate" && s.Status == engine.StatusFailed }) {
+			return display.Message("only if the rollout itself has broken this cluster: %s", command+" --set health_gate=false")
+		}
+	}
+	return display.Message("to roll back this cluster alone: %s", command)
+}
