@@ -86,6 +86,7 @@ plays:
           from: ${vars.exchange}
           names: [kubelet-client, kubelet.conf]
           validity: ${vars.validity}
+          hosts: '${map(values(hosts), ({name: .name, node: .steps?.preflight?.node ?? ""}))}'
 
   - name: kubelets
     hosts: workers

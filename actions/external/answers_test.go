@@ -19,7 +19,7 @@ import (
 func TestAnswersOfCAs(t *testing.T) {
 	n, ca, old := masterOfEtcd(t, time.Now())
 	etcd, _ := nodetest.OnDisk(t, n)
-	n.Delete(pki + "etcd/ca.key")
+	n.Delete(pkiDir + "etcd/ca.key")
 	master, at := nodetest.OnDisk(t, n)
 	exchange, before := t.TempDir(), schema.Duration(30*nodetest.Day)
 	dir := exchange + "/m1/"
@@ -82,5 +82,5 @@ func TestAnswersOfCAs(t *testing.T) {
 	require.Empty(t, res.Outputs.(Requests).Unsigned)
 	require.Empty(t, res.Warnings)
 	nodetest.RunStep(t, &InstallCerts{From: dir, Before: before, Dir: requestsDir, workspace: engine.Workspace{Run: "run", Step: "install"}}, master)
-	require.Equal(t, leaf+root, nodetest.Text(t, at(pki+etcdClient+".crt")))
+	require.Equal(t, leaf+root, nodetest.Text(t, at(pkiDir+etcdClient+".crt")))
 }

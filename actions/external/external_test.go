@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const pki, etcdClient, requestsDir = "/etc/kubernetes/pki/", "apiserver-etcd-client", "/var/lib/certbook/requests"
+const pkiDir, etcdClient, requestsDir = "/etc/kubernetes/pki/", "apiserver-etcd-client", "/var/lib/certbook/requests"
 
 // masterOfEtcd returns a master with etcd's CA and its key, and a client certificate for etcd that
 // expires in three days.
@@ -24,8 +24,8 @@ func masterOfEtcd(t *testing.T, now time.Time) (n *nodetest.FakeNode, ca, client
 	ca = nodetest.Issue(t, nil, "etcd-ca", now.Add(-time.Hour), now.Add(900*nodetest.Day))
 	client = nodetest.IssueFor(t, &ca, "kube-apiserver-etcd-client", now.Add(-300*nodetest.Day), now.Add(3*nodetest.Day), x509.ExtKeyUsageClientAuth)
 	for file, p := range map[string]nodetest.Pair{"etcd/ca": ca, etcdClient: client} {
-		n.Put(pki+file+".crt", p.CertPEM())
-		n.Put(pki+file+".key", p.KeyPEM(t))
+		n.Put(pkiDir+file+".crt", p.CertPEM())
+		n.Put(pkiDir+file+".key", p.KeyPEM(t))
 	}
 	return n, ca, client
 }
@@ -36,7 +36,7 @@ func TestSignedElsewhere(t *testing.T) {
 	now := time.Now()
 	n, ca, old := masterOfEtcd(t, now)
 	etcd, _ := nodetest.OnDisk(t, n)
-	n.Delete(pki + "etcd/ca.key")
+	n.Delete(pkiDir + "etcd/ca.key")
 	master, at := nodetest.OnDisk(t, n)
 
 	exchange, before := t.TempDir(), schema.Duration(30*nodetest.Day)
@@ -57,17 +57,17 @@ func TestSignedElsewhere(t *testing.T) {
 
 	res = nodetest.RunStep(t, install, master)
 	require.Equal(t, Installation{Installed: []string{etcdClient}}, res.Outputs)
-	installed, err := x509.ParseCertificate(nodetest.DER(t, []byte(nodetest.Text(t, at(pki+etcdClient+".crt")))))
+	installed, err := x509.ParseCertificate(nodetest.DER(t, []byte(nodetest.Text(t, at(pkiDir+etcdClient+".crt")))))
 	require.NoError(t, err)
 	require.NoError(t, installed.CheckSignatureFrom(ca.Cert))
 	require.WithinDuration(t, now.Add(365*nodetest.Day), installed.NotAfter, time.Hour)
-	require.NotEqual(t, string(old.KeyPEM(t)), nodetest.Text(t, at(pki+etcdClient+".key")))
+	require.NotEqual(t, string(old.KeyPEM(t)), nodetest.Text(t, at(pkiDir+etcdClient+".key")))
 
 	require.NoError(t, install.Revert(t.Context(), master))
-	require.Equal(t, string(old.CertPEM()), nodetest.Text(t, at(pki+etcdClient+".crt")))
-	require.Equal(t, string(old.KeyPEM(t)), nodetest.Text(t, at(pki+etcdClient+".key")))
+	require.Equal(t, string(old.CertPEM()), nodetest.Text(t, at(pkiDir+etcdClient+".crt")))
+	require.Equal(t, string(old.KeyPEM(t)), nodetest.Text(t, at(pkiDir+etcdClient+".key")))
 
-	request.To = at(pki+etcdClient+".crt") + "/m1"
+	request.To = at(pkiDir+etcdClient+".crt") + "/m1"
 	require.ErrorContains(t, request.Apply(t.Context(), master), "on the controller: ", "a request that cannot be saved there is not requested")
 }
 
@@ -76,10 +76,10 @@ func TestAllSignedAreInstalled(t *testing.T) {
 	now, names := time.Now(), []string{"apiserver-etcd-client", "etcd-healthcheck-client"}
 	n, ca, _ := masterOfEtcd(t, now)
 	health := nodetest.IssueFor(t, &ca, "kube-etcd-healthcheck-client", now.Add(-300*nodetest.Day), now.Add(3*nodetest.Day), x509.ExtKeyUsageClientAuth)
-	n.Put(pki+"etcd/healthcheck-client.crt", health.CertPEM())
-	n.Put(pki+"etcd/healthcheck-client.key", health.KeyPEM(t))
+	n.Put(pkiDir+"etcd/healthcheck-client.crt", health.CertPEM())
+	n.Put(pkiDir+"etcd/healthcheck-client.key", health.KeyPEM(t))
 	etcd, _ := nodetest.OnDisk(t, n)
-	n.Delete(pki + "etcd/ca.key")
+	n.Delete(pkiDir + "etcd/ca.key")
 	master, at := nodetest.OnDisk(t, n)
 
 	exchange, before := t.TempDir(), schema.Duration(30*nodetest.Day)
@@ -87,7 +87,7 @@ func TestAllSignedAreInstalled(t *testing.T) {
 	nodetest.RunStep(t, &SignCerts{From: exchange, Names: names, Validity: schema.Duration(365 * nodetest.Day)}, etcd)
 	nodetest.RunStep(t, &InstallCerts{From: exchange + "/m1", Before: before, Dir: requestsDir, workspace: engine.Workspace{Run: "run", Step: "install"}}, master)
 	for _, file := range []string{"apiserver-etcd-client.crt", "etcd/healthcheck-client.crt"} {
-		installed, err := x509.ParseCertificate(nodetest.DER(t, []byte(nodetest.Text(t, at(pki+file)))))
+		installed, err := x509.ParseCertificate(nodetest.DER(t, []byte(nodetest.Text(t, at(pkiDir+file)))))
 		require.NoError(t, err)
 		require.WithinDuration(t, now.Add(365*nodetest.Day), installed.NotAfter, time.Hour, file)
 	}
@@ -111,8 +111,8 @@ func TestWhatIsRequested(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			n, _, _ := masterOfEtcd(t, time.Now())
 			if c.gone != "" {
-				n.Delete(pki + "etcd/ca.key")
-				n.Delete(pki + c.gone)
+				n.Delete(pkiDir + "etcd/ca.key")
+				n.Delete(pkiDir + c.gone)
 			}
 			c.request.To, c.request.Dir = t.TempDir(), requestsDir
 			res, err := c.request.Check(t.Context(), n)
@@ -134,7 +134,7 @@ func TestWhatIsRequested(t *testing.T) {
 // TestWrongCertificatesAreNotInstalled: nothing is replaced if one certificate is not as requested.
 func TestWrongCertificatesAreNotInstalled(t *testing.T) {
 	n, ca, old := masterOfEtcd(t, time.Now())
-	n.Delete(pki + "etcd/ca.key")
+	n.Delete(pkiDir + "etcd/ca.key")
 	master, at := nodetest.OnDisk(t, n)
 	exchange, before := t.TempDir(), schema.Duration(30*nodetest.Day)
 	nodetest.RunStep(t, &RequestCerts{To: exchange, Before: before, Dir: requestsDir}, master)
@@ -145,7 +145,7 @@ func TestWrongCertificatesAreNotInstalled(t *testing.T) {
 		_, err := install.Check(t.Context(), master)
 		require.ErrorContains(t, err, exchange+"/"+etcdClient+".crt: ", what)
 		require.Error(t, install.Apply(t.Context(), master), what)
-		require.Equal(t, string(old.CertPEM()), nodetest.Text(t, at(pki+etcdClient+".crt")))
+		require.Equal(t, string(old.CertPEM()), nodetest.Text(t, at(pkiDir+etcdClient+".crt")))
 	}
 }
 

@@ -9,11 +9,10 @@ import (
 	"time"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/issue"
 	"certbook/actions/kube"
-	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/actions/renew"
-	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -30,8 +29,9 @@ type InstallCerts struct {
 
 	targets   []kube.Found      // the certificates to replace, as Check found them
 	signed    map[string]answer // the new certificate of each, as judge accepted it
-	waiting   []engine.Finding  // for those that are not signed yet
-	replaced  replaced.Stash
+	requests  []issue.Request   // their replacements
+	findings  []engine.Finding  // for those that are not signed yet, and for copies that Apply has left
+	files     issue.Files
 	applied   bool
 	workspace engine.Workspace
 
@@ -98,7 +98,7 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	if err != nil {
 		return engine.Result{}, err
 	}
-	res := engine.Result{Outputs: Installation{}, Findings: a.waiting}
+	res := engine.Result{Outputs: Installation{}, Findings: a.findings}
 	for _, t := range targets {
 		_, notAfter := t.Validity()
 		state := t.State(now, a.Before.Std())
@@ -116,13 +116,13 @@ func (a *InstallCerts) onlySigned(ctx context.Context, p engine.Probe, targets [
 	}
 	requests, _ := res.Outputs.(Requests)
 	exchange := controller.Exchange(a.From)
-	a.waiting = nil
+	a.findings = nil
 	for _, t := range targets {
 		if slices.Contains(requests.Requested, t.Name) && !slices.Contains(requests.Unsigned, t.Name) {
 			ready = append(ready, t)
 			continue
 		}
-		a.waiting = append(a.waiting, engine.Finding{
+		a.findings = append(a.findings, engine.Finding{
 			What: display.Message("%s %s, and must be signed elsewhere", t.Name, t.Expiry()),
 			Cure: display.Message("sign %s, save the certificate as %s, and run again", exchange.File(t.Name, ".csr"), exchange.File(t.Name, ".crt")),
 		})
@@ -148,7 +148,7 @@ func (a *InstallCerts) judge(ctx context.Context, p engine.Probe) error {
 	if err != nil {
 		return err
 	}
-	a.signed = map[string]answer{}
+	a.signed, a.requests = map[string]answer{}, nil
 	var problems, absent []string
 	for _, t := range a.targets {
 		signed, err := returned.to(t.Name, have.public[t.Name])
@@ -160,10 +160,17 @@ func (a *InstallCerts) judge(ctx context.Context, p engine.Probe) error {
 			absent = append(absent, t.Name+".crt")
 			continue
 		}
+		file, _ := layout.File(t.Path)
+		request := issue.Request{Found: t, Want: t.Leaf(), CAs: kube.ChainOf(found, t.CA), Kubeconfig: issue.Kubeconfig{Old: file}}
+		if !request.CanKeepText() {
+			problems = append(problems, fmt.Sprintf("%s: %v", t.Path, issue.ErrFormat))
+		}
 		var wrong []string // a CA may have been asked again after a wrong certificate
 		for _, s := range signed {
-			findings := kube.Judge(t.Leaf(), s.certs[0], kube.ChainOf(found, t.CA), have.public[t.Name], now)
+			findings := request.Judge(s.certs[0], have.public[t.Name], now)
 			if !kube.HasFatal(findings) {
+				request.Issuer = &issue.External{Chain: s.certs, KeyFile: path.Join(a.Dir, t.Name+".key")}
+				a.requests = append(a.requests, request)
 				a.signed[t.Name], wrong = s, nil
 				break
 			}
@@ -183,37 +190,20 @@ func (a *InstallCerts) judge(ctx context.Context, p engine.Probe) error {
 
 // Apply implements engine.Applier.
 func (a *InstallCerts) Apply(ctx context.Context, h engine.Host) error {
-	a.replaced.Dir = a.workspace.Replaced()
+	a.files.Dir = a.workspace.Replaced()
 	if err := a.judge(ctx, h); err != nil {
 		return err
 	}
-	var files []engine.Copy
-	for _, t := range a.targets {
-		data := certificate.EncodeChain(a.signed[t.Name].certs)
-		wait := path.Join(a.Dir, t.Name)
-		if err := h.WriteFile(ctx, wait+".crt", data, engine.FileOptions{Mode: 0o600}); err != nil {
-			return fmt.Errorf("%s: %w", t.Name, err)
-		}
-		if t.Kind == kube.KindPKI {
-			files = append(files, engine.Copy{Src: wait + ".key", Dst: t.KeyPath}, engine.Copy{Src: wait + ".crt", Dst: t.Path})
-			continue
-		}
-		if _, err := h.Exec(ctx, engine.Script("join certificate and key", joinScript, h.Path(a.Dir), t.Name, h.Path(t.Path), string(t.Kind))); err != nil {
-			return fmt.Errorf("%s: %w", t.Name, err)
-		}
-		files = append(files, engine.Copy{Src: wait + ".new", Dst: t.Path})
-	}
-	if err := a.replaced.InstallAll(ctx, h, files); err != nil {
-		return err
-	}
-	a.applied = true
-	return nil
+	result, err := issue.Replace(ctx, h, issue.Job{Workspace: a.workspace, Files: &a.files, Requests: a.requests})
+	a.findings = append(a.findings, result.Findings...)
+	a.applied = err == nil
+	return err
 }
 
 // prove checks the certificates on disk against the previous ones.
 func (a *InstallCerts) prove(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	out := Installation{}
-	res := engine.Result{Findings: a.waiting}
+	res := engine.Result{Findings: a.findings}
 	list, err := renew.JudgeAll(ctx, p, a.targets, "a proven certificate")
 	if err != nil {
 		return res, err
@@ -227,5 +217,5 @@ func (a *InstallCerts) prove(ctx context.Context, p engine.Probe) (engine.Result
 
 // Revert implements engine.Reverter.
 func (a *InstallCerts) Revert(ctx context.Context, h engine.Host) error {
-	return a.replaced.Revert(ctx, h)
+	return a.files.Revert(ctx, h)
 }

@@ -2,9 +2,7 @@ package external
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"encoding/base64"
 	"fmt"
 	"path"
 	"slices"
@@ -12,6 +10,7 @@ import (
 	"time"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/issue"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -140,16 +139,14 @@ func (a *RequestCerts) identified(t kube.Found, request []byte) (string, error) 
 	return "", nil
 }
 
-// identify signs the request with the old certificate's key, which is in the same file, and
+// identify signs the request with the old certificate's key, and
 // copies the certificate and the signature to the controller.
-func (a *RequestCerts) identify(ctx context.Context, p engine.Probe, t kube.Found) error {
-	out, err := p.Query(ctx, engine.Script("sign the request with the key of the old certificate", identifyScript,
-		p.Path(cmp.Or(t.Target, t.KeyPath)), p.Path(path.Join(a.Dir, t.Name+".csr"))))
+func (a *RequestCerts) identify(ctx context.Context, p engine.Probe, t kube.Found, request []byte) error {
+	signature, err := issue.SignWithKeyOf(ctx, p, t, request)
 	if err != nil {
 		return err
 	}
-	signature, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(out.Stdout)))
-	if err != nil || len(signature) == 0 {
+	if signature == nil {
 		return display.Errorf("%s has no key that can sign the request; %s", t.KeyPath, rejoin)
 	}
 	return controller.Exchange(a.To).Write(t.Name, identitySuffix, kube.Identity(t.Leaf(), signature))
@@ -194,7 +191,7 @@ func (a *RequestCerts) Apply(ctx context.Context, h engine.Host) error {
 			return err
 		}
 		if a.Identify {
-			if err := a.identify(ctx, h, t); err != nil {
+			if err := a.identify(ctx, h, t, have.files[t.Name]); err != nil {
 				return fmt.Errorf("%s: %w", t.Name, err)
 			}
 		}

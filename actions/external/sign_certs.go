@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -25,9 +26,14 @@ type SignCerts struct {
 	Names    []string        `yaml:"names" default:"[apiserver-etcd-client]" doc:"the certificates to sign: client certificates for etcd, or for kubelets (kubelet-client, kubelet.conf)"`
 	Validity schema.Duration `yaml:"validity" default:"365d" doc:"validity of the certificates, at most until the CA ends"`
 
+	Hosts inventoryHosts `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all hosts of the inventory; a kubelet gets no certificate for the node of another one"`
+
 	// Deprecated: signing needs no directory.
 	Scratch string
 }
+
+// inventoryHosts keeps the type of the argument hosts out of the public API.
+type inventoryHosts = []pki.InventoryHost
 
 // Signatures is what SignCerts did.
 type Signatures struct {
@@ -53,7 +59,8 @@ It signs nothing else: the common name must be the one that kubeadm uses for tha
 certificate, with the usage clientAuth only, no alternative names, and no CA. A
 kubelet only gets a certificate for its own node: its old certificate must be
 signed by this cluster's CA, and the key of that must have signed the request
-(identify in request-certs). A request without this proof is skipped and reported.
+(identify in request-certs), and no other of the hosts may be that node. Any other
+request of a kubelet is skipped and reported.
 Requests are not accepted from a directory on the controller that belongs to
 another user or is world-writable.`,
 		Example: `- id: sign
@@ -110,7 +117,7 @@ func (a *SignCerts) find(found []kube.Found) (q queue, err error) {
 				return q, err
 			}
 			w := waiting{dir: controller.Exchange(filepath.Dir(f)), name: name}
-			isSigned, err := w.judge(kube.ChainOf(found, kube.SigningCA(name)))
+			isSigned, err := w.judge(kube.ChainOf(found, kube.SigningCA(name)), pki.Nodes{Hosts: a.Hosts})
 			var refused *refusal
 			switch {
 			case errors.As(err, &refused):
@@ -134,7 +141,7 @@ var rejoin = display.Message("let the node join again: run 'kubeadm token create
 type refusal struct{ error }
 
 // judge reads and checks the request, and reports whether it is signed already.
-func (w *waiting) judge(ca []*x509.Certificate) (isSigned bool, err error) {
+func (w *waiting) judge(ca []*x509.Certificate, nodes pki.Nodes) (isSigned bool, err error) {
 	if w.data, err = w.dir.Read(w.name, ".csr"); err != nil {
 		return false, err
 	}
@@ -144,10 +151,7 @@ func (w *waiting) judge(ca []*x509.Certificate) (isSigned bool, err error) {
 	}
 	if kube.IsKubeletClient(w.name) {
 		if err == nil {
-			var identity []byte
-			if identity, err = w.dir.Read(w.name, identitySuffix); err == nil {
-				err = kube.VerifyIdentity(w.data, identity, ca)
-			}
+			err = w.checkNode(req, ca, nodes)
 		}
 		if err != nil {
 			return false, &refusal{err}
@@ -162,6 +166,19 @@ func (w *waiting) judge(ca []*x509.Certificate) (isSigned bool, err error) {
 	}
 	signed, err := returned.to(w.name, req.RawSubjectPublicKeyInfo)
 	return len(signed) > 0, err
+}
+
+// checkNode returns an error unless the host of a kubelet's request is the node that it asks for.
+func (w *waiting) checkNode(req *x509.CertificateRequest, ca []*x509.Certificate, nodes pki.Nodes) error {
+	identity, err := w.dir.Read(w.name, identitySuffix)
+	if err != nil {
+		return err
+	}
+	if err := kube.VerifyIdentity(w.data, identity, ca); err != nil {
+		return err
+	}
+	host := pki.InventoryHost{Name: filepath.Base(string(w.dir)), Node: pki.NodeOf(req.Subject)}
+	return nodes.CheckNode(host, true)
 }
 
 // Check implements engine.Action.

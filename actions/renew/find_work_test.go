@@ -31,7 +31,7 @@ func TestFindWork(t *testing.T) {
 		"the kubelet":      {change: damage("/etc/kubernetes/kubelet.conf"), want: work{WillChange: true, NeedsBackup: true}},
 		"a lost key":       {change: remove(apiserver + ".key"), want: work{WillChange: true, NeedsBackup: true, NeedsRenewal: true, Damaged: true}},
 		"missing, skipped": {ask: findWork{Missing: "skip"}, change: remove(apiserver + ".crt")},
-		"an external CA":   {ask: findWork{Before: month}, change: remove(pki + "ca.key"), want: work{WillChange: true, NeedsBackup: true, External: []string{"apiserver"}}},
+		"an external CA":   {ask: findWork{Before: month}, change: remove(pkiDir + "ca.key"), want: work{WillChange: true, NeedsBackup: true, External: []string{"apiserver"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, ca, now := master(t)

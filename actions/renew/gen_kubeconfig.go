@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/issue"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -32,9 +33,10 @@ type GenKubeconfig struct {
 	Config        string          `yaml:"config" examples:"[/etc/kubernetes/kubeadm.yaml]" doc:"a kubeadm configuration file on the host; by default one is generated from the files on disk"`
 	Signer        string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"as for renew-certs"`
 
-	replaced  replaced.Stash
-	old       kube.Found // the previous client certificate
-	link      string     // kubelet-client-current.pem, if it was changed
+	files     issue.Files
+	findings  []engine.Finding // of Apply
+	old       kube.Found       // the previous client certificate
+	link      string           // kubelet-client-current.pem, if it was changed
 	made      bool
 	onlyCA    bool // the certificate is good, but not the copy of the CA
 	workspace engine.Workspace
@@ -59,8 +61,9 @@ unchanged.
 
 A valid file is not changed: renew-certs already renews admin.conf,
 controller-manager.conf and scheduler.conf. One that is damaged, lacks its key or is
-not signed by the CA is replaced. If only its copy of the CA is damaged, foreign or
-outdated, only that is replaced, for which the CA's key is not needed.
+not signed by the CA is replaced, and keeps its dates unless it is due. If only its
+copy of the CA is damaged, foreign or outdated, only that is replaced, for which the
+CA's key is not needed.
 
 For kubelet, the node's name is taken from the existing certificate, never from
 the hostname. If kubelet.conf embeds a certificate or refers to another one, but
@@ -245,7 +248,8 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 		return engine.Result{Changes: []engine.Change{{Subject: a.path(), Path: a.path(), From: problem, To: "a new certificate", Before: e.found.Evidence(),
 			Why: a.why(e, now), Cost: node.KeepsAPI(renewalTakes)}}}, nil
 	case a.made:
-		return engine.Result{Done: []engine.Change{{Subject: a.path(), Path: a.path(), To: e.found.Expiry(), After: e.found.Evidence()}}}, nil
+		done := engine.Change{Subject: a.path(), Path: a.path(), To: e.found.Expiry(), After: e.found.Evidence()}
+		return engine.Result{Done: []engine.Change{done}, Findings: a.findings}, nil
 	}
 	return engine.Result{}, nil
 }
@@ -271,6 +275,9 @@ func (a *GenKubeconfig) foresee(ctx context.Context, p engine.Probe, e existing,
 	version, err := a.version(ctx, p, layout)
 	if err == nil {
 		_, err = a.want(e, layout, version)
+	}
+	if err == nil && a.server(layout, e) == "" {
+		err = display.Errorf("no file on this host has the address of the API server for %s; set server", a.path())
 	}
 	if err == nil && a.Signer != byCertbook && version.Has(kube.KubeconfigConfig) {
 		_, err = a.configuration(ctx, p, layout, version)
@@ -312,7 +319,7 @@ func (a *GenKubeconfig) problem(e existing, layout kube.Layout, now time.Time) s
 
 // Apply implements engine.Applier.
 func (a *GenKubeconfig) Apply(ctx context.Context, h engine.Host) error {
-	a.replaced.Dir = a.workspace.Replaced()
+	a.files.Dir = a.workspace.Replaced()
 	layout, err := node.Survey(ctx, h)
 	if err != nil {
 		return err
@@ -323,9 +330,6 @@ func (a *GenKubeconfig) Apply(ctx context.Context, h engine.Host) error {
 	}
 	a.old = e.found
 	err = a.renew(ctx, h, layout, e)
-	if _, rmErr := h.Exec(context.WithoutCancel(ctx), engine.Command{Argv: []string{"rm", "-rf", "--", h.Path(a.workspace.Scratch())}}); err == nil {
-		err = rmErr
-	}
 	a.made = err == nil
 	return err
 }
@@ -354,7 +358,11 @@ func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.La
 	if err != nil {
 		return err
 	}
-	return a.generate(ctx, h, layout, version, e, id)
+	now, err := h.Now(ctx)
+	if err != nil {
+		return err
+	}
+	return a.generate(ctx, h, basis{layout: layout, version: version, now: now}, e, id)
 }
 
 // Revert implements engine.Reverter.
@@ -371,5 +379,5 @@ func (a *GenKubeconfig) Revert(ctx context.Context, h engine.Host) error {
 			return fmt.Errorf("%s: %w", a.link, err)
 		}
 	}
-	return a.replaced.Revert(ctx, h)
+	return a.files.Revert(ctx, h)
 }

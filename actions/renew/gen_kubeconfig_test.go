@@ -39,11 +39,11 @@ func TestGenKubeconfig(t *testing.T) {
 		"missing":         {kubeconfig: "admin", cn: "kubernetes-admin", group: "kubeadm:cluster-admins", from: "missing"},
 		"due":             {kubeconfig: "admin", left: soon, cn: "kubernetes-admin", from: "due (3d left)"},
 		"valid":           {kubeconfig: "admin", left: 90 * nodetest.Day},
-		"another user":    {kubeconfig: "admin", cn: "root", group: "kubeadm:cluster-admins", from: "missing", err: "its certificate is for "},
-		"another group":   {kubeconfig: "admin", cn: "kubernetes-admin", group: "system:masters", from: "missing", err: "its certificate is for "},
+		"another user":    {kubeconfig: "admin", cn: "root", group: "kubeadm:cluster-admins", from: "missing", err: "the subject is different"},
+		"another group":   {kubeconfig: "admin", cn: "kubernetes-admin", group: "system:masters", from: "missing", err: "the organization is now system:masters"},
 		"another CA":      {kubeconfig: "admin", cn: "kubernetes-admin", group: "kubeadm:cluster-admins", foreign: true, from: "missing", err: "nothing was replaced: "},
 		"kubelet":         {kubeconfig: "kubelet", left: soon, cn: "system:node:m1", group: "system:nodes", from: "due (3d left)"},
-		"another node":    {kubeconfig: "kubelet", left: soon, cn: "system:node:m2", group: "system:nodes", from: "due (3d left)", err: "its certificate is for "},
+		"another node":    {kubeconfig: "kubelet", left: soon, cn: "system:node:m2", group: "system:nodes", from: "due (3d left)", err: "the subject is different"},
 		"kubelet, but ok": {kubeconfig: "kubelet", left: 365 * nodetest.Day},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,86 +1,69 @@
 package renew
 
 import (
-	"certbook/actions/kube/certificate"
-	"certbook/actions/kube/kubeconfig"
 	"cmp"
 	"context"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"fmt"
-	"net"
 	"path"
-	"slices"
-	"strings"
 	"time"
 
+	"certbook/actions/internal/issue"
+	"certbook/actions/internal/pki"
+	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
 )
 
-// generate writes a new kubeconfig, checks it, and installs it.
-func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, layout kube.Layout, version kube.Version, e existing, id identity) error {
-	fresh := path.Join(a.workspace.Scratch(), "kubeconfig")
-	var err error
-	if a.Signer == byCertbook {
-		err = a.sign(ctx, h, layout, id, fresh)
-	} else {
-		err = a.runKubeadm(ctx, h, layout, version, id, fresh)
+// generate gives the kubeconfig a new certificate.
+func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, b basis, e existing, id identity) (err error) {
+	found := kube.Inventory(b.layout, nil)
+	request := issue.Request{
+		Found: kube.Found{Cert: kube.Cert{Name: a.Name, Kind: kube.KindKubeconfig, Path: a.path(), KeyPath: a.path()}},
+		Want: &x509.Certificate{
+			Subject:     pkix.Name{CommonName: id.name, Organization: id.organizations},
+			KeyUsage:    issue.KubeadmUsage,
+			ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		},
+		CAs:        kube.ChainOf(found, "ca"),
+		Algorithm:  kube.CommonAlgorithm(found),
+		Kubeconfig: issue.Kubeconfig{Old: e.file, Server: a.server(b.layout, e), MendCA: true, MayRewrite: true},
 	}
-	if err != nil {
+	if request.Issuer, err = a.issuer(ctx, h, b, e, request.Want); err != nil {
 		return err
-	}
-	if err := a.accept(ctx, h, layout, fresh, e, id); err != nil {
-		return display.Errorf("kubeadm generated a wrong kubeconfig; nothing was replaced: %w", err)
 	}
 	if a.rotates() {
-		return a.installRotating(ctx, h, layout, e, fresh)
+		return a.replaceRotating(ctx, h, b, request)
 	}
-	return a.replaced.Install(ctx, h, fresh, a.path(), engine.FileOptions{})
+	return a.replace(ctx, h, request)
 }
 
-// runKubeadm has kubeadm write the kubeconfig fresh.
-func (a *GenKubeconfig) runKubeadm(ctx context.Context, h engine.Host, layout kube.Layout, version kube.Version, id identity, fresh string) error {
-	if err := a.scratch(ctx, h, layout); err != nil {
-		return err
+// issuer returns who issues the new certificate. One that is only repaired keeps its dates, which kubeadm
+// cannot do.
+func (a *GenKubeconfig) issuer(ctx context.Context, h engine.Host, b basis, e existing, want *x509.Certificate) (issue.Issuer, error) {
+	ca := kube.Find(kube.Inventory(b.layout, nil), "ca")
+	if ca.Leaf() == nil {
+		return nil, errors.New(unreadableCA(ca))
 	}
-	config := ""
-	if version.Has(kube.KubeconfigConfig) {
-		data, err := a.configuration(ctx, h, layout, version)
-		if err != nil {
-			return err
-		}
-		config = scratchConfig
-		if err := h.WriteFile(ctx, path.Join(a.workspace.Scratch(), scratchConfig), data, engine.FileOptions{Mode: 0o600}); err != nil {
-			return err
-		}
+	own := signer.CA{Cert: ca.Leaf(), Host: h, KeyFile: ca.KeyPath}
+	isRepair := e.found.Fault != "" || e.wrongCA
+	keepsDates := isRepair && pki.Wish{Before: a.Before.Std(), Force: a.Force}.KeepsDates(e.found, ca.Chain, b.now)
+	switch {
+	case keepsDates && e.found.Leaf().Subject.CommonName == want.Subject.CommonName && signer.Ready(ctx, h) == nil:
+		return &issue.Signer{CA: own, Dates: pki.DatesOf(e.found.Leaf())}, nil
+	case a.Signer == byCertbook:
+		return &issue.Signer{CA: own, Dates: pki.NewDates(b.now, year)}, nil
+	case !b.version.Has(kube.KubeconfigConfig):
+		return &issue.KubeadmUser{Layout: b.layout, Version: b.version}, nil
 	}
-	argv, err := kube.KubeconfigUserArgv(version, id.name, id.organizations, config)
-	if err != nil {
-		return err
-	}
-	argv = append(argv, "--rootfs="+h.Path(a.workspace.Scratch()))
-	if !version.Has(kube.KubeconfigConfig) {
-		argv = append(argv, "--cert-dir="+layout.CertificatesDir)
-		if api, ok := layout.Pods.Component(kube.APIServer); ok && net.ParseIP(api.Args.Value("advertise-address")).IsGlobalUnicast() {
-			argv = append(argv, "--apiserver-advertise-address="+api.Args.Value("advertise-address"))
-		}
-	}
-	cmdCtx, cancel := context.WithTimeout(ctx, kubeadmTimeout)
-	defer cancel()
-	_, err = h.Exec(cmdCtx, engine.Command{Argv: argv, Stdout: fresh})
-	return err
-}
-
-// scratch creates the scratch directory with copies of the files that kubeadm needs.
-func (a *GenKubeconfig) scratch(ctx context.Context, h engine.Host, layout kube.Layout) error {
-	files := kubeadmFiles(layout)
-	if _, err := h.Exec(ctx, makeCopies(h.Path("/"), h.Path(a.workspace.Scratch()), files)); err != nil {
-		return fmt.Errorf("copies in %s: %w", a.workspace.Scratch(), err)
-	}
-	return nil
+	config, err := a.configuration(ctx, h, b.layout, b.version)
+	return &issue.KubeadmUser{Layout: b.layout, Version: b.version, Config: config}, err
 }
 
 func (a *GenKubeconfig) configuration(ctx context.Context, p engine.Probe, layout kube.Layout, version kube.Version) ([]byte, error) {
@@ -97,63 +80,22 @@ func (a *GenKubeconfig) configuration(ctx context.Context, p engine.Probe, layou
 	return f.Data, nil
 }
 
-// accept checks the generated file, and carries over the text of the old one, or at least
-// its server and CA.
-func (a *GenKubeconfig) accept(ctx context.Context, h engine.Host, layout kube.Layout, fresh string, e existing, id identity) error {
-	f, err := node.ReadFile(ctx, h, fresh)
-	if err != nil {
-		return err
+// replace carries out the one request of the step.
+func (a *GenKubeconfig) replace(ctx context.Context, h engine.Host, request issue.Request) error {
+	result, err := issue.Replace(ctx, h, issue.Job{Workspace: a.workspace, Files: &a.files, Requests: []issue.Request{request}})
+	a.findings = result.Findings
+	if wrong, ok := errors.AsType[*issue.WrongError](err); ok && a.Signer != byCertbook {
+		return display.Errorf("kubeadm generated a wrong kubeconfig; nothing was replaced: %s", wrong.Problems)
 	}
-	if f == nil {
-		return fmt.Errorf("kubeadm did not write a file")
-	}
-	config, err := kubeconfig.ParseKubeconfig(f.Data)
-	if err != nil {
-		return err
-	}
-	_, user, err := config.Current()
-	if err != nil {
-		return err
-	}
-	leaf, err := user.Leaf()
-	if err != nil {
-		return err
-	}
-	if leaf.Subject.CommonName != id.name || !sameSet(leaf.Subject.Organization, id.organizations) {
-		return fmt.Errorf("its certificate is for %s, not for %s of %s", certificate.Subject(leaf), id.name, strings.Join(id.organizations, ", "))
-	}
-	public, err := h.PublicKeys(ctx, fresh)
-	if err != nil {
-		return err
-	}
-	now, err := h.Now(ctx)
-	if err != nil {
-		return err
-	}
-	ca := kube.ChainOf(kube.Inventory(layout, nil), "ca")
-	findings := kube.Judge(nil, leaf, ca, public[fresh], now)
-	if kube.HasFatal(findings) {
-		return fmt.Errorf("%s", kube.Explain(findings))
-	}
-	if !a.rotates() { // otherwise certificate and key move to another file
-		if done, err := carryOver(ctx, h, e.file, fresh, f.Data, ca); done || err != nil {
-			return err
-		}
-	}
-	return setCluster(ctx, h, fresh, f.Data, a.cluster(layout, e, ca))
+	return err
 }
 
 // rotates reports whether the new pair goes to the file that the kubelet rotates.
 func (a *GenKubeconfig) rotates() bool { return a.Name == "kubelet" && a.Rotate }
 
-// cluster returns the cluster entry for the generated file: the old file's CA and server, or
-// for a new file the server of another kubeconfig on this host.
-func (a *GenKubeconfig) cluster(layout kube.Layout, e existing, ca []*x509.Certificate) kubeconfig.Cluster {
-	want := kubeconfig.Cluster{CAData: kubeconfig.KeptCA(e.file.Data, ca), Server: cmp.Or(e.cluster.Server, a.Server, layout.ServerFor(a.path()))}
-	if want.CAData == nil {
-		want.CAData = certificate.EncodeChain(ca)
-	}
-	return want
+// server returns the old file's server, or for a new file that of another kubeconfig on this host.
+func (a *GenKubeconfig) server(layout kube.Layout, e existing) string {
+	return cmp.Or(e.cluster.Server, a.Server, layout.ServerFor(a.path()))
 }
 
 // replaceCA replaces the copy of the CA with the host's. It returns false if the file has no line
@@ -165,10 +107,6 @@ func (a *GenKubeconfig) replaceCA(ctx context.Context, h engine.Host, layout kub
 		return false, nil
 	}
 	return a.installChanged(ctx, h, e.file, text, swaps)
-}
-
-func sameSet(a, b []string) bool {
-	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
 // repoint changes a kubelet.conf with its own certificate to refer to the PEM file that the
@@ -207,60 +145,51 @@ func (a *GenKubeconfig) point(ctx context.Context, h engine.Host, layout kube.La
 	return a.installChanged(ctx, h, conf, text, swaps)
 }
 
-// installChanged installs conf with some lines replaced. It returns false if they cannot be.
+// installChanged replaces some lines of the kubeconfig conf. It returns false if they cannot be replaced.
 func (a *GenKubeconfig) installChanged(ctx context.Context, h engine.Host, conf kube.File, text string, swaps []kubeconfig.Swap) (bool, error) {
-	out := path.Join(a.workspace.Scratch(), "changed")
-	err := swap{text: text, file: real(conf), out: out, swaps: swaps}.apply(ctx, h)
-	if errors.Is(err, errFormat) {
+	err := a.files.EditKubeconfig(ctx, h, a.workspace, conf, issue.Edit{Swaps: swaps, Text: text})
+	if errors.Is(err, issue.ErrFormat) {
 		return false, nil
 	}
-	if err != nil {
-		return false, err
-	}
-	return true, a.replaced.Install(ctx, h, out, a.path(), engine.FileOptions{})
+	return err == nil, err
 }
 
-// installRotating writes the new certificate and key to the file that the kubelet rotates,
-// and makes kubelet.conf refer to it.
-func (a *GenKubeconfig) installRotating(ctx context.Context, h engine.Host, layout kube.Layout, e existing, fresh string) error {
-	now, err := h.Now(ctx)
-	if err != nil {
+// replaceRotating does what the kubelet does when it rotates its certificate: it writes the new pair to a
+// new file, and moves the link. Then it makes kubelet.conf refer to that link.
+func (a *GenKubeconfig) replaceRotating(ctx context.Context, h engine.Host, b basis, request issue.Request) error {
+	link := b.layout.Kubelet.ClientPEM
+	pem := path.Join(path.Dir(link), "kubelet-client-"+b.now.UTC().Format("2006-01-02-15-04-05")+".pem")
+	request.Kind = kube.KindPEM
+	request.Path, request.KeyPath = pem, pem
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(path.Dir(pem))}}); err != nil {
 		return err
 	}
-	link := layout.Kubelet.ClientPEM
-	pem := path.Join(path.Dir(link), "kubelet-client-"+now.UTC().Format("2006-01-02-15-04-05")+".pem")
-	if err := a.saveLink(ctx, h, link); err != nil {
+	if err := a.replace(ctx, h, request); err != nil {
+		return err
+	}
+	if err := a.moveLink(ctx, h, link, pem); err != nil {
+		return err
+	}
+	conf := request.Kubeconfig
+	if done, err := a.point(ctx, h, b.layout, conf.Old); done || err != nil {
+		return err
+	}
+	cas := kubeconfig.KeptCA(conf.Old.Data, request.CAs)
+	if cas == nil {
+		cas = certificate.EncodeChain(request.CAs)
+	}
+	text := issue.KubeconfigReferring(conf.Server, cas, request.Want.Subject.CommonName, link)
+	return a.files.Write(ctx, h, a.path(), text, engine.FileOptions{})
+}
+
+// moveLink makes a link refer to another file in its directory. It saves the link itself for a rollback,
+// and does not change the old target.
+func (a *GenKubeconfig) moveLink(ctx context.Context, h engine.Host, link, target string) error {
+	saved, list := path.Join(a.workspace.Replaced(), link), path.Join(a.workspace.Replaced(), engine.ReplacedList)
+	if _, err := h.Exec(ctx, engine.Script("save the link "+link, saveLinkScript, h.Path(link), h.Path(saved), h.Path(list), link)); err != nil {
 		return err
 	}
 	a.link = link
-	if _, err := h.Exec(ctx, engine.Script("install the new certificate for the kubelet", pemScript, h.Path(fresh), h.Path(pem), h.Path(link),
-		h.Path(path.Join(a.workspace.Replaced(), engine.ReplacedList)), pem)); err != nil {
-		return err
-	}
-	a.replaced.New = append(a.replaced.New, pem)
-	files, err := h.ReadFiles(ctx, pem)
-	if err != nil || len(files) == 0 {
-		return fmt.Errorf("%s was not written: %v", pem, err)
-	}
-	if _, err := certificate.ParseChain(files[0].Data); err != nil {
-		return fmt.Errorf("%s: %w", pem, err)
-	}
-	if done, err := a.point(ctx, h, layout, e.file); done || err != nil {
-		return err
-	}
-	made, err := node.ReadFile(ctx, h, fresh)
-	if err != nil || made == nil {
-		return fmt.Errorf("%s no longer exists: %v", fresh, err)
-	}
-	if done, err := a.point(ctx, h, layout, kube.File(*made)); !done || err != nil {
-		return fmt.Errorf("cannot make %s refer to %s: %v", fresh, pem, err)
-	}
-	return nil
-}
-
-// saveLink saves the link itself, and records that it will be replaced. Its target is not
-// changed.
-func (a *GenKubeconfig) saveLink(ctx context.Context, h engine.Host, link string) error {
-	_, err := h.Exec(ctx, engine.Script("save the link "+link, saveLinkScript, h.Path(link), h.Path(path.Join(a.workspace.Replaced(), link)), h.Path(path.Join(a.workspace.Replaced(), engine.ReplacedList)), link))
+	_, err := h.Exec(ctx, engine.Script("move the link "+link, linkScript, path.Base(target), h.Path(link)))
 	return err
 }

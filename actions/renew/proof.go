@@ -47,7 +47,9 @@ func judgeAll(ctx context.Context, p engine.Probe, before []target, want string)
 	var list []Judged
 	for _, b := range before {
 		after := kube.Find(found, b.Name)
-		j := Judged{Name: b.Name, findings: b.judge(after.Leaf(), kube.ChainOf(found, b.CA), public[b.KeyPath], now)}
+		request := b.expected()
+		request.CAs = kube.ChainOf(found, b.CA)
+		j := Judged{Name: b.Name, findings: request.Judge(after.Leaf(), public[b.KeyPath], now)}
 		j.change = engine.Change{Subject: b.Name, Path: b.Path, Before: b.Evidence(), After: after.Evidence(), From: b.Expiry(), To: after.Expiry()}
 		_, end := after.Validity()
 		j.left = end.Sub(now)

@@ -9,10 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/issue"
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/sans"
+	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/node"
-	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -37,7 +39,8 @@ type RenewCerts struct {
 	config    []byte        // see chooseConfig
 	targets   []target      // the certificates to renew, as Check found them
 	skipped   []Outcome     // the certificates that Check skipped
-	replaced  replaced.Stash
+	files     issue.Files
+	findings  []engine.Finding // of Apply
 	applied   bool
 	fellBack  bool
 	warnings  []string
@@ -75,8 +78,8 @@ a temporary directory (kubeadm --rootfs). Each new certificate is checked before
 anything is installed: it must have a new serial number, a later expiry, the same
 subject, SANs, key usages and key algorithm as the old one, match its key, and be
 signed by the CA on disk. Only then are the old files replaced, each atomically;
-owner, mode and symbolic links are preserved. The replaced files are saved for a
-rollback.
+owner, mode, symbolic and hard links are preserved. The replaced files are saved
+for a rollback.
 
 The command depends on the version of the host's kubeadm: "alpha certs renew" up
 to 1.19, "certs renew" from 1.20. (Later versions accept "alpha" but do nothing;
@@ -91,6 +94,9 @@ lost one gets the names in the host's files and the cluster's configuration, and
 those of the certificate that is still served or was last replaced. What kubeadm
 does not keep of a certificate made with another tool (country, unit, URIs, more
 key usages, an odd type of key) is a warning, also in a plan.
+
+A certificate that is not due keeps its dates when it is repaired or gets other
+names, unless force or another validity is set. Certbook signs it with openssl.
 
 CAs are never renewed. If the CA expires before the new certificate, there is a
 warning. The step fails before anything is changed if the CA has expired, if its
@@ -187,6 +193,7 @@ func (a *RenewCerts) examine(ctx context.Context, p engine.Probe, layout kube.La
 	}
 	found = kube.Examine(layout, found, public)
 	a.targets, a.skipped = nil, nil
+	wish := pki.Wish{Before: a.Before.Std(), Force: a.Force, Validity: a.Validity.Std()}
 	for _, f := range found {
 		if !a.selects(f) {
 			continue
@@ -194,6 +201,7 @@ func (a *RenewCerts) examine(ctx context.Context, p engine.Probe, layout kube.La
 		state := f.State(now, a.Before.Std())
 		outcome, problem, renew := a.triage(f, state)
 		t := target{Found: f, damage: damageOf(f), early: state == kube.OK || state == kube.Unused, signed: a.signs(), validity: a.Validity.Std()}
+		t.keepsDates = wish.KeepsDates(f, kube.ChainOf(found, f.CA), now)
 		if f.Name == sans.Certificate && !a.sans().Empty() {
 			problem = cmp.Or(problem, t.rename(layout, a.sans()))
 		}
@@ -227,10 +235,11 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, b basis, found
 	for _, t := range a.targets {
 		files = append(files, t.Path, t.KeyPath)
 	}
+	warnings = a.signKeepers(ctx, p, found, b.now)
 	err = node.Parallel(
 		func() error { return immutable(ctx, p, files) },
 		func() (err error) {
-			if a.signs() {
+			if !a.needsKubeadm() {
 				return a.prepareSigning(ctx, p, &b)
 			}
 			b.version, err = node.KubeadmVersion(ctx, p)
@@ -243,11 +252,10 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, b basis, found
 	for i := range a.targets {
 		t := &a.targets[i]
 		warnings = append(warnings, t.design(ctx, p, b, found)...)
-		warnings = append(warnings, t.applyNames(b.now)...)
 		if obstacle := t.obstacle(b.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
 			problems = append(problems, t.Name+": "+obstacle)
 		}
-		if !a.signs() && !slices.Contains(b.version.Names(), t.Name) {
+		if !t.signed && !slices.Contains(b.version.Names(), t.Name) {
 			problems = append(problems, display.Message("kubeadm %s does not know %s; %s", b.version, t.Name, moveAway(t.Path)))
 		}
 	}
@@ -255,7 +263,7 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, b basis, found
 		return nil, errors.New(strings.Join(problems, "; "))
 	}
 	a.version, a.warnings = b.version, slices.Clone(warnings)
-	if a.signs() {
+	if !a.needsKubeadm() {
 		a.warnings = append(a.warnings, a.signingWarnings(found, b.now)...)
 		return a.warnings, nil
 	}
@@ -358,6 +366,7 @@ func (a *RenewCerts) prove(ctx context.Context, p engine.Probe) (engine.Result, 
 		}
 	}
 	res.Outputs = out
+	res.Findings = append(res.Findings, a.findings...)
 	return res, nil
 }
 
@@ -383,8 +392,8 @@ func outcomes(name string, findings []kube.Finding) []Outcome {
 
 // Revert implements engine.Reverter.
 func (a *RenewCerts) Revert(ctx context.Context, h engine.Host) error {
-	if err := a.removeScratch(ctx, h); err != nil {
+	if err := signer.RemoveScratch(ctx, h, a.workspace); err != nil {
 		return err
 	}
-	return a.replaced.Revert(ctx, h)
+	return a.files.Revert(ctx, h)
 }

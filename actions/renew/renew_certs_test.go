@@ -30,7 +30,7 @@ func master(t *testing.T) (*nodetest.FakeNode, nodetest.Pair, time.Time) {
 	return n, ca, now
 }
 
-const pki, apiserver = "/etc/kubernetes/pki/", "/etc/kubernetes/pki/apiserver"
+const pkiDir, apiserver = "/etc/kubernetes/pki/", "/etc/kubernetes/pki/apiserver"
 
 // TestRenewCertsFinds selects what to renew, and fails before any change if that is impossible.
 func TestRenewCertsFinds(t *testing.T) {
@@ -53,17 +53,17 @@ func TestRenewCertsFinds(t *testing.T) {
 		"missing":      {change: remove(apiserver + ".crt"), err: "does not exist; restore it", outcome: "missing"},
 		"missing, skipped": {change: remove(apiserver + ".crt"),
 			options: func(a *RenewCerts) { a.Missing = "skip" }, outcome: "missing"},
-		"external CA": {change: remove(pki + "ca.key"), err: "the key of CA ca is not on this host", outcome: "external-ca"},
-		"external CA, skipped": {change: remove(pki + "ca.key"),
+		"external CA": {change: remove(pkiDir + "ca.key"), err: "the key of CA ca is not on this host", outcome: "external-ca"},
+		"external CA, skipped": {change: remove(pkiDir + "ca.key"),
 			options: func(a *RenewCerts) { a.External = "skip" }, outcome: "external-ca"},
-		"external CA, but not due": {change: remove(pki + "ca.key"),
+		"external CA, but not due": {change: remove(pkiDir + "ca.key"),
 			options: func(a *RenewCerts) { a.Before = schema.Duration(9 * nodetest.Day) }},
-		"damaged CA": {change: damage(pki + "ca.crt"), err: "CA ca: " + pki + "ca.crt: "},
-		"damaged CA, nothing due": {change: damage(pki + "ca.crt"),
-			options: func(a *RenewCerts) { a.Before = schema.Duration(9 * nodetest.Day) }, err: "CA ca: " + pki + "ca.crt: "},
+		"damaged CA": {change: damage(pkiDir + "ca.crt"), err: "CA ca: " + pkiDir + "ca.crt: "},
+		"damaged CA, nothing due": {change: damage(pkiDir + "ca.crt"),
+			options: func(a *RenewCerts) { a.Before = schema.Duration(9 * nodetest.Day) }, err: "CA ca: " + pkiDir + "ca.crt: "},
 		"another CA's key": {change: func(n *nodetest.FakeNode, _ nodetest.Pair, now time.Time) {
-			n.Put(pki+"ca.key", nodetest.Issue(t, nil, "x", now, now).KeyPEM(t))
-		}, err: "CA ca: the key " + pki + "ca.key does not match the certificate"},
+			n.Put(pkiDir+"ca.key", nodetest.Issue(t, nil, "x", now, now).KeyPEM(t))
+		}, err: "CA ca: the key " + pkiDir + "ca.key does not match the certificate"},
 		"immutable": {change: func(n *nodetest.FakeNode, _ nodetest.Pair, _ time.Time) {
 			n.HandleFunc(func(c engine.Command) bool { return c.Purpose == "look for files that cannot be replaced" }, func(context.Context, engine.Command) (engine.Output, error) {
 				return engine.Output{Stdout: []byte("2\n")}, nil
@@ -129,21 +129,6 @@ func TestLostNames(t *testing.T) {
 	}
 }
 
-// TestGroupIsKept lets kubeadm change the group of apiserver-kubelet-client only in a cluster that
-// binds the new one.
-func TestGroupIsKept(t *testing.T) {
-	const name = "apiserver-kubelet-client"
-	a := &RenewCerts{targets: []target{{Found: kube.Found{Cert: kube.Cert{Name: name}}, want: kubetest.Leaf(t, name, "system:masters")}}}
-	for _, c := range []struct {
-		kubeadm          int
-		image, disguised string
-	}{{29, ":v1.28.9", name}, {29, "@sha256:00", name}, {29, ":v1.29.1", ""}, {28, ":v1.28.9", ""}, {30, "@sha256:00", ""}} {
-		layout := kube.Layout{Pods: kube.Pods{Manifests: []kube.Manifest{{Component: kube.APIServer, Image: "kube-apiserver" + c.image}}}}
-		_, disguised := a.commands(basis{layout: layout, version: kube.Version{Major: 1, Minor: c.kubeadm}})
-		require.Equal(t, c.disguised, disguised, c)
-	}
-}
-
 // change changes the files of a master.
 type change func(n *nodetest.FakeNode, ca nodetest.Pair, now time.Time)
 
@@ -160,6 +145,6 @@ func replaceCA(t *testing.T, from, end time.Duration) change {
 	return func(n *nodetest.FakeNode, ca nodetest.Pair, now time.Time) {
 		template := *ca.Cert
 		template.NotBefore, template.NotAfter = now.Add(from), now.Add(end)
-		n.Put(pki+"ca.crt", kubetest.Sign(t, &template, nil, ca.Key).PEM())
+		n.Put(pkiDir+"ca.crt", kubetest.Sign(t, &template, nil, ca.Key).PEM())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"certbook/actions/internal/issue"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
@@ -22,7 +23,7 @@ type RenewKubeletServer struct {
 	Before schema.Duration `yaml:"before" default:"30d" doc:"regenerate the certificate if it expires within this time"`
 	Wait   schema.Duration `yaml:"wait" default:"2m" doc:"how long to wait until the kubelet is healthy and serves the new certificate"`
 
-	replaced  replaced.Stash
+	files     issue.Files
 	applied   bool
 	failed    error // why the old pair was restored
 	workspace engine.Workspace
@@ -144,9 +145,9 @@ func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil || pair == nil {
 		return err
 	}
-	a.replaced.Dir = a.workspace.Replaced()
+	a.files.Dir = a.workspace.Replaced()
 	if pair.bad() {
-		if err := a.replaced.Retire(ctx, h, pair.found.Path, pair.found.KeyPath); err != nil {
+		if err := a.files.Retire(ctx, h, pair.found.Path, pair.found.KeyPath); err != nil {
 			return err
 		}
 	}
@@ -186,7 +187,7 @@ func (a *RenewKubeletServer) restart(ctx context.Context, h engine.Host) error {
 
 // Revert implements engine.Reverter.
 func (a *RenewKubeletServer) Revert(ctx context.Context, h engine.Host) error {
-	if err := a.replaced.Revert(ctx, h); err != nil {
+	if err := a.files.Revert(ctx, h); err != nil {
 		return err
 	}
 	pair, err := a.look(ctx, h)

@@ -146,8 +146,8 @@ func TestRenewKubeletServerInterrupted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h, at := ownKubelet(t, time.Now().AddDate(0, 0, -1), true)
 			a := kubeletServer()
-			a.replaced.Dir = a.workspace.Replaced()
-			require.NoError(t, a.replaced.Retire(t.Context(), h, kubeletCrt, kubeletKey))
+			a.files.Dir = a.workspace.Replaced()
+			require.NoError(t, a.files.Retire(t.Context(), h, kubeletCrt, kubeletKey))
 			for _, f := range []string{kubeletCrt, kubeletKey} {
 				require.NoFileExists(t, at(f))
 			}

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"errors"
-	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
+	"certbook/actions/internal/issue"
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -28,7 +27,7 @@ const byCertbook = "certbook"
 
 const (
 	day  = 24 * time.Hour
-	year = 365 * day // kubeadm's default validity
+	year = pki.UsualValidity
 )
 
 // signingTakes is about how long it takes to create a key and to sign a certificate.
@@ -64,8 +63,8 @@ func (a *RenewCerts) prepareSigning(ctx context.Context, p engine.Probe, b *basi
 	if err := signer.Ready(ctx, p); err != nil {
 		return err
 	}
-	b.version, _ = b.layout.Version() // no fact holds for an unknown one
-	if a.lasts = a.Validity.Std(); a.lasts == 0 {
+	b.version, _ = b.layout.Version() // An unknown version gets the rules of the oldest one.
+	if a.lasts = a.Validity.Std(); a.lasts == 0 && a.signs() {
 		a.lasts, err = a.usualValidity(ctx, p, *b)
 	}
 	return err
@@ -101,6 +100,9 @@ func validityIn(where string, config []byte) (time.Duration, error) {
 func (a *RenewCerts) signingWarnings(found []kube.Found, now time.Time) (warnings []string) {
 	var revocable time.Time
 	for _, t := range a.targets {
+		if t.keepsDates {
+			continue
+		}
 		ca := kube.Find(found, t.CA).Leaf() // authorities has checked it
 		end := signer.End(ca, now, a.lasts)
 		capped := display.Message("CA %s ends on %s, and so do its new certificates; for the whole %s, first run the playbook extend-ca", t.CA, end.UTC().Format(time.DateOnly), display.Duration(a.lasts))
@@ -138,59 +140,45 @@ func (a *RenewCerts) notSigned(found []kube.Found) (warnings []string, err error
 	return []string{text}, nil
 }
 
-// signCopies does the work of onCopies without kubeadm.
-func (a *RenewCerts) signCopies(ctx context.Context, h engine.Host, b basis) error {
-	if err := a.removeScratch(ctx, h); err != nil { // of an interrupted attempt
-		return err
+// needsKubeadm reports whether kubeadm issues one of the targets.
+func (a *RenewCerts) needsKubeadm() bool {
+	return slices.ContainsFunc(a.targets, func(t target) bool { return !t.signed })
+}
+
+// signKeepers hands the targets that keep their dates to Certbook's signer. On a host without openssl they
+// are left to kubeadm, which gives them new dates.
+func (a *RenewCerts) signKeepers(ctx context.Context, p engine.Probe, found []kube.Found, now time.Time) (warnings []string) {
+	if !slices.ContainsFunc(a.targets, func(t target) bool { return t.keepsDates }) {
+		return nil
 	}
-	for _, t := range a.targets {
-		if err := t.sign(ctx, h, b, a.workspace.Scratch(), a.lasts); err != nil {
-			return fmt.Errorf("%s: %w", t.Name, err)
+	canSign := a.signs() || signer.Ready(ctx, p) == nil // prepareSigning asks in the first case.
+	for i := range a.targets {
+		t := &a.targets[i]
+		if !t.keepsDates {
+			continue
+		}
+		t.keepsDates, t.signed = canSign, canSign
+		end := t.Leaf().NotAfter
+		caEnd := kube.Find(found, t.CA).Leaf().NotAfter // authorities has checked the CA.
+		switch {
+		case !canSign && end.Sub(now) > year+day:
+			warnings = append(warnings, display.Message("%s is valid until %s, but its successor only as long as kubeadm's configuration says; install openssl to keep that date",
+				t.Path, end.UTC().Format(time.DateOnly)))
+		case canSign && end.After(caEnd):
+			warnings = append(warnings, display.Message("%s is valid until %s, but its successor ends with CA %s on %s",
+				t.Path, end.UTC().Format(time.DateOnly), t.CA, caEnd.UTC().Format(time.DateOnly)))
 		}
 	}
-	if err := a.judgeCopies(ctx, h, b.layout); err != nil {
-		return err
-	}
-	return a.installCopies(ctx, h)
+	return warnings
 }
 
-// sign writes a new key and the wanted certificate, at the target's paths below a directory.
-func (t *target) sign(ctx context.Context, h engine.Host, b basis, dir string, validity time.Duration) error {
-	ca := kube.Find(kube.Inventory(b.layout, nil), t.CA)
-	if ca.Leaf() == nil {
-		return errors.New(unreadableCA(ca))
+// signerFor returns Certbook's signer for a target.
+func (a *RenewCerts) signerFor(t target, h engine.Host, ca kube.Found, now time.Time) *issue.Signer {
+	own := signer.CA{Cert: ca.Leaf(), Host: h, KeyFile: ca.KeyPath}
+	if t.keepsDates {
+		return &issue.Signer{CA: own, Dates: pki.DatesOf(t.Leaf())}
 	}
-	fresh, keyFile := path.Join(dir, t.Path), path.Join(dir, t.KeyPath)
-	if t.Kind == kube.KindKubeconfig {
-		keyFile = fresh + ".key"
-	}
-	key, err := signer.NewKey(ctx, h, keyFile, t.algorithm)
-	if err != nil {
-		return err
-	}
-	cert, err := signer.CA{Cert: ca.Leaf(), Host: h, KeyFile: ca.KeyPath}.Issue(ctx, t.template(), key, b.now, validity)
-	if err != nil {
-		return err
-	}
-	if err := h.WriteFile(ctx, fresh, t.file(b.layout, ca.Chain, cert), engine.FileOptions{}); err != nil || t.Kind != kube.KindKubeconfig {
-		return err
-	}
-	_, err = h.Exec(ctx, engine.Script("put the key into "+t.Name, embedKeyScript, h.Path(fresh), h.Path(keyFile)))
-	return err
-}
-
-// sign writes the kubeconfig fresh as 'kubeadm kubeconfig user' does.
-func (a *GenKubeconfig) sign(ctx context.Context, h engine.Host, layout kube.Layout, id identity, fresh string) error {
-	now, err := h.Now(ctx)
-	if err != nil {
-		return err
-	}
-	t := target{
-		algorithm: kube.CommonAlgorithm(kube.Inventory(layout, nil)),
-		want:      &x509.Certificate{Subject: pkix.Name{CommonName: id.name, Organization: id.organizations}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}},
-	}
-	t.Name, t.Kind, t.CA, t.Path = a.Name, kube.KindKubeconfig, "ca", fresh
-	return t.sign(ctx, h, basis{layout: layout, now: now}, "/", year)
+	return &issue.Signer{CA: own, Dates: pki.NewDates(now, a.lasts), Template: issue.LikeKubeadm(t.want)}
 }
 
 // version returns the version whose rules the new file follows: kubeadm's, or without it the cluster's.
@@ -198,6 +186,6 @@ func (a *GenKubeconfig) version(ctx context.Context, p engine.Probe, layout kube
 	if a.Signer != byCertbook {
 		return node.KubeadmVersion(ctx, p)
 	}
-	version, _ := layout.Version() // no fact holds for an unknown one
+	version, _ := layout.Version() // An unknown version gets the rules of the oldest one.
 	return version, signer.Ready(ctx, p)
 }

@@ -60,7 +60,7 @@ func TestSignsKubeconfig(t *testing.T) {
 // TestSignerWithoutKeyOfCA must not end as if it had done what was asked.
 func TestSignerWithoutKeyOfCA(t *testing.T) {
 	h, at := masterWith(t, "", time.Now(), func(*nodetest.FakeNode, nodetest.Pair) {})
-	require.NoError(t, os.Remove(at(pki+"ca.key")))
+	require.NoError(t, os.Remove(at(pkiDir+"ca.key")))
 	_, err := (&findWork{Names: []string{"apiserver"}, Validity: schema.Duration(5 * year)}).Check(t.Context(), h)
 	require.ErrorContains(t, err, "validity does not apply to apiserver")
 	a := signing("apiserver", 0)

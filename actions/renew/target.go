@@ -10,7 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/issue"
 	"certbook/actions/internal/sans"
+	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
@@ -30,6 +32,10 @@ type target struct {
 	names    sans.Change   // of its names
 	signed   bool          // by Certbook, not kubeadm
 	validity time.Duration // that the owner wants, or 0
+
+	// keepsDates says that it is replaced for another reason than its age. kubeadm cannot keep dates, so
+	// Certbook signs its successor, which then also keeps everything else.
+	keepsDates bool
 }
 
 // rename notes a change of the names, and says why it cannot be made, or "".
@@ -49,18 +55,6 @@ func (t *target) rename(layout kube.Layout, change sans.Change) string {
 	return ""
 }
 
-// applyNames gives the designed successor the changed names, and warns if that shortens a long validity.
-func (t *target) applyNames(now time.Time) (warnings []string) {
-	if t.names.Empty() {
-		return nil
-	}
-	t.want = t.names.Apply(t.want)
-	if _, end := t.Validity(); t.validity == 0 && end.Sub(now) > year+day {
-		return []string{display.Message("%s is valid until %s, but its successor only as long as kubeadm's configuration says; set validity to keep more", t.Path, end.UTC().Format(time.DateOnly))}
-	}
-	return nil
-}
-
 // damageOf says in a few words what is wrong with a certificate besides its dates, or "".
 func damageOf(f kube.Found) string {
 	switch {
@@ -77,32 +71,40 @@ func damageOf(f kube.Found) string {
 	}[f.Fault]
 }
 
-// kubeadmUsage are the key usages of every certificate that kubeadm issues.
-const kubeadmUsage = x509.KeyUsageDigitalSignature | x509.KeyUsageKeyEncipherment
-
 // design decides what the successor must look like, and warns of what will differ.
 func (t *target) design(ctx context.Context, p engine.Probe, b basis, found []kube.Found) (warnings []string) {
 	if t.algorithm = kube.UsualAlgorithm(b.version, found); t.signed {
 		t.algorithm = kube.CommonAlgorithm(found)
 	}
-	old := t.Leaf()
-	if old == nil {
-		return t.reconstruct(ctx, p, b, kube.ChainOf(found, t.CA))
+	if t.Leaf() == nil {
+		warnings = t.reconstruct(ctx, p, b, kube.ChainOf(found, t.CA))
+	} else {
+		warnings = t.inherit(b)
 	}
-	usual, _ := b.layout.Usual(t.Name, b.version, nil)
-	want := *old
-	want.Subject = pkix.Name{CommonName: old.Subject.CommonName, Organization: old.Subject.Organization}
-	want.URIs, want.EmailAddresses, want.UnknownExtKeyUsage = nil, nil, nil
-	want.KeyUsage &= kubeadmUsage
-	lost := slices.DeleteFunc(traits(old), func(s string) bool { return slices.Contains(traits(&want), s) })
-	if len(lost) > 0 {
+	if !t.names.Empty() {
+		t.want = t.names.Apply(t.want)
+	}
+	return warnings
+}
+
+// inherit designs a certificate like the old one, with what that lacks.
+func (t *target) inherit(b basis) (warnings []string) {
+	want := *t.Leaf()
+	if t.keepsDates {
+		want.KeyUsage &^= x509.KeyUsageCertSign
+		if own, err := signer.Algorithm(want.RawSubjectPublicKeyInfo); err == nil {
+			t.algorithm = own
+		}
+	} else if lost := reduceForKubeadm(&want); len(lost) > 0 {
 		warnings = append(warnings, display.Message("%s was not created by kubeadm, which does not keep %q; Kubernetes does not use that", t.Path, lost[:min(len(lost), node.MaxNamed)]))
 	}
-	if has := certificate.KeyAlgorithm(old); has != t.algorithm && t.Kind == kube.KindPKI {
+	if has := certificate.KeyAlgorithm(t.Leaf()); has != t.algorithm && t.Kind == kube.KindPKI {
 		warnings = append(warnings, fmt.Sprintf("%s has a key of type %s, and gets one of the cluster's type, %s", t.Path, has, t.algorithm))
 	}
+	usual, _ := b.layout.Usual(t.Name, b.version, nil)
 	if want.Subject.CommonName == "" {
 		want.Subject.CommonName = usual.Subject.CommonName
+		want.RawSubject = nil
 	}
 	if len(want.ExtKeyUsage) == 0 {
 		want.ExtKeyUsage = usual.ExtKeyUsage
@@ -112,6 +114,15 @@ func (t *target) design(ctx context.Context, p engine.Probe, b basis, found []ku
 	}
 	t.want = &want
 	return warnings
+}
+
+// reduceForKubeadm removes from a certificate what kubeadm does not keep, and returns that.
+func reduceForKubeadm(c *x509.Certificate) (lost []string) {
+	before := traits(c)
+	c.Subject = pkix.Name{CommonName: c.Subject.CommonName, Organization: c.Subject.Organization}
+	c.URIs, c.EmailAddresses, c.UnknownExtKeyUsage = nil, nil, nil
+	c.KeyUsage &= issue.KubeadmUsage
+	return slices.DeleteFunc(before, func(trait string) bool { return slices.Contains(traits(c), trait) })
 }
 
 // traits lists the parts of a certificate's subject, its names and its usages.
@@ -169,15 +180,24 @@ func (t *target) predecessors(ctx context.Context, p engine.Probe, layout kube.L
 	return list
 }
 
-// judge compares the successor with what was wanted. See kube.Judge.
-func (t *target) judge(after *x509.Certificate, ca []*x509.Certificate, key []byte, now time.Time) []kube.Finding {
-	findings := kube.Judge(t.want, after, ca, key, now)
-	for i, f := range findings {
-		if f.Kind == kube.AlgorithmChanged && f.After == t.algorithm || f.Kind == kube.NotLater && (t.early || t.signed || t.damage != "") {
-			findings[i].Severity = kube.Warning
-		}
+// expected returns what the successor is judged by.
+func (t *target) expected() issue.Request {
+	r := issue.Request{Found: t.Found, Want: t.want, Algorithm: t.algorithm, Altered: t.damage != "" || !t.names.Empty()}
+	switch {
+	case t.keepsDates || t.validity != 0:
+		r.End = issue.EndsAsAsked
+	case t.early || t.signed || t.damage != "":
+		r.End = issue.MayEndSooner
 	}
-	return slices.DeleteFunc(findings, func(f kube.Finding) bool {
-		return t.validity != 0 && (f.Kind == kube.ValidityChanged || f.Kind == kube.NotLater)
-	})
+	return r
+}
+
+// request returns the request for the successor, without its issuer. ca is the file of its CA.
+func (t *target) request(layout kube.Layout, ca []*x509.Certificate) issue.Request {
+	r := t.expected()
+	r.CAs = ca
+	if t.Kind == kube.KindKubeconfig {
+		r.Kubeconfig = t.kubeconfig(layout)
+	}
+	return r
 }

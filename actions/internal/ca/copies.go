@@ -66,12 +66,12 @@ func Rewrite(ctx context.Context, h engine.Host, stash *issue.Files, w engine.Wo
 	if fresh, differs := c(f.Data); differs {
 		return stash.Write(ctx, h, f.Path, fresh, engine.FileOptions{})
 	}
-	var expressions []string
-	for _, old := range c.in(f.Data) { // no character of base64 means anything to sed; one bundle may begin with another
+	var edit issue.Edit
+	for _, old := range c.in(f.Data) {
 		fresh, _ := c(old)
-		expressions = append(expressions, `s|`+InBase64(old)+`\([^A-Za-z0-9+/=]\)|`+InBase64(fresh)+`\1|g`, `s|`+InBase64(old)+`$|`+InBase64(fresh)+`|`)
+		edit.CAs = append(edit.CAs, issue.CAEdit{Old: old, New: fresh})
 	}
-	return Sed(ctx, h, stash, w, f, expressions...)
+	return stash.EditKubeconfig(ctx, h, w, f, edit)
 }
 
 // Sed edits a file on its host.

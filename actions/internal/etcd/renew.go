@@ -4,16 +4,15 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"fmt"
-	"path"
 	"slices"
 	"time"
 
+	"certbook/actions/internal/issue"
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
-	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -29,7 +28,8 @@ type renewEtcd struct {
 	FindOnly   bool            `yaml:"find_only" doc:"change nothing: only set the output, or fail"`
 
 	done      []engine.Change
-	replaced  replaced.Stash
+	findings  []engine.Finding // of Apply
+	files     issue.Files
 	workspace engine.Workspace
 }
 
@@ -42,7 +42,7 @@ type renewal struct {
 func RenewSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &renewEtcd{workspace: w, replaced: replaced.Stash{Dir: w.Replaced()}}
+			return &renewEtcd{workspace: w, files: issue.Files{Dir: w.Replaced()}}
 		},
 		Outputs:  renewal{},
 		Outdates: true,
@@ -50,7 +50,8 @@ func RenewSpec() engine.Spec {
 		Object:   "certificate",
 		Summary:  "renew the certificates of an etcd of Kubespray or KubeKey",
 		Doc: `Each pair gets a new key, and keeps its subject, names and usages. No key leaves its
-host. A CA keeps its key. Run it on one host at a time.`,
+host. A CA keeps its key. A pair that is only repaired keeps its dates. Run it on one
+host at a time.`,
 		Example: readExample + `
 - id: renew
   action: renew-etcd-certs
@@ -74,6 +75,15 @@ func (a *renewEtcd) Validate() error {
 // validity returns for how long a new certificate is asked.
 func (a *renewEtcd) validity(l leaf) time.Duration {
 	return cmp.Or(a.Validity.Std(), max(l.Leaf().NotAfter.Sub(l.Leaf().NotBefore), year))
+}
+
+// dates returns the dates of a leaf's successor. One that is only repaired keeps its own.
+func (a *renewEtcd) dates(s store, l leaf) pki.Dates {
+	wish := pki.Wish{Before: a.Before.Std(), Force: a.Force, Validity: a.Validity.Std()}
+	if wish.KeepsDates(l.Found, s.ca.Chain, s.now) {
+		return pki.DatesOf(l.Leaf())
+	}
+	return pki.NewDates(s.now, a.validity(l))
 }
 
 // why returns the reason for renewing a leaf, or "".
@@ -117,7 +127,7 @@ func (a *renewEtcd) changes(s store) (list []engine.Change, err error) {
 			return nil, display.Errorf("validity: a certificate for %s would be due at once; want more than renew_before, %s", display.Duration(a.validity(l)), display.Duration(a.Before.Std()))
 		}
 		signs = true
-		change(l.Found, why, signer.End(&x509.Certificate{NotAfter: end}, s.now, a.validity(l)))
+		change(l.Found, why, slices.MinFunc([]time.Time{end, a.dates(s, l).NotAfter}, time.Time.Compare))
 	}
 	if signs && !s.signs && a.source().Name == "" {
 		return nil, display.Errorf("no host of this run has the key of etcd's CA in %s; add the host that has it, usually etcd's first, to the group etcd of the inventory", s.ca.KeyPath)
@@ -144,6 +154,7 @@ func (a *renewEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Resul
 		return res, err
 	}
 	res.Changes, res.Done = changes, a.done
+	res.Findings = a.findings
 	return res, nil
 }
 
@@ -157,73 +168,61 @@ func (a *renewEtcd) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	return signer.InScratch(ctx, h, a.workspace, func(dir string) error {
-		var files []engine.Copy
-		var done []engine.Change
-		put := func(old kube.Found, fresh *x509.Certificate) error {
-			f, draft := kube.Found{Cert: old.Cert, Chain: []*x509.Certificate{fresh}}, path.Join(dir, old.Name)
-			for _, c := range old.Chain[1:] { // other CAs of a bundle or chain
-				if c.Equal(s.ca.Leaf()) {
-					c = ca.Cert
-				}
-				f.Chain = append(f.Chain, c)
-			}
-			files = append(files, engine.Copy{Src: draft, Dst: old.Path})
-			done = append(done, engine.Change{Subject: old.Name, Path: old.Path, From: old.Expiry(), To: f.Expiry(), Before: old.Evidence(), After: f.Evidence()})
-			return h.WriteFile(ctx, draft, certificate.EncodeChain(f.Chain), engine.FileOptions{})
+	job := issue.Job{Workspace: a.workspace, Files: &a.files}
+	var done []engine.Change
+	if !ca.Cert.Equal(s.ca.Leaf()) {
+		extended := kube.Found{Chain: s.withCA(s.ca.Chain, ca.Cert)}
+		job.Also = []issue.Text{{Path: s.ca.Path, Data: certificate.EncodeChain(extended.Chain)}}
+		done = append(done, replacement(s.ca, extended))
+	}
+	for _, l := range s.leaves {
+		if a.why(l, s.now) == "" {
+			continue
 		}
-		if !ca.Cert.Equal(s.ca.Leaf()) {
-			if err := put(s.ca, ca.Cert); err != nil {
-				return err
-			}
-		}
-		for _, l := range s.leaves {
-			if a.why(l, s.now) == "" {
-				continue
-			}
-			key := path.Join(dir, path.Base(l.KeyPath))
-			files = append(files, engine.Copy{Src: key, Dst: l.KeyPath})
-			fresh, err := a.issue(ctx, h, ca, l, key, s.now)
-			if err == nil {
-				err = put(l.Found, fresh)
-			}
-			if err != nil {
-				return fmt.Errorf("%s: %w", l.Name, err)
-			}
-		}
-		err := a.replaced.InstallAll(ctx, h, files)
-		if err == nil {
-			a.done = done
-		}
+		algorithm, _ := signer.Algorithm(l.Leaf().RawSubjectPublicKeyInfo) // open has checked it.
+		job.Requests = append(job.Requests, issue.Request{
+			Found:         l.Found,
+			Want:          l.Leaf(),
+			Issuer:        &issue.Signer{CA: ca, Dates: a.dates(s, l)},
+			CAs:           []*x509.Certificate{ca.Cert},
+			Algorithm:     algorithm,
+			End:           issue.EndsAsAsked,
+			Intermediates: s.withCA(l.Chain[1:], ca.Cert),
+		})
+	}
+	result, err := issue.Replace(ctx, h, job)
+	if err != nil {
 		return err
-	})
+	}
+	for i, r := range job.Requests {
+		done = append(done, replacement(r.Found, result.New[i]))
+	}
+	a.done, a.findings = done, result.Findings
+	return nil
 }
 
-// issue creates a key in a file, and returns its certificate, compared with the old one.
-func (a *renewEtcd) issue(ctx context.Context, h engine.Host, ca signer.CA, old leaf, file string, now time.Time) (*x509.Certificate, error) {
-	key, err := signer.NewKeyLike(ctx, h, file, old.Leaf().RawSubjectPublicKeyInfo)
-	if err != nil {
-		return nil, err
+// withCA returns a chain in which the store's CA is replaced by another certificate of that CA.
+func (s store) withCA(chain []*x509.Certificate, ca *x509.Certificate) []*x509.Certificate {
+	chain = slices.Clone(chain)
+	for i, c := range chain {
+		if c.Equal(s.ca.Leaf()) {
+			chain[i] = ca
+		}
 	}
-	fresh, err := ca.Issue(ctx, old.Leaf(), key, now, a.validity(old))
-	if err != nil {
-		return nil, err
-	}
-	findings := slices.DeleteFunc(kube.Judge(old.Leaf(), fresh, []*x509.Certificate{ca.Cert}, key, now), func(f kube.Finding) bool {
-		return f.Kind == kube.NotLater // one that is forced or damaged may have had a century left
-	})
-	if kube.HasFatal(findings) {
-		return nil, fmt.Errorf("the new certificate is not used: %s", kube.Explain(findings))
-	}
-	return fresh, nil
+	return chain
+}
+
+// replacement describes a change that was made.
+func replacement(old, fresh kube.Found) engine.Change {
+	return engine.Change{Subject: old.Name, Path: old.Path, From: old.Expiry(), To: fresh.Expiry(), Before: old.Evidence(), After: fresh.Evidence()}
 }
 
 // Revert implements engine.Reverter.
 func (a *renewEtcd) Revert(ctx context.Context, h engine.Host) error {
-	return a.replaced.Revert(ctx, h)
+	return a.files.Revert(ctx, h)
 }
 
 // Restore implements engine.Restorer.
 func (a *renewEtcd) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return replaced.RestoreStep(ctx, h, earlier, false)
+	return issue.RestoreStep(ctx, h, earlier)
 }

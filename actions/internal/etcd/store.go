@@ -97,7 +97,7 @@ func (s store) read(files map[string]engine.File, file string) (kube.Found, erro
 		return kube.Found{}, display.Errorf("%s cannot be read: %s; copy it and its key from another member of etcd or from a backup, or remove both if nothing uses them", file, f.Err)
 	}
 	at, key := cmp.Or(f.Target, file), s.dir.KeyOf(file)
-	return kube.Found{Chain: chain, Cert: kube.Cert{Name: path.Base(at), Path: at, KeyPath: cmp.Or(files[key].Target, key)}}, nil
+	return kube.Found{Chain: chain, Cert: kube.Cert{Name: path.Base(at), Path: at, KeyPath: cmp.Or(files[key].Target, key), Kind: kube.KindPKI}}, nil
 }
 
 // add adds a leaf, unless it is there under another name.
@@ -115,6 +115,9 @@ func (s *store) add(files map[string]engine.File, keys map[string][]byte, file s
 		problem = display.Message("%s is not signed by the CA in %s", file, s.ca.Path)
 	case unknown != nil:
 		problem = file + " " + unknown.Error()
+	case !used && !s.signs && !certificate.HasKeyOf(keys[s.dir.KeyOf(file)], f.Leaf()):
+		// Anybody can get the certificate of another host. That alone must not get this one a key for it.
+		problem = display.Message("%s has no matching key on this host, which does not use it", file)
 	}
 	switch {
 	case problem == "":

@@ -24,6 +24,7 @@ type Files struct {
 
 	stash   replaced.Stash
 	removed []string
+	linked  []string // replaced files whose hard links must follow them back
 	checker checker
 }
 
@@ -96,7 +97,9 @@ func (f *Files) Created(file string) {
 // It is not checked. It returns the host to where it was moments ago, under the same locks, and the hosts
 // of a batch do so at the same time: each would refuse because of the others, who have yet to go back.
 func (f *Files) Revert(ctx context.Context, h engine.Host) error {
-	return errors.Join(f.bringBackRemoved(ctx, h), f.saving().Revert(ctx, h))
+	return KeepingHardLinks(ctx, h, f.linked, func() error {
+		return errors.Join(f.bringBackRemoved(ctx, h), f.saving().Revert(ctx, h))
+	})
 }
 
 // bringBackRemoved undoes Remove.

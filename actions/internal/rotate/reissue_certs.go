@@ -4,18 +4,15 @@ import (
 	"context"
 	"crypto/x509"
 	"fmt"
-	"path"
 	"slices"
+	"time"
 
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/issue"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
-	"certbook/actions/kube/certificate"
-	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/node"
-	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -32,7 +29,8 @@ type reissueCerts struct {
 	APINames []string            `yaml:"api_names" examples:"[['DNS:api.example']]" doc:"sans of the API servers, from check-expiry; a worker gets none of them"`
 
 	issued    []engine.Change
-	replaced  replaced.Stash
+	findings  []engine.Finding // of Apply
+	files     issue.Files
 	workspace engine.Workspace
 }
 
@@ -45,7 +43,7 @@ type reissue struct {
 func ReissueCertsSpec() engine.Spec {
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &reissueCerts{workspace: w, replaced: replaced.Stash{Dir: w.Replaced()}}
+			return &reissueCerts{workspace: w, files: issue.Files{Dir: w.Replaced()}}
 		},
 		Outputs:  reissue{},
 		Outdates: true,
@@ -53,9 +51,13 @@ func ReissueCertsSpec() engine.Spec {
 		Object:   "certificate",
 		Summary:  "have the new CA of a rotation sign the certificates of a host",
 		Doc: `Each certificate of kubeadm and the kubelet that the old CA has signed gets a new key,
-which stays on its host, and the same subject, names and usages. It is valid for a year,
-or as long as before. The CA's key signs on the host that has it. Other certificates of
-the old CA are a finding.
+which stays on its host. It keeps its subject, names, usages and dates, within the end
+of the new CA. One that ends within 30 days gets a year. The CA's key signs on the host
+that has it. Other certificates of the old CA are a finding.
+
+A worker only gets the certificates of its own kubelet. The inventory must name its
+node, or it must have the key of a certificate that the masters' CA has signed for that
+node. A serving certificate must have no name of the API or of another host.
 
 Until the old CA is dropped, the API server also presents the new CA as signed by the
 old one. So clients that only know the old CA go on working.`,
@@ -68,12 +70,12 @@ old one. So clients that only know the old CA go on working.`,
 
 var _ engine.Reverter = (*reissueCerts)(nil)
 
-// leaf is a certificate that must be issued again.
+// leaf is a certificate that must be issued again. Its request has no issuer yet.
 type leaf struct {
-	kube.Found
-	pki.Rotation
-	ca   pki.Member        // the target; unset in a plan that has yet to make it
-	want *x509.Certificate // subject, names and usages of the new certificate
+	issue.Request
+	rotation pki.Rotation
+	leaving  pki.Leaving
+	target   pki.Member // It is unset in a plan that has yet to make it.
 }
 
 // reissuing is what the CA that is to go has signed on a host.
@@ -81,6 +83,20 @@ type reissuing struct {
 	todo    []leaf
 	others  []string         // paths of the certificates that are not issued again
 	refused []engine.Finding // why the host may not have some of those
+}
+
+// add adds a leaf whose successor gets the subject, names and usages of want. It fails if the leaf cannot
+// be replaced.
+func (r *reissuing) add(l leaf, want *x509.Certificate) (err error) {
+	l.Want = want
+	if l.Algorithm, err = signer.Algorithm(l.Leaf().RawSubjectPublicKeyInfo); err != nil {
+		return fmt.Errorf("%s %w", l.Path, err)
+	}
+	if !l.CanKeepText() {
+		return fmt.Errorf("%s: %w", l.Path, issue.ErrFormat)
+	}
+	r.todo = append(r.todo, l)
+	return nil
 }
 
 // find sorts the certificates that the CA which is to go has signed.
@@ -101,7 +117,9 @@ func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (found reissuin
 				found.others = append(found.others, f.Path)
 				continue
 			}
-			if err := a.grant(ctx, p, leaf{Found: f, Rotation: r, ca: target}, leaving, &found); err != nil {
+			file, _ := layout.File(f.Path)
+			request := issue.Request{Found: f, End: issue.EndsAsAsked, Kubeconfig: issue.Kubeconfig{Old: file}}
+			if err := a.grant(ctx, p, leaf{request, r, leaving, target}, &found); err != nil {
 				return found, err
 			}
 		}
@@ -116,15 +134,15 @@ func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (found reissuin
 }
 
 // grant decides what the host gets in place of a certificate, and adds that to found.
-func (a *reissueCerts) grant(ctx context.Context, p engine.Probe, l leaf, leaving pki.Leaving, found *reissuing) error {
-	confirmed := leaving.Confirm(l.Leaf())
-	runsEtcd := l.Rotation.Name == pki.EtcdCA && slices.Contains(a.Groups, "etcd")
+func (a *reissueCerts) grant(ctx context.Context, p engine.Probe, l leaf, found *reissuing) error {
+	confirmed := l.leaving.Confirm(l.Leaf())
+	runsEtcd := l.rotation.Name == pki.EtcdCA && slices.Contains(a.Groups, "etcd")
 	if slices.Contains(a.Groups, "masters") || runsEtcd && confirmed {
-		l.want = l.Leaf()
-		found.todo = append(found.todo, l)
-		return nil
+		same := *l.Leaf()
+		same.KeyUsage &^= x509.KeyUsageCertSign
+		return found.add(l, &same)
 	}
-	if l.Rotation.Name != pki.ClusterCA {
+	if l.rotation.Name != pki.ClusterCA {
 		found.others = append(found.others, l.Path)
 		return nil
 	}
@@ -134,14 +152,12 @@ func (a *reissueCerts) grant(ctx context.Context, p engine.Probe, l leaf, leavin
 	}
 	nodes := pki.Nodes{Hosts: a.Hosts, APINames: a.APINames}
 	decide := nodes.KubeletClient
-	if l.Found.Name == "kubelet-server" {
+	if l.Name == "kubelet-server" {
 		decide = nodes.KubeletServer
 	}
-	var refusal error
-	l.want, refusal = decide(pki.InventoryHost{Name: a.Host, Address: a.Address, Node: a.Node}, l.Leaf(), confirmed && holdsKey)
+	want, refusal := decide(pki.InventoryHost{Name: a.Host, Address: a.Address, Node: a.Node}, l.Leaf(), confirmed && holdsKey)
 	if refusal == nil {
-		found.todo = append(found.todo, l)
-		return nil
+		return found.add(l, want)
 	}
 	found.others = append(found.others, l.Path)
 	found.refused = append(found.refused, engine.Finding{
@@ -154,22 +170,20 @@ func (a *reissueCerts) grant(ctx context.Context, p engine.Probe, l leaf, leavin
 // Check implements engine.Action.
 func (a *reissueCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	found, err := a.find(ctx, p)
-	todo, others := found.todo, found.others
-	res := engine.Result{Outputs: reissue{others}, Done: a.issued}
-	for _, l := range todo {
-		if _, err := signer.Algorithm(l.Leaf().RawSubjectPublicKeyInfo); err != nil {
-			return res, fmt.Errorf("%s %w", l.Path, err)
-		}
-		res.Changes = append(res.Changes, engine.Change{Subject: l.Found.Name, Path: l.Path, From: "signed by the other CA", To: "signed by the CA that remains",
-			Why: display.Message("stage 2: sign with the key that remains"), Before: l.Evidence(), Cost: node.KeepsAPI(keyTakes)})
+	res := engine.Result{Outputs: reissue{found.others}, Done: a.issued}
+	for _, l := range found.todo {
+		res.Changes = append(res.Changes, engine.Change{
+			Subject: l.Name, Path: l.Path, From: "signed by the other CA", To: "signed by the CA that remains",
+			Why: display.Message("stage 2: sign with the key that remains"), Before: l.Evidence(), Cost: node.KeepsAPI(keyTakes),
+		})
 	}
-	if len(others) > 0 {
+	if len(found.others) > 0 {
 		res.Findings = []engine.Finding{{
-			What: display.Message("the CA that is to go has signed certificates that Certbook does not issue: %s", display.Names(others, node.MaxNamed)),
+			What: display.Message("the CA that is to go has signed certificates that Certbook does not issue: %s", display.Names(found.others, node.MaxNamed)),
 			Cure: display.Message("sign them again with the first CA in its file before the stage drop, and restart what uses them"),
 		}}
 	}
-	res.Findings = append(res.Findings, found.refused...)
+	res.Findings = slices.Concat(res.Findings, found.refused, a.findings)
 	return res, err
 }
 
@@ -179,102 +193,70 @@ func (a *reissueCerts) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	return signer.InScratch(ctx, h, a.workspace, func(dir string) error {
-		var files []engine.Copy
-		var issued []engine.Change
-		for _, l := range found.todo {
-			base := path.Join(dir, l.Found.Name)
-			chain, err := l.issue(ctx, h, base)
-			if err != nil {
-				return fmt.Errorf("%s: %w", l.Found.Name, err)
-			}
-			more, err := l.pack(ctx, h, base, chain)
-			if err != nil {
-				return fmt.Errorf("%s: %w", l.Found.Name, err)
-			}
-			fresh := kube.Found{Chain: chain}
-			files, issued = append(files, more...), append(issued, engine.Change{Subject: l.Found.Name, Path: l.Path, To: fresh.Expiry(), Before: l.Evidence(), After: fresh.Evidence()})
-		}
-		a.issued = issued
-		return a.replaced.InstallAll(ctx, h, files)
-	})
-}
-
-// issue creates the key BASE.key, and returns its certificate with what belongs after it.
-func (l leaf) issue(ctx context.Context, h engine.Host, base string) ([]*x509.Certificate, error) {
-	if l.ca.Cert == nil {
-		return nil, display.Errorf("this host does not trust the new CA yet; run rotate-files first")
-	}
-	old := l.Leaf()
-	key, err := signer.NewKeyLike(ctx, h, base+".key", old.RawSubjectPublicKeyInfo)
-	if err != nil {
-		return nil, err
-	}
 	now, err := h.Now(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	ca, err := signingCA(ctx, h, l.Rotation, l.ca)
+	job := issue.Job{Workspace: a.workspace, Files: &a.files}
+	for _, l := range found.todo {
+		request, err := l.withIssuer(ctx, h, now)
+		if err != nil {
+			return fmt.Errorf("%s: %w", l.Name, err)
+		}
+		job.Requests = append(job.Requests, request)
+	}
+	result, err := issue.Replace(ctx, h, job)
+	if err != nil {
+		return err
+	}
+	a.issued, a.findings = nil, result.Findings
+	for i, old := range job.Requests {
+		fresh := result.New[i]
+		a.issued = append(a.issued, engine.Change{Subject: old.Name, Path: old.Path, To: fresh.Expiry(), Before: old.Evidence(), After: fresh.Evidence()})
+	}
+	return nil
+}
+
+// withIssuer returns the leaf's request, to be signed by the CA that remains.
+func (l leaf) withIssuer(ctx context.Context, h engine.Host, now time.Time) (issue.Request, error) {
+	request := l.Request
+	if l.target.Cert == nil {
+		return request, display.Errorf("this host does not trust the new CA yet; run rotate-files first")
+	}
+	target, err := signingCA(ctx, h, l.rotation, l.target)
+	if err != nil {
+		return request, err
+	}
+	request.CAs = []*x509.Certificate{target.Cert}
+	request.Issuer = &issue.Signer{CA: target, Dates: l.leaving.Dates(l.Leaf(), now)}
+	if l.Name == "apiserver" && l.rotation.Other != "" {
+		bridge, err := l.crossSign(ctx, h)
+		request.Intermediates = []*x509.Certificate{bridge}
+		return request, err
+	}
+	return request, nil
+}
+
+// crossSign returns the CA that remains as signed by the one that is to go. With it, clients that only know
+// the latter still trust the API server.
+func (l leaf) crossSign(ctx context.Context, h engine.Host) (*x509.Certificate, error) {
+	other, err := signingCA(ctx, h, l.rotation, pki.FirstMember(l.rotation.Other))
 	if err != nil {
 		return nil, err
 	}
-	fresh, err := ca.Issue(ctx, l.want, key, now, max(365*day, old.NotAfter.Sub(now)))
-	if err != nil || l.Found.Name != "apiserver" || l.Other == "" {
-		return []*x509.Certificate{fresh}, err
-	}
-	if ca, err = signingCA(ctx, h, l.Rotation, pki.FirstMember(l.Other)); err != nil {
-		return nil, err
-	}
-	c := l.ca.Cert
-	bridge, err := ca.Certify(ctx, &x509.Certificate{
-		RawSubject: c.RawSubject, SubjectKeyId: c.SubjectKeyId, KeyUsage: c.KeyUsage, IsCA: true, BasicConstraintsValid: true, NotBefore: c.NotBefore, NotAfter: c.NotAfter,
-	}, l.ca.Key)
-	return []*x509.Certificate{fresh, bridge}, err
-}
-
-// pack brings the new pair into the form of the old one, and returns what to install.
-func (l leaf) pack(ctx context.Context, h engine.Host, base string, chain []*x509.Certificate) ([]engine.Copy, error) {
-	if err := h.WriteFile(ctx, base+".crt", certificate.EncodeChain(chain), engine.FileOptions{}); err != nil {
-		return nil, err
-	}
-	args := []string{h.Path(base)}
-	switch l.Kind {
-	case kube.KindPKI:
-		return []engine.Copy{{Src: base + ".key", Dst: l.KeyPath}, {Src: base + ".crt", Dst: l.Path}}, nil
-	case kube.KindKubeconfig:
-		old, err := l.embedded(ctx, h)
-		if err != nil {
-			return nil, err
-		}
-		args = append(args, h.Path(l.Path), ca.InBase64(old))
-	}
-	_, err := h.Exec(ctx, engine.Script("join certificate and key", joinScript, args...))
-	return []engine.Copy{{Src: base + ".new", Dst: l.Path}}, err
-}
-
-// EmbeddedCAs returns the certificate as its kubeconfig has it.
-func (l leaf) embedded(ctx context.Context, p engine.Probe) ([]byte, error) {
-	files, err := p.ReadFiles(ctx, l.Path)
-	for _, f := range files {
-		config, _ := kubeconfig.ParseKubeconfig(f.Data) // the survey has read it
-		for _, u := range config.Users {
-			if l.Leaf().Equal(pki.FirstCert(string(u.CertData))) {
-				return u.CertData, nil
-			}
-		}
-	}
-	if err == nil {
-		err = fmt.Errorf("%s has changed meanwhile", l.Path)
-	}
-	return nil, err
+	c := l.target.Cert
+	return other.Certify(ctx, &x509.Certificate{
+		RawSubject: c.RawSubject, SubjectKeyId: c.SubjectKeyId, KeyUsage: c.KeyUsage,
+		IsCA: true, BasicConstraintsValid: true, NotBefore: c.NotBefore, NotAfter: c.NotAfter,
+	}, l.target.Key)
 }
 
 // Revert implements engine.Reverter.
 func (a *reissueCerts) Revert(ctx context.Context, h engine.Host) error {
-	return a.replaced.Revert(ctx, h)
+	return a.files.Revert(ctx, h)
 }
 
 // Restore implements engine.Restorer.
 func (a *reissueCerts) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return replaced.RestoreStep(ctx, h, earlier, false)
+	return issue.RestoreStep(ctx, h, earlier)
 }

@@ -56,10 +56,17 @@ func NewKeyLike(ctx context.Context, h engine.Host, file string, like []byte) ([
 
 // InScratch calls do with a new directory that only root can enter, and removes that afterwards.
 func InScratch(ctx context.Context, h engine.Host, w engine.Workspace, do func(dir string) error) error {
-	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", h.Path(w.Scratch())}}); err != nil {
+	if _, err := h.Exec(ctx, engine.Script("create a temporary directory", newDirectoryScript, h.Path(w.Scratch()))); err != nil {
 		return err
 	}
 	err := do(w.Scratch())
-	_, removeErr := h.Exec(context.WithoutCancel(ctx), engine.Command{Argv: []string{"rm", "-rf", "--", h.Path(w.Scratch())}})
-	return errors.Join(err, removeErr)
+	return errors.Join(err, RemoveScratch(context.WithoutCancel(ctx), h, w))
+}
+
+// RemoveScratch removes that directory, which has private keys.
+func RemoveScratch(ctx context.Context, h engine.Host, w engine.Workspace) error {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"rm", "-rf", "--", h.Path(w.Scratch())}}); err != nil {
+		return fmt.Errorf("scratch directory: %w", err)
+	}
+	return nil
 }

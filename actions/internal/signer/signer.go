@@ -12,12 +12,13 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/pki"
 	"certbook/engine"
 	"certbook/schema/display"
 )
 
 // Backdate is how long before now a new certificate begins, as clocks differ.
-const Backdate = 5 * time.Minute
+const Backdate = pki.Backdate
 
 // CA is a certificate whose private key is in a file of a host.
 type CA struct {
@@ -48,11 +49,19 @@ func (ca CA) Issue(ctx context.Context, like *x509.Certificate, key []byte, now 
 	if now.After(ca.Cert.NotAfter) {
 		return nil, display.Errorf("CA %s expired on %s: renewing certificates does not help; run 'certbook run extend-ca'", ca.Cert.Subject.CommonName, ca.Cert.NotAfter.UTC().Format(time.DateOnly))
 	}
+	return ca.IssueBetween(ctx, like, key, now.Add(-Backdate), now.Add(validity))
+}
+
+// IssueBetween is Issue with two dates. The certificate still never ends after the CA.
+func (ca CA) IssueBetween(ctx context.Context, like *x509.Certificate, key []byte, from, until time.Time) (*x509.Certificate, error) {
+	if until.After(ca.Cert.NotAfter) {
+		until = ca.Cert.NotAfter
+	}
 	return ca.Certify(ctx, &x509.Certificate{
 		RawSubject: like.RawSubject, Subject: like.Subject,
 		DNSNames: like.DNSNames, IPAddresses: like.IPAddresses, URIs: like.URIs, EmailAddresses: like.EmailAddresses,
 		KeyUsage: like.KeyUsage &^ x509.KeyUsageCertSign, ExtKeyUsage: like.ExtKeyUsage, UnknownExtKeyUsage: like.UnknownExtKeyUsage,
-		BasicConstraintsValid: true, NotBefore: now.Add(-Backdate), NotAfter: End(ca.Cert, now, validity),
+		BasicConstraintsValid: true, NotBefore: from, NotAfter: until,
 	}, key)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node/nodetest"
+	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
 )
@@ -57,4 +58,22 @@ func issue(t *testing.T, kinds ...string) {
 		_, err = ca.Issue(t.Context(), like, key, now, nodetest.Day)
 		require.ErrorContains(t, err, "sign with /new/a.key: ", "not the CA's key")
 	}
+}
+
+// TestScratch creates the directory where a link is. It must be new, and only accessible to its owner.
+func TestScratch(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	w := engine.Workspace{Run: "run", Step: "step"}
+	nodetest.Put(t, at("/etc/shadow"), "secret", 0o640)
+	require.NoError(t, os.MkdirAll(at("/run/certbook/run"), 0o700))
+	require.NoError(t, os.Symlink(at("/etc"), at(w.Scratch())))
+	var mode os.FileMode
+	require.NoError(t, InScratch(t.Context(), h, w, func(dir string) error {
+		info, err := os.Lstat(at(dir))
+		mode = info.Mode()
+		return err
+	}))
+	require.Equal(t, os.ModeDir|0o700, mode)
+	require.NoDirExists(t, at(w.Scratch()))
+	require.Equal(t, "secret", nodetest.Text(t, at("/etc/shadow")))
 }

@@ -1,0 +1,71 @@
+package issue
+
+import (
+	"context"
+	"crypto/x509"
+	"fmt"
+	"slices"
+
+	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/engine"
+)
+
+// chainOf returns a new certificate with those that follow it in its file. If nobody supplies any, it keeps
+// the intermediate CAs of the old one, because kubeadm omits them and clients may only trust the root.
+func (r Request) chainOf(d draft) []*x509.Certificate {
+	leaf := d.chain[:1]
+	switch {
+	case r.Intermediates != nil:
+		return slices.Concat(leaf, r.Intermediates)
+	case len(d.chain) > 1 || len(r.Chain) < 2:
+		return d.chain
+	}
+	return slices.Concat(leaf, certificate.Issuers(leaf[0], r.Chain[1:], r.CAs))
+}
+
+// pack brings a draft into the form of the old files, and returns what to install. file is a free name in
+// the temporary directory.
+func (r Request) pack(ctx context.Context, h engine.Host, file string, d draft, chain []*x509.Certificate) ([]engine.Copy, error) {
+	var err error
+	switch r.Kind {
+	case kube.KindKubeconfig:
+		file, err = r.packKubeconfig(ctx, h, file, d, chain)
+	case kube.KindPEM:
+		err = packPEM(ctx, h, file, d, chain)
+	default:
+		return r.packPair(ctx, h, file, d, chain)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if file != d.keyFile { // A script has moved the key, after the draft was judged.
+		keys, err := h.PublicKeys(ctx, file)
+		if err != nil {
+			return nil, err
+		}
+		if !certificate.HasKeyOf(keys[file], chain[0]) {
+			return nil, fmt.Errorf("the new key has not arrived in %s", file)
+		}
+	}
+	return []engine.Copy{{Src: file, Dst: r.Path}}, nil
+}
+
+// packPair packs a certificate whose key has a file of its own.
+func (r Request) packPair(ctx context.Context, h engine.Host, file string, d draft, chain []*x509.Certificate) ([]engine.Copy, error) {
+	if d.file != "" && len(chain) == len(d.chain) {
+		file = d.file
+	} else if err := h.WriteFile(ctx, file, certificate.EncodeChain(chain), engine.FileOptions{}); err != nil {
+		return nil, err
+	}
+	return []engine.Copy{{Src: d.keyFile, Dst: r.KeyPath}, {Src: file, Dst: r.Path}}, nil
+}
+
+// packPEM writes certificate and key to one file, as the kubelet does.
+func packPEM(ctx context.Context, h engine.Host, file string, d draft, chain []*x509.Certificate) error {
+	if err := h.WriteFile(ctx, file, certificate.EncodeChain(chain), engine.FileOptions{}); err != nil {
+		return err
+	}
+	_, err := h.Exec(ctx, engine.Script("join certificate and key", appendKeyScript, h.Path(file), h.Path(d.keyFile)))
+	return err
+}

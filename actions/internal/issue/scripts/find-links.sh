@@ -1,0 +1,13 @@
+#!/bin/sh
+# Prints the names of a file that has hard links. Most are below /etc. The rest of the file system may be
+# large, so it is searched for 20 seconds at most.
+#
+#	find-links.sh ROOT FILE COUNT
+root=${1%/}
+file=$(readlink -f -- "$2")
+names=$(find "$root/etc/" -samefile "$file" 2>/dev/null)
+if [ "$(printf '%s\n' "$names" | wc -l)" -lt "$3" ]; then
+	names="$names
+$(timeout 20 find "$root/" -xdev -samefile "$file" 2>/dev/null)"
+fi
+printf '%s\n' "$names" | grep -v -x -F -e "$file" -e '' | sort -u

@@ -1,0 +1,19 @@
+#!/bin/sh
+# Writes the content of replaced files into their old inodes, and puts those back in their place. The
+# other hard links then have the new content, and the file itself is complete at every moment.
+#
+#	rejoin-links.sh FILE...
+set -eu
+for file; do
+	file=$(readlink -f -- "$file")
+	held=$file.links.certbook-new
+	[ -e "$held" ] || continue
+	if [ -f "$file" ] && [ "$(stat -c %i -- "$file")" != "$(stat -c %i -- "$held")" ]; then
+		chmod u+w -- "$held"
+		cat -- "$file" >"$held"
+		chmod --reference="$file" -- "$held"
+		sync -- "$held" 2>/dev/null || sync
+		mv -f -- "$held" "$file"
+	fi
+	rm -f -- "$held"
+done

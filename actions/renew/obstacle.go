@@ -1,0 +1,70 @@
+package renew
+
+import (
+	"crypto/x509"
+	"fmt"
+	"slices"
+
+	"certbook/actions/internal/issue"
+	"certbook/actions/kube"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// obstacle says why a file cannot be replaced without losing something else in it, and what to do
+// about that; or "".
+func (t *target) obstacle(layout kube.Layout, ca []*x509.Certificate) string {
+	for _, name := range []string{t.Path, t.KeyPath} {
+		if f, _ := layout.File(name); f.Err != "" {
+			return fmt.Sprintf("%s: %s; %s", name, f.Err, moveAway(name))
+		}
+	}
+	request := t.request(layout, ca)
+	needsStandIn := request.NeedsStandIn(layout)
+	if !needsStandIn && !t.signed {
+		return ""
+	}
+	switch _, err := request.StandIn(); {
+	case err != nil:
+		return fmt.Sprintf("%s: %v; %s", t.Path, err, moveAway(t.Path))
+	case t.Kind != kube.KindKubeconfig:
+		return ""
+	case request.Kubeconfig.Server == "":
+		return "no file on this host has the address of the API server; copy " + t.Path + " from another master"
+	case request.Kubeconfig.MayRewrite || request.CanKeepText():
+		return ""
+	case !needsStandIn:
+		return display.Message("%s: only kubeadm can renew it, because %v; write it that way", t.Path, issue.ErrFormat)
+	}
+	return display.Message("%s has other clusters or credentials, but not the lines with CA, certificate and key of %q that could be replaced; %s",
+		t.Path, t.want.Subject.CommonName, moveAway(t.Path))
+}
+
+func moveAway(file string) string {
+	return fmt.Sprintf("move it away with '%s', and run again", engine.Command{Argv: []string{"mv", file, file + ".old"}})
+}
+
+// kubeconfig describes the target's kubeconfig, and what may happen to it.
+func (t *target) kubeconfig(layout kube.Layout) issue.Kubeconfig {
+	f, _ := layout.File(t.Path)
+	config, _ := kubeconfig.ParseKubeconfig(f.Data) // A damaged one has no entries.
+	k := issue.Kubeconfig{Old: f, Server: layout.ServerFor(t.Path), MendCA: true}
+	if t.expected().NeedsStandIn(layout) {
+		k.MayRewrite = !hasMore(config)
+	} else {
+		k.MayRewrite = !t.signed // kubeadm writes all entries again.
+	}
+	cluster, _, _ := config.Current()
+	needsCA := !kube.Find(kube.Inventory(layout, nil), t.Name+"/ca").Absent
+	if needsCA && !cluster.HasCA { // There is no line to replace.
+		k.Old.Data = nil
+	}
+	return k
+}
+
+// hasMore reports whether a kubeconfig has entries or credentials that a generated one would lack.
+func hasMore(k kubeconfig.Kubeconfig) bool {
+	hasOtherCredentials := func(u kubeconfig.User) bool { return u.Token || u.Exec }
+	return len(k.Clusters) > 1 || len(k.Users) > 1 || slices.ContainsFunc(k.Users, hasOtherCredentials)
+}

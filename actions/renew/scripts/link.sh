@@ -1,0 +1,8 @@
+#!/bin/sh
+# Makes a symbolic link refer to another file, atomically.
+#
+#	link.sh TARGET LINK
+set -eu
+rm -f -- "$2.certbook-new"
+ln -s -- "$1" "$2.certbook-new"
+mv -T -- "$2.certbook-new" "$2"
