@@ -55,6 +55,7 @@ func Patterns() []string {
 		"/var/lib/kubelet/pki/*",
 		"/etc/etcd.env", "/etc/etcd/etcd.*", // etcd as a unit
 		"/etc/hostname",
+		calicoCert, ciliumCert, unlinkedList,
 	)
 }
 
@@ -213,6 +214,7 @@ func (l Layout) MorePatterns(read ...string) []string {
 	for _, p := range []string{"*.crt", "*.key", "*.pub", "*.pem", "etcd/*.crt", "etcd/*.key"} {
 		want = append(want, path.Join(l.CertificatesDir, p))
 	}
+	want = append(want, l.unlinked()...)
 	want = append(want, l.Kubelet.ServingCert, l.Etcd.Unit.variables[etcdctlCert])
 	for _, m := range append(slices.Clip(l.Pods.Manifests), l.Etcd.Unit) {
 		want = append(want, m.environment...)

@@ -94,6 +94,7 @@ func (l Layout) unmanaged() []Cert {
 	if l.Kubelet.ServingCert != "" {
 		c.add(l.Kubelet.ServingCert, "kubelet", "tlsCertFile")
 	}
+	c.addCopies()
 	for _, f := range l.files {
 		if isKubeconfig(f.Path) || f.Path != l.CertificatesDir && below(f.Path, l.CertificatesDir) {
 			c.add(f.Path, "", "")

@@ -146,7 +146,8 @@ func (s store) down() bool {
 // member reports whether etcd runs on this host.
 func (s store) member() bool { return s.layout.Etcd.Unit.Component != "" }
 
-// ofPlugins reports the hard links that Kubespray makes for network plug-ins, which keep the old pair.
+// ofPlugins reports that the pair of a network plug-in is due. A hard link on this host is renewed with its
+// original, but the workers have copies of their own.
 func (s store) ofPlugins(ctx context.Context, p engine.Probe, before time.Duration) (list []engine.Finding, err error) {
 	files, err := p.ReadFiles(ctx, "/etc/calico/certs/cert.crt", "/etc/cilium/certs/cert.crt")
 	for _, file := range files {

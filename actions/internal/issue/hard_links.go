@@ -97,13 +97,14 @@ func countLinks(ctx context.Context, p engine.Probe, paths []string) (map[string
 	return links, err
 }
 
-// leftBehind reports the other names of a certificate's file, which has count names.
-func leftBehind(ctx context.Context, p engine.Probe, r Request, count int) (engine.Finding, error) {
-	out, err := p.Query(ctx, engine.Script("find the hard links of "+r.Path, findLinksScript, p.Path("/"), p.Path(r.Path), strconv.Itoa(count)))
-	var names []string
-	for line := range strings.Lines(string(out.Stdout)) {
-		names = append(names, strings.TrimPrefix(strings.TrimSuffix(line, "\n"), strings.TrimSuffix(p.Path("/"), "/")))
-	}
+// unlinkedList is where a survey looks for links that were left behind, so that check reports when they end.
+const unlinkedList = "/var/lib/certbook/unlinked"
+
+// leftBehind reports and records the other names of a certificate's file, which has count names.
+func leftBehind(ctx context.Context, h engine.Host, r Request, count int) (engine.Finding, error) {
+	args := []string{h.Path("/"), h.Path(r.Path), strconv.Itoa(count), h.Path(unlinkedList)}
+	out, err := h.Exec(ctx, engine.Script("find the hard links of "+r.Path, findLinksScript, args...))
+	names := strings.FieldsFunc(string(out.Stdout), func(r rune) bool { return r == '\n' })
 	if len(names) < count-1 {
 		names = append(names, display.Message("others that were not found"))
 	}

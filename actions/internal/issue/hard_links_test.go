@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"certbook/actions/kube"
+	"certbook/actions/node"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -61,6 +64,14 @@ func TestHalfLinkedPairs(t *testing.T) {
 	require.Equal(t, onlyKey.Leaf().Raw, b.installed("/etc/app/b.crt", "/etc/app/b.key").Raw)
 	require.Len(t, result.Findings, 1)
 	require.Regexp(t, `^hard links to /site/a.crt still have the old .*: /etc/app/a.crt(,| and) /opt/app/a.crt$`, result.Findings[0].What)
+
+	layout, err := node.Survey(t.Context(), b.Host)
+	require.NoError(t, err)
+	var watched []string
+	for _, f := range kube.Unmanaged(layout) {
+		watched = append(watched, f.Path)
+	}
+	require.Equal(t, []string{"/etc/app/a.crt", "/opt/app/a.crt"}, watched, "check reports when they end")
 
 	finding, err := leftBehind(t.Context(), b.Host, onlyKey, 2)
 	require.NoError(t, err)

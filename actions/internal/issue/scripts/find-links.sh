@@ -1,8 +1,8 @@
 #!/bin/sh
-# Prints the names of a file that has hard links. Most are below /etc. The rest of the file system may be
-# large, so it is searched for 20 seconds at most.
+# Prints the other names of a file that has COUNT hard links, without ROOT, and appends them to LIST. Most
+# are below /etc. The rest of the file system may be large, so it is searched for 20 seconds at most.
 #
-#	find-links.sh ROOT FILE COUNT
+#	find-links.sh ROOT FILE COUNT LIST
 root=${1%/}
 file=$(readlink -f -- "$2")
 names=$(find "$root/etc/" -samefile "$file" 2>/dev/null)
@@ -10,4 +10,8 @@ if [ "$(printf '%s\n' "$names" | wc -l)" -lt "$3" ]; then
 	names="$names
 $(timeout 20 find "$root/" -xdev -samefile "$file" 2>/dev/null)"
 fi
-printf '%s\n' "$names" | grep -v -x -F -e "$file" -e '' | sort -u
+umask 077
+mkdir -p -- "${4%/*}"
+printf '%s\n' "$names" | grep -v -x -F -e "$file" -e '' | sort -u | while IFS= read -r name; do
+	printf '%s\n' "${name#"$root"}"
+done | tee -a -- "$4"
