@@ -17,15 +17,76 @@ import (
 // to overwrite the files in place. Certbook replaces a file by renaming another one, which alone would
 // leave such links with the old content.
 
-// install installs the files of a job. A certificate and its key keep their hard links if they have equally
-// many. Otherwise somebody could be left with a new certificate and a copy of the old key, so the other
-// links keep the old content, and are reported.
-func (job Job) install(ctx context.Context, h engine.Host, files []engine.Copy) (findings []engine.Finding, err error) {
-	var paths []string
-	for _, f := range files {
-		paths = append(paths, f.Dst)
+// hardLinks has the number of names of each file whose other names are to get its new content.
+type hardLinks map[string]int
+
+// findHardLinks returns the hard links of files that are about to be replaced. A private key only keeps them
+// if its public file has equally many. Otherwise somebody would be left with a new key for an old certificate.
+func findHardLinks(ctx context.Context, p engine.Probe, paths []string) (hardLinks, error) {
+	all := slices.Clone(paths)
+	for _, file := range paths {
+		if base, isKey := strings.CutSuffix(file, ".key"); isKey {
+			all = append(all, base+".crt", base+".pub")
+		}
 	}
-	links, err := countLinks(ctx, h, paths)
+	counts, err := countLinks(ctx, p, all)
+	links := hardLinks{}
+	for _, file := range paths {
+		base, isKey := strings.CutSuffix(file, ".key")
+		isWholePair := counts[file] == max(counts[base+".crt"], counts[base+".pub"])
+		if counts[file] > 0 && (!isKey || isWholePair) {
+			links[file] = counts[file]
+		}
+	}
+	return links, err
+}
+
+// keepingHardLinks calls change, which replaces some files, and then gives their hard links the new content.
+func keepingHardLinks(ctx context.Context, h engine.Host, paths []string, change func() error) error {
+	links, err := findHardLinks(ctx, h, paths)
+	if err != nil {
+		return err
+	}
+	return links.keep(ctx, h, change)
+}
+
+// keep is keepingHardLinks for links that were found already.
+func (links hardLinks) keep(ctx context.Context, h engine.Host, change func() error) error {
+	err := links.hold(ctx, h)
+	if err == nil {
+		err = change()
+	}
+	// A failed change may have replaced some of the files, and its rollback must find them linked.
+	return errors.Join(err, links.rejoin(ctx, h))
+}
+
+// hold gives the files another name, by which rejoin finds them after they were replaced.
+func (links hardLinks) hold(ctx context.Context, h engine.Host) error {
+	return links.run(ctx, h, engine.Script("hold the hard links of the files", holdLinksScript))
+}
+
+// rejoin gives the held files the new content, and puts them back in their place.
+func (links hardLinks) rejoin(ctx context.Context, h engine.Host) error {
+	return links.run(context.WithoutCancel(ctx), h, engine.Script("update the hard links of the files", rejoinLinksScript))
+}
+
+// run runs a script with the files as its arguments, if there are any.
+func (links hardLinks) run(ctx context.Context, h engine.Host, script engine.Command) error {
+	if len(links) == 0 {
+		return nil
+	}
+	for _, file := range slices.Sorted(maps.Keys(links)) {
+		script.Argv = append(script.Argv, h.Path(file))
+	}
+	_, err := h.Exec(ctx, script)
+	return err
+}
+
+// install installs the files of a job. A certificate and its key keep their hard links only if they have
+// equally many. Otherwise somebody could be left with a new certificate and a copy of the old key, so the
+// other names keep the old content, and are reported.
+func (job Job) install(ctx context.Context, h engine.Host, files []engine.Copy) (findings []engine.Finding, err error) {
+	links, err := findHardLinks(ctx, h, destinations(files))
 	if err != nil {
 		return nil, err
 	}
@@ -43,37 +104,14 @@ func (job Job) install(ctx context.Context, h engine.Host, files []engine.Copy) 
 		delete(links, r.Path)
 		delete(links, r.KeyPath)
 	}
-	job.Files.linked = slices.AppendSeq(job.Files.linked, maps.Keys(links))
-	return findings, holdingLinks(ctx, h, paths, links, func() error { return job.Files.InstallAll(ctx, h, files) })
+	return findings, job.Files.installAll(ctx, h, files, links)
 }
 
-// KeepingHardLinks calls change, which replaces some files, and then gives their hard links the new content.
-func KeepingHardLinks(ctx context.Context, h engine.Host, paths []string, change func() error) error {
-	links, err := countLinks(ctx, h, paths)
-	if err != nil {
-		return err
+func destinations(files []engine.Copy) (paths []string) {
+	for _, f := range files {
+		paths = append(paths, f.Dst)
 	}
-	return holdingLinks(ctx, h, paths, links, change)
-}
-
-// holdingLinks is KeepingHardLinks for those of the paths that are in links.
-func holdingLinks(ctx context.Context, h engine.Host, paths []string, links map[string]int, change func() error) error {
-	var linked []string
-	for _, p := range paths {
-		if links[p] > 0 {
-			linked = append(linked, h.Path(p))
-		}
-	}
-	if len(linked) == 0 {
-		return change()
-	}
-	_, err := h.Exec(ctx, engine.Script("hold the hard links of the files", holdLinksScript, linked...))
-	if err == nil {
-		err = change()
-	}
-	// A failed change may have replaced some of the files, and its rollback must find them linked.
-	_, rejoinErr := h.Exec(context.WithoutCancel(ctx), engine.Script("update the hard links of the files", rejoinLinksScript, linked...))
-	return errors.Join(err, rejoinErr)
+	return paths
 }
 
 // countLinks returns the number of names of each file that has more than one.

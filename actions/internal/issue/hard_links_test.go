@@ -1,6 +1,7 @@
 package issue
 
 import (
+	"crypto/x509"
 	"errors"
 	"os"
 	"path/filepath"
@@ -8,6 +9,8 @@ import (
 
 	"certbook/actions/kube"
 	"certbook/actions/node"
+	"certbook/actions/replaced"
+	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
 )
@@ -41,10 +44,21 @@ func TestHardLinksAreRenewedAndRestored(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, os.FileMode(0o400), info.Mode())
 
-	require.NoError(t, b.files.Revert(t.Context(), b.Host))
-	require.Equal(t, r.Leaf().Raw, b.installed(cert, key).Raw)
-	require.True(t, b.linked(r.Path, cert) && b.linked(r.KeyPath, key))
-	left, err := filepath.Glob(b.at("/site/*.certbook-new"))
+	fresh := result.New[0].Leaf()
+	follows := func(want *x509.Certificate, err error) {
+		t.Helper()
+		require.NoError(t, err)
+		require.Equal(t, want.Raw, b.installed(cert, key).Raw)
+		require.True(t, b.linked(r.Path, cert) && b.linked(r.KeyPath, key))
+	}
+	files, err := replaced.Read(t.Context(), b.Host, benchWorkspace.Run)
+	require.NoError(t, err)
+	rollback := engine.Workspace{Run: "20260102T000000Z-1", Step: "undo"}
+	_, err = (&Files{Dir: rollback.Replaced()}).Rollback(t.Context(), b.Host, files)
+	follows(r.Leaf(), err)
+	follows(fresh, RevertRollback(t.Context(), b.Host, rollback.Run))
+	follows(r.Leaf(), b.files.Revert(t.Context(), b.Host))
+	left, err := filepath.Glob(b.at("/site/.*"))
 	require.NoError(t, err)
 	require.Empty(t, left)
 }
@@ -85,13 +99,36 @@ func TestHardLinksAfterAFailure(t *testing.T) {
 		b.link(name, name+"-link")
 	}
 	failure := errors.New("failure")
-	err := KeepingHardLinks(t.Context(), b.Host, []string{"/kept", "/removed", "/none"}, func() error {
+	err := keepingHardLinks(t.Context(), b.Host, []string{"/kept", "/removed", "/none"}, func() error {
 		return errors.Join(os.Remove(b.at("/removed")), failure)
 	})
 	require.ErrorIs(t, err, failure)
 	require.True(t, b.linked("/kept", "/kept-link"))
 	require.Equal(t, "old", b.text("/removed-link"))
-	left, err := filepath.Glob(b.at("/*.certbook-new"))
+	left, err := filepath.Glob(b.at("/.*"))
 	require.NoError(t, err)
 	require.Empty(t, left)
+}
+
+// TestHardLinksOfCAs gives the links of a public file its new content, and those of a key only together with that.
+func TestHardLinksOfCAs(t *testing.T) {
+	b := newBench(t)
+	follows := map[string]bool{"/a.crt": true, "/a.key": true, "/b.pub": true, "/b.key": true, "/c.crt": true, "/d.key": false}
+	b.put("/new", []byte("new"))
+	var files []engine.Copy
+	for file := range follows {
+		b.put(file, []byte("old"))
+		b.link(file, "/links"+file)
+		files = append(files, engine.Copy{Src: "/new", Dst: file})
+	}
+	require.NoError(t, b.files.InstallAll(t.Context(), b.Host, files))
+	for file, want := range follows {
+		require.Equal(t, want, b.text("/links"+file) == "new", file)
+	}
+	require.NoError(t, b.files.Write(t.Context(), b.Host, "/a.crt", []byte("written"), engine.FileOptions{}))
+	require.NoError(t, b.files.Install(t.Context(), b.Host, "/a.crt", "/a.key", engine.FileOptions{}))
+	require.Equal(t, "written", b.text("/links/a.key"))
+
+	require.NoError(t, RestoreStep(t.Context(), b.Host, engine.Attempt{Workspace: benchWorkspace}))
+	require.Equal(t, "old", b.text("/links/a.key"))
 }

@@ -24,7 +24,7 @@ type Files struct {
 
 	stash   replaced.Stash
 	removed []string
-	linked  []string // replaced files whose hard links must follow them back
+	written []string // Their hard links must follow them back in Revert.
 	checker checker
 }
 
@@ -44,6 +44,15 @@ func (f *Files) check(ctx context.Context, h engine.Host, edits ...credentials.E
 
 // InstallAll replaces several files together with other files of the same host.
 func (f *Files) InstallAll(ctx context.Context, h engine.Host, files []engine.Copy) error {
+	links, err := findHardLinks(ctx, h, destinations(files))
+	if err != nil {
+		return err
+	}
+	return f.installAll(ctx, h, files, links)
+}
+
+// installAll is InstallAll with the hard links that are to follow the files.
+func (f *Files) installAll(ctx context.Context, h engine.Host, files []engine.Copy, links hardLinks) error {
 	var edits []credentials.Edit
 	for _, file := range files {
 		edits = append(edits, credentials.Edit{Path: file.Dst, From: file.Src})
@@ -51,7 +60,8 @@ func (f *Files) InstallAll(ctx context.Context, h engine.Host, files []engine.Co
 	if err := f.check(ctx, h, edits...); err != nil {
 		return err
 	}
-	return f.saving().InstallAll(ctx, h, files)
+	f.written = append(f.written, destinations(files)...)
+	return links.keep(ctx, h, func() error { return f.saving().InstallAll(ctx, h, files) })
 }
 
 // Install replaces dst with src, which is a file on the same host.
@@ -59,7 +69,8 @@ func (f *Files) Install(ctx context.Context, h engine.Host, src, dst string, opt
 	if err := f.check(ctx, h, credentials.Edit{Path: dst, From: src}); err != nil {
 		return err
 	}
-	return f.saving().Install(ctx, h, src, dst, opt)
+	f.written = append(f.written, dst)
+	return keepingHardLinks(ctx, h, []string{dst}, func() error { return f.saving().Install(ctx, h, src, dst, opt) })
 }
 
 // Write replaces dst with data.
@@ -67,7 +78,8 @@ func (f *Files) Write(ctx context.Context, h engine.Host, dst string, data []byt
 	if err := f.check(ctx, h, credentials.Edit{Path: dst, Data: data}); err != nil {
 		return err
 	}
-	return f.saving().Write(ctx, h, dst, data, opt)
+	f.written = append(f.written, dst)
+	return keepingHardLinks(ctx, h, []string{dst}, func() error { return f.saving().Write(ctx, h, dst, data, opt) })
 }
 
 // Remove removes a file, and saves it.
@@ -97,7 +109,7 @@ func (f *Files) Created(file string) {
 // It is not checked. It returns the host to where it was moments ago, under the same locks, and the hosts
 // of a batch do so at the same time: each would refuse because of the others, who have yet to go back.
 func (f *Files) Revert(ctx context.Context, h engine.Host) error {
-	return KeepingHardLinks(ctx, h, f.linked, func() error {
+	return keepingHardLinks(ctx, h, f.written, func() error {
 		return errors.Join(f.bringBackRemoved(ctx, h), f.saving().Revert(ctx, h))
 	})
 }

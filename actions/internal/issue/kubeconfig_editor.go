@@ -65,10 +65,7 @@ func (f *Files) EditKubeconfig(ctx context.Context, h engine.Host, w engine.Work
 		if err := e.apply(ctx, h, realPath(file), edited); err != nil {
 			return err
 		}
-		f.linked = append(f.linked, file.Path)
-		return KeepingHardLinks(ctx, h, []string{file.Path}, func() error {
-			return f.Install(ctx, h, edited, file.Path, engine.FileOptions{})
-		})
+		return f.Install(ctx, h, edited, file.Path, engine.FileOptions{})
 	})
 }
 

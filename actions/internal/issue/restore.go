@@ -2,6 +2,7 @@ package issue
 
 import (
 	"context"
+	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -34,7 +35,11 @@ func (f *Files) Rollback(ctx context.Context, h engine.Host, files []replaced.Fi
 	if err := stash.Prepare(ctx, h); err != nil {
 		return nil, err
 	}
-	return replaced.Restore(ctx, h, files, f.Dir)
+	err = keepingHardLinks(ctx, h, overwritten(files), func() (err error) {
+		homes, err = replaced.Restore(ctx, h, files, f.Dir)
+		return err
+	})
+	return homes, err
 }
 
 // RevertRollback undoes the Rollback of a run whose later step has failed. Like Revert, it is not checked.
@@ -43,16 +48,36 @@ func RevertRollback(ctx context.Context, h engine.Host, run string) error {
 	if err != nil {
 		return err
 	}
-	_, err = replaced.Restore(ctx, h, files, engine.Workspace{Run: run, Step: "undone"}.Replaced())
-	return err
+	return keepingHardLinks(ctx, h, overwritten(files), func() error {
+		_, err := replaced.Restore(ctx, h, files, engine.Workspace{Run: run, Step: "undone"}.Replaced())
+		return err
+	})
 }
 
 // RestoreStep undoes the changes that a step has made in an earlier run. It is the body of an action's Restore.
 // Unlike Revert it is checked, because the other hosts may have moved on since that run.
 func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return replaced.RestoreStepIf(ctx, h, earlier, func(files []replaced.File) error {
-		return new(checker).check(ctx, h, pki.StepReversal, restorations(h, files))
+	var links hardLinks
+	err := replaced.RestoreStepIf(ctx, h, earlier, func(files []replaced.File) (err error) {
+		if err := new(checker).check(ctx, h, pki.StepReversal, restorations(h, files)); err != nil {
+			return err
+		}
+		if links, err = findHardLinks(ctx, h, overwritten(files)); err != nil {
+			return err
+		}
+		return links.hold(ctx, h)
 	})
+	return errors.Join(err, links.rejoin(ctx, h))
+}
+
+// overwritten returns the paths of the files that get their old content back, and not a link or nothing.
+func overwritten(files []replaced.File) (paths []string) {
+	for _, f := range toRestore(files) {
+		if f.Old != "-" && f.Old != "link" {
+			paths = append(paths, f.Path)
+		}
+	}
+	return paths
 }
 
 // toRestore returns the files that differ from their old versions. Those in home directories are only copies,

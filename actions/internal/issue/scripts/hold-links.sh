@@ -1,10 +1,12 @@
 #!/bin/sh
 # Gives files another name, under which rejoin-links.sh finds their inodes after they were replaced.
+# The kubelet ignores that name in the directory of manifests, and repair-run removes it.
 #
 #	hold-links.sh FILE...
 set -eu
 for file; do
 	file=$(readlink -f -- "$file")
-	rm -f -- "$file.links.certbook-new"
-	ln -- "$file" "$file.links.certbook-new"
+	held=${file%/*}/.certbook.hardlinked.${file##*/}.certbook-new
+	rm -f -- "$held"
+	ln -- "$file" "$held"
 done

@@ -6,7 +6,7 @@
 set -eu
 for file; do
 	file=$(readlink -f -- "$file")
-	held=$file.links.certbook-new
+	held=${file%/*}/.certbook.hardlinked.${file##*/}.certbook-new
 	[ -e "$held" ] || continue
 	if [ -f "$file" ] && [ "$(stat -c %i -- "$file")" != "$(stat -c %i -- "$held")" ]; then
 		chmod u+w -- "$held"
