@@ -95,11 +95,14 @@ func (h Held) authority(name string) Authority {
 	return Authority{}
 }
 
-// witness returns the master with the best view of the cluster: the last one that had an answer.
+// witness returns the master with the best view of the cluster. That is the last one whose API server has
+// answered. If none has, it is the last one that has asked and knows the most masters.
 func (c cluster) witness() Host {
 	best := c[0]
 	for _, h := range c[1:] {
-		if h.answered() && !best.answered() || h.answered() == best.answered() && h.Time != "" && (h.answered() || len(h.Masters) >= len(best.Masters)) {
+		hasAsked := h.Time != ""
+		knowsAsMany := hasAsked && len(h.Masters) >= len(best.Masters)
+		if h.answered() || !best.answered() && knowsAsMany {
 			best = h
 		}
 	}

@@ -3,10 +3,6 @@ package trust
 import (
 	"bytes"
 	"cmp"
-	"crypto/sha256"
-	"crypto/x509"
-	"encoding/hex"
-	"encoding/pem"
 	"path"
 	"slices"
 	"strings"
@@ -28,7 +24,8 @@ type Held struct {
 	Unattended  bool        `expr:"unattended" doc:"whether a timer has started the run" json:"unattended,omitempty"`
 }
 
-// Authority is a key that signs for the cluster, as one master has it.
+// Authority is a key that signs for the cluster, as one master has it. It is the short form of a
+// pki.HostCA that check-expiry writes to the log of every check.
 type Authority struct {
 	Name     string `expr:"name" doc:"ca, etcd-ca, front-proxy-ca, or sa for service accounts" json:"name"`
 	Path     string `expr:"path" doc:"the certificate of a CA; for sa, the private key" json:"path"`
@@ -43,9 +40,6 @@ type Authority struct {
 	Former   string `expr:"former_sha256" doc:"during a rotation: SHA-256 of the old public key" json:"former_sha256,omitempty"`
 	Pending  bool   `expr:"pending" doc:"in a plan: an earlier step would replace one of its files" json:"pending,omitempty"`
 }
-
-// accounts is the name of the key that signs the tokens of service accounts.
-const accounts = "sa"
 
 // HeldBy returns what a host shares with other masters, nothing if it is none. found is the result of
 // kube.Examine with public.
@@ -76,7 +70,10 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 		a.Damage = display.Message("%s cannot be read: %s", ca.Path, ca.Reason)
 		return a
 	}
-	a.Key, a.SHA256, a.NotAfter, a.Written = certificate.SPKIHash(leaf), certificate.Fingerprint(leaf), stamp(leaf.NotAfter), stamp(ca.ModTime)
+	a.Key = certificate.SPKIHash(leaf)
+	a.SHA256 = certificate.Fingerprint(leaf)
+	a.NotAfter = stamp(leaf.NotAfter)
+	a.Written = stamp(ca.ModTime)
 	public, _ := l.File(ca.Path)
 	a.noteRotation(public.Data)
 	if !private && ca.KeyPath != "" && file(l, kube.ControllerManager, "cluster-signing-key-file") == ca.KeyPath {
@@ -91,7 +88,7 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 }
 
 func (a *Authority) noteRotation(public []byte) {
-	if bytes.Count(public, []byte("-----BEGIN")) < 2 { // not worth parsing
+	if bytes.Count(public, []byte("-----BEGIN")) < 2 { // A rotation has two keys, so most files need not be parsed.
 		return
 	}
 	b := pki.ParseBundle(public)
@@ -108,7 +105,7 @@ func accountsAuthority(l kube.Layout, public map[string][]byte) Authority {
 	name, verifier := AccountsKey(l), file(l, kube.APIServer, "service-account-key-file")
 	key, private := l.File(name)
 	accepted, _ := l.File(verifier)
-	a := Authority{Name: accounts, Path: name, Private: private, Pending: key.Pending || accepted.Pending}
+	a := Authority{Name: pki.SA, Path: name, Private: private, Pending: key.Pending || accepted.Pending}
 	switch {
 	case !private:
 		a.Damage = display.Message("the private key %s is missing", name)
@@ -117,8 +114,8 @@ func accountsAuthority(l kube.Layout, public map[string][]byte) Authority {
 		a.Damage = display.Message("%s has no readable private key", name)
 		return a
 	}
-	sum := sha256.Sum256(public[name])
-	a.Key, a.Written = hex.EncodeToString(sum[:]), stamp(key.ModTime)
+	a.Key = pki.KeyID(public[name])
+	a.Written = stamp(key.ModTime)
 	// The flag may be repeated, and may name private keys, of which a survey sees nothing.
 	api, _ := l.Pods.Component(kube.APIServer)
 	for _, r := range api.Reads() {
@@ -128,23 +125,10 @@ func accountsAuthority(l kube.Layout, public map[string][]byte) Authority {
 		}
 	}
 	visible := len(api.Args.All("service-account-key-file")) == 1 && path.Ext(verifier) == ".pub"
-	if visible && !hasPublicKey(accepted.Data, public[name]) {
+	if visible && !pki.HasKey(string(accepted.Data), a.Key) {
 		a.Damage = display.Message("%s lacks the public key of %s: the API server refuses the tokens of pods", verifier, name)
 	}
 	return a
-}
-
-// hasPublicKey reports whether a PEM file has a public key, by itself or in a certificate.
-func hasPublicKey(text, key []byte) bool {
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if bytes.Equal(block.Bytes, key) {
-			return true
-		}
-		if c, err := x509.ParseCertificate(block.Bytes); err == nil && bytes.Equal(c.RawSubjectPublicKeyInfo, key) {
-			return true
-		}
-	}
-	return false
 }
 
 // file returns the file of the host that a flag of a component names, or "".

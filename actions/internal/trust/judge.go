@@ -15,8 +15,8 @@ import (
 // Verdict is what follows for one host from the whole cluster.
 type Verdict struct {
 	Findings []engine.Finding
-	Mend     string    // what mends or confirms its CAs, before which nothing may be renewed; or ""
-	Due      time.Time // when a master that was not checked is due; zero if there is none
+	Mend     string    // The command that must restore or confirm its CAs before anything is renewed, or "".
+	Due      time.Time // When a master that was not checked is due. It is zero if there is none.
 }
 
 // Judge returns the verdict of each host, by its name. Findings about a whole cluster are reported once,
@@ -24,7 +24,8 @@ type Verdict struct {
 func Judge(hosts []Host) map[string]Verdict {
 	all := map[string]Verdict{}
 	for _, c := range clusters(hosts) {
-		slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return h.Outdated }).compare(all)
+		current := slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return h.Outdated })
+		current.compare(all)
 		c.requireOthers(all)
 		witness := c.witness()
 		v := all[witness.Name]
@@ -36,7 +37,7 @@ func Judge(hosts []Host) map[string]Verdict {
 			}
 		}
 		v.addNodes(witness.View, c)
-		v.addRotations(slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return h.Outdated }))
+		v.addRotations(current)
 		if witness.Problem != "" {
 			v.add(display.Message("the other masters and the nodes were not checked, because no API server could be asked: %s", witness.Problem),
 				display.Message("mend what else is reported, until this works on the master: kubectl --kubeconfig /etc/kubernetes/admin.conf get nodes"))
@@ -50,50 +51,66 @@ func (v *Verdict) add(what, cure string) {
 	v.Findings = append(v.Findings, engine.Finding{What: what, Cure: cure})
 }
 
-// compare finds the authorities that are damaged on a master, or differ from those of the cluster.
+// mismatch is an authority that is damaged on a master, or is not that of the cluster.
+type mismatch struct{ host, authority, what string }
+
+// compare adds the mismatches of the cluster's masters to their verdicts.
 func (c cluster) compare(all map[string]Verdict) {
-	type problem struct{ host, authority, what string }
-	var problems []problem
-	var names []string
 	right := map[string]Authority{}
+	var mismatches []mismatch
 	for _, h := range c {
 		for _, a := range h.Authorities {
 			if _, known := right[a.Name]; !known {
 				right[a.Name] = c.source(a.Name).authority(a.Name)
 			}
-			if c.rotating(a.Name) { // The next run of the rotation mends the files.
-				if v := all[h.Name]; a.Damage != "" {
-					v.add(a.Damage, pki.RotateCommand(pki.StageSign, a.Name))
-					all[h.Name] = v
-				}
-			} else if !a.Pending && !a.is(right[a.Name]) {
+			switch rotating := c.rotating(a.Name); {
+			case rotating && a.Damage != "": // The next run of the rotation mends the files.
+				v := all[h.Name]
+				v.add(a.Damage, pki.RotateCommand(pki.StageSign, a.Name))
+				all[h.Name] = v
+			case rotating, a.Pending, a.is(right[a.Name]):
+			default:
 				differs := display.Message("%s differs from that of %s", a.Path, display.Names(c.with(right[a.Name]), mostNames))
-				problems, names = append(problems, problem{h.Name, a.Name, cmp.Or(a.Damage, differs)}), append(names, a.Name)
+				mismatches = append(mismatches, mismatch{h.Name, a.Name, cmp.Or(a.Damage, differs)})
 			}
 		}
 	}
+	var names []string
+	for _, m := range mismatches {
+		names = append(names, m.authority)
+	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	from := slices.IndexFunc(c, func(h Host) bool { // If one master has all of them right, one command mends all.
-		return !slices.ContainsFunc(names, func(name string) bool {
-			return !h.authority(name).is(right[name]) || h.authority(name).Private != right[name].Private
-		})
-	})
-	for _, p := range problems {
-		cure := restore(c.source(p.authority).Name, p.authority)
-		switch {
-		case from >= 0:
-			cure = restore(c[from].Name, names...)
-		case right[p.authority].Key == "" && !slices.ContainsFunc(c, func(h Host) bool { return h.authority(p.authority).Private }):
-			cure = display.Message("no master that was checked has that key: copy the file from another master, or from where you keep it")
-		case len(c) == 1:
-			cure = restore("", names...)
-		}
-		v := all[p.host]
-		if v.add(p.what, cure); p.authority != accounts {
+	for _, m := range mismatches {
+		cure := c.restoration(m.authority, names, right)
+		v := all[m.host]
+		v.add(m.what, cure)
+		if m.authority != pki.SA { // No certificate depends on SA, so it does not hold up a renewal.
 			v.Mend = cmp.Or(v.Mend, cure)
 		}
-		all[p.host] = v
+		all[m.host] = v
 	}
+}
+
+// restoration returns the advice for a mismatch of one authority. names are all authorities with a
+// mismatch. If one master has the right version of each of them, a single command restores them all.
+func (c cluster) restoration(authority string, names []string, right map[string]Authority) string {
+	for _, h := range c {
+		lacksOne := slices.ContainsFunc(names, func(name string) bool {
+			own := h.authority(name)
+			return !own.is(right[name]) || own.Private != right[name].Private
+		})
+		if !lacksOne {
+			return restore(h.Name, names...)
+		}
+	}
+	someoneHasKey := slices.ContainsFunc(c, func(h Host) bool { return h.authority(authority).Private })
+	switch {
+	case right[authority].Key == "" && !someoneHasKey:
+		return display.Message("no master that was checked has that key: copy the file from another master, or from where you keep it")
+	case len(c) == 1:
+		return restore("", names...)
+	}
+	return restore(c.source(authority).Name, authority)
 }
 
 // requireOthers finds the masters on which a run would refuse to issue certificates under a replaced

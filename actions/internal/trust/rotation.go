@@ -8,29 +8,37 @@ import (
 	"certbook/schema/display"
 )
 
-// rotating reports whether a master shows a rotation of an authority. Then masters may differ.
+// rotating reports whether a master shows a rotation of an authority. Masters may then differ.
 func (c cluster) rotating(name string) bool {
 	return slices.ContainsFunc(c, func(h Host) bool { return h.authority(name).Stage != "" })
 }
 
-// signsAnew reports whether the new key of a rotation signs on all masters.
-func (c cluster) signsAnew(name string) bool {
-	return !slices.ContainsFunc(c, func(h Host) bool {
+// oldKeySigns reports whether the old key of a rotation still signs on a master. That master either trusts
+// both keys, or has not been reached by the rotation at all.
+func (c cluster) oldKeySigns(name string) bool {
+	isOld := func(key string) bool {
+		return key != "" && slices.ContainsFunc(c, func(h Host) bool { return h.authority(name).Former == key })
+	}
+	return slices.ContainsFunc(c, func(h Host) bool {
 		a := h.authority(name)
-		return a.Stage == pki.StageTrust || a.Stage == "" && a.Key != "" && slices.ContainsFunc(c, func(o Host) bool { return o.authority(name).Former == a.Key })
+		notReached := a.Stage == "" && isOld(a.Key)
+		return notReached || a.Stage == pki.StageTrust
 	})
 }
 
-// addRotations reports the rotations that have begun, with their next command.
+// addRotations reports the rotations that have begun, with their next command. The CAs are rotated by
+// one playbook, and SA by another.
 func (v *Verdict) addRotations(c cluster) {
-	for _, group := range [][]string{{"ca", "etcd-ca", "front-proxy-ca"}, {accounts}} {
+	for _, group := range [][]string{{pki.ClusterCA, pki.EtcdCA, pki.FrontProxyCA}, {pki.SA}} {
 		names := slices.DeleteFunc(group, func(name string) bool { return !c.rotating(name) })
 		switch list := strings.Join(names, ", "); {
 		case len(names) == 0:
-		case slices.ContainsFunc(names, func(name string) bool { return !c.signsAnew(name) }):
-			v.add(display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageSign, names...))
+		case slices.ContainsFunc(names, c.oldKeySigns):
+			v.add(display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; "+
+				"until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageSign, names...))
 		default:
-			v.add(display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageDrop, names...))
+			v.add(display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; "+
+				"until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageDrop, names...))
 		}
 	}
 }

@@ -37,3 +37,19 @@ func TestStrandedKeys(t *testing.T) {
 	h.Delete(kept)
 	require.Empty(t, findings(), "the CA is an external one")
 }
+
+func TestStageOfARotation(t *testing.T) {
+	at := func(name, stage string) Host {
+		h := master(name, "1234")
+		if stage != "" {
+			h.Authorities[0].Stage, h.Authorities[0].Former = stage, "1"
+		}
+		if stage == pki.StageSign {
+			h.Authorities[0].Key = "n"
+		}
+		return h
+	}
+	require.Regexp(t, "^a: the rotation of ca is at stage 1 .*stage=sign .*\n$", said(at("a", pki.StageSign), at("b", pki.StageTrust)))
+	require.Contains(t, said(at("a", pki.StageSign), at("b", "")), "at stage 1", "the rotation has not reached b")
+	require.Regexp(t, "^a: the rotation of ca is at stage 2 .*stage=drop .*\n$", said(at("a", pki.StageSign), at("b", pki.StageSign)))
+}

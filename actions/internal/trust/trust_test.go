@@ -18,7 +18,7 @@ const day = 24 * time.Hour
 // master returns a master with a key for each authority, one letter each.
 func master(name, keys string) Host {
 	h := Host{Name: name, Node: "node-" + name, Before: 30 * day}
-	for i, a := range []string{"ca", "etcd-ca", "front-proxy-ca", accounts} {
+	for i, a := range []string{"ca", "etcd-ca", "front-proxy-ca", "sa"} {
 		h.Authorities = append(h.Authorities, Authority{Name: a, Path: a, Key: keys[i : i+1], Written: "2020-01-01T00:00:00Z"})
 	}
 	return h
