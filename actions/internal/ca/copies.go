@@ -2,22 +2,17 @@ package ca
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/base64"
 	"maps"
-	"path"
 	"slices"
 
 	"certbook/actions/internal/issue"
 	"certbook/actions/internal/pki"
-	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/engine"
 )
-
-var InBase64 = base64.StdEncoding.EncodeToString
 
 // A change of bundles returns the new text of one, and whether that differs.
 type change func(bundle []byte) (fresh []byte, differs bool)
@@ -35,27 +30,25 @@ func renews(w pki.ChosenCA, ca *x509.Certificate) change {
 func (c change) in(config []byte) [][]byte {
 	return slices.DeleteFunc(EmbeddedCAs(config), func(b []byte) bool {
 		_, differs := c(b)
-		return !differs || !bytes.Contains(config, []byte(InBase64(b)))
+		return !differs || !bytes.Contains(config, base64.StdEncoding.AppendEncode(nil, b))
 	})
 }
 
 // CopiesOf returns the kubeconfigs of a host and the bundles of its components that a change concerns,
 // except some files.
 func CopiesOf(layout kube.Layout, c change, except ...string) (files []kube.File) {
-	resolved := func(name string) string {
-		f, _ := layout.File(name)
-		return cmp.Or(f.Target, name)
-	}
 	seen := map[string]bool{}
 	for _, name := range except {
-		seen[resolved(name)] = true
+		seen[Resolved(layout, name)] = true
 	}
 	for _, name := range append(slices.Sorted(maps.Keys(layout.Servers)), filesRead(layout)...) {
 		f, _ := layout.File(name)
 		_, differs := c(f.Data)
-		whole := f.Size == int64(len(f.Data)) // no private key was left out
-		if !seen[resolved(name)] && (whole && differs || len(c.in(f.Data)) > 0) {
-			files, seen[resolved(name)] = append(files, f), true
+		isWhole := f.Size == int64(len(f.Data)) // A file with a private key arrives without it, and cannot be written back.
+		changes := isWhole && differs || len(c.in(f.Data)) > 0
+		if realPath := Resolved(layout, name); changes && !seen[realPath] {
+			files = append(files, f)
+			seen[realPath] = true
 		}
 	}
 	return files
@@ -72,19 +65,4 @@ func Rewrite(ctx context.Context, h engine.Host, stash *issue.Files, w engine.Wo
 		edit.CAs = append(edit.CAs, issue.CAEdit{Old: old, New: fresh})
 	}
 	return stash.EditKubeconfig(ctx, h, w, f, edit)
-}
-
-// Sed edits a file on its host.
-func Sed(ctx context.Context, h engine.Host, stash *issue.Files, w engine.Workspace, f kube.File, expressions ...string) error {
-	return signer.InScratch(ctx, h, w, func(dir string) error {
-		edit := engine.Command{Argv: []string{"sed"}, Purpose: "edit " + f.Path, Stdout: path.Join(dir, "edited")}
-		for _, e := range expressions {
-			edit.Argv = append(edit.Argv, "-e", e)
-		}
-		edit.Argv = append(edit.Argv, h.Path(cmp.Or(f.Target, f.Path)))
-		if _, err := h.Exec(ctx, edit); err != nil {
-			return err
-		}
-		return stash.Install(ctx, h, edit.Stdout, f.Path, engine.FileOptions{})
-	})
 }

@@ -244,3 +244,14 @@ func TestSuccessorKeepsASerialNumberThatLeavesName(t *testing.T) {
 	require.Equal(t, old.SerialNumber, cert.SerialNumber)
 	require.True(t, cert.NotBefore.Before(time.Now()), "a CA that was not valid yet becomes valid")
 }
+
+func TestAUnitThatSignsWithTheCAIsAnObstacle(t *testing.T) {
+	h, _ := fakeMaster(t, "--v=1")
+	h.Delete("/etc/kubernetes/manifests/kube-controller-manager.yaml")
+	for file, refused := range map[string]bool{"ca.crt": true, "ca-signer.crt": false} {
+		unit := "[Service]\nExecStart=/usr/bin/kube-controller-manager --cluster-signing-cert-file=" + pkiDir + file + "\n"
+		h.Put("/etc/systemd/system/kube-controller-manager.service", []byte(unit))
+		obstacle := describeHost(t, "m1", h)[pki.ClusterCA].Obstacle
+		require.Equal(t, refused, strings.Contains(obstacle, "copy that file to "+pkiDir+"ca-signer.crt"), obstacle)
+	}
+}

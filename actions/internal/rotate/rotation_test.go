@@ -133,6 +133,10 @@ func TestForgetKeysKeepsTheLastCopy(t *testing.T) {
 	require.Error(t, err)
 	require.Error(t, a.Apply(t.Context(), m1))
 	require.FileExists(t, m1.At(kept))
+
+	planned, err := a.Check(t.Context(), clustertest.InPlan{Probe: m1, Replaced: pkiDir + "etcd/ca.crt"})
+	require.NoError(t, err, "an earlier step of the plan would install the key")
+	require.Equal(t, []string{kept}, subjectsOf(planned.Changes))
 }
 
 func TestOnlyMastersGetTheKeyOfServiceAccounts(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"certbook/actions/internal/credentials/clustertest"
 	"certbook/actions/internal/kubeapi"
 	"certbook/actions/internal/pki"
 	"certbook/actions/kube/kubetest"
@@ -127,6 +128,7 @@ func TestPublishCA(t *testing.T) {
 		c := newFakeCluster(t)
 		a := &publishCA{Within: schema.Duration(time.Minute)}
 		require.Empty(t, planned(t, a, c))
+		require.Len(t, planned(t, a, clustertest.InPlan{Probe: c, Replaced: caFile}), 1)
 
 		longer := *c.old.Cert
 		longer.NotAfter = longer.NotAfter.AddDate(1, 0, 0)
@@ -161,6 +163,7 @@ func TestPublishRotationOfACA(t *testing.T) {
 			{Name: pki.EtcdCA, Target: string(fresh)}, {Name: pki.ClusterCA, Target: string(fresh), Other: string(old)},
 		}}
 		apply := func() error { return a.Apply(t.Context(), c) }
+		require.Equal(t, []string{"ConfigMap kube-system/certbook-rotation"}, planned(t, a, clustertest.InPlan{Probe: c, Replaced: caFile}))
 		c.Put(caFile, []byte(both))
 		require.Equal(t, []string{"ConfigMap kube-public/cluster-info", "ConfigMap kube-system/certbook-rotation"}, planned(t, a, c))
 

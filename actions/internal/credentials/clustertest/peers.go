@@ -41,3 +41,18 @@ spec:
     - %[2]s
 `, component, strings.Join(append([]string{component}, flags...), "\n    - "))
 }
+
+// InPlan is a host as a step of a plan sees it, after an earlier step has planned to replace one file.
+type InPlan struct {
+	engine.Probe
+	Replaced string
+}
+
+// ReadFiles implements engine.Probe.
+func (p InPlan) ReadFiles(ctx context.Context, patterns ...string) ([]engine.File, error) {
+	files, err := p.Probe.ReadFiles(ctx, patterns...)
+	for i := range files {
+		files[i].Pending = files[i].Path == p.Replaced
+	}
+	return files, err
+}
