@@ -1,0 +1,49 @@
+package replaced
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"certbook/actions/internal/credentials/clustertest"
+	"certbook/actions/node/nodetest"
+	"certbook/engine"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestPruningKeepsTheLastKey has the only key of etcd's CA among the files of the oldest run.
+func TestPruningKeepsTheLastKey(t *testing.T) {
+	c := clustertest.New(t)
+	dropped := c.FrontProxy
+	c.FrontProxy = c.Successor(dropped)
+	m1 := c.Master("m1")
+	m1.Delete(clustertest.PKI + "etcd/ca.key")
+	run := func(i int) string { return fmt.Sprintf("%s/202601%02dT000000Z-1", engine.ReplacedDir, i) }
+	for i := range KeepReplaced + 1 {
+		m1.Put(run(i)+"/"+Marker, nil)
+	}
+	last, revoked := run(0)+"/step/ca.key", run(KeepReplaced)+"/step/front-proxy-ca.key"
+	m1.Put(last, c.Etcd.KeyPEM(t))
+	m1.Put(revoked, dropped.KeyPEM(t))
+
+	next := Stash{Dir: run(KeepReplaced+1) + "/step"}
+	require.NoError(t, next.Prepare(t.Context(), m1))
+	require.FileExists(t, m1.At(last))
+	require.NoDirExists(t, m1.At(run(1)))
+
+	res := nodetest.RunStep(t, &PruneKept{Dirs: []string{engine.ReplacedDir}, Keep: 2}, m1)
+	require.FileExists(t, m1.At(last))
+	require.NoDirExists(t, m1.At(run(2)))
+	require.NoFileExists(t, m1.At(revoked))
+	require.DirExists(t, m1.At(run(KeepReplaced)))
+	require.Len(t, res.Findings, 1)
+	require.Contains(t, res.Findings[0].Cure, "copy that file to "+clustertest.PKI+"etcd/ca.key")
+}
+
+func TestShortKeepForIsALimit(t *testing.T) {
+	h, _ := nodetest.TempHost(t)
+	for most, minutes := range map[time.Duration]string{0: "0", time.Second: "1", time.Hour: "60"} {
+		require.Equal(t, minutes, PruneArgs(h, "/run", 1, most)[2])
+	}
+}

@@ -1,0 +1,51 @@
+package launch
+
+import (
+	"encoding/pem"
+	"testing"
+
+	"certbook/actions/kube/kubetest"
+	"certbook/engine"
+	"certbook/engine/history"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestRollbackOnlyBacksOutOfItsOwnRotation(t *testing.T) {
+	signer := kubetest.NewCA(t, "a")
+	a, b, c := string(signer.PEM()), string(kubetest.NewCA(t, "b").PEM()), string(kubetest.NewCA(t, "c").PEM())
+	assert.Equal(t, keyID(a), keyID(string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: signer.SPKI()}))))
+
+	planned := func(target, other string) engine.Event {
+		change := map[string]any{"name": "ca", "target": target, "other": other}
+		return engine.Event{Action: planRotation, Outputs: map[string]any{"rotations": []any{change}}}
+	}
+	fileOfB := "/var/lib/certbook/rotation/ca." + keyID(b) + ".key"
+	began := []engine.Event{planned("", a), {Action: "make-keys", Argv: "mv -f -- ca.new " + fileOfB}}
+	copied := []engine.Event{planned("", a), {Action: "rotate-files", Path: fileOfB}}
+	continued := []engine.Event{planned(b, a)}
+	for name, test := range map[string]struct {
+		log  []engine.Event
+		set  []string
+		back keyChange
+		want bool
+	}{
+		"the run that began it":        {began, nil, keyChange{"ca", a, b}, true},
+		"a run that continued it":      {continued, nil, keyChange{"ca", a, b}, true},
+		"only its files are left":      {began, nil, keyChange{"ca", a, ""}, true},
+		"a run that went back":         {[]engine.Event{planned(a, b)}, []string{stageBack}, keyChange{"ca", a, b}, true},
+		"the next rotation":            {began, nil, keyChange{"ca", b, c}, false},
+		"the next one has made a key":  {began, nil, keyChange{"ca", b, ""}, false},
+		"a drop that was made up for":  {[]engine.Event{planned(b, "")}, nil, keyChange{"ca", b, c}, false},
+		"a new one after backing out":  {began, nil, keyChange{"ca", a, c}, false},
+		"the same, by a copied key":    {copied, nil, keyChange{"ca", a, c}, false},
+		"the same, by the planned key": {continued, nil, keyChange{"ca", a, c}, false},
+		"that of another CA":           {began, nil, keyChange{"etcd-ca", a, b}, false},
+	} {
+		own := newLoggedRotation(&history.Run{Origin: engine.Origin{Invocation: &engine.Invocation{Set: test.set}}})
+		for _, e := range test.log {
+			own.add(e)
+		}
+		assert.Equal(t, test.want, own.includes(test.back), name)
+	}
+}
