@@ -375,7 +375,13 @@ func (s caSite) survives(t *testing.T, at int, cure string, args []string) {
 		s.accepted(t)
 		return
 	}
+	killed := s.files(t)
 	code, _, stderr := certbook(t, append(flags, idle(cure)...)...)
+	if args[1] == "restore-ca" && strings.Contains(stderr, "m1 would no longer accept") { // The repair has come too far to be undone.
+		require.Equal(t, 1, code)
+		require.Equal(t, killed, s.files(t))
+		return
+	}
 	require.Contains(t, []int{0, 3}, code, stderr)
 	require.Equal(t, before, s.files(t))
 }

@@ -38,7 +38,7 @@ func newSnapshot(files []kube.File) snapshot {
 func (s snapshot) describe() pki.Credentials {
 	c := pki.Credentials{Worker: s.layout.Worker, CAFiles: s.caFiles()}
 	c.Identities = append(s.certificates(), s.tokenSigners()...)
-	c.Verifiers = append(s.components(c.CAFiles), s.kubeconfigs()...)
+	c.Verifiers = append(s.components(), s.kubeconfigs()...)
 	addKey := func(file string, installed bool) {
 		if id := s.keyID(file); id != "" {
 			c.CAKeys = append(c.CAKeys, pki.CAKey{Path: file, ID: id, Installed: installed})
@@ -186,50 +186,40 @@ var verifyingFlags = []struct {
 
 // components returns the files by which the components decide. Where no flag names one, the CA's own file
 // stands in: a worker accepts with ca.crt what its masters accept with theirs.
-func (s snapshot) components(caFiles []pki.TrustFile) (list []pki.TrustFile) {
+func (s snapshot) components() (list []pki.TrustFile) {
 	for _, v := range verifyingFlags {
-		file := pki.TrustFile{Name: string(v.purpose), CA: v.ca, Purpose: v.purpose, Path: s.named(v.component, v.flag)}
+		files := s.named(v.component, v.flag)
 		etcdIsElsewhere := v.component == kube.Etcd && s.layout.Etcd.External // It may have a CA of its own for clients.
-		for _, ca := range caFiles {
-			standsIn := file.Path == "" && !etcdIsElsewhere
-			if standsIn && ca.CA == v.ca {
-				file.Path = ca.Path
+		if own, _ := s.pathsOf(v.ca); own != "" && len(files) == 0 {
+			if etcdIsElsewhere {
+				continue
 			}
+			files = []string{own}
 		}
-		if file.Path == "" {
+		if len(files) == 0 {
 			continue
 		}
-		file.Trusts = s.bundle(file.Path)
-		if v.purpose == pki.Tokens {
-			for _, other := range s.tokenKeyFiles() {
-				if other != file.Path {
-					file.Trusts = append(file.Trusts, s.bundle(other)...)
-				}
-			}
+		verifier := pki.TrustFile{Name: string(v.purpose), CA: v.ca, Purpose: v.purpose, Path: strings.Join(files, ", ")}
+		for _, file := range files {
+			verifier.Trusts = append(verifier.Trusts, s.bundle(file)...)
 		}
-		list = append(list, file)
+		list = append(list, verifier)
 	}
 	return list
 }
 
-// tokenKeyFiles returns the files of --service-account-key-file, which may be repeated.
-func (s snapshot) tokenKeyFiles() []string {
-	api, _ := s.layout.Pods.Component(kube.APIServer)
-	return api.Args.All("service-account-key-file")
-}
-
-// named returns the file that a flag of a component names, or "".
-func (s snapshot) named(component, flag string) string {
+// named returns the files that a flag of a component names. Only that for sa.pub may be repeated.
+func (s snapshot) named(component, flag string) (files []string) {
 	m, isPod := s.layout.Pods.Component(component)
 	if component == kube.Etcd && !isPod {
 		m = s.layout.Etcd.Unit
 	}
 	for _, read := range m.Reads() {
 		if flag != "" && read.Flag == flag {
-			return read.Path
+			files = append(files, read.Path)
 		}
 	}
-	return ""
+	return files
 }
 
 // kubeconfigs returns the CAs by which the users of the host's kubeconfigs verify the API servers.

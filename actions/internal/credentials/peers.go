@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"certbook/actions/internal/pki"
+	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -27,9 +28,7 @@ func Peers(ctx context.Context, p engine.Probe, withWorkers bool) ([]pki.Credent
 	if !ok {
 		return nil, nil
 	}
-	peers, err := readAll(ctx, run.OtherHosts(ctx, func(groups []string, active bool) bool {
-		return isControlPlane(groups) || active && !slices.Contains(groups, "workers")
-	}))
+	peers, err := readAll(ctx, run.OtherHosts(ctx, mayBeMaster))
 	if err != nil {
 		return nil, err
 	}
@@ -44,6 +43,36 @@ func Peers(ctx context.Context, p engine.Probe, withWorkers bool) ([]pki.Credent
 		}
 	}
 	return peers, ctx.Err()
+}
+
+// AnyPeerRuns reports whether the API server or etcd of another host may be running. It is false only if none
+// of them accepts a connection.
+func AnyPeerRuns(ctx context.Context, p engine.Probe) bool {
+	run, ok := p.(observer)
+	if !ok {
+		return false
+	}
+	for _, peer := range run.OtherHosts(ctx, mayBeMaster) {
+		r := &reading{probe: peer, patterns: kube.Patterns()}
+		if r.survey(ctx) != nil {
+			return true
+		}
+		layout := r.before.layout
+		for _, component := range append(slices.Clone(layout.Pods.Manifests), layout.Etcd.Unit) {
+			for _, endpoint := range component.Serves() {
+				if _, err := peer.Handshake(ctx, endpoint.Address, ""); !errors.Is(err, engine.ErrNoConnection) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+// mayBeMaster selects the masters and the hosts of etcd, and for inventories without these groups, the hosts
+// of the run that are no workers.
+func mayBeMaster(groups []string, active bool) bool {
+	return isControlPlane(groups) || active && !slices.Contains(groups, "workers")
 }
 
 func isControlPlane(groups []string) bool {

@@ -79,7 +79,7 @@ func (r *reading) survey(ctx context.Context) error {
 
 // unread returns the files that a snapshot refers to, and that no pattern covers yet.
 func (r *reading) unread(s snapshot) []string {
-	named := slices.DeleteFunc(slices.Concat(s.keyFiles(), s.tokenKeyFiles()), func(file string) bool {
+	named := slices.DeleteFunc(s.keyFiles(), func(file string) bool {
 		return !isUsablePath(file) || r.covers(file)
 	})
 	return append(s.layout.MorePatterns(r.patterns...), named...)

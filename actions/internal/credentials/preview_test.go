@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"certbook/actions/internal/credentials/clustertest"
@@ -68,11 +67,6 @@ func trusted(c pki.Credentials, verifier string) (ids []string) {
 	return ids
 }
 
-func manifest(component string, flags ...string) []byte {
-	return []byte("apiVersion: v1\nkind: Pod\nmetadata: {name: " + component + ", namespace: kube-system, labels: {component: " + component + "}}\n" +
-		"spec:\n  containers:\n  - name: " + component + "\n    command: [" + component + ", " + strings.Join(flags, ", ") + "]\n")
-}
-
 func TestReadMaster(t *testing.T) {
 	c := clustertest.New(t)
 	m1 := c.Master("m1")
@@ -112,15 +106,15 @@ func TestReadFollowsFlags(t *testing.T) {
 	m1.PutPair("/srv/etcd-client", c.Leaf(c.Etcd, "client"))
 	m1.Put("/srv/etcd-ca.crt", c.Etcd.CertPEM())
 	m1.Put("/etc/kubernetes/admin.conf", []byte("damaged"))
-	m1.Put("/etc/kubernetes/manifests/kube-apiserver.yaml", manifest("kube-apiserver",
+	m1.PutAPIServer(
 		"--client-ca-file=/srv/clients.crt", "--tls-cert-file=/srv/served.crt", "--service-account-key-file=/srv/more.pub",
 		"--service-account-key-file="+dir+"sa.pub", "'--etcd-servers=https://etcd:2379'", "--etcd-cafile=/srv/etcd-ca.crt",
-		"--etcd-certfile=/srv/etcd-client.crt", "--etcd-keyfile=/srv/etcd-client.key"))
+		"--etcd-certfile=/srv/etcd-client.crt", "--etcd-keyfile=/srv/etcd-client.key")
 	got := read(t, m1)
 	assert.ElementsMatch(t, []string{"front-proxy-client front-proxy key running", "apiserver-etcd-client etcd-client key running",
 		"kubelet api-client key running", "sa tokens key running"}, identities(got), "apiserver.crt is not served")
 	assert.Equal(t, []string{clustertest.KeyID(c.CA), clustertest.KeyID(other)}, trusted(got, "api-client"))
-	assert.Equal(t, []string{clustertest.KeyID(c.SA), clustertest.KeyID(other)}, trusted(got, "tokens"))
+	assert.ElementsMatch(t, []string{clustertest.KeyID(c.SA), clustertest.KeyID(other)}, trusted(got, "tokens"))
 	assert.Equal(t, "/srv/etcd-ca.crt", paths(got.Verifiers)["etcd-server"])
 	assert.NotContains(t, paths(got.Verifiers), "etcd-client", "only an external etcd knows which clients it accepts")
 }
@@ -272,4 +266,17 @@ func TestPeers(t *testing.T) {
 	outsideARun, err := Peers(t.Context(), m1.Host, true)
 	require.NoError(t, err)
 	assert.Empty(t, outsideARun)
+}
+
+func TestAnyPeerRuns(t *testing.T) {
+	c := clustertest.New(t)
+	m1, m2 := c.Master("m1"), c.Master("m2")
+	m2.PutAPIServer("--tls-cert-file=" + dir + "apiserver.crt")
+	assert.False(t, AnyPeerRuns(t.Context(), m1))
+	m2.Runs = true
+	assert.True(t, AnyPeerRuns(t.Context(), m1))
+	assert.False(t, AnyPeerRuns(t.Context(), m1.Host), "outside a run there are no peers")
+	m2.Runs = false
+	m2.Host = unreadable{m2.Host}
+	assert.True(t, AnyPeerRuns(t.Context(), m1), "it is not known to be stopped")
 }

@@ -40,7 +40,11 @@ func (c *checker) check(ctx context.Context, p engine.Probe, kind pki.ChangeKind
 		}
 		c.havePeers = true
 	}
-	return change.Check(c.peers)
+	err = change.Check(c.peers)
+	if err != nil && change.OnlyDatesObject(c.peers) && !credentials.AnyPeerRuns(ctx, p) {
+		return nil // Nobody accepts the host now. Whether expired certificates come back is left to force.
+	}
+	return err
 }
 
 func removals(files []string) (edits []credentials.Edit) {

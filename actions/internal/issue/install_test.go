@@ -3,6 +3,7 @@ package issue
 import (
 	"os"
 	"testing"
+	"time"
 
 	"certbook/actions/internal/credentials/clustertest"
 	"certbook/actions/internal/pki"
@@ -141,6 +142,18 @@ func TestRollbackAfterARotation(t *testing.T) {
 	_, err = filesOfRun("three").Rollback(ctx, m1, replacedBy(t, m1, "one"))
 	require.ErrorContains(t, err, "this host would no longer accept its own "+peerCert)
 	assert.Equal(t, string(rotated.CertPEM()), m1.Text(peerCert))
+}
+
+func TestExpiredCertificatesOnlyComeBackInAStoppedCluster(t *testing.T) {
+	c := clustertest.New(t)
+	m1, m2 := c.Master("m1"), c.Master("m2")
+	m2.PutAPIServer("--tls-cert-file=" + clustertest.PKI + "apiserver.crt")
+	m1.PutPair(clustertest.PKI+"etcd/peer", nodetest.Issue(t, &c.Etcd, "m1", time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)))
+	require.NoError(t, installPeer(t, filesOfRun("one"), m1, c.Leaf(c.Etcd, "m1")))
+	require.NoError(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")))
+
+	m2.Runs = true
+	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")), "it or its CA would have expired")
 }
 
 func TestRollbackMayOnlyLeaveTheStageThatItsRunHasMade(t *testing.T) {

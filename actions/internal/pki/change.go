@@ -47,6 +47,14 @@ func (c Change) Check(peers []Credentials) error {
 	return c.checkLastKeys(peers)
 }
 
+// OnlyDatesObject reports whether a rollback is refused for no other reason than that it restores expired
+// certificates. That does no harm in a cluster that is not running.
+func (c Change) OnlyDatesObject(peers []Credentials) bool {
+	undated := c
+	undated.Now = anyTime
+	return c.isRollback() && c.Check(peers) != nil && undated.Check(peers) == nil
+}
+
 // ConcernsPeers reports whether the result of Check may depend on other hosts. For an ordinary renewal
 // it does not: whoever accepts the old certificate accepts a new one of the same CA.
 func (c Change) ConcernsPeers() bool {

@@ -46,6 +46,9 @@ func (c Change) refusesPeer(peers []Credentials) string {
 			continue
 		}
 		for _, peer := range peers {
+			if c.Kind != Installation && peer.shutsOut(c.Before, old.CA) {
+				continue // A repair that did not get as far as this host's certificates may be taken back.
+			}
 			for _, id := range peer.Identities {
 				refused := old.accepts(id, c.Now) && !fresh.accepts(id, c.validAt(id))
 				if refused && !id.Unmanaged {
@@ -55,6 +58,23 @@ func (c Change) refusesPeer(peers []Credentials) string {
 		}
 	}
 	return ""
+}
+
+// shutsOut reports whether a host trusts the signer of none of the identities that another one presents for a CA.
+func (c Credentials) shutsOut(other Credentials, ca string) bool {
+	refused := false
+	for _, file := range c.Verifiers {
+		for _, id := range other.Identities {
+			if file.CA != ca || file.Purpose != id.Purpose {
+				continue
+			}
+			if file.Trusts.vouchesFor(id, anyTime) {
+				return false
+			}
+			refused = refused || len(file.Trusts) > 0
+		}
+	}
+	return refused
 }
 
 // refusesItself says which identity of this host its own components would no longer accept, or returns "".

@@ -217,11 +217,25 @@ func TestHostMustGoOnAccepting(t *testing.T) {
 		"the CA's file goes":        {Rollback, untouched, trusting(untouched), hosts(behind), refusesM2},
 		"a kubeconfig goes":         {Rollback, withKubeconfig(untouched, old), untouched, hosts(behind), ""},
 
+		"half a repair is taken back":       {Rollback, trusting(stray, old), stray, hosts(behind), ""},
+		"it is not installed again":         {Installation, trusting(stray, old), stray, hosts(behind), refusesM2},
+		"the peer has lost its CA":          {Rollback, trusting(stray, old), stray, hosts(trusting(behind)), refusesM2},
+		"the host presents nothing":         {Rollback, withoutIdentity(untouched), withoutIdentity(stray), hosts(withKubeconfig(behind, old)), refusesM2},
 		"a repair of the CA comes first":    {Installation, stray, trusting(stray, old), hosts(etcdMember("m2", foreign, foreign), etcdMember("m3", old, old)), ""},
 		"a master missed a whole rotation":  {Installation, untouched, trusting(untouched, fresh), hosts(etcdMember("m3", fresh, fresh)), ""},
 		"a worker's CA repairs nothing":     {Installation, untouched, trusting(untouched, foreign), hosts(behind, asWorker(stray)), refusesM2},
 		"nor does a peer that has lost its": {Installation, untouched, trusting(untouched, foreign), hosts(behind, trusting(stray)), refusesM2},
 	})
+}
+
+func TestOnlyDatesObject(t *testing.T) {
+	ca := newTestCA(t, "etcd")
+	m1, peers := etcdMember("", ca, ca), hosts(etcdMember("m2", ca, ca))
+	expired := presenting(m1, func(id *Identity) { id.Chain = ca.leafUntil(changeYesterday) })
+	assert.True(t, Change{m1, expired, Rollback, changeNow}.OnlyDatesObject(peers))
+	assert.False(t, Change{m1, expired, Installation, changeNow}.OnlyDatesObject(peers))
+	assert.False(t, Change{m1, m1, Rollback, changeNow}.OnlyDatesObject(peers))
+	assert.False(t, Change{m1, trusting(expired), Rollback, changeNow}.OnlyDatesObject(peers))
 }
 
 func TestSingleMasterIsRepairedFileByFile(t *testing.T) {

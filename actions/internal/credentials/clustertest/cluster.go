@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/big"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -73,6 +74,7 @@ type Host struct {
 	engine.Host
 	Groups   []string
 	Inactive bool // the run does not work on it
+	Runs     bool // its API server accepts connections; see PutAPIServer
 	Asked    int  // how often other hosts were given this one
 
 	cluster *Cluster
@@ -155,6 +157,26 @@ func (h *Host) Delete(file string) { require.NoError(h.cluster.t, os.RemoveAll(h
 
 // Text returns the content of a file.
 func (h *Host) Text(file string) string { return nodetest.Text(h.cluster.t, h.at(file)) }
+
+// PutAPIServer writes the manifest of an API server.
+func (h *Host) PutAPIServer(flags ...string) {
+	command := strings.Join(append([]string{"kube-apiserver"}, flags...), ", ")
+	h.Put("/etc/kubernetes/manifests/kube-apiserver.yaml", []byte(`apiVersion: v1
+kind: Pod
+metadata: {name: kube-apiserver, namespace: kube-system, labels: {component: kube-apiserver}}
+spec:
+  containers:
+  - name: kube-apiserver
+    command: [`+command+"]\n"))
+}
+
+// Handshake implements engine.Probe without a network.
+func (h *Host) Handshake(context.Context, string, string) ([][]byte, error) {
+	if !h.Runs {
+		return nil, engine.ErrNoConnection
+	}
+	return [][]byte{}, nil
+}
 
 // OtherHosts returns the selected hosts of the cluster, as the engine does.
 func (h *Host) OtherHosts(_ context.Context, wanted func(groups []string, active bool) bool) map[string]engine.Probe {
