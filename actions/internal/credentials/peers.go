@@ -83,6 +83,21 @@ func isWorker(groups []string) bool {
 	return slices.Contains(groups, "workers") && !isControlPlane(groups)
 }
 
+// peerAttempts is how often a peer is read. A read fails if a step on that host removes a file meanwhile.
+const peerAttempts = 3
+
+// readPeer reads another host without the keys that a rotation keeps there. Nobody may rely on these, because
+// all hosts remove them at the same time.
+func readPeer(ctx context.Context, p engine.Probe) (peer pki.Credentials, err error) {
+	for range peerAttempts {
+		r := &reading{probe: p, patterns: kube.Patterns()}
+		if peer, _, err = r.read(ctx); err == nil {
+			break
+		}
+	}
+	return peer, err
+}
+
 // maxParallel is how many hosts are read at once.
 const maxParallel = 10
 
@@ -97,7 +112,7 @@ func readAll(ctx context.Context, probes map[string]engine.Probe) ([]pki.Credent
 		slots <- struct{}{}
 		reading.Go(func() {
 			defer func() { <-slots }()
-			read, err := Read(ctx, probes[name])
+			read, err := readPeer(ctx, probes[name])
 			if err != nil {
 				errs[i] = display.Errorf("cannot read what %s trusts: %w", name, err)
 				return

@@ -33,6 +33,11 @@ func Read(ctx context.Context, p engine.Probe) (pki.Credentials, error) {
 // Preview returns what a host has now, and what it would have after some edits.
 func Preview(ctx context.Context, p engine.Probe, edits []Edit) (before, after pki.Credentials, err error) {
 	r := &reading{probe: p, patterns: append(kube.Patterns(), keptKeys), edits: edits}
+	return r.read(ctx)
+}
+
+// read returns the host before and after the edits.
+func (r *reading) read(ctx context.Context) (before, after pki.Credentials, err error) {
 	if err := r.survey(ctx); err != nil {
 		return before, after, err
 	}

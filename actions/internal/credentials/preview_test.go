@@ -280,3 +280,27 @@ func TestAnyPeerRuns(t *testing.T) {
 	m2.Host = unreadable{m2.Host}
 	assert.True(t, AnyPeerRuns(t.Context(), m1), "it is not known to be stopped")
 }
+
+// busy is a host on which files are removed while they are read, a number of times.
+type busy struct {
+	engine.Host
+	failures int
+}
+
+func (h *busy) ReadFiles(ctx context.Context, patterns ...string) ([]engine.File, error) {
+	if h.failures > 0 {
+		h.failures--
+		return nil, errors.New("files changed while reading them")
+	}
+	return h.Host.ReadFiles(ctx, patterns...)
+}
+
+func TestPeerIsReadWhileItChanges(t *testing.T) {
+	c := clustertest.New(t)
+	m1, m2 := c.Master("m1"), c.Master("m2")
+	m2.Put(pki.KeptKey("ca", "x"), c.CA.KeyPEM(t))
+	m2.Host = &busy{m2.Host, peerAttempts - 1}
+	peers, err := Peers(t.Context(), m1, false)
+	require.NoError(t, err)
+	require.Len(t, peers[0].CAKeys, len(pki.Names), "the kept key is not among them")
+}
