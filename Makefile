@@ -6,7 +6,7 @@ PREFIX ?= /usr/local
 BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 
 .DEFAULT_GOAL := help
-.PHONY: help build build-fleet install demo fleet-demo test test-all test-rest compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-all e2e-versions faults security mutants
+.PHONY: help build build-fleet install demo fleet-demo test test-all test-rest compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-all e2e-versions faults search security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -87,6 +87,10 @@ lab-down: ## remove it
 
 faults: ## interrupt a renewal at every point, and check what it leaves behind
 	@sh lab/faults.sh
+
+search: ## run random sequences of commands on sandboxes, and check that none makes a cluster worse; COUNT=300 FIRST=1, or REPLAY='...'
+	go test -count=1 -timeout 0 -v -run '^TestSearch$$' ./lab/sequences -seeds $(or $(COUNT),300) -first $(or $(FIRST),1) \
+		-replay '$(REPLAY)' -program '$(abspath $(PROGRAM))'
 
 # What catches most in eight minutes.
 SHORT_SCENARIOS := ^Test(RotateOneMaster|Versions)$$

@@ -30,6 +30,8 @@ func forbidden(from, to string) string {
 	switch {
 	case layer(to) > layer(from):
 		return "imports point down: " + strings.Join(layers, " < ")
+	case within(from, "lab/sequences/internal/judge"):
+		return "the judge of the search shares no code with Certbook"
 	case strings.HasSuffix(to, "test") && !strings.HasSuffix(from, "test") && layer(from) < layer("cmd"):
 		return "only tests use what is made for tests"
 	case from == "engine" && to != "schema" && !within(to, "schema/display", "schema/lazy", "engine/language", "engine/script", "engine/internal"):
@@ -51,6 +53,7 @@ func TestImports(t *testing.T) {
 	for from, to := range map[string]string{
 		"schema/new": "engine", "engine/report": "actions/kube", "playbooks/launch": "cmd/certbook/advice", "cmd/certbook": "lab/cluster",
 		"actions/renew": "actions/node/nodetest", "engine": "engine/system", "actions/kube/cri": "engine",
+		"lab/sequences/internal/judge": "actions/kube",
 	} {
 		assert.NotEmpty(t, forbidden(from, to), "%s imports %s", from, to)
 	}

@@ -1,0 +1,341 @@
+//go:build linux
+
+package sequences
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"certbook/cmd/certbook/sandbox"
+	"certbook/lab/sequences/internal/judge"
+
+	"github.com/stretchr/testify/require"
+)
+
+var masters = []string{"m1", "m2", "m3"}
+
+// killed stands for the exit code of a command that the test has killed.
+const killed = -1
+
+// cluster is a running sandbox, with the commands that have run on it.
+type cluster struct {
+	*testing.T
+	box     *sandbox.Sandbox
+	home    string // the controller's directory
+	judge   *judge.Judge
+	history []*step
+	moved   map[string]string // where each moved file is now, by its old path
+}
+
+// step is a command that has run.
+type step struct {
+	command  string
+	playbook string // of its run; the rollback of a rotation has the playbook of the rotation
+	manual   bool   // The run has restart=none.
+	run      string // the ID; it is empty if the command has started no run
+	exit     int
+	output   string
+	errors   string // standard error, without the progress
+	op       *judge.Operation
+
+	violations []string // those that the judge has seen while the command was running
+}
+
+func newCluster(t *testing.T) *cluster {
+	t.Helper()
+	emulator, err := os.Executable()
+	require.NoError(t, err)
+	c := &cluster{T: t, home: t.TempDir(), moved: map[string]string{}}
+	c.box, err = sandbox.New(filepath.Join(c.home, "sandbox"), emulator, sandbox.ValidFor)
+	require.NoError(t, err)
+	ctx, stop := context.WithCancel(t.Context())
+	ready := make(chan struct{})
+	ended := make(chan error, 1)
+	go func() { ended <- c.box.Run(ctx, ready) }()
+	select {
+	case <-ready:
+	case err := <-ended:
+		require.FailNow(t, "the sandbox has not started", "%v", err)
+	}
+	t.Cleanup(func() {
+		stop()
+		require.NoError(t, <-ended)
+	})
+	c.judge, err = judge.New(c.box.Dir, masters)
+	require.NoError(t, err)
+	return c
+}
+
+// do runs a command, and ends the test if it breaks a rule.
+func (c *cluster) do(command string) {
+	c.Helper()
+	s := &step{command: strings.TrimSpace(command)}
+	c.history = append(c.history, s)
+	words := strings.Fields(command)
+	require.NotEmpty(c, words, "an empty command")
+	if changesFiles(s.command) {
+		c.Logf("%d: %s", len(c.history), s.command)
+		c.changeFiles(words)
+		require.NoError(c, c.judge.Accept())
+		return
+	}
+	killAfter := 0
+	if words[0] == "kill" {
+		killAfter = c.number(words[1])
+		words = words[2:]
+	}
+	c.certbook(s, killAfter, c.arguments(s, words))
+	c.Logf("%d: %s (exit code %d, changed %t)%s", len(c.history), s.command, s.exit, c.check(s), s.complaint())
+	if s.manual && s.exit != killed && s.op.Changed() {
+		c.restartAll()
+	}
+}
+
+// check asks the judge about a command that has just run, and reports whether its operation has changed anything.
+func (c *cluster) check(s *step) bool {
+	c.Helper()
+	violations, err := c.judge.Check(s.op)
+	require.NoError(c, err)
+	if len(violations) == 0 {
+		violations = s.violations
+	}
+	if strings.Contains(s.errors, "\ngoroutine ") {
+		violations = append(violations, "certbook has crashed")
+	}
+	if len(violations) == 0 {
+		return s.op.Changed()
+	}
+	var commands []string
+	for _, earlier := range c.history {
+		commands = append(commands, earlier.command)
+	}
+	c.Fatalf("command %d, with exit code %d, has broken the rules:\n%s\n\nIts output:\n%s\nTo replay it:\nmake search REPLAY='%s'",
+		len(c.history), s.exit, summary(violations), s.output+s.errors, strings.Join(commands, "; "))
+	return false
+}
+
+// summary returns the first three violations of each rule.
+func summary(violations []string) string {
+	var lines []string
+	count := map[string]int{}
+	for _, violation := range violations {
+		rule, _, _ := strings.Cut(violation, ":")
+		if count[rule]++; count[rule] <= 3 {
+			lines = append(lines, violation)
+		}
+	}
+	return fmt.Sprintf("%s\n(%d in all)", strings.Join(lines, "\n"), len(violations))
+}
+
+// logLine matches the line with which every run names its log.
+var logLine = regexp.MustCompile(`(?m)^audit log: .*$`)
+
+// complaint returns the beginning of what a command has said about its failure, on a line of its own.
+func (s *step) complaint() string {
+	text := strings.Join(strings.Fields(logLine.ReplaceAllString(s.errors, "")), " ")
+	if text == "" {
+		return ""
+	}
+	return fmt.Sprintf("\n%.300s", text)
+}
+
+func (c *cluster) number(word string) int {
+	n, err := strconv.Atoi(word)
+	require.NoError(c, err)
+	return n
+}
+
+// arguments returns certbook's arguments for a command, and notes in s to which operation its run will belong.
+func (c *cluster) arguments(s *step, words []string) []string {
+	require.GreaterOrEqual(c, len(words), 2, "incomplete command: %s", s.command)
+	s.manual = slices.Contains(words, "restart=none")
+	var args []string
+	switch words[0] {
+	case "run":
+		s.playbook = words[1]
+		s.op = &judge.Operation{Rotates: strings.HasPrefix(s.playbook, "rotate-")}
+		args = []string{"run", s.playbook, "-i", c.box.Inventory(), "-f", shortWaits(c.T, s.playbook)}
+	case "rollback":
+		target := c.earlier(words[1])
+		s.op = &judge.Operation{Rotates: target.op.Rotates, Undoes: target.op}
+		args = []string{"rollback", target.run}
+		if target.op.Rotates { // Certbook repeats the run with stage=back, and with its overlay and variables.
+			s.playbook = target.playbook
+			s.manual = s.manual || target.manual
+		} else {
+			s.playbook = "rollback"
+			args = append(args, "-f", shortWaits(c.T, s.playbook))
+		}
+	case "resume":
+		target := c.earlier(words[1])
+		s.playbook = target.playbook
+		s.manual = target.manual
+		s.op = target.op
+		args = []string{"resume", target.run}
+	default:
+		c.Fatalf("unknown command: %s", s.command)
+	}
+	for _, word := range words[2:] {
+		if !strings.HasPrefix(word, "--") {
+			args = append(args, "--set")
+		}
+		args = append(args, word)
+	}
+	return append(args, "--yes", "--progress", "json")
+}
+
+// earlier returns the command with a number, which must have started a run.
+func (c *cluster) earlier(word string) *step {
+	n := c.number(word)
+	require.True(c, n >= 1 && n < len(c.history), "there is no command %d before this one", n)
+	require.NotEmpty(c, c.history[n-1].run, "command %d has started no run", n)
+	return c.history[n-1]
+}
+
+// certbook runs the program under test. Unless killAfter is 0, it kills the program when that many files are written.
+func (c *cluster) certbook(s *step, killAfter int, args []string) {
+	cmd := exec.CommandContext(c.Context(), program(c.T), args...)
+	cmd.Dir = c.home
+	cmd.Env = []string{
+		"PATH=" + os.Getenv("PATH"), "HOME=" + c.home, "CERTBOOK_SANDBOX=" + c.box.Dir, "CERTBOOK_RUN_DIR=" + filepath.Join(c.home, "runs"),
+		"GOMAXPROCS=1", "GOGC=400", // These two only save CPU time.
+	}
+	var stdout, stderr strings.Builder
+	cmd.Stdout = &stdout
+	progress, err := cmd.StderrPipe()
+	require.NoError(c, err)
+	require.NoError(c, cmd.Start())
+	written, judged := 0, 0
+	lines := bufio.NewScanner(progress)
+	for lines.Buffer(nil, 16<<20); lines.Scan(); {
+		var event struct{ Event, Run string }
+		if json.Unmarshal(lines.Bytes(), &event) != nil {
+			fmt.Fprintln(&stderr, lines.Text())
+		}
+		switch event.Event {
+		case "run-started":
+			s.run = event.Run
+		case "step-changed", "step-failed":
+			if judged < written && len(s.violations) == 0 {
+				judged = written
+				s.violations, err = c.judge.CheckMeanwhile()
+				require.NoError(c, err)
+			}
+		case "file-written":
+			if written++; written == killAfter {
+				_ = cmd.Process.Kill() // It may have ended by itself.
+			}
+		}
+	}
+	require.NoError(c, lines.Err())
+	_ = cmd.Wait() // The exit code says how it has ended.
+	s.exit = cmd.ProcessState.ExitCode()
+	s.output = stdout.String()
+	s.errors = stderr.String()
+	if s.exit == killed {
+		require.Eventually(c, c.mastersAreIdle, 5*time.Minute, 50*time.Millisecond, "scripts of the killed run go on")
+	}
+	// The lease that a killed run has left would hold for five minutes. The test does not wait for that.
+	if s.exit == killed {
+		require.NoError(c, os.RemoveAll(filepath.Join(c.box.Dir, "lease.json")))
+	}
+}
+
+// mastersAreIdle reports whether all commands on the masters have ended. They run in a master's root directory.
+func (c *cluster) mastersAreIdle() bool {
+	links, _ := filepath.Glob("/proc/[0-9]*/cwd") // The pattern is valid.
+	return !slices.ContainsFunc(links, func(link string) bool {
+		dir, _ := os.Readlink(link) // The process may have ended, or belong to another user.
+		return strings.HasPrefix(dir, c.box.Dir+"/")
+	})
+}
+
+// restartAll restarts the kubelets and all containers, as a user does after a run with restart=none.
+func (c *cluster) restartAll() {
+	for _, master := range masters {
+		c.onMaster(master, "systemctl", "restart", "kubelet")
+		old := c.containers(master)
+		for _, id := range old {
+			c.onMaster(master, "crictl", "stop", "-t", "60", id)
+		}
+		require.Eventually(c, func() bool {
+			now := c.containers(master)
+			return len(now) == len(old) && !slices.ContainsFunc(now, func(id string) bool { return slices.Contains(old, id) })
+		}, 5*time.Minute, 50*time.Millisecond)
+	}
+}
+
+func (c *cluster) containers(master string) []string {
+	var list struct{ Containers []struct{ ID string } }
+	require.NoError(c, json.Unmarshal(c.onMaster(master, "crictl", "ps", "-o", "json"), &list))
+	var ids []string
+	for _, container := range list.Containers {
+		ids = append(ids, container.ID)
+	}
+	return ids
+}
+
+// onMaster runs one of the sandbox's emulated programs.
+func (c *cluster) onMaster(master, name string, args ...string) []byte {
+	root := filepath.Join(c.box.Dir, master)
+	cmd := exec.CommandContext(c.Context(), filepath.Join(root, "usr/bin", name), args...)
+	cmd.Env = []string{"CERTBOOK_ROOT=" + root}
+	out, err := cmd.CombinedOutput()
+	require.NoError(c, err, "%s", out)
+	return out
+}
+
+// changesFiles reports whether the test itself runs a command, without Certbook.
+func changesFiles(command string) bool {
+	verb, _, _ := strings.Cut(command, " ")
+	return slices.Contains([]string{"lose", "move", "link", "return"}, verb)
+}
+
+// changeFiles runs the commands lose, move, link and return.
+func (c *cluster) changeFiles(words []string) {
+	if words[0] == "return" {
+		for path, kept := range c.moved {
+			if _, err := os.Lstat(path); err != nil {
+				require.NoError(c, os.Rename(kept, path))
+			}
+		}
+		clear(c.moved)
+		return
+	}
+	require.Len(c, words, 3, "want %s HOSTS FILE", words[0])
+	for master := range strings.SplitSeq(words[1], ",") {
+		require.Contains(c, masters, master)
+		require.True(c, filepath.IsLocal(words[2]), "%s is not below /etc/kubernetes", words[2])
+		root := filepath.Join(c.box.Dir, master)
+		path := filepath.Join(root, "etc/kubernetes", words[2])
+		if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
+			continue // An earlier command has taken it.
+		}
+		name := fmt.Sprintf("%s-%d-%s", master, len(c.history), filepath.Base(path))
+		switch words[0] {
+		case "lose":
+			require.NoError(c, os.Remove(path))
+		case "move":
+			c.moved[path] = filepath.Join(c.home, name)
+			require.NoError(c, os.Rename(path, c.moved[path]))
+		case "link":
+			target := filepath.Join(root, "etc/kubernetes/moved", name)
+			relative, err := filepath.Rel(filepath.Dir(path), target)
+			require.NoError(c, err)
+			require.NoError(c, os.MkdirAll(filepath.Dir(target), 0o700))
+			require.NoError(c, os.Rename(path, target))
+			require.NoError(c, os.Symlink(relative, path))
+		}
+	}
+}

@@ -1,0 +1,17 @@
+// Package sequences searches for sequences of commands that make a cluster worse. Its tests run
+// random commands on a sandbox, and after each of them an independent judge reads the files.
+// CONTRIBUTING.md says how to run a long search, and how to replay what it finds.
+//
+// A sequence is a list of commands, separated by semicolons. They are numbered from 1.
+//
+//	run PLAYBOOK [NAME=VALUE...] [--FLAG...]   certbook run, with these variables and flags
+//	rollback N [NAME=VALUE...] [--FLAG...]     certbook rollback of the run that command N has started
+//	resume N                                   certbook resume of that run
+//	kill K COMMAND                             one of these three, killed after it has written K files
+//	lose HOSTS FILE                            remove a file; HOSTS is a list such as m1,m2
+//	move HOSTS FILE                            take a file off these masters, and keep it
+//	return                                     put the moved files back, unless their places are taken
+//	link HOSTS FILE                            move a file on its master, and leave a symbolic link
+//
+// FILE is relative to /etc/kubernetes. After a run with restart=none, the test restarts all components.
+package sequences

@@ -1,0 +1,249 @@
+// Package judge compares the files of a cluster before and after each command, and reports which
+// of these rules the command has broken:
+//
+//   - Rule 1: a peer that accepted a master before still accepts it.
+//   - Rule 2: the last copy of a trusted key is not removed.
+//   - Rule 4: a rollback undoes only its own operation, and no dropped key is trusted again.
+//
+// It imports only the standard library, so that it cannot share a mistake with Certbook.
+package judge
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Judge follows the files of one cluster.
+type Judge struct {
+	dir      string
+	now      *snapshot
+	accepted map[acceptance]bool // in now
+	signed   map[keyID]bool      // the keys that have ever been a master's signing key
+	dropped  map[keyID]bool      // the keys that a command has taken out of the trust of all masters
+}
+
+// Operation is a run, together with the runs that resume it.
+type Operation struct {
+	Rotates bool       // It is a stage of a rotation, or the rollback of one.
+	Undoes  *Operation // It is the rollback of that operation.
+
+	after     *snapshot
+	changed   map[place]bool
+	knownKeys map[keyID]bool // the keys that were trusted before or after any of its runs
+}
+
+// New reads the masters, each of which has its root directory below dir.
+func New(dir string, masters []string) (*Judge, error) {
+	j := &Judge{dir: dir, now: &snapshot{masters: masters}, signed: map[keyID]bool{}, dropped: map[keyID]bool{}}
+	return j, j.Accept()
+}
+
+// Accept reads the masters without judging them, after the test itself has removed or moved files.
+func (j *Judge) Accept() error {
+	now, err := takeSnapshot(j.dir, j.now.masters, ".")
+	if err != nil {
+		return err
+	}
+	j.now = now
+	j.accepted = now.acceptances()
+	for key := range now.trusted() {
+		delete(j.dropped, key)
+	}
+	for _, master := range now.masters {
+		for _, authority := range Authorities {
+			for _, key := range now.keys(place{master, authority.Key}) {
+				j.signed[key] = true
+			}
+		}
+	}
+	return nil
+}
+
+// Check reads the masters after a run of an operation, and returns the violations of the rules.
+func (j *Judge) Check(op *Operation) ([]string, error) {
+	before := j.now
+	acceptedBefore := j.accepted
+	droppedBefore := j.revoked()
+	if op.Undoes != nil {
+		droppedBefore = maps.Clone(j.dropped)
+	}
+	if err := j.Accept(); err != nil {
+		return nil, err
+	}
+	after := j.now
+
+	var violations []string
+	for a := range acceptedBefore {
+		if !j.accepted[a] {
+			violations = append(violations, "rule 1: "+a.String())
+		}
+	}
+	violations = append(violations, lostKeys(before, after)...)
+	if op.Undoes != nil {
+		violations = append(violations, op.Undoes.foreignChanges(before, after)...)
+	}
+	violations = append(violations, trustedAgain(before, after, droppedBefore)...)
+
+	trustedAfter := after.trusted()
+	for key := range before.trusted() {
+		if _, still := trustedAfter[key]; !still {
+			j.dropped[key] = true
+		}
+	}
+	op.record(before, after)
+	slices.Sort(violations)
+	return violations, nil
+}
+
+// CheckMeanwhile returns the violations that can be seen while a command is still running, which
+// the command's own rollback might hide later. A file that is missing or does not fit its key is
+// none: the command may be replacing it at this moment.
+func (j *Judge) CheckMeanwhile() ([]string, error) {
+	now, err := takeSnapshot(j.dir, j.now.masters, configDir, kubeletDir)
+	if err != nil {
+		return nil, err
+	}
+	violations := trustedAgain(j.now, now, j.revoked())
+	accepted := now.acceptances()
+	for a := range j.accepted {
+		if !accepted[a] && now.isComplete(a) {
+			violations = append(violations, "rule 1: for a while, "+a.String())
+		}
+	}
+	slices.Sort(violations)
+	return violations, nil
+}
+
+// revoked returns the dropped keys that have ever signed. The others are those of a first stage
+// that has failed, which a rotation may repeat with the same new key.
+func (j *Judge) revoked() map[keyID]bool {
+	keys := maps.Clone(j.dropped)
+	maps.DeleteFunc(keys, func(key keyID, _ bool) bool { return !j.signed[key] })
+	return keys
+}
+
+// lostKeys checks rule 2.
+func lostKeys(before, after *snapshot) []string {
+	var violations []string
+	for key, trustedIn := range after.trusted() {
+		was, existed := before.copies[key]
+		if _, exists := after.copies[key]; existed && !exists {
+			violations = append(violations, fmt.Sprintf("rule 2: %s trusts the key %s, whose last copies are gone, such as %s", trustedIn, key, was))
+		}
+	}
+	return violations
+}
+
+// trustedAgain checks the second half of rule 4, also for the CAs in kubeconfigs.
+func trustedAgain(before, after *snapshot, dropped map[keyID]bool) []string {
+	files := slices.Clone(kubeconfigs)
+	for _, authority := range Authorities {
+		files = append(files, authority.Trusted)
+	}
+	var violations []string
+	for _, at := range changedFiles(before, after) {
+		if !slices.Contains(files, at.file) {
+			continue
+		}
+		for _, key := range after.keys(at) {
+			if dropped[key] && !slices.Contains(before.keys(at), key) {
+				violations = append(violations, fmt.Sprintf("rule 4: %s trusts the dropped key %s again", at, key))
+			}
+		}
+	}
+	return violations
+}
+
+// foreignChanges checks the first half of rule 4: it returns what a rollback of op has changed
+// although it does not belong to op.
+func (op *Operation) foreignChanges(before, after *snapshot) []string {
+	var violations []string
+	for _, at := range changedFiles(before, after) {
+		had := before.keys(at)
+		keysChanged := isAuthority(at.file) && len(had) > 0 && !slices.Equal(had, after.keys(at))
+		isForeign := func(key keyID) bool { return !op.knownKeys[key] }
+		switch {
+		case op.Rotates:
+			// To back out of a rotation undoes all of its stages, and issues new certificates.
+			if keysChanged && slices.ContainsFunc(had, isForeign) {
+				violations = append(violations, fmt.Sprintf("rule 4: the rollback has changed %s, which had the keys of another rotation", at))
+			}
+		case !op.changed[at]:
+			violations = append(violations, fmt.Sprintf("rule 4: the rollback has changed %s, which the operation had not", at))
+		case keysChanged && !slices.Equal(had, op.after.keys(at)):
+			violations = append(violations, fmt.Sprintf("rule 4: the rollback has changed the keys in %s, which a rotation had changed since", at))
+		}
+	}
+	return violations
+}
+
+// record notes what a run of the operation has done.
+func (op *Operation) record(before, after *snapshot) {
+	if op.after == nil {
+		op.changed = map[place]bool{}
+		op.knownKeys = map[keyID]bool{}
+	}
+	op.after = after
+	for _, at := range changedFiles(before, after) {
+		op.changed[at] = true
+	}
+	for _, s := range []*snapshot{before, after} {
+		for key := range s.trusted() {
+			op.knownKeys[key] = true
+		}
+	}
+}
+
+// Changed reports whether the operation has changed a file that the components read.
+func (op *Operation) Changed() bool { return len(op.changed) > 0 }
+
+// changedFiles returns the files that were created, changed or removed.
+func changedFiles(before, after *snapshot) []place {
+	var changed []place
+	for at, data := range after.files {
+		if !bytes.Equal(data, before.files[at]) {
+			changed = append(changed, at)
+		}
+	}
+	for at := range before.files {
+		if _, exists := after.files[at]; !exists {
+			changed = append(changed, at)
+		}
+	}
+	return changed
+}
+
+func isAuthority(file string) bool {
+	return slices.ContainsFunc(Authorities, func(a Authority) bool { return file == a.Trusted || file == a.Key })
+}
+
+// Stage is how far the present rotation of an authority has come.
+type Stage int
+
+// The stages of a rotation.
+const (
+	NotRotating Stage = iota
+	TrustsBoth        // The old key still signs.
+	SignsWithNew
+)
+
+// Stage returns the stage of the master that is furthest in the rotation of an authority.
+func (j *Judge) Stage(authority Authority) Stage {
+	stage := NotRotating
+	for _, master := range j.now.masters {
+		keys := j.now.keys(place{master, authority.Trusted})
+		switch {
+		case len(keys) < 2:
+		case j.signed[keys[0]] && j.signed[keys[1]]:
+			return SignsWithNew
+		default:
+			stage = TrustsBoth
+		}
+	}
+	return stage
+}
+
+// Dropped returns how many keys the commands have taken out of the trust of all masters.
+func (j *Judge) Dropped() int { return len(j.dropped) }

@@ -1,0 +1,115 @@
+//go:build unix
+
+package judge
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"certbook/cmd/certbook/sandbox"
+
+	"github.com/stretchr/testify/require"
+)
+
+var masters = []string{"m1", "m2", "m3"}
+
+// fixture has the files of two clusters, and a judge that follows the first. No process runs.
+type fixture struct {
+	*testing.T
+	*Judge
+	own, foreign string
+}
+
+func newFixture(t *testing.T) fixture {
+	t.Helper()
+	f := fixture{T: t, own: t.TempDir(), foreign: t.TempDir()}
+	for _, dir := range []string{f.own, f.foreign} {
+		_, err := sandbox.New(dir, "certbook", sandbox.ValidFor)
+		require.NoError(t, err)
+	}
+	var err error
+	f.Judge, err = New(f.own, masters)
+	require.NoError(t, err)
+	return f
+}
+
+func (f fixture) read(cluster, file string) string {
+	data, err := os.ReadFile(filepath.Join(cluster, "m1", file))
+	require.NoError(f, err)
+	return string(data)
+}
+
+func (f fixture) write(file, text string, hosts ...string) {
+	for _, host := range hosts {
+		require.NoError(f, os.WriteFile(filepath.Join(f.own, host, file), []byte(text), 0o600))
+	}
+}
+
+func (f fixture) verdict(op *Operation) string {
+	violations, err := f.Check(op)
+	require.NoError(f, err)
+	return strings.Join(violations, "\n")
+}
+
+func TestForeignCertificate(t *testing.T) {
+	for _, name := range []string{"etcd/peer", "etcd/server", "apiserver", "apiserver-etcd-client", "front-proxy-client"} {
+		f := newFixture(t)
+		f.write(pkiDir+name+".key", f.read(f.foreign, pkiDir+name+".key"), "m1")
+		meanwhile, err := f.CheckMeanwhile()
+		require.NoError(t, err)
+		require.Empty(t, meanwhile, "a command may be between the two files")
+
+		f.write(pkiDir+name+".crt", f.read(f.foreign, pkiDir+name+".crt"), "m1")
+		meanwhile, err = f.CheckMeanwhile()
+		require.NoError(t, err)
+		require.NotEmpty(t, meanwhile)
+		require.Regexp(t, "rule 1: m2:.* no longer accepts m1:/"+pkiDir+name+".crt", f.verdict(&Operation{}))
+	}
+	for _, file := range []string{configDir + "admin.conf", kubeletClient, pkiDir + "sa.key"} {
+		f := newFixture(t)
+		f.write(file, f.read(f.foreign, file), "m1")
+		require.Regexp(t, "rule 1: m3:.* no longer accepts m1:", f.verdict(&Operation{}), file)
+	}
+}
+
+func TestLastKey(t *testing.T) {
+	f := newFixture(t)
+	const key = pkiDir + "etcd/ca.key"
+	f.write("root/copy", f.read(f.own, key), "m2")
+	f.write(key, "", masters...)
+	require.Empty(t, f.verdict(&Operation{}))
+	f.write("root/copy", "", "m2")
+	require.Contains(t, f.verdict(&Operation{}), "rule 2: ")
+}
+
+func TestRollbacks(t *testing.T) {
+	const public, private = pkiDir + "sa.pub", pkiDir + "sa.key"
+	f := newFixture(t)
+	first := f.read(f.own, public)
+	second := f.read(f.foreign, public)
+	third := f.read(newFixture(t).own, public)
+	rotation := &Operation{Rotates: true}
+	f.write("root/old.key", f.read(f.own, private), "m1")
+	f.write(public, second+first, masters...)
+	f.write(private, f.read(f.foreign, private), masters...)
+	require.Empty(t, f.verdict(rotation))
+	require.Equal(t, SignsWithNew, f.Stage(Authorities[3]))
+	f.write(public, second, masters...)
+	require.Empty(t, f.verdict(rotation))
+
+	f.write(public, second+first, "m1")
+	require.Contains(t, f.verdict(&Operation{Undoes: rotation}), "trusts the dropped key")
+
+	next := &Operation{Rotates: true}
+	for _, c := range []struct {
+		undone *Operation
+		want   string
+	}{{next, "^$"}, {rotation, "had the keys of another rotation"}, {&Operation{}, "which the operation had not"}} {
+		f.write(public, second+third, masters...)
+		f.verdict(next)
+		f.write(public, second, masters...)
+		require.Regexp(t, c.want, f.verdict(&Operation{Undoes: c.undone}))
+	}
+}
