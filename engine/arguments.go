@@ -19,8 +19,8 @@ import (
 // temporary action, which finds all errors in names and types.
 func (b *builder) arguments(p *PlannedStep, at schema.Pos, host PlannedHost, in language.Scope, out *boundStep) {
 	r := argumentReader{builder: b, step: p, host: host, in: in, out: out,
-		values: b.values(host), secret: secretArguments(p.spec), future: map[*yaml.Node]reflect.Type{}}
-	known := map[string]schema.Value{}
+		values: b.values(host), future: map[*yaml.Node]reflect.Type{}}
+	known := make(map[string]schema.Value, len(p.args))
 	before := b.d.Len()
 	for _, r.argument = range slices.Sorted(maps.Keys(p.args)) {
 		value := language.Interpolate(p.args[r.argument], r.evaluate, r.later, &b.d)
@@ -55,7 +55,6 @@ type argumentReader struct {
 	in       language.Scope
 	out      *boundStep
 	values   map[string]any
-	secret   map[string]bool             // the arguments that may hold a secret
 	argument string                      // the current one
 	pending  *language.Expression        // the last expression, if its type is known, but not its value
 	future   map[*yaml.Node]reflect.Type // the types of values that are only known during the run; nil if unknown
@@ -70,12 +69,12 @@ func (r *argumentReader) evaluate(code string, at language.Places) (value any, o
 		return nil, false
 	}
 	r.out.exprs[code] = e
-	if e.Secret != "" && !r.secret[r.argument] {
-		r.d.Add(at(0), "%s", secretMisuse(r.argument, e.Secret, r.step.Action, r.secret))
-		r.pending = nil // its type does not matter
-		return nil, false
-	}
 	if e.Secret != "" {
+		if allowed := secretArguments(r.step.spec); !allowed[r.argument] {
+			r.d.Add(at(0), "%s", secretMisuse(r.argument, e.Secret, r.step.Action, allowed))
+			r.pending = nil // its type does not matter
+			return nil, false
+		}
 		name := cmp.Or(r.step.On, r.host.Name)
 		if h, ok := r.plan.Hosts[name]; ok { // not the controller
 			h.GetsSecret = true

@@ -28,6 +28,9 @@ type Compiler struct {
 	// documents declares a variable; nil if there is none.
 	Declared func(name string) bool
 
+	// Cache has the work of earlier compilations that only looked for errors; nil for none.
+	Cache *Cache
+
 	// Facts is the zero value of what [Runner.Gather] returns.
 	//
 	// Deprecated: use the outputs of a step.
@@ -49,7 +52,22 @@ func (c Compiler) Compile() (*Plan, error) {
 		Name: playbook.Name.Value, Run: c.Run, Warnings: slices.Clone(playbook.Warnings),
 		Documents: c.documents(playbook), registry: c.Registry, loops: map[string]*PlannedStep{}, secrets: &secrets{}, outputs: map[string]bool{},
 	}, secret: map[string]bool{}, unknown: map[string]bool{}, previous: types.Map{}, varNames: map[string]bool{}, playVars: map[string]string{}, readVars: read, readIn: map[string]map[string]bool{"": read}, assigned: map[string][]schema.Value{}, expressions: map[expressionKey]*language.Expression{}, budget: language.NewBudget(), scopes: map[string]language.Scope{}, numbers: map[variableValue]int{}}
+	if c.Limit != nil || c.Facts != nil { // These change what expressions can read, and the cache does not know how.
+		b.Cache = nil
+	}
+	if b.Cache != nil {
+		release := b.Cache.lend(b)
+		defer release()
+	}
+	b.allSteps = playbook.Steps()
+	b.runValues = c.Run.values()
+	b.literals = map[literalKey]literalValue{}
+	b.listed = b.listHosts()
 	b.plan.Hosts = b.hosts(nil)
+	b.signatures = map[string]PlannedHost{}
+	for _, h := range b.plan.Hosts {
+		b.signatures[h.signature] = h
+	}
 	for _, play := range playbook.Plays {
 		for name := range play.Vars {
 			b.playVars[name] = cmp.Or(b.playVars[name], play.Name.Value)
@@ -58,8 +76,10 @@ func (c Compiler) Compile() (*Plan, error) {
 	b.specs = b.stepSpecs()
 	limit := b.limit()
 	for name, h := range b.plan.Hosts {
-		h.excluded = limit != nil && !limit[name]
-		b.plan.Hosts[name] = h
+		if limit != nil && !limit[name] {
+			h.excluded = true
+			b.plan.Hosts[name] = h
+		}
 	}
 	for _, play := range playbook.Plays {
 		b.play(play, limit)
@@ -111,6 +131,13 @@ type builder struct {
 	expressions map[expressionKey]*language.Expression // compiled once for all hosts with the same signature
 	scopes      map[string]language.Scope              // by signature
 	numbers     map[variableValue]int                  // the different values of variables, numbered
+	literals    map[literalKey]literalValue            // the values of variables without expressions
+	allSteps    []schema.Step                          // of the playbook
+	runValues   map[string]any
+	listed      []listedHost           // all hosts
+	signatures  map[string]PlannedHost // a host for each signature that occurs outside of plays
+	memo        *memo                  // of the current play
+	stepID      string                 // of the step that is being bound
 	playbook    *schema.Playbook
 	plan        *Plan
 	specs       map[string]Spec            // by step id
@@ -168,61 +195,6 @@ func (b *builder) number(name string, value any) int {
 	return n
 }
 
-// hosts evaluates the variables of every host. Those of a play override the playbook's.
-func (b *builder) hosts(play map[string]schema.Value) map[string]PlannedHost {
-	all := map[string]PlannedHost{}
-	for _, name := range slices.Sorted(maps.Keys(b.Inventory.Hosts)) {
-		h := PlannedHost{Name: name, Groups: b.Inventory.GroupsOf(name), address: b.Inventory.Hosts[name].Address.Value, openEnded: b.Inventory.SecretsUnopened()}
-		if h.address == "" {
-			h.address = name
-		}
-		raw := map[string]schema.Value{}
-		for v, declared := range b.playbook.Vars {
-			b.varNames[v] = true
-			if declared.HasDefault() {
-				raw[v] = declared.Default
-			}
-		}
-		maps.Copy(raw, play)
-		maps.Copy(raw, b.Inventory.VarsOf(name))
-		maps.Copy(raw, b.Set)
-		if err := b.budget.Spend(10 + len(raw)*len(raw)/100); err != nil { // each variable may use all others
-			b.d.Add(schema.Pos{}, "host %q with %d variables: %v", name, len(raw), err)
-			return all
-		}
-		host := h.hostValues()
-		delete(host, "vars")
-		v := &variables{raw: raw, declared: b.playbook.Vars, readVars: b.readVars, host: host, run: b.Run.values(), values: map[string]any{}, invalid: map[string]bool{},
-			secret: b.secret, openEnded: h.openEnded, unknown: b.unknown, budget: b.budget, d: &b.d, warn: b.warn}
-		for name, declared := range b.playbook.Vars {
-			if h.openEnded && declared.Bare() && raw[name].Node == declared.Default.Node {
-				v.invalid[name] = true // the secrets may have a value of any type
-			}
-		}
-		v.resolveAll()
-		h.Vars, h.invalid = v.values, v.invalid
-		h.signature = language.Signature(h.Vars)
-		if h.openEnded {
-			h.signature += " and secrets"
-		}
-		h.values = map[string]int{}
-		all[name] = h
-		for v := range h.Vars {
-			h.values[v] = b.number(v, h.Vars[v])
-			if _, local := play[v]; !local {
-				b.varNames[v] = true
-			}
-			b.assigned[v] = append(b.assigned[v], raw[v])
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(b.secret)) {
-		for _, h := range all {
-			b.plan.secrets.add(h.Vars[name])
-		}
-	}
-	return all
-}
-
 // maskSecrets removes secrets from error messages, which quote the documents.
 func (b *builder) maskSecrets() {
 	b.d.Each(func(m *schema.Diagnostic) {
@@ -255,7 +227,7 @@ func (b *builder) addOrigins() {
 
 func (b *builder) stepSpecs() map[string]Spec {
 	specs := map[string]Spec{}
-	for _, s := range b.playbook.Steps() {
+	for _, s := range b.allSteps {
 		spec, ok := b.Registry[s.Action.Value]
 		if !ok {
 			names := slices.Sorted(maps.Keys(b.Registry))
@@ -304,6 +276,7 @@ func (b *builder) play(play schema.Play, limit map[string]bool) {
 	if len(play.Vars) > 0 {
 		out.vars = b.hosts(play.Vars)
 	}
+	b.memo = b.findMemo()
 	before := b.d.Len()
 	unknown := &b.d
 	if play.MayBeEmpty {
@@ -376,7 +349,7 @@ func (b *builder) steps(steps []schema.Step, in PlannedPlay) []PlannedStep {
 		p := PlannedStep{
 			ID: s.ID.Value, Name: s.Name, Action: s.Action.Value, Off: s.Off, Timeout: s.Timeout.Std(), Once: s.Once, Warns: s.OnError == "warn",
 			spec: spec, pos: s.ID.Pos, hosts: map[string]*boundStep{}, Retry: schema.Retry{Attempts: 1, Backoff: 1},
-			args: withDefaults(b.withoutFormer(s), spec), documentID: s.ID.Value, workspace: s.ID.Value,
+			args: b.argumentsWithDefaults(s, spec), documentID: s.ID.Value, workspace: s.ID.Value,
 		}
 		if s.Each != nil {
 			p.items = map[string][]*PlannedStep{}
@@ -393,12 +366,10 @@ func (b *builder) steps(steps []schema.Step, in PlannedPlay) []PlannedStep {
 			return list
 		}
 		if len(hosts) == 0 { // excluded by --limit: check it anyway
-			for _, h := range slices.Sorted(maps.Keys(in.vars))[:min(1, len(in.vars))] {
-				b.bind(p.unbound(), s, in.vars[h])
-			}
+			b.checkWithoutHosts(p.unbound(), s, in.vars)
 		}
 		list = append(list, p)
-		b.previous[s.ID.Value] = resultTypes(s, spec)
+		b.previous[s.ID.Value] = b.resultTypes(s, spec)
 	}
 	return list
 }
@@ -410,11 +381,14 @@ func (b *builder) bindAll(p *PlannedStep, s schema.Step, hosts []string, vars ma
 		b.d.Add(s.ID.Pos, "%v", err)
 		return false
 	}
-	var first PlannedHost // the one whose step others share
-	var reads []string    // the variables in it
+	var shared sharedStep
 	for _, name := range hosts {
 		host := vars[name]
-		if p.shared != nil && host.like(first, reads) {
+		if p.shared == nil {
+			shared = b.recallStep(p.ID, host)
+			p.shared = shared.bound
+		}
+		if shared.fits(host) {
 			continue
 		}
 		before := b.d.Len()
@@ -424,12 +398,21 @@ func (b *builder) bindAll(p *PlannedStep, s schema.Step, hosts []string, vars ma
 		if p.shared != nil || p.items != nil || b.d.Len() > before {
 			continue
 		}
-		if used, ok := p.hosts[name].variables(); ok {
-			p.shared, first, reads = p.hosts[name], host, used
+		if reads, ok := p.hosts[name].variables(); ok {
+			shared = sharedStep{bound: p.hosts[name], host: host, reads: reads}
+			p.shared = shared.bound
 			delete(p.hosts, name)
+			b.rememberStep(p.ID, shared)
 		}
 	}
 	return true
+}
+
+// checkWithoutHosts checks a step of a play that has no hosts, with the first host of the inventory.
+func (b *builder) checkWithoutHosts(p *PlannedStep, s schema.Step, vars map[string]PlannedHost) {
+	if len(vars) > 0 {
+		b.bindAll(p, s, []string{b.listed[0].Name}, vars)
+	}
 }
 
 // bindOnce checks a step for one host, and one item of each, and evaluates what is known at
@@ -460,6 +443,9 @@ func (b *builder) bindOnce(p *PlannedStep, s schema.Step, host PlannedHost) *bou
 // checkDisabled reports steps that an overlay disables although other steps need their
 // outputs.
 func (b *builder) checkDisabled() {
+	if !slices.ContainsFunc(b.allSteps, func(s schema.Step) bool { return s.Off != "" }) {
+		return
+	}
 	needed := map[string][]string{} // by step: the steps that need it
 	disabled := map[string]bool{}
 	for _, play := range b.plan.Plays {
@@ -472,7 +458,7 @@ func (b *builder) checkDisabled() {
 			}
 		}
 	}
-	for _, s := range b.playbook.Steps() {
+	for _, s := range b.allSteps {
 		if users := needed[s.ID.Value]; disabled[s.ID.Value] && len(users) > 0 {
 			b.d.Add(s.OffPos, "step %q is disabled, but other steps need its outputs: %s; disable them as well", s.ID.Value, strings.Join(users, ", "))
 		}

@@ -81,6 +81,7 @@ func (s *PlannedStep) unbound() *PlannedStep {
 // bind checks a step for one host, and adds the result to p. It reports whether the budget
 // allows for more.
 func (b *builder) bind(p *PlannedStep, s schema.Step, host PlannedHost) bool {
+	b.stepID = s.ID.Value
 	if s.Each == nil {
 		p.hosts[host.Name] = b.bindOnce(p, s, host)
 		return b.budget.Spend(0) == nil

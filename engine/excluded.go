@@ -102,7 +102,7 @@ func (b *builder) bindQueryStep(p *PlannedPlay, step *PlannedStep) {
 
 // source returns a step as the documents define it.
 func (b *builder) source(step *PlannedStep) schema.Step {
-	all := b.playbook.Steps()
+	all := b.allSteps
 	return all[slices.IndexFunc(all, func(s schema.Step) bool { return s.ID.Value == step.ID })]
 }
 
@@ -124,11 +124,17 @@ func (s *boundStep) expressions() []*language.Expression {
 	return slices.DeleteFunc(all, func(e *language.Expression) bool { return e == nil })
 }
 
-// variables returns the variables that a step reads. ok is false if the step depends on the
-// host in another way too.
+// variables returns the variables whose values were used to check a step. ok is false if the check depends on
+// the host in another way too. What an expression reads only during the run makes no difference to it.
 func (s *boundStep) variables() (names []string, ok bool) {
 	for _, e := range s.expressions() {
-		if e.PerHost() || e.Secret != "" || len(e.Unknown) > 0 {
+		if e.Secret != "" || len(e.Unknown) > 0 {
+			return nil, false
+		}
+		if !e.Static() {
+			continue
+		}
+		if e.PerHost() {
 			return nil, false
 		}
 		names = append(names, e.Vars...)

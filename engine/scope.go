@@ -30,7 +30,7 @@ func (b *builder) scope(host PlannedHost) language.Scope {
 		known = b.newScope(host)
 		b.scopes[host.signature] = known
 	}
-	known.Host, known.ReadVars = host.Name, b.readVars
+	known.Host = host.Name
 	return known
 }
 
@@ -38,12 +38,15 @@ func (b *builder) newScope(h PlannedHost) language.Scope {
 	if b.hostTypes == nil {
 		b.hostTypes = b.allHosts()
 	}
-	steps := map[string]bool{}
-	for _, s := range b.playbook.Steps() {
-		steps[s.ID.Value] = true
+	if b.memo.stepIDs == nil {
+		b.memo.stepIDs = map[string]bool{}
+		for _, s := range b.allSteps {
+			b.memo.stepIDs[s.ID.Value] = true
+		}
 	}
-	in := language.Scope{Statuses: Statuses, AllSteps: steps, Signature: h.signature, AnyHostVars: b.varNames, Budget: b.budget, Secret: b.secret, OpenEnded: h.openEnded, ReadVars: b.readVars, OtherPlays: b.playVars, Playbook: b.plan.Name, Warn: b.warn, Types: types.Map{
-		"vars": h.varTypes(), "host": h.hostTypes(),
+	host := h.hostTypes()
+	in := language.Scope{Statuses: Statuses, AllSteps: b.memo.stepIDs, Signature: h.signature, AnyHostVars: b.varNames, Budget: b.budget, Secret: b.secret, OpenEnded: h.openEnded, ReadVars: b.readVars, OtherPlays: b.playVars, Playbook: b.plan.Name, Warn: b.warn, Types: types.Map{
+		"vars": host["vars"], "host": host,
 		"steps": b.previous, "hosts": b.hostTypes, "run": runTypes,
 	}}
 	if b.Facts != nil {
@@ -59,15 +62,15 @@ func (b *builder) newScope(h PlannedHost) language.Scope {
 // hosts share one type: a variable whose type differs between hosts may be anything.
 func (b *builder) allHosts() types.Map {
 	steps := types.Map{}
-	for _, s := range b.playbook.Steps() {
+	for _, s := range b.allSteps {
 		if spec, ok := b.specs[s.ID.Value]; ok {
-			steps[s.ID.Value] = resultTypes(s, spec)
+			steps[s.ID.Value] = b.resultTypes(s, spec)
 		} else {
 			steps[s.ID.Value] = types.Map{types.Extra: types.Any}
 		}
 	}
 	vars, forms := types.Map{}, map[string]string{}
-	for _, h := range b.plan.Hosts {
+	for _, h := range b.signatures {
 		for name, v := range h.Vars {
 			form, known := forms[name]
 			if forms[name] = language.Signature(v); known && form != forms[name] {
@@ -101,7 +104,7 @@ func (b *builder) evaluateCondition(e *language.Expression, h PlannedHost) {
 
 // values returns what expressions can use before a run.
 func (b *builder) values(h PlannedHost) map[string]any {
-	return map[string]any{"vars": h.Vars, "host": h.hostValues(), "run": b.Run.values(), language.Item: h.item}
+	return map[string]any{"vars": h.Vars, "host": h.hostValues(), "run": b.runValues, language.Item: h.item}
 }
 
 func (b *builder) condition(t schema.Text, in language.Scope) *language.Expression {
@@ -115,13 +118,34 @@ func (b *builder) expression(code string, at language.Places, in language.Scope,
 	if e := b.expressions[key]; e != nil {
 		return e
 	}
+	if e := b.memo.expressions[memoKey{b.stepID, key}]; e != nil {
+		b.expressions[key] = e
+		b.noteUse(e, b.memo.effects[e])
+		return e
+	}
+	had := effects{readVars: map[string]bool{}}
+	in.ReadVars = had.readVars
+	in.Warn = func(text string) { had.warnings = append(had.warnings, text) }
 	e := language.Compile(code, at, in, &b.d, options...)
+	b.noteUse(e, had)
 	if e != nil {
 		b.expressions[key] = e
-		for _, name := range e.Unknown {
-			b.unknown[name] = true
-		}
-		maps.Copy(b.plan.outputs, e.Members)
+		b.rememberExpression(memoKey{b.stepID, key}, e, had)
 	}
 	return e
+}
+
+// noteUse records what an expression reads, and its warnings. e is nil if it has errors.
+func (b *builder) noteUse(e *language.Expression, had effects) {
+	maps.Copy(b.readVars, had.readVars)
+	for _, text := range had.warnings {
+		b.warn(text)
+	}
+	if e == nil {
+		return
+	}
+	for _, name := range e.Unknown {
+		b.unknown[name] = true
+	}
+	maps.Copy(b.plan.outputs, e.Members)
 }

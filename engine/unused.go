@@ -30,7 +30,7 @@ func (b *builder) checkUnused() {
 	for _, vars := range b.readIn {
 		maps.Copy(read, vars)
 	}
-	if read[types.Extra] || len(b.specs) < len(b.playbook.Steps()) {
+	if read[types.Extra] || len(b.specs) < len(b.allSteps) {
 		return // it is unknown what is read
 	}
 	declared := slices.Sorted(maps.Keys(b.Playbook.Vars))

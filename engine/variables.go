@@ -30,6 +30,21 @@ type variables struct {
 	budget    *language.Budget
 	d         *schema.Diagnostics
 	warn      func(text string)
+
+	literals  map[literalKey]literalValue // shared by all hosts
+	readsHost bool                        // an expression has read the host
+}
+
+// literalKey identifies the value of a variable as a document has it.
+type literalKey struct {
+	name string
+	node *yaml.Node
+}
+
+// literalValue is a value without expressions, which is the same on every host.
+type literalValue struct {
+	value any
+	cost  int // for each host that has it
 }
 
 // resolveAll evaluates all variables. Errors are added to d.
@@ -61,14 +76,25 @@ func (v *variables) resolve(name string) {
 		v.values[name] = v.read(name, v.raw[name])
 		return
 	}
+	key := literalKey{name, v.raw[name].Node}
+	if known, ok := v.literals[key]; ok && v.budget.Spend(known.cost) == nil {
+		v.values[name] = known.value
+		return
+	}
 	v.resolving = append(v.resolving, name)
 	before := v.d.Len()
-	result := language.Interpolate(v.raw[name], v.eval, func(x schema.Value) *yaml.Node {
+	literal := true
+	eval := func(code string, at language.Places) (any, bool) {
+		literal = false
+		return v.eval(code, at)
+	}
+	result := language.Interpolate(v.raw[name], eval, func(x schema.Value) *yaml.Node {
 		v.invalid[name] = true
 		return x.Node
 	}, v.d)
 	v.resolving = v.resolving[:len(v.resolving)-1]
-	if err := v.budget.Spend(1 + language.TextSize(result.Node)/64); err != nil && v.d.Len() == before {
+	cost := 1 + language.TextSize(result.Node)/64
+	if err := v.budget.Spend(cost); err != nil && v.d.Len() == before {
 		v.d.Add(v.raw[name].Pos(), "%v", err)
 	}
 	if v.d.Len() > before {
@@ -76,6 +102,9 @@ func (v *variables) resolve(name string) {
 	}
 	if !v.invalid[name] {
 		v.values[name] = v.read(name, result)
+	}
+	if literal && !v.invalid[name] {
+		v.literals[key] = literalValue{v.values[name], cost}
 	}
 }
 
@@ -119,6 +148,7 @@ func (v *variables) eval(code string, at language.Places) (any, bool) {
 	if e == nil {
 		return nil, false
 	}
+	v.readsHost = v.readsHost || e.PerHost()
 	for _, name := range e.Unknown {
 		v.unknown[name] = true
 		v.secret[v.resolving[len(v.resolving)-1]] = true

@@ -129,6 +129,17 @@ func (s *Source) from(line, column int) []byte {
 		return nil
 	}
 	data := s.Data
+	// Counting the line breaks of a block is much faster than looking for each of them.
+	for _, block := range []int{4096, 512} {
+		for len(data) > block {
+			breaks := bytes.Count(data[:block], []byte("\n"))
+			if breaks >= line-1 {
+				break
+			}
+			line -= breaks
+			data = data[block:]
+		}
+	}
 	for ; line > 1; line-- {
 		end := bytes.IndexByte(data, '\n')
 		if end < 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -39,6 +40,8 @@ lists the variables that they must contain.`,
 		ValidArgsFunction: completePlaybooks,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && isFleet(args[0]) {
+				// Each cluster leaves garbage and little else, so the collector would run all the time.
+				defer debug.SetGCPercent(debug.SetGCPercent(300))
 				return lintFleets(cmd.Context(), std, docs, args)
 			}
 			cluster := docs.examined(std)

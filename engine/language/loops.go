@@ -30,9 +30,12 @@ type Budget struct{ left atomic.Int64 }
 // NewBudget returns the budget of one Compile.
 func NewBudget() *Budget {
 	a := &Budget{}
-	a.left.Store(maxCost)
+	a.Reset()
 	return a
 }
+
+// Reset makes it the budget of another Compile.
+func (a *Budget) Reset() { a.left.Store(maxCost) }
 
 // Spend takes n from the budget, and returns an error if it is used up.
 func (a *Budget) Spend(n int) error {

@@ -31,6 +31,7 @@ type loaded struct {
 	limit     schema.Hosts
 	plugins   engine.Registry            // actions that are not part of Certbook
 	declared  func(variable string) bool // by another playbook
+	cache     *LintCache                 // may be nil
 
 	operation string    // the ID of the first attempt, if there was one
 	started   time.Time // zero for now
@@ -42,7 +43,8 @@ type loaded struct {
 // far enough, these include errors that only show when the steps are compiled.
 func (c *Cluster) load(ctx context.Context, playbook string) (*loaded, error) {
 	o := c.opt
-	out := loaded{plugins: plugin.Installed(plugin.Dirs(home())), declared: playbooks.Declares}
+	cache := c.lintCache()
+	out := loaded{plugins: cache.installedPlugins(), declared: playbooks.Declares, cache: cache}
 	if o.AnyVariables {
 		out.declared = func(string) bool { return true }
 	}
@@ -54,9 +56,9 @@ func (c *Cluster) load(ctx context.Context, playbook string) (*loaded, error) {
 	}
 	var err error
 	var broken error
-	out.playbook, broken = ReadPlaybook(playbook)
+	out.playbook, broken = cache.readPlaybook(playbook)
 	for _, name := range o.Overlays {
-		overlay, err := ReadOverlay(name)
+		overlay, err := cache.readOverlay(name)
 		add(err)
 		out.overlays = append(out.overlays, overlay)
 	}
@@ -112,11 +114,8 @@ func ReadPlaybook(name string) (*schema.Playbook, error) {
 
 // ReadOverlay reads the file of an overlay.
 func ReadOverlay(name string) (*schema.Overlay, error) {
-	src, err := schema.ReadSource(name)
-	if err != nil {
-		return nil, err
-	}
-	return schema.ParseOverlay(src)
+	var uncached *LintCache
+	return uncached.readOverlay(name)
 }
 
 // Selection returns Limit in the form that [schema.Inventory.Select] takes.
@@ -150,6 +149,7 @@ func (l *loaded) compile(ctx actions.Context, id string, plan bool) (*engine.Pla
 	compiled, err := engine.Compiler{
 		Registry: registry, Playbook: l.playbook, Overlays: slices.Concat(l.site, l.overlays), Inventory: l.inventory,
 		Set: l.set, Limit: l.limit, Declared: l.declared, Run: engine.RunInfo{ID: id, Operation: l.operation, Started: cmp.Or(l.started, now), Plan: plan},
+		Cache: l.cache.engineCache(),
 	}.Compile()
 	if err != nil {
 		return nil, usageError{err}

@@ -32,13 +32,13 @@ func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.
 			continue
 		}
 		files = append(files, file)
-		overlay, err := readSiteOverlay(named)
+		overlay, err := c.readSiteOverlay(named)
 		switch {
 		case err != nil && name == "rollback":
 			c.noticeOnce(fmt.Sprintf("warning: %v", err))
 		case err != nil:
 			errs = append(errs, err)
-		case isFor(name, overlay, changed):
+		case c.isFor(name, overlay, changed):
 			list = append(list, overlay)
 		default:
 			if len(overlay.Plays)+len(overlay.Steps)+len(overlay.Insert) > 0 && name != "check" && !c.opt.Terse && !c.opt.Lint {
@@ -50,7 +50,7 @@ func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.
 	return list, errors.Join(errs...)
 }
 
-func readSiteOverlay(named schema.Text) (*schema.Overlay, error) {
+func (c *Cluster) readSiteOverlay(named schema.Text) (*schema.Overlay, error) {
 	src, err := schema.ReadSource(named.Path())
 	if err != nil && named.Pos.Source == nil {
 		return nil, err
@@ -63,20 +63,20 @@ func readSiteOverlay(named schema.Text) (*schema.Overlay, error) {
 	if info, err := os.Stat(src.Name); named.Pos.Source != nil && !filepath.IsLocal(named.Value) && (err != nil || info.Mode()&0o004 == 0) {
 		src.Hidden = "the inventory names a file outside its directory that other users may not read" // it may be a key
 	}
-	return schema.ParseOverlay(src)
+	return c.lintCache().parseOverlay(src)
 }
 
 // isFor reports whether an overlay is for the playbook with this name: it is for the first that has
 // all its steps and plays, of the user's own, renew, and the other shipped ones. If none has, it is
 // for the very first, which reports the errors. changed has the playbooks with the overlays so far.
-func isFor(name string, overlay *schema.Overlay, changed map[string]*schema.Playbook) bool {
+func (c *Cluster) isFor(name string, overlay *schema.Overlay, changed map[string]*schema.Playbook) bool {
 	order := append([]string{"renew"}, playbooks.Names()...)
 	if !slices.Contains(order, name) {
 		order = append([]string{name}, order...)
 	}
 	for _, other := range order {
 		if changed[other] == nil {
-			changed[other], _ = ReadPlaybook(other) // shipped ones are valid
+			changed[other], _ = c.lintCache().readPlaybook(other) // shipped ones are valid
 		}
 		if book, err := changed[other].With(overlay); err == nil {
 			changed[other] = book
@@ -89,6 +89,9 @@ func isFor(name string, overlay *schema.Overlay, changed map[string]*schema.Play
 // usedBy returns the variables that a playbook has, and those that their values use.
 func usedBy(book *schema.Playbook, vars map[string]schema.Value) map[string]schema.Value {
 	used := map[string]schema.Value{}
+	if len(vars) == 0 {
+		return used
+	}
 	for texts := []string{string(book.Source.Data)}; len(texts) > 0; texts = texts[1:] {
 		for _, use := range variableUse().FindAllStringSubmatch(texts[0], -1) {
 			if v, ok := vars[use[1]]; ok && used[use[1]].Node == nil {

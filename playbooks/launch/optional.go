@@ -20,7 +20,7 @@ func (l *loaded) addOptional() error {
 		if err != nil {
 			return err
 		}
-		overlay, err := schema.ParseOverlay(src)
+		overlay, err := l.cache.parseOverlay(src)
 		if err != nil {
 			return err
 		}

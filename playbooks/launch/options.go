@@ -32,6 +32,8 @@ type Options struct {
 	Terse     bool // do not say how the inventory was understood, as a timer would every night
 	Lint      bool // documents are only examined: ask nothing, and open secrets only with Identities
 
+	LintCache *LintCache // with Lint: what several clusters share; may be nil
+
 	AnyVariables bool // the documents are for another playbook, and may set variables that no shipped one has
 
 	SignKey string         // file with a key that signs the log

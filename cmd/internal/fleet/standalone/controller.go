@@ -92,7 +92,11 @@ func (c *Controller) Limit(terms []string) error {
 // twice. It connects to no host. Unless trust is nil, it is asked about every file.
 func (c *Controller) Examine(ctx context.Context, playbook string, trust func(file string) error) error {
 	errs, masters := make([]error, len(c.Fleet.Clusters)), make([][]string, len(c.Fleet.Clusters))
-	c.each(ctx, func(i int, cluster work.Cluster) { masters[i], errs[i] = examine(ctx, cluster, playbook, trust) })
+	cache := &launch.LintCache{}
+	c.each(ctx, func(i int, cluster work.Cluster) {
+		cluster.LintCache = cache
+		masters[i], errs[i] = examine(ctx, cluster, playbook, trust)
+	})
 	if ctx.Err() != nil {
 		return launch.ErrInterrupted
 	}

@@ -1,0 +1,74 @@
+//go:build bench
+
+package bench_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// The most that lint may need for the largest inputs.
+const (
+	lintCPU    = 10 * time.Second
+	lintMemory = 400e6
+)
+
+// fleetOfStores writes a fleet whose clusters share an overlay, and differ in names, addresses and a variable.
+func fleetOfStores(t *testing.T, clusters int) string {
+	t.Helper()
+	const inventory = `version: 1
+hosts:
+  s%[1]d-m1: {address: %[2]s.1}
+  s%[1]d-m2: {address: %[2]s.2}
+  s%[1]d-m3: {address: %[2]s.3}
+groups: {masters: {hosts: [s%[1]d-m1, s%[1]d-m2, s%[1]d-m3]}}
+vars: {add_sans: [api.s%[1]d.example.org]}
+`
+	dir := t.TempDir()
+	for i := range clusters {
+		write(t, dir, fmt.Sprintf("store-%d.yaml", i), fmt.Sprintf(inventory, i, fmt.Sprintf("10.%d.%d", i/250, i%250)))
+	}
+	write(t, dir, "site.yaml", `version: 1
+name: site
+insert: [{after: renew, steps: [{id: tell, action: run-command, with: {argv: [logger, renewed]}}]}]
+`)
+	return write(t, dir, "fleet.yaml", "version: 1\nclusters: [{inventory: store-*.yaml, overlays: [site.yaml]}]\n")
+}
+
+// largeCluster writes an inventory of three masters and many workers.
+func largeCluster(t *testing.T, hosts int) string {
+	t.Helper()
+	var text strings.Builder
+	var names []string
+	text.WriteString("version: 1\nhosts:\n")
+	for i := range hosts {
+		names = append(names, fmt.Sprint("n", i))
+		fmt.Fprintf(&text, "  n%d: {address: 10.0.%d.%d}\n", i, i/250, i%250)
+	}
+	fmt.Fprintf(&text, "groups:\n  masters: {hosts: [%s]}\n", strings.Join(names[:3], ", "))
+	fmt.Fprintf(&text, "  workers: {hosts: [%s]}\n", strings.Join(names[3:], ", "))
+	return write(t, t.TempDir(), "inventory.yaml", text.String())
+}
+
+// TestLint compares lint for a large fleet and a large inventory with lint for a tenth of each.
+func TestLint(t *testing.T) {
+	certbook := build(t, "certbook/cmd/certbook")
+	fleet := func(clusters int) client {
+		return client{name: fmt.Sprint(clusters, " clusters"), argv: []string{certbook, "lint", fleetOfStores(t, clusters)}, want: ": ok"}
+	}
+	inventory := func(hosts int) client {
+		return client{name: fmt.Sprint(hosts, " hosts"), argv: []string{certbook, "lint", "-i", largeCluster(t, hosts)}, want: ": ok"}
+	}
+	for title, clients := range map[string][]client{
+		"lint of a fleet":      {fleet(500), fleet(5_000)},
+		"lint of an inventory": {inventory(2_000), inventory(20_000)},
+	} {
+		large := race(t, title, 1, clients)[1]
+		assert.Less(t, large.cpu, lintCPU, title)
+		assert.Less(t, large.memory<<10, int64(lintMemory), title)
+	}
+}

@@ -1,0 +1,124 @@
+package launch_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"certbook/playbooks/launch"
+
+	"github.com/stretchr/testify/require"
+)
+
+// picky is a playbook whose errors and warnings depend on the inventory in many ways.
+const picky = `version: 1
+name: picky
+vars: {wait: 5s, count: 1, label: "at ${vars.wait}"}
+plays:
+- name: first
+  hosts: masters
+  steps:
+  - {id: by_value, action: wait-ready, with: {within: "${vars.wait}"}}
+  - {id: by_type, action: assert, with: {that: "${vars.count > 0}", message: "${vars.label}"}}
+  - {id: by_name, action: wait-ready, with: {within: '${host.name == "odd" ? "never" : "1s"}'}}
+  - {id: at_run_time, action: assert, when: steps.by_name.changed && vars.extra > 0, with: {that: true, message: x}}
+  - {id: names_a_host, action: assert, with: {that: "${hosts.m1.steps.by_value.changed}", message: x}}
+  - {id: of_all_hosts, action: assert, with: {that: "${all(values(hosts), .vars.extra > 0)}", message: x}}
+  - {id: former_name, action: assert, with: {that: "${len(facts) == 0}", message: x}}
+  - {id: loop, action: assert, with: {that: "${all(1..vars.count, all(1..1000, # > 0))}", message: x}}
+  - {id: items, action: wait-ready, each: ["${vars.wait}", 1s], with: {within: "${item}"}}
+- name: second
+  hosts: workers
+  may_be_empty: true
+  vars: {pause: "${vars.wait}"}
+  steps:
+  - {id: of_the_play, action: wait-ready, with: {within: "${vars.pause}"}}
+`
+
+// examined returns all that lint can say about a playbook for one inventory.
+func examined(t *testing.T, cache *launch.LintCache, inventory, playbook string) string {
+	t.Helper()
+	var said strings.Builder
+	options := launch.Options{Lint: true, LintCache: cache, Notices: &said}
+	options.Inventory = inventory
+	job, err := launch.New(options).Load(t.Context(), playbook)
+	if err != nil {
+		return fmt.Sprint(&said, err)
+	}
+	plan, err := job.Compile()
+	if err != nil {
+		return fmt.Sprint(&said, err)
+	}
+	return fmt.Sprint(&said, plan.Unused, plan.Warnings, plan.AssumedSecret, plan.HostNames(), plan.Documents)
+}
+
+func writeDocument(t *testing.T, dir, name, text string) string {
+	t.Helper()
+	file := filepath.Join(dir, name)
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	return file
+}
+
+// TestLintCacheLosesNothing examines inventories in random orders. What a cache has seen before must not matter.
+func TestLintCacheLosesNothing(t *testing.T) {
+	dir := t.TempDir()
+	playbook := writeDocument(t, dir, "picky.yaml", picky)
+	writeDocument(t, dir, "vars.yaml", "version: 1\nname: vars\nvars: {wait: soon}\n")
+	writeDocument(t, dir, "step.yaml", "version: 1\nname: step\nsteps: [{id: by_value, with: {within: '${vars.label}'}}]\n")
+	const usual = "hosts: {m1: {}, m2: {}}\ngroups: {masters: {hosts: [m1, m2]}}\n"
+	const withWorker = "groups: {masters: {hosts: [m1]}, workers: {hosts: [w1]}}\nvars: {extra: 1}\n"
+	cases := []struct{ inventory, says string }{
+		{usual + "vars: {extra: 1}", "facts"},
+		{usual + "vars: {extra: 2, wait: 7s}", "facts"},
+		{usual + "vars: {extra: 1, wait: never}", `not a duration: "never"`},
+		{usual + "vars: {extra: text}", "mismatched types"},
+		{usual, `no variable "extra"`},
+		{usual + "vars: {extra: 1, region: north}", `variable "region" is not used`},
+		{usual + "vars: {extra: 1, wiat: 1s}", `did you mean "wait"`},
+		{usual + "vars: {extra: 1, count: 300}", "facts"},
+		{usual + "vars: {extra: 1, count: 301}", "facts"},
+		{usual + "vars: {extra: 1, count: 2000}", "its loops take too long"},
+		{usual + "vars: {extra: 1}\noverlays: [vars.yaml]", `not a duration: "soon"`},
+		{usual + "vars: {extra: 1}\noverlays: [step.yaml]", `not a duration: "at 5s"`},
+		{"hosts: {m1: {}, odd: {}}\ngroups: {masters: {hosts: [m1, odd]}}\nvars: {extra: 1}", `not a duration: "never"`},
+		{"hosts: {a1: {}}\ngroups: {masters: {hosts: [a1]}}\nvars: {extra: 1}", `no host "m1"`},
+		{"hosts: {m1: {}, w1: {}}\n" + withWorker, "w1"},
+		{"hosts: {m1: {}, w1: {vars: {wait: later}}}\n" + withWorker, `not a duration: "later"`},
+		{"hosts: {m1: {}, odd: {}}\ngroups: {masters: {hosts: [m1]}, workers: {hosts: [odd]}}\n" +
+			`vars: {extra: 1, wait: '${host.name == "odd" ? "late" : "1s"}'}`, `not a duration: "late"`},
+	}
+	var files, alone []string
+	for i, c := range cases {
+		files = append(files, writeDocument(t, dir, fmt.Sprint("inventory-", i, ".yaml"), "version: 1\n"+c.inventory+"\n"))
+		alone = append(alone, examined(t, nil, files[i], playbook))
+		require.Contains(t, alone[i], c.says, c.inventory)
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 3 {
+		cache := &launch.LintCache{}
+		for _, i := range append(random.Perm(len(cases)), random.Perm(len(cases))...) {
+			require.Equal(t, alone[i], examined(t, cache, files[i], playbook), cases[i].inventory)
+		}
+	}
+}
+
+// TestLintCacheSavesWork counts allocations, which unlike time do not depend on the load of the machine.
+func TestLintCacheSavesWork(t *testing.T) {
+	dir := t.TempDir()
+	cache := &launch.LintCache{}
+	allocations := func(store int) uint64 {
+		text := fmt.Sprintf("version: 1\nhosts: {s%d: {}}\ngroups: {masters: {hosts: [s%[1]d]}}\nvars: {add_sans: [api%[1]d]}\n", store)
+		inventory := writeDocument(t, dir, fmt.Sprint(store, ".yaml"), text)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		require.Contains(t, examined(t, cache, inventory, "renew"), fmt.Sprintf("[s%d]", store))
+		runtime.ReadMemStats(&after)
+		return after.Mallocs - before.Mallocs
+	}
+	first := allocations(1)
+	require.Less(t, allocations(2), first/10)
+}
