@@ -96,6 +96,10 @@ func (r *argumentReader) evaluate(code string, at language.Places) (value any, o
 	if e.Secret != "" {
 		r.plan.secrets.add(v)
 	}
+	// A text that reads the host is usually another one on each host, so comparing it would be wasted.
+	if _, isText := v.(string); e.PerHost() && !isText {
+		r.out.hostValues = append(r.out.hostValues, evaluated{e, v})
+	}
 	return v, true
 }
 

@@ -52,15 +52,6 @@ type effects struct {
 	warnings []string
 }
 
-// sharedStep is a step that was bound for one host, and is the same for all hosts that are like it.
-type sharedStep struct {
-	bound *boundStep
-	host  PlannedHost
-	reads []string // the variables whose values it depends on
-}
-
-func (s sharedStep) fits(host PlannedHost) bool { return s.bound != nil && host.like(s.host, s.reads) }
-
 func newMemo(sources []*schema.Source) *memo {
 	return &memo{
 		sources:     sources,
@@ -154,7 +145,7 @@ func (b *builder) rememberStep(id string, step sharedStep) {
 // recallStep returns the step of an earlier compilation, if it fits a host.
 func (b *builder) recallStep(id string, host PlannedHost) sharedStep {
 	step := b.memo.steps[id]
-	if !step.fits(host) {
+	if !b.fits(step, host) {
 		return sharedStep{}
 	}
 	for _, e := range step.bound.expressions() {

@@ -386,9 +386,10 @@ func (b *builder) bindAll(p *PlannedStep, s schema.Step, hosts []string, vars ma
 		host := vars[name]
 		if p.shared == nil {
 			shared = b.recallStep(p.ID, host)
-			p.shared = shared.bound
-		}
-		if shared.fits(host) {
+			if p.shared = shared.bound; p.shared != nil {
+				continue
+			}
+		} else if b.fits(shared, host) {
 			continue
 		}
 		before := b.d.Len()
@@ -398,8 +399,8 @@ func (b *builder) bindAll(p *PlannedStep, s schema.Step, hosts []string, vars ma
 		if p.shared != nil || p.items != nil || b.d.Len() > before {
 			continue
 		}
-		if reads, ok := p.hosts[name].variables(); ok {
-			shared = sharedStep{bound: p.hosts[name], host: host, reads: reads}
+		if step, ok := share(p.hosts[name], host); ok {
+			shared = step
 			p.shared = shared.bound
 			delete(p.hosts, name)
 			b.rememberStep(p.ID, shared)

@@ -124,24 +124,6 @@ func (s *boundStep) expressions() []*language.Expression {
 	return slices.DeleteFunc(all, func(e *language.Expression) bool { return e == nil })
 }
 
-// variables returns the variables whose values were used to check a step. ok is false if the check depends on
-// the host in another way too. What an expression reads only during the run makes no difference to it.
-func (s *boundStep) variables() (names []string, ok bool) {
-	for _, e := range s.expressions() {
-		if e.Secret != "" || len(e.Unknown) > 0 {
-			return nil, false
-		}
-		if !e.Static() {
-			continue
-		}
-		if e.PerHost() {
-			return nil, false
-		}
-		names = append(names, e.Vars...)
-	}
-	return names, true
-}
-
 // queryExcluded runs the read-only steps on the excluded hosts of a play, and reports
 // whether the play may start. A host that cannot be reached is ignored only if it was
 // excluded by name, or if the play continues without failed hosts. A resumed run may

@@ -143,6 +143,8 @@ type boundStep struct {
 	item  any                             // the current item of each
 	exprs map[string]*language.Expression // those in the arguments, by their text
 
+	hostValues []evaluated // of those in the arguments that read the host, and were evaluated before the run
+
 	effect Effect // of the action with these arguments
 	repeat Repeat // likewise
 }
