@@ -96,7 +96,7 @@ func (s *simulation) node(name string) *hosttest.Fake {
 	f.Put("/var/lib/kubelet/config.yaml", []byte("kind: KubeletConfiguration\nrotateCertificates: true\n"))
 	f.SetNow(time.Now())
 	f.Handle("sh", says("")) // scripts that look for problems or save files
-	f.HandleFunc(func(c engine.Command) bool { return strings.Contains(c.Purpose, "node's lease") }, func(ctx context.Context, c engine.Command) (engine.Output, error) {
+	f.HandleFunc(func(c engine.Command) bool { return strings.Contains(c.Purpose, "as the node") }, func(ctx context.Context, c engine.Command) (engine.Output, error) {
 		return says("HTTP/1.0 200 OK\r\n\r\n"+lease(name))(ctx, c)
 	})
 	nodetest.Systemd(f, "kubelet")
