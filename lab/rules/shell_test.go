@@ -90,6 +90,7 @@ var byLine = map[string]string{
 	"actions/files/backup_dir.go exist":                     "yes or no",
 	"actions/files/backup_dir.go checkSpace":                "sizes",
 	"actions/renew/immutable.go immutable":                  "numbers",
+	"actions/internal/issue/possession.go SignWithKeyOf":    "signatures in base64",
 	"actions/gate/preflight.go judge":                       "numbers, command lines without newlines, and paths of root's",
 	"actions/restart/restart_service.go notFound":           "names of units",
 	"actions/node/units.go ShowUnit":                        "properties of a unit",
