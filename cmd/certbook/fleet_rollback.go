@@ -27,9 +27,9 @@ func fleetRollbackCommand(std streams) *cobra.Command {
 		Long: `Does what 'certbook rollback' does, on each cluster that a rollout has changed.
 ROLLOUT is an ID; the default is the last rollout that has changed a cluster.
 
-The last wave goes first. Each wave keeps its parallel and max_failures, but none
-soaks or waits for an approval. The command shows its plan and asks; without a
-terminal it needs --yes. Repeat it to undo what it has left out.
+The last wave goes first. Each wave keeps its parallel and max_failures, but
+none soaks or waits for an approval. The command shows its plan and asks;
+without a terminal it needs --yes. Repeat it to undo what it has left out.
 
 The exit code is 5 if a cluster needs manual attention, else 1 if one has failed
 or stayed offline or busy, else 3 if something is left or needs attention.`,

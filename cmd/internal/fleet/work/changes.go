@@ -18,19 +18,26 @@ type change struct {
 	inPlace []history.Operation // the operations of which something is left on the hosts, oldest first
 	open    *leftover           // the operation, or its rollback, has stopped halfway
 	whole   bool                // the last task has made its change, and nothing of that was undone
+	logLost bool                // the log of a run that has changed it was removed or damaged
 	ended   time.Time           // when the last operation has ended; zero if it has not
 }
 
 // unproven reports whether the cluster was changed, and has not been proven healthy since.
 func (ch change) unproven() bool {
-	if len(ch.inPlace) == 0 || ch.Proof == proofDismissed {
+	switch {
+	case ch.Proof == proofDismissed:
 		return false
+	case ch.open != nil:
+		return true
 	}
-	return ch.open != nil || ch.Proof.missing()
+	return ch.Proof.missing() && (len(ch.inPlace) > 0 || ch.logLost)
 }
 
 // soakEnds returns the time from which a health check proves something about the change.
 func (ch change) soakEnds() time.Time {
+	if ch.logLost {
+		return time.Time{} // Nobody knows when it began.
+	}
 	if ch.ended.IsZero() {
 		return time.Now().UTC().Add(ch.Task.Soak)
 	}
@@ -38,9 +45,9 @@ func (ch change) soakEnds() time.Time {
 }
 
 // ownRuns returns the runs of this cluster. In 0.3.0, clusters with the same name shared a directory.
-func (c Cluster) ownRuns() (history.Runs, []error) {
-	all, unread := c.runs().Runs()
-	return slices.DeleteFunc(all, func(r *history.Run) bool { return !c.owns(r) }), unread
+func (c Cluster) ownRuns() history.Runs {
+	all, _ := c.runs().Runs() // The locks on the hosts stop a run after one whose log cannot be read.
+	return slices.DeleteFunc(all, func(r *history.Run) bool { return !c.owns(r) })
 }
 
 func (c Cluster) owns(r *history.Run) bool {
@@ -54,31 +61,14 @@ func (c Cluster) changes() ([]change, error) {
 	if err != nil || len(records) == 0 {
 		return nil, err
 	}
-	all, unread := c.ownRuns()
+	all := c.ownRuns()
 	open := all.Open()
 	var list []change
 	for _, rec := range records {
-		if err := c.checkReadable(rec, unread); err != nil {
-			return nil, err
-		}
 		list = append(list, c.changeOf(rec, all, open))
 	}
 	slices.SortFunc(list, func(a, b change) int { return strings.Compare(a.lastRun, b.lastRun) })
 	return list, nil
-}
-
-// checkReadable returns an error if the log of a change that lacks its proof is damaged. Such a change
-// must not look as if it had never been made.
-func (c Cluster) checkReadable(rec *record, unread []error) error {
-	if len(unread) == 0 || !rec.Proof.missing() {
-		return nil
-	}
-	for _, id := range rec.runIDs() {
-		if _, err := c.runs().Run(id); err != nil && !errors.As(err, new(*history.NotFoundError)) {
-			return err
-		}
-	}
-	return nil
 }
 
 func (c Cluster) changeOf(rec *record, all history.Runs, open []history.Operation) change {
@@ -86,8 +76,11 @@ func (c Cluster) changeOf(rec *record, all history.Runs, open []history.Operatio
 	seen := map[string]bool{}
 	for _, id := range rec.runIDs() {
 		i := slices.IndexFunc(all, func(r *history.Run) bool { return r.ID == id })
-		if i < 0 {
-			continue // The task has ended before its run began.
+		if i < 0 { // Usually the task has ended before its run began.
+			if id == rec.Run && rec.madeChange() && c.isUnreadable(id) {
+				ch.lastRun, ch.logLost = id, true
+			}
+			continue
 		}
 		op := all.Operation(all[i])
 		if seen[op.First().ID] || !c.hasChanged(op, rec) {
@@ -109,6 +102,12 @@ func (c Cluster) changeOf(rec *record, all history.Runs, open []history.Operatio
 		}
 	}
 	return ch
+}
+
+// isUnreadable reports whether the log of a run is gone or damaged, and not just that of another cluster.
+func (c Cluster) isUnreadable(run string) bool {
+	_, err := c.runs().Run(run)
+	return err != nil
 }
 
 func (r *record) madeChange() bool { return r.Report != nil && r.Report.Outcome == fleet.Changed }
@@ -157,7 +156,8 @@ func (c Cluster) Standing(rollout, playbook string) (fleet.Standing, error) {
 		unproven := ch.unproven() || ch.Report == nil && ch.Proof.missing() && c.Working()
 		switch {
 		case ch.Proof == proofDismissed:
-			s.Dismissed = s.Dismissed || own && len(ch.inPlace) > 0 || ch.open != nil
+			isLeft := len(ch.inPlace) > 0 || ch.logLost
+			s.Dismissed = s.Dismissed || isLeft && own || ch.open != nil
 		case ch.open != nil && playbook != "" && c.resumes(ch.open, playbook):
 			// The rollout finishes this run, and verifies the cluster afterwards.
 		case own && (unproven || ch.whole && ch.WasUnhealthy):

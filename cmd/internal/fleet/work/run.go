@@ -51,7 +51,7 @@ func (c Cluster) run(ctx context.Context, t fleet.Task) fleet.Report {
 
 // storedReport returns the report of a task that has ended, unless its change was undone since.
 func (c Cluster) storedReport(rec *record) fleet.Report {
-	if all, _ := c.ownRuns(); rec.madeChange() && !c.changeOf(rec, all, nil).whole {
+	if rec.madeChange() && !c.changeOf(rec, c.ownRuns(), nil).whole {
 		return undone()
 	}
 	return *rec.Report
@@ -128,7 +128,7 @@ type leftover struct {
 
 // unfinished returns the operation that stands in the way of a new run, or nil.
 func (c Cluster) unfinished() *leftover {
-	all, _ := c.ownRuns() // The locks on the hosts stop a run after one whose log cannot be read.
+	all := c.ownRuns()
 	if open := all.Open(); len(open) > 0 {
 		return &leftover{open[len(open)-1], true}
 	}
