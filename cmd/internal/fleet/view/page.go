@@ -83,6 +83,7 @@ func (d *FleetDocument) writePage(w io.Writer, p page) error {
 		"advice":    FleetCluster.advice,
 		"labels":    FleetCluster.labelList,
 		"renewed":   Operation.renewedText,
+		"short":     func(text string) string { return display.Short(text, 120) },
 		"text":      display.Line,
 		"date":      date,
 		"minute":    minute,
