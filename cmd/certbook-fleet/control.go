@@ -14,11 +14,13 @@ import (
 )
 
 func approveCommand(conn *connection) *cobra.Command {
-	return &cobra.Command{
+	var plans string
+	cmd := &cobra.Command{
 		Use:   "approve FILE|FLEET WAVE",
 		Short: "Approve the plans that the clusters of a wave have now",
-		Long: `Approves the plans that the clusters of a wave have now. 'certbook fleet plan'
-shows them at their site. A cluster whose plan changes needs another approval.`,
+		Long: `Approves the plans that the clusters of a wave have now. The command status
+shows them, and prints this command with --plans, so that it approves no others.
+A cluster whose plan changes needs another approval.`,
 		Args: arguments(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := conn.openNamed(cmd, args[0])
@@ -26,12 +28,14 @@ shows them at their site. A cluster whose plan changes needs another approval.`,
 				return err
 			}
 			defer s.Close()
-			return s.approve(cmd.Context(), args[1])
+			return s.approve(cmd.Context(), args[1], plans)
 		},
 	}
+	cmd.Flags().StringVar(&plans, "plans", "", "approve only if the plans are still those with this `ID`, which status has printed")
+	return cmd
 }
 
-func (s session) approve(ctx context.Context, wave string) error {
+func (s session) approve(ctx context.Context, wave, plans string) error {
 	if err := s.requireRunning(ctx); err != nil {
 		return err
 	}
@@ -46,6 +50,9 @@ func (s session) approve(ctx context.Context, wave string) error {
 	if !slices.Contains(waves, wave) {
 		return wrongUsage{display.Errorf("the rollout has no wave %q, only %s%s", wave, display.Names(waves, 10), schema.Suggest(wave, waves))}
 	}
+	if plans != "" && plans != now.plansID(wave) {
+		return display.Errorf("the plans that wait in wave %q are no longer those of --plans, so nothing was approved\nnext: %s", wave, s.command("status"))
+	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
 	var approved int
@@ -59,6 +66,7 @@ func (s session) approve(ctx context.Context, wave string) error {
 	case approved == 0:
 		return display.Errorf("no cluster of wave %q waits for an approval\nnext: %s", wave, s.command("status"))
 	}
+	now.printPlans(s.out, wave)
 	fmt.Fprintf(s.out, "Approved the plans of %s in wave %s.\n", display.Count(approved, "cluster"), wave)
 	return nil
 }

@@ -20,6 +20,11 @@ const (
 	startActivity     = "start"
 	statusQuery       = "status"
 	approveUpdate     = "approve"
+
+	checkWorkflow   = "certbook-check"
+	checkActivity   = "check"
+	messageWorkflow = "certbook-message"
+	tellActivity    = "tell"
 )
 
 // fleetID is the ID of a fleet's workflow, so it has one rollout at a time; that of its schedule; and
@@ -31,7 +36,8 @@ func siteQueue(name, site string) string { return fleetID(name) + "/" + site }
 
 // order is what a person has asked for, with start or schedule.
 type order struct {
-	Playbook string `json:"playbook"` // a name, which each worker looks up in its own list
+	Playbook string   `json:"playbook"`      // a name, which each worker looks up in its own list
+	Set      []string `json:"set,omitempty"` // NAME=VALUE, for variables that the workers allow
 	limits
 
 	dismiss []string // clusters; a schedule has none
@@ -51,7 +57,12 @@ type limits struct {
 type state struct {
 	*fleet.Rollout
 	limits
-	Digest string `json:"digest"` // of the document
+	announcements
+	Digest string   `json:"digest"`        // of the document
+	Set    []string `json:"set,omitempty"` // as in the order
+
+	// Outlines says by cluster what its plan would change, for those who approve it.
+	Outlines map[string]string `json:"outlines,omitempty"`
 
 	Wake time.Time `json:"wake,omitzero"` // when it goes on by itself
 
@@ -65,10 +76,11 @@ type state struct {
 	Reminded bool `json:"reminded,omitempty"` // an earlier rollout has left a [reminder]
 }
 
-// assignment is the argument of the activity. Its result is a [fleet.Result].
+// assignment is the argument of the activity. Its result is a [taskResult].
 type assignment struct {
 	fleet.Task
-	Digest string `json:"digest"`
+	Digest string   `json:"digest"`
+	Set    []string `json:"set,omitempty"`
 }
 
 // refusal is why a site has not begun a task. Details stay in the output of its worker.
@@ -79,6 +91,7 @@ const (
 	badDocument   refusal = "bad-document"
 	otherDocument refusal = "other-document"
 	notAllowed    refusal = "playbook-not-allowed"
+	badVariable   refusal = "variable-not-allowed"
 	badTask       refusal = "bad-task"
 	cannotStart   refusal = "cannot-start"
 )

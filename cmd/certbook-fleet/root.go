@@ -76,6 +76,7 @@ Exit codes:
   1  failed; of a rollout: a cluster has failed or was left out
   2  wrong usage or an invalid document
   3  the rollout has not ended, was cancelled, or a cluster needs attention
+  4  of check: a certificate has expired
   5  a cluster has failed and needs manual attention`,
 		Version:       version(),
 		SilenceErrors: true,
@@ -88,6 +89,7 @@ Exit codes:
 	conn := &connection{}
 	conn.flags(root.PersistentFlags())
 	root.AddCommand(workerCommand(conn), startCommand(conn), statusCommand(conn), approveCommand(conn), cancelCommand(conn), scheduleCommand(conn))
+	root.AddCommand(checkCommand(conn))
 	return root
 }
 
@@ -104,6 +106,7 @@ func arguments(n int) cobra.PositionalArgs {
 type session struct {
 	client.Client
 	name string // of the fleet
+	file string // its document as the user has named it, or else its name
 	out  io.Writer
 
 	again string // the argument and the flags that lead another command to the same fleet
@@ -116,14 +119,19 @@ func (s session) command(name string, more ...string) string {
 
 // open connects for a fleet, which arg names.
 func (c *connection) open(cmd *cobra.Command, arg, name string) (session, error) {
+	temporal, err := c.dial(cmd.Context(), slog.DiscardHandler)
+	return session{Client: temporal, name: name, file: arg, out: cmd.OutOrStdout(), again: againFor(cmd, arg)}, err
+}
+
+// againFor returns arg, which names a fleet, with the flags for Temporal that cmd was given.
+func againFor(cmd *cobra.Command, arg string) string {
 	words := []string{arg}
 	cmd.InheritedFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Changed {
 			words = append(words, "--"+f.Name+"="+f.Value.String())
 		}
 	})
-	temporal, err := c.dial(cmd.Context(), slog.DiscardHandler)
-	return session{temporal, name, cmd.OutOrStdout(), engine.Command{Argv: words}.Line()}, err
+	return engine.Command{Argv: words}.Line()
 }
 
 // openNamed is like open for a document or the name of a fleet, so that a rollout can be cancelled

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"certbook/schema/display"
@@ -32,7 +33,7 @@ document anew and does what start does, unless a rollout is still running.`,
 			switch set := changed("cron"); {
 			case set && (remove || cron == ""):
 				return wrongUsage{display.Errorf("--cron needs times, and excludes --remove; write it like --cron '30 2 * * *'")}
-			case !set && (changed("playbook") || changed("absent-after") || changed("lost-after")):
+			case !set && slices.ContainsFunc([]string{"playbook", "set", "absent-after", "lost-after"}, changed):
 				return wrongUsage{display.Errorf("these flags are stored with the times; give --cron, too")}
 			case set:
 				if _, err := o.load(args[0]); err != nil {
@@ -72,7 +73,7 @@ func (s session) schedule(ctx context.Context, o order, cron string, remove bool
 		return nil
 	}
 	if cron != "" {
-		spec := client.ScheduleSpec{CronExpressions: []string{cron}}
+		spec := client.ScheduleSpec{CronExpressions: temporalCron(cron)}
 		action := &client.ScheduleWorkflowAction{ID: "certbook-scheduled/" + s.name, TaskQueue: fleetID(s.name), Workflow: scheduledWorkflow, Args: []any{o},
 			WorkflowExecutionTimeout: time.Hour} // workers that come back later start nothing at an unexpected time
 		_, err := s.ScheduleClient().Create(ctx, client.ScheduleOptions{ID: handle.GetID(), Spec: spec, Action: action, Overlap: enums.SCHEDULE_OVERLAP_POLICY_SKIP, CatchupWindow: time.Hour})

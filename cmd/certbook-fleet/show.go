@@ -13,19 +13,16 @@ import (
 
 // document returns a status in the form of 'certbook fleet status'. It has no paths, which only sites know.
 func (s session) document(now state, phase fleet.Phase) *view.FleetDocument {
-	again := s.command("start")
-	if now.Playbook != defaultPlaybook {
-		again = s.command("start", "--playbook", now.Playbook)
-	}
-	r := view.Summary(now.Rollout, phase, now.Wake, again)
+	r := view.Summary(now.Rollout, phase, now.Wake, s.command("start", now.startFlags()...))
 	doc := &view.FleetDocument{APIVersion: report.APIVersion, Fleet: s.name, Command: view.Status, Time: time.Now().UTC(), Rollout: r}
-	for _, w := range now.Waves {
-		doc.Waves = append(doc.Waves, view.FleetWave{Name: w.Name, Parallel: w.Parallel, MaxFailures: w.MaxFailures, Soak: int(w.Soak.Seconds()), Approval: w.Approval})
-	}
+	doc.Waves = view.Waves(now.Waves)
 	for _, m := range now.Members {
 		if !m.Outside || !m.Settled() {
 			doc.Clusters = append(doc.Clusters, now.row(m))
 		}
+	}
+	if r.Approve != "" {
+		doc.ApproveCommand = s.command("approve", r.Approve, "--plans", now.plansID(r.Approve))
 	}
 	return doc
 }
@@ -48,6 +45,9 @@ func (s state) row(m fleet.Member) view.FleetCluster {
 	case m.Outcome == fleet.Attention:
 		explain(display.Message("its change was dismissed, so this rollout goes on without it"), display.Message("read the output of its worker"))
 	}
+	if c.State == view.Unapproved {
+		c.Reason = s.planOf(m.Name)
+	}
 	return c
 }
 
@@ -63,6 +63,8 @@ func (r refusal) explain(site string) (reason, next string) {
 		return display.Message("site %s has another version of the document", site), display.Message("give it that of the rollout, or cancel and start again")
 	case notAllowed:
 		return display.Message("site %s does not allow this playbook", site), display.Message("name it in --playbook of its worker")
+	case badVariable:
+		return display.Message("site %s does not allow a variable of --set", site), display.Message("name it in --allow-set of its worker")
 	case badDocument:
 		return display.Message("the document or an inventory has an error at site %s", site), display.Message("read the output of its worker")
 	default:

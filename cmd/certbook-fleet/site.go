@@ -12,6 +12,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/standalone"
 	"certbook/engine/history"
+	"certbook/engine/notify"
 
 	"go.temporal.io/api/serviceerror"
 	"go.temporal.io/sdk/activity"
@@ -32,6 +33,11 @@ type site struct {
 	examine   func(context.Context, []fleet.Cluster) error // their inventories
 	standings func(*document, question) ([]fleet.Standing, error)
 	log       *slog.Logger
+
+	fleet     string         // its name
+	variables []string       // the names of those that a rollout may set
+	channels  *notify.Config // of --notify; nil if this worker sends no messages
+	again     string         // as in a [session], for the commands in messages
 
 	runDir string
 	client client.Client
@@ -59,20 +65,30 @@ func (s *site) documentFor(a assignment) (*document, error) {
 	if d := s.current; d != nil && d.rollout == a.Rollout && d.digest == a.Digest {
 		return d, nil
 	}
+	d, err := s.readDocument()
+	if err != nil {
+		return nil, err
+	}
+	if err := s.locate(d); err != nil {
+		return nil, err
+	}
+	d.rollout = a.Rollout
+	s.current = d
+	return d, nil
+}
+
+// readDocument returns the document as it is now.
+func (s *site) readDocument() (*document, error) {
 	f, err := fleet.Load(s.file)
 	if err != nil {
 		return nil, err
 	}
-	d := &document{Fleet: f, rollout: a.Rollout, digest: f.Digest(), clusters: map[string]fleet.Cluster{}}
+	d := &document{Fleet: f, digest: f.Digest(), clusters: map[string]fleet.Cluster{}}
 	for _, c := range f.Clusters {
 		if c.Site == s.name {
 			d.clusters[c.Name] = c
 		}
 	}
-	if err := s.locate(d); err != nil {
-		return nil, err
-	}
-	s.current = d
 	return d, nil
 }
 
@@ -89,12 +105,12 @@ func (s *site) examineOnce(ctx context.Context, d *document) error {
 	return err
 }
 
-// task is the activity. Its result and its errors have no text from documents or hosts.
-func (s *site) task(ctx context.Context, a assignment) (fleet.Result, error) {
+// task is the activity. Its result and its errors have no text from hosts, and none from documents but names.
+func (s *site) task(ctx context.Context, a assignment) (taskResult, error) {
 	log := s.log.With("cluster", a.Cluster, "step", a.Step)
-	refuse := func(why refusal, reason any) (fleet.Result, error) {
+	refuse := func(why refusal, reason any) (taskResult, error) {
 		log.Error("refused", "reason", reason)
-		return fleet.Result{}, temporal.NewNonRetryableApplicationError("the worker has refused the task", string(why), nil)
+		return taskResult{}, temporal.NewNonRetryableApplicationError("the worker has refused the task", string(why), nil)
 	}
 	ctx, end := context.WithCancel(ctx)
 	defer end()
@@ -119,11 +135,16 @@ func (s *site) task(ctx context.Context, a assignment) (fleet.Result, error) {
 		}
 	}
 
+	if err := s.acceptVariables(a.Set); err != nil {
+		return refuse(badVariable, err)
+	}
+	cluster.Set = a.Set
+
 	if t.Step == fleet.Run {
 		// A worker that was frozen may have a task that the rollout has given up on.
 		if err := s.heartbeat(ctx); err != nil {
 			log.Warn("not begun", "reason", err)
-			return fleet.Result{}, errors.New("the worker could not confirm the task")
+			return taskResult{}, errors.New("the worker could not confirm the task")
 		}
 		log.Info("begun")
 	} else {
@@ -131,14 +152,14 @@ func (s *site) task(ctx context.Context, a assignment) (fleet.Result, error) {
 		case s.looks <- struct{}{}:
 			defer func() { <-s.looks }()
 		case <-ctx.Done():
-			return fleet.Result{}, ctx.Err()
+			return taskResult{}, ctx.Err()
 		}
 	}
 	report, err := s.do(ctx, doc.Fleet, cluster, t)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		log.Warn("the delivery has timed out; the task goes on")
-		return fleet.Result{}, ctx.Err()
+		return taskResult{}, ctx.Err()
 	case err != nil:
 		return refuse(cannotStart, err)
 	}
@@ -146,7 +167,7 @@ func (s *site) task(ctx context.Context, a assignment) (fleet.Result, error) {
 		log = log.With("reason", report.Reason, "next", report.Next)
 	}
 	log.Info("ended", "outcome", report.Outcome)
-	return report.Result, nil
+	return resultOf(report, doc.Waves[cluster.Wave]), nil
 }
 
 // wellFormed checks the parts of a task that may become names of files.
@@ -183,6 +204,9 @@ func (s *site) start(ctx context.Context, o order) error {
 	}
 	if err != nil && !errors.Is(err, errRunning) {
 		s.log.Error("the scheduled rollout has not started", "reason", err)
+		if activity.GetInfo(ctx).Attempt == maxDeliveries {
+			s.announceNotStarted(ctx)
+		}
 		return fmt.Errorf("see the output of the worker of site %s", s.name)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,7 @@ var defaultLimits = limits{AbsentAfter: time.Minute, LostAfter: time.Hour, MaxEv
 func (o *order) flags(f *pflag.FlagSet) {
 	o.limits = defaultLimits
 	f.StringVar(&o.Playbook, "playbook", defaultPlaybook, "`name` of a playbook that the workers allow")
+	f.StringArrayVar(&o.Set, "set", nil, "set a variable that the workers allow: `NAME=VALUE`, with VALUE in YAML; Temporal stores it; can be repeated")
 	f.Var((*duration)(&o.AbsentAfter), "absent-after", "how long a worker may be silent before its site counts as absent")
 	f.Var((*duration)(&o.LostAfter), "lost-after", "how long to wait for a worker that fell silent during a run, before that cluster has failed")
 }
@@ -32,6 +34,9 @@ func (o *order) flags(f *pflag.FlagSet) {
 func (o order) load(file string) (*fleet.Fleet, error) {
 	if o.Playbook == "" || strings.ContainsAny(o.Playbook, "/") || strings.HasSuffix(o.Playbook, ".yaml") || strings.HasSuffix(o.Playbook, ".yml") {
 		return nil, wrongUsage{display.Errorf("--playbook %q is no name; give the file to --playbook of each worker, and here its name without .yaml", o.Playbook)}
+	}
+	if err := checkVariables(o.Set); err != nil {
+		return nil, wrongUsage{err}
 	}
 	f, err := fleet.Load(file)
 	if err == nil && o.Playbook == fleet.RollbackPlaybook {
@@ -103,10 +108,13 @@ func begin(ctx context.Context, c client.Client, f *fleet.Fleet, o order, anew b
 		return false, err
 	}
 	now := time.Now().UTC()
-	s := state{Rollout: f.Rollout(history.NewID(now), o.Playbook, now), limits: o.limits, Digest: f.Digest()}
+	s := state{Rollout: f.Rollout(history.NewID(now), o.Playbook, now), limits: o.limits, Digest: f.Digest(), Set: o.Set}
+	s.Announces = true
 	s.Looks = min(looksPerSite*len(sitesOf(f)), 200)
-	continued = err == nil && !anew && last.Playbook == o.Playbook && (last.Phase() == fleet.Halted || last.Phase() == fleet.Cancelled)
+	sameOrder := err == nil && last.Playbook == o.Playbook && slices.Equal(last.Set, o.Set)
+	continued = sameOrder && !anew && (last.Phase() == fleet.Halted || last.Phase() == fleet.Cancelled)
 	if continued {
+		s.Outlines = last.Outlines
 		s.Adopt(last.Rollout, func(string) bool { return true })
 		s.Continue()
 	}

@@ -88,8 +88,7 @@ func (s session) status(ctx context.Context, o showing) error {
 func (s session) print(doc *view.FleetDocument, all bool) error {
 	var text strings.Builder
 	_ = doc.Text(&text, report.Style{Language: language()}, all) // it writes to memory
-	// What is a flag of 'certbook fleet run' is a command here.
-	_, err := io.WriteString(s.out, display.Text(strings.Replace(text.String(), doc.Rollout.Command+" --approve", s.command("approve"), 1)))
+	_, err := io.WriteString(s.out, display.Text(text.String()))
 	return err
 }
 

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"certbook/cmd/internal/channels"
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/standalone"
 	"certbook/playbooks"
@@ -29,6 +30,7 @@ func workerCommand(conn *connection) *cobra.Command {
 	var s site
 	var runner fleet.Runner
 	var allowed []string
+	var notifyFile string
 	cmd := &cobra.Command{
 		Use:   "worker FILE [-- FLAGS]",
 		Short: "Do the work of one site, with its inventories, keys and logs",
@@ -53,6 +55,13 @@ worker is killed, they go on, and the next worker collects their results.`,
 			if err := errors.Join(s.allow(allowed), s.checkClusters(f), findCertbook(&runner.Program)); err != nil {
 				return wrongUsage{err}
 			}
+			if err := checkAllowedNames(s.variables); err != nil {
+				return wrongUsage{err}
+			}
+			if s.channels, err = channels.Read(notifyFile); err != nil {
+				return wrongUsage{err}
+			}
+			s.again = againFor(cmd, f.File)
 			if runner.RunDir, err = filepath.Abs(runner.RunDir); err != nil {
 				return err
 			}
@@ -79,6 +88,8 @@ worker is killed, they go on, and the next worker collects their results.`,
 	f.StringVar(&runner.RunDir, "run-dir", launch.DefaultRunDir(), "`directory` for the logs, on a disk that outlives this machine")
 	f.StringVar(&runner.Program, "certbook", "", "the `program` certbook; by default the one beside this program, or in the PATH")
 	f.StringArrayVar(&allowed, "playbook", []string{defaultPlaybook}, "a `playbook` that rollouts may name: a shipped one, or a file, called like it without .yaml; can be repeated")
+	f.StringSliceVar(&s.variables, "allow-set", nil, "`names` of the variables that rollouts may give a value with --set, such as stage")
+	f.StringVar(&notifyFile, "notify", "", "send the messages of all rollouts as configured in this `file`; see docs/temporal.md")
 	return cmd
 }
 
@@ -148,6 +159,7 @@ func (s *site) serve(ctx context.Context, name, runDir string) error {
 		return err
 	}
 	defer lock.Close()
+	s.fleet = name
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	s.runDir = runDir
@@ -160,7 +172,12 @@ func (s *site) serve(ctx context.Context, name, runDir string) error {
 	decisions.RegisterActivityWithOptions(s.start, activity.RegisterOptions{Name: startActivity})
 	decisions.RegisterActivityWithOptions(s.remind, activity.RegisterOptions{Name: remindActivity})
 	registerWorkflows(decisions)
-	for _, w := range []worker.Worker{decisions, tasks} {
+	tasks.RegisterActivityWithOptions(s.check, activity.RegisterOptions{Name: checkActivity})
+	workers := []worker.Worker{decisions, tasks}
+	if s.channels != nil {
+		workers = append(workers, s.messenger(worker.Options{Identity: identity, OnFatalError: fail}))
+	}
+	for _, w := range workers {
 		if err := w.Start(); err != nil {
 			return err
 		}

@@ -22,6 +22,7 @@ const maxDeliveries = 10
 func registerWorkflows(r worker.WorkflowRegistry) {
 	r.RegisterWorkflowWithOptions(rollOut, workflow.RegisterOptions{Name: rolloutWorkflow})
 	r.RegisterWorkflowWithOptions(scheduled, workflow.RegisterOptions{Name: scheduledWorkflow})
+	r.RegisterWorkflowWithOptions(checkSites, workflow.RegisterOptions{Name: checkWorkflow})
 }
 
 // scheduled has any worker start a rollout, from the document as it is now.
@@ -108,6 +109,7 @@ func (d *driver) decide(ctx workflow.Context) (ended bool) {
 			}
 		})
 	}
+	d.announce(ctx, next)
 	return next.Ended()
 }
 
@@ -159,11 +161,16 @@ func (d *driver) deliver(ctx workflow.Context, t fleet.Task) fleet.Result {
 	options := d.optionsFor(t.Site)
 	otherwise := fleet.Absent
 	for range maxDeliveries {
-		var result fleet.Result
-		err := workflow.ExecuteActivity(workflow.WithActivityOptions(ctx, options), taskActivity, assignment{t, d.Digest}).Get(ctx, &result)
+		var result taskResult
+		task := assignment{Task: t, Digest: d.Digest, Set: d.Set}
+		err := workflow.ExecuteActivity(workflow.WithActivityOptions(ctx, options), taskActivity, task).Get(ctx, &result)
 		if err == nil {
 			delete(d.Sites, t.Site)
-			return result
+			d.keepOutline(t.Cluster, result)
+			if result.Outcome == fleet.Changed {
+				d.NewChanges++
+			}
+			return result.Result
 		}
 		if why := refusalIn(err); why != "" {
 			d.Sites[t.Site] = why

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -15,7 +13,6 @@ import (
 	fleetview "certbook/cmd/internal/fleet/view"
 	"certbook/engine"
 	"certbook/engine/report/live"
-	"certbook/engine/system"
 	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -223,20 +220,9 @@ func (j *fleetJob) print(doc *fleetview.FleetDocument) error {
 	return doc.Text(j.std.out, j.std.style(j.std.out, false), j.all)
 }
 
-// writeMetrics replaces the file of --metrics. It must be a regular one: /dev/stdout would become one.
+// writeMetrics replaces the file of --metrics.
 func (j *fleetJob) writeMetrics(doc *fleetview.FleetDocument) error {
-	name := j.reporting.metrics
-	if name == "" {
-		return nil
-	}
-	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
-		return display.Errorf("--metrics: %s is not a regular file; to print the metrics, use -o prometheus", name)
-	}
-	var text bytes.Buffer
-	if err := cmp.Or(doc.Metrics(&text), system.Replace(name, text.Bytes(), 0o644)); err != nil { // node_exporter has a user of its own
-		return fmt.Errorf("--metrics: %w", err)
-	}
-	return nil
+	return doc.WriteMetrics(j.reporting.metrics)
 }
 
 // exitWith returns the error for an exit code. What has failed besides turns success into 3.
@@ -272,8 +258,9 @@ func fleetCheckCommand(std streams) *cobra.Command {
 		Use:   "check FLEET",
 		Short: "Show when each cluster expires, and which need attention",
 		Long: `Does what 'certbook check' does, on all clusters. It changes nothing. With
--o html it writes a web page, and with -o csv a table for spreadsheets. A cluster
-whose inventory has an error counts as failed; the others are still checked.
+-o html it writes a web page, and with -o csv a table for spreadsheets.
+
+A cluster whose inventory has an error fails; the others are still checked.
 
 The exit code is 4 if a certificate has expired, else 1 if a cluster could not
 be checked, else 3 if one is due or needs attention.`,

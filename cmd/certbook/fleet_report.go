@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/cmd/internal/fleet"
 	fleetview "certbook/cmd/internal/fleet/view"
 	"certbook/cmd/internal/fleet/work"
 	"certbook/engine"
@@ -25,7 +26,7 @@ func fleetReportCommand(std streams) *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
 		Use:   "report FLEET [ROLLOUT]",
-		Short: "Show a whole rollout to others: a web page, a ticket, a spreadsheet",
+		Short: "Show a whole rollout as a web page, a ticket or a spreadsheet",
 		Long: `Writes what a rollout has done to each cluster, for people who were not there.
 ROLLOUT is an ID; the default is the last rollout that has started a run. The
 command reads and verifies the logs of the clusters, and connects to no host.
@@ -150,6 +151,10 @@ func summarizeOperation(op history.Operation) (summary fleetview.Operation, prob
 		summary.Changes = append(summary.Changes, strings.TrimSpace(deed.Label+" "+deed.Text))
 	}
 	summary.Failure = report.Failures(e.Report)
+	if op.First().Origin.Undoes != "" { // A rollback also replaces certificates, but renews none.
+		summary.Playbook = fleet.RollbackPlaybook
+		return summary, problem
+	}
 	for _, change := range renewals(e.Report) {
 		summary.Renewed++
 		summary.OldExpiry = earliest(summary.OldExpiry, change.Before["not_after"])

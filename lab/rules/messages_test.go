@@ -118,7 +118,7 @@ A check, a plan and a run report these with a fix. The exit code is that of a ru
 ` + table(findings) + `
 ## Commands
 
-` + table(commands)
+` + table(commands) + fleetMessages(t)
 }
 
 // results returns the names of a function's results. Those that report a problem are called what

@@ -13,9 +13,7 @@ import (
 
 func (c *Controller) document(command string) *view.FleetDocument {
 	doc := &view.FleetDocument{APIVersion: report.APIVersion, Fleet: c.Fleet.Name, Command: command, Time: time.Now().UTC()}
-	for _, w := range c.Fleet.Waves {
-		doc.Waves = append(doc.Waves, view.FleetWave{Name: w.Name, Parallel: w.Parallel, MaxFailures: w.MaxFailures, Soak: int(w.Soak.Seconds()), Approval: w.Approval})
-	}
+	doc.Waves = view.Waves(c.Fleet.Waves)
 	return doc
 }
 

@@ -11,6 +11,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // FleetDocument is what 'certbook fleet' prints with -o json.
@@ -56,6 +57,14 @@ type FleetWave struct {
 	MaxFailures int    `json:"max_failures" doc:"how many may fail"`
 	Soak        int    `json:"soak_seconds" doc:"how long after its change a cluster is verified"`
 	Approval    bool   `json:"approval" doc:"whether its plans have to be approved"`
+}
+
+// Waves returns the waves of a fleet as a [FleetDocument] has them.
+func Waves(waves []fleet.Wave) (list []FleetWave) {
+	for _, w := range waves {
+		list = append(list, FleetWave{Name: w.Name, Parallel: w.Parallel, MaxFailures: w.MaxFailures, Soak: int(w.Soak.Seconds()), Approval: w.Approval})
+	}
+	return list
 }
 
 // FleetCluster is a cluster in a [FleetDocument].
@@ -244,9 +253,13 @@ func (c FleetCluster) advice() []string {
 	return nil
 }
 
+// excerpt matches the lines with which an error shows its place in a document. In one line, they make no sense.
+var excerpt = lazy.Regexp(`^ +\d* \|`)
+
 // reason returns the reason in one line.
 func (c FleetCluster) reason(l display.Language) string {
 	lines := strings.Split(strings.TrimSpace(c.Reason), "\n")
+	lines = slices.DeleteFunc(lines, excerpt().MatchString)
 	for i, line := range lines {
 		lines[i] = l.Text(strings.TrimSpace(line))
 	}

@@ -11,7 +11,7 @@ import (
 const clustersPerFix = 20
 
 // AdviseFixes gives advice to the clusters whose problem the rollout of another playbook fixes, such as a CA that
-// ends soon. Clusters that need the same rollout share one command, those that expire first together.
+// ends soon. Clusters of one site that need the same rollout share one command, those that expire first together.
 //
 // command returns the command line that rolls fix, a playbook with its flags, out to some clusters.
 func (d *FleetDocument) AdviseFixes(command func(fix, clusters []string) string) {
@@ -20,7 +20,10 @@ func (d *FleetDocument) AdviseFixes(command func(fix, clusters []string) string)
 		if c.level() != minor && c.level() != urgent { // A cluster that has failed needs other advice first.
 			return ""
 		}
-		return strings.Join(c.Fix, " ")
+		if c.Fix == nil {
+			return ""
+		}
+		return c.Labels["site"] + " " + strings.Join(c.Fix, " ")
 	})
 	advice := map[string]string{}
 	for _, group := range sameFix {

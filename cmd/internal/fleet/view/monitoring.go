@@ -1,9 +1,12 @@
 package view
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -11,6 +14,7 @@ import (
 	"certbook/engine/metrics"
 	"certbook/engine/notify"
 	"certbook/engine/report"
+	"certbook/engine/system"
 	"certbook/schema/display"
 )
 
@@ -44,6 +48,21 @@ func (d *FleetDocument) Metrics(w io.Writer) error {
 		phase.Set(1, "fleet", d.Fleet, "phase", d.Rollout.Phase)
 	}
 	return metrics.Write(w, checked, counts, phase, state, attention, expiry)
+}
+
+// WriteMetrics replaces the file of --metrics, unless its name is "". It must be a regular file: /dev/stdout would become one.
+func (d *FleetDocument) WriteMetrics(name string) error {
+	if name == "" {
+		return nil
+	}
+	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
+		return display.Errorf("--metrics: %s is not a regular file; to print the metrics, use -o prometheus", name)
+	}
+	var text bytes.Buffer
+	if err := cmp.Or(d.Metrics(&text), system.Replace(name, text.Bytes(), 0o644)); err != nil { // node_exporter has a user of its own
+		return fmt.Errorf("--metrics: %w", err)
+	}
+	return nil
 }
 
 // Message returns the one message about a rollout, or nil if there is nothing to say. changed counts the

@@ -169,6 +169,9 @@ func (r *RolloutReport) summary() reportSummary {
 	}
 
 	s.Title = fmt.Sprintf("%s: rollout of %s", r.Status.Fleet, s.Playbook)
+	if s.Playbook == fleet.RollbackPlaybook {
+		s.Title = r.Status.Fleet + ": rollback of a rollout"
+	}
 	s.Facts = []fact{{"Rollout", r.ID}}
 	if !first.IsZero() {
 		s.Facts = append(s.Facts, fact{"First run began", minute(first)})
