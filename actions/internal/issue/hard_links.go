@@ -142,7 +142,10 @@ const unlinkedList = "/var/lib/certbook/unlinked"
 func leftBehind(ctx context.Context, h engine.Host, r Request, count int) (engine.Finding, error) {
 	args := []string{h.Path("/"), h.Path(r.Path), strconv.Itoa(count), h.Path(unlinkedList)}
 	out, err := h.Exec(ctx, engine.Script("find the hard links of "+r.Path, findLinksScript, args...))
-	names := strings.FieldsFunc(string(out.Stdout), func(r rune) bool { return r == '\n' })
+	var names []string
+	for line := range strings.Lines(string(out.Stdout)) {
+		names = append(names, strings.TrimSuffix(line, "\n"))
+	}
 	if len(names) < count-1 {
 		names = append(names, display.Message("others that were not found"))
 	}

@@ -1,14 +1,16 @@
 #!/bin/sh
 # Prints the other names of a file that has COUNT hard links, without ROOT, and appends them to LIST. Most
 # are below /etc. The rest of the file system may be large, so it is searched for 20 seconds at most.
+# Names with a newline are left out.
 #
 #	find-links.sh ROOT FILE COUNT LIST
 root=${1%/}
 file=$(readlink -f -- "$2")
-names=$(find "$root/etc/" -samefile "$file" 2>/dev/null)
+nl='
+'
+names=$(find "$root/etc/" -samefile "$file" ! -path "*$nl*" 2>/dev/null)
 if [ "$(printf '%s\n' "$names" | wc -l)" -lt "$3" ]; then
-	names="$names
-$(timeout 20 find "$root/" -xdev -samefile "$file" 2>/dev/null)"
+	names=$names$nl$(timeout 20 find "$root/" -xdev -samefile "$file" ! -path "*$nl*" 2>/dev/null)
 fi
 umask 077
 mkdir -p -- "${4%/*}"
