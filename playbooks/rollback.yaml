@@ -42,12 +42,12 @@ plays:
 
   # No host is changed unless all would still accept each other afterwards. What
   # force decides is left to the step restorable.
-  - name: consequences
+  - name: look ahead
     hosts: all
     serial: all
     on_failure: stop
     steps:
-      - id: harmless
+      - id: consequences
         action: undo-run
         with:
           run: ${vars.undo}

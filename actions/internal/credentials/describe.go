@@ -38,7 +38,10 @@ func newSnapshot(files []kube.File) snapshot {
 func (s snapshot) describe() pki.Credentials {
 	c := pki.Credentials{Worker: s.layout.Worker, CAFiles: s.caFiles()}
 	c.Identities = append(s.certificates(), s.tokenSigners()...)
-	c.Verifiers = append(s.components(), s.kubeconfigs()...)
+	c.Verifiers = s.kubeconfigs()
+	if s.isClusterHost() {
+		c.Verifiers = append(s.components(), c.Verifiers...)
+	}
 	addKey := func(file string, installed bool) {
 		if id := s.keyID(file); id != "" {
 			c.CAKeys = append(c.CAKeys, pki.CAKey{Path: file, ID: id, Installed: installed})
@@ -51,6 +54,15 @@ func (s snapshot) describe() pki.Credentials {
 		addKey(file, false)
 	}
 	return c
+}
+
+// isClusterHost reports whether the host is a node or a member of etcd. Any other, such as a bastion, only has
+// copies of files, which nothing in the cluster would miss.
+func (s snapshot) isClusterHost() bool {
+	l := s.layout
+	hasComponents := len(l.Pods.Manifests) > 0 || l.Etcd.Unit.Component != ""
+	hasServerFiles := l.EtcdOnly || l.Exists(path.Join(l.CertificatesDir, "apiserver.crt"))
+	return hasComponents || hasServerFiles || l.Exists(l.Kubelet.Kubeconfig)
 }
 
 func (s snapshot) keyID(file string) string {
@@ -151,7 +163,7 @@ func (s snapshot) certificates() (list []pki.Identity) {
 			Purpose:   purpose,
 			Chain:     f.Chain,
 			HasKey:    s.publicKey == nil || certificate.HasKeyOf(s.publicKey(f.KeyFile), f.Leaf()),
-			Optional:  f.Optional,
+			Optional:  f.Optional || !s.isClusterHost(),
 			Running:   len(f.Consumers) > 0,
 			Unmanaged: f.KeyFile != f.KeyPath || borrowed,
 		})

@@ -125,6 +125,7 @@ func TestReadEtcdHosts(t *testing.T) {
 	static.PutPair(dir+"etcd/ca", c.Etcd)
 	static.PutPair(dir+"etcd/server", c.Leaf(c.Etcd, "e1"))
 	assert.Equal(t, map[string]string{"etcd-ca": dir + "etcd/ca.crt"}, paths(read(t, static).CAFiles))
+	assert.Equal(t, []string{clustertest.KeyID(c.Etcd)}, trusted(read(t, static), "etcd-client"))
 
 	const ssl = "/etc/ssl/etcd/ssl/"
 	unit, member := c.Add("e2", "etcd"), c.Leaf(c.Etcd, "e2")
@@ -156,6 +157,19 @@ func TestReadWorker(t *testing.T) {
 
 	w1.Put("/etc/kubernetes/kubelet.conf", []byte("damaged"))
 	assert.Empty(t, identities(read(t, w1)))
+}
+
+func TestReadBastion(t *testing.T) {
+	c := clustertest.New(t)
+	bastion := c.Add("bastion")
+	bastion.Put(dir+"ca.crt", c.CA.CertPEM())
+	bastion.Put("/etc/kubernetes/admin.conf", []byte(nodetest.Kubeconfig(t, c.CA, c.Leaf(c.CA, "kubernetes-admin"), "c", "u")))
+	got := read(t, bastion)
+	assert.Equal(t, []string{"admin.conf api-client key optional"}, identities(got))
+	assert.Equal(t, map[string]string{"admin.conf/ca": "/etc/kubernetes/admin.conf"}, paths(got.Verifiers))
+
+	bastion.Put(dir+"apiserver.crt", nil)
+	assert.Equal(t, []string{"admin.conf api-client key"}, identities(read(t, bastion)), "it is a master without manifests")
 }
 
 // withoutOpenSSL is a host that cannot read keys.
