@@ -10,19 +10,21 @@ import (
 	"certbook/schema/display"
 )
 
-// Unconfirmed is the error for a context that seems to be another cluster's. With [Request.Confirmed], its CA
-// and credentials are replaced all the same.
-type Unconfirmed struct{ File, Context, Server string }
+// Unconfirmed is the error for a change of a context that the user may not intend. With [Request.Confirmed], the
+// change is made all the same.
+type Unconfirmed struct {
+	File   string
+	Reason string // Why the change is doubtful, as a sentence.
+}
 
 // Question returns what to ask the user.
 func (u Unconfirmed) Question() string {
-	return display.Message("%s: context %q is for %s, which does not seem to be this cluster. Give it this cluster's CA and credentials?",
-		u.File, u.Context, u.Server)
+	return display.Message("%s: %s. Change it all the same?", u.File, u.Reason)
 }
 
 func (u Unconfirmed) Error() string {
-	return display.Message("%s: context %q is for %s, which does not seem to be this cluster, so nothing was changed; "+
-		"to give it this cluster's CA and credentials all the same, add --yes; to add a context, give --context a new name", u.File, u.Context, u.Server)
+	return display.Message("%s: %s; nothing was changed: to change it all the same, add --yes; to add a context, give --context a new name",
+		u.File, u.Reason)
 }
 
 // updateContext makes the context of --context work with this cluster. After the rotation of a CA, only its
@@ -35,11 +37,11 @@ func (p *planner) updateContext(context contextEntry) error {
 	}
 	user, _ := p.files.user(context.User)
 	client := user.certificate()
-	if !p.isForThisCluster(cluster, user) && !p.hasAddress(cluster.Server) {
+	if doubts := p.doubtsAbout(context, cluster, user); doubts != "" {
 		if !p.Confirmed {
-			return Unconfirmed{File: context.file.name, Context: context.Name, Server: cluster.Server}
+			return Unconfirmed{File: context.file.name, Reason: doubts}
 		}
-		p.warn(display.Message("context %q is for %s, which does not seem to be this cluster", context.Name, cluster.Server))
+		p.warn(doubts)
 	}
 	if user.Exec {
 		return display.Errorf("%s: context %q gets its credentials from a program; add another context with --context NAME", context.file.name, context.Name)
@@ -54,8 +56,20 @@ func (p *planner) updateContext(context contextEntry) error {
 	} else {
 		p.giveOwnUser(context, user)
 	}
-	p.reviewAddress(cluster)
+	p.reviewCluster(context, cluster)
 	return nil
+}
+
+// doubtsAbout says why the user may not want a context to be changed, or returns "".
+func (p *planner) doubtsAbout(context contextEntry, cluster clusterEntry, user userEntry) string {
+	if !p.isForThisCluster(cluster, user) && !p.hasAddress(cluster.Server) {
+		return display.Message("context %q is for %s, which does not seem to be this cluster", context.Name, cluster.Server)
+	}
+	identityIsUnknown := user.certificate() == nil && !user.Exec
+	if identityIsUnknown && p.User == "" {
+		return display.Message("context %q has no certificate that shows whose it is, and without --user it gets the administrator's", context.Name)
+	}
+	return ""
 }
 
 // isForThisCluster reports whether a context with these entries is for this cluster. If the cluster's entry has
@@ -80,8 +94,8 @@ func (p *planner) mayOverwrite(user userEntry, cluster clusterEntry) bool {
 	}
 	// A certificate of a CA that this entry trusts is from before a rotation. Any other one may be the only
 	// copy of the credentials for another cluster.
-	client := user.certificate()
-	return client == nil || certificate.SignedBy(client, cluster.cas()) != nil
+	hasNoCredentials := user.certificate() == nil && !user.Token
+	return hasNoCredentials || user.isSignedBy(cluster.cas())
 }
 
 // giveOwnUser adds a user for a context, and leaves the one that it had as it is.
@@ -134,7 +148,7 @@ func (p *planner) addContext() error {
 	}
 	hasCurrentContext := p.files.currentContext() != ""
 	if hasCurrentContext {
-		change.Why = display.Message("to make it the current context: %s", p.useContext(context.Name))
+		change.Why = display.Message("to make it the current context: %s", p.kubectlConfig("use-context", context.Name))
 	}
 	p.add(edit{Change: change, file: cluster.file, grant: g, apply: func(text []byte, c credentials) ([]byte, error) {
 		text, err := kubeconfig.Add(text, context)

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"fmt"
 
+	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 )
 
@@ -41,6 +42,24 @@ func (u userEntry) certificate() *x509.Certificate {
 		return nil
 	}
 	return u.file.leaf(u.User)
+}
+
+// isSignedBy reports whether one of the CAs has signed the user's certificate.
+func (u userEntry) isSignedBy(cas []*x509.Certificate) bool {
+	client := u.certificate()
+	return client != nil && certificate.SignedBy(client, cas) != nil
+}
+
+// usersOf returns the users that the contexts in the file of a cluster combine with it. Each is taken from that
+// file if it has one, even if kubectl ignores it.
+func (l fileList) usersOf(cluster clusterEntry) (users []userEntry) {
+	ownFileFirst := append(fileList{cluster.file}, l...)
+	for _, context := range cluster.file.Contexts {
+		if u, exists := ownFileFirst.user(context.User); exists && context.Cluster == cluster.Name {
+			users = append(users, u)
+		}
+	}
+	return users
 }
 
 // clusters returns the clusters of all files, also those that kubectl ignores.

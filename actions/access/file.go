@@ -85,7 +85,7 @@ func (f file) changesLayout(edited []byte) bool {
 }
 
 // editedSetting matches the lines that an edit may replace or remove.
-var editedSetting = lazy.Regexp(`certificate|client-key|token|username|password|server|current-context|user: \S`)
+var editedSetting = lazy.Regexp(`certificate|client-key|server|current-context|user: \S`)
 
 // contentOf returns nil for a file that does not exist.
 func contentOf(name string) ([]byte, error) {

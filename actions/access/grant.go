@@ -57,7 +57,8 @@ func (m master) isAdministrator(client *x509.Certificate) bool {
 	return slices.ContainsFunc(m.admins, func(admin kube.Found) bool { return kubeconfig.SameIdentity(client, admin.Leaf()) })
 }
 
-// isMeantAsAdministrator also accepts the administrator of another cluster, whose kubeadm may be newer than this one's.
+// isMeantAsAdministrator is isAdministrator for a certificate that another CA may have signed. The administrator of
+// another cluster can be in the group of a newer kubeadm than this cluster has.
 func (m master) isMeantAsAdministrator(client *x509.Certificate) bool {
 	if m.isAdministrator(client) {
 		return true

@@ -38,6 +38,9 @@ func (r Request) plan(m master) (*planner, error) {
 	}
 	p := &planner{Request: r, master: m, files: files}
 	p.reviewNames()
+	if r.Server != "" && !m.hasAddress(r.Server) {
+		p.warn(display.Message("the address %s was not tried; the master knows the API as %s", r.Server, m.server()))
+	}
 	if r.Context == "" {
 		return p, p.updateAll()
 	}
@@ -74,13 +77,20 @@ func (p *planner) updateAll() error {
 // isThisCluster reports whether an entry is for this cluster. Its CA decides that. If the CA is damaged,
 // the users of the entry decide.
 func (p *planner) isThisCluster(c clusterEntry) bool {
-	if cas := c.cas(); len(cas) > 0 || !c.namesCA() {
-		return slices.ContainsFunc(cas, p.knows)
+	cas, users := c.cas(), p.files.usersOf(c)
+	hasUserOfThisCluster := slices.ContainsFunc(users, p.isSignedHere)
+	if len(cas) == 0 {
+		return c.namesCA() && hasUserOfThisCluster
 	}
-	return slices.ContainsFunc(c.file.Contexts, func(context kubeconfig.Context) bool {
-		u, _ := fileList{c.file}.user(context.User)
-		return context.Cluster == c.Name && p.isSignedHere(u)
-	})
+	if !slices.ContainsFunc(cas, p.knows) {
+		return false
+	}
+	if hasUserOfThisCluster || p.hasAddress(c.Server) {
+		return true
+	}
+	// Some sites put the CAs of all their clusters into one bundle. A user of another of these CAs shows that
+	// the entry is for that CA's cluster.
+	return !slices.ContainsFunc(users, func(u userEntry) bool { return u.isSignedBy(cas) })
 }
 
 // isSignedHere reports whether a CA of this cluster has signed the certificate of a user.
@@ -121,7 +131,9 @@ func (p *planner) updateCluster(c clusterEntry) {
 	}
 	trusted := c.cas()
 	lacks := func(ca *x509.Certificate) bool { return !slices.ContainsFunc(trusted, ca.Equal) }
-	if c.Insecure || !slices.ContainsFunc(p.own(), lacks) { // kubectl allows no CA in an insecure entry.
+	hasDataAndFile := c.HasCA && c.CAFile != "" // kubectl refuses that.
+	isUpToDate := !slices.ContainsFunc(p.own(), lacks) && !hasDataAndFile
+	if isUpToDate || c.Insecure { // kubectl allows no CA in an insecure entry.
 		return
 	}
 	change := engine.Change{Subject: subject, From: display.Message("another CA"), To: display.Message("the CA that %s", p.ca.Expiry())}
@@ -140,22 +152,20 @@ func (p *planner) updateCluster(c clusterEntry) {
 	}})
 }
 
-// updateUser gives an entry new credentials, unless its own are as good.
+// updateUser gives an entry a new certificate and key, unless its own are as good. It keeps a token, which
+// another cluster may need.
 func (p *planner) updateUser(u userEntry) {
 	old := u.certificate()
 	g := p.grantFor(old)
-	if p.isUpToDate(old, g) && u.file.hasKey(u.User) {
+	if p.isUpToDate(old, g) && p.defectOf(u) == "" {
 		return
 	}
 	change := engine.Change{Subject: display.Message("user %q", u.Name), From: "missing", To: p.describe(g), Why: nowEmbedded(u.CertFile, u.KeyFile)}
 	if old != nil {
 		change.From = expiry(old)
 	}
-	if u.Token {
-		p.warn(display.Message("user %q in %s loses its token, because it logs in with the new certificate", u.Name, u.file.name))
-	}
 	p.add(edit{Change: change, file: u.file, grant: g, apply: func(text []byte, c credentials) ([]byte, error) {
-		return kubeconfig.SetCredentials(text, u.Name, c.cert, c.key)
+		return kubeconfig.SetCertificate(text, u.Name, c.cert, c.key)
 	}})
 }
 

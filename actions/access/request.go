@@ -31,7 +31,7 @@ type Request struct {
 	Groups   []string      // nil keeps those of the user's last certificate
 	Validity time.Duration // 0 keeps that of the last certificate, or is a year
 
-	Confirmed bool // Context may be changed even if it seems to be that of another cluster
+	Confirmed bool // Context may be changed even if it may be that of another cluster or user
 
 	Flags string // what makes another command reach the same hosts, with a space in front
 }

@@ -3,7 +3,9 @@ package access
 import (
 	"cmp"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -25,7 +27,7 @@ func (p *planner) review() {
 		case p.isForThisCluster(cluster, user):
 			hasContext = true
 			p.reviewUser(context, user)
-			p.reviewAddress(cluster)
+			p.reviewCluster(context, cluster)
 		case cluster.namesCA() && p.hasAddress(cluster.Server):
 			p.reviewTwin(context, user)
 		}
@@ -39,30 +41,52 @@ func (p *planner) review() {
 // reviewUser reports why the user of a context cannot log in to this cluster.
 func (p *planner) reviewUser(context contextEntry, user userEntry) {
 	client := user.certificate()
+	repair := p.command(context.Name, client)
 	var problem string
 	switch {
-	case user.Exec || user.Token && client == nil:
+	case user.Exec || user.Token && !p.isSignedHere(user):
 		p.warn(display.Message("context %q logs in with a token or a program, which was not checked", context.Name))
-		return
 	case client == nil:
 		problem = display.Message("has no readable certificate and no token")
+		repair = display.Message("if it is for a user with that name, run this, with --group for each of its groups: %s; if it is for the administrator: %s",
+			p.command(context.Name, &x509.Certificate{Subject: pkix.Name{CommonName: context.User}}), repair+" --yes")
 	case !p.isSignedHere(user):
 		problem = display.Message("has a certificate of another CA, which this cluster refuses")
 	case p.User != "" || p.isAdministrator(client):
-		return // updateUser has looked at it.
-	case !user.file.hasKey(user.User):
-		problem = display.Message("lacks the key of its certificate")
+		// updateUser has already dealt with this user.
 	case isDue(client, p.now):
 		problem = display.Message("is no copy of admin.conf, and its certificate %s", expiry(client))
 	case p.signerOf(client) != p.ca.Leaf():
 		problem = display.Message("has a certificate of the CA that a rotation will drop")
 	default:
-		return
+		problem = p.defectOf(user)
 	}
-	p.findings = append(p.findings, engine.Finding{
-		What: display.Message("%s: the user %q of context %q %s", cmp.Or(user.file, context.file).name, context.User, context.Name, problem),
-		Cure: p.command(context.Name, client),
-	})
+	if problem != "" {
+		name := cmp.Or(user.file, context.file).name
+		what := display.Message("%s: the user %q of context %q %s", name, context.User, context.Name, problem)
+		p.findings = append(p.findings, engine.Finding{What: what, Cure: repair})
+	}
+}
+
+// defectOf says why kubectl or the API server would refuse a certificate that has the right CA and has not
+// expired. It returns "" if neither would.
+func (p *planner) defectOf(user userEntry) string {
+	client := user.certificate()
+	usages := client.ExtKeyUsage
+	isForClients := len(usages) == 0 || slices.Contains(usages, x509.ExtKeyUsageClientAuth) || slices.Contains(usages, x509.ExtKeyUsageAny)
+	hasCertificateTwice := user.CertData != nil && user.CertFile != ""
+	hasKeyTwice := user.HasKey && user.KeyFile != ""
+	switch {
+	case hasCertificateTwice || hasKeyTwice:
+		return display.Message("has its certificate or key both embedded and as a path, which kubectl refuses")
+	case !user.file.hasKey(user.User):
+		return display.Message("lacks the key of its certificate")
+	case p.now.Before(client.NotBefore):
+		return display.Message("has a certificate that is not valid yet")
+	case !isForClients:
+		return display.Message("has a certificate that is not for clients")
+	}
+	return ""
 }
 
 // reviewTwin reports a context that has the address of this cluster and another CA. Several clusters can
@@ -77,17 +101,32 @@ func (p *planner) reviewTwin(context contextEntry, user userEntry) {
 	}
 }
 
-// reviewAddress warns if kubectl will probably refuse the API server because of the address in an entry. The
-// address may also be that of another master or of a proxy, so this is no finding.
-func (p *planner) reviewAddress(cluster clusterEntry) {
+// reviewCluster reports the settings of a cluster's entry with which kubectl cannot log in.
+func (p *planner) reviewCluster(context contextEntry, cluster clusterEntry) {
 	server := cmp.Or(p.Server, cluster.Server)
 	address, err := url.Parse(server)
-	if err != nil || cluster.Insecure || p.serving == nil {
-		return
+	switch {
+	case err != nil || address.Scheme == "http" || server == "":
+		p.findings = append(p.findings, engine.Finding{
+			What: display.Message("%s: context %q has the address %q, but a certificate only works over https", cluster.file.name, context.Name, server),
+			Cure: p.kubectlConfig("set-cluster", cluster.Name, "--server", p.server()),
+		})
+	case cluster.Insecure && cluster.namesCA():
+		p.findings = append(p.findings, engine.Finding{
+			What: display.Message("%s: cluster %q has both a CA and insecure-skip-tls-verify, which kubectl refuses", cluster.file.name, cluster.Name),
+			Cure: p.kubectlConfig("set-cluster", cluster.Name, "--insecure-skip-tls-verify=false"),
+		})
+	case !cluster.Insecure && p.serving != nil:
+		p.reviewServerName(cluster, address)
 	}
+}
+
+// reviewServerName warns if kubectl will probably refuse the API server because of the address in an entry. The
+// address may also be that of another master or of a proxy, so this is no finding.
+func (p *planner) reviewServerName(cluster clusterEntry, address *url.URL) {
 	if name := cmp.Or(cluster.ServerName, address.Hostname()); p.serving.VerifyHostname(name) != nil {
 		p.warn(display.Message("cluster %q has the address %s, and this master's API server has no certificate for the name %q; if kubectl refuses it, use --server %s",
-			cluster.Name, server, name, p.server()))
+			cluster.Name, address.String(), name, p.server()))
 	}
 }
 
@@ -113,7 +152,7 @@ func (p *planner) reviewHidden(hasContext bool) {
 	}
 	if len(problems) > 0 {
 		newName := p.files.freeName(cmp.Or(p.Cluster, "kubernetes"))
-		p.findings = append(p.findings, engine.Finding{What: strings.Join(problems, "; "), Cure: p.command(newName, p.soleUser())})
+		p.findings = append(p.findings, engine.Finding{What: strings.Join(problems, "; "), Cure: p.command(newName, p.userForNewContext())})
 	}
 }
 
@@ -132,31 +171,30 @@ func (p *planner) hiddenBy(f *file, context kubeconfig.Context) string {
 	if exists && p.isForThisCluster(usedCluster, usedUser) {
 		return ""
 	}
-	entry, earlier := display.Message("context %q", context.Name), usedContext.file
-	if earlier == f {
-		entry, earlier = display.Message("cluster %q", context.Cluster), usedCluster.file
+	const hidden = "kubectl does not use %s in %s, because %s comes earlier in KUBECONFIG and has another entry with that name"
+	switch {
+	case usedContext.file != f:
+		return display.Message(hidden, display.Message("context %q", context.Name), f.name, usedContext.file.name)
+	case usedCluster.file != f:
+		return display.Message(hidden, display.Message("cluster %q", context.Cluster), f.name, usedCluster.file.name)
+	case usedUser.file != nil && usedUser.file != f:
+		return display.Message(hidden, display.Message("user %q", context.User), f.name, usedUser.file.name)
 	}
-	if earlier == f {
-		entry, earlier = display.Message("user %q", context.User), usedUser.file
-	}
-	return display.Message("kubectl does not use %s in %s, because %s comes earlier in KUBECONFIG and has another entry with that name", entry, f.name, earlier.name)
+	return ""
 }
 
-// soleUser returns the certificate of the files' user in this cluster, if that is not the administrator. Advice
-// then renews that user, and does not hand out the administrator's key.
-func (p *planner) soleUser() (client *x509.Certificate) {
+// userForNewContext returns the certificate of the user for whom advice should add a context. It prefers a
+// user that the files already have, so that the advice does not hand out the administrator's key without need.
+func (p *planner) userForNewContext() *x509.Certificate {
+	if requested := p.requestedUsers(); len(requested) > 0 {
+		return requested[0].certificate()
+	}
 	for _, u := range p.files.users() {
-		if !p.isSignedHere(u) {
-			continue
-		}
-		if p.User == "" && p.isAdministrator(u.certificate()) {
-			return nil
-		}
-		if p.User == "" || commonName(u.certificate()) == p.User {
-			client = u.certificate()
+		if p.isSignedHere(u) {
+			return u.certificate()
 		}
 	}
-	return client
+	return nil
 }
 
 // reviewNames reports a file in which two entries of one kind have the same name. kubectl refuses such a file.
@@ -210,11 +248,15 @@ func csvField(value string) string {
 	return `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
 }
 
-// useContext returns the command of kubectl that makes a context the current one.
-func (p *planner) useContext(name string) string {
-	argv := []string{"kubectl", "config", "use-context", name}
-	if len(p.Files) == 1 && !p.usesOwnFiles() {
+// kubectlConfig returns a command of kubectl that changes the same files.
+func (p *planner) kubectlConfig(args ...string) string {
+	argv := append([]string{"kubectl", "config"}, args...)
+	switch {
+	case p.usesOwnFiles():
+	case len(p.Files) == 1:
 		argv = append(argv, "--kubeconfig", p.Files[0])
+	default:
+		argv = append([]string{"env", "KUBECONFIG=" + strings.Join(p.Files, string(filepath.ListSeparator))}, argv...)
 	}
 	return engine.Command{Argv: argv}.Line()
 }

@@ -59,7 +59,7 @@ changed, and a second run changes nothing.`,
 	f.StringSliceVar(&request.Groups, "group", nil, "`name` of a group of that user; can be repeated (default: those of the certificate in the file)")
 	f.StringVar(&validity, "validity", "", "`time` for which it is valid, such as 8h or 90d; never past the CA's end (default: as the one in the file, or 365d)")
 	f.BoolVar(&plan, "plan", false, "show what would change, without changing it")
-	f.BoolVarP(&opt.yes, "yes", "y", false, "do not ask before changing a context that seems to be another cluster's")
+	f.BoolVarP(&opt.yes, "yes", "y", false, "do not ask before changing a context that may be another cluster's or another user's")
 	docs.hostFlags(f)
 	opt.conn.flags(f)
 	opt.runDirFlag(f)
@@ -118,7 +118,7 @@ func updateKubeconfig(ctx context.Context, l job, request access.Request, plan b
 	return r.LogErr
 }
 
-// runKubeconfig fulfils a request. On a terminal, it asks before it changes a context that seems to be another cluster's.
+// runKubeconfig fulfils a request. On a terminal, it asks before it changes a context that may be somebody else's.
 func runKubeconfig(ctx context.Context, l job, request access.Request, plan bool) (*launch.Result, error) {
 	cluster := launch.New(l.settings)
 	r, err := cluster.Kubeconfig(ctx, request, plan)

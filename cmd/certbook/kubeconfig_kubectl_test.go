@@ -5,6 +5,7 @@ package main
 import (
 	"crypto"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -125,7 +126,7 @@ func (w workstation) otherCluster(name string) string {
 
 func newWorkstation(t *testing.T) workstation {
 	t.Helper()
-	w := workstation{customized: newCustomized(t), otherCA: kubetest.NewCA(t, "kubernetes")}
+	w := workstation{customized: newCustomized(t), t: t, otherCA: kubetest.NewCA(t, "kubernetes")}
 	w.kubectl = kubeadm.Package(t, "kubernetes-client", "1.34.3", "kubectl")
 	dir := w.dir + "/m1/etc/kubernetes/"
 	pair, err := tls.LoadX509KeyPair(dir+"pki/ca.crt", dir+"pki/ca.key")
@@ -275,6 +276,58 @@ func TestKubeconfigAsKubectlSeesIt(t *testing.T) {
 		w.put("b", w.shell(0, "kubectl config view --raw -o json"))
 		require.Contains(t, w.update(0, "--kubeconfig b --context second"), "b is now YAML")
 		w.requireAccess("--kubeconfig b --context second")
+	})
+
+	t.Run("another cluster trusts a bundle with this CA", func(t *testing.T) {
+		w := site.with(t, "a", "b")
+		bundle := kubetest.B64(append(w.otherCA.PEM(), w.ca.PEM()...))
+		other := strings.Replace(w.otherCluster("other"), kubetest.B64(w.otherCA.PEM()), bundle, 1)
+		w.put("a", w.thisCluster("this"))
+		w.put("b", other)
+		w.update(0, "--server "+w.address)
+		w.update(1, "--context other")
+		require.Equal(t, other, w.text("b"))
+	})
+
+	t.Run("a user without a certificate does not become the administrator", func(t *testing.T) {
+		w := site.with(t, "a")
+		w.put("a", regexp.MustCompile(`client-(certificate|key)-data: .*`).ReplaceAllString(w.thisCluster("jane"), "client-$1: gone"))
+		require.Contains(t, w.update(1, "--context jane"), "it gets the administrator's")
+		advice, _, _ := strings.Cut(w.update(3, ""), "; if it is for the administrator")
+		require.Contains(t, w.pasteAdvice(advice), "a certificate for jane")
+		w.requireAccess("")
+	})
+
+	t.Run("a token stays", func(t *testing.T) {
+		w := site.with(t, "a")
+		w.put("a", strings.Replace(w.thisCluster("prod"), "      client-key-data", "      token: for-another-cluster\n      client-key-data", 1))
+		w.update(0, "")
+		require.Contains(t, w.seenByKubectl("prod"), "token: for-another-cluster")
+	})
+
+	t.Run("what kubectl refuses is not called fine", func(t *testing.T) {
+		jane := func(change func(*x509.Certificate)) string {
+			template := kubetest.Leaf(t, "jane")
+			template.NotAfter = time.Now().AddDate(1, 0, 0)
+			change(template)
+			return site.config("prod", site.address, site.ca, kubetest.Issue(t, site.ca, template))
+		}
+		good := jane(func(*x509.Certificate) {})
+		for name, text := range map[string]string{
+			"insecure":      strings.Replace(good, "      server:", "      insecure-skip-tls-verify: true\n      server:", 1),
+			"http":          strings.Replace(good, "https://", "http://", 1),
+			"key twice":     strings.Replace(good, "      client-key-data", "      client-key: a\n      client-key-data", 1),
+			"not yet valid": jane(func(c *x509.Certificate) { c.NotBefore = time.Now().AddDate(0, 0, 1) }),
+			"for servers":   jane(func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }),
+		} {
+			w := site.with(t, "a")
+			w.put("a", text)
+			w.shell(1, "kubectl get --raw /api")
+			_, advice, _ := strings.Cut(w.update(3, ""), "\n  ")
+			require.NotEmpty(t, advice, name)
+			w.shell(0, advice)
+			w.requireAccess("")
+		}
 	})
 
 	t.Run("two entries with one name", func(t *testing.T) {

@@ -108,6 +108,8 @@ func readKubeOne(r *reader, top schema.Value) (*schema.Inventory, error) {
 					login = h.SSH.User.Value
 				}
 				h.SSH.Jump = texts(get(v, "bastion").Pos(), jumpTo(login, bastion, text(get(v, "bastionPort"))))
+			} else if orphan := first(v, "bastionUser", "bastionPort"); orphan.Value != "" {
+				r.note(&r.inv.Remarks, orphan.Pos, "bastionUser and bastionPort have no effect without bastion")
 			}
 			name := first(v, "hostname", "publicAddress", "privateAddress").Value
 			if key := first(v, "bastionPrivateKeyFile"); key.Value != "" && len(h.SSH.Identity) > 0 {

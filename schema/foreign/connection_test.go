@@ -35,6 +35,7 @@ func TestNoSettingOfAConnectionIsDropped(t *testing.T) {
 		{kubeKey3Host, "arch: arm64, labels: {a: b}", "", ""},
 		{kubeOneHost, "sshPrivateKeyFile: /keys/a, bastionPrivateKeyFile: /keys/b", "/keys/a /keys/b", ""},
 		{kubeOneHost, "bastionPrivateKeyFile: /keys/b", "", "bastionPrivateKeyFile is not used"},
+		{kubeOneHost, "bastionPort: 2200", "", "no effect without bastion"},
 		{kubeOneHost, "sshHostPublicKey: AAAA", "", "sshHostPublicKey is not used"},
 		{kubeOneHost, "sshAgentSocket: /run/agent", "", "sshAgentSocket is not used"},
 		{kubeOneHost, "sshAgentSocket: 'env:SSH_AUTH_SOCK', sshCertFile: ''", "", ""},

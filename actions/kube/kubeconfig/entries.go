@@ -33,10 +33,22 @@ func KeyOf(data []byte, user string) []byte {
 // SetCredentials embeds a certificate and its key, both PEM, in the only user with that name, and
 // removes its other credentials.
 func SetCredentials(data []byte, user string, cert, key []byte) ([]byte, error) {
-	return apply(data, userEntry(user), edit{
+	e := embedding(cert, key)
+	e.remove = append(e.remove, "token", "tokenFile", "username", "password")
+	return apply(data, userEntry(user), e)
+}
+
+// SetCertificate is like [SetCredentials], but the user keeps its token or password.
+func SetCertificate(data []byte, user string, cert, key []byte) ([]byte, error) {
+	return apply(data, userEntry(user), embedding(cert, key))
+}
+
+// embedding returns the edit that embeds a certificate and its key, in place of any paths to them.
+func embedding(cert, key []byte) edit {
+	return edit{
 		set:    []pair{{certData, base64.StdEncoding.EncodeToString(cert)}, {keyData, base64.StdEncoding.EncodeToString(key)}},
-		remove: []string{certFile, keyFile, "token", "tokenFile", "username", "password"},
-	})
+		remove: []string{certFile, keyFile},
+	}
 }
 
 // Add appends a context, and its cluster and user unless they exist. These get their settings from
