@@ -29,6 +29,7 @@ func (u *upgrade) sandbox(flags string) {
 	out, err := demo.StdoutPipe()
 	require.NoError(u, err)
 	demo.Stderr = u.Output()
+	demo.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM} // A test that times out cleans nothing up.
 	require.NoError(u, demo.Start())
 	u.Cleanup(func() {
 		require.NoError(u, demo.Process.Signal(syscall.SIGTERM))
