@@ -91,7 +91,6 @@ var byLine = map[string]string{
 	"actions/files/backup_dir.go checkSpace":                "sizes",
 	"actions/internal/issue/hard_links.go countLinks":       "paths that are about to be written, which cannot have a newline",
 	"actions/internal/issue/hard_links.go leftBehind":       "the script leaves out names with a newline",
-	"actions/internal/issue/possession.go SignWithKeyOf":    "base64",
 	"actions/renew/immutable.go immutable":                  "numbers",
 	"actions/internal/issue/possession.go SignWithKeyOf":    "signatures in base64",
 	"actions/gate/preflight.go judge":                       "numbers, command lines without newlines, and paths of root's",
