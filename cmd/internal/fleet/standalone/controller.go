@@ -238,7 +238,13 @@ func (c *Controller) survey(
 	}
 	doc, known := c.document(command), c.known()
 	for i, cluster := range c.Fleet.Clusters {
-		found[i].remember(known.of(cluster))
+		earlier := known.of(cluster)
+		if found[i].Expires.IsZero() { // A rollback may have brought old certificates back since it was last seen.
+			if report, _, newer := c.cluster(cluster).Since(earlier.At); newer {
+				found[i].remember(sighting{Report: report})
+			}
+		}
+		found[i].remember(earlier)
 		known[cluster.Name] = found[i]
 		doc.Clusters = append(doc.Clusters, c.row(cluster, found[i]))
 	}
