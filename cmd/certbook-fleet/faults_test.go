@@ -232,7 +232,7 @@ func TestFaultDeliveredTwice(t *testing.T) {
 	s.worker("a")
 	f, err := fleet.Load(s.file)
 	require.NoError(t, err)
-	task := assignment{fleet.Task{Rollout: history.NewID(time.Now()), Playbook: "renew", Cluster: "a1", Site: "a", Step: fleet.Run, Number: 2}, f.Digest()}
+	task := assignment{Task: fleet.Task{Rollout: history.NewID(time.Now()), Playbook: "renew", Cluster: "a1", Site: "a", Step: fleet.Run, Number: 2}, Digest: f.Digest()}
 	w := worker.New(s.client, "test", worker.Options{DeadlockDetectionTimeout: longEnough})
 	w.RegisterWorkflowWithOptions(func(ctx workflow.Context) (results [3]fleet.Result, err error) {
 		ctx = workflow.WithActivityOptions(ctx, workflow.ActivityOptions{TaskQueue: siteQueue(s.name, "a"), ScheduleToCloseTimeout: 4 * longEnough, HeartbeatTimeout: longEnough})
