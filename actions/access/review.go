@@ -105,16 +105,18 @@ func (p *planner) reviewTwin(context contextEntry, user userEntry) {
 func (p *planner) reviewCluster(context contextEntry, cluster clusterEntry) {
 	server := cmp.Or(p.Server, cluster.Server)
 	address, err := url.Parse(server)
+	setCluster := func(flag string) string { return p.kubectlConfig("set-cluster", cluster.Name, flag) }
+	serverFlag, verifyFlag := "--server="+p.server(), "--insecure-skip-tls-verify=false"
 	switch {
 	case err != nil || address.Scheme == "http" || server == "":
 		p.findings = append(p.findings, engine.Finding{
 			What: display.Message("%s: context %q has the address %q, but a certificate only works over https", cluster.file.name, context.Name, server),
-			Cure: p.kubectlConfig("set-cluster", cluster.Name, "--server", p.server()),
+			Cure: setCluster(serverFlag),
 		})
 	case cluster.Insecure && cluster.namesCA():
 		p.findings = append(p.findings, engine.Finding{
 			What: display.Message("%s: cluster %q has both a CA and insecure-skip-tls-verify, which kubectl refuses", cluster.file.name, cluster.Name),
-			Cure: p.kubectlConfig("set-cluster", cluster.Name, "--insecure-skip-tls-verify=false"),
+			Cure: setCluster(verifyFlag),
 		})
 	case !cluster.Insecure && p.serving != nil:
 		p.reviewServerName(cluster, address)
@@ -171,14 +173,17 @@ func (p *planner) hiddenBy(f *file, context kubeconfig.Context) string {
 	if exists && p.isForThisCluster(usedCluster, usedUser) {
 		return ""
 	}
-	const hidden = "kubectl does not use %s in %s, because %s comes earlier in KUBECONFIG and has another entry with that name"
+	hides := func(earlier *file, entry string) string {
+		return display.Message("kubectl does not use %s in %s, because %s comes earlier in KUBECONFIG and has another entry with that name",
+			entry, f.name, earlier.name)
+	}
 	switch {
 	case usedContext.file != f:
-		return display.Message(hidden, display.Message("context %q", context.Name), f.name, usedContext.file.name)
+		return hides(usedContext.file, display.Message("context %q", context.Name))
 	case usedCluster.file != f:
-		return display.Message(hidden, display.Message("cluster %q", context.Cluster), f.name, usedCluster.file.name)
+		return hides(usedCluster.file, display.Message("cluster %q", context.Cluster))
 	case usedUser.file != nil && usedUser.file != f:
-		return display.Message(hidden, display.Message("user %q", context.User), f.name, usedUser.file.name)
+		return hides(usedUser.file, display.Message("user %q", context.User))
 	}
 	return ""
 }
