@@ -106,7 +106,7 @@ func TestCustomizationsOfPrograms(t *testing.T) {
 note "reload $2"
 [ ! -e "$dir/no-$2" ]`)
 	page := nodetest.Text(t, "../../docs/customizing.md")
-	examples := regexp.MustCompile("(?s)```yaml\ninsert:\n(.*?)```").FindAllStringSubmatch(page, -1)
+	examples := regexp.MustCompile("(?s)```yaml\nversion: 1\nname: \\w+\ninsert:\n(.*?)```").FindAllStringSubmatch(page, -1)
 	require.Len(t, examples, 2)
 	template := regexp.MustCompile("(?s)```\n(listen .*?)```").FindStringSubmatch(page)
 	require.NotNil(t, template)
