@@ -25,6 +25,10 @@ import (
 
 var masters = []string{"m1", "m2", "m3"}
 
+// validFor is how long the certificates are valid at first. None is due, so that extend-ca and
+// restore-ca do not spend their time on renewals; the generator renews with force.
+const validFor = 200 * 24 * time.Hour
+
 // killed stands for the exit code of a command that the test has killed.
 const killed = -1
 
@@ -57,7 +61,7 @@ func newCluster(t *testing.T) *cluster {
 	emulator, err := os.Executable()
 	require.NoError(t, err)
 	c := &cluster{T: t, home: t.TempDir(), moved: map[string]string{}}
-	c.box, err = sandbox.New(filepath.Join(c.home, "sandbox"), emulator, sandbox.ValidFor)
+	c.box, err = sandbox.New(filepath.Join(c.home, "sandbox"), emulator, validFor)
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	ready := make(chan struct{})
