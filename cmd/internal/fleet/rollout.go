@@ -338,11 +338,13 @@ func (r *Rollout) record(m *Member, result Result, now time.Time) {
 		if step == Verify {
 			m.Step = Verify
 		}
-	case m.Inherited && (outcome == Healthy || outcome == Undone):
-		m.Changed = m.Changed && outcome == Healthy
+	case m.Inherited && slices.Contains([]Outcome{Healthy, Attention, Undone}, outcome):
+		m.Changed = m.Changed && outcome != Undone
 		m.endInheritance()
 	case outcome == Undone: // Somebody had a reason for that, so the change is not made again unasked.
 		m.Changed, m.Failed, m.RolledBack = false, true, true
+	case step == Verify && outcome == Attention: // It was damaged before the change, so another cluster has to be the canary.
+		m.Failed, m.StandIn = false, false
 	case step == Verify: // if it cannot be reached any more, the change may be why
 		m.Failed = outcome != Healthy
 	case outcome.later():

@@ -64,7 +64,7 @@ const (
 	Lost        Outcome = "lost"   // its process or controller has ended, and nobody knows how far it got
 )
 
-// The outcomes that only a check has.
+// The outcomes of a check. A verification ends with Attention if older damage makes the cluster useless as a canary.
 const (
 	Fine      Outcome = "fine"
 	Attention Outcome = "attention"

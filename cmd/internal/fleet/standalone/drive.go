@@ -180,7 +180,7 @@ func (d *driver) review() error {
 		seen := d.Clusters[m.Name]
 		seen.Inventory = d.clusters[m.Name].Inventory
 		switch {
-		case m.Outcome == fleet.Attention:
+		case m.Outcome == fleet.Attention && seen.Outcome != fleet.Attention: // Otherwise its verification has given the reason.
 			seen.At, seen.Next = time.Now().UTC(), nil
 			seen.Reason = display.Message("its change was dismissed, so this rollout goes on without it")
 		case m.Outcome == fleet.Undone:

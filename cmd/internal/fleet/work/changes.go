@@ -33,6 +33,11 @@ func (ch change) unproven() bool {
 	return ch.Proof.missing() && (len(ch.inPlace) > 0 || ch.logLost)
 }
 
+// dismissedInPlace reports whether a person has decided to go on without the proof of a change that the cluster still has.
+func (ch change) dismissedInPlace() bool {
+	return ch.Proof == proofDismissed && (len(ch.inPlace) > 0 || ch.logLost)
+}
+
 // soakEnds returns the time from which a health check proves something about the change.
 func (ch change) soakEnds() time.Time {
 	if ch.logLost {
@@ -156,8 +161,8 @@ func (c Cluster) Standing(rollout, playbook string) (fleet.Standing, error) {
 		unproven := ch.unproven() || ch.Report == nil && ch.Proof.missing() && c.Working()
 		switch {
 		case ch.Proof == proofDismissed:
-			isLeft := len(ch.inPlace) > 0 || ch.logLost
-			s.Dismissed = s.Dismissed || isLeft && own || ch.open != nil
+			goesOnWithout := own && ch.dismissedInPlace() || ch.open != nil
+			s.Dismissed = s.Dismissed || goesOnWithout
 		case ch.open != nil && playbook != "" && c.resumes(ch.open, playbook):
 			// The rollout finishes this run, and verifies the cluster afterwards.
 		case own && (unproven || ch.whole && ch.WasUnhealthy):

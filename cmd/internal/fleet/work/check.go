@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/certs"
@@ -30,9 +31,16 @@ func (c Cluster) Check(ctx context.Context, warn string) fleet.Report {
 func judge(found overview.Overview) fleet.Report {
 	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Fine, Expires: expires(found)}, Due: nextDue(found)}
 	out.Reason, out.Fix = mainFinding(found)
-	switch verdict := found.Verdict(); {
+	switch verdict, damaged := found.Verdict(), damageIn(found); {
 	case verdict == "urgent":
 		out.Outcome, out.Reason = fleet.Urgent, found.Sentence()
+	case damaged != nil: // That is worse than being due.
+		out.Outcome, out.Attention = fleet.Attention, true
+		reason := describeDamage(damaged)
+		if out.Fix != nil && !strings.Contains(reason, out.Reason) { // The advice is for that other problem.
+			reason += "\n" + out.Reason
+		}
+		out.Reason = reason
 	case slices.ContainsFunc(found.Hosts, renewalIsDue):
 		out.Outcome = fleet.Due
 		out.Attention = out.Reason != ""

@@ -9,7 +9,7 @@ plays:
     serial: all
     on_failure: continue
     steps:
-      - {id: fleet_expiry, action: check-expiry, timeout: 2m}
+      - {id: fleet_expiry, action: check-expiry, with: {final: true}, timeout: 2m}
       - {id: fleet_use, action: verify-certs, with: {fail: false}, timeout: 2m}
       - {id: fleet_ready, action: wait-ready, timeout: 2m}
       - {id: fleet_gate, action: health-gate, timeout: 2m, retry: {attempts: 3, delay: 3s}}

@@ -27,6 +27,7 @@ type record struct {
 
 	EarlierRuns []string    `json:"earlier_runs,omitempty"`    // of the same rollout, oldest first
 	Running     []component `json:"running,omitempty"`         // before the first run of the rollout
+	Damage      []damage    `json:"damage,omitempty"`          // that the cluster had before that run
 	FleetID     string      `json:"fleet_id,omitempty"`        // see [fleet.Storage]
 	Playbook    string      `json:"playbook_sha256,omitempty"` // if the playbook is a file
 
@@ -52,6 +53,9 @@ const (
 	proofFailed    proof = "unhealthy"
 	proofPassed    proof = "healthy"
 	proofDismissed proof = "dismissed"
+
+	// proofInconclusive says that the change has done no harm that can be seen, but older damage may hide some.
+	proofInconclusive proof = "inconclusive"
 )
 
 func (p proof) missing() bool { return p == proofPending || p == proofFailed }

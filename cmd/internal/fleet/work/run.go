@@ -85,7 +85,9 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 	}
 	if rec.Running == nil {
 		if before, err := c.read(ctx, "check", ""); err == nil { // the run says what is wrong
-			rec.Running = running(overview.New(before.Report, time.Now()))
+			found := overview.New(before.Report, time.Now())
+			rec.Running = running(found)
+			rec.Damage = damageIn(found)
 		}
 	}
 	rec.setRun(history.NewID(time.Now().UTC()))

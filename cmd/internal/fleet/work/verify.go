@@ -41,24 +41,28 @@ func (c Cluster) verify(ctx context.Context, t fleet.Task) fleet.Report {
 	if len(suspects) == 0 {
 		return undone()
 	}
-	var before []component
 	for _, ch := range suspects {
 		if ch.open != nil {
 			return c.manual(ch.open)
 		}
-		before = append(before, ch.Running...)
 	}
 
-	out := c.checkHealth(ctx, before)
+	dismissed := slices.DeleteFunc(slices.Clone(changes), func(ch change) bool { return !ch.dismissedInPlace() })
+
+	out := c.checkHealth(ctx, suspects, dismissed)
 	switch out.Outcome {
-	case fleet.Healthy:
+	case fleet.Healthy, fleet.Attention:
+		found := proofPassed
+		if out.Outcome == fleet.Attention {
+			found = proofInconclusive
+		}
 		if own != nil && own.WasUnhealthy {
 			own.TakenOut = !own.AlwaysDue && c.plan(ctx, t.Playbook).Outcome == fleet.Due
 			own.WasUnhealthy = false
 		}
 		for _, ch := range suspects {
 			if ch.Task.Rollout == t.Rollout || !ch.soakEnds().After(time.Now()) || ch.Proof == proofFailed {
-				err = errors.Join(err, ch.prove(proofPassed))
+				err = errors.Join(err, ch.prove(found))
 			}
 		}
 		ownWasUndone := slices.ContainsFunc(changes, func(ch change) bool { return ch.Task.Rollout == t.Rollout && ch.madeChange() && !ch.whole })
@@ -90,8 +94,8 @@ func undone() fleet.Report {
 	return fleet.Report{Result: fleet.Result{Outcome: fleet.Undone}, Reason: reason}
 }
 
-// checkHealth finds out whether the control plane works, and still has the components that ran before.
-func (c Cluster) checkHealth(ctx context.Context, before []component) fleet.Report {
+// checkHealth finds out whether the control plane works, and whether the suspected changes have harmed it.
+func (c Cluster) checkHealth(ctx context.Context, suspects, dismissed []change) fleet.Report {
 	file := filepath.Join(c.RunDir, "health.yaml")
 	if err := system.Replace(file, healthPlaybook, 0o600); err != nil {
 		return failure(err)
@@ -101,21 +105,53 @@ func (c Cluster) checkHealth(ctx context.Context, before []component) fleet.Repo
 		return failure(err)
 	}
 	out, found := reportOf(r), overview.New(r.Report, time.Now())
-	switch down, missing := notReady(r.Report), gone(before, running(found)); {
+	switch down := notReady(r.Report); {
 	case r.Outcome == launch.Offline, r.Outcome == launch.Interrupted:
 	case down != "":
 		out.Outcome, out.Reason = fleet.Unhealthy, down
 	case r.Err != nil:
 		out.Outcome = fleet.Unhealthy
-	case missing != nil:
-		out.Outcome, out.Reason = fleet.Unhealthy, strings.Join(missing, "\n")
-	case found.Urgency() == certs.Urgent:
-		out.Outcome, out.Reason = fleet.Unhealthy, found.Sentence()
 	default:
-		out.Outcome, out.Reason = fleet.Healthy, firstFinding(found)
-		out.Attention = out.Reason != ""
+		out.Outcome, out.Reason = judgeHealth(found, suspects, dismissed)
+		out.Attention = out.Outcome != fleet.Unhealthy && out.Reason != ""
+		out.Fix = nil // The reason may no longer be the problem that Fix is for.
+		if problem, fix := mainFinding(found); problem == out.Reason {
+			out.Fix = fix
+		}
 	}
 	return out
+}
+
+// judgeHealth compares what a check has found with how the cluster was before the suspected changes.
+//
+// The outcome is Unhealthy if something has become worse. It is Attention if the control plane was damaged
+// before and still is: the same change could do that damage to other clusters, and this one would not show it.
+func judgeHealth(found overview.Overview, suspects, dismissed []change) (outcome fleet.Outcome, reason string) {
+	var fresh, old []damage
+	for _, d := range damageIn(found) {
+		switch {
+		case slices.ContainsFunc(suspects, func(ch change) bool { return !d.isAmong(ch.Damage) }):
+			fresh = append(fresh, d)
+		case d.vital:
+			old = append(old, d)
+		}
+	}
+	if lost := gone(suspects, running(found)); lost != nil {
+		return fleet.Unhealthy, strings.Join(lost, "\n")
+	}
+	if slices.ContainsFunc(found.Hosts, hasNoControlPlane) { // It does not matter since when: nothing works there.
+		return fleet.Unhealthy, describeDamage(damageIn(found))
+	}
+	if fresh != nil {
+		return fleet.Unhealthy, describeDamage(fresh)
+	}
+	if found.Urgency() == certs.Urgent {
+		return fleet.Unhealthy, found.Sentence()
+	}
+	if earlier := cmp.Or(describeDamage(old), strings.Join(gone(dismissed, running(found)), "\n")); earlier != "" {
+		return fleet.Attention, display.Message("it is no canary, because it was already damaged before this change") + "\n" + earlier
+	}
+	return fleet.Healthy, firstFinding(found)
 }
 
 // notReady names the components that a run of the health playbook would wait for.
@@ -149,8 +185,12 @@ func running(found overview.Overview) (list []component) {
 	return list
 }
 
-// gone names the components that no longer run. Without its manifest, nothing else would miss one.
-func gone(before, now []component) (lines []string) {
+// gone names the components that ran before the changes, and no longer do. Without its manifest, nothing else would miss one.
+func gone(changes []change, now []component) (lines []string) {
+	var before []component
+	for _, ch := range changes {
+		before = append(before, ch.Running...)
+	}
 	for i, c := range before {
 		if !slices.Contains(now, c) && !slices.Contains(before[:i], c) {
 			lines = append(lines, display.Message("%s: %s ran before the change, and no longer does", c.Host, c.Name))
