@@ -219,7 +219,7 @@ func (s *simulation) standings(d *document, q question) (list []fleet.Standing, 
 	defer s.mu.Unlock()
 	for _, c := range d.concerned {
 		if t := s.changes[c.Name]; t.Rollout == q.Rollout {
-			list = append(list, fleet.Standing{Cluster: c.Name, Tasks: t.Number, Changed: true})
+			list = append(list, fleet.Standing{Cluster: c.Name, LastRunTask: t.Number, Changed: true})
 		}
 	}
 	return list, nil

@@ -124,7 +124,7 @@ func (j *fleetJob) examine(ctx context.Context, playbook string, trust func(stri
 	}
 	if fleet.UndoesOneRun(book) {
 		return usageError{display.Errorf("the playbook %s undoes a single run, and cannot be rolled out\nnext: to undo the last rollout: %s",
-			playbook, j.rollbackCommand())}
+			playbook, j.rollbackCommand(j.Fleet.File))}
 	}
 	if err := j.Examine(ctx, playbook, trust); err != nil {
 		return usageError{err}
@@ -206,7 +206,7 @@ func (j *fleetJob) plan(ctx context.Context) (*fleetview.FleetDocument, error) {
 
 // print prints a result in the format of --output.
 func (j *fleetJob) print(doc *fleetview.FleetDocument) error {
-	doc.RollbackCommand = j.rollbackCommand()
+	doc.RollbackCommand = j.undoHaltCommand(doc)
 	switch j.output {
 	case "json":
 		return printJSON(j.std, doc)

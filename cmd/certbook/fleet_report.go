@@ -92,14 +92,10 @@ func (j *fleetJob) rolloutReport(id string) (*fleetview.RolloutReport, error) {
 		}
 	}
 
-	known := slices.Sorted(maps.Keys(logged)) // IDs begin with their time.
-	if last := status.Rollout; last != nil && logged[last.ID] == nil {
-		known = slices.Insert(known, 0, last.ID)
-	}
+	known := lastWorkedOnFirst(logged, status.Rollout)
 	if len(known) == 0 {
 		return nil, usageError{display.Errorf("%s has no rollout of the fleet %s; if it was made elsewhere, use --run-dir", j.RunDir, j.Fleet.Name)}
 	}
-	slices.Reverse(known)
 	if r.ID = cmp.Or(id, known[0]); !slices.Contains(known, r.ID) {
 		return nil, usageError{display.Errorf("the fleet %s has no rollout %q; use one of these: %s", j.Fleet.Name, id, display.Names(known, 10))}
 	}
@@ -114,6 +110,29 @@ func (j *fleetJob) rolloutReport(id string) (*fleetview.RolloutReport, error) {
 		}
 	}
 	return r, nil
+}
+
+// lastWorkedOnFirst returns the IDs of the rollouts by their newest runs, because a rollout that has begun first may
+// have been continued last. The fleet's own last rollout, which may be nil, comes first unless it has no run.
+func lastWorkedOnFirst(logged map[string]map[string][]history.Operation, last *fleetview.FleetRollout) []string {
+	newestRun := map[string]time.Time{}
+	for id, byCluster := range logged {
+		for _, operations := range byCluster {
+			if started := operations[len(operations)-1].Last().Started; started.After(newestRun[id]) {
+				newestRun[id] = started
+			}
+		}
+	}
+	ids := slices.SortedFunc(maps.Keys(logged), func(a, b string) int {
+		return cmp.Or(newestRun[b].Compare(newestRun[a]), strings.Compare(b, a))
+	})
+	switch {
+	case last == nil:
+		return ids
+	case logged[last.ID] == nil:
+		return append(ids, last.ID)
+	}
+	return append([]string{last.ID}, slices.DeleteFunc(ids, func(id string) bool { return id == last.ID })...)
 }
 
 // summarizeOperation verifies the logs of an operation, and returns what they say up to the first problem.

@@ -81,7 +81,7 @@ func (j *fleetJob) rollBack(ctx context.Context, args []string, planOnly bool) e
 	if len(args) > 1 {
 		id = args[1]
 	}
-	target, err := j.RolloutToUndo(id)
+	target, err := j.RolloutToUndo(id, j.undoCommand)
 	if err != nil {
 		return usageError{err}
 	}
@@ -95,7 +95,7 @@ func (j *fleetJob) rollBack(ctx context.Context, args []string, planOnly bool) e
 	if !target.InPlace {
 		fmt.Fprintln(j.std.err, style.Say("Nothing is left to undo of rollout %s (%s).", target.ID, playbook))
 		if j.output == "text" {
-			return nil
+			return j.reportOtherHarm(target.ID)
 		}
 	} else {
 		fmt.Fprintln(j.std.err, style.Say("To be undone: rollout %s (%s).", target.ID, playbook))
@@ -137,15 +137,48 @@ func (j *fleetJob) planRollback(ctx context.Context, order standalone.Order) (*f
 	})
 	if err == nil {
 		doc.RunCommand = order.Command
+		standalone.MarkHarm(doc, j.OtherHarm(order.Undo, j.undoCommand))
 	}
 	return doc, err
 }
 
-// rollbackCommand returns the command line that undoes the last rollout. It has no overlays and variables,
+// reportOtherHarm names the clusters that are still harmed although nothing is left of a rollout, and returns the
+// error for the exit code.
+func (j *fleetJob) reportOtherHarm(rollout string) error {
+	harms := j.OtherHarm(rollout, j.undoCommand)
+	style := j.std.style(j.std.err, false)
+	for _, harm := range harms {
+		fmt.Fprintf(j.std.err, "%s: %s\n  %s\n", harm.Cluster, style.Text(harm.Reason), style.Text(harm.Advice))
+	}
+	if harms != nil {
+		return exitWith(3)
+	}
+	return nil
+}
+
+// rollbackCommand returns 'certbook fleet rollback' with these arguments. It has no overlays and variables,
 // which were given for another playbook.
-func (j *fleetJob) rollbackCommand() string {
+func (j *fleetJob) rollbackCommand(args ...string) string {
 	flags := []string{"run-dir", "age-identity", "sudo-password-file", "ssh-config", "sign-key"}
-	return j.commandLine([]string{"rollback", j.Fleet.File}, flags)
+	return j.commandLine(append([]string{"rollback"}, args...), flags)
+}
+
+// undoCommand returns the command line that undoes a rollout on the clusters of this fleet.
+func (j *fleetJob) undoCommand(rollout string) string {
+	return j.rollbackCommand(j.Fleet.File, rollout)
+}
+
+// undoHaltCommand returns the command line that undoes the rollout which is to blame for a halt, or "". That need not
+// be the last rollout, nor one of this fleet.
+func (j *fleetJob) undoHaltCommand(doc *fleetview.FleetDocument) string {
+	if doc.Rollout == nil || doc.Rollout.Unproven == nil {
+		return ""
+	}
+	file, id, ok := j.HaltingRollout(doc.Rollout.Unproven)
+	if !ok {
+		return ""
+	}
+	return j.rollbackCommand(file, id)
 }
 
 // commandLine returns 'certbook fleet' with arguments, and with those of the named flags that were given.

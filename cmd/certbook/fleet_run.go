@@ -13,6 +13,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/standalone"
 	fleetview "certbook/cmd/internal/fleet/view"
+	"certbook/engine"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 
@@ -102,7 +103,10 @@ func (j *fleetJob) rollAndReport(ctx context.Context, order standalone.Order) er
 	}
 	doc.RunCommand = order.Command
 	doc.AdviseFixes(j.fixCommand)
-	doc.RollbackCommand = j.rollbackCommand() // also for the message
+	doc.RollbackCommand = j.undoHaltCommand(doc) // also for the message
+	if order.Undo != "" {
+		standalone.MarkHarm(doc, j.OtherHarm(order.Undo, j.undoCommand))
+	}
 	code, besides := doc.ExitCode(), []error{j.writeMetrics(doc)}
 	if j.reporting.channels != nil {
 		besides = append(besides, j.Tell(ctx, j.reporting.channels, doc, changed))
@@ -138,7 +142,41 @@ func (j *fleetJob) prepare(ctx context.Context, args []string, order standalone.
 	if err := j.prepareTasks(); err != nil {
 		return err
 	}
-	return j.examine(ctx, j.playbook, nil)
+	if err := j.examine(ctx, j.playbook, nil); err != nil {
+		return err
+	}
+	return j.requireCanaries(order.Dismiss)
+}
+
+// requireCanaries refuses a rollout that leaves out the canary on which its playbook has failed. As long as that
+// canary still has the change, the rollout halts instead.
+func (j *fleetJob) requireCanaries(dismissed []string) error {
+	canaries, err := j.LeftOutCanaries(j.playbook)
+	if err != nil {
+		return err
+	}
+	for _, canary := range canaries {
+		if canary.InPlace || slices.Contains(dismissed, canary.Name) {
+			continue
+		}
+		command := j.runCommand(true)
+		withFlag := func(flag string) string {
+			return command + " " + engine.Command{Argv: []string{flag, canary.Name}}.Line()
+		}
+		advice := display.Message("list that cluster in the first wave of the fleet")
+		switch {
+		case canary.Listed:
+			advice = display.Message("to try it there first: %s", withFlag("--limit"))
+		case canary.File != "":
+			advice = display.Message("to try it there first: %s", j.commandLine([]string{"run", canary.File, standalone.StoredName(j.playbook)},
+				append([]string{"run-dir"}, clusterFlags...)))
+		}
+		problem := display.Errorf("the playbook %s has made the canary %s unhealthy, and this rollout would leave that cluster out",
+			j.playbook, canary.Name)
+		risk := display.Message("or accept the risk, and go on without it: %s", withFlag("--dismiss"))
+		return usageError{fmt.Errorf("%w\nnext: %s\nnext: %s", problem, advice, risk)}
+	}
+	return nil
 }
 
 // prepareTasks sets what the processes of the clusters are started with.

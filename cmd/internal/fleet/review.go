@@ -12,13 +12,16 @@ type Standing struct {
 	Cluster string `json:"cluster"`
 	Wave    int    `json:"wave,omitempty"` // matters only if the cluster is no member of the rollout
 
-	// These are about the rollout that asks.
-	Tasks     int       `json:"tasks,omitempty"`     // the number of its last task that began to change the cluster
+	// LastRunTask is the [Task.Number] of the last task with which the rollout that asks began to change the cluster,
+	// or 0 if it never did. If it is greater than [Member.Tasks], the rollout was killed before it got that result.
+	LastRunTask int `json:"tasks,omitempty"`
+
+	// These are about the change of the rollout that asks.
 	Changed   bool      `json:"changed,omitempty"`   // its change is complete, and nothing of it was undone
 	Run       string    `json:"run,omitempty"`       // the run that made this change
 	Healthy   bool      `json:"healthy,omitempty"`   // the cluster has passed a health check since
 	Dismissed bool      `json:"dismissed,omitempty"` // a person has decided to go on without the cluster
-	Own       *Unproven `json:"own,omitempty"`
+	Own       *Unproven `json:"own,omitempty"`       // nil unless the change is unproven
 
 	// Earlier is about all other rollouts, of any playbook and any fleet.
 	Earlier *Unproven `json:"earlier,omitempty"`
@@ -94,21 +97,24 @@ func (r *Rollout) addOutside(name, site string, wave int) *Member {
 
 // review corrects a member by its standing.
 func (m *Member) review(s Standing) {
-	runHasBegun := m.Running && m.Step == Run && s.Tasks > m.Tasks
+	runHasBegun := m.Running && m.Step == Run && s.LastRunTask > m.Tasks
 	if runHasBegun && !s.Changed && s.Earlier == nil {
 		return // The same task is given again. It waits for that run, or resumes it.
 	}
 	m.Running = false
-	m.Tasks = max(m.Tasks, s.Tasks)
+	m.Tasks = max(m.Tasks, s.LastRunTask)
 	if m.Inherited { // If the standing still has that change, it is inherited again below.
-		failedHere := m.Failed && s.Tasks > 0 && !m.Changed
+		// A failure that came with the inherited change ends with it. But if this rollout's own run has failed
+		// on the cluster, that still costs budget.
+		ownRunHasFailed := m.Failed && s.LastRunTask > 0 && !m.Changed
 		m.endInheritance()
-		m.Failed = failedHere
+		m.Failed = ownRunHasFailed
 	}
 
 	switch {
 	case m.Changed && !s.Changed:
-		// If it had failed, it still costs budget until a look shows that it can be changed again.
+		// The change was undone. If the cluster had failed, it still costs budget until a look shows that it can be
+		// changed again. Only that long does a substitute canary keep its role, which charges the first wave's budget.
 		m.Changed, m.RolledBack = false, true
 		m.StandIn = m.StandIn && m.Failed
 		m.Result = Result{Outcome: Undone, Expires: m.Expires}
@@ -143,6 +149,15 @@ func (m *Member) review(s Standing) {
 	}
 }
 
+// dismiss ends the wait for a member's verification, as its standing will once its site has stored the dismissal.
+func (m *Member) dismiss() {
+	if m.Changed { // The change is this rollout's own. It stays, and the rollout goes on without the cluster.
+		m.review(Standing{Changed: true, Dismissed: true})
+	} else { // The change was another rollout's, so this one has yet to look at the cluster.
+		m.review(Standing{})
+	}
+}
+
 func (m *Member) schedule(step Step, after time.Time) {
 	m.Step, m.After, m.Tries = step, after, 0
 }
@@ -172,6 +187,17 @@ func (m *Member) endInheritance() {
 		m.Result = Result{Expires: m.Expires} // Its health says nothing about this rollout's playbook.
 		m.schedule(Look, time.Time{})
 	}
+}
+
+// NoteRollback tells a running rollout that somebody has undone its change on a cluster that it had verified.
+// The cluster costs budget, and the later waves wait for its wave again.
+func (r *Rollout) NoteRollback(cluster string) {
+	m := &r.Members[r.index().byName[cluster]]
+	m.Result = Result{Outcome: Undone}
+	m.Changed = false
+	m.Failed, m.RolledBack = true, true
+	r.rewind(m.Wave)
+	r.queues = nil
 }
 
 // rewind closes the waves after one in which a change was undone: they wait for that wave again.
@@ -209,14 +235,16 @@ func (r *Rollout) Inherit(earlier *Rollout, dismissed []string) {
 	for _, s := range earlier.Unproven() {
 		site := earlier.Members[earlier.index().byName[s.Cluster]].Site
 		i := slices.IndexFunc(r.Members, func(m Member) bool { return m.Name == s.Cluster })
+		// If r continues the earlier rollout, [Rollout.Adopt] has copied the member, which still waits to be verified.
+		alreadyWaits := i >= 0 && r.Members[i].Step == Verify
 		switch {
 		case slices.Contains(dismissed, s.Cluster):
-			if i >= 0 && r.Members[i].Step == Verify { // It was adopted.
-				r.Members[i].review(Standing{Changed: r.Members[i].Changed, Dismissed: r.Members[i].Changed})
+			if alreadyWaits {
+				r.Members[i].dismiss()
 			}
 		case i < 0:
 			r.addOutside(s.Cluster, site, len(r.Waves)-1).inherit(*s.Earlier)
-		case r.Members[i].Step != Verify: // Otherwise it was adopted, and is verified anyway.
+		case !alreadyWaits:
 			r.Members[i].inherit(*s.Earlier)
 		}
 	}

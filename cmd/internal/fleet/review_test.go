@@ -48,7 +48,7 @@ func (c *fakeCluster) standing(rollout string) Standing {
 			unproven = nil
 		}
 		if ch.task.Rollout == rollout {
-			s.Tasks, s.Changed, s.Own = ch.task.Number, !ch.undone, unproven
+			s.LastRunTask, s.Changed, s.Own = ch.task.Number, !ch.undone, unproven
 			s.Healthy = s.Changed && ch.proof == "passed"
 			s.Dismissed = s.Changed && ch.proof == "dismissed"
 		} else if unproven != nil && (s.Earlier == nil || !s.Earlier.Unhealthy) {
@@ -138,9 +138,9 @@ func (c *controller) do(t Task) Outcome {
 	cluster := c.cluster(t.Cluster)
 	own := cluster.standing(t.Rollout)
 	switch {
-	case t.Step == Run && own.Tasks == t.Number && own.Changed:
+	case t.Step == Run && own.LastRunTask == t.Number && own.Changed:
 		return Changed
-	case t.Step == Run && own.Tasks == t.Number:
+	case t.Step == Run && own.LastRunTask == t.Number:
 		return Undone
 	case t.Step == Verify && !own.Changed && own.Earlier == nil:
 		return Undone

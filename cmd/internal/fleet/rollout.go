@@ -36,13 +36,16 @@ type Member struct {
 	Step    Step      `json:"step,omitempty"`
 	Running bool      `json:"running,omitempty"`
 	After   time.Time `json:"after,omitzero"`  // the step does not start before
-	Tasks   int       `json:"tasks,omitempty"` // that have ended
+	Tasks   int       `json:"tasks,omitempty"` // how many of its tasks have ended; the next one gets the next number
 	Tries   int       `json:"tries,omitempty"` // how often it was put off
 
 	Approved bool `json:"approved,omitempty"` // its present plan
 	Changed  bool `json:"changed,omitempty"`  // by this rollout
-	StandIn  bool `json:"stand_in,omitempty"` // it is the canary, as the first wave had none
 	Failed   bool `json:"failed,omitempty"`   // it costs budget
+
+	// StandIn says that the cluster is a substitute canary. It is in a later wave, but no cluster before it was changed
+	// and found healthy. So it is changed alone, and verified with the soak and the budget of the first wave.
+	StandIn bool `json:"stand_in,omitempty"`
 
 	// Inherited says that the cluster has an unproven change which is not a finished change of this
 	// rollout. No cluster is changed before it has been verified.

@@ -36,6 +36,7 @@ type Controller struct {
 	listed     []fleet.Cluster // the clusters of Site, whatever Limit says
 	identities []identity      // theirs
 	others     []otherCluster
+	fleets     []*fleetEntry // all that have a directory on this controller
 }
 
 func (c *Controller) dir() string {

@@ -37,6 +37,9 @@ type fleetEntry struct {
 	Name   string   `json:"name"`
 	File   string   `json:"file"`
 	Places []string `json:"places"` // the inventories and masters of its clusters
+
+	// Members are the directories of the clusters for which a halt of this fleet holds; see [Controller.noteMembers].
+	Members []string `json:"members,omitempty"`
 }
 
 type clusterEntry struct {
@@ -135,6 +138,7 @@ func (c *Controller) claim(withClusters bool) error {
 		}
 		all.link(c.Fleet, cluster.Name)
 	}
+	c.noteMembers()
 	return write(filepath.Join(root, indexFile), all)
 }
 
@@ -216,6 +220,7 @@ func (c *Controller) assign(x *index) {
 		assigned[e] = true
 	}
 	c.Fleet.Storage = storage
+	c.fleets = x.Fleets
 	c.others = nil
 	for _, e := range x.Clusters {
 		if !assigned[e] {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -60,6 +59,14 @@ func (c *Controller) newStored(r *fleet.Rollout, o Order, file string) *stored {
 	return s
 }
 
+// StoredName returns a playbook as rollouts store it: a shipped one by its name, and a file by its absolute path.
+func StoredName(playbook string) string {
+	if strings.ContainsAny(playbook, "/.") {
+		return absolute(playbook)
+	}
+	return playbook
+}
+
 // begin returns the rollout to work on. A rollback is always new: the logs of the clusters say what is left to undo.
 func (c *Controller) begin(o Order) (*stored, error) {
 	now := time.Now().UTC()
@@ -74,12 +81,7 @@ func (c *Controller) begin(o Order) (*stored, error) {
 	if err != nil && !o.Restart {
 		return nil, err
 	}
-	if strings.ContainsAny(o.Playbook, "/.") {
-		if o.Playbook, err = filepath.Abs(o.Playbook); err != nil {
-			return nil, err
-		}
-	}
-	s := c.newStored(c.Fleet.Rollout(history.NewID(now), o.Playbook, now), o, file)
+	s := c.newStored(c.Fleet.Rollout(history.NewID(now), StoredName(o.Playbook), now), o, file)
 	c.warn(read(c.shownFile(file), &s.shown))
 	if o.Restart || !o.continues(earlier, now) {
 		return s, nil
@@ -110,18 +112,21 @@ func (c *Controller) Roll(ctx context.Context, o Order) (doc *view.FleetDocument
 		return nil, 0, err
 	}
 	defer lock.Close()
+	if err := c.Import(nil); err != nil { // first, as the new rollout may replace the file of one
+		return nil, 0, err
+	}
 	d := &driver{Controller: c, Order: o, concerned: c.Concerned(), clusters: map[string]fleet.Cluster{}}
 	d.answers = make(chan answer, len(d.concerned))
 	for _, cluster := range d.concerned {
 		d.clusters[cluster.Name] = cluster
 	}
-	if err := c.Import(nil); err != nil { // first, as the new rollout may replace the file of one
-		return nil, 0, err
-	}
 	if d.stored, err = c.begin(o); err != nil {
 		return nil, 0, err
 	}
 	if err := c.Dismiss(d.concerned, o.Dismiss); err != nil {
+		return nil, 0, err
+	}
+	if err := d.dismissLeftOutCanaries(); err != nil {
 		return nil, 0, err
 	}
 	if err := d.review(); err != nil {
@@ -225,6 +230,11 @@ func (d *driver) drive(ctx context.Context) error {
 		select {
 		case a := <-d.answers:
 			d.record(a)
+			if a.task.Step == fleet.Verify {
+				if err := d.noticeRollbacks(); err != nil {
+					return err
+				}
+			}
 		case <-ticks.C:
 			d.Progress.Show(d.Rollout, d.Until, d.Runner.Progress)
 		case <-ctx.Done():

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,16 +22,17 @@ type otherCluster struct {
 }
 
 // Concerned returns the clusters whose unproven changes stop a rollout: all that the document lists, also
-// those that --limit leaves out, and those that it no longer lists, if this fleet has changed them. It
-// adds the latter to the fleet's storage, so that tasks can verify them.
+// those that --limit leaves out, and those that it does not list, if this fleet or a related one has
+// changed them. It adds the latter to the fleet's storage, so that tasks can verify them.
 func (c *Controller) Concerned() []fleet.Cluster {
 	list := slices.Clone(c.listed)
 	names := map[string]bool{}
 	for _, cluster := range slices.Concat(c.listed, c.Fleet.Clusters) {
 		names[cluster.Name] = true
 	}
+	related := c.relatedFleets()
 	for _, other := range c.others {
-		if !c.clusterIn(other.Cluster, other.storage).HasUnproven(c.Fleet.Storage.ID, c.Site) {
+		if !c.clusterIn(other.Cluster, other.storage).HasUnproven(related, c.Site) {
 			continue
 		}
 		for names[other.Name] { // The name of a listed cluster cannot have a colon.
@@ -119,20 +121,31 @@ func (c *Controller) importInto(fleetID string, s fleet.Standing) error {
 }
 
 func (c *Controller) importOldRollouts() (err error) {
-	for _, id := range fleet.Names(c.RunDir) {
-		dir := filepath.Join(fleet.Dir(c.RunDir, id), "rollouts")
-		entries, _ := os.ReadDir(dir) // A fleet that was only checked has none.
-		for _, e := range entries {
-			old, _ := readRollout(filepath.Join(dir, e.Name())) // A damaged one is reported to whoever continues it.
-			if old == nil || old.Rollout.Version > 0 {
-				continue
-			}
-			for _, s := range old.Rollout.Unproven() {
-				err = errors.Join(err, c.importInto(id, s))
-			}
+	for id, old := range c.oldRollouts() {
+		for _, s := range old.Rollout.Unproven() {
+			err = errors.Join(err, c.importInto(id, s))
 		}
 	}
 	return err
+}
+
+// oldRollouts yields the rollouts that 0.3.0 has stored on this controller, each with the ID of its fleet.
+func (c *Controller) oldRollouts() iter.Seq2[string, *stored] {
+	return func(yield func(string, *stored) bool) {
+		for _, id := range fleet.Names(c.RunDir) {
+			dir := filepath.Join(fleet.Dir(c.RunDir, id), "rollouts")
+			entries, _ := os.ReadDir(dir) // A fleet that was only checked has none.
+			for _, e := range entries {
+				old, _ := readRollout(filepath.Join(dir, e.Name())) // A damaged one is reported to whoever continues it.
+				if old == nil || old.Rollout.Version > 0 {
+					continue
+				}
+				if !yield(id, old) {
+					return
+				}
+			}
+		}
+	}
 }
 
 func unprovenReason(run string) string {

@@ -51,7 +51,7 @@ func (c *Controller) Status() (*view.FleetDocument, error) {
 func (c *Controller) status(command string, s *stored) *view.FleetDocument {
 	doc, known, members := c.document(command), c.known(), map[string]fleet.Member{}
 	if s != nil {
-		doc.Rollout = view.Summary(s.Rollout, s.Phase, s.Until, s.Command)
+		doc.Rollout = view.Summary(s.Rollout, s.Phase, s.Until, c.continueCommand(s))
 		for _, m := range s.Rollout.Members {
 			members[m.Name] = m
 		}

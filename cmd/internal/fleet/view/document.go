@@ -29,7 +29,7 @@ type FleetDocument struct {
 	// ApproveCommand approves the wave that waits. If it is "", the rollout's own command does, with --approve.
 	ApproveCommand string `json:"-"`
 
-	RollbackCommand string `json:"-"` // with which to undo the last rollout that has changed a cluster; may be ""
+	RollbackCommand string `json:"-"` // with which to undo the rollout that has caused a halt; may be ""
 }
 
 // FleetRollout is a rollout in a [FleetDocument].

@@ -33,6 +33,12 @@ func (ch change) unproven() bool {
 	return ch.Proof.missing() && (len(ch.inPlace) > 0 || ch.logLost)
 }
 
+// hasFailed reports whether the change has made the cluster unhealthy, and nobody has dismissed that. It stays true
+// after the change was rolled back, or taken out by hand.
+func (ch change) hasFailed() bool {
+	return ch.Proof == proofFailed || ch.TakenOut && ch.Proof != proofDismissed
+}
+
 // dismissedInPlace reports whether a person has decided to go on without the proof of a change that the cluster still has.
 func (ch change) dismissedInPlace() bool {
 	return ch.Proof == proofDismissed && (len(ch.inPlace) > 0 || ch.logLost)
@@ -150,7 +156,7 @@ func (c Cluster) Standing(rollout, playbook string) (fleet.Standing, error) {
 	for _, ch := range changes {
 		own := ch.Task.Rollout == rollout
 		if own {
-			s.Tasks = ch.Task.Number
+			s.LastRunTask = ch.Task.Number
 		}
 		// What an earlier version of the playbook has done is no evidence for the present one.
 		if own && ch.whole && !ch.wasEdited(playbook) {
@@ -193,10 +199,12 @@ func (ch change) addTo(older *fleet.Unproven) *fleet.Unproven {
 	return &sum
 }
 
-// HasUnproven reports whether a change that a fleet has made from a site is unproven. site may be
+// HasUnproven reports whether a change that one of these fleets has made from a site is unproven. site may be
 // [fleet.AllSites]. A record that cannot be read says nothing about its fleet, and does not count.
-func (c Cluster) HasUnproven(fleetID, site string) bool {
-	ours := func(r *record) bool { return r.FleetID == fleetID && (site == fleet.AllSites || r.Task.Site == site) }
+func (c Cluster) HasUnproven(fleetIDs []string, site string) bool {
+	ours := func(r *record) bool {
+		return slices.Contains(fleetIDs, r.FleetID) && (site == fleet.AllSites || r.Task.Site == site)
+	}
 	if records, _ := c.records(); !slices.ContainsFunc(records, ours) {
 		return false
 	}
@@ -208,7 +216,7 @@ func (c Cluster) HasUnproven(fleetID, site string) bool {
 func (c Cluster) Dismiss() error {
 	changes, err := c.changes()
 	for _, ch := range changes {
-		if ch.unproven() {
+		if ch.unproven() || ch.hasFailed() {
 			err = errors.Join(err, ch.prove(proofDismissed))
 		}
 	}
@@ -236,21 +244,53 @@ func (c Cluster) Import(unproven fleet.Unproven) error {
 	return err
 }
 
+// Failure is a playbook's last change of a cluster, after which that was unhealthy.
+type Failure struct {
+	FleetID string
+	Wave    string // the name of the wave whose budget it has cost
+	InPlace bool   // the change was not undone
+}
+
+// FailureOf returns how a playbook has failed on the cluster, or nil if its last change there has not. An edited or
+// renamed file counts as the same playbook. FailureOf connects to no host.
+func (c Cluster) FailureOf(playbook string) (*Failure, error) {
+	changes, err := c.changes()
+	digest := digestOf(playbook)
+	for _, ch := range slices.Backward(changes) {
+		samePlaybook := ch.Task.Playbook == playbook || digest != "" && ch.Playbook == digest
+		if !samePlaybook || ch.lastRun == "" {
+			continue
+		}
+		if !ch.hasFailed() {
+			break
+		}
+		return &Failure{FleetID: ch.FleetID, Wave: ch.Task.Budget.Wave, InPlace: ch.unproven()}, nil
+	}
+	return nil, err
+}
+
 // Rollout is a rollout that has changed the cluster.
 type Rollout struct {
 	ID, Playbook string
 	FleetID      string // "" if 0.3.0 has made the change
 	LastRun      string
 	InPlace      bool // the change was not undone
+	Harmful      bool // the cluster was unhealthy or half changed afterwards, and was not found healthy since
 }
 
-// Rollouts returns the rollouts that have changed the cluster. It connects to no host.
+// Rollouts returns the rollouts that have changed the cluster, the oldest first. It connects to no host.
 func (c Cluster) Rollouts() (list []Rollout, err error) {
 	changes, err := c.changes()
 	for _, ch := range changes {
-		if ch.lastRun != "" {
-			list = append(list, Rollout{ch.Task.Rollout, ch.Task.Playbook, ch.FleetID, ch.lastRun, len(ch.inPlace) > 0})
+		if ch.lastRun == "" {
+			continue
 		}
+		dismissedAsUnhealthy := ch.Proof == proofDismissed && ch.WasUnhealthy
+		list = append(list, Rollout{
+			ID: ch.Task.Rollout, Playbook: ch.Task.Playbook, FleetID: ch.FleetID, LastRun: ch.lastRun,
+			InPlace: len(ch.inPlace) > 0,
+			Harmful: ch.Proof == proofFailed || dismissedAsUnhealthy || ch.open != nil,
+		})
 	}
 	return list, err
 }
