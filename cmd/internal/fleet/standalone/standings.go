@@ -165,9 +165,13 @@ func (c *Controller) markUnproven(doc *view.FleetDocument, playbook string) {
 		case err != nil:
 			row.Attention, row.Reason = true, err.Error()
 		case s.Earlier != nil:
-			row.Attention = true
 			row.Run = cmp.Or(s.Earlier.Run, row.Run)
-			row.Reason = unprovenReason(row.Run)
+			if row.Attention && row.Reason != "" { // What a check has found wrong still has to be shown.
+				row.Reason += "\n" + unprovenReason(row.Run)
+			} else {
+				row.Reason = unprovenReason(row.Run)
+			}
+			row.Attention = true
 		}
 	}
 }
