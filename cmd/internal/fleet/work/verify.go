@@ -149,7 +149,8 @@ func judgeHealth(found overview.Overview, suspects, dismissed []change) (outcome
 		return fleet.Unhealthy, found.Sentence()
 	}
 	if earlier := cmp.Or(describeDamage(old), strings.Join(gone(dismissed, running(found)), "\n")); earlier != "" {
-		return fleet.Attention, display.Message("it is no canary, because it was already damaged before this change") + "\n" + earlier
+		first, _, _ := strings.Cut(earlier, "\n") // 'certbook check' shows all of it.
+		return fleet.Attention, display.Message("it is no canary, because it was already damaged before this change: %s", first)
 	}
 	return fleet.Healthy, firstFinding(found)
 }
