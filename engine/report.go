@@ -43,6 +43,12 @@ type AttentionError struct{ What string }
 
 func (e *AttentionError) Error() string { return e.What }
 
+// ObsoleteError fails a step because other runs have overtaken what its operation has planned. Resuming
+// again cannot help, and nothing is reverted on that host. What says which command to run instead.
+type ObsoleteError struct{ What string }
+
+func (e *ObsoleteError) Error() string { return e.What }
+
 // HostReport is how a run ended on one host.
 type HostReport struct {
 	Outcome     Outcome

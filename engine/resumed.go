@@ -62,6 +62,8 @@ func (s *stepRun) hold(ctx context.Context, err error) error {
 	lost, isLost := errors.AsType[*lostError](err)
 	switch {
 	case s.step.Warns, s.step.original != nil, ctx.Err() != nil:
+	case errors.As(err, new(*ObsoleteError)):
+		s.h.held = true
 	case isLost:
 		s.h.held, s.stands = true, true
 		return display.Errorf("%w; to run that step again and continue with its new output: %s", err, s.plan.resumeWith(s.Lock.Flag, "--again", lost.host+"/"+lost.step))

@@ -204,6 +204,9 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		out.CAs = kube.Authorities(found)
 	}
 	out.Trust = trust.HeldBy(layout, found, public)
+	if err := out.Trust.NoteNewKeys(ctx, p); err != nil {
+		return engine.Result{}, err
+	}
 	out.Trust.Unattended, out.Trust.Excluded = a.unattended, a.excluded
 	out.Trust.Unconfirmed = trust.Unconfirmed(ctx, p, layout, found, now)
 	copies, more := olderCopies(configs, found)
@@ -227,7 +230,11 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		if err != nil {
 			return engine.Result{}, err
 		}
-		findings = append(findings, stranded...)
+		forgotten, err := trust.ForgottenKeys(ctx, p, layout, found)
+		if err != nil {
+			return engine.Result{}, err
+		}
+		findings = slices.Concat(findings, stranded, forgotten)
 	}
 	if what, cure := layout.RotationProblem(); what != "" {
 		findings = append(findings, engine.Finding{What: what, Cure: cure})

@@ -34,6 +34,8 @@ from, all hosts must agree on the key, and the certificate that ends last is tak
 if none is left, a copy; if there is no copy, a new one is signed for the issuer
 that the certificates of this key name.
 
+During a rotation, it only restores a public file that is lost, with both keys.
+
 It fails if a key is lost, or if a CA must be signed again but is signed by another
 CA or has its key elsewhere. It changes nothing.`,
 		Example: example,
@@ -91,5 +93,5 @@ func (a *chooseCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	if err != nil {
 		return engine.Result{}, err
 	}
-	return engine.Result{Outputs: choice}, nil
+	return engine.Result{Outputs: choice, Findings: pki.EndedRotations(a.Found, choice)}, nil
 }

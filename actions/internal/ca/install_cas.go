@@ -81,6 +81,10 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 		if !ok {
 			continue
 		}
+		if chosen.Bundle != "" { // A rotation is going on, and its next run mends everything but a lost public file.
+			gaps = append(gaps, gap{chosen: chosen, own: own, layout: layout, lacksPublic: own.Public == ""})
+			continue
+		}
 		if !a.Master && !own.belongsTo(chosen) {
 			return nil, display.Errorf("CA %s of %s is not in %s, and has signed nothing here; "+
 				"remove this host from the inventory if it belongs to another cluster, or let it join again", chosen.Name, chosen.From, own.File)
@@ -137,6 +141,8 @@ func (g gap) changes(host string) (list []engine.Change) {
 		date, _, _ := strings.Cut(g.chosen.Until, "T")
 		to = "valid until " + date
 		why = display.Message("the CA is signed again, until %s", date)
+	} else if g.chosen.Bundle != "" {
+		to = "restored with both keys of the rotation"
 	} else if g.chosen.From == host {
 		to = "restored"
 	}
@@ -220,6 +226,9 @@ func (a *installCAs) publicFile(ctx context.Context, h engine.Host, g gap) (data
 	switch chosen := g.chosen; {
 	case !g.lacksPublic:
 		return old.Data, nil
+	case chosen.Bundle != "":
+		bundle := pki.ParseBundle([]byte(chosen.Bundle))
+		return []byte(bundle.SigningWith(pki.KeyID(g.own.Key)).String()), nil
 	case chosen.From != a.Host:
 		data, err = fetch(ctx, h, chosen.From, chosen.File, func(data []byte) bool { return chosen.Is(pki.SharedPart(chosen.Name, data)) })
 	case chosen.Until != "":

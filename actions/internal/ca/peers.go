@@ -13,9 +13,9 @@ import (
 
 var errNoPeers = errors.New("other hosts can only be read during a run")
 
-// Peer returns a host of the run for reading. That may be h itself.
-func Peer(h engine.Host, name string) (engine.Probe, error) {
-	peers, ok := h.(engine.Peers)
+// Peer returns a host of the run for reading. That may be p itself.
+func Peer(p engine.Probe, name string) (engine.Probe, error) {
+	peers, ok := p.(engine.Peers)
 	if !ok {
 		return nil, errNoPeers
 	}

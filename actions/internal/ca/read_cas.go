@@ -69,7 +69,7 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 			continue
 		}
 		h := a.describe(own, layout, now)
-		if h.Kept, err = KeptKeys(ctx, p, name); err != nil {
+		if err := describeRotation(ctx, p, own, &h); err != nil {
 			return engine.Result{}, err
 		}
 		if !h.Intact() {

@@ -49,6 +49,9 @@ func ChooseCAs(found HostCAs, req ChoiceRequest, now time.Time) (Choice, error) 
 			return Choice{}, err
 		}
 		choice.CAs = append(choice.CAs, chosen)
+		if chosen.Bundle != "" {
+			continue // No master that works is changed.
+		}
 		for _, h := range owners {
 			if !chosen.Is(h.Public) || chosen.ReplacesKey(h) {
 				changed = append(changed, h)
@@ -128,6 +131,12 @@ func (req ChoiceRequest) checkOneCluster(found HostCAs, source string, hosts []s
 // choose decides about one CA.
 func (req ChoiceRequest) choose(owners HostCAs, now time.Time) (ChosenCA, error) {
 	name := owners[0].Name
+	if chosen, ok := chooseDuringRotation(owners); ok {
+		if req.Extend {
+			return ChosenCA{}, owners.where(func(h HostCA) bool { return h.Public == "" })[0].errDamaged()
+		}
+		return chosen, nil
+	}
 	if slices.ContainsFunc(owners, func(h HostCA) bool { return h.trusted().Stage() != "" }) {
 		return ChosenCA{}, display.Errorf("a rotation of %s has begun; "+
 			"finish it, or leave it out of cas; 'certbook check' shows the next command", name)

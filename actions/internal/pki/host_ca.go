@@ -21,6 +21,8 @@ type HostCA struct {
 	Spare    string   `yaml:"spare" expr:"spare" examples:"['-----BEGIN CERTIFICATE-----']" doc:"if public is lost or does not fit the key: what the host has in its place" json:"spare"`
 	Bundle   string   `yaml:"bundle" expr:"bundle" examples:"['-----BEGIN CERTIFICATE-----']" doc:"all certificates or public keys of that file, as PEM" json:"bundle"`
 	Kept     []string `yaml:"kept" expr:"kept" examples:"[[9f86d081]]" doc:"the private keys that a rotation keeps on the host, by the SHA-256 of their public parts" json:"kept"`
+	Draft    string   `yaml:"draft" expr:"draft" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the new certificate or public key of a rotation, as PEM, if this host has made it" json:"draft,omitempty"`
+	Earlier  []string `yaml:"earlier" expr:"earlier" examples:"[['-----BEGIN CERTIFICATE-----']]" doc:"if public is lost while a rotation keeps keys: what the host has of earlier versions of that file, the newest last" json:"earlier,omitempty"`
 	Obstacle string   `yaml:"obstacle" expr:"obstacle" examples:"[a unit signs with it]" doc:"why it cannot be rotated on this host; empty if it can" json:"obstacle"`
 	InUse    bool     `yaml:"in_use" expr:"in_use" doc:"whether the key, or without one the certificate, has signed a certificate of the host" json:"in_use"`
 	Serves   bool     `yaml:"serves" expr:"serves" doc:"whether it is the CA of this host's API server or etcd" json:"serves"`

@@ -93,7 +93,10 @@ func (c Credentials) Revoked(id string, history Bundle, peers []Credentials) boo
 			return true
 		}
 		for _, earlier := range history {
-			if earlier.Related(member) && family.Index(earlier.ID) < 0 {
+			isNewRelative := earlier.Related(member) && family.Index(earlier.ID) < 0
+			// A sa.pub that was derived from sa.key has lost the mark, but its earlier versions have it.
+			hasLostMark := earlier.ID == member.ID && earlier.Rotated() && !member.Rotated()
+			if isNewRelative || hasLostMark {
 				family = append(family, earlier)
 			}
 		}

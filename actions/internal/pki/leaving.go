@@ -27,7 +27,7 @@ func (r Rotation) Leaving(own Bundle) Leaving {
 	for _, m := range own {
 		switch {
 		case m.Cert == nil || !m.Related(target):
-		case r.Target != "" && target.Replaces(m.ID):
+		case !r.NeedsNewKey() && target.Replaces(m.ID):
 			l.known = append(l.known, m.Cert)
 		default:
 			l.claimed = append(l.claimed, m.Cert)

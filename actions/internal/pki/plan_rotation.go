@@ -4,6 +4,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/rsa"
 	"crypto/x509"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -42,15 +43,15 @@ func PlanRotation(found HostCAs, req RotationRequest, now time.Time) (RotationPl
 			continue
 		}
 		r, err := planKeys(owners, req.Stage, now)
-		if err != nil {
-			return RotationPlan{}, err
-		}
-		if r.Target == "" && r.Other == "" {
+		if errors.Is(err, errNothingToDo) {
 			continue
 		}
-		source, err := sourceOfKeys(r, owners)
 		if err != nil {
 			return RotationPlan{}, err
+		}
+		source, found := sourceOfKeys(r, owners)
+		if !found {
+			return RotationPlan{}, errKeyIsLost(r, owners, req.Stage)
 		}
 		r.Name, r.From, r.Key = name, source.Host, source.KeyFile
 		plan.Rotations = append(plan.Rotations, r)
@@ -66,9 +67,15 @@ func PlanRotation(found HostCAs, req RotationRequest, now time.Time) (RotationPl
 		return RotationPlan{}, display.Errorf("the old key still signs; first run: %s", RotateCommand(StageSign, plan.Names...))
 	}
 	goal := req.goal(slowest)
-	plan.Stages = []string{StageTrust, StageSign, StageDrop}[:goal]
 	plan.Sign = goal >= TargetSigns
 	plan.Drop = goal == OtherDropped
+	plan.Stages = []string{StageTrust}
+	if plan.Sign {
+		plan.Stages = append(plan.Stages, StageSign)
+	}
+	if plan.Drop {
+		plan.Stages = append(plan.Stages, StageDrop)
+	}
 	return plan, nil
 }
 
@@ -97,8 +104,10 @@ func leastProgress(r Rotation, owners HostCAs) Progress {
 	return least
 }
 
-// planKeys returns a rotation of one CA in which only Target and Other are set. Both are empty if there
-// is nothing to finish or to back out of.
+// errNothingToDo says that a CA has no rotation to finish or to back out of.
+var errNothingToDo = errors.New("nothing to do")
+
+// planKeys returns a rotation of one CA in which only Target and Other are set, or errNothingToDo.
 func planKeys(owners HostCAs, stage string, now time.Time) (Rotation, error) {
 	for _, h := range owners {
 		if h.Obstacle != "" {
@@ -115,51 +124,66 @@ func planKeys(owners HostCAs, stage string, now time.Time) (Rotation, error) {
 		return Rotation{}, err
 	}
 	if stage == StageDrop || stage == StageBack {
-		return finishRotation(owners, current, stage), nil
+		return planCleanUp(owners, current, stage)
 	}
 	if err := canReplace(current, now); err != nil {
 		return Rotation{}, display.Errorf("%s %w; leave it out of cas", owners[0].File, err)
 	}
-	return Rotation{Other: current.Text}, nil
+	return Rotation{Other: current.Text}, nil // make-keys generates the target; see NeedsNewKey.
 }
 
 // continueRotation plans a rotation of which at least one host trusts both keys.
 func continueRotation(owners HostCAs, old, fresh Member, stage string) (Rotation, error) {
+	forward := Rotation{Target: fresh.Text, Other: old.Text}
 	for _, h := range owners {
-		b := h.trusted()
-		trustsNeither := b.Index(old.ID) < 0 && b.Index(fresh.ID) < 0
-		hasOtherSuccessor := slices.ContainsFunc(b, func(m Member) bool { return m.Replaces(old.ID) && m.ID != fresh.ID })
-		if trustsNeither || hasOtherSuccessor {
+		if h.Master && h.Public == "" {
+			return Rotation{}, h.errDamaged()
+		}
+		if !forward.Fits(h.trusted()) {
 			return Rotation{}, display.Errorf("%s on %s does not belong to the rotation that has begun; "+
 				"copy it from another master, and run again", h.File, h.Host)
 		}
 	}
 	if stage != StageBack {
-		return Rotation{Target: fresh.Text, Other: old.Text}, nil
+		return forward, nil
 	}
 	for _, h := range owners {
 		if h.trusted().Index(old.ID) < 0 {
-			return Rotation{}, display.Errorf("%s no longer trusts the old key, so it is too late to back out; finish with: %s",
-				h.Host, RotateCommand(StageDrop, h.Name))
+			return Rotation{}, errTooLateToBackOut(h)
 		}
 	}
 	return Rotation{Target: old.Text, Other: fresh.Text}, nil
 }
 
-// finishRotation plans a drop or a back-out when all masters already trust one key. Workers, pods and the
-// files in KeysDir may still be behind.
-func finishRotation(owners HostCAs, current Member, stage string) Rotation {
-	var kept []string
-	for _, h := range owners {
-		kept = append(kept, h.Kept...)
+// errTooLateToBackOut returns the error for a host that trusts only the new key.
+func errTooLateToBackOut(h HostCA) error {
+	return display.Errorf("%s no longer trusts the old key, so it is too late to back out; finish with: %s",
+		h.Host, RotateCommand(StageDrop, h.Name))
+}
+
+// planCleanUp plans a drop or a back-out when all masters already trust one key, the current one. Workers,
+// pods and the files in KeysDir may still be behind, so the run makes all stages with that key as the target.
+func planCleanUp(owners HostCAs, current Member, stage string) (Rotation, error) {
+	cleanUp := Rotation{Target: current.Text}
+	keysAreKept := slices.ContainsFunc(owners, func(h HostCA) bool { return len(h.Kept) > 0 })
+	switch {
+	case !keysAreKept && stage == StageDrop && current.Rotated():
+		return cleanUp, nil // A worker may have been left out of the drop.
+	case !keysAreKept:
+		return Rotation{}, errNothingToDo
+	case stage == StageBack && isNewKey(current, owners):
+		return Rotation{}, errTooLateToBackOut(owners[0])
 	}
-	// If the key that the current one replaces is still kept, the rotation went forward and was dropped.
-	wasBackedOut := len(kept) > 0 && !slices.ContainsFunc(kept, current.Replaces)
-	mayBeUnfinished := len(kept) > 0 || current.Rotated()
-	if wasBackedOut || stage == StageDrop && mayBeUnfinished {
-		return Rotation{Target: current.Text}
-	}
-	return Rotation{}
+	return cleanUp, nil
+}
+
+// isNewKey reports whether a key is the new one of the rotation whose files are in KeysDir. Either the key
+// names a kept key as its predecessor, or make-keys has left it as its draft. The draft is needed for SA,
+// because a sa.pub that was derived from sa.key names no predecessor.
+func isNewKey(key Member, owners HostCAs) bool {
+	return slices.ContainsFunc(owners, func(h HostCA) bool {
+		return slices.ContainsFunc(h.Kept, key.Replaces) || FirstMember(h.Draft).ID == key.ID
+	})
 }
 
 // commonKey returns the key that all hosts use while no rotation is going on.
@@ -199,7 +223,7 @@ func canReplace(key Member, now time.Time) error {
 // That is the first host with both keys. If the key that is to go is lost, the target alone is enough,
 // with one exception: until the target of the cluster's CA signs everywhere, the other key has to
 // cross-sign it for clients that do not know it yet.
-func sourceOfKeys(r Rotation, owners HostCAs) (HostCA, error) {
+func sourceOfKeys(r Rotation, owners HostCAs) (source HostCA, found bool) {
 	withKey := func(hosts HostCAs, public string) HostCAs {
 		if public == "" {
 			return hosts
@@ -209,14 +233,35 @@ func sourceOfKeys(r Rotation, owners HostCAs) (HostCA, error) {
 	}
 	withTarget := withKey(owners, r.Target)
 	if withBoth := withKey(withTarget, r.Other); len(withBoth) > 0 {
-		return withBoth[0], nil
+		return withBoth[0], true
 	}
-	name := owners[0].Name
-	crossSigns := name == ClusterCA && leastProgress(r, owners) < TargetSigns
-	needsOther := r.Target == "" || crossSigns
+	crossSigns := owners[0].Name == ClusterCA && leastProgress(r, owners) < TargetSigns
+	needsOther := r.NeedsNewKey() || crossSigns
 	if len(withTarget) == 0 || needsOther {
-		return HostCA{}, display.Errorf("no host of this run has the key of CA %s; add the host that has it to the group masters or etcd, "+
-			"or leave %[1]s out of cas and have it replaced where its key is", name)
+		return HostCA{}, false
 	}
-	return withTarget[0], nil
+	return withTarget[0], true
+}
+
+// errKeyIsLost returns the error for a rotation that no host has the keys for. If the rotation can still
+// end in the opposite direction, the error has that command.
+func errKeyIsLost(r Rotation, owners HostCAs, stage string) error {
+	name := owners[0].Name
+	opposite := Rotation{Target: r.Other, Other: r.Target}
+	hasBegun := !r.NeedsNewKey() && r.Other != ""
+	_, canTurn := sourceOfKeys(opposite, owners)
+	switch {
+	case !hasBegun || !canTurn:
+		return display.Errorf("no host of this run has the key of CA %s; add the host that has it to the group masters or etcd, "+
+			"or leave %[1]s out of cas and have it replaced where its key is", name)
+	case stage != StageBack:
+		return display.Errorf("no host of this run has the key of CA %s that the rotation has made, so it cannot be finished; "+
+			"add the host that has it to the group masters or etcd, or back out with: %s", name, RotateCommand(StageBack, name))
+	}
+	next := StageSign
+	if leastProgress(opposite, owners) >= TargetSigns {
+		next = StageDrop
+	}
+	return display.Errorf("no host of this run has the key of CA %s from before the rotation, so it cannot be backed out; "+
+		"add the host that has it to the group masters or etcd, or go on with: %s", name, RotateCommand(next, name))
 }

@@ -78,7 +78,7 @@ func TestPlanRotation(t *testing.T) {
 		// The masters are done, but workers or the kept keys may not be.
 		{"B/B B/B", StageDrop, ">B on m1 " + all},
 		{"B//AB", StageDrop, ">B on m1 " + all},
-		{"B/B B/B/AB", StageBack, nothing},
+		{"B/B B/B/AB", StageBack, "m1 no longer trusts the old key, so it is too late to back out"},
 		{"B/B", StageBack, nothing},
 		{"B/B", StageSign, "B> on m1 [trust sign]"},
 		{"A/A A/A/AB", StageBack, ">A on m1 " + all},

@@ -3,6 +3,9 @@ package pki
 import (
 	"bytes"
 	"slices"
+
+	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Rotation is the change of one CA, or of SA, from one key to another. Backing out is the same change
@@ -18,6 +21,32 @@ type Rotation struct {
 	Other  string `yaml:"other" expr:"other" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the one that is to go; empty if it is gone from all masters" json:"other"`
 }
 
+// NeedsNewKey reports whether the run begins the rotation. The plan then has no target, because make-keys
+// generates that key later in the run.
+func (r Rotation) NeedsNewKey() bool { return r.Target == "" }
+
+// Fits reports whether the bundle of a master is at some stage of this rotation. It is not if another
+// rotation has begun or ended since the plan was made.
+func (r Rotation) Fits(b Bundle) bool {
+	target, other := r.TargetIn(b), FirstMember(r.Other)
+	trustsTarget, trustsOther := b.Index(target.ID) >= 0, b.Index(other.ID) >= 0
+	if r.NeedsNewKey() && !trustsOther {
+		return false // A run that begins a rotation never drops the old key, so another run has.
+	}
+	isOfAnotherRotation := func(m Member) bool {
+		isPlanned := m.ID == target.ID || m.ID == other.ID
+		isRelated := m.Related(target) || m.Related(other)
+		return isRelated && !isPlanned
+	}
+	return (trustsTarget || trustsOther) && !slices.ContainsFunc(b, isOfAnotherRotation)
+}
+
+// ErrObsolete returns the error for a file that does not fit the rotation which the run has planned.
+func ErrObsolete(file string) error {
+	return &engine.ObsoleteError{What: display.Message("this run is out of date, because %s no longer fits the rotation that it has planned; "+
+		"do not resume it, but run 'certbook check', which shows the next command if one is needed", file)}
+}
+
 // FirstMember returns the first member of a PEM text, or the zero value if it has none.
 func FirstMember(text string) Member {
 	if b := ParseBundle([]byte(text)); len(b) > 0 {
@@ -29,7 +58,7 @@ func FirstMember(text string) Member {
 // TargetIn returns the key that is to remain. If that key is made during the run, the plan does not have
 // it. It is then taken from a host's bundle, and is the zero value until the host has got it.
 func (r Rotation) TargetIn(own Bundle) Member {
-	if r.Target != "" {
+	if !r.NeedsNewKey() {
 		return FirstMember(r.Target)
 	}
 	other := FirstMember(r.Other)

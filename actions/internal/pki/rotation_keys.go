@@ -12,6 +12,10 @@ const KeysDir = "/var/lib/certbook/rotation"
 // KeptKey returns the path of a private key in KeysDir. name is one of Names, and id is a KeyID.
 func KeptKey(name, id string) string { return path.Join(KeysDir, name+"."+id+".key") }
 
+// DraftFile returns the path of the certificate or public key that make-keys makes for a CA or for SA. Only
+// the host that has made the key has this file.
+func DraftFile(name string) string { return path.Join(KeysDir, name+".pem") }
+
 // HostKeys is what one host has of the private keys of a CA.
 type HostKeys struct {
 	NeedsKey bool     // The key's file exists, or a component names it.

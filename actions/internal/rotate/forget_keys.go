@@ -71,7 +71,8 @@ func (a *forgetKeys) removable(ctx context.Context, p engine.Probe) ([]string, e
 			continue
 		}
 		if own.Bundle.Stage() != "" {
-			return nil, display.Errorf("%s still has both keys of a rotation; finish with: %s", own.File, pki.RotateCommand(pki.StageDrop, name))
+			return nil, &engine.ObsoleteError{What: display.Message("%s still has both keys of a rotation, which may be a later one; "+
+				"do not resume this run, but run 'certbook check', which shows the next command", own.File)}
 		}
 		if err := issue.CheckDestroy(ctx, p, files...); err != nil {
 			return nil, err

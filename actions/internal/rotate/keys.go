@@ -3,7 +3,6 @@ package rotate
 import (
 	"context"
 	"fmt"
-	"path"
 
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/pki"
@@ -11,13 +10,10 @@ import (
 	"certbook/engine"
 )
 
-// draftFile returns the path of the certificate or public key that make-keys makes for a CA or for SA.
-func draftFile(name string) string { return path.Join(pki.KeysDir, name+".pem") }
-
 // readDraft returns the new key that make-keys has made on a host for this rotation. found is false if
 // there is none, if it is from another rotation, or if its private key is missing.
 func readDraft(ctx context.Context, p engine.Probe, r pki.Rotation) (draft pki.Member, found bool, err error) {
-	files, err := p.ReadFiles(ctx, draftFile(r.Name))
+	files, err := p.ReadFiles(ctx, pki.DraftFile(r.Name))
 	if err != nil || len(files) == 0 {
 		return pki.Member{}, false, err
 	}
@@ -38,7 +34,7 @@ func fetchTarget(ctx context.Context, h engine.Host, r pki.Rotation) (pki.Member
 	}
 	draft, found, err := readDraft(ctx, source, r)
 	if err == nil && !found {
-		err = ca.NotAsPlanned(r.From, draftFile(r.Name))
+		err = ca.NotAsPlanned(r.From, pki.DraftFile(r.Name))
 	}
 	return draft, err
 }

@@ -53,7 +53,7 @@ func (a *makeKeys) Validate() error {
 // missing returns the rotations whose new key this host has yet to make.
 func (a *makeKeys) missing(ctx context.Context, p engine.Probe) (list []pki.Rotation, err error) {
 	for _, r := range a.Rotations {
-		if r.From != a.Host || r.Target != "" {
+		if r.From != a.Host || !r.NeedsNewKey() {
 			continue
 		}
 		_, ok, err := readDraft(ctx, p, r)
@@ -71,7 +71,7 @@ func (a *makeKeys) missing(ctx context.Context, p engine.Probe) (list []pki.Rota
 func (a *makeKeys) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	list, err := a.missing(ctx, p)
 	for _, r := range list {
-		change := engine.Change{Subject: draftFile(r.Name), From: "missing", To: "a new key", Cost: engine.Cost{Takes: keyTakes}}
+		change := engine.Change{Subject: pki.DraftFile(r.Name), From: "missing", To: "a new key", Cost: engine.Cost{Takes: keyTakes}}
 		res.Changes = append(res.Changes, change)
 	}
 	return res, err
@@ -85,12 +85,18 @@ const keyTakes = 400 * time.Millisecond
 // Apply implements engine.Applier.
 func (a *makeKeys) Apply(ctx context.Context, h engine.Host) error {
 	list, err := a.missing(ctx, h)
+	if err != nil {
+		return err
+	}
+	if err := requireFit(ctx, h, list...); err != nil {
+		return err
+	}
 	for _, r := range list {
 		if err := a.makeKey(ctx, h, r); err != nil {
 			return fmt.Errorf("%s: %w", r.Name, err)
 		}
 	}
-	return err
+	return nil
 }
 
 // makeKey creates the new key of one rotation. The draft is written last, so a run that is interrupted
@@ -112,7 +118,7 @@ func (a *makeKeys) makeKey(ctx context.Context, h engine.Host, r pki.Rotation) e
 	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mv", "-f", "--", h.Path(unnamed), h.Path(kept)}}); err != nil {
 		return err
 	}
-	return h.WriteFile(ctx, draftFile(r.Name), []byte(public), engine.FileOptions{})
+	return h.WriteFile(ctx, pki.DraftFile(r.Name), []byte(public), engine.FileOptions{})
 }
 
 // certify returns the certificate of a new CA. Its subject must differ from the old one's, because

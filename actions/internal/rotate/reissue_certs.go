@@ -76,6 +76,8 @@ type leaf struct {
 	rotation pki.Rotation
 	leaving  pki.Leaving
 	target   pki.Member // It is unset in a plan that has yet to make it.
+
+	planIsInDoubt bool // The host's bundle does not fit the rotation: either the worker or the run is out of date.
 }
 
 // reissuing is what the CA that is to go has signed on a host.
@@ -107,6 +109,10 @@ func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (found reissuin
 	}
 	for _, r := range a.Rotations {
 		bundle := pairs[r.Name].Bundle
+		wasPlannedFromIt := slices.Contains(a.Groups, "masters") && len(bundle) > 0
+		if wasPlannedFromIt && !r.Fits(bundle) {
+			return found, pki.ErrObsolete(pairs[r.Name].File)
+		}
 		target := r.TargetIn(bundle)
 		leaving := r.Leaving(bundle)
 		for _, f := range kube.Inventory(layout, nil) {
@@ -119,7 +125,8 @@ func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (found reissuin
 			}
 			file, _ := layout.File(f.Path)
 			request := issue.Request{Found: f, End: issue.EndsAsAsked, Kubeconfig: issue.Kubeconfig{Old: file}}
-			if err := a.grant(ctx, p, leaf{request, r, leaving, target}, &found); err != nil {
+			l := leaf{Request: request, rotation: r, leaving: leaving, target: target, planIsInDoubt: !r.Fits(bundle)}
+			if err := a.grant(ctx, p, l, &found); err != nil {
 				return found, err
 			}
 		}
@@ -196,6 +203,13 @@ func (a *reissueCerts) Apply(ctx context.Context, h engine.Host) error {
 	now, err := h.Now(ctx)
 	if err != nil {
 		return err
+	}
+	for _, l := range found.todo {
+		if l.planIsInDoubt {
+			if err := requireFitOfSource(ctx, h, l.rotation); err != nil {
+				return err
+			}
+		}
 	}
 	job := issue.Job{Workspace: a.workspace, Files: &a.files}
 	for _, l := range found.todo {

@@ -2,6 +2,7 @@ package rotate
 
 import (
 	"context"
+	"errors"
 	"path"
 	"slices"
 
@@ -85,7 +86,14 @@ func (a *rotateFiles) read(ctx context.Context, p engine.Probe, rotations ...pki
 		if !ok {
 			continue
 		}
+		// The plan was made from the files of the hosts that may have the key. A worker may be far behind.
+		if a.mayHaveKeyOf(r.Name) && !r.Fits(own.Bundle) {
+			return nil, pki.ErrObsolete(own.File)
+		}
 		if !r.Concerns(own.Bundle) {
+			if err := requireFitOfSource(ctx, p, r); errors.As(err, new(*engine.ObsoleteError)) {
+				return nil, err
+			}
 			return nil, display.Errorf("%s has no key of this rotation; "+
 				"remove this host from the inventory if it belongs to another cluster, or let it join again", own.File)
 		}
@@ -233,6 +241,15 @@ func describeStage(stage string) (to, why string) {
 
 // Apply implements engine.Applier.
 func (a *rotateFiles) Apply(ctx context.Context, h engine.Host) error {
+	states, err := a.read(ctx, h, a.Rotations...)
+	if err != nil {
+		return err
+	}
+	for _, s := range states {
+		if err := s.requireCurrentPlan(ctx, h); err != nil {
+			return err
+		}
+	}
 	for _, r := range a.Rotations {
 		if err := a.rotate(ctx, h, r); err != nil {
 			return err

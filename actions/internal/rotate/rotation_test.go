@@ -42,7 +42,7 @@ func begin(t *testing.T, m1 *clustertest.Host, name, base, public string) (first
 	first = pki.Rotation{Name: name, From: "m1", Key: pkiDir + base + ".key", Other: m1.Text(pkiDir + public)}
 	nodetest.RunStep(t, &makeKeys{Rotations: []pki.Rotation{first}, Host: "m1", Validity: schema.Duration(400 * day)}, m1)
 	later = first
-	later.Target = m1.Text(draftFile(name))
+	later.Target = m1.Text(pki.DraftFile(name))
 	return first, later
 }
 
@@ -164,12 +164,14 @@ func TestRotateFilesRefusesWhatWasNotPlanned(t *testing.T) {
 	apply := func(r pki.Rotation) error { return newRotateFiles(m2, r, pki.StageTrust).Apply(t.Context(), m2) }
 
 	m1.Delete(pki.KeptKey(r.Name, pki.FirstMember(r.Target).ID))
-	require.ErrorContains(t, apply(first), "front-proxy-ca.pem on m1 is not as this run has planned")
-	require.ErrorContains(t, apply(r), ".key on m1 is not as this run has planned")
-	m1.Put(draftFile(r.Name), c.Successor(c.CA).CertPEM())
-	require.ErrorContains(t, apply(first), "front-proxy-ca.pem on m1 is not as this run has planned")
+	require.ErrorContains(t, apply(first), "m1:/var/lib/certbook/rotation/front-proxy-ca.pem no longer fits")
+	require.ErrorContains(t, apply(r), "m1:/var/lib/certbook/rotation no longer fits")
+	m1.Put(pki.DraftFile(r.Name), c.Successor(c.CA).CertPEM())
+	require.ErrorContains(t, apply(first), "m1:/var/lib/certbook/rotation/front-proxy-ca.pem no longer fits")
 	require.Equal(t, r.Other, m2.Text(pkiDir+"front-proxy-ca.crt"))
 	m2.Put(pkiDir+"front-proxy-ca.crt", c.CA.CertPEM())
+	require.ErrorContains(t, apply(r), "front-proxy-ca.crt no longer fits")
+	m2.Groups = []string{"workers"}
 	require.ErrorContains(t, apply(r), "front-proxy-ca.crt has no key of this rotation")
 }
 

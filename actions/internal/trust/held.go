@@ -38,6 +38,7 @@ type Authority struct {
 	Damage   string `expr:"damage" doc:"why it cannot be used; empty if it can" json:"damage,omitempty"`
 	Stage    string `expr:"stage" doc:"trust or sign if a rotation has come that far on this host, and has not dropped the old key" json:"stage,omitempty"`
 	Former   string `expr:"former_sha256" doc:"during a rotation: SHA-256 of the old public key" json:"former_sha256,omitempty"`
+	NoNewKey bool   `expr:"no_new_key" doc:"at the stage trust: whether this host lacks the new private key" json:"no_new_key,omitempty"`
 	Pending  bool   `expr:"pending" doc:"in a plan: an earlier step would replace one of its files" json:"pending,omitempty"`
 }
 

@@ -64,9 +64,9 @@ func (c cluster) compare(all map[string]Verdict) {
 				right[a.Name] = c.source(a.Name).authority(a.Name)
 			}
 			switch rotating := c.rotating(a.Name); {
-			case rotating && a.Damage != "": // The next run of the rotation mends the files.
+			case rotating && a.Damage != "":
 				v := all[h.Name]
-				v.add(a.Damage, pki.RotateCommand(pki.StageSign, a.Name))
+				v.add(a.Damage, mendDuringRotation(a))
 				all[h.Name] = v
 			case rotating, a.Pending, a.is(right[a.Name]):
 			default:

@@ -1,12 +1,51 @@
 package trust
 
 import (
+	"context"
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/ca"
 	"certbook/actions/internal/pki"
+	"certbook/engine"
 	"certbook/schema/display"
 )
+
+// NoteNewKeys finds out whether the host still has the new key of each rotation at the stage trust. Until
+// that key signs, it is only in pki.KeysDir. A host without such a rotation is not asked anything.
+func (h *Held) NoteNewKeys(ctx context.Context, p engine.Probe) error {
+	for i, a := range h.Authorities {
+		if a.Stage != pki.StageTrust || a.Pending {
+			continue
+		}
+		kept, err := ca.KeptKeys(ctx, p, a.Name)
+		if err != nil {
+			return err
+		}
+		h.Authorities[i].NoNewKey = !slices.ContainsFunc(kept, func(id string) bool { return id != a.Former })
+	}
+	return nil
+}
+
+// lostNewKey reports whether the masters have the old key of a rotation, but none has the new one.
+func (c cluster) lostNewKey(name string) bool {
+	hasOnlyOldKey := func(h Host) bool { return h.authority(name).Private && h.authority(name).NoNewKey }
+	mayHaveNewKey := func(h Host) bool { return h.authority(name).Stage != "" && !h.authority(name).NoNewKey }
+	return slices.ContainsFunc(c, hasOnlyOldKey) && !slices.ContainsFunc(c, mayHaveNewKey)
+}
+
+// mendDuringRotation returns the command that mends a damaged authority while a rotation lasts. The next run
+// of the rotation installs a private key, but only restore-ca brings back a public file.
+func mendDuringRotation(a Authority) string {
+	lostPublicFile := a.Key == ""
+	if a.Name == pki.SA { // Its Key is read from the private key, and its Stage from the public file.
+		lostPublicFile = a.Key != "" && a.Stage == ""
+	}
+	if lostPublicFile {
+		return restore("", a.Name)
+	}
+	return pki.RotateCommand(pki.StageSign, a.Name)
+}
 
 // rotating reports whether a master shows a rotation of an authority. Masters may then differ.
 func (c cluster) rotating(name string) bool {
@@ -30,7 +69,15 @@ func (c cluster) oldKeySigns(name string) bool {
 // one playbook, and SA by another.
 func (v *Verdict) addRotations(c cluster) {
 	for _, group := range [][]string{{pki.ClusterCA, pki.EtcdCA, pki.FrontProxyCA}, {pki.SA}} {
-		names := slices.DeleteFunc(group, func(name string) bool { return !c.rotating(name) })
+		var names []string
+		for _, name := range group {
+			if c.lostNewKey(name) {
+				v.add(display.Message("the rotation of %s cannot be finished: no master that was checked has its new key in %s",
+					name, pki.KeysDir), pki.RotateCommand(pki.StageBack, name))
+			} else if c.rotating(name) {
+				names = append(names, name)
+			}
+		}
 		switch list := strings.Join(names, ", "); {
 		case len(names) == 0:
 		case slices.ContainsFunc(names, c.oldKeySigns):

@@ -2,7 +2,10 @@ package trust
 
 import (
 	"context"
+	"path"
+	"slices"
 
+	"certbook/actions/internal/ca"
 	"certbook/actions/internal/pki"
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -39,6 +42,42 @@ func StrandedKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found
 			What: display.Message("%s is missing; this host has that key only in %s, from where the rotation installs it", authority.KeyPath, pki.KeysDir),
 			Cure: pki.RotateCommand(next, name),
 		})
+	}
+	return findings, nil
+}
+
+// ForgottenKeys reports each CA whose old private key is still in pki.KeysDir, although the host no longer
+// trusts it. Only the last stage of the rotation removes it. A host whose CAs were never rotated is not
+// asked anything.
+func ForgottenKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) ([]engine.Finding, error) {
+	if layout.Worker {
+		return nil, nil
+	}
+	var findings []engine.Finding
+	for _, name := range pki.Names {
+		publicFile := kube.Find(found, name).Path
+		if name == pki.SA {
+			publicFile = path.Join(layout.CertificatesDir, "sa.pub")
+		}
+		file, _ := layout.File(publicFile)
+		if file.Pending {
+			continue
+		}
+		bundle := pki.ParseBundle(file.Data)
+		i := slices.IndexFunc(bundle, pki.Member.Rotated)
+		if i < 0 || bundle.Stage() != "" {
+			continue
+		}
+		kept, err := ca.KeptKeys(ctx, p, name)
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(kept, bundle[i].Replaces) {
+			findings = append(findings, engine.Finding{
+				What: display.Message("the rotation of %s is not finished: the old key is no longer trusted here, but is still in %s", name, pki.KeysDir),
+				Cure: pki.RotateCommand(pki.StageDrop, name),
+			})
+		}
 	}
 	return findings, nil
 }

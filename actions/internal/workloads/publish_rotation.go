@@ -114,6 +114,9 @@ func (a *publishRotation) findUpdate(ctx context.Context, p engine.Probe) (updat
 			continue
 		}
 		own := pairs[r.Name]
+		if !r.Fits(own.Bundle) {
+			return update{}, pki.ErrObsolete(own.File)
+		}
 		file, _ := layout.File(own.File)
 		m := masterCA{name: r.Name, bundle: own.Bundle, target: r.TargetIn(own.Bundle), pending: file.Pending}
 		u.cas = append(u.cas, m)

@@ -202,7 +202,7 @@ func TestPublishRotationOfTheKeyForTokens(t *testing.T) {
 		fresh := "# " + pki.Mark(pki.KeyID(c.old.SPKI())) + "\n" + pki.EncodeKey(c.fresh.SPKI())
 		c.Put("/etc/kubernetes/pki/sa.key", c.fresh.KeyPEM(t))
 		c.Put("/etc/kubernetes/pki/sa.pub", []byte(fresh+old))
-		a := &publishRotation{Stage: pki.StageSign, Within: schema.Duration(time.Minute), Rotations: []pki.Rotation{{Name: pki.SA, Target: fresh}}}
+		a := &publishRotation{Stage: pki.StageSign, Within: schema.Duration(time.Minute), Rotations: []pki.Rotation{{Name: pki.SA, Target: fresh, Other: old}}}
 		apply := func() error { return a.Apply(t.Context(), c) }
 
 		// The host has no manifests, so its version counts as one whose pods mount Secrets.

@@ -70,6 +70,9 @@ func (r Run) Next(logged error) []Step {
 	if r.Origin.Undoes != "" && gateRefused && !backsOut {
 		list = append(list, Step{Text: display.Message("if the run that you are rolling back has broken the cluster, add %s", "--set health_gate=false")})
 	}
+	if errors.As(r.Err, new(*engine.ObsoleteError)) {
+		return list // The message says what to run. Neither resuming nor undoing this run would work.
+	}
 	switch r.Outcome {
 	case engine.OutcomeUnchanged, engine.OutcomeReverted:
 		if r.AttentionOnly || engine.IsLocked(r.Err) || errors.As(r.Err, new(*engine.AbandonedError)) {

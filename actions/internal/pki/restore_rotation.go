@@ -1,0 +1,114 @@
+package pki
+
+import (
+	"slices"
+
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// During a rotation, the public file of a CA has two keys and is the only record of the stage. If it were
+// restored from the private key in use, the other key would silently lose its trust.
+
+// chooseDuringRotation returns what masters get that have lost their public file during a rotation. ok is
+// false if none has, or if the file cannot be put together again.
+func chooseDuringRotation(owners HostCAs) (chosen ChosenCA, ok bool) {
+	lost := owners.where(func(h HostCA) bool { return h.Public == "" })
+	if len(lost) == 0 {
+		return ChosenCA{}, false
+	}
+	var bundle Bundle
+	if showing := owners.where(func(h HostCA) bool { return h.trusted().Stage() != "" }); len(showing) > 0 {
+		bundle = showing[0].trusted()
+	} else if len(lost) == len(owners) {
+		bundle = rebuildBundle(owners)
+	}
+	old, fresh, begun := bundle.Rotation()
+	usesThirdKey := func(h HostCA) bool { return !slices.Contains([]string{"", old.ID, fresh.ID}, h.KeyID) }
+	if !begun || slices.ContainsFunc(lost, usesThirdKey) {
+		return ChosenCA{}, false
+	}
+	// A master without a private key gets the bundle as it is, so it must begin with a key that signs.
+	if signers := owners.where(func(h HostCA) bool { return h.KeyID != "" }); len(signers) > 0 {
+		bundle = bundle.SigningWith(signers[0].KeyID)
+	}
+	first := lost[0]
+	return ChosenCA{
+		Name:   first.Name,
+		From:   first.Host,
+		File:   first.File,
+		KeyID:  bundle[0].ID,
+		Public: SharedPart(first.Name, []byte(bundle.String())),
+		Bundle: bundle.String(),
+	}, true
+}
+
+// rebuildBundle returns a bundle with both keys of a rotation from what the masters have saved. It returns
+// nil if they do not have both, or if one of the keys may have been dropped already.
+func rebuildBundle(owners HostCAs) Bundle {
+	var versions []Bundle
+	var keptKeys Bundle
+	for _, h := range owners {
+		for _, text := range append([]string{h.Draft}, h.Earlier...) {
+			versions = append(versions, ParseBundle([]byte(text)))
+		}
+	}
+	for _, m := range slices.Concat(versions...) {
+		if slices.ContainsFunc(owners, func(h HostCA) bool { return slices.Contains(h.Kept, m.ID) }) {
+			keptKeys = append(keptKeys, m)
+		}
+	}
+	old, fresh, found := keptKeys.Rotation()
+	if !found || slices.ContainsFunc(owners, func(h HostCA) bool { return h.mayHaveDropped(old, fresh) }) {
+		return nil
+	}
+	// The newest version with the old key also has the members that are not part of the rotation.
+	for _, version := range slices.Backward(versions) {
+		if version.Index(old.ID) >= 0 {
+			return Staged(version, fresh, StageTrust)
+		}
+	}
+	return nil
+}
+
+// mayHaveDropped reports whether a run has already replaced a file in which the key in use came before the
+// other key of a rotation. That is what the drop does, and a dropped key must never be trusted again.
+func (h HostCA) mayHaveDropped(old, fresh Member) bool {
+	inUse := fresh
+	if h.KeyID == old.ID {
+		inUse = old
+	}
+	return slices.ContainsFunc(h.Earlier, func(text string) bool {
+		b := ParseBundle([]byte(text))
+		hasBoth := b.Index(old.ID) >= 0 && b.Index(fresh.ID) >= 0
+		return hasBoth && ProgressOf(b, b[b.Index(inUse.ID)]) == TargetSigns
+	})
+}
+
+// SigningWith returns the bundle with the key that has an ID before the other key of its rotation.
+func (b Bundle) SigningWith(id string) Bundle {
+	i := b.Index(id)
+	if i < 0 {
+		return b
+	}
+	return Staged(b, b[i], StageSign)
+}
+
+// EndedRotations reports the rotations that a restoration ends, because it brings back only one of their keys.
+func EndedRotations(found HostCAs, choice Choice) (findings []engine.Finding) {
+	for _, chosen := range choice.CAs {
+		losesOtherKey := func(h HostCA) bool {
+			keepsOther := slices.ContainsFunc(h.Kept, func(id string) bool { return id != chosen.KeyID })
+			return h.Public == "" && keepsOther
+		}
+		if chosen.Bundle != "" || !slices.ContainsFunc(found.ownersOf(chosen.Name), losesOtherKey) {
+			continue
+		}
+		findings = append(findings, engine.Finding{
+			What: display.Message("the rotation of %s ends here and cannot be backed out: only the key that signs now is trusted again, "+
+				"and the other one is still in %s", chosen.Name, KeysDir),
+			Cure: RotateCommand(StageDrop, chosen.Name),
+		})
+	}
+	return findings
+}
