@@ -113,7 +113,7 @@ func TestTolerated(t *testing.T) {
 	require.Equal(t, "run 20261124T080000Z-0a1b2c: ok, 2 hosts in 41s; failed: tell, note", first())
 }
 
-// TestLongSummary counts what does not fit, and says when the first certificate expires.
+// TestLongSummary counts what does not fit, and says when the first and the last certificate expire.
 func TestLongSummary(t *testing.T) {
 	rep := renewed(8)
 	for i, name := range rep.Order {
@@ -125,7 +125,7 @@ func TestLongSummary(t *testing.T) {
 	var out bytes.Buffer
 	report.Result(&out, rep, report.Style{})
 	require.Contains(t, out.String(), `
-  renewed  admin.conf, valid until 20 Nov 2027
+  renewed  admin.conf, valid until 20 Nov 2027, some until 27 Nov 2027
            m1.crt on m1
            m2.crt on m2
            m3.crt on m3

@@ -22,7 +22,7 @@ type tally struct {
 type subject struct {
 	name  string
 	hosts []string
-	ends  string        // when the first certificate expires, RFC 3339
+	ends  []string      // when its certificates expire, RFC 3339
 	down  time.Duration // the longest that it was down, 0 if unknown
 	why   string
 }
@@ -74,8 +74,8 @@ func (t *tally) add(host string, c engine.Change) {
 	if !slices.Contains(s.hosts, host) {
 		s.hosts = append(s.hosts, host)
 	}
-	if end := c.After["not_after"]; end != "" && (s.ends == "" || end < s.ends) {
-		s.ends = end
+	if end := c.After["not_after"]; end != "" {
+		s.ends = append(s.ends, end)
 	}
 	s.down, s.why = max(s.down, time.Duration(c.Down)*time.Millisecond), cmp.Or(s.why, c.Why)
 }
@@ -115,13 +115,11 @@ func (t *tally) lines(hosts, most int, s Style) []Line {
 // text says what happened to subjects that the same hosts have.
 func (t *tally) text(group []*subject, all int, s Style) string {
 	const most = 4
-	var names []string
-	ends, hosts := "", group[0].hosts
+	var names, ends []string
+	hosts := group[0].hosts
 	for _, one := range group {
 		names = append(names, one.name)
-		if one.ends != "" && (ends == "" || one.ends < ends) {
-			ends = one.ends
-		}
+		ends = append(ends, one.ends...)
 	}
 	text := display.Names(names, 0)
 	if len(names) > most {
@@ -130,9 +128,7 @@ func (t *tally) text(group []*subject, all int, s Style) string {
 	if len(hosts) < all {
 		text = s.Say("%s on %s", text, s.Names(hosts, mostNames))
 	}
-	if end, err := time.Parse(time.RFC3339, ends); err == nil {
-		text = s.Say("%s, valid until %s", text, end.UTC().Format(s.Say("2 Jan 2006")))
-	}
+	text = s.withValidity(text, ends)
 	if down := group[0].down; down > 0 {
 		text = s.Say("%s, down for at most %s", text, s.Duration(down.Truncate(time.Second)+time.Second))
 	}
@@ -140,6 +136,26 @@ func (t *tally) text(group []*subject, all int, s Style) string {
 		text += ": " + s.Text(why)
 	}
 	return text
+}
+
+// withValidity adds to a text until when some certificates are valid. If they end on different days, it
+// gives the first and the last.
+func (s Style) withValidity(text string, ends []string) string {
+	var times []time.Time
+	for _, end := range ends {
+		if parsed, err := time.Parse(time.RFC3339, end); err == nil {
+			times = append(times, parsed.UTC())
+		}
+	}
+	if len(times) == 0 {
+		return text
+	}
+	first := slices.MinFunc(times, time.Time.Compare).Format(s.Say("2 Jan 2006"))
+	last := slices.MaxFunc(times, time.Time.Compare).Format(s.Say("2 Jan 2006"))
+	if first == last {
+		return s.Say("%s, valid until %s", text, first)
+	}
+	return s.Say("%s, valid until %s, some until %s", text, first, last)
 }
 
 // past returns the past tense of an action's verb: "backed up" for "back up". In Korean it is the
