@@ -123,6 +123,8 @@ func (j judge) wrongNames(csr *x509.CertificateRequest, n member, k kubelet) str
 		switch {
 		case name == "" || !slices.Contains(k.Names, name):
 			return display.Message("%q is no name or address of the host %s", input.Clip(name), k.Host)
+		case strings.Contains(name, "*"):
+			return display.Message("%q is a wildcard, which may cover a name of the API or of another node", input.Clip(name))
 		case slices.Contains(j.api, name) && !slices.Contains(k.API, name):
 			return display.Message("%q is a name or address of the API", name)
 		case len(j.owners[name]) > 1:

@@ -86,7 +86,10 @@ func addressesOf(ctx context.Context, p engine.Probe) (list []string, err error)
 	if err != nil {
 		if out, err := p.Query(ctx, engine.Command{Argv: []string{"hostname", "-I"}}); err == nil {
 			for word := range strings.FieldsSeq(string(out.Stdout)) {
-				list = append(list, normal(word))
+				// A host could print the name of any server here.
+				if ip, err := netip.ParseAddr(word); err == nil && ip.IsGlobalUnicast() {
+					list = append(list, normal(word))
+				}
 			}
 			return list, nil
 		}
