@@ -161,7 +161,13 @@ func (a *InstallCerts) judge(ctx context.Context, p engine.Probe) error {
 			continue
 		}
 		file, _ := layout.File(t.Path)
-		request := issue.Request{Found: t, Want: t.Leaf(), CAs: kube.ChainOf(found, t.CA), Kubeconfig: issue.Kubeconfig{Old: file}}
+		request := issue.Request{
+			Found:      t,
+			Want:       t.Leaf(),
+			Previous:   t.Leaf(),
+			CAs:        kube.ChainOf(found, t.CA),
+			Kubeconfig: issue.Kubeconfig{Old: file},
+		}
 		if !request.CanKeepText() {
 			problems = append(problems, fmt.Sprintf("%s: %v", t.Path, issue.ErrFormat))
 		}

@@ -182,7 +182,8 @@ func (t *target) predecessors(ctx context.Context, p engine.Probe, layout kube.L
 
 // expected returns what the successor is judged by.
 func (t *target) expected() issue.Request {
-	r := issue.Request{Found: t.Found, Want: t.want, Algorithm: t.algorithm, Altered: t.damage != "" || !t.names.Empty()}
+	r := issue.Request{Found: t.Found, Want: t.want, Previous: t.Leaf(), Algorithm: t.algorithm}
+	r.OldFileIsNoModel = t.damage != "" || !t.names.Empty()
 	switch {
 	case t.keepsDates || t.validity != 0:
 		r.End = issue.EndsAsAsked

@@ -183,6 +183,7 @@ func (a *renewEtcd) Apply(ctx context.Context, h engine.Host) error {
 		job.Requests = append(job.Requests, issue.Request{
 			Found:         l.Found,
 			Want:          l.Leaf(),
+			Previous:      l.Leaf(),
 			Issuer:        &issue.Signer{CA: ca, Dates: a.dates(s, l)},
 			CAs:           []*x509.Certificate{ca.Cert},
 			Algorithm:     algorithm,

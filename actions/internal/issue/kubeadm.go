@@ -62,7 +62,7 @@ func (k *Kubeadm) issue(ctx context.Context, h engine.Host, dir string, requests
 	}
 	var drafts []draft
 	for _, r := range requests {
-		drafts = append(drafts, draft{file: path.Join(dir, r.Path), keyFile: path.Join(dir, r.KeyPath)})
+		drafts = append(drafts, draft{certFile: path.Join(dir, r.Path), keyFile: path.Join(dir, r.KeyPath)})
 	}
 	return drafts, readDrafts(ctx, h, drafts)
 }
@@ -198,7 +198,7 @@ func (k *Kubeadm) renewOne(ctx context.Context, h engine.Host, name string, opt 
 func readDrafts(ctx context.Context, p engine.Probe, drafts []draft) error {
 	var paths []string
 	for _, d := range drafts {
-		paths = append(paths, d.file)
+		paths = append(paths, d.certFile)
 	}
 	files, err := p.ReadFiles(ctx, paths...)
 	texts := map[string][]byte{}
@@ -207,9 +207,9 @@ func readDrafts(ctx context.Context, p engine.Probe, drafts []draft) error {
 	}
 	for i := range drafts {
 		d := &drafts[i]
-		d.text = texts[d.file]
-		pem := d.text
-		if config, err := kubeconfig.ParseKubeconfig(d.text); err == nil {
+		d.certFileText = texts[d.certFile]
+		pem := d.certFileText
+		if config, err := kubeconfig.ParseKubeconfig(d.certFileText); err == nil {
 			_, user, _ := config.Current() // Without a user, there is no certificate.
 			pem = user.CertData
 		}
@@ -236,7 +236,7 @@ func (k *KubeadmUser) issue(ctx context.Context, h engine.Host, dir string, requ
 	if _, err := h.Exec(limited, engine.Command{Argv: argv, Stdout: file}); err != nil {
 		return nil, err
 	}
-	drafts := []draft{{file: file, keyFile: file}}
+	drafts := []draft{{certFile: file, keyFile: file}}
 	return drafts, readDrafts(ctx, h, drafts)
 }
 

@@ -45,7 +45,7 @@ func TestKubeadmGetsCopies(t *testing.T) {
 		conf := b.kubeconfig(old, "# ours\n"+b.conf(old))
 		conf.Name, conf.Intermediates = "admin.conf", issuers
 		client := b.request(old, kube.KindPKI, pair+".crt", pair+".key")
-		client.Name, client.Altered, client.Intermediates = "front-proxy-client", true, issuers
+		client.Name, client.OldFileIsNoModel, client.Intermediates = "front-proxy-client", true, issuers
 		k := b.kubeadm(`[ -e $host/input ] || cp -r $root $host/input; cp -r $host/new/. $root`)
 		k.Config = []byte("configuration")
 		conf.Issuer, client.Issuer = k, k
@@ -200,7 +200,7 @@ func TestNeedsStandIn(t *testing.T) {
 	old := b.client("kubernetes-admin", 10)
 	for name, spoil := range map[string]func(*Request){
 		"":               func(*Request) {},
-		"altered":        func(r *Request) { r.Altered = true },
+		"altered":        func(r *Request) { r.OldFileIsNoModel = true },
 		"a chain":        func(r *Request) { r.Chain = append(r.Chain, b.ca.Cert) },
 		"no common name": func(r *Request) { r.Chain[0] = &x509.Certificate{ExtKeyUsage: old.Cert.ExtKeyUsage} },
 		"no usages":      func(r *Request) { r.Chain[0] = &x509.Certificate{Subject: old.Cert.Subject} },

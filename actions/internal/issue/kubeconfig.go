@@ -95,7 +95,7 @@ func (r Request) packKubeconfig(ctx context.Context, h engine.Host, file string,
 	}
 	packed, err := r.keepText(ctx, h, file, d)
 	if errors.Is(err, ErrFormat) && r.Kubeconfig.MayRewrite {
-		return d.file, setCluster(ctx, h, d, kubeconfig.Cluster{CAData: keptCA, Server: r.Kubeconfig.Server})
+		return d.certFile, setCluster(ctx, h, d, kubeconfig.Cluster{CAData: keptCA, Server: r.Kubeconfig.Server})
 	}
 	return packed, err
 }
@@ -103,10 +103,10 @@ func (r Request) packKubeconfig(ctx context.Context, h engine.Host, file string,
 // asKubeconfig returns a draft that is a kubeconfig with the whole chain. If the issuer has written none,
 // it is written to file.
 func (r Request) asKubeconfig(ctx context.Context, h engine.Host, file string, d draft, chain []*x509.Certificate) (draft, error) {
-	if d.file == "" {
-		d.file = file
-		d.text = r.kubeconfigWith(certificate.EncodeChain(chain))
-		if err := h.WriteFile(ctx, file, d.text, engine.FileOptions{}); err != nil {
+	if d.certFile == "" {
+		d.certFile = file
+		d.certFileText = r.kubeconfigWith(certificate.EncodeChain(chain))
+		if err := h.WriteFile(ctx, file, d.certFileText, engine.FileOptions{}); err != nil {
 			return d, err
 		}
 		key := kubeconfig.Line{Field: "client-key-data", Nth: 1}
@@ -115,13 +115,13 @@ func (r Request) asKubeconfig(ctx context.Context, h engine.Host, file string, d
 	if len(chain) == len(d.chain) {
 		return d, nil
 	}
-	text, swaps := kubeconfig.ChainLine(d.text, chain)
-	if err := (Edit{Swaps: swaps, Text: text}).apply(ctx, h, d.file, d.file); err != nil {
+	text, swaps := kubeconfig.ChainLine(d.certFileText, chain)
+	if err := (Edit{Swaps: swaps, Text: text}).apply(ctx, h, d.certFile, d.certFile); err != nil {
 		return d, err
 	}
-	edited, err := node.ReadFile(ctx, h, d.file)
+	edited, err := node.ReadFile(ctx, h, d.certFile)
 	if edited != nil {
-		d.text = edited.Data
+		d.certFileText = edited.Data
 	}
 	return d, err
 }
@@ -130,14 +130,14 @@ func (r Request) asKubeconfig(ctx context.Context, h engine.Host, file string, d
 // the result, which is that of the draft if this has the old text already.
 func (r Request) keepText(ctx context.Context, h engine.Host, file string, d draft) (string, error) {
 	old := r.Kubeconfig.Old
-	swaps, ok := kubeconfig.Successor(old.Data, d.text, r.requiredCAs())
+	swaps, ok := kubeconfig.Successor(old.Data, d.certFileText, r.requiredCAs())
 	switch {
 	case !ok:
 		return "", fmt.Errorf("%s: %w", r.Path, ErrFormat)
 	case len(swaps) == 0:
-		return d.file, nil
+		return d.certFile, nil
 	}
-	edit := Edit{Swaps: append(swaps, swapsOfTwins(old.Data, d.text)...), linesFile: d.file}
+	edit := Edit{Swaps: append(swaps, swapsOfTwins(old.Data, d.certFileText)...), linesFile: d.certFile}
 	return file, edit.apply(ctx, h, realPath(old), file)
 }
 
@@ -163,12 +163,12 @@ func swapsOfTwins(old, fresh []byte) (swaps []kubeconfig.Swap) {
 
 // setCluster changes the CA and the server in a draft. Empty ones stay as they are.
 func setCluster(ctx context.Context, h engine.Host, d draft, want kubeconfig.Cluster) error {
-	text, swaps, ok := kubeconfig.ClusterLines(d.text, want)
+	text, swaps, ok := kubeconfig.ClusterLines(d.certFileText, want)
 	if !ok {
-		return fmt.Errorf("%s: cannot keep server %q", d.file, want.Server)
+		return fmt.Errorf("%s: cannot keep server %q", d.certFile, want.Server)
 	}
 	if len(swaps) == 0 {
 		return nil
 	}
-	return Edit{Swaps: swaps, Text: text}.apply(ctx, h, d.file, d.file)
+	return Edit{Swaps: swaps, Text: text}.apply(ctx, h, d.certFile, d.certFile)
 }

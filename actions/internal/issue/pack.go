@@ -53,8 +53,8 @@ func (r Request) pack(ctx context.Context, h engine.Host, file string, d draft, 
 
 // packPair packs a certificate whose key has a file of its own.
 func (r Request) packPair(ctx context.Context, h engine.Host, file string, d draft, chain []*x509.Certificate) ([]engine.Copy, error) {
-	if d.file != "" && len(chain) == len(d.chain) {
-		file = d.file
+	if d.certFile != "" && len(chain) == len(d.chain) {
+		file = d.certFile
 	} else if err := h.WriteFile(ctx, file, certificate.EncodeChain(chain), engine.FileOptions{}); err != nil {
 		return nil, err
 	}

@@ -21,17 +21,22 @@ import (
 type Request struct {
 	kube.Found // the old certificate, which may be lost or damaged, and its files
 
-	// Want has the subject, names and usages of the new certificate. It is either a template, or a copy
-	// of the old certificate, whose dates and key are then compared too.
+	// Want has the subject, names and usages of the new certificate. Its dates, serial number and key are
+	// not compared with anything.
 	Want *x509.Certificate
+
+	// Previous is the certificate that is renewed. The new one must have another serial number, the same
+	// type of key, and the end that End asks for. It is nil if a certificate is made from nothing.
+	Previous *x509.Certificate
 
 	Issuer    Issuer
 	CAs       []*x509.Certificate // the CA's file; one of them must have signed the new certificate
 	Algorithm string              // the type of the new key, as signer.Algorithm names it
 	End       End
 
-	// Altered says that Want cannot be read from the old file, because that is damaged or gets other names.
-	Altered bool
+	// OldFileIsNoModel says that the old file is damaged, or has other names than Want. kubeadm copies the
+	// names from the file that it renews, so it must be given a stand-in for this one.
+	OldFileIsNoModel bool
 
 	// Intermediates follow the new certificate in its file. By default it keeps those of the old one.
 	Intermediates []*x509.Certificate
@@ -61,9 +66,12 @@ type draft struct {
 	chain   []*x509.Certificate // nil if the issuer has made nothing readable
 	keyFile string              // a PEM file or a kubeconfig on the host
 
-	// kubeadm also writes the certificate to a file like the old one. text is that file without its key.
-	file string
-	text []byte
+	// certFile is a PEM file or a kubeconfig on the host that already has the new certificate. Of the
+	// issuers, only kubeadm writes one. For the others it is "", and pack writes the file.
+	certFile string
+
+	// certFileText is the content of certFile without the private key, which stays on the host.
+	certFileText []byte
 }
 
 // Job is the certificates of a host that are replaced together.
@@ -194,7 +202,7 @@ func judgeAll(ctx context.Context, p engine.Probe, requests []Request, drafts []
 // Judge compares a new certificate with the request. key is the public part of its private key on the
 // host. The findings are those of kube.Judge, except for differences that the request has asked for.
 func (r Request) Judge(fresh *x509.Certificate, key []byte, now time.Time) (findings []kube.Finding) {
-	for _, f := range kube.Judge(r.Want, fresh, r.CAs, key, now) {
+	for _, f := range kube.Judge(r.baseline(), fresh, r.CAs, key, now) {
 		aboutDates := f.Kind == kube.NotLater || f.Kind == kube.ValidityChanged
 		switch {
 		case aboutDates && r.End == EndsAsAsked:
@@ -207,4 +215,23 @@ func (r Request) Judge(fresh *x509.Certificate, key []byte, now time.Time) (find
 		findings = append(findings, f)
 	}
 	return findings
+}
+
+// baseline returns what kube.Judge compares a new certificate with: the names of Want, and the dates and key
+// of Previous. If it has no serial number, kube.Judge only compares subject, names and extended usages.
+func (r Request) baseline() *x509.Certificate {
+	if r.Want == nil {
+		return nil
+	}
+	baseline := *r.Want
+	baseline.SerialNumber = nil
+	if old := r.Previous; old != nil {
+		baseline.SerialNumber = old.SerialNumber
+		baseline.NotBefore = old.NotBefore
+		baseline.NotAfter = old.NotAfter
+		baseline.PublicKey = old.PublicKey
+		baseline.PublicKeyAlgorithm = old.PublicKeyAlgorithm
+		baseline.RawSubjectPublicKeyInfo = old.RawSubjectPublicKeyInfo
+	}
+	return &baseline
 }

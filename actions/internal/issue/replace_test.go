@@ -59,6 +59,7 @@ func (b bench) request(old kubetest.Signer, kind kube.Kind, file, keyFile string
 	return Request{
 		Found:     kube.Found{Cert: cert, Chain: []*x509.Certificate{old.Cert}, KeyFile: keyFile},
 		Want:      old.Cert,
+		Previous:  old.Cert,
 		CAs:       []*x509.Certificate{b.ca.Cert},
 		Algorithm: "ECDSA-P256",
 		Issuer:    &Signer{CA: signer.CA{Cert: b.ca.Cert, Host: b.Host, KeyFile: benchCAKey}, Dates: pki.NewDates(time.Now(), pki.UsualValidity)},

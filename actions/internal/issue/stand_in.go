@@ -23,7 +23,7 @@ import (
 
 // NeedsStandIn reports whether kubeadm would not make the wanted certificate from the old file.
 func (r Request) NeedsStandIn(layout kube.Layout) bool {
-	if r.Altered {
+	if r.OldFileIsNoModel {
 		return true
 	}
 	if old := r.Leaf(); old.Subject.CommonName == "" || len(old.ExtKeyUsage) == 0 {

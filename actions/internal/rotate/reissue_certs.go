@@ -145,6 +145,7 @@ func (a *reissueCerts) grant(ctx context.Context, p engine.Probe, l leaf, found 
 	confirmed := l.leaving.Confirm(l.Leaf())
 	runsEtcd := l.rotation.Name == pki.EtcdCA && slices.Contains(a.Groups, "etcd")
 	if slices.Contains(a.Groups, "masters") || runsEtcd && confirmed {
+		l.Previous = l.Leaf()
 		same := *l.Leaf()
 		same.KeyUsage &^= x509.KeyUsageCertSign
 		return found.add(l, &same)
