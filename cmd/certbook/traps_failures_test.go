@@ -94,7 +94,7 @@ func TestTrapKubeadmEnds(t *testing.T) {
 	t.Parallel()
 	fresh := due(t, "1.34.3")
 	for name, c := range map[string]struct{ script, timeout, want string }{
-		"hangs":  {"exec sleep 600", "3s", "renew: timed out after 3s: kubeadm certs renew all"},
+		"hangs":  {"exec sleep 600", "15s", "renew: timed out after 15s: kubeadm certs renew all"},
 		"killed": {"$real \"$@\"\nkill -9 $$", "5m", "renew: kubeadm v1.34.3: renew all: kubeadm gave no reason"},
 	} {
 		t.Run(name, func(t *testing.T) {

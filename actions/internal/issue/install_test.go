@@ -33,9 +33,9 @@ func installPeer(t *testing.T, f *Files, h *clustertest.Host, pair nodetest.Pair
 	return f.InstallAll(t.Context(), h, []engine.Copy{{Src: "/new.crt", Dst: peerCert}, {Src: "/new.key", Dst: peerKey}})
 }
 
-func replacedBy(t *testing.T, h engine.Host, run string) []replaced.File {
+func replacedByRunOne(t *testing.T, h engine.Host) []replaced.File {
 	t.Helper()
-	files, err := replaced.Read(t.Context(), h, run)
+	files, err := replaced.Read(t.Context(), h, "one")
 	require.NoError(t, err)
 	return files
 }
@@ -129,7 +129,7 @@ func TestRollbackAfterARotation(t *testing.T) {
 	old, renewed := m1.Text(peerCert), c.Leaf(c.Etcd, "m1")
 	require.NoError(t, installPeer(t, filesOfRun("one"), m1, renewed))
 
-	_, err := filesOfRun("two").Rollback(ctx, m1, replacedBy(t, m1, "one"))
+	_, err := filesOfRun("two").Rollback(ctx, m1, replacedByRunOne(t, m1))
 	require.NoError(t, err)
 	assert.Equal(t, old, m1.Text(peerCert))
 	require.NoError(t, RevertRollback(ctx, m1, "two"))
@@ -139,7 +139,7 @@ func TestRollbackAfterARotation(t *testing.T) {
 	rotated := c.Leaf(fresh, "m1")
 	m1.PutPair(clustertest.PKI+"etcd/ca", fresh)
 	m1.PutPair(clustertest.PKI+"etcd/peer", rotated)
-	_, err = filesOfRun("three").Rollback(ctx, m1, replacedBy(t, m1, "one"))
+	_, err = filesOfRun("three").Rollback(ctx, m1, replacedByRunOne(t, m1))
 	require.ErrorContains(t, err, "this host would no longer accept its own "+peerCert)
 	assert.Equal(t, string(rotated.CertPEM()), m1.Text(peerCert))
 }
@@ -150,10 +150,10 @@ func TestExpiredCertificatesOnlyComeBackInAStoppedCluster(t *testing.T) {
 	m2.PutAPIServer("--tls-cert-file=" + clustertest.PKI + "apiserver.crt")
 	m1.PutPair(clustertest.PKI+"etcd/peer", nodetest.Issue(t, &c.Etcd, "m1", time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)))
 	require.NoError(t, installPeer(t, filesOfRun("one"), m1, c.Leaf(c.Etcd, "m1")))
-	require.NoError(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")))
+	require.NoError(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)))
 
 	m2.Runs = true
-	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")), "it or its CA would have expired")
+	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)), "it or its CA would have expired")
 }
 
 func TestRollbackMayOnlyLeaveTheStageThatItsRunHasMade(t *testing.T) {
@@ -161,10 +161,10 @@ func TestRollbackMayOnlyLeaveTheStageThatItsRunHasMade(t *testing.T) {
 	m1, fresh := c.Master("m1"), c.Successor(c.Etcd)
 	both := append(c.Etcd.CertPEM(), fresh.CertPEM()...)
 	require.NoError(t, filesOfRun("one").Write(t.Context(), m1, etcdCert, both, engine.FileOptions{}))
-	require.NoError(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")))
+	require.NoError(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)))
 
 	m1.Put(etcdCert, c.Etcd.CertPEM(), c.Successor(c.Etcd).CertPEM())
-	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedBy(t, m1, "one")), "would lose what a later rotation has done")
+	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)), "would lose what a later rotation has done")
 }
 
 func TestRollbackFollowsTheKubeletsLink(t *testing.T) {

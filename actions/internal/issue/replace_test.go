@@ -75,10 +75,10 @@ func (b bench) pair(name string) Request {
 }
 
 // answered returns an external CA that has issued a certificate.
-func (b bench) answered(fresh kubetest.Signer, issuers ...*x509.Certificate) *External {
+func (b bench) answered(fresh kubetest.Signer) *External {
 	keyFile := "/requests/" + certificate.Serial(fresh.Cert)
 	b.put(keyFile, fresh.KeyPEM(b.t))
-	return &External{Chain: append([]*x509.Certificate{fresh.Cert}, issuers...), KeyFile: keyFile}
+	return &External{Chain: []*x509.Certificate{fresh.Cert}, KeyFile: keyFile}
 }
 
 func (b bench) job(requests ...Request) Job {

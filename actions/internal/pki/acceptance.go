@@ -98,11 +98,6 @@ func (id Identity) expired(at time.Time) bool {
 	return len(id.Chain) > 0 && at.After(id.Chain[0].NotAfter)
 }
 
-// accepts reports whether any component or kubeconfig of the host lets an identity in.
-func (c Credentials) accepts(id Identity, at time.Time) bool {
-	return slices.ContainsFunc(c.Verifiers, func(f TrustFile) bool { return f.accepts(id, at) })
-}
-
 // identity returns the identity with a name. ok is false if the host has none that can be read.
 func (c Credentials) identity(name string) (id Identity, ok bool) {
 	i := slices.IndexFunc(c.Identities, func(id Identity) bool { return id.Name == name })
