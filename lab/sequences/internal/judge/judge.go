@@ -236,7 +236,7 @@ func (j *Judge) Stage(authority Authority) Stage {
 		keys := j.now.keys(place{master, authority.Trusted})
 		switch {
 		case len(keys) < 2:
-		case j.signed[keys[0]] && j.signed[keys[1]]:
+		case j.signed[keys[1]]: // The old key has moved to the second place.
 			return SignsWithNew
 		default:
 			stage = TrustsBoth
