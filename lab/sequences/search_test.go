@@ -64,6 +64,21 @@ func TestSearch(t *testing.T) {
 	}
 }
 
+// TestRotationWithLostFile has a component that runs with credentials whose file is lost. A rotation
+// could not replace them, and would cut the component off.
+func TestRotationWithLostFile(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	for _, file := range []string{"scheduler.conf", "pki/apiserver-etcd-client.crt"} {
+		c.do("move m2 " + file)
+		c.do("run rotate-ca")
+		refused := c.history[len(c.history)-1]
+		require.Contains(t, refused.errors, "m2: nothing_lost: ")
+		require.False(t, refused.op.Changed())
+		c.do("return")
+	}
+}
+
 var build = sync.OnceValues(func() ([]byte, error) {
 	return exec.Command("go", "build", "-ldflags=-w", "-o", scratch, "certbook/cmd/certbook").CombinedOutput()
 })
