@@ -45,7 +45,7 @@ func newGenerator(c *cluster, seed uint64) *generator {
 	} else if g.percent(8) {
 		g.cas = "cas=[ca,etcd-ca,front-proxy-ca]"
 	}
-	g.manual = g.percent(20)
+	g.manual = g.percent(100 - *restarts)
 	return g
 }
 

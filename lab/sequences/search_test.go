@@ -24,6 +24,7 @@ var (
 	firstSeed   = flag.Uint64("first", 1, "the seed of the first sequence")
 	seeds       = flag.Uint64("seeds", 2, "the number of sequences")
 	length      = flag.Int("commands", 8, "the number of commands in a sequence")
+	restarts    = flag.Int("restarts", 80, "percentage of sequences in which Certbook restarts the components; the others have restart=none")
 	wait        = flag.Duration("wait", 15*time.Second, "how long a run waits for an unhealthy component; raise it on a busy machine")
 	replay      = flag.String("replay", "", "run this sequence instead of random ones")
 )
