@@ -13,7 +13,7 @@ help: ## list the commands
 
 # The go command records no commit with -buildvcs=false. A source archive has no .git, and contains its commit.
 COMMIT = $(shell test -e .git && git describe --always --dirty --abbrev=40 --exclude='*' 2>/dev/null)
-LDFLAGS_GO = -w -X certbook/internal/release.described=$(COMMIT)
+LDFLAGS_GO = -w -X certbook/engine/release.described=$(COMMIT)
 
 PARTS = go tool nm -size $(BIN) | awk -f lab/size.awk | sort -rn | head -n
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"certbook/internal/release"
+	"certbook/engine/release"
 
 	"github.com/spf13/cobra"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"runtime"
 
-	"certbook/internal/release"
+	"certbook/engine/release"
 
 	"github.com/spf13/cobra"
 )

@@ -22,8 +22,8 @@ import (
 	"github.com/hiddeco/sshsig"
 
 	"certbook/engine/audit"
+	"certbook/engine/release"
 	"certbook/engine/timer"
-	"certbook/internal/release"
 )
 
 // The tools of other projects, as they are started by 'go run'. They are no dependencies of
@@ -138,7 +138,7 @@ func lastCommit() (commit string, committed time.Time, err error) {
 
 // compile builds a package of a module for a platform such as linux/arm64, or for this one.
 func compile(module, pkg, file, platform, commit string) error {
-	flags := "-ldflags=-s -w -X certbook/internal/release.described=" + commit
+	flags := "-ldflags=-s -w -X certbook/engine/release.described=" + commit
 	return runGo(buildEnv(platform), "build", "-C", module, "-buildvcs=true", "-trimpath", flags, "-o", file, pkg)
 }
 

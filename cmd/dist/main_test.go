@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"certbook/internal/release"
+	"certbook/engine/release"
 
 	"github.com/stretchr/testify/require"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"certbook/engine"
-	"certbook/internal/release"
+	"certbook/engine/release"
 	"certbook/schema"
 	"certbook/schema/display"
 )

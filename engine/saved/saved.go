@@ -18,8 +18,8 @@ import (
 	"slices"
 
 	"certbook/engine"
+	"certbook/engine/release"
 	"certbook/engine/report"
-	"certbook/internal/release"
 	"certbook/schema"
 	"certbook/schema/display"
 )

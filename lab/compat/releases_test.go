@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"certbook/internal/release"
+	"certbook/engine/release"
 	"certbook/lab/binaries"
 
 	"github.com/stretchr/testify/require"

@@ -9,7 +9,7 @@ import (
 )
 
 // layers are the directories of the product, from the bottom.
-var layers = []string{"internal", "schema", "engine", "actions", "playbooks", "cmd"}
+var layers = []string{"schema", "engine", "actions", "playbooks", "cmd"}
 
 // within reports whether a package is one of some directories, or below one.
 func within(pkg string, dirs ...string) bool {

@@ -9,7 +9,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
-	"certbook/internal/release"
+	"certbook/engine/release"
 	"certbook/schema"
 )
 

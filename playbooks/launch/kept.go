@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"certbook/engine/history"
-	"certbook/internal/release"
+	"certbook/engine/release"
 	"certbook/schema"
 	"certbook/schema/display"
 )
