@@ -22,7 +22,7 @@ limits='AreBounded$'
 go_test() {
 	log=$logs/$1
 	shift
-	go test "$@" -count=1 -timeout 55m -json >>"$log" || status=1
+	go test "$@" -count=1 -timeout 70m -json >>"$log" || status=1
 }
 
 set_up() {

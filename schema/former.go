@@ -41,6 +41,7 @@ var formerNames = []Former{
 	{ArgumentName, "that", []string{"require-nothing-left"}, "", decidedInGo},
 	{ArgumentName, "attention", []string{"require-nothing-left"}, "", decidedInGo},
 	{ArgumentName, "message", []string{"require-nothing-left"}, "", decidedInGo},
+	{ArgumentName, "warning", []string{"require-nothing-left"}, "", decidedInGo},
 	{RootName, "facts", nil, "", "is always empty; use outputs of steps, such as steps.preflight.runtime"},
 	{OutputName, "RC", []string{"run-command"}, "rc", ""},
 	{OutputName, "Stdout", []string{"run-command"}, "stdout", ""},

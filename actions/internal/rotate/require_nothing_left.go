@@ -31,7 +31,8 @@ stops a run before it has changed anything, the exit code is 3. It changes nothi
   action: require-nothing-left
   once: true
   with:
-    old_key_files: ${flatten(map(values(hosts), .steps?.files?.old_key_files ?? []))}`,
+    old_key_files: >-
+      ${flatten(map(values(hosts), .steps?.files?.old_key_files ?? []))}`,
 	}
 }
 
