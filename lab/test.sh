@@ -14,7 +14,7 @@ status=0
 race=
 tally_flags=
 
-# The tests of limits do a lot of work in one goroutine. The race detector finds nothing
+# Tests whose names end with AreBounded try huge inputs, in one goroutine. The race detector finds nothing
 # there, but makes them take minutes, and more memory than they allow.
 limits='AreBounded$'
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"os"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -18,7 +19,9 @@ func TestHelpFits(t *testing.T) {
 		cmd.SetOut(&text)
 		require.NoError(t, cmd.Help())
 		require.Contains(t, text.String(), "Usage:")
-		for line := range strings.Lines(text.String()) {
+		// The help shows the default run directory. In tests, that is below TMPDIR, which can be of any length.
+		help := strings.ReplaceAll(text.String(), os.Getenv("CERTBOOK_RUN_DIR"), "/var/lib/certbook/runs")
+		for line := range strings.Lines(help) {
 			line = strings.TrimSuffix(line, "\n")
 			if utf8.RuneCountInString(line) > 80 {
 				t.Errorf("%s --help has a line of %d columns: %s", cmd.CommandPath(), utf8.RuneCountInString(line), line)
