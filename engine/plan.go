@@ -85,7 +85,7 @@ type PlannedPlay struct {
 	maxFailures int // how many hosts may fail before the run ends
 
 	vars           map[string]PlannedHost // all hosts, with the variables that they have in this play
-	excluded       []string               // hosts that --limit excludes, and that are queried anyway; see excluded.go
+	excluded       []string               // hosts that --limit excludes, and that are queried anyway; see compile_limit.go
 	excludedByName map[string]bool        // those that --limit excludes by name
 
 	ended []string   // hosts on which an earlier run has finished every step; only finally is left

@@ -26,13 +26,13 @@ func TestPagesNameWhatIsThere(t *testing.T) {
 		require.Greater(t, found, 15, name)
 	}
 	for line, want := range map[string]string{
-		"`engine/step.go` `stepRun.once`":            "",
-		"`engine/step.go` `stepRun`, and\n`nothing`": "engine/step.go has no nothing",
-		"`engine/step.go` `once`":                    "engine/step.go has no once",
-		"`engine/steps.go` `stepRun.once`":           "there is no engine/steps.go",
-		"`engine/hosts`":                             "there is no engine/hosts",
-		"`engine/step.go`\n\n`stepRun.once`":         "stepRun.once: name its file before it",
-		"`certbook plan` and `/etc/kubernetes`":      "",
+		"`engine/run_step.go` `stepRun.once`":            "",
+		"`engine/run_step.go` `stepRun`, and\n`nothing`": "engine/run_step.go has no nothing",
+		"`engine/run_step.go` `once`":                    "engine/run_step.go has no once",
+		"`engine/steps.go` `stepRun.once`":               "there is no engine/steps.go",
+		"`engine/hosts`":                                 "there is no engine/hosts",
+		"`engine/run_step.go`\n\n`stepRun.once`":         "stepRun.once: name its file before it",
+		"`certbook plan` and `/etc/kubernetes`":          "",
 	} {
 		_, mistakes := readPage(line)
 		require.Equal(t, want, strings.Join(mistakes, "\n"), line)
