@@ -16,7 +16,7 @@ git config user.email mutants@localhost
 git config diff.context 0
 
 # Gremlins runs all tests below a directory to learn what they cover, and how long they take.
-git rm -rq cmd lab ':(glob)*_test.go'
+git rm -rq cmd lab
 git ls-files '*_test.go' | grep -Ev -- "${PKG:-.}" | xargs -r git rm -q
 git commit -qm 'Keep the tests beside the code'
 kept=$(git rev-parse HEAD)
@@ -35,5 +35,5 @@ sample=$(git rev-parse HEAD)
 git checkout -q "$kept" -- .
 git commit -qm 'Bring the sample back'
 
-GOFLAGS='-tags=full -vet=off -ldflags=-w -parallel=8' "$dir/bin/gremlins" unleash --diff "$sample" \
-	--invert-logical --invert-loopctrl --output-statuses lctv --timeout-coefficient 3 --workers "${WORKERS:-2}" .
+GOFLAGS='-tags=full -trimpath -buildvcs=false -vet=off -ldflags=-w -parallel=8' "$dir/bin/gremlins" unleash --diff "$sample" \
+	--invert-logical --invert-loopctrl --output-statuses lctv --timeout-coefficient 12 --workers "${WORKERS:-2}" .
