@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/issue"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/actions/restart"
@@ -33,8 +34,9 @@ func RepairRunSpec() engine.Spec {
 		Doc: `After a crash of the controller, a lost connection or a power failure of the
 host, this repairs what no other step would: it moves manifests back to their
 directory; it restores the old versions of files that must be replaced together if
-only some of them were (such as a key without its certificate); and it removes
-temporary directories, which contain private keys, and partially written files.
+only some of them were (such as a key without its certificate); it gives hard
+links the content of their replaced files; and it removes temporary directories,
+which contain private keys, and partially written files.
 
 certbook resume does this first, and then continues the run.`,
 		Example: `- id: repair
@@ -222,6 +224,9 @@ func (l leftovers) repair(ctx context.Context, h engine.Host) error {
 	trash := map[string][]string{}
 	for _, t := range l.trash {
 		trash[t.user] = append(trash[t.user], t.path)
+	}
+	if err := issue.FinishHardLinks(ctx, h, trash[""]); err != nil {
+		return errors.Join(append(errs, err)...) // The leftovers stay, since the next attempt finds the links through them.
 	}
 	for user, names := range trash {
 		remove := func(ctx context.Context) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,6 +69,29 @@ func (links hardLinks) hold(ctx context.Context, h engine.Host) error {
 // rejoin gives the held files the new content, and puts them back in their place.
 func (links hardLinks) rejoin(ctx context.Context, h engine.Host) error {
 	return links.run(context.WithoutCancel(ctx), h, engine.Script("update the hard links of the files", rejoinLinksScript))
+}
+
+// heldPrefix and heldSuffix surround a file's name in the other name that hold-links.sh gives it.
+const (
+	heldPrefix = ".certbook.hardlinked."
+	heldSuffix = ".certbook-new"
+)
+
+// FinishHardLinks completes the change of hard-linked files that a killed run has begun. leftovers are the
+// temporary files of that run, with their real paths. Those that have nothing to do with links are ignored.
+func FinishHardLinks(ctx context.Context, h engine.Host, leftovers []string) error {
+	var files []string
+	for _, leftover := range leftovers {
+		dir, name := path.Split(leftover)
+		if name, isHeld := strings.CutPrefix(name, heldPrefix); isHeld {
+			files = append(files, dir+strings.TrimSuffix(name, heldSuffix))
+		}
+	}
+	if len(files) == 0 {
+		return nil
+	}
+	_, err := h.Exec(ctx, engine.Script("update the hard links of the files", rejoinLinksScript, files...))
+	return err
 }
 
 // run runs a script with the files as its arguments, if there are any.

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Gives files another name, under which rejoin-links.sh finds their inodes after they were replaced.
-# The kubelet ignores that name in the directory of manifests, and repair-run removes it.
+# The kubelet ignores that name in the directory of manifests, and repair-run finishes the job of a killed run.
 #
 #	hold-links.sh FILE...
 set -eu
