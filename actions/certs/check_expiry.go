@@ -24,6 +24,7 @@ type CheckExpiry struct {
 	CABefore schema.Duration `yaml:"ca_before" default:"365d" doc:"a CA that expires within this time is due; renewing certificates does not help then"`
 	Homes    []string        `yaml:"homes" default:"[/root, '/home/*']" doc:"home directories to search for copies of admin.conf with an older certificate"`
 	Final    bool            `yaml:"final" doc:"no renewal follows: report every certificate that needs one as a finding, with a fix"`
+	Keys     bool            `yaml:"keys" doc:"compare each certificate with its private key, as final always does"`
 
 	now        func() time.Time // the controller's clock
 	unattended bool
@@ -184,7 +185,7 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 					return nil
 				},
 				func() error {
-					if a.Final {
+					if a.Final || a.Keys {
 						public, publicErr = publicKeys(ctx, p, layout, found)
 					}
 					return nil

@@ -70,7 +70,7 @@ func TestSearch(t *testing.T) {
 func TestRotationWithLostFile(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	for _, file := range []string{"scheduler.conf", "pki/apiserver-etcd-client.crt"} {
+	for _, file := range []string{"scheduler.conf", "pki/apiserver-etcd-client.crt", "pki/etcd/server.key"} {
 		c.do("move m2 " + file)
 		c.do("run rotate-ca")
 		refused := c.history[len(c.history)-1]

@@ -15,15 +15,17 @@ steps:
 
   - id: expiry
     action: check-expiry
-    with: {before: 1h}
+    with: {before: 1h, keys: true}
 
   # A component whose file is lost runs on with what it has read. It would not start
   # again, and its certificate could not be replaced before the old CA is dropped.
   - id: nothing_lost
     action: assert
     with:
-      that: ${none(steps.expiry.certificates, .state in ["missing", "unreadable"] && .renewable && len(.used_by) > 0)}
-      message: a certificate or kubeconfig that a component needs is missing or damaged; 'certbook check' names it, and 'certbook run' issues it again
+      that: >-
+        ${let needed = filter(steps.expiry.certificates, .renewable && len(.used_by) > 0);
+        none(needed, .state in ["missing", "unreadable"] || .fault == "other-key")}
+      message: a certificate, key or kubeconfig that a component needs is missing or damaged; 'certbook check' names it, and 'certbook run' issues it again
 
   # Checks for root, another running kubeadm, free space and clocks. The next
   # step judges the keys.
