@@ -2,6 +2,7 @@ package binaries
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -53,7 +54,8 @@ func BuildNodes(ctx context.Context, kubernetes, etcd string, progress io.Writer
 	return dirs, nil
 }
 
-// here returns the directory of this package's source.
+// here returns the directory of this package's source. If the compiler has removed the paths, it looks in
+// the checkout that contains the working directory.
 func here() (string, error) {
 	if _, file, _, ok := runtime.Caller(0); ok && filepath.IsAbs(file) {
 		return filepath.Dir(file), nil
@@ -62,5 +64,10 @@ func here() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return filepath.Join(wd, "lab", "binaries"), nil
+	for dir := wd; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if source := filepath.Join(dir, "lab", "binaries"); isDir(source) {
+			return source, nil
+		}
+	}
+	return "", fmt.Errorf("there is no lab/binaries in or above %s", wd)
 }

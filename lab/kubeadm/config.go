@@ -18,6 +18,7 @@ type Options struct {
 	Address         string // advertise address; "" for 192.0.2.11, where nothing listens
 	Endpoint        string // controlPlaneEndpoint host:port; "" for 127.0.0.1:1, which refuses connections immediately; "-" for none
 	CertificatesDir string // "" for /etc/kubernetes/pki
+	ServiceSubnet   string // "" for 10.96.0.0/12
 	CRISocket       string // "" for the default of the version: dockershim before 1.24, then containerd
 
 	ECDSA        bool // P-256 keys instead of RSA-2048
@@ -65,6 +66,9 @@ func (o Options) config() string {
 	fmt.Fprintf(&b, "kubernetesVersion: v%s\ncertificatesDir: %q\n", o.Version, o.CertificatesDir)
 	if o.Endpoint != "-" {
 		fmt.Fprintf(&b, "controlPlaneEndpoint: %q\n", o.Endpoint)
+	}
+	if o.ServiceSubnet != "" {
+		fmt.Fprintf(&b, "networking:\n  serviceSubnet: %q\n", o.ServiceSubnet)
 	}
 	if o.Validity > 0 && knowsValidity(o.Version) {
 		fmt.Fprintf(&b, "certificateValidityPeriod: %s\n", o.Validity)
