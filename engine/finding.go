@@ -2,15 +2,52 @@ package engine
 
 import (
 	"slices"
+
+	"certbook/schema/advice"
 )
 
 // Finding is a problem on a host, with a suggested fix. It never holds a secret. What and
-// Cure have no period at the end.
+// Cure have no period at the end. If the fix is a command of certbook, use [NewFinding] or [Finding.With].
 type Finding struct {
 	What string `json:"what" doc:"what is wrong and where"`
 	Cure string `json:"cure" doc:"how to fix it, with a command if there is one"`
 
 	Renewal bool `json:"renewal,omitempty" doc:"whether 'certbook run' fixes it, too"`
+
+	Advice    advice.Advice `json:"advice,omitzero" doc:"the parts of cure, if it has a command of certbook"`
+	OnlyDue   bool          `json:"only_due,omitempty" doc:"whether it is about certificates that are due, and still work"`
+	Component string        `json:"component,omitempty" doc:"the component, if the problem is that it uses an old certificate"`
+}
+
+// NewFinding returns a finding whose fix is some advice.
+func NewFinding(what string, a advice.Advice) Finding { return Finding{What: what}.With(a) }
+
+// With returns the finding with other advice.
+func (f Finding) With(a advice.Advice) Finding {
+	f.Cure = a.String()
+	f.Advice = advice.Advice{}
+	if a.HasCommand() {
+		f.Advice = a
+	}
+	return f
+}
+
+// Advised returns the advice of a finding. Plug-ins and earlier releases give it only as a text.
+func (f Finding) Advised() advice.Advice {
+	if f.Advice.HasCommand() {
+		return f.Advice
+	}
+	return advice.Parse(f.Cure)
+}
+
+// CompleteAdvice gives the commands in the findings of all hosts the flags of a scope.
+func (r *Report) CompleteAdvice(scope advice.Scope) {
+	for _, h := range r.Hosts {
+		h.Findings = slices.Clone(h.Findings) // The events of the run share them.
+		for i, f := range h.Findings {
+			h.Findings[i] = f.With(scope.Complete(f.Advised()))
+		}
+	}
 }
 
 // actionFinding is a finding and the action that reported it.

@@ -2,6 +2,7 @@ package certs
 
 import (
 	"certbook/actions/kube/certificate"
+	"certbook/schema/advice"
 	"cmp"
 	"context"
 	"fmt"
@@ -277,10 +278,11 @@ func (a *CheckExpiry) unmanaged(layout kube.Layout, foreign []kube.Found, now ti
 		if state != kube.OK && !reported[f.Path] {
 			reported[f.Path] = true
 			what, cure := f.Unrenewed(now)
+			fix := advice.Manual(cure)
 			if layout.EtcdDir().Has(f.Path) {
-				cure = kube.SystemdEtcd
+				fix = advice.Run(advice.SystemdEtcd)
 			}
-			findings = append(findings, engine.Finding{What: what, Cure: cure})
+			findings = append(findings, engine.NewFinding(what, fix))
 		}
 	}
 	return list, findings

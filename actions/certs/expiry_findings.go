@@ -8,6 +8,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -27,37 +28,37 @@ func (a *CheckExpiry) findings(layout kube.Layout, found []kube.Found, now time.
 			layout.Pending(f) || f.Name == "kubelet-server" && request != "" {
 			continue
 		}
-		cure, renewed := layout.Cure(f)
-		if cure == kube.Extend {
+		cure, renewed := layout.Advice(f)
+		if cure == advice.Run(advice.Extend) {
 			cure = a.extension(layout, found, now)
 		}
 		_, own := kube.OwnPair([]kube.Found{f})
 		switch {
 		case renewed && !a.Final, f.Kind == kube.KindCA && !f.IsCopy() && !f.Sound() && !layout.Worker:
 		case f.Leaf() == nil:
-			list = append(list, engine.Finding{What: display.Message("%s cannot be read: %s", f.Path, f.Reason), Cure: cure, Renewal: renewed})
+			list = append(list, engine.Finding{What: display.Message("%s cannot be read: %s", f.Path, f.Reason), Renewal: renewed}.With(cure))
 		case state == kube.Broken:
-			list = append(list, engine.Finding{What: f.Reason, Cure: cure, Renewal: renewed})
+			list = append(list, engine.Finding{What: f.Reason, Renewal: renewed}.With(cure))
 		case f.IsCopy() && f.Sound() && a.state(kube.Find(found, "ca"), now) == state: // that is reported
 		case state == kube.Due && f.Kind == kube.KindCA:
-			list = append(list, engine.Finding{What: display.Message("the CA %s %s, and with it everything that it has signed", f.Name, f.Expiry()), Cure: cure})
+			list = append(list, engine.Finding{What: display.Message("the CA %s %s, and with it everything that it has signed", f.Name, f.Expiry())}.With(cure))
 		case state == kube.Due && own && lasts:
-			list = append(list, engine.Finding{What: display.Message("%s %s, and the kubelet does not renew it by itself", f.Name, f.Expiry()), Cure: cure, Renewal: renewed})
+			list = append(list, engine.Finding{What: display.Message("%s %s, and the kubelet does not renew it by itself", f.Name, f.Expiry()), Renewal: renewed}.With(cure))
 		case state == kube.Expired, state == kube.NotYetValid && renewed, state == kube.Due && lasts && (f.Renewable || !renewed):
 			groups = addTo(groups, group{state, cure, renewed, []string{f.Name}})
 		}
 	}
 	for _, g := range groups {
-		list = append(list, engine.Finding{What: g.what(), Cure: g.cure, Renewal: g.renewed})
+		list = append(list, engine.Finding{What: g.what(), Renewal: g.renewed, OnlyDue: g.state == kube.Due}.With(g.cure))
 	}
 	if request != "" {
-		list = append(list, engine.Finding{What: request, Cure: layout.ApprovalCure()})
+		list = append(list, engine.NewFinding(request, layout.ApprovalAdvice()))
 	}
 	return append(list, a.heldBack(found, now)...)
 }
 
 // extension returns the one command for all CAs that are due, and whose key is here.
-func (a *CheckExpiry) extension(layout kube.Layout, found []kube.Found, now time.Time) string {
+func (a *CheckExpiry) extension(layout kube.Layout, found []kube.Found, now time.Time) advice.Advice {
 	var names []string
 	for _, f := range found {
 		if f.Kind == kube.KindCA && f.Sound() && layout.Exists(f.KeyPath) && a.state(f, now) != kube.OK {
@@ -65,15 +66,15 @@ func (a *CheckExpiry) extension(layout kube.Layout, found []kube.Found, now time
 		}
 	}
 	if len(names) == 0 { // on a worker
-		return kube.Extend
+		return advice.Run(advice.Extend)
 	}
-	return kube.Extend + " --set 'cas=[" + strings.Join(names, ",") + "]'"
+	return advice.Run(advice.Extend, advice.List("cas", names...))
 }
 
 // group is the certificates with the same state and fix.
 type group struct {
 	state   kube.State
-	cure    string
+	cure    advice.Advice
 	renewed bool
 	names   []string
 }

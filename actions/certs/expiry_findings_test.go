@@ -57,6 +57,9 @@ func TestExpiredFindings(t *testing.T) {
 			for final, want := range map[bool][]engine.Finding{false: c.before, true: c.final} {
 				res, err := (&CheckExpiry{Before: schema.Duration(30 * nodetest.Day), Final: final}).Check(t.Context(), f)
 				require.NoError(t, err)
+				for i, f := range want {
+					want[i] = f.With(f.Advised()) // The table has only the text of the advice.
+				}
 				require.Equal(t, want, res.Findings, "final: %v", final)
 			}
 		})

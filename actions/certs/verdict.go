@@ -11,6 +11,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -21,7 +22,8 @@ type Controller struct {
 	Excluded   int              // how many masters of the inventory --limit leaves out
 
 	// Flags returns what makes 'certbook run' of a playbook work on the same hosts, with a space in
-	// front. ok is false if the inventory lacks the hosts for that playbook. It may be nil.
+	// front. ok is false if the inventory lacks the hosts for that playbook. It may be nil:
+	// [engine.Report.CompleteAdvice] does the same for the advice of all actions.
 	Flags func(playbook string) (flags string, ok bool)
 }
 
@@ -81,99 +83,112 @@ func modelOf(rep *engine.Report) (hosts []trust.Host) {
 }
 
 // conclude adds to a report what follows from all of its hosts together. From then on, everything that
-// needs attention is a finding whose cure fits the state of the whole cluster.
+// needs attention is a finding whose advice fits the state of the whole cluster.
 func (c Controller) conclude(rep *engine.Report) {
 	model := modelOf(rep)
 	verdicts, unchecked := trust.Judge(model), trust.Unchecked(model)
-	only, cluster := map[string]string{}, map[string][]string{}
-	for _, masters := range trust.Several(model) { // a run is for one cluster
-		for _, name := range masters {
-			only[name], cluster[name] = " "+engine.Command{Argv: []string{"--masters", strings.Join(masters, ",")}}.Line(), masters
-		}
-	}
-	all := renewal(rep, rep.Order)
+	clusters := clustersOf(rep, model)
 	for _, name := range rep.Order {
-		renew := all
-		if cluster[name] != nil {
-			renew = renewal(rep, cluster[name])
-		}
-		h, v, s := rep.Hosts[name], verdicts[name], lastSeen(rep.Steps[name])
+		h, verdict, s := rep.Hosts[name], verdicts[name], lastSeen(rep.Steps[name])
 		h.Unchecked = unchecked[name]
-		if !v.Due.IsZero() && v.Due.Before(h.Due) {
-			h.Due = v.Due
+		if !verdict.Due.IsZero() && verdict.Due.Before(h.Due) {
+			h.Due = verdict.Due
 		}
-		h.Findings = slices.DeleteFunc(slices.Concat(v.Findings, h.Findings), s.aboutToMend)
-		if s.works && !s.renews { // such as external-etcd, after which scripts renew if it has succeeded
-			h.Findings = slices.DeleteFunc(h.Findings, func(f engine.Finding) bool {
-				return f.Renewal && strings.HasPrefix(f.What, group{state: kube.Due}.what())
-			})
+		h.Findings = slices.DeleteFunc(slices.Concat(verdict.Findings, h.Findings), s.isTakenCareOf)
+		isUnexplained := len(h.Findings) == 0 && !s.changed && h.Err == nil
+		if left := Unproven(s.proofs.Uses); len(left) > 0 && isUnexplained {
+			h.Findings = []engine.Finding{{
+				What: describeUse(left[len(left)-1]),
+				Cure: display.Message("find out why on the host: journalctl -u kubelet"),
+			}}
 		}
-		if left := Unproven(s.proofs.Uses); len(left) > 0 && len(h.Findings) == 0 && !s.changed && h.Err == nil {
-			h.Findings = []engine.Finding{{What: describeUse(left[len(left)-1]), Cure: display.Message("find out why on the host: journalctl -u kubelet")}}
-		}
-		first := cmp.Or(v.Mend, s.extension(h.Findings))
+		first := cmp.Or(verdict.Mend, s.extension(h.Findings))
 		for i, f := range h.Findings {
-			if f.Cure == kube.Renew {
-				f.Cure = renew
-			}
-			if f.Cure == renew || strings.HasPrefix(f.Cure, kube.Extend) {
-				f.Cure = cmp.Or(first, f.Cure)
-			}
-			h.Findings[i].Cure = c.forSameHosts(f.Cure, only[name])
+			h.Findings[i] = f.With(c.withFlags(clusters[name].fit(f.Advised(), first)))
 		}
 	}
 }
 
-// renewal returns the command that renews these masters.
-func renewal(rep *engine.Report, masters []string) string {
-	if QuorumLost(len(masters), func(i int) *Expiry {
+// clusterState is what the advice for a host must take into account about its cluster.
+type clusterState struct {
+	masters    string // the value of --masters that selects the cluster; "" if the inventory has only one
+	quorumLost bool
+}
+
+// clustersOf returns the state of each host's cluster.
+func clustersOf(rep *engine.Report, model []trust.Host) map[string]clusterState {
+	states := map[string]clusterState{}
+	whole := clusterState{quorumLost: lostQuorum(rep, rep.Order)}
+	for _, name := range rep.Order {
+		states[name] = whole
+	}
+	for _, masters := range trust.Several(model) {
+		state := clusterState{masters: strings.Join(masters, ","), quorumLost: lostQuorum(rep, masters)}
+		for _, name := range masters {
+			states[name] = state
+		}
+	}
+	return states
+}
+
+// lostQuorum reports whether these masters cannot be renewed one after the other.
+func lostQuorum(rep *engine.Report, masters []string) bool {
+	return QuorumLost(len(masters), func(i int) *Expiry {
 		if s := lastSeen(rep.Steps[masters[i]]); s.DueWithin != "" && !s.outdated {
 			return &s.Expiry
 		}
 		return nil
-	}) {
-		return kube.Recover
-	}
-	return kube.Renew
+	})
 }
 
-// extension returns the cure for the host's CAs if one has expired, so that it can sign nothing that
-// works, or "".
-func (s seen) extension(findings []engine.Finding) string {
-	i := slices.IndexFunc(findings, func(f engine.Finding) bool { return strings.HasPrefix(f.Cure, kube.Extend) })
-	if i < 0 || !slices.ContainsFunc(s.Certificates, func(c Certificate) bool { return c.IsCA && c.Fault == "" && c.State == string(kube.Expired) }) {
-		return ""
+// fit returns what can work in the cluster in place of the advice for one problem. first is what must be done on
+// the host before anything can be signed there; it may be zero.
+func (c clusterState) fit(a, first advice.Advice) advice.Advice {
+	renews := a == advice.Run(advice.Renew)
+	switch {
+	case !first.IsZero() && (renews || a.Runs(advice.Extend)):
+		a = first
+	case renews && c.quorumLost:
+		a = advice.Run(advice.Recover)
 	}
-	return findings[i].Cure
+	if a.Verb == advice.VerbRun { // A run is for one cluster.
+		a.Masters = c.masters
+	}
+	return a
 }
 
-// aboutToMend reports whether a finding is about a process that the plan restarts, or CAs or files of
-// etcd that it replaces.
-func (s seen) aboutToMend(f engine.Finding) bool {
-	for _, u := range Unproven(s.proofs.Uses) {
-		if f.What == describeUse(u) && slices.Contains(s.planned, u.Component) {
-			return true
-		}
+// extension returns the advice for the host's CAs if one has expired, so that it can sign nothing that
+// works. Otherwise it returns the zero value.
+func (s seen) extension(findings []engine.Finding) advice.Advice {
+	isExpiredCA := func(c Certificate) bool { return c.IsCA && c.Fault == "" && c.State == string(kube.Expired) }
+	i := slices.IndexFunc(findings, func(f engine.Finding) bool { return f.Advised().Runs(advice.Extend) })
+	if i < 0 || !slices.ContainsFunc(s.Certificates, isExpiredCA) {
+		return advice.Advice{}
 	}
-	return s.etcd && f.Cure == kube.SystemdEtcd ||
-		strings.HasPrefix(f.Cure, kube.Extend) && slices.ContainsFunc(s.Trust.Authorities, func(a trust.Authority) bool { return a.Pending })
+	return findings[i].Advised()
 }
 
-// forSameHosts completes a cure that is a run of a playbook. only selects one of several clusters.
-func (c Controller) forSameHosts(cure, only string) string {
-	rest, run := strings.CutPrefix(cure, "certbook run ")
-	if !run {
-		return cure
+// isTakenCareOf reports whether a finding needs no attention, because the plan or what follows the run fixes it.
+func (s seen) isTakenCareOf(f engine.Finding) bool {
+	switch fix := f.Advised(); {
+	case f.Component != "":
+		return slices.Contains(s.planned, f.Component)
+	case fix.Runs(advice.SystemdEtcd):
+		return s.etcd
+	case fix.Runs(advice.Extend):
+		return slices.ContainsFunc(s.Trust.Authorities, func(a trust.Authority) bool { return a.Pending })
 	}
-	if cure += only; c.Flags == nil {
-		return cure
+	renewsElsewhere := s.works && !s.renews // After a playbook such as external-etcd, scripts run renew.
+	return renewsElsewhere && f.Renewal && f.OnlyDue
+}
+
+// withFlags completes the advice to run a playbook with the flags of the controller, if it has any.
+func (c Controller) withFlags(a advice.Advice) advice.Advice {
+	if c.Flags == nil || a.Verb != advice.VerbRun {
+		return a
 	}
-	playbook, _, _ := strings.Cut(rest, " ")
-	flags, ok := c.Flags(playbook)
-	if !ok {
-		return display.Message("name the workers in the group workers of an inventory, then: %s", cure+flags)
-	}
-	return cure + flags
+	flags, hasHosts := c.Flags(a.Playbook)
+	return advice.Scope{Access: advice.Words(flags).List(), NoWorkers: !hasHosts}.Complete(a)
 }
 
 // QuorumLost reports whether etcd's certificates fail on so many of n masters that they cannot be

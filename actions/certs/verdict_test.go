@@ -8,6 +8,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/advice"
 
 	"github.com/stretchr/testify/require"
 )
@@ -37,7 +38,8 @@ func TestTimersWaitForEachOther(t *testing.T) {
 
 func TestPlannedRestartNeedsNoAttention(t *testing.T) {
 	use := node.Use{Component: "kube-vip", State: string(kube.Stale), Reason: "it is old"}
-	stale, verify := []engine.Finding{{What: describeUse(use), Cure: kube.Renew}}, &engine.StepReport{Outputs: Proofs{Uses: []node.Use{use}}}
+	stale := []engine.Finding{engine.Finding{What: describeUse(use), Component: use.Component}.With(advice.Run(advice.Renew))}
+	verify := &engine.StepReport{Outputs: Proofs{Uses: []node.Use{use}}}
 	restart := func(component string) *engine.StepReport {
 		return &engine.StepReport{Status: engine.StatusPlanned, Changes: []engine.Change{{Subject: component}}}
 	}

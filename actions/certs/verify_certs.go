@@ -12,6 +12,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -197,13 +198,17 @@ func (a *VerifyCerts) sumUp(res engine.Result, out Proofs, foreign func(file str
 			out.Refused++
 		}
 		if kube.Usage(u.State) != kube.NotProven && (!a.Fail || a.bystander(u.Component)) {
-			res.Findings = append(res.Findings, engine.Finding{What: describeUse(u), Cure: kube.Renew, Renewal: true})
+			stale := engine.Finding{What: describeUse(u), Renewal: true, Component: u.Component}
+			res.Findings = append(res.Findings, stale.With(advice.Run(advice.Renew)))
 			if a.Fail {
 				continue
 			}
 		}
 		if a.Fail && foreign(u.Path) {
-			res.Findings = append(res.Findings, engine.Finding{What: describeUse(u), Cure: display.Message("check that %s can read the file, and restart it", u.Component)})
+			res.Findings = append(res.Findings, engine.Finding{
+				What: describeUse(u), Component: u.Component,
+				Cure: display.Message("check that %s can read the file, and restart it", u.Component),
+			})
 			continue
 		}
 		problems = append(problems, describeUse(u))

@@ -92,7 +92,9 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	members.out.Servers = servers.out.Servers
 	res := engine.Result{Outputs: members.out, Warnings: append(members.warnings, servers.warnings...)}
 	if problems := append(members.problems, servers.problems...); len(problems) > 0 {
-		return res, errors.New(strings.Join(problems, "; ") + display.Message("; fix that first; if a master no longer exists, remove it from etcd ('etcdctl member remove ID') and from the cluster ('kubectl delete node NAME'); if certificates have expired on one master, renew that one first (--limit); if on several, use 'certbook run recover'"))
+		return res, errors.New(strings.Join(problems, "; ") + display.Message("; fix that first; if a master no longer exists, "+
+			"remove it from etcd ('etcdctl member remove ID') and from the cluster ('kubectl delete node NAME'); "+
+			"'certbook check' shows whether certificates are the reason, and what repairs them"))
 	}
 	return res, nil
 }

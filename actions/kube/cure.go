@@ -5,10 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
-// Fixes that are runs of playbooks. Who shows one may add the flags for the same hosts.
+// The command lines that run some playbooks on this machine. To give or to recognize advice, use package advice.
 const (
 	Renew    = "certbook run renew"
 	Recover  = "certbook run recover"
@@ -19,32 +20,39 @@ const (
 	SystemdEtcd = "certbook run systemd-etcd"
 )
 
-// Cure returns the fix for a certificate that is due, has expired or is damaged, and whether a renewal
-// does it.
+// Cure returns [Layout.Advice] as a text.
 func (l Layout) Cure(f Found) (cure string, renewed bool) {
+	fix, renewed := l.Advice(f)
+	return fix.String(), renewed
+}
+
+// Advice returns the fix for a certificate that is due, has expired or is damaged, and whether a renewal
+// does it.
+func (l Layout) Advice(f Found) (fix advice.Advice, renewed bool) {
 	_, own := OwnPair([]Found{f})
 	switch {
 	case l.EtcdDir().Has(f.Path) && (f.Sound() || f.Fault == OtherKey):
-		return SystemdEtcd, false
+		return advice.Run(advice.SystemdEtcd), false
 	case f.IsCopy() && !l.Worker && (!f.Sound() || l.copyProblem(f, Inventory(l, nil)) != ""): // the CA itself is newer
 	case f.Kind == KindCA && l.Worker && !f.Sound():
-		return Extend + " --set ca_validity=0", false // which only hands out the CAs of the masters
+		return advice.Run(advice.Extend, "ca_validity=0"), false // which only hands out the CAs of the masters
 	case f.Kind == KindCA && (l.Worker || f.IsCopy() || l.Exists(f.KeyPath)):
-		return Extend, false
+		return advice.Run(advice.Extend), false
 	case f.Kind == KindCA:
-		return display.Message("its key is elsewhere: have its owner sign it again with the same key, replace %s on all hosts, then 'certbook run'", f.Path), false
+		return advice.Manual(display.Message("its key is elsewhere: have its owner sign it again with the same key, "+
+			"replace %s on all hosts, then 'certbook run'", f.Path)), false
 	case own && !f.Sound():
-		return fmt.Sprintf("rm -f %s %s && systemctl restart kubelet", f.Path, f.KeyPath), f.Leaf() == nil || !l.Exists(f.KeyPath)
+		return advice.Manual(fmt.Sprintf("rm -f %s %s && systemctl restart kubelet", f.Path, f.KeyPath)), f.Leaf() == nil || !l.Exists(f.KeyPath)
 	case own:
-		return fmt.Sprintf("rm %s %s && systemctl restart kubelet", f.Path, f.KeyPath), true // the kubelet generates a new pair
+		return advice.Manual(fmt.Sprintf("rm %s %s && systemctl restart kubelet", f.Path, f.KeyPath)), true // the kubelet generates a new pair
 	case f.Name == "kubelet-server":
-		return display.Message("get a new one from its issuer, replace the file and restart the kubelet"), false
+		return advice.Manual(display.Message("get a new one from its issuer, replace the file and restart the kubelet")), false
 	case l.Worker:
-		return Kubelets, true
+		return advice.Run(advice.Kubelets), true
 	case f.External && !f.Sound():
-		return display.Message("restore it with its key from a backup, or get a new one from the owner of its CA"), false
+		return advice.Manual(display.Message("restore it with its key from a backup, or get a new one from the owner of its CA")), false
 	}
-	return Renew, true
+	return advice.Run(advice.Renew), true
 }
 
 // Pending reports whether an earlier step of a plan would replace a certificate.
@@ -71,12 +79,15 @@ func ServingRequest(l Layout, found []Found, now time.Time) string {
 	return ""
 }
 
-// ApprovalCure returns the fix for a ServingRequest.
-func (l Layout) ApprovalCure() string {
+// ApprovalCure returns [Layout.ApprovalAdvice] as a text.
+func (l Layout) ApprovalCure() string { return l.ApprovalAdvice().String() }
+
+// ApprovalAdvice returns the fix for a ServingRequest.
+func (l Layout) ApprovalAdvice() advice.Advice {
 	if l.Worker {
-		return Kubelets + " --set approve_requests=true"
+		return advice.Run(advice.Kubelets, "approve_requests=true")
 	}
-	return Renew + " --set approve_requests=true"
+	return advice.Run(advice.Renew, "approve_requests=true")
 }
 
 // Privileged reports a certificate with the group system:masters, which bypasses

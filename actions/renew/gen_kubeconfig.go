@@ -17,6 +17,7 @@ import (
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -238,7 +239,7 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	case problem != "" && !a.possible(e, layout, now):
 		what := display.Message("%s needs a new certificate, but the key of the CA is not on this host", a.path())
 		if a.Name == kubelet && e.found.Sound() && e.found.State(now, 0) == kube.OK { // it still works
-			return engine.Result{Findings: []engine.Finding{{What: what, Cure: kube.Renew}}}, nil
+			return engine.Result{Findings: []engine.Finding{engine.NewFinding(what, advice.Run(advice.Renew))}}, nil
 		}
 		return engine.Result{}, display.Errorf("%s (%s); have one signed by the CA, or restore the file from a backup", what, problem)
 	case problem != "":

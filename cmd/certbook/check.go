@@ -36,7 +36,7 @@ type view struct {
 
 func checkCommand(std streams) *cobra.Command {
 	var docs documents
-	opt := options{runDir: launch.DefaultRunDir()}
+	var opt options
 	var v view
 	cmd := &cobra.Command{
 		Use:        "check",
@@ -87,6 +87,7 @@ kube-apiserver before its certificate in memory expires.`,
 	}
 	docs.flags(cmd.Flags())
 	opt.conn.flags(cmd.Flags())
+	opt.runDirFlag(cmd.Flags())
 	cmd.Flags().StringVar(&v.warn, "warn", defaultWarn, "report certificates as due that expire within this `time`")
 	cmd.Flags().BoolVarP(&v.all, "all", "a", false, "list every certificate")
 	cmd.Flags().StringVar(&v.sort, "sort", "host", "list every certificate in this `order`: "+strings.Join(overview.Orders(), ", "))

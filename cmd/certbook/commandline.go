@@ -15,6 +15,7 @@ func sameHosts(given *pflag.FlagSet) func(args ...string) string {
 	new(documents).flags(common)
 	new(connection).flags(common)
 	new(options).exchangeFlag(common)
+	new(options).runDirFlag(common)
 	var flags []string
 	given.Visit(func(f *pflag.Flag) {
 		if common.Lookup(f.Name) == nil {

@@ -96,7 +96,7 @@ func TestMemberDown(t *testing.T) {
 	require.Equal(t, "unchanged", r.Outcome, r.stderr)
 	require.Contains(t, r.stderr, "the etcd member "+lab.Nodes[2].Name+" ")
 	require.Contains(t, r.stderr, "2 of 3 etcd members are healthy, and the quorum is 2")
-	require.Contains(t, r.stderr, "only in that case, for these hosts: certbook run recover ")
+	require.Contains(t, r.stderr, "for these hosts: certbook check ")
 	require.Equal(t, before, serials(t), "nothing was renewed")
 	t.Log(r.stderr)
 }

@@ -34,7 +34,7 @@ func forbidden(from, to string) string {
 		return "the judge of the search shares no code with Certbook"
 	case strings.HasSuffix(to, "test") && !strings.HasSuffix(from, "test") && layer(from) < layer("cmd"):
 		return "only tests use what is made for tests"
-	case from == "engine" && to != "schema" && !within(to, "schema/display", "schema/lazy", "engine/language", "engine/script", "engine/internal"):
+	case from == "engine" && to != "schema" && !within(to, "schema/advice", "schema/display", "schema/lazy", "engine/language", "engine/script", "engine/internal"):
 		return "the engine gets files, hosts and the network from its Runner"
 	case within(from, "actions/kube") && !within(to, "actions/kube", "actions/internal", "schema", "engine/script"):
 		return "actions/kube parses data, and knows no host"

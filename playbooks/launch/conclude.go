@@ -54,6 +54,13 @@ func (j *Job) conclude(ctx context.Context, c *status.Cluster, id string) (*noti
 	return message, events
 }
 
+// status returns what a run or a check has found. Its advice works in any directory, since it is read later.
+func (j *Job) status(rep *engine.Report) status.Cluster {
+	found := status.Of(rep, j.origin.Invocation, time.Now())
+	found.CompleteAdvice(j.scope(j.origin.Invocation))
+	return found
+}
+
 // undelivered reports whether an event of conclude is about a message that has not arrived.
 func undelivered(e engine.Event) bool { return e.Error != "" }
 
@@ -62,7 +69,7 @@ func (j *Job) concludeRun(ctx context.Context, rep *engine.Report) (events []eng
 	if j.aside || j.unattended && engine.IsLocked(rep.Err) { // the latter tries again
 		return nil, nil
 	}
-	found := status.Of(rep, j.origin.Invocation, time.Now())
+	found := j.status(rep)
 	refused := slices.DeleteFunc(slices.Clone(rep.Order), func(name string) bool { return !errors.As(rep.Hosts[name].Err, new(*engine.AbandonedError)) })
 	j.findAbandoned(ctx, &found, refused)
 	if _, events = j.conclude(ctx, &found, rep.Run.ID); rep.Outcome == engine.OutcomeOK { // a failure has advice of its own

@@ -77,7 +77,7 @@ func (j *Job) compile(id string, plan bool) (*engine.Plan, error) {
 // actions returns what the actions need from the controller.
 func (j *Job) actions() actions.Context {
 	return actions.Context{Ask: j.ask, Now: time.Now, Lock: j.locking(), Exchange: cmp.Or(j.cluster.opt.Exchange, DefaultExchange),
-		Unattended: j.unattended, Excluded: j.excludedMasters(), Flags: j.flagsFor}
+		Unattended: j.unattended, Excluded: j.excludedMasters()}
 }
 
 func (j *Job) ask(ctx context.Context, question string) (bool, error) {

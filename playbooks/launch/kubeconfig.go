@@ -9,6 +9,7 @@ import (
 	"certbook/actions/access"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -72,7 +73,9 @@ func (c *Cluster) kubeconfigJob(ctx context.Context, request access.Request) (_ 
 		return nil, err
 	}
 	request.Cluster = j.origin.Invocation.Cluster
-	request.Flags, _ = j.flagsFor("")
+	if flags := j.Scope().Complete(advice.Check()).Flags; flags != "" {
+		request.Flags = " " + string(flags)
+	}
 	j.docs.plugins = engine.Registry{"update-kubeconfig": access.Spec(request)}
 	j.key, err = c.signKey(ctx)
 	return j, err
@@ -94,9 +97,9 @@ func (j *Job) OutdatedKubeconfig(r *Result) (file, command string) {
 	if file == "" {
 		return "", ""
 	}
-	flags, _ := j.flagsFor("")
+	update := advice.Advice{Verb: advice.VerbKubeconfig}
 	if j.cluster.opt.Limit != "" { // the others may not have it
-		flags += " " + engine.Command{Argv: []string{"--limit", master}}.Line()
+		update.Limit = master
 	}
-	return file, "certbook kubeconfig" + flags
+	return file, j.Scope().Complete(update).Command()
 }

@@ -152,7 +152,9 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 			ctl.Alter(runner)
 		}
 	}
-	r := newResult(runner.Run(ctx, plan, origin), origin)
+	rep := runner.Run(ctx, plan, origin)
+	rep.CompleteAdvice(j.Scope())
+	r := newResult(rep, origin)
 	r.Next = j.next(r)
 	r.Unfinished, r.Attention = open, r.Attention || j.unattended && (open != nil || slices.ContainsFunc(sent, undelivered))
 	return r

@@ -78,7 +78,7 @@ func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
 		}
 	}
 	findNoKubectl(r)
-	found := status.Of(r.Report, j.origin.Invocation, time.Now())
+	found := j.status(r.Report)
 	if r.Err != nil {
 		found.Fail(r.Err.Error())
 		found.Next = r.Next

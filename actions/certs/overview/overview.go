@@ -4,7 +4,6 @@ package overview
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"certbook/actions/certs"
@@ -12,6 +11,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -134,23 +134,23 @@ func (o Overview) counts() map[string]int {
 
 // needsSystemdEtcd reports whether the host has certificates that only that playbook renews.
 func (h HostCheck) needsSystemdEtcd() bool {
-	return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return strings.HasPrefix(f.Cure, kube.SystemdEtcd) })
+	return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return f.Advised().Runs(advice.SystemdEtcd) })
 }
 
 // renewable reports whether a run has something to do: certificates to renew, or processes to
 // restart.
 func (o Overview) renewable() bool {
-	cured := func(commands ...string) bool {
+	cured := func(playbooks ...string) bool {
 		return slices.ContainsFunc(o.Hosts, func(h HostCheck) bool {
 			return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool {
-				return f.Renewal && slices.ContainsFunc(commands, func(c string) bool { return strings.HasPrefix(f.Cure, c) })
+				return f.Renewal && f.Advised().Runs(playbooks...)
 			})
 		})
 	}
 	switch {
-	case cured(kube.Restore, kube.Extend): // the CAs come first
+	case cured(advice.Restore, advice.Extend): // the CAs come first
 		return false
-	case cured(kube.Renew, kube.Recover):
+	case cured(advice.Renew, advice.Recover):
 		return true
 	}
 	return slices.ContainsFunc(o.Hosts, func(h HostCheck) bool {

@@ -10,6 +10,7 @@ import (
 	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/engine/report"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -96,7 +97,7 @@ func (o Overview) writeNotes(w io.Writer, s report.Style, most int, command Comm
 	}
 	for _, n := range first(findings, most) {
 		cure := o.Text(n.Cure)
-		if strings.HasPrefix(n.Cure, kube.Renew) && !strings.Contains(n.Cure, " --masters ") {
+		if fix := n.Advised(); fix.Runs(advice.Renew) && fix.Set == "" && fix.Masters == "" {
 			cure = command("run")
 		}
 		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(n.text(o.Language), s.Width-2, 4), display.Fix(display.Line(cure), s.Width, 6))

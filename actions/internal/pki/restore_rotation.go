@@ -104,11 +104,11 @@ func EndedRotations(found HostCAs, choice Choice) (findings []engine.Finding) {
 		if chosen.Bundle != "" || !slices.ContainsFunc(found.ownersOf(chosen.Name), losesOtherKey) {
 			continue
 		}
-		findings = append(findings, engine.Finding{
-			What: display.Message("the rotation of %s ends here and cannot be backed out: only the key that signs now is trusted again, "+
+		findings = append(findings, engine.NewFinding(
+			display.Message("the rotation of %s ends here and cannot be backed out: only the key that signs now is trusted again, "+
 				"and the other one is still in %s", chosen.Name, KeysDir),
-			Cure: RotateCommand(StageDrop, chosen.Name),
-		})
+			RotateCommand(StageDrop, chosen.Name),
+		))
 	}
 	return findings
 }

@@ -53,15 +53,15 @@ func TestRestoreDuringRotation(t *testing.T) {
 			continue
 		}
 		require.Len(t, findings, 1, name)
-		require.Equal(t, RotateCommand(StageDrop, FrontProxyCA), findings[0].Cure, name)
+		require.Equal(t, RotateCommand(StageDrop, FrontProxyCA), findings[0].Advice, name)
 	}
 }
 
 func TestAdviceWhenARotationHasLostAFile(t *testing.T) {
 	f := newFixture(t)
 	for _, c := range []struct{ masters, stage, advice string }{
-		{"AB/A AB/A", StageSign, "back out with: " + RotateCommand(StageBack, EtcdCA)},
-		{"BA/B BA/B", StageBack, "go on with: " + RotateCommand(StageDrop, EtcdCA)},
+		{"AB/A AB/A", StageSign, "back out with: " + RotateCommand(StageBack, EtcdCA).String()},
+		{"BA/B BA/B", StageBack, "go on with: " + RotateCommand(StageDrop, EtcdCA).String()},
 		{"BA/B/AB /B/AB", StageDrop, "run 'certbook run restore-ca' with etcd-ca in cas"},
 	} {
 		got := describePlan(t, f, f.masters(EtcdCA, c.masters), RotationRequest{Names: Names, Stage: c.stage})

@@ -1,17 +1,11 @@
 package pki
 
-import (
-	"strings"
+import "certbook/schema/advice"
 
-	"certbook/engine"
-)
-
-// RotateCommand returns the command that takes the rotation of some CAs, or of SA, to a stage.
-func RotateCommand(stage string, names ...string) string {
-	argv := []string{"--set", "stage=" + stage}
+// RotateCommand returns the advice to take the rotation of some CAs, or of SA, to a stage.
+func RotateCommand(stage string, names ...string) advice.Advice {
 	if names[0] == SA {
-		return "certbook run rotate-sa-key " + engine.Command{Argv: argv}.Line()
+		return advice.Run(advice.RotateSAKey, "stage="+stage)
 	}
-	argv = append(argv, "--set", "cas=["+strings.Join(names, ",")+"]")
-	return "certbook run rotate-ca " + engine.Command{Argv: argv}.Line()
+	return advice.Run(advice.RotateCA, "stage="+stage, advice.List("cas", names...))
 }

@@ -45,8 +45,8 @@ func TestRotationKnowsItsKeys(t *testing.T) {
 		require.False(t, r.Drops(f.member("B")))
 	}
 	require.True(t, ended.Concerns(f.bundle("B")))
-	require.Equal(t, "certbook run rotate-sa-key --set stage=drop", RotateCommand(StageDrop, SA))
-	require.Equal(t, "certbook run rotate-ca --set stage=sign --set 'cas=[ca,etcd-ca]'", RotateCommand(StageSign, ClusterCA, EtcdCA))
+	require.Equal(t, "certbook run rotate-sa-key --set stage=drop", RotateCommand(StageDrop, SA).String())
+	require.Equal(t, "certbook run rotate-ca --set stage=sign --set 'cas=[ca,etcd-ca]'", RotateCommand(StageSign, ClusterCA, EtcdCA).String())
 	require.Equal(t, "/var/lib/certbook/rotation/ca.0f.key", KeptKey(ClusterCA, "0f"))
 }
 

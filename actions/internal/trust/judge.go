@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"certbook/actions/internal/pki"
-	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
 // Verdict is what follows for one host from the whole cluster.
 type Verdict struct {
 	Findings []engine.Finding
-	Mend     string    // The command that must restore or confirm its CAs before anything is renewed, or "".
-	Due      time.Time // When a master that was not checked is due. It is zero if there is none.
+	Mend     advice.Advice // What must restore or confirm its CAs before anything is renewed. It may be zero.
+	Due      time.Time     // When a master that was not checked is due. It is zero if there is none.
 }
 
 // Judge returns the verdict of each host, by its name. Findings about a whole cluster are reported once,
@@ -40,15 +40,16 @@ func Judge(hosts []Host) map[string]Verdict {
 		v.addRotations(current)
 		if witness.Problem != "" {
 			v.add(display.Message("the other masters and the nodes were not checked, because no API server could be asked: %s", witness.Problem),
-				display.Message("mend what else is reported, until this works on the master: kubectl --kubeconfig /etc/kubernetes/admin.conf get nodes"))
+				advice.Manual(display.Message("mend what else is reported, until this works on the master: "+
+					"kubectl --kubeconfig /etc/kubernetes/admin.conf get nodes")))
 		}
 		all[witness.Name] = v
 	}
 	return all
 }
 
-func (v *Verdict) add(what, cure string) {
-	v.Findings = append(v.Findings, engine.Finding{What: what, Cure: cure})
+func (v *Verdict) add(what string, fix advice.Advice) {
+	v.Findings = append(v.Findings, engine.NewFinding(what, fix))
 }
 
 // mismatch is an authority that is damaged on a master, or is not that of the cluster.
@@ -93,7 +94,7 @@ func (c cluster) compare(all map[string]Verdict) {
 
 // restoration returns the advice for a mismatch of one authority. names are all authorities with a
 // mismatch. If one master has the right version of each of them, a single command restores them all.
-func (c cluster) restoration(authority string, names []string, right map[string]Authority) string {
+func (c cluster) restoration(authority string, names []string, right map[string]Authority) advice.Advice {
 	for _, h := range c {
 		lacksOne := slices.ContainsFunc(names, func(name string) bool {
 			own := h.authority(name)
@@ -106,7 +107,8 @@ func (c cluster) restoration(authority string, names []string, right map[string]
 	someoneHasKey := slices.ContainsFunc(c, func(h Host) bool { return h.authority(authority).Private })
 	switch {
 	case right[authority].Key == "" && !someoneHasKey:
-		return display.Message("no master that was checked has that key: copy the file from another master, or from where you keep it")
+		return advice.Manual(display.Message("no master that was checked has that key: " +
+			"copy the file from another master, or from where you keep it"))
 	case len(c) == 1:
 		return restore("", names...)
 	}
@@ -127,7 +129,7 @@ func (c cluster) requireOthers(all map[string]Verdict) {
 	}
 }
 
-var checkAll = display.Message("run 'certbook check' with an inventory of all masters, which 'certbook init' writes")
+var checkAll = advice.Manual(display.Message("run 'certbook check' with an inventory of all masters, which 'certbook init' writes"))
 
 // is reports whether an authority is sound, and the same as another one.
 func (a Authority) is(other Authority) bool {
@@ -135,12 +137,11 @@ func (a Authority) is(other Authority) bool {
 }
 
 // restore returns the command that mends authorities, with those of a master unless from is "".
-func restore(from string, names ...string) string {
-	argv := []string{"--set", "cas=[" + strings.Join(names, ",") + "]"}
-	if from != "" {
-		argv = append(argv, "--set", "from="+from)
+func restore(from string, names ...string) advice.Advice {
+	if from == "" {
+		return advice.Run(advice.Restore, advice.List("cas", names...))
 	}
-	return kube.Restore + " " + engine.Command{Argv: argv}.Line()
+	return advice.Run(advice.Restore, advice.List("cas", names...), "from="+from)
 }
 
 const mostNames = 8
@@ -192,7 +193,7 @@ func (v *Verdict) addMaster(witness Host, m Master) {
 	if v.Due.IsZero() || due.Before(v.Due) {
 		v.Due = due
 	}
-	cure := display.Message("run 'certbook run' on that master, or here with an inventory that has it")
+	cure := advice.Manual(display.Message("run 'certbook run' on that master, or here with an inventory that has it"))
 	switch {
 	case now.After(end):
 		v.add(display.Message("the master %s was not checked, and its certificate %s expired on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
@@ -209,13 +210,13 @@ func (v *Verdict) addNodes(view View, c cluster) {
 		case i >= 0 && c[i].Explained:
 		case i >= 0 || slices.ContainsFunc(view.Masters, func(m Master) bool { return m.Node == n.Node }):
 			v.add(display.Message("the kubelet of the master %s has not reported since %s", n.Node, n.Heard),
-				display.Message("on that master: certbook check; journalctl -u kubelet"))
+				advice.Manual(display.Message("on that master: certbook check; journalctl -u kubelet")))
 		default:
-			v.add(display.Message("the kubelet of the worker %s has not reported since %s: its certificate may have expired", n.Node, n.Heard), kube.Kubelets)
+			v.add(display.Message("the kubelet of the worker %s has not reported since %s: its certificate may have expired", n.Node, n.Heard), advice.Run(advice.Kubelets))
 		}
 	}
 	if view.More > 0 {
-		v.add(display.Message("the kubelets of %d more nodes no longer report", view.More), kube.Kubelets)
+		v.add(display.Message("the kubelets of %d more nodes no longer report", view.More), advice.Run(advice.Kubelets))
 	}
 }
 

@@ -52,5 +52,5 @@ func TestForgottenKeys(t *testing.T) {
 	require.Empty(t, cures(successor.CertPEM()))
 	m1.Put(pki.KeptKey(pki.FrontProxyCA, clustertest.KeyID(c.FrontProxy)), c.FrontProxy.KeyPEM(t))
 	require.Empty(t, cures(successor.CertPEM(), c.FrontProxy.CertPEM()))
-	require.Equal(t, []string{pki.RotateCommand(pki.StageDrop, pki.FrontProxyCA)}, cures(successor.CertPEM()))
+	require.Equal(t, []string{pki.RotateCommand(pki.StageDrop, pki.FrontProxyCA).String()}, cures(successor.CertPEM()))
 }

@@ -8,6 +8,7 @@ import (
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/pki"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -36,7 +37,7 @@ func (c cluster) lostNewKey(name string) bool {
 
 // mendDuringRotation returns the command that mends a damaged authority while a rotation lasts. The next run
 // of the rotation installs a private key, but only restore-ca brings back a public file.
-func mendDuringRotation(a Authority) string {
+func mendDuringRotation(a Authority) advice.Advice {
 	lostPublicFile := a.Key == ""
 	if a.Name == pki.SA { // Its Key is read from the private key, and its Stage from the public file.
 		lostPublicFile = a.Key != "" && a.Stage == ""

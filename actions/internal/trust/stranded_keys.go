@@ -38,10 +38,10 @@ func StrandedKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found
 		if bundle.Stage() == pki.StageTrust {
 			next = pki.StageSign
 		}
-		findings = append(findings, engine.Finding{
-			What: display.Message("%s is missing; this host has that key only in %s, from where the rotation installs it", authority.KeyPath, pki.KeysDir),
-			Cure: pki.RotateCommand(next, name),
-		})
+		findings = append(findings, engine.NewFinding(
+			display.Message("%s is missing; this host has that key only in %s, from where the rotation installs it", authority.KeyPath, pki.KeysDir),
+			pki.RotateCommand(next, name),
+		))
 	}
 	return findings, nil
 }
@@ -73,10 +73,10 @@ func ForgottenKeys(ctx context.Context, p engine.Probe, layout kube.Layout, foun
 			return nil, err
 		}
 		if slices.ContainsFunc(kept, bundle[i].Replaces) {
-			findings = append(findings, engine.Finding{
-				What: display.Message("the rotation of %s is not finished: the old key is no longer trusted here, but is still in %s", name, pki.KeysDir),
-				Cure: pki.RotateCommand(pki.StageDrop, name),
-			})
+			findings = append(findings, engine.NewFinding(
+				display.Message("the rotation of %s is not finished: the old key is no longer trusted here, but is still in %s", name, pki.KeysDir),
+				pki.RotateCommand(pki.StageDrop, name),
+			))
 		}
 	}
 	return findings, nil

@@ -32,6 +32,8 @@ func TestStrandedKeys(t *testing.T) {
 	require.Equal(t, []engine.Finding{{
 		What: "/etc/kubernetes/pki/ca.key is missing; this host has that key only in /var/lib/certbook/rotation, from where the rotation installs it",
 		Cure: "certbook run rotate-ca --set stage=drop --set 'cas=[ca]'",
+
+		Advice: pki.RotateCommand(pki.StageDrop, pki.ClusterCA),
 	}}, findings())
 
 	h.Delete(kept)

@@ -59,11 +59,11 @@ func (a *requireNodes) Check(ctx context.Context, p engine.Probe) (res engine.Re
 			"mend that, or go on without them: --set 'leave_out=[%s]'", display.Names(unexcused, node.MaxNamed), strings.Join(left.workers, ","))
 	}
 	if len(left.workers) > 0 {
-		res.Findings = []engine.Finding{{
-			What: display.Message("these nodes are left out, and lose the API at the stage drop: %s; "+
+		res.Findings = []engine.Finding{engine.NewFinding(
+			display.Message("these nodes are left out, and lose the API at the stage drop: %s; "+
 				"run the same stage again when they are back", display.Names(left.workers, node.MaxNamed)),
-			Cure: pki.RotateCommand(a.Stage, a.Names...),
-		}}
+			pki.RotateCommand(a.Stage, a.Names...),
+		)}
 	}
 	return res, nil
 }

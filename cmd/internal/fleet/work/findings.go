@@ -2,12 +2,12 @@ package work
 
 import (
 	"slices"
-	"strings"
 
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
@@ -21,7 +21,7 @@ func mainFinding(found overview.Overview) (problem string, fix []string) {
 				continue
 			}
 			text := display.Message("%s: %s", h.Host, f.What)
-			if fix := rolloutFor(f.Cure); fix != nil {
+			if fix := rolloutFor(f.Advised()); fix != nil {
 				return text, fix
 			}
 			if problem == "" {
@@ -32,22 +32,22 @@ func mainFinding(found overview.Overview) (problem string, fix []string) {
 	return problem, nil
 }
 
-// runAdvice matches advice to run a shipped playbook. Its groups are the playbook with its variables, and the other flags.
-var runAdvice = lazy.Regexp(`^certbook run ([a-z-]+(?: --set '?[\w.,=\[\]-]+'?)*)( .*)?$`)
+// plainAssignment matches the variables that a rollout takes over from advice, which may come from a host.
+var plainAssignment = lazy.Regexp(`^[\w.,=\[\]-]+$`)
 
 // rolloutFor translates the advice for one cluster into the arguments of 'certbook fleet run' that follow the
 // fleet's file. It returns nil if a rollout cannot do what the advice says.
-func rolloutFor(cure string) []string {
-	parts := runAdvice().FindStringSubmatch(cure)
-	if parts == nil {
+func rolloutFor(a advice.Advice) []string {
+	isForSomeHosts := a.Masters != "" || a.Limit != ""
+	if a.Verb != advice.VerbRun || a.Text != "" || isForSomeHosts {
 		return nil
 	}
-	for _, flag := range []string{" --set ", " --masters ", " --limit "} {
-		if strings.Contains(parts[2], flag) { // A rollout would run without it, and so do something else.
+	for _, assignment := range a.Set.List() {
+		if !plainAssignment().MatchString(assignment) {
 			return nil
 		}
 	}
-	return strings.Fields(strings.ReplaceAll(parts[1], "'", ""))
+	return advice.Run(a.Playbook, a.Set.List()...).Arguments()[1:]
 }
 
 // renewalIsDue reports whether a host has a certificate that is due, and that the playbook renew replaces.
@@ -56,7 +56,7 @@ func renewalIsDue(h overview.HostCheck) bool {
 	if h.Expiry == nil {
 		return false
 	}
-	systemdEtcd := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return strings.HasPrefix(f.Cure, kube.SystemdEtcd) })
+	systemdEtcd := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return f.Advised().Runs(advice.SystemdEtcd) })
 	return slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool {
 		switch {
 		case c.State != string(kube.Due), c.IsCA, c.RenewedBy == "":

@@ -9,6 +9,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
+	"certbook/schema/advice"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -25,7 +26,7 @@ func TestAdviceBecomesARollout(t *testing.T) {
 		"name the workers, then: " + kube.Kubelets:            "",
 		"systemctl restart kubelet":                           "",
 	} {
-		assert.Equal(t, want, strings.Join(rolloutFor(cure), " "), cure)
+		assert.Equal(t, want, strings.Join(rolloutFor(advice.Parse(cure)), " "), cure)
 	}
 }
 

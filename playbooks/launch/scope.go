@@ -1,0 +1,139 @@
+package launch
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"certbook/actions/status"
+	"certbook/engine"
+	"certbook/playbooks"
+	"certbook/schema"
+	"certbook/schema/advice"
+)
+
+// Scope returns what an advised command needs to work on all hosts of this job. Paths are as they were given.
+func (j *Job) Scope() advice.Scope {
+	o := j.cluster.opt
+	given := &engine.Invocation{
+		HostChoice: o.HostChoice, Inventory: o.Inventory, Playbook: j.origin.Invocation.Playbook,
+		Overlays: o.Overlays, Vars: o.Vars, Set: o.Set, Exchange: o.Exchange,
+	}
+	if o.Root != "/" {
+		given.Root = o.Root
+	}
+	return j.scope(given)
+}
+
+// scope returns the scope of this job with the paths of an invocation.
+func (j *Job) scope(in *engine.Invocation) advice.Scope {
+	o := j.cluster.opt
+	scope := status.ScopeOf(in)
+	scope.Cluster = o.Name
+	scope.RunDir = advisedRunDir(o.RunDir)
+	scope.Access = slices.Clone(o.SudoFlags)
+	for _, file := range o.Identities {
+		scope.Access = append(scope.Access, "--age-identity", file)
+	}
+	if o.SSHConfig != "" {
+		scope.Access = append(scope.Access, "--ssh-config", o.SSHConfig)
+	}
+	workers, _ := j.docs.inventory.Members("workers")
+	scope.NoWorkers = len(workers) == 0
+
+	var known sync.Map // Hundreds of hosts may advise the same playbook.
+	scope.Settings = func(playbook string) advice.Settings {
+		find, _ := known.LoadOrStore(playbook, sync.OnceValue(func() advice.Settings { return j.settingsFor(playbook, in) }))
+		return find.(func() advice.Settings)()
+	}
+	return scope
+}
+
+// advisedRunDir returns the value of --run-dir by which commands find the runs of a directory, "" if they need none.
+func advisedRunDir(dir string) string {
+	if dir == DefaultRunDir() {
+		return ""
+	}
+	return dir
+}
+
+// settingsFor returns the overlays and variables with which a shipped playbook is advised. The job's own playbook
+// keeps all of them. So does a rotation, whose stages may be days apart: it gets those of its last run.
+func (j *Job) settingsFor(playbook string, in *engine.Invocation) advice.Settings {
+	if playbook == in.Playbook {
+		return settingsOf(in)
+	}
+	if playbook == advice.RotateCA || playbook == advice.RotateSAKey {
+		if last := j.lastRunOf(playbook); last != nil {
+			return settingsOf(last)
+		}
+	}
+	return sharedSettings(playbook, settingsOf(in))
+}
+
+// settingsOf returns the settings of an invocation, without the default of --exchange.
+func settingsOf(in *engine.Invocation) advice.Settings {
+	settings := advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set, Exchange: in.Exchange}
+	if filepath.Base(in.Exchange) == DefaultExchange {
+		settings.Exchange = ""
+	}
+	return settings
+}
+
+// lastRunOf returns how the last run of a playbook on this cluster was started, or nil. A run that has failed
+// without a change does not count, since its variables may have been the reason.
+func (j *Job) lastRunOf(playbook string) *engine.Invocation {
+	runs, _ := j.cluster.runs().Runs() // 'certbook status' names logs that cannot be read
+	for _, run := range slices.Backward(runs) {
+		in := run.Origin.Invocation
+		if j.isOfCluster(in) && in.Playbook == playbook && run.Outcome != engine.OutcomeUnchanged {
+			return in
+		}
+	}
+	return nil
+}
+
+// isOfCluster reports whether another run was for the hosts of this job. in may be nil.
+func (j *Job) isOfCluster(in *engine.Invocation) bool {
+	own := j.origin.Invocation
+	return in != nil && slices.Equal(status.ScopeOf(in).Hosts, status.ScopeOf(own).Hosts)
+}
+
+// sharedSettings returns those settings of another playbook that a shipped one can use. An overlay that changes
+// steps is left out: what drains a master before a renewal must not stand in the way of a recovery.
+func sharedSettings(playbook string, other advice.Settings) advice.Settings {
+	if !slices.Contains(playbooks.Names(), playbook) {
+		return advice.Settings{}
+	}
+	book, err := ReadPlaybook(playbook)
+	if err != nil {
+		return advice.Settings{}
+	}
+	shared := advice.Settings{Exchange: other.Exchange}
+	for _, file := range other.Overlays {
+		if overlay, err := ReadOverlay(file); err == nil && setsOnlyShippedVariables(overlay) {
+			shared.Overlays = append(shared.Overlays, file)
+		}
+	}
+	for _, file := range other.Vars {
+		if overlay, err := readVars(file); err == nil && setsOnlyShippedVariables(overlay) {
+			shared.Vars = append(shared.Vars, file)
+		}
+	}
+	for _, assignment := range other.Set {
+		name, _, _ := strings.Cut(assignment, "=")
+		if _, declared := book.Vars[name]; declared {
+			shared.Set = append(shared.Set, assignment)
+		}
+	}
+	return shared
+}
+
+// setsOnlyShippedVariables reports whether an overlay fits every shipped playbook.
+func setsOnlyShippedVariables(overlay *schema.Overlay) bool {
+	changesSteps := len(overlay.Plays)+len(overlay.Steps)+len(overlay.Insert) > 0
+	isForeign := func(name string) bool { return !playbooks.Declares(name) }
+	return !changesSteps && !slices.ContainsFunc(slices.Collect(maps.Keys(overlay.Vars)), isForeign)
+}

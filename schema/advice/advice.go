@@ -1,0 +1,152 @@
+// Package advice is what Certbook tells a person to do next. An [Advice] is a value: programs decide by its
+// fields, and never by its text.
+//
+// Who finds a problem knows only the playbook and the variables that fix it, such as Run(Restore, "from=m1").
+// Who has started the run knows the inventory, the run directory and the overlays, and adds them with
+// [Scope.Complete]. Only [Advice.Command] turns the result into a command line.
+package advice
+
+import (
+	"slices"
+	"strings"
+
+	"certbook/schema/display"
+)
+
+// Verb is a command of certbook.
+type Verb string
+
+// The commands that are advised.
+const (
+	VerbRun        Verb = "run"
+	VerbPlan       Verb = "plan"
+	VerbCheck      Verb = "check"
+	VerbResume     Verb = "resume"
+	VerbRollback   Verb = "rollback"
+	VerbKubeconfig Verb = "kubeconfig"
+)
+
+// The shipped playbooks that are advised.
+const (
+	Renew       = "renew"
+	Recover     = "recover"
+	Kubelets    = "kubelets"
+	Extend      = "extend-ca"
+	Restore     = "restore-ca"
+	RotateCA    = "rotate-ca"
+	RotateSAKey = "rotate-sa-key"
+	SystemdEtcd = "systemd-etcd"
+)
+
+// Advice is one thing to do: something that only a person can do, a command of certbook, or the first and then
+// the second. The zero value is no advice. Values can be compared with ==.
+type Advice struct {
+	Text string `json:"text,omitempty" doc:"what a person must do or know; it comes before the command"`
+
+	Verb      Verb   `json:"verb,omitempty" doc:"the command of certbook, such as run or resume; missing if only a person can help"`
+	Playbook  string `json:"playbook,omitempty" doc:"the playbook to run"`
+	Run       string `json:"run,omitempty" doc:"ID of the run to resume or to roll back"`
+	Set       Words  `json:"set,omitempty" doc:"the variables that the fix needs, each as NAME=VALUE, quoted as for a shell"`
+	Masters   string `json:"masters,omitempty" doc:"the masters of the cluster, if the inventory has several clusters"`
+	Limit     string `json:"limit,omitempty" doc:"the value of --limit"`
+	BreakLock bool   `json:"break_lock,omitempty" doc:"whether the command needs --break-lock"`
+
+	Flags Words `json:"flags,omitempty" doc:"the flags for the inventory, the run directory, the overlays and the other variables"`
+}
+
+// Manual returns advice that has no command of certbook.
+func Manual(text string) Advice { return Advice{Text: text} }
+
+// Run returns the advice to run a shipped playbook with some variables, each given as NAME=VALUE.
+func Run(playbook string, set ...string) Advice {
+	return Advice{Verb: VerbRun, Playbook: playbook, Set: Join(set...)}
+}
+
+// Check returns the advice to check the cluster.
+func Check() Advice { return Advice{Verb: VerbCheck} }
+
+// Resume returns the advice to resume a run.
+func Resume(run string) Advice { return Advice{Verb: VerbResume, Run: run} }
+
+// Rollback returns the advice to roll back a run.
+func Rollback(run string) Advice { return Advice{Verb: VerbRollback, Run: run} }
+
+// List returns the assignment of a list to a variable, such as cas=[ca,sa].
+func List(variable string, items ...string) string {
+	return variable + "=[" + strings.Join(items, ",") + "]"
+}
+
+// Without returns the value of --limit that leaves out some hosts.
+func Without(hosts ...string) string { return display.Line("!" + strings.Join(hosts, ",!")) }
+
+// After returns the advice with a text in front of its command. The text has no colon at its end.
+func (a Advice) After(text string) Advice {
+	a.Text = text
+	return a
+}
+
+// IsZero reports whether there is no advice.
+func (a Advice) IsZero() bool { return a == Advice{} }
+
+// HasCommand reports whether the advice has a command of certbook.
+func (a Advice) HasCommand() bool { return a.Verb != "" }
+
+// Runs reports whether the advice is to run one of these playbooks.
+func (a Advice) Runs(playbooks ...string) bool {
+	return a.Verb == VerbRun && slices.Contains(playbooks, a.Playbook)
+}
+
+// Variable returns the value that the advice gives to a variable, or "".
+func (a Advice) Variable(name string) string {
+	for _, assignment := range a.Set.List() {
+		if value, found := strings.CutPrefix(assignment, name+"="); found {
+			return value
+		}
+	}
+	return ""
+}
+
+// Arguments returns what follows "certbook" on the command line, or nil if the advice has no command.
+func (a Advice) Arguments() []string {
+	if !a.HasCommand() {
+		return nil
+	}
+	args := []string{string(a.Verb)}
+	if operand := a.Playbook + a.Run; operand != "" {
+		args = append(args, operand)
+	}
+	args = appendFlag(args, "--set", a.Set.List()...)
+	args = appendFlag(args, "--masters", a.Masters)
+	args = append(args, a.Flags.List()...)
+	args = appendFlag(args, "--limit", a.Limit)
+	if a.BreakLock {
+		args = append(args, "--break-lock")
+	}
+	return args
+}
+
+// Command returns the command line as a person would type it, or "" if the advice has none.
+func (a Advice) Command() string {
+	if !a.HasCommand() {
+		return ""
+	}
+	return "certbook " + string(Join(a.Arguments()...))
+}
+
+// String returns the text and the command. It is a [display.Message], and can be translated.
+func (a Advice) String() string {
+	if a.Text == "" || !a.HasCommand() {
+		return a.Text + a.Command()
+	}
+	return display.Message("%s: %s", a.Text, a.Command())
+}
+
+// appendFlag appends a flag once for each value that is not empty.
+func appendFlag(args []string, flag string, values ...string) []string {
+	for _, value := range values {
+		if value != "" {
+			args = append(args, flag, value)
+		}
+	}
+	return args
+}

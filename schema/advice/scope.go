@@ -1,0 +1,85 @@
+package advice
+
+import (
+	"slices"
+	"strings"
+
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// Scope is what a command needs to work on the same cluster, and in the same way, as the run that advises it.
+// The zero value is this machine, with the default run directory.
+type Scope struct {
+	Hosts   []string // the flags that choose the hosts, such as -i and --root, each followed by its value
+	Access  []string // the flags that are needed to reach them, such as --ssh-config
+	RunDir  string   // "" is the default
+	Cluster string   // the value of --cluster
+
+	NoWorkers bool // the inventory names no workers
+
+	// Settings returns the overlays and variables that a playbook takes over. It may be nil.
+	Settings func(playbook string) Settings
+}
+
+// Settings are the flags that change what a playbook does.
+type Settings struct {
+	Overlays []string // files
+	Vars     []string // files
+	Set      []string // NAME=VALUE
+	Exchange string   // "" is the default
+}
+
+// oneOff are the variables that say what one run shall do, and not how the cluster is treated. An advised command
+// never inherits them: it would renew everything again, or not what it is advised for.
+var oneOff = []string{"stage", "cas", "force", "names", "from", "minority", "adopt"}
+
+// Complete returns the advice with the flags of the scope, in place of those that it had.
+func (s Scope) Complete(a Advice) Advice {
+	if !a.HasCommand() {
+		return a
+	}
+	var flags []string
+	if a.Verb != VerbResume && a.Verb != VerbRollback { // These two find the rest in the log of their run.
+		flags = s.hostFlags(a)
+	}
+	if a.Verb == VerbRun || a.Verb == VerbPlan {
+		flags = append(flags, s.settingFlags(a)...)
+	}
+	if a.Verb == VerbRun {
+		flags = appendFlag(flags, "--cluster", s.Cluster)
+	}
+	flags = appendFlag(append(flags, s.Access...), "--run-dir", s.RunDir)
+	a.Flags = Join(flags...)
+	if s.NoWorkers && a.Runs(Kubelets) {
+		a.Text = display.Message("name the workers in the group workers of an inventory, then")
+	}
+	return a
+}
+
+// hostFlags returns the flags that choose the hosts, except one that the advice replaces.
+func (s Scope) hostFlags(a Advice) []string {
+	flags := slices.Clone(s.Hosts)
+	if i := slices.Index(flags, "--masters"); i >= 0 && a.Masters != "" {
+		return slices.Delete(flags, i, min(i+2, len(flags)))
+	}
+	return flags
+}
+
+// settingFlags returns the flags for the overlays and for the variables that the advice does not set itself.
+func (s Scope) settingFlags(a Advice) []string {
+	if s.Settings == nil {
+		return nil
+	}
+	settings := s.Settings(a.Playbook)
+	flags := appendFlag(nil, "-f", settings.Overlays...)
+	flags = appendFlag(flags, "--vars", settings.Vars...)
+	for _, assignment := range settings.Set {
+		name, _, _ := strings.Cut(assignment, "=")
+		if !slices.Contains(oneOff, name) && a.Variable(name) == "" {
+			scrubbed, _ := schema.Scrub("", assignment) // Somebody may have set a password.
+			flags = appendFlag(flags, "--set", scrubbed)
+		}
+	}
+	return appendFlag(flags, "--exchange", settings.Exchange)
+}
