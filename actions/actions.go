@@ -21,6 +21,7 @@ import (
 	"certbook/actions/internal/kubelets"
 	"certbook/actions/internal/rotate"
 	"certbook/actions/internal/sans"
+	"certbook/actions/internal/window"
 	"certbook/actions/internal/workloads"
 	"certbook/actions/object"
 	"certbook/actions/renew"
@@ -66,7 +67,9 @@ func Registry(c Context) engine.Registry {
 		"lock-cluster":    gate.LockClusterSpec(c.Lock), // prevents two controllers from changing one cluster
 		"confirm":         basic.ConfirmSpec(c.Ask),     // lets a person decide
 		"assert":          basic.AssertSpec(),           // conditions of a site
-		"postpone":        basic.PostponeSpec(),         // maintenance windows
+		"postpone":        basic.PostponeSpec(),         // leaves a host to a later run
+
+		"maintenance-window": window.Spec(c.Now), // postpones by days, times and freezes
 
 		// Backups.
 		"backup-dir":  files.BackupDirSpec(),    // a verified copy of a directory
@@ -133,7 +136,7 @@ func Registry(c Context) engine.Registry {
 }
 
 // general are the actions that also have a use without access to the keys of a control plane.
-var general = []string{"confirm", "assert", "backup-dir", "restore-dir", "prune-kept", "copy-file", "write-file", "restart-service", "wait-for", "postpone", "http-request", "run-command"}
+var general = []string{"confirm", "assert", "backup-dir", "restore-dir", "prune-kept", "copy-file", "write-file", "restart-service", "wait-for", "postpone", "maintenance-window", "http-request", "run-command"}
 
 // NeedRoot reports whether an action reads the keys of a control plane, which only root may do.
 // Programs of the user are not known to do that.

@@ -18,13 +18,13 @@ func PostponeSpec() engine.Spec {
 		New:       func(engine.Workspace) engine.Action { return &Postpone{} },
 		Postpones: true,
 		Summary:   "end the play on this host without an error, and leave the rest to a later run",
-		Doc: `For maintenance windows and change freezes: give the step a condition (when). If it is true, the other steps of the play are skipped on this host, except those in finally. The reason is in the plan and in the report, and the exit code is 0. Later plays run as usual.
+		Doc: `For days and times, use maintenance-window. For any other reason to wait, give this step a condition (when). If it is true, the other steps of the play are skipped on this host, except those in finally. The reason is in the plan and in the report, and the exit code is 0. Later plays run as usual.
 
 The step must come before the steps that change the host, so that no host is left half done. For the same reason a resumed run does not postpone a play that has already changed something on the host.`,
-		Example: `- id: window
+		Example: `- id: not_m3
   action: postpone
-  when: date(run.started).Weekday().String() != "Sunday"
-  with: {reason: masters are only changed on Sundays}`,
+  when: host.name == "m3"
+  with: {reason: m3 is being moved to another rack}`,
 	}
 }
 

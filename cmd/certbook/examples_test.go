@@ -54,13 +54,12 @@ func TestCustomizations(t *testing.T) {
 	require.Regexp(t, `(?m)^  send +POST 127\.0\.0\.1:`, out)
 
 	// The maintenance window is closed: nothing is done, and that is no failure.
-	window := func(now, today string) []string {
-		return []string{"--yes", "-f", "../../playbooks/examples/window/overlay.yaml", "--set", "now=" + now, "--set", "today=" + today}
+	window := func(at string) []string {
+		return []string{"--yes", "-f", "../../playbooks/examples/window/overlay.yaml", "--set", "at=" + at}
 	}
 	for reason, at := range map[string][]string{
-		"masters are only changed on Sundays, from 2:00 to 4:00":                  window("Mon 03:00", "2026-01-05"),
-		"masters are only changed every second week, counted from 4 January 2026": window("Sun 03:00", "2026-01-11"),
-		"no changes from 15 December to 6 January":                                window("Sun 03:00", "2026-12-20"),
+		"the maintenance window opens next on Fri 2026-01-09 22:00 CET": window("2026-01-05 12:00"),
+		"the maintenance window opens next on Fri 2026-01-16 22:00 CET": window("2026-01-11 03:00"),
 	} {
 		code, out, calls = s.certbook(t, "run", at...)
 		require.Zero(t, code)
@@ -86,7 +85,7 @@ func TestCustomizations(t *testing.T) {
 
 	// Nobody answers the webhook: that is reported, and the renewal stands.
 	s.breaks(t, "chat", true)
-	code, out, calls = s.certbook(t, "run", window("Sun 03:00", "2026-01-18")...)
+	code, out, calls = s.certbook(t, "run", window("2026-01-18 03:00")...)
 	require.Equal(t, 3, code)
 	require.Contains(t, out, "m1: step tell has failed: POST 127.0.0.1:")
 	require.Equal(t, []string{"drain m1", "silence m1 for 4h0m0s", "DELETE /api/v2/silence/1-2", "uncordon m1", "m1 is renewed"}, calls)

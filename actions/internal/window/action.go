@@ -1,0 +1,135 @@
+package window
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// maintenanceWindow postpones a play unless the window is open.
+type maintenanceWindow struct {
+	Zone    string        `yaml:"zone" required:"true" examples:"[Europe/Berlin, Asia/Seoul, UTC]" doc:"the time zone of all days and times"`
+	Open    []weeklyHours `yaml:"open" examples:"[[{days: [fri], from: '22:00', to: '04:00'}]]" doc:"when hosts may be changed; by default always, except in freezes"`
+	Freezes []freezeDates `yaml:"freezes" examples:"[[{from: '2026-12-15', to: '2027-01-06'}]]" doc:"when nothing is changed, even in those hours"`
+	At      string        `yaml:"at" examples:"['2026-01-09 23:00']" doc:"to try the window: judge this time in its zone; by default the present time"`
+
+	now func() time.Time // the controller's clock
+}
+
+// state is what the step has found.
+type state struct {
+	Open  bool   `expr:"open" json:"open" doc:"whether the window is open"`
+	Opens string `expr:"opens" json:"opens,omitempty" doc:"when it opens next, RFC 3339 with the offset of its zone; empty if it is open"`
+}
+
+// Spec describes the action maintenance-window. now is the controller's clock, and may be nil.
+func Spec(now func() time.Time) engine.Spec {
+	if now == nil {
+		now = time.Now
+	}
+	return engine.Spec{
+		New:       func(engine.Workspace) engine.Action { return &maintenanceWindow{now: now} },
+		Postpones: true,
+		Outputs:   state{},
+		Logged:    true,
+		Conclude:  reportOtherHosts,
+		Summary:   "postpone changes until a maintenance window is open",
+		Doc: `If the window is closed, the step does what postpone does, and the plan and the
+report say when it opens next. A certificate that expires before then is a
+finding: the exit code is 3, and a timer sends a message.
+
+Each item of open has days, from and to. The days are those on which the window
+opens, such as [fri] or [mon-thu, sat]. It closes when the clock next shows to,
+which may be after midnight. For more than a day, write {from: Fri 22:00, to: Mon
+06:00}; for whole days, give only days. With {weeks: 2, since: 2026-01-04} it opens
+in the seven days from that date, and in every second week from then on.
+
+Each item of freezes has from, to and a reason. A date without a time includes
+that whole day.
+
+The window is open whenever the clocks of the zone show one of its times. When
+daylight saving time begins, the skipped hour is missing from it; when that ends,
+the repeated hour counts twice. The controller's clock decides, and it needs no
+zone files.
+
+The window only decides whether changes begin. A host that is being changed is
+finished, also by a resumed run, even if the window has closed.`,
+		Example: `- id: window
+  action: maintenance-window
+  with:
+    zone: Europe/Berlin
+    open:
+      - {days: [fri], from: "22:00", to: "04:00"}
+    freezes:
+      - {from: 2026-12-15, to: 2027-01-06, reason: end of the year}`,
+	}
+}
+
+var _ engine.Validator = (*maintenanceWindow)(nil)
+
+// Validate implements engine.Validator.
+func (a *maintenanceWindow) Validate() error {
+	_, _, err := a.parse()
+	return err
+}
+
+// parse returns the calendar, and the time to judge.
+func (a *maintenanceWindow) parse() (calendar, time.Time, error) {
+	c, err := parseCalendar(a.Zone, a.Open, a.Freezes)
+	if err != nil || a.At == "" {
+		return c, a.now(), err
+	}
+	at, err := time.ParseInLocation(dateTimeLayout, a.At, c.zone)
+	if err != nil {
+		return c, at, fmt.Errorf("at: want a date and a time such as 2026-01-09 23:00, not %q", a.At)
+	}
+	return c, at, nil
+}
+
+// openingLayout is how messages write the time at which a window opens.
+const openingLayout = "Mon 2006-01-02 15:04 MST"
+
+// Check implements engine.Action.
+func (a *maintenanceWindow) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	c, now, err := a.parse()
+	if err != nil {
+		return engine.Result{}, err
+	}
+	var res engine.Result
+	if a.At != "" {
+		res.Warnings = []string{display.Message("the maintenance window was judged at %s, not at the present time", a.At)}
+	}
+	opens := c.nextOpening(now)
+	if opens.Equal(now) {
+		res.Outputs = state{Open: true}
+		return res, nil
+	}
+	res.Outputs = state{Opens: opens.Format(time.RFC3339)}
+	res.Postponed = whyClosed(c, now, opens.Format(openingLayout))
+
+	// The step reads the certificates itself, so that it needs no other step of the playbook.
+	read, err := certs.CheckExpirySpec(a.now).New(engine.Workspace{}).Check(ctx, p)
+	if err != nil {
+		res.Warnings = append(res.Warnings, display.Message("cannot check whether a certificate expires before the window opens: %v", err))
+	}
+	if expiry, ok := read.Outputs.(certs.Expiry); ok {
+		res.Findings = expiringBefore(expiry, opens)
+	}
+	return res, nil
+}
+
+// whyClosed says why the window is closed at a time, and when it opens.
+func whyClosed(c calendar, now time.Time, opens string) string {
+	f, frozen := c.freezeAt(c.wall(now))
+	switch {
+	case !frozen:
+		return display.Message("the maintenance window opens next on %s", opens)
+	case f.reason == "":
+		return display.Message("change freeze; the maintenance window opens next on %s", opens)
+	}
+	return display.Message("change freeze (%s); the maintenance window opens next on %s", display.Verbatim(f.reason), opens)
+}
