@@ -118,45 +118,6 @@ func stop(pid int, grace time.Duration) error {
 	return syscall.Kill(pid, syscall.SIGKILL)
 }
 
-// systemctl supports one unit, kubelet.
-func systemctl(root string, args []string, out io.Writer) error {
-	words := positional(args)
-	if len(words) == 0 {
-		return errors.New("no command")
-	}
-	unit := strings.TrimSuffix(words[len(words)-1], ".service")
-	switch words[0] {
-	case "daemon-reload":
-		return nil
-	case "is-enabled":
-		return fmt.Errorf("no unit %s", unit)
-	case "list-unit-files":
-		fmt.Fprintln(out, "kubelet.service enabled enabled")
-		return nil
-	case "restart":
-		if unit == "kubelet" {
-			return startKubelet(root)
-		}
-	case "show":
-		if unit != "kubelet" {
-			fmt.Fprintln(out, "LoadState=not-found\nActiveState=inactive\nSubState=dead")
-			return nil
-		}
-		state, err := os.ReadFile(filepath.Join(root, "run/demo/kubelet"))
-		if err != nil {
-			return err
-		}
-		invocation, seconds, _ := strings.Cut(string(state), " ")
-		since, err := strconv.ParseFloat(seconds, 64)
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(out, "LoadState=loaded\nActiveState=active\nSubState=running\nInvocationID=%s\nExecMainStartTimestampMonotonic=%.0f\n", invocation, since*1e6)
-		return nil
-	}
-	return fmt.Errorf("%s is not emulated", strings.Join(args, " "))
-}
-
 // getent knows one user, root: whoever runs the sandbox, as that user owns its files.
 func getent(args []string, out io.Writer) error {
 	if words := positional(args); !slices.Equal(words, []string{"passwd", "root"}) {

@@ -211,14 +211,3 @@ func containers(root string) ([]container, error) {
 	}
 	return list, nil
 }
-
-// markKubelet records a start of the emulated kubelet service.
-func markKubelet(root string) error {
-	uptime, err := os.ReadFile("/proc/uptime")
-	if err != nil {
-		return err
-	}
-	seconds, _, _ := strings.Cut(string(uptime), " ")
-	state := fmt.Sprintf("%s %s", randomID(16), seconds)
-	return write(root, "run/demo/kubelet", []byte(state), 0o600)
-}

@@ -84,7 +84,7 @@ func startKubelet(root string) error {
 			return err
 		}
 	}
-	return markKubelet(root)
+	return markStarted(root, "kubelet")
 }
 
 // writeServingPair writes the certificate and key that a kubelet created at a given time.

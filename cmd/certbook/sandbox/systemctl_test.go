@@ -1,0 +1,42 @@
+package sandbox
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSystemctlControlsUnits(t *testing.T) {
+	root := t.TempDir()
+	run := func(line string) (string, error) {
+		var out strings.Builder
+		err := systemctl(root, strings.Fields(line), &out)
+		return out.String(), err
+	}
+	must := func(line string) string {
+		out, err := run(line)
+		require.NoError(t, err, line)
+		return out
+	}
+	require.Contains(t, must("show -p LoadState -- registry"), "LoadState=not-found")
+	must("reload registry.service")
+	started := must("show registry")
+	require.Contains(t, started, "ActiveState=active")
+
+	must("reload registry haproxy")
+	require.Equal(t, started, must("show registry"), "a reload keeps the process")
+	must("restart -- registry")
+	require.NotEqual(t, started, must("show registry"))
+
+	require.Equal(t, "active\n", must("is-active haproxy"))
+	must("stop haproxy")
+	_, err := run("reload haproxy")
+	require.ErrorContains(t, err, "not active")
+
+	log, err := os.ReadFile(filepath.Join(root, unitLog))
+	require.NoError(t, err)
+	require.Equal(t, "reload registry\nreload registry\nreload haproxy\nrestart registry\nstop haproxy\n", string(log))
+}
