@@ -150,9 +150,10 @@ func (b *builder) items(s schema.Step, host PlannedHost) (items []any, ok bool) 
 	if len(items) > maxItems {
 		b.d.Add(list.Pos(), "each has %d items; the limit is %d", len(items), maxItems)
 	}
+	written := list.Items()
 	keys, names := map[string]any{}, map[string]bool{}
 	for i, item := range items[:min(len(items), maxItems)] {
-		at, name := schema.Value{Node: list.Node.Content[i], Source: list.Source}.Pos(), itemName(item, i)
+		at, name := written[i].Pos(), itemName(item, i)
 		if item == nil {
 			b.d.Add(at, "each: an item is empty")
 		} else if names[name] {

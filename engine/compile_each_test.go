@@ -143,7 +143,7 @@ func TestBrokenEach(t *testing.T) {
 	}
 	wrong(t, step("'${¦steps.x.have}'", "k"), `each: "steps.x.have" is only known during the run; the items can depend on vars, host and run`)
 	wrong(t, step("'${vars.¦nope}'", "k"), `no variable "nope" (known: own)`)
-	wrong(t, step("¦'${host.name}'", "k"), "want a list, not text")
+	wrong(t, step("¦'${nil}'", "k"), "want a list, not empty")
 	wrong(t, step("[a, ¦a]", "k"), `each: two items have the name "a"`)
 	wrong(t, step("[a, ¦null]", "k"), "each: an item is empty")
 	wrong(t, step("¦'${map(1..1001, #)}'", "k"), "each has 1001 items; the limit is 1000")

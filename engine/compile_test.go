@@ -99,8 +99,7 @@ func TestWrongTypes(t *testing.T) {
 	wrong(t, "  - {id: a, action: look, when: '¦'}\n", `the expression is empty`)
 	for field, want := range map[string]string{
 		"before: ¦'${steps.x.count}'":  "before: want a duration, but the expression is a whole number",
-		"names: ¦'${steps.x.count}'":   "names: want a list, but the expression is a whole number",
-		"names: ¦'a ${steps.x.count}'": "names: want a list, but the expression is text",
+		"names: ¦'${steps.x.count>0}'": "names: want a list, but the expression is true or false",
 		"n: ¦'${steps.x.have}'":        "n: want a whole number, but the expression is text",
 		"n: ¦'${steps.x.count}0'":      "n: want a whole number, but the expression is text",
 		"flag: ¦'${steps.x.have}'":     "flag: want true or false, but the expression is text",
@@ -222,10 +221,10 @@ func TestDeclaredVariables(t *testing.T) {
 	_, err := c.Compile()
 	require.Equal(t, []string{`12:48 no variable "name" for host "m1"`}, complaints(t, err), "it has no default")
 
-	c.Overlays = []*schema.Overlay{overlay(t, "vars: {span: soon, users: ops, all: 1, most: many, name: [x], any: [x]}\n")}
+	c.Overlays = []*schema.Overlay{overlay(t, "vars: {span: soon, users: {} , all: 1, most: many, name: [x], any: [x]}\n")}
 	_, err = c.Compile()
 	require.Equal(t, []string{
-		`site.yaml:3:14 variable "span": not a duration: "soon" (write 90s, 5m, 12h, 30d or 2w)`, `site.yaml:3:27 variable "users": want a list, not text`,
+		`site.yaml:3:14 variable "span": not a duration: "soon" (write 90s, 5m, 12h, 30d or 2w)`, `site.yaml:3:27 variable "users": want a list, not a mapping`,
 		`site.yaml:3:37 variable "all": want true or false, not "1"`, `site.yaml:3:46 variable "most": want a number, not "many"`,
 		`site.yaml:3:58 variable "name": want text, not a list`}, complaints(t, err))
 

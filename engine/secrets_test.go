@@ -233,7 +233,7 @@ func TestDeclaredSecrets(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"token"}, plan.AssumedSecret)
 
-	for _, kind := range []string{"number", "boolean", "duration", "list"} {
+	for _, kind := range []string{"number", "boolean", "duration", "mapping"} {
 		_, err = secretCompiler(t, "vars: {token: {type: "+kind+"}}\n"+steps).Compile()
 		require.ErrorContains(t, err, `secrets.age:3:10: variable "token": `, kind)
 		require.NotContains(t, err.Error(), "hunter", kind)

@@ -12,6 +12,9 @@ import (
 
 // field decodes a value into a field and checks it against the field's enum and limits.
 func (d *Decoder) field(v Value, f Field, t reflect.Value) {
+	if d.refuseCommandLine(v, f) {
+		return
+	}
 	before := d.Len()
 	d.value(v, t)
 	if d.Len() > before {
@@ -40,8 +43,8 @@ func (d *Decoder) enum(v Value, f Field, t reflect.Value) {
 		return
 	}
 	if t.Kind() == reflect.Slice {
-		for i, c := range v.Node.Content {
-			d.enum(Value{Node: c, Source: v.Source}, f, t.Index(i))
+		for i, item := range v.Items() {
+			d.enum(item, f, t.Index(i))
 		}
 		return
 	}

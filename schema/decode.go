@@ -197,13 +197,13 @@ var expression = regexp.MustCompile(`[=<>(]|\b(steps|vars|hosts?)\.`)
 var octal = regexp.MustCompile(`^[-+]?0[0-9_]`)
 
 func (d *Decoder) slice(v Value, t reflect.Value) {
-	if v.Node.Kind != yaml.SequenceNode {
-		d.Add(v.Pos(), "want a list, not %s", kindName(v.Node))
+	items, ok := d.listItems(v, t.Type().Elem())
+	if !ok {
 		return
 	}
-	out := reflect.MakeSlice(t.Type(), len(v.Node.Content), len(v.Node.Content))
-	for i, c := range v.Node.Content {
-		d.value(Value{Node: c, Source: v.Source}, out.Index(i))
+	out := reflect.MakeSlice(t.Type(), len(items), len(items))
+	for i, item := range items {
+		d.value(item, out.Index(i))
 	}
 	t.Set(out)
 }

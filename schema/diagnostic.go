@@ -180,9 +180,37 @@ func (d *Diagnostics) sorted() []*Diagnostic {
 	return list
 }
 
-// Suggest returns `; did you mean "x"?` for the candidate most similar to name, or ""
-// if none is similar.
+// Suggest returns `; did you mean "x"?` for the candidate most similar to name, and for those that
+// begin with name. It returns "" if there are none.
 func Suggest(name string, candidates []string) string {
+	const shortestBeginning, mostShown = 4, 5
+	var quoted []string
+	similar := mostSimilar(name, candidates)
+	if similar != "" {
+		quoted = append(quoted, strconv.Quote(similar))
+	}
+	for _, c := range candidates {
+		begins := len(name) >= shortestBeginning && strings.HasPrefix(c, name)
+		if begins && !slices.Contains(quoted, strconv.Quote(c)) {
+			quoted = append(quoted, strconv.Quote(c))
+		}
+		if len(quoted) > mostShown {
+			quoted[mostShown] = "another one that begins so"
+			break
+		}
+	}
+	switch last := len(quoted) - 1; last {
+	case -1:
+		return ""
+	case 0:
+		return "; did you mean " + quoted[0] + "?"
+	default:
+		return "; did you mean " + strings.Join(quoted[:last], ", ") + " or " + quoted[last] + "?"
+	}
+}
+
+// mostSimilar returns the candidate that differs least from name, or "" if none is similar.
+func mostSimilar(name string, candidates []string) string {
 	best, bestDistance := "", max(1, len(name)/3)+1
 	if len(name) > 100 {
 		return ""
@@ -195,10 +223,7 @@ func Suggest(name string, candidates []string) string {
 			best, bestDistance = c, d
 		}
 	}
-	if best == "" {
-		return ""
-	}
-	return fmt.Sprintf("; did you mean %q?", best)
+	return best
 }
 
 // Misspelt returns the candidate of which name is almost certainly a misspelling, or

@@ -9,17 +9,17 @@ import (
 	"certbook/schema/lazy"
 )
 
-// Duration is a duration as documents write it: 90s, 5m, 12h, 30d, 2w, or a combination
-// such as 1d12h.
+// Duration is a duration as documents write it: 90s, 5m, 12h, 30d, 2w, 5y, or a combination
+// such as 1d12h. A year has 365 days, as it has for kubeadm.
 type Duration time.Duration
 
-var durationPart = lazy.Regexp(`^(\d+(?:\.\d+)?)(ms|s|m|h|d|w)`)
+var durationPart = lazy.Regexp(`^(\d+(?:\.\d+)?)(ms|s|m|h|d|w|y)`)
 
 // ParseDuration parses a Duration. 0 needs no unit. The maximum is 100 years.
 func ParseDuration(s string) (Duration, error) {
 	units := map[string]time.Duration{
 		"ms": time.Millisecond, "s": time.Second, "m": time.Minute, "h": time.Hour,
-		"d": 24 * time.Hour, "w": 7 * 24 * time.Hour,
+		"d": 24 * time.Hour, "w": 7 * 24 * time.Hour, "y": 365 * 24 * time.Hour,
 	}
 	bad := fmt.Errorf("not a duration: %q (write 90s, 5m, 12h, 30d or 2w)", s)
 	if s == "0" {

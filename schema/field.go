@@ -21,8 +21,9 @@ type Field struct {
 	Secret   bool // may hold a secret: the value is never part of a command line or a message
 	Type     reflect.Type
 
-	index []int
-	node  *yaml.Node // of Default; nil if there is none
+	index     []int
+	node      *yaml.Node // of Default; nil if there is none
+	isCommand bool       // the tag command:"true": the list is a program and its arguments
 }
 
 // fieldCache contains the fields of the types for which Fields was called.
@@ -66,6 +67,7 @@ func fields(t reflect.Type) []Field {
 			Type:     sf.Type,
 			index:    []int{i},
 		}
+		f.isCommand = sf.Tag.Get("command") == "true"
 		if f.Default != "" {
 			f.node = parseDefault(f.Default)
 		}

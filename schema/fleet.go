@@ -60,7 +60,7 @@ func ParseFleet(src *Source) (*Fleet, error) {
 	}
 	waves, _ := top.lookup("waves")
 	for i := range f.Waves {
-		f.Waves[i].Pos = Value{Node: waves.Node.Content[i], Source: src}.Pos()
+		f.Waves[i].Pos = waves.Items()[i].Pos()
 	}
 	return f, nil
 }

@@ -3,6 +3,7 @@ package schema
 import (
 	"maps"
 	"path/filepath"
+	"reflect"
 	"slices"
 
 	"gopkg.in/yaml.v3"
@@ -39,13 +40,13 @@ type size struct{ bytes, values int }
 func (s size) tooLarge() bool { return s.bytes > MaxDocument || s.values > maxStepValues }
 
 func (s *Steps) unmarshal(d *Decoder, v Value) {
-	if v.Node.Kind != yaml.SequenceNode {
-		d.Add(v.Pos(), "want a list, not %s", kindName(v.Node))
-		return
+	if _, isInclusion := v.lookup("include"); !isInclusion {
+		if _, ok := d.listItems(v, reflect.TypeFor[Step]()); !ok {
+			return
+		}
 	}
 	*s = Steps{}
-	for _, c := range v.Node.Content {
-		item := Value{Node: c, Source: v.Source}
+	for _, item := range v.Items() {
 		if _, ok := item.lookup("include"); ok {
 			*s = append(*s, d.include(item)...)
 			continue

@@ -124,7 +124,7 @@ func TestJSONSchemaRefuses(t *testing.T) {
 			stepWith("backup-dir", "{src: x, force: 1}"), stepWith("backup-dir", "{src: x, hidden: 1}"), stepWith("assert", "{src: x}"), stepWith("check-expiry", "{}"), stepWith("assert", "[]"),
 		},
 		schema.KindOverlay: {
-			"version: 1\n", "version: 1\nname: o\nsteps: [{off: x}]\n", "version: 1\nname: o\nsteps: [{id: a, off: true}]\n", "version: 1\nname: o\nsteps: [{id: a, off: ' '}]\n",
+			"name: o\n", "version: 1\nname: o\nsteps: [{off: x}]\n", "version: 1\nname: o\nsteps: [{id: a, off: true}]\n", "version: 1\nname: o\nsteps: [{id: a, off: ' '}]\n",
 			"version: 1\nname: o\nsteps: [{id: a, actoin: x}]\n", "version: 1\nname: o\nsteps: [{id: a, with: []}]\n",
 			"version: 1\nname: o\ninsert: [{steps: []}]\n", "version: 1\nname: o\ninsert: [{before: a, after: b, steps: []}]\n", "version: 1\nname: o\ninsert: [{before: a}]\n",
 			"version: 1\nname: o\ninsert: [{finally: a, plays: []}]\n", "version: 1\nname: o\ninsert: [{before: a, steps: [], plays: []}]\n", "version: 1\nname: o\ninsert: [{before: a, finally: b, steps: []}]\n",
@@ -134,7 +134,7 @@ func TestJSONSchemaRefuses(t *testing.T) {
 			"version: 1\n", "version: 1\nhosts: {}\n", "version: 1\nhosts: [a]\n", "version: 1\nhosts: {a: 10.0.0.1}\n", "version: 1\nhosts: {'a b': }\n", "version: 1\nhosts: {'!a': }\n",
 			"version: 1\nhosts: {'': }\n", "version: 1\nhosts: {all: }\n", "version: 1\nhosts: {a: }\ngroups: {all: }\n", "version: 1\nhosts: {a: {ssh: {port: 0}}}\n",
 			"version: 1\nhosts: {a: {ssh: {port: 65536}}}\n", "version: 1\nhosts: {a: {ssh: {sudo: maybe}}}\n", "version: 1\nhosts: {a: {connection: locl}}\n",
-			"version: 1\nhosts: {a: {vars: {x-y: 1}}}\n", "version: 1\nhosts: {a: {adress: x}}\n", "version: 1\nhosts: {a: {ssh: {keepalive: 5}}}\n", "version: 1\nhosts: {a: }\ngroups: {g: {hosts: a}}\n",
+			"version: 1\nhosts: {a: {vars: {x-y: 1}}}\n", "version: 1\nhosts: {a: {adress: x}}\n", "version: 1\nhosts: {a: {ssh: {keepalive: 5}}}\n", "version: 1\nhosts: {a: }\ngroups: {g: {hosts: {a: b}}}\n",
 			"version: 1\nhosts: {a: }\nsecrets: [s.age]\n",
 		},
 		schema.KindSecrets: {

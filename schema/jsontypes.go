@@ -15,7 +15,7 @@ type generator struct {
 }
 
 const (
-	durationPattern = `^(0|([0-9]+([.][0-9]+)?(ms|s|m|h|d|w))+)$`
+	durationPattern = `^(0|([0-9]+([.][0-9]+)?(ms|s|m|h|d|w|y))+)$`
 	codePattern     = `\$\{`
 	namePattern     = `^[^\s,!/'"]+$`
 )
@@ -54,14 +54,14 @@ func (g *generator) plain(t reflect.Type) *jsonSchema {
 			{Const: 0},
 		}}
 	case reflect.TypeFor[Items]():
-		return &jsonSchema{AnyOf: []*jsonSchema{{Type: "array"}, {Type: "string", Pattern: "^" + codePattern}}}
+		return &jsonSchema{Type: []string{"array", "string", "number", "object"}}
 	case reflect.TypeFor[Serial]():
 		size := &jsonSchema{Type: []string{"integer", "string"}, Minimum: "1", Pattern: `^(all|0*[1-9][0-9]*|0*([1-9][0-9]?|100)%)$`, ErrorMessage: "want a number from 1, a percentage or all"}
 		return &jsonSchema{AnyOf: []*jsonSchema{size, {Type: "array", MinItems: 1, Items: size}}}
 	case reflect.TypeFor[MaxFailures]():
 		return &jsonSchema{Type: []string{"integer", "string"}, Minimum: "0", Pattern: `^([0-9]+|0*([0-9]{1,2}|100)%)$`, ErrorMessage: "want a number or a percentage"}
 	case reflect.TypeFor[Steps]():
-		return &jsonSchema{Type: "array", Items: &jsonSchema{If: &jsonSchema{Required: []string{"include"}}, Then: g.reference(reflect.TypeFor[Inclusion]()), Else: g.reference(reflect.TypeFor[Step]())}}
+		return listOf(&jsonSchema{If: &jsonSchema{Required: []string{"include"}}, Then: g.reference(reflect.TypeFor[Inclusion]()), Else: g.reference(reflect.TypeFor[Step]())})
 	case reflect.TypeFor[Hosts]():
 		return &jsonSchema{AnyOf: []*jsonSchema{{Type: scalars()}, {Type: "array", MinItems: 1, Items: &jsonSchema{Type: scalars()}}}}
 	}
@@ -78,7 +78,7 @@ func (g *generator) plain(t reflect.Type) *jsonSchema {
 	case reflect.Float32, reflect.Float64:
 		return &jsonSchema{Type: "number"}
 	case reflect.Slice:
-		return &jsonSchema{Type: "array", Items: g.schemaOf(t.Elem())}
+		return listOf(g.schemaOf(t.Elem()))
 	case reflect.Map:
 		s := &jsonSchema{Type: "object"}
 		if t.Elem() != reflect.TypeFor[Value]() {
@@ -91,6 +91,11 @@ func (g *generator) plain(t reflect.Type) *jsonSchema {
 		return &jsonSchema{}
 	}
 	return &jsonSchema{Type: "integer"}
+}
+
+// listOf returns the schema of a list, for which a single item may stand.
+func listOf(item *jsonSchema) *jsonSchema {
+	return &jsonSchema{Items: item, If: &jsonSchema{Type: "array"}, Else: item}
 }
 
 // reference adds a struct's schema to the definitions and returns a reference to it.
@@ -145,6 +150,9 @@ func (g *generator) field(owner reflect.Type, f Field) *jsonSchema {
 		if g.args && target != s {
 			*target = jsonSchema{AnyOf: []*jsonSchema{{Enum: f.Enum}, {Type: "string", Pattern: codePattern}}}
 		}
+	}
+	if f.isCommand {
+		s.Else = &jsonSchema{Type: scalars(), Pattern: `^\S+$|` + codePattern, ErrorMessage: "want a list, not a command line"}
 	}
 	if f.Min != "" || f.Max != "" {
 		s.Minimum, s.Maximum = json.Number(f.Min), json.Number(f.Max)

@@ -50,8 +50,7 @@ func (v Value) itemWith(list, key string) (Value, bool) {
 	if !ok {
 		return Value{}, false
 	}
-	for _, c := range items.Node.Content {
-		item := Value{Node: c, Source: v.Source}
+	for _, item := range items.Items() {
 		if _, ok := item.lookup(key); ok {
 			return item, true
 		}

@@ -3,6 +3,7 @@ package schema
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strconv"
@@ -12,7 +13,7 @@ import (
 // Overlay is a YAML document that changes a playbook for one site.
 type Overlay struct {
 	Version     int              `yaml:"version" required:"true" doc:"the version of the language; 1"`
-	Name        Text             `yaml:"name" required:"true" doc:"the overlay's name"`
+	Name        Text             `yaml:"name" doc:"the overlay's name; by default that of its file"`
 	Description string           `yaml:"description" doc:"what it is for"`
 	Vars        map[string]Value `yaml:"vars" examples:"[{renew_before: 60d}]" doc:"variables; they override those of the playbook and its plays"`
 	Plays       []PlayPatch      `yaml:"plays" doc:"changes of plays"`
@@ -79,6 +80,9 @@ func ParseOverlay(src *Source) (*Overlay, error) {
 	}
 	d.Decode(top, o)
 	checkVersion(&d, top, o.Version)
+	if o.Name.Value == "" {
+		o.Name = Text{Value: strings.TrimSuffix(filepath.Base(src.Name), filepath.Ext(src.Name)), Pos: top.Pos()}
+	}
 	seen := map[string]Pos{}
 	for _, s := range o.Steps {
 		if first, dup := seen[s.ID.Value]; dup && s.ID.Value != "" {
@@ -92,7 +96,7 @@ func ParseOverlay(src *Source) (*Overlay, error) {
 	list, _ := top.lookup("insert")
 	newPlays, newSteps := map[string]Pos{}, map[string]Pos{}
 	for i, in := range o.Insert {
-		in.check(&d, Value{Node: list.Node.Content[i], Source: src}, newPlays, newSteps)
+		in.check(&d, list.Items()[i], newPlays, newSteps)
 	}
 	if err := d.Err(); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"reflect"
 	"regexp"
 	"strconv"
 	"strings"
@@ -69,9 +70,7 @@ type Retry struct {
 type Items struct{ Value }
 
 func (i *Items) unmarshal(d *Decoder, v Value) {
-	if v.Node.Kind != yaml.SequenceNode && !strings.HasPrefix(v.Node.Value, "${") {
-		d.Add(v.Pos(), "want a list, not %s", kindName(v.Node))
-	}
+	d.listItems(v, reflect.TypeFor[Value]())
 	i.Value = v
 }
 

@@ -23,8 +23,10 @@ func assignable(actual, target reflect.Type) bool {
 		return actual.Kind() == reflect.String || actual.Kind() == reflect.Bool || isNumber(actual.Kind())
 	case isNumber(target.Kind()):
 		return isNumber(actual.Kind()) && !duration
-	case target.Kind() == reflect.Slice:
-		return actual.Kind() == reflect.Slice && assignable(actual.Elem(), target.Elem())
+	case target.Kind() == reflect.Slice && actual.Kind() == reflect.Slice:
+		return assignable(actual.Elem(), target.Elem())
+	case target.Kind() == reflect.Slice: // a single value
+		return actual.Kind() != reflect.Bool && assignable(actual, target.Elem())
 	case target.Kind() == reflect.Map:
 		return actual.Kind() == reflect.Map || actual.Kind() == reflect.Struct
 	}

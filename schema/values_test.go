@@ -153,7 +153,7 @@ func TestPlainValues(t *testing.T) {
 func TestDuration(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"0": 0, "0s": 0, "90s": 90 * time.Second, "1.5h": 90 * time.Minute, "30d": 720 * time.Hour, "2w": 336 * time.Hour,
-		"1d12h": 36 * time.Hour, "250ms": 250 * time.Millisecond, "1h0m0s": time.Hour, "36600d": 36600 * 24 * time.Hour,
+		"5y": 1825 * 24 * time.Hour, "1d12h": 36 * time.Hour, "250ms": 250 * time.Millisecond, "1h0m0s": time.Hour, "36600d": 36600 * 24 * time.Hour,
 	} {
 		got, err := schema.ParseDuration(text)
 		require.NoError(t, err, text)
@@ -162,7 +162,7 @@ func TestDuration(t *testing.T) {
 		require.NoError(t, err, got.String())
 		require.Equal(t, got, again)
 	}
-	for _, text := range []string{"", " ", "5", "s", "-5s", "+5s", "5 s", "5s ", "5S", "1e3s", "5y", "1,5h", "٥s", "0x5s", "1..5s", "36601d", "99999999999999999999999w"} {
+	for _, text := range []string{"", " ", "5", "s", "-5s", "+5s", "5 s", "5s ", "5S", "1e3s", "5Y", "101y", "1,5h", "٥s", "0x5s", "1..5s", "36601d", "99999999999999999999999w"} {
 		_, err := schema.ParseDuration(text)
 		require.Error(t, err, text)
 	}

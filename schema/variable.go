@@ -107,6 +107,9 @@ func (d *Decoder) Read(v Value, kind string) any {
 	case "list":
 		var list []Value
 		d.Decode(v, &list)
+		if v.Node.Kind != yaml.SequenceNode && len(list) == 1 {
+			return []any{v.Plain()}
+		}
 	case "mapping":
 		var m map[string]Value
 		d.Decode(v, &m)

@@ -15,7 +15,7 @@ import (
 
 // RunCommand runs any program.
 type RunCommand struct {
-	Argv        []string `yaml:"argv" required:"true" examples:"[[systemctl, reload, haproxy]]" doc:"the program and its arguments, run without a shell"`
+	Argv        []string `yaml:"argv" command:"true" required:"true" examples:"[[systemctl, reload, haproxy]]" doc:"the program and its arguments, run without a shell"`
 	Env         []string `yaml:"env" examples:"[[LANG=C]]" doc:"additional environment variables, NAME=value"`
 	Stdin       string   `yaml:"stdin" secret:"true" examples:"[\"${vars.chat_token}\"]" doc:"standard input; never logged, so use it for secret variables"`
 	Creates     string   `yaml:"creates" examples:"[/etc/haproxy/client.pem]" doc:"a path that the command creates; if it exists, the command is not run"`
@@ -23,7 +23,7 @@ type RunCommand struct {
 	ChangedWhen string   `yaml:"changed_when" default:"true" doc:"an expression with rc, stdout and stderr: whether the command changed something; with read_only, whether the step counts as changed for others, which by default it does not"`
 	LogOutput   bool     `yaml:"log_output" doc:"the output is not secret: it is logged and reported, and available to a resumed run"`
 	FailedWhen  string   `yaml:"failed_when" default:"rc != 0" doc:"an expression with rc, stdout and stderr: whether the command failed"`
-	Undo        []string `yaml:"undo" examples:"[[systemctl, start, haproxy]]" doc:"the program and its arguments that undo the command, with the same env and stdin; a rollback runs it, also if the command has failed"`
+	Undo        []string `yaml:"undo" command:"true" examples:"[[systemctl, start, haproxy]]" doc:"the program and its arguments that undo the command, with the same env and stdin; a rollback runs it, also if the command has failed"`
 	Harmless    bool     `yaml:"harmless" doc:"a rollback has nothing to undo: the command only tells somebody, or a step in finally undoes it; a resumed run repeats it if it was cut off, or if finally has run since"`
 
 	ran     bool

@@ -287,7 +287,7 @@ plays:
   - id: a
     action: run-command
     with:
-      argv: systemctl reload haproxy #! Incorrect type. Expected "array".
+      argv: systemctl reload haproxy #! want a list, not a command line
       envv: [A=b] #! Property envv is not allowed.
   - id: b
     action: restart-container

@@ -44,7 +44,7 @@ type Channel struct {
 	Body    schema.Value           `yaml:"body" doc:"another body, for services with a format of their own: any YAML, sent as JSON, with ${title}, ${text}, ${severity}, ${about}, ${name}, ${machine}, ${time}, ${until} and ${id}"`
 	MaxText int                    `yaml:"max_text" doc:"bytes to which ${text} is shortened; 4000 if left out"`
 
-	Command []schema.Text `yaml:"command" doc:"program and arguments; it gets the message as JSON on its standard input"`
+	Command []schema.Text `yaml:"command" command:"true" doc:"program and arguments; it gets the message as JSON on its standard input"`
 
 	Mail []schema.Text `yaml:"mail" doc:"addresses that get an e-mail from the local sendmail"`
 	From schema.Text   `yaml:"from" doc:"sender of the e-mail; the local mail server's default if left out"`

@@ -40,17 +40,26 @@ func (l *loaded) isTrue(name string) bool {
 		}
 	}
 	for host := range l.inventory.Hosts {
-		value, on := common, false
+		value := common
 		for _, vars := range []map[string]schema.Value{l.inventory.VarsOf(host), l.set} {
 			if v, ok := vars[name]; ok {
 				value = v
 			}
 		}
-		if value.Node != nil && (value.Node.Decode(&on) == nil && on || len(value.Node.Content) > 0) {
+		if value.Node != nil && enables(value) {
 			return true
 		}
 	}
 	return false
+}
+
+// enables reports whether a value is true, or a list with items. A single value counts as such a list.
+func enables(value schema.Value) bool {
+	var on bool
+	if value.Node.Tag == "!!bool" {
+		return value.Node.Decode(&on) == nil && on
+	}
+	return len(value.Items()) > 0
 }
 
 // onlyWorkersFail reports whether a plan has changes, and has failed only on workers. Among hundreds,
