@@ -195,6 +195,9 @@ func (b *undoBuilder) how(a Applied, of originalStep) (Rollback, error) {
 	if err != nil {
 		return NotReverted, b.original.secrets.error(err)
 	}
+	if _, follows := action.(Follower); follows { // If it has also replaced files, the rollback restores these first.
+		return Reapplied, nil
+	}
 	return of.step.spec.rollback(action), nil
 }
 

@@ -18,10 +18,23 @@ type hostObserver interface {
 	// OtherHosts returns the selected hosts except the step's own, for reading, by name. It leaves out
 	// hosts that cannot be reached, and those that --limit excludes by name.
 	OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe
+
+	// OtherHost is the same for one host of the inventory. It returns nil where OtherHosts would leave it out.
+	OtherHost(ctx context.Context, name string) Probe
 }
 
 // OtherHosts implements hostObserver.
 func (r *recorder) OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe {
+	return r.observe(ctx, func(_ string, groups []string, active bool) bool { return wanted(groups, active) })
+}
+
+// OtherHost implements hostObserver.
+func (r *recorder) OtherHost(ctx context.Context, name string) Probe {
+	return r.observe(ctx, func(other string, _ []string, _ bool) bool { return other == name })[name]
+}
+
+// observe connects to the wanted hosts for reading.
+func (r *recorder) observe(ctx context.Context, wanted func(name string, groups []string, active bool) bool) map[string]Probe {
 	s := r.s
 	var mu sync.Mutex
 	var dialing sync.WaitGroup
@@ -31,7 +44,7 @@ func (r *recorder) OtherHosts(ctx context.Context, wanted hostFilter) map[string
 			continue
 		}
 		other := s.observed.host(name)
-		if !wanted(host.Groups, other.working && !host.excluded) {
+		if !wanted(name, host.Groups, other.working && !host.excluded) {
 			continue
 		}
 		dialing.Go(func() {
@@ -61,6 +74,23 @@ func (f *planProbe) OtherHosts(ctx context.Context, wanted hostFilter) map[strin
 func otherHosts(ctx context.Context, p Probe, wanted hostFilter) map[string]Probe {
 	if observer, ok := p.(hostObserver); ok {
 		return observer.OtherHosts(ctx, wanted)
+	}
+	return nil
+}
+
+// OtherHost implements hostObserver.
+func (r readOnly) OtherHost(ctx context.Context, name string) Probe {
+	return otherHost(ctx, r.Probe, name)
+}
+
+// OtherHost implements hostObserver.
+func (f *planProbe) OtherHost(ctx context.Context, name string) Probe {
+	return otherHost(ctx, f.Probe, name)
+}
+
+func otherHost(ctx context.Context, p Probe, name string) Probe {
+	if observer, ok := p.(hostObserver); ok {
+		return observer.OtherHost(ctx, name)
 	}
 	return nil
 }

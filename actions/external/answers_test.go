@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/csr"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/schema"
@@ -48,12 +49,12 @@ func TestAnswersOfCAs(t *testing.T) {
 		"PKCS#7 as DER":    binary,
 		"Active Directory": strings.ReplaceAll(bundle, "PKCS7", "CERTIFICATE"),
 	} {
-		list, err := certificatesIn([]byte(data))
+		list, err := csr.CertificatesIn([]byte(data))
 		require.NoError(t, err, form)
 		require.Equal(t, der, string(list[len(list)-1].Raw), form)
 	}
 	for i := range len(binary) {
-		_, err := certificatesIn([]byte(binary[:i]))
+		_, err := csr.CertificatesIn([]byte(binary[:i]))
 		require.Error(t, err, "cut off after %d bytes", i)
 	}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/csr"
 	"certbook/actions/internal/issue"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -27,10 +28,10 @@ type InstallCerts struct {
 	Dir    string          `yaml:"dir" default:"/var/lib/certbook/requests" doc:"the directory on the host with the keys; the same as for request-certs"`
 	Partly bool            `yaml:"partly" doc:"install those that are signed, and report the others instead of failing"`
 
-	targets   []kube.Found      // the certificates to replace, as Check found them
-	signed    map[string]answer // the new certificate of each, as judge accepted it
-	requests  []issue.Request   // their replacements
-	findings  []engine.Finding  // for those that are not signed yet, and for copies that Apply has left
+	targets   []kube.Found          // the certificates to replace, as Check found them
+	signed    map[string]csr.Answer // the new certificate of each, as judge accepted it
+	requests  []issue.Request       // their replacements
+	findings  []engine.Finding      // for those that are not signed yet, and for copies that Apply has left
 	files     issue.Files
 	applied   bool
 	workspace engine.Workspace
@@ -103,7 +104,7 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 		_, notAfter := t.Validity()
 		state := t.State(now, a.Before.Std())
 		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), Why: state.Why(a.Before.Std()), Cost: node.ReplacementCost(t, now, 100*time.Millisecond),
-			From: fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), To: "as in " + a.signed[t.Name].path})
+			From: fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), To: "as in " + a.signed[t.Name].Path})
 	}
 	return res, nil
 }
@@ -139,19 +140,19 @@ func (a *InstallCerts) judge(ctx context.Context, p engine.Probe) error {
 	if err != nil {
 		return err
 	}
-	have, err := readRequests(ctx, p, a.Dir, a.targets)
+	have, err := csr.ReadRequests(ctx, p, a.Dir, a.targets)
 	if err != nil {
 		return err
 	}
 	found := kube.Inventory(layout, nil)
-	returned, err := readAnswers(a.From)
+	returned, err := csr.ReadAnswers(a.From)
 	if err != nil {
 		return err
 	}
-	a.signed, a.requests = map[string]answer{}, nil
+	a.signed, a.requests = map[string]csr.Answer{}, nil
 	var problems, absent []string
 	for _, t := range a.targets {
-		signed, err := returned.to(t.Name, have.public[t.Name])
+		signed, err := returned.To(t.Name, have.Public[t.Name])
 		switch {
 		case err != nil:
 			problems = append(problems, fmt.Sprintf("%s: %v", t.Name, err))
@@ -173,19 +174,19 @@ func (a *InstallCerts) judge(ctx context.Context, p engine.Probe) error {
 		}
 		var wrong []string // a CA may have been asked again after a wrong certificate
 		for _, s := range signed {
-			findings := request.Judge(s.certs[0], have.public[t.Name], now)
+			findings := request.Judge(s.Certs[0], have.Public[t.Name], now)
 			if !kube.HasFatal(findings) {
-				request.Issuer = &issue.External{Chain: s.certs, KeyFile: path.Join(a.Dir, t.Name+".key")}
+				request.Issuer = &issue.External{Chain: s.Certs, KeyFile: path.Join(a.Dir, t.Name+".key")}
 				a.requests = append(a.requests, request)
 				a.signed[t.Name], wrong = s, nil
 				break
 			}
-			wrong = append(wrong, fmt.Sprintf("%s: %s", s.path, kube.Explain(findings)))
+			wrong = append(wrong, fmt.Sprintf("%s: %s", s.Path, kube.Explain(findings)))
 		}
 		problems = append(problems, wrong...)
 	}
 	if len(absent) > 0 {
-		problems = append(problems, returned.unused(nil)...)
+		problems = append(problems, returned.Unused(nil)...)
 		problems = append(problems, display.Message("not signed yet: %s; sign the requests in %s, save the certificates next to them, and run again", strings.Join(absent, ", "), a.From))
 	}
 	if len(problems) > 0 {

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/csr"
 	"certbook/actions/internal/issue"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -72,26 +72,26 @@ func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	if err != nil {
 		return engine.Result{}, err
 	}
-	have, err := readRequests(ctx, p, a.Dir, targets)
+	have, err := csr.ReadRequests(ctx, p, a.Dir, targets)
 	if err != nil {
 		return engine.Result{}, err
 	}
 	out := Requests{To: a.To}
 	res := engine.Result{}
-	var returned answers
+	var returned csr.Answers
 	if len(targets) > 0 {
-		if returned, err = readAnswers(a.To); err != nil {
+		if returned, err = csr.ReadAnswers(a.To); err != nil {
 			return res, err
 		}
 	}
 	for _, t := range targets {
-		problem := have.problem(t)
+		problem := have.Problem(t)
 		if problem == "" {
 			sent, err := controller.Exchange(a.To).Read(t.Name, ".csr")
 			if err != nil {
 				return res, err
 			}
-			if !bytes.Equal(sent, have.files[t.Name]) {
+			if !bytes.Equal(sent, have.Files[t.Name]) {
 				problem = "the request on the controller is missing or different"
 			} else if a.Identify {
 				problem, err = a.identified(t, sent)
@@ -101,7 +101,7 @@ func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 			}
 		}
 		if problem != "" {
-			if _, err := kube.RequestConfig(t.Leaf()); err != nil && have.problem(t) != "" {
+			if _, err := kube.RequestConfig(t.Leaf()); err != nil && have.Problem(t) != "" {
 				return res, fmt.Errorf("%s: %w", t.Name, err)
 			}
 			res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, From: problem, To: "requested"})
@@ -109,7 +109,7 @@ func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 		}
 		out.Requested = append(out.Requested, t.Name)
 		res.Done = append(res.Done, engine.Change{Subject: t.Name, To: "requested: " + controller.Exchange(a.To).File(t.Name, ".csr")})
-		signed, err := returned.to(t.Name, have.public[t.Name])
+		signed, err := returned.To(t.Name, have.Public[t.Name])
 		if err != nil {
 			return res, err
 		}
@@ -118,18 +118,15 @@ func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 		}
 	}
 	if len(out.Unsigned) > 0 {
-		res.Warnings = returned.unused(targets)
+		res.Warnings = returned.Unused(targets)
 	}
 	res.Outputs = out
 	return res, nil
 }
 
-// identitySuffix is the suffix of the file that proves which node a request comes from.
-const identitySuffix = ".identity"
-
 // identified says why the controller cannot tell which node a request comes from, or "".
 func (a *RequestCerts) identified(t kube.Found, request []byte) (string, error) {
-	identity, err := controller.Exchange(a.To).Read(t.Name, identitySuffix)
+	identity, err := controller.Exchange(a.To).Read(t.Name, csr.IdentitySuffix)
 	if err != nil {
 		return "", err
 	}
@@ -149,7 +146,7 @@ func (a *RequestCerts) identify(ctx context.Context, p engine.Probe, t kube.Foun
 	if signature == nil {
 		return display.Errorf("%s has no key that can sign the request; %s", t.KeyPath, rejoin)
 	}
-	return controller.Exchange(a.To).Write(t.Name, identitySuffix, kube.Identity(t.Leaf(), signature))
+	return controller.Exchange(a.To).Write(t.Name, csr.IdentitySuffix, kube.Identity(t.Leaf(), signature))
 }
 
 // Apply implements engine.Applier.
@@ -158,40 +155,13 @@ func (a *RequestCerts) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	have, err := readRequests(ctx, h, a.Dir, targets)
+	have, err := csr.Send(ctx, h, a.Dir, controller.Exchange(a.To), targets)
 	if err != nil {
 		return err
 	}
 	for _, t := range targets {
-		if have.problem(t) == "" {
-			continue
-		}
-		config, err := kube.RequestConfig(t.Leaf())
-		if err != nil {
-			return fmt.Errorf("%s: %w", t.Name, err)
-		}
-		key, err := kube.RequestKeyArgs(t.Leaf())
-		if err != nil {
-			return fmt.Errorf("%s: %w", t.Name, err)
-		}
-		request := engine.Script("create a key and a request with openssl", requestScript, append([]string{h.Path(a.Dir), t.Name}, key...)...)
-		request.Stdin = config
-		if _, err := h.Exec(ctx, request); err != nil {
-			return fmt.Errorf("%s: %w", t.Name, err)
-		}
-	}
-	if have, err = readRequests(ctx, h, a.Dir, targets); err != nil {
-		return err
-	}
-	for _, t := range targets {
-		if problem := have.problem(t); problem != "" {
-			return fmt.Errorf("%s: the new request is wrong: %s", t.Name, problem)
-		}
-		if err := controller.Exchange(a.To).Write(t.Name, ".csr", have.files[t.Name]); err != nil {
-			return err
-		}
 		if a.Identify {
-			if err := a.identify(ctx, h, t, have.files[t.Name]); err != nil {
+			if err := a.identify(ctx, h, t, have.Files[t.Name]); err != nil {
 				return fmt.Errorf("%s: %w", t.Name, err)
 			}
 		}
@@ -232,62 +202,4 @@ func elsewhere(ctx context.Context, p engine.Probe, before time.Duration, names 
 		return nil, fmt.Errorf("%s", strings.Join(problems, "; "))
 	}
 	return list, nil
-}
-
-// requests has the requests on a host, by name.
-type requests struct {
-	files  map[string][]byte
-	public map[string][]byte // of their keys, as SubjectPublicKeyInfo
-}
-
-func readRequests(ctx context.Context, p engine.Probe, dir string, targets []kube.Found) (requests, error) {
-	r := requests{files: map[string][]byte{}, public: map[string][]byte{}}
-	if len(targets) == 0 {
-		return r, nil
-	}
-	var files, keys []string
-	for _, t := range targets {
-		files = append(files, path.Join(dir, t.Name+".csr"))
-		keys = append(keys, path.Join(dir, t.Name+".key"))
-	}
-	list, err := p.ReadFiles(ctx, files...)
-	if err != nil {
-		return r, fmt.Errorf("requests: %w", err)
-	}
-	for _, f := range list {
-		if f.Err != "" {
-			return r, fmt.Errorf("%s: %s", f.Path, f.Err)
-		}
-		r.files[strings.TrimSuffix(path.Base(f.Path), ".csr")] = f.Data
-	}
-	public, err := p.PublicKeys(ctx, keys...)
-	if err != nil {
-		return r, fmt.Errorf("keys of the requests: %w", err)
-	}
-	for i, t := range targets {
-		r.public[t.Name] = public[keys[i]]
-	}
-	return r, nil
-}
-
-// problem says why there is no valid request for a certificate, or "".
-func (r requests) problem(f kube.Found) string {
-	data, ok := r.files[f.Name]
-	if !ok {
-		return "no request"
-	}
-	req, err := kube.ParseRequest(data)
-	if err != nil {
-		return err.Error()
-	}
-	if err := kube.SameRequest(req, f.Leaf()); err != nil {
-		return "the request is for another certificate: " + err.Error()
-	}
-	switch key := r.public[f.Name]; {
-	case !bytes.Equal(req.RawSubjectPublicKeyInfo, key):
-		return "the private key of the request is missing"
-	case bytes.Equal(f.Leaf().RawSubjectPublicKeyInfo, key):
-		return "the request belongs to the current certificate"
-	}
-	return ""
 }

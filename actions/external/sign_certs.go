@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/csr"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
@@ -160,17 +161,17 @@ func (w *waiting) judge(ca []*x509.Certificate, nodes pki.Nodes) (isSigned bool,
 	if err != nil {
 		return false, err
 	}
-	returned, err := readAnswers(string(w.dir))
+	returned, err := csr.ReadAnswers(string(w.dir))
 	if err != nil {
 		return false, err
 	}
-	signed, err := returned.to(w.name, req.RawSubjectPublicKeyInfo)
+	signed, err := returned.To(w.name, req.RawSubjectPublicKeyInfo)
 	return len(signed) > 0, err
 }
 
 // checkNode returns an error unless the host of a kubelet's request is the node that it asks for.
 func (w *waiting) checkNode(req *x509.CertificateRequest, ca []*x509.Certificate, nodes pki.Nodes) error {
-	identity, err := w.dir.Read(w.name, identitySuffix)
+	identity, err := w.dir.Read(w.name, csr.IdentitySuffix)
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,14 @@ func Read(ctx context.Context, p engine.Probe) (pki.Credentials, error) {
 	return now, err
 }
 
+// Layout reads the files of kubeadm on any host. Unlike node.Survey, it never answers from a plan's memory of
+// the step's own host.
+func Layout(ctx context.Context, p engine.Probe) (kube.Layout, error) {
+	r := &reading{probe: p, patterns: kube.Patterns()}
+	err := r.survey(ctx)
+	return r.before.layout, err
+}
+
 // Preview returns what a host has now, and what it would have after some edits.
 func Preview(ctx context.Context, p engine.Probe, edits []Edit) (before, after pki.Credentials, err error) {
 	r := &reading{probe: p, patterns: append(kube.Patterns(), keptKeys), edits: edits}

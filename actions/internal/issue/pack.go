@@ -32,7 +32,7 @@ func (r Request) pack(ctx context.Context, h engine.Host, file string, d draft, 
 	case kube.KindKubeconfig:
 		file, err = r.packKubeconfig(ctx, h, file, d, chain)
 	case kube.KindPEM:
-		err = packPEM(ctx, h, file, d, chain)
+		err = r.packPEM(ctx, h, file, d, chain)
 	default:
 		return r.packPair(ctx, h, file, d, chain)
 	}
@@ -51,19 +51,24 @@ func (r Request) pack(ctx context.Context, h engine.Host, file string, d draft, 
 	return []engine.Copy{{Src: file, Dst: r.Path}}, nil
 }
 
+// publicText returns what the file of a certificate contains, except a key.
+func (r Request) publicText(chain []*x509.Certificate) []byte {
+	return append(certificate.EncodeChain(chain), r.OtherBlocks...)
+}
+
 // packPair packs a certificate whose key has a file of its own.
 func (r Request) packPair(ctx context.Context, h engine.Host, file string, d draft, chain []*x509.Certificate) ([]engine.Copy, error) {
 	if d.certFile != "" && len(chain) == len(d.chain) {
 		file = d.certFile
-	} else if err := h.WriteFile(ctx, file, certificate.EncodeChain(chain), engine.FileOptions{}); err != nil {
+	} else if err := h.WriteFile(ctx, file, r.publicText(chain), engine.FileOptions{}); err != nil {
 		return nil, err
 	}
 	return []engine.Copy{{Src: d.keyFile, Dst: r.KeyPath}, {Src: file, Dst: r.Path}}, nil
 }
 
-// packPEM writes certificate and key to one file, as the kubelet does.
-func packPEM(ctx context.Context, h engine.Host, file string, d draft, chain []*x509.Certificate) error {
-	if err := h.WriteFile(ctx, file, certificate.EncodeChain(chain), engine.FileOptions{}); err != nil {
+// packPEM writes certificate and key to one file, as the kubelet and haproxy want them.
+func (r Request) packPEM(ctx context.Context, h engine.Host, file string, d draft, chain []*x509.Certificate) error {
+	if err := h.WriteFile(ctx, file, r.publicText(chain), engine.FileOptions{}); err != nil {
 		return err
 	}
 	_, err := h.Exec(ctx, engine.Script("join certificate and key", appendKeyScript, h.Path(file), h.Path(d.keyFile)))

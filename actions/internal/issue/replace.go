@@ -41,6 +41,9 @@ type Request struct {
 	// Intermediates follow the new certificate in its file. By default it keeps those of the old one.
 	Intermediates []*x509.Certificate
 
+	// OtherBlocks is PEM that a file with the certificate keeps beside it, such as the DH parameters of haproxy.
+	OtherBlocks []byte
+
 	Kubeconfig Kubeconfig // only for a certificate in a kubeconfig
 }
 

@@ -1,4 +1,4 @@
-package external
+package csr
 
 import (
 	"bytes"
@@ -21,9 +21,9 @@ var armored = lazy.Regexp(`-----BEGIN ([A-Z0-9# ]+)-----([^-]*)-----END `)
 // its square.
 const maxDER = 64 << 10
 
-// certificatesIn returns the certificates in a file from a CA: X.509 or PKCS#7, each as DER, PEM or
+// CertificatesIn returns the certificates in a file from a CA: X.509 or PKCS#7, each as DER, PEM or
 // bare base64. The label of PEM does not say which: Active Directory calls both CERTIFICATE.
-func certificatesIn(data []byte) ([]*x509.Certificate, error) {
+func CertificatesIn(data []byte) ([]*x509.Certificate, error) {
 	if list, err := fromDER(data); err == nil {
 		return list, nil
 	}

@@ -1,4 +1,4 @@
-package external
+package csr
 
 import (
 	"bytes"
@@ -16,29 +16,30 @@ import (
 	"certbook/actions/kube/certificate"
 )
 
-// answers are the files that lie beside the requests of a host. A certificate belongs to the
+// Answers are the files that lie beside the requests of a host. A certificate belongs to the
 // request that has its key, whatever its file is called.
-type answers struct {
-	files     []answer
+type Answers struct {
+	files     []Answer
 	requested map[string]bool // the keys of all requests there
 }
 
-// answer is a file from a CA.
-type answer struct {
-	path  string
-	certs []*x509.Certificate
+// Answer is a file from a CA.
+type Answer struct {
+	Path  string
+	Certs []*x509.Certificate
 	err   error // why there are none
 }
 
-func readAnswers(dir string) (answers, error) {
-	all := answers{requested: map[string]bool{}}
+// ReadAnswers reads a directory of the controller, which need not exist.
+func ReadAnswers(dir string) (Answers, error) {
+	all := Answers{requested: map[string]bool{}}
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return all, fmt.Errorf("on the controller: %w", err)
 	}
 	for _, e := range entries {
-		a, ext := answer{path: filepath.Join(dir, e.Name())}, filepath.Ext(e.Name())
-		if info, err := os.Stat(a.path); err != nil || !info.Mode().IsRegular() || strings.HasPrefix(e.Name(), ".") || ext == identitySuffix {
+		a, ext := Answer{Path: filepath.Join(dir, e.Name())}, filepath.Ext(e.Name())
+		if info, err := os.Stat(a.Path); err != nil || !info.Mode().IsRegular() || strings.HasPrefix(e.Name(), ".") || ext == IdentitySuffix {
 			continue
 		}
 		data, err := controller.Exchange(dir).Read(e.Name(), "")
@@ -49,29 +50,29 @@ func readAnswers(dir string) (answers, error) {
 			continue
 		}
 		if a.err = err; err == nil {
-			a.certs, a.err = certificatesIn(data)
+			a.Certs, a.err = CertificatesIn(data)
 		}
 		all.files = append(all.files, a)
 	}
 	return all, nil
 }
 
-// to returns the certificates for the request with this name and key, each followed by its issuers
+// To returns the certificates for the request with this name and key, each followed by its issuers
 // from the same file. That of NAME.crt comes first. If there is none, it is an error that NAME.crt
 // cannot be read.
-func (all answers) to(name string, key []byte) ([]answer, error) {
-	var list []answer
+func (all Answers) To(name string, key []byte) ([]Answer, error) {
+	var list []Answer
 	var unreadable error
 	for _, a := range all.files {
 		at := len(list)
-		if filepath.Base(a.path) == name+".crt" {
+		if filepath.Base(a.Path) == name+".crt" {
 			if at = 0; a.err != nil {
-				unreadable = fmt.Errorf("%s: %w", a.path, a.err)
+				unreadable = fmt.Errorf("%s: %w", a.Path, a.err)
 			}
 		}
-		for _, c := range a.certs {
+		for _, c := range a.Certs {
 			if bytes.Equal(c.RawSubjectPublicKeyInfo, key) {
-				list = slices.Insert(list, at, answer{path: a.path, certs: chainOf(c, a.certs)})
+				list = slices.Insert(list, at, Answer{Path: a.Path, Certs: chainOf(c, a.Certs)})
 			}
 		}
 	}
@@ -90,22 +91,22 @@ func chainOf(c *x509.Certificate, others []*x509.Certificate) []*x509.Certificat
 	return chain
 }
 
-// unused says of each file that fits no request why it does not. It leaves out files with the
+// Unused says of each file that fits no request why it does not. It leaves out files with the
 // present certificate of one of old, which remain from the last renewal.
-func (all answers) unused(old []kube.Found) []string {
+func (all Answers) Unused(old []kube.Found) []string {
 	known := func(c *x509.Certificate) bool {
 		return all.requested[string(c.RawSubjectPublicKeyInfo)] || slices.ContainsFunc(old, func(f kube.Found) bool { return c.Equal(f.Leaf()) })
 	}
 	var list []string
 	for _, a := range all.files {
-		switch leaf := slices.IndexFunc(a.certs, func(c *x509.Certificate) bool { return !c.IsCA }); {
+		switch leaf := slices.IndexFunc(a.Certs, func(c *x509.Certificate) bool { return !c.IsCA }); {
 		case a.err != nil:
-			list = append(list, fmt.Sprintf("%s: %v", a.path, a.err))
-		case slices.ContainsFunc(a.certs, known):
+			list = append(list, fmt.Sprintf("%s: %v", a.Path, a.err))
+		case slices.ContainsFunc(a.Certs, known):
 		case leaf < 0:
-			list = append(list, a.path+": fits no request: it contains only certificates of CAs")
+			list = append(list, a.Path+": fits no request: it contains only certificates of CAs")
 		default:
-			list = append(list, fmt.Sprintf("%s: fits no request: its certificate for %q has another key, perhaps that of another host or an earlier request", a.path, certificate.Subject(a.certs[leaf])))
+			list = append(list, fmt.Sprintf("%s: fits no request: its certificate for %q has another key, perhaps that of another host or an earlier request", a.Path, certificate.Subject(a.Certs[leaf])))
 		}
 	}
 	return list
