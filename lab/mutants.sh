@@ -36,4 +36,4 @@ git checkout -q "$kept" -- .
 git commit -qm 'Bring the sample back'
 
 GOFLAGS='-tags=full -trimpath -buildvcs=false -vet=off -ldflags=-w -parallel=8' "$dir/bin/gremlins" unleash --diff "$sample" \
-	--invert-logical --invert-loopctrl --output-statuses lctv --timeout-coefficient 12 --workers "${WORKERS:-2}" .
+	--invert-logical --invert-loopctrl --output-statuses lctv --timeout-coefficient 3 --workers "${WORKERS:-2}" .
