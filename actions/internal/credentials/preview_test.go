@@ -5,10 +5,12 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"certbook/actions/internal/credentials/clustertest"
 	"certbook/actions/internal/pki"
+	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host"
@@ -317,4 +319,27 @@ func TestPeerIsReadWhileItChanges(t *testing.T) {
 	peers, err := Peers(t.Context(), m1, false)
 	require.NoError(t, err)
 	require.Len(t, peers[0].CAKeys, len(pki.Names), "the kept key is not among them")
+}
+
+// failsLater is a host that can be read a number of times, and then no more.
+type failsLater struct {
+	engine.Host
+	reads atomic.Int32
+	limit int32
+}
+
+func (h *failsLater) ReadFiles(ctx context.Context, patterns ...string) ([]engine.File, error) {
+	if h.reads.Add(1) > h.limit {
+		return nil, errors.New("connection lost")
+	}
+	return h.Host.ReadFiles(ctx, patterns...)
+}
+
+func TestPeerIsReadOnce(t *testing.T) {
+	m2 := clustertest.New(t).Master("m2")
+	counted := &failsLater{Host: m2, limit: 1000}
+	_, _, err := (&reading{probe: counted, patterns: kube.Patterns()}).read(t.Context())
+	require.NoError(t, err)
+	_, err = readPeer(t.Context(), &failsLater{Host: m2, limit: counted.reads.Load()})
+	require.NoError(t, err)
 }
