@@ -138,7 +138,7 @@ func (x *execution) queryExcluded(ctx context.Context, p *PlannedPlay) bool {
 			names = append(names, name)
 		}
 	}
-	x.each(names, func(h *hostState) {
+	x.forEachHost(names, func(h *hostState) {
 		first := ""
 		x.dial(ctx, h)
 		h.host = h.conn
@@ -167,8 +167,8 @@ func (x *execution) queryExcluded(ctx context.Context, p *PlannedPlay) bool {
 		}
 		x.emit(Event{Kind: HostUnreachable, Play: p.Name, Host: h.name, Error: err.Error(), Tolerated: h.err == nil})
 	})
-	if x.failed(names) {
-		x.fail()
+	if x.failures(names) > 0 {
+		x.noteFailure()
 		return false
 	}
 	x.mu.Lock()

@@ -14,56 +14,157 @@ import (
 	"github.com/hashicorp/go-multierror"
 )
 
-// Replay folds the events of an operation, a run and those that resumed it, into its report. All
-// that is shown about an operation comes from here, during a run and from its logs. These do not
+// Replay turns the events of an operation, a run and those that resumed it, into its report. All
+// that is shown about an operation comes from here, during a run and from its logs. The logs do not
 // have the titles of steps, what changes cost, or all outputs.
 type Replay struct {
 	Registry Registry // describes the actions
 
-	report      Report
-	hosts       map[string]*replayedHost
-	clock       int // counts the events
-	interrupted bool
-	locked      bool // the run has failed because another one was working
+	log *loggedOperation // nil before the first event
+
+	// inherited has what earlier attempts have found, if a run resumes them without having their events.
+	inherited earlierAttempts
 }
 
 // Add processes the next event. The logs of an operation come one after the other, oldest first.
 func (r *Replay) Add(e Event) { r.add(e, r.Registry[e.Action]) }
 
 func (r *Replay) add(e Event, spec Spec) {
-	r.clock++
-	switch e.Kind {
-	case RunStarted:
-		r.begin(e)
-	case PlayStarted:
-		r.report.Plays = append(r.report.Plays, PlayReport{Name: e.Play, Batches: [][]string{e.Hosts}})
-	case Interrupted:
-		r.interrupted = true
-	case RunFinished:
-		r.report.Ended, r.report.Outcome, r.report.Left = e.Time, e.Outcome, e.Left
-		r.report.AttentionOnly, r.locked = e.Waits, e.Locked
+	resumes := e.Origin != nil && e.Origin.Resumes != ""
+	if e.Kind == RunStarted && !resumes { // A new operation begins.
+		*r = Replay{Registry: r.Registry}
 	}
-	if h := r.hosts[e.Host]; h != nil { // otherwise only read, or not about a host
-		h.add(e, spec, r.clock)
+	if r.log == nil {
+		r.log = newLoggedOperation()
+	}
+	r.log.add(e, spec)
+}
+
+// state returns what the events add up to. Before the first one, that is an empty state.
+func (r *Replay) state() *loggedOperation {
+	if r.log == nil {
+		return newLoggedOperation()
+	}
+	return r.log
+}
+
+// Report returns the report so far. Without its last event, a run has no outcome.
+func (r *Replay) Report() *Report {
+	op := r.state()
+	attempt := op.attempt
+	rep := &Report{
+		Run:           RunInfo{ID: attempt.id, Started: attempt.started, Plan: attempt.origin.Plan},
+		Ended:         attempt.finished,
+		Outcome:       attempt.outcome,
+		AttentionOnly: attempt.attentionOnly,
+		Left:          attempt.left,
+		Plays:         attempt.plays,
+		Order:         op.order,
+		Hosts:         map[string]*HostReport{},
+		Steps:         map[string][]*StepReport{},
+	}
+	hasStepsLeft := hostsOf(rep.Left)
+	errs := &multierror.Error{ErrorFormat: display.Errors}
+	for _, name := range rep.Order {
+		host := r.hostReport(name)
+		rep.Hosts[name] = host
+		rep.Steps[name] = op.hosts[name].stepReports()
+		switch {
+		case host.Err != nil:
+			errs = multierror.Append(errs, fmt.Errorf("%s: %w", name, host.Err))
+		case hasStepsLeft[name] && !rep.Run.Plan:
+			host.Outcome = unfinishedOutcome(rep.Steps[name], attempt.interrupted)
+		}
+	}
+	rep.Err = errs.ErrorOrNil()
+	if attempt.locked {
+		rep.Err = loggedLockError{cmp.Or(rep.Err, errors.New("locked by another run"))}
+	}
+	r.Registry.conclude(rep)
+	return rep
+}
+
+// hostsOf returns the hosts in a list of steps, which are named HOST/STEP.
+func hostsOf(steps []string) map[string]bool {
+	hosts := map[string]bool{}
+	for _, step := range steps {
+		host, _, _ := strings.Cut(step, "/")
+		hosts[host] = true
+	}
+	return hosts
+}
+
+// hostReport returns how the operation has left a host. It ignores what steps have seen in a state that was
+// rolled back afterwards.
+func (r *Replay) hostReport(name string) *HostReport {
+	h := r.log.hosts[name]
+	found := hostState{findings: slices.Clone(r.inherited.findings[name])}
+	due := r.inherited.due[name]
+	for _, o := range h.observations {
+		isEvidence := o.spec.Logged && !o.tolerated
+		if isEvidence && h.rolledBack(o.at) {
+			continue
+		}
+		found.addFindings(&PlannedStep{Action: o.action, spec: o.spec}, o.status, o.tolerated, o.findings)
+		if !o.due.IsZero() && !h.rolledBack(o.at) {
+			due = o.due
+		}
+	}
+	return &HostReport{
+		Outcome:     h.outcome,
+		Err:         h.err,
+		Findings:    found.openFindings(),
+		Unreachable: h.dialErr != nil,
+		Due:         due,
+		Outdated:    h.changedSince(0),
 	}
 }
 
-// begin starts an attempt. Hosts that it does not work on stay as earlier ones have left them.
-func (r *Replay) begin(e Event) {
-	origin := cmp.Or(e.Origin, &Origin{})
-	if origin.Resumes == "" || r.hosts == nil {
-		r.hosts, r.report.Order = map[string]*replayedHost{}, nil
-	}
-	r.report = Report{Run: RunInfo{ID: e.Run, Started: e.Time, Plan: origin.Plan}, Order: r.report.Order}
-	r.interrupted, r.locked = false, false
-	for _, h := range r.hosts {
-		h.err, h.dialErr = nil, nil
-	}
-	for _, name := range e.Hosts {
-		if r.hosts[name] == nil {
-			r.hosts[name], r.report.Order = &replayedHost{latest: map[[2]string]*replayedStep{}}, append(r.report.Order, name)
+// stepReports returns the results of a host's steps, and marks the evidence that is no longer true.
+func (t *timeline) stepReports() []*StepReport {
+	var steps []*StepReport
+	for _, result := range t.results {
+		step := result.StepReport
+		if result.evidence {
+			step.Discarded = t.rolledBack(result.at)
+			step.Outdated = step.Discarded || t.changedSince(result.at)
 		}
-		r.hosts[name].outcome = OutcomeNotReached
+		steps = append(steps, &step)
+	}
+	return steps
+}
+
+// complete turns the report of a run, whose events were added, into that of its operation. It keeps
+// what events do not have: the types of errors, and details of the run's own steps.
+func (r *Replay) complete(rep *Report) {
+	rep.Order = r.log.order
+	for _, name := range rep.Order {
+		h := r.log.hosts[name]
+		for _, own := range rep.Steps[name] {
+			if result := h.latest[playStep{own.Play, own.ID}]; result != nil && result.run == rep.Run.ID {
+				result.addDetails(own)
+			}
+		}
+		host := r.hostReport(name)
+		if own := rep.Hosts[name]; own != nil {
+			host.Outcome = own.Outcome
+			host.Err = own.Err
+			host.Unreachable = own.Unreachable
+		}
+		rep.Hosts[name] = host
+		rep.Steps[name] = h.stepReports()
+	}
+}
+
+// addDetails replaces a result with the fuller report that the run has made of the same step. The status and
+// the changes remain, because they include the work of earlier attempts.
+func (r *loggedResult) addDetails(own *StepReport) {
+	logged := r.StepReport
+	r.StepReport = *own
+	r.Status = logged.Status
+	r.Done = logged.Done
+	if len(own.Changes) == 0 {
+		r.Changes = logged.Changes
 	}
 }
 
@@ -80,93 +181,5 @@ func loggedOutputs(logged map[string]any, outputs any) any {
 	return out.Elem().Interface()
 }
 
-// Report returns the report so far. Without its last event, a run has no outcome.
-func (r *Replay) Report() *Report {
-	rep := r.report
-	rep.Hosts, rep.Steps = map[string]*HostReport{}, map[string][]*StepReport{}
-	errs := &multierror.Error{ErrorFormat: display.Errors}
-	left := map[string]bool{}
-	for _, step := range rep.Left {
-		host, _, _ := strings.Cut(step, "/")
-		left[host] = true
-	}
-	for _, name := range rep.Order {
-		h := r.hosts[name]
-		rep.Hosts[name], rep.Steps[name] = h.report()
-		if h.err == nil && left[name] && !rep.Run.Plan {
-			rep.Hosts[name].Outcome = (&hostState{reports: rep.Steps[name]}).unfinished(r.interrupted)
-		}
-		if h.err != nil {
-			errs = multierror.Append(errs, fmt.Errorf("%s: %w", name, h.err))
-		}
-	}
-	if rep.Err = errs.ErrorOrNil(); r.locked {
-		rep.Err = loggedLockError{cmp.Or(rep.Err, errors.New("locked by another run"))}
-	}
-	r.Registry.conclude(&rep)
-	return &rep
-}
-
-// conclude calls [Spec.Conclude] once for each action that has a step in a report.
-func (r Registry) conclude(rep *Report) {
-	called := map[string]bool{}
-	for _, name := range rep.Order {
-		for _, s := range rep.Steps[name] {
-			if conclude := r[s.Action].Conclude; conclude != nil && !called[s.Action] {
-				called[s.Action] = true
-				conclude(rep)
-			}
-		}
-	}
-}
-
 // loggedLockError is an error of a log for which [IsLocked] was true.
 type loggedLockError struct{ error }
-
-// complete turns the report of a run, whose events were added, into that of its operation. It keeps
-// what events do not have: the types of errors, and details of the run's own steps.
-func (r *Replay) complete(rep *Report) {
-	rep.Order = r.report.Order
-	for name, h := range r.hosts {
-		for _, own := range rep.Steps[name] {
-			if s := h.latest[[2]string{own.Play, own.ID}]; s != nil && s.run == rep.Run.ID {
-				status, changes, done := s.Status, s.Changes, s.Done
-				s.StepReport = *own
-				if s.Status, s.Done = status, done; len(own.Changes) == 0 {
-					s.Changes = changes
-				}
-			}
-		}
-		own := rep.Hosts[name]
-		if rep.Hosts[name], rep.Steps[name] = h.report(); own != nil {
-			all := rep.Hosts[name]
-			all.Outcome, all.Err, all.Unreachable = own.Outcome, own.Err, own.Unreachable
-		}
-	}
-}
-
-// inherit adds what earlier attempts have found, if their events are not at hand.
-func (r *Replay) inherit(past past) {
-	for name, h := range r.hosts {
-		h.findings, h.due = past.findings[name], past.due[name]
-	}
-}
-
-// Postponed returns the hosts on which work was left to a later run: not those where nothing is
-// due yet.
-func (rep *Report) Postponed() []string {
-	return slices.DeleteFunc(slices.Clone(rep.Order), func(name string) bool {
-		return rep.Hosts[name].Due.After(rep.Run.Started) || !slices.ContainsFunc(rep.Steps[name], func(s *StepReport) bool { return s.Postponed != "" })
-	})
-}
-
-// actions returns the actions that the plan uses.
-func (p *Plan) actions() Registry {
-	used := Registry{}
-	for _, play := range p.Plays {
-		for _, s := range slices.Concat(play.Steps, play.Finally) {
-			used[s.Action] = s.spec
-		}
-	}
-	return used
-}

@@ -46,10 +46,10 @@ type Plan struct {
 	loops    map[string]*PlannedStep // the steps with each, by their ids
 	secrets  *secrets
 	outputs  map[string]bool // names that expressions select, including outputs of steps
-	past     past
+	past     earlierAttempts
 
-	original *Plan             // of a rollback: the plan of the operation, with its results
-	debts    map[string][]debt // and what it has to undo, by host
+	original *Plan                   // of a rollback: the plan of the operation, with its results
+	toUndo   map[string][]stepToUndo // and what it has to undo, by host
 
 	// Deprecated: use AssumedSecret.
 	Assumed []string
@@ -95,13 +95,15 @@ type PlannedPlay struct {
 // Hosts returns the hosts of all batches.
 func (p PlannedPlay) Hosts() []string { return slices.Concat(p.Batches...) }
 
-// from returns the hosts in the batch of a host and in those after it, in the whole operation.
-func (p PlannedPlay) from(host string) []string {
+// hostsFromBatchOf returns the hosts in the batch of a host and in the later batches. It includes those that
+// earlier attempts have finished.
+func (p PlannedPlay) hostsFromBatchOf(host string) []string {
 	batches := p.all
 	if batches == nil {
 		batches = p.Batches
 	}
-	return slices.Concat(batches[slices.IndexFunc(batches, func(batch []string) bool { return slices.Contains(batch, host) }):]...)
+	first := slices.IndexFunc(batches, func(batch []string) bool { return slices.Contains(batch, host) })
+	return slices.Concat(batches[first:]...)
 }
 
 // continues reports whether the play continues on the other hosts after one has failed.
@@ -149,15 +151,35 @@ type boundStep struct {
 	repeat Repeat // likewise
 }
 
-// specs returns the Spec of each step's action.
-func (p *Plan) specs() map[string]Spec {
-	all := map[string]Spec{}
-	for _, play := range p.Plays {
-		for _, step := range slices.Concat(play.Steps, play.Finally) {
-			all[step.ID] = step.spec
+// allSteps yields the steps of all plays, including those in finally.
+func (p *Plan) allSteps(yield func(*PlannedStep) bool) {
+	for i := range p.Plays {
+		for _, steps := range [][]PlannedStep{p.Plays[i].Steps, p.Plays[i].Finally} {
+			for j := range steps {
+				if !yield(&steps[j]) {
+					return
+				}
+			}
 		}
 	}
+}
+
+// specs returns the Spec of each step's action, by the ID of the step.
+func (p *Plan) specs() map[string]Spec {
+	all := map[string]Spec{}
+	for step := range p.allSteps {
+		all[step.ID] = step.spec
+	}
 	return all
+}
+
+// actions returns the actions that the plan uses.
+func (p *Plan) actions() Registry {
+	used := Registry{}
+	for step := range p.allSteps {
+		used[step.Action] = step.spec
+	}
+	return used
 }
 
 // HostNames returns the hosts that any play works on, sorted.

@@ -15,24 +15,29 @@ import (
 
 // preview finds out what the step would change.
 func (s *stepRun) preview(ctx context.Context, action Action) {
+	if querier, ok := action.(Querier); ok && querier.QueryLine() != "" && !s.Queries {
+		s.withholdQuery(querier.QueryLine())
+		return
+	}
 	checking := ctx
 	if s.step.Timeout > 0 {
 		var cancel context.CancelFunc
 		checking, cancel = context.WithTimeout(ctx, s.step.Timeout)
 		defer cancel()
 	}
-	foresight := &planProbe{Probe: &recorder{Host: s.machine().conn, s: s}, silent: &s.machine().silent, now: s.Now}
+	probe := &planProbe{Probe: s.recorder(), unresponsive: &s.machine().unresponsive, now: s.Now}
 	if s.machine() == s.h {
 		if s.h.memory == nil {
 			s.h.memory = &memory{}
 		}
-		foresight.pending, foresight.memory = s.h.pending, s.h.memory
+		probe.pending = s.h.pending
+		probe.memory = s.h.memory
 		if len(s.h.pending) == 0 && !s.h.pendingOther {
 			checking = context.WithValue(checking, memoryKey{}, s.h.memory)
 		}
 	}
 	s.attempt = 1
-	res, err := s.checkRecovering(checking, action, foresight)
+	res, err := s.checkRecovering(checking, action, probe)
 	writes := s.step.spec.effect(action) != Reads
 	if err == nil && res.Postponed != "" {
 		s.end(StatusOK, Event{Kind: StepOK}, res)
@@ -41,8 +46,8 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 	switch writer := s.controllerWriter(res); {
 	case writer != "" && len(res.Changes) == 0:
 		s.end(StatusPending, Event{Kind: StepPending, Message: "checked after step " + writer}, res)
-	case (err != nil || !writes) && len(foresight.read) > 0:
-		s.end(StatusPending, Event{Kind: StepPending, Message: "checked after step " + foresight.steps()}, res)
+	case (err != nil || !writes) && len(probe.read) > 0:
+		s.end(StatusPending, Event{Kind: StepPending, Message: "checked after step " + probe.steps()}, res)
 	case err != nil && (s.mayResolve(err) || !writes && s.otherPending()):
 		s.end(StatusPending, Event{Kind: StepPending, Message: "checked after the changes; now: " + err.Error()}, res)
 	case err != nil:
@@ -55,6 +60,20 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 		s.recordPlanned(res.Changes)
 		s.end(StatusPlanned, Event{Kind: StepPlanned, Changes: res.Changes}, res)
 	}
+}
+
+// withholdQuery ends a step whose program a plan must not run, because a document names it.
+func (s *stepRun) withholdQuery(line string) {
+	s.end(StatusPending, Event{Kind: StepPending, Message: "not run, because a document names the program: " + line}, Result{})
+	s.h.reports[len(s.h.reports)-1].Withheld = line
+}
+
+// endPending ends a step that cannot be checked yet, so that it is unknown what it would change.
+func (s *stepRun) endPending(reason string) {
+	if s.step.bound(s.h.name).effect != Reads {
+		s.recordOther()
+	}
+	s.end(StatusPending, Event{Kind: StepPending, Message: reason}, Result{})
 }
 
 // recordPlanned records what the step would change, for the steps after it.
@@ -86,7 +105,7 @@ func (s *stepRun) controllerWriter(res Result) string {
 
 // recordOther records that the step would change something other than files.
 func (s *stepRun) recordOther() {
-	isCommand := s.step.spec.Rollback() == NotReverted
+	isCommand := s.step.isCommand()
 	if isCommand && s.step.bound(s.h.name).effect == Waits {
 		return // it is harmless
 	}

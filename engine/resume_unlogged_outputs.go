@@ -10,40 +10,54 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine/internal/resume"
 	"certbook/engine/language"
 )
 
-// The log has no outputs that may be secret, so a later attempt does not have them either. A step
-// that only asks can be asked again, and a digest shows whether the answer is the same. Otherwise
-// the output is lost, and an expression that reads it fails: it never gets another value.
+// The log has no outputs that may be secret, so a resumed run does not have them either. It can run a
+// read-only step again, and a digest in the log shows whether the answer is the same. Otherwise the output
+// is lost. An expression that reads a lost output fails; it never gets another value without the user's consent.
 
 // outputRead is an output that an expression reads.
 type outputRead struct {
-	name      string
-	secret    bool // it may be
-	inFinally bool
+	name        string
+	mayBeSecret bool
+	inFinally   bool // The expression is in finally.
 }
 
-// outputReads are these outputs, by the id of their step.
+// outputReads has the outputs that the expressions of a plan read, by the ID of the step that has them.
 type outputReads map[string][]outputRead
 
+// readOutputs finds the outputs that the plan's expressions read.
 func (p *Plan) readOutputs() outputReads {
-	reads, specs, seen := outputReads{}, p.specs(), map[*language.Expression]bool{}
-	for _, play := range p.Plays {
-		for i, step := range slices.Concat(play.Steps, play.Finally) {
-			for _, bound := range step.bounds() {
-				for _, e := range bound.expressions() {
-					if !seen[e] && e != bound.until && step.Off == "" {
-						seen[e] = true
-						reads.add(e, specs, i >= len(play.Steps))
-					}
+	reads := outputReads{}
+	specs := p.specs()
+	seen := map[*language.Expression]bool{}
+	addStep := func(step *PlannedStep, inFinally bool) {
+		if step.Off != "" {
+			return
+		}
+		for _, bound := range step.bounds() {
+			for _, e := range bound.expressions() {
+				if !seen[e] && e != bound.until { // until is only evaluated while its step runs.
+					seen[e] = true
+					reads.add(e, specs, inFinally)
 				}
 			}
+		}
+	}
+	for _, play := range p.Plays {
+		for i := range play.Steps {
+			addStep(&play.Steps[i], false)
+		}
+		for i := range play.Finally {
+			addStep(&play.Finally[i], true)
 		}
 	}
 	return reads
 }
 
+// add adds the outputs that one expression reads. specs has the Spec of each step.
 func (reads outputReads) add(e *language.Expression, specs map[string]Spec, inFinally bool) {
 	ids := slices.Concat(e.Steps, e.RemoteSteps)
 	if e.AnyStep || e.AnyRemoteStep {
@@ -54,7 +68,7 @@ func (reads outputReads) add(e *language.Expression, specs map[string]Spec, inFi
 			continue
 		}
 		for field := range reflect.TypeOf(specs[id].Outputs).Fields() {
-			read := outputRead{field.Tag.Get("expr"), field.Tag.Get("secret") == "true", inFinally}
+			read := outputRead{name: field.Tag.Get("expr"), mayBeSecret: field.Tag.Get("secret") == "true", inFinally: inFinally}
 			if !slices.Contains(reads[id], read) && e.Reads(id, read.name) {
 				reads[id] = append(reads[id], read)
 			}
@@ -62,21 +76,22 @@ func (reads outputReads) add(e *language.Expression, specs map[string]Spec, inFi
 	}
 }
 
-// missing reports whether an output of a step is read, but not logged, and whether finally reads it.
+// missing reports whether an output of a step is read, but not logged, and whether finally reads such an output.
 func (reads outputReads) missing(step *PlannedStep, logged map[string]any) (missing, inFinally bool) {
 	for _, read := range reads[step.documentID] {
-		if _, ok := logged[read.name]; !ok {
-			missing, inFinally = true, inFinally || read.inFinally
+		if _, isLogged := logged[read.name]; !isLogged {
+			missing = true
+			inFinally = inFinally || read.inFinally
 		}
 	}
 	return missing, inFinally
 }
 
-// secret returns the names of those outputs of a step that may be secret.
+// secret returns the names of those outputs of a step that are read and may be secret.
 func (reads outputReads) secret(step string) []string {
 	var names []string
 	for _, read := range reads[step] {
-		if read.secret {
+		if read.mayBeSecret {
 			names = append(names, read.name)
 		}
 	}
@@ -86,34 +101,37 @@ func (reads outputReads) secret(step string) []string {
 
 const (
 	digestRounds = 20_000
-	digestBytes  = 3 // enough to notice another answer, too few to identify one
+	digestBytes  = 3 // This is enough to notice another answer, and too little to reveal one.
 )
 
-// digest returns Event.Digest for the outputs of the step, "" if none is needed. Secrets that the
-// run knows are not part of it.
+// digest returns Event.Digest for the outputs of the step, or "" if none is needed. The ID of a run is its
+// salt. The secrets that the run knows are masked first, so that the digest says nothing about them.
 func (s *stepRun) digest(run string, res Result) string {
-	names := s.reads().secret(s.step.documentID)
+	names := s.outputReads().secret(s.step.documentID)
 	if len(names) == 0 {
 		return ""
 	}
-	outputs, text := publicOutputs(Result{Outputs: res.Outputs, Public: true}), ""
+	outputs := publicOutputs(Result{Outputs: res.Outputs, Public: true})
+	var text strings.Builder
 	for _, name := range names {
 		masked, _ := s.secrets.mask(fmt.Sprint(outputs[name]))
-		text += masked + "\x00"
+		text.WriteString(masked + "\x00")
 	}
-	key, err := pbkdf2.Key(sha256.New, text, []byte(run+"/"+s.h.name+"/"+s.step.ID), digestRounds, sha256.Size)
+	salt := []byte(run + "/" + s.h.name + "/" + s.step.ID)
+	key, err := pbkdf2.Key(sha256.New, text.String(), salt, digestRounds, sha256.Size)
 	if err != nil {
 		return ""
 	}
 	return run + "/" + hex.EncodeToString(key[:digestBytes])
 }
 
-// firstResult returns the first result of a step that was asked again. Outputs that the log does not
-// have are those of the new answer, unless that is known to differ.
-func (s *stepRun) firstResult(res Result) *stepResult {
-	first := *s.plan.past.results[s.h.name][s.step.ID]
-	run, _, known := strings.Cut(s.precedent.digest, "/")
-	outputs := publicOutputs(Result{Outputs: res.Outputs, Public: !known || s.digest(run, res) == s.precedent.digest})
+// firstResultWithOutputsOf returns the first result of a step that was checked again. It takes the outputs
+// that the log lacks from the new answer, unless the digest shows that this differs from the first.
+func (s *stepRun) firstResultWithOutputsOf(answer Result) *stepResult {
+	first := *s.firstResult()
+	run, _, hasDigest := strings.Cut(s.earlier.digest, "/")
+	sameAnswer := !hasDigest || s.digest(run, answer) == s.earlier.digest
+	outputs := publicOutputs(Result{Outputs: answer.Outputs, Public: sameAnswer})
 	if logged, ok := first.outputs.(map[string]any); ok && outputs != nil {
 		maps.Copy(outputs, logged)
 		first.outputs = outputs
@@ -121,29 +139,31 @@ func (s *stepRun) firstResult(res Result) *stepResult {
 	return &first
 }
 
-// lostError says that an expression reads an output that is lost.
-type lostError struct {
+// lostOutputError says that an expression reads an output that is lost.
+type lostOutputError struct {
 	host, step, output string
-	differs            bool // the step was asked again
+	answerDiffers      bool // The step was checked again, and gave another answer.
 }
 
-func (e *lostError) Error() string {
-	text := fmt.Sprintf("it needs %s of step %s on %s, which is not in the log, because it may be secret (see log_output)", e.output, e.step, e.host)
-	if e.differs {
+func (e *lostOutputError) Error() string {
+	text := fmt.Sprintf("it needs %s of step %s on %s, which is not in the log, because it may be secret (see log_output)",
+		e.output, e.step, e.host)
+	if e.answerDiffers {
 		text += ", and the step gives another answer now"
 	}
 	return text
 }
 
-// lostOutput returns a *lostError if one of the expressions reads an output that is lost.
-func (s *stepRun) lostOutput(exprs ...*language.Expression) error {
+// checkLostOutputs returns a *lostOutputError if one of the expressions reads an output that is lost.
+func (s *stepRun) checkLostOutputs(exprs ...*language.Expression) error {
 	if len(s.plan.past.results) == 0 {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(s.reads())) {
-		for _, output := range s.reads().secret(id) {
+	reads := s.outputReads()
+	for _, id := range slices.Sorted(maps.Keys(reads)) {
+		for _, output := range reads.secret(id) {
 			for _, e := range exprs {
 				if e == nil || !e.Reads(id, output) {
 					continue
@@ -152,7 +172,7 @@ func (s *stepRun) lostOutput(exprs ...*language.Expression) error {
 				if e.AnyRemoteStep || slices.Contains(e.RemoteSteps, id) {
 					hosts = slices.Sorted(maps.Keys(s.plan.past.results))
 				}
-				if err := s.lostOn(hosts, id, output); err != nil {
+				if err := s.checkOutput(hosts, id, output); err != nil {
 					return err
 				}
 			}
@@ -161,21 +181,23 @@ func (s *stepRun) lostOutput(exprs ...*language.Expression) error {
 	return nil
 }
 
-func (x *execution) lostOn(hosts []string, id, output string) error {
+// checkOutput returns a *lostOutputError if an output of a step is lost on one of the hosts.
+func (x *execution) checkOutput(hosts []string, id, output string) error {
 	for _, host := range hosts {
 		items := []*PlannedStep{{ID: id}}
 		if loop := x.plan.loops[id]; loop != nil {
 			items = loop.itemsFor(host)
 		}
 		for _, step := range items {
-			logged, ok := x.sharedResult(host, step.ID).outputs.(map[string]any)
-			if _, has := logged[output]; has || !ok {
+			logged, isFromLog := x.sharedResult(host, step.ID).outputs.(map[string]any)
+			if _, has := logged[output]; has || !isFromLog {
 				continue
 			}
 			if on := x.ranOn[step.ID]; on != "" {
 				host = on
 			}
-			return &lostError{host, step.ID, output, x.plan.past.steps[[2]string{host, step.ID}].verdict == askAgain}
+			rechecked := x.plan.past.step(host, step.ID).verdict == resume.Recheck
+			return &lostOutputError{host: host, step: step.ID, output: output, answerDiffers: rechecked}
 		}
 	}
 	return nil

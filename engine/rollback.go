@@ -6,74 +6,135 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"certbook/schema/display"
 )
 
-// rollbackBatch rolls back the hosts of a batch in which one has failed, as on_failure says.
-func (x *execution) rollbackBatch(ctx context.Context, p *PlannedPlay, names []string) {
-	back := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+// This file has the rollback within a run, after a step has failed. rollback_operation.go has that of
+// 'certbook rollback', which undoes a whole operation later.
+
+// A rollback has more time and more tries than the steps that it reverts, because nothing can repair what it leaves.
+const (
+	rollbackTimeout = 10 * time.Minute
+	reapplyAttempts = 3
+	reapplyPause    = 5 * time.Second
+)
+
+// rollbackBatch rolls back the hosts of a batch in which one has failed.
+func (x *execution) rollbackBatch(ctx context.Context, p *PlannedPlay, batch []string) {
+	names := x.hostsToRollBack(p, batch)
+	x.keepSharedSteps(p, names)
+	x.forEachHost(names, func(h *hostState) { x.rollback(ctx, p, h) })
+}
+
+// hostsToRollBack returns the hosts of a batch that are rolled back, as on_failure says.
+func (x *execution) hostsToRollBack(p *PlannedPlay, batch []string) []string {
+	var names []string
+	for _, name := range batch {
 		h := x.hosts[name]
-		return !x.caughtUp(h) || p.OnFailure != "rollback" && (p.OnFailure != "isolate" || h.err == nil)
-	})
-	if p.OnFailure == "rollback" && len(back) < len(names) { // all or none
-		return
-	}
-	for _, name := range back {
-		for _, a := range x.hosts[name].applied {
-			if !a.final && x.ranOn[a.step.ID] == name && x.reliedOn(p, a, back) {
-				a.final, a.shared, x.changedElsewhere = true, true, x.changedElsewhere || a.changes()
+		switch p.OnFailure {
+		case "rollback": // All hosts of the batch are rolled back, or none is.
+			if !x.mayRollBack(h) {
+				return nil
+			}
+			names = append(names, name)
+		case "isolate":
+			if h.err != nil && x.mayRollBack(h) {
+				names = append(names, name)
 			}
 		}
 	}
-	x.each(back, func(h *hostState) { x.rollback(ctx, p, h) })
+	return names
 }
 
-// reliedOn reports whether a host that is not rolled back has continued with the result of a
-// step that runs once.
-func (x *execution) reliedOn(p *PlannedPlay, a *appliedStep, back []string) bool {
-	return slices.ContainsFunc(p.from(back[0]), func(name string) bool {
-		h := x.hosts[name]
-		return !slices.Contains(back, name) && (h == nil || h.err == nil) && x.ownResult(name, a.step.ID).status == StatusSkipped
-	})
+// keepSharedSteps exempts the steps with once from the rollback if other hosts rely on them.
+func (x *execution) keepSharedSteps(p *PlannedPlay, rolledBack []string) {
+	for _, name := range rolledBack {
+		for _, a := range x.hosts[name].applied {
+			ranHere := !a.final && x.ranOn[a.step.ID] == name
+			if ranHere && x.isReliedOn(p, a.step, rolledBack) {
+				a.final = true
+				a.shared = true
+				x.changedElsewhere = x.changedElsewhere || a.changes()
+			}
+		}
+	}
 }
 
-// rollback restores a host to its state before the batch. It reverts the applied steps
-// in reverse order, then checks and applies those that depend on the files they wrote
-// (Follower) again, in forward order. The first interrupt does not stop it. The second
-// one cancels ctx, and the log then says what was not reverted.
+// isReliedOn reports whether a host that is not rolled back has continued with the result of a step with once.
+func (x *execution) isReliedOn(p *PlannedPlay, step *PlannedStep, rolledBack []string) bool {
+	for _, name := range p.hostsFromBatchOf(rolledBack[0]) {
+		failed := x.hosts[name] != nil && x.hosts[name].err != nil
+		if failed || slices.Contains(rolledBack, name) {
+			continue
+		}
+		if x.ownResult(name, step.ID).status == StatusSkipped {
+			return true
+		}
+	}
+	return false
+}
+
+// rollback restores a host to its state before the batch, in this order:
+//
+//  1. It reverts the applied steps, the last one first.
+//  2. It applies each [Follower] again, the first one first, so that processes read the restored files.
+//  3. It names the steps that cannot be undone in the host's error.
+//
+// The first interrupt does not stop it. The second one cancels ctx, and the log then says what was not reverted.
 func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState) {
-	if h.host == nil || !slices.ContainsFunc(h.applied, func(a *appliedStep) bool { return !a.final }) {
+	hasWork := slices.ContainsFunc(h.applied, func(a *appliedStep) bool { return !a.final })
+	if h.host == nil || !hasWork {
 		return
 	}
 	if h.err == nil {
-		h.err = fmt.Errorf("another host of the batch failed")
+		h.err = errors.New("another host of the batch failed")
 	}
-	failed := false
-	step := func(a *appliedStep) *stepRun {
+	runOf := func(a *appliedStep) *stepRun {
 		return &stepRun{execution: x, play: p, step: a.step, h: h, started: x.Now(), reverting: true}
 	}
+	complete := true
 	for _, a := range slices.Backward(h.applied) {
-		if s := step(a); s.rollbackOf(a) == Reverted && !s.revert(ctx, a) {
-			failed = true
+		if s := runOf(a); s.rollbackOf(a) == Reverted && !s.revert(ctx, a) {
+			complete = false
 		}
 	}
 	for _, a := range h.applied {
-		if _, ok := a.step.spec.New(Workspace{}).(Follower); ok && !a.final && !step(a).follow(ctx, a) {
-			failed = true
+		_, follows := a.step.spec.New(Workspace{}).(Follower)
+		if follows && !a.final && !runOf(a).reapply(ctx, a) {
+			complete = false
 		}
 	}
 	var left []string
 	for _, a := range h.applied {
-		if step(a).rollbackOf(a) == NotReverted {
+		if runOf(a).rollbackOf(a) == NotReverted {
 			left = append(left, fmt.Sprintf("%s (%s%s)", a.step.ID, a.step.Action, a.step.place()))
 		}
 	}
 	if len(left) > 0 {
-		failed = true
+		complete = false
 		h.err = display.Errorf("%w; the rollback could not undo %s", h.err, strings.Join(left, ", "))
 	}
-	h.dirty = failed || x.keepsChanges(h) || slices.ContainsFunc(h.applied, func(a *appliedStep) bool { return a.final && !a.shared && a.changes() })
+	h.dirty = !complete || x.keepsEarlierChanges(h) || slices.ContainsFunc(h.applied, (*appliedStep).staysOnHost)
+}
+
+// revertOwnChanges reverts what a step with on_error: warn has done before it failed, if its action can.
+func (s *stepRun) revertOwnChanges(ctx context.Context) {
+	a := s.applied()
+	if a == nil || s.rollbackOf(a) != Reverted {
+		return
+	}
+	if !s.revert(ctx, a) {
+		a.final = true // A later rollback does not try it again.
+		return
+	}
+	h := s.h
+	h.applied = slices.DeleteFunc(h.applied, func(other *appliedStep) bool { return other == a })
+	h.dirty = s.dirtyBefore
+	if h.dirty && len(a.earlier) > 0 { // The host may only have been dirty because of an earlier attempt of this step.
+		h.dirty = s.keepsEarlierChanges(h) || slices.ContainsFunc(h.applied, (*appliedStep).changes)
+	}
 }
 
 // rollbackOf returns what a rollback does with a step.
@@ -84,100 +145,159 @@ func (s *stepRun) rollbackOf(a *appliedStep) Rollback {
 	if len(a.earlier) == 0 {
 		return a.step.spec.rollback(a.action)
 	}
-	action, err := s.recall(a.earlier[len(a.earlier)-1])
+	action, err := s.earlierAction(a.earlier)
 	if err != nil {
 		return NotReverted
 	}
 	return a.step.spec.rollback(action)
 }
 
-// revert undoes what a step has done on the host, and reports whether that succeeded.
+// revert undoes what a step has done on the host, logs that, and reports whether it has succeeded.
 func (s *stepRun) revert(ctx context.Context, a *appliedStep) bool {
 	ctx, cancel := context.WithTimeout(ctx, max(s.step.Timeout, rollbackTimeout))
 	defer cancel()
-	s.event(Event{Kind: StepReverting, Tolerated: !s.reverting})
-	err := s.undo(ctx, a)
-	if err != nil && !s.reverting && errors.Is(ctx.Err(), context.Canceled) { // a resumed run does it
-		s.h.err, s.h.aborted = fmt.Errorf("%s: %w", s.step.ID, ctx.Err()), true
+	onlyThisStep := !s.reverting
+	s.event(Event{Kind: StepReverting, Tolerated: onlyThisStep})
+	err := s.revertAllAttempts(ctx, a)
+	cancelled := err != nil && errors.Is(ctx.Err(), context.Canceled)
+	if cancelled && onlyThisStep { // The host fails, so that a resumed run reverts the step.
+		s.h.err = fmt.Errorf("%s: %w", s.step.ID, ctx.Err())
+		s.h.aborted = true
 		s.setResult(&stepResult{status: StatusFailed})
 		s.event(Event{Kind: RevertFailed, Error: err.Error(), Tolerated: true, CutOff: true})
 		return false
 	}
-	s.reverted(err)
+	s.endRevert(err)
 	return err == nil
 }
 
-func (s *stepRun) undo(ctx context.Context, a *appliedStep) (err error) {
+// revertAllAttempts undoes what this run has done with the step, and then what earlier attempts have.
+func (s *stepRun) revertAllAttempts(ctx context.Context, a *appliedStep) (err error) {
 	defer func() {
-		if p := recover(); p != nil { // the other steps are still reverted
+		if p := recover(); p != nil { // The other steps are still reverted.
 			err = fmt.Errorf("internal error in action %s: %v", s.step.Action, p)
 		}
 	}()
-	host := &recorder{Host: s.machine().conn, s: s}
 	if own, ok := a.action.(Reverter); ok {
-		_, command := own.(Undoer) // it is undone once, however often it ran
-		if err := own.Revert(ctx, host); err != nil || command || len(a.earlier) == 0 {
+		if err := own.Revert(ctx, s.recorder()); err != nil {
 			return err
 		}
+		_, isCommand := own.(Undoer) // The undo of a command runs once, however often the command has run.
+		if isCommand || len(a.earlier) == 0 {
+			return nil
+		}
 	}
-	action, err := s.recall(a.earlier[len(a.earlier)-1])
+	action, err := s.earlierAction(a.earlier)
 	if err != nil {
 		return err
 	}
-	return s.takeBack(ctx, host, action, a.earlier)
+	return s.revertEarlierAttempts(ctx, s.recorder(), action, a.earlier)
 }
 
-// reverted records how the rollback of a step ended. If the play is not rolled back, the
-// step alone was reverted, because it has failed with on_error: warn.
-func (s *stepRun) reverted(err error) {
-	took, alone := s.Now().Sub(s.started).Milliseconds(), !s.reverting
-	if err != nil {
-		e := Event{Kind: RevertFailed, Error: err.Error(), Attempt: s.attempt, Millis: took, Tolerated: alone}
-		if alone {
-			e.Findings = []Finding{{
-				What: display.Message("what step %s had changed before it failed could not be undone: %v", s.step.ID, err),
-				Cure: display.Message("check what the step does, and undo it by hand"),
-			}}
-			s.h.addFindings(s.step, StatusFailed, true, e.Findings)
+// earlierAction returns the action with which the last of some earlier attempts has applied the step. Its
+// arguments come from the documents, never from the log.
+func (s *stepRun) earlierAction(attempts []Attempt) (Applier, error) {
+	last := attempts[len(attempts)-1]
+	action, err := s.actionIn(last.Run)
+	if err != nil && len(last.Replaced) > 0 {
+		// Files can be restored without any arguments, because the host has the list of them.
+		if restorer, ok := s.step.spec.New(Workspace{}).(Restorer); ok {
+			return restorer, nil
 		}
+	}
+	applier, _ := action.(Applier)
+	return applier, err
+}
+
+// revertEarlierAttempts undoes what earlier attempts have done with the step, the last one first.
+func (s *stepRun) revertEarlierAttempts(ctx context.Context, h Host, action Applier, attempts []Attempt) error {
+	switch action := action.(type) {
+	case Restorer:
+		var errs []error
+		for _, attempt := range slices.Backward(attempts) {
+			attempt.Step = s.step.workspace
+			attempt.secrets = s.secrets
+			errs = append(errs, action.Restore(ctx, h, attempt))
+		}
+		return errors.Join(errs...)
+	case Undoer:
+		return action.Revert(ctx, h)
+	case Reverter:
+		return fmt.Errorf("%s cannot undo what another run has done", s.step.Action)
+	}
+	return nil
+}
+
+// reapply applies a Follower again after files were reverted, and reports whether that has succeeded.
+func (s *stepRun) reapply(ctx context.Context, a *appliedStep) bool {
+	err := s.prepareReapply(ctx, a)
+	if err != nil {
+		s.endRevert(err)
+		return false
+	}
+	follower := a.action.(Follower)
+	follower.Follow()
+	attempts := max(a.step.Retry.Attempts, reapplyAttempts)
+	for s.attempt = 1; ; s.attempt++ {
+		_, _, err = s.checkAndApply(ctx, follower)
+		triesAgain := err != nil && s.attempt < attempts && s.Sleep(ctx, reapplyPause) == nil
+		if !triesAgain {
+			s.endRevert(err)
+			return err == nil
+		}
+	}
+}
+
+// prepareReapply tells a Follower what earlier attempts have done with its step.
+func (s *stepRun) prepareReapply(ctx context.Context, a *appliedStep) error {
+	if a.action == nil {
+		var err error
+		if a.action, err = s.earlierAction(a.earlier); err != nil {
+			return err
+		}
+	}
+	if _, wasReverted := a.action.(Reverter); wasReverted {
+		return nil
+	}
+	return s.revertEarlierAttempts(ctx, s.recorder(), a.action, a.earlier)
+}
+
+// endRevert records how the rollback of a step has ended.
+func (s *stepRun) endRevert(err error) {
+	onlyThisStep := !s.reverting // It has failed with on_error: warn, and the play goes on.
+	e := Event{Kind: StepReverted, Attempt: s.attempt, Millis: s.Now().Sub(s.started).Milliseconds(), Tolerated: onlyThisStep}
+	if err == nil {
+		s.markReverted(onlyThisStep)
 		s.event(e)
 		return
 	}
+	e.Kind = RevertFailed
+	e.Error = err.Error()
+	if onlyThisStep { // The host does not fail, so only a finding can tell the user.
+		e.Findings = []Finding{{
+			What: display.Message("what step %s had changed before it failed could not be undone: %v", s.step.ID, err),
+			Cure: display.Message("check what the step does, and undo it by hand"),
+		}}
+		s.h.addFindings(s.step, StatusFailed, true, e.Findings)
+	}
+	s.event(e)
+}
+
+// markReverted lets expressions and the report see that the step was reverted.
+func (s *stepRun) markReverted(onlyThisStep bool) {
 	s.mu.Lock()
 	result := *s.ownResult(s.h.name, s.step.ID)
 	s.mu.Unlock()
-	result.reverted, result.tolerated = true, alone
+	result.reverted = true
+	result.tolerated = onlyThisStep
 	s.setResult(&result)
-	for _, r := range s.h.reports {
-		if r.ID == s.step.ID && !alone {
-			r.Status, r.Tolerated = StatusReverted, false
+	if onlyThisStep { // The report still shows the step as failed.
+		return
+	}
+	for _, report := range s.h.reports {
+		if report.ID == s.step.ID {
+			report.Status = StatusReverted
+			report.Tolerated = false
 		}
-	}
-	s.event(Event{Kind: StepReverted, Attempt: s.attempt, Millis: took, Tolerated: alone})
-}
-
-// follow applies a Follower again after files were reverted, with the step's retries.
-func (s *stepRun) follow(ctx context.Context, a *appliedStep) bool {
-	var err error
-	if a.action == nil {
-		a.action, err = s.recall(a.earlier[len(a.earlier)-1])
-	}
-	if _, reverts := a.action.(Reverter); err == nil && !reverts {
-		err = s.takeBack(ctx, &recorder{Host: s.machine().conn, s: s}, a.action, a.earlier)
-	}
-	if err != nil {
-		s.reverted(err)
-		return false
-	}
-	f := a.action.(Follower)
-	attempts := max(a.step.Retry.Attempts, followAttempts)
-	f.Follow()
-	for s.attempt = 1; ; s.attempt++ {
-		_, _, err := s.once(ctx, f)
-		if err != nil && s.attempt < attempts && s.Sleep(ctx, followPause) == nil {
-			continue
-		}
-		s.reverted(err)
-		return err == nil
 	}
 }

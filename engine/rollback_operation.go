@@ -1,16 +1,17 @@
 package engine
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
+	"certbook/engine/internal/resume"
 	"certbook/schema"
-	"certbook/schema/display"
 )
+
+// 'certbook rollback' runs the playbook rollback, which restores files and restarts the programs of
+// Kubernetes. This file adds to its plan what only the documents of the operation know, such as the undo of
+// a command. rollback_operation_steps.go has the actions of those steps.
 
 // Undo is an operation to roll back.
 type Undo struct {
@@ -30,284 +31,288 @@ type Undo struct {
 type originalStep struct {
 	play     *PlannedPlay
 	step     *PlannedStep
-	attempts []Attempt // to undo; nil if it is in finally, and has yet to run
+	attempts []Attempt // what has to be undone; nil if the step is in finally, and has yet to run
 }
 
-// debt is a step that has to be undone.
-type debt struct {
+// isUndo reports whether the step of the rollback undoes the original. It is false for nil.
+func (o *originalStep) isUndo() bool { return o != nil && o.attempts != nil }
+
+// isOwedFinally reports whether the step of the rollback runs the original, which the operation has missed
+// in finally. It is false for nil.
+func (o *originalStep) isOwedFinally() bool { return o != nil && o.attempts == nil }
+
+// stepToUndo is a step of the operation that the playbook rollback does not undo by itself.
+type stepToUndo struct {
 	Applied
-	by  string // the step that does it; "" for none
-	why error  // why there is none; nil if the step has no undo
+	undoneBy string // the step of the rollback that undoes it; "" if there is none
+	whyNot   error  // why there is none; nil if the step simply has no undo
 }
 
 // Undoing returns the plan of a rollback with the steps that only the operation's documents know.
-// In the order of a rollback within a run, these are the undo of each command, before or after
-// the files, the Followers, and finally of plays that were left open. A last play fails on hosts
-// where something is left, and names it.
+// On each host, they run in this order:
+//
+//  1. the undo of each command that ran after the first file was written, the last one first;
+//  2. the step [Undo].Files, which restores all files at once;
+//  3. the undo of each earlier command, the last one first;
+//  4. the steps up to [Undo].Processes, and then each [Follower] again, the first one first;
+//  5. the rest of the playbook, and finally of the plays that the operation has left open.
+//
+// After all hosts, a last play undoes the steps with once. It fails on hosts where something is left, and names it.
 func (p *Plan) Undoing(u Undo) *Plan {
 	out := *p
-	out.Plays, out.debts = slices.Clone(p.Plays), map[string][]debt{}
-	out.past.unknown = slices.Clone(u.Past.Settled)
+	out.Plays = slices.Clone(p.Plays)
+	out.toUndo = map[string][]stepToUndo{}
+	out.past.unusedAnswers = slices.Clone(u.Past.Settled)
 	at := slices.IndexFunc(p.Plays, func(play PlannedPlay) bool { return play.index(u.Files) >= 0 })
 	if at < 0 {
 		return &out
 	}
 	play := &out.Plays[at]
-	b := undoBuilder{Undo: u, plan: &out, hosts: play.Hosts(), applied: u.Past.applied(u.Plan == nil), steps: map[[2]string]originalStep{}}
+	b := undoBuilder{Undo: u, plan: &out, hosts: play.Hosts(), originals: map[resume.StepKey]originalStep{}}
 	if u.Plan != nil {
-		b.read()
+		b.loadOriginal()
 	}
-	for i, a := range slices.Backward(b.applied) {
-		if slices.Contains(b.hosts, a.Host) && !u.Covers(a) {
-			b.undo(a, slices.ContainsFunc(b.applied[:i], func(before Applied) bool { return before.Host == a.Host && before.writes() }))
-		}
-	}
+	b.addUndoSteps()
+
 	files := play.index(u.Files)
-	processes := max(files, play.index(u.Processes)) + 1
-	last := PlannedPlay{Name: "left", Group: play.Group, OnFailure: "continue", maxFailures: len(b.hosts), vars: play.vars,
-		Steps: append(b.shared, ownStep("remains", play.Steps[files].Action, func(s *stepRun) Action { return leftAction{s} }))}
-	slices.Reverse(b.followers)
-	play.Steps = slices.Concat(play.Steps[:files], b.before, play.Steps[files:files+1], b.after, play.Steps[files+1:processes], b.followers, play.Steps[processes:])
+	afterProcesses := max(files, play.index(u.Processes)) + 1
+	last := b.lastPlay(play, play.Steps[files].Action)
+	play.Steps = slices.Concat(
+		play.Steps[:files],
+		b.beforeFiles,
+		play.Steps[files:files+1],
+		b.afterFiles,
+		play.Steps[files+1:afterProcesses],
+		b.followers,
+		play.Steps[afterProcesses:],
+	)
 	play.Finally = slices.Concat(play.Finally, b.finally)
-	if len(out.debts) > 0 {
-		last.Batches = [][]string{slices.Sorted(maps.Keys(out.debts))}
+	if len(out.toUndo) > 0 {
 		out.Plays = append(out.Plays, last)
 	}
 	return &out
 }
 
-func (p PlannedPlay) index(step string) int {
-	return slices.IndexFunc(p.Steps, func(s PlannedStep) bool { return s.ID == step })
-}
-
-// writes reports whether the step has replaced files.
-func (a Applied) writes() bool {
-	return slices.ContainsFunc(a.Attempts, func(a Attempt) bool { return len(a.Replaced) > 0 })
-}
-
+// undoBuilder collects the steps that Undoing adds.
 type undoBuilder struct {
 	Undo
-	plan     *Plan
-	hosts    []string // of the rollback
-	applied  []Applied
-	original *execution                 // evaluates the operation's expressions
-	steps    map[[2]string]originalStep // by host and id
+	plan  *Plan    // of the rollback
+	hosts []string // of the rollback
 
-	before, after, followers, finally, shared []PlannedStep
+	original  *execution // evaluates the expressions of the operation
+	originals map[resume.StepKey]originalStep
+
+	// The new steps, by their place in the rollback.
+	beforeFiles, afterFiles, followers, finally, afterAllHosts []PlannedStep
 }
 
-// read gives the operation's plan its results, and adds the steps that close its open plays.
-func (b *undoBuilder) read() {
+// loadOriginal gives the plan of the operation the results from its logs, so that the arguments of its steps
+// have the values that they had then.
+func (b *undoBuilder) loadOriginal() {
 	original := *b.Plan
 	original.Run.Plan = b.plan.Run.Plan
-	original.past = past{results: map[string]map[string]*stepResult{}, ranOn: map[string]string{}}
+	original.past = earlierAttempts{results: resultsByHost{}, ranOn: map[string]string{}}
 	for i := range original.Plays {
-		for _, host := range original.Plays[i].Hosts() {
-			b.readCourse(&original.past, b.Past.course(&original.Plays[i], host))
+		play := &original.Plays[i]
+		for _, host := range play.Hosts() {
+			b.loadResults(&original.past, play, host)
+			b.addOwedFinally(play, host)
 		}
 	}
-	b.plan.original, b.plan.secrets, b.plan.Hosts = &original, b.plan.secrets.clone(), maps.Clone(b.plan.Hosts)
+	b.plan.original = &original
+	b.adoptSecrets(&original)
+	b.original = newExecution(&Runner{}, &original)
+}
+
+// loadResults stores the results that the steps of a play have on a host.
+func (b *undoBuilder) loadResults(to *earlierAttempts, play *PlannedPlay, host string) {
+	for _, step := range stepsOn(host, play.Steps, play.Finally) {
+		b.originals[resume.StepKey{Host: host, Step: step.ID}] = originalStep{play: play, step: step}
+		logged := b.Past.stepOf(play, step, host)
+		if logged.cutOff() && logged.IntentAt == 0 { // The step has done nothing.
+			continue
+		}
+		result := logged.result(step)
+		to.results.set(host, step.ID, result)
+		onlyRanHere := result.reverted && to.ranOn[step.ID] == ""
+		if step.Once && (result.countsOnce() || onlyRanHere) {
+			to.ranOn[step.ID] = host
+		}
+	}
+}
+
+// addOwedFinally adds the steps in finally that the operation has missed in a play on a host.
+func (b *undoBuilder) addOwedFinally(play *PlannedPlay, host string) {
+	progress := b.Past.progress(play, host)
+	if progress.Done() || !slices.Contains(b.hosts, host) {
+		return
+	}
+	for i, original := range stepsOn(host, play.Finally) {
+		if original.Off == "" && progress.Owes(progress.Finally[i]) {
+			step := *original
+			step.ID = "finally " + original.ID
+			step.original = &originalStep{play: play, step: original}
+			b.finally = append(b.finally, step.onlyOn(host))
+		}
+	}
+}
+
+// adoptSecrets makes the rollback treat the secrets of the operation as its own.
+func (b *undoBuilder) adoptSecrets(original *Plan) {
+	b.plan.secrets = b.plan.secrets.clone()
 	for _, value := range original.secrets.values {
 		b.plan.secrets.add(value)
 	}
+	b.plan.Hosts = maps.Clone(b.plan.Hosts)
 	for name, h := range b.plan.Hosts {
 		h.GetsSecret = h.GetsSecret || original.Hosts[name].GetsSecret
 		b.plan.Hosts[name] = h
 	}
-	b.original = newExecution(&Runner{}, &original)
 }
 
-func (b *undoBuilder) readCourse(to *past, c *course) {
-	for _, t := range slices.Concat(c.steps, c.finally) {
-		b.steps[[2]string{c.host, t.ID}] = originalStep{play: c.play, step: t.PlannedStep}
-		if t.status == "" && t.intent == 0 && !t.failed {
+// addUndoSteps goes through what the operation has applied, the last step first.
+func (b *undoBuilder) addUndoSteps() {
+	applied := b.Past.Applied()
+	if b.Plan == nil { // Without the documents finally cannot run, so the user must learn what it was for.
+		applied = b.Past.appliedOrUnclosed()
+	}
+	for i, a := range slices.Backward(applied) {
+		if !slices.Contains(b.hosts, a.Host) || b.Covers(a) {
 			continue
 		}
-		r := t.result(t.PlannedStep)
-		if t.Once && (r.countsOnce() || r.reverted && to.ranOn[t.ID] == "") {
-			to.ranOn[t.ID] = c.host
+		if slices.Contains(b.Past.Settled, a.Host+"/"+a.Step) {
+			b.addUndoneByHand(a)
+			continue
 		}
-		setResult(to.results, c.host, t.ID, r)
-	}
-	for _, t := range c.finally {
-		if !c.done && !c.closedBy(t) && t.Off == "" && slices.Contains(b.hosts, c.host) {
-			step := *t.PlannedStep
-			step.ID, step.original = "finally "+t.ID, &originalStep{play: c.play, step: t.PlannedStep}
-			b.finally = append(b.finally, step.onlyOn(c.host))
-		}
+		wroteFilesHere := func(earlier Applied) bool { return earlier.Host == a.Host && earlier.replacedFiles() }
+		b.addUndoStep(a, slices.ContainsFunc(applied[:i], wroteFilesHere))
 	}
 }
 
-// undo adds the step that undoes another, if there is one.
-func (b *undoBuilder) undo(a Applied, afterFiles bool) {
-	if name := a.Host + "/" + a.Step; slices.Contains(b.Past.Settled, name) {
-		b.plan.past.unknown = slices.DeleteFunc(b.plan.past.unknown, func(other string) bool { return other == name })
-		step := ownStep("undo "+a.Step, a.Action, func(*stepRun) Action {
-			return &undoAction{change: Change{Subject: a.Step, To: "undone by hand"}, done: true}
-		})
-		step.original = &originalStep{step: &PlannedStep{ID: a.Step}, attempts: []Attempt{}}
-		b.before = append(b.before, step.onlyOn(a.Host)) // so that the log has it
-		return
-	}
-	of := b.steps[[2]string{a.Host, a.Step}]
-	of.attempts = a.Attempts
-	how, err := b.how(a, of)
+// replacedFiles reports whether the step has replaced files.
+func (a Applied) replacedFiles() bool {
+	return slices.ContainsFunc(a.Attempts, func(a Attempt) bool { return len(a.Replaced) > 0 })
+}
+
+// addUndoneByHand adds a step that only logs what the user has said with --done.
+func (b *undoBuilder) addUndoneByHand(a Applied) {
+	isUsed := func(answer string) bool { return answer == a.Host+"/"+a.Step }
+	b.plan.past.unusedAnswers = slices.DeleteFunc(b.plan.past.unusedAnswers, isUsed)
+	step := ownStep("undo "+a.Step, a.Action, func(*stepRun) Action {
+		return &undoAction{change: Change{Subject: a.Step, To: "undone by hand"}, done: true}
+	})
+	step.original = &originalStep{step: &PlannedStep{ID: a.Step}, attempts: []Attempt{}}
+	b.beforeFiles = append(b.beforeFiles, step.onlyOn(a.Host))
+}
+
+// addUndoStep adds the step that undoes another, or notes that there is none.
+func (b *undoBuilder) addUndoStep(a Applied, ranAfterFirstFile bool) {
+	original := b.originals[resume.StepKey{Host: a.Host, Step: a.Step}]
+	original.attempts = a.Attempts
+	how, whyNot := b.how(a, original)
 	if how == NothingToRevert {
 		return
 	}
-	d := debt{Applied: a, why: err}
+	entry := stepToUndo{Applied: a, whyNot: whyNot}
 	if how != NotReverted {
-		step := *of.step
-		step.ID, step.Name, step.original, step.Once, step.Warns = "undo "+a.Step, "", &of, false, true
-		step.Timeout, step.hosts, step.shared = max(step.Timeout, rollbackTimeout), nil, &boundStep{}
-		if how == Reverted {
-			step.Retry, step.spec = schema.Retry{Attempts: 1}, Spec{New: func(Workspace) Action { return &undoAction{} }, Verb: "revert", Object: "step"}
-		}
-		list := &b.after
+		step := newUndoStep(&original, how).onlyOn(a.Host)
+		entry.undoneBy = step.ID
 		switch {
 		case how == Reapplied:
-			list = &b.followers
-		case len(b.sharers(a, of)) > 0:
-			list = &b.shared
-		case afterFiles:
-			list = &b.before
+			b.followers = slices.Insert(b.followers, 0, step)
+		case len(b.hostsRelyingOn(a, original)) > 0:
+			b.afterAllHosts = append(b.afterAllHosts, step)
+		case ranAfterFirstFile:
+			b.beforeFiles = append(b.beforeFiles, step)
+		default:
+			b.afterFiles = append(b.afterFiles, step)
 		}
-		*list, d.by = append(*list, step.onlyOn(a.Host)), step.ID
 	}
-	b.plan.debts[a.Host] = append([]debt{d}, b.plan.debts[a.Host]...)
+	b.plan.toUndo[a.Host] = slices.Insert(b.plan.toUndo[a.Host], 0, entry)
 }
 
-// how returns what the rollback does with a step, and why not more.
-func (b *undoBuilder) how(a Applied, of originalStep) (Rollback, error) {
-	if of.step == nil || of.step.Off != "" {
+// newUndoStep returns the step that reverts a step of the operation, or applies it again. It has no
+// condition, and its failure does not keep the other steps from being undone.
+func newUndoStep(original *originalStep, how Rollback) PlannedStep {
+	step := *original.step
+	step.ID = "undo " + original.step.ID
+	step.Name = ""
+	step.original = original
+	step.Once = false
+	step.Warns = true
+	step.Timeout = max(step.Timeout, rollbackTimeout)
+	step.hosts = nil
+	step.shared = &boundStep{}
+	if how == Reverted {
+		step.Retry = schema.Retry{Attempts: 1}
+		step.spec = Spec{New: func(Workspace) Action { return &undoAction{} }, Verb: "revert", Object: "step"}
+	}
+	return step
+}
+
+// how returns what the rollback does with a step. With NotReverted, the error says why, if there is a
+// reason other than that the step has no undo.
+func (b *undoBuilder) how(a Applied, original originalStep) (Rollback, error) {
+	if original.step == nil || original.step.Off != "" {
 		return NotReverted, b.Missing
 	}
-	if of.step.bound(a.Host).effect != Changes {
+	if original.step.bound(a.Host).effect != Changes {
 		return NothingToRevert, nil
 	}
-	for _, host := range b.sharers(a, of) {
+	for _, host := range b.hostsRelyingOn(a, original) {
 		if !slices.Contains(b.hosts, host) {
 			return NotReverted, fmt.Errorf("it ran once for all hosts, and %s is not rolled back", host)
 		}
 	}
-	s := &stepRun{execution: b.original, play: of.play, step: of.step, h: b.original.hosts[a.Host]}
-	action, err := s.recall(a.Attempts[len(a.Attempts)-1])
+	s := &stepRun{execution: b.original, play: original.play, step: original.step, h: b.original.hosts[a.Host]}
+	action, err := s.earlierAction(a.Attempts)
 	if err != nil {
 		return NotReverted, b.original.secrets.error(err)
 	}
 	if _, follows := action.(Follower); follows { // If it has also replaced files, the rollback restores these first.
 		return Reapplied, nil
 	}
-	return of.step.spec.rollback(action), nil
+	return original.step.spec.rollback(action), nil
 }
 
-// sharers returns the other hosts whose changes may rely on a step that has run once.
-func (b *undoBuilder) sharers(a Applied, of originalStep) []string {
-	if !of.step.Once {
+// hostsRelyingOn returns the other hosts whose changes may rely on a step with once.
+func (b *undoBuilder) hostsRelyingOn(a Applied, original originalStep) []string {
+	if !original.step.Once {
 		return nil
 	}
-	return slices.DeleteFunc(of.play.Hosts(), func(host string) bool { return host == a.Host || !b.Past.course(of.play, host).changed() })
+	var hosts []string
+	for _, host := range original.play.Hosts() {
+		if host != a.Host && b.Past.progress(original.play, host).HasChanges() {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
 }
 
-// onlyOn returns a step of a play that stands for this one on one host, and for nothing on others.
+// lastPlay returns the play that follows the rollback of all hosts. action is what the log calls its last step.
+func (b *undoBuilder) lastPlay(rollback *PlannedPlay, action string) PlannedPlay {
+	checkRemains := ownStep("remains", action, func(s *stepRun) Action { return remainsAction{s} })
+	return PlannedPlay{
+		Name:        "left",
+		Group:       rollback.Group,
+		Batches:     [][]string{slices.Sorted(maps.Keys(b.plan.toUndo))},
+		OnFailure:   "continue",
+		Steps:       append(b.afterAllHosts, checkRemains),
+		maxFailures: len(b.hosts),
+		vars:        rollback.vars,
+	}
+}
+
+// index returns the position of a step in the play, or -1.
+func (p PlannedPlay) index(step string) int {
+	return slices.IndexFunc(p.Steps, func(s PlannedStep) bool { return s.ID == step })
+}
+
+// onlyOn returns a step of a play that stands for this one on one host, and for nothing on the others.
 func (s PlannedStep) onlyOn(host string) PlannedStep {
-	s.documentID, s.readBy = s.ID, ""
+	s.documentID = s.ID
+	s.readBy = ""
 	outer := s
 	outer.items = map[string][]*PlannedStep{host: {&s}}
 	return outer
-}
-
-// source returns the step whose expressions count: in a rollback, that of the operation.
-func (s *stepRun) source() *stepRun {
-	of := s.step.original
-	if of == nil {
-		return s
-	}
-	return &stepRun{execution: s.original, play: of.play, step: of.step, h: s.original.hosts[s.h.name]}
-}
-
-// rolledBack lets finally of the operation see that its steps were reverted on a host.
-func (x *execution) rolledBack(p *PlannedPlay, h *hostState) {
-	if x.original == nil || h.err != nil || len(p.Finally) == 0 || len(x.remainingOn(p, h.name)) > 0 {
-		return
-	}
-	for i := range x.original.plan.Plays {
-		for _, step := range stepsOn(h.name, x.original.plan.Plays[i].Steps) {
-			if r := x.original.plan.past.results[h.name][step.ID]; r != nil && r.status == StatusChanged && !step.Once && step.bound(h.name).effect == Changes {
-				reverted := *r
-				reverted.reverted = true
-				(&stepRun{execution: x.original, step: step, h: x.original.hosts[h.name]}).setResult(&reverted)
-			}
-		}
-	}
-}
-
-// undoing returns the action that undoes a step of the operation.
-func (s *stepRun) undoing(attempts []Attempt) (Action, error) {
-	action, err := s.recall(attempts[len(attempts)-1])
-	if follower, ok := action.(Follower); ok {
-		follower.Follow()
-		return follower, nil
-	}
-	change := Change{Subject: s.step.ID, To: "undone"}
-	if named, ok := action.(interface{ UndoLine() string }); ok {
-		change.Why = named.UndoLine()
-	}
-	return &undoAction{change: change, undo: func(ctx context.Context, h Host) error { return s.takeBack(ctx, h, action, attempts) }}, err
-}
-
-// undoAction undoes a step, once.
-type undoAction struct {
-	change Change
-	undo   func(context.Context, Host) error
-	done   bool
-}
-
-// Check implements Action.
-func (a *undoAction) Check(context.Context, Probe) (Result, error) {
-	if a.done {
-		return Result{Done: []Change{a.change}}, nil
-	}
-	return Result{Changes: []Change{a.change}}, nil
-}
-
-// Apply implements Applier.
-func (a *undoAction) Apply(ctx context.Context, h Host) error {
-	err := a.undo(ctx, h)
-	a.done = err == nil
-	return err
-}
-
-// ownStep returns a step that no document has, and that changes nothing.
-func ownStep(id, action string, own func(*stepRun) Action) PlannedStep {
-	return PlannedStep{ID: id, documentID: id, Action: action, Retry: schema.Retry{Attempts: 1}, shared: &boundStep{effect: Reads},
-		spec: Spec{New: func(Workspace) Action { return &undoAction{} }}, own: own}
-}
-
-// leftAction names what a rollback has left on its host.
-type leftAction struct{ s *stepRun }
-
-// Check implements Action.
-func (a leftAction) Check(context.Context, Probe) (Result, error) {
-	s := a.s
-	var left, reasons []string
-	argv := []string{"certbook", "rollback", s.undoes}
-	for _, d := range s.plan.debts[s.h.name] {
-		if slices.ContainsFunc(s.h.reports, func(r *StepReport) bool { return r.ID == d.by && r.Status != StatusFailed }) {
-			continue
-		}
-		left, argv = append(left, d.String()), append(argv, "--done", d.Host+"/"+d.Step)
-		if d.why != nil {
-			reasons = append(reasons, "; "+d.why.Error())
-		}
-	}
-	if len(left) == 0 {
-		return Result{}, nil
-	}
-	steps := strings.Join(left, ", ") + strings.Join(slices.Compact(reasons), "")
-	if s.plan.Run.Plan {
-		return Result{Warnings: []string{"a rollback cannot undo these steps: " + steps}}, nil
-	}
-	s.h.dirty = true
-	return Result{}, errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, Command{Argv: argv}.Line()+s.Lock.Flag))
 }

@@ -11,47 +11,70 @@ import (
 // hostState is the state of one host during a run. Only one goroutine at a time works
 // on a host. results is guarded by execution.mu, because other hosts read it.
 type hostState struct {
-	name         string
-	conn         Machine       // connected, and locked if the run makes changes
-	dialErr      error         // why connecting failed
-	dialTime     time.Duration // time that connecting took
-	lock         Held
-	lockLost     bool // the lock was lost, and this is logged
-	host         Host // conn, once a play has started there
-	results      map[string]*stepResult
-	reports      []*StepReport
-	applied      []*appliedStep    // in the order of Apply
-	memory       *memory           // plan: what is known
-	slots        chan struct{}     // limits how many hosts are worked on; this one has a place
-	pending      map[string]string // plan: path to step, for files that earlier steps would write
-	silent       silentServers     // plan
-	pendingOther bool              // plan: an earlier step would change something other than these files
-	pendingAny   string            // plan: the earlier step that may change anything, including files
-	dirty        bool              // something was changed and not reverted
-	aborted      bool              // it failed because the run was cancelled
-	held         bool              // it failed because of an interruption, and is not rolled back
-	entered      []string          // the plays that have started there
-	findings     []actionFinding
-	due          time.Time // when a run will next have something to do
-	outcome      Outcome
-	err          error
+	name string
 
-	facts any // see Runner.Gather
+	conn     Machine       // the connection; it is locked if the run makes changes
+	host     Host          // conn, once a play has started there
+	dialErr  error         // why connecting has failed
+	dialTime time.Duration // how long connecting took
+	slots    chan struct{} // limits how many hosts are worked on at once; this host has one of the slots
+	lock     Held
+	lockLost bool // The lock was lost, and this is logged.
+	facts    any  // see Runner.Gather
+
+	entered   []string          // the plays that have started on the host
+	postponed map[string]string // by play: why a step has left it to a later run
+	results   map[string]*stepResult
+	reports   []*StepReport
+	applied   []*appliedStep // in the order of Apply
+	findings  []actionFinding
+	due       time.Time // when a run will next have something to do
+
+	outcome    Outcome
+	err        error
+	dirty      bool // Something was changed and not reverted.
+	aborted    bool // The host has failed because the run was cancelled.
+	noRollback bool // The host has failed because of an earlier interruption, which a rollback would not mend.
+
+	// These are only used by a plan.
+	memory       *memory // what the plan has found out about the host
+	unresponsive unresponsiveServers
+	pending      map[string]string // by path: the earlier step that would write the file
+	pendingOther bool              // An earlier step would change something other than files.
+	pendingAny   string            // the earlier step that may change anything, including files
+}
+
+func newHostState(name string) *hostState {
+	return &hostState{name: name, results: map[string]*stepResult{}, postponed: map[string]string{}}
+}
+
+// postpone records why a play ends on the host for now. The first reason counts.
+func (h *hostState) postpone(play, reason string) {
+	if h.postponed[play] == "" {
+		h.postponed[play] = reason
+	}
 }
 
 // appliedStep is a step whose Apply was called, by this run or by earlier attempts.
 type appliedStep struct {
 	step    *PlannedStep
-	action  Applier   // nil if this run has not applied it
+	action  Applier   // nil if this run has not applied the step
 	earlier []Attempt // oldest first
-	final   bool      // not reverted any more: it is in finally, its batch has finished, or other hosts rely on it
-	shared  bool      // the latter
+
+	// final is set if the step is not reverted any more: its batch has finished, reverting it has
+	// failed before, or it is shared.
+	final bool
+	// shared is set if the step has run once for all hosts, and others rely on it.
+	shared bool
 }
 
 // changes reports whether the step may have changed the host.
 func (a *appliedStep) changes() bool {
 	return len(a.earlier) > 0 || a.step.spec.effect(a.action) == Changes
 }
+
+// staysOnHost reports whether a rollback leaves the step's change in place, as something that belongs to this host.
+func (a *appliedStep) staysOnHost() bool { return a.final && !a.shared && a.changes() }
 
 // dial connects to a host unless that was already tried.
 func (x *execution) dial(ctx context.Context, h *hostState) {
@@ -91,7 +114,7 @@ func (x *execution) connect(ctx context.Context, p *PlannedPlay, h *hostState) {
 	}
 	if err != nil {
 		h.err = hostError{err}
-		x.fail()
+		x.noteFailure()
 		x.emit(Event{Kind: HostUnreachable, Play: p.Name, Host: h.name, Error: h.err.Error()})
 		return
 	}
@@ -99,35 +122,37 @@ func (x *execution) connect(ctx context.Context, p *PlannedPlay, h *hostState) {
 	x.emit(Event{Kind: HostConnected, Play: p.Name, Host: h.name, Millis: h.dialTime.Milliseconds()})
 }
 
-// finish records how a batch ended on a host. A later failure does not revert what it
-// applied.
+// finish records how a play has ended on a host. A later failure does not revert what the play has applied.
 func (x *execution) finish(p *PlannedPlay, h *hostState) {
 	for _, a := range h.applied {
 		a.final = true
 	}
-	h.outcome = OutcomeOK
-	message := ""
-	if h.err != nil {
-		h.outcome, message = OutcomeUnchanged, h.err.Error()
-		if h.dirty {
-			h.outcome = OutcomePartial
-		} else if slices.ContainsFunc(h.applied, func(a *appliedStep) bool { return a.changes() }) {
-			h.outcome = OutcomeReverted
-		}
-	}
 	ended := len(x.remainingOn(p, h.name)) == 0
-	if h.err == nil && !ended {
-		h.outcome = h.unfinished(x.interrupted())
+	switch {
+	case h.err == nil && ended:
+		h.outcome = OutcomeOK
+	case h.err == nil:
+		h.outcome = unfinishedOutcome(h.reports, x.interrupted())
+	case h.dirty:
+		h.outcome = OutcomePartial
+	case slices.ContainsFunc(h.applied, (*appliedStep).changes):
+		h.outcome = OutcomeReverted
+	default:
+		h.outcome = OutcomeUnchanged
 	}
-	x.emit(Event{Kind: HostFinished, Play: p.Name, Host: h.name, Outcome: h.outcome, Error: message, Ended: ended})
+	finished := Event{Kind: HostFinished, Play: p.Name, Host: h.name, Outcome: h.outcome, Ended: ended}
+	if h.err != nil {
+		finished.Error = h.err.Error()
+	}
+	x.emit(finished)
 }
 
-// unfinished returns the outcome of a host without errors on which steps are left.
-func (h *hostState) unfinished(interrupted bool) Outcome {
+// unfinishedOutcome returns the outcome of a host that has not failed, but on which steps are left.
+func unfinishedOutcome(steps []*StepReport, interrupted bool) Outcome {
 	switch {
 	case interrupted:
 		return OutcomeInterrupted
-	case slices.ContainsFunc(h.reports, func(s *StepReport) bool { return s.Status == StatusChanged }):
+	case slices.ContainsFunc(steps, func(s *StepReport) bool { return s.Status == StatusChanged }):
 		return OutcomeStopped
 	}
 	return OutcomeNotReached

@@ -20,6 +20,19 @@ type heldRunLock struct {
 	tasks sync.WaitGroup
 }
 
+// renewsLock reports whether a run of the plan takes such a lock.
+func (p *Plan) renewsLock() bool {
+	if p.Run.Plan {
+		return false
+	}
+	for step := range p.allSteps {
+		if step.Off == "" && step.takesLock() {
+			return true
+		}
+	}
+	return false
+}
+
 // acquire takes an action's lock and renews it until the end of the run.
 func (s *stepRun) acquire(ctx context.Context, locker RunLocker) (Result, error) {
 	res, every, err := locker.Acquire(ctx, &recorder{Host: s.h.host, s: s, locking: true})

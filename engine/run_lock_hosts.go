@@ -158,10 +158,18 @@ type Locking struct {
 // CanResume reports whether this controller can resume a run, whose process has ended.
 func (l Locking) CanResume(run string) bool { return l.Resumable != nil && l.Resumable(run) }
 
+// isRelated reports whether this run resumes or rolls back another.
+func (l Locking) isRelated(run string) bool {
+	if l.Related != nil && l.Related(run) {
+		return true
+	}
+	return l.Own != nil && l.Own(run)
+}
+
 // takesOver returns why an abandoned lock is taken over, or an error if it is not.
 func (l Locking) takesOver(left Lock) (string, error) {
 	switch {
-	case left.Owner != "" && (l.Related != nil && l.Related(left.Run) || l.Own != nil && l.Own(left.Run)):
+	case left.Owner != "" && l.isRelated(left.Run):
 		return "that run has ended, or this run resumes it or rolls it back", nil
 	case !left.Changed:
 		return "that run changed nothing on this host", nil
@@ -171,53 +179,41 @@ func (l Locking) takesOver(left Lock) (string, error) {
 	return "", &AbandonedError{left, l.CanResume(left.Run), l.Flag}
 }
 
-// changes reports whether any step may change a host.
-func (p *Plan) changes() bool {
-	for _, play := range p.Plays {
-		for _, step := range slices.Concat(play.Steps, play.Finally) {
-			for _, bound := range step.bounds() {
-				if (bound.effect == Changes || bound.effect == Prepares) && step.Off == "" {
-					return true
-				}
-			}
+// mayChangeHosts reports whether any step of the plan may change a host.
+func (p *Plan) mayChangeHosts() bool {
+	changes := func(b *boundStep) bool { return b.effect == Changes || b.effect == Prepares }
+	for step := range p.allSteps {
+		if step.Off == "" && slices.ContainsFunc(step.bounds(), changes) {
+			return true
 		}
 	}
 	return false
 }
 
-// lock locks all hosts before the first step, one after the other in the order of their
-// names, so that of two runs that need the same hosts one gets them all. It reports
-// whether the run may start. A host that cannot be reached is not locked; its play
-// reports the error.
+// lock locks all hosts before the first step, and reports whether the run may start. It locks them one
+// after the other in the order of their names, so that of two runs that need the same hosts one gets them all.
 func (x *execution) lock(ctx context.Context) bool {
-	if x.plan.Run.Plan || !x.plan.changes() || x.halted(ctx) {
+	if x.plan.Run.Plan || !x.plan.mayChangeHosts() || x.halted(ctx) {
 		return true
 	}
-	names := slices.DeleteFunc(x.plan.machines(), x.plan.isController)
-	for _, name := range x.plan.past.finished {
-		if x.hosts[name] == nil {
-			x.finished = append(x.finished, &hostState{name: name})
-		}
+	hosts := x.hostsToLock(ctx)
+	holder := Holder{
+		Owner:    x.Lock.Owner,
+		Run:      x.plan.Run.ID,
+		Playbook: x.plan.Name,
+		PID:      x.Lock.PID,
+		Since:    x.Now().UTC().Truncate(time.Second),
+		Undoes:   x.undoes,
 	}
-	var all []*hostState
-	for _, name := range names {
-		all = append(all, x.hosts[name])
-	}
-	for _, h := range x.finished {
-		x.dial(ctx, h)
-		all = append(all, h)
-	}
-	slices.SortFunc(all, func(a, b *hostState) int { return strings.Compare(a.name, b.name) })
-	all = slices.DeleteFunc(all, func(h *hostState) bool { return h.conn == nil })
-	holder := Holder{Owner: x.Lock.Owner, Run: x.plan.Run.ID, Playbook: x.plan.Name, PID: x.Lock.PID, Since: x.Now().UTC().Truncate(time.Second), Undoes: x.undoes}
-	if len(all) > 1 { // otherwise it would only take longer
-		for _, h := range all {
+	if len(hosts) > 1 { // Preparing runs on all hosts in parallel. For a single host it would only take longer.
+		for _, h := range hosts {
 			h.conn.PrepareLock(ctx, holder)
 		}
 	}
-	for _, h := range all {
+	for _, h := range hosts {
 		if err := x.lockHost(ctx, h, holder); err != nil {
-			h.err, h.outcome = err, OutcomeUnchanged
+			h.err = err
+			h.outcome = OutcomeUnchanged
 			x.emit(Event{Kind: HostLocked, Host: h.name, Error: err.Error()})
 			return false
 		}
@@ -225,6 +221,29 @@ func (x *execution) lock(ctx context.Context) bool {
 	return true
 }
 
+// hostsToLock returns the hosts that the run locks, sorted by name. They include those that earlier attempts
+// have finished, so that their abandoned locks are released. A host that cannot be reached is left out; its
+// play reports the error.
+func (x *execution) hostsToLock(ctx context.Context) []*hostState {
+	var hosts []*hostState
+	for _, name := range x.plan.machines() {
+		if !x.plan.isController(name) {
+			hosts = append(hosts, x.hosts[name])
+		}
+	}
+	for _, name := range x.plan.past.finished {
+		if x.hosts[name] == nil {
+			h := newHostState(name)
+			x.dial(ctx, h)
+			x.finished = append(x.finished, h)
+			hosts = append(hosts, h)
+		}
+	}
+	slices.SortFunc(hosts, func(a, b *hostState) int { return strings.Compare(a.name, b.name) })
+	return slices.DeleteFunc(hosts, func(h *hostState) bool { return h.conn == nil })
+}
+
+// lockHost locks one host. It takes over an abandoned lock if [Locking] allows that, and the log has it.
 func (x *execution) lockHost(ctx context.Context, h *hostState, holder Holder) error {
 	held, err := h.conn.Lock(ctx, holder, func(left Lock) error {
 		reason, err := x.Lock.takesOver(left)
@@ -260,7 +279,8 @@ func (r *recorder) checkLock(ctx context.Context) error {
 	}
 	err := r.s.stillLocked(ctx, r.s.h, check)
 	if m := r.s.machine(); err == nil && m != r.s.h && m.lock != nil {
-		err = r.s.stillLocked(ctx, m, m.lock.Check) // not Change: what is left after a crash belongs to the step's host
+		// The other machine is not marked as changed, because what a crash leaves belongs to the step's host.
+		err = r.s.stillLocked(ctx, m, m.lock.Check)
 	}
 	return err
 }

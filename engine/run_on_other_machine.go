@@ -47,11 +47,9 @@ func (b *builder) machineOf(s schema.Step, spec Spec) string {
 // others run, sorted.
 func (p *Plan) machines() []string {
 	names := p.HostNames()
-	for _, play := range p.Plays {
-		for _, step := range slices.Concat(play.Steps, play.Finally) {
-			if step.On != "" && step.Off == "" {
-				names = append(names, step.On)
-			}
+	for step := range p.allSteps {
+		if step.On != "" && step.Off == "" {
+			names = append(names, step.On)
 		}
 	}
 	slices.Sort(names)
@@ -80,21 +78,23 @@ func (s *stepRun) machine() *hostState {
 	return s.hosts[s.step.On]
 }
 
-// reachedElsewhere reports whether all machines on which steps of other hosts run could be reached.
+// reachedOtherMachines reports whether all machines on which steps of other hosts run could be reached.
 // Otherwise the run ends before it changes anything, unless the failure of these steps is tolerated.
-func (x *execution) reachedElsewhere() bool {
+func (x *execution) reachedOtherMachines() bool {
 	reached := true
-	for _, play := range x.plan.Plays {
-		for _, step := range slices.Concat(play.Steps, play.Finally) {
-			h := x.hosts[step.On]
-			if h == nil || h.dialErr == nil || h.err != nil || step.Off != "" || step.Warns {
-				continue
-			}
-			h.err, h.outcome = hostError{fmt.Errorf("step %s runs there, but it cannot be reached: %w", step.ID, h.dialErr)}, OutcomeUnchanged
-			x.emit(Event{Kind: HostUnreachable, Host: h.name, Error: h.err.Error()})
-			x.fail()
-			reached = false
+	for step := range x.plan.allSteps {
+		h := x.hosts[step.On]
+		if h == nil || step.Off != "" || step.Warns {
+			continue
 		}
+		if h.dialErr == nil || h.err != nil { // The machine was reached, or an earlier step has reported it.
+			continue
+		}
+		h.err = hostError{fmt.Errorf("step %s runs there, but it cannot be reached: %w", step.ID, h.dialErr)}
+		h.outcome = OutcomeUnchanged
+		x.emit(Event{Kind: HostUnreachable, Host: h.name, Error: h.err.Error()})
+		x.noteFailure()
+		reached = false
 	}
 	return reached
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-multierror"
@@ -96,94 +95,162 @@ func (s *StepReport) PublicOutputs() map[string]any {
 	return publicOutputs(Result{Outputs: s.Outputs, Public: s.public})
 }
 
-// report builds the report and emits the last event.
-func (x *execution) report(ctx context.Context, names []string) *Report {
-	rep := &Report{Run: x.plan.Run, Outcome: OutcomeOK, Hosts: map[string]*HostReport{}, Order: names, Steps: map[string][]*StepReport{}}
-	errs := &multierror.Error{ErrorFormat: display.Errors}
-	waits := func(err error) bool { var a *AttentionError; return errors.As(err, &a) }
+// Postponed returns the hosts on which work was left to a later run: not those where nothing is
+// due yet.
+func (rep *Report) Postponed() []string {
+	postpones := func(s *StepReport) bool { return s.Postponed != "" }
+	return slices.DeleteFunc(slices.Clone(rep.Order), func(name string) bool {
+		notDueYet := rep.Hosts[name].Due.After(rep.Run.Started)
+		return notDueYet || !slices.ContainsFunc(rep.Steps[name], postpones)
+	})
+}
+
+// report builds the report of the run, sends the messages about it, and emits the last event.
+func (x *execution) report(ctx context.Context) *Report {
+	rep := &Report{
+		Run:   x.plan.Run,
+		Order: x.plan.HostNames(),
+		Left:  x.remaining(),
+		Hosts: map[string]*HostReport{},
+		Steps: map[string][]*StepReport{},
+	}
 	for _, p := range x.plan.Plays {
-		rep.Plays = append(rep.Plays, PlayReport{p.Name, p.Group, p.Batches})
+		rep.Plays = append(rep.Plays, PlayReport{Name: p.Name, Group: p.Group, Batches: p.Batches})
 	}
-	broken, changed, failed := false, x.changedElsewhere, x.undecided != nil // any host
-	errs = multierror.Append(errs, x.undecided)
-	left := map[string]bool{}
-	rep.Left = x.remaining()
-	interrupted := len(rep.Left) > 0 && x.halted(ctx) && x.logErr == nil && x.runLockErr == nil
-	for _, step := range rep.Left {
-		host, _, _ := strings.Cut(step, "/")
-		left[host] = true
-	}
-	for _, name := range names {
-		h := x.hosts[name]
-		if h.err == nil && left[name] && !x.plan.Run.Plan {
-			h.outcome = h.unfinished(x.interrupted())
-		}
-		if h.err == nil && h.dialErr != nil && x.anyFailed { // the run failed before the plays of this host
-			h.err, h.outcome = h.dialErr, OutcomeUnchanged
-		}
-		rep.Hosts[name] = &HostReport{Outcome: h.outcome, Err: h.err, Findings: h.openFindings(), Unreachable: h.dialErr != nil, Due: h.due}
-		rep.Steps[name] = h.reports
-		changed = changed || h.dirty
-		if h.err != nil {
-			failed, broken = true, broken || h.dirty && !h.aborted
-			errs = multierror.Append(errs, fmt.Errorf("%s: %w", name, h.err))
-		}
-	}
-	for _, h := range slices.Concat(x.finished, x.others) {
-		if h.err != nil {
-			failed = true
-			errs = multierror.Append(errs, fmt.Errorf("%s: %w", h.name, h.err))
-		}
-	}
-	if x.runLockErr != nil && len(rep.Left) > 0 {
-		failed = true
-		errs = multierror.Append(errs, x.runLockErr)
-	}
-	switch {
-	case x.logErr != nil && x.anyChanged(), broken: // even after an interrupt: it needs manual attention
-		rep.Outcome = OutcomePartial
-	case interrupted: // Left says where to look
-		rep.Outcome = OutcomeInterrupted
-	case failed && changed:
-		rep.Outcome = OutcomePartial
-	case failed && x.anyReverted():
-		rep.Outcome = OutcomeReverted
-	case failed || x.logErr != nil:
-		rep.Outcome = OutcomeUnchanged
-	}
-	rep.AttentionOnly = failed && !slices.ContainsFunc(errs.Errors, func(err error) bool { return !waits(err) })
+	stoppedEarly := len(rep.Left) > 0 && x.halted(ctx)
+	interrupted := stoppedEarly && x.logErr == nil && x.runLockErr == nil
+	x.addHosts(rep)
+	failures := x.errorsOf(rep)
+	rep.Outcome = x.outcome(rep, len(failures) > 0, interrupted)
+	rep.AttentionOnly = onlyNeedAttention(failures)
 	rep.Waits = rep.AttentionOnly
-	if x.tooMany != nil && len(rep.Left) > 0 {
-		errs = multierror.Append(errs, x.tooMany)
+
+	errs := &multierror.Error{ErrorFormat: display.Errors}
+	errs = multierror.Append(errs, failures...)
+	if len(rep.Left) > 0 {
+		errs = multierror.Append(errs, x.tooManyFailures)
 	}
-	if x.fold != nil {
-		x.fold.complete(rep)
+	if x.replay != nil {
+		x.replay.complete(rep)
 	}
 	x.actions.conclude(rep)
-	if x.Notify != nil && !x.plan.Run.Plan {
-		rep.Err = errs.ErrorOrNil()
-		x.secrets.report(rep)
-		for _, e := range x.Notify(ctx, rep) {
-			x.emit(e)
-		}
-	}
+	x.notify(ctx, rep, errs.ErrorOrNil())
 	x.emit(Event{Kind: RunFinished, Outcome: rep.Outcome, Left: rep.Left, Waits: rep.AttentionOnly, Locked: IsLocked(errs.ErrorOrNil())})
-	if x.logErr != nil { // possibly caused by the last event
+
+	if x.logErr != nil { // The last event may have caused this, so the outcome is decided again.
 		errs = multierror.Append(errs, x.logErr)
 		rep.Outcome = OutcomeUnchanged
 		if x.anyChanged() {
 			rep.Outcome = OutcomePartial
 		}
 	}
-	rep.Err, rep.Ended = errs.ErrorOrNil(), x.Now().UTC()
+	rep.Err = errs.ErrorOrNil()
+	rep.Ended = x.Now().UTC()
 	x.secrets.report(rep)
 	return rep
+}
+
+// addHosts adds the hosts and their steps to a report.
+func (x *execution) addHosts(rep *Report) {
+	hasStepsLeft := hostsOf(rep.Left)
+	for _, name := range rep.Order {
+		h := x.hosts[name]
+		if h.err == nil && hasStepsLeft[name] && !x.plan.Run.Plan {
+			h.outcome = unfinishedOutcome(h.reports, x.interrupted())
+		}
+		unreportedDialErr := h.err == nil && h.dialErr != nil // The run has ended before the plays of this host.
+		if unreportedDialErr && x.anyFailed {
+			h.err = h.dialErr
+			h.outcome = OutcomeUnchanged
+		}
+		rep.Hosts[name] = &HostReport{Outcome: h.outcome, Err: h.err, Findings: h.openFindings(), Unreachable: h.dialErr != nil, Due: h.due}
+		rep.Steps[name] = h.reports
+	}
+}
+
+// errorsOf returns the errors for which a run has failed.
+func (x *execution) errorsOf(rep *Report) []error {
+	var errs []error
+	if x.undecided != nil {
+		errs = append(errs, x.undecided)
+	}
+	var hosts []*hostState
+	for _, name := range rep.Order {
+		hosts = append(hosts, x.hosts[name])
+	}
+	for _, h := range slices.Concat(hosts, x.finished, x.others) {
+		if h.err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", h.name, h.err))
+		}
+	}
+	if x.runLockErr != nil && len(rep.Left) > 0 {
+		errs = append(errs, x.runLockErr)
+	}
+	return errs
+}
+
+// onlyNeedAttention reports whether there are errors, and each is an AttentionError.
+func onlyNeedAttention(errs []error) bool {
+	isRealFailure := func(err error) bool { return !errors.As(err, new(*AttentionError)) }
+	return len(errs) > 0 && !slices.ContainsFunc(errs, isRealFailure)
+}
+
+// outcome returns how the run has ended.
+func (x *execution) outcome(rep *Report, failed, interrupted bool) Outcome {
+	changesRemain := x.changedElsewhere
+	hostIsBroken := false
+	for _, name := range rep.Order {
+		h := x.hosts[name]
+		changesRemain = changesRemain || h.dirty
+		if failedByItself := h.err != nil && !h.aborted; failedByItself && h.dirty {
+			hostIsBroken = true
+		}
+	}
+	changedWithoutLog := x.logErr != nil && x.anyChanged()
+	switch {
+	case hostIsBroken, changedWithoutLog: // Somebody has to look at that, even if the run was also interrupted.
+		return OutcomePartial
+	case interrupted:
+		return OutcomeInterrupted
+	case failed && changesRemain:
+		return OutcomePartial
+	case failed && x.anyReverted():
+		return OutcomeReverted
+	case failed, x.logErr != nil:
+		return OutcomeUnchanged
+	}
+	return OutcomeOK
+}
+
+// notify sends the messages about the end of a run, and logs them.
+func (x *execution) notify(ctx context.Context, rep *Report, err error) {
+	if x.Notify == nil || x.plan.Run.Plan {
+		return
+	}
+	rep.Err = err
+	x.secrets.report(rep)
+	for _, e := range x.Notify(ctx, rep) {
+		x.emit(e)
+	}
+}
+
+// conclude calls [Spec.Conclude] once for each action that has a step in a report.
+func (r Registry) conclude(rep *Report) {
+	called := map[string]bool{}
+	for _, name := range rep.Order {
+		for _, s := range rep.Steps[name] {
+			if conclude := r[s.Action].Conclude; conclude != nil && !called[s.Action] {
+				called[s.Action] = true
+				conclude(rep)
+			}
+		}
+	}
 }
 
 // anyChanged reports whether the run has started to change a host.
 func (x *execution) anyChanged() bool {
 	for _, h := range x.hosts {
-		if slices.ContainsFunc(h.applied, func(a *appliedStep) bool { return a.changes() }) {
+		if slices.ContainsFunc(h.applied, (*appliedStep).changes) {
 			return true
 		}
 	}

@@ -51,12 +51,16 @@ func (r *stepResult) hasChanged() bool {
 
 // ended reports whether the step has finished, and does not have to run again.
 func (r *stepResult) ended() bool {
-	return r != nil && (r.tolerated || !r.reverted && r.status != StatusFailed)
+	if r == nil {
+		return false
+	}
+	return r.tolerated || !r.reverted && r.status != StatusFailed
 }
 
 // countsOnce reports whether a step that runs once does not have to run on another host.
 func (r *stepResult) countsOnce() bool {
-	return r.tolerated || !r.reverted && (r.status == StatusOK || r.status == StatusChanged || r.status == StatusPlanned)
+	succeeded := r.status == StatusOK || r.status == StatusChanged || r.status == StatusPlanned
+	return r.tolerated || succeeded && !r.reverted
 }
 
 // stepValues returns a step's result as expressions see it. A step that did not run has
@@ -154,10 +158,14 @@ func (s *stepRun) explainMissing(e *language.Expression, err error) error {
 		}
 		host := cmp.Or(n.Host, s.h.name)
 		r := s.result(host, n.Step)
-		switch _, logged := r.outputs.(map[string]any); {
-		case logged:
-			return display.Errorf("%w; the log of the run being resumed does not contain all outputs of step %s on %s; to run it again: %s", err, n.Step, host, s.plan.resumeWith(s.Lock.Flag, "--again", host+"/"+n.Step))
-		case r.outputs == nil && r.status != StatusOK && r.status != StatusChanged && r.status != StatusSkipped:
+		_, isFromLog := r.outputs.(map[string]any)
+		endedWell := r.status == StatusOK || r.status == StatusChanged || r.status == StatusSkipped
+		switch {
+		case isFromLog:
+			command := s.plan.resumeWith(s.Lock.Flag, "--again", host+"/"+n.Step)
+			return display.Errorf("%w; the log of the run being resumed does not contain all outputs of step %s on %s; to run it again: %s",
+				err, n.Step, host, command)
+		case r.outputs == nil && !endedWell:
 			return display.Errorf("%w; step %s has no outputs on %s: its status is %s (use X ?? Y to get Y if X is missing)", err, n.Step, host, r.status)
 		}
 	}
@@ -214,7 +222,7 @@ func (x *execution) view(host string) map[string]any {
 
 // setResult sets the result of the step on the host.
 func (s *stepRun) setResult(r *stepResult) {
-	if of := s.step.original; of != nil && of.attempts == nil {
+	if s.step.original.isOwedFinally() { // The later steps in finally of the operation may read it.
 		s.source().setResult(r)
 	}
 	s.mu.Lock()
@@ -256,6 +264,7 @@ func (x *execution) sharedResult(host, step string) *stepResult {
 	return x.ownResult(host, step)
 }
 
+// ownResult returns the result that a step has on this very host, from this run or an earlier attempt.
 func (x *execution) ownResult(host, step string) *stepResult {
 	h := x.hosts[host]
 	switch {
@@ -267,4 +276,42 @@ func (x *execution) ownResult(host, step string) *stepResult {
 		return &stepResult{status: StatusUnreachable}
 	}
 	return &stepResult{status: StatusNotRun}
+}
+
+// emptySkipped returns a copy of an environment in which the outputs of skipped steps are empty, not
+// missing: such a step had nothing to do. What a step that failed or was not reached would have found
+// is unknown, so its outputs stay missing.
+func (x *execution) emptySkipped(env map[string]any) map[string]any {
+	env = x.withEmptyOutputs(env)
+	hosts, list := maps.Clone(env["hosts"].(map[string]any)), []any{}
+	for _, name := range slices.Sorted(maps.Keys(hosts)) {
+		hosts[name] = x.withEmptyOutputs(hosts[name].(map[string]any))
+		list = append(list, hosts[name])
+	}
+	env["hosts"], env[language.HostList] = hosts, list
+	return env
+}
+
+// withEmptyOutputs does that for the steps of one host.
+func (x *execution) withEmptyOutputs(host map[string]any) map[string]any {
+	steps := maps.Clone(host["steps"].(map[string]any))
+	for id, result := range steps {
+		if result.(map[string]any)["skipped"] != true {
+			continue
+		}
+		empty, ok := language.ValueOf(reflect.ValueOf(x.specs[id].Outputs)).(map[string]any)
+		if !ok {
+			continue
+		}
+		if x.plan.loops[id] != nil {
+			for name := range empty {
+				empty[name] = []any{}
+			}
+		}
+		maps.Copy(empty, result.(map[string]any))
+		steps[id] = empty
+	}
+	host = maps.Clone(host)
+	host["steps"] = steps
+	return host
 }

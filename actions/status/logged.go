@@ -17,17 +17,12 @@ import (
 
 // renewal is a certificate that a step has replaced.
 type renewal struct {
-	host, step string
+	host string
 	engine.Change
 }
 
-func (r renewal) undone() renewal {
-	r.Before, r.After = r.After, r.Before
-	return r
-}
-
-// addLogged gives a cluster of which nothing was stored, as by the first release, the certificates that
-// its runs have replaced. Their logs have no others.
+// addLogged takes the certificates of a cluster from the logs of its runs. The first release stored no status,
+// so these logs are all there is. They only have the certificates that a run has replaced.
 func (c *Cluster) addLogged(runs history.Runs) {
 	byRun, byHost := map[string][]renewal{}, map[string]map[string]certs.Certificate{}
 	for _, r := range runs {
@@ -52,35 +47,55 @@ func (c *Cluster) addLogged(runs history.Runs) {
 	}
 }
 
-// renewals returns what a run has done to certificates. undone is that of the run which it rolls back. A
-// rollback that did not finish counts, as the older certificates expire first.
-func renewals(r *history.Run, undone []renewal) (list []renewal) {
+// renewals returns what a run has done to certificates, oldest first on each host. If the run is a rollback,
+// rolledBack has the renewals of the run that it undoes.
+func renewals(r *history.Run, rolledBack []renewal) []renewal {
 	if !r.HasReplaced() {
 		return nil
 	}
-	_ = audit.Read(r.Log, func(record audit.Record) error { // it was verified, but may be cut off
-		switch e := record.Event; {
-		case e.Kind == engine.StepIntent && e.Action == "undo-run":
-			for _, one := range slices.Backward(undone) {
-				if one.step = e.Step; one.host == e.Host {
-					list = append(list, one.undone())
-				}
-			}
-		case e.Kind == engine.StepChanged:
-			for _, change := range e.Done {
-				if change.After["not_after"] != "" {
-					list = append(list, renewal{e.Host, e.Step, change})
-				}
-			}
-		case e.Kind == engine.StepReverted:
-			for _, one := range slices.Backward(list) {
-				if one.host == e.Host && one.step == e.Step {
-					list = append(list, one.undone())
-				}
-			}
-		}
+	var replay engine.Replay
+	_ = audit.Read(r.Log, func(record audit.Record) error { // The log was verified, but it may be cut off.
+		replay.Add(record.Event)
 		return nil
 	})
+	var list []renewal
+	for host, activity := range replay.Activity().Hosts {
+		list = append(list, renewalsOn(host, activity.Changes, rolledBack)...)
+	}
+	return list
+}
+
+// renewalsOn returns what the changes of a run on one host have done to certificates.
+func renewalsOn(host string, changes []engine.StepChange, rolledBack []renewal) []renewal {
+	var list, reverted []renewal
+	for _, change := range changes {
+		var own []renewal
+		if change.Action == "undo-run" {
+			// This counts even if it did not finish, because the older certificates expire first.
+			own = undoAll(rolledBack, host)
+		}
+		for _, done := range change.Done {
+			if done.After["not_after"] != "" {
+				own = append(own, renewal{host, done})
+			}
+		}
+		list = append(list, own...)
+		if change.Reverted {
+			reverted = append(reverted, own...)
+		}
+	}
+	return append(list, undoAll(reverted, host)...)
+}
+
+// undoAll returns the opposite of each renewal on a host, the last one first.
+func undoAll(renewals []renewal, host string) []renewal {
+	var list []renewal
+	for _, r := range slices.Backward(renewals) {
+		if r.host == host {
+			r.Before, r.After = r.After, r.Before
+			list = append(list, r)
+		}
+	}
 	return list
 }
 

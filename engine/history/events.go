@@ -22,7 +22,7 @@ func (d Dir) Events(run string, add func(engine.Event)) error {
 		chain, run = append(chain, r), r.Origin.Resumes
 	}
 	for _, r := range slices.Backward(chain) {
-		if err := r.replay(add); err != nil {
+		if err := r.events(add); err != nil {
 			return err
 		}
 	}

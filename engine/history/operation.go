@@ -22,11 +22,14 @@ func (all Runs) Operation(run *Run) Operation {
 	if find(run.ID) < 0 { // its log is elsewhere
 		all = append(slices.Clip(all), run)
 	}
-	for seen := map[string]bool{}; !seen[run.ID] && find(run.Origin.Resumes) >= 0; run = all[find(run.Origin.Resumes)] {
+	// The attempts are found by their links, not by their times, because the clock may have been set back.
+	seen := map[string]bool{} // Forged logs could resume each other in a circle.
+	for !seen[run.ID] && find(run.Origin.Resumes) >= 0 {
 		seen[run.ID] = true
+		run = all[find(run.Origin.Resumes)]
 	}
 	op := Operation{Attempts: Runs{run}}
-	for i := 0; i < len(op.Attempts); i++ { // by their links, as the clock may have been set back
+	for i := 0; i < len(op.Attempts); i++ {
 		for _, r := range all {
 			if r.Origin.Resumes == op.Attempts[i].ID && r.ID != run.ID {
 				op.Attempts = append(op.Attempts, r)
@@ -80,10 +83,11 @@ func (op Operation) changedHosts() []string {
 
 // UndoneBy returns the rollback after which nothing of the operation was left, or nil.
 func (op Operation) UndoneBy() *Run {
-	left := map[[2]string]bool{} // by attempt and host
+	type change struct{ attempt, host string }
+	left := map[change]bool{}
 	for _, r := range op.Attempts {
 		for _, host := range r.changedHosts() {
-			left[[2]string{r.ID, host}] = true
+			left[change{r.ID, host}] = true
 		}
 	}
 	for _, by := range op.Rollbacks {
@@ -91,7 +95,9 @@ func (op Operation) UndoneBy() *Run {
 			continue
 		}
 		for at := range left {
-			if by.Origin.Undoes <= at[0] && at[0] < by.ID && slices.Contains(by.Hosts, at[1]) {
+			// Old releases undid one attempt with all later ones. The IDs of runs sort by time.
+			coversAttempt := by.Origin.Undoes <= at.attempt && at.attempt < by.ID
+			if coversAttempt && slices.Contains(by.Hosts, at.host) {
 				delete(left, at)
 			}
 		}
@@ -108,7 +114,7 @@ func (op Operation) Unfinished() bool {
 		return false
 	}
 	for _, r := range slices.Backward(op.Attempts) {
-		if r.Outcome != engine.OutcomeUnchanged { // which leaves the operation as it was
+		if r.Outcome != engine.OutcomeUnchanged { // An attempt with that outcome leaves the operation as it was.
 			return !r.Running && r.Outcome != engine.OutcomeReverted
 		}
 	}
@@ -155,21 +161,21 @@ func (op Operation) checkTrusted() error {
 	return nil
 }
 
-// fold returns what the operation has done and what its rollbacks have undone. It passes the events of
-// its attempts to also.
-func (op Operation) fold(also func(engine.Event)) (engine.Past, error) {
+// past returns what the operation has done, without what its rollbacks have undone.
+func (op Operation) past() (engine.Past, error) {
 	var past engine.Past
 	rollbacks := op.Rollbacks
 	for i, attempt := range op.Attempts {
-		err := attempt.replay(func(e engine.Event) {
-			past.Add(e)
-			also(e)
-		})
-		for ; err == nil && len(rollbacks) > 0 && (attempt == op.Last() || rollbacks[0].ID < op.Attempts[i+1].ID); rollbacks = rollbacks[1:] {
-			err = rollbacks[0].replay(func(e engine.Event) { addRollback(&past, rollbacks[0].Origin.Undoes, e) })
-		}
-		if err != nil {
+		if err := attempt.events(past.Add); err != nil {
 			return past, err
+		}
+		// An operation can be resumed after an incomplete rollback, so rollbacks may lie between attempts.
+		isBeforeNextAttempt := func(r *Run) bool { return attempt == op.Last() || r.ID < op.Attempts[i+1].ID }
+		for len(rollbacks) > 0 && isBeforeNextAttempt(rollbacks[0]) {
+			if err := addRollback(&past, rollbacks[0]); err != nil {
+				return past, err
+			}
+			rollbacks = rollbacks[1:]
 		}
 	}
 	return past, nil
@@ -181,13 +187,15 @@ const (
 	rollbackStep = "undo"
 )
 
-func addRollback(past *engine.Past, undoes string, e engine.Event) {
-	past.AddRollback(e)
-	switch {
-	case e.Play != rollbackPlay:
-	case e.Kind == engine.StepIntent && e.Step == rollbackStep:
-		past.Restored(e.Host, undoes, false)
-	case e.Kind == engine.HostFinished && e.Ended:
-		past.Restored(e.Host, undoes, true)
-	}
+// addRollback adds the log of a rollback to the past of its operation. The engine does not know the
+// playbook rollback, so it has to be told when the files of a host are restored.
+func addRollback(past *engine.Past, rollback *Run) error {
+	return rollback.events(func(e engine.Event) {
+		past.AddRollback(e)
+		begins := e.Kind == engine.StepIntent && e.Step == rollbackStep
+		completes := e.Kind == engine.HostFinished && e.Ended
+		if e.Play == rollbackPlay && (begins || completes) {
+			past.Restored(e.Host, rollback.Origin.Undoes, completes)
+		}
+	})
 }

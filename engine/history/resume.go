@@ -21,7 +21,7 @@ type Resumption struct {
 	Done      engine.Past // what all attempts did
 	Operation Operation
 
-	each map[string]*engine.Past // by attempt: what it did
+	unfinished map[string][]string // by attempt: the hosts that it has changed and not finished
 }
 
 // Resume finds the operation to resume, given any of its attempts, and what it already did. ""
@@ -48,20 +48,30 @@ func (d Dir) Resume(name string) (*Resumption, error) {
 	if err := op.checkTrusted(); err != nil {
 		return nil, err
 	}
-	r := &Resumption{Run: op.Last(), Operation: op, each: map[string]*engine.Past{}}
-	r.Done, err = op.fold(func(e engine.Event) {
-		r.each[e.Run] = cmp.Or(r.each[e.Run], &engine.Past{})
-		r.each[e.Run].Add(e)
-	})
-	return r, err
+	return newResumption(op)
+}
+
+func newResumption(op Operation) (*Resumption, error) {
+	past, err := op.past()
+	if err != nil {
+		return nil, err
+	}
+	r := &Resumption{Run: op.Last(), Done: past, Operation: op, unfinished: map[string][]string{}}
+	for _, attempt := range op.Attempts {
+		var alone engine.Past
+		if err := attempt.events(alone.Add); err != nil {
+			return nil, err
+		}
+		r.unfinished[attempt.ID] = alone.Unfinished()
+	}
+	return r, nil
 }
 
 // newestResumable returns the newest run, ignoring those that have ended without a change. If that
 // one cannot be resumed, it returns the newest of all.
 func (all Runs) newestResumable(newest *Run) *Run {
 	for _, r := range slices.Backward(all) {
-		idle := r.succeeded() && len(r.changedHosts()) == 0 && r.Origin.Resumes == "" && r.Origin.Undoes == "" && !r.Origin.BreakLock
-		if idle || r.Outcome == engine.OutcomeUnchanged {
+		if r.hadNothingToDo() || r.Outcome == engine.OutcomeUnchanged {
 			continue
 		}
 		if r.Resumable() && (!newest.succeeded() || all.Operation(r).Unfinished()) {
@@ -70,6 +80,13 @@ func (all Runs) newestResumable(newest *Run) *Run {
 		break
 	}
 	return newest
+}
+
+// hadNothingToDo reports whether a run has succeeded without changing a host, and without taking over the
+// work of another run.
+func (r *Run) hadNothingToDo() bool {
+	tookOver := r.Origin.Resumes != "" || r.Origin.Undoes != "" || r.Origin.BreakLock
+	return r.succeeded() && len(r.changed) == 0 && !tookOver
 }
 
 // Resumable reports whether the run can be resumed.
@@ -137,7 +154,7 @@ func (r *Resumption) Playbook(playbook *schema.Playbook) *schema.Playbook {
 	var repairs []schema.Play
 	for _, run := range slices.Backward(r.Operation.Attempts) {
 		var hosts schema.Hosts
-		for _, name := range cmp.Or(r.each[run.ID], &engine.Past{}).Unfinished() {
+		for _, name := range r.unfinished[run.ID] {
 			hosts = append(hosts, text(name))
 		}
 		if hosts == nil {

@@ -29,29 +29,20 @@ func (d Dir) Rollback(name string) (*Rollback, error) {
 }
 
 func (d Dir) rollback(op Operation) (*Rollback, error) {
-	err := d.checkWhole(op)
+	if err := d.checkWhole(op); err != nil {
+		return nil, err
+	}
+	past, err := op.past()
 	if err != nil {
 		return nil, err
 	}
-	r := &Rollback{Run: op.First(), Hosts: op.changedHosts(), Actions: map[string][]string{}, Operation: op}
-	open := map[[2]string]bool{} // by play and host
-	r.Done, err = op.fold(func(e engine.Event) {
-		switch at := [2]string{e.Play, e.Host}; {
-		case e.Kind == engine.StepIntent:
-			open[at] = true
-		case e.Kind == engine.HostFinished && e.Outcome == engine.OutcomeOK:
-			delete(open, at)
+	r := &Rollback{Run: op.First(), Hosts: op.changedHosts(), Done: past, Actions: map[string][]string{}, Operation: op}
+	for name, h := range past.Activity().Hosts {
+		if len(h.Actions) > 0 {
+			r.Actions[name] = h.Actions
 		}
-		if (e.Kind == engine.StepIntent || e.Kind == engine.StepOK) && !slices.Contains(r.Actions[e.Host], e.Action) {
-			r.Actions[e.Host] = append(r.Actions[e.Host], e.Action)
-		}
-	})
-	if err != nil {
-		return nil, err
-	}
-	if op.Unfinished() {
-		for at := range open {
-			r.Hosts = append(r.Hosts, at[1])
+		if h.OpenPlay && op.Unfinished() { // Even if nothing was changed there, finally may have yet to run.
+			r.Hosts = append(r.Hosts, name)
 		}
 	}
 	slices.Sort(r.Hosts)

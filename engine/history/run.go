@@ -1,13 +1,11 @@
 package history
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"certbook/engine"
@@ -62,28 +60,54 @@ func (d Dir) Resumable(run string) bool {
 	return err == nil && r.Resumable()
 }
 
+// read returns the run that a log describes.
 func read(file string) (*Run, error) {
-	running, err := audit.Running(file) // first: a run that ends meanwhile must not seem to be cut off
+	// This comes first, so that a run that ends while its log is read does not seem to be cut off.
+	running, err := audit.Running(file)
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{ID: runOf(file), Log: file, Running: running, InFlight: map[string]string{}, changed: map[string]string{}, midway: map[string]bool{}}
-	var fold engine.Replay
-	err = r.replay(func(e engine.Event) {
-		fold.Add(e)
-		r.add(e)
-	})
-	rep := fold.Report()
-	if err := cmp.Or(err, CheckLocation(file, rep.Run.ID)); err != nil {
+	r := &Run{ID: runOf(file), Log: file, Running: running}
+	var replay engine.Replay
+	if err := r.events(replay.Add); err != nil {
 		return nil, err
 	}
-	r.Started, r.Finished, r.Outcome, r.Hosts, r.Postponed = rep.Run.Started, rep.Ended, rep.Outcome, rep.Order, len(rep.Postponed()) > 0
-	for name, h := range rep.Hosts {
+	report := replay.Report()
+	if err := CheckLocation(file, report.Run.ID); err != nil {
+		return nil, err
+	}
+	r.addReport(report)
+	r.addActivity(replay.Activity())
+	return r, nil
+}
+
+func (r *Run) addReport(report *engine.Report) {
+	r.Started = report.Run.Started
+	r.Finished = report.Ended
+	r.Outcome = report.Outcome
+	r.Hosts = report.Order
+	r.Postponed = len(report.Postponed()) > 0
+	r.midway = map[string]bool{}
+	for name, h := range report.Hosts {
 		if h.Outcome != engine.OutcomeOK && h.Outcome != engine.OutcomeReverted {
 			r.midway[name] = true
 		}
 	}
-	return r, nil
+}
+
+func (r *Run) addActivity(activity engine.Activity) {
+	r.Origin = activity.Origin
+	r.InFlight = map[string]string{}
+	r.changed = map[string]string{}
+	for name, h := range activity.Hosts {
+		if h.Changing != "" {
+			r.InFlight[name] = h.Changing
+		}
+		if len(h.Changes) > 0 {
+			r.changed[name] = h.Changes[0].Step
+		}
+		r.hasReplaced = r.hasReplaced || h.WroteFiles
+	}
 }
 
 // CheckLocation returns an error if a log lies in the directory of another run.
@@ -95,8 +119,8 @@ func CheckLocation(log, run string) error {
 	return err
 }
 
-// replay calls add for every event in the log.
-func (r *Run) replay(add func(engine.Event)) error {
+// events calls add for every event in the run's log. A log that ends too early is no error.
+func (r *Run) events(add func(engine.Event)) error {
 	add = upgraded(add)
 	err := audit.Read(r.Log, func(record audit.Record) error {
 		add(record.Event)
@@ -108,32 +132,6 @@ func (r *Run) replay(add func(engine.Event)) error {
 	return err
 }
 
-// add notes what a report does not say: how the run was started, and where it was at work.
-func (r *Run) add(e engine.Event) {
-	switch e.Kind {
-	case engine.RunStarted:
-		if e.Origin != nil {
-			r.Origin = *e.Origin
-		}
-	case engine.StepIntent:
-		if r.changed[e.Host] == "" {
-			r.changed[e.Host] = e.Step
-		}
-		r.InFlight[e.Host] = e.Step
-	case engine.StepChanged, engine.StepFailed, engine.StepOK, engine.StepSkipped:
-		if e.Void && r.changed[e.Host] == e.Step {
-			delete(r.changed, e.Host)
-		}
-		delete(r.InFlight, e.Host)
-	case engine.FileWritten:
-		r.hasReplaced = true
-	case engine.HostFinished:
-		delete(r.InFlight, e.Host)
-	case engine.LockTakenOver: // earlier versions say it only here
-		r.Origin.BreakLock = r.Origin.BreakLock || strings.HasSuffix(e.Message, "taken over: --break-lock")
-	}
-}
-
 // State returns the run's outcome, "running", or "cut off" if its process ended early.
 func (r *Run) State() string {
 	switch {
@@ -143,6 +141,27 @@ func (r *Run) State() string {
 		return "cut off"
 	}
 	return string(r.Outcome)
+}
+
+// Ended returns the run's state, the steps that were interrupted, and which run it resumed or
+// rolled back.
+func (r *Run) Ended() string {
+	text := r.State()
+	if r.Postponed {
+		text += ", postponed"
+	}
+	if r.Finished.IsZero() {
+		for _, host := range slices.Sorted(maps.Keys(r.InFlight)) {
+			text += fmt.Sprintf(", %s in %s", host, r.InFlight[host])
+		}
+	}
+	if r.Origin.Resumes != "" {
+		text += ", resumed " + r.Origin.Resumes
+	}
+	if r.Origin.Undoes != "" {
+		text += ", rolled back " + r.Origin.Undoes
+	}
+	return text
 }
 
 func (r *Run) succeeded() bool { return !r.Finished.IsZero() && r.Outcome == engine.OutcomeOK }

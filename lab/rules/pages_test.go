@@ -26,12 +26,12 @@ func TestPagesNameWhatIsThere(t *testing.T) {
 		require.Greater(t, found, 15, name)
 	}
 	for line, want := range map[string]string{
-		"`engine/run_step.go` `stepRun.once`":            "",
+		"`engine/run_step.go` `stepRun.end`":             "",
 		"`engine/run_step.go` `stepRun`, and\n`nothing`": "engine/run_step.go has no nothing",
-		"`engine/run_step.go` `once`":                    "engine/run_step.go has no once",
-		"`engine/steps.go` `stepRun.once`":               "there is no engine/steps.go",
+		"`engine/run_step.go` `end`":                     "engine/run_step.go has no end",
+		"`engine/steps.go` `stepRun.end`":                "there is no engine/steps.go",
 		"`engine/hosts`":                                 "there is no engine/hosts",
-		"`engine/run_step.go`\n\n`stepRun.once`":         "stepRun.once: name its file before it",
+		"`engine/run_step.go`\n\n`stepRun.end`":          "stepRun.end: name its file before it",
 		"`certbook plan` and `/etc/kubernetes`":          "",
 	} {
 		_, mistakes := readPage(line)

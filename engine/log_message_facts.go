@@ -1,0 +1,25 @@
+package engine
+
+import "strings"
+
+// The released format of the log has two facts only within the text of a message. This file is the only
+// place that takes them out. The texts below are part of that format, so they must never be reworded.
+
+const (
+	// postponedPrefix begins the message of a step that leaves its play to a later run.
+	postponedPrefix = "not now: "
+
+	// brokeLockSuffix ends the message about a lock that was taken over with --break-lock.
+	brokeLockSuffix = "taken over: --break-lock"
+)
+
+// postponement returns why the step that an event ends has postponed its play, or "" if it has not.
+func postponement(e Event) string {
+	if reason, found := strings.CutPrefix(e.Message, postponedPrefix); found && e.Kind == StepOK {
+		return reason
+	}
+	return ""
+}
+
+// brokeLock reports whether a lock was taken over with --break-lock. Old releases did not have Origin.BreakLock.
+func brokeLock(e Event) bool { return strings.HasSuffix(e.Message, brokeLockSuffix) }

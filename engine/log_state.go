@@ -1,0 +1,213 @@
+package engine
+
+import (
+	"errors"
+	"slices"
+	"time"
+)
+
+// loggedOperation is the state that the events of an operation add up to. An operation is a run together
+// with the runs that resumed it; each of these is an attempt.
+//
+// Its method add is the only fold of the log. Everything else reads this state through one of three views:
+// [Past] for resuming and rolling back, [Replay] for reports, and [Activity] for the history of runs.
+//
+// The times in this state whose names end in At are numbers of events, because the clocks of different
+// attempts cannot be compared. Zero means never.
+type loggedOperation struct {
+	now     int // the number of the latest event
+	attempt loggedAttempt
+
+	hosts map[string]*loggedHost
+	order []string // the hosts that the attempts have worked on, without those that they only read
+
+	done  map[string][]string // see Past.Done
+	ended map[string][]string // see Past.Ended
+}
+
+// loggedAttempt is the latest attempt of an operation.
+type loggedAttempt struct {
+	id        string
+	origin    Origin
+	startedAt int
+	started   time.Time
+	plays     []PlayReport
+
+	interrupted bool
+
+	// These are set when the attempt finishes.
+	finished      time.Time
+	outcome       Outcome
+	left          []string
+	attentionOnly bool
+	locked        bool // It has failed because another run was working.
+}
+
+// loggedHost is what the events say about one host.
+type loggedHost struct {
+	listed  bool // The host is in loggedOperation.order.
+	outcome Outcome
+	err     error // of the latest attempt
+	dialErr error // of the latest attempt
+
+	plays map[string]*loggedPlay
+	steps map[string]*loggedStep // by ID
+	due   time.Time              // the last that any step has reported
+
+	timeline
+}
+
+// loggedPlay is what the events say about one play on one host.
+type loggedPlay struct {
+	firstChange runStep // the step that first began to change the host; zero if there is none
+	closedAt    int     // The play ended here at this time, and no step was cut off.
+	open        bool    // A step has begun to act, and the play has not succeeded since.
+}
+
+// runStep identifies a step in one attempt.
+type runStep struct{ run, step string }
+
+func (p *loggedPlay) beganChange() bool { return p.firstChange != runStep{} }
+
+func newLoggedOperation() *loggedOperation {
+	return &loggedOperation{hosts: map[string]*loggedHost{}, done: map[string][]string{}, ended: map[string][]string{}}
+}
+
+// add folds the next event into the state. spec describes the event's action; it is zero if that is unknown.
+func (op *loggedOperation) add(e Event, spec Spec) {
+	op.now++
+	switch {
+	case e.Host == "":
+		op.addRunEvent(e)
+	case e.Step == "":
+		op.addHostEvent(e)
+	default:
+		op.addStepEvent(e)
+		op.host(e.Host).addToTimeline(e, spec, op.now)
+	}
+}
+
+// addRunEvent folds an event that is about a whole attempt.
+func (op *loggedOperation) addRunEvent(e Event) {
+	attempt := &op.attempt
+	switch e.Kind {
+	case RunStarted:
+		op.beginAttempt(e)
+	case PlayStarted:
+		attempt.plays = append(attempt.plays, PlayReport{Name: e.Play, Batches: [][]string{e.Hosts}})
+	case Interrupted:
+		attempt.interrupted = true
+	case RunFinished:
+		attempt.finished = e.Time
+		attempt.outcome = e.Outcome
+		attempt.left = e.Left
+		attempt.attentionOnly = e.Waits
+		attempt.locked = e.Locked
+	}
+}
+
+// beginAttempt starts the next attempt. Hosts that it does not work on keep their outcome.
+func (op *loggedOperation) beginAttempt(e Event) {
+	op.attempt = loggedAttempt{id: e.Run, started: e.Time, startedAt: op.now}
+	if e.Origin != nil {
+		op.attempt.origin = *e.Origin
+	}
+	for _, h := range op.hosts {
+		h.err = nil
+		h.dialErr = nil
+	}
+	for _, name := range e.Hosts {
+		h := op.host(name)
+		if !h.listed {
+			h.listed = true
+			op.order = append(op.order, name)
+		}
+		h.outcome = OutcomeNotReached
+	}
+}
+
+// addHostEvent folds an event that is about a host, but not about a step.
+func (op *loggedOperation) addHostEvent(e Event) {
+	h := op.host(e.Host)
+	switch e.Kind {
+	case LockTakenOver:
+		if brokeLock(e) {
+			op.attempt.origin.BreakLock = true
+		}
+	case HostUnreachable:
+		h.dialErr = errors.New(e.Error)
+		h.err = h.dialErr
+		h.outcome = OutcomeUnchanged
+	case HostLocked:
+		h.err = errors.New(e.Error)
+		h.outcome = OutcomeUnchanged
+	case HostFinished:
+		h.outcome = e.Outcome
+		h.changing = ""
+		if e.Error != "" {
+			h.err = errors.New(e.Error)
+		}
+		op.finishPlay(h, e)
+	}
+}
+
+// finishPlay folds the end of a play on a host.
+func (op *loggedOperation) finishPlay(h *loggedHost, e Event) {
+	cutOff := false
+	rolledBack := false
+	for _, step := range h.steps {
+		if step.play == e.Play {
+			cutOff = cutOff || step.cutOff()
+			rolledBack = rolledBack || step.UndoneAt > step.ResultAt
+		}
+	}
+	play := h.play(e.Play)
+	if !cutOff {
+		play.closedAt = op.now
+	}
+	if e.Outcome == OutcomeOK {
+		play.open = false
+	}
+
+	op.reopenPlay(e.Play, e.Host)
+	switch {
+	case !e.Ended, !play.beganChange(): // A play that has changed nothing can simply run again.
+	case e.Outcome == OutcomeOK:
+		op.done[e.Play] = append(op.done[e.Play], e.Host)
+	case !rolledBack:
+		op.ended[e.Play] = append(op.ended[e.Play], e.Host)
+	}
+}
+
+// reopenPlay records that a play is neither done nor ended on a host.
+func (op *loggedOperation) reopenPlay(play, host string) {
+	for _, hosts := range []map[string][]string{op.done, op.ended} {
+		if i := slices.Index(hosts[play], host); i >= 0 {
+			hosts[play] = slices.Delete(hosts[play], i, i+1)
+		}
+	}
+}
+
+// host returns the state of a host, which it creates if necessary.
+func (op *loggedOperation) host(name string) *loggedHost {
+	if op.hosts[name] == nil {
+		op.hosts[name] = &loggedHost{plays: map[string]*loggedPlay{}, steps: map[string]*loggedStep{}}
+	}
+	return op.hosts[name]
+}
+
+// play returns the state of a play, which it creates if necessary.
+func (h *loggedHost) play(name string) *loggedPlay {
+	if h.plays[name] == nil {
+		h.plays[name] = &loggedPlay{}
+	}
+	return h.plays[name]
+}
+
+// step returns the state of a step on a host, or nil if no attempt has reached it.
+func (op *loggedOperation) step(host, id string) *loggedStep {
+	if h := op.hosts[host]; h != nil {
+		return h.steps[id]
+	}
+	return nil
+}

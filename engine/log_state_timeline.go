@@ -1,0 +1,238 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// timeline is what has happened on a host, in order. Reports need the order to tell whether what a step has
+// seen is still true: a later change or a rollback may have outdated it.
+type timeline struct {
+	results      []*loggedResult
+	latest       map[playStep]*loggedResult
+	changes      []loggedChange
+	observations []observation
+
+	actions    []string // those that have succeeded or announced a change, each once
+	wroteFiles bool
+
+	// These describe the step that is running.
+	stepStarted time.Time
+	stepIntent  []Change
+	changing    string // its ID, once it has announced a change
+}
+
+// playStep identifies a step in a play.
+type playStep struct{ play, step string }
+
+// loggedResult is one line of a host's report.
+type loggedResult struct {
+	StepReport
+	run      string
+	at       int
+	evidence bool // The step's outputs describe the host, see Spec.Logged.
+}
+
+// loggedChange is a change that a step has announced.
+type loggedChange struct {
+	runStep
+	action   string
+	intent   []Change
+	done     []Change
+	outdates bool // see Spec.Outdates
+	at       int
+	undoneAt int  // A rollback last worked on the change at this time.
+	undone   bool // That rollback has succeeded.
+}
+
+// observation is what a step has found. It is kept even if a later attempt repeats the step.
+type observation struct {
+	action    string
+	spec      Spec
+	at        int
+	status    Status
+	tolerated bool
+	findings  []Finding
+	due       time.Time
+}
+
+// statusAfter has the kinds of events that end a step, with the status that they give it.
+var statusAfter = map[Kind]Status{
+	StepOK:      StatusOK,
+	StepChanged: StatusChanged,
+	StepSkipped: StatusSkipped,
+	StepFailed:  StatusFailed,
+	StepPlanned: StatusPlanned,
+	StepPending: StatusPending,
+}
+
+// addToTimeline folds an event of a step into the timeline of its host.
+func (h *loggedHost) addToTimeline(e Event, spec Spec, now int) {
+	if spec.New == nil { // The action is a plug-in, or belongs to another version.
+		spec.New = func(Workspace) Action { return nil }
+	}
+	hasRun := e.Kind == StepIntent || e.Kind == StepOK
+	if hasRun && !slices.Contains(h.actions, e.Action) {
+		h.actions = append(h.actions, e.Action)
+	}
+	switch e.Kind {
+	case StepStarted:
+		h.stepStarted = e.Time
+		h.stepIntent = nil
+	case StepIntent:
+		h.stepIntent = e.Changes
+		h.changing = e.Step
+		h.outcome = OutcomeStopped // This holds until the play ends on the host.
+		h.play(e.Play).open = true
+		h.changes = append(h.changes, loggedChange{
+			runStep: runStep{e.Run, e.Step}, action: e.Action, intent: e.Changes, outdates: spec.Outdates, at: now,
+		})
+	case FileWritten:
+		h.wroteFiles = true
+	case StepReverting, StepReverted:
+		h.addRevert(e, now)
+	case RevertFailed:
+		h.addRevert(e, now)
+		h.observe(e, spec, now)
+	case StepOK, StepChanged, StepSkipped, StepFailed, StepPlanned, StepPending:
+		h.closeChange(e)
+		if h.listed && h.addResult(e, spec, now) {
+			h.observe(e, spec, now)
+		}
+	}
+}
+
+func (t *timeline) observe(e Event, spec Spec, now int) {
+	t.observations = append(t.observations, observation{
+		action: e.Action, spec: spec, at: now, status: statusAfter[e.Kind], tolerated: e.Tolerated, findings: e.Findings, due: e.Due,
+	})
+}
+
+// addRevert marks the changes and the results of a step that is rolled back.
+func (t *timeline) addRevert(e Event, now int) {
+	for i := range t.changes {
+		if change := &t.changes[i]; change.step == e.Step && !change.undone {
+			change.undoneAt = now
+			change.undone = e.Kind == StepReverted
+		}
+	}
+	if e.Kind != StepReverted || e.Tolerated { // A step with on_error: warn is still shown as failed.
+		return
+	}
+	for _, result := range t.results {
+		if result.ID == e.Step {
+			result.Status = StatusReverted
+			result.Tolerated = false
+		}
+	}
+}
+
+// closeChange records how the change of a step that ends has turned out.
+func (t *timeline) closeChange(e Event) {
+	t.changing = ""
+	isOwn := func(c loggedChange) bool { return c.runStep == runStep{e.Run, e.Step} }
+	last := len(t.changes) - 1
+	switch {
+	case e.Void:
+		t.changes = slices.DeleteFunc(t.changes, isOwn)
+	case e.Kind == StepChanged && last >= 0 && isOwn(t.changes[last]):
+		t.changes[last].done = e.Done
+	}
+}
+
+// addResult records how a step has ended, and reports whether that is news. The result replaces that of an
+// earlier attempt, except that no change and no evidence is lost.
+func (t *timeline) addResult(e Event, spec Spec, now int) bool {
+	if t.latest == nil {
+		t.latest = map[playStep]*loggedResult{}
+	}
+	key := playStep{e.Play, e.Step}
+	old := t.latest[key]
+	result := &loggedResult{StepReport: t.stepReport(e, spec), run: e.Run, at: now, evidence: spec.Logged}
+	switch {
+	case old == nil, old.staysBeside(e):
+	case old.outranksSkip(e):
+		return false
+	case old.Status == StatusChanged:
+		if e.Kind == StepChanged {
+			result.Done = mergeChanges(old.Done, result.Done)
+			*old = *result
+		}
+		return true
+	default:
+		t.results = slices.DeleteFunc(t.results, func(r *loggedResult) bool { return r == old })
+	}
+	t.results = append(t.results, result)
+	t.latest[key] = result
+	return true
+}
+
+// staysBeside reports whether the report shows this result as well as the one that a later attempt logs.
+func (r *loggedResult) staysBeside(later Event) bool {
+	failsAfterChange := r.Status == StatusChanged && later.Kind == StepFailed
+	isEvidence := r.evidence && r.Status == StatusOK
+	return failsAfterChange || isEvidence && later.Kind != StepSkipped
+}
+
+// outranksSkip reports whether a later attempt has skipped the step without adding anything to this result.
+func (r *loggedResult) outranksSkip(later Event) bool {
+	succeeded := r.Status == StatusChanged || r.Status == StatusOK
+	return later.Kind == StepSkipped && (later.Stands || succeeded)
+}
+
+// mergeChanges returns the changes of two attempts. Of two with the same subject, it keeps the later one.
+func mergeChanges(earlier, later []Change) []Change {
+	isRepeated := func(c Change) bool {
+		return slices.ContainsFunc(later, func(other Change) bool { return other.Subject == c.Subject })
+	}
+	return append(slices.DeleteFunc(slices.Clone(earlier), isRepeated), later...)
+}
+
+// stepReport returns the report of a step that an event ends.
+func (t *timeline) stepReport(e Event, spec Spec) StepReport {
+	s := StepReport{
+		ID: e.Step, Action: e.Action, On: e.On, Play: e.Play,
+		Effect: spec.Effect, Verb: spec.Verb, Object: spec.Object,
+		Status: statusAfter[e.Kind], Reason: cmp.Or(e.Error, e.Message),
+		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: postponement(e),
+		Changes: e.Changes, Done: e.Done, Warnings: e.Warnings,
+		Outputs: loggedOutputs(e.Outputs, spec.Outputs), logged: e.Outputs,
+		Started: t.stepStarted, Duration: time.Duration(e.Millis) * time.Millisecond,
+	}
+	if action := spec.New(Workspace{}); action != nil {
+		s.Effect = spec.effect(action)
+	}
+	switch e.Kind {
+	case StepChanged:
+		s.Changes = t.stepIntent
+	case StepOK:
+		// An earlier attempt may have made the change without seeing the step end.
+		if earlier := t.changeOfEarlierAttempt(e); earlier != nil {
+			s.Status = StatusChanged
+			s.Changes = earlier.intent
+		}
+	}
+	return s
+}
+
+// changeOfEarlierAttempt returns what another attempt has changed with an event's step and has not undone, or nil.
+func (t *timeline) changeOfEarlierAttempt(e Event) *loggedChange {
+	for i := range t.changes {
+		change := &t.changes[i]
+		if byEarlierAttempt := change.step == e.Step && change.run != e.Run; byEarlierAttempt && !change.undone {
+			return change
+		}
+	}
+	return nil
+}
+
+// rolledBack reports whether the state that the host had at a time was rolled back later.
+func (t *timeline) rolledBack(at int) bool {
+	return slices.ContainsFunc(t.changes, func(c loggedChange) bool { return c.at < at && at < c.undoneAt })
+}
+
+// changedSince reports whether a later change that outdates evidence may still be in place.
+func (t *timeline) changedSince(at int) bool {
+	return slices.ContainsFunc(t.changes, func(c loggedChange) bool { return c.outdates && at < c.at && !c.undone })
+}

@@ -1,0 +1,127 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// This file runs the steps that [Plan.Undoing] has added to a rollback.
+
+// source returns the step whose expressions count. In a rollback, that is the step of the operation.
+func (s *stepRun) source() *stepRun {
+	original := s.step.original
+	if original == nil {
+		return s
+	}
+	return &stepRun{execution: s.original, play: original.play, step: original.step, h: s.original.hosts[s.h.name]}
+}
+
+// markOriginalReverted lets finally of the operation see that its steps were reverted on a host, as it
+// would after a rollback within the run. It does nothing unless p is a rollback that has succeeded there.
+func (x *execution) markOriginalReverted(p *PlannedPlay, h *hostState) {
+	if x.original == nil || len(p.Finally) == 0 {
+		return
+	}
+	if h.err != nil || len(x.remainingOn(p, h.name)) > 0 {
+		return
+	}
+	original := x.original
+	for i := range original.plan.Plays {
+		for _, step := range stepsOn(h.name, original.plan.Plays[i].Steps) {
+			result := original.plan.past.results[h.name][step.ID]
+			hasChanged := result != nil && result.status == StatusChanged && step.bound(h.name).effect == Changes
+			if !hasChanged || step.Once { // A step with once is only undone after the last host.
+				continue
+			}
+			reverted := *result
+			reverted.reverted = true
+			(&stepRun{execution: original, step: step, h: original.hosts[h.name]}).setResult(&reverted)
+		}
+	}
+}
+
+// newUndoAction returns the action that undoes what some attempts have done with a step of the operation.
+func (s *stepRun) newUndoAction(attempts []Attempt) (Action, error) {
+	action, err := s.earlierAction(attempts)
+	if follower, ok := action.(Follower); ok {
+		follower.Follow()
+		return follower, nil
+	}
+	change := Change{Subject: s.step.ID, To: "undone"}
+	if command, ok := action.(interface{ UndoLine() string }); ok {
+		change.Why = command.UndoLine()
+	}
+	undo := func(ctx context.Context, h Host) error { return s.revertEarlierAttempts(ctx, h, action, attempts) }
+	return &undoAction{change: change, undo: undo}, err
+}
+
+// undoAction undoes a step, once.
+type undoAction struct {
+	change Change
+	undo   func(context.Context, Host) error
+	done   bool
+}
+
+// Check implements Action.
+func (a *undoAction) Check(context.Context, Probe) (Result, error) {
+	if a.done {
+		return Result{Done: []Change{a.change}}, nil
+	}
+	return Result{Changes: []Change{a.change}}, nil
+}
+
+// Apply implements Applier.
+func (a *undoAction) Apply(ctx context.Context, h Host) error {
+	err := a.undo(ctx, h)
+	a.done = err == nil
+	return err
+}
+
+// ownStep returns a step that no document has, and that changes nothing.
+func ownStep(id, action string, own func(*stepRun) Action) PlannedStep {
+	return PlannedStep{
+		ID:         id,
+		Action:     action,
+		Retry:      schema.Retry{Attempts: 1},
+		documentID: id,
+		shared:     &boundStep{effect: Reads},
+		spec:       Spec{New: func(Workspace) Action { return &undoAction{} }},
+		own:        own,
+	}
+}
+
+// remainsAction fails if the rollback has left something on its host, and says what.
+type remainsAction struct{ s *stepRun }
+
+// Check implements Action.
+func (a remainsAction) Check(context.Context, Probe) (Result, error) {
+	s := a.s
+	var left, reasons []string
+	argv := []string{"certbook", "rollback", s.undoes}
+	for _, step := range s.plan.toUndo[s.h.name] {
+		undidIt := func(r *StepReport) bool { return r.ID == step.undoneBy && r.Status != StatusFailed }
+		if slices.ContainsFunc(s.h.reports, undidIt) {
+			continue
+		}
+		left = append(left, step.String())
+		argv = append(argv, "--done", step.Host+"/"+step.Step)
+		if step.whyNot != nil {
+			reasons = append(reasons, "; "+step.whyNot.Error())
+		}
+	}
+	if len(left) == 0 {
+		return Result{}, nil
+	}
+	steps := strings.Join(left, ", ") + strings.Join(slices.Compact(reasons), "")
+	if s.plan.Run.Plan {
+		return Result{Warnings: []string{"a rollback cannot undo these steps: " + steps}}, nil
+	}
+	s.h.dirty = true
+	command := Command{Argv: argv}.Line() + s.Lock.Flag
+	return Result{}, errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, command))
+}
