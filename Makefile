@@ -103,6 +103,7 @@ e2e-fleet: ## kill and freeze workers and the Temporal server during rollouts on
 
 e2e-all: e2e-fleet ## run all scenarios: timers, CAs, other topologies, faults, figures of restarts
 	go test -tags e2e -count=1 -timeout 300m -v $(if $(RUN),-run '$(RUN)') ./lab/e2e
+	go test -tags e2e -count=1 -timeout 60m $(if $(RUN),-run '$(RUN)') ./lab/light
 
 e2e-versions: ## renew, roll back and recover a cluster of each version; needs micromamba. RUN=1.20 for one
 	go test -tags e2e -count=1 -timeout 180m -v -run 'TestVersions/$(RUN)' ./lab/e2e -versions

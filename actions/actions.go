@@ -121,6 +121,9 @@ func Registry(c Context) engine.Registry {
 		"reissue-certs":        rotate.ReissueCertsSpec(),       // all that the old CA has signed
 		"publish-rotation":     workloads.PublishRotationSpec(), // for pods and nodes that join
 		"find-outsiders":       workloads.FindOutsidersSpec(),   // who needs new credentials
+		"check-issuer":         workloads.CheckIssuerSpec(),     // services with a fixed set of keys need sa.pub early
+		"find-copies":          workloads.FindCopiesSpec(),      // Secrets and ConfigMaps with the CA or its certificates
+		"update-copies":        workloads.UpdateCopiesSpec(),    // changes them stage by stage, and rolls their pods
 		"require-nothing-left": rotate.RequireNothingLeftSpec(), // before the old key is dropped
 		"forget-keys":          rotate.ForgetKeysSpec(),         // when nobody can back out any more
 

@@ -19,6 +19,7 @@ vars:
   cas: {default: [ca, etcd-ca, front-proxy-ca], about: The CAs to extend.}
   ca_validity: {default: 3650d, type: duration, about: "How long they are valid from now. One with nine tenths of that left is only distributed; with 0, all are."}
   roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to read the CA again. Other pods are reported.}
+  update_copies: {default: [], about: "Secrets and ConfigMaps, as NAMESPACE/NAME, whose copies of the CAs are updated. Their pods are rolled."}
   all_at_once: {default: false, about: "Restart all masters at once, because the control plane is down although its files have not expired."}
   from: {default: "", about: The master whose files are right. Needed if the masters have different keys.}
   minority: {default: false, about: Accept that master even if more masters use another key.}
@@ -98,6 +99,13 @@ plays:
           nodes: ${map(values(hosts), .steps?.machine?.node ?? .steps?.worker?.node ?? "")}
           etcd: ${count(values(hosts), "etcd" in .groups)}
           names: ${vars.cas}
+
+      - id: copies_ahead
+        action: find-copies
+        once: true
+        when: '"masters" in host.groups && not steps.chosen.down && not vars.all_at_once'
+        with: {extended: "${steps.chosen.cas}", update: "${vars.update_copies}"}
+        on_error: warn
 
   # The old and the new certificate verify the same, so hosts may differ for a
   # while, and a failure needs no rollback.
@@ -302,12 +310,25 @@ plays:
         retry: {attempts: 2, delay: 5s}
         on_error: warn
 
+      - id: copies
+        action: update-copies
+        once: true
+        with: {extended: "${steps.chosen.cas}", update: "${vars.update_copies}", roll: '${vars.restart != "none"}'}
+        timeout: 7d
+        on_error: warn
+
+      - id: copies_left
+        action: find-copies
+        once: true
+        with: {extended: "${steps.chosen.cas}", update: "${vars.update_copies}"}
+        on_error: warn
+
       - id: pods
         action: roll-pods
         once: true
         when: '"ca" in vars.cas'
         with: {namespaces: '${vars.restart == "none" ? [] : vars.roll_namespaces}'}
-        timeout: 2h
+        timeout: 7d
         on_error: warn
 
       - id: left_out

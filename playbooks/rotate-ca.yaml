@@ -22,7 +22,8 @@ vars:
   cas: {default: [ca, etcd-ca, front-proxy-ca], about: The CAs that get new keys.}
   ca_validity: {default: 3650d, type: duration, about: How long the new CAs are valid.}
   roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to read the CAs again. Other pods stop the run.}
-  leave_out: {default: [], about: "What may stay behind: workers by their node names, pods as NAMESPACE/POD or NAMESPACE/*, and files."}
+  update_copies: {default: [], about: "Secrets and ConfigMaps, as NAMESPACE/NAME, whose copies of the CAs are updated. Their pods are rolled."}
+  leave_out: {default: [], about: "What may stay behind: workers by their node names, pods, Secrets and ConfigMaps as NAMESPACE/NAME or NAMESPACE/*, and files."}
 
   # As in renew.
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, a run makes one stage, and you restart."}
@@ -94,6 +95,17 @@ plays:
         when: steps.course.sign && "masters" in host.groups && any(steps.course.rotations, .target == "")
         with: {rotated: "${steps.course.names}", namespaces: "${vars.roll_namespaces}", leave_out: "${vars.leave_out}", ahead: true}
 
+      - id: copies_ahead
+        action: find-copies
+        once: true
+        when: '"masters" in host.groups'
+        with:
+          rotations: ${steps.course.rotations}
+          stages: ${steps.course.stages}
+          update: ${vars.update_copies}
+          leave_out: ${vars.leave_out}
+          ahead: true
+
       - id: new_keys
         action: make-keys
         with: {rotations: "${steps.course.rotations}", validity: "${vars.ca_validity}"}
@@ -119,6 +131,7 @@ plays:
   # Pods read the CAs at startup, so their age proves that they have the new ones.
   - name: trust in the cluster
     hosts: masters
+    vars: {play_stage: trust}
     serial: all
     on_failure: stop
     steps:
@@ -127,6 +140,8 @@ plays:
         once: true
         when: steps.course.open && (vars.restart != "none" || steps.course.sign)
         with: {rotations: "${steps.course.rotations}", stage: trust}
+
+      - {include: steps/stage-in-copies.yaml, as: trust}
 
       - id: trust_pods
         action: roll-pods
@@ -137,7 +152,7 @@ plays:
           namespaces: '${vars.restart == "none" ? [] : vars.roll_namespaces}'
           leave_out: ${vars.leave_out}
           require: ${steps.course.sign}
-        timeout: 2h
+        timeout: 7d
 
       - id: sign_nodes
         action: require-nodes
@@ -183,9 +198,12 @@ plays:
 
   - name: before the drop
     hosts: masters
+    vars: {play_stage: sign}
     serial: all
     on_failure: stop
     steps:
+      - {include: steps/stage-in-copies.yaml, as: sign}
+
       - id: outsiders
         action: find-outsiders
         once: true
@@ -235,6 +253,7 @@ plays:
   - name: finish
     hosts: [masters, etcd]
     may_be_empty: true
+    vars: {play_stage: drop}
     serial: all
     on_failure: stop
     steps:
@@ -242,19 +261,29 @@ plays:
         action: publish-rotation
         once: true
         when: steps.course.drop && "masters" in host.groups
-        with: {rotations: "${steps.course.rotations}", stage: drop}
+        with: {rotations: "${steps.course.rotations}", stage: drop, before_restart: '${vars.restart == "none" && steps.course.open}'}
+
+      - {include: steps/stage-in-copies.yaml, as: drop}
 
       - id: drop_pods
         action: roll-pods
         once: true
         when: steps.course.drop && "masters" in host.groups
         with: {rotated: "${steps.course.names}", namespaces: '${vars.restart == "none" ? [] : vars.roll_namespaces}', leave_out: "${vars.leave_out}"}
-        timeout: 2h
+        timeout: 7d
         on_error: warn
 
+      - id: copies_left
+        action: find-copies
+        once: true
+        when: '"masters" in host.groups'
+        with: {rotations: "${steps.course.rotations}", stages: "${steps.course.stages}", update: "${vars.update_copies}"}
+        on_error: warn
+
+      # The kept keys tell the next run that a back-out is not over.
       - id: forget
         action: forget-keys
-        when: steps.course.drop
+        when: steps.course.drop && not steps.drop_published.awaits_restart
         with: {names: "${steps.course.names}"}
 
       - id: result

@@ -42,6 +42,14 @@ plays:
     steps:
       - include: steps/survey-for-keys.yaml
 
+      # Services with a fixed set of keys need the new one before it signs.
+      - id: issuer
+        action: check-issuer
+        once: true
+        with:
+          found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}
+          stage: ${vars.stage}
+
       - id: course
         action: plan-rotation
         once: true
@@ -49,7 +57,7 @@ plays:
           found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}
           names: [sa]
           stage: ${vars.stage}
-          stepwise: ${vars.restart == "none"}
+          stepwise: ${vars.restart == "none" || steps.issuer.pause}
 
       - id: all_masters
         action: require-nodes
@@ -98,7 +106,7 @@ plays:
           namespaces: '${vars.restart == "none" ? [] : vars.roll_namespaces}'
           leave_out: ${vars.leave_out}
           require: ${steps.course.drop}
-        timeout: 2h
+        timeout: 7d
 
       - id: outsiders
         action: find-outsiders

@@ -86,7 +86,7 @@ func echoes(script string) []string {
 var byLine = map[string]string{
 	"actions/internal/kubelets/read_kubelet.go addressesOf": "the name of an interface has no white space",
 	"actions/internal/workloads/evict.go countReady":        "names of pods, which the API validates",
-	"actions/internal/workloads/evict.go budgeted":          "names of pods, which the API validates",
+	"actions/internal/workloads/evict.go of":                "names of pods, which the API validates",
 	"actions/internal/kubeapi/table.go table":               "fields of objects of the API, each row with a tab before its line break",
 	"actions/files/backup_dir.go exist":                     "yes or no",
 	"actions/files/backup_dir.go checkSpace":                "sizes",

@@ -118,3 +118,9 @@ func IsNotFound(err error) bool {
 	var exit *engine.ExitError
 	return errors.As(err, &exit) && strings.Contains(exit.Stderr, "(NotFound)")
 }
+
+// LacksRawReplace reports whether [Client.Replace] has failed because the host's kubectl is older than 1.16.
+func LacksRawReplace(err error) bool {
+	var exit *engine.ExitError
+	return errors.As(err, &exit) && strings.Contains(exit.Stderr, "unknown flag: --raw")
+}

@@ -131,6 +131,9 @@ func (a *approveKubelets) Apply(ctx context.Context, h engine.Host) error {
 		if err == nil {
 			_, err = client.Replace(ctx, h, list+"/"+url.PathEscape(e.Metadata.Name)+"/approval", body)
 		}
+		if kubeapi.LacksRawReplace(err) {
+			_, err = h.Exec(ctx, client.Command("certificate", "approve", "--", e.Metadata.Name))
+		}
 		if err != nil {
 			return fmt.Errorf("request of %s: %w", e.node.name, err)
 		}

@@ -44,36 +44,98 @@ func (s selector) String() string {
 	return strings.Join(terms, ",")
 }
 
-// budgeted reports whether a disruption budget covers one of some pods of a namespace.
-func budgeted(ctx context.Context, p engine.Probe, namespace string, pods []string) (bool, error) {
+// budget is a disruption budget.
+type budget struct {
+	Metadata struct{ Name string }
+	Spec     struct{ Selector *selector }
+	Status   struct{ ExpectedPods, DesiredHealthy int }
+
+	pods []string // It covers these, each as pod/NAME.
+}
+
+// budgetsByNamespace has the budgets that have been read so far.
+type budgetsByNamespace map[string][]budget
+
+// of returns the budgets of a namespace.
+func (known budgetsByNamespace) of(ctx context.Context, p engine.Probe, namespace string) ([]budget, error) {
+	if list, ok := known[namespace]; ok {
+		return list, nil
+	}
 	out, err := p.Query(ctx, kubeapi.Admin(p).Command("get", "poddisruptionbudgets", "--namespace="+namespace, "-o", "json"))
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	var budgets struct {
-		Items []struct{ Spec struct{ Selector *selector } }
-	}
+	var budgets struct{ Items []budget }
 	if err := json.Unmarshal(out.Stdout, &budgets); err != nil {
-		return false, fmt.Errorf("the disruption budgets of %s: %w", namespace, err)
+		return nil, fmt.Errorf("the disruption budgets of %s: %w", namespace, err)
 	}
-	for _, b := range budgets.Items {
+	for i, b := range budgets.Items {
 		if b.Spec.Selector == nil { // Such a budget covers no pod.
 			continue
 		}
-		out, err := p.Query(ctx, kubeapi.Admin(p).Command("get", "pods", "--namespace="+namespace, "--selector="+b.Spec.Selector.String(), "-o", "name"))
+		selected := "--selector=" + b.Spec.Selector.String()
+		out, err := p.Query(ctx, kubeapi.Admin(p).Command("get", "pods", "--namespace="+namespace, selected, "-o", "name"))
 		if err != nil {
-			return false, err
+			return nil, err
 		}
-		covered := strings.Fields(string(out.Stdout))
-		if slices.ContainsFunc(pods, func(pod string) bool { return slices.Contains(covered, "pod/"+pod) }) {
-			return true, nil
+		budgets.Items[i].pods = strings.Fields(string(out.Stdout))
+	}
+	known[namespace] = budgets.Items
+	return budgets.Items, nil
+}
+
+// forbidsEviction reports whether the budgets that cover a pod refuse its eviction even while all pods are healthy.
+func forbidsEviction(w workload, covering []budget) (why engine.Finding, forbids bool) {
+	if len(covering) == 0 {
+		return engine.Finding{}, false
+	}
+	first := covering[0]
+	if len(covering) > 1 { // The API server evicts no pod that has several budgets.
+		return engine.Finding{
+			What: display.Message("%s cannot be rolled, because the disruption budgets %s and %s cover the same pod",
+				w.String(), first.Metadata.Name, covering[1].Metadata.Name),
+			Cure: display.Message("remove one of them, or replace the pods yourself"),
+		}, true
+	}
+	needsAllPods := first.Status.ExpectedPods > 0 && first.Status.DesiredHealthy >= first.Status.ExpectedPods
+	return engine.Finding{
+		What: display.Message("%s cannot be rolled, because the disruption budget %s allows no eviction", w.String(), first.Metadata.Name),
+		Cure: display.Message("loosen it with 'kubectl -n %s edit pdb %s', or replace the pods yourself", w.namespace, first.Metadata.Name),
+	}, needsAllPods
+}
+
+// replacePods evicts pods of a workload one by one. Each may take as long as patience.
+func replacePods(ctx context.Context, h engine.Host, w workload, names []string, patience time.Duration) error {
+	for i, name := range names {
+		progress := display.Message("%s: %d of %d pods are replaced", w.String(), i, len(names))
+		onePod, cancel := context.WithTimeout(ctx, patience)
+		err := replacePod(onePod, h, w, name, progress)
+		cancel()
+		if err != nil {
+			return err
 		}
 	}
-	return false, nil
+	return nil
+}
+
+// replacePod evicts a pod, and waits until its workload has as many ready pods as before.
+func replacePod(ctx context.Context, h engine.Host, w workload, name, progress string) error {
+	before, err := countReady(ctx, h, w)
+	if err != nil {
+		return err
+	}
+	if err := evict(ctx, h, w.namespace, name, progress); err != nil {
+		return err
+	}
+	return node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
+		ready, err := countReady(ctx, h, w)
+		missing := display.Message("the successor of the pod %s is not ready", name)
+		return err == nil && ready >= before, display.Message("%s; %s", progress, missing), err
+	})
 }
 
 // evict has the API server remove a pod as soon as its disruption budget allows that.
-func evict(ctx context.Context, h engine.Host, namespace, name string) error {
+func evict(ctx context.Context, h engine.Host, namespace, name, progress string) error {
 	body := fmt.Appendf(nil, `{"apiVersion":"policy/v1beta1","kind":"Eviction","metadata":{"name":%q}}`, name) // Every version accepts v1beta1 here.
 	path := "/api/v1/namespaces/" + url.PathEscape(namespace) + "/pods/" + url.PathEscape(name) + "/eviction"
 	return node.Poll(ctx, 2*time.Second, func(ctx context.Context) (bool, string, error) {
@@ -81,22 +143,7 @@ func evict(ctx context.Context, h engine.Host, namespace, name string) error {
 		if err == nil || kubeapi.IsNotFound(err) {
 			return true, "", nil
 		}
-		return false, namespace + "/" + name + ": " + err.Error(), nil
-	})
-}
-
-// replacePod evicts a pod, and waits until its workload has as many ready pods as before.
-func replacePod(ctx context.Context, h engine.Host, w workload, name string) error {
-	before, err := countReady(ctx, h, w)
-	if err != nil {
-		return err
-	}
-	if err := evict(ctx, h, w.namespace, name); err != nil {
-		return err
-	}
-	return node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
-		ready, err := countReady(ctx, h, w)
-		return err == nil && ready >= before, display.Message("the successor of the pod %s is not ready", name), err
+		return false, display.Message("%s; %s", progress, name+": "+err.Error()), nil
 	})
 }
 

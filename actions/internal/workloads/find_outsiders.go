@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -24,7 +25,7 @@ func FindOutsidersSpec() engine.Spec {
 		Summary: "report who outside the cluster needs new credentials before a rotation drops the old key",
 		Doc: `Kubernetes keeps no list of the certificates and tokens that it has signed. For ca, this
 action names the users and groups that roles are bound to; for sa, the Secrets with a
-token outside of kube-system. It changes nothing.`,
+token, except those of Kubernetes' own service accounts. It changes nothing.`,
 		Example: `- id: outsiders
   action: find-outsiders
   once: true
@@ -32,8 +33,8 @@ token outside of kube-system. It changes nothing.`,
 	}
 }
 
-// maxOutsiders is how many users or Secrets a finding names. Each needs attention, so it is more than usual.
-const maxOutsiders = 5 * node.MaxNamed
+// maxListed is how many users or objects a message names. Each needs attention, so it is more than usual.
+const maxListed = 5 * node.MaxNamed
 
 // Check implements engine.Action.
 func (a *findOutsiders) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
@@ -42,10 +43,10 @@ func (a *findOutsiders) Check(ctx context.Context, p engine.Probe) (res engine.R
 		if err != nil {
 			return res, err
 		}
-		users := display.Names(append([]string{"admin.conf"}, subjects...), maxOutsiders)
+		users := display.Names(append([]string{"admin.conf"}, subjects...), maxListed)
 		res.Findings = append(res.Findings, engine.Finding{
 			What: display.Message("kubeconfigs outside the nodes stop working at the stage drop; these need a new one: %s", users),
-			Cure: display.Message("hand out /etc/kubernetes/admin.conf of a master again; make others there with 'kubeadm kubeconfig user'"),
+			Cure: display.Message("update yours with 'certbook kubeconfig', and make others with 'certbook kubeconfig --user NAME --group GROUP'"),
 		})
 	}
 	if slices.Contains(a.Names, pki.EtcdCA) {
@@ -55,31 +56,82 @@ func (a *findOutsiders) Check(ctx context.Context, p engine.Probe) (res engine.R
 		})
 	}
 	if slices.Contains(a.Names, pki.SA) {
-		secrets, err := usersTokenSecrets(ctx, p)
+		secrets, ofSystem, err := usersTokenSecrets(ctx, p)
 		if err != nil {
 			return res, err
 		}
-		origins := display.Names(append([]string{"'kubectl create token'"}, secrets...), maxOutsiders)
+		origins := display.Names(append([]string{"'kubectl create token'"}, secrets...), maxListed)
 		res.Findings = append(res.Findings, engine.Finding{
 			What: display.Message("tokens outside the cluster stop working at the stage drop, if they are from: %s", origins),
-			Cure: display.Message("create them again now, or copy them from their Secrets after the drop; give sa.pub to services that verify tokens"),
+			Cure: display.Message("create them again now, or copy them from their Secrets after the drop"),
 		})
+		if len(ofSystem) > 0 {
+			res.Findings = append(res.Findings, engine.Finding{
+				What: display.Message("tools such as Argo CD may have copied these tokens, which stop working at the stage drop: %s",
+					display.Names(ofSystem, maxListed)),
+				Cure: display.Message("after the drop, give them the new token from the same Secret; for Argo CD, repeat 'argocd cluster add' with --upsert"),
+			})
+		}
 	}
 	return res, nil
 }
 
-// usersTokenSecrets returns the Secrets with a token outside of kube-system, from which users may have copied it.
-func usersTokenSecrets(ctx context.Context, p engine.Probe) (names []string, err error) {
+// usersTokenSecrets returns the Secrets from which users may have copied a token. Those of kube-system are
+// returned separately, because an old cluster has so many others that a message would not name them.
+func usersTokenSecrets(ctx context.Context, p engine.Probe) (others, ofSystem []string, err error) {
 	if kubeapi.Simulated(p) {
-		return nil, nil
+		return nil, nil, nil
 	}
-	secrets := tokenSecrets
-	secrets.Where += ",metadata.namespace!=kube-system"
-	rows, err := kubeapi.Admin(p).Fields(ctx, secrets, ".metadata.namespace", ".metadata.name")
+	bindings, err := listBindings(ctx, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	rows, err := kubeapi.Admin(p).Fields(ctx, tokenSecrets,
+		".metadata.namespace", ".metadata.name", `.metadata.annotations.kubernetes\.io/service-account\.name`)
 	for _, row := range rows {
-		names = append(names, object{row[0], row[1]}.String())
+		secret, account := object{row[0], row[1]}, object{row[0], row[2]}
+		// Up to 1.23, Kubernetes makes a Secret for each service account, also for dozens of its own.
+		isAutomatic := len(secret.name) == len(account.name+"-token-abcde") && strings.HasPrefix(secret.name, account.name+"-token-")
+		if secret.namespace != "kube-system" {
+			others = append(others, secret.String())
+		} else if !isAutomatic || hasUsersRole(bindings, account) {
+			ofSystem = append(ofSystem, secret.String())
+		}
 	}
-	return names, err
+	return others, ofSystem, err
+}
+
+// hasUsersRole reports whether somebody else than Kubernetes or kubeadm has given a role to a service account.
+func hasUsersRole(bindings []binding, account object) bool {
+	return slices.ContainsFunc(bindings, func(b binding) bool {
+		return b.kind == "ServiceAccount" && b.subject == account && !isBuiltIn(b.name)
+	})
+}
+
+// binding is one subject of a RoleBinding or ClusterRoleBinding.
+type binding struct {
+	name    string // This is the name of the binding.
+	kind    string // This is User, Group or ServiceAccount.
+	subject object // The namespace only matters for a service account.
+}
+
+// listBindings returns the subjects of all bindings.
+func listBindings(ctx context.Context, p engine.Probe) (bindings []binding, err error) {
+	const lineForEachSubject = `range .subjects[*]}{.kind}{"/"}{.namespace}{"/"}{.name}{"\n"}{end`
+	for _, kinds := range []string{"clusterrolebindings", "rolebindings"} {
+		rows, err := kubeapi.Admin(p).Fields(ctx, kubeapi.Selection{Kinds: kinds}, ".metadata.namespace", ".metadata.name", lineForEachSubject)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			for line := range strings.Lines(row[2]) {
+				kind, rest, _ := strings.Cut(strings.TrimSpace(line), "/")
+				namespace, name, _ := strings.Cut(rest, "/")
+				bindings = append(bindings, binding{name: row[1], kind: kind, subject: object{cmp.Or(namespace, row[0]), name}})
+			}
+		}
+	}
+	return bindings, nil
 }
 
 // boundSubjects returns the users and groups that have a role, except those of Kubernetes itself.
@@ -87,26 +139,17 @@ func boundSubjects(ctx context.Context, p engine.Probe) (subjects []string, err 
 	if kubeapi.Simulated(p) {
 		return nil, nil
 	}
-	const lineForEachSubject = `range .subjects[*]}{.kind}{" "}{.name}{"\n"}{end`
-	for _, kinds := range []string{"clusterrolebindings", "rolebindings"} {
-		rows, err := kubeapi.Admin(p).Fields(ctx, kubeapi.Selection{Kinds: kinds}, lineForEachSubject)
-		if err != nil {
-			return nil, err
-		}
-		for _, row := range rows {
-			for line := range strings.Lines(row[0]) {
-				kind, name, _ := strings.Cut(strings.TrimSpace(line), " ")
-				if kind != "ServiceAccount" && !isBuiltIn(name) {
-					subjects = append(subjects, strings.ToLower(kind)+" "+name)
-				}
-			}
+	bindings, err := listBindings(ctx, p)
+	for _, b := range bindings {
+		if b.kind != "ServiceAccount" && !isBuiltIn(b.subject.name) {
+			subjects = append(subjects, strings.ToLower(b.kind)+" "+b.subject.name)
 		}
 	}
 	slices.Sort(subjects)
-	return slices.Compact(subjects), nil
+	return slices.Compact(subjects), err
 }
 
-// isBuiltIn reports whether Kubernetes or kubeadm has made a user or a group.
+// isBuiltIn reports whether Kubernetes or kubeadm has made a user, a group or a binding.
 func isBuiltIn(name string) bool {
 	hasPrefix := strings.HasPrefix(name, "system:") || strings.HasPrefix(name, "kubeadm:")
 	return hasPrefix || name == "kube-apiserver-kubelet-client"

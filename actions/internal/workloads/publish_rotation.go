@@ -3,6 +3,7 @@ package workloads
 import (
 	"context"
 	"encoding/base64"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,12 +23,20 @@ type publishRotation struct {
 	Rotations []pki.Rotation  `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
 	Stage     string          `yaml:"stage" required:"true" enum:"trust|sign|drop" doc:"the stage that all masters have reached"`
 	Within    schema.Duration `yaml:"within" default:"3m" doc:"how long to wait until the control plane has handed on what pods get"`
+
+	BeforeRestart bool `yaml:"before_restart" doc:"the stage has changed the masters' files, and somebody else has yet to restart the components"`
+}
+
+// published is the output of publishRotation.
+type published struct {
+	AwaitsRestart bool `expr:"awaits_restart" doc:"whether nothing was done, because kube-controller-manager must be restarted first" json:"awaits_restart"`
 }
 
 // PublishRotationSpec describes the action publish-rotation.
 func PublishRotationSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &publishRotation{} },
+		Outputs: published{},
 		Verb:    "change",
 		Object:  "object",
 		Summary: "bring a stage of a rotation to cluster-info, aggregated APIs and new pods",
@@ -38,7 +47,10 @@ that has the new CAs, and so has what pods mount in every namespace.
 For sa, service accounts get new token Secrets where pods still use those. With drop,
 the older Secrets get a token of the new key.
 
-Then it notes the time in the ConfigMap kube-system/certbook-rotation, for roll-pods.`,
+Then it notes the time in the ConfigMap kube-system/certbook-rotation, for roll-pods.
+
+kube-controller-manager reads ca.crt only when it starts. So with before_restart, a
+rotation of ca is not published, and a finding says what to do.`,
 		Example: rotate.Example + `
 - id: published
   action: publish-rotation
@@ -184,10 +196,28 @@ func (u *update) editConfigMap(ctx context.Context, p engine.Probe, id object, k
 	return nil
 }
 
+// askForRestart returns the finding that says how to finish a stage after the user's restart.
+func (a *publishRotation) askForRestart() engine.Finding {
+	stage := a.Stage
+	var names []string
+	for _, r := range a.Rotations {
+		names = append(names, r.Name)
+		if goesBack := pki.FirstMember(r.Other).Replaces(pki.FirstMember(r.Target).ID); goesBack {
+			stage = pki.StageBack
+		}
+	}
+	what := display.Message("pods get the previous CAs until kube-controller-manager restarts; " +
+		"restart the components on all masters, and then run this stage once more")
+	return engine.NewFinding(what, pki.RotateCommand(stage, names...))
+}
+
 // Check implements engine.Action.
 func (a *publishRotation) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	if kubeapi.Simulated(p) {
 		return res, nil
+	}
+	if a.BeforeRestart && slices.ContainsFunc(a.Rotations, func(r pki.Rotation) bool { return r.Name == pki.ClusterCA }) {
+		return engine.Result{Outputs: published{AwaitsRestart: true}, Findings: []engine.Finding{a.askForRestart()}}, nil
 	}
 	u, err := a.findUpdate(ctx, p)
 	if err != nil {

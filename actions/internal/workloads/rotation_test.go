@@ -77,7 +77,11 @@ func TestPodsAreEvictedWhereARolloutWouldHarm(t *testing.T) {
 		const ready = "get pods --namespace=kube-system -o jsonpath"
 		roll := func(leaveOut ...string) error {
 			a := &rollPods{Rotated: []string{pki.ClusterCA}, Namespaces: []string{"kube-system"}, LeaveOut: leaveOut, Wait: schema.Duration(time.Minute)}
-			require.NotEmpty(t, planned(t, a, c))
+			res, err := a.Check(t.Context(), c)
+			if err != nil {
+				return err
+			}
+			require.NotEmpty(t, res.Changes)
 			c.changes = nil
 			return a.Apply(t.Context(), c)
 		}
@@ -142,9 +146,9 @@ func TestRequireNodes(t *testing.T) {
 
 func TestFindOutsiders(t *testing.T) {
 	c := newFakeCluster(t)
-	c.answers["get clusterrolebindings"] = []string{"User jane\nGroup system:masters\nGroup kubeadm:cluster-admins\n$ServiceAccount web\n$"}
-	c.answers["get rolebindings"] = []string{"Group ops\nUser jane\nUser kube-apiserver-kubelet-client\n$"}
-	c.answers["service-account-token,metadata.namespace!=kube-system"] = []string{"shop|ci$"}
+	c.answers["get clusterrolebindings"] = []string{"|a|User//jane\nGroup//system:masters\nGroup//kubeadm:cluster-admins\n$|b|ServiceAccount/shop/web\n$"}
+	c.answers["get rolebindings"] = []string{"shop|c|Group//ops\nUser//jane\nUser//kube-apiserver-kubelet-client\n$"}
+	c.answers["get secrets"] = []string{"shop|ci|web$"}
 	for name, want := range map[string]string{
 		pki.ClusterCA: "these need a new one: admin.conf, group ops, user jane",
 		pki.EtcdCA:    "unless they read the masters' files",
@@ -156,5 +160,5 @@ func TestFindOutsiders(t *testing.T) {
 		require.True(t, strings.HasSuffix(res.Findings[0].What, want), res.Findings[0].What)
 	}
 	check := func() error { _, err := (&findOutsiders{Names: pki.Names}).Check(t.Context(), c); return err }
-	requireErrorsPassOn(t, c, check, "get rolebindings", "service-account-token,metadata.namespace!=kube-system")
+	requireErrorsPassOn(t, c, check, "get rolebindings", "get secrets")
 }

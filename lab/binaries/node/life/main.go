@@ -2,6 +2,7 @@
 //
 //	life client      uses the API with the pod's service account, and prints what it has counted
 //	life server      is an aggregated API, which only answers the front proxy
+//	life etcd URL    uses etcd with a pair from a Secret, and notes what comes of each request
 //	life echo TEXT   prints the text, for kubectl exec
 package main
 
@@ -35,8 +36,11 @@ func run(ctx context.Context, args []string) error {
 		fmt.Println(args[1])
 		return nil
 	}
+	if len(args) == 2 && args[0] == "etcd" {
+		return askEtcd(ctx, args[1])
+	}
 	if len(args) != 1 || args[0] != "client" && args[0] != "server" {
-		return errors.New("usage: life client | server | echo TEXT")
+		return errors.New("usage: life client | server | etcd URL | echo TEXT")
 	}
 	a, err := newAPI()
 	if err != nil {
