@@ -110,10 +110,17 @@ func (s *Sandbox) inventory() string {
 	return b.String()
 }
 
+// componentEnv is set for the processes of components. These are the present program, so a test that did not
+// know demo-emulate would start sandboxes without end.
+const componentEnv = "CERTBOOK_DEMO_COMPONENT"
+
 // Run acts as the kubelets until ctx is cancelled: it starts a process for every manifest,
 // restarts it if it ends, and stops it when the manifest is removed. ready is closed when
 // all ports with certificates respond.
 func (s *Sandbox) Run(ctx context.Context, ready chan<- struct{}) error {
+	if os.Getenv(componentEnv) != "" {
+		return errors.New("a component of a sandbox cannot run another sandbox; this program must pass the command demo-emulate to Emulate")
+	}
 	results := make(chan error, len(s.masters))
 	started := make(chan struct{}, len(s.masters))
 	for _, m := range s.masters {

@@ -125,6 +125,7 @@ func (k *kubelet) start(name, manifest string) error {
 	}
 	cmd := exec.Command(program, "demo-emulate", "component", manifest, since.Format(time.RFC3339))
 	cmd.Env = append(os.Environ(), "CERTBOOK_ROOT="+k.root, "GOMAXPROCS=1") // More threads would only cost CPU time.
+	cmd.Env = append(cmd.Environ(), componentEnv+"=1")
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for the demo, not for what it runs
 	// The process ends when this pipe does: it does not outlive the demo.
