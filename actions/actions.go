@@ -19,6 +19,7 @@ import (
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/etcd"
 	"certbook/actions/internal/kubelets"
+	"certbook/actions/internal/othercerts"
 	"certbook/actions/internal/rotate"
 	"certbook/actions/internal/sans"
 	"certbook/actions/internal/window"
@@ -104,6 +105,12 @@ func Registry(c Context) engine.Registry {
 		"check-sans":   sans.CheckSpec(),   // none that is in use is removed
 		"verify-sans":  sans.VerifySpec(),  // by a handshake under each name
 		"publish-sans": sans.PublishSpec(), // for masters that join later
+
+		// The certificates of a site's own services.
+		"request-other-certs": othercerts.RequestSpec(), // for an external CA
+		"renew-other-certs":   othercerts.RenewSpec(),   // also reloads and proves
+		"reload-other-certs":  othercerts.ReloadSpec(),  // the second half of that, as a step of its own
+		"find-other-certs":    othercerts.FindSpec(),    // before a rotation drops their CA
 
 		// CAs.
 		"read-cas":      ca.ReadCAsSpec(),            // what each host has

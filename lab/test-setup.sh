@@ -35,6 +35,7 @@ need jq jq
 need curl curl
 need python3 python3
 need softhsm2-util softhsm2
+need haproxy haproxy
 need npm npm
 openssl engine pkcs11 >/dev/null 2>&1 || missing="$missing libengine-pkcs11-openssl"
 if [ -n "$missing" ]; then

@@ -70,6 +70,8 @@ vars:
   include_workers: {default: false, about: "After the masters, check the group workers, and renew the serving certificates of their kubelets in batches."}
   approve_requests: {default: false, about: "Approve the requests of kubelets with serverTLSBootstrap that are exactly their node's."}
 
+  other_certificates: {default: [], about: "Certificates of your own services, such as haproxy; see docs/other-certificates.md."}
+
   auto_recover: {default: false, about: "With --unattended: run the playbook recover if expired certificates keep the control plane down, and all masters are reachable."}
 
 plays:

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"certbook/actions/internal/othercerts"
 	"certbook/actions/kube/certificate"
 	"certbook/schema/advice"
 	"cmp"
@@ -26,6 +27,9 @@ type CheckExpiry struct {
 	Homes    []string        `yaml:"homes" default:"[/root, '/home/*']" doc:"home directories to search for copies of admin.conf with an older certificate"`
 	Final    bool            `yaml:"final" doc:"no renewal follows: report every certificate that needs one as a finding, with a fix"`
 	Keys     bool            `yaml:"keys" doc:"compare each certificate with its private key, as final always does"`
+
+	Others     othercerts.Others `yaml:"others" doc:"the certificates of the site's own services; the shipped playbooks set it from other_certificates"`
+	OnlyOthers bool              `yaml:"only_others" doc:"check only those, because the host is no node of the cluster"`
 
 	now        func() time.Time // the controller's clock
 	unattended bool
@@ -55,6 +59,9 @@ type Expiry struct {
 	Dir          string        `expr:"certificates_dir" doc:"the certificates directory in use, with symbolic links resolved" json:"certificates_dir"`
 	Node         string        `expr:"node" doc:"the node's name in the cluster" json:"node"`
 	Trust        trust.Held    `expr:"trust" doc:"what this master shares with the others" json:"trust,omitzero"`
+
+	OtherUses  []node.Use `expr:"other_uses" doc:"how services use the certificates of the argument others" json:"other_uses,omitempty"`
+	OnlyOthers bool       `expr:"only_others" doc:"whether only those were checked" json:"only_others,omitempty"`
 }
 
 // Certificate is one certificate of a host.
@@ -82,6 +89,7 @@ type Certificate struct {
 	CommonName string   `expr:"common_name" doc:"common name of its subject" json:"common_name,omitempty"`
 	SANs       []string `expr:"sans" examples:"[['DNS:kubernetes', 'IP:10.96.0.1']]" doc:"subject alternative names, such as DNS:kubernetes and IP:10.96.0.1" json:"sans,omitempty"`
 	UsedBy     []string `expr:"used_by" examples:"[[kube-apiserver]]" doc:"the components that use it" json:"used_by,omitempty"`
+	Listed     bool     `expr:"listed" doc:"whether other_certificates lists it" json:"listed,omitempty"`
 }
 
 // CheckExpirySpec describes the action check-expiry.
@@ -156,8 +164,8 @@ func Expected(p engine.Probe, ip string) {
 	}
 }
 
-// Check implements engine.Action.
-func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+// checkKubernetes checks the certificates that kubeadm and the kubelet have on the host.
+func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	var layout kube.Layout
 	var clock node.Clock
 	var found, memory []kube.Found
@@ -174,7 +182,7 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 			if err != nil {
 				return err
 			}
-			found = kube.Inventory(layout, nil)
+			found = a.Others.Adopt(kube.Inventory(layout, nil))
 			return node.Parallel(
 				func() error { memory = node.InMemory(ctx, p, layout, kube.Components()...); return nil },
 				func() error { clock.CompareServers(ctx, p, layout); return nil },
@@ -216,7 +224,7 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		more = append(more, configsErr.Error())
 	}
 	out.StaleCopies = copies
-	foreign := kube.Unmanaged(layout)
+	foreign := a.withoutListed(kube.Unmanaged(layout))
 	due := nextDue(slices.Concat(found, memory, foreign), a.Before.Std())
 	if !due.IsZero() {
 		out.NextDue = due.UTC().Format(time.RFC3339)

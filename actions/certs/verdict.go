@@ -55,7 +55,7 @@ func lastSeen(steps []*engine.StepReport) (s seen) {
 				s.planned = append(s.planned, c.Subject)
 			}
 		}
-		s.works, s.renews = s.works || step.Effect == engine.Changes, s.renews || step.Action == "renew-certs"
+		s.works, s.renews = s.works || step.Effect == engine.Changes, s.renews || step.Action == "renew-certs" || step.Action == "renew-other-certs"
 		s.changed = s.changed || step.Status == engine.StatusChanged || step.Status == engine.StatusPlanned
 	}
 	return s
@@ -196,10 +196,10 @@ func (c Controller) withFlags(a advice.Advice) advice.Advice {
 func QuorumLost(n int, expiry func(i int) *Expiry) bool {
 	var etcd pki.Servers
 	for i := range n {
-		if e := expiry(i); e != nil {
-			etcd.Add(e.EtcdExpired > 0)
-		} else {
+		if e := expiry(i); e == nil {
 			etcd.Unchecked++
+		} else if !e.OnlyOthers {
+			etcd.Add(e.EtcdExpired > 0)
 		}
 	}
 	return pki.QuorumLost(etcd)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/othercerts"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -27,6 +28,8 @@ type findWork struct {
 	KubeletServer bool            `yaml:"kubelet_server" default:"true" doc:"whether the kubelet's serving certificate is renewed"`
 	Restart       string          `yaml:"restart" default:"auto" doc:"the method of restart-container"`
 	RestartAll    bool            `yaml:"restart_all" doc:"all of restart-container"`
+
+	Others othercerts.Others `yaml:"others" doc:"as for check-expiry"`
 
 	workspace engine.Workspace
 	warnings  []string
@@ -89,6 +92,12 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 		restarts = append(restarts, &RenewKubeletServer{Before: a.Before})
 	}
 	out.WillChange = out.NeedsRenewal || out.NeedsBackup || a.Restart != "none" && slices.ContainsFunc(restarts, changes)
+	if all && !out.WillChange {
+		look := othercerts.Look{Now: now, Before: a.Before.Std()}
+		if out.WillChange, err = a.Others.WillChange(ctx, p, look, a.Force, a.Restart != "none"); err != nil {
+			return engine.Result{}, err
+		}
+	}
 	return engine.Result{Outputs: out, Warnings: a.warnings}, ctx.Err()
 }
 
@@ -112,7 +121,7 @@ func (a *findWork) certificates(ctx context.Context, p engine.Probe, layout kube
 	var external []kube.Found
 	for _, f := range found {
 		due := slices.Contains([]kube.State{kube.Due, kube.Expired, kube.NotYetValid}, f.State(now, a.Before.Std()))
-		if due && f.External && kube.Among(a.Names, f.Name) {
+		if due && f.External && !a.Others.Has(f.Path) && kube.Among(a.Names, f.Name) {
 			external, out.External = append(external, f), append(out.External, f.Name)
 		}
 	}

@@ -33,6 +33,8 @@ type loaded struct {
 	declared  func(variable string) bool // by another playbook
 	cache     *LintCache                 // may be nil
 
+	warnings []string // about the documents
+
 	operation string    // the ID of the first attempt, if there was one
 	started   time.Time // zero for now
 

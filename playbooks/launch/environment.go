@@ -92,7 +92,11 @@ func usedBy(book *schema.Playbook, vars map[string]schema.Value) map[string]sche
 	if len(vars) == 0 {
 		return used
 	}
-	for texts := []string{string(book.Source.Data)}; len(texts) > 0; texts = texts[1:] {
+	texts := []string{string(book.Source.Data)}
+	if usesOtherCertificates(book) {
+		texts = append(texts, "vars."+otherCertificates)
+	}
+	for ; len(texts) > 0; texts = texts[1:] {
 		for _, use := range variableUse().FindAllStringSubmatch(texts[0], -1) {
 			if v, ok := vars[use[1]]; ok && used[use[1]].Node == nil {
 				used[use[1]], texts = v, append(texts, v.String())

@@ -66,7 +66,7 @@ func (j *Job) compile(id string, plan bool) (*engine.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, text := range slices.Concat(compiled.Warnings, shortThresholds(compiled)) {
+	for _, text := range slices.Concat(j.docs.warnings, compiled.Warnings, shortThresholds(compiled)) {
 		if _, again := j.cluster.noticed.LoadOrStore(text, true); !again {
 			fmt.Fprintf(j.cluster.opt.Notices, "warning: %s\n", display.Line(text))
 		}

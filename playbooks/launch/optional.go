@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"maps"
 	"slices"
 
 	"certbook/engine"
@@ -11,28 +12,39 @@ import (
 // addOptional puts the shipped overlays first that variables of the playbook renew turn on. Their
 // plays cannot be in the playbook, where they would connect to and lock every worker for nothing.
 func (l *loaded) addOptional() error {
-	if !l.shipped() || l.playbook.Name.Value != "renew" {
-		return nil
-	}
 	var list []*schema.Overlay
-	for _, name := range slices.DeleteFunc(playbooks.Optional(), func(name string) bool { return !l.isTrue(name) }) {
-		src, err := playbooks.OptionalSource(name)
-		if err != nil {
-			return err
+	for _, name := range playbooks.Optional() {
+		if !l.shipped() || l.playbook.Name.Value != "renew" || !l.isTrue(name) {
+			continue
 		}
-		overlay, err := l.cache.parseOverlay(src)
+		overlay, err := l.optionalOverlay(name)
 		if err != nil {
 			return err
 		}
 		list = append(list, overlay)
 	}
 	l.site = append(list, l.site...)
-	return nil
+	return l.addOtherCertificates(len(list))
+}
+
+// optionalOverlay returns one of the shipped overlays.
+func (l *loaded) optionalOverlay(name string) (*schema.Overlay, error) {
+	src, err := playbooks.OptionalSource(name)
+	if err != nil {
+		return nil, err
+	}
+	return l.cache.parseOverlay(src)
 }
 
 // isTrue reports whether the documents set a variable to true, or to a list with items, for any host.
 // Compiling reports a value of another type.
 func (l *loaded) isTrue(name string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(l.valuesOf(name))), enables)
+}
+
+// valuesOf returns the value that the documents give a variable, for each host that gets one.
+func (l *loaded) valuesOf(name string) map[string]schema.Value {
+	values := map[string]schema.Value{}
 	var common schema.Value
 	for _, overlay := range slices.Concat(l.site, l.overlays) {
 		if v, ok := overlay.Vars[name]; ok {
@@ -46,11 +58,11 @@ func (l *loaded) isTrue(name string) bool {
 				value = v
 			}
 		}
-		if value.Node != nil && enables(value) {
-			return true
+		if value.Node != nil {
+			values[host] = value
 		}
 	}
-	return false
+	return values
 }
 
 // enables reports whether a value is true, or a list with items. A single value counts as such a list.
@@ -68,7 +80,8 @@ func (j *Job) onlyWorkersFail(r *Result) bool {
 	if r.Outcome != Offline && r.Outcome != Failed || !r.HasStep(engine.StatusPlanned) {
 		return false
 	}
-	if j.origin.Invocation.Playbook != "kubelets" && (j.origin.Invocation.Playbook != "renew" || !j.docs.isTrue("include_workers")) {
+	hasOtherHosts := j.docs.isTrue("include_workers") || j.docs.isTrue(otherCertificates)
+	if j.origin.Invocation.Playbook != "kubelets" && (j.origin.Invocation.Playbook != "renew" || !hasOtherHosts) {
 		return false
 	}
 	failed := false

@@ -59,6 +59,8 @@ func covered(rollback *engine.Plan) func(engine.Applied) bool {
 		switch spec, ok := known[step.Action]; {
 		case !ok, step.Action == "kube-object", step.Action == "publish-sans":
 			return false
+		case reloadsOthers(step.Action):
+			return rollback.Hosts[step.Host].Vars["restart"] == "none"
 		case step.Action == "restart-service":
 			return restartsKubelet(step) || rollback.Hosts[step.Host].Vars["restart"] == "none"
 		case step.Action == "restart-container":
@@ -98,6 +100,11 @@ func otherHosts(past *history.Rollback, inventory *schema.Inventory) []string {
 	}
 	for _, host := range etcdHosts(past) { // a member that is no master needs no kubelet
 		nodes[host] = slices.Contains(inventory.GroupsOf(host), "masters")
+	}
+	for _, host := range past.Hosts {
+		if hasOnlyOthers(past, host) {
+			nodes[host] = slices.Contains(inventory.GroupsOf(host), "masters")
+		}
 	}
 	return slices.DeleteFunc(slices.Clone(past.Hosts), func(host string) bool { return nodes[host] })
 }

@@ -76,7 +76,9 @@ func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport)
 		}
 	}
 	if c.Expiry != nil {
+		c.Uses = slices.Concat(c.Uses, c.Expiry.OtherUses)
 		used := c.Expiry.WithUses(c.Uses)
+		used.OtherUses = nil
 		c.Expiry = &used
 	}
 	return c

@@ -6,6 +6,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/kube"
+	"certbook/actions/node"
 	"certbook/schema/display"
 )
 
@@ -42,7 +43,7 @@ func (o Overview) Sentence() string {
 		clauses = append(clauses, o.Say("other masters, not checked: %s", o.Names(others, most)))
 	}
 	noun := "master"
-	if slices.ContainsFunc(o.Hosts, HostCheck.worker) {
+	if slices.ContainsFunc(o.Hosts, HostCheck.worker) || slices.ContainsFunc(o.Hosts, HostCheck.outsideCluster) {
 		noun = "host"
 	}
 	subject := o.Count(len(checked), noun)
@@ -106,6 +107,14 @@ func (h HostCheck) worker() bool {
 		return slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.Name == name })
 	}
 	return h.Expiry != nil && has("kubelet.conf/ca") && !has("apiserver") && !has("etcd-server")
+}
+
+// outsideCluster reports whether a host only has certificates of the site's own services.
+func (h HostCheck) outsideCluster() bool { return h.Expiry != nil && h.Expiry.OnlyOthers }
+
+// isUnseen reports whether a certificate is one of the site's, and nothing shows whether it is in use.
+func (h HostCheck) isUnseen(c certs.Certificate) bool {
+	return c.Listed && !slices.ContainsFunc(h.Uses, func(u node.Use) bool { return u.Path == c.Path })
 }
 
 // checked returns the hosts that could be checked, and those of them without any certificate.
@@ -178,6 +187,7 @@ func (o Overview) good() []string {
 			continue
 		}
 		proven = proven && len(h.Uses) > 0 && len(h.processes()) == 0
+		proven = proven && !slices.ContainsFunc(h.Expiry.Certificates, h.isUnseen)
 		for _, c := range h.Expiry.Certificates {
 			if c.State != string(kube.OK) {
 				continue

@@ -9,9 +9,11 @@ import (
 
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/issue"
+	"certbook/actions/internal/othercerts"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
+	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -27,6 +29,8 @@ type reissueCerts struct {
 	Address  string              `yaml:"address" default:"${host.addr}" doc:"its address there"`
 	Hosts    []pki.InventoryHost `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all hosts of the inventory; a worker gets no name of another one"`
 	APINames []string            `yaml:"api_names" examples:"[['DNS:api.example']]" doc:"sans of the API servers, from check-expiry; a worker gets none of them"`
+
+	Others othercerts.Others `yaml:"others" doc:"as for check-expiry; they are left to renew-other-certs"`
 
 	issued    []engine.Change
 	findings  []engine.Finding // of Apply
@@ -85,6 +89,17 @@ type reissuing struct {
 	todo    []leaf
 	others  []string         // paths of the certificates that are not issued again
 	refused []engine.Finding // why the host may not have some of those
+
+	unlisted []string // those files of others that other_certificates could list
+	layout   kube.Layout
+}
+
+// addUnlisted adds a file to others, unless the site lists its certificate, which is in certFile.
+func (r *reissuing) addUnlisted(listed othercerts.Others, file, certFile string) {
+	if !listed.Has(certFile) {
+		r.others = append(r.others, file)
+		r.unlisted = append(r.unlisted, certFile)
+	}
 }
 
 // add adds a leaf whose successor gets the subject, names and usages of want. It fails if the leaf cannot
@@ -120,7 +135,7 @@ func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (found reissuin
 				continue
 			}
 			if f.KeyFile != f.KeyPath { // The kubeconfig refers to files of the site.
-				found.others = append(found.others, f.Path)
+				found.addUnlisted(a.Others, f.Path, certificateFile(layout, f.Path))
 				continue
 			}
 			file, _ := layout.File(f.Path)
@@ -133,11 +148,22 @@ func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (found reissuin
 		for _, f := range kube.Unmanaged(layout) {
 			inUse := f.UsedAs != "" || f.Kind == kube.KindKubeconfig
 			if inUse && leaving.HaveSigned(f.Leaf()) {
-				found.others = append(found.others, f.Path)
+				found.addUnlisted(a.Others, f.Path, f.Path)
 			}
 		}
 	}
+	found.layout = layout
 	return found, nil
+}
+
+// certificateFile returns the file from which a kubeconfig takes its client certificate.
+func certificateFile(layout kube.Layout, file string) string {
+	text, _ := layout.File(file)
+	config, _ := kubeconfig.ParseKubeconfig(text.Data) // The survey has found a certificate through it.
+	if _, user, err := config.Current(); err == nil && user.CertFile != "" {
+		return kubeconfig.Absolute(user.CertFile, file)
+	}
+	return file
 }
 
 // grant decides what the host gets in place of a certificate, and adds that to found.
@@ -190,6 +216,10 @@ func (a *reissueCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 			What: display.Message("the CA that is to go has signed certificates that Certbook does not issue: %s", display.Names(found.others, node.MaxNamed)),
 			Cure: display.Message("sign them again with the first CA in its file before the stage drop, and restart what uses them"),
 		}}
+	}
+	if len(found.unlisted) > 0 {
+		res.Findings[0].Cure = display.Message("%s; or add this to vars in the inventory, and run again: %s",
+			res.Findings[0].Cure, othercerts.Suggestion(found.layout, found.unlisted))
 	}
 	res.Findings = slices.Concat(res.Findings, found.refused, a.findings)
 	return res, err

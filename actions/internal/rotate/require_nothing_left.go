@@ -2,9 +2,13 @@ package rotate
 
 import (
 	"context"
+	"slices"
 
+	"certbook/actions/internal/othercerts"
 	"certbook/actions/internal/pki"
+	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // requireNothingLeft stops a rotation before the drop while files that it does not change depend on the
@@ -12,6 +16,7 @@ import (
 type requireNothingLeft struct {
 	Certificates []string `yaml:"certificates" examples:"[[/etc/kubernetes/konnectivity-server.conf]]" doc:"the output others of reissue-certs, of all hosts, in one list"`
 	OldKeyFiles  []string `yaml:"old_key_files" examples:"[[/etc/kubernetes/pki/old-sa.pub]]" doc:"the output old_key_files of rotate-files, of all hosts, in one list"`
+	Listed       []string `yaml:"listed" examples:"[[/etc/haproxy/tls.pem]]" doc:"the output left of find-other-certs, of all hosts, in one list"`
 	LeaveOut     []string `yaml:"leave_out" examples:"[[/etc/kubernetes/pki/old-sa.pub]]" doc:"files that may stay as they are"`
 }
 
@@ -37,10 +42,17 @@ stops a run before it has changed anything, the exit code is 3. It changes nothi
 }
 
 // Check implements engine.Action.
-func (a *requireNothingLeft) Check(context.Context, engine.Probe) (engine.Result, error) {
-	left := pki.Leftovers{Certificates: a.Certificates, OldKeyFiles: a.OldKeyFiles}
-	if err := pki.CheckDrop(left, a.LeaveOut); err != nil {
-		return engine.Result{}, &engine.AttentionError{What: err.Error()}
+func (a *requireNothingLeft) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	left := pki.Leftovers{Certificates: slices.Concat(a.Certificates, a.Listed), OldKeyFiles: a.OldKeyFiles}
+	err := pki.CheckDrop(left, a.LeaveOut)
+	if err == nil {
+		return engine.Result{}, nil
 	}
-	return engine.Result{}, nil
+	what := err.Error()
+	unlisted := slices.DeleteFunc(slices.Clone(a.Certificates), func(file string) bool { return slices.Contains(a.LeaveOut, file) })
+	if len(unlisted) > 0 {
+		layout, _ := node.Survey(ctx, p) // Without it, the entries only have the usual names of the keys.
+		what = display.Message("%s; or add this to vars in the inventory, and run again: %s", what, othercerts.Suggestion(layout, unlisted))
+	}
+	return engine.Result{}, &engine.AttentionError{What: what}
 }

@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/issue"
+	"certbook/actions/internal/othercerts"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
@@ -21,6 +22,8 @@ type rotateFiles struct {
 	Rotations []pki.Rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
 	Stage     string         `yaml:"stage" required:"true" enum:"trust|sign|drop" doc:"trust: add the new CA; sign: put it first, with its key; drop: remove the old one"`
 	Groups    []string       `yaml:"groups" default:"${host.groups}" doc:"the host's groups; only masters get private keys, and hosts of etcd that of etcd-ca"`
+
+	Others othercerts.Others `yaml:"others" doc:"as for check-expiry; their copies of the CA are left to renew-other-certs"`
 
 	written   []string
 	replaced  issue.Files
@@ -203,6 +206,7 @@ func (a *rotateFiles) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	if err != nil {
 		return engine.Result{}, err
 	}
+	oldKeyFiles = slices.DeleteFunc(oldKeyFiles, a.Others.HasCopy)
 	res.Outputs = filesReport{OldKeyFiles: oldKeyFiles}
 	if len(oldKeyFiles) > 0 {
 		res.Findings = []engine.Finding{{

@@ -1,0 +1,127 @@
+package launch
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"certbook/actions"
+	"certbook/engine/history"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// The variable other_certificates lists certificates of a site's own services. The shipped playbooks only get
+// the steps for them if it is set, so that other sites neither wait for these steps nor read about them.
+
+const (
+	otherCertificates = "other_certificates"
+
+	// otherCertificateHosts is a group that is added to the inventory, for the plays of these steps.
+	otherCertificateHosts = "other_certificate_hosts"
+)
+
+// otherCertificateOverlays names the files below optional/other_certificates that each playbook gets.
+var otherCertificateOverlays = map[string][]string{
+	"check":     {"check"},
+	"renew":     {"renew"},
+	"extend-ca": {"renew", "extend-ca"},
+	"rotate-ca": {"rotate-ca"},
+	"recover":   {"recover"},
+	"rollback":  {"rollback"},
+}
+
+// takesOthers reports whether the action of a step has the argument others.
+func takesOthers(step schema.Step) bool {
+	return slices.Contains([]string{"check-expiry", "find-work", "rotate-files", "reissue-certs"}, step.Action.Value)
+}
+
+// usesOtherCertificates reports whether a playbook is a shipped one that looks at these certificates.
+func usesOtherCertificates(book *schema.Playbook) bool {
+	return strings.HasPrefix(book.Source.Name, "<") && slices.ContainsFunc(book.Steps(), takesOthers)
+}
+
+// addOtherCertificates checks the variable, and adds the group and the overlays for it. optional is the number
+// of shipped overlays that the site's begin with. Their steps also get the list.
+func (l *loaded) addOtherCertificates(optional int) error {
+	values := l.valuesOf(otherCertificates)
+	if len(values) == 0 || !usesOtherCertificates(l.playbook) {
+		return nil
+	}
+	name := l.playbook.Name.Value
+	hosts, err := actions.OtherCertificateHosts(l.inventory, values)
+	if err != nil && (name == "recover" || name == "rollback") { // A mistake in the list must not hold up an emergency.
+		l.set = maps.Clone(l.set)
+		delete(l.set, otherCertificates)
+		l.warnings = append(l.warnings, display.Message("other_certificates is ignored, because it has a mistake; 'certbook check' shows it"))
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	overlays := slices.Clone(l.site[:optional])
+	if len(hosts) > 0 {
+		l.inventory = withGroup(l.inventory, otherCertificateHosts, hosts)
+		for _, file := range otherCertificateOverlays[name] {
+			overlay, err := l.optionalOverlay(otherCertificates + "/" + file)
+			if err != nil {
+				return err
+			}
+			overlays = append(overlays, overlay)
+		}
+	}
+	arguments, err := l.cache.parseOverlay(othersArguments(l.playbook, overlays))
+	l.site = slices.Concat(overlays, []*schema.Overlay{arguments}, l.site[optional:])
+	return err
+}
+
+// withGroup returns a copy of an inventory with one more group.
+func withGroup(inventory *schema.Inventory, name string, hosts []string) *schema.Inventory {
+	var group schema.Group
+	for _, host := range hosts {
+		group.Hosts = append(group.Hosts, schema.Text{Value: host})
+	}
+	out := *inventory
+	out.Groups = map[string]schema.Group{}
+	maps.Copy(out.Groups, inventory.Groups)
+	out.Groups[name] = group
+	out.Index()
+	return &out
+}
+
+// othersArguments returns an overlay that gives the list to every step of a playbook and its shipped overlays
+// that takes it. Hosts without the variable get an empty list.
+func othersArguments(book *schema.Playbook, overlays []*schema.Overlay) *schema.Source {
+	steps := book.Steps()
+	for _, overlay := range overlays {
+		for _, in := range overlay.Insert {
+			steps = slices.Concat(steps, in.Steps, (&schema.Playbook{Plays: in.Plays}).Steps())
+		}
+	}
+	text := []byte("version: 1\nname: other_certificates_arguments\nvars: {other_certificates: []}\nsteps:\n")
+	for _, step := range steps {
+		if takesOthers(step) {
+			const others = `{certificates: "${vars.other_certificates}", host: "${host.name}", groups: "${host.groups}"}`
+			text = fmt.Appendf(text, "  - {id: %s, with: {others: %s}}\n", step.ID.Value, others)
+		}
+	}
+	return &schema.Source{Name: "<other_certificates.yaml>", Data: text}
+}
+
+// reloadsOthers reports whether an action may have reloaded a service of the site. A rollback must do that
+// again when the old files are back.
+func reloadsOthers(action string) bool {
+	return action == "renew-other-certs" || action == "reload-other-certs"
+}
+
+// hasOnlyOthers reports whether an operation has had to do with listed certificates on a host, and has changed
+// nothing of Kubernetes there.
+func hasOnlyOthers(past *history.Rollback, host string) bool {
+	for _, step := range past.Done.Applied() {
+		if step.Host == host && (restartsKubelet(step) || actions.NeedRoot(step.Action) && !strings.HasSuffix(step.Action, "-other-certs")) {
+			return false
+		}
+	}
+	return slices.ContainsFunc(past.Actions[host], reloadsOthers)
+}
