@@ -141,7 +141,7 @@ function visit_text(text, for_server,   id, parts, count, i, out, gap, label, en
 
 # A certificate begins with two sequences. A key that is only labelled as a certificate does not.
 function is_wanted(label, der) {
-	if (der !~ /^[A-Za-z0-9+\/]+=*$/) return 0
+	if (der !~ ("^[" digits "]+=*$")) return 0
 	if (label == "CERTIFICATE") return der ~ /^MII..[DTjz][A-D]/
 	return mode != "list" && label ~ /^(RSA |EC )?PRIVATE KEY$/
 }
@@ -191,7 +191,7 @@ function pem(label, der, line_break,   i, out) {
 # visit_encoded visits the texts that a text has in base64. It returns the edited text.
 function visit_encoded(text,   words, count, i, next_start, start, end, copied, out, plain, edited, before) {
 	if (text !~ long_word) return text
-	count = split(text, words, /[^A-Za-z0-9+\/]/)
+	count = split(text, words, "[^" digits "]")
 	next_start = copied = end = 1
 	for (i = 1; i <= count; i++) {
 		start = next_start
@@ -217,7 +217,7 @@ function end_of_lines(text, start, end,   width, line, ahead) {
 	width = line = end - start
 	while (line == width && (width == 64 || width == 76)) {
 		ahead = substr(text, end, 200) "\n"
-		if (!match(ahead, /^(\r?\n|(\\+r)?\\+n)[ \t]*[A-Za-z0-9+\/]+[=\r\n\\"]/)) break
+		if (!match(ahead, next_line)) break
 		end += RLENGTH - 1
 		ahead = substr(ahead, 1, RLENGTH - 1)
 		line = length(without_space(ahead))
@@ -268,7 +268,10 @@ function make_tables(   alphabet, i, is_text) {
 		byte[i] = is_text ? sprintf("%c", i) : "\001"
 		value_of[byte[i]] = i
 	}
-	for (i = 0; i < 64; i++) long_word = long_word "[A-Za-z0-9+/]" # Not every awk knows {64}.
+	# These patterns are strings, because BusyBox takes an escaped slash in brackets for two characters.
+	digits = "A-Za-z0-9+/"
+	next_line = "^(\r?\n|(\\\\+r)?\\\\+n)[ \t]*[" digits "]+[=\r\n\\\\\"]"
+	for (i = 0; i < 64; i++) long_word = long_word "[" digits "]" # Not every awk knows {64}.
 }
 
 # The keys only go to openssl, which prints their public parts.
