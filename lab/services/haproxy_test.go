@@ -159,10 +159,10 @@ func TestRotation(t *testing.T) {
 	s.certbook(3, rotate)
 	s.sh("openssl x509 -in %s.crt -out new-ca.crt", clusterCA)
 	require.NotEqual(t, s.text("old-ca.crt"), s.text("new-ca.crt"))
+	_, clientCAs, _ := strings.Cut(s.sh("openssl s_client -connect 127.0.0.1:%d </dev/null 2>&1", port), "Acceptable client certificate CA names")
 	for _, trusted := range []string{"old-ca.crt", "new-ca.crt"} {
 		require.Equal(t, s.serial(tlsFile), s.served(port, trusted, ""), "a client that trusts %s", trusted)
-		require.Contains(t, s.sh("openssl s_client -connect 127.0.0.1:%d </dev/null 2>&1", port),
-			strings.TrimPrefix(s.sh("openssl x509 -noout -subject -in %s", trusted), "subject="), "haproxy accepts clients of %s", trusted)
+		require.Contains(t, clientCAs, strings.TrimPrefix(s.sh("openssl x509 -noout -subject -in %s", trusted), "subject="))
 	}
 
 	require.Contains(t, s.certbook(3, rotate+" --set stage=drop"),
