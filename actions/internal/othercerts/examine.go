@@ -234,7 +234,7 @@ func (c *Certificate) checkFiles(key []byte) error {
 	if _, err := signer.Algorithm(c.Leaf().RawSubjectPublicKeyInfo); err != nil && !c.entry.External {
 		return refuse(display.Message("its key is neither RSA nor ECDSA"), display.Message("set external: true in its entry, and sign the request yourself"))
 	}
-	if !(issue.Request{Found: c.Found, Kubeconfig: issue.Kubeconfig{Old: kube.File(c.file)}}).CanKeepText() {
+	if !c.request().CanKeepText() {
 		return refuse(issue.ErrFormat.Error(), display.Message("write it again with 'kubectl config view --raw'"))
 	}
 	if c.entry.CACopy == "" {

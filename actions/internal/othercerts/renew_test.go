@@ -169,3 +169,15 @@ func TestCopyFollowsAnExtendedCA(t *testing.T) {
 	nodetest.RunStep(t, s.renewal(t, kubetest.Issue(t, s.siteCA, server(t, "lb.example")), entry), s.lb)
 	require.Equal(t, string(slices.Concat(unrelated.PEM(), s.siteCA.PEM())), nodetest.Text(t, s.at("/etc/trusted.pem")))
 }
+
+func TestKubeconfigGetsANewCertificate(t *testing.T) {
+	s := newSite(t)
+	old := kubetest.Issue(t, s.clusterCA, dueLeaf(t, "agent"))
+	a := s.renewal(t, old, Entry{CA: "ca"})
+	nodetest.Put(t, s.at(tlsFile), string(kubetest.Kubeconfig("https://api.example", s.clusterCA, old, kubetest.B64(old.KeyPEM(t)))), 0o600)
+	nodetest.RunStep(t, a, s.lb)
+
+	const check = `sed -n 's/.*client-certificate-data: //p' "$1" | base64 -d | openssl x509 -checkend 7700000`
+	require.NoError(t, exec.Command("sh", "-c", check, "sh", s.at(tlsFile)).Run())
+	require.Contains(t, nodetest.Text(t, s.at(tlsFile)), "https://api.example")
+}
