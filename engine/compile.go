@@ -47,8 +47,13 @@ func (c Compiler) Compile() (*Plan, error) {
 			return nil, err
 		}
 	}
+	missing := missingPlaces(playbook)
+	playbook, placed, err := expandPlaces(playbook, c.Registry)
+	if err != nil {
+		return nil, err
+	}
 	read := map[string]bool{}
-	b := &builder{Compiler: c, playbook: playbook, plan: &Plan{
+	b := &builder{Compiler: c, playbook: playbook, placed: placed, plan: &Plan{
 		Name: playbook.Name.Value, Run: c.Run, Warnings: slices.Clone(playbook.Warnings),
 		Documents: c.documents(playbook), registry: c.Registry, loops: map[string]*PlannedStep{}, secrets: &secrets{}, outputs: map[string]bool{},
 	}, secret: map[string]bool{}, unknown: map[string]bool{}, previous: types.Map{}, varNames: map[string]bool{}, playVars: map[string]string{}, readVars: read, readIn: map[string]map[string]bool{"": read}, assigned: map[string][]schema.Value{}, expressions: map[expressionKey]*language.Expression{}, budget: language.NewBudget(), scopes: map[string]language.Scope{}, numbers: map[variableValue]int{}}
@@ -88,6 +93,7 @@ func (c Compiler) Compile() (*Plan, error) {
 		b.bindExcluded()
 		b.checkDisabled()
 		b.checkUnused()
+		b.warnOfMissingPlaces(missing)
 	}
 	b.addOrigins()
 	b.maskSecrets()
@@ -119,6 +125,11 @@ func (c Compiler) documents(playbook *schema.Playbook) map[string]string {
 			}
 		}
 	}
+	for _, v := range c.Playbook.Vars {
+		if src := v.Declared.Source; src != nil && src.Included.Source != nil {
+			docs[src.Name] = src.SHA256()
+		}
+	}
 	docs[c.Inventory.Source.Name] = c.Inventory.Source.SHA256()
 	if sealed := c.Inventory.Sealed; sealed != nil {
 		docs[sealed.Name] = sealed.SHA256() // of the encrypted file: secrets could be guessed from their hash
@@ -139,6 +150,7 @@ type builder struct {
 	memo        *memo                  // of the current play
 	stepID      string                 // of the step that is being bound
 	playbook    *schema.Playbook
+	placed      map[string]*placedStep // the steps at places, and those that open them, by id
 	plan        *Plan
 	specs       map[string]Spec            // by step id
 	previous    types.Map                  // the steps before the current one
@@ -228,6 +240,10 @@ func (b *builder) addOrigins() {
 func (b *builder) stepSpecs() map[string]Spec {
 	specs := map[string]Spec{}
 	for _, s := range b.allSteps {
+		if b.placed[s.ID.Value].opens() {
+			specs[s.ID.Value] = openerSpec()
+			continue
+		}
 		spec, ok := b.Registry[s.Action.Value]
 		if !ok {
 			names := slices.Sorted(maps.Keys(b.Registry))
@@ -299,6 +315,10 @@ func (b *builder) play(play schema.Play, limit map[string]bool) {
 	out.Steps = b.steps(play.Steps, out)
 	out.Finally = b.steps(play.Finally, out)
 	b.checkOrder(out)
+	if len(play.Places) > 0 {
+		out.place = play.Places[0].Name
+		out.runsLast = out.place == schema.AfterRun
+	}
 	b.plan.Plays = append(b.plan.Plays, out)
 }
 
@@ -362,6 +382,7 @@ func (b *builder) steps(steps []schema.Step, in PlannedPlay) []PlannedStep {
 			b.d.Add(s.Action.Pos, "on_error: warn is not allowed for %s: without the lock, another run could change the cluster at the same time", p.Action)
 		}
 		p.On = b.machineOf(s, spec)
+		b.place(&p)
 		if !b.bindAll(&p, s, hosts, in.vars) {
 			return list
 		}

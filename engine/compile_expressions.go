@@ -31,6 +31,9 @@ func (b *builder) scope(host PlannedHost) language.Scope {
 		b.scopes[host.signature] = known
 	}
 	known.Host = host.Name
+	if at := b.placed[b.stepID]; at != nil {
+		known.Place, known.PlacedIDs = at.opener, at.ids
+	}
 	return known
 }
 

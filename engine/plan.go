@@ -84,6 +84,9 @@ type PlannedPlay struct {
 
 	maxFailures int // how many hosts may fail before the run ends
 
+	place    string // the first place that it declares, or ""
+	runsLast bool   // it has only finally, which runs at the end of each attempt, even after a failure
+
 	vars           map[string]PlannedHost // all hosts, with the variables that they have in this play
 	excluded       []string               // hosts that --limit excludes, and that are queried anyway; see compile_limit.go
 	excludedByName map[string]bool        // those that --limit excludes by name
@@ -134,6 +137,7 @@ type PlannedStep struct {
 	documentID string                    // as in expressions; the ID of an item's step also names the item
 	workspace  string                    // the name of its directories
 
+	placed   *placedStep           // nil unless it is at a place, or opens one
 	original *originalStep         // in a rollback: the step of the operation that it stands for
 	own      func(*stepRun) Action // returns the action of a step that no document has
 }

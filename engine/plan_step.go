@@ -164,7 +164,8 @@ func (s *stepRun) dependsOnPending(e *language.Expression) string {
 	if e.Remote {
 		for _, name := range slices.Sorted(maps.Keys(s.hosts)) {
 			ids := e.RemoteSteps
-			if e.AnyRemoteStep || len(ids) == 0 {
+			readsWholeHosts := len(ids) == 0 && len(e.Members) == 0 // Otherwise it may only read fields such as groups.
+			if e.AnyRemoteStep || readsWholeHosts {
 				ids = slices.Sorted(maps.Keys(s.hosts[name].results))
 			}
 			for _, id := range ids {

@@ -79,6 +79,9 @@ func (p *Plan) Remaining(before Past) *Plan {
 	}
 	for i := range out.Plays {
 		play := &out.Plays[i]
+		if play.runsLast {
+			continue
+		}
 		out.past.addSteps(&before, play, decisions)
 		out.past.addExcludedHosts(&before, play)
 		out.past.leaveOutEndedWork(&before, play)

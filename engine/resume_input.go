@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"certbook/engine/internal/resume"
+	"certbook/schema"
 )
 
 // This file puts the steps of a plan and their state in the logs side by side, in the terms of package resume.
@@ -14,7 +15,10 @@ func (p *Past) describe(plan *Plan) resume.Operation {
 	reads := plan.readOutputs()
 	for i := range plan.Plays {
 		play := &plan.Plays[i]
-		described := resume.Play{Name: play.Name, RollsBackBatch: play.OnFailure == "rollback"}
+		if play.runsLast { // Each attempt has its own end.
+			continue
+		}
+		described := resume.Play{Name: play.Name, RollsBackBatch: play.OnFailure == "rollback", NeverEnds: play.place == schema.BeforeRun}
 		for _, batch := range play.Batches {
 			var hosts []resume.HostPlay
 			for _, host := range batch {

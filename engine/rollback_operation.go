@@ -65,6 +65,7 @@ func (p *Plan) Undoing(u Undo) *Plan {
 	out.past.unusedAnswers = slices.Clone(u.Past.Settled)
 	at := slices.IndexFunc(p.Plays, func(play PlannedPlay) bool { return play.index(u.Files) >= 0 })
 	if at < 0 {
+		out.closeOpenPlays(u)
 		return &out
 	}
 	play := &out.Plays[at]

@@ -71,6 +71,7 @@ func (r *Runner) Run(ctx context.Context, plan *Plan, origin Origin) *Report {
 		x.countEarlierChanges()
 		x.plays(ctx)
 		x.runOwedFinally(ctx)
+		x.lastPlays(ctx)
 	}
 	x.close(ctx)
 	return x.report(ctx)
@@ -135,6 +136,7 @@ type execution struct {
 	replay          *Replay                   // the events of the whole operation; nil for a plan
 	views           map[string]map[string]any // the hosts as expressions see them
 	ranOn           map[string]string         // by step with once: the host on which it has run
+	places          placesState               // what the places of the run have to know of each other
 	anyFailed       bool                      // A step has failed, or a host could not be reached.
 	interruptLogged bool
 	logErr          error          // why events can no longer be logged

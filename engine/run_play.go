@@ -15,7 +15,7 @@ const defaultForks = 10
 // plays runs the plays in order.
 func (x *execution) plays(ctx context.Context) {
 	for i := range x.plan.Plays {
-		if !x.play(ctx, &x.plan.Plays[i]) {
+		if p := &x.plan.Plays[i]; !p.runsLast && !x.play(ctx, p) {
 			return
 		}
 	}

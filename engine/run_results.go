@@ -38,8 +38,9 @@ type stepResult struct {
 	reverted  bool // its changes were reverted
 	tolerated bool // it has failed with on_error: warn
 
-	noticed   bool   // see Result.Noticed
-	postponed string // see Result.Postponed
+	changes   []Change // what this run has changed or planned with the step
+	noticed   bool     // see Result.Noticed
+	postponed string   // see Result.Postponed
 
 	items []*stepResult // of a step with each, whose outputs are lists
 }
@@ -87,7 +88,8 @@ func stepValues(spec Spec, r *stepResult) map[string]any {
 	m["status"] = string(r.status)
 	m["changed"] = r.hasChanged()
 	m["skipped"] = r.status == StatusSkipped
-	m["failed"] = r.status == StatusFailed
+	_, opensPlace := spec.Outputs.(placeChange) // Its output failed is about the work of the playbook.
+	m["failed"] = r.status == StatusFailed || opensPlace && m["failed"] == true
 	m["reverted"] = r.reverted
 	return m
 }

@@ -107,6 +107,9 @@ func (s *stepRun) postponed() (reason string, reported bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.places.postponed != "" { // A step at a place has ended the whole run.
+		return s.places.postponed, len(s.h.postponed) > 0
+	}
 	if len(s.ranOn) == 0 && len(s.plan.past.steps) == 0 { // No step with once has a result yet.
 		return "", false
 	}
@@ -196,7 +199,9 @@ func (s *stepRun) event(e Event) {
 
 // end records how the step has ended: for expressions, for the report, and with the event e for the log.
 func (s *stepRun) end(status Status, e Event, res Result) {
+	res = s.postponeRun(status, res)
 	result := &stepResult{status: status, tolerated: e.Tolerated, outputs: res.Outputs, noticed: res.Noticed, postponed: res.Postponed}
+	result.changes = slices.Concat(s.intent, e.Changes)
 	s.setResult(s.resultInOperation(result, res))
 
 	tooLateToPostpone := res.Postponed != "" && !s.keepsLoggedResult && s.playIsHalfDone()

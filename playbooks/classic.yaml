@@ -61,6 +61,18 @@ plays:
 
       - include: steps/require-same-cas.yaml
 
+  # Overlays insert steps at the places (docs/customizing.md). A play that has
+  # only a place is left out if none does.
+  - name: before run
+    hosts: masters
+    on_failure: stop
+    steps:
+      - place: before_run
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+          down: ${steps.expiry.control_plane_expired > 0}
+
   # Overlays use this name.
   - name: seed
     hosts: masters
@@ -68,6 +80,13 @@ plays:
     on_failure: rollback
     steps:
       - include: steps/gate.yaml
+
+      - place: before_host
+        ignore: [backup_kubernetes, backup_pki, user_kubeconfigs]
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+          down: ${steps.expiry.control_plane_expired > 0}
 
       # One copy of everything before the first change, instead of two partial
       # ones.
@@ -163,3 +182,12 @@ plays:
         with:
           that: ${none(steps.result.certificates, .state in ["expired", "not-yet-valid"] && .name in (steps?.renew?.renewed ?? []))}
           message: a certificate renewed by this run is not valid; 'certbook check' shows which one
+
+      - place: after_host
+    finally:
+      - place: always_after_host
+
+  - name: after run
+    hosts: masters
+    steps:
+      - place: after_run

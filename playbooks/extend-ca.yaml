@@ -21,30 +21,8 @@ vars:
   roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to read the CA again. Other pods are reported.}
   update_copies: {default: [], about: "Secrets and ConfigMaps, as NAMESPACE/NAME, whose copies of the CAs are updated. Their pods are rolled."}
   all_at_once: {default: false, about: "Restart all masters at once, because the control plane is down although its files have not expired."}
-  from: {default: "", about: The master whose files are right. Needed if the masters have different keys.}
-  minority: {default: false, about: Accept that master even if more masters use another key.}
-  adopt: {default: [], about: Masters that may be changed although most of their keys are those of another cluster.}
 
-  # As in renew.
-  renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
-  kubelet_before: {default: 15d, type: duration, about: The kubelet's own client certificate is due if it expires within this time.}
-  force: {default: false, about: Also renew certificates that are not due.}
-  names: {default: [all], about: Renew only these certificates if they are due; see renew.}
-  missing: {default: generate, about: "What to do about a missing certificate or kubeconfig: generate, skip or fail."}
-  config: {default: "", about: "A kubeadm configuration file on each master, in place of the cluster's."}
-  validity: {default: 0, type: duration, about: How long certificates are valid; see renew.}
-  signer: {default: kubeadm, about: "Who signs: kubeadm or certbook; see renew."}
-  add_sans: {default: [], about: Names to add to the API server's certificate; see renew.}
-  remove_sans: {default: [], about: Names to remove from it; see renew.}
-  backup_root: {default: /var/backups/certbook, about: "Directory for backups on each master, with one subdirectory (0700) per run."}
-  keep_backups: {default: 10, about: How many backups to keep on each master.}
-  restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}
-  restart_all: {default: false, about: Also restart components that reload the changed files; see renew.}
-  restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed; see renew.}
-  verify_served: {default: true, about: Prove that the new certificates are in use.}
-  exchange: {default: certbook-requests, about: Directory on the controller for certificate requests. It holds no secrets.}
-  kubeconfig_users: {default: [], about: Users of each master whose ~/.kube/config is updated.}
-  renew_kubelet_server: {default: true, about: Have the kubelet regenerate its own serving certificate when it is due; see renew.}
+include_vars: [vars/source-of-cas.yaml, vars/renewal.yaml, vars/restarts.yaml]
 
 plays:
   - name: lock
@@ -82,7 +60,7 @@ plays:
         action: choose-cas
         once: true
         with:
-          found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}
+          found: ${gather("own_cas.cas")}
           names: ${vars.cas}
           from: ${vars.from}
           minority: ${vars.minority}
@@ -90,13 +68,13 @@ plays:
           validity: ${vars.ca_validity}
           extend: true
 
-      # For the plan; the last step says what has come of it.
+      # This step names the missing nodes in the plan. The step left_out reports them at the end.
       - id: not_listed
         action: find-left-out
         once: true
         when: '"masters" in host.groups && not steps.chosen.down'
         with:
-          nodes: ${map(values(hosts), .steps?.machine?.node ?? .steps?.worker?.node ?? "")}
+          nodes: ${gather("machine.node", "worker.node")}
           etcd: ${count(values(hosts), "etcd" in .groups)}
           names: ${vars.cas}
 
@@ -106,6 +84,19 @@ plays:
         when: '"masters" in host.groups && not steps.chosen.down && not vars.all_at_once'
         with: {extended: "${steps.chosen.cas}", update: "${vars.update_copies}"}
         on_error: warn
+
+  # Overlays insert steps at the places (docs/customizing.md). A play that has
+  # only a place is left out if none does.
+  - name: before run
+    hosts: [masters, etcd, workers]
+    may_be_empty: true
+    on_failure: stop
+    steps:
+      - place: before_run
+        with:
+          node: ${steps?.machine?.node ?? steps.worker.node}
+          kubeadm: ${steps?.machine?.kubeadm ?? steps.worker.kubeadm}
+          emergency: ${steps.chosen.down || vars.all_at_once}
 
   # The old and the new certificate verify the same, so hosts may differ for a
   # while, and a failure needs no rollback.
@@ -123,7 +114,7 @@ plays:
         action: install-cas
         with: {cas: "${filter(steps.chosen.cas, .from != host.name)}"}
 
-      # The masters' client certificate for an external etcd, if it is due.
+      # The next three steps renew the masters' client certificate for an external etcd, if it is due.
       - id: etcd_client_request
         action: request-certs
         when: steps.machine.external_etcd && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
@@ -139,39 +130,15 @@ plays:
         when: steps.machine.external_etcd && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
         with: {from: "${vars.exchange}/${host.name}", names: [apiserver-etcd-client], before: "${vars.renew_before}"}
 
-  # Only if the control plane is down: a single member of etcd would find no
-  # quorum. See the playbook recover.
+  # A control plane that is down is changed on all hosts at once, as in the playbook
+  # recover, because a single member of etcd would find no quorum.
   - name: revive
     hosts: [masters, etcd]
     may_be_empty: true
     serial: all
     on_failure: stop
     steps:
-      - id: revive_leaves
-        action: renew-certs
-        when: steps.chosen.down || vars.all_at_once
-        with: {before: "${vars.renew_before}", missing: "${vars.missing}", config: "${vars.config}", signer: "${vars.signer}", external: skip}
-
-      - id: revive_kubelet_conf
-        action: gen-kubeconfig
-        when: (steps.chosen.down || vars.all_at_once) && "masters" in host.groups
-        with: {name: kubelet, before: "${vars.kubelet_before}", config: "${vars.config}", signer: "${vars.signer}"}
-
-      - id: revive_kubelet
-        action: restart-service
-        when: (steps.chosen.down || vars.all_at_once) && vars.restart != "none"
-        with: {name: kubelet}
-
-      - id: revive_etcd
-        action: restart-container
-        when: steps.chosen.down || vars.all_at_once
-        with: {components: [etcd], method: "${vars.restart}", grace: "${vars.restart_grace}"}
-
-      - id: revive_rest
-        action: restart-container
-        when: steps.chosen.down || vars.all_at_once
-        with: {others: true, method: "${vars.restart}", grace: "${vars.restart_grace}", memory_before: "${vars.renew_before}"}
-        timeout: 20m
+      - {include: steps/revive.yaml, as: revive, when: steps.chosen.down || vars.all_at_once}
 
   - name: etcd
     hosts: [etcd, "!masters"]
@@ -183,6 +150,11 @@ plays:
         action: health-gate
         when: vars.restart != "none"
         retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
+
+      - place: before_host
+        with:
+          node: ${steps.machine.node}
+          kubeadm: ${steps.machine.kubeadm}
 
       - id: restart_etcd
         action: restart-container
@@ -196,6 +168,10 @@ plays:
       - id: etcd_result
         action: check-expiry
         with: {before: "${vars.renew_before}", final: true}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   # The next two plays are the playbook renew: they restart what has read the old
   # certificate, renew what is due, and have the proofs.
@@ -221,6 +197,13 @@ plays:
 
       - include: steps/await-health.yaml
 
+      - place: before_host
+        ignore: [root_kubeconfig, user_kubeconfigs]
+        with:
+          node: ${steps.machine.node}
+          kubeadm: ${steps.machine.kubeadm}
+          down: ${steps.expiry.control_plane_expired > 0}
+
       - include: steps/back-up.yaml
 
       - include: steps/renew-files.yaml
@@ -230,6 +213,10 @@ plays:
       - include: steps/restart-master.yaml
 
       - include: steps/prove.yaml
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   # A kubelet's certificate ends with the CA at the latest. One that has expired
   # is replaced as in the playbook kubelets.
@@ -268,6 +255,11 @@ plays:
     serial: all
     on_failure: isolate     # workers do not depend on each other
     steps:
+      - place: before_host
+        with:
+          node: ${steps.worker.node}
+          kubeadm: ${steps.worker.kubeadm}
+
       - id: worker_install
         action: install-certs
         with:
@@ -296,7 +288,11 @@ plays:
         action: check-expiry
         with: {before: 1h, final: true}
 
-  # Those who have the CA without being a host of this run.
+      - place: after_host
+    finally:
+      - place: always_after_host
+
+  # This play serves those who have the CA without being a host of this run: pods, and nodes that join.
   - name: cluster
     hosts: masters
     serial: all
@@ -340,3 +336,9 @@ plays:
             .steps?.machine?.node ?? .steps?.worker?.node ?? "")}
           etcd: ${count(values(hosts), "etcd" in .groups && .steps?.ca_files?.status in ["ok", "changed"])}
           names: ${vars.cas}
+
+  - name: after run
+    hosts: [masters, etcd, workers]
+    may_be_empty: true
+    steps:
+      - place: after_run

@@ -68,13 +68,31 @@ plays:
 
       # A host with a different CA would sign certificates that the others do not
       # trust. The masters have different CAs than the etcd hosts.
+      - id: etcd_hosts
+        action: compare-masters
+        with: {group: etcd, cas: '${gather_by_host("expiry.cas")}'}
+
+      - id: master_hosts
+        action: compare-masters
+        with: {group: masters, cas: '${gather_by_host("expiry.cas")}'}
+
       - id: same_cas
         action: assert
         with:
-          that: >-
-            ${len(uniq(map(filter(values(hosts), "etcd" in .groups && (.steps?.expiry?.cas ?? "") != ""), .steps?.expiry?.cas))) < 2
-            && len(uniq(map(filter(values(hosts), "masters" in .groups && (.steps?.expiry?.cas ?? "") != ""), .steps?.expiry?.cas))) < 2}
+          that: ${steps.etcd_hosts.have_same_cas && steps.master_hosts.have_same_cas}
           message: the etcd hosts, or the masters, do not all have the same CAs; 'certbook check -o json' shows the fingerprint (sha256) of each
+
+  # Overlays insert steps at the places (docs/customizing.md). A play that has
+  # only a place is left out if none does.
+  - name: before run
+    hosts: [etcd, masters]
+    on_failure: stop
+    steps:
+      - place: before_run
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+          down: ${steps.expiry.control_plane_expired > 0}
 
   - name: etcd
     hosts: etcd
@@ -91,6 +109,12 @@ plays:
         action: wait-ready
         when: steps.expiry.control_plane_expired == 0 && not steps.this_master.damaged
         with: {components: [etcd], within: 2m}
+
+      - place: before_host
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+          down: ${steps.expiry.control_plane_expired > 0}
 
       - id: backup_etcd
         action: backup-dir
@@ -126,6 +150,10 @@ plays:
         action: verify-certs
         with: {components: [etcd]}
         retry: {attempts: 15, delay: 2s}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   - name: requests
     hosts: masters
@@ -163,6 +191,12 @@ plays:
         action: wait-ready
         when: steps.expiry.control_plane_expired == 0
         with: {within: 2m}
+
+      - place: before_host
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+          down: ${steps.expiry.control_plane_expired > 0}
 
       - id: install
         action: install-certs
@@ -208,3 +242,12 @@ plays:
         when: len(steps?.install?.installed ?? []) > 0 && steps.left.control_plane_expired == 0 && vars.restart != "none"
         with: {components: [kube-apiserver]}
         retry: {attempts: 15, delay: 2s}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
+
+  - name: after run
+    hosts: [etcd, masters]
+    steps:
+      - place: after_run

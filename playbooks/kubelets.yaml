@@ -53,6 +53,17 @@ plays:
         action: preflight
         with: {cluster: false}
 
+  # Overlays insert steps at the places (docs/customizing.md). A play that has
+  # only a place is left out if none does.
+  - name: before run
+    hosts: [masters, workers]
+    on_failure: stop
+    steps:
+      - place: before_run
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+
   - name: requests
     hosts: workers
     serial: all
@@ -93,6 +104,11 @@ plays:
     serial: all
     on_failure: isolate     # workers do not depend on each other
     steps:
+      - place: before_host
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+
       - id: install
         action: install-certs
         with:
@@ -125,6 +141,10 @@ plays:
         on_error: warn
         with: {before: "${vars.before}"}
 
+      - place: after_host
+    finally:
+      - place: always_after_host
+
   - name: approvals
     hosts: [masters, workers]
     serial: all
@@ -146,7 +166,16 @@ plays:
     max_failures: 0
     may_be_empty: true
     steps:
+      - place: before_host
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+
       - include: steps/renew-worker-server.yaml
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   # Check whether every node is ready, and report a fix for those that are not.
   - name: cluster
@@ -156,5 +185,10 @@ plays:
     steps:
       - id: cluster
         action: check-cluster
-        when: not any(values(hosts), .steps?.cluster?.asked ?? false)
+        when: true not in gather("cluster.asked")
         with: {skip_serving: "${vars.approve_requests}"}
+
+  - name: after run
+    hosts: [masters, workers]
+    steps:
+      - place: after_run

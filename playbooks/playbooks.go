@@ -13,10 +13,9 @@ import (
 	"sync"
 
 	"certbook/schema"
-	"certbook/schema/lazy"
 )
 
-//go:embed *.yaml steps optional examples
+//go:embed *.yaml steps vars optional examples
 var files embed.FS
 
 // Names returns the names of the shipped playbooks, sorted.
@@ -66,42 +65,6 @@ func OptionalSource(variable string) (*schema.Source, error) {
 		data, err = expand(data)
 	}
 	return &schema.Source{Name: "<" + variable + ".yaml>", Data: data}, err
-}
-
-// inclusion matches the line "- include: FILE", or "- {include: FILE, as: NAME}".
-var inclusion = lazy.Regexp(`^( *)  - \{?include: ([^\s,]+)(?:, as: (\w+)\})?\n$`)
-
-// expand replaces each such line with the steps of that file and their comments.
-func expand(playbook []byte) (out []byte, err error) {
-	for line := range strings.Lines(string(playbook)) {
-		found := inclusion().FindStringSubmatch(line)
-		if found == nil {
-			out = append(out, line...)
-			continue
-		}
-		included, err := files.ReadFile(found[2])
-		if err != nil {
-			return nil, err
-		}
-		_, steps, _ := strings.Cut(string(included), "\nsteps:\n")
-		for step := range strings.Lines(prefixed(steps, found[3])) {
-			if step != "\n" {
-				step = found[1] + step
-			}
-			out = append(out, step...)
-		}
-	}
-	return out, nil
-}
-
-// prefixed puts a name, unless it is "", in front of the ids of steps, also where they refer to each other.
-func prefixed(steps, name string) string {
-	for line := range strings.Lines(steps) {
-		if id, ok := strings.CutPrefix(strings.TrimSpace(line), "- id: "); ok && name != "" {
-			steps = strings.NewReplacer("- id: "+id+"\n", "- id: "+name+"_"+id+"\n", "steps."+id+".", "steps."+name+"_"+id+".").Replace(steps)
-		}
-	}
-	return steps
 }
 
 // Declares reports whether a shipped playbook declares a variable.

@@ -2,6 +2,8 @@ package playbooks
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 
 	"certbook/schema"
@@ -17,8 +19,14 @@ func TestIncluded(t *testing.T) {
 		require.NoError(t, err)
 		for _, play := range book.Plays {
 			for _, s := range play.Steps {
-				list = append(list, fmt.Sprint(play.Name.Value, " ", s.ID.Value, " ", s.With))
+				list = append(list, fmt.Sprint(play.Name.Value, " ", s.ID.Value, " ", s.When, " ", s.With))
 			}
+			for _, place := range play.Places {
+				list = append(list, fmt.Sprint(place.Name, " ", place.Previous, " ", place.When, " ", place.With))
+			}
+		}
+		for _, name := range slices.Sorted(maps.Keys(book.Vars)) {
+			list = append(list, fmt.Sprint(name, " ", book.Vars[name].Default, " ", book.Vars[name].About))
 		}
 		return list
 	}

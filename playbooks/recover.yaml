@@ -18,35 +18,9 @@ version: 1
 name: recover
 description: Recover a control plane whose certificates have expired on several masters.
 
+include_vars: [vars/renewal.yaml, vars/restarts.yaml]
+
 vars:
-  renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
-  force: {default: false, about: Also renew certificates that are not due.}
-  names: {default: [all], about: "Renew only these certificates, by kubeadm's names, such as apiserver or admin.conf."}
-  missing: {default: generate, about: "What to do about a missing certificate or kubeconfig: generate, skip or fail."}
-  config: {default: "", about: "A kubeadm configuration file on each master, in place of the cluster's."}
-  validity: {default: 0, type: duration, about: How long certificates are valid; see renew.}
-  signer: {default: kubeadm, about: "Who signs: kubeadm or certbook; see renew."}
-  add_sans: {default: [], about: Names to add to the API server's certificate; see renew.}
-  remove_sans: {default: [], about: Names to remove from it; see renew.}
-  backup_root: {default: /var/backups/certbook, about: "Directory for backups on each master, with one subdirectory (0700) per run."}
-  keep_backups: {default: 10, about: How many backups to keep on each master.}
-  restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}
-  restart_all: {default: false, about: Also restart etcd and kube-apiserver if they already serve the renewed certificates; see renew.}
-  restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed; see renew.}
-  verify_served: {default: true, about: Prove that the new certificates are in use.}
-  kubelet_before: {default: 15d, type: duration, about: The kubelet's own client certificate is due if it expires within this time.}
-
-  exchange:
-    default: certbook-requests
-    about: Directory on the controller for certificate requests to an external CA. It holds no secrets.
-
-  # root's ~/.kube/config is updated if it exists.
-  kubeconfig_users: {default: [], about: Users of each master whose ~/.kube/config gets the renewed admin certificate.}
-
-  renew_kubelet_server:
-    default: true
-    about: Have the kubelet regenerate its own serving certificate when it is due, which restarts the kubelet. If false, only report it, with what to do.
-
   auto_recover: {default: false, about: "With --unattended: start without the cluster's lock if all masters are reachable."}
   include_workers: {default: false, about: No effect here; a renewal that starts this playbook may have it.}
   approve_requests: {default: false, about: No effect here; a renewal that starts this playbook may have it.}
@@ -96,6 +70,22 @@ plays:
     steps:
       - include: steps/request-external.yaml
 
+  # Overlays insert steps at the places (docs/customizing.md). A play that has
+  # only a place is left out if none does.
+  #
+  # In an emergency, the steps before the run and before a host are skipped: a
+  # window, an approval or a drain would only keep the control plane down.
+  - name: before run
+    hosts: masters
+    on_failure: stop
+    steps:
+      - place: before_run
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+          down: true
+          emergency: true
+
   # The files, without a working API. etcd and kube-apiserver reload theirs;
   # nothing is restarted yet.
   - name: files
@@ -103,6 +93,13 @@ plays:
     serial: all
     on_failure: rollback
     steps:
+      - place: before_host
+        ignore: [root_kubeconfig, user_kubeconfigs]
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+          down: true
+
       - include: steps/back-up.yaml
 
       - include: steps/renew-files.yaml
@@ -141,6 +138,10 @@ plays:
 
       - include: steps/prove.yaml
 
+      - place: after_host
+    finally:
+      - place: always_after_host
+
   # Reports what has not recovered with the control plane, each with a fix: workers
   # whose kubelet certificate expired in the meantime, etcd members, pending
   # certificate requests. None of this fails the recovery.
@@ -151,4 +152,9 @@ plays:
     steps:
       - id: cluster
         action: check-cluster
-        when: not any(values(hosts), .steps?.cluster?.asked ?? false)
+        when: true not in gather("cluster.asked")
+
+  - name: after run
+    hosts: masters
+    steps:
+      - place: after_run

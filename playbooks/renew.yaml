@@ -15,58 +15,9 @@ version: 1
 name: renew
 description: Renew the certificates that are due, one master at a time, and prove that the new ones are in use.
 
+include_vars: [vars/renewal.yaml, vars/restarts.yaml]
+
 vars:
-  renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
-  force: {default: false, about: Also renew certificates that are not due.}
-  names: {default: [all], about: "Renew only these certificates, by kubeadm's names, such as apiserver or admin.conf."}
-  missing: {default: generate, about: "What to do about a missing certificate or kubeconfig: generate, skip or fail."}
-  config: {default: "", about: "A kubeadm configuration file on each master, in place of the cluster's."}
-  validity: {default: 0, type: duration, about: "How long certificates are valid, such as 1825d; others are renewed now. With 0, kubeadm decides."}
-  signer: {default: kubeadm, about: "Who signs: kubeadm, or certbook, which needs only openssl on the masters."}
-  add_sans: {default: [], about: Names and addresses to add to the API server's certificate.}
-  remove_sans: {default: [], about: "Names and addresses to remove from it, unless they are in use."}
-  backup_root: {default: /var/backups/certbook, about: "Directory for backups on each master, with one subdirectory (0700) per run."}
-  keep_backups: {default: 10, about: How many backups to keep on each master.}
-
-  #   auto       container if docker, crictl or ctr is available, otherwise manifest
-  #   container  stop the container; the kubelet starts a new one
-  #   manifest   move the manifest out and back; slower, but drains connections
-  #   none       restart nothing (until you do, the old certificates stay in use)
-  restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none."}
-
-  # etcd loads a renewed certificate at the next handshake. kube-apiserver (1.26.2
-  # and later) serves it within a second, and uses its new client certificate for
-  # kubelets within five minutes. They are not restarted; the proof is that they
-  # serve the new certificate. An API server is restarted anyway if a certificate
-  # that it holds only in memory would expire before the next renewal.
-  restart_all: {default: false, about: "Always restart etcd and kube-apiserver, one master at a time."}
-
-  # In this time an API server finishes its requests; after that it only waits for
-  # watches, which clients resume elsewhere. The kubelet would give it 30s, but if
-  # it is down for more than 10s, kube-controller-manager and kube-scheduler lose
-  # their leases, exit, and restart with a growing backoff. (docs/lab.md has the
-  # figures.)
-  restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed.}
-
-  exchange:
-    default: certbook-requests
-    about: Directory on the controller for certificate requests to an external CA. It holds no secrets.
-
-  # Checked by TLS handshakes and process start times. Leave this enabled unless
-  # restart is none.
-  verify_served: {default: true, about: Prove that the new certificates are in use.}
-
-  # root's ~/.kube/config is updated if it exists.
-  kubeconfig_users: {default: [], about: Users of each master whose ~/.kube/config gets the renewed admin certificate.}
-
-  # The kubelet normally renews this certificate long before. If less than this is
-  # left, that has failed, and it is renewed here.
-  kubelet_before: {default: 15d, type: duration, about: The kubelet's own client certificate is due if it expires within this time.}
-
-  renew_kubelet_server:
-    default: true
-    about: Have the kubelet regenerate its own serving certificate when it is due, which restarts the kubelet. If false, only report it, with what to do.
-
   include_workers: {default: false, about: "After the masters, check the group workers, and renew the serving certificates of their kubelets in batches."}
   approve_requests: {default: false, about: "Approve the requests of kubelets with serverTLSBootstrap that are exactly their node's."}
 
@@ -106,6 +57,18 @@ plays:
     steps:
       - include: steps/request-external.yaml
 
+  # Overlays insert steps at the places (docs/customizing.md). A play that has
+  # only a place is left out if none does.
+  - name: before run
+    hosts: masters
+    on_failure: stop
+    steps:
+      - place: before_run
+        with:
+          node: ${steps?.preflight?.node ?? ""}
+          kubeadm: ${steps?.preflight?.kubeadm ?? ""}
+          down: ${(steps?.expiry?.control_plane_expired ?? 0) > 0}
+
   - name: renew
     hosts: masters
     serial: 1               # never two masters at once: etcd needs its quorum
@@ -114,6 +77,13 @@ plays:
       - include: steps/gate.yaml
 
       - include: steps/await-health.yaml
+
+      - place: before_host
+        ignore: [root_kubeconfig, user_kubeconfigs]
+        with:
+          node: ${steps.preflight.node}
+          kubeadm: ${steps.preflight.kubeadm}
+          down: ${steps.expiry.control_plane_expired > 0}
 
       - include: steps/back-up.yaml
 
@@ -124,3 +94,12 @@ plays:
       - include: steps/restart-master.yaml
 
       - include: steps/prove.yaml
+
+      - place: after_host
+    finally:
+      - place: always_after_host
+
+  - name: after run
+    hosts: masters
+    steps:
+      - place: after_run

@@ -38,7 +38,7 @@ plays:
     steps:
       - id: cluster_lock
         action: lock-cluster
-        when: host.name not in vars.other_hosts && not any(values(hosts), .steps?.cluster_lock?.held ?? false)
+        when: host.name not in vars.other_hosts && true not in gather("cluster_lock.held")
 
   # No host is changed unless all would still accept each other afterwards. What
   # force decides is left to the step restorable.
@@ -55,6 +55,18 @@ plays:
           hashes: ${vars.hashes[host.name] ?? {}}
           resumes: ${vars.resumes[host.name] ?? {}}
           verify_only: true
+
+  # Overlays insert steps at the places (docs/customizing.md). A play that has
+  # only a place is left out if none does.
+  #
+  # Like a recovery, a rollback skips the steps before the run and before a host.
+  - name: before run
+    hosts: all
+    on_failure: stop
+    steps:
+      - place: before_run
+        with:
+          emergency: true
 
   - name: rollback
     hosts: all
@@ -77,6 +89,8 @@ plays:
         when: vars.health_gate && vars.restart != "none" && ("masters" in host.groups || host.name in vars.etcd_hosts || host.name not in vars.other_hosts)
         with: {etcd_unit: "${host.name in vars.etcd_hosts}"}
         retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
+
+      - place: before_host
 
       - id: undo
         action: undo-run
@@ -121,3 +135,12 @@ plays:
         when: host.name not in vars.other_hosts
         with: {before: "${vars.renew_before}"}
         on_error: warn
+
+      - place: after_host
+    finally:
+      - place: always_after_host
+
+  - name: after run
+    hosts: all
+    steps:
+      - place: after_run

@@ -25,12 +25,10 @@ vars:
   update_copies: {default: [], about: "Secrets and ConfigMaps, as NAMESPACE/NAME, whose copies of the CAs are updated. Their pods are rolled."}
   leave_out: {default: [], about: "What may stay behind: workers by their node names, pods, Secrets and ConfigMaps as NAMESPACE/NAME or NAMESPACE/*, and files."}
 
-  # As in renew.
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, a run makes one stage, and you restart."}
-  restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed; see renew.}
-  verify_served: {default: true, about: Prove that the new files are in use.}
-  backup_root: {default: /var/backups/certbook, about: Directory for backups on each master.}
   kubeconfig_users: {default: [], about: Users of each master whose ~/.kube/config is updated.}
+
+include_vars: [vars/restarts.yaml]
 
 plays:
   - name: lock
@@ -68,7 +66,7 @@ plays:
         action: plan-rotation
         once: true
         with:
-          found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}
+          found: ${gather("own_cas.cas")}
           names: ${vars.cas}
           stage: ${vars.stage}
           stepwise: ${vars.restart == "none"}
@@ -83,7 +81,8 @@ plays:
         once: true
         when: '"masters" in host.groups'
         with:
-          nodes: ${map(filter(values(hosts), not .excluded), .steps?.machine?.node ?? .steps?.worker?.node ?? "")}
+          servers: ${gather_by_host("machine.node")}
+          workers: ${gather_by_host("worker.node")}
           etcd: ${count(values(hosts), "etcd" in .groups && .steps?.own_cas?.cas != nil)}
           names: ${steps.course.names}
           stage: ${vars.stage}
@@ -106,6 +105,25 @@ plays:
           leave_out: ${vars.leave_out}
           ahead: true
 
+  # Overlays insert steps at the places (docs/customizing.md). A play that has
+  # only a place is left out if none does.
+  - name: before run
+    hosts: [masters, etcd, workers]
+    may_be_empty: true
+    on_failure: stop
+    steps:
+      - place: before_run
+        with:
+          node: ${steps?.machine?.node ?? steps.worker.node}
+          kubeadm: ${steps?.machine?.kubeadm ?? steps.worker.kubeadm}
+          stage: ${vars.stage}
+
+  - name: keys
+    hosts: [masters, etcd]
+    may_be_empty: true
+    serial: all
+    on_failure: stop
+    steps:
       - id: new_keys
         action: make-keys
         with: {rotations: "${steps.course.rotations}", validity: "${vars.ca_validity}"}
@@ -117,7 +135,11 @@ plays:
     serial: 1               # never two at once: etcd needs its quorum
     on_failure: rollback
     steps:
-      - {include: steps/stage-on-master.yaml, as: trust}
+      - {include: steps/stage-on-master.yaml, as: trust, when: vars.play_stage in steps.course.stages}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   - name: trust on workers
     hosts: [workers, "!masters"]
@@ -126,7 +148,11 @@ plays:
     serial: all
     on_failure: isolate     # workers do not depend on each other
     steps:
-      - {include: steps/stage-on-worker.yaml, as: trust_worker}
+      - {include: steps/stage-on-worker.yaml, as: trust_worker, when: vars.play_stage in steps.course.stages}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   # Pods read the CAs at startup, so their age proves that they have the new ones.
   - name: trust in the cluster
@@ -154,14 +180,15 @@ plays:
           require: ${steps.course.sign}
         timeout: 7d
 
+      # The next stage does not begin while a node has not proven this one.
       - id: sign_nodes
         action: require-nodes
         once: true
         when: steps.course.sign
         with:
-          nodes: >-
-            ${map(filter(values(hosts), not .excluded), .steps?.machine?.node ??
-            (.steps?.trust_worker_heard?.status in ["ok", "skipped"] ? .steps.worker.node : ""))}
+          servers: ${gather_by_host("machine.node")}
+          workers: ${gather_by_host("worker.node")}
+          proofs: ${gather_by_host("trust_worker_heard.status")}
           etcd: ${count(values(hosts), "etcd" in .groups)}
           names: ${steps.course.names}
           stage: ${vars.stage}
@@ -174,9 +201,11 @@ plays:
     serial: 1
     on_failure: rollback
     steps:
-      - {include: steps/stage-on-master.yaml, as: sign}
+      - {include: steps/stage-on-master.yaml, as: sign, when: vars.play_stage in steps.course.stages}
 
-      # A convenience: a problem in a home directory is only reported.
+      - place: after_host
+
+      # These copies are a convenience, so a problem in a home directory is only reported.
       - id: root_kubeconfig
         action: copy-file
         when: steps.course.sign && "masters" in host.groups
@@ -186,6 +215,8 @@ plays:
         action: copy-file
         when: steps.course.sign && "masters" in host.groups && len(vars.kubeconfig_users) > 0
         with: {src: /etc/kubernetes/admin.conf, dest: .kube/config, users: "${vars.kubeconfig_users}", merge: kubeconfig, optional: true}
+    finally:
+      - place: always_after_host
 
   - name: sign on workers
     hosts: [workers, "!masters"]
@@ -194,7 +225,11 @@ plays:
     serial: all
     on_failure: isolate
     steps:
-      - {include: steps/stage-on-worker.yaml, as: sign_worker}
+      - {include: steps/stage-on-worker.yaml, as: sign_worker, when: vars.play_stage in steps.course.stages}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   - name: before the drop
     hosts: masters
@@ -215,21 +250,22 @@ plays:
         once: true
         when: steps.course.drop
         with:
-          nodes: >-
-            ${map(filter(values(hosts), not .excluded), .steps?.machine?.node ??
-            (.steps?.sign_worker_heard?.status in ["ok", "skipped"] ? .steps.worker.node : ""))}
+          servers: ${gather_by_host("machine.node")}
+          workers: ${gather_by_host("worker.node")}
+          proofs: ${gather_by_host("sign_worker_heard.status")}
           etcd: ${count(values(hosts), "etcd" in .groups)}
           names: ${steps.course.names}
           stage: ${vars.stage}
           leave_out: ${vars.leave_out}
 
+      # The old CAs are not dropped while a certificate or a file still depends on them.
       - id: nothing_left
         action: require-nothing-left
         once: true
         when: steps.course.drop
         with:
-          certificates: ${flatten(map(values(hosts), .steps?.sign_leaves?.others ?? .steps?.sign_worker_leaves?.others ?? []))}
-          old_key_files: ${flatten(map(values(hosts), .steps?.sign_files?.old_key_files ?? .steps?.sign_worker_files?.old_key_files ?? []))}
+          certificates: ${gather("sign_leaves.others", "sign_worker_leaves.others")}
+          old_key_files: ${gather("sign_files.old_key_files", "sign_worker_files.old_key_files")}
           leave_out: ${vars.leave_out}
 
   - name: drop
@@ -239,7 +275,11 @@ plays:
     serial: 1
     on_failure: rollback
     steps:
-      - {include: steps/stage-on-master.yaml, as: drop}
+      - {include: steps/stage-on-master.yaml, as: drop, when: vars.play_stage in steps.course.stages}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   - name: drop on workers
     hosts: [workers, "!masters"]
@@ -248,7 +288,11 @@ plays:
     serial: all
     on_failure: isolate
     steps:
-      - {include: steps/stage-on-worker.yaml, as: drop_worker}
+      - {include: steps/stage-on-worker.yaml, as: drop_worker, when: vars.play_stage in steps.course.stages}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   - name: finish
     hosts: [masters, etcd]
@@ -289,3 +333,9 @@ plays:
       - id: result
         action: check-expiry
         with: {final: true}
+
+  - name: after run
+    hosts: [masters, etcd, workers]
+    may_be_empty: true
+    steps:
+      - place: after_run

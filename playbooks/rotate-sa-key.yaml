@@ -20,11 +20,9 @@ vars:
   roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to get new tokens. Other pods stop the stage drop.}
   leave_out: {default: [], about: "What may stay behind: pods as NAMESPACE/POD, NAMESPACE/* or the name of their node, and files that have the old key."}
 
-  # As in renew.
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, a run makes one stage, and you restart."}
-  restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed; see renew.}
-  verify_served: {default: true, about: Prove that the new files are in use.}
-  backup_root: {default: /var/backups/certbook, about: Directory for backups on each master.}
+
+include_vars: [vars/restarts.yaml]
 
 plays:
   - name: lock
@@ -47,14 +45,14 @@ plays:
         action: check-issuer
         once: true
         with:
-          found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}
+          found: ${gather("own_cas.cas")}
           stage: ${vars.stage}
 
       - id: course
         action: plan-rotation
         once: true
         with:
-          found: ${flatten(map(values(hosts), .steps?.own_cas?.cas ?? []))}
+          found: ${gather("own_cas.cas")}
           names: [sa]
           stage: ${vars.stage}
           stepwise: ${vars.restart == "none" || steps.issuer.pause}
@@ -62,8 +60,25 @@ plays:
       - id: all_masters
         action: require-nodes
         once: true
-        with: {nodes: '${map(values(hosts), .steps?.machine?.node ?? "")}', names: [sa]}
+        with: {nodes: '${gather("machine.node")}', names: [sa]}
 
+  # Overlays insert steps at the places (docs/customizing.md). A play that has
+  # only a place is left out if none does.
+  - name: before run
+    hosts: masters
+    on_failure: stop
+    steps:
+      - place: before_run
+        with:
+          node: ${steps.machine.node}
+          kubeadm: ${steps.machine.kubeadm}
+          stage: ${vars.stage}
+
+  - name: keys
+    hosts: masters
+    serial: all
+    on_failure: stop
+    steps:
       - id: new_keys
         action: make-keys
         with: {rotations: "${steps.course.rotations}"}
@@ -74,7 +89,11 @@ plays:
     serial: 1               # never two at once: etcd needs its quorum
     on_failure: rollback
     steps:
-      - {include: steps/stage-on-master.yaml, as: trust}
+      - {include: steps/stage-on-master.yaml, as: trust, when: vars.play_stage in steps.course.stages}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   - name: sign
     hosts: masters
@@ -82,7 +101,11 @@ plays:
     serial: 1
     on_failure: rollback
     steps:
-      - {include: steps/stage-on-master.yaml, as: sign}
+      - {include: steps/stage-on-master.yaml, as: sign, when: vars.play_stage in steps.course.stages}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   # A pod gets its first token when it is created, so its age proves which key has
   # signed that.
@@ -119,7 +142,7 @@ plays:
         once: true
         when: steps.course.drop
         with:
-          old_key_files: ${flatten(map(values(hosts), .steps?.sign_files?.old_key_files ?? []))}
+          old_key_files: ${gather("sign_files.old_key_files")}
           leave_out: ${vars.leave_out}
 
   - name: drop
@@ -128,13 +151,17 @@ plays:
     serial: 1
     on_failure: rollback
     steps:
-      - {include: steps/stage-on-master.yaml, as: drop}
+      - {include: steps/stage-on-master.yaml, as: drop, when: vars.play_stage in steps.course.stages}
 
       # Its controllers may have got their tokens from a master that still had the old key.
       - id: controllers
         action: restart-container
         when: steps.course.drop && steps.course.open
         with: {components: [kube-controller-manager], force: true, method: "${vars.restart}"}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
 
   - name: finish
     hosts: masters
@@ -155,3 +182,8 @@ plays:
       - id: result
         action: check-expiry
         with: {final: true}
+
+  - name: after run
+    hosts: masters
+    steps:
+      - place: after_run

@@ -23,11 +23,10 @@ vars:
   force: {default: false, about: Also renew certificates that are not due.}
   validity: {default: 0, type: duration, about: "Validity of a new certificate; 0 is that of the old one, at least a year. None outlasts the CA."}
   ca_validity: {default: 3650d, type: duration, about: "New validity of etcd's CA if it ends within a year; 0 leaves it alone."}
-  backup_root: {default: /var/backups/certbook, about: "Directory for backups on each host, with one subdirectory (0700) per run."}
   keep_backups: {default: 10, about: How many backups to keep on each host.}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew. With none, etcd is not restarted either."}
-  restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed; see renew.}
-  verify_served: {default: true, about: Prove that the new certificates are in use.}
+
+include_vars: [vars/restarts.yaml]
 
 plays:
   - name: lock
@@ -52,7 +51,7 @@ plays:
         action: renew-etcd-certs
         with:
           find_only: true
-          hosts: ${map(filter(values(hosts), .steps?.etcd_certs?.holder != nil), .steps.etcd_certs.holder)}
+          hosts: ${gather("etcd_certs.holder")}
           before: ${vars.renew_before}
           force: ${vars.force}
           validity: ${vars.validity}
@@ -64,6 +63,20 @@ plays:
         action: preflight
         when: '"masters" in host.groups && not steps.etcd_certs.down'
         with: {running: '${vars.restart != "none"}'}
+
+  # Overlays insert steps at the places (docs/customizing.md). A play that has
+  # only a place is left out if none does.
+  - name: before run
+    hosts: [masters, etcd]
+    may_be_empty: true
+    on_failure: stop
+    steps:
+      - place: before_run
+        with:
+          node: ${steps?.preflight?.node ?? ""}
+          kubeadm: ${steps?.preflight?.kubeadm ?? ""}
+          down: ${steps.etcd_certs.down}
+          emergency: ${true in gather("etcd_certs.down")}
 
   # Hosts with expired certificates come first, and have no gate: the cluster cannot
   # count on them, and may have no quorum before all of them are renewed. Nothing
@@ -83,7 +96,7 @@ plays:
         action: renew-etcd-certs
         when: steps.etcd_certs.down
         with:
-          hosts: ${map(filter(values(hosts), .steps?.etcd_certs?.holder != nil), .steps.etcd_certs.holder)}
+          hosts: ${gather("etcd_certs.holder")}
           before: ${vars.renew_before}
           force: ${vars.force}
           validity: ${vars.validity}
@@ -147,9 +160,14 @@ plays:
       # know that while certificates are expired.
       - id: gate
         action: health-gate
-        when: vars.restart != "none" && not (run.dry && any(values(hosts), .steps?.etcd_certs?.down ?? false))
+        when: vars.restart != "none" && not (run.dry && true in gather("etcd_certs.down"))
         with: {etcd_unit: true}
         retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
+
+      - place: before_host
+        with:
+          node: ${steps?.preflight?.node ?? ""}
+          kubeadm: ${steps?.preflight?.kubeadm ?? ""}
 
       - id: backup_etcd
         action: backup-dir
@@ -160,7 +178,7 @@ plays:
         action: renew-etcd-certs
         when: len(steps.this_host.due) > 0 && not steps.etcd_certs.down
         with:
-          hosts: ${map(filter(values(hosts), .steps?.etcd_certs?.holder != nil), .steps.etcd_certs.holder)}
+          hosts: ${gather("etcd_certs.holder")}
           before: ${vars.renew_before}
           force: ${vars.force}
           validity: ${vars.validity}
@@ -194,3 +212,13 @@ plays:
         action: check-expiry
         when: '"masters" in host.groups'
         with: {before: "${vars.renew_before}", final: true}
+
+      - place: after_host
+    finally:
+      - place: always_after_host
+
+  - name: after run
+    hosts: [masters, etcd]
+    may_be_empty: true
+    steps:
+      - place: after_run

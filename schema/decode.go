@@ -37,6 +37,7 @@ type Text struct {
 	Pos   Pos
 
 	written Value
+	parts   [2]*textPart // of a text that And has made
 }
 
 // String returns the text.
@@ -52,6 +53,12 @@ func (t Text) Path() string {
 
 // At returns the position of byte n of the text in its document.
 func (t Text) At(n int) Pos {
+	if second := t.parts[1]; second != nil && n >= second.offset {
+		return second.at(n)
+	}
+	if first := t.parts[0]; first != nil {
+		return first.at(n)
+	}
 	if t.written.Node == nil {
 		return t.Pos
 	}

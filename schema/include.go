@@ -15,8 +15,9 @@ type Steps []Step
 
 // Inclusion is an item of a list of steps that includes those of another file.
 type Inclusion struct {
-	Include Text `yaml:"include" required:"true" examples:"[drain.yaml]" doc:"the file with the steps, in the directory of this document or below it"`
-	As      Text `yaml:"as" examples:"[workers]" doc:"a name that the ids of these steps get in front, so that a file can be included more than once: drain becomes NAME_drain. Within the file it is still steps.drain"`
+	Include Text  `yaml:"include" required:"true" examples:"[drain.yaml]" doc:"the file with the steps, in the directory of this document or below it"`
+	As      Text  `yaml:"as" examples:"[workers]" doc:"a name that the ids of these steps get in front, so that a file can be included more than once: drain becomes NAME_drain. Within the file it is still steps.drain"`
+	When    *Text `yaml:"when" examples:"[steps.expiry.due > 0]" doc:"an expression that is added to the condition of each of these steps"`
 }
 
 // StepFile is a YAML document with steps that several plays can include.
@@ -49,6 +50,10 @@ func (s *Steps) unmarshal(d *Decoder, v Value) {
 	for _, item := range v.Items() {
 		if _, ok := item.lookup("include"); ok {
 			*s = append(*s, d.include(item)...)
+			continue
+		}
+		if _, ok := item.lookup("place"); ok {
+			*s = append(*s, d.place(item))
 			continue
 		}
 		var step Step
@@ -85,7 +90,11 @@ func (d *Decoder) include(item Value) Steps {
 		d.Add(nested.keyPos("include"), "an included file cannot include others")
 		return nil
 	}
-	var file StepFile
+	var file struct { // This is StepFile with places among its steps.
+		Version     int    `yaml:"version" required:"true"`
+		Description string `yaml:"description"`
+		Steps       Steps  `yaml:"steps" required:"true"`
+	}
 	d.Decode(top, &file)
 	checkVersion(d, top, file.Version)
 	if file.Steps != nil && len(file.Steps) == 0 {
@@ -99,7 +108,21 @@ func (d *Decoder) include(item Value) Steps {
 			}
 		}
 	}
+	if in.When != nil {
+		file.Steps.require(*in.When)
+	}
 	return file.Steps
+}
+
+// require adds a condition to all steps and places.
+func (s *Steps) require(condition Text) {
+	for i := range *s {
+		if step := &(*s)[i]; step.place != nil {
+			step.place.When = condition.And(step.place.When)
+		} else {
+			step.When = condition.And(step.When)
+		}
+	}
 }
 
 // readIncluded reads a file that a document includes. It returns nil after an error.

@@ -7,6 +7,7 @@ import (
 
 // Insertion adds steps or plays to a playbook.
 type Insertion struct {
+	At       *Text  `yaml:"at" examples:"[before_host, always_after_host]" doc:"insert the steps at this place, in any playbook: before_run, before_host, after_host, always_after_host or after_run"`
 	Before   *Text  `yaml:"before" examples:"[backup_kubernetes]" doc:"insert the steps before this step, or the plays before this play"`
 	After    *Text  `yaml:"after" examples:"[verify]" doc:"insert the steps after this step, or the plays after this play"`
 	Finally  *Text  `yaml:"finally" examples:"[renew]" doc:"add the steps to finally of this play: they always run, even after a failure"`
@@ -26,13 +27,24 @@ func (in Insertion) check(d *Decoder, item Value, plays, steps map[string]Pos) {
 		}
 		return n
 	}
-	if given("before", "after", "finally") != 1 {
-		d.Add(item.Pos(), "insert: give one of before, after and finally")
+	if given("at", "before", "after", "finally") != 1 {
+		d.Add(item.Pos(), "insert: give one of at, before, after and finally")
 	}
+	if in.At != nil && !slices.Contains(PlaceNames(), in.At.Value) {
+		d.Add(in.At.Pos, "at: there is no place %q%s", in.At.Value, suggestOrList(in.At.Value, PlaceNames()))
+	}
+	for _, step := range in.Steps {
+		if step.place != nil {
+			d.Add(step.place.Pos, "only a play can declare a place; to insert steps there, write {at: %s, steps: [...]}", step.place.Name)
+		}
+	}
+	takePlaces(d, in.Plays)
 	if given("steps", "plays") != 1 {
 		d.Add(item.Pos(), "insert: give either steps or plays")
 	} else if given("finally", "plays") == 2 {
 		d.Add(item.keyPos("plays"), "insert: finally of a play takes steps; to add a play, use before or after")
+	} else if given("at", "plays") == 2 {
+		d.Add(item.keyPos("plays"), "insert: a place takes steps; to add a play, use before or after")
 	}
 	checkPlays(d, in.Plays, plays)
 	checkSteps(d, in.steps(), steps)
@@ -57,6 +69,8 @@ func (p *inserter) insert(in Insertion) {
 		in.Before, in.After = p.presentID(in.Before), p.presentID(in.After)
 	}
 	switch anchor := cmp.Or(in.Before, in.After, in.Finally); {
+	case in.At != nil:
+		p.Placed = append(p.Placed, PlacedSteps{At: *in.At, Steps: slices.Clone(in.Steps)})
 	case in.Finally != nil:
 		if play := p.findPlay(*anchor, in.Optional, p.d); play != nil {
 			play.Finally = append(play.Finally, in.Steps...)
@@ -70,15 +84,22 @@ func (p *inserter) insert(in Insertion) {
 			return
 		}
 		for _, list := range p.lists() {
-			*list = insertAt(*list, in, in.Steps, p.lastStep, func(s Step) string { return s.ID.Value })
+			before := len(*list)
+			if *list = insertAt(*list, in, in.Steps, p.lastStep, func(s Step) string { return s.ID.Value }); len(*list) > before {
+				return
+			}
 		}
 	}
 }
 
 // checkNew reports steps and plays that the playbook already has.
 func (p *inserter) checkNew(in Insertion) {
+	taken := p.placedSteps()
+	if in.At == nil { // A step at a place may have an id of the playbook, which its author need not know.
+		taken = append(taken, p.Steps()...)
+	}
 	for _, s := range in.steps() {
-		for _, have := range p.Steps() {
+		for _, have := range taken {
 			if have.ID.Value == s.ID.Value {
 				p.d.addDuplicate(s.ID, have.ID.Pos, "step id %q is already used (at %s)")
 			}

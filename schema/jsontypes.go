@@ -61,7 +61,9 @@ func (g *generator) plain(t reflect.Type) *jsonSchema {
 	case reflect.TypeFor[MaxFailures]():
 		return &jsonSchema{Type: []string{"integer", "string"}, Minimum: "0", Pattern: `^([0-9]+|0*([0-9]{1,2}|100)%)$`, ErrorMessage: "want a number or a percentage"}
 	case reflect.TypeFor[Steps]():
-		return listOf(&jsonSchema{If: &jsonSchema{Required: []string{"include"}}, Then: g.reference(reflect.TypeFor[Inclusion]()), Else: g.reference(reflect.TypeFor[Step]())})
+		return listOf(&jsonSchema{If: &jsonSchema{Required: []string{"include"}}, Then: g.reference(reflect.TypeFor[Inclusion]()), Else: g.stepOrPlace()})
+	case reflect.TypeFor[[]Step]():
+		return listOf(g.stepOrPlace())
 	case reflect.TypeFor[Hosts]():
 		return &jsonSchema{AnyOf: []*jsonSchema{{Type: scalars()}, {Type: "array", MinItems: 1, Items: &jsonSchema{Type: scalars()}}}}
 	}
@@ -98,6 +100,12 @@ func listOf(item *jsonSchema) *jsonSchema {
 	return &jsonSchema{Items: item, If: &jsonSchema{Type: "array"}, Else: item}
 }
 
+// stepOrPlace returns the schema of an item in a list of steps that includes no file.
+func (g *generator) stepOrPlace() *jsonSchema {
+	isPlace := &jsonSchema{Required: []string{"place"}}
+	return &jsonSchema{If: isPlace, Then: g.reference(reflect.TypeFor[Place]()), Else: g.reference(reflect.TypeFor[Step]())}
+}
+
 // reference adds a struct's schema to the definitions and returns a reference to it.
 // Structs within an action's arguments are inlined, because their names are not unique.
 func (g *generator) reference(t reflect.Type) *jsonSchema {
@@ -131,7 +139,7 @@ func (g *generator) object(t reflect.Type) *jsonSchema {
 	case reflect.TypeFor[Step]():
 		g.perAction(s)
 	case reflect.TypeFor[Insertion]():
-		s.OneOf = []*jsonSchema{{Required: []string{"before"}}, {Required: []string{"after"}}, {Required: []string{"finally"}}}
+		s.OneOf = []*jsonSchema{{Required: []string{"at"}}, {Required: []string{"before"}}, {Required: []string{"after"}}, {Required: []string{"finally"}}}
 		s.AllOf = []*jsonSchema{{OneOf: []*jsonSchema{{Required: []string{"steps"}}, {Required: []string{"plays"}}}}}
 		s.Not = &jsonSchema{Required: []string{"finally", "plays"}}
 	}
@@ -198,6 +206,8 @@ func narrow(owner reflect.Type, f Field, s *jsonSchema) {
 		s.Type, s.Pattern, s.ErrorMessage = "string", stepID.String(), "want lower case letters, digits and _"
 	case owner == reflect.TypeFor[Inclusion]() && f.Name == "as":
 		s.Type, s.Pattern, s.ErrorMessage = "string", stepID.String(), "want lower case letters, digits and _"
+	case owner == reflect.TypeFor[Insertion]() && f.Name == "at":
+		s.Type, s.Enum = nil, PlaceNames()
 	case owner == reflect.TypeFor[StepFile]() && f.Name == "steps":
 		s.MinItems = 1
 	case owner == reflect.TypeFor[Playbook]() && f.Name == "plays":

@@ -157,6 +157,10 @@ func (p *Playbook) clone() *Playbook {
 		out.Vars = map[string]Variable{}
 	}
 	out.Plays = clonePlays(p.Plays)
+	out.Placed = slices.Clone(p.Placed)
+	for i := range out.Placed {
+		out.Placed[i].Steps = slices.Clone(out.Placed[i].Steps)
+	}
 	out.NotApplied = slices.Clone(p.NotApplied)
 	return &out
 }
@@ -190,9 +194,12 @@ func (p *Play) patch(patch PlayPatch) {
 	}
 }
 
-// lists returns every list of steps of the playbook.
+// lists returns every list of steps of the playbook. Those at places come first.
 func (p *Playbook) lists() []*Steps {
 	var lists []*Steps
+	for i := range p.Placed {
+		lists = append(lists, &p.Placed[i].Steps)
+	}
 	for i := range p.Plays {
 		lists = append(lists, &p.Plays[i].Steps, &p.Plays[i].Finally)
 	}

@@ -14,9 +14,11 @@ type Playbook struct {
 	Version     int                 `yaml:"version" required:"true" doc:"the version of the language; 1"`
 	Name        Text                `yaml:"name" required:"true" doc:"the playbook's name"`
 	Description string              `yaml:"description" doc:"what it does"`
+	IncludeVars []Text              `yaml:"include_vars" examples:"[[vars/renewal.yaml]]" doc:"files with more variables, in the directory of this document or below it; those in vars win"`
 	Vars        map[string]Variable `yaml:"vars" examples:"[{renew_before: 30d, region: {type: text, about: where the cluster is}}]" doc:"the variables that it declares, each as its default value or as a mapping with default, type and about"`
 	Plays       []Play              `yaml:"plays" required:"true" doc:"the plays, in the order in which they run"`
 
+	Placed     []PlacedSteps // what overlays insert at places; the compiler copies it to each of them
 	NotApplied []*Diagnostic // optional changes of overlays for steps and plays that it does not have
 	Warnings   []string      // former ids of steps that overlays use
 	Source     *Source
@@ -35,6 +37,8 @@ type Play struct {
 
 	Steps   Steps `yaml:"steps" required:"true" doc:"the steps, in the order in which they run"`
 	Finally Steps `yaml:"finally" doc:"steps that always run on every host of a batch, even after a failure"`
+
+	Places []Place // those that Steps and Finally declare, in their order
 }
 
 // Step is one action with its arguments, condition, retries and timeout.
@@ -53,6 +57,8 @@ type Step struct {
 
 	Off    string // the reason why an overlay has disabled the step; "" if enabled
 	OffPos Pos    // where the overlay does so
+
+	place *Place // set while the document is decoded, if the item is no step but a place
 }
 
 // Retry defines how a failed step is retried. Each attempt begins with a Check, so that
@@ -121,6 +127,8 @@ func ParsePlaybook(src *Source) (*Playbook, error) {
 	if p.Plays != nil && len(p.Plays) == 0 {
 		d.Add(top.keyPos("plays"), "plays is empty; a playbook has at least one play")
 	}
+	d.includeVars(p)
+	takePlaces(&d, p.Plays)
 	checkPlays(&d, p.Plays, map[string]Pos{})
 	seen := map[string]Pos{}
 	for _, play := range p.Plays {

@@ -1,7 +1,9 @@
 package gate
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"certbook/actions/internal/pki"
@@ -10,7 +12,19 @@ import (
 
 // compareMasters concludes from what was found on each master how the control plane is.
 type compareMasters struct {
-	Masters []master `yaml:"masters" required:"true" examples:"[[{name: m1, checked: true, etcd_expired: 2}]]" doc:"every master, also those that were not checked: its name; checked; cas, node, unconfirmed, etcd_expired, api_expired and control_plane_expired of check-expiry; held of lock-cluster; due, whether it gets new certificates; cannot_wait of find-work"`
+	CAs          map[string]string   `yaml:"cas" examples:"[{m1: 9f86d081}]" doc:"that output of check-expiry, by host; a host without it was not checked"`
+	Node         map[string]string   `yaml:"node" examples:"[{m1: node-a}]" doc:"that output of check-expiry, by host"`
+	Unconfirmed  map[string][]string `yaml:"unconfirmed" examples:"[{m1: [node-c]}]" doc:"trust.unconfirmed of check-expiry, by host"`
+	EtcdExpired  map[string]int      `yaml:"etcd_expired" examples:"[{m1: 2}]" doc:"that output of check-expiry, by host"`
+	APIExpired   map[string]int      `yaml:"api_expired" examples:"[{m1: 4}]" doc:"that output of check-expiry, by host"`
+	PlaneExpired map[string]int      `yaml:"control_plane_expired" examples:"[{m1: 6}]" doc:"that output of check-expiry, by host"`
+	Held         map[string]bool     `yaml:"held" examples:"[{m1: true}]" doc:"that output of lock-cluster, by host"`
+	Work         map[string]pki.Work `yaml:"work" examples:"[{m1: {due: true}}]" doc:"the output summary of find-work, by host"`
+
+	Group  string              `yaml:"group" examples:"[etcd]" doc:"compare only the hosts of this group; by default the group masters and all hosts that were checked"`
+	Groups map[string][]string `yaml:"groups" default:"${fromPairs(map(values(hosts), [.name, .groups]))}" doc:"the groups of all hosts"`
+
+	Masters []master `yaml:"masters" examples:"[[{name: m1, checked: true, etcd_expired: 2}]]" doc:"in place of the other arguments: one item for every master, also for those that were not checked"`
 }
 
 // master is what earlier steps have found on one master.
@@ -36,6 +50,9 @@ type comparison struct {
 	Due        bool     `expr:"need_certificates" doc:"whether any master gets new certificates" json:"need_certificates"`
 	CannotWait bool     `expr:"cannot_wait" doc:"whether any master cannot wait for certificates that are signed elsewhere" json:"cannot_wait"`
 	Expired    []string `expr:"expired" doc:"the masters with an expired certificate that the control plane needs" json:"expired"`
+
+	AddSANs    []string `expr:"common_add_sans" examples:"[[api.example]]" doc:"the names that all checked masters get" json:"common_add_sans,omitempty"`
+	RemoveSANs []string `expr:"common_remove_sans" examples:"[[old.example]]" doc:"the names that all of them lose" json:"common_remove_sans,omitempty"`
 }
 
 // CompareMastersSpec describes the action compare-masters.
@@ -47,13 +64,13 @@ func CompareMastersSpec() engine.Spec {
 		Doc: `Reads and changes nothing on the host. A master that was not checked counts for the
 size of etcd, but never as working. In the shipped playbooks this is the step
 all_masters.`,
-		Example: `- id: all_masters
+		Example: `- id: expiry
+  action: check-expiry
+- id: all_masters
   action: compare-masters
   with:
-    masters:
-      - {name: m1, checked: true}
-      - {name: m2, checked: true, etcd_expired: 2}
-      - {name: m3}
+    cas: ${gather_by_host("expiry.cas")}
+    etcd_expired: ${gather_by_host("expiry.etcd_expired")}
 - id: quorum
   action: assert
   with: {that: "${steps.all_masters.have_quorum}"}`,
@@ -62,7 +79,12 @@ all_masters.`,
 
 // Check implements engine.Action.
 func (a *compareMasters) Check(context.Context, engine.Probe) (engine.Result, error) {
+	if a.Masters == nil {
+		a.Masters = a.masters()
+	}
 	out := comparison{Expired: []string{}, SameCAs: a.haveSameCAs()}
+	out.AddSANs = a.common(func(w pki.Work) []string { return w.AddSANs })
+	out.RemoveSANs = a.common(func(w pki.Work) []string { return w.RemoveSANs })
 	var etcd, api pki.Servers
 	apiAnswers := false
 	for _, m := range a.Masters {
@@ -83,6 +105,40 @@ func (a *compareMasters) Check(context.Context, engine.Probe) (engine.Result, er
 	out.Down = apiIsDown || !etcd.HasMajority()
 	out.Quorum = !pki.QuorumLost(etcd)
 	return engine.Result{Outputs: out}, nil
+}
+
+// masters returns what the arguments say about each host that is compared.
+func (a *compareMasters) masters() []master {
+	var list []master
+	for _, name := range slices.Sorted(maps.Keys(a.Groups)) {
+		cas, checked := a.CAs[name]
+		isInGroup := slices.Contains(a.Groups[name], cmp.Or(a.Group, "masters"))
+		if isInGroup || checked && a.Group == "" {
+			list = append(list, master{
+				Name: name, Checked: checked, CAs: cas, Node: a.Node[name], Unconfirmed: a.Unconfirmed[name],
+				EtcdExpired: a.EtcdExpired[name], APIExpired: a.APIExpired[name], PlaneExpired: a.PlaneExpired[name],
+				Held: a.Held[name], Due: a.Work[name].Due, CannotWait: a.Work[name].CannotWait,
+			})
+		}
+	}
+	return list
+}
+
+// common returns the names that are in the same list of all checked masters.
+func (a *compareMasters) common(names func(pki.Work) []string) []string {
+	var common []string
+	isFirst := true
+	for _, m := range a.Masters {
+		own := names(a.Work[m.Name])
+		switch {
+		case !m.Checked:
+		case isFirst:
+			common, isFirst = slices.Clone(own), false
+		default:
+			common = slices.DeleteFunc(common, func(name string) bool { return !slices.Contains(own, name) })
+		}
+	}
+	return common
 }
 
 // haveSameCAs reports whether the masters agree about their CAs. They do not if one has a replaced CA

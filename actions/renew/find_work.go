@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/othercerts"
+	"certbook/actions/internal/pki"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -43,6 +44,8 @@ type work struct {
 	External     []string `expr:"external" doc:"certificates that are due and must be signed elsewhere" json:"external"`
 	CannotWait   bool     `expr:"cannot_wait" doc:"whether what can be renewed here is damaged or ends before those, none of which has stopped a component" json:"cannot_wait"`
 	Damaged      bool     `expr:"damaged" doc:"whether a component needs a certificate that is missing, damaged or not accepted" json:"damaged"`
+
+	Summary pki.Work `expr:"summary" doc:"for compare-masters" json:"summary,omitzero"`
 }
 
 // FindWorkSpec describes the action find-work.
@@ -98,6 +101,7 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 			return engine.Result{}, err
 		}
 	}
+	out.Summary = pki.Work{Due: out.NeedsRenewal || len(out.External) > 0, CannotWait: out.CannotWait, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs}
 	return engine.Result{Outputs: out, Warnings: a.warnings}, ctx.Err()
 }
 

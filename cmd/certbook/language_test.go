@@ -39,6 +39,7 @@ func TestLanguagePage(t *testing.T) {
 		{"retry", reflect.TypeFor[schema.Retry](), 0},
 		{"a file with steps", reflect.TypeFor[schema.StepFile](), 1},
 		{"an item that includes them", reflect.TypeFor[schema.Inclusion](), 0},
+		{"a place", reflect.TypeFor[schema.Place](), 0},
 		{"an argument from a file", reflect.TypeFor[schema.TextFile](), 0},
 		{"an overlay", reflect.TypeFor[schema.Overlay](), 2},
 		{"a play in an overlay", reflect.TypeFor[schema.PlayPatch](), 2},
@@ -83,6 +84,7 @@ func TestLanguagePage(t *testing.T) {
 	for name, text := range map[string]string{
 		"steps.yaml":  "version: 1\nname: steps\nvars: {proxy: haproxy}\nplays: [{name: steps, hosts: all, steps: [{include: list.yaml}]}]\n",
 		"list.yaml":   "version: 1\nsteps:\n" + steps[0][1] + steps[1][1],
+		"common.yaml": "version: 1\nvars: {verbose: true}\n",
 		"haproxy.cfg": "backend ${vars.proxy}\n",
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))

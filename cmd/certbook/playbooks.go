@@ -47,12 +47,36 @@ func playbooksCommand(std streams) *cobra.Command {
 			if err != nil {
 				return usageError{err}
 			}
-			_, err = io.WriteString(std.out, withSchema(string(src.Data)))
+			_, err = io.WriteString(std.out, withSchema(string(src.Data))+placesComment(src))
 			return err
 		},
 	}
 	cmd.Flags().BoolVar(&vars, "vars", false, "list the variables of the playbook, which may also be a file")
 	return cmd
+}
+
+// placesComment returns a comment that lists the places of a playbook, or "" for a document without any.
+func placesComment(src *schema.Source) string {
+	book, err := schema.ParsePlaybook(src)
+	if err != nil { // It is an example of an overlay or an inventory.
+		return ""
+	}
+	var list strings.Builder
+	for _, name := range schema.PlaceNames() {
+		var plays []string
+		for _, play := range book.Plays {
+			if slices.ContainsFunc(play.Places, func(p schema.Place) bool { return p.Name == name }) {
+				plays = append(plays, play.Name.Value)
+			}
+		}
+		if len(plays) > 0 {
+			fmt.Fprintf(&list, "#   %-18s %s\n", name, strings.ReplaceAll(display.Wrap(strings.Join(plays, ", "), 79, 23), "\n ", "\n#"))
+		}
+	}
+	if list.Len() == 0 {
+		return ""
+	}
+	return "\n# Places for the steps of an overlay (insert with at), and the plays with them:\n" + list.String()
 }
 
 // withSchema returns a shipped document that names its schema in the current directory, where the
@@ -70,7 +94,7 @@ func withSchema(text string) string {
 func documentVariables(w io.Writer, book *schema.Playbook, width int) {
 	names := slices.SortedFunc(maps.Keys(book.Vars), func(a, b string) int {
 		at, other := book.Vars[a].Declared, book.Vars[b].Declared
-		return cmp.Or(cmp.Compare(at.Line, other.Line), cmp.Compare(at.Column, other.Column))
+		return cmp.Or(cmp.Compare(at.Source.Included.Column, other.Source.Included.Column), cmp.Compare(at.Line, other.Line), cmp.Compare(at.Column, other.Column))
 	})
 	for _, name := range names {
 		v := book.Vars[name]

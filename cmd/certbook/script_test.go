@@ -209,6 +209,9 @@ func TestExamples(t *testing.T) {
 		if !slices.Contains(examples, filepath.ToSlash(filepath.Join(filepath.Dir(file), "inventory.yaml"))) {
 			dir = "../../playbooks/examples/site"
 		}
+		if filepath.Base(file) == "rules.yaml" { // The inventories beside it name it.
+			continue
+		}
 		if filepath.Base(file) != "overlay.yaml" {
 			code, _, errs := certbook(t, "lint", "-i", "../../playbooks/"+file)
 			require.Zerof(t, code, "%s: %s", file, errs)
@@ -226,7 +229,8 @@ func TestExamples(t *testing.T) {
 		shipped, err := playbooks.Source(name)
 		require.NoError(t, err)
 		_, want, _ := strings.Cut(string(shipped.Data), "\n") // the first line is for editors of the source code
-		require.Equal(t, want, text)
+		require.Equal(t, want+placesComment(shipped), text)
+		require.NotContains(t, text, "include_vars:")
 		require.NotContains(t, text, "- include:", "a saved copy needs no other file")
 	}
 }

@@ -45,6 +45,9 @@ type Scope struct {
 
 	OtherPlays map[string]string // variables that only the steps of some play have, and its name
 
+	Place     string            // for a step at a place: the id of the step whose outputs are Change
+	PlacedIDs map[string]string // and the ids that the steps at places have in the plan, by those in their overlays
+
 	Playbook string            // its name, by which former names are known
 	Warn     func(text string) // is told of former names; if nil, they are not accepted
 }
@@ -64,6 +67,7 @@ type Expression struct {
 	Text          string
 	Pos           schema.Pos
 	program       *vm.Program
+	rewrites      []ast.Visitor   // what was done to its tree
 	Type          reflect.Type    // type of its value; nil if known at run time only
 	regexpSize    int             // size of its regular expressions, see regexpSize
 	roots         map[string]bool // top-level names that it uses
@@ -105,9 +109,17 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 		addExpressionError(err, text, at, in, d)
 		return nil
 	}
-	if src := at(0).Source; src != nil && src.StepIDs != nil {
-		ast.Walk(&tree.Node, stepRenamer(src.StepIDs))
-		options = append(slices.Clone(options), expr.Patch(stepRenamer(src.StepIDs)))
+	errorsBefore := d.Len()
+	ast.Walk(&tree.Node, gatherer{invalid: func(call *ast.CallNode, name string) {
+		d.Add(at(byteIndex(text, call.Callee.Location().From)), `%s needs a step and its output in quotes, such as %[1]s("expiry.due")`, name)
+	}})
+	if d.Len() > errorsBefore {
+		return nil
+	}
+	rewritten := rewrites(tree.Node, text, at, in)
+	for _, visitor := range rewritten {
+		ast.Walk(&tree.Node, visitor)
+		options = append(slices.Clip(options), expr.Patch(visitor))
 	}
 	if before := in; in.Warn != nil {
 		ast.Walk(&tree.Node, formerNames{&in, tree.Node, func(f schema.Former, n ast.Node) {
@@ -139,6 +151,7 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 		addExpressionError(err, text, at, in, d)
 		return nil
 	}
+	names.e.rewrites = rewritten
 	names.e.program, names.e.regexpSize = program, regexpSize(tree.Node)
 	if t := program.Node().Type(); t != nil && t.Kind() != reflect.Interface {
 		names.e.Type = t
@@ -195,6 +208,8 @@ func addExpressionError(err error, text string, at Places, in Scope, d *schema.D
 	switch name := unknownName.FindStringSubmatch(fe.Message); {
 	case name != nil && name[1] == Item:
 		m = d.Add(p, "expression %q: unknown name %q; only a step with each has it", text, Item)
+	case name != nil && name[1] == Change:
+		m = d.Add(p, "expression %q: unknown name %q; only steps at a place (insert with at) have it", text, Change)
 	case name != nil:
 		m = d.Add(p, "expression %q: unknown name %q%s", text, name[1], suggest(name[1], in.Types))
 	case strings.Contains(text, "${"):

@@ -22,7 +22,7 @@ func (v formerNames) Visit(node *ast.Node) {
 	case *ast.IdentifierNode:
 		f, former := schema.FormerNames(schema.RootName, v.in.Playbook)[n.Value]
 		switch {
-		case !former || v.in.Types[n.Value] != nil || v.declares(n.Value):
+		case !former || v.in.Types[n.Value] != nil || declares(v.tree, n.Value):
 		case v.found == nil:
 			ast.Patch(node, &ast.MapNode{})
 		default: // so that its fields are reported as missing
@@ -57,12 +57,4 @@ func (v formerNames) member(node *ast.Node, of ast.Node, name *ast.StringNode) (
 		}
 	}
 	return f, replaced
-}
-
-// declares reports whether the expression has a name of its own, with let.
-func (v formerNames) declares(name string) bool {
-	return ast.Find(v.tree, func(n ast.Node) bool {
-		let, ok := n.(*ast.VariableDeclaratorNode)
-		return ok && let.Name == name
-	}) != nil
 }

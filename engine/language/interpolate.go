@@ -180,6 +180,12 @@ func toNode(v any, near *yaml.Node) *yaml.Node {
 		for _, key := range slices.Sorted(maps.Keys(v)) {
 			n.Content = append(n.Content, toNode(key, near), toNode(v[key], near))
 		}
+	case map[any]any: // which fromPairs returns
+		byName := make(map[string]any, len(v))
+		for key, item := range v {
+			byName[fmt.Sprint(key)] = item
+		}
+		return toNode(byName, near)
 	default:
 		list := reflect.ValueOf(v)
 		if list.Kind() != reflect.Slice {

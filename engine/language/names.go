@@ -129,19 +129,6 @@ func (hostLister) Visit(node *ast.Node) {
 	}
 }
 
-// stepRenamer replaces the ids of steps by those that the steps have where their document is
-// included.
-type stepRenamer map[string]string
-
-// Visit implements ast.Visitor.
-func (r stepRenamer) Visit(node *ast.Node) {
-	if m, ok := (*node).(*ast.MemberNode); ok && isOf(m.Node, "steps") {
-		if id, ok := m.Property.(*ast.StringNode); ok && r[id.Value] != "" {
-			id.Value = r[id.Value]
-		}
-	}
-}
-
 // StepRef refers to a step whose outputs are used.
 type StepRef struct {
 	Host string // "" for the same host, types.Extra for any

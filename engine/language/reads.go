@@ -21,8 +21,8 @@ func (e *Expression) Reads(step, output string) bool {
 	if err != nil {
 		return true
 	}
-	if src := e.Pos.Source; src != nil {
-		ast.Walk(&tree.Node, stepRenamer(src.StepIDs))
+	for _, visitor := range e.rewrites {
+		ast.Walk(&tree.Node, visitor)
 	}
 	uses := outputUses{step: step, output: output}
 	ast.Walk(&tree.Node, &uses)

@@ -81,6 +81,7 @@ func (l *Lab) haproxy() string {
 	}
 	return `global
   maxconn 2000
+  stats socket ` + adminSocket + ` mode 600 level admin
   log stdout format raw local0 warning
 defaults
   mode tcp

@@ -50,6 +50,7 @@ func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, er
 	j.ownsLock = past.Owns
 	j.origin.Undoes = past.Run.ID
 	j.docs.backsOut = own
+	j.undo = c.undo(ctx, past) // The run may have left a host drained.
 	return j, nil
 }
 

@@ -70,7 +70,7 @@ func (c *Cluster) load(ctx context.Context, playbook string) (*loaded, error) {
 	add(err)
 	out.limit = o.Selection()
 	if out.playbook != nil && errs == nil {
-		out.site, err = c.siteOverlays(out.inventory, playbook, out.playbook)
+		out.site, err = c.siteOverlays(out.inventory, playbook, out.playbook, out.overlays)
 		add(err)
 		add(out.addVars(o.Vars))
 		add(out.addOptional())

@@ -10,15 +10,14 @@ import (
 
 	"certbook/playbooks"
 	"certbook/schema"
-	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
 // siteOverlays reads the overlays that the inventory names, except those that are also given as
-// options. Of one that is for another playbook, only variables apply: what drains a master before a
-// renewal must not stand in the way of a recovery.
-func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.Playbook) ([]*schema.Overlay, error) {
-	var list []*schema.Overlay
+// options, which are given. Of one that names the steps of another playbook, only the variables and the
+// steps at places apply: what is meant for a renewal must not stand in the way of a recovery.
+func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.Playbook, given []*schema.Overlay) ([]*schema.Overlay, error) {
+	var list, partial []*schema.Overlay
 	var errs []error
 	name = playbooks.Listed(name)
 	files, changed := slices.Clone(c.opt.Overlays), map[string]*schema.Playbook{name: book}
@@ -41,11 +40,17 @@ func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.
 		case c.isFor(name, overlay, changed):
 			list = append(list, overlay)
 		default:
-			if len(overlay.Plays)+len(overlay.Steps)+len(overlay.Insert) > 0 && name != "check" && !c.opt.Terse && !c.opt.Lint {
-				c.noticeOnce(display.Message("%s is for another playbook, so %s takes only its variables; to apply all of it, add -f %[1]s", file, name))
+			part := overlay.ForPlaces(list)
+			part.Vars = overlay.Vars
+			if name != "check" && !c.opt.Terse && !c.opt.Lint {
+				c.noticeOfPart(file, name, overlay, part)
 			}
-			list = append(list, &schema.Overlay{Name: overlay.Name, Source: overlay.Source, Vars: usedBy(book, overlay.Vars)})
+			list, partial = append(list, part), append(partial, part)
 		}
+	}
+	texts := slices.Concat(textsOf(book), textsAtPlaces(slices.Concat(list, given)))
+	for _, part := range partial {
+		part.Vars = usedBy(texts, part.Vars)
 	}
 	return list, errors.Join(errs...)
 }
@@ -86,17 +91,22 @@ func (c *Cluster) isFor(name string, overlay *schema.Overlay, changed map[string
 	return order[0] == name
 }
 
-// usedBy returns the variables that a playbook has, and those that their values use.
-func usedBy(book *schema.Playbook, vars map[string]schema.Value) map[string]schema.Value {
-	used := map[string]schema.Value{}
-	if len(vars) == 0 {
-		return used
-	}
+// textsOf returns the texts in which a playbook names the variables that it uses.
+func textsOf(book *schema.Playbook) []string {
 	texts := []string{string(book.Source.Data)}
 	if usesOtherCertificates(book) {
 		texts = append(texts, "vars."+otherCertificates)
 	}
-	for ; len(texts) > 0; texts = texts[1:] {
+	return texts
+}
+
+// usedBy returns the variables that some texts use, and those that their values use.
+func usedBy(texts []string, vars map[string]schema.Value) map[string]schema.Value {
+	used := map[string]schema.Value{}
+	if len(vars) == 0 {
+		return used
+	}
+	for texts = slices.Clone(texts); len(texts) > 0; texts = texts[1:] {
 		for _, use := range variableUse().FindAllStringSubmatch(texts[0], -1) {
 			if v, ok := vars[use[1]]; ok && used[use[1]].Node == nil {
 				used[use[1]], texts = v, append(texts, v.String())
@@ -136,7 +146,7 @@ func (l *loaded) addVars(files []string) error {
 		l.overlays = append(l.overlays, overlay)
 		maps.Copy(set, overlay.Vars)
 	}
-	used := usedBy(l.playbook, set)
+	used := usedBy(slices.Concat(textsOf(l.playbook), textsAtPlaces(slices.Concat(l.site, l.overlays))), set)
 	maps.DeleteFunc(set, func(name string, _ schema.Value) bool {
 		_, declared := l.playbook.Vars[name]
 		return !declared && used[name].Node == nil && playbooks.Declares(name)

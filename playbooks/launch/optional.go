@@ -13,10 +13,14 @@ import (
 // plays cannot be in the playbook, where they would connect to and lock every worker for nothing.
 func (l *loaded) addOptional() error {
 	var list []*schema.Overlay
-	for _, name := range playbooks.Optional() {
-		if !l.shipped() || l.playbook.Name.Value != "renew" || !l.isTrue(name) {
-			continue
-		}
+	var names []string
+	if l.shipped() && l.playbook.Name.Value == "renew" {
+		names = slices.DeleteFunc(playbooks.Optional(), func(name string) bool { return !l.isTrue(name) })
+	}
+	if slices.Contains(names, "include_workers") && l.usesPlaces() {
+		names = append(names, "workers_at_places")
+	}
+	for _, name := range names {
 		overlay, err := l.optionalOverlay(name)
 		if err != nil {
 			return err

@@ -44,6 +44,7 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	j.ownsLock, j.origin.Undoes = past.Owns, past.Run.ID
 	j.docs.set["other_hosts"] = schema.Literal(otherHosts(past, j.docs.inventory), "the log of run "+past.Run.ID)
 	j.docs.set["etcd_hosts"] = schema.Literal(etcdHosts(past), "the log of run "+past.Run.ID)
+	j.dropUnfitPlaces()
 	j.continues, j.undo = &past.Operation, c.undo(ctx, past)
 	return j, nil
 }

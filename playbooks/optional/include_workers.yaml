@@ -43,4 +43,13 @@ insert:
             when: steps.masters_postponed.status == "ok" || vars.restart == "none" || not ("all" in vars.names)
             with: {reason: "workers wait for a run that is not postponed, and has neither restart=none nor names"}
 
+          - place: before_host
+            with:
+              node: ${steps.worker_preflight.node}
+              kubeadm: ${steps.worker_preflight.kubeadm}
+
           - include: steps/renew-worker-server.yaml
+
+          - place: after_host
+        finally:
+          - place: always_after_host

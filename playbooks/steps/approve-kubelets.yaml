@@ -7,8 +7,8 @@ steps:
     when: vars.approve_requests
     on_error: warn
 
-  # Only a request whose requester, names and addresses are exactly those of its
-  # node and of that node's host. Any other is reported, and stays pending.
+  # A request is only approved if its requester, names and addresses are exactly
+  # those of its node and of that node's host. Any other is reported, and stays pending.
   - id: approve
     action: approve-kubelets
     when: vars.approve_requests && "masters" in host.groups

@@ -2,19 +2,18 @@
 version: 1
 description: Back up the files of a master that gets new ones.
 steps:
-  # A copy, verified by hash. A rollback restores from it.
+  # The copy is verified by hash. A rollback restores from it.
   - id: backup_kubernetes
     action: backup-dir
     when: steps.this_master.needs_backup
     with:
       src: /etc/kubernetes
-      # kubeadm's own backups of etcd (one per upgrade), and keys that are
-      # never renewed
+      # tmp has kubeadm's own backups of etcd, one per upgrade. The keys are never renewed.
       leave_out: [tmp, "**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]
       dest: ${vars.backup_root}
       keep: ${vars.keep_backups}
 
-  # The certificates directory, if it is somewhere else (certificatesDir).
+  # The certificates directory needs its own copy if it is somewhere else (certificatesDir).
   - id: backup_pki
     action: backup-dir
     when: steps.this_master.needs_backup && not (steps.expiry.certificates_dir startsWith "/etc/kubernetes/")

@@ -2,20 +2,16 @@
 version: 1
 description: Conclude from all masters how the control plane is.
 steps:
-  # Hands over what was found on each master. One that is excluded has no results.
+  # This step gets what the survey has found on each master. Its outputs say
+  # whether the masters have a quorum, and whether they agree on their CAs.
   - id: all_masters
     action: compare-masters
     with:
-      masters: >-
-        ${map(filter(values(hosts), "masters" in .groups || .steps?.expiry?.cas != nil), ({
-        name: .name,
-        checked: .steps?.expiry?.cas != nil,
-        cas: .steps?.expiry?.cas ?? "",
-        node: .steps?.expiry?.node ?? "",
-        unconfirmed: .steps?.expiry?.trust?.unconfirmed ?? [],
-        etcd_expired: .steps?.expiry?.etcd_expired ?? 0,
-        api_expired: .steps?.expiry?.api_expired ?? 0,
-        control_plane_expired: .steps?.expiry?.control_plane_expired ?? 0,
-        held: .steps?.cluster_lock?.held ?? false,
-        due: (.steps?.this_master?.needs_renewal ?? false) || len(.steps?.this_master?.external ?? []) > 0,
-        cannot_wait: .steps?.this_master?.cannot_wait ?? false}))}
+      cas: ${gather_by_host("expiry.cas")}
+      node: ${gather_by_host("expiry.node")}
+      unconfirmed: ${gather_by_host("expiry.trust.unconfirmed")}
+      etcd_expired: ${gather_by_host("expiry.etcd_expired")}
+      api_expired: ${gather_by_host("expiry.api_expired")}
+      control_plane_expired: ${gather_by_host("expiry.control_plane_expired")}
+      held: ${gather_by_host("cluster_lock.held")}
+      work: ${gather_by_host("this_master.summary")}

@@ -2,9 +2,9 @@
 version: 1
 description: Lock the cluster.
 steps:
-  # Prevents two runs from changing the same cluster at once, wherever they were
-  # started. The first master whose API answers takes the lock. If none answers, a
+  # The lock prevents two runs from changing the same cluster at once, wherever they
+  # were started. The first master whose API answers takes it. If none answers, a
   # warning says so, and only the locks on the hosts protect them.
   - id: cluster_lock
     action: lock-cluster
-    when: not any(values(hosts), .steps?.cluster_lock?.held ?? false)
+    when: true not in gather("cluster_lock.held")

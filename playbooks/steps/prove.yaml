@@ -2,8 +2,8 @@
 version: 1
 description: Prove that the new certificates are valid and in use.
 steps:
-  # Proves that each port serves the certificate on disk, and that processes
-  # which read a certificate only once were started after it was written.
+  # This step proves that each port serves the certificate on disk, and that
+  # processes which read a certificate only once were started after it was written.
   - id: verify
     name: use of the new certificates
     action: verify-certs
@@ -17,14 +17,15 @@ steps:
     with: {add: "${vars.add_sans}", remove: "${vars.remove_sans}"}
     retry: {attempts: 5, delay: 2s}
 
-  # Only names that all masters get: one may have its own in the inventory.
+  # Masters that join later get the names that all present ones have. A single
+  # master may have more in the inventory.
   - id: publish_sans
     action: publish-sans
     once: true
     when: len(vars.add_sans) + len(vars.remove_sans) > 0
     with:
-      add: ${filter(vars.add_sans, let name = (#); all(values(hosts), .steps?.expiry?.cas == nil || name in .vars.add_sans))}
-      remove: ${filter(vars.remove_sans, let name = (#); all(values(hosts), .steps?.expiry?.cas == nil || name in .vars.remove_sans))}
+      add: ${steps.all_masters.common_add_sans}
+      remove: ${steps.all_masters.common_remove_sans}
     retry: {attempts: 5, delay: 2s}
 
   - id: result
@@ -40,6 +41,6 @@ steps:
     action: assert
     with:
       that: >-
-        ${none(steps.result.certificates, .state in ["expired", "not-yet-valid"]
-        && .name in concat(steps?.renew?.renewed ?? [], steps?.install?.installed ?? []))}
+        ${let replaced = concat(steps?.renew?.renewed ?? [], steps?.install?.installed ?? []);
+        none(steps.result.certificates, .name in replaced && .state in ["expired", "not-yet-valid"])}
       message: a certificate renewed by this run is not valid; 'certbook check' shows which one

@@ -6,8 +6,8 @@ steps:
     action: read-cas
     with: {backups: "${vars.backup_root}"}
 
-  # Checks for root, kubeadm's version, another running kubeadm, free space and
-  # clocks. The next step judges the keys of the CAs.
+  # This step checks for root, kubeadm's version, another running kubeadm, free space
+  # and clocks. The next one judges the keys of the CAs.
   - id: machine
     action: preflight
     with: {cluster: false, skip_cas: true, signer: "${vars.signer}", running: '${vars.restart != "none"}'}

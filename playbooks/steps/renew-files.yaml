@@ -22,7 +22,7 @@ steps:
       external: skip
     timeout: 10m
 
-  # Installs the certificates that the external CA has signed.
+  # This step installs the certificates that the external CA has signed.
   - id: install
     action: install-certs
     when: len(steps.this_master.external) > 0
@@ -32,7 +32,7 @@ steps:
       partly: ${steps.all_masters.cannot_wait}
       before: ${vars.renew_before}
 
-  # The kubelet's own client certificate, which kubeadm does not renew.
+  # kubeadm does not renew the kubelet's own client certificate.
   - id: kubelet_conf
     action: gen-kubeconfig
     when: ("all" in vars.names)
@@ -42,8 +42,8 @@ steps:
       config: ${vars.config}
       signer: ${vars.signer}
 
-  # A convenience: a problem in a home directory is reported, and does not fail
-  # the run.
+  # These copies are a convenience, so a problem in a home directory is reported,
+  # and does not fail the run.
   - id: root_kubeconfig
     action: copy-file
     with:

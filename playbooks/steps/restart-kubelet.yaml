@@ -2,8 +2,8 @@
 version: 1
 description: Have the kubelet use new certificates.
 steps:
-  # Only if kubelet.conf is newer than the kubelet process, or if expired
-  # certificates may have made the kubelet back off from restarting containers.
+  # The kubelet is only restarted if kubelet.conf is newer than its process, or if
+  # expired certificates may have made it back off from restarting containers.
   - id: kubelet
     action: restart-service
     when: vars.restart != "none"
@@ -12,9 +12,8 @@ steps:
       reads: [/etc/kubernetes/kubelet.conf]
       force: ${steps.expiry.control_plane_expired > 0 || "kubelet-client" in (steps?.install?.installed ?? [])}
 
-  # The kubelet's own serving certificate, which the kubelet generates once,
-  # for a year. If it cannot generate a new one, the old one stays and the run
-  # says so.
+  # The kubelet generates its own serving certificate once, for a year. If it cannot
+  # generate a new one, the old one stays and the run says so.
   - id: kubelet_server
     action: renew-kubelet-server
     when: vars.renew_kubelet_server && ("all" in vars.names) && vars.restart != "none"

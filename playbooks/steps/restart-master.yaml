@@ -2,8 +2,8 @@
 version: 1
 description: Restart what uses old files, and wait until the master is healthy.
 steps:
-  # Restarts only what still uses an old certificate, and an API server whose
-  # in-memory certificate would expire before the next renewal. etcd and
+  # This step restarts only what still uses an old certificate, and an API server
+  # whose certificate in memory would expire before the next renewal. etcd and
   # kube-apiserver restart one at a time.
   - id: restart
     action: restart-container

@@ -4,39 +4,44 @@ description: Take a master or a host of etcd to the play's stage of a rotation, 
 steps:
   - id: gate
     action: health-gate
-    when: vars.play_stage in steps.course.stages && vars.restart != "none"
+    when: vars.restart != "none"
     retry: {attempts: 10, delay: 2s, backoff: 2, max_delay: 30s}
+
+  - place: before_host
+    with:
+      node: ${steps.machine.node}
+      kubeadm: ${steps.machine.kubeadm}
+      stage: ${vars.play_stage}
 
   - id: files
     action: rotate-files
-    when: vars.play_stage in steps.course.stages
     with: {rotations: "${steps.course.rotations}", stage: "${vars.play_stage}"}
 
   - id: leaves
     action: reissue-certs
-    when: vars.play_stage == "sign" && steps.course.sign
+    when: vars.play_stage == "sign"
     with: {rotations: "${steps.course.rotations}", node: "${steps.machine.node}"}
 
   - id: kubelet
     action: restart-service
-    when: vars.play_stage in steps.course.stages && vars.restart != "none" && "ca" in steps.course.names && "masters" in host.groups
+    when: vars.restart != "none" && "ca" in steps.course.names && "masters" in host.groups
     with:
       name: kubelet
       reads: [/etc/kubernetes/kubelet.conf, "${steps.expiry.certificates_dir}/ca.crt", /var/lib/kubelet/pki/kubelet-*-current.pem]
 
-  # Also what would reload its files: only its age proves that it has.
+  # Components that would reload their files are restarted too, because only the age
+  # of a process proves that it has the new CAs.
   - id: restart
     action: restart-container
-    when: vars.play_stage in steps.course.stages
     with: {all: true, others: true, method: "${vars.restart}", grace: "${vars.restart_grace}", memory_before: 0s}
     timeout: 20m
 
   - id: healthy
     action: wait-ready
-    when: vars.play_stage in steps.course.stages && vars.restart != "none"
+    when: vars.restart != "none"
     with: {within: 3m}
 
-  # Otherwise restart has just seen the same.
+  # If nothing was restarted, the step restart has already made this proof.
   - id: verify
     action: verify-certs
     when: steps.restart.changed

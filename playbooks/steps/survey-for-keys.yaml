@@ -27,8 +27,8 @@ steps:
         none(needed, .state in ["missing", "unreadable"] || .fault == "other-key")}
       message: a certificate, key or kubeconfig that a component needs is missing or damaged; 'certbook check' names it, and 'certbook run' issues it again
 
-  # Checks for root, another running kubeadm, free space and clocks. The next
-  # step judges the keys.
+  # This step checks for root, another running kubeadm, free space and clocks. The
+  # next one judges the keys.
   - id: machine
     action: preflight
     with: {cluster: false, skip_cas: true, running: '${vars.restart != "none"}'}

@@ -6,14 +6,14 @@ steps:
     action: check-expiry
     with: {before: "${vars.renew_before}"}
 
-  # Checks for root, kubeadm's version, another running kubeadm, free space,
-  # clocks and matching keys. Warns of anything else that renews certificates.
-  # The master that holds the cluster lock also checks this for the whole
-  # cluster; without a lock, every master does.
+  # This step checks for root, kubeadm's version, another running kubeadm, free
+  # space, clocks and matching keys. It warns of anything else that renews
+  # certificates. The master that holds the cluster's lock also checks the whole
+  # cluster. If none holds it, every master does.
   - id: preflight
     action: preflight
     with:
-      cluster: ${(steps?.cluster_lock?.held ?? false) == any(values(hosts), .steps?.cluster_lock?.held ?? false)}
+      cluster: ${steps?.cluster_lock?.held == true || true not in gather("cluster_lock.held")}
       running: ${vars.restart != "none"}
       signer: ${vars.signer}
       add_sans: ${vars.add_sans}
@@ -24,8 +24,8 @@ steps:
     when: len(vars.add_sans) + len(vars.remove_sans) > 0
     with: {add: "${vars.add_sans}", remove: "${vars.remove_sans}"}
 
-  # What the later steps will do here. For steps of your own:
-  #   when: steps.this_master.will_change
+  # This step finds out what the later ones will do here. They are skipped if it
+  # finds no work for them.
   - id: this_master
     action: find-work
     with:

@@ -2,6 +2,7 @@ package workloads
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -15,11 +16,15 @@ import (
 // requireNodes stops a rotation before a stage if a node or a member of etcd does not take part. That
 // machine would stay at an earlier stage, and the others would refuse it.
 type requireNodes struct {
-	Nodes    []string `yaml:"nodes" required:"true" examples:"[[node-a, node-b]]" doc:"the nodes that are ready for the next stage, by their names in the cluster"`
-	Etcd     int      `yaml:"etcd" examples:"[3]" doc:"how many hosts of an external etcd are"`
-	Names    []string `yaml:"names" required:"true" examples:"[[ca]]" doc:"the output names of plan-rotation"`
-	Stage    string   `yaml:"stage" default:"sign" enum:"trust|sign|drop|back" doc:"the stage that the run was asked for, with which it is to be repeated for those left out"`
-	LeaveOut []string `yaml:"leave_out" examples:"[[node-w]]" doc:"workers that may stay behind"`
+	Servers  map[string]string `yaml:"servers" examples:"[{m1: node-a}]" doc:"the node names of the masters and hosts of etcd that take part, by host"`
+	Workers  map[string]string `yaml:"workers" examples:"[{w1: node-w}]" doc:"those of the workers"`
+	Proofs   map[string]string `yaml:"proofs" examples:"[{w1: ok}]" doc:"by host, the status of the step that proves the previous stage on a worker; if set, only workers count on which it is ok or skipped"`
+	Excluded []string          `yaml:"excluded" default:"${map(filter(values(hosts), .excluded), .name)}" doc:"hosts that do not count, because --limit excludes them"`
+	Nodes    []string          `yaml:"nodes" examples:"[[node-a, node-b]]" doc:"in place of these four: the nodes that are ready for the next stage, by their names in the cluster"`
+	Etcd     int               `yaml:"etcd" examples:"[3]" doc:"how many hosts of an external etcd are"`
+	Names    []string          `yaml:"names" required:"true" examples:"[[ca]]" doc:"the output names of plan-rotation"`
+	Stage    string            `yaml:"stage" default:"sign" enum:"trust|sign|drop|back" doc:"the stage that the run was asked for, with which it is to be repeated for those left out"`
+	LeaveOut []string          `yaml:"leave_out" examples:"[[node-w]]" doc:"workers that may stay behind"`
 }
 
 // RequireNodesSpec describes the action require-nodes.
@@ -39,6 +44,9 @@ out. It changes nothing.`,
 
 // Check implements engine.Action.
 func (a *requireNodes) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	if a.Nodes == nil {
+		a.Nodes = a.readyNodes()
+	}
 	if err := a.checkDistinct(); err != nil && !kubeapi.Simulated(p) {
 		return res, err
 	}
@@ -66,6 +74,22 @@ func (a *requireNodes) Check(ctx context.Context, p engine.Probe) (res engine.Re
 		)}
 	}
 	return res, nil
+}
+
+// readyNodes returns the names of the nodes that this run has brought to the previous stage.
+func (a *requireNodes) readyNodes() []string {
+	ready := map[string]string{}
+	for host, node := range a.Workers {
+		proof := engine.Status(a.Proofs[host])
+		if a.Proofs == nil || proof == engine.StatusOK || proof == engine.StatusSkipped {
+			ready[host] = node
+		}
+	}
+	maps.Copy(ready, a.Servers)
+	for _, host := range a.Excluded {
+		delete(ready, host)
+	}
+	return slices.Sorted(maps.Values(ready))
 }
 
 // checkDistinct returns an error if two hosts have the same node name. Hosts that are no nodes have none.

@@ -20,6 +20,9 @@ type Play struct {
 
 	// RollsBackBatch is set if the failure of one host rolls back all hosts of its batch.
 	RollsBackBatch bool
+
+	// NeverEnds is set if each attempt goes through the play again, so that it asks a maintenance window again.
+	NeverEnds bool
 }
 
 // StepKey identifies a step on a host.
@@ -108,7 +111,7 @@ func (d *decider) addBatch(play Play, batch []HostPlay) {
 	mayBeRolledBack := play.RollsBackBatch && slices.ContainsFunc(hosts, (*Progress).halfDone)
 	for _, p := range hosts {
 		p.play = play.Name
-		if mayBeRolledBack {
+		if mayBeRolledBack || play.NeverEnds {
 			p.ended = false
 			p.done = false
 		}

@@ -4,7 +4,7 @@
 # What Ansible playbooks do with servicenow.itsm.change_request_info.
 version: 1
 name: change-request
-description: change masters only if a change request in ServiceNow has been approved
+description: change hosts only if a change request in ServiceNow has been approved
 
 vars:
   servicenow: https://example.service-now.com
@@ -12,25 +12,19 @@ vars:
   change: none
 
 insert:
-  - before: renew
-    plays:
-      - name: approval
-        hosts: masters
-        on_failure: stop
-        steps:
-          - id: change
-            action: http-request
-            when: steps.this_master.will_change
-            once: true
-            with:
-              method: GET
-              url: ${vars.servicenow}/api/now/table/change_request?sysparm_fields=state&number=${vars.change}
-              headers: {Authorization: "Basic ${toBase64(vars.servicenow_login)}"}
+  - at: before_run
+    steps:
+      - id: change
+        action: http-request
+        with:
+          method: GET
+          url: ${vars.servicenow}/api/now/table/change_request?sysparm_fields=state&number=${vars.change}
+          headers: {Authorization: "Basic ${toBase64(vars.servicenow_login)}"}
 
-          - id: approved
-            action: assert
-            when: steps.change.changed
-            with:
-              that: ${any(fromJSON(steps.change.body).result, .state == "-1")}    # Implement
-              attention: true
-              message: the change request '${vars.change}' is not in the state Implement; have it approved, and give its number with --set change=NUMBER
+      - id: approved
+        action: assert
+        when: steps.change.changed
+        with:
+          that: ${any(fromJSON(steps.change.body).result, .state == "-1")}    # Implement
+          attention: true
+          message: the change request '${vars.change}' is not in the state Implement; have it approved, and give its number with --set change=NUMBER

@@ -8,20 +8,20 @@ name: etcd-snapshot
 description: save a snapshot of etcd before the first master is changed
 
 insert:
-  # If there is no snapshot, nothing is renewed.
-  - after: healthy_before
+  # If there is no snapshot, nothing is changed. It is saved on the first master that
+  # is about to change, and that works.
+  - at: before_run
     steps:
       - id: snapshot
         action: run-command
-        when: steps.this_master.will_change && steps.expiry.control_plane_expired == 0    # else nothing answers
-        once: true
+        when: '"masters" in host.groups && not change.down'
         with:
           argv:
             - kubectl
             - --kubeconfig=/etc/kubernetes/admin.conf
             - --namespace=kube-system
             - exec
-            - etcd-${steps.preflight.node}
+            - etcd-${change.node}
             - --
             - etcdctl    # before Kubernetes 1.17, put two items before it: env and ETCDCTL_API=3
             - --endpoints=https://127.0.0.1:2379

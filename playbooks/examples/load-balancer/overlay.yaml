@@ -14,20 +14,20 @@ vars:
   backend: kube-apiserver
 
 insert:
-  # If the load balancer does not answer, nothing is renewed, and the run ends.
-  - before: backup_kubernetes
+  # If the load balancer does not answer, the master is not changed, and the run ends.
+  - at: before_host
     steps:
       - id: leave
         action: http-request
-        when: steps.this_master.will_change
+        when: '"masters" in host.groups'
         with:
           method: PUT
           url: ${vars.haproxy}/v3/services/haproxy/runtime/backends/${vars.backend}/servers/${host.name}
           headers: {Authorization: "Basic ${toBase64(vars.haproxy_login)}"}
           body: {admin_state: drain}
-          harmless: true      # because finally puts the master back
+          harmless: true      # The step return undoes it.
 
-  - finally: renew
+  - at: always_after_host
     steps:
       - id: return
         action: http-request

@@ -2,17 +2,16 @@
 # certbook run -i inventory.yaml -f overlay.yaml
 version: 1
 name: silence
-description: silence a master's alerts in Alertmanager while it is changed
+description: silence a host's alerts in Alertmanager while it is changed
 
 vars:
   alertmanager: http://alertmanager.example.net:9093
 
 insert:
-  - before: backup_kubernetes
+  - at: before_host
     steps:
       - id: silence
         action: http-request
-        when: steps.this_master.will_change
         with:
           url: ${vars.alertmanager}/api/v2/silences
           body:
@@ -21,11 +20,11 @@ insert:
             endsAt: ${(date(run.started) + duration("4h")).Format("2006-01-02T15:04:05Z")}
             createdBy: certbook
             comment: run ${run.id}
-          harmless: true      # because finally removes the silence, and it ends by itself
-          log_output: true    # so that a resumed run knows its ID
+          harmless: true      # The step unsilence undoes it, and it ends by itself.
+          log_output: true    # A resumed run needs the silence's ID.
         on_error: warn
 
-  - finally: renew
+  - at: always_after_host
     steps:
       - id: unsilence
         action: http-request

@@ -12,7 +12,7 @@ vars:
   ignore_window: false
 
 insert:
-  - before: gate
+  - at: before_run
     steps:
       - id: window
         action: maintenance-window

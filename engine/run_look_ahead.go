@@ -1,0 +1,195 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"certbook/engine/language"
+	"certbook/schema"
+)
+
+// A place before a change has to know whether there will be one. It finds that out as a plan does: it evaluates
+// the conditions of the later steps, and calls their Check. So it cannot disagree with them, whatever an overlay
+// has done to their arguments.
+
+// counts reports whether the changes of a step on a host count for the place that p opens.
+func (p *placedStep) counts(step *PlannedStep, host string) bool {
+	bound := step.bound(host)
+	if !p.watched[step.documentID] || bound == nil || step.On != "" {
+		return false
+	}
+	isForRun := p.place == lookAhead || p.place == schema.AfterRun
+	return bound.effect == Changes || bound.effect == Prepares && isForRun
+}
+
+// errUnknown says that only running a step would tell its result.
+var errUnknown = errors.New("the result is not known in advance")
+
+// foresight checks the later steps of one host. Their results are visible to each other until it ends.
+type foresight struct {
+	opener  *stepRun
+	later   []*stepRun
+	tried   map[*stepRun]error
+	probe   *planProbe
+	outcome placeChange
+}
+
+// lookAhead returns what the steps that an opener watches would change on its host. A step that changes the host
+// counts as doing so if it cannot be checked: the steps of the site must rather run once too often.
+func (s *stepRun) lookAhead(ctx context.Context) placeChange {
+	f := foresight{opener: s, later: s.laterSteps(), tried: map[*stepRun]error{}}
+	f.probe = &planProbe{Probe: s.recorder(), unresponsive: &unresponsiveServers{}, now: s.Now, memory: &memory{}}
+	f.probe.pending = map[string]string{}
+	if s.plan.Run.Plan {
+		f.probe.unresponsive = &s.h.unresponsive
+		f.probe.memory = s.h.memory
+		maps.Copy(f.probe.pending, s.h.pending)
+	}
+	defer f.forget()
+	var postponed *PlannedPlay
+	for _, later := range f.later {
+		switch step := later.step; {
+		case later.play == postponed:
+		case step.spec.Postpones:
+			if f.check(ctx, later) == nil && f.result(later).postponed != "" {
+				postponed = later.play
+			}
+		case s.step.placed.counts(step, s.h.name):
+			if f.check(ctx, later) != nil && step.bound(s.h.name).effect == Changes {
+				f.outcome.add(s.h.name, step.spec, nil)
+			}
+		}
+	}
+	return f.outcome
+}
+
+// laterSteps returns the steps of the playbook that the host has yet to run after this one.
+func (s *stepRun) laterSteps() []*stepRun {
+	var later []*stepRun
+	isLater := false
+	for i := range s.plan.Plays {
+		play := &s.plan.Plays[i]
+		if !slices.Contains(play.Hosts(), s.h.name) || slices.Contains(play.ended, s.h.name) {
+			continue
+		}
+		for _, step := range stepsOn(s.h.name, play.Steps) {
+			isOfPlaybook := step.placed == nil && step.own == nil && step.original == nil
+			if isLater && isOfPlaybook {
+				later = append(later, &stepRun{execution: s.execution, play: play, step: step, h: s.h})
+			}
+			isLater = isLater || step.ID == s.step.ID
+		}
+	}
+	return later
+}
+
+// check finds the result of a later step, unless that was already tried.
+func (f *foresight) check(ctx context.Context, s *stepRun) error {
+	if err, tried := f.tried[s]; tried {
+		return err
+	}
+	f.tried[s] = errUnknown // An expression may read its own step.
+	result, err := f.foresee(ctx, s)
+	if f.tried[s] = err; err == nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.h.results[s.step.ID] = result
+		delete(s.views, s.h.name)
+	}
+	return err
+}
+
+func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error) {
+	bound := s.step.bound(s.h.name)
+	runs, err := f.holds(ctx, s)
+	if err != nil || !runs {
+		return &stepResult{status: StatusSkipped}, err
+	}
+	if err := f.resolve(ctx, s, slices.Collect(maps.Values(bound.exprs))...); err != nil {
+		return nil, err
+	}
+	action, err := s.actionIn(s.plan.Run.ID)
+	if err != nil {
+		return nil, err
+	}
+	querier, ok := action.(Querier)
+	if isQuery := ok && querier.QueryLine() != ""; isQuery || bound.effect == Waits || s.step.On != "" {
+		return nil, errUnknown
+	}
+	if s.step.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, s.step.Timeout)
+		defer cancel()
+	}
+	res, err := s.checkRecovering(ctx, action, f.probe)
+	if err != nil {
+		return nil, err
+	}
+	result := &stepResult{status: StatusOK, outputs: res.Outputs, postponed: res.Postponed}
+	if len(res.Changes) > 0 {
+		result.status = StatusChanged
+		f.record(s.step, res.Changes)
+	}
+	return result, nil
+}
+
+// holds reports whether a later step would run.
+func (f *foresight) holds(ctx context.Context, s *stepRun) (bool, error) {
+	when := s.step.bound(s.h.name).when
+	if s.step.Off != "" || when == nil {
+		return s.step.Off == "", nil
+	}
+	if err := f.resolve(ctx, s, when); err != nil {
+		return false, err
+	}
+	return when.EvalBool(s.values(when))
+}
+
+// resolve checks the later steps whose results some expressions of a step read.
+func (f *foresight) resolve(ctx context.Context, s *stepRun, exprs ...*language.Expression) error {
+	for _, e := range exprs {
+		for _, other := range f.later {
+			if !slices.Contains(e.Steps, other.step.documentID) {
+				continue
+			}
+			if err := f.check(ctx, other); err != nil {
+				return err
+			}
+		}
+		if s.dependsOnPending(e) != "" {
+			return errUnknown
+		}
+	}
+	return nil
+}
+
+// record notes what a later step would change, so that the steps after it see its files as pending.
+func (f *foresight) record(step *PlannedStep, changes []Change) {
+	if host := f.opener.h.name; f.opener.step.placed.counts(step, host) {
+		f.outcome.add(host, step.spec, changes)
+	}
+	for _, change := range changes {
+		if change.Path != "" {
+			f.probe.pending[change.Path] = step.ID
+		}
+	}
+}
+
+func (f *foresight) result(s *stepRun) *stepResult {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ownResult(s.h.name, s.step.ID)
+}
+
+// forget removes the results of the later steps, which have not really run.
+func (f *foresight) forget() {
+	s := f.opener
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for later := range f.tried {
+		delete(s.h.results, later.step.ID)
+	}
+	delete(s.views, s.h.name)
+}

@@ -1,0 +1,343 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"certbook/engine/internal/resume"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// placeChange is the output of a step that opens a place. The steps at the place read it as change.
+type placeChange struct {
+	Active   bool `expr:"active" json:"active" doc:"whether the steps at this place run on this host"`
+	Changing bool `expr:"changing" json:"changing" doc:"whether something is about to change, or was to change"`
+
+	Playbook string `expr:"playbook" json:"playbook" doc:"the name of the playbook"`
+	Stage    string `expr:"stage" json:"stage,omitempty" doc:"the stage of a rotation"`
+	Node     string `expr:"node" json:"node,omitempty" doc:"the host's name in the cluster"`
+	Kubeadm  string `expr:"kubeadm" json:"kubeadm,omitempty" doc:"the version of its kubeadm"`
+
+	Hosts        []string `expr:"hosts" json:"hosts,omitempty" doc:"the hosts that are about to change, or have changed"`
+	Certificates []string `expr:"certificates" json:"certificates,omitempty" doc:"the certificates that are replaced"`
+	Files        []string `expr:"files" json:"files,omitempty" doc:"the files that are written"`
+	Restarts     []string `expr:"restarts" json:"restarts,omitempty" doc:"the components and services that are restarted"`
+
+	Down      bool `expr:"down" json:"down,omitempty" doc:"whether the host's control plane does not work before the change"`
+	Emergency bool `expr:"emergency" json:"emergency,omitempty" doc:"whether the steps before the run and before a host are skipped"`
+	Failed    bool `expr:"failed" json:"failed,omitempty" doc:"whether the work has failed or was interrupted"`
+}
+
+// add records the changes of one step on a host.
+func (c *placeChange) add(host string, spec Spec, changes []Change) {
+	c.Changing = true
+	c.Hosts = appendNew(c.Hosts, host)
+	for _, change := range changes {
+		if spec.Object == "certificate" {
+			c.Certificates = appendNew(c.Certificates, change.Subject)
+		}
+		if spec.Verb == "restart" {
+			c.Restarts = appendNew(c.Restarts, change.Subject)
+		}
+		if change.Path != "" {
+			c.Files = appendNew(c.Files, change.Path)
+		}
+	}
+}
+
+func appendNew(list []string, items ...string) []string {
+	for _, item := range items {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
+		}
+	}
+	return list
+}
+
+// placesState is what the places of a run have to know of each other. execution.mu guards it.
+type placesState struct {
+	postponed string // why no further step runs, except in finally
+	closed    string // why no further host is begun, once the half-done ones are finished
+	lastHost  string // the host on which the steps at after_run run
+}
+
+// opener is the action of a step that opens a place. Its arguments are with of the place.
+type opener struct {
+	Node      string `yaml:"node" doc:"the host's name in the cluster"`
+	Kubeadm   string `yaml:"kubeadm" doc:"the version of its kubeadm"`
+	Stage     string `yaml:"stage" doc:"the stage of a rotation"`
+	Down      bool   `yaml:"down" doc:"whether the host's control plane does not work"`
+	Emergency bool   `yaml:"emergency" doc:"whether nothing may hold up the run"`
+
+	run *stepRun
+	err error // of evaluating the arguments
+}
+
+func openerSpec() Spec {
+	return Spec{New: func(Workspace) Action { return &opener{} }, Outputs: placeChange{}}
+}
+
+// newOpener returns the action of a step that opens a place.
+func newOpener(s *stepRun) Action {
+	action, err := s.source().actionIn(s.plan.Run.ID)
+	o, ok := action.(*opener)
+	if !ok {
+		return &opener{err: err}
+	}
+	o.run = s.source()
+	return o
+}
+
+// Check implements Action.
+func (o *opener) Check(ctx context.Context, _ Probe) (Result, error) {
+	if o.err != nil {
+		return Result{}, o.err
+	}
+	switch o.run.step.placed.place {
+	case lookAhead:
+		return Result{Outputs: o.run.lookAhead(ctx)}, ctx.Err()
+	case schema.BeforeRun:
+		return o.before(o.run.changesAhead()), nil
+	case schema.BeforeHost:
+		return o.before(o.run.lookAhead(ctx)), ctx.Err()
+	case schema.AfterRun:
+		return Result{Outputs: o.run.afterRun()}, nil
+	}
+	return Result{Outputs: o.run.afterHost()}, nil
+}
+
+// before returns the result of before_run or before_host, given what is about to change.
+func (o *opener) before(c placeChange) Result {
+	s := o.run
+	c.Playbook = s.plan.Name
+	c.Node, c.Kubeadm, c.Stage, c.Down = o.Node, o.Kubeadm, o.Stage, o.Down
+	isRollback := s.undoes != ""
+	c.Emergency = o.Emergency || isRollback || s.changeAt(s.h.name, s.step.placed.beforeRun).Emergency
+	c.Active = c.Changing && !c.Emergency
+	res := Result{Outputs: c}
+	if skipped := s.step.placed.holdingUp; c.Changing && c.Emergency && len(skipped) > 0 {
+		res.Warnings = []string{display.Message("nothing may hold up a recovery or a rollback, so these steps of your overlays are skipped: %s",
+			strings.Join(skipped, ", "))}
+	}
+	if c.Active && !s.hasHalfDoneHost() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		res.Postponed = s.places.closed
+	}
+	return res
+}
+
+// changeAt returns the output of an opener on a host. It is the zero value if that step has not run there.
+func (x *execution) changeAt(host, id string) placeChange {
+	x.mu.Lock()
+	outputs := x.ownResult(host, id).outputs
+	x.mu.Unlock()
+	c, typed := outputs.(placeChange)
+	if !typed && outputs != nil { // They are from the log of an earlier attempt.
+		if text, err := json.Marshal(outputs); err != nil || json.Unmarshal(text, &c) != nil {
+			return placeChange{}
+		}
+	}
+	return c
+}
+
+// changesAhead joins what all hosts have found by looking ahead. It is empty on a host that does not change.
+func (s *stepRun) changesAhead() placeChange {
+	all := placeChange{Changing: s.changeAt(s.h.name, s.step.placed.earlier).Changing}
+	if !all.Changing {
+		return all
+	}
+	for _, host := range s.play.Hosts() {
+		if c := s.changeAt(host, s.step.placed.earlier); c.Changing {
+			all.Hosts = append(all.Hosts, host)
+			all.Certificates = appendNew(all.Certificates, c.Certificates...)
+			all.Files = appendNew(all.Files, c.Files...)
+			all.Restarts = appendNew(all.Restarts, c.Restarts...)
+		}
+	}
+	return all
+}
+
+// afterHost returns the output of after_host and always_after_host.
+func (s *stepRun) afterHost() placeChange {
+	c := s.changesMade([]string{s.h.name})
+	c.Changing = c.Changing || s.changeAt(s.h.name, s.step.placed.earlier).Changing
+	c.Active = c.Changing && !s.postponedUntouched([]PlannedPlay{*s.play}, []string{s.h.name})
+	if s.step.placed.place == schema.AlwaysAfterHost {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		c.Failed = slices.ContainsFunc(stepsOn(s.h.name, s.play.Steps), func(step *PlannedStep) bool {
+			r := s.ownResult(s.h.name, step.ID)
+			return r.status == StatusNotRun || !r.ended()
+		})
+	}
+	return c
+}
+
+// afterRun returns the output of after_run, which is active on one host only.
+func (s *stepRun) afterRun() placeChange {
+	s.mu.Lock()
+	isLastHost := s.places.lastHost == s.h.name
+	failed := s.anyFailed || s.interruptLogged
+	s.mu.Unlock()
+	if !isLastHost {
+		return placeChange{}
+	}
+	hosts := slices.Sorted(maps.Keys(s.plan.Hosts))
+	c := s.changesMade(hosts)
+	for _, play := range s.plan.Plays {
+		for _, step := range play.Steps {
+			if step.placed.opens() {
+				c.Changing = c.Changing || slices.ContainsFunc(hosts, func(host string) bool { return s.changeAt(host, step.ID).Changing })
+			}
+		}
+	}
+	c.Active = c.Changing && !s.postponedUntouched(s.plan.Plays, hosts)
+	c.Failed = failed
+	return c
+}
+
+// changesMade returns what the watched steps have changed on some hosts, in all attempts, and what is still in place.
+func (s *stepRun) changesMade(hosts []string) placeChange {
+	before := s.changeAt(s.h.name, s.step.placed.earlier)
+	c := placeChange{Playbook: s.plan.Name, Emergency: before.Emergency}
+	c.Node, c.Kubeadm, c.Stage, c.Down = before.Node, before.Kubeadm, before.Stage, before.Down
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, host := range hosts {
+		for i := range s.plan.Plays {
+			for _, step := range stepsOn(host, s.plan.Plays[i].Steps) {
+				r := s.ownResult(host, step.ID)
+				hasChanged := r.status == StatusChanged && !r.reverted || r.status == StatusPlanned
+				if hasChanged && s.step.placed.counts(step, host) {
+					c.add(host, step.spec, s.changesOf(host, step.ID))
+				}
+			}
+		}
+	}
+	return c
+}
+
+// changesOf returns the changes of a step on a host, in this run and in earlier attempts.
+func (x *execution) changesOf(host, id string) []Change {
+	var changes []Change
+	for _, attempt := range x.plan.past.step(host, id).applied {
+		changes = append(changes, attempt.Changes...)
+	}
+	if h := x.hosts[host]; h != nil && h.results[id] != nil {
+		changes = append(changes, h.results[id].changes...)
+	}
+	return changes
+}
+
+// postponedUntouched reports whether the run was postponed before any step of these plays did something.
+func (x *execution) postponedUntouched(plays []PlannedPlay, hosts []string) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.places.postponed == "" {
+		return false
+	}
+	for _, play := range plays {
+		for _, host := range hosts {
+			for _, step := range stepsOn(host, play.Steps) {
+				if r := x.ownResult(host, step.ID); r.status == StatusChanged || r.status == StatusFailed {
+					return false
+				}
+			}
+		}
+	}
+	return true
+}
+
+// postponeRun makes the postponement of a step at a place that of the whole run: the later stages of a rotation
+// must not begin without an earlier one. If earlier attempts have left a host half done, that comes first, and the
+// returned result only warns.
+func (s *stepRun) postponeRun(status Status, res Result) Result {
+	isOwnAnswer := status != StatusSkipped || s.keepsLoggedResult
+	if res.Postponed == "" || s.step.placed == nil || !isOwnAnswer {
+		return res
+	}
+	mustFinish := s.hasHalfDoneHost()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !mustFinish {
+		s.places.postponed = cmp.Or(s.places.postponed, res.Postponed)
+		return res
+	}
+	s.places.closed = cmp.Or(s.places.closed, res.Postponed)
+	warning := display.Message("this run finishes the hosts that are half done, and begins no other: %s", res.Postponed)
+	res.Postponed, res.Warnings = "", append(slices.Clone(res.Warnings), warning)
+	return res
+}
+
+// hasHalfDoneHost reports whether earlier attempts have left a host half done, in this batch or in a later one.
+func (s *stepRun) hasHalfDoneHost() bool {
+	if len(s.plan.past.plays) == 0 {
+		return false
+	}
+	current := slices.IndexFunc(s.plan.Plays, func(p PlannedPlay) bool { return p.Name == s.play.Name })
+	for i, play := range s.plan.Plays[current:] {
+		hosts := play.Hosts()
+		if i == 0 {
+			hosts = play.hostsFromBatchOf(s.h.name)
+		}
+		for _, host := range hosts {
+			at := s.plan.past.play(host, play.Name)
+			isHalfDone := at.OwesFinally || at.HasChanges && at.Revertible
+			if isHalfDone && play.place != schema.BeforeRun {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// lastPlays runs the plays that end each attempt, also after a failure or a first interrupt.
+func (x *execution) lastPlays(ctx context.Context) {
+	for i := range x.plan.Plays {
+		p := &x.plan.Plays[i]
+		if !p.runsLast || ctx.Err() != nil {
+			continue
+		}
+		hosts := slices.DeleteFunc(p.Hosts(), func(name string) bool { return x.hosts[name].conn == nil })
+		x.emit(Event{Kind: PlayStarted, Play: p.Name, Hosts: hosts})
+		x.forEachHost(hosts, func(h *hostState) { x.connect(ctx, p, h) })
+		x.mu.Lock()
+		x.places.lastHost = x.bestHost(hosts)
+		x.mu.Unlock()
+		x.endPlay(ctx, p, hosts)
+	}
+}
+
+// bestHost returns the first of the hosts that has not failed. If all have, it returns the first one.
+func (x *execution) bestHost(hosts []string) string {
+	if len(hosts) == 0 {
+		return ""
+	}
+	return hosts[max(0, slices.IndexFunc(hosts, func(name string) bool { return x.hosts[name].err == nil }))]
+}
+
+// closeOpenPlays adds a last play with what finally of an operation has left undone. It is for a rollback that
+// restores no files: a rotation is backed out by its own playbook, which knows nothing of a host that is still drained.
+func (p *Plan) closeOpenPlays(u Undo) {
+	if u.Plan == nil {
+		return
+	}
+	b := undoBuilder{Undo: u, plan: p, hosts: p.HostNames(), originals: map[resume.StepKey]originalStep{}}
+	b.loadOriginal()
+	if len(b.finally) == 0 {
+		return
+	}
+	closing := PlannedPlay{Name: "close", Group: "all", Batches: [][]string{b.hosts}, OnFailure: "continue", Finally: b.finally}
+	closing.vars, closing.runsLast = p.Hosts, true
+	at := slices.IndexFunc(p.Plays, func(play PlannedPlay) bool { return play.runsLast })
+	if at < 0 {
+		at = len(p.Plays)
+	}
+	p.Plays = slices.Insert(p.Plays, at, closing)
+}

@@ -1,0 +1,103 @@
+# yaml-language-server: $schema=../../../schema/overlay.schema.json
+# The rules of a site, for all its clusters and all playbooks. staging.yaml and
+# production.yaml name this file, and set the variables in which they differ.
+version: 1
+name: rules
+description: a window, a snapshot, a load balancer, a drain and a message
+
+vars:
+  careful: true     # Save a snapshot of etcd, and drain the masters.
+  at: ""            # To see another time: certbook plan --set at="2026-01-09 23:00"
+  webhook: https://chat.example.net/hooks/certbook
+
+  # This command on lb1 talks to haproxy. haproxy.cfg needs the line
+  # "stats socket /run/haproxy/admin.sock mode 600 level admin", and the servers
+  # of the backend must have the names of the masters.
+  haproxy: [socat, stdio, /run/haproxy/admin.sock]
+  backend: apis
+
+insert:
+  - at: before_run
+    steps:
+      - id: window
+        action: maintenance-window
+        with: {zone: Europe/Berlin, open: "${vars.window}", at: "${vars.at}"}
+
+      - id: snapshot
+        action: run-command
+        when: vars.careful && "masters" in host.groups && not change.down
+        with:
+          argv:
+            - kubectl
+            - --kubeconfig=/etc/kubernetes/admin.conf
+            - --namespace=kube-system
+            - exec
+            - etcd-${change.node}
+            - --
+            - etcdctl
+            - --cacert=/etc/kubernetes/pki/etcd/ca.crt
+            - --cert=/etc/kubernetes/pki/etcd/healthcheck-client.crt
+            - --key=/etc/kubernetes/pki/etcd/healthcheck-client.key
+            - --endpoints=https://127.0.0.1:2379
+            - snapshot
+            - save
+            - /var/lib/etcd/before-${change.playbook}.db
+          harmless: true
+        retry: {attempts: 3, delay: 2s}
+
+  - at: before_host
+    steps:
+      - id: drain
+        action: run-command
+        when: vars.careful && "masters" in host.groups && not change.down
+        with:
+          argv: [kubectl, --kubeconfig=/etc/kubernetes/admin.conf, drain, "${change.node}", --ignore-daemonsets, --delete-emptydir-data, --timeout=5m]
+          harmless: true
+
+      - id: leave
+        action: run-command
+        on: lb1
+        when: '"masters" in host.groups'
+        with:
+          argv: ${vars.haproxy}
+          stdin: "set server ${vars.backend}/${host.name} state drain\n"
+          failed_when: rc != 0 || trim(stdout) != ""    # haproxy only answers to refuse.
+          log_output: true
+          harmless: true
+
+  # These steps also run after a failure, and after a run that was killed is
+  # resumed or rolled back. That is why the two above are harmless.
+  - at: always_after_host
+    steps:
+      - id: return
+        action: run-command
+        on: lb1
+        when: steps.leave.changed || steps.leave.failed
+        with:
+          argv: ${vars.haproxy}
+          stdin: "set server ${vars.backend}/${host.name} state ready\n"
+          failed_when: rc != 0 || trim(stdout) != ""    # haproxy only answers to refuse.
+          log_output: true
+          harmless: true
+        retry: {attempts: 6, delay: 10s}
+
+      - id: uncordon
+        action: run-command
+        when: steps.drain.changed || steps.drain.failed
+        with:
+          argv: [kubectl, --kubeconfig=/etc/kubernetes/admin.conf, uncordon, "${change.node}"]
+          harmless: true
+        retry: {attempts: 6, delay: 10s}    # The API server may just have been restarted.
+
+  - at: after_run
+    steps:
+      - id: message
+        action: http-request
+        with:
+          url: ${vars.webhook}
+          body:
+            text: >-
+              ${vars.environment}: ${change.playbook} ${change.failed ? "has failed" : "has succeeded"},
+              and has changed [${join(change.hosts, ", ")}]
+          harmless: true
+        on_error: warn

@@ -1,0 +1,158 @@
+package schema
+
+import (
+	"slices"
+)
+
+// The names of the places at which overlays insert steps without knowing the ids of a playbook.
+const (
+	BeforeRun       = "before_run"
+	BeforeHost      = "before_host"
+	AfterHost       = "after_host"
+	AlwaysAfterHost = "always_after_host"
+	AfterRun        = "after_run"
+)
+
+// PlaceNames returns the names of all places, in the order in which a run reaches them.
+func PlaceNames() []string {
+	return []string{BeforeRun, BeforeHost, AfterHost, AlwaysAfterHost, AfterRun}
+}
+
+// Place is an item of a play's steps that says where the steps of overlays go.
+type Place struct {
+	Name   string    `yaml:"place" required:"true" enum:"before_run|before_host|after_host|always_after_host|after_run" doc:"which place this is"`
+	When   *Text     `yaml:"when" examples:"[vars.restart != 'none']" doc:"an expression; if it is false, the steps at this place are skipped"`
+	Ignore []Text    `yaml:"ignore" examples:"[[root_kubeconfig]]" doc:"with before_host: steps whose changes alone are no reason to run the steps at the places"`
+	With   Arguments `yaml:"with" examples:"[{stage: trust}]" doc:"with before_run and before_host: the values of node, kubeadm, stage, down and emergency in change"`
+
+	Pos Pos
+
+	// Previous and Next are the ids of the steps between which the place was declared. They are empty at the
+	// ends of the list.
+	Previous, Next string
+}
+
+// Precedes reports whether the place comes before changes, so that its steps can hold them up.
+func (p Place) Precedes() bool { return p.Name == BeforeRun || p.Name == BeforeHost }
+
+// place decodes an item with the key place. The result stands in its list until takePlaces removes it.
+func (d *Decoder) place(item Value) Step {
+	place := &Place{Pos: item.Pos()}
+	d.Decode(item, place)
+	if len(place.Ignore) > 0 && place.Name != BeforeHost {
+		d.Add(item.keyPos("ignore"), "ignore: only the place before_host has this key")
+	}
+	if len(place.With) > 0 && !place.Precedes() {
+		d.Add(item.keyPos("with"), "with: only the places before_run and before_host have this key; later places take their values from these")
+	}
+	return Step{place: place}
+}
+
+// takePlaces moves the places from the lists of steps to Play.Places, and checks where they are.
+func takePlaces(d *Decoder, plays []Play) {
+	for i := range plays {
+		play := &plays[i]
+		inSteps, inFinally := play.Steps.takePlaces(), play.Finally.takePlaces()
+		for _, place := range inSteps {
+			if place.Name == AlwaysAfterHost {
+				d.Add(place.Pos, "the place always_after_host belongs into finally of its play")
+			}
+		}
+		for _, place := range inFinally {
+			if place.Name != AlwaysAfterHost {
+				d.Add(place.Pos, "the place %s belongs into the steps of a play, not into finally", place.Name)
+			}
+		}
+		play.Places = slices.Concat(inSteps, inFinally)
+		play.checkPlaces(d)
+	}
+}
+
+func (s *Steps) takePlaces() []Place {
+	var places []Place
+	previous := ""
+	for _, step := range *s {
+		if step.place != nil {
+			step.place.Previous = previous
+			places = append(places, *step.place)
+			continue
+		}
+		for i := range places {
+			if places[i].Previous == previous {
+				places[i].Next = step.ID.Value
+			}
+		}
+		previous = step.ID.Value
+	}
+	*s = slices.DeleteFunc(*s, func(step Step) bool { return step.place != nil })
+	return places
+}
+
+func (p *Play) checkPlaces(d *Decoder) {
+	order := PlaceNames()
+	hasMore := len(p.Steps)+len(p.Finally)+len(p.Places) > 1
+	for i, place := range p.Places {
+		isForRun := place.Name == BeforeRun || place.Name == AfterRun
+		switch {
+		case isForRun && hasMore:
+			d.Add(place.Pos, "the place %s needs a play of its own, with all hosts that the run may change", place.Name)
+		case i > 0 && slices.Index(order, place.Name) <= slices.Index(order, p.Places[i-1].Name):
+			d.Add(place.Pos, "the place %s cannot come after %s in the same play", place.Name, p.Places[i-1].Name)
+		}
+	}
+}
+
+// HasPlace reports whether a play of the playbook declares a place.
+func (p *Playbook) HasPlace(name string) bool {
+	return slices.ContainsFunc(p.Plays, func(play Play) bool {
+		return slices.ContainsFunc(play.Places, func(place Place) bool { return place.Name == name })
+	})
+}
+
+// PlacedSteps are the steps that one item of an overlay inserts at a place.
+type PlacedSteps struct {
+	At    Text
+	Steps Steps
+}
+
+// placedSteps returns the steps at all places.
+func (p *Playbook) placedSteps() []Step {
+	var steps []Step
+	for _, placed := range p.Placed {
+		steps = append(steps, placed.Steps...)
+	}
+	return steps
+}
+
+// ForPlaces returns the part of the overlay that fits every playbook: the steps that it inserts at places, and
+// what it does to such steps. earlier are the overlays that apply before it. The result has no variables.
+func (o *Overlay) ForPlaces(earlier []*Overlay) *Overlay {
+	placed := map[string]bool{} // the ids of the steps at places
+	isAtPlace := func(in Insertion) bool {
+		if in.At != nil {
+			return true
+		}
+		nextTo := func(id *Text) bool { return id != nil && placed[id.Value] }
+		return in.Plays == nil && (nextTo(in.Before) || nextTo(in.After))
+	}
+	part := &Overlay{Version: o.Version, Name: o.Name, Source: o.Source}
+	for _, overlay := range append(slices.Clone(earlier), o) {
+		for _, in := range overlay.Insert {
+			if !isAtPlace(in) {
+				continue
+			}
+			for _, step := range in.Steps {
+				placed[step.ID.Value] = true
+			}
+			if overlay == o {
+				part.Insert = append(part.Insert, in)
+			}
+		}
+	}
+	for _, patch := range o.Steps {
+		if placed[patch.ID.Value] {
+			part.Steps = append(part.Steps, patch)
+		}
+	}
+	return part
+}
