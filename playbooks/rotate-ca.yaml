@@ -114,8 +114,8 @@ plays:
     steps:
       - place: before_run
         with:
-          node: ${steps?.machine?.node ?? steps.worker.node}
-          kubeadm: ${steps?.machine?.kubeadm ?? steps.worker.kubeadm}
+          node: ${steps?.machine?.node ?? steps?.worker?.node ?? ""}
+          kubeadm: ${steps?.machine?.kubeadm ?? steps?.worker?.kubeadm ?? ""}
           stage: ${vars.stage}
 
   - name: keys

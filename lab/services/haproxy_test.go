@@ -42,7 +42,8 @@ func TestRenewal(t *testing.T) {
 	require.Contains(t, s.certbook(0, "plan"), "reload haproxy")
 	require.Equal(t, oldFile, s.text(tlsFile))
 
-	renewal := s.certbook(0, "run --unattended")
+	renewal := s.certbook(0, "run --unattended --limit m1,m2,lb1"+s.logPlaces())
+	require.Regexp(t, "^(run\n)+before m2\nafter m2\nbefore lb1\nafter lb1\n$", s.text("places"))
 	require.NotEqual(t, oldSerial, s.serial(tlsFile))
 	require.Equal(t, s.serial(tlsFile), s.served(port, siteCA+".crt", "-verify_hostname shop.example"))
 	require.Equal(t, "reload -- haproxy\n", s.text("lb1/reloads"))
@@ -55,7 +56,7 @@ func TestRenewal(t *testing.T) {
 		found := s.sh("grep -rlF -- '%s' . | grep -v /var/lib/certbook/replaced/", strings.Split(s.text(key), "\n")[2])
 		require.Equal(t, "./"+key+"\n", found, "a key is neither in a log nor on another host")
 	}
-	require.Contains(t, s.certbook(0, "check"), "4 hosts: all ")
+	require.Contains(t, s.certbook(0, "check --warn 1d"), "4 hosts: all ")
 
 	s.certbook(0, "rollback --yes "+runID(renewal))
 	require.Equal(t, oldFile, s.text(tlsFile))
@@ -156,7 +157,8 @@ func TestRotation(t *testing.T) {
 
 	list(", "+allow, "")
 	const rotate = "run rotate-ca --yes --set 'cas=[ca]'"
-	s.certbook(3, rotate)
+	s.certbook(3, rotate+s.logPlaces())
+	require.Equal(t, 2, strings.Count(s.text("places"), "before lb1\nafter lb1\n"), "once for each stage")
 	s.sh("openssl x509 -in %s.crt -out new-ca.crt", clusterCA)
 	require.NotEqual(t, s.text("old-ca.crt"), s.text("new-ca.crt"))
 	_, clientCAs, _ := strings.Cut(s.sh("openssl s_client -connect 127.0.0.1:%d </dev/null 2>&1", port), "Acceptable client certificate CA names")

@@ -132,6 +132,20 @@ func (s site) certbook(want int, args string) string {
 	return strings.Join(strings.Fields(out), " ")
 }
 
+// logPlaces returns the flag for an overlay that writes a line to the file "places" at each place of a host, and
+// before the run.
+func (s site) logPlaces() string {
+	text := "version: 1\ninsert:\n"
+	for place, line := range map[string]string{"before_run": "run", "before_host": "before ${host.name}", "after_host": "after ${host.name}"} {
+		text += fmt.Sprintf(`  - at: %[1]s
+    steps:
+      - {id: log_%[1]s, action: run-command, with: {harmless: true, argv: [sh, -c, 'echo "$1" >>%[2]s/places', sh, "%[3]s"]}, on: controller}
+`, place, s.dir, line)
+	}
+	s.put("places.yaml", text)
+	return " -f places.yaml"
+}
+
 func runID(output string) string {
 	return regexp.MustCompile(`\d{8}T\d{6}Z-[0-9a-f]{6}`).FindString(output)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"certbook/actions"
@@ -71,7 +72,14 @@ func (l *loaded) addOtherCertificates(optional int) error {
 			overlays = append(overlays, overlay)
 		}
 	}
-	arguments, err := l.cache.parseOverlay(othersArguments(l.playbook, overlays))
+	book := l.playbook
+	for _, overlay := range overlays {
+		if book, err = book.With(overlay); err != nil {
+			return err
+		}
+	}
+	hasPlays := len(hosts) > 0 && (name == "renew" || name == "rotate-ca") // The others begin before they read these hosts.
+	arguments, err := l.cache.parseOverlay(othersArguments(book, hasPlays))
 	l.site = slices.Concat(overlays, []*schema.Overlay{arguments}, l.site[optional:])
 	return err
 }
@@ -90,22 +98,29 @@ func withGroup(inventory *schema.Inventory, name string, hosts []string) *schema
 	return &out
 }
 
-// othersArguments returns an overlay that gives the list to every step of a playbook and its shipped overlays
-// that takes it. Hosts without the variable get an empty list.
-func othersArguments(book *schema.Playbook, overlays []*schema.Overlay) *schema.Source {
-	steps := book.Steps()
-	for _, overlay := range overlays {
-		for _, in := range overlay.Insert {
-			steps = slices.Concat(steps, in.Steps, (&schema.Playbook{Plays: in.Plays}).Steps())
-		}
-	}
+// othersArguments returns an overlay that gives the list to every step of a playbook that takes it. Hosts
+// without the variable get an empty list. With hasPlays, the steps before and after a run also count the
+// changes of the hosts that have an entry.
+func othersArguments(book *schema.Playbook, hasPlays bool) *schema.Source {
 	text := []byte("version: 1\nname: other_certificates_arguments\nvars: {other_certificates: []}\nsteps:\n")
-	for _, step := range steps {
+	for _, step := range book.Steps() {
 		if takesOthers(step) {
 			const others = `{certificates: "${vars.other_certificates}", host: "${host.name}", groups: "${host.groups}"}`
 			text = fmt.Appendf(text, "  - {id: %s, with: {others: %s}}\n", step.ID.Value, others)
 		}
 	}
+	var plays []string
+	for _, play := range book.Plays {
+		isForRun := func(place schema.Place) bool { return place.Name == schema.BeforeRun || place.Name == schema.AfterRun }
+		if hasPlays && slices.ContainsFunc(play.Places, isForRun) {
+			hosts := []string{otherCertificateHosts}
+			for _, name := range play.Hosts {
+				hosts = append(hosts, strconv.Quote(name.Value))
+			}
+			plays = append(plays, fmt.Sprintf("{name: %q, hosts: [%s]}", play.Name.Value, strings.Join(hosts, ", ")))
+		}
+	}
+	text = fmt.Appendf(text, "plays: [%s]\n", strings.Join(plays, ", "))
 	return &schema.Source{Name: "<other_certificates.yaml>", Data: text}
 }
 

@@ -20,9 +20,20 @@ insert:
         serial: 1
         on_failure: isolate
         steps:
+          - place: before_host
+            with:
+              node: ${steps?.preflight?.node ?? steps?.others_expiry?.node ?? ""}
+              kubeadm: ${steps?.preflight?.kubeadm ?? ""}
+              down: true
+              emergency: true
+
           - include: steps/renew-expired-others.yaml
+
+          - place: after_host
 
           - id: others_result
             action: check-expiry
             when: not ("masters" in host.groups)
             with: {before: "${vars.renew_before}", final: true, only_others: '${not ("workers" in host.groups)}'}
+        finally:
+          - place: always_after_host

@@ -29,7 +29,17 @@ insert:
         serial: 1
         on_failure: rollback
         steps:
+          - place: before_host
+            with:
+              node: ${steps?.preflight?.node ?? steps?.others_expiry?.node ?? ""}
+              kubeadm: ${steps?.preflight?.kubeadm ?? ""}
+              down: true
+
           - include: steps/renew-expired-others.yaml
+
+          - place: after_host
+        finally:
+          - place: always_after_host
 
   - after: kubelet_conf
     steps:
@@ -60,9 +70,17 @@ insert:
             when: steps.postponed_before_others.status == "ok"
             with: {reason: the masters were postponed}
 
+          - place: before_host
+            with:
+              node: ${steps?.others_expiry?.node ?? ""}
+
           - {include: steps/renew-others.yaml, as: other_hosts}
 
           - id: others_result
             name: expiry of the listed certificates
             action: check-expiry
             with: {before: "${vars.renew_before}", final: true, only_others: '${not ("workers" in host.groups)}'}
+
+          - place: after_host
+        finally:
+          - place: always_after_host

@@ -6,7 +6,7 @@ description: Take the listed certificates through each stage, on each master wit
 
 steps:
   - id: nothing_left
-    with: {listed: "${flatten(map(values(hosts), .steps?.others_left?.left ?? []))}"}
+    with: {listed: '${gather("others_left.left")}'}
 
   # Hosts of etcd share these plays with the masters, but must wait until all masters have reached the stage.
   - {id: trust_others, when: vars.play_stage in steps.course.stages && "masters" in host.groups}
@@ -47,7 +47,16 @@ insert:
         serial: 1
         on_failure: rollback
         steps:
+          - place: before_host
+            with:
+              node: ${steps?.machine?.node ?? steps?.worker?.node ?? ""}
+              stage: trust
+
           - {include: steps/stage-others.yaml, as: trust_host}
+
+          - place: after_host
+        finally:
+          - place: always_after_host
 
   - after: sign on workers
     plays:
@@ -58,7 +67,16 @@ insert:
         serial: 1
         on_failure: rollback
         steps:
+          - place: before_host
+            with:
+              node: ${steps?.machine?.node ?? steps?.worker?.node ?? ""}
+              stage: sign
+
           - {include: steps/stage-others.yaml, as: sign_host}
+
+          - place: after_host
+        finally:
+          - place: always_after_host
 
   - after: drop on workers
     plays:
@@ -69,7 +87,16 @@ insert:
         serial: 1
         on_failure: rollback
         steps:
+          - place: before_host
+            with:
+              node: ${steps?.machine?.node ?? steps?.worker?.node ?? ""}
+              stage: drop
+
           - {include: steps/stage-others.yaml, as: drop_host}
+
+          - place: after_host
+        finally:
+          - place: always_after_host
 
   - before: before the drop
     plays:
