@@ -91,6 +91,9 @@ func (c Controller) conclude(rep *engine.Report) {
 	for _, name := range rep.Order {
 		h, verdict, s := rep.Hosts[name], verdicts[name], lastSeen(rep.Steps[name])
 		h.Unchecked = unchecked[name]
+		if s.outdated && rep.Outcome == engine.OutcomeOK && h.Due.UTC().Format(time.RFC3339) == s.NextDue {
+			h.Due = time.Time{} // The playbook has not checked again after it replaced those certificates.
+		}
 		if !verdict.Due.IsZero() && verdict.Due.Before(h.Due) {
 			h.Due = verdict.Due
 		}

@@ -11,6 +11,7 @@ import (
 
 	"certbook/actions/internal/issue"
 	"certbook/actions/internal/pki"
+	"certbook/actions/internal/quorum"
 	"certbook/actions/internal/sans"
 	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
@@ -100,7 +101,9 @@ names, unless force or another validity is set. Certbook signs it with openssl.
 
 CAs are never renewed. If the CA expires before the new certificate, there is a
 warning. The step fails before anything is changed if the CA has expired, if its
-key does not match, or if its file is damaged, even if nothing is due.`,
+key does not match, or if its file is damaged, even if nothing is due. It also
+fails if the play would then wait for an etcd that has no quorum, because other
+masters have expired too; the playbook recover is for that.`,
 		Example: `- id: renew
   action: renew-certs
   with: {before: 30d}
@@ -136,7 +139,11 @@ func (a *RenewCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	if err != nil {
 		return engine.Result{}, err
 	}
-	return a.find(ctx, p, layout, now)
+	res, err := a.find(ctx, p, layout, now)
+	if err != nil || len(res.Changes) == 0 {
+		return res, err
+	}
+	return res, quorum.BeforeRenewal(ctx, p, layout, now)
 }
 
 // renewalTakes is how long kubeadm takes to renew the certificates of a master: see "What a

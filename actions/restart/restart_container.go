@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/quorum"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -32,6 +33,7 @@ type RestartContainer struct {
 	following       bool              // the files were reverted
 	restartedBefore map[string]string // what was restarted before that
 	drained         bool              // the API server was stopped before its etcd, and must still come up
+	noQuorum        bool              // Apply has given up, because etcd cannot get a quorum
 	workspace       engine.Workspace
 
 	// Deprecated: the workspace has the directories.
@@ -81,7 +83,8 @@ running and healthy before the next one is restarted. There are two exceptions.
 kube-controller-manager and kube-scheduler restart together, because neither has
 clients. An API server that must restart with its etcd member is stopped first, so
 clients never reach an API server without etcd. An etcd member is not stopped if
-the others would have no quorum.
+the others would have no quorum. If etcd's certificates have expired on so many
+other masters that no quorum can come, the step fails at once and names recover.
 
 Before a manifest is moved out, the host is set up to move it back by itself in
 case the controller loses its connection.
@@ -107,6 +110,14 @@ func (a *RestartContainer) Follow() {
 	a.following, a.restartedBefore, a.restarted = true, a.restarted, nil
 }
 
+// Awaits returns the components for which the step may wait.
+func (a *RestartContainer) Awaits() []string {
+	if a.Method == "none" {
+		return nil
+	}
+	return a.Components
+}
+
 // Check implements engine.Action.
 func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	a.workspace = a.workspace.At("", "", a.Park)
@@ -115,6 +126,9 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 		if _, done := a.restarted[c]; done {
 			out.Restarted = append(out.Restarted, c)
 		}
+	}
+	if a.following && a.noQuorum && len(a.restartedBefore) == 0 {
+		return engine.Result{Outputs: out}, nil // The rollback has restored the files that the processes have read.
 	}
 	if a.Method == "none" {
 		findings, err := a.manual(ctx, p)
@@ -203,6 +217,12 @@ func (a *RestartContainer) others(layout kube.Layout, running node.Listing) map[
 
 // Apply implements engine.Applier.
 func (a *RestartContainer) Apply(ctx context.Context, h engine.Host) error {
+	err := a.restartAll(ctx, h)
+	a.noQuorum = quorum.IsLost(err)
+	return err
+}
+
+func (a *RestartContainer) restartAll(ctx context.Context, h engine.Host) error {
 	layout, err := node.SurveyRunning(ctx, h)
 	if err != nil {
 		return err
@@ -225,6 +245,11 @@ func (a *RestartContainer) Apply(ctx context.Context, h engine.Host) error {
 	}
 	if movedBack {
 		if layout, err = node.SurveyRunning(ctx, h); err != nil {
+			return err
+		}
+	}
+	if quorum.Needed(a) {
+		if err := quorum.BeforeWaiting(ctx, h, layout); err != nil {
 			return err
 		}
 	}
@@ -297,6 +322,9 @@ func (a *RestartContainer) restart(ctx context.Context, h engine.Host, c node.Co
 // stop stops one component, so that it restarts.
 func (a *RestartContainer) stop(ctx context.Context, h engine.Host, c node.Containers, layout kube.Layout, m kube.Manifest) error {
 	if m.Component == kube.Etcd {
+		if err := quorum.BeforeRestart(ctx, h); err != nil {
+			return err
+		}
 		if err := a.awaitSpare(ctx, h, layout, m); err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"certbook/actions/internal/quorum"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -57,6 +58,9 @@ func (a *WaitReady) Validate() error {
 	return nil
 }
 
+// Awaits returns the components for which the step waits.
+func (a *WaitReady) Awaits() []string { return a.Components }
+
 // Check implements engine.Action.
 func (a *WaitReady) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	targets, err := a.targets(ctx, p)
@@ -87,6 +91,11 @@ func (a *WaitReady) Apply(ctx context.Context, h engine.Host) error {
 	targets, err := a.targets(ctx, h)
 	if err != nil {
 		return err
+	}
+	if len(targets) > 0 && quorum.Needed(a) {
+		if err := quorum.BeforeWaiting(ctx, h, targets[0].layout); err != nil {
+			return err
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.Within.Std())
 	defer cancel()

@@ -131,8 +131,10 @@ func TestReadmePlaybook(t *testing.T) {
 	after, err := box.Served(t.Context())
 	require.NoError(t, err)
 	for i, port := range after {
-		require.Equal(t, port.Port == "kubelet", port.Serial == before[i].Serial, "%s of %s", port.Port, port.Master)
+		require.NotEqual(t, before[i].Serial, port.Serial, "%s of %s", port.Port, port.Master)
 	}
+	code, stdout, stderr = certbook(t, "check", "-i", box.Inventory())
+	require.Zero(t, code, "nothing is due any more\n%s", stdout+stderr)
 	for _, master := range []string{"m1", "m2", "m3"} {
 		admin, err := os.ReadFile(filepath.Join(box.Dir, master, "etc/kubernetes/admin.conf"))
 		require.NoError(t, err)
