@@ -94,6 +94,7 @@ func (c Compiler) Compile() (*Plan, error) {
 		b.checkDisabled()
 		b.checkUnused()
 		b.warnOfMissingPlaces(missing)
+		b.warnMisleading()
 	}
 	b.addOrigins()
 	b.maskSecrets()

@@ -20,6 +20,9 @@ func refuseOther(top Value, want string, d *Diagnostics) bool {
 		kind, use = "a fleet", "use it with certbook fleet"
 	case has("hosts") && !has("plays") && want != "inventory":
 		kind, use = "an inventory", "use it with -i"
+	case want == "overlay" && (hasItem("steps", "before") || hasItem("steps", "after")):
+		d.Add(top.keyPos("steps"), "steps of an overlay only changes the playbook's steps; to add some, write insert: [{before: STEP, steps: [...]}]")
+		return true
 	case !has("plays") && !has("hosts") && hasItem("steps", "action") && want != listOfSteps:
 		kind, use = "a "+listOfSteps, "include it in a playbook or an overlay"
 	case has("plays") && !has("hosts") && hasItem("plays", "steps") && want != "playbook":

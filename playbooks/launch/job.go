@@ -66,7 +66,11 @@ func (j *Job) compile(id string, plan bool) (*engine.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, text := range slices.Concat(j.docs.warnings, compiled.Warnings, shortThresholds(compiled)) {
+	warnings := slices.Concat(j.docs.warnings, compiled.Warnings, shortThresholds(compiled))
+	if !j.unattended { // A timer prints nothing unless something is wrong.
+		warnings = append(warnings, j.docs.overriddenVariables()...)
+	}
+	for _, text := range warnings {
 		if _, again := j.cluster.noticed.LoadOrStore(text, true); !again {
 			fmt.Fprintf(j.cluster.opt.Notices, "warning: %s\n", display.Line(text))
 		}
