@@ -179,6 +179,10 @@ type Command struct {
 	Stdout  string   // a path on the host to which standard output is written, new or truncated, with mode 0600; "" returns it in Output
 	Mask    []string // arguments and parts of the output that must not be logged
 	Server  string   // the server that the command asks, as URL or host:port, if it is known: a plan does not wait for it twice
+
+	// Confined is set for a command from a document, whose paths are those of the host. A master of the sandbox
+	// runs it inside its root directory, where the kernel allows that.
+	Confined bool
 }
 
 // Script returns the command that runs a constant shell script with arguments. purpose

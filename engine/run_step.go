@@ -214,6 +214,7 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 		e.Message = postponedPrefix + res.Postponed
 		s.h.postpone(s.play.Name, res.Postponed)
 	}
+	res.Warnings = slices.Concat(res.Warnings, s.unconfinedWarnings(status))
 	s.h.addFindings(s.step, status, e.Tolerated, res.Findings)
 	if !res.Due.IsZero() {
 		s.h.due = res.Due

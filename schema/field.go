@@ -19,11 +19,11 @@ type Field struct {
 	Min, Max string // limits of a number, inclusive; "" for none
 	Required bool
 	Secret   bool // may hold a secret: the value is never part of a command line or a message
+	Command  bool // the list is a program and its arguments
 	Type     reflect.Type
 
-	index     []int
-	node      *yaml.Node // of Default; nil if there is none
-	isCommand bool       // the tag command:"true": the list is a program and its arguments
+	index []int
+	node  *yaml.Node // of Default; nil if there is none
 }
 
 // fieldCache contains the fields of the types for which Fields was called.
@@ -64,10 +64,10 @@ func fields(t reflect.Type) []Field {
 			Max:      sf.Tag.Get("max"),
 			Required: sf.Tag.Get("required") == "true",
 			Secret:   sf.Tag.Get("secret") == "true",
+			Command:  sf.Tag.Get("command") == "true",
 			Type:     sf.Type,
 			index:    []int{i},
 		}
-		f.isCommand = sf.Tag.Get("command") == "true"
 		if f.Default != "" {
 			f.node = parseDefault(f.Default)
 		}

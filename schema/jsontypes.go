@@ -159,7 +159,7 @@ func (g *generator) field(owner reflect.Type, f Field) *jsonSchema {
 			*target = jsonSchema{AnyOf: []*jsonSchema{{Enum: f.Enum}, {Type: "string", Pattern: codePattern}}}
 		}
 	}
-	if f.isCommand {
+	if f.Command {
 		s.Else = &jsonSchema{Type: scalars(), Pattern: `^\S+$|` + codePattern, ErrorMessage: "want a list, not a command line"}
 	}
 	if f.Min != "" || f.Max != "" {

@@ -74,7 +74,7 @@ func (v Value) mayBeSeveral() bool {
 // refuseCommandLine reports a text with spaces in the place of a program and its arguments. As a single
 // value it would be the name of a program, and the step would only fail during the run.
 func (d *Decoder) refuseCommandLine(v Value, f Field) bool {
-	if !f.isCommand || v.Node.Kind != yaml.ScalarNode || d.isDeferred(v.Node) {
+	if !f.Command || v.Node.Kind != yaml.ScalarNode || d.isDeferred(v.Node) {
 		return false
 	}
 	if len(strings.Fields(v.Node.Value)) < 2 {

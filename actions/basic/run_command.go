@@ -58,6 +58,9 @@ their output are pending.
 A rollback cannot undo a command, and the run then needs manual attention, unless the
 step has undo or harmless.
 
+In the sandbox, the command is confined to the files of its simulated master. Where
+the kernel does not allow that, the plan says that it acts on this machine.
+
 The output may contain secrets, so it is neither logged nor reported unless
 log_output is set; expressions can use it. Secret variables are only allowed in
 stdin, because other users of the host can see argv and env.`,
@@ -202,7 +205,7 @@ func (a *RunCommand) Revert(ctx context.Context, h engine.Host) error {
 }
 
 func (a *RunCommand) command() engine.Command {
-	return engine.Command{Argv: a.Argv, Env: a.Env, Stdin: []byte(a.Stdin)}
+	return engine.Command{Argv: a.Argv, Env: a.Env, Stdin: []byte(a.Stdin), Confined: true}
 }
 
 func (a *RunCommand) run(ctx context.Context, exec func(context.Context, engine.Command) (engine.Output, error)) error {

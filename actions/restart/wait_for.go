@@ -90,7 +90,7 @@ func (a *WaitFor) Apply(ctx context.Context, h engine.Host) error {
 
 func (a *WaitFor) problem(ctx context.Context, p engine.Probe) string {
 	if len(a.Argv) > 0 {
-		if _, err := p.Query(ctx, engine.Command{Argv: a.Argv}); err != nil {
+		if _, err := p.Query(ctx, engine.Command{Argv: a.Argv, Confined: true}); err != nil {
 			return err.Error()
 		}
 		return ""

@@ -43,6 +43,8 @@ type Host struct {
 	served        map[server]*handshake // handshakes that are made before somebody asks for them
 	endHandshakes func()
 
+	confinement confinement
+
 	shells       shells
 	mu           sync.Mutex
 	lockSessions []*lockSession // closed with the connection
@@ -168,8 +170,13 @@ func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.O
 	if err := checkCommand(c); err != nil {
 		return engine.Output{Code: -1}, err
 	}
-	argv := c.Argv
+	argv, err := h.argvOf(ctx, c)
+	if err != nil {
+		return engine.Output{Code: -1}, fmt.Errorf("%s: %w", c, err)
+	}
+	program := c.Argv[0]
 	if c.Stdout != "" {
+		program = "sh"
 		argv = append([]string{"sh", "-c", redirectScript, "sh", h.Path(c.Stdout)}, argv...)
 	}
 	out, err := h.run(ctx, argv, c.Env, inputOf(c.Stdin), engine.MaxOutput, how)
@@ -177,7 +184,7 @@ func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.O
 		return out, fmt.Errorf("%s: %w", c, err)
 	}
 	if out.Code != 0 {
-		return out, &engine.ExitError{Command: c.String(), Code: out.Code, Stderr: display.Verbatim(tail(out, c.Mask)), NotStarted: notStarted(argv[0], out)}
+		return out, &engine.ExitError{Command: c.String(), Code: out.Code, Stderr: display.Verbatim(tail(out, c.Mask)), NotStarted: notStarted(program, out)}
 	}
 	return out, nil
 }

@@ -6,6 +6,8 @@
 // shipped renew playbook uses them, and what the control plane's components do
 // beside serving TLS and answering health checks.
 //
+// The commands of users' steps are confined to their master; see confine.go.
+//
 // The components authenticate each other with mutual TLS whenever their health
 // is requested: a member of etcd connects to its peers, the API server to etcd,
 // and the controller manager, the scheduler and the kubelet to the API server.
@@ -48,6 +50,7 @@ type Sandbox struct {
 type master struct {
 	name     string
 	root     string
+	program  string // see New
 	ports    ports
 	validFor time.Duration // of its certificates, from now on
 }
@@ -85,7 +88,7 @@ func New(dir, program string, validFor time.Duration) (*Sandbox, error) {
 	}
 	s := &Sandbox{Dir: dir, held: held}
 	for i, name := range names {
-		m := &master{name: name, root: filepath.Join(dir, name), validFor: validFor, ports: reserved[i]}
+		m := &master{name: name, root: filepath.Join(dir, name), program: program, validFor: validFor, ports: reserved[i]}
 		if err := m.writeFiles(cas, program); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}

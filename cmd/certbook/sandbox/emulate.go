@@ -33,6 +33,13 @@ func Emulate(name string, args []string, in io.Reader, out, errs io.Writer) int 
 		if since, err = time.Parse(time.RFC3339, args[1]); err == nil {
 			err = component(root, args[0], since, in)
 		}
+	case "confine":
+		code, err := confine(root, args, in, out, errs)
+		if err != nil {
+			fmt.Fprintln(errs, err)
+			return 1
+		}
+		return code
 	case "kubeadm":
 		err = kubeadm(root, args, out)
 	case "kubectl":
@@ -68,6 +75,9 @@ func crictl(root string, args []string, out io.Writer) error {
 		i := slices.IndexFunc(list, func(c container) bool { return c.ID == id })
 		if i < 0 {
 			return fmt.Errorf("no container %q", id)
+		}
+		if os.Getenv(machineEnv) != "" {
+			return askToStop(root, list[i])
 		}
 		return stop(list[i].Pid, grace(args))
 	}
@@ -116,6 +126,22 @@ func stop(pid int, grace time.Duration) error {
 		}
 	}
 	return syscall.Kill(pid, syscall.SIGKILL)
+}
+
+// askToStop has the kubelet stop a container, whose process a confined command cannot see, and waits for that.
+func askToStop(root string, c container) error {
+	if err := write(root, stopRequest(c.Name), nil, 0o600); err != nil {
+		return err
+	}
+	ticker := time.NewTicker(20 * time.Millisecond)
+	defer ticker.Stop()
+	for deadline := time.Now().Add(requestTimeout); time.Now().Before(deadline); <-ticker.C {
+		list, err := containers(root)
+		if err != nil || !slices.ContainsFunc(list, func(other container) bool { return other.ID == c.ID }) {
+			return err
+		}
+	}
+	return fmt.Errorf("container %s has not stopped", c.ID)
 }
 
 // getent knows one user, root: whoever runs the sandbox, as that user owns its files.

@@ -25,6 +25,9 @@ const tick = 200 * time.Millisecond
 // containerList is the file below a master's root with the present output of 'crictl ps -o json'.
 const containerList = "run/demo/crictl-ps.json"
 
+// stopRequest returns the file below a master's root that asks the kubelet to stop a component's container.
+func stopRequest(component string) string { return "run/demo/" + component + ".stop" }
+
 // container is what the emulated container runtime knows about a running process. It is
 // stored in a file below run/demo while the process runs.
 type container struct {
@@ -39,6 +42,7 @@ type container struct {
 // kubelet acts as the kubelet and container runtime of one master.
 type kubelet struct {
 	root     string
+	program  string // certbook, which acts as the components
 	ports    ports
 	old      bool                 // its API server has not been restarted for years
 	running  map[string]*exec.Cmd // by component
@@ -48,7 +52,10 @@ type kubelet struct {
 }
 
 func newKubelet(m *master) *kubelet {
-	return &kubelet{root: m.root, ports: m.ports, old: m.old(), running: map[string]*exec.Cmd{}, attempts: map[string]int{}, ended: make(chan string, 16)}
+	return &kubelet{
+		root: m.root, program: m.program, ports: m.ports, old: m.old(),
+		running: map[string]*exec.Cmd{}, attempts: map[string]int{}, ended: make(chan string, 16),
+	}
 }
 
 func containersDir(root string) string { return filepath.Join(root, "run/demo/containers") }
@@ -106,7 +113,8 @@ func (k *kubelet) sync() error {
 		}
 	}
 	for name, cmd := range k.running {
-		if !want[name] {
+		askedToStop := os.Remove(filepath.Join(k.root, stopRequest(name))) == nil
+		if !want[name] || askedToStop {
 			_ = cmd.Process.Signal(syscall.SIGTERM) // when it has ended already, ended tells
 		}
 	}
@@ -115,15 +123,11 @@ func (k *kubelet) sync() error {
 
 // start runs a component's process and records it as a container.
 func (k *kubelet) start(name, manifest string) error {
-	program, err := os.Executable()
-	if err != nil {
-		return err
-	}
 	since := time.Now()
 	if k.old && name == kube.APIServer && k.attempts[name] == 0 {
 		since = since.Add(ValidFor).AddDate(0, 0, -loopbackDays)
 	}
-	cmd := exec.Command(program, "demo-emulate", "component", manifest, since.Format(time.RFC3339))
+	cmd := exec.Command(k.program, "demo-emulate", "component", manifest, since.Format(time.RFC3339))
 	cmd.Env = append(os.Environ(), "CERTBOOK_ROOT="+k.root, "GOMAXPROCS=1") // More threads would only cost CPU time.
 	cmd.Env = append(cmd.Environ(), componentEnv+"=1")
 	cmd.Stderr = os.Stderr

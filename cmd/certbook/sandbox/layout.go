@@ -47,8 +47,8 @@ func (m *master) writeFiles(cas authorities, program string) error {
 		return err
 	}
 	for _, command := range []string{"kubeadm", "kubectl", "crictl", "systemctl", "getent"} {
-		text := fmt.Sprintf("#!/bin/sh\n# Emulated for certbook demo.\n%sexec %s demo-emulate %s \"$@\"\n",
-			shortcuts[command], script.Quote(program), command)
+		text := fmt.Sprintf("#!/bin/sh\n# Emulated for certbook demo.\n%sexec \"${%s-}\"%s demo-emulate %s \"$@\"\n",
+			shortcuts[command], machineEnv, script.Quote(program), command)
 		if err := write(m.root, "usr/bin/"+command, []byte(text), 0o755); err != nil {
 			return err
 		}
@@ -61,6 +61,9 @@ func (m *master) writeFiles(cas authorities, program string) error {
 		if err := os.MkdirAll(filepath.Join(m.root, dir), 0o755); err != nil {
 			return err
 		}
+	}
+	if err := prepareConfinement(m.root, program); err != nil {
+		return err
 	}
 	return os.Symlink("kubelet-client-2026.pem", filepath.Join(m.root, "var/lib/kubelet/pki/kubelet-client-current.pem"))
 }
