@@ -126,7 +126,7 @@ func findContainer(ctx context.Context, p engine.Probe, name string) (container,
 }
 
 func (c container) command(args ...string) engine.Command {
-	return engine.Command{Argv: slices.Concat([]string{c.tool}, args, []string{c.name})}
+	return engine.Command{Argv: slices.Concat([]string{c.tool}, args, []string{c.name}), Confined: true}
 }
 
 // stopGrace is how long the container of a static pod may take to stop.

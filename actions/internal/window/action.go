@@ -24,6 +24,8 @@ type maintenanceWindow struct {
 type state struct {
 	Open  bool   `expr:"open" json:"open" doc:"whether the window is open"`
 	Opens string `expr:"opens" json:"opens,omitempty" doc:"when it opens next, RFC 3339 with the offset of its zone; empty if it is open"`
+
+	TooLate bool `expr:"too_late" json:"too_late,omitempty" doc:"whether a certificate of Kubernetes on this host expires before then"`
 }
 
 // Spec describes the action maintenance-window. now is the controller's clock, and may be nil.
@@ -108,7 +110,6 @@ func (a *maintenanceWindow) Check(ctx context.Context, p engine.Probe) (engine.R
 		res.Outputs = state{Open: true}
 		return res, nil
 	}
-	res.Outputs = state{Opens: opens.Format(time.RFC3339)}
 	res.Postponed = whyClosed(c, now, opens.Format(openingLayout))
 
 	// The step reads the certificates itself, so that it needs no other step of the playbook.
@@ -119,6 +120,7 @@ func (a *maintenanceWindow) Check(ctx context.Context, p engine.Probe) (engine.R
 	if expiry, ok := read.Outputs.(certs.Expiry); ok {
 		res.Findings = expiringBefore(expiry, opens)
 	}
+	res.Outputs = state{Opens: opens.Format(time.RFC3339), TooLate: len(res.Findings) > 0}
 	return res, nil
 }
 

@@ -48,18 +48,18 @@ func needsRenewal(c certs.Certificate) bool {
 	return !harmless && !unusedAndForeign
 }
 
-// reportOtherHosts adds the finding for hosts that wait for a window which a step has judged on another
-// host, as with once. It uses what check-expiry has read there.
+// reportOtherHosts adds the finding for certificates that only check-expiry has read: those of hosts that wait
+// for a window which was judged on another host, as with once, and the other certificates of a site.
 func reportOtherHosts(rep *engine.Report) {
 	var opens time.Time
-	judged := map[string]bool{}
+	reported := map[string]bool{}
 	for host, steps := range rep.Steps {
 		for _, step := range steps {
 			s, ok := step.Outputs.(state)
 			if !ok {
 				continue
 			}
-			judged[host] = true
+			reported[host] = reported[host] || s.TooLate
 			if t, err := time.Parse(time.RFC3339, s.Opens); err == nil && step.Postponed != "" && t.After(opens) {
 				opens = t
 			}
@@ -69,7 +69,7 @@ func reportOtherHosts(rep *engine.Report) {
 		return
 	}
 	for host, steps := range rep.Steps {
-		if expiry, ok := lastExpiry(steps); ok && !judged[host] {
+		if expiry, ok := lastExpiry(steps); ok && !reported[host] {
 			rep.Hosts[host].Findings = append(rep.Hosts[host].Findings, expiringBefore(expiry, opens)...)
 		}
 	}
