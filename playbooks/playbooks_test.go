@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 
 	"certbook/schema"
@@ -19,7 +20,11 @@ func TestIncluded(t *testing.T) {
 		require.NoError(t, err)
 		for _, play := range book.Plays {
 			for _, s := range play.Steps {
-				list = append(list, fmt.Sprint(play.Name.Value, " ", s.ID.Value, " ", s.When, " ", s.With))
+				step := fmt.Sprint(play.Name.Value, " ", s.ID.Value, " ", s.When, " ", s.With)
+				for written, id := range s.ID.Pos.Source.StepIDs { // The compiler does this for a file that is included with a name.
+					step = strings.ReplaceAll(step, "steps."+written+".", "steps."+id+".")
+				}
+				list = append(list, step)
 			}
 			for _, place := range play.Places {
 				list = append(list, fmt.Sprint(place.Name, " ", place.Previous, " ", place.When, " ", place.With))

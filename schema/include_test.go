@@ -127,7 +127,7 @@ func TestBrokenIncludes(t *testing.T) {
 		"{include: [a]}":                 {`p.yaml:7:19: want text, not a list`},
 		"{include: .}":                   {`p.yaml:7:19: include: . is a directory; use the path of the YAML file in it`},
 		"{include: drain.yaml, as: A-b}": {`p.yaml:7:35: as: want lower case letters, digits and _, beginning with a letter, not "A-b"`},
-		"{include: drain.yaml, id: x}":   {`p.yaml:7:31: unknown key "id" (known: include, as)`},
+		"{include: drain.yaml, id: x}":   {`p.yaml:7:31: unknown key "id" (known: include, as, when)`},
 		"{include: drain.yaml}\n      - {include: drain.yaml}": {
 			`p.yaml:8:19: drain.yaml is already included (at p.yaml:7:19); to include it again, name these steps: {include: FILE, as: NAME}`},
 		"{id: wait, action: x}\n      - {include: drain.yaml}": {`drain.yaml:5:10: duplicate step id "wait" (first at p.yaml:7:14) (included at p.yaml:8:19)`},

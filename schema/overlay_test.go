@@ -258,10 +258,10 @@ func TestBrokenOverlays(t *testing.T) {
 			{"10:16", `off: write the reason for disabling step "g", in a few words; to run the step, remove off`},
 			{"11:17", `off: write the reason for disabling step "h", in a few words; to run the step, remove off`}}},
 		{"insert nowhere or twice", head + "insert:\n- {steps: []}\n- {before: a, after: b, steps: []}\n- {before: a}\n", []mistake{
-			{"4:3", `insert: give one of before, after and finally`}, {"5:3", `insert: give one of before, after and finally`}, {"6:3", `insert: give either steps or plays`}}},
+			{"4:3", `insert: give one of at, before, after and finally`}, {"5:3", `insert: give one of at, before, after and finally`}, {"6:3", `insert: give either steps or plays`}}},
 		{"insert both", head + "insert:\n- {after: a, steps: [], plays: []}\n- {finally: a, plays: []}\n- {finally: a, after: b, steps: []}\n", []mistake{
 			{"4:3", `insert: give either steps or plays`}, {"5:16", `insert: finally of a play takes steps; to add a play, use before or after`},
-			{"6:3", `insert: give one of before, after and finally`}}},
+			{"6:3", `insert: give one of at, before, after and finally`}}},
 		{"the same play twice", head + "insert:\n- {after: a, plays: [{name: p, hosts: h, steps: [{id: x, action: y}]}]}\n- {before: a, plays: [{name: p, hosts: h, steps: [], finally: [{id: x, action: y}]}]}\n", []mistake{
 			{"5:30", `duplicate play name "p" (first at doc.yaml:4:29)`}, {"5:69", `duplicate step id "x" (first at doc.yaml:4:55)`}}},
 		{"the same id twice", head + "insert:\n- {before: a, steps: [{id: x, action: y}, {id: x, action: y}]}\n- {before: b, steps: [{id: x, action: y}, {id: X, action: y}]}\n", []mistake{
