@@ -3,6 +3,7 @@ package engine_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"certbook/engine"
@@ -110,6 +111,35 @@ func TestResumedRunFinishesOnlyItsHalfDoneHost(t *testing.T) {
 		require.NoError(t, rep.Err)
 		require.Equal(t, "m2 set b, m2 say undrain, m1 say m1+m2-false", did, place)
 		require.Contains(t, rep.Postponed(), "m3", place)
+	}
+}
+
+// TestDrainedHostIsUndrainedAfterAnyKill kills a run at each of its events, and resumes it in a closed window.
+func TestDrainedHostIsUndrainedAfterAnyKill(t *testing.T) {
+	whole := newWorld()
+	site{windowAt: schema.BeforeRun}.run(t.Context(), t, whole, nil)
+	for last := range whole.events {
+		w := newWorld()
+		ctx, kill := context.WithCancel(t.Context())
+		var past engine.Past
+		w.emit = func(e engine.Event) error {
+			if len(w.events) > last+1 {
+				kill()
+				return context.Canceled
+			}
+			past.Add(e)
+			return nil
+		}
+		_, first := site{windowAt: schema.BeforeRun}.run(ctx, t, w, nil)
+		kill()
+		w.emit = nil
+		rep, second := site{closed: true, windowAt: schema.BeforeRun}.run(t.Context(), t, w, &past)
+		did := first + " | " + second
+		require.NoError(t, rep.Err, did)
+		for _, host := range []string{"m1", "m2", "m3"} {
+			require.LessOrEqual(t, strings.LastIndex(did, host+" say drain"), strings.LastIndex(did, host+" say undrain"), did)
+			require.Equal(t, w.keys[host+"/a"], w.keys[host+"/b"], "%s is half done: %s", host, did)
+		}
 	}
 }
 

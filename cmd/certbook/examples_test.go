@@ -46,7 +46,7 @@ func (s customized) certbook(t *testing.T, command string, args ...string) (code
 // each of them and in the renewal itself.
 func TestCustomizations(t *testing.T) {
 	t.Parallel()
-	s := newCustomized(t, "silence", "drain", "notify")
+	s := newCustomized(t, "drain", "silence", "notify")
 	code, out, calls := s.certbook(t, "plan")
 	require.Zero(t, code)
 	require.Equal(t, []string{""}, calls, "a plan runs no program of a document, and sends nothing")
@@ -81,14 +81,14 @@ func TestCustomizations(t *testing.T) {
 	code, out, calls = s.certbook(t, "run", "--yes", "-f", fails)
 	require.Equal(t, 1, code, "no command or request spoils the rollback")
 	require.Contains(t, out, "m1: fails: injected\n")
-	require.Equal(t, []string{"drain m1", "silence m1 for 4h0m0s", "DELETE /api/v2/silence/1-2", "uncordon m1", "renew has failed on m1"}, calls)
+	require.Equal(t, []string{"drain m1", "silence m1 for 4h0m0s", "uncordon m1", "DELETE /api/v2/silence/1-2", "renew has failed on m1"}, calls)
 
 	// Nobody answers the webhook: that is reported, and the renewal stands.
 	s.breaks(t, "chat", true)
 	code, out, calls = s.certbook(t, "run", window("2026-01-18 03:00")...)
 	require.Equal(t, 3, code)
 	require.Contains(t, out, "m1: step tell has failed: POST 127.0.0.1:")
-	require.Equal(t, []string{"drain m1", "silence m1 for 4h0m0s", "DELETE /api/v2/silence/1-2", "uncordon m1", "renew has changed m1"}, calls)
+	require.Equal(t, []string{"drain m1", "silence m1 for 4h0m0s", "uncordon m1", "DELETE /api/v2/silence/1-2", "renew has changed m1"}, calls)
 
 	code, _, calls = s.certbook(t, "run", "--yes")
 	require.Zero(t, code)

@@ -32,6 +32,12 @@ groups: {masters: {hosts: [m1]}, workers: {hosts: [down, up]}}
 	before := files()
 
 	said := s.exits(t, 0, append(run, "--yes", "--limit", "!down", "-f", "../../playbooks/examples/window/overlay.yaml", "--set", "at=2026-01-05 12:00")...)
+	require.Contains(t, said, "the maintenance window opens next")
+	require.Equal(t, before, files())
+
+	byID := s.dir + "/by-id.yaml"
+	nodetest.Put(t, byID, "version: 1\ninsert: [{before: gate, steps: [{id: later, action: postpone, with: {reason: later}}]}]\n", 0o600)
+	said = s.exits(t, 0, append(run, "--yes", "--limit", "!down", "-f", byID)...)
 	require.Contains(t, said, "workers wait for a run that")
 	require.Equal(t, before, files())
 
