@@ -1,0 +1,263 @@
+package resume_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"certbook/engine/internal/resume"
+
+	"github.com/stretchr/testify/require"
+)
+
+// row is a row of the table in docs/resuming.md, with examples of it.
+type row struct {
+	earlier, resumed string
+	examples         []example
+}
+
+// example is a play on the host m1. The verdict is that on its step with the ID "it".
+type example struct {
+	name    string
+	steps   []resume.Step
+	finally []resume.Step
+	want    resume.Verdict
+}
+
+// The kinds of steps.
+var (
+	change      = resume.Definition{Idempotent: true}
+	check       = resume.Definition{Idempotent: true, ReadOnly: true}
+	window      = resume.Definition{Idempotent: true, ReadOnly: true, MayPostpone: true}
+	command     = resume.Definition{IsCommand: true, ActsEachTime: true}
+	withCreates = resume.Definition{IsCommand: true, Idempotent: true}
+)
+
+// The following functions return what the logs say about a step that began at a time.
+
+func ended(status resume.Status, at int) resume.History {
+	return resume.History{Reached: true, Status: status, Times: resume.Times{ResultAt: at + 1, PassedAt: at + 1}}
+}
+
+func ranHarmlessly(at int) resume.History {
+	h := ended(resume.Changed, at)
+	h.IntentAt = at
+	return h
+}
+
+func changed(at int, targets ...resume.Target) resume.History {
+	h := ranHarmlessly(at)
+	h.Applied = true
+	h.Targets = targets
+	return h
+}
+
+func failed(at int) resume.History {
+	h := changed(at)
+	h.Status = resume.Unfinished
+	h.Failed = true
+	return h
+}
+
+func cutOff(at int) resume.History {
+	return resume.History{Reached: true, Applied: true, Uncertain: true, Times: resume.Times{IntentAt: at}}
+}
+
+func reverted(h resume.History, at int) resume.History {
+	h.Applied = false
+	h.Reverted = true
+	h.UndoneAt = at
+	return h
+}
+
+func revertFailed(h resume.History, at int) resume.History {
+	h.Uncertain = true
+	h.UndoneAt = at
+	return h
+}
+
+func step(id string, d resume.Definition, h resume.History) resume.Step {
+	d.Name = id
+	return resume.Step{ID: id, Definition: d, History: h}
+}
+
+func reading(name string, d resume.Definition) resume.Definition {
+	d.Reads = []string{name}
+	return d
+}
+
+// halfway returns the steps and a later change that was cut off, so that the operation has built on them.
+func halfway(steps ...resume.Step) []resume.Step {
+	return append(steps, step("later", change, cutOff(50)))
+}
+
+func table() []row {
+	node := resume.Target{Subject: "node m1"}
+	file := resume.Target{Subject: "flag", Path: "/run/flag"}
+	harmlessCutOff := cutOff(10)
+	harmlessCutOff.Applied = false
+	revertedInput := step("input", change, reverted(changed(5), 30))
+	cleanUp := func(targets ...resume.Target) []resume.Step {
+		return []resume.Step{step("clean_up", change, changed(60, targets...))}
+	}
+	// After the play, a step is left that no attempt has reached.
+	thenMore := func(steps ...resume.Step) []resume.Step { return append(steps, step("next", change, resume.History{})) }
+
+	return []row{
+		{"Its condition was false.", "It stays skipped.", []example{
+			{"a change", halfway(step("it", change, ended(resume.Skipped, 10))), nil, resume.Skip},
+			{"a check", halfway(step("it", check, ended(resume.Skipped, 10))), nil, resume.Skip},
+		}},
+		{"A change or a command has finished.", "It does not run again. Later steps see its result from the log.", []example{
+			{"a change", thenMore(step("it", change, changed(10))), nil, resume.Skip},
+			{"a change with nothing to do", halfway(step("it", change, ended(resume.OK, 10))), nil, resume.Skip},
+			{"a command", thenMore(step("it", command, changed(10))), nil, resume.Skip},
+			{"a harmless command", thenMore(step("it", command, ranHarmlessly(10))), nil, resume.Skip},
+		}},
+		{
+			"A check, query, wait, question or `GET` has finished.",
+			"It runs again, and stops the run if it fails now. Expressions still see its first result.",
+			[]example{{"a check", halfway(step("it", check, ended(resume.OK, 10))), nil, resume.Recheck}},
+		},
+		{"A change has failed, was cut off or was reverted.", "It does what is left.", []example{
+			{"failed", thenMore(step("it", change, failed(10))), nil, resume.Rerun},
+			{"cut off", thenMore(step("it", change, cutOff(10))), nil, resume.Rerun},
+			{"reverted", halfway(step("it", change, reverted(changed(10), 60))), nil, resume.Run},
+			{"half reverted", thenMore(step("it", change, revertFailed(changed(10), 60))), nil, resume.Rerun},
+		}},
+		{"A command has failed or was undone.", "It runs again.", []example{
+			{"failed", thenMore(step("it", command, failed(10))), nil, resume.Rerun},
+			{"undone", halfway(step("it", command, reverted(changed(10), 60))), nil, resume.Run},
+		}},
+		{
+			"A command has finished, and a rollback could not undo it.",
+			"It runs again only if it reads the result of a step that was reverted.",
+			[]example{
+				{"it reads nothing", thenMore(revertedInput, step("it", command, changed(10))), nil, resume.Skip},
+				{"it reads that step", thenMore(revertedInput, step("it", reading("input", command), changed(10))), nil, resume.Rerun},
+			},
+		},
+		{
+			"A command was cut off, or its `undo` has failed.",
+			"[You decide](#what-only-you-can-decide), unless it is `harmless` or has `creates`.",
+			[]example{
+				{"cut off", thenMore(step("it", command, cutOff(10))), nil, resume.AskUser},
+				{"its undo has failed", thenMore(step("it", command, revertFailed(changed(10), 30))), nil, resume.AskUser},
+				{"harmless", thenMore(step("it", command, harmlessCutOff)), nil, resume.Rerun},
+				{"with creates", thenMore(step("it", withCreates, cutOff(10))), nil, resume.Rerun},
+			},
+		},
+		{
+			"A `harmless` command was cut off, or `finally` has run after it.",
+			"It runs again, because `finally` may have taken it back. For example, a node that was uncordoned is drained again.",
+			[]example{
+				{"cut off", thenMore(step("it", command, harmlessCutOff)), nil, resume.Rerun},
+				{"finally has run", halfway(step("it", command, ranHarmlessly(10))), cleanUp(), resume.Rerun},
+			},
+		},
+		{"A change has finished, and `finally` has changed the same thing since.", "It is made again.", []example{
+			{"the same subject", halfway(step("it", change, changed(10, node))), cleanUp(node), resume.Rerun},
+			{"its file", halfway(step("it", change, changed(10, file))), cleanUp(resume.Target{Subject: "rm /run/flag"}), resume.Rerun},
+			{"something else", halfway(step("it", change, changed(10, file))), cleanUp(node), resume.Skip},
+		}},
+		{
+			"`postpone` has let the host pass.",
+			"It does not stop a host that is half done, even if the maintenance window has closed.",
+			// The step runs only to warn. The engine ignores its postponement because of PlayDecision.HasChanges.
+			[]example{{"a window", halfway(step("it", window, ended(resume.OK, 10))), nil, resume.Run}},
+		},
+	}
+}
+
+func operation(steps, finally []resume.Step) resume.Operation {
+	host := resume.HostPlay{Host: "m1", Steps: steps, Finally: finally}
+	return resume.Operation{Plays: []resume.Play{{Name: "p", Batches: [][]resume.HostPlay{{host}}}}}
+}
+
+var it = resume.StepKey{Host: "m1", Step: "it"}
+
+func TestVerdicts(t *testing.T) {
+	for _, row := range table() {
+		require.NotEmpty(t, row.examples, row.earlier)
+		for _, e := range row.examples {
+			decisions := resume.Decide(operation(e.steps, e.finally))
+			got := decisions.Steps[it]
+			require.Equal(t, e.want, got.Verdict, "%s (%s)", row.earlier, e.name)
+			require.Equal(t, e.want == resume.AskUser, len(decisions.Questions) > 0, "%s (%s)", row.earlier, e.name)
+			if e.want == resume.Skip || e.want == resume.Recheck {
+				require.True(t, got.KeepsResult, "%s (%s)", row.earlier, e.name)
+			}
+		}
+	}
+}
+
+// TestManualHasTheSameRows compares the table above with the one that users read.
+func TestManualHasTheSameRows(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/resuming.md")
+	require.NoError(t, err)
+	_, rest, found := strings.Cut(string(page), "| step in the earlier attempt | in the resumed run |\n|---|---|\n")
+	require.True(t, found, "docs/resuming.md has no table of the steps")
+	documented, _, _ := strings.Cut(rest, "\n\n")
+
+	var tested []string
+	for _, row := range table() {
+		tested = append(tested, "| "+row.earlier+" | "+row.resumed+" |")
+	}
+	require.Equal(t, tested, strings.Split(documented, "\n"))
+}
+
+// TestStepsAfterTheLastChangeRunAnew checks the rule above the table: history only counts up to the last change.
+func TestStepsAfterTheLastChangeRunAnew(t *testing.T) {
+	for name, earlier := range map[string][]resume.Step{
+		"an unchanged host": nil,
+		"after a change":    {step("first", change, changed(5))},
+	} {
+		steps := append(earlier, step("it", check, ended(resume.Skipped, 10)), step("next", change, resume.History{}))
+		require.Equal(t, resume.StepDecision{Verdict: resume.Run}, resume.Decide(operation(steps, nil)).Steps[it], name)
+	}
+}
+
+func TestAnswers(t *testing.T) {
+	named := []string{"m1/it"}
+	for name, c := range map[string]struct {
+		step        resume.Step
+		again, done []string
+		want        resume.Verdict
+		unused      bool
+	}{
+		"a command has had its effect":   {step("it", command, cutOff(10)), nil, named, resume.MarkDone, false},
+		"a command has had no effect":    {step("it", command, cutOff(10)), named, nil, resume.Rerun, false},
+		"both answers are none":          {step("it", command, cutOff(10)), named, named, resume.AskUser, true},
+		"a check is not to be repeated":  {step("it", check, ended(resume.OK, 10)), nil, named, resume.Skip, false},
+		"a query is to give a new value": {step("it", check, ended(resume.OK, 10)), named, nil, resume.Rerun, false},
+		"the host knows about a change":  {step("it", change, cutOff(10)), nil, named, resume.Rerun, true},
+		"a skipped step has never run":   {step("it", command, ended(resume.Skipped, 10)), named, nil, resume.Skip, true},
+	} {
+		op := operation(halfway(c.step), nil)
+		op.Again, op.Done = c.again, c.done
+		decisions := resume.Decide(op)
+		require.Equal(t, c.want, decisions.Steps[it].Verdict, name)
+		require.Equal(t, c.unused, len(decisions.UnusedAnswers) > 0, name)
+	}
+}
+
+func TestPlays(t *testing.T) {
+	done := resume.HostPlay{Host: "m1", Steps: []resume.Step{step("it", change, changed(10))}, LoggedDone: true}
+	withFindings := done
+	withFindings.HasFindings = true
+	open := resume.HostPlay{Host: "m1", Steps: halfway(), Finally: []resume.Step{step("clean_up", change, resume.History{})}}
+	other := resume.HostPlay{Host: "m2", Steps: halfway()}
+	for name, c := range map[string]struct {
+		batch []resume.HostPlay
+		want  resume.PlayDecision
+	}{
+		"done":                   {[]resume.HostPlay{done}, resume.PlayDecision{HasChanges: true, StepsEnded: true, Omit: true}},
+		"done, with findings":    {[]resume.HostPlay{withFindings}, resume.PlayDecision{HasChanges: true, StepsEnded: true}},
+		"cut off before finally": {[]resume.HostPlay{open}, resume.PlayDecision{HasChanges: true, Revertible: true, OwesFinally: true}},
+		"its batch is half done": {[]resume.HostPlay{done, other}, resume.PlayDecision{HasChanges: true, Revertible: true}},
+	} {
+		play := resume.Play{Name: "p", RollsBackBatch: true, Batches: [][]resume.HostPlay{c.batch}}
+		decisions := resume.Decide(resume.Operation{Plays: []resume.Play{play}})
+		require.Equal(t, c.want, decisions.Plays[resume.PlayKey{Host: "m1", Play: "p"}], name)
+	}
+}
