@@ -10,6 +10,10 @@
 // arguments. It returns all errors together and connects to no host. [Runner]
 // connects to the hosts; only a run can fail because of a machine or the network.
 //
+// The names of the files begin with their stage: compile, plan, run, resume and rollback. Those that
+// begin with log define the events, and fold them into the state that reports, resumed runs and
+// rollbacks read. docs/architecture.md says where to start in each.
+//
 // # The step loop
 //
 // [Action] has a Check method, which gets a read-only [Probe] and returns the
@@ -83,12 +87,14 @@
 //
 // # Resuming a run
 //
-// A run and its resumes are one operation. [Past] holds the facts in their logs, and
-// [Plan.Remaining] gives each step on each host a verdict. Everything up to the last step that
-// has acted on a host is decided: conditions are not evaluated again, and results stand. Steps
-// that only ask run again, as gates, but expressions see their first result. What was cut off,
+// A run and the runs that resume it are the attempts of one operation. [Past] holds the facts in their
+// logs. From these, [Plan.Remaining] decides for each step on each host whether to run it, skip it, check
+// it again, or ask the user ([Plan.Undecided]). Package engine/internal/resume makes these decisions.
+//
+// Up to the last step that has acted on a host, conditions are not evaluated again, and expressions see
+// the results from the log. Read-only steps run again, so that they can stop the run. What was cut off,
 // reverted or taken back by finally is repeated, except a command whose effect nobody has seen
-// ([Repeater], [Plan.Undecided]). The rest runs as in a new run. docs/resuming.md has the cases.
+// ([Repeater]). The later steps run as in a new run. docs/resuming.md has the cases.
 //
 // Once the run has come as far as the earlier attempts, a rollback includes their steps
 // ([Restorer]). [Plan.Undoing] adds the same to a run that rolls the operation back later.
