@@ -244,6 +244,14 @@ func (x *execution) forEachHost(names []string, work func(*hostState)) {
 		forks = defaultForks
 	}
 	slots := make(chan struct{}, forks)
+	if len(names) == 1 { // Starting a goroutine and growing its stack for each step would only cost time.
+		h := x.hosts[names[0]]
+		slots <- struct{}{}
+		h.slots = slots
+		work(h)
+		<-slots
+		return
+	}
 	var wg sync.WaitGroup
 	for _, name := range names {
 		slots <- struct{}{}

@@ -267,8 +267,10 @@ func (s *stepRun) addOutputs(e *Event, res Result) {
 	if canBeAskedAgain && !s.keepsLoggedResult {
 		e.Digest = s.digest(s.plan.Run.ID, res)
 	}
-	e.Outputs = publicOutputs(res)
-	if !isEvidence {
+	if isEvidence {
+		e.Outputs = publicOutputs(res)
+	} else if len(s.plan.outputs) > 0 { // The log only gets the outputs that some expression may read.
+		e.Outputs = publicOutputs(res)
 		maps.DeleteFunc(e.Outputs, func(name string, _ any) bool { return !s.plan.outputs[name] })
 	}
 }

@@ -116,6 +116,9 @@ func (s *secrets) mask(text string) (masked string, found int) {
 // clean returns a text without secrets and without anything that looks like one, and
 // how many it removed. key is the text's key in a mapping, otherwise "".
 func (s *secrets) clean(key, text string) (cleaned string, found int) {
+	if text == "" { // Most fields of an event are empty.
+		return "", 0
+	}
 	text, found = s.mask(text)
 	text, more := schema.Scrub(key, text)
 	return text, found + more

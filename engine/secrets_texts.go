@@ -35,8 +35,11 @@ func mapTexts(v reflect.Value, key string, f func(key, text string) string) (_ r
 			change(func(out reflect.Value) { out.SetString(text) })
 		}
 	case reflect.Struct:
+		if v.Type() == reflect.TypeFor[time.Time]() {
+			break
+		}
 		for i := range v.NumField() {
-			if v.Field(i).CanInterface() && v.Type() != reflect.TypeFor[time.Time]() {
+			if v.Field(i).CanInterface() {
 				if field, ok := mapTexts(v.Field(i), "", f); ok {
 					change(func(out reflect.Value) { out.Field(i).Set(field) })
 				}

@@ -16,6 +16,9 @@ func scrub(e engine.Event) (clean engine.Event, secrets, cut int) {
 	e.Outputs = nil
 	secrets = e.Redacted
 	clean = engine.MapTexts(e, func(key, text string) string {
+		if text == "" { // Most fields of an event are empty.
+			return ""
+		}
 		text, found := schema.Scrub(key, text)
 		secrets += found
 		if len(text) > MaxText {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
 )
 
@@ -87,6 +88,17 @@ func (b *limitedBuffer) Write(p []byte) (int, error) {
 		b.truncate(fmt.Errorf("printed more than %d bytes", b.limit))
 	}
 	return len(p), nil
+}
+
+// copyBuffers has the buffers through which the output of local programs is read.
+var copyBuffers = sync.Pool{New: func() any { return new([32 << 10]byte) }}
+
+// ReadFrom implements io.ReaderFrom. Without it, io.Copy would allocate two large buffers for each command.
+func (b *limitedBuffer) ReadFrom(r io.Reader) (int64, error) {
+	buffer := copyBuffers.Get().(*[32 << 10]byte)
+	defer copyBuffers.Put(buffer)
+	// The wrappers hide ReadFrom and WriteTo, which io.CopyBuffer would call instead of using the buffer.
+	return io.CopyBuffer(struct{ io.Writer }{b}, struct{ io.Reader }{r}, buffer[:])
 }
 
 // truncate ignores further output. The caller holds the lock.
