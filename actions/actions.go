@@ -8,7 +8,7 @@ package actions
 
 import (
 	"context"
-	"slices"
+	"sync"
 	"time"
 
 	"certbook/actions/basic"
@@ -145,12 +145,12 @@ func Registry(c Context) engine.Registry {
 	}
 }
 
-// general are the actions that also have a use without access to the keys of a control plane.
-var general = []string{"confirm", "assert", "backup-dir", "restore-dir", "prune-kept", "copy-file", "write-file", "restart-service", "wait-for", "postpone", "maintenance-window", "http-request", "run-command"}
+// builtIn is the registry for looking up what an action is. Building it takes too long to do that for each step.
+var builtIn = sync.OnceValue(func() engine.Registry { return Registry(Context{}) })
 
 // NeedRoot reports whether an action reads the keys of a control plane, which only root may do.
 // Programs of the user are not known to do that.
 func NeedRoot(action string) bool {
-	_, known := Registry(Context{})[action]
-	return known && !slices.Contains(general, action)
+	spec, known := builtIn()[action]
+	return known && spec.Scope != engine.ScopeAnyHost
 }

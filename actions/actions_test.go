@@ -29,6 +29,6 @@ func TestNeedRoot(t *testing.T) {
 			without = append(without, name)
 		}
 	}
-	require.Len(t, without, 12)
+	require.Len(t, without, 13)
 	require.False(t, actions.NeedRoot("a-program"))
 }

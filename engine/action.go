@@ -178,6 +178,17 @@ type Spec struct {
 	Doc       string                 // paragraphs: what it guarantees and what it refuses
 	Example   string                 // YAML of one step
 
+	// Scope says on which kind of host the action works, and whether it needs root there.
+	Scope Scope
+
+	// ChangesObjects is set if Apply changes objects in the cluster instead of files on the host.
+	// 'certbook rollback' then has to revert the step itself, because restoring the files does not.
+	ChangesObjects bool
+
+	// RestartsKubernetes is for a [Follower]. It reports whether a step with these changes has restarted
+	// Kubernetes itself, which 'certbook rollback' restarts anyway. It may be nil.
+	RestartsKubernetes func([]Change) bool
+
 	// Conclude adds to a report what follows from the outputs on all hosts together. It may be nil.
 	Conclude func(*Report)
 
@@ -188,6 +199,19 @@ type Spec struct {
 	Program string // the file that implements such an action
 	SHA256  string // and its hash, which a resumed run compares
 }
+
+// Scope says on which kind of host an action works. 'certbook rollback' concludes from it what a host is,
+// and so what it has to restart and check there.
+type Scope int
+
+// The scopes. All but ScopeAnyHost need root, because they read the keys of a control plane.
+const (
+	ScopeNode          Scope = iota // a master or a worker
+	ScopeEtcd                       // a member of an etcd that runs as a systemd unit
+	ScopeSiteService                // a host with one of the site's own services, such as a load balancer
+	ScopeAnyHostAsRoot              // any host
+	ScopeAnyHost                    // any host, as any user
+)
 
 // Effect says what an action changes on a host.
 type Effect int

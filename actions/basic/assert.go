@@ -20,6 +20,7 @@ type Assert struct {
 func AssertSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &Assert{} },
+		Scope:   engine.ScopeAnyHost,
 		Summary: "fail unless an expression is true",
 		Doc:     `Reads and changes nothing on the host. In a plan, an assertion about the result of a step that would make changes is shown as pending.`,
 		Example: `- id: no_expired_ca

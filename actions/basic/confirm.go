@@ -23,6 +23,7 @@ func ConfirmSpec(ask func(ctx context.Context, question string) (bool, error)) e
 		Effect:  engine.Waits,
 		Verb:    "ask for",
 		Object:  "confirmation",
+		Scope:   engine.ScopeAnyHost,
 		Summary: "ask for confirmation before continuing",
 		Doc:     `Asks on the terminal, and fails unless the answer is yes. With --yes it does not ask; without a terminal and without --yes it fails.`,
 		Example: `- id: go_on

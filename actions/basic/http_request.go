@@ -58,6 +58,7 @@ func HTTPRequestSpec() engine.Spec {
 		Anywhere: true,
 		Verb:     "send",
 		Object:   "request",
+		Scope:    engine.ScopeAnyHost,
 		Summary:  "send an HTTP request from the controller",
 		Doc: `The controller sends the request, not the host, once for each host of the play. The
 hosts need neither curl nor access to the server. A plan sends nothing; it names the

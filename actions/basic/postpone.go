@@ -17,6 +17,7 @@ func PostponeSpec() engine.Spec {
 	return engine.Spec{
 		New:       func(engine.Workspace) engine.Action { return &Postpone{} },
 		Postpones: true,
+		Scope:     engine.ScopeAnyHost,
 		Summary:   "end the play on this host without an error, and leave the rest to a later run",
 		Doc: `For days and times, use maintenance-window. For any other reason to wait, give this step a condition (when). If it is true, the other steps of the play are skipped on this host, except those in finally. The reason is in the plan and in the report, and the exit code is 0. Later plays run as usual.
 

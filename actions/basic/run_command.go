@@ -48,6 +48,7 @@ func RunCommandSpec() engine.Spec {
 		Anywhere: true,
 		Verb:     "run",
 		Object:   "command",
+		Scope:    engine.ScopeAnyHost,
 		Summary:  "run a program",
 		Doc: `Passes argv to the program unchanged; nothing is expanded. The command runs on the
 host, or on the machine that the step names with on, once per attempt, unless the

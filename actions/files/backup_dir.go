@@ -45,6 +45,7 @@ func BackupDirSpec() engine.Spec {
 		Outputs: Backup{},
 		Verb:    "back up",
 		Object:  "path",
+		Scope:   engine.ScopeAnyHost,
 		Summary: "back up a directory tree, verified by hash",
 		Doc: `Makes a full recursive copy on the host, with mode, owner, times, links and
 extended attributes, in a new directory (0700) for each run. The copy cannot be

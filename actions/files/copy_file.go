@@ -62,6 +62,7 @@ func CopyFileSpec(exchange string) engine.Spec {
 		New:     func(w engine.Workspace) engine.Action { return &CopyFile{exchange: exchange, workspace: w} },
 		Verb:    "write",
 		Object:  "file",
+		Scope:   engine.ScopeAnyHost,
 		Summary: "copy a file on the host, or between host and controller",
 		Doc: `Replaces dest atomically. Owner and mode are preserved unless set. The replaced
 file is saved for a rollback. A file may have any size, except with merge or from

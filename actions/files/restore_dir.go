@@ -29,6 +29,7 @@ func RestoreDirSpec() engine.Spec {
 		New:     func(w engine.Workspace) engine.Action { return &RestoreDir{workspace: w} },
 		Verb:    "restore",
 		Object:  "file",
+		Scope:   engine.ScopeAnyHost,
 		Summary: "restore a directory from a backup",
 		Doc:     `Compares both trees by hash, mode and owner, and replaces the files that differ, each atomically. Restored files get the current time, so that restart-container restarts the processes that read them. Files that are not in the backup are not removed.`,
 		Example: `- id: restore

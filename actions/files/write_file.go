@@ -24,6 +24,7 @@ func WriteFileSpec() engine.Spec {
 		},
 		Verb:    "write",
 		Object:  "file",
+		Scope:   engine.ScopeAnyHost,
 		Summary: "write a text to a file on the host",
 		Doc: `Replaces dest atomically. Owner and mode are preserved unless set. The replaced
 file is saved for a rollback. 'certbook plan --diff' shows how the text changes.

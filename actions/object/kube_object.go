@@ -62,11 +62,13 @@ type Object struct {
 // KubeObjectSpec describes the action kube-object.
 func KubeObjectSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(w engine.Workspace) engine.Action { return &KubeObject{workspace: w} },
-		Outputs: Object{},
-		Verb:    "change",
-		Object:  "object",
-		Summary: "create, change, delete or read an object of the cluster",
+		New:            func(w engine.Workspace) engine.Action { return &KubeObject{workspace: w} },
+		Outputs:        Object{},
+		Verb:           "change",
+		Object:         "object",
+		Scope:          engine.ScopeAnyHostAsRoot,
+		ChangesObjects: true,
+		Summary:        "create, change, delete or read an object of the cluster",
 		Doc: `Uses kubectl (1.18 or later) and admin.conf on the host. The API server compares the
 object with the manifest (server-side apply as a dry run); if they are the same, there is
 nothing to do. Fields that the manifest does not have remain as they are.

@@ -35,6 +35,7 @@ func PruneKeptSpec() engine.Spec {
 		New:     func(engine.Workspace) engine.Action { return &PruneKept{} },
 		Verb:    "remove",
 		Object:  "old backup",
+		Scope:   engine.ScopeAnyHost,
 		Summary: "remove old backups and replaced files, which contain private keys",
 		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules as this action. Use this action on hosts where runs no longer change anything. A run whose files are removed can no longer be rolled back. Only directories that Certbook created are removed.
 

@@ -50,11 +50,12 @@ type Restarts struct {
 // RestartContainerSpec describes the action restart-container.
 func RestartContainerSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(w engine.Workspace) engine.Action { return &RestartContainer{workspace: w} },
-		Outputs: Restarts{},
-		Verb:    "restart",
-		Object:  "component",
-		Summary: "restart components that still use old certificates",
+		New:                func(w engine.Workspace) engine.Action { return &RestartContainer{workspace: w} },
+		Outputs:            Restarts{},
+		Verb:               "restart",
+		Object:             "component",
+		RestartsKubernetes: onlyControlPlane,
+		Summary:            "restart components that still use old certificates",
 		Doc: `Restarting the kubelet does not restart static pods, and deleting the pod in the
 API only deletes its mirror. This action stops the container, and the kubelet
 starts a new one. Or it moves the manifest out, waits until the container has

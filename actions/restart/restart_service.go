@@ -30,10 +30,12 @@ type RestartService struct {
 // RestartServiceSpec describes the action restart-service.
 func RestartServiceSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &RestartService{} },
-		Verb:    "restart",
-		Object:  "service",
-		Summary: "restart a systemd service and wait until it is active and healthy",
+		New:                func(engine.Workspace) engine.Action { return &RestartService{} },
+		Verb:               "restart",
+		Object:             "service",
+		Scope:              engine.ScopeAnyHost,
+		RestartsKubernetes: includesKubelet,
+		Summary:            "restart a systemd service and wait until it is active and healthy",
 		Doc: `Without reads, the service is restarted once. With reads, it is restarted only if
 one of these files was written after it was started, or if it is not running. If
 the unit does not exist, the error lists units with similar names, unless optional is

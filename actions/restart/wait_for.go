@@ -30,6 +30,7 @@ func WaitForSpec() engine.Spec {
 		Anywhere: true,
 		Verb:     "wait for",
 		Object:   "server",
+		Scope:    engine.ScopeAnyHost,
 		Summary:  "wait until a port accepts connections, a URL answers, or a program succeeds",
 		Doc: `Tries from the host itself, or from the machine that the step names with on, several
 times a second. Use it for your own programs, such as a load balancer; wait-ready

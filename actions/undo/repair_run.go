@@ -30,6 +30,7 @@ func RepairRunSpec() engine.Spec {
 		Effect:  engine.Prepares,
 		Verb:    "clean up",
 		Object:  "file",
+		Scope:   engine.ScopeAnyHostAsRoot,
 		Summary: "clean up after an interrupted run",
 		Doc: `After a crash of the controller, a lost connection or a power failure of the
 host, this repairs what no other step would: it moves manifests back to their

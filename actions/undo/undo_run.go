@@ -43,6 +43,7 @@ func UndoRunSpec(now func() time.Time) engine.Spec {
 		New:     func(w engine.Workspace) engine.Action { return &UndoRun{now: now, workspace: w} },
 		Verb:    "restore",
 		Object:  "file",
+		Scope:   engine.ScopeAnyHostAsRoot,
 		Summary: "restore the files that a run has replaced",
 		Doc: `The old version of every file that a run replaced is stored below
 /var/lib/certbook/replaced/RUN on its host. This action verifies the old versions,

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"certbook/actions"
+	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -124,19 +125,18 @@ func othersArguments(book *schema.Playbook, hasPlays bool) *schema.Source {
 	return &schema.Source{Name: "<other_certificates.yaml>", Data: text}
 }
 
-// reloadsOthers reports whether an action may have reloaded a service of the site. A rollback must do that
-// again when the old files are back.
-func reloadsOthers(action string) bool {
-	return action == "renew-other-certs" || action == "reload-other-certs"
-}
-
 // hasOnlyOthers reports whether an operation has had to do with listed certificates on a host, and has changed
 // nothing of Kubernetes there.
 func hasOnlyOthers(past *history.Rollback, host string) bool {
+	known := actions.Registry(actions.Context{})
 	for _, step := range past.Done.Applied() {
-		if step.Host == host && (restartsKubelet(step) || actions.NeedRoot(step.Action) && !strings.HasSuffix(step.Action, "-other-certs")) {
+		changesKubernetes := actions.NeedRoot(step.Action) && known[step.Action].Scope != engine.ScopeSiteService
+		if step.Host == host && (changesKubernetes || restartsKubelet(step)) {
 			return false
 		}
 	}
-	return slices.ContainsFunc(past.Actions[host], reloadsOthers)
+	reloadsSiteService := func(action string) bool {
+		return known[action].Scope == engine.ScopeSiteService && isFollower(known[action])
+	}
+	return slices.ContainsFunc(past.Actions[host], reloadsSiteService)
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"certbook/actions"
-	"certbook/actions/kube"
+	"certbook/actions/restart"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema"
@@ -56,30 +56,50 @@ func (c *Cluster) planOf(ctx context.Context, run *history.Run) (*engine.Plan, e
 func covered(rollback *engine.Plan) func(engine.Applied) bool {
 	known := actions.Registry(actions.Context{})
 	return func(step engine.Applied) bool {
-		switch spec, ok := known[step.Action]; {
-		case !ok, step.Action == "kube-object", step.Action == "publish-sans":
+		spec, ok := known[step.Action]
+		if !ok || spec.ChangesObjects {
 			return false
-		case reloadsOthers(step.Action):
-			return rollback.Hosts[step.Host].Vars["restart"] == "none"
-		case step.Action == "restart-service":
-			return restartsKubelet(step) || rollback.Hosts[step.Host].Vars["restart"] == "none"
-		case step.Action == "restart-container":
-			return !hasSubject(step, func(pod string) bool { return !slices.Contains(kube.Components(), pod) }) || rollback.Hosts[step.Host].Vars["restart"] == "none"
-		default:
-			return spec.Rollback() != engine.NotReverted
 		}
+		if isFollower(spec) {
+			return rollback.Hosts[step.Host].Vars["restart"] == "none" || restartsKubernetes(spec, step)
+		}
+		return spec.Rollback() != engine.NotReverted
 	}
 }
 
-func restartsKubelet(step engine.Applied) bool {
-	return hasSubject(step, func(unit string) bool { return strings.TrimSuffix(unit, ".service") == "kubelet" })
+// isFollower reports whether an action restarts or reloads a program, which a rollback has to do again.
+func isFollower(spec engine.Spec) bool {
+	_, follows := spec.New(engine.Workspace{}).(engine.Follower)
+	return follows
 }
 
-// hasSubject reports whether a step has changed something that matches.
-func hasSubject(step engine.Applied, matches func(string) bool) bool {
-	return slices.ContainsFunc(step.Attempts, func(a engine.Attempt) bool {
-		return slices.ContainsFunc(a.Changes, func(c engine.Change) bool { return matches(c.Subject) })
-	})
+// restartsKubernetes reports whether a step has restarted Kubernetes itself, as opposed to a site's own program.
+func restartsKubernetes(spec engine.Spec, step engine.Applied) bool {
+	return spec.RestartsKubernetes != nil && spec.RestartsKubernetes(changesOf(step))
+}
+
+// restartsKubelet reports whether a step has worked on the kubelet's unit, whatever its action is.
+func restartsKubelet(step engine.Applied) bool {
+	return restart.RestartServiceSpec().RestartsKubernetes(changesOf(step))
+}
+
+// changesOf returns what all attempts have set out to change with a step.
+func changesOf(step engine.Applied) []engine.Change {
+	var changes []engine.Change
+	for _, attempt := range step.Attempts {
+		changes = append(changes, attempt.Changes...)
+	}
+	return changes
+}
+
+// hostsInScope returns the hosts of an operation on which an action with one of these scopes has run.
+func hostsInScope(past *history.Rollback, scopes ...engine.Scope) []string {
+	known := actions.Registry(actions.Context{})
+	inScope := func(action string) bool {
+		spec, ok := known[action]
+		return ok && slices.Contains(scopes, spec.Scope)
+	}
+	return slices.DeleteFunc(slices.Clone(past.Hosts), func(host string) bool { return !slices.ContainsFunc(past.Actions[host], inScope) })
 }
 
 // otherHosts returns the hosts on which an operation had nothing to do with Kubernetes, such as a
@@ -87,15 +107,17 @@ func hasSubject(step engine.Applied, matches func(string) bool) bool {
 func otherHosts(past *history.Rollback, inventory *schema.Inventory) []string {
 	clusterFile := regexp.MustCompile(`^/etc/kubernetes/|^/var/lib/kubelet/|\.(crt|key|pem)$`)
 	nodes := map[string]bool{}
-	for host, ran := range past.Actions {
-		nodes[host] = slices.ContainsFunc(ran, func(action string) bool {
-			return actions.NeedRoot(action) && !slices.Contains([]string{"undo-run", "repair-run", "kube-object"}, action)
-		})
+	for _, host := range hostsInScope(past, engine.ScopeNode, engine.ScopeEtcd, engine.ScopeSiteService) {
+		nodes[host] = true
 	}
 	for _, step := range past.Done.Applied() {
-		listed := slices.ContainsFunc(inventory.GroupsOf(step.Host), func(group string) bool { return group == "masters" || group == "workers" || group == "etcd" })
-		for _, a := range step.Attempts {
-			nodes[step.Host] = nodes[step.Host] || listed && slices.ContainsFunc(slices.Collect(maps.Keys(a.Replaced)), clusterFile.MatchString) || restartsKubelet(step)
+		isClusterGroup := func(group string) bool { return slices.Contains([]string{"masters", "workers", "etcd"}, group) }
+		replacedClusterFile := func(a engine.Attempt) bool {
+			return slices.ContainsFunc(slices.Collect(maps.Keys(a.Replaced)), clusterFile.MatchString)
+		}
+		inCluster := slices.ContainsFunc(inventory.GroupsOf(step.Host), isClusterGroup)
+		if restartsKubelet(step) || inCluster && slices.ContainsFunc(step.Attempts, replacedClusterFile) {
+			nodes[step.Host] = true
 		}
 	}
 	for _, host := range etcdHosts(past) { // a member that is no master needs no kubelet
@@ -111,5 +133,5 @@ func otherHosts(past *history.Rollback, inventory *schema.Inventory) []string {
 
 // etcdHosts returns the hosts on which an operation has renewed the etcd of Kubespray or KubeKey.
 func etcdHosts(past *history.Rollback) []string {
-	return slices.DeleteFunc(slices.Clone(past.Hosts), func(host string) bool { return !slices.Contains(past.Actions[host], "renew-etcd-certs") })
+	return hostsInScope(past, engine.ScopeEtcd)
 }

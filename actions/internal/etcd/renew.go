@@ -48,6 +48,7 @@ func RenewSpec() engine.Spec {
 		Outdates: true,
 		Verb:     "renew",
 		Object:   "certificate",
+		Scope:    engine.ScopeEtcd,
 		Summary:  "renew the certificates of an etcd of Kubespray or KubeKey",
 		Doc: `Each pair gets a new key, and keeps its subject, names and usages. No key leaves its
 host. A CA keeps its key. A pair that is only repaired keeps its dates. Run it on one

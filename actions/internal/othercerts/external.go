@@ -139,6 +139,7 @@ func RequestSpec() engine.Spec {
 		Effect:  engine.Prepares,
 		Verb:    "request",
 		Object:  "certificate",
+		Scope:   engine.ScopeSiteService,
 		Summary: "create signing requests for the certificates of a site with an external CA",
 		Doc: `Does for entries with external what request-certs does for kubeadm's certificates.
 renew-other-certs installs the answers, and also creates the requests if this step has

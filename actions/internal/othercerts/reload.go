@@ -27,6 +27,7 @@ func ReloadSpec() engine.Spec {
 		New:     func(engine.Workspace) engine.Action { return &reloadOthers{} },
 		Verb:    "reload",
 		Object:  "service",
+		Scope:   engine.ScopeSiteService,
 		Summary: "reload the services of a site that still use an old certificate",
 		Doc: `Reloads or restarts each unit and container once, and waits until its ports serve
 the files on disk. It is the second half of renew-other-certs, which does the same

@@ -27,6 +27,7 @@ func FindSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &findOthers{} },
 		Outputs: dependents{},
+		Scope:   engine.ScopeSiteService,
 		Summary: "find the certificates of a site that a rotation has yet to sign again",
 		Doc: `Its output is for require-nothing-left. What would keep renew-other-certs from signing
 one of them is a finding. It changes nothing.`,

@@ -23,11 +23,12 @@ type publishSANs struct {
 // PublishSpec describes the action publish-sans.
 func PublishSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &publishSANs{} },
-		Verb:    "change",
-		Object:  "object",
-		Summary: "change certSANs in kubeadm-config, for masters that join later",
-		Doc:     `Other settings stay as they are. A rollback takes back only these names.`,
+		New:            func(engine.Workspace) engine.Action { return &publishSANs{} },
+		Verb:           "change",
+		Object:         "object",
+		ChangesObjects: true,
+		Summary:        "change certSANs in kubeadm-config, for masters that join later",
+		Doc:            `Other settings stay as they are. A rollback takes back only these names.`,
 		Example: `- id: cluster_names
   action: publish-sans
   once: true

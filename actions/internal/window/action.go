@@ -39,6 +39,7 @@ func Spec(now func() time.Time) engine.Spec {
 		Outputs:   state{},
 		Logged:    true,
 		Conclude:  reportOtherHosts,
+		Scope:     engine.ScopeAnyHost,
 		Summary:   "postpone changes until a maintenance window is open",
 		Doc: `If the window is closed, the step does what postpone does, and the plan and the
 report say when it opens next. A certificate that expires before then is a
