@@ -76,13 +76,15 @@ func newLoggedOperation() *loggedOperation {
 // add folds the next event into the state. spec describes the event's action; it is zero if that is unknown.
 func (op *loggedOperation) add(e Event, spec Spec) {
 	op.now++
-	switch {
-	case e.Host == "":
+	switch e.Kind {
+	case RunStarted, PlayStarted, BatchStarted, Interrupted, Notified, RunFinished:
 		op.addRunEvent(e)
-	case e.Step == "":
+	case HostConnected, HostUnreachable, HostLocked, LockTakenOver, LockLost, HostFinished:
 		op.addHostEvent(e)
 	default:
-		op.addStepEvent(e)
+		if e.Step != "" {
+			op.addStepEvent(e)
+		}
 		op.host(e.Host).addToTimeline(e, spec, op.now)
 	}
 }

@@ -96,7 +96,7 @@ func (h *loggedHost) addToTimeline(e Event, spec Spec, now int) {
 		h.addRevert(e, now)
 		h.observe(e, spec, now)
 	case StepOK, StepChanged, StepSkipped, StepFailed, StepPlanned, StepPending:
-		h.closeChange(e)
+		h.closeChange(e, now)
 		if h.listed && h.addResult(e, spec, now) {
 			h.observe(e, spec, now)
 		}
@@ -129,15 +129,18 @@ func (t *timeline) addRevert(e Event, now int) {
 }
 
 // closeChange records how the change of a step that ends has turned out.
-func (t *timeline) closeChange(e Event) {
+func (t *timeline) closeChange(e Event, now int) {
 	t.changing = ""
 	isOwn := func(c loggedChange) bool { return c.runStep == runStep{e.Run, e.Step} }
 	last := len(t.changes) - 1
 	switch {
 	case e.Void:
 		t.changes = slices.DeleteFunc(t.changes, isOwn)
-	case e.Kind == StepChanged && last >= 0 && isOwn(t.changes[last]):
+	case e.Kind != StepChanged, len(e.Done) == 0:
+	case last >= 0 && isOwn(t.changes[last]):
 		t.changes[last].done = e.Done
+	default: // A verified change counts even if the events lack its announcement.
+		t.changes = append(t.changes, loggedChange{runStep: runStep{e.Run, e.Step}, action: e.Action, done: e.Done, at: now})
 	}
 }
 
