@@ -130,7 +130,8 @@ func othersArguments(book *schema.Playbook, hasPlays bool) *schema.Source {
 func hasOnlyOthers(past *history.Rollback, host string) bool {
 	known := actions.Registry(actions.Context{})
 	for _, step := range past.Done.Applied() {
-		changesKubernetes := actions.NeedRoot(step.Action) && known[step.Action].Scope != engine.ScopeSiteService
+		spec, builtIn := known[step.Action]
+		changesKubernetes := builtIn && (spec.Scope == engine.ScopeNode || spec.Scope == engine.ScopeEtcd)
 		if step.Host == host && (changesKubernetes || restartsKubelet(step)) {
 			return false
 		}
