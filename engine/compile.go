@@ -56,7 +56,20 @@ func (c Compiler) Compile() (*Plan, error) {
 	b := &builder{Compiler: c, playbook: playbook, placed: placed, plan: &Plan{
 		Name: playbook.Name.Value, Run: c.Run, Warnings: slices.Clone(playbook.Warnings),
 		Documents: c.documents(playbook), registry: c.Registry, loops: map[string]*PlannedStep{}, secrets: &secrets{}, outputs: map[string]bool{},
-	}, secret: map[string]bool{}, unknown: map[string]bool{}, previous: types.Map{}, varNames: map[string]bool{}, playVars: map[string]string{}, readVars: read, readIn: map[string]map[string]bool{"": read}, assigned: map[string][]schema.Value{}, expressions: map[expressionKey]*language.Expression{}, budget: language.NewBudget(), scopes: map[string]language.Scope{}, numbers: map[variableValue]int{}}
+	},
+		secret:      map[string]bool{},
+		unknown:     map[string]bool{},
+		previous:    types.Map{},
+		varNames:    map[string]bool{},
+		playVars:    map[string]string{},
+		readVars:    read,
+		readIn:      map[string]map[string]bool{"": read},
+		assigned:    map[string][]schema.Value{},
+		expressions: map[expressionKey]*language.Expression{},
+		budget:      language.NewBudget(),
+		scopes:      map[string]language.Scope{},
+		numbers:     map[variableValue]int{},
+	}
 	if c.Limit != nil || c.Facts != nil { // These change what expressions can read, and the cache does not know how.
 		b.Cache = nil
 	}
@@ -138,6 +151,7 @@ func (c Compiler) documents(playbook *schema.Playbook) map[string]string {
 	return docs
 }
 
+// builder is the state of one compilation.
 type builder struct {
 	Compiler
 	expressions map[expressionKey]*language.Expression // compiled once for all hosts with the same signature

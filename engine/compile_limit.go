@@ -1,19 +1,18 @@
 package engine
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strings"
 
 	"certbook/engine/language"
 	"certbook/schema"
-	"certbook/schema/display"
 )
 
 // --limit must not weaken a safety check over a group of hosts. Read-only steps whose
 // results another step reads on all hosts therefore also run on the hosts of their play
-// that --limit excludes. Nothing else is done on those.
+// that --limit excludes. Nothing else is done on those. This file finds
+// such steps, and run_limit.go runs them.
 
 // bindExcluded finds these steps and binds them for the excluded hosts.
 func (b *builder) bindExcluded() {
@@ -122,77 +121,6 @@ func (b *builder) onlyReads(p *PlannedPlay, step *PlannedStep) bool {
 func (s *boundStep) expressions() []*language.Expression {
 	all := slices.Concat([]*language.Expression{s.when, s.until}, slices.Collect(maps.Values(s.exprs)))
 	return slices.DeleteFunc(all, func(e *language.Expression) bool { return e == nil })
-}
-
-// queryExcluded runs the read-only steps on the excluded hosts of a play, and reports
-// whether the play may start. A host that cannot be reached is ignored only if it was
-// excluded by name, or if the play continues without failed hosts. A resumed run may
-// use the results of the run before it, whose checks have passed.
-func (x *execution) queryExcluded(ctx context.Context, p *PlannedPlay) bool {
-	x.mu.Lock()
-	fails := x.anyFailed
-	x.mu.Unlock()
-	var names []string
-	for _, name := range p.excluded {
-		if x.hosts[name].err == nil {
-			names = append(names, name)
-		}
-	}
-	x.forEachHost(names, func(h *hostState) {
-		first := ""
-		x.dial(ctx, h)
-		h.host = h.conn
-		err := h.dialErr
-		for _, step := range stepsOn(h.name, p.Steps) {
-			if step.readBy == "" || x.halted(ctx) {
-				continue
-			}
-			first = step.readBy
-			if err == nil {
-				x.step(ctx, p, step, h)
-				err = h.err
-			}
-		}
-		if err == nil {
-			return
-		}
-		h.err = nil
-		if x.restoreExcluded(p, h) {
-			err = display.Errorf("excluded by --limit, and checking it failed: %w; step %s uses the earlier results of this run", err, first)
-		} else if p.excludedByName[h.name] || p.continues() {
-			err = display.Errorf("excluded by --limit, and checking it failed: %w; step %s ignores this host", err, first)
-		} else {
-			err = display.Errorf("excluded by --limit, but step %s needs all hosts, and checking this one failed: %w; if it no longer exists, exclude it by name: add '!%s' to --limit", first, err, h.name)
-			h.err = err
-		}
-		x.emit(Event{Kind: HostUnreachable, Play: p.Name, Host: h.name, Error: err.Error(), Tolerated: h.err == nil})
-	})
-	if x.failures(names) > 0 {
-		x.noteFailure()
-		return false
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.anyFailed = fails
-	return true
-}
-
-// restoreExcluded uses the results of an earlier run for a play on an excluded host,
-// and reports whether there are any.
-func (x *execution) restoreExcluded(p *PlannedPlay, h *hostState) bool {
-	known := x.plan.past.excluded[h.name]
-	if slices.ContainsFunc(stepsOn(h.name, p.Steps), func(s *PlannedStep) bool { return s.readBy != "" && known[s.ID] == nil }) || known == nil {
-		return false
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	delete(x.views, h.name)
-	for _, s := range stepsOn(h.name, p.Steps) {
-		if r := known[s.ID]; r != nil {
-			h.results[s.ID] = r
-		}
-	}
-	return true
 }
 
 // excludedHosts returns the hosts that are queried although --limit excludes them.

@@ -1,0 +1,90 @@
+package engine
+
+import (
+	"context"
+	"slices"
+
+	"certbook/schema/display"
+)
+
+// queryExcluded runs on the hosts that --limit excludes from a play those read-only steps whose results a
+// safety check needs from all hosts. It reports whether the play may start.
+func (x *execution) queryExcluded(ctx context.Context, p *PlannedPlay) bool {
+	x.mu.Lock()
+	failedBefore := x.anyFailed
+	x.mu.Unlock()
+	var names []string
+	for _, name := range p.excluded {
+		if x.hosts[name].err == nil {
+			names = append(names, name)
+		}
+	}
+	x.forEachHost(names, func(h *hostState) {
+		if reader, err := x.queryExcludedHost(ctx, p, h); err != nil {
+			x.reportExcludedHost(p, h, reader, err)
+		}
+	})
+	if x.failures(names) > 0 {
+		x.noteFailure()
+		return false
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.anyFailed = failedBefore // A failure that the run can ignore does not count for run.failed.
+	return true
+}
+
+// queryExcludedHost runs these steps on one host, until one fails. reader is a step that needs their results.
+func (x *execution) queryExcludedHost(ctx context.Context, p *PlannedPlay, h *hostState) (reader string, err error) {
+	x.dial(ctx, h)
+	h.host = h.conn
+	err = h.dialErr
+	for _, step := range stepsOn(h.name, p.Steps) {
+		if step.readBy == "" || x.halted(ctx) {
+			continue
+		}
+		reader = step.readBy
+		if err == nil {
+			x.step(ctx, p, step, h)
+			err = h.err
+		}
+	}
+	return reader, err
+}
+
+// reportExcludedHost logs that an excluded host could not be checked. That fails the run, unless an earlier
+// attempt has checked the host, the user has excluded it by name, or the play continues without failed hosts.
+func (x *execution) reportExcludedHost(p *PlannedPlay, h *hostState, reader string, err error) {
+	h.err = nil
+	switch {
+	case x.useEarlierResults(p, h):
+		err = display.Errorf("excluded by --limit, and checking it failed: %w; step %s uses the earlier results of this run", err, reader)
+	case p.excludedByName[h.name], p.continues():
+		err = display.Errorf("excluded by --limit, and checking it failed: %w; step %s ignores this host", err, reader)
+	default:
+		err = display.Errorf("excluded by --limit, but step %s needs all hosts, and checking this one failed: %w; if it no longer exists, exclude it by name: add '!%s' to --limit",
+			reader, err, h.name)
+		h.err = err
+	}
+	x.emit(Event{Kind: HostUnreachable, Play: p.Name, Host: h.name, Error: err.Error(), Tolerated: h.err == nil})
+}
+
+// useEarlierResults gives an excluded host the results that earlier attempts have logged for a play. It
+// reports whether they include all that is needed; otherwise it does nothing.
+func (x *execution) useEarlierResults(p *PlannedPlay, h *hostState) bool {
+	earlier := x.plan.past.excluded[h.name]
+	steps := stepsOn(h.name, p.Steps)
+	isMissing := func(s *PlannedStep) bool { return s.readBy != "" && earlier[s.ID] == nil }
+	if earlier == nil || slices.ContainsFunc(steps, isMissing) {
+		return false
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	delete(x.views, h.name)
+	for _, s := range steps {
+		if result := earlier[s.ID]; result != nil {
+			h.results[s.ID] = result
+		}
+	}
+	return true
+}
