@@ -31,7 +31,7 @@ var borrowedDirs = []string{
 	"/etc/alternatives", "/etc/ssl/certs", "/etc/pki/tls/certs", "/etc/pki/ca-trust", "/etc/crypto-policies",
 }
 
-// borrowedFiles are copied to a master before its first confined command, unless it has them.
+// borrowedFiles are the files of this machine that programs need. Each master gets a copy.
 var borrowedFiles = []string{
 	"/etc/passwd", "/etc/group", "/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf", "/etc/ld.so.cache",
 	"/etc/ssl/openssl.cnf", "/etc/pki/tls/openssl.cnf",
@@ -40,8 +40,8 @@ var borrowedFiles = []string{
 // usualDirs are on every master, so commands expect them.
 var usualDirs = []string{"/dev", "/proc", "/tmp", "/home", "/opt", "/srv", "/var/tmp", "/var/log", "/var/backups"}
 
-// prepareConfinement installs confineProgram. It also creates the mount points, so that a plan which tries
-// that program changes nothing.
+// prepareConfinement installs confineProgram. It also creates the mount points and copies the borrowedFiles,
+// so that confining a command leaves no trace on the master.
 func prepareConfinement(root, program string) error {
 	text := fmt.Sprintf("#!/bin/sh\n# Runs a command inside this simulated master.\nexec %s demo-emulate confine \"$@\"\n", script.Quote(program))
 	if err := write(root, confineProgram, []byte(text), 0o755); err != nil {
@@ -53,6 +53,15 @@ func prepareConfinement(root, program string) error {
 	}
 	for _, dir := range slices.Concat(usualDirs, presentDirs(), []string{machineDir, sandboxDir}) {
 		if err := os.MkdirAll(filepath.Join(root, dir), 0o755); err != nil {
+			return err
+		}
+	}
+	for _, name := range borrowedFiles {
+		data, err := os.ReadFile(name)
+		if err != nil {
+			continue // Programs on this machine do without it, too.
+		}
+		if err := write(root, name, data, 0o644); err != nil {
 			return err
 		}
 	}

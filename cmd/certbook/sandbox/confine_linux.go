@@ -44,13 +44,7 @@ func confine(root string, argv []string, in io.Reader, out, errs io.Writer) (int
 	if outer == namespace || os.Getpid() != 1 {
 		return 0, errors.New("this process has no namespaces of its own, so it mounts nothing")
 	}
-	if len(argv) == 0 {
-		return 0, enter(root)
-	}
-	if err := copyBorrowedFiles(root); err != nil {
-		return 0, err
-	}
-	if err := enter(root); err != nil {
+	if err := enter(root); err != nil || len(argv) == 0 {
 		return 0, err
 	}
 	return runInside(argv, in, out, errs)
@@ -100,22 +94,6 @@ func runInside(argv []string, in io.Reader, out, errs io.Writer) (int, error) {
 		return 126, nil
 	}
 	return code, err
-}
-
-func copyBorrowedFiles(root string) error {
-	for _, name := range borrowedFiles {
-		if _, err := os.Lstat(filepath.Join(root, name)); err == nil {
-			continue
-		}
-		data, err := os.ReadFile(name)
-		if err != nil {
-			continue // Programs on this machine do without it, too.
-		}
-		if err := write(root, name, data, 0o644); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // enter makes the master's root directory that of this process and its children.
