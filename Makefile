@@ -102,6 +102,7 @@ e2e-fleet: ## kill and freeze workers and the Temporal server during rollouts on
 	go test -C $(FLEET) -tags full,e2e -count=1 -timeout 60m -v -run '$(or $(RUN),^TestFault)' .
 
 e2e-all: e2e-fleet ## run all scenarios: timers, CAs, other topologies, faults, figures of restarts
+	go test -tags e2e -count=1 -timeout 120m -v $(if $(RUN),-run '$(RUN)') ./lab/light
 	go test -tags e2e -count=1 -timeout 300m -v $(if $(RUN),-run '$(RUN)') ./lab/e2e
 	go test -tags e2e -count=1 -timeout 60m $(if $(RUN),-run '$(RUN)') ./lab/light
 

@@ -57,6 +57,8 @@ type HostReport struct {
 	Due         time.Time // when a run will next have something to do there; zero if unknown
 	Outdated    bool      // evidence from before the operation may no longer be true
 	Unchecked   []string  // other masters of its cluster, whose files were not checked
+
+	UncheckedWorkers map[string]string // why workers of the inventory could not be checked, by name; on one master only
 }
 
 // StepReport is how one step ended on one host.

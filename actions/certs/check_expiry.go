@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -44,7 +45,7 @@ type Expiry struct {
 	ExternalDue  int           `expr:"external_due" doc:"certificates that are due, but whose CA's key is not on this host" json:"external_due"`
 	CADue        int           `expr:"ca_due" doc:"CAs that expire within ca_before" json:"ca_due"`
 	Expired      int           `expr:"expired" doc:"expired certificates, including CAs" json:"expired"`
-	PlaneExpired int           `expr:"control_plane_expired" doc:"certificates that have expired or that another CA has signed, and that the control plane needs to work: serving certificates of the API server and etcd, client certificates for etcd, the kubeconfigs of the controller manager and the scheduler, the kubelet's client certificate" json:"control_plane_expired"`
+	PlaneExpired int           `expr:"control_plane_expired" doc:"certificates that have expired or that their peer refuses in the handshake, and that the control plane needs to work: serving certificates of the API server and etcd, client certificates for etcd, the kubeconfigs of the controller manager and the scheduler, the kubelet's client certificate" json:"control_plane_expired"`
 	APIExpired   int           `expr:"api_expired" doc:"those of them that this host's API server or etcd needs to answer" json:"api_expired"`
 	EtcdExpired  int           `expr:"etcd_expired" doc:"those of them that etcd presents to peers and clients" json:"etcd_expired"`
 	NotYetValid  int           `expr:"not_yet_valid" doc:"certificates that are not valid yet" json:"not_yet_valid"`
@@ -70,7 +71,7 @@ type Certificate struct {
 	Path      string `expr:"path" doc:"the file; empty if only a process has it, in memory" json:"path"`
 	State     string `expr:"state" doc:"ok, due, expired, not-yet-valid, missing, unreadable, broken (see fault), or unused (another one is used in its place)" json:"state"`
 	Reason    string `expr:"reason" doc:"why it is missing, unreadable or broken" json:"reason,omitempty"`
-	Fault     string `expr:"fault" doc:"other-signer: its CA has not signed it; other-address: it lacks a name by which clients connect; other-key: its private key is missing or does not fit; other-ca: a foreign or outdated copy of the CA" json:"fault,omitempty"`
+	Fault     string `expr:"fault" doc:"other-signer: its CA has not signed it; other-address: it lacks a name by which clients connect; other-key: its private key is missing or does not fit; other-ca: a foreign or outdated copy of the CA; not-accepted: its peer refuses its usages, key, signature algorithm or extensions; other-subject: its common name or groups do not fit its role; forbidden-by-ca: a constraint of its CA rules it out" json:"fault,omitempty"`
 	Due       bool   `expr:"due" doc:"whether it is due, even if its state is a worse one" json:"due,omitempty"`
 	NotBefore string `expr:"not_before" doc:"start of its validity, RFC 3339, UTC" json:"not_before,omitempty"`
 	NotAfter  string `expr:"not_after" doc:"expiry time, RFC 3339, UTC" json:"not_after,omitempty"`
@@ -109,8 +110,9 @@ func (c Controller) CheckExpirySpec() engine.Spec {
 kubespray's /etc/kubernetes/ssl is found), the certificates of a stacked etcd, the
 client certificate and CA in each kubeconfig, the kubelet's client and serving
 certificates, the three CAs, and copies of admin.conf in home directories. It
-finds certificates that their CA has not signed or that lack the address that
-clients use, and kubeconfigs with a foreign or outdated CA. With final, it also
+finds certificates that their peer would refuse (for the signer, algorithm, key,
+usages, subject, an address that clients use, or a constraint of the CA), and
+kubeconfigs with a foreign or outdated CA. With final, it also
 compares each certificate, and sa.pub, with its private key. What no renewal fixes
 is a finding with a fix, such as a CA that is due, or a kubelet whose certificate
 request waits for approval; with final, so is everything else.
@@ -164,6 +166,14 @@ func Expected(p engine.Probe, ip string) {
 	}
 }
 
+// ExpectedFirst is Expected with the requests that a check makes only once for each cluster.
+func ExpectedFirst(p engine.Probe, ip string) {
+	Expected(p, ip)
+	if ip != "" {
+		trust.ExpectedOnce(context.Background(), p, ip)
+	}
+}
+
 // checkKubernetes checks the certificates that kubeadm and the kubelet have on the host.
 func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	var layout kube.Layout
@@ -207,7 +217,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		return engine.Result{}, err
 	}
 	now := clock.Latest()
-	found = kube.Examine(layout, found, public)
+	found = kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, public))
 	out := a.summarize(slices.Concat(found, memory), now, layout.IgnoresKubeletConf(found, now))
 	out.Node, out.Dir = short(layout.Node.Name), layout.RealCertificatesDir()
 	if !layout.Worker { // a worker has only the cluster CA, and signs nothing
@@ -248,6 +258,9 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	}
 	if what, cure := layout.RotationProblem(); what != "" {
 		findings = append(findings, engine.Finding{What: what, Cure: cure})
+	}
+	for _, wrong := range kube.WrongSettings(layout, found) {
+		findings = append(findings, engine.NewFinding(wrong.What, wrong.Fix))
 	}
 	for _, f := range found {
 		if what, cure := kube.Privileged(layout, f); what != "" {
@@ -350,7 +363,7 @@ func (e *Expiry) count(f kube.Found, s kube.State) {
 	if f.Fault != "" {
 		e.Broken++
 	}
-	if s == kube.Expired || f.Fault == kube.OtherSigner {
+	if s == kube.Expired || f.Fault == kube.OtherSigner || f.Fault == kube.NotAccepted {
 		if f.Vital {
 			e.PlaneExpired++
 		}

@@ -32,9 +32,15 @@ func (a *CheckExpiry) findings(layout kube.Layout, found []kube.Found, now time.
 		if cure == advice.Run(advice.Extend) {
 			cure = a.extension(layout, found, now)
 		}
+		if renewed && !a.Final {
+			continue
+		}
 		_, own := kube.OwnPair([]kube.Found{f})
+		if layout.Worker && renewed {
+			cure, renewed = a.onWorker(f, state, cure), false
+		}
 		switch {
-		case renewed && !a.Final, f.Kind == kube.KindCA && !f.IsCopy() && !f.Sound() && !layout.Worker:
+		case f.Kind == kube.KindCA && !f.IsCopy() && !f.Sound() && !layout.Worker:
 		case f.Leaf() == nil:
 			list = append(list, engine.Finding{What: display.Message("%s cannot be read: %s", f.Path, f.Reason), Renewal: renewed}.With(cure))
 		case state == kube.Broken:
@@ -55,6 +61,20 @@ func (a *CheckExpiry) findings(layout kube.Layout, found []kube.Found, now time.
 		list = append(list, engine.NewFinding(request, layout.ApprovalAdvice()))
 	}
 	return append(list, a.heldBack(found, now)...)
+}
+
+// onWorker returns the advice for a worker's certificate that would be renewed on a master. A renewal leaves
+// workers alone, and by default the playbook kubelets waits longer than a check does.
+func (a *CheckExpiry) onWorker(f kube.Found, state kube.State, fix advice.Advice) advice.Advice {
+	switch {
+	case state != kube.Due && state != kube.Expired:
+		return fix
+	case isKubeletClient(f) && state == kube.Due:
+		return advice.Run(advice.Kubelets, "before="+a.Before.String())
+	case state == kube.Due && a.Before.Std() != usualBefore:
+		return advice.Run(advice.Kubelets, "renew_before="+a.Before.String())
+	}
+	return advice.Run(advice.Kubelets)
 }
 
 // extension returns the one command for all CAs that are due, and whose key is here.

@@ -88,6 +88,7 @@ func (c Controller) conclude(rep *engine.Report) {
 	model := modelOf(rep)
 	verdicts, unchecked := trust.Judge(model), trust.Unchecked(model)
 	clusters := clustersOf(rep, model)
+	publishes := publishesCA(rep)
 	for _, name := range rep.Order {
 		h, verdict, s := rep.Hosts[name], verdicts[name], lastSeen(rep.Steps[name])
 		h.Unchecked = unchecked[name]
@@ -98,6 +99,10 @@ func (c Controller) conclude(rep *engine.Report) {
 			h.Due = verdict.Due
 		}
 		h.Findings = slices.DeleteFunc(slices.Concat(verdict.Findings, h.Findings), s.isTakenCareOf)
+		if publishes {
+			h.Findings = slices.DeleteFunc(h.Findings, func(f engine.Finding) bool { return f.Advice == trust.PublishCA() })
+		}
+		h.Findings = causesFirst(h.Findings)
 		isUnexplained := len(h.Findings) == 0 && !s.changed && h.Err == nil
 		if left := Unproven(s.proofs.Uses); len(left) > 0 && isUnexplained {
 			h.Findings = []engine.Finding{{
@@ -110,6 +115,28 @@ func (c Controller) conclude(rep *engine.Report) {
 			h.Findings[i] = f.With(c.withFlags(clusters[name].fit(f.Advised(), first)))
 		}
 	}
+}
+
+// causesFirst moves the finding to the end that only says to mend the others.
+func causesFirst(findings []engine.Finding) []engine.Finding {
+	i := slices.IndexFunc(findings, func(f engine.Finding) bool { return f.Cure == trust.MendTheRest().String() })
+	if i < 0 {
+		return findings
+	}
+	return slices.Concat(findings[:i], findings[i+1:], findings[i:i+1])
+}
+
+// publishesCA reports whether a run has written the CA to cluster-info, or a plan would.
+func publishesCA(rep *engine.Report) bool {
+	for _, steps := range rep.Steps {
+		for _, s := range steps {
+			changes := s.Status == engine.StatusChanged || s.Status == engine.StatusPlanned
+			if changes && slices.Contains([]string{"publish-ca", "publish-rotation"}, s.Action) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // clusterState is what the advice for a host must take into account about its cluster.

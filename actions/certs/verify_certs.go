@@ -22,6 +22,8 @@ type VerifyCerts struct {
 	Processes  bool     `yaml:"processes" default:"true" doc:"also prove that each process was started after the files that it reads only once were written"`
 	Enabled    bool     `yaml:"enabled" default:"true" doc:"false skips the proof, with a warning"`
 	Fail       bool     `yaml:"fail" default:"true" doc:"fail if something is not proven; if false, only report it in the outputs"`
+
+	clusterInfos *trust.ClusterInfos // shared by all hosts of a run; nil if cluster-info is not checked
 }
 
 // Proofs is what VerifyCerts finds.
@@ -34,8 +36,9 @@ type Proofs struct {
 
 // VerifyCertsSpec describes the action verify-certs.
 func VerifyCertsSpec() engine.Spec {
+	clusterInfos := &trust.ClusterInfos{}
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &VerifyCerts{} },
+		New:     func(engine.Workspace) engine.Action { return &VerifyCerts{clusterInfos: clusterInfos} },
 		Outputs: Proofs{},
 		Logged:  true,
 		Object:  "process",
@@ -60,7 +63,8 @@ process may need a second to reload a file.
 
 With kube-apiserver among the components, it also asks that for the other masters
 and for nodes that no longer report, and asks those masters for the certificates
-that they serve. This never fails the step; see check-expiry.`,
+that they serve. It is a finding if the ConfigMap cluster-info would keep nodes
+from joining. This never fails the step; see check-expiry.`,
 		Example: `- id: verify
   action: verify-certs
   retry: {attempts: 10, delay: 2s}`,
@@ -109,7 +113,11 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		}
 	}
 	_ = node.Parallel(ask...) // these functions return no errors
-	return a.sumUp(a.unchecked(runtimeProblem), Proofs{Uses: append(ports, processes...), Cluster: view}, layout.Foreign, runtimeProblem)
+	res := a.unchecked(runtimeProblem)
+	if a.clusterInfos != nil {
+		res.Findings = append(res.Findings, a.clusterInfos.Findings(ctx, p, layout, view, now)...)
+	}
+	return a.sumUp(res, Proofs{Uses: append(ports, processes...), Cluster: view}, layout.Foreign, runtimeProblem)
 }
 
 // unchecked reports that the processes could not be checked. If the step does not fail for

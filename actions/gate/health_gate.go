@@ -264,11 +264,11 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 	return nil
 }
 
-// outdated reports whether a component on this host has an expired certificate, or still
+// outdated reports whether a component on this host has an expired or broken certificate, or still
 // uses an old one. Such a component cannot be the leader.
 func (g *gate) outdated(ctx context.Context, p engine.Probe, m kube.Manifest, now time.Time) bool {
-	if slices.ContainsFunc(kube.Inventory(g.layout, nil), func(f kube.Found) bool {
-		return slices.Contains(f.Consumers, m.Component) && f.State(now, 0) == kube.Expired
+	if slices.ContainsFunc(kube.Examine(g.layout, kube.Inventory(g.layout, nil), nil), func(f kube.Found) bool {
+		return slices.Contains(f.Consumers, m.Component) && (f.State(now, 0) == kube.Expired || f.Fault != "")
 	}) {
 		return true
 	}

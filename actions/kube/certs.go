@@ -150,7 +150,12 @@ func (l Layout) kubeletCerts() []Cert {
 	if k.Embedded || !l.logsIn(k.Kubeconfig) {
 		out = append(out, Cert{Name: "kubelet.conf", Path: k.Kubeconfig, KeyPath: k.Kubeconfig, CA: "ca", Kind: KindKubeconfig, RenewedBy: ByCertbook, Vital: true, Consumers: reads})
 	}
-	out = append(out, Cert{Name: "kubelet-client", Path: k.ClientPEM, KeyPath: k.ClientPEM, CA: "ca", Kind: KindPEM, RenewedBy: ByKubelet, Optional: k.Embedded, Vital: !k.Embedded, Consumers: reads})
+	client := Cert{Name: "kubelet-client", Path: k.ClientPEM, KeyPath: k.ClientPEM, CA: "ca", Kind: KindPEM, RenewedBy: ByKubelet,
+		Optional: k.Embedded, Vital: !k.Embedded, Consumers: reads}
+	if k.RotationOff {
+		client.RenewedBy = ByCertbook
+	}
+	out = append(out, client)
 
 	server := Cert{Name: "kubelet-server", Kind: KindPKI, RenewedBy: ByCertbook, Optional: true, Unused: k.ServingCert != "", Consumers: reads,
 		Path: path.Join(k.PKI, "kubelet.crt"), KeyPath: path.Join(k.PKI, "kubelet.key")}

@@ -31,6 +31,9 @@ func (l Layout) Cure(f Found) (cure string, renewed bool) {
 func (l Layout) Advice(f Found) (fix advice.Advice, renewed bool) {
 	_, own := OwnPair([]Found{f})
 	switch {
+	case f.Fault == ForbiddenByCA:
+		return advice.Run(advice.Renew).After(display.Message("restore the CA's certificate from a backup, or have it signed again with the same key " +
+			"and without that constraint; put it on all hosts, then")), false
 	case l.EtcdDir().Has(f.Path) && (f.Sound() || f.Fault == OtherKey):
 		return advice.Run(advice.SystemdEtcd), false
 	case f.IsCopy() && !l.Worker && (!f.Sound() || l.copyProblem(f, Inventory(l, nil)) != ""): // the CA itself is newer
@@ -47,6 +50,8 @@ func (l Layout) Advice(f Found) (fix advice.Advice, renewed bool) {
 		return advice.Manual(fmt.Sprintf("rm %s %s && systemctl restart kubelet", f.Path, f.KeyPath)), true // the kubelet generates a new pair
 	case f.Name == "kubelet-server":
 		return advice.Manual(display.Message("get a new one from its issuer, replace the file and restart the kubelet")), false
+	case l.Worker && slices.Contains([]Fault{NotAccepted, OtherSubject}, f.Fault): // It cannot prove which node it is.
+		return advice.Manual(display.Message("join the node again: 'kubeadm reset' there, then what 'kubeadm token create --print-join-command' prints on a master")), false
 	case l.Worker:
 		return advice.Run(advice.Kubelets), true
 	case f.External && !f.Sound():

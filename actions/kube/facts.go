@@ -33,6 +33,8 @@ const (
 	GroupsKept
 	KubeletClientUngrouped
 	BoundTokens
+	sha1Refused
+	shortRSARefused
 )
 
 // release is a release 1.minor.patch.
@@ -89,11 +91,19 @@ var facts = [...]struct {
 		"kubernetes 1.37.2 `cmd/kubeadm/app/phases/certs/certlist.go:319`"},
 	BoundTokens: {[]release{{21, 0}}, "pods get tokens that the kubelet renews, previously those in their service account's Secret",
 		"kubernetes 1.19.16 `pkg/features/kube_features.go:688` has BoundServiceAccountTokenVolume off; by `kube-apiserver --help`, it is off in 1.20.3 and on in 1.21.2"},
+	sha1Refused: {[]release{{24, 0}}, "the components refuse certificates that are signed with SHA-1",
+		"1.24 is the first release built with Go 1.18 (kubernetes#109024); `GODEBUG=x509sha1=1` is gone since Go 1.24 (kubernetes#125689)"},
+	shortRSARefused: {[]release{{33, 0}}, "the components refuse RSA keys of less than 1024 bits",
+		"Go's `doc/godebug.md` has `rsa1024min` since Go 1.24, which the `go.mod` of kubernetes 1.33.0 is the first to name"},
 }
 
 // etcdctlV3 is the first release of etcd whose etcdctl uses version 3 of the API by default
 // (etcd 3.4.0 `etcdctl/main.go`).
 var etcdctlV3 = Version{Major: 3, Minor: 4}
+
+// lastEtcdWithSHA1 is the last release of etcd that accepts signatures with SHA-1. The next one is built with
+// Go 1.19 (etcd `CHANGELOG/CHANGELOG-3.5.md`).
+var lastEtcdWithSHA1 = Version{Major: 3, Minor: 5, Patch: 7}
 
 // Has reports whether a fact holds for this version.
 func (v Version) Has(f Fact) bool {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/handshake"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 	"certbook/schema/display"
@@ -21,6 +22,10 @@ const (
 	OtherAddress Fault = "other-address" // it lacks a name by which clients connect; see Layout.Lacks
 	OtherKey     Fault = "other-key"     // its private key is missing, unreadable, or that of another one
 	OtherCA      Fault = "other-ca"      // its kubeconfig has a damaged, foreign or outdated copy of the CA
+
+	NotAccepted   Fault = "not-accepted"    // its peer refuses its usages, key, signature algorithm or extensions
+	OtherSubject  Fault = "other-subject"   // its common name or its groups are not those that its role needs
+	ForbiddenByCA Fault = "forbidden-by-ca" // a constraint of its CA rules it out, so a new certificate would not help
 )
 
 // Examine returns the certificates of a host with their Fault, and its description in Reason. public
@@ -53,8 +58,10 @@ func (c Cert) IsCopy() bool { return c.Kind == KindCA && strings.HasSuffix(c.Nam
 func (f Found) Sound() bool { return f.Leaf() != nil && f.Fault == "" }
 
 func (l Layout) fault(f Found, found []Found, public map[string][]byte) (Fault, string) {
-	if ca := Find(found, f.CA); ca.Sound() && !l.accepted(f, ca) {
-		return OtherSigner, display.Message("%s is not signed by the CA in %s", f.Path, ca.Path)
+	if f.CA != "" {
+		if fault, reason := l.refusal(f, Find(found, f.CA)); fault != "" {
+			return fault, reason
+		}
 	}
 	if names := l.Lacks(f); len(names) > 0 {
 		return OtherAddress, display.Message("%s is not valid for %s, which clients use to connect", f.Path, input.Clip(strings.Join(names, ", ")))
@@ -67,27 +74,10 @@ func (l Layout) fault(f Found, found []Found, public map[string][]byte) (Fault, 
 			return OtherCA, problem
 		}
 	}
-	return "", ""
-}
-
-// verifier returns the component that decides whether a certificate is accepted, and its flag with the
-// CAs that it trusts.
-func verifier(c Cert) (component, flag string) {
-	switch {
-	case c.Name == "apiserver":
-		return ControllerManager, "root-ca-file" // which it hands to all pods
-	case c.Name == "kubelet-server":
-		return APIServer, "kubelet-certificate-authority"
-	case c.Name == "etcd-server":
-		return APIServer, "etcd-cafile"
-	case c.Name == "etcd-peer":
-		return Etcd, "peer-trusted-ca-file"
-	case c.CA == "etcd-ca":
-		return Etcd, "trusted-ca-file"
-	case c.CA == "front-proxy-ca":
-		return APIServer, "requestheader-client-ca-file"
+	if problem := l.subjectProblem(f); problem != "" {
+		return OtherSubject, problem
 	}
-	return APIServer, "client-ca-file"
+	return "", ""
 }
 
 // accepted reports whether a certificate is signed by its CA, or by another one that its verifier
@@ -96,12 +86,11 @@ func (l Layout) accepted(f, ca Found) bool {
 	if Leads(f.Chain, ca.Chain) {
 		return true
 	}
-	component, flag := verifier(f.Cert)
-	m, _ := l.Pods.Component(component)
-	if m.Args.Value(flag) == "" { // it is elsewhere, and may trust other CAs, but hardly two of one name
+	file := l.trustFile(f.Cert)
+	if file == "" { // it is elsewhere, and may trust other CAs, but hardly two of one name
 		return !bytes.Equal(f.Leaf().RawIssuer, ca.Leaf().RawSubject)
 	}
-	trusted, _ := l.Chain(m.onHost(m.Args.Value(flag)))
+	trusted, _ := l.Chain(file)
 	return Leads(f.Chain, trusted)
 }
 
@@ -133,35 +122,6 @@ func Leads(chain, cas []*x509.Certificate) bool {
 // maxLinks is how many certificates of a chain are followed.
 const maxLinks = 8
 
-// Lacks returns the names and addresses by which clients connect to the server with a certificate,
-// and for which it is not valid.
-func (l Layout) Lacks(f Found) (names []string) {
-	if f.Leaf() == nil || !slices.Contains([]string{"apiserver", "etcd-server", "etcd-peer"}, f.Name) {
-		return nil
-	}
-	for _, s := range l.reached() {
-		valid := func(chain []*x509.Certificate) bool { return chain[0].VerifyHostname(s.host) == nil }
-		if s.name != f.Name || valid(f.Chain) || reachable(s.host) != s.host || slices.Contains(names, s.host) {
-			continue
-		}
-		if f.Name != "apiserver" || !slices.ContainsFunc(l.alsoServed(), valid) {
-			names = append(names, s.host)
-		}
-	}
-	return names
-}
-
-// alsoServed returns the chains that the API server serves beside kubeadm's, or in its place.
-func (l Layout) alsoServed() (chains [][]*x509.Certificate) {
-	api, _ := l.Pods.Component(APIServer)
-	for _, p := range append(api.pairs(), servingPair{cert: api.Args.Value("tls-cert-file")}) {
-		if chain, err := l.Chain(api.onHost(p.cert)); err == nil && api.onHost(p.cert) != l.pki("apiserver.crt") {
-			chains = append(chains, chain)
-		}
-	}
-	return chains
-}
-
 // keyProblem says what is wrong with the private key of a certificate, or returns "".
 func (l Layout) keyProblem(f Found, public map[string][]byte) string {
 	switch key := public[f.KeyFile]; {
@@ -192,6 +152,10 @@ func (l Layout) copyProblem(f Found, found []Found) string {
 		if bytes.Equal(c.RawSubjectPublicKeyInfo, ca.Leaf().RawSubjectPublicKeyInfo) && bytes.Equal(c.RawSubject, ca.Leaf().RawSubject) {
 			if c.NotAfter.Before(ca.Leaf().NotAfter) {
 				return display.Message("the CA in %s ends before the one in %s", f.Path, ca.Path)
+			}
+			api, client := Find(found, "apiserver").Chain, handshake.Server()
+			if client.Verify(api, f.Chain) != nil && client.Verify(api, ca.Chain) == nil {
+				return display.Message("the CA in %s is not the one in %s", f.Path, ca.Path)
 			}
 			return ""
 		}

@@ -194,8 +194,17 @@ func (l Layout) RotationProblem() (what, cure string) {
 	return "", ""
 }
 
-// node returns the node's name, from its certificates if possible.
+// node returns the node's name. A certificate may be that of another node, so a flag of the kubelet comes first.
 func (l Layout) node() Node {
+	node := l.certifiedNode()
+	if name := l.certainNodeName(); name != "" && name != node.Name {
+		return Node{Name: name, From: "--hostname-override"}
+	}
+	return node
+}
+
+// certifiedNode returns the name that the host's certificates give to its node.
+func (l Layout) certifiedNode() Node {
 	if conf, err := l.configs.Parse(l.data(l.Kubelet.Kubeconfig)); err == nil {
 		if _, user, err := conf.Current(); err == nil {
 			rotated, _ := l.nodeName(l.data(l.Kubelet.ClientPEM))

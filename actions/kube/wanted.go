@@ -6,7 +6,6 @@ import (
 	"crypto/x509/pkix"
 	"fmt"
 	"net"
-	"net/netip"
 	"path"
 	"slices"
 
@@ -45,6 +44,9 @@ func (l Layout) Usual(name string, kubeadm Version, stored []byte) (c *x509.Cert
 			c.Subject.Organization = []string{mastersGroup}
 		}
 	}
+	if _, allowed := l.allowedNames(l.cert(row)); !l.allowsName(l.cert(row), c.Subject.CommonName) {
+		c.Subject.CommonName = allowed[0]
+	}
 	configured, _ := configuredNames(stored) // nil if it cannot be read
 	addNames(c, append(names, configured[name]...))
 	l.AddAddresses(name, c)
@@ -78,9 +80,8 @@ func (l Layout) serviceNames() []string {
 		domain = cmp.Or(input.Text(root, "clusterDomain"), domain)
 	}
 	names := []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc." + domain}
-	api, _ := l.Pods.Component(APIServer)
-	if services, err := netip.ParsePrefix(cmp.Or(api.Args.List("service-cluster-ip-range")...)); err == nil {
-		names = append(names, services.Masked().Addr().Next().String())
+	if address := l.serviceAddress(); address != "" {
+		names = append(names, address)
 	}
 	return names
 }

@@ -4,8 +4,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net"
-	"net/url"
-	"path"
 	"slices"
 	"strings"
 
@@ -117,36 +115,6 @@ func lacking(leaf *x509.Certificate, wanted []string) []string {
 		}
 		if name = input.Clip(name); !slices.Contains(list, name) && len(list) < maxNames {
 			list = append(list, name)
-		}
-	}
-	return list
-}
-
-// reached is a name or address that clients use to connect to the server with a certificate.
-type reached struct{ name, host string }
-
-// reached returns the names and addresses that clients use for the API server and the etcd
-// member, according to the host's files. A certificate that was copied from another master
-// lacks them.
-func (l Layout) reached() []reached {
-	var list []reached
-	add := func(name, host string) {
-		if host != "" {
-			list = append(list, reached{name, host})
-		}
-	}
-	if api, ok := l.Pods.Component(APIServer); ok && path.Clean(api.Args.Value("tls-cert-file")) == l.pki("apiserver.crt") {
-		add("apiserver", api.Args.Value("advertise-address"))
-		if host, _, err := net.SplitHostPort(l.ControlPlaneEndpoint()); err == nil {
-			add("apiserver", host)
-		}
-	}
-	etcd, _ := l.Pods.Component(Etcd)
-	for _, e := range []struct{ flag, name string }{{"advertise-client-urls", "etcd-server"}, {"initial-advertise-peer-urls", "etcd-peer"}} {
-		for _, raw := range etcd.Args.List(e.flag) {
-			if u, err := url.Parse(raw); err == nil && u.Scheme == "https" {
-				add(e.name, u.Hostname())
-			}
 		}
 	}
 	return list

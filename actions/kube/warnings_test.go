@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/json"
+	"crypto/x509"
 	"net"
 	"regexp"
 	"slices"
@@ -21,14 +22,15 @@ func naming(t *testing.T) *host {
 	h := newHost(t)
 	server := func(ca kubetest.Signer, cn string, names []string, addresses ...string) kubetest.Signer {
 		c := kubetest.Leaf(t, cn)
-		c.DNSNames = names
+		c.DNSNames = append(names, "kubernetes.default.svc")
+		c.ExtKeyUsage = append(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 		for _, a := range addresses {
 			c.IPAddresses = append(c.IPAddresses, net.ParseIP(a))
 		}
 		return kubetest.Issue(t, ca, c)
 	}
-	h.pair("/etc/kubernetes/pki/apiserver", server(h.ca, "kube-apiserver", []string{"m1", "*.wild.example.org"}, "172.30.0.11", "172.30.0.10"))
-	h.pair("/etc/kubernetes/pki/etcd/server", server(h.etcdCA, "m1", []string{"m1"}, "172.30.0.11"))
+	h.pair("/etc/kubernetes/pki/apiserver", server(h.ca, "kube-apiserver", []string{"m1", "*.wild.example.org"}, "172.30.0.11", "172.30.0.10", "10.96.0.1"))
+	h.pair("/etc/kubernetes/pki/etcd/server", server(h.etcdCA, "m1", []string{"m1"}, "172.30.0.11", "127.0.0.1"))
 	h.pair("/etc/kubernetes/pki/etcd/peer", server(h.etcdCA, "m1", []string{"m1"}, "172.30.0.11"))
 	return h
 }
@@ -46,7 +48,9 @@ func TestWarnings(t *testing.T) {
 					ca = h.ca
 				}
 				c := kubetest.Leaf(t, "m2")
-				c.IPAddresses = []net.IP{net.ParseIP("172.30.0.12"), net.ParseIP("172.30.0.10")}
+				c.ExtKeyUsage = append(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+				c.IPAddresses = []net.IP{net.ParseIP("172.30.0.12"), net.ParseIP("172.30.0.10"), net.ParseIP("10.96.0.1"), net.ParseIP("127.0.0.1")}
+				c.DNSNames = []string{"kubernetes.default.svc"}
 				h.pair("/etc/kubernetes/pki/"+file, kubetest.Issue(t, ca, c))
 			}
 		}, []string{

@@ -134,7 +134,7 @@ func (a *GenKubeconfig) look(ctx context.Context, p engine.Probe, layout kube.La
 	for _, f := range kube.Examine(layout, kube.Inventory(layout, nil), nil) {
 		if f.IsCopy() && f.Path == a.path() {
 			e.wrongCA = !f.Sound()
-		} else if f.Fault == kube.OtherSigner && f.Leaf().Equal(e.found.Leaf()) {
+		} else if isRefused(f) && f.Leaf().Equal(e.found.Leaf()) {
 			e.found.Fault = f.Fault
 		}
 	}
@@ -143,6 +143,13 @@ func (a *GenKubeconfig) look(ctx context.Context, p engine.Probe, layout kube.La
 		e.found.Fault = kube.OtherKey
 	}
 	return e, err
+}
+
+// isRefused reports whether the API server refuses a client certificate, but would accept a new one. Whether a
+// subject has rights is left to renew-certs, which asks the API server.
+func isRefused(f kube.Found) bool {
+	isOtherNode := f.Fault == kube.OtherSubject && kube.IsKubeletClient(f.Name)
+	return isOtherNode || f.Fault == kube.OtherSigner || f.Fault == kube.NotAccepted
 }
 
 func (a *GenKubeconfig) read(ctx context.Context, p engine.Probe, layout kube.Layout) (existing, error) {

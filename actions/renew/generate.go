@@ -130,7 +130,10 @@ func (a *GenKubeconfig) repoint(ctx context.Context, h engine.Host, layout kube.
 
 // rotated reports whether the certificate that the kubelet rotates is valid.
 func (a *GenKubeconfig) rotated(layout kube.Layout, found []kube.Found, now time.Time) bool {
-	pem := kube.Find(found, "kubelet-client")
+	pem := kube.Find(kube.Examine(layout, found, nil), "kubelet-client")
+	if isRefused(pem) {
+		return false
+	}
 	return pem.State(now, a.Before.Std()) == kube.OK && certificate.SignedBy(pem.Leaf(), kube.ChainOf(found, "ca")) != nil &&
 		pem.Leaf().Subject.CommonName == "system:node:"+layout.Node.Name
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/issue"
+	"certbook/actions/internal/kubeapi"
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/quorum"
 	"certbook/actions/internal/sans"
@@ -90,7 +91,8 @@ a configuration generated from the certificates on disk.
 
 A certificate is also issued again, whatever its dates are, if it is missing (see missing) or
 damaged, is not signed by its CA, lacks its key or the host's address, or is in a
-kubeconfig with a damaged, foreign or outdated copy of the CA. It keeps its names. A
+kubeconfig with a damaged, foreign or outdated copy of the CA. So is one whose peer
+refuses its usages, key, signature or subject; it gets kubeadm's. It keeps its names. A
 lost one gets the names in the host's files and the cluster's configuration, and
 those of the certificate that is still served or was last replaced. What kubeadm
 does not keep of a certificate made with another tool (country, unit, URIs, more
@@ -198,7 +200,7 @@ func (a *RenewCerts) examine(ctx context.Context, p engine.Probe, layout kube.La
 	if err != nil {
 		return nil, nil, err
 	}
-	found = kube.Examine(layout, found, public)
+	found = kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, public))
 	a.targets, a.skipped = nil, nil
 	wish := pki.Wish{Before: a.Before.Std(), Force: a.Force, Validity: a.Validity.Std()}
 	for _, f := range found {
@@ -305,7 +307,7 @@ func (a *RenewCerts) triage(f kube.Found, s kube.State) (outcome Outcome, proble
 		}
 	case s == kube.Unreadable && f.External:
 		problem = display.Message("%s: %s: %s; restore it from a backup, or exclude it with names", f.Name, f.Path, f.Reason)
-	case s == kube.OK && !a.Force && (f.Fault == "" || f.External):
+	case s == kube.OK && !a.Force && (damageOf(f) == "" || f.External):
 	case f.External:
 		outcome = Outcome{Name: f.Name, Result: "external-ca", Detail: "the key of CA " + f.CA + " is not on this host"}
 		if a.External == "fail" {

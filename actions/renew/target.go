@@ -55,7 +55,7 @@ func (t *target) rename(layout kube.Layout, change sans.Change) string {
 	return ""
 }
 
-// damageOf says in a few words what is wrong with a certificate besides its dates, or "".
+// damageOf says in a few words what a new certificate would fix besides the dates, or "".
 func damageOf(f kube.Found) string {
 	switch {
 	case f.Absent:
@@ -68,6 +68,8 @@ func damageOf(f kube.Found) string {
 		kube.OtherAddress: display.Message("lacks an address of this host"),
 		kube.OtherKey:     display.Message("does not match its private key"),
 		kube.OtherCA:      display.Message("has a wrong copy of the CA"),
+		kube.NotAccepted:  display.Message("is refused by its peer"),
+		kube.OtherSubject: display.Message("has the wrong subject"),
 	}[f.Fault]
 }
 
@@ -90,9 +92,10 @@ func (t *target) design(ctx context.Context, p engine.Probe, b basis, found []ku
 // inherit designs a certificate like the old one, with what that lacks.
 func (t *target) inherit(b basis) (warnings []string) {
 	want := *t.Leaf()
+	keyIsAccepted := b.layout.Correct(t.Found, &want, b.version)
 	if t.keepsDates {
 		want.KeyUsage &^= x509.KeyUsageCertSign
-		if own, err := signer.Algorithm(want.RawSubjectPublicKeyInfo); err == nil {
+		if own, err := signer.Algorithm(want.RawSubjectPublicKeyInfo); err == nil && keyIsAccepted {
 			t.algorithm = own
 		}
 	} else if lost := reduceForKubeadm(&want); len(lost) > 0 {
@@ -100,14 +103,6 @@ func (t *target) inherit(b basis) (warnings []string) {
 	}
 	if has := certificate.KeyAlgorithm(t.Leaf()); has != t.algorithm && t.Kind == kube.KindPKI {
 		warnings = append(warnings, fmt.Sprintf("%s has a key of type %s, and gets one of the cluster's type, %s", t.Path, has, t.algorithm))
-	}
-	usual, _ := b.layout.Usual(t.Name, b.version, nil)
-	if want.Subject.CommonName == "" {
-		want.Subject.CommonName = usual.Subject.CommonName
-		want.RawSubject = nil
-	}
-	if len(want.ExtKeyUsage) == 0 {
-		want.ExtKeyUsage = usual.ExtKeyUsage
 	}
 	if t.damage != "" {
 		b.layout.AddAddresses(t.Name, &want)

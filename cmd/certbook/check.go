@@ -45,7 +45,8 @@ func checkCommand(std streams) *cobra.Command {
 		Long: `Checks the control plane's certificates on every host of the group masters: when
 they expire, who signed them, and whether running processes use them. It
 compares the masters, and asks the cluster for other masters and for silent
-nodes. It changes nothing.
+nodes. It also reads the group workers; a worker that cannot be reached is only
+named. It changes nothing.
 
 It prints a summary, and then only what needs attention. --all lists every
 certificate, and so do --sort and --state. Formats:
@@ -66,7 +67,7 @@ The exit code is 3 if a certificate is due, missing, unreadable, broken or
 stale, or if anything else needs attention, and 4 if one has expired, is not
 valid yet, or is refused.
 
-  broken     signed by another CA, or without its key or the master's address
+  broken     its peer refuses it, as for its signer, usage, names or subject
   stale      renewed on disk, but the process still uses the old certificate,
              which is still valid
   refused    the same, but the old certificate is no longer accepted
@@ -116,6 +117,7 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 			}
 			l.prompts.out.Emit(e)
 		}
+		ctl.Workers = true
 		return l.Check(ctx, v.warn, ctl)
 	})
 	if err != nil {

@@ -22,6 +22,7 @@ func (l job) unattended(ctx context.Context, playbook string) error {
 	l, err := l.load(ctx, playbook)
 	if err == nil {
 		r, err = l.execute(ctx, false, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
+			ctl.Workers = playbook == "renew"
 			return l.Unattended(ctx, maxWait, ctl)
 		})
 	}

@@ -30,14 +30,19 @@ func (h *Host) health(pod kube.Manifest) error {
 	if pod.HealthURL() == "" {
 		return nil
 	}
-	// Like the kubelet's probes, this request verifies no certificate.
-	response, err := h.Client(&tls.Config{InsecureSkipVerify: true}).Get(pod.HealthURL()) // #nosec G402
+	return h.Answers(pod.HealthURL())
+}
+
+// Answers returns an error unless a URL in the host's network has the status 200. Like the kubelet's probes, the
+// request verifies no certificate.
+func (h *Host) Answers(url string) error {
+	response, err := h.Client(&tls.Config{InsecureSkipVerify: true}).Get(url) // #nosec G402
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", pod.HealthURL(), response.Status)
+		return fmt.Errorf("%s: %s", url, response.Status)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"certbook/actions"
@@ -24,7 +25,12 @@ type dialer struct {
 	*known
 	inventory *schema.Inventory
 	plan      *engine.Plan // nil if the hosts are only read
+	dialed    atomic.Int64 // how many connections of a plan were begun
 }
+
+// usualMasters is how many masters most clusters have. It is unknown which of them will make the requests that a
+// check needs once, so each prepares them. That saves a round trip, and costs the same with any number of hosts.
+const usualMasters = 3
 
 func (c *Cluster) dialer(inv *schema.Inventory) *dialer {
 	return &dialer{Options: c.opt, known: c.known, inventory: inv}
@@ -103,6 +109,9 @@ func (d *dialer) connect(ctx context.Context, name string) (engine.Machine, erro
 	}
 	if d.plan != nil && d.plan.Run.Plan {
 		opt.Expect = certs.Expected
+		if d.dialed.Add(1) <= usualMasters {
+			opt.Expect = certs.ExpectedFirst
+		}
 	}
 	if opt.Address == "" {
 		opt.Address = name

@@ -29,6 +29,9 @@ type Control struct {
 	// at once.
 	Stop <-chan struct{}
 
+	// Workers adds a check of the inventory's workers to the result. Those that cannot be reached are only named.
+	Workers bool
+
 	// Alter changes the runner of a run before it starts, so that tests can cause faults.
 	Alter func(*engine.Runner)
 }
@@ -133,6 +136,9 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 		Dial: d.dial, Now: time.Now, Sleep: sleep, Rand: rand.Float64, Forks: d.Forks, Queries: d.Queries,
 		Lock: j.locking(), Stop: ctl.Stop, Earlier: earlier,
 		Notify: func(ctx context.Context, rep *engine.Report) []engine.Event {
+			if ctl.Workers {
+				j.addWorkers(ctx, rep, ctl.Stop)
+			}
 			sent, open = j.concludeRun(ctx, rep)
 			return sent
 		},
@@ -153,6 +159,9 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 		}
 	}
 	rep := runner.Run(ctx, plan, origin)
+	if ctl.Workers && plan.Run.Plan { // A run has added them before its messages.
+		j.addWorkers(ctx, rep, ctl.Stop)
+	}
 	rep.CompleteAdvice(j.Scope())
 	r := newResult(rep, origin)
 	r.Next = j.next(r)

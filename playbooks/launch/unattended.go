@@ -27,7 +27,7 @@ func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (
 	alone.cluster, alone.unattended = j.cluster.with(o), true
 	waited := time.Duration(0)
 	for pause := time.Second; ; pause = min(2*pause, 5*time.Minute) {
-		r, err := alone.due(ctx, ctl.Stop)
+		r, err := alone.due(ctx, Control{Stop: ctl.Stop, Workers: ctl.Workers})
 		if err == nil && r.Outcome == Due {
 			r, err = alone.Run(ctx, ctl)
 		}
@@ -56,14 +56,14 @@ func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (
 
 // due finds out whether a run is to follow. If not, or if it cannot be found out, it concludes the
 // check.
-func (j *Job) due(ctx context.Context, stop <-chan struct{}) (*Result, error) {
-	r, err := j.Check(ctx, "", Control{Stop: stop})
+func (j *Job) due(ctx context.Context, ctl Control) (*Result, error) {
+	r, err := j.Check(ctx, "", ctl)
 	if err != nil {
 		return nil, err
 	}
 	if other := j.recovery(ctx, r); other != nil {
 		*j = *other // which is the copy that Unattended has made
-		return j.due(ctx, stop)
+		return j.due(ctx, ctl)
 	}
 	if r.Outcome == Due || j.onlyWorkersFail(r) {
 		r.Outcome, r.Err = j.decide(ctx, r.Report)

@@ -3,6 +3,7 @@ package overview
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -63,6 +64,14 @@ func (o Overview) Unchecked() (names []string) {
 	}))))
 }
 
+// uncheckedWorkers returns the workers of the inventory that could not be checked.
+func (o Overview) uncheckedWorkers() (names []string) {
+	for _, h := range o.Hosts {
+		names = slices.AppendSeq(names, maps.Keys(h.UncheckedWorkers))
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
 // Findings writes the findings, one a line, for formats that have no place for them.
 func Findings(w io.Writer, o Overview) {
 	for _, n := range o.findings(0) {
@@ -73,7 +82,7 @@ func Findings(w io.Writer, o Overview) {
 const orSimilar = ", or similar"
 
 // remarks returns the warnings of all hosts, each once. With all it also has the reasons why
-// processes do not use the certificates on disk.
+// processes do not use the certificates on disk, and why workers were not checked.
 func (o Overview) remarks(all bool) []note {
 	checked, empty := o.checked()
 	return o.notes(func(h HostCheck) (list []engine.Finding) {
@@ -83,6 +92,11 @@ func (o Overview) remarks(all bool) []note {
 		for _, u := range certs.Unproven(h.Uses) {
 			if all {
 				list = append(list, engine.Finding{What: u.Component + ": " + u.Reason})
+			}
+		}
+		for _, name := range slices.Sorted(maps.Keys(h.UncheckedWorkers)) {
+			if all {
+				list = append(list, engine.Finding{What: display.Message("the worker %s was not checked: %s", name, h.UncheckedWorkers[name])})
 			}
 		}
 		for _, w := range h.Warnings {

@@ -36,6 +36,8 @@ type HostCheck struct {
 	Findings []engine.Finding `json:"findings,omitempty" doc:"problems on the host that a renewal does not fix"`
 
 	Unchecked []string `json:"unchecked_masters,omitempty" examples:"[[node-c]]" doc:"other masters of its cluster, by the names of their nodes, whose files were not checked"`
+
+	UncheckedWorkers map[string]string `json:"unchecked_workers,omitempty" examples:"[{w1: connection refused}]" doc:"why workers of the inventory could not be checked, by name; on one master only"`
 }
 
 // New collects it from the outputs of a run's steps. If a host has several steps of an action,
@@ -60,7 +62,7 @@ func askedCluster(step *engine.StepReport) bool {
 }
 
 func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport) HostCheck {
-	c := HostCheck{Host: name, Findings: h.Findings, Unchecked: h.Unchecked}
+	c := HostCheck{Host: name, Findings: h.Findings, Unchecked: h.Unchecked, UncheckedWorkers: h.UncheckedWorkers}
 	if h.Err != nil {
 		c.Error = display.Line(h.Err.Error())
 	}
@@ -159,6 +161,9 @@ func (o Overview) renewable() bool {
 		if slices.ContainsFunc(h.Uses, func(u node.Use) bool { return u.State == string(kube.Stale) || u.State == string(kube.Refused) }) {
 			return true
 		}
+		if h.worker() { // A renewal leaves it alone.
+			return false
+		}
 		etcd := h.needsSystemdEtcd()
 		return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool {
 			if etcd && c.CA == "etcd-ca" { // it has a playbook of its own
@@ -173,5 +178,6 @@ func (o Overview) renewable() bool {
 // quorumLost reports whether etcd's certificates have expired on so many masters that they
 // cannot be renewed one after the other. The playbook renew refuses to run then.
 func (o Overview) quorumLost() bool {
-	return certs.QuorumLost(len(o.Hosts), func(i int) *certs.Expiry { return o.Hosts[i].Expiry })
+	masters := slices.DeleteFunc(slices.Clone(o.Hosts), HostCheck.worker)
+	return certs.QuorumLost(len(masters), func(i int) *certs.Expiry { return masters[i].Expiry })
 }

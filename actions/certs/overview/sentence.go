@@ -42,6 +42,9 @@ func (o Overview) Sentence() string {
 	if others := o.Unchecked(); len(others) > 0 {
 		clauses = append(clauses, o.Say("other masters, not checked: %s", o.Names(others, most)))
 	}
+	if workers := o.uncheckedWorkers(); len(workers) > 0 {
+		clauses = append(clauses, o.Say("workers, not checked: %s", o.Names(workers, most)))
+	}
 	noun := "master"
 	if slices.ContainsFunc(o.Hosts, HostCheck.worker) || slices.ContainsFunc(o.Hosts, HostCheck.outsideCluster) {
 		noun = "host"
@@ -186,7 +189,8 @@ func (o Overview) good() []string {
 		if h.Expiry == nil {
 			continue
 		}
-		proven = proven && len(h.Uses) > 0 && len(h.processes()) == 0
+		hasProofs := len(h.Uses) > 0 || h.worker() // A worker has none of the processes that are checked.
+		proven = proven && hasProofs && len(h.processes()) == 0
 		proven = proven && !slices.ContainsFunc(h.Expiry.Certificates, h.isUnseen)
 		for _, c := range h.Expiry.Certificates {
 			if c.State != string(kube.OK) {

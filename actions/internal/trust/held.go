@@ -81,7 +81,7 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 		a.Damage = display.Message("%s is missing, and kube-controller-manager does not start without it unless its flags --cluster-signing-* are empty", ca.KeyPath)
 	}
 	for _, f := range found {
-		if f.CA == ca.Name && f.Leaf() != nil && f.Fault != kube.OtherSigner {
+		if f.CA == ca.Name && f.Leaf() != nil && !slices.Contains([]kube.Fault{kube.OtherSigner, kube.ForbiddenByCA}, f.Fault) {
 			a.Signed++
 		}
 	}

@@ -19,6 +19,12 @@ type Verdict struct {
 	Due      time.Time     // When a master that was not checked is due. It is zero if there is none.
 }
 
+// MendTheRest returns the advice for an API server that cannot be asked. Other findings usually have the cause.
+func MendTheRest() advice.Advice {
+	return advice.Manual(display.Message("mend what else is reported, until this works on the master: " +
+		"kubectl --kubeconfig /etc/kubernetes/admin.conf get nodes"))
+}
+
 // Judge returns the verdict of each host, by its name. Findings about a whole cluster are reported once,
 // in the verdict of the master with the best view of it.
 func Judge(hosts []Host) map[string]Verdict {
@@ -39,9 +45,8 @@ func Judge(hosts []Host) map[string]Verdict {
 		v.addNodes(witness.View, c)
 		v.addRotations(current)
 		if witness.Problem != "" {
-			v.add(display.Message("the other masters and the nodes were not checked, because no API server could be asked: %s", witness.Problem),
-				advice.Manual(display.Message("mend what else is reported, until this works on the master: "+
-					"kubectl --kubeconfig /etc/kubernetes/admin.conf get nodes")))
+			what := display.Message("the other masters and the nodes were not checked, because no API server could be asked: %s", witness.Problem)
+			v.add(what, MendTheRest())
 		}
 		all[witness.Name] = v
 	}

@@ -11,11 +11,14 @@ import (
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/kubeapi"
 	"certbook/actions/internal/pki"
+	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // publishCA puts this master's CA into the ConfigMap from which joining nodes take it.
@@ -33,7 +36,8 @@ func PublishCASpec() engine.Spec {
 		Doc: `Waits until new pods get this master's ca.crt (ConfigMap kube-root-ca.crt, where it
 exists). Then it replaces other certificates of the same CA in kube-public/cluster-info,
 and notes the time there for roll-pods. Tokens and the discovery hash stay valid. A
-rollback leaves it so, because both certificates verify the same servers.`,
+rollback leaves it so, because both certificates verify the same servers. Another CA
+is replaced only if it does not verify this master's API server.`,
 		Example: `- id: cluster_info
   action: publish-ca
   once: true`,
@@ -51,19 +55,37 @@ func readClusterInfo(ctx context.Context, p engine.Probe) (kubeapi.ConfigMap, er
 	return kubeapi.Admin(p).ConfigMap(ctx, "kube-public", "cluster-info")
 }
 
-// read returns the host's CA and cluster-info.
-func (a *publishCA) read(ctx context.Context, p engine.Probe) (kube.Found, kubeapi.ConfigMap, error) {
-	layout, err := node.Survey(ctx, p)
-	if err != nil {
-		return kube.Found{}, kubeapi.ConfigMap{}, err
-	}
-	own := kube.Find(kube.Inventory(layout, nil), pki.ClusterCA)
-	if own.Leaf() == nil {
-		return kube.Found{}, kubeapi.ConfigMap{}, errors.New("the cluster's CA: " + own.Reason)
-	}
-	info, err := readClusterInfo(ctx, p)
-	return own, info, err
+// infoUpdate is cluster-info, and what it must have.
+type infoUpdate struct {
+	own    kube.Found // the host's CA
+	info   kubeapi.ConfigMap
+	config string // the kubeconfig for cluster-info
+	hasCA  bool   // whether that has the host's CA
 }
+
+// read returns the host's CA, cluster-info, and what follows from them.
+func (a *publishCA) read(ctx context.Context, p engine.Probe) (u infoUpdate, err error) {
+	layout, now, err := node.SurveyNow(ctx, p)
+	if err != nil {
+		return u, err
+	}
+	u.own = kube.Find(kube.Inventory(layout, nil), pki.ClusterCA)
+	if u.own.Leaf() == nil {
+		return u, errors.New("the cluster's CA: " + u.own.Reason)
+	}
+	if u.info, err = readClusterInfo(ctx, p); err != nil {
+		return u, err
+	}
+	u.config, u.hasCA = withCA(u.info.Data["kubeconfig"], u.own.Leaf())
+	if trust.RefusesCA(u.config, layout, now) {
+		u.config = caData().ReplaceAllString(u.config, "${1}"+inBase64(certificate.EncodeChain(u.own.Chain)))
+		u.hasCA = true
+	}
+	return u, nil
+}
+
+// caData matches the CA in the kubeconfig of cluster-info, which has one cluster. The group is its key.
+var caData = lazy.Regexp(`(certificate-authority-data"?: *"?)[^\s"]+`)
 
 // isOutdatedBy reports whether a PEM text has another certificate of the same CA as cert.
 func isOutdatedBy(bundle []byte, cert *x509.Certificate) bool {
@@ -92,18 +114,17 @@ func (a *publishCA) Check(ctx context.Context, p engine.Probe) (res engine.Resul
 	if kubeapi.Simulated(p) {
 		return res, nil
 	}
-	own, info, err := a.read(ctx, p)
+	u, err := a.read(ctx, p)
 	if err != nil {
 		return res, err
 	}
-	config, found := withCA(info.Data["kubeconfig"], own.Leaf())
 	switch {
-	case !found:
+	case !u.hasCA:
 		res.Findings = []engine.Finding{{
 			What: display.Message("the ConfigMap cluster-info is missing or has another CA, so it is unknown which pods have the old certificate"),
 			Cure: display.Message("restart all pods that use the API; 'kubeadm init phase bootstrap-token' writes the ConfigMap"),
 		}}
-	case own.Pending || config != info.Data["kubeconfig"]:
+	case u.own.Pending || u.config != u.info.Data["kubeconfig"]:
 		res.Changes = []engine.Change{{
 			Subject: "ConfigMap kube-public/cluster-info",
 			From:    "has the old certificate of the CA",
@@ -116,19 +137,19 @@ func (a *publishCA) Check(ctx context.Context, p engine.Probe) (res engine.Resul
 
 // Apply implements engine.Applier.
 func (a *publishCA) Apply(ctx context.Context, h engine.Host) error {
-	own, info, err := a.read(ctx, h)
+	u, err := a.read(ctx, h)
 	if err != nil {
 		return err
 	}
-	if err := a.awaitPods(ctx, h, own.Leaf()); err != nil {
+	if err := a.awaitPods(ctx, h, u.own.Leaf()); err != nil {
 		return err
 	}
 	now, err := h.Now(ctx)
 	if err != nil {
 		return err
 	}
-	config, _ := withCA(info.Data["kubeconfig"], own.Leaf())
-	info.Data = map[string]string{"kubeconfig": config}
+	info := u.info
+	info.Data = map[string]string{"kubeconfig": u.config}
 	info.Metadata.Annotations = map[string]string{publishedAt: now.UTC().Format(time.RFC3339)}
 	return kubeapi.Admin(h).SaveConfigMap(ctx, h, "kube-public", "cluster-info", info)
 }

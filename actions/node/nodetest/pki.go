@@ -70,6 +70,11 @@ func IssueFor(t *testing.T, ca *Pair, cn string, notBefore, notAfter time.Time, 
 	if cn == "kube-apiserver" || cn == "m1" { // the servers of ControlPlane
 		template.DNSNames, template.IPAddresses = []string{"kubernetes"}, []net.IP{net.IPv4(172, 30, 0, 11)}
 	}
+	if strings.HasPrefix(cn, "system:node:") {
+		template.Subject.Organization = []string{"system:nodes"}
+	} else if cn == "kubernetes-admin" {
+		template.Subject.Organization = []string{"kubeadm:cluster-admins"}
+	}
 	if ca == nil {
 		template.IsCA, template.KeyUsage = true, x509.KeyUsageCertSign
 	}

@@ -16,6 +16,7 @@ import (
 
 // Check is 'certbook check'. Unless warn is empty, certificates that expire within this time are due.
 func (c Cluster) Check(ctx context.Context, warn string) fleet.Report {
+	c.Control.Workers = true
 	r, err := c.read(ctx, "check", warn)
 	if err != nil {
 		return failure(err)

@@ -54,5 +54,5 @@ func (c Cluster) read(ctx context.Context, playbook, warn string) (*launch.Resul
 	if err != nil {
 		return nil, err
 	}
-	return job.Check(ctx, warn, launch.Control{Stop: c.Control.Stop})
+	return job.Check(ctx, warn, launch.Control{Stop: c.Control.Stop, Workers: c.Control.Workers})
 }

@@ -1,0 +1,121 @@
+package kube
+
+import (
+	"bytes"
+	"crypto/x509"
+	"net/url"
+	"slices"
+	"strings"
+
+	"certbook/actions/kube/input"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// WrongSetting is a flag or a line of a kubeconfig that makes a connection fail although its certificates are sound.
+// No run changes such settings.
+type WrongSetting struct {
+	What string
+	Fix  advice.Advice
+}
+
+// WrongSettings returns those of a host. found is the result of Examine.
+func WrongSettings(l Layout, found []Found) (wrong []WrongSetting) {
+	for _, f := range found {
+		if setting, ok := l.distrustingFlag(f, Find(found, f.CA)); ok && !slices.Contains(wrong, setting) {
+			wrong = append(wrong, setting)
+		}
+	}
+	for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
+		if what, args := l.kubeconfigProblem(file, found); what != "" {
+			command := advice.Join(slices.Concat([]string{"kubectl", "--kubeconfig", file, "config"}, args)...)
+			wrong = append(wrong, WrongSetting{What: what, Fix: advice.Manual(display.Line(string(command)))})
+		}
+	}
+	return wrong
+}
+
+// distrustingFlag reports a verifier whose flag names another file than the CA's, which lacks the signer of a certificate.
+func (l Layout) distrustingFlag(f, ca Found) (WrongSetting, bool) {
+	file := l.trustFile(f.Cert)
+	isInUse := f.Sound() && !f.Unused && f.Kind != KindCA
+	if !isInUse || file == "" || file == ca.Path {
+		return WrongSetting{}, false
+	}
+	if trusted, _ := l.Chain(file); Leads(f.Chain, trusted) {
+		return WrongSetting{}, false
+	}
+	component, flag := verifier(f.Cert)
+	if f.CA == "" { // The kubelet has made its own.
+		return WrongSetting{
+			What: display.Message("no CA in --%s of %s has signed %s, so 'kubectl logs' and 'kubectl exec' fail", flag, component, f.Path),
+			Fix:  advice.Manual(display.Message("set serverTLSBootstrap: true in %s and restart the kubelet, or remove that flag", l.Kubelet.Config)),
+		}, true
+	}
+	m, _ := l.Pods.Component(component)
+	return WrongSetting{
+		What: display.Message("--%s of %s is %s, which lacks the CA in %s", flag, component, input.Clip(file), ca.Path),
+		Fix:  advice.Manual(display.Message("set --%s=%s in %s, or add that CA to the file", flag, ca.Path, m.Path)),
+	}, ca.Sound()
+}
+
+// kubeconfigProblem says why clients refuse to use a kubeconfig, and returns the arguments of 'kubectl config' that
+// fix it. Its certificates, and files that cannot be parsed, are judged by Examine.
+func (l Layout) kubeconfigProblem(file string, found []Found) (what string, fix []string) {
+	config, _ := l.configs.Parse(l.data(file))
+	cluster, user, err := config.Current()
+	if err != nil {
+		return "", nil
+	}
+	ca := Find(found, "ca")
+	embedCA := []string{"set-cluster", cluster.Name, "--certificate-authority=" + ca.Path, "--embed-certs"}
+	switch {
+	case config.CurrentContext == "" && len(config.Contexts) > 0:
+		return display.Message("%s has no current-context", file), []string{"use-context", config.Contexts[0].Name}
+	case !isHTTPS(cluster.Server) && l.httpsServer() != "":
+		return display.Message("the server in %s is no https URL", file), []string{"set-cluster", cluster.Name, "--server=" + l.httpsServer()}
+	case cluster.HasCA && cluster.CAFile != "":
+		return both(file, "certificate-authority-data", "certificate-authority"), embedCA
+	case cluster.Insecure && (cluster.HasCA || cluster.CAFile != ""):
+		return both(file, "certificate-authority", "insecure-skip-tls-verify"), embedCA
+	case len(user.CertData) > 0 && user.CertFile != "":
+		return both(file, "client-certificate-data", "client-certificate"), []string{"unset", "users." + user.Name + ".client-certificate"}
+	case user.HasKey && user.KeyFile != "":
+		return both(file, "client-key-data", "client-key"), []string{"unset", "users." + user.Name + ".client-key"}
+	case cluster.CAFile != "" && ca.Sound() && !l.verifiesAPI(kubeconfig.Absolute(cluster.CAFile, file), ca):
+		return display.Message("%s refers to %s, which lacks the CA in %s", file, input.Clip(cluster.CAFile), ca.Path), embedCA
+	}
+	return "", nil
+}
+
+func both(file, setting, other string) string {
+	return display.Message("%s has both %s and %s, which clients refuse", file, setting, other)
+}
+
+// isHTTPS reports whether clients use TLS for the server of a kubeconfig, which may lack the scheme.
+func isHTTPS(server string) bool {
+	return server != "" && !strings.HasPrefix(server, "http://")
+}
+
+// httpsServer returns a URL of the API server from the host's files, or "".
+func (l Layout) httpsServer() string {
+	for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
+		if u, err := url.Parse(l.Servers[file]); err == nil && u.Scheme == "https" {
+			return l.Servers[file]
+		}
+	}
+	return ""
+}
+
+// verifiesAPI reports whether a file has the key of the cluster's CA, or the signer of a certificate that the API
+// server serves.
+func (l Layout) verifiesAPI(file string, ca Found) bool {
+	trusted, _ := l.Chain(file) // A missing file verifies nothing.
+	hasKeyOfCA := func(c *x509.Certificate) bool {
+		return bytes.Equal(c.RawSubjectPublicKeyInfo, ca.Leaf().RawSubjectPublicKeyInfo)
+	}
+	own, _ := l.Chain(l.pki("apiserver.crt"))
+	served := append(l.alsoServed(), own, ca.Chain)
+	return slices.ContainsFunc(trusted, hasKeyOfCA) || slices.ContainsFunc(served, func(chain []*x509.Certificate) bool { return Leads(chain, trusted) })
+}

@@ -1,0 +1,50 @@
+//go:build full
+
+package light_test
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// withWorkers has a worker that is a directory with the master's own kubelet files, and one that is switched off.
+const withWorkers = `version: 1
+hosts:
+  m1: {connection: local}
+  w1: {connection: local, root: /root/w1}
+  w2: {address: 127.0.0.1, ssh: {port: 1}}
+groups:
+  masters: {hosts: [m1]}
+  workers: {hosts: [w1, w2]}
+`
+
+func TestCheckReadsWorkers(t *testing.T) {
+	m := startMaster(t)
+	m.Write(t, "/root/inventory.yaml", []byte(withWorkers))
+	m.Must(t, "mkdir w1 && cp -a --parents /etc/kubernetes/kubelet.conf /etc/kubernetes/pki/ca.crt /var/lib/kubelet w1")
+	m.Must(t, `cd w1/var/lib/kubelet/pki && ln -sf kubelet-client-2*.pem kubelet-client-current.pem`)
+	const check, timer = "certbook check -i inventory.yaml", "certbook run --unattended -i inventory.yaml"
+	summary := m.Must(t, check)
+	require.Contains(t, summary, "2 hosts: all ")
+	require.Contains(t, summary, "workers, not checked: w2")
+	m.Must(t, timer)
+
+	old := m.Certificate(t, "kubelet.conf")
+	short := *old
+	short.NotAfter = time.Now().Add(2*time.Hour + 30*time.Minute)
+	file := "/root/w1" + m.CertFile("kubelet.conf")[len(m.Root):]
+	signed := sign(t, &short, m.Certificate(t, "ca"), old.PublicKey, m.Key(t, "ca"))
+	m.Write(t, file, bytes.Replace(m.Read(t, file), encode(old), encode(signed), 1))
+	m.Must(t, "sed -i 's/rotateCertificates: true/rotateCertificates: false/' w1/var/lib/kubelet/config.yaml")
+	for _, command := range []string{check, timer, timer + " --set force=true --set 'names=[admin.conf]'"} {
+		out := m.Run(t, command)
+		require.Equal(t, 3, out.Code, "%s\n%s%s", command, out.Stdout, out.Stderr)
+		require.Contains(t, out.Stdout+out.Stderr, "disables rotation", command)
+		t.Log(out.Stdout + out.Stderr)
+	}
+	require.Contains(t, m.Run(t, check).Stdout, "the first expires in 2 hours")
+	m.Must(t, check+" --limit masters")
+}
