@@ -47,6 +47,7 @@ func newSeenFrom(t *testing.T, left time.Duration) seenFrom {
 case "$*" in
 */pods?*) cat "${0%/*}/pods" ;;
 */kube-node-lease/leases?*) cat "${0%/*}/leases" ;;
+*/kube-public/configmaps?*) echo '{"items": []}' ;;
 */nodes?*) echo '{"items": [{"metadata": {"name": "w1"}, "status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}]}' ;;
 *) echo 'Error from server (NotFound)' >&2; exit 1 ;;
 esac
@@ -86,7 +87,7 @@ func TestWorkerIsNamed(t *testing.T) {
 	t.Parallel()
 	s := newSeenFrom(t, 0)
 	check, timer, status := s.ends(0)
-	require.Regexp(t, `^m1: all \d+ certificates are valid and in use; .*not checked: node-b\n$`, check)
+	require.Regexp(t, `^m1: all \d+ certificates are valid and in use; .*not checked: node-b; workers, not checked: w1\n$`, check)
 	require.Empty(t, timer)
 	require.Contains(t, status, "not checked   node-b\n")
 

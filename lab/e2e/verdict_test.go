@@ -71,6 +71,7 @@ func TestSilentWorker(t *testing.T) {
 	shell(t, w, "systemctl start ssh")
 	require.Zero(t, code, said+stderr)
 	require.Equal(t, 1, strings.Count(said, "\n"), said)
+	require.Contains(t, said, "workers, not checked: "+w.Name)
 
 	require.NoError(t, lab.Expire(t.Context(), -time.Minute, w))
 	require.NoError(t, lab.RestartAll(t.Context(), w))
@@ -78,7 +79,8 @@ func TestSilentWorker(t *testing.T) {
 	advice := "certbook run kubelets -i " + inventory
 	for _, args := range [][]string{{"check"}, {"run", "--unattended", "--run-dir", t.TempDir()}} {
 		code, said, stderr, _ = call(t, append(args, "-i", inventory)...)
-		require.Equal(t, attention, code, said+stderr)
+		const expired = 4 // Only check has an exit code for that.
+		require.Equal(t, map[string]int{"check": expired, "run": attention}[args[0]], code, said+stderr)
 		require.Contains(t, said+stderr, "the worker "+w.Name)
 		require.Contains(t, said+stderr, advice+"\n")
 	}
