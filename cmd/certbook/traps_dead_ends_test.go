@@ -136,7 +136,8 @@ func TestTrapDeadEnds(t *testing.T) {
 		"made with openssl, and the only one with RSA": func(o byOpenSSL) {
 			expire(o, all...)
 			o.issue(pki+"apiserver", "/C=KR/ST=Seoul/L=Seoul/O=ops/OU=platform/CN=api", "-days", "5", "-addext", "keyUsage=keyEncipherment,dataEncipherment",
-				"-addext", "extendedKeyUsage=serverAuth,clientAuth", "-addext", "subjectAltName=DNS:api.example.org,IP:"+o.tree.Address)
+				"-addext", "extendedKeyUsage=serverAuth,clientAuth",
+				"-addext", "subjectAltName=DNS:api.example.org,DNS:kubernetes.default.svc,IP:10.96.0.1,IP:127.0.0.1,IP:"+o.tree.Address)
 			o.issue(pki+"apiserver-kubelet-client", "/O=ops/CN=no-usage", "-days", "5")
 			kept := without(o.identity("apiserver"), "C=KR", "ST=Seoul", "L=Seoul", "OU=platform")
 			require.Contains(o, o.renews(), "dataEncipherment")

@@ -7,9 +7,11 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
+	"flag"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +20,8 @@ import (
 
 	"certbook/lab/light"
 )
+
+var follow = flag.String("follow", "", "follow the advice only in the cases that match this pattern; that takes most of the time")
 
 // mostAdvice is how many pieces of advice a person follows at most.
 const mostAdvice = 3
@@ -60,6 +64,9 @@ func prove(t *testing.T, cases []damage) {
 			n.refused++
 			require.NotZero(t, found.code, "check finds nothing, but a peer says: %v", refusal)
 			n.found++
+			if !regexp.MustCompile(*follow).MatchString(d.name) {
+				return
+			}
 			needsPerson := m.followAdvice(t, found)
 			require.NoError(t, m.refusal(t, d), "after the advice")
 			if needsPerson {
