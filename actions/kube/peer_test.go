@@ -16,8 +16,6 @@ import (
 
 // Real servers judge most of these faults in lab/light. These cases depend on versions and flags that it does not have.
 
-const apiManifest = "/etc/kubernetes/manifests/kube-apiserver.yaml"
-
 func (h *host) edit(t *testing.T, file, old, replacement string) {
 	t.Helper()
 	require.Contains(t, string(h.data(file)), old)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/json"
-	"crypto/x509"
 	"net"
 	"regexp"
 	"slices"

@@ -32,7 +32,7 @@ func longLived(t *testing.T, years time.Duration) (h engine.Host, at func(string
 		}
 		c := nodetest.IssueFor(t, &own, "kube-apiserver", now.Add(-9*day), now.Add(year), x509.ExtKeyUsageServerAuth).Cert
 		byKubeadm := *c
-		byKubeadm.DNSNames = []string{"kubernetes", "api.example"}
+		byKubeadm.DNSNames = []string{"kubernetes", "kubernetes.default.svc", "api.example"}
 		put("/new/apiserver", &byKubeadm)
 		c.NotAfter = now.Add(years * year)
 		c.Subject.OrganizationalUnit = []string{"ops"}

@@ -68,7 +68,8 @@ func IssueFor(t *testing.T, ca *Pair, cn string, notBefore, notAfter time.Time, 
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: usages, BasicConstraintsValid: true,
 	}
 	if cn == "kube-apiserver" || cn == "m1" { // the servers of ControlPlane
-		template.DNSNames, template.IPAddresses = []string{"kubernetes"}, []net.IP{net.IPv4(172, 30, 0, 11)}
+		template.DNSNames = []string{"kubernetes", "kubernetes.default.svc"}
+		template.IPAddresses = []net.IP{net.IPv4(172, 30, 0, 11), net.IPv4(10, 96, 0, 1), net.IPv4(127, 0, 0, 1)}
 	}
 	if strings.HasPrefix(cn, "system:node:") {
 		template.Subject.Organization = []string{"system:nodes"}
