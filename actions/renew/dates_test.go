@@ -65,7 +65,7 @@ func TestNamesAndRepairsKeepTheRest(t *testing.T) {
 
 	fresh := servingCert(t, at)
 	require.Equal(t, []time.Time{old.NotBefore, old.NotAfter}, []time.Time{fresh.NotBefore, fresh.NotAfter})
-	require.Equal(t, []string{"kubernetes", "api.example"}, fresh.DNSNames)
+	require.Equal(t, []string{"kubernetes", "kubernetes.default.svc", "api.example"}, fresh.DNSNames)
 	require.Equal(t, old.RawSubject, fresh.RawSubject)
 	require.Equal(t, old.URIs, fresh.URIs)
 }

@@ -55,6 +55,9 @@ func prove(t *testing.T, cases []damage) {
 			d.apply(t, m)
 			m.restart(t, d.readers)
 			refusal := m.refusal(t, d)
+			if refusal == nil {
+				m.AwaitHealthy(t) // The API server takes a while to find a restarted etcd again.
+			}
 			found := m.check(t)
 			if refusal == nil {
 				n.accepted++

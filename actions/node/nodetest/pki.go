@@ -73,7 +73,7 @@ func IssueFor(t *testing.T, ca *Pair, cn string, notBefore, notAfter time.Time, 
 	}
 	if strings.HasPrefix(cn, "system:node:") {
 		template.Subject.Organization = []string{"system:nodes"}
-	} else if cn == "kubernetes-admin" {
+	} else if cn == "kubernetes-admin" || cn == "kube-apiserver-kubelet-client" {
 		template.Subject.Organization = []string{"kubeadm:cluster-admins"}
 	}
 	if ca == nil {
