@@ -134,6 +134,7 @@ type Result struct {
 // same text in Why.
 type Change struct {
 	Subject string            `json:"subject" doc:"what differs, such as a certificate, a file or a component"`
+	Object  string            `json:"object,omitempty" doc:"what the subject is, if not what the action usually changes"`
 	Path    string            `json:"path,omitempty" doc:"the file that is written"`
 	From    string            `json:"from,omitempty" doc:"the current state, in a few words"`
 	To      string            `json:"to,omitempty" doc:"the desired or new state"`

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 
 	"certbook/schema/advice"
@@ -15,6 +16,7 @@ type Finding struct {
 	Renewal bool `json:"renewal,omitempty" doc:"whether 'certbook run' fixes it, too"`
 
 	Advice    advice.Advice `json:"advice,omitzero" doc:"the parts of cure, if it has a command of certbook"`
+	Waits     bool          `json:"waits,omitempty" doc:"whether cure is what must be done first, before the problem itself can be fixed"`
 	OnlyDue   bool          `json:"only_due,omitempty" doc:"whether it is about certificates that are due, and still work"`
 	Component string        `json:"component,omitempty" doc:"the component, if the problem is that it uses an old certificate"`
 }
@@ -30,6 +32,30 @@ func (f Finding) With(a advice.Advice) Finding {
 		f.Advice = a
 	}
 	return f
+}
+
+// After returns the finding with advice that must be followed before its own fix can work.
+func (f Finding) After(first advice.Advice) Finding {
+	f.Waits = true
+	return f.With(first)
+}
+
+// Compare orders findings by when to follow their advice: first what others wait for, then the commands for
+// particular problems, then a renewal, and at last what only a person can do.
+func (f Finding) Compare(other Finding) int { return cmp.Compare(f.turn(), other.turn()) }
+
+func (f Finding) turn() int {
+	switch fix := f.Advised(); {
+	case f.Waits:
+		return 0
+	case !fix.HasCommand():
+		return 4
+	case !f.Renewal:
+		return 1
+	case fix.Set != "": // This renewal does all that a plain one does.
+		return 2
+	}
+	return 3
 }
 
 // Advised returns the advice of a finding. Plug-ins and earlier releases give it only as a text.

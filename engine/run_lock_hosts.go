@@ -123,12 +123,17 @@ func IsLocked(err error) bool {
 type AbandonedError struct {
 	Lock      Lock
 	Resumable bool   // from this controller
+	Final     bool   // a rollback would be refused
 	Flag      string // [Locking.Flag]
 }
 
 func (e *AbandonedError) Error() string {
 	if e.Lock.Owner == "" {
 		return display.Message("locked by an unknown owner that is no longer running: %s does not contain a lock of Certbook; use --break-lock to take it over", LockFile)
+	}
+	if e.Resumable && e.Final {
+		return display.Message("an earlier run of %s was interrupted here and must be finished first: 'certbook resume %s'",
+			display.Line(e.Lock.Playbook), e.Lock.Run+e.Flag)
 	}
 	if e.Resumable {
 		return display.Message("an earlier run of %s was interrupted here and must be finished first: 'certbook resume %s'; or undo it: 'certbook rollback %[2]s'", display.Line(e.Lock.Playbook), e.Lock.Run+e.Flag)
@@ -149,6 +154,7 @@ type Locking struct {
 	Break   bool                  // take over the abandoned locks of any run
 
 	Resumable func(run string) bool // reports whether this controller can resume the given run; nil for none
+	Final     func(run string) bool // reports whether a rollback of the given run would be refused; nil for none
 	Flag      string                // what 'certbook resume RUN' needs to find it, such as " --run-dir runs"
 
 	// Deprecated: use Related.
@@ -176,7 +182,8 @@ func (l Locking) takesOver(left Lock) (string, error) {
 	case l.Break:
 		return "--break-lock", nil
 	}
-	return "", &AbandonedError{left, l.CanResume(left.Run), l.Flag}
+	final := l.Final != nil && l.Final(left.Run)
+	return "", &AbandonedError{Lock: left, Resumable: l.CanResume(left.Run), Final: final, Flag: l.Flag}
 }
 
 // mayChangeHosts reports whether any step of the plan may change a host.

@@ -227,6 +227,9 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	if err := out.Trust.NoteNewKeys(ctx, p); err != nil {
 		return engine.Result{}, err
 	}
+	if err := out.Trust.NoteMovedFiles(ctx, p, layout); err != nil {
+		return engine.Result{}, err
+	}
 	out.Trust.Unattended, out.Trust.Excluded = a.unattended, a.excluded
 	out.Trust.Unconfirmed = trust.Unconfirmed(ctx, p, layout, found, now)
 	copies, more := olderCopies(configs, found)
@@ -256,6 +259,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		}
 		findings = slices.Concat(findings, stranded, forgotten)
 	}
+	findings = append(findings, trust.BundledSigner(layout, found)...)
 	if what, cure := layout.RotationProblem(); what != "" {
 		findings = append(findings, engine.Finding{What: what, Cure: cure})
 	}

@@ -1,14 +1,11 @@
 package certs
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"certbook/actions/internal/pki"
 	"certbook/actions/internal/trust"
-	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/advice"
@@ -67,10 +64,12 @@ func modelOf(rep *engine.Report) (hosts []trust.Host) {
 	for _, steps := range rep.Steps {
 		waited = waited || slices.ContainsFunc(steps, func(s *engine.StepReport) bool { return s.Action == "check-cluster" && !s.Disabled })
 	}
+	unreachable := unreachableMasters(rep)
 	for _, name := range rep.Order {
 		s := lastSeen(rep.Steps[name])
 		before, _ := schema.ParseDuration(s.DueWithin) // 0 if the host was not checked
 		h := trust.Host{Name: name, Node: s.Node, Held: s.Trust, View: s.proofs.Cluster, Before: before.Std(), Outdated: s.outdated, Explained: s.changed || s.KubeletDue > 0}
+		h.Unreachable = slices.Contains(unreachable, name)
 		if waited {
 			h.Silent, h.More = nil, 0
 		}
@@ -87,7 +86,6 @@ func modelOf(rep *engine.Report) (hosts []trust.Host) {
 func (c Controller) conclude(rep *engine.Report) {
 	model := modelOf(rep)
 	verdicts, unchecked := trust.Judge(model), trust.Unchecked(model)
-	clusters := clustersOf(rep, model)
 	publishes := publishesCA(rep)
 	for _, name := range rep.Order {
 		h, verdict, s := rep.Hosts[name], verdicts[name], lastSeen(rep.Steps[name])
@@ -110,16 +108,22 @@ func (c Controller) conclude(rep *engine.Report) {
 				Cure: display.Message("find out why on the host: journalctl -u kubelet"),
 			}}
 		}
-		first := cmp.Or(verdict.Mend, s.extension(h.Findings))
+	}
+	for name, cluster := range clustersOf(rep, model, verdicts) {
+		for i, f := range rep.Hosts[name].Findings {
+			rep.Hosts[name].Findings[i] = cluster.fit(f)
+		}
+	}
+	for _, h := range rep.Hosts {
 		for i, f := range h.Findings {
-			h.Findings[i] = f.With(c.withFlags(clusters[name].fit(f.Advised(), first)))
+			h.Findings[i] = f.With(c.withFlags(f.Advised()))
 		}
 	}
 }
 
 // causesFirst moves the finding to the end that only says to mend the others.
 func causesFirst(findings []engine.Finding) []engine.Finding {
-	i := slices.IndexFunc(findings, func(f engine.Finding) bool { return f.Cure == trust.MendTheRest().String() })
+	i := slices.IndexFunc(findings, func(f engine.Finding) bool { return f.Advised() == trust.MendTheRest() })
 	if i < 0 {
 		return findings
 	}
@@ -137,65 +141,6 @@ func publishesCA(rep *engine.Report) bool {
 		}
 	}
 	return false
-}
-
-// clusterState is what the advice for a host must take into account about its cluster.
-type clusterState struct {
-	masters    string // the value of --masters that selects the cluster; "" if the inventory has only one
-	quorumLost bool
-}
-
-// clustersOf returns the state of each host's cluster.
-func clustersOf(rep *engine.Report, model []trust.Host) map[string]clusterState {
-	states := map[string]clusterState{}
-	whole := clusterState{quorumLost: lostQuorum(rep, rep.Order)}
-	for _, name := range rep.Order {
-		states[name] = whole
-	}
-	for _, masters := range trust.Several(model) {
-		state := clusterState{masters: strings.Join(masters, ","), quorumLost: lostQuorum(rep, masters)}
-		for _, name := range masters {
-			states[name] = state
-		}
-	}
-	return states
-}
-
-// lostQuorum reports whether these masters cannot be renewed one after the other.
-func lostQuorum(rep *engine.Report, masters []string) bool {
-	return QuorumLost(len(masters), func(i int) *Expiry {
-		if s := lastSeen(rep.Steps[masters[i]]); s.DueWithin != "" && !s.outdated {
-			return &s.Expiry
-		}
-		return nil
-	})
-}
-
-// fit returns what can work in the cluster in place of the advice for one problem. first is what must be done on
-// the host before anything can be signed there; it may be zero.
-func (c clusterState) fit(a, first advice.Advice) advice.Advice {
-	renews := a == advice.Run(advice.Renew)
-	switch {
-	case !first.IsZero() && (renews || a.Runs(advice.Extend)):
-		a = first
-	case renews && c.quorumLost:
-		a = advice.Run(advice.Recover)
-	}
-	if a.Verb == advice.VerbRun { // A run is for one cluster.
-		a.Masters = c.masters
-	}
-	return a
-}
-
-// extension returns the advice for the host's CAs if one has expired, so that it can sign nothing that
-// works. Otherwise it returns the zero value.
-func (s seen) extension(findings []engine.Finding) advice.Advice {
-	isExpiredCA := func(c Certificate) bool { return c.IsCA && c.Fault == "" && c.State == string(kube.Expired) }
-	i := slices.IndexFunc(findings, func(f engine.Finding) bool { return f.Advised().Runs(advice.Extend) })
-	if i < 0 || !slices.ContainsFunc(s.Certificates, isExpiredCA) {
-		return advice.Advice{}
-	}
-	return findings[i].Advised()
 }
 
 // isTakenCareOf reports whether a finding needs no attention, because the plan or what follows the run fixes it.

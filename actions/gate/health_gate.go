@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -49,7 +48,11 @@ requested from here, at its own address;
 
 the leases of kube-controller-manager and kube-scheduler must be fresh: renewed
 recently, or between two checks. A stale lease is only a warning if this host's
-component uses an expired or an old certificate, because a renewal fixes that.
+component uses an expired, damaged or old certificate, because a renewal fixes that.
+
+A master with such a certificate may be repaired if it is down already, since the others
+lose nothing by that. The problems of etcd are only warnings if its member has no leader,
+and those of the API servers if its own is not ready.
 
 Clocks and CAs are checked earlier: clocks by preflight, and CAs by comparing the
 output cas of check-expiry.
@@ -89,6 +92,13 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	if members.out.Members == 2 {
 		members.warn("etcd has only two members: while one of them restarts, it has no quorum")
 	}
+	for _, g := range []*gate{&members, &servers} {
+		if len(g.problems) > 0 && g.isDown && needsRepair(ctx, p, layout) {
+			g.warnings = append(g.warnings, g.problems...)
+			g.warn("this master is down already, and has certificates to repair: the others lose nothing by its restart")
+			g.problems = nil
+		}
+	}
 	members.out.Servers = servers.out.Servers
 	res := engine.Result{Outputs: members.out, Warnings: append(members.warnings, servers.warnings...)}
 	if problems := append(members.problems, servers.problems...); len(problems) > 0 {
@@ -104,6 +114,8 @@ type gate struct {
 	layout             kube.Layout
 	out                Health
 	problems, warnings []string
+
+	isDown bool // This host's member of etcd, or its API server, serves nobody.
 }
 
 func (g *gate) problem(format string, args ...any) {
@@ -142,6 +154,7 @@ func (g *gate) etcd(ctx context.Context, p engine.Probe) {
 		},
 	)
 	if own != "" {
+		g.isDown = isOutOfQuorum(ctx, p, m)
 		if _, getErr := p.Get(ctx, m.HealthURL()); getErr != nil {
 			g.warn("the etcd member on this host does not answer, so the others already run without it: %s", own)
 		} else {
@@ -246,6 +259,7 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 	var problems []string
 	for i, address := range g.out.Servers {
 		if problemOf[i] != "" {
+			g.isDown = g.isDown || isOwnServer(api, address)
 			problems = append(problems, fmt.Sprintf("the API server %s is not ready: %s", address, problemOf[i]))
 		}
 	}
@@ -254,7 +268,7 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 		m, _ := g.layout.Pods.Component(component)
 		if m.Args.Value("leader-elect") != "false" {
 			name := cmp.Or(m.Args.Value("leader-elect-resource-name"), component)
-			if stale := a.lease(g, leases, name, now); stale != "" && g.outdated(ctx, p, m, now) {
+			if stale := a.lease(g, leases, name, now); stale != "" && isDamaged(ctx, p, g.layout, m, now) {
 				g.warn("%s; the one on this host has an expired certificate, or still uses an old one: the renewal fixes both", stale)
 			} else if stale != "" {
 				g.problem("%s", stale)
@@ -262,28 +276,6 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 		}
 	}
 	return nil
-}
-
-// outdated reports whether a component on this host has an expired or broken certificate, or still
-// uses an old one. Such a component cannot be the leader.
-func (g *gate) outdated(ctx context.Context, p engine.Probe, m kube.Manifest, now time.Time) bool {
-	if slices.ContainsFunc(kube.Examine(g.layout, kube.Inventory(g.layout, nil), nil), func(f kube.Found) bool {
-		return slices.Contains(f.Consumers, m.Component) && (f.State(now, 0) == kube.Expired || f.Fault != "")
-	}) {
-		return true
-	}
-	c, err := node.FindRuntime(ctx, p, g.layout)
-	if err != nil || m.Component == "" {
-		return false
-	}
-	running, err := c.Running(ctx, p, m.Component)
-	if err != nil {
-		return false
-	}
-	uses, err := node.ProcessUses(ctx, p, running, g.layout, m, now)
-	return err == nil && slices.ContainsFunc(uses, func(u node.Use) bool {
-		return u.State == string(kube.Stale) || u.State == string(kube.Refused)
-	})
 }
 
 // lease says why a lease is stale, or "". Even with a wrong clock, a lease that is renewed

@@ -152,9 +152,12 @@ func (t *target) reconstruct(ctx context.Context, p engine.Probe, b basis, ca []
 const servedTimeout = 5 * time.Second
 
 // predecessors returns the certificate that a process still serves for the target's file, and the
-// last one that a run has replaced. Either may be missing.
+// last one that a run has replaced, or else that somebody has moved aside. Either may be missing.
 func (t *target) predecessors(ctx context.Context, p engine.Probe, layout kube.Layout) (list []*x509.Certificate) {
 	kept, _ := p.ReadFiles(ctx, path.Join(engine.Workspace{Run: "*", Step: "*"}.Replaced(), t.Path)) // sorted by the time of the run
+	if len(kept) == 0 {
+		kept, _ = p.ReadFiles(ctx, layout.MovedCopies(t.Path)...)
+	}
 	for _, f := range kept {
 		if chain, err := certificate.ParseChain(f.Data); err == nil {
 			list = chain[:1]

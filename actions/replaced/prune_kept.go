@@ -18,6 +18,9 @@ import (
 // Marker is the file that marks a directory as a backup of Certbook.
 const Marker = ".certbook-backup"
 
+// RevokedKey is what summaries call a file with a key that a rotation has dropped.
+const RevokedKey = "revoked key"
+
 // KeepFor is how long old files are kept on a host. They contain private keys, whose
 // certificates have usually expired by then.
 const KeepFor = 90 * 24 * time.Hour
@@ -73,7 +76,7 @@ func (a *PruneKept) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	}
 	for _, file := range revoked {
 		why := display.Message("a rotation has dropped this key")
-		res.Changes = append(res.Changes, engine.Change{Subject: file, Path: file, From: "kept", To: "removed", Why: why})
+		res.Changes = append(res.Changes, engine.Change{Subject: file, Object: RevokedKey, Path: file, From: "kept", To: "removed", Why: why})
 	}
 	for _, key := range lastCopies {
 		res.Findings = append(res.Findings, engine.Finding{

@@ -196,6 +196,7 @@ func (c Cluster) attention() []problem {
 			list[i].hosts = append(list[i].hosts, h.Host)
 		}
 	}
+	slices.SortStableFunc(list, func(a, b problem) int { return a.Compare(b.Finding) })
 	return list
 }
 

@@ -8,6 +8,7 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -40,7 +41,11 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 		}
 		list[i].choice = in.HostChoice
 		list[i].SetUnfinished(open, flags)
-		for _, u := range list[i].Unfinished {
+		list[i].completeLoggedAdvice(in, flags)
+		if stopped, found := lastStopped(runs, open, func(other *engine.Invocation) bool { return keyOf(other) == keyOf(in) }); found {
+			list[i].deferAdvice(stopped, flags)
+		}
+		for _, u := range slices.Backward(list[i].Unfinished) { // The newest must be finished first.
 			list[i].Next = append(list[i].Next, u.Next...)
 		}
 		list[i].addRun(r, flags)
@@ -103,7 +108,7 @@ func (c *Cluster) addRun(r *history.Run, flags string) {
 		return
 	}
 	if r.Resumable() && !c.isUnfinished(r.ID) { // it has changed nothing
-		c.Next = append(c.Next, display.Message("finish the last run: %s", "certbook resume "+r.ID+flags))
+		c.Next = append(c.Next, display.Message("finish the last run: %s", scopeWith(flags).Complete(advice.Resume(r.ID)).Command()))
 	}
 }
 
@@ -112,19 +117,35 @@ func (c *Cluster) addUnchecked(flags string) {
 	if len(c.Unchecked) == 0 {
 		return
 	}
-	c.Next = append(c.Next, display.Message("check the certificates: %s", c.check()+flags))
+	c.Next = append(c.Next, display.Message("check the certificates: %s", c.check(scopeWith(flags)).Command()))
 }
 
 // check returns the command that checks the cluster and records what it finds.
-func (c Cluster) check(flags ...string) string {
-	argv := append([]string{"certbook", "run", "check"}, c.choice.Flags(c.Inventory)...)
-	if c.Root != "" {
-		argv = append(argv, "--root", c.Root)
+func (c Cluster) check(scope advice.Scope) advice.Advice {
+	scope.Hosts = ScopeOf(&engine.Invocation{HostChoice: c.choice, Inventory: c.Inventory, Root: c.Root}).Hosts
+	scope.Cluster = c.Given
+	return scope.Complete(advice.Run("check"))
+}
+
+// completeLoggedAdvice gives the advice that was taken from a log the flags of the run that has written it.
+func (c *Cluster) completeLoggedAdvice(in *engine.Invocation, flags string) {
+	scope := ScopeOf(in)
+	scope.Access = scopeWith(flags).Access
+	for _, h := range c.Hosts {
+		for i, f := range h.Findings {
+			if fix := f.Advised(); fix.Flags == "" {
+				h.Findings[i] = f.With(scope.Complete(fix))
+			}
+		}
 	}
-	if c.Given != "" {
-		argv = append(argv, "--cluster", c.Given)
+}
+
+// deferAdvice makes the advice of the findings wait for an operation that has stopped.
+func (c *Cluster) deferAdvice(stopped Stopped, flags string) {
+	first := stopped.FirstStep(c.overview(), scopeWith(flags))
+	for i, h := range c.Hosts {
+		c.Hosts[i].Findings = stopped.Defer(h.Findings, first)
 	}
-	return engine.Command{Argv: append(argv, flags...)}.String()
 }
 
 // States of a last run that has no outcome.

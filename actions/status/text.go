@@ -9,6 +9,7 @@ import (
 	"certbook/actions/certs"
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -57,7 +58,7 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 	}
 	switch all := l.Count(len(list), "cluster"); {
 	case len(list) == 0:
-		fmt.Fprintln(w, l.Say("No cluster is known here yet. To begin: certbook check"))
+		fmt.Fprintln(w, l.Say("No cluster is known here yet. To check one and record it: %s", advice.Run("check").Command()))
 	case waiting == 0:
 		fmt.Fprintln(w, l.Say("%s: nothing needs attention", all))
 	case waiting == 1:

@@ -6,6 +6,7 @@ import (
 	"certbook/actions"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -38,24 +39,31 @@ func (s Store) Locks(c Cluster) []Lock {
 // commands that it suggests.
 func (c *Cluster) SetUnfinished(open []history.Operation, flags string) {
 	c.Unfinished = nil
+	scope := scopeWith(flags)
 	for _, op := range open {
-		r := op.Last()
-		if in := r.Origin.Invocation; in == nil || keyOf(in) != c.key() {
+		if in := op.Last().Origin.Invocation; in == nil || keyOf(in) != c.key() {
 			continue
 		}
-		u := Unfinished{Run: r.ID, Playbook: r.Origin.Playbook, Ended: r.Ended()}
-		if r.Resumable() {
-			u.Next = append(u.Next, display.Message("finish the run: %s", "certbook resume "+r.ID+flags))
+		stopped := Stopped{op, true}
+		u := stopped.unfinished()
+		switch finish := stopped.Finish(scope); finish.Verb {
+		case advice.VerbResume:
+			u.Next = append(u.Next, display.Message("finish the run: %s", finish.Command()))
+		case advice.VerbRollback:
+			u.Next = append(u.Next, display.Message("finish the rollback: %s", finish.Command()))
 		}
-		if r.Origin.Undoes != "" {
-			u.Next = append(u.Next, display.Message("finish the rollback: %s", "certbook rollback "+r.Origin.Undoes+flags))
-		} else {
-			u.Next = append(u.Next, display.Message("or undo it: %s", "certbook rollback "+r.ID+flags))
+		if undo := stopped.Undo(scope); undo.HasCommand() {
+			u.Next = append(u.Next, display.Message("or undo it: %s", undo.Command()))
 		}
-		u.Next = append(u.Next, display.Message("or, if you have done the rest by hand: %s", c.check("--break-lock")+flags))
+		byHand := c.check(scope)
+		byHand.BreakLock = true
+		u.Next = append(u.Next, display.Message("or, if you have done the rest by hand: %s", byHand.Command()))
 		c.Unfinished = append(c.Unfinished, u)
 	}
 }
+
+// scopeWith returns a scope that adds some flags, such as " --run-dir runs", to every command.
+func scopeWith(flags string) advice.Scope { return advice.Scope{Access: advice.Words(flags).List()} }
 
 func (c Cluster) isUnfinished(run string) bool {
 	return slices.ContainsFunc(c.Unfinished, func(u Unfinished) bool { return u.Run == run })

@@ -124,6 +124,7 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 		return err
 	}
 	reportNotRun(std, rep.Report)
+	l.ReportStopped(rep.Result)
 	found := overview.New(rep.Report, time.Now())
 	if v.output == "nagios" {
 		code, err := overview.Nagios(std.out, found, warn)

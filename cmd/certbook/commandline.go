@@ -3,6 +3,7 @@ package main
 import (
 	"certbook/engine"
 	"certbook/schema"
+	"slices"
 
 	"github.com/spf13/pflag"
 )
@@ -16,7 +17,7 @@ func sameHosts(given *pflag.FlagSet) func(args ...string) string {
 	new(connection).flags(common)
 	new(options).exchangeFlag(common)
 	new(options).runDirFlag(common)
-	var flags []string
+	var flags [][]string // for each its long name, and then its words on the command line
 	given.Visit(func(f *pflag.Flag) {
 		if common.Lookup(f.Name) == nil {
 			return
@@ -26,7 +27,7 @@ func sameHosts(given *pflag.FlagSet) func(args ...string) string {
 			name = "-" + f.Shorthand
 		}
 		if f.Value.Type() == "bool" {
-			flags = append(flags, name)
+			flags = append(flags, []string{"--" + f.Name, name})
 			return
 		}
 		values := []string{f.Value.String()}
@@ -35,10 +36,17 @@ func sameHosts(given *pflag.FlagSet) func(args ...string) string {
 		}
 		for _, v := range values {
 			v, _ = schema.Scrub("", v) // somebody may have set a password
-			flags = append(flags, name, v)
+			flags = append(flags, []string{"--" + f.Name, name, v})
 		}
 	})
 	return func(args ...string) string {
-		return engine.Command{Argv: append(append([]string{"certbook"}, args...), flags...)}.Line()
+		argv := append([]string{"certbook"}, args...)
+		for _, flag := range flags {
+			isReplaced := flag[0] != "--set" && slices.Contains(args, flag[0])
+			if !isReplaced {
+				argv = append(argv, flag[1:]...)
+			}
+		}
+		return engine.Command{Argv: argv}.Line()
 	}
 }

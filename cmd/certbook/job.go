@@ -48,7 +48,7 @@ func (l job) load(ctx context.Context, playbook string) (_ job, err error) {
 
 // advice returns what is needed to say what to do after a run.
 func (l job) advice(r result) advice.Run {
-	return advice.Run{Report: r.Report, Origin: r.Origin, Dir: l.runDir, Flag: launch.RunDirFlag(l.runDir), Workers: l.Workers()}
+	return advice.Run{Report: r.Report, Origin: r.Origin, Dir: l.runDir, Scope: new(l.Scope()), Workers: l.Workers()}
 }
 
 // result is the report of a run or a plan.

@@ -209,7 +209,7 @@ func (l job) timerHint(rep result) string {
 	for _, file := range in.Vars {
 		argv = append(argv, "--vars", file)
 	}
-	for _, overlay := range in.Overlays {
+	for _, overlay := range l.ExtraOverlays() {
 		argv = append(argv, "-f", overlay)
 	}
 	return display.Labeled(style.Say("to renew automatically from now on:"), engine.Command{Argv: argv}.Line(), style.Width)
@@ -220,6 +220,7 @@ func (l job) printReport(rep result, next []advice.Step) error {
 	var text bytes.Buffer
 	if l.output == "json" {
 		var lines []string
+		lines = append(lines, rep.Next...)
 		for _, step := range next {
 			lines = append(lines, step.String())
 		}

@@ -10,6 +10,7 @@ import (
 	"certbook/engine/history"
 	"certbook/engine/timer"
 	"certbook/playbooks/launch"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -49,8 +50,10 @@ func showStatus(std streams, runDir, output string) error {
 		if err := printJSON(std, statusDocument{apiVersion, list}); err != nil {
 			return err
 		}
+	} else if style := std.style(std.out, false); len(list) == 0 {
+		record := advice.Run("check").Command() + launch.RunDirFlag(runDir)
+		fmt.Fprintln(std.out, style.Say("No cluster is known here yet. To check one and record it: %s", record))
 	} else {
-		style := std.style(std.out, false)
 		status.TextIn(style.Language, std.out, list, now, timer.Installed(timer.Dir), style.Width)
 	}
 	if names := fleet.Names(runDir); names != nil {

@@ -61,6 +61,13 @@ func TestTrapCertificatesDir(t *testing.T) {
 	}
 }
 
+// separateSigner gives kube-controller-manager a file with one CA. It would not start with a ca.crt of several.
+func separateSigner(t *testing.T, tree kubeadm.Tree, ca []byte) {
+	t.Helper()
+	putFile(t, tree, "/etc/kubernetes/pki/ca-signer.crt", string(ca))
+	byOpenSSL{t, tree}.edit("/etc/kubernetes/manifests/kube-controller-manager.yaml", `(--cluster-signing-cert-file=.*/)ca.crt`, "${1}ca-signer.crt")
+}
+
 // TestTrapBundle renews during a CA rotation: kubeadm alone would write only the first CA
 // of the bundle to the kubeconfigs.
 func TestTrapBundle(t *testing.T) {
@@ -69,6 +76,7 @@ func TestTrapBundle(t *testing.T) {
 	one := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: tree.Certificate(t, "ca").Raw})
 	two := append(one, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: other.Certificate(t, "ca").Raw})...)
 	require.NoError(t, os.WriteFile(tree.CertFile("ca"), two, 0o644))
+	separateSigner(t, tree, one)
 	encode := base64.StdEncoding.EncodeToString
 	confs := []string{"admin.conf", "super-admin.conf", "controller-manager.conf", "scheduler.conf", "kubelet.conf"}
 	for _, conf := range confs {
@@ -200,6 +208,7 @@ func TestTrapIntermediateCA(t *testing.T) {
 	}
 	ca := tree.Certificate(t, "ca")
 	require.NoError(t, os.WriteFile(tree.CertFile("ca"), append(encode(ca, root, ca.PublicKey), encode(root, root, key.Public())...), 0o644))
+	separateSigner(t, tree, encode(ca, root, ca.PublicKey))
 	m := local(t, tree)
 	old := serials(t, tree)
 	code, _, stderr := m.run(t, "run", "renew")

@@ -60,12 +60,12 @@ func TestSwitchedOff(t *testing.T) {
 	require.Contains(t, plan, "The API on m1, m2, m3 is not healthy now.")
 	require.NotContains(t, plan, "stays up")
 
-	advice := ": certbook run recover -i " + s.inventory + "\n"
+	advice := ": certbook run recover -i " + s.inventory
 	sent, notify := channel(t)
 	for _, args := range [][]string{{"plan"}, {"run", "--yes"}, {"run", "--unattended", "--notify", notify}} {
 		require.Contains(t, s.ends(1, args...), advice, "without the inventory it would be for this machine")
 	}
-	require.Contains(t, nodetest.Text(t, sent), advice[:len(advice)-1])
+	require.Contains(t, nodetest.Text(t, sent), advice)
 	code, shown, _ := certbook(t, "status", "--run-dir", s.runs)
 	require.Equal(t, 4, code)
 	require.Contains(t, shown, "first expiry  26 hours ago")

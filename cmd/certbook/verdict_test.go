@@ -52,7 +52,7 @@ func TestOneVerdict(t *testing.T) {
 	code, stdout, _ = m.run(t, "run", "renew", "--metrics", metrics, "--notify", notify)
 	require.Equal(t, 3, code)
 	require.Contains(t, nodetest.Text(t, sent), "m2: "+odd)
-	require.Contains(t, stdout, "certbook run restore-ca --set 'cas=[sa]' --set from=m1 -i "+m.flags[1]+"\n")
+	require.Contains(t, stdout, "certbook run restore-ca --set 'cas=[sa]' --set from=m1 -i "+m.flags[1]+" ")
 	written, err := os.ReadFile(metrics)
 	require.NoError(t, err)
 	require.Regexp(t, `certbook_verdict\S* 1\n`, string(written))

@@ -45,7 +45,7 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 			by = all.Operation(r)
 		}
 		origin := by.First().Origin
-		repeats := first.Origin.Undoes == "" && origin.Playbook == first.Origin.Playbook && !r.Postponed
+		repeats := origin.Undoes == "" && covers(origin.Playbook, first.Origin.Playbook) && !r.Postponed
 		if !origin.BreakLock && !retries && !repeats {
 			continue
 		}
@@ -57,6 +57,14 @@ func (all Runs) replaced(op Operation, later Runs) bool {
 		}
 	}
 	return false
+}
+
+// covers reports whether a successful run of one playbook leaves nothing of an earlier one to do. The shipped
+// playbooks that renew repair a master, and prove that it works, whatever a renewal or a rollback has left there.
+func covers(later, earlier string) bool {
+	renewals := []string{"renew", "recover", "restore-ca", "extend-ca"}
+	repaired := []string{"renew", "recover", "rollback"}
+	return later == earlier || slices.Contains(renewals, later) && slices.Contains(repaired, earlier)
 }
 
 // sameCluster reports whether two runs were for the same inventory, which may have got its name

@@ -65,6 +65,7 @@ type planned struct {
 type row struct {
 	step     *engine.StepReport // on the first of the hosts
 	verb     string
+	object   string // what the subjects are, if the changes say so
 	subjects []string
 	general  []string // the subjects without the host's name
 	why      string
@@ -166,7 +167,7 @@ func rowsOf(s *engine.StepReport) []*row {
 		i := slices.IndexFunc(rows, func(r *row) bool { return r.why == why })
 		if i < 0 {
 			i = len(rows)
-			rows = append(rows, &row{step: s, verb: s.Verb, why: why})
+			rows = append(rows, &row{step: s, verb: s.Verb, object: c.Object, why: why})
 		}
 		rows[i].subjects = append(rows[i].subjects, c.Subject)
 	}
@@ -220,10 +221,11 @@ func changesHost(s *engine.StepReport) bool {
 
 // add counts what a row changes.
 func (p *planned) add(r *row) {
-	i := slices.IndexFunc(p.deeds, func(d *deed) bool { return d.verb == r.verb && d.object == r.step.Object })
+	object := cmp.Or(r.object, r.step.Object)
+	i := slices.IndexFunc(p.deeds, func(d *deed) bool { return d.verb == r.verb && d.object == object })
 	if i < 0 {
 		i = len(p.deeds)
-		p.deeds = append(p.deeds, &deed{verb: r.verb, object: r.step.Object, hosts: map[string][]string{}})
+		p.deeds = append(p.deeds, &deed{verb: r.verb, object: object, hosts: map[string][]string{}})
 	}
 	d, hosts := p.deeds[i], r.hosts
 	if r.step.On != "" {

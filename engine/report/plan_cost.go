@@ -12,8 +12,6 @@ import (
 	"certbook/schema/display"
 )
 
-const oneByOne = "one after the other"
-
 // pace says how many hosts the plan changes at a time; "" if its plays differ.
 func (p *planned) pace() string {
 	text := ""
@@ -42,7 +40,7 @@ func pace(play engine.PlayReport) string {
 	case len(play.Batches) == 1:
 		return display.Message("all at once")
 	case most == 1:
-		return display.Message(oneByOne)
+		return display.Message("one after the other")
 	}
 	return display.Message("%s at a time", strings.Join(sizes, ", then "))
 }
@@ -54,23 +52,17 @@ func (p *planned) costs() []string {
 	var services []string
 	down := map[string][]string{} // by service: the hosts on which it is down meanwhile
 	failed := p.failed()
-	longest := time.Duration(0) // on one host
 	for _, host := range p.hosts {
-		pause := time.Duration(0)
 		for _, c := range p.changes(host) {
 			known, timed = known && c.Cost != engine.Cost{}, timed && c.Cost.Takes > 0
 			service := cmp.Or(c.Cost.Stops, c.Cost.Keeps)
 			if service != "" && !slices.Contains(services, service) {
 				services = append(services, service)
 			}
-			if c.Cost.Stops != "" {
-				pause += c.Cost.Takes
-				if !slices.Contains(down[service], host) {
-					down[service] = append(down[service], host)
-				}
+			if c.Cost.Stops != "" && !slices.Contains(down[service], host) {
+				down[service] = append(down[service], host)
 			}
 		}
-		longest = max(longest, pause)
 	}
 	var texts []string
 	for _, service := range slices.Sorted(maps.Keys(failed)) {
@@ -78,13 +70,16 @@ func (p *planned) costs() []string {
 		timed = false // nobody knows when it will
 	}
 	for _, service := range services {
+		together, longest := p.outages(service)
 		switch hosts := down[service]; {
 		case len(failed[service]) > 0:
 		case len(hosts) == 0 && known:
 			texts = append(texts, p.Say("The %s stays up.", service))
 		case len(hosts) == 0: // a change of unknown cost may stop it
-		case len(hosts) > 1 && p.pace() == oneByOne:
+		case len(hosts) > 1 && together == 1:
 			texts = append(texts, p.Say("The %s is down on one %s at a time, for about %s.", service, p.Text(p.noun()), p.about(longest)))
+		case together > 1 && len(hosts) > together:
+			texts = append(texts, p.Say("The %s is down on up to %d hosts at a time, for about %s.", service, together, p.about(longest)))
 		default:
 			texts = append(texts, p.Say("The %s on %s is down for about %s.", service, p.Names(hosts, mostHosts), p.about(longest)))
 		}
@@ -93,6 +88,37 @@ func (p *planned) costs() []string {
 		texts = append(texts, p.Say("This takes about %s.", p.about(p.takes())))
 	}
 	return texts
+}
+
+// outages returns on how many hosts at most a service is down at the same time, and for how long one play keeps
+// it down on a host. Only the hosts of one batch are changed together.
+func (p *planned) outages(service string) (together int, longest time.Duration) {
+	for _, play := range p.rep.Plays {
+		for _, batch := range play.Batches {
+			down := 0
+			for _, host := range batch {
+				if pause, stops := outage(p.rep.Steps[host], play.Name, service); stops {
+					down++
+					longest = max(longest, pause)
+				}
+			}
+			together = max(together, down)
+		}
+	}
+	return together, longest
+}
+
+// outage returns for how long the steps of a play stop a service on a host.
+func outage(steps []*engine.StepReport, play, service string) (pause time.Duration, stops bool) {
+	for _, s := range steps {
+		for _, c := range s.Changes {
+			if s.Play == play && changesHost(s) && c.Cost.Stops == service {
+				pause += c.Cost.Takes
+				stops = true
+			}
+		}
+	}
+	return pause, stops
 }
 
 // failed returns the hosts on which a service is down already, so that the run has to wait for it.

@@ -50,6 +50,7 @@ func lines(rep *engine.Report, list []*tally, most int, s Style) (all []Line) {
 	for _, t := range list {
 		all = append(all, t.lines(len(rep.Order), most, s)...)
 	}
+	all = append(all, overlayLines(rep, s)...)
 	var unchecked []string
 	for _, h := range rep.Hosts {
 		unchecked = append(unchecked, h.Unchecked...)
@@ -174,6 +175,7 @@ func nextRun(rep *engine.Report, s Style) []Line {
 // problem share an entry.
 func Findings(w io.Writer, rep *engine.Report, s Style) {
 	list := Problems(rep)
+	slices.SortStableFunc(list, func(a, b Note) int { return a.Compare(b.Finding) })
 	if len(list) > 0 {
 		fmt.Fprintln(w, s.paint(yellow, s.Say("Needs attention:")))
 	}

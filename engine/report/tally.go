@@ -15,6 +15,7 @@ type tally struct {
 	label    string // what was done: "renewed"
 	changed  bool   // false for evidence that changes have taken effect, and for backups
 	object   string // what the subjects are, or "" if the steps differ in that
+	kind     string // what the changes say that their subjects are; it replaces object
 	subjects []*subject
 }
 
@@ -49,10 +50,10 @@ func tallies(rep *engine.Report, s Style) []*tally {
 					backups.add(host, engine.Change{Subject: c.Backup})
 					continue
 				}
-				i := slices.IndexFunc(list, func(t *tally) bool { return t.label == label && t.changed == changed })
+				i := slices.IndexFunc(list, func(t *tally) bool { return t.label == label && t.changed == changed && t.kind == c.Object })
 				if i < 0 {
 					i = len(list)
-					list = append(list, &tally{label: label, changed: changed, object: step.Object})
+					list = append(list, &tally{label: label, changed: changed, object: step.Object, kind: c.Object})
 				}
 				if list[i].object != step.Object {
 					list[i].object = ""
@@ -123,7 +124,7 @@ func (t *tally) text(group []*subject, all int, s Style) string {
 	}
 	text := display.Names(names, 0)
 	if len(names) > most {
-		text = s.Count(len(names)*len(hosts), cmp.Or(t.object, "change"))
+		text = s.Count(len(names)*len(hosts), cmp.Or(t.kind, t.object, "change"))
 	}
 	if len(hosts) < all {
 		text = s.Say("%s on %s", text, s.Names(hosts, mostNames))

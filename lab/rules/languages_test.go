@@ -17,6 +17,7 @@ import (
 	"certbook/actions"
 	"certbook/actions/certs/overview"
 	"certbook/actions/kube"
+	"certbook/actions/replaced"
 	"certbook/actions/status"
 	"certbook/playbooks"
 	"certbook/schema/display"
@@ -122,6 +123,7 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 			said[spec.Object], messages[spec.Verb], messages[objects] = true, true, true
 		}
 	}
+	said[replaced.RevokedKey] = true
 	for _, state := range append(overview.States(), string(kube.NotProven), string(status.CutOff)) {
 		messages[state] = true
 	}

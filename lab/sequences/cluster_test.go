@@ -47,6 +47,7 @@ type step struct {
 	command  string
 	playbook string // of its run; the rollback of a rotation has the playbook of the rotation
 	manual   bool   // The run has restart=none.
+	pasted   bool   // The command is one that check has advised.
 	run      string // the ID; it is empty if the command has started no run
 	exit     int
 	output   string
@@ -84,6 +85,10 @@ func newCluster(t *testing.T) *cluster {
 // do runs a command, and ends the test if it breaks a rule.
 func (c *cluster) do(command string) {
 	c.Helper()
+	if strings.TrimSpace(command) == "advice" {
+		c.followAdvice()
+		return
+	}
 	s := &step{command: strings.TrimSpace(command)}
 	c.history = append(c.history, s)
 	words := strings.Fields(command)
@@ -99,7 +104,13 @@ func (c *cluster) do(command string) {
 		killAfter = c.number(words[1])
 		words = words[2:]
 	}
-	c.certbook(s, killAfter, c.arguments(s, words))
+	c.execute(s, killAfter, c.arguments(s, words))
+}
+
+// execute runs certbook for the last step, and has the result judged.
+func (c *cluster) execute(s *step, killAfter int, args []string) {
+	c.Helper()
+	c.certbook(s, killAfter, args)
 	c.Logf("%d: %s (exit code %d, changed %t)%s", len(c.history), s.command, s.exit, c.check(s), s.complaint())
 	if s.manual && s.exit != killed && s.op.Changed() {
 		c.restartAll()
@@ -120,13 +131,20 @@ func (c *cluster) check(s *step) bool {
 	if len(violations) == 0 {
 		return s.op.Changed()
 	}
-	var commands []string
-	for _, earlier := range c.history {
-		commands = append(commands, earlier.command)
-	}
-	c.Fatalf("command %d, with exit code %d, has broken the rules:\n%s\n\nIts output:\n%s\nTo replay it:\nmake search REPLAY='%s'",
-		len(c.history), s.exit, summary(violations), s.output+s.errors, strings.Join(commands, "; "))
+	c.Fatalf("command %d, with exit code %d, has broken the rules:\n%s\n\nIts output:\n%s\nTo replay it:\n%s",
+		len(c.history), s.exit, summary(violations), s.output+s.errors, c.replayCommand())
 	return false
+}
+
+// replayCommand returns the command that runs the sequence so far again.
+func (c *cluster) replayCommand() string {
+	var commands []string
+	for _, s := range c.history {
+		if !s.pasted {
+			commands = append(commands, s.command)
+		}
+	}
+	return fmt.Sprintf("make search REPLAY='%s; advice'", strings.Join(commands, "; "))
 }
 
 // summary returns the first three violations of each rule.

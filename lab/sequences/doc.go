@@ -12,6 +12,7 @@
 //	move HOSTS FILE                            take a file off these masters, and keep it
 //	return                                     put the moved files back, unless their places are taken
 //	link HOSTS FILE                            move a file on its master, and leave a symbolic link
+//	advice                                     paste the first advice of check, at most three times
 //
 // FILE is relative to /etc/kubernetes. After a run with restart=none, the test restarts all components.
 package sequences

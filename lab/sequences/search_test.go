@@ -45,8 +45,9 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// TestSearch runs random sequences of commands. Each is a subtest, whose name has its seed.
+// TestSearch runs random sequences of commands, and then follows the advice of check. Each is a subtest, whose name has its seed.
 func TestSearch(t *testing.T) {
+	t.Cleanup(func() { t.Log(endingCounts()) })
 	if *replay != "" {
 		c := newCluster(t)
 		for command := range strings.SplitSeq(*replay, ";") {
@@ -61,6 +62,7 @@ func TestSearch(t *testing.T) {
 			for range *length {
 				g.do(g.next())
 			}
+			g.followAdvice()
 		})
 	}
 }

@@ -1,28 +1,144 @@
 package launch
 
 import (
-	"cmp"
+	"context"
+	"io"
 	"slices"
+	"time"
 
+	"certbook/actions/certs/overview"
+	"certbook/actions/status"
+	"certbook/engine"
+	"certbook/engine/history"
 	"certbook/playbooks"
 	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
-// next completes the commands that the reason of a failure names. Its step does not know how the hosts
-// were given, and without that they would work on this machine.
-func (j *Job) next(r *Result) (list []string) {
-	if r.Outcome != Failed || r.Err == nil {
-		return nil
+// checkPlaybook is the name of the playbook that 'certbook check' runs.
+const checkPlaybook = "check"
+
+// ReportStopped adds to the result of a check the operation that this machine has left unfinished on the cluster,
+// if there is one. Other commands then have to wait for it, as they do in the status.
+func (j *Job) ReportStopped(r *Result) {
+	runs, _ := j.cluster.runs().Runs() // 'certbook status' names logs that cannot be read
+	j.reportStopped(r.Report, runs)
+}
+
+func (j *Job) reportStopped(rep *engine.Report, runs history.Runs) {
+	stopped, found := status.LastStopped(runs, j.isOfCluster)
+	if !found || len(rep.Order) == 0 {
+		return
 	}
-	for _, named := range advice.Quoted(r.Err.Error()) {
-		isShipped := named.Verb != advice.VerbRun || slices.Contains(playbooks.Names(), named.Playbook)
-		if whole := j.Scope().Complete(named); isShipped && whole != named {
-			list = append(list, whole.After(cmp.Or(whole.Text, display.Message("for these hosts"))).String())
-		}
+	first := stopped.FirstStep(overview.New(rep, time.Now()), j.Scope())
+	for _, h := range rep.Hosts {
+		h.Findings = stopped.Defer(h.Findings, first)
+	}
+	if stopped.Halfway {
+		h := rep.Hosts[rep.Order[0]]
+		h.Findings = slices.Insert(h.Findings, 0, stopped.Finding(first))
+	}
+}
+
+// diagnosis is what to do after a failure.
+type diagnosis struct {
+	next  []advice.Advice      // without the flags of a scope
+	hosts []overview.HostCheck // what the check has found that was made for it; may be nil
+}
+
+// lines returns the advice with the flags of a scope.
+func (d diagnosis) lines(scope advice.Scope) (list []string) {
+	for _, a := range d.next {
+		list = append(list, scope.Complete(a).String())
 	}
 	return list
+}
+
+// diagnose finds out what to do after a run or a plan has failed. A step sees only its own host. So if its error
+// blames the state of the cluster, by naming a command, the cluster is checked, and the advice is the first step
+// of that check. If the check knows nothing better, it is the commands that the error names.
+func (j *Job) diagnose(ctx context.Context, r *Result) (d diagnosis) {
+	isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
+	hasFailed := r.Outcome == Failed || r.Outcome == Manual && isSecondTry
+	if !hasFailed || r.Err == nil {
+		return d
+	}
+	named := slices.DeleteFunc(advice.Quoted(r.Err.Error()), func(a advice.Advice) bool {
+		return a.Verb == advice.VerbRun && !slices.Contains(playbooks.Names(), a.Playbook)
+	})
+	var check *engine.Report
+	if len(named) > 0 || isSecondTry {
+		check = j.checkAfter(ctx, r.Report)
+	}
+	if check != nil {
+		d.hosts = status.Of(check, j.origin.Invocation, time.Now()).Hosts
+		j.reportStopped(check, j.runsAfter(r.Report.Run.ID, r.Report.Outcome))
+		if first := overview.New(check, time.Now()).FirstStep(); first.HasCommand() && !j.repeats(first) {
+			if first.Text == "" {
+				first.Text = display.Message("first")
+			}
+			d.next = []advice.Advice{first}
+			return d
+		}
+	}
+	for _, a := range named {
+		if j.Scope().Complete(a) != a { // Without flags, the error has the whole command.
+			d.next = append(d.next, a.After(display.Message("for these hosts")))
+		}
+	}
+	return d
+}
+
+// repeats reports whether some advice is to do what this job has just failed at.
+func (j *Job) repeats(a advice.Advice) bool {
+	in := j.origin.Invocation
+	switch a.Verb {
+	case advice.VerbResume:
+		return j.origin.Resumes != ""
+	case advice.VerbRollback:
+		return j.origin.Undoes != ""
+	}
+	isNew := func(assignment string) bool { return !slices.Contains(in.Set, assignment) }
+	return a.Runs(in.Playbook) && a.Limit == in.Limit && !slices.ContainsFunc(a.Set.List(), isNew)
+}
+
+// checkAfter checks the cluster on which a shipped playbook has failed. It returns nil if that is not possible, or
+// would have to wait for a host that cannot be reached.
+func (j *Job) checkAfter(ctx context.Context, failed *engine.Report) *engine.Report {
+	playbook := j.origin.Invocation.Playbook
+	isUnreachable := func(name string) bool { return failed.Hosts[name].Unreachable }
+	if playbook == checkPlaybook || !slices.Contains(playbooks.Names(), playbook) || slices.ContainsFunc(failed.Order, isUnreachable) {
+		return nil
+	}
+	o := j.cluster.opt
+	settings := sharedSettings(checkPlaybook, advice.Settings{Overlays: o.Overlays, Vars: o.Vars, Set: o.Set})
+	o.Overlays, o.Vars, o.Set = settings.Overlays, settings.Vars, settings.Set
+	o.Limit = j.Scope().Without
+	o.SignKey = ""
+	o.Notices = io.Discard
+	check, err := j.cluster.with(o).Load(ctx, checkPlaybook)
+	if err != nil {
+		return nil
+	}
+	r, err := check.Check(ctx, "", Control{})
+	if err != nil || r.Outcome == Interrupted {
+		return nil
+	}
+	return r.Report
+}
+
+// runsAfter returns all runs as they will be when the one with an ID has written its last event.
+func (j *Job) runsAfter(id string, outcome engine.Outcome) history.Runs {
+	runs, _ := j.cluster.runs().Runs() // 'certbook status' names logs that cannot be read
+	for _, r := range runs {
+		if r.ID == id {
+			r.Running = false
+			r.Finished = time.Now()
+			r.Outcome = outcome
+		}
+	}
+	return runs
 }
 
 // excludedMasters returns how many masters of the inventory Limit leaves out.

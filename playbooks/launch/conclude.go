@@ -22,13 +22,7 @@ func (j *Job) conclude(ctx context.Context, c *status.Cluster, id string) (*noti
 			fmt.Fprintf(j.cluster.opt.Notices, "%s: %s\n", what, display.Line(err.Error()))
 		}
 	}
-	runs, _ := j.cluster.runs().Runs() // 'certbook status' names logs that cannot be read
-	for _, r := range runs {
-		if r.ID == id { // only its last event is missing
-			r.Running, r.Finished, r.Outcome = false, c.Checked, c.Outcome
-		}
-	}
-	c.SetUnfinished(runs.Open(), RunDirFlag(j.cluster.opt.RunDir))
+	c.SetUnfinished(j.runsAfter(id, c.Outcome).Open(), RunDirFlag(j.cluster.opt.RunDir))
 	store, channels, key := status.In(j.cluster.opt.RunDir), j.cluster.opt.Notify, ""
 	if channels != nil {
 		key = channels.Key()
@@ -55,9 +49,14 @@ func (j *Job) conclude(ctx context.Context, c *status.Cluster, id string) (*noti
 }
 
 // status returns what a run or a check has found. Its advice works in any directory, since it is read later.
-func (j *Job) status(rep *engine.Report) status.Cluster {
+func (j *Job) status(rep *engine.Report, next diagnosis) status.Cluster {
 	found := status.Of(rep, j.origin.Invocation, time.Now())
-	found.CompleteAdvice(j.scope(j.origin.Invocation))
+	if next.hosts != nil { // The check is newer, and has looked at everything.
+		found.Hosts = slices.Clone(next.hosts)
+	}
+	scope := j.scope(j.origin.Invocation)
+	found.CompleteAdvice(scope)
+	found.Next = next.lines(scope)
 	return found
 }
 
@@ -65,11 +64,11 @@ func (j *Job) status(rep *engine.Report) status.Cluster {
 func undelivered(e engine.Event) bool { return e.Error != "" }
 
 // concludeRun is conclude for the end of a run. It also returns what other runs have left open.
-func (j *Job) concludeRun(ctx context.Context, rep *engine.Report) (events []engine.Event, open []string) {
+func (j *Job) concludeRun(ctx context.Context, rep *engine.Report, next diagnosis) (events []engine.Event, open []string) {
 	if j.aside || j.unattended && engine.IsLocked(rep.Err) { // the latter tries again
 		return nil, nil
 	}
-	found := j.status(rep)
+	found := j.status(rep, next)
 	refused := slices.DeleteFunc(slices.Clone(rep.Order), func(name string) bool { return !errors.As(rep.Hosts[name].Err, new(*engine.AbandonedError)) })
 	j.findAbandoned(ctx, &found, refused)
 	if _, events = j.conclude(ctx, &found, rep.Run.ID); rep.Outcome == engine.OutcomeOK { // a failure has advice of its own

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"certbook/actions"
+	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema/display"
@@ -110,7 +111,20 @@ func (j *Job) fullOrigin() engine.Origin {
 func (j *Job) locking() engine.Locking {
 	o := j.fullOrigin()
 	name, _, _ := strings.Cut(o.User, " as ")
-	return engine.Locking{Owner: name + "@" + o.Machine, PID: os.Getpid(), Break: j.cluster.opt.BreakLock, Resumable: j.cluster.runs().Resumable, Flag: RunDirFlag(j.cluster.opt.RunDir), Related: func(run string) bool {
-		return j.ownsLock != nil && j.ownsLock(run) || j.cluster.runs().Succeeded(run)
-	}}
+	return engine.Locking{
+		Owner: name + "@" + o.Machine, PID: os.Getpid(), Break: j.cluster.opt.BreakLock,
+		Resumable: j.cluster.runs().Resumable, Final: j.isFinal, Flag: RunDirFlag(j.cluster.opt.RunDir),
+		Related: func(run string) bool {
+			return j.ownsLock != nil && j.ownsLock(run) || j.cluster.runs().Succeeded(run)
+		},
+	}
+}
+
+// isFinal reports whether a run of this machine can no longer be rolled back. The ID comes from a host.
+func (j *Job) isFinal(id string) bool {
+	if !history.IsID(id) {
+		return false
+	}
+	run, err := j.cluster.runs().Run(id)
+	return err == nil && !status.CanBeUndone(run)
 }

@@ -66,6 +66,7 @@ func (j *Job) findAbandoned(ctx context.Context, c *status.Cluster, hosts []stri
 			fmt.Fprintf(j.cluster.opt.Notices, "%s: cannot read its lock: %s\n", display.Line(name), display.Line(errs[name].Error()))
 		case j.abandoned(lock):
 			left := engine.AbandonedError{Lock: lock, Resumable: j.cluster.runs().Resumable(lock.Run), Flag: RunDirFlag(j.cluster.opt.RunDir)}
+			left.Final = j.isFinal(lock.Run)
 			known[name] = status.Lock{Host: name, Run: lock.Run, What: left.Error()}
 		default:
 			delete(known, name)

@@ -33,7 +33,7 @@ type Result struct {
 	Err       error // why it has failed
 	Attention bool  // there is a problem that the run does not fix, whatever the outcome
 
-	Next []string // the commands that Err names, each in a sentence and with the flags for the same hosts
+	Next []string // what to do about Err: whole commands, each in a sentence
 
 	Report *engine.Report // by host and step
 	Origin engine.Origin
@@ -43,6 +43,8 @@ type Result struct {
 	News string // of an unattended check: its message, unless that was sent recently
 
 	Unfinished []string // lines about other runs that have left changes halfway, and what to do
+
+	diagnosis diagnosis
 
 	checkpoint, signature []byte // the last ones of a signed log
 }

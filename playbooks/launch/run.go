@@ -132,6 +132,7 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 	d.plan = plan
 	var open []string
 	var sent []engine.Event
+	var next *diagnosis // A run finds it before it sends its messages, and a plan at its end.
 	runner := &engine.Runner{
 		Dial: d.dial, Now: time.Now, Sleep: sleep, Rand: rand.Float64, Forks: d.Forks, Queries: d.Queries,
 		Lock: j.locking(), Stop: ctl.Stop, Earlier: earlier,
@@ -139,7 +140,8 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 			if ctl.Workers {
 				j.addWorkers(ctx, rep, ctl.Stop)
 			}
-			sent, open = j.concludeRun(ctx, rep)
+			next = new(j.diagnose(ctx, newResult(rep, j.origin)))
+			sent, open = j.concludeRun(ctx, rep, *next)
 			return sent
 		},
 		Emit: func(e engine.Event) error {
@@ -163,8 +165,13 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 		j.addWorkers(ctx, rep, ctl.Stop)
 	}
 	rep.CompleteAdvice(j.Scope())
+	j.docs.markOverlaySteps(rep)
 	r := newResult(rep, origin)
-	r.Next = j.next(r)
+	if next == nil {
+		next = new(j.diagnose(ctx, r))
+	}
+	r.diagnosis = *next
+	r.Next = next.lines(j.Scope())
 	r.Unfinished, r.Attention = open, r.Attention || j.unattended && (open != nil || slices.ContainsFunc(sent, undelivered))
 	return r
 }

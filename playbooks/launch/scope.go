@@ -40,6 +40,10 @@ func (j *Job) scope(in *engine.Invocation) advice.Scope {
 	if o.SSHConfig != "" {
 		scope.Access = append(scope.Access, "--ssh-config", o.SSHConfig)
 	}
+	isChosen := func(name string) bool { return !strings.HasPrefix(name, "!") }
+	if !slices.ContainsFunc(strings.Split(o.Limit, ","), isChosen) {
+		scope.Without = o.Limit
+	}
 	workers, _ := j.docs.inventory.Members("workers")
 	scope.NoWorkers = len(workers) == 0
 
@@ -136,4 +140,20 @@ func setsOnlyShippedVariables(overlay *schema.Overlay) bool {
 	changesSteps := len(overlay.Plays)+len(overlay.Steps)+len(overlay.Insert) > 0
 	isForeign := func(name string) bool { return !playbooks.Declares(name) }
 	return !changesSteps && !slices.ContainsFunc(slices.Collect(maps.Keys(overlay.Vars)), isForeign)
+}
+
+// ExtraOverlays returns the overlays of the job that a later command has to name with -f, each once. Those that
+// the inventory names apply without that.
+func (j *Job) ExtraOverlays() (files []string) {
+	var known []string
+	for _, named := range j.docs.inventory.Overlays {
+		known = append(known, named.Path())
+	}
+	for _, file := range j.origin.Invocation.Overlays {
+		if !slices.ContainsFunc(known, func(other string) bool { return sameFile(file, other) }) {
+			known = append(known, file)
+			files = append(files, file)
+		}
+	}
+	return files
 }

@@ -67,7 +67,8 @@ func (j *Job) due(ctx context.Context, ctl Control) (*Result, error) {
 	}
 	if r.Outcome == Due || j.onlyWorkersFail(r) {
 		r.Outcome, r.Err = j.decide(ctx, r.Report)
-		r.Next = j.next(r)
+		r.diagnosis = j.diagnose(ctx, r)
+		r.Next = r.diagnosis.lines(j.Scope())
 	}
 	switch r.Outcome {
 	case Due, Busy, Interrupted:
@@ -78,10 +79,9 @@ func (j *Job) due(ctx context.Context, ctl Control) (*Result, error) {
 		}
 	}
 	findNoKubectl(r)
-	found := j.status(r.Report)
+	found := j.status(r.Report, r.diagnosis)
 	if r.Err != nil {
 		found.Fail(r.Err.Error())
-		found.Next = r.Next
 	}
 	j.findAbandoned(ctx, &found, slices.DeleteFunc(slices.Clone(r.Report.Order), func(name string) bool { return r.Report.Hosts[name].Unreachable }))
 	if j.cluster.opt.BreakLock && r.Outcome == NotDue && len(found.Locks) > 0 {

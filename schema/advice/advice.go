@@ -79,6 +79,12 @@ func List(variable string, items ...string) string {
 // Without returns the value of --limit that leaves out some hosts.
 func Without(hosts ...string) string { return display.Line("!" + strings.Join(hosts, ",!")) }
 
+// Reach returns the advice for hosts of the inventory that cannot be reached.
+func Reach(hosts ...string) Advice {
+	return Manual(display.Message("cannot reach %s: start the host or, if it no longer exists, leave it out with %s",
+		display.Names(hosts, 0), Join("--limit", Without(hosts...))))
+}
+
 // After returns the advice with a text in front of its command. The text has no colon at its end.
 func (a Advice) After(text string) Advice {
 	a.Text = text

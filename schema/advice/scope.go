@@ -16,6 +16,8 @@ type Scope struct {
 	RunDir  string   // "" is the default
 	Cluster string   // the value of --cluster
 
+	Without string // the value of --limit if that only leaves out hosts, which may no longer exist
+
 	NoWorkers bool // the inventory names no workers
 
 	// Settings returns the overlays and variables that a playbook takes over. It may be nil.
@@ -36,7 +38,8 @@ var oneOff = []string{"stage", "cas", "force", "names", "from", "minority", "ado
 
 // Complete returns the advice with the flags of the scope, in place of those that it had.
 func (s Scope) Complete(a Advice) Advice {
-	if !a.HasCommand() {
+	isComplete := a.Verb == VerbRollback && a.Flags != "" // It has the settings of the rollback that it repeats.
+	if !a.HasCommand() || isComplete {
 		return a
 	}
 	var flags []string
@@ -50,6 +53,9 @@ func (s Scope) Complete(a Advice) Advice {
 		flags = appendFlag(flags, "--cluster", s.Cluster)
 	}
 	flags = appendFlag(append(flags, s.Access...), "--run-dir", s.RunDir)
+	if a.Limit == "" && (a.Verb == VerbCheck || a.Runs(Renew, Recover)) {
+		flags = appendFlag(flags, "--limit", s.Without)
+	}
 	a.Flags = Join(flags...)
 	if s.NoWorkers && a.Runs(Kubelets) {
 		a.Text = display.Message("name the workers in the group workers of an inventory, then")
@@ -72,14 +78,25 @@ func (s Scope) settingFlags(a Advice) []string {
 		return nil
 	}
 	settings := s.Settings(a.Playbook)
-	flags := appendFlag(nil, "-f", settings.Overlays...)
-	flags = appendFlag(flags, "--vars", settings.Vars...)
-	for _, assignment := range settings.Set {
+	settings.Set = slices.DeleteFunc(slices.Clone(settings.Set), func(assignment string) bool {
 		name, _, _ := strings.Cut(assignment, "=")
-		if !slices.Contains(oneOff, name) && a.Variable(name) == "" {
-			scrubbed, _ := schema.Scrub("", assignment) // Somebody may have set a password.
-			flags = appendFlag(flags, "--set", scrubbed)
-		}
+		return slices.Contains(oneOff, name) || a.Variable(name) != ""
+	})
+	return settings.flags()
+}
+
+// WithSettings returns the advice with the flags for all of these settings.
+func (a Advice) WithSettings(settings Settings) Advice {
+	a.Flags = Join(append(settings.flags(), a.Flags.List()...)...)
+	return a
+}
+
+func (s Settings) flags() []string {
+	flags := appendFlag(nil, "-f", s.Overlays...)
+	flags = appendFlag(flags, "--vars", s.Vars...)
+	for _, assignment := range s.Set {
+		scrubbed, _ := schema.Scrub("", assignment) // Somebody may have set a password.
+		flags = appendFlag(flags, "--set", scrubbed)
 	}
-	return appendFlag(flags, "--exchange", settings.Exchange)
+	return appendFlag(flags, "--exchange", s.Exchange)
 }

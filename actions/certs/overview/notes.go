@@ -9,6 +9,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -26,6 +27,9 @@ func (n note) text(l display.Language) string {
 // than most, 0 being no limit, there is only one for each fix.
 func (o Overview) findings(most int) []note {
 	list := o.notes(HostCheck.unfixed)
+	if first := o.FirstStep(); !first.IsZero() && !first.Runs(advice.Renew, advice.Recover) { // The advice for a renewal comes at the end.
+		list = o.withFirstStep(list, first.String())
+	}
 	if most == 0 || len(list) <= most {
 		return list
 	}
@@ -37,13 +41,41 @@ func (o Overview) findings(most int) []note {
 			first[n.Cure] += orSimilar
 		}
 	}
-	return o.notes(func(h HostCheck) []engine.Finding {
-		list := h.unfixed()
-		for i, f := range list {
-			list[i].What = first[f.Cure]
+	var joined []note
+	for _, n := range list {
+		i := slices.IndexFunc(joined, func(other note) bool { return other.Cure == n.Cure })
+		if i < 0 {
+			i = len(joined)
+			joined = append(joined, note{Finding: n.Finding})
+			joined[i].What = first[n.Cure]
 		}
-		return list
-	})
+		joined[i].hosts = append(joined[i].hosts, n.hosts...)
+	}
+	for i, n := range joined {
+		joined[i].hosts = o.inOrder(n.hosts)
+	}
+	return joined
+}
+
+// inOrder returns some hosts in the order of the run, each once.
+func (o Overview) inOrder(hosts []string) (list []string) {
+	for _, h := range o.Hosts {
+		if slices.Contains(hosts, h.Host) {
+			list = append(list, h.Host)
+		}
+	}
+	return list
+}
+
+// withFirstStep returns the notes with those in front whose fix is the first step. If none has it, because it is
+// only what a renewal waits for, the findings of that renewal are added.
+func (o Overview) withFirstStep(list []note, cure string) []note {
+	isOther := func(n note) bool { return n.Cure != cure }
+	front := slices.DeleteFunc(slices.Clone(list), isOther)
+	if len(front) == 0 {
+		front = slices.DeleteFunc(o.notes(func(h HostCheck) []engine.Finding { return h.Findings }), isOther)
+	}
+	return append(front, slices.DeleteFunc(list, func(n note) bool { return n.Cure == cure })...)
 }
 
 // unfixed returns the findings that a run does not fix, and why certificates are broken, which their

@@ -156,6 +156,8 @@ func (o Overview) renewable() bool {
 		return false
 	case cured(advice.Renew, advice.Recover):
 		return true
+	case slices.ContainsFunc(o.allFindings(), func(f engine.Finding) bool { return f.Waits }):
+		return false
 	}
 	return slices.ContainsFunc(o.Hosts, func(h HostCheck) bool {
 		if slices.ContainsFunc(h.Uses, func(u node.Use) bool { return u.State == string(kube.Stale) || u.State == string(kube.Refused) }) {

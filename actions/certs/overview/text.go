@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"certbook/actions/certs"
 	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
+	"certbook/engine"
 	"certbook/engine/report"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -97,8 +99,8 @@ func (o Overview) writeNotes(w io.Writer, s report.Style, most int, command Comm
 	}
 	for _, n := range first(findings, most) {
 		cure := o.Text(n.Cure)
-		if fix := n.Advised(); fix.Runs(advice.Renew) && fix.Set == "" && fix.Masters == "" {
-			cure = command("run")
+		if fix := n.Advised(); fix.Runs(advice.Renew, advice.Recover) && fix.Text == "" {
+			cure = command(append([]string{"run"}, renewalArguments(fix)...)...)
 		}
 		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(n.text(o.Language), s.Width-2, 4), display.Fix(display.Line(cure), s.Width, 6))
 	}
@@ -136,15 +138,31 @@ func (o Overview) writeNext(w io.Writer, s report.Style, hint bool, command Comm
 	}
 }
 
+// renewalArguments returns what follows 'certbook run' or 'certbook plan' for a renewal, without the flags that
+// a [Command] adds. The playbook renew is their default.
+func renewalArguments(renewal advice.Advice) []string {
+	renewal.Verb = advice.VerbRun
+	renewal.Flags = ""
+	if renewal.Playbook == advice.Renew {
+		renewal.Playbook = ""
+	}
+	return renewal.Arguments()[1:]
+}
+
 // renewals returns the arguments of a run for each cluster in which it has something to do.
 func (o Overview) renewals() (list [][]string) {
-	add := func(cluster Overview, args ...string) {
+	add := func(cluster Overview, masters ...string) {
+		if !cluster.renewable() {
+			return
+		}
+		renewal := firstStep(slices.DeleteFunc(cluster.allFindings(), func(f engine.Finding) bool {
+			return !f.Renewal || !f.Advised().Runs(advice.Renew, advice.Recover)
+		}))
 		if cluster.quorumLost() {
-			args = append([]string{"recover"}, args...)
+			renewal = advice.Run(advice.Recover)
 		}
-		if cluster.renewable() {
-			list = append(list, args)
-		}
+		renewal.Masters = strings.Join(masters, ",")
+		list = append(list, renewalArguments(renewal))
 	}
 	var model []trust.Host
 	checks := map[string]HostCheck{}
@@ -162,7 +180,7 @@ func (o Overview) renewals() (list [][]string) {
 		for _, name := range masters {
 			cluster.Hosts = append(cluster.Hosts, checks[name])
 		}
-		add(cluster, "--masters", strings.Join(masters, ","))
+		add(cluster, masters...)
 	}
 	return list
 }

@@ -45,7 +45,10 @@ that components name; other CAs in these stay.
 A private key passes from the source to a master through the controller's memory
 only, and is checked before it is written. A master that has the right certificate
 and no key gets none, unless a component names that file. Any other host is refused
-if it seems to belong to another cluster. Replaced files are saved for a rollback.`,
+if it seems to belong to another cluster. Replaced files are saved for a rollback.
+
+If ca.crt has several certificates, kube-controller-manager cannot sign with it. Its
+manifest then gets ca-signer.crt, which has only the CA that signs.`,
 		Example: example + `
 - id: ca_files
   action: install-cas
@@ -165,6 +168,13 @@ func (g gap) changes(host string) (list []engine.Change) {
 	for _, f := range g.outdatedCopies {
 		add(f.Path, true, nil)
 	}
+	if g.lacksSignerFile() {
+		manager, _ := g.layout.Pods.Component(kube.ControllerManager)
+		to = "signs with " + SignerFile(g.own.File)
+		why = display.Message("kube-controller-manager cannot sign with a file of several certificates")
+		add(SignerFile(g.own.File), true, nil)
+		add(manager.Path, true, nil)
+	}
 	return list
 }
 
@@ -182,6 +192,9 @@ func (a *installCAs) Apply(ctx context.Context, h engine.Host) error {
 		gaps, err := a.gaps(ctx, h, chosen) // The host is read again for each CA, because one file may have several.
 		if len(gaps) > 0 {
 			err = a.fill(ctx, h, gaps[0])
+		}
+		if err == nil {
+			err = a.separateSigner(ctx, h, chosen)
 		}
 		if err != nil {
 			return err
@@ -242,8 +255,11 @@ func (a *installCAs) publicFile(ctx context.Context, h engine.Host, g gap) (data
 	// A host that has the same CA keeps the other certificates of its own file. Any other host gets those
 	// of the source's file.
 	cert := pki.FirstCert(string(data))
-	if pki.SameCA(pki.FirstCert(g.own.Public), cert) {
+	switch i := g.own.Bundle.Index(g.chosen.KeyID); {
+	case pki.SameCA(pki.FirstCert(g.own.Public), cert):
 		data = old.Data
+	case i > 0 && pki.SameCA(g.own.Bundle[i].Cert, cert): // The CA that signs must come first.
+		data = []byte(slices.Concat(g.own.Bundle[i:i+1], g.own.Bundle[:i], g.own.Bundle[i+1:]).String())
 	}
 	data, _ = pki.ReplaceCert(data, cert)
 	return data, nil

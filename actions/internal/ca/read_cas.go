@@ -35,7 +35,8 @@ func ReadCAsSpec() engine.Spec {
 		Outputs: reading{},
 		Summary: "describe the CAs of a host and its key for service accounts",
 		Doc: `If a certificate is lost or does not fit its key, it looks for a copy in kubeconfigs,
-backups and replaced files. It changes nothing, and private keys stay on the host.`,
+backups and replaced files. It also finds files that were moved into a folder such as
+pki/old. It changes nothing, and private keys stay on the host.`,
 		Example: `- id: own_cas
   action: read-cas`,
 	}
@@ -73,7 +74,10 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 			return engine.Result{}, err
 		}
 		if !h.Intact() {
-			if h.Spare, err = a.spare(ctx, p, own); err != nil {
+			if h.Spare, err = a.spare(ctx, p, layout, own); err != nil {
+				return engine.Result{}, err
+			}
+			if h.Moved, err = findMoved(ctx, p, layout, own); err != nil {
 				return engine.Result{}, err
 			}
 		}
@@ -117,7 +121,7 @@ func (a *readCAs) describe(own Pair, layout kube.Layout, now time.Time) pki.Host
 }
 
 // spare returns a substitute for the public file, or "". Of several copies it is the one that ends last.
-func (a *readCAs) spare(ctx context.Context, p engine.Probe, own Pair) (string, error) {
+func (a *readCAs) spare(ctx context.Context, p engine.Probe, layout kube.Layout, own Pair) (string, error) {
 	if own.NeedsKey && own.Key == nil {
 		return "", nil
 	}
@@ -128,7 +132,7 @@ func (a *readCAs) spare(ctx context.Context, p engine.Probe, own Pair) (string, 
 	for _, dirs := range []string{"*/*", "*/*/*", "*/*/*/*"} { // A backup is RUN/DIRECTORY, and may have pki/etcd below it.
 		patterns = append(patterns, path.Join(a.Backups, dirs, path.Base(own.File)))
 	}
-	files, err := p.ReadFiles(ctx, patterns...)
+	files, err := p.ReadFiles(ctx, slices.Concat(patterns, layout.MovedCopies(own.File), []string{own.File})...)
 	if err != nil {
 		return "", err
 	}
@@ -136,11 +140,18 @@ func (a *readCAs) spare(ctx context.Context, p engine.Probe, own Pair) (string, 
 	for _, c := range certificatesIn(files) {
 		fitsKey := own.Key == nil || certificate.HasKeyOf(own.Key, c)
 		lastsLonger := best == nil || c.NotAfter.After(best.NotAfter)
-		if fitsKey && lastsLonger && own.hasLeafOf(c) {
+		isProven := own.hasLeafOf(c) || own.Key != nil && own.isInUse(c)
+		if fitsKey && lastsLonger && isProven {
 			best = c
 		}
 	}
 	return pki.EncodeCert(best), nil
+}
+
+// isInUse reports whether the host shows no other CA than this one in use: it has no certificate left that the CA
+// should have signed, or it trusts the CA beside another one, as after a rotation by hand.
+func (p Pair) isInUse(ca *x509.Certificate) bool {
+	return len(p.leaves) == 0 || p.Bundle.Index(pki.KeyID(ca.RawSubjectPublicKeyInfo)) >= 0
 }
 
 // certificatesIn returns the certificates of PEM files, and the CAs of kubeconfigs.

@@ -208,6 +208,11 @@ func (req ChoiceRequest) source(owners HostCAs) (HostCA, error) {
 		return req.namedSource(owners)
 	}
 	usable := owners.where(func(h HostCA) bool { return h.Intact() || h.restorable() })
+	if !slices.ContainsFunc(usable, func(h HostCA) bool { return h.KeyID != "" }) { // Moved files are the last resort.
+		for _, h := range owners.where(func(h HostCA) bool { return h.Moved.KeyID != "" }) {
+			usable = append(usable, h.movedBack())
+		}
+	}
 	if len(usable) == 0 {
 		return HostCA{}, display.Errorf("%s, and nothing on this host can replace it; "+
 			"restore it from a backup of your own, or add a master that has it to the inventory", owners[0].damage())

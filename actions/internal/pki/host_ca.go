@@ -27,6 +27,23 @@ type HostCA struct {
 	InUse    bool     `yaml:"in_use" expr:"in_use" doc:"whether the key, or without one the certificate, has signed a certificate of the host" json:"in_use"`
 	Serves   bool     `yaml:"serves" expr:"serves" doc:"whether it is the CA of this host's API server or etcd" json:"serves"`
 	Expired  bool     `yaml:"expired" expr:"expired" doc:"whether it has expired, or a certificate of it that these need" json:"expired"`
+
+	Moved MovedPair `yaml:"moved" expr:"moved" doc:"if the private key is lost: a copy in another folder of the host" json:"moved,omitzero"`
+}
+
+// MovedPair is a CA, or SA, that somebody has moved out of its place.
+type MovedPair struct {
+	KeyFile string `yaml:"key_file" expr:"key_file" examples:"[/etc/kubernetes/pki/old/ca.key]" doc:"where the private key is now" json:"key_file"`
+	KeyID   string `yaml:"key_id" expr:"key_id" examples:"[9f86d081]" doc:"SHA-256 of its public part" json:"key_id"`
+	Public  string `yaml:"public" expr:"public" examples:"['-----BEGIN CERTIFICATE-----']" doc:"its certificate or public key, as PEM" json:"public"`
+}
+
+// movedBack returns the CA as it would be with the files that were moved. It is intact.
+func (h HostCA) movedBack() HostCA {
+	h.KeyFile = h.Moved.KeyFile
+	h.KeyID = h.Moved.KeyID
+	h.Public = h.Moved.Public
+	return h
 }
 
 // Intact reports whether the public file can be read and, if the host needs the private key, fits it.

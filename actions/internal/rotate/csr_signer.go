@@ -2,12 +2,9 @@ package rotate
 
 import (
 	"context"
-	"path"
-	"regexp"
 
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/pki"
-	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/engine"
 )
@@ -56,16 +53,7 @@ func (a *rotateFiles) pointSigner(layout kube.Layout, from, to string) []edit {
 		return nil
 	}
 	manager, _ := layout.Pods.Component(kube.ControllerManager)
-	expression := `s|\(--cluster-signing-[a-z-]*cert-file=.*/\)` + regexp.QuoteMeta(path.Base(from)) + `|\1` + path.Base(to) + `|`
 	return []edit{{[]string{manager.Path}, func(ctx context.Context, h engine.Host) error {
-		// sed runs on the host, because the controller only sees a manifest without its secrets.
-		return signer.InScratch(ctx, h, a.workspace, func(dir string) error {
-			edited := path.Join(dir, "edited")
-			argv := []string{"sed", "-e", expression, h.Path(ca.Resolved(layout, manager.Path))}
-			if _, err := h.Exec(ctx, engine.Command{Argv: argv, Purpose: "edit " + manager.Path, Stdout: edited}); err != nil {
-				return err
-			}
-			return a.replaced.Install(ctx, h, edited, manager.Path, engine.FileOptions{})
-		})
+		return ca.PointSigner(ctx, h, &a.replaced, a.workspace, layout, from, to)
 	}}}
 }

@@ -17,6 +17,8 @@ type Host struct {
 	Before    time.Duration // what another master serves is due if it expires within this time
 	Outdated  bool          // its files have been changed since, so Held only tells to which cluster it belongs
 	Explained bool          // if its kubelet is silent, the reason is known: it was just restarted, or its certificate is reported
+
+	Unreachable bool // it is a master of the inventory, but the run could not connect to it
 }
 
 // cluster is the masters of one cluster that were looked at.

@@ -39,6 +39,7 @@ type Authority struct {
 	Stage    string `expr:"stage" doc:"trust or sign if a rotation has come that far on this host, and has not dropped the old key" json:"stage,omitempty"`
 	Former   string `expr:"former_sha256" doc:"during a rotation: SHA-256 of the old public key" json:"former_sha256,omitempty"`
 	NoNewKey bool   `expr:"no_new_key" doc:"at the stage trust: whether this host lacks the new private key" json:"no_new_key,omitempty"`
+	Moved    bool   `expr:"moved" doc:"whether its private key is not in its place, but in another folder of this host" json:"moved,omitempty"`
 	Pending  bool   `expr:"pending" doc:"in a plan: an earlier step would replace one of its files" json:"pending,omitempty"`
 }
 

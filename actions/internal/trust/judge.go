@@ -29,6 +29,12 @@ func MendTheRest() advice.Advice {
 // in the verdict of the master with the best view of it.
 func Judge(hosts []Host) map[string]Verdict {
 	all := map[string]Verdict{}
+	var unreachable []string
+	for _, h := range hosts {
+		if h.Unreachable {
+			unreachable = append(unreachable, h.Name)
+		}
+	}
 	for _, c := range clusters(hosts) {
 		current := slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return h.Outdated })
 		current.compare(all)
@@ -38,8 +44,16 @@ func Judge(hosts []Host) map[string]Verdict {
 		// Masters that --limit leaves out are in the inventory, and get their own run. So the unchecked
 		// masters are only judged if there are more of them than that.
 		if others := c.unchecked(); len(others) > witness.Excluded {
+			var ofOthers Verdict
 			for _, m := range others {
-				v.addMaster(witness, m)
+				ofOthers.addMaster(witness, m)
+			}
+			v.Due = ofOthers.Due
+			for _, f := range ofOthers.Findings {
+				if len(others) <= witness.Excluded+len(unreachable) { // The inventory has them all.
+					f = f.After(advice.Reach(unreachable...))
+				}
+				v.Findings = append(v.Findings, f)
 			}
 		}
 		v.addNodes(witness.View, c)
@@ -73,6 +87,9 @@ func (c cluster) compare(all map[string]Verdict) {
 			case rotating && a.Damage != "":
 				v := all[h.Name]
 				v.add(a.Damage, mendDuringRotation(a))
+				if a.Name != pki.SA {
+					v.Mend = cmp.Or(v.Mend, mendDuringRotation(a))
+				}
 				all[h.Name] = v
 			case rotating, a.Pending, a.is(right[a.Name]):
 			default:
@@ -109,13 +126,22 @@ func (c cluster) restoration(authority string, names []string, right map[string]
 			return restore(h.Name, names...)
 		}
 	}
-	someoneHasKey := slices.ContainsFunc(c, func(h Host) bool { return h.authority(authority).Private })
+	isLost := func(name string) bool {
+		hasKey := func(h Host) bool { return h.authority(name).Private || h.authority(name).Moved }
+		return right[name].Key == "" && !slices.ContainsFunc(c, hasKey)
+	}
+	isDisputed := func(name string) bool {
+		return slices.ContainsFunc(c, func(h Host) bool {
+			own := h.authority(name)
+			return own.Damage == "" && own.Key != "" && own.Key != right[name].Key
+		})
+	}
 	switch {
-	case right[authority].Key == "" && !someoneHasKey:
+	case isLost(authority):
 		return advice.Manual(display.Message("no master that was checked has that key: " +
 			"copy the file from another master, or from where you keep it"))
-	case len(c) == 1:
-		return restore("", names...)
+	case !slices.ContainsFunc(names, isDisputed): // The run finds a source for each of them.
+		return restore("", slices.DeleteFunc(slices.Clone(names), isLost)...)
 	}
 	return restore(c.source(authority).Name, authority)
 }

@@ -10,8 +10,10 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -21,6 +23,9 @@ type Run struct {
 	Origin engine.Origin
 	Dir    string // --run-dir
 	Flag   string // the flag by which other commands find the run, "" if they need none
+
+	// Scope is what other commands need to find the run and to reach its hosts. If it is nil, they only get Flag.
+	Scope *advice.Scope
 
 	Workers []string // hosts that are only workers, and so no members of etcd
 }
@@ -101,7 +106,7 @@ func (r Run) unreachable() string {
 	if len(names) == 0 || len(names) == all {
 		return ""
 	}
-	text := display.Message("cannot reach %s: start the host or, if it no longer exists, leave it out with %s", display.Names(names, 0), Without(names))
+	text := advice.Reach(names...).String()
 	worker := func(name string) bool { return slices.Contains(r.Workers, name) }
 	all, names = len(slices.DeleteFunc(slices.Clone(r.Order), worker)), slices.DeleteFunc(names, worker)
 	if in := r.Origin.Invocation; in == nil || len(names) == 0 || !slices.Contains([]string{"renew", "recover"}, in.Playbook) {
@@ -115,7 +120,7 @@ func (r Run) unreachable() string {
 
 // Without returns the flag that leaves out hosts, quoted for a shell.
 func Without(hosts []string) string {
-	return engine.Command{Argv: []string{"--limit", display.Line("!" + strings.Join(hosts, ",!"))}}.Line()
+	return string(advice.Join("--limit", advice.Without(hosts...)))
 }
 
 // WritableDir says what to do if the run directory cannot be written to.
@@ -127,11 +132,13 @@ func WritableDir(runDir string) string {
 // original files. Hosts with the same problem share a step.
 func (r Run) failedHosts() []Step {
 	type state struct {
-		partial    bool
-		finally    bool
-		id, action string // of the step that failed
+		partial bool
+		finally bool
+		parked  bool   // A manifest may still be out of its place.
+		id      string // of the step that failed
 	}
 	hosts := map[state][]string{}
+	parked, unlogged := r.parkedManifests()
 	var order []state
 	for _, name := range r.Order {
 		h := r.Hosts[name]
@@ -141,7 +148,9 @@ func (r Run) failedHosts() []Step {
 		s := state{partial: h.Outcome == engine.OutcomePartial}
 		if s.partial {
 			step := failedStep(r.Steps[name])
-			s.id, s.action, s.finally = step.ID, step.Action, step.Finally
+			s.id = step.ID
+			s.finally = step.Finally
+			s.parked = parked[name] || unlogged != nil && step.Action == "restart-container"
 		}
 		if hosts[s] == nil {
 			order = append(order, s)
@@ -175,12 +184,32 @@ func (r Run) failedHosts() []Step {
 		if replaced {
 			text += "; " + display.Message(one("the original files are on that host in %s", "the original files are on each host in %s"), "/var/lib/certbook/replaced/"+r.Run.ID)
 		}
-		if s.action == "restart-container" {
+		if s.parked {
 			text += "; " + display.Message(one("a manifest that was moved away is on that host in %s", "a manifest that was moved away is on each host in %s"), "/var/lib/certbook/parked/"+r.Run.ID)
 		}
 		list = append(list, Step{Text: text})
 	}
 	return list
+}
+
+// parkedManifests returns the hosts on which, by the log, the run has moved a manifest away and not back.
+func (r Run) parkedManifests() (map[string]bool, error) {
+	parked := map[string]bool{}
+	err := history.Dir(r.Dir).Events(r.Run.ID, func(e engine.Event) {
+		argv := advice.Words(e.Argv).List()
+		if len(argv) < 3 || argv[0] != "mv" {
+			return
+		}
+		from, to := argv[len(argv)-2], argv[len(argv)-1]
+		hasFailed := e.Code != 0 || e.Error != ""
+		switch {
+		case strings.Contains(to, engine.ParkedDir+"/"):
+			parked[e.Host] = true
+		case strings.Contains(from, engine.ParkedDir+"/") && !hasFailed:
+			parked[e.Host] = false
+		}
+	})
+	return parked, err
 }
 
 func failedStep(steps []*engine.StepReport) engine.StepReport {
@@ -194,21 +223,34 @@ func failedStep(steps []*engine.StepReport) engine.StepReport {
 
 // commands returns the commands that resume or undo the run, if its log allows it.
 func (r Run) commands() []Step {
-	if r.Origin.Undoes != "" {
-		return []Step{{display.Message("then try again"), "certbook rollback " + r.Origin.Undoes + r.Flag}}
-	}
 	run, err := history.Dir(r.Dir).Run(r.Run.ID)
-	if err != nil {
+	if err != nil && r.Origin.Undoes == "" {
 		return nil // the log could not be written
 	}
-	var list []Step
-	if decided := r.Err != nil && strings.Contains(r.Err.Error(), " --again "); run.Resumable() && !decided { // then the error has the command
-		list = append(list, Step{display.Message("then resume the run"), "certbook resume " + run.ID + r.Flag})
+	if err != nil {
+		run = &history.Run{Origin: r.Origin}
 	}
-	if run.HasReplaced() {
-		list = append(list, Step{display.Message("or undo it"), "certbook rollback " + run.ID + r.Flag})
+	stopped := status.Stopped{Operation: history.Operation{Attempts: history.Runs{run}}}
+	finish := stopped.Finish(r.scope())
+	if r.Origin.Undoes != "" {
+		return []Step{{display.Message("then try again"), finish.Command()}}
+	}
+	var list []Step
+	namesResume := r.Err != nil && strings.Contains(r.Err.Error(), " --again ") // A plain resume would fail again.
+	if finish.HasCommand() && !namesResume {
+		list = append(list, Step{display.Message("then resume the run"), finish.Command()})
+	}
+	if undo := stopped.Undo(r.scope()); undo.HasCommand() && run.HasReplaced() {
+		list = append(list, Step{display.Message("or undo it"), undo.Command()})
 	}
 	return list
+}
+
+func (r Run) scope() advice.Scope {
+	if r.Scope != nil {
+		return *r.Scope
+	}
+	return advice.Scope{Access: advice.Words(r.Flag).List()}
 }
 
 // Untrusted adds to an error what to do about a log that another user could have written.

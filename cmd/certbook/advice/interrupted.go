@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -17,7 +18,7 @@ func (r Run) Interrupted(l display.Language) string {
 		texts = append(texts, l.Say("not done: %s", summarizeLeft(r.Left, l)))
 	}
 	if r.Origin.Invocation != nil && r.Origin.Undoes == "" {
-		texts = append(texts, l.Say("continue with 'certbook resume%s'", r.Flag))
+		texts = append(texts, l.Say("continue with '%s'", r.scope().Complete(advice.Resume("")).Command()))
 	}
 	for _, name := range r.Order {
 		if r.Hosts[name].Outcome == engine.OutcomePartial {

@@ -62,6 +62,28 @@ func (s *snapshot) acceptances() map[acceptance]bool {
 	return all
 }
 
+// Refusals returns who does not accept whom now. It is empty if every master accepts all certificates and tokens
+// of every master.
+func (j *Judge) Refusals() []string {
+	var refusals []string
+	require := func(verifier, presented place) {
+		if !j.accepted[acceptance{verifier, presented}] {
+			refusals = append(refusals, fmt.Sprintf("refused: %s does not accept %s", verifier, presented))
+		}
+	}
+	for _, master := range j.now.masters {
+		for _, peer := range j.now.masters {
+			for _, h := range handshakes() {
+				for _, file := range h.verifiers {
+					require(place{peer, file}, place{master, h.presented})
+				}
+			}
+			require(place{peer, pkiDir + "sa.pub"}, place{master, pkiDir + "sa.key"})
+		}
+	}
+	return refusals
+}
+
 // isComplete reports whether both sides have all the files that they need to accept each other.
 func (s *snapshot) isComplete(a acceptance) bool {
 	if len(s.keys(a.verifier)) == 0 {

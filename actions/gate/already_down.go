@@ -1,0 +1,80 @@
+package gate
+
+import (
+	"context"
+	"net"
+	"net/url"
+	"slices"
+	"time"
+
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+)
+
+// The gate protects what the other masters get from this one. If a service of this master is down already, they
+// lose nothing when it is restarted. Its problems then must not stand in the way of the repair of its certificates.
+
+// needsRepair reports whether a component of this host has a certificate that cannot work, or uses an old one.
+func needsRepair(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
+	now, err := p.Now(ctx)
+	if err != nil {
+		return false
+	}
+	return slices.ContainsFunc(layout.Pods.Manifests, func(m kube.Manifest) bool { return isDamaged(ctx, p, layout, m, now) })
+}
+
+// isDamaged reports whether a component has a certificate that has expired, or a lost or refused one that its CA can
+// replace, or whether its process still uses an old one.
+func isDamaged(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, now time.Time) bool {
+	found := kube.Inventory(layout, nil)
+	var keyFiles []string
+	for _, f := range found {
+		if slices.Contains(f.Consumers, m.Component) && layout.Exists(f.KeyFile) {
+			keyFiles = append(keyFiles, f.KeyFile)
+		}
+	}
+	public, _ := p.PublicKeys(ctx, keyFiles...) // Without them, keys are not compared.
+	found = kube.Examine(layout, found, public)
+	for _, f := range found {
+		isNeeded := slices.Contains(f.Consumers, m.Component) && f.Kind != kube.KindCA && !f.Optional && !f.Unused
+		canBeReplaced := !f.Sound() && kube.Find(found, f.CA).Sound()
+		if isNeeded && (canBeReplaced || f.State(now, 0) == kube.Expired) {
+			return true
+		}
+	}
+	return usesOldCertificate(ctx, p, layout, m, now)
+}
+
+// usesOldCertificate reports whether the process of a component has not loaded a certificate that was replaced.
+func usesOldCertificate(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, now time.Time) bool {
+	c, err := node.FindRuntime(ctx, p, layout)
+	if err != nil || m.Component == "" {
+		return false
+	}
+	running, err := c.Running(ctx, p, m.Component)
+	if err != nil {
+		return false
+	}
+	uses, err := node.ProcessUses(ctx, p, running, layout, m, now)
+	return err == nil && slices.ContainsFunc(uses, func(u node.Use) bool {
+		return u.State == string(kube.Stale) || u.State == string(kube.Refused)
+	})
+}
+
+// isOutOfQuorum reports whether this host's member of etcd is known to have no leader, and so no vote that counts.
+// A member that is unhealthy for another reason, such as a full disk, still votes.
+func isOutOfQuorum(ctx context.Context, p engine.Probe, etcd kube.Manifest) bool {
+	if etcd.MetricsURL() == "" {
+		return false
+	}
+	r, err := p.Get(ctx, etcd.MetricsURL())
+	return err != nil || r.Status == 200 && !kube.ParseQuorum(r.Body).HasLeader
+}
+
+// isOwnServer reports whether host:port is the address of this host's API server.
+func isOwnServer(api kube.Manifest, address string) bool {
+	own, err := url.Parse(api.Server())
+	advertised := net.JoinHostPort(api.Args.Value("advertise-address"), api.SecurePort())
+	return address == advertised || err == nil && address == own.Host
+}

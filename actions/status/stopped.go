@@ -1,0 +1,122 @@
+package status
+
+import (
+	"slices"
+	"time"
+
+	"certbook/actions/certs/overview"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// Stopped is an operation that has not come to its end. check, status and the run itself all take from here
+// what to do about it.
+type Stopped struct {
+	history.Operation
+	Halfway bool // It has left changes. Otherwise it was interrupted before the first one.
+}
+
+// LastStopped returns the newest operation on a cluster that has left changes halfway. If there is none, it
+// returns the last run if that was interrupted. isOfCluster is not called with nil.
+func LastStopped(runs history.Runs, isOfCluster func(*engine.Invocation) bool) (s Stopped, found bool) {
+	return lastStopped(runs, runs.Open(), isOfCluster)
+}
+
+func lastStopped(runs history.Runs, open []history.Operation, isOfCluster func(*engine.Invocation) bool) (s Stopped, found bool) {
+	concerns := func(r *history.Run) bool { return r.Origin.Invocation != nil && isOfCluster(r.Origin.Invocation) }
+	for _, op := range slices.Backward(open) {
+		if concerns(op.Last()) {
+			return Stopped{op, true}, true
+		}
+	}
+	for _, r := range slices.Backward(runs) {
+		if concerns(r) {
+			wasStopped := r.Finished.IsZero() || r.Outcome == engine.OutcomeInterrupted
+			return Stopped{Operation: runs.Operation(r)}, wasStopped && r.Resumable()
+		}
+	}
+	return Stopped{}, false
+}
+
+// Finish returns the command that takes the operation to its end, or the zero value if there is none.
+func (s Stopped) Finish(scope advice.Scope) advice.Advice {
+	r := s.Last()
+	if r.Resumable() {
+		return scope.Complete(advice.Resume(r.ID))
+	}
+	if r.Origin.Undoes == "" {
+		return advice.Advice{}
+	}
+	again := scope.Complete(advice.Rollback(r.Origin.Undoes))
+	if in := r.Origin.Invocation; in != nil && in.Playbook == "rollback" { // The rollback of a rotation finds its flags itself.
+		again = again.WithSettings(advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set})
+	}
+	return again
+}
+
+// Undo returns the command that undoes the operation, or the zero value if that would be refused.
+func (s Stopped) Undo(scope advice.Scope) advice.Advice {
+	if r := s.Last(); r.Origin.Undoes == "" && CanBeUndone(r) {
+		return scope.Complete(advice.Rollback(r.ID))
+	}
+	return advice.Advice{}
+}
+
+// CanBeUndone reports whether a rollback of a run and its earlier attempts has a chance. It has none once a
+// rotation was to drop its old key, or if it would bring back a certificate that has expired.
+func CanBeUndone(r *history.Run) bool {
+	now, possible := time.Now(), true
+	hasExpired := func(c engine.Change) bool {
+		end, err := time.Parse(time.RFC3339, c.Before["not_after"])
+		return err == nil && end.Before(now)
+	}
+	_ = history.DirOf(r.Log).Events(r.ID, func(e engine.Event) { // If the log cannot be read, the rollback says so.
+		drops := e.Action == "plan-rotation" && e.Outputs["drop"] == true
+		replacesExpired := e.Kind == engine.StepIntent && slices.ContainsFunc(e.Changes, hasExpired)
+		if drops || replacesExpired {
+			possible = false
+		}
+	})
+	return possible
+}
+
+// FirstStep returns what to do first on a cluster where this was found: finish the operation. If that was tried
+// and has failed, damage that a command can repair comes before another try.
+func (s Stopped) FirstStep(found overview.Overview, scope advice.Scope) advice.Advice {
+	r := s.Last()
+	isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
+	hasFailed := !r.Finished.IsZero() && r.Outcome != engine.OutcomeInterrupted
+	if repair := found.Repair(); isSecondTry && hasFailed && repair.HasCommand() {
+		return repair
+	}
+	return s.Finish(scope)
+}
+
+// Defer returns the findings of a host with first in place of each run that has to wait for it. An operation
+// without changes only takes the place of a new run of its own playbook.
+func (s Stopped) Defer(findings []engine.Finding, first advice.Advice) []engine.Finding {
+	findings = slices.Clone(findings)
+	for i, f := range findings {
+		fix := f.Advised()
+		waits := s.Halfway && fix.Verb == advice.VerbRun || fix.Runs(s.Last().Origin.Playbook)
+		if waits && first.HasCommand() && fix != first {
+			findings[i] = f.After(first)
+		}
+	}
+	return findings
+}
+
+// Finding reports the operation, with the first step as its advice.
+func (s Stopped) Finding(first advice.Advice) engine.Finding {
+	if first.IsZero() {
+		first = advice.Manual(display.Message("start a new run with the same flags, and add --break-lock"))
+	}
+	return engine.Finding{What: s.unfinished().String()}.After(first)
+}
+
+func (s Stopped) unfinished() Unfinished {
+	r := s.Last()
+	return Unfinished{Run: r.ID, Playbook: r.Origin.Playbook, Ended: r.Ended()}
+}

@@ -1,0 +1,79 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"certbook/engine"
+)
+
+// overlayLines names each step of an overlay that has changed something, with its hosts. Nothing else in a summary
+// tells what such a step is for. After a failure, the lines also say which of these changes are still in place.
+func overlayLines(rep *engine.Report, s Style) (list []Line) {
+	var done, left stepsWithHosts
+	for _, host := range rep.Order {
+		isOpen := rep.Outcome != engine.OutcomeOK && !cleanedUp(rep.Steps[host])
+		for _, step := range rep.Steps[host] {
+			if !step.FromOverlay || !changesHost(step) {
+				continue
+			}
+			mayHaveChanged := step.Status == engine.StatusChanged || step.Status == engine.StatusFailed
+			switch {
+			case isOpen && mayHaveChanged && !step.Finally && rep.Hosts[host].Outcome != engine.OutcomeOK:
+				left.add(step, host)
+			case step.Status == engine.StatusChanged:
+				done.add(step, host)
+			}
+		}
+	}
+	if len(done) > 0 {
+		list = append(list, Line{s.Say("overlay"), done.text(s)})
+	}
+	if len(left) > 0 {
+		list = append(list, Line{s.Say("not undone"), left.text(s)})
+	}
+	return list
+}
+
+// cleanedUp reports whether an overlay has steps that always run at the end on a host, and all have done their work.
+func cleanedUp(steps []*engine.StepReport) bool {
+	ran := false
+	for _, step := range steps {
+		if step.FromOverlay && step.Finally {
+			if step.Status == engine.StatusFailed {
+				return false
+			}
+			ran = ran || step.Status == engine.StatusChanged
+		}
+	}
+	return ran
+}
+
+// stepsWithHosts are steps in the order in which they first ran.
+type stepsWithHosts []stepWithHosts
+
+type stepWithHosts struct {
+	name  string
+	hosts []string
+}
+
+func (list *stepsWithHosts) add(step *engine.StepReport, host string) {
+	name := cmp.Or(step.Name, step.ID)
+	i := slices.IndexFunc(*list, func(other stepWithHosts) bool { return other.name == name })
+	if i < 0 {
+		i = len(*list)
+		*list = append(*list, stepWithHosts{name: name})
+	}
+	if one := &(*list)[i]; !slices.Contains(one.hosts, host) {
+		one.hosts = append(one.hosts, host)
+	}
+}
+
+func (list stepsWithHosts) text(s Style) string {
+	var texts []string
+	for _, step := range list {
+		texts = append(texts, s.Say("%s on %s", step.name, s.Names(step.hosts, mostNames)))
+	}
+	return strings.Join(texts, "; ")
+}

@@ -1,0 +1,142 @@
+//go:build linux
+
+package sequences
+
+import (
+	"cmp"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"certbook/lab/sequences/internal/judge"
+
+	"github.com/stretchr/testify/require"
+)
+
+// mostPastes is how many advised commands may be needed to get a cluster that the judge accepts.
+const mostPastes = 3
+
+// ending is how following the advice has ended.
+type ending struct {
+	pastes      int
+	needsPerson bool // The judge refuses the cluster, and check says what a person must do.
+}
+
+// endings counts them over all sequences.
+var endings struct {
+	sync.Mutex
+	count map[ending]int
+}
+
+func countEnding(e ending) {
+	endings.Lock()
+	defer endings.Unlock()
+	if endings.count == nil {
+		endings.count = map[ending]int{}
+	}
+	endings.count[e]++
+}
+
+// endingCounts says how many sequences have ended in which way.
+func endingCounts() string {
+	endings.Lock()
+	defer endings.Unlock()
+	var accepted []string
+	needPerson := 0
+	for pastes := range mostPastes + 1 {
+		accepted = append(accepted, fmt.Sprintf("%d after %d", endings.count[ending{pastes: pastes}], pastes))
+		needPerson += endings.count[ending{pastes: pastes, needsPerson: true}]
+	}
+	return fmt.Sprintf("clusters that the judge accepts, by the number of pasted commands: %s; clusters that need a person: %d",
+		strings.Join(accepted, ", "), needPerson)
+}
+
+// advisedCommand matches a command that changes something, at the end of a line of advice.
+var advisedCommand = regexp.MustCompile(`(?m)(?:^ +|: )certbook ((?:run|resume|rollback)\b.*)$`)
+
+// firstAdvice returns the first command in an output, without "certbook", or "".
+func firstAdvice(output string) string {
+	if match := advisedCommand.FindStringSubmatch(output); match != nil {
+		return match[1]
+	}
+	return ""
+}
+
+// forPerson matches a problem with advice that is no command of certbook.
+var forPerson = regexp.MustCompile(`Needs attention:\n  \S.*\n +\S`)
+
+// followAdvice pastes the first advice of check until there is none. Each command must work, and at the end the
+// judge must accept the cluster, unless check says what a person has to do.
+func (c *cluster) followAdvice() ending {
+	c.Helper()
+	var end ending
+	check := c.ask("check", "-i", c.box.Inventory())
+	for ; end.pastes < mostPastes && firstAdvice(check.output) != ""; end.pastes++ {
+		command := firstAdvice(check.output)
+		if strings.HasPrefix(command, "resume") || strings.HasPrefix(command, "rollback") {
+			status := c.ask("status")
+			c.expect(firstAdvice(status.output) == command, "status and check disagree:\n%s\n%s", status.output, check.output)
+		}
+		s := c.paste(command)
+		c.expect(s.exit == 0 || s.exit == 3, "the advice has failed:\n%s\n%s", check.output, s.output+s.errors)
+		check = c.ask("check", "-i", c.box.Inventory())
+	}
+	if refusals := c.judge.Refusals(); len(refusals) > 0 {
+		end.needsPerson = check.exit != 0 && firstAdvice(check.output) == "" && forPerson.MatchString(check.output)
+		c.expect(end.needsPerson, "after the advice, %s\ncheck says:\n%s", summary(refusals), check.output+check.errors)
+		c.Logf("a person is needed:\n%s", check.output)
+	}
+	countEnding(end)
+	return end
+}
+
+// expect ends the test unless a condition is true, and says how to replay the sequence.
+func (c *cluster) expect(condition bool, format string, args ...any) {
+	c.Helper()
+	if !condition {
+		c.Fatalf("%s\nTo replay it:\n%s", fmt.Sprintf(format, args...), c.replayCommand())
+	}
+}
+
+// ask runs a command that changes nothing.
+func (c *cluster) ask(args ...string) *step {
+	s := &step{}
+	c.certbook(s, 0, args)
+	return s
+}
+
+// paste runs an advised command as a shell reads it, and has it judged. It only adds what makes the run ask nothing
+// and give up soon.
+func (c *cluster) paste(command string) *step {
+	c.Helper()
+	words, err := exec.CommandContext(c.Context(), "sh", "-c", `printf '%s\n' `+command).Output()
+	require.NoError(c, err)
+	args := strings.Split(strings.TrimSpace(string(words)), "\n")
+	s := &step{command: command, pasted: true, manual: slices.Contains(args, "restart=none")}
+	if args[0] == "run" {
+		s.playbook = "renew"
+		if !strings.HasPrefix(args[1], "-") {
+			s.playbook = args[1]
+		}
+		s.op = &judge.Operation{Rotates: strings.HasPrefix(s.playbook, "rotate-")}
+		if overlay := shortWaits(c.T, s.playbook); !slices.Contains(args, overlay) {
+			args = append(args, "-f", overlay)
+		}
+	} else {
+		i := slices.IndexFunc(c.history, func(earlier *step) bool { return earlier.run == args[1] })
+		c.expect(i >= 0, "the advice names an unknown run: %s", command)
+		target := c.history[i]
+		s.playbook = target.playbook
+		s.op = target.op
+		s.manual = s.manual || target.manual && (args[0] == "resume" || target.op.Rotates)
+		if args[0] == "rollback" {
+			s.op = &judge.Operation{Rotates: target.op.Rotates, Undoes: cmp.Or(target.op.Undoes, target.op)}
+		}
+	}
+	c.history = append(c.history, s)
+	c.execute(s, 0, append(args, "--yes", "--progress", "json"))
+	return s
+}
