@@ -25,7 +25,7 @@ func Unmanaged(l Layout) []Found {
 	for _, c := range l.unmanaged() {
 		f, _ := l.File(c.Path)
 		chain, err := l.certificates(c, f.Data, nil)
-		if err != nil || c.UsedAs == "" && chain[0].IsCA {
+		if err != nil || c.UsedAs == "" && certificate.IsAuthority(chain[0]) {
 			continue
 		}
 		for name, ca := range cas {

@@ -112,7 +112,7 @@ func ProcessUses(ctx context.Context, p engine.Probe, running []cri.Container, l
 // isClient reports whether a file that a process does not serve is a client certificate.
 func isClient(layout kube.Layout, path string) bool {
 	chain, err := layout.Chain(path)
-	return err == nil && !chain[0].IsCA
+	return err == nil && !certificate.IsAuthority(chain[0])
 }
 
 // recently is the maximum age of an error in a component's log: rejected clients log an

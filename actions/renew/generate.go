@@ -57,7 +57,7 @@ func (a *GenKubeconfig) issuer(ctx context.Context, h engine.Host, b basis, e ex
 	switch {
 	case keepsDates && e.found.Leaf().Subject.CommonName == want.Subject.CommonName && signer.Ready(ctx, h) == nil:
 		return &issue.Signer{CA: own, Dates: pki.DatesOf(e.found.Leaf())}, nil
-	case a.Signer == byCertbook:
+	case a.Signer == byCertbook, isVersion1CA(ca.Leaf()):
 		return &issue.Signer{CA: own, Dates: pki.NewDates(b.now, year)}, nil
 	case !b.version.Has(kube.KubeconfigConfig):
 		return &issue.KubeadmUser{Layout: b.layout, Version: b.version}, nil

@@ -45,6 +45,8 @@ type RenewCerts struct {
 	findings  []engine.Finding // of Apply
 	applied   bool
 	fellBack  bool
+
+	hasVersion1CA bool // see isVersion1CA
 	warnings  []string
 	workspace engine.Workspace
 
@@ -202,6 +204,9 @@ func (a *RenewCerts) examine(ctx context.Context, p engine.Probe, layout kube.La
 	}
 	found = kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, public))
 	a.targets, a.skipped = nil, nil
+	a.hasVersion1CA = slices.ContainsFunc(found, func(f kube.Found) bool {
+		return a.selects(f) && !f.External && isVersion1CA(kube.Find(found, f.CA).Leaf())
+	})
 	wish := pki.Wish{Before: a.Before.Std(), Force: a.Force, Validity: a.Validity.Std()}
 	for _, f := range found {
 		if !a.selects(f) {

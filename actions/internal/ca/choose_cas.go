@@ -19,7 +19,7 @@ type chooseCAs struct {
 	From     string          `yaml:"from" examples:"[m1]" doc:"the host whose files are right; needed if hosts have different keys"`
 	Minority bool            `yaml:"minority" doc:"accept that host even if more hosts use another key"`
 	Adopt    []string        `yaml:"adopt" examples:"[[m3]]" doc:"masters that may be changed although most of their keys are those of another cluster"`
-	Extend   bool            `yaml:"extend" doc:"have CAs signed again that have less than nine tenths of validity left"`
+	Extend   bool            `yaml:"extend" doc:"have CAs signed again that have less than nine tenths of validity left, or no subject key identifier"`
 	Validity schema.Duration `yaml:"validity" default:"3650d" doc:"how long a certificate is valid if it is signed again; with 0, none is"`
 }
 

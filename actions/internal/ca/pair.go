@@ -97,6 +97,14 @@ func filesRead(layout kube.Layout) (files []string) {
 	return files
 }
 
+// leafCertificates returns the pair's leaves without their chains.
+func (p Pair) leafCertificates() (list []*x509.Certificate) {
+	for _, f := range p.leaves {
+		list = append(list, f.Leaf())
+	}
+	return list
+}
+
 // hasLeafOf reports whether a CA has signed one of the pair's leaves.
 func (p Pair) hasLeafOf(ca *x509.Certificate) bool {
 	if ca == nil {

@@ -12,8 +12,9 @@ import (
 	"certbook/engine"
 )
 
-// sign makes a new certificate for a CA with its key on the host. The certificate is like the old one. If
-// that is lost, it is like one of kubeadm, for the issuer that the CA's leaves name.
+// sign makes a new certificate for a CA with its key on the host. The certificate is like the old one, with
+// the extensions that it lacks. If the old one is lost, it is like one of kubeadm, for the issuer that the CA's
+// leaves name.
 func sign(ctx context.Context, h engine.Probe, own Pair, w pki.ChosenCA) ([]byte, error) {
 	now, err := h.Now(ctx)
 	if err != nil {
@@ -21,7 +22,10 @@ func sign(ctx context.Context, h engine.Probe, own Pair, w pki.ChosenCA) ([]byte
 	}
 	var t x509.Certificate
 	if old := pki.FirstCert(w.Public); old != nil {
-		t = x509.Certificate{RawSubject: old.RawSubject, ExtraExtensions: old.Extensions, NotBefore: old.NotBefore}
+		t = x509.Certificate{RawSubject: old.RawSubject, NotBefore: old.NotBefore}
+		if t.ExtraExtensions, err = pki.CompleteExtensions(old, own.leafCertificates()); err != nil {
+			return nil, err
+		}
 		if own.namesSerial(old) {
 			t.SerialNumber = old.SerialNumber
 		}
@@ -50,10 +54,7 @@ func sign(ctx context.Context, h engine.Probe, own Pair, w pki.ChosenCA) ([]byte
 // namesSerial reports whether the CA or a leaf names its issuer by the serial number. OpenSSL then
 // accepts no certificate of the CA with another one.
 func (p Pair) namesSerial(ca *x509.Certificate) bool {
-	all := []*x509.Certificate{ca}
-	for _, f := range p.leaves {
-		all = append(all, f.Leaf())
-	}
+	all := append(p.leafCertificates(), ca)
 	authorityKeyIdentifier := asn1.ObjectIdentifier{2, 5, 29, 35}
 	const headers = 4 // If that extension has only the key's ID, it is this many bytes longer than the ID.
 	for _, c := range all {

@@ -99,7 +99,7 @@ func (all Answers) Unused(old []kube.Found) []string {
 	}
 	var list []string
 	for _, a := range all.files {
-		switch leaf := slices.IndexFunc(a.Certs, func(c *x509.Certificate) bool { return !c.IsCA }); {
+		switch leaf := slices.IndexFunc(a.Certs, func(c *x509.Certificate) bool { return !certificate.IsAuthority(c) }); {
 		case a.err != nil:
 			list = append(list, fmt.Sprintf("%s: %v", a.Path, a.err))
 		case slices.ContainsFunc(a.Certs, known):

@@ -111,7 +111,7 @@ func (s *store) add(files map[string]engine.File, keys map[string][]byte, file s
 	switch {
 	case path.Dir(f.Path) != dir || path.Dir(f.KeyPath) != dir || f.KeyPath != s.dir.KeyOf(f.Path): // the directory may belong to the user etcd
 		problem = display.Message("%s or its key is a link to something else than a pair in %s", file, dir)
-	case f.Leaf().IsCA || !kube.Leads(f.Chain[:1], s.ca.Chain[:1]):
+	case certificate.IsAuthority(f.Leaf()) || !kube.Leads(f.Chain[:1], s.ca.Chain[:1]):
 		problem = display.Message("%s is not signed by the CA in %s", file, s.ca.Path)
 	case unknown != nil:
 		problem = file + " " + unknown.Error()

@@ -108,7 +108,7 @@ func CanSelfSign(c *x509.Certificate) error {
 		return fmt.Errorf("is signed by another CA, %q", input.Clip(c.Issuer.String()))
 	case c.PublicKeyAlgorithm != x509.RSA && c.PublicKeyAlgorithm != x509.ECDSA:
 		return errKeyType
-	case !c.IsCA:
+	case !certificate.IsAuthority(c):
 		return errors.New("lacks the extension that marks a CA")
 	}
 	return nil

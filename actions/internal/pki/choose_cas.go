@@ -157,6 +157,14 @@ func (req ChoiceRequest) choose(owners HostCAs, now time.Time) (ChosenCA, error)
 			return ChosenCA{}, err
 		}
 		chosen.Until = now.Add(req.Validity).UTC().Format(time.RFC3339)
+	case req.Validity > 0 && req.Extend && lacksKeyIdentifier(cert):
+		// The CA works, so it is no error if it cannot be signed again. Its new end must be later
+		// than the old one, because hosts recognize the new certificate by it.
+		if signer, err := signerOf(chosen, source, owners); err == nil {
+			source = signer
+			end := slices.MaxFunc([]time.Time{now.Add(req.Validity), cert.NotAfter.Add(time.Second)}, time.Time.Compare)
+			chosen.Until = end.UTC().Format(time.RFC3339)
+		}
 	case lost || invalid:
 		return ChosenCA{}, display.Errorf("%s has no valid certificate of CA %s; "+
 			"if no other master has one, run 'certbook run extend-ca'", source.Host, name)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/kube/certificate"
 	"certbook/schema/display"
 )
 
@@ -42,7 +43,7 @@ func (r Rotation) IsDroppedIn(text []byte) bool {
 	}
 	b := ParseBundle(unindented)
 	// A component presents the CAs that follow its own certificate to others. It does not trust them.
-	isChain := len(b) > 1 && b[0].Cert != nil && !b[0].Cert.IsCA
+	isChain := len(b) > 1 && b[0].Cert != nil && !certificate.IsAuthority(b[0].Cert)
 	if isChain && r.Name != SA {
 		return false
 	}

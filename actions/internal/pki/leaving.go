@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 )
 
 // Leaving is the CAs whose certificates a rotation replaces on one host.
@@ -45,5 +46,5 @@ func (l Leaving) HaveSigned(leaf *x509.Certificate) bool {
 func (l Leaving) Confirm(leaf *x509.Certificate) bool { return isLeafOf(leaf, l.known) }
 
 func isLeafOf(leaf *x509.Certificate, cas []*x509.Certificate) bool {
-	return leaf != nil && !leaf.IsCA && kube.Leads([]*x509.Certificate{leaf}, cas)
+	return leaf != nil && !certificate.IsAuthority(leaf) && kube.Leads([]*x509.Certificate{leaf}, cas)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"certbook/actions/kube/certificate"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -121,7 +122,7 @@ func (r Rotation) StagedCopy(text []byte, target Member, stage string) (staged [
 	if !hasCertificates || !r.Concerns(b) {
 		return nil, false
 	}
-	if leaf := b[0]; !leaf.Cert.IsCA {
+	if leaf := b[0]; !certificate.IsAuthority(leaf.Cert) {
 		// The API server presents the new CA as signed by the old one. The drop removes that certificate,
 		// because kubeadm 1.20 does not renew a file with a chain.
 		isCrossSigned := len(b) == 2 && b[1].isCrossSigned(target)

@@ -183,6 +183,12 @@ func KeyAlgorithm(c *x509.Certificate) string {
 	return c.PublicKeyAlgorithm.String()
 }
 
+// IsAuthority reports whether a certificate is that of a CA. One of X.509 version 1 has no extensions that
+// could say so. Go and OpenSSL take it for a CA if it is its own issuer, although its field IsCA is false.
+func IsAuthority(c *x509.Certificate) bool {
+	return c.IsCA || c.Version == 1 && bytes.Equal(c.RawIssuer, c.RawSubject)
+}
+
 // SignedBy returns the first certificate in ca that signed c, or nil.
 func SignedBy(c *x509.Certificate, ca []*x509.Certificate) *x509.Certificate {
 	for _, signer := range ca {
