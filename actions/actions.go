@@ -100,6 +100,7 @@ func Registry(c Context) engine.Registry {
 		// The etcd of Kubespray and KubeKey.
 		"read-etcd-certs":   etcd.ReadSpec(c.Now), // who has the CA's key, and who is down
 		"renew-etcd-certs":  etcd.RenewSpec(),     // kubeadm does not know them
+		"restart-etcd":      etcd.RestartSpec(),   // a unit reads its CA only once
 		"verify-etcd-certs": etcd.VerifySpec(),    // a unit has no probes
 		// Names of the API server.
 		"check-sans":   sans.CheckSpec(),   // none that is in use is removed

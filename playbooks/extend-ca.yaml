@@ -75,7 +75,7 @@ plays:
         when: '"masters" in host.groups && not steps.chosen.down'
         with:
           nodes: ${gather("machine.node", "worker.node")}
-          etcd: ${count(values(hosts), "etcd" in .groups)}
+          etcd: ${count(gather("own_cas.etcd_member"), #)}
           names: ${vars.cas}
 
       - id: copies_ahead
@@ -114,20 +114,30 @@ plays:
         action: install-cas
         with: {cas: "${filter(steps.chosen.cas, .from != host.name)}"}
 
-      # The next three steps renew the masters' client certificate for an external etcd, if it is due.
+      # The certificates of an etcd of Kubespray or KubeKey end with their CA.
+      - id: etcd_unit_leaves
+        action: renew-etcd-certs
+        when: steps.own_cas.etcd_dir != "" && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
+        with:
+          hosts: '${map(filter(steps.chosen.cas, .name == "etcd-ca"), ({name: .from, ca: .public, file: .file, key_file: .key_file}))}'
+          before: ${vars.renew_before}
+          ca_validity: 0
+        timeout: 30m
+
+      # The next three steps renew the masters' client certificate for any other external etcd, if it is due.
       - id: etcd_client_request
         action: request-certs
-        when: steps.machine.external_etcd && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
+        when: steps.machine.external_etcd && steps.own_cas.etcd_dir == "" && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
         with: {to: "${vars.exchange}/${host.name}", names: [apiserver-etcd-client], before: "${vars.renew_before}"}
 
       - id: etcd_client_sign
         action: sign-certs
-        when: not ("masters" in host.groups) && any(steps.chosen.cas, .from == host.name && .key_file != "")
+        when: not ("masters" in host.groups) && steps.own_cas.etcd_dir == "" && any(steps.chosen.cas, .from == host.name && .key_file != "")
         with: {from: "${vars.exchange}"}
 
       - id: etcd_client
         action: install-certs
-        when: steps.machine.external_etcd && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
+        when: steps.machine.external_etcd && steps.own_cas.etcd_dir == "" && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
         with: {from: "${vars.exchange}/${host.name}", names: [apiserver-etcd-client], before: "${vars.renew_before}"}
 
   # A control plane that is down is changed on all hosts at once, as in the playbook
@@ -155,6 +165,8 @@ plays:
         with:
           node: ${steps.machine.node}
           kubeadm: ${steps.machine.kubeadm}
+
+      - {include: steps/restart-etcd-units.yaml, as: member, when: steps.own_cas.etcd_dir != ""}
 
       - id: restart_etcd
         action: restart-container
@@ -209,6 +221,8 @@ plays:
       - include: steps/renew-files.yaml
 
       - include: steps/restart-kubelet.yaml
+
+      - {include: steps/restart-etcd-units.yaml, as: master, when: steps.own_cas.etcd_dir != ""}
 
       - include: steps/restart-master.yaml
 
@@ -334,7 +348,7 @@ plays:
           nodes: >-
             ${map(filter(values(hosts), .steps?.ca_files?.status in ["ok", "changed"] || .steps?.worker_files?.status in ["ok", "changed"]),
             .steps?.machine?.node ?? .steps?.worker?.node ?? "")}
-          etcd: ${count(values(hosts), "etcd" in .groups && .steps?.ca_files?.status in ["ok", "changed"])}
+          etcd: ${count(values(hosts), (.steps?.own_cas?.etcd_member ?? false) && .steps?.ca_files?.status in ["ok", "changed"])}
           names: ${vars.cas}
 
   - name: after run

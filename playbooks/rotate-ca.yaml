@@ -75,6 +75,12 @@ plays:
         action: assert
         with: {that: '${not ("sa" in vars.cas)}', message: "sa is no CA; 'certbook run rotate-sa-key' replaces it"}
 
+      # As the step restarted, for etcd as a systemd unit.
+      - id: etcd_restarted
+        action: verify-etcd-certs
+        when: vars.restart == "none" && vars.verify_served && steps.own_cas.etcd_dir != ""
+        with: {within: 10s}
+
       # Only a master can ask the cluster.
       - id: trust_nodes
         action: require-nodes
@@ -83,7 +89,7 @@ plays:
         with:
           servers: ${gather_by_host("machine.node")}
           workers: ${gather_by_host("worker.node")}
-          etcd: ${count(values(hosts), "etcd" in .groups && .steps?.own_cas?.cas != nil)}
+          etcd: ${count(gather("own_cas.etcd_member"), #)}
           names: ${steps.course.names}
           stage: ${vars.stage}
           leave_out: ${vars.leave_out}
@@ -189,7 +195,7 @@ plays:
           servers: ${gather_by_host("machine.node")}
           workers: ${gather_by_host("worker.node")}
           proofs: ${gather_by_host("trust_worker_heard.status")}
-          etcd: ${count(values(hosts), "etcd" in .groups)}
+          etcd: ${count(gather("own_cas.etcd_member"), #)}
           names: ${steps.course.names}
           stage: ${vars.stage}
           leave_out: ${vars.leave_out}
@@ -253,7 +259,7 @@ plays:
           servers: ${gather_by_host("machine.node")}
           workers: ${gather_by_host("worker.node")}
           proofs: ${gather_by_host("sign_worker_heard.status")}
-          etcd: ${count(values(hosts), "etcd" in .groups)}
+          etcd: ${count(gather("own_cas.etcd_member"), #)}
           names: ${steps.course.names}
           stage: ${vars.stage}
           leave_out: ${vars.leave_out}

@@ -120,6 +120,11 @@ plays:
         when: not (steps?.renewed?.serves ?? true) && not run.dry
         with: {name: etcd, reads: ["${steps.etcd_certs.holder.file}"], daemon_reload: false}
 
+      - id: revive_other_units
+        action: restart-etcd
+        when: not (steps?.renewed?.serves ?? true) && not run.dry
+        timeout: 15m
+
       - id: etcd_revived
         action: verify-etcd-certs
         when: steps.etcd_certs.down && vars.restart != "none"
@@ -190,6 +195,12 @@ plays:
         action: restart-service
         when: steps.etcd_certs.member && vars.restart != "none"
         with: {name: etcd, reads: ["${steps.etcd_certs.holder.file}"], daemon_reload: false}
+
+      # Such as etcd-events.service, which has the same CA.
+      - id: restart_other_units
+        action: restart-etcd
+        when: steps.etcd_certs.member && vars.restart != "none" && not (run.dry && steps.restart_etcd.changed)
+        timeout: 15m
 
       - id: etcd_verified
         name: use of the new certificates

@@ -131,7 +131,9 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	var problems []string
 	problem := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 
-	if a.Running && !layout.Kubelet.SwapAllowed && bytes.Contains(s.facts.Stdout, []byte("\nswap ")) {
+	hasOnlyEtcdUnit := layout.EtcdOnly && layout.EtcdDir() != "" // Such a host has no kubeadm, kubelet or containers.
+	swapStopsKubelet := !layout.Kubelet.SwapAllowed && bytes.Contains(s.facts.Stdout, []byte("\nswap "))
+	if a.Running && swapStopsKubelet && !hasOnlyEtcdUnit {
 		problem("swap is enabled, so the kubelet would not start again after a restart; run 'swapoff -a' and remove the swap from /etc/fstab, or set failSwapOn: false in %s", layout.Kubelet.Config)
 	}
 	a.judge(p, s.facts, problem, &res)
@@ -139,7 +141,7 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		return res, err
 	}
 	res.Warnings = append(res.Warnings, s.inCluster...)
-	if !layout.Worker { // a worker needs no kubeadm
+	if !layout.Worker && !hasOnlyEtcdUnit { // A worker needs no kubeadm.
 		switch err := versions(layout, s.kubeadm, s.kubeadmErr, &out); {
 		case err == nil, a.Signer == "certbook":
 		case a.Signer == "":
@@ -161,13 +163,13 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	for _, d := range layout.Pods.Duplicates {
 		problem("%s; the kubelet runs every file in the manifests directory, so move the copy elsewhere", d)
 	}
-	if layout.Node.Name == "" {
+	if layout.Node.Name == "" && !hasOnlyEtcdUnit {
 		res.Warnings = append(res.Warnings, "cannot tell the node's name from any certificate on this host")
 	}
-	if r, err := kube.DetectRuntime(layout); err != nil {
-		res.Warnings = append(res.Warnings, err.Error())
-	} else {
+	if r, err := kube.DetectRuntime(layout); err == nil {
 		out.Runtime = string(r.Kind)
+	} else if !hasOnlyEtcdUnit {
+		res.Warnings = append(res.Warnings, err.Error())
 	}
 	res.Outputs = out
 	if len(problems) > 0 {

@@ -119,6 +119,9 @@ func (l Layout) servesAnother(file string) bool {
 // etcdHostCerts returns the certificates on a host of an external etcd. The client
 // certificate of the API servers exists only on the host where it was created.
 func (l Layout) etcdHostCerts() []Cert {
+	if ca, ok := l.etcdDirCA(); ok { // The host has nothing of kubeadm.
+		return []Cert{ca}
+	}
 	var out []Cert
 	for _, row := range issued {
 		if row.CA == "etcd-ca" {
@@ -184,6 +187,10 @@ func (l Layout) logsIn(file string) bool {
 func (l Layout) caCerts() []Cert {
 	var out []Cert
 	for _, a := range authorities {
+		if ca, ok := l.etcdDirCA(); ok && a.name == ca.Name { // A worker may be a member of that etcd.
+			out = append(out, ca)
+			continue
+		}
 		if l.Worker && a.name != "ca" {
 			continue
 		}

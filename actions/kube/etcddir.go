@@ -31,6 +31,20 @@ func (l Layout) EtcdDir() EtcdDir {
 	return dir
 }
 
+// etcdDirCA returns the CA of the host's EtcdDir, if it has that directory. The key lies beside the certificate
+// on the members of etcd. Kubespray does not give it to other masters, so they get no path for it.
+func (l Layout) etcdDirCA() (ca Cert, ok bool) {
+	dir := l.EtcdDir()
+	if dir == "" {
+		return Cert{}, false
+	}
+	ca = Cert{Name: "etcd-ca", Path: dir.CA(), Kind: KindCA}
+	if key := dir.KeyOf(ca.Path); l.Etcd.Unit.Component != "" || l.Exists(key) {
+		ca.KeyPath = key
+	}
+	return ca, true
+}
+
 // EtcdPair is the paths of a certificate and of its key.
 type EtcdPair struct{ Cert, Key string }
 

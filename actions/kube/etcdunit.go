@@ -2,6 +2,7 @@ package kube
 
 import (
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -14,8 +15,9 @@ const etcdctlCert = "ETCDCTL_CERT"
 // etcdUnit returns the etcd that runs as a systemd unit, as set up by kubespray and KubeKey.
 // Environment variables (ETCD_CERT_FILE is --cert-file) and the configuration file are
 // converted to flags.
-func (l Layout) etcdUnit() (Manifest, bool) {
-	m, ok := l.unit(Etcd)
+func (l Layout) etcdUnit(name string) (Manifest, bool) {
+	m, ok := l.unit(name)
+	m.Component = Etcd
 	var out Args
 	for _, name := range slices.Sorted(maps.Keys(m.variables)) {
 		if flag, is := strings.CutPrefix(name, "ETCD_"); is {
@@ -28,6 +30,43 @@ func (l Layout) etcdUnit() (Manifest, bool) {
 		m.Args = append(m.Args, etcdConfiguration(l.data(file))...)
 	}
 	return m, ok
+}
+
+// EtcdUnits returns the systemd units that run a member of etcd with the CA in EtcdDir. The first is
+// etcd.service. Others belong to clusters of their own, such as Kubespray's etcd-events.service.
+func (l Layout) EtcdUnits() []Manifest {
+	dir := l.EtcdDir()
+	if dir == "" || l.Etcd.Unit.Component == "" {
+		return nil
+	}
+	units := []Manifest{l.Etcd.Unit}
+	for _, m := range l.unitsNamedLikeEtcd() {
+		readsCA := slices.ContainsFunc(m.Reads(), func(r Read) bool { return path.Clean(r.Path) == dir.CA() })
+		// A unit for backups may read the member's environment file, and then seems to listen at its address.
+		hasOwnAddress := m.ClientURL() != "" && !slices.ContainsFunc(units, func(u Manifest) bool { return u.ClientURL() == m.ClientURL() })
+		if readsCA && hasOwnAddress {
+			units = append(units, m)
+		}
+	}
+	return units
+}
+
+// unitsNamedLikeEtcd returns the units whose names begin with etcd, each read as if it ran etcd.
+func (l Layout) unitsNamedLikeEtcd() (units []Manifest) {
+	var names []string
+	for _, f := range l.files {
+		name, isService := strings.CutSuffix(path.Base(f.Path), ".service")
+		isTemplate := strings.HasSuffix(name, "@")
+		if isService && !isTemplate && strings.HasPrefix(name, Etcd) {
+			names = append(names, name)
+		}
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		if m, ok := l.etcdUnit(name); ok {
+			units = append(units, m)
+		}
+	}
+	return units
 }
 
 // etcdConfiguration returns the relevant settings of a configuration file as flags.

@@ -39,7 +39,7 @@ type File struct {
 
 // Patterns returns the glob patterns of files that Survey needs.
 func Patterns() []string {
-	return append(append(unitPatterns("kube-*"), unitPatterns("etcd")...),
+	return append(append(unitPatterns("kube-*"), unitPatterns("etcd*")...),
 		"/etc/kubernetes/*.conf",
 		"/etc/kubernetes/kubelet.env", "/etc/kubernetes/kubelet-config.yaml", // kubespray
 		"/etc/kubernetes/manifests/*",
@@ -216,6 +216,12 @@ func (l Layout) MorePatterns(read ...string) []string {
 	}
 	want = append(want, l.unlinked()...)
 	want = append(want, l.Kubelet.ServingCert, l.Etcd.Unit.variables[etcdctlCert])
+	if dir := l.EtcdDir(); dir != "" {
+		want = append(want, dir.KeyOf(dir.CA()))
+		for _, m := range l.unitsNamedLikeEtcd() {
+			want = append(want, m.environment...)
+		}
+	}
 	for _, m := range append(slices.Clip(l.Pods.Manifests), l.Etcd.Unit) {
 		want = append(want, m.environment...)
 		files, _ := l.configurations(m)
@@ -304,7 +310,7 @@ func (l Layout) etcd() EtcdTopology {
 	own, pod := l.Pods.Component(Etcd)
 	unit := Manifest{}
 	if !pod && !l.Exists(l.pki("etcd/server.crt")) {
-		if m, ok := l.etcdUnit(); ok {
+		if m, ok := l.etcdUnit(Etcd); ok {
 			own, unit = m, m
 		}
 	}
@@ -352,7 +358,11 @@ func loopback(host string) bool {
 // not count as one.
 func (l Layout) etcdOnly() bool {
 	_, api := l.Pods.Component(APIServer)
-	return !api && !l.Exists(l.pki("apiserver.crt")) && !l.Exists(ConfigDir+"/admin.conf") && l.Exists(l.pki("etcd/server.crt"))
+	if api || l.Exists(l.pki("apiserver.crt")) || l.Exists(ConfigDir+"/admin.conf") {
+		return false
+	}
+	hasOnlyUnit := l.EtcdDir() != "" && !l.Exists(l.Kubelet.Kubeconfig) // With a kubelet, it counts as a worker.
+	return hasOnlyUnit || l.Exists(l.pki("etcd/server.crt"))
 }
 
 // worker reports whether the host is a worker. A control plane with missing files does not

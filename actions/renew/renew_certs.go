@@ -36,19 +36,19 @@ type RenewCerts struct {
 	AddSANs    []string        `yaml:"add_sans" examples:"[[api.example, 192.0.2.7]]" doc:"names and addresses that apiserver must have"`
 	RemoveSANs []string        `yaml:"remove_sans" examples:"[[old.example]]" doc:"those that it must not have"`
 
-	lasts     time.Duration // validity of what Certbook signs
-	version   kube.Version  // of kubeadm
-	config    []byte        // see chooseConfig
-	targets   []target      // the certificates to renew, as Check found them
-	skipped   []Outcome     // the certificates that Check skipped
-	files     issue.Files
-	findings  []engine.Finding // of Apply
-	applied   bool
-	fellBack  bool
+	lasts    time.Duration // validity of what Certbook signs
+	version  kube.Version  // of kubeadm
+	config   []byte        // see chooseConfig
+	targets  []target      // the certificates to renew, as Check found them
+	skipped  []Outcome     // the certificates that Check skipped
+	files    issue.Files
+	findings []engine.Finding // of Apply
+	applied  bool
+	fellBack bool
 
 	hasVersion1CA bool // see isVersion1CA
-	warnings  []string
-	workspace engine.Workspace
+	warnings      []string
+	workspace     engine.Workspace
 
 	// Deprecated: the workspace has the directories.
 	Stash, Scratch string

@@ -34,7 +34,9 @@ const (
 const signingTakes = 400 * time.Millisecond
 
 // signs reports whether Certbook signs, and not kubeadm.
-func (a *RenewCerts) signs() bool { return a.Signer == byCertbook || a.Validity != 0 || a.hasVersion1CA }
+func (a *RenewCerts) signs() bool {
+	return a.Signer == byCertbook || a.Validity != 0 || a.hasVersion1CA
+}
 
 // isVersion1CA reports whether a CA, which may be nil, is of X.509 version 1. The components accept such a
 // CA, but kubeadm refuses to sign with it: "certificate is not a certificate authority".

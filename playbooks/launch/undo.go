@@ -120,8 +120,9 @@ func otherHosts(past *history.Rollback, inventory *schema.Inventory) []string {
 			nodes[step.Host] = true
 		}
 	}
-	for _, host := range etcdHosts(past) { // a member that is no master needs no kubelet
-		nodes[host] = slices.Contains(inventory.GroupsOf(host), "masters")
+	for _, host := range etcdHosts(past) { // A member that is no node has no kubelet.
+		groups := inventory.GroupsOf(host)
+		nodes[host] = slices.Contains(groups, "masters") || slices.Contains(groups, "workers")
 	}
 	for _, host := range past.Hosts {
 		if hasOnlyOthers(past, host) {
@@ -131,7 +132,7 @@ func otherHosts(past *history.Rollback, inventory *schema.Inventory) []string {
 	return slices.DeleteFunc(slices.Clone(past.Hosts), func(host string) bool { return nodes[host] })
 }
 
-// etcdHosts returns the hosts on which an operation has renewed the etcd of Kubespray or KubeKey.
+// etcdHosts returns the hosts on which an operation has renewed or restarted the etcd of Kubespray or KubeKey.
 func etcdHosts(past *history.Rollback) []string {
 	return hostsInScope(past, engine.ScopeEtcd)
 }

@@ -4,6 +4,7 @@ description: Renew and restart a control plane that is down, on all its hosts at
 steps:
   - id: leaves
     action: renew-certs
+    when: '"masters" in host.groups || steps.own_cas.etcd_dir == ""'
     with: {before: "${vars.renew_before}", missing: "${vars.missing}", config: "${vars.config}", signer: "${vars.signer}", external: skip}
 
   - id: kubelet_conf
@@ -14,7 +15,12 @@ steps:
   - id: kubelet
     action: restart-service
     when: vars.restart != "none"
-    with: {name: kubelet}
+    with: {name: kubelet, optional: '${steps.own_cas.etcd_dir != ""}'} # A host of Kubespray's etcd may be no node.
+
+  - id: etcd_units
+    action: restart-etcd
+    when: vars.restart != "none" && steps.own_cas.etcd_dir != ""
+    timeout: 15m
 
   - id: etcd
     action: restart-container

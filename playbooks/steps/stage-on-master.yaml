@@ -5,6 +5,7 @@ steps:
   - id: gate
     action: health-gate
     when: vars.restart != "none"
+    with: {etcd_unit: '${steps.own_cas.etcd_dir != "" && "etcd-ca" in steps.course.names}'}
     retry: {attempts: 10, delay: 2s, backoff: 2, max_delay: 30s}
 
   - place: before_host
@@ -20,7 +21,10 @@ steps:
   - id: leaves
     action: reissue-certs
     when: vars.play_stage == "sign"
-    with: {rotations: "${steps.course.rotations}", node: "${steps.machine.node}"}
+    with:
+      # A member of etcd that is also a worker gets its kubelet's certificates with the workers.
+      rotations: ${filter(steps.course.rotations, "masters" in host.groups || .name == "etcd-ca")}
+      node: ${steps.machine.node}
 
   - id: kubelet
     action: restart-service
@@ -28,6 +32,11 @@ steps:
     with:
       name: kubelet
       reads: [/etc/kubernetes/kubelet.conf, "${steps.expiry.certificates_dir}/ca.crt", /var/lib/kubelet/pki/kubelet-*-current.pem]
+
+  - id: etcd_units
+    action: restart-etcd
+    when: vars.restart != "none" && "etcd-ca" in steps.course.names && steps.own_cas.etcd_dir != ""
+    timeout: 15m
 
   # Components that would reload their files are restarted too, because only the age
   # of a process proves that it has the new CAs.

@@ -130,6 +130,7 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 		done := engine.Change{Subject: file, Path: file, To: "written"}
 		if i := slices.IndexFunc(gaps, func(g gap) bool { return g.own.File == file }); i >= 0 {
 			done.After = gaps[i].own.evidence()
+			res.Findings = append(res.Findings, pluginFindings(gaps[i].layout, gaps[i].own)...)
 		}
 		res.Done = append(res.Done, done)
 	}

@@ -24,6 +24,8 @@ func rotationObstacle(layout kube.Layout, own Pair) string {
 	switch own.Name {
 	case pki.ClusterCA:
 		return signerObstacle(layout, own)
+	case pki.EtcdCA:
+		return pluginObstacle(layout, own)
 	case pki.SA:
 		return verifierObstacle(layout, own)
 	}

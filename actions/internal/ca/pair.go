@@ -82,6 +82,9 @@ func pairsOf(layout kube.Layout) []Pair {
 				own.leaves = append(own.leaves, f)
 			}
 		}
+		if name == pki.EtcdCA {
+			own.leaves = append(own.leaves, leavesOfEtcdUnit(layout)...)
+		}
 		list = append(list, own)
 	}
 	return list
@@ -89,7 +92,7 @@ func pairsOf(layout kube.Layout) []Pair {
 
 // filesRead returns the certificates, keys and kubeconfigs that the components of a host name.
 func filesRead(layout kube.Layout) (files []string) {
-	for _, m := range layout.Pods.Manifests {
+	for _, m := range slices.Concat(layout.Pods.Manifests, layout.EtcdUnits()) {
 		for _, r := range layout.Reads(m) {
 			files = append(files, r.Path)
 		}

@@ -26,6 +26,9 @@ type readCAs struct {
 // reading is what readCAs finds.
 type reading struct {
 	CAs []pki.HostCA `expr:"cas" doc:"each CA of the host, and sa; for choose-cas" json:"cas"`
+
+	EtcdMember bool   `expr:"etcd_member" doc:"whether a member of etcd runs on the host" json:"etcd_member"`
+	EtcdDir    string `expr:"etcd_dir" examples:"[/etc/ssl/etcd/ssl]" doc:"where the host has the certificates of an etcd of Kubespray or KubeKey; empty for any other etcd" json:"etcd_dir"`
 }
 
 // ReadCAsSpec describes the action read-cas.
@@ -63,7 +66,7 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	if err != nil {
 		return engine.Result{}, err
 	}
-	out := reading{}
+	out := reading{EtcdMember: runsEtcd(layout), EtcdDir: string(layout.EtcdDir())}
 	for _, name := range pki.Names {
 		own, ok := pairs[name]
 		if !ok {
@@ -104,7 +107,7 @@ func (a *readCAs) describe(own Pair, layout kube.Layout, now time.Time) pki.Host
 	case pki.ClusterCA:
 		h.Serves = a.Master
 	case pki.EtcdCA:
-		h.Serves = !layout.Etcd.External
+		h.Serves = !layout.Etcd.External || len(layout.EtcdUnits()) > 0
 	}
 	cert := pki.FirstCert(own.Public)
 	switch {

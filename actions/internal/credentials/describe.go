@@ -90,9 +90,6 @@ func (s snapshot) caFiles() (files []pki.TrustFile) {
 
 // pathsOf returns where the host has a CA, or "" if it has no use for it.
 func (s snapshot) pathsOf(ca string) (public, private string) {
-	if dir := s.layout.EtcdDir(); ca == pki.EtcdCA && dir != "" {
-		return dir.CA(), dir.KeyOf(dir.CA())
-	}
 	if ca != pki.SA {
 		f := kube.Find(s.found, ca)
 		return f.Path, f.KeyPath

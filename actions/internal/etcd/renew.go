@@ -121,6 +121,10 @@ func (a *renewEtcd) changes(s store) (list []engine.Change, err error) {
 		if why == "" {
 			continue
 		}
+		if s.ca.Pending { // This is a plan, in which an earlier step would extend the CA.
+			change(l.Found, why, a.dates(s, l).NotAfter)
+			continue
+		}
 		if end.Sub(s.now) <= a.Before.Std() {
 			return nil, display.Errorf("the CA in %s %s, and no certificate can outlast it; set ca_validity, or if another CA has signed it, get a new one from there", s.ca.Path, s.ca.Expiry())
 		}

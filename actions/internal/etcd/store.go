@@ -1,5 +1,5 @@
-// Package etcd has the actions of the playbook systemd-etcd, which renews the certificates of an etcd that
-// Kubespray or KubeKey has installed. kubeadm knows nothing of them.
+// Package etcd has the actions for an etcd that Kubespray or KubeKey has installed as a systemd unit. They
+// renew its certificates, of which kubeadm knows nothing, and restart it for a new CA.
 package etcd
 
 import (
@@ -25,7 +25,8 @@ type store struct {
 	dir      kube.EtcdDir
 	now      time.Time
 	ca       kube.Found
-	signs    bool // whether the CA's key is here
+	issuers  []*x509.Certificate // the CAs whose certificates count as leaves
+	signs    bool                // whether the CA's key is here
 	leaves   []leaf
 	warnings []string // about files that are left alone
 }
@@ -38,10 +39,29 @@ type leaf struct {
 }
 
 // open reads the directory. It fails for whatever would make a renewal fail halfway.
-func open(ctx context.Context, p engine.Probe) (s store, err error) {
-	if s.layout, s.now, err = node.SurveyNow(ctx, p); err != nil {
-		return s, err
+func open(ctx context.Context, p engine.Probe) (store, error) {
+	layout, now, err := node.SurveyNow(ctx, p)
+	if err != nil {
+		return store{}, err
 	}
+	return store{layout: layout, now: now}.load(ctx, p)
+}
+
+// Leaves returns the certificates in a host's kube.EtcdDir that any CA in its ca.pem has signed. Those of other
+// hosts are among them: Kubespray hands out the first member's copies again, so they must not stay behind
+// in a rotation. warnings name the files that are left alone.
+func Leaves(ctx context.Context, p engine.Probe, layout kube.Layout) (leaves []kube.Found, warnings []string, err error) {
+	issuers, _ := layout.Chain(layout.EtcdDir().CA()) // load reports a file that cannot be read.
+	s, err := store{layout: layout, issuers: issuers}.load(ctx, p)
+	for _, l := range s.leaves {
+		l.KeyFile = l.KeyPath
+		leaves = append(leaves, l.Found)
+	}
+	return leaves, s.warnings, err
+}
+
+// load returns the store with the content of the directory. By default, its only issuer is the CA that signs.
+func (s store) load(ctx context.Context, p engine.Probe) (store, error) {
 	if s.dir = s.layout.EtcdDir(); s.dir == "" {
 		return s, errOtherLayout()
 	}
@@ -64,6 +84,9 @@ func open(ctx context.Context, p engine.Probe) (s store, err error) {
 		return s, err
 	}
 	s.ca.Kind, s.signs = kube.KindCA, certificate.HasKeyOf(keys[s.dir.KeyOf(s.dir.CA())], s.ca.Leaf())
+	if s.issuers == nil {
+		s.issuers = s.ca.Chain[:1]
+	}
 	for _, pair := range s.layout.EtcdPairs() {
 		if err := s.add(files, keys, pair.Cert, true); err != nil {
 			return s, err
@@ -97,7 +120,7 @@ func (s store) read(files map[string]engine.File, file string) (kube.Found, erro
 		return kube.Found{}, display.Errorf("%s cannot be read: %s; copy it and its key from another member of etcd or from a backup, or remove both if nothing uses them", file, f.Err)
 	}
 	at, key := cmp.Or(f.Target, file), s.dir.KeyOf(file)
-	return kube.Found{Chain: chain, Cert: kube.Cert{Name: path.Base(at), Path: at, KeyPath: cmp.Or(files[key].Target, key), Kind: kube.KindPKI}}, nil
+	return kube.Found{Chain: chain, Pending: f.Pending, Cert: kube.Cert{Name: path.Base(at), Path: at, KeyPath: cmp.Or(files[key].Target, key), Kind: kube.KindPKI}}, nil
 }
 
 // add adds a leaf, unless it is there under another name.
@@ -111,7 +134,7 @@ func (s *store) add(files map[string]engine.File, keys map[string][]byte, file s
 	switch {
 	case path.Dir(f.Path) != dir || path.Dir(f.KeyPath) != dir || f.KeyPath != s.dir.KeyOf(f.Path): // the directory may belong to the user etcd
 		problem = display.Message("%s or its key is a link to something else than a pair in %s", file, dir)
-	case certificate.IsAuthority(f.Leaf()) || !kube.Leads(f.Chain[:1], s.ca.Chain[:1]):
+	case certificate.IsAuthority(f.Leaf()) || !kube.Leads(f.Chain[:1], s.issuers):
 		problem = display.Message("%s is not signed by the CA in %s", file, s.ca.Path)
 	case unknown != nil:
 		problem = file + " " + unknown.Error()

@@ -29,8 +29,8 @@ func VerifySpec() engine.Spec {
 		Verb:    "wait for",
 		Object:  "component",
 		Summary: "prove that an etcd of Kubespray or KubeKey works with its certificates",
-		Doc: `The unit's ports must serve the files on disk, and etcd must report a quorum to its
-own pair and to kube-apiserver's.`,
+		Doc: `The ports of etcd.service, and of other units of etcd with the same CA, must serve the
+files on disk. etcd must report a quorum to its own pair and to kube-apiserver's.`,
 		Example: `- id: proof
   action: verify-etcd-certs`,
 	}
@@ -51,26 +51,23 @@ func (a *verifyEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 			res.Changes = []engine.Change{{Subject: kube.Etcd, From: problem, To: "healthy", Why: "not healthy"}}
 		}
 	}
-	dir, m := layout.EtcdDir(), layout.Etcd.Unit
-	if dir == "" {
+	if layout.EtcdDir() == "" {
 		return res, errOtherLayout()
 	}
-	if m.Component != "" {
-		note(healthy(ctx, p, dir.CA(), layout.EtcdPairs()[0], m.ClientURL()))
-		for _, e := range m.Serves() {
-			if len(res.Changes) == 0 { // without a quorum, a handshake hangs
-				use := node.PortUse(ctx, p, layout, kube.Etcd, e, now)
-				note("serves "+use.Path+" at "+use.Address+", serial "+use.Serial, use.Reason)
-			}
+	units, err := unitsInUse(ctx, p, layout)
+	if err != nil {
+		return res, err
+	}
+	for _, u := range units {
+		proofs, problem := u.prove(ctx, p, layout, now)
+		for _, proof := range proofs {
+			note(proof, "")
 		}
-		if ca, _ := layout.File(dir.CA()); a.Process {
-			unit, err := node.ShowUnit(ctx, p, m.Unit)
-			if err != nil {
-				return res, err
-			}
-			if ca.ModTime.After(unit.Started) {
-				note("", display.Message("%s was started before %s was written, and still uses the old one", m.Unit, ca.Path))
-			}
+		if file := u.newerCA(layout); problem == "" && a.Process && file != "" {
+			problem = display.Message("%s was started before %s was written, and still uses the old one", u.Unit, file)
+		}
+		if problem != "" {
+			note("", problem)
 		}
 	}
 	if api := layout.Etcd; api.CertFile != "" && len(res.Changes) == 0 {

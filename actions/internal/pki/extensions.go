@@ -1,7 +1,7 @@
 package pki
 
 import (
-	"crypto/sha1" // #nosec G505 -- RFC 5280 derives key identifiers with it. They protect nothing.
+	"crypto/sha1" //nolint:gosec // RFC 5280 derives key identifiers with it. They protect nothing.
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
@@ -74,6 +74,6 @@ func keyIdentifier(ca *x509.Certificate, leaves []*x509.Certificate) ([]byte, er
 	if _, err := asn1.Unmarshal(ca.RawSubjectPublicKeyInfo, &info); err != nil {
 		return nil, err
 	}
-	sum := sha1.Sum(info.Key.Bytes) // #nosec G401 -- See the import.
+	sum := sha1.Sum(info.Key.Bytes) //nolint:gosec // See the import.
 	return sum[:], nil
 }

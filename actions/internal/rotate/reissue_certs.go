@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/etcd"
 	"certbook/actions/internal/issue"
 	"certbook/actions/internal/othercerts"
 	"certbook/actions/internal/pki"
@@ -57,7 +58,8 @@ func ReissueCertsSpec() engine.Spec {
 		Doc: `Each certificate of kubeadm and the kubelet that the old CA has signed gets a new key,
 which stays on its host. It keeps its subject, names, usages and dates, within the end
 of the new CA. One that ends within 30 days gets a year. The CA's key signs on the host
-that has it. Other certificates of the old CA are a finding.
+that has it. The same holds for all pairs of an etcd of Kubespray or KubeKey, also for
+copies of other hosts' pairs. Other certificates of the old CA are a finding.
 
 A worker only gets the certificates of its own kubelet. The inventory must name its
 node, or it must have the key of a certificate that the masters' CA has signed for that
@@ -92,6 +94,7 @@ type reissuing struct {
 
 	unlisted []string // those files of others that other_certificates could list
 	layout   kube.Layout
+	warnings []string // about files that are left alone
 }
 
 // addUnlisted adds a file to others, unless the site lists its certificate, which is in certFile.
@@ -130,7 +133,11 @@ func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (found reissuin
 		}
 		target := r.TargetIn(bundle)
 		leaving := r.Leaving(bundle)
-		for _, f := range kube.Inventory(layout, nil) {
+		own, others, err := found.certificates(ctx, p, layout, r)
+		if err != nil {
+			return found, err
+		}
+		for _, f := range own {
 			if f.Unused || !leaving.HaveSigned(f.Leaf()) {
 				continue
 			}
@@ -145,7 +152,7 @@ func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (found reissuin
 				return found, err
 			}
 		}
-		for _, f := range kube.Unmanaged(layout) {
+		for _, f := range others {
 			inUse := f.UsedAs != "" || f.Kind == kube.KindKubeconfig
 			if inUse && leaving.HaveSigned(f.Leaf()) {
 				found.addUnlisted(a.Others, f.Path, f.Path)
@@ -164,6 +171,21 @@ func certificateFile(layout kube.Layout, file string) string {
 		return kubeconfig.Absolute(user.CertFile, file)
 	}
 	return file
+}
+
+// certificates returns those of a host's certificates that a rotation may issue again, and the others.
+func (r *reissuing) certificates(ctx context.Context, p engine.Probe, layout kube.Layout, rotation pki.Rotation) (own, others []kube.Found, err error) {
+	own, others = kube.Inventory(layout, nil), kube.Unmanaged(layout)
+	dir := layout.EtcdDir()
+	if dir == "" || rotation.Name != pki.EtcdCA {
+		return own, others, nil
+	}
+	leaves, warnings, err := etcd.Leaves(ctx, p, layout)
+	r.warnings = append(r.warnings, warnings...)
+	isLeaf := func(f kube.Found) bool {
+		return slices.ContainsFunc(leaves, func(l kube.Found) bool { return l.Leaf().Equal(f.Leaf()) && dir.Has(f.Path) })
+	}
+	return append(slices.DeleteFunc(own, isLeaf), leaves...), slices.DeleteFunc(others, isLeaf), err
 }
 
 // grant decides what the host gets in place of a certificate, and adds that to found.
@@ -204,7 +226,7 @@ func (a *reissueCerts) grant(ctx context.Context, p engine.Probe, l leaf, found 
 // Check implements engine.Action.
 func (a *reissueCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	found, err := a.find(ctx, p)
-	res := engine.Result{Outputs: reissue{found.others}, Done: a.issued}
+	res := engine.Result{Outputs: reissue{found.others}, Done: a.issued, Warnings: found.warnings}
 	for _, l := range found.todo {
 		res.Changes = append(res.Changes, engine.Change{
 			Subject: l.Name, Path: l.Path, From: "signed by the other CA", To: "signed by the CA that remains",

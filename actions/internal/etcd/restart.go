@@ -1,0 +1,139 @@
+package etcd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// restartEtcd restarts the units of etcd that have read an older CA.
+type restartEtcd struct {
+	Wait schema.Duration `yaml:"wait" default:"3m" doc:"how long to wait until the other members can do without one, and until it is healthy again"`
+
+	restarted []string // the names of the units
+}
+
+// RestartSpec describes the action restart-etcd.
+func RestartSpec() engine.Spec {
+	return engine.Spec{
+		New:     func(engine.Workspace) engine.Action { return &restartEtcd{} },
+		Scope:   engine.ScopeEtcd,
+		Verb:    "restart",
+		Object:  "service",
+		Summary: "restart the units of an etcd of Kubespray or KubeKey that are older than their CA",
+		Doc: `This concerns etcd.service, and other running units of etcd with the same ca.pem, such
+as etcd-events.service. A healthy member is only stopped if the others keep their
+quorum, which the host's etcdctl tells. Afterwards it must be healthy and serve the
+certificates on disk. A host without such a unit is skipped. Run it on one host at a
+time, unless etcd is down.`,
+		Example: `- id: restart_etcd
+  action: restart-etcd`,
+	}
+}
+
+var _ engine.Follower = (*restartEtcd)(nil)
+
+// Follow implements engine.Follower.
+func (a *restartEtcd) Follow() { a.restarted = nil }
+
+// whyRestart says in which state a unit is that must be restarted. It returns "" for any other.
+func (u unit) whyRestart(layout kube.Layout) string {
+	if u.state.Active != "active" {
+		return u.state.Active + " (" + u.state.Sub + ")"
+	}
+	if file := u.newerCA(layout); file != "" {
+		return "older than " + file
+	}
+	return ""
+}
+
+// Check implements engine.Action.
+func (a *restartEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	layout, err := node.Survey(ctx, p)
+	if err != nil {
+		return res, err
+	}
+	units, err := unitsInUse(ctx, p, layout)
+	for _, u := range units {
+		process := map[string]string{"invocation": u.state.Invocation, "started": u.state.Started.Format(time.RFC3339)}
+		if from := u.whyRestart(layout); from != "" {
+			res.Changes = append(res.Changes, engine.Change{
+				Subject: u.Unit, From: from, To: "restarted", Before: process,
+				Why: display.Message("new certificates are read only at startup"), Cost: node.RestartCost(kube.Etcd),
+			})
+		} else if slices.Contains(a.restarted, u.Unit) {
+			res.Done = append(res.Done, engine.Change{Subject: u.Unit, From: "running", To: "restarted", After: process})
+		}
+	}
+	return res, err
+}
+
+// Apply implements engine.Applier.
+func (a *restartEtcd) Apply(ctx context.Context, h engine.Host) error {
+	layout, now, err := node.SurveyNow(ctx, h)
+	if err != nil {
+		return err
+	}
+	units, err := unitsInUse(ctx, h, layout)
+	if err != nil {
+		return err
+	}
+	for _, u := range units {
+		if u.whyRestart(layout) == "" {
+			continue
+		}
+		if err := a.restart(ctx, h, layout, u, now); err != nil {
+			return fmt.Errorf("%s: %w", u.Unit, err)
+		}
+	}
+	return nil
+}
+
+// restart restarts one unit as soon as its cluster can do without it, and waits until it works.
+func (a *restartEtcd) restart(ctx context.Context, h engine.Host, layout kube.Layout, u unit, now time.Time) error {
+	if err := a.await(ctx, func(ctx context.Context) string { return u.whyItMustRun(ctx, h, layout) }); err != nil {
+		return err
+	}
+	if err := node.RestartUnit(ctx, h, u.Unit, false); err != nil {
+		return err
+	}
+	a.restarted = append(a.restarted, u.Unit)
+	return a.await(ctx, func(ctx context.Context) string {
+		_, problem := u.prove(ctx, h, layout, now)
+		return problem
+	})
+}
+
+// await waits until there is no problem.
+func (a *restartEtcd) await(ctx context.Context, find func(context.Context) (problem string)) error {
+	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
+	defer cancel()
+	return node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
+		problem := find(ctx)
+		return problem == "" && ctx.Err() == nil, problem, nil // A timeout is no answer.
+	})
+}
+
+// whyItMustRun says why the member's cluster cannot do without it now. It returns "" if the member may stop.
+func (u unit) whyItMustRun(ctx context.Context, p engine.Probe, layout kube.Layout) string {
+	members, err := node.EtcdMembers(ctx, p, layout, u.Manifest)
+	quorum := kube.QuorumOf(members, u.Args.Value("name"))
+	if err == nil && quorum.MayStop() {
+		return ""
+	}
+	if _, problem := u.health(ctx, p, layout); problem != "" {
+		return "" // The member is down already, or has no quorum to lose.
+	}
+	if err != nil {
+		return display.Message("cannot check etcd's members: %v", err)
+	}
+	return display.Message("this member is connected to %d of the %d others, and without it etcd needs %d for a quorum; start the missing members first",
+		quorum.Connected, quorum.Members-1, quorum.Needed())
+}
