@@ -6,7 +6,7 @@ PREFIX ?= /usr/local
 BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 
 .DEFAULT_GOAL := help
-.PHONY: help build build-fleet install demo fleet-demo test test-all test-rest compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-all e2e-versions faults search security mutants
+.PHONY: help build build-fleet install demo fleet-demo test test-all test-rest compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-light e2e-all e2e-versions faults search security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -101,10 +101,15 @@ e2e: ## run the short scenarios on the lab, as CI does; RUN=TestName for another
 e2e-fleet: ## kill and freeze workers and the Temporal server during rollouts on sandboxes; needs no lab
 	go test -C $(FLEET) -tags full,e2e -count=1 -timeout 60m -v -run '$(or $(RUN),^TestFault)' .
 
-e2e-all: e2e-fleet ## run all scenarios: timers, CAs, other topologies, faults, figures of restarts
+e2e-light: ## run the scenarios on light hosts; needs root, but no lab
 	go test -tags e2e -count=1 -timeout 120m -v $(if $(RUN),-run '$(RUN)') ./lab/light
-	go test -tags e2e -count=1 -timeout 300m -v $(if $(RUN),-run '$(RUN)') ./lab/e2e
-	go test -tags e2e -count=1 -timeout 60m $(if $(RUN),-run '$(RUN)') ./lab/light
+
+# The scenarios of one part, as the alternatives of a regular expression.
+PART_SCENARIOS = $(shell awk -v part='$(PART)' '$$1 == part { print $$2 }' lab/e2e/parts.txt | paste -sd'|' -)
+PART_PATTERN = ^($(or $(PART_SCENARIOS),$(error lab/e2e/parts.txt has no part $(PART))))$$
+
+e2e-all: $(if $(PART),,e2e-fleet e2e-light) ## run all scenarios: timers, CAs, other topologies, faults, figures of restarts; PART=1 for a part of lab/e2e/parts.txt
+	go test -tags e2e -count=1 -timeout 480m -v -run '$(if $(PART),$(PART_PATTERN),$(RUN))' ./lab/e2e
 
 e2e-versions: ## renew, roll back and recover a cluster of each version; needs micromamba. RUN=1.20 for one
 	go test -tags e2e -count=1 -timeout 180m -v -run 'TestVersions/$(RUN)' ./lab/e2e -versions

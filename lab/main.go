@@ -31,7 +31,8 @@ const dir = ".lab"
 const usage = `usage: go run ./lab COMMAND
 
   up [FLAGS]                     create the lab, unless it is running
-      --masters 1|3  --worker  --life  --version V  --external-etcd  --systemd-etcd  --external-ca  --aged  --expire DURATION
+      --masters 1|3  --worker  --life  --version V  --external-etcd  --systemd-etcd
+      --systemd-components  --external-ca  --aged  --expire DURATION
   reset                          restore the state after up
   down                           remove the lab
   expire [DURATION] [HOST...]    issue certificates that expire after DURATION; default -1m: expired
@@ -105,6 +106,7 @@ func parseUp(args []string, opt *cluster.Options, expire *time.Duration) ([]stri
 	f.StringVar(&opt.Version, "version", cluster.Versions()[0], fmt.Sprintf("version of Kubernetes, one of %q", cluster.Versions()))
 	f.BoolVar(&opt.ExternalEtcd, "external-etcd", false, "run etcd on its own node")
 	f.BoolVar(&opt.SystemdEtcd, "systemd-etcd", false, "run etcd as a systemd unit, as Kubespray and KubeKey do")
+	f.BoolVar(&opt.SystemdComponents, "systemd-components", false, "run the API servers and schedulers as systemd units")
 	f.DurationVar(expire, "expire", 0, "issue certificates for the masters that expire after this time; -1m: expired")
 	f.BoolVar(&opt.Aged, "aged", false, "like a cluster after years of use: unusual files, old objects, expired serving certificates of kubelets")
 	f.BoolVar(&opt.ExternalCA, "external-ca", false, "remove the CAs' keys from the masters")

@@ -34,6 +34,8 @@ type Options struct {
 	ExternalCA   bool   // no master has the key of a CA; the keys are in the lab's directory
 	Disposable   bool   // no snapshot is made, so Reset does not work
 	Aged         bool   // like a cluster after years of use
+
+	SystemdComponents bool // the API server and the scheduler of each master are systemd units
 }
 
 // Node is one machine of the cluster.
@@ -85,7 +87,7 @@ func Open(dir string, opt Options, out io.Writer) (*Lab, error) {
 	if opt.Masters == 0 {
 		opt.Masters = 3
 	}
-	if !slices.Contains(Versions(), opt.Version) {
+	if !slices.Contains(Versions(), opt.Version) && opt.Version != UpgradableVersion {
 		return nil, fmt.Errorf("version %s: a lab can have %q", opt.Version, Versions())
 	}
 	if opt.Masters != 1 && opt.Masters != 3 {
@@ -96,6 +98,9 @@ func Open(dir string, opt Options, out io.Writer) (*Lab, error) {
 	}
 	if opt.SystemdEtcd && (opt.Aged || opt.ExternalCA) {
 		return nil, errors.New("a lab with etcd as a unit is neither aged, nor has it an external CA")
+	}
+	if opt.SystemdComponents && opt.Aged {
+		return nil, errors.New("a lab with components as units is not aged")
 	}
 	l := &Lab{Options: opt, Dir: dir, Out: out, started: time.Now()}
 	for i := 1; i <= opt.Masters; i++ {

@@ -74,6 +74,13 @@ func (l *Lab) start(ctx context.Context, n Node, m made) error {
 			args = append(args, "-v", file+":/usr/local/bin/"+p+":ro")
 		}
 	}
+	for _, p := range l.ComponentUnits(n) {
+		file, err := find(m.programs, p)
+		if err != nil {
+			return err
+		}
+		args = append(args, "-v", file+":/usr/local/bin/"+p+":ro")
+	}
 	args = append(args, "-v", m.reissue+":/opt/lab/kubeadm:ro")
 	if _, err := l.docker.run(ctx, nil, append(args, m.node)...); err != nil {
 		return err
@@ -240,6 +247,9 @@ func (l *Lab) join(ctx context.Context) error {
 		}
 		l.say("%s: %s %s", n.Host, argv[0], argv[1])
 	}
+	if err := l.makeComponentUnits(ctx); err != nil {
+		return err
+	}
 	if l.Life {
 		// An API server of 1.20 may not see new services after the joins. Saving the lab restarts it, and then waits.
 		if err := l.populate(ctx); err != nil || !l.Disposable {
@@ -310,6 +320,7 @@ func (l *Lab) Healthy(ctx context.Context) error {
 	if l.ExternalEtcd || l.SystemdEtcd {
 		want = 3 * len(l.Nodes)
 	}
+	want -= len(l.ComponentUnits(l.Nodes[0])) * len(l.Nodes)
 	ready := " 1/1 "
 	if l.Version < "1.21" { // that kubelet can take minutes to report that a startup probe has succeeded
 		ready = " Running "

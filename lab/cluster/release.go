@@ -26,6 +26,10 @@ func releases() []release {
 	}
 }
 
+// UpgradableVersion is the minor version before the default one. It is not among Versions, because only the
+// scenarios that call Upgrade use it. It needs micromamba.
+const UpgradableVersion = "1.33.4"
+
 // Versions returns the supported versions of Kubernetes, the default first.
 func Versions() []string {
 	var list []string
@@ -37,7 +41,7 @@ func Versions() []string {
 
 // release returns the lab's version.
 func (l *Lab) release() release {
-	all := releases()
+	all := append(releases(), release{UpgradableVersion, binaries.EtcdModule})
 	return all[slices.IndexFunc(all, func(r release) bool { return r.version == l.Version })] // Open has checked it
 }
 

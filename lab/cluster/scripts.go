@@ -13,6 +13,7 @@ var scripts embed.FS
 var (
 	ageScript               = script.Read(scripts, "age.sh")
 	clientScript            = script.Read(scripts, "client.sh")
+	componentUnitScript     = script.Read(scripts, "component-unit.sh")
 	etcdCertsScript         = script.Read(scripts, "etcd-certs.sh")
 	etcdCopiesScript        = script.Read(scripts, "etcd-copies.sh")
 	etcdUnitScript          = script.Read(scripts, "etcd-unit.sh")
@@ -22,7 +23,9 @@ var (
 	forwardingScript        = script.Read(scripts, "forwarding.sh")
 	haltContainerdScript    = script.Read(scripts, "halt-containerd.sh")
 	haltDockerScript        = script.Read(scripts, "halt-docker.sh")
+	installProgramScript    = script.Read(scripts, "install-program.sh")
 	issueScript             = script.Read(scripts, "issue.sh")
+	nextKubeletScript       = script.Read(scripts, "next-kubelet.sh")
 	noSigningScript         = script.Read(scripts, "no-signing.sh")
 	nodeScript              = script.Read(scripts, "node.sh")
 	objectsScript           = script.Read(scripts, "objects.sh")

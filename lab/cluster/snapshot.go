@@ -20,6 +20,9 @@ func (l *Lab) Halt(ctx context.Context, nodes ...Node) error {
 				return err
 			}
 		}
+		if err := l.controlComponentUnits(ctx, n, "stop"); err != nil {
+			return err
+		}
 		return l.etcdUnit(ctx, n, "stop")
 	})
 }
@@ -28,6 +31,9 @@ func (l *Lab) Halt(ctx context.Context, nodes ...Node) error {
 func (l *Lab) wake(ctx context.Context, nodes ...Node) error {
 	return each(nodes, func(n Node) error {
 		if err := l.etcdUnit(ctx, n, "start", "--no-block"); err != nil || l.bare(n) {
+			return err
+		}
+		if err := l.controlComponentUnits(ctx, n, "start"); err != nil {
 			return err
 		}
 		_, err := l.Run(ctx, n, "systemctl", "restart", "kubelet")
