@@ -1,0 +1,60 @@
+//go:build full
+
+package light_test
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/actions/kube"
+	"certbook/lab/light"
+)
+
+const kubesprayDir = "/etc/ssl/etcd/ssl/"
+
+// startWithEtcdUnits returns a master whose etcd is that of Kubespray, with a second unit for events.
+func startWithEtcdUnits(t *testing.T) *light.Host {
+	t.Helper()
+	host := light.Start(t, light.Options{})
+	for _, name := range []string{"kubespray-etcd.sh", "systemctl-with-etcd.sh"} {
+		script, err := os.ReadFile("testdata/" + name)
+		require.NoError(t, err)
+		host.Write(t, "/root/"+name, script)
+	}
+	host.Must(t, "mv /usr/local/bin/systemctl /usr/local/bin/systemctl-without-etcd && install systemctl-with-etcd.sh /usr/local/bin/systemctl")
+	host.Must(t, "sh kubespray-etcd.sh")
+	require.Eventually(t, func() bool { return !host.Running(kube.Etcd) }, time.Minute, 100*time.Millisecond)
+	host.Must(t, "systemctl restart etcd && systemctl restart etcd-events")
+	host.Restart(t, kube.APIServer)
+	host.AwaitHealthy(t)
+	return host
+}
+
+// TestCAOfEtcdUnits extends and rotates the CA under real members of etcd and a real API server.
+func TestCAOfEtcdUnits(t *testing.T) {
+	host := startWithEtcdUnits(t)
+	accepts := func(port, pair string) bool {
+		return host.Run(t, "etcdctl --command-timeout=3s --endpoints=https://127.0.0.1:"+port+" --cacert="+kubesprayDir+"ca.pem"+
+			" --cert="+pair+".pem --key="+pair+"-key.pem get key").Code == 0
+	}
+	host.Must(t, "cp "+kubesprayDir+"admin-m1* /root")
+
+	events := host.Must(t, "cat /run/light/etcd-events.unit")
+	host.Must(t, "certbook run extend-ca --yes --set 'cas=[etcd-ca]'")
+	require.NotEqual(t, host.Must(t, "cat /run/light/etcd-events.unit"), events)
+	host.Must(t, "openssl x509 -checkend 31000000 -in "+kubesprayDir+"member-m1.pem")
+
+	out := host.Run(t, "certbook run rotate-ca --yes --set 'cas=[etcd-ca]'")
+	require.Contains(t, out.Stdout, "is at stage 2 of 3", out.Stderr)
+	require.True(t, accepts("2383", "/root/admin-m1"), "the old CA is still trusted")
+	host.Must(t, "certbook run rotate-ca --yes --set 'cas=[etcd-ca]' --set stage=drop")
+	for _, port := range []string{"2379", "2383"} {
+		require.True(t, accepts(port, kubesprayDir+"admin-m1"), port)
+		require.False(t, accepts(port, "/root/admin-m1"), port)
+	}
+	host.Must(t, "kubectl --kubeconfig /etc/kubernetes/admin.conf create configmap after-the-rotation")
+	host.Must(t, "certbook check")
+}
