@@ -75,7 +75,7 @@ plays:
         when: '"masters" in host.groups && not steps.chosen.down'
         with:
           nodes: ${gather("machine.node", "worker.node")}
-          etcd: ${count(gather("own_cas.etcd_member"), #)}
+          etcd: ${count(gather("own_cas.etcd_member"))}
           names: ${vars.cas}
 
       - id: copies_ahead

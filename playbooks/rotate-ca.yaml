@@ -89,7 +89,7 @@ plays:
         with:
           servers: ${gather_by_host("machine.node")}
           workers: ${gather_by_host("worker.node")}
-          etcd: ${count(gather("own_cas.etcd_member"), #)}
+          etcd: ${count(gather("own_cas.etcd_member"))}
           names: ${steps.course.names}
           stage: ${vars.stage}
           leave_out: ${vars.leave_out}
@@ -195,7 +195,7 @@ plays:
           servers: ${gather_by_host("machine.node")}
           workers: ${gather_by_host("worker.node")}
           proofs: ${gather_by_host("trust_worker_heard.status")}
-          etcd: ${count(gather("own_cas.etcd_member"), #)}
+          etcd: ${count(gather("own_cas.etcd_member"))}
           names: ${steps.course.names}
           stage: ${vars.stage}
           leave_out: ${vars.leave_out}
@@ -259,7 +259,7 @@ plays:
           servers: ${gather_by_host("machine.node")}
           workers: ${gather_by_host("worker.node")}
           proofs: ${gather_by_host("sign_worker_heard.status")}
-          etcd: ${count(gather("own_cas.etcd_member"), #)}
+          etcd: ${count(gather("own_cas.etcd_member"))}
           names: ${steps.course.names}
           stage: ${vars.stage}
           leave_out: ${vars.leave_out}
