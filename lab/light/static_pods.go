@@ -26,12 +26,10 @@ const (
 	backOff = 5 * time.Second
 )
 
-// lighterFlags are added to the flags of the manifests. They save time, and change nothing about certificates. Without
-// a kubelet, most controllers would only report the node as lost.
+// lighterFlags are added to the flags of the manifests. They save time, and change nothing about certificates.
 var lighterFlags = map[string][]string{
-	kube.Etcd:              {"--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=250"},
-	kube.APIServer:         {"--watch-cache=false", "--enable-priority-and-fairness=false"},
-	kube.ControllerManager: {"--controllers=bootstrapsigner,csrapproving,csrsigning,root-ca-cert-publisher,serviceaccount"},
+	kube.Etcd:      {"--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=250"},
+	kube.APIServer: {"--watch-cache=false", "--enable-priority-and-fairness=false"},
 }
 
 // staticPods does the kubelet's part: it keeps one process running for each manifest.
