@@ -42,7 +42,7 @@ func TestCompareMasters(t *testing.T) {
 // TestReplacedCANeedsAllMasters keeps a master from issuing certificates that the others may refuse.
 func TestReplacedCANeedsAllMasters(t *testing.T) {
 	for _, checked := range []bool{false, true} {
-		a := compareMasters{[]master{{Checked: true, Node: "a", Unconfirmed: []string{"b"}}, {Checked: checked, Node: "b"}}}
+		a := compareMasters{Masters: []master{{Checked: true, Node: "a", Unconfirmed: []string{"b"}}, {Checked: checked, Node: "b"}}}
 		res, err := a.Check(t.Context(), nil)
 		require.NoError(t, err)
 		require.Equal(t, checked, res.Outputs.(comparison).SameCAs)

@@ -15,7 +15,7 @@ func overlayLines(rep *engine.Report, s Style) (list []Line) {
 	for _, host := range rep.Order {
 		isOpen := rep.Outcome != engine.OutcomeOK && !cleanedUp(rep.Steps[host])
 		for _, step := range rep.Steps[host] {
-			if !step.FromOverlay || !changesHost(step) {
+			if !step.FromOverlay || step.Effect == engine.Reads { // A harmless command, such as a drain, counts too.
 				continue
 			}
 			mayHaveChanged := step.Status == engine.StatusChanged || step.Status == engine.StatusFailed

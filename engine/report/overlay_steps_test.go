@@ -11,7 +11,7 @@ import (
 
 func TestOverlayStepsInSummary(t *testing.T) {
 	step := func(id string, status engine.Status) *engine.StepReport {
-		return &engine.StepReport{ID: id, Status: status, Effect: engine.Changes, FromOverlay: true, Finally: id == "uncordon"}
+		return &engine.StepReport{ID: id, Status: status, Effect: engine.Waits, FromOverlay: true, Finally: id == "uncordon"}
 	}
 	drained := step("drain", engine.StatusChanged)
 	for name, c := range map[string]struct {

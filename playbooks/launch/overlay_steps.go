@@ -4,13 +4,15 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions"
 	"certbook/engine"
 	"certbook/playbooks"
 	"certbook/schema"
 )
 
 // markOverlaySteps marks the steps in a report that the user's overlays have inserted. The overlays that a variable
-// of a shipped playbook turns on count as part of that playbook.
+// of a shipped playbook turns on count as part of that playbook. An action that only waits or asks leaves
+// nothing to report, and is not marked.
 func (l *loaded) markOverlaySteps(rep *engine.Report) {
 	inserted := map[string]bool{}
 	note := func(steps ...schema.Steps) {
@@ -26,11 +28,15 @@ func (l *loaded) markOverlaySteps(rep *engine.Report) {
 			}
 		}
 	}
+	if len(inserted) == 0 {
+		return
+	}
+	registry := actions.Registry(actions.Context{})
 	for _, steps := range rep.Steps {
 		for _, step := range steps {
 			id, _, _ := strings.Cut(step.ID, " (") // The step for an item of each has the item in parentheses.
 			id = id[strings.LastIndex(id, ".")+1:] // A step at a place may have its play in front, as in trust.drain.
-			step.FromOverlay = inserted[id]
+			step.FromOverlay = inserted[id] && registry[step.Action].Effect != engine.Waits
 		}
 	}
 }
