@@ -26,6 +26,9 @@ func (l *Layout) focus() {
 			l.files = slices.Clone(l.files)
 			l.files[l.index[file]].Data = data
 			l.switched = append(l.switched, file)
+			if _, _, err := k.Current(); err != nil {
+				l.contextless = append(l.contextless, file)
+			}
 		}
 	}
 }

@@ -79,7 +79,8 @@ type Layout struct {
 	configs *kubeconfig.Cache
 	chains  *certificate.Cache
 
-	switched []string // kubeconfigs whose current context is not the administrator's; see focus
+	switched    []string // kubeconfigs whose current context is not the administrator's; see focus
+	contextless []string // those of them whose current context does not exist
 }
 
 // Node is the node's name in Kubernetes, which may differ from the hostname.

@@ -71,6 +71,8 @@ func (l Layout) kubeconfigProblem(file string, found []Found) (what string, fix 
 	ca := Find(found, "ca")
 	embedCA := []string{"set-cluster", cluster.Name, "--certificate-authority=" + ca.Path, "--embed-certs"}
 	switch {
+	case slices.Contains(l.contextless, file):
+		return display.Message("%s has no current-context", file), []string{"use-context", config.CurrentContext}
 	case config.CurrentContext == "" && len(config.Contexts) > 0:
 		return display.Message("%s has no current-context", file), []string{"use-context", config.Contexts[0].Name}
 	case !isHTTPS(cluster.Server) && l.httpsServer() != "":
