@@ -24,7 +24,7 @@ groups:
 func TestCheckReadsWorkers(t *testing.T) {
 	m := startMaster(t)
 	m.Write(t, "/root/inventory.yaml", []byte(withWorkers))
-	m.Must(t, "mkdir w1 && cp -a --parents /etc/kubernetes/kubelet.conf /etc/kubernetes/pki/ca.crt /var/lib/kubelet w1")
+	m.Must(t, "mkdir w1 && tar -cC / etc/kubernetes/kubelet.conf etc/kubernetes/pki/ca.crt var/lib/kubelet | tar -xC w1")
 	m.Must(t, `cd w1/var/lib/kubelet/pki && ln -sf kubelet-client-2*.pem kubelet-client-current.pem`)
 	const check, timer = "certbook check -i inventory.yaml", "certbook run --unattended -i inventory.yaml"
 	summary := m.Must(t, check)
