@@ -26,7 +26,8 @@ func TestCheckReadsWorkers(t *testing.T) {
 	m.Write(t, "/root/inventory.yaml", []byte(withWorkers))
 	m.Must(t, "mkdir w1 && tar -cC / etc/kubernetes/kubelet.conf etc/kubernetes/pki/ca.crt var/lib/kubelet | tar -xC w1")
 	m.Must(t, `cd w1/var/lib/kubelet/pki && ln -sf kubelet-client-2*.pem kubelet-client-current.pem`)
-	const check, timer = "certbook check -i inventory.yaml", "certbook run --unattended -i inventory.yaml"
+	const certbook = "CERTBOOK_SANDBOX=/root/w1 certbook "
+	const check, timer = certbook + "check -i inventory.yaml", certbook + "run --unattended -i inventory.yaml"
 	summary := m.Must(t, check)
 	require.Contains(t, summary, "2 hosts: all ")
 	require.Contains(t, summary, "workers, not checked: w2")
