@@ -43,6 +43,7 @@ func TestFindWork(t *testing.T) {
 			res, err := c.ask.Check(t.Context(), n)
 			require.NoError(t, err)
 			c.want.External = append([]string{}, c.want.External...)
+			c.want.Summary.Due = c.want.NeedsRenewal || len(c.want.External) > 0
 			require.Equal(t, c.want, res.Outputs)
 		})
 	}

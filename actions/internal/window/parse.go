@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
@@ -36,7 +37,7 @@ const (
 func parseCalendar(zone string, open []weeklyHours, freezes []freezeDates) (calendar, error) {
 	location, err := time.LoadLocation(zone)
 	if err != nil || zone == "" {
-		return calendar{}, fmt.Errorf("zone: no time zone %q; write a name such as Europe/Berlin, Asia/Seoul or UTC", zone)
+		return calendar{}, display.Errorf("zone: no time zone %q; write a name such as Europe/Berlin, Asia/Seoul or UTC", zone)
 	}
 	if open != nil && len(open) == 0 {
 		return calendar{}, errors.New("open: the list is empty, so the window would never open; remove open to have only freezes")
@@ -164,7 +165,7 @@ func parseDay(text string) (weekday, error) {
 	name := strings.ToLower(strings.TrimSpace(text))
 	i := slices.IndexFunc(weekdays, func(full string) bool { return strings.HasPrefix(full, name) })
 	if i < 0 || len(name) < len("mon") {
-		return 0, fmt.Errorf("no day %q; write mon, tue, wed, thu, fri, sat or sun", text)
+		return 0, display.Errorf("no day %q; write mon, tue, wed, thu, fri, sat or sun", text)
 	}
 	return weekday(i), nil
 }

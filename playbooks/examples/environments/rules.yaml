@@ -7,7 +7,7 @@ description: a window, a snapshot, a load balancer, a drain and a message
 
 vars:
   careful: true     # Save a snapshot of etcd, and drain the masters.
-  at: ""            # To see another time: certbook plan --set at="2026-01-09 23:00"
+  at: ""            # To see another time: certbook plan --set 'at=2026-01-09 23:00'
   webhook: https://chat.example.net/hooks/certbook
 
   # This command on lb1 talks to haproxy. haproxy.cfg needs the line

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/overlay.schema.json
 # certbook run -i inventory.yaml -f overlay.yaml
 #
-# To see what happens at another time: certbook plan --set at="2026-01-05 12:00"
+# To see what happens at another time: certbook plan --set 'at=2026-01-05 12:00'
 # To change masters outside the window: certbook run --set ignore_window=true
 version: 1
 name: window
