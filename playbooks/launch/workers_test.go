@@ -130,7 +130,11 @@ func (s *simulation) selfSigned(f *hosttest.Fake, name string) {
 func (s *simulation) requesting(f *hosttest.Fake, name string, ip net.IP) {
 	f.Put("/var/lib/kubelet/config.yaml", []byte("kind: KubeletConfiguration\nrotateCertificates: true\nserverTLSBootstrap: true\n"))
 	f.Handle("ip", says("2: eth0 inet "+ip.String()+"/16\n"))
-	own := s.issue(&s.ca, "system:node:"+name, 365, "system:nodes")
+	serving := kubetest.Leaf(s, "system:node:"+name, "system:nodes")
+	serving.NotBefore, serving.NotAfter = time.Now().AddDate(0, 0, -1), time.Now().AddDate(1, 0, 0)
+	serving.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	serving.DNSNames, serving.IPAddresses = []string{name}, []net.IP{ip}
+	own := kubetest.Sign(s, serving, &s.ca, kubetest.NewKey(s))
 	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
 		Subject: pkix.Name{CommonName: "system:node:" + name, Organization: []string{"system:nodes"}}, DNSNames: []string{name}, IPAddresses: []net.IP{ip}}, own.Key)
 	require.NoError(s, err)
