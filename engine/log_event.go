@@ -90,6 +90,8 @@ type Event struct {
 	Digest    string         `json:"digest,omitempty"`    // at the end of a query: a salted, short hash of outputs that are used, but not logged
 	Undoes    string         `json:"undoes,omitempty"`    // of a step of a rollback: the step of the operation that it undoes
 	Closes    string         `json:"closes,omitempty"`    // likewise: the step in finally that it makes up for, as PLAY/STEP
+	Cleanup   []string       `json:"cleanup,omitempty"`   // on step-intent: the steps at always_after_host that have to run after this one
+	Harmless  bool           `json:"harmless,omitempty"`  // on step-intent of a step at a place: it leaves nothing to undo
 	Waits     bool           `json:"waits,omitempty"`     // on run-finished: see Report.AttentionOnly
 	Locked    bool           `json:"locked,omitempty"`    // on run-finished: it has failed because another run was working
 	Redacted  int            `json:"-"`                   // number of values that were removed because they are, or look like, secrets

@@ -82,12 +82,14 @@ func (p *Past) Applied() []Applied {
 }
 
 // appliedOrUnclosed is like Applied, but also returns the harmless steps of plays that were cut off. These
-// need no undo, but finally may have had to clean up after them.
+// need no undo, but finally may have had to clean up after them. It leaves out the harmless steps at places,
+// because [Past.MissedCleanup] names what has to follow those.
 func (p *Past) appliedOrUnclosed() []Applied {
 	return p.steps(func(h *loggedHost, s *loggedStep) bool {
 		play := h.plays[s.play]
 		unclosed := play != nil && s.IntentAt > play.closedAt
-		return len(s.applied) > 0 || unclosed && !s.reverted
+		mayNeedUndo := len(s.applied) > 0 || unclosed && !s.reverted
+		return mayNeedUndo && !s.harmless
 	})
 }
 

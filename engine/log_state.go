@@ -62,6 +62,9 @@ type loggedPlay struct {
 	firstChange runStep // the step that first began to change the host; zero if there is none
 	closedAt    int     // The play ended here at this time, and no step was cut off.
 	open        bool    // A step has begun to act, and the play has not succeeded since.
+
+	cleanup      []string // the steps at always_after_host
+	cleanupDueAt int      // They have to run after this time, at which a step last began to act.
 }
 
 // runStep identifies a step in one attempt.

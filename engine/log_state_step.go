@@ -23,6 +23,7 @@ type loggedStep struct {
 
 	failed       bool // The step has failed its host by itself, not because its run ended.
 	uncertain    bool // Nobody saw its last Apply end, or its last Revert succeed.
+	harmless     bool // see Event.Harmless
 	reverted     bool
 	revertGaveUp bool // The step has failed with on_error: warn, and could not be reverted.
 
@@ -101,6 +102,12 @@ func (op *loggedOperation) beginChange(s *loggedStep, e Event) {
 	if play := op.host(e.Host).play(e.Play); !play.beganChange() {
 		play.firstChange = runStep{e.Run, e.Step}
 	}
+	if len(e.Cleanup) > 0 {
+		play := op.host(e.Host).play(e.Play)
+		play.cleanup = e.Cleanup
+		play.cleanupDueAt = op.now
+	}
+	s.harmless = e.Harmless
 	isRetry := op.inThisAttempt(s.IntentAt) && len(s.applied) > 0
 	if !isRetry {
 		attempt := Attempt{Workspace: Workspace{Run: e.Run, On: e.On}, Changes: e.Changes, Replaced: map[string]string{}}

@@ -16,7 +16,7 @@ import (
 // placeChange is the output of a step that opens a place. The steps at the place read it as change.
 type placeChange struct {
 	Active   bool `expr:"active" json:"active" doc:"whether the steps at this place run on this host"`
-	Changing bool `expr:"changing" json:"changing" doc:"whether something is about to change, or was to change"`
+	Changing bool `expr:"changing" json:"changing" doc:"whether the run has changes to make here; it stays true if they fail or are rolled back"`
 
 	Playbook string `expr:"playbook" json:"playbook" doc:"the name of the playbook"`
 	Stage    string `expr:"stage" json:"stage,omitempty" doc:"the stage of a rotation"`
@@ -61,12 +61,13 @@ func appendNew(list []string, items ...string) []string {
 
 // placesState is what the places of a run have to know of each other. execution.mu guards it.
 type placesState struct {
-	postponed string // why no further step runs, except in finally
-	closed    string // why no further host is begun, once the half-done ones are finished
-	lastHost  string // the host on which the steps at after_run run
+	postponed string // Why the whole run was postponed, or "". From then on, only the steps in finally run.
+	closed    string // Why a resumed run only finishes its half-done hosts and begins no other, or "".
+	lastHost  string // The steps at after_run run on this host.
 }
 
-// opener is the action of a step that opens a place. Its arguments are with of the place.
+// opener is the action of a step that opens a place. Its arguments come from the key "with" of that place
+// in the playbook.
 type opener struct {
 	Node      string `yaml:"node" doc:"the host's name in the cluster"`
 	Kubeadm   string `yaml:"kubeadm" doc:"the version of its kubeadm"`
@@ -167,6 +168,9 @@ func (s *stepRun) changesAhead() placeChange {
 func (s *stepRun) afterHost() placeChange {
 	c := s.changesMade([]string{s.h.name})
 	c.Changing = c.Changing || s.changeAt(s.h.name, s.step.placed.earlier).Changing
+	if c.Changing { // The host is named even if its changes have failed, or were rolled back.
+		c.Hosts = []string{s.h.name}
+	}
 	c.Active = c.Changing && !s.postponedUntouched([]PlannedPlay{*s.play}, []string{s.h.name})
 	if s.step.placed.place == schema.AlwaysAfterHost {
 		s.mu.Lock()
@@ -322,8 +326,9 @@ func (x *execution) bestHost(hosts []string) string {
 	return hosts[max(0, slices.IndexFunc(hosts, func(name string) bool { return x.hosts[name].err == nil }))]
 }
 
-// closeOpenPlays adds a last play with what finally of an operation has left undone. It is for a rollback that
-// restores no files: a rotation is backed out by its own playbook, which knows nothing of a host that is still drained.
+// closeOpenPlays adds a play to the end of a rollback. That play runs the steps in the "finally" lists that the
+// original run has missed, such as an uncordon. The rollback of a rotation needs this, because it runs the rotation's
+// own playbook again, and that does not know that a host is still drained.
 func (p *Plan) closeOpenPlays(u Undo) {
 	if u.Plan == nil {
 		return
@@ -340,4 +345,16 @@ func (p *Plan) closeOpenPlays(u Undo) {
 		at = len(p.Plays)
 	}
 	p.Plays = slices.Insert(p.Plays, at, closing)
+}
+
+// ownWork returns the reports of a host without the harmless steps at before_run and after_run. Those belong
+// to the whole run, and do not show that the run has begun to work on this host.
+func (x *execution) ownWork(h *hostState) []*StepReport {
+	belongsToRun := map[string]bool{}
+	for step := range x.plan.allSteps {
+		if step.placed != nil {
+			belongsToRun[step.ID] = step.placed.place == schema.BeforeRun || step.placed.place == schema.AfterRun
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(h.reports), func(r *StepReport) bool { return belongsToRun[r.ID] && r.Effect != Changes })
 }

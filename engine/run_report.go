@@ -159,7 +159,7 @@ func (x *execution) addHosts(rep *Report) {
 	for _, name := range rep.Order {
 		h := x.hosts[name]
 		if h.err == nil && hasStepsLeft[name] && !x.plan.Run.Plan {
-			h.outcome = unfinishedOutcome(h.reports, x.interrupted())
+			h.outcome = unfinishedOutcome(x.ownWork(h), x.interrupted())
 		}
 		unreportedDialErr := h.err == nil && h.dialErr != nil // The run has ended before the plays of this host.
 		if unreportedDialErr && x.anyFailed {

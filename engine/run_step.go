@@ -194,6 +194,10 @@ func (s *stepRun) event(e Event) {
 	case original.isUndo() && !s.reverting:
 		e.Undoes = original.step.ID
 	}
+	if e.Kind == StepIntent {
+		e.Cleanup = s.cleanupSteps()
+		e.Harmless = s.step.placed != nil && s.step.bound(s.h.name).effect != Changes
+	}
 	s.emit(e)
 }
 

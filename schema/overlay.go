@@ -237,11 +237,15 @@ func (p *Playbook) findPlay(name Text, optional bool, d *Diagnostics) *Play {
 // missing reports a step or play that the playbook does not have.
 func (p *Playbook) missing(kind string, name Text, names []string, optional bool, d *Diagnostics) {
 	text := fmt.Sprintf("no %s %q in playbook %q", kind, name.Value, p.Name.Value)
+	hint := Suggest(name.Value, names)
+	if slices.Contains(PlaceNames(), name.Value) {
+		hint = fmt.Sprintf(`; that is a place, so insert steps there with "at: %s"`, name.Value)
+	}
 	if !optional {
-		d.Add(name.Pos, "%s%s", text, Suggest(name.Value, names))
+		d.Add(name.Pos, "%s%s", text, hint)
 		return
 	}
-	p.NotApplied = append(p.NotApplied, &Diagnostic{Pos: name.Pos, Message: clip(text + ", so this optional change was not applied" + Suggest(name.Value, names))})
+	p.NotApplied = append(p.NotApplied, &Diagnostic{Pos: name.Pos, Message: clip(text + ", so this optional change was not applied" + hint)})
 }
 
 func (s *Step) patch(p StepPatch, d *Diagnostics) {

@@ -57,6 +57,7 @@ on the host, renews it every 30 seconds, and releases it when the run ends. The
 Lease names the owner and the run. Fails if another run holds it, and says which.
 A Lease that was not renewed for 5 minutes counts as abandoned, and is taken over
 with a warning. resume and rollback take over the Lease of their run immediately.
+So does --break-lock, if that run was started on this machine and has ended.
 If another run takes over the Lease anyway, no further steps are started.
 
 If the API does not answer, or the host has no kubectl (1.16 or later), this is
@@ -100,10 +101,11 @@ func (a *LockCluster) look(ctx context.Context, p engine.Probe) (lease, engine.R
 	}
 	res := engine.Result{Outputs: ClusterLock{Held: true}}
 	owner, run := l.holder()
+	breaksIt := a.by.Break && a.by.CanResume(run) // Only the controller of a run can know that it has ended.
 	switch {
 	case run == "", run == a.Run, a.by.Related != nil && a.by.Related(run):
 		return l, res, nil
-	case now.Before(l.expires()):
+	case now.Before(l.expires()) && !breaksIt:
 		holder := engine.Holder{Owner: owner, Run: run, Since: l.Spec.acquired()}
 		return l, engine.Result{Outputs: ClusterLock{}}, &engine.ClusterLockedError{Lock: engine.Lock{Holder: holder, Now: now}, Expires: l.expires(), Resumable: a.by.CanResume(run), Flag: a.by.Flag}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -26,7 +27,7 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 		}
 		if failed := tolerated(rep); len(failed) > 0 {
 			text = s.Say("%s; failed: %s", text, s.Names(failed, mostNames))
-		} else if later := rep.Postponed(); len(later) > 0 {
+		} else if later := postponedHosts(rep); len(later) > 0 {
 			text = s.paint(yellow, s.Say("postponed on %s", s.Names(later, mostNames)))
 		} else if !slices.ContainsFunc(list, func(t *tally) bool { return t.changed }) {
 			text, list = s.Say("%s, nothing to change on %s", s.outcome(rep.Outcome), s.Count(len(rep.Order), "host")), nil
@@ -38,6 +39,21 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 	}
 	s.table(w, lines(rep, list, mostLines, s))
 	Findings(w, rep, s)
+}
+
+// postponedHosts returns the hosts on which work was left to a later run. If a place has found changes ahead,
+// that includes hosts on which no certificate is due, as in a rotation or a forced renewal.
+func postponedHosts(rep *engine.Report) []string {
+	foundChanges := func(step *engine.StepReport) bool {
+		opensPlace := step.Action == schema.BeforeRun || step.Action == schema.BeforeHost
+		return opensPlace && step.PublicOutputs()["changing"] == true
+	}
+	hasChangesAhead := func(host string) bool { return slices.ContainsFunc(rep.Steps[host], foundChanges) }
+	if !slices.ContainsFunc(rep.Order, hasChangesAhead) {
+		return rep.Postponed()
+	}
+	postpones := func(step *engine.StepReport) bool { return step.Postponed != "" }
+	return slices.DeleteFunc(slices.Clone(rep.Order), func(host string) bool { return !slices.ContainsFunc(rep.Steps[host], postpones) })
 }
 
 // Deeds returns all that a run has changed and verified, where the backups are, and when the next

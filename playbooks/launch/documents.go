@@ -28,6 +28,7 @@ type loaded struct {
 	overlays  []*schema.Overlay
 	inventory *schema.Inventory
 	set       map[string]schema.Value
+	varsFiles []map[string]schema.Value // what each file of --vars sets; set has the values that win
 	limit     schema.Hosts
 	plugins   engine.Registry            // actions that are not part of Certbook
 	declared  func(variable string) bool // by another playbook

@@ -144,6 +144,7 @@ func (l *loaded) addVars(files []string) error {
 			return err
 		}
 		l.overlays = append(l.overlays, overlay)
+		l.varsFiles = append(l.varsFiles, maps.Clone(overlay.Vars))
 		maps.Copy(set, overlay.Vars)
 	}
 	used := usedBy(slices.Concat(textsOf(l.playbook), textsAtPlaces(slices.Concat(l.site, l.overlays))), set)

@@ -29,8 +29,9 @@ type Job struct {
 	done     engine.Past           // what earlier runs did, which is not repeated
 	ownsLock func(run string) bool // reports whether to take over the locks of a run; may be nil
 
-	continues  *history.Operation // what it resumes or rolls back; may be nil
-	undo       *engine.Undo       // of a rollback: the operation
+	continues  *history.Operation      // what it resumes or rolls back; may be nil
+	undo       *engine.Undo            // of a rollback: the operation
+	missed     []history.MissedCleanup // what earlier runs have left undone; Run sets it
 	unattended bool
 	aside      bool // it finds out nothing about the cluster, whose status stays as it is
 }

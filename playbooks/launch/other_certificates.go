@@ -52,8 +52,15 @@ func (l *loaded) addOtherCertificates(optional int) error {
 		return nil
 	}
 	name := l.playbook.Name.Value
+	isEmergency := name == "recover" || name == "rollback" // A mistake in the list must not hold it up.
+	if err := l.checkReplacedLists(); err != nil {
+		if !isEmergency {
+			return err
+		}
+		l.warnings = append(l.warnings, display.Message("one list of other_certificates replaces another; 'certbook check' shows where"))
+	}
 	hosts, err := actions.OtherCertificateHosts(l.inventory, values)
-	if err != nil && (name == "recover" || name == "rollback") { // A mistake in the list must not hold up an emergency.
+	if err != nil && isEmergency {
 		l.set = maps.Clone(l.set)
 		delete(l.set, otherCertificates)
 		l.warnings = append(l.warnings, display.Message("other_certificates is ignored, because it has a mistake; 'certbook check' shows it"))

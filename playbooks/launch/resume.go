@@ -28,10 +28,10 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	}
 	j, err := c.with(o).Load(ctx, run.Origin.Invocation.Playbook)
 	if err != nil {
-		return nil, err
+		return nil, withMissedCleanup(err, past)
 	}
 	if err := j.useDocumentsOf(run); err != nil {
-		return nil, err
+		return nil, withMissedCleanup(err, past)
 	}
 	fmt.Fprintf(o.Notices, "resuming run %s of %s: %s\n", display.Line(run.ID), display.Line(run.Origin.Playbook), display.Line(run.Ended()))
 	j.docs.playbook, j.done, j.ownsLock = past.Playbook(j.docs.playbook), past.Done, past.Owns

@@ -41,7 +41,12 @@ func (j *Job) Run(ctx context.Context, ctl Control) (*Result, error) {
 	if r, err := j.stored(ctl.ID); r != nil || err != nil {
 		return r, err
 	}
-	j, err := j.breaking(ctx)
+	informed := *j
+	informed.missed = j.missedCleanups()
+	if err := j.cleanupRefusal(informed.missed); err != nil {
+		return nil, err
+	}
+	j, err := informed.breaking(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -89,6 +94,9 @@ func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
 	plan, err := j.compile(ctl.ID, true)
 	if err != nil {
 		return nil, err
+	}
+	for _, m := range j.missedCleanups() {
+		j.cluster.noticeOnce("warning: " + describeMissed(m))
 	}
 	log, failed := j.cluster.runs().CreatePlan(plan.Run.ID)
 	if failed != nil && j.cluster.opt.Queries {
@@ -140,6 +148,7 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 			if ctl.Workers {
 				j.addWorkers(ctx, rep, ctl.Stop)
 			}
+			reportMissedCleanups(rep, j.missed)
 			next = new(j.diagnose(ctx, newResult(rep, j.origin)))
 			sent, open = j.concludeRun(ctx, rep, *next)
 			return sent

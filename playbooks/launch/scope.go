@@ -1,12 +1,15 @@
 package launch
 
 import (
+	"context"
+	"io"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
+	"certbook/actions"
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/playbooks"
@@ -74,7 +77,58 @@ func (j *Job) settingsFor(playbook string, in *engine.Invocation) advice.Setting
 			return settingsOf(last)
 		}
 	}
-	return sharedSettings(playbook, settingsOf(in))
+	shared := sharedSettings(playbook, settingsOf(in))
+	wider := withPlaces(shared, settingsOf(in))
+	keepsMore := len(wider.Overlays) > len(shared.Overlays)
+	if keepsMore && j.fits(playbook, wider) {
+		return wider
+	}
+	return shared
+}
+
+// withPlaces widens the shared settings by the overlays that have only variables and steps at places, and by
+// the variables that these overlays use.
+func withPlaces(shared, all advice.Settings) advice.Settings {
+	wider := advice.Settings{Vars: all.Vars, Exchange: all.Exchange}
+	var kept []*schema.Overlay
+	for _, file := range all.Overlays {
+		overlay, err := ReadOverlay(file)
+		if err != nil {
+			continue
+		}
+		part := overlay.ForPlaces(kept)
+		if len(part.Insert)+len(part.Steps) == len(overlay.Insert)+len(overlay.Steps)+len(overlay.Plays) {
+			kept = append(kept, overlay)
+			wider.Overlays = append(wider.Overlays, file)
+		}
+	}
+	set, _ := schema.ParseSet(all.Set) // The job was loaded with these values.
+	used := usedBy(textsAtPlaces(kept), set)
+	for _, assignment := range all.Set {
+		name, _, _ := strings.Cut(assignment, "=")
+		if used[name].Node != nil || slices.Contains(shared.Set, assignment) {
+			wider.Set = append(wider.Set, assignment)
+		}
+	}
+	return wider
+}
+
+// fits reports whether a shipped playbook compiles with some settings. A step at a place may read a step or
+// a variable that only another playbook has.
+func (j *Job) fits(playbook string, settings advice.Settings) bool {
+	if !slices.Contains(playbooks.Names(), playbook) {
+		return false
+	}
+	o := j.cluster.opt
+	o.Overlays, o.Vars, o.Set = settings.Overlays, settings.Vars, settings.Set
+	o.Limit = ""
+	o.Notices = io.Discard
+	docs, err := j.cluster.with(o).load(context.Background(), playbook) // The inventory has been read, so nothing waits.
+	if err != nil {
+		return false
+	}
+	_, err = docs.compile(actions.Context{}, "", true)
+	return err == nil
 }
 
 // settingsOf returns the settings of an invocation, without the default of --exchange.
@@ -106,7 +160,7 @@ func (j *Job) isOfCluster(in *engine.Invocation) bool {
 }
 
 // sharedSettings returns those settings of another playbook that a shipped one can use. An overlay that changes
-// steps is left out: what drains a master before a renewal must not stand in the way of a recovery.
+// steps is left out; withPlaces adds those that only have steps at places.
 func sharedSettings(playbook string, other advice.Settings) advice.Settings {
 	if !slices.Contains(playbooks.Names(), playbook) {
 		return advice.Settings{}

@@ -65,7 +65,10 @@ func (j *Job) due(ctx context.Context, ctl Control) (*Result, error) {
 		*j = *other // which is the copy that Unattended has made
 		return j.due(ctx, ctl)
 	}
-	if r.Outcome == Due || j.onlyWorkersFail(r) {
+	refused := j.cleanupRefusal(j.missedCleanups())
+	if refused != nil && (r.Outcome.OK() || j.onlyWorkersFail(r)) { // It is reported like any other failure of a timer.
+		r.Outcome, r.Err = Failed, refused
+	} else if r.Outcome == Due || j.onlyWorkersFail(r) {
 		r.Outcome, r.Err = j.decide(ctx, r.Report)
 		r.diagnosis = j.diagnose(ctx, r)
 		r.Next = r.diagnosis.lines(j.Scope())
