@@ -120,7 +120,8 @@ func TestTrapKubeletEmbedded(t *testing.T) {
 			rotated(t, tree, pair(t, tree))
 			old := text(t, tree, conf)
 			require.NoError(t, os.Remove(tree.Path(conf)))
-			out := tree.Run(t, "init", "phase", "kubeconfig", "kubelet", "--node-name", "node-b", "--cert-dir", tree.PKI, "--control-plane-endpoint", "127.0.0.1:7")
+			out := tree.Run(t, "init", "phase", "kubeconfig", "kubelet", "--node-name", "node-b", "--cert-dir", tree.PKI,
+				"--control-plane-endpoint", "127.0.0.1:7", "--apiserver-advertise-address", tree.Address)
 			require.Zero(t, out.Code, out.Stderr)
 			require.NotEqual(t, old, text(t, tree, conf))
 			putFile(t, tree, "/etc/hostname", "node-a\n")
