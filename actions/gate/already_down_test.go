@@ -20,6 +20,10 @@ func TestGateLetsAMasterThatIsDownBeRepaired(t *testing.T) {
 			n.Respond("http://127.0.0.1:2381/metrics", 200, metrics)
 		}
 	}
+	onlyMetricsLackLeader := func(n *nodetest.FakeNode) {
+		n.Etcdctl = nil
+		n.Respond("http://127.0.0.1:2381/metrics", 200, "etcd_server_has_leader 0\netcd_network_known_peers{Local=\"a\",Remote=\"b\"} 1\n")
+	}
 	serverDown := func(ip string) func(*nodetest.FakeNode) {
 		return func(n *nodetest.FakeNode) { n.Respond("https://"+ip+":6443/readyz", 500, "[-]etcd failed") }
 	}
@@ -31,6 +35,7 @@ func TestGateLetsAMasterThatIsDownBeRepaired(t *testing.T) {
 		passes bool
 	}{
 		"its member has no leader":              {[]func(*nodetest.FakeNode){unhealthyMember("etcd_server_has_leader 0\n")}, true},
+		"only its metrics say that it has none": {[]func(*nodetest.FakeNode){onlyMetricsLackLeader}, true},
 		"its member is unhealthy, but votes":    {[]func(*nodetest.FakeNode){unhealthyMember("etcd_server_has_leader 1\n")}, false},
 		"its API server is down":                {[]func(*nodetest.FakeNode){serverDown("172.30.0.11")}, true},
 		"another API server is down":            {[]func(*nodetest.FakeNode){serverDown("172.30.0.12")}, false},

@@ -220,6 +220,7 @@ func (g *gate) metrics(ctx context.Context, p engine.Probe, m kube.Manifest, why
 	g.out.Members, g.out.Healthy = q.Members, 1+q.Connected
 	switch {
 	case !q.HasLeader:
+		g.isDown = true // The member's health may not have said so yet.
 		g.problem("etcd has no leader: too few of its %d members are running", q.Members)
 	case q.Connected < q.Members-1:
 		g.unhealthy([]string{display.Message("the etcd member on this host is connected to %d of the %d others; without it, etcd needs %d for a quorum", q.Connected, q.Members-1, q.Needed())},

@@ -15,7 +15,7 @@ import (
 func verifier(c Cert) (component, flag string) {
 	switch {
 	case c.Name == "apiserver":
-		return ControllerManager, "root-ca-file" // which it hands to all pods
+		return ControllerManager, "root-ca-file" // The controller manager publishes this file, and pods verify with it.
 	case c.Name == "kubelet-server":
 		return APIServer, "kubelet-certificate-authority"
 	case c.Name == "etcd-server":
@@ -63,8 +63,8 @@ func (l Layout) peerOf(c Cert) handshake.Peer {
 	return peer
 }
 
-// refusal says why the peer refuses a certificate in the handshake, apart from its dates and names. Nothing is
-// blamed for disagreeing with a CA that is damaged itself.
+// refusal says why the peer refuses a certificate in the handshake, apart from its dates and names. If the file
+// of its CA is damaged, the chain is not verified: the CA needs the repair, and the certificate may be right.
 func (l Layout) refusal(f, ca Found) (Fault, string) {
 	peer := l.peerOf(f.Cert)
 	if ca.Sound() {
@@ -94,7 +94,8 @@ func (l Layout) chainRefusal(peer handshake.Peer, f, ca Found) (Fault, string) {
 	case weak != "" && !weakIsAccepted:
 		return notAccepted(f, display.Message("it is signed with %s", weak))
 	case weak != "", !Leads(f.Chain, trusted), peer.LeafProblem(f.Leaf()) != "":
-		return "", "" // Only the leaf can be judged here, and the caller does that.
+		// The error is not the CA's fault, or this host lacks the peer's CAs. The caller checks the certificate itself.
+		return "", ""
 	case !Leads(f.Chain[:1], trusted): // An intermediate CA in its own file is to blame.
 		return notAccepted(f, display.Short(display.Line(err.Error()), maxReason))
 	}

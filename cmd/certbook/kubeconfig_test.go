@@ -150,7 +150,7 @@ current-context: test
 		file := dir + "/mistakes"
 		for args, want := range map[string]string{
 			"--user=": `--user "": is not a name`, "--user=a\nb": "is not a name", "--user=a --group=": "--group", "--group=dev": "say for whom",
-			"--user=a --validity=6m": "at least 10m", "--user=a --validity=0": "at least 10m", "--user=a --validity=1y": "not a duration", "--server=api:6443": "is not the URL",
+			"--user=a --validity=6m": "at least 10m", "--user=a --validity=0": "at least 10m", "--user=a --validity=1year": "not a duration", "--server=api:6443": "is not the URL",
 		} {
 			require.Contains(t, command(t, 2, append(strings.Split(args, " "), "--kubeconfig", file)...), want)
 		}

@@ -38,7 +38,9 @@ var oneOff = []string{"stage", "cas", "force", "names", "from", "minority", "ado
 
 // Complete returns the advice with the flags of the scope, in place of those that it had.
 func (s Scope) Complete(a Advice) Advice {
-	isComplete := a.Verb == VerbRollback && a.Flags != "" // It has the settings of the rollback that it repeats.
+	// These two commands advise themselves with flags that no scope knows, such as --force or --user.
+	advisesItself := a.Verb == VerbRollback || a.Verb == VerbKubeconfig
+	isComplete := advisesItself && a.Flags != ""
 	if !a.HasCommand() || isComplete {
 		return a
 	}
