@@ -23,7 +23,7 @@ linters:
       - {path: ^engine/host/tls.go$, text: 'G(402|123)'} # inspects served certificates, even expired ones; sends no secrets
       - {path: ^actions/internal/kubeapi/rejects.go$, text: G402} # asks a master's own API server whether it accepts a certificate; sends no secrets
       - {path: '^schema/foreign/(project|owner_unix).go$', text: G703} # the user's own ANSIBLE_CONFIG
-      - {path: '^schema/(place|foreign/python).go$', text: G115} # character escapes; invalid ones become U+FFFD
+      - {path: '^schema/(position|foreign/python).go$', text: G115} # character escapes; invalid ones become U+FFFD
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0

@@ -46,7 +46,7 @@ func TestProductionExample(t *testing.T) {
 		require.Equal(t, []string{"m2", lab.Nodes[1].Name}, outOfService(t, haproxy))
 		shell(t, lab.Nodes[0], "test -s /var/lib/etcd/before-"+run.playbook+".db")
 
-		finishes(t, "resume", runs, run.exitCode)
+		resumes(t, runs, run.exitCode)
 		require.Empty(t, outOfService(t, haproxy))
 		require.NotEqual(t, before, serials(t))
 		requireServesDisk(t)

@@ -83,12 +83,12 @@ func killAt(t *testing.T, host, step string, args ...string) (runs string) {
 	return runs
 }
 
-// finishes calls resume or rollback for the only run in a directory.
-func finishes(t *testing.T, command, runs string, want int) string {
+// resumes resumes the only run in a directory.
+func resumes(t *testing.T, runs string, want int) string {
 	t.Helper()
 	logs, err := filepath.Glob(filepath.Join(runs, "[0-9]*"))
 	require.NoError(t, err)
-	code, stdout, stderr, _ := call(t, command, filepath.Base(logs[0]), "--yes", "--run-dir", runs)
+	code, stdout, stderr, _ := call(t, "resume", filepath.Base(logs[0]), "--yes", "--run-dir", runs)
 	require.Equal(t, want, code, stdout+stderr)
 	return stdout + stderr
 }
@@ -172,16 +172,16 @@ func rotateCA(t *testing.T) {
 	generation := holdCA(t, "Deployment", "default")
 
 	underLoad(t, "stages 1 and 2", adminConf(t), func() { // with a kubeconfig that knows nothing of the new CA
-		said := finishes(t, "resume", killAt(t, "m2", "trust_restart", "rotate-ca", "--set", "stage=trust"), attention)
+		said := resumes(t, killAt(t, "m2", "trust_restart", "rotate-ca", "--set", "stage=trust"), attention)
 		require.Contains(t, said, "--set 'roll_namespaces=[default,kube-system]'")
 		require.Contains(t, play(t, "rotate-ca").stderr, "these pods are older", "they stop the stage")
-		said = finishes(t, "resume", killAt(t, "m2", "sign_leaves", "rotate-ca", "--set", rollAll), attention)
+		said = resumes(t, killAt(t, "m2", "sign_leaves", "rotate-ca", "--set", rollAll), attention)
 		require.Contains(t, said, "is at stage 2 of 3")
 	})
 	require.Equal(t, "1", generation(), "a pod with a budget is evicted, not rolled")
 	require.Equal(t, open, old.admitted(t))
 	underLoad(t, "stage 3", adminConf(t), func() {
-		finishes(t, "resume", killAt(t, "m3", "drop_restart", "rotate-ca", "--set", "stage=drop", "--set", rollAll), 0)
+		resumes(t, killAt(t, "m3", "drop_restart", "rotate-ca", "--set", "stage=drop", "--set", rollAll), 0)
 	})
 	requireRevoked(t, old, open)
 	require.Equal(t, files, manifests(t))

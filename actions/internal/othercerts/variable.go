@@ -115,7 +115,7 @@ func (e *writtenEntry) report(m *mistake, problems *schema.Diagnostics) {
 func (l *writtenList) appliesTo(host string, groups []string, problems *schema.Diagnostics) bool {
 	var own []Entry
 	l.entries = slices.DeleteFunc(l.entries, func(e writtenEntry) bool {
-		if !e.Entry.appliesTo(host, groups) {
+		if !e.appliesTo(host, groups) {
 			return false
 		}
 		m := e.conflict(own)
