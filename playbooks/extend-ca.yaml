@@ -117,7 +117,7 @@ plays:
       # The certificates of an etcd of Kubespray or KubeKey end with their CA.
       - id: etcd_unit_leaves
         action: renew-etcd-certs
-        when: steps.own_cas.etcd_dir != "" && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
+        when: (steps?.own_cas?.etcd_dir ?? "") != "" && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
         with:
           hosts: '${map(filter(steps.chosen.cas, .name == "etcd-ca"), ({name: .from, ca: .public, file: .file, key_file: .key_file}))}'
           before: ${vars.renew_before}
@@ -127,17 +127,17 @@ plays:
       # The next three steps renew the masters' client certificate for any other external etcd, if it is due.
       - id: etcd_client_request
         action: request-certs
-        when: steps.machine.external_etcd && steps.own_cas.etcd_dir == "" && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
+        when: steps.machine.external_etcd && (steps?.own_cas?.etcd_dir ?? "") == "" && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
         with: {to: "${vars.exchange}/${host.name}", names: [apiserver-etcd-client], before: "${vars.renew_before}"}
 
       - id: etcd_client_sign
         action: sign-certs
-        when: not ("masters" in host.groups) && steps.own_cas.etcd_dir == "" && any(steps.chosen.cas, .from == host.name && .key_file != "")
+        when: not ("masters" in host.groups) && (steps?.own_cas?.etcd_dir ?? "") == "" && any(steps.chosen.cas, .from == host.name && .key_file != "")
         with: {from: "${vars.exchange}"}
 
       - id: etcd_client
         action: install-certs
-        when: steps.machine.external_etcd && steps.own_cas.etcd_dir == "" && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
+        when: steps.machine.external_etcd && (steps?.own_cas?.etcd_dir ?? "") == "" && any(steps.chosen.cas, .name == "etcd-ca" && .key_file != "")
         with: {from: "${vars.exchange}/${host.name}", names: [apiserver-etcd-client], before: "${vars.renew_before}"}
 
   # A control plane that is down is changed on all hosts at once, as in the playbook
@@ -166,7 +166,7 @@ plays:
           node: ${steps.machine.node}
           kubeadm: ${steps.machine.kubeadm}
 
-      - {include: steps/restart-etcd-units.yaml, as: member, when: steps.own_cas.etcd_dir != ""}
+      - {include: steps/restart-etcd-units.yaml, as: member, when: '(steps?.own_cas?.etcd_dir ?? "") != ""'}
 
       - id: restart_etcd
         action: restart-container
@@ -222,7 +222,7 @@ plays:
 
       - include: steps/restart-kubelet.yaml
 
-      - {include: steps/restart-etcd-units.yaml, as: master, when: steps.own_cas.etcd_dir != ""}
+      - {include: steps/restart-etcd-units.yaml, as: master, when: '(steps?.own_cas?.etcd_dir ?? "") != ""'}
 
       - include: steps/restart-master.yaml
 

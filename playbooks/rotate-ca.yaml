@@ -78,7 +78,7 @@ plays:
       # As the step restarted, for etcd as a systemd unit.
       - id: etcd_restarted
         action: verify-etcd-certs
-        when: vars.restart == "none" && vars.verify_served && steps.own_cas.etcd_dir != ""
+        when: vars.restart == "none" && vars.verify_served && (steps?.own_cas?.etcd_dir ?? "") != ""
         with: {within: 10s}
 
       # Only a master can ask the cluster.
@@ -333,7 +333,7 @@ plays:
       # The kept keys tell the next run that a back-out is not over.
       - id: forget
         action: forget-keys
-        when: steps.course.drop && not steps.drop_published.awaits_restart
+        when: steps.course.drop && not (steps?.drop_published?.awaits_restart ?? false)
         with: {names: "${steps.course.names}"}
 
       - id: result

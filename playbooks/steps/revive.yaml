@@ -4,7 +4,7 @@ description: Renew and restart a control plane that is down, on all its hosts at
 steps:
   - id: leaves
     action: renew-certs
-    when: '"masters" in host.groups || steps.own_cas.etcd_dir == ""'
+    when: '"masters" in host.groups || (steps?.own_cas?.etcd_dir ?? "") == ""'
     with: {before: "${vars.renew_before}", missing: "${vars.missing}", config: "${vars.config}", signer: "${vars.signer}", external: skip}
 
   - id: kubelet_conf
@@ -15,11 +15,11 @@ steps:
   - id: kubelet
     action: restart-service
     when: vars.restart != "none"
-    with: {name: kubelet, optional: '${steps.own_cas.etcd_dir != ""}'} # A host of Kubespray's etcd may be no node.
+    with: {name: kubelet, optional: '${(steps?.own_cas?.etcd_dir ?? "") != ""}'} # A host of Kubespray's etcd may be no node.
 
   - id: etcd_units
     action: restart-etcd
-    when: vars.restart != "none" && steps.own_cas.etcd_dir != ""
+    when: vars.restart != "none" && (steps?.own_cas?.etcd_dir ?? "") != ""
     timeout: 15m
 
   - id: etcd

@@ -5,7 +5,7 @@ steps:
   - id: gate
     action: health-gate
     when: vars.restart != "none"
-    with: {etcd_unit: '${steps.own_cas.etcd_dir != "" && "etcd-ca" in steps.course.names}'}
+    with: {etcd_unit: '${(steps?.own_cas?.etcd_dir ?? "") != "" && "etcd-ca" in steps.course.names}'}
     retry: {attempts: 10, delay: 2s, backoff: 2, max_delay: 30s}
 
   - place: before_host
@@ -35,7 +35,7 @@ steps:
 
   - id: etcd_units
     action: restart-etcd
-    when: vars.restart != "none" && "etcd-ca" in steps.course.names && steps.own_cas.etcd_dir != ""
+    when: vars.restart != "none" && "etcd-ca" in steps.course.names && (steps?.own_cas?.etcd_dir ?? "") != ""
     timeout: 15m
 
   # Components that would reload their files are restarted too, because only the age

@@ -13,7 +13,7 @@ steps:
   - id: preflight
     action: preflight
     with:
-      cluster: ${steps?.cluster_lock?.held == true || true not in gather("cluster_lock.held")}
+      cluster: ${(steps?.cluster_lock?.held ?? false) || true not in gather("cluster_lock.held")}
       running: ${vars.restart != "none"}
       signer: ${vars.signer}
       add_sans: ${vars.add_sans}
