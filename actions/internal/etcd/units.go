@@ -30,6 +30,14 @@ func unitsInUse(ctx context.Context, p engine.Probe, layout kube.Layout) (units 
 	return units, nil
 }
 
+// unitsToVerify is unitsInUse, but does not ask systemd about a single unit whose process is not to be judged.
+func unitsToVerify(ctx context.Context, p engine.Probe, layout kube.Layout, judgeProcess bool) ([]unit, error) {
+	if all := layout.EtcdUnits(); len(all) == 1 && !judgeProcess {
+		return []unit{{Manifest: all[0]}}, nil
+	}
+	return unitsInUse(ctx, p, layout)
+}
+
 // newerCA returns a file of CAs that was written after the unit was started, or would be in this plan. It
 // returns "" if there is none. etcd reads these files only once.
 func (u unit) newerCA(layout kube.Layout) string {

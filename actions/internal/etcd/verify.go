@@ -54,7 +54,7 @@ func (a *verifyEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 	if layout.EtcdDir() == "" {
 		return res, errOtherLayout()
 	}
-	units, err := unitsInUse(ctx, p, layout)
+	units, err := unitsToVerify(ctx, p, layout, a.Process)
 	if err != nil {
 		return res, err
 	}
