@@ -79,8 +79,23 @@ func killAt(t *testing.T, host, step string, args ...string) (runs string) {
 			t.Log(said.String())
 		}
 	}()
-	within(t, 8*time.Minute, func() error { return begun(runs, host, step) })
+	within(t, 8*time.Minute, func() error {
+		if hasFinished(runs) {
+			return nil
+		}
+		return begun(runs, host, step)
+	})
+	require.NoError(t, begun(runs, host, step), "the run has ended before")
 	return runs
+}
+
+// hasFinished reports whether the only run in a directory has logged its end.
+func hasFinished(runs string) bool {
+	logs, _ := filepath.Glob(filepath.Join(runs, "*", "audit.jsonl"))
+	return slices.ContainsFunc(logs, func(log string) bool {
+		text, _ := os.ReadFile(log) // An unreadable log shows no end.
+		return strings.Contains(string(text), `"event":"run-finished"`)
+	})
 }
 
 // resumes resumes the only run in a directory.

@@ -43,7 +43,7 @@ insert:
             - save
             - /var/lib/etcd/before-${change.playbook}.db
           harmless: true
-        retry: {attempts: 3, delay: 2s}
+        retry: {attempts: 6, delay: 2s}    # After a renewal, each API server fails one exec.
 
   - at: before_host
     steps:

@@ -32,6 +32,6 @@ insert:
             - save
             - /var/lib/etcd/before-renewal.db    # on this master; replaces that of the last renewal
           harmless: true
-        # The first request to a kubelet fails if kube-apiserver's client certificate was
-        # replaced shortly before.
-        retry: {attempts: 3, delay: 2s}
+        # After its client certificate was replaced, each API server fails its first
+        # request to a kubelet. So there must be more attempts than masters.
+        retry: {attempts: 6, delay: 2s}
