@@ -68,7 +68,9 @@ func parseCopies(page []byte, cas []*x509.Certificate) (list []kube.SecretCopy, 
 			continue // as nearly all are of other issuers, they are not parsed
 		}
 		leaf, bad := x509.ParseCertificate(der)
-		if bad == nil && !certificate.IsAuthority(leaf) && certificate.SignedBy(leaf, cas) != nil && objectName().MatchString(item.Namespace) && objectName().MatchString(item.Name) {
+		isIssuedByCA := bad == nil && !certificate.IsAuthority(leaf) && certificate.SignedBy(leaf, cas) != nil
+		hasValidNames := objectName().MatchString(item.Namespace) && objectName().MatchString(item.Name)
+		if isIssuedByCA && hasValidNames {
 			list = append(list, kube.SecretCopy{Namespace: item.Namespace, Secret: item.Name, Leaf: leaf})
 		}
 	}
