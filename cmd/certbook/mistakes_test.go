@@ -34,7 +34,7 @@ func explains(t *testing.T, text string, want ...string) {
 	}
 }
 
-// TestMistakesWithHosts has the likely mistakes about a host behind a real sshd. docs/mistakes.md
+// TestMistakesWithHosts has the likely mistakes about a host behind a real sshd. docs/ssh.md
 // lists them with all others.
 func TestMistakesWithHosts(t *testing.T) {
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 )
 
 // TestFailuresPage holds docs/failures.md to its word: every case names tests,
-// and every test is there; it names what bears it in docs/sources.md, or says
+// and every test is there; it names what bears it in docs/failures.md, or says
 // that nothing has to.
 func TestFailuresPage(t *testing.T) {
 	page, err := os.ReadFile("docs/failures.md")
@@ -26,7 +26,7 @@ func TestFailuresPage(t *testing.T) {
 	cases, mistakes := readFailures(string(page))
 	require.Empty(t, mistakes)
 	require.Greater(t, len(cases), 40)
-	sources, err := os.ReadFile("docs/sources.md")
+	sources, err := os.ReadFile("docs/failures.md")
 	require.NoError(t, err)
 	places, mistakes := readPlaces(string(sources))
 	require.Empty(t, mistakes)
@@ -36,7 +36,7 @@ func TestFailuresPage(t *testing.T) {
 			require.Empty(t, missing(t, ref), c.name)
 		}
 		for _, place := range c.sources {
-			require.Contains(t, places, place, "%s: docs/sources.md has no such place", c.name)
+			require.Contains(t, places, place, "%s: docs/failures.md has no such place", c.name)
 			delete(unused, place)
 		}
 	}
@@ -46,7 +46,7 @@ func TestFailuresPage(t *testing.T) {
 // TestTablesOfTests checks that the tests exist that these pages name in the last column of a
 // table, one or more in each row.
 func TestTablesOfTests(t *testing.T) {
-	for name, least := range map[string]int{"docs/mistakes.md": 20, "docs/alternatives.md": 12} {
+	for name, least := range map[string]int{"docs/ssh.md": 20, "docs/alternatives.md": 12} {
 		page, err := os.ReadFile(name)
 		require.NoError(t, err)
 		_, rows, found := strings.Cut(string(page), " | test |\n")
@@ -68,15 +68,15 @@ func TestTablesOfTests(t *testing.T) {
 
 // TestFailuresPageMistakes shows that the test above finds what is wrong.
 func TestFailuresPageMistakes(t *testing.T) {
-	const head = "| case | what | source | test |\n|---|---|---|---|\n| z | b | [s1](sources.md#s1) [versions](sources.md#versions) | `engine TestStepLifecycle` |\n"
+	const head = "| case | what | source | test |\n|---|---|---|---|\n| z | b | [s1](failures.md#s1) [versions](failures.md#versions) | `engine TestStepLifecycle` |\n"
 	for row, want := range map[string]string{
 		"| a | b | - | |\n":                                              "a: names no test",
 		"| a | b | - | TestStepLifecycle |\n":                            "a: names no test",
 		"| a | b | `engine TestStepLifecycle` |\n":                       "a: has 3 cells, want 4: case, what Certbook does, source (or -), test",
 		"| a | | - | `engine TestStepLifecycle` |\n":                     "a: a cell is empty",
 		"| a | b | | `engine TestStepLifecycle` |\n":                     "a: names no source; write - if it needs none",
-		"| a | b | s1 | `engine TestStepLifecycle` |\n":                  `a: "s1" is no link to a place in sources.md`,
-		"| a | b | [s1](sources.md#s2) | `engine TestStepLifecycle` |\n": `a: "[s1](sources.md#s2)" is no link to a place in sources.md`,
+		"| a | b | s1 | `engine TestStepLifecycle` |\n":                  `a: "s1" is no link to a place in failures.md`,
+		"| a | b | [s1](failures.md#s2) | `engine TestStepLifecycle` |\n": `a: "[s1](failures.md#s2)" is no link to a place in failures.md`,
 	} {
 		_, mistakes := readFailures(head + row)
 		require.Equal(t, []string{want}, mistakes, row)
@@ -115,7 +115,7 @@ func TestFailuresPageMistakes(t *testing.T) {
 // failure is one row of the page.
 type failure struct {
 	name    string
-	sources []string // names of places in docs/sources.md
+	sources []string // names of places in docs/failures.md
 	tests   []string // "DIRECTORY TestName", "DIRECTORY TestName/CASE" or the path of a script
 }
 
@@ -154,7 +154,7 @@ func readFailures(page string) (cases []failure, mistakes []string) {
 			case m != nil && m[1] == m[2]:
 				c.sources = append(c.sources, m[1])
 			case link != "-" || len(links) > 1:
-				wrong("%q is no link to a place in sources.md", link)
+				wrong("%q is no link to a place in failures.md", link)
 			}
 		}
 		for _, m := range quoted.FindAllStringSubmatch(cells[3], -1) {

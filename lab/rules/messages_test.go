@@ -107,7 +107,7 @@ func messagesPage(t *testing.T) string {
 	return `# Messages
 
 What Certbook says if you have to do something, and what that is. ` + "`...`" + ` stands for names, numbers and reasons.
-[Exit codes](renewing.md#exit-codes) are on a page of their own, and so are [common mistakes](mistakes.md) with hosts and connections. Errors in
+[Exit codes](renewing.md#exit-codes) are on a page of their own, and so are [common mistakes](ssh.md#common-mistakes) with hosts and connections. Errors in
 documents name the line and the correction. After a failed run, the lines that begin with ` + "`next:`" + ` say what to do;
 [how renewals fail](failures.md) has the reasons.
 
