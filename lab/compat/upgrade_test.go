@@ -96,7 +96,6 @@ func (u *upgrade) had(command, word string) bool {
 func (u *upgrade) broken(name, format string, args ...any) {
 	u.Helper()
 	_, section, _ := strings.Cut(read(u, checkout, "docs/upgrading.md"), "\n## What differs from "+u.old.name+"\n")
-	section, _, _ = strings.Cut(section, "\n## How this is checked\n")
 	if !strings.Contains(section, "`"+name+"`") {
 		u.Errorf("%s: %s", name, fmt.Sprintf(format, args...))
 	}

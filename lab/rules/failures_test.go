@@ -10,87 +10,135 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"gopkg.in/yaml.v3"
 )
 
-// TestFailuresPage holds docs/failures.md to its word: every case names tests,
-// and every test is there; it names what bears it in docs/failures.md, or says
-// that nothing has to.
-func TestFailuresPage(t *testing.T) {
-	page, err := os.ReadFile("docs/failures.md")
-	require.NoError(t, err)
-	cases, mistakes := readFailures(string(page))
-	require.Empty(t, mistakes)
-	require.Greater(t, len(cases), 40)
-	sources, err := os.ReadFile("docs/failures.md")
-	require.NoError(t, err)
-	places, mistakes := readPlaces(string(sources))
-	require.Empty(t, mistakes)
-	unused := maps.Clone(places)
-	for _, c := range cases {
-		for _, ref := range c.tests {
-			require.Empty(t, missing(t, ref), c.name)
-		}
-		for _, place := range c.sources {
-			require.Contains(t, places, place, "%s: docs/failures.md has no such place", c.name)
-			delete(unused, place)
-		}
-	}
-	require.Empty(t, unused, "no case in docs/failures.md leads to these places")
+const (
+	casesFile   = "lab/rules/cases.yaml"
+	sourcesFile = "lab/rules/sources.yaml"
+	// versionsTable is the source that stands for the table of versions in docs/failures.md.
+	versionsTable = "versions"
+)
+
+// evidence is what cases.yaml says about one case of a page.
+type evidence struct {
+	Case    string   `yaml:"case"`
+	Tests   []string `yaml:"tests"`
+	Sources []string `yaml:"sources"` // nil if the key is missing
 }
 
-// TestTablesOfTests checks that the tests exist that these pages name in the last column of a
-// table, one or more in each row.
-func TestTablesOfTests(t *testing.T) {
-	for name, least := range map[string]int{"docs/ssh.md": 20, "docs/alternatives.md": 12} {
-		page, err := os.ReadFile(name)
-		require.NoError(t, err)
-		_, rows, found := strings.Cut(string(page), " | test |\n")
-		require.True(t, found, name)
-		rows, _, _ = strings.Cut(rows, "\n\n")
-		lines := strings.Split(strings.TrimSpace(rows), "\n")[1:]
-		require.GreaterOrEqual(t, len(lines), least, name)
-		for _, row := range lines {
-			cells := strings.Split(strings.Trim(row, "|"), "|")
-			require.Len(t, cells, strings.Count(rows[:strings.Index(rows, "\n")], "---"), row)
-			tests := quoted.FindAllStringSubmatch(cells[len(cells)-1], -1)
-			require.NotEmpty(t, tests, row)
-			for _, m := range tests {
-				require.Empty(t, missing(t, m[1]), row)
-			}
-		}
+// upstreamFact is one entry of sources.yaml.
+type upstreamFact struct {
+	Fact   string   `yaml:"fact"`
+	Places []string `yaml:"places"`
+}
+
+// TestEveryCaseHasATest checks that each case that these pages list has a test in cases.yaml, and
+// that the test exists. The pages are for operators, so they do not name the tests themselves.
+func TestEveryCaseHasATest(t *testing.T) {
+	pages := markdown(t)
+	listed := map[string]struct {
+		cases []string
+		least int
+	}{
+		"docs/failures.md":     {boldItems(pages["docs/failures.md"]), 100},
+		"docs/ssh.md":          {firstCells(pages["docs/ssh.md"], "Common mistakes"), 20},
+		"docs/alternatives.md": {firstCells(pages["docs/alternatives.md"], "Features"), 12},
+	}
+	known := readYAML[map[string][]evidence](t, casesFile)
+	require.ElementsMatch(t, slices.Collect(maps.Keys(listed)), slices.Collect(maps.Keys(known)))
+	for name, page := range listed {
+		require.GreaterOrEqual(t, len(page.cases), page.least, name)
+		require.Empty(t, untestedCases(t, page.cases, known[name]), "%s and %s do not agree", name, casesFile)
 	}
 }
 
-// TestFailuresPageMistakes shows that the test above finds what is wrong.
-func TestFailuresPageMistakes(t *testing.T) {
-	const head = "| case | what | source | test |\n|---|---|---|---|\n| z | b | [s1](failures.md#s1) [versions](failures.md#versions) | `engine TestStepLifecycle` |\n"
-	for row, want := range map[string]string{
-		"| a | b | - | |\n":                                              "a: names no test",
-		"| a | b | - | TestStepLifecycle |\n":                            "a: names no test",
-		"| a | b | `engine TestStepLifecycle` |\n":                       "a: has 3 cells, want 4: case, what Certbook does, source (or -), test",
-		"| a | | - | `engine TestStepLifecycle` |\n":                     "a: a cell is empty",
-		"| a | b | | `engine TestStepLifecycle` |\n":                     "a: names no source; write - if it needs none",
-		"| a | b | s1 | `engine TestStepLifecycle` |\n":                  `a: "s1" is no link to a place in failures.md`,
-		"| a | b | [s1](failures.md#s2) | `engine TestStepLifecycle` |\n": `a: "[s1](failures.md#s2)" is no link to a place in failures.md`,
-	} {
-		_, mistakes := readFailures(head + row)
-		require.Equal(t, []string{want}, mistakes, row)
+// TestEveryFailureHasItsSources checks that each case of docs/failures.md says on which facts about
+// other programs it rests, and that each fact is used and has an exact place.
+func TestEveryFailureHasItsSources(t *testing.T) {
+	cases := readYAML[map[string][]evidence](t, casesFile)["docs/failures.md"]
+	facts := readYAML[map[string]upstreamFact](t, sourcesFile)
+	require.NotEmpty(t, facts)
+	require.Empty(t, wrongSources(cases, facts), "%s and %s do not agree", casesFile, sourcesFile)
+}
+
+// contributorPages are the pages for people who change Certbook.
+var contributorPages = []string{"CONTRIBUTING.md", "docs/architecture.md", "docs/lab.md"}
+
+// goTest matches the name of a Go test, its file, and the command that runs it.
+var goTest = regexp.MustCompile(`\b(Test|Fuzz|Benchmark)[A-Z]\w*|\w+_test\.go|\w+\.txtar|\bgo test\b`)
+
+// TestOperatorsPagesNameNoTests keeps the names of tests out of the pages for operators, who cannot
+// do anything with them.
+func TestOperatorsPagesNameNoTests(t *testing.T) {
+	for page, text := range markdown(t) {
+		if !slices.Contains(contributorPages, page) {
+			require.Empty(t, goTest.FindAllString(text, -1), "%s is for operators; name tests in %s or in docs/lab.md", page, casesFile)
+		}
 	}
-	for row, want := range map[string]string{
-		"| <a id=\"s2\"></a>s2 | a | kubernetes 1.19.16 `a/b.go:1`, 1.34.4 `:2`; moby/moby#3 |": "",
-		"| <a id=\"s2\"></a>s3 | a | moby/moby#3 |":                                             `"| <a id=\"s2\"></a>s3 | a | moby/moby#3 |" is not s2`,
-		"| <a id=\"s3\"></a>s3 | a | moby/moby#3 |":                                             `"| <a id=\"s3\"></a>s3 | a | moby/moby#3 |" is not s2`,
-		"| <a id=\"s2\"></a>s2 | a | kubernetes 1.19.16 `a/b.go` |":                             "s2: \"kubernetes 1.19.16 `a/b.go`\" has no repository, version, file and line",
-		"| <a id=\"s2\"></a>s2 | a | kubernetes `a/b.go:1` |":                                   "s2: \"kubernetes `a/b.go:1`\" has no repository, version, file and line",
+	for text, want := range map[string]string{
+		"`make bench RUN=TestCheck`":       "TestCheck",
+		"see `engine/run_test.go`":         "run_test.go",
+		"testdata/script/plan.txtar":       "plan.txtar",
+		"`go test ./engine`":               "go test",
+		"Test it. Tests use `make test`.":  "",
+		"`LatestTestResult` and Testament": "",
 	} {
-		_, mistakes := readPlaces("| <a id=\"s1\"></a>s1 | a | moby/moby#3 |\n" + row)
-		require.Equal(t, want, strings.Join(mistakes, "\n"), row)
+		require.Equal(t, want, goTest.FindString(text), text)
 	}
+}
+
+func TestCasesAreFoundOnPages(t *testing.T) {
+	require.Equal(t, []string{"A `b`.", "no bold words"}, boldItems("- [A](#a)\n\n## A\n\n- **A `b`.** c **d**\n  e\n- no bold words\n"))
+	const page = "## A\n\n| x |\n|---|\n| 1 |\n\n## B\n\ntext\n\n| | y |\n|---|---|\n| 2 | a |\n| 3 | b |\n\n| z |\n|---|\n| 4 |\n"
+	require.Equal(t, []string{"2", "3"}, firstCells(page, "B"))
+	require.Empty(t, firstCells(page, "C"))
+}
+
+func TestUntestedCasesAreFound(t *testing.T) {
+	tested := evidence{Case: "a", Tests: []string{"engine TestStepLifecycle"}}
+	for want, c := range map[string]struct {
+		page  []string
+		known []evidence
+	}{
+		"":                                  {[]string{"a"}, []evidence{tested}},
+		`"b" has no test`:                   {[]string{"a", "b"}, []evidence{tested}},
+		`"a" has no test`:                   {[]string{"a"}, []evidence{{Case: "a"}}},
+		`"a" is not on the page`:            {nil, []evidence{tested}},
+		`"a" is on the page more than once`: {[]string{"a", "a"}, []evidence{tested}},
+		`"a": no test TestGone in engine`:   {[]string{"a"}, []evidence{{Case: "a", Tests: []string{"engine TestGone"}}}},
+	} {
+		require.Equal(t, want, strings.Join(untestedCases(t, c.page, c.known), "\n"))
+	}
+}
+
+func TestWrongSourcesAreFound(t *testing.T) {
+	const exact = "kubernetes 1.19.16 `a/b.go:1`, 1.34.4 `:2`"
+	const inexact = "has no repository, version, file and line"
+	for _, c := range []struct {
+		sources, places []string
+		want            string
+	}{
+		{[]string{"s1", versionsTable}, []string{exact, "moby/moby#3"}, ""},
+		{[]string{"s1", "s2"}, []string{exact}, `"a": there is no source s2`},
+		{[]string{}, []string{exact}, "s1: no case refers to it"},
+		{nil, []string{exact}, "\"a\" has no key sources; write [] if it needs none\ns1: no case refers to it"},
+		{[]string{"s1"}, nil, "s1: needs a fact and a place"},
+		{[]string{"s1"}, []string{"kubernetes 1.19.16 `a/b.go`"}, "s1: kubernetes 1.19.16 `a/b.go` " + inexact},
+		{[]string{"s1"}, []string{"kubernetes `a/b.go:1`"}, "s1: kubernetes `a/b.go:1` " + inexact},
+	} {
+		facts := map[string]upstreamFact{"s1": {Fact: "a fact", Places: c.places}}
+		require.Equal(t, c.want, strings.Join(wrongSources([]evidence{{Case: "a", Sources: c.sources}}, facts), "\n"))
+	}
+}
+
+func TestMissingTestsAreFound(t *testing.T) {
 	for ref, want := range map[string]string{
 		"engine TestStepLifecycle":                              "",
 		"lab/e2e TestMemberDown":                                "",
@@ -112,94 +160,112 @@ func TestFailuresPageMistakes(t *testing.T) {
 	}
 }
 
-// failure is one row of the page.
-type failure struct {
-	name    string
-	sources []string // names of places in docs/failures.md
-	tests   []string // "DIRECTORY TestName", "DIRECTORY TestName/CASE" or the path of a script
+// readYAML reads a data file, which may have no unknown keys.
+func readYAML[T any](t *testing.T, name string) T {
+	t.Helper()
+	data, err := os.ReadFile(name)
+	require.NoError(t, err)
+	decoder := yaml.NewDecoder(strings.NewReader(string(data)))
+	decoder.KnownFields(true)
+	var value T
+	require.NoError(t, decoder.Decode(&value), name)
+	return value
 }
 
-var (
-	sourceLink = regexp.MustCompile(`^\[(\w+)\]\(sources\.md#(\w+)\)$`)
-	quoted     = regexp.MustCompile("`([^`]+)`")
-	testRef    = regexp.MustCompile(`^([a-z0-9/.]+) ((?:Test|Fuzz)[A-Za-z0-9]+)(?:/(.+))?$`)
-	scriptRef  = regexp.MustCompile(`^cmd/certbook/testdata/script/[a-z_]+\.txtar$`)
-)
+var listItem = regexp.MustCompile(`(?m)^- (?:\*\*(.+?)\*\*|(.+))`)
 
-// readFailures returns the rows of the tables and what is wrong with them.
-func readFailures(page string) (cases []failure, mistakes []string) {
-	for line := range strings.Lines(page) {
-		if !strings.HasPrefix(line, "| ") || strings.HasPrefix(line, "| case |") {
-			continue
-		}
-		cells := strings.Split(strings.Trim(line, "|\n"), "|")
-		c := failure{name: strings.TrimSpace(cells[0])}
-		wrong := func(format string, args ...any) {
-			mistakes = append(mistakes, c.name+": "+fmt.Sprintf(format, args...))
-		}
-		if len(cells) != 4 {
-			wrong("has %d cells, want 4: case, what Certbook does, source (or -), test", len(cells))
-			continue
-		}
-		if c.name == "" || strings.TrimSpace(cells[1]) == "" {
-			wrong("a cell is empty")
-		}
-		links := strings.Fields(cells[2])
-		if len(links) == 0 {
-			wrong("names no source; write - if it needs none")
-		}
-		for _, link := range links {
-			m := sourceLink.FindStringSubmatch(link)
-			switch {
-			case m != nil && m[1] == m[2]:
-				c.sources = append(c.sources, m[1])
-			case link != "-" || len(links) > 1:
-				wrong("%q is no link to a place in failures.md", link)
-			}
-		}
-		for _, m := range quoted.FindAllStringSubmatch(cells[3], -1) {
-			c.tests = append(c.tests, m[1])
-		}
-		if len(c.tests) == 0 {
-			wrong("names no test")
-		}
-		cases = append(cases, c)
+// boldItems returns the bold beginning of each item in the sections of a page. Of an item without
+// one, it returns the first line, so that this case does not go unnoticed.
+func boldItems(page string) (items []string) {
+	_, sections, _ := strings.Cut(page, "\n## ")
+	for _, m := range listItem.FindAllStringSubmatch(sections, -1) {
+		items = append(items, m[1]+m[2])
 	}
-	return cases, mistakes
+	return items
 }
 
-var (
-	placeRow = regexp.MustCompile(`^\| <a id="(\w+)"></a>(\w+) \| [^|]+ \| ([^|]+) \|$`)
-	// an issue, or a repository with a version, a file and a line, and perhaps
-	// those of more versions
-	placeForm = regexp.MustCompile("^(?:[\\w.-]+/[\\w.-]+#\\d+|[\\w./-]+ [\\w.-]+ `[^`:]+:\\d+`(?:, [\\w.-]+ `[^`:]*:\\d+`)*)$")
-)
+// firstCells returns the first cell of each row of the first table after a heading.
+func firstCells(page, heading string) (cells []string) {
+	_, section, _ := strings.Cut(page, "## "+heading+"\n")
+	_, rows, _ := strings.Cut(section, "-|\n")
+	for row := range strings.Lines(rows) {
+		if !strings.HasPrefix(row, "|") {
+			break
+		}
+		cell, _, _ := strings.Cut(row[1:], "|")
+		cells = append(cells, strings.TrimSpace(cell))
+	}
+	return cells
+}
 
-// readPlaces returns the names to which docs/failures.md may lead, and what is
-// wrong with them: the table of versions, and the places s1, s2 and so on.
-func readPlaces(page string) (places map[string]bool, mistakes []string) {
-	places = map[string]bool{"versions": true}
-	for line := range strings.Lines(page) {
-		line = strings.TrimSpace(line)
-		m := placeRow.FindStringSubmatch(line)
-		if m == nil {
-			continue
+// untestedCases compares the cases of a page with their entries in cases.yaml, and returns what is wrong.
+func untestedCases(t *testing.T, onPage []string, known []evidence) (mistakes []string) {
+	t.Helper()
+	tested := map[string]bool{}
+	for _, e := range known {
+		tested[e.Case] = len(e.Tests) > 0
+		if !slices.Contains(onPage, e.Case) {
+			mistakes = append(mistakes, fmt.Sprintf("%q is not on the page", e.Case))
 		}
-		name := fmt.Sprintf("s%d", len(places))
-		if m[1] != name || m[2] != name {
-			mistakes = append(mistakes, fmt.Sprintf("%q is not %s", line, name))
-		}
-		places[name] = true
-		for place := range strings.SplitSeq(m[3], "; ") {
-			if !placeForm.MatchString(place) {
-				mistakes = append(mistakes, fmt.Sprintf("%s: %q has no repository, version, file and line", name, place))
+		for _, ref := range e.Tests {
+			if problem := missing(t, ref); problem != "" {
+				mistakes = append(mistakes, fmt.Sprintf("%q: %s", e.Case, problem))
 			}
 		}
 	}
-	return places, mistakes
+	for i, name := range onPage {
+		switch {
+		case slices.Contains(onPage[:i], name):
+			mistakes = append(mistakes, fmt.Sprintf("%q is on the page more than once", name))
+		case !tested[name]:
+			mistakes = append(mistakes, fmt.Sprintf("%q has no test", name))
+		}
+	}
+	return mistakes
 }
 
-// missing says what is not there of a test, "" when it is.
+// exactPlace matches an issue, or a repository with a version, a file and a line, and perhaps those
+// of more versions.
+var exactPlace = regexp.MustCompile("^(?:[\\w.-]+/[\\w.-]+#\\d+|[\\w./-]+ [\\w.-]+ `[^`:]+:\\d+`(?:, [\\w.-]+ `[^`:]*:\\d+`)*)$")
+
+// wrongSources compares the sources that the cases name with sources.yaml, and returns what is wrong.
+func wrongSources(cases []evidence, facts map[string]upstreamFact) (mistakes []string) {
+	used := map[string]bool{}
+	for _, c := range cases {
+		if c.Sources == nil {
+			mistakes = append(mistakes, fmt.Sprintf("%q has no key sources; write [] if it needs none", c.Case))
+		}
+		for _, name := range c.Sources {
+			used[name] = true
+			if _, found := facts[name]; !found && name != versionsTable {
+				mistakes = append(mistakes, fmt.Sprintf("%q: there is no source %s", c.Case, name))
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(facts)) {
+		fact := facts[name]
+		if !used[name] {
+			mistakes = append(mistakes, name+": no case refers to it")
+		}
+		if fact.Fact == "" || len(fact.Places) == 0 {
+			mistakes = append(mistakes, name+": needs a fact and a place")
+		}
+		for _, place := range fact.Places {
+			if !exactPlace.MatchString(place) {
+				mistakes = append(mistakes, fmt.Sprintf("%s: %s has no repository, version, file and line", name, place))
+			}
+		}
+	}
+	return mistakes
+}
+
+var (
+	quoted    = regexp.MustCompile("`([^`]+)`")
+	testRef   = regexp.MustCompile(`^([a-z0-9/.]+) ((?:Test|Fuzz)[A-Za-z0-9]+)(?:/(.+))?$`)
+	scriptRef = regexp.MustCompile(`^cmd/certbook/testdata/script/[a-z_]+\.txtar$`)
+)
+
+// missing says why a test that cases.yaml names cannot be found. It returns "" if the test exists.
 func missing(t *testing.T, ref string) string {
 	t.Helper()
 	if scriptRef.MatchString(ref) {

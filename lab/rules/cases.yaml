@@ -1,0 +1,466 @@
+# The tests behind the cases that three pages of the manual list. failures_test.go checks this file against the pages and the tests.
+#
+# case     The words on the page: the bold beginning of an item, or the first cell of a table's row.
+# tests    Each is "DIRECTORY TestName", "DIRECTORY TestName/CASE", or the path of a script.
+# sources  The facts about other programs on which the case rests: names in sources.yaml, or "versions" for that table in
+#          docs/failures.md. Every case of docs/failures.md has this key; the list is empty if the case needs no such fact.
+
+docs/failures.md:
+  # kubeadm
+  - case: "`kubeadm alpha certs renew` does nothing."
+    tests: [cmd/certbook TestTrapAlphaCommand]
+    sources: [versions, s1]
+  - case: kubeadm exits with 0, but has renewed nothing.
+    tests: [actions/kube TestParseRenew]
+    sources: [s2]
+  - case: kubeadm stops halfway through its list.
+    tests: [cmd/certbook TestTrapAllLost]
+    sources: [s3]
+  - case: kubeadm cannot reach the cluster, and falls back to its defaults.
+    tests: [cmd/certbook TestTrapClusterUnreachable]
+    sources: [s17]
+  - case: kubeadm cannot get a configuration at all.
+    tests: [cmd/certbook TestTrapDeadEnds]
+    sources: [s17, s50]
+  - case: The cluster's kubeadm configuration is years old.
+    tests: [actions/kube TestMigration]
+    sources: [versions]
+  - case: kubeadm is older or newer than the cluster.
+    tests: [cmd/certbook TestTrapsRefused]
+    sources: [s31]
+  - case: kubeadm was patched to issue certificates for ten or a hundred years.
+    tests: [actions/node TestUnproxiedKubectl]
+    sources: [s69]
+  - case: kubeadm hangs.
+    tests: [cmd/certbook TestTrapKubeadmEnds]
+    sources: []
+  - case: Another kubeadm is running on the host.
+    tests: [actions/gate TestPreflight]
+    sources: []
+  - case: Something else renews certificates as well.
+    tests: [actions/gate TestPreflightNamesRenewals]
+    sources: [s30]
+
+  # CAs and keys
+  - case: A CA has expired, or expires before the certificates that it signs.
+    tests: [cmd/certbook TestExtendCA]
+    sources: [s14, s15]
+  - case: "`ca.key` does not match `ca.crt`, or `ca.crt` is a bundle or was replaced."
+    tests: [cmd/certbook TestTrapsRefused]
+    sources: [s16]
+  - case: The key of a CA is not on the master.
+    tests: [cmd/certbook TestExternalCA]
+    sources: [s13]
+  - case: The CA's key has a passphrase.
+    tests: [actions/gate TestPreflight]
+    sources: [s68]
+  - case: An intermediate CA signs the certificates.
+    tests: [cmd/certbook TestTrapChain]
+    sources: [s16]
+  - case: An old CA has a negative serial number.
+    tests: [actions/kube/certificate TestParseOldChain]
+    sources: [s66]
+  - case: "`sa.key` is replaced, and every token becomes invalid."
+    tests: [cmd/certbook TestTrapUnchangedKeys]
+    sources: [s28]
+  - case: "The Secret `kubeadm-certs` or the ConfigMap `cluster-info` no longer matches the files."
+    tests: [cmd/certbook TestTrapUnchangedKeys]
+    sources: [s29, s15]
+  - case: "Aggregated APIs reject the new `front-proxy-client` certificate."
+    tests: [lab/e2e TestRenewalUnderLoad]
+    sources: [s27]
+
+  # What is in a certificate
+  - case: A certificate loses a name.
+    tests: [actions/kube TestJudge]
+    sources: [s10, s11]
+  - case: Certificates were copied from another master.
+    tests: [cmd/certbook TestTrapTwoMasters, cmd/certbook TestTrapDeadEnds]
+    sources: [s10, s11]
+  - case: A renewed certificate has other groups than the old one.
+    tests: [actions/kube TestJudgeOrganization]
+    sources: [versions]
+  - case: "`super-admin.conf` is on one master only."
+    tests: [cmd/certbook TestTrapTwoMasters]
+    sources: [versions]
+  - case: A certificate was created by hand.
+    tests: [cmd/certbook TestTrapDeadEnds]
+    sources: [s51]
+  - case: A certificate file begins with openssl's text output, or has Windows line endings.
+    tests: [actions/kube/certificate TestParseOldChain]
+    sources: []
+  - case: A clock is wrong.
+    tests: [cmd/certbook TestTrapsRefused]
+    sources: []
+  - case: Certificates were created while the clock was ahead.
+    tests: [actions/kube TestJudge]
+    sources: [s60]
+
+  # Kubeconfigs
+  - case: A command that generates a kubeconfig fails, and leaves an empty file.
+    tests: [cmd/certbook TestGenKubeconfigFails]
+    sources: []
+  - case: A kubeconfig was edited by hand.
+    tests: [cmd/certbook TestTrapEditedKubeconfigs]
+    sources: [s16]
+  - case: A kubeconfig names the files of its certificate, key or CA.
+    tests: [cmd/certbook TestTrapEditedKubeconfigs]
+    sources: [s47]
+  - case: "Copies of `admin.conf` in home directories keep the old certificate."
+    tests: [cmd/certbook TestTrapCopiesInHomes]
+    sources: [s24]
+  - case: "`~/.kube/config` is not a copy of `admin.conf`."
+    tests: [actions/files TestCopyFileOptional]
+    sources: []
+  - case: A user or a home directory cannot be used.
+    tests: [cmd/certbook TestTrapHomes]
+    sources: []
+
+  # The kubelet
+  - case: "`kubelet.conf` embeds a certificate that nothing renews."
+    tests: [cmd/certbook TestTrapKubeletEmbedded]
+    sources: [s5, s6]
+  - case: That embedded certificate has expired, but the kubelet runs with a valid one.
+    tests: [actions/certs TestCheckExpiry]
+    sources: [s5, s6]
+  - case: The kubelet's client certificate has expired.
+    tests: [cmd/certbook TestTrapKubeletEmbedded]
+    sources: [s7]
+  - case: The node's name differs from the host's name.
+    tests: [actions/kube TestNodeName]
+    sources: [s8]
+  - case: "`kubelet.conf` was generated again for the wrong node."
+    tests: [cmd/certbook TestTrapKubeletEmbedded]
+    sources: [s70]
+  - case: "`kubelet.conf` names the two files of an old bootstrap."
+    tests: [cmd/certbook TestTrapKubeletForms]
+    sources: [s48]
+  - case: "`kubelet-client-current.pem` is a dangling link."
+    tests: [cmd/certbook TestTrapKubeletForms]
+    sources: [s48]
+  - case: The kubelet cannot rotate its client certificate.
+    tests: [cmd/certbook TestTrapKubeletForms]
+    sources: [s6, s49]
+  - case: Short-lived client certificates always seem about to expire.
+    tests: [actions/certs TestCheckExpiry]
+    sources: [s44, s45]
+  - case: The serving certificate that the kubelet made for itself has expired.
+    tests: [actions/renew TestRenewKubeletServer]
+    sources: [s38, s34]
+  - case: That serving certificate is mistaken for an outage of the control plane.
+    tests: [cmd/certbook TestTrapKubeletServing]
+    sources: []
+  - case: The kubelet gets its serving certificate from elsewhere.
+    tests: [actions/renew TestRenewKubeletServerUnmanaged, actions/kube TestKubeletCustomServingCertificate]
+    sources: [s38]
+  - case: The kubelet's serving certificate waits for approval.
+    tests: [actions/kube TestServingRequest]
+    sources: [s26]
+  - case: "`serverTLSBootstrap` was turned off, but `kubelet-server-current.pem` is still there."
+    tests: [actions/kube TestKubeletCertificates]
+    sources: [s38]
+  - case: "The kubelet has more configuration files in `--config-dir`."
+    tests: [actions/kube TestKubeletDropIns]
+    sources: [s67]
+  - case: The kubelet reports its health on another port, or not at all.
+    tests: [actions/restart TestRestartService]
+    sources: [s46]
+  - case: Swap was turned on after the kubelet started.
+    tests: [actions/gate TestPreflight]
+    sources: [s62]
+
+  # Restarts
+  - case: Static pods do not restart by themselves.
+    tests: [actions/restart TestRestartContainer]
+    sources: [s18]
+  - case: Certificates were renewed, but nothing was restarted.
+    tests: [lab/e2e TestRenewedNotRestarted]
+    sources: [versions]
+  - case: It is unclear what must restart, and in which order.
+    tests: [actions/restart TestRestartContainer]
+    sources: [versions, s19]
+  - case: The controller manager and the scheduler lose their leases while the API server restarts.
+    tests: [actions/restart TestRestartContainerUnhealthy]
+    sources: [s21]
+  - case: A load balancer hides which API server answers.
+    tests: [actions/certs TestVerifyCerts]
+    sources: [s22, s23]
+  - case: A manifest mounts a single file.
+    tests: [actions/restart TestRestartContainerPinned]
+    sources: [s36]
+  - case: "kube-scheduler finds its kubeconfig only through `--config`."
+    tests: [actions/certs TestKubeconfigByConfiguration]
+    sources: [s42]
+  - case: Nobody can see which client certificates kube-apiserver uses.
+    tests: [actions/certs TestVerifyCertsByVersion]
+    sources: [versions]
+  - case: An API server keeps connections to kubelets that it opened with the old certificate.
+    tests: [actions/kube TestFacts]
+    sources: [versions]
+  - case: "The first `kubectl logs` or `exec` after a renewal fails."
+    tests: [actions/restart TestFirstRequestToKubelets]
+    sources: [s80]
+  - case: The runtime is docker, containerd or CRI-O, and other pods have similar names.
+    tests: [actions/restart TestRestartContainerRuntimes]
+    sources: [versions, s20]
+  - case: The kubelet's files name no runtime.
+    tests: [actions/kube TestDetectRuntime]
+    sources: [versions]
+  - case: crictl is newer than containerd.
+    tests: [actions/node TestOldContainerd]
+    sources: [s61]
+  - case: "Somebody has restarted a component with `docker restart`."
+    tests: [actions/kube/cri TestDocker]
+    sources: [s75]
+  - case: The kubelet has lost track of a static pod, or waits for minutes before it starts it again.
+    tests: [actions/restart TestRestartContainerForgotten]
+    sources: [s64]
+  - case: An API server does not tell its health.
+    tests: [actions/node TestHealthWithoutAnonymous]
+    sources: [s63]
+  - case: The components are systemd units, not static pods.
+    tests: [actions/kube TestUnits]
+    sources: []
+  - case: A host has certificates, but no component that uses them.
+    tests: [actions/restart TestNoComponentUsesTheCertificates]
+    sources: []
+
+  # Certificates that are only in memory
+  - case: kube-apiserver's certificate for its own clients expires.
+    tests: [cmd/certbook TestDemo]
+    sources: [versions]
+  - case: An API server with such an expired certificate stays ready.
+    tests: [actions/restart TestLoopbackHealth]
+    sources: [versions]
+  - case: Aggregated API servers, such as metrics-server, have such a certificate too.
+    tests: [actions/certs TestCheckExpiryMemory]
+    sources: [s35]
+  - case: The controller manager and the scheduler serve a certificate of 365 days from memory.
+    tests: [actions/certs TestCheckExpiryMemory]
+    sources: [s34]
+
+  # Certificates that kubeadm does not know
+  - case: The API server serves certificates from elsewhere.
+    tests: [cmd/certbook TestTrapServedFromElsewhere, actions/kube TestSNICertificates]
+    sources: [s37]
+  - case: "`/etc/kubernetes` has other kubeconfigs, such as `konnectivity-server.conf`."
+    tests: [actions/kube TestOtherKubeconfigs]
+    sources: [s40]
+  - case: Only a configuration file names a certificate.
+    tests: [actions/kube TestConfigurations]
+    sources: [s41]
+  - case: A certificate from elsewhere lives only for a day or a week.
+    tests: [actions/kube TestShortLivedElsewhere]
+    sources: []
+  - case: A certificate that has nothing to do with the run has expired.
+    tests: [cmd/certbook TestTrapKubeletServing]
+    sources: [s38]
+
+  # etcd and its quorum
+  - case: etcd loses its quorum during a renewal.
+    tests: [lab/e2e TestMemberDown]
+    sources: [s9]
+  - case: etcd is external, and kubeadm skips the API servers' client certificate.
+    tests: [actions/kube TestExternalEtcd]
+    sources: [s12]
+  - case: etcd is a systemd unit, as with Kubespray and KubeKey.
+    tests: [actions/kube TestEtcdUnit]
+    sources: [s39]
+  - case: etcd is older than 3.4, as with kubeadm 1.15 and 1.16.
+    tests: [actions/kube TestOldEtcdctl]
+    sources: [s76]
+  - case: A Secret has a copy of etcd's client certificate.
+    tests: [actions/gate TestSecretsLeaveOnlyCertificates]
+    sources: [s43]
+  - case: A network plug-in has hard links to the API server's certificate and key for etcd.
+    tests: [actions/internal/issue TestHardLinksAreRenewedAndRestored]
+    sources: []
+  - case: Workers have a copy of etcd's client certificate.
+    tests: [actions/kube TestWorkerLayout]
+    sources: [s65]
+  - case: A master no longer exists.
+    tests: [cmd/certbook/advice TestNextWithLostMaster]
+    sources: [s9]
+  - case: Two of three masters are lost.
+    tests: [actions/restart TestLostQuorum]
+    sources: [s9, s56]
+  - case: A member was removed from etcd while its host was away, or is a learner.
+    tests: [actions/node TestLostMembers]
+    sources: [s57]
+
+  # Workers
+  - case: The workers' certificates have expired during an outage of the control plane.
+    tests: [actions/gate TestCheckCluster]
+    sources: [s45, s5, s52]
+  - case: A node asks for the certificate of another node.
+    tests: [actions/kube TestNodeRequestIdentity]
+    sources: [s53]
+  - case: The API shows a node as ready that has been down for weeks.
+    tests: [actions/gate TestCheckCluster]
+    sources: [s54, s55]
+  - case: Kubelets wait for a certificate that somebody has to approve.
+    tests: [actions/gate TestCheckCluster]
+    sources: [s26]
+  - case: A kubeconfig that you create for a lost worker leads to one master.
+    tests: [actions/kube TestNodeCommands]
+    sources: [versions]
+  - case: The cluster's version is unknown, because its images have no tags.
+    tests: [actions/kube TestNodeCommands]
+    sources: [versions]
+
+  # Files and backups
+  - case: The backup is useless.
+    tests: [actions/files TestBackupDir]
+    sources: [s4]
+  - case: Old copies of etcd's data fill the backup.
+    tests: [actions/files TestBackupDirGrowingFile]
+    sources: [s58]
+  - case: "An audit log below `/etc/kubernetes` grows while it is copied."
+    tests: [actions/files TestBackupDirGrowingFile]
+    sources: []
+  - case: Owners, modes, SELinux labels, attributes or links are lost.
+    tests: [cmd/certbook TestTrapLinks]
+    sources: [s25]
+  - case: "The certificates are not in `/etc/kubernetes/pki`."
+    tests: [cmd/certbook TestTrapCertificatesDir]
+    sources: [s25]
+  - case: "Certificates were made immutable with `chattr +i`."
+    tests: [cmd/certbook TestTrapImmutableFile]
+    sources: []
+  - case: The disk is full, or becomes read-only.
+    tests: [cmd/certbook TestTrapsRefused]
+    sources: []
+
+  # Failures during a run
+  - case: A step fails on a master.
+    tests: [cmd/certbook TestTrapNotInUse]
+    sources: []
+  - case: A container never comes back, or is unhealthy afterwards.
+    tests: [actions/restart TestRestartContainerGone]
+    sources: []
+  - case: A retry renews everything again.
+    tests: [engine TestRetryDoesNotApplyWhatIsDone]
+    sources: [s3]
+  - case: The host is paused, or the connection is lost.
+    tests: [engine/host TestKeepAlive]
+    sources: []
+  - case: The controller dies while a manifest is moved away.
+    tests: [actions/restart TestArm]
+    sources: []
+  - case: A successful renewal has to be undone.
+    tests: [cmd/certbook TestRollbackRefuses]
+    sources: []
+
+  # Connections and sudo
+  - case: A host accepts connections, and never answers.
+    tests: [engine/host TestHostStopsWhileConnecting]
+    sources: []
+  - case: "`~/.ssh/config` trusts every host."
+    tests: [engine/host TestConfigurationDoesNotTrust]
+    sources: [s79]
+  - case: "sudo needs a password or a terminal, or sets another `PATH`."
+    tests: [engine/host TestEachShell]
+    sources: [s32]
+  - case: sudo starts to ask for a password during a run.
+    tests: [engine/host TestSudoStartsToAsk]
+    sources: [s33]
+  - case: sudo asks in German or Japanese, or is sudo-rs.
+    tests: [engine/host TestSudoLanguages]
+    sources: [s33]
+  - case: The environment names a proxy that cannot reach the API server.
+    tests: [actions/node TestUnproxiedKubectl]
+    sources: [s59]
+  - case: A channel for notifications is down, or refuses a long message.
+    tests: [engine/notify TestOutbox]
+    sources: [s82]
+
+  # Old and unusual hosts
+  - case: The tools of an old distribution lack an option.
+    tests: [lab/rules TestShellScriptsSuitOldHosts]
+    sources: [s71]
+  - case: "An old `sync` writes out all file systems, and one of them hangs."
+    tests: [engine/host TestLockWithoutSignOfLife]
+    sources: [s78]
+  - case: systemd is older than 232, and has no ID for each start of a unit.
+    tests: [actions/restart TestUnitsOldSystemd]
+    sources: [s72]
+  - case: The timer is installed on RHEL 7 or 8.
+    tests: [engine/timer TestTimesOnOldSystemd]
+    sources: [s81]
+  - case: openssl 1.0.2 of CentOS 7 makes ECDSA keys that cannot be read.
+    tests: [actions/kube TestRequestKeyArgs]
+    sources: [s77]
+  - case: The value of a kubelet's flag is in quotes.
+    tests: [actions/kube TestEnvironmentArgs]
+    sources: [s73]
+  - case: "An image tag has `_` for the `+` of a vendor's version."
+    tests: [actions/kube TestManifestVersion]
+    sources: [s74]
+
+docs/ssh.md:
+  - case: wrong user or key
+    tests: [cmd/certbook TestMistakesWithHosts/wrong user]
+  - case: the user may not use sudo
+    tests: [cmd/certbook TestMistakesWithHosts/no sudo]
+  - case: sudo needs a password
+    tests: [cmd/certbook TestMistakesWithHosts/password wanted]
+  - case: the host is new to this machine
+    tests: [cmd/certbook TestMistakesWithHosts/host key unknown]
+  - case: the host was reinstalled
+    tests: [cmd/certbook TestMistakesWithHosts/host key changed]
+  - case: sshd uses another port
+    tests: [cmd/certbook TestMistakesWithHosts/port closed]
+  - case: a typo in a host's name
+    tests: [cmd/certbook TestMistakesWithHosts/name that does not resolve]
+  - case: kubeadm is missing
+    tests: [cmd/certbook TestMistakesWithMasters/kubeadm missing]
+  - case: started on a machine that is not a master
+    tests: [actions/ping TestReached/no node]
+  - case: the masters belong to k3s, RKE2, k0s or MicroK8s
+    tests: [actions/node TestOtherCluster]
+  - case: a wrong clock
+    tests: [actions/ping TestReached/clock]
+  - case: no group plainly means the masters
+    tests: [cmd/certbook/testdata/script/mistakes.txtar]
+  - case: another file as inventory, playbook or overlay
+    tests: [cmd/certbook/testdata/script/mistakes.txtar]
+  - case: a typo in a step, variable, host or playbook
+    tests: [cmd/certbook/testdata/script/mistakes.txtar]
+  - case: no terminal, as in a cron job
+    tests: [cmd/certbook/testdata/script/mistakes.txtar]
+  - case: nothing is due
+    tests: [cmd/certbook TestMistakesWithMasters/nothing due]
+  - case: the disk is full
+    tests: [cmd/certbook TestMistakesWithMasters/full disk]
+  - case: the CA has expired
+    tests: [cmd/certbook TestMistakesWithMasters/expired CA]
+  - case: two runs at once
+    tests: [cmd/certbook/testdata/script/locks.txtar]
+  - case: the API server is down
+    tests: [actions/gate TestHealthGate, engine/report TestPlanWithoutAPI, lab/e2e TestServerDown]
+
+docs/alternatives.md:
+  - case: renews all certificates of a master, with etcd's
+    tests: [cmd/certbook TestShippedPlaybooksWithRealKubeadm]
+  - case: renews all masters with one command
+    tests: [lab/e2e TestRenewalUnderLoad]
+  - case: renews only what expires soon
+    tests: [lab/e2e TestNothingDue]
+  - case: shows first what it would change
+    tests: [cmd/certbook/testdata/script/plan.txtar]
+  - case: makes a backup
+    tests: [actions/files TestBackupDir]
+  - case: checks etcd and the other API servers before each master
+    tests: [lab/e2e TestMemberDown]
+  - case: restarts only what still uses an old certificate
+    tests: [actions/restart TestRestartContainer/only what is older]
+  - case: proves that the new certificates are in use
+    tests: [actions/certs TestVerifyCertsStates]
+  - case: restores the files if something fails
+    tests: [lab/e2e TestUnhealthyAfterRestart]
+  - case: works if everything has expired
+    tests: [lab/e2e TestEverythingExpired]
+  - case: has certificates signed by an external CA
+    tests: [cmd/certbook TestExternalCA]
+  - case: writes a log that shows tampering
+    tests: [cmd/certbook/testdata/script/audit_chain.txtar]
