@@ -187,8 +187,6 @@ func play(t *testing.T, args ...string) result {
 func succeeds(t *testing.T, args ...string) result {
 	t.Helper()
 	r := play(t, args...)
-	requireDone(t, r.code, r.stderr)
-	require.Equal(t, "ok", r.Outcome, r.stderr)
 	found := 0
 	for _, h := range r.Hosts {
 		found += len(h.Findings)
@@ -196,6 +194,8 @@ func succeeds(t *testing.T, args ...string) result {
 			t.Logf("%s: %s: %s", h.Name, f.What, f.Cure)
 		}
 	}
+	requireDone(t, r.code, r.stderr)
+	require.Equal(t, "ok", r.Outcome, r.stderr)
 	require.Equal(t, r.code == attention, found > 0, r.stderr)
 	return r
 }
