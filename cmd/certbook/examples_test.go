@@ -349,9 +349,16 @@ exec "${0%/local/bin/*}/bin/crictl" "$@"`)
 	s.breaks(t, "haproxy", false)
 	require.Equal(t, old, vip())
 
-	// kube-vip does not restart: the master is rolled back, and returns to the load balancer.
-	s.breaks(t, "vip", true)
+	// No new run begins while the master may be out of the load balancer.
 	code, out, calls = run("--set", "change=CHG2")
+	require.Equal(t, 1, code)
+	require.Contains(t, out, "has left these steps at always_after_host undone on m1: return")
+	require.Equal(t, []string{""}, calls)
+
+	// The operator has put it back by hand. Now kube-vip does not restart: the master is rolled back, and
+	// returns to the load balancer.
+	s.breaks(t, "vip", true)
+	code, out, calls = run("--set", "change=CHG2", "--break-lock")
 	require.Equal(t, 1, code)
 	require.Contains(t, out, "m1: restart: kube-vip: ")
 	require.Equal(t, []string{approved, snapshot, drain, ready}, calls)
