@@ -29,8 +29,11 @@ func TestMain(m *testing.M) {
 	}
 	isolate()
 	hosttest.Together(4)
-	testscript.Main(tidy{m}, map[string]func(){"certbook": main, "certbook-mortal": mortal, "certbook-cut": cutShort})
+	testscript.Main(tidy{m}, testPrograms)
 }
+
+// testPrograms are the programs that this test binary can act as. The full tests add some.
+var testPrograms = map[string]func(){"certbook": main, "certbook-mortal": mortal, "certbook-cut": cutShort}
 
 // tidy keeps logs of plans and runs without --run-dir out of the default directory of this
 // machine.
