@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"certbook/engine/host/hosttest"
 	"certbook/lab/binaries"
 	"certbook/lab/kubeadm"
 
@@ -197,4 +198,21 @@ func isForLocalMaster(args []string) bool {
 	fileNamesHosts := strings.HasSuffix(flags.Arg(0), ".json") || isFleet(flags.Arg(0))
 	namesHosts := flags.Changed("inventory") || flags.Changed("root") || fileNamesHosts
 	return readsHosts && !namesHosts
+}
+
+// TestPageMachine checks that the commands of pages see neither the files of this machine nor a way to change its programs.
+func TestPageMachine(t *testing.T) {
+	t.Parallel()
+	hosttest.Needs(t, "root", "bash")
+	m := newPageMachine(t)
+	const script = `
+		test -e /run/page/exports && echo written >/root/file
+		test -e "$0" && echo "the files of the test are visible"
+		test -w /usr/bin && echo "the programs can be changed"
+		ls -A /root /run
+		uname -n`
+	out, err := m.command(t, "/bin/bash", "-c", script, t.TempDir()).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Equal(t, "/root:\nfile\n\n/run:\ncertbook\npage\ncontroller\n", string(out))
+	require.FileExists(t, m.root+"/root/file")
 }
