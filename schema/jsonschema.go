@@ -45,7 +45,7 @@ func JSONSchema(kind string, actions []ActionDoc) ([]byte, error) {
 	if !ok {
 		return nil, display.Errorf("unknown kind of document %q; want %s, %s, %s, %s, %s or %s", kind, KindPlaybook, KindOverlay, KindSteps, KindInventory, KindFleet, KindSecrets)
 	}
-	g := generator{actions: slices.Clone(actions)}
+	g := generator{actions: slices.Clone(actions), names: map[structUse]string{}}
 	slices.SortFunc(g.actions, func(a, b ActionDoc) int { return strings.Compare(a.Name, b.Name) })
 	root := g.object(top)
 	// Editors would repeat a title above the description of every key.

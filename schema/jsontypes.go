@@ -1,9 +1,11 @@
 package schema
 
 import (
+	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -11,7 +13,15 @@ import (
 type generator struct {
 	actions     []ActionDoc
 	definitions members
-	args        bool // inside an action's arguments, where ${...} is allowed
+	args        bool                 // inside an action's arguments, where ${...} is allowed
+	names       map[structUse]string // of the structs that are among the definitions
+}
+
+// structUse identifies the definition of a struct. One type can have two, because arguments accept
+// ${...} in places where the rest of a document does not.
+type structUse struct {
+	t      reflect.Type
+	inArgs bool
 }
 
 const (
@@ -36,8 +46,11 @@ func (g *generator) schemaOf(t reflect.Type) *jsonSchema {
 // acceptsText reports whether a schema accepts any text, and so also ${...}.
 func acceptsText(s *jsonSchema) bool {
 	types, ok := s.Type.([]string)
-	return s.Type == nil && s.Ref == "" && s.AnyOf == nil && s.Enum == nil ||
-		ok && slices.Contains(types, "string") && s.Pattern == ""
+	if ok {
+		return slices.Contains(types, "string") && s.Pattern == ""
+	}
+	hasSubschemas := s.Ref != "" || s.AllOf != nil || s.AnyOf != nil
+	return s.Type == nil && s.Enum == nil && !hasSubschemas
 }
 
 func (g *generator) plain(t reflect.Type) *jsonSchema {
@@ -106,20 +119,41 @@ func (g *generator) stepOrPlace() *jsonSchema {
 	return &jsonSchema{If: isPlace, Then: g.reference(reflect.TypeFor[Place]()), Else: g.reference(reflect.TypeFor[Step]())}
 }
 
-// reference adds a struct's schema to the definitions and returns a reference to it.
-// Structs within an action's arguments are inlined, because their names are not unique.
+// reference returns a reference to a struct's schema, and adds that to the definitions when it is
+// first used. Without it, every action that takes the struct would repeat the schema, and every list
+// would double it.
 func (g *generator) reference(t reflect.Type) *jsonSchema {
-	if g.args {
-		return g.object(t)
-	}
-	name := strings.ToLower(t.Name())
-	if !slices.ContainsFunc(g.definitions, func(m member) bool { return m.name == name }) {
+	use := structUse{t, g.args}
+	if _, defined := g.names[use]; !defined {
+		name := g.unusedName(t)
+		g.names[use] = name // before its fields, which may refer to it
 		at := len(g.definitions)
-		g.definitions = append(g.definitions, member{name: name}) // before its fields, which may refer to it
+		g.definitions = append(g.definitions, member{name: name})
 		object := g.object(t)
 		g.definitions[at].schema = object
 	}
-	return &jsonSchema{Ref: "#/definitions/" + name}
+	return &jsonSchema{Ref: "#/definitions/" + g.names[use]}
+}
+
+// unusedName returns a name for the definition of a struct. The structs in arguments come from many
+// packages, and those of plug-ins have no name, so a number tells them apart where that is needed.
+func (g *generator) unusedName(t reflect.Type) string {
+	base := strings.ToLower(t.Name())
+	if g.args {
+		base = "argument-" + cmp.Or(base, "mapping")
+	}
+	name := base
+	for n := 2; slices.ContainsFunc(g.definitions, func(m member) bool { return m.name == name }); n++ {
+		name = base + "-" + strconv.Itoa(n)
+	}
+	return name
+}
+
+// arguments returns the schema of an action's arguments.
+func (g *generator) arguments(a ActionDoc) *jsonSchema {
+	g.args = true
+	defer func() { g.args = false }()
+	return g.object(a.Args)
 }
 
 // object returns the schema of a struct.
@@ -230,8 +264,7 @@ func (g *generator) perAction(step *jsonSchema) {
 	var names, summaries []string
 	for _, a := range g.actions {
 		names, summaries = append(names, a.Name), append(summaries, a.Summary)
-		inner := generator{args: true}
-		with := inner.object(a.Args)
+		with := g.arguments(a)
 		then := &jsonSchema{Properties: members{
 			{"action", &jsonSchema{Description: a.Summary}},
 			{"with", &jsonSchema{AllOf: []*jsonSchema{{Ref: "#/definitions/with-" + a.Name}}}},
