@@ -32,6 +32,7 @@ need pgrep procps
 need git-shell git
 need systemd-analyze systemd
 need jq jq
+need age age
 need curl curl
 need python3 python3
 need softhsm2-util softhsm2

@@ -91,6 +91,8 @@ func TestSecretsPage(t *testing.T) {
 	text, err := os.ReadFile(in("secrets.yaml"))
 	require.NoError(t, err)
 	sealFile(t, in("secrets.age"), string(text), testRecipient)
+	inventory := "version: 1\nsecrets: secrets.age\nhosts: {m1: {}}\ngroups: {masters: {hosts: [m1]}}\n"
+	require.NoError(t, os.WriteFile(in("inventory.yaml"), []byte(inventory), 0o600))
 	lint := []string{"lint", in("tell.yaml"), "-i", in("inventory.yaml")}
 	code, _, stderr := certbook(t, lint...)
 	require.Zero(t, code, stderr)
@@ -105,7 +107,7 @@ func TestSecretsPage(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, cmd.ParseFlags(rest), command[1])
 	}
-	for _, flag := range regexp.MustCompile("--[a-z-]+").FindAllString(string(page), -1) {
+	for _, flag := range regexp.MustCompile("--[a-z][a-z-]*").FindAllString(string(page), -1) {
 		if flag != "--netrc-file" {
 			require.True(t, understands([]string{"run", flag}) == nil || understands([]string{"plan", flag}) == nil, flag)
 		}

@@ -104,7 +104,7 @@ func table() []row {
 	thenMore := func(steps ...resume.Step) []resume.Step { return append(steps, step("next", change, resume.History{})) }
 
 	return []row{
-		{"Its condition was false.", "It stays skipped.", []example{
+		{"It was skipped, because its condition was false.", "It stays skipped.", []example{
 			{"a change", halfway(step("it", change, ended(resume.Skipped, 10))), nil, resume.Skip},
 			{"a check", halfway(step("it", check, ended(resume.Skipped, 10))), nil, resume.Skip},
 		}},
@@ -115,23 +115,23 @@ func table() []row {
 			{"a harmless command", thenMore(step("it", command, ranHarmlessly(10))), nil, resume.Skip},
 		}},
 		{
-			"A check, query, wait, question or `GET` has finished.",
+			"A check has passed.",
 			"It runs again, and stops the run if it fails now. Expressions still see its first result.",
 			[]example{{"a check", halfway(step("it", check, ended(resume.OK, 10))), nil, resume.Recheck}},
 		},
-		{"A change has failed, was cut off or was reverted.", "It does what is left.", []example{
+		{"A change has failed, was cut off or was rolled back.", "It looks at the host, and does what is left.", []example{
 			{"failed", thenMore(step("it", change, failed(10))), nil, resume.Rerun},
 			{"cut off", thenMore(step("it", change, cutOff(10))), nil, resume.Rerun},
 			{"reverted", halfway(step("it", change, reverted(changed(10), 60))), nil, resume.Run},
 			{"half reverted", thenMore(step("it", change, revertFailed(changed(10), 60))), nil, resume.Rerun},
 		}},
-		{"A command has failed or was undone.", "It runs again.", []example{
+		{"A command has failed, or a rollback has undone it.", "It runs again.", []example{
 			{"failed", thenMore(step("it", command, failed(10))), nil, resume.Rerun},
 			{"undone", halfway(step("it", command, reverted(changed(10), 60))), nil, resume.Run},
 		}},
 		{
 			"A command has finished, and a rollback could not undo it.",
-			"It runs again only if it reads the result of a step that was reverted.",
+			"It does not run again, unless it uses the result of a step that was rolled back.",
 			[]example{
 				{"it reads nothing", thenMore(revertedInput, step("it", command, changed(10))), nil, resume.Skip},
 				{"it reads that step", thenMore(revertedInput, step("it", reading("input", command), changed(10))), nil, resume.Rerun},
@@ -139,7 +139,7 @@ func table() []row {
 		},
 		{
 			"A command was cut off, or its `undo` has failed.",
-			"[You decide](#what-only-you-can-decide), unless it is `harmless` or has `creates`.",
+			"[You decide](#what-only-you-can-decide), unless the command is [safe to repeat](#commands-that-are-safe-to-repeat).",
 			[]example{
 				{"cut off", thenMore(step("it", command, cutOff(10))), nil, resume.AskUser},
 				{"its undo has failed", thenMore(step("it", command, revertFailed(changed(10), 30))), nil, resume.AskUser},
@@ -161,8 +161,8 @@ func table() []row {
 			{"something else", halfway(step("it", change, changed(10, file))), cleanUp(node), resume.Skip},
 		}},
 		{
-			"`postpone` has let the host pass.",
-			"It does not stop a host that is half done, even if the maintenance window has closed.",
+			"A maintenance window or `postpone` has let the host pass.",
+			"The host is finished, even if the window has closed since.",
 			// The step runs only to warn. The engine ignores its postponement because of PlayDecision.HasChanges.
 			[]example{{"a window", halfway(step("it", window, ended(resume.OK, 10))), nil, resume.Run}},
 		},
