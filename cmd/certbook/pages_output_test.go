@@ -25,6 +25,7 @@ var (
 	// hours and days are not among them, because the certificates of a sandbox are made when it starts.
 	changingValue = regexp.MustCompile(strings.Join([]string{
 		runIDForm,
+		`\b\d\d? ` + monthForm + ` \d{4}, some until \d\d? ` + monthForm + ` \d{4}`, // A run may pass midnight.
 		`\b` + dayForm + `\d{4}-\d\d-\d\d([T ]` + clockForm + `)?`,
 		`\b` + dayForm + `\d\d? ` + monthForm + `\b( \d{4})?(,? ` + clockForm + `)?`,
 		`\b` + monthForm + ` (\d\d? \d\d:\d\d:\d\d )?\d{4}\b`, // A month, or a time as openssl prints it.
@@ -110,6 +111,7 @@ func TestComparisonOfOutput(t *testing.T) {
 		{"renew apiserver, ...: due", "renew apiserver, etcd-peer: due"},
 		{"in 8 days (4 Jan 2027, 07:42 UTC)", "in 8 days (13\nMar, 23:00 UTC)"},
 		{"until 26 Dec 2027, expires 2027-01-04", "until 1 Mar 2029, expires 2028-02-29"},
+		{"valid until 26 Dec 2027", "valid until 31 Dec 2027, some until 1 Jan 2028"},
 		{"opens on Fri 2026-01-09 22:00 CET", "opens on Fri 2026-07-10 22:00 CEST"},
 		{"notAfter=Dec 26 15:42:14 2027 GMT", "notAfter=Jan  2 01:00:00 2028 GMT"},
 		{"ok in 15s, 12ms, 1s", "ok in 3m, 1.5s, 1h2m"},
