@@ -194,7 +194,7 @@ func (s *PlannedStep) onlyReadsOwnHost() bool {
 	if involvesOtherHosts || s.items != nil || s.own != nil {
 		return false
 	}
-	for _, bound := range s.hosts {
+	for _, bound := range s.bounds() {
 		if bound.effect != Reads || bound.when != nil {
 			return false
 		}
