@@ -8,6 +8,8 @@ package actions
 
 import (
 	"context"
+	"reflect"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,6 +32,7 @@ import (
 	"certbook/actions/restart"
 	"certbook/actions/undo"
 	"certbook/engine"
+	"certbook/schema"
 )
 
 // Context is what actions need from the controller.
@@ -154,4 +157,14 @@ var builtIn = sync.OnceValue(func() engine.Registry { return Registry(Context{})
 func NeedRoot(action string) bool {
 	spec, known := builtIn()[action]
 	return known && spec.Scope != engine.ScopeAnyHost
+}
+
+// RoleOf returns the role of an action. Programs of the user have none.
+func RoleOf(action string) engine.Role { return builtIn()[action].Role }
+
+// TakesOtherCertificates reports whether an action has an argument for the variable other_certificates.
+func TakesOtherCertificates(action string) bool {
+	spec, known := builtIn()[action]
+	isList := func(f schema.Field) bool { return f.Type == reflect.TypeFor[othercerts.Others]() && f.Name == "others" }
+	return known && slices.ContainsFunc(schema.Fields(spec.Arguments()), isList)
 }

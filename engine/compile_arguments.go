@@ -15,115 +15,193 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// arguments evaluates what is known at compile time and decodes the result into a
-// temporary action, which finds all errors in names and types.
-func (b *builder) arguments(p *PlannedStep, at schema.Pos, host PlannedHost, in language.Scope, out *boundStep) {
-	r := argumentReader{builder: b, step: p, host: host, in: in, out: out,
-		values: b.values(host), future: map[*yaml.Node]reflect.Type{}}
-	known := make(map[string]schema.Value, len(p.args))
-	before := b.d.Len()
-	for _, r.argument = range slices.Sorted(maps.Keys(p.args)) {
-		value := language.Interpolate(p.args[r.argument], r.evaluate, r.later, &b.d)
-		if err := b.budget.Spend(1 + language.TextSize(value.Node)/64); err != nil {
-			b.d.Add(p.pos, "%v", err)
+// The arguments of a step are decoded into its action twice. The compiler does it with the values that are known
+// before the run, only to find errors. Just before the step runs, [PlannedStep.action] does it with all values.
+
+// argumentsWithDefaults returns the arguments of a step as they are written, and the defaults of the others.
+func (b *builder) argumentsWithDefaults(step schema.Step, spec Spec) map[string]schema.Value {
+	step = b.withoutFormerArguments(step) // This is not cached, because every compilation needs its warnings.
+	args, known := b.memo.arguments[step.ID.Value]
+	if !known {
+		args = withDefaults(step, spec)
+		b.memo.arguments[step.ID.Value] = args
+	}
+	return args
+}
+
+// withoutFormerArguments returns a step without the arguments that only an earlier release had, and warns of them.
+func (b *builder) withoutFormerArguments(step schema.Step) schema.Step {
+	for name, former := range schema.FormerNames(schema.ArgumentName, step.Action.Value) {
+		value, given := step.With[name]
+		if !given {
+			continue
+		}
+		b.warn(former.Warning(value.Pos()))
+		// The variables in the argument still count as read. Otherwise setting them would become an error.
+		for _, use := range variableUse.FindAllStringSubmatch(value.Node.Value, -1) {
+			b.readVars[use[1]] = true
+		}
+		step.With = maps.Clone(step.With)
+		delete(step.With, name)
+	}
+	return step
+}
+
+// withDefaults returns a step's arguments, with the action's defaults for those that are missing or null.
+func withDefaults(step schema.Step, spec Spec) map[string]schema.Value {
+	args := map[string]schema.Value{}
+	for name, value := range step.With {
+		if !value.IsNull() {
+			args[name] = value
+		}
+	}
+	pos := step.Action.Pos // A default is in no document, so errors in it point at the name of the action.
+	atAction := &yaml.Node{Line: pos.Line, Column: pos.Column}
+	for _, field := range schema.Fields(spec.Arguments()) {
+		if _, given := args[field.Name]; !given && field.Default != "" {
+			args[field.Name] = schema.Value{Node: field.DefaultNode(atAction), Source: pos.Source}
+		}
+	}
+	return args
+}
+
+// checkArguments compiles the expressions in the arguments of a step into bound. It decodes the arguments into a
+// temporary action, which finds all errors in names and types, and tells what the step does with these arguments.
+func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host PlannedHost, scope language.Scope, bound *boundStep) {
+	ev := argumentEvaluator{
+		builder:  b,
+		step:     step,
+		host:     host,
+		scope:    scope,
+		bound:    bound,
+		values:   b.valuesBeforeRun(host),
+		deferred: map[*yaml.Node]reflect.Type{},
+	}
+	errsBefore := b.errs.Len()
+	args := make(map[string]schema.Value, len(step.args))
+	for _, name := range slices.Sorted(maps.Keys(step.args)) {
+		ev.argument = name
+		args[name] = language.Interpolate(step.args[name], ev.evaluate, ev.deferValue, &b.errs)
+		if !b.spend(costOfValue(args[name]), step.pos) {
 			return
 		}
-		known[r.argument] = value
 	}
-	decoder := schema.Decoder{Deferred: func(n *yaml.Node) (reflect.Type, bool) { t, ok := r.future[n]; return t, ok }}
-	action := p.spec.New(Workspace{})
-	decoder.Arguments(known, at, argumentsOf(action))
-	out.effect = p.spec.effect(action)
+
+	decoder := schema.Decoder{Deferred: ev.deferredType}
+	action := step.spec.New(Workspace{})
+	decoder.Arguments(args, pos, argumentsOf(action))
+	bound.effect = step.spec.effect(action)
 	if repeater, ok := action.(Repeater); ok {
-		out.repeat = repeater.Repeat()
+		bound.repeat = repeater.Repeat()
 	}
-	if decoder.Empty() && len(r.future) == 0 && b.d.Len() == before {
-		if v, ok := action.(Validator); ok {
-			if err := v.Validate(); err != nil {
-				decoder.Add(p.pos, "step %q: %v", p.ID, err)
-			}
+	hasNoErrors := decoder.Empty() && b.errs.Len() == errsBefore
+	if hasNoErrors && len(ev.deferred) == 0 { // Validate would mistake a deferred value for a missing one.
+		if err := validate(action); err != nil {
+			decoder.Add(step.pos, "step %q: %v", step.ID, err)
 		}
 	}
-	b.d.Append(&decoder.Diagnostics)
+	b.errs.Append(&decoder.Diagnostics)
 }
 
-// argumentReader evaluates the expressions in the arguments of a step for one host.
-type argumentReader struct {
+// validate checks the action's own rules for its arguments, if it has any.
+func validate(action Action) error {
+	if validator, ok := action.(Validator); ok {
+		return validator.Validate()
+	}
+	return nil
+}
+
+// argumentEvaluator evaluates the expressions in the arguments of a step for one host, before the run. A value
+// that it cannot compute yet is deferred: only its type is checked.
+type argumentEvaluator struct {
 	*builder
-	step     *PlannedStep
-	host     PlannedHost
-	in       language.Scope
-	out      *boundStep
-	values   map[string]any
-	argument string                      // the current one
-	pending  *language.Expression        // the last expression, if its type is known, but not its value
-	future   map[*yaml.Node]reflect.Type // the types of values that are only known during the run; nil if unknown
+	step   *PlannedStep
+	host   PlannedHost
+	scope  language.Scope
+	bound  *boundStep
+	values map[string]any
+
+	argument string                      // the name of the argument that is being evaluated
+	lastType reflect.Type                // the type of the latest expression; nil if it is unknown
+	deferred map[*yaml.Node]reflect.Type // the deferred values with their types, which are nil if unknown
 }
 
-// evaluate returns the value of an expression. ok is false if there was an error, or if the
-// value is only known during the run.
-func (r *argumentReader) evaluate(code string, at language.Places) (value any, ok bool) {
-	e := r.expression(code, at, r.in)
-	r.pending = e
+// evaluate returns the value of an expression. ok is false after an error, or if only the run knows the value.
+func (ev *argumentEvaluator) evaluate(code string, at language.Places) (value any, ok bool) {
+	ev.lastType = nil
+	e := ev.compileExpression(code, at, ev.scope)
 	if e == nil {
 		return nil, false
 	}
-	r.out.exprs[code] = e
-	if e.Secret != "" {
-		if allowed := secretArguments(r.step.spec); !allowed[r.argument] {
-			r.d.Add(at(0), "%s", secretMisuse(r.argument, e.Secret, r.step.Action, allowed))
-			r.pending = nil // its type does not matter
-			return nil, false
-		}
-		name := cmp.Or(r.step.On, r.host.Name)
-		if h, ok := r.plan.Hosts[name]; ok { // not the controller
-			h.GetsSecret = true
-			r.plan.Hosts[name] = h
-		}
+	ev.bound.exprs[code] = e
+	if e.Secret != "" && !ev.acceptSecret(e, at(0)) {
+		return nil, false
 	}
+	if e.Static() && !ev.host.hasValuesFor(e) { // Without the values of its variables, even its type is unknown.
+		return nil, false
+	}
+	ev.lastType = e.Type
 	if !e.Static() {
 		return nil, false
 	}
-	if len(e.Unknown) > 0 || slices.ContainsFunc(e.Vars, func(name string) bool { return r.host.invalid[name] }) {
-		r.pending = nil // its type is unknown
-		return nil, false
-	}
-	v, err := r.budget.Evaluate(e, r.values)
+	value, err := ev.budget.Evaluate(e, ev.values)
 	if err != nil {
-		r.d.Add(at(0), "expression %q: %s", code, language.Reason(err))
+		ev.errs.Add(at(0), "expression %q: %s", code, language.Reason(err))
 		return nil, false
 	}
 	if e.Secret != "" {
-		r.plan.secrets.add(v)
+		ev.plan.secrets.add(value)
 	}
-	// A text that reads the host is usually another one on each host, so comparing it would be wasted.
-	if _, isText := v.(string); e.PerHost() && !isText {
-		r.out.hostValues = append(r.out.hostValues, evaluated{e, v})
+	// Other hosts can share the step if they get the same value. A text that reads the host usually differs on
+	// each host, so comparing it would be a waste of time.
+	if _, isText := value.(string); e.PerHost() && !isText {
+		ev.bound.hostValues = append(ev.bound.hostValues, evaluatedExpression{e, value})
 	}
-	return v, true
+	return value, true
 }
 
-// later returns a copy of a value that is only known during the run, and records its type.
-func (r *argumentReader) later(v schema.Value) *yaml.Node {
-	n := *v.Node
-	var t reflect.Type
-	switch pieces, open := language.Split(v.Node.Value); {
-	case open >= 0: // reported
-	case len(pieces) != 1:
-		t = reflect.TypeFor[string]()
-	case r.pending != nil:
-		t = r.pending.Type
+// acceptSecret reports whether the current argument may hold the secret that an expression reads. If so, it
+// records which host gets the secret; otherwise it reports an error.
+func (ev *argumentEvaluator) acceptSecret(e *language.Expression, pos schema.Pos) bool {
+	if allowed := secretArguments(ev.step.spec); !allowed[ev.argument] {
+		ev.errs.Add(pos, "%s", secretMisuse(ev.argument, e.Secret, ev.step.Action, allowed))
+		return false
 	}
-	r.future[&n] = t
-	return &n
+	machine := cmp.Or(ev.step.On, ev.host.Name)
+	if host, isHost := ev.plan.Hosts[machine]; isHost { // The controller is no host.
+		host.GetsSecret = true
+		ev.plan.Hosts[machine] = host
+	}
+	return true
+}
+
+// deferValue returns a placeholder for a value that evaluate could not compute, and records its type.
+func (ev *argumentEvaluator) deferValue(value schema.Value) *yaml.Node {
+	placeholder := *value.Node
+	pieces, unclosedAt := language.Split(value.Node.Value)
+	switch {
+	case unclosedAt >= 0: // The missing brace was reported, so any type is accepted.
+		ev.deferred[&placeholder] = nil
+	case len(pieces) == 1: // The value is a single expression.
+		ev.deferred[&placeholder] = ev.lastType
+	default:
+		ev.deferred[&placeholder] = reflect.TypeFor[string]()
+	}
+	return &placeholder
+}
+
+// deferredType tells the decoder whether a node is such a placeholder, and of which type.
+func (ev *argumentEvaluator) deferredType(node *yaml.Node) (reflect.Type, bool) {
+	valueType, isDeferred := ev.deferred[node]
+	return valueType, isDeferred
 }
 
 // secretArguments returns the names of the arguments that may hold a secret.
 func secretArguments(spec Spec) map[string]bool {
 	names := map[string]bool{}
-	for _, f := range schema.Fields(spec.Arguments()) {
-		if f.Secret {
-			names[f.Name] = true
+	for _, field := range schema.Fields(spec.Arguments()) {
+		if field.Secret {
+			names[field.Name] = true
 		}
 	}
 	return names
@@ -131,71 +209,67 @@ func secretArguments(spec Spec) map[string]bool {
 
 // secretMisuse explains why an argument must not hold a secret, and what to do instead.
 func secretMisuse(argument, secret, action string, allowed map[string]bool) string {
-	text := fmt.Sprintf("%s: %s is secret, but this argument would show it to other users of the host, on the terminal or in the log", argument, secret)
+	text := fmt.Sprintf("%s: %s is secret, but this argument would show it to other users of the host, on the terminal or in the log",
+		argument, secret)
 	if len(allowed) == 0 {
 		return text + display.Message("; no argument of %s may hold a secret; write it to a file on the host with a write-file step", action)
 	}
-	return text + fmt.Sprintf("; pass it with %s, or in a file on the host that an earlier step has written that way", strings.Join(slices.Sorted(maps.Keys(allowed)), " or "))
+	names := strings.Join(slices.Sorted(maps.Keys(allowed)), " or ")
+	return text + fmt.Sprintf("; pass it with %s, or in a file on the host that an earlier step has written that way", names)
 }
 
-// withDefaults returns a step's arguments, with the action's defaults for those that
-// are not set.
-func withDefaults(s schema.Step, spec Spec) map[string]schema.Value {
-	args := map[string]schema.Value{}
-	for name, v := range s.With {
-		if !v.IsNull() {
-			args[name] = v
-		}
-	}
-	near := &yaml.Node{Line: s.Action.Pos.Line, Column: s.Action.Pos.Column}
-	for _, f := range schema.Fields(spec.Arguments()) {
-		if _, given := args[f.Name]; f.Default != "" && !given {
-			args[f.Name] = schema.Value{Node: f.DefaultNode(near), Source: s.Action.Pos.Source}
-		}
-	}
-	return args
-}
+// errorExplainer returns the error of an expression together with its likely cause.
+type errorExplainer func(*language.Expression, error) error
 
-// action returns the step's action for a host, with arguments evaluated in env. Secrets
-// that the arguments contain are added to hidden.
-func (s *PlannedStep) action(run, host string, env map[string]any, hidden *secrets, explain func(*language.Expression, error) error) (Action, error) {
+// action returns the step's action for a host during a run. env has what its expressions read. The secrets in
+// its arguments are added to known, so that events lose them.
+func (s *PlannedStep) action(run, host string, env map[string]any, known *secrets, explain errorExplainer) (Action, error) {
 	bound := s.bound(host)
-	var d schema.Decoder
-	var failure error
-	args := map[string]schema.Value{}
 	secretArgs := secretArguments(s.spec)
+	keepAsWritten := func(value schema.Value) *yaml.Node { return value.Node }
+	var decoder schema.Decoder
+	var firstErr error
+	args := map[string]schema.Value{}
 	for _, name := range slices.Sorted(maps.Keys(s.args)) {
-		v := s.args[name]
-		args[name] = language.Interpolate(v, func(code string, _ language.Places) (any, bool) {
+		evaluate := func(code string, _ language.Places) (any, bool) {
 			e := bound.exprs[code]
-			v, err := e.Eval(env)
-			if err == nil && v == nil && len(e.Requires) > 0 {
-				err = fmt.Errorf("%s: %q has no value", e.Pos, e.Text)
-			}
+			value, err := evaluateRequired(e, env)
+			// The compiler cannot know that the output of a command contains a secret.
+			mayLeak := !e.Static() && !secretArgs[name]
 			switch {
 			case e.Secret != "":
-				hidden.add(v)
-			case err == nil && !e.Static() && !secretArgs[name] && hidden.contains(v): // a command has printed it
+				known.add(value)
+			case err == nil && mayLeak && known.contains(value):
 				err = fmt.Errorf("arguments: %s", secretMisuse(name, fmt.Sprintf("the value of %q", code), s.Action, secretArgs))
 			}
-			if err != nil && failure == nil {
-				failure = explain(e, err)
+			if err != nil && firstErr == nil {
+				firstErr = explain(e, err)
 			}
-			return v, true
-		}, func(v schema.Value) *yaml.Node { return v.Node }, &d.Diagnostics)
+			return value, true
+		}
+		args[name] = language.Interpolate(s.args[name], evaluate, keepAsWritten, &decoder.Diagnostics)
 	}
-	if failure != nil {
-		return nil, failure
+	if firstErr != nil {
+		return nil, firstErr
 	}
-	action := s.spec.New(Workspace{Run: run, Step: s.workspace, On: s.On, secrets: hidden})
-	d.Arguments(args, s.pos, argumentsOf(action))
-	if err := d.Err(); err != nil {
+	action := s.spec.New(Workspace{Run: run, Step: s.workspace, On: s.On, secrets: known})
+	decoder.Arguments(args, s.pos, argumentsOf(action))
+	err := decoder.Err()
+	if err == nil {
+		err = validate(action)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("arguments: %v", err)
 	}
-	if v, ok := action.(Validator); ok {
-		if err := v.Validate(); err != nil {
-			return nil, fmt.Errorf("arguments: %v", err)
-		}
-	}
 	return action, nil
+}
+
+// evaluateRequired evaluates an expression in an argument. A missing output of a step is an error, because the
+// action would otherwise run with an empty argument.
+func evaluateRequired(e *language.Expression, env map[string]any) (any, error) {
+	value, err := e.Eval(env)
+	if err == nil && value == nil && len(e.Requires) > 0 {
+		err = fmt.Errorf("%s: %q has no value", e.Pos, e.Text)
+	}
+	return value, err
 }

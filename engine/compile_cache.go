@@ -20,36 +20,37 @@ import (
 //
 // The zero value is empty. Compilations with the same Cache take turns.
 type Cache struct {
-	mu      sync.Mutex
-	budget  language.Budget
-	numbers map[variableValue]int
-	memos   map[string]*memo
+	mu    sync.Mutex
+	memos map[string]*memo // by the key that findMemo builds
+
+	// Cached expressions point to the budget, and cached steps contain value IDs. So all compilations must
+	// use the same ones.
+	budget   language.Budget
+	valueIDs map[variableValue]int
 }
 
 // maxMemos limits the memory of a Cache when each inventory comes with other overlays.
 const maxMemos = 100
 
-// memo has what was compiled for the same documents, and for hosts with the same types of variables.
+// memo has what was compiled from the same playbook and overlays, for hosts with the same signatures.
+// Without a Cache, each play gets a new one.
 type memo struct {
-	sources     []*schema.Source // Its key has their addresses, which must not be used again.
-	stepIDs     map[string]bool
-	arguments   map[string]map[string]schema.Value
-	results     map[string]types.Map
-	steps       map[string]sharedStep
+	// sources keeps the documents from being garbage collected. The key of the memo contains their addresses,
+	// so no other document may get one of those.
+	sources []*schema.Source
+
+	stepIDs     map[string]bool                    // the IDs of all steps
+	arguments   map[string]map[string]schema.Value // by step ID, with defaults
+	results     map[string]types.Map               // by step ID
+	steps       map[string]sharedStep              // by step ID
 	expressions map[memoKey]*language.Expression
-	effects     map[*language.Expression]effects
+	usages      map[*language.Expression]expressionUsage
 }
 
-// memoKey identifies an expression in a memo.
+// memoKey identifies an expression in a memo. It needs the step, because a file of steps may be included twice.
 type memoKey struct {
 	step string
 	expressionKey
-}
-
-// effects is what compiling an expression has told the builder.
-type effects struct {
-	readVars map[string]bool
-	warnings []string
 }
 
 func newMemo(sources []*schema.Source) *memo {
@@ -59,35 +60,38 @@ func newMemo(sources []*schema.Source) *memo {
 		results:     map[string]types.Map{},
 		steps:       map[string]sharedStep{},
 		expressions: map[memoKey]*language.Expression{},
-		effects:     map[*language.Expression]effects{},
+		usages:      map[*language.Expression]expressionUsage{},
 	}
 }
 
-// lend gives a builder what all compilations with the cache have in common, until release is called.
+// lend locks the cache for one compilation, until release is called.
 func (c *Cache) lend(b *builder) (release func()) {
 	c.mu.Lock()
 	if c.memos == nil || len(c.memos) > maxMemos {
 		c.memos = map[string]*memo{}
-		c.numbers = map[variableValue]int{}
+		c.valueIDs = map[variableValue]int{}
 	}
 	c.budget.Reset()
 	b.budget = &c.budget
-	b.numbers = c.numbers
+	b.valueIDs = c.valueIDs
 	return c.mu.Unlock
 }
 
-// findMemo returns the memo for the next play. Its key has all that an expression depends on, except its own host.
+// findMemo returns the memo for the next play. Its key has everything that compiling an expression depends on,
+// except the expression's own host.
 func (b *builder) findMemo() *memo {
 	if b.Cache == nil {
 		return newMemo(nil)
 	}
 	sources := []*schema.Source{b.Playbook.Source}
-	for _, o := range b.Overlays {
-		if len(o.Plays)+len(o.Steps)+len(o.Insert) > 0 { // Variables count by their types and values, wherever they are from.
-			sources = append(sources, o.Source)
+	for _, overlay := range b.Overlays {
+		// An overlay that only sets variables is left out, because signatures and value IDs already cover these.
+		changesSteps := len(overlay.Plays)+len(overlay.Steps)+len(overlay.Insert) > 0
+		if changesSteps {
+			sources = append(sources, overlay.Source)
 		}
 	}
-	key := fmt.Sprint(b.Run.Plan, slices.Sorted(maps.Keys(b.secret)), slices.Sorted(maps.Keys(b.signatures)))
+	key := fmt.Sprint(b.Run.Plan, slices.Sorted(maps.Keys(b.secretVars)), slices.Sorted(maps.Keys(b.hostBySignature)))
 	for _, source := range sources {
 		key += fmt.Sprintf(" %p", source)
 	}
@@ -97,29 +101,9 @@ func (b *builder) findMemo() *memo {
 	return b.Cache.memos[key]
 }
 
-// resultTypes returns the types of a step's result.
-func (b *builder) resultTypes(s schema.Step, spec Spec) types.Map {
-	known, ok := b.memo.results[s.ID.Value]
-	if !ok {
-		known = resultTypes(s, spec)
-		b.memo.results[s.ID.Value] = known
-	}
-	return known
-}
-
-// argumentsWithDefaults returns the arguments of a step as they are written, and the defaults of the others.
-func (b *builder) argumentsWithDefaults(s schema.Step, spec Spec) map[string]schema.Value {
-	s = b.withoutFormer(s) // It warns in every compilation.
-	known, ok := b.memo.arguments[s.ID.Value]
-	if !ok {
-		known = withDefaults(s, spec)
-		b.memo.arguments[s.ID.Value] = known
-	}
-	return known
-}
-
-// rememberExpression keeps an expression for other inventories, unless it may name a host of this one.
-func (b *builder) rememberExpression(key memoKey, e *language.Expression, had effects) {
+// cacheExpression keeps an expression for other inventories. It does not keep one that may name a host, as in
+// hosts.m1, because that is an error in an inventory without this host.
+func (b *builder) cacheExpression(key memoKey, e *language.Expression, usage expressionUsage) {
 	if b.Cache == nil {
 		return
 	}
@@ -129,27 +113,27 @@ func (b *builder) rememberExpression(key memoKey, e *language.Expression, had ef
 		}
 	}
 	b.memo.expressions[key] = e
-	b.memo.effects[e] = had
+	b.memo.usages[e] = usage
 }
 
-// rememberStep keeps a step for other inventories, if all its expressions are kept.
-func (b *builder) rememberStep(id string, step sharedStep) {
+// cacheStep keeps a step for other inventories, if all its expressions are kept.
+func (b *builder) cacheStep(id string, step sharedStep) {
 	for _, e := range step.bound.expressions() {
-		if _, kept := b.memo.effects[e]; !kept {
+		if _, isCached := b.memo.usages[e]; !isCached {
 			return
 		}
 	}
 	b.memo.steps[id] = step
 }
 
-// recallStep returns the step of an earlier compilation, if it fits a host.
-func (b *builder) recallStep(id string, host PlannedHost) sharedStep {
-	step := b.memo.steps[id]
-	if !b.fits(step, host) {
-		return sharedStep{}
+// cachedStep returns the step from an earlier compilation, if a host can share it.
+func (b *builder) cachedStep(id string, host PlannedHost) (step sharedStep, ok bool) {
+	step, isCached := b.memo.steps[id]
+	if !isCached || !b.canShare(step, host) {
+		return sharedStep{}, false
 	}
 	for _, e := range step.bound.expressions() {
-		b.noteUse(e, b.memo.effects[e])
+		b.recordUsage(e, b.memo.usages[e])
 	}
-	return step
+	return step, true
 }

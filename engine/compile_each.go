@@ -3,8 +3,8 @@ package engine
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
+	"strconv"
 	"unicode/utf8"
 
 	"certbook/engine/language"
@@ -20,200 +20,185 @@ import (
 // retried, reverted and resumed like any other. Only expressions see them as one step.
 
 const (
-	maxItems = 1000 // of each, on one host
-	itemCost = 100  // of checking a step for an item, in iterations; see language.Budget
+	maxItems          = 1000 // in the list of one step on one host
+	maxItemNameLength = 60   // in characters
+	costOfItem        = 100  // what binding a step for one item takes from the budget
 )
 
-// noItem stands for the item while a step is checked for a host that has none.
+// noItem is the item with which a step is checked on a host whose list is empty.
 type noItem struct{}
 
-// itemsFor returns the steps that a step stands for on a host.
-func (s *PlannedStep) itemsFor(host string) []*PlannedStep {
-	if s.items != nil {
-		return s.items[host]
-	}
-	return []*PlannedStep{s}
-}
-
-// stepsOn returns the steps of lists that a host runs.
-func stepsOn(host string, lists ...[]PlannedStep) []*PlannedStep {
-	var all []*PlannedStep
-	for _, steps := range lists {
-		for i := range steps {
-			all = append(all, steps[i].itemsFor(host)...)
-		}
-	}
-	return all
-}
-
-// bound returns the step for a host.
-func (s *PlannedStep) bound(host string) *boundStep {
-	if own := s.hosts[host]; own != nil {
-		return own
-	}
-	return s.shared
-}
-
-// bounds returns the step for each of its hosts and items, once if it is the same for several.
-func (s *PlannedStep) bounds() []*boundStep {
-	all := slices.Collect(maps.Values(s.hosts))
-	if s.shared != nil {
-		all = append(all, s.shared)
-	}
-	for _, items := range s.items {
-		for _, one := range items {
-			all = append(all, one.bounds()...)
-		}
-	}
-	return all
-}
-
-// unbound returns a copy of the step without hosts.
-func (s *PlannedStep) unbound() *PlannedStep {
-	out := *s
-	out.hosts, out.shared = map[string]*boundStep{}, nil
-	if s.items != nil {
-		out.items = map[string][]*PlannedStep{}
-	}
-	return &out
-}
-
-// bind checks a step for one host, and adds the result to p. It reports whether the budget
-// allows for more.
-func (b *builder) bind(p *PlannedStep, s schema.Step, host PlannedHost) bool {
-	b.stepID = s.ID.Value
-	if s.Each == nil {
-		p.hosts[host.Name] = b.bindOnce(p, s, host)
-		return b.budget.Spend(0) == nil
-	}
-	items, ok := b.items(s, host)
-	if err := b.budget.Spend(itemCost * len(items)); err != nil {
-		b.d.Add(s.ID.Pos, "%v", err)
+// bindItems binds a step with each to one host, and reports whether there is budget left.
+func (b *builder) bindItems(step *PlannedStep, written schema.Step, host PlannedHost) bool {
+	items, ok := b.evaluateItems(written, host)
+	if !b.spend(costOfItem*len(items), written.ID.Pos) {
 		return false
 	}
 	if !ok {
 		return true
 	}
-	signature := host.signature
-	bind := func(item any) *PlannedStep {
-		host.item, host.signature = item, signature+" and "+language.Signature(item)
-		one := *p
-		one.items, one.hosts = nil, map[string]*boundStep{host.Name: b.bindOnce(p, s, host)}
-		return &one
-	}
-	var list []*PlannedStep
+	var steps []*PlannedStep
 	for i, item := range items {
-		one, name := bind(item), itemName(item, i)
-		one.ID, one.workspace = fmt.Sprintf("%s (%s)", p.ID, name), fmt.Sprintf("%s.%d", p.ID, i+1)
-		if p.Name != "" {
-			one.Name = fmt.Sprintf("%s (%s)", p.Name, name)
+		name := itemName(item, i)
+		one := b.stepForItem(step, written, host, item)
+		one.ID = fmt.Sprintf("%s (%s)", step.ID, name)
+		one.workspace = fmt.Sprintf("%s.%d", step.ID, i+1) // The name of an item may not be a valid file name.
+		if step.Name != "" {
+			one.Name = fmt.Sprintf("%s (%s)", step.Name, name)
 		}
-		list = append(list, one)
+		steps = append(steps, one)
 	}
-	if len(items) == 0 || p.Off != "" {
-		one := bind(noItem{})
-		one.Off = cmp.Or(p.Off, "each has no items")
-		one.hosts[host.Name].effect = Reads
-		list = []*PlannedStep{one}
+	if len(items) == 0 || step.Off != "" { // One skipped step tells the log and the report why nothing has run.
+		skipped := b.stepForItem(step, written, host, noItem{})
+		skipped.Off = cmp.Or(step.Off, "each has no items")
+		skipped.hosts[host.Name].effect = Reads
+		steps = []*PlannedStep{skipped}
 	}
-	p.items[host.Name] = list
-	return b.budget.Spend(0) == nil
+	step.items[host.Name] = steps
+	return b.hasBudgetLeft()
 }
 
-// items returns the items of each for a host. ok is false after an error.
-func (b *builder) items(s schema.Step, host PlannedHost) (items []any, ok bool) {
-	in, known, before := b.scope(host), true, b.d.Len()
-	list := language.Interpolate(s.Each.Value, func(code string, at language.Places) (any, bool) {
-		e := b.expression(code, at, in)
-		switch {
-		case e == nil: // reported
-		case e.Secret != "":
-			b.d.Add(at(0), "each: %s is secret, but the log names the items", e.Secret)
-		case slices.ContainsFunc(e.Vars, func(name string) bool { return host.invalid[name] }): // reported
-		case !e.Static():
-			b.d.Add(at(0), "each: %q is only known during the run; the items can depend on vars, host and run", code)
-		default:
-			v, err := b.budget.Evaluate(e, b.values(host))
-			if err != nil {
-				b.d.Add(at(0), "expression %q: %s", code, language.Reason(err))
-			}
-			return v, err == nil
-		}
-		return nil, false
-	}, func(v schema.Value) *yaml.Node { known = false; return v.Node }, &b.d)
-	if !known {
+// stepForItem returns a copy of a step with each that is bound to one host and one item.
+func (b *builder) stepForItem(step *PlannedStep, written schema.Step, host PlannedHost, item any) *PlannedStep {
+	host.item = item
+	host.signature += " and " + language.Signature(item) // Items of different types need different scopes.
+	one := *step
+	one.items = nil
+	one.hosts = map[string]*boundStep{host.Name: b.newBoundStep(step, written, host)}
+	return &one
+}
+
+// evaluateItems returns the items of a step on a host. ok is false after an error.
+func (b *builder) evaluateItems(written schema.Step, host PlannedHost) (items []any, ok bool) {
+	errsBefore := b.errs.Len()
+	scope := b.scope(host)
+	isKnown := true
+	evaluate := func(code string, at language.Places) (any, bool) { return b.evaluateInEach(code, at, scope, host) }
+	onUnknown := func(part schema.Value) *yaml.Node {
+		isKnown = false
+		return part.Node
+	}
+	list := language.Interpolate(written.Each.Value, evaluate, onUnknown, &b.errs)
+	if !isKnown {
 		return nil, false
 	}
-	var d schema.Decoder
-	items, _ = d.Read(list, "list").([]any)
-	b.d.Append(&d.Diagnostics)
+	var decoder schema.Decoder
+	items, _ = decoder.Read(list, "list").([]any)
+	b.errs.Append(&decoder.Diagnostics)
+	b.checkItems(items, list)
+	addMissingKeys(items)
+	return items, b.errs.Len() == errsBefore
+}
+
+// evaluateInEach returns the value of one ${...} in the list of items. ok is false after an error.
+func (b *builder) evaluateInEach(code string, at language.Places, scope language.Scope, host PlannedHost) (value any, ok bool) {
+	e := b.compileExpression(code, at, scope)
+	switch {
+	case e == nil: // The error in the expression was reported.
+	case e.Secret != "":
+		b.errs.Add(at(0), "each: %s is secret, but the log names the items", e.Secret)
+	case host.readsInvalidVariable(e): // Any error in the variable was reported.
+	case !e.Static():
+		b.errs.Add(at(0), "each: %q is only known during the run; the items can depend on vars, host and run", code)
+	default:
+		value, err := b.budget.Evaluate(e, b.valuesBeforeRun(host))
+		if err != nil {
+			b.errs.Add(at(0), "expression %q: %s", code, language.Reason(err))
+		}
+		return value, err == nil
+	}
+	return nil, false
+}
+
+// checkItems reports too many items, empty ones, and those that would get the same step ID. list is what the
+// items were decoded from.
+func (b *builder) checkItems(items []any, list schema.Value) {
 	if len(items) > maxItems {
-		b.d.Add(list.Pos(), "each has %d items; the limit is %d", len(items), maxItems)
+		b.errs.Add(list.Pos(), "each has %d items; the limit is %d", len(items), maxItems)
+		items = items[:maxItems]
 	}
 	written := list.Items()
-	keys, names := map[string]any{}, map[string]bool{}
-	for i, item := range items[:min(len(items), maxItems)] {
-		at, name := written[i].Pos(), itemName(item, i)
+	taken := map[string]bool{}
+	for i, item := range items {
+		name := itemName(item, i)
 		if item == nil {
-			b.d.Add(at, "each: an item is empty")
-		} else if names[name] {
-			b.d.Add(at, "each: two items have the name %q", name)
+			b.errs.Add(written[i].Pos(), "each: an item is empty")
+		} else if taken[name] {
+			b.errs.Add(written[i].Pos(), "each: two items have the name %q", name)
 		}
-		names[name] = true
-		if fields, ok := item.(map[string]any); ok {
-			for key := range fields {
-				keys[key] = nil
+		taken[name] = true
+	}
+}
+
+// addMissingKeys gives all mappings among the items the same keys, with nil for those that were missing. An
+// expression can then read a key that only some items have, as in item.port ?? 443.
+func addMissingKeys(items []any) {
+	allKeys := map[string]bool{}
+	for _, item := range items[:min(len(items), maxItems)] {
+		mapping, _ := item.(map[string]any)
+		for key := range mapping {
+			allKeys[key] = true
+		}
+	}
+	for _, item := range items {
+		mapping, isMapping := item.(map[string]any)
+		if !isMapping {
+			continue
+		}
+		for key := range allKeys {
+			if _, has := mapping[key]; !has {
+				mapping[key] = nil
 			}
 		}
 	}
-	for _, item := range items { // a key that only some items have can be used with ??
-		if fields, ok := item.(map[string]any); ok {
-			for key := range keys {
-				if _, has := fields[key]; !has {
-					fields[key] = nil
-				}
-			}
+}
+
+// itemName returns what the log calls the item with an index. That is the item itself, or the value of its key
+// "name". If this is not fit to be shown, it is the item's number.
+func itemName(item any, index int) string {
+	if mapping, ok := item.(map[string]any); ok {
+		item = mapping["name"]
+	}
+	name, _ := item.(string)
+	if number, ok := item.(int); ok {
+		name = strconv.Itoa(number)
+	}
+	_, secretsFound := schema.Scrub("", name)
+	isShortLine := name == display.Line(name) && utf8.RuneCountInString(name) <= maxItemNameLength
+	if name == "" || !isShortLine || secretsFound > 0 {
+		return fmt.Sprintf("item %d", index+1)
+	}
+	return name
+}
+
+// resultTypes returns the types of a step's result in expressions. With each, every output is a list.
+func (b *builder) resultTypes(step schema.Step, spec Spec) types.Map {
+	result, known := b.memo.results[step.ID.Value]
+	if known {
+		return result
+	}
+	if step.Each != nil {
+		result = language.ListTypes(spec.Outputs)
+	} else {
+		result = language.StepTypes(spec.Outputs)
+	}
+	b.memo.results[step.ID.Value] = result
+	return result
+}
+
+// statusPrecedence orders the statuses of items. A step with each has the first one that any of its items has.
+var statusPrecedence = []Status{
+	StatusFailed, StatusUnreachable, StatusPending, StatusPlanned, StatusChanged, StatusOK, StatusSkipped, StatusNotRun,
+}
+
+// resultOfItems returns the result of a step with each, given those of its items.
+func resultOfItems(items []*stepResult) *stepResult {
+	whole := &stepResult{status: StatusNotRun, items: items}
+	for _, item := range items {
+		if slices.Index(statusPrecedence, item.status) < slices.Index(statusPrecedence, whole.status) {
+			whole.status = item.status
 		}
+		whole.reverted = whole.reverted || item.reverted
 	}
-	return items, b.d.Len() == before
+	return whole
 }
-
-// itemName returns what the log calls item i: the item itself, its name if it is a mapping, or
-// its number if that is no short text.
-func itemName(item any, i int) string {
-	if fields, ok := item.(map[string]any); ok {
-		item = fields["name"]
-	}
-	text, ok := item.(string)
-	if number, isNumber := item.(int); isNumber {
-		text, ok = fmt.Sprint(number), true
-	}
-	_, secrets := schema.Scrub("", text)
-	if !ok || text == "" || text != display.Line(text) || utf8.RuneCountInString(text) > 60 || secrets > 0 {
-		return fmt.Sprintf("item %d", i+1)
-	}
-	return text
-}
-
-// resultTypes returns the types of a step's result.
-func resultTypes(s schema.Step, spec Spec) types.Map {
-	if s.Each != nil {
-		return language.ListTypes(spec.Outputs)
-	}
-	return language.StepTypes(spec.Outputs)
-}
-
-// joined returns the results of all items as that of one step.
-func joined(items []*stepResult) *stepResult {
-	out := &stepResult{status: StatusNotRun, items: items}
-	for _, r := range items {
-		if slices.Index(joinOrder, r.status) < slices.Index(joinOrder, out.status) {
-			out.status = r.status
-		}
-		out.reverted = out.reverted || r.reverted
-	}
-	return out
-}
-
-// joinOrder lists the statuses of items from that which decides about the whole step on.
-var joinOrder = []Status{StatusFailed, StatusUnreachable, StatusPending, StatusPlanned, StatusChanged, StatusOK, StatusSkipped, StatusNotRun}

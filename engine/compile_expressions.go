@@ -12,143 +12,193 @@ import (
 	"github.com/expr-lang/expr/types"
 )
 
-// Expressions are compiled with the names and types that they can use at their place.
+// An expression of a step is type-checked in a scope, which has the names that it may read and their types. The
+// scope only depends on the signature of a host: the names and types of its variables. So an expression is
+// compiled once for each signature, and not for each host.
 
-// expressionKey identifies an expression at its place, for hosts whose variables have
-// the same signature.
+// expressionKey identifies a compiled expression within a play.
 type expressionKey struct {
-	code, form string
-	at         schema.Pos
-	options    int
+	code        string
+	signature   string
+	pos         schema.Pos
+	isCondition bool
 }
 
-// scope returns the names that the expressions of a step may use. They are the same for all
-// hosts whose variables have the same names and types.
+// scope returns the scope of the current step's expressions on a host.
 func (b *builder) scope(host PlannedHost) language.Scope {
-	known, ok := b.scopes[host.signature]
-	if !ok {
-		known = b.newScope(host)
-		b.scopes[host.signature] = known
+	scope, known := b.scopes[host.signature]
+	if !known {
+		scope = b.newScope(host)
+		b.scopes[host.signature] = scope
 	}
-	known.Host = host.Name
-	if at := b.placed[b.stepID]; at != nil {
-		known.Place, known.PlacedIDs = at.opener, at.ids
+	scope.Host = host.Name
+	if placed := b.placed[b.stepID]; placed != nil {
+		scope.Place = placed.opener
+		scope.PlacedIDs = placed.ids
 	}
-	return known
+	return scope
 }
 
-func (b *builder) newScope(h PlannedHost) language.Scope {
-	if b.hostTypes == nil {
-		b.hostTypes = b.allHosts()
+func (b *builder) newScope(host PlannedHost) language.Scope {
+	if b.allHostsType == nil {
+		b.allHostsType = b.typeOfAllHosts()
 	}
 	if b.memo.stepIDs == nil {
 		b.memo.stepIDs = map[string]bool{}
-		for _, s := range b.allSteps {
-			b.memo.stepIDs[s.ID.Value] = true
+		for _, step := range b.allSteps {
+			b.memo.stepIDs[step.ID.Value] = true
 		}
 	}
-	host := h.hostTypes()
-	in := language.Scope{Statuses: Statuses, AllSteps: b.memo.stepIDs, Signature: h.signature, AnyHostVars: b.varNames, Budget: b.budget, Secret: b.secret, OpenEnded: h.openEnded, ReadVars: b.readVars, OtherPlays: b.playVars, Playbook: b.plan.Name, Warn: b.warn, Types: types.Map{
-		"vars": host["vars"], "host": host,
-		"steps": b.previous, "hosts": b.hostTypes, "run": runTypes,
-	}}
+	hostType := host.hostTypes()
+	scope := language.Scope{
+		Types: types.Map{
+			"vars":  hostType["vars"],
+			"host":  hostType,
+			"steps": b.earlierSteps, // This map grows with each step, so the scope stays valid for the whole play.
+			"hosts": b.allHostsType,
+			"run":   runTypes,
+		},
+		AllSteps:    b.memo.stepIDs,
+		Statuses:    Statuses,
+		Secret:      b.secretVars,
+		OpenEnded:   host.openEnded,
+		Budget:      b.budget,
+		Signature:   host.signature,
+		AnyHostVars: b.knownVars,
+		OtherPlays:  b.playOfVar,
+		Playbook:    b.plan.Name,
+	}
 	if b.Facts != nil {
-		in.Types["facts"] = language.TypeOf(reflect.TypeOf(b.Facts))
+		scope.Types["facts"] = language.TypeOf(reflect.TypeOf(b.Facts))
 	}
-	if h.item != nil {
-		in.Types[language.Item] = language.TypeOfValue(h.item)
+	if host.item != nil {
+		scope.Types[language.Item] = language.TypeOfValue(host.item)
 	}
-	return in
+	return scope
 }
 
-// allHosts returns the type of the map of all hosts, with the results of all steps. All
-// hosts share one type: a variable whose type differs between hosts may be anything.
-func (b *builder) allHosts() types.Map {
+// typeOfAllHosts returns the type of "hosts" in expressions. Unlike "steps", it has the results of all steps,
+// because another host may already have run a later one.
+func (b *builder) typeOfAllHosts() types.Map {
 	steps := types.Map{}
-	for _, s := range b.allSteps {
-		if spec, ok := b.specs[s.ID.Value]; ok {
-			steps[s.ID.Value] = b.resultTypes(s, spec)
+	for _, step := range b.allSteps {
+		if spec, known := b.specs[step.ID.Value]; known {
+			steps[step.ID.Value] = b.resultTypes(step, spec)
 		} else {
-			steps[s.ID.Value] = types.Map{types.Extra: types.Any}
+			steps[step.ID.Value] = anyResultType()
 		}
 	}
-	vars, forms := types.Map{}, map[string]string{}
-	for _, h := range b.signatures {
-		for name, v := range h.Vars {
-			form, known := forms[name]
-			if forms[name] = language.Signature(v); known && form != forms[name] {
+	anyHost := types.Map{
+		"name":     types.String,
+		"addr":     types.String,
+		"groups":   types.Array(types.String),
+		"vars":     b.typeOfAnyHostsVariables(),
+		"steps":    steps,
+		"excluded": types.Bool,
+	}
+	hosts := types.Map{types.Extra: anyHost}
+	for name := range b.plan.Hosts {
+		hosts[name] = anyHost
+	}
+	return hosts
+}
+
+// typeOfAnyHostsVariables returns one type for the variables of all hosts. A variable whose type differs
+// between hosts may be anything.
+func (b *builder) typeOfAnyHostsVariables() types.Map {
+	vars := types.Map{}
+	signatures := map[string]string{} // by variable
+	for _, host := range b.hostBySignature {
+		for name, value := range host.Vars {
+			signature := language.Signature(value)
+			switch first, seen := signatures[name]; {
+			case !seen:
+				signatures[name] = signature
+				vars[name] = language.TypeOfValue(value)
+			case signature != first:
 				vars[name] = types.Any
-			} else if !known {
-				vars[name] = language.TypeOfValue(v)
 			}
 		}
 	}
 	if b.Inventory.SecretsUnopened() {
 		vars[types.Extra] = types.Any
 	}
-	one := types.Map{"name": types.String, "addr": types.String, "groups": types.Array(types.String), "vars": vars, "steps": steps, "excluded": types.Bool}
-	hosts := types.Map{types.Extra: one}
-	for name := range b.plan.Hosts {
-		hosts[name] = one
-	}
-	return hosts
+	return vars
 }
 
-// evaluateCondition evaluates a condition that depends on variables only. Otherwise its
-// errors would stop a run halfway.
-func (b *builder) evaluateCondition(e *language.Expression, h PlannedHost) {
-	if e == nil || !e.Static() || len(e.Unknown) > 0 || slices.ContainsFunc(e.Vars, func(name string) bool { return h.invalid[name] }) {
+// valuesBeforeRun returns what the expressions of a step can read on a host without a run.
+func (b *builder) valuesBeforeRun(host PlannedHost) map[string]any {
+	return map[string]any{"vars": host.Vars, "host": host.hostValues(), "run": b.runValues, language.Item: host.item}
+}
+
+// readsInvalidVariable reports whether an expression reads a variable that has no value on the host.
+func (h PlannedHost) readsInvalidVariable(e *language.Expression) bool {
+	return slices.ContainsFunc(e.Vars, func(name string) bool { return h.invalid[name] })
+}
+
+// hasValuesFor reports whether all variables that an expression reads have a value on the host.
+func (h PlannedHost) hasValuesFor(e *language.Expression) bool {
+	return len(e.Unknown) == 0 && !h.readsInvalidVariable(e)
+}
+
+// tryCondition evaluates a condition that needs no run, only to find errors that would stop a run halfway.
+// e is nil if the condition did not compile.
+func (b *builder) tryCondition(e *language.Expression, host PlannedHost) {
+	if e == nil || !e.Static() || !host.hasValuesFor(e) {
 		return
 	}
-	if _, err := b.budget.Evaluate(e, b.values(h)); err != nil {
-		b.d.Add(e.Pos, "expression %q: %s", e.Text, language.Reason(err))
+	if _, err := b.budget.Evaluate(e, b.valuesBeforeRun(host)); err != nil {
+		b.errs.Add(e.Pos, "expression %q: %s", e.Text, language.Reason(err))
 	}
 }
 
-// values returns what expressions can use before a run.
-func (b *builder) values(h PlannedHost) map[string]any {
-	return map[string]any{"vars": h.Vars, "host": h.hostValues(), "run": b.runValues, language.Item: h.item}
+// compileCondition compiles an expression that must be true or false.
+func (b *builder) compileCondition(condition schema.Text, scope language.Scope) *language.Expression {
+	return b.compileExpression(condition.Value, condition.At, scope, expr.AsBool())
 }
 
-func (b *builder) condition(t schema.Text, in language.Scope) *language.Expression {
-	return b.expression(t.Value, t.At, in, expr.AsBool())
-}
-
-// expression compiles an expression and records the variables that it takes from
-// secrets that are not open.
-func (b *builder) expression(code string, at language.Places, in language.Scope, options ...expr.Option) *language.Expression {
-	key := expressionKey{code, in.Signature, at(0), len(options)}
+// compileExpression compiles an expression of the current step. It returns nil after reporting an error. Only
+// conditions have options.
+func (b *builder) compileExpression(code string, at language.Places, scope language.Scope, options ...expr.Option) *language.Expression {
+	key := expressionKey{code: code, signature: scope.Signature, pos: at(0), isCondition: len(options) > 0}
 	if e := b.expressions[key]; e != nil {
 		return e
 	}
 	if e := b.memo.expressions[memoKey{b.stepID, key}]; e != nil {
 		b.expressions[key] = e
-		b.noteUse(e, b.memo.effects[e])
+		b.recordUsage(e, b.memo.usages[e])
 		return e
 	}
-	had := effects{readVars: map[string]bool{}}
-	in.ReadVars = had.readVars
-	in.Warn = func(text string) { had.warnings = append(had.warnings, text) }
-	e := language.Compile(code, at, in, &b.d, options...)
-	b.noteUse(e, had)
+	// The usage is collected apart from that of other expressions, so that the cache can keep it with this one.
+	usage := expressionUsage{readVars: map[string]bool{}}
+	scope.ReadVars = usage.readVars
+	scope.Warn = func(text string) { usage.warnings = append(usage.warnings, text) }
+	e := language.Compile(code, at, scope, &b.errs, options...)
+	b.recordUsage(e, usage)
 	if e != nil {
 		b.expressions[key] = e
-		b.rememberExpression(memoKey{b.stepID, key}, e, had)
+		b.cacheExpression(memoKey{b.stepID, key}, e, usage)
 	}
 	return e
 }
 
-// noteUse records what an expression reads, and its warnings. e is nil if it has errors.
-func (b *builder) noteUse(e *language.Expression, had effects) {
-	maps.Copy(b.readVars, had.readVars)
-	for _, text := range had.warnings {
+// expressionUsage is what compiling an expression finds out, apart from the expression and its errors.
+type expressionUsage struct {
+	readVars map[string]bool
+	warnings []string
+}
+
+// recordUsage records what an expression reads, and its warnings. e is nil if the expression has errors.
+func (b *builder) recordUsage(e *language.Expression, usage expressionUsage) {
+	maps.Copy(b.readVars, usage.readVars)
+	for _, text := range usage.warnings {
 		b.warn(text)
 	}
 	if e == nil {
 		return
 	}
 	for _, name := range e.Unknown {
-		b.unknown[name] = true
+		b.assumedSecrets[name] = true
 	}
 	maps.Copy(b.plan.outputs, e.Members)
 }

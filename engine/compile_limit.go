@@ -9,74 +9,94 @@ import (
 	"certbook/schema"
 )
 
-// --limit must not weaken a safety check over a group of hosts. Read-only steps whose
-// results another step reads on all hosts therefore also run on the hosts of their play
-// that --limit excludes. Nothing else is done on those. This file finds
-// such steps, and run_limit.go runs them.
+// --limit must not weaken a safety check over a group of hosts. Suppose that a step compares what an earlier step
+// has found on all masters. If that earlier step is read-only, it also runs on the masters that --limit excludes.
+// Nothing else is done there. This file finds such steps, and run_limit.go runs them.
 
-// bindExcluded finds these steps and binds them for the excluded hosts.
-func (b *builder) bindExcluded() {
+// applyLimit finds the hosts that --limit selects, and marks the others as excluded.
+func (b *builder) applyLimit() {
 	if b.Limit == nil {
 		return
 	}
-	named := b.excludedByName()
-	for grown := true; grown; { // a step that such a step needs is added too
-		grown = false
-		readers := b.remoteReads()
-		for i := range b.plan.Plays {
-			p := &b.plan.Plays[i]
-			p.excludedByName = named
-			for j := range p.Steps {
-				step := &p.Steps[j]
-				if readers[step.ID] != "" && step.readBy == "" && step.Off == "" && b.onlyReads(p, step) {
-					step.readBy, grown = readers[step.ID], true
-					b.bindQueryStep(p, step)
-				}
-			}
-		}
+	errsBefore := b.errs.Len()
+	b.selected = map[string]bool{}
+	for _, name := range b.Inventory.Select(b.Limit, &b.errs) {
+		b.selected[name] = true
 	}
+	if len(b.selected) == 0 && b.errs.Len() == errsBefore {
+		b.errs.Add(schema.Pos{}, "--limit %s matches no host", b.Limit)
+	}
+	for name, host := range b.plan.Hosts {
+		host.excluded = !b.selected[name]
+		b.plan.Hosts[name] = host
+	}
+}
+
+// bindExcludedHosts binds the steps that must also run on excluded hosts to these hosts.
+func (b *builder) bindExcludedHosts() {
+	if b.Limit == nil {
+		return
+	}
+	excludedByName := b.hostsExcludedByName()
 	for i := range b.plan.Plays {
-		p := &b.plan.Plays[i]
-		if !slices.ContainsFunc(p.Steps, func(s PlannedStep) bool { return s.readBy != "" }) {
-			p.excluded = nil
+		b.plan.Plays[i].excludedByName = excludedByName
+	}
+	// A step that runs on excluded hosts may need the results of further steps there.
+	for foundMore := true; foundMore; {
+		foundMore = b.bindNeededSteps()
+	}
+	runsOnExcluded := func(step PlannedStep) bool { return step.readBy != "" }
+	for i := range b.plan.Plays {
+		if play := &b.plan.Plays[i]; !slices.ContainsFunc(play.Steps, runsOnExcluded) {
+			play.excluded = nil
 		}
 	}
 }
 
-// excludedByName returns the hosts that --limit excludes with a !, by which the user
-// confirms that they are not available.
-func (b *builder) excludedByName() map[string]bool {
-	named := map[string]bool{}
-	for _, n := range b.Limit {
-		if name, out := strings.CutPrefix(n.Value, "!"); out {
+// hostsExcludedByName returns the hosts that --limit excludes with "!". In this way the user confirms that a run
+// may go on if they cannot be reached.
+func (b *builder) hostsExcludedByName() map[string]bool {
+	hosts := map[string]bool{}
+	for _, pattern := range b.Limit {
+		if name, isNegated := strings.CutPrefix(pattern.Value, "!"); isNegated {
 			members, _ := b.Inventory.Members(name)
-			for _, h := range members {
-				named[h] = true
+			for _, host := range members {
+				hosts[host] = true
 			}
 		}
 	}
-	return named
+	return hosts
 }
 
-// remoteReads returns the steps whose results others read, each with one step that
-// reads it: on all hosts, or from a step that runs on excluded hosts.
-func (b *builder) remoteReads() map[string]string {
+// bindNeededSteps binds the read-only steps whose results are needed from excluded hosts, unless they are already
+// bound there. It reports whether it has found any.
+func (b *builder) bindNeededSteps() (found bool) {
+	readers := b.readersOfExcludedHosts()
+	for i := range b.plan.Plays {
+		play := &b.plan.Plays[i]
+		for j := range play.Steps {
+			step := &play.Steps[j]
+			isNewlyNeeded := readers[step.ID] != "" && step.readBy == ""
+			if isNewlyNeeded && step.Off == "" && b.mayRunOnExcludedHosts(play, step) {
+				step.readBy = readers[step.ID]
+				b.bindToExcludedHosts(play, step)
+				found = true
+			}
+		}
+	}
+	return found
+}
+
+// readersOfExcludedHosts maps the ID of each step whose result is needed from excluded hosts to that of the first
+// step that needs it.
+func (b *builder) readersOfExcludedHosts() map[string]string {
 	readers := map[string]string{}
-	for _, play := range b.plan.Plays {
-		for _, s := range slices.Concat(play.Steps, play.Finally) {
-			for _, bound := range s.bounds() {
-				for _, e := range bound.expressions() {
-					used := e.RemoteSteps
-					if s.readBy != "" {
-						used = slices.Concat(used, e.Steps)
-					}
-					if e.AnyRemoteStep {
-						used = slices.Collect(maps.Keys(b.specs))
-					}
-					for _, id := range used {
-						if id != s.ID && readers[id] == "" {
-							readers[id] = s.ID
-						}
+	for reader := range b.plan.allSteps {
+		for _, bound := range reader.bounds() {
+			for _, e := range bound.expressions() {
+				for _, id := range b.stepsReadOnExcludedHosts(reader, e) {
+					if id != reader.ID && readers[id] == "" {
+						readers[id] = reader.ID
 					}
 				}
 			}
@@ -85,51 +105,59 @@ func (b *builder) remoteReads() map[string]string {
 	return readers
 }
 
-// bindQueryStep binds a step for the excluded hosts of its play.
-func (b *builder) bindQueryStep(p *PlannedPlay, step *PlannedStep) {
-	p.excluded = slices.DeleteFunc(p.excluded, func(h string) bool {
-		refused := b.Inventory.Hosts[h].Refused // it may be a different machine
-		if !p.excludedByName[h] {
-			b.d.Append(&refused)
-		}
-		return !refused.Empty()
-	})
-	for _, h := range p.excluded {
-		b.bind(step, b.source(step), p.vars[h])
+// stepsReadOnExcludedHosts returns the IDs of the steps whose results on an excluded host an expression may read.
+func (b *builder) stepsReadOnExcludedHosts(reader *PlannedStep, e *language.Expression) []string {
+	switch {
+	case e.AnyRemoteStep:
+		return slices.Collect(maps.Keys(b.specs))
+	case reader.readBy != "": // The reader itself runs on excluded hosts.
+		return slices.Concat(e.RemoteSteps, e.Steps)
 	}
+	return e.RemoteSteps
 }
 
-// source returns a step as the documents define it.
-func (b *builder) source(step *PlannedStep) schema.Step {
-	all := b.allSteps
-	return all[slices.IndexFunc(all, func(s schema.Step) bool { return s.ID.Value == step.ID })]
-}
-
-// onlyReads reports whether a step is read-only and may run on any host.
-func (b *builder) onlyReads(p *PlannedPlay, step *PlannedStep) bool {
-	if _, keeps := step.spec.New(Workspace{}).(RunLocker); keeps || step.Once {
+// mayRunOnExcludedHosts reports whether a step only reads, takes no lock, and runs on every host of its play.
+func (b *builder) mayRunOnExcludedHosts(play *PlannedPlay, step *PlannedStep) bool {
+	if step.takesLock() || step.Once {
 		return false
 	}
-	if len(p.Batches) == 0 && len(p.excluded) > 0 { // --limit excludes all hosts of the play
+	allHostsAreExcluded := len(play.Batches) == 0 && len(play.excluded) > 0
+	if allHostsAreExcluded { // The effect of a step depends on its arguments, so a copy is bound to find it out.
 		step = step.unbound()
-		b.bind(step, b.source(step), p.vars[p.excluded[0]])
+		b.bind(step, b.writtenStep(step.ID), play.vars[play.excluded[0]])
 	}
 	return !slices.ContainsFunc(step.bounds(), func(bound *boundStep) bool { return bound.effect != Reads })
 }
 
-// expressions returns the expressions of a step for one host.
-func (s *boundStep) expressions() []*language.Expression {
-	all := slices.Concat([]*language.Expression{s.when, s.until}, slices.Collect(maps.Values(s.exprs)))
-	return slices.DeleteFunc(all, func(e *language.Expression) bool { return e == nil })
-}
-
-// excludedHosts returns the hosts that are queried although --limit excludes them.
-func (p *Plan) excludedHosts() []string {
-	all := map[string]bool{}
-	for _, play := range p.Plays {
-		for _, h := range play.excluded {
-			all[h] = true
+// bindToExcludedHosts binds a step to the excluded hosts of its play. It leaves out hosts with settings that
+// Certbook cannot follow, because a connection without those settings might reach a different machine.
+func (b *builder) bindToExcludedHosts(play *PlannedPlay, step *PlannedStep) {
+	var usable []string
+	for _, name := range play.excluded {
+		if refused := b.Inventory.Hosts[name].Refused; refused.Empty() {
+			usable = append(usable, name)
+		} else if !play.excludedByName[name] {
+			b.reportRefusedSettings(name)
 		}
 	}
-	return slices.Sorted(maps.Keys(all))
+	play.excluded = usable
+	for _, name := range usable {
+		b.bind(step, b.writtenStep(step.ID), play.vars[name])
+	}
+}
+
+// writtenStep returns a step as the documents define it.
+func (b *builder) writtenStep(id string) schema.Step {
+	return b.allSteps[slices.IndexFunc(b.allSteps, hasID(id))]
+}
+
+// excludedHosts returns the hosts that the run reads although --limit excludes them.
+func (p *Plan) excludedHosts() []string {
+	hosts := map[string]bool{}
+	for _, play := range p.Plays {
+		for _, name := range play.excluded {
+			hosts[name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(hosts))
 }

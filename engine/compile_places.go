@@ -11,39 +11,44 @@ import (
 	"certbook/schema/lazy"
 )
 
-// Before a playbook is compiled, each of its places is replaced by ordinary steps. The first one opens the
-// place: it finds out whether something changes, and its outputs are what expressions call change. Copies of the
-// overlays' steps follow, each with the condition change.active. If no overlay uses a place, nothing is added.
+// A place is a named point in a playbook, such as before_host, at which overlays can insert steps without knowing
+// the IDs of that playbook. Before compiling, each place is replaced by ordinary steps. The first one is its
+// opener: it finds out whether the run changes anything there, and expressions read its outputs as "change".
+// Copies of the overlays' steps follow, each with the condition change.active. If no overlay uses any place,
+// nothing is added. run_places.go has the action of the openers.
 
-// lookAhead is the step that finds out for one host whether the run will change it. The opener of before_run
-// reads that of all hosts.
+// lookAhead names an extra opener in front of before_run. It finds out for one host whether the run will change
+// that host. The opener of before_run then reads its result on all hosts.
 const lookAhead = "look_ahead"
 
 // placedStep is what the engine knows about a step that is at a place, or opens one.
 type placedStep struct {
-	place  string            // its name, or lookAhead
-	opener string            // the id of the step that has opened the place; "" if this is that step
-	ids    map[string]string // the ids in the plan of the steps at places so far, by those in their overlays
+	place  string            // the name of the place, or lookAhead
+	opener string            // the ID of the place's opener; "" if this step is the opener
+	ids    map[string]string // the ID in the plan of each step at a place so far, by its ID in the overlay
 
-	// The remaining fields are those of an opener.
-	watched   map[string]bool // the steps whose changes count
-	earlier   string          // the opener from which it takes the node and the stage; may be ""
-	beforeRun string          // the opener of before_run; may be ""
-	holdingUp []string        // the steps that an emergency skips
+	// The remaining fields are only set for an opener.
+	watched   map[string]bool // the IDs of the steps whose changes make the place active
+	earlier   string          // the ID of the opener on whose outputs this one builds, or ""
+	beforeRun string          // the ID of the opener of before_run, or ""
+	holdingUp []string        // the IDs of the steps that an emergency skips, because they could delay it
 }
 
-// opens reports whether the step opens a place. p may be nil.
+// opens reports whether the step opens a place. It is false for nil.
 func (p *placedStep) opens() bool { return p != nil && p.opener == "" }
+
+// isForWholeRun reports whether a run reaches a place only once, and not for each host.
+func isForWholeRun(place string) bool { return place == schema.BeforeRun || place == schema.AfterRun }
 
 // placeExpander replaces the places of a playbook by steps.
 type placeExpander struct {
 	registry Registry
-	book     *schema.Playbook // as the overlays have left it
-	placed   map[string]*placedStep
-	taken    map[string]bool   // the ids of all steps so far
-	ids      map[string]string // see placedStep
-	openers  map[string]string // by place: the id of its latest opener
-	d        schema.Diagnostics
+	book     *schema.Playbook       // with the overlays applied
+	placed   map[string]*placedStep // by ID: the steps that were added so far
+	takenIDs map[string]bool        // the IDs of the playbook's steps and of the added ones
+	ids      map[string]string      // see placedStep.ids
+	openers  map[string]string      // by place: the ID of its latest opener
+	errs     schema.Diagnostics
 }
 
 // expandPlaces returns a playbook with steps instead of places, and what is known about those steps.
@@ -52,19 +57,19 @@ func expandPlaces(book *schema.Playbook, registry Registry) (*schema.Playbook, m
 		registry: registry,
 		book:     book,
 		placed:   map[string]*placedStep{},
-		taken:    map[string]bool{},
+		takenIDs: map[string]bool{},
 		ids:      map[string]string{},
 		openers:  map[string]string{},
 	}
 	for _, step := range book.Steps() {
-		e.taken[step.ID.Value] = true
+		e.takenIDs[step.ID.Value] = true
 	}
 	e.checkPlaces()
 	out := *book
 	out.Plays = nil
 	for i, play := range book.Plays {
 		for _, place := range play.Places {
-			e.insert(&play, place, e.steps(i, place))
+			e.insert(&play, place, e.expand(i, place))
 		}
 		isOnlyForPlaces := len(play.Places) > 0 && len(play.Steps)+len(play.Finally) == 0
 		if !isOnlyForPlaces {
@@ -72,7 +77,7 @@ func expandPlaces(book *schema.Playbook, registry Registry) (*schema.Playbook, m
 		}
 	}
 	out.NotApplied = slices.Concat(book.NotApplied, missingPlaces(book))
-	return &out, e.placed, e.d.Err()
+	return &out, e.placed, e.errs.Err()
 }
 
 // checkPlaces reports the mistakes in declarations that only show in the whole playbook.
@@ -81,20 +86,20 @@ func (e *placeExpander) checkPlaces() {
 	for _, play := range e.book.Plays {
 		for _, place := range play.Places {
 			at, twice := first[place.Name]
-			if twice && (place.Name == schema.BeforeRun || place.Name == schema.AfterRun) {
-				e.d.Add(place.Pos, "the place %s is already declared (at %s); a run reaches it only once", place.Name, at)
+			if twice && isForWholeRun(place.Name) {
+				e.errs.Add(place.Pos, "the place %s is already declared (at %s); a run reaches it only once", place.Name, at)
 			}
 			first[place.Name] = place.Pos
 			for _, id := range place.Ignore {
-				if !e.taken[includedID(id)] {
-					e.d.Add(id.Pos, "ignore: no step %q%s", id.Value, schema.Suggest(id.Value, slices.Sorted(maps.Keys(e.taken))))
+				if !e.takenIDs[includedID(id)] {
+					e.errs.Add(id.Pos, "ignore: no step %q%s", id.Value, schema.Suggest(id.Value, slices.Sorted(maps.Keys(e.takenIDs))))
 				}
 			}
 		}
 	}
 }
 
-// includedID returns the id that a step has after its file was included.
+// includedID returns the ID that a step has in the playbook. An include may have renamed the steps of its file.
 func includedID(id schema.Text) string {
 	if src := id.Pos.Source; src != nil && src.StepIDs[id.Value] != "" {
 		return src.StepIDs[id.Value]
@@ -114,21 +119,22 @@ func missingPlaces(book *schema.Playbook) []*schema.Diagnostic {
 	return notes
 }
 
-// insert puts the steps of a place into its play. Steps that overlays have inserted next to the place, by the ids
-// of its neighbors, end up between the places before and after a host.
+// insert puts the steps of a place into its play. Those that must also run after a failure go into finally.
 func (e *placeExpander) insert(play *schema.Play, place schema.Place, steps []schema.Step) {
 	list := &play.Steps
 	if place.Name == schema.AlwaysAfterHost || place.Name == schema.AfterRun {
 		list = &play.Finally
 	}
-	*list = slices.Insert(slices.Clone(*list), position(*list, place), steps...)
-	if place.Name == schema.BeforeRun || place.Name == schema.AfterRun {
-		play.Serial = schema.Serial{} // All hosts are looked at before the first step runs.
+	*list = slices.Insert(slices.Clone(*list), insertionIndex(*list, place), steps...)
+	if isForWholeRun(place.Name) {
+		play.Serial = schema.Serial{} // The opener needs the results of all hosts, so they form one batch.
 	}
 }
 
-// position returns the index in a list at which the steps of a place belong.
-func position(list []schema.Step, place schema.Place) int {
+// insertionIndex returns the index in a list at which the steps of a place belong. Overlays may have inserted
+// other steps at the same point, by naming a neighbor. A place before the changes goes in front of those, and a
+// later place behind them, so that a drain and an uncordon enclose them.
+func insertionIndex(list []schema.Step, place schema.Place) int {
 	switch {
 	case place.Precedes():
 		return slices.IndexFunc(list, hasID(place.Previous)) + 1
@@ -138,42 +144,55 @@ func position(list []schema.Step, place schema.Place) int {
 	return slices.IndexFunc(list, hasID(place.Next))
 }
 
-// steps returns the steps that replace a place of the play with this index.
-func (e *placeExpander) steps(play int, place schema.Place) []schema.Step {
-	own := e.stepsAt(place.Name)
-	if len(e.book.Placed) == 0 || len(own) == 0 && !place.Precedes() { // Later places rely on the openers of the first two.
+// expand returns the steps that replace a place. play is the index of its play.
+func (e *placeExpander) expand(play int, place schema.Place) []schema.Step {
+	if len(e.book.Placed) == 0 {
 		return nil
 	}
-	var list []schema.Step
-	if place.Name == schema.BeforeRun {
-		list = append(list, e.opener(play, place, lookAhead))
-		own = slices.Concat(e.earlyWindows(), own)
+	inserted := e.stepsAt(place.Name)
+	// A place before the changes is opened even if it is empty, because the later openers read its outputs.
+	if len(inserted) == 0 && !place.Precedes() {
+		return nil
 	}
-	opener := e.opener(play, place, place.Name)
-	list = append(list, opener)
-	e.ids = maps.Clone(e.ids)
-	for _, step := range own {
-		isEarlyWindow := place.Name == schema.BeforeRun && !slices.ContainsFunc(e.stepsAt(place.Name), hasID(step.ID.Value))
-		id := e.newID(play, step.ID.Value, isEarlyWindow || e.isRepeated(place.Name))
+	var steps, windows []schema.Step
+	if place.Name == schema.BeforeRun {
+		steps = append(steps, e.newOpenerStep(play, place, lookAhead))
+		windows = e.earlyWindows()
+	}
+	opener := e.newOpenerStep(play, place, place.Name)
+	steps = append(steps, opener)
+
+	e.ids = maps.Clone(e.ids) // The steps at earlier places must not see the IDs of this one.
+	for _, step := range slices.Concat(windows, inserted) {
+		isEarlyWindow := !slices.ContainsFunc(inserted, hasID(step.ID.Value))
+		hasOtherCopies := isEarlyWindow || e.isRepeated(place.Name)
+		id := e.newID(play, step.ID.Value, hasOtherCopies)
 		e.ids[step.ID.Value] = id
 		e.placed[id] = &placedStep{place: place.Name, opener: opener.ID.Value, ids: e.ids}
 		step.ID.Value = id
-		step.When = schema.Text{Value: language.Change + ".active", Pos: step.ID.Pos}.And(step.When)
-		if e.isEmergency() { // Not even a machine that cannot be reached may hold up the run.
-			step.OnError = "warn"
-		}
-		switch place.Name {
-		case schema.BeforeRun: // A window is asked for every host, because it reports the certificates that cannot wait.
-			step.Once = step.Once || !e.registry[step.Action.Value].Postpones
-		case schema.AfterRun: // Its opener is active on one host only.
-			step.Once = false
-		}
-		list = append(list, step)
+		steps = append(steps, e.adaptToPlace(step, place.Name))
 	}
-	return list
+	return steps
 }
 
-// isEmergency reports whether every run of the playbook is an emergency.
+// adaptToPlace returns a step of an overlay as it runs at a place.
+func (e *placeExpander) adaptToPlace(step schema.Step, place string) schema.Step {
+	step.When = schema.Text{Value: language.Change + ".active", Pos: step.ID.Pos}.And(step.When)
+	if e.isEmergency() { // Not even a machine that cannot be reached may hold up such a run.
+		step.OnError = "warn"
+	}
+	switch place {
+	case schema.BeforeRun:
+		// A maintenance window runs on every host, because it reports the certificates there that cannot wait.
+		step.Once = step.Once || !e.registry[step.Action.Value].Postpones
+	case schema.AfterRun:
+		// The step is in finally, where once is not allowed. Its opener is only active on one host instead.
+		step.Once = false
+	}
+	return step
+}
+
+// isEmergency reports whether the playbook says at before_run that each of its runs is an emergency, as recover does.
 func (e *placeExpander) isEmergency() bool {
 	return slices.ContainsFunc(e.book.Plays, func(play schema.Play) bool {
 		if len(play.Places) == 0 || play.Places[0].Name != schema.BeforeRun {
@@ -199,16 +218,17 @@ func (e *placeExpander) stepsAt(place string) []schema.Step {
 	return steps
 }
 
-// readsItsPlace matches expressions that may have another value at another place.
-var readsItsPlace = lazy.Regexp(`\b(steps|change|hosts?)\??[.\[]|\bgather\w*\(`)
+// dependsOnPlace matches the expressions that may have another value at another place.
+var dependsOnPlace = lazy.Regexp(`\b(steps|change|hosts?)\??[.\[]|\bgather\w*\(`)
 
-// earlyWindows returns the steps at before_host that may postpone the run, and that can already be asked at
-// before_run. Without them, a closed window would not prevent what comes before the first host, such as new keys.
+// earlyWindows returns copies of the steps at before_host that may postpone the run, such as a maintenance window,
+// if they can already run at before_run. Without these copies, a closed window would not prevent what a playbook
+// does before its first host, such as making new keys.
 func (e *placeExpander) earlyWindows() []schema.Step {
 	var windows []schema.Step
 	for _, step := range e.stepsAt(schema.BeforeHost) {
-		text := fmt.Sprint(step.When, step.With, step.Each)
-		if e.registry[step.Action.Value].Postpones && step.Off == "" && !readsItsPlace().MatchString(text) {
+		mayPostpone := e.registry[step.Action.Value].Postpones && step.Off == ""
+		if mayPostpone && !dependsOnPlace().MatchString(fmt.Sprint(step.When, step.With, step.Each)) {
 			step.Once = true
 			windows = append(windows, step)
 		}
@@ -229,42 +249,41 @@ func (e *placeExpander) isRepeated(name string) bool {
 
 var notInID = lazy.Regexp(`[^a-z0-9]+`)
 
-// newID returns the id of a step at a place. It gets the name of its play in front, as in trust.drain, if its own
-// id would be ambiguous. No document can give a step an id with a dot.
+// newID returns the ID in the plan of a step at a place. If its own ID would be ambiguous, the name of its play is
+// put in front, as in trust.drain. This cannot collide with an ID from a document, because those have no dots.
 func (e *placeExpander) newID(play int, id string, ambiguous bool) string {
 	prefix := notInID().ReplaceAllString(strings.ToLower(e.book.Plays[play].Name.Value), "_") + "."
 	if ambiguous {
 		id = prefix + id
 	}
-	for e.taken[id] {
+	for e.takenIDs[id] {
 		id = prefix + id
 	}
-	e.taken[id] = true
+	e.takenIDs[id] = true
 	return id
 }
 
-// opener returns the step that opens a place. name is that of the place, or lookAhead.
-func (e *placeExpander) opener(play int, place schema.Place, name string) schema.Step {
-	id := e.newID(play, name, e.isRepeated(place.Name))
-	at := &placedStep{place: name, beforeRun: e.openers[schema.BeforeRun]}
-	switch name {
-	case schema.BeforeRun:
-		at.earlier = e.openers[lookAhead]
-	case schema.AfterHost, schema.AlwaysAfterHost:
-		at.earlier = e.openers[schema.BeforeHost]
-	case schema.AfterRun:
-		at.earlier = e.openers[schema.BeforeRun]
+// newOpenerStep returns the step that opens a place. name is that of the place, or lookAhead.
+func (e *placeExpander) newOpenerStep(play int, place schema.Place, name string) schema.Step {
+	opener := &placedStep{
+		place:     name,
+		watched:   e.watched(play, place),
+		earlier:   e.openers[buildsOn[name]],
+		beforeRun: e.openers[schema.BeforeRun],
 	}
-	at.watched = e.watched(play, place)
-	if earlier := e.placed[at.earlier]; earlier != nil && name != schema.AfterRun {
-		at.watched = earlier.watched
+	// An opener watches the same steps as the one on which it builds. For example, a host is uncordoned for the
+	// same changes for which it was drained. Only after_run always watches the whole playbook.
+	if earlier := e.placed[opener.earlier]; earlier != nil && name != schema.AfterRun {
+		opener.watched = earlier.watched
 	}
 	for _, step := range slices.Concat(e.stepsAt(schema.BeforeRun), e.stepsAt(schema.BeforeHost)) {
 		if step.Off == "" {
-			at.holdingUp = append(at.holdingUp, step.ID.Value)
+			opener.holdingUp = append(opener.holdingUp, step.ID.Value)
 		}
 	}
-	e.placed[id], e.openers[name] = at, id
+	id := e.newID(play, name, e.isRepeated(place.Name))
+	e.placed[id] = opener
+	e.openers[name] = id
 	return schema.Step{
 		ID:     schema.Text{Value: id, Pos: place.Pos},
 		Action: schema.Text{Value: name, Pos: place.Pos},
@@ -273,20 +292,28 @@ func (e *placeExpander) opener(play int, place schema.Place, name string) schema
 	}
 }
 
-// watched returns the ids of the steps whose changes count for a place.
+// buildsOn says for each opener which earlier one it reads, for example to know the name of the node.
+var buildsOn = map[string]string{
+	schema.BeforeRun:       lookAhead,
+	schema.AfterHost:       schema.BeforeHost,
+	schema.AlwaysAfterHost: schema.BeforeHost,
+	schema.AfterRun:        schema.BeforeRun,
+}
+
+// watched returns the IDs of the steps whose changes make a place active. play is the index of its play.
 func (e *placeExpander) watched(play int, place schema.Place) map[string]bool {
 	plays := e.book.Plays
-	own := plays[play].Steps
+	ownSteps := plays[play].Steps
 	var steps []schema.Step
 	switch place.Name {
 	case schema.BeforeRun:
 		steps = stepsOf(plays[play:])
 	case schema.BeforeHost:
-		steps = untilAfterHost(plays[play:])[position(own, place):]
+		steps = untilAfterHost(plays[play:])[insertionIndex(ownSteps, place):]
 	case schema.AfterHost:
-		steps = own[:position(own, place)]
+		steps = ownSteps[:insertionIndex(ownSteps, place)]
 	case schema.AlwaysAfterHost:
-		steps = own
+		steps = ownSteps
 	case schema.AfterRun:
 		steps = stepsOf(plays)
 	}
@@ -294,9 +321,9 @@ func (e *placeExpander) watched(play int, place schema.Place) map[string]bool {
 	for _, step := range steps {
 		ids[step.ID.Value] = true
 	}
-	for _, p := range plays {
-		for _, other := range p.Places {
-			for _, id := range other.Ignore {
+	for _, anyPlay := range plays { // What one place ignores is ignored at all places.
+		for _, anyPlace := range anyPlay.Places {
+			for _, id := range anyPlace.Ignore {
 				delete(ids, includedID(id))
 			}
 		}
@@ -322,15 +349,15 @@ func untilAfterHost(plays []schema.Play) []schema.Step {
 				return plays[0].Steps
 			}
 			if place.Name == schema.AfterHost {
-				return append(stepsOf(plays[:i]), play.Steps[:position(play.Steps, place)]...)
+				return append(stepsOf(plays[:i]), play.Steps[:insertionIndex(play.Steps, place)]...)
 			}
 		}
 	}
 	return plays[0].Steps
 }
 
-// place tells a step of the plan what it has to do with a place.
-func (b *builder) place(step *PlannedStep) {
+// linkToPlace tells a step of the plan whether it is at a place, or opens one.
+func (b *builder) linkToPlace(step *PlannedStep) {
 	step.placed = b.placed[step.ID]
 	if !step.placed.opens() {
 		return
@@ -341,16 +368,16 @@ func (b *builder) place(step *PlannedStep) {
 	}
 }
 
-// warnOfMissingPlaces says that steps of the site do not protect a playbook that changes something.
+// warnOfMissingPlaces warns that some steps of overlays do not run. It is silent for a playbook that changes
+// nothing, because that needs no drain or maintenance window.
 func (b *builder) warnOfMissingPlaces(missing []*schema.Diagnostic) {
-	for _, play := range b.plan.Plays {
-		for _, step := range play.Steps {
-			if slices.ContainsFunc(step.bounds(), func(bound *boundStep) bool { return bound.effect == Changes }) {
-				for _, note := range missing {
-					b.warn(note.Line())
-				}
-				return
-			}
-		}
+	changesHosts := func(play PlannedPlay) bool {
+		return slices.ContainsFunc(play.Steps, func(step PlannedStep) bool { return step.changesSomeHost() })
+	}
+	if len(missing) == 0 || !slices.ContainsFunc(b.plan.Plays, changesHosts) {
+		return
+	}
+	for _, note := range missing {
+		b.warn(note.Line())
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unique"
 
 	"certbook/engine/language"
 	"certbook/schema"
@@ -13,178 +14,387 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// variables evaluates the variables of one host, which may use each other, host and
-// run.
-type variables struct {
-	raw       map[string]schema.Value
-	declared  map[string]schema.Variable
-	readVars  map[string]bool // collects the variables that others use
-	host      map[string]any  // the host, without its variables
-	run       map[string]any
-	values    map[string]any
-	resolving []string        // the variables being evaluated, to detect cycles
-	invalid   map[string]bool // variables whose value is unknown, and nil
-	secret    map[string]bool // defined in a secret document, or derived from a variable that is
-	openEnded bool            // there are more variables than in raw, all secret
-	unknown   map[string]bool // the names of those that are used
-	budget    *language.Budget
-	d         *schema.Diagnostics
-	warn      func(text string)
+// Each host has its own variables. From the lowest precedence to the highest, they come from the playbook, the play,
+// the inventory and --set. Overlays have already changed the first two. A variable may read other variables,
+// "host" and "run", but no result of a step, so all of them are evaluated before the run.
 
-	literals  map[literalKey]literalValue // shared by all hosts
-	readsHost bool                        // an expression has read the host
+// inventoryHost is a host of the inventory before its variables are evaluated.
+type inventoryHost struct {
+	PlannedHost
+
+	// varSources names the host and its groups, as far as they set variables. Hosts for which it is equal get
+	// the same variables from the inventory.
+	varSources string
 }
 
-// literalKey identifies the value of a variable as a document has it.
+// addHosts adds all hosts of the inventory to the plan, with the variables that they have outside of plays.
+func (b *builder) addHosts() {
+	b.inventoryHosts = make([]inventoryHost, 0, len(b.Inventory.Hosts))
+	for _, name := range slices.Sorted(maps.Keys(b.Inventory.Hosts)) {
+		b.inventoryHosts = append(b.inventoryHosts, b.newInventoryHost(name))
+	}
+	b.plan.Hosts = b.hostsWithVariables(nil)
+	for _, host := range b.plan.Hosts {
+		b.hostBySignature[host.signature] = host
+	}
+}
+
+func (b *builder) newInventoryHost(name string) inventoryHost {
+	entry := b.Inventory.Hosts[name]
+	host := PlannedHost{
+		Name:      name,
+		Groups:    b.Inventory.GroupsOf(name),
+		address:   entry.Address.Value,
+		openEnded: b.Inventory.SecretsUnopened(),
+	}
+	if host.address == "" {
+		host.address = name
+	}
+	var sources strings.Builder
+	if len(entry.Vars) > 0 {
+		fmt.Fprintf(&sources, "host %q", name)
+	}
+	for _, group := range host.Groups {
+		if len(b.Inventory.Groups[group].Vars) > 0 {
+			fmt.Fprintf(&sources, "group %q", group)
+		}
+	}
+	return inventoryHost{host, sources.String()}
+}
+
+// hostsWithVariables returns all hosts with the variables that they have in a play. Hosts that get the same
+// variables from the inventory share the result, unless a variable reads "host".
+func (b *builder) hostsWithVariables(playVars map[string]schema.Value) map[string]PlannedHost {
+	common := map[string]schema.Value{}
+	for name, declared := range b.playbook.Vars {
+		b.knownVars[name] = true
+		if declared.HasDefault() {
+			common[name] = declared.Default
+		}
+	}
+	maps.Copy(common, playVars)
+
+	hosts := make(map[string]PlannedHost, len(b.inventoryHosts))
+	reusable := map[string]PlannedHost{} // by varSources
+	for _, listed := range b.inventoryHosts {
+		host := listed.PlannedHost
+		twin, hasTwin := reusable[listed.varSources]
+		count := len(twin.Vars)
+		var written map[string]schema.Value
+		if !hasTwin {
+			written = maps.Clone(common)
+			maps.Copy(written, b.Inventory.VarsOf(host.Name))
+			maps.Copy(written, b.Set)
+			count = len(written)
+		}
+		// The cost is quadratic, because each variable may read all others.
+		if err := b.budget.Spend(10 + count*count/100); err != nil {
+			b.errs.Add(schema.Pos{}, "host %q with %d variables: %v", host.Name, count, err)
+			return hosts
+		}
+		if hasTwin {
+			host.Vars = twin.Vars
+			host.invalid = twin.invalid
+			host.valueIDs = twin.valueIDs
+			host.signature = twin.signature
+		} else if readsHost := b.evaluateVariables(&host, written, playVars); !readsHost {
+			reusable[listed.varSources] = host
+		}
+		hosts[host.Name] = host
+	}
+	for _, name := range slices.Sorted(maps.Keys(b.secretVars)) {
+		for _, host := range hosts {
+			b.plan.secrets.add(host.Vars[name])
+		}
+	}
+	return hosts
+}
+
+// evaluateVariables gives a host the values of its variables, and reports whether any of them reads "host".
+func (b *builder) evaluateVariables(host *PlannedHost, written, playVars map[string]schema.Value) (readsHost bool) {
+	r := &variableResolver{
+		builder:   b,
+		written:   written,
+		host:      host.hostValues(),
+		openEnded: host.openEnded,
+		values:    make(map[string]any, len(written)),
+		invalid:   map[string]bool{},
+	}
+	delete(r.host, "vars")
+	r.resolveAll()
+	host.Vars = r.values
+	host.invalid = r.invalid
+
+	signature := language.Signature(host.Vars)
+	if host.openEnded {
+		signature += " and secrets"
+	}
+	host.signature = unique.Make(signature).Value() // Thousands of hosts have the same long text.
+	host.valueIDs = make(map[string]int, len(host.Vars))
+	for name, value := range host.Vars {
+		host.valueIDs[name] = b.valueID(name, value)
+		if _, isOfPlay := playVars[name]; !isOfPlay {
+			b.knownVars[name] = true
+		}
+		earlier := b.assignments[name]
+		repeatsLast := len(earlier) > 0 && earlier[len(earlier)-1] == written[name]
+		if !repeatsLast {
+			b.assignments[name] = append(earlier, written[name])
+		}
+	}
+	return r.readsHost
+}
+
+// variableValue is a variable with one of its values, in a form that can be the key of a map.
+type variableValue struct {
+	name  string
+	value any // a scalar, or the canonicalText of a list or mapping
+}
+
+// valueID returns the same number whenever a variable has the same value. Comparing these numbers is much
+// cheaper than comparing lists and mappings for every step and host.
+func (b *builder) valueID(name string, value any) int {
+	key := variableValue{name, value}
+	switch value.(type) {
+	case []any, map[string]any:
+		key.value = canonicalTextOf(value)
+	}
+	id, known := b.valueIDs[key]
+	if !known {
+		id = len(b.valueIDs)
+		b.valueIDs[key] = id
+	}
+	return id
+}
+
+// canonicalText is a text that is equal for equal values. It has the type of each scalar, so that 1 and "1" differ.
+type canonicalText string
+
+func canonicalTextOf(value any) canonicalText {
+	var text strings.Builder
+	switch v := value.(type) {
+	case []any:
+		for _, item := range v {
+			fmt.Fprintf(&text, "%s,", canonicalTextOf(item))
+		}
+		return canonicalText("[" + text.String() + "]")
+	case map[string]any:
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			fmt.Fprintf(&text, "%q:%s,", name, canonicalTextOf(v[name]))
+		}
+		return canonicalText("{" + text.String() + "}")
+	}
+	return canonicalText(fmt.Sprintf("%T(%#[1]v)", value))
+}
+
+// variableResolver evaluates the variables of one host, each after those that it reads.
+type variableResolver struct {
+	*builder
+	written   map[string]schema.Value // the variables as the documents have them
+	host      map[string]any          // the value of "host", without its variables
+	openEnded bool                    // see PlannedHost.openEnded
+
+	values    map[string]any  // the results so far
+	invalid   map[string]bool // see PlannedHost.invalid
+	resolving []string        // the chain of variables that wait for each other; the last one is being evaluated
+	readsHost bool            // An expression has read "host".
+}
+
+// literalKey identifies the value of a variable at its place in a document.
 type literalKey struct {
 	name string
 	node *yaml.Node
 }
 
-// literalValue is a value without expressions, which is the same on every host.
+// literalValue is a decoded value without expressions, which is the same on every host.
 type literalValue struct {
 	value any
-	cost  int // for each host that has it
+	cost  int // what each host that has it takes from the budget
 }
 
-// resolveAll evaluates all variables. Errors are added to d.
-func (v *variables) resolveAll() {
-	for _, name := range slices.Sorted(maps.Keys(v.raw)) {
-		v.resolve(name)
-	}
-	for name := range v.invalid {
-		v.values[name] = nil
-	}
-}
-
-func (v *variables) resolve(name string) {
-	if _, done := v.values[name]; done || v.invalid[name] {
-		return
-	}
-	for i, n := range v.resolving {
-		if n == name {
-			cycle := append(append([]string{}, v.resolving[i:]...), name)
-			v.d.Add(v.raw[cycle[0]].Pos(), "cyclic variables: %s", strings.Join(cycle, " -> "))
-			for _, n := range cycle {
-				v.invalid[n] = true
-			}
-			return
+// resolveAll evaluates all variables. An invalid one gets the value nil.
+func (r *variableResolver) resolveAll() {
+	for name, declared := range r.playbook.Vars {
+		hasOnlyPlaceholder := declared.Bare() && r.written[name].Node == declared.Default.Node
+		if r.openEnded && hasOnlyPlaceholder { // The secrets may give it a value of any type.
+			r.invalid[name] = true
 		}
 	}
-	if v.raw[name].Secret() { // secrets are literal: a password may contain any character
-		v.secret[name] = true
-		v.values[name] = v.read(name, v.raw[name])
-		return
+	for _, name := range slices.Sorted(maps.Keys(r.written)) {
+		r.resolve(name)
 	}
-	key := literalKey{name, v.raw[name].Node}
-	if known, ok := v.literals[key]; ok && v.budget.Spend(known.cost) == nil {
-		v.values[name] = known.value
-		return
-	}
-	v.resolving = append(v.resolving, name)
-	before := v.d.Len()
-	literal := true
-	eval := func(code string, at language.Places) (any, bool) {
-		literal = false
-		return v.eval(code, at)
-	}
-	result := language.Interpolate(v.raw[name], eval, func(x schema.Value) *yaml.Node {
-		v.invalid[name] = true
-		return x.Node
-	}, v.d)
-	v.resolving = v.resolving[:len(v.resolving)-1]
-	cost := 1 + language.TextSize(result.Node)/64
-	if err := v.budget.Spend(cost); err != nil && v.d.Len() == before {
-		v.d.Add(v.raw[name].Pos(), "%v", err)
-	}
-	if v.d.Len() > before {
-		v.invalid[name] = true
-	}
-	if !v.invalid[name] {
-		v.values[name] = v.read(name, result)
-	}
-	if literal && !v.invalid[name] {
-		v.literals[key] = literalValue{v.values[name], cost}
+	for name := range r.invalid {
+		r.values[name] = nil
 	}
 }
 
-// read returns a value in the type that the playbook declares for it.
-func (v *variables) read(name string, value schema.Value) any {
-	var d schema.Decoder
-	x := d.Read(value, v.declared[name].Kind())
-	d.Each(func(m *schema.Diagnostic) { m.Message = fmt.Sprintf("variable %q: %s", name, m.Message) })
-	v.d.Append(&d.Diagnostics)
-	if !d.Empty() {
-		v.invalid[name] = true
+// resolve evaluates one variable, unless that was already done. Afterwards it has a value, or is invalid.
+func (r *variableResolver) resolve(name string) {
+	if _, done := r.values[name]; done || r.invalid[name] {
+		return
 	}
-	return x
+	if first := slices.Index(r.resolving, name); first >= 0 {
+		r.reportCycle(r.resolving[first:])
+		return
+	}
+	written := r.written[name]
+	if written.Secret() { // A secret is never interpolated, because a password may contain "${".
+		r.secretVars[name] = true
+		r.values[name] = r.decode(name, written)
+		return
+	}
+	if known, ok := r.literals[literalKey{name, written.Node}]; ok && r.budget.Spend(known.cost) == nil {
+		r.values[name] = known.value
+		return
+	}
+	r.interpolate(name, written)
 }
 
-// eval evaluates one ${...} of the variable being resolved, after the variables that it
-// uses.
-func (v *variables) eval(code string, at language.Places) (any, bool) {
-	known := types.Map{}
-	for name := range v.raw {
-		known[name] = types.Any
+// reportCycle reports variables of which each reads the next one, and the last reads the first.
+func (r *variableResolver) reportCycle(names []string) {
+	first := names[0]
+	r.errs.Add(r.written[first].Pos(), "cyclic variables: %s -> %s", strings.Join(names, " -> "), first)
+	for _, name := range names {
+		r.invalid[name] = true
 	}
-	if v.openEnded {
-		known[types.Extra] = types.Any
+}
+
+// interpolate gives a variable its value by evaluating each ${...} in it.
+func (r *variableResolver) interpolate(name string, written schema.Value) {
+	errsBefore := r.errs.Len()
+	hasExpressions := false
+	evaluate := func(code string, at language.Places) (any, bool) {
+		hasExpressions = true
+		return r.evaluate(name, code, at)
 	}
-	for _, name := range v.uses(code) {
-		v.readVars[name] = true
-		v.resolve(name)
-		if v.secret[name] {
-			v.secret[v.resolving[len(v.resolving)-1]] = true
-		}
-		if v.invalid[name] {
-			return nil, false // already reported
-		}
-		known[name] = language.TypeOfValue(v.values[name])
+	onUnknown := func(part schema.Value) *yaml.Node {
+		r.invalid[name] = true
+		return part.Node
 	}
-	e := language.Compile(code, at, language.Scope{Types: types.Map{
-		"vars": known, "host": language.TypesOfValues(v.host), "run": runTypes,
-		"steps": types.Any, "hosts": types.Any,
-	}, OpenEnded: v.openEnded, ReadVars: v.readVars, Budget: v.budget, Warn: v.warn}, v.d)
+	r.resolving = append(r.resolving, name)
+	result := language.Interpolate(written, evaluate, onUnknown, &r.errs)
+	r.resolving = r.resolving[:len(r.resolving)-1]
+
+	cost := costOfValue(result)
+	if err := r.budget.Spend(cost); err != nil && r.errs.Len() == errsBefore {
+		r.errs.Add(written.Pos(), "%v", err)
+	}
+	if r.errs.Len() > errsBefore {
+		r.invalid[name] = true
+	}
+	if r.invalid[name] {
+		return
+	}
+	r.values[name] = r.decode(name, result)
+	if !hasExpressions && !r.invalid[name] {
+		r.literals[literalKey{name, written.Node}] = literalValue{r.values[name], cost}
+	}
+}
+
+// decode converts a value to the type that the playbook declares for the variable. If it cannot, the variable
+// becomes invalid.
+func (r *variableResolver) decode(name string, value schema.Value) any {
+	var decoder schema.Decoder
+	decoded := decoder.Read(value, r.playbook.Vars[name].Kind())
+	decoder.Each(func(problem *schema.Diagnostic) {
+		problem.Message = fmt.Sprintf("variable %q: %s", name, problem.Message)
+	})
+	r.errs.Append(&decoder.Diagnostics)
+	if !decoder.Empty() {
+		r.invalid[name] = true
+	}
+	return decoded
+}
+
+// evaluate returns the value of one ${...} in the variable owner. ok is false if it has an error, or reads a
+// variable whose value is unknown.
+func (r *variableResolver) evaluate(owner, code string, at language.Places) (value any, ok bool) {
+	varTypes, ok := r.resolveDependencies(owner, code)
+	if !ok {
+		return nil, false
+	}
+	scope := language.Scope{
+		Types: types.Map{
+			"vars": varTypes,
+			"host": language.TypesOfValues(r.host),
+			"run":  runTypes,
+			// These two only compile so that the error below can say why a variable must not use them.
+			"steps": types.Any,
+			"hosts": types.Any,
+		},
+		OpenEnded: r.openEnded,
+		ReadVars:  r.readVars,
+		Budget:    r.budget,
+		Warn:      r.warn,
+	}
+	e := language.Compile(code, at, scope, &r.errs)
 	if e == nil {
 		return nil, false
 	}
-	v.readsHost = v.readsHost || e.PerHost()
-	for _, name := range e.Unknown {
-		v.unknown[name] = true
-		v.secret[v.resolving[len(v.resolving)-1]] = true
-	}
-	if len(e.Unknown) > 0 {
+	r.readsHost = r.readsHost || e.PerHost()
+	switch {
+	case len(e.Unknown) > 0:
+		for _, name := range e.Unknown {
+			r.assumedSecrets[name] = true
+		}
+		r.secretVars[owner] = true
+		return nil, false
+	case !e.Static():
+		r.errs.Add(at(0), "a variable cannot use steps or hosts: %q; use the expression directly where you need the value", code)
+		return nil, false
+	case e.AnyVar: // The order in which to evaluate the variables would be unknown.
+		r.errs.Add(at(0), "a variable can refer to another one only by name, as in vars.name: %q", code)
 		return nil, false
 	}
-	if !e.Static() {
-		v.d.Add(at(0), "a variable cannot use steps or hosts: %q; use the expression directly where you need the value", code)
-		return nil, false
-	}
-	if e.AnyVar {
-		v.d.Add(at(0), "a variable can refer to another one only by name, as in vars.name: %q", code)
-		return nil, false
-	}
-	value, err := v.budget.Evaluate(e, map[string]any{"vars": v.values, "host": v.host, "run": v.run})
+	value, err := r.budget.Evaluate(e, map[string]any{"vars": r.values, "host": r.host, "run": r.runValues})
 	if err != nil {
-		v.d.Add(at(0), "%q: %s", code, language.Reason(err))
+		r.errs.Add(at(0), "%q: %s", code, language.Reason(err))
 		return nil, false
 	}
 	return value, true
 }
 
-// uses returns the variables that an expression refers to by name.
-func (v *variables) uses(code string) []string {
-	var scratch schema.Diagnostics
-	open := types.Map{"steps": types.Any, "hosts": types.Any, "vars": types.Map{types.Extra: types.Any}, "host": types.Any, "run": types.Any}
-	e := language.Compile(code, func(int) schema.Pos { return schema.Pos{} }, language.Scope{Types: open}, &scratch)
-	if e == nil {
-		return nil // eval reports the error
+// resolveDependencies evaluates the variables that an expression in the variable owner reads, and returns the
+// type of "vars" for it. ok is false if one of them is invalid; any error in that one was already reported.
+func (r *variableResolver) resolveDependencies(owner, code string) (varTypes types.Map, ok bool) {
+	varTypes = types.Map{}
+	for name := range r.written {
+		varTypes[name] = types.Any
 	}
-	var names []string
-	for _, name := range e.Vars {
-		if _, ok := v.raw[name]; ok {
-			names = append(names, name)
+	if r.openEnded {
+		varTypes[types.Extra] = types.Any
+	}
+	for _, name := range variablesNamedIn(code) {
+		if _, exists := r.written[name]; !exists { // Compiling the expression reports it.
+			continue
 		}
+		r.readVars[name] = true
+		r.resolve(name)
+		if r.secretVars[name] { // What is made from a secret is secret, too.
+			r.secretVars[owner] = true
+		}
+		if r.invalid[name] {
+			return nil, false
+		}
+		varTypes[name] = language.TypeOfValue(r.values[name])
 	}
-	return names
+	return varTypes, true
+}
+
+// variablesNamedIn returns the variables that an expression reads by name. Their types are not known yet, so it
+// compiles the expression without types, and ignores errors.
+func variablesNamedIn(code string) []string {
+	untyped := language.Scope{Types: types.Map{
+		"vars":  types.Map{types.Extra: types.Any},
+		"host":  types.Any,
+		"run":   types.Any,
+		"steps": types.Any,
+		"hosts": types.Any,
+	}}
+	var ignored schema.Diagnostics
+	nowhere := func(int) schema.Pos { return schema.Pos{} }
+	if e := language.Compile(code, nowhere, untyped, &ignored); e != nil {
+		return e.Vars
+	}
+	return nil
 }

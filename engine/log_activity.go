@@ -2,11 +2,32 @@ package engine
 
 import "slices"
 
-// Activity says how an operation was started and where it was at work, which its [Report] does not.
+// Activity says how an operation was started and what its steps have done, in more detail than its [Report].
 type Activity struct {
 	Origin Origin                  // of the latest attempt
 	Hosts  map[string]HostActivity // by name
+
+	// These lists cover all hosts and attempts, oldest first.
+	Outputs  []LoggedOutputs
+	Commands []LoggedCommand
+	Files    []LoggedFile
 }
+
+// LoggedOutputs are the outputs with which a step has ended, as far as the log has them.
+type LoggedOutputs struct {
+	Host, Action string
+	Values       map[string]any
+}
+
+// LoggedCommand is a command that a step has run.
+type LoggedCommand struct {
+	Host, Action string
+	Line         string // see Command.Line
+	Failed       bool
+}
+
+// LoggedFile is a file that a step has written or removed, or has tried to.
+type LoggedFile struct{ Host, Action, Path string }
 
 // HostActivity is what an operation has done on one host.
 type HostActivity struct {
@@ -20,6 +41,7 @@ type HostActivity struct {
 // StepChange is a change that a step has begun to make.
 type StepChange struct {
 	Step, Action string
+	Intended     []Change
 	Done         []Change // empty unless the change was completed and verified
 	Reverted     bool
 }
@@ -31,11 +53,18 @@ func (p *Past) Activity() Activity { return p.state().activity() }
 func (r *Replay) Activity() Activity { return r.state().activity() }
 
 func (op *loggedOperation) activity() Activity {
-	all := Activity{Origin: op.attempt.origin, Hosts: map[string]HostActivity{}}
+	all := Activity{
+		Origin:   op.attempt.origin,
+		Hosts:    map[string]HostActivity{},
+		Outputs:  slices.Clone(op.outputs),
+		Commands: slices.Clone(op.commands),
+		Files:    slices.Clone(op.files),
+	}
 	for name, h := range op.hosts {
 		host := HostActivity{Actions: slices.Clone(h.actions), Changing: h.changing, WroteFiles: h.wroteFiles}
 		for _, c := range h.changes {
-			host.Changes = append(host.Changes, StepChange{Step: c.step, Action: c.action, Done: c.done, Reverted: c.undone})
+			change := StepChange{Step: c.step, Action: c.action, Intended: c.intent, Done: c.done, Reverted: c.undone}
+			host.Changes = append(host.Changes, change)
 		}
 		for _, play := range h.plays {
 			host.OpenPlay = host.OpenPlay || play.open

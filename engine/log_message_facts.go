@@ -2,7 +2,7 @@ package engine
 
 import "strings"
 
-// The released format of the log has two facts only within the text of a message. This file is the only
+// The released format of the log has three facts only within the text of a message. This file is the only
 // place that takes them out. The texts below are part of that format, so they must never be reworded.
 
 const (
@@ -11,6 +11,9 @@ const (
 
 	// brokeLockSuffix ends the message about a lock that was taken over with --break-lock.
 	brokeLockSuffix = "taken over: --break-lock"
+
+	// againFlag is in the error of a step that can only succeed if the user has an earlier step run again.
+	againFlag = " --again "
 )
 
 // postponement returns why the step that an event ends has postponed its play, or "" if it has not.
@@ -23,3 +26,9 @@ func postponement(e Event) string {
 
 // brokeLock reports whether a lock was taken over with --break-lock. Old releases did not have Origin.BreakLock.
 func brokeLock(e Event) bool { return strings.HasSuffix(e.Message, brokeLockSuffix) }
+
+// NeedsAnswer reports whether a plain 'certbook resume' would fail in the same way as this run. The run's error
+// then has the command to use instead.
+func (rep *Report) NeedsAnswer() bool {
+	return rep.Err != nil && strings.Contains(rep.Err.Error(), againFlag)
+}

@@ -73,7 +73,7 @@ type Applied struct {
 
 // String returns HOST/STEP (ACTION), or HOST/STEP (ACTION on MACHINE).
 func (a Applied) String() string {
-	return a.Host + "/" + a.Step + " (" + a.Action + (&PlannedStep{On: a.On}).place() + ")"
+	return a.Host + "/" + a.Step + " (" + a.Action + onMachine(a.On) + ")"
 }
 
 // Applied returns these steps, sorted by host, and there in the order in which they ran.
@@ -107,4 +107,23 @@ func (p *Past) steps(wanted func(*loggedHost, *loggedStep) bool) []Applied {
 		}
 	}
 	return list
+}
+
+// MissedCleanup returns, by host, the steps at always_after_host that have failed or were never reached after
+// the operation had begun to work on that host. A step that has failed with on_error: warn is not among them.
+func (p *Past) MissedCleanup() map[string][]string {
+	missed := map[string][]string{}
+	for name, h := range p.state().hosts {
+		for _, playName := range slices.Sorted(maps.Keys(h.plays)) {
+			play := h.plays[playName]
+			for _, id := range play.cleanup {
+				step := h.steps[id]
+				hasRun := step != nil && step.status != "" && step.ResultAt > play.cleanupDueAt
+				if !hasRun {
+					missed[name] = append(missed[name], id)
+				}
+			}
+		}
+	}
+	return missed
 }

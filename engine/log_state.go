@@ -10,7 +10,7 @@ import (
 // with the runs that resumed it; each of these is an attempt.
 //
 // Its method add is the only fold of the log. Everything else reads this state through one of three views:
-// [Past] for resuming and rolling back, [Replay] for reports, and [Activity] for the history of runs.
+// [Past] for resuming and rolling back, [Replay] for reports, and [Activity] for what the steps have done.
 //
 // The times in this state whose names end in At are numbers of events, because the clocks of different
 // attempts cannot be compared. Zero means never.
@@ -23,6 +23,11 @@ type loggedOperation struct {
 
 	done  map[string][]string // see Past.Done
 	ended map[string][]string // see Past.Ended
+
+	// See Activity for these.
+	outputs  []LoggedOutputs
+	commands []LoggedCommand
+	files    []LoggedFile
 }
 
 // loggedAttempt is the latest attempt of an operation.
@@ -89,6 +94,20 @@ func (op *loggedOperation) add(e Event, spec Spec) {
 			op.addStepEvent(e)
 		}
 		op.host(e.Host).addToTimeline(e, spec, op.now)
+		op.addDetails(e)
+	}
+}
+
+// addDetails keeps the outputs, commands and files of steps.
+func (op *loggedOperation) addDetails(e Event) {
+	switch {
+	case len(e.Outputs) > 0:
+		op.outputs = append(op.outputs, LoggedOutputs{Host: e.Host, Action: e.Action, Values: e.Outputs})
+	case e.Argv != "":
+		failed := e.Code != 0 || e.Error != ""
+		op.commands = append(op.commands, LoggedCommand{Host: e.Host, Action: e.Action, Line: e.Argv, Failed: failed})
+	case e.Kind == FileWritten:
+		op.files = append(op.files, LoggedFile{Host: e.Host, Action: e.Action, Path: e.Path})
 	}
 }
 

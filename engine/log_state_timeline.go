@@ -196,7 +196,7 @@ func mergeChanges(earlier, later []Change) []Change {
 func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 	s := StepReport{
 		ID: e.Step, Action: e.Action, On: e.On, Play: e.Play,
-		Effect: spec.Effect, Verb: spec.Verb, Object: spec.Object,
+		Effect: spec.Effect, Verb: spec.Verb, Object: spec.Object, Role: spec.Role,
 		Status: statusAfter[e.Kind], Reason: cmp.Or(e.Error, e.Message),
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: postponement(e),
 		Changes: e.Changes, Done: e.Done, Warnings: e.Warnings,

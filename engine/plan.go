@@ -23,7 +23,7 @@ type RunInfo struct {
 
 func (r RunInfo) operation() string { return cmp.Or(r.Operation, r.ID) }
 
-// failed changes during the run; everything else is known from the start.
+// runTypes is the type of "run" in expressions. Only run.failed changes during the run.
 var runTypes = types.Map{"id": types.String, "started": types.String, "dry": types.Bool, "failed": types.Bool}
 
 func (r RunInfo) values() map[string]any {
@@ -32,6 +32,8 @@ func (r RunInfo) values() map[string]any {
 
 // Plan is a playbook compiled for an inventory: everything is decoded, type-checked and
 // valid, and no host has been contacted. It is immutable.
+//
+// Every run executes a Plan. The dry run that users call a plan ('certbook plan') is a run with Run.Plan set.
 type Plan struct {
 	Name          string // of the playbook
 	Run           RunInfo
@@ -64,13 +66,19 @@ type PlannedHost struct {
 
 	GetsSecret bool // a step passes it a secret, possibly one of another host
 
-	address   string
-	excluded  bool            // by --limit
-	openEnded bool            // it may have more variables, from secrets that are not open
-	signature string          // the names and types of its variables
-	invalid   map[string]bool // variables without a value, because of an error or an unknown secret
-	values    map[string]int  // a number for the value of each variable, which hosts with the same value share
-	item      any             // while a step with each is compiled: its current item
+	address  string
+	excluded bool // --limit excludes the host.
+
+	// openEnded is set if the inventory's secrets were not decrypted. The host may then have more variables
+	// than Vars, with any names and types.
+	openEnded bool
+
+	// signature has the names and types of the variables. Hosts with the same one share compiled expressions.
+	signature string
+
+	invalid  map[string]bool // the variables without a value, because of an error or an unknown secret
+	valueIDs map[string]int  // by variable; see builder.valueID
+	item     any             // the current item while a step with each is bound
 }
 
 // PlannedPlay is a play with its hosts in batches.
@@ -124,35 +132,103 @@ type PlannedStep struct {
 	Once    bool          // it runs on one host of the play
 	Warns   bool          // on_error is warn: its failure is a finding
 
-	readBy string // the step that reads its result on all hosts, including those that --limit excludes
+	// readBy is the ID of a step that needs this step's result from the hosts that --limit excludes, or "".
+	readBy string
 
-	spec  Spec
-	pos   schema.Pos
-	args  map[string]schema.Value // as written, with defaults added
-	hosts map[string]*boundStep   // of the hosts for which it differs from shared
+	spec Spec
+	pos  schema.Pos
+	args map[string]schema.Value // as written, with defaults added
 
-	shared *boundStep // of all other hosts; nil for none
+	// Most hosts use the bound step in shared, so hosts alone says nothing about a step. Read these
+	// fields with the methods bound and bounds. A step with each has only items.
+	shared *boundStep
+	hosts  map[string]*boundStep     // by host, for those that cannot use shared
+	items  map[string][]*PlannedStep // by host: one step for each item
 
-	items      map[string][]*PlannedStep // with each, instead of hosts: what the step stands for on each host
-	documentID string                    // as in expressions; the ID of an item's step also names the item
-	workspace  string                    // the name of its directories
+	documentID string // the ID by which expressions know the step; ID also names the item
+	workspace  string // the name of its directories on the host
 
 	placed   *placedStep           // nil unless it is at a place, or opens one
 	original *originalStep         // in a rollback: the step of the operation that it stands for
 	own      func(*stepRun) Action // returns the action of a step that no document has
 }
 
-// boundStep is a step for one host.
+// boundStep is the part of a step that depends on its host: the compiled expressions, and what the action
+// does with the resulting arguments.
 type boundStep struct {
-	when  *language.Expression // nil means true
-	until *language.Expression
-	item  any                             // the current item of each
-	exprs map[string]*language.Expression // those in the arguments, by their text
+	when  *language.Expression            // nil if the step always runs
+	until *language.Expression            // nil if the step has none
+	item  any                             // the item of each
+	exprs map[string]*language.Expression // the expressions in the arguments, by their text
 
-	hostValues []evaluated // of those in the arguments that read the host, and were evaluated before the run
+	// hostValues has those of exprs that read "host" and were evaluated before the run; see builder.canShare.
+	hostValues []evaluatedExpression
 
-	effect Effect // of the action with these arguments
-	repeat Repeat // likewise
+	effect Effect
+	repeat Repeat
+}
+
+// expressions returns all expressions of the step.
+func (s *boundStep) expressions() []*language.Expression {
+	all := slices.Concat([]*language.Expression{s.when, s.until}, slices.Collect(maps.Values(s.exprs)))
+	return slices.DeleteFunc(all, func(e *language.Expression) bool { return e == nil })
+}
+
+// bound returns the step as it is bound to a host.
+func (s *PlannedStep) bound(host string) *boundStep {
+	if own := s.hosts[host]; own != nil {
+		return own
+	}
+	return s.shared
+}
+
+// bounds returns the bound steps of all hosts and items. One that several hosts share is returned once.
+func (s *PlannedStep) bounds() []*boundStep {
+	all := slices.Collect(maps.Values(s.hosts))
+	if s.shared != nil {
+		all = append(all, s.shared)
+	}
+	for _, items := range s.items {
+		for _, item := range items {
+			all = append(all, item.bounds()...)
+		}
+	}
+	return all
+}
+
+// unbound returns a copy of the step that is bound to no host.
+func (s *PlannedStep) unbound() *PlannedStep {
+	out := *s
+	out.hosts = map[string]*boundStep{}
+	out.shared = nil
+	if s.items != nil {
+		out.items = map[string][]*PlannedStep{}
+	}
+	return &out
+}
+
+// changesSomeHost reports whether the step may change at least one of its hosts.
+func (s *PlannedStep) changesSomeHost() bool {
+	return slices.ContainsFunc(s.bounds(), func(bound *boundStep) bool { return bound.effect == Changes })
+}
+
+// itemsFor returns what a host runs for the step: one step for each item, or without each the step itself.
+func (s *PlannedStep) itemsFor(host string) []*PlannedStep {
+	if s.items != nil {
+		return s.items[host]
+	}
+	return []*PlannedStep{s}
+}
+
+// stepsOn returns what a host runs for some lists of steps.
+func stepsOn(host string, lists ...[]PlannedStep) []*PlannedStep {
+	var all []*PlannedStep
+	for _, steps := range lists {
+		for i := range steps {
+			all = append(all, steps[i].itemsFor(host)...)
+		}
+	}
+	return all
 }
 
 // allSteps yields the steps of all plays, including those in finally.
@@ -197,12 +273,12 @@ func (p *Plan) HostNames() []string {
 	return slices.Sorted(maps.Keys(set))
 }
 
-// like reports whether a step that reads these variables, and nothing else of the host, is the
-// same for both hosts.
-func (h PlannedHost) like(other PlannedHost, variables []string) bool {
-	return h.signature == other.signature && !slices.ContainsFunc(variables, func(name string) bool {
-		return h.values[name] != other.values[name] || h.invalid[name] != other.invalid[name]
-	})
+// hasSameVariables reports whether two hosts have the same signature, and the same values for the named variables.
+func (h PlannedHost) hasSameVariables(other PlannedHost, names []string) bool {
+	differs := func(name string) bool {
+		return h.valueIDs[name] != other.valueIDs[name] || h.invalid[name] != other.invalid[name]
+	}
+	return h.signature == other.signature && !slices.ContainsFunc(names, differs)
 }
 
 // hostValues returns the host as expressions see it.

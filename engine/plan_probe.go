@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// memory is what a plan knows about a host. As it changes nothing, it finds out everything
-// once, and all of its steps see the same. nil remembers nothing.
+// memory caches what a plan has read from a host. A plan changes nothing, so it asks each question once, and all
+// its steps get the same answer. A nil memory caches nothing.
 type memory struct {
 	mu    sync.Mutex
 	known map[string]any

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"certbook/engine/language"
+	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // In a plan, a step is only checked. It also says which files and what else it would change, so that
@@ -32,34 +34,49 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 		}
 		probe.pending = s.h.pending
 		probe.memory = s.h.memory
+		// An action may only reuse its conclusions while no earlier step would change what they were drawn from.
 		if len(s.h.pending) == 0 && !s.h.pendingOther {
 			checking = context.WithValue(checking, memoryKey{}, s.h.memory)
 		}
 	}
 	s.attempt = 1
 	res, err := s.checkRecovering(checking, action, probe)
-	writes := s.step.spec.effect(action) != Reads
 	if err == nil && res.Postponed != "" {
 		s.end(StatusOK, Event{Kind: StepOK}, res)
 		return
 	}
-	switch writer := s.controllerWriter(res); {
-	case writer != "" && len(res.Changes) == 0:
-		s.end(StatusPending, Event{Kind: StepPending, Message: "checked after step " + writer}, res)
-	case (err != nil || !writes) && len(probe.read) > 0:
-		s.end(StatusPending, Event{Kind: StepPending, Message: "checked after step " + probe.steps()}, res)
-	case err != nil && (s.mayResolve(err) || !writes && s.otherPending()):
-		s.end(StatusPending, Event{Kind: StepPending, Message: "checked after the changes; now: " + err.Error()}, res)
+	onlyReads := s.step.spec.effect(action) == Reads
+	switch reason := s.whyPending(probe, onlyReads, res, err); {
+	case reason != "":
+		s.end(StatusPending, Event{Kind: StepPending, Message: reason}, res)
 	case err != nil:
 		s.fail(ctx, err, res)
-	case len(res.Changes) == 0 && s.h.pendingAny != "":
-		s.end(StatusPending, Event{Kind: StepPending, Message: "checked after step " + s.h.pendingAny + ", which may change anything; now there is nothing to do"}, res)
 	case len(res.Changes) == 0:
 		s.end(StatusOK, Event{Kind: StepOK}, res)
 	default:
 		s.recordPlanned(res.Changes)
 		s.end(StatusPlanned, Event{Kind: StepPlanned, Changes: res.Changes}, res)
 	}
+}
+
+// whyPending returns why the result of Check may be different once the earlier steps have made their changes.
+// It returns "" if the plan can rely on that result.
+func (s *stepRun) whyPending(probe *planProbe, onlyReads bool, res Result, err error) string {
+	failed := err != nil
+	foundNothing := len(res.Changes) == 0
+	readPendingFiles := len(probe.read) > 0
+	observesOtherChanges := onlyReads && s.otherPending()
+	switch writer := s.controllerWriter(res); {
+	case writer != "" && foundNothing:
+		return "checked after step " + writer
+	case readPendingFiles && (failed || onlyReads):
+		return "checked after step " + probe.steps()
+	case failed && (s.mayResolve(err) || observesOtherChanges):
+		return "checked after the changes; now: " + err.Error()
+	case !failed && foundNothing && s.h.pendingAny != "":
+		return "checked after step " + s.h.pendingAny + ", which may change anything; now there is nothing to do"
+	}
+	return ""
 }
 
 // withholdQuery ends a step whose program a plan must not run, because a document names it.
@@ -107,7 +124,7 @@ func (s *stepRun) controllerWriter(res Result) string {
 func (s *stepRun) recordOther() {
 	isCommand := s.step.isCommand()
 	if isCommand && s.step.bound(s.h.name).effect == Waits {
-		return // it is harmless
+		return // The document says that this command is harmless.
 	}
 	s.h.pendingOther = true
 	if isCommand {
@@ -134,7 +151,7 @@ func (s *stepRun) mayResolve(err error) bool {
 	return s.h.pendingOther || len(s.h.pending) > 0 && errors.As(err, &exit)
 }
 
-// checkRecovering is Check in a plan.
+// checkRecovering calls Check, and turns a panic of the action into an error.
 func (s *stepRun) checkRecovering(ctx context.Context, action Action, p Probe) (res Result, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -176,4 +193,30 @@ func (s *stepRun) dependsOnPending(e *language.Expression) string {
 		}
 	}
 	return ""
+}
+
+// confiner is implemented by a Machine that may be simulated in a directory of the controller, as in the sandbox.
+type confiner interface {
+	// Unconfined returns why commands of users act on this machine, or "" if they act on the host.
+	Unconfined(ctx context.Context) string
+}
+
+// unconfinedWarnings warns in a plan that a user's command would act on the real controller, although its host
+// is only simulated.
+func (s *stepRun) unconfinedWarnings(st Status) []string {
+	if !s.plan.Run.Plan || (st != StatusPlanned && st != StatusPending) {
+		return nil
+	}
+	hasCommand := slices.ContainsFunc(schema.Fields(s.step.spec.Arguments()), func(f schema.Field) bool {
+		return f.Command && s.step.args[f.Name].Node != nil
+	})
+	host, ok := s.machine().conn.(confiner)
+	if !hasCommand || !ok {
+		return nil
+	}
+	reason := host.Unconfined(context.Background())
+	if reason == "" {
+		return nil
+	}
+	return []string{display.Message("the command of step %s acts on this machine, not on the simulated host: %s", s.step.ID, reason)}
 }

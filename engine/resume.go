@@ -164,7 +164,7 @@ func (p *Past) findingsOf(play *PlannedPlay, host string) []actionFinding {
 // question is a command about which the user has to say whether it has had its effect.
 type question struct {
 	step       string // HOST/STEP
-	place      string // see PlannedStep.place
+	on         string // see PlannedStep.On
 	command    string
 	undoFailed bool // Otherwise the command itself was cut off.
 }
@@ -172,7 +172,7 @@ type question struct {
 func newQuestion(key resume.StepKey, logged *loggedStep) question {
 	q := question{
 		step:       key.Host + "/" + key.Step,
-		place:      (&PlannedStep{On: logged.on}).place(),
+		on:         logged.on,
 		command:    logged.action,
 		undoFailed: logged.status != "" || logged.UndoneAt > logged.IntentAt,
 	}
@@ -184,9 +184,9 @@ func newQuestion(key resume.StepKey, logged *loggedStep) question {
 
 func (q question) String() string {
 	if q.undoFailed {
-		return display.Message("the undo of %s did not succeed, so it is unknown whether the step still has its effect: %s", q.step+q.place, q.command)
+		return display.Message("the undo of %s did not succeed, so it is unknown whether the step still has its effect: %s", q.step+onMachine(q.on), q.command)
 	}
-	return display.Message("%s was cut off, so it is unknown whether it has had its effect: %s", q.step+q.place, q.command)
+	return display.Message("%s was cut off, so it is unknown whether it has had its effect: %s", q.step+onMachine(q.on), q.command)
 }
 
 // UndecidedError says that an operation cannot continue until the user has found out whether

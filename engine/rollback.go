@@ -109,7 +109,7 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState) 
 	var left []string
 	for _, a := range h.applied {
 		if runOf(a).rollbackOf(a) == NotReverted {
-			left = append(left, fmt.Sprintf("%s (%s%s)", a.step.ID, a.step.Action, a.step.place()))
+			left = append(left, fmt.Sprintf("%s (%s%s)", a.step.ID, a.step.Action, onMachine(a.step.On)))
 		}
 	}
 	if len(left) > 0 {

@@ -208,9 +208,10 @@ func (x *execution) emit(e Event) {
 	defer x.mu.Unlock()
 	e.Run = x.plan.Run.ID
 	if x.replay != nil { // The report is complete even if the log is broken.
-		withoutOutputs := e
-		withoutOutputs.Outputs = nil // The report gets all outputs from the steps themselves.
-		x.replay.add(withoutOutputs, x.actions[e.Action])
+		forReport := e
+		forReport.Outputs = nil // The report gets all outputs from the steps themselves.
+		forReport.Argv = ""     // It needs no commands, and a long run would collect thousands.
+		x.replay.add(forReport, x.actions[e.Action])
 	}
 	if x.logErr != nil {
 		return

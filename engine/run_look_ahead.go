@@ -31,7 +31,7 @@ var errUnknown = errors.New("the result is not known in advance")
 type foresight struct {
 	opener  *stepRun
 	later   []*stepRun
-	tried   map[*stepRun]error
+	tried   map[*stepRun]error // the steps that were checked, with the error that says why one has no result
 	probe   *planProbe
 	outcome placeChange
 }
@@ -51,7 +51,7 @@ func (s *stepRun) lookAhead(ctx context.Context) placeChange {
 	var postponed *PlannedPlay
 	for _, later := range f.later {
 		switch step := later.step; {
-		case later.play == postponed:
+		case later.play == postponed: // An earlier step would end this play.
 		case step.spec.Postpones:
 			if f.check(ctx, later) == nil && f.result(later).postponed != "" {
 				postponed = later.play
@@ -101,9 +101,11 @@ func (f *foresight) check(ctx context.Context, s *stepRun) error {
 	return err
 }
 
+// foresee returns the result that a later step would have. It never runs a query or waits, because the step
+// would then do that twice.
 func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error) {
 	bound := s.step.bound(s.h.name)
-	runs, err := f.holds(ctx, s)
+	runs, err := f.wouldRun(ctx, s)
 	if err != nil || !runs {
 		return &stepResult{status: StatusSkipped}, err
 	}
@@ -135,8 +137,8 @@ func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error
 	return result, nil
 }
 
-// holds reports whether a later step would run.
-func (f *foresight) holds(ctx context.Context, s *stepRun) (bool, error) {
+// wouldRun reports whether a later step is enabled and its condition is true.
+func (f *foresight) wouldRun(ctx context.Context, s *stepRun) (bool, error) {
 	when := s.step.bound(s.h.name).when
 	if s.step.Off != "" || when == nil {
 		return s.step.Off == "", nil
@@ -192,4 +194,54 @@ func (f *foresight) forget() {
 		delete(s.h.results, later.step.ID)
 	}
 	delete(s.views, s.h.name)
+}
+
+// An action can look ahead, too. It may then refuse to begin a change that a later step of its play could not
+// complete. The probes below pass the question on to the recorder, which knows the step.
+
+// forecaster is implemented by the Probe and the Host that a Runner gives to an action.
+type forecaster interface {
+	// Outlook returns the actions of the later steps that the play is sure to run on this host, as far as their
+	// arguments are known. hosts are those on which the present step will have run by then.
+	Outlook() (later []Action, hosts []string)
+}
+
+// Outlook implements forecaster.
+func (r *recorder) Outlook() (later []Action, hosts []string) {
+	s := r.s
+	for _, batch := range s.play.Batches {
+		hosts = append(hosts, batch...)
+		if slices.Contains(batch, s.h.name) {
+			break
+		}
+	}
+	present := slices.IndexFunc(s.play.Steps, func(step PlannedStep) bool { return step.documentID == s.step.documentID })
+	if present < 0 {
+		return nil, hosts
+	}
+	for i := present + 1; i < len(s.play.Steps); i++ {
+		for _, step := range s.play.Steps[i].itemsFor(s.h.name) {
+			if step.Off != "" || step.Warns || step.bound(s.h.name).when != nil {
+				continue
+			}
+			next := &stepRun{execution: s.execution, play: s.play, step: step, h: s.h}
+			if action, err := next.newAction(); err == nil {
+				later = append(later, action)
+			}
+		}
+	}
+	return later, hosts
+}
+
+// Outlook implements forecaster.
+func (r readOnly) Outlook() (later []Action, hosts []string) { return outlook(r.Probe) }
+
+// Outlook implements forecaster.
+func (f *planProbe) Outlook() (later []Action, hosts []string) { return outlook(f.Probe) }
+
+func outlook(p Probe) (later []Action, hosts []string) {
+	if f, ok := p.(forecaster); ok {
+		return f.Outlook()
+	}
+	return nil, nil
 }

@@ -2,11 +2,7 @@ package engine
 
 import (
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
-
-	"certbook/schema"
 )
 
 // A step with on runs on another machine than its host: on the controller, or on a host of the
@@ -16,32 +12,6 @@ import (
 // Controller is the name of the machine that runs Certbook, in on and for [Runner].Dial. It is not
 // locked, because runs on different clusters may use it at the same time.
 const Controller = "controller"
-
-// machineOf returns the machine on which a step runs if that is not its host, otherwise "".
-func (b *builder) machineOf(s schema.Step, spec Spec) string {
-	if s.On == nil {
-		return ""
-	}
-	name := s.On.Value
-	host, listed := b.Inventory.Hosts[name]
-	_, group := b.Inventory.Members(name)
-	switch {
-	case !spec.Anywhere:
-		able := slices.DeleteFunc(slices.Sorted(maps.Keys(b.Registry)), func(action string) bool { return !b.Registry[action].Anywhere })
-		b.d.Add(s.On.Pos, "on: only %s can run on another machine, not %s", strings.Join(able, ", "), s.Action.Value)
-	case name == Controller && !listed: // even if there is a group of that name
-	case name == Controller:
-		b.d.Add(s.On.Pos, "on: %q is this machine, but the inventory has a host of that name, too; rename the host", name)
-	case listed:
-		b.d.Append(&host.Refused)
-	case group:
-		b.d.Add(s.On.Pos, "on: %q is a group; name one host", name)
-	default:
-		names := append(slices.Sorted(maps.Keys(b.Inventory.Hosts)), Controller)
-		b.d.Add(s.On.Pos, "on: no host %q in inventory %s%s", name, b.Inventory.Source.Name, schema.Suggest(name, names))
-	}
-	return name
-}
 
 // machines returns the hosts that any play works on, and the machines on which only steps of
 // others run, sorted.
@@ -62,12 +32,13 @@ func (p *Plan) isController(name string) bool {
 	return name == Controller && !host
 }
 
-// place says where a step runs if that is not its host, as in " on controller".
-func (s *PlannedStep) place() string {
-	if s.On == "" {
+// onMachine returns the words that follow a step's name in messages, as in " on controller". They are empty
+// for a step that runs on its own host.
+func onMachine(on string) string {
+	if on == "" {
 		return ""
 	}
-	return " on " + s.On
+	return " on " + on
 }
 
 // machine returns the machine on which the step runs.

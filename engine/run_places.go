@@ -353,8 +353,24 @@ func (x *execution) ownWork(h *hostState) []*StepReport {
 	belongsToRun := map[string]bool{}
 	for step := range x.plan.allSteps {
 		if step.placed != nil {
-			belongsToRun[step.ID] = step.placed.place == schema.BeforeRun || step.placed.place == schema.AfterRun
+			belongsToRun[step.ID] = isForWholeRun(step.placed.place)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(h.reports), func(r *StepReport) bool { return belongsToRun[r.ID] && r.Effect != Changes })
+}
+
+// cleanupSteps returns the IDs of the steps at always_after_host that have to follow this step on its host. The log
+// gets them before the host is changed. So it shows which of them a run has missed, even if its documents change.
+func (s *stepRun) cleanupSteps() []string {
+	if s.inFinally() {
+		return nil
+	}
+	var ids []string
+	for _, step := range stepsOn(s.h.name, s.play.Finally) {
+		isAtPlace := step.placed != nil && step.placed.place == schema.AlwaysAfterHost
+		if isAtPlace && !step.placed.opens() && step.Off == "" {
+			ids = append(ids, step.ID)
+		}
+	}
+	return ids
 }

@@ -69,6 +69,7 @@ type StepReport struct {
 	Play         string
 	Effect       Effect // of the action with these arguments
 	Verb, Object string // of the action's Spec
+	Role         Role   // of the action's Spec
 	Status       Status
 	Reason       string // why it was skipped, failed or is pending
 	Disabled     bool   // it was skipped because an overlay disables it

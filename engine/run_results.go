@@ -68,19 +68,21 @@ func (r *stepResult) countsOnce() bool {
 // a status and no outputs: they are nil, not zero.
 func stepValues(spec Spec, r *stepResult) map[string]any {
 	m := map[string]any{}
-	switch logged, ok := r.outputs.(map[string]any); {
-	case r.items != nil:
+	logged, isFromLog := r.outputs.(map[string]any)
+	succeeded := r.status == StatusOK || r.status == StatusChanged || r.status == StatusPlanned
+	switch {
+	case r.items != nil: // Each output is a list with one value for each item.
 		for _, item := range r.items {
 			for name, v := range stepValues(spec, item) {
 				list, _ := m[name].([]any)
 				m[name] = append(list, v)
 			}
 		}
-	case ok:
+	case isFromLog:
 		m = typedOutputs(logged, reflect.TypeOf(spec.Outputs))
-	case r.status == StatusOK, r.status == StatusChanged, r.status == StatusPlanned, r.outputs != nil:
-		for _, o := range []any{spec.Outputs, r.outputs} {
-			if fields, ok := language.ValueOf(reflect.ValueOf(o)).(map[string]any); ok {
+	case succeeded, r.outputs != nil: // The zero values come first, in case the action has returned no outputs.
+		for _, outputs := range []any{spec.Outputs, r.outputs} {
+			if fields, ok := language.ValueOf(reflect.ValueOf(outputs)).(map[string]any); ok {
 				maps.Copy(m, fields)
 			}
 		}
@@ -252,7 +254,7 @@ func (x *execution) result(host, step string) *stepResult {
 	for _, one := range loop.itemsFor(host) {
 		items = append(items, x.sharedResult(host, one.ID))
 	}
-	return joined(items)
+	return resultOfItems(items)
 }
 
 // sharedResult returns the result of a step or item. If it runs once, this is the same on all

@@ -244,7 +244,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 	report := &StepReport{
 		ID: s.step.ID, Name: s.step.Name, Action: s.step.Action, On: s.step.On,
 		Play: s.play.Name, Finally: s.inFinally(),
-		Effect: s.step.bound(s.h.name).effect, Verb: s.step.spec.Verb, Object: s.step.spec.Object,
+		Effect: s.step.bound(s.h.name).effect, Verb: s.step.spec.Verb, Object: s.step.spec.Object, Role: s.step.spec.Role,
 		Status: status, Reason: e.Message,
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: res.Postponed,
 		Changes: e.Changes, Done: e.Done, Warnings: res.Warnings,

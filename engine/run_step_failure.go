@@ -23,7 +23,7 @@ func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 		failed.Error = err.Error()
 	}
 	s.noteFailure()
-	s.h.err = hostError{fmt.Errorf("%s%s: %w", s.step.ID, s.step.place(), err)}
+	s.h.err = hostError{fmt.Errorf("%s%s: %w", s.step.ID, onMachine(s.step.On), err)}
 	s.end(StatusFailed, failed, res)
 }
 
@@ -31,7 +31,7 @@ func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 func (s *stepRun) tolerate(ctx context.Context, failed Event, err error, res Result) {
 	failed.Tolerated = true
 	res.Findings = append(slices.Clone(res.Findings), Finding{
-		What: display.Message("step %s%s has failed: %v", s.step.ID, s.step.place(), err),
+		What: display.Message("step %s%s has failed: %v", s.step.ID, onMachine(s.step.On), err),
 		Cure: display.Message("the run continued without it; do now by hand what is still needed, and fix the problem before the next run"),
 	})
 	s.end(StatusFailed, failed, res)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -21,9 +22,9 @@ import (
 // called concurrently.
 type secrets struct {
 	mu     sync.RWMutex
-	values []string // as they are
-	forms  []string // see formsOf
-	files  sync.Map // by path: those whose hashes are withheld
+	values []string // the secrets themselves
+	forms  []string // the texts that give them away; see formsOf
+	files  sync.Map // has the paths of the files whose hashes are withheld as keys
 }
 
 // clone returns an independent copy; for nil, one without secrets.
@@ -127,25 +128,39 @@ func (s *secrets) clean(key, text string) (cleaned string, found int) {
 // event returns an event without secrets. It does not look at the names of hosts and
 // steps, which are never secret.
 func (s *secrets) event(e Event) Event {
-	n := 0
+	removed := 0
 	clean := func(key, text string) string {
 		text, found := s.clean(key, text)
-		n += found
+		removed += found
 		return text
 	}
-	e.Before, e.After = s.hash(e.Path, e.Before), s.hash(e.Path, e.After)
-	e.Message, e.Error, e.Argv, e.Path = clean("", e.Message), clean("", e.Error), clean("", e.Argv), clean("", e.Path)
-	e.Changes, e.Done = MapTexts(e.Changes, clean), MapTexts(e.Done, clean)
-	e.Warnings, e.Findings = MapTexts(e.Warnings, clean), MapTexts(e.Findings, clean)
-	for _, f := range e.Findings { // one that had a secret is another text now, and has no phrase
+	e.Before = s.hash(e.Path, e.Before) // The hashes come first, because they need the real path.
+	e.After = s.hash(e.Path, e.After)
+	e.Message = clean("", e.Message)
+	e.Error = clean("", e.Error)
+	e.Argv = clean("", e.Argv)
+	e.Path = clean("", e.Path)
+	e.Changes = MapTexts(e.Changes, clean)
+	e.Done = MapTexts(e.Done, clean)
+	e.Warnings = MapTexts(e.Warnings, clean)
+	e.Findings = MapTexts(e.Findings, clean)
+
+	// Phrases contain the arguments of a message. They are looked up by the cleaned text, so a message that
+	// had a secret gets none.
+	for _, f := range e.Findings {
 		e.Phrases = append(e.Phrases, display.Phrases(f.What, f.Cure)...)
 	}
+	// An output with a secret is dropped, not masked, because a resumed run would use the masked value.
 	e.Outputs = maps.Clone(e.Outputs)
-	maps.DeleteFunc(e.Outputs, func(_ string, value any) bool {
-		return slices.ContainsFunc(textsOf(value), func(text string) bool { _, found := s.mask(text); return found > 0 })
-	})
-	e.Redacted = n
+	maps.DeleteFunc(e.Outputs, func(_ string, value any) bool { return slices.ContainsFunc(textsOf(value), s.isRevealedBy) })
+	e.Redacted = removed
 	return e
+}
+
+// isRevealedBy reports whether a text contains a secret in any form.
+func (s *secrets) isRevealedBy(text string) bool {
+	_, found := s.mask(text)
+	return found > 0
 }
 
 // report removes the secrets from a report.
@@ -161,9 +176,12 @@ func (s *secrets) report(rep *Report) {
 	}
 	for _, steps := range rep.Steps {
 		for _, step := range steps {
-			step.Reason, step.Withheld = text("", step.Reason), text("", step.Withheld)
-			step.Changes, step.Done = MapTexts(step.Changes, text), MapTexts(step.Done, text)
-			step.Warnings, step.Outputs = MapTexts(step.Warnings, text), MapTexts(step.Outputs, text)
+			step.Reason = text("", step.Reason)
+			step.Withheld = text("", step.Withheld)
+			step.Changes = MapTexts(step.Changes, text)
+			step.Done = MapTexts(step.Done, text)
+			step.Warnings = MapTexts(step.Warnings, text)
+			step.Outputs = MapTexts(step.Outputs, text)
 		}
 	}
 }
@@ -200,12 +218,116 @@ func (w Workspace) Withhold(file string) {
 
 // hash returns what an event says about a version of a file, see [Replaced].
 func (s *secrets) hash(file, hash string) string {
-	if len(hash) <= len(Withheld) { // there is no such version, or it is a link
+	if len(hash) <= len(Withheld) { // This is no hash, but "", "-" for a missing file, or "link".
 		return hash
 	}
 	_, withheld := s.files.Load(path.Clean(file))
-	if _, found := s.mask(hash); withheld || found > 0 {
+	if withheld || s.isRevealedBy(hash) {
 		return Withheld
 	}
 	return hash
+}
+
+// MapTexts returns v with every text in exported fields, lists and maps replaced by f. key is the
+// text's key in a map, otherwise "". Keys are replaced too. v is not changed; the result shares
+// with it what f leaves alone.
+func MapTexts[T any](v T, f func(key, text string) string) T {
+	own := reflect.ValueOf(&v).Elem()
+	if result, changed := mapTexts(own, "", f); changed {
+		own.Set(result)
+	}
+	return v
+}
+
+// textMapper is the function f of MapTexts.
+type textMapper = func(key, text string) string
+
+// mapTexts is MapTexts for a value of any type. It only copies what contains a text that f changes, because it is
+// called for every event, and almost none has a secret.
+func mapTexts(v reflect.Value, key string, f textMapper) (result reflect.Value, changed bool) {
+	switch v.Kind() {
+	case reflect.String:
+		if text := f(key, v.String()); text != v.String() {
+			return reflect.ValueOf(text).Convert(v.Type()), true
+		}
+	case reflect.Pointer:
+		if target, changed := mapTexts(v.Elem(), "", f); changed {
+			return copyOf(target).Addr(), true
+		}
+	case reflect.Interface:
+		return mapTexts(v.Elem(), key, f)
+	case reflect.Struct:
+		return mapTextsInStruct(v, f)
+	case reflect.Slice:
+		return mapTextsInSlice(v, f)
+	case reflect.Map:
+		return mapTextsInMap(v, f)
+	}
+	return v, false
+}
+
+// copyOf returns a shallow copy of a value that can be changed.
+func copyOf(v reflect.Value) reflect.Value {
+	clone := reflect.New(v.Type()).Elem()
+	clone.Set(v)
+	return clone
+}
+
+func mapTextsInStruct(v reflect.Value, f textMapper) (result reflect.Value, changed bool) {
+	result = v
+	for i := range v.NumField() {
+		if isExported := v.Field(i).CanInterface(); !isExported {
+			continue
+		}
+		field, fieldChanged := mapTexts(v.Field(i), "", f)
+		if !fieldChanged {
+			continue
+		}
+		if !changed {
+			result = copyOf(v)
+			changed = true
+		}
+		result.Field(i).Set(field)
+	}
+	return result, changed
+}
+
+func mapTextsInSlice(v reflect.Value, f textMapper) (result reflect.Value, changed bool) {
+	result = v
+	for i := range v.Len() {
+		item, itemChanged := mapTexts(v.Index(i), "", f)
+		if !itemChanged {
+			continue
+		}
+		if !changed {
+			result = reflect.MakeSlice(v.Type(), v.Len(), v.Len())
+			reflect.Copy(result, v)
+			changed = true
+		}
+		result.Index(i).Set(item)
+	}
+	return result, changed
+}
+
+func mapTextsInMap(v reflect.Value, f textMapper) (result reflect.Value, changed bool) {
+	type entry struct{ key, value reflect.Value }
+	var entries []entry
+	for item := v.MapRange(); item.Next(); {
+		name := ""
+		if item.Key().Kind() == reflect.String {
+			name = item.Key().String()
+		}
+		key, keyChanged := mapTexts(item.Key(), "", f)
+		value, valueChanged := mapTexts(item.Value(), name, f)
+		entries = append(entries, entry{key, value})
+		changed = changed || keyChanged || valueChanged
+	}
+	if !changed {
+		return v, false
+	}
+	result = reflect.MakeMapWithSize(v.Type(), len(entries))
+	for _, e := range entries {
+		result.SetMapIndex(e.key, e.value)
+	}
+	return result, true
 }

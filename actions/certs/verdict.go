@@ -47,12 +47,13 @@ func lastSeen(steps []*engine.StepReport) (s seen) {
 			}
 		}
 		if step.Status == engine.StatusPlanned {
-			s.etcd = s.etcd || step.Action == "renew-etcd-certs"
+			s.etcd = s.etcd || step.Role == engine.RoleRenewsEtcd
 			for _, c := range step.Changes {
 				s.planned = append(s.planned, c.Subject)
 			}
 		}
-		s.works, s.renews = s.works || step.Effect == engine.Changes, s.renews || step.Action == "renew-certs" || step.Action == "renew-other-certs"
+		s.works = s.works || step.Effect == engine.Changes
+		s.renews = s.renews || step.Role == engine.RoleRenewsDue
 		s.changed = s.changed || step.Status == engine.StatusChanged || step.Status == engine.StatusPlanned
 	}
 	return s
@@ -62,7 +63,7 @@ func lastSeen(steps []*engine.StepReport) (s seen) {
 func modelOf(rep *engine.Report) (hosts []trust.Host) {
 	waited := false // a step has given the nodes time to come back, and reports those that have not
 	for _, steps := range rep.Steps {
-		waited = waited || slices.ContainsFunc(steps, func(s *engine.StepReport) bool { return s.Action == "check-cluster" && !s.Disabled })
+		waited = waited || slices.ContainsFunc(steps, func(s *engine.StepReport) bool { return s.Role == engine.RoleAwaitsNodes && !s.Disabled })
 	}
 	unreachable := unreachableMasters(rep)
 	for _, name := range rep.Order {
@@ -135,7 +136,7 @@ func publishesCA(rep *engine.Report) bool {
 	for _, steps := range rep.Steps {
 		for _, s := range steps {
 			changes := s.Status == engine.StatusChanged || s.Status == engine.StatusPlanned
-			if changes && slices.Contains([]string{"publish-ca", "publish-rotation"}, s.Action) {
+			if changes && s.Role == engine.RolePublishesCA {
 				return true
 			}
 		}

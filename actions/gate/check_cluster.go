@@ -42,6 +42,7 @@ func CheckClusterSpec() engine.Spec {
 		Outputs: ClusterState{},
 		Verb:    "wait for",
 		Object:  "object",
+		Role:    engine.RoleAwaitsNodes,
 		Summary: "report nodes and etcd members that have not recovered, each with a fix",
 		Doc: `Reads from this host's API server the nodes, the leases that their kubelets renew
 every ten seconds, and the pending certificate signing requests, and from etcd its

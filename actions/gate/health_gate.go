@@ -36,6 +36,7 @@ func HealthGateSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &HealthGate{} },
 		Outputs: Health{},
+		Role:    engine.RoleGuardsHealth,
 		Summary: "fail while the cluster cannot run without this host",
 		Doc: `Checks the whole cluster from this host, before the host is changed:
 

@@ -75,6 +75,7 @@ func RenewCertsSpec() engine.Spec {
 		Outputs: Renewal{},
 		Verb:    "renew",
 		Object:  "certificate",
+		Role:    engine.RoleRenewsDue,
 		Summary: "renew the certificates that are due or damaged, with the host's kubeadm",
 		Doc: `kubeadm overwrites keys and certificates in place, the key first, and stops at
 the first error, halfway through its list. Certbook therefore runs it on copies in

@@ -55,6 +55,7 @@ func RestartContainerSpec() engine.Spec {
 		Verb:               "restart",
 		Object:             "component",
 		RestartsKubernetes: onlyControlPlane,
+		Role:               engine.RoleParksManifest,
 		Summary:            "restart components that still use old certificates",
 		Doc: `Restarting the kubelet does not restart static pods, and deleting the pod in the
 API only deletes its mirror. This action stops the container, and the kubelet

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions"
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/kube"
@@ -70,7 +71,7 @@ func renewalsOn(host string, changes []engine.StepChange, rolledBack []renewal) 
 	var list, reverted []renewal
 	for _, change := range changes {
 		var own []renewal
-		if change.Action == "undo-run" {
+		if actions.RoleOf(change.Action) == engine.RoleUndoesRun {
 			// This counts even if it did not finish, because the older certificates expire first.
 			own = undoAll(rolledBack, host)
 		}

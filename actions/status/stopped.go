@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions"
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/history"
@@ -67,19 +68,31 @@ func (s Stopped) Undo(scope advice.Scope) advice.Advice {
 // CanBeUndone reports whether a rollback of a run and its earlier attempts has a chance. It has none once a
 // rotation was to drop its old key, or if it would bring back a certificate that has expired.
 func CanBeUndone(r *history.Run) bool {
-	now, possible := time.Now(), true
+	activity, _ := history.DirOf(r.Log).Activity(r.ID) // If the log cannot be read, the rollback says so.
+	return !dropsOldKey(activity) && !replacesExpired(activity, time.Now())
+}
+
+// dropsOldKey reports whether an operation was to drop the old key of a rotation.
+func dropsOldKey(activity engine.Activity) bool {
+	return slices.ContainsFunc(activity.Outputs, func(outputs engine.LoggedOutputs) bool {
+		return actions.RoleOf(outputs.Action) == engine.RolePlansRotation && outputs.Values["drop"] == true
+	})
+}
+
+// replacesExpired reports whether an operation has begun to replace a certificate that has expired by now.
+func replacesExpired(activity engine.Activity, now time.Time) bool {
 	hasExpired := func(c engine.Change) bool {
 		end, err := time.Parse(time.RFC3339, c.Before["not_after"])
 		return err == nil && end.Before(now)
 	}
-	_ = history.DirOf(r.Log).Events(r.ID, func(e engine.Event) { // If the log cannot be read, the rollback says so.
-		drops := e.Action == "plan-rotation" && e.Outputs["drop"] == true
-		replacesExpired := e.Kind == engine.StepIntent && slices.ContainsFunc(e.Changes, hasExpired)
-		if drops || replacesExpired {
-			possible = false
+	for _, host := range activity.Hosts {
+		for _, change := range host.Changes {
+			if slices.ContainsFunc(change.Intended, hasExpired) {
+				return true
+			}
 		}
-	})
-	return possible
+	}
+	return false
 }
 
 // FirstStep returns what to do first on a cluster where this was found: finish the operation. If that was tried

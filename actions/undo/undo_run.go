@@ -44,6 +44,7 @@ func UndoRunSpec(now func() time.Time) engine.Spec {
 		Verb:    "restore",
 		Object:  "file",
 		Scope:   engine.ScopeAnyHostAsRoot,
+		Role:    engine.RoleUndoesRun,
 		Summary: "restore the files that a run has replaced",
 		Doc: `The old version of every file that a run replaced is stored below
 /var/lib/certbook/replaced/RUN on its host. This action verifies the old versions,

@@ -16,6 +16,7 @@ import (
 	"certbook/cmd/internal/channels"
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/standalone"
+	"certbook/cmd/internal/fleet/work"
 	"certbook/playbooks"
 	"certbook/playbooks/launch"
 	"certbook/schema"
@@ -111,7 +112,7 @@ func (s *site) allow(list []string) error {
 		if _, err := os.Stat(playbook); err != nil && !slices.Contains(playbooks.Names(), playbook) {
 			return display.Errorf("--playbook %q is neither a file nor a shipped playbook%s", playbook, schema.Suggest(playbook, playbooks.Names()))
 		}
-		if book, err := launch.ReadPlaybook(playbook); err == nil && fleet.UndoesOneRun(book) { // Tasks report other errors.
+		if book, err := launch.ReadPlaybook(playbook); err == nil && work.UndoesOneRun(book) { // Tasks report other errors.
 			return errRollback(s.file, s.name)
 		}
 		if other, twice := s.playbooks[name]; twice && other != playbook {

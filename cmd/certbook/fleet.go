@@ -11,6 +11,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/standalone"
 	fleetview "certbook/cmd/internal/fleet/view"
+	"certbook/cmd/internal/fleet/work"
 	"certbook/engine"
 	"certbook/engine/report/live"
 	"certbook/playbooks/launch"
@@ -122,7 +123,7 @@ func (j *fleetJob) examine(ctx context.Context, playbook string, trust func(stri
 	if err != nil {
 		return usageError{err}
 	}
-	if fleet.UndoesOneRun(book) {
+	if work.UndoesOneRun(book) {
 		return usageError{display.Errorf("the playbook %s undoes a single run, and cannot be rolled out\nnext: to undo the last rollout: %s",
 			playbook, j.rollbackCommand(j.Fleet.File))}
 	}

@@ -29,5 +29,12 @@ func (d Dir) Events(run string, add func(engine.Event)) error {
 	return nil
 }
 
+// Activity returns what a run has done, together with the runs that it resumed.
+func (d Dir) Activity(run string) (engine.Activity, error) {
+	var replay engine.Replay
+	err := d.Events(run, replay.Add)
+	return replay.Activity(), err
+}
+
 // DirOf returns the run directory that has a log.
 func DirOf(log string) Dir { return Dir(filepath.Join(log, "..", "..")) }

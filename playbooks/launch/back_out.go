@@ -8,33 +8,31 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"encoding/pem"
-	"maps"
 	"slices"
 
+	"certbook/actions"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
-// planRotation is the action that reads from the hosts which rotation a run works on.
-const planRotation = "plan-rotation"
+// plansRotation reports whether an action reads from the hosts which rotation a run works on.
+func plansRotation(action string) bool { return actions.RoleOf(action) == engine.RolePlansRotation }
 
 // rotates reports whether an operation was part of a rotation of keys.
 func rotates(past *history.Rollback) bool {
-	ranIt := func(actions []string) bool { return slices.Contains(actions, planRotation) }
-	return slices.ContainsFunc(slices.Collect(maps.Values(past.Actions)), ranIt)
+	for _, ran := range past.Actions {
+		if slices.ContainsFunc(ran, plansRotation) {
+			return true
+		}
+	}
+	return false
 }
 
 // backOut prepares the rollback of a rotation, which is its own playbook with the stage back. To restore
 // files would leave each master without the trust of those that come after it.
 func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, error) {
-	own := newLoggedRotation(past.Run)
-	for _, attempt := range past.Operation.Attempts {
-		if err := c.runs().Events(attempt.ID, own.add); err != nil {
-			return nil, err
-		}
-	}
 	o := c.opt
 	if err := o.Repeat(past.Run); err != nil {
 		return nil, err
@@ -49,7 +47,7 @@ func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, er
 	}
 	j.ownsLock = past.Owns
 	j.origin.Undoes = past.Run.ID
-	j.docs.backsOut = own
+	j.docs.backsOut = newLoggedRotation(past.Run, past.Done.Activity())
 	j.undo = c.undo(ctx, past) // The run may have left a host drained.
 	return j, nil
 }
@@ -91,18 +89,38 @@ func keyID(text string) string {
 
 // loggedRotation is what the logs of an operation say about the keys that it has rotated.
 type loggedRotation struct {
-	run      string
-	wentBack bool                // the operation had the stage back itself
-	oldKey   map[string]string   // by CA: the key that the rotation replaces; missing if that was already dropped
-	keys     map[string][]string // by CA: the old and the new key, as far as the logs name them
+	run    string
+	oldKey map[string]string   // by CA: the key that the rotation replaces; missing if that was already dropped
+	keys   map[string][]string // by CA: the old and the new key, as far as the logs name them
 }
 
-func newLoggedRotation(run *history.Run) *loggedRotation {
-	return &loggedRotation{
-		run:      run.ID,
-		wentBack: slices.Contains(run.Origin.Invocation.Set, stageBack),
-		oldKey:   map[string]string{},
-		keys:     map[string][]string{},
+// newLoggedRotation returns the keys that an operation has rotated. first is its first attempt.
+func newLoggedRotation(first *history.Run, activity engine.Activity) *loggedRotation {
+	r := &loggedRotation{run: first.ID, oldKey: map[string]string{}, keys: map[string][]string{}}
+	wentBack := slices.Contains(first.Origin.Invocation.Set, stageBack)
+	for _, outputs := range activity.Outputs {
+		if plansRotation(outputs.Action) {
+			r.addPlannedKeys(keyChanges(outputs.Values), wentBack)
+		}
+	}
+	for _, command := range activity.Commands {
+		r.addKeptKey(command.Action, command.Line)
+	}
+	for _, file := range activity.Files {
+		r.addKeptKey(file.Action, file.Path)
+	}
+	return r
+}
+
+// addPlannedKeys notes the keys that plan-rotation has found. wentBack is set if the operation had the stage back itself.
+func (r *loggedRotation) addPlannedKeys(changes []keyChange, wentBack bool) {
+	for _, change := range changes {
+		old, fresh := keyID(change.Other), keyID(change.Target)
+		if wentBack {
+			old, fresh = fresh, old
+		}
+		r.oldKey[change.Name] = old
+		r.keys[change.Name] = append(r.keys[change.Name], old, fresh)
 	}
 }
 
@@ -110,23 +128,14 @@ func newLoggedRotation(run *history.Run) *loggedRotation {
 // the outputs of plan-rotation, so the log only names it in this way.
 var keptKey = lazy.Regexp(`/rotation/([a-z-]+)\.([0-9a-f]{64})\.key`)
 
-// add notes the keys that an event names.
-func (r *loggedRotation) add(e engine.Event) {
-	if e.Action == "make-keys" || e.Action == "rotate-files" {
-		if m := keptKey().FindStringSubmatch(e.Path + " " + e.Argv); m != nil {
-			r.keys[m[1]] = append(r.keys[m[1]], m[2])
-		}
-	}
-	if e.Action != planRotation {
+// addKeptKey notes the key whose file is named in a path or a command line of an action that stores keys.
+func (r *loggedRotation) addKeptKey(action, text string) {
+	if actions.RoleOf(action) != engine.RoleStoresKeys {
 		return
 	}
-	for _, change := range keyChanges(e.Outputs) {
-		old, fresh := keyID(change.Other), keyID(change.Target)
-		if r.wentBack {
-			old, fresh = fresh, old
-		}
-		r.oldKey[change.Name] = old
-		r.keys[change.Name] = append(r.keys[change.Name], old, fresh)
+	if match := keptKey().FindStringSubmatch(text); match != nil {
+		ca, id := match[1], match[2]
+		r.keys[ca] = append(r.keys[ca], id)
 	}
 }
 
@@ -146,10 +155,14 @@ func (r *loggedRotation) includes(back keyChange) bool {
 
 // restrict makes plan-rotation fail if the hosts are in another rotation than this one.
 func (r *loggedRotation) restrict(registry engine.Registry) {
-	spec := registry[planRotation]
-	newAction := spec.New
-	spec.New = func(w engine.Workspace) engine.Action { return &ownRotationOnly{newAction(w), r} }
-	registry[planRotation] = spec
+	for name, spec := range registry {
+		if spec.Role != engine.RolePlansRotation {
+			continue
+		}
+		newAction := spec.New
+		spec.New = func(w engine.Workspace) engine.Action { return &ownRotationOnly{newAction(w), r} }
+		registry[name] = spec
+	}
 }
 
 // ownRotationOnly is the action plan-rotation in a rollback.

@@ -18,11 +18,11 @@ func TestRollbackOnlyBacksOutOfItsOwnRotation(t *testing.T) {
 
 	planned := func(target, other string) engine.Event {
 		change := map[string]any{"name": "ca", "target": target, "other": other}
-		return engine.Event{Action: planRotation, Outputs: map[string]any{"rotations": []any{change}}}
+		return engine.Event{Kind: engine.StepOK, Action: "plan-rotation", Outputs: map[string]any{"rotations": []any{change}}}
 	}
 	fileOfB := "/var/lib/certbook/rotation/ca." + keyID(b) + ".key"
-	began := []engine.Event{planned("", a), {Action: "make-keys", Argv: "mv -f -- ca.new " + fileOfB}}
-	copied := []engine.Event{planned("", a), {Action: "rotate-files", Path: fileOfB}}
+	began := []engine.Event{planned("", a), {Kind: engine.CommandRun, Action: "make-keys", Argv: "mv -f -- ca.new " + fileOfB}}
+	copied := []engine.Event{planned("", a), {Kind: engine.FileWritten, Action: "rotate-files", Path: fileOfB}}
 	continued := []engine.Event{planned(b, a)}
 	for name, test := range map[string]struct {
 		log  []engine.Event
@@ -42,10 +42,11 @@ func TestRollbackOnlyBacksOutOfItsOwnRotation(t *testing.T) {
 		"the same, by the planned key": {continued, nil, keyChange{"ca", a, c}, false},
 		"that of another CA":           {began, nil, keyChange{"etcd-ca", a, b}, false},
 	} {
-		own := newLoggedRotation(&history.Run{Origin: engine.Origin{Invocation: &engine.Invocation{Set: test.set}}})
+		var past engine.Past
 		for _, e := range test.log {
-			own.add(e)
+			past.Add(e)
 		}
+		own := newLoggedRotation(&history.Run{Origin: engine.Origin{Invocation: &engine.Invocation{Set: test.set}}}, past.Activity())
 		assert.Equal(t, test.want, own.includes(test.back), name)
 	}
 }

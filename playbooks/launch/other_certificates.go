@@ -35,9 +35,7 @@ var otherCertificateOverlays = map[string][]string{
 }
 
 // takesOthers reports whether the action of a step has the argument others.
-func takesOthers(step schema.Step) bool {
-	return slices.Contains([]string{"check-expiry", "find-work", "rotate-files", "reissue-certs"}, step.Action.Value)
-}
+func takesOthers(step schema.Step) bool { return actions.TakesOtherCertificates(step.Action.Value) }
 
 // usesOtherCertificates reports whether a playbook is a shipped one that looks at these certificates.
 func usesOtherCertificates(book *schema.Playbook) bool {

@@ -49,6 +49,7 @@ func RenewSpec() engine.Spec {
 		Verb:     "renew",
 		Object:   "certificate",
 		Scope:    engine.ScopeEtcd,
+		Role:     engine.RoleRenewsEtcd,
 		Summary:  "renew the certificates of an etcd of Kubespray or KubeKey",
 		Doc: `Each pair gets a new key, and keeps its subject, names and usages. No key leaves its
 host. A CA keeps its key. A pair that is only repaired keeps its dates. Run it on one

@@ -57,6 +57,7 @@ func RenewSpec() engine.Spec {
 		Verb:     "renew",
 		Object:   "certificate",
 		Scope:    engine.ScopeSiteService,
+		Role:     engine.RoleRenewsDue,
 		Summary:  "renew the certificates of a site's own services, reload these, and prove it",
 		Doc: `Each certificate that is due gets a new key, which stays on its host. It keeps its
 subject, names, usages and chain, and its files keep their owner, mode and links. The

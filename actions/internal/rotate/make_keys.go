@@ -29,6 +29,7 @@ func MakeKeysSpec() engine.Spec {
 		Effect:  engine.Prepares,
 		Verb:    "generate",
 		Object:  "file",
+		Role:    engine.RoleStoresKeys,
 		Summary: "create the new keys of a rotation, on the host that signs",
 		Doc: `openssl creates a key of the same kind as the old one in /var/lib/certbook/rotation.
 A new CA has the old one's name, and a serial number in its subject that says which

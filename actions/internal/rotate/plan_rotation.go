@@ -20,6 +20,7 @@ func PlanRotationSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &planRotation{} },
 		Outputs: pki.RotationPlan{},
+		Role:    engine.RolePlansRotation,
 		Summary: "read from the hosts how far a rotation of keys is, and decide what this run does",
 		Doc: `With the stages trust and sign, it continues a rotation that has begun, or begins one.
 With drop, the new key must sign on all hosts. With back, all must still have the old one.

@@ -40,6 +40,7 @@ func RotateFilesSpec() engine.Spec {
 		Outdates: true,
 		Verb:     "write",
 		Object:   "file",
+		Role:     engine.RoleStoresKeys,
 		Summary:  "take the CAs of a host, and their copies, to a stage of a rotation",
 		Doc: `Changes the CA's file or sa.pub, the kubeconfigs in /etc/kubernetes, and the bundles that
 components name. Other CAs in them stay, and so does what a later stage has done. A host

@@ -32,6 +32,7 @@ func PublishCASpec() engine.Spec {
 		New:     func(engine.Workspace) engine.Action { return &publishCA{} },
 		Verb:    "change",
 		Object:  "object",
+		Role:    engine.RolePublishesCA,
 		Summary: "put the extended CA into cluster-info, for nodes that join later",
 		Doc: `Waits until new pods get this master's ca.crt (ConfigMap kube-root-ca.crt, where it
 exists). Then it replaces other certificates of the same CA in kube-public/cluster-info,

@@ -39,6 +39,7 @@ func PublishRotationSpec() engine.Spec {
 		Outputs: published{},
 		Verb:    "change",
 		Object:  "object",
+		Role:    engine.RolePublishesCA,
 		Summary: "bring a stage of a rotation to cluster-info, aggregated APIs and new pods",
 		Doc: `Changes the CAs in cluster-info. With drop, it removes the old ones from the ConfigMap
 extension-apiserver-authentication, to which API servers only ever add. It waits until

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions"
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
@@ -71,7 +72,9 @@ func (r Run) Next(logged error) []Step {
 		list = append(list, Step{Text: hint})
 	}
 	backsOut := r.Origin.Invocation != nil && slices.Contains(r.Origin.Invocation.Set, "stage=back") // A rotation has no health_gate.
-	gateRefused := slices.ContainsFunc(r.Order, func(host string) bool { return failedStep(r.Steps[host]).Action == "health-gate" })
+	gateRefused := slices.ContainsFunc(r.Order, func(host string) bool {
+		return actions.RoleOf(failedStep(r.Steps[host]).Action) == engine.RoleGuardsHealth
+	})
 	if r.Origin.Undoes != "" && gateRefused && !backsOut {
 		list = append(list, Step{Text: display.Message("if the run that you are rolling back has broken the cluster, add %s", "--set health_gate=false")})
 	}
@@ -150,7 +153,8 @@ func (r Run) failedHosts() []Step {
 			step := failedStep(r.Steps[name])
 			s.id = step.ID
 			s.finally = step.Finally
-			s.parked = parked[name] || unlogged != nil && step.Action == "restart-container"
+			mayHaveParked := unlogged != nil && actions.RoleOf(step.Action) == engine.RoleParksManifest
+			s.parked = parked[name] || mayHaveParked
 		}
 		if hosts[s] == nil {
 			order = append(order, s)
@@ -195,20 +199,20 @@ func (r Run) failedHosts() []Step {
 // parkedManifests returns the hosts on which, by the log, the run has moved a manifest away and not back.
 func (r Run) parkedManifests() (map[string]bool, error) {
 	parked := map[string]bool{}
-	err := history.Dir(r.Dir).Events(r.Run.ID, func(e engine.Event) {
-		argv := advice.Words(e.Argv).List()
+	activity, err := history.Dir(r.Dir).Activity(r.Run.ID)
+	for _, command := range activity.Commands {
+		argv := advice.Words(command.Line).List()
 		if len(argv) < 3 || argv[0] != "mv" {
-			return
+			continue
 		}
 		from, to := argv[len(argv)-2], argv[len(argv)-1]
-		hasFailed := e.Code != 0 || e.Error != ""
 		switch {
 		case strings.Contains(to, engine.ParkedDir+"/"):
-			parked[e.Host] = true
-		case strings.Contains(from, engine.ParkedDir+"/") && !hasFailed:
-			parked[e.Host] = false
+			parked[command.Host] = true
+		case strings.Contains(from, engine.ParkedDir+"/") && !command.Failed:
+			parked[command.Host] = false
 		}
-	})
+	}
 	return parked, err
 }
 
@@ -236,8 +240,7 @@ func (r Run) commands() []Step {
 		return []Step{{display.Message("then try again"), finish.Command()}}
 	}
 	var list []Step
-	namesResume := r.Err != nil && strings.Contains(r.Err.Error(), " --again ") // A plain resume would fail again.
-	if finish.HasCommand() && !namesResume {
+	if finish.HasCommand() && !r.NeedsAnswer() {
 		list = append(list, Step{display.Message("then resume the run"), finish.Command()})
 	}
 	if undo := stopped.Undo(r.scope()); undo.HasCommand() && run.HasReplaced() {

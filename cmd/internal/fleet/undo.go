@@ -3,21 +3,10 @@ package fleet
 import (
 	"slices"
 	"time"
-
-	"certbook/schema"
 )
 
 // RollbackPlaybook is the shipped playbook with which 'certbook rollback' undoes one run.
 const RollbackPlaybook = "rollback"
-
-// UndoesOneRun reports whether a playbook is that one, or a copy of it. Its variables come from the log of
-// one run on one cluster, so rolled out it would restore nothing.
-func UndoesOneRun(book *schema.Playbook) bool {
-	_, namesRun := book.Vars["undo"]
-	return namesRun && slices.ContainsFunc(book.Plays, func(play schema.Play) bool {
-		return slices.ContainsFunc(play.Steps, func(step schema.Step) bool { return step.Action.Value == "undo-run" })
-	})
-}
 
 // Reversed returns the fleet in the order of a rollback: the last wave first. Each wave keeps its
 // parallelism and its budget. None soaks, as a rollback checks the health of each host itself, and none

@@ -136,16 +136,16 @@ func (c Cluster) hasChanged(op history.Operation, rec *record) bool {
 	if !slices.ContainsFunc(op.Attempts, hadEffect) {
 		return false
 	}
-	intents := 0
-	err := c.runs().Events(op.Last().ID, func(e engine.Event) {
-		if e.Kind == engine.StepIntent {
-			intents++
+	activity, err := c.runs().Activity(op.Last().ID)
+	if err != nil {
+		return true // Without its log, nobody can say that the operation has changed nothing.
+	}
+	for _, host := range activity.Hosts {
+		if len(host.Changes) > 0 {
+			return true
 		}
-		if e.Void {
-			intents--
-		}
-	})
-	return err != nil || intents > 0
+	}
+	return false
 }
 
 // Standing returns what the run directory says about the cluster to a rollout of a playbook. If the

@@ -4,11 +4,13 @@ import (
 	"context"
 	"slices"
 
+	"certbook/actions"
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/playbooks/launch"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -85,10 +87,21 @@ func (c Cluster) undo(ctx context.Context, rollout string) fleet.Report {
 // undoAlone returns the advice after a rollback has failed on the cluster.
 func (c Cluster) undoAlone(op history.Operation, failed *launch.Result) string {
 	command := c.command("rollback", op.First())
+	gateRefused := func(s *engine.StepReport) bool {
+		return actions.RoleOf(s.Action) == engine.RoleGuardsHealth && s.Status == engine.StatusFailed
+	}
 	for _, steps := range failed.Report.Steps {
-		if slices.ContainsFunc(steps, func(s *engine.StepReport) bool { return s.Action == "health-gate" && s.Status == engine.StatusFailed }) {
+		if slices.ContainsFunc(steps, gateRefused) {
 			return display.Message("only if the rollout itself has broken this cluster: %s", command+" --set health_gate=false")
 		}
 	}
 	return display.Message("to roll back this cluster alone: %s", command)
+}
+
+// UndoesOneRun reports whether a playbook is [fleet.RollbackPlaybook], or a copy of it. Its variables come from the
+// log of one run on one cluster, so rolled out it would restore nothing.
+func UndoesOneRun(book *schema.Playbook) bool {
+	_, namesRun := book.Vars["undo"]
+	undoesRun := func(step schema.Step) bool { return actions.RoleOf(step.Action.Value) == engine.RoleUndoesRun }
+	return namesRun && slices.ContainsFunc(book.Plays, func(play schema.Play) bool { return slices.ContainsFunc(play.Steps, undoesRun) })
 }
