@@ -26,6 +26,7 @@ var (
 	changingValue = regexp.MustCompile(strings.Join([]string{
 		runIDForm,
 		`\b\d\d? ` + monthForm + ` \d{4}, some until \d\d? ` + monthForm + ` \d{4}`, // A run may pass midnight.
+		`\b\d{8}T\d{6}Z`, // The time in the name of a saved file.
 		`\b` + dayForm + `\d{4}-\d\d-\d\d([T ]` + clockForm + `)?`,
 		`\b` + dayForm + `\d\d? ` + monthForm + `\b( \d{4})?(,? ` + clockForm + `)?`,
 		`\b` + monthForm + ` (\d\d? \d\d:\d\d:\d\d )?\d{4}\b`, // A month, or a time as openssl prints it.
@@ -35,6 +36,7 @@ var (
 		`\b\d+ (second|minute)s?( ago)?\b|\bnow\b`,
 		`\b(\d+h)?(\d+(\.\d+)?(ms|m|s))+\b|\d+[분초]`,
 		`\b127\.0\.0\.1:\d+|\b(pid|process) \d+`,
+		`\b\d+ lines\b`, // A log is longer if a step has had to wait.
 		`\bSHA256:[\w+/]+|\bage1\w{50,}`,
 	}, "|"))
 
