@@ -6,7 +6,7 @@ PREFIX ?= /usr/local
 BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 
 .DEFAULT_GOAL := help
-.PHONY: help build build-fleet install demo fleet-demo test test-all test-rest compat race bench bench-compare size fuzz report-test lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-light e2e-all e2e-versions faults search security mutants
+.PHONY: help build build-fleet install demo fleet-demo test test-all test-rest compat race bench bench-compare size fuzz report-test pictures lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-light e2e-all e2e-versions faults search security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -69,6 +69,9 @@ fuzz: ## fuzz the parsers of documents, answers of hosts, and logs, each for FUZ
 
 report-test: ## open the pages of 'certbook report' in Chromium, and save screenshots in bin/pages
 	@sh lab/browser.sh
+
+pictures: build ## record a run on the sandbox and take a screenshot of its report, into docs/pictures; as root on Debian
+	@sh lab/pictures/make.sh
 
 security: ## run all known attacks, fuzz the parsers of documents, and check dependencies for vulnerabilities; SHORT=1 for the attacks only
 	@SHORT=$(SHORT) sh lab/security.sh
