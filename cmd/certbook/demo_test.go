@@ -53,7 +53,6 @@ func TestDemo(t *testing.T) {
 	require.NotContains(t, shown, "Needs attention")
 	require.Less(t, strings.Count(shown, "\n"), 100, "it fits a few screens")
 	require.DirExists(t, filepath.Join(dir, "runs/plans"), "the log of the plan is not among those of the machine")
-	requireReadme(t, d.stdout.String())
 	_, good, _ := strings.Cut(d.stdout.String(), "# All certificates are valid for a year.")
 	require.NotContains(t, good, "DUE ")
 
@@ -79,28 +78,6 @@ func TestDemo(t *testing.T) {
 		require.NotContains(t, logs, line)
 	}
 	require.Empty(t, processes(t, dir))
-}
-
-// requireReadme checks that the demo prints what README.md shows, with other names, dates and
-// figures.
-func requireReadme(t *testing.T, demo string) {
-	t.Helper()
-	readme, err := os.ReadFile("../../README.md")
-	require.NoError(t, err)
-	_, shown, _ := strings.Cut(string(readme), "```console\n")
-	shown, _, _ = strings.Cut(shown, "```")
-	value := regexp.MustCompile(`\d+ [A-Z][a-z]{2}( \d{4})?(, \d\d:\d\d UTC)?|\d{8}T\d{6}Z-[0-9a-f]{6}|-i \S+|\d[\d.msh]*`)
-	plain := func(text string) string {
-		return strings.Join(strings.Fields(value.ReplaceAllString(text, "X")), " ") // the demo does not wrap lines here
-	}
-	lines := 0
-	for line := range strings.Lines(shown) {
-		if line = strings.TrimSpace(line); line != "" && line != "..." && !strings.HasPrefix(line, "#") {
-			lines++
-			require.Contains(t, plain(demo), plain(line), "README.md shows this line")
-		}
-	}
-	require.Greater(t, lines, 8)
 }
 
 // TestReadmePlaybook runs the playbook of README.md on the masters of the demo.

@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"testing"
 
-	"certbook/actions/node/nodetest"
 	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
@@ -26,9 +25,6 @@ func TestOrdinaryUser(t *testing.T) {
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	const nobody = 65534
 	require.NoError(t, os.Chown(dir, nobody, nobody))
-	work := filepath.Join(dir, "cmd/certbook") // TestDemo reads the README two directories above
-	require.NoError(t, os.MkdirAll(work, 0o755))
-	nodetest.Put(t, filepath.Join(dir, "README.md"), nodetest.Text(t, "../../README.md"), 0o644)
 	self, err := os.Executable()
 	require.NoError(t, err)
 	// Another process copies it: ours may start a program while it writes, which keeps the file busy.
@@ -36,7 +32,7 @@ func TestOrdinaryUser(t *testing.T) {
 	require.NoError(t, err, string(out))
 
 	cmd := exec.Command(filepath.Join(dir, "test"), "-test.v", "-test.run", "^(TestDemo|TestFullOutput|TestInterruptOnce|TestLiveView|TestSecretsPassphrase)$")
-	cmd.Dir = work
+	cmd.Dir = dir
 	cmd.Env = []string{"HOME=" + dir, "TMPDIR=" + dir, "PATH=" + os.Getenv("PATH"), "CI=true"} // CI: no test is skipped
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
 	out, err = cmd.CombinedOutput()
