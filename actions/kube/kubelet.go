@@ -94,9 +94,9 @@ func (l Layout) kubeletArgs() Args {
 		switch {
 		case strings.Contains(f.Path, "/systemd/system/kubelet.service"):
 			units = append(units, environmentArgs(f.Data)...)
-		case f.Path == "/var/lib/kubelet/kubeadm-flags.env":
+		case f.Path == kubeadmFlags:
 			env = append(env, environmentArgs(f.Data)...)
-		case f.Path == "/etc/default/kubelet", f.Path == "/etc/sysconfig/kubelet", f.Path == ConfigDir+"/kubelet.env":
+		case slices.Contains(siteFlags, f.Path):
 			extra = append(extra, environmentArgs(f.Data)...)
 		}
 	}
@@ -194,11 +194,11 @@ func (l Layout) RotationProblem() (what, cure string) {
 	return "", ""
 }
 
-// node returns the node's name. A certificate may be that of another node, so a flag of the kubelet comes first.
+// node returns the node's name. A certificate may be that of another node, so what the kubelet goes by comes first.
 func (l Layout) node() Node {
 	node := l.certifiedNode()
-	if name := l.certainNodeName(); name != "" && name != node.Name {
-		return Node{Name: name, From: "--hostname-override"}
+	if certain := l.certainNodeName(); certain.Name != "" && certain.Name != node.Name {
+		return certain
 	}
 	return node
 }
@@ -232,7 +232,7 @@ func (l Layout) certifiedNode() Node {
 // else the hostname. It is only used to choose between certificates, because kubelet.conf may
 // have been regenerated with a wrong name.
 func (l Layout) configuredName() string {
-	return strings.ToLower(cmp.Or(l.Kubelet.Args.Value("hostname-override"), strings.TrimSpace(string(l.data("/etc/hostname")))))
+	return strings.ToLower(cmp.Or(l.Kubelet.Args.Value("hostname-override"), strings.TrimSpace(string(l.data(storedHostname)))))
 }
 
 func (l Layout) nodeName(pem []byte) (string, bool) {

@@ -54,7 +54,7 @@ func Patterns() []string {
 		"/var/lib/kubelet/kubeadm-flags.env", "/etc/default/kubelet", "/etc/sysconfig/kubelet",
 		"/var/lib/kubelet/pki/*",
 		"/etc/etcd.env", "/etc/etcd/etcd.*", // etcd as a unit
-		"/etc/hostname",
+		storedHostname, kernelHostname,
 		calicoCert, ciliumCert, unlinkedList,
 	)
 }
@@ -163,7 +163,7 @@ func (l Layout) File(path string) (File, bool) {
 func (l Layout) Newest() File {
 	var newest File
 	for _, f := range l.files {
-		if f.ModTime.After(newest.ModTime) {
+		if f.ModTime.After(newest.ModTime) && f.Path != kernelHostname { // That one has the time at which it is read.
 			newest = f
 		}
 	}

@@ -33,6 +33,9 @@ func WrongSettings(l Layout, found []Found) (wrong []WrongSetting) {
 			wrong = append(wrong, WrongSetting{What: what, Fix: advice.Manual(display.Line(string(command)))})
 		}
 	}
+	if setting, ok := l.renamedHost(); ok {
+		wrong = append(wrong, setting)
+	}
 	return wrong
 }
 

@@ -63,23 +63,10 @@ func (l Layout) isBoundUser(c Cert, user string) bool {
 // isThisNode reports whether the API server takes a user for the kubelet of this host.
 func (l Layout) isThisNode(user string, groups []string) bool {
 	node, isNode := strings.CutPrefix(user, nodePrefix)
-	if certain := l.certainNodeName(); certain != "" && node != certain {
+	if certain := l.certainNodeName().Name; certain != "" && node != certain {
 		return false
 	}
 	return isNode && slices.Contains(groups, nodesGroup)
-}
-
-// certainNodeName returns the node's name if the kubelet's flags settle it, or "". A cloud provider that is built
-// into the kubelet may choose another name.
-func (l Layout) certainNodeName() string {
-	if provider := l.Kubelet.Args.Value("cloud-provider"); provider != "" && provider != "external" {
-		return ""
-	}
-	name := strings.ToLower(l.Kubelet.Args.Value("hostname-override"))
-	if !subject().MatchString(name) { // It may be a variable of systemd.
-		return ""
-	}
-	return name
 }
 
 // allowedNames returns the flag by which a server restricts the common name of a certificate, and its names. There
