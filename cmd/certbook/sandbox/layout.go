@@ -115,6 +115,7 @@ port: %d
 healthzPort: %d
 `, m.ports.kubelet, m.ports.kubeletHealth)
 	files["var/lib/kubelet/kubeadm-flags.env"] = []byte("KUBELET_KUBEADM_ARGS=\"--pod-infra-container-image=registry.k8s.io/pause:3.10.1\"\n")
+	files["etc/hostname"] = []byte(m.name + "\n")
 	for name, manifest := range m.manifests() {
 		files["etc/kubernetes/manifests/"+name+".yaml"] = []byte(manifest)
 	}
@@ -159,6 +160,7 @@ func (m *master) manifests() map[string]string {
 			"--cert-file="+pki+"etcd/server.crt", "--key-file="+pki+"etcd/server.key", "--client-cert-auth=true",
 			fmt.Sprintf("--listen-client-urls=https://127.0.0.1:%d", p.etcd), fmt.Sprintf("--listen-metrics-urls=http://127.0.0.1:%d", p.metrics),
 			fmt.Sprintf("--listen-peer-urls=https://127.0.0.1:%d", p.peer),
+			fmt.Sprintf("--initial-advertise-peer-urls=https://127.0.0.1:%d", p.peer), "--peer-client-cert-auth=true",
 			"--peer-cert-file="+pki+"etcd/peer.crt", "--peer-key-file="+pki+"etcd/peer.key",
 			"--peer-trusted-ca-file="+pki+"etcd/ca.crt", "--trusted-ca-file="+pki+"etcd/ca.crt"),
 		"kube-apiserver": pod("kube-apiserver", "registry.k8s.io/kube-apiserver:"+Version, "https", "/livez", p.apiserver,
@@ -167,11 +169,15 @@ func (m *master) manifests() map[string]string {
 			"--etcd-certfile="+pki+"apiserver-etcd-client.crt", "--etcd-keyfile="+pki+"apiserver-etcd-client.key",
 			"--kubelet-client-certificate="+pki+"apiserver-kubelet-client.crt", "--kubelet-client-key="+pki+"apiserver-kubelet-client.key",
 			"--proxy-client-cert-file="+pki+"front-proxy-client.crt", "--proxy-client-key-file="+pki+"front-proxy-client.key",
+			"--requestheader-client-ca-file="+pki+"front-proxy-ca.crt", "--requestheader-allowed-names=front-proxy-client",
+			"--authorization-mode=Node,RBAC", "--service-cluster-ip-range=10.96.0.0/12",
 			"--service-account-key-file="+pki+"sa.pub", "--service-account-signing-key-file="+pki+"sa.key",
 			"--tls-cert-file="+pki+"apiserver.crt", "--tls-private-key-file="+pki+"apiserver.key"),
 		"kube-controller-manager": pod("kube-controller-manager", "registry.k8s.io/kube-controller-manager:"+Version, "https", "/healthz", p.controllerManager,
 			"--kubeconfig=/etc/kubernetes/controller-manager.conf", fmt.Sprintf("--secure-port=%d", p.controllerManager),
 			"--bind-address=127.0.0.1", "--client-ca-file="+pki+"ca.crt", "--root-ca-file="+pki+"ca.crt",
+			"--cluster-signing-cert-file="+pki+"ca.crt", "--cluster-signing-key-file="+pki+"ca.key",
+			"--requestheader-client-ca-file="+pki+"front-proxy-ca.crt",
 			"--service-account-private-key-file="+pki+"sa.key"),
 		"kube-scheduler": pod("kube-scheduler", "registry.k8s.io/kube-scheduler:"+Version, "https", "/healthz", p.scheduler,
 			"--kubeconfig=/etc/kubernetes/scheduler.conf", fmt.Sprintf("--secure-port=%d", p.scheduler), "--bind-address=127.0.0.1"),
