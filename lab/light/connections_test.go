@@ -4,6 +4,7 @@ package light_test
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
@@ -65,7 +66,7 @@ func credentials() []credential {
 // kubectlGets asks for something that the user of a kubeconfig needs in its role.
 func kubectlGets(kubeconfig, path string) func(*testing.T, master) error {
 	return func(t *testing.T, m master) error {
-		out := m.Run(t, "kubectl --kubeconfig /etc/kubernetes/"+kubeconfig+" get --raw "+path)
+		out := m.Run(t, "kubectl --request-timeout=1m --kubeconfig /etc/kubernetes/"+kubeconfig+" get --raw "+path)
 		if out.Code != 0 {
 			return errors.New(out.Stderr)
 		}
@@ -183,17 +184,41 @@ func (m master) awaitServed(t *testing.T) error {
 	if err != nil {
 		return err
 	}
-	require.Eventually(t, func() bool {
-		conn, err := m.Dial(t.Context(), "tcp", net.JoinHostPort(m.Address, "6443"))
+	isIntact := pair.Leaf.Equal(m.intactCertificate(t, "apiserver"))
+	isLoaded := func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		conn, err := m.Dial(ctx, "tcp", net.JoinHostPort(m.Address, "6443"))
 		if err != nil {
 			return false
 		}
 		defer conn.Close()
 		client := tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) // #nosec G402 -- It only compares the certificate.
-		if client.HandshakeContext(t.Context()) != nil {
-			return !pair.Leaf.Equal(m.intactCertificate(t, "apiserver"))
+		if client.HandshakeContext(ctx) != nil {
+			return !isIntact && ctx.Err() == nil
 		}
 		return client.ConnectionState().PeerCertificates[0].Equal(pair.Leaf)
-	}, 3*time.Minute, 50*time.Millisecond)
+	}
+	// The server notices nearly every change of its files at once. For the others it would take a minute.
+	if !within(10*time.Second, isLoaded) {
+		t.Log("the API server has not loaded its certificate, and is restarted")
+		m.Restart(t, "kube-apiserver")
+		require.True(t, within(longestStart, isLoaded), "the API server does not serve its certificate: %s", m.Log("kube-apiserver"))
+	}
 	return nil
+}
+
+// longestStart is how long a server may take to start on a busy machine.
+const longestStart = 2 * time.Minute
+
+// within reports whether a condition becomes true in time.
+func within(limit time.Duration, condition func() bool) bool {
+	deadline := time.Now().Add(limit)
+	for !condition() {
+		if time.Now().After(deadline) {
+			return false
+		}
+		time.Sleep(200 * time.Millisecond)
+	}
+	return true
 }

@@ -148,6 +148,9 @@ func allDamage(t *testing.T) (all []damage) {
 		for _, name := range serverNames()[c.name] {
 			fields["subjectAltName-without="+name] = withoutName(name)
 		}
+		if c.name == "kubelet.conf" {
+			fields["commonName=other-node"] = func(_ *testing.T, d *draft) { d.Subject.CommonName = "system:node:node-b" }
+		}
 		for field, change := range fields {
 			apply := func(t *testing.T, m master) { m.reissue(t, c.name, c.ca, change) }
 			all = append(all, damage{name: c.name + "," + field, apply: apply, connect: c.connect})

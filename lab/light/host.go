@@ -28,6 +28,10 @@ type Options struct {
 	ServiceSubnet string // The default is 10.96.0.0/12.
 	RSA           bool   // RSA keys take more time.
 
+	// FewControllers leaves kube-controller-manager only the controllers for certificates and tokens, so no workload
+	// gets pods. Its restarts then cost the API server much less.
+	FewControllers bool
+
 	// Prepare may change the files before anything is started.
 	Prepare func(kubeadm.Tree)
 }
@@ -41,7 +45,7 @@ type Host struct {
 }
 
 // patience limits every wait. It is long because tests share their machine.
-const patience = 4 * time.Minute
+const patience = 3 * time.Minute
 
 // Start returns a healthy master, which runs until the test ends. It has the programs certbook (built from this
 // checkout), kubeadm, kubectl, etcdctl and etcdutl, and those of this machine, such as openssl.
@@ -60,7 +64,7 @@ func Start(tb testing.TB, opt Options) *Host {
 	h.boot(tb)
 	h.Must(tb, "systemctl restart kubelet")
 	h.serveKubeletHealth(tb)
-	h.pods = runStaticPods(tb, h)
+	h.pods = runStaticPods(tb, h, opt)
 	h.AwaitHealthy(tb)
 	h.initCluster(tb)
 	return h
@@ -74,6 +78,9 @@ func (h *Host) addSystemFiles(tb testing.TB, opt Options) {
 	}
 	h.Write(tb, "/etc/hostname", []byte(h.Node+"\n"))
 	h.Write(tb, "/etc/hosts", fmt.Appendf(nil, "127.0.0.1 localhost\n%s %s %s\n", h.Address, h.Node, opt.Endpoint))
+	// kubeadm has run under another host name. On this host it would not have set the flag.
+	const flags = "/var/lib/kubelet/kubeadm-flags.env"
+	h.Write(tb, flags, bytes.ReplaceAll(h.Read(tb, flags), []byte("--hostname-override="+h.Node), nil))
 	for name, text := range map[string]string{"crictl": crictlScript, "systemctl": systemctlScript} {
 		require.NoError(tb, os.WriteFile(h.Path("/usr/local/bin/"+name), []byte("#!/bin/sh\n"+text), 0o755))
 	}
@@ -156,14 +163,15 @@ func (h *Host) Command(ctx context.Context, argv ...string) *exec.Cmd {
 // Run runs a command line in a shell on the host. The caller must check the exit status.
 func (h *Host) Run(tb testing.TB, line string) kubeadm.Output {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(tb.Context(), 2*patience)
-	defer cancel()
 	var stdout, stderr strings.Builder
-	cmd := h.Command(ctx, "sh", "-c", line)
+	// timeout ends all processes of the line. If nsenter were killed, they would go on.
+	const limit = 2 * patience
+	cmd := h.Command(tb.Context(), "timeout", "--signal=KILL", strconv.Itoa(int(limit.Seconds())), "sh", "-c", line)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
-	if err := cmd.Run(); cmd.ProcessState == nil || ctx.Err() != nil {
-		tb.Fatalf("%s: %v\n%s%s", line, err, &stdout, &stderr)
+	began := time.Now()
+	if err := cmd.Run(); cmd.ProcessState == nil || time.Since(began) >= limit {
+		tb.Fatalf("%s: %v after %s\n%s%s", line, err, time.Since(began), &stdout, &stderr)
 	}
 	return kubeadm.Output{Stdout: stdout.String(), Stderr: stderr.String(), Code: cmd.ProcessState.ExitCode()}
 }

@@ -20,5 +20,5 @@ func TestPeersJudgeASample(t *testing.T) {
 	all := allDamage(t)
 	rand.New(rand.NewPCG(1, 2)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] }) // #nosec G404
 	rest := slices.DeleteFunc(all[sampled:], func(d damage) bool { return !slices.Contains(reported, d.name) })
-	prove(t, slices.Concat(all[:sampled], rest))
+	prove(t, 1, slices.Concat(all[:sampled], rest))
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -23,7 +24,7 @@ const (
 	pollInterval = 100 * time.Millisecond
 
 	// backOff is how long a program that has ended by itself is not started again.
-	backOff = 5 * time.Second
+	backOff = 2 * time.Second
 )
 
 // lighterFlags are added to the flags of the manifests. They save time, and change nothing about certificates.
@@ -32,9 +33,13 @@ var lighterFlags = map[string][]string{
 	kube.APIServer: {"--watch-cache=false", "--enable-priority-and-fairness=false"},
 }
 
+// fewControllers takes the place of the manifest's flag; see [Options].
+const fewControllers = "--controllers=bootstrapsigner,csrsigning,clusterrole-aggregation,root-ca-cert-publisher,serviceaccount-token"
+
 // staticPods does the kubelet's part: it keeps one process running for each manifest.
 type staticPods struct {
-	host *Host
+	host    *Host
+	options Options
 
 	mu         sync.Mutex
 	containers map[string]*container // the last one of each component
@@ -58,9 +63,9 @@ func (c *container) running() bool {
 	}
 }
 
-func runStaticPods(tb testing.TB, h *Host) *staticPods {
+func runStaticPods(tb testing.TB, h *Host, opt Options) *staticPods {
 	tb.Helper()
-	pods := &staticPods{host: h, containers: map[string]*container{}}
+	pods := &staticPods{host: h, options: opt, containers: map[string]*container{}}
 	done := make(chan error, 1)
 	go func() {
 		var err error
@@ -129,6 +134,10 @@ func (p *staticPods) start(pod kube.Manifest) error {
 	}
 	defer log.Close()
 	argv := slices.Concat([]string{"sh", "-c", containerScript, "container.sh", c.id, pod.Component}, pod.Args, lighterFlags[pod.Component])
+	isControllers := func(arg string) bool { return strings.HasPrefix(arg, "--controllers=") }
+	if i := slices.IndexFunc(argv, isControllers); i >= 0 && p.options.FewControllers {
+		argv[i] = fewControllers
+	}
 	cmd := p.host.Command(context.Background(), argv...)
 	cmd.Env = append(cmd.Env, "GOGC=400")
 	cmd.Stdout = log
@@ -192,6 +201,19 @@ func (h *Host) Running(component string) bool {
 	defer h.pods.mu.Unlock()
 	c := h.pods.containers[component]
 	return c != nil && c.running()
+}
+
+// Containers returns the IDs of the containers that run, sorted.
+func (h *Host) Containers() (ids []string) {
+	h.pods.mu.Lock()
+	defer h.pods.mu.Unlock()
+	for _, c := range h.pods.containers {
+		if c.running() {
+			ids = append(ids, c.id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 func (h *Host) logFile(component string) string { return h.Path("/var/log/" + component + ".log") }
