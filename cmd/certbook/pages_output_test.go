@@ -114,6 +114,7 @@ func TestComparisonOfOutput(t *testing.T) {
 		{"in 8 days (4 Jan 2027, 07:42 UTC)", "in 8 days (13\nMar, 23:00 UTC)"},
 		{"until 26 Dec 2027, expires 2027-01-04", "until 1 Mar 2029, expires 2028-02-29"},
 		{"valid until 26 Dec 2027", "valid until 31 Dec 2027, some until 1 Jan 2028"},
+		{"212 lines, saved as config.20261226T084242Z", "215 lines, saved as config.20300101T000000Z"},
 		{"opens on Fri 2026-01-09 22:00 CET", "opens on Fri 2026-07-10 22:00 CEST"},
 		{"notAfter=Dec 26 15:42:14 2027 GMT", "notAfter=Jan  2 01:00:00 2028 GMT"},
 		{"ok in 15s, 12ms, 1s", "ok in 3m, 1.5s, 1h2m"},
