@@ -32,6 +32,7 @@ func TestRoles(t *testing.T) {
 		engine.RolePublishesCA:   {"publish-ca", "publish-rotation"},
 		engine.RolePlansRotation: {"plan-rotation"},
 		engine.RoleStoresKeys:    {"make-keys", "rotate-files"},
+		engine.RoleRenewsKubelet: {"renew-kubelet-server"},
 		engine.RoleUndoesRun:     {"undo-run"},
 	}, byRole)
 	require.Equal(t, []string{"check-expiry", "find-work", "reissue-certs", "rotate-files"}, takeOthers)

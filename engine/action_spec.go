@@ -71,6 +71,7 @@ const (
 	RolePlansRotation      // Its outputs say which keys a run rotates, and whether it drops the old ones.
 	RoleStoresKeys         // It writes the files in which a rotation keeps its keys.
 	RoleUndoesRun          // It restores all files that another run has replaced.
+	RoleRenewsKubelet      // It has the kubelet generate its serving certificate again.
 )
 
 // Effect says what an action changes on a host.

@@ -92,6 +92,8 @@ type Event struct {
 	Closes    string         `json:"closes,omitempty"`    // likewise: the step in finally that it makes up for, as PLAY/STEP
 	Cleanup   []string       `json:"cleanup,omitempty"`   // on step-intent: the steps at always_after_host that have to run after this one
 	Harmless  bool           `json:"harmless,omitempty"`  // on step-intent of a step at a place: it leaves nothing to undo
+	Overlay   string         `json:"overlay,omitempty"`   // at the end of a step that an overlay of the user has inserted, unless it only reads: its title, or its ID
+	Finally   bool           `json:"finally,omitempty"`   // with Overlay: the step is one of those that always run at the end
 	Waits     bool           `json:"waits,omitempty"`     // on run-finished: see Report.AttentionOnly
 	Locked    bool           `json:"locked,omitempty"`    // on run-finished: it has failed because another run was working
 	Redacted  int            `json:"-"`                   // number of values that were removed because they are, or look like, secrets

@@ -199,6 +199,7 @@ func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 		Effect: spec.Effect, Verb: spec.Verb, Object: spec.Object, Role: spec.Role,
 		Status: statusAfter[e.Kind], Reason: cmp.Or(e.Error, e.Message),
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: postponement(e),
+		FromOverlay: e.Overlay != "", Name: e.Overlay, Finally: e.Finally,
 		Changes: e.Changes, Done: e.Done, Warnings: e.Warnings,
 		Outputs: loggedOutputs(e.Outputs, spec.Outputs), logged: e.Outputs,
 		Started: t.stepStarted, Duration: time.Duration(e.Millis) * time.Millisecond,

@@ -39,6 +39,9 @@ type Runner struct {
 	// them. The run adds its own. It may be nil.
 	Earlier *Replay
 
+	// FromOverlay reports whether an overlay of the user has inserted a step. Reports name such steps. It may be nil.
+	FromOverlay func(id, action string) bool
+
 	// Lock says in whose name hosts are locked.
 	Lock Locking
 

@@ -74,7 +74,7 @@ type StepReport struct {
 	Reason       string // why it was skipped, failed or is pending
 	Disabled     bool   // it was skipped because an overlay disables it
 	Finally      bool   // it is in finally of its play
-	FromOverlay  bool   // an overlay of the user has inserted it; who starts the run sets this
+	FromOverlay  bool   // an overlay of the user has inserted it, see Runner.FromOverlay
 	Tolerated    bool   // it failed with on_error: warn, and the run continued
 	Postponed    string // why this step has ended the play on the host, to be done by a later run
 	Withheld     string // the program that the plan did not run, because a document names it

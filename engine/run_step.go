@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -228,6 +229,10 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 
 	e.Void = e.Void || s.appliedHarmlessly()
 	e.Noticed = res.Noticed
+	if report.FromOverlay && (report.Effect != Reads || report.Finally) {
+		e.Overlay = cmp.Or(report.Name, report.ID)
+		e.Finally = report.Finally
+	}
 	e.Millis = report.Duration.Milliseconds()
 	e.Warnings = res.Warnings
 	e.Findings = res.Findings
@@ -245,6 +250,9 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 		ID: s.step.ID, Name: s.step.Name, Action: s.step.Action, On: s.step.On,
 		Play: s.play.Name, Finally: s.inFinally(),
 		Effect: s.step.bound(s.h.name).effect, Verb: s.step.spec.Verb, Object: s.step.spec.Object, Role: s.step.spec.Role,
+
+		FromOverlay: s.FromOverlay != nil && s.FromOverlay(s.step.ID, s.step.Action),
+
 		Status: status, Reason: e.Message,
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: res.Postponed,
 		Changes: e.Changes, Done: e.Done, Warnings: res.Warnings,

@@ -31,13 +31,19 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 			return
 		}
 		mayRetry := s.attempt < retry.Attempts && ctx.Err() == nil && !s.halted(ctx)
-		if !mayRetry || !s.waitForRetry(ctx, delay, err) {
+		if !mayRetry || isPermanent(err) || !s.waitForRetry(ctx, delay, err) {
 			s.h.aborted = ctx.Err() != nil
 			s.fail(ctx, err, res)
 			return
 		}
 		delay = min(delay*retry.Backoff, maxDelay)
 	}
+}
+
+// isPermanent reports whether an action says of its error that waiting does not help.
+func isPermanent(err error) bool {
+	var failure interface{ Permanent() bool }
+	return errors.As(err, &failure) && failure.Permanent()
 }
 
 // actionForNextTry returns the action to try again after until was false. A command remembers that it has

@@ -93,7 +93,9 @@ plays:
         action: install-cas
         with: {cas: "${filter(steps.chosen.cas, .from != host.name)}"}
 
-      - {include: steps/adopt-cas.yaml, as: ca, when: steps.ca_source.changed || steps.ca_files.changed}
+      # A master that is down is repaired here even if its CAs are right. The play
+      # renew could restart no master before it.
+      - {include: steps/adopt-cas.yaml, as: ca, when: steps.ca_source.changed || steps.ca_files.changed || (steps.own_cas.down && not steps.chosen.down)}
 
       - place: after_host
     finally:

@@ -42,7 +42,7 @@ func (a *CheckExpiry) findings(layout kube.Layout, found []kube.Found, now time.
 		switch {
 		case f.Kind == kube.KindCA && !f.IsCopy() && !f.Sound() && !layout.Worker:
 		case f.Leaf() == nil:
-			list = append(list, engine.Finding{What: display.Message("%s cannot be read: %s", f.Path, f.Reason), Renewal: renewed}.With(cure))
+			list = append(list, engine.Finding{What: cannotBeRead(f.Path, f.Reason), Renewal: renewed}.With(cure))
 		case state == kube.Broken:
 			list = append(list, engine.Finding{What: f.Reason, Renewal: renewed}.With(cure))
 		case f.IsCopy() && f.Sound() && a.state(kube.Find(found, "ca"), now) == state: // that is reported
@@ -61,6 +61,10 @@ func (a *CheckExpiry) findings(layout kube.Layout, found []kube.Found, now time.
 		list = append(list, engine.NewFinding(request, layout.ApprovalAdvice()))
 	}
 	return append(list, a.heldBack(found, now)...)
+}
+
+func cannotBeRead(path, reason string) string {
+	return display.Message("%s cannot be read: %s", path, reason)
 }
 
 // onWorker returns the advice for a worker's certificate that would be renewed on a master. A renewal leaves

@@ -9,6 +9,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 // A host knows what would fix its own problem, but not whether that command can work in the state of its cluster.
@@ -52,7 +53,8 @@ func stateOf(rep *engine.Report, hosts []string, verdicts map[string]trust.Verdi
 	var restoration, extension advice.Advice
 	var down []string
 	var checked []*Expiry
-	workingComesFirst, anyWorks := false, false
+	var anyWorks, workingComesFirst bool
+	var anyNeedsOthers, restorationMustWait bool // A master that works cannot be restored before a later one that is down.
 	for _, name := range hosts {
 		s, findings := lastSeen(rep.Steps[name]), rep.Hosts[name].Findings
 		isKnown := s.DueWithin != "" && !s.outdated
@@ -69,16 +71,21 @@ func stateOf(rep *engine.Report, hosts []string, verdicts map[string]trust.Verdi
 		case s.isDown():
 			down = append(down, name)
 			workingComesFirst = workingComesFirst || anyWorks
+			restorationMustWait = restorationMustWait || anyNeedsOthers
 		default:
 			anyWorks = true
+			anyNeedsOthers = anyNeedsOthers || verdicts[name].NeedsOthers
 		}
 		checked = append(checked, &s.Expiry)
 	}
-	state.mendCAs = cmp.Or(restoration, extension)
 	state.quorumLost = QuorumLost(len(checked), func(i int) *Expiry { return checked[i] })
 	if workingComesFirst {
 		state.downFirst = down
 	}
+	if restorationMustWait && restoration.Runs(advice.Restore) {
+		restoration = state.downMastersFirst(restoration)
+	}
+	state.mendCAs = cmp.Or(restoration, extension)
 	return state
 }
 
@@ -146,6 +153,7 @@ func (c clusterState) precondition(run advice.Advice) advice.Advice {
 	rotations := []string{advice.RotateCA, advice.RotateSAKey}
 	rotates := run.Runs(rotations...)
 	signs := rotates || run.Runs(advice.Renew, advice.Recover, advice.Extend)
+	waitsForDownMasters := c.mendCAs.IsZero() && len(c.downFirst) > 0
 	switch {
 	case len(c.unreachable) > 0 && !run.Runs(advice.Kubelets):
 		return advice.Reach(c.unreachable...)
@@ -153,7 +161,7 @@ func (c clusterState) precondition(run advice.Advice) advice.Advice {
 		return advice.Advice{}
 	case signs && !c.mendCAs.IsZero(), run.Runs(advice.Restore) && c.mendCAs.Runs(advice.Restore):
 		return c.mendCAs
-	case rotates && c.damaged:
+	case rotates && c.damaged, run.Runs(advice.Restore, advice.Extend) && waitsForDownMasters:
 		return c.renewal(advice.Run(advice.Renew))
 	}
 	return advice.Advice{}
@@ -164,8 +172,18 @@ func (c clusterState) renewal(renew advice.Advice) advice.Advice {
 	if c.quorumLost {
 		return advice.Run(advice.Recover)
 	}
-	renew.Limit = strings.Join(c.downFirst, ",")
-	return renew
+	return c.downMastersFirst(renew)
+}
+
+// downMastersFirst limits a run to the masters that are down, if it would otherwise begin with one that works.
+func (c clusterState) downMastersFirst(run advice.Advice) advice.Advice {
+	needsPerson := run.Text != "" && run.Limit == ""
+	if len(c.downFirst) == 0 || needsPerson {
+		return run
+	}
+	run.Limit = strings.Join(c.downFirst, ",")
+	return run.After(display.Message("repair %s first, because no working master may be restarted while another one is down",
+		display.Names(c.downFirst, 0)))
 }
 
 // selecting returns the advice for this cluster only, since a run is for one cluster.

@@ -89,5 +89,5 @@ func TestVerifyUnmanagedCerts(t *testing.T) {
 	n.Delete("/etc/kubernetes/pki/apiserver.crt")
 	n.Serve("172.30.0.11:6443", func() ([][]byte, error) { return nil, nil })
 	_, err = verify().Check(t.Context(), n)
-	require.ErrorContains(t, err, "kube-apiserver: /etc/kubernetes/pki/apiserver.crt: empty")
+	require.ErrorContains(t, err, "kube-apiserver: /etc/kubernetes/pki/apiserver.crt: no such file")
 }

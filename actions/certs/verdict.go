@@ -32,6 +32,7 @@ type seen struct {
 	changed  bool     // a step has changed the host, or would
 	works    bool     // the playbook has a step that can change the host
 	renews   bool     // and one that renews its certificates
+	kubelet  bool     // and one that renews the kubelet's serving certificate
 	etcd     bool     // a plan would renew the etcd of Kubespray or KubeKey
 	planned  []string // the subjects of the changes that a plan would make
 }
@@ -54,6 +55,7 @@ func lastSeen(steps []*engine.StepReport) (s seen) {
 		}
 		s.works = s.works || step.Effect == engine.Changes
 		s.renews = s.renews || step.Role == engine.RoleRenewsDue
+		s.kubelet = s.kubelet || step.Role == engine.RoleRenewsKubelet
 		s.changed = s.changed || step.Status == engine.StatusChanged || step.Status == engine.StatusPlanned
 	}
 	return s
@@ -101,7 +103,8 @@ func (c Controller) conclude(rep *engine.Report) {
 		if publishes {
 			h.Findings = slices.DeleteFunc(h.Findings, func(f engine.Finding) bool { return f.Advice == trust.PublishCA() })
 		}
-		h.Findings = causesFirst(h.Findings)
+		s.preferRenewal(h.Findings)
+		h.Findings = causesFirst(s.waitForKeys(h.Findings, verdict))
 		isUnexplained := len(h.Findings) == 0 && !s.changed && h.Err == nil
 		if left := Unproven(s.proofs.Uses); len(left) > 0 && isUnexplained {
 			h.Findings = []engine.Finding{{
@@ -129,6 +132,37 @@ func causesFirst(findings []engine.Finding) []engine.Finding {
 		return findings
 	}
 	return slices.Concat(findings[:i], findings[i+1:], findings[i:i+1])
+}
+
+// preferRenewal advises a renewal for the kubelet's serving certificate, in place of the commands that remove it
+// without a backup. Those stay if the playbook has the step for it, since its variables have then turned that step off.
+func (s seen) preferRenewal(findings []engine.Finding) {
+	if s.kubelet {
+		return
+	}
+	isDue := slices.ContainsFunc(s.Certificates, func(c Certificate) bool { return c.Name == "kubelet-server" && c.Due })
+	for i, f := range findings {
+		if f.Renewal && display.IsCommand(f.Cure) && !f.Advised().HasCommand() {
+			f.OnlyDue = isDue
+			findings[i] = f.With(advice.Run(advice.Renew))
+		}
+	}
+}
+
+// waitForKeys changes the advice for damaged certificates that the host cannot sign, if another master has the key.
+// The host has taken their CA for an external one.
+func (s seen) waitForKeys(findings []engine.Finding, verdict trust.Verdict) []engine.Finding {
+	for _, c := range s.Certificates {
+		if c.Reason == "" || !slices.Contains(verdict.GetsKeys, c.CA) {
+			continue
+		}
+		for i, f := range findings {
+			if f.What == c.Reason || f.What == cannotBeRead(c.Path, c.Reason) {
+				findings[i] = f.With(verdict.Mend)
+			}
+		}
+	}
+	return findings
 }
 
 // publishesCA reports whether a run has written the CA to cluster-info, or a plan would.
@@ -171,12 +205,16 @@ func (c Controller) withFlags(a advice.Advice) advice.Advice {
 // renewed one after the other. expiry returns nil for a master that was not checked.
 func QuorumLost(n int, expiry func(i int) *Expiry) bool {
 	var etcd pki.Servers
+	down := 0
 	for i := range n {
 		if e := expiry(i); e == nil {
 			etcd.Unchecked++
 		} else if !e.OnlyOthers {
 			etcd.Add(e.EtcdExpired > 0)
+			if e.EtcdDown {
+				down++
+			}
 		}
 	}
-	return pki.QuorumLost(etcd)
+	return pki.QuorumLost(etcd) || pki.OneRepairIsNotEnough(down, etcd.Total())
 }

@@ -141,6 +141,8 @@ func (e Evidence) verdict(found overview.Overview) (title, verdict string, t ton
 		return title, "Nothing has been changed yet", none
 	case rep.Outcome == "":
 		return title, "Not finished", minor
+	case rep.AttentionOnly && rep.Outcome == engine.OutcomeUnchanged:
+		return title, capital(report.Waiting()), minor
 	case rep.Outcome != engine.OutcomeOK:
 		return title, capital(report.Outcome(rep.Outcome)), bad
 	}

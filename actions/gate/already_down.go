@@ -27,15 +27,7 @@ func needsRepair(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
 // isDamaged reports whether a component has a certificate that has expired, or a lost or refused one that its CA can
 // replace, or whether its process still uses an old one.
 func isDamaged(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, now time.Time) bool {
-	found := kube.Inventory(layout, nil)
-	var keyFiles []string
-	for _, f := range found {
-		if slices.Contains(f.Consumers, m.Component) && layout.Exists(f.KeyFile) {
-			keyFiles = append(keyFiles, f.KeyFile)
-		}
-	}
-	public, _ := p.PublicKeys(ctx, keyFiles...) // Without them, keys are not compared.
-	found = kube.Examine(layout, found, public)
+	found := examine(ctx, p, layout)
 	for _, f := range found {
 		isNeeded := slices.Contains(f.Consumers, m.Component) && f.Kind != kube.KindCA && !f.Optional && !f.Unused
 		canBeReplaced := !f.Sound() && kube.Find(found, f.CA).Sound()
@@ -44,6 +36,13 @@ func isDamaged(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.M
 		}
 	}
 	return usesOldCertificate(ctx, p, layout, m, now)
+}
+
+// examine returns the certificates of a host with their faults.
+func examine(ctx context.Context, p engine.Probe, layout kube.Layout) []kube.Found {
+	found := kube.Inventory(layout, nil)
+	public, _ := node.PublicKeysOf(ctx, p, layout, found) // Without them, keys are not compared.
+	return kube.Examine(layout, found, public)
 }
 
 // usesOldCertificate reports whether the process of a component has not loaded a certificate that was replaced.

@@ -16,6 +16,7 @@ type compareMasters struct {
 	Node         map[string]string   `yaml:"node" examples:"[{m1: node-a}]" doc:"that output of check-expiry, by host"`
 	Unconfirmed  map[string][]string `yaml:"unconfirmed" examples:"[{m1: [node-c]}]" doc:"trust.unconfirmed of check-expiry, by host"`
 	EtcdExpired  map[string]int      `yaml:"etcd_expired" examples:"[{m1: 2}]" doc:"that output of check-expiry, by host"`
+	EtcdDown     map[string]bool     `yaml:"etcd_down" examples:"[{m1: true}]" doc:"that output of check-expiry, by host"`
 	APIExpired   map[string]int      `yaml:"api_expired" examples:"[{m1: 4}]" doc:"that output of check-expiry, by host"`
 	PlaneExpired map[string]int      `yaml:"control_plane_expired" examples:"[{m1: 6}]" doc:"that output of check-expiry, by host"`
 	Held         map[string]bool     `yaml:"held" examples:"[{m1: true}]" doc:"that output of lock-cluster, by host"`
@@ -46,7 +47,7 @@ type master struct {
 type comparison struct {
 	Quorum     bool     `expr:"have_quorum" doc:"whether a renewed member of etcd finds a quorum: its certificates have expired on at most one master, or are known to be valid on most" json:"have_quorum"`
 	SameCAs    bool     `expr:"have_same_cas" doc:"whether all checked masters have the same CAs, and no other master may disagree about one that was replaced" json:"have_same_cas"`
-	Down       bool     `expr:"are_down" doc:"whether no majority of etcd or no API server is known to have valid certificates, or some have expired and no API server answers" json:"are_down"`
+	Down       bool     `expr:"are_down" doc:"whether no majority of etcd or no API server is known to have valid certificates, or some have expired and no API server answers, or so many members of etcd are down that one repaired member would find no quorum" json:"are_down"`
 	Due        bool     `expr:"need_certificates" doc:"whether any master gets new certificates" json:"need_certificates"`
 	CannotWait bool     `expr:"cannot_wait" doc:"whether any master cannot wait for certificates that are signed elsewhere" json:"cannot_wait"`
 	Expired    []string `expr:"expired" doc:"the masters with an expired certificate that the control plane needs" json:"expired"`
@@ -87,12 +88,16 @@ func (a *compareMasters) Check(context.Context, engine.Probe) (engine.Result, er
 	out.RemoveSANs = a.common(func(w pki.Work) []string { return w.RemoveSANs })
 	var etcd, api pki.Servers
 	apiAnswers := false
+	etcdDown := 0
 	for _, m := range a.Masters {
 		if m.Checked {
 			etcd.Add(m.EtcdExpired > 0)
 			api.Add(m.APIExpired > 0)
 		} else {
 			etcd.Unchecked++
+		}
+		if a.EtcdDown[m.Name] {
+			etcdDown++
 		}
 		if m.PlaneExpired > 0 {
 			out.Expired = append(out.Expired, m.Name)
@@ -102,7 +107,7 @@ func (a *compareMasters) Check(context.Context, engine.Probe) (engine.Result, er
 		out.CannotWait = out.CannotWait || m.CannotWait
 	}
 	apiIsDown := api.Valid == 0 || api.Expired > 0 && !apiAnswers
-	out.Down = apiIsDown || !etcd.HasMajority()
+	out.Down = apiIsDown || !etcd.HasMajority() || pki.OneRepairIsNotEnough(etcdDown, etcd.Total())
 	out.Quorum = !pki.QuorumLost(etcd)
 	return engine.Result{Outputs: out}, nil
 }

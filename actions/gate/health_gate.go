@@ -61,7 +61,8 @@ output cas of check-expiry.
 The masters and the leases are read from this host's API server, with kubectl and
 admin.conf. What cannot be checked is a warning, and so is an unavailable member
 or API server if enough others are left. All problems are reported together. It
-changes nothing. Use it with retries if another master has just been changed.`,
+changes nothing. Use it with retries if another master has just been changed. It is
+not tried again if another master is down because of its certificates.`,
 		Example: `- id: gate
   action: health-gate
   retry: {attempts: 10, delay: 3s}`,
@@ -98,11 +99,15 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 			g.warnings = append(g.warnings, g.problems...)
 			g.warn("this master is down already, and has certificates to repair: the others lose nothing by its restart")
 			g.problems = nil
+			g.missed = nil
 		}
 	}
 	members.out.Servers = servers.out.Servers
 	res := engine.Result{Outputs: members.out, Warnings: append(members.warnings, servers.warnings...)}
 	if problems := append(members.problems, servers.problems...); len(problems) > 0 {
+		if down := othersDown(ctx, p, members, servers); len(down) > 0 {
+			return res, errOthersDown(strings.Join(problems, "; "), down)
+		}
 		return res, errors.New(strings.Join(problems, "; ") + display.Message("; fix that first; if a master no longer exists, "+
 			"remove it from etcd ('etcdctl member remove ID') and from the cluster ('kubectl delete node NAME'); "+
 			"'certbook check' shows whether certificates are the reason, and what repairs them"))
@@ -116,7 +121,8 @@ type gate struct {
 	out                Health
 	problems, warnings []string
 
-	isDown bool // This host's member of etcd, or its API server, serves nobody.
+	isDown bool     // This host's member of etcd, or its API server, serves nobody.
+	missed []string // The API servers that are not ready, if too few others are left.
 }
 
 func (g *gate) problem(format string, args ...any) {
@@ -272,14 +278,18 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 	if err := node.Parallel(ask...); err != nil {
 		return err
 	}
-	var problems []string
+	var problems, notReady []string
 	for i, address := range g.out.Servers {
 		if problemOf[i] != "" {
 			g.isDown = g.isDown || isOwnServer(api, address)
+			notReady = append(notReady, address)
 			problems = append(problems, fmt.Sprintf("the API server %s is not ready: %s", address, problemOf[i]))
 		}
 	}
 	g.unhealthy(problems, len(g.out.Servers)-len(problems), len(g.out.Servers))
+	if len(g.problems) > 0 {
+		g.missed = notReady
+	}
 	for _, component := range []string{kube.ControllerManager, kube.Scheduler} {
 		m, _ := g.layout.Pods.Component(component)
 		if m.Args.Value("leader-elect") != "false" {

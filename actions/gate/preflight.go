@@ -333,7 +333,7 @@ func keys(layout kube.Layout, found []kube.Found, public map[string][]byte, prob
 		case !ok:
 			problem("%s: %s has no readable private key; keys with a passphrase are not supported", f.Name, f.KeyFile)
 		case !certificate.HasKeyOf(key, leaf):
-			problem("%s: the key %s does not match the certificate %s", f.Name, f.KeyFile, path.Base(f.Path))
+			problem("%s: the key %s does not match the certificate %s; 'certbook check' shows what repairs it", f.Name, f.KeyFile, path.Base(f.Path))
 		}
 	}
 	return mismatched

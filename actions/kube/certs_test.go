@@ -112,7 +112,7 @@ func TestInventoryDamage(t *testing.T) {
 	require.Equal(t, Missing, found(t, h, "apiserver").State(kubetest.Noon, 0))
 	const named = "/etc/kubernetes/pki/admin"
 	h.put("/etc/kubernetes/admin.conf", bytes.ReplaceAll(h.data("/etc/kubernetes/kubelet.conf"), []byte("/var/lib/kubelet/pki/kubelet-client-current.pem"), []byte(named+".pem")))
-	require.Contains(t, found(t, h, "admin.conf").Reason, named+`.pem", is invalid: empty`)
+	require.Contains(t, found(t, h, "admin.conf").Reason, named+`.pem", is missing`)
 	h.put(named+".pem", good)
 	admin := found(t, h, "admin.conf")
 	require.Equal(t, OK, admin.State(kubetest.Noon, 0), "a kubeconfig may name its certificate")

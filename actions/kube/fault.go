@@ -16,9 +16,9 @@ import (
 // Fault is why a certificate that can be read does not work, whatever its dates are.
 type Fault string
 
-// Faults of a certificate. It has the first that applies.
+// The faults of a certificate. If several apply, only one is reported.
 const (
-	OtherSigner  Fault = "other-signer"  // whom it is presented to does not trust its signer
+	OtherSigner  Fault = "other-signer"  // its peer does not trust its signer
 	OtherAddress Fault = "other-address" // it lacks a name by which clients connect; see Layout.Lacks
 	OtherKey     Fault = "other-key"     // its private key is missing, unreadable, or that of another one
 	OtherCA      Fault = "other-ca"      // its kubeconfig has a damaged, foreign or outdated copy of the CA
@@ -28,13 +28,14 @@ const (
 	ForbiddenByCA Fault = "forbidden-by-ca" // a constraint of its CA rules it out, so a new certificate would not help
 )
 
-// Examine returns the certificates of a host with their Fault, and its description in Reason. public
-// has the public keys by the paths of the private ones; if it is nil, keys are not compared.
+// Examine sets Fault and Reason for each certificate of a host that does not work. public maps the path of each
+// private key to its public key. If it is nil, certificates are not compared with their keys.
 //
-// Nothing is blamed for disagreeing with a CA that is damaged itself.
+// If a CA is damaged, the certificates that it should have signed are not compared with it, since they may be right.
 func Examine(l Layout, found []Found, public map[string][]byte) []Found {
 	found = slices.Clone(found)
-	for _, kinds := range [][]Kind{{KindCA}, {KindPKI, KindPEM}, {KindKubeconfig}} { // each relies on those before it
+	// The order matters: a certificate is compared with its CA, and a kubeconfig with the API server's certificate.
+	for _, kinds := range [][]Kind{{KindCA}, {KindPKI, KindPEM}, {KindKubeconfig}} {
 		for i, f := range found {
 			if slices.Contains(kinds, f.Kind) && f.Leaf() != nil && !f.Unused && !f.IsCopy() {
 				found[i].Fault, found[i].Reason = l.fault(f, found, public)
@@ -87,7 +88,10 @@ func (l Layout) accepted(f, ca Found) bool {
 		return true
 	}
 	file := l.trustFile(f.Cert)
-	if file == "" { // it is elsewhere, and may trust other CAs, but hardly two of one name
+	if file == "" {
+		// The verifier runs on another host, so its list of trusted CAs is unknown. A certificate whose issuer
+		// has another name may come from a CA on that list. One whose issuer has the name of this CA, without
+		// being signed by it, comes from a CA that has been replaced, and counts as refused.
 		return !bytes.Equal(f.Leaf().RawIssuer, ca.Leaf().RawSubject)
 	}
 	trusted, _ := l.Chain(file)
@@ -95,7 +99,8 @@ func (l Layout) accepted(f, ca Found) bool {
 }
 
 // Leads reports whether a chain, the leaf first, leads to one of the CAs, whatever their dates are.
-// Signatures that this program cannot check, but an old or a new server can, count as right.
+// If this program does not know the type of a CA's key, it cannot verify the signature. The issuer's name
+// is enough then, because a server that was built with another version of Go may know that type.
 func Leads(chain, cas []*x509.Certificate) bool {
 	if len(chain) == 0 {
 		return false

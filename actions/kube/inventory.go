@@ -30,6 +30,9 @@ const (
 	Unused      State = "unused" // no process uses it, so its expiry does not matter
 )
 
+// noSuchFile is the reason why a file that is missing has no certificate.
+const noSuchFile = "no such file"
+
 // Found is a certificate that a host should have, and what was found there.
 type Found struct {
 	Cert
@@ -60,7 +63,7 @@ func Inventory(l Layout, files []File) []Found {
 		f, ok := index[c.Path]
 		switch {
 		case !ok:
-			found.Absent, found.Reason = true, "no such file"
+			found.Absent, found.Reason = true, noSuchFile
 		case f.Err != "":
 			found.Reason = f.Err
 		default:
@@ -109,7 +112,11 @@ func (l Layout) certificates(c Cert, data []byte, files map[string]File) ([]*x50
 	case kubeconfigCA:
 		return l.chains.ParseChain(cluster.CAData)
 	case len(user.CertData) == 0 && user.CertFile != "":
-		chain, err := l.chains.ParseChain(files[kubeconfig.Absolute(user.CertFile, c.Path)].Data)
+		file, exists := files[kubeconfig.Absolute(user.CertFile, c.Path)]
+		if !exists {
+			return nil, fmt.Errorf("the certificate file of user %q, %q, is missing", input.Clip(user.Name), input.Clip(user.CertFile))
+		}
+		chain, err := l.chains.ParseChain(file.Data)
 		if err != nil {
 			return nil, fmt.Errorf("the certificate file of user %q, %q, is invalid: %v", input.Clip(user.Name), input.Clip(user.CertFile), err)
 		}

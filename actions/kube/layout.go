@@ -2,6 +2,7 @@ package kube
 
 import (
 	"crypto/x509"
+	"errors"
 	"io/fs"
 	"net"
 	"net/url"
@@ -185,6 +186,12 @@ func (l Layout) data(path string) []byte {
 // Chain returns the certificates of a file of the survey, the leaf first. They are shared and
 // must not be changed.
 func (l Layout) Chain(path string) ([]*x509.Certificate, error) {
+	switch f, exists := l.File(path); {
+	case !exists:
+		return nil, errors.New(noSuchFile)
+	case f.Err != "":
+		return nil, errors.New(f.Err)
+	}
 	return l.chains.ParseChain(l.data(path))
 }
 

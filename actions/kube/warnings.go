@@ -26,7 +26,7 @@ func Warnings(l Layout, found []Found) []string {
 	}
 	for _, f := range found {
 		if f.Kind == KindCA && !certificate.IsChain(f.Chain) && !strings.HasSuffix(f.Name, "/ca") {
-			warn("%s has %d certificates: a CA is being rotated, and kubeadm signs with the first one", f.Path, len(f.Chain))
+			warn("%s has %d certificates: all are trusted, and kubeadm signs with the first one", f.Path, len(f.Chain))
 		}
 	}
 	return list

@@ -33,6 +33,7 @@ type RenewKubeletServer struct {
 func RenewKubeletServerSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(w engine.Workspace) engine.Action { return &RenewKubeletServer{workspace: w} },
+		Role:    engine.RoleRenewsKubelet,
 		Verb:    "renew",
 		Object:  "certificate",
 		Summary: "have the kubelet regenerate its own serving certificate",

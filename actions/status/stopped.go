@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -95,16 +96,71 @@ func replacesExpired(activity engine.Activity, now time.Time) bool {
 	return false
 }
 
-// FirstStep returns what to do first on a cluster where this was found: finish the operation. If that was tried
-// and has failed, damage that a command can repair comes before another try.
+// FirstStep returns what to do first on a cluster where this was found: finish the operation. If that was tried and
+// has failed, or if the health gate has stopped the run, damage that a command can repair comes before another try.
 func (s Stopped) FirstStep(found overview.Overview, scope advice.Scope) advice.Advice {
 	r := s.Last()
-	isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
-	hasFailed := !r.Finished.IsZero() && r.Outcome != engine.OutcomeInterrupted
-	if repair := found.Repair(); isSecondTry && hasFailed && repair.HasCommand() {
-		return repair
+	if repair := found.Repair(); s.hasFailed() && repair.HasCommand() {
+		isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
+		repairsMasters := repair.Runs(advice.Renew, advice.Recover, advice.Restore)
+		if isSecondTry || repairsMasters && s.wasStoppedByGate() {
+			return repair
+		}
 	}
-	return s.Finish(scope)
+	return cmp.Or(s.failedAgain(scope), s.Finish(scope))
+}
+
+// hasFailed reports whether the last attempt has ended by itself, and was not interrupted or killed.
+func (s Stopped) hasFailed() bool {
+	r := s.Last()
+	return !r.Finished.IsZero() && r.Outcome != engine.OutcomeInterrupted
+}
+
+func (s Stopped) wasStoppedByGate() bool {
+	_, step := s.failedStep()
+	return step != nil && actions.RoleOf(step.Action) == engine.RoleGuardsHealth
+}
+
+// failedStep returns a step at which the last attempt has failed, and its host. The step is nil if there is none.
+func (s Stopped) failedStep() (host string, step *engine.StepReport) {
+	var replay engine.Replay
+	_ = history.DirOf(s.Last().Log).Events(s.Last().ID, replay.Add) // If the log cannot be read, resume says so.
+	rep := replay.Report()
+	for _, host := range rep.Order {
+		for _, step := range slices.Backward(rep.Steps[host]) {
+			isFailure := step.Status == engine.StatusFailed && !step.Tolerated
+			if isFailure && rep.Hosts[host].Err != nil {
+				return host, step
+			}
+		}
+	}
+	return "", nil
+}
+
+// failedAgain returns what a person must do if a step has failed in a resumed run, and no later run has changed the
+// cluster. One more resume would fail in the same way. Otherwise it returns the zero value.
+func (s Stopped) failedAgain(scope advice.Scope) advice.Advice {
+	isResumed := s.Last().Origin.Resumes != "" && s.Last().Resumable()
+	if !isResumed || !s.hasFailed() {
+		return advice.Advice{}
+	}
+	host, step := s.failedStep()
+	if step == nil || s.wasRepairedSince() {
+		return advice.Advice{}
+	}
+	return advice.Manual(display.Message("resuming has failed at step %s on %s: %s; fix that by hand, and only then try again with '%s'",
+		step.ID, host, display.Short(display.Line(step.Reason), maxLine), s.Finish(scope).Command()))
+}
+
+// wasRepairedSince reports whether a run has replaced files on the cluster, and has succeeded, after the last attempt.
+func (s Stopped) wasRepairedSince() bool {
+	last := s.Last()
+	runs, _ := history.DirOf(last.Log).Runs() // 'certbook status' names logs that cannot be read.
+	return slices.ContainsFunc(runs, func(r *history.Run) bool {
+		isOfCluster := r.Origin.Invocation != nil && keyOf(r.Origin.Invocation) == keyOf(last.Origin.Invocation)
+		hasRepaired := r.Outcome == engine.OutcomeOK && r.HasReplaced()
+		return isOfCluster && hasRepaired && r.Started.After(last.Started)
+	})
 }
 
 // Defer returns the findings of a host with first in place of each run that has to wait for it. An operation

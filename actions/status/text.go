@@ -9,6 +9,7 @@ import (
 	"certbook/actions/certs"
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/engine/report"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -89,6 +90,9 @@ func (c Cluster) text(l display.Language, w io.Writer, now time.Time, width int)
 		text := fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(outcome(r.Outcome)))
 		if r.Postponed && r.Outcome == engine.OutcomeOK {
 			text = l.Say("%s, %s: postponed", r.Playbook, l.Until(r.Ended, now))
+		}
+		if c.Waits && r.Outcome == engine.OutcomeUnchanged && !c.Checked.After(r.Ended) {
+			text = fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(report.Waiting()))
 		}
 		if r.Renewed > 0 {
 			text = l.Say("%s, renewed %s", text, l.Count(r.Renewed, "certificate"))

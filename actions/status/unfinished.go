@@ -46,10 +46,12 @@ func (c *Cluster) SetUnfinished(open []history.Operation, flags string) {
 		}
 		stopped := Stopped{op, true}
 		u := stopped.unfinished()
-		switch finish := stopped.Finish(scope); finish.Verb {
-		case advice.VerbResume:
+		switch finish, byHand := stopped.Finish(scope), stopped.failedAgain(scope); {
+		case !byHand.IsZero():
+			u.Next = append(u.Next, byHand.String())
+		case finish.Verb == advice.VerbResume:
 			u.Next = append(u.Next, display.Message("finish the run: %s", finish.Command()))
-		case advice.VerbRollback:
+		case finish.Verb == advice.VerbRollback:
 			u.Next = append(u.Next, display.Message("finish the rollback: %s", finish.Command()))
 		}
 		if undo := stopped.Undo(scope); undo.HasCommand() {

@@ -145,7 +145,9 @@ func (l job) outcome(r result) error {
 		return nil
 	}
 	exit := &exitError{code: cmp.Or(map[launch.Outcome]int{launch.Waiting: 3, launch.Manual: 5}[r.Outcome], 1)}
-	if r.Err != nil {
+	if r.Outcome == launch.Waiting { // All hosts usually wait for the same thing.
+		exit.text = r.withNext(report.Failures(r.Report))
+	} else if r.Err != nil {
 		exit.text = r.withNext(r.Err.Error())
 	}
 	return exit

@@ -141,7 +141,7 @@ func TestMistakesWithMasters(t *testing.T) {
 		args := append([]string{"run", "--yes", "--run-dir", m.dir, "--root", m.tree.Root}, idle("renew")...)
 		code, text := console(t, args...)
 		require.Zero(t, code)
-		require.Contains(t, text, "\nto renew automatically from now on: certbook install-timer\n")
+		require.Contains(t, text, "\nto renew automatically from now on:\n  certbook install-timer --root "+m.tree.Root+" ")
 		code, text = console(t, args...)
 		require.Zero(t, code)
 		require.Regexp(t, `(?i)nothing|no certificate`, text)

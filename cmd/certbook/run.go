@@ -205,13 +205,7 @@ func (l job) timerHint(rep result) string {
 	case in.Playbook != playbookName(nil): // such as recover, which is not for timers
 		return ""
 	}
-	argv = append(argv, in.Flags(in.Inventory)...)
-	for _, file := range in.Vars {
-		argv = append(argv, "--vars", file)
-	}
-	for _, overlay := range l.ExtraOverlays() {
-		argv = append(argv, "-f", overlay)
-	}
+	argv = append(argv, l.RepeatFlags()...)
 	return display.Labeled(style.Say("to renew automatically from now on:"), engine.Command{Argv: argv}.Line(), style.Width)
 }
 

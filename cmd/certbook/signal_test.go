@@ -193,7 +193,7 @@ func TestInterruptOnce(t *testing.T) {
 			require.Equal(t, code, b.ends(t))
 			require.Contains(t, b.stderr.String(), "first                  changed")
 			require.Contains(t, b.stdout.String(), "localhost: interrupted\n")
-			require.Contains(t, b.stderr.String(), "certbook: interrupted; not done: localhost/second, localhost/third; continue with 'certbook resume --run-dir ")
+			require.Regexp(t, `certbook: interrupted; not done: localhost/second, localhost/third; continue with 'certbook resume \S+ --run-dir `, b.stderr.String())
 			b.stopped(t, `"left":["localhost/second","localhost/third"]`)
 		})
 	}
@@ -210,7 +210,7 @@ func TestInterruptTwice(t *testing.T) {
 	require.ErrorIs(t, err, syscall.EPIPE, "the step's command goes on")
 	// What the command has done by then nobody knows, and nothing brings it back.
 	require.Equal(t, 130, code)
-	require.Regexp(t, `(?m)^certbook: interrupted; not done: localhost/first, localhost/second, localhost/third; continue with 'certbook resume --run-dir \S+'; localhost needs manual attention$`, b.stderr.String())
+	require.Regexp(t, `(?m)^certbook: interrupted; not done: localhost/first, localhost/second, localhost/third; continue with 'certbook resume \S+ --run-dir \S+'; localhost needs manual attention$`, b.stderr.String())
 	require.Contains(t, b.stdout.String(), "localhost: failed, needs manual attention\n")
 	b.stopped(t, `"left":["localhost/first","localhost/second","localhost/third"]`)
 }

@@ -213,7 +213,7 @@ func TestTrapIntermediateCA(t *testing.T) {
 	old := serials(t, tree)
 	code, _, stderr := m.run(t, "run", "renew")
 	require.Equal(t, 0, code, stderr)
-	require.NotContains(t, stderr, "is being rotated")
+	require.NotContains(t, stderr, "signs with the first one")
 	requireOnly(t, tree, old, renewable(tree)...)
 }
 

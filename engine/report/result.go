@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -33,8 +34,12 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 			text, list = s.Say("%s, nothing to change on %s", s.outcome(rep.Outcome), s.Count(len(rep.Order), "host")), nil
 		}
 	}
+	onlyWaits := rep.AttentionOnly && rep.Outcome == engine.OutcomeUnchanged
+	if onlyWaits {
+		text = s.paint(yellow, s.Text(Waiting()))
+	}
 	fmt.Fprintln(w, s.Say("run %s: %s", display.Line(rep.Run.ID), text))
-	if rep.Outcome != engine.OutcomeOK {
+	if rep.Outcome != engine.OutcomeOK && !onlyWaits {
 		hostOutcomes(w, rep, s)
 	}
 	s.table(w, lines(rep, list, mostLines, s))
@@ -70,6 +75,7 @@ func lines(rep *engine.Report, list []*tally, most int, s Style) (all []Line) {
 	var unchecked []string
 	for _, h := range rep.Hosts {
 		unchecked = append(unchecked, h.Unchecked...)
+		unchecked = slices.AppendSeq(unchecked, maps.Keys(h.UncheckedWorkers))
 	}
 	if slices.Sort(unchecked); unchecked != nil {
 		all = append(all, Line{s.Say("not checked"), s.Names(slices.Compact(unchecked), mostNames)})
@@ -275,6 +281,9 @@ func Outcome(o engine.Outcome) string {
 		engine.OutcomeNotReached:  display.Message("not reached"),
 	}[o]
 }
+
+// Waiting takes the place of [Outcome] for a run that has stopped only because somebody has to act first.
+func Waiting() string { return display.Message("waiting for you, nothing was changed") }
 
 func (s Style) outcome(o engine.Outcome) string {
 	text := s.Text(Outcome(o))

@@ -62,6 +62,9 @@ func TestKilledDropIsOnlyResumed(t *testing.T) {
 	require.Contains(t, next, "--set 'roll_namespaces=[kube-system,apps]'")
 	require.Equal(t, next, firstAdvice(c.checkOutput()))
 	require.Equal(t, next, firstAdvice(c.ask("status").output))
+	c.do("run rotate-ca stage=drop" + settings)
+	require.Equal(t, 1, c.last().exit)
+	require.Equal(t, next, firstAdvice(c.last().errors), "a stage that comes too early names the whole command")
 	c.paste(next)
 
 	c.do("kill 2 run rotate-ca stage=drop" + settings)

@@ -321,10 +321,10 @@ func (c *cluster) onMaster(master, name string, args ...string) []byte {
 // changesFiles reports whether the test itself runs a command, without Certbook.
 func changesFiles(command string) bool {
 	verb, _, _ := strings.Cut(command, " ")
-	return slices.Contains([]string{"lose", "move", "link", "return"}, verb)
+	return slices.Contains([]string{"lose", "move", "link", "return", "cut", "forge", "prepend"}, verb)
 }
 
-// changeFiles runs the commands lose, move, link and return.
+// changeFiles runs the commands that change files without Certbook.
 func (c *cluster) changeFiles(words []string) {
 	if words[0] == "return" {
 		for path, kept := range c.moved {
@@ -348,6 +348,15 @@ func (c *cluster) changeFiles(words []string) {
 		switch words[0] {
 		case "lose":
 			require.NoError(c, os.Remove(path))
+		case "cut":
+			require.NoError(c, os.Truncate(path, 100))
+		case "forge":
+			c.selfSign(path, strings.TrimSuffix(path, ".crt")+".key")
+		case "prepend":
+			own, err := os.ReadFile(path)
+			require.NoError(c, err)
+			foreign := c.selfSign(path, filepath.Join(c.home, name))
+			require.NoError(c, os.WriteFile(path, append(foreign, own...), 0o600))
 		case "move":
 			c.moved[path] = filepath.Join(c.home, name)
 			require.NoError(c, os.Rename(path, c.moved[path]))
@@ -360,4 +369,15 @@ func (c *cluster) changeFiles(words []string) {
 			require.NoError(c, os.Symlink(relative, path))
 		}
 	}
+}
+
+// selfSign writes a certificate that nobody trusts, and its key. It returns the certificate.
+func (c *cluster) selfSign(file, keyFile string) []byte {
+	out, err := exec.CommandContext(c.Context(), "openssl", "req", "-config", "/dev/null", "-x509", "-nodes", "-days", "2000",
+		"-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", "/CN=foreign", "-addext", "basicConstraints=critical,CA:true",
+		"-out", file, "-keyout", keyFile).CombinedOutput()
+	require.NoError(c, err, "%s", out)
+	text, err := os.ReadFile(file)
+	require.NoError(c, err)
+	return text
 }

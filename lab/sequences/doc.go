@@ -12,6 +12,9 @@
 //	move HOSTS FILE                            take a file off these masters, and keep it
 //	return                                     put the moved files back, unless their places are taken
 //	link HOSTS FILE                            move a file on its master, and leave a symbolic link
+//	cut HOSTS FILE                             keep only the first 100 bytes of a file
+//	forge HOSTS FILE                           replace a certificate and its key with a self-signed pair
+//	prepend HOSTS FILE                         put a foreign certificate in front of those in a file
 //	advice                                     paste the first advice of check, at most three times
 //
 // FILE is relative to /etc/kubernetes. After a run with restart=none, the test restarts all components.

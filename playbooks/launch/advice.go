@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -45,6 +46,41 @@ func (j *Job) reportStopped(rep *engine.Report, runs history.Runs) {
 type diagnosis struct {
 	next  []advice.Advice      // without the flags of a scope
 	hosts []overview.HostCheck // what the check has found that was made for it; may be nil
+	check *engine.Report       // that check itself; may be nil
+}
+
+// correct gives the findings of the failed run the advice of the check. The run has seen only some of the masters, or
+// has seen them before it changed them, so it might name another source for a CA, or a run that cannot work yet.
+func (d diagnosis) correct(failed *engine.Report) {
+	if d.check == nil {
+		return
+	}
+	first := overview.New(d.check, time.Now()).FirstStep()
+	for name, h := range failed.Hosts {
+		var checked []engine.Finding
+		if again := d.check.Hosts[name]; again != nil {
+			checked = again.Findings
+		}
+		h.Findings = slices.Clone(h.Findings) // The events of the run share them.
+		for i, f := range h.Findings {
+			switch same := slices.IndexFunc(checked, func(other engine.Finding) bool { return other.What == f.What }); {
+			case same >= 0:
+				h.Findings[i] = checked[same]
+			case advisesRun(f) && first.HasCommand():
+				h.Findings[i] = f.After(first)
+			}
+		}
+	}
+}
+
+// advisesRun reports whether the fix for a finding is a run on the masters.
+func advisesRun(f engine.Finding) bool {
+	fix := f.Advised()
+	return fix.Verb == advice.VerbRun && !fix.Runs(advice.Kubelets)
+}
+
+func anyAdvisesRun(rep *engine.Report) bool {
+	return slices.ContainsFunc(rep.Order, func(name string) bool { return slices.ContainsFunc(rep.Hosts[name].Findings, advisesRun) })
 }
 
 // lines returns the advice with the flags of a scope.
@@ -57,30 +93,35 @@ func (d diagnosis) lines(scope advice.Scope) (list []string) {
 
 // diagnose finds out what to do after a run or a plan has failed. A step sees only its own host. So if its error
 // blames the state of the cluster, by naming a command, the cluster is checked, and the advice is the first step
-// of that check. If the check knows nothing better, it is the commands that the error names.
+// of that check. If the check knows nothing better, it is the commands that the error names. The cluster is also
+// checked if a finding advises a run, so that this advice can be corrected.
 func (j *Job) diagnose(ctx context.Context, r *Result) (d diagnosis) {
 	isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
-	hasFailed := r.Outcome == Failed || r.Outcome == Manual && isSecondTry
+	hasFailed := r.Outcome == Failed || r.Outcome == Manual
 	if !hasFailed || r.Err == nil {
 		return d
 	}
 	named := slices.DeleteFunc(advice.Quoted(r.Err.Error()), func(a advice.Advice) bool {
 		return a.Verb == advice.VerbRun && !slices.Contains(playbooks.Names(), a.Playbook)
 	})
-	var check *engine.Report
-	if len(named) > 0 || isSecondTry {
-		check = j.checkAfter(ctx, r.Report)
+	needsFirstStep := len(named) > 0 || isSecondTry
+	if needsFirstStep || anyAdvisesRun(r.Report) {
+		d.check = j.checkAfter(ctx, r.Report)
 	}
-	if check != nil {
-		d.hosts = status.Of(check, j.origin.Invocation, time.Now()).Hosts
-		j.reportStopped(check, j.runsAfter(r.Report.Run.ID, r.Report.Outcome))
-		if first := overview.New(check, time.Now()).FirstStep(); first.HasCommand() && !j.repeats(first) {
-			if first.Text == "" {
-				first.Text = display.Message("first")
-			}
-			d.next = []advice.Advice{first}
+	if d.check != nil {
+		d.hosts = status.Of(d.check, j.origin.Invocation, time.Now()).Hosts
+		j.reportStopped(d.check, j.runsAfter(r.Report.Run.ID, r.Report.Outcome))
+		first := overview.New(d.check, time.Now()).FirstStep()
+		isOwnResume := first.Run == r.Report.Run.ID // Every run that has left changes says how to resume it.
+		isNews := first.HasCommand() && !isOwnResume && !j.repeats(first)
+		blocksRuns := first.Runs(advice.Restore, advice.Recover) || first.Limit != ""
+		if isNews && (needsFirstStep || blocksRuns) {
+			d.next = []advice.Advice{first.After(cmp.Or(first.Text, display.Message("first")))}
 			return d
 		}
+	}
+	if r.Outcome == Manual && !isSecondTry { // The commands that the error names have to wait for the resume.
+		return d
 	}
 	for _, a := range named {
 		if j.Scope().Complete(a) != a { // Without flags, the error has the whole command.

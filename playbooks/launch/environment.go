@@ -43,7 +43,7 @@ func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.
 			part := overlay.ForPlaces(list)
 			part.Vars = overlay.Vars
 			if name != "check" && !c.opt.Terse && !c.opt.Lint {
-				c.noticeOfPart(file, name, overlay, part)
+				c.noticeOfPart(file, name, changed[name], overlay, part)
 			}
 			list, partial = append(list, part), append(partial, part)
 		}

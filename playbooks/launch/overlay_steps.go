@@ -10,10 +10,10 @@ import (
 	"certbook/schema"
 )
 
-// markOverlaySteps marks the steps in a report that the user's overlays have inserted. The overlays that a variable
-// of a shipped playbook turns on count as part of that playbook. An action that only waits or asks leaves
-// nothing to report, and is not marked.
-func (l *loaded) markOverlaySteps(rep *engine.Report) {
+// overlaySteps returns [engine.Runner.FromOverlay] for the user's overlays, or nil if they insert no step. The
+// overlays that a variable of a shipped playbook turns on count as part of that playbook. An action that only
+// waits or asks leaves nothing to report, and does not count.
+func (l *loaded) overlaySteps() func(id, action string) bool {
 	inserted := map[string]bool{}
 	note := func(steps ...schema.Steps) {
 		for _, step := range slices.Concat(steps...) {
@@ -29,15 +29,13 @@ func (l *loaded) markOverlaySteps(rep *engine.Report) {
 		}
 	}
 	if len(inserted) == 0 {
-		return
+		return nil
 	}
 	registry := actions.Registry(actions.Context{})
-	for _, steps := range rep.Steps {
-		for _, step := range steps {
-			id, _, _ := strings.Cut(step.ID, " (") // The step for an item of each has the item in parentheses.
-			id = id[strings.LastIndex(id, ".")+1:] // A step at a place may have its play in front, as in trust.drain.
-			step.FromOverlay = inserted[id] && registry[step.Action].Effect != engine.Waits
-		}
+	return func(id, action string) bool {
+		id, _, _ = strings.Cut(id, " (")       // The step for an item of each has the item in parentheses.
+		id = id[strings.LastIndex(id, ".")+1:] // A step at a place may have its play in front, as in trust.drain.
+		return inserted[id] && registry[action].Effect != engine.Waits
 	}
 }
 

@@ -41,6 +41,7 @@ func (j *Job) Run(ctx context.Context, ctl Control) (*Result, error) {
 	if r, err := j.stored(ctl.ID); r != nil || err != nil {
 		return r, err
 	}
+	ctl.Workers = ctl.Workers || j.isCheck()
 	informed := *j
 	informed.missed = j.missedCleanups()
 	if err := j.cleanupRefusal(informed.missed); err != nil {
@@ -143,7 +144,7 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 	var next *diagnosis // A run finds it before it sends its messages, and a plan at its end.
 	runner := &engine.Runner{
 		Dial: d.dial, Now: time.Now, Sleep: sleep, Rand: rand.Float64, Forks: d.Forks, Queries: d.Queries,
-		Lock: j.locking(), Stop: ctl.Stop, Earlier: earlier,
+		Lock: j.locking(), Stop: ctl.Stop, Earlier: earlier, FromOverlay: j.docs.overlaySteps(),
 		Notify: func(ctx context.Context, rep *engine.Report) []engine.Event {
 			if ctl.Workers {
 				j.addWorkers(ctx, rep, ctl.Stop)
@@ -173,12 +174,12 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 	if ctl.Workers && plan.Run.Plan { // A run has added them before its messages.
 		j.addWorkers(ctx, rep, ctl.Stop)
 	}
-	rep.CompleteAdvice(j.Scope())
-	j.docs.markOverlaySteps(rep)
 	r := newResult(rep, origin)
 	if next == nil {
 		next = new(j.diagnose(ctx, r))
 	}
+	next.correct(rep)
+	rep.CompleteAdvice(j.Scope())
 	r.diagnosis = *next
 	r.Next = next.lines(j.Scope())
 	r.Unfinished, r.Attention = open, r.Attention || j.unattended && (open != nil || slices.ContainsFunc(sent, undelivered))

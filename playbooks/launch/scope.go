@@ -30,6 +30,12 @@ func (j *Job) Scope() advice.Scope {
 	return j.scope(given)
 }
 
+// RepeatFlags returns the flags with which a later run of the same playbook works on the same hosts in the same way.
+// Variables that are meant for one run, such as force, are left out.
+func (j *Job) RepeatFlags() []string {
+	return j.Scope().Complete(advice.Run(j.origin.Invocation.Playbook)).Flags.List()
+}
+
 // scope returns the scope of this job with the paths of an invocation.
 func (j *Job) scope(in *engine.Invocation) advice.Scope {
 	o := j.cluster.opt
@@ -194,20 +200,4 @@ func setsOnlyShippedVariables(overlay *schema.Overlay) bool {
 	changesSteps := len(overlay.Plays)+len(overlay.Steps)+len(overlay.Insert) > 0
 	isForeign := func(name string) bool { return !playbooks.Declares(name) }
 	return !changesSteps && !slices.ContainsFunc(slices.Collect(maps.Keys(overlay.Vars)), isForeign)
-}
-
-// ExtraOverlays returns the overlays of the job that a later command has to name with -f, each once. Those that
-// the inventory names apply without that.
-func (j *Job) ExtraOverlays() (files []string) {
-	var known []string
-	for _, named := range j.docs.inventory.Overlays {
-		known = append(known, named.Path())
-	}
-	for _, file := range j.origin.Invocation.Overlays {
-		if !slices.ContainsFunc(known, func(other string) bool { return sameFile(file, other) }) {
-			known = append(known, file)
-			files = append(files, file)
-		}
-	}
-	return files
 }

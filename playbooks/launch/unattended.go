@@ -22,6 +22,7 @@ func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (
 	if r, err := j.stored(ctl.ID); r != nil || err != nil {
 		return r, err
 	}
+	ctl.Workers = ctl.Workers || j.isCheck()
 	alone, o := *j, j.cluster.opt
 	o.Yes, o.Queries = true, true // a run would run these programs, too
 	alone.cluster, alone.unattended = j.cluster.with(o), true

@@ -14,6 +14,9 @@ import (
 // Among hundreds of workers one is always down, and many sites allow no login on them. So they are not hosts of the
 // run, which would fail without them. They are checked afterwards, and added to its report.
 
+// isCheck reports whether the job runs the shipped playbook check, which reads the same hosts as 'certbook check'.
+func (j *Job) isCheck() bool { return j.origin.Invocation.Playbook == checkPlaybook }
+
 // addWorkers checks those workers of the inventory that a report lacks, and adds them to it. A worker that cannot be
 // checked is only named.
 func (j *Job) addWorkers(ctx context.Context, rep *engine.Report, stop <-chan struct{}) {

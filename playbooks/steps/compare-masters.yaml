@@ -11,6 +11,7 @@ steps:
       node: ${gather_by_host("expiry.node")}
       unconfirmed: ${gather_by_host("expiry.trust.unconfirmed")}
       etcd_expired: ${gather_by_host("expiry.etcd_expired")}
+      etcd_down: ${gather_by_host("expiry.etcd_down")}
       api_expired: ${gather_by_host("expiry.api_expired")}
       control_plane_expired: ${gather_by_host("expiry.control_plane_expired")}
       held: ${gather_by_host("cluster_lock.held")}

@@ -131,13 +131,17 @@ func Wrap(s string, width, indent int) string {
 	return out.String()
 }
 
-// Fix wraps what to do about a problem. This is prose with commands in single quotes, or only a
-// command, which it does not break.
+// Fix wraps what to do about a problem. This is prose with commands in single quotes, or a command, or prose that
+// ends with a colon and a command of certbook. A command is never broken, so that it can be copied.
 func Fix(s string, width, indent int) string {
 	if IsCommand(s) {
 		return s
 	}
-	return Wrap(s, width, indent)
+	wrapped := Wrap(s, width, indent)
+	if prose, arguments, found := strings.Cut(s, ": certbook "); found && wrapped != s {
+		return Wrap(prose+":", width, indent) + "\n" + strings.Repeat(" ", indent) + "certbook " + arguments
+	}
+	return wrapped
 }
 
 // IsCommand reports whether what to do about a problem is only a command.

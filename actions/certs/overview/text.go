@@ -99,12 +99,18 @@ func (o Overview) writeNotes(w io.Writer, s report.Style, most int, command Comm
 	}
 	for _, n := range first(findings, most) {
 		cure := o.Text(n.Cure)
-		if fix := n.Advised(); fix.Runs(advice.Renew, advice.Recover) && fix.Text == "" {
+		if fix := n.Advised(); isPlainRenewal(fix) {
 			cure = command(append([]string{"run"}, renewalArguments(fix)...)...)
 		}
 		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(n.text(o.Language), s.Width-2, 4), display.Fix(display.Line(cure), s.Width, 6))
 	}
 	o.more(w, most, len(findings)-most, "more problem")
+}
+
+// isPlainRenewal reports whether some advice is a renewal that needs no person to do something first. The text of
+// one with a limit only gives the reason for that, which writeNext prints once.
+func isPlainRenewal(fix advice.Advice) bool {
+	return fix.Runs(advice.Renew, advice.Recover) && (fix.Text == "" || fix.Limit != "")
 }
 
 // writeNext counts the certificates by state and says what a user can do about them. With hint it
@@ -131,9 +137,16 @@ func (o Overview) writeNext(w io.Writer, s report.Style, hint bool, command Comm
 		}
 		return
 	}
+	for _, renewal := range renewals {
+		if renewal.Limit != "" {
+			down := o.Names(strings.Split(renewal.Limit, ","), most)
+			text += " " + o.Say("Repair %s first, because no working master may be restarted while another one is down.", down)
+		}
+	}
 	text += " " + o.Say("See what a renewal would change, then renew:")
 	fmt.Fprintf(w, "\n%s\n", display.Wrap(text, s.Width, 0))
-	for _, args := range renewals[:min(len(renewals), screen)] {
+	for _, renewal := range renewals[:min(len(renewals), screen)] {
+		args := renewalArguments(renewal)
 		fmt.Fprintf(w, "  %s\n  %s\n", command(append([]string{"plan"}, args...)...), command(append([]string{"run"}, args...)...))
 	}
 }
@@ -149,8 +162,8 @@ func renewalArguments(renewal advice.Advice) []string {
 	return renewal.Arguments()[1:]
 }
 
-// renewals returns the arguments of a run for each cluster in which it has something to do.
-func (o Overview) renewals() (list [][]string) {
+// renewals returns the run for each cluster in which it has something to do.
+func (o Overview) renewals() (list []advice.Advice) {
 	add := func(cluster Overview, masters ...string) {
 		if !cluster.renewable() {
 			return
@@ -162,7 +175,7 @@ func (o Overview) renewals() (list [][]string) {
 			renewal = advice.Run(advice.Recover)
 		}
 		renewal.Masters = strings.Join(masters, ",")
-		list = append(list, renewalArguments(renewal))
+		list = append(list, renewal)
 	}
 	var model []trust.Host
 	checks := map[string]HostCheck{}

@@ -44,8 +44,9 @@ that components name; other CAs in these stay.
 
 A private key passes from the source to a master through the controller's memory
 only, and is checked before it is written. A master that has the right certificate
-and no key gets none, unless a component names that file. Any other host is refused
-if it seems to belong to another cluster. Replaced files are saved for a rollback.
+and no key gets none, unless a component names that file, or the master has to replace
+a damaged certificate of that CA. Any other host is refused if it seems to belong to
+another cluster. Replaced files are saved for a rollback.
 
 If ca.crt has several certificates, kube-controller-manager cannot sign with it. Its
 manifest then gets ca-signer.crt, which has only the CA that signs.`,
@@ -93,6 +94,13 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 				"remove this host from the inventory if it belongs to another cluster, or let it join again", chosen.Name, chosen.From, own.File)
 		}
 		has := pki.HostCA{Master: a.Master, Public: own.Public, KeyFile: own.KeyFile, KeyID: pki.KeyID(own.Key), NeedsKey: own.NeedsKey}
+		if a.Master && own.Key == nil && chosen.KeyFile != "" {
+			found, err := examine(ctx, p, layout)
+			if err != nil {
+				return nil, err
+			}
+			has.MustSign = pki.LacksKeyForRepair(layout, found, chosen.Name)
+		}
 		gaps = append(gaps, gap{
 			chosen:         chosen,
 			own:            own,

@@ -27,6 +27,8 @@ type readCAs struct {
 type reading struct {
 	CAs []pki.HostCA `expr:"cas" doc:"each CA of the host, and sa; for choose-cas" json:"cas"`
 
+	Down bool `expr:"down" doc:"whether damaged or expired certificates keep the etcd or the API server of this master from serving" json:"down,omitempty"`
+
 	EtcdMember bool   `expr:"etcd_member" doc:"whether a member of etcd runs on the host" json:"etcd_member"`
 	EtcdDir    string `expr:"etcd_dir" examples:"[/etc/ssl/etcd/ssl]" doc:"where the host has the certificates of an etcd of Kubespray or KubeKey; empty for any other etcd" json:"etcd_dir"`
 }
@@ -67,12 +69,20 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		return engine.Result{}, err
 	}
 	out := reading{EtcdMember: runsEtcd(layout), EtcdDir: string(layout.EtcdDir())}
+	var found []kube.Found
+	if a.Master {
+		if found, err = examine(ctx, p, layout); err != nil {
+			return engine.Result{}, err
+		}
+		out.Down = isDown(ctx, p, layout, found, now)
+	}
 	for _, name := range pki.Names {
 		own, ok := pairs[name]
 		if !ok {
 			continue
 		}
 		h := a.describe(own, layout, now)
+		h.MustSign = pki.LacksKeyForRepair(layout, found, name)
 		if err := describeRotation(ctx, p, own, &h); err != nil {
 			return engine.Result{}, err
 		}

@@ -57,7 +57,7 @@ func ChooseCAs(found HostCAs, req ChoiceRequest, now time.Time) (Choice, error) 
 				changed = append(changed, h)
 			}
 			refusedByPeers := h.Expired || h.identity() != chosen.KeyID
-			if !h.Intact() || h.Serves && refusedByPeers {
+			if isDamaged := !h.Intact() || h.MustSign; isDamaged || h.Serves && refusedByPeers {
 				broken = append(broken, h)
 			}
 		}

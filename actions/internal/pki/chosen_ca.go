@@ -37,7 +37,8 @@ func (c ChosenCA) Is(public string) bool {
 // ReplacesKey reports whether a host must get the chosen private key.
 //
 // A host that needs a key gets it. So does a master that gets another CA, if the source has the key. A
-// master with the right certificate and without a key is left alone: its key is kept elsewhere on purpose.
+// master with the right certificate and without a key is left alone, since its key may be kept elsewhere on
+// purpose. It only gets the key if it has to replace a damaged certificate.
 func (c ChosenCA) ReplacesKey(h HostCA) bool {
 	switch {
 	case h.KeyID == c.KeyID:
@@ -47,7 +48,7 @@ func (c ChosenCA) ReplacesKey(h HostCA) bool {
 	case h.KeyFile == "" || c.KeyFile == "":
 		return false
 	}
-	return h.Master && !HasKey(h.Public, c.KeyID)
+	return h.Master && (h.MustSign || !HasKey(h.Public, c.KeyID))
 }
 
 // Outdates reports whether a PEM text has another certificate of the chosen CA, such as the one from

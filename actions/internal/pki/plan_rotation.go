@@ -64,7 +64,7 @@ func PlanRotation(found HostCAs, req RotationRequest, now time.Time) (RotationPl
 			"'certbook check' shows one that has begun", strings.Join(req.Names, ", "))
 	}
 	if req.Stage == StageDrop && slowest < TargetSigns {
-		return RotationPlan{}, display.Errorf("the old key still signs; first run: %s", RotateCommand(StageSign, plan.Names...))
+		return RotationPlan{}, display.Errorf("the old key still signs, so the stage sign must come first; 'certbook check' shows its command")
 	}
 	goal := req.goal(slowest)
 	plan.Sign = goal >= TargetSigns
@@ -157,8 +157,8 @@ func continueRotation(owners HostCAs, old, fresh Member, stage string) (Rotation
 
 // errTooLateToBackOut returns the error for a host that trusts only the new key.
 func errTooLateToBackOut(h HostCA) error {
-	return display.Errorf("%s no longer trusts the old key, so it is too late to back out; finish with: %s",
-		h.Host, RotateCommand(StageDrop, h.Name))
+	return display.Errorf("%s no longer trusts the old key, so it is too late to back out; "+
+		"'certbook check' shows the command that finishes the rotation", h.Host)
 }
 
 // planCleanUp plans a drop or a back-out when all masters already trust one key, the current one. Workers,
@@ -256,12 +256,8 @@ func errKeyIsLost(r Rotation, owners HostCAs, stage string) error {
 			"or leave %[1]s out of cas and have it replaced where its key is", name)
 	case stage != StageBack:
 		return display.Errorf("no host of this run has the key of CA %s that the rotation has made, so it cannot be finished; "+
-			"add the host that has it to the group masters or etcd, or back out with: %s", name, RotateCommand(StageBack, name))
-	}
-	next := StageSign
-	if leastProgress(opposite, owners) >= TargetSigns {
-		next = StageDrop
+			"add the host that has it to the group masters or etcd, or back out; 'certbook check' shows the command", name)
 	}
 	return display.Errorf("no host of this run has the key of CA %s from before the rotation, so it cannot be backed out; "+
-		"add the host that has it to the group masters or etcd, or go on with: %s", name, RotateCommand(next, name))
+		"add the host that has it to the group masters or etcd, or go on; 'certbook check' shows the command", name)
 }

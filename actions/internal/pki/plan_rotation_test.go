@@ -56,7 +56,7 @@ func TestPlanRotation(t *testing.T) {
 		// The old key still signs somewhere.
 		{"A/A AB/A/AB", StageSign, "A>B on m2 [trust sign]"},
 		{"BA/B/AB AB/A/AB", StageTrust, "A>B on m1 [trust]"},
-		{"BA/B/AB AB/A/AB", StageDrop, "the old key still signs; first run: certbook run rotate-ca --set stage=sign --set 'cas=[ca]'"},
+		{"BA/B/AB AB/A/AB", StageDrop, "the old key still signs, so the stage sign must come first; 'certbook check' shows its command"},
 		{"BA/B/AB A/A", StageBack, "B>A on m1 " + all},
 		{"AB/A/AB AC/A/AC", StageSign, alien},
 		{"AB/A/AB X/X", StageSign, alien},
@@ -64,7 +64,7 @@ func TestPlanRotation(t *testing.T) {
 		// The new key signs everywhere.
 		{"BA/B/AB BA/B/AB", StageDrop, "A>B on m1 " + all},
 		{"B/B/AB BA/B/AB", StageDrop, "A>B on m1 " + all},
-		{"B/B/AB BA/B/AB", StageBack, "m1 no longer trusts the old key, so it is too late to back out; finish with: certbook run rotate-ca --set stage=drop"},
+		{"B/B/AB BA/B/AB", StageBack, "m1 no longer trusts the old key, so it is too late to back out; 'certbook check' shows the command that finishes"},
 
 		// Keys are lost.
 		{"BA/B BA/B/AB", StageDrop, "A>B on m2 " + all},

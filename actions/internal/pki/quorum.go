@@ -29,3 +29,10 @@ func (s Servers) HasMajority() bool { return 2*s.Valid > s.Total() }
 // A single expired member never counts as that, even if etcd is down because of it. When that member has
 // been renewed, nothing is expired any more.
 func QuorumLost(etcd Servers) bool { return etcd.Expired > 1 && !etcd.HasMajority() }
+
+// OneRepairIsNotEnough reports whether so many of all members of etcd are down that the first one to be repaired
+// would find no quorum.
+func OneRepairIsNotEnough(down, all int) bool {
+	afterRepair := Servers{Valid: all - down + 1, Expired: down - 1}
+	return down > 1 && !afterRepair.HasMajority()
+}

@@ -60,8 +60,8 @@ func TestRestoreDuringRotation(t *testing.T) {
 func TestAdviceWhenARotationHasLostAFile(t *testing.T) {
 	f := newFixture(t)
 	for _, c := range []struct{ masters, stage, advice string }{
-		{"AB/A AB/A", StageSign, "back out with: " + RotateCommand(StageBack, EtcdCA).String()},
-		{"BA/B BA/B", StageBack, "go on with: " + RotateCommand(StageDrop, EtcdCA).String()},
+		{"AB/A AB/A", StageSign, "or back out; 'certbook check' shows the command"},
+		{"BA/B BA/B", StageBack, "or go on; 'certbook check' shows the command"},
 		{"BA/B/AB /B/AB", StageDrop, "run 'certbook run restore-ca' with etcd-ca in cas"},
 	} {
 		got := describePlan(t, f, f.masters(EtcdCA, c.masters), RotationRequest{Names: Names, Stage: c.stage})

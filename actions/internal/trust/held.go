@@ -40,6 +40,7 @@ type Authority struct {
 	Former   string `expr:"former_sha256" doc:"during a rotation: SHA-256 of the old public key" json:"former_sha256,omitempty"`
 	NoNewKey bool   `expr:"no_new_key" doc:"at the stage trust: whether this host lacks the new private key" json:"no_new_key,omitempty"`
 	Moved    bool   `expr:"moved" doc:"whether its private key is not in its place, but in another folder of this host" json:"moved,omitempty"`
+	MustSign bool   `expr:"must_sign" doc:"whether this host lacks the private key, and needs it to replace a damaged certificate" json:"must_sign,omitempty"`
 	Pending  bool   `expr:"pending" doc:"in a plan: an earlier step would replace one of its files" json:"pending,omitempty"`
 }
 
@@ -78,6 +79,7 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 	a.Written = stamp(ca.ModTime)
 	public, _ := l.File(ca.Path)
 	a.noteRotation(public.Data)
+	a.MustSign = pki.LacksKeyForRepair(l, found, ca.Name)
 	if !private && ca.KeyPath != "" && file(l, kube.ControllerManager, "cluster-signing-key-file") == ca.KeyPath {
 		a.Damage = display.Message("%s is missing, and kube-controller-manager does not start without it unless its flags --cluster-signing-* are empty", ca.KeyPath)
 	}

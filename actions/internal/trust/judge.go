@@ -17,6 +17,11 @@ type Verdict struct {
 	Findings []engine.Finding
 	Mend     advice.Advice // What must restore or confirm its CAs before anything is renewed. It may be zero.
 	Due      time.Time     // When a master that was not checked is due. It is zero if there is none.
+	GetsKeys []string      // The CAs whose private key Mend brings from another master.
+
+	// NeedsOthers is set if its restoration has to wait for masters that are down. That is so if it works with
+	// another CA, because the gate then protects it, and if its member of etcd must restart.
+	NeedsOthers bool
 }
 
 // MendTheRest returns the advice for an API server that cannot be asked. Other findings usually have the cause.
@@ -91,10 +96,23 @@ func (c cluster) compare(all map[string]Verdict) {
 					v.Mend = cmp.Or(v.Mend, mendDuringRotation(a))
 				}
 				all[h.Name] = v
-			case rotating, a.Pending, a.is(right[a.Name]):
+			case rotating, a.Pending:
+			case a.is(right[a.Name]):
+				if signers := c.signers(a); a.MustSign && len(signers) > 0 {
+					what := display.Message("the private key of %s is missing, so this master cannot replace its damaged certificates; it can get the key from %s",
+						a.Path, display.Names(signers, mostNames))
+					mismatches = append(mismatches, mismatch{h.Name, a.Name, what})
+					v := all[h.Name]
+					v.GetsKeys = append(v.GetsKeys, a.Name)
+					all[h.Name] = v
+				}
 			default:
 				differs := display.Message("%s differs from that of %s", a.Path, display.Names(c.with(right[a.Name]), mostNames))
 				mismatches = append(mismatches, mismatch{h.Name, a.Name, cmp.Or(a.Damage, differs)})
+				restartsEtcd := a.Name == pki.EtcdCA && right[a.Name].Key != ""
+				v := all[h.Name]
+				v.NeedsOthers = v.NeedsOthers || a.Damage == "" || restartsEtcd
+				all[h.Name] = v
 			}
 		}
 	}
@@ -200,6 +218,12 @@ func (c cluster) with(right Authority) (names []string) {
 		}
 	}
 	return names
+}
+
+// signers returns the masters that have an authority together with its private key.
+func (c cluster) signers(a Authority) []string {
+	lacksKey := func(h Host) bool { return !h.authority(a.Name).Private }
+	return slices.DeleteFunc(slices.Clone(c), lacksKey).with(a)
 }
 
 // addMaster judges a master by what it serves.

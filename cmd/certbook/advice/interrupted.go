@@ -3,8 +3,9 @@ package advice
 import (
 	"strings"
 
+	"certbook/actions/status"
 	"certbook/engine"
-	"certbook/schema/advice"
+	"certbook/engine/history"
 	"certbook/schema/display"
 )
 
@@ -17,8 +18,8 @@ func (r Run) Interrupted(l display.Language) string {
 	if len(r.Left) > 0 {
 		texts = append(texts, l.Say("not done: %s", summarizeLeft(r.Left, l)))
 	}
-	if r.Origin.Invocation != nil && r.Origin.Undoes == "" {
-		texts = append(texts, l.Say("continue with '%s'", r.scope().Complete(advice.Resume("")).Command()))
+	if finish := r.stopped().Finish(r.scope()); r.Origin.Invocation != nil && finish.HasCommand() {
+		texts = append(texts, l.Say("continue with '%s'", finish.Command()))
 	}
 	for _, name := range r.Order {
 		if r.Hosts[name].Outcome == engine.OutcomePartial {
@@ -26,6 +27,12 @@ func (r Run) Interrupted(l display.Language) string {
 		}
 	}
 	return strings.Join(texts, l.Say("; "))
+}
+
+// stopped returns the run as an operation that has not come to its end, as check and status will find it.
+func (r Run) stopped() status.Stopped {
+	run := &history.Run{ID: r.Run.ID, Origin: r.Origin, Outcome: r.Outcome}
+	return status.Stopped{Operation: history.Operation{Attempts: history.Runs{run}}}
 }
 
 // summarizeLeft lists the steps that were not done. If there are many, it names only the

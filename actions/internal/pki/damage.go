@@ -1,0 +1,45 @@
+package pki
+
+import (
+	"slices"
+	"time"
+
+	"certbook/actions/kube"
+)
+
+// The functions in this file take the result of kube.Examine.
+
+// LacksKeyForRepair reports whether a master has lost or damaged a certificate, and cannot replace it only because
+// the private key of its CA is not there.
+func LacksKeyForRepair(layout kube.Layout, found []kube.Found, ca string) bool {
+	signsElsewhere := layout.Worker || ca == EtcdCA && layout.Etcd.External
+	if signsElsewhere || !slices.Contains(layout.ExternalCAs, ca) {
+		return false
+	}
+	return slices.ContainsFunc(found, func(f kube.Found) bool { return f.CA == ca && f.Renewable && isDamaged(f) })
+}
+
+// StopsEtcd reports whether a certificate with which the host's member of etcd serves is damaged or has expired.
+func StopsEtcd(found []kube.Found, now time.Time) bool {
+	return anyUnusable(found, now, "etcd-server", "etcd-peer")
+}
+
+// StopsAPIServer reports the same for the certificates without which the host's API server does not get ready.
+func StopsAPIServer(found []kube.Found, now time.Time) bool {
+	return anyUnusable(found, now, "apiserver", "apiserver-etcd-client")
+}
+
+func anyUnusable(found []kube.Found, now time.Time, names ...string) bool {
+	return slices.ContainsFunc(found, func(f kube.Found) bool {
+		isUnusable := isDamaged(f) || f.State(now, 0) == kube.Expired
+		return f.Vital && isUnusable && slices.Contains(names, f.Name)
+	})
+}
+
+// isDamaged reports whether a certificate is missing or does not work, and a new one would.
+func isDamaged(f kube.Found) bool {
+	if f.Unused || f.Absent && f.Optional {
+		return false
+	}
+	return !f.Sound() && f.Fault != kube.ForbiddenByCA
+}
