@@ -51,8 +51,9 @@ func (d *Diagnostic) Error() string {
 	if line, col := d.Pos.redactedLine(); strings.TrimSpace(string(line)) != "" {
 		line, col := excerpt(line, col)
 		number := strconv.Itoa(d.Pos.Line)
+		beforeCaret := display.Width(display.Line(string(line[:col]))) // Hangul takes two columns for each character.
 		fmt.Fprintf(&b, "\n  %s | %s\n  %s | %s^", number, display.Line(string(line)),
-			strings.Repeat(" ", len(number)), strings.Repeat(" ", col))
+			strings.Repeat(" ", len(number)), strings.Repeat(" ", beforeCaret))
 	}
 	return b.String()
 }

@@ -99,12 +99,20 @@ func translateLines(text string, style report.Style) string {
 }
 
 // wrapProse wraps the lines of a message up to the first that says what to do next: people copy
-// commands from there.
+// commands from there. The line of a document above a caret is shortened instead.
 func wrapProse(text string, width int) string {
 	lines := strings.Split(text, "\n")
-	for i, line := range lines {
+	for i := 0; i < len(lines); i++ {
+		line := lines[i]
 		if strings.HasPrefix(line, "next: ") || strings.HasPrefix(line, display.Korean.Say("next:")) {
 			break
+		}
+		if i+1 < len(lines) {
+			if fitted, ok := fitSourceLine(line, lines[i+1], width); ok {
+				copy(lines[i:], fitted)
+				i++ // The line with the caret is done, too.
+				continue
+			}
 		}
 		if display.Width(line) > width {
 			indent := len(line) - len(strings.TrimLeft(line, " "))
