@@ -9,6 +9,7 @@
 //   - A text that is also logged, stored or written as JSON, such as a finding, is made with [Message]
 //     or [Errorf], in English. It is a plain string, and the package remembers its format and arguments.
 //     [Language.Text] looks these up, so a text that only resembles a message is never changed.
+//     phrasebook.go explains how and why.
 //   - Whoever stores such a text to print it later stores its [Phrases] too, and calls [Learn].
 //
 // The translations are below korean. A test compares them with all formats in the source code.

@@ -41,7 +41,7 @@ func TestStoredPhrases(t *testing.T) {
 	text := Message("step %s%s has failed: %v", "a", "", Message("%s has expired", "b"))
 	stored := Phrases(text, text, "of a user")
 	require.Equal(t, []Phrase{{"step %s%s has failed: %v", "a", "", "b has expired"}, {"%s has expired", "b"}}, stored)
-	for i := range 2 * mostRecent / 10000 {
+	for i := range 2 * maxGenerationBytes / 10000 {
 		Message("%d %s", i, strings.Repeat("x", 10000))
 	}
 	require.Equal(t, text, Korean.Text(text))

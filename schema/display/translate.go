@@ -6,6 +6,8 @@ import (
 	"strings"
 )
 
+// This file finds the messages in an English text, and translates them. phrasebook.go has the overview.
+
 // Text translates what [Message] and [Errorf] have returned, and constant texts that have a
 // translation. Messages may be joined by "; ", and follow what they are about: "m1: ". Any other
 // text stays as it is.
@@ -13,95 +15,130 @@ func (l Language) Text(english string) string {
 	if l == English {
 		return english
 	}
-	if text := constant(english); text != "" {
-		return text
+	if translation := translateConstant(english); translation != "" {
+		return translation
 	}
-	t := translator{used: func(Phrase) {}}
-	return t.text(english)
+	return translator{onUse: func(Phrase) {}}.text(english)
 }
 
-// constant returns the translation of a text without arguments, or "".
-func constant(english string) string {
+// translateConstant returns the translation of a text without arguments, or "". Such a text is its own format,
+// so it does not have to be in the phrasebook.
+func translateConstant(english string) string {
 	if strings.Contains(english, "%") {
 		return ""
 	}
 	return koreanMessages()[english]
 }
 
-// translator translates into Korean, and reports the phrases that it needs for that.
-type translator struct{ used func(Phrase) }
+// These limit the search for messages, because a text may come from a host, and may have any length.
+const (
+	maxClauses  = 40 // A text with more clauses stays in English.
+	maxSubjects = 8  // The search for a message ends after so many names, such as those of a host and a file.
+)
 
-// text translates the messages in a text, the longest first. It leaves a text with very many parts,
-// which a host could send to keep us busy.
+// translator translates into Korean.
+type translator struct {
+	onUse func(Phrase) // It is called with each phrase that the translation needs.
+}
+
+// text translates all messages in a text. The parts between its semicolons are called clauses here. A clause may
+// be a message, a part of a message, or a text of somebody else.
 func (t translator) text(english string) string {
-	const mostParts = 40
-	parts := strings.Split(english, "; ")
-	if len(parts) > mostParts {
+	clauses := strings.Split(english, messageSeparator)
+	if len(clauses) > maxClauses {
 		return english
 	}
 	var out strings.Builder
-	for len(parts) > 0 {
-		n, said := 1, parts[0]
-		for i := len(parts); i > 0; i-- {
-			if text, found := t.ending(strings.Join(parts[:i], "; ")); found {
-				n, said = i, text
-				break
-			}
-		}
-		out.WriteString(said)
+	for len(clauses) > 0 {
+		translation, count := t.firstMessage(clauses)
+		stayedEnglish := translation == strings.Join(clauses[:count], messageSeparator)
+		clauses = clauses[count:]
+
+		out.WriteString(translation)
 		switch {
-		case n == len(parts):
-		case said == strings.Join(parts[:n], "; "):
-			out.WriteString("; ")
+		case len(clauses) == 0: // Nothing follows.
+		case stayedEnglish:
+			out.WriteString(messageSeparator)
 		default:
-			out.WriteString(". ")
+			out.WriteString(". ") // A Korean message is a sentence of its own.
 		}
-		parts = parts[n:]
 	}
 	return out.String()
 }
 
-// ending translates a message after what it is about. A single word is a name, not a message.
-func (t translator) ending(english string) (text string, found bool) {
-	const most = 8 // names before the message, such as those of a host and a file
-	rest := strings.TrimLeft(english, " ")
-	if rest != english {
-		if text, found = t.message(english); found {
-			return text, true
+// firstMessage translates the longest message with which the clauses begin, and returns how many of them it
+// covers. If they begin with no message, it returns the first clause as it is.
+func (t translator) firstMessage(clauses []string) (translation string, count int) {
+	for count = len(clauses); count > 0; count-- {
+		if translation, found := t.messageAfterSubjects(strings.Join(clauses[:count], messageSeparator)); found {
+			return translation, count
 		}
 	}
-	for i := 0; i < most && strings.Contains(rest, " "); i++ {
-		if text, found = t.message(rest); found {
-			return strings.TrimSuffix(english, rest) + text, true
+	return clauses[0], 1
+}
+
+// messageAfterSubjects translates a message that may follow the names of what it is about, as in
+// "m1: admin.conf: the key is missing". The names and any indentation stay as they are.
+func (t translator) messageAfterSubjects(english string) (translation string, found bool) {
+	rest := strings.TrimLeft(english, " ")
+	if rest != english { // The spaces may belong to the message itself.
+		if translation, found = t.message(english); found {
+			return translation, true
 		}
-		_, rest, _ = strings.Cut(rest, ": ")
+	}
+	for range maxSubjects {
+		if !strings.Contains(rest, " ") { // A single word is taken for a name, even if a message has the same text.
+			break
+		}
+		if translation, found = t.message(rest); found {
+			subjects := strings.TrimSuffix(english, rest)
+			return subjects + translation, true
+		}
+		_, rest, _ = strings.Cut(rest, subjectSeparator)
 	}
 	return "", false
 }
 
-// message translates exactly one message.
-func (t translator) message(english string) (text string, found bool) {
-	if text := constant(english); text != "" && strings.Contains(english, "; ") {
-		return text, true // with its advice, as errors.New and the shipped playbooks have it
+// message translates a text that is exactly one message.
+func (t translator) message(english string) (translation string, found bool) {
+	// The texts of errors.New and of the shipped playbooks are not in the phrasebook. One that has both a
+	// problem and its advice is too specific to be a user's by chance, so the catalog alone may decide.
+	if translation = translateConstant(english); translation != "" && strings.Contains(english, messageSeparator) {
+		return translation, true
 	}
-	p, known := made.find(english)
-	if !known || p[0] != verbatim && koreanMessages()[p[0]] == "" {
+	p, known := knownPhrases.find(english)
+	if !known {
 		return "", false
 	}
-	t.used(p)
-	if p[0] == verbatim {
+	if p.format() == verbatimFormat { // It counts as found, so that nobody searches its parts.
+		t.onUse(p)
 		return english, true
 	}
+	koreanFormat := koreanMessages()[p.format()]
+	if koreanFormat == "" {
+		return "", false
+	}
+	t.onUse(p)
+	return fmt.Sprintf(koreanFormat, t.arguments(p)...), true
+}
+
+// arguments translates the arguments of a phrase, because they may be messages too. A phrase has a text for each
+// verb; the result has one for each argument of the original call, which is how a Korean format numbers them.
+//
+// A format can use an argument twice, as in "%q is stopped; run 'systemctl start %[1]s'". The last text is
+// taken then, because that is often the one in a command, which must stay correct.
+func (t translator) arguments(p Phrase) []any {
 	var args []any
-	number := 0
-	for i, v := range verb().FindAllStringSubmatch(p[0], -1) {
-		if number++; v[1] != "" {
-			number, _ = strconv.Atoi(v[1])
+	number := 0 // Arguments are numbered from 1, as in package fmt.
+	for i, match := range verb().FindAllStringSubmatch(p.format(), -1) {
+		number++
+		if explicit := match[1]; explicit != "" {
+			number, _ = strconv.Atoi(explicit)
 		}
 		for len(args) < number {
 			args = append(args, nil)
 		}
-		args[number-1] = t.text(p[i+1]) // of several places the last, which is often in a command
+		args[number-1] = t.text(p.arguments()[i])
 	}
-	return fmt.Sprintf(koreanMessages()[p[0]], args...), true
+	return args
 }
