@@ -24,8 +24,12 @@ import (
 //     expressions with the variables of that host, and to check its arguments as far as they are known.
 //  5. The playbook is checked as a whole, for example for variables that nothing reads (compile_checks.go).
 //
-// An error does not end the compilation, so that the user sees all errors at once. Only an exhausted budget does.
+// An error in the first pass ends the compilation, because there is no whole playbook to check then. The other
+// passes go on after an error, so that the user sees all errors at once. Only an exhausted budget stops them.
 // The budget limits the time that a document can make the compiler spend; see [language.Budget].
+//
+// The signature of a host is a text with the names and types of its variables, without their values. Hosts with
+// the same signature share their compiled expressions, so a thousand similar hosts cost little more than one.
 
 // Compiler compiles documents into a Plan.
 type Compiler struct {
@@ -41,7 +45,7 @@ type Compiler struct {
 	// documents declares a variable; nil if there is none.
 	Declared func(name string) bool
 
-	// Cache has the work of earlier compilations that only looked for errors; nil for none.
+	// Cache lets lint runs share their work; nil for none. A plan that was compiled with it must not be run.
 	Cache *Cache
 
 	// Facts is the zero value of what [Runner.Gather] returns.
@@ -105,7 +109,7 @@ type builder struct {
 	// These fields describe the hosts.
 	inventoryHosts  []inventoryHost
 	selected        map[string]bool        // the hosts that --limit selects; nil without --limit
-	hostBySignature map[string]PlannedHost // one example of each signature, without the variables of plays
+	hostBySignature map[string]PlannedHost // one host for each signature (see above), without the variables of plays
 	allHostsType    types.Map              // the type of "hosts" in expressions; nil until it is needed
 	runValues       map[string]any         // the value of "run" in expressions
 
@@ -120,9 +124,12 @@ type builder struct {
 	valueIDs       map[variableValue]int       // see valueID
 
 	// These fields follow the compiler through the playbook.
-	stepID       string          // the step that is being bound
-	earlierSteps types.Map       // by ID: the types of the results of the steps before it
-	readVars     map[string]bool // the variables that its play reads; types.Extra stands for a computed name
+	stepID       string    // the step that is being bound
+	earlierSteps types.Map // by ID: the types of the results of the steps before it
+
+	// readVars has the variables that the current play reads. An expression such as vars[host.name] may read any
+	// of them. It adds the key types.Extra, which is the expression library's marker for "any other name".
+	readVars map[string]bool
 
 	// These fields keep what was compiled in the current play, because most hosts have the same signature.
 	scopes      map[string]language.Scope // by signature
@@ -240,8 +247,11 @@ func (b *builder) spend(cost int, pos schema.Pos) bool {
 
 func (b *builder) hasBudgetLeft() bool { return b.budget.Spend(0) == nil }
 
-// costOfValue returns what decoding a value takes from the budget.
-func costOfValue(value schema.Value) int { return 1 + language.TextSize(value.Node)/64 }
+// costOfValue returns what decoding a value takes from the budget: one unit, and more if it has much text.
+func costOfValue(value schema.Value) int {
+	const bytesPerUnit = 64 // The budget charges the same for the variables that an expression reads.
+	return 1 + language.TextSize(value.Node)/bytesPerUnit
+}
 
 // warn adds a warning to the plan, unless the plan already has it.
 func (b *builder) warn(text string) {

@@ -11,7 +11,7 @@ import (
 
 // --limit must not weaken a safety check over a group of hosts. Suppose that a step compares what an earlier step
 // has found on all masters. If that earlier step is read-only, it also runs on the masters that --limit excludes.
-// Nothing else is done there. This file finds such steps, and run_limit.go runs them.
+// Nothing else is done there. This file finds such steps, and run_excluded_hosts.go runs them.
 
 // applyLimit finds the hosts that --limit selects, and marks the others as excluded.
 func (b *builder) applyLimit() {

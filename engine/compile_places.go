@@ -37,8 +37,14 @@ type placedStep struct {
 // opens reports whether the step opens a place. It is false for nil.
 func (p *placedStep) opens() bool { return p != nil && p.opener == "" }
 
-// isForWholeRun reports whether a run reaches a place only once, and not for each host.
-func isForWholeRun(place string) bool { return place == schema.BeforeRun || place == schema.AfterRun }
+// isForWholeRun reports whether a run reaches the place with this name only once, and not for each host.
+func isForWholeRun(name string) bool { return schema.Place{Name: name}.IsForWholeRun() }
+
+// precedesWholeRun reports whether the place with this name comes once, before all changes of a run.
+func precedesWholeRun(name string) bool {
+	place := schema.Place{Name: name}
+	return place.IsForWholeRun() && place.Precedes()
+}
 
 // placeExpander replaces the places of a playbook by steps.
 type placeExpander struct {
@@ -86,7 +92,7 @@ func (e *placeExpander) checkPlaces() {
 	for _, play := range e.book.Plays {
 		for _, place := range play.Places {
 			at, twice := first[place.Name]
-			if twice && isForWholeRun(place.Name) {
+			if twice && place.IsForWholeRun() {
 				e.errs.Add(place.Pos, "the place %s is already declared (at %s); a run reaches it only once", place.Name, at)
 			}
 			first[place.Name] = place.Pos
@@ -122,11 +128,11 @@ func missingPlaces(book *schema.Playbook) []*schema.Diagnostic {
 // insert puts the steps of a place into its play. Those that must also run after a failure go into finally.
 func (e *placeExpander) insert(play *schema.Play, place schema.Place, steps []schema.Step) {
 	list := &play.Steps
-	if place.Name == schema.AlwaysAfterHost || place.Name == schema.AfterRun {
+	if place.RunsAfterFailure() {
 		list = &play.Finally
 	}
 	*list = slices.Insert(slices.Clone(*list), insertionIndex(*list, place), steps...)
-	if isForWholeRun(place.Name) {
+	if place.IsForWholeRun() {
 		play.Serial = schema.Serial{} // The opener needs the results of all hosts, so they form one batch.
 	}
 }

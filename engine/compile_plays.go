@@ -34,8 +34,9 @@ func (b *builder) addPlay(play schema.Play) {
 	b.checkPostponingComesFirst(planned.Steps)
 	b.checkFinally(planned.Finally)
 	if len(play.Places) > 0 {
-		planned.place = play.Places[0].Name
-		planned.runsLast = planned.place == schema.AfterRun
+		place := play.Places[0] // A place for the whole run is the only one of its play.
+		planned.place = place.Name
+		planned.runsLast = place.IsForWholeRun() && place.RunsAfterFailure()
 	}
 	b.plan.Plays = append(b.plan.Plays, planned)
 }

@@ -13,7 +13,7 @@ type Kind string
 const (
 	RunStarted      Kind = "run-started"
 	LockTakenOver   Kind = "lock-taken-over" // an abandoned lock of another run
-	HostLocked      Kind = "host-locked"     // by another run; this run ends before it starts
+	HostLocked      Kind = "host-locked"     // a failure: another run holds the lock, so this one does not start
 	PlayStarted     Kind = "play-started"
 	BatchStarted    Kind = "batch-started"
 	HostConnected   Kind = "host-connected"

@@ -15,14 +15,15 @@ import (
 // The times in this state whose names end in At are numbers of events, because the clocks of different
 // attempts cannot be compared. Zero means never.
 type loggedOperation struct {
-	now     int // the number of the latest event
-	attempt loggedAttempt
+	eventNumber int // of the latest event; the first one has 1
+	attempt     loggedAttempt
 
 	hosts map[string]*loggedHost
 	order []string // the hosts that the attempts have worked on, without those that they only read
 
-	done  map[string][]string // see Past.Done
-	ended map[string][]string // see Past.Ended
+	// These have, by play, the hosts on which the play has changed something and all of its steps have finished.
+	playDone      map[string][]string // Its finally has succeeded too. This is Past.Done.
+	finallyFailed map[string][]string // Something in its finally has failed. This is Past.Ended.
 
 	// See Activity for these.
 	outputs  []LoggedOutputs
@@ -44,7 +45,7 @@ type loggedAttempt struct {
 	finished      time.Time
 	outcome       Outcome
 	left          []string
-	attentionOnly bool
+	attentionOnly bool // All of its failures only ask for attention; see AttentionError.
 	locked        bool // It has failed because another run was working.
 }
 
@@ -68,8 +69,10 @@ type loggedPlay struct {
 	closedAt    int     // The play ended here at this time, and no step was cut off.
 	open        bool    // A step has begun to act, and the play has not succeeded since.
 
-	cleanup      []string // the steps at always_after_host
-	cleanupDueAt int      // They have to run after this time, at which a step last began to act.
+	// cleanup has the IDs of the steps at always_after_host, such as an uncordon. cleanupDueAt is when another
+	// step of the play last began to act. A cleanup step without a result from after that time was missed.
+	cleanup      []string
+	cleanupDueAt int
 }
 
 // runStep identifies a step in one attempt.
@@ -78,12 +81,16 @@ type runStep struct{ run, step string }
 func (p *loggedPlay) beganChange() bool { return p.firstChange != runStep{} }
 
 func newLoggedOperation() *loggedOperation {
-	return &loggedOperation{hosts: map[string]*loggedHost{}, done: map[string][]string{}, ended: map[string][]string{}}
+	return &loggedOperation{
+		hosts:         map[string]*loggedHost{},
+		playDone:      map[string][]string{},
+		finallyFailed: map[string][]string{},
+	}
 }
 
 // add folds the next event into the state. spec describes the event's action; it is zero if that is unknown.
 func (op *loggedOperation) add(e Event, spec Spec) {
-	op.now++
+	op.eventNumber++
 	switch e.Kind {
 	case RunStarted, PlayStarted, BatchStarted, Interrupted, Notified, RunFinished:
 		op.addRunEvent(e)
@@ -93,7 +100,7 @@ func (op *loggedOperation) add(e Event, spec Spec) {
 		if e.Step != "" {
 			op.addStepEvent(e)
 		}
-		op.host(e.Host).addToTimeline(e, spec, op.now)
+		op.host(e.Host).addToTimeline(e, spec, op.eventNumber)
 		op.addDetails(e)
 	}
 }
@@ -125,14 +132,14 @@ func (op *loggedOperation) addRunEvent(e Event) {
 		attempt.finished = e.Time
 		attempt.outcome = e.Outcome
 		attempt.left = e.Left
-		attempt.attentionOnly = e.Waits
+		attempt.attentionOnly = e.Waits // The format of the log keeps the former name of Report.AttentionOnly.
 		attempt.locked = e.Locked
 	}
 }
 
 // beginAttempt starts the next attempt. Hosts that it does not work on keep their outcome.
 func (op *loggedOperation) beginAttempt(e Event) {
-	op.attempt = loggedAttempt{id: e.Run, started: e.Time, startedAt: op.now}
+	op.attempt = loggedAttempt{id: e.Run, started: e.Time, startedAt: op.eventNumber}
 	if e.Origin != nil {
 		op.attempt.origin = *e.Origin
 	}
@@ -162,7 +169,7 @@ func (op *loggedOperation) addHostEvent(e Event) {
 		h.dialErr = errors.New(e.Error)
 		h.err = h.dialErr
 		h.outcome = OutcomeUnchanged
-	case HostLocked:
+	case HostLocked: // This run has failed to lock the host, because another run holds the lock.
 		h.err = errors.New(e.Error)
 		h.outcome = OutcomeUnchanged
 	case HostFinished:
@@ -187,25 +194,30 @@ func (op *loggedOperation) finishPlay(h *loggedHost, e Event) {
 	}
 	play := h.play(e.Play)
 	if !cutOff {
-		play.closedAt = op.now
+		play.closedAt = op.eventNumber
 	}
 	if e.Outcome == OutcomeOK {
 		play.open = false
 	}
 
 	op.reopenPlay(e.Play, e.Host)
+	if !e.Ended { // Some steps have failed or are left, so a resumed run has to go through the play.
+		return
+	}
+	if !play.beganChange() { // A play that has changed nothing can simply run again.
+		return
+	}
 	switch {
-	case !e.Ended, !play.beganChange(): // A play that has changed nothing can simply run again.
 	case e.Outcome == OutcomeOK:
-		op.done[e.Play] = append(op.done[e.Play], e.Host)
-	case !rolledBack:
-		op.ended[e.Play] = append(op.ended[e.Play], e.Host)
+		op.playDone[e.Play] = append(op.playDone[e.Play], e.Host)
+	case !rolledBack: // All steps have finished and stay in place, so the failure was in finally.
+		op.finallyFailed[e.Play] = append(op.finallyFailed[e.Play], e.Host)
 	}
 }
 
-// reopenPlay records that a play is neither done nor ended on a host.
+// reopenPlay forgets that the steps of a play have finished on a host.
 func (op *loggedOperation) reopenPlay(play, host string) {
-	for _, hosts := range []map[string][]string{op.done, op.ended} {
+	for _, hosts := range []map[string][]string{op.playDone, op.finallyFailed} {
 		if i := slices.Index(hosts[play], host); i >= 0 {
 			hosts[play] = slices.Delete(hosts[play], i, i+1)
 		}

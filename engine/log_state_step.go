@@ -55,7 +55,7 @@ func (op *loggedOperation) addStepEvent(e Event) {
 	}
 	switch e.Kind {
 	case StepOK, StepChanged, StepSkipped, StepFailed:
-		s.PassedAt = op.now
+		s.PassedAt = op.eventNumber
 		if !e.Stands {
 			op.endStep(s, e)
 		}
@@ -76,7 +76,7 @@ func (op *loggedOperation) workOnStep(s *loggedStep, e Event) {
 	if op.inThisAttempt(s.PassedAt) {
 		// Only a rollback works on a step that has ended. Old releases did not announce that with an event.
 		if s.status != StatusFailed {
-			s.UndoneAt = op.now
+			s.UndoneAt = op.eventNumber
 		}
 		return
 	}
@@ -105,7 +105,7 @@ func (op *loggedOperation) beginChange(s *loggedStep, e Event) {
 	if len(e.Cleanup) > 0 {
 		play := op.host(e.Host).play(e.Play)
 		play.cleanup = e.Cleanup
-		play.cleanupDueAt = op.now
+		play.cleanupDueAt = op.eventNumber
 	}
 	s.harmless = e.Harmless
 	isRetry := op.inThisAttempt(s.IntentAt) && len(s.applied) > 0
@@ -113,7 +113,7 @@ func (op *loggedOperation) beginChange(s *loggedStep, e Event) {
 		attempt := Attempt{Workspace: Workspace{Run: e.Run, On: e.On}, Changes: e.Changes, Replaced: map[string]string{}}
 		s.applied = append(s.applied, attempt)
 	}
-	s.IntentAt = op.now
+	s.IntentAt = op.eventNumber
 	s.intent = e.Changes
 	s.status = ""
 	s.failed = false
@@ -139,7 +139,7 @@ func (op *loggedOperation) endStep(s *loggedStep, e Event) {
 	if e.Kind != StepFailed || op.sawApplyEnd(s, e) {
 		s.uncertain = false
 	}
-	s.ResultAt = op.now
+	s.ResultAt = op.eventNumber
 	s.failed = false
 	s.reverted = false
 
@@ -189,7 +189,7 @@ func (op *loggedOperation) endChange(s *loggedStep, e Event) {
 // revertStep folds an event about the rollback of a step.
 func (op *loggedOperation) revertStep(s *loggedStep, e Event) {
 	onlyThisStep := e.Tolerated // It has failed with on_error: warn, and the play goes on.
-	s.PassedAt = op.now
+	s.PassedAt = op.eventNumber
 	s.revertGaveUp = onlyThisStep && e.Kind == RevertFailed && !e.CutOff
 	s.uncertain = e.Kind != StepReverted && !s.revertGaveUp
 	s.findings = slices.Concat(s.findings, e.Findings)
@@ -198,7 +198,7 @@ func (op *loggedOperation) revertStep(s *loggedStep, e Event) {
 		s.reverted = true
 	}
 	if !onlyThisStep {
-		s.UndoneAt = op.now
+		s.UndoneAt = op.eventNumber
 		op.reopenPlay(s.play, e.Host)
 	}
 }
@@ -206,9 +206,9 @@ func (op *loggedOperation) revertStep(s *loggedStep, e Event) {
 // addRollbackEvent folds an event of 'certbook rollback'. That is a run with steps of its own; the event
 // counts for the step of the operation that it names.
 func (op *loggedOperation) addRollbackEvent(e Event) {
-	op.now++
+	op.eventNumber++
 	if e.Kind == RunStarted {
-		op.attempt.startedAt = op.now
+		op.attempt.startedAt = op.eventNumber
 	}
 	if undone := op.step(e.Host, e.Undoes); undone != nil {
 		switch e.Kind {
@@ -228,7 +228,7 @@ func (op *loggedOperation) addRollbackEvent(e Event) {
 // restoreFiles records that a rollback has begun to restore the files that the attempt since and all
 // later ones have replaced on a host, or that it has completed this.
 func (op *loggedOperation) restoreFiles(host, since string, complete bool) {
-	op.now++
+	op.eventNumber++
 	for _, s := range op.host(host).steps {
 		for i := range s.applied {
 			attempt := &s.applied[i]
@@ -236,7 +236,7 @@ func (op *loggedOperation) restoreFiles(host, since string, complete bool) {
 				continue
 			}
 			attempt.restored = attempt.restored || complete
-			s.UndoneAt = op.now
+			s.UndoneAt = op.eventNumber
 			op.reopenPlay(s.play, host)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"certbook/engine/internal/resume"
-	"certbook/schema"
 )
 
 // This file puts the steps of a plan and their state in the logs side by side, in the terms of package resume.
@@ -18,7 +17,7 @@ func (p *Past) describe(plan *Plan) resume.Operation {
 		if play.runsLast { // Each attempt has its own end.
 			continue
 		}
-		described := resume.Play{Name: play.Name, RollsBackBatch: play.OnFailure == "rollback", NeverEnds: play.place == schema.BeforeRun}
+		described := resume.Play{Name: play.Name, RollsBackBatch: play.OnFailure == "rollback", NeverEnds: precedesWholeRun(play.place)}
 		for _, batch := range play.Batches {
 			var hosts []resume.HostPlay
 			for _, host := range batch {

@@ -11,7 +11,7 @@ import (
 	"certbook/schema/display"
 )
 
-// This file has the rollback within a run, after a step has failed. rollback_operation.go has that of
+// This file has the rollback within a run, after a step has failed. rollback_subcommand.go has that of
 // 'certbook rollback', which undoes a whole operation later.
 
 // A rollback has more time and more tries than the steps that it reverts, because nothing can repair what it leaves.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"certbook/engine/language"
-	"certbook/schema"
 )
 
 // A place before a change has to know whether there will be one. It finds that out as a plan does: it evaluates
@@ -20,7 +19,7 @@ func (p *placedStep) counts(step *PlannedStep, host string) bool {
 	if !p.watched[step.documentID] || bound == nil || step.On != "" {
 		return false
 	}
-	isForRun := p.place == lookAhead || p.place == schema.AfterRun
+	isForRun := p.place == lookAhead || isForWholeRun(p.place)
 	return bound.effect == Changes || bound.effect == Prepares && isForRun
 }
 

@@ -293,7 +293,7 @@ func (s *stepRun) hasHalfDoneHost() bool {
 		for _, host := range hosts {
 			at := s.plan.past.play(host, play.Name)
 			isHalfDone := at.OwesFinally || at.HasChanges && at.Revertible
-			if isHalfDone && play.place != schema.BeforeRun {
+			if isHalfDone && !precedesWholeRun(play.place) {
 				return true
 			}
 		}

@@ -13,9 +13,30 @@ const (
 	AfterRun        = "after_run"
 )
 
+// placeKind has the properties of a place. The methods of [Place] say what they mean.
+type placeKind struct {
+	name             string
+	precedes         bool
+	isForWholeRun    bool
+	runsAfterFailure bool
+}
+
+// placeKinds has all places, in the order in which a run reaches them.
+var placeKinds = []placeKind{
+	{name: BeforeRun, precedes: true, isForWholeRun: true},
+	{name: BeforeHost, precedes: true},
+	{name: AfterHost},
+	{name: AlwaysAfterHost, runsAfterFailure: true},
+	{name: AfterRun, isForWholeRun: true, runsAfterFailure: true},
+}
+
 // PlaceNames returns the names of all places, in the order in which a run reaches them.
 func PlaceNames() []string {
-	return []string{BeforeRun, BeforeHost, AfterHost, AlwaysAfterHost, AfterRun}
+	var names []string
+	for _, kind := range placeKinds {
+		names = append(names, kind.name)
+	}
+	return names
 }
 
 // Place is an item of a play's steps that says where the steps of overlays go.
@@ -32,8 +53,24 @@ type Place struct {
 	Previous, Next string
 }
 
+// kind returns the properties of the place. They are all false if no place has its name.
+func (p Place) kind() placeKind {
+	for _, kind := range placeKinds {
+		if kind.name == p.Name {
+			return kind
+		}
+	}
+	return placeKind{}
+}
+
 // Precedes reports whether the place comes before changes, so that its steps can hold them up.
-func (p Place) Precedes() bool { return p.Name == BeforeRun || p.Name == BeforeHost }
+func (p Place) Precedes() bool { return p.kind().precedes }
+
+// IsForWholeRun reports whether a run reaches the place only once, and not for each host.
+func (p Place) IsForWholeRun() bool { return p.kind().isForWholeRun }
+
+// RunsAfterFailure reports whether the steps at the place run even if an earlier step has failed.
+func (p Place) RunsAfterFailure() bool { return p.kind().runsAfterFailure }
 
 // place decodes an item with the key place. The result stands in its list until takePlaces removes it.
 func (d *Decoder) place(item Value) Step {
@@ -92,9 +129,8 @@ func (p *Play) checkPlaces(d *Decoder) {
 	order := PlaceNames()
 	hasMore := len(p.Steps)+len(p.Finally)+len(p.Places) > 1
 	for i, place := range p.Places {
-		isForRun := place.Name == BeforeRun || place.Name == AfterRun
 		switch {
-		case isForRun && hasMore:
+		case place.IsForWholeRun() && hasMore:
 			d.Add(place.Pos, "the place %s needs a play of its own, with all hosts that the run may change", place.Name)
 		case i > 0 && slices.Index(order, place.Name) <= slices.Index(order, p.Places[i-1].Name):
 			d.Add(place.Pos, "the place %s cannot come after %s in the same play", place.Name, p.Places[i-1].Name)

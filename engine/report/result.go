@@ -50,8 +50,8 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 // that includes hosts on which no certificate is due, as in a rotation or a forced renewal.
 func postponedHosts(rep *engine.Report) []string {
 	foundChanges := func(step *engine.StepReport) bool {
-		opensPlace := step.Action == schema.BeforeRun || step.Action == schema.BeforeHost
-		return opensPlace && step.PublicOutputs()["changing"] == true
+		opened := schema.Place{Name: step.Action} // The step that opens a place has its name as the action.
+		return opened.Precedes() && step.PublicOutputs()["changing"] == true
 	}
 	hasChangesAhead := func(host string) bool { return slices.ContainsFunc(rep.Steps[host], foundChanges) }
 	if !slices.ContainsFunc(rep.Order, hasChangesAhead) {

@@ -117,8 +117,7 @@ func othersArguments(book *schema.Playbook, hasPlays bool) *schema.Source {
 	}
 	var plays []string
 	for _, play := range book.Plays {
-		isForRun := func(place schema.Place) bool { return place.Name == schema.BeforeRun || place.Name == schema.AfterRun }
-		if hasPlays && slices.ContainsFunc(play.Places, isForRun) {
+		if hasPlays && slices.ContainsFunc(play.Places, schema.Place.IsForWholeRun) {
 			hosts := []string{otherCertificateHosts}
 			for _, name := range play.Hosts {
 				hosts = append(hosts, strconv.Quote(name.Value))

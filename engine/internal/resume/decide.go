@@ -112,8 +112,8 @@ func (d *decider) addBatch(play Play, batch []HostPlay) {
 	for _, p := range hosts {
 		p.play = play.Name
 		if mayBeRolledBack || play.NeverEnds {
-			p.ended = false
-			p.done = false
+			p.stepsEnded = false
+			p.nothingLeft = false
 		}
 		d.progress[p.Host] = append(d.progress[p.Host], p)
 		for _, step := range p.Steps {
@@ -131,37 +131,41 @@ func (d *decider) decideHost(plays []*Progress) {
 	builtOn := false
 	laterPlayHasChanges := false
 	for _, p := range slices.Backward(plays) {
-		finallyHasActed := p.ended && slices.ContainsFunc(p.Finally, p.hasActed)
+		finallyHasActed := p.stepsEnded && slices.ContainsFunc(p.Finally, p.hasActed)
 		if finallyHasActed || d.hasMovedOn(p) {
 			builtOn = true
 		}
 		// A play that has done nothing, and on which nothing depends, starts from the beginning.
-		matters := builtOn || p.done || slices.ContainsFunc(p.Steps, p.hasActed)
-		p.ended = p.ended && matters
+		matters := builtOn || p.nothingLeft || slices.ContainsFunc(p.Steps, p.hasActed)
+		p.stepsEnded = p.stepsEnded && matters
 
 		for _, step := range p.Finally {
-			d.decideStep(p, step, p.ended && !step.outdated)
+			// finally has to follow the play's last step. If the resumed run has steps left, or an attempt has
+			// run steps since, what this step did earlier does not count, and it runs anew.
+			ranAfterLastStep := p.stepsEnded && !step.outdated
+			d.decideStep(p, step, ranAfterLastStep)
 		}
 		for _, step := range slices.Backward(p.Steps) {
 			builtOn = builtOn || p.hasActed(step)
-			d.decideStep(p, step, builtOn || p.ended || d.otherHostsBuiltOn(p, step))
+			historyCounts := builtOn || p.stepsEnded || d.otherHostsBuiltOn(p, step)
+			d.decideStep(p, step, historyCounts)
 		}
 
 		d.out.Plays[PlayKey{p.Host, p.play}] = PlayDecision{
 			HasChanges:  p.HasChanges(),
-			Revertible:  !p.ended && !laterPlayHasChanges,
-			OwesFinally: p.open && !p.done,
-			StepsEnded:  p.ended,
+			Revertible:  !p.stepsEnded && !laterPlayHasChanges,
+			OwesFinally: p.owesFinally && !p.nothingLeft,
+			StepsEnded:  p.stepsEnded,
 			Omit:        d.canOmit(p),
 		}
 		laterPlayHasChanges = laterPlayHasChanges || p.HasChanges()
 	}
 }
 
-// hasMovedOn reports whether a play has completed on a host, and has acted on another host since. Even if
-// the play had nothing to do on the first host, it must not look at that host anew.
+// hasMovedOn reports whether all steps of a play have results on a host, and it has acted on another host
+// since. Even if the play had nothing to do on the first host, it must not look at that host anew.
 func (d *decider) hasMovedOn(p *Progress) bool {
-	return p.completedAt > 0 && p.completedAt < d.playActedAt[p.play]
+	return p.allResultsAt > 0 && p.allResultsAt < d.playActedAt[p.play]
 }
 
 // otherHostsBuiltOn reports whether a step has looked at something that all hosts share, and the operation
@@ -172,13 +176,13 @@ func (d *decider) otherHostsBuiltOn(p *Progress, s Step) bool {
 	return looksAtSharedState && answeredBeforeChange && !p.failed()
 }
 
-// decideStep decides about one step. Its history only counts if the operation has built on it.
-func (d *decider) decideStep(p *Progress, s Step, builtOn bool) {
+// decideStep decides about one step. Unless its history counts, it runs as in a new run.
+func (d *decider) decideStep(p *Progress, s Step, historyCounts bool) {
 	key := StepKey{p.Host, s.ID}
 	name := p.nameOf(s)
 
 	verdict := Run
-	if builtOn {
+	if historyCounts {
 		verdict = p.verdictFromHistory(s)
 	}
 	given := answer{again: slices.Contains(d.op.Again, name), done: slices.Contains(d.op.Done, name)}
@@ -191,7 +195,7 @@ func (d *decider) decideStep(p *Progress, s Step, builtOn bool) {
 	}
 
 	// If the resumed run fails before the step, finally may still ask what the step has done.
-	finallyMayRead := p.open && s.beganChange()
+	finallyMayRead := p.owesFinally && s.beganChange()
 	d.out.Steps[key] = StepDecision{Verdict: verdict, KeepsResult: verdict != Run || finallyMayRead}
 	if s.Once && verdict != Run {
 		d.assignOnce(p.Host, s)
@@ -201,7 +205,7 @@ func (d *decider) decideStep(p *Progress, s Step, builtOn bool) {
 // assignOnce records the host of a step with once. A step that was cut off is finished where it began,
 // unless another host has its result.
 func (d *decider) assignOnce(host string, s Step) {
-	cutOff := !s.finished() && !s.Failed
+	cutOff := !s.hasResult() && !s.Failed
 	unassigned := d.out.RanOn[s.ID] == ""
 	if s.servesOtherHosts() || cutOff && unassigned {
 		d.out.RanOn[s.ID] = host
@@ -210,7 +214,7 @@ func (d *decider) assignOnce(host string, s Step) {
 
 // canOmit reports whether a play can leave a host out altogether.
 func (d *decider) canOmit(p *Progress) bool {
-	if !p.done || p.HasFindings {
+	if !p.nothingLeft || p.HasFindings {
 		return false
 	}
 	needsLock := slices.ContainsFunc(p.Steps, func(s Step) bool { return s.TakesLock })

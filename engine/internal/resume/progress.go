@@ -23,10 +23,19 @@ type Progress struct {
 	HostPlay
 	play string
 
-	done        bool // Nothing is left to do.
-	ended       bool // All steps have finished, and at most finally is left.
-	open        bool // A step has done something since finally last ran to its end.
-	completedAt int  // The last step got its result at this time. It is 0 unless all results are still valid.
+	// The next three fields are the milestones of a play, in the order in which it reaches them.
+
+	// allResultsAt is the time at which the last step got its result. It is 0 unless every step has a result
+	// that is still valid. A failure of another host of the batch may yet roll these steps back.
+	allResultsAt int
+	// stepsEnded is set if an attempt has left the steps behind for good, so that at most finally is left.
+	stepsEnded bool
+	// nothingLeft is set if finally has succeeded, too.
+	nothingLeft bool
+
+	// owesFinally is set if a step has done something since finally last ran to its end. That can be so at
+	// any point of the play.
+	owesFinally bool
 }
 
 // NewProgress finds out how far a play has come on a host. again has the steps that the user wants to
@@ -39,24 +48,25 @@ func NewProgress(play HostPlay, again []string) *Progress {
 
 	mustRunAgain := func(s Step) bool { return s.outdated || slices.Contains(again, p.nameOf(s)) }
 	resultsAreValid := !slices.ContainsFunc(p.Steps, mustRunAgain)
-	allFinished := !slices.ContainsFunc(p.Steps, func(s Step) bool { return !s.finished() })
-	if resultsAreValid && allFinished && len(p.Steps) > 0 {
-		p.completedAt = p.Steps[len(p.Steps)-1].ResultAt
+	allHaveResults := !slices.ContainsFunc(p.Steps, func(s Step) bool { return !s.hasResult() })
+	if resultsAreValid && allHaveResults && len(p.Steps) > 0 {
+		p.allResultsAt = p.Steps[len(p.Steps)-1].ResultAt
 	}
 
-	passedAll, lastPassedAt := p.passedAllSteps()
+	wentThrough, lastPassedAt := p.wentThroughSteps()
 	reachedFinally := false
 	for i := range p.Finally {
 		step := &p.Finally[i]
 		step.outdated = step.ranAt() < lastPassedAt
 		reachedFinally = reachedFinally || !step.outdated
-		p.open = p.open || p.Owes(*step)
+		p.owesFinally = p.owesFinally || p.Owes(*step)
 	}
 
 	// An attempt that was killed within finally has not logged the end of the play.
-	stepsEnded := p.LoggedEnded || passedAll && reachedFinally
-	p.done = resultsAreValid && p.LoggedDone
-	p.ended = p.done || resultsAreValid && stepsEnded
+	killedInFinally := wentThrough && reachedFinally
+	leftStepsBehind := p.LoggedEnded || killedInFinally
+	p.nothingLeft = resultsAreValid && p.LoggedDone
+	p.stepsEnded = p.nothingLeft || resultsAreValid && leftStepsBehind
 	return p
 }
 
@@ -70,15 +80,16 @@ func (p *Progress) markRolledBackSteps() {
 	}
 }
 
-// passedAllSteps reports whether one attempt went past all steps in their order, and when any step was
-// last passed. Locks do not count, because every attempt takes them again.
-func (p *Progress) passedAllSteps() (all bool, lastAt int) {
+// wentThroughSteps reports whether one attempt went past all steps in their order, by running each or by taking
+// its result from the log. lastAt is when an attempt last went past any of them. Locks do not count, because every
+// attempt takes them again.
+func (p *Progress) wentThroughSteps() (all bool, lastAt int) {
 	all = true
 	for _, step := range p.Steps {
 		if step.TakesLock {
 			continue
 		}
-		if !step.finished() || step.PassedAt <= lastAt {
+		if !step.hasResult() || step.PassedAt <= lastAt {
 			all = false
 		}
 		lastAt = max(lastAt, step.PassedAt)
@@ -87,14 +98,14 @@ func (p *Progress) passedAllSteps() (all bool, lastAt int) {
 }
 
 // Done reports whether nothing of the play is left to do on the host, not even in finally.
-func (p *Progress) Done() bool { return p.done }
+func (p *Progress) Done() bool { return p.nothingLeft }
 
 // Owes reports whether a step in finally has yet to run, because the play has done something since that
 // step last finished.
 func (p *Progress) Owes(finally Step) bool {
 	return slices.ContainsFunc(p.Steps, func(s Step) bool {
-		finishedSince := finally.finished() && finally.ResultAt >= s.IntentAt
-		return s.beganChange() && !finishedSince
+		ranSince := finally.hasResult() && finally.ResultAt >= s.IntentAt
+		return s.beganChange() && !ranSince
 	})
 }
 
@@ -113,13 +124,14 @@ func (p *Progress) failed() bool {
 
 // halfDone reports whether some steps have run, and others are left.
 func (p *Progress) halfDone() bool {
-	if p.ended || p.completedAt > 0 {
+	if p.stepsEnded || p.allResultsAt > 0 {
 		return false
 	}
 	return slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Reached })
 }
 
-// hasActed reports whether a step has done something that the rest of the operation builds on.
+// hasActed reports whether a step has done something that the rest of the operation builds on: it may have left a
+// change, or it has run a harmless command whose effect neither a rollback nor finally has taken back.
 func (p *Progress) hasActed(s Step) bool {
 	if s.Applied {
 		return true
@@ -129,7 +141,7 @@ func (p *Progress) hasActed(s Step) bool {
 		return false
 	}
 	// After a failure, finally has cleaned up: a node that was drained is uncordoned again.
-	cleanedUp := p.failed() && !p.open
+	cleanedUp := p.failed() && !p.owesFinally
 	return !cleanedUp
 }
 

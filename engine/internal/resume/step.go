@@ -6,8 +6,9 @@
 // it. [Decide] returns a [Verdict] for each.
 //
 // The main rule is that the past is not decided twice. On each host, Decide looks for the last step that
-// has changed something. The steps after it run as in a new run. The steps up to it keep their
-// conditions and results, because the changes may have altered what a condition would read now.
+// has acted: it may have left a change, or it has run a harmless command, such as a drain, whose effect
+// still lasts. The steps after it run as in a new run. The operation has built on the steps up to it. They
+// keep their conditions and results, because acting may have altered what a condition would read now.
 // docs/resuming.md has a table of the cases, and the test of this package has the same rows.
 package resume
 
@@ -31,7 +32,7 @@ type Definition struct {
 	ReadOnly bool
 	// Prepares is set if the step makes something that only a later step puts to use.
 	Prepares bool
-	// TakesLock is set if the step takes a lock, which ends with its run.
+	// TakesLock is set if the step takes a lock, which is released when the run ends.
 	TakesLock bool
 	// MayPostpone is set if the step may leave the play to a later run, as a maintenance window does.
 	MayPostpone bool
@@ -107,7 +108,8 @@ type Times struct {
 	UndoneAt int // A rollback worked on the step.
 }
 
-func (s Step) finished() bool { return s.Status != Unfinished }
+// hasResult reports whether the step has a result with which a run can go on. A failure of its host is none.
+func (s Step) hasResult() bool { return s.Status != Unfinished }
 
 // beganChange reports whether the step has ever announced a change, even one that was reverted later.
 func (s Step) beganChange() bool { return s.IntentAt > 0 }
@@ -117,7 +119,7 @@ func (s Step) ranAt() int { return max(s.IntentAt, s.ResultAt) }
 
 // hasRun reports whether the step has got further than its condition.
 func (s Step) hasRun() bool {
-	return s.beganChange() || s.finished() && s.Status != Skipped
+	return s.beganChange() || s.hasResult() && s.Status != Skipped
 }
 
 // servesOtherHosts reports whether a step with once has a result that spares the other hosts from running it.

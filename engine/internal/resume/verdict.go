@@ -26,19 +26,18 @@ const (
 	AskUser
 )
 
-// verdictFromHistory returns the verdict on a step that the operation has built on. The first case that
-// applies decides.
+// verdictFromHistory returns the verdict on a step whose history counts. The first case that applies decides.
 func (p *Progress) verdictFromHistory(s Step) Verdict {
 	switch {
-	case s.TakesLock: // The lock has ended with its run.
+	case s.TakesLock: // The lock was released when the earlier run ended.
 		return Run
 	case s.outdated && !s.Applied: // A rollback has left nothing of the step.
 		return Run
-	case !s.finished() && !s.beganChange(): // The step has not done anything yet.
+	case !s.hasResult() && !s.beganChange(): // The step has not done anything yet.
 		return Run
-	case !s.finished():
+	case !s.hasResult():
 		return Rerun
-	case p.ended, s.Postponed:
+	case p.stepsEnded, s.Postponed:
 		return Skip
 	case s.MayPostpone: // The step cannot stop a host that is half done, but it warns if its window has closed.
 		return Run
@@ -52,8 +51,8 @@ func (p *Progress) verdictFromHistory(s Step) Verdict {
 	return p.verdictOnChange(s)
 }
 
-// canRepeatAfterRollback reports whether a step runs again that a rollback has failed to undo. A command
-// would have its effect twice, which is only right if its input has changed.
+// canRepeatAfterRollback reports whether to repeat a step whose undo has failed, or that has no undo. A command
+// would have its effect twice, which is only right if it is idempotent or its input has changed.
 func (p *Progress) canRepeatAfterRollback(s Step) bool {
 	return !s.IsCommand || s.Idempotent || p.readsRevertedResult(s)
 }
@@ -82,6 +81,8 @@ func (p *Progress) verdictOnChange(s Step) Verdict {
 		// close what the first command has opened, such as a silence of alerts.
 		return Recheck
 	}
+	// The output is missing, but getting it again would repeat the command's effect, and only the user may
+	// decide that. A step that reads the output fails, and its error advises --again.
 	return Skip
 }
 
@@ -92,7 +93,9 @@ type answer struct{ again, done bool }
 // answer, or if it does not apply to the step.
 func withAnswer(verdict Verdict, s Step, a answer) (_ Verdict, accepted bool) {
 	switch {
-	case a.again == a.done, !s.hasRun():
+	case a.again == a.done: // The user has given neither flag, or both.
+		return verdict, false
+	case !s.hasRun(): // There is nothing to repeat or to confirm.
 		return verdict, false
 	case verdict == Run: // The step runs in any case, so the answer can only end the uncertainty.
 		return Run, a.again || s.Uncertain

@@ -25,7 +25,7 @@ type Past struct {
 func (p *Past) Add(e Event) {
 	if p.log == nil {
 		p.log = newLoggedOperation()
-		p.Done, p.Ended = p.log.done, p.log.ended
+		p.Done, p.Ended = p.log.playDone, p.log.finallyFailed
 	}
 	display.Learn(e.Phrases)
 	p.log.add(e, Spec{})

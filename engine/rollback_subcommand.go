@@ -11,7 +11,7 @@ import (
 
 // 'certbook rollback' runs the playbook rollback, which restores files and restarts the programs of
 // Kubernetes. This file adds to its plan what only the documents of the operation know, such as the undo of
-// a command. rollback_operation_steps.go has the actions of those steps.
+// a command. rollback_subcommand_steps.go has the actions of those steps.
 
 // Undo is an operation to roll back.
 type Undo struct {
