@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"certbook/schema"
+	"certbook/schema/display"
 
 	"github.com/hashicorp/go-multierror"
 	"github.com/stretchr/testify/require"
@@ -69,7 +70,9 @@ func checkExcerpt(t *testing.T, d *schema.Diagnostic) {
 	require.Len(t, []rune(lines[1]), len(prefix)+len([]rune(source)))
 	caret := len([]rune(lines[2])) - 1
 	require.True(t, strings.HasSuffix(lines[2], "^"), lines[2])
-	require.Equal(t, min(d.Pos.Column-1, len([]rune(source))), caret-len(prefix), "the caret stands below its column:\n%s", d.Error())
+	characters := []rune(source)
+	before := display.Line(string(characters[:min(d.Pos.Column-1, len(characters))]))
+	require.Equal(t, display.Width(before), caret-len(prefix), "the caret stands below its column:\n%s", d.Error())
 }
 
 const head = "version: 1\nname: p\nplays:\n  - name: one\n    hosts: m1\n    steps:\n"
