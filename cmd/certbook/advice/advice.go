@@ -208,9 +208,9 @@ func (r Run) parkedManifests() (map[string]bool, error) {
 		from, to := argv[len(argv)-2], argv[len(argv)-1]
 		switch {
 		case strings.Contains(to, engine.ParkedDir+"/"):
-			parked[command.Host] = true
-		case strings.Contains(from, engine.ParkedDir+"/") && !command.Failed:
-			parked[command.Host] = false
+			parked[command.Host] = !command.Failed // If it has moved the file all the same, a move back follows.
+		case strings.Contains(from, engine.ParkedDir+"/"):
+			parked[command.Host] = command.Failed
 		}
 	}
 	return parked, err
