@@ -34,7 +34,7 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 			i = len(list)
 			list = append(list, Cluster{Given: in.Cluster, Inventory: in.Inventory, Root: in.Root, Machine: r.Origin.Machine, Checked: lastSign(r), Outcome: r.Outcome})
 			if !list[i].catchUp(r) {
-				list[i].addLogged(runs)
+				list[i].addLogged(runs, r)
 			}
 		} else if c := &list[i]; !r.Running && (c.Run == nil || c.Run.ID != r.ID) && !r.Started.Before(c.Checked) {
 			c.catchUp(r)

@@ -24,7 +24,8 @@ type renewal struct {
 
 // addLogged takes the certificates of a cluster from the logs of its runs. The first release stored no status,
 // so these logs are all there is. They only have the certificates that a run has replaced.
-func (c *Cluster) addLogged(runs history.Runs) {
+// The same holds for a run that was killed before it checked any. All hosts of the last run are listed nevertheless.
+func (c *Cluster) addLogged(runs history.Runs, last *history.Run) {
 	byRun, byHost := map[string][]renewal{}, map[string]map[string]certs.Certificate{}
 	for _, r := range runs {
 		if in := r.Origin.Invocation; in == nil || keyOf(in) != c.key() {
@@ -38,7 +39,13 @@ func (c *Cluster) addLogged(runs history.Runs) {
 			byHost[one.host][one.Subject] = one.certificate(c.Checked)
 		}
 	}
-	for _, host := range slices.Sorted(maps.Keys(byHost)) {
+	hosts := slices.Concat(last.Hosts, slices.Collect(maps.Keys(byHost)))
+	slices.Sort(hosts)
+	for _, host := range slices.Compact(hosts) {
+		if byHost[host] == nil {
+			c.Hosts = append(c.Hosts, overview.HostCheck{Host: c.hostName(host)})
+			continue
+		}
 		found := &certs.Expiry{DaysLeft: math.MaxInt}
 		for _, name := range slices.Sorted(maps.Keys(byHost[host])) {
 			cert := byHost[host][name]

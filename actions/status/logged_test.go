@@ -20,7 +20,7 @@ func TestExpiryFromLogs(t *testing.T) {
 		id := history.NewID(at)
 		log, err := dir.Create(id)
 		require.NoError(t, err)
-		started := engine.Event{Kind: engine.RunStarted, Origin: &engine.Origin{Undoes: undoes, Invocation: &engine.Invocation{Inventory: "i.yaml"}}}
+		started := engine.Event{Kind: engine.RunStarted, Hosts: []string{"m1", "m2"}, Origin: &engine.Origin{Undoes: undoes, Invocation: &engine.Invocation{Inventory: "i.yaml"}}}
 		for _, e := range append(append([]engine.Event{started}, events...), engine.Event{Kind: engine.RunFinished, Outcome: engine.OutcomeOK}) {
 			e.Run, e.Time, e.Host = id, at, "m1"
 			require.NoError(t, log.Write(e))
@@ -33,6 +33,7 @@ func TestExpiryFromLogs(t *testing.T) {
 		var text strings.Builder
 		Text(&text, list, at, true, 0)
 		require.Contains(t, text.String(), "only those that runs have replaced")
+		require.Contains(t, text.String(), "hosts         m1, m2\n", "no certificate of m2 was replaced")
 		return id
 	}
 	written := engine.Event{Kind: engine.FileWritten, Path: "/apiserver.crt", Before: "a"}

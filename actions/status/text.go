@@ -3,10 +3,12 @@ package status
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/engine/report"
@@ -38,6 +40,27 @@ func (c Cluster) firstEnd() time.Time {
 		}
 	}
 	return time.Time{}
+}
+
+// knowsAllCertificates reports whether no host can have a certificate that ends before those that are known.
+func (c Cluster) knowsAllCertificates() bool {
+	wasNotRead := func(h overview.HostCheck) bool { return h.Expiry == nil && h.Error != "" }
+	return !c.FromLogs && len(c.Unchecked) == 0 && !slices.ContainsFunc(c.Hosts, wasNotRead)
+}
+
+// firstExpiryText says when the first certificate expires, given the first end that is known. If others are
+// not known, a distant date would reassure without a reason, so it is left out.
+func (c Cluster) firstExpiryText(l display.Language, end, now time.Time) string {
+	const soon = 30 * 24 * time.Hour
+	isAlarming := end.Before(now.Add(soon)) || !c.NextDue.IsZero() && c.NextDue.Before(now)
+	isFromFirstRelease := c.FromLogs && c.Outcome == engine.OutcomeOK // Later releases store a check when a run ends.
+	switch {
+	case c.knowsAllCertificates():
+		return l.Until(end, now)
+	case isAlarming || isFromFirstRelease:
+		return l.Say("%s, or earlier", l.Until(end, now))
+	}
+	return l.Say("unknown, because not all certificates were checked")
 }
 
 // NoTimer says that certificates are not renewed automatically, and how to change that.
@@ -119,9 +142,9 @@ func (c Cluster) text(l display.Language, w io.Writer, now time.Time, width int)
 		line(l.Say("certificates"), l.Say("only those that runs have replaced are known; 'certbook check' shows all"))
 	}
 	if end := c.firstEnd(); !end.IsZero() {
-		line(l.Say("first expiry"), l.Until(end, now))
+		line(l.Say("first expiry"), c.firstExpiryText(l, end, now))
 	}
-	if !c.NextDue.IsZero() {
+	if !c.NextDue.IsZero() && (c.knowsAllCertificates() || c.NextDue.Before(now)) {
 		day := c.NextDue.Format(l.Say("2 Jan 2006"))
 		renew := l.Say("from %s", day)
 		if c.NextDue.Before(now) {
