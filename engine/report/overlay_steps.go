@@ -13,7 +13,7 @@ import (
 func overlayLines(rep *engine.Report, s Style) (list []Line) {
 	var done, left stepsWithHosts
 	for _, host := range rep.Order {
-		isOpen := rep.Outcome != engine.OutcomeOK && !cleanedUp(rep.Steps[host])
+		isOpen := mayHaveLeftChanges(rep.Outcome, rep.Steps[host])
 		for _, step := range rep.Steps[host] {
 			if !step.FromOverlay || step.Effect == engine.Reads { // A harmless command, such as a drain, counts too.
 				continue
@@ -36,18 +36,23 @@ func overlayLines(rep *engine.Report, s Style) (list []Line) {
 	return list
 }
 
-// cleanedUp reports whether an overlay has steps that always run at the end on a host, and all have done their work.
-func cleanedUp(steps []*engine.StepReport) bool {
-	ran := false
-	for _, step := range steps {
-		if step.FromOverlay && step.Finally {
-			if step.Status == engine.StatusFailed {
-				return false
-			}
-			ran = ran || step.Status == engine.StatusChanged
-		}
+// mayHaveLeftChanges reports whether what overlays have done on a host may still be in place after a failure.
+// An overlay cleans up with steps that always run at the end. If it has none, the outcome of the run decides.
+func mayHaveLeftChanges(outcome engine.Outcome, steps []*engine.StepReport) bool {
+	hasCleanup := func(status engine.Status) bool {
+		return slices.ContainsFunc(steps, func(step *engine.StepReport) bool {
+			return step.FromOverlay && step.Finally && step.Status == status
+		})
 	}
-	return ran
+	switch {
+	case outcome == engine.OutcomeOK:
+		return false
+	case hasCleanup(engine.StatusFailed):
+		return true
+	case hasCleanup(engine.StatusChanged):
+		return false
+	}
+	return outcome != engine.OutcomeUnchanged && outcome != engine.OutcomeReverted
 }
 
 // stepsWithHosts are steps in the order in which they first ran.
