@@ -50,6 +50,12 @@ type Context struct {
 	// Lock says who owns the lock of lock-cluster, and which locks it may take over.
 	Lock engine.Locking
 
+	// RealRun is true unless the actions are for a plan. maintenance-window then refuses to preview another time.
+	RealRun bool
+
+	// IgnoreWindows lets the run pass each step of maintenance-window, even if that window is closed.
+	IgnoreWindows bool
+
 	// Unattended, Excluded and Flags are those of [certs.Controller].
 	Unattended bool
 	Excluded   int
@@ -60,6 +66,7 @@ type Context struct {
 // them.
 func Registry(c Context) engine.Registry {
 	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, Flags: c.Flags}
+	windows := window.Controller{Now: c.Now, RealRun: c.RealRun, Ignore: c.IgnoreWindows}
 	return engine.Registry{
 		// Checks before a renewal.
 		"check-expiry":    expiry.CheckExpirySpec(),     // decides which certificates are due
@@ -73,7 +80,7 @@ func Registry(c Context) engine.Registry {
 		"assert":          basic.AssertSpec(),           // conditions of a site
 		"postpone":        basic.PostponeSpec(),         // leaves a host to a later run
 
-		"maintenance-window": window.Spec(c.Now), // postpones by days, times and freezes
+		"maintenance-window": window.Spec(windows), // postpones by days, times and freezes
 
 		// Backups.
 		"backup-dir":  files.BackupDirSpec(),    // a verified copy of a directory

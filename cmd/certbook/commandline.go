@@ -12,6 +12,12 @@ import (
 // flags that were given: it adds those that choose and reach hosts, set variables, and say where
 // their files are on the controller.
 func sameHosts(given *pflag.FlagSet) func(args ...string) string {
+	words := sameHostsWords(given)
+	return func(args ...string) string { return engine.Command{Argv: words(args...)}.Line() }
+}
+
+// sameHostsWords is sameHosts for callers that change the words of the command line before they print it.
+func sameHostsWords(given *pflag.FlagSet) func(args ...string) []string {
 	common := pflag.NewFlagSet("", pflag.ContinueOnError)
 	new(documents).flags(common)
 	new(connection).flags(common)
@@ -39,7 +45,7 @@ func sameHosts(given *pflag.FlagSet) func(args ...string) string {
 			flags = append(flags, []string{"--" + f.Name, name, v})
 		}
 	})
-	return func(args ...string) string {
+	return func(args ...string) []string {
 		argv := append([]string{"certbook"}, args...)
 		for _, flag := range flags {
 			isReplaced := flag[0] != "--set" && slices.Contains(args, flag[0])
@@ -47,6 +53,6 @@ func sameHosts(given *pflag.FlagSet) func(args ...string) string {
 				argv = append(argv, flag[1:]...)
 			}
 		}
-		return engine.Command{Argv: argv}.Line()
+		return argv
 	}
 }

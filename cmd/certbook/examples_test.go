@@ -54,18 +54,35 @@ func TestCustomizations(t *testing.T) {
 	require.Regexp(t, `(?m)^  send +POST 127\.0\.0\.1:`, out)
 
 	// The maintenance window is closed: nothing is done, and that is no failure.
-	window := func(at string) []string {
-		return []string{"--yes", "-f", "../../playbooks/examples/window/overlay.yaml", "--set", "at=" + at}
-	}
-	for reason, at := range map[string][]string{
-		"the maintenance window opens next on Fri 2026-01-09 22:00 CET": window("2026-01-05 12:00"),
-		"the maintenance window opens next on Fri 2026-01-16 22:00 CET": window("2026-01-11 03:00"),
+	for reason, at := range map[string]string{
+		"the maintenance window opens next on Fri 2026-01-09 22:00 CET": "2026-01-05 12:00",
+		"the maintenance window opens next on Fri 2026-01-16 22:00 CET": "2026-01-11 03:00",
 	} {
-		code, out, calls = s.certbook(t, "run", at...)
+		code, out, _ = s.certbook(t, "plan", "-f", windowExample, "--set", "at="+at)
 		require.Zero(t, code)
-		require.Contains(t, out, "\n  not now  "+reason+"\n")
+		require.Contains(t, out, reason+"\n")
+	}
+	code, out, calls = s.certbook(t, "run", append(closedWindow(t), "--yes")...)
+	require.Zero(t, code)
+	require.Contains(t, out, "\n  not now  the maintenance window opens next on ")
+	require.Contains(t, out, "repeat the command with --set ignore_window=true")
+	require.Equal(t, []string{""}, calls)
+
+	// A preview of a time at which it is open does not get into a real run.
+	preview := []string{"-f", windowExample, "--set", "at=2026-01-18 03:00"}
+	_, out, _ = s.certbook(t, "plan", preview...)
+	require.Contains(t, out, "To do this when the window is open:\n  certbook run -i ")
+	require.NotContains(t, out, "at=2026")
+	for command, flag := range map[string]string{"run": "--yes", "plan": "--out=" + s.dir + "/preview.json"} {
+		code, out, calls = s.certbook(t, command, append(preview, flag)...)
+		require.Equal(t, 2, code)
+		require.Regexp(t, "only a plan can preview|is a preview", out)
 		require.Equal(t, []string{""}, calls)
 	}
+	require.NoFileExists(t, s.dir+"/preview.json")
+	code, out, _ = s.certbook(t, "run", append(closedWindow(t), "--yes", "--set", "ignore_window=soon")...)
+	require.Equal(t, 2, code)
+	require.Contains(t, out, "true or false")
 
 	// The node cannot be drained: nothing is renewed.
 	s.breaks(t, "drain", true)
@@ -85,8 +102,9 @@ func TestCustomizations(t *testing.T) {
 
 	// Nobody answers the webhook: that is reported, and the renewal stands.
 	s.breaks(t, "chat", true)
-	code, out, calls = s.certbook(t, "run", window("2026-01-18 03:00")...)
+	code, out, calls = s.certbook(t, "run", append(closedWindow(t), "--yes", "--set", "ignore_window=true")...)
 	require.Equal(t, 3, code)
+	require.Contains(t, out, "the maintenance window is closed, but ignore_window lets this run go ahead")
 	require.Contains(t, out, "m1: step tell has failed: POST 127.0.0.1:")
 	require.Equal(t, []string{"drain m1", "silence m1 for 4h0m0s", "uncordon m1", "DELETE /api/v2/silence/1-2", "renew has changed m1"}, calls)
 

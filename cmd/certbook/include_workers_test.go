@@ -31,7 +31,7 @@ groups: {masters: {hosts: [m1]}, workers: {hosts: [down, up]}}
 	run := append([]string{"certbook", "run", "-i", inventory}, overlay(t, "- {id: worker_heard, off: no API}\n")...)
 	before := files()
 
-	said := s.exits(t, 0, append(run, "--yes", "--limit", "!down", "-f", "../../playbooks/examples/window/overlay.yaml", "--set", "at=2026-01-05 12:00")...)
+	said := s.exits(t, 0, append(append(run, "--yes", "--limit", "!down"), closedWindow(t)...)...)
 	require.Contains(t, said, "the maintenance window opens next")
 	require.Equal(t, before, files())
 

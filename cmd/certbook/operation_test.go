@@ -75,7 +75,7 @@ func TestExamplesKilled(t *testing.T) {
 	t.Run("all but hsm", func(t *testing.T) {
 		t.Parallel()
 		s := withAllExamples(t)
-		s.sweep(t, []string{"--limit", "m1,other", "--exchange", s.dir + "/copies", "--set", "at=2026-01-18 03:00"},
+		s.sweep(t, []string{"--limit", "m1,other", "--exchange", s.dir + "/copies", "--set", "ignore_window=true"},
 			"step-started m1/kubelet_conf", "step-changed m1/return")
 	})
 	t.Run("hsm", func(t *testing.T) {

@@ -17,10 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const (
-	windowIsOpen   = "at=2026-01-09 23:00"
-	windowIsClosed = "at=2026-01-05 12:00"
-)
+const windowIsOpen = "window=[{days: [mon-sun]}]"
 
 // withProduction returns a sandbox whose inventory has the rules of the example environments. Its kubectl,
 // load balancer and chat only record what they are told. lab/e2e has the same with real ones.
@@ -66,12 +63,13 @@ func protected(masters ...string) (calls []string) {
 func TestProductionExampleOnTheSandbox(t *testing.T) {
 	t.Parallel()
 	s := withProduction(t)
-	command := func(program []string, playbook, at string, more ...string) []string {
-		return slices.Concat(program, []string{"run", playbook, "--yes", "-i", s.inventory, "--set", at}, more)
+	command := func(program []string, playbook, window string, more ...string) []string {
+		return slices.Concat(program, []string{"run", playbook, "--yes", "-i", s.inventory, "--set", window}, more)
 	}
 	run := []string{"certbook"}
 	killAt := func(event string) []string { return []string{"certbook-cut", "kill", event} }
 	nothing := []string{""}
+	windowIsClosed := "window=" + closedHours()
 
 	before := s.files(t)
 	for playbook, code := range map[string]int{"renew": 0, "rotate-ca": 0} {
@@ -95,8 +93,10 @@ func TestProductionExampleOnTheSandbox(t *testing.T) {
 	want = slices.Concat([]string{"snapshot"}, protected("m1"))
 	require.Equal(t, want, s.told(t)[:len(want)])
 
-	s.exits(t, -1, command(killAt("step-started m2/sign_leaves"), "rotate-ca", windowIsOpen)...)
-	s.exits(t, 3, "certbook", "resume", "--yes")
+	s.exits(t, -1, command(killAt("step-started m2/sign_leaves"), "rotate-ca", windowIsClosed, "--set", "ignore_window=true")...)
+	resumed := s.exits(t, 3, "certbook", "resume", "--yes")
+	require.Contains(t, resumed, "--set stage=drop")
+	require.NotContains(t, resumed, "ignore_window=true", "the drop may be days later")
 	want = slices.Concat([]string{"snapshot"}, protected("m1", "m2", "m3", "m1", "m2", "m3"),
 		[]string{"production: rotate-ca has succeeded, and has changed [m1, m2, m3]"})
 	require.Equal(t, want, s.told(t))

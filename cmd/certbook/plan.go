@@ -38,7 +38,7 @@ attention.`,
 		Args:              arguments(0, 1),
 		ValidArgsFunction: completePlaybooks,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			next := sameHosts(cmd.Flags())(append([]string{"run"}, args...)...)
+			next := sameHostsWords(cmd.Flags())(append([]string{"run"}, args...)...)
 			return showPlan(cmd.Context(), std, docs, opt, playbookName(args), detailed, next)
 		},
 	}
@@ -57,7 +57,7 @@ attention.`,
 }
 
 // showPlan prints what a run would change. next is the command line of that run.
-func showPlan(ctx context.Context, std streams, docs documents, opt options, playbook string, detailed bool, next string) error {
+func showPlan(ctx context.Context, std streams, docs documents, opt options, playbook string, detailed bool, next []string) error {
 	if err := cmp.Or(opt.check(evidence.Formats()...), checkPage(std, opt.output)); err != nil {
 		return err
 	}
@@ -94,14 +94,22 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 	if err := l.outcome(rep); err != nil {
 		return err
 	}
+	heading := std.style(std.out, false).Say("To do this:")
+	if at := previewedTime(rep.Report); at != "" {
+		if opt.out != "" {
+			return usageError{display.Errorf("--out: this plan is a preview of %s, so it cannot be run and was not saved; leave out that time", at)}
+		}
+		heading = std.style(std.out, false).Say("To do this when the window is open:")
+		next = withoutPreview(next, at)
+	}
 	if opt.out != "" {
 		if err := l.savePlan(rep); err != nil {
 			return err
 		}
-		next = engine.Command{Argv: []string{"certbook", "run", opt.out}}.Line()
+		next = []string{"certbook", "run", opt.out}
 	}
 	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) {
-		fmt.Fprintf(std.out, "\n%s\n  %s\n", std.style(std.out, false).Say("To do this:"), next)
+		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, engine.Command{Argv: next}.Line())
 	}
 	if detailed && (rep.HasStep(engine.StatusPlanned) || rep.Attention) {
 		return &exitError{code: 3}

@@ -172,7 +172,7 @@ func (l job) finish(ctx context.Context, rep result) error {
 	printErr := l.printReport(rep, next)
 	style := std.style(std.err, false)
 	fmt.Fprintln(std.err, style.Say("audit log: %s", rep.Log))
-	for _, hint := range []string{l.kubeconfigHint(rep), l.timerHint(rep)} {
+	for _, hint := range []string{l.windowHint(rep), l.kubeconfigHint(rep), l.timerHint(rep)} {
 		if hint != "" {
 			fmt.Fprintln(std.err, hint)
 		}

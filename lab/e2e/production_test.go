@@ -38,11 +38,11 @@ func TestProductionExample(t *testing.T) {
 		exitCode           int
 	}{{"renew", "renew", 0}, {"rotate-ca", "sign_leaves", attention}} {
 		before := serials(t)
-		monday := play(t, run.playbook, "--set", "at=2026-01-05 12:00")
-		require.Equal(t, "ok", monday.Outcome, monday.stderr)
+		postponed := play(t, run.playbook, "--set", "window=[{days: ["+time.Now().AddDate(0, 0, 3).Format("Mon")+"]}]")
+		require.Equal(t, "ok", postponed.Outcome, postponed.stderr)
 		require.Equal(t, before, serials(t), "the window is closed")
 
-		runs := killAt(t, "m2", run.killedIn, run.playbook, "--set", "at=2026-01-09 23:00")
+		runs := killAt(t, "m2", run.killedIn, run.playbook, "--set", "window=[{days: [mon-sun]}]")
 		require.Equal(t, []string{"m2", lab.Nodes[1].Name}, outOfService(t, haproxy))
 		shell(t, lab.Nodes[0], "test -s /var/lib/etcd/before-"+run.playbook+".db")
 

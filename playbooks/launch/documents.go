@@ -145,12 +145,14 @@ func (l *loaded) compile(ctx actions.Context, id string, plan bool) (*engine.Pla
 	if id = cmp.Or(id, history.NewID(now)); !history.IsID(id) {
 		return nil, fmt.Errorf("%w: %q is not an ID from history.NewID", ErrInvalid, id)
 	}
+	ctx.RealRun = !plan
+	ctx.IgnoreWindows = l.ignoresWindows()
 	registry := withPlugins(actions.Registry(ctx), l.plugins)
 	if l.backsOut != nil {
 		l.backsOut.restrict(registry)
 	}
 	compiled, err := engine.Compiler{
-		Registry: registry, Playbook: l.playbook, Overlays: slices.Concat(l.site, l.overlays), Inventory: l.inventory,
+		Registry: registry, Playbook: l.withIgnoreWindow(), Overlays: slices.Concat(l.site, l.overlays), Inventory: l.inventory,
 		Set: l.set, Limit: l.limit, Declared: l.declared, Run: engine.RunInfo{ID: id, Operation: l.operation, Started: cmp.Or(l.started, now), Plan: plan},
 		Cache: l.cache.engineCache(),
 	}.Compile()

@@ -15,9 +15,16 @@ type maintenanceWindow struct {
 	Zone    string        `yaml:"zone" required:"true" examples:"[Europe/Berlin, Asia/Seoul, UTC]" doc:"the time zone of all days and times"`
 	Open    []weeklyHours `yaml:"open" examples:"[[{days: [fri], from: '22:00', to: '04:00'}]]" doc:"when hosts may be changed; by default always, except in freezes"`
 	Freezes []freezeDates `yaml:"freezes" examples:"[[{from: '2026-12-15', to: '2027-01-06'}]]" doc:"when nothing is changed, even in those hours"`
-	At      string        `yaml:"at" examples:"['2026-01-09 23:00']" doc:"to try the window: judge this time in its zone; by default the present time"`
+	At      string        `yaml:"at" examples:"['2026-01-09 23:00']" doc:"for plans only: preview this time in the zone instead of the present time. A run refuses it"`
 
-	now func() time.Time // the controller's clock
+	controller Controller
+}
+
+// Controller is what the action must know about the command that runs it.
+type Controller struct {
+	Now     func() time.Time // may be nil
+	RealRun bool             // Hosts will be changed, unlike in a plan.
+	Ignore  bool             // The operator has asked to go ahead even if the window is closed.
 }
 
 // state is what the step has found.
@@ -26,15 +33,17 @@ type state struct {
 	Opens string `expr:"opens" json:"opens,omitempty" doc:"when it opens next, RFC 3339 with the offset of its zone; empty if it is open"`
 
 	TooLate bool `expr:"too_late" json:"too_late,omitempty" doc:"whether a certificate of Kubernetes on this host expires before then"`
+
+	Preview string `expr:"preview" json:"preview,omitempty" doc:"the time in at, if a plan has judged that instead of the present time"`
 }
 
-// Spec describes the action maintenance-window. now is the controller's clock, and may be nil.
-func Spec(now func() time.Time) engine.Spec {
-	if now == nil {
-		now = time.Now
+// Spec describes the action maintenance-window.
+func Spec(controller Controller) engine.Spec {
+	if controller.Now == nil {
+		controller.Now = time.Now
 	}
 	return engine.Spec{
-		New:       func(engine.Workspace) engine.Action { return &maintenanceWindow{now: now} },
+		New:       func(engine.Workspace) engine.Action { return &maintenanceWindow{controller: controller} },
 		Postpones: true,
 		Outputs:   state{},
 		Logged:    true,
@@ -60,7 +69,10 @@ the repeated hour counts twice. The controller's clock decides, and it needs no
 zone files.
 
 The window only decides whether changes begin. A host that is being changed is
-finished, also by a resumed run, even if the window has closed.`,
+finished, also by a resumed run, even if the window has closed.
+
+If a change cannot wait, add --set ignore_window=true to the command. That passes
+every step of this action, with a warning. No document has to declare the variable.`,
 		Example: `- id: window
   action: maintenance-window
   with:
@@ -84,11 +96,15 @@ func (a *maintenanceWindow) Validate() error {
 func (a *maintenanceWindow) parse() (calendar, time.Time, error) {
 	c, err := parseCalendar(a.Zone, a.Open, a.Freezes)
 	if err != nil || a.At == "" {
-		return c, a.now(), err
+		return c, a.controller.Now(), err
 	}
 	at, err := time.ParseInLocation(dateTimeLayout, a.At, c.zone)
 	if err != nil {
 		return c, at, fmt.Errorf("at: want a date and a time such as 2026-01-09 23:00, not %q", a.At)
+	}
+	if a.controller.RealRun {
+		return c, at, display.Errorf("at: only a plan can preview another time (%s); leave it out, "+
+			"and if the change cannot wait for the window, add --set ignore_window=true", a.At)
 	}
 	return c, at, nil
 }
@@ -108,20 +124,25 @@ func (a *maintenanceWindow) Check(ctx context.Context, p engine.Probe) (engine.R
 	}
 	opens := c.nextOpening(now)
 	if opens.Equal(now) {
-		res.Outputs = state{Open: true}
+		res.Outputs = state{Open: true, Preview: a.At}
+		return res, nil
+	}
+	if a.controller.Ignore {
+		res.Warnings = append(res.Warnings, display.Message("the maintenance window is closed, but ignore_window lets this run go ahead"))
+		res.Outputs = state{Opens: opens.Format(time.RFC3339), Preview: a.At}
 		return res, nil
 	}
 	res.Postponed = whyClosed(c, now, opens.Format(openingLayout))
 
 	// The step reads the certificates itself, so that it needs no other step of the playbook.
-	read, err := certs.CheckExpirySpec(a.now).New(engine.Workspace{}).Check(ctx, p)
+	read, err := certs.CheckExpirySpec(a.controller.Now).New(engine.Workspace{}).Check(ctx, p)
 	if err != nil {
 		res.Warnings = append(res.Warnings, display.Message("cannot check whether a certificate expires before the window opens: %v", err))
 	}
 	if expiry, ok := read.Outputs.(certs.Expiry); ok {
 		res.Findings = expiringBefore(expiry, opens)
 	}
-	res.Outputs = state{Opens: opens.Format(time.RFC3339), TooLate: len(res.Findings) > 0}
+	res.Outputs = state{Opens: opens.Format(time.RFC3339), TooLate: len(res.Findings) > 0, Preview: a.At}
 	return res, nil
 }
 

@@ -18,7 +18,7 @@ func newWindow(t *testing.T, arguments string, now time.Time) *maintenanceWindow
 	t.Helper()
 	var d schema.Decoder
 	top, _ := schema.Parse(&schema.Source{Name: "with", Data: []byte("{" + arguments + "}")}, &d.Diagnostics)
-	a := &maintenanceWindow{now: func() time.Time { return now }}
+	a := &maintenanceWindow{controller: Controller{Now: func() time.Time { return now }}}
 	d.Decode(top, a)
 	require.NoError(t, d.Err())
 	return a

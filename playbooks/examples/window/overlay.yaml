@@ -9,14 +9,12 @@ description: change masters only in a maintenance window, and not in a change fr
 
 vars:
   at: ""
-  ignore_window: false
 
 insert:
   - at: before_run
     steps:
       - id: window
         action: maintenance-window
-        when: not vars.ignore_window
         with:
           zone: Europe/Berlin
           open:
