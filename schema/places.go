@@ -43,7 +43,7 @@ func PlaceNames() []string {
 type Place struct {
 	Name   string    `yaml:"place" required:"true" enum:"before_run|before_host|after_host|always_after_host|after_run" doc:"which place this is"`
 	When   *Text     `yaml:"when" examples:"[vars.restart != 'none']" doc:"an expression; if it is false, the steps at this place are skipped"`
-	Ignore []Text    `yaml:"ignore" examples:"[[root_kubeconfig]]" doc:"with before_host: steps whose changes alone are no reason to run the steps at the places"`
+	Ignore []Text    `yaml:"ignore" examples:"[[root_kubeconfig]]" doc:"with before_host: the ids of minor steps. If only these would change a host, the steps at places do not run for it, so that it is not drained"`
 	With   Arguments `yaml:"with" examples:"[{stage: trust}]" doc:"with before_run and before_host: the values of node, kubeadm, stage, down and emergency in change"`
 
 	Pos Pos

@@ -116,7 +116,8 @@ func table() []row {
 		}},
 		{
 			"A check has passed.",
-			"It runs again, and stops the run if it fails now. Expressions still see its first result.",
+			"It runs again, and stops the run if it fails now. " +
+				"Later steps that read its result get that of the earlier attempt, so they decide as they did then.",
 			[]example{{"a check", halfway(step("it", check, ended(resume.OK, 10))), nil, resume.Recheck}},
 		},
 		{"A change has failed, was cut off or was rolled back.", "It looks at the host, and does what is left.", []example{
@@ -131,7 +132,8 @@ func table() []row {
 		}},
 		{
 			"A command has finished, and a rollback could not undo it.",
-			"It does not run again, unless it uses the result of a step that was rolled back.",
+			"Its effect is still there, so it does not run again. " +
+				"But if it reads the result of a step that was rolled back, it runs again with that step's new result.",
 			[]example{
 				{"it reads nothing", thenMore(revertedInput, step("it", command, changed(10))), nil, resume.Skip},
 				{"it reads that step", thenMore(revertedInput, step("it", reading("input", command), changed(10))), nil, resume.Rerun},
@@ -161,8 +163,9 @@ func table() []row {
 			{"something else", halfway(step("it", change, changed(10, file))), cleanUp(node), resume.Skip},
 		}},
 		{
-			"A maintenance window or `postpone` has let the host pass.",
-			"The host is finished, even if the window has closed since.",
+			"A maintenance window was open, so the run went on to change the host.",
+			"The host is finished, even if the window has closed since. " +
+				"The same holds for the action [`postpone`](actions.md#postpone), which leaves a host to a later run.",
 			// The step runs only to warn. The engine ignores its postponement because of PlayDecision.HasChanges.
 			[]example{{"a window", halfway(step("it", window, ended(resume.OK, 10))), nil, resume.Run}},
 		},
