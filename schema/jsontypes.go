@@ -199,7 +199,9 @@ func (g *generator) field(owner reflect.Type, f Field) *jsonSchema {
 	if f.Min != "" || f.Max != "" {
 		s.Minimum, s.Maximum = json.Number(f.Min), json.Number(f.Max)
 	}
-	narrow(owner, f, s)
+	if !g.args {
+		narrow(owner, f, s)
+	}
 	if s.Ref != "" { // draft-07 ignores keywords next to $ref
 		s = &jsonSchema{AllOf: []*jsonSchema{s}}
 	}
@@ -229,7 +231,8 @@ func (g *generator) argument(f Field, s *jsonSchema) *jsonSchema {
 	return &jsonSchema{AnyOf: any}
 }
 
-// narrow adds the rules that the parser checks beyond types, enums and limits.
+// narrow adds the rules that the parser checks for the keys of a document, beyond types, enums and limits.
+// They do not hold for an action's argument of the same name.
 func narrow(owner reflect.Type, f Field, s *jsonSchema) {
 	switch {
 	case f.Name == "version":
