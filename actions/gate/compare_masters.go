@@ -45,7 +45,7 @@ type master struct {
 
 // comparison is what compareMasters concludes.
 type comparison struct {
-	Quorum     bool     `expr:"have_quorum" doc:"whether a renewed member of etcd finds a quorum: its certificates have expired on at most one master, or are known to be valid on most" json:"have_quorum"`
+	Quorum     bool     `expr:"have_quorum" doc:"whether a renewed member of etcd finds a quorum: its certificates have expired on at most one master, or are known to be valid on most; and damaged ones do not keep too many other members down" json:"have_quorum"`
 	SameCAs    bool     `expr:"have_same_cas" doc:"whether all checked masters have the same CAs, and no other master may disagree about one that was replaced" json:"have_same_cas"`
 	Down       bool     `expr:"are_down" doc:"whether no majority of etcd or no API server is known to have valid certificates, or some have expired and no API server answers, or so many members of etcd are down that one repaired member would find no quorum" json:"are_down"`
 	Due        bool     `expr:"need_certificates" doc:"whether any master gets new certificates" json:"need_certificates"`
@@ -107,8 +107,9 @@ func (a *compareMasters) Check(context.Context, engine.Probe) (engine.Result, er
 		out.CannotWait = out.CannotWait || m.CannotWait
 	}
 	apiIsDown := api.Valid == 0 || api.Expired > 0 && !apiAnswers
-	out.Down = apiIsDown || !etcd.HasMajority() || pki.OneRepairIsNotEnough(etcdDown, etcd.Total())
-	out.Quorum = !pki.QuorumLost(etcd)
+	tooManyAreDown := pki.OneRepairIsNotEnough(etcdDown, etcd.Total())
+	out.Down = apiIsDown || !etcd.HasMajority() || tooManyAreDown
+	out.Quorum = !pki.QuorumLost(etcd) && !tooManyAreDown
 	return engine.Result{Outputs: out}, nil
 }
 
