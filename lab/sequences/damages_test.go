@@ -29,6 +29,9 @@ var damages = []struct{ name, commands string }{
 	{"API servers, scheduler", "forge m3 pki/apiserver.crt; cut m2 pki/apiserver-etcd-client.crt; lose m1 scheduler.conf"},
 	{"two CAs, kubeconfig", "cut m1 pki/ca.crt; forge m3 pki/ca.crt; lose m2 admin.conf"},
 	{"two keyless peers", "lose m2,m3 pki/etcd/ca.key; cut m2,m3 pki/etcd/peer.crt"},
+	{"etcd CA everywhere, later peer", "lose m1,m2,m3 pki/etcd/ca.crt; lose m3 pki/etcd/peer.crt"},
+	{"rotation, keyless client", "run rotate-ca cas=[ca]; lose m2 pki/ca.key; cut m2 pki/apiserver-kubelet-client.crt"},
+	{"rotation, keyless peer", "run rotate-ca cas=[etcd-ca]; lose m2 pki/etcd/ca.key; cut m2 pki/etcd/peer.crt"},
 }
 
 func TestSeveralDamages(t *testing.T) {
@@ -109,6 +112,33 @@ func TestLostPeerCertificate(t *testing.T) {
 	require.Zero(t, repair.exit, repair.errors)
 	require.Contains(t, repair.output, "etcd-peer")
 	require.Empty(t, c.judge.Refusals())
+}
+
+// No single repaired member of etcd would find a quorum, so a renewal must not begin and then wait for one.
+func TestAllPeerCertificatesLost(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.do("lose m1,m2,m3 pki/etcd/peer.crt")
+	c.do("run renew")
+	run := c.last()
+	require.Equal(t, 1, run.exit, run.errors)
+	require.False(t, run.op.Changed())
+	require.Contains(t, run.errors, "quorum: etcd has no quorum")
+	require.Regexp(t, `^run recover `, firstAdvice(run.errors))
+}
+
+// A site may keep a CA's key off a master on purpose, so it must be told before and after the key is copied there.
+func TestCopiedKeyIsAnnounced(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.do("lose m2 pki/front-proxy-ca.key")
+	c.do("cut m2 pki/front-proxy-client.crt")
+	const key = "/etc/kubernetes/pki/front-proxy-ca.key"
+	plan := c.ask("plan", "restore-ca", "-i", c.box.Inventory())
+	require.Contains(t, plan.output, "m2: this master has no private key of CA front-proxy-ca, and gets "+key+" from m1")
+	run := c.ask("run", "restore-ca", "-i", c.box.Inventory(), "--set", "restart=none", "--set", "verify_served=false", "--limit", "m2", "--yes")
+	require.Zero(t, run.exit, run.errors)
+	require.Contains(t, run.errors, "this master had no private key of CA front-proxy-ca, and got "+key+" from m1")
 }
 
 // A run is not advised to be resumed once more if only a person can remove the cause.

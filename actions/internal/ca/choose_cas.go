@@ -21,6 +21,8 @@ type chooseCAs struct {
 	Adopt    []string        `yaml:"adopt" examples:"[[m3]]" doc:"masters that may be changed although most of their keys are those of another cluster"`
 	Extend   bool            `yaml:"extend" doc:"have CAs signed again that have less than nine tenths of validity left, or no subject key identifier"`
 	Validity schema.Duration `yaml:"validity" default:"3650d" doc:"how long a certificate is valid if it is signed again; with 0, none is"`
+
+	Excluded []string `yaml:"excluded" default:"${map(filter(values(hosts), .excluded), .name)}" doc:"hosts that --limit excludes; a CA that is damaged everywhere is restored on another one"`
 }
 
 // ChooseCAsSpec describes the action choose-cas.
@@ -34,7 +36,8 @@ from, all hosts must agree on the key, and the certificate that ends last is tak
 if none is left, a copy; if there is no copy, a new one is signed for the issuer
 that the certificates of this key name.
 
-During a rotation, it only restores a public file that is lost, with both keys.
+During a rotation, it only restores a public file that is lost, with both keys, or
+the private key that a master needs to replace a damaged certificate.
 
 It fails if a key is lost, or if a CA must be signed again but is signed by another
 CA or has its key elsewhere. It changes nothing.`,
@@ -86,6 +89,7 @@ func (a *chooseCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		From:     a.From,
 		Minority: a.Minority,
 		Adopt:    a.Adopt,
+		Excluded: a.Excluded,
 		Extend:   a.Extend,
 		Validity: a.Validity.Std(),
 	}

@@ -23,6 +23,7 @@ type installCAs struct {
 	Master bool           `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a master; no other host gets a private key"`
 
 	written   []string
+	newKeys   []string // the warnings about private keys that this step has brought to the host
 	replaced  issue.Files
 	workspace engine.Workspace
 }
@@ -45,8 +46,9 @@ that components name; other CAs in these stay.
 A private key passes from the source to a master through the controller's memory
 only, and is checked before it is written. A master that has the right certificate
 and no key gets none, unless a component names that file, or the master has to replace
-a damaged certificate of that CA. Any other host is refused if it seems to belong to
-another cluster. Replaced files are saved for a rollback.
+a damaged certificate of that CA. Plan and run warn if a master gets a key that it did
+not have and that no component names. Any other host is refused if it seems to belong
+to another cluster. Replaced files are saved for a rollback.
 
 If ca.crt has several certificates, kube-controller-manager cannot sign with it. Its
 manifest then gets ca-signer.crt, which has only the CA that signs.`,
@@ -85,8 +87,17 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 		if !ok {
 			continue
 		}
-		if chosen.Bundle != "" { // A rotation is going on, and its next run mends everything but a lost public file.
-			gaps = append(gaps, gap{chosen: chosen, own: own, layout: layout, lacksPublic: own.Public == ""})
+		mustSign := false
+		if a.Master && own.Key == nil && chosen.KeyFile != "" {
+			found, err := examine(ctx, p, layout)
+			if err != nil {
+				return nil, err
+			}
+			mustSign = pki.LacksKeyForRepair(layout, found, chosen.Name)
+		}
+		if chosen.Bundle != "" { // A rotation is going on, and its next run mends everything else.
+			lacksKey := mustSign && chosen.Is(own.Public)
+			gaps = append(gaps, gap{chosen: chosen, own: own, layout: layout, lacksPublic: own.Public == "", lacksKey: lacksKey})
 			continue
 		}
 		if !a.Master && !own.belongsTo(chosen) {
@@ -94,13 +105,7 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 				"remove this host from the inventory if it belongs to another cluster, or let it join again", chosen.Name, chosen.From, own.File)
 		}
 		has := pki.HostCA{Master: a.Master, Public: own.Public, KeyFile: own.KeyFile, KeyID: pki.KeyID(own.Key), NeedsKey: own.NeedsKey}
-		if a.Master && own.Key == nil && chosen.KeyFile != "" {
-			found, err := examine(ctx, p, layout)
-			if err != nil {
-				return nil, err
-			}
-			has.MustSign = pki.LacksKeyForRepair(layout, found, chosen.Name)
-		}
+		has.MustSign = mustSign
 		gaps = append(gaps, gap{
 			chosen:         chosen,
 			own:            own,
@@ -133,7 +138,12 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 			}
 		}
 		res.Changes = append(res.Changes, g.changes(a.Host)...)
+		if g.spreadsKey() {
+			res.Warnings = append(res.Warnings, display.Message("this master has no private key of CA %s, and gets %s from %s; "+
+				"if you keep that key off this master on purpose, leave %[1]s out of cas", g.chosen.Name, g.own.KeyFile, g.chosen.From))
+		}
 	}
+	res.Warnings = append(res.Warnings, a.newKeys...)
 	for _, file := range a.written {
 		done := engine.Change{Subject: file, Path: file, To: "written"}
 		if i := slices.IndexFunc(gaps, func(g gap) bool { return g.own.File == file }); i >= 0 {
@@ -145,6 +155,10 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 	return res, err
 }
 
+// spreadsKey reports whether the host gets a private key that it may have been meant not to have: the file is not
+// there, and no component names it.
+func (g gap) spreadsKey() bool { return g.lacksKey && !g.own.NeedsKey }
+
 // changes describes the gap of a host for a plan.
 func (g gap) changes(host string) (list []engine.Change) {
 	to := "as on " + g.chosen.From
@@ -153,7 +167,7 @@ func (g gap) changes(host string) (list []engine.Change) {
 		date, _, _ := strings.Cut(g.chosen.Until, "T")
 		to = "valid until " + date
 		why = display.Message("the CA is signed again, until %s", date)
-	} else if g.chosen.Bundle != "" {
+	} else if g.chosen.Bundle != "" && g.lacksPublic {
 		to = "restored with both keys of the rotation"
 	} else if g.chosen.From == host {
 		to = "restored"
@@ -226,6 +240,10 @@ func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
 		}
 		if err := a.write(ctx, h, g, g.own.KeyFile, key); err != nil {
 			return err
+		}
+		if g.spreadsKey() {
+			a.newKeys = append(a.newKeys, display.Message("this master had no private key of CA %s, and got %s from %s; "+
+				"if you keep that key off this master on purpose, remove the file after the repair", g.chosen.Name, g.own.KeyFile, g.chosen.From))
 		}
 	}
 	if g.lacksPublic {

@@ -14,6 +14,7 @@ type ChoiceRequest struct {
 	From     string        // The host whose files are right, or "" to have the hosts agree.
 	Minority bool          // Accept From even if more hosts use another key.
 	Adopt    []string      // Masters that may be changed although they look like those of another cluster.
+	Excluded []string      // Hosts that the run reads, but does not change.
 	Extend   bool          // Sign CAs again that have less than nine tenths of Validity left.
 	Validity time.Duration // How long a certificate that is signed again is valid. With 0, none is signed.
 }
@@ -138,6 +139,9 @@ func (req ChoiceRequest) choose(owners HostCAs, now time.Time) (ChosenCA, error)
 		return chosen, nil
 	}
 	if slices.ContainsFunc(owners, func(h HostCA) bool { return h.trusted().Stage() != "" }) {
+		if chosen, ok := chooseKeyDuringRotation(owners); ok && !req.Extend {
+			return chosen, nil
+		}
 		return ChosenCA{}, display.Errorf("a rotation of %s has begun; "+
 			"finish it, or leave it out of cas; 'certbook check' shows the next command", name)
 	}
@@ -225,7 +229,12 @@ func (req ChoiceRequest) source(owners HostCAs) (HostCA, error) {
 		return HostCA{}, display.Errorf("%s, and nothing on this host can replace it; "+
 			"restore it from a backup of your own, or add a master that has it to the inventory", owners[0].damage())
 	}
-	source := ChooseSource(usable, func(h HostCA) Candidate {
+	// If the source has to restore its own files first, it must be a host that the run may change.
+	candidates := usable.where(func(h HostCA) bool { return !slices.Contains(req.Excluded, h.Host) })
+	if len(candidates) == 0 || slices.ContainsFunc(owners, HostCA.Intact) {
+		candidates = usable
+	}
+	source := ChooseSource(candidates, func(h HostCA) Candidate {
 		return Candidate{KeyID: h.identity(), Damaged: !h.Intact(), NotAfter: h.notAfter(), HasPrivateKey: h.KeyID != ""}
 	})
 	others := usable.where(func(h HostCA) bool { return h.identity() != source.identity() })

@@ -43,6 +43,29 @@ func chooseDuringRotation(owners HostCAs) (chosen ChosenCA, ok bool) {
 	}, true
 }
 
+// chooseKeyDuringRotation returns the private key for a master that has to replace a damaged certificate during a
+// rotation. That is the key with which its own public file begins, so its stage does not change. ok is false if no
+// master needs a key, or if no other one signs with it.
+func chooseKeyDuringRotation(owners HostCAs) (chosen ChosenCA, ok bool) {
+	for _, keyless := range owners.where(func(h HostCA) bool { return h.MustSign }) {
+		signers := owners.where(func(h HostCA) bool { return h.KeyID != "" && h.Intact() && h.Public == keyless.Public })
+		if len(signers) == 0 {
+			continue
+		}
+		source := signers[0]
+		return ChosenCA{
+			Name:    source.Name,
+			From:    source.Host,
+			File:    source.File,
+			KeyFile: source.KeyFile,
+			KeyID:   source.KeyID,
+			Public:  source.Public,
+			Bundle:  source.Bundle,
+		}, true
+	}
+	return ChosenCA{}, false
+}
+
 // rebuildBundle returns a bundle with both keys of a rotation from what the masters have saved. It returns
 // nil if they do not have both, or if one of the keys may have been dropped already.
 func rebuildBundle(owners HostCAs) Bundle {

@@ -88,7 +88,16 @@ func (c cluster) compare(all map[string]Verdict) {
 			if _, known := right[a.Name]; !known {
 				right[a.Name] = c.source(a.Name).authority(a.Name)
 			}
-			switch rotating := c.rotating(a.Name); {
+			rotating := c.rotating(a.Name)
+			mayGetKey := !a.Pending && (rotating || a.is(right[a.Name]))
+			switch {
+			case mayGetKey && a.MustSign && len(c.signers(a)) > 0:
+				what := display.Message("the private key of %s is missing, so this master cannot replace its damaged certificates; it can get the key from %s",
+					a.Path, display.Names(c.signers(a), mostNames))
+				mismatches = append(mismatches, mismatch{h.Name, a.Name, what})
+				v := all[h.Name]
+				v.GetsKeys = append(v.GetsKeys, a.Name)
+				all[h.Name] = v
 			case rotating && a.Damage != "":
 				v := all[h.Name]
 				v.add(a.Damage, mendDuringRotation(a))
@@ -96,20 +105,11 @@ func (c cluster) compare(all map[string]Verdict) {
 					v.Mend = cmp.Or(v.Mend, mendDuringRotation(a))
 				}
 				all[h.Name] = v
-			case rotating, a.Pending:
-			case a.is(right[a.Name]):
-				if signers := c.signers(a); a.MustSign && len(signers) > 0 {
-					what := display.Message("the private key of %s is missing, so this master cannot replace its damaged certificates; it can get the key from %s",
-						a.Path, display.Names(signers, mostNames))
-					mismatches = append(mismatches, mismatch{h.Name, a.Name, what})
-					v := all[h.Name]
-					v.GetsKeys = append(v.GetsKeys, a.Name)
-					all[h.Name] = v
-				}
+			case rotating, a.Pending, a.is(right[a.Name]):
 			default:
 				differs := display.Message("%s differs from that of %s", a.Path, display.Names(c.with(right[a.Name]), mostNames))
 				mismatches = append(mismatches, mismatch{h.Name, a.Name, cmp.Or(a.Damage, differs)})
-				restartsEtcd := a.Name == pki.EtcdCA && right[a.Name].Key != ""
+				restartsEtcd := a.Name == pki.EtcdCA
 				v := all[h.Name]
 				v.NeedsOthers = v.NeedsOthers || a.Damage == "" || restartsEtcd
 				all[h.Name] = v
