@@ -50,6 +50,10 @@ func TestCAsOfOldClusters(t *testing.T) {
 	extends := func(t *testing.T, s caSite) {
 		t.Helper()
 		m1 := s.trees["m1"]
+		if len(m1.Certificate(t, "apiserver").AuthorityKeyId) == 0 {
+			said := s.goes(t, attentionCode, "extend-ca")
+			require.Regexp(t, "x509_strict', refuse the certificates of ca, etcd-ca, front-proxy-ca .* certbook run --set force=true", said)
+		}
 		s.mends(t, "extend-ca")
 		roots := x509.NewCertPool()
 		roots.AddCert(m1.Certificate(t, "ca"))

@@ -116,6 +116,7 @@ func (j *Job) diagnose(ctx context.Context, r *Result) (d diagnosis) {
 		isNews := first.HasCommand() && !isOwnResume && !j.repeats(first)
 		blocksRuns := first.Runs(advice.Restore, advice.Recover) || first.Limit != ""
 		if isNews && (needsFirstStep || blocksRuns) {
+			first = j.wayBack(r.Report).turn(first)
 			d.next = []advice.Advice{first.After(cmp.Or(first.Text, display.Message("first")))}
 			return d
 		}

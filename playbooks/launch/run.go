@@ -179,6 +179,7 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 		next = new(j.diagnose(ctx, r))
 	}
 	next.correct(rep)
+	j.wayBack(rep).turnFindings(rep)
 	rep.CompleteAdvice(j.Scope())
 	r.diagnosis = *next
 	r.Next = next.lines(j.Scope())

@@ -108,6 +108,11 @@ func (p Pair) leafCertificates() (list []*x509.Certificate) {
 	return list
 }
 
+// HasLeafWithoutAuthorityKeyID reports whether one of the pair's leaves does not name the key identifier of its CA.
+func (p Pair) HasLeafWithoutAuthorityKeyID() bool {
+	return slices.ContainsFunc(p.leaves, func(f kube.Found) bool { return f.Renewable && len(f.Leaf().AuthorityKeyId) == 0 })
+}
+
 // hasLeafOf reports whether a CA has signed one of the pair's leaves.
 func (p Pair) hasLeafOf(ca *x509.Certificate) bool {
 	if ca == nil {

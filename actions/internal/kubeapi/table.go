@@ -29,6 +29,20 @@ func (c Client) DistinctValues(ctx context.Context, objects Selection, key strin
 	return c.table(ctx, objects, "go-template="+template, 3)
 }
 
+// AnnotatedWithoutKey returns, as NAMESPACE/NAME, the ConfigMaps or Secrets that have an annotation and no value for a
+// key. No value leaves the host.
+func (c Client) AnnotatedWithoutKey(ctx context.Context, objects Selection, annotation, key string) (names []string, err error) {
+	template := `{{range .items}}{{if .metadata.annotations}}{{if index .metadata.annotations "` + annotation + `"}}` +
+		`{{$has := false}}{{if .data}}{{if index .data "` + key + `"}}{{$has = true}}{{end}}{{end}}` +
+		`{{if not $has}}{{.metadata.namespace}}/{{.metadata.name}}{{"\t\n"}}{{end}}` +
+		`{{end}}{{end}}{{end}}`
+	rows, err := c.table(ctx, objects, "go-template="+template, 1)
+	for _, row := range rows {
+		names = append(names, row[0])
+	}
+	return names, err
+}
+
 // table lists objects in a format that puts a tab after each column, and a line break after each row. A row
 // thus ends with both, and a value such as a certificate may have line breaks of its own.
 func (c Client) table(ctx context.Context, objects Selection, format string, columns int) ([][]string, error) {

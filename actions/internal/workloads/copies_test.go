@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -72,14 +71,31 @@ func (m *masterWithCopies) calico() apitest.Object {
 	return m.api.Get(kubeapi.KindSecret, "kube-system", "calico")
 }
 
-// putPod gives the cluster one pod of 2025 that mounts the Secret. workload is its owner's row in the list of workloads.
-func (m *masterWithCopies) putPod(workload string) {
-	m.pods.answers[".secret.secretName"] = []string{"kube-system|node-1|other calico|$kube-system|node-2||calico$"}
-	pod := "kube-system|%s|DaemonSet|%s|||2025-01-01T00:00:00Z||2025-01-01T00:00:00Z|a$"
-	m.pods.answers[".metadata.ownerReferences"] = []string{fmt.Sprintf(pod+pod, "node-1", "node", "node-2", "other")}
-	m.pods.answers["get daemonsets"] = []string{workload + "$kube-system|DaemonSet|other||$"}
+// rowOf returns one row of a table that fakeCluster answers with.
+func rowOf(columns ...string) string { return strings.Join(columns, "|") + "$" }
+
+// putPods gives the cluster two DaemonSets with one pod each. The pod node-1 mounts the Secret calico, and its
+// DaemonSet has the given update strategy. The pod node-2 only mounts a ConfigMap of the same name.
+func (m *masterWithCopies) putPods(strategy, created string) {
+	const namespace, none = "kube-system", ""
+	mounts := func(pod, secrets, configMaps string) string { return rowOf(namespace, pod, secrets, configMaps) }
+	pod := func(name, owner string) string {
+		const templateHash, deleted, tokenMount, node = none, none, none, "a"
+		started := created
+		return rowOf(namespace, name, "DaemonSet", owner, templateHash, deleted, started, tokenMount, created, node)
+	}
+	daemonSet := func(name, strategy string) string {
+		const paused = none
+		return rowOf(namespace, "DaemonSet", name, strategy, paused)
+	}
+	m.pods.answers[".secret.secretName"] = []string{mounts("node-1", "other calico", none) + mounts("node-2", none, "calico")}
+	m.pods.answers[".metadata.ownerReferences"] = []string{pod("node-1", "node") + pod("node-2", "other")}
+	m.pods.answers["get daemonsets"] = []string{daemonSet("node", strategy) + daemonSet("other", "RollingUpdate")}
 	m.pods.answers["get poddisruptionbudgets"] = []string{`{"items": []}`}
 }
+
+// longAgo is before all updates of copies.
+const longAgo = "2025-01-01T00:00:00Z"
 
 func (m *masterWithCopies) rotationTo(target, other nodetest.Pair) []pki.Rotation {
 	return []pki.Rotation{{Name: pki.EtcdCA, From: "m1", Key: clustertest.PKI + "etcd/ca.key", Target: string(target.CertPEM()), Other: string(other.CertPEM())}}
@@ -137,6 +153,7 @@ func TestCopiesStopTheStageThatBreaksThem(t *testing.T) {
 		m.api.Put(apitest.Object{Kind: kubeapi.KindConfigMap, Namespace: namespace, Name: name, Data: m.calico().Data})
 	}
 	m.putSecret("kubeadm-certs", m.calico().Data)
+	m.Put(clustertest.PKI+"etcd/ca.crt", m.old.CertPEM()) // The rotation has not begun.
 	rotations := m.rotationTo(m.fresh, m.old)
 	find := func(a findCopies) ([]engine.Finding, error) {
 		a.Rotations = rotations
@@ -159,7 +176,7 @@ func TestCopiesStopTheStageThatBreaksThem(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, findings)
 
-	m.putPod("kube-system|DaemonSet|node|OnDelete|")
+	m.putPods("OnDelete", longAgo)
 	_, err = find(findCopies{Stages: untilSign, Ahead: true, Update: namesCalico})
 	require.Regexp(t, "^DaemonSet kube-system/node cannot be rolled.*cannot be rolled: kube-system/node-1; .*stage=trust ", err.Error())
 
@@ -169,7 +186,7 @@ func TestCopiesStopTheStageThatBreaksThem(t *testing.T) {
 	require.Empty(t, planned(t, gate, m))
 	gate.Stage = pki.StageSign
 	_, err = gate.Check(t.Context(), m)
-	require.Regexp(t, "^the stage drop would break .*stage=sign,", err.Error())
+	require.Regexp(t, "^the stage drop would break .*cannot update .*stage=sign ", err.Error())
 	findings, err = find(findCopies{Stages: stageOrder, Ahead: true, Update: namesCalico})
 	require.ErrorContains(t, err, "cannot update Secret kube-system/calico, because it does not have the private key")
 	require.Contains(t, findings[0].Cure, "Certbook cannot update it")
@@ -185,7 +202,7 @@ func TestPodsFromBeforeAnUpdateAreRolled(t *testing.T) {
 	m := newMasterWithCopies(t)
 	a := &updateCopies{Rotations: m.rotationTo(m.fresh, m.old), Stage: pki.StageTrust, Stages: untilSign, Update: namesCalico, Roll: true}
 	a.Wait = schema.Duration(time.Minute)
-	m.putPod("kube-system|DaemonSet|node||")
+	m.putPods("RollingUpdate", longAgo)
 	require.Equal(t, []string{"Secret kube-system/calico", "DaemonSet kube-system/node"}, planned(t, a, m))
 
 	// This run only updates the Secret, so the pod stops the next stage.
@@ -257,31 +274,60 @@ func TestNeedsOfCopies(t *testing.T) {
 		return kubeapi.Block{Text: 9, PublicKey: c.RawSubjectPublicKeyInfo}
 	}
 	type blocks = []kubeapi.Block
+	type wanted struct{ due, breaksAt, obstacle string }
+	var (
+		addNewCA    = wanted{due: pki.StageTrust, breaksAt: pki.StageSign}
+		removeOldCA = wanted{due: pki.StageDrop}
+		signAgain   = wanted{due: pki.StageSign, breaksAt: pki.StageDrop}
+	)
+	cannot := func(w wanted, obstacle string) []wanted {
+		w.obstacle = obstacle
+		return []wanted{w}
+	}
 	for name, test := range map[string]struct {
 		blocks blocks
-		want   string // For each need, this has when it is due, when it breaks, and its obstacle.
+		want   []wanted
 	}{
-		"the old CA":     {blocks{cert(1, old.Cert)}, "trust>sign;drop>;"},
-		"in kubeconfigs": {blocks{{Cert: old.Cert, ForServer: true}}, "trust>drop;drop>;"},
-		"both":           {blocks{cert(1, fresh.Cert), cert(1, old.Cert)}, "drop>;"},
-		"both, apart":    {blocks{cert(1, fresh.Cert), cert(2, old.Cert)}, "trust>sign;drop>;"},
-		"a chain":        {blocks{cert(1, fresh.Cert), cert(2, sign(fresh, same)), cert(2, old.Cert)}, "drop>;"},
-		"cross-signed":   {blocks{cert(1, kubetest.Sign(t, fresh.Cert, &signer, fresh.Key).Cert), cert(1, old.Cert)}, "trust>sign;drop>;"},
-		"strangers":      {blocks{cert(1, c.Etcd.Cert), cert(1, sign(c.NewCA("kubernetes"), same))}, ""},
-		"expired":        {blocks{cert(1, sign(old, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Hour) }))}, ""},
-		"a pair":         {blocks{cert(1, leaf), cert(2, leaf), key(leaf)}, "sign>drop;sign>drop;"},
-		"another key":    {blocks{cert(1, leaf), key(server)}, "sign>dropit does not have the private key of that certificate;"},
-		"a shared key":   {blocks{cert(1, leaf), cert(2, &twin), key(leaf)}, "sign>dropanother certificate in it has the same key;"},
-		"a server":       {blocks{cert(1, server), key(server)}, "sign>dropthat certificate is a server's, whose clients may not know the new CA;"},
+		"the old CA": {blocks{cert(1, old.Cert)}, []wanted{addNewCA, removeOldCA}},
+		"in kubeconfigs": {
+			blocks{{Cert: old.Cert, ForServer: true}},
+			[]wanted{{due: pki.StageTrust, breaksAt: pki.StageDrop}, removeOldCA},
+		},
+		"both":        {blocks{cert(1, fresh.Cert), cert(1, old.Cert)}, []wanted{removeOldCA}},
+		"both, apart": {blocks{cert(1, fresh.Cert), cert(2, old.Cert)}, []wanted{addNewCA, removeOldCA}},
+		"a chain":     {blocks{cert(1, fresh.Cert), cert(2, sign(fresh, same)), cert(2, old.Cert)}, []wanted{removeOldCA}},
+		"cross-signed": {
+			blocks{cert(1, kubetest.Sign(t, fresh.Cert, &signer, fresh.Key).Cert), cert(1, old.Cert)},
+			[]wanted{addNewCA, removeOldCA},
+		},
+		"strangers": {blocks{cert(1, c.Etcd.Cert), cert(1, sign(c.NewCA("kubernetes"), same))}, nil},
+		"expired":   {blocks{cert(1, sign(old, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Hour) }))}, nil},
+		"a pair":    {blocks{cert(1, leaf), cert(2, leaf), key(leaf)}, []wanted{signAgain, signAgain}},
+		"another key": {
+			blocks{cert(1, leaf), key(server)},
+			cannot(signAgain, "it does not have the private key of that certificate"),
+		},
+		"a shared key": {
+			blocks{cert(1, leaf), cert(2, &twin), key(leaf)},
+			cannot(signAgain, "another certificate in it has the same key"),
+		},
+		"a server": {
+			blocks{cert(1, server), key(server)},
+			cannot(signAgain, "that certificate is a server's, whose clients may not know the new CA"),
+		},
 		"a lower CA": {
 			blocks{cert(1, sign(old, func(c *x509.Certificate) { c.IsCA, c.BasicConstraintsValid = true, true }))},
-			"sign>dropthat certificate is a CA;",
+			cannot(signAgain, "that certificate is a CA"),
 		},
-		"the CA's key": {blocks{cert(1, fresh.Cert), cert(1, old.Cert), key(old.Cert)}, "drop>it has the private key of the CA;"},
+		"the CA's key": {
+			blocks{cert(1, fresh.Cert), cert(1, old.Cert), key(old.Cert)},
+			cannot(removeOldCA, "it has the private key of the CA"),
+		},
 	} {
-		got, holder := "", kubeapi.Holder{Blocks: test.blocks}
+		var got []wanted
+		holder := kubeapi.Holder{Blocks: test.blocks}
 		for _, n := range rotated.needsOf(holder, time.Now()) {
-			got += n.due + ">" + n.breaksAt + n.obstacleIn(holder) + ";"
+			got = append(got, wanted{due: n.due, breaksAt: n.breaksAt, obstacle: n.obstacleIn(holder)})
 			require.Equal(t, "it is immutable", n.obstacleIn(kubeapi.Holder{Immutable: true}))
 		}
 		require.Equal(t, test.want, got, name)

@@ -16,22 +16,40 @@ import (
 // This file decides what a copy of a CA, or of a certificate that the CA has signed, needs when that CA
 // changes. It does no I/O.
 
-// needKind says what is wrong with a certificate in a Secret or ConfigMap.
+// needKind says what is wrong with a certificate in a Secret or ConfigMap. The kinds are in the order in which
+// they are met.
 type needKind int
 
 const (
-	lacksTarget   needKind = iota // It is the CA that is to go, and the one that remains is not beside it.
-	signedByOther                 // The CA that is to go has signed it.
-	trustsOther                   // It is the CA that is to go.
-	endsEarlier                   // It is a CA with the end that it had before an extension.
+	lacksTarget       needKind = iota // It is the CA that is to go, and the one that remains is not beside it.
+	signedByOther                     // The CA that is to go has signed it.
+	trustsOther                       // It is the CA that is to go.
+	namesOtherSubject                 // The key of an extended CA has signed it, but under another encoding of the CA's subject.
+	hasOtherSubject                   // It has the key of an extended CA and another subject, so it does not verify what that CA signs.
+	endsEarlier                       // It is a CA with the end that it had before an extension.
 )
 
 // stageOrder lists the stages of a rotation.
 var stageOrder = []string{pki.StageTrust, pki.StageSign, pki.StageDrop}
 
-// notAfter reports whether a stage is the limit or comes before it. "" comes before all stages.
-func notAfter(stage, limit string) bool {
-	return slices.Index(stageOrder, stage) <= slices.Index(stageOrder, limit)
+// comesAfter reports whether a stage is later than another. "" comes before all stages.
+func comesAfter(stage, other string) bool {
+	return slices.Index(stageOrder, stage) > slices.Index(stageOrder, other)
+}
+
+// stageBefore returns the stage before sign or drop.
+func stageBefore(stage string) string { return stageOrder[slices.Index(stageOrder, stage)-1] }
+
+// stageOfProgress names the stage that a host has completed. It has none for a host that has not begun.
+var stageOfProgress = map[pki.Progress]string{
+	pki.TargetTrusted: pki.StageTrust,
+	pki.TargetSigns:   pki.StageSign,
+	pki.OtherDropped:  pki.StageDrop,
+}
+
+// goesBack reports whether a rotation leads from the new key to the old one. It then makes the same three stages.
+func goesBack(r pki.Rotation) bool {
+	return pki.FirstMember(r.Other).Replaces(pki.FirstMember(r.Target).ID)
 }
 
 // need is one thing that must change in a Secret or ConfigMap.
@@ -45,6 +63,22 @@ type need struct {
 	obstacle string // This says why Certbook cannot meet it.
 }
 
+// isAboutLeaf tells a certificate that the CA has signed from a copy of the CA itself.
+func (n need) isAboutLeaf() bool { return n.kind == signedByOther || n.kind == namesOtherSubject }
+
+// isDue reports whether the masters have come so far that the need can be met now.
+func (n need) isDue() bool { return !comesAfter(n.due, n.ca.reached) }
+
+// hasBroken reports whether the masters have already made the stage at which the copy stops working.
+func (n need) hasBroken() bool { return n.breaksAt != "" && !comesAfter(n.breaksAt, n.ca.reached) }
+
+// breaksBy reports whether a copy does not work at a stage unless the need is met. After the drop, a run that
+// catches up on a worker breaks nothing more.
+func (n need) breaksBy(stage string) bool {
+	isDropped := n.ca.other.ID == ""
+	return n.breaksAt != "" && !comesAfter(n.breaksAt, stage) && !isDropped
+}
+
 // changedCA is a CA that a run rotates or extends.
 type changedCA struct {
 	name string
@@ -52,9 +86,12 @@ type changedCA struct {
 
 	rotation      pki.Rotation // It has its target, except in a plan that has yet to make that.
 	target, other pki.Member
+	reached       string // This master has made this stage towards the target. It is "" before the first.
 
 	extension pki.ChosenCA
-	extended  *x509.Certificate // This is nil while the master does not have the extended certificate.
+	extended  *x509.Certificate   // This is nil while the master does not have the extended certificate.
+	chosen    *x509.Certificate   // This is the CA before or after the extension, or nil if its certificate is lost.
+	siblings  []*x509.Certificate // These are the master's other CAs. Somebody may have given them the same key.
 }
 
 // isRotated tells a rotation from an extension.
@@ -74,9 +111,26 @@ func (c changedCA) isOther(b kubeapi.Block) bool {
 	return c.target.Related(pki.FirstMember(pki.EncodeCert(b.Cert)))
 }
 
-// isExtended reports whether a block is a certificate of the extended CA, with whichever end.
+// isExtended reports whether a block is a certificate of the extended CA, with whichever end. The key decides,
+// because a CA that somebody has made again by hand may have its subject in another encoding.
 func (c changedCA) isExtended(b kubeapi.Block) bool {
-	return b.Cert != nil && keyIDOf(b) == c.extension.KeyID && pki.SameCA(b.Cert, pki.FirstCert(c.extension.Public))
+	if b.Cert == nil || keyIDOf(b) != c.extension.KeyID {
+		return false
+	}
+	isSibling := slices.ContainsFunc(c.siblings, func(sibling *x509.Certificate) bool { return pki.SameCA(sibling, b.Cert) })
+	return pki.SameCA(b.Cert, c.chosen) || isRoot(b) && !isSibling
+}
+
+// hasSignedUnderOtherSubject reports whether the extended CA has signed a certificate when its subject had another
+// encoding. Programs in Go compare these bytes, so the cluster refuses such a certificate.
+func (c changedCA) hasSignedUnderOtherSubject(cert *x509.Certificate) bool {
+	if c.chosen == nil || bytes.Equal(cert.RawIssuer, c.chosen.RawSubject) {
+		return false
+	}
+	formerCA := *c.chosen
+	formerCA.RawSubject = cert.RawIssuer
+	hasSameName := cert.Issuer.String() == c.chosen.Subject.String()
+	return hasSameName && kube.Leads([]*x509.Certificate{cert}, []*x509.Certificate{&formerCA})
 }
 
 func isRoot(b kubeapi.Block) bool {
@@ -114,7 +168,7 @@ func isSignedByOneOf(cert *x509.Certificate, cas pki.Bundle) bool {
 // needsOf returns what must change in an object because of this CA.
 func (c changedCA) needsOf(h kubeapi.Holder, now time.Time) (needs []need) {
 	if !c.isRotated() {
-		return c.needsOfExtension(h)
+		return c.needsOfExtension(h, now)
 	}
 	others := c.othersIn(h)
 	for _, b := range h.Blocks {
@@ -154,16 +208,29 @@ func (c changedCA) stopsVerifyingAt(b kubeapi.Block) string {
 	return pki.StageSign
 }
 
-// needsOfExtension returns the certificates of the CA that have no later one beside them.
-func (c changedCA) needsOfExtension(h kubeapi.Holder) (needs []need) {
+// needsOfExtension returns the certificates of the CA that do not have the extended one beside them, and those that
+// the CA has signed but does not verify.
+func (c changedCA) needsOfExtension(h kubeapi.Holder, now time.Time) (needs []need) {
 	end, err := time.Parse(time.RFC3339, c.extension.Until)
-	if chosen := pki.FirstCert(c.extension.Public); err != nil && chosen != nil { // This run only distributes it.
-		end = chosen.NotAfter
+	if err != nil && c.chosen != nil { // This run only distributes it.
+		end = c.chosen.NotAfter
 	}
-	lasts := func(b kubeapi.Block) bool { return c.isExtended(b) && !b.Cert.NotAfter.Before(end) }
+	hasPresentSubject := func(b kubeapi.Block) bool { return c.chosen == nil || pki.SameCA(b.Cert, c.chosen) }
+	isUpToDate := func(b kubeapi.Block) bool {
+		return c.isExtended(b) && hasPresentSubject(b) && !b.Cert.NotAfter.Before(end)
+	}
 	for _, b := range h.Blocks {
-		if c.isExtended(b) && !slices.ContainsFunc(textOf(h, b), lasts) {
+		switch {
+		case b.Cert == nil:
+		case !c.isExtended(b):
+			if !now.After(b.Cert.NotAfter) && c.hasSignedUnderOtherSubject(b.Cert) {
+				needs = append(needs, need{kind: namesOtherSubject, block: b, ca: c})
+			}
+		case slices.ContainsFunc(textOf(h, b), isUpToDate):
+		case hasPresentSubject(b):
 			needs = append(needs, need{kind: endsEarlier, block: b, ca: c})
+		default:
+			needs = append(needs, need{kind: hasOtherSubject, block: b, ca: c})
 		}
 	}
 	return needs
@@ -193,11 +260,13 @@ func (n need) obstacleIn(h kubeapi.Holder) string {
 	switch {
 	case h.Immutable:
 		return display.Message("it is immutable")
-	case n.kind == endsEarlier:
+	case n.kind == endsEarlier, n.kind == hasOtherSubject:
 		return ""
-	case n.kind != signedByOther && len(keysOf(h, cert)) > 0:
+	case n.kind == namesOtherSubject && n.ca.extension.KeyFile == "":
+		return display.Message("no host of this run has the key of the CA")
+	case !n.isAboutLeaf() && len(keysOf(h, cert)) > 0:
 		return display.Message("it has the private key of the CA")
-	case n.kind != signedByOther:
+	case !n.isAboutLeaf():
 		return ""
 	case cert.IsCA:
 		return display.Message("that certificate is a CA")
@@ -233,7 +302,7 @@ func editsOfCAs(h kubeapi.Holder, needs []need) (edits []kubeapi.BlockEdit) {
 	for _, n := range needs {
 		edit := kubeapi.BlockEdit{Block: n.block}
 		switch n.kind {
-		case signedByOther:
+		case signedByOther, namesOtherSubject:
 			continue
 		case lacksTarget:
 			edit.Certs = []*x509.Certificate{n.block.Cert, n.ca.target.Cert}
@@ -241,7 +310,7 @@ func editsOfCAs(h kubeapi.Holder, needs []need) (edits []kubeapi.BlockEdit) {
 			if !slices.ContainsFunc(textOf(h, n.block), n.ca.isTarget) {
 				edit.Certs = []*x509.Certificate{n.ca.target.Cert}
 			}
-		case endsEarlier:
+		case endsEarlier, hasOtherSubject:
 			edit.Certs = []*x509.Certificate{n.ca.extended}
 		}
 		edits = slices.DeleteFunc(edits, func(e kubeapi.BlockEdit) bool { return isSameBlock(e.Block, n.block) })

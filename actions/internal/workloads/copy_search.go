@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/kubeapi"
@@ -33,7 +32,7 @@ func (c caCopy) willMeet(n need) bool { return c.isNamed && n.obstacle == "" }
 
 // dueAt returns the needs that Certbook meets once the hosts are at a stage.
 func (c caCopy) dueAt(stage string) []need {
-	return slices.DeleteFunc(slices.Clone(c.needs), func(n need) bool { return !c.willMeet(n) || !notAfter(n.due, stage) })
+	return slices.DeleteFunc(slices.Clone(c.needs), func(n need) bool { return !c.willMeet(n) || comesAfter(n.due, stage) })
 }
 
 // selectors leave out what a cluster has most of. Kubernetes maintains the tokens and kube-root-ca.crt, and
@@ -75,20 +74,33 @@ func (s copySearch) changedCAs(ctx context.Context, p engine.Probe) (cas []chang
 		}
 		target := r.TargetIn(own.Bundle)
 		r.Target = target.Text
-		cas = append(cas, changedCA{name: r.Name, file: own.File, rotation: r, target: target, other: pki.FirstMember(r.Other)})
+		c := changedCA{name: r.Name, file: own.File, rotation: r, target: target, other: pki.FirstMember(r.Other)}
+		c.reached = stageOfProgress[pki.ProgressOf(own.Bundle, target)]
+		cas = append(cas, c)
 	}
 	for _, chosen := range s.extended {
 		own := pairs[chosen.Name]
-		c := changedCA{name: chosen.Name, file: own.File, extension: chosen}
+		c := changedCA{name: chosen.Name, file: own.File, extension: chosen, chosen: pki.FirstCert(chosen.Public)}
 		if chosen.Is(own.Public) {
 			c.extended = pki.FirstCert(own.Public)
+			c.chosen = c.extended
+		}
+		for name, sibling := range pairs {
+			if name != chosen.Name {
+				c.siblings = append(c.siblings, pki.FirstCert(sibling.Public))
+			}
 		}
 		cas = append(cas, c)
 	}
 	return cas, nil
 }
 
-// find returns the copies that have needs, and those that Certbook has updated for one of the CAs.
+// maxInspected is how many objects that the user has not named are read a second time, to find out whether Certbook
+// could update them. Each takes a request of its own.
+const maxInspected = 50
+
+// find returns the copies that have needs, those that Certbook has updated for one of the CAs, and those that the
+// user has named.
 func (s copySearch) find(ctx context.Context, p engine.Probe) (copies []caCopy, err error) {
 	cas, err := s.changedCAs(ctx, p)
 	if err != nil {
@@ -105,9 +117,11 @@ func (s copySearch) find(ctx context.Context, p engine.Probe) (copies []caCopy, 
 		return needs
 	}
 	isCopy := func(h kubeapi.Holder) bool {
-		wasUpdated := h.Updated != "" && slices.ContainsFunc(cas, func(c changedCA) bool { return c.isIn(h) })
-		return !slices.Contains(maintained, h.String()) && (wasUpdated || len(needsOf(h)) > 0)
+		isKnown := h.Updated != "" || s.update.match(h.ID())
+		isUpToDate := isKnown && slices.ContainsFunc(cas, func(c changedCA) bool { return c.isIn(h) })
+		return !slices.Contains(maintained, h.String()) && (isUpToDate || len(needsOf(h)) > 0)
 	}
+	inspected := 0
 	for _, kind := range []string{kubeapi.KindSecret, kubeapi.KindConfigMap} {
 		holders, err := kubeapi.Admin(p).FindHolders(ctx, kind, selectors[kind], isCopy)
 		if err != nil {
@@ -115,11 +129,17 @@ func (s copySearch) find(ctx context.Context, p engine.Probe) (copies []caCopy, 
 		}
 		for _, h := range holders {
 			c := caCopy{Holder: h, needs: needsOf(h), isNamed: s.update.match(h.ID())}
-			if c.isNamed && len(c.needs) > 0 {
+			readsKeys := len(c.needs) > 0 && (c.isNamed || inspected < maxInspected)
+			if readsKeys {
 				if c.Holder, err = kubeapi.Admin(p).Inspect(ctx, h); err != nil {
 					return nil, err
 				}
 				c.needs = needsOf(c.Holder)
+				if !c.isNamed {
+					inspected++
+				}
+			}
+			if readsKeys || c.Immutable {
 				for i, n := range c.needs {
 					c.needs[i].obstacle = n.obstacleIn(c.Holder)
 				}
@@ -130,70 +150,16 @@ func (s copySearch) find(ctx context.Context, p engine.Probe) (copies []caCopy, 
 	return copies, nil
 }
 
-// describe returns the finding for a need that Certbook does not meet.
-func (c caCopy) describe(n need) engine.Finding {
-	place := c.String() + " (" + n.block.Field + ")"
-	var what, byHand string
-	switch n.kind {
-	case lacksTarget:
-		what = display.Message("%s trusts only the %s that is to go, and stops working at the stage %s", place, n.ca.name, n.breaksAt)
-		byHand = display.Message("after the stage trust, put both certificates of %s into it", n.ca.file)
-	case signedByOther:
-		what = display.Message("%s has a certificate from the %s that is to go, and stops working at the stage drop", place, n.ca.name)
-		byHand = display.Message("after the stage sign, give it a new key and a certificate from the first CA in %s", n.ca.file)
-	case trustsOther:
-		what = display.Message("%s still trusts the %s that the rotation drops", place, n.ca.name)
-		byHand = display.Message("put the present %s into it", n.ca.file)
-	case endsEarlier:
-		what = display.Message("%s has a certificate of the %s that ends on %s", place, n.ca.name, n.block.Cert.NotAfter.UTC().Format(time.DateOnly))
-		byHand = display.Message("put the present %s into it", n.ca.file)
-	}
-	if n.obstacle != "" {
-		return engine.Finding{What: what, Cure: display.Message("Certbook cannot update it, because %s; %s, and restart its pods", n.obstacle, byHand)}
-	}
-	return engine.Finding{What: what, Cure: display.Message("add %s to update_copies; or %s, and restart its pods", c.ID(), byHand)}
-}
-
-// requireNoneBreaks returns an error if a copy would stop working on the way to a stage.
-func (s copySearch) requireNoneBreaks(copies []caCopy, stage string) error {
-	var names, ids, obstacles []string
-	first := stage
-	for _, c := range copies {
-		for _, n := range c.needs {
-			if !n.breaksBy(stage) || c.willMeet(n) || s.leaveOut.match(c.ID()) {
-				continue
-			}
-			if notAfter(n.breaksAt, first) {
-				first = n.breaksAt
-			}
-			names = append(names, c.String())
-			ids = append(ids, c.ID())
-			if n.obstacle != "" {
-				obstacles = append(obstacles, display.Message("Certbook cannot update %s, because %s", c.String(), n.obstacle))
-			}
+// warnOfUnmatchedNames returns a warning for each item of update that names none of the copies.
+func (s copySearch) warnOfUnmatchedNames(copies []caCopy) (warnings []string) {
+	for _, pattern := range s.update {
+		if !slices.ContainsFunc(copies, func(c caCopy) bool { return patterns{pattern}.match(c.ID()) }) {
+			warnings = append(warnings, display.Message("%q in update_copies matches no Secret or ConfigMap with a certificate "+
+				"of these CAs; check its namespace and name", pattern))
 		}
 	}
-	if len(names) == 0 {
-		return nil
-	}
-	what := display.Message("the stage %s would break copies of certificates in: %s", first, display.Names(slices.Compact(names), maxListed))
-	cure := display.Message("have them updated and their pods rolled with --set 'update_copies=[%s]', "+
-		"or update them yourself after --set stage=%s, or name them in leave_out",
-		strings.Join(slices.Compact(slices.Sorted(slices.Values(slices.Concat(ids, s.update)))), ","), stageBefore(first))
-	if len(obstacles) > 0 {
-		cure = display.Message("%s; update it yourself after --set stage=%s, or name it in leave_out", obstacles[0], stageBefore(first))
-	}
-	return &engine.AttentionError{What: display.Message("%s; %s", what, cure)}
+	return warnings
 }
-
-// breaksBy reports whether a copy stops working on the way to a stage unless the need is met. After the drop,
-// a run that catches up on a worker breaks nothing more.
-func (n need) breaksBy(stage string) bool {
-	return n.breaksAt != "" && notAfter(n.breaksAt, stage) && n.ca.other.ID != ""
-}
-
-// stageBefore returns the stage before sign or drop.
-func stageBefore(stage string) string { return stageOrder[slices.Index(stageOrder, stage)-1] }
 
 // planRolling finds the pods that use an object and were created before its time. The keys of changedAt are
 // the objects' String.

@@ -30,7 +30,9 @@ func FindCopiesSpec() engine.Spec {
 other texts and base64. The search runs on the master, and only certificates and public
 keys leave it. Objects that Kubernetes or Certbook keep up to date are skipped.
 
-Each copy that is not going to be updated is a finding. It changes nothing.`,
+Each copy that is not going to be updated is a finding. So are the master's own
+certificates if an extension has given their CA a key identifier that they do not name.
+It changes nothing.`,
 		Example: rotate.Example + `
 - id: copies
   action: find-copies
@@ -62,22 +64,24 @@ func validateStages(stages []string) error {
 
 // Check implements engine.Action.
 func (a *findCopies) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	if kubeapi.Simulated(p) {
-		return res, nil
+	if res.Findings, err = findLeavesForStrictClients(ctx, p, a.Extended); err != nil || kubeapi.Simulated(p) {
+		return res, err
 	}
 	copies, err := a.search().find(ctx, p)
 	if err != nil {
 		return res, err
 	}
-	res.Findings = describeCopies(copies, slices.Contains(a.Stages, pki.StageDrop))
+	res.Findings = append(res.Findings, describeCopies(copies, slices.Contains(a.Stages, pki.StageDrop))...)
+	res.Warnings = a.search().warnOfUnmatchedNames(copies)
 	if !a.Ahead || len(a.Stages) == 0 {
 		return res, nil
 	}
 	last := a.Stages[len(a.Stages)-1]
-	if err := a.search().requireNoneBreaks(copies, last); err != nil {
+	pods, err := a.podsThatCannotFollow(ctx, p, copies, last)
+	if err != nil {
 		return res, err
 	}
-	return res, a.requirePodsCanFollow(ctx, p, copies, last)
+	return res, a.search().requireNoneBreaks(copies, last, pods)
 }
 
 // maxCopyFindings is how many findings name a copy. All findings of a step must fit into one line of the log.
@@ -106,24 +110,18 @@ func describeCopies(copies []caCopy, drops bool) (findings []engine.Finding) {
 	return findings
 }
 
-// requirePodsCanFollow returns an error if a run would have to stop between two stages, because a pod that uses
-// an updated copy cannot be replaced.
-func (a *findCopies) requirePodsCanFollow(ctx context.Context, p engine.Probe, copies []caCopy, last string) error {
+// podsThatCannotFollow plans the rolling for the copies that Certbook would have to update on the way to a stage,
+// also if the user has yet to name them. It leaves out those that have stopped working, since no stage has to wait
+// for their pods.
+func (a *findCopies) podsThatCannotFollow(ctx context.Context, p engine.Probe, copies []caCopy, last string) (r rolling, err error) {
 	changedAt := map[string]string{}
 	for _, c := range copies {
-		if slices.ContainsFunc(c.needs, func(n need) bool { return c.willMeet(n) && n.breaksBy(last) }) {
+		isWanted := c.isNamed || !patterns(a.LeaveOut).match(c.ID())
+		mustBeUpdated := func(n need) bool { return n.obstacle == "" && n.breaksBy(last) && !n.hasBroken() }
+		if isWanted && slices.ContainsFunc(c.needs, mustBeUpdated) {
 			changedAt[c.String()] = afterAllPods
 		}
 	}
-	var r rolling
-	if err := a.search().planRolling(ctx, p, &r, changedAt, true); err != nil {
-		return err
-	}
-	pods, _ := r.remaining()
-	if len(pods) == 0 {
-		return nil
-	}
-	err := r.explain(display.Errorf("these pods use a copy that is to be updated, and cannot be rolled: %s; "+
-		"name them in leave_out, or go only as far as --set stage=%s and replace them yourself", display.Names(pods, maxListed), stageBefore(last)))
-	return &engine.AttentionError{What: err.Error()}
+	err = a.search().planRolling(ctx, p, &r, changedAt, true)
+	return r, err
 }

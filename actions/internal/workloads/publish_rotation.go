@@ -46,7 +46,8 @@ extension-apiserver-authentication, to which API servers only ever add. It waits
 that has the new CAs, and so has what pods mount in every namespace.
 
 For sa, service accounts get new token Secrets where pods still use those. With drop,
-the older Secrets get a token of the new key.
+the older Secrets get a token of the new key. It waits for these tokens, and reports
+the Secrets that are still empty.
 
 Then it notes the time in the ConfigMap kube-system/certbook-rotation, for roll-pods.
 
@@ -203,7 +204,7 @@ func (a *publishRotation) askForRestart() engine.Finding {
 	var names []string
 	for _, r := range a.Rotations {
 		names = append(names, r.Name)
-		if goesBack := pki.FirstMember(r.Other).Replaces(pki.FirstMember(r.Target).ID); goesBack {
+		if goesBack(r) {
 			stage = pki.StageBack
 		}
 	}
@@ -236,7 +237,15 @@ func (a *publishRotation) Check(ctx context.Context, p engine.Probe) (res engine
 	if u.recordIsOutdated {
 		add("ConfigMap kube-system/"+recordName, "says since when new pods get the masters' keys")
 	}
-	return res, nil
+	if a.replacesTokens() {
+		res.Findings, err = reportEmptyTokens(ctx, p)
+	}
+	return res, err
+}
+
+// replacesTokens reports whether this step has the tokens in Secrets signed again.
+func (a *publishRotation) replacesTokens() bool {
+	return a.Stage == pki.StageDrop && slices.ContainsFunc(a.Rotations, func(r pki.Rotation) bool { return r.Name == pki.SA })
 }
 
 // Apply implements engine.Applier. The record is written last, because roll-pods trusts every pod that is
@@ -287,6 +296,9 @@ func (u *update) writeRecord(ctx context.Context, h engine.Host) error {
 func (a *publishRotation) updateTokens(ctx context.Context, h engine.Host, m masterCA, u update) error {
 	if err := signTokensAgain(ctx, h, u.oldTokens, m.target); err != nil {
 		return err
+	}
+	if len(u.oldTokens) > 0 {
+		awaitTokens(ctx, h, a.Within.Std())
 	}
 	version, _ := u.layout.Version() // An unknown version counts as an old one.
 	if !u.recordIsOutdated || version.Has(kube.BoundTokens) {

@@ -24,8 +24,9 @@ type rollPods struct {
 	Ahead      bool            `yaml:"ahead" doc:"before a rotation begins: roll nothing, and fail if pods would remain"`
 	LeaveOut   []string        `yaml:"leave_out" examples:"[[shop/db-0, \"batch/*\", node-w]]" doc:"pods that may remain: NAMESPACE/POD, with * for any text, or the name of their node"`
 
-	since   string // New pods get the present keys since this time, which is RFC 3339 in UTC.
-	rolling rolling
+	since         string // New pods get the present keys since this time, which is RFC 3339 in UTC.
+	isYetToChange bool   // The keys change later, so no pod can have them yet.
+	rolling       rolling
 }
 
 // RollPodsSpec describes the action roll-pods.
@@ -90,6 +91,7 @@ func (a *rollPods) publishedSince(ctx context.Context, p engine.Probe) (string, 
 	}
 	for _, name := range names {
 		if f, _ := layout.File(pairs[name].File); f.Pending || a.Ahead {
+			a.isYetToChange = true
 			now, err := p.Now(ctx)
 			return now.UTC().Format(time.RFC3339), err
 		}
@@ -103,6 +105,7 @@ func (a *rollPods) Check(ctx context.Context, p engine.Probe) (res engine.Result
 	if kubeapi.Simulated(p) {
 		return res, nil
 	}
+	a.isYetToChange = false
 	if a.since, err = a.publishedSince(ctx, p); err != nil || a.since == "" {
 		return res, err
 	}
@@ -135,9 +138,15 @@ func (a *rollPods) judgeRemainingPods() ([]engine.Finding, error) {
 			Cure: display.Message("restart them, or add their namespaces to roll_namespaces and run extend-ca again"),
 		}}, nil
 	}
+	// For a pod in a namespace that is rolled anyway, roll_namespaces would change nothing.
+	moreNamespacesHelp := slices.ContainsFunc(namespaces, func(name string) bool { return !slices.Contains(a.Namespaces, name) })
 	namespaces = append(namespaces, a.Namespaces...)
 	slices.Sort(namespaces)
 	toRoll := strings.Join(slices.Compact(namespaces), ",")
+	if a.Ahead && !moreNamespacesHelp {
+		return nil, display.Errorf("these pods would not trust the new CA: %s; "+
+			"name them in leave_out, or use --set stage=trust and replace them yourself", pods)
+	}
 	if a.Ahead {
 		return nil, display.Errorf("these pods would not trust the new CA: %s; have their workloads rolled with --set 'roll_namespaces=[%s]', "+
 			"name them in leave_out, or use --set stage=trust and replace them yourself", pods, toRoll)
@@ -146,6 +155,17 @@ func (a *rollPods) judgeRemainingPods() ([]engine.Finding, error) {
 		What: display.Message("these pods are older than the cluster's present keys: %s", pods),
 		Cure: display.Message("replace them, or name them in leave_out, "+
 			"or have their workloads rolled with --set 'roll_namespaces=[%s]', and run this again", toRoll),
+	}
+	if !moreNamespacesHelp {
+		finding.Cure = display.Message("replace them, or name them in leave_out, and run this again")
+	}
+	if a.isYetToChange { // A plan must not fail here, because only the run brings the keys that new pods need.
+		finding.What = display.Message("this run cannot give these pods the keys that are to remain: %s", pods)
+		finding.Cure = display.Message("replace them after the run; if it has stopped for them, then repeat the command")
+		if moreNamespacesHelp {
+			finding.Cure = display.Message("%s; or have their workloads rolled with --set 'roll_namespaces=[%s]'", finding.Cure, toRoll)
+		}
+		return []engine.Finding{finding}, nil
 	}
 	if a.Require && len(a.rolling.todo) == 0 {
 		return nil, display.Errorf("%s; %s", finding.What, finding.Cure)

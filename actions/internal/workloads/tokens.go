@@ -63,6 +63,41 @@ func signTokensAgain(ctx context.Context, h engine.Host, secrets []object, key p
 	return nil
 }
 
+// findEmptyTokens returns the Secrets that signTokensAgain has emptied, and that have no new token yet.
+func findEmptyTokens(ctx context.Context, p engine.Probe) ([]string, error) {
+	return kubeapi.Admin(p).AnnotatedWithoutKey(ctx, tokenSecrets, signedBy, "token")
+}
+
+// awaitTokens waits for a limited time until kube-controller-manager has filled those Secrets. After a restart, it
+// first has to become the leader again. The rotation goes on in any case, and reportEmptyTokens names what is left.
+func awaitTokens(ctx context.Context, p engine.Probe, within time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	_ = node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
+		empty, err := findEmptyTokens(ctx, p)
+		if err != nil { // The API server behind the load balancer may still be starting, so this is tried again.
+			return false, err.Error(), nil
+		}
+		return len(empty) == 0, describeEmptyTokens(empty), nil
+	})
+}
+
+// reportEmptyTokens returns a finding if some Secrets still wait for their new token.
+func reportEmptyTokens(ctx context.Context, p engine.Probe) ([]engine.Finding, error) {
+	empty, err := findEmptyTokens(ctx, p)
+	if err != nil || len(empty) == 0 {
+		return nil, err
+	}
+	return []engine.Finding{{
+		What: describeEmptyTokens(empty),
+		Cure: display.Message("make sure that kube-controller-manager runs, and copy a token only when 'kubectl describe secret' shows one"),
+	}}, nil
+}
+
+func describeEmptyTokens(secrets []string) string {
+	return display.Message("kube-controller-manager has not yet put a new token into these Secrets: %s", display.Names(secrets, maxListed))
+}
+
 // newTokenSecrets gives each service account another Secret for its future pods. It takes the present
 // Secrets off the account's list, whereupon kube-controller-manager adds a new one. The old Secrets stay
 // valid for the pods that run, which a new token in them would lock out at once.

@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -79,12 +80,16 @@ func (a *updateCopies) Validate() error {
 
 // nextStage returns the stage that the run makes next, or "" if that cannot break anything.
 func (a *updateCopies) nextStage() string {
-	isOpen := slices.ContainsFunc(a.Rotations, func(r pki.Rotation) bool { return r.Other != "" })
-	next := slices.IndexFunc(a.Stages, func(stage string) bool { return !notAfter(stage, a.Stage) })
-	if !isOpen || next < 0 {
+	trustsBothKeys := func(r pki.Rotation) bool { return r.Other != "" } // After the drop, a plan has only the target.
+	if !slices.ContainsFunc(a.Rotations, trustsBothKeys) {
 		return ""
 	}
-	return a.Stages[next]
+	for _, stage := range a.Stages {
+		if comesAfter(stage, a.Stage) {
+			return stage
+		}
+	}
+	return ""
 }
 
 // Check implements engine.Action.
@@ -96,7 +101,7 @@ func (a *updateCopies) Check(ctx context.Context, p engine.Probe) (res engine.Re
 	if a.copies, err = a.search().find(ctx, p); err != nil {
 		return res, err
 	}
-	if err := a.search().requireNoneBreaks(a.copies, next); err != nil {
+	if err := a.search().requireNoneBreaks(a.copies, next, rolling{}); err != nil {
 		return res, err
 	}
 	changedAt := a.changeTimes()
@@ -116,12 +121,18 @@ func (a *updateCopies) Check(ctx context.Context, p engine.Probe) (res engine.Re
 	if len(pods) == 0 {
 		return res, nil
 	}
+	names := display.Names(pods, maxListed)
 	finding := engine.Finding{
-		What: display.Message("these pods are older than the certificates in their Secrets or ConfigMaps: %s", display.Names(pods, maxListed)),
+		What: display.Message("these pods are older than the certificates in their Secrets or ConfigMaps: %s", names),
 		Cure: display.Message("replace them, or name them in leave_out"),
 	}
-	if next != "" && len(res.Changes) == 0 {
-		return res, &engine.AttentionError{What: a.rolling.explain(display.Errorf("%s; %s", finding.What, finding.Cure)).Error()}
+	switch {
+	case len(res.Changes) > 0: // A pod that is replaced before the update would still be too old.
+		finding.What = display.Message("this run cannot give these pods the new content of their Secrets or ConfigMaps: %s", names)
+		finding.Cure = display.Message("replace them after the run; if it has stopped for them, then repeat the command")
+	case next != "":
+		stop := display.Errorf("%s; replace them and repeat the command, or name them in leave_out", finding.What)
+		return res, &engine.AttentionError{What: a.rolling.explain(stop).Error()}
 	}
 	res.Findings = append([]engine.Finding{finding}, a.rolling.stuck...)
 	return res, nil
@@ -144,12 +155,15 @@ func (c caCopy) change(needs []need) engine.Change {
 	for _, n := range needs {
 		fields = append(fields, n.block.Field)
 	}
-	last := slices.MaxFunc(needs, func(a, b need) int { return int(a.kind - b.kind) })
+	// The need that is met last says what the object is like in the end.
+	last := slices.MaxFunc(needs, func(a, b need) int { return cmp.Compare(a.kind, b.kind) })
 	to := map[needKind]string{
-		lacksTarget:   "trusts both CAs",
-		signedByOther: "signed by the CA that remains",
-		trustsOther:   "trusts only the CA that remains",
-		endsEarlier:   "with the extended CA",
+		lacksTarget:       "trusts both CAs",
+		signedByOther:     "signed by the CA that remains",
+		trustsOther:       "trusts only the CA that remains",
+		namesOtherSubject: "signed by the extended CA",
+		hasOtherSubject:   "with the extended CA",
+		endsEarlier:       "with the extended CA",
 	}
 	return engine.Change{
 		Subject: c.String(),
@@ -212,10 +226,10 @@ func (a *updateCopies) withEdits(ctx context.Context, h engine.Host, c caCopy, n
 			return display.Errorf("%s on this master does not have the new certificate yet; run this again with all masters", n.ca.file)
 		}
 		isRequested := slices.ContainsFunc(requests, func(r issue.Request) bool { return r.Previous.Equal(n.block.Cert) })
-		if n.kind != signedByOther || isRequested {
+		if !n.isAboutLeaf() || isRequested {
 			continue
 		}
-		request, err := rotate.RequestSuccessor(ctx, h, n.ca.rotation, n.block.Cert, n.ca.othersIn(c.Holder), now)
+		request, err := n.ca.requestSuccessor(ctx, h, c.Holder, n.block.Cert, now)
 		if err != nil {
 			return fmt.Errorf("%s: %w", c, err)
 		}
@@ -229,6 +243,19 @@ func (a *updateCopies) withEdits(ctx context.Context, h engine.Host, c caCopy, n
 		}
 		return store(edits)
 	})
+}
+
+// requestSuccessor returns the request for the certificate that replaces one of an object.
+func (c changedCA) requestSuccessor(ctx context.Context, h engine.Host, in kubeapi.Holder, old *x509.Certificate, now time.Time) (issue.Request, error) {
+	if c.isRotated() {
+		return rotate.RequestSuccessor(ctx, h, c.rotation, old, c.othersIn(in), now)
+	}
+	toExtended := pki.Rotation{Name: c.name, From: c.extension.From, Key: c.extension.KeyFile, Target: pki.EncodeCert(c.extended)}
+	request, err := rotate.RequestSuccessor(ctx, h, toExtended, old, nil, now)
+	if signer, ok := request.Issuer.(*issue.Signer); ok {
+		signer.Dates = pki.DatesOf(old) // Nobody gets a longer access from this.
+	}
+	return request, err
 }
 
 // editsOfPair returns the edits that replace a certificate and its key, wherever an object has them.
