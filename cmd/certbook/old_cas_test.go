@@ -52,7 +52,7 @@ func TestCAsOfOldClusters(t *testing.T) {
 		m1 := s.trees["m1"]
 		if len(m1.Certificate(t, "apiserver").AuthorityKeyId) == 0 {
 			said := s.goes(t, attentionCode, "extend-ca")
-			require.Regexp(t, "x509_strict', refuse the certificates of ca, etcd-ca, front-proxy-ca .* certbook run --set force=true", said)
+			require.Regexp(t, "x509_strict', refuse the certificates of ca, etcd-ca, front-proxy-ca .* certbook run renew --set force=true", said)
 		}
 		s.mends(t, "extend-ca")
 		roots := x509.NewCertPool()

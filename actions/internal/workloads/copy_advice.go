@@ -18,43 +18,36 @@ import (
 
 // describe returns the finding for a need that Certbook does not meet.
 func (c caCopy) describe(n need) engine.Finding {
-	what := n.describe(c.String() + " (" + n.block.Field + ")")
-	if n.obstacle != "" {
-		cure := display.Message("Certbook cannot update it, because %s; %s, and restart its pods", n.obstacle, c.byHand(n))
-		return engine.Finding{What: what, Cure: cure}
-	}
-	return engine.Finding{What: what, Cure: display.Message("add %s to update_copies; or %s, and restart its pods", c.ID(), c.byHand(n))}
-}
-
-// describe says what is wrong with the certificate in a place.
-func (n need) describe(place string) string {
+	place := c.String() + " (" + n.block.Field + ")"
 	name, isBack := n.ca.name, goesBack(n.ca.rotation)
-	switch n.kind {
-	case lacksTarget:
-		if n.hasBroken() {
-			return display.Message("%s trusts only the %s that no longer signs, and has stopped working", place, name)
-		}
-		if isBack {
-			return display.Message("%s trusts only the new %s, and stops working when you back out", place, name)
-		}
-		return display.Message("%s trusts only the %s that is to go, and stops working at the stage %s", place, name, n.breaksAt)
-	case signedByOther:
-		if n.hasBroken() {
-			return display.Message("%s has a certificate from the %s that was dropped, and has stopped working", place, name)
-		}
-		if isBack {
-			return display.Message("%s has a certificate from the new %s, and stops working when you back out", place, name)
-		}
-		return display.Message("%s has a certificate from the %s that is to go, and stops working at the stage drop", place, name)
-	case trustsOther:
-		return display.Message("%s still trusts the %s that the rotation drops", place, name)
-	case namesOtherSubject:
-		return display.Message("%s has a certificate that names the %s in another encoding, so the cluster refuses it", place, name)
-	case hasOtherSubject:
-		return display.Message("%s has the %s with another subject or encoding, and cannot verify the cluster's certificates", place, name)
-	default:
-		return display.Message("%s has a certificate of the %s that ends on %s", place, name, n.block.Cert.NotAfter.UTC().Format(time.DateOnly))
+	var what string
+	switch {
+	case n.kind == lacksTarget && n.hasBroken():
+		what = display.Message("%s trusts only the %s that no longer signs, and has stopped working", place, name)
+	case n.kind == lacksTarget && isBack:
+		what = display.Message("%s trusts only the new %s, and stops working when you back out", place, name)
+	case n.kind == lacksTarget:
+		what = display.Message("%s trusts only the %s that is to go, and stops working at the stage %s", place, name, n.breaksAt)
+	case n.kind == signedByOther && n.hasBroken():
+		what = display.Message("%s has a certificate from the %s that was dropped, and has stopped working", place, name)
+	case n.kind == signedByOther && isBack:
+		what = display.Message("%s has a certificate from the new %s, and stops working when you back out", place, name)
+	case n.kind == signedByOther:
+		what = display.Message("%s has a certificate from the %s that is to go, and stops working at the stage drop", place, name)
+	case n.kind == trustsOther:
+		what = display.Message("%s still trusts the %s that the rotation drops", place, name)
+	case n.kind == namesOtherSubject:
+		what = display.Message("%s has a certificate that names the %s in another encoding, so the cluster refuses it", place, name)
+	case n.kind == hasOtherSubject:
+		what = display.Message("%s has the %s with another subject or encoding, and cannot verify the cluster's certificates", place, name)
+	case n.kind == endsEarlier:
+		what = display.Message("%s has a certificate of the %s that ends on %s", place, name, n.block.Cert.NotAfter.UTC().Format(time.DateOnly))
 	}
+	byHand := c.byHand(n)
+	if n.obstacle != "" {
+		return engine.Finding{What: what, Cure: display.Message("Certbook cannot update it, because %s; %s, and restart its pods", n.obstacle, byHand)}
+	}
+	return engine.Finding{What: what, Cure: display.Message("add %s to update_copies; or %s, and restart its pods", c.ID(), byHand)}
 }
 
 // byHand says how and when the user can meet a need.

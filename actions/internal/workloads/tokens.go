@@ -78,7 +78,7 @@ func awaitTokens(ctx context.Context, p engine.Probe, within time.Duration) {
 		if err != nil { // The API server behind the load balancer may still be starting, so this is tried again.
 			return false, err.Error(), nil
 		}
-		return len(empty) == 0, describeEmptyTokens(empty), nil
+		return len(empty) == 0, display.Message("these Secrets have no new token yet: %s", display.Names(empty, node.MaxNamed)), nil
 	})
 }
 
@@ -89,13 +89,9 @@ func reportEmptyTokens(ctx context.Context, p engine.Probe) ([]engine.Finding, e
 		return nil, err
 	}
 	return []engine.Finding{{
-		What: describeEmptyTokens(empty),
+		What: display.Message("kube-controller-manager has not yet put a new token into these Secrets: %s", display.Names(empty, maxListed)),
 		Cure: display.Message("make sure that kube-controller-manager runs, and copy a token only when 'kubectl describe secret' shows one"),
 	}}, nil
-}
-
-func describeEmptyTokens(secrets []string) string {
-	return display.Message("kube-controller-manager has not yet put a new token into these Secrets: %s", display.Names(secrets, maxListed))
 }
 
 // newTokenSecrets gives each service account another Secret for its future pods. It takes the present
