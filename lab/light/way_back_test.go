@@ -3,6 +3,7 @@
 package light_test
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,14 +21,15 @@ func TestTheWayBackWaitsForPods(t *testing.T) {
 
 	said := exits(t, host, 0, "certbook plan rotate-ca --set stage=back"+arguments)
 	require.NotRegexp(t, "stage=(trust|sign|drop)", said)
-	const back = "certbook run rotate-ca --yes --set stage=back" + arguments
-	said = exits(t, host, 3, back)
-	require.Contains(t, said, "replace them and repeat the command")
+	said = exits(t, host, 5, "certbook run rotate-ca --yes --set stage=back"+arguments)
+	require.Contains(t, said, "replace them, or name them in leave_out")
+	resume := regexp.MustCompile(`certbook resume \S+`).FindString(said)
+	require.NotEmpty(t, resume)
 	require.NotRegexp(t, "stage=(trust|sign|drop)", said)
 
 	host.Must(t, adminKubectl+"-n kube-system delete pods -l app=calico")
 	host.Must(t, adminKubectl+"-n kube-system wait --for=condition=Ready pods -l app=calico --timeout=2m")
-	said = exits(t, host, 3, back) // The pods still trust the new CA as well.
+	said = exits(t, host, 3, resume+" --yes") // The pods still trust the new CA as well.
 	require.NotContains(t, said, "is at stage")
 	pods.requireNeverRefused(8)
 

@@ -1,13 +1,18 @@
 package workloads
 
 import (
+	"bytes"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"text/template"
 	"time"
 
 	"certbook/actions/internal/credentials/clustertest"
@@ -61,7 +66,7 @@ func TestTheWayBackStopsForPodsThatCannotBeRolled(t *testing.T) {
 	require.Contains(t, res.Findings[0].Cure, "replace them after the run")
 	require.NoError(t, gate.Apply(t.Context(), m))
 	_, err = gate.Check(t.Context(), m)
-	require.ErrorContains(t, err, "kube-system/node-1; replace them and repeat the command")
+	require.ErrorContains(t, err, "kube-system/node-1; replace them,")
 
 	m.putPods("OnDelete", m.calico().Updated)
 	_, err = m.lookAhead(t, back, stageOrder, "kube-system/calico")
@@ -108,9 +113,9 @@ func TestAnExtensionFindsCopiesByTheKey(t *testing.T) {
 	name := asn1.RawValue{Tag: asn1.TagUTF8String, Bytes: []byte(m.old.Cert.Subject.CommonName)}
 	subject, err := asn1.Marshal(pkix.RDNSequence{{{Type: asn1.ObjectIdentifier{2, 5, 4, 3}, Value: name}}})
 	require.NoError(t, err)
-	template := *m.old.Cert
-	template.RawSubject = subject
-	byHand := kubetest.Sign(t, &template, nil, m.old.Key)
+	again := *m.old.Cert
+	again.RawSubject = subject
+	byHand := kubetest.Sign(t, &again, nil, m.old.Key)
 	require.NotEqual(t, m.old.Cert.RawSubject, byHand.Cert.RawSubject)
 	m.Put(etcdCAFile, byHand.PEM())
 	chosen := []pki.ChosenCA{{
@@ -167,6 +172,27 @@ func TestTheDropWaitsForNewTokens(t *testing.T) {
 		require.Equal(t, time.Minute, waited)
 		require.Contains(t, findings, "has not yet put a new token into these Secrets: kube-system/argocd")
 	})
+}
+
+// TestOnlyEmptiedTokensAreAwaited evaluates the template as kubectl does.
+func TestOnlyEmptiedTokensAreAwaited(t *testing.T) {
+	var secrets map[string]any
+	require.NoError(t, json.Unmarshal([]byte(`{"items": [
+		{"metadata": {"namespace": "a", "name": "filled", "annotations": {"certbook/signed-by": "1"}}, "data": {"token": "eA=="}},
+		{"metadata": {"namespace": "a", "name": "emptied", "annotations": {"certbook/signed-by": "1"}}, "data": {"ca.crt": "eA=="}},
+		{"metadata": {"namespace": "a", "name": "no-data", "annotations": {"certbook/signed-by": "1"}}},
+		{"metadata": {"namespace": "a", "name": "untouched", "annotations": {"other": "1"}}},
+		{"metadata": {"namespace": "a", "name": "bare"}}]}`), &secrets))
+	c := newFakeCluster(t)
+	c.Handle("kubectl", func(_ context.Context, command engine.Command) (engine.Output, error) {
+		format := strings.TrimPrefix(command.Argv[len(command.Argv)-1], "go-template=")
+		var out bytes.Buffer
+		err := template.Must(template.New("").Parse(format)).Execute(&out, secrets)
+		return engine.Output{Stdout: out.Bytes()}, err
+	})
+	empty, err := findEmptyTokens(t.Context(), c)
+	require.NoError(t, err)
+	require.Equal(t, []string{"a/emptied", "a/no-data"}, empty)
 }
 
 func TestAPlanDoesNotFailForPodsThatNeedTheKeysOfItsRun(t *testing.T) {

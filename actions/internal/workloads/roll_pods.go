@@ -161,7 +161,7 @@ func (a *rollPods) judgeRemainingPods() ([]engine.Finding, error) {
 	}
 	if a.isYetToChange { // A plan must not fail here, because only the run brings the keys that new pods need.
 		finding.What = display.Message("this run cannot give these pods the keys that are to remain: %s", pods)
-		finding.Cure = display.Message("replace them after the run; if it has stopped for them, then repeat the command")
+		finding.Cure = display.Message("replace them after the run; if it has stopped for them, then resume it")
 		if moreNamespacesHelp {
 			finding.Cure = display.Message("%s; or have their workloads rolled with --set 'roll_namespaces=[%s]'", finding.Cure, toRoll)
 		}

@@ -129,9 +129,9 @@ func (a *updateCopies) Check(ctx context.Context, p engine.Probe) (res engine.Re
 	switch {
 	case len(res.Changes) > 0: // A pod that is replaced before the update would still be too old.
 		finding.What = display.Message("this run cannot give these pods the new content of their Secrets or ConfigMaps: %s", names)
-		finding.Cure = display.Message("replace them after the run; if it has stopped for them, then repeat the command")
+		finding.Cure = display.Message("replace them after the run; if it has stopped for them, then resume it")
 	case next != "":
-		stop := display.Errorf("%s; replace them and repeat the command, or name them in leave_out", finding.What)
+		stop := display.Errorf("%s; %s", finding.What, finding.Cure)
 		return res, &engine.AttentionError{What: a.rolling.explain(stop).Error()}
 	}
 	res.Findings = append([]engine.Finding{finding}, a.rolling.stuck...)
