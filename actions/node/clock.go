@@ -6,6 +6,7 @@ import (
 
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -106,22 +107,38 @@ func (c Clock) Findings() []engine.Finding {
 // Impossible reports a clock that is behind the times of files and CAs on the host's disk.
 // This is the only check possible for a run on a single master, which has no second clock.
 func (c Clock) Impossible(layout kube.Layout, found []kube.Found) []engine.Finding {
-	latest, why := c.host.Add(clockTolerance), ""
+	if c.Differs(clockTolerance) || c.Other != "" { // That is reported already.
+		return nil
+	}
+	latest := c.host.Add(clockTolerance)
+	if f := layout.Newest(); f.ModTime.After(latest) {
+		why := display.Message("%s was written at %s", f.Path, minute(f.ModTime))
+		return []engine.Finding{{
+			What: display.Message("the clock cannot be right: it says %s, but %s", minute(c.host), why),
+			Cure: display.Message("correct it ('timedatectl set-ntp true') and check again; until then, expiry cannot be checked"),
+		}}
+	}
+	// The files agree with the clock, so the CA may have been signed on a machine whose clock was ahead.
 	for _, f := range found {
 		if leaf := f.Leaf(); f.Kind == kube.KindCA && leaf != nil && leaf.NotBefore.After(latest) {
-			latest, why = leaf.NotBefore, display.Message("the CA in %s is valid from %s", f.Path, minute(leaf.NotBefore))
+			what := display.Message("the clock says %s, but the CA in %s is valid from %s", minute(c.host), f.Path, minute(leaf.NotBefore))
+			return []engine.Finding{engine.NewFinding(what, unlessClockIsWrong(layout, f))}
 		}
 	}
-	if f := layout.Newest(); f.ModTime.After(latest) {
-		why = display.Message("%s was written at %s", f.Path, minute(f.ModTime))
+	return nil
+}
+
+// unlessClockIsWrong returns the advice for a CA that is not valid yet. Only a person knows what time it is.
+func unlessClockIsWrong(layout kube.Layout, ca kube.Found) advice.Advice {
+	fix, _ := layout.Advice(ca)
+	question := display.Message("if the clock is wrong, correct it ('timedatectl set-ntp true'); if it is right")
+	if !fix.HasCommand() {
+		return advice.Manual(display.Message("%s: %s", question, fix.Text))
 	}
-	if why == "" || c.Differs(clockTolerance) || c.Other != "" {
-		return nil // or reported already
+	if !ca.IsCopy() && !layout.Worker {
+		fix = advice.Run(advice.Extend, advice.List("cas", ca.Name))
 	}
-	return []engine.Finding{{
-		What: display.Message("the clock cannot be right: it says %s, but %s", minute(c.host), why),
-		Cure: display.Message("correct it ('timedatectl set-ntp true') and check again; until then, expiry cannot be checked"),
-	}}
+	return fix.After(question)
 }
 
 func minute(t time.Time) string { return t.UTC().Format("2006-01-02 15:04") + " UTC" }

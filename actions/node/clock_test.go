@@ -79,7 +79,9 @@ func TestImpossibleClock(t *testing.T) {
 	reset := Clock{host: kubetest.Noon.Add(-time.Hour)}
 	findings := reset.Impossible(kube.Layout{}, found)
 	require.Len(t, findings, 1)
-	require.Contains(t, findings[0].What, "it says 2026-06-01 11:00 UTC, but the CA in /ca.crt is valid from 2026-06-01 12:00 UTC")
+	require.Equal(t, "the clock says 2026-06-01 11:00 UTC, but the CA in /ca.crt is valid from 2026-06-01 12:00 UTC", findings[0].What)
+	require.Contains(t, findings[0].Cure, "timedatectl set-ntp true")
+	require.Contains(t, findings[0].Cure, "if it is right: its key is elsewhere")
 	require.Empty(t, Clock{host: kubetest.Noon}.Impossible(kube.Layout{}, found))
 	reset.Other = "m2:6443"
 	require.Empty(t, reset.Impossible(kube.Layout{}, found), "it is already reported")

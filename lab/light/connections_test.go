@@ -197,7 +197,10 @@ func (m master) awaitServed(t *testing.T) error {
 		if client.HandshakeContext(ctx) != nil {
 			return !isIntact && ctx.Err() == nil
 		}
-		return client.ConnectionState().PeerCertificates[0].Equal(pair.Leaf)
+		served := client.ConnectionState().PeerCertificates[0]
+		// If TLS does not work with the type of its key, the server presents the certificate for its own clients instead.
+		isFallback := strings.HasPrefix(served.Subject.CommonName, "apiserver-loopback-client@")
+		return served.Equal(pair.Leaf) || isFallback && !isIntact
 	}
 	// The server notices nearly every change of its files at once. For the others it would take a minute.
 	if !within(10*time.Second, isLoaded) {

@@ -207,7 +207,7 @@ func (m master) checkAtRest(t *testing.T) (found checked) {
 	return found
 }
 
-// follow does what a finding says. The only thing that it can do as a person is to bring back a CA from a backup.
+// follow does what a finding says. As a person, it knows that the clock is right, and has a backup of the CAs.
 func (m master) follow(t *testing.T, first engine.Finding, o *outcome) {
 	t.Logf("%s: %s", first.What, first.Cure)
 	o.pieces++
@@ -219,6 +219,10 @@ func (m master) follow(t *testing.T, first engine.Finding, o *outcome) {
 				m.Write(t, pki+file, backup)
 			}
 		}
+		command = first.Advice.Command()
+	}
+	if strings.HasPrefix(command, "if the clock is wrong") {
+		o.needsPerson = true
 		command = first.Advice.Command()
 	}
 	if strings.HasPrefix(command, "certbook run ") {
