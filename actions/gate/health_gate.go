@@ -29,6 +29,8 @@ type Health struct {
 	Members int      `expr:"members" doc:"voting members of etcd; 0 if unknown or not on this host" json:"members"`
 	Healthy int      `expr:"healthy" doc:"healthy members among them" json:"healthy"`
 	Servers []string `expr:"servers" doc:"the API servers that were checked, host:port" json:"servers"`
+
+	AlreadyDown bool `expr:"already_down" doc:"whether this host's etcd or API server is down, and a certificate needs a repair or a process uses an old one" json:"already_down,omitempty"`
 }
 
 // HealthGateSpec describes the action health-gate.
@@ -94,8 +96,9 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	if members.out.Members == 2 {
 		members.warn("etcd has only two members: while one of them restarts, it has no quorum")
 	}
+	members.out.AlreadyDown = (members.isDown || servers.isDown) && needsRepair(ctx, p, layout)
 	for _, g := range []*gate{&members, &servers} {
-		if len(g.problems) > 0 && g.isDown && needsRepair(ctx, p, layout) {
+		if len(g.problems) > 0 && g.isDown && members.out.AlreadyDown {
 			g.warnings = append(g.warnings, g.problems...)
 			g.warn("this master is down already, and has certificates to repair: the others lose nothing by its restart")
 			g.problems = nil
@@ -263,6 +266,7 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 	}
 	if err != nil {
 		g.warn("cannot check the other masters' API servers and the leases: %v", err)
+		g.isDown = master && node.HealthProblem(ctx, p, node.Authorities(g.layout, api), api.HealthURL()) != ""
 		return nil
 	}
 	var now time.Time

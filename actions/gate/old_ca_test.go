@@ -1,0 +1,27 @@
+package gate
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/actions/node/nodetest"
+)
+
+// TestGateSaysThatAMasterIsAlreadyDown has an API server that cannot be asked. Only if a repair or a restart can
+// help may the run leave out its wait for the master's health.
+func TestGateSaysThatAMasterIsAlreadyDown(t *testing.T) {
+	for _, c := range []struct{ isDown, caIsNew, want bool }{{true, true, true}, {true, false, false}, {false, true, false}} {
+		n := nodetest.Cluster(t, "crictl")
+		n.NoAPI = "Client.Timeout exceeded while awaiting headers"
+		if c.isDown {
+			n.Respond(nodetest.HealthURLs["kube-apiserver"], 500, "[-]etcd failed")
+		}
+		if c.caIsNew {
+			n.RenewFiles("pki/etcd/ca.crt")
+		}
+		res, err := newGate().Check(t.Context(), n)
+		require.NoError(t, err)
+		require.Equal(t, c.want, res.Outputs.(Health).AlreadyDown, "%+v", c)
+	}
+}
