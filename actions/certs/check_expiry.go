@@ -198,7 +198,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 			return node.Parallel(
 				func() error { memory = node.InMemory(ctx, p, layout, kube.Components()...); return nil },
 				func() error { clock.CompareServers(ctx, p, layout); return nil },
-				func() error { a.askAhead(ctx, p); return nil },
+				func() error { a.askAhead(ctx, p, layout); return nil },
 				func() error {
 					if node.Outside(found) {
 						other = node.OtherCluster(ctx, p)
@@ -285,18 +285,31 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	}, nil
 }
 
-// askAheadTimeout is the time limit of askAhead. What takes longer is left to the next step.
+// askAheadTimeout is how long askAhead waits for the host. What takes longer is left to the next step.
 const askAheadTimeout = 5 * time.Second
 
 // askAhead makes the requests of verify-certs, which follows in a check, together with those of
 // this step, so that a distant host is not waited for twice.
-func (a *CheckExpiry) askAhead(ctx context.Context, p engine.Probe) {
-	if a.Final && engine.Recalls(ctx) {
+func (a *CheckExpiry) askAhead(ctx context.Context, p engine.Probe, layout kube.Layout) {
+	if !a.Final || !engine.Recalls(ctx) {
+		return
+	}
+	askHost := func() error {
 		ctx, cancel := context.WithTimeout(ctx, askAheadTimeout)
 		defer cancel()
-		next := VerifyCerts{Components: kube.Components(), Processes: true, Enabled: true}
-		_, _ = next.Check(ctx, p) // the step itself reports errors
+		next := VerifyCerts{Components: kube.Components(), Processes: true, Enabled: true, onlyHost: true}
+		_, err := next.Check(ctx, p)
+		return err
 	}
+	// The API server gets its full time, because a server that has once failed to answer is not asked again.
+	askCluster := func() error {
+		now, err := p.Now(ctx)
+		if err == nil {
+			trust.Look(ctx, p, layout, now)
+		}
+		return err
+	}
+	_ = node.Parallel(askHost, askCluster) // The step itself reports errors.
 }
 
 // unmanaged lists the certificates that kubeadm does not manage, with a finding for each

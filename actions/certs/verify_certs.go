@@ -24,6 +24,7 @@ type VerifyCerts struct {
 	Fail       bool     `yaml:"fail" default:"true" doc:"fail if something is not proven; if false, only report it in the outputs"`
 
 	clusterInfos *trust.ClusterInfos // shared by all hosts of a run; nil if cluster-info is not checked
+	onlyHost     bool                // The API server is not asked for the masters and nodes.
 }
 
 // Proofs is what VerifyCerts finds.
@@ -101,7 +102,7 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		return nil
 	}}
 	var view trust.View
-	if slices.Contains(a.Components, kube.APIServer) {
+	if slices.Contains(a.Components, kube.APIServer) && !a.onlyHost {
 		ask = append(ask, func() error { view = trust.Look(ctx, p, layout, now); return nil })
 	}
 	ports := make([]node.Use, 0, 2*len(manifests))

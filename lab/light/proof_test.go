@@ -185,20 +185,7 @@ type checked struct {
 	findings []engine.Finding
 }
 
-// check repeats a check whose only complaint is that a request took too long, as it does on a very busy machine.
-func (m master) check(t *testing.T) (found checked) {
-	const attempts = 3
-	for range attempts {
-		found = m.checkOnce(t)
-		if len(found.findings) != 1 || !strings.HasSuffix(found.findings[0].What, "context deadline exceeded") {
-			break
-		}
-		t.Log("the check has timed out")
-	}
-	return found
-}
-
-func (m master) checkOnce(t *testing.T) checked {
+func (m master) check(t *testing.T) checked {
 	out := m.Run(t, "certbook check -o json")
 	var document struct {
 		Hosts []struct{ Findings []engine.Finding }
