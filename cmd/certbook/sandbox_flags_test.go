@@ -18,7 +18,7 @@ import (
 func TestTheSandboxIsJudgedLikeARealMaster(t *testing.T) {
 	t.Parallel()
 	s := newSandbox(t, 300*24*time.Hour, func(string) {})
-	s.ends(0, "check")
+	s.ends(0, "check", "--limit", "m1,m2") // The API server of m3 is due in every sandbox.
 	copyOver := func(from, to string) { nodetest.Put(t, s.dir+to, nodetest.Text(t, s.dir+from), 0o600) }
 	for _, extension := range []string{".crt", ".key"} {
 		copyOver("/m1"+pkiDir+"apiserver-kubelet-client"+extension, "/m1"+pkiDir+"front-proxy-client"+extension)
