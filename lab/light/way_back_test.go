@@ -28,7 +28,9 @@ func TestTheWayBackWaitsForPods(t *testing.T) {
 	require.NotRegexp(t, "stage=(trust|sign|drop)", said)
 
 	host.Must(t, adminKubectl+"-n kube-system delete pods -l app=calico")
-	host.Must(t, adminKubectl+"-n kube-system wait --for=condition=Ready pods -l app=calico --timeout=2m")
+	// This fails at once until the restarted controller manager has its lease, and creates the new pods.
+	const awaitPods = adminKubectl + "-n kube-system wait --for=condition=Ready pods -l app=calico --timeout=2m"
+	require.True(t, within(longestStart, func() bool { return host.Run(t, awaitPods).Code == 0 }), "the pods are not replaced")
 	said = exits(t, host, 3, resume+" --yes") // The pods still trust the new CA as well.
 	require.NotContains(t, said, "is at stage")
 	pods.requireNeverRefused(8)
