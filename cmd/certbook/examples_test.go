@@ -180,6 +180,10 @@ func withHSM(t *testing.T) (customized, func(string, ...string)) {
 		command("softhsm2-util", "--import", hsm+"/key", "--token", "certbook", "--label", label, "--id", fmt.Sprintf("%x", label), "--pin", "1234")
 		require.NoError(t, errors.Join(os.Remove(hsm+"/key"), os.Remove(pki+file+".key")))
 	}
+	// Without ca.key, kube-controller-manager only starts if it is told to sign nothing.
+	manifest := filepath.Join(s.dir, "m1/etc/kubernetes/manifests/kube-controller-manager.yaml")
+	signingFiles := regexp.MustCompile(`(--cluster-signing-\w+-file=).*`)
+	nodetest.Put(t, manifest, signingFiles.ReplaceAllString(nodetest.Text(t, manifest), "$1"), 0o600)
 	return s, command
 }
 
@@ -351,7 +355,7 @@ exec "${0%/local/bin/*}/bin/crictl" "$@"`)
 		require.Equal(t, []string{"change " + change + " as certbook secret"}, calls)
 	}
 
-	// etcd saves no snapshot, or the load balancer keeps the master: nothing is renewed.
+	// etcd saves no snapshot: nothing is renewed.
 	approved, snapshot := "change CHG2 as certbook secret", "etcd-m1 saves /var/lib/etcd/before-renewal.db"
 	drain, ready := "load balancer: drain as admin secret", "load balancer: ready as admin secret"
 	s.breaks(t, "snapshot", true)
@@ -359,24 +363,11 @@ exec "${0%/local/bin/*}/bin/crictl" "$@"`)
 	require.Equal(t, 1, code)
 	require.Equal(t, []string{approved, snapshot}, calls)
 	s.breaks(t, "snapshot", false)
-	s.breaks(t, "haproxy", true)
-	code, out, calls = run("--set", "change=CHG2")
-	require.Equal(t, 5, code, "the master may have left the load balancer")
-	require.Contains(t, out, "m1: leave: PUT 127.0.0.1:")
-	require.Equal(t, []string{approved, snapshot, drain, ready}, calls)
-	s.breaks(t, "haproxy", false)
 	require.Equal(t, old, vip())
 
-	// No new run begins while the master may be out of the load balancer.
-	code, out, calls = run("--set", "change=CHG2")
-	require.Equal(t, 1, code)
-	require.Contains(t, out, "has left these steps at always_after_host undone on m1: return")
-	require.Equal(t, []string{""}, calls)
-
-	// The operator has put it back by hand. Now kube-vip does not restart: the master is rolled back, and
-	// returns to the load balancer.
+	// kube-vip does not restart: the master is rolled back, and returns to the load balancer.
 	s.breaks(t, "vip", true)
-	code, out, calls = run("--set", "change=CHG2", "--break-lock")
+	code, out, calls = run("--set", "change=CHG2")
 	require.Equal(t, 1, code)
 	require.Contains(t, out, "m1: restart: kube-vip: ")
 	require.Equal(t, []string{approved, snapshot, drain, ready}, calls)
@@ -401,4 +392,20 @@ exec "${0%/local/bin/*}/bin/crictl" "$@"`)
 	code, _, calls = run("--set", "force=true", "--set", "change=CHG2")
 	require.Zero(t, code)
 	require.Equal(t, []string{approved, snapshot, drain, ready}, calls)
+
+	// The load balancer fails: nothing is renewed.
+	old = vip()
+	s.breaks(t, "haproxy", true)
+	code, out, calls = run("--set", "force=true", "--set", "change=CHG2")
+	require.Equal(t, 5, code, "the master may have left the load balancer")
+	require.Contains(t, out, "m1: leave: PUT 127.0.0.1:")
+	require.Equal(t, []string{approved, snapshot, drain, ready}, calls)
+	s.breaks(t, "haproxy", false)
+	require.Equal(t, old, vip())
+
+	// No new run begins while the master may be out of the load balancer.
+	code, out, calls = run("--set", "force=true", "--set", "change=CHG2")
+	require.Equal(t, 1, code)
+	require.Contains(t, out, "has left these steps at always_after_host undone on m1: return")
+	require.Equal(t, []string{""}, calls)
 }
