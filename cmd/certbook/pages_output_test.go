@@ -34,6 +34,7 @@ var (
 		`\b([0-9a-fA-F]{2}:){5,}[0-9a-fA-F]{2}\b|\b[0-9a-fA-F]{8,}\b`, // Serial numbers and hashes.
 		`\b` + clockForm,
 		`\b\d+ (second|minute)s?( ago)?\b|\bnow\b`,
+		`\b\d+(\.\d+)? s\b`, // Reports write short times like this.
 		`\b(\d+h)?(\d+(\.\d+)?(ms|m|s))+\b|\d+[분초]`,
 		`\b127\.0\.0\.1:\d+|\b(pid|process) \d+`,
 		`\b\d+ lines\b`, // A log is longer if a step has had to wait.
@@ -118,6 +119,7 @@ func TestComparisonOfOutput(t *testing.T) {
 		{"opens on Fri 2026-01-09 22:00 CET", "opens on Fri 2026-07-10 22:00 CEST"},
 		{"notAfter=Dec 26 15:42:14 2027 GMT", "notAfter=Jan  2 01:00:00 2028 GMT"},
 		{"ok in 15s, 12ms, 1s", "ok in 3m, 1.5s, 1h2m"},
+		{"took 21s", "took 7.7 s"},
 		{"takes about 30 seconds.", "takes about 3 minutes."},
 		{"renew, 6 seconds ago (26 Dec, 08:50 UTC)", "renew, now (1 Jan, 00:00 UTC)"},
 		{"127.0.0.1:12001 serves 3fa9c2d41b", "127.0.0.1:29000 serves 1234567890123"},
