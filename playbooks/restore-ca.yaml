@@ -95,7 +95,7 @@ plays:
 
       # A master that is down is repaired here even if its CAs are right. The play
       # renew could restart no master before it.
-      - {include: steps/adopt-cas.yaml, as: ca, when: steps.ca_source.changed || steps.ca_files.changed || (steps.own_cas.down && not steps.chosen.down)}
+      - {include: steps/adopt-cas.yaml, as: ca, when: 'steps.ca_source.changed || steps.ca_files.changed || ((steps?.own_cas?.down ?? false) && not steps.chosen.down)'}
 
       - place: after_host
     finally:
