@@ -38,6 +38,11 @@ func (l *Lab) Upgrade(ctx context.Context) error {
 		}
 		l.say("%s: kubeadm upgrade", n.Host)
 	}
+	// A kubelet of the next version replaces all static pods. The old ones must be gone before that,
+	// or they would answer for the new ones, and the cluster would seem ready too early.
+	if err := l.Halt(ctx, l.members()...); err != nil {
+		return err
+	}
 	err = each(l.members(), func(n Node) error {
 		_, err := l.Shell(ctx, n, nextKubeletScript)
 		return err
