@@ -216,8 +216,12 @@ func (l *Lab) Fresh(ctx context.Context) error {
 	if err := l.docker.start(ctx, l.Out); err != nil {
 		return err
 	}
-	if l.same() && !l.Disposable && l.Reset(ctx) == nil {
-		return nil
+	if l.same() && !l.Disposable {
+		err := l.Reset(ctx)
+		if err == nil {
+			return nil
+		}
+		l.say("the reset has failed, so the lab is built again: %v", err)
 	}
 	if err := os.RemoveAll(l.Path("lab.json")); err != nil { // it is not healthy in any case
 		return err
