@@ -54,11 +54,12 @@ func requireClientsNew(t *testing.T) {
 	}
 }
 
-// restartProcess kills a component's process and waits for another one.
+// restartProcess kills a component's process and waits for another one. It sends SIGKILL, because an API server
+// that is asked to stop waits a minute for its watches.
 func restartProcess(t *testing.T, n cluster.Node, component string) {
 	t.Helper()
 	pid := shell(t, n, "pgrep -of '^"+component+" '")
-	shell(t, n, "kill "+pid)
+	shell(t, n, "kill -KILL "+pid)
 	eventually(t, func() error {
 		now, err := lab.Shell(t.Context(), n, "pgrep -of '^"+component+" '")
 		if err == nil && now == pid {

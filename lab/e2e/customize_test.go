@@ -90,11 +90,7 @@ func TestCustomizations(t *testing.T) {
 	requireWorks(t)
 
 	r = succeeds(t, args...)
-	for _, h := range r.Hosts {
-		for _, s := range h.Steps {
-			require.NotEqual(t, "changed", s.Status, "%s/%s", h.Name, s.ID)
-		}
-	}
+	requireUnchanged(t, r)
 }
 
 // TestRequestThroughAMaster reads a value that only the first master can reach: etcd serves its

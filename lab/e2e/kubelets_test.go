@@ -127,7 +127,8 @@ systemctl restart kubelet`)
 		}
 		return nil
 	})
-	require.Empty(t, onLab(t, 0, "run", "--unattended"), "workers are only included if asked")
+	require.Contains(t, onLab(t, attention, "run", "--unattended"), w.Host+": kubelet-server expires ")
+	require.Equal(t, due, days(), "a worker is only renewed if that is asked for")
 	unattended := []string{"run", "--unattended", "--set", "include_workers=true"}
 	said := onLab(t, 0, unattended...)
 	require.Equal(t, fresh, days())

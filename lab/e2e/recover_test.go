@@ -44,11 +44,7 @@ func everythingExpired(t *testing.T) {
 
 	processes := containers(t)
 	again := succeeds(t, "recover")
-	for _, h := range again.Hosts {
-		for _, s := range h.Steps {
-			require.NotEqual(t, "changed", s.Status, "%s/%s", h.Name, s.ID)
-		}
-	}
+	requireUnchanged(t, again)
 	require.Equal(t, processes, containers(t))
 }
 

@@ -145,11 +145,7 @@ done`)
 	}
 	processes = containers(t)
 	again := succeeds(t, "--set", "kubeconfig_users=[ops]")
-	for _, h := range again.Hosts {
-		for _, s := range h.Steps {
-			require.NotEqual(t, "changed", s.Status, "%s/%s", h.Name, s.ID)
-		}
-	}
+	requireUnchanged(t, again)
 	requireRestarted(t, processes)
 
 	if !lab.Aged {

@@ -25,11 +25,7 @@ func TestNothingDue(t *testing.T) {
 	reset(t)
 	processes := containers(t)
 	r := succeeds(t)
-	for _, h := range r.Hosts {
-		for _, s := range h.Steps {
-			require.NotEqual(t, "changed", s.Status, "%s/%s", h.Name, s.ID)
-		}
-	}
+	requireUnchanged(t, r)
 	require.Equal(t, processes, containers(t))
 	figures(t, "nothing due: %.1f s for %d masters", r.took.Seconds(), len(r.Hosts))
 }

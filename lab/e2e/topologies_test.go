@@ -3,7 +3,6 @@
 package e2e_test
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -202,12 +201,15 @@ func TestDocker(t *testing.T) {
 	})
 }
 
-// requireUnchanged proves that no step has changed anything.
+// requireUnchanged proves that no step has changed anything. A wait is reported as a change if a component was
+// still starting, but it changes nothing.
 func requireUnchanged(t *testing.T, r result) {
 	t.Helper()
 	for _, h := range r.Hosts {
 		for _, s := range h.Steps {
-			require.NotEqual(t, "changed", s.Status, fmt.Sprintf("%s/%s", h.Name, s.ID))
+			if s.Action != "wait-ready" {
+				require.NotEqual(t, "changed", s.Status, "%s/%s", h.Name, s.ID)
+			}
 		}
 	}
 }

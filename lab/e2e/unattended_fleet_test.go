@@ -20,6 +20,7 @@ import (
 // that is not there, and so offline.
 func TestFleet(t *testing.T) {
 	on(t, cluster.Options{Masters: 1})
+	leading(t) // The leases of a lab that was just reset are as old as its snapshot, and the fleet's gate does not wait for them.
 	require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))
 	before, site := serials(t), t.TempDir()
 	file, runs := filepath.Join(site, "fleet.yaml"), filepath.Join(site, "runs")
@@ -50,6 +51,7 @@ waves: [{name: canary, selector: {name: lab}, soak: 5s}, {name: rest}]
 // TestFleetTimer has systemd start a rollout, in the sandbox of the service. The master is its own controller.
 func TestFleetTimer(t *testing.T) {
 	on(t, cluster.Options{Masters: 1})
+	leading(t) // The leases of a lab that was just reset are as old as its snapshot, and the fleet's gate does not wait for them.
 	require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))
 	before, n := serials(t), lab.Nodes[0]
 	installCertbook(t, n)

@@ -32,7 +32,7 @@ func TestForgottenMaster(t *testing.T) {
 
 	code, said, stderr, _ := call(t, "check", "-i", two)
 	require.Zero(t, code, said+stderr)
-	require.Regexp(t, `^2 masters: .*not checked: `+m3.Name+"\n$", said)
+	require.Regexp(t, `^3 hosts: .*other masters, not checked: `+m3.Name+"\n$", said, "two masters and the worker are read")
 	require.Equal(t, "exit 0", strings.TrimSpace(onMaster("run --unattended")))
 
 	require.NoError(t, lab.Expire(t.Context(), 48*time.Hour, m3))
@@ -71,19 +71,24 @@ func TestSilentWorker(t *testing.T) {
 	shell(t, w, "systemctl start ssh")
 	require.Zero(t, code, said+stderr)
 	require.Equal(t, 1, strings.Count(said, "\n"), said)
-	require.Contains(t, said, "workers, not checked: "+w.Name)
+	require.Contains(t, said, "workers, not checked: "+w.Host)
 
 	require.NoError(t, lab.Expire(t.Context(), -time.Minute, w))
 	require.NoError(t, lab.RestartAll(t.Context(), w))
 	ready("Unknown")
 	advice := "certbook run kubelets -i " + inventory
-	for _, args := range [][]string{{"check"}, {"run", "--unattended", "--run-dir", t.TempDir()}} {
-		code, said, stderr, _ = call(t, append(args, "-i", inventory)...)
-		const expired = 4 // Only check has an exit code for that.
-		require.Equal(t, map[string]int{"check": expired, "run": attention}[args[0]], code, said+stderr)
-		require.Contains(t, said+stderr, "the worker "+w.Name)
-		require.Contains(t, said+stderr, advice+"\n")
-	}
+	code, said, stderr, _ = call(t, "check", "-i", inventory)
+	const expired = 4 // Only check has an exit code for that.
+	require.Equal(t, expired, code, said+stderr)
+	require.Contains(t, said, "the worker "+w.Name)
+	require.Contains(t, said, advice+"\n")
+
+	runs := t.TempDir()
+	code, said, stderr, _ = call(t, "run", "--unattended", "--run-dir", runs, "-i", inventory)
+	require.Equal(t, attention, code, said+stderr)
+	require.Contains(t, said+stderr, "the worker "+w.Name)
+	require.Contains(t, said+stderr, advice+" --run-dir "+runs+"\n")
+
 	paste(t, advice)
 	ready("True")
 	code, said, _, _ = call(t, "check", "-i", inventory)

@@ -98,7 +98,7 @@ func TestExtendCAUnderLoad(t *testing.T) { shapes(t, extendUnderLoad) }
 
 func extendUnderLoad(t *testing.T) {
 	extend := []string{"extend-ca", "--set", "exchange=" + t.TempDir()}
-	ends := time.Now().Add(10 * time.Minute)
+	ends := time.Now().Add(7 * time.Minute)
 	endCAs(t, ends)
 	leading(t)
 	system, other := holdCA(t, "DaemonSet", "kube-system"), holdCA(t, "Deployment", "default")
