@@ -328,8 +328,12 @@ func (l *Lab) Healthy(ctx context.Context) error {
 	if n := strings.Count(pods, ready); n != want {
 		return fmt.Errorf("%d of %d static pods are ready:\n%s", n, want, pods)
 	}
+	scheduler := "https://127.0.0.1:10259/healthz"
+	if l.Version >= "1.31" { // Only /readyz says whether the scheduler has filled its caches, and Certbook waits for that.
+		scheduler = "https://127.0.0.1:10259/readyz"
+	}
 	return each(l.Nodes, func(n Node) error {
-		_, err := l.Run(ctx, n, "curl", "-sSfk", "-m", "5", "--fail-early", "https://"+n.Address+":6443/readyz", "https://127.0.0.1:10257/healthz", "https://127.0.0.1:10259/healthz")
+		_, err := l.Run(ctx, n, "curl", "-sSfk", "-m", "5", "--fail-early", "https://"+n.Address+":6443/readyz", "https://127.0.0.1:10257/healthz", scheduler)
 		return err
 	})
 }

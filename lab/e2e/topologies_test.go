@@ -201,15 +201,12 @@ func TestDocker(t *testing.T) {
 	})
 }
 
-// requireUnchanged proves that no step has changed anything. A wait is reported as a change if a component was
-// still starting, but it changes nothing.
+// requireUnchanged proves that no step has changed anything.
 func requireUnchanged(t *testing.T, r result) {
 	t.Helper()
 	for _, h := range r.Hosts {
 		for _, s := range h.Steps {
-			if s.Action != "wait-ready" {
-				require.NotEqual(t, "changed", s.Status, "%s/%s", h.Name, s.ID)
-			}
+			require.NotEqual(t, "changed", s.Status, "%s/%s", h.Name, s.ID)
 		}
 	}
 }
