@@ -89,19 +89,28 @@ func TestSilentWorker(t *testing.T) {
 	require.Contains(t, said+stderr, "the worker "+w.Name)
 	require.Contains(t, said+stderr, advice+" --run-dir "+runs+"\n")
 
-	paste(t, advice)
+	paste(t, 0, advice)
 	ready("True")
 	code, said, _, _ = call(t, "check", "-i", inventory)
 	require.Zero(t, code, said)
 }
 
-// paste runs an advised command in a shell.
-func paste(t *testing.T, command string) {
+// firstAdvice returns the first run that an output recommends.
+func firstAdvice(t *testing.T, output string) string {
+	t.Helper()
+	command := regexp.MustCompile(`(?m)^ +certbook run .*$`).FindString(output)
+	require.NotEmpty(t, command, output)
+	return command
+}
+
+// paste runs an advised command in a shell, requires its exit code, and returns what it prints.
+func paste(t *testing.T, want int, command string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", command+" --yes --run-dir runs")
 	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "SSH_AUTH_SOCK=", "PATH="+dir+":"+os.Getenv("PATH"))
 	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s: %s", command, out)
+	require.Equal(t, want, cmd.ProcessState.ExitCode(), "%s: %v\n%s", command, err, out)
+	return string(out)
 }
 
 // TestDamageOnRunningMasters has damage whose cure must pass the gates and restarts of a real cluster.
@@ -120,21 +129,26 @@ func TestDamageOnRunningMasters(t *testing.T) {
 	}
 	m2 := func(script string) func() { return func() { shell(t, lab.Nodes[1], script) } }
 	for _, c := range []struct {
-		name   string
-		damage func()
+		name      string
+		damage    func()
+		remaining string // The first advised run leaves this finding, and advises a second run for it.
 	}{
-		{"kubeconfigs lost", m2("cd /etc/kubernetes; rm admin.conf; : >scheduler.conf")},
-		{"sa.key written", m2("touch /etc/kubernetes/pki/sa.key")},
-		{"another front-proxy-ca", m2(again + "-subj /CN=front-proxy-ca -keyout front-proxy-ca.key -out front-proxy-ca.crt")},
-		{"etcd-ca made again", func() { everywhere("etcd/ca", "etcd-ca") }},
-		{"ca made again", func() { everywhere("ca", "kubernetes") }},
+		{name: "kubeconfigs lost", damage: m2("cd /etc/kubernetes; rm admin.conf; : >scheduler.conf")},
+		{name: "sa.key written", damage: m2("touch /etc/kubernetes/pki/sa.key")},
+		{name: "another front-proxy-ca", damage: m2(again + "-subj /CN=front-proxy-ca -keyout front-proxy-ca.key -out front-proxy-ca.crt")},
+		{name: "etcd-ca made again", damage: func() { everywhere("etcd/ca", "etcd-ca") }},
+		{name: "ca made again", damage: func() { everywhere("ca", "kubernetes") }, remaining: "cluster-info has another or an expired CA"},
 	} {
 		ok := t.Run(c.name, func(t *testing.T) {
 			c.damage()
 			code, said, _, _ := call(t, "check", "-i", lab.Path("inventory.yaml"))
 			t.Log(said)
 			require.Contains(t, []int{attention, 4}, code)
-			paste(t, regexp.MustCompile(`(?m)^ +certbook run .*$`).FindString(said))
+			if c.remaining != "" {
+				said = paste(t, attention, firstAdvice(t, said))
+				require.Contains(t, said, c.remaining)
+			}
+			paste(t, 0, firstAdvice(t, said))
 			for _, n := range lab.Nodes {
 				shell(t, n, "kubectl --kubeconfig /etc/kubernetes/admin.conf --server https://"+n.Address+":6443 get --raw /api/v1/nodes/"+n.Name+"/proxy/healthz")
 			}
