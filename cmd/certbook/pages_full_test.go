@@ -4,6 +4,8 @@ package main
 
 import (
 	"cmp"
+	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -30,7 +32,7 @@ const (
 	pageSandbox = "/srv/sandbox"
 	pageExports = "/run/page/exports" // The variables that the commands have set.
 	pageWorkDir = "/run/page/dir"     // The directory in which the last command has ended.
-	pageExits   = "/run/page/exits"   // The exit codes other than 0, one on each line.
+	pageExits   = "/run/page/exits"   // The exit codes of the commands that have failed, and last that of the shell.
 )
 
 // TestPages does what the README, the tutorial and the pages of tasks tell their readers to do, and compares the
@@ -63,7 +65,7 @@ type pageReader struct {
 	machine  pageMachine
 	sandbox  string            // The directory of the sandbox. It is empty before the first one has started.
 	demo     *running          // The process that runs the sandbox.
-	sessions []int             // The shells so far. They may have left servers behind.
+	shells   []*exec.Cmd       // The shells so far, which are not reaped yet. They may have left servers behind.
 	unlinted []pageStep        // The documents that were saved since the last command.
 	runs     map[string]string // The IDs of the real runs, by the IDs that the page shows.
 	lastRun  string            // The newest run that a command has named.
@@ -134,10 +136,12 @@ func (r *pageReader) startsSandbox(dir, command string) string {
 
 // leavesMachine ends the sandbox, and all that the commands have left running.
 func (r *pageReader) leavesMachine() {
-	for _, session := range r.sessions {
-		_ = syscall.Kill(-session, syscall.SIGKILL) // Most have ended already.
+	for _, shell := range r.shells {
+		_ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) // Most have left nothing behind.
+		_ = shell.Wait()                                      // The shell has recorded its own exit code.
+		assert.True(r.t, shell.ProcessState.Exited(), "a shell has ended with %s", shell.ProcessState)
 	}
-	r.sessions = nil
+	r.shells = nil
 	if demo := r.demo; demo != nil {
 		r.demo = nil
 		demo.interrupts(r.t, syscall.SIGINT)
@@ -213,7 +217,7 @@ func (r *pageReader) checksExits(step pageStep, exits []int, printed string) {
 const pageScript = `. ` + pageExports + `
 set -o pipefail
 trap '' HUP
-trap 'export -p >` + pageExports + `; pwd >` + pageWorkDir + `' EXIT
+trap 'echo $? >>` + pageExits + `; export -p >` + pageExports + `; pwd >` + pageWorkDir + `' EXIT
 trap 'echo $? >>` + pageExits + `' ERR
 certbook() { %s "$@"; }
 sudo() { "$@"; }
@@ -241,8 +245,7 @@ func (r *pageReader) types(commands, dir, interrupt string) (printed string, exi
 	shell := r.machine.command(r.t, "/bin/bash", "-c", fmt.Sprintf(pageScript, program, quote(dir), r.lastExit, commands))
 	printed = r.runsOnTerminal(shell, commands)
 
-	recorded := fmt.Sprintln(nodetest.Text(r.t, r.machine.root+pageExits), shell.ProcessState.ExitCode())
-	exits, err := readExitCodes(recorded)
+	exits, err := readExitCodes(nodetest.Text(r.t, r.machine.root+pageExits))
 	require.NoError(r.t, err)
 	const closedPipe = 128 + int(syscall.SIGPIPE) // As with "certbook ... | head".
 	exits = slices.DeleteFunc(exits, func(code int) bool { return code == closedPipe })
@@ -253,10 +256,16 @@ func (r *pageReader) types(commands, dir, interrupt string) (printed string, exi
 	if run := startedRun.FindAllStringSubmatch(printed, -1); run != nil {
 		r.lastRun = run[len(run)-1][1]
 	}
-	if testing.Verbose() {
+	if wantsTranscript() {
 		fmt.Fprintf(r.t.Output(), "$ %s\n%s[exit codes other than 0: %v]\n\n", commands, printed, exits)
 	}
 	return printed, exits
+}
+
+// wantsTranscript reports whether somebody has run the test with -v. "go test -json", which the make targets use,
+// makes a test verbose too, but there the output of every command would bury the few lines that say what differs.
+func wantsTranscript() bool {
+	return flag.Lookup("test.v").Value.String() == "true"
 }
 
 var (
@@ -274,14 +283,14 @@ func (r *pageReader) runsOnTerminal(shell *exec.Cmd, commands string) string {
 	shell.Stderr = terminal.tty
 	shell.SysProcAttr.Setctty = true
 	require.NoError(r.t, shell.Start())
-	r.sessions = append(r.sessions, shell.Process.Pid)
+	r.shells = append(r.shells, shell)
 
 	// A server that the shell has started may keep the terminal open, so a mark says where the output ends.
 	const end = "\x00the shell has ended\x00"
 	var screen output
 	go func() { _, _ = io.Copy(&screen, terminal.keyboard) }() // It ends when the terminal is closed.
 	go func() {
-		_ = shell.Wait() // The caller reads the exit code.
+		awaitWithoutReaping(shell.Process.Pid)
 		screen.ended.Store(true)
 		_, _ = terminal.tty.WriteString(end)
 	}()
@@ -301,4 +310,15 @@ func (r *pageReader) runsOnTerminal(shell *exec.Cmd, commands string) string {
 	}
 	r.t.Fatalf("%s: this does not end:\n$ %s\n%s", r.page, commands, leftOnScreen(screen.String()))
 	return ""
+}
+
+// awaitWithoutReaping waits until a child has ended, but leaves it a zombie. The kernel gives the ID of a zombie to
+// no other process. So a later signal to the child's process group cannot hit the processes of another test.
+func awaitWithoutReaping(pid int) {
+	for {
+		err := unix.Waitid(unix.P_PID, pid, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil)
+		if !errors.Is(err, unix.EINTR) {
+			return
+		}
+	}
 }

@@ -88,7 +88,10 @@ func (r *running) starts(t *testing.T) {
 		r.ended <- err
 	}()
 	t.Cleanup(func() {
-		_ = syscall.Kill(-r.Process.Pid, syscall.SIGKILL) // when the test has failed
+		// The ID of a process that has ended may belong to a process of another test by now.
+		if !r.stdout.ended.Load() {
+			_ = syscall.Kill(-r.Process.Pid, syscall.SIGKILL)
+		}
 	})
 }
 
