@@ -20,6 +20,7 @@ import (
 func TestTwoRuns(t *testing.T) {
 	reset(t)
 	require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))
+	shell(t, lab.Nodes[0], "rm -f /run/slow") // A reset of the lab keeps /run.
 	before := serials(t)
 	dir := t.TempDir()
 	overlay, runs, others := filepath.Join(dir, "overlay.yaml"), filepath.Join(dir, "runs"), filepath.Join(dir, "others")
@@ -68,8 +69,12 @@ insert:
 	require.Equal(t, 1, code)
 	require.Contains(t, said, "the cluster is locked by ")
 
+	// Nobody knows whether the killed command has had its effect, so the operator has to decide.
 	shell(t, lab.Nodes[0], "touch /run/slow")
 	code, stdout, stderr, _ := call(t, "resume", "--yes", "--run-dir", runs)
+	require.Equal(t, 1, code, "%s%s", stdout, stderr)
+	require.Contains(t, stderr, "--again m1/slow")
+	code, stdout, stderr, _ = call(t, "resume", "--yes", "--again", "m1/slow", "--run-dir", runs)
 	require.Zero(t, code, "%s%s", stdout, stderr)
 	holder := shell(t, lab.Nodes[0], "kubectl --kubeconfig /etc/kubernetes/admin.conf -n kube-system get lease certbook -o jsonpath='{.spec.holderIdentity}'")
 	require.Empty(t, holder)
