@@ -24,7 +24,16 @@ func TestDeadMansSwitch(t *testing.T) {
 	before := serials(t)
 	n := lab.Nodes[0]
 	overlay := filepath.Join(t.TempDir(), "overlay.yaml")
-	require.NoError(t, os.WriteFile(overlay, []byte("version: 1\nname: moves\nsteps:\n- {id: restart, with: {method: manifest, wait: 30s}}\n"), 0o644))
+	// A manifest is usually back within a second. With a frozen kubelet, it stays away until the test has seen it.
+	require.NoError(t, os.WriteFile(overlay, []byte(`version: 1
+name: moves
+steps:
+- {id: restart, with: {method: manifest, wait: 30s}}
+insert:
+- before: restart
+  steps:
+  - {id: freeze, when: 'host.name == "m1"', action: run-command, with: {argv: [systemctl, kill, -s, STOP, kubelet]}}
+`), 0o644))
 	runs := filepath.Join(t.TempDir(), "runs")
 	cmd := exec.CommandContext(t.Context(), certbook, "run", "-i", lab.Path("inventory.yaml"), "-f", overlay, "--yes", "--run-dir", runs)
 	require.NoError(t, cmd.Start())
@@ -35,6 +44,8 @@ func TestDeadMansSwitch(t *testing.T) {
 	})
 	require.NoError(t, cmd.Process.Kill())
 	_ = cmd.Wait() // it was killed
+	require.NotEmpty(t, shell(t, n, away), "the run has moved the manifest back itself")
+	shell(t, n, "systemctl kill -s CONT kubelet")
 
 	eventually(t, func() error {
 		if out, err := lab.Shell(t.Context(), n, away); err == nil {
