@@ -239,6 +239,11 @@ func TestCopiesFollowTheWayBackAndAnExtension(t *testing.T) {
 
 func TestDropWithoutRestartsSaysToRestart(t *testing.T) {
 	host := light.Start(t, light.Options{})
+	// kube-controller-manager creates this ConfigMap once it leads. The rotation must find it, or it has nothing to wait for.
+	const readForPods = adminKubectl + `get configmap kube-root-ca.crt -o jsonpath='{.data.ca\.crt}'`
+	isPublished := func() bool { return host.Run(t, readForPods).Code == 0 }
+	require.True(t, within(longestStart, isPublished), "kube-controller-manager has not created kube-root-ca.crt")
+
 	const rotate = "certbook run rotate-ca --yes --set 'cas=[ca]' --set restart=none --set stage="
 	said := ""
 	for _, stage := range []string{"trust", "sign", "drop"} {
@@ -249,7 +254,7 @@ func TestDropWithoutRestartsSaysToRestart(t *testing.T) {
 	}
 	require.Contains(t, said, "pods get the previous CAs until kube-controller-manager restarts")
 	exits(t, host, 0, rotate+"drop")
-	forPods := host.Must(t, adminKubectl+`get configmap kube-root-ca.crt -o jsonpath='{.data.ca\.crt}'`)
+	forPods := host.Must(t, readForPods)
 	require.Equal(t, 1, strings.Count(forPods, "BEGIN CERTIFICATE"))
 }
 
