@@ -149,6 +149,21 @@ func (s stolen) admitted(t *testing.T) (ports []string) {
 	return ports
 }
 
+// awaitAdmission waits until all ports accept the credentials, and returns these ports. A scheduler that has just
+// started is healthy before it has read the clients' CA from its ConfigMap.
+func (s stolen) awaitAdmission(t *testing.T) (ports []string) {
+	t.Helper()
+	const triesOnAMaster = 7
+	want := triesOnAMaster*len(lab.Nodes) + len(lab.Workers)
+	eventually(t, func() error {
+		if ports = s.admitted(t); len(ports) != want {
+			return fmt.Errorf("%d of %d ports admit the credentials: %q", len(ports), want, ports)
+		}
+		return nil
+	})
+	return ports
+}
+
 // requireRevoked proves that no port admits what was stolen before, and that each admits the new.
 func requireRevoked(t *testing.T, old stolen, before []string) {
 	t.Helper()
@@ -174,8 +189,7 @@ func TestRotateCA(t *testing.T) { shapes(t, rotateCA) }
 
 func rotateCA(t *testing.T) {
 	old, files := steal(t), manifests(t)
-	open := old.admitted(t)
-	require.Len(t, open, 7*len(lab.Nodes)+len(lab.Workers), "%q", open)
+	open := old.awaitAdmission(t)
 	refused := play(t, "rotate-ca", "--limit", "masters")
 	require.Equal(t, "unchanged", refused.Outcome)
 	require.Contains(t, refused.stderr, "--set 'leave_out=["+lab.Workers[0].Name+"]'")
@@ -274,8 +288,7 @@ func TestRotateOneMaster(t *testing.T) {
 
 func rotateAll(t *testing.T) {
 	old, files := steal(t), manifests(t)
-	open := old.admitted(t)
-	require.Len(t, open, 7)
+	open := old.awaitAdmission(t)
 	first := signs(t, "rotate-ca")
 	adminConf(t)
 	figures(t, "stages 1 and 2 %.0f s, stage 3 %.0f s", first.took.Seconds(), succeeds(t, "rotate-ca", "--set", "stage=drop").took.Seconds())

@@ -28,7 +28,7 @@ func TestUpgradeAfterExtension(t *testing.T) {
 func TestUpgradeAfterRotation(t *testing.T) {
 	onCALab(t, upgradable)
 	old := steal(t)
-	open := old.admitted(t)
+	open := old.awaitAdmission(t)
 	signs(t, "rotate-ca")
 	adminConf(t)
 	succeeds(t, "rotate-ca", "--set", "stage=drop")
