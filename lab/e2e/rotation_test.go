@@ -149,10 +149,11 @@ func (s stolen) admitted(t *testing.T) (ports []string) {
 	return ports
 }
 
-// awaitAdmission waits until all ports accept the credentials, and returns these ports. A scheduler that has just
-// started is healthy before it has read the clients' CA from its ConfigMap.
+// awaitAdmission waits until all ports accept the credentials, and returns these ports. Just after the start of a lab,
+// a scheduler can be healthy and still not accept them.
 func (s stolen) awaitAdmission(t *testing.T) (ports []string) {
 	t.Helper()
+	// These are the API server (also as the front proxy), the controller manager, the scheduler, two ports of etcd and the kubelet.
 	const triesOnAMaster = 7
 	want := triesOnAMaster*len(lab.Nodes) + len(lab.Workers)
 	eventually(t, func() error {

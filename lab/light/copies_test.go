@@ -239,7 +239,8 @@ func TestCopiesFollowTheWayBackAndAnExtension(t *testing.T) {
 
 func TestDropWithoutRestartsSaysToRestart(t *testing.T) {
 	host := light.Start(t, light.Options{})
-	// kube-controller-manager creates this ConfigMap once it leads. The rotation must find it, or it has nothing to wait for.
+	// kube-controller-manager creates this ConfigMap once it is the leader.
+	// The ConfigMap must exist before the rotation, or the test would not show that the last stage waits for its update.
 	const readForPods = adminKubectl + `get configmap kube-root-ca.crt -o jsonpath='{.data.ca\.crt}'`
 	isPublished := func() bool { return host.Run(t, readForPods).Code == 0 }
 	require.True(t, within(longestStart, isPublished), "kube-controller-manager has not created kube-root-ca.crt")
