@@ -10,12 +10,14 @@ import (
 // Finding is a problem on a host, with a suggested fix. It never holds a secret. What and
 // Cure have no period at the end. If the fix is a command of certbook, use [NewFinding] or [Finding.With].
 type Finding struct {
+	Code string `json:"code,omitempty" doc:"the kind of problem, which does not change between releases; docs/findings.md lists the codes"`
 	What string `json:"what" doc:"what is wrong and where"`
 	Cure string `json:"cure" doc:"how to fix it, with a command if there is one"`
 
 	Renewal bool `json:"renewal,omitempty" doc:"whether 'certbook run' fixes it, too"`
 
 	Advice    advice.Advice `json:"advice,omitzero" doc:"the parts of cure, if it has a command of certbook"`
+	Own       advice.Advice `json:"own_advice,omitzero" doc:"the command that fixes this problem alone, if the state of the cluster calls for other advice"`
 	Waits     bool          `json:"waits,omitempty" doc:"whether cure is what must be done first, before the problem itself can be fixed"`
 	OnlyDue   bool          `json:"only_due,omitempty" doc:"whether it is about certificates that are due, and still work"`
 	Component string        `json:"component,omitempty" doc:"the component, if the problem is that it uses an old certificate"`
@@ -93,12 +95,15 @@ func (h *hostState) addFindings(step *PlannedStep, st Status, tolerated bool, li
 	h.findings = append(h.findings, findingsOf(step.Action, tolerated, list)...)
 }
 
-func findingsOf(action string, tolerated bool, list []Finding) []actionFinding {
+// findingsOf notes which action has reported some findings. Its name is the code of those that have none.
+func findingsOf(reporter string, tolerated bool, list []Finding) []actionFinding {
+	action := reporter
 	if tolerated {
 		action = ""
 	}
 	var out []actionFinding
 	for _, f := range list {
+		f.Code = cmp.Or(f.Code, reporter)
 		out = append(out, actionFinding{action, f})
 	}
 	return out

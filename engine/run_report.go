@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/go-multierror"
 
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -24,6 +25,7 @@ type Report struct {
 	Order         []string                 // their names in the order of the plan
 	Steps         map[string][]*StepReport // by host, in order
 	Plays         []PlayReport             // in order
+	Route         []advice.Step            // what to do about the findings, in order
 
 	// Deprecated: use AttentionOnly.
 	Waits bool

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"certbook/actions/internal/codes"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -47,6 +48,7 @@ func OtherCluster(ctx context.Context, p engine.Probe) (list []engine.Finding) {
 		// An error does not matter: the certificates are not kubeadm's in any case.
 		if found, _ := p.ReadFiles(ctx, d.Dir); len(found) > 0 {
 			list = append(list, engine.Finding{
+				Code: codes.NotKubeadm,
 				What: display.Message("this host is a master of %s, which does not use kubeadm", d.Name),
 				Cure: display.Message("to renew its certificates: %s", d.Renew),
 			})

@@ -24,6 +24,7 @@ const (
 	VerbResume     Verb = "resume"
 	VerbRollback   Verb = "rollback"
 	VerbKubeconfig Verb = "kubeconfig"
+	VerbRepair     Verb = "repair"
 )
 
 // The shipped playbooks that are advised.

@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -48,14 +49,15 @@ func (s Scope) Complete(a Advice) Advice {
 	if a.Verb != VerbResume && a.Verb != VerbRollback { // These two find the rest in the log of their run.
 		flags = s.hostFlags(a)
 	}
-	if a.Verb == VerbRun || a.Verb == VerbPlan {
+	if a.Verb == VerbRun || a.Verb == VerbPlan || a.Verb == VerbRepair {
 		flags = append(flags, s.settingFlags(a)...)
 	}
-	if a.Verb == VerbRun {
+	if a.Verb == VerbRun || a.Verb == VerbRepair {
 		flags = appendFlag(flags, "--cluster", s.Cluster)
 	}
 	flags = appendFlag(append(flags, s.Access...), "--run-dir", s.RunDir)
-	if a.Limit == "" && (a.Verb == VerbCheck || a.Runs(Renew, Recover)) {
+	canLeaveOutHosts := a.Verb == VerbCheck || a.Verb == VerbRepair || a.Runs(Renew, Recover, Kubelets)
+	if a.Limit == "" && canLeaveOutHosts {
 		flags = appendFlag(flags, "--limit", s.Without)
 	}
 	a.Flags = Join(flags...)
@@ -79,7 +81,7 @@ func (s Scope) settingFlags(a Advice) []string {
 	if s.Settings == nil {
 		return nil
 	}
-	settings := s.Settings(a.Playbook)
+	settings := s.Settings(cmp.Or(a.Playbook, Renew)) // A repair takes the settings of a renewal.
 	settings.Set = slices.DeleteFunc(slices.Clone(settings.Set), func(assignment string) bool {
 		name, _, _ := strings.Cut(assignment, "=")
 		return slices.Contains(oneOff, name) || a.Variable(name) != ""

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"certbook/actions/internal/codes"
 	"certbook/actions/internal/handshake"
 	"certbook/actions/internal/kubeapi"
 	"certbook/actions/kube"
@@ -56,16 +57,16 @@ func (c *ClusterInfos) Findings(ctx context.Context, p engine.Probe, l kube.Layo
 	config, err := read()
 	if err != nil {
 		what := display.Message("the ConfigMap kube-public/cluster-info was not checked: %s", display.Short(display.Line(err.Error()), maxText))
-		return []engine.Finding{{What: what, Cure: display.Message("mend that, and check again")}}
+		return []engine.Finding{{Code: codes.PartiallyExamined, What: what, Cure: display.Message("mend that, and check again")}}
 	}
 	if RefusesCA(config, l, now) {
 		what := display.Message("the ConfigMap kube-public/cluster-info has another or an expired CA, so no node can join")
-		return []engine.Finding{engine.NewFinding(what, PublishCA())}
+		return []engine.Finding{engine.Finding{Code: codes.ClusterInfo, What: what}.With(PublishCA())}
 	}
 	api := kube.Find(found, "apiserver")
 	if name := serverName(config); name != "" && servesOnly(l, api) && api.Leaf().VerifyHostname(name) != nil {
 		what := display.Message("%s is not valid for %s, at which nodes join according to the ConfigMap kube-public/cluster-info", api.Path, name)
-		return []engine.Finding{engine.NewFinding(what, advice.Run(advice.Renew, advice.List("add_sans", `"`+name+`"`)))}
+		return []engine.Finding{engine.Finding{Code: codes.ClusterInfo, What: what}.With(advice.Run(advice.Renew, advice.List("add_sans", `"`+name+`"`)))}
 	}
 	return nil
 }

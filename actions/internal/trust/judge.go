@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/codes"
 	"certbook/actions/internal/pki"
 	"certbook/engine"
 	"certbook/schema/advice"
@@ -65,15 +66,15 @@ func Judge(hosts []Host) map[string]Verdict {
 		v.addRotations(current)
 		if witness.Problem != "" {
 			what := display.Message("the other masters and the nodes were not checked, because no API server could be asked: %s", witness.Problem)
-			v.add(what, MendTheRest())
+			v.add(codes.APIDown, what, MendTheRest())
 		}
 		all[witness.Name] = v
 	}
 	return all
 }
 
-func (v *Verdict) add(what string, fix advice.Advice) {
-	v.Findings = append(v.Findings, engine.NewFinding(what, fix))
+func (v *Verdict) add(code, what string, fix advice.Advice) {
+	v.Findings = append(v.Findings, engine.Finding{Code: code, What: what}.With(fix))
 }
 
 // mismatch is an authority that is damaged on a master, or is not that of the cluster.
@@ -100,7 +101,7 @@ func (c cluster) compare(all map[string]Verdict) {
 				all[h.Name] = v
 			case rotating && a.Damage != "":
 				v := all[h.Name]
-				v.add(a.Damage, mendDuringRotation(a))
+				v.add(codes.CADamaged, a.Damage, mendDuringRotation(a))
 				if a.Name != pki.SA {
 					v.Mend = cmp.Or(v.Mend, mendDuringRotation(a))
 				}
@@ -124,7 +125,7 @@ func (c cluster) compare(all map[string]Verdict) {
 	for _, m := range mismatches {
 		cure := c.restoration(m.authority, names, right)
 		v := all[m.host]
-		v.add(m.what, cure)
+		v.add(codes.CADamaged, m.what, cure)
 		if m.authority != pki.SA { // No certificate depends on SA, so it does not hold up a renewal.
 			v.Mend = cmp.Or(v.Mend, cure)
 		}
@@ -229,14 +230,14 @@ func (c cluster) signers(a Authority) []string {
 // addMaster judges a master by what it serves.
 func (v *Verdict) addMaster(witness Host, m Master) {
 	if m.Problem != "" {
-		v.add(display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), checkAll)
+		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), checkAll)
 	}
 	if len(m.Served) == 0 {
 		return
 	}
 	for _, s := range m.Served {
 		if s.Namesake {
-			v.add(display.Message("the master %s was not checked, and its certificate %s is not signed by %s of this one", m.Node, s.Name, witness.authority(s.CA).Path), checkAll)
+			v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its certificate %s is not signed by %s of this one", m.Node, s.Name, witness.authority(s.CA).Path), checkAll)
 		}
 	}
 	first := slices.MinFunc(m.Served, func(a, b Served) int { return strings.Compare(a.NotAfter, b.NotAfter) })
@@ -251,9 +252,9 @@ func (v *Verdict) addMaster(witness Host, m Master) {
 	cure := advice.Manual(display.Message("run 'certbook run' on that master, or here with an inventory that has it"))
 	switch {
 	case now.After(end):
-		v.add(display.Message("the master %s was not checked, and its certificate %s expired on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
+		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its certificate %s expired on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
 	case !now.Before(due):
-		v.add(display.Message("the master %s was not checked, and its certificate %s expires on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
+		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its certificate %s expires on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
 	}
 }
 
@@ -264,14 +265,14 @@ func (v *Verdict) addNodes(view View, c cluster) {
 		switch {
 		case i >= 0 && c[i].Explained:
 		case i >= 0 || slices.ContainsFunc(view.Masters, func(m Master) bool { return m.Node == n.Node }):
-			v.add(display.Message("the kubelet of the master %s has not reported since %s", n.Node, n.Heard),
+			v.add(codes.MasterSilent, display.Message("the kubelet of the master %s has not reported since %s", n.Node, n.Heard),
 				advice.Manual(display.Message("on that master: certbook check; journalctl -u kubelet")))
 		default:
-			v.add(display.Message("the kubelet of the worker %s has not reported since %s: its certificate may have expired", n.Node, n.Heard), advice.Run(advice.Kubelets))
+			v.add(codes.WorkerSilent, display.Message("the kubelet of the worker %s has not reported since %s: its certificate may have expired", n.Node, n.Heard), advice.Run(advice.Kubelets))
 		}
 	}
 	if view.More > 0 {
-		v.add(display.Message("the kubelets of %d more nodes no longer report", view.More), advice.Run(advice.Kubelets))
+		v.add(codes.WorkerSilent, display.Message("the kubelets of %d more nodes no longer report", view.More), advice.Run(advice.Kubelets))
 	}
 }
 

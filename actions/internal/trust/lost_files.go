@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/codes"
 	"certbook/actions/internal/pki"
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -52,5 +53,5 @@ func BundledSigner(layout kube.Layout, found []kube.Found) []engine.Finding {
 	}
 	what := display.Message("%s has %d certificates, and kube-controller-manager does not start unless the file "+
 		"with which it signs has only one", authority.Path, len(bundle))
-	return []engine.Finding{engine.NewFinding(what, fix)}
+	return []engine.Finding{engine.Finding{Code: codes.CADamaged, What: what}.With(fix)}
 }

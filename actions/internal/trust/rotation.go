@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/codes"
 	"certbook/actions/internal/pki"
 	"certbook/engine"
 	"certbook/schema/advice"
@@ -73,7 +74,7 @@ func (v *Verdict) addRotations(c cluster) {
 		var names []string
 		for _, name := range group {
 			if c.lostNewKey(name) {
-				v.add(display.Message("the rotation of %s cannot be finished: no master that was checked has its new key in %s",
+				v.add(codes.RotationUnfinished, display.Message("the rotation of %s cannot be finished: no master that was checked has its new key in %s",
 					name, pki.KeysDir), pki.RotateCommand(pki.StageBack, name))
 			} else if c.rotating(name) {
 				names = append(names, name)
@@ -82,10 +83,10 @@ func (v *Verdict) addRotations(c cluster) {
 		switch list := strings.Join(names, ", "); {
 		case len(names) == 0:
 		case slices.ContainsFunc(names, c.oldKeySigns):
-			v.add(display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; "+
+			v.add(codes.RotationUnfinished, display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; "+
 				"until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageSign, names...))
 		default:
-			v.add(display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; "+
+			v.add(codes.RotationUnfinished, display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; "+
 				"until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageDrop, names...))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/codes"
 	"certbook/actions/internal/pki"
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -38,10 +39,8 @@ func StrandedKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found
 		if bundle.Stage() == pki.StageTrust {
 			next = pki.StageSign
 		}
-		findings = append(findings, engine.NewFinding(
-			display.Message("%s is missing; this host has that key only in %s, from where the rotation installs it", authority.KeyPath, pki.KeysDir),
-			pki.RotateCommand(next, name),
-		))
+		what := display.Message("%s is missing; this host has that key only in %s, from where the rotation installs it", authority.KeyPath, pki.KeysDir)
+		findings = append(findings, engine.Finding{Code: codes.CADamaged, What: what}.With(pki.RotateCommand(next, name)))
 	}
 	return findings, nil
 }
@@ -73,10 +72,8 @@ func ForgottenKeys(ctx context.Context, p engine.Probe, layout kube.Layout, foun
 			return nil, err
 		}
 		if slices.ContainsFunc(kept, bundle[i].Replaces) {
-			findings = append(findings, engine.NewFinding(
-				display.Message("the rotation of %s is not finished: the old key is no longer trusted here, but is still in %s", name, pki.KeysDir),
-				pki.RotateCommand(pki.StageDrop, name),
-			))
+			what := display.Message("the rotation of %s is not finished: the old key is no longer trusted here, but is still in %s", name, pki.KeysDir)
+			findings = append(findings, engine.Finding{Code: codes.RotationUnfinished, What: what}.With(pki.RotateCommand(pki.StageDrop, name)))
 		}
 	}
 	return findings, nil
