@@ -15,10 +15,12 @@ import (
 
 	"certbook/actions/basic"
 	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
 	"certbook/actions/external"
 	"certbook/actions/files"
 	"certbook/actions/gate"
 	"certbook/actions/internal/ca"
+	"certbook/actions/internal/diagnosis"
 	"certbook/actions/internal/etcd"
 	"certbook/actions/internal/kubelets"
 	"certbook/actions/internal/othercerts"
@@ -69,16 +71,16 @@ func Registry(c Context) engine.Registry {
 	windows := window.Controller{Now: c.Now, RealRun: c.RealRun, Ignore: c.IgnoreWindows}
 	return engine.Registry{
 		// Checks before a renewal.
-		"check-expiry":    expiry.CheckExpirySpec(),     // decides which certificates are due
-		"preflight":       gate.PreflightSpec(c.Now),    // finds what would make a renewal fail halfway
-		"find-work":       renew.FindWorkSpec(),         // whether a master will be changed
-		"compare-masters": gate.CompareMastersSpec(),    // whether they can be changed one at a time
-		"health-gate":     gate.HealthGateSpec(),        // the cluster must be able to run without this master
-		"check-cluster":   gate.CheckClusterSpec(),      // nodes and requests that renewing the masters does not fix
-		"lock-cluster":    gate.LockClusterSpec(c.Lock), // prevents two controllers from changing one cluster
-		"confirm":         basic.ConfirmSpec(c.Ask),     // lets a person decide
-		"assert":          basic.AssertSpec(),           // conditions of a site
-		"postpone":        basic.PostponeSpec(),         // leaves a host to a later run
+		"check-expiry":    diagnosing(expiry.CheckExpirySpec()), // decides which certificates are due
+		"preflight":       gate.PreflightSpec(c.Now),            // finds what would make a renewal fail halfway
+		"find-work":       renew.FindWorkSpec(),                 // whether a master will be changed
+		"compare-masters": gate.CompareMastersSpec(),            // whether they can be changed one at a time
+		"health-gate":     gate.HealthGateSpec(),                // the cluster must be able to run without this master
+		"check-cluster":   gate.CheckClusterSpec(),              // nodes and requests that renewing the masters does not fix
+		"lock-cluster":    gate.LockClusterSpec(c.Lock),         // prevents two controllers from changing one cluster
+		"confirm":         basic.ConfirmSpec(c.Ask),             // lets a person decide
+		"assert":          basic.AssertSpec(),                   // conditions of a site
+		"postpone":        basic.PostponeSpec(),                 // leaves a host to a later run
 
 		"maintenance-window": window.Spec(windows), // postpones by days, times and freezes
 
@@ -154,6 +156,16 @@ func Registry(c Context) engine.Registry {
 		"http-request": basic.HTTPRequestSpec(), // for the APIs of a site: chat, alerts, load balancers
 		"run-command":  basic.RunCommandSpec(),  // for everything else
 	}
+}
+
+// diagnosing lets the conclusion of an action end with the diagnosis of all findings.
+func diagnosing(spec engine.Spec) engine.Spec {
+	conclude := spec.Conclude
+	spec.Conclude = func(rep *engine.Report) {
+		conclude(rep)
+		overview.Diagnose(rep, diagnosis.Circumstances{ScopeIsPartial: true})
+	}
+	return spec
 }
 
 // builtIn is the registry for looking up what an action is. Building it takes too long to do that for each step.

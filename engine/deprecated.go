@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"path"
 	"reflect"
+	"slices"
 	"time"
 
 	"certbook/engine/language"
 	"certbook/schema"
+	"certbook/schema/advice"
 )
 
 // LeftError is [AbandonedError].
@@ -122,4 +124,16 @@ func (w Workspace) At(replaced, scratch, parked string) Workspace {
 	}
 	w.replaced, w.scratch, w.parked = replaced, scratch, parked
 	return w
+}
+
+// CompleteAdvice gives the commands in the findings of all hosts the flags of a scope.
+//
+// Deprecated: Package launch does that when it diagnoses a report.
+func (r *Report) CompleteAdvice(scope advice.Scope) {
+	for _, h := range r.Hosts {
+		h.Findings = slices.Clone(h.Findings) // The events of the run share them.
+		for i, f := range h.Findings {
+			h.Findings[i] = f.With(scope.Complete(f.Advised()))
+		}
+	}
 }

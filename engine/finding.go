@@ -68,16 +68,6 @@ func (f Finding) Advised() advice.Advice {
 	return advice.Parse(f.Cure)
 }
 
-// CompleteAdvice gives the commands in the findings of all hosts the flags of a scope.
-func (r *Report) CompleteAdvice(scope advice.Scope) {
-	for _, h := range r.Hosts {
-		h.Findings = slices.Clone(h.Findings) // The events of the run share them.
-		for i, f := range h.Findings {
-			h.Findings[i] = f.With(scope.Complete(f.Advised()))
-		}
-	}
-}
-
 // actionFinding is a finding and the action that reported it.
 type actionFinding struct {
 	action string // "" if no later step may replace it

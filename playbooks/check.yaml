@@ -10,6 +10,7 @@ description: Check when each certificate of the control plane expires.
 vars:
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
   verify_served: {default: true, about: "Check whether processes use the certificates on disk, by TLS handshakes and process start times."}
+  signer: {default: kubeadm, about: "Who signs in a renewal. With certbook, a master needs no kubeadm."}
 
 plays:
   - name: check
@@ -26,4 +27,16 @@ plays:
       - id: use
         action: verify-certs
         with: {enabled: "${vars.verify_served}", fail: false}
+        timeout: 2m
+
+      # If something is wrong, find out what would keep it from being repaired,
+      # such as swap, a full disk or a kubelet that keeps exiting.
+      - id: obstacles
+        action: preflight
+        when: >-
+          any(steps?.expiry?.certificates ?? [], .state not in ["ok", "unused"]) ||
+          any(steps?.use?.uses ?? [], .state not in ["current", "by-version"]) ||
+          (steps?.use?.cluster?.problem ?? "") != "" ||
+          len(steps?.use?.cluster?.silent ?? []) > 0
+        with: {report_only: true, running: "${vars.verify_served}", signer: "${vars.signer}"}
         timeout: 2m

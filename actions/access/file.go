@@ -174,7 +174,10 @@ func (f file) save(text []byte, now time.Time) (old string, err error) {
 			return old, err
 		}
 	}
-	return old, system.Replace(real, data, 0)
+	if err := system.Replace(real, data, 0); err != nil {
+		return old, err
+	}
+	return old, giveToCaller(filepath.Dir(real), real, old)
 }
 
 func exists(name string) bool {

@@ -15,7 +15,21 @@ import (
 // Outdated returns the first of the files that has an older certificate or CA than all masters of a
 // run, and one of these masters. Both are "" if there is none. It connects to no host.
 func Outdated(files []string, rep *engine.Report) (name, host string) {
-	var masters []certs.Expiry
+	masters, host := mastersOf(rep)
+	if masters == nil {
+		return "", ""
+	}
+	for _, name := range files {
+		f, _ := readFile(name) // what cannot be read has no entries
+		if !slices.ContainsFunc(masters, func(m certs.Expiry) bool { return !f.olderThan(m) }) {
+			return name, host
+		}
+	}
+	return "", ""
+}
+
+// mastersOf returns what a run has last found on each master, and the name of the last of them.
+func mastersOf(rep *engine.Report) (masters []certs.Expiry, host string) {
 	for _, h := range rep.Order {
 		var last certs.Expiry
 		for _, step := range rep.Steps[h] {
@@ -27,16 +41,7 @@ func Outdated(files []string, rep *engine.Report) (name, host string) {
 			masters, host = append(masters, last), h
 		}
 	}
-	if masters == nil {
-		return "", ""
-	}
-	for _, name := range files {
-		f, _ := readFile(name) // what cannot be read has no entries
-		if !slices.ContainsFunc(masters, func(m certs.Expiry) bool { return !f.olderThan(m) }) {
-			return name, host
-		}
-	}
-	return "", ""
+	return masters, host
 }
 
 // olderThan reports whether the file lacks something that a master has.

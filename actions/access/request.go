@@ -8,8 +8,6 @@ package access
 import (
 	"errors"
 	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -34,20 +32,6 @@ type Request struct {
 	Confirmed bool // Context may be changed even if it may be that of another cluster or user
 
 	Flags string // what makes another command reach the same hosts, with a space in front
-}
-
-// OwnFiles returns the files that kubectl reads.
-func OwnFiles() []string {
-	var files []string
-	for _, name := range filepath.SplitList(os.Getenv("KUBECONFIG")) {
-		if name != "" && !slices.Contains(files, name) {
-			files = append(files, name)
-		}
-	}
-	if home, err := os.UserHomeDir(); err == nil && files == nil {
-		return []string{filepath.Join(home, ".kube", "config")}
-	}
-	return files
 }
 
 // shortest is the least validity, as in Kubernetes' own API for certificates.

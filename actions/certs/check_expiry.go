@@ -1,22 +1,22 @@
 package certs
 
 import (
-	"certbook/actions/internal/othercerts"
-	"certbook/actions/internal/pki"
-	"certbook/actions/kube/certificate"
-	"certbook/schema/advice"
 	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
+	"certbook/actions/internal/codes"
 	"certbook/actions/internal/kubeapi"
+	"certbook/actions/internal/othercerts"
 	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -225,10 +225,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	if !layout.Worker { // a worker has only the cluster CA, and signs nothing
 		out.CAs = kube.Authorities(found)
 	}
-	if etcd, ok := layout.Pods.Component(kube.Etcd); ok && pki.StopsEtcd(found, now) {
-		// A member keeps the connections that it has, so it may still work.
-		out.EtcdDown = node.HealthProblem(ctx, p, nil, etcd.HealthURLs()...) != ""
-	}
+	out.noteWhatIsDown(ctx, p, layout, found, now)
 	out.Trust = trust.HeldBy(layout, found, public)
 	if err := out.Trust.NoteNewKeys(ctx, p); err != nil {
 		return engine.Result{}, err
@@ -238,7 +235,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	}
 	out.Trust.Unattended, out.Trust.Excluded = a.unattended, a.excluded
 	out.Trust.Unconfirmed = trust.Unconfirmed(ctx, p, layout, found, now)
-	copies, more := olderCopies(configs, found)
+	copies, more := olderCopies(configs, found, now)
 	if configsErr != nil {
 		more = append(more, configsErr.Error())
 	}
@@ -252,7 +249,11 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	findings = slices.Concat(clock.Findings(), clock.Impossible(layout, found), findings, other)
 	out.Certificates = append(out.Certificates, others...)
 	if publicErr != nil {
-		findings = append(findings, engine.Finding{What: display.Message("the private keys were not checked: %v", publicErr), Cure: display.Message("mend that, and check again")})
+		findings = append(findings, engine.Finding{
+			Code: codes.PartiallyExamined,
+			What: display.Message("the private keys were not checked: %v", publicErr),
+			Cure: display.Message("mend that, and check again"),
+		})
 	}
 	if a.Final {
 		stranded, err := trust.StrandedKeys(ctx, p, layout, found)
@@ -267,14 +268,14 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	}
 	findings = append(findings, trust.BundledSigner(layout, found)...)
 	if what, cure := layout.RotationProblem(); what != "" {
-		findings = append(findings, engine.Finding{What: what, Cure: cure})
+		findings = append(findings, engine.Finding{Code: codes.Setting, What: what, Cure: cure})
 	}
 	for _, wrong := range kube.WrongSettings(layout, found) {
-		findings = append(findings, engine.NewFinding(wrong.What, wrong.Fix))
+		findings = append(findings, engine.Finding{Code: codes.Setting, What: wrong.What}.With(wrong.Fix))
 	}
 	for _, f := range found {
 		if what, cure := kube.Privileged(layout, f); what != "" {
-			findings = append(findings, engine.Finding{What: what, Cure: cure})
+			findings = append(findings, engine.Finding{Code: codes.CertificatePrivileged, What: what, Cure: cure})
 		}
 	}
 	return engine.Result{
@@ -326,7 +327,7 @@ func (a *CheckExpiry) unmanaged(layout kube.Layout, foreign []kube.Found, now ti
 			if layout.EtcdDir().Has(f.Path) {
 				fix = advice.Run(advice.SystemdEtcd)
 			}
-			findings = append(findings, engine.NewFinding(what, fix))
+			findings = append(findings, engine.Finding{Code: codes.CertificateUnmanaged, What: what}.With(fix))
 		}
 	}
 	return list, findings

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/codes"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -42,23 +43,25 @@ func (a *CheckExpiry) findings(layout kube.Layout, found []kube.Found, now time.
 		switch {
 		case f.Kind == kube.KindCA && !f.IsCopy() && !f.Sound() && !layout.Worker:
 		case f.Leaf() == nil:
-			list = append(list, engine.Finding{What: cannotBeRead(f.Path, f.Reason), Renewal: renewed}.With(cure))
+			list = append(list, engine.Finding{Code: codes.CertificateUnreadable, What: cannotBeRead(f.Path, f.Reason), Renewal: renewed}.With(cure))
 		case state == kube.Broken:
-			list = append(list, engine.Finding{What: f.Reason, Renewal: renewed}.With(cure))
+			list = append(list, engine.Finding{Code: codes.CertificateBroken, What: f.Reason, Renewal: renewed}.With(cure))
 		case f.IsCopy() && f.Sound() && a.state(kube.Find(found, "ca"), now) == state: // that is reported
 		case state == kube.Due && f.Kind == kube.KindCA:
-			list = append(list, engine.Finding{What: display.Message("the CA %s %s, and with it everything that it has signed", f.Name, f.Expiry())}.With(cure))
+			what := display.Message("the CA %s %s, and with it everything that it has signed", f.Name, f.Expiry())
+			list = append(list, engine.Finding{Code: codes.CADue, What: what}.With(cure))
 		case state == kube.Due && own && lasts:
-			list = append(list, engine.Finding{What: display.Message("%s %s, and the kubelet does not renew it by itself", f.Name, f.Expiry()), Renewal: renewed}.With(cure))
+			what := display.Message("%s %s, and the kubelet does not renew it by itself", f.Name, f.Expiry())
+			list = append(list, engine.Finding{Code: codes.CertificateDue, What: what, Renewal: renewed}.With(cure))
 		case state == kube.Expired, state == kube.NotYetValid && renewed, state == kube.Due && lasts && (f.Renewable || !renewed):
 			groups = addTo(groups, group{state, cure, renewed, []string{f.Name}})
 		}
 	}
 	for _, g := range groups {
-		list = append(list, engine.Finding{What: g.what(), Renewal: g.renewed, OnlyDue: g.state == kube.Due}.With(g.cure))
+		list = append(list, engine.Finding{Code: g.code(), What: g.what(), Renewal: g.renewed, OnlyDue: g.state == kube.Due}.With(g.cure))
 	}
 	if request != "" {
-		list = append(list, engine.NewFinding(request, layout.ApprovalAdvice()))
+		list = append(list, engine.Finding{Code: codes.RequestPending, What: request}.With(layout.ApprovalAdvice()))
 	}
 	return append(list, a.heldBack(found, now)...)
 }
@@ -112,6 +115,18 @@ func addTo(groups []group, g group) []group {
 	return groups
 }
 
+func (g group) code() string {
+	switch {
+	case g.state == kube.Due:
+		return codes.CertificateDue
+	case g.state == kube.NotYetValid:
+		return codes.CertificateNotYetValid
+	case g.cure.Runs(advice.Extend):
+		return codes.CAExpired
+	}
+	return codes.CertificateExpired
+}
+
 func (g group) what() string {
 	names := strings.Join(g.names, ", ")
 	switch {
@@ -130,6 +145,7 @@ func (a *CheckExpiry) heldBack(found []kube.Found, now time.Time) []engine.Findi
 	for _, f := range found {
 		if a.unattended && f.Renewable && !f.Pending && a.state(f, now) == kube.OK && f.State(now, notice(f, a.Before.Std())) == kube.Due {
 			return []engine.Finding{{
+				Code: codes.Setting,
 				What: display.Message("%s %s, but is not due until %s before that (m is minutes), which a daily run misses", f.Name, f.Expiry(), a.Before),
 				Cure: display.Message("set renew_before in days, such as 30d or 60d"),
 			}}

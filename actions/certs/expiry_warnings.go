@@ -69,7 +69,7 @@ func homeConfigs(ctx context.Context, p engine.Probe, homes []string) ([]engine.
 
 // olderCopies finds copies of admin.conf with an older certificate or CA, and returns
 // their paths and a warning for each.
-func olderCopies(files []engine.File, found []kube.Found) (paths, warnings []string) {
+func olderCopies(files []engine.File, found []kube.Found, now time.Time) (paths, warnings []string) {
 	admin := kube.Find(found, "admin.conf")
 	if admin.Leaf() == nil {
 		return nil, nil
@@ -81,16 +81,24 @@ func olderCopies(files []engine.File, found []kube.Found) (paths, warnings []str
 		}
 		for _, leaf := range config.Older(admin.Leaf(), kube.ChainOf(found, admin.CA)) {
 			paths = append(paths, f.Path)
-			warnings = append(warnings, fmt.Sprintf("%s has an older certificate for %s than admin.conf, and it expires on %s: copy admin.conf again, or add the user to kubeconfig_users",
-				f.Path, short(leaf.Subject.CommonName), leaf.NotAfter.UTC().Format(time.DateOnly)))
+			warnings = append(warnings, fmt.Sprintf("%s has an older certificate for %s than admin.conf, and it %s: copy admin.conf again, or add the user to kubeconfig_users",
+				f.Path, short(leaf.Subject.CommonName), expiresOn(leaf, now)))
 		}
 		if old := olderCA(config, admin.Leaf(), kube.Find(found, admin.CA).Leaf()); old != nil && !slices.Contains(paths, f.Path) {
 			paths = append(paths, f.Path)
-			warnings = append(warnings, fmt.Sprintf("%s has an older copy of the CA than this master, and it expires on %s: copy admin.conf again, or add the user to kubeconfig_users",
-				f.Path, old.NotAfter.UTC().Format(time.DateOnly)))
+			warnings = append(warnings, fmt.Sprintf("%s has an older copy of the CA than this master, and it %s: copy admin.conf again, or add the user to kubeconfig_users",
+				f.Path, expiresOn(old, now)))
 		}
 	}
 	return slices.Compact(paths), warnings
+}
+
+func expiresOn(c *x509.Certificate, now time.Time) string {
+	day := c.NotAfter.UTC().Format(time.DateOnly)
+	if c.NotAfter.Before(now) {
+		return "expired on " + day
+	}
+	return "expires on " + day
 }
 
 // olderCA returns what a kubeconfig of the administrator has in place of a CA that was signed again

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/codes"
 	"certbook/actions/internal/othercerts"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -75,7 +76,7 @@ func (a *CheckExpiry) addOthers(res *engine.Result, listed []*othercerts.Certifi
 		}
 	}
 	for _, g := range groups {
-		res.Findings = append(res.Findings, engine.Finding{What: g.what(), Renewal: true, OnlyDue: g.state == kube.Due}.With(g.cure))
+		res.Findings = append(res.Findings, engine.Finding{Code: g.code(), What: g.what(), Renewal: true, OnlyDue: g.state == kube.Due}.With(g.cure))
 	}
 	res.Outputs = out
 }
@@ -107,11 +108,12 @@ func reportUse(res *engine.Result, c *othercerts.Certificate) {
 	case c.Problem != nil || use.State == string(kube.NotProven):
 	case len(c.Consumers) == 0:
 		res.Findings = append(res.Findings, engine.Finding{
+			Code: codes.OldCertificateInUse,
 			What: describeUse(use),
 			Cure: display.Message("reload its service, and name that as reload, restart or container in its entry"),
 		})
 	default:
-		finding := engine.Finding{What: describeUse(use), Renewal: true, Component: use.Component}
+		finding := engine.Finding{Code: codes.OldCertificateInUse, What: describeUse(use), Renewal: true, Component: use.Component}
 		res.Findings = append(res.Findings, finding.With(advice.Run(advice.Renew)))
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/pki"
+	"certbook/actions/internal/codes"
 	"certbook/actions/internal/trust"
 	"certbook/engine"
 	"certbook/schema"
@@ -20,7 +20,7 @@ type Controller struct {
 
 	// Flags returns what makes 'certbook run' of a playbook work on the same hosts, with a space in
 	// front. ok is false if the inventory lacks the hosts for that playbook. It may be nil:
-	// [engine.Report.CompleteAdvice] does the same for the advice of all actions.
+	// package launch adds the flags to the advice of all actions.
 	Flags func(playbook string) (flags string, ok bool)
 }
 
@@ -85,7 +85,7 @@ func modelOf(rep *engine.Report) (hosts []trust.Host) {
 }
 
 // conclude adds to a report what follows from all of its hosts together. From then on, everything that
-// needs attention is a finding whose advice fits the state of the whole cluster.
+// needs attention is a finding. Which of them are causes, and in which order to fix them, is left to the diagnosis.
 func (c Controller) conclude(rep *engine.Report) {
 	model := modelOf(rep)
 	verdicts, unchecked := trust.Judge(model), trust.Unchecked(model)
@@ -104,34 +104,30 @@ func (c Controller) conclude(rep *engine.Report) {
 			h.Findings = slices.DeleteFunc(h.Findings, func(f engine.Finding) bool { return f.Advice == trust.PublishCA() })
 		}
 		s.preferRenewal(h.Findings)
-		h.Findings = causesFirst(s.waitForKeys(h.Findings, verdict))
+		h.Findings = s.waitForKeys(h.Findings, verdict)
 		isUnexplained := len(h.Findings) == 0 && !s.changed && h.Err == nil
 		if left := Unproven(s.proofs.Uses); len(left) > 0 && isUnexplained {
 			h.Findings = []engine.Finding{{
+				Code: codes.ProcessDown,
 				What: describeUse(left[len(left)-1]),
 				Cure: display.Message("find out why on the host: journalctl -u kubelet"),
 			}}
 		}
 	}
-	for name, cluster := range clustersOf(rep, model, verdicts) {
-		for i, f := range rep.Hosts[name].Findings {
-			rep.Hosts[name].Findings[i] = cluster.fit(f)
-		}
-	}
-	for _, h := range rep.Hosts {
-		for i, f := range h.Findings {
-			h.Findings[i] = f.With(c.withFlags(f.Advised()))
-		}
-	}
+	c.addFlags(rep)
 }
 
-// causesFirst moves the finding to the end that only says to mend the others.
-func causesFirst(findings []engine.Finding) []engine.Finding {
-	i := slices.IndexFunc(findings, func(f engine.Finding) bool { return f.Advised() == trust.MendTheRest() })
-	if i < 0 {
-		return findings
+// unreachableMasters returns the masters of a run to which it could not connect.
+func unreachableMasters(rep *engine.Report) (names []string) {
+	for _, play := range rep.Plays {
+		for _, name := range slices.Concat(play.Batches...) {
+			h := rep.Hosts[name]
+			if play.Group == "masters" && h != nil && h.Unreachable && !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
 	}
-	return slices.Concat(findings[:i], findings[i+1:], findings[i:i+1])
+	return names
 }
 
 // preferRenewal advises a renewal for the kubelet's serving certificate, in place of the commands that remove it
@@ -190,31 +186,4 @@ func (s seen) isTakenCareOf(f engine.Finding) bool {
 	}
 	renewsElsewhere := s.works && !s.renews // After a playbook such as external-etcd, scripts run renew.
 	return renewsElsewhere && f.Renewal && f.OnlyDue
-}
-
-// withFlags completes the advice to run a playbook with the flags of the controller, if it has any.
-func (c Controller) withFlags(a advice.Advice) advice.Advice {
-	if c.Flags == nil || a.Verb != advice.VerbRun {
-		return a
-	}
-	flags, hasHosts := c.Flags(a.Playbook)
-	return advice.Scope{Access: advice.Words(flags).List(), NoWorkers: !hasHosts}.Complete(a)
-}
-
-// QuorumLost reports whether etcd's certificates fail on so many of n masters that they cannot be
-// renewed one after the other. expiry returns nil for a master that was not checked.
-func QuorumLost(n int, expiry func(i int) *Expiry) bool {
-	var etcd pki.Servers
-	down := 0
-	for i := range n {
-		if e := expiry(i); e == nil {
-			etcd.Unchecked++
-		} else if !e.OnlyOthers {
-			etcd.Add(e.EtcdExpired > 0)
-			if e.EtcdDown {
-				down++
-			}
-		}
-	}
-	return pki.QuorumLost(etcd) || pki.OneRepairIsNotEnough(down, etcd.Total())
 }

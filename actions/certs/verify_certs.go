@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/codes"
+	"certbook/actions/internal/startup"
 	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -83,11 +85,15 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	if err != nil {
 		return engine.Result{}, err
 	}
-	if f := node.Unused(layout); layout.Unused() {
-		if a.Fail {
-			return engine.Result{}, fmt.Errorf("%s: %s", f.What, f.Cure)
-		}
-		return engine.Result{Outputs: Proofs{}, Findings: []engine.Finding{f}}, nil
+	var missing []engine.Finding
+	if layout.Unused() || !a.Fail && !a.onlyHost {
+		missing = startup.MissingManifests(ctx, p, layout)
+	}
+	if layout.Unused() && a.Fail {
+		return engine.Result{}, fmt.Errorf("%s: %s", missing[0].What, missing[0].Cure)
+	}
+	if layout.Unused() {
+		return engine.Result{Outputs: Proofs{}, Findings: missing}, nil
 	}
 	var manifests []kube.Manifest
 	for _, component := range a.Components {
@@ -115,6 +121,7 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	}
 	_ = node.Parallel(ask...) // these functions return no errors
 	res := a.unchecked(runtimeProblem)
+	res.Findings = append(res.Findings, missing...)
 	if a.clusterInfos != nil {
 		res.Findings = append(res.Findings, a.clusterInfos.Findings(ctx, p, layout, view, now)...)
 	}
@@ -130,7 +137,11 @@ func (a *VerifyCerts) unchecked(problem error) (res engine.Result) {
 	what := display.Message("not proven that the processes were started after their kubeconfigs were written: %v", problem)
 	switch {
 	case !a.Fail:
-		res.Findings = []engine.Finding{{What: what, Cure: display.Message("check that the container runtime is running on this host, and try again")}}
+		res.Findings = []engine.Finding{{
+			Code: codes.PartiallyExamined,
+			What: what,
+			Cure: display.Message("check that the container runtime is running on this host, and try again"),
+		}}
 	case errors.Is(problem, node.ErrNoTool):
 		res.Warnings = []string{what}
 	}
@@ -207,7 +218,7 @@ func (a *VerifyCerts) sumUp(res engine.Result, out Proofs, foreign func(file str
 			out.Refused++
 		}
 		if kube.Usage(u.State) != kube.NotProven && (!a.Fail || a.bystander(u.Component)) {
-			stale := engine.Finding{What: describeUse(u), Renewal: true, Component: u.Component}
+			stale := engine.Finding{Code: codes.OldCertificateInUse, What: describeUse(u), Renewal: true, Component: u.Component}
 			res.Findings = append(res.Findings, stale.With(advice.Run(advice.Renew)))
 			if a.Fail {
 				continue
@@ -215,7 +226,7 @@ func (a *VerifyCerts) sumUp(res engine.Result, out Proofs, foreign func(file str
 		}
 		if a.Fail && foreign(u.Path) {
 			res.Findings = append(res.Findings, engine.Finding{
-				What: describeUse(u), Component: u.Component,
+				Code: codes.OldCertificateInUse, What: describeUse(u), Component: u.Component,
 				Cure: display.Message("check that %s can read the file, and restart it", u.Component),
 			})
 			continue

@@ -86,30 +86,22 @@ func (a *compareMasters) Check(context.Context, engine.Probe) (engine.Result, er
 	out := comparison{Expired: []string{}, SameCAs: a.haveSameCAs()}
 	out.AddSANs = a.common(func(w pki.Work) []string { return w.AddSANs })
 	out.RemoveSANs = a.common(func(w pki.Work) []string { return w.RemoveSANs })
-	var etcd, api pki.Servers
-	apiAnswers := false
-	etcdDown := 0
+	var plane pki.ControlPlane
 	for _, m := range a.Masters {
 		if m.Checked {
-			etcd.Add(m.EtcdExpired > 0)
-			api.Add(m.APIExpired > 0)
+			plane.Add(m.EtcdExpired > 0, m.APIExpired > 0, a.EtcdDown[m.Name])
 		} else {
-			etcd.Unchecked++
-		}
-		if a.EtcdDown[m.Name] {
-			etcdDown++
+			plane.Etcd.Unchecked++
 		}
 		if m.PlaneExpired > 0 {
 			out.Expired = append(out.Expired, m.Name)
 		}
-		apiAnswers = apiAnswers || m.Held // Only a working API server can have granted the cluster's lock.
+		plane.APIAnswers = plane.APIAnswers || m.Held // Only a working API server can have granted the cluster's lock.
 		out.Due = out.Due || m.Due
 		out.CannotWait = out.CannotWait || m.CannotWait
 	}
-	apiIsDown := api.Valid == 0 || api.Expired > 0 && !apiAnswers
-	tooManyAreDown := pki.OneRepairIsNotEnough(etcdDown, etcd.Total())
-	out.Down = apiIsDown || !etcd.HasMajority() || tooManyAreDown
-	out.Quorum = !pki.QuorumLost(etcd) && !tooManyAreDown
+	out.Down = plane.IsDown()
+	out.Quorum = plane.HasQuorum()
 	return engine.Result{Outputs: out}, nil
 }
 

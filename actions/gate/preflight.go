@@ -1,20 +1,19 @@
 package gate
 
 import (
-	"bytes"
-	"certbook/actions/internal/sans"
-	"certbook/actions/kube/certificate"
 	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"certbook/actions/internal/sans"
+	"certbook/actions/internal/startup"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
@@ -32,6 +31,7 @@ type Preflight struct {
 	Paths        []string        `yaml:"paths" default:"[/etc/kubernetes, /var/lib]" doc:"paths whose file systems are checked"`
 	Signer       string          `yaml:"signer" enum:"kubeadm|certbook" doc:"as for renew-certs; certbook needs no kubeadm"`
 	AddSANs      []string        `yaml:"add_sans" examples:"[[api.example]]" doc:"as for renew-certs; these are not reported as missing"`
+	ReportOnly   bool            `yaml:"report_only" doc:"do not fail: report as findings what keeps the control plane from starting, or a renewal from beginning"`
 
 	now func() time.Time
 }
@@ -71,6 +71,10 @@ in the cluster's configuration (certSANs) that this host's certificates lack, an
 reports each Secret with a copy of a client certificate for etcd that expires
 within 30 days, as Calico, Cilium and Prometheus use. Only the certificates in
 these Secrets leave the host.
+
+With report_only it is the part of a check that explains why nothing runs. It
+reports swap, a full disk, duplicate manifests and kubeadm, and also a kubelet, a
+container runtime or a component that keeps exiting, with the reason from its log.
 
 It changes nothing. All problems are reported together.`,
 		Example: `- id: preflight
@@ -114,6 +118,9 @@ func (a *Preflight) survey(ctx context.Context, p engine.Probe) (s surveyed, err
 
 // Check implements engine.Action.
 func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	if a.ReportOnly {
+		return a.report(ctx, p)
+	}
 	s, err := a.survey(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
@@ -131,12 +138,11 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	var problems []string
 	problem := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 
-	hasOnlyEtcdUnit := layout.EtcdOnly && layout.EtcdDir() != "" // Such a host has no kubeadm, kubelet or containers.
-	swapStopsKubelet := !layout.Kubelet.SwapAllowed && bytes.Contains(s.facts.Stdout, []byte("\nswap "))
-	if a.Running && swapStopsKubelet && !hasOnlyEtcdUnit {
-		problem("swap is enabled, so the kubelet would not start again after a restart; run 'swapoff -a' and remove the swap from /etc/fstab, or set failSwapOn: false in %s", layout.Kubelet.Config)
+	hasOnlyEtcdUnit := isEtcdUnitHost(layout)
+	for _, f := range a.obstacles(layout, s.facts) {
+		problem("%s; %s", f.What, f.Cure)
 	}
-	a.judge(p, s.facts, problem, &res)
+	judge(p, s.facts, problem, &res)
 	if err := a.clock(ctx, p, layout, &out, problem); err != nil {
 		return res, err
 	}
@@ -157,11 +163,9 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		out.HalfRenewed = append(out.HalfRenewed, name)
 		res.Warnings = append(res.Warnings, display.Message("%s: the private key does not match the certificate, as after an interrupted renewal; it must be renewed", name))
 	}
-	if f := node.Unused(layout); a.Running && layout.Unused() {
-		problem("%s: %s", f.What, f.Cure)
-	}
-	for _, d := range layout.Pods.Duplicates {
-		problem("%s; the kubelet runs every file in the manifests directory, so move the copy elsewhere", d)
+	if a.Running && layout.Unused() {
+		missing := startup.MissingManifests(ctx, p, layout)[0]
+		problem("%s: %s", missing.What, missing.Cure)
 	}
 	if layout.Node.Name == "" && !hasOnlyEtcdUnit {
 		res.Warnings = append(res.Warnings, "cannot tell the node's name from any certificate on this host")
@@ -191,41 +195,20 @@ func (a *Preflight) machine(ctx context.Context, p engine.Probe) (engine.Output,
 	return out, nil
 }
 
-// judge evaluates the output of preflightScript.
-func (a *Preflight) judge(p engine.Probe, facts engine.Output, problem func(string, ...any), res *engine.Result) {
-	running := 0
+// judge evaluates what preflightScript says about the user, and about other programs that renew certificates.
+func judge(p engine.Probe, facts engine.Output, problem func(string, ...any), res *engine.Result) {
 	for line := range strings.Lines(string(facts.Stdout)) {
 		key, value, _ := strings.Cut(strings.TrimRight(line, "\n"), " ")
-		first, rest, _ := strings.Cut(value, " ")
 		switch key {
 		case "uid":
 			if value != "0" && p.Path("/") == "/" {
 				problem("commands run as user id %s, but kubeadm needs root; log in as root or allow the user to use sudo", value)
-			}
-		case "free":
-			a.room(first, rest, a.FreeMiB, "MiB", problem)
-		case "inodes":
-			a.room(first, rest, a.FreeInodes, "inodes", problem)
-		case "kubeadm":
-			pid, err := strconv.Atoi(first)
-			if command := kube.RunningKubeadm(rest); command != "" && err == nil && running < node.MaxNamed {
-				running++
-				problem("kubeadm is running on this host (process %d: %s); wait for it to finish, or stop it", pid, command)
 			}
 		case "renews":
 			if name, file, ok := strings.Cut(value, "\t"); ok && len(res.Warnings) < node.MaxNamed {
 				res.Warnings = append(res.Warnings, display.Message("%s also renews certificates on this host; disable one of the two", kube.HostRenewal(name, file)))
 			}
 		}
-	}
-}
-
-// room checks the free space or inodes of the file system of one of the paths.
-func (a *Preflight) room(index, free string, want int, unit string, problem func(string, ...any)) {
-	i, err := strconv.Atoi(index)
-	n, bad := strconv.Atoi(free)
-	if err == nil && bad == nil && i >= 0 && i < len(a.Paths) && n < want {
-		problem("%s has only %d %s free, and needs %d: delete files there; 'certbook prune' deletes old backups", a.Paths[i], n, unit, want)
 	}
 }
 

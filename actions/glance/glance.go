@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
+	"certbook/actions/internal/diagnosis"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -72,8 +73,13 @@ func Look(ctx context.Context, p engine.Probe, now func() time.Time, root bool) 
 	m.Due = expiry.Due+expiry.Broken > 0 || proofs.Stale+proofs.Refused > 0
 	name := cmp.Or(layout.Node.Name, "this machine")
 	verdict := &engine.HostReport{Findings: slices.Concat(found, more)}
-	spec.Conclude(&engine.Report{Order: []string{name}, Hosts: map[string]*engine.HostReport{name: verdict},
-		Steps: map[string][]*engine.StepReport{name: {{Outputs: expiry}, {Outputs: proofs}}}})
+	rep := &engine.Report{
+		Order: []string{name},
+		Hosts: map[string]*engine.HostReport{name: verdict},
+		Steps: map[string][]*engine.StepReport{name: {{Outputs: expiry}, {Outputs: proofs}}},
+	}
+	spec.Conclude(rep)
+	overview.Diagnose(rep, diagnosis.Circumstances{})
 	host := overview.HostCheck{Host: name, Uses: proofs.Uses, Findings: verdict.Findings, Unchecked: verdict.Unchecked}
 	if !root {
 		host.Findings = nil

@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
 	"certbook/schema/display"
@@ -14,6 +15,16 @@ import (
 // inventory that the user has, or "".
 func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
 	m.Found.Language = s.Language
+	if m.Root && !m.Found.Repair().IsZero() {
+		fmt.Fprintln(w, display.Wrap(display.Line(m.versions(s.Language)), s.Width, 0))
+		_ = overview.Text(w, m.Found, s, func(args ...string) string { // Like the other lines, this is lost with its terminal.
+			if m.HA && inventory != "" {
+				args = append(args, "-i", inventory)
+			}
+			return "certbook " + strings.Join(args, " ")
+		})
+		return
+	}
 	lines := []string{m.versions(s.Language), m.Found.Sentence() + "."}
 	if !m.Root {
 		lines = append(lines, s.Say("sudo is needed to read %s, and to see whether they are in use.", s.Count(m.Hidden, "more certificate")))

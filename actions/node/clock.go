@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"certbook/actions/internal/codes"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/advice"
@@ -99,10 +100,16 @@ func (c Clock) Findings() []engine.Finding {
 		what = display.Message("the clock is %s behind %s: it says %s, not %s", display.Duration(-ahead.Round(time.Minute)), other, says, not)
 	}
 	return []engine.Finding{{
+		Code: codes.Clock,
 		What: what,
 		Cure: display.Message("correct the wrong one ('timedatectl set-ntp true'); until then, expiry is checked against the later one"),
 	}}
 }
+
+// installerSkew is how far in the future the dates on a host's disk may lie without a doubt about its clock. A machine
+// is often installed with the wrong time zone or day, before it has a time server. If the clock is behind by that much
+// after all, no harm is done: certificates are renewed weeks before they expire.
+const installerSkew = 48 * time.Hour
 
 // Impossible reports a clock that is behind the times of files and CAs on the host's disk.
 // This is the only check possible for a run on a single master, which has no second clock.
@@ -110,33 +117,52 @@ func (c Clock) Impossible(layout kube.Layout, found []kube.Found) []engine.Findi
 	if c.Differs(clockTolerance) || c.Other != "" { // That is reported already.
 		return nil
 	}
-	latest := c.host.Add(clockTolerance)
-	if f := layout.Newest(); f.ModTime.After(latest) {
+	if f := layout.Newest(); f.ModTime.After(c.host.Add(installerSkew)) {
 		why := display.Message("%s was written at %s", f.Path, minute(f.ModTime))
+		touch := "find " + kube.ConfigDir + " /var/lib/kubelet /etc/systemd/system -xdev -type f -newermt now -exec touch {} +"
 		return []engine.Finding{{
+			Code: codes.Clock,
 			What: display.Message("the clock cannot be right: it says %s, but %s", minute(c.host), why),
-			Cure: display.Message("correct it ('timedatectl set-ntp true') and check again; until then, expiry cannot be checked"),
+			Cure: display.Message("correct it ('timedatectl set-ntp true'); until then, expiry cannot be checked. If it is right, correct the dates of the files: '%s'", touch),
 		}}
 	}
-	// The files agree with the clock, so the CA may have been signed on a machine whose clock was ahead.
+	var early []kube.Found
 	for _, f := range found {
-		if leaf := f.Leaf(); f.Kind == kube.KindCA && leaf != nil && leaf.NotBefore.After(latest) {
-			what := display.Message("the clock says %s, but the CA in %s is valid from %s", minute(c.host), f.Path, minute(leaf.NotBefore))
-			return []engine.Finding{engine.NewFinding(what, unlessClockIsWrong(layout, f))}
+		if leaf := f.Leaf(); f.Kind == kube.KindCA && leaf != nil && leaf.NotBefore.After(c.host.Add(clockTolerance)) {
+			early = append(early, f)
 		}
 	}
-	return nil
+	if len(early) == 0 {
+		return nil
+	}
+	first, fix := early[0], extension(layout, early)
+	what := display.Message("the clock says %s, but the CA in %s is valid from %s", minute(c.host), first.Path, minute(first.Leaf().NotBefore))
+	if fix.HasCommand() && first.Leaf().NotBefore.Before(c.host.Add(installerSkew)) {
+		return []engine.Finding{engine.Finding{Code: codes.CANotYetValid, What: what}.With(fix)}
+	}
+	return []engine.Finding{engine.Finding{Code: codes.Clock, What: what}.With(unlessClockIsWrong(fix))}
 }
 
-// unlessClockIsWrong returns the advice for a CA that is not valid yet. Only a person knows what time it is.
-func unlessClockIsWrong(layout kube.Layout, ca kube.Found) advice.Advice {
-	fix, _ := layout.Advice(ca)
+// extension returns the advice for CAs that are not valid yet.
+func extension(layout kube.Layout, cas []kube.Found) advice.Advice {
+	var names []string
+	for _, ca := range cas {
+		if fix, _ := layout.Advice(ca); fix.HasCommand() && !ca.IsCopy() && !layout.Worker {
+			names = append(names, ca.Name)
+		}
+	}
+	if len(names) > 0 {
+		return advice.Run(advice.Extend, advice.List("cas", names...))
+	}
+	fix, _ := layout.Advice(cas[0])
+	return fix
+}
+
+// unlessClockIsWrong puts a question in front of the advice for a CA. Only a person knows what time it is.
+func unlessClockIsWrong(fix advice.Advice) advice.Advice {
 	question := display.Message("if the clock is wrong, correct it ('timedatectl set-ntp true'); if it is right")
 	if !fix.HasCommand() {
 		return advice.Manual(display.Message("%s: %s", question, fix.Text))
-	}
-	if !ca.IsCopy() && !layout.Worker {
-		fix = advice.Run(advice.Extend, advice.List("cas", ca.Name))
 	}
 	return fix.After(question)
 }

@@ -13,6 +13,7 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -40,6 +41,7 @@ type Cluster struct {
 	Unfinished []Unfinished `json:"unfinished,omitempty" doc:"runs that have left changes halfway, and were neither finished nor undone"`
 	Locks      []Lock       `json:"locks,omitempty" doc:"abandoned locks that will stop the next renewal"`
 
+	route   []advice.Step     // It is set by Diagnose.
 	choice  engine.HostChoice // of its last run
 	partial bool              // it is about some of the hosts only
 	changed []string          // hosts whose certificates the run may have replaced

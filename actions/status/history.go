@@ -6,6 +6,7 @@ import (
 
 	"certbook/actions/access"
 	"certbook/actions/certs/overview"
+	"certbook/actions/internal/diagnosis"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema/advice"
@@ -41,14 +42,17 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 		}
 		list[i].choice = in.HostChoice
 		list[i].SetUnfinished(open, flags)
-		list[i].completeLoggedAdvice(in, flags)
+		circumstances := diagnosis.Circumstances{Scope: ScopeOf(in), ScopeIsPartial: true}
+		circumstances.Scope.Access = scopeWith(flags).Access
 		if stopped, found := lastStopped(runs, open, func(other *engine.Invocation) bool { return keyOf(other) == keyOf(in) }); found {
-			list[i].deferAdvice(stopped, flags)
+			circumstances.Stopped = stopped.forDiagnosis(scopeWith(flags))
 		}
+		list[i].Diagnose(circumstances)
 		for _, u := range slices.Backward(list[i].Unfinished) { // The newest must be finished first.
 			list[i].Next = append(list[i].Next, u.Next...)
 		}
 		list[i].addRun(r, flags)
+		list[i].addRepair(circumstances.Scope, now)
 		if list[i].Outcome == "" {
 			list[i].Outcome = list[i].Run.Outcome
 		}
@@ -127,24 +131,16 @@ func (c Cluster) check(scope advice.Scope) advice.Advice {
 	return scope.Complete(advice.Run("check"))
 }
 
-// completeLoggedAdvice gives the advice that was taken from a log the flags of the run that has written it.
-func (c *Cluster) completeLoggedAdvice(in *engine.Invocation, flags string) {
-	scope := ScopeOf(in)
-	scope.Access = scopeWith(flags).Access
-	for _, h := range c.Hosts {
-		for i, f := range h.Findings {
-			if fix := f.Advised(); fix.Flags == "" {
-				h.Findings[i] = f.With(scope.Complete(fix))
-			}
-		}
+// addRepair adds the command that takes all steps, if something has stopped working or has expired since the last check.
+func (c *Cluster) addRepair(scope advice.Scope, now time.Time) {
+	repair := scope.Complete(advice.Advice{Verb: advice.VerbRepair})
+	isRepair := func(s advice.Step) bool { return s.Kind == advice.KindRepair && s.Advice.Verb == advice.VerbRun }
+	i := slices.IndexFunc(c.route, isRepair)
+	if i >= 0 && c.route[i].Advice.Runs(advice.Renew, advice.Recover) { // The stored advice knows more flags than the log.
+		repair.Flags = c.route[i].Advice.Flags
 	}
-}
-
-// deferAdvice makes the advice of the findings wait for an operation that has stopped.
-func (c *Cluster) deferAdvice(stopped Stopped, flags string) {
-	first := stopped.FirstStep(c.overview(), scopeWith(flags))
-	for i, h := range c.Hosts {
-		c.Hosts[i].Findings = stopped.Defer(h.Findings, first)
+	if end := c.firstEnd(); i >= 0 || !end.IsZero() && end.Before(now) {
+		c.Next = append(c.Next, display.Message("to repair the cluster with one command: %s", repair.Command()))
 	}
 }
 

@@ -1,8 +1,7 @@
 package status
 
 import (
-	"slices"
-
+	"certbook/actions/internal/diagnosis"
 	"certbook/engine"
 	"certbook/schema/advice"
 )
@@ -23,13 +22,8 @@ func ScopeOf(in *engine.Invocation) advice.Scope {
 	return scope
 }
 
-// CompleteAdvice gives the commands in the findings of all hosts the flags of a scope.
-func (c *Cluster) CompleteAdvice(scope advice.Scope) {
-	for i := range c.Hosts {
-		findings := slices.Clone(c.Hosts[i].Findings) // The report of the run shares them.
-		for k, f := range findings {
-			findings[k] = f.With(scope.Complete(f.Advised()))
-		}
-		c.Hosts[i].Findings = findings
-	}
+// Diagnose leaves only the causes among the findings of all hosts, and gives each the advice that can be followed now.
+func (c *Cluster) Diagnose(circumstances diagnosis.Circumstances) {
+	found := c.overview().Diagnosed(circumstances)
+	c.Hosts, c.route = found.Hosts, found.Route()
 }

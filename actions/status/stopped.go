@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"certbook/actions"
-	"certbook/actions/certs/overview"
+	"certbook/actions/internal/diagnosis"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema/advice"
@@ -96,18 +96,39 @@ func replacesExpired(activity engine.Activity, now time.Time) bool {
 	return false
 }
 
-// FirstStep returns what to do first on a cluster where this was found: finish the operation. If that was tried and
-// has failed, or if the health gate has stopped the run, damage that a command can repair comes before another try.
-func (s Stopped) FirstStep(found overview.Overview, scope advice.Scope) advice.Advice {
-	r := s.Last()
-	if repair := found.Repair(); s.hasFailed() && repair.HasCommand() {
-		isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
-		repairsMasters := repair.Runs(advice.Renew, advice.Recover, advice.Restore)
-		if isSecondTry || repairsMasters && s.wasStoppedByGate() {
-			return repair
-		}
+// Circumstances returns what the diagnosis needs to know beside the hosts: the operation that has stopped on the
+// cluster, if there is one, and the flags for the commands that it advises. isOfCluster is not called with nil.
+func Circumstances(runs history.Runs, isOfCluster func(*engine.Invocation) bool, scope advice.Scope) diagnosis.Circumstances {
+	c := diagnosis.Circumstances{Scope: scope}
+	if stopped, found := LastStopped(runs, isOfCluster); found {
+		c.Stopped = stopped.forDiagnosis(scope)
 	}
-	return cmp.Or(s.failedAgain(scope), s.Finish(scope))
+	return c
+}
+
+// repairPlaybooks are those that a route can have. Whoever has started another one decides whether to finish it.
+var repairPlaybooks = []string{
+	advice.Renew, advice.Recover, advice.Kubelets, advice.Extend, advice.Restore, advice.RotateCA, advice.RotateSAKey, advice.SystemdEtcd,
+}
+
+func (s Stopped) forDiagnosis(scope advice.Scope) *diagnosis.Stopped {
+	r := s.Last()
+	activity, _ := history.DirOf(r.Log).Activity(r.ID) // If the log cannot be read, resume says so.
+	isRepair := r.Origin.Undoes == "" && slices.Contains(repairPlaybooks, r.Origin.Invocation.Playbook)
+	isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
+	startAgain := advice.Manual(display.Message("start a new run with the same flags, and add --break-lock"))
+	stopped := &diagnosis.Stopped{
+		Playbook:      r.Origin.Playbook,
+		Finish:        cmp.Or(s.Finish(scope), startAgain),
+		Obstacle:      s.failedAgain(scope),
+		NeedsPerson:   !isRepair || dropsOldKey(activity),
+		FailedAgain:   s.hasFailed() && isSecondTry,
+		StoppedByGate: s.hasFailed() && s.wasStoppedByGate(),
+	}
+	if s.Halfway {
+		stopped.What = s.unfinished().String()
+	}
+	return stopped
 }
 
 // hasFailed reports whether the last attempt has ended by itself, and was not interrupted or killed.
@@ -161,28 +182,6 @@ func (s Stopped) wasRepairedSince() bool {
 		hasRepaired := r.Outcome == engine.OutcomeOK && r.HasReplaced()
 		return isOfCluster && hasRepaired && r.Started.After(last.Started)
 	})
-}
-
-// Defer returns the findings of a host with first in place of each run that has to wait for it. An operation
-// without changes only takes the place of a new run of its own playbook.
-func (s Stopped) Defer(findings []engine.Finding, first advice.Advice) []engine.Finding {
-	findings = slices.Clone(findings)
-	for i, f := range findings {
-		fix := f.Advised()
-		waits := s.Halfway && fix.Verb == advice.VerbRun || fix.Runs(s.Last().Origin.Playbook)
-		if waits && first.HasCommand() && fix != first {
-			findings[i] = f.After(first)
-		}
-	}
-	return findings
-}
-
-// Finding reports the operation, with the first step as its advice.
-func (s Stopped) Finding(first advice.Advice) engine.Finding {
-	if first.IsZero() {
-		first = advice.Manual(display.Message("start a new run with the same flags, and add --break-lock"))
-	}
-	return engine.Finding{What: s.unfinished().String()}.After(first)
 }
 
 func (s Stopped) unfinished() Unfinished {

@@ -46,7 +46,9 @@ func checkCommand(std streams) *cobra.Command {
 they expire, who signed them, and whether running processes use them. It
 compares the masters, and asks the cluster for other masters and for silent
 nodes. It also reads the group workers; a worker that cannot be reached is only
-named. It changes nothing.
+named. If something is wrong, it also looks at the kubelet, the container
+runtime, the manifests and the disk. Your own kubeconfig is checked, too. It
+changes nothing; 'certbook repair' takes the steps that it advises.
 
 It prints a summary, and then only what needs attention. --all lists every
 certificate, and so do --sort and --state. Formats:
@@ -124,7 +126,7 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 		return err
 	}
 	reportNotRun(std, rep.Report)
-	l.ReportStopped(rep.Result)
+	l.Diagnose(rep.Result)
 	found := overview.New(rep.Report, time.Now())
 	if v.output == "nagios" {
 		code, err := overview.Nagios(std.out, found, warn)
@@ -173,9 +175,9 @@ func (v view) print(std streams, found overview.Overview) (err error) {
 	}
 	switch {
 	case v.output == "json":
-		return printJSON(std, checkDocument{apiVersion, found.Verdict(), listed.Hosts})
+		return printJSON(std, checkDocument{apiVersion, found.Verdict(), listed.Hosts, found.Route()})
 	case v.output == "yaml":
-		return printYAML(std, checkDocument{apiVersion, found.Verdict(), listed.Hosts})
+		return printYAML(std, checkDocument{apiVersion, found.Verdict(), listed.Hosts, found.Route()})
 	case v.output == "prometheus":
 		err = overview.Prometheus(std.out, found)
 	case v.output == "csv":

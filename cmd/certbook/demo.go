@@ -45,7 +45,7 @@ It needs neither root nor Kubernetes, and asks no questions.`,
 		},
 	}
 	cmd.Flags().BoolVar(&try, "try", false, "run no commands: keep the masters running until Ctrl-C, so that you can try commands yourself")
-	cmd.Flags().BoolVar(&expired, "expired", false, "like --try, with certificates that have expired, to practice a recovery")
+	cmd.Flags().BoolVar(&expired, "expired", false, "like --try, with certificates that have expired, to practice a repair")
 	cmd.Flags().IntVar(&clusters, "fleet", 0, "create this `number` of clusters, and a fleet.yaml for 'certbook fleet'")
 	cmd.Flags().StringVar(&keep, "keep", "", "create the sandbox in `directory` and keep it, with the runs and their audit logs")
 	return cmd
@@ -95,6 +95,9 @@ func demo(ctx context.Context, std streams, keep string, clusters int, try, expi
 		return err
 	}
 	what, fleet, first := "Three masters, m1, m2 and m3", filepath.Join(dir, "fleet.yaml"), "check -i "+quote(boxes[0].Inventory())
+	if expired {
+		first = "repair -i " + quote(boxes[0].Inventory())
+	}
 	if clusters > 0 {
 		what, first = display.Count(clusters, "cluster")+" of three masters", "fleet check "+quote(fleet)
 	}
@@ -223,7 +226,7 @@ Done: the three masters have new certificates for a year, and serve them. Each
 has a backup, and every change is in the audit log. Try next:
 
   %[1]s demo --try       # type the commands yourself, or run your own playbook
-  %[1]s demo --expired   # practice a recovery after everything has expired
+  %[1]s demo --expired   # practice a repair after everything has expired
   %[1]s check -i m1,m2   # look at your real masters over SSH; changes nothing
 `, quote(os.Args[0]))
 	return nil

@@ -64,14 +64,19 @@ func (o *options) timerFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.cluster, "cluster", "", "`name` of the cluster in its status, messages and metrics (default: that in the inventory)")
 }
 
-// runFlags adds the flags of every command that starts a run.
+// runFlags adds the flags of every command that starts one run.
 func (o *options) runFlags(f *pflag.FlagSet) {
+	o.changeFlags(f)
+	f.StringVarP(&o.output, "output", "o", "text", "output `format`: text or json")
+}
+
+// changeFlags adds the flags of every command that starts runs.
+func (o *options) changeFlags(f *pflag.FlagSet) {
 	o.timerFlags(f)
 	f.BoolVar(&o.breakLock, "break-lock", false, "take over locks that another run left behind, and clean up after it; never those of a run that is still running")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "show the plan with all steps by host, and every command, every file written and every change")
 	f.StringVar(&o.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty (updated in place), plain (lines), json (events), or auto: tty on a terminal, else plain")
-	f.StringVarP(&o.output, "output", "o", "text", "output `format`: text or json")
 }
 
 func (o *options) runDirFlag(f *pflag.FlagSet) {

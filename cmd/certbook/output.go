@@ -10,14 +10,15 @@ import (
 	"strings"
 	"unicode"
 
+	"gopkg.in/yaml.v3"
+
 	"certbook/actions/certs/overview"
 	"certbook/actions/status"
 	fleetview "certbook/cmd/internal/fleet/view"
 	"certbook/engine/notify"
 	"certbook/engine/report"
 	"certbook/schema"
-
-	"gopkg.in/yaml.v3"
+	"certbook/schema/advice"
 )
 
 // apiVersion is the version of the JSON that is printed with -o json. 'certbook schema
@@ -28,6 +29,7 @@ type checkDocument struct {
 	APIVersion string               `json:"apiVersion" enum:"certbook/v1" doc:"the version of this format"`
 	Verdict    string               `json:"verdict" enum:"fine|attention|urgent|unknown" doc:"how the cluster is; unknown if a host could not be checked and nothing is urgent"`
 	Hosts      []overview.HostCheck `json:"hosts" doc:"what was found on each host"`
+	Route      []advice.Step        `json:"route,omitempty" doc:"the steps that lead to a healthy cluster, in their order"`
 }
 
 type runsDocument struct {

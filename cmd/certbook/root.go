@@ -37,6 +37,7 @@ only what has to be restarted, verifies that the new certificates are in use,
 and rolls back if a step fails. Each run has a tamper-evident audit log.
 
   certbook                          say what this machine is and what to do next
+  certbook repair                   repair a cluster with expired certificates
   certbook init                     write an inventory of your masters
   certbook check -i inventory.yaml  show which certificates expire soon
   certbook plan  -i inventory.yaml  show what a renewal would change
@@ -59,7 +60,7 @@ and rolls back if a step fails. Each run has a tamper-evident audit log.
 		title    string
 		commands []*cobra.Command
 	}{
-		{"Renew certificates", []*cobra.Command{initCommand(std), pingCommand(std), checkCommand(std), planCommand(std), runCommand(std), kubeconfigCommand(std), fleetCommand(std)}},
+		{"Renew certificates", []*cobra.Command{repairCommand(std), initCommand(std), pingCommand(std), checkCommand(std), planCommand(std), runCommand(std), kubeconfigCommand(std), fleetCommand(std)}},
 		{"Look at past runs, finish or undo them", []*cobra.Command{statusCommand(std), runsCommand(std), reportCommand(std), resumeCommand(std), rollbackCommand(std), locksCommand(std), pruneCommand(std), auditCommand(std)}},
 		{"Run regularly", []*cobra.Command{installTimerCommand(std), uninstallTimerCommand(std), notifyCommand(std)}},
 		{"Write playbooks and inventories", []*cobra.Command{playbooksCommand(std), actionsCommand(std), inventoryCommand(std), lintCommand(std), fmtCommand(std), schemaCommand(std)}},

@@ -5,169 +5,72 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
+	"certbook/actions/access"
 	"certbook/actions/certs/overview"
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
-	"certbook/playbooks"
 	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
+// The diagnosis decides what to advise. This file tells it what only the controller knows, and starts what it advises.
+
 // checkPlaybook is the name of the playbook that 'certbook check' runs.
 const checkPlaybook = "check"
 
-// ReportStopped adds to the result of a check the operation that this machine has left unfinished on the cluster,
-// if there is one. Other commands then have to wait for it, as they do in the status.
-func (j *Job) ReportStopped(r *Result) {
+// Diagnose adds to the result of a check what this machine knows: the user's own kubeconfig, and the operation that
+// it has left unfinished on the cluster. The commands of the report's route get the flags of this job.
+//
+// If this job is not the check itself, it is the renewal of somebody who has asked for a repair.
+func (j *Job) Diagnose(check *Result) {
 	runs, _ := j.cluster.runs().Runs() // 'certbook status' names logs that cannot be read
-	j.reportStopped(r.Report, runs)
+	circumstances := status.Circumstances(runs, j.isOfCluster, j.Scope())
+	circumstances.Retry = !j.isCheck()
+	access.ReportOwn(check.Report, circumstances.Scope, time.Now())
+	overview.Diagnose(check.Report, circumstances)
 }
 
-func (j *Job) reportStopped(rep *engine.Report, runs history.Runs) {
-	stopped, found := status.LastStopped(runs, j.isOfCluster)
-	if !found || len(rep.Order) == 0 {
-		return
+// Follow prepares the command that some advice names, for the hosts and with the settings of this job. The advice is to
+// check, to run a playbook, or to resume a run.
+func (j *Job) Follow(ctx context.Context, a advice.Advice) (*Job, error) {
+	if a.Verb == advice.VerbResume {
+		return j.cluster.Resume(ctx, a.Run)
 	}
-	first := stopped.FirstStep(overview.New(rep, time.Now()), j.Scope())
-	for _, h := range rep.Hosts {
-		h.Findings = stopped.Defer(h.Findings, first)
+	o, scope := j.cluster.opt, j.Scope()
+	if a.Verb == advice.VerbCheck {
+		a.Playbook = checkPlaybook
+		o.SignKey = ""
+		o.Notices = io.Discard
 	}
-	if stopped.Halfway {
-		h := rep.Hosts[rep.Order[0]]
-		h.Findings = slices.Insert(h.Findings, 0, stopped.Finding(first))
+	settings := scope.SettingsFor(a)
+	j.noticeLeftOut(a, settings)
+	ignoresWindow := slices.DeleteFunc(slices.Clone(o.Set), func(s string) bool { return !strings.HasPrefix(s, ignoreWindow+"=") })
+	o.Overlays, o.Vars = settings.Overlays, settings.Vars
+	o.Set = slices.Concat(settings.Set, ignoresWindow, a.Set.List())
+	o.Masters = cmp.Or(a.Masters, o.Masters)
+	switch {
+	case strings.HasPrefix(a.Limit, "!"):
+		o.Limit = strings.TrimPrefix(o.Limit+","+a.Limit, ",")
+	case a.Limit != "":
+		o.Limit = strings.TrimSuffix(a.Limit+","+scope.Without, ",")
 	}
+	return j.cluster.with(o).Load(ctx, a.Playbook)
 }
 
-// diagnosis is what to do after a failure.
-type diagnosis struct {
-	next  []advice.Advice      // without the flags of a scope
-	hosts []overview.HostCheck // what the check has found that was made for it; may be nil
-	check *engine.Report       // that check itself; may be nil
-}
-
-// correct gives the findings of the failed run the advice of the check. The run has seen only some of the masters, or
-// has seen them before it changed them, so it might name another source for a CA, or a run that cannot work yet.
-func (d diagnosis) correct(failed *engine.Report) {
-	if d.check == nil {
-		return
-	}
-	first := overview.New(d.check, time.Now()).FirstStep()
-	for name, h := range failed.Hosts {
-		var checked []engine.Finding
-		if again := d.check.Hosts[name]; again != nil {
-			checked = again.Findings
-		}
-		h.Findings = slices.Clone(h.Findings) // The events of the run share them.
-		for i, f := range h.Findings {
-			switch same := slices.IndexFunc(checked, func(other engine.Finding) bool { return other.What == f.What }); {
-			case same >= 0:
-				h.Findings[i] = checked[same]
-			case advisesRun(f) && first.HasCommand():
-				h.Findings[i] = f.After(first)
-			}
-		}
-	}
-}
-
-// advisesRun reports whether the fix for a finding is a run on the masters.
-func advisesRun(f engine.Finding) bool {
-	fix := f.Advised()
-	return fix.Verb == advice.VerbRun && !fix.Runs(advice.Kubelets)
-}
-
-func anyAdvisesRun(rep *engine.Report) bool {
-	return slices.ContainsFunc(rep.Order, func(name string) bool { return slices.ContainsFunc(rep.Hosts[name].Findings, advisesRun) })
-}
-
-// lines returns the advice with the flags of a scope.
-func (d diagnosis) lines(scope advice.Scope) (list []string) {
-	for _, a := range d.next {
-		list = append(list, scope.Complete(a).String())
-	}
-	return list
-}
-
-// diagnose finds out what to do after a run or a plan has failed. A step sees only its own host. So if its error
-// blames the state of the cluster, by naming a command, the cluster is checked, and the advice is the first step
-// of that check. If the check knows nothing better, it is the commands that the error names. The cluster is also
-// checked if a finding advises a run, so that this advice can be corrected.
-func (j *Job) diagnose(ctx context.Context, r *Result) (d diagnosis) {
-	isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
-	hasFailed := r.Outcome == Failed || r.Outcome == Manual
-	if !hasFailed || r.Err == nil {
-		return d
-	}
-	named := slices.DeleteFunc(advice.Quoted(r.Err.Error()), func(a advice.Advice) bool {
-		return a.Verb == advice.VerbRun && !slices.Contains(playbooks.Names(), a.Playbook)
-	})
-	needsFirstStep := len(named) > 0 || isSecondTry
-	if needsFirstStep || anyAdvisesRun(r.Report) {
-		d.check = j.checkAfter(ctx, r.Report)
-	}
-	if d.check != nil {
-		d.hosts = status.Of(d.check, j.origin.Invocation, time.Now()).Hosts
-		j.reportStopped(d.check, j.runsAfter(r.Report.Run.ID, r.Report.Outcome))
-		first := overview.New(d.check, time.Now()).FirstStep()
-		isOwnResume := first.Run == r.Report.Run.ID // Every run that has left changes says how to resume it.
-		isNews := first.HasCommand() && !isOwnResume && !j.repeats(first)
-		blocksRuns := first.Runs(advice.Restore, advice.Recover) || first.Limit != ""
-		if isNews && (needsFirstStep || blocksRuns) {
-			first = j.wayBack(r.Report).turn(first)
-			d.next = []advice.Advice{first.After(cmp.Or(first.Text, display.Message("first")))}
-			return d
-		}
-	}
-	if r.Outcome == Manual && !isSecondTry { // The commands that the error names have to wait for the resume.
-		return d
-	}
-	for _, a := range named {
-		if j.Scope().Complete(a) != a { // Without flags, the error has the whole command.
-			d.next = append(d.next, a.After(display.Message("for these hosts")))
-		}
-	}
-	return d
-}
-
-// repeats reports whether some advice is to do what this job has just failed at.
-func (j *Job) repeats(a advice.Advice) bool {
-	in := j.origin.Invocation
-	switch a.Verb {
-	case advice.VerbResume:
-		return j.origin.Resumes != ""
-	case advice.VerbRollback:
-		return j.origin.Undoes != ""
-	}
-	isNew := func(assignment string) bool { return !slices.Contains(in.Set, assignment) }
-	return a.Runs(in.Playbook) && a.Limit == in.Limit && !slices.ContainsFunc(a.Set.List(), isNew)
-}
-
-// checkAfter checks the cluster on which a shipped playbook has failed. It returns nil if that is not possible, or
-// would have to wait for a host that cannot be reached.
-func (j *Job) checkAfter(ctx context.Context, failed *engine.Report) *engine.Report {
-	playbook := j.origin.Invocation.Playbook
-	isUnreachable := func(name string) bool { return failed.Hosts[name].Unreachable }
-	if playbook == checkPlaybook || !slices.Contains(playbooks.Names(), playbook) || slices.ContainsFunc(failed.Order, isUnreachable) {
-		return nil
-	}
+// noticeLeftOut names the files of this job that an advised run cannot use.
+func (j *Job) noticeLeftOut(run advice.Advice, kept advice.Settings) {
 	o := j.cluster.opt
-	settings := sharedSettings(checkPlaybook, advice.Settings{Overlays: o.Overlays, Vars: o.Vars, Set: o.Set})
-	o.Overlays, o.Vars, o.Set = settings.Overlays, settings.Vars, settings.Set
-	o.Limit = j.Scope().Without
-	o.SignKey = ""
-	o.Notices = io.Discard
-	check, err := j.cluster.with(o).Load(ctx, checkPlaybook)
-	if err != nil {
-		return nil
+	for _, file := range slices.Concat(o.Overlays, o.Vars) {
+		isKept := slices.Contains(kept.Overlays, file) || slices.Contains(kept.Vars, file)
+		if run.Verb == advice.VerbRun && !isKept {
+			j.cluster.noticeOnce(display.Message("warning: %s", display.Message("%s does not fit the playbook %s, which runs without it", file, run.Playbook)))
+		}
 	}
-	r, err := check.Check(ctx, "", Control{})
-	if err != nil || r.Outcome == Interrupted {
-		return nil
-	}
-	return r.Report
 }
 
 // runsAfter returns all runs as they will be when the one with an ID has written its last event.

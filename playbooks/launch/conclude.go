@@ -49,13 +49,13 @@ func (j *Job) conclude(ctx context.Context, c *status.Cluster, id string) (*noti
 }
 
 // status returns what a run or a check has found. Its advice works in any directory, since it is read later.
-func (j *Job) status(rep *engine.Report, next diagnosis) status.Cluster {
+func (j *Job) status(rep *engine.Report, next aftermath) status.Cluster {
 	found := status.Of(rep, j.origin.Invocation, time.Now())
 	if next.hosts != nil { // The check is newer, and has looked at everything.
 		found.Hosts = slices.Clone(next.hosts)
 	}
 	scope := j.scope(j.origin.Invocation)
-	found.CompleteAdvice(scope)
+	found.Diagnose(status.Circumstances(nil, j.isOfCluster, scope))
 	found.Next = next.lines(scope)
 	return found
 }
@@ -64,7 +64,7 @@ func (j *Job) status(rep *engine.Report, next diagnosis) status.Cluster {
 func undelivered(e engine.Event) bool { return e.Error != "" }
 
 // concludeRun is conclude for the end of a run. It also returns what other runs have left open.
-func (j *Job) concludeRun(ctx context.Context, rep *engine.Report, next diagnosis) (events []engine.Event, open []string) {
+func (j *Job) concludeRun(ctx context.Context, rep *engine.Report, next aftermath) (events []engine.Event, open []string) {
 	if j.aside || j.unattended && engine.IsLocked(rep.Err) { // the latter tries again
 		return nil, nil
 	}

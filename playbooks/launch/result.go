@@ -44,7 +44,7 @@ type Result struct {
 
 	Unfinished []string // lines about other runs that have left changes halfway, and what to do
 
-	diagnosis diagnosis
+	aftermath aftermath
 
 	checkpoint, signature []byte // the last ones of a signed log
 }

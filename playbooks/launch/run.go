@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/certs/overview"
+	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/audit"
 	"certbook/engine/history"
@@ -139,9 +141,11 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 	defer cancel()
 	d := j.cluster.dialer(j.docs.inventory)
 	d.plan = plan
+	origin := j.fullOrigin()
+	origin.Playbook, origin.Documents = plan.Name, plan.Documents
 	var open []string
 	var sent []engine.Event
-	var next *diagnosis // A run finds it before it sends its messages, and a plan at its end.
+	var next *aftermath // A run finds it before it sends its messages, and a plan at its end.
 	runner := &engine.Runner{
 		Dial: d.dial, Now: time.Now, Sleep: sleep, Rand: rand.Float64, Forks: d.Forks, Queries: d.Queries,
 		Lock: j.locking(), Stop: ctl.Stop, Earlier: earlier, FromOverlay: j.docs.overlaySteps(),
@@ -150,7 +154,7 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 				j.addWorkers(ctx, rep, ctl.Stop)
 			}
 			reportMissedCleanups(rep, j.missed)
-			next = new(j.diagnose(ctx, newResult(rep, j.origin)))
+			next = new(j.lookAfterFailure(ctx, newResult(rep, origin)))
 			sent, open = j.concludeRun(ctx, rep, *next)
 			return sent
 		},
@@ -162,8 +166,6 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 			return err
 		},
 	}
-	origin := j.fullOrigin()
-	origin.Playbook, origin.Documents = plan.Name, plan.Documents
 	if !plan.Run.Plan {
 		origin.Previous = j.cluster.runs().Previous(plan.Run.ID)
 		if ctl.Alter != nil {
@@ -176,12 +178,14 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 	}
 	r := newResult(rep, origin)
 	if next == nil {
-		next = new(j.diagnose(ctx, r))
+		next = new(j.lookAfterFailure(ctx, r))
 	}
-	next.correct(rep)
+	overview.Diagnose(rep, status.Circumstances(nil, j.isOfCluster, j.Scope()))
+	if next.check != nil {
+		next.shareWith(rep)
+	}
 	j.wayBack(rep).turnFindings(rep)
-	rep.CompleteAdvice(j.Scope())
-	r.diagnosis = *next
+	r.aftermath = *next
 	r.Next = next.lines(j.Scope())
 	r.Unfinished, r.Attention = open, r.Attention || j.unattended && (open != nil || slices.ContainsFunc(sent, undelivered))
 	return r

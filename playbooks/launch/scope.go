@@ -84,6 +84,12 @@ func (j *Job) settingsFor(playbook string, in *engine.Invocation) advice.Setting
 		}
 	}
 	shared := sharedSettings(playbook, settingsOf(in))
+	if all := settingsOf(in); playbook == advice.Recover && len(all.Overlays) > len(shared.Overlays) {
+		all.Set = withPlaces(shared, all).Set
+		if j.fits(playbook, all) { // Most steps of a renewal are also in a recovery.
+			return all
+		}
+	}
 	wider := withPlaces(shared, settingsOf(in))
 	keepsMore := len(wider.Overlays) > len(shared.Overlays)
 	if keepsMore && j.fits(playbook, wider) {

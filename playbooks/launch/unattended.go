@@ -71,8 +71,8 @@ func (j *Job) due(ctx context.Context, ctl Control) (*Result, error) {
 		r.Outcome, r.Err = Failed, refused
 	} else if r.Outcome == Due || j.onlyWorkersFail(r) {
 		r.Outcome, r.Err = j.decide(ctx, r.Report)
-		r.diagnosis = j.diagnose(ctx, r)
-		r.Next = r.diagnosis.lines(j.Scope())
+		r.aftermath = j.lookAfterFailure(ctx, r)
+		r.Next = r.aftermath.lines(j.Scope())
 	}
 	switch r.Outcome {
 	case Due, Busy, Interrupted:
@@ -83,7 +83,7 @@ func (j *Job) due(ctx context.Context, ctl Control) (*Result, error) {
 		}
 	}
 	findNoKubectl(r)
-	found := j.status(r.Report, r.diagnosis)
+	found := j.status(r.Report, r.aftermath)
 	if r.Err != nil {
 		found.Fail(r.Err.Error())
 	}

@@ -3,8 +3,6 @@ package advice
 import (
 	"slices"
 	"strings"
-
-	"certbook/schema/lazy"
 )
 
 // Parse reads advice that exists only as a text: that of a playbook or a plug-in, or in a log or a status of
@@ -27,7 +25,7 @@ func Parse(text string) Advice {
 		a.Playbook = operand
 	case a.Verb == VerbResume, a.Verb == VerbRollback:
 		a.Run = operand
-	case a.Verb != VerbCheck && a.Verb != VerbKubeconfig, operand != "":
+	case !slices.Contains([]Verb{VerbCheck, VerbKubeconfig, VerbRepair}, a.Verb), operand != "":
 		return Manual(text)
 	}
 	return a.withFlags(rest)
@@ -55,19 +53,4 @@ func (a Advice) withFlags(words []string) Advice {
 	a.Set = Join(set...)
 	a.Flags = Join(others...)
 	return a
-}
-
-// quotedCommand matches a command line in a sentence. One with a placeholder, such as HOST, does not match.
-var quotedCommand = lazy.Regexp(`'(certbook (?:check|run)(?: [a-z-]+)?(?: --set [a-z_]+=[\w.-]+)*)'`)
-
-// Quoted returns the commands that a message names in quotes, such as 'certbook run recover', in their order.
-// This is how the message of an error or of a playbook gives advice.
-func Quoted(message string) []Advice {
-	var list []Advice
-	for _, match := range quotedCommand().FindAllStringSubmatch(message, -1) {
-		if a := Parse(match[1]); a.HasCommand() && !slices.Contains(list, a) {
-			list = append(list, a)
-		}
-	}
-	return list
 }

@@ -50,14 +50,14 @@ func (s Scope) Complete(a Advice) Advice {
 		flags = s.hostFlags(a)
 	}
 	if a.Verb == VerbRun || a.Verb == VerbPlan || a.Verb == VerbRepair {
-		flags = append(flags, s.settingFlags(a)...)
+		flags = append(flags, s.SettingsFor(a).flags()...)
 	}
 	if a.Verb == VerbRun || a.Verb == VerbRepair {
 		flags = appendFlag(flags, "--cluster", s.Cluster)
 	}
 	flags = appendFlag(append(flags, s.Access...), "--run-dir", s.RunDir)
 	canLeaveOutHosts := a.Verb == VerbCheck || a.Verb == VerbRepair || a.Runs(Renew, Recover, Kubelets)
-	if a.Limit == "" && canLeaveOutHosts {
+	if canLeaveOutHosts {
 		flags = appendFlag(flags, "--limit", s.Without)
 	}
 	a.Flags = Join(flags...)
@@ -76,17 +76,17 @@ func (s Scope) hostFlags(a Advice) []string {
 	return flags
 }
 
-// settingFlags returns the flags for the overlays and for the variables that the advice does not set itself.
-func (s Scope) settingFlags(a Advice) []string {
+// SettingsFor returns the overlays that an advised run takes over, and the variables that it does not set itself.
+func (s Scope) SettingsFor(a Advice) Settings {
 	if s.Settings == nil {
-		return nil
+		return Settings{}
 	}
 	settings := s.Settings(cmp.Or(a.Playbook, Renew)) // A repair takes the settings of a renewal.
 	settings.Set = slices.DeleteFunc(slices.Clone(settings.Set), func(assignment string) bool {
 		name, _, _ := strings.Cut(assignment, "=")
 		return slices.Contains(oneOff, name) || a.Variable(name) != ""
 	})
-	return settings.flags()
+	return settings
 }
 
 // WithSettings returns the advice with the flags for all of these settings.

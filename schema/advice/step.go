@@ -1,5 +1,9 @@
 package advice
 
+import (
+	"certbook/schema/display"
+)
+
 // Step is one part of a route, which is the ordered list of what leads to a healthy cluster. The text of its advice
 // says why the command is needed, or what a person has to do.
 type Step struct {
@@ -21,3 +25,34 @@ const (
 
 // IsAutomatic reports whether 'certbook repair' takes the step by itself.
 func (s Step) IsAutomatic() bool { return s.Kind == KindRepair || s.Kind == KindRoutine }
+
+// Purpose says what the step is for, or what a person has to do. It is a [display.Message], and has no command of
+// certbook at its end.
+func (s Step) Purpose() string {
+	a := s.Advice
+	switch {
+	case a.Text != "":
+		return a.Text
+	case a.Verb == VerbResume:
+		return display.Message("finish the run that has stopped")
+	case a.Verb == VerbRollback:
+		return display.Message("finish the rollback that has stopped")
+	case a.Verb == VerbKubeconfig:
+		return display.Message("update your kubeconfig")
+	case a.Runs(Recover):
+		return display.Message("renew all masters at once, and restart the control plane")
+	case a.Runs(Renew):
+		return display.Message("renew what needs it, one master at a time")
+	case a.Runs(Kubelets):
+		return display.Message("repair the kubelets of the workers")
+	case a.Runs(Extend):
+		return display.Message("sign the CAs again with their own keys")
+	case a.Runs(Restore):
+		return display.Message("give all masters the same CAs again")
+	case a.Runs(RotateCA, RotateSAKey):
+		return display.Message("go on with the rotation")
+	case a.Runs(SystemdEtcd):
+		return display.Message("renew the certificates of etcd")
+	}
+	return display.Message("run this")
+}

@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/gate"
+	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -23,6 +24,8 @@ type Overview struct {
 	Hosts []HostCheck // in the order of the plan
 
 	Unasked bool // no step has asked an API server for the other masters and the nodes
+
+	route []advice.Step // It is nil if the hosts have not been diagnosed, or need nothing.
 }
 
 // HostCheck is what was found on one host.
@@ -38,17 +41,31 @@ type HostCheck struct {
 	Unchecked []string `json:"unchecked_masters,omitempty" examples:"[[node-c]]" doc:"other masters of its cluster, by the names of their nodes, whose files were not checked"`
 
 	UncheckedWorkers map[string]string `json:"unchecked_workers,omitempty" examples:"[{w1: connection refused}]" doc:"why workers of the inventory could not be checked, by name; on one master only"`
+
+	Unreachable bool       `json:"unreachable,omitempty" doc:"whether it is a master that could not be reached"`
+	Cluster     trust.View `json:"cluster,omitzero" doc:"the other masters and the nodes, as this master sees them"`
 }
 
 // New collects it from the outputs of a run's steps. If a host has several steps of an action,
 // the last one counts that is still true, which in a renewal is the one after the changes.
 func New(rep *engine.Report, now time.Time) Overview {
-	o := Overview{Time: now, Unasked: true}
+	o := Overview{Time: now, Unasked: true, route: rep.Route}
 	for _, name := range rep.Order {
 		o.Unasked = o.Unasked && !slices.ContainsFunc(rep.Steps[name], askedCluster)
-		o.Hosts = append(o.Hosts, newHostCheck(name, rep.Hosts[name], rep.Steps[name]))
+		h := newHostCheck(name, rep.Hosts[name], rep.Steps[name])
+		h.Unreachable = rep.Hosts[name].Unreachable && isMaster(rep, name)
+		o.Hosts = append(o.Hosts, h)
 	}
 	return o
+}
+
+func isMaster(rep *engine.Report, host string) bool {
+	for _, play := range rep.Plays {
+		if play.Group == "masters" && slices.Contains(slices.Concat(play.Batches...), host) {
+			return true
+		}
+	}
+	return false
 }
 
 func askedCluster(step *engine.StepReport) bool {
@@ -74,7 +91,7 @@ func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport)
 		case certs.Expiry:
 			c.Expiry, c.Warnings = &out, step.Warnings
 		case certs.Proofs:
-			c.Uses = out.Uses
+			c.Uses, c.Cluster = out.Uses, out.Cluster
 		}
 	}
 	if c.Expiry != nil {
@@ -139,47 +156,4 @@ func (o Overview) counts() map[string]int {
 // needsSystemdEtcd reports whether the host has certificates that only that playbook renews.
 func (h HostCheck) needsSystemdEtcd() bool {
 	return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return f.Advised().Runs(advice.SystemdEtcd) })
-}
-
-// renewable reports whether a run has something to do: certificates to renew, or processes to
-// restart.
-func (o Overview) renewable() bool {
-	cured := func(playbooks ...string) bool {
-		return slices.ContainsFunc(o.Hosts, func(h HostCheck) bool {
-			return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool {
-				return f.Renewal && f.Advised().Runs(playbooks...)
-			})
-		})
-	}
-	switch {
-	case cured(advice.Restore, advice.Extend): // the CAs come first
-		return false
-	case cured(advice.Renew, advice.Recover):
-		return true
-	case slices.ContainsFunc(o.allFindings(), func(f engine.Finding) bool { return f.Waits }):
-		return false
-	}
-	return slices.ContainsFunc(o.Hosts, func(h HostCheck) bool {
-		if slices.ContainsFunc(h.Uses, func(u node.Use) bool { return u.State == string(kube.Stale) || u.State == string(kube.Refused) }) {
-			return true
-		}
-		if h.worker() { // A renewal leaves it alone.
-			return false
-		}
-		etcd := h.needsSystemdEtcd()
-		return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool {
-			if etcd && c.CA == "etcd-ca" { // it has a playbook of its own
-				return false
-			}
-			expiring := slices.Contains([]string{string(kube.Due), string(kube.Expired), string(kube.NotYetValid)}, c.State)
-			return c.Renewable && c.State == string(kube.Missing) || expiring && c.RenewedBy != "" && (c.RenewedBy != kube.ByIssuer || c.External)
-		})
-	})
-}
-
-// quorumLost reports whether etcd's certificates have expired on so many masters that they
-// cannot be renewed one after the other. The playbook renew refuses to run then.
-func (o Overview) quorumLost() bool {
-	masters := slices.DeleteFunc(slices.Clone(o.Hosts), HostCheck.worker)
-	return certs.QuorumLost(len(masters), func(i int) *certs.Expiry { return masters[i].Expiry })
 }

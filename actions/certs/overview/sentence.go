@@ -68,7 +68,7 @@ func (o Overview) RenewedAgain() string {
 			clauses = append(clauses, c)
 		}
 	}
-	if len(clauses) == 0 || !o.renewable() || slices.ContainsFunc(o.Hosts, HostCheck.needsSystemdEtcd) {
+	if len(clauses) == 0 || len(o.renewals()) == 0 || slices.ContainsFunc(o.Hosts, HostCheck.needsSystemdEtcd) {
 		return ""
 	}
 	return o.join(append(clauses, o.Say("the next run or timer renews them again"))...)

@@ -59,8 +59,7 @@ func Table(w io.Writer, o Overview, rows []Row, s report.Style, wide bool, comma
 		}
 		t.write(&out, rows, wide)
 	}
-	o.writeNotes(&out, s, 0, command)
-	o.writeNext(&out, s, false, command)
+	o.writeAdvice(&out, s, 0, command)
 	_, err := w.Write(out.Bytes())
 	return err
 }

@@ -4,13 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"certbook/actions/certs"
-	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
-	"certbook/engine"
 	"certbook/engine/report"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -19,26 +16,32 @@ import (
 // screen is how many entries of a kind are shown before the others are only counted.
 const screen = 6
 
-// Command returns a command line of certbook with the flags for the same hosts, to be shown.
+// Command returns a command line of certbook with the flags for the same hosts, to be shown. It may return ""
+// for the command repair, which is then not advised.
 type Command func(args ...string) string
 
 // Text writes what is not good, the earliest first, and what to do next. It is short for any
 // number of hosts. It writes nothing if no host could be checked.
 func Text(w io.Writer, o Overview, s report.Style, command Command) error {
 	var out bytes.Buffer
-	sentence := o.Sentence()
-	if sentence == "" {
+	if o.Sentence() == "" {
 		return nil
 	}
-	fmt.Fprintln(&out, display.Wrap(sentence, s.Width, 0))
-	if groups := o.groups(screen); len(groups) > 0 {
-		fmt.Fprintln(&out)
-		o.writeGroups(&out, groups, s)
-	}
-	o.writeNotes(&out, s, screen, command)
-	o.writeNext(&out, s, true, command)
+	o.writeStates(&out, s)
+	o.writeAdvice(&out, s, screen, command)
 	_, err := w.Write(out.Bytes())
 	return err
+}
+
+// writeStates writes the sentence, and the certificates and processes that are not good.
+func (o Overview) writeStates(w io.Writer, s report.Style) {
+	if sentence := o.Sentence(); sentence != "" {
+		fmt.Fprintln(w, display.Wrap(sentence, s.Width, 0))
+	}
+	if groups := o.groups(screen); len(groups) > 0 {
+		fmt.Fprintln(w)
+		o.writeGroups(w, groups, s)
+	}
 }
 
 func (o Overview) writeGroups(w io.Writer, groups []group, s report.Style) {
@@ -84,16 +87,33 @@ func paint(s report.Style, state, text string) string {
 	return text
 }
 
-// writeNotes writes the remarks and the findings, at most so many of each; 0 is all.
-func (o Overview) writeNotes(w io.Writer, s report.Style, most int, command Command) {
-	remarks, findings := o.remarks(most == 0), o.findings(most)
-	if len(remarks)+len(findings) > 0 {
+// writeAdvice writes the remarks, the findings and what to do about them, at most so many of each; 0 is all.
+func (o Overview) writeAdvice(w io.Writer, s report.Style, most int, command Command) {
+	o.route = o.Route()
+	remarks := o.remarks(most == 0)
+	if len(remarks) > 0 {
 		fmt.Fprintln(w)
 	}
 	for _, n := range first(remarks, most) {
 		fmt.Fprintln(w, display.Wrap(n.text(o.Language), s.Width, 4))
 	}
 	o.more(w, most, len(remarks)-most, "more remark")
+
+	if !o.Repair().IsZero() {
+		o.writeCauses(w, s, most)
+		o.writeRoute(w, s, most, command)
+		return
+	}
+	findings := o.findings(most)
+	if len(remarks) == 0 && len(findings) > 0 {
+		fmt.Fprintln(w)
+	}
+	o.writeFindings(w, s, findings, most, command)
+	o.writeNext(w, s, most > 0, command)
+}
+
+// writeFindings writes each finding with its fix.
+func (o Overview) writeFindings(w io.Writer, s report.Style, findings []note, most int, command Command) {
 	if len(findings) > 0 {
 		fmt.Fprintln(w, s.Yellow(o.Say("Needs attention:")))
 	}
@@ -137,12 +157,6 @@ func (o Overview) writeNext(w io.Writer, s report.Style, hint bool, command Comm
 		}
 		return
 	}
-	for _, renewal := range renewals {
-		if renewal.Limit != "" {
-			down := o.Names(strings.Split(renewal.Limit, ","), most)
-			text += " " + o.Say("Repair %s first, because no working master may be restarted while another one is down.", down)
-		}
-	}
 	text += " " + o.Say("See what a renewal would change, then renew:")
 	fmt.Fprintf(w, "\n%s\n", display.Wrap(text, s.Width, 0))
 	for _, renewal := range renewals[:min(len(renewals), screen)] {
@@ -160,40 +174,4 @@ func renewalArguments(renewal advice.Advice) []string {
 		renewal.Playbook = ""
 	}
 	return renewal.Arguments()[1:]
-}
-
-// renewals returns the run for each cluster in which it has something to do.
-func (o Overview) renewals() (list []advice.Advice) {
-	add := func(cluster Overview, masters ...string) {
-		if !cluster.renewable() {
-			return
-		}
-		renewal := firstStep(slices.DeleteFunc(cluster.allFindings(), func(f engine.Finding) bool {
-			return !f.Renewal || !f.Advised().Runs(advice.Renew, advice.Recover)
-		}))
-		if cluster.quorumLost() {
-			renewal = advice.Run(advice.Recover)
-		}
-		renewal.Masters = strings.Join(masters, ",")
-		list = append(list, renewal)
-	}
-	var model []trust.Host
-	checks := map[string]HostCheck{}
-	for _, h := range o.Hosts {
-		if checks[h.Host] = h; h.Expiry != nil {
-			model = append(model, trust.Host{Name: h.Host, Held: h.Expiry.Trust})
-		}
-	}
-	several := trust.Several(model)
-	if several == nil {
-		add(o)
-	}
-	for _, masters := range several {
-		var cluster Overview
-		for _, name := range masters {
-			cluster.Hosts = append(cluster.Hosts, checks[name])
-		}
-		add(cluster, masters...)
-	}
-	return list
 }

@@ -29,6 +29,16 @@ func StopsAPIServer(found []kube.Found, now time.Time) bool {
 	return anyUnusable(found, now, "apiserver", "apiserver-etcd-client")
 }
 
+// StopsKubelet reports whether the kubelet would exit at its next start, because its kubeconfig or the client
+// certificate that this names cannot be used.
+func StopsKubelet(found []kube.Found, now time.Time) bool {
+	return slices.ContainsFunc(found, func(f kube.Found) bool {
+		isNeeded := !f.Unused && !(f.Absent && f.Optional)
+		isUnusable := !f.Sound() || f.State(now, 0) == kube.Expired
+		return kube.IsKubeletClient(f.Name) && isNeeded && isUnusable
+	})
+}
+
 func anyUnusable(found []kube.Found, now time.Time, names ...string) bool {
 	return slices.ContainsFunc(found, func(f kube.Found) bool {
 		isUnusable := isDamaged(f) || f.State(now, 0) == kube.Expired

@@ -14,6 +14,7 @@ import (
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -87,13 +88,38 @@ func (r Run) Next(logged error) []Step {
 			return list // the message says what to do
 		}
 		if first := cmp.Or(r.Origin.Resumes, r.Origin.Undoes); first != "" && (r.Origin.Undoes != "" || r.Outcome == engine.OutcomeUnchanged) {
-			return append(list, Step{Text: display.Message("the changes of run %s are still in place: fix the problem and try again", first)})
+			return append(list, Step{Text: display.Message("the changes of run %s are still in place: fix the problem and try again", first), Command: r.again()})
 		}
-		return append(list, Step{Text: display.Message("no changes were left on the hosts: fix the problem and try again")})
+		return append(list, Step{Text: display.Message("no changes were left on the hosts: fix the problem and try again"), Command: r.again()})
 	case engine.OutcomePartial:
 		return append(append(list, r.failedHosts()...), r.commands()...)
 	}
 	return nil
+}
+
+// again returns the command that tries the same once more, or "" if the run was not started by one.
+func (r Run) again() string {
+	in, scope := r.Origin.Invocation, r.scope()
+	switch {
+	case in == nil:
+		return ""
+	case r.Origin.Undoes != "":
+		return r.stopped().Finish(scope).Command()
+	case r.Origin.Resumes != "" && r.Outcome == engine.OutcomeUnchanged:
+		return scope.Complete(advice.Resume(r.Origin.Resumes)).Command()
+	}
+	run := advice.Run(in.Playbook)
+	inherited := scope.SettingsFor(run).Set
+	var oneOff []string // Another try needs the variables that other advice does not inherit, such as force.
+	for _, assignment := range in.Set {
+		if !slices.Contains(inherited, assignment) {
+			scrubbed, _ := schema.Scrub("", assignment)
+			oneOff = append(oneOff, scrubbed)
+		}
+	}
+	run.Set, run.Limit = advice.Join(oneOff...), in.Limit
+	scope.Without = ""
+	return scope.Complete(run).Command()
 }
 
 // unreachable says what to do about hosts that cannot be reached while others can, and

@@ -23,6 +23,7 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/schema/lazy"
 )
 
 // Mode is how the progress of a run is shown.
@@ -58,6 +59,18 @@ type Output struct {
 
 // warning is a warning about a host.
 type warning struct{ host, text string }
+
+// refusal matches how Go, curl and kubectl report that nothing listens on a port.
+var refusal = lazy.Regexp(`(?i)connection refused|connection to the server \S+ was refused`)
+
+// warningOf returns what identifies a warning. While the API is down, each step that asks it warns of a refused
+// connection. Only the first of those is news, and the log has them all.
+func warningOf(host, text string) warning {
+	if refusal().MatchString(text) {
+		return warning{text: "connection refused"}
+	}
+	return warning{host, text}
+}
 
 // New returns an output that writes to w.
 func New(w io.Writer) *Output { return &Output{w: w, warned: map[warning]bool{}} }
@@ -114,7 +127,7 @@ func (o *Output) Warned(plan *engine.Report) {
 	for host, steps := range plan.Steps {
 		for _, s := range steps {
 			for _, text := range s.Warnings {
-				o.warned[warning{host, text}] = true
+				o.warned[warningOf(host, text)] = true
 			}
 		}
 	}
@@ -123,8 +136,8 @@ func (o *Output) Warned(plan *engine.Report) {
 // withoutKnown returns an event without the warnings that were shown before.
 func (o *Output) withoutKnown(e engine.Event) engine.Event {
 	e.Warnings = slices.DeleteFunc(slices.Clone(e.Warnings), func(text string) bool {
-		known := o.warned[warning{e.Host, text}]
-		o.warned[warning{e.Host, text}] = true
+		known := o.warned[warningOf(e.Host, text)]
+		o.warned[warningOf(e.Host, text)] = true
 		return known
 	})
 	return e

@@ -1,0 +1,116 @@
+package access
+
+import (
+	"crypto/x509"
+	"net"
+	"net/url"
+	"slices"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/actions/internal/codes"
+	"certbook/actions/internal/trust"
+	"certbook/actions/kube/certificate"
+	"certbook/engine"
+	"certbook/schema"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// ReportOwn adds a finding to the report of a check if the kubectl of whoever has typed the command is refused by the
+// cluster, or soon will be. It connects to no host.
+func ReportOwn(rep *engine.Report, scope advice.Scope, now time.Time) {
+	masters, host := mastersOf(rep)
+	if masters == nil {
+		return
+	}
+	for i, names := range ownLists() {
+		files, _ := readFiles(names) // kubectl itself says why it cannot read a file.
+		problem, flags := files.problem(masters, now)
+		if problem.What == "" {
+			continue
+		}
+		if i > 0 { // The command would update the first list.
+			flags = append(flags, "--kubeconfig", names[0])
+		}
+		update := scope.Complete(advice.Advice{Verb: advice.VerbKubeconfig})
+		update.Flags = advice.Join(append(flags, update.Flags.List()...)...)
+		problem.Code = codes.OwnKubeconfig
+		rep.Hosts[host].Findings = append(slices.Clip(rep.Hosts[host].Findings), problem.With(update))
+	}
+}
+
+// problem returns what is wrong with the first context for this cluster that has a problem, and the flags that
+// 'certbook kubeconfig' needs to fix it. The finding has no text if there is none.
+func (l fileList) problem(masters []certs.Expiry, now time.Time) (f engine.Finding, flags []string) {
+	for _, context := range l.contexts() {
+		cluster, exists := l.cluster(context.Cluster)
+		user, _ := l.user(context.User)
+		if !exists {
+			continue
+		}
+		i := slices.IndexFunc(masters, func(m certs.Expiry) bool { return len(copiesOfCA(cluster, m)) > 0 })
+		if i >= 0 {
+			f = contextProblem(cluster, user, masters[i], now)
+		} else if context.Name == l.currentContext() && hasForeignCA(cluster, user, masters) {
+			f.What = display.Message("your kubeconfig %s has the address of this cluster, but another CA, so kubectl does not trust the cluster", context.file.name)
+			flags = []string{"--context", context.Name}
+		}
+		if f.What != "" {
+			break
+		}
+	}
+	return f, flags
+}
+
+// contextProblem judges a context that trusts the CA of a master. Only the administrator's certificate counts, since
+// a check does not know who else should have access.
+func contextProblem(cluster clusterEntry, user userEntry, master certs.Expiry, now time.Time) engine.Finding {
+	dueWithin, _ := schema.ParseDuration(master.DueWithin) // check-expiry has written it.
+	soon := now.Add(dueWithin.Std())
+	ca := slices.MaxFunc(copiesOfCA(cluster, master), func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+	client := user.certificate()
+	isAdmin := isCopyOfAdmin(client, master) && user.isSignedBy(cluster.cas())
+	switch {
+	case isAdmin && client.NotAfter.Before(now):
+		day := client.NotAfter.UTC().Format(time.DateOnly)
+		return engine.Finding{What: display.Message("your kubeconfig %s has a copy of admin.conf that expired on %s, so kubectl is refused", user.file.name, day)}
+	case isAdmin && client.NotBefore.After(now.Add(clockTolerance)):
+		return engine.Finding{What: display.Message("your kubeconfig %s has a copy of admin.conf that is not valid yet, so kubectl is refused", user.file.name)}
+	case ca.NotAfter.Before(now) || ca.NotBefore.After(now.Add(clockTolerance)):
+		return engine.Finding{What: display.Message("your kubeconfig %s has a copy of the CA that is not valid now, so kubectl does not trust the cluster", cluster.file.name)}
+	case isAdmin && client.NotAfter.Before(soon):
+		return engine.Finding{What: display.Message("your kubeconfig %s has a copy of admin.conf that %s", user.file.name, expiry(client)), OnlyDue: true}
+	}
+	return engine.Finding{}
+}
+
+// clockTolerance is how far the clock of this machine may be behind that of the masters.
+const clockTolerance = 5 * time.Minute
+
+func isCopyOfAdmin(client *x509.Certificate, master certs.Expiry) bool {
+	return client != nil && slices.ContainsFunc(master.Certificates, func(c certs.Certificate) bool { return isCopyOf(client, c) })
+}
+
+// copiesOfCA returns the certificates of an entry that have the key of a master's CA, or its old key during a rotation.
+func copiesOfCA(cluster clusterEntry, master certs.Expiry) []*x509.Certificate {
+	return slices.DeleteFunc(cluster.cas(), func(c *x509.Certificate) bool {
+		key := certificate.SPKIHash(c)
+		return !slices.ContainsFunc(master.Trust.Authorities, func(a trust.Authority) bool { return a.Name == "ca" && (a.Key == key || a.Former == key) })
+	})
+}
+
+// hasForeignCA reports whether a context is the administrator's for the address of this cluster, although it trusts none
+// of its CAs. Such a context is from before a rotation, or from before the cluster was installed again.
+func hasForeignCA(cluster clusterEntry, user userEntry, masters []certs.Expiry) bool {
+	server, err := url.Parse(cluster.Server)
+	if err != nil || len(cluster.cas()) == 0 {
+		return false
+	}
+	isTunnel := server.Hostname() == "localhost" || net.ParseIP(server.Hostname()).IsLoopback()
+	return !isTunnel && slices.ContainsFunc(masters, func(m certs.Expiry) bool {
+		knowsCA := slices.ContainsFunc(m.Trust.Authorities, func(a trust.Authority) bool { return a.Name == "ca" && a.Damage == "" })
+		hasAddress := server.Host == m.Trust.Endpoint || server.Hostname() == m.Trust.Address
+		return knowsCA && hasAddress && isCopyOfAdmin(user.certificate(), m)
+	})
+}

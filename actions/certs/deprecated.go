@@ -1,0 +1,38 @@
+package certs
+
+import (
+	"certbook/actions/internal/pki"
+	"certbook/engine"
+	"certbook/schema/advice"
+)
+
+// QuorumLost reports whether etcd's certificates fail on so many of n masters that they cannot be
+// renewed one after the other. expiry returns nil for a master that was not checked.
+//
+// Deprecated: The route of a report has the playbook recover in that case.
+func QuorumLost(n int, expiry func(i int) *Expiry) bool {
+	var plane pki.ControlPlane
+	for i := range n {
+		if e := expiry(i); e == nil {
+			plane.Etcd.Unchecked++
+		} else if !e.OnlyOthers {
+			plane.Add(e.EtcdExpired > 0, e.APIExpired > 0, e.EtcdDown)
+		}
+	}
+	return !plane.HasQuorum()
+}
+
+// addFlags gives the advised runs the flags of [Controller.Flags], which only other programs set.
+func (c Controller) addFlags(rep *engine.Report) {
+	if c.Flags == nil {
+		return
+	}
+	for _, h := range rep.Hosts {
+		for i, f := range h.Findings {
+			if run := f.Advised(); run.Verb == advice.VerbRun {
+				flags, hasHosts := c.Flags(run.Playbook)
+				h.Findings[i] = f.With(advice.Scope{Access: advice.Words(flags).List(), NoWorkers: !hasHosts}.Complete(run))
+			}
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package certs
+
+import (
+	"context"
+	"time"
+
+	"certbook/actions/internal/pki"
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+)
+
+// noteWhatIsDown asks the host's etcd and API server whether a certificate has taken them out of service. The files
+// alone do not tell, because a process that is running keeps its connections, and does not need the kubelet.
+func (e *Expiry) noteWhatIsDown(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, now time.Time) {
+	isDown := func(component string) bool {
+		m, exists := layout.Pods.Component(component)
+		return exists && node.HealthProblem(ctx, p, nil, m.HealthURLs()...) != ""
+	}
+	stopsKubelet := pki.StopsKubelet(found, now)
+	e.EtcdDown = (stopsKubelet || pki.StopsEtcd(found, now)) && isDown(kube.Etcd)
+
+	// After a reboot, nothing runs until the kubelet does. The API server then needs the kubelet's certificate, too.
+	if stopsKubelet && e.APIExpired == 0 && isDown(kube.APIServer) {
+		e.APIExpired = 1
+		e.PlaneExpired = max(e.PlaneExpired, 1)
+	}
+}

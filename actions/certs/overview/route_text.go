@@ -1,0 +1,80 @@
+package overview
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"certbook/engine/report"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// If something has stopped working, the text has three parts: the causes, the route, and the one command that follows it.
+
+// RouteText is [Text] for a repair. It has no remarks, and has the route even if certificates are only due.
+func RouteText(w io.Writer, o Overview, s report.Style, command Command) error {
+	var out bytes.Buffer
+	o.writeStates(&out, s)
+	if o.route = o.Route(); len(o.route) > 0 {
+		o.writeCauses(&out, s, screen)
+		o.writeRoute(&out, s, screen, command)
+	}
+	_, err := w.Write(out.Bytes())
+	return err
+}
+
+// writeCauses writes the findings that the states of the certificates do not tell. Their fixes are in the route.
+func (o Overview) writeCauses(w io.Writer, s report.Style, most int) {
+	causes := o.notes(HostCheck.unfixed)
+	if len(causes) > 0 {
+		fmt.Fprintf(w, "\n%s\n", s.Yellow(o.Say("Needs attention:")))
+	}
+	for _, n := range first(causes, most) {
+		fmt.Fprintf(w, "  %s\n", display.Wrap(n.text(o.Language), s.Width-2, 4))
+	}
+	o.more(w, most, len(causes)-most, "more problem")
+}
+
+// writeRoute writes the numbered steps. It ends with the command that takes them.
+func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Command) {
+	steps := o.route
+	if most > 0 {
+		steps = steps[:min(len(steps), 2*most)]
+	}
+	fmt.Fprintf(w, "\n%s\n", o.Say("What to do, in this order:"))
+	for i, step := range steps {
+		waitsForPerson := slices.ContainsFunc(steps[:i], func(earlier advice.Step) bool { return !earlier.IsAutomatic() })
+		fmt.Fprintf(w, "%3d. %s\n", i+1, o.stepText(step, s.Width, waitsForPerson))
+	}
+	o.more(w, len(steps), len(o.route)-len(steps), "more step")
+
+	repair := command("repair")
+	switch {
+	case repair == "" || !slices.ContainsFunc(steps, advice.Step.IsAutomatic):
+	case steps[0].IsAutomatic():
+		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("One command does this, and asks first:"), repair)
+	default:
+		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("After your part, one command does the rest:"), repair)
+	}
+}
+
+// stepText returns the lines of a step, without the indentation of the first. The command of an automatic step is left
+// out while it waits for a person, because it would fail if it was pasted now.
+func (o Overview) stepText(step advice.Step, width int, waitsForPerson bool) string {
+	const indent = 5
+	text, command := o.Text(step.Purpose()), step.Advice.Command()
+	if display.IsCommand(text) {
+		text, command = o.Say("run this"), text
+	}
+	if len(step.Hosts) > 0 {
+		text = o.Say("on %s: %s", o.Names(step.Hosts, most), text)
+	}
+	text = display.Wrap(display.Line(text), width, indent)
+	if command == "" || step.IsAutomatic() && waitsForPerson {
+		return text
+	}
+	return text + ":\n" + strings.Repeat(" ", indent) + display.Line(command)
+}

@@ -1,0 +1,107 @@
+package gate
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"certbook/actions/internal/codes"
+	"certbook/actions/internal/startup"
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// An obstacle is something that only a person can remove. A run refuses to begin because of it, and a check reports
+// it. Both take it from this file, so that a check never advises a run that would refuse.
+
+// report returns the obstacles of a host as findings, together with what does not start there.
+func (a *Preflight) report(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	res := engine.Result{Outputs: Readiness{}}
+	var s surveyed
+	err := node.Parallel(
+		func() (err error) { s.layout, err = node.Survey(ctx, p); return err },
+		func() (err error) { s.facts, err = a.machine(ctx, p); return err },
+		func() error { s.kubeadm, s.kubeadmErr = node.KubeadmVersion(ctx, p); return nil },
+	)
+	if err != nil || node.Outside(kube.Inventory(s.layout, nil)) {
+		return res, err
+	}
+	res.Findings = a.obstacles(s.layout, s.facts)
+
+	needsKubeadm := !s.layout.Worker && !isEtcdUnitHost(s.layout) && a.Signer != "certbook"
+	if problem := versions(s.layout, s.kubeadm, s.kubeadmErr, &Readiness{}); problem != nil && needsKubeadm {
+		res.Findings = append(res.Findings, engine.Finding{
+			Code: codes.Kubeadm,
+			What: problem.Error(),
+			Cure: display.Message("install the kubeadm of the cluster's version, or renew without kubeadm: add --set signer=certbook"),
+		})
+	}
+	if len(res.Findings) > 0 || !a.Running { // The logs would only show the consequences of these obstacles.
+		return res, nil
+	}
+	running, err := startup.ReadSettled(ctx, p, s.layout)
+	res.Findings = running.Findings()
+	return res, err
+}
+
+// isEtcdUnitHost reports whether a host has only an etcd under systemd. It has no kubeadm, kubelet or containers.
+func isEtcdUnitHost(layout kube.Layout) bool { return layout.EtcdOnly && layout.EtcdDir() != "" }
+
+// obstacles returns those that the layout and the output of preflightScript show.
+func (a *Preflight) obstacles(layout kube.Layout, facts engine.Output) (list []engine.Finding) {
+	hasSwap, kubeadms := false, 0
+	for line := range strings.Lines(string(facts.Stdout)) {
+		key, value, _ := strings.Cut(strings.TrimRight(line, "\n"), " ")
+		first, rest, _ := strings.Cut(value, " ")
+		switch key {
+		case "swap":
+			hasSwap = true
+		case "free":
+			list = append(list, a.lackOfRoom(first, rest, a.FreeMiB, "MiB")...)
+		case "inodes":
+			list = append(list, a.lackOfRoom(first, rest, a.FreeInodes, "inodes")...)
+		case "kubeadm":
+			pid, err := strconv.Atoi(first)
+			if command := kube.RunningKubeadm(rest); command != "" && err == nil && kubeadms < node.MaxNamed {
+				kubeadms++
+				list = append(list, engine.Finding{
+					Code: codes.Kubeadm,
+					What: display.Message("kubeadm is running on this host (process %d: %s)", pid, command),
+					Cure: display.Message("wait for it to finish, or stop it"),
+				})
+			}
+		}
+	}
+	if hasSwap && a.Running && !layout.Kubelet.SwapAllowed && !isEtcdUnitHost(layout) {
+		list = append(list, engine.Finding{
+			Code: codes.Swap,
+			What: display.Message("swap is enabled, so the kubelet would not start again after a restart"),
+			Cure: display.Message("run 'swapoff -a' and remove the swap from /etc/fstab, or set failSwapOn: false in %s", layout.Kubelet.Config),
+		})
+	}
+	for _, duplicate := range layout.Pods.Duplicates {
+		list = append(list, engine.Finding{
+			Code: codes.ManifestDuplicate,
+			What: duplicate,
+			Cure: display.Message("the kubelet runs every file in the manifests directory, so move the copy elsewhere"),
+		})
+	}
+	return list
+}
+
+// lackOfRoom reports a file system that has too little space or too few inodes. index is that of its path.
+func (a *Preflight) lackOfRoom(index, free string, want int, unit string) []engine.Finding {
+	i, errIndex := strconv.Atoi(index)
+	n, errFree := strconv.Atoi(free)
+	isUnderstood := errIndex == nil && errFree == nil && i >= 0 && i < len(a.Paths)
+	if !isUnderstood || n >= want {
+		return nil
+	}
+	return []engine.Finding{{
+		Code: codes.DiskFull,
+		What: display.Message("%s has only %d %s free, and needs %d", a.Paths[i], n, unit, want),
+		Cure: display.Message("delete files there; 'certbook prune' deletes old backups"),
+	}}
+}
