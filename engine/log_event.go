@@ -86,6 +86,7 @@ type Event struct {
 	Tolerated bool           `json:"tolerated,omitempty"` // on step-failed: on_error is warn, and the run continues; on host-unreachable: the run does not need the host; on step-reverted and revert-failed: of that step alone
 	Stands    bool           `json:"stands,omitempty"`    // of a step in a resumed run: what an earlier attempt has logged about it stands
 	CutOff    bool           `json:"cut_off,omitempty"`   // on step-failed, step-retry and revert-failed: the run was cancelled or has lost the host, and did not see the step end
+	Kept      bool           `json:"kept,omitempty"`      // on revert-failed: nothing has failed; the step has left valid files in place on purpose
 	Noticed   bool           `json:"noticed,omitempty"`   // on step-ok: see Result.Noticed
 	Digest    string         `json:"digest,omitempty"`    // at the end of a query: a salted, short hash of outputs that are used, but not logged
 	Undoes    string         `json:"undoes,omitempty"`    // of a step of a rollback: the step of the operation that it undoes

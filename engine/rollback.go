@@ -94,14 +94,19 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState) 
 	runOf := func(a *appliedStep) *stepRun {
 		return &stepRun{execution: x, play: p, step: a.step, h: h, started: x.Now(), reverting: true}
 	}
-	complete := true
+	complete, keptFiles := true, false
 	for _, a := range slices.Backward(h.applied) {
-		if s := runOf(a); s.rollbackOf(a) == Reverted && !s.revert(ctx, a) {
-			complete = false
+		if s := runOf(a); s.rollbackOf(a) == Reverted {
+			err := s.revert(ctx, a)
+			complete = complete && err == nil
+			keptFiles = keptFiles || isKept(err)
 		}
 	}
 	for _, a := range h.applied {
 		_, follows := a.step.spec.New(Workspace{}).(Follower)
+		if keptFiles && runOf(a).hasFailed() {
+			continue // It would only fail again, with the same files.
+		}
 		if follows && !a.final && !runOf(a).reapply(ctx, a) {
 			complete = false
 		}
@@ -119,13 +124,34 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState) 
 	h.dirty = !complete || x.keepsEarlierChanges(h) || slices.ContainsFunc(h.applied, (*appliedStep).staysOnHost)
 }
 
+// isKept reports whether the error of a Revert only says that the action has left its changes in place on
+// purpose, as it does with a valid certificate that has replaced an expired one.
+func isKept(err error) bool {
+	switch err := err.(type) { //nolint:errorlint // Every branch of a joined error must be looked at.
+	case interface{ KeptOnPurpose() }:
+		return true
+	case interface{ Unwrap() []error }:
+		return !slices.ContainsFunc(err.Unwrap(), func(one error) bool { return !isKept(one) })
+	case interface{ Unwrap() error }:
+		return isKept(err.Unwrap())
+	}
+	return false
+}
+
+// hasFailed reports whether the step has failed on its host.
+func (s *stepRun) hasFailed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ownResult(s.h.name, s.step.ID).status == StatusFailed
+}
+
 // revertOwnChanges reverts what a step with on_error: warn has done before it failed, if its action can.
 func (s *stepRun) revertOwnChanges(ctx context.Context) {
 	a := s.applied()
 	if a == nil || s.rollbackOf(a) != Reverted {
 		return
 	}
-	if !s.revert(ctx, a) {
+	if s.revert(ctx, a) != nil {
 		a.final = true // A later rollback does not try it again.
 		return
 	}
@@ -152,8 +178,8 @@ func (s *stepRun) rollbackOf(a *appliedStep) Rollback {
 	return a.step.spec.rollback(action)
 }
 
-// revert undoes what a step has done on the host, logs that, and reports whether it has succeeded.
-func (s *stepRun) revert(ctx context.Context, a *appliedStep) bool {
+// revert undoes what a step has done on the host, and logs how that has ended.
+func (s *stepRun) revert(ctx context.Context, a *appliedStep) error {
 	ctx, cancel := context.WithTimeout(ctx, max(s.step.Timeout, rollbackTimeout))
 	defer cancel()
 	onlyThisStep := !s.reverting
@@ -165,10 +191,10 @@ func (s *stepRun) revert(ctx context.Context, a *appliedStep) bool {
 		s.h.aborted = true
 		s.setResult(&stepResult{status: StatusFailed})
 		s.event(Event{Kind: RevertFailed, Error: err.Error(), Tolerated: true, CutOff: true})
-		return false
+		return err
 	}
 	s.endRevert(err)
-	return err == nil
+	return err
 }
 
 // revertAllAttempts undoes what this run has done with the step, and then what earlier attempts have.
@@ -273,6 +299,7 @@ func (s *stepRun) endRevert(err error) {
 	}
 	e.Kind = RevertFailed
 	e.Error = err.Error()
+	e.Kept = isKept(err)
 	if onlyThisStep { // The host does not fail, so only a finding can tell the user.
 		e.Findings = []Finding{{
 			What: display.Message("what step %s had changed before it failed could not be undone: %v", s.step.ID, err),

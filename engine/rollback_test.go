@@ -75,6 +75,25 @@ func TestFollowersRunAfterReverts(t *testing.T) {
 	require.Contains(t, w.story("m1"), "f1:revert-failed")
 }
 
+type keptError struct{ error }
+
+func (keptError) KeptOnPurpose() {}
+
+func TestKeptFilesDoNotRepeatTheFailedFollower(t *testing.T) {
+	kept := keptError{errors.New("the old one has expired")}
+	for undoError, want := range map[error]int{errors.Join(kept): 1, errors.Join(kept, errors.New("disk full")): 4} {
+		w, restarts := newWorld(), 0
+		w.hook["m1 undo a"] = func(context.Context) error { return undoError }
+		w.hook["m1 set f"] = func(context.Context) error {
+			restarts++
+			return errors.New("does not start")
+		}
+		rep := w.run(t, one("  - {id: a, action: put, with: {key: a}}\n  - {id: f, action: follow, with: {key: f, of: a}}\n"))
+		require.Equal(t, engine.OutcomePartial, rep.Outcome)
+		require.Equal(t, want, restarts, undoError)
+	}
+}
+
 func TestRevertThatFailsIsPartial(t *testing.T) {
 	w := newWorld()
 	w.fail["m1 set c"], w.fail["m1 undo b"] = -1, -1

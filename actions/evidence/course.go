@@ -159,6 +159,9 @@ func events(log []engine.Event) (list []event) {
 		if !shown {
 			continue
 		}
+		if e.Kept {
+			words.text, words.tone = "kept its valid files", minor
+		}
 		next := event{Time: e.Time.UTC(), Host: e.Host, Step: e.Step, Tone: words.tone, What: words.text}
 		if e.On != "" {
 			next.What += " on " + e.On

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/internal/excerpt"
 	"certbook/actions/internal/kubeapi"
+	"certbook/actions/internal/startup"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
@@ -27,14 +28,15 @@ func AwaitHealthy(ctx context.Context, p engine.Probe, layout kube.Layout, m kub
 		return nil
 	}
 	good, ca := 0, Authorities(layout, m)
+	watch := startup.ForComponent(p, layout, m.Component)
 	err := Poll(ctx, PollInterval, func(ctx context.Context) (bool, string, error) {
 		problem := HealthProblem(ctx, p, ca, urls...)
-		if problem == "" {
-			good++
-		} else {
+		if problem != "" {
 			good = 0
+			return false, problem, watch.Check(ctx)
 		}
-		return good >= 2 || good == 1 && !restarted, problem, nil
+		good++
+		return good >= 2 || !restarted, "", nil
 	})
 	return LostQuorum(ctx, p, m, err)
 }

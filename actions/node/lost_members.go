@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/startup"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -69,7 +70,7 @@ func LostMembers(ctx context.Context, p engine.Probe, layout kube.Layout, pods [
 
 // LostQuorum adds to an error of etcd that it has no quorum, if so, and how to fix that.
 func LostQuorum(ctx context.Context, p engine.Probe, m kube.Manifest, err error) error {
-	if err == nil || m.Component != kube.Etcd || m.MetricsURL() == "" {
+	if err == nil || startup.IsBlocked(err) || m.Component != kube.Etcd || m.MetricsURL() == "" {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), quorumTimeout)

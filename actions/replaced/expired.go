@@ -70,7 +70,13 @@ func Expired(ctx context.Context, p engine.Probe, saved, restored []string, now 
 }
 
 // ErrNotRestored says that a rollback has left valid files in place.
-var ErrNotRestored = errors.New("not restored, because the old certificate has expired or does not match its key")
+var ErrNotRestored error = keptError{errors.New("not restored, because the old certificate has expired or does not match its key")}
+
+// keptError tells the engine that a rollback has not failed, although it has left changes.
+type keptError struct{ error }
+
+// KeptOnPurpose is described at [engine.Reverter].
+func (keptError) KeptOnPurpose() {}
 
 // NotRestored returns ErrNotRestored with the names of files, or nil if there are none.
 func NotRestored(files []string) error {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"certbook/actions/internal/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -16,12 +17,17 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 	defer cancel()
 	if c.CanList(m.Component) {
 		half := time.Now().Add(a.Wait.Std() / 2)
+		watch := startup.ForComponent(h, layout, m.Component)
 		err := node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
 			running, err := c.Running(ctx, h, m.Component)
 			if err != nil || len(running) > 0 && running[0].ID != old {
 				return err == nil, "", err
 			}
-			if m.Unit == "" && !half.IsZero() && !time.Now().Before(half) {
+			if err := watch.Check(ctx); err != nil {
+				return false, "", err
+			}
+			exitedBefore := old == "" && watch.BacksOff()
+			if m.Unit == "" && !half.IsZero() && (exitedBefore || !time.Now().Before(half)) {
 				// The kubelet may have lost track of the static pod, or back off from restarting
 				// it. Restarting the kubelet fixes both, and does not affect pods.
 				half = time.Time{}

@@ -87,6 +87,8 @@ clients. An API server that must restart with its etcd member is stopped first, 
 clients never reach an API server without etcd. An etcd member is not stopped if
 the others would have no quorum. If etcd's certificates have expired on so many
 other masters that no quorum can come, the step fails at once and names recover.
+If the kubelet, the runtime or the component keeps exiting, it fails within 30
+seconds and quotes the log.
 
 Before a manifest is moved out, the host is set up to move it back by itself in
 case the controller loses its connection.

@@ -1,11 +1,13 @@
 package restart
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
 	"time"
 
+	"certbook/actions/internal/startup"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
@@ -41,7 +43,8 @@ one of these files was written after it was started, or if it is not running. If
 the unit does not exist, the error lists units with similar names, unless optional is
 set.
 
-Restarting the kubelet does not restart static pods; see restart-container.`,
+Restarting the kubelet does not restart static pods; see restart-container. If the
+kubelet keeps exiting, the step fails within 30 seconds and quotes its log.`,
 		Example: `- id: kubelet
   action: restart-service
   with:
@@ -178,8 +181,14 @@ func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	a.before = before
-	if a.health, err = a.healthURL(ctx, h); err != nil {
-		return err
+	a.health = a.HealthURL
+	var watch *startup.Watch
+	if strings.TrimSuffix(a.Name, ".service") == "kubelet" {
+		layout, err := node.Survey(ctx, h)
+		if err != nil && a.health == "" {
+			return err
+		}
+		a.health, watch = cmp.Or(a.health, layout.Kubelet.HealthURL), startup.ForKubelet(h, layout)
 	}
 	if err := node.RestartUnit(ctx, h, a.Name, a.DaemonReload); err != nil {
 		return err
@@ -188,26 +197,24 @@ func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
 	defer cancel()
 	return node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
-		u, err := a.unit(ctx, h)
-		if err != nil {
-			return false, "", err
+		problem, err := a.problem(ctx, h)
+		if err == nil && problem != "" && watch != nil {
+			err = watch.Check(ctx)
 		}
-		if u.Active != "active" {
-			return false, fmt.Sprintf("%s is %s (%s)", a.Name, u.Active, u.Sub), nil
-		}
-		if a.health == "" {
-			return true, "", nil
-		}
-		problem := node.HealthProblem(ctx, h, nil, a.health)
-		return problem == "", problem, nil
+		return err == nil && problem == "", problem, err
 	})
 }
 
-// healthURL returns the URL of the service's health endpoint, or "".
-func (a *RestartService) healthURL(ctx context.Context, p engine.Probe) (string, error) {
-	if a.HealthURL != "" || strings.TrimSuffix(a.Name, ".service") != "kubelet" {
-		return a.HealthURL, nil
+// problem says why the service is not active and healthy, or returns "".
+func (a *RestartService) problem(ctx context.Context, p engine.Probe) (string, error) {
+	u, err := a.unit(ctx, p)
+	switch {
+	case err != nil:
+		return "", err
+	case u.Active != "active":
+		return fmt.Sprintf("%s is %s (%s)", a.Name, u.Active, u.Sub), nil
+	case a.health == "":
+		return "", nil
 	}
-	layout, err := node.Survey(ctx, p)
-	return layout.Kubelet.HealthURL, err
+	return node.HealthProblem(ctx, p, nil, a.health), nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/quorum"
+	"certbook/actions/internal/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -37,6 +38,10 @@ cluster can run without this host, use health-gate.
 After a renewal, it also asks a kubelet something through kube-apiserver: the
 first such request, such as 'kubectl logs', fails when kube-apiserver begins to
 use its new client certificate.
+
+It fails within 30 seconds, and quotes the log, if a component keeps exiting for a
+reason of its own, or has no process while the kubelet or the container runtime is
+down.
 
 With node, it also checks that the kubelet renews its lease in the cluster, which
 it does every ten seconds. This also proves that its client certificate works.`,
@@ -102,7 +107,10 @@ func (a *WaitReady) Apply(ctx context.Context, h engine.Host) error {
 	for _, t := range targets {
 		err := node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
 			problem := t.problem(ctx, h)
-			return problem == "", problem, nil
+			if problem == "" || t.watch == nil {
+				return problem == "", problem, nil
+			}
+			return false, problem, t.watch.Check(ctx)
 		})
 		if t.etcd != nil {
 			err = node.LostQuorum(ctx, h, *t.etcd, err)
@@ -120,7 +128,8 @@ type target struct {
 	ca     []*x509.Certificate // CAs to verify the server, if any
 	etcd   *kube.Manifest      // set for etcd
 	layout kube.Layout
-	node   bool // whether the kubelet reports to the API server
+	node   bool           // whether the kubelet reports to the API server
+	watch  *startup.Watch // ends the wait if the target cannot come up; nil for a URL
 
 	kubelets bool // whether the API server reaches kubelets
 }
@@ -143,11 +152,11 @@ func (a *WaitReady) targets(ctx context.Context, p engine.Probe) ([]target, erro
 			return nil, err
 		}
 		if a.Node {
-			list = append(list, target{name: "node " + layout.Node.Name, layout: layout, node: true})
+			list = append(list, target{name: "node " + layout.Node.Name, layout: layout, node: true, watch: startup.ForKubelet(p, layout)})
 		}
 		for _, name := range a.Components {
 			if m, ok := layout.Pods.Component(name); ok && m.HealthURL() != "" {
-				t := target{name: name, urls: m.HealthURLs(), ca: node.Authorities(layout, m), layout: layout}
+				t := target{name: name, urls: m.HealthURLs(), ca: node.Authorities(layout, m), layout: layout, watch: startup.ForComponent(p, layout, name)}
 				if name == kube.Etcd {
 					t.etcd = &m
 				}

@@ -170,6 +170,7 @@ func TestTrapExpiredRollback(t *testing.T) {
 		overlay(t, "- {id: verify, with: {enabled: true}, retry: {attempts: 2, delay: 10ms}}\n")...)...)
 	require.Equal(t, 5, code, stderr)
 	require.Contains(t, stderr, "not restored, because the old certificate has expired")
+	require.NotContains(t, stderr, "revert failed")
 	for _, name := range renewable(tree) {
 		c := tree.Certificate(t, name)
 		require.True(t, c.NotAfter.After(time.Now()), name)

@@ -113,6 +113,10 @@ func (p *Progress) Emit(e engine.Event) {
 	case engine.StepReverted:
 		p.step(e, yellow, "reverted", took(e))
 	case engine.RevertFailed:
+		if e.Kept {
+			p.step(e, yellow, "kept", e.Error)
+			break
+		}
 		p.step(e, red, "revert failed", e.Error)
 	case engine.Interrupted:
 		p.printf(e, "%s\n", p.paint(yellow, "interrupted: "+display.Line(e.Message)))
