@@ -110,6 +110,34 @@ func TestLinks(t *testing.T) {
 	require.Equal(t, []string{"what-it-does-not-do", "a-b_c", "x"}, places("# What it does *not* do?\n```\n# no\n```\n## `a b_c`\n<a id=\"x\"></a>"))
 }
 
+// TestNoHeadingIsRepeated notices a section that a page has twice, as after a merge.
+func TestNoHeadingIsRepeated(t *testing.T) {
+	for page, text := range markdown(t) {
+		require.Empty(t, repeatedHeadings(text), "%s has these sections twice; merge them, or give them different headings", page)
+	}
+	require.Equal(t, []string{"A > B"}, repeatedHeadings("# A\n## B\n### C\n## D\n## B\n"))
+	require.Empty(t, repeatedHeadings("# Changes\n## 0.2.0\n### Fleets\n## 0.1.0\n### Fleets\n```\n# Changes\n```\n"))
+}
+
+var headingLine = regexp.MustCompile(`(?m)^(#+) (.+)$`)
+
+// repeatedHeadings returns the headings that occur again within the same section, each after those of the
+// sections that contain it.
+func repeatedHeadings(page string) (repeated []string) {
+	seen := map[string]bool{}
+	var titles []string // of the sections that are open, by their level
+	for _, m := range headingLine.FindAllStringSubmatch(codeBlock.ReplaceAllString(page, ""), -1) {
+		level, title := len(m[1]), strings.TrimSpace(m[2])
+		titles = append(titles[:min(level-1, len(titles))], title)
+		path := strings.Join(titles, " > ")
+		if seen[path] {
+			repeated = append(repeated, path)
+		}
+		seen[path] = true
+	}
+	return repeated
+}
+
 // TestExpiredPages checks that the Korean page has the same headings, commands and messages as
 // docs/expired.md. TestPages in cmd/certbook runs the commands.
 func TestExpiredPages(t *testing.T) {
