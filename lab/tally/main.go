@@ -1,5 +1,6 @@
 // Command tally summarizes the output of go test -json: failures with their output,
-// skipped tests with the reason, and a final line. With -no-skips, a skipped test is an error.
+// skipped tests with the reason, the slowest tests, and a final line. With -no-skips, a skipped test is an error.
+// With -brief, failures are only named, and packages and skipped tests are not listed.
 package main
 
 import (
@@ -9,6 +10,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -16,30 +18,37 @@ import (
 
 type event struct {
 	Action, Package, Test, Output string
+	ImportPath                    string // of a build
 	Elapsed                       float64
 }
 
 type tally struct {
 	output                 map[string][]string // by package and test
+	seconds                map[string]float64  // likewise
+	unfinished             map[string]bool     // tests that have begun and not ended, as after a timeout
 	passed, failed         int
 	skipped, bad, packages []string
 }
 
+type options struct{ noSkips, brief bool }
+
 func main() {
-	noSkips := flag.Bool("no-skips", false, "fail if a test was skipped")
+	var opt options
+	flag.BoolVar(&opt.noSkips, "no-skips", false, "fail if a test was skipped")
+	flag.BoolVar(&opt.brief, "brief", false, "print only the names of failed tests, the slowest tests and the counts")
 	flag.Parse()
 	if flag.NArg() == 0 {
-		fmt.Fprintln(os.Stderr, "usage: tally [-no-skips] FILE...")
+		fmt.Fprintln(os.Stderr, "usage: tally [-no-skips] [-brief] FILE...")
 		os.Exit(2)
 	}
-	if err := summarize(os.Stdout, flag.Args(), *noSkips); err != nil {
+	if err := summarize(os.Stdout, flag.Args(), opt); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func summarize(w io.Writer, logs []string, noSkips bool) error {
-	t := tally{output: map[string][]string{}}
+func summarize(w io.Writer, logs []string, opt options) error {
+	t := tally{output: map[string][]string{}, seconds: map[string]float64{}, unfinished: map[string]bool{}}
 	for _, name := range logs {
 		f, err := os.Open(name)
 		if err != nil {
@@ -49,8 +58,18 @@ func summarize(w io.Writer, logs []string, noSkips bool) error {
 			return err
 		}
 	}
-	t.print(w)
-	if noSkips && len(t.skipped) > 0 {
+	t.bad = append(t.bad, slices.Sorted(maps.Keys(t.unfinished))...)
+	t.failed += len(t.unfinished)
+	if opt.brief {
+		for _, key := range t.bad {
+			fmt.Fprintln(w, "FAIL", key)
+		}
+	} else {
+		t.printDetails(w)
+	}
+	printSlowest(w, t.seconds)
+	fmt.Fprintf(w, "%d passed, %d failed, %d skipped\n", t.passed, t.failed, len(t.skipped))
+	if opt.noSkips && len(t.skipped) > 0 {
 		return errors.New("the tests of make test must not be skipped; a test that needs root or another program belongs in a file with //go:build full")
 	}
 	return nil
@@ -78,8 +97,14 @@ func (t *tally) read(r io.Reader) error {
 func (t *tally) add(e event) {
 	key := e.Package + " " + e.Test
 	switch e.Action {
-	case "output", "build-output":
+	case "run":
+		t.unfinished[key] = true
+	case "output":
 		t.output[key] = append(t.output[key], e.Output)
+	case "build-output":
+		t.output[e.ImportPath] = append(t.output[e.ImportPath], e.Output)
+	case "build-fail":
+		t.bad = append(t.bad, e.ImportPath)
 	case "pass", "fail", "skip":
 		if e.Test == "" && e.Action == "skip" {
 			return // The package has no tests.
@@ -91,6 +116,8 @@ func (t *tally) add(e event) {
 			}
 			return
 		}
+		delete(t.unfinished, key)
+		t.seconds[key] = e.Elapsed
 		switch e.Action {
 		case "pass":
 			t.passed++
@@ -103,7 +130,7 @@ func (t *tally) add(e event) {
 	}
 }
 
-func (t *tally) print(w io.Writer) {
+func (t *tally) printDetails(w io.Writer) {
 	for _, key := range t.bad {
 		fmt.Fprintf(w, "FAIL %s\n%s\n", key, strings.Join(t.output[key], ""))
 	}
@@ -120,5 +147,4 @@ func (t *tally) print(w io.Writer) {
 		}
 		fmt.Fprintf(w, "skip %s: %s\n", key, why)
 	}
-	fmt.Fprintf(w, "%d passed, %d failed, %d skipped\n", t.passed, t.failed, len(t.skipped))
 }
