@@ -1,12 +1,14 @@
 #!/bin/sh
-# Usage: test-setup.sh DIR
+# Usage: test-setup.sh DIR [-short]
 #
 # Installs what the tests with the build tag "full" need. Programs that are not installed as
 # Debian packages go into DIR, which test.sh has added to the PATH. Without root, or on another
-# distribution, the tests that need a missing program are skipped, or fail in CI.
+# distribution, the tests that need a missing program are skipped, or fail in CI. With -short,
+# only one version of kubeadm is installed.
 set -eu
 cd "$(dirname "$0")/.."
 tools=$1
+shift
 
 need() { # program, Debian package
 	command -v "$1" >/dev/null 2>&1 || [ -x "/usr/sbin/$1" ] || missing="$missing $2"
@@ -38,6 +40,7 @@ need python3 python3
 need softhsm2-util softhsm2
 need haproxy haproxy
 need npm npm
+need shellcheck shellcheck
 openssl engine pkcs11 >/dev/null 2>&1 || missing="$missing libengine-pkcs11-openssl"
 if [ -n "$missing" ]; then
 	if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
@@ -78,8 +81,8 @@ if [ "$(yaml-language-server --version 2>/dev/null)" != $server ]; then
 fi
 [ "$(id -u)" = 0 ] || echo "not root: the tests with real kubeadm and sshd are skipped" >&2
 
-# The tests of the command line have no network. The real kubeadm binaries are put into a
+# The tests of the command line have no network. The programs of Kubernetes are put into a
 # cache outside the checkout.
 go mod download
 go mod download -C cmd/certbook-fleet
-[ "$(id -u)" != 0 ] || go run ./lab/kubeadm/build
+[ "$(id -u)" != 0 ] || go run ./lab/kubeadm/build "$@"

@@ -1,6 +1,7 @@
 package kubeadm
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -26,11 +27,36 @@ func Package(tb testing.TB, name, version, program string) string {
 	if !binaries.HasConda() {
 		tb.Skipf("this test needs %s %s; install micromamba", program, version)
 	}
-	dir, err := binaries.Build(tb.Context(), binaries.Source{Name: name, Version: version, Program: program, Conda: []string{name}}, io.Discard)
+	dir, err := binaries.Build(tb.Context(), packaged(name, version, program), io.Discard)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	return filepath.Join(dir, program)
+}
+
+func packaged(name, version, program string) binaries.Source {
+	return binaries.Source{Name: name, Version: version, Program: program, Conda: []string{name}}
+}
+
+// etcdVersion is that of the etcd behind an API.
+const etcdVersion = "3.4.16"
+
+// FetchAPI puts the programs of [Tree.StartAPI] into the cache, for tests that have no network. Without micromamba it
+// does nothing.
+func FetchAPI(ctx context.Context, version string, progress io.Writer) error {
+	if !binaries.HasConda() {
+		return nil
+	}
+	for _, source := range []binaries.Source{
+		packaged("kubernetes-client", version, "kubectl"),
+		packaged("kubernetes-server", version, "kube-apiserver"),
+		packaged("etcd", etcdVersion, "etcd"),
+	} {
+		if _, err := binaries.Build(ctx, source, progress); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // API is a real kube-apiserver with its etcd. No controller and no kubelet changes what a test puts
@@ -49,7 +75,7 @@ func (t Tree) StartAPI(tb testing.TB, version string) API {
 	tb.Helper()
 	a := API{Address: t.moveToLoopback(tb), Kubectl: Package(tb, "kubernetes-client", version, "kubectl")}
 	etcd := "https://" + net.JoinHostPort(a.Address, "2379")
-	a.StopEtcd = start(tb, Package(tb, "etcd", "3.4.16", "etcd"), "--data-dir="+tb.TempDir(), "--listen-client-urls="+etcd, "--advertise-client-urls="+etcd,
+	a.StopEtcd = start(tb, Package(tb, "etcd", etcdVersion, "etcd"), "--data-dir="+tb.TempDir(), "--listen-client-urls="+etcd, "--advertise-client-urls="+etcd,
 		"--listen-peer-urls=https://"+net.JoinHostPort(a.Address, "2380"), "--cert-file="+t.CertFile("etcd-server"), "--key-file="+t.KeyFile("etcd-server"),
 		"--peer-cert-file="+t.CertFile("etcd-peer"), "--peer-key-file="+t.KeyFile("etcd-peer"))
 	pki := filepath.Dir(t.CertFile("ca"))

@@ -32,15 +32,21 @@ func Versions() []string {
 	return []string{"1.19.16", "1.34.3", "1.37.2"}
 }
 
+// Usual is the one of Versions that most tests use. It need not be compiled, because conda-forge has it.
+const Usual = "1.34.3"
+
 // packages are the packages of conda-forge with the kubeadm of those Versions that it has.
-var packages = map[string][]string{"1.34.3": {"kubernetes-node"}}
+var packages = map[string][]string{Usual: {"kubernetes-node"}}
 
 // Binary returns the path of a kubeadm of one of Versions, which is the only file in
 // its directory. If it is not cached, it is built, which takes minutes, and needs the
-// module proxy the first time.
+// module proxy the first time. With -short, a test that needs another version than Usual is skipped.
 func Binary(tb testing.TB, version string) string {
 	tb.Helper()
 	needRoot(tb) // it is of little use without root, and takes long to build
+	if testing.Short() && version != Usual {
+		tb.Skipf("make test-all runs this with kubeadm %s", version)
+	}
 	path, err := Build(tb.Context(), version, os.Stderr)
 	if err != nil {
 		tb.Fatal(err)
