@@ -6,7 +6,7 @@ PREFIX ?= /usr/local
 BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 
 .DEFAULT_GOAL := help
-.PHONY: help build build-fleet install demo fleet-demo test test-all test-rest compat race bench bench-compare size fuzz report-test pictures lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-light e2e-all e2e-versions faults search security mutants
+.PHONY: help build build-fleet install demo fleet-demo test test-all test-setup test-rest compat race bench bench-compare size fuzz report-test pictures lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-light e2e-all e2e-versions faults search security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -47,11 +47,14 @@ test: ## run the quick tests; needs only Go and openssl. RACE=1 adds the race de
 test-all: ## install what the other tests need, such as real kubeadm and sshd, and run all tests; as root on Debian
 	@sh lab/test.sh all
 
-test-rest: ## like test-all, but without the tests of make test
+test-setup: ## only install what test-all needs
+	@sh lab/test.sh setup
+
+test-rest: ## like test-all, but without the tests of make test; SHORT=1 for the part that CI runs
 	@sh lab/test.sh rest
 
-compat: ## check that what worked with each release still does; RUN=TestName for a part
-	go test -tags compat -count=1 -parallel 6 -timeout 30m $(if $(RUN),-run '$(RUN)') ./lab/compat
+compat: ## check that what worked with each release still does; RUN=TestName for one test, SHORT=1 for the part that CI runs
+	@sh lab/test.sh only ./lab/compat -tags compat -parallel 6 $(if $(RUN),-run '$(RUN)')
 
 race: ## run the command line's tests with the race detector, which make test-all does not
 	go test -tags full -race -count=1 -timeout 90m ./cmd/certbook
@@ -76,7 +79,7 @@ pictures: build ## record a run on the sandbox and take a screenshot of its repo
 security: ## run all known attacks, fuzz the parsers of documents, and check dependencies for vulnerabilities; SHORT=1 for the attacks only
 	@SHORT=$(SHORT) sh lab/security.sh
 
-lint: ## gofmt, go vet, golangci-lint, shellcheck, shipped playbooks, generated schemas
+lint: ## gofmt, go vet, golangci-lint, shellcheck, shipped playbooks, generated schemas, builds for other systems; SHORT=1 for the part that CI runs
 	@sh lab/lint.sh
 
 lab-up: ## start a real cluster of three masters; as root on Debian
@@ -98,8 +101,11 @@ search: ## run random sequences of commands on sandboxes, and check that none ma
 # What catches most in eight minutes.
 SHORT_SCENARIOS := ^Test(RotateOneMaster|Versions)$$
 
+# CI wants the summary of lab/test.sh. A person wants to see the progress.
+E2E = $(if $(CI),sh lab/test.sh only,go test -count=1 -timeout 75m -v)
+
 e2e: ## run the short scenarios on the lab, as CI does; RUN=TestName for another one
-	go test -tags e2e -count=1 -timeout 75m -short $(if $(CI),,-v) -run '$(or $(RUN),$(SHORT_SCENARIOS))' ./lab/e2e
+	$(E2E) ./lab/e2e -tags e2e -short -run '$(or $(RUN),$(SHORT_SCENARIOS))'
 
 e2e-fleet: ## kill and freeze workers and the Temporal server during rollouts on sandboxes; needs no lab
 	go test -C $(FLEET) -tags full,e2e -count=1 -timeout 60m -v -run '$(or $(RUN),^TestFault)' .
@@ -111,7 +117,10 @@ e2e-light: ## run the scenarios on light hosts; needs root, but no lab
 PART_SCENARIOS = $(shell awk -v part='$(PART)' '$$1 == part { print $$2 }' lab/e2e/parts.txt | paste -sd'|' -)
 PART_PATTERN = ^($(or $(PART_SCENARIOS),$(error lab/e2e/parts.txt has no part $(PART))))$$
 
-e2e-all: $(if $(PART),,e2e-fleet e2e-light) ## run all scenarios: timers, CAs, other topologies, faults, figures of restarts; PART=1 for a part of lab/e2e/parts.txt
+# CI runs these with SHORT=1. Here they run whole, unless only some scenarios are asked for.
+SHORTENED_IN_CI = $(if $(PART)$(RUN),,lint test-all compat)
+
+e2e-all: $(SHORTENED_IN_CI) $(if $(PART),,e2e-fleet e2e-light) ## run what CI leaves out, and all scenarios: timers, CAs, other topologies, faults, figures of restarts; PART=1 for a part of lab/e2e/parts.txt
 	go test -tags e2e -count=1 -timeout 480m -v -run '$(if $(PART),$(PART_PATTERN),$(RUN))' ./lab/e2e
 
 e2e-versions: ## renew, roll back and recover a cluster of each version; needs micromamba. RUN=1.20 for one

@@ -1,10 +1,16 @@
 #!/bin/sh
-# Usage: test.sh quick|rest|all
+# Usage: test.sh quick|setup|rest|all
+#        test.sh only ./PACKAGE FLAG...
 #
 #   quick  make test: the tests without a build tag. They need only Go and openssl, and none may
 #          be skipped. RACE=1 adds the race detector, which needs gcc.
-#   rest   make test-rest: installs what the other tests need, and runs only those.
+#   setup  make test-setup: installs what the other tests need.
+#   rest   make test-rest: installs that, and runs only those tests.
 #   all    make test-all: both, with the race detector if there is a gcc.
+#   only   runs go test on one package, and summarizes its output like the others.
+#
+# SHORT=1 leaves out the race detector and the tests in long-tests.txt, and passes -short to the
+# others. If TEST_LOGS names a directory, the output of go test is also kept there.
 # shellcheck disable=SC2046,SC2086 # names of packages and flags contain no spaces
 set -eu
 cd "$(dirname "$0")/.."
@@ -13,23 +19,34 @@ trap 'rm -rf "$logs"' EXIT
 status=0
 race=
 tally_flags=
+short=${SHORT:+-short}
+
+# The compiler and the many short-lived programs of the tests are faster if they collect their garbage less often.
+export GOGC="${GOGC:-400}"
 
 # Tests whose names end with AreBounded try huge inputs, in one goroutine. The race detector finds nothing
 # there, but makes them take minutes, and more memory than they allow.
 limits='AreBounded$'
 
-# go_test LOG ARGUMENT... runs go test and adds its output to a log.
+# go_test LOG ARGUMENT... runs go test and adds its output to a log. go vet is left to make lint.
 go_test() {
 	log=$logs/$1
 	shift
-	go test "$@" -count=1 -timeout 70m -json >>"$log" || status=1
+	go test "$@" $short -vet=off -count=1 -timeout 70m -json >>"$log" || status=1
+}
+
+# skip_long ./DIR prints the flag of go test that leaves out the long tests of a package, if SHORT is set.
+skip_long() {
+	[ -n "$short" ] || return 0
+	long=$(awk -v dir="$1" '"./" $1 == dir { print $2 }' lab/long-tests.txt | paste -s -d '|' -)
+	[ -z "$long" ] || echo "-skip=^($long)\$"
 }
 
 set_up() {
 	tools=${XDG_CACHE_HOME:-$HOME/.cache}/certbook/tools
 	PATH=$PATH:$tools:$tools/node_modules/.bin
-	sh lab/test-setup.sh "$tools"
-	if command -v gcc >/dev/null 2>&1; then race=-race; fi
+	sh lab/test-setup.sh "$tools" $short
+	if [ -z "$short" ] && command -v gcc >/dev/null 2>&1; then race=-race; fi
 }
 
 # Many tests wait for processes, so more packages run at once than a small machine has processors.
@@ -66,26 +83,26 @@ run_named() {
 	package=$2
 	pattern="^($(printf '%s\n' $3 | paste -s -d '|' -))\$"
 	shift 3
-	go_test "$name" "$package" -tags full -run "$pattern" "$@"
+	go_test "$name" "$package" -tags full -run "$pattern" $(skip_long "$package") "$@"
 }
 
 run_rest() {
 	files=$(full_files)
-	# The tests of the command line start the program and kubeadm hundreds of times and mostly
-	# wait for them. They run with more parallelism than there are processors, beside the others.
 	(
-		run_named command ./cmd/certbook "$(full_tests ./cmd/certbook)" -parallel 16
+		# The tests of the command line start the program and kubeadm hundreds of times and mostly
+		# wait for them. They run with more parallelism than there are processors, beside the others.
+		run_named commands ./cmd/certbook "$(full_tests ./cmd/certbook)" -parallel 16
+		# This is a module of its own, so none of its tests is among the quick ones. They install Temporal's
+		# server with micromamba, unless it is in the PATH. With the race detector, the SDK would be compiled a second time.
+		go_test commands -C cmd/certbook-fleet -tags full $(skip_long ./cmd/certbook-fleet) ./...
 		exit $status
 	) &
-	command=$!
+	commands=$!
 	for dir in $(dirname $files | sort -u | grep -vx ./cmd/certbook); do
 		run_named others "$dir" "$(full_tests "$dir" | grep -v "$limits")" $race
 		run_named others "$dir" "$(full_tests "$dir" | grep "$limits")"
 	done
-	# This is a module of its own, so none of its tests is among the quick ones. They install Temporal's
-	# server with micromamba, unless it is in the PATH. With the race detector, the SDK would be compiled a second time.
-	go_test fleet -C cmd/certbook-fleet -tags full ./...
-	wait $command || status=1
+	wait $commands || status=1
 }
 
 case ${1:-} in
@@ -93,6 +110,10 @@ quick)
 	race=${RACE:+-race}
 	tally_flags=-no-skips
 	run_quick
+	;;
+setup)
+	set_up
+	exit
 	;;
 rest)
 	set_up
@@ -103,10 +124,16 @@ all)
 	run_quick
 	run_rest
 	;;
+only)
+	shift
+	go_test only "$@" $(skip_long "$1")
+	;;
 *)
-	echo "usage: test.sh quick|rest|all" >&2
+	echo "usage: test.sh quick|setup|rest|all, or test.sh only ./PACKAGE FLAG..." >&2
 	exit 2
 	;;
 esac
+[ -z "${TEST_LOGS:-}" ] || cat "$logs"/* >"$TEST_LOGS/${logs##*/}"
+[ -z "$short" ] || echo "SHORT=1 leaves out the tests in lab/long-tests.txt."
 go run ./lab/tally $tally_flags "$logs"/* || status=1
 exit $status

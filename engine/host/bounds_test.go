@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -112,6 +113,7 @@ func (flood) close() error { return nil }
 // TestFloodingHosts runs commands on hosts that flood the controller, while another
 // host must not be affected.
 func TestFloodingHosts(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100)) // The limit of the heap is for Go's default, whatever GOGC says.
 	quiet, err := Local(t.Context(), LocalOptions{})
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
