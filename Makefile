@@ -128,7 +128,7 @@ e2e-versions: ## renew, roll back and recover a cluster of each version; needs m
 
 schemas: build ## regenerate the JSON Schemas, and the pages that list actions, keys and messages
 	for k in playbook overlay steps inventory fleet secrets report; do $(BIN) schema --no-plugins $$k > schema/$$k.schema.json; done
-	CERTBOOK_UPDATE=1 go test -count=1 -run 'TestActionsPage|TestLanguagePage|TestMessagesPage' ./lab/rules ./cmd/certbook
+	CERTBOOK_UPDATE=1 go test -count=1 -run 'TestActionsPage|TestLanguagePage|TestMessagesPage|TestFindingsPage' ./lab/rules ./cmd/certbook
 
 mutants: ## make random small errors in the source, and report which of them the tests of the same package miss
 	@sh lab/mutants.sh

@@ -22,7 +22,7 @@ func TestFindings(t *testing.T) {
 `))
 	require.NoError(t, rep.Err)
 	require.Equal(t, engine.OutcomeOK, rep.Outcome)
-	require.Equal(t, []engine.Finding{{What: "b is bad", Cure: "mend b"}, {What: "c is bad", Cure: "mend c"}}, rep.Hosts["m1"].Findings)
+	require.Equal(t, []engine.Finding{{Code: "try", What: "b is bad", Cure: "mend b"}, {Code: "try", What: "c is bad", Cure: "mend c"}}, rep.Hosts["m1"].Findings)
 	told := 0
 	for _, e := range w.events {
 		told += len(e.Findings)

@@ -35,7 +35,8 @@ func TestOnErrorWarn(t *testing.T) {
 	require.Contains(t, w.story("m1"), "w:intent w:failed w:reverting w:reverted c:started")
 	const cure = "the run continued without it; do now by hand what is still needed, and fix the problem before the next run"
 	require.Equal(t, []engine.Finding{
-		{What: "step w has failed: set w done: exit status 1: broken", Cure: cure}, {What: "step e has failed: set e done: exit status 1: broken", Cure: cure},
+		{Code: "put", What: "step w has failed: set w done: exit status 1: broken", Cure: cure},
+		{Code: "set", What: "step e has failed: set e done: exit status 1: broken", Cure: cure},
 	}, rep.Hosts["m1"].Findings)
 	require.Equal(t, engine.StatusFailed, rep.Steps["m1"][1].Status)
 	require.True(t, rep.Steps["m1"][1].Tolerated)
@@ -69,7 +70,7 @@ func TestOnErrorWarnThatCannotBeUndone(t *testing.T) {
 		undos := 0
 		if action == "put" {
 			undos = 1
-			require.Contains(t, rep.Hosts["m1"].Findings, engine.Finding{What: "what step w had changed before it failed could not be undone: undo w: exit status 1: broken", Cure: "check what the step does, and undo it by hand"})
+			require.Contains(t, rep.Hosts["m1"].Findings, engine.Finding{Code: "put", What: "what step w had changed before it failed could not be undone: undo w: exit status 1: broken", Cure: "check what the step does, and undo it by hand"})
 		}
 		require.Equal(t, undos, strings.Count(w.did(), "undo w"), "it is tried once")
 	}

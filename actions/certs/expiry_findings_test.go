@@ -32,20 +32,20 @@ func TestExpiredFindings(t *testing.T) {
 				f.Put("/etc/kubernetes/pki/"+file+".crt", pair.CertPEM())
 				f.Put("/etc/kubernetes/pki/"+file+".key", pair.KeyPEM(t))
 			}
-		}, nil, []engine.Finding{{What: "apiserver, etcd-peer have expired", Cure: "certbook run renew", Renewal: true}}},
+		}, nil, []engine.Finding{{Code: "certificate-expired", What: "apiserver, etcd-peer have expired", Cure: "certbook run renew", Renewal: true}}},
 		"the kubelet's own, expired": {func(f *hosttest.Fake, _ nodetest.Pair, now time.Time) {
 			putServing(t, f, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(-time.Second)))
-		}, nil, []engine.Finding{{What: "kubelet-server has expired", Cure: remove, Renewal: true}}},
+		}, nil, []engine.Finding{{Code: "certificate-expired", What: "kubelet-server has expired", Cure: remove, Renewal: true}}},
 		"the kubelet's own, due": {func(f *hosttest.Fake, _ nodetest.Pair, now time.Time) {
 			putServing(t, f, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(nodetest.Day)))
-		}, nil, []engine.Finding{{What: "kubelet-server expires 2026-01-03, and the kubelet does not renew it by itself", Cure: remove, Renewal: true}}},
+		}, nil, []engine.Finding{{Code: "certificate-due", What: "kubelet-server expires 2026-01-03, and the kubelet does not renew it by itself", Cure: remove, Renewal: true}}},
 		"a pair of which only the key is new": {func(f *hosttest.Fake, ca nodetest.Pair, now time.Time) {
 			pair := nodetest.Issue(t, &ca, "x", now.Add(-nodetest.Day), now.Add(300*nodetest.Day))
 			for _, file := range []string{"apiserver", "etcd/ca"} {
 				f.Put("/etc/kubernetes/pki/"+file+".key", pair.KeyPEM(t))
 			}
 		}, nil, []engine.Finding{
-			{What: "/etc/kubernetes/pki/apiserver.crt does not match its private key /etc/kubernetes/pki/apiserver.key: what uses them will not start again", Cure: "certbook run renew", Renewal: true}, // the CA is left to the verdict
+			{Code: "certificate-broken", What: "/etc/kubernetes/pki/apiserver.crt does not match its private key /etc/kubernetes/pki/apiserver.key: what uses them will not start again", Cure: "certbook run renew", Renewal: true}, // the CA is left to the verdict
 		}},
 		"good": {func(*hosttest.Fake, nodetest.Pair, time.Time) {}, nil, nil},
 	} {

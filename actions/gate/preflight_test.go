@@ -183,7 +183,7 @@ func TestPreflightNamesRenewals(t *testing.T) {
 			problem := func(format string, args ...any) { t.Errorf(format, args...) }
 			facts, err := (&Preflight{}).machine(t.Context(), h)
 			require.NoError(t, err)
-			(&Preflight{}).judge(h, facts, problem, &res)
+			judge(h, facts, problem, &res)
 			var want []string
 			for _, w := range c.want {
 				want = append(want, w+" also renews certificates on this host; disable one of the two")

@@ -36,7 +36,7 @@ func TestLook(t *testing.T) {
 	n.RenewFiles("scheduler.conf")
 	m, text := look(true)
 	require.True(t, m.Due)
-	require.Contains(t, text, "\n\nnext: certbook ")
+	require.Contains(t, text, "\n  certbook repair\n")
 
 	m, text = look(false)
 	require.Equal(t, 1, m.Hidden, "scheduler.conf is no kubeconfig now")

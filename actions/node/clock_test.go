@@ -87,7 +87,8 @@ func TestImpossibleClock(t *testing.T) {
 	require.Empty(t, reset.Impossible(kube.Layout{}, found), "it is already reported")
 
 	layout := kube.Survey([]kube.File{{Path: "/etc/kubernetes/admin.conf", ModTime: kubetest.Noon}})
-	findings = Clock{host: kubetest.Noon.Add(-time.Hour)}.Impossible(layout, nil)
+	require.Empty(t, Clock{host: kubetest.Noon.Add(-25 * time.Hour)}.Impossible(layout, nil), "the machine was installed with the wrong day")
+	findings = Clock{host: kubetest.Noon.Add(-49 * time.Hour)}.Impossible(layout, nil)
 	require.Len(t, findings, 1)
 	require.Contains(t, findings[0].What, "/etc/kubernetes/admin.conf was written at 2026-06-01 12:00 UTC")
 }

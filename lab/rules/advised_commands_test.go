@@ -10,8 +10,8 @@ import (
 // unquotedCommand matches a command line in a text, unless it is in single quotes.
 var unquotedCommand = regexp.MustCompile(`(^|[^'])certbook (run|check|plan)\b`)
 
-// An action does not know the inventory, so a command in its error would act on the local machine when pasted. The
-// launcher adds the whole command only for those in single quotes; see advice.Quoted.
+// An action does not know the inventory, so a command in its error would act on the local machine when pasted. Single
+// quotes mark it as a name. The whole command follows in the route of the check after the failure.
 func TestCommandsInErrorsOfActionsAreQuoted(t *testing.T) {
 	for _, s := range sources(t) {
 		if !strings.HasPrefix(s.path, "actions/") {

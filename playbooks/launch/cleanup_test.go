@@ -104,6 +104,9 @@ func TestAdviceKeepsOverlaysThatFit(t *testing.T) {
 	}
 	o := siteFiles(t, "", atPlace("${vars.team} ${vars.ticket}"), "vars: {team: ops}", "steps: [{id: backup_kubernetes, off: no room}]")
 	o.Set = []string{"ticket=7"}
+	require.Equal(t, o.Overlays, advised(o).Overlays, "a recovery has that step, too")
+	o = siteFiles(t, "", atPlace("${vars.team} ${vars.ticket}"), "vars: {team: ops}", "steps: [{id: gate, off: there is one master}]")
+	o.Set = []string{"ticket=7"}
 	require.Equal(t, o.Overlays[:2], advised(o).Overlays)
 	require.Equal(t, o.Set, advised(o).Set)
 	require.Empty(t, advised(siteFiles(t, "", atPlace("${steps.only_elsewhere.changed}"))).Overlays)

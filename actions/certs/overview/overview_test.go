@@ -9,12 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"certbook/actions/certs"
+	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
-
-	"github.com/stretchr/testify/require"
+	"certbook/schema/advice"
 )
 
 const day = 24 * time.Hour
@@ -146,15 +148,16 @@ func TestQuorumLost(t *testing.T) {
 	}{{1, 0, 0, false}, {1, 2, 0, false}, {2, 1, 0, true}, {2, 0, 1, true}, {2, 2, 0, true}, {2, 3, 0, false}, {3, 2, 0, true}} {
 		var o Overview
 		for i := range c.expired + c.good + c.unreachable {
-			h := HostCheck{Expiry: &certs.Expiry{}}
+			h := HostCheck{Host: fmt.Sprint(i), Expiry: &certs.Expiry{}, Cluster: trust.View{Time: now.Format(time.RFC3339)}}
 			if i < c.expired {
 				h.Expiry.EtcdExpired = 1
+				h.Findings = []engine.Finding{engine.Finding{Renewal: true}.With(advice.Run(advice.Renew))}
 			} else if i >= c.expired+c.good {
 				h.Expiry = nil
 			}
 			o.Hosts = append(o.Hosts, h)
 		}
-		require.Equal(t, c.lost, o.quorumLost(), c)
+		require.Equal(t, c.lost, o.Repair().Runs(advice.Recover), c)
 	}
 }
 

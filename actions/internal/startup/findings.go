@@ -30,7 +30,8 @@ func (f Facts) Findings() []engine.Finding {
 
 func (s Service) finding(code string) engine.Finding {
 	if s.State == Stopped {
-		return engine.Finding{Code: code, What: display.Message("%s is not running", s.Unit), Cure: "systemctl start " + s.Unit}
+		start := "systemctl start " + s.Unit
+		return engine.Finding{Code: code, What: display.Message("%s is not running", s.Unit), Cure: start}
 	}
 	what := display.Message("%s keeps exiting", s.Unit)
 	if len(s.Log) > 0 {
