@@ -51,7 +51,7 @@ func TestOnErrorWarn(t *testing.T) {
 	rep = w.again(t, plays, &engine.Past{})
 	require.NoError(t, rep.Err)
 	require.Equal(t, "m1 set z", w.did())
-	require.Equal(t, []engine.Finding{{What: "step w has failed: set w done: exit status 1: broken", Cure: cure}}, rep.Hosts["m1"].Findings)
+	require.Equal(t, []engine.Finding{{Code: "put", What: "step w has failed: set w done: exit status 1: broken", Cure: cure}}, rep.Hosts["m1"].Findings)
 }
 
 // TestOnErrorWarnThatCannotBeUndone says what is left, and a later rollback does not hide it.

@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"certbook/actions/internal/codes"
+	"certbook/actions/internal/startup"
 	"certbook/actions/kube"
 	"certbook/engine"
-	"certbook/schema/display"
 )
 
 // maxReads is the maximum number of round trips of a survey.
@@ -53,15 +52,7 @@ func SurveyRunning(ctx context.Context, p engine.Probe) (kube.Layout, error) {
 }
 
 // Unused reports certificates of a control plane without any of its components.
-func Unused(layout kube.Layout) engine.Finding {
-	return engine.Finding{
-		Code: codes.ManifestMissing,
-		What: display.Message("nothing uses the certificates in %s: there are no static pods of the control plane in %s, and no unit kube-apiserver.service", layout.CertificatesDir, layout.ManifestsDir),
-		Cure: display.Message("restore the manifests from a backup; 'kubeadm init phase control-plane all' and 'kubeadm init phase etcd local' generate them, " +
-			"but keep the cluster's own flags only with the --config that it was made with; exclude this host if it is not a master; " +
-			"if the components run in another way, set restart=none and verify_served=false, and restart them yourself"),
-	}
-}
+func Unused(layout kube.Layout) engine.Finding { return startup.NoManifests(layout) }
 
 // SurveyNow surveys a host and reads its clock.
 func SurveyNow(ctx context.Context, p engine.Probe) (layout kube.Layout, now time.Time, err error) {

@@ -11,7 +11,6 @@ import (
 
 	"certbook/actions/internal/codes"
 	"certbook/actions/kube"
-	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -56,9 +55,20 @@ func MissingManifests(ctx context.Context, p engine.Probe, layout kube.Layout) [
 			Cure: makeDir + " && " + strings.Join(commands, " && "),
 		}}
 	case layout.Unused():
-		return []engine.Finding{node.Unused(layout)}
+		return []engine.Finding{NoManifests(layout)}
 	}
 	return nil // Some sites run a component in another way.
+}
+
+// NoManifests reports a master that has no component at all, and no original of a manifest.
+func NoManifests(layout kube.Layout) engine.Finding {
+	return engine.Finding{
+		Code: codes.ManifestMissing,
+		What: display.Message("nothing uses the certificates in %s: there are no static pods of the control plane in %s, and no unit kube-apiserver.service", layout.CertificatesDir, layout.ManifestsDir),
+		Cure: display.Message("restore the manifests from a backup; 'kubeadm init phase control-plane all' and 'kubeadm init phase etcd local' generate them, " +
+			"but keep the cluster's own flags only with the --config that it was made with; exclude this host if it is not a master; " +
+			"if the components run in another way, set restart=none and verify_served=false, and restart them yourself"),
+	}
 }
 
 // missingComponents returns the components for which a master has certificates, but neither a manifest nor a unit.
