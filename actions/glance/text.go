@@ -18,7 +18,7 @@ func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
 	if m.Root && !m.Found.Repair().IsZero() {
 		fmt.Fprintln(w, display.Wrap(display.Line(m.versions(s.Language)), s.Width, 0))
 		_ = overview.Text(w, m.Found, s, func(args ...string) string { // Like the other lines, this is lost with its terminal.
-			if m.HA && inventory != "" {
+			if m.HA && inventory != "" && args[0] == "repair" {
 				args = append(args, "-i", inventory)
 			}
 			return "certbook " + strings.Join(args, " ")

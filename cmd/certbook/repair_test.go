@@ -100,7 +100,7 @@ func TestRepair(t *testing.T) {
 	require.Equal(t, 3, code, output)
 	code, output = e.certbook("repair", "--yes")
 	require.Zero(t, code, output)
-	require.NotContains(t, output, "renewed ")
+	require.NotContains(t, output, "certbook run")
 	codes, _ = e.check()
 	require.Empty(t, codes)
 }

@@ -31,9 +31,11 @@ func (r *repair) say(text string) {
 
 // show prints the causes and the route. With again, it ends with the command that goes on later.
 func (r *repair) show(found look, again bool) error {
-	command := r.command
-	if !again {
-		command = func(...string) string { return "" }
+	command := func(args ...string) string {
+		if args[0] == "repair" && !again {
+			return ""
+		}
+		return r.command(args...)
 	}
 	err := overview.RouteText(r.prompts.std.out, found.Overview, r.style(), command)
 	overview.Errors(r.prompts.std.err, found.Overview, mostHosts)

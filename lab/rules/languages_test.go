@@ -114,7 +114,7 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 	for _, noun := range []string{"host", "master", "worker"} { // of the summary of a plan
 		said[noun], said["other "+noun], messages[noun] = true, true, true
 	}
-	for _, noun := range []string{"more host", "more problem", "more remark"} { // of a check
+	for _, noun := range []string{"more host", "more problem", "more remark", "more step"} { // of a check
 		said[noun] = true
 	}
 	for _, spec := range actions.Registry(actions.Context{}) {

@@ -108,8 +108,8 @@ func TestNext(t *testing.T) {
 	expired := Overview{Time: now, Hosts: []HostCheck{master("m1", -time.Hour), master("m2", -time.Hour), master("m3", 300*day)}}
 	require.Contains(t, text(expired), "\n  certbook run -i ")
 	expired.Hosts[0].Expiry.EtcdExpired, expired.Hosts[1].Expiry.EtcdExpired = 2, 2
-	require.Contains(t, text(expired), "\n  certbook plan recover -i ")
-	require.Contains(t, text(expired), "\n  certbook run recover -i ")
+	require.Contains(t, text(expired), "\n     certbook run recover -i ")
+	require.Contains(t, text(expired), "\n  certbook repair -i ")
 
 	external := Overview{Time: now, Hosts: []HostCheck{master("m1", 300*day)}}
 	external.Hosts[0].Expiry.Certificates[0] = leaf("/etc/ssl/corp/api.crt", kube.ByIssuer, 5*day)

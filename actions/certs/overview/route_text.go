@@ -47,7 +47,14 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 	fmt.Fprintf(w, "\n%s\n", o.Say("What to do, in this order:"))
 	for i, step := range steps {
 		waitsForPerson := slices.ContainsFunc(steps[:i], func(earlier advice.Step) bool { return !earlier.IsAutomatic() })
-		fmt.Fprintf(w, "%3d. %s\n", i+1, o.stepText(step, s.Width, waitsForPerson))
+		line := step.Advice.Command()
+		switch {
+		case step.IsAutomatic() && waitsForPerson: // It would fail if it was pasted now.
+			line = ""
+		case step.Advice.HasCommand() && step.Advice.Flags == "":
+			line = command(step.Advice.Arguments()...)
+		}
+		fmt.Fprintf(w, "%3d. %s\n", i+1, o.stepText(step, line, s.Width))
 	}
 	o.more(w, len(steps), len(o.route)-len(steps), "more step")
 
@@ -61,11 +68,10 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 	}
 }
 
-// stepText returns the lines of a step, without the indentation of the first. The command of an automatic step is left
-// out while it waits for a person, because it would fail if it was pasted now.
-func (o Overview) stepText(step advice.Step, width int, waitsForPerson bool) string {
+// stepText returns the lines of a step, without the indentation of the first. The command may be "".
+func (o Overview) stepText(step advice.Step, command string, width int) string {
 	const indent = 5
-	text, command := o.Text(step.Purpose()), step.Advice.Command()
+	text := o.Text(step.Purpose())
 	if display.IsCommand(text) {
 		text, command = o.Say("run this"), text
 	}
@@ -73,7 +79,7 @@ func (o Overview) stepText(step advice.Step, width int, waitsForPerson bool) str
 		text = o.Say("on %s: %s", o.Names(step.Hosts, most), text)
 	}
 	text = display.Wrap(display.Line(text), width, indent)
-	if command == "" || step.IsAutomatic() && waitsForPerson {
+	if command == "" {
 		return text
 	}
 	return text + ":\n" + strings.Repeat(" ", indent) + display.Line(command)

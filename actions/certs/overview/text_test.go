@@ -86,7 +86,7 @@ func requireWidth(t *testing.T, text string, width int) {
 	t.Helper()
 	for line := range strings.Lines(text) {
 		if line = strings.TrimSuffix(line, "\n"); len([]rune(line)) > width {
-			require.Regexp(t, `^(  certbook |      \w)`, line)
+			require.Regexp(t, `^( +certbook |      \w)`, line)
 		}
 	}
 }
