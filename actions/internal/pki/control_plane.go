@@ -6,8 +6,6 @@ type ControlPlane struct {
 	Etcd, API  Servers
 	EtcdDown   int  // This many members of etcd are not healthy, and certificates are the reason.
 	APIAnswers bool // An API server has answered a request.
-
-	etcdWorking int // This many members of etcd are known to have valid certificates, and are not down.
 }
 
 // Add counts a master whose certificates were checked.
@@ -16,9 +14,6 @@ func (c *ControlPlane) Add(etcdExpired, apiExpired, etcdDown bool) {
 	c.API.Add(apiExpired)
 	if etcdDown {
 		c.EtcdDown++
-	}
-	if !etcdDown && !etcdExpired {
-		c.etcdWorking++
 	}
 }
 
@@ -31,6 +26,6 @@ func (c ControlPlane) HasQuorum() bool {
 // That is always so if it has no quorum.
 func (c ControlPlane) IsDown() bool {
 	apiIsDown := c.API.Valid == 0 || c.API.Expired > 0 && !c.APIAnswers
-	etcdIsDown := 2*c.etcdWorking <= c.Etcd.Total()
-	return apiIsDown || etcdIsDown || !c.HasQuorum()
+	dependsOnUnchecked := c.EtcdDown > 0 && OneRepairIsNotEnough(c.EtcdDown+c.Etcd.Unchecked, c.Etcd.Total())
+	return apiIsDown || !c.Etcd.HasMajority() || dependsOnUnchecked || !c.HasQuorum()
 }
