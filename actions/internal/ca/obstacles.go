@@ -10,13 +10,20 @@ import (
 )
 
 // rotationObstacle says why the flags of a host's components do not allow a rotation of a pair, and what
-// to change. It returns "" if they do.
-func rotationObstacle(layout kube.Layout, own Pair) string {
+// to change. It returns "" if they do. A host keeps keys from the start of a rotation until all hosts have ended it.
+func rotationObstacle(layout kube.Layout, own Pair, keepsKeys bool) string {
 	manager, _ := layout.Pods.Component(kube.ControllerManager)
 	isUnit := manager.Unit != ""
 	if own.Name == pki.ClusterCA && isUnit && SignsWith(layout, own.File) {
 		return display.Message("%s signs with %s, which must not have two certificates; "+
 			"copy that file to %s, name the copy in the unit's flags --cluster-signing-*, and run again", manager.Unit, own.File, SignerFile(own.File))
+	}
+	api, _ := layout.Pods.Component(kube.APIServer)
+	hasExternalSigner := api.Args.Value("service-account-signing-endpoint") != ""
+	hasBegun := keepsKeys || own.Bundle.Stage() != ""
+	if own.Name == pki.SA && hasExternalSigner && !hasBegun {
+		return display.Message("kube-apiserver has --service-account-signing-endpoint, so an external program signs its tokens, " +
+			"and a new sa.key would revoke none of them; rotate the key in that program")
 	}
 	if len(own.Bundle) == 0 || own.Bundle.Stage() != "" { // A rotation that has begun must be able to end.
 		return ""

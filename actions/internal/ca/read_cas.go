@@ -86,6 +86,7 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		if err := describeRotation(ctx, p, own, &h); err != nil {
 			return engine.Result{}, err
 		}
+		h.Obstacle = rotationObstacle(layout, own, len(h.Kept) > 0)
 		if !h.Intact() {
 			if h.Spare, err = a.spare(ctx, p, layout, own); err != nil {
 				return engine.Result{}, err
@@ -111,7 +112,6 @@ func (a *readCAs) describe(own Pair, layout kube.Layout, now time.Time) pki.Host
 		KeyFile:  own.KeyFile,
 		KeyID:    pki.KeyID(own.Key),
 		NeedsKey: own.NeedsKey,
-		Obstacle: rotationObstacle(layout, own),
 	}
 	switch own.Name {
 	case pki.ClusterCA:

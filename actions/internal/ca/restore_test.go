@@ -200,6 +200,8 @@ func TestRotationObstacles(t *testing.T) {
 		{signs + pkiDir + "ca-signer.crt", nil, ""},
 		{signs + "/mnt/other.crt", nil, ""},
 		{signs + "/mnt/copy.crt", nil, "ca: kube-controller-manager signs with /srv/copy.crt, which is a copy of the CA"},
+		{signs, []string{"--service-account-signing-endpoint=@signer"}, "sa: kube-apiserver has --service-account-signing-endpoint, " +
+			"so an external program signs its tokens, and a new sa.key would revoke none of them"},
 		{signs, []string{verifies + pkiDir + "sa.key"}, "sa: kube-apiserver verifies tokens with /etc/kubernetes/pki/sa.key, and would refuse those of a new key"},
 	} {
 		h, _ := fakeMaster(t, c.manager, c.api...)
