@@ -208,7 +208,7 @@ func rotateCA(t *testing.T) {
 		said = resumes(t, killAt(t, "m2", "sign_leaves", "rotate-ca", "--set", rollAll), attention)
 		require.Contains(t, said, "is at stage 2 of 3")
 	})
-	require.Equal(t, "1", generation(), "a pod with a budget is evicted, not rolled")
+	require.Equal(t, "2", generation(), "a rollout keeps the only replica, which its budget would let go")
 	require.Equal(t, open, old.admitted(t))
 	underLoad(t, "stage 3", adminConf(t), func() {
 		resumes(t, killAt(t, "m3", "drop_restart", "rotate-ca", "--set", "stage=drop", "--set", rollAll), 0)

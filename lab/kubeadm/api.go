@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -66,7 +67,9 @@ type API struct {
 	Kubectl  string // the program of the same version
 	StopEtcd func()
 
-	client *http.Client
+	client     *http.Client
+	version    string
+	kubeconfig string // Its user may do everything.
 }
 
 // StartAPI runs a version of kube-apiserver with the certificates of a tree until the test ends. The
@@ -74,6 +77,7 @@ type API struct {
 func (t Tree) StartAPI(tb testing.TB, version string) API {
 	tb.Helper()
 	a := API{Address: t.moveToLoopback(tb), Kubectl: Package(tb, "kubernetes-client", version, "kubectl")}
+	a.version, a.kubeconfig = version, t.CertFile("super-admin.conf")
 	etcd := "https://" + net.JoinHostPort(a.Address, "2379")
 	a.StopEtcd = start(tb, Package(tb, "etcd", etcdVersion, "etcd"), "--data-dir="+tb.TempDir(), "--listen-client-urls="+etcd, "--advertise-client-urls="+etcd,
 		"--listen-peer-urls=https://"+net.JoinHostPort(a.Address, "2380"), "--cert-file="+t.CertFile("etcd-server"), "--key-file="+t.KeyFile("etcd-server"),
@@ -112,6 +116,13 @@ func (t Tree) StartAPI(tb testing.TB, version string) API {
 	return a
 }
 
+// StartControllers runs kube-controller-manager with some of its controllers, such as deployment, until the test ends.
+func (a API) StartControllers(tb testing.TB, names ...string) {
+	tb.Helper()
+	start(tb, Package(tb, "kubernetes-server", a.version, "kube-controller-manager"), "--kubeconfig="+a.kubeconfig,
+		"--controllers="+strings.Join(names, ","), "--leader-elect=false", "--secure-port=0", "--kube-api-qps=200")
+}
+
 // start runs a server until stop is called or the test ends. A test that fails shows the end of its log.
 func start(tb testing.TB, program string, args ...string) (stop func()) {
 	tb.Helper()
@@ -130,23 +141,40 @@ func start(tb testing.TB, program string, args ...string) (stop func()) {
 	return stop
 }
 
-// Send makes a request as a user who may do everything.
+// Send makes a request as a user who may do everything. The body of a PATCH is a merge patch.
 func (a API) Send(method, path, body string) error {
-	request, err := http.NewRequest(method, "https://"+net.JoinHostPort(a.Address, "6443")+path, strings.NewReader(body))
+	_, err := a.request(method, path, body)
+	return err
+}
+
+// Get decodes the object or the list at a path.
+func (a API) Get(path string, into any) error {
+	said, err := a.request(http.MethodGet, path, "")
 	if err != nil {
 		return err
 	}
+	return json.Unmarshal(said, into)
+}
+
+func (a API) request(method, path, body string) ([]byte, error) {
+	request, err := http.NewRequest(method, "https://"+net.JoinHostPort(a.Address, "6443")+path, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
 	request.Header.Set("Content-Type", "application/json")
+	if method == http.MethodPatch {
+		request.Header.Set("Content-Type", "application/merge-patch+json")
+	}
 	response, err := a.client.Do(request)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer response.Body.Close()
 	said, err := io.ReadAll(response.Body)
 	if response.StatusCode >= 300 {
-		return fmt.Errorf("%s %s: %s: %s", method, path, response.Status, said)
+		return nil, fmt.Errorf("%s %s: %s: %s", method, path, response.Status, said)
 	}
-	return err
+	return said, err
 }
 
 // Create adds n objects to the list at a path. object returns the JSON of each.

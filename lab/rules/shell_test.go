@@ -85,9 +85,6 @@ func echoes(script string) []string {
 // with a NUL behind each.
 var byLine = map[string]string{
 	"actions/internal/kubelets/read_kubelet.go addressesOf": "the name of an interface has no white space",
-	"actions/internal/workloads/evict.go countReady":        "names of pods, which the API validates",
-	"actions/internal/workloads/evict.go of":                "names of pods, which the API validates",
-	"actions/internal/kubeapi/table.go table":               "fields of objects of the API, each row with a tab before its line break",
 	"actions/files/backup_dir.go exist":                     "yes or no",
 	"actions/files/backup_dir.go checkSpace":                "sizes",
 	"actions/internal/issue/hard_links.go countLinks":       "paths that are about to be written, which cannot have a newline",

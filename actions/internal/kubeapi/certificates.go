@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/kube/input"
 	"certbook/engine"
 	"certbook/engine/script"
 	"certbook/schema/display"
@@ -36,9 +37,11 @@ const (
 // updatedAt is the annotation that has Holder.Updated. pem-blocks.awk has the same name.
 const updatedAt = "certbook/updated"
 
-// Holder is a Secret or ConfigMap that has certificates.
+// Holder is a Secret or ConfigMap that has certificates, or an object that has some in a caBundle.
 type Holder struct {
 	Kind, Namespace, Name string
+
+	Controller string // This is the kind and name of the object that controls it, or "".
 
 	Version   string // This is its resourceVersion.
 	Updated   string // This is the time that was last given to ReplaceBlocks, or "".
@@ -46,8 +49,8 @@ type Holder struct {
 	Blocks    []Block
 }
 
-// ID returns NAMESPACE/NAME.
-func (h Holder) ID() string { return h.Namespace + "/" + h.Name }
+// ID returns NAMESPACE/NAME, or only the name of an object without a namespace.
+func (h Holder) ID() string { return strings.TrimPrefix(h.Namespace+"/"+h.Name, "/") }
 
 func (h Holder) String() string { return h.Kind + " " + h.ID() }
 
@@ -80,6 +83,11 @@ const pageSize = 250
 // that have certificates and that keep accepts. Their private keys are not among the blocks.
 func (c Client) FindHolders(ctx context.Context, kind, selector string, keep func(Holder) bool) ([]Holder, error) {
 	path := fmt.Sprintf("/api/v1/%ss?limit=%d&fieldSelector=%s", strings.ToLower(kind), pageSize, url.QueryEscape(selector))
+	return c.searchPages(ctx, kind, path, keep)
+}
+
+// searchPages returns the holders that keep accepts in the list at a path.
+func (c Client) searchPages(ctx context.Context, kind, path string, keep func(Holder) bool) ([]Holder, error) {
 	parse := func(page []byte) ([]Holder, error) {
 		holders, err := parseHolders(kind, page)
 		return slices.DeleteFunc(holders, func(h Holder) bool { return !keep(h) }), err
@@ -112,7 +120,7 @@ func (c Client) findBlocks(ctx context.Context, kind, mode, path string) ([]byte
 // blockReport is what pem-blocks.awk prints. It has each certificate once, and blocks refer to them by number.
 type blockReport struct {
 	Items []struct {
-		Namespace, Name, Version, Updated string
+		Namespace, Name, Version, Updated, Controller string
 
 		Immutable bool
 		Fields    []struct {
@@ -145,6 +153,7 @@ func parseHolders(kind string, text []byte) (holders []Holder, err error) {
 	}
 	for _, item := range report.Items {
 		h := Holder{Kind: kind, Namespace: item.Namespace, Name: item.Name, Version: item.Version, Immutable: item.Immutable}
+		h.Controller = input.Clip(display.Line(item.Controller)) // The API does not validate these names.
 		if updated, err := time.Parse(time.RFC3339, item.Updated); err == nil {
 			h.Updated = updated.UTC().Format(time.RFC3339)
 		}

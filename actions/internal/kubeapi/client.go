@@ -120,7 +120,10 @@ func IsNotFound(err error) bool {
 }
 
 // LacksRawReplace reports whether [Client.Replace] has failed because the host's kubectl is older than 1.16.
-func LacksRawReplace(err error) bool {
+func LacksRawReplace(err error) bool { return LacksFlag(err, "--raw") }
+
+// LacksFlag reports whether a command has failed because the host's kubectl is too old for one of its flags.
+func LacksFlag(err error, flag string) bool {
 	var exit *engine.ExitError
-	return errors.As(err, &exit) && strings.Contains(exit.Stderr, "unknown flag: --raw")
+	return errors.As(err, &exit) && strings.Contains(exit.Stderr, "unknown flag: "+flag)
 }

@@ -130,23 +130,3 @@ func TestConfigMap(t *testing.T) {
 	_, err = Admin(hostThatFails("Forbidden")).ConfigMap(t.Context(), "kube-system", "a")
 	require.ErrorContains(t, err, "Forbidden")
 }
-
-func TestTables(t *testing.T) {
-	h := hostThatAnswers("a\tline 1\nline 2\t\nb\t\t\nshort\t\n")
-	rows, err := Admin(h).Fields(t.Context(), Selection{Kinds: "secrets", Where: "type=x"}, ".metadata.name", ".data.k")
-	require.NoError(t, err)
-	require.Equal(t, [][]string{{"a", "line 1\nline 2"}, {"b", ""}}, rows)
-	require.Equal(t, `get secrets --field-selector=type=x --all-namespaces -o `+
-		`jsonpath={range .items[*]}{.metadata.name}{"\t"}{.data.k}{"\t\n"}{end}`, h.arguments())
-
-	rows, err = Admin(h).Fields(t.Context(), Selection{Kinds: "pods"}, ".metadata.name")
-	require.NoError(t, err)
-	require.Equal(t, [][]string{{"short"}}, rows, "the empty text after the last row is no row")
-
-	h = hostThatAnswers("default\troot\tPEM\t\n")
-	rows, err = Admin(h).DistinctValues(t.Context(), Selection{Kinds: "configmaps"}, "ca.crt")
-	require.NoError(t, err)
-	require.Equal(t, [][]string{{"default", "root", "PEM"}}, rows)
-	require.Contains(t, h.arguments(), "get configmaps --all-namespaces -o go-template=")
-	require.Contains(t, h.arguments(), `index .data "ca.crt"`)
-}

@@ -36,20 +36,28 @@ func (c Client) getBriefly(ctx context.Context, path string) ([]byte, error) {
 // FollowPages is [List] for a caller that gets each page itself. If a page fails, it returns the error together
 // with the items of the pages before.
 func FollowPages[T any](path string, parse func([]byte) ([]T, error), get func(path string) ([]byte, error)) ([]T, error) {
-	var all []T
-	pagePath := path
-	for range maxPages {
+	return followTokens(path, func(pagePath string) ([]T, string, error) {
 		page, err := get(pagePath)
 		if err != nil {
-			return all, err
+			return nil, "", err
 		}
 		items, err := parse(page)
 		if err != nil {
-			return all, err
+			return nil, "", err
 		}
-		all = append(all, items...)
 		token, err := continueToken(page)
-		if token == "" {
+		return items, token, err
+	})
+}
+
+// followTokens calls read for each page of a list. read returns the items of a page, and the token for the next.
+func followTokens[T any](path string, read func(path string) ([]T, string, error)) ([]T, error) {
+	var all []T
+	pagePath := path
+	for range maxPages {
+		items, token, err := read(pagePath)
+		all = append(all, items...)
+		if err != nil || token == "" {
 			return all, err
 		}
 		nextPath := path + "&continue=" + url.QueryEscape(token)

@@ -15,7 +15,7 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, kubeapi.TestGetAsNode, TestBlocksInEveryForm, TestFailuresOfTheSearchAndTheEdit)
+	hosttest.EachShell(t, kubeapi.TestGetAsNode, TestTablesAreReadInPages, TestBlocksInEveryForm, TestFailuresOfTheSearchAndTheEdit)
 }
 
 // TestEachAWK puts the other implementations in the place of mawk, which the scripts prefer.

@@ -50,7 +50,7 @@ func (m *masterWithCopies) Path(file string) string {
 }
 
 func (m *masterWithCopies) Query(ctx context.Context, c engine.Command) (engine.Output, error) {
-	if c.Argv[0] == "kubectl" {
+	if c.Argv[0] == "kubectl" || isList(c) {
 		return m.pods.Query(ctx, c)
 	}
 	return m.Host.Query(ctx, c)
@@ -71,26 +71,16 @@ func (m *masterWithCopies) calico() apitest.Object {
 	return m.api.Get(kubeapi.KindSecret, "kube-system", "calico")
 }
 
-// rowOf returns one row of a table that fakeCluster answers with.
-func rowOf(columns ...string) string { return strings.Join(columns, "|") + "$" }
-
 // putPods gives the cluster two DaemonSets with one pod each. The pod node-1 mounts the Secret calico, and its
 // DaemonSet has the given update strategy. The pod node-2 only mounts a ConfigMap of the same name.
 func (m *masterWithCopies) putPods(strategy, created string) {
-	const namespace, none = "kube-system", ""
-	mounts := func(pod, secrets, configMaps string) string { return rowOf(namespace, pod, secrets, configMaps) }
-	pod := func(name, owner string) string {
-		const templateHash, deleted, tokenMount, node = none, none, none, "a"
-		started := created
-		return rowOf(namespace, name, "DaemonSet", owner, templateHash, deleted, started, tokenMount, created, node)
-	}
-	daemonSet := func(name, strategy string) string {
-		const paused = none
-		return rowOf(namespace, "DaemonSet", name, strategy, paused)
-	}
-	m.pods.answers[".secret.secretName"] = []string{mounts("node-1", "other calico", none) + mounts("node-2", none, "calico")}
-	m.pods.answers[".metadata.ownerReferences"] = []string{pod("node-1", "node") + pod("node-2", "other")}
-	m.pods.answers["get daemonsets"] = []string{daemonSet("node", strategy) + daemonSet("other", "RollingUpdate")}
+	const namespace = "kube-system"
+	first := fakePod{namespace: namespace, kind: kindDaemonSet, node: "a", created: created, started: created}
+	second := first
+	first.name, first.owner, first.secrets = "node-1", "node", "other calico"
+	second.name, second.owner, second.configMaps = "node-2", "other", "calico"
+	m.pods.answers[podsOfCluster] = []string{podRows(first, second)}
+	m.pods.answers["get daemonsets"] = []string{workloadRow(namespace, "node", strategy, "") + workloadRow(namespace, "other", "RollingUpdate", "")}
 	m.pods.answers["get poddisruptionbudgets"] = []string{`{"items": []}`}
 }
 

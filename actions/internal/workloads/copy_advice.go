@@ -22,6 +22,8 @@ func (c caCopy) describe(n need) engine.Finding {
 	name, isBack := n.ca.name, goesBack(n.ca.rotation)
 	var what string
 	switch {
+	case n.kind == lacksTarget && c.isCABundle():
+		what = display.Message("%s trusts only the %s that the rotation drops, and stops working when its server gets a new certificate", place, name)
 	case n.kind == lacksTarget && n.hasBroken():
 		what = display.Message("%s trusts only the %s that no longer signs, and has stopped working", place, name)
 	case n.kind == lacksTarget && isBack:
@@ -44,10 +46,25 @@ func (c caCopy) describe(n need) engine.Finding {
 		what = display.Message("%s has a certificate of the %s that ends on %s", place, name, n.block.Cert.NotAfter.UTC().Format(time.DateOnly))
 	}
 	byHand := c.byHand(n)
+	if c.isCABundle() {
+		cure := display.Message("%s, in base64, with 'kubectl edit %s %s'", byHand, strings.ToLower(c.Kind), c.Name)
+		if n.ca.isRotated() {
+			cure = display.Message("%s; its server needs a certificate of the CA that remains before you remove the other", cure)
+		}
+		return engine.Finding{What: what, Cure: cure}
+	}
 	if n.obstacle != "" {
 		return engine.Finding{What: what, Cure: display.Message("Certbook cannot update it, because %s; %s, and restart its pods", n.obstacle, byHand)}
 	}
 	return engine.Finding{What: what, Cure: display.Message("add %s to update_copies; or %s, and restart its pods", c.ID(), byHand)}
+}
+
+// warnOfController returns the finding for a copy that the user has named although another object controls it.
+func (c caCopy) warnOfController() engine.Finding {
+	return engine.Finding{
+		What: display.Message("%s controls %s, and may restore the old content after Certbook has updated it", c.Controller, c.String()),
+		Cure: display.Message("after each update, put the new content into the source from which it is written"),
+	}
 }
 
 // byHand says how and when the user can meet a need.
@@ -66,7 +83,9 @@ func (c caCopy) byHand(n need) string {
 		content = display.Message("the present %s", n.ca.file)
 	}
 	change := display.Message("put %s into it", content)
-	if c.Immutable {
+	if c.Controller != "" && !c.isCABundle() {
+		change = display.Message("put %s into the source from which %s writes it", content, c.Controller)
+	} else if c.Immutable {
 		change = display.Message("delete it and create it again with %s", content)
 	}
 	switch {

@@ -177,27 +177,27 @@ func TestTheDropWaitsForNewTokens(t *testing.T) {
 // TestOnlyEmptiedTokensAreAwaited evaluates the template as kubectl does.
 func TestOnlyEmptiedTokensAreAwaited(t *testing.T) {
 	var secrets map[string]any
-	require.NoError(t, json.Unmarshal([]byte(`{"items": [
+	require.NoError(t, json.Unmarshal([]byte(`{"kind": "SecretList", "metadata": {}, "items": [
 		{"metadata": {"namespace": "a", "name": "filled", "annotations": {"certbook/signed-by": "1"}}, "data": {"token": "eA=="}},
 		{"metadata": {"namespace": "a", "name": "emptied", "annotations": {"certbook/signed-by": "1"}}, "data": {"ca.crt": "eA=="}},
 		{"metadata": {"namespace": "a", "name": "no-data", "annotations": {"certbook/signed-by": "1"}}},
 		{"metadata": {"namespace": "a", "name": "untouched", "annotations": {"other": "1"}}},
 		{"metadata": {"namespace": "a", "name": "bare"}}]}`), &secrets))
 	c := newFakeCluster(t)
-	c.Handle("kubectl", func(_ context.Context, command engine.Command) (engine.Output, error) {
-		format := strings.TrimPrefix(command.Argv[len(command.Argv)-1], "go-template=")
+	c.Handle("sh", func(_ context.Context, command engine.Command) (engine.Output, error) {
+		format := strings.TrimPrefix(command.Argv[5], "go-template=")
 		var out bytes.Buffer
-		err := template.Must(template.New("").Parse(format)).Execute(&out, secrets)
+		err := template.Must(template.New("").Parse(format)).Execute(&out, map[string]any{"page": secrets})
 		return engine.Output{Stdout: out.Bytes()}, err
 	})
-	empty, err := findEmptyTokens(t.Context(), c)
+	empty, err := findEmptyTokens(t.Context(), c.Fake)
 	require.NoError(t, err)
 	require.Equal(t, []string{"a/emptied", "a/no-data"}, empty)
 }
 
 func TestAPlanDoesNotFailForPodsThatNeedTheKeysOfItsRun(t *testing.T) {
 	c := newClusterWithPods(t)
-	c.answers["get daemonsets"] = []string{rowOf("kube-system", "StatefulSet", "dns", "OnDelete", "")}
+	c.answers["get statefulsets"] = []string{workloadRow("kube-system", "dns", "OnDelete", "")}
 	c.Put("/etc/kubernetes/pki/sa.key", c.old.KeyPEM(t))
 	c.Put("/etc/kubernetes/pki/sa.pub", []byte(pki.EncodeKey(c.old.SPKI())))
 	a := &rollPods{Rotated: []string{pki.SA}, Namespaces: []string{"kube-system", "shop"}, Require: true}

@@ -165,6 +165,14 @@ func isSignedByOneOf(cert *x509.Certificate, cas pki.Bundle) bool {
 	})
 }
 
+// needsFor returns what must change in an object because of some CAs.
+func needsFor(cas []changedCA, h kubeapi.Holder, now time.Time) (needs []need) {
+	for _, c := range cas {
+		needs = append(needs, c.needsOf(h, now)...)
+	}
+	return needs
+}
+
 // needsOf returns what must change in an object because of this CA.
 func (c changedCA) needsOf(h kubeapi.Holder, now time.Time) (needs []need) {
 	if !c.isRotated() {

@@ -20,12 +20,15 @@ type copySearch struct {
 	leaveOut  patterns // These objects and pods stop no stage.
 }
 
-// caCopy is a Secret or ConfigMap that has a changed CA, or a certificate that this CA has signed.
+// caCopy is a Secret, a ConfigMap or a caBundle that has a changed CA, or a certificate that this CA has signed.
 type caCopy struct {
 	kubeapi.Holder
 	needs   []need
 	isNamed bool // The user has asked Certbook to update it.
 }
+
+// isCABundle tells a webhook, an APIService or a CRD from the objects that Certbook can update.
+func (c caCopy) isCABundle() bool { return c.Namespace == "" }
 
 // willMeet reports whether Certbook meets one of the copy's needs when that is due.
 func (c caCopy) willMeet(n need) bool { return c.isNamed && n.obstacle == "" }
@@ -110,12 +113,7 @@ func (s copySearch) find(ctx context.Context, p engine.Probe) (copies []caCopy, 
 	if err != nil {
 		return nil, err
 	}
-	needsOf := func(h kubeapi.Holder) (needs []need) {
-		for _, c := range cas {
-			needs = append(needs, c.needsOf(h, now)...)
-		}
-		return needs
-	}
+	needsOf := func(h kubeapi.Holder) []need { return needsFor(cas, h, now) }
 	isCopy := func(h kubeapi.Holder) bool {
 		isKnown := h.Updated != "" || s.update.match(h.ID())
 		isUpToDate := isKnown && slices.ContainsFunc(cas, func(c changedCA) bool { return c.isIn(h) })
@@ -129,6 +127,13 @@ func (s copySearch) find(ctx context.Context, p engine.Probe) (copies []caCopy, 
 		}
 		for _, h := range holders {
 			c := caCopy{Holder: h, needs: needsOf(h), isNamed: s.update.match(h.ID())}
+			if c.Controller != "" && !c.isNamed {
+				for i := range c.needs {
+					c.needs[i].obstacle = display.Message("%s controls it, and would restore the old content", c.Controller)
+				}
+				copies = append(copies, c)
+				continue
+			}
 			readsKeys := len(c.needs) > 0 && (c.isNamed || inspected < maxInspected)
 			if readsKeys {
 				if c.Holder, err = kubeapi.Admin(p).Inspect(ctx, h); err != nil {
@@ -150,6 +155,25 @@ func (s copySearch) find(ctx context.Context, p engine.Probe) (copies []caCopy, 
 	return copies, nil
 }
 
+// findCABundles returns the webhooks, APIServices and CRDs that have an outdated copy of a CA. They stop no stage
+// of a rotation, because such a copy works for as long as its server keeps the old certificate.
+func (s copySearch) findCABundles(ctx context.Context, p engine.Probe) (copies []caCopy, err error) {
+	cas, err := s.changedCAs(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	now, err := p.Now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	needsOf := func(h kubeapi.Holder) []need { return slices.DeleteFunc(needsFor(cas, h, now), need.isAboutLeaf) }
+	holders, err := kubeapi.Admin(p).FindCABundles(ctx, func(h kubeapi.Holder) bool { return len(needsOf(h)) > 0 })
+	for _, h := range holders {
+		copies = append(copies, caCopy{Holder: h, needs: needsOf(h)})
+	}
+	return copies, err
+}
+
 // warnOfUnmatchedNames returns a warning for each item of update that names none of the copies.
 func (s copySearch) warnOfUnmatchedNames(copies []caCopy) (warnings []string) {
 	for _, pattern := range s.update {
@@ -168,39 +192,19 @@ func (s copySearch) planRolling(ctx context.Context, p engine.Probe, r *rolling,
 		*r = rolling{rolled: r.rolled}
 		return nil
 	}
-	rows, err := kubeapi.Admin(p).Fields(ctx, kubeapi.Selection{Kinds: "pods"}, ".metadata.namespace", ".metadata.name",
-		references("secret.secretName", "secret", "secretRef", "secretKeyRef"),
-		references("configMap.name", "configMap", "configMapRef", "configMapKeyRef"))
-	if err != nil {
-		return err
-	}
-	lastChange := map[object]string{}
-	for _, row := range rows {
-		user := object{row[0], row[1]}
-		for kind, names := range map[string]string{kubeapi.KindSecret: row[2], kubeapi.KindConfigMap: row[3]} {
-			for name := range strings.FieldsSeq(names) {
-				used := kubeapi.Holder{Kind: kind, Namespace: user.namespace, Name: name}
-				lastChange[user] = max(lastChange[user], changedAt[used.String()])
+	olderThan := func(one pod) (since string) {
+		for kind, names := range map[string][]string{kubeapi.KindSecret: one.secrets, kubeapi.KindConfigMap: one.configMaps} {
+			for _, name := range names {
+				used := kubeapi.Holder{Kind: kind, Namespace: one.owner.namespace, Name: name}
+				since = max(since, changedAt[used.String()])
 			}
 		}
-	}
-	olderThan := func(one pod) string {
-		if since := lastChange[object{one.owner.namespace, one.name}]; one.created < since {
+		if one.created < since {
 			return since
 		}
 		return ""
 	}
 	return r.plan(ctx, p, podChoice{olderThan: olderThan, mayRoll: func(workload) bool { return mayRoll }, leaveOut: s.leaveOut})
-}
-
-// references returns one column with the names of all Secrets, or all ConfigMaps, that a pod uses. The arguments
-// are what the API calls such a reference in a volume, a projected volume, envFrom and env.
-func references(volume, projected, envFrom, env string) string {
-	paths := []string{".spec.volumes[*]." + volume, ".spec.volumes[*].projected.sources[*]." + projected + ".name"}
-	for _, containers := range []string{".spec.containers[*]", ".spec.initContainers[*]"} {
-		paths = append(paths, containers+".envFrom[*]."+envFrom+".name", containers+".env[*].valueFrom."+env+".name")
-	}
-	return strings.Join(paths, `}{" "}{`)
 }
 
 // afterAllPods stands for the time of a change that is yet to be made.

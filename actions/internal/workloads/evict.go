@@ -48,9 +48,20 @@ func (s selector) String() string {
 type budget struct {
 	Metadata struct{ Name string }
 	Spec     struct{ Selector *selector }
-	Status   struct{ ExpectedPods, DesiredHealthy int }
+	Status   struct {
+		ExpectedPods, DesiredHealthy int
 
-	pods []string // It covers these, each as pod/NAME.
+		Conditions []struct{ Reason string }
+	}
+
+	pods map[string]bool // It covers the pods with these names.
+}
+
+// isBroken reports whether Kubernetes cannot evaluate a budget that covers pods. That is so for maxUnavailable
+// or a percentage with the pods of a DaemonSet. Before 1.21, a budget has no conditions.
+func (b budget) isBroken() bool {
+	syncHasFailed := slices.Contains(b.Status.Conditions, struct{ Reason string }{"SyncFailed"})
+	return syncHasFailed || b.Status.ExpectedPods == 0
 }
 
 // budgetsByNamespace has the budgets that have been read so far.
@@ -73,43 +84,65 @@ func (known budgetsByNamespace) of(ctx context.Context, p engine.Probe, namespac
 		if b.Spec.Selector == nil { // Such a budget covers no pod.
 			continue
 		}
-		selected := "--selector=" + b.Spec.Selector.String()
-		out, err := p.Query(ctx, kubeapi.Admin(p).Command("get", "pods", "--namespace="+namespace, selected, "-o", "name"))
+		covered := podsIn(namespace)
+		covered.Labels = b.Spec.Selector.String()
+		rows, err := kubeapi.Admin(p).Fields(ctx, covered, ".metadata.name")
 		if err != nil {
 			return nil, err
 		}
-		budgets.Items[i].pods = strings.Fields(string(out.Stdout))
+		budgets.Items[i].pods = map[string]bool{}
+		for _, row := range rows {
+			budgets.Items[i].pods[row[0]] = true
+		}
 	}
 	known[namespace] = budgets.Items
 	return budgets.Items, nil
 }
 
-// forbidsEviction reports whether the budgets that cover a pod refuse its eviction even while all pods are healthy.
-func forbidsEviction(w workload, covering []budget) (why engine.Finding, forbids bool) {
+// whyNoEviction says why the budgets that cover a pod refuse its eviction even while all pods are healthy,
+// except for some that find no node. Otherwise it returns nil.
+func whyNoEviction(w workload, covering []budget, unscheduled int) *engine.Finding {
 	if len(covering) == 0 {
-		return engine.Finding{}, false
+		return nil
 	}
 	first := covering[0]
 	if len(covering) > 1 { // The API server evicts no pod that has several budgets.
-		return engine.Finding{
+		return &engine.Finding{
 			What: display.Message("%s cannot be rolled, because the disruption budgets %s and %s cover the same pod",
 				w.String(), first.Metadata.Name, covering[1].Metadata.Name),
 			Cure: display.Message("remove one of them, or replace the pods yourself"),
-		}, true
+		}
 	}
-	needsAllPods := first.Status.ExpectedPods > 0 && first.Status.DesiredHealthy >= first.Status.ExpectedPods
-	return engine.Finding{
+	canRun := first.Status.ExpectedPods
+	if unscheduled > 0 {
+		canRun = min(canRun, len(first.pods)-unscheduled)
+	}
+	if canRun > first.Status.DesiredHealthy && !first.isBroken() {
+		return nil
+	}
+	return &engine.Finding{
 		What: display.Message("%s cannot be rolled, because the disruption budget %s allows no eviction", w.String(), first.Metadata.Name),
 		Cure: display.Message("loosen it with 'kubectl -n %s edit pdb %s', or replace the pods yourself", w.namespace, first.Metadata.Name),
-	}, needsAllPods
+	}
 }
 
-// replacePods evicts pods of a workload one by one. Each may take as long as patience.
-func replacePods(ctx context.Context, h engine.Host, w workload, names []string, patience time.Duration) error {
-	for i, name := range names {
-		progress := display.Message("%s: %d of %d pods are replaced", w.String(), i, len(names))
+// evictOldPods evicts the old pods that still exist, one by one. Each may take as long as patience.
+func (r replacement) evictOldPods(ctx context.Context, h engine.Host, patience time.Duration) error {
+	present, err := presentPods(ctx, h, r.workload)
+	if err != nil {
+		return err
+	}
+	for i, old := range r.old {
+		if !slices.ContainsFunc(present, func(one pod) bool { return one.uid == old.uid }) {
+			continue
+		}
+		if r.noEviction != nil {
+			return display.Errorf("the pod %s has outlived the rollout, and a disruption budget forbids its eviction", old.name)
+		}
+		progress := display.Message("%s: %d of %d pods are replaced", r.String(), i, len(r.old))
+		wanted := min(countReady(present), r.replicas) // The end of a rollout may have left more pods than that.
 		onePod, cancel := context.WithTimeout(ctx, patience)
-		err := replacePod(onePod, h, w, name, progress)
+		present, err = replacePod(onePod, h, old, wanted, progress)
 		cancel()
 		if err != nil {
 			return err
@@ -118,20 +151,17 @@ func replacePods(ctx context.Context, h engine.Host, w workload, names []string,
 	return nil
 }
 
-// replacePod evicts a pod, and waits until its workload has as many ready pods as before.
-func replacePod(ctx context.Context, h engine.Host, w workload, name, progress string) error {
-	before, err := countReady(ctx, h, w)
-	if err != nil {
-		return err
+// replacePod evicts a pod, and waits until its workload has a number of ready pods. It returns the workload's pods.
+func replacePod(ctx context.Context, h engine.Host, old pod, wanted int, progress string) (present []pod, err error) {
+	if err := evict(ctx, h, old.owner.namespace, old.name, progress); err != nil {
+		return nil, err
 	}
-	if err := evict(ctx, h, w.namespace, name, progress); err != nil {
-		return err
-	}
-	return node.Poll(ctx, time.Second, func(ctx context.Context) (bool, string, error) {
-		ready, err := countReady(ctx, h, w)
-		missing := display.Message("the successor of the pod %s is not ready", name)
-		return err == nil && ready >= before, display.Message("%s; %s", progress, missing), err
+	err = node.Poll(ctx, time.Second, func(ctx context.Context) (done bool, missing string, err error) {
+		present, err = presentPods(ctx, h, old.owner)
+		missing = display.Message("the successor of the pod %s is not ready", old.name)
+		return err == nil && countReady(present) >= wanted, display.Message("%s; %s", progress, missing), err
 	})
+	return present, err
 }
 
 // evict has the API server remove a pod as soon as its disruption budget allows that.
@@ -145,20 +175,4 @@ func evict(ctx context.Context, h engine.Host, namespace, name, progress string)
 		}
 		return false, display.Message("%s; %s", progress, name+": "+err.Error()), nil
 	})
-}
-
-// countReady returns how many pods of a workload are ready and not terminating.
-func countReady(ctx context.Context, p engine.Probe, w workload) (int, error) {
-	// The time of a deletion directly follows the status, so that only a pod that stays has "True" there.
-	const format = `jsonpath={range .items[*]}{.metadata.name} ` +
-		`{.status.conditions[?(@.type=="Ready")].status}{.metadata.deletionTimestamp}{"\n"}{end}`
-	out, err := p.Query(ctx, kubeapi.Admin(p).Command("get", "pods", "--namespace="+w.namespace, "-o", format))
-	ready := 0
-	for line := range strings.Lines(string(out.Stdout)) {
-		name, status, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if strings.HasPrefix(name, w.name+"-") && status == "True" {
-			ready++
-		}
-	}
-	return ready, err
 }

@@ -28,7 +28,8 @@ func FindCopiesSpec() engine.Spec {
 		Summary: "report Secrets and ConfigMaps with a CA that changes, or with a certificate of it",
 		Doc: `Searches all Secrets and ConfigMaps for certificates in PEM, also inside kubeconfigs,
 other texts and base64. The search runs on the master, and only certificates and public
-keys leave it. Objects that Kubernetes or Certbook keep up to date are skipped.
+keys leave it. Objects that Kubernetes or Certbook keep up to date are skipped. It also
+searches the caBundle of webhooks, APIServices and CRDs, which stops no stage.
 
 Each copy that is not going to be updated is a finding. So are the master's own
 certificates if an extension has given their CA a key identifier that they do not name.
@@ -71,7 +72,11 @@ func (a *findCopies) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 	if err != nil {
 		return res, err
 	}
-	res.Findings = append(res.Findings, describeCopies(copies, slices.Contains(a.Stages, pki.StageDrop))...)
+	bundles, err := a.search().findCABundles(ctx, p)
+	if err != nil {
+		return res, err
+	}
+	res.Findings = append(res.Findings, describeCopies(slices.Concat(copies, bundles), slices.Contains(a.Stages, pki.StageDrop))...)
 	res.Warnings = a.search().warnOfUnmatchedNames(copies)
 	if !a.Ahead || len(a.Stages) == 0 {
 		return res, nil
@@ -98,6 +103,9 @@ func describeCopies(copies []caCopy, drops bool) (findings []engine.Finding) {
 			if finding := c.describe(n); !c.willMeet(n) && !isHarmless && !slices.Contains(own, finding) {
 				own = append(own, finding)
 			}
+		}
+		if c.Controller != "" && slices.ContainsFunc(c.needs, c.willMeet) {
+			own = append(own, c.warnOfController())
 		}
 		findings = append(findings, own...)
 	}

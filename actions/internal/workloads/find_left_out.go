@@ -79,7 +79,7 @@ func leftOut(ctx context.Context, p engine.Probe, reached []string, etcdHosts in
 		return left, nil
 	}
 	var rows [][]string
-	rows, left.apiErr = kubeapi.Admin(p).Fields(ctx, kubeapi.Selection{Kinds: "nodes"}, ".metadata.name", ".metadata.labels")
+	rows, left.apiErr = kubeapi.Admin(p).Fields(ctx, kubeapi.Selection{Path: "/api/v1/nodes"}, ".metadata.name", ".metadata.labels")
 	for _, row := range rows {
 		name, labels := row[0], row[1]
 		switch {

@@ -117,18 +117,14 @@ type binding struct {
 
 // listBindings returns the subjects of all bindings.
 func listBindings(ctx context.Context, p engine.Probe) (bindings []binding, err error) {
-	const lineForEachSubject = `range .subjects[*]}{.kind}{"/"}{.namespace}{"/"}{.name}{"\n"}{end`
 	for _, kinds := range []string{"clusterrolebindings", "rolebindings"} {
-		rows, err := kubeapi.Admin(p).Fields(ctx, kubeapi.Selection{Kinds: kinds}, ".metadata.namespace", ".metadata.name", lineForEachSubject)
+		rows, err := kubeapi.Admin(p).Subjects(ctx, kubeapi.Selection{Path: "/apis/rbac.authorization.k8s.io/v1/" + kinds})
 		if err != nil {
 			return nil, err
 		}
 		for _, row := range rows {
-			for line := range strings.Lines(row[2]) {
-				kind, rest, _ := strings.Cut(strings.TrimSpace(line), "/")
-				namespace, name, _ := strings.Cut(rest, "/")
-				bindings = append(bindings, binding{name: row[1], kind: kind, subject: object{cmp.Or(namespace, row[0]), name}})
-			}
+			subject := object{namespace: cmp.Or(row[3], row[0]), name: row[4]}
+			bindings = append(bindings, binding{name: row[1], kind: row[2], subject: subject})
 		}
 	}
 	return bindings, nil

@@ -47,8 +47,7 @@ is replaced only if it does not verify this master's API server.`,
 
 var _ engine.Applier = (*publishCA)(nil)
 
-// publishedAt is the annotation of cluster-info that says since when new pods get the extended CA. A
-// workload that was rolled has the same annotation in its template.
+// publishedAt is the annotation of cluster-info that says since when new pods get the extended CA.
 const publishedAt = "certbook/ca-published"
 
 // readClusterInfo returns the ConfigMap from which joining nodes take the cluster's CA.

@@ -337,7 +337,7 @@ func objectsBehind(ctx context.Context, p engine.Probe, m masterCA) (behind []st
 	if m.name != pki.ClusterCA {
 		return behind, nil
 	}
-	rootCAs := kubeapi.Selection{Kinds: "configmaps", Where: "metadata.name=kube-root-ca.crt"}
+	rootCAs := kubeapi.Selection{Path: "/api/v1/configmaps", Where: "metadata.name=kube-root-ca.crt"}
 	for _, objects := range []kubeapi.Selection{rootCAs, tokenSecrets} {
 		rows, err := kubeapi.Admin(p).DistinctValues(ctx, objects, "ca.crt")
 		if err != nil {

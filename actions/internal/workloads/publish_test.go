@@ -56,6 +56,20 @@ func newFakeCluster(t *testing.T) *fakeCluster {
 	return c
 }
 
+// isList reports whether a command prints a page of a table.
+func isList(command engine.Command) bool { return strings.HasPrefix(command.Purpose, "list ") }
+
+// Query answers for a table as for the command 'get KIND PATH FORMAT'. Each table has one page.
+func (c *fakeCluster) Query(ctx context.Context, command engine.Command) (engine.Output, error) {
+	if !isList(command) {
+		return c.Fake.Query(ctx, command)
+	}
+	path, format := command.Argv[4], command.Argv[5]
+	out, err := c.Fake.Query(ctx, kubeapi.Admin(c).Command("get", strings.TrimPrefix(command.Purpose, "list "), path, format))
+	out.Stdout = append([]byte("List\t\t\n"), out.Stdout...)
+	return out, err
+}
+
 // kubectl returns the answer to a command. One that begins with ! is an error. In a table, | ends a column
 // and $ a row.
 func (c *fakeCluster) kubectl(t *testing.T, command engine.Command) string {
@@ -71,7 +85,7 @@ func (c *fakeCluster) kubectl(t *testing.T, command engine.Command) string {
 			return strings.NewReplacer("|", "\t", "$", "\t\n").Replace(answers[0])
 		}
 	}
-	if _, name, reads := strings.Cut(line, "metadata.name%3D"); reads {
+	if _, name, reads := strings.Cut(line, "metadata.name%3D"); reads && args[1] == "--raw" {
 		var list struct{ Items []kubeapi.ConfigMap }
 		if data := c.configMaps[name]; data != nil {
 			metadata := kubeapi.Metadata{Version: "1", Annotations: map[string]string{publishedAt: data["@"+publishedAt]}}

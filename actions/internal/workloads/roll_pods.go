@@ -40,12 +40,12 @@ func RollPodsSpec() engine.Spec {
 the pods that mount it and were started before publish-ca. It rolls their DaemonSets,
 Deployments and StatefulSets as 'kubectl rollout restart' does, one at a time, kube-proxy
 first. It waits for as long as a workload makes progress, and stops at the first that
-makes none. None is rolled twice. Pods that a disruption budget covers are evicted
-instead, as fast as that allows.
+makes none. None is rolled twice. If a rollout could take more pods away than a disruption
+budget allows, the pods are evicted instead. So are old pods that outlive a rollout.
 
 The remaining pods are a finding: those of other namespaces and owners, and of workloads
-that could never finish. Such a workload is paused, has the strategy OnDelete, or has a
-disruption budget that allows no eviction.`,
+that could never finish. Such a workload is paused, has the strategy OnDelete or a
+partition, has a pod that finds no node, or needs evictions that its budget forbids.`,
 		Example: `- id: pods
   action: roll-pods
   once: true

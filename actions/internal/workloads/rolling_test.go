@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/pki"
+	"certbook/engine"
 	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
@@ -40,8 +41,17 @@ func TestEachEvictionHasItsOwnTime(t *testing.T) {
 		c := newFakeCluster(t)
 		slowPod := append(slices.Repeat([]string{"!(TooManyRequests)"}, 20), "")
 		c.answers["create"] = append(slices.Repeat(slowPod, 3), "!(TooManyRequests)")
-		err := replacePods(t.Context(), c, workload{"shop", "StatefulSet", "db"}, []string{"db-0", "db-1", "db-2", "db-3"}, time.Minute)
-		require.ErrorContains(t, err, "StatefulSet shop/db: 3 of 4 pods are replaced; db-3: ")
+		r := replacement{strategy: strategy{workload: workload{"kube-system", kindStatefulSet, "db"}}}
+		c.answers[podsOfSystem] = []string{podRows(readyPod("db", "db-0"), readyPod("db", "db-1"), readyPod("db", "db-2"), readyPod("db", "db-3"))}
+		var err error
+		r.old, err = presentPods(t.Context(), c, r.workload)
+		require.NoError(t, err)
+		require.ErrorContains(t, r.evictOldPods(t.Context(), c, time.Minute), "StatefulSet kube-system/db: 3 of 4 pods are replaced; db-3: ")
+
+		// No time is spent on an eviction that a budget never allows.
+		r.noEviction, c.changes = &engine.Finding{}, nil
+		require.ErrorContains(t, r.evictOldPods(t.Context(), c, time.Minute), "the pod db-0 has outlived the rollout")
+		require.Empty(t, c.changes)
 	})
 }
 
@@ -49,17 +59,17 @@ func TestWhatCanNeverFinishIsNamedAtOnce(t *testing.T) {
 	budget := func(name string, expected, desired int) string {
 		return fmt.Sprintf(`{"metadata": {"name": %q}, "spec": {"selector": {}}, "status": {"expectedPods": %d, "desiredHealthy": %d}}`, name, expected, desired)
 	}
-	for _, test := range []struct{ workload, budgets, reason string }{
-		{workload: "|true", reason: "it is paused"},
-		{workload: "OnDelete|", reason: "it has the strategy OnDelete"},
-		{"|", budget("all", 2, 2), "the disruption budget all allows no eviction"},
-		{"|", budget("a", 2, 1) + "," + budget("b", 2, 1), "the disruption budgets a and b cover the same pod"},
-		{workload: "|", budgets: budget("most", 2, 1)},
+	for _, test := range []struct{ method, paused, budgets, reason string }{
+		{paused: "true", reason: "it is paused"},
+		{method: "OnDelete", reason: "it has the strategy OnDelete"},
+		{budgets: budget("all", 2, 2), reason: "the disruption budget all allows no eviction"},
+		{budgets: budget("a", 2, 1) + "," + budget("b", 2, 1), reason: "the disruption budgets a and b cover the same pod"},
+		{budgets: budget("most", 2, 1)},
 	} {
 		c := newClusterWithPods(t)
-		c.answers["get daemonsets"] = []string{"kube-system|StatefulSet|dns|" + test.workload + "$"}
+		c.answers["get statefulsets"] = []string{workloadRow("kube-system", "dns", test.method, test.paused)}
 		c.answers["get poddisruptionbudgets"] = []string{`{"items": [` + test.budgets + `]}`}
-		c.answers["--selector"] = []string{"pod/dns-2\n"}
+		c.answers[podsOfSystem] = []string{rowOf("dns-2")} // The budgets have an empty selector.
 		a := &rollPods{Rotated: []string{pki.ClusterCA}, Namespaces: []string{"kube-system"}, LeaveOut: []string{"shop/*"}, Wait: schema.Duration(time.Hour)}
 		res, err := a.Check(t.Context(), c)
 		require.NoError(t, err)

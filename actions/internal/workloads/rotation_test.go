@@ -2,6 +2,7 @@ package workloads
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -22,14 +23,18 @@ func newClusterWithPods(t *testing.T) *fakeCluster {
 	t.Helper()
 	c := newFakeCluster(t)
 	c.configMaps[recordName] = map[string]string{"ca-since": "2026-01-01T00:00:00Z"}
-	pod := func(namespace, name, owner, created, node string) string {
-		return fmt.Sprintf("%s|%s|StatefulSet|%s|||2026-01-01T12:00:00Z|token|%s-01-01T00:00:00Z|%s$", namespace, name, owner, created, node)
+	pod := func(namespace, name, owner, year, node string) fakePod {
+		p := fakePod{namespace: namespace, name: name, kind: kindStatefulSet, owner: owner, node: node, token: "token"}
+		p.created, p.started = year+"-01-01T00:00:00Z", "2026-01-01T12:00:00Z"
+		return p
 	}
-	c.answers["get pods --all"] = []string{
-		pod("kube-system", "dns-1", "dns", "2025", "a") + pod("kube-system", "dns-2", "dns", "2025", "b") +
-			pod("kube-system", "young-1", "young", "2026", "a") + pod("shop", "db-0", "db", "2025", "c"),
+	c.answers[podsOfCluster] = []string{podRows(
+		pod("kube-system", "dns-1", "dns", "2025", "a"), pod("kube-system", "dns-2", "dns", "2025", "b"),
+		pod("kube-system", "young-1", "young", "2026", "a"), pod("shop", "db-0", "db", "2025", "c"),
+	)}
+	c.answers["get statefulsets"] = []string{
+		workloadRow("kube-system", "dns", "", "") + workloadRow("kube-system", "young", "", "") + workloadRow("shop", "db", "", "true"),
 	}
-	c.answers["get daemonsets"] = []string{"kube-system|StatefulSet|dns||$kube-system|StatefulSet|young||$shop|StatefulSet|db||true$"}
 	c.answers["get poddisruptionbudgets"] = []string{`{"items": []}`}
 	return c
 }
@@ -68,13 +73,16 @@ func TestRollPodsInARotation(t *testing.T) {
 		require.Zero(t, res)
 	}
 	require.Error(t, (&rollPods{LeaveOut: []string{"shop/["}}).Validate())
-	requireErrorsPassOn(t, c, func() error { _, err := check(rollPods{}); return err }, "%3Dcertbook", "get pods --all", "get daemonsets")
+	requireErrorsPassOn(t, c, func() error { _, err := check(rollPods{}); return err }, "%3Dcertbook", podsOfCluster, "get daemonsets")
+}
+
+func readyPod(statefulSet, name string) fakePod {
+	return fakePod{namespace: "kube-system", name: name, kind: kindStatefulSet, owner: statefulSet, ready: "True"}
 }
 
 func TestPodsAreEvictedWhereARolloutWouldHarm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterWithPods(t)
-		const ready = "get pods --namespace=kube-system -o jsonpath"
 		roll := func(leaveOut ...string) error {
 			a := &rollPods{Rotated: []string{pki.ClusterCA}, Namespaces: []string{"kube-system"}, LeaveOut: leaveOut, Wait: schema.Duration(time.Minute)}
 			res, err := a.Check(t.Context(), c)
@@ -91,23 +99,35 @@ func TestPodsAreEvictedWhereARolloutWouldHarm(t *testing.T) {
 
 		// One pod is left out. The budget first refuses the other's eviction, and its successor takes some time.
 		c.answers["create"] = []string{"!(TooManyRequests)", "!(NotFound)"}
-		c.answers[ready] = []string{"dns-1 True\ndns-2 True\n", "dns-1 True2026\ndns-2 True\ndnsmasq True\n", "dns-1 False\n", "dns-1 True\ndns-2 True\n"}
+		first, second := readyPod("dns", "dns-1"), readyPod("dns", "dns-2")
+		terminating, starting, successor := first, first, first
+		terminating.deleted = fakeNow
+		starting.uid, starting.ready = "new", "False"
+		successor.uid = "new"
+		c.answers[podsOfSystem] = []string{
+			podRows(first, second), podRows(terminating, second, readyPod("dns-scaler", "dns-scaler-1")), podRows(starting, second), podRows(successor, second),
+		}
 		began := time.Now()
 		require.NoError(t, roll("b"))
 		require.Equal(t, []string{eviction("dns-1"), eviction("dns-1")}, c.changes)
 		require.Equal(t, 4*time.Second, time.Since(began))
 
 		c.answers["get poddisruptionbudgets"] = []string{`{"items": [{"spec": {}}, {"spec": {"selector": {"matchLabels": {"b": "2", "a": "1"}, "matchExpressions": [
-			{"key": "c", "operator": "Exists"}, {"key": "d", "operator": "DoesNotExist"}, {"key": "e", "operator": "NotIn", "values": ["x", "y"]}]}}}]}`}
-		const selector = "--selector=a=1,b=2,c,!d,e notin (x,y) "
-		c.answers[selector] = []string{"pod/dns-2\n"}
+			{"key": "c", "operator": "Exists"}, {"key": "d", "operator": "DoesNotExist"}, {"key": "e", "operator": "NotIn", "values": ["x", "y"]}]}},
+			"status": {"expectedPods": 2, "desiredHealthy": 1}}]}`}
+		selector := "labelSelector=" + url.QueryEscape("a=1,b=2,c,!d,e notin (x,y)") + " "
+		c.answers[selector] = []string{rowOf("dns-2")}
+		c.answers[podsOfSystem] = []string{podRows(first, second)}
 		require.NoError(t, roll())
 		require.Equal(t, []string{eviction("dns-1"), eviction("dns-2")}, c.changes)
-		requireErrorsPassOn(t, c, func() error { return roll() }, "get poddisruptionbudgets", selector, ready, "create")
+		requireErrorsPassOn(t, c, func() error { return roll() }, "get poddisruptionbudgets", selector, podsOfSystem, "create")
 
-		c.answers[selector] = []string{"pod/other\n"}
+		// The budget covers other pods, and one pod outlives the rollout.
+		c.answers[selector] = []string{rowOf("other")}
+		c.answers[podsOfSystem] = []string{podRows(successor, second)}
 		require.NoError(t, roll())
 		require.Contains(t, c.changes[1], "rollout status")
+		require.Equal(t, []string{eviction("dns-2")}, c.changes[2:])
 	})
 }
 
@@ -146,8 +166,8 @@ func TestRequireNodes(t *testing.T) {
 
 func TestFindOutsiders(t *testing.T) {
 	c := newFakeCluster(t)
-	c.answers["get clusterrolebindings"] = []string{"|a|User//jane\nGroup//system:masters\nGroup//kubeadm:cluster-admins\n$|b|ServiceAccount/shop/web\n$"}
-	c.answers["get rolebindings"] = []string{"shop|c|Group//ops\nUser//jane\nUser//kube-apiserver-kubelet-client\n$"}
+	c.answers["get clusterrolebindings"] = []string{"|a|User||jane$|a|Group||system:masters$|a|Group||kubeadm:cluster-admins$|b|ServiceAccount|shop|web$"}
+	c.answers["get rolebindings"] = []string{"shop|c|Group||ops$shop|c|User||jane$shop|c|User||kube-apiserver-kubelet-client$"}
 	c.answers["get secrets"] = []string{"shop|ci|web$"}
 	for name, want := range map[string]string{
 		pki.ClusterCA: "these need a new one: admin.conf, group ops, user jane",

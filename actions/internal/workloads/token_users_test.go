@@ -12,8 +12,8 @@ import (
 
 func TestTokensOfToolsInKubeSystemAreNamed(t *testing.T) {
 	c := newFakeCluster(t)
-	c.answers["get clusterrolebindings"] = []string{"|argocd|ServiceAccount/kube-system/argocd\n$|system:controller:job|ServiceAccount/kube-system/job\n$"}
-	c.answers["get rolebindings"] = []string{"kube-system|ci|ServiceAccount//ci\nUser//job\n$shop|job|ServiceAccount//job\n$"}
+	c.answers["get clusterrolebindings"] = []string{"|argocd|ServiceAccount|kube-system|argocd$|system:controller:job|ServiceAccount|kube-system|job$"}
+	c.answers["get rolebindings"] = []string{"kube-system|ci|ServiceAccount||ci$kube-system|ci|User||job$shop|job|ServiceAccount||job$"}
 	c.answers["get secrets"] = []string{"kube-system|argocd-token-x7k2p|argocd$kube-system|job-token-x7k2p|job$" +
 		"kube-system|ci-token-x7k2p|ci$kube-system|vault-long-lived-token|vault$"}
 	res, err := (&findOutsiders{Names: []string{pki.SA}}).Check(t.Context(), c)

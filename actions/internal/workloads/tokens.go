@@ -20,7 +20,7 @@ import (
 // Nothing in this file reads a token.
 
 // tokenSecrets selects the Secrets that have the token of a service account.
-var tokenSecrets = kubeapi.Selection{Kinds: "secrets", Where: "type=kubernetes.io/service-account-token"}
+var tokenSecrets = kubeapi.Selection{Path: "/api/v1/secrets", Where: "type=kubernetes.io/service-account-token"}
 
 // signedBy is the annotation of a Secret that has got a new token. Its value is the ID of the key.
 const signedBy = "certbook/signed-by"
@@ -134,7 +134,7 @@ func newTokenSecrets(ctx context.Context, h engine.Host) error {
 
 // secretsOfAccounts returns the names of the Secrets that each service account lists.
 func secretsOfAccounts(ctx context.Context, p engine.Probe) (map[object][]string, error) {
-	all := kubeapi.Selection{Kinds: "serviceaccounts"}
+	all := kubeapi.Selection{Path: "/api/v1/serviceaccounts"}
 	rows, err := kubeapi.Admin(p).Fields(ctx, all, ".metadata.namespace", ".metadata.name", ".secrets[*].name")
 	secrets := map[object][]string{}
 	for _, row := range rows {

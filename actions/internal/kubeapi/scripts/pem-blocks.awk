@@ -1,4 +1,5 @@
-# Finds or replaces the PEM blocks in the values of Secrets and ConfigMaps. It reads the API server's JSON.
+# Finds or replaces the PEM blocks in the values of Secrets and ConfigMaps, and finds those in the caBundle
+# of other objects. It reads the API server's JSON.
 # A block may be part of a longer text, indented or escaped, and that text may be in base64 several times.
 #
 #	pem-blocks.awk list                    prints the certificates of each object in a page of a list
@@ -42,6 +43,7 @@ in_string {
 	}
 	if (mode == "replace") printf "%s", $0
 	if (depth == object_depth && key[depth] == "immutable" && $0 ~ /^[ :]*true/) immutable = 1
+	if (key[depth] == "controller" && is_in_owner() && $0 ~ /^[ :]*true/) controller = owner["kind"] " " owner["name"]
 	if ($0 != ":" && $0 != ",") follow_brackets($0)
 	string = ""
 	in_string = 1
@@ -83,9 +85,18 @@ function visit_value(value,   section) {
 		updated = value
 	} else if (depth == object_depth + 1 && (section == "data" || section == "binaryData")) {
 		return visit_field(key[depth], value)
+	} else if (is_in_owner()) {
+		owner[key[depth]] = value
+	} else if (depth == object_depth + 2 && section == "webhooks" && key[depth] == "name") {
+		webhook = "webhooks[" (webhook_count++) "].clientConfig."
+	} else if (key[depth] == "caBundle" && (section == "webhooks" || section == "spec")) {
+		return visit_field(webhook "caBundle", value)
 	}
 	return value
 }
+
+# is_in_owner reports whether the input is at an item of ownerReferences. Its kind and name come first.
+function is_in_owner() { return depth == object_depth + 3 && key[object_depth + 1] == "ownerReferences" }
 
 function visit_field(name, value) {
 	field = name
@@ -105,10 +116,10 @@ function end_object() {
 	if (fields != "") {
 		objects[++object_count] = "{\"namespace\":\"" metadata["namespace"] "\",\"name\":\"" metadata["name"] \
 			"\",\"version\":\"" found_version "\",\"updated\":\"" updated "\",\"immutable\":" boolean(immutable) \
-			",\"fields\":[" fields "]}"
+			",\"controller\":\"" controller "\",\"fields\":[" fields "]}"
 	}
-	fields = updated = ""
-	immutable = 0
+	fields = updated = controller = webhook = ""
+	immutable = webhook_count = 0
 }
 
 # visit_text visits the blocks of a text, and those that it has in base64. It returns the edited text.
