@@ -134,3 +134,11 @@ func eachReleaseSince(t *testing.T, first string, test func(*upgrade)) {
 		})
 	}
 }
+
+// unlessShort returns the first release for a test that takes long. With -short, that is the last one.
+func unlessShort(first string) string {
+	if testing.Short() {
+		return release.Earlier[len(release.Earlier)-1].Number
+	}
+	return first
+}
