@@ -4,6 +4,7 @@ package compat
 
 import (
 	"fmt"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,6 +23,15 @@ func (u *upgrade) plainFleet(waves string) {
 	}
 	u.write("fleet.yaml", "version: 1\nclusters: [{inventory: dev.yaml}, {inventory: prod.yaml}]\nwaves: "+waves+"\n")
 	u.write("p.yaml", writesAFile)
+}
+
+// makeHealthy replaces a directory of plainFleet with a sandbox. Since 0.4.0, a host without a control plane fails the
+// health check.
+func (u *upgrade) makeHealthy(cluster string) {
+	u.sandbox("--try")
+	u.write(cluster+".yaml", read(u, u.dir, "box/inventory.yaml"))
+	require.NoError(u, os.RemoveAll(u.path(cluster)))
+	require.NoError(u, os.Symlink("box/m1", u.path(cluster)))
 }
 
 // 0.3.0 has stored a halt only in the file of its rollout, which an edit of the playbook leaves behind.
@@ -43,6 +53,7 @@ func TestRolloutHaltedAndThenEdited(t *testing.T) {
 func TestRolloutAwaitingApproval(t *testing.T) {
 	eachReleaseSince(t, "0.3.0", func(u *upgrade) {
 		u.plainFleet("[{name: canary, selector: {name: dev}}, {name: rest, approval: true}]")
+		u.makeHealthy("dev")
 		id := u.parseStatus(u.want(3, u.old, "fleet run fleet.yaml ./p.yaml --yes -o json").stdout).Rollout.ID
 
 		// The version is part of a plan, so the first approval only shows the plan of this one.
