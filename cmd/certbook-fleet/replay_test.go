@@ -25,7 +25,8 @@ import (
 
 // TestReplay proves that this code can go on with the rollouts that earlier code has started. The
 // histories are those of the other tests, on a real server: CERTBOOK_UPDATE=1 stores those that are
-// missing. If one of a release fails, keep it, and put the change behind workflow.GetVersion.
+// missing. If one of a release fails, keep it, and put the change behind workflow.GetVersion. A file
+// whose name begins with a release was recorded with the code of that release.
 func TestReplay(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.json.gz")
 	require.NoError(t, err)
@@ -60,6 +61,7 @@ func requireReplay(t *testing.T, h *history.History) {
 	})
 	require.NoError(t, err)
 	registerWorkflows(replayer)
+	replayer.RegisterWorkflowWithOptions(sendMessage, workflow.RegisterOptions{Name: messageWorkflow})
 	require.NoError(t, replayer.ReplayWorkflowHistory(log.NewStructuredLogger(slog.New(slog.DiscardHandler)), h))
 	require.Equal(t, stored, replayed)
 }
