@@ -188,14 +188,15 @@ func (x *execution) hostsAreIndependent(p *PlannedPlay) bool {
 	return true
 }
 
-// onlyReadsOwnHost reports whether a step always runs, changes nothing, and needs nothing from another host.
+// onlyReadsOwnHost reports whether a step changes nothing, and needs nothing from another host.
 func (s *PlannedStep) onlyReadsOwnHost() bool {
 	involvesOtherHosts := s.Once || s.On != ""
 	if involvesOtherHosts || s.items != nil || s.own != nil {
 		return false
 	}
 	for _, bound := range s.bounds() {
-		if bound.effect != Reads || bound.when != nil {
+		conditionReadsOthers := bound.when != nil && bound.when.Remote
+		if bound.effect != Reads || conditionReadsOthers {
 			return false
 		}
 		for _, e := range bound.exprs {

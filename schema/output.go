@@ -10,7 +10,7 @@ import (
 // OutputSchema returns the draft-07 JSON Schema of the output of -o json: one of the
 // shapes, which are structs whose fields have json and doc tags, and optionally enum and examples.
 func OutputSchema(title string, shapes ...reflect.Type) ([]byte, error) {
-	var o outputs
+	o := outputs{names: map[reflect.Type]string{}}
 	root := &jsonSchema{Schema: "http://json-schema.org/draft-07/schema#", Title: title}
 	for _, t := range shapes {
 		root.AnyOf = append(root.AnyOf, o.schemaOf(t))
@@ -21,7 +21,10 @@ func OutputSchema(title string, shapes ...reflect.Type) ([]byte, error) {
 }
 
 // outputs generates the schemas of Go types as encoded by encoding/json.
-type outputs struct{ definitions members }
+type outputs struct {
+	definitions members
+	names       map[reflect.Type]string // of the structs that are among the definitions
+}
 
 func (o *outputs) schemaOf(t reflect.Type) *jsonSchema {
 	if t == reflect.TypeFor[time.Time]() {
@@ -49,12 +52,16 @@ func (o *outputs) schemaOf(t reflect.Type) *jsonSchema {
 }
 
 func (o *outputs) object(t reflect.Type) *jsonSchema {
-	ref := &jsonSchema{Ref: "#/definitions/" + t.Name()}
-	if slices.ContainsFunc(o.definitions, func(m member) bool { return m.name == t.Name() }) {
-		return ref
+	if name, isDefined := o.names[t]; isDefined {
+		return &jsonSchema{Ref: "#/definitions/" + name}
 	}
+	own := t.Name()
+	if slices.ContainsFunc(o.definitions, func(m member) bool { return m.name == own }) { // Another package has such a type, too.
+		own = t.String()
+	}
+	o.names[t] = own
 	s := &jsonSchema{Type: "object", Additional: false}
-	o.definitions = append(o.definitions, member{t.Name(), s}) // before its fields, which may refer to it
+	o.definitions = append(o.definitions, member{own, s}) // before its fields, which may refer to it
 	for f := range t.Fields() {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "" || name == "-" {
@@ -76,5 +83,5 @@ func (o *outputs) object(t reflect.Type) *jsonSchema {
 			s.Required = append(s.Required, name)
 		}
 	}
-	return ref
+	return &jsonSchema{Ref: "#/definitions/" + own}
 }

@@ -125,7 +125,7 @@ func TestReadmePlaybook(t *testing.T) {
 func TestDemoTry(t *testing.T) {
 	t.Parallel()
 	demoTry(t, "--try", 3, "3 masters: 34 certificates expire in 8 days (")
-	demoTry(t, "--expired", 4, "3 masters: 33 certificates expired 26 hours ago (")
+	demoTry(t, "--expired", 2, "3 masters: 33 certificates expired 26 hours ago (") // The repair has no terminal on which to ask.
 }
 
 func demoTry(t *testing.T, flag string, code int, text string) {

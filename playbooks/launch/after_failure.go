@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions"
 	"certbook/actions/certs/overview"
 	"certbook/actions/status"
 	"certbook/engine"
@@ -55,9 +56,8 @@ func (j *Job) lookAfterFailure(ctx context.Context, r *Result) aftermath {
 
 // needsCheck reports whether the state of the cluster may be the reason for a result, and can be found out.
 func needsCheck(r *Result) bool {
-	isShipped := r.Origin.Playbook != checkPlaybook && slices.Contains(playbooks.Names(), r.Origin.Playbook)
 	isUnreachable := func(name string) bool { return r.Report.Hosts[name].Unreachable }
-	if !isShipped || r.Err == nil || slices.ContainsFunc(r.Report.Order, isUnreachable) {
+	if r.Err == nil || !worksOnKubernetes(r) || slices.ContainsFunc(r.Report.Order, isUnreachable) {
 		return false
 	}
 	if r.Outcome == Waiting { // A worker has no key of the CA, and so looks like a master with an external CA.
@@ -66,6 +66,16 @@ func needsCheck(r *Result) bool {
 	}
 	isAbandoned := errors.As(r.Err, new(*engine.AbandonedError)) // The error says what to do.
 	return (r.Outcome == Failed || r.Outcome == Manual) && !isAbandoned
+}
+
+// worksOnKubernetes reports whether a run is meant to change the certificates of a cluster. A site's own playbook may
+// have nothing to do with them.
+func worksOnKubernetes(r *Result) bool {
+	if slices.Contains(playbooks.Names(), r.Origin.Playbook) {
+		return r.Origin.Playbook != checkPlaybook
+	}
+	hasFailedOnCluster := func(s *engine.StepReport) bool { return s.Status == engine.StatusFailed && actions.NeedRoot(s.Action) }
+	return slices.ContainsFunc(r.Report.Order, func(host string) bool { return slices.ContainsFunc(r.Report.Steps[host], hasFailedOnCluster) })
 }
 
 // stepsBeforeRetry returns the part of a route that comes before another try of this job. It ends with the last
