@@ -151,6 +151,10 @@ type File struct {
 	Data    []byte // content without private keys; nil if Err is set
 	Err     string // why the content could not be read; "" if it was read
 	Pending bool   // in a plan: an earlier step would write this file
+
+	// ChangeTime is when the file was last written, moved or given other attributes (ctime). Unlike
+	// ModTime, no program can set it. It is zero if it is not known.
+	ChangeTime time.Time
 }
 
 // MaxFileSize is the largest file in bytes whose content ReadFiles returns. For larger

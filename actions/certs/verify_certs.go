@@ -136,6 +136,8 @@ func (a *VerifyCerts) unchecked(problem error) (res engine.Result) {
 	}
 	what := display.Message("not proven that the processes were started after their kubeconfigs were written: %v", problem)
 	switch {
+	case !a.Fail && errors.Is(problem, node.ErrNoTool):
+		res.Findings = []engine.Finding{{What: what, Cure: display.Message("install crictl on this host, and try again")}}
 	case !a.Fail:
 		res.Findings = []engine.Finding{{
 			Code: codes.PartiallyExamined,
@@ -157,9 +159,6 @@ func (a *VerifyCerts) processes(ctx context.Context, p engine.Probe, layout kube
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(manifests, func(m kube.Manifest) bool { return !c.CanList(m.Component) }) {
-		return nil, c.Missing()
-	}
 	for _, m := range layout.Pods.Manifests {
 		if a.bystander(m.Component) && c.CanList(m.Component) && len(layout.Reads(m)) > 0 {
 			manifests = append(slices.Clip(manifests), m)
@@ -170,15 +169,27 @@ func (a *VerifyCerts) processes(ctx context.Context, p engine.Probe, layout kube
 		components = append(components, m.Component)
 	}
 	running, err := c.List(ctx, p, components...)
-	for i := 0; i < len(manifests) && err == nil; i++ {
-		if name := manifests[i].Component; a.bystander(name) && len(running.Of(name)) == 0 {
+	if err != nil {
+		return nil, err
+	}
+	var unseen error
+	for _, m := range manifests {
+		own := running.Of(m.Component)
+		if a.bystander(m.Component) && len(own) == 0 {
 			continue // it uses no certificate
 		}
-		var more []node.Use
-		more, err = node.ProcessUses(ctx, p, running.Of(manifests[i].Component), layout, manifests[i], now)
+		isAgeAssumed := c.Tool == "" && m.Unit == "" && len(own) > 0 && own[0].Pid == 0
+		if isAgeAssumed {
+			unseen = fmt.Errorf("%s: %w", m.Component, c.Missing())
+			continue
+		}
+		more, err := node.ProcessUses(ctx, p, own, layout, m, now)
+		if err != nil {
+			return uses, err
+		}
 		uses = append(uses, more...)
 	}
-	return uses, err
+	return uses, unseen
 }
 
 // bystander reports whether a static pod is neither of the control plane nor among the components.
@@ -212,6 +223,11 @@ func (a *VerifyCerts) sumUp(res engine.Result, out Proofs, foreign func(file str
 		case kube.ByVersion:
 			res.Done = append(res.Done, engine.Change{Subject: u.Component, To: "reloads " + u.Path + " by itself in this version, which a handshake cannot show"})
 			continue
+		case kube.NotProven:
+			if isRunning := u.Since != ""; isRunning { // Only its file's date is of no use, which no restart would change.
+				res.Warnings = append(res.Warnings, describeUse(u))
+				continue
+			}
 		case kube.Stale:
 			out.Stale++
 		case kube.Refused:

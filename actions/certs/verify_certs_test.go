@@ -143,6 +143,10 @@ func TestVerifyCertsWithoutRuntime(t *testing.T) {
 	n.Tools = nil
 	res, err := verify().Check(t.Context(), n)
 	require.NoError(t, err)
+	require.Empty(t, res.Warnings, "/proc shows the processes")
+	n.Containers = nil // They still answer.
+	res, err = verify().Check(t.Context(), n)
+	require.NoError(t, err)
 	require.Len(t, res.Warnings, 1)
 	require.Contains(t, res.Warnings[0], "not proven that the processes were started after")
 	tells := verify()

@@ -36,6 +36,8 @@ type File struct {
 	Data    []byte // content without private keys; a key file is empty
 	Err     string // why the content could not be read, or ""
 	Pending bool
+
+	ChangeTime time.Time // of the last status change (ctime); zero if it is not known
 }
 
 // Patterns returns the glob patterns of files that Survey needs.

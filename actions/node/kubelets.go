@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/age"
 	"certbook/actions/kube"
 	"certbook/engine"
 )
@@ -30,7 +31,7 @@ func KubeletsProblem(ctx context.Context, p engine.Probe, layout kube.Layout) st
 	}
 	file, ok := layout.File(reads[i].Path)
 	now, err := p.Now(ctx)
-	if !ok || err != nil || now.Sub(file.ModTime) > reloadTime {
+	if !ok || err != nil || now.Sub(age.Written(file)) > reloadTime {
 		return ""
 	}
 	for range 2 {

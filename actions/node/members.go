@@ -65,6 +65,9 @@ func besideEtcd(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.
 	if err != nil {
 		return nil, err
 	}
+	if c.Tool == "" {
+		return nil, c.Missing()
+	}
 	running, err := c.Running(ctx, p, kube.Etcd)
 	switch {
 	case err != nil:

@@ -15,23 +15,30 @@ import (
 )
 
 // Containers accesses a host's container runtime with the available tool: docker, crictl, or
-// containerd's ctr. Its lists also include components that run as systemd units.
+// containerd's ctr. Its lists also include components that run as systemd units. Without a tool, it
+// lists the processes of static pods, but cannot stop them.
 type Containers struct {
 	Runtime kube.Runtime
-	Tool    string            // docker, crictl or ctr; "" if none is installed
-	units   map[string]string // component to unit
+	Tool    string                   // docker, crictl or ctr; "" if none is installed
+	units   map[string]string        // component to unit
+	pods    map[string]kube.Manifest // the static pods, by component
 }
 
 // CanList reports whether the processes of a component can be listed.
-func (c Containers) CanList(component string) bool { return c.Tool != "" || c.units[component] != "" }
+func (c Containers) CanList(component string) bool {
+	_, isPod := c.pods[component]
+	return c.Tool != "" || c.units[component] != "" || isPod
+}
 
 // FindRuntime detects the runtime from the kubelet's configuration, and finds an installed
 // tool for it.
 func FindRuntime(ctx context.Context, p engine.Probe, layout kube.Layout) (Containers, error) {
-	units := map[string]string{}
+	units, pods := map[string]string{}, map[string]kube.Manifest{}
 	for _, m := range layout.Pods.Manifests {
 		if m.Unit != "" {
 			units[m.Component] = m.Unit
+		} else {
+			pods[m.Component], _ = layout.Pods.Component(m.Component)
 		}
 	}
 	if len(units) == len(layout.Pods.Manifests) && len(units) > 0 {
@@ -51,7 +58,7 @@ func FindRuntime(ctx context.Context, p engine.Probe, layout kube.Layout) (Conta
 		kube.OtherCRI:   {"crictl"},
 	}[runtime.Kind]
 	tool, err := firstTool(ctx, p, candidates...)
-	return Containers{Runtime: runtime, Tool: tool, units: units}, err
+	return Containers{Runtime: runtime, Tool: tool, units: units, pods: pods}, err
 }
 
 // firstTool returns the first of the programs that is installed, or "".
@@ -77,7 +84,7 @@ func (c Containers) Missing() error {
 	if want == "" {
 		want = "crictl"
 	}
-	return display.Errorf("%w: the kubelet uses %s (%s), but there is no %s; install it, or use method: manifest", ErrNoTool, c.Runtime.Kind, c.Runtime.From, want)
+	return display.Errorf("%w: the kubelet uses %s (%s), but there is no %s; install it", ErrNoTool, c.Runtime.Kind, c.Runtime.From, want)
 }
 
 // Listing is a list of running containers of the control plane.
@@ -102,7 +109,7 @@ func (c Containers) List(ctx context.Context, p engine.Probe, components ...stri
 	all, err := c.all(ctx, p, components)
 	all = append(all, units...)
 	var exit *engine.ExitError
-	if unit := c.Runtime.Unit(); errors.As(err, &exit) && unit != "" {
+	if unit := c.Runtime.Unit(); errors.As(err, &exit) && unit != "" && c.Tool != "" {
 		err = display.Errorf("cannot list the containers of %s: %w; check 'systemctl status %s' on this host", unit, err, unit)
 	}
 	return slices.DeleteFunc(all, func(one cri.Container) bool { return one.State != cri.Running }), err
@@ -141,7 +148,7 @@ func (c Containers) all(ctx context.Context, p engine.Probe, components []string
 		}
 		return cri.ParseCtrList(out.Stdout)
 	}
-	return nil, c.Missing()
+	return c.listWithoutTool(ctx, p, components)
 }
 
 // Stop stops a container of a component with a grace period; the kubelet then starts a new one. It

@@ -11,7 +11,8 @@ var scripts embed.FS
 
 // The comment at the top of each script says what it does, and with which arguments.
 var (
-	lastLines   = script.Read(scripts, "last-lines.sh")
-	unitScript  = script.Read(scripts, "unit.sh")
-	whichScript = script.Read(scripts, "which.sh")
+	lastLines       = script.Read(scripts, "last-lines.sh")
+	processesScript = script.Read(scripts, "processes.sh")
+	unitScript      = script.Read(scripts, "unit.sh")
+	whichScript     = script.Read(scripts, "which.sh")
 )

@@ -105,7 +105,8 @@ func TestFindRuntime(t *testing.T) {
 		runtime, err := FindRuntime(t.Context(), n, layout)
 		require.NoError(t, err)
 		require.Equal(t, c.want, runtime.Tool)
-		require.Equal(t, c.want != "", runtime.CanList(kube.Etcd))
+		require.True(t, runtime.CanList(kube.Etcd))
+		require.Equal(t, c.want != "", runtime.CanList("no-static-pod"))
 		if c.want == "" {
 			require.ErrorContains(t, runtime.Missing(), "the kubelet uses containerd")
 			require.ErrorContains(t, runtime.Missing(), "but there is no crictl or ctr; install it")

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"time"
 
+	"certbook/actions/internal/age"
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // Use is how one process uses one certificate.
@@ -85,8 +87,13 @@ func ProcessUses(ctx context.Context, p engine.Probe, running []cri.Container, l
 		}
 		seen[r.Path] = true
 		use := Use{Component: m.Component, Path: r.Path, State: string(kube.Current), Since: since.Format(time.RFC3339)}
-		switch {
-		case !f.ModTime.After(since):
+		written := age.Written(f).UTC().Format(time.RFC3339)
+		f.Pending = false // The proof is about the present files, also in a plan.
+		switch order := age.OfProcess(ctx, p, since, f); {
+		case order == age.Newer:
+		case order == age.Unknown:
+			use.State = string(kube.NotProven)
+			use.Reason = display.Message("%s is dated %s, which is in the future, so it is not known whether the process has read it", r.Path, written)
 		case r.Live:
 			use.State = string(kube.ByVersion)
 			use.Reason = fmt.Sprintf("it was started at %s, and reloads %s by itself in this version, which a handshake cannot show",
@@ -94,7 +101,7 @@ func ProcessUses(ctx context.Context, p engine.Probe, running []cri.Container, l
 		default:
 			use.State = string(kube.Stale)
 			use.Reason = fmt.Sprintf("it was started at %s, but %s was written at %s: it still uses the old one",
-				since.Format(time.RFC3339), r.Path, f.ModTime.UTC().Format(time.RFC3339))
+				since.Format(time.RFC3339), r.Path, written)
 			refused, err := rejected(ctx, p, m.Component, now)
 			if err != nil {
 				return nil, err

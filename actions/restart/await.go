@@ -44,17 +44,12 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 	return node.AwaitHealthy(ctx, h, layout, m, m.Component == kube.APIServer)
 }
 
-// awaitGone waits until a component has no running container, or, without a container tool,
-// until its health URL does not answer.
+// awaitGone waits until a component has no running container.
 func (a *RestartContainer) awaitGone(ctx context.Context, h engine.Host, c node.Containers, m kube.Manifest) error {
 	ctx, cancel := context.WithTimeout(ctx, a.grace(m.Component)+a.Wait.Std())
 	defer cancel()
 	return node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
-		if c.Tool != "" {
-			running, err := c.Running(ctx, h, m.Component)
-			return len(running) == 0, "its container is still running", err
-		}
-		_, err := h.Get(ctx, m.HealthURL())
-		return err != nil && ctx.Err() == nil, "it still answers", nil // Get also fails if ctx has ended
+		running, err := c.Running(ctx, h, m.Component)
+		return err == nil && len(running) == 0, "its container is still running", err
 	})
 }

@@ -25,7 +25,7 @@ func (a *RestartContainer) cost(ctx context.Context, p engine.Probe, c node.Cont
 	if m.Unit != "" || cost.Takes == 0 {
 		return cost
 	}
-	moved := a.Method == "manifest"
+	moved := a.Method == "manifest" || c.Tool == ""
 	if m.Component == kube.APIServer {
 		cost.Takes += map[bool]time.Duration{false: a.Grace.Std(), true: kubeletGrace}[moved] - usualGrace
 		if c.Runtime.Kind == kube.Docker {

@@ -34,7 +34,7 @@ func TestCost(t *testing.T) {
 		{kube.Docker, "auto", 5 * time.Second, recent, 32},
 	} {
 		a := &RestartContainer{Method: c.method, Grace: schema.Duration(c.grace)}
-		cost := a.cost(t.Context(), n, node.Containers{Runtime: kube.Runtime{Kind: c.runtime}}, kube.Manifest{Component: kube.APIServer}, c.running)
+		cost := a.cost(t.Context(), n, node.Containers{Runtime: kube.Runtime{Kind: c.runtime}, Tool: "crictl"}, kube.Manifest{Component: kube.APIServer}, c.running)
 		require.InDelta(t, c.measured, cost.Takes.Seconds(), 2, "%+v", c)
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // Restore implements engine.Restorer: it notes which components an earlier run may have restarted,
-// which a host without a container tool cannot tell.
+// so that force does not restart them again.
 func (a *RestartContainer) Restore(_ context.Context, _ engine.Host, earlier engine.Attempt) error {
 	if a.restarted == nil {
 		a.restarted = map[string]string{}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/age"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -14,8 +15,8 @@ import (
 // judge returns a change if a component must be restarted, judging by its running processes,
 // or the proof if it was restarted.
 func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Containers, layout kube.Layout, m kube.Manifest, list node.Listing) (change, done *engine.Change, err error) {
-	if !c.CanList(m.Component) {
-		return a.judgeBlind(c, m.Component)
+	if a.Method == "container" && c.Tool == "" && m.Unit == "" {
+		return nil, nil, display.Errorf("%w, or restart with the method auto (--set restart=auto)", c.Missing())
 	}
 	running := list.Of(m.Component)
 	if len(running) == 0 {
@@ -23,7 +24,7 @@ func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Con
 	}
 	newest := running[0]
 	stopped, restarted := a.restarted[m.Component]
-	older, why := a.older(layout, m, newest.StartedAt), display.Message("new certificates are read only at startup")
+	older, why := a.older(ctx, p, layout, m, newest.StartedAt), display.Message("new certificates are read only at startup")
 	if older == "" {
 		why = ""
 		older = notReloaded(ctx, p, layout, m, newest.StartedAt)
@@ -39,7 +40,7 @@ func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Con
 		return &engine.Change{Subject: m.Component, From: "running", To: "restarted", Why: display.Message("forced"), Cost: a.cost(ctx, p, c, m, newest),
 			Before: map[string]string{"container": newest.ID}}, nil, nil
 	case restarted:
-		done = &engine.Change{Subject: m.Component, From: process(m, stopped), To: process(m, newest.ID),
+		done = &engine.Change{Subject: m.Component, From: process(c, m, stopped), To: process(c, m, newest.ID),
 			Before: map[string]string{"container": stopped},
 			After:  map[string]string{"container": newest.ID, "started": newest.StartedAt.Format(time.RFC3339Nano)}}
 		for _, f := range node.InMemory(ctx, p, layout, m.Component) {
@@ -86,33 +87,18 @@ func (a *RestartContainer) manual(ctx context.Context, p engine.Probe) ([]engine
 	}}, nil
 }
 
-// judgeBlind does the same without a tool that lists containers: the component is restarted
-// once, by moving its manifest.
-func (a *RestartContainer) judgeBlind(c node.Containers, component string) (change, done *engine.Change, err error) {
-	if a.Method == "container" {
-		return nil, nil, c.Missing()
-	}
-	if _, restarted := a.restarted[component]; restarted {
-		return nil, &engine.Change{Subject: component, To: "restarted by moving its manifest"}, nil
-	}
-	if _, restarted := a.restartedBefore[component]; a.following && !restarted {
-		return nil, nil, nil // it has only ever used these files
-	}
-	return &engine.Change{Subject: component, From: "running, of unknown age without a container tool", To: "restarted"}, nil, nil
-}
-
 // older says that m's process was started before one of its credential files was written, or
 // would be written in this plan. It returns "" if not.
-func (a *RestartContainer) older(layout kube.Layout, m kube.Manifest, started time.Time) string {
+func (a *RestartContainer) older(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, started time.Time) string {
 	for _, r := range layout.Reads(m) {
-		f, ok := layout.File(r.Path)
-		switch {
-		case r.Live && !a.All:
-		case ok && f.Pending:
-			return "older than " + r.Path + " will be"
-		case ok && f.ModTime.After(started):
-			return "older than " + r.Path
+		f, _ := layout.File(r.Path)
+		if r.Live && !a.All || age.OfProcess(ctx, p, started, f) != age.Older {
+			continue
 		}
+		if f.Pending {
+			return "older than " + r.Path + " will be"
+		}
+		return "older than " + r.Path
 	}
 	return ""
 }
@@ -121,8 +107,8 @@ func (a *RestartContainer) older(layout kube.Layout, m kube.Manifest, started ti
 // so by itself. It returns "" if it has.
 func notReloaded(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, started time.Time) string {
 	for _, e := range m.Serves() {
-		f, ok := layout.File(e.Path)
-		if !ok || f.Pending || !f.ModTime.After(started) {
+		f, _ := layout.File(e.Path)
+		if f.Pending || age.OfProcess(ctx, p, started, f) == age.Newer {
 			continue
 		}
 		switch use := node.PortUse(ctx, p, layout, m.Component, e, started); kube.Usage(use.State) {
@@ -146,7 +132,7 @@ func (a *RestartContainer) awaitReload(ctx context.Context, h engine.Host, layou
 			continue
 		}
 		started := running[0].StartedAt
-		if a.older(layout, m, started) != "" {
+		if a.older(ctx, h, layout, m, started) != "" {
 			continue // it must restart anyway
 		}
 		timeoutCtx, cancel := context.WithTimeout(ctx, reloadTime)
@@ -159,12 +145,14 @@ func (a *RestartContainer) awaitReload(ctx context.Context, h engine.Host, layou
 }
 
 // process describes a component's container or unit by its id.
-func process(m kube.Manifest, id string) string {
+func process(c node.Containers, m kube.Manifest, id string) string {
 	switch {
 	case id == "":
 		return "not running"
 	case m.Unit != "":
 		return m.Unit + ", invocation " + node.ShortID(id)
+	case c.Tool == "":
+		return id // such as "process 4711"
 	}
 	return "container " + node.ShortID(id)
 }

@@ -95,8 +95,11 @@ case the controller loses its connection.
 
 The runtime (docker, containerd, cri-o) is detected from the kubelet's
 configuration; the tool is docker, crictl, or containerd's ctr if crictl is
-missing. Containers are found by their exact labels: namespace kube-system, the
-component's name, a static pod. A component that runs as a systemd unit instead
+missing. Without any of them, /proc tells when each process was started, and
+manifests are moved. Containers are found by their exact labels: namespace
+kube-system, the component's name, a static pod.
+
+A component that runs as a systemd unit instead
 (kube-apiserver.service, kube-controller-manager.service, kube-scheduler.service)
 is restarted with systemctl. A component that does not exist on the host is
 skipped; if the host has certificates but none of the components, the step fails.`,
@@ -152,7 +155,7 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 		return engine.Result{}, err
 	}
 	res := engine.Result{Outputs: out}
-	a.adopt(layout, running)
+	a.adopt(ctx, p, layout, running)
 	for _, component := range a.Components {
 		m, ok := layout.Pods.Component(component)
 		if !ok {
@@ -174,15 +177,14 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 			res.Done = append(res.Done, *done)
 		}
 	}
-	for name, older := range a.others(layout, running) {
+	for name, older := range a.others(ctx, p, layout, running) {
 		res.Warnings = append(res.Warnings, display.Message("the static pod %s is %s, and is not restarted; add it to components if it reads that file only at startup", name, older))
 	}
 	slices.Sort(res.Warnings)
 	return res, nil
 }
 
-// list returns the running containers of all static pods on the host, or nothing without a
-// container tool.
+// list returns the running containers of all static pods on the host.
 func (a *RestartContainer) list(ctx context.Context, p engine.Probe, c node.Containers, layout kube.Layout) (node.Listing, error) {
 	names := slices.Clone(a.Components)
 	for _, m := range layout.Pods.Manifests {
@@ -194,15 +196,15 @@ func (a *RestartContainer) list(ctx context.Context, p engine.Probe, c node.Cont
 }
 
 // adopt makes the other static pods that must restart components of this step.
-func (a *RestartContainer) adopt(layout kube.Layout, running node.Listing) {
+func (a *RestartContainer) adopt(ctx context.Context, p engine.Probe, layout kube.Layout, running node.Listing) {
 	if a.Others {
-		a.Components = slices.Concat(a.Components, slices.Sorted(maps.Keys(a.others(layout, running))))
+		a.Components = slices.Concat(a.Components, slices.Sorted(maps.Keys(a.others(ctx, p, layout, running))))
 	}
 }
 
 // others returns the other static pods that still use an old file, each with the reason, such as
 // a load balancer that uses a lease of the API server.
-func (a *RestartContainer) others(layout kube.Layout, running node.Listing) map[string]string {
+func (a *RestartContainer) others(ctx context.Context, p engine.Probe, layout kube.Layout, running node.Listing) map[string]string {
 	list := map[string]string{}
 	for _, m := range layout.Pods.Manifests {
 		if slices.Contains(a.Components, m.Component) || slices.Contains(kube.Components(), m.Component) || len(layout.Reads(m)) == 0 {
@@ -212,7 +214,7 @@ func (a *RestartContainer) others(layout kube.Layout, running node.Listing) map[
 		if len(containers) == 0 {
 			continue
 		}
-		if older := a.older(layout, m, containers[0].StartedAt); older != "" {
+		if older := a.older(ctx, p, layout, m, containers[0].StartedAt); older != "" {
 			list[m.Component] = older
 		}
 	}
@@ -342,17 +344,14 @@ func (a *RestartContainer) stop(ctx context.Context, h engine.Host, c node.Conta
 			return err
 		}
 	}
-	old := ""
-	if c.CanList(m.Component) {
-		running, err := c.Running(ctx, h, m.Component)
-		if err != nil {
-			return err
-		}
-		if len(running) > 0 {
-			old = running[0].ID
-		}
+	running, err := c.Running(ctx, h, m.Component)
+	if err != nil {
+		return err
 	}
-	var err error
+	old := ""
+	if len(running) > 0 {
+		old = running[0].ID
+	}
 	a.outages.begin(m.Component)
 	switch {
 	case m.Unit != "":

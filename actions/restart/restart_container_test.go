@@ -12,7 +12,6 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/kube"
-	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/schema"
@@ -409,25 +408,6 @@ func TestRestartContainerMoveFails(t *testing.T) {
 	})
 }
 
-func TestRestartContainerWithoutTool(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := nodetest.NewNode(t)
-		_, err := restart("container").Check(t.Context(), n)
-		require.ErrorIs(t, err, node.ErrNoTool)
-		require.ErrorContains(t, err, "containerd (containerRuntimeEndpoint), but there is no crictl or ctr; install it, or use method: manifest")
-	})
-	for range 10 { // a timeout does not mean that it has stopped
-		synctest.Test(t, func(t *testing.T) {
-			n := nodetest.NewNode(t)
-			a := restart("manifest")
-			a.Components = []string{"kube-scheduler"}
-			n.Answer(nodetest.HealthURLs["kube-scheduler"], func() (engine.Response, error) { return engine.Response{Status: 200}, nil })
-			require.ErrorContains(t, a.Apply(t.Context(), n), "kube-scheduler: it still answers (waited ")
-			require.Equal(t, []string{"out kube-scheduler", "in kube-scheduler"}, n.Actions)
-		})
-	}
-}
-
 // TestRestartContainerFollows restarts processes that have read reverted files, and nothing
 // else.
 func TestRestartContainerFollows(t *testing.T) {
@@ -445,8 +425,9 @@ func TestRestartContainerFollows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.NewNode(t)
 		a := restart("manifest")
-		a.Components = []string{"kube-scheduler"}
+		n.RenewFiles("scheduler.conf")
 		nodetest.RunStep(t, a, n)
+		n.RenewFiles("scheduler.conf")
 		a.Follow()
 		a.Components, n.Actions = []string{"kube-controller-manager", "kube-scheduler"}, nil
 		nodetest.RunStep(t, a, n)

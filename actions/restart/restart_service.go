@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/age"
 	"certbook/actions/internal/startup"
+	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
@@ -167,7 +169,7 @@ func newerThan(ctx context.Context, p engine.Probe, patterns []string, t time.Ti
 		return "", err
 	}
 	for _, f := range files {
-		if f.Pending || f.ModTime.After(t) {
+		if age.OfProcess(ctx, p, t, kube.File(f)) == age.Older {
 			return f.Path, nil
 		}
 	}

@@ -173,10 +173,11 @@ func dataFrame(f *engine.File, complete bool, data []byte) {
 	}
 }
 
-// statFrame parses the output of stat: mode, user, group, size and time.
+// statFrame parses the output of stat: mode, user, group, size, modification time and, if it is
+// known, the time of the last status change.
 func statFrame(f *engine.File, value string) error {
 	w := strings.Fields(value)
-	if len(w) != 5 {
+	if len(w) != 5 && len(w) != 6 {
 		return display.Errorf("unexpected output of stat: %.80q; GNU coreutils are required", value)
 	}
 	mode, err := strconv.ParseUint(w[0], 16, 32)
@@ -194,6 +195,9 @@ func statFrame(f *engine.File, value string) error {
 	}
 	if err == nil {
 		f.ModTime, err = parseTime(w[4])
+	}
+	if err == nil && len(w) == 6 {
+		f.ChangeTime, err = parseTime(w[5])
 	}
 	if err != nil {
 		return display.Errorf("unexpected output of stat: %.80q; GNU coreutils are required", value)

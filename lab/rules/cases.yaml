@@ -92,6 +92,9 @@ docs/failures.md:
   - case: A clock is wrong.
     tests: [cmd/certbook TestTrapsRefused]
     sources: []
+  - case: A file's date lies in the future.
+    tests: [actions/restart TestFileFromTheFuture, actions/restart TestClockSetBack]
+    sources: []
   - case: Certificates were created while the clock was ahead.
     tests: [actions/kube TestJudge]
     sources: [s60]
@@ -209,6 +212,9 @@ docs/failures.md:
   - case: crictl is newer than containerd.
     tests: [actions/node TestOldContainerd]
     sources: [s61]
+  - case: The host has neither crictl nor another tool for its runtime.
+    tests: [actions/restart TestWithoutTool, cmd/certbook TestRenewalWithoutCrictl]
+    sources: []
   - case: "Somebody has restarted a component with `docker restart`."
     tests: [actions/kube/cri TestDocker]
     sources: [s75]

@@ -44,11 +44,11 @@ var _ engine.Follower = (*restartEtcd)(nil)
 func (a *restartEtcd) Follow() { a.restarted = nil }
 
 // whyRestart says in which state a unit is that must be restarted. It returns "" for any other.
-func (u unit) whyRestart(layout kube.Layout) string {
+func (u unit) whyRestart(ctx context.Context, p engine.Probe, layout kube.Layout) string {
 	if u.state.Active != "active" {
 		return u.state.Active + " (" + u.state.Sub + ")"
 	}
-	if file := u.newerCA(layout); file != "" {
+	if file := u.newerCA(ctx, p, layout); file != "" {
 		return "older than " + file
 	}
 	return ""
@@ -63,7 +63,7 @@ func (a *restartEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Res
 	units, err := unitsInUse(ctx, p, layout)
 	for _, u := range units {
 		process := map[string]string{"invocation": u.state.Invocation, "started": u.state.Started.Format(time.RFC3339)}
-		if from := u.whyRestart(layout); from != "" {
+		if from := u.whyRestart(ctx, p, layout); from != "" {
 			res.Changes = append(res.Changes, engine.Change{
 				Subject: u.Unit, From: from, To: "restarted", Before: process,
 				Why: display.Message("new certificates are read only at startup"), Cost: node.RestartCost(kube.Etcd),
@@ -86,7 +86,7 @@ func (a *restartEtcd) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	for _, u := range units {
-		if u.whyRestart(layout) == "" {
+		if u.whyRestart(ctx, h, layout) == "" {
 			continue
 		}
 		if err := a.restart(ctx, h, layout, u, now); err != nil {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/age"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -40,11 +41,10 @@ func unitsToVerify(ctx context.Context, p engine.Probe, layout kube.Layout, judg
 
 // newerCA returns a file of CAs that was written after the unit was started, or would be in this plan. It
 // returns "" if there is none. etcd reads these files only once.
-func (u unit) newerCA(layout kube.Layout) string {
+func (u unit) newerCA(ctx context.Context, p engine.Probe, layout kube.Layout) string {
 	for _, r := range u.Reads() {
-		f, _ := layout.File(r.Path) // A missing file has no time.
-		isNewer := f.Pending || f.ModTime.After(u.state.Started)
-		if isNewer && strings.HasSuffix(r.Flag, "trusted-ca-file") {
+		f, _ := layout.File(r.Path)
+		if strings.HasSuffix(r.Flag, "trusted-ca-file") && age.OfProcess(ctx, p, u.state.Started, f) == age.Older {
 			return r.Path
 		}
 	}

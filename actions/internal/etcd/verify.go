@@ -63,7 +63,7 @@ func (a *verifyEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 		for _, proof := range proofs {
 			note(proof, "")
 		}
-		if file := u.newerCA(layout); problem == "" && a.Process && file != "" {
+		if file := u.newerCA(ctx, p, layout); problem == "" && a.Process && file != "" {
 			problem = display.Message("%s was started before %s was written, and still uses the old one", u.Unit, file)
 		}
 		if problem != "" {

@@ -113,6 +113,9 @@ func findContainer(ctx context.Context, p engine.Probe, name string) (container,
 	// A host without Kubernetes has no runtime, and the tools below are its only way.
 	if found.runtime, err = node.FindRuntime(ctx, p, layout); err == nil && found.runtime.CanList(name) {
 		if slices.ContainsFunc(layout.Pods.Manifests, func(m kube.Manifest) bool { return m.Component == name }) {
+			if found.runtime.Tool == "" {
+				return found, refuse(found.runtime.Missing().Error(), display.Message("install crictl on this host, and try again"))
+			}
 			return found, nil
 		}
 	}

@@ -138,6 +138,8 @@ func (n *FakeNode) Shell(ctx context.Context, c engine.Command) (engine.Output, 
 	switch purpose := c.Purpose; {
 	case strings.HasPrefix(purpose, "check user, space"):
 		return engine.Output{Stdout: []byte(n.Facts)}, nil
+	case purpose == "list the processes of static pods":
+		return n.processes(ctx)
 	case strings.HasPrefix(purpose, "read the log of "):
 		return engine.Output{Stdout: []byte(n.Logs[c.Argv[5]])}, nil
 	case strings.HasPrefix(purpose, "look for copies of etcd's client certificate"):
@@ -159,6 +161,28 @@ func (n *FakeNode) Shell(ctx context.Context, c engine.Command) (engine.Output, 
 		}
 	}
 	return engine.Output{Stdout: []byte("\n")}, nil
+}
+
+// processes describes the containers of static pods as /proc does, with the files that their manifests name.
+func (n *FakeNode) processes(ctx context.Context) (engine.Output, error) {
+	const uptime = 1000 * time.Hour
+	now, err := n.Now(ctx)
+	out := fmt.Appendf(nil, "clock %f %f\n", uptime.Seconds(), float64(now.UnixMicro())/1e6)
+	for _, c := range n.Containers {
+		if c.namespace != "kube-system" {
+			continue
+		}
+		pid, _ := strconv.ParseInt(c.id, 16, 32) // Start counts the containers.
+		ticks := (uptime - now.Sub(c.created)) / (10 * time.Millisecond)
+		out = fmt.Appendf(out, "process %d %.15s\nstat S%s %d\ncgroup /kubepods/pod%s\n", pid, c.name, strings.Repeat(" 0", 18), ticks, c.uid)
+		manifest, _ := n.File("/etc/kubernetes/manifests/" + c.name + ".yaml")
+		for line := range strings.Lines(string(manifest.Data)) {
+			if _, file, ok := strings.Cut(line, "=/"); ok {
+				out = fmt.Appendf(out, "file /%s", file)
+			}
+		}
+	}
+	return engine.Output{Stdout: out}, err
 }
 
 // kubectl responds to requests for a path.

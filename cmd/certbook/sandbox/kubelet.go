@@ -84,6 +84,7 @@ func (k *kubelet) run(ctx context.Context, started chan<- struct{}) error {
 		}
 		select {
 		case name := <-k.ended:
+			_ = os.RemoveAll(k.procDir(k.running[name].Process.Pid)) // Without its process, it describes nothing.
 			delete(k.running, name)
 		case <-ticker.C:
 		case err := <-failed:
@@ -118,7 +119,7 @@ func (k *kubelet) sync() error {
 			_ = cmd.Process.Signal(syscall.SIGTERM) // when it has ended already, ended tells
 		}
 	}
-	return nil
+	return k.showProcesses(manifests)
 }
 
 // start runs a component's process and records it as a container.

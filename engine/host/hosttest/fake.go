@@ -25,6 +25,8 @@ type FakeFile struct {
 	GID     int
 	ModTime time.Time // zero for the fake's current time
 	Link    string    // target of a symbolic link; the other fields are then ignored
+
+	changed time.Time // when it was put there
 }
 
 // Call records a call of a method that runs a command, or reads or changes a file.
@@ -101,6 +103,7 @@ func (f *Fake) PutFile(name string, file FakeFile) {
 	if file.ModTime.IsZero() {
 		file.ModTime = f.now
 	}
+	file.changed = f.now
 	file.Data = append([]byte{}, file.Data...)
 	name = path.Clean(name)
 	f.mkdir(path.Dir(name))

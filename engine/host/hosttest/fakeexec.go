@@ -169,7 +169,7 @@ func (f *Fake) change(name string, args []string) engine.Output {
 		}
 		file.Mode = fs.FileMode(m).Perm()
 	case "touch":
-		file.ModTime = f.now
+		file.ModTime, file.changed = f.now, f.now
 		if s, found := strings.CutPrefix(strings.Join(args[:len(args)-1], " "), "-d @"); found {
 			sec, frac, _ := strings.Cut(s, ".")
 			n, _ := strconv.ParseInt(sec, 10, 64)

@@ -129,7 +129,7 @@ func (f *Fake) read(name string) engine.File {
 		return out
 	}
 	out.Mode, out.UID, out.GID = file.Mode, file.UID, file.GID
-	out.Size, out.ModTime = int64(len(file.Data)), file.ModTime
+	out.Size, out.ModTime, out.ChangeTime = int64(len(file.Data)), file.ModTime, file.changed
 	if out.Size > engine.MaxFileSize {
 		out.Err = host.TooLarge(out.Size)
 		return out
@@ -328,7 +328,7 @@ func (f *Fake) note(save, name, before, after string) {
 	f.mkdir(save)
 	at := path.Join(save, engine.ReplacedList)
 	list := f.files[at]
-	list.Mode, list.ModTime = 0o600, f.now
+	list.Mode, list.ModTime, list.changed = 0o600, f.now, f.now
 	list.Data = fmt.Appendf(list.Data, "%d\t%s\t%s\t%s\n", f.now.UnixNano(), before, after, path.Clean(name))
 	f.files[at] = list
 }
