@@ -20,6 +20,7 @@ type Unit struct {
 	Invocation        string    // changes with every start
 	file              string    // enabled, disabled, static, ...
 	Started           time.Time // accurate to about 10 ms
+	CannotReload      bool      // systemd would refuse to reload it, usually because it has no ExecReload
 }
 
 // ShowUnit returns the state of a systemd unit. If it does not exist, Load is not-found.
@@ -43,6 +44,8 @@ func ShowUnit(ctx context.Context, p engine.Probe, name string) (Unit, error) {
 			u.Sub = value
 		case "UnitFileState":
 			u.file = value
+		case "CanReload":
+			u.CannotReload = value == "no"
 		case "InvocationID":
 			u.Invocation = value
 		case "ExecMainStartTimestampMonotonic":

@@ -160,6 +160,23 @@ func TestContainerIsRestartedAgainAfterARevert(t *testing.T) {
 	require.Equal(t, old, nodetest.Text(t, s.at(tlsFile)))
 }
 
+func TestUnitWithoutExecReload(t *testing.T) {
+	s := newSite(t)
+	nodetest.Put(t, s.at("/usr/bin/systemctl"), `#!/bin/sh
+printf 'LoadState=loaded\nActiveState=active\n'
+case $3 in *CanReload*) echo CanReload=no ;; esac
+`, 0o755)
+	check := func(e Entry) error {
+		e.CA, e.CAHost = "/srv/site.crt", "m1"
+		a := s.renewal(t, kubetest.Issue(t, s.siteCA, server(t, "lb.example")), e)
+		a.Reload = true
+		_, err := a.Check(t.Context(), s.lb)
+		return err
+	}
+	require.ErrorContains(t, check(Entry{Reload: "registry"}), "write 'restart: registry' instead of 'reload: registry'")
+	require.NoError(t, check(Entry{Restart: "registry"}))
+}
+
 func TestCopyFollowsAnExtendedCA(t *testing.T) {
 	s := newSite(t)
 	earlier, unrelated := *s.siteCA.Cert, newCA(t, "partner")

@@ -45,7 +45,7 @@ func (s service) done() string {
 	return display.Message("restarted")
 }
 
-// checkExists refuses a unit or container that the host does not have.
+// checkExists refuses a unit or container that the host does not have, and a reload that the unit does not have.
 func (s service) checkExists(ctx context.Context, p engine.Probe) error {
 	if s.name == "" {
 		return nil
@@ -60,6 +60,10 @@ func (s service) checkExists(ctx context.Context, p engine.Probe) error {
 	}
 	if unit.Load == "not-found" {
 		return refuse(display.Message("this host has no unit %q", s.name), display.Message("correct %s in its entry", string(s.how)))
+	}
+	if s.how == reloadUnit && unit.Active == "active" && unit.CannotReload {
+		return refuse(display.Message("systemd cannot reload the unit %q, because it has no ExecReload", s.name),
+			display.Message("write 'restart: %s' instead of 'reload: %[1]s' in its entry", s.name))
 	}
 	return nil
 }

@@ -3,6 +3,6 @@
 # when a service was started only in whole seconds, but also in microseconds since boot.
 #
 #	unit.sh UNIT
-systemctl show -p LoadState,ActiveState,SubState,UnitFileState,InvocationID,ExecMainStartTimestampMonotonic -- "$1" || exit
+systemctl show -p LoadState,ActiveState,SubState,UnitFileState,CanReload,InvocationID,ExecMainStartTimestampMonotonic -- "$1" || exit
 printf 'Uptime=%s\n' "$(cut -d' ' -f1 /proc/uptime)"
 date +Now=%s.%N
