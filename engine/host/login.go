@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/crypto/ssh"
 
@@ -101,6 +102,7 @@ func (l *login) ask(question string, echo bool) (string, error) {
 func (l *login) refused() error {
 	at, user := l.hop.address(), l.hop.User
 	tried := strings.Join(l.keys.tried, ", ")
+	outOfDate := l.outOfDateCertificate()
 	switch {
 	case l.err != nil:
 		return authError(fmt.Sprintf("%s asks user %s for more than a key: %v", at, user, l.err))
@@ -108,10 +110,14 @@ func (l *login) refused() error {
 		return l.keys.err
 	case len(l.accepted) > 0:
 		return authError(fmt.Sprintf("%s has accepted %s for user %s, but also requires %s, which is not available", at, strings.Join(l.accepted, " and "), user, strings.Join(l.allowed, " or ")))
+	case l.answered && outOfDate != nil:
+		return authError(display.Message("%s rejects the password of user %s, and before that: %v", at, user, outOfDate))
 	case l.answered:
 		return authError(fmt.Sprintf("%s rejects the password of user %s", at, user))
 	case !slices.Contains(l.allowed, "publickey"):
 		return authError(display.Message("%s accepts no keys from user %s, only %s; run on a terminal, or add ssh_password to the secrets of the inventory", at, user, strings.Join(l.allowed, " or ")))
+	case outOfDate != nil:
+		return outOfDate
 	case len(l.keys.list) == 0:
 		text := display.Message("user %s: no key to log in with; add one to the agent, or set identity in the inventory or IdentityFile in ~/.ssh/config", user)
 		if tried != "" {
@@ -122,12 +128,43 @@ func (l *login) refused() error {
 	return authError(display.Message("%s rejects the login of user %s with these keys: %s; check the name of the user, or add one of the keys to authorized_keys there", at, user, tried))
 }
 
+// outOfDateCertificate returns an error if the user has SSH certificates, and none of them is valid now. A
+// server does not say why it rejects a key.
+func (l *login) outOfDateCertificate() error {
+	var newest *ssh.Certificate
+	now := uint64(time.Now().Unix())
+	for _, key := range l.keys.list {
+		parsed, _ := ssh.ParsePublicKey(key.PublicKey().Marshal()) // The keys of an agent have a type of their own.
+		cert, isCertificate := parsed.(*ssh.Certificate)
+		switch {
+		case !isCertificate:
+		case cert.ValidAfter <= now && now < cert.ValidBefore:
+			return nil
+		case newest == nil || cert.ValidBefore > newest.ValidBefore:
+			newest = cert
+		}
+	}
+	if newest == nil {
+		return nil
+	}
+	date := func(seconds uint64) string { return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02 15:04 UTC") }
+	if now < newest.ValidAfter {
+		return authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q is not valid before %s; check the clocks of this machine and of your SSH CA",
+			l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidAfter)))
+	}
+	return authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q expired at %s; get a new one from your SSH CA",
+		l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidBefore)))
+}
+
 // explainDisconnect explains why the server closed the connection during login.
 func (l *login) explainDisconnect(err error) error {
 	if reason := authError(""); errors.As(err, &reason) {
 		return reason
 	}
 	if strings.Contains(err.Error(), "Too many authentication failures") {
+		if outOfDate := l.outOfDateCertificate(); outOfDate != nil {
+			return outOfDate
+		}
 		return authError(display.Message("%s closes the connection of user %s after too many keys (MaxAuthTries); choose one with identity in the inventory, or with IdentityFile and IdentitiesOnly yes in ~/.ssh/config; tried: %s",
 			l.hop.address(), l.hop.User, strings.Join(l.keys.tried, ", ")))
 	}
