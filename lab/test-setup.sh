@@ -27,6 +27,8 @@ need ip iproute2
 need gcc gcc
 need ansible-inventory ansible-core
 need csh tcsh
+need fish fish
+need zsh zsh
 need busybox busybox
 need gawk gawk
 need doas opendoas

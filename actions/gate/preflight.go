@@ -28,7 +28,7 @@ type Preflight struct {
 	Cluster      bool            `yaml:"cluster" default:"true" doc:"also look for software in the cluster that renews certificates, such as kucero and ekco; one host of a cluster is enough"`
 	Running      bool            `yaml:"running" default:"true" doc:"fail if the host has a control plane's certificates, but no static pod or systemd unit uses them"`
 	SkipCAs      bool            `yaml:"skip_cas" doc:"do not compare the CAs with their keys, because a later step restores them"`
-	Paths        []string        `yaml:"paths" default:"[/etc/kubernetes, /var/lib]" doc:"paths whose file systems are checked"`
+	Paths        []string        `yaml:"paths" default:"[/etc/kubernetes, /var/lib, /var/lib/certbook]" doc:"paths whose file systems are checked"`
 	Signer       string          `yaml:"signer" enum:"kubeadm|certbook" doc:"as for renew-certs; certbook needs no kubeadm"`
 	AddSANs      []string        `yaml:"add_sans" examples:"[[api.example]]" doc:"as for renew-certs; these are not reported as missing"`
 	ReportOnly   bool            `yaml:"report_only" doc:"do not fail: report as findings what keeps the control plane from starting, or a renewal from beginning"`

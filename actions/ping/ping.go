@@ -10,11 +10,14 @@ import (
 	"strings"
 	"time"
 
+	"gopkg.in/yaml.v3"
+
 	"certbook/actions/gate"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/engine/host"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
@@ -34,7 +37,7 @@ type Result struct {
 
 // Check is one thing that a run needs of a host.
 type Check struct {
-	Name    string `json:"check" enum:"connection|host-key|login|sudo|kubeadm|kubectl|clock" doc:"what was checked"`
+	Name    string `json:"check" enum:"connection|host-key|login|sudo|kubeadm|kubectl|clock|preflight" doc:"what was checked"`
 	State   string `json:"state" enum:"ok|failed|unknown" doc:"unknown: not checked, because an earlier check has failed"`
 	Problem string `json:"problem,omitempty" doc:"why it failed"`
 	Fix     string `json:"fix,omitempty" doc:"what to do about it"`
@@ -49,9 +52,10 @@ const (
 
 // Names of checks that are not stages of package host.
 const (
-	kubeadmCheck = "kubeadm"
-	kubectlCheck = "kubectl"
-	clockCheck   = "clock"
+	kubeadmCheck   = "kubeadm"
+	kubectlCheck   = "kubectl"
+	clockCheck     = "clock"
+	preflightCheck = "preflight"
 )
 
 // stages are the checks that connecting to a host includes.
@@ -71,7 +75,9 @@ func Unreachable(name string, err error) Result {
 			h.Checks = append(h.Checks, Check{Name: string(stage), State: Unknown})
 		}
 	}
-	h.Checks = append(h.Checks, Check{Name: kubeadmCheck, State: Unknown}, Check{Name: kubectlCheck, State: Unknown}, Check{Name: clockCheck, State: Unknown})
+	for _, later := range []string{kubeadmCheck, kubectlCheck, clockCheck, preflightCheck} {
+		h.Checks = append(h.Checks, Check{Name: later, State: Unknown})
+	}
 	return h
 }
 
@@ -92,12 +98,13 @@ func Reached(ctx context.Context, name string, m engine.Machine, master bool, no
 	var layout kube.Layout
 	var kubeadm kube.Version
 	var clock node.Clock
-	var rootErr, layoutErr, kubeadmErr, clockErr error
+	var rootErr, layoutErr, kubeadmErr, clockErr, fitErr error
 	_ = node.Parallel(
 		func() error { rootErr = node.CheckRoot(ctx, m); return nil },
 		func() error { layout, layoutErr = node.Survey(ctx, m); return nil },
 		func() error { kubeadm, kubeadmErr = node.KubeadmVersion(ctx, m); return nil },
 		func() error { clock, clockErr = node.ReadClock(ctx, m, now); return nil },
+		func() error { fitErr = checkFit(ctx, m); return nil },
 	)
 	for _, stage := range stages[:len(stages)-1] {
 		h.add(string(stage), nil)
@@ -125,8 +132,45 @@ func Reached(ctx context.Context, name string, m engine.Machine, master bool, no
 		clockErr = fmt.Errorf("%s; %s", f.What, f.Cure)
 	}
 	h.add(clockCheck, clockErr)
-	h.Ready = !slices.ContainsFunc(h.Checks, func(c Check) bool { return c.State != OK })
+	switch {
+	case fitErr != nil && rootErr == nil:
+		h.add(preflightCheck, fitErr)
+	case h.allPassed():
+		h.add(preflightCheck, preflight(ctx, m, layout, now))
+	default: // The preflight would repeat what the other checks have found.
+		h.Checks = append(h.Checks, Check{Name: preflightCheck, State: Unknown})
+	}
+	h.Ready = h.allPassed()
 	return h
+}
+
+func (h *Result) allPassed() bool {
+	return !slices.ContainsFunc(h.Checks, func(c Check) bool { return c.State != OK })
+}
+
+// checkFit makes the check with which a run begins when it locks a host.
+func checkFit(ctx context.Context, m engine.Machine) error {
+	if real, ok := m.(*host.Host); ok {
+		return real.CheckFit(ctx)
+	}
+	return nil
+}
+
+// preflight makes the check with which a renewal goes on, with the defaults of that action.
+func preflight(ctx context.Context, m engine.Machine, layout kube.Layout, now func() time.Time) error {
+	spec := gate.PreflightSpec(now)
+	step := spec.New(engine.Workspace{}).(*gate.Preflight)
+	defaults := map[string]schema.Value{}
+	for _, field := range schema.Fields(spec.Arguments()) {
+		if field.Default != "" {
+			defaults[field.Name] = schema.Value{Node: field.DefaultNode(&yaml.Node{})}
+		}
+	}
+	new(schema.Decoder).Arguments(defaults, schema.Pos{}, step)
+	step.Cluster = false            // That part only warns.
+	step.Running = !layout.Unused() // A control plane that is not running can be renewed with restart=none.
+	_, err := step.Check(ctx, m)
+	return err
 }
 
 // tryLock reads the cluster's lock as a run does. An API server that does not answer is no error: a

@@ -29,6 +29,7 @@ func TestReached(t *testing.T) {
 		"clock":           {set: func(n *nodetest.FakeNode) { n.Advance(-time.Hour) }, failed: "clock", text: "the clock is 1h behind the controller's"},
 		"not root":        {set: func(n *nodetest.FakeNode) { n.Handle("id", user("ops")) }, failed: "sudo", text: "commands run as user ops, but kubeadm needs root; log in as root"},
 		"no kubectl":      {set: func(n *nodetest.FakeNode) { n.Handle("kubectl", missing) }, failed: "kubectl", text: "a timer will renew nothing; install kubectl"},
+		"little space":    {set: func(n *nodetest.FakeNode) { n.Facts = "uid 0\nfree 2 7\n" }, failed: "preflight", text: "/var/lib/certbook has only 7 MiB free, and needs 100"},
 		"no API":          {set: func(n *nodetest.FakeNode) { n.NoAPI = "connection refused" }},
 		"a worker":        {set: worker, failed: "kubeadm", text: "this host is a worker, not a master; remove it"},
 		"a worker, ready": {set: worker, worker: true},
@@ -42,10 +43,14 @@ func TestReached(t *testing.T) {
 			require.NoError(t, err)
 			c.set(n)
 			h := Reached(t.Context(), "m1", n, !c.worker, func() time.Time { return now })
-			require.Len(t, h.Checks, 7)
+			require.Len(t, h.Checks, 8)
 			require.Equal(t, c.failed == "", h.Ready, "%+v", h)
 			require.Empty(t, n.Calls("Exec", "WriteFile", "Install", "Remove", "Lock"), "it changes nothing")
 			for _, check := range h.Checks {
+				if check.Name == "preflight" && c.failed != "" && c.failed != check.Name {
+					require.Equal(t, Unknown, check.State)
+					continue
+				}
 				if check.Name != c.failed {
 					require.Equal(t, Check{Name: check.Name, State: OK}, check)
 					continue

@@ -98,6 +98,7 @@ var titles = map[string]string{
 	string(host.StageSudo):    display.Message("cannot become root"),
 	kubeadmCheck:              display.Message("cannot renew certificates"),
 	kubectlCheck:              display.Message("cannot lock the cluster"),
+	preflightCheck:            display.Message("a run would not start"),
 	clockCheck:                display.Message("wrong clock"),
 }
 

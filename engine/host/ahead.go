@@ -132,10 +132,10 @@ func (v *variables) line(argv []string) string {
 	return strings.Join(words, " ")
 }
 
-// start starts the first shell of a connection, and what expect asks for. It returns the
-// answer of hello.sh. If the shell does not start, or not as root although that is needed,
-// why is the last line that the host has printed.
-func (h *Host) start(ctx context.Context, expect func(p engine.Probe, ip string), needsRoot bool) (hello greeting, why string, ok bool) {
+// start starts the first shell of a connection, and what expect asks for. If the shell
+// does not start, or not as root although that is needed, why is the last line that the host
+// has printed.
+func (h *Host) start(ctx context.Context, expect func(p engine.Probe, ip string), needsRoot bool) (why string, ok bool) {
 	s, run := h.newShell()
 	h.shells.add(s)
 	out, stderr := &limitedBuffer{limit: 4 << 10}, &limitedBuffer{limit: 4 << 10}
@@ -155,13 +155,14 @@ func (h *Host) start(ctx context.Context, expect func(p engine.Probe, ip string)
 			list, args = append(list, a), append(args, a.mark, a.line)
 		}
 	}
-	run(append([]string{neededPrograms(), first.mark, shared.set.String()}, args...)...)
+	run(append([]string{first.mark, shared.set.String()}, args...)...)
 	if r, ok := h.t.(*remote); ok && h.served == nil {
 		h.handshakes(r.forward, noted.servers)
 	}
 	code, _, ok := s.await(ctx, first, nil)
 	text, _ := out.close()
 	reason, _ := stderr.close()
+	var hello greeting
 	if ok = ok && code == 0; ok {
 		hello, ok = parseGreeting(string(text))
 	}
@@ -170,11 +171,11 @@ func (h *Host) start(ctx context.Context, expect func(p engine.Probe, ip string)
 		<-s.ended
 		h.shells.reset()
 		printed := strings.TrimSpace(string(reason))
-		return greeting{}, printed[strings.LastIndexByte(printed, '\n')+1:], false
+		return printed[strings.LastIndexByte(printed, '\n')+1:], false
 	}
 	if len(list) == 0 {
 		h.shells.release(s)
-		return hello, "", true
+		return "", true
 	}
 	began := time.Now()
 	h.clock = func() time.Time { return hello.now.Add(time.Since(began)) }
@@ -188,7 +189,7 @@ func (h *Host) start(ctx context.Context, expect func(p engine.Probe, ip string)
 			close(a.done)
 		}
 	})
-	return hello, "", true
+	return "", true
 }
 
 // chain returns the result of a handshake that was made ahead. ok is false if there is none, or

@@ -114,6 +114,19 @@ var sshCases = []struct {
 		require.NoError(m.t, os.Rename(key+"-cert.pub", key+".elsewhere"))
 		m.lines, m.keys = []string{"CertificateFile " + key + ".elsewhere"}, []string{key}
 	}, "reached", ""},
+	{"a user certificate that has expired", hosttest.SSHDOptions{Prepare: trustUsers}, func(m *sshCase) {
+		m.keys = []string{m.certified("id", "-V", "20200101:20200102")}
+	}, "Permission denied", `whose SSH certificate "id" expired at`},
+	{"an expired user certificate in the agent", hosttest.SSHDOptions{Prepare: trustUsers}, func(m *sshCase) {
+		m.load()
+		add := exec.Command("ssh-add", m.certified("id", "-V", "20200101:20200102"))
+		add.Env = append(os.Environ(), "SSH_AUTH_SOCK="+m.agent)
+		require.NoError(m.t, add.Run())
+		m.keys = []string{"/none"}
+	}, "Permission denied", `whose SSH certificate "id" expired at`},
+	{"a user certificate that is not valid yet", hosttest.SSHDOptions{Prepare: trustUsers}, func(m *sshCase) {
+		m.keys = []string{m.certified("id", "-V", "+1d:+2d")}
+	}, "Permission denied", `whose SSH certificate "id" is not valid before`},
 	{"a password", hosttest.SSHDOptions{Config: []string{"PasswordAuthentication yes"}, Password: "pass 'word"}, func(m *sshCase) {
 		m.keys, m.answer = []string{"/none"}, "pass 'word"
 	}, "reached", ""},
@@ -154,7 +167,7 @@ var sshCases = []struct {
 	{"a .bashrc that prints, reads and sleeps", hosttest.SSHDOptions{}, func(m *sshCase) {
 		m.user = m.login("/bin/bash", "echo news; echo news >&2; read -r line </dev/null; sleep 1\n")
 	}, "reached", ""},
-	{"the login shell csh", hosttest.SSHDOptions{}, func(m *sshCase) { m.user = m.login("/bin/csh", "") }, "reached", "is csh, which Certbook does not support; change it: chsh -s /bin/sh"},
+	{"the login shell csh", hosttest.SSHDOptions{}, func(m *sshCase) { m.user = m.login("/bin/csh", "") }, "reached", ""},
 	{"the login shell nologin", hosttest.SSHDOptions{}, func(m *sshCase) { m.user = m.login("/usr/sbin/nologin", "") }, "This account is currently not available", ""},
 	{"the login shell git-shell", hosttest.SSHDOptions{}, func(m *sshCase) { m.user = m.login("/usr/bin/git-shell", "") }, "fatal: unrecognized command", ""},
 	{"a ForceCommand", hosttest.SSHDOptions{Config: []string{"ForceCommand echo backups only"}}, func(*sshCase) {}, "backups only", "the host runs a different command than requested; check ForceCommand"},
@@ -319,9 +332,9 @@ func (m *sshCase) load(names ...string) {
 }
 
 // certified creates a key with a certificate signed by the server's CA.
-func (m *sshCase) certified(name string) string {
+func (m *sshCase) certified(name string, options ...string) string {
 	key := m.key(name, "ed25519", "", false)
-	sign(m.t, "-s", m.Dir+"/authority", "-I", "id", "-n", m.user, key+".pub")
+	sign(m.t, append(options, "-s", m.Dir+"/authority", "-I", "id", "-n", m.user, key+".pub")...)
 	return key
 }
 

@@ -156,17 +156,15 @@ func (h *Host) becomeRoot(ctx context.Context, opt SSHOptions) error {
 	if opt.Sudo == SudoAlways || opt.Sudo != SudoNever && h.user != "root" {
 		h.sudo = newSudo(opt.Sudo)
 	}
-	hello, why, ok := h.start(ctx, opt.Expect, opt.Sudo != SudoNever)
+	why, ok := h.start(ctx, opt.Expect, opt.Sudo != SudoNever)
 	if ok {
-		h.missing = hello.missing
 		return nil
 	}
 	h.sudo = nil
-	hello, err := h.checkPrograms(ctx)
+	hello, err := h.greet(ctx)
 	if err != nil {
 		return failedAt(StageLogin, err)
 	}
-	h.missing = hello.missing
 	if opt.Sudo != SudoNever && (opt.Sudo == SudoAlways || !hello.root) {
 		if h.sudo, err = probeSudo(ctx, h, opt.Sudo, why, opt.SudoPassword); err != nil {
 			return failedAt(StageSudo, err)

@@ -10,7 +10,7 @@
 //
 //	Host   ReadFiles WriteFile Install ReadSecret PublicKeys Exec Handshake Get
 //	  |
-//	wrapper (wrap.go), sudo (sudo.go); for read-only commands: persistent shells (shell.go)
+//	wrapper (wrap.go), sudo (sudo.go, sealed.go); for read-only commands: persistent shells (shell.go)
 //	  |
 //	transport: local (os/exec) | ssh (x/crypto/ssh, one connection, limited sessions)
 //
@@ -24,8 +24,8 @@
 // it watches its own input.
 //
 // A machine needs a POSIX sh, GNU coreutils, grep and any awk, and flock if it is
-// changed. A machine behind SSH also needs openssl for PublicKeys. Nothing is installed
-// on it.
+// changed. A machine behind SSH also needs openssl. Nothing is installed on it.
+// Lock and CheckFit refuse a machine that lacks something (fitness.go).
 //
 // ReadFiles returns no private keys, tokens or passwords: the script removes them on the
 // machine (readfiles.go), and the result is checked again on arrival (redact.go).

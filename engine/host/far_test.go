@@ -3,6 +3,7 @@
 package host_test
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"os"
@@ -86,11 +87,9 @@ func replaceUser(text, user string) string {
 // TestNoCommands: if a server accepts the login but does not run our commands, the
 // error says why. TestCompareOpenSSH has more cases.
 func TestNoCommands(t *testing.T) {
-	hosttest.Needs(t, "tcsh")
 	for name, c := range map[string]struct {
 		shell, config, want string
 	}{
-		"tcsh":          {"/bin/tcsh", "", "chsh -s /bin/sh"},
 		"false":         {"/bin/false", "", "the login shell runs no commands (exit status 1)"},
 		"internal-sftp": {"/bin/sh", "ForceCommand internal-sftp", "This service allows sftp connections only."},
 	} {
@@ -105,6 +104,50 @@ func TestNoCommands(t *testing.T) {
 			opt.User, opt.Sudo, opt.ConnectTimeout = user, host.SudoAuto, 8*time.Second
 			_, err := host.Dial(t.Context(), opt)
 			require.ErrorContains(t, err, c.want)
+		})
+	}
+}
+
+// TestLoginShells sends every byte, and what shells treat specially, through each kind of login shell.
+func TestLoginShells(t *testing.T) {
+	t.Parallel()
+	var everyByte []byte
+	for b := range 255 {
+		everyByte = append(everyByte, byte(b+1))
+	}
+	words := []string{`a\\b`, `a\'b`, `\`, "", "two\nlines\n", "!!", "%s", `\047`, "$HOME (id) `id` {a,b} ~ *", "인증서", string(everyByte)}
+	c := engine.Command{Argv: append([]string{"printf", `%s\0`}, words...)}
+	users := map[string]string{} // They outlive the server, so that no process has the ID of a deleted user.
+	for _, shell := range []string{"fish", "tcsh", "zsh"} {
+		hosttest.Needs(t, shell)
+		users[shell] = shellUser(t, "/usr/bin/"+shell, "")
+	}
+	s := hosttest.SSHD(t, hosttest.SSHDOptions{HostKeys: []string{"ed25519"}, Config: []string{"AllowTcpForwarding no"}})
+	for shell, user := range users {
+		t.Run(shell, func(t *testing.T) {
+			opt := s.Options()
+			opt.User, opt.Sudo = user, host.SudoAuto
+			h := dialled(t, opt)
+			for _, run := range []func(context.Context, engine.Command) (engine.Output, error){h.Exec, h.Query} {
+				out, err := run(t.Context(), c)
+				require.NoError(t, err)
+				require.Equal(t, strings.Join(words, "\x00")+"\x00", string(out.Stdout))
+			}
+			file := filepath.Join(t.TempDir(), "f")
+			require.NoError(t, h.WriteFile(t.Context(), file, everyByte, engine.FileOptions{}))
+			written, err := os.ReadFile(file)
+			require.NoError(t, err)
+			require.Equal(t, everyByte, written)
+			held, err := h.Lock(t.Context(), engine.Holder{}, nil)
+			require.NoError(t, err)
+			require.NoError(t, held.Release(t.Context()))
+
+			conn, err := h.Connect(t.Context(), fmt.Sprint("127.0.0.1:", s.Port))
+			require.NoError(t, err)
+			defer conn.Close()
+			banner, err := bufio.NewReader(conn).ReadString('-')
+			require.NoError(t, err)
+			require.Equal(t, "SSH-", banner)
 		})
 	}
 }
@@ -150,15 +193,13 @@ func TestBusybox(t *testing.T) {
 	now, err := h.Now(t.Context())
 	require.NoError(t, err)
 	require.WithinDuration(t, time.Now(), now, time.Minute)
-	_, err = h.Lock(t.Context(), engine.Holder{}, nil)
-	require.ErrorContains(t, err, "missing on the host: the full versions of busybox's programs; install coreutils")
+	requireUnfit(t, h, "the host has only busybox's version of cp, date, find, ")
 }
 
 // TestMissingPrograms lists the packages to install before anything is changed.
 func TestMissingPrograms(t *testing.T) {
 	s := hosttest.SSHD(t, hosttest.SSHDOptions{Binds: map[string]string{"/usr/bin/openssl": "/dev/null", "/usr/bin/flock": "/dev/null"}})
-	_, err := dialled(t, s.Options()).Lock(t.Context(), engine.Holder{}, nil)
-	require.EqualError(t, err, "missing on the host: flock, openssl; install util-linux, openssl")
+	requireUnfit(t, dialled(t, s.Options()), "missing on the host: flock, openssl; install util-linux, openssl")
 }
 
 // TestSudoers uses common configurations of sudo.

@@ -116,7 +116,7 @@ func FuzzCommandLine(f *testing.F) {
 				if err == nil || !strings.Contains(err.Error(), "NUL") {
 					t.Fatalf("%s: a NUL was sent: %v", name, err)
 				}
-			case len(word)+len(other)+len(variable) > maxLine/8:
+			case len(word)+len(other)+len(variable) > maxLine/32:
 				// It may be too long after quoting.
 			case err != nil:
 				t.Fatalf("%s: %v", name, err)

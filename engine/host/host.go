@@ -35,7 +35,6 @@ type Host struct {
 	sudo    *sudo    // nil: run as the login user
 	actAs   string   // run programs with the rights of this user only; see userHost
 	timeout time.Duration
-	missing []string // required programs that are not installed
 
 	clock func() time.Time // the time there, if it is known; only while the host is not changed
 	ahead []*ahead         // commands that run before somebody asks for them
@@ -179,7 +178,7 @@ func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.O
 		program = "sh"
 		argv = append([]string{"sh", "-c", redirectScript, "sh", h.Path(c.Stdout)}, argv...)
 	}
-	out, err := h.run(ctx, argv, c.Env, inputOf(c.Stdin), engine.MaxOutput, how)
+	out, err := h.run(ctx, argv, c.Env, h.commandInput(c), engine.MaxOutput, how)
 	if err != nil {
 		return out, fmt.Errorf("%s: %w", c, err)
 	}
@@ -249,22 +248,41 @@ func (h *Host) runScript(ctx context.Context, text string, stdin input, limit in
 		return nil, err
 	}
 	if out.Code != 0 {
-		lines := strings.Split(strings.TrimSpace(string(out.Stderr)), "\n")
-		if last := lines[len(lines)-1]; last != "" {
-			return nil, errors.New(last[:min(len(last), maxErrorText)])
-		}
-		return nil, fmt.Errorf("exit status %d", out.Code)
+		return nil, scriptError(out)
 	}
 	return out.Stdout, nil
+}
+
+// scriptError returns the last line that a failed script has printed on standard error.
+func scriptError(out engine.Output) error {
+	lines := strings.Split(strings.TrimSpace(string(out.Stderr)), "\n")
+	if last := lines[len(lines)-1]; last != "" {
+		return errors.New(last[:min(len(last), maxErrorText)])
+	}
+	return fmt.Errorf("exit status %d", out.Code)
 }
 
 // input is the standard input of a program. The zero value is empty.
 type input struct {
 	io.Reader
-	size int64 // in bytes
+	size     int64 // in bytes
+	isSecret bool  // the input or the program's output may have a private key, see sealed.go
 }
 
-func inputOf(data []byte) input { return input{bytes.NewReader(data), int64(len(data))} }
+// contentOf returns the content of a file as input. Any file may be a key, in any format.
+func contentOf(data []byte) input {
+	return input{Reader: bytes.NewReader(data), size: int64(len(data)), isSecret: true}
+}
+
+// commandInput returns the input of a command. sudo may log it, unless it seems to have a secret.
+func (h *Host) commandInput(c engine.Command) input {
+	in := input{Reader: bytes.NewReader(c.Stdin), size: int64(len(c.Stdin))}
+	if in.size > 0 && h.mayLogStreams() {
+		_, secrets := schema.Scrub("", string(c.Stdin))
+		in.isSecret = secrets > 0 || len(c.Mask) > 0
+	}
+	return in
+}
 
 // effect says what a program does to a machine.
 type effect int
@@ -293,6 +311,10 @@ func (h *Host) run(ctx context.Context, argv, env []string, stdin input, limit i
 	if h.actAs != "" {
 		argv, all, how = asUser(h.actAs, argv, all), nil, changes
 	}
+	session := h.inSession
+	if stdin.isSecret && h.mayLogStreams() {
+		session, how = h.inSealedSession, changes // A persistent shell cannot seal a command.
+	}
 	if how != changes {
 		if out, err, ok := h.answered(ctx, withEnv(env, argv)); ok {
 			return out, err
@@ -310,7 +332,7 @@ func (h *Host) run(ctx context.Context, argv, env []string, stdin input, limit i
 		stdout.close()
 		stderr.close()
 		stdout, stderr = streams()
-		code, err = h.inSession(ctx, argv, all, stdin, stdout, stderr)
+		code, err = session(ctx, argv, all, stdin, stdout, stderr)
 	}
 	out := engine.Output{Code: code}
 	var tooMuch, tooLoud bool

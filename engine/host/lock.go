@@ -142,9 +142,6 @@ type lockSession struct {
 
 // startLockSession starts lockScript. With turn, that waits for a word before it does anything.
 func (h *Host) startLockSession(ctx context.Context, holder engine.Holder, turn string) (*lockSession, error) {
-	if err := h.missingPrograms(); err != nil {
-		return nil, err
-	}
 	holder.Changed = false
 	line, err := json.Marshal(holder)
 	if err != nil {
@@ -170,7 +167,7 @@ func (h *Host) startLockSession(ctx context.Context, holder engine.Holder, turn 
 		stdout: &lineWriter{to: k.output, full: func() { cancel(errors.New("unexpected output from the host")) }},
 		stderr: stderr,
 	}
-	args := []string{h.Path(engine.LockDir), seconds(lockWait), seconds(lockTimeout), string(line), string(marked), turn}
+	args := []string{h.Path(engine.LockDir), seconds(lockWait), seconds(lockTimeout), string(line), string(marked), turn, h.neededPrograms()}
 	k.tasks.Go(func() {
 		defer close(k.ended)
 		code, err := h.runDialog(ctx, lockScript, args, k.input, p)
@@ -195,6 +192,9 @@ func seconds(d time.Duration) string { return strconv.Itoa(int(d / time.Second))
 func (k *lockSession) begin(ctx context.Context, take func(engine.Lock) error) error {
 	first, err := k.readLine(ctx, answerTimeout)
 	if err != nil {
+		return err
+	}
+	if err := explainUnfit(first); err != nil {
 		return err
 	}
 	if first != "locked" {

@@ -3,11 +3,9 @@ package host
 import (
 	"bufio"
 	"encoding/base64"
-	"errors"
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -139,18 +137,13 @@ func TestParseLock(t *testing.T) {
 	require.Equal(t, engine.Lock{Holder: engine.Holder{Changed: true}, Living: true, Now: lock.Now, Seen: lock.Seen}, lock)
 }
 
-// TestLockNeedsFlock runs the script without flock.
-func TestLockNeedsFlock(t *testing.T) {
+// TestReadLockNeedsFlock runs the script without flock.
+func TestReadLockNeedsFlock(t *testing.T) {
 	root := t.TempDir()
-	bin := filepath.Join(root, "bin")
-	require.NoError(t, os.Mkdir(bin, 0o700))
-	for _, script := range []string{lockScript, readLockScript} {
-		script = strings.Replace(script, "PATH=$PATH:"+extraPath, "PATH="+bin, 1)
-		out, err := exec.Command("/bin/sh", "-c", script, "sh", "", root, "1", "1", "", "").CombinedOutput()
-		var exit *exec.ExitError
-		require.True(t, errors.As(err, &exit))
-		require.Contains(t, string(out), "flock is not installed on the host, and is needed for locks; install util-linux")
-	}
+	script := strings.Replace(readLockScript, "PATH=$PATH:"+extraPath, "PATH="+root, 1)
+	out, err := exec.Command("/bin/sh", "-c", script, "sh", "", root).CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "flock is not installed on the host, and is needed for locks; install util-linux")
 }
 
 // FuzzParseLock parses arbitrary information about a lock. Everything that is shown is

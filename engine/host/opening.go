@@ -204,8 +204,9 @@ func (o *startup) finish() bool {
 	text := bytes.TrimSpace(o.stderrHead.Bytes())
 	switch {
 	case o.prompt != nil:
-		text = bytes.ReplaceAll(text, o.prompt, nil)
+		text = withoutArguments(bytes.ReplaceAll(text, o.prompt, nil))
 	case o.sudo:
+		text = withoutArguments(text)
 	default: // a login shell may repeat the whole script
 		if len(text) == 0 {
 			text = bytes.TrimSpace(o.stdoutHead.Bytes()) // nologin prints the reason there

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"fmt"
 	"strings"
 
 	"certbook/engine/script"
@@ -12,9 +13,34 @@ import (
 const maxLine = 120 << 10
 
 // commandLine returns argv as a command line for the login shell.
+//
+// Login shells disagree about what is special within single quotes: fish changes backslashes, and csh
+// accepts neither newlines nor "!". So the login shell only starts sh, and passes it the real command line
+// as a format of printf that has none of these characters, except for backslashes that all shells keep.
 func commandLine(argv []string) (string, error) {
-	line := quote(argv)
+	line := `sh -c 'eval "$(printf "$1")"' sh '` + printfFormat("exec "+quote(argv)) + "'"
 	return line, checkLine(line)
+}
+
+// printfFormat returns a format with which printf prints text. It has only printable ASCII characters.
+func printfFormat(text string) string {
+	var format strings.Builder
+	for _, c := range []byte(text) {
+		isPrintable := ' ' <= c && c <= '~'
+		switch {
+		case c == '%':
+			format.WriteString("%%")
+		case c == '\n':
+			format.WriteString(`\n`)
+		case c == '\t':
+			format.WriteString(`\t`)
+		case !isPrintable, c == '\'', c == '\\', c == '!':
+			fmt.Fprintf(&format, `\%03o`, c)
+		default:
+			format.WriteByte(c)
+		}
+	}
+	return format.String()
 }
 
 func checkLine(line string) error {

@@ -9,7 +9,7 @@ import (
 )
 
 func FuzzQuote(f *testing.F) {
-	for _, s := range []string{"", "a", "it's", "''", `"`, "$(id)", "`id`", "a\nb", "\\", "\\'", "*", "!", "\xff\xfe", "\t", "-n", "a\rb"} {
+	for _, s := range []string{"", "a", "it's", "''", `"`, "$(id)", "`id`", "a\nb", "\\", "\\'", "*", "!", "\xff\xfe", "\t", "-n", "a\rb", "%s", "\\0471", "\x011"} {
 		f.Add(s, "x")
 		f.Add("x", s)
 	}
@@ -17,7 +17,10 @@ func FuzzQuote(f *testing.F) {
 		if strings.ContainsRune(a+b, 0) {
 			return // no argument can hold one
 		}
-		line := quote([]string{"printf", `%s\0%s\0`, a, b})
+		line, err := commandLine([]string{"printf", `%s\0%s\0`, a, b})
+		if err != nil {
+			return // It is too long.
+		}
 		out, err := exec.Command("sh", "-c", line).Output()
 		if err != nil {
 			t.Fatalf("%s: %v", line, err)

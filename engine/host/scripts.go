@@ -11,7 +11,7 @@ var scripts embed.FS
 
 // Each script begins with a description and its arguments.
 var (
-	greetingScript = script.Line(scripts, "greeting.sh")
+	greetingScript = script.Read(scripts, "greeting.sh")
 	sudoScript     = script.Read(scripts, "sudo.sh")
 	rootScript     = script.Read(scripts, "root.sh")
 	wrapScript     = script.Read(scripts, "wrap.sh")
@@ -19,6 +19,7 @@ var (
 	shellScript    = script.Read(scripts, "shell.sh")
 	redirectScript = script.Read(scripts, "redirect.sh")
 	userScript     = script.Read(scripts, "user.sh")
+	sealedScript   = script.Read(scripts, "sealed.sh")
 	streamScript   = script.Read(scripts, "stream.sh")
 
 	lockScript     = script.Read(scripts, "lock.sh")

@@ -18,6 +18,10 @@ func (r *remote) stream(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	line, err := commandLine([]string{"sh", "-c", streamScript, "sh", name, port})
+	if err != nil {
+		return nil, err
+	}
 	s, err := r.open(ctx, false)
 	if err != nil {
 		return nil, fmt.Errorf("open session: %w", r.lostErr(err))
@@ -35,7 +39,7 @@ func (r *remote) stream(ctx context.Context, address string) (net.Conn, error) {
 		c.r, err = s.StdoutPipe()
 	}
 	if err == nil {
-		err = s.Start(quote([]string{"sh", "-c", streamScript, "sh", name, port}))
+		err = s.Start(line)
 	}
 	if err != nil {
 		s.Close()

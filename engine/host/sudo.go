@@ -1,15 +1,18 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
 
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // SudoMode says whether commands on a machine run through sudo.
@@ -41,6 +44,17 @@ type sudo struct {
 // alternative is that of sudo-rs.
 var wantsPassword = regexp.MustCompile(`password|authentication is required`)
 
+// refusesCommand matches the sentences with which sudo and sudo-rs refuse a user or a command.
+var refusesCommand = lazy.Regexp(`.*(?:not in (?:the )?sudoers|not allowed|may not run|I can't do that).*`)
+
+// repeatedArguments matches a refusal that repeats the whole command, which has a script among its arguments.
+var repeatedArguments = lazy.Regexp(`(?s)(not allowed to execute '\S+) .*(' as )`)
+
+// withoutArguments shortens a refusal of sudo to the name of the refused program.
+func withoutArguments(text []byte) []byte {
+	return repeatedArguments().ReplaceAll(text, []byte("$1$2"))
+}
+
 // newSudo returns sudo without a password.
 func newSudo(mode SudoMode) *sudo {
 	return &sudo{prompt: "certbook-" + rand.Text() + ":", doas: mode == SudoDoas}
@@ -55,7 +69,7 @@ func probeSudo(ctx context.Context, h *Host, mode SudoMode, refusal string, ask 
 	var err error
 	if !s.doas && wantsPassword.MatchString(refusal) {
 		err = errors.New(refusal)
-	} else if _, err = h.script(ctx, rootScript, input{}, 1<<10); err == nil {
+	} else if err = h.trySudo(ctx); err == nil {
 		return s, nil
 	}
 	if s.doas {
@@ -65,18 +79,54 @@ func probeSudo(ctx context.Context, h *Host, mode SudoMode, refusal string, ask 
 		return nil, explainSudo(h, err)
 	}
 	if ask == nil {
-		return nil, sudoError(display.Message("%s needs a password for sudo; use --ask-sudo-pass, or set NOPASSWD in sudoers", h.userLabel()))
+		needed := sudoError(display.Message("%s needs a password for sudo; use --ask-sudo-pass, or set NOPASSWD in sudoers", h.userLabel()))
+		return nil, cmp.Or(h.checkSudoRules(ctx), error(needed))
 	}
 	if s.password, err = ask(ctx, h.name); err != nil {
-		return nil, fmt.Errorf("%s: sudo: %w", h.name, err)
+		return nil, cmp.Or(h.checkSudoRules(ctx), fmt.Errorf("%s: sudo: %w", h.name, err))
 	}
 	if s.password == "" || strings.ContainsAny(s.password, "\n\x00") {
 		return nil, sudoError(h.userLabel() + ": the sudo password is empty or has more than one line")
 	}
-	if _, err := h.script(ctx, rootScript, input{}, 1<<10); err != nil {
+	if err := h.trySudo(ctx); err != nil {
 		return nil, explainSudo(h, err)
 	}
 	return s, nil
+}
+
+// trySudo runs a script as root. If that fails, the error is the line in which sudo gives the reason.
+func (h *Host) trySudo(ctx context.Context) error {
+	out, err := h.run(ctx, []string{"sh", "-c", rootScript}, nil, input{}, maxStartupOutput, changes)
+	if err != nil || out.Code == 0 {
+		return err
+	}
+	if refusal := refusesCommand().Find(out.Stderr); refusal != nil {
+		return errors.New(string(refusal[:min(len(refusal), maxErrorText)]))
+	}
+	return scriptError(out)
+}
+
+// checkSudoRules returns an error if sudoers is known not to allow sh. sudo asks for a password before it
+// refuses a command, so its question alone does not mean that a password would help. But it tells a user who
+// has any rule with NOPASSWD whether a command is allowed, by nothing but its exit status.
+func (h *Host) checkSudoRules(ctx context.Context) error {
+	said := &limitedBuffer{limit: maxErrorText}
+	code, err := h.t.run(ctx, process{argv: []string{"sh", "-c", sudoScript, "sh", "-n", "-l", "sh"}, stdout: io.Discard, stderr: said})
+	text, _ := said.close()
+	if err == nil && code == 1 && !wantsPassword.Match(text) {
+		return h.shellRefused(display.Message("sudo -l shows that sudoers allows only other commands"))
+	}
+	return nil
+}
+
+// shellRefused returns the error for a user whom sudoers does not allow to run sh.
+func (h *Host) shellRefused(reason string) error {
+	rule := h.user + " ALL=(root) NOPASSWD: ALL"
+	if h.sudo.password != "" {
+		rule = h.user + " ALL=(root) ALL"
+	}
+	return sudoError(display.Message("%s may not use sudo to run sh, which starts every command of Certbook (%s); add \"%s\" to sudoers, after the other rules for this user",
+		h.userLabel(), reason, rule))
 }
 
 func (h *Host) userLabel() string { return h.name + ": user " + h.user }
@@ -93,8 +143,10 @@ func explainSudo(h *Host, err error) error {
 		return sudoError(display.Message("%s: sudo does not allow commands to start others; add \"Defaults:%s !noexec\" to sudoers", h.userLabel(), h.user))
 	case strings.Contains(text, "sudo: not found"), strings.Contains(text, "sudo: command not found"):
 		return sudoError(h.userLabel() + " is not root, and sudo is not installed")
-	case strings.Contains(text, "not in the sudoers"), strings.Contains(text, "not allowed"), strings.Contains(text, "may not run"):
-		return sudoError(h.userLabel() + " may not use sudo: " + text)
+	case refusesCommand().MatchString(text):
+		return h.shellRefused(text)
+	case strings.HasPrefix(text, "sudo: "):
+		return fmt.Errorf("%s: %w", h.userLabel(), err)
 	}
 	return fmt.Errorf("%s: sudo: %w", h.userLabel(), err)
 }

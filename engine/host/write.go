@@ -18,7 +18,7 @@ var ownerName = lazy.Regexp(`^[A-Za-z0-9_][A-Za-z0-9_.-]*(?::[A-Za-z0-9_][A-Za-z
 
 // WriteFile implements engine.Host.
 func (h *Host) WriteFile(ctx context.Context, path string, data []byte, opt engine.FileOptions) error {
-	if err := h.write(ctx, []engine.Copy{{Dst: path}}, inputOf(data), "", opt); err != nil {
+	if err := h.write(ctx, []engine.Copy{{Dst: path}}, contentOf(data), "", opt); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	return nil
@@ -28,7 +28,7 @@ func (h *Host) WriteFile(ctx context.Context, path string, data []byte, opt engi
 func (h *Host) Upload(ctx context.Context, path string, data engine.Data, opt engine.FileOptions) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	in := input{&wholeReader{r: data.Reader, left: data.Size, short: cancel}, data.Size}
+	in := input{Reader: &wholeReader{r: data.Reader, left: data.Size, short: cancel}, size: data.Size, isSecret: true}
 	if err := h.write(ctx, []engine.Copy{{Dst: path}}, in, data.SHA256, opt); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
@@ -157,7 +157,7 @@ func (h *Host) ReadSecret(ctx context.Context, path string) ([]byte, error) {
 	err := checkPath(path)
 	var out []byte
 	if err == nil {
-		out, err = h.queryScript(ctx, secretScript, engine.MaxOutput, h.resolve(path), strconv.Itoa(engine.MaxOutput))
+		out, err = h.runScript(ctx, secretScript, input{isSecret: true}, engine.MaxOutput, reads, h.resolve(path), strconv.Itoa(engine.MaxOutput))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)

@@ -373,6 +373,12 @@ docs/failures.md:
   - case: sudo asks in German or Japanese, or is sudo-rs.
     tests: [engine/host TestSudoLanguages]
     sources: [s33]
+  - case: sudo logs what commands read and print.
+    tests: [engine/host TestSudoLogHasNoKeys, cmd/certbook TestKeysOfCAsStayOutOfSudosLog]
+    sources: []
+  - case: The login shell is fish or csh.
+    tests: [engine/host TestLoginShells]
+    sources: []
   - case: The environment names a proxy that cannot reach the API server.
     tests: [actions/node TestUnproxiedKubectl]
     sources: [s59]
@@ -381,6 +387,9 @@ docs/failures.md:
     sources: [s82]
 
   # Old and unusual hosts
+  - case: "The host has busybox's programs, or the disk of `/var/lib/certbook` is full."
+    tests: [engine/host TestBusyboxOnThisMachine, engine/host TestDiskOfTheLock, cmd/certbook TestOneCheckOfAHost]
+    sources: []
   - case: The tools of an old distribution lack an option.
     tests: [lab/rules TestShellScriptsSuitOldHosts]
     sources: [s71]

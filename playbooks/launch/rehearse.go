@@ -8,9 +8,12 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"certbook/actions/gate"
+	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/engine/host"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -37,6 +40,7 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 	if r.Outcome != Waiting { // for an external CA, which is how it should be
 		errs = append(errs, r.Err)
 	}
+	errs = append(errs, trial.unfitHosts(ctx, r.Report)...)
 	if reason := gate.Unlocked(r.Report); reason != "" {
 		errs = append(errs, errors.New(display.Message("a timer renews nothing while the cluster cannot be locked: %s", reason)))
 	}
@@ -56,6 +60,25 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 		}
 	}
 	return r, errors.Join(errs...)
+}
+
+// unfitHosts returns why a run would refuse to start on the hosts that a plan has reached. A plan does not
+// find that out, because it locks no host.
+func (j *Job) unfitHosts(ctx context.Context, plan *engine.Report) []error {
+	if j.isCheck() {
+		return nil
+	}
+	names := slices.DeleteFunc(slices.Clone(plan.Order), func(name string) bool {
+		_, isListed := j.docs.inventory.Hosts[name] // The controller is not.
+		return !isListed || plan.Hosts[name].Unreachable
+	})
+	errs := j.cluster.Each(ctx, names, func(_ int, m engine.Machine) error { return m.(*host.Host).CheckFit(ctx) })
+	for i, err := range errs {
+		if err != nil {
+			errs[i] = fmt.Errorf("%s: %w", names[i], err)
+		}
+	}
+	return errs
 }
 
 // writable returns an error if no file can be created in a directory.

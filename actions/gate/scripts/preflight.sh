@@ -2,7 +2,7 @@
 # Prints facts line by line:
 #
 #	uid NUMBER              user id
-#	free N MIB              free space in the file system of path number N
+#	free N MIB              free space in the file system of path number N, unless an earlier path is in it
 #	inodes N COUNT          the same for inodes
 #	kubeadm PID COMMAND     a kubeadm of root that uses this machine's CONF
 #	swap FILE               active swap
@@ -16,13 +16,15 @@ root=${1%/}
 conf=$2
 shift 2
 printf 'uid %s\n' "$(id -u)"
-i=0
+i=-1 seen=
 for p; do
-	d=$p
+	i=$((i + 1)) d=$p
 	while [ ! -e "$d" ] && [ "$d" != / ]; do d=$(dirname -- "$d"); done
+	device="<$(stat -L -c %d -- "$d" || printf 'path %s' $i)>"
+	case $seen in *"$device"*) continue ;; esac
+	seen=$seen$device
 	df -Pm -- "$d" 2>/dev/null | awk -v i=$i 'NR == 2 {print "free", i, $4}'
 	df -Pi -- "$d" 2>/dev/null | awk -v i=$i 'NR == 2 && $2 + 0 > 0 {print "inodes", i, $4}'
-	i=$((i + 1))
 done
 
 # Any user can run a process, or a setuid program, under any name.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/age"
 	"certbook/actions/kube"
 )
 
@@ -106,7 +107,7 @@ func (r records) component(name string, layout kube.Layout) Component {
 	kubeletStarted := time.Unix(0, 0).Add(seconds(r.text("clock", "now")) - r.age(kubeletUnit))
 	m, _ := layout.Pods.Component(name)
 	manifest, _ := layout.File(m.Path)
-	if written.Before(kubeletStarted) || written.Before(manifest.ModTime.Truncate(time.Second)) {
+	if written.Before(kubeletStarted) || written.Before(age.Written(manifest).Truncate(time.Second)) {
 		return c
 	}
 

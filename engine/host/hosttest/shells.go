@@ -47,7 +47,7 @@ func Shells(t *testing.T) []*Shell {
 [ "$1" = -c ] || exec "%[1]s/sh" "$@"
 printf '%%s\0' "$2" 2>/dev/null >>"%[1]s/ran/$$"
 case $2 in
-*"'sh' '-c'"*) ;; # the login shell, which starts another sh
+"sh -c "*) ;; # the login shell, which starts another sh
 *'eval "shift'*)  # shell.sh, which runs scripts itself
 	text=$(printf '%%s\n' "$2" | sed 's|eval "shift|printf "%%s\\0" "$1" 2>/dev/null >>"%[1]s/ran/$$"; &|')
 	shift 2

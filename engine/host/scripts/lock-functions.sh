@@ -8,7 +8,6 @@ die() {
 	printf '%s\n' "$1" >&2
 	exit 1
 }
-command -v flock >/dev/null 2>&1 || die "flock is not installed on the host, and is needed for locks; install util-linux"
 tell() {
 	content=$(head -c 4096 -- "$file" | base64 -w 0)
 	printf '%s %s %s %s\n' "$1" "$(date +%s.%N)" "$(stat -c %.9Y -- "$file")" "$content"

@@ -1,11 +1,13 @@
 #!/bin/sh
 # Holds a machine's lock: a flock on a file that contains its owner.
 #
-#	lock.sh SAY DIRECTORY WAIT PATIENCE LINE MARKED-LINE TURN
+#	lock.sh SAY DIRECTORY WAIT PATIENCE LINE MARKED-LINE TURN PROGRAMS
 #
-# SAY is for ready.sh; times are in seconds. With TURN, the script waits for a line before it does
-# anything. It first prints one of these lines:
+# SAY is for ready.sh; times are in seconds. The script first checks that a run could work here
+# with PROGRAMS. If TURN is "check", that is all. If it is "wait", the script then waits for a line.
+# It first prints one of these lines:
 #
+#	unfit ...                  a run could not work here, see unfit.sh; the script ends
 #	held CLOCK MTIME CONTENT   another process holds the lock; the script ends
 #	left CLOCK MTIME CONTENT   another run has abandoned it; expects "take" or "mark"
 #	locked                     it holds the lock now
@@ -21,11 +23,13 @@
 . ./ready.sh
 . ./lock-functions.sh
 
-[ -z "$7" ] || read -r _ || exit 0
-dir=$2 wait=$3 patience=$4 line=$5 marked=$6
+dir=$2 wait=$3 patience=$4 line=$5 marked=$6 turn=$7 programs=$8
+. ./unfit.sh
+[ ! -e "$file" ] || [ -f "$file" ] || die "$file is not a regular file"
+[ "$turn" != check ] || exit 0
+[ "$turn" != wait ] || read -r _ || exit 0
 # shellcheck disable=SC2174 # its parent directories are not ours
 mkdir -p -m 700 -- "$dir" || exit 1
-[ ! -e "$file" ] || [ -f "$file" ] || die "$file is not a regular file"
 umask 077
 (: >>"$file") 2>/dev/null || die "cannot write $file; runs that change something need root"
 chmod 600 -- "$file" && exec 9>>"$file" || exit 1
@@ -45,7 +49,8 @@ hear() {
 		exit 1' sh "$file" "/proc/$$/fd/9" 9>&- 2>/dev/null
 }
 keep() {
-	{ [ -z "$1" ] || printf '%s\n' "$1"; } | dd of="$file" conv=fsync 9>&- 2>/dev/null || die "cannot write $file"
+	why=$(exec 9>&- && { [ -z "$1" ] || printf '%s\n' "$1"; } | dd of="$file" conv=fsync 2>&1) ||
+		die "cannot write $file: $(printf '%s\n' "$why" | sed -n '1s/.*: //p')"
 }
 flock -w "$wait" 9 || {
 	tell held

@@ -5,6 +5,7 @@
 #	read-lock.sh "" DIRECTORY
 . ./lock-functions.sh
 
+command -v flock >/dev/null 2>&1 || die "flock is not installed on the host, and is needed for locks; install util-linux"
 [ -e "$file" ] || exit 0
 [ -f "$file" ] || die "$file is not a regular file"
 (: <"$file") 2>/dev/null || die "cannot read $file; only root can see locks"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs command lines in sequence: shell.sh SAY [PROGRAMS [MARKER LINE]...]
+# Runs command lines in sequence: shell.sh SAY [MARKER LINE]...
 #
 # For each one it reads its length in bytes, an unpredictable marker, and the line. After running
 # it, it prints the marker and the exit status on both streams. SAY is for ready.sh.
@@ -13,7 +13,7 @@ shift
 # wrapper, because it ends by itself. The script has none of the variables of this file and hello.sh.
 script() (
 	. ./environment.sh
-	unset code size mark programs name id now p
+	unset code size mark name id
 	eval "shift
 $1"
 )
@@ -27,8 +27,6 @@ run() {
 if [ $# -gt 0 ]; then
 	(
 		. ./environment.sh
-		programs=$1
-		shift
 		. ./hello.sh
 		while [ $# -gt 0 ]; do
 			run "$1" "$2"

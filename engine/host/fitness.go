@@ -1,0 +1,79 @@
+package host
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// Every run that changes a machine begins with its lock, and the script of the lock begins by checking
+// that a run can work there (scripts/unfit.sh). CheckFit runs the same script up to that point.
+
+// packages maps the programs that a run needs to the packages that contain them.
+var packages = map[string]string{
+	"awk": "mawk or gawk", "base64": "coreutils", "cp": "coreutils", "date": "coreutils", "dd": "coreutils", "find": "findutils",
+	"flock": "util-linux", "grep": "grep", "head": "coreutils", "openssl": "openssl", "readlink": "coreutils", "sed": "sed",
+	"sha256sum": "coreutils", "stat": "coreutils", "timeout": "coreutils",
+}
+
+// CheckFit returns the error with which a run would refuse to start on this machine, apart from the lock of
+// another run. It starts its commands in the way that a change does, but leaves the machine as it is.
+func (h *Host) CheckFit(ctx context.Context) error {
+	out, err := h.script(ctx, lockScript, input{}, engine.MaxOutput, "", h.Path(engine.LockDir), "", "", "", "", "check", h.neededPrograms())
+	if err != nil {
+		return err
+	}
+	if err := explainUnfit(strings.TrimSpace(string(out))); err != nil {
+		return err
+	}
+	if h.mayLogStreams() { // A run writes its files through sealed commands.
+		_, err = h.script(ctx, rootScript, input{isSecret: true}, engine.MaxOutput)
+	}
+	return err
+}
+
+// neededPrograms returns the programs that a run needs here, separated by spaces.
+func (h *Host) neededPrograms() string {
+	programs := slices.Sorted(maps.Keys(packages))
+	if h.direct { // This process reads the keys itself.
+		programs = slices.DeleteFunc(programs, func(p string) bool { return p == "openssl" })
+	}
+	return strings.Join(programs, " ")
+}
+
+// explainUnfit turns a line of unfit.sh into an error. It returns nil for any other line.
+func explainUnfit(line string) error {
+	problem, isUnfit := strings.CutPrefix(line, "unfit ")
+	if !isUnfit {
+		return nil
+	}
+	kind, detail, _ := strings.Cut(display.Line(problem), " ")
+	programs := strings.Fields(detail)
+	switch {
+	case kind == "missing":
+		return display.Errorf("missing on the host: %s; install %s", strings.Join(programs, ", "), packagesOf(programs))
+	case kind == "busybox":
+		return display.Errorf("the host has only busybox's version of %s, which lacks options that a run needs; install %s",
+			strings.Join(programs, ", "), packagesOf(programs))
+	case detail == "No space left on device", detail == "Disk quota exceeded":
+		return display.Errorf("the disk of %s is full (%s); delete files there, as a run keeps its lock and the old files in that directory", engine.LockDir, detail)
+	case detail == "Permission denied":
+		return display.Errorf("cannot write to %s (%s); runs that change something need root", engine.LockDir, detail)
+	}
+	return display.Errorf("cannot write to %s (%s); make it a writable directory, as a run keeps its lock and the old files there", engine.LockDir, detail)
+}
+
+// packagesOf names the packages that contain some programs.
+func packagesOf(programs []string) string {
+	var names []string
+	for _, p := range programs {
+		if !slices.Contains(names, packages[p]) {
+			names = append(names, packages[p])
+		}
+	}
+	return strings.Join(names, ", ")
+}

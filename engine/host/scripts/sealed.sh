@@ -1,0 +1,40 @@
+#!/bin/sh
+# Runs a program whose standard input and output are encrypted on their way through sudo; see sealed.go.
+#
+#	sealed.sh PUBLIC-KEY PROGRAM ARGUMENT...
+#
+# PUBLIC-KEY is the controller's, as PEM. The script prints a new public key of its own as DER, and then
+# the encrypted output, which ends with the program's exit status. The encrypted input begins with the line
+# "sealed", so that the program never gets what a wrong key has made of it.
+#
+# Keys only pass through pipes and variables of this shell, never through files or arguments of programs.
+die() {
+	printf '%s\n' "$1" >&2
+	exit 125
+}
+peer=$1
+shift
+command -v "$1" >/dev/null 2>&1 || {
+	printf '%s: command not found\n' "$1" >&2
+	exit 127
+}
+command -v openssl >/dev/null 2>&1 || die "missing on the host: openssl; install openssl"
+failure="openssl cannot encrypt what passes through sudo; check that it supports ECDH with P-256, and AES-256-CTR"
+
+print_key() { printf '%s\n' "$private_key"; }
+derive() { print_key | openssl pkeyutl -derive -inkey /dev/stdin -peerkey /dev/fd/3; }
+private_key=$(openssl ecparam -name prime256v1 -genkey -noout) || die "$failure"
+shared_secret=$(printf '%s\n' "$peer" | derive 3<&0 | base64)
+[ -n "$shared_secret" ] || die "$failure"
+print_key | openssl pkey -pubout -outform DER || die "$failure"
+
+# Filters standard input: cipher -e|-d DIRECTION. Each direction has a password of its own.
+cipher() {
+	{ printf '%s %s\n' "$2" "$shared_secret" | openssl enc "$1" -aes-256-ctr -nosalt -md sha256 -pass fd:3 3<&0 <&4; } 4<&0 2>/dev/null
+}
+cipher -d input | {
+	read -r first_line
+	[ "$first_line" = sealed ] || die "$failure"
+	"$@"
+	printf 'status %03d' $?
+} | cipher -e output || die "$failure"

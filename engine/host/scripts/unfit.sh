@@ -1,0 +1,40 @@
+# shellcheck shell=sh disable=SC2154,SC2086 # lock.sh sets dir, and programs, which is a list of names
+# Ends lock.sh with one of these lines if a run could not work on this machine:
+#
+#	unfit missing PROGRAM...    these programs are not installed
+#	unfit busybox PROGRAM...    these are busybox's versions, which lack options that runs use
+#	unfit unwritable REASON     no file can be written in the directory of the lock
+unfit() {
+	printf 'unfit %s\n' "$1"
+	exit 0
+}
+missing= limited=
+for p in $programs; do
+	command -v "$p" >/dev/null || missing="$missing $p"
+	case $p in
+	cp | date | find | flock | stat | timeout)
+		case $("$p" --version 2>&1 </dev/null) in *BusyBox*) limited="$limited $p" ;; esac
+		;;
+	esac
+done
+[ -z "$missing" ] || unfit "missing$missing"
+[ -z "$limited" ] || unfit "busybox$limited"
+
+# A file system that counts as full may have a reserve for root, which is enough to delete old backups.
+# Only an attempt to write can tell.
+existing=$dir
+while [ ! -e "$existing" ] && [ "$existing" != / ]; do existing=$(dirname -- "$existing"); done
+has_room() {
+	free=$(stat -f -c '%a %d' -- "$existing") # blocks and inodes
+	[ -w "$existing" ] && [ "${free% *}" -gt 1000 ] && [ "${free#* }" -gt 1000 ]
+} 2>/dev/null
+try_to_write() {
+	trial=$(mktemp -- "$existing/.certbook.XXXXXXXXXX") || return
+	dd if=/dev/zero of="$trial" bs=4096 count=1 conv=fsync
+	written=$?
+	rm -f -- "$trial"
+	return $written
+}
+if ! has_room && ! why=$(try_to_write 2>&1); then
+	unfit "unwritable $(printf '%s\n' "$why" | sed -n '1s/.*: //p')"
+fi
