@@ -55,6 +55,7 @@ func TestRolloutHalted(t *testing.T) {
 	eachReleaseSince(t, unlessShort("0.3.0"), func(u *upgrade) {
 		u.sandbox("--fleet 2 --try")
 		manifest := u.path("box/c1/m3/etc/kubernetes/manifests/kube-scheduler.yaml")
+		aside := u.path("box/c1/m3/kube-scheduler.yaml") // Since 0.4.0, a command cannot write outside its master.
 		u.write("fleet.yaml", fmt.Sprintf(twoClusters, "harm.yaml"))
 		u.write("harm.yaml", fmt.Sprintf(`version: 1
 name: harm
@@ -62,7 +63,7 @@ insert:
 - after: result
   steps:
   - {id: harm, action: run-command, when: 'host.name == "m3" && steps.renew.changed', with: {argv: [mv, %s, %s]}}
-`, manifest, u.path("kube-scheduler.yaml")))
+`, manifest, aside))
 		production := u.files("c2/m1", "c2/m2", "c2/m3")
 		halted := u.parseStatus(u.want(5, u.old, rollOut+" -o json").stdout)
 		require.Equal(u, "halted", halted.Rollout.Phase)
@@ -75,7 +76,7 @@ insert:
 		u.want(5, u.now, rollOut)
 		require.Equal(u, production, u.files("c2/m1", "c2/m2", "c2/m3"), "the halt stands")
 
-		require.NoError(u, os.Rename(u.path("kube-scheduler.yaml"), manifest))
+		require.NoError(u, os.Rename(aside, manifest))
 		u.awaitHealthy(" -i box/c1/inventory.yaml")
 		u.requireCompleted(halted.Rollout.ID)
 		require.Equal(u, canary, u.files("c1/m1"), "the canary is not renewed twice")

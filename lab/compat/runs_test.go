@@ -156,7 +156,7 @@ func TestRunFinished(t *testing.T) {
 }
 
 // killedRun has the release run a playbook, and kills it when it is about to stop a container on m2. A step
-// of the site, after the step renew, appends the name of each host to the file told.
+// of the site, after the step renew, appends the name of each host to its file /told.
 func (u *upgrade) killedRun(playbook string) {
 	restore := u.killAtRestart("box/m2", "true")
 	u.write("site.yaml", `version: 1
@@ -164,7 +164,7 @@ name: site
 steps: [{id: kubelet, with: {health_url: null}}] # the sandbox has other ports
 insert:
 - after: renew
-  steps: [{id: tell, action: run-command, with: {argv: [tee, -a, `+u.path("told")+`], stdin: "${host.name} "}}]
+  steps: [{id: tell, action: run-command, with: {argv: [tee, -a, "`+u.path("box")+`/${host.name}/told"], stdin: "${host.name} "}}]
 `)
 	require.Equal(u, -1, u.runExposed(u.old, "run "+playbook+" --yes -f site.yaml"+hosts+logs), read(u, u.dir, "output"))
 	u.awaitAbandonedLocks(hosts)
@@ -203,8 +203,8 @@ func (u *upgrade) requireResumed() {
 	advice := regexp.MustCompile(`certbook (resume .*)`).FindStringSubmatch(u.run(u.now, "status").stdout)
 	require.NotNil(u, advice)
 	u.want(0, u.now, advice[1]+" --yes")
-	require.ElementsMatch(u, []string{"m1", "m2"}, strings.Fields(u.take("told")), "no command is repeated")
 	for _, m := range []string{"m1", "m2"} {
+		require.Equal(u, m+" ", read(u, u.dir, "box", m, "told"), "no command is repeated")
 		u.requireRenewed(u.path("box/" + m + "/etc/kubernetes/pki"))
 	}
 	var found struct {
