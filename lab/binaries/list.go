@@ -31,7 +31,12 @@ func Nodes(kubernetes, etcd string) ([]Source, error) {
 	if etcd == EtcdModule {
 		e.Dir, e.Packages, e.Conda = filepath.Join(dir, "etcd-"+minor(etcd)), []string{"tool", "./etcd"}, nil
 	}
-	return []Source{k, e, {Name: "node", Version: "1", Dir: filepath.Join(dir, "node"), Packages: []string{"./crictl", "./life", "./pause"}}}, nil
+	others := []Source{e, {Name: "node", Version: "1", Dir: filepath.Join(dir, "node"), Packages: []string{"./crictl", "./life", "./pause"}}}
+	if kubernetes == "1.20.1" { // conda-forge has no kubectl of this version.
+		k.Conda = []string{"kubernetes-server", "kubernetes-node"}
+		others = append(others, Source{Name: "kubectl", Version: "1.20.3", Conda: []string{"kubernetes-client"}})
+	}
+	return append([]Source{k}, others...), nil
 }
 
 // minor returns "1.34" for "1.34.3".

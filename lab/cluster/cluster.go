@@ -87,7 +87,7 @@ func Open(dir string, opt Options, out io.Writer) (*Lab, error) {
 	if opt.Masters == 0 {
 		opt.Masters = 3
 	}
-	if !slices.Contains(Versions(), opt.Version) && opt.Version != UpgradableVersion {
+	if !slices.ContainsFunc(allReleases(), func(r release) bool { return r.version == opt.Version }) {
 		return nil, fmt.Errorf("version %s: a lab can have %q", opt.Version, Versions())
 	}
 	if opt.Masters != 1 && opt.Masters != 3 {

@@ -28,6 +28,14 @@ func (l *Lab) Unpause(ctx context.Context, n Node) error {
 	return err
 }
 
+// SwitchOn ends the fault "killed", and waits for the node's sshd.
+func (l *Lab) SwitchOn(ctx context.Context, n Node) error {
+	if _, err := l.docker.run(ctx, nil, "start", container(n.Host)); err != nil {
+		return err
+	}
+	return l.awaitServices(ctx, n)
+}
+
 // Fault injects a fault into a node.
 func (l *Lab) Fault(ctx context.Context, name string, n Node) error {
 	script, ok := Faults()[name]

@@ -85,6 +85,11 @@ func (l *Lab) start(ctx context.Context, n Node, m made) error {
 	if _, err := l.docker.run(ctx, nil, append(args, m.node)...); err != nil {
 		return err
 	}
+	return l.awaitServices(ctx, n)
+}
+
+// awaitServices waits until a node has booted.
+func (l *Lab) awaitServices(ctx context.Context, n Node) error {
 	return l.await(ctx, patience, func(ctx context.Context) error {
 		_, err := l.Run(ctx, n, "systemctl", "is-active", "-q", l.release().runtime().service, "ssh")
 		return err

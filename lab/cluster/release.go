@@ -30,6 +30,15 @@ func releases() []release {
 // scenarios that call Upgrade use it. It needs micromamba.
 const UpgradableVersion = "1.33.4"
 
+// QuickOldVersion is for scenarios that reboot an old master many times. Without an API, the kubelet of 1.20.3 takes
+// more than a minute to start the static pods, and this one does not. It needs micromamba.
+const QuickOldVersion = "1.20.1"
+
+// allReleases also returns those that are not among Versions.
+func allReleases() []release {
+	return append(releases(), release{UpgradableVersion, binaries.EtcdModule}, release{QuickOldVersion, "3.4.13"})
+}
+
 // Versions returns the supported versions of Kubernetes, the default first.
 func Versions() []string {
 	var list []string
@@ -41,7 +50,7 @@ func Versions() []string {
 
 // release returns the lab's version.
 func (l *Lab) release() release {
-	all := append(releases(), release{UpgradableVersion, binaries.EtcdModule})
+	all := allReleases()
 	return all[slices.IndexFunc(all, func(r release) bool { return r.version == l.Version })] // Open has checked it
 }
 

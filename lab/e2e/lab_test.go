@@ -36,6 +36,8 @@ var (
 	artifact string // the figures; they stay
 )
 
+var reuse = flag.Bool("reuse", false, "let the first scenario take a healthy lab as it is, without a reset")
+
 func TestMain(m *testing.M) {
 	flag.Parse()
 	os.Exit(run(m))
@@ -76,7 +78,12 @@ func on(t *testing.T, opt cluster.Options) {
 	var err error
 	lab, err = cluster.Open(filepath.Dir(dir), opt, os.Stderr)
 	require.NoError(t, err)
-	require.NoError(t, lab.Fresh(t.Context()))
+	if *reuse {
+		*reuse = false
+		require.NoError(t, lab.Up(t.Context()))
+	} else {
+		require.NoError(t, lab.Fresh(t.Context()))
+	}
 	t.Cleanup(func() {
 		if t.Failed() {
 			out, err := lab.Kubectl(context.Background(), "get", "nodes,pods", "-A", "-o", "wide", "--request-timeout=5s")
