@@ -1,6 +1,7 @@
 package evidence
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // certificate is a certificate of a host, before and after the run.
@@ -20,6 +22,42 @@ type certificate struct {
 	Ends time.Time // zero if it has none
 	Old  *old      // nil if the run has not replaced one
 	Uses []string  // "kube-apiserver serves it"
+
+	// Renewed is set if the run has replaced or created its file. A certificate that a process only has in memory
+	// changes with every restart, which is no renewal.
+	Renewed bool
+}
+
+// counts reports whether the headline, the chart and the tables count a certificate. The others are only listed.
+func (c certificate) counts() bool { return !c.Ends.IsZero() && c.State != string(kube.Unused) }
+
+// tally is how many certificates of a list count, and how many of these were renewed.
+type tally struct{ counted, renewed, others int }
+
+func tallyOf(list []certificate) (t tally) {
+	for _, c := range list {
+		if !c.counts() {
+			t.others++
+			continue
+		}
+		t.counted++
+		if c.Renewed {
+			t.renewed++
+		}
+	}
+	return t
+}
+
+// String returns a text such as "66 certificates, 33 of them renewed".
+func (t tally) String() string {
+	text := display.Count(t.counted, "certificate")
+	if t.renewed > 0 {
+		text += fmt.Sprintf(", %d of them renewed", t.renewed)
+	}
+	if t.others > 0 {
+		text += fmt.Sprintf("; not counted: %d unused, missing or unreadable", t.others)
+	}
+	return text
 }
 
 // old is the certificate that another one has replaced.
@@ -37,7 +75,9 @@ func certificates(rep *engine.Report, found overview.Overview) (list []certifica
 		first, used := foundFirst(rep.Steps[h.Host]), inUse(h.Uses)
 		for _, c := range h.Expiry.Certificates {
 			now := certificate{Certificate: c, Host: h.Host, Ends: parse(c.NotAfter), Tone: toneOf(c), Uses: used[c.Path]}
-			if was, known := first[c.Name]; known && was.SHA256 != c.SHA256 && was.NotAfter != "" {
+			was, known := first[c.Name]
+			now.Renewed = known && was.SHA256 != c.SHA256 && c.RenewedBy != kube.ByRestart
+			if now.Renewed && was.NotAfter != "" {
 				now.Old = &old{parse(was.NotAfter), was.Serial}
 			}
 			list = append(list, now)

@@ -3,6 +3,7 @@
 package evidence
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -57,11 +58,16 @@ type view struct {
 	Problems []report.Note
 	Warnings []report.Note
 
+	// PastWarnings are the warnings of a run that has succeeded. They tell how it went, as that the API server was
+	// down when a recovery began. What is still wrong afterwards is in Problems.
+	PastWarnings []report.Note
+
 	Run          string
 	Plan         bool
 	Incomplete   bool // it has not succeeded, or its log is not whole
 	Hosts        []string
 	Certificates []certificate
+	Tally        string // how many of them there are
 	Steps        []step
 
 	Timeline *timeline // nil without certificates
@@ -88,7 +94,12 @@ func (e Evidence) view() view {
 		Lead: found.Sentence(), Failures: report.Failures(rep), Problems: report.Problems(rep), Warnings: report.Warnings(rep),
 		Run: rep.Run.ID, Plan: rep.Run.Plan && !e.Check, Hosts: rep.Order, Certificates: certificates(rep, found), Time: e.Time.UTC(),
 	}
-	v.Title, v.Verdict, v.Tone = e.verdict(found)
+	counted := tallyOf(v.Certificates)
+	v.Tally = counted.String()
+	v.Title, v.Verdict, v.Tone = e.verdict(found, counted)
+	if !rep.Run.Plan && rep.Outcome == engine.OutcomeOK {
+		v.PastWarnings, v.Warnings = v.Warnings, nil
+	}
 	if in := e.Origin.Invocation; in != nil && in.Cluster != "" { // The masters of many clusters have the same names.
 		v.Title = in.Cluster + ": " + v.Title
 	}
@@ -118,7 +129,7 @@ func (e Evidence) view() view {
 }
 
 // verdict returns the title, how it ended, and how good that is.
-func (e Evidence) verdict(found overview.Overview) (title, verdict string, t tone) {
+func (e Evidence) verdict(found overview.Overview, counted tally) (title, verdict string, t tone) {
 	rep := e.Report
 	where := display.Names(rep.Order, 0)
 	if len(rep.Order) > 4 {
@@ -146,7 +157,7 @@ func (e Evidence) verdict(found overview.Overview) (title, verdict string, t ton
 	case rep.Outcome != engine.OutcomeOK:
 		return title, capital(report.Outcome(rep.Outcome)), bad
 	}
-	if n := renewed(rep); n > 0 {
+	if n := cmp.Or(counted.renewed, renewed(rep)); n > 0 {
 		title = fmt.Sprintf("%s renewed on %s", display.Count(n, "certificate"), where)
 	}
 	if len(rep.Postponed()) > 0 {
@@ -165,7 +176,7 @@ func capital(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
-// renewed counts the certificates that a run has renewed.
+// renewed counts the certificates that the steps of a run have renewed. It serves playbooks that list none afterwards.
 func renewed(rep *engine.Report) (n int) {
 	for _, list := range rep.Steps {
 		for _, s := range list {

@@ -11,9 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"certbook/engine"
-
 	"github.com/stretchr/testify/require"
+
+	"certbook/actions/certs"
+	"certbook/actions/kube"
+	"certbook/engine"
 )
 
 func write(t *testing.T, e Evidence, format string) string {
@@ -116,7 +118,7 @@ func TestTimeline(t *testing.T) {
 	require.Len(t, v.Timeline.Rows, 3)
 	require.Equal(t, []tone{bad, good}, []tone{v.Timeline.Rows[0].Marks[0].Tone, v.Timeline.Rows[0].Marks[1].Tone})
 	require.Equal(t, minor, v.Timeline.Rows[1].Marks[0].Tone)
-	require.Equal(t, "10 certificates until 2 Dec 2026; 1 certificate until 19 Sep 2027; the first CA expires 21 Nov 2035", v.Timeline.Rows[1].Text)
+	require.Equal(t, "10 certificates until 2 Dec 2026; 1 certificate until 19 Sep 2027; 3 certificates until 21 Nov 2035; the first CA expires 21 Nov 2035", v.Timeline.Rows[1].Text)
 	require.Len(t, scenes()["many"].view().Timeline.Rows, 1, "they all look the same")
 	require.Nil(t, Evidence{Report: &engine.Report{}}.view().Timeline)
 }
@@ -178,4 +180,40 @@ func TestOtherMachine(t *testing.T) {
 	list := events([]engine.Event{{Kind: engine.StepChanged, Host: "m1", On: "lb1", Step: "leave"}, {Kind: engine.StepOK, Host: "m1", Step: "look"}})
 	require.Equal(t, "changed on lb1", list[0].What)
 	require.Equal(t, "ok", list[1].What)
+}
+
+// TestAllPartsCountTheSameCertificates has a certificate that a restart has changed in memory, and an unused one.
+func TestAllPartsCountTheSameCertificates(t *testing.T) {
+	e := renewal(1)
+	for _, step := range e.Report.Steps["m1"] {
+		if found, ok := step.Outputs.(certs.Expiry); ok {
+			inMemory := found.Certificates[0]
+			inMemory.Name, inMemory.RenewedBy = "scheduler-server", kube.ByRestart
+			unused := found.Certificates[0]
+			unused.Name, unused.State = "leftover", string(kube.Unused)
+			found.Certificates = append(found.Certificates, inMemory, unused)
+			step.Outputs = found
+		}
+	}
+	v := e.view()
+	require.Equal(t, "10 certificates renewed on m1", v.Title)
+	require.Contains(t, v.Lead, "all 15 certificates")
+	require.Equal(t, "15 certificates, 10 of them renewed; not counted: 1 unused, missing or unreadable", v.Tally)
+	require.Contains(t, write(t, e, "markdown"), "| m1 | 15 | 10 |")
+	byAge := map[bool]int{}
+	for _, m := range v.Timeline.Rows[0].Marks {
+		byAge[m.Old] += m.Count
+	}
+	require.Equal(t, map[bool]int{false: 15, true: 10}, byAge)
+}
+
+func TestWarningsOfASuccessfulRunNeedNoAttention(t *testing.T) {
+	for scene, needsAttention := range map[*Evidence]bool{new(renewal(1)): false, new(scenes()["failed"]): true} {
+		scene.Report.Steps["m1"][2].Warnings = []string{"the control plane is down"}
+		for _, format := range []string{"html", "markdown"} {
+			page := write(t, *scene, format)
+			require.Contains(t, page, "the control plane is down")
+			require.Equal(t, needsAttention, strings.Contains(page, "Needs attention"), format)
+		}
+	}
 }

@@ -44,16 +44,22 @@ func markdown(w io.Writer, v view) error {
 	for _, d := range v.Deeds {
 		line("- %s %s", d.Label, display.Markdown(d.Text))
 	}
+	if len(v.PastWarnings) > 0 {
+		line("\n## Warnings during the run\n")
+	}
+	for _, n := range v.PastWarnings {
+		line("- %s: %s", display.Markdown(display.Names(n.Hosts, 8)), display.Markdown(n.What))
+	}
 	if len(v.Certificates) > 0 {
 		line("\n## Certificates\n\n| Master | Certificates | Replaced | First expiry (UTC) |\n|---|---|---|---|")
 	}
 	for _, host := range v.Hosts {
 		all, replaced, first := 0, 0, time.Time{}
 		for _, c := range v.Certificates {
-			if c.Host != host || c.Ends.IsZero() {
+			if c.Host != host || !c.counts() {
 				continue
 			}
-			if all++; c.Old != nil {
+			if all++; c.Renewed {
 				replaced++
 			}
 			if first.IsZero() || c.Ends.Before(first) {

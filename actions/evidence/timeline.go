@@ -66,7 +66,7 @@ func percent(x float64) string { return fmt.Sprintf("%.2f%%", x) }
 
 // newTimeline returns nil if no certificate has an end.
 func newTimeline(list []certificate, found overview.Overview) *timeline {
-	list = slices.DeleteFunc(slices.Clone(list), func(c certificate) bool { return c.Ends.IsZero() || c.State == "unused" })
+	list = slices.DeleteFunc(slices.Clone(list), func(c certificate) bool { return !c.counts() })
 	if len(list) == 0 {
 		return nil
 	}
@@ -129,21 +129,18 @@ func (s scale) ticks() []tick {
 func (s scale) row(list []certificate) timelineRow {
 	row := timelineRow{Hosts: []string{list[0].Host}}
 	var wall time.Time
-	var leaves, old []certificate
+	var current, old []certificate
 	for _, c := range list {
-		if c.IsCA {
-			if wall.IsZero() || c.Ends.Before(wall) {
-				wall = c.Ends
-			}
-			continue
+		if c.IsCA && (wall.IsZero() || c.Ends.Before(wall)) {
+			wall = c.Ends
 		}
-		leaves = append(leaves, c)
+		current = append(current, c)
 		if c.Old != nil && math.Abs(s.of(c.Old.Ends)-s.of(c.Ends)) > apart {
 			c.Ends, c.Tone = c.Old.Ends, none
 			old = append(old, c)
 		}
 	}
-	row.Marks = append(s.marks(old, true), s.marks(leaves, false)...)
+	row.Marks = append(s.marks(old, true), s.marks(current, false)...)
 	var texts []string
 	for _, m := range row.Marks {
 		texts = append(texts, m.Text)
