@@ -28,6 +28,21 @@ groups:
     annotations:
       summary: "Certbook on {{ $labels.instance }} last ran {{ $value | humanizeDuration }} ago"
       description: "Check its timer: systemctl list-timers certbook.timer"
+  # Without their series, all other alerts are silent. If you have retired a cluster, silence this one for 30 days.
+  - alert: CertbookMetricsLost
+    expr: max_over_time(certbook_check_timestamp_seconds[30d]) unless certbook_check_timestamp_seconds
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: "The metrics of Certbook on {{ $labels.instance }} have disappeared"
+      description: Check that the file of --metrics exists, and that node_exporter runs and reads its directory.
+  - alert: CertbookMetricsAbsent
+    expr: absent(certbook_check_timestamp_seconds) and absent(certbook_fleet_timestamp_seconds)
+    for: 26h # A new timer writes its file within a day.
+    labels: {severity: warning}
+    annotations:
+      summary: Prometheus has no metrics of Certbook
+      description: Give the timer --metrics, with a file in the directory of node_exporter's textfile collector.
   - alert: CertbookNeedsAttention
     expr: certbook_findings > 0
     for: 1h
@@ -101,3 +116,10 @@ groups:
     annotations:
       summary: "The metrics of {{ $labels.fleet }} were last written {{ $value | humanizeDuration }} ago"
       description: "Check the timer on {{ $labels.instance }}. An error in the fleet's document or in one inventory stops every rollout; 'certbook lint' finds it."
+  - alert: CertbookFleetMetricsLost
+    expr: max_over_time(certbook_fleet_timestamp_seconds[30d]) unless certbook_fleet_timestamp_seconds
+    for: 1h
+    labels: {severity: warning}
+    annotations:
+      summary: "The metrics of {{ $labels.fleet }} have disappeared"
+      description: "Check that the file of --metrics exists on {{ $labels.instance }}, and that node_exporter runs and reads its directory."

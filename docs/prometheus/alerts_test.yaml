@@ -142,3 +142,35 @@ tests:
       exp_annotations:
         summary: "The metrics of stores were last written 4d 0h 0m 0s ago"
         description: "Check the timer on ctl. An error in the fleet's document or in one inventory stops every rollout; 'certbook lint' finds it."
+
+# The file of the cluster a disappears after a day, and the files of b and of a fleet after three days.
+- interval: 1h
+  input_series:
+  - {series: 'certbook_check_timestamp_seconds{instance="a"}', values: "0+3600x24"}
+  - {series: 'certbook_check_timestamp_seconds{instance="b"}', values: "0+3600x72"}
+  - {series: 'certbook_fleet_timestamp_seconds{fleet="stores",instance="ctl"}', values: "0+3600x72"}
+  alert_rule_test:
+  - {eval_time: 24h, alertname: CertbookMetricsLost}
+  - eval_time: 2d
+    alertname: CertbookMetricsLost
+    exp_alerts:
+    - exp_labels: {severity: warning, instance: a}
+      exp_annotations:
+        summary: The metrics of Certbook on a have disappeared
+        description: Check that the file of --metrics exists, and that node_exporter runs and reads its directory.
+  - {eval_time: 3d, alertname: CertbookFleetMetricsLost}
+  - eval_time: 4d
+    alertname: CertbookFleetMetricsLost
+    exp_alerts:
+    - exp_labels: {severity: warning, fleet: stores, instance: ctl}
+      exp_annotations:
+        summary: The metrics of stores have disappeared
+        description: "Check that the file of --metrics exists on ctl, and that node_exporter runs and reads its directory."
+  - {eval_time: 3d, alertname: CertbookMetricsAbsent}
+  - eval_time: 40d
+    alertname: CertbookMetricsAbsent
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: Prometheus has no metrics of Certbook
+        description: Give the timer --metrics, with a file in the directory of node_exporter's textfile collector.
