@@ -43,6 +43,9 @@ type Context struct {
 	// ask.
 	Ask func(ctx context.Context, question string) (bool, error)
 
+	// Yes is set if Ask answers yes without asking anybody.
+	Yes bool
+
 	// Now is the controller's clock, which preflight compares with the host's.
 	Now func() time.Time
 
@@ -68,6 +71,7 @@ type Context struct {
 // them.
 func Registry(c Context) engine.Registry {
 	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, Flags: c.Flags}
+	operator := basic.Operator{Ask: c.Ask, Unattended: c.Unattended, Yes: c.Yes, RealRun: c.RealRun}
 	windows := window.Controller{Now: c.Now, RealRun: c.RealRun, Ignore: c.IgnoreWindows}
 	return engine.Registry{
 		// Checks before a renewal.
@@ -78,7 +82,7 @@ func Registry(c Context) engine.Registry {
 		"health-gate":     gate.HealthGateSpec(),                // the cluster must be able to run without this master
 		"check-cluster":   gate.CheckClusterSpec(),              // nodes and requests that renewing the masters does not fix
 		"lock-cluster":    gate.LockClusterSpec(c.Lock),         // prevents two controllers from changing one cluster
-		"confirm":         basic.ConfirmSpec(c.Ask),             // lets a person decide
+		"confirm":         operator.ConfirmSpec(),               // lets a person decide
 		"assert":          basic.AssertSpec(),                   // conditions of a site
 		"postpone":        basic.PostponeSpec(),                 // leaves a host to a later run
 

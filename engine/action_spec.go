@@ -1,6 +1,10 @@
 package engine
 
-import "reflect"
+import (
+	"reflect"
+
+	"certbook/schema"
+)
 
 // Spec describes an action to the compiler, the documentation and the JSON Schemas.
 type Spec struct {
@@ -16,6 +20,10 @@ type Spec struct {
 	Summary   string                 // one line, without a period
 	Doc       string                 // paragraphs: what it guarantees and what it refuses
 	Example   string                 // YAML of one step
+
+	// PostponesWith is for an action that only postpones if its arguments say so. It reports whether these do,
+	// as they are written. It may be nil.
+	PostponesWith func(schema.Arguments) bool
 
 	// Scope says on which kind of host the action works, and whether it needs root there.
 	Scope Scope

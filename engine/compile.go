@@ -231,6 +231,9 @@ func (b *builder) loadSpecs() map[string]Spec {
 			}
 			b.plan.Documents[spec.Program] = spec.SHA256
 		}
+		if spec.PostponesWith != nil {
+			spec.Postpones = spec.PostponesWith(step.With)
+		}
 		specs[step.ID.Value] = spec.withDeprecated()
 	}
 	return specs

@@ -98,6 +98,8 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 	if hasNoErrors && len(ev.deferred) == 0 { // Validate would mistake a deferred value for a missing one.
 		if err := validate(action); err != nil {
 			decoder.Add(step.pos, "step %q: %v", step.ID, err)
+		} else if step.spec.Postpones {
+			bound.postponer = action
 		}
 	}
 	b.errs.Append(&decoder.Diagnostics)

@@ -75,6 +75,8 @@ func (b *builder) checkUnusedVariables() {
 		partlyApplied: map[*schema.Source]bool{},
 		checked:       map[*schema.Source]bool{},
 	}
+	b.plan.readVars = check.read
+	b.plan.NotApplied = b.playbook.NotApplied
 	for _, change := range b.playbook.NotApplied {
 		check.partlyApplied[change.Pos.Source] = true
 		b.plan.Unused = append(b.plan.Unused, change.Line())

@@ -26,6 +26,7 @@ type placedStep struct {
 	place  string            // the name of the place, or lookAhead
 	opener string            // the ID of the place's opener; "" if this step is the opener
 	ids    map[string]string // the ID in the plan of each step at a place so far, by its ID in the overlay
+	when   *schema.Text      // the condition that the overlay has given the step; may be nil
 
 	// The remaining fields are only set for an opener.
 	watched   map[string]bool // the IDs of the steps whose changes make the place active
@@ -174,7 +175,7 @@ func (e *placeExpander) expand(play int, place schema.Place) []schema.Step {
 		hasOtherCopies := isEarlyWindow || e.isRepeated(place.Name)
 		id := e.newID(play, step.ID.Value, hasOtherCopies)
 		e.ids[step.ID.Value] = id
-		e.placed[id] = &placedStep{place: place.Name, opener: opener.ID.Value, ids: e.ids}
+		e.placed[id] = &placedStep{place: place.Name, opener: opener.ID.Value, ids: e.ids, when: step.When}
 		step.ID.Value = id
 		steps = append(steps, e.adaptToPlace(step, place.Name))
 	}
@@ -365,6 +366,9 @@ func untilAfterHost(plays []schema.Play) []schema.Step {
 // linkToPlace tells a step of the plan whether it is at a place, or opens one.
 func (b *builder) linkToPlace(step *PlannedStep) {
 	step.placed = b.placed[step.ID]
+	if step.placed != nil {
+		step.written.When = step.placed.when
+	}
 	if !step.placed.opens() {
 		return
 	}

@@ -61,6 +61,7 @@ func (b *builder) newPlannedStep(written schema.Step, spec Spec) *PlannedStep {
 		pos:        written.ID.Pos,
 		args:       b.argumentsWithDefaults(written, spec),
 		hosts:      map[string]*boundStep{},
+		written:    written,
 		documentID: id,
 		workspace:  id,
 	}

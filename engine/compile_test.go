@@ -247,6 +247,14 @@ func TestTextThroughVariables(t *testing.T) {
 	}
 }
 
+// TestCapitalTrue has variables that are used as booleans, and one that stays a text.
+func TestCapitalTrue(t *testing.T) {
+	rep := newWorld().run(t, "vars: {a: True, b: FALSE, c: True, d: True, status: True}\n"+
+		one("  - {id: a, action: look, when: vars.a && not vars.b && vars.c == True, with: {text: '${vars.d ? vars.status : \"no\"}'}}\n"))
+	require.NoError(t, rep.Err)
+	require.Equal(t, "True", rep.Steps["m1"][0].Outputs.(seen).Text)
+}
+
 // TestIterationOverHosts visits the hosts in the order of their names.
 func TestIterationOverHosts(t *testing.T) {
 	w := newWorld()

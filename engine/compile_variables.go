@@ -65,13 +65,10 @@ func (b *builder) newInventoryHost(name string) inventoryHost {
 // hostsWithVariables returns all hosts with the variables that they have in a play. Hosts that get the same
 // variables from the inventory share the result, unless a variable reads "host".
 func (b *builder) hostsWithVariables(playVars map[string]schema.Value) map[string]PlannedHost {
-	common := map[string]schema.Value{}
-	for name, declared := range b.playbook.Vars {
+	for name := range b.playbook.Vars {
 		b.knownVars[name] = true
-		if declared.HasDefault() {
-			common[name] = declared.Default
-		}
 	}
+	common := defaultsOf(b.playbook)
 	maps.Copy(common, playVars)
 
 	hosts := make(map[string]PlannedHost, len(b.inventoryHosts))
@@ -82,9 +79,7 @@ func (b *builder) hostsWithVariables(playVars map[string]schema.Value) map[strin
 		count := len(twin.Vars)
 		var written map[string]schema.Value
 		if !hasTwin {
-			written = maps.Clone(common)
-			maps.Copy(written, b.Inventory.VarsOf(host.Name))
-			maps.Copy(written, b.Set)
+			written = b.writtenVariables(host.Name, common)
 			count = len(written)
 		}
 		// The cost is quadratic, because each variable may read all others.
@@ -112,15 +107,7 @@ func (b *builder) hostsWithVariables(playVars map[string]schema.Value) map[strin
 
 // evaluateVariables gives a host the values of its variables, and reports whether any of them reads "host".
 func (b *builder) evaluateVariables(host *PlannedHost, written, playVars map[string]schema.Value) (readsHost bool) {
-	r := &variableResolver{
-		builder:   b,
-		written:   written,
-		host:      host.hostValues(),
-		openEnded: host.openEnded,
-		values:    make(map[string]any, len(written)),
-		invalid:   map[string]bool{},
-	}
-	delete(r.host, "vars")
+	r := b.newVariableResolver(*host, written)
 	r.resolveAll()
 	host.Vars = r.values
 	host.invalid = r.invalid
@@ -198,6 +185,19 @@ type variableResolver struct {
 	invalid   map[string]bool // see PlannedHost.invalid
 	resolving []string        // the chain of variables that wait for each other; the last one is being evaluated
 	readsHost bool            // An expression has read "host".
+}
+
+func (b *builder) newVariableResolver(host PlannedHost, written map[string]schema.Value) *variableResolver {
+	r := &variableResolver{
+		builder:   b,
+		written:   written,
+		host:      host.hostValues(),
+		openEnded: host.openEnded,
+		values:    make(map[string]any, len(written)),
+		invalid:   map[string]bool{},
+	}
+	delete(r.host, "vars")
+	return r
 }
 
 // literalKey identifies the value of a variable at its place in a document.
@@ -295,7 +295,7 @@ func (r *variableResolver) interpolate(name string, written schema.Value) {
 // becomes invalid.
 func (r *variableResolver) decode(name string, value schema.Value) any {
 	var decoder schema.Decoder
-	decoded := decoder.Read(value, r.playbook.Vars[name].Kind())
+	decoded := decoder.Read(value, r.kindOf(name, value))
 	decoder.Each(func(problem *schema.Diagnostic) {
 		problem.Message = fmt.Sprintf("variable %q: %s", name, problem.Message)
 	})
@@ -304,6 +304,41 @@ func (r *variableResolver) decode(name string, value schema.Value) any {
 		r.invalid[name] = true
 	}
 	return decoded
+}
+
+// kindOf returns the type in which a variable's value is read. True is a text by default, because Kubernetes writes
+// the status of a condition that way. It is a boolean if the playbook uses the variable as one.
+func (r *variableResolver) kindOf(name string, value schema.Value) string {
+	kind := r.playbook.Vars[name].Kind()
+	if value.Node.Tag != "!!bool" {
+		return kind
+	}
+	_, isPlainText := value.Plain().(string)
+	wouldBeText := kind == "text" || kind == "" && isPlainText
+	if wouldBeText && slices.Contains(r.booleanVariables(), name) {
+		return "boolean"
+	}
+	return kind
+}
+
+// booleanVariables returns the variables that the playbook's expressions use as true or false.
+func (b *builder) booleanVariables() []string {
+	var names []string
+	for _, variable := range b.playbook.Vars {
+		names = append(names, language.BooleanVariablesIn(variable.Default.Node)...)
+	}
+	for _, step := range b.allSteps {
+		if step.When != nil {
+			names = append(names, language.BooleanVariables(step.When.Value)...)
+		}
+		if step.Retry != nil && step.Retry.Until != nil {
+			names = append(names, language.BooleanVariables(step.Retry.Until.Value)...)
+		}
+		for _, argument := range step.With {
+			names = append(names, language.BooleanVariablesIn(argument.Node)...)
+		}
+	}
+	return names
 }
 
 // evaluate returns the value of one ${...} in the variable owner. ok is false if it has an error, or reads a

@@ -20,6 +20,7 @@ type Finding struct {
 	Own       advice.Advice `json:"own_advice,omitzero" doc:"the command that fixes this problem alone, if the state of the cluster calls for other advice"`
 	Waits     bool          `json:"waits,omitempty" doc:"whether cure is what must be done first, before the problem itself can be fixed"`
 	OnlyDue   bool          `json:"only_due,omitempty" doc:"whether it is about certificates that are due, and still work"`
+	Urgent    bool          `json:"urgent,omitempty" doc:"whether a certificate will expire unless a person acts; an unattended run then ends with exit code 4"`
 	Component string        `json:"component,omitempty" doc:"the component, if the problem is that it uses an old certificate"`
 }
 

@@ -44,6 +44,11 @@ type Plan struct {
 	Warnings      []string               // the former names that the documents use, with their places
 	AssumedSecret []string               // variables that are assumed to be in the inventory's secrets, which are not open
 
+	// NotApplied has the optional changes of overlays that do not fit this playbook, and their steps at places
+	// that it lacks. Unused has the same as text.
+	NotApplied []*schema.Diagnostic
+
+	readVars map[string]bool // see Reads
 	registry Registry
 	loops    map[string]*PlannedStep // the steps with each, by their ids
 	secrets  *secrets
@@ -139,6 +144,8 @@ type PlannedStep struct {
 	pos  schema.Pos
 	args map[string]schema.Value // as written, with defaults added
 
+	written schema.Step // as its document has it, without what a place adds
+
 	// Most hosts use the bound step in shared, so hosts alone says nothing about a step. Read these
 	// fields with the methods bound and bounds. A step with each has only items.
 	shared *boundStep
@@ -164,8 +171,9 @@ type boundStep struct {
 	// hostValues has those of exprs that read "host" and were evaluated before the run; see builder.canShare.
 	hostValues []evaluatedExpression
 
-	effect Effect
-	repeat Repeat
+	effect    Effect
+	repeat    Repeat
+	postponer Action // see HostStep.Action
 }
 
 // expressions returns all expressions of the step.

@@ -49,8 +49,9 @@ func Source(name string) (*schema.Source, error) {
 	if data, err = expand(data); err != nil {
 		return nil, fmt.Errorf("shipped playbook %q: %w", name, err)
 	}
-	// Logs and status keep the name by which a run was started.
-	data = bytes.Replace(data, []byte("\nname: "+Listed(name)+"\n"), []byte("\nname: "+name+"\n"), 1)
+	// Logs and status keep the name by which a run was started. With based_on, a copy of this text does what the
+	// shipped playbook does, even under another name.
+	data = bytes.Replace(data, []byte("\nname: "+Listed(name)+"\n"), []byte("\nname: "+name+"\nbased_on: "+Listed(name)+"\n"), 1)
 	return &schema.Source{Name: "<" + name + ".yaml>", Data: data}, nil
 }
 

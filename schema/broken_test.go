@@ -85,7 +85,7 @@ func TestBrokenPlaybooks(t *testing.T) {
 		{"unknown key", "version: 1\nnmae: x\nname: p\nplays: [{name: a, hosts: b, steps: []}]\n",
 			[]mistake{{"2:1", `unknown key "nmae"; did you mean "name"?`}}},
 		{"unknown key far from any", "version: 1\nname: p\nzzzzzz: 1\nplays: [{name: a, hosts: b, steps: []}]\n",
-			[]mistake{{"3:1", `unknown key "zzzzzz" (known: version, name, description, include_vars, vars, plays)`}}},
+			[]mistake{{"3:1", `unknown key "zzzzzz" (known: version, name, based_on, description, include_vars, vars, plays)`}}},
 		{"duplicate key", "version: 1\nname: p\nname: q\nplays: [{name: a, hosts: b, steps: []}]\n",
 			[]mistake{{"3:1", `duplicate key "name" (first on line 2)`}}},
 		{"duplicate key in a variable", "version: 1\nname: p\nvars:\n  a: [{x: [{y: 1, y: 2}]}]\nplays: [{name: a, hosts: b, steps: []}]\n",

@@ -186,6 +186,10 @@ func (d *Decoder) scalar(v Value, t reflect.Value) {
 		t.SetString(n.Value)
 		return
 	}
+	if t.Kind() == reflect.Bool && slices.Contains([]string{"True", "TRUE", "False", "FALSE"}, n.Value) {
+		t.SetBool(strings.EqualFold(n.Value, "true")) // These are texts if they come from a variable; see Value.Plain.
+		return
+	}
 	before := t.Interface()
 	if err := n.Decode(t.Addr().Interface()); err != nil || t.Kind() == reflect.Bool && n.Tag != "!!bool" || isWhole(t) && !whole(n) || octal.MatchString(n.Value) {
 		t.Set(reflect.ValueOf(before))
@@ -210,9 +214,25 @@ func (d *Decoder) slice(v Value, t reflect.Value) {
 	}
 	out := reflect.MakeSlice(t.Type(), len(items), len(items))
 	for i, item := range items {
+		before := d.Len()
 		d.value(item, out.Index(i))
+		if d.Len() > before && item.Node.Kind == yaml.ScalarNode && isMapping(t.Type().Elem()) {
+			d.list[before].Hint = keysOf(t.Type().Elem())
+		}
 	}
 	t.Set(out)
+}
+
+// keysOf names the keys of a struct for somebody who has written a text in its place. It is "" for other types.
+func keysOf(t reflect.Type) string {
+	if t.Kind() != reflect.Struct {
+		return ""
+	}
+	var names []string
+	for _, f := range Fields(t) {
+		names = append(names, f.Name)
+	}
+	return "the keys of an item are " + strings.Join(names, ", ")
 }
 
 func (d *Decoder) mapping(v Value, t reflect.Value) {

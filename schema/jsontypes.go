@@ -61,7 +61,7 @@ func (g *generator) plain(t reflect.Type) *jsonSchema {
 		return &jsonSchema{Type: scalars()}
 	case reflect.TypeFor[Variable]():
 		return &jsonSchema{AnyOf: []*jsonSchema{g.reference(t), {Type: append(scalars(), "null", "array", "object")}}}
-	case reflect.TypeFor[Duration]():
+	case reflect.TypeFor[Duration](), reflect.TypeFor[Lifetime]():
 		return &jsonSchema{AnyOf: []*jsonSchema{
 			{Type: "string", Pattern: durationPattern, ErrorMessage: "not a duration; write 90s, 5m, 12h, 30d or 2w"},
 			{Const: 0},

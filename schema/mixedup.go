@@ -11,6 +11,7 @@ import (
 func refuseOther(top Value, want string, d *Diagnostics) bool {
 	has := func(key string) bool { _, ok := top.lookup(key); return ok }
 	hasItem := func(list, key string) bool { _, ok := top.itemWith(list, key); return ok }
+	mayBeOverlay := want == "overlay" || has("name") || has("vars") || has("insert") // Its steps may have an action, too.
 	var kind, use string
 	switch {
 	case has("apiVersion") && has("kind"):
@@ -23,7 +24,7 @@ func refuseOther(top Value, want string, d *Diagnostics) bool {
 	case want == "overlay" && (hasItem("steps", "before") || hasItem("steps", "after")):
 		d.Add(top.keyPos("steps"), "steps of an overlay only changes the playbook's steps; to add some, write insert: [{before: STEP, steps: [...]}]")
 		return true
-	case !has("plays") && !has("hosts") && hasItem("steps", "action") && want != listOfSteps:
+	case !has("plays") && !has("hosts") && hasItem("steps", "action") && want != listOfSteps && !mayBeOverlay:
 		kind, use = "a "+listOfSteps, "include it in a playbook or an overlay"
 	case has("plays") && !has("hosts") && hasItem("plays", "steps") && want != "playbook":
 		kind, use = "a playbook", "run it: certbook run FILE"
@@ -47,7 +48,7 @@ func article(kind string) string {
 }
 
 // itemWith returns the first item with a key in a list of the document. Only plays of a playbook
-// have steps, and only steps that are not those of an overlay have an action.
+// have steps.
 func (v Value) itemWith(list, key string) (Value, bool) {
 	items, ok := v.lookup(list)
 	if !ok {

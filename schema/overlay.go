@@ -39,6 +39,7 @@ type PlayPatch struct {
 // StepPatch changes the step with this ID. Fields that are not set remain unchanged.
 type StepPatch struct {
 	ID       Text          `yaml:"id" required:"true" examples:"[backup_kubernetes]" doc:"the step to change"`
+	Action   *Text         `yaml:"action" examples:"[run-command]" doc:"another action; the step then loses its arguments and retries, and keeps the rest"`
 	With     Arguments     `yaml:"with" examples:"[{keep: 20}]" doc:"arguments to set; null resets an argument to its default"`
 	Each     Change[Items] `yaml:"each" examples:"[[haproxy, keepalived]]" doc:"another list of items; null removes it"`
 	On       Change[Text]  `yaml:"on" examples:"[controller, lb1]" doc:"another machine; null: the step's own host"`
@@ -140,8 +141,11 @@ func (p *Playbook) With(o *Overlay) (*Playbook, error) {
 		}
 	}
 	for _, patch := range o.Steps {
+		errsBefore := d.Len()
 		if s := out.find(*out.presentID(&patch.ID), patch.Optional, &d); s != nil {
 			s.patch(patch, &d)
+		} else if patch.Action != nil && d.Len() > errsBefore {
+			d.list[errsBefore].Hint = "to add a step, write insert: [{before: STEP, steps: [...]}]"
 		}
 	}
 	if err := d.Err(); err != nil {
@@ -249,13 +253,18 @@ func (p *Playbook) missing(kind string, name Text, names []string, optional bool
 }
 
 func (s *Step) patch(p StepPatch, d *Diagnostics) {
+	if p.Action != nil && p.Action.Value != s.Action.Value {
+		s.Action = *p.Action
+		s.Name, s.With, s.Retry = "", nil, nil // These belong to the old action.
+	}
 	if p.With != nil {
 		s.With = maps.Clone(s.With)
 		if s.With == nil {
 			s.With = map[string]Value{}
 		}
 		for name, v := range p.With {
-			if v.IsNull() {
+			// A key with nothing after it has the effect of null. It stays, so that an action can warn of it.
+			if v.IsNull() && v.Node.Value != "" {
 				delete(s.With, name)
 			} else {
 				s.With[name] = v

@@ -271,7 +271,7 @@ func TestBrokenOverlays(t *testing.T) {
 			{"4:21", `serial: want a number from 1, a percentage or all, not "x"`},
 			{"4:36", `on_failure: want one of rollback, isolate, stop, continue, not "nothing"`},
 			{"6:29", `attempts: want 1 to 1000, not 0`}, {"6:42", `not a duration: "x" (write 90s, 5m, 12h, 30d or 2w)`},
-			{"6:51", `want a mapping, not a list`}, {"6:55", `unknown key "actoin" (known: id, with, each, on, when, retry, timeout, on_error, off, optional)`}}},
+			{"6:51", `want a mapping, not a list`}, {"6:55", `unknown key "actoin"; did you mean "action"?`}}},
 		{"no ids", head + "steps: [{off: x}, {off: z}]\n", []mistake{{"3:9", `missing key "id"`}, {"3:19", `missing key "id"`}}},
 		{"version and variables", "version: 3\nname: o\nvars: {a-b: 1}\n", []mistake{
 			{"1:10", `unknown version 3; this certbook supports version 1`},

@@ -13,6 +13,7 @@ import (
 type Playbook struct {
 	Version     int                 `yaml:"version" required:"true" doc:"the version of the language; 1"`
 	Name        Text                `yaml:"name" required:"true" doc:"the playbook's name"`
+	BasedOn     Text                `yaml:"based_on" examples:"[renew]" doc:"the shipped playbook of which this is a copy; it then gets the steps that variables such as other_certificates add to that one"`
 	Description string              `yaml:"description" doc:"what it does"`
 	IncludeVars []Text              `yaml:"include_vars" examples:"[[vars/renewal.yaml]]" doc:"files with more variables, in the directory of this document or below it; those in vars win"`
 	Vars        map[string]Variable `yaml:"vars" examples:"[{renew_before: 30d, region: {type: text, about: where the cluster is}}]" doc:"the variables that it declares, each as its default value or as a mapping with default, type and about"`

@@ -176,6 +176,12 @@ func (inv *Inventory) AboutRole(name string) []string {
 		lines = append(lines, clip(inv.Source.Name+": "+fmt.Sprintf(format, args...)))
 	}
 	group, taken := inv.taken[name]
+	if members, _ := inv.Members(name); name == "workers" && len(members) == 0 {
+		if related := inv.groupsLike(roles[1].related()); len(related) > 0 {
+			say("no hosts count as workers, although these groups sound like them: %s; choose with --workers %s", some(related), related[0])
+		}
+		return lines
+	}
 	if _, exists := inv.Groups[name]; !exists || taken && group == "" {
 		return nil
 	}

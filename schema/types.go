@@ -15,7 +15,7 @@ func assignable(actual, target reflect.Type) bool {
 	switch {
 	case target == reflect.TypeFor[Value]():
 		return true
-	case target == reflect.TypeFor[Duration]():
+	case target == reflect.TypeFor[Duration](), target == reflect.TypeFor[Lifetime]():
 		return duration || actual.Kind() == reflect.String
 	case target.Kind() == reflect.Pointer:
 		return assignable(actual, target.Elem())
@@ -39,7 +39,7 @@ func typeName(t reflect.Type) string {
 		return "nothing"
 	}
 	switch {
-	case t == reflect.TypeFor[Duration]():
+	case t == reflect.TypeFor[Duration](), t == reflect.TypeFor[Lifetime]():
 		return "a duration"
 	case t == reflect.TypeFor[Text]():
 		return "text"

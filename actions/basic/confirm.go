@@ -5,30 +5,53 @@ import (
 	"fmt"
 
 	"certbook/engine"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
 // Confirm asks the user for confirmation.
 type Confirm struct {
-	Message string `yaml:"message" required:"true" doc:"the question"`
+	Message    string `yaml:"message" required:"true" doc:"the question"`
+	Unattended string `yaml:"unattended" enum:"postpone|pass" doc:"what an unattended run does, which has nobody to ask; by default it passes with a warning"`
 
-	ask      func(ctx context.Context, question string) (bool, error)
+	operator Operator
 	answered bool
 }
 
-// ConfirmSpec describes the action confirm.
+// Operator is whoever has started the run.
+type Operator struct {
+	// Ask returns the answer to a question. It fails if there is nobody to ask.
+	Ask func(ctx context.Context, question string) (bool, error)
+
+	Unattended bool // A timer or a rollout has started the run.
+	Yes        bool // All questions were answered in advance, with --yes.
+	RealRun    bool // Hosts will be changed, unlike in a plan.
+}
+
+// ConfirmSpec describes the action confirm, for a run that a person attends.
 func ConfirmSpec(ask func(ctx context.Context, question string) (bool, error)) engine.Spec {
+	return Operator{Ask: ask}.ConfirmSpec()
+}
+
+// ConfirmSpec describes the action confirm.
+func (o Operator) ConfirmSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &Confirm{ask: ask} },
-		Effect:  engine.Waits,
+		New:    func(engine.Workspace) engine.Action { return &Confirm{operator: o} },
+		Effect: engine.Waits,
+		PostponesWith: func(with schema.Arguments) bool {
+			choice, given := with["unattended"]
+			return given && !choice.IsNull() && choice.Plain() != "pass"
+		},
 		Verb:    "ask for",
 		Object:  "confirmation",
 		Scope:   engine.ScopeAnyHost,
 		Summary: "ask for confirmation before continuing",
-		Doc:     `Asks on the terminal, and fails unless the answer is yes. With --yes it does not ask; without a terminal and without --yes it fails.`,
+		Doc: `Asks on the terminal, and fails unless the answer is yes. With --yes it does not ask; without a terminal and without --yes it fails.
+
+A timer or a rollout has nobody to ask. With unattended: postpone, the step then does what postpone does, so it must come before the steps that change the host. Otherwise it passes, and the log says that nobody was asked.`,
 		Example: `- id: go_on
   action: confirm
-  with: {message: "m1 is renewed and healthy. Continue with the others?"}`,
+  with: {message: "Change this master now?", unattended: postpone}`,
 	}
 }
 
@@ -36,15 +59,33 @@ var _ engine.Applier = (*Confirm)(nil)
 
 // Check implements engine.Action.
 func (a *Confirm) Check(context.Context, engine.Probe) (engine.Result, error) {
-	if a.answered {
-		return engine.Result{}, nil
+	question := display.Verbatim(a.Message)
+	switch {
+	case a.operator.Unattended && a.Unattended == "postpone":
+		return engine.Result{Postponed: display.Message("nobody is there to answer: %s", question)}, nil
+	case !a.answered:
+		return engine.Result{Changes: []engine.Change{{Subject: "confirmation", To: a.record(), Why: question}}}, nil
+	case a.operator.Unattended && a.Unattended == "":
+		return engine.Result{Warnings: []string{display.Message("the run is unattended, so nobody was asked this question: %s", question)}}, nil
 	}
-	return engine.Result{Changes: []engine.Change{{Subject: "confirmation", To: fmt.Sprintf("asked: %s", a.Message), Why: display.Verbatim(a.Message)}}}, nil
+	return engine.Result{}, nil
+}
+
+// record returns what the log says about the question. A plan always has the same text, because saved plans are
+// compared with the plan of a run that has --yes.
+func (a *Confirm) record() string {
+	switch {
+	case a.operator.RealRun && a.operator.Unattended:
+		return "nobody was asked (--unattended): " + a.Message
+	case a.operator.RealRun && a.operator.Yes:
+		return "nobody was asked (--yes): " + a.Message
+	}
+	return "asked: " + a.Message
 }
 
 // Apply implements engine.Applier.
 func (a *Confirm) Apply(ctx context.Context, _ engine.Host) error {
-	yes, err := a.ask(ctx, a.Message)
+	yes, err := a.operator.Ask(ctx, a.Message)
 	if err != nil {
 		return err
 	}

@@ -82,10 +82,10 @@ func (a *SignCerts) Validate() error {
 			return fmt.Errorf("names: %q cannot be signed for another host%s", n, schema.Suggest(n, kube.Signable()))
 		}
 	}
-	if a.Validity.Std() < 24*time.Hour {
+	if a.Validity == 0 {
 		return fmt.Errorf("validity: %s is less than a day", a.Validity)
 	}
-	return nil
+	return schema.Lifetime(a.Validity).Check()
 }
 
 // waiting is a request on the controller.

@@ -48,10 +48,8 @@ func checkValidity(validity, before schema.Duration) error {
 	case validity == 0:
 	case validity <= before:
 		return display.Errorf("validity is %s, but renew_before is %s, so every run would renew again; set a longer validity, such as 1825d, or a shorter renew_before", validity, before)
-	case validity.Std() < day:
-		return display.Errorf("validity is %s, which is less than a day; m means minutes: for five years, write 1825d", validity)
 	}
-	return nil
+	return schema.Lifetime(validity).Check()
 }
 
 // endsWithCA reports whether a certificate lasts as long as its CA, and the signer would not make it

@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"certbook/actions/certs"
@@ -32,7 +33,7 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 		return nil
 	}
 	switch urgency := c.overview().Urgency(); {
-	case urgency == certs.Urgent, m.About[0] == notify.Failed:
+	case urgency == certs.Urgent, m.About[0] == notify.Failed, c.hasUrgentFinding():
 		m.Severity = "critical"
 	case urgency == certs.Needed, len(c.Unfinished)+len(c.Locks) > 0:
 		m.Severity = "warning"
@@ -43,6 +44,10 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 		m.Title, m.Text = c.Name()+": "+m.Title, c.Name()+": "+m.Text
 	}
 	return &m
+}
+
+func (c Cluster) hasUrgentFinding() bool {
+	return slices.ContainsFunc(c.attention(), func(p problem) bool { return p.Urgent })
 }
 
 func (c Cluster) hostNames() string {

@@ -30,7 +30,7 @@ type view struct {
 	all    bool
 	sort   string
 	states []string
-	warn   string
+	warn   string // "" leaves it to the variable renew_before
 	next   overview.Command
 }
 
@@ -91,7 +91,7 @@ kube-apiserver before its certificate in memory expires.`,
 	docs.flags(cmd.Flags())
 	opt.conn.flags(cmd.Flags())
 	opt.runDirFlag(cmd.Flags())
-	cmd.Flags().StringVar(&v.warn, "warn", defaultWarn, "report certificates as due that expire within this `time`")
+	cmd.Flags().StringVar(&v.warn, "warn", "", "report certificates as due that expire within this `time` (default: the variable renew_before, or "+defaultWarn+")")
 	cmd.Flags().BoolVarP(&v.all, "all", "a", false, "list every certificate")
 	cmd.Flags().StringVar(&v.sort, "sort", "host", "list every certificate in this `order`: "+strings.Join(overview.Orders(), ", "))
 	cmd.Flags().StringSliceVar(&v.states, "state", nil, "list only certificates in these `states`: "+strings.Join(overview.States(), ", "))
@@ -100,8 +100,7 @@ kube-apiserver before its certificate in memory expires.`,
 }
 
 func check(ctx context.Context, std streams, docs documents, opt options, v view) error {
-	warn, err := v.check()
-	if err := cmp.Or(err, checkPage(std, v.output)); err != nil {
+	if err := cmp.Or(v.check(), checkPage(std, v.output)); err != nil {
 		return err
 	}
 	if err := opt.conn.check(); err != nil {
@@ -129,7 +128,7 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 	l.Diagnose(rep.Result)
 	found := overview.New(rep.Report, time.Now())
 	if v.output == "nagios" {
-		code, err := overview.Nagios(std.out, found, warn)
+		code, err := overview.Nagios(std.out, found, dueWithin(found))
 		if err != nil || code == 0 {
 			return err
 		}
@@ -146,24 +145,34 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 	return checkOutcome(l, rep, found)
 }
 
-// check returns an error for invalid values of flags, and otherwise the time of --warn.
-func (v view) check() (time.Duration, error) {
+// check returns an error for invalid values of flags.
+func (v view) check() error {
 	if err := checkOutput(v.output, append([]string{"table", "wide", "csv", "json", "yaml", "prometheus", "nagios"}, evidence.Formats()...)...); err != nil {
-		return 0, err
+		return err
 	}
 	if !slices.Contains(overview.Orders(), v.sort) {
-		return 0, usageError{display.Errorf("--sort %s: want %s", v.sort, strings.Join(overview.Orders(), ", "))}
+		return usageError{display.Errorf("--sort %s: want %s", v.sort, strings.Join(overview.Orders(), ", "))}
 	}
 	for _, s := range v.states {
 		if !slices.Contains(overview.States(), s) {
-			return 0, usageError{display.Errorf("--state %s: want %s", s, strings.Join(overview.States(), ", "))}
+			return usageError{display.Errorf("--state %s: want %s", s, strings.Join(overview.States(), ", "))}
 		}
 	}
-	warn, err := schema.ParseDuration(v.warn)
-	if err != nil {
-		return 0, usageError{fmt.Errorf("--warn: %w", err)}
+	if _, err := schema.ParseDuration(cmp.Or(v.warn, defaultWarn)); err != nil {
+		return usageError{fmt.Errorf("--warn: %w", err)}
 	}
-	return warn.Std(), nil
+	return nil
+}
+
+// dueWithin returns the longest time before its end in which a certificate has counted as due on any host.
+func dueWithin(found overview.Overview) (longest time.Duration) {
+	for _, h := range found.Hosts {
+		if h.Expiry != nil {
+			within, _ := schema.ParseDuration(h.Expiry.DueWithin) // The action has written it.
+			longest = max(longest, within.Std())
+		}
+	}
+	return longest
 }
 
 // print prints what was found, and on stderr which hosts could not be checked.
@@ -194,7 +203,7 @@ func (v view) print(std streams, found overview.Overview) (err error) {
 
 // command returns the next command to run, for the same hosts and the same certificates.
 func (v view) command(args ...string) string {
-	if v.warn != defaultWarn {
+	if v.warn != "" {
 		args = append(args, "--set", "renew_before="+v.warn)
 	}
 	return v.next(args...)

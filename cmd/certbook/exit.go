@@ -35,6 +35,8 @@ Exit codes:
                                  checkpoint
        fmt --check               a file is not formatted
   4  urgent: a certificate has expired, is not valid yet, or is refused
+       run --unattended          a postponed renewal is about to come too late,
+                                 or a message could not be sent
   5  failed, needs manual attention: the report says what was left on which host
   129, 130, 131, 143  interrupted by SIGHUP, SIGINT, SIGQUIT, SIGTERM
 `
@@ -148,17 +150,25 @@ func (l job) outcome(r result) error {
 		return &exitError{code: signalCode(r.signal), text: l.advice(r).Interrupted(l.prompts.std.style(l.prompts.std.err, false).Language)}
 
 	case r.Outcome.OK() && r.Attention && !r.Report.Run.Plan:
-		return &exitError{code: 3}
+		return &exitError{code: r.attentionCode()}
 	case r.Outcome.OK():
 		return nil
 	}
-	exit := &exitError{code: cmp.Or(map[launch.Outcome]int{launch.Waiting: 3, launch.Manual: 5}[r.Outcome], 1)}
+	exit := &exitError{code: cmp.Or(map[launch.Outcome]int{launch.Waiting: r.attentionCode(), launch.Manual: 5}[r.Outcome], 1)}
 	if r.Outcome == launch.Waiting { // All hosts usually wait for the same thing.
 		exit.text = r.withNext(report.Failures(r.Report))
 	} else if r.Err != nil {
 		exit.text = r.withNext(r.Err.Error())
 	}
 	return exit
+}
+
+// attentionCode returns the exit code of a run that has not failed, but needs a person. Schedulers count 3 as success.
+func (r result) attentionCode() int {
+	if r.Urgent {
+		return 4
+	}
+	return 3
 }
 
 // withNext adds the commands that its failure names to a text about a result.

@@ -4,20 +4,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/spf13/cobra"
+
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/standalone"
 	fleetview "certbook/cmd/internal/fleet/view"
 	"certbook/engine"
+	"certbook/engine/timer"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
-
-	"github.com/spf13/cobra"
 )
 
 func fleetRunCommand(std streams) *cobra.Command {
@@ -108,11 +110,16 @@ func (j *fleetJob) rollAndReport(ctx context.Context, order standalone.Order) er
 		standalone.MarkHarm(doc, j.OtherHarm(order.Undo, j.undoCommand))
 	}
 	code, besides := doc.ExitCode(), []error{j.writeMetrics(doc)}
-	if j.reporting.channels != nil {
-		besides = append(besides, j.Tell(ctx, j.reporting.channels, doc, changed))
-	}
 	if j.forTimer && doc.Quiet() {
 		code = 0
+	}
+	if j.reporting.channels != nil {
+		unsent := j.Tell(ctx, j.reporting.channels, doc, changed)
+		countsAsSuccess := code == 0 || code == 3
+		if unsent != nil && j.forTimer && countsAsSuccess {
+			code = 4 // Otherwise nobody would notice that messages do not arrive.
+		}
+		besides = append(besides, unsent)
 	}
 	if sig != nil && doc.Rollout.Phase != string(fleet.Complete) {
 		code = signalCode(sig)
@@ -190,7 +197,13 @@ func (j *fleetJob) prepareTasks() (err error) {
 func (j *fleetJob) rehearse(ctx context.Context) error {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
-	if err := j.Rehearse(ctx, j.playbook); err != nil {
+	var windows timerWindows
+	j.Compiled = func(_ *launch.Job, plan *engine.Plan) { windows.add(plan) }
+	if err := j.Examine(ctx, j.playbook, nil); err != nil {
+		return err
+	}
+	missesWindow := windows.checkInstalled(j.std.err, timer.Dir, j.docs, j.file, j.playbook)
+	if err := errors.Join(j.Rehearse(ctx, j.playbook), missesWindow); err != nil {
 		return err
 	}
 	fmt.Fprintln(j.std.err, "an unattended rollout has what it needs")
@@ -286,7 +299,16 @@ func lintFleets(ctx context.Context, std streams, docs documents, args []string)
 		f, err := fleet.Load(file)
 		for i := 0; err == nil && i < len(books); i++ {
 			c := standalone.Controller{Runner: fleet.Runner{Fleet: f}, Options: newJob(std, docs, options{}).settings, Forks: 4}
+			unused := map[string]bool{} // Clusters share their overlays.
+			c.Compiled = func(job *launch.Job, plan *engine.Plan) {
+				for _, note := range job.Unused(plan) {
+					unused[note.Line()] = true
+				}
+			}
 			err = c.Examine(ctx, books[i], nil)
+			for _, line := range slices.Sorted(maps.Keys(unused)) {
+				fmt.Fprintln(std.err, display.Line(line))
+			}
 		}
 		if err != nil {
 			return usageError{err}
@@ -297,7 +319,7 @@ func lintFleets(ctx context.Context, std streams, docs documents, args []string)
 }
 
 // checkFleetTimer is checkTimer for a fleet.
-func checkFleetTimer(cmd *cobra.Command, std streams, docs documents, opt options, args []string) error {
+func checkFleetTimer(cmd *cobra.Command, std streams, docs documents, opt options, args []string, windows *timerWindows) error {
 	for _, name := range []string{"inventory", "limit", "root", "masters", "workers", "etcd", "ansible-config", "cluster", "copy-checkpoint"} {
 		if cmd.Flags().Changed(name) {
 			return usageError{display.Errorf("--%s is for one cluster, but %s is a fleet; leave it out", name, args[0])}
@@ -311,5 +333,6 @@ func checkFleetTimer(cmd *cobra.Command, std streams, docs documents, opt option
 	if err := j.open(args); err != nil {
 		return err
 	}
+	j.Compiled = func(_ *launch.Job, plan *engine.Plan) { windows.add(plan) }
 	return j.examine(cmd.Context(), j.playbook, func(file string) error { return trusted(file, "/etc/certbook") })
 }

@@ -71,6 +71,10 @@ func (o *documents) readSelected(std streams, forInit bool) (*schema.Inventory, 
 	}
 	var diagnostics schema.Diagnostics
 	names := inv.Select(o.Selection(), &diagnostics)
+	if unsupported := unsupportedHosts(inv, names); o.Limit == "" && len(unsupported) < len(names) {
+		reportUnsupported(std, inv, unsupported)
+		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(unsupported, name) })
+	}
 	for _, name := range names {
 		refused := inv.Hosts[name].Refused
 		diagnostics.Append(&refused)
@@ -89,4 +93,23 @@ func (o *documents) readSelected(std streams, forInit bool) (*schema.Inventory, 
 		fmt.Fprintln(std.err, display.Text(line))
 	}
 	return only, nil
+}
+
+// unsupportedHosts returns those of some hosts that Certbook cannot work on, such as Windows machines. Masters and
+// members of etcd are never among them, because nothing works without these.
+func unsupportedHosts(inv *schema.Inventory, names []string) []string {
+	masters, _ := inv.Members("masters")
+	members, _ := inv.Members("etcd")
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		refused := inv.Hosts[name].Refused
+		return refused.OnlyMinor() || slices.Contains(masters, name) || slices.Contains(members, name)
+	})
+}
+
+// reportUnsupported says why hosts are left out.
+func reportUnsupported(std streams, inv *schema.Inventory, names []string) {
+	for _, name := range names {
+		refused := inv.Hosts[name].Refused
+		fmt.Fprintln(std.err, display.Text(name+" is left out: "+refused.Lines()[0]))
+	}
 }

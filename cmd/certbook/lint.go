@@ -8,14 +8,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/go-multierror"
+	"github.com/spf13/cobra"
+
+	"certbook/cmd/certbook/advice"
 	"certbook/engine"
 	"certbook/playbooks"
 	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
-
-	"github.com/hashicorp/go-multierror"
-	"github.com/spf13/cobra"
 )
 
 func lintCommand(std streams) *cobra.Command {
@@ -35,6 +36,9 @@ with all its clusters.
 Without PLAYBOOK it checks renew if there are overlays; otherwise every shipped
 playbook whose groups are in the inventory.
 
+It also names the variables and changes of overlays that have no effect: on the
+playbooks that you name, or else on any of those that it checks.
+
 The inventory's secrets are decrypted only with --age-identity. Without it, lint
 lists the variables that they must contain.`,
 		ValidArgsFunction: completePlaybooks,
@@ -45,16 +49,18 @@ lists the variables that they must contain.`,
 				return lintFleets(cmd.Context(), std, docs, args)
 			}
 			cluster := docs.examined(std)
-			if len(args) == 0 {
-				args = playbooksFor(cmd.Context(), cluster)
-				if len(docs.Overlays) > 0 { // an overlay is for one playbook, usually this one
-					args = []string{"renew"}
-				}
+			checksAll := len(args) == 0 && len(docs.Overlays) == 0
+			if checksAll {
+				args = playbooksFor(cmd.Context(), std, cluster)
+			} else if len(args) == 0 { // an overlay is for one playbook, usually this one
+				args = []string{"renew"}
 			}
+			var unusedByPlaybook [][]*schema.Diagnostic
 			var errs *multierror.Error
 			seen := map[string]bool{} // every playbook meets the mistakes of the inventory
 			for _, name := range args {
-				if err := lint(cmd.Context(), std, cluster, name); err != nil {
+				unused, err := lint(cmd.Context(), std, cluster, name)
+				if err != nil {
 					for _, mistake := range mistakesIn(err) {
 						if text := mistake.Error(); !seen[text] {
 							seen[text], errs = true, multierror.Append(errs, mistake)
@@ -62,9 +68,15 @@ lists the variables that they must contain.`,
 					}
 					continue
 				}
+				if checksAll {
+					unusedByPlaybook = append(unusedByPlaybook, unused)
+				} else {
+					printNotes(std, unused)
+				}
 				fmt.Fprintf(std.out, "%s: ok\n", name)
 			}
 			if errs == nil {
+				printNotes(std, unusedByAll(unusedByPlaybook))
 				return nil
 			}
 			errs.ErrorFormat = display.Errors
@@ -73,6 +85,29 @@ lists the variables that they must contain.`,
 	}
 	docs.flags(cmd.Flags())
 	return cmd
+}
+
+func printNotes(std streams, notes []*schema.Diagnostic) {
+	for _, note := range notes {
+		fmt.Fprintln(std.err, display.Line(note.Line()))
+	}
+}
+
+// unusedByAll returns the notes about those settings that have an effect on none of several playbooks.
+func unusedByAll(byPlaybook [][]*schema.Diagnostic) []*schema.Diagnostic {
+	if len(byPlaybook) == 0 {
+		return nil
+	}
+	common := byPlaybook[0]
+	for _, notes := range byPlaybook[1:] {
+		common = slices.DeleteFunc(common, func(candidate *schema.Diagnostic) bool {
+			return !slices.ContainsFunc(notes, func(note *schema.Diagnostic) bool { return note.Pos.String() == candidate.Pos.String() })
+		})
+	}
+	for _, note := range common {
+		note.Hint = strings.TrimSuffix("the same holds for the other playbooks; "+note.Hint, "; ")
+	}
+	return common
 }
 
 // mistakesIn returns the single errors of which err consists.
@@ -88,22 +123,42 @@ func mistakesIn(err error) []error {
 	return list
 }
 
-// playbooksFor returns the shipped playbooks whose groups have hosts in the inventory: not everyone
-// has workers or an external etcd.
-func playbooksFor(ctx context.Context, cluster *launch.Cluster) []string {
+// playbooksFor returns the shipped playbooks that can run on the inventory. Not everyone has workers or an
+// external etcd, and an inventory of Ansible may have machines that Certbook does not support.
+func playbooksFor(ctx context.Context, std streams, cluster *launch.Cluster) []string {
 	inventory, err := cluster.Inventory(ctx)
 	if err != nil {
 		return playbooks.Names() // lint reports the error
 	}
-	return slices.DeleteFunc(playbooks.Names(), func(name string) bool {
-		book, err := launch.ReadPlaybook(name)
-		return err == nil && slices.ContainsFunc(book.Plays, func(p schema.Play) bool {
-			return !p.MayBeEmpty && slices.ContainsFunc(p.Hosts, func(h schema.Text) bool {
-				members, _ := inventory.Members(h.Value)
-				return len(members) == 0 && h.Value != "masters" // every inventory must have this group
-			})
+	selected, _ := cluster.Hosts(ctx) // lint reports the error
+	unsupported := unsupportedHosts(inventory, selected)
+	lacksGroup := func(play schema.Play) bool {
+		return !play.MayBeEmpty && slices.ContainsFunc(play.Hosts, func(h schema.Text) bool {
+			members, _ := inventory.Members(h.Value)
+			return len(members) == 0 && h.Value != "masters" // every inventory must have this group
 		})
-	})
+	}
+	hasUnsupportedHost := func(play schema.Play) bool {
+		hosts := inventory.Select(play.Hosts, new(schema.Diagnostics))
+		return slices.ContainsFunc(hosts, func(host string) bool { return slices.Contains(unsupported, host) })
+	}
+	var names, skipped []string
+	for _, name := range playbooks.Names() {
+		book, err := launch.ReadPlaybook(name)
+		switch {
+		case err != nil || slices.ContainsFunc(book.Plays, lacksGroup): // Shipped playbooks are valid.
+		case slices.ContainsFunc(book.Plays, hasUnsupportedHost):
+			skipped = append(skipped, name)
+		default:
+			names = append(names, name)
+		}
+	}
+	if len(skipped) > 0 {
+		reportUnsupported(std, inventory, unsupported)
+		fmt.Fprintf(std.err, "not checked, because they would work on these hosts: %s; to check or run them, add %s\n",
+			strings.Join(skipped, ", "), advice.Without(unsupported))
+	}
+	return names
 }
 
 // changedBy returns the shipped playbook that an overlay changes: renew, unless that lacks a step
@@ -119,8 +174,8 @@ func changedBy(overlay *schema.Overlay) string {
 	return "renew"
 }
 
-// lint compiles one playbook. An overlay is checked with the playbook that it changes.
-func lint(ctx context.Context, std streams, cluster *launch.Cluster, name string) error {
+// lint compiles one playbook, and returns what has no effect on it. An overlay is checked with the playbook that it changes.
+func lint(ctx context.Context, std streams, cluster *launch.Cluster, name string) ([]*schema.Diagnostic, error) {
 	var overlays []string
 	if _, err := launch.ReadPlaybook(name); err != nil {
 		if overlay, err := launch.ReadOverlay(name); err == nil {
@@ -132,19 +187,16 @@ func lint(ctx context.Context, std streams, cluster *launch.Cluster, name string
 	}
 	l, err := cluster.Load(ctx, name, overlays...)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	plan, err := l.Compile()
 	if err != nil {
-		return err
-	}
-	for _, unread := range plan.Unused {
-		fmt.Fprintln(std.err, unread)
+		return nil, err
 	}
 	if inv, err := cluster.Inventory(ctx); err == nil && inv.SecretsUnopened() {
 		reportUnopened(std, name, inv, plan)
 	}
-	return nil
+	return l.Unused(plan), nil
 }
 
 // reportUnopened says that the inventory's secrets were not decrypted, and which variables

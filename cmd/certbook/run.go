@@ -87,7 +87,7 @@ func runPlaybook(ctx context.Context, std streams, docs documents, opt options, 
 		return err
 	}
 	if opt.try {
-		return run.rehearse(ctx)
+		return run.rehearse(ctx, docs, playbook)
 	}
 	return run.run(ctx)
 }

@@ -37,6 +37,9 @@ Install it on each master, or with -i on one machine for all masters. The
 masters do not start together, and a run waits while another one is working on
 the cluster.
 
+If the documents have a maintenance window, the timer gets a time inside it.
+A --calendar that never starts inside the window is refused.
+
 The units are readable by all users, so flags with secrets are refused: put them
 into the inventory's secrets. Documents that other users can write to are
 refused, too. The timer keeps the present HTTPS_PROXY, HTTP_PROXY, NO_PROXY,
@@ -57,10 +60,11 @@ changes nothing by that. The exit code is 3 if something is missing.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var err error
 			var fleet string
+			var windows timerWindows
 			if len(args) > 0 && isFleet(args[0]) {
-				fleet, args, err = args[0], args[1:], checkFleetTimer(cmd, std, docs, opt, args)
+				fleet, args, err = args[0], args[1:], checkFleetTimer(cmd, std, docs, opt, args, &windows)
 			} else {
-				err = checkTimer(cmd.Context(), std, docs, opt, playbookName(args))
+				err = checkTimer(cmd.Context(), std, docs, opt, playbookName(args), &windows)
 			}
 			if err != nil {
 				return err
@@ -69,6 +73,9 @@ changes nothing by that. The exit code is 3 if something is missing.`,
 				return usageError{err}
 			}
 			if err := unit.Check(); err != nil {
+				return usageError{err}
+			}
+			if err := windows.fitTimer(std.err, &unit, !cmd.Flags().Changed("calendar"), !cmd.Flags().Changed("delay")); err != nil {
 				return usageError{err}
 			}
 			if print {
@@ -121,8 +128,8 @@ func timerNameFlag(f *pflag.FlagSet, unit *timer.Timer) {
 }
 
 // checkTimer returns an error for what would fail at night, such as documents that do not
-// compile, and for documents that other users could change.
-func checkTimer(ctx context.Context, std streams, docs documents, opt options, playbook string) error {
+// compile, and for documents that other users could change. It adds their maintenance windows to windows.
+func checkTimer(ctx context.Context, std streams, docs documents, opt options, playbook string, windows *timerWindows) error {
 	switch {
 	case opt.conn.askSudo:
 		return usageError{errors.New("--ask-sudo-pass: a timer cannot ask; use --sudo-password-file, or sudo_password in the inventory's secrets")}
@@ -141,6 +148,7 @@ func checkTimer(ctx context.Context, std streams, docs documents, opt options, p
 	if err != nil {
 		return err
 	}
+	windows.add(plan)
 	var errs []error
 	inv, _ := cluster.Inventory(ctx)                                                      // the plan is made of it
 	for _, name := range append(slices.Sorted(maps.Keys(plan.Documents)), inv.Files...) { // also those that others include

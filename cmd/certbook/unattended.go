@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"certbook/engine/report"
+	"certbook/engine/timer"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
@@ -22,7 +24,7 @@ func (l job) unattended(ctx context.Context, playbook string) error {
 	l, err := l.load(ctx, playbook)
 	if err == nil {
 		r, err = l.execute(ctx, false, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
-			ctl.Workers = playbook == "renew"
+			ctl.Workers = l.BasedOn() == "renew"
 			return l.Unattended(ctx, maxWait, ctl)
 		})
 	}
@@ -35,14 +37,33 @@ func (l job) unattended(ctx context.Context, playbook string) error {
 	case !r.Report.Run.Plan:
 		return l.finish(ctx, r)
 	case r.Outcome.OK() && r.Attention:
-		return &exitError{code: 3, text: cmp.Or(r.News, strings.Join(r.Unfinished, "\n"))}
+		return &exitError{code: r.attentionCode(), text: cmp.Or(r.News, urgentProblems(r), strings.Join(r.Unfinished, "\n"))}
 	}
 	return l.outcome(r)
 }
 
+// urgentProblems says why a timer fails on the days on which it does not repeat its message.
+func urgentProblems(r result) string {
+	var lines []string
+	for _, problem := range report.Problems(r.Report) {
+		if problem.Urgent {
+			lines = append(lines, display.Names(problem.Hosts, 8)+": "+problem.What, "next: "+problem.Cure)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
 // rehearse tries what a timer will need.
-func (l job) rehearse(ctx context.Context) error {
-	if _, err := l.execute(ctx, true, l.Rehearse); err != nil {
+func (l job) rehearse(ctx context.Context, docs documents, playbook string) error {
+	plan, err := l.Compile()
+	if err != nil {
+		return err
+	}
+	var windows timerWindows
+	windows.add(plan)
+	missesWindow := windows.checkInstalled(l.prompts.std.err, timer.Dir, docs, playbook)
+	_, err = l.execute(ctx, true, l.Rehearse)
+	if err := errors.Join(err, missesWindow); err != nil {
 		return err
 	}
 	fmt.Fprintln(l.prompts.std.err, "an unattended run has what it needs")

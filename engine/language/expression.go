@@ -116,7 +116,7 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 	if d.Len() > errorsBefore {
 		return nil
 	}
-	rewritten := rewrites(tree.Node, text, at, in)
+	rewritten := append(rewrites(tree.Node, text, at, in), capitalBooleans{tree.Node})
 	for _, visitor := range rewritten {
 		ast.Walk(&tree.Node, visitor)
 		options = append(slices.Clip(options), expr.Patch(visitor))

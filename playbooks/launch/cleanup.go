@@ -39,7 +39,7 @@ func describeMissed(m history.MissedCleanup) string {
 // cleanupRefusal returns why the job must not begin, or nil if it may.
 func (j *Job) cleanupRefusal(missed []history.MissedCleanup) error {
 	isNewRun := j.origin.Resumes == "" && j.origin.Undoes == ""
-	mayGoOn := j.cluster.opt.BreakLock || slices.Contains(neverHeldUp, j.origin.Invocation.Playbook)
+	mayGoOn := j.cluster.opt.BreakLock || slices.Contains(neverHeldUp, j.BasedOn())
 	if len(missed) == 0 || !isNewRun || mayGoOn {
 		return nil
 	}

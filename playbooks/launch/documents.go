@@ -36,6 +36,10 @@ type loaded struct {
 
 	warnings []string // about the documents
 
+	// These two describe the overlays of the inventory that are for other playbooks, and apply only in part.
+	partialVars  []map[string]schema.Value // all variables of each, also those that were left out
+	omittedSteps []*schema.Diagnostic
+
 	operation string    // the ID of the first attempt, if there was one
 	started   time.Time // zero for now
 
@@ -71,8 +75,8 @@ func (c *Cluster) load(ctx context.Context, playbook string) (*loaded, error) {
 	add(err)
 	out.limit = o.Selection()
 	if out.playbook != nil && errs == nil {
-		out.site, err = c.siteOverlays(out.inventory, playbook, out.playbook, out.overlays)
-		add(err)
+		add(checkBasedOn(out.playbook))
+		add(c.addSiteOverlays(&out, playbook))
 		add(out.addVars(o.Vars))
 		add(out.addOptional())
 		for _, play := range out.playbook.Plays {
@@ -139,6 +143,14 @@ func hostsOf(flag, s string) schema.Hosts {
 	return hosts
 }
 
+// compiler returns a compiler that has the documents, and so knows the values of their variables.
+func (l *loaded) compiler() engine.Compiler {
+	return engine.Compiler{
+		Playbook: l.withIgnoreWindow(), Overlays: slices.Concat(l.site, l.overlays), Inventory: l.inventory,
+		Set: l.set, Limit: l.limit, Declared: l.declared, Cache: l.cache.engineCache(),
+	}
+}
+
 // compile compiles the documents for the run or plan with this ID; "" is a new one.
 func (l *loaded) compile(ctx actions.Context, id string, plan bool) (*engine.Plan, error) {
 	now := time.Now().UTC()
@@ -151,11 +163,10 @@ func (l *loaded) compile(ctx actions.Context, id string, plan bool) (*engine.Pla
 	if l.backsOut != nil {
 		l.backsOut.restrict(registry)
 	}
-	compiled, err := engine.Compiler{
-		Registry: registry, Playbook: l.withIgnoreWindow(), Overlays: slices.Concat(l.site, l.overlays), Inventory: l.inventory,
-		Set: l.set, Limit: l.limit, Declared: l.declared, Run: engine.RunInfo{ID: id, Operation: l.operation, Started: cmp.Or(l.started, now), Plan: plan},
-		Cache: l.cache.engineCache(),
-	}.Compile()
+	compiler := l.compiler()
+	compiler.Registry = registry
+	compiler.Run = engine.RunInfo{ID: id, Operation: l.operation, Started: cmp.Or(l.started, now), Plan: plan}
+	compiled, err := compiler.Compile()
 	if err != nil {
 		return nil, usageError{err}
 	}

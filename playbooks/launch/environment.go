@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,15 +14,15 @@ import (
 	"certbook/schema/lazy"
 )
 
-// siteOverlays reads the overlays that the inventory names, except those that are also given as
-// options, which are given. Of one that names the steps of another playbook, only the variables and the
+// addSiteOverlays reads the overlays that the inventory names, except those that are also given as
+// options. Of one that names the steps of another playbook, only the variables and the
 // steps at places apply: what is meant for a renewal must not stand in the way of a recovery.
-func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.Playbook, given []*schema.Overlay) ([]*schema.Overlay, error) {
+func (c *Cluster) addSiteOverlays(l *loaded, name string) error {
 	var list, partial []*schema.Overlay
 	var errs []error
-	name = playbooks.Listed(name)
-	files, changed := slices.Clone(c.opt.Overlays), map[string]*schema.Playbook{name: book}
-	all := slices.Clone(inv.Overlays)
+	name = cmp.Or(basedOn(l.playbook), name)
+	files, changed := slices.Clone(c.opt.Overlays), map[string]*schema.Playbook{name: l.playbook}
+	all := slices.Clone(l.inventory.Overlays)
 	for _, file := range c.opt.SiteOverlays {
 		all = append(all, schema.Text{Value: file})
 	}
@@ -42,17 +43,22 @@ func (c *Cluster) siteOverlays(inv *schema.Inventory, name string, book *schema.
 		default:
 			part := overlay.ForPlaces(list)
 			part.Vars = overlay.Vars
-			if name != "check" && !c.opt.Terse && !c.opt.Lint {
-				c.noticeOfPart(file, name, changed[name], overlay, part)
+			if text := describePart(file, name, changed[name], overlay, part); text != "" {
+				l.omittedSteps = append(l.omittedSteps, &schema.Diagnostic{Pos: named.Pos, Message: text})
+				if name != "check" && !c.opt.Terse && !c.opt.Lint {
+					c.noticeOnce(text)
+				}
 			}
 			list, partial = append(list, part), append(partial, part)
 		}
 	}
-	texts := slices.Concat(textsOf(book), textsAtPlaces(slices.Concat(list, given)))
+	texts := slices.Concat(textsOf(l.playbook), textsAtPlaces(slices.Concat(list, l.overlays)))
 	for _, part := range partial {
+		l.partialVars = append(l.partialVars, part.Vars)
 		part.Vars = usedBy(texts, part.Vars)
 	}
-	return list, errors.Join(errs...)
+	l.site = list
+	return errors.Join(errs...)
 }
 
 func (c *Cluster) readSiteOverlay(named schema.Text) (*schema.Overlay, error) {
@@ -94,8 +100,8 @@ func (c *Cluster) isFor(name string, overlay *schema.Overlay, changed map[string
 // textsOf returns the texts in which a playbook names the variables that it uses.
 func textsOf(book *schema.Playbook) []string {
 	texts := []string{string(book.Source.Data)}
-	if usesOtherCertificates(book) {
-		texts = append(texts, "vars."+otherCertificates)
+	for _, name := range controlVariables(book) {
+		texts = append(texts, "vars."+name)
 	}
 	return texts
 }

@@ -3,6 +3,7 @@ package launch
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"certbook/schema"
 )
@@ -14,7 +15,11 @@ const ignoreWindow = "ignore_window"
 // ignoresWindows reports whether the command sets ignore_window to true, with --set or --vars.
 func (l *loaded) ignoresWindows() bool {
 	value, isSet := l.set[ignoreWindow]
-	return isSet && value.Plain() == true
+	return isSet && isWrittenTrue(value)
+}
+
+func isWrittenTrue(value schema.Value) bool {
+	return value.Node.Tag == "!!bool" && strings.EqualFold(value.Node.Value, "true")
 }
 
 // withIgnoreWindow returns the playbook to compile. If the command sets ignore_window, that playbook declares it,

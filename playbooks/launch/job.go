@@ -3,7 +3,6 @@ package launch
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"os"
 	"os/user"
 	"slices"
@@ -68,22 +67,30 @@ func (j *Job) compile(id string, plan bool) (*engine.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	warnings := slices.Concat(j.docs.warnings, compiled.Warnings, shortThresholds(compiled))
+	warnings := slices.Concat(j.docs.warnings, compiled.Warnings, shortThresholds(compiled), actions.WindowWarnings(compiled))
 	if !j.unattended { // A timer prints nothing unless something is wrong.
 		warnings = append(warnings, j.docs.overriddenVariables()...)
 	}
-	for _, text := range warnings {
-		if _, again := j.cluster.noticed.LoadOrStore(text, true); !again {
-			fmt.Fprintf(j.cluster.opt.Notices, "warning: %s\n", display.Line(text))
+	if j.cluster.opt.Lint { // Lint gets these from Unused, and knows whether another playbook applies them.
+		for _, note := range compiled.NotApplied {
+			warnings = slices.DeleteFunc(warnings, func(text string) bool { return text == note.Line() })
 		}
 	}
+	j.warn(warnings...)
 	return j.continued(compiled)
+}
+
+// warn prints the warnings that were not printed before.
+func (j *Job) warn(warnings ...string) {
+	for _, text := range warnings {
+		j.cluster.noticeOnce("warning: " + display.Line(text))
+	}
 }
 
 // actions returns what the actions need from the controller.
 func (j *Job) actions() actions.Context {
 	return actions.Context{Ask: j.ask, Now: time.Now, Lock: j.locking(), Exchange: cmp.Or(j.cluster.opt.Exchange, DefaultExchange),
-		Unattended: j.unattended, Excluded: j.excludedMasters()}
+		Unattended: j.unattended, Yes: j.cluster.opt.Yes, Excluded: j.excludedMasters()}
 }
 
 func (j *Job) ask(ctx context.Context, question string) (bool, error) {

@@ -3,16 +3,40 @@ package launch
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"certbook/engine/history"
 	"certbook/engine/release"
+	"certbook/playbooks"
 	"certbook/schema"
 	"certbook/schema/display"
 )
 
 // shipped reports whether the playbook is part of the program.
-func (l *loaded) shipped() bool { return strings.HasPrefix(l.playbook.Source.Name, "<") }
+func (l *loaded) shipped() bool { return isShipped(l.playbook.Source) }
+
+func isShipped(document *schema.Source) bool { return strings.HasPrefix(document.Name, "<") }
+
+// BasedOn returns the name of the shipped playbook that the job runs, or of which it runs a copy. It is "" for
+// any other playbook.
+func (j *Job) BasedOn() string { return basedOn(j.docs.playbook) }
+
+func basedOn(book *schema.Playbook) string {
+	if isShipped(book.Source) { // One that an earlier release has kept has no based_on.
+		return playbooks.Listed(book.Name.Value)
+	}
+	return book.BasedOn.Value
+}
+
+// checkBasedOn returns an error if a playbook claims to be the copy of one that is not shipped.
+func checkBasedOn(book *schema.Playbook) error {
+	var problems schema.Diagnostics
+	if name := book.BasedOn.Value; name != "" && !slices.Contains(playbooks.Names(), name) {
+		problems.Add(book.BasedOn.Pos, "based_on: no shipped playbook %q%s", name, schema.Suggest(name, playbooks.Names()))
+	}
+	return problems.Err()
+}
 
 // keepPlaybook stores a shipped playbook beside the log of a run.
 func (j *Job) keepPlaybook(run string) {

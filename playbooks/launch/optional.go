@@ -1,7 +1,6 @@
 package launch
 
 import (
-	"maps"
 	"slices"
 
 	"certbook/engine"
@@ -14,7 +13,7 @@ import (
 func (l *loaded) addOptional() error {
 	var list []*schema.Overlay
 	var names []string
-	if l.shipped() && l.playbook.Name.Value == "renew" {
+	if basedOn(l.playbook) == "renew" {
 		names = slices.DeleteFunc(playbooks.Optional(), func(name string) bool { return !l.isTrue(name) })
 	}
 	if slices.Contains(names, "include_workers") && l.usesPlaces() {
@@ -40,42 +39,15 @@ func (l *loaded) optionalOverlay(name string) (*schema.Overlay, error) {
 	return l.cache.parseOverlay(src)
 }
 
-// isTrue reports whether the documents set a variable to true, or to a list with items, for any host.
+// isTrue reports whether a variable is true, or a list with items, on any host.
 // Compiling reports a value of another type.
 func (l *loaded) isTrue(name string) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(l.valuesOf(name))), enables)
-}
-
-// valuesOf returns the value that the documents give a variable, for each host that gets one.
-func (l *loaded) valuesOf(name string) map[string]schema.Value {
-	values := map[string]schema.Value{}
-	var common schema.Value
-	for _, overlay := range slices.Concat(l.site, l.overlays) {
-		if v, ok := overlay.Vars[name]; ok {
-			common = v
+	for _, value := range l.compiler().Values(name) {
+		if list, _ := value.([]any); value == true || len(list) > 0 {
+			return true
 		}
 	}
-	for host := range l.inventory.Hosts {
-		value := common
-		for _, vars := range []map[string]schema.Value{l.inventory.VarsOf(host), l.set} {
-			if v, ok := vars[name]; ok {
-				value = v
-			}
-		}
-		if value.Node != nil {
-			values[host] = value
-		}
-	}
-	return values
-}
-
-// enables reports whether a value is true, or a list with items. A single value counts as such a list.
-func enables(value schema.Value) bool {
-	var on bool
-	if value.Node.Tag == "!!bool" {
-		return value.Node.Decode(&on) == nil && on
-	}
-	return len(value.Items()) > 0
+	return false
 }
 
 // onlyWorkersFail reports whether a plan has changes, and has failed only on workers. Among hundreds,
@@ -85,7 +57,8 @@ func (j *Job) onlyWorkersFail(r *Result) bool {
 		return false
 	}
 	hasOtherHosts := j.docs.isTrue("include_workers") || j.docs.isTrue(otherCertificates)
-	if j.origin.Invocation.Playbook != "kubelets" && (j.origin.Invocation.Playbook != "renew" || !hasOtherHosts) {
+	renewsOtherHosts := j.BasedOn() == "renew" && hasOtherHosts
+	if j.BasedOn() != "kubelets" && !renewsOtherHosts {
 		return false
 	}
 	failed := false

@@ -37,21 +37,25 @@ var otherCertificateOverlays = map[string][]string{
 // takesOthers reports whether the action of a step has the argument others.
 func takesOthers(step schema.Step) bool { return actions.TakesOtherCertificates(step.Action.Value) }
 
-// usesOtherCertificates reports whether a playbook is a shipped one that looks at these certificates.
+// usesOtherCertificates reports whether a playbook is a shipped one, or its copy, that looks at these certificates.
 func usesOtherCertificates(book *schema.Playbook) bool {
-	return strings.HasPrefix(book.Source.Name, "<") && slices.ContainsFunc(book.Steps(), takesOthers)
+	return basedOn(book) != "" && slices.ContainsFunc(book.Steps(), takesOthers)
 }
 
 // addOtherCertificates checks the variable, and adds the group and the overlays for it. optional is the number
 // of shipped overlays that the site's begin with. Their steps also get the list.
 func (l *loaded) addOtherCertificates(optional int) error {
-	values := l.valuesOf(otherCertificates)
-	if len(values) == 0 || !usesOtherCertificates(l.playbook) {
+	lists := l.listsByHost()
+	if len(lists) == 0 || !usesOtherCertificates(l.playbook) {
 		return nil
 	}
-	name := l.playbook.Name.Value
+	values := map[string]schema.Value{}
+	for host, all := range lists {
+		values[host] = all[len(all)-1]
+	}
+	name := basedOn(l.playbook)
 	isEmergency := name == "recover" || name == "rollback" // A mistake in the list must not hold it up.
-	if err := l.checkReplacedLists(); err != nil {
+	if err := l.checkReplacedLists(lists); err != nil {
 		if !isEmergency {
 			return err
 		}
@@ -108,7 +112,11 @@ func withGroup(inventory *schema.Inventory, name string, hosts []string) *schema
 // without the variable get an empty list. With hasPlays, the steps before and after a run also count the
 // changes of the hosts that have an entry.
 func othersArguments(book *schema.Playbook, hasPlays bool) *schema.Source {
-	text := []byte("version: 1\nname: other_certificates_arguments\nvars: {other_certificates: []}\nsteps:\n")
+	text := []byte("version: 1\nname: other_certificates_arguments\n")
+	if !hasDefaultList(book) {
+		text = append(text, "vars: {other_certificates: []}\n"...)
+	}
+	text = append(text, "steps:\n"...)
 	for _, step := range book.Steps() {
 		if takesOthers(step) {
 			const others = `{certificates: "${vars.other_certificates}", host: "${host.name}", groups: "${host.groups}"}`

@@ -14,39 +14,43 @@ import (
 // Like every variable, other_certificates has one value on a host. A second list would hide the certificates of
 // the first one from all checks, so that is an error.
 
-// listsOf returns all values that the documents give other_certificates on a host. The last one wins.
-func (l *loaded) listsOf(host string) []schema.Value {
-	var sources []map[string]schema.Value
-	for _, overlay := range slices.Concat(l.site, l.overlays) {
-		sources = append(sources, overlay.Vars)
+// listsByHost returns all values that the documents give other_certificates, for each host that gets one. The last
+// one wins. An empty default does not count.
+func (l *loaded) listsByHost() map[string][]schema.Value {
+	var ofFiles []schema.Value // The compiler only knows the last of several files of --vars.
+	for _, vars := range l.varsFiles {
+		if list, isSet := vars[otherCertificates]; isSet {
+			ofFiles = append(ofFiles, list)
+		}
 	}
-	sources = append(sources, l.inventory.Vars)
-	for _, group := range l.inventory.GroupsOf(host) {
-		sources = append(sources, l.inventory.Groups[group].Vars)
-	}
-	sources = append(sources, l.inventory.Hosts[host].Vars)
-	sources = append(sources, l.varsFiles...)
-	sources = append(sources, l.set)
-	var lists []schema.Value
-	for _, vars := range sources {
-		if list := vars[otherCertificates]; list.Node != nil {
-			lists = append(lists, list)
+	compiler := l.compiler()
+	lists := map[string][]schema.Value{}
+	for host := range l.inventory.Hosts {
+		assigned := compiler.Assignments(host, otherCertificates)
+		if l.playbook.Vars[otherCertificates].HasDefault() && !hasDefaultList(l.playbook) {
+			assigned = assigned[1:]
+		}
+		if len(assigned) > 0 {
+			lists[host] = slices.Concat(ofFiles, assigned)
 		}
 	}
 	return lists
 }
 
+// hasDefaultList reports whether somebody has written entries into the default of a playbook's copy.
+func hasDefaultList(book *schema.Playbook) bool {
+	declared := book.Vars[otherCertificates]
+	return declared.HasDefault() && len(declared.Default.Items()) > 0
+}
+
 // checkReplacedLists reports each list that has an entry for a host on which another list replaces it.
 // A value from --set may replace any list, because the user asks for that in this one command.
-func (l *loaded) checkReplacedLists() error {
+func (l *loaded) checkReplacedLists(listsByHost map[string][]schema.Value) error {
 	type replacement struct{ loser, winner schema.Value }
 	var replacements []replacement
 	hosts := map[replacement][]string{}
-	for _, host := range slices.Sorted(maps.Keys(l.inventory.Hosts)) {
-		lists := l.listsOf(host)
-		if len(lists) < 2 {
-			continue
-		}
+	for _, host := range slices.Sorted(maps.Keys(listsByHost)) {
+		lists := listsByHost[host]
 		winner := lists[len(lists)-1]
 		if winner.Source != nil && winner.Source.Flag {
 			continue

@@ -36,19 +36,19 @@ func textsAtPlaces(overlays []*schema.Overlay) []string {
 	return texts
 }
 
-// noticeOfPart says that a playbook takes only a part of an overlay of the inventory, unless that is all of it.
-// It only suggests -f if the playbook has the steps that the overlay names.
-func (c *Cluster) noticeOfPart(file, playbook string, book *schema.Playbook, whole, part *schema.Overlay) {
+// describePart says that a playbook takes only a part of an overlay of the inventory, or returns "" if that is all
+// of it. It only suggests -f if the playbook has the steps that the overlay names.
+func describePart(file, playbook string, book *schema.Playbook, whole, part *schema.Overlay) string {
 	_, unfit := book.With(whole)
 	switch {
 	case len(whole.Plays)+len(whole.Steps)+len(whole.Insert) == len(part.Steps)+len(part.Insert):
+		return ""
 	case len(part.Insert) > 0:
-		c.noticeOnce(display.Message("%s names steps of another playbook, so %s takes only its variables and its steps at places", file, playbook))
+		return display.Message("%s names steps of another playbook, so %s takes only its variables and its steps at places", file, playbook)
 	case unfit != nil:
-		c.noticeOnce(display.Message("%s names steps of another playbook, so %s takes only its variables", file, playbook))
-	default:
-		c.noticeOnce(display.Message("%s is for another playbook, so %s takes only its variables; to apply all of it, add -f %[1]s", file, playbook))
+		return display.Message("%s names steps of another playbook, so %s takes only its variables", file, playbook)
 	}
+	return display.Message("%s is for another playbook, so %s takes only its variables; to apply all of it, add -f %[1]s", file, playbook)
 }
 
 // dropUnfitPlaces leaves out the inventory's steps at places if the playbook rollback cannot be compiled with

@@ -31,13 +31,13 @@ func (j *Job) toRecover() (masters []string) {
 // recovering reports whether this is a recovery that may start unattended, without the cluster's
 // lock. It locks every master instead.
 func (j *Job) recovering(rep *engine.Report) bool {
-	return j.origin.Invocation.Playbook == "recover" && gate.Recoverable(rep, j.toRecover())
+	return j.BasedOn() == "recover" && gate.Recoverable(rep, j.toRecover())
 }
 
 // recovery returns the job that an unattended renewal runs in its own place, given its plan, or nil.
 // If the documents do not fit that job, it says so at once, and not only when the cluster is down.
 func (j *Job) recovery(ctx context.Context, plan *Result) *Job {
-	if j.origin.Invocation.Playbook != "renew" || j.toRecover() == nil {
+	if j.BasedOn() != "renew" || j.toRecover() == nil {
 		return nil
 	}
 	other, err := j.cluster.Load(ctx, "recover")

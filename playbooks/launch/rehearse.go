@@ -10,10 +10,12 @@ import (
 	"path/filepath"
 	"slices"
 
+	"certbook/actions"
 	"certbook/actions/gate"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/host"
+	"certbook/engine/report"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -29,6 +31,12 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 		docs.set = maps.Clone(docs.set)
 		docs.set["force"] = schema.Literal(true, "--try")
 	}
+	plan, err := j.Compile()
+	if err != nil {
+		return nil, err
+	}
+	j.warnOfUnused(plan)
+	j.warn(actions.ConfirmWarnings(plan)...)
 	r, err := trial.Check(ctx, "", Control{Stop: ctl.Stop})
 	if err != nil {
 		return nil, err
@@ -41,6 +49,11 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 		errs = append(errs, r.Err)
 	}
 	errs = append(errs, trial.unfitHosts(ctx, r.Report)...)
+	for _, problem := range report.Problems(r.Report) {
+		if problem.Urgent {
+			errs = append(errs, fmt.Errorf("%s: %s\nnext: %s", display.Names(problem.Hosts, 8), problem.What, problem.Cure))
+		}
+	}
 	if reason := gate.Unlocked(r.Report); reason != "" {
 		errs = append(errs, errors.New(display.Message("a timer renews nothing while the cluster cannot be locked: %s", reason)))
 	}

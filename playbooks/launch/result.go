@@ -32,6 +32,7 @@ type Result struct {
 	Outcome   Outcome
 	Err       error // why it has failed
 	Attention bool  // there is a problem that the run does not fix, whatever the outcome
+	Urgent    bool  // of an unattended run: a certificate will expire unless a person acts, or a message has not arrived
 
 	Next []string // what to do about Err: whole commands, each in a sentence
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"certbook/actions/certs/overview"
@@ -98,6 +97,9 @@ func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	if j.continues == nil { // The variables of a rollback come from a log.
+		j.warnOfUnused(plan)
+	}
 	for _, m := range j.missedCleanups() {
 		j.cluster.noticeOnce("warning: " + describeMissed(m))
 	}
@@ -154,6 +156,7 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 				j.addWorkers(ctx, rep, ctl.Stop)
 			}
 			reportMissedCleanups(rep, j.missed)
+			j.findOverdue(rep)
 			next = new(j.lookAfterFailure(ctx, newResult(rep, origin)))
 			sent, open = j.concludeRun(ctx, rep, *next)
 			return sent
@@ -173,8 +176,11 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 		}
 	}
 	rep := runner.Run(ctx, plan, origin)
-	if ctl.Workers && plan.Run.Plan { // A run has added them before its messages.
-		j.addWorkers(ctx, rep, ctl.Stop)
+	if plan.Run.Plan { // A run has done this before its messages.
+		if ctl.Workers {
+			j.addWorkers(ctx, rep, ctl.Stop)
+		}
+		j.findOverdue(rep)
 	}
 	r := newResult(rep, origin)
 	if next == nil {
@@ -187,7 +193,11 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 	j.wayBack(rep).turnFindings(rep)
 	r.aftermath = *next
 	r.Next = next.lines(j.Scope())
-	r.Unfinished, r.Attention = open, r.Attention || j.unattended && (open != nil || slices.ContainsFunc(sent, undelivered))
+	r.Unfinished = open
+	if j.unattended {
+		r.Urgent = isUrgent(rep, sent)
+		r.Attention = r.Attention || r.Urgent || open != nil
+	}
 	return r
 }
 

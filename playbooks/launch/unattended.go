@@ -97,7 +97,8 @@ func (j *Job) due(ctx context.Context, ctl Control) (*Result, error) {
 		r.News = message.Text
 	}
 	r.Unfinished = found.Open("")
-	r.Attention = r.Attention || r.Unfinished != nil || slices.ContainsFunc(sent, undelivered)
+	r.Urgent = isUrgent(r.Report, sent)
+	r.Attention = r.Attention || r.Urgent || r.Unfinished != nil
 	return r, nil
 }
 

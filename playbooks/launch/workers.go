@@ -14,8 +14,8 @@ import (
 // Among hundreds of workers one is always down, and many sites allow no login on them. So they are not hosts of the
 // run, which would fail without them. They are checked afterwards, and added to its report.
 
-// isCheck reports whether the job runs the shipped playbook check, which reads the same hosts as 'certbook check'.
-func (j *Job) isCheck() bool { return j.origin.Invocation.Playbook == checkPlaybook }
+// isCheck reports whether the job runs the playbook check, which reads the same hosts as 'certbook check'.
+func (j *Job) isCheck() bool { return j.BasedOn() == checkPlaybook }
 
 // addWorkers checks those workers of the inventory that a report lacks, and adds them to it. A worker that cannot be
 // checked is only named.
@@ -81,7 +81,13 @@ func (j *Job) checkWorkers(ctx context.Context, workers []string, dueWithin stri
 	}
 	docs := &loaded{
 		playbook: playbook, inventory: j.docs.inventory, plugins: j.docs.plugins, declared: func(string) bool { return true },
-		set: map[string]schema.Value{"renew_before": schema.Literal(dueWithin, "--warn")},
+	}
+	// The masters' threshold applies, unless the inventory gives a worker its own and the command does not override that.
+	threshold := playbook.Vars["renew_before"]
+	threshold.Default = schema.Literal(dueWithin, "--warn")
+	playbook.Vars["renew_before"] = threshold
+	if _, isSet := j.docs.set["renew_before"]; isSet {
+		docs.set = map[string]schema.Value{"renew_before": threshold.Default}
 	}
 	plan, err := docs.compile(j.actions(), "", true)
 	if err != nil {

@@ -20,7 +20,7 @@ type chooseCAs struct {
 	Minority bool            `yaml:"minority" doc:"accept that host even if more hosts use another key"`
 	Adopt    []string        `yaml:"adopt" examples:"[[m3]]" doc:"masters that may be changed although most of their keys are those of another cluster"`
 	Extend   bool            `yaml:"extend" doc:"have CAs signed again that have less than nine tenths of validity left, or no subject key identifier"`
-	Validity schema.Duration `yaml:"validity" default:"3650d" doc:"how long a certificate is valid if it is signed again; with 0, none is"`
+	Validity schema.Lifetime `yaml:"validity" default:"3650d" doc:"how long a certificate is valid if it is signed again; with 0, none is"`
 
 	Excluded []string `yaml:"excluded" default:"${map(filter(values(hosts), .excluded), .name)}" doc:"hosts that --limit excludes; a CA that is damaged everywhere is restored on another one"`
 }

@@ -102,7 +102,7 @@ func TestRestoreOnASingleMaster(t *testing.T) {
 		m1.Delete(pkiDir + file)
 	}
 	m1.Put("/backups/run/etc/pki/front-proxy-ca.crt", c.NewCA("front-proxy-ca").CertPEM())
-	planned := install(t, "m1", m1, choose(t, chooseCAs{Names: pki.Names, Validity: schema.Duration(400 * day)}, m1))
+	planned := install(t, "m1", m1, choose(t, chooseCAs{Names: pki.Names, Validity: schema.Lifetime(400 * day)}, m1))
 	require.Equal(t, "ca.crt: missing, restored", planned[0])
 	require.Contains(t, planned[1], "front-proxy-ca.crt: missing, valid until ")
 	require.Equal(t, string(c.CA.CertPEM()), m1.Text(pkiDir+"ca.crt"), "a kubeconfig has a copy")
@@ -115,7 +115,7 @@ func TestExtension(t *testing.T) {
 	c := clustertest.New(t)
 	m1, w1, stranger := c.Master("m1"), c.Worker("w1"), clustertest.New(t).Worker("w2")
 	w1.Put(pkiDir+"ca.crt", c.CA.CertPEM(), c.Etcd.CertPEM())
-	chosen := choose(t, chooseCAs{Names: []string{pki.ClusterCA}, Extend: true, Validity: schema.Duration(7300 * day)}, m1)
+	chosen := choose(t, chooseCAs{Names: []string{pki.ClusterCA}, Extend: true, Validity: schema.Lifetime(7300 * day)}, m1)
 	require.Len(t, install(t, "m1", m1, chosen), 3)
 	install(t, "w1", w1, chosen)
 	extended := m1.Text(pkiDir + "ca.crt")
@@ -135,15 +135,15 @@ func TestChooseCAsValidates(t *testing.T) {
 	found := []pki.HostCA{{Host: "m1"}}
 	for want, a := range map[string]chooseCAs{
 		"sa does not expire":     {Names: pki.Names, Extend: true},
-		"between a day and":      {Names: pki.Names, Validity: schema.Duration(day - 1)},
-		"a hundred years":        {Names: pki.Names, Validity: schema.Duration(36600*day + 1)},
+		"between a day and":      {Names: pki.Names, Validity: schema.Lifetime(day - 1)},
+		"a hundred years":        {Names: pki.Names, Validity: schema.Lifetime(36600*day + 1)},
 		`"m2" is not a master`:   {Names: pki.Names, From: "m2", Found: found},
 		"the list of CAs is emp": {},
 	} {
 		require.ErrorContains(t, a.Validate(), want)
 	}
 	for _, validity := range []time.Duration{0, day, 36600 * day} {
-		require.NoError(t, (&chooseCAs{Names: pki.Names, From: "m1", Found: found, Validity: schema.Duration(validity)}).Validate())
+		require.NoError(t, (&chooseCAs{Names: pki.Names, From: "m1", Found: found, Validity: schema.Lifetime(validity)}).Validate())
 	}
 }
 

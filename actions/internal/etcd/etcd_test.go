@@ -74,7 +74,7 @@ func (s site) files() map[string]string {
 
 func (s site) action() *renewEtcd {
 	a := RenewSpec().New(engine.Workspace{Run: "run", Step: "step"}).(*renewEtcd)
-	a.Before, a.CAValidity = schema.Duration(30*day), schema.Duration(3650*day)
+	a.Before, a.CAValidity = schema.Duration(30*day), schema.Lifetime(3650*day)
 	return a
 }
 
@@ -121,7 +121,7 @@ func TestRenew(t *testing.T) {
 	require.Equal(t, before, s.files())
 
 	a = s.action()
-	a.Force, a.Validity = true, schema.Duration(36500*day)
+	a.Force, a.Validity = true, schema.Lifetime(36500*day)
 	nodetest.RunStep(t, a, s.Host)
 	s.requireLasts("admin-m1.pem", 3650)
 }
@@ -162,7 +162,7 @@ func TestRefusals(t *testing.T) {
 		"m2 has another CA": func(_ site, a *renewEtcd) {
 			a.Hosts = []holder{{Name: "m2", CA: string(kubetest.NewCA(t, "etcd-ca").PEM())}}
 		},
-		"validity: a certificate for 20": func(_ site, a *renewEtcd) { a.Validity = schema.Duration(20 * day) },
+		"validity: a certificate for 20": func(_ site, a *renewEtcd) { a.Validity = schema.Lifetime(20 * day) },
 		"member-m1.pem or its key is a link to s": func(s site, _ *renewEtcd) {
 			require.NoError(t, os.Rename(s.at(dir+"member-m1-key.pem"), s.at("/etc/other")))
 			require.NoError(t, os.Symlink("../../../other", s.at(dir+"member-m1-key.pem")))

@@ -23,8 +23,8 @@ type renewEtcd struct {
 	Hosts      []holder        `yaml:"hosts" required:"true" examples:"[[{name: m1}]]" doc:"holder of read-etcd-certs, of all hosts"`
 	Before     schema.Duration `yaml:"before" default:"30d" doc:"renew what expires within this time"`
 	Force      bool            `yaml:"force" doc:"also renew what is not due, except the CA"`
-	Validity   schema.Duration `yaml:"validity" examples:"[3650d]" doc:"of a new certificate; 0 is that of the old one, at least a year"`
-	CAValidity schema.Duration `yaml:"ca_validity" default:"3650d" doc:"of a CA that ends within a year; 0 leaves it alone"`
+	Validity   schema.Lifetime `yaml:"validity" examples:"[3650d]" doc:"of a new certificate; 0 is that of the old one, at least a year"`
+	CAValidity schema.Lifetime `yaml:"ca_validity" default:"3650d" doc:"of a CA that ends within a year; 0 leaves it alone"`
 	FindOnly   bool            `yaml:"find_only" doc:"change nothing: only set the output, or fail"`
 
 	done      []engine.Change

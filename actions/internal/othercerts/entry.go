@@ -35,7 +35,7 @@ type Entry struct {
 	Port    int    `yaml:"port" examples:"[8443]" doc:"the port that must serve it"`
 	Address string `yaml:"address" examples:"[10.0.0.5]" doc:"the address of that port as the host reaches it; by default 127.0.0.1"`
 
-	Validity schema.Duration `yaml:"validity" examples:"[825d]" doc:"how long a new certificate is valid; by default as long as the old one was"`
+	Validity schema.Lifetime `yaml:"validity" examples:"[825d]" doc:"how long a new certificate is valid; by default as long as the old one was"`
 	Allow    []string        `yaml:"allow" examples:"[[api.example.com]]" doc:"names of the API server, and users and groups of Kubernetes, that a CA of the cluster may sign for a host that is no master"`
 }
 
@@ -206,7 +206,7 @@ func (e Entry) serviceMistake() *mistake {
 			continue
 		case first != "":
 			return wrong(key, "give only one of reload, restart and container; this entry also has %s", first)
-		case s.name == "true" || s.name == "false":
+		case strings.EqualFold(s.name, "true") || strings.EqualFold(s.name, "false"):
 			return wrong(key, "want the name of a unit or a container, as in %s: haproxy", key)
 		case !hasExpression(s.name) && !serviceName().MatchString(s.name):
 			return wrong(key, "want the name of a unit or a container, not %q", s.name)

@@ -24,7 +24,7 @@ type renewOthers struct {
 	List
 	Before   schema.Duration `yaml:"before" default:"30d" doc:"renew what expires within this time"`
 	Force    bool            `yaml:"force" doc:"also renew what is not due, unless its CA is external"`
-	Validity schema.Duration `yaml:"validity" examples:"[365d]" doc:"of new certificates whose entry has none; 0 is that of the old one"`
+	Validity schema.Lifetime `yaml:"validity" examples:"[365d]" doc:"of new certificates whose entry has none; 0 is that of the old one"`
 	Exchange string          `yaml:"exchange" default:"certbook-requests/${host.name}" doc:"the directory on the controller for requests to an external CA, and its answers"`
 	Reload   bool            `yaml:"reload" default:"true" doc:"if false, no unit or container is reloaded; reload-other-certs can do that later"`
 	Wait     schema.Duration `yaml:"wait" default:"1m" doc:"how long a service may take until it serves its new certificate"`

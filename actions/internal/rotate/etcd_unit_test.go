@@ -24,7 +24,7 @@ func TestRotationOfKubespraysEtcd(t *testing.T) {
 	master.Put(dir+"admin-e1.pem", []byte(member.Text(dir+"admin-e1.pem")))
 	master.Put(dir+"admin-e1-key.pem", c.SA.KeyPEM(t))
 	r := pki.Rotation{Name: pki.EtcdCA, From: "e1", Key: dir + "ca-key.pem", Other: string(c.Etcd.CertPEM())}
-	nodetest.RunStep(t, &makeKeys{Rotations: []pki.Rotation{r}, Host: "e1", Validity: schema.Duration(400 * day)}, member)
+	nodetest.RunStep(t, &makeKeys{Rotations: []pki.Rotation{r}, Host: "e1", Validity: schema.Lifetime(400 * day)}, member)
 	r.Target = member.Text(pki.DraftFile(r.Name))
 	fresh := pki.FirstMember(r.Target)
 	reissueOn := func(h *clustertest.Host) engine.Result {

@@ -18,7 +18,7 @@ import (
 // makeKeys creates the new keys of a rotation, and their certificates.
 type makeKeys struct {
 	Rotations []pki.Rotation  `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
-	Validity  schema.Duration `yaml:"validity" default:"3650d" doc:"how long a new CA is valid"`
+	Validity  schema.Lifetime `yaml:"validity" default:"3650d" doc:"how long a new CA is valid"`
 	Host      string          `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 }
 

@@ -40,7 +40,7 @@ func newRotateFiles(h *clustertest.Host, r pki.Rotation, stage string) *rotateFi
 func begin(t *testing.T, m1 *clustertest.Host, name, base, public string) (first, later pki.Rotation) {
 	t.Helper()
 	first = pki.Rotation{Name: name, From: "m1", Key: pkiDir + base + ".key", Other: m1.Text(pkiDir + public)}
-	nodetest.RunStep(t, &makeKeys{Rotations: []pki.Rotation{first}, Host: "m1", Validity: schema.Duration(400 * day)}, m1)
+	nodetest.RunStep(t, &makeKeys{Rotations: []pki.Rotation{first}, Host: "m1", Validity: schema.Lifetime(400 * day)}, m1)
 	later = first
 	later.Target = m1.Text(pki.DraftFile(name))
 	return first, later
@@ -177,7 +177,7 @@ func TestRotateFilesRefusesWhatWasNotPlanned(t *testing.T) {
 
 func TestValidityOfANewCA(t *testing.T) {
 	for validity, valid := range map[time.Duration]bool{366*day - 1: false, 366 * day: true, 36600 * day: true, 36600*day + 1: false} {
-		require.Equal(t, valid, (&makeKeys{Validity: schema.Duration(validity)}).Validate() == nil, validity)
+		require.Equal(t, valid, (&makeKeys{Validity: schema.Lifetime(validity)}).Validate() == nil, validity)
 	}
 }
 

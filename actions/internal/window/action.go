@@ -12,7 +12,7 @@ import (
 
 // maintenanceWindow postpones a play unless the window is open.
 type maintenanceWindow struct {
-	Zone    string        `yaml:"zone" required:"true" examples:"[Europe/Berlin, Asia/Seoul, UTC]" doc:"the time zone of all days and times"`
+	Zone    string        `yaml:"zone" required:"true" examples:"[Europe/Berlin, Asia/Seoul, UTC]" doc:"the time zone of all days and times, or an offset such as UTC+9"`
 	Open    []weeklyHours `yaml:"open" examples:"[[{days: [fri], from: '22:00', to: '04:00'}]]" doc:"when hosts may be changed; by default always, except in freezes"`
 	Freezes []freezeDates `yaml:"freezes" examples:"[[{from: '2026-12-15', to: '2027-01-06'}]]" doc:"when nothing is changed, even in those hours"`
 	At      string        `yaml:"at" examples:"['2026-01-09 23:00']" doc:"for plans only: preview this time in the zone instead of the present time. A run refuses it"`
@@ -52,7 +52,7 @@ func Spec(controller Controller) engine.Spec {
 		Summary:   "postpone changes until a maintenance window is open",
 		Doc: `If the window is closed, the step does what postpone does, and the plan and the
 report say when it opens next. A certificate that expires before then is a
-finding: the exit code is 3, and a timer sends a message.
+finding: the exit code is 3, and a timer fails and sends a critical message.
 
 Each item of open has days, from and to. The days are those on which the window
 opens, such as [fri] or [mon-thu, sat]. It closes when the clock next shows to,
@@ -61,7 +61,8 @@ which may be after midnight. For more than a day, write {from: Fri 22:00, to: Mo
 in the seven days from that date, and in every second week from then on.
 
 Each item of freezes has from, to and a reason. A date without a time includes
-that whole day.
+that whole day. Times may also be written as 10pm or 22:00:00, and dates as
+24.12.2027 or 2027-12-24T08:00.
 
 The window is open whenever the clocks of the zone show one of its times. When
 daylight saving time begins, the skipped hour is missing from it; when that ends,
@@ -98,10 +99,11 @@ func (a *maintenanceWindow) parse() (calendar, time.Time, error) {
 	if err != nil || a.At == "" {
 		return c, a.controller.Now(), err
 	}
-	at, err := time.ParseInLocation(dateTimeLayout, a.At, c.zone)
-	if err != nil {
-		return c, at, fmt.Errorf("at: want a date and a time such as 2026-01-09 23:00, not %q", a.At)
+	shown, isWholeDay, err := parseDate(a.At)
+	if err != nil || isWholeDay {
+		return c, time.Time{}, fmt.Errorf("at: want a date and a time such as 2026-01-09 23:00, not %q", a.At)
 	}
+	at := c.moment(shown)
 	if a.controller.RealRun {
 		return c, at, display.Errorf("at: only a plan can preview another time (%s); leave it out, "+
 			"and if the change cannot wait for the window, add --set ignore_window=true", a.At)

@@ -47,13 +47,18 @@ func TestOpenings(t *testing.T) {
 		{"open: {days: sun, from: 02:00, to: 04:00}", "2026-03-28 12:00", "Sun 2026-03-29 03:00 CEST"},
 		{fortnight, "2026-01-11 02:00", "Sun 2026-01-18 02:00 CET"},
 		{fortnight, "2025-12-21 02:00", open},
+		{"open: {days: Fri\u2013Sat, from: 10pm, to: 4 a.m.}", "2026-01-05 11:00", "Fri 2026-01-09 22:00 CET"},
+		{"open: {from: Fri 12AM, to: Fri 12:30 pm}", "2026-01-09 11:30", "Fri 2026-01-16 00:00 CET"},
+		{"open: {from: '22:00:00', to: '24:00:00'}", "2026-01-05 11:00", "Mon 2026-01-05 22:00 CET"},
+		{"freezes: {from: 24.12.2026}", "2026-12-24 12:00", "Fri 2026-12-25 00:00 CET"},
+		{"freezes: {from: 2026-12-24T08:00, to: 2.1.2027 8am}", "2026-12-24 07:00", "Sat 2027-01-02 08:00 CET"},
 		{"open: {days: sat-mon}", "2026-01-12 22:59", open},
 		{"open: {days: sat-mon}", "2026-01-12 23:00", "Sat 2026-01-17 00:00 CET"},
 		{"open: [{days: sat}, {from: 23:00, to: 01:00}]", "2026-01-13 12:00", "Tue 2026-01-13 23:00 CET"},
 		{"freezes: {from: 2026-12-24}", "2026-12-24 12:00", "Fri 2026-12-25 00:00 CET"},
 		{"freezes: {from: 2026-12-24 18:00, to: 2026-12-27 08:00}", "2026-12-24 17:00", "Sun 2026-12-27 08:00 CET"},
 	} {
-		now, err := time.Parse(dateTimeLayout, c.utc)
+		now, err := time.Parse("2006-01-02 15:04", c.utc)
 		require.NoError(t, err)
 		calendar, _, err := newWindow(t, "zone: Europe/Berlin, "+c.window, now).parse()
 		require.NoError(t, err)
@@ -65,10 +70,29 @@ func TestOpenings(t *testing.T) {
 	}
 }
 
+func TestZones(t *testing.T) {
+	summer := time.Date(2027, 7, 6, 12, 0, 0, 0, time.UTC)
+	for name, want := range map[string]struct{ clock, warning string }{
+		"utc": {"12:00", ""}, "UTC+9": {"21:00", ""}, "gmt-03:30": {"08:30", ""}, "+0545": {"17:45", ""},
+		"america/new york": {"08:00", ""}, "cet": {"14:00", ""},
+		"EST":       {"07:00", "the zone EST has no daylight saving time, so the window may be an hour off in summer; name a city, such as America/New_York"},
+		"Etc/GMT+9": {"03:00", "the sign of the zone Etc/GMT+9 is reversed, so it means UTC-9; write UTC+9 or UTC-9, or name a city"},
+	} {
+		zone, err := parseZone(name)
+		require.NoError(t, err)
+		require.Equal(t, want.clock, summer.In(zone).Format("15:04"), name)
+		require.Equal(t, want.warning, zoneWarning(zone))
+	}
+}
+
 func TestRefusedWindows(t *testing.T) {
 	for arguments, want := range map[string]string{
 		"zone: CEST, open: {days: fri}":                          `zone: no time zone "CEST"`,
 		"zone: UTC":                                              "give open, freezes or both",
+		"zone: UTC+25, open: {days: fri}":                        "no time zone",
+		"zone: UTC, open: {from: 10}":                            "want a time",
+		"zone: UTC, freezes: {from: 01/02/2027}":                 "want a date",
+		"zone: UTC, freezes: {from: 2027-12-24T08:00Z}":          "want a date",
 		"zone: UTC, open: []":                                    "would never open",
 		"zone: UTC, open: {days: []}":                            "would never open",
 		"zone: UTC, open: {days: s}":                             `no day "s"`,
@@ -105,6 +129,7 @@ func TestCertificateExpiresBeforeTheWindowOpens(t *testing.T) {
 
 	late := check("2026-12-29")
 	require.Len(t, late.Findings, 1)
+	require.True(t, late.Findings[0].Urgent)
 	require.Contains(t, late.Findings[0].What, "the first on Tue 2026-12-29 12:00 UTC: apiserver")
 
 	// A step with once has judged the window on m1, and the certificate is on m2.

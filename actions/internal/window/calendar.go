@@ -61,6 +61,12 @@ func (c calendar) wall(t time.Time) wallTime {
 	return wallTime(t.Unix() + int64(offset))
 }
 
+// moment returns a time at which the clocks of the zone show w.
+func (c calendar) moment(w wallTime) time.Time {
+	t := time.Unix(int64(w), 0).UTC()
+	return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, c.zone)
+}
+
 // freezeAt returns the freeze that w is in.
 func (c calendar) freezeAt(w wallTime) (freeze, bool) {
 	for _, f := range c.freezes {

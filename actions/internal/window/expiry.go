@@ -33,6 +33,8 @@ func expiringBefore(expiry certs.Expiry, opens time.Time) []engine.Finding {
 		What: display.Message("the maintenance window opens only on %s, but certificates expire before then, the first on %s: %s",
 			opens.UTC().Format(openingLayout), first.UTC().Format(openingLayout), display.Names(names, mostNames)),
 		Cure: display.Message("agree on an earlier time, and add it to the window or shorten the freeze"),
+
+		Urgent: true,
 	}}
 }
 

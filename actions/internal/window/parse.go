@@ -28,22 +28,17 @@ type freezeDates struct {
 	Reason string `yaml:"reason" examples:"[end of the year]" doc:"what the plan says about it"`
 }
 
-const (
-	dateLayout     = "2006-01-02"
-	dateTimeLayout = "2006-01-02 15:04"
-)
-
 // parseCalendar returns the calendar that the arguments of a step describe.
 func parseCalendar(zone string, open []weeklyHours, freezes []freezeDates) (calendar, error) {
-	location, err := time.LoadLocation(zone)
-	if err != nil || zone == "" {
-		return calendar{}, display.Errorf("zone: no time zone %q; write a name such as Europe/Berlin, Asia/Seoul or UTC", zone)
+	location, err := parseZone(zone)
+	if err != nil {
+		return calendar{}, err
 	}
 	if open != nil && len(open) == 0 {
 		return calendar{}, errors.New("open: the list is empty, so the window would never open; remove open to have only freezes")
 	}
 	if open == nil && freezes == nil {
-		return calendar{}, errors.New("give open, freezes or both")
+		return calendar{}, errors.New("give open, freezes or both; an empty one counts as missing")
 	}
 	c := calendar{zone: location}
 	for i, hours := range open {
@@ -146,11 +141,11 @@ func (h weeklyHours) firstDay() (wallTime, error) {
 	case h.Weeks == 1:
 		return 0, errors.New("since only says from when weeks are counted; give weeks too, or remove it")
 	}
-	t, err := time.Parse(dateLayout, h.Since)
-	if err != nil {
+	since, isWholeDay, err := parseDate(h.Since)
+	if err != nil || !isWholeDay {
 		return 0, fmt.Errorf("since: want the date from which weeks are counted, such as 2026-01-04, not %q", h.Since)
 	}
-	return wallTime(t.Unix()), nil
+	return since, nil
 }
 
 // weekday counts from 0 for Monday.
@@ -170,9 +165,12 @@ func parseDay(text string) (weekday, error) {
 	return weekday(i), nil
 }
 
+// rangeSigns replaces the other ways to write a range, such as the dashes of word processors.
+var rangeSigns = strings.NewReplacer("\u2013", "-", "\u2014", "-", "..", "-", "~", "-", " to ", "-")
+
 // parseDays parses a day, or a range such as fri-mon.
 func parseDays(text string) ([]weekday, error) {
-	firstName, lastName, isRange := strings.Cut(text, "-")
+	firstName, lastName, isRange := strings.Cut(rangeSigns.Replace(text), "-")
 	if !isRange {
 		lastName = firstName
 	}
@@ -196,7 +194,7 @@ type clock struct {
 	hasDay bool
 }
 
-var clockPattern = lazy.Regexp(`^(?:(\pL+) +)?(\d?\d:\d\d)$`)
+var clockPattern = lazy.Regexp(`^(?:(\pL+) +)?(\d.*)$`)
 
 // parseClock parses 22:00 or Fri 22:00.
 func parseClock(text string) (clock, error) {
@@ -205,15 +203,12 @@ func parseClock(text string) (clock, error) {
 	if match == nil {
 		return clock{}, invalid
 	}
-	dayName, timeOfDay := match[1], match[2]
-	c := clock{time: day, hasDay: dayName != ""}
-	if timeOfDay != "24:00" {
-		t, err := time.Parse("15:04", timeOfDay)
-		if err != nil {
-			return clock{}, invalid
-		}
-		c.time = wallTime(t.Hour())*hour + wallTime(t.Minute())*minute
+	dayName := match[1]
+	sinceMidnight, ok := parseTimeOfDay(match[2])
+	if !ok {
+		return clock{}, invalid
 	}
+	c := clock{time: sinceMidnight, hasDay: dayName != ""}
 	if !c.hasDay {
 		return c, nil
 	}
@@ -222,12 +217,27 @@ func parseClock(text string) (clock, error) {
 	return c, err
 }
 
+// parseTimeOfDay returns the time since midnight for 22:00, 22:00:00, 10pm or 10:30 PM.
+func parseTimeOfDay(text string) (sinceMidnight wallTime, ok bool) {
+	text = strings.NewReplacer(" ", "", "a.m.", "am", "p.m.", "pm").Replace(strings.ToLower(text))
+	if text == "24:00" || text == "24:00:00" {
+		return day, true
+	}
+	for _, layout := range []string{"15:04", "15:04:05", "3pm", "3:04pm", "3:04:05pm"} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return wallTime(t.Hour())*hour + wallTime(t.Minute())*minute + wallTime(t.Second()), true
+		}
+	}
+	return 0, false
+}
+
 func (d freezeDates) freeze() (freeze, error) {
 	start, _, err := parseDate(d.From)
 	if err != nil {
 		return freeze{}, fmt.Errorf("from: %w", err)
 	}
-	end, wholeDay, err := parseDate(cmp.Or(d.To, d.From[:len(dateLayout)]))
+	firstDate, _ := cutDate(d.From)
+	end, wholeDay, err := parseDate(cmp.Or(d.To, firstDate))
 	if err != nil {
 		return freeze{}, fmt.Errorf("to: %w", err)
 	}
@@ -240,13 +250,22 @@ func (d freezeDates) freeze() (freeze, error) {
 	return freeze{start: start, end: end, reason: d.Reason}, nil
 }
 
-// parseDate parses a date with or without a time.
-func parseDate(text string) (w wallTime, wholeDay bool, err error) {
-	if t, err := time.Parse(dateLayout, text); err == nil {
-		return wallTime(t.Unix()), true, nil
+// cutDate separates a date from the time after it, which may be missing.
+func cutDate(text string) (date, timeOfDay string) {
+	if i := strings.IndexAny(text, " T"); i >= 0 {
+		return text[:i], text[i+1:]
 	}
-	if t, err := time.Parse(dateTimeLayout, text); err == nil {
-		return wallTime(t.Unix()), false, nil
+	return text, ""
+}
+
+// parseDate parses a date with or without a time. It refuses 12/01/2027, whose month depends on the country.
+func parseDate(text string) (w wallTime, wholeDay bool, err error) {
+	date, timeOfDay := cutDate(text)
+	sinceMidnight, hasTime := parseTimeOfDay(timeOfDay)
+	for _, layout := range []string{"2006-1-2", "2006/1/2", "2006.1.2", "2.1.2006"} {
+		if t, err := time.Parse(layout, date); err == nil && (hasTime || timeOfDay == "") {
+			return wallTime(t.Unix()) + sinceMidnight, !hasTime, nil
+		}
 	}
 	return 0, false, fmt.Errorf("want a date such as 2026-12-15 or 2026-12-15 18:00, not %q", text)
 }

@@ -81,6 +81,7 @@ type Result struct {
 	Plan      string    `json:"plan,omitempty"`      // if it is due: the digest of what a run would change
 	Run       string    `json:"run,omitempty"`       // ID of the run, if there was one
 	Attention bool      `json:"attention,omitempty"` // there is a problem that the playbook does not fix
+	Urgent    bool      `json:"urgent,omitempty"`    // a certificate expires before the postponed run can take place
 
 	NextStage string `json:"next_stage,omitempty"` // the playbook rotates keys, and has stopped before this stage
 

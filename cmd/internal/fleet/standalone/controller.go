@@ -14,14 +14,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-multierror"
+
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/view"
 	"certbook/cmd/internal/fleet/work"
+	"certbook/engine"
 	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
-
-	"github.com/hashicorp/go-multierror"
 )
 
 // Controller is this machine, with the clusters of a fleet.
@@ -31,6 +32,9 @@ type Controller struct {
 	Forks   int            // how many clusters are looked at at a time
 	Limited bool           // the fleet has only some clusters of its document
 	Site    string         // the only one whose clusters have their runs here, or [fleet.AllSites]
+
+	// Compiled gets the job and the plan of each cluster that Examine compiles, one at a time. It may be nil.
+	Compiled func(*launch.Job, *engine.Plan)
 
 	// Locate sets these.
 	listed     []fleet.Cluster // the clusters of Site, whatever Limit says
@@ -94,9 +98,17 @@ func (c *Controller) Limit(terms []string) error {
 func (c *Controller) Examine(ctx context.Context, playbook string, trust func(file string) error) error {
 	errs, masters := make([]error, len(c.Fleet.Clusters)), make([][]string, len(c.Fleet.Clusters))
 	cache := &launch.LintCache{}
+	var turn sync.Mutex
+	compiled := func(job *launch.Job, plan *engine.Plan) {
+		turn.Lock()
+		defer turn.Unlock()
+		if c.Compiled != nil {
+			c.Compiled(job, plan)
+		}
+	}
 	c.each(ctx, func(i int, cluster work.Cluster) {
 		cluster.LintCache = cache
-		masters[i], errs[i] = examine(ctx, cluster, playbook, trust)
+		masters[i], errs[i] = examine(ctx, cluster, playbook, trust, compiled)
 	})
 	if ctx.Err() != nil {
 		return launch.ErrInterrupted
@@ -117,7 +129,9 @@ func (c *Controller) Examine(ctx context.Context, playbook string, trust func(fi
 }
 
 // examine compiles the documents of a cluster, and returns where its masters are.
-func examine(ctx context.Context, of work.Cluster, playbook string, trust func(string) error) (masters []string, err error) {
+func examine(
+	ctx context.Context, of work.Cluster, playbook string, trust func(string) error, compiled func(*launch.Job, *engine.Plan),
+) (masters []string, err error) {
 	of.Lint, of.Terse, of.AnyVariables = true, true, playbook == "check"
 	cluster := launch.New(of.Options)
 	job, err := cluster.Load(ctx, playbook)
@@ -128,6 +142,7 @@ func examine(ctx context.Context, of work.Cluster, playbook string, trust func(s
 	if err != nil {
 		return nil, err
 	}
+	compiled(job, plan)
 	inv, _ := cluster.Inventory(ctx) // the plan is made of it
 	files := slices.Clone(inv.Files)
 	for name := range plan.Documents {

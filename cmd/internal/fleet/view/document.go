@@ -72,6 +72,7 @@ type FleetCluster struct {
 	Name      string            `json:"name" doc:"name of the cluster"`
 	State     string            `json:"state" enum:"urgent|manual|lost|unhealthy|interrupted|failed|offline|busy|waiting|attention|postponed|unknown|unapproved|due|running|soaking|changed|healthy|not-due|fine|undone|untouched" doc:"how it is, or how far a rollout has got with it"`
 	Attention bool              `json:"attention,omitempty" doc:"there is a problem that the playbook does not fix"`
+	Urgent    bool              `json:"urgent,omitempty" doc:"a certificate expires before the postponed run can take place"`
 	Reason    string            `json:"reason,omitempty" doc:"why it has this state, what needs attention, or what a run would do"`
 	Next      []string          `json:"next,omitempty" examples:"[['or undo it: certbook rollback RUN']]" doc:"what to do about it"`
 	Expires   time.Time         `json:"expires,omitzero" doc:"when its first certificate expires; if it is offline, as last seen"`
@@ -142,6 +143,9 @@ func (c FleetCluster) rank() int {
 }
 
 func (c FleetCluster) level() level {
+	if c.Urgent {
+		return max(urgent, states[c.rank()].level)
+	}
 	if c.Attention {
 		return max(minor, states[c.rank()].level)
 	}

@@ -154,6 +154,7 @@ func reportOf(r *launch.Result) fleet.Report {
 	if !r.Report.Run.Plan {
 		out.Run = r.Report.Run.ID
 	}
+	out.Urgent = r.Urgent
 	switch {
 	case r.Err != nil:
 		failed := failure(r.Err)

@@ -1,0 +1,88 @@
+package window
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"certbook/engine"
+	"certbook/schema"
+)
+
+// name is what documents call the action.
+const name = "maintenance-window"
+
+// Hours are the regular hours of a window on one host. They leave out freezes, which end.
+type Hours struct {
+	Host string
+	Step schema.Pos
+
+	calendar calendar
+}
+
+// HoursOf returns the hours of the windows that can postpone a run of a plan. unknown has the steps whose
+// arguments only a run can tell.
+func HoursOf(plan *engine.Plan) (hours []Hours, unknown []schema.Pos) {
+	for _, step := range plan.StepsOf(name) {
+		action, isKnown := step.Action.(*maintenanceWindow)
+		if !isKnown {
+			unknown = append(unknown, step.Written.ID.Pos)
+			continue
+		}
+		c, _, _ := action.parse() // The compiler has validated the arguments.
+		if len(c.periods) > 0 && !action.controller.Ignore {
+			hours = append(hours, Hours{Host: step.Host, Step: step.Written.ID.Pos, calendar: c})
+		}
+	}
+	return hours, slices.Compact(unknown)
+}
+
+// Zone returns the time zone of the hours.
+func (h Hours) Zone() *time.Location { return h.calendar.zone }
+
+// Contains reports whether a time is within the hours.
+func (h Hours) Contains(t time.Time) bool {
+	w := h.calendar.wall(t)
+	return h.calendar.nextInPeriod(w) == w
+}
+
+// Openings returns for each period of the hours when it begins next after a time.
+func (h Hours) Openings(after time.Time) []time.Time {
+	now := h.calendar.wall(after)
+	var openings []time.Time
+	for _, p := range h.calendar.periods {
+		openings = append(openings, h.calendar.moment(now-p.sinceStart(now)+p.every))
+	}
+	return openings
+}
+
+// Cycle returns the time after which the most frequent period repeats.
+func (h Hours) Cycle() time.Duration {
+	every := h.calendar.periods[0].every
+	for _, p := range h.calendar.periods {
+		every = min(every, p.every)
+	}
+	return time.Duration(every) * time.Second
+}
+
+// String returns a text that is equal for equal hours.
+func (h Hours) String() string { return fmt.Sprint(h.calendar.zone, h.calendar.periods) }
+
+// Warnings names the windows of a plan that are valid, but probably not open when their authors think.
+func Warnings(plan *engine.Plan) []string {
+	var warnings []string
+	for _, step := range plan.StepsOf(name) {
+		with := step.Written.With
+		if open, isGiven := with["open"]; isGiven && open.IsNull() {
+			warnings = append(warnings, fmt.Sprintf("%s: open is empty, so the window is always open, except in freezes; add hours, or remove open", open.Pos()))
+		}
+		if action, isKnown := step.Action.(*maintenanceWindow); isKnown {
+			zone, _ := parseZone(action.Zone) // The compiler has validated it.
+			if text := zoneWarning(zone); text != "" {
+				warnings = append(warnings, fmt.Sprintf("%s: %s", with["zone"].Pos(), text))
+			}
+		}
+	}
+	slices.Sort(warnings)
+	return slices.Compact(warnings)
+}

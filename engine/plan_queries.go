@@ -1,0 +1,63 @@
+package engine
+
+import (
+	"slices"
+
+	"certbook/engine/language"
+	"certbook/schema"
+
+	"github.com/expr-lang/expr"
+	"github.com/expr-lang/expr/types"
+)
+
+// Reads reports whether an expression of the plan may read a variable.
+func (p *Plan) Reads(variable string) bool { return p.readVars[variable] || p.readVars[types.Extra] }
+
+// HostStep is a step on one host, as far as it is known before the run.
+type HostStep struct {
+	Host    string
+	Written schema.Step // as its document has it
+
+	// Action has the step's arguments, and must not be run. It is only set for a step that can postpone, and only
+	// if its arguments do not depend on the run.
+	Action Action
+}
+
+// StepsOf returns the steps of an action for each of their hosts. It leaves out a step that is disabled, or whose
+// condition is already known to be false.
+func (p *Plan) StepsOf(action string) []HostStep {
+	var steps []HostStep
+	for _, play := range p.Plays {
+		for _, step := range slices.Concat(play.Steps, play.Finally) {
+			if step.Action != action || step.Off != "" {
+				continue
+			}
+			for _, host := range play.Hosts() {
+				if isAlwaysFalse(step.written.When, play.vars[host]) {
+					continue
+				}
+				for _, item := range step.itemsFor(host) {
+					if bound := item.bound(host); bound != nil {
+						steps = append(steps, HostStep{Host: host, Written: step.written, Action: bound.postponer})
+					}
+				}
+			}
+		}
+	}
+	return steps
+}
+
+// isAlwaysFalse reports whether a condition reads only the host and its variables, and is false with these.
+func isAlwaysFalse(condition *schema.Text, host PlannedHost) bool {
+	if condition == nil {
+		return false
+	}
+	scope := language.Scope{Types: types.Map{"vars": host.varTypes(), "host": host.hostTypes()}, Budget: language.NewBudget()}
+	var unknownNames schema.Diagnostics
+	e := language.Compile(condition.Value, condition.At, scope, &unknownNames, expr.AsBool())
+	if e == nil || !host.hasValuesFor(e) {
+		return false
+	}
+	value, err := e.Eval(map[string]any{"vars": host.Vars, "host": host.hostValues()})
+	return err == nil && value == false
+}

@@ -1,0 +1,99 @@
+package launch
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"certbook/engine"
+	"certbook/playbooks"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// An inventory and its overlays serve all playbooks, so a variable that one of them does not use is no error. But
+// whoever has set it may rely on it. So lint, plans and the trial of a timer name it.
+
+// controlVariables returns the variables that no step of a playbook has to read, because this package does: they add
+// steps to the playbook, or let another one run in its place.
+func controlVariables(book *schema.Playbook) []string {
+	var names []string
+	if basedOn(book) == "renew" {
+		names = append(playbooks.Optional(), "auto_recover")
+	}
+	if usesOtherCertificates(book) {
+		names = append(names, otherCertificates)
+	}
+	return names
+}
+
+// Unused returns a note for each variable and each change of an overlay that has no effect on a plan of this job.
+// The notes show no values, which may be secret.
+func (j *Job) Unused(plan *engine.Plan) []*schema.Diagnostic {
+	return slices.Concat(j.docs.omittedSteps, plan.NotApplied, j.unusedVariables(plan))
+}
+
+// warnOfUnused prints what has no effect on a plan. Loading has already named the omitted steps.
+func (j *Job) warnOfUnused(plan *engine.Plan) {
+	for _, note := range slices.Concat(plan.NotApplied, j.unusedVariables(plan)) {
+		j.warn(note.Line())
+	}
+}
+
+func (j *Job) unusedVariables(plan *engine.Plan) []*schema.Diagnostic {
+	controls := controlVariables(j.docs.playbook)
+	former := schema.FormerNames(schema.VariableName, plan.Name)
+	var notes []*schema.Diagnostic
+	for _, vars := range j.docs.userVariables() {
+		for name, value := range vars {
+			_, isFormer := former[name] // The compiler warns of these.
+			opensWindows := name == ignoreWindow && value == j.docs.set[name]
+			isUsed := plan.Reads(name) || opensWindows || slices.Contains(controls, name)
+			switch {
+			case isUsed && name == "auto_recover" && isWrittenTrue(value) && j.toRecover() == nil:
+				notes = append(notes, &schema.Diagnostic{Pos: value.Pos(), Message: "auto_recover has no effect unless it is true for all masters"})
+			case !isUsed && !isFormer && !value.Secret():
+				notes = append(notes, &schema.Diagnostic{
+					Pos:     value.Pos(),
+					Message: display.Message("variable %q is not used in playbook %q", name, plan.Name),
+					Hint:    j.docs.howToUse(name),
+				})
+			}
+		}
+	}
+	slices.SortFunc(notes, func(a, b *schema.Diagnostic) int { return cmp.Compare(a.Line(), b.Line()) })
+	return slices.CompactFunc(notes, func(a, b *schema.Diagnostic) bool { return a.Line() == b.Line() })
+}
+
+// howToUse says how an unused variable gets the effect that its name promises, or returns "".
+func (l *loaded) howToUse(name string) string {
+	_, isDeclared := l.playbook.Vars[name]
+	switch {
+	case name == ignoreWindow:
+		return fmt.Sprintf("it only works on the command line: --set %s=true", name)
+	case isDeclared && basedOn(l.playbook) == "" && playbooks.Declares(name):
+		return "if this is a copy of a shipped playbook, name that one in it, as in based_on: renew"
+	}
+	return ""
+}
+
+// userVariables returns the variables of all documents and flags, except the playbook and the shipped overlays.
+func (l *loaded) userVariables() []map[string]schema.Value {
+	all := slices.Concat(l.partialVars, l.varsFiles, []map[string]schema.Value{l.set, l.inventory.Vars})
+	for _, overlay := range slices.Concat(l.site, l.overlays) {
+		if isShipped(overlay.Source) {
+			continue
+		}
+		all = append(all, overlay.Vars)
+		for _, play := range overlay.Plays {
+			all = append(all, play.Vars)
+		}
+	}
+	for _, group := range l.inventory.Groups {
+		all = append(all, group.Vars)
+	}
+	for _, host := range l.inventory.Hosts {
+		all = append(all, host.Vars)
+	}
+	return all
+}
