@@ -34,6 +34,11 @@ func TestEachShell(t *testing.T) {
 				opt.User, opt.Sudo = user, host.SudoAuto
 				return dialled(t, opt), scratch(t)
 			})
+			t.Run("check of the host", func(t *testing.T) {
+				opt := s.Options()
+				opt.User, opt.Sudo = user, host.SudoAuto
+				require.NoError(t, dialled(t, opt).CheckFit(t.Context()))
+			})
 			t.Run("first command without a shell", func(t *testing.T) {
 				opt := s.Options()
 				opt.User, opt.Sudo = user, host.SudoDoas // is not installed
