@@ -68,7 +68,7 @@ func TestKeysOfCAsStayOutOfSudosLog(t *testing.T) {
 	require.Equal(t, attentionCode, code)
 	own := filepath.Join(t.TempDir(), "config")
 	code, _, _ = site.run(t, "kubeconfig", "--kubeconfig", own, "--run-dir", site.dir)
-	require.Zero(t, code)
+	require.Equal(t, attentionCode, code, "no API server can accept the certificate")
 	require.Contains(t, nodetest.Text(t, own), "client-key-data")
 
 	streams, err := filepath.Glob(logs + "/*/*/*/std*")
@@ -77,7 +77,7 @@ func TestKeysOfCAsStayOutOfSudosLog(t *testing.T) {
 	for _, file := range streams {
 		log.WriteString(nodetest.Text(t, file))
 	}
-	require.True(t, strings.Contains(log.String(), "BEGIN CERTIFICATE"), "sudo has logged the streams")
+	require.True(t, strings.Contains(log.String(), "certbook-ready"), "sudo has logged the streams")
 	caKey := strings.Split(nodetest.Text(t, m1.Path(pkiDir+"ca.key")), "\n")[1]
 	const pemKey = "-----BEGIN EC PRIVATE KEY-----\nM" // The scripts have only the first line.
 	for _, secret := range []string{caKey, pemKey, "PRIVATE KEY-----\nMII", base64.StdEncoding.EncodeToString([]byte(pemKey[:30]))} {
