@@ -166,15 +166,22 @@ func TestUnitWithoutExecReload(t *testing.T) {
 printf 'LoadState=loaded\nActiveState=active\n'
 case $3 in *CanReload*) echo CanReload=no ;; esac
 `, 0o755)
-	check := func(e Entry) error {
+	check := func(e Entry) engine.Result {
 		e.CA, e.CAHost = "/srv/site.crt", "m1"
 		a := s.renewal(t, kubetest.Issue(t, s.siteCA, server(t, "lb.example")), e)
 		a.Reload = true
-		_, err := a.Check(t.Context(), s.lb)
-		return err
+		res, err := a.Check(t.Context(), s.lb)
+		require.NoError(t, err)
+		return res
 	}
-	require.ErrorContains(t, check(Entry{Reload: "registry"}), "write 'restart: registry' instead of 'reload: registry'")
-	require.NoError(t, check(Entry{Restart: "registry"}))
+	reload := check(Entry{Reload: "registry"})
+	require.Empty(t, reload.Changes)
+	require.Len(t, reload.Findings, 1)
+	require.Contains(t, reload.Findings[0].Cure, "write 'restart: registry' instead of 'reload: registry'")
+
+	restart := check(Entry{Restart: "registry"})
+	require.Empty(t, restart.Findings)
+	require.NotEmpty(t, restart.Changes)
 }
 
 func TestCopyFollowsAnExtendedCA(t *testing.T) {
