@@ -1,12 +1,12 @@
 package actions
 
 import (
-	"fmt"
 	"slices"
 
 	"certbook/actions/internal/window"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // This file has what can be said about the steps that hold a run back, before any host is asked.
@@ -30,10 +30,10 @@ func ConfirmWarnings(plan *engine.Plan) []string {
 		id := step.Written.ID
 		switch choice, isGiven := step.Written.With["unattended"]; {
 		case !isGiven || choice.IsNull():
-			warnings = append(warnings, fmt.Sprintf("%s: an unattended run asks nobody, and passes the step %s; "+
+			warnings = append(warnings, display.Message("%s: an unattended run asks nobody, and passes the step %s; "+
 				"to leave the change to a person, give the step the argument unattended: postpone", id.Pos, id))
 		case choice.Plain() == "postpone":
-			warnings = append(warnings, fmt.Sprintf("%s: the step %s postpones every unattended run that reaches it, "+
+			warnings = append(warnings, display.Message("%s: the step %s postpones every unattended run that reaches it, "+
 				"so a person has to run what is due", id.Pos, id))
 		}
 	}

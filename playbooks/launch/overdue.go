@@ -17,6 +17,8 @@ import (
 // lastDays is how long before an expiry a postponed run stops counting as a success.
 const lastDays = 10 * 24 * time.Hour
 
+const overdueCode = "postponed-too-long"
+
 // findOverdue adds an urgent finding for each host on which an unattended run has postponed a renewal in the last
 // days of a certificate. A rollout is exempt, because it holds clusters back on purpose and has alerts of its own.
 func (j *Job) findOverdue(rep *engine.Report) {
@@ -35,7 +37,7 @@ func (j *Job) findOverdue(rep *engine.Report) {
 			continue
 		}
 		host.Findings = append(slices.Clip(host.Findings), engine.Finding{
-			Code:   "postponed-too-long",
+			Code:   overdueCode,
 			What:   display.Message("the renewal was postponed, although certificates have less than %s left", display.Duration(lastDays)),
 			Cure:   display.Message("make sure that a run starts in time and is not postponed, or renew by hand"),
 			Urgent: true,

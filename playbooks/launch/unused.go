@@ -15,11 +15,14 @@ import (
 // whoever has set it may rely on it. So lint, plans and the trial of a timer name it.
 
 // controlVariables returns the variables that no step of a playbook has to read, because this package does: they add
-// steps to the playbook, or let another one run in its place.
+// steps to the playbook, or allow an unattended recovery.
 func controlVariables(book *schema.Playbook) []string {
 	var names []string
-	if basedOn(book) == "renew" {
+	switch basedOn(book) {
+	case "renew":
 		names = append(playbooks.Optional(), "auto_recover")
+	case "recover":
+		names = []string{"auto_recover"}
 	}
 	if usesOtherCertificates(book) {
 		names = append(names, otherCertificates)

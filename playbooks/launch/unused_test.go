@@ -55,7 +55,7 @@ func behaviorOf(t *testing.T, playbook string, vars map[string]string) behavior 
 	require.NoError(t, err)
 	plan, err := job.Compile()
 	require.NoError(t, err)
-	b := behavior{reads: map[string]bool{}, recovers: job.BasedOn() == "renew" && job.toRecover() != nil}
+	b := behavior{reads: map[string]bool{}, recovers: slices.Contains([]string{"renew", "recover"}, job.BasedOn()) && job.toRecover() != nil}
 	for _, play := range plan.Plays {
 		for _, step := range play.Steps {
 			b.steps = append(b.steps, fmt.Sprint(play.Name, play.Hosts(), step.ID, step.Action))

@@ -7,6 +7,7 @@ import (
 
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // name is what documents call the action.
@@ -74,7 +75,7 @@ func Warnings(plan *engine.Plan) []string {
 	for _, step := range plan.StepsOf(name) {
 		with := step.Written.With
 		if open, isGiven := with["open"]; isGiven && open.IsNull() {
-			warnings = append(warnings, fmt.Sprintf("%s: open is empty, so the window is always open, except in freezes; add hours, or remove open", open.Pos()))
+			warnings = append(warnings, display.Message("%s: open is empty, so the window is always open, except in freezes; add hours, or remove open", open.Pos()))
 		}
 		if action, isKnown := step.Action.(*maintenanceWindow); isKnown {
 			zone, _ := parseZone(action.Zone) // The compiler has validated it.

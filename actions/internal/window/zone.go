@@ -45,11 +45,11 @@ func capitalized(name string) string {
 func zoneWarning(zone *time.Location) string {
 	name := zone.String()
 	if city, isFixed := map[string]string{"EST": "America/New_York", "MST": "America/Denver"}[name]; isFixed {
-		return fmt.Sprintf("the zone %s has no daylight saving time, so the window may be an hour off in summer; name a city, such as %s", name, city)
+		return display.Message("the zone %s has no daylight saving time, so the window may be an hour off in summer; name a city, such as %s", name, city)
 	}
 	if _, offset := time.Now().In(zone).Zone(); strings.HasPrefix(name, "Etc/GMT") && offset != 0 {
-		hours := offset / 3600
-		return fmt.Sprintf("the sign of the zone %s is reversed, so it means UTC%+d; write UTC%+d or UTC%+d, or name a city", name, hours, -hours, hours)
+		actual, opposite := fmt.Sprintf("UTC%+d", offset/3600), fmt.Sprintf("UTC%+d", -offset/3600)
+		return display.Message("the sign of the zone %s is reversed, so it means %s; write %s or %s, or name a city", name, actual, opposite, actual)
 	}
 	return ""
 }
