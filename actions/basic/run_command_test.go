@@ -127,10 +127,10 @@ func TestConfirm(t *testing.T) {
 		require.Equal(t, "go on?", q)
 		return answer, failure
 	}
-	nodetest.RunStep(t, &Confirm{Message: "go on?", ask: ask}, f)
+	nodetest.RunStep(t, &Confirm{Message: "go on?", operator: Operator{Ask: ask}}, f)
 	answer = false
-	require.EqualError(t, (&Confirm{Message: "go on?", ask: ask}).Apply(t.Context(), f), `answered no to "go on?"`)
+	require.EqualError(t, (&Confirm{Message: "go on?", operator: Operator{Ask: ask}}).Apply(t.Context(), f), `answered no to "go on?"`)
 	failure = errors.New("nobody there")
-	require.ErrorIs(t, (&Confirm{Message: "go on?", ask: ask}).Apply(t.Context(), f), failure)
+	require.ErrorIs(t, (&Confirm{Message: "go on?", operator: Operator{Ask: ask}}).Apply(t.Context(), f), failure)
 	require.Empty(t, f.Calls())
 }
