@@ -15,3 +15,22 @@ for (const th of document.querySelectorAll(".list th")) {
 		th.ariaSort = down ? "descending" : "ascending";
 	});
 }
+
+// Shows only the rows of a section that have all the words of its filter, also among those that were folded away.
+for (const filter of document.querySelectorAll(".filter")) {
+	const section = filter.closest("section");
+	const textOf = (row) => [...row.cells].map((cell) => cell.textContent).join(" ").toLowerCase();
+	const rows = [...section.querySelectorAll(".list tbody tr")].map((row) => [textOf(row), row]);
+	filter.hidden = false;
+	filter.addEventListener("input", (event) => {
+		const words = event.target.value.toLowerCase().split(/\s+/).filter(Boolean);
+		for (const [text, row] of rows) row.hidden = !words.every((word) => text.includes(word));
+		const shown = rows.filter(([, row]) => !row.hidden).length;
+		filter.querySelector("output").value = words.length ? `${shown} of ${rows.length}` : "";
+		section.querySelectorAll(":scope > details").forEach((part, i) => {
+			part.open = i === 0 || words.length > 0;
+			part.querySelector("summary").hidden = words.length > 0;
+			part.hidden = !part.querySelector("tbody tr:not([hidden])");
+		});
+	});
+}

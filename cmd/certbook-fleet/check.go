@@ -69,13 +69,8 @@ func (s session) check(ctx context.Context, f *fleet.Fleet, o checking) error {
 		return err
 	}
 	doc := s.checkDocument(f, found)
-
-	// The metrics also have the phase of the last rollout. The result of a check is not about that.
-	monitored := *doc
-	if o.metrics != "" || o.output == "prometheus" {
-		if last, phase, err := s.current(ctx); err == nil { // There may be no rollout, or no worker that knows its state.
-			monitored.Rollout = s.document(last, phase).Rollout
-		}
+	if last, phase, err := s.current(ctx); err == nil { // There may be no rollout, or no worker that knows its state.
+		doc.ShowRollout(s.document(last, phase))
 	}
 	switch o.output {
 	case "json":
@@ -85,11 +80,11 @@ func (s session) check(ctx context.Context, f *fleet.Fleet, o checking) error {
 	case "csv":
 		err = doc.CSV(s.out)
 	case "prometheus":
-		err = monitored.Metrics(s.out)
+		err = doc.Metrics(s.out)
 	default:
 		err = s.print(doc, o.all)
 	}
-	return cmp.Or(errors.Join(err, monitored.WriteMetrics(o.metrics)), error(exitCode(doc.ExitCode())))
+	return cmp.Or(errors.Join(err, doc.WriteMetrics(o.metrics)), error(exitCode(doc.ExitCode())))
 }
 
 // askSites runs the workflow of a check, and returns its result. That is empty if no worker of any site answers.

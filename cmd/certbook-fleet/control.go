@@ -50,7 +50,7 @@ func (s session) approve(ctx context.Context, wave, plans string) error {
 	if !slices.Contains(waves, wave) {
 		return wrongUsage{display.Errorf("the rollout has no wave %q, only %s%s", wave, display.Names(waves, 10), schema.Suggest(wave, waves))}
 	}
-	if plans != "" && plans != now.plansID(wave) {
+	if plans != "" && plans != now.PlansID(wave) {
 		return display.Errorf("the plans that wait in wave %q are no longer those of --plans, so nothing was approved\nnext: %s", wave, s.command("status"))
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)

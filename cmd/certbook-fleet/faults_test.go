@@ -267,7 +267,7 @@ func TestFaultSiteAbsent(t *testing.T) {
 	s.untouched("b1")
 	s.worker("b")
 	s.start()
-	require.Equal(t, []string{"b1"}, s.ends(fleet.Complete).changed())
+	require.Equal(t, []string{"b1", "a2"}, s.ends(fleet.Complete).changed())
 	s.renewed("b1", 1)
 	s.renewed("a2", 1)
 }

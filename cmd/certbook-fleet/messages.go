@@ -32,7 +32,8 @@ func messageQueue(name string) string { return "certbook-messages/" + name }
 type announcements struct {
 	Announces      bool   `json:"announces,omitempty"`       // It is false for a rollout of 0.3.0, whose history has no messages.
 	NewChanges     int    `json:"new_changes,omitempty"`     // clusters that were changed since the last message
-	AnnouncedPlans string `json:"announced_plans,omitempty"` // see [state.plansID]
+	AnnouncedPlans string `json:"announced_plans,omitempty"` // see [fleet.Rollout.PlansID]
+	Alarmed        bool   `json:"alarmed,omitempty"`         // it has told that a cluster will expire during a soak
 }
 
 // news is the argument of the workflow that sends a message. It has either a rollout or a site.
@@ -43,18 +44,22 @@ type news struct {
 	NotStartedAt string `json:"not_started_at,omitempty"` // the site whose worker could not start a scheduled rollout
 }
 
-// announce has a message sent if the rollout has ended, or if plans wait for an approval that nobody was told about.
+// announce has a message sent if the rollout has ended, if plans wait for an approval that nobody was told about, or
+// if a cluster will not survive a soak.
 func (d *driver) announce(ctx workflow.Context, next fleet.Decision) {
 	if !d.Announces {
 		return
 	}
-	if next.Phase == fleet.Approval {
-		plans := d.plansID(d.Waves[d.AwaitsApproval()].Name)
+	switch {
+	case next.Phase == fleet.Approval:
+		plans := d.PlansID(d.Waves[d.AwaitsApproval()].Name)
 		if plans == d.AnnouncedPlans {
 			return
 		}
 		d.AnnouncedPlans = plans
-	} else if !next.Ended() {
+	case !d.Alarmed && d.StarvesInSoak(next):
+		d.Alarmed = true
+	case !next.Ended():
 		return
 	}
 	ctx = workflow.WithChildOptions(ctx, workflow.ChildWorkflowOptions{

@@ -40,7 +40,8 @@ type order struct {
 	Set      []string `json:"set,omitempty"` // NAME=VALUE, for variables that the workers allow
 	limits
 
-	dismiss []string // clusters; a schedule has none
+	dismiss   []string // clusters; a schedule has none
+	scheduled bool
 }
 
 // limits say how long a rollout waits for a site, and how long its history gets.
@@ -66,13 +67,9 @@ type state struct {
 
 	Wake time.Time `json:"wake,omitzero"` // when it goes on by itself
 
-	// Silent has the clusters whose worker fell silent during a run. They count as running and as failed.
-	Silent []string `json:"silent,omitempty"`
-
 	// Sites has those that have not taken their last task, and why.
 	Sites map[string]refusal `json:"sites,omitempty"`
 
-	reviews
 	Reminded bool `json:"reminded,omitempty"` // an earlier rollout has left a [reminder]
 }
 

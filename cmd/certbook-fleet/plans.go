@@ -1,7 +1,6 @@
 package main
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"io"
 
@@ -48,30 +47,11 @@ func (s state) planOf(cluster string) string {
 	return display.Message("only its site knows the plan; 'certbook fleet plan' shows it there")
 }
 
-// unapproved returns the clusters of a wave whose plans wait for an approval.
-func (s state) unapproved(wave string) (list []fleet.Member) {
-	for _, m := range s.Members {
-		if s.Waves[m.Wave].Name == wave && s.Unapproved(m) {
-			list = append(list, m)
-		}
-	}
-	return list
-}
-
-// plansID identifies the plans that wait for an approval in a wave. It changes when one is added or changed.
-func (s state) plansID(wave string) string {
-	sum := sha256.New()
-	for _, m := range s.unapproved(wave) {
-		fmt.Fprintln(sum, m.Name, m.Plan)
-	}
-	return fmt.Sprintf("%x", sum.Sum(nil)[:6])
-}
-
 // printPlans writes the plans that wait for an approval in a wave. Clusters with the same plan share a line.
 func (s state) printPlans(w io.Writer, wave string) {
 	var plans []string
 	clusters := map[string][]string{}
-	for _, m := range s.unapproved(wave) {
+	for _, m := range s.UnapprovedIn(wave) {
 		plan := s.planOf(m.Name)
 		if clusters[plan] == nil {
 			plans = append(plans, plan)

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"certbook/cmd/internal/fleet"
@@ -17,86 +16,38 @@ import (
 // standings of its clusters before it gives that site a task, and again after an approval. A rollout that
 // 0.3.0 has begun asks nobody, as its history has no such activity.
 
-// reviews is the part of a rollout's state that says which sites it still has to ask.
-type reviews struct {
-	ReviewAll  bool     `json:"review_all,omitempty"` // all of them, before the next decision
-	Unreviewed []string `json:"unreviewed,omitempty"` // these have not answered
-
-	// Dismiss has the clusters of --dismiss by their sites, until the site has stored that.
-	Dismiss map[string][]string `json:"dismiss,omitempty"`
-}
-
 // question is the argument of the activity that reviews a site. Its result is a list of [fleet.Standing].
 type question struct {
 	assignment
-	Dismiss  []string         `json:"dismiss,omitempty"`
-	Unproven []fleet.Standing `json:"unproven,omitempty"` // as the rollout knows them; 0.3.0 has not told the sites
+	fleet.Question
 }
 
-// reviewAll asks all sites at once, and waits for them. No task may be running.
-func (d *driver) reviewAll(ctx workflow.Context) {
-	d.ReviewAll = false
-	d.Unreviewed = nil
-	for _, m := range d.Members {
-		d.Unreviewed = append(d.Unreviewed, cmp.Or(m.Site, fleet.DefaultSite))
-	}
-	slices.Sort(d.Unreviewed)
-	d.Unreviewed = slices.Compact(d.Unreviewed)
-	for _, site := range d.Unreviewed {
-		d.review(ctx, site)
-	}
-	_ = workflow.Await(ctx, func() bool { return d.running == 0 }) // Nothing cancels ctx.
-}
-
-// review asks a site, unless it is being asked. The tasks that the rollout has started there are not
-// delivered meanwhile: the answer takes them back, and without one they are put off.
-func (d *driver) review(ctx workflow.Context, site string) {
-	if d.reviewing[site] {
-		return
-	}
-	d.reviewing[site] = true
-	d.running++
-	q := question{Dismiss: d.Dismiss[site], Unproven: d.unprovenAt(site)}
+func (d *driver) Ask(about fleet.Question, done func([]fleet.Standing, bool)) error {
+	site := about.Site
+	q := question{Question: about}
 	q.Task = fleet.Task{Rollout: d.ID, Playbook: d.Playbook, Site: site}
 	q.Digest = d.Digest
-	workflow.Go(ctx, func(ctx workflow.Context) {
+	workflow.Go(d.ctx, func(ctx workflow.Context) {
 		var standings []fleet.Standing
 		err := workflow.ExecuteActivity(workflow.WithActivityOptions(ctx, d.optionsFor(site)), reviewActivity, q).Get(ctx, &standings)
-		delete(d.reviewing, site)
-		d.running--
-		d.news = true
+		delete(d.Sites, site)
 		if err != nil {
 			d.Sites[site] = cmp.Or(refusalIn(err), cannotStart)
-			d.SiteIsAbsent(site, workflow.Now(ctx))
-			return
 		}
-		delete(d.Sites, site)
-		delete(d.Dismiss, site)
-		d.Unreviewed = slices.DeleteFunc(d.Unreviewed, func(name string) bool { return name == site })
-		d.Review(site, standings)
-		for _, t := range d.Running() {
-			if t.Site == site { // Its run has already begun, so the answer has left it running.
-				d.launch(ctx, t)
-			}
-		}
+		done(standings, err == nil)
+		d.news = true
 	})
-}
-
-// unprovenAt returns the unproven changes that the rollout knows of at a site.
-func (s state) unprovenAt(site string) []fleet.Standing {
-	there := *s.Rollout
-	there.Members = slices.DeleteFunc(slices.Clone(s.Members), func(m fleet.Member) bool { return cmp.Or(m.Site, fleet.DefaultSite) != site })
-	return there.Unproven()
+	return nil
 }
 
 // locate finds the directories of this site's clusters, and of those that the document no longer lists.
-func (s *site) locate(d *document) error {
+func (s *site) locate(d *document, playbook string) error {
 	d.controller = &standalone.Controller{Runner: fleet.Runner{Fleet: d.Fleet, RunDir: s.runDir}, Site: s.name}
 	d.controller.Locate()
 	if err := d.controller.Claim(); err != nil {
 		return err
 	}
-	d.concerned = d.controller.Concerned()
+	d.concerned = d.controller.Concerned(playbook)
 	return nil
 }
 
@@ -141,9 +92,5 @@ func (s *site) review(ctx context.Context, q question) ([]fleet.Standing, error)
 
 // readStandings answers a question from the run directories.
 func readStandings(d *document, q question) ([]fleet.Standing, error) {
-	c := d.controller
-	if err := errors.Join(c.Import(q.Unproven), c.Dismiss(d.concerned, q.Dismiss)); err != nil {
-		return nil, err
-	}
-	return c.Standings(d.concerned, q.Rollout, q.Playbook)
+	return d.controller.Answer(q.Question, d.concerned, q.Rollout, q.Playbook)
 }

@@ -21,8 +21,9 @@ func (s session) document(now state, phase fleet.Phase) *view.FleetDocument {
 			doc.Clusters = append(doc.Clusters, now.row(m))
 		}
 	}
+	doc.ShowOutlook(now.Outlook(doc.Time))
 	if r.Approve != "" {
-		doc.ApproveCommand = s.command("approve", r.Approve, "--plans", now.plansID(r.Approve))
+		doc.ApproveCommand = s.command("approve", r.Approve, "--plans", now.PlansID(r.Approve))
 	}
 	return doc
 }
@@ -32,7 +33,8 @@ func (s state) row(m fleet.Member) view.FleetCluster {
 	c := view.FleetCluster{Name: m.Name, Wave: s.Waves[m.Wave].Name, Labels: map[string]string{"site": site}, State: view.StateOf(s.Rollout, m),
 		Attention: m.Attention, Expires: m.Expires, Run: m.Run, Canary: m.Changed && (m.StandIn || m.Outcome == fleet.Healthy)}
 	explain := func(reason, next string) { c.Reason, c.Next = reason, []string{next} }
-	if m.Attention || !slices.Contains([]fleet.Outcome{"", fleet.NotDue, fleet.Due, fleet.Changed, fleet.Healthy}, m.Outcome) {
+	failedItsRecheck := m.Health == fleet.Unhealthy || m.Health == fleet.Offline
+	if m.Attention || failedItsRecheck || !slices.Contains([]fleet.Outcome{"", fleet.NotDue, fleet.Due, fleet.Changed, fleet.Healthy}, m.Outcome) {
 		explain(display.Message("the reason stays at site %s", site), display.Message("read the output of its worker"))
 	}
 	switch {
@@ -42,7 +44,9 @@ func (s state) row(m fleet.Member) view.FleetCluster {
 		explain(display.Message("the worker of site %s has not come back to this run", site), startWorker(site))
 	case m.Outcome == fleet.Absent:
 		explain(s.Sites[site].explain(site))
-	case m.Outcome == fleet.Attention:
+	case m.LeftOut:
+		explain(view.LeftOutReason(), display.Message("list that cluster in the first wave of the fleet"))
+	case m.Outcome == fleet.Attention && !m.Failed:
 		explain(display.Message("its change was dismissed, so this rollout goes on without it"), display.Message("read the output of its worker"))
 	}
 	if c.State == view.Unapproved {

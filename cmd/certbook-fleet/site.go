@@ -69,7 +69,7 @@ func (s *site) documentFor(a assignment) (*document, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.locate(d); err != nil {
+	if err := s.locate(d, s.playbooks[a.Playbook]); err != nil {
 		return nil, err
 	}
 	d.rollout = a.Rollout
@@ -172,7 +172,8 @@ func (s *site) task(ctx context.Context, a assignment) (taskResult, error) {
 
 // wellFormed checks the parts of a task that may become names of files.
 func wellFormed(t fleet.Task) bool {
-	return history.IsID(t.Rollout) && t.Number > 0 && (t.Step == fleet.Look || t.Step == fleet.Run || t.Step == fleet.Verify)
+	steps := []fleet.Step{fleet.Look, fleet.Run, fleet.Verify, fleet.Recheck}
+	return history.IsID(t.Rollout) && t.Number > 0 && slices.Contains(steps, t.Step)
 }
 
 // beat sends heartbeats until ctx ends, and calls end when the server has timed the delivery out. Unlike
@@ -200,6 +201,7 @@ func (s *site) heartbeat(ctx context.Context) error {
 func (s *site) start(ctx context.Context, o order) error {
 	f, err := fleet.Load(s.file)
 	if err == nil {
+		o.scheduled = true
 		_, err = begin(ctx, s.client, f, o, false)
 	}
 	if err != nil && !errors.Is(err, errRunning) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,16 +9,17 @@ import (
 	"strings"
 	"time"
 
-	"certbook/cmd/internal/fleet"
-	"certbook/engine"
-	"certbook/engine/history"
-	"certbook/schema/display"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"go.temporal.io/api/enums/v1"
 	"go.temporal.io/api/serviceerror"
 	"go.temporal.io/sdk/client"
+
+	"certbook/cmd/internal/fleet"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema"
+	"certbook/schema/display"
 )
 
 var defaultLimits = limits{AbsentAfter: time.Minute, LostAfter: time.Hour, MaxEvents: 4000}
@@ -64,7 +66,7 @@ func startCommand(conn *connection) *cobra.Command {
 	var anew bool
 	cmd := &cobra.Command{
 		Use:   "start FILE",
-		Short: "Start a rollout, or continue one that was halted or cancelled",
+		Short: "Start a rollout, or continue one that has not come to its end",
 		Args:  arguments(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := o.load(args[0])
@@ -97,11 +99,11 @@ func startCommand(conn *connection) *cobra.Command {
 	o.flags(cmd.Flags())
 	show.flags(cmd.Flags())
 	cmd.Flags().BoolVar(&anew, "restart", false, "begin a new rollout, without the approvals and failed runs of the last one; unhealthy clusters still stop it")
-	cmd.Flags().StringSliceVar(&o.dismiss, "dismiss", nil, "go on although these `clusters` were changed and not proven healthy since")
+	cmd.Flags().StringSliceVar(&o.dismiss, "dismiss", nil, "go on although these `clusters` are unhealthy, offline or postponed")
 	return cmd
 }
 
-// begin starts a rollout. One that was halted or cancelled is continued, with its approvals and failures.
+// begin starts a rollout, which may continue the last one; see [fleet.Rollout.Follow].
 func begin(ctx context.Context, c client.Client, f *fleet.Fleet, o order, anew bool) (continued bool, err error) {
 	last, err := ended(ctx, c, f.Name)
 	if err != nil && !errors.Is(err, errNone) && !errors.Is(err, errAborted) {
@@ -111,15 +113,23 @@ func begin(ctx context.Context, c client.Client, f *fleet.Fleet, o order, anew b
 	s := state{Rollout: f.Rollout(history.NewID(now), o.Playbook, now), limits: o.limits, Digest: f.Digest(), Set: o.Set}
 	s.Announces = true
 	s.Looks = min(looksPerSite*len(sitesOf(f)), 200)
-	sameOrder := err == nil && last.Playbook == o.Playbook && slices.Equal(last.Set, o.Set)
-	continued = sameOrder && !anew && (last.Phase() == fleet.Halted || last.Phase() == fleet.Cancelled)
+	sameOrder := err == nil && !anew && last.Playbook == o.Playbook && slices.Equal(last.Set, o.Set)
+	left, err := reminded(ctx, c, f.Name)
+	if err != nil {
+		return false, err
+	}
+	s.Reminded = left != nil
+	earlier := cmp.Or(last.Rollout, left)
+	continued = s.Follow(fleet.Succession{Earlier: earlier, SameOrder: sameOrder, Unattended: o.scheduled, Dismiss: o.dismiss})
 	if continued {
 		s.Outlines = last.Outlines
-		s.Adopt(last.Rollout, func(string) bool { return true })
-		s.Continue()
 	}
-	if err := s.inherit(ctx, c, last.Rollout, o.dismiss); err != nil {
-		return false, err
+	if unknown := s.Dismissals[fleet.AllSites]; unknown != nil {
+		var names []string
+		for _, m := range s.Members {
+			names = append(names, m.Name)
+		}
+		return false, wrongUsage{display.Errorf("--dismiss %s: the fleet has no such cluster%s", unknown[0], schema.Suggest(unknown[0], names))}
 	}
 	_, err = c.ExecuteWorkflow(ctx, client.StartWorkflowOptions{
 		ID: fleetID(f.Name), TaskQueue: fleetID(f.Name), WorkflowExecutionErrorWhenAlreadyStarted: true,

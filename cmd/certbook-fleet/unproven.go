@@ -1,15 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"time"
 
 	"certbook/cmd/internal/fleet"
-	"certbook/schema"
-	"certbook/schema/display"
 
 	"go.temporal.io/api/enums/v1"
 	"go.temporal.io/api/serviceerror"
@@ -85,33 +82,4 @@ func reminded(ctx context.Context, c client.Client, name string) (*fleet.Rollout
 	var r reminder
 	err = payloads().FromPayloads(started.GetWorkflowExecutionStartedEventAttributes().GetInput(), &r)
 	return r.Rollout, err
-}
-
-// inherit makes a rollout that is about to start wait for the unproven changes of the one before it, which
-// may be nil, and ask the sites for theirs.
-func (s *state) inherit(ctx context.Context, c client.Client, last *fleet.Rollout, dismiss []string) error {
-	left, err := reminded(ctx, c, s.Fleet)
-	if err != nil {
-		return err
-	}
-	s.Reminded = left != nil
-	s.ReviewAll = true
-	last = cmp.Or(last, left, &fleet.Rollout{})
-
-	sites := map[string]string{}
-	var names []string
-	for _, m := range slices.Concat(last.Members, s.Members) {
-		sites[m.Name] = cmp.Or(m.Site, fleet.DefaultSite)
-		names = append(names, m.Name)
-	}
-	s.Dismiss = map[string][]string{}
-	for _, name := range dismiss {
-		site, known := sites[name]
-		if !known {
-			return wrongUsage{display.Errorf("--dismiss %s: the fleet has no such cluster%s", name, schema.Suggest(name, names))}
-		}
-		s.Dismiss[site] = append(s.Dismiss[site], name)
-	}
-	s.Inherit(last, dismiss)
-	return nil
 }

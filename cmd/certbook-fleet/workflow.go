@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"certbook/cmd/internal/fleet"
@@ -13,7 +12,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 )
 
-// Workers replay running rollouts with the code in this file and that of [fleet.Rollout]. A change that
+// Workers replay running rollouts with the code in this file and that of [fleet.Driver]. A change that
 // leads to other tasks or timers needs workflow.GetVersion; TestReplay finds such changes.
 
 // maxDeliveries ends a task whose worker fails on it again and again.
@@ -31,14 +30,14 @@ func scheduled(ctx workflow.Context, o order) error {
 	return workflow.ExecuteActivity(ctx, startActivity, o).Get(ctx, nil)
 }
 
-// driver does what a rollout decides.
+// driver is the [fleet.Program] that keeps a rollout in the history of a workflow, and gives its tasks to workers.
 type driver struct {
 	state
-	running int
-	alarm   time.Time // the earliest timer that is set; zero if that is not known
-	news    bool      // something has happened since the last decision
-
-	reviewing map[string]bool // the sites that are being asked for their standings
+	outer workflow.Context // ends when the rollout is cancelled
+	ctx   workflow.Context // never ends
+	alarm time.Time        // the earliest timer that is set; zero if that is not known
+	news  bool             // something has happened since the last decision
+	ended bool
 }
 
 // rollOut is the workflow of a rollout. If it is cancelled, it starts nothing, and lets running tasks end.
@@ -49,80 +48,66 @@ func rollOut(outer workflow.Context, s state) (state, error) {
 	if s.Sites == nil {
 		s.Sites = map[string]refusal{}
 	}
-	d := &driver{state: s, reviewing: map[string]bool{}}
-	ctx, _ := workflow.NewDisconnectedContext(outer)
+	d := &driver{state: s, outer: outer}
+	d.ctx, _ = workflow.NewDisconnectedContext(outer)
 	if err := errors.Join(
-		workflow.SetQueryHandler(ctx, statusQuery, func() (state, error) { return d.state, nil }),
-		workflow.SetUpdateHandler(ctx, approveUpdate, d.approve),
+		workflow.SetQueryHandler(d.ctx, statusQuery, func() (state, error) { return d.state, nil }),
+		workflow.SetUpdateHandler(d.ctx, approveUpdate, d.approve),
 	); err != nil {
 		return s, err
 	}
-	for {
-		if outer.Err() != nil {
-			d.Cancel()
-		}
-		d.news = false
-		switch full := workflow.GetInfo(ctx).GetCurrentHistoryLength() >= d.MaxEvents && !d.Cancelled; {
-		case full && d.running == 0:
-			return state{}, workflow.NewContinueAsNewError(ctx, rolloutWorkflow, d.state)
-		case d.ReviewAll && d.running > 0: // The running tasks end first.
-		case d.ReviewAll:
-			d.reviewAll(ctx)
-		case !full && !d.budgetInDoubt():
-			if ended := d.decide(ctx); ended {
-				d.remind(ctx)
-				return d.state, nil
-			}
-		}
-		if err := workflow.Await(ctx, func() bool { return d.news || outer.Err() != nil && !d.Cancelled }); err != nil {
-			return d.state, err
-		}
+	if err := (&fleet.Driver{Rollout: d.Rollout, Program: d}).Drive(); err != nil {
+		return d.state, err
 	}
+	if !d.ended {
+		return state{}, workflow.NewContinueAsNewError(d.ctx, rolloutWorkflow, d.state)
+	}
+	d.remind(d.ctx)
+	return d.state, nil
 }
 
 func (d *driver) approve(_ workflow.Context, wave string) (int, error) {
 	d.news = true
-	approved := d.Approve(wave)
-	if approved > 0 && d.Version > 0 {
-		d.ReviewAll = true // Somebody may have rolled the canary back while the rollout was waiting.
-	}
-	return approved, nil
+	return d.Approve(wave), nil
 }
 
-// decide starts the tasks that are next, and the timer for those after them.
-func (d *driver) decide(ctx workflow.Context) (ended bool) {
-	next := d.Next(workflow.Now(ctx))
-	d.Wake = next.Wake
-	for _, t := range next.Start {
-		if slices.Contains(d.Unreviewed, t.Site) {
-			d.review(ctx, t.Site)
-		} else {
-			d.launch(ctx, t)
-		}
-	}
+func (d *driver) Now() time.Time  { return workflow.Now(d.ctx) }
+func (d *driver) Cancelled() bool { return d.outer.Err() != nil }
+
+func (d *driver) Draining() bool {
+	return workflow.GetInfo(d.ctx).GetCurrentHistoryLength() >= d.MaxEvents
+}
+
+func (d *driver) Store(next fleet.Decision) error {
+	d.Wake, d.ended = next.Wake, next.Ended()
+	return nil
+}
+
+func (d *driver) Start(t fleet.Task, done func(fleet.Result)) {
+	workflow.Go(d.ctx, func(ctx workflow.Context) {
+		done(d.deliver(ctx, t))
+		d.news = true
+	})
+}
+
+// Announce sets the timer for the next decision, and has a message sent if there is news.
+func (d *driver) Announce(next fleet.Decision) {
 	if !next.Wake.IsZero() && (d.alarm.IsZero() || next.Wake.Before(d.alarm)) {
 		d.alarm = next.Wake
-		workflow.Go(ctx, func(ctx workflow.Context) {
+		workflow.Go(d.ctx, func(ctx workflow.Context) {
 			_ = workflow.Sleep(ctx, next.Wake.Sub(workflow.Now(ctx))) // nothing cancels ctx
 			if d.news = true; d.alarm.Equal(next.Wake) {
 				d.alarm = time.Time{}
 			}
 		})
 	}
-	d.announce(ctx, next)
-	return next.Ended()
+	d.announce(d.ctx, next)
 }
 
-// launch delivers a task in the background, and records its result.
-func (d *driver) launch(ctx workflow.Context, t fleet.Task) {
-	d.running++
-	workflow.Go(ctx, func(ctx workflow.Context) {
-		result := d.deliver(ctx, t)
-		d.Record(t, result, workflow.Now(ctx))
-		d.Silent = slices.DeleteFunc(d.Silent, func(name string) bool { return name == t.Cluster })
-		d.running--
-		d.news = true
-	})
+func (d *driver) Wait(fleet.Decision) (leave bool, err error) {
+	err = workflow.Await(d.ctx, func() bool { return d.news || d.Cancelled() && !d.Rollout.Cancelled })
+	d.news = false
+	return false, err
 }
 
 // optionsFor returns the options of an activity that only the worker of a site may run.
@@ -134,24 +119,6 @@ func (d *driver) optionsFor(site string) workflow.ActivityOptions {
 		StartToCloseTimeout:    24 * time.Hour,
 		RetryPolicy:            &temporal.RetryPolicy{MaximumAttempts: 1},
 	}
-}
-
-// budgetInDoubt reports whether the rollout would halt if the silent clusters had failed.
-func (d *driver) budgetInDoubt() bool {
-	if len(d.Silent) == 0 {
-		return false
-	}
-	silent := map[string]bool{}
-	for _, name := range d.Silent {
-		silent[name] = true
-	}
-	worst := fleet.Rollout{Policy: d.Policy}
-	for _, m := range d.Members {
-		if m.Failed = m.Failed || silent[m.Name]; m.Failed {
-			worst.Members = append(worst.Members, m)
-		}
-	}
-	return worst.HaltedBy() >= 0
 }
 
 // deliver gives a task to its site until there is a result. The workflow repeats it, not the server,

@@ -199,9 +199,9 @@ func (j *fleetJob) survey(ctx context.Context, look func(ctx context.Context, do
 	return look(ctx, func() { progress.Looked(len(j.Fleet.Clusters)) })
 }
 
-func (j *fleetJob) plan(ctx context.Context) (*fleetview.FleetDocument, error) {
+func (j *fleetJob) plan(ctx context.Context, dismiss []string) (*fleetview.FleetDocument, error) {
 	return j.survey(ctx, func(ctx context.Context, done func()) (*fleetview.FleetDocument, error) {
-		return j.Plan(ctx, j.playbook, done)
+		return j.Plan(ctx, j.playbook, dismiss, done)
 	})
 }
 
@@ -221,11 +221,6 @@ func (j *fleetJob) print(doc *fleetview.FleetDocument) error {
 	return doc.Text(j.std.out, j.std.style(j.std.out, false), j.all)
 }
 
-// writeMetrics replaces the file of --metrics.
-func (j *fleetJob) writeMetrics(doc *fleetview.FleetDocument) error {
-	return doc.WriteMetrics(j.reporting.metrics)
-}
-
 // exitWith returns the error for an exit code. What has failed besides turns success into 3.
 func exitWith(code int, besides ...error) error {
 	if err := errors.Join(besides...); err != nil {
@@ -237,21 +232,6 @@ func exitWith(code int, besides ...error) error {
 	return &exitError{code: code}
 }
 
-// withLastRollout returns the result of a check together with the last rollout. The metrics of a check replace those
-// of a rollout, and must not end the alert about a halt.
-func (j *fleetJob) withLastRollout(check *fleetview.FleetDocument) (*fleetview.FleetDocument, error) {
-	if j.output != "prometheus" && j.reporting.metrics == "" {
-		return check, nil
-	}
-	status, err := j.Status()
-	if err != nil {
-		return check, err
-	}
-	both := *check
-	both.Rollout = status.Rollout
-	return &both, nil
-}
-
 func fleetCheckCommand(std streams) *cobra.Command {
 	j := &fleetJob{std: std}
 	var warn string
@@ -259,7 +239,8 @@ func fleetCheckCommand(std streams) *cobra.Command {
 		Use:   "check FLEET",
 		Short: "Show when each cluster expires, and which need attention",
 		Long: `Does what 'certbook check' does, on all clusters. It changes nothing. With
--o html it writes a web page, and with -o csv a table for spreadsheets.
+-o html it writes a web page, and with -o csv a table for spreadsheets. It also
+says if the last rollout has halted or waits.
 
 A cluster whose inventory has an error fails; the others are still checked.
 
@@ -286,14 +267,12 @@ be checked, else 3 if one is due or needs attention.`,
 			if doc.RunCommand = j.runCommand(false); warn != "" {
 				doc.RunCommand += " --set renew_before=" + warn
 			}
-			doc.AdviseFixes(j.fixCommand)
-			monitored, unreadable := j.withLastRollout(doc)
-			if j.output == "prometheus" {
-				err = j.print(monitored)
-			} else {
-				err = j.print(doc)
+			status, unreadable := j.Status()
+			if unreadable == nil {
+				doc.ShowRollout(status)
 			}
-			return cmp.Or(err, exitWith(doc.ExitCode(), broken, unreadable, j.writeMetrics(monitored)))
+			doc.AdviseFixes(j.fixCommand)
+			return cmp.Or(j.print(doc), exitWith(doc.ExitCode(), broken, unreadable, j.WriteMetrics(doc, j.reporting.metrics)))
 		},
 	}
 	j.flags(cmd.Flags())
@@ -319,7 +298,7 @@ code is 1 if a cluster is offline, or its run would fail.`,
 			if err := j.examine(cmd.Context(), j.playbook, nil); err != nil {
 				return err
 			}
-			doc, err := j.plan(cmd.Context())
+			doc, err := j.plan(cmd.Context(), nil)
 			if err != nil {
 				return err
 			}

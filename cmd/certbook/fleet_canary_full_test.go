@@ -21,6 +21,6 @@ func TestFleetCanaryWithADamagedFile(t *testing.T) {
 
 	// The dismissed cluster cannot get worse, so the next one has to stand in for it.
 	g.write("p.yaml", overwritesAFile, "/etc/kubernetes/pki/sa.key", "broken2")
-	require.Contains(t, g.exits(5, append(rollOut, "--dismiss", "c1", "--all")...), "c1: it is no canary")
+	require.Contains(t, g.exits(5, append(rollOut, "--dismiss", "c1", "--all")...), "c1: it was already damaged")
 	require.Equal(t, [][]string{nil, {"ok"}}, [][]string{g.runs("c2"), g.runs("c3")})
 }

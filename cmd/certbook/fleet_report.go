@@ -100,11 +100,20 @@ func (j *fleetJob) rolloutReport(id string) (*fleetview.RolloutReport, error) {
 		return nil, usageError{display.Errorf("the fleet %s has no rollout %q; use one of these: %s", j.Fleet.Name, id, display.Names(known, 10))}
 	}
 
+	harmed := j.HarmedBy(r.ID)
+	if last := status.Rollout; last != nil && last.ID == r.ID {
+		for _, cluster := range last.Unproven { // These include the clusters that were damaged before.
+			harmed[cluster] = true
+		}
+	}
 	for cluster, operations := range logged[r.ID] {
 		for _, op := range operations {
 			summary, problem := summarizeOperation(op)
 			if problem != nil {
 				r.LogProblems[cluster] = problem.Error()
+			}
+			if harmed[cluster] && summary.Result == fleetview.Succeeded {
+				summary.Result = fleetview.LeftUnhealthy
 			}
 			r.Operations[cluster] = append(r.Operations[cluster], summary)
 		}

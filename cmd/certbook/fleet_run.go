@@ -29,9 +29,10 @@ func fleetRunCommand(std streams) *cobra.Command {
 		Use:   "run FLEET [PLAYBOOK]",
 		Short: "Roll a playbook out to the clusters (default: renew)",
 		Long: `Runs a playbook on each cluster on which it would change something, wave after
-wave, the earliest expiry first. Clusters that are offline, busy or postponed
-block nobody, and are tried again. If more clusters fail than a wave allows, the
-rollout halts. Without a terminal it needs --yes.
+wave, the earliest expiry first. Each cluster gets a health check after its run,
+and a wave only opens while the clusters before it are healthy. If more clusters
+fail than a wave allows, the rollout halts. Clusters that are offline, busy or
+postponed are tried again. Without a terminal it needs --yes.
 
 Ctrl-C starts nothing new, and lets the running clusters finish. A second Ctrl-C
 stops them after their current steps. The same command continues a rollout that
@@ -60,7 +61,7 @@ or stayed offline or busy, else 3 if something is left or needs attention.`,
 	f.BoolVarP(&j.yes, "yes", "y", false, "do not ask for confirmation; this approves no wave")
 	f.StringSliceVar(&order.Approve, "approve", nil, "approve the plans of these `waves`, as 'fleet plan' or 'fleet run' has last shown them")
 	f.BoolVar(&order.Restart, "restart", false, "begin a new rollout, without the approvals and failed runs of the last one; unhealthy clusters still stop it")
-	f.StringSliceVar(&order.Dismiss, "dismiss", nil, "go on although these `clusters` were changed and not proven healthy since")
+	f.StringSliceVar(&order.Dismiss, "dismiss", nil, "go on although these `clusters` are unhealthy, offline or postponed")
 	f.StringVar(&j.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty, plain, json, or auto")
 	f.BoolVar(&j.forTimer, "unattended", false, "for timers: ask nothing, and print nothing if nothing is due")
 	f.BoolVar(&j.try, "try", false, "with --unattended: change nothing, but try what it will need")
@@ -81,17 +82,31 @@ func (j *fleetJob) run(ctx context.Context, args []string, order standalone.Orde
 		return j.rehearse(ctx)
 	}
 	if !j.yes && !j.forTimer {
-		if err := j.confirm(ctx); err != nil {
+		if err := j.confirm(ctx, order.Dismiss); err != nil {
 			return err
 		}
-		order.Ask = j.ask
+		order.AskApproval = j.ask
 	}
 	surviveSIGPIPE()
 	order.Playbook, order.Unattended, order.Command = j.playbook, j.forTimer, j.runCommand(true)
 	if j.yes || j.forTimer {
 		order.Command += " --yes"
 	}
+	order.Alarm = func(doc *fleetview.FleetDocument) { j.alarm(ctx, order, doc) }
 	return j.rollAndReport(ctx, order)
+}
+
+// alarm tells people that a cluster will expire while the rollout soaks.
+func (j *fleetJob) alarm(ctx context.Context, order standalone.Order, doc *fleetview.FleetDocument) {
+	doc.RunCommand = order.Command
+	_ = doc.Text(j.prompts.out, j.std.style(j.std.err, false), j.all) // As for progress, nothing depends on the terminal.
+	err := j.WriteMetrics(doc, j.reporting.metrics)
+	if j.reporting.channels != nil {
+		err = errors.Join(err, j.Tell(ctx, j.reporting.channels, doc, 0))
+	}
+	if err != nil {
+		fmt.Fprintln(j.prompts.out, "warning:", display.Line(err.Error()))
+	}
 }
 
 // rollAndReport drives a rollout or a rollback, reports its result, and returns the error for the exit code.
@@ -109,7 +124,7 @@ func (j *fleetJob) rollAndReport(ctx context.Context, order standalone.Order) er
 	if order.Undo != "" {
 		standalone.MarkHarm(doc, j.OtherHarm(order.Undo, j.undoCommand))
 	}
-	code, besides := doc.ExitCode(), []error{j.writeMetrics(doc)}
+	code, besides := doc.ExitCode(), []error{j.WriteMetrics(doc, j.reporting.metrics)}
 	if j.forTimer && doc.Quiet() {
 		code = 0
 	}
@@ -163,7 +178,7 @@ func (j *fleetJob) requireCanaries(dismissed []string) error {
 		return err
 	}
 	for _, canary := range canaries {
-		if canary.InPlace || slices.Contains(dismissed, canary.Name) {
+		if slices.Contains(dismissed, canary.Name) {
 			continue
 		}
 		command := j.runCommand(true)
@@ -211,11 +226,11 @@ func (j *fleetJob) rehearse(ctx context.Context) error {
 }
 
 // confirm shows the plan and asks. The error is nil if the rollout may start.
-func (j *fleetJob) confirm(ctx context.Context) error {
+func (j *fleetJob) confirm(ctx context.Context, dismiss []string) error {
 	if !j.std.terminal() {
 		return usageError{display.Errorf("no terminal to ask for confirmation; check the plan with 'certbook fleet plan', then use --yes")}
 	}
-	doc, err := j.plan(ctx)
+	doc, err := j.plan(ctx, dismiss)
 	if err != nil {
 		return err
 	}

@@ -51,6 +51,7 @@ func TestPages(t *testing.T) {
 			}
 			with.print(t)
 			with.sort(t)
+			with.filter(t)
 			for _, tab := range []*tab{open(t, browser, file, "light", 1100, true), open(t, browser, file, "dark", 1100, true), open(t, browser, file, "light", 390, true)} {
 				tab.audit(t, string(axe))
 				tab.shoot(t)
@@ -155,6 +156,25 @@ func (tab *tab) sort(t *testing.T) {
 		if sorted != order {
 			t.Errorf("sorted: %q, want %q", sorted, order)
 		}
+	}
+}
+
+// filter types two words into the filter of a long list, if the page has one. It must leave exactly the rows that have
+// both, also those that were folded away.
+func (tab *tab) filter(t *testing.T) {
+	t.Helper()
+	problem := run(t, tab, chromedp.Evaluate[string](`(() => {
+		const input = document.querySelector(".filter input");
+		if (!input) return "";
+		input.value = "Offline store-29";
+		input.dispatchEvent(new Event("input", {bubbles: true}));
+		const rows = [...document.querySelectorAll(".list tbody tr")];
+		const matches = row => row.cells[0].textContent.includes("store-29") && row.cells[2].textContent.startsWith("offline");
+		if (!input.checkVisibility() || !rows.some(matches)) return "nothing to filter";
+		return rows.find(row => row.checkVisibility() !== matches(row))?.textContent ?? "";
+	})()`))
+	if problem != "" {
+		t.Errorf("filtered wrongly: %s", problem)
 	}
 }
 

@@ -3,29 +3,93 @@ package fleet
 import (
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/assert"
 )
 
-func TestClusterWithOlderDamageIsNoCanary(t *testing.T) {
-	w := newWorld([]Wave{{}, {Parallel: 3, MaxFailures: 3}}, "dev", "a b c")
-	w.answers["verify dev"] = []Outcome{Attention}
-	w.answers["verify a"] = []Outcome{Attention}
-	w.answers["verify b"] = []Outcome{Unhealthy}
-	w.expect(t, Halted, "run dev, verify dev, run a, verify a, run b, verify b")
+// again replaces the rollout by the one that the same command begins.
+func (w *world) again(dismiss ...string) {
+	f := &Fleet{Policy: w.Policy}
+	for _, m := range w.Members {
+		f.Clusters = append(f.Clusters, Cluster{Name: m.Name, Site: DefaultSite, Wave: m.Wave})
+	}
+	earlier := w.Rollout
+	w.Rollout = f.Rollout("next", earlier.Playbook, w.now)
+	w.Follow(Succession{Earlier: earlier, SameOrder: true, Dismiss: dismiss})
 }
 
-func TestCanaryIsRolledBackWhileALaterWaveSoaks(t *testing.T) {
-	w := newWorld([]Wave{{}, {Soak: time.Hour}, {}}, "dev", "staging", "prod")
-	for w.Members[1].Outcome != Healthy {
-		d := w.Next(w.now)
+func TestClusterWithOlderDamageHaltsUntilItIsDismissed(t *testing.T) {
+	w := newWorld([]Wave{{}, {Parallel: 3, MaxFailures: 3}}, "dev", "a b")
+	w.answers["verify dev"] = []Outcome{Attention}
+	w.answers["recheck dev"] = []Outcome{Attention}
+	w.expect(t, Halted, "run dev, verify dev")
+	w.again("dev")
+	w.expect(t, Complete, "run a, verify a, run b, verify b") // The next cluster is the canary.
+}
+
+// An earlier attempt, of which nothing is stored, has broken a cluster. So the playbook has nothing to do there.
+func TestBrokenClusterHaltsARolloutThatRemembersNothing(t *testing.T) {
+	for name, w := range map[string]*world{
+		"a canary":         newWorld([]Wave{{}, {MaxFailures: 5}}, "broken", "a b"),
+		"a later wave":     newWorld([]Wave{{}, {}, {}}, "done", "broken", "a"),
+		"no waves":         newWorld([]Wave{{}}, "a broken b"),
+		"nothing else due": newWorld([]Wave{{}, {}}, "done", "broken"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			w.answers = map[string][]Outcome{"look done": {NotDue}, "look broken": {NotDue}, "recheck broken": {Unhealthy}}
+			w.expect(t, Halted, "")
+			assert.Equal(t, "broken", w.Harmed()[0].Name)
+		})
+	}
+}
+
+func TestEveryChangeIsCheckedBeforeItsPlaceIsGivenAway(t *testing.T) {
+	w := newWorld([]Wave{{MaxFailures: 1, Soak: time.Hour}}, "a b c")
+	w.answers = map[string][]Outcome{"verify a": {Unhealthy}, "verify b": {Unhealthy}}
+	w.expect(t, Halted, "run a, run b")
+	assert.Equal(t, epoch, w.now, "the soak does not delay that")
+}
+
+func TestCanaryFailsWhileALaterWaveSoaks(t *testing.T) {
+	for _, outcome := range []Outcome{Undone, Unhealthy} {
+		w := newWorld([]Wave{{}, {Soak: time.Hour}, {}}, "dev", "staging", "prod")
+		w.answers["recheck dev"] = []Outcome{Healthy, outcome}
+		w.expect(t, Halted, "run dev, verify dev, run staging, verify staging")
+	}
+}
+
+func TestLaterWavesWaitForACanaryThatIsPutOff(t *testing.T) {
+	for _, outcome := range []Outcome{Postponed, Offline} {
+		w := newWorld([]Wave{{}, {}}, "dev", "soon later")
+		w.days = map[string]int{"soon": 1, "later": 20}
+		w.answers["look dev"] = []Outcome{outcome}
+		w.expect(t, Incomplete, "")
+		assert.Equal(t, Outlook{WaitsFor: []string{"dev"}, Starving: []string{"soon"}}, w.Outlook(w.now))
+		w.again("dev")
+		w.expect(t, Incomplete, "run soon, verify soon, run later, verify later")
+	}
+}
+
+func TestForecast(t *testing.T) {
+	forecast := func(canary Result) Outlook {
+		plans := map[string]Result{"dev": canary, "a": {Outcome: Due, Expires: epoch.AddDate(0, 0, 10)}}
+		return newWorld([]Wave{{Soak: time.Hour}, {Approval: true}}, "dev", "a").Forecast(plans, epoch)
+	}
+	assert.Zero(t, forecast(Result{Outcome: Due}))
+	assert.Equal(t, Outlook{StandIn: "a"}, forecast(Result{Outcome: NotDue}))
+	assert.Equal(t, Outlook{WaitsFor: []string{"dev"}}, forecast(Result{Outcome: Postponed, Opens: epoch.AddDate(0, 0, 1)}))
+	assert.Equal(t, []string{"a"}, forecast(Result{Outcome: Postponed, Opens: epoch.AddDate(0, 0, 9)}).Starving)
+}
+
+func TestSoakThatAClusterWillNotSurvive(t *testing.T) {
+	w := newWorld([]Wave{{Soak: 72 * time.Hour}, {}}, "dev", "a")
+	w.days["a"] = 2
+	d := w.Next(epoch)
+	for ; d.Start != nil; d = w.Next(epoch) {
+		assert.False(t, w.StarvesInSoak(d))
 		for _, task := range d.Start {
-			w.Record(task, w.answer(task), w.now)
-		}
-		if d.Start == nil {
-			w.now = d.Wake
+			w.Record(task, w.answer(task), epoch)
 		}
 	}
-	w.NoteRollback("dev")
-	w.expect(t, Halted, "")
-	w.Continue()
-	w.expect(t, Complete, "run dev, verify dev, run prod")
+	assert.True(t, w.StarvesInSoak(d))
 }

@@ -24,16 +24,25 @@ type queues struct {
 	inherited  int // have an inherited change, and wait to be verified
 	staged     int // wait for the next stage of a rotation
 
+	rechecking   int // wait for the first answer to a recheck
+	rechecked    int // have a recheck that can expire
+	neverChecked int // see [Member.wasNeverChecked]
+
 	harmed   map[Budget]int // have failed after a change that was made under this budget
 	exceeded int            // budgets that allow fewer than that
 }
 
 type waveQueue struct {
 	ready      queue // are due, and may be changed
-	running    int
-	holding    int // keep the next wave from beginning
+	running    int   // are being changed, or wait for the check right after that
+	holding    int   // keep the next wave from beginning
 	failed     int
 	unapproved int
+
+	stale       int // see [Member.needsRecheck]
+	staleInside int // see [Member.needsRecheckInOwnWave]
+	putOff      int // see [Member.isPutOff]
+	unknown     int // see [Member.healthIsUnknown]
 }
 
 func (r *Rollout) index() *queues {
@@ -86,7 +95,7 @@ func (r *Rollout) count(m Member, n int) {
 	q.unseen += n * one(m.Step == Look && m.Tries == 0)
 	q.ahead += n * one(m.Step == Look || m.Step == Run)
 	q.unproven += n * one(m.Running && m.Step == Run || m.Step == Verify)
-	q.healthy += n * one(m.Outcome == Healthy)
+	q.healthy += n * one(m.Outcome == Healthy && m.Health != Unhealthy)
 	q.unfinished += n * one(!m.Settled())
 	q.inherited += n * one(m.Inherited && m.Step == Verify)
 	q.staged += n * one(m.NextStage != "")
@@ -95,7 +104,15 @@ func (r *Rollout) count(m Member, n int) {
 		q.harmed[m.Budget] += n
 		q.exceeded += one(q.harmed[m.Budget] > m.Budget.MaxFailures)
 	}
+	q.rechecking += n * one(m.Step == Recheck && !m.Rechecked)
+	q.rechecked += n * one(m.Step == Done && m.Rechecked)
+	q.neverChecked += n * one(m.wasNeverChecked())
+	wave.stale += n * one(m.needsRecheck())
+	wave.staleInside += n * one(m.needsRecheckInOwnWave())
+	wave.putOff += n * one(m.isPutOff())
+	wave.unknown += n * one(m.healthIsUnknown())
 	wave.running += n * one(m.Running && m.Step == Run)
+	wave.running += n * one(m.Step == Verify && m.JustChanged)
 	wave.holding += n * one(m.Step == Run || m.Step == Verify)
 	wave.unapproved += n * one(r.Unapproved(m))
 	if m.StandIn {

@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 )
@@ -25,6 +26,13 @@ type Standing struct {
 
 	// Earlier is about all other rollouts, of any playbook and any fleet.
 	Earlier *Unproven `json:"earlier,omitempty"`
+
+	// Waived says that --dismiss has named the cluster, and that it was neither healthy nor damaged anew since.
+	Waived bool `json:"waived,omitempty"`
+
+	// These are about a cluster that the rollout will not change.
+	Unselected bool   `json:"unselected,omitempty"` // the document lists it, but --limit leaves it out
+	FailedIn   string `json:"failed_in,omitempty"`  // the wave in which the playbook has broken it; that was rolled back
 }
 
 // Unproven says that a cluster was changed, and has not been proven healthy since.
@@ -51,12 +59,12 @@ const AllSites = ""
 // Call it before a rollout begins or continues, and after it has waited for a person. The caller must
 // not be waiting for a task of that site.
 func (r *Rollout) Review(site string, standings []Standing) {
+	maps.DeleteFunc(r.Dismissals, func(at string, _ []string) bool { return site == AllSites || at == site })
 	if r.Undo != "" {
 		return // A rollback is what an unproven change needs, so nothing holds it back.
 	}
-	atSite := func(m Member) bool { return site == AllSites || cmp.Or(m.Site, DefaultSite) == site }
 	r.queues = nil
-	r.Members = slices.DeleteFunc(r.Members, func(m Member) bool { return m.Outside && atSite(m) })
+	r.Members = slices.DeleteFunc(r.Members, func(m Member) bool { return m.Outside && m.isAt(site) })
 
 	listed := map[string]bool{}
 	for _, m := range r.Members {
@@ -65,15 +73,24 @@ func (r *Rollout) Review(site string, standings []Standing) {
 	byName := map[string]Standing{}
 	for _, s := range standings {
 		byName[s.Cluster] = s
-		if !listed[s.Cluster] && cmp.Or(s.Earlier, s.Own) != nil {
+		switch {
+		case listed[s.Cluster]:
+		case cmp.Or(s.Earlier, s.Own) != nil:
 			r.addOutside(s.Cluster, site, s.Wave)
+		case !r.checksHealth():
+		case s.FailedIn != "" && r.beginsAfter(s.FailedIn):
+			m := r.addOutside(s.Cluster, site, s.Wave)
+			m.Outcome, m.Budget = Undone, Budget{Wave: s.FailedIn}
+			m.Failed, m.LeftOut = true, true
+		case s.Unselected:
+			r.addOutside(s.Cluster, site, s.Wave).Outcome = NotDue
 		}
 	}
 
 	firstUndone := len(r.Waves)
 	for i := range r.Members {
 		m := &r.Members[i]
-		if !atSite(*m) {
+		if !m.isAt(site) {
 			continue
 		}
 		wasChanged := m.Changed
@@ -81,8 +98,19 @@ func (r *Rollout) Review(site string, standings []Standing) {
 		if wasChanged && !m.Changed {
 			firstUndone = min(firstUndone, m.Wave)
 		}
+		runEndedUnseen := !wasChanged && m.Changed && m.Step == Verify
+		if runEndedUnseen && r.checksHealth() { // It keeps its place until it is verified.
+			m.JustChanged, m.Soak = true, 0
+		}
 	}
 	r.rewind(firstUndone)
+}
+
+// beginsAfter reports whether all clusters that the rollout may change come after a wave. A wave that the document
+// no longer has comes before all.
+func (r *Rollout) beginsAfter(wave string) bool {
+	index := slices.IndexFunc(r.Waves, func(w Wave) bool { return w.Name == wave })
+	return !slices.ContainsFunc(r.Members, func(m Member) bool { return !m.Outside && m.Wave <= index })
 }
 
 // addOutside adds a cluster that the rollout will not change, but whose health it has to wait for.
@@ -101,7 +129,7 @@ func (m *Member) review(s Standing) {
 	if runHasBegun && !s.Changed && s.Earlier == nil {
 		return // The same task is given again. It waits for that run, or resumes it.
 	}
-	m.Running = false
+	m.Running, m.Rechecked = false, false
 	m.Tasks = max(m.Tasks, s.LastRunTask)
 	if m.Inherited { // If the standing still has that change, it is inherited again below.
 		// A failure that came with the inherited change ends with it. But if this rollout's own run has failed
@@ -147,19 +175,14 @@ func (m *Member) review(s Standing) {
 		m.Outcome = Attention
 		m.schedule(Done, time.Time{})
 	}
-}
-
-// dismiss ends the wait for a member's verification, as its standing will once its site has stored the dismissal.
-func (m *Member) dismiss() {
-	if m.Changed { // The change is this rollout's own. It stays, and the rollout goes on without the cluster.
-		m.review(Standing{Changed: true, Dismissed: true})
-	} else { // The change was another rollout's, so this one has yet to look at the cluster.
-		m.review(Standing{})
+	if s.Waived || s.Dismissed {
+		m.goOnWithout()
 	}
 }
 
 func (m *Member) schedule(step Step, after time.Time) {
 	m.Step, m.After, m.Tries = step, after, 0
+	m.JustChanged = false
 }
 
 // inherit makes the rollout verify a change before it changes any cluster.
@@ -174,6 +197,7 @@ func (m *Member) inherit(change Unproven) {
 // endInheritance lets a member go on whose inherited change was verified, undone or dismissed.
 func (m *Member) endInheritance() {
 	m.Inherited, m.Failed = false, false
+	m.Health = ""
 	switch {
 	case m.Changed:
 		if m.Outcome != Healthy {
@@ -187,17 +211,6 @@ func (m *Member) endInheritance() {
 		m.Result = Result{Expires: m.Expires} // Its health says nothing about this rollout's playbook.
 		m.schedule(Look, time.Time{})
 	}
-}
-
-// NoteRollback tells a running rollout that somebody has undone its change on a cluster that it had verified.
-// The cluster costs budget, and the later waves wait for its wave again.
-func (r *Rollout) NoteRollback(cluster string) {
-	m := &r.Members[r.index().byName[cluster]]
-	m.Result = Result{Outcome: Undone}
-	m.Changed = false
-	m.Failed, m.RolledBack = true, true
-	r.rewind(m.Wave)
-	r.queues = nil
 }
 
 // rewind closes the waves after one in which a change was undone: they wait for that wave again.
@@ -214,39 +227,4 @@ func (r *Rollout) rewind(wave int) {
 			m.schedule(Look, time.Time{})
 		}
 	}
-}
-
-// Unproven returns the changes that the rollout knows to be unproven, as the standings that a later
-// rollout would get.
-func (r *Rollout) Unproven() (list []Standing) {
-	for _, m := range r.Members {
-		if m.Step != Verify && !m.harmed() {
-			continue
-		}
-		change := Unproven{Run: m.Run, SoakEnds: m.After, Unhealthy: m.Failed, Budget: cmp.Or(m.Budget, r.budget(m))}
-		list = append(list, Standing{Cluster: m.Name, Wave: m.Wave, Earlier: &change})
-	}
-	return list
-}
-
-// Inherit makes a new rollout wait for the unproven changes of an earlier one, except on the dismissed
-// clusters. This only lasts until their site is reviewed, so it matters while that site does not answer.
-func (r *Rollout) Inherit(earlier *Rollout, dismissed []string) {
-	for _, s := range earlier.Unproven() {
-		site := earlier.Members[earlier.index().byName[s.Cluster]].Site
-		i := slices.IndexFunc(r.Members, func(m Member) bool { return m.Name == s.Cluster })
-		// If r continues the earlier rollout, [Rollout.Adopt] has copied the member, which still waits to be verified.
-		alreadyWaits := i >= 0 && r.Members[i].Step == Verify
-		switch {
-		case slices.Contains(dismissed, s.Cluster):
-			if alreadyWaits {
-				r.Members[i].dismiss()
-			}
-		case i < 0:
-			r.addOutside(s.Cluster, site, len(r.Waves)-1).inherit(*s.Earlier)
-		case !alreadyWaits:
-			r.Members[i].inherit(*s.Earlier)
-		}
-	}
-	r.queues = nil
 }

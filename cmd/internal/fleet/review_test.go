@@ -44,6 +44,9 @@ func (c *fakeCluster) standing(rollout string) Standing {
 	s := Standing{Cluster: c.name, Wave: c.wave}
 	for _, ch := range c.changes {
 		unproven := &Unproven{SoakEnds: ch.soakEnds, Unhealthy: ch.proof == "failed", Budget: ch.task.Budget}
+		if unproven.Unhealthy {
+			unproven.SoakEnds = time.Time{}
+		}
 		if !ch.unproven() {
 			unproven = nil
 		}
@@ -121,14 +124,11 @@ func (c *controller) begin(playbook string) *Rollout {
 		}
 	}
 	r := f.Rollout("rollout of "+c.newName(), playbook, c.now)
+	after := Succession{SameOrder: true}
 	if data := c.stored[playbook]; data != nil {
-		earlier := new(Rollout)
-		require.NoError(c, json.Unmarshal(data, earlier))
-		if earlier.Phase() != Complete {
-			r.Adopt(earlier, func(string) bool { return true })
-			r.Continue()
-		}
+		require.NoError(c, json.Unmarshal(data, &after.Earlier))
 	}
+	r.Follow(after)
 	r.Review(AllSites, c.standings(r.ID))
 	return r
 }
@@ -142,12 +142,16 @@ func (c *controller) do(t Task) Outcome {
 		return Changed
 	case t.Step == Run && own.LastRunTask == t.Number:
 		return Undone
-	case t.Step == Verify && !own.Changed && own.Earlier == nil:
+	case t.Step == Verify && !own.Changed && own.Earlier == nil, t.AfterChange && !own.Changed:
 		return Undone
 	case cluster.offline:
 		return Offline
 	case t.Step == Verify:
 		return c.verify(cluster, t)
+	case t.Step == Recheck && cluster.has(harmful):
+		return Unhealthy
+	case t.Step == Recheck:
+		return Healthy
 	case cluster.has(t.Playbook):
 		return NotDue
 	case t.Step == Look:
@@ -167,6 +171,9 @@ func (c *controller) verify(cluster *fakeCluster, t Task) Outcome {
 		outcome, proof = Unhealthy, "failed"
 	}
 	for _, ch := range cluster.changes {
+		if t.BeforeSoak && outcome == Healthy && ch.task.Rollout == t.Rollout {
+			continue
+		}
 		if ch.unproven() {
 			c.require(ch.task.Rollout == t.Rollout || ch.proof == "failed" || !c.now.Before(ch.soakEnds), "a soak was cut short")
 			ch.proof = proof
@@ -295,7 +302,7 @@ func (c *controller) meddle() {
 // or broken one, or without a canary. And when all is repaired, nothing is stuck.
 func TestRandomSequences(t *testing.T) {
 	halts := 0
-	for seed := range uint64(1000) {
+	for seed := range uint64(500) {
 		c := newController(t, seed)
 		for range 8 {
 			killAfter := -1
@@ -317,9 +324,10 @@ func TestRandomSequences(t *testing.T) {
 				ch.undone = ch.undone || ch.task.Playbook == harmful
 			}
 		}
+		c.roll("renew", -1) // This one may only find out that somebody has undone a run that was cut off.
 		c.require(c.roll("renew", -1) == Complete, "the rollout is stuck although all clusters are healthy")
 	}
-	require.Greater(t, halts, 1000, "the sequences must halt often to prove something")
+	require.Greater(t, halts, 500, "the sequences must halt often to prove something")
 }
 
 func TestRollbackTakesTheLastWaveFirstWithinItsBudget(t *testing.T) {

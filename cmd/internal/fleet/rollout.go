@@ -6,10 +6,13 @@ import (
 	"time"
 )
 
+// versionWithRechecks is the [Rollout.Version] from which the rule of health.go applies.
+const versionWithRechecks = 2
+
 // Rollout is the state of one playbook on its way through a fleet. Only its methods may change it.
 type Rollout struct {
-	// Version is 0 if certbook 0.3.0 has begun the rollout. Temporal replays such a one with this code,
-	// so it must lead to the same tasks as it did then.
+	// Version is 0 if certbook 0.3.0 has begun the rollout, and 1 for 0.4.0. Temporal replays such a one with this
+	// code, so it must lead to the same tasks as it did then.
 	Version int `json:"version,omitempty"`
 
 	ID       string    `json:"id"`
@@ -17,11 +20,21 @@ type Rollout struct {
 	Playbook string    `json:"playbook"`
 	Undo     string    `json:"undo,omitempty"` // of a rollback: the ID of the rollout that it undoes
 	Started  time.Time `json:"started"`
+	Decided  time.Time `json:"decided,omitzero"` // when [Rollout.Next] was last called
 	Policy
 	Looks     int      `json:"looks"` // how many clusters are looked at or verified at a time
 	Open      int      `json:"open"`  // index of the last wave that has begun
 	Cancelled bool     `json:"cancelled,omitempty"`
 	Members   []Member `json:"members"`
+
+	ReviewAll  bool     `json:"review_all,omitempty"` // all sites have to be asked for their standings before the next decision
+	Unreviewed []string `json:"unreviewed,omitempty"` // the sites that have not answered that
+
+	// Dismissals has the clusters of --dismiss by their sites, until the site has stored that.
+	Dismissals map[string][]string `json:"dismiss,omitempty"`
+
+	// Silent has the clusters whose site fell silent during a run. They count as running and as failed.
+	Silent []string `json:"silent,omitempty"`
 
 	queues *queues // follows from the rest; nil until it is needed
 }
@@ -51,25 +64,45 @@ type Member struct {
 	// rollout. No cluster is changed before it has been verified.
 	Inherited bool `json:"inherited,omitempty"`
 
-	// Outside says that the cluster is only here for its inherited change: --limit leaves it out, or the
-	// document no longer lists it.
+	// Outside says that the rollout does not change the cluster, but depends on its health: --limit leaves it out,
+	// or the document no longer lists it.
 	Outside bool `json:"outside,omitempty"`
 
 	// RolledBack says that its change was undone, and that it has not been planned again since.
 	RolledBack bool `json:"rolled_back,omitempty"`
 
-	Budget Budget `json:"budget,omitzero"` // under which it was changed
+	Budget Budget `json:"budget,omitzero"` // under which it was changed, or found unhealthy
+
+	// JustChanged says that the check right after its run is still to come. It keeps its place among the clusters
+	// that are changed in parallel until then, and is verified again when Soak has passed after that check.
+	JustChanged bool          `json:"just_changed,omitempty"`
+	Soak        time.Duration `json:"soak,omitempty"`
+
+	Health    Outcome `json:"health,omitempty"`    // what its last recheck has found, such as Unhealthy
+	Rechecked bool    `json:"rechecked,omitempty"` // that result still counts; see [Rollout.expireRechecks]
+	Dismissed bool    `json:"dismissed,omitempty"` // it holds nobody up while it has old damage, or does not answer
+
+	// LeftOut says that the playbook has broken this canary, and that the rollout would not try it there again.
+	LeftOut bool `json:"left_out,omitempty"`
 }
 
-// harmed reports whether the cluster has a change in place, and has failed since.
-func (m Member) harmed() bool { return m.Failed && (m.Changed || m.Inherited) }
+// harmed reports whether the cluster has failed, and may have been damaged by a change.
+func (m Member) harmed() bool {
+	return m.Failed && (m.Changed || m.Inherited || m.LeftOut || m.Health == Unhealthy)
+}
 
-// goesFirst reports whether the cluster decides whether a halt stands.
-func (m Member) goesFirst() bool { return m.Failed || m.Inherited }
+// goesFirst reports whether the cluster decides whether a halt stands, or whether others may be changed.
+func (m Member) goesFirst() bool {
+	return m.Failed || m.Inherited || m.JustChanged || m.Step == Recheck
+}
+
+func (m Member) isAt(site string) bool {
+	return site == AllSites || cmp.Or(m.Site, DefaultSite) == site
+}
 
 // Rollout returns a rollout in which nothing has happened yet.
 func (f *Fleet) Rollout(id, playbook string, now time.Time) *Rollout {
-	r := &Rollout{Version: 1, ID: id, Fleet: f.Name, Playbook: playbook, Started: now, Policy: f.Policy, Looks: 10}
+	r := &Rollout{Version: versionWithRechecks, ID: id, Fleet: f.Name, Playbook: playbook, Started: now, Policy: f.Policy, Looks: 10}
 	for _, c := range f.Clusters {
 		m := Member{Name: c.Name, Wave: c.Wave, Step: Look}
 		if c.Site != DefaultSite {
@@ -112,6 +145,7 @@ func (d Decision) Ended() bool {
 // Next returns the tasks to start now, and notes that they are running.
 func (r *Rollout) Next(now time.Time) Decision {
 	q := r.index()
+	r.Decided = now
 	for q.later.Len() > 0 && !r.Members[q.later.first()].After.After(now) {
 		q.looks.add(q.later.take())
 	}
@@ -119,11 +153,19 @@ func (r *Rollout) Next(now time.Time) Decision {
 	mayOpen := !halted && !r.Cancelled && q.unseen+q.inherited == 0
 	for mayOpen && r.Open < len(r.Waves)-1 && q.waves[r.Open].holding == 0 {
 		r.Open++
+		r.expireRechecks()
 	}
 	var d Decision
 	if !r.Cancelled {
 		d.Start = r.startLooks(halted)
 		d.Start = append(d.Start, r.startRuns(halted)...)
+		if !halted {
+			r.recheckBeforeTheEnd()
+		}
+		d.Start = append(d.Start, r.startLooks(halted)...) // These are the rechecks that were just scheduled.
+	}
+	if q.running == 0 {
+		r.expireRechecks()
 	}
 	if q.later.Len() > 0 && !halted && !r.Cancelled {
 		d.Wake = r.Members[q.later.first()].After
@@ -168,7 +210,7 @@ func (r *Rollout) startRuns(halted bool) (tasks []Task) {
 			if halted && !r.Members[wave.ready.first()].Failed {
 				break
 			}
-			if standIn && q.unproven > 0 {
+			if standIn && q.unproven > 0 || !r.mayChange(w, halted) {
 				break
 			}
 			tasks = append(tasks, r.start(wave.ready.take(), standIn))
@@ -238,21 +280,6 @@ func (r *Rollout) NextStage() (stage string) {
 	return stage
 }
 
-// AwaitsApproval returns the index of the first wave that has begun and has plans to approve, or -1.
-func (r *Rollout) AwaitsApproval() int {
-	for w, wave := range r.index().waves[:r.Open+1] {
-		if wave.unapproved > 0 {
-			return w
-		}
-	}
-	return -1
-}
-
-// Unapproved reports whether a cluster is due, and cannot start before somebody approves its plan.
-func (r *Rollout) Unapproved(m Member) bool {
-	return m.Step == Run && r.Waves[m.Wave].Approval && !m.Approved
-}
-
 func (r *Rollout) start(i int, standIn bool) Task {
 	r.update(i, func(m *Member) { m.Running, m.StandIn = true, m.StandIn || standIn })
 	return r.task(r.Members[i])
@@ -267,6 +294,11 @@ func (r *Rollout) task(m Member) Task {
 	if m.Step == Run && r.Version > 0 {
 		t.Budget = r.budget(m)
 		t.Soak, t.NeedsProof = r.soak(m)
+	}
+	if r.checksHealth() && (m.Step == Verify || m.Step == Recheck) {
+		t.BeforeSoak = m.JustChanged && m.Soak > 0
+		t.AfterChange = m.Step == Recheck && m.Changed && !m.Dismissed
+		t.LastWave = m.Wave == len(r.Waves)-1 && !m.StandIn && !m.Failed
 	}
 	return t
 }
@@ -297,6 +329,10 @@ func (r *Rollout) Record(t Task, result Result, now time.Time) {
 		return
 	}
 	r.update(i, func(m *Member) { r.record(m, result, now) })
+	if t.Step == Recheck && result.Outcome == Undone {
+		r.rewind(r.Members[i].Wave)
+		r.queues = nil
+	}
 	if result.Outcome == Absent { // Otherwise each cluster would wait for the site in its turn.
 		r.putOff(r.Members[i].Site, now, func(m *Member) bool { return m.Running || m.Name == t.Cluster })
 	}
@@ -322,34 +358,25 @@ func (r *Rollout) putOff(site string, now time.Time, except func(*Member) bool) 
 }
 
 func (r *Rollout) record(m *Member, result Result, now time.Time) {
-	if result.Expires.IsZero() {
-		result.Expires = m.Expires
-	}
-	if result.Run = cmp.Or(result.Run, m.Run); result.Outcome != Due && result.Outcome != Changed && result.Outcome != NotDue {
-		result.Plan = m.Plan // an approval outlasts a cluster that is offline
-	}
-	result.Attention = result.Attention || m.Step == Verify && m.Attention
-	if m.Step == Verify {
-		result.NextStage = m.NextStage
-	}
 	step, outcome := m.Step, result.Outcome
-	m.Approved = m.Approved && result.Plan == m.Plan && (step != Run || outcome != Due)
-	m.Result, m.Step, m.Running, m.After, m.Tasks = result, Done, false, time.Time{}, m.Tasks+1
+	if step == Recheck {
+		r.recordRecheck(m, outcome, now)
+		return
+	}
+	m.takeResult(result)
 	switch {
 	case outcome.later() && m.Tries < r.Retries && !m.Failed:
 		m.Step, m.After, m.Tries = Look, now.Add(r.RetryAfter), m.Tries+1
 		if step == Verify {
 			m.Step = Verify
 		}
-	case m.Inherited && slices.Contains([]Outcome{Healthy, Attention, Undone}, outcome):
+	case m.Inherited && slices.Contains([]Outcome{Healthy, NoKubernetes, Attention, Undone}, outcome):
 		m.Changed = m.Changed && outcome != Undone
 		m.endInheritance()
 	case outcome == Undone: // Somebody had a reason for that, so the change is not made again unasked.
 		m.Changed, m.Failed, m.RolledBack = false, true, true
-	case step == Verify && outcome == Attention: // It was damaged before the change, so another cluster has to be the canary.
-		m.Failed, m.StandIn = false, false
-	case step == Verify: // if it cannot be reached any more, the change may be why
-		m.Failed = outcome != Healthy
+	case step == Verify:
+		r.recordVerification(m, now)
 	case outcome.later():
 	case outcome == NotDue, outcome == Waiting:
 		m.Failed = false
@@ -359,18 +386,68 @@ func (r *Rollout) record(m *Member, result Result, now time.Time) {
 			m.Failed = false // Its change was undone. Now it takes its turn like any other.
 		}
 	case outcome == Changed:
-		m.Changed, m.Failed, m.Tries = true, false, 0
-		if r.Version > 0 {
-			m.Budget = r.budget(*m)
-		}
-		if soak, needed := r.soak(*m); needed || result.NeedsProof {
-			m.Step, m.After = Verify, now.Add(soak)
-		}
+		r.recordChange(m, now)
 	default:
 		m.Failed = true
 	}
 	m.StandIn = m.StandIn && (m.Changed || m.Failed)
 	m.RolledBack = m.RolledBack && m.Failed && m.Step != Run
+	m.JustChanged = m.JustChanged && m.Changed
+}
+
+// takeResult ends the member's task. It keeps what the rollout knew before, if this task could not find that out.
+func (m *Member) takeResult(result Result) {
+	if result.Expires.IsZero() {
+		result.Expires = m.Expires
+	}
+	result.Run = cmp.Or(result.Run, m.Run)
+	if !slices.Contains([]Outcome{Due, Changed, NotDue}, result.Outcome) {
+		result.Plan = m.Plan // An approval outlasts a cluster that is offline.
+	}
+	if m.Step == Verify {
+		result.Attention = result.Attention || m.Attention
+		result.NextStage = m.NextStage
+	}
+	if !result.Outcome.later() {
+		m.Health = ""
+	}
+	planHasChanged := result.Plan != m.Plan || m.Step == Run && result.Outcome == Due
+	m.Approved = m.Approved && !planHasChanged
+	m.Result, m.Step, m.After = result, Done, time.Time{}
+	m.Running, m.Rechecked = false, false
+	m.Tasks++
+}
+
+func (r *Rollout) recordChange(m *Member, now time.Time) {
+	m.Changed, m.Failed, m.Tries = true, false, 0
+	if r.Version > 0 {
+		m.Budget = r.budget(*m)
+	}
+	switch soak, needed := r.soak(*m); {
+	case r.checksHealth():
+		m.Step, m.JustChanged, m.Soak = Verify, true, soak
+	case needed || m.NeedsProof:
+		m.Step, m.After = Verify, now.Add(soak)
+	}
+}
+
+func (r *Rollout) recordVerification(m *Member, now time.Time) {
+	switch m.Outcome {
+	case Healthy:
+		m.Failed = false
+		if m.JustChanged && m.Soak > 0 { // It has not proven anything before the end of its soak.
+			m.Outcome = Changed
+			m.Step, m.After = Verify, now.Add(m.Soak)
+		}
+		m.JustChanged, m.Dismissed = false, false
+	case NoKubernetes:
+		m.Outcome, m.JustChanged = Changed, false
+	case Attention: // It was damaged before the change. If it is dismissed, another cluster has to be the canary.
+		m.Failed = r.checksHealth() && !m.Dismissed
+		m.StandIn = m.StandIn && m.Failed
+	default: // If it cannot be reached any more, the change may be why.
+		m.Failed, m.Dismissed = true, false
+	}
 }
 
 // soak returns how long after its change a cluster is verified, and whether it has to be.
@@ -380,7 +457,8 @@ func (r *Rollout) soak(m Member) (soak time.Duration, needed bool) {
 	}
 	soak = r.Waves[m.Wave].Soak
 	if !m.StandIn {
-		return soak, m.Wave >= r.Open && (soak > 0 || m.Wave < len(r.Waves)-1)
+		othersDependOnIt := m.Wave >= r.Open && (soak > 0 || m.Wave < len(r.Waves)-1)
+		return soak, othersDependOnIt || r.checksHealth()
 	}
 	if r.index().ahead > 0 { // otherwise nobody would wait for it
 		for _, w := range r.Waves[:r.Open] {
@@ -390,65 +468,13 @@ func (r *Rollout) soak(m Member) (soak time.Duration, needed bool) {
 	return soak, true
 }
 
-// Approve approves the plans that the clusters of a wave have now, and returns how many they are. A
-// cluster whose plan changes, or is not known yet, needs another approval.
-func (r *Rollout) Approve(wave string) (approved int) {
-	return r.ApproveOnly(wave, func(Member) bool { return true })
-}
-
-// ApproveOnly is like [Rollout.Approve], but leaves out the plans that the approver has not seen.
-func (r *Rollout) ApproveOnly(wave string, seen func(Member) bool) (approved int) {
-	for i, m := range r.Members {
-		if r.Waves[m.Wave].Name == wave && r.Unapproved(m) && seen(m) {
-			r.Members[i].Approved, r.queues = true, nil
-			approved++
-		}
-	}
-	return approved
-}
-
 // Cancel lets the running tasks end, and starts no others.
 func (r *Rollout) Cancel() { r.Cancelled = true }
 
-// Continue takes back Cancel, and gives every cluster another try that was not changed or has failed.
-// A failure costs budget until that try has succeeded.
-func (r *Rollout) Continue() {
-	r.Cancelled, r.queues = false, nil
-	for i := range r.Members {
-		m := &r.Members[i]
-		switch m.Tries = 0; {
-		case m.Running:
-		case m.harmed(), m.Inherited:
-			m.Step = Verify
-		case m.Failed && m.RolledBack:
-			m.Step = Look
-		case m.Failed:
-			m.Step = Run
-		case m.Outside:
-		case !m.Changed && m.Step != Run:
-			m.Step, m.After = Look, time.Time{}
-		}
-	}
-}
-
-// Adopt takes over what an earlier rollout has done to the clusters for which same is true, and its ID.
-// r must be new; it may be from a document that was edited since.
-func (r *Rollout) Adopt(earlier *Rollout, same func(cluster string) bool) {
-	r.ID, r.Started, r.queues = earlier.ID, earlier.Started, nil
-	for i, m := range r.Members {
-		if at, known := earlier.index().byName[m.Name]; known && !earlier.Members[at].Outside && same(m.Name) {
-			r.Members[i] = earlier.Members[at]
-			r.Members[i].Site, r.Members[i].Wave = m.Site, m.Wave
-		}
-	}
-	listed := slices.DeleteFunc(slices.Clone(earlier.Members), func(m Member) bool { return m.Outside })
-	if slices.EqualFunc(r.Members, listed, func(a, b Member) bool { return a.Name == b.Name && a.Wave == b.Wave }) {
-		r.Open = min(earlier.Open, len(r.Waves)-1)
-	}
-}
-
 // Settled reports whether the rollout has nothing left to do for the cluster, and has not given up on it.
-func (m Member) Settled() bool { return m.Step == Done && !m.Failed && !m.Outcome.later() }
+func (m Member) Settled() bool {
+	return m.Step == Done && !m.Failed && !m.Outcome.later() && !m.healthIsUnknown()
+}
 
 // FirstLeft returns the cluster that expires first among those that are not settled. It is nil if no
 // such expiry is known.

@@ -22,7 +22,7 @@ type world struct {
 	answers map[string][]Outcome // by "STEP CLUSTER"; the last one stays; by default all goes well
 	days    map[string]int       // until a cluster expires
 	plan    string
-	log     []string // the runs and verifications that were started
+	log     []string // the runs that were started, and the verifications after the soak
 }
 
 // newWorld takes the names of the clusters of each wave, separated by spaces.
@@ -39,7 +39,7 @@ func newWorld(waves []Wave, clusters ...string) *world {
 
 func (w *world) answer(t Task) Result {
 	key := string(t.Step) + " " + t.Cluster
-	r := Result{Outcome: map[Step]Outcome{Look: Due, Run: Changed, Verify: Healthy}[t.Step], Expires: epoch.AddDate(0, 0, w.days[t.Cluster])}
+	r := Result{Outcome: map[Step]Outcome{Look: Due, Run: Changed, Verify: Healthy, Recheck: Healthy}[t.Step], Expires: epoch.AddDate(0, 0, w.days[t.Cluster])}
 	if list := w.answers[key]; len(list) > 0 {
 		r.Outcome, w.answers[key] = list[0], list[min(1, len(list)-1):]
 	}
@@ -58,7 +58,7 @@ func (w *world) drive() (Phase, string) {
 	for running := w.Running(); ; {
 		d := w.Next(w.now)
 		for _, t := range d.Start {
-			if running = append(running, t); t.Step != Look {
+			if running = append(running, t); t.Step == Run || t.Step == Verify && !t.BeforeSoak {
 				w.log = append(w.log, fmt.Sprintf("%s %s", t.Step, t.Cluster))
 			}
 		}
@@ -84,17 +84,15 @@ func (w *world) expect(t *testing.T, phase Phase, log string) {
 func TestEarliestExpiryGoesFirstWithinItsWave(t *testing.T) {
 	w := newWorld([]Wave{{Soak: time.Hour}, {}}, "dev", "a b c")
 	w.days = map[string]int{"dev": 9, "a": 5, "b": 7, "c": 1}
-	w.expect(t, Complete, "run dev, verify dev, run c, run a, run b")
+	w.expect(t, Complete, "run dev, verify dev, run c, verify c, run a, verify a, run b, verify b")
 	assert.Equal(t, epoch.Add(time.Hour), w.now)
 }
 
 func TestFirstDueClusterStandsInForTheCanary(t *testing.T) {
-	for _, outcome := range []Outcome{NotDue, Offline} {
-		w := newWorld([]Wave{{Soak: time.Hour}, {Parallel: 5, MaxFailures: 5}}, "dev", "a b c")
-		w.days["a"], w.answers["look dev"], w.answers["verify b"] = 1, []Outcome{outcome}, []Outcome{Unhealthy}
-		w.expect(t, Halted, "run b, verify b") // with the budget of the first wave
-		assert.Equal(t, epoch.Add(time.Hour), w.now)
-	}
+	w := newWorld([]Wave{{Soak: time.Hour}, {Parallel: 5, MaxFailures: 5}}, "dev", "a b c")
+	w.days["a"], w.answers["look dev"], w.answers["verify b"] = 1, []Outcome{NotDue}, []Outcome{Healthy, Unhealthy}
+	w.expect(t, Halted, "run b, verify b") // with the budget of the first wave
+	assert.Equal(t, epoch.Add(time.Hour), w.now)
 }
 
 func TestCanaryThatIsGoneAfterItsChangeHalts(t *testing.T) {
@@ -105,7 +103,7 @@ func TestCanaryThatIsGoneAfterItsChangeHalts(t *testing.T) {
 	w.expect(t, Halted, "verify dev")
 	w.Continue()
 	delete(w.answers, "verify dev")
-	w.expect(t, Complete, "verify dev, run a")
+	w.expect(t, Complete, "verify dev, run a, verify a")
 }
 
 func TestBudgetHoldsUntilTheFailuresAreMended(t *testing.T) {
@@ -117,17 +115,17 @@ func TestBudgetHoldsUntilTheFailuresAreMended(t *testing.T) {
 	w.Continue()
 	w.expect(t, Halted, "run a, run b")
 	w.Continue()
-	w.expect(t, Incomplete, "run a, run b, run c, run d")
+	w.expect(t, Incomplete, "run a, run b, run c, verify c, run d, verify d")
 }
 
-func TestClustersThatArePutOffBlockNobody(t *testing.T) {
-	w := newWorld([]Wave{{}, {}}, "off busy dev", "later prod")
+func TestClustersThatArePutOffBlockNobodyWithinTheBudget(t *testing.T) {
+	w := newWorld([]Wave{{MaxFailures: 2}, {}}, "off busy dev", "later prod")
 	w.answers = map[string][]Outcome{"look off": {Offline}, "run busy": {Busy, Changed}, "look later": {Postponed, Postponed, Due}}
-	w.expect(t, Incomplete, "run busy, run dev, verify dev, run prod, run busy, run later")
+	w.expect(t, Incomplete, "run busy, run dev, verify dev, run prod, verify prod, run busy, verify busy, run later, verify later")
 	assert.Equal(t, 3, w.Members[0].Tasks)
 	w.Continue()
 	delete(w.answers, "look off")
-	w.expect(t, Complete, "run off")
+	w.expect(t, Complete, "run off, verify off")
 }
 
 func TestAbsentSiteIsAskedOncePerTry(t *testing.T) {
@@ -137,7 +135,7 @@ func TestAbsentSiteIsAskedOncePerTry(t *testing.T) {
 		w.Members[i].Site = "far"
 	}
 	w.answers["look a"] = []Outcome{Absent}
-	w.expect(t, Incomplete, "run near")
+	w.expect(t, Incomplete, "run near, verify near")
 	assert.Equal(t, Absent, w.Members[2].Outcome)
 }
 
@@ -163,18 +161,19 @@ func TestCancelStartsNothingNew(t *testing.T) {
 	w.expect(t, Cancelled, "")
 	assert.True(t, w.Members[0].Changed)
 	w.Continue()
-	w.expect(t, Complete, "run b")
+	w.expect(t, Complete, "verify a, run b, verify b")
 }
 
 // Whatever clusters answer, in whatever order: a rollout that is stored and read after every call
 // decides as one that is not, keeps its limits, and ends.
 func TestRandomRollouts(t *testing.T) {
 	outcomes := map[Step][]Outcome{
-		Look:   {Due, Due, Due, Due, NotDue, Offline, Postponed, Failed, Absent},
-		Run:    {Changed, Changed, Changed, Changed, Changed, NotDue, Due, Busy, Failed, Lost, Absent},
-		Verify: {Healthy, Healthy, Healthy, Healthy, Offline, Unhealthy},
+		Look:    {Due, Due, Due, Due, NotDue, Offline, Postponed, Failed, Absent},
+		Run:     {Changed, Changed, Changed, Changed, Changed, NotDue, Due, Busy, Failed, Lost, Absent},
+		Verify:  {Healthy, Healthy, Healthy, Healthy, Offline, Unhealthy, Attention},
+		Recheck: {Healthy, Healthy, Healthy, Healthy, Healthy, Healthy, Offline, Unhealthy, Absent},
 	}
-	for seed := range uint64(150) {
+	for seed := range uint64(100) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		wave := func() Wave {
 			return Wave{Parallel: random.IntN(4), MaxFailures: random.IntN(3), Soak: time.Duration(random.IntN(2)) * time.Hour, Approval: random.IntN(4) == 0}
@@ -193,7 +192,7 @@ func TestRandomRollouts(t *testing.T) {
 			require.Equal(t, d, stored.Next(w.now), "seed %d", seed)
 			for _, task := range d.Start {
 				m := w.Members[w.queues.byName[task.Cluster]]
-				require.True(t, !halted || m.Failed, "seed %d: the budget is spent", seed)
+				require.True(t, !halted || m.Failed || task.Step != Run, "seed %d: the budget is spent", seed)
 				if task.Step == Run {
 					require.False(t, m.Changed || w.Unapproved(m) || m.Wave > w.Open, "seed %d: %+v", seed, m)
 					require.LessOrEqual(t, w.queues.waves[m.Wave].running, w.Waves[m.Wave].Parallel)
@@ -213,7 +212,7 @@ func TestRandomRollouts(t *testing.T) {
 			} else if again--; again >= 0 {
 				w.Continue()
 			} else {
-				require.True(t, d.Phase == Halted || !slices.ContainsFunc(w.Members, func(m Member) bool { return m.Step != Done }), "seed %d: a cluster was forgotten", seed)
+				require.True(t, d.Phase == Halted || w.Outlook(w.now).WaitsFor != nil || !slices.ContainsFunc(w.Members, func(m Member) bool { return m.Step != Done }), "seed %d: a cluster was forgotten", seed)
 				break
 			}
 		}

@@ -12,6 +12,8 @@ const (
 	Verify Step = "verify" // check that a changed cluster is healthy
 	Done   Step = ""       // nothing, in this rollout
 
+	Recheck Step = "recheck" // check that a cluster is healthy now, before others are changed
+
 	Check Step = "check" // what 'certbook check' does; it is no step of a rollout
 )
 
@@ -31,6 +33,10 @@ type Task struct {
 	Budget     Budget        `json:"budget,omitzero"`
 	NeedsProof bool          `json:"needs_proof,omitempty"` // the cluster has to pass a health check afterwards
 	Soak       time.Duration `json:"soak,omitempty"`        // the time between the run and that check
+
+	BeforeSoak  bool `json:"before_soak,omitempty"`  // of a verification: a healthy cluster is verified again after its soak
+	AfterChange bool `json:"after_change,omitempty"` // of a recheck: the cluster must still have this rollout's change
+	LastWave    bool `json:"last_wave,omitempty"`    // of both: no other cluster relies on this one as its canary
 }
 
 // Same reports whether two tasks are deliveries of the same one.
@@ -49,6 +55,10 @@ const (
 	Healthy Outcome = "healthy"
 	Waiting Outcome = "waiting" // for somebody, such as the owner of an external CA
 
+	// NoKubernetes is the outcome of a health check in the last wave if no host has a control plane, or had one
+	// before. There is nothing to check then. In any other wave, such a cluster is unhealthy.
+	NoKubernetes Outcome = "no-kubernetes"
+
 	// These cost no budget, and are tried again.
 	Offline   Outcome = "offline"
 	Busy      Outcome = "busy"
@@ -64,7 +74,7 @@ const (
 	Lost        Outcome = "lost"   // its process or controller has ended, and nobody knows how far it got
 )
 
-// The outcomes of a check. A verification ends with Attention if older damage makes the cluster useless as a canary.
+// The outcomes of a check. A verification ends with Attention if the cluster was already damaged before its change.
 const (
 	Fine      Outcome = "fine"
 	Attention Outcome = "attention"
@@ -82,6 +92,8 @@ type Result struct {
 	Run       string    `json:"run,omitempty"`       // ID of the run, if there was one
 	Attention bool      `json:"attention,omitempty"` // there is a problem that the playbook does not fix
 	Urgent    bool      `json:"urgent,omitempty"`    // a certificate expires before the postponed run can take place
+
+	Opens time.Time `json:"opens,omitzero"` // if it is postponed: when its maintenance window opens; zero if unknown
 
 	NextStage string `json:"next_stage,omitempty"` // the playbook rotates keys, and has stopped before this stage
 

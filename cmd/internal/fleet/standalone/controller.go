@@ -93,6 +93,14 @@ func (c *Controller) Limit(terms []string) error {
 	return nil
 }
 
+// WriteMetrics replaces the file of --metrics. The clusters that --limit leaves out keep what it says about them.
+func (c *Controller) WriteMetrics(doc *view.FleetDocument, file string) error {
+	if c.Limited {
+		doc = doc.WithEarlierMetrics(file, c.listed)
+	}
+	return doc.WriteMetrics(file)
+}
+
 // Examine returns the errors in the documents of all clusters, and those of clusters that are listed
 // twice. It connects to no host. Unless trust is nil, it is asked about every file.
 func (c *Controller) Examine(ctx context.Context, playbook string, trust func(file string) error) error {
@@ -231,13 +239,22 @@ func (c *Controller) Check(ctx context.Context, warn string, done func()) (*view
 }
 
 // Plan finds out what a playbook would change on all clusters. It calls done after each.
-func (c *Controller) Plan(ctx context.Context, playbook string, done func()) (*view.FleetDocument, error) {
+func (c *Controller) Plan(ctx context.Context, playbook string, dismiss []string, done func()) (*view.FleetDocument, error) {
 	doc, found, err := c.survey(ctx, view.Plan, done, func(cluster work.Cluster) fleet.Report { return cluster.Look(ctx, playbook) })
-	if err == nil {
-		c.markUnproven(doc, playbook)
-		c.warn(c.notePlan(playbook, found))
+	if err != nil {
+		return nil, err
 	}
-	return doc, err
+	c.markUnproven(doc, playbook)
+	c.warn(c.notePlan(playbook, found))
+
+	plans := map[string]fleet.Result{}
+	for i, cluster := range c.Fleet.Clusters {
+		plans[cluster.Name] = found[i].Result
+	}
+	r, _ := c.rehearsal(playbook) // The rows show the records that cannot be read.
+	r.Follow(fleet.Succession{Dismiss: dismiss})
+	doc.ShowOutlook(r.Forecast(plans, doc.Time))
+	return doc, nil
 }
 
 func (c *Controller) survey(

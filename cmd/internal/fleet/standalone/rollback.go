@@ -83,7 +83,7 @@ func lastHarm(cluster work.Cluster, except string) *work.Rollout {
 // can undo it. ok is false if there is no such rollout, or no file lists its cluster any more.
 func (c *Controller) HaltingRollout(clusters []string) (file, id string, ok bool) {
 	var newest work.Rollout
-	for _, cluster := range c.Concerned() {
+	for _, cluster := range c.Concerned("") {
 		if !slices.Contains(clusters, cluster.Name) {
 			continue
 		}
@@ -92,11 +92,21 @@ func (c *Controller) HaltingRollout(clusters []string) (file, id string, ok bool
 			continue
 		}
 		newest, file = *r, c.Fleet.File
-		if !slices.ContainsFunc(c.listed, func(listed fleet.Cluster) bool { return listed.Name == cluster.Name }) {
+		if !c.lists(cluster.Name) {
 			file = c.fileOfOtherFleet(r.FleetID)
 		}
 	}
 	return file, newest.ID, file != ""
+}
+
+// HarmedBy returns the clusters that were not healthy after a rollout has changed them.
+func (c *Controller) HarmedBy(rollout string) map[string]bool {
+	harmed := map[string]bool{}
+	for _, cluster := range c.Fleet.Clusters {
+		rollouts, _ := c.cluster(cluster).Rollouts() // The report names the records that cannot be read.
+		harmed[cluster.Name] = slices.ContainsFunc(rollouts, func(r work.Rollout) bool { return r.ID == rollout && r.Harmful })
+	}
+	return harmed
 }
 
 // Harm is a cluster that another rollout has harmed than the one that is rolled back.

@@ -21,10 +21,11 @@ type otherCluster struct {
 	storage fleet.ClusterStorage
 }
 
-// Concerned returns the clusters whose unproven changes stop a rollout: all that the document lists, also
-// those that --limit leaves out, and those that it does not list, if this fleet or a related one has
-// changed them. It adds the latter to the fleet's storage, so that tasks can verify them.
-func (c *Controller) Concerned() []fleet.Cluster {
+// Concerned returns the clusters that can stop a rollout of a playbook: all that the document lists, also those that
+// --limit leaves out. A cluster that it does not list counts if this fleet or a related one has left an unproven
+// change there, or has harmed it with this playbook. Concerned adds those to the fleet's storage, so that tasks can
+// verify them.
+func (c *Controller) Concerned(playbook string) []fleet.Cluster {
 	list := slices.Clone(c.listed)
 	names := map[string]bool{}
 	for _, cluster := range slices.Concat(c.listed, c.Fleet.Clusters) {
@@ -32,7 +33,10 @@ func (c *Controller) Concerned() []fleet.Cluster {
 	}
 	related := c.relatedFleets()
 	for _, other := range c.others {
-		if !c.clusterIn(other.Cluster, other.storage).HasUnproven(related, c.Site) {
+		stored := c.clusterIn(other.Cluster, other.storage)
+		failure, _ := stored.FailureOf(playbook) // An unreadable record may have nothing to do with this fleet.
+		hasFailed := failure != nil && slices.Contains(related, failure.FleetID) && (c.Site == fleet.AllSites || c.Site == failure.Site)
+		if !hasFailed && !stored.HasUnproven(related, c.Site) {
 			continue
 		}
 		for names[other.Name] { // The name of a listed cluster cannot have a colon.
@@ -46,19 +50,37 @@ func (c *Controller) Concerned() []fleet.Cluster {
 	return list
 }
 
-// Standings returns what the clusters say to a rollout of a playbook, if they have anything to say. It
+// Answer stores what a rollout of a playbook has to tell the concerned clusters, and returns their standings. It
 // connects to no host.
-func (c *Controller) Standings(clusters []fleet.Cluster, rollout, playbook string) (list []fleet.Standing, err error) {
-	selected := map[string]bool{}
+func (c *Controller) Answer(q fleet.Question, concerned []fleet.Cluster, rollout, playbook string) ([]fleet.Standing, error) {
+	if err := c.Import(q.Unproven); err != nil {
+		return nil, err
+	}
+	for _, cluster := range concerned {
+		if slices.Contains(q.Dismiss, cluster.Name) {
+			if err := c.cluster(cluster).Dismiss(); err != nil {
+				return nil, fmt.Errorf("--dismiss %s: %w", cluster.Name, err)
+			}
+		}
+	}
+	return c.standings(concerned, rollout, playbook)
+}
+
+// standings returns what the clusters say to a rollout of a playbook, if they have anything to say.
+func (c *Controller) standings(clusters []fleet.Cluster, rollout, playbook string) (list []fleet.Standing, err error) {
+	selected, sites, lastWave := map[string]bool{}, map[string]bool{}, 0
 	for _, cluster := range c.Fleet.Clusters {
-		selected[cluster.Name] = true
+		selected[cluster.Name], sites[cluster.Site] = true, true
+		lastWave = max(lastWave, cluster.Wave)
 	}
 	for _, cluster := range clusters {
-		runs := playbook
-		if !selected[cluster.Name] {
-			runs = ""
+		var s fleet.Standing
+		if selected[cluster.Name] {
+			s, err = c.cluster(cluster).Standing(rollout, playbook)
+		} else {
+			s, err = c.cluster(cluster).StandingOutside(rollout, playbook)
+			s.Unselected = cluster.Wave < lastWave && sites[cluster.Site] // This machine may not reach another site.
 		}
-		s, err := c.cluster(cluster).Standing(rollout, runs)
 		if err != nil {
 			return nil, fmt.Errorf("cluster %s: %w", cluster.Name, err)
 		}
@@ -68,18 +90,6 @@ func (c *Controller) Standings(clusters []fleet.Cluster, rollout, playbook strin
 		}
 	}
 	return list, nil
-}
-
-// Dismiss stores that rollouts go on without the proof of the changes on those clusters that have these names.
-func (c *Controller) Dismiss(clusters []fleet.Cluster, names []string) error {
-	for _, cluster := range clusters {
-		if slices.Contains(names, cluster.Name) {
-			if err := c.cluster(cluster).Dismiss(); err != nil {
-				return fmt.Errorf("--dismiss %s: %w", cluster.Name, err)
-			}
-		}
-	}
-	return nil
 }
 
 // CheckDismissed returns an error if a name of --dismiss is that of no cluster.

@@ -76,6 +76,9 @@ func (c *Controller) status(command string, s *stored) *view.FleetDocument {
 	if s != nil && (command == view.Run || !c.Limited) {
 		doc.Clusters = append(doc.Clusters, c.outsideRows(s)...)
 	}
+	if s != nil {
+		doc.ShowOutlook(s.Rollout.Outlook(doc.Time))
+	}
 	return doc
 }
 
@@ -104,7 +107,7 @@ func (c *Controller) outsideRows(s *stored) (rows []view.FleetCluster) {
 	for _, cluster := range c.Fleet.Clusters {
 		delete(waitsFor, cluster.Name)
 	}
-	for _, cluster := range c.Concerned() {
+	for _, cluster := range c.Concerned(s.Rollout.Playbook) {
 		if m, ok := waitsFor[cluster.Name]; ok {
 			row := c.row(cluster, s.Clusters[m.Name])
 			row.State = view.StateOf(s.Rollout, m)
@@ -130,7 +133,9 @@ func aged(state string, s sighting, now time.Time) string {
 // describe returns the line about a task that has ended, or "" if nobody needs one.
 func describe(t fleet.Task, r fleet.Report) string {
 	switch {
-	case t.Step == fleet.Look:
+	case t.Step == fleet.Look, r.Outcome == fleet.NoKubernetes:
+		return ""
+	case r.Outcome == fleet.Healthy && (t.Step == fleet.Recheck || t.BeforeSoak):
 		return ""
 	case t.Undo != "" && r.Outcome == fleet.Changed:
 		return view.Undone

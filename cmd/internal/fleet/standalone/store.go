@@ -65,7 +65,7 @@ type stored struct {
 	Saved    time.Time      `json:"saved"`
 
 	file  string
-	shown shownPlans // before this command began
+	shown fleet.Plans // before this command began
 }
 
 // rolloutFile returns the file for rollouts of this playbook, with these variables and overlays, as
@@ -110,6 +110,7 @@ func readRollout(file string) (*stored, error) {
 	if s.Rollout == nil {
 		return nil, nil
 	}
+	s.Rollout.Decided = s.Saved // Earlier releases have stored only the latter.
 	return s, nil
 }
 

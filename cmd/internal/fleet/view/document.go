@@ -20,9 +20,14 @@ type FleetDocument struct {
 	Fleet      string         `json:"fleet" doc:"name of the fleet"`
 	Command    string         `json:"command" enum:"check|plan|run|status" doc:"which command has printed this"`
 	Time       time.Time      `json:"time" doc:"when it has"`
-	Rollout    *FleetRollout  `json:"rollout,omitempty" doc:"of run and status: the last rollout"`
+	Rollout    *FleetRollout  `json:"rollout,omitempty" doc:"of check, run and status: the last rollout"`
 	Waves      []FleetWave    `json:"waves" doc:"the waves, in their order"`
 	Clusters   []FleetCluster `json:"clusters" doc:"the clusters, in the order of the document"`
+
+	WaitsFor []string `json:"waits_for,omitempty" examples:"[[dev]]" doc:"the clusters that hold later waves up, because they are offline, busy or postponed"`
+	StandIn  string   `json:"stand_in,omitempty" doc:"of plan: the cluster of a later wave that would be the canary"`
+
+	starving []string // see [fleet.Outlook]
 
 	RunCommand string `json:"-"` // with which to change the clusters that are due
 
@@ -46,7 +51,7 @@ type FleetRollout struct {
 	Command   string    `json:"command" doc:"the command line that continues it"`
 
 	Undoes    string   `json:"undoes,omitempty" doc:"of a rollback: the ID of the rollout that it undoes"`
-	Unproven  []string `json:"unproven,omitempty" examples:"[[dev]]" doc:"the clusters that have halted it because they are not healthy after a change"`
+	Unproven  []string `json:"unproven,omitempty" examples:"[[dev]]" doc:"the clusters that have halted it because they are not healthy"`
 	NextStage string   `json:"next_stage,omitempty" doc:"in the phase waiting: the stage for which a rotation of keys waits"`
 }
 
@@ -220,9 +225,22 @@ func (d *FleetDocument) ExitCode() int {
 		return 5
 	case worst == urgent, d.Command == Status && slices.ContainsFunc(d.Clusters, expired):
 		return 4
+	case d.Command == Check:
+		return d.exitCodeOfCheck()
 	case d.Command != Status && (worst >= failed || phase == fleet.Halted):
 		return 1
 	case worst > good, phase == fleet.Halted, phase == fleet.Staged, phase == CutOff:
+		return 3
+	}
+	return 0
+}
+
+// exitCodeOfCheck returns the exit code of a check in which nothing is urgent. An unhealthy cluster could be checked.
+func (d *FleetDocument) exitCodeOfCheck() int {
+	switch {
+	case slices.ContainsFunc(d.Clusters, func(c FleetCluster) bool { return c.level() >= failed && c.State != string(fleet.Unhealthy) }):
+		return 1
+	case d.worst() > good, d.phase() == fleet.Halted:
 		return 3
 	}
 	return 0
@@ -251,7 +269,7 @@ func (c FleetCluster) advice() []string {
 		return []string{display.Message("for details: %s", command("ping", "-i", c.Inventory))}
 	case c.State == string(fleet.Busy):
 		return []string{display.Message("for details: %s", command("locks", "-i", c.Inventory))}
-	case c.level() == minor && c.State != string(fleet.Waiting), c.level() == urgent:
+	case c.level() == minor && c.State != string(fleet.Waiting), c.level() == urgent, c.State == string(fleet.Unhealthy):
 		return []string{display.Message("for details: %s", command("check", "-i", c.Inventory))}
 	}
 	return nil

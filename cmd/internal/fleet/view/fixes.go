@@ -20,7 +20,7 @@ func (d *FleetDocument) AdviseFixes(command func(fix, clusters []string) string)
 		if c.level() != minor && c.level() != urgent { // A cluster that has failed needs other advice first.
 			return ""
 		}
-		if c.Fix == nil {
+		if c.Fix == nil || c.Next != nil { // Next has the whole route if that has several steps.
 			return ""
 		}
 		return c.Labels["site"] + " " + strings.Join(c.Fix, " ")
@@ -36,7 +36,7 @@ func (d *FleetDocument) AdviseFixes(command func(fix, clusters []string) string)
 	}
 	for i, c := range d.Clusters {
 		if text, found := advice[c.Name]; found {
-			d.Clusters[i].Next = append(slices.Clip(c.Next), text)
+			d.Clusters[i].Next = []string{text}
 		}
 	}
 }

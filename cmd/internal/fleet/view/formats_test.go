@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"certbook/cmd/internal/fleet"
 )
 
 // hostileText is a formula for a spreadsheet, and markup for a page and a ticket.
@@ -81,9 +83,10 @@ func TestCSVKeepsTextAsText(t *testing.T) {
 
 func TestReportOfARollout(t *testing.T) {
 	r := hostileReport()
-	const lead = "Of 4 clusters, 1 succeeded, 1 did not, and 2 had no run. The successful runs renewed 33 certificates. The rollout of renew has halted"
+	const lead = "Of 4 clusters, 1 succeeded, 1 did not, and 2 had no run. The successful runs renewed 33 certificates."
 	ticket, page := written(t, r, "markdown"), written(t, r, "html")
 	assert.Contains(t, ticket, lead)
+	assert.Contains(t, ticket, "\n**Rollout halted.** Now 4 clusters: 1 failed, 1 offline, 1 due, 1 changed.\n")
 	assert.Contains(t, ticket, "| store-0 | env=prod region=seoul | rest | succeeded | 20261127T080001Z-aaaaaa | 33 certificates | changed | 2026-11-30 |\n")
 	assert.NotContains(t, regexp.MustCompile("` [^`\n]* `").ReplaceAllString(ticket, ""), "<img", "markup is only in code")
 	assert.Contains(t, page, lead)
@@ -105,14 +108,14 @@ func TestPagesOfReports(t *testing.T) {
 	}
 }
 
-func TestPageBeginsWithTheClusters(t *testing.T) {
+func TestPageBeginsWithTheStateOfTheRollout(t *testing.T) {
 	d := hostileReport().Status
 	d.Clusters[2].Expires = now.Add(-30 * time.Hour)
 	d.Clusters[3].Expires = now.Add(30 * time.Hour)
 	var out strings.Builder
 	require.NoError(t, d.HTML(&out))
 	page := out.String()
-	assert.Equal(t, "<h2>Clusters</h2>", regexp.MustCompile(`<h2>.*</h2>`).FindString(page))
+	assert.Regexp(t, `(?s)<header>\s*<p class="verdict bad">Rollout halted<.*<b>1</b> failed.*<h2>Waves</h2>.*>canary<.*>rest<.*<h2>Clusters`, page)
 	for _, want := range []string{">env=prod<", ">expired 30 hours ago<", ">in 30 hours<", ">in 3 days<"} {
 		assert.Contains(t, page, want)
 	}
@@ -133,6 +136,31 @@ func TestFixesNameTheClustersThatNeedThem(t *testing.T) {
 	assert.Empty(t, d.Clusters[1].Next)
 	assert.Regexp(t, `^to fix that: \[extend-ca\] \[store-2 store-4 .* store-40\]$`, d.Clusters[4].advice()[0])
 	assert.Equal(t, []string{"to fix that: [extend-ca] [store-42]"}, d.Clusters[42].advice())
+}
+
+func TestMetricsOfSomeClustersKeepThoseOfTheOthers(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "fleet.prom")
+	whole := scene(3, "due", "unhealthy", "due")
+	require.NoError(t, whole.WriteMetrics(file))
+
+	limited := scene(1, "fine")
+	listed := []fleet.Cluster{{Name: "store-0"}, {Name: "store-1"}} // The third is no longer in the fleet.
+	var got, want strings.Builder
+	require.NoError(t, limited.WithEarlierMetrics(file, listed).Metrics(&got))
+	require.NoError(t, scene(2, "fine", "unhealthy").Metrics(&want))
+	assert.Equal(t, want.String(), got.String())
+}
+
+func TestStarvingClusterIsUrgent(t *testing.T) {
+	d := scene(2, "postponed", "due")
+	d.Rollout.Phase = string(fleet.Incomplete)
+	d.ShowOutlook(fleet.Outlook{WaitsFor: []string{"store-0"}, Starving: []string{"store-1"}})
+	assert.Equal(t, 4, d.ExitCode())
+	assert.False(t, d.Quiet())
+	m := d.Message("id", 0)
+	assert.Equal(t, "critical", m.Severity)
+	assert.Contains(t, m.Text, "to renew it alone: certbook run -i /etc/certbook/1.yaml\n")
+	assert.Contains(t, m.Text, "--yes --dismiss store-0")
 }
 
 // TestMonitoringUsesOurMetrics finds alerts and panels that would stay silent, because they name a metric or a

@@ -8,7 +8,9 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"certbook/cmd/internal/fleet"
 	"certbook/engine/metrics"
@@ -16,6 +18,7 @@ import (
 	"certbook/engine/report"
 	"certbook/engine/system"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // Metrics writes the result in the text format of Prometheus.
@@ -63,6 +66,47 @@ func (d *FleetDocument) WriteMetrics(name string) error {
 		return fmt.Errorf("--metrics: %w", err)
 	}
 	return nil
+}
+
+// clusterSeries matches a line of the metrics about one cluster: its metric, fleet, cluster, wave, state and value.
+var clusterSeries = lazy.Regexp(`(?m)^certbook_fleet_cluster_(\w+)\{fleet="(.*?)",cluster_name="(.*?)",wave="(.*?)"(?:,state="(.*?)")?\} (-?\d+)$`)
+
+// WithEarlierMetrics returns a copy that also has what a file of metrics says about the other clusters of the fleet.
+func (d *FleetDocument) WithEarlierMetrics(file string, all []fleet.Cluster) *FleetDocument {
+	var text []byte
+	if info, err := os.Lstat(file); err == nil && info.Mode().IsRegular() {
+		text, _ = os.ReadFile(file) // If it cannot be read, there is nothing to keep.
+	}
+	earlier := map[string]FleetCluster{}
+	for _, match := range clusterSeries().FindAllStringSubmatch(string(text), -1) {
+		metric, fleetName, name, wave, state, value := match[1], match[2], match[3], match[4], match[5], match[6]
+		c := earlier[name]
+		switch {
+		case fleetName != d.Fleet:
+			continue
+		case metric == "state":
+			c.Wave, c.State = wave, state
+		case metric == "attention":
+			c.Attention = value == "1"
+		default:
+			seconds, _ := strconv.ParseInt(value, 10, 64) // The pattern has matched a number.
+			c.Expires = time.Unix(seconds, 0)
+		}
+		earlier[name] = c
+	}
+	for _, c := range d.Clusters {
+		delete(earlier, c.Name)
+	}
+
+	both := *d
+	both.Clusters = slices.Clone(d.Clusters)
+	for _, cluster := range all {
+		if c := earlier[cluster.Name]; c.State != "" {
+			c.Name = cluster.Name
+			both.Clusters = append(both.Clusters, c)
+		}
+	}
+	return &both
 }
 
 // Message returns the one message about a rollout, or nil if there is nothing to say. changed counts the

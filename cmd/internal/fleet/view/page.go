@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/evidence"
+	"certbook/cmd/internal/fleet"
 	"certbook/schema/display"
 )
 
@@ -23,7 +24,8 @@ const (
 	foldedAbove = 100
 	shownRows   = 25
 
-	mostNotes = 10
+	filteredAbove = 10
+	mostNotes     = 10
 )
 
 // page is what the templates get.
@@ -34,6 +36,9 @@ type page struct {
 	Facts                []fact
 	NextLabel, Next      string
 
+	States    [][]FleetCluster // the clusters by state, the worst first
+	Waves     []waveRow
+	Long      bool                 // the list of clusters gets a filter
 	Clusters  folded[FleetCluster] // on the page of a check, a plan, a run or a status
 	Runs      folded[reportRow]    // on the page of a rollout's report
 	Notes     [][]FleetCluster
@@ -44,34 +49,67 @@ type page struct {
 // folded is a table whose rows may be too many to show at once.
 type folded[Row any] struct{ Shown, Hidden []Row }
 
-func fold[Row any](rows []Row) folded[Row] {
+// fold takes rows in the order of the waves. If they are many, it shows those that are worst.
+func fold[Row any](rows []Row, toneOf func(Row) string) (f folded[Row]) {
 	if len(rows) <= foldedAbove {
 		return folded[Row]{Shown: rows}
 	}
-	return folded[Row]{Shown: rows[:shownRows], Hidden: rows[shownRows:]}
+	shown := map[int]bool{}
+	for _, tone := range []string{"bad", "minor", "good", "none"} {
+		for i, row := range rows {
+			if len(shown) < shownRows && toneOf(row) == tone {
+				shown[i] = true
+			}
+		}
+	}
+	for i, row := range rows {
+		if shown[i] {
+			f.Shown = append(f.Shown, row)
+		} else {
+			f.Hidden = append(f.Hidden, row)
+		}
+	}
+	return f
+}
+
+// waveRow is a wave with its clusters by state.
+type waveRow struct {
+	Name, Rules string
+	States      [][]FleetCluster
+	HasHalted   bool
+}
+
+func (d *FleetDocument) waveRows() (rows []waveRow) {
+	for _, w := range d.Waves {
+		part := FleetDocument{Clusters: slices.DeleteFunc(slices.Clone(d.Clusters), func(c FleetCluster) bool { return c.Wave != w.Name })}
+		hasHalted := d.Rollout != nil && d.Rollout.Wave == w.Name && d.phase() == fleet.Halted
+		rows = append(rows, waveRow{Name: w.Name, Rules: strings.Join(w.rules(display.English), ", "), States: part.byState(), HasHalted: hasHalted})
+	}
+	return rows
 }
 
 // HTML writes a web page without any reference to another file.
 func (d *FleetDocument) HTML(w io.Writer) error {
+	worstFirstInEachWave := slices.SortedStableFunc(slices.Values(d.worstFirst()), d.byWave)
 	p := page{
-		Verdict:  "Fleet " + d.Command + ", " + minute(d.Time),
+		Verdict:  "Fleet " + d.Command,
 		Tone:     tone(d.Clusters...),
-		Title:    d.title(display.English),
+		Title:    d.Fleet + ": " + display.Count(len(d.Clusters), "cluster"),
 		Lead:     d.conclusion(display.English),
-		Clusters: fold(d.worstFirst()),
+		Facts:    []fact{{"Fleet " + d.Command, minute(d.Time)}},
+		Clusters: fold(worstFirstInEachWave, func(c FleetCluster) string { return tone(c) }),
+	}
+	if word, tone := d.standing(); word != "" {
+		p.Verdict, p.Tone = "Rollout "+word, tone
 	}
 	p.NextLabel, p.Next = d.next(display.English)
 	return d.writePage(w, p)
 }
 
 func (r *RolloutReport) html(w io.Writer) error {
-	rows := r.rows()
-	if len(rows) > foldedAbove { // What has gone wrong must not be folded away.
-		order := []string{"bad", "minor", "good", "none"}
-		slices.SortStableFunc(rows, func(a, b reportRow) int { return slices.Index(order, a.Tone()) - slices.Index(order, b.Tone()) })
-	}
 	s := r.summary()
-	return r.Status.writePage(w, page{Verdict: "Report of a rollout", Tone: s.Tone, Title: s.Title, Lead: s.Lead, Facts: s.Facts, Runs: fold(rows)})
+	p := page{Verdict: s.Verdict, Tone: s.Tone, Title: s.Title, Lead: s.Lead, Facts: s.Facts, Runs: fold(r.rows(), reportRow.Tone)}
+	return r.Status.writePage(w, p)
 }
 
 // writePage adds the parts that all pages of a fleet have, and writes the page.
@@ -94,6 +132,8 @@ func (d *FleetDocument) writePage(w io.Writer, p page) error {
 	if err != nil {
 		return err
 	}
+	p.States, p.Waves = d.byState(), d.waveRows()
+	p.Long = len(d.Clusters) > filteredAbove
 	notes := d.reasons()
 	p.Notes = notes[:min(len(notes), mostNotes)]
 	p.MoreNotes = len(notes) - len(p.Notes)

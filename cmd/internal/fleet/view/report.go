@@ -40,6 +40,9 @@ type Operation struct {
 // Succeeded is the result of an operation that has done its work, and was not undone.
 const Succeeded = "succeeded"
 
+// LeftUnhealthy is the result of an operation that has done its work, but after which the cluster was not healthy.
+const LeftUnhealthy = "left it unhealthy"
+
 // noRun is the result for a cluster on which the rollout has started nothing.
 const noRun = "no run"
 
@@ -67,7 +70,7 @@ type reportRow struct {
 // Tone returns the class with the color of the row's result.
 func (row reportRow) Tone() string {
 	switch {
-	case row.LogProblem != "":
+	case row.LogProblem != "", row.Result == LeftUnhealthy:
 		return "bad"
 	case row.Result == Succeeded:
 		return "good"
@@ -107,6 +110,7 @@ func (r *RolloutReport) stored() *FleetRollout {
 // reportSummary is the beginning of a report.
 type reportSummary struct {
 	Title    string
+	Verdict  string // the state of the rollout
 	Tone     string
 	Playbook string
 	Lead     []string // sentences
@@ -116,7 +120,7 @@ type reportSummary struct {
 type fact struct{ Label, Text string }
 
 func (r *RolloutReport) summary() reportSummary {
-	s := reportSummary{Tone: "good"}
+	s := reportSummary{Verdict: "Report of an earlier rollout", Tone: "none"}
 	var first, last time.Time
 	var users []string
 	var renewed int
@@ -149,17 +153,17 @@ func (r *RolloutReport) summary() reportSummary {
 			unsuccessful++
 		}
 	}
-	s.Lead = []string{fmt.Sprintf("Of %s, %d succeeded, %d did not, and %d had no run.",
-		display.Count(len(r.Status.Clusters), "cluster"), succeeded, unsuccessful, untouched)}
-	if renewed > 0 {
-		s.Lead = append(s.Lead, "The successful runs renewed "+display.Count(renewed, "certificate")+".")
-	}
 	if stored := r.stored(); stored != nil {
 		s.Playbook = cmp.Or(s.Playbook, stored.Playbook)
-		s.Lead = append(s.Lead, r.Status.conclusion(display.English)...)
-		if stored.Phase != string(fleet.Complete) {
-			s.Tone = "minor"
-		}
+		s.Lead = r.Status.conclusion(display.English)
+		var word string
+		word, s.Tone = r.Status.standing()
+		s.Verdict = "Rollout " + word
+	}
+	s.Lead = append(s.Lead, fmt.Sprintf("Of %s, %d succeeded, %d did not, and %d had no run.",
+		display.Count(len(r.Status.Clusters), "cluster"), succeeded, unsuccessful, untouched))
+	if renewed > 0 {
+		s.Lead = append(s.Lead, "The successful runs renewed "+display.Count(renewed, "certificate")+".")
 	}
 	if untrusted := r.Untrusted(); untrusted != nil {
 		s.Lead = append(s.Lead, "The logs of "+display.Names(untrusted, 10)+" were changed or cannot be read.")
@@ -211,7 +215,8 @@ func (c FleetCluster) labelList() (list []string) {
 func (r *RolloutReport) markdown(w io.Writer) error {
 	var out strings.Builder
 	s := r.summary()
-	fmt.Fprintf(&out, "# %s\n\n%s\n\n", display.Markdown(s.Title), display.Markdown(strings.Join(s.Lead, " ")))
+	fmt.Fprintf(&out, "# %s\n\n**%s.** Now %s.\n\n", display.Markdown(s.Title), s.Verdict, r.Status.counts(display.English))
+	fmt.Fprintf(&out, "%s\n\n", display.Markdown(strings.Join(s.Lead, " ")))
 	for _, f := range s.Facts {
 		fmt.Fprintf(&out, "- %s: %s\n", f.Label, display.Markdown(f.Text))
 	}

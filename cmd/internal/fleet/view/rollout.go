@@ -43,10 +43,14 @@ func StateOf(r *fleet.Rollout, m fleet.Member) string {
 		return Running
 	case m.Failed && m.Inherited && m.Outcome == fleet.Manual:
 		return string(fleet.Manual)
-	case m.Failed && (m.Changed || m.Inherited):
+	case m.Failed && (m.Changed || m.Inherited || m.Health == fleet.Unhealthy):
 		return string(fleet.Unhealthy)
 	case m.Step == fleet.Verify:
 		return Soaking
+	case m.Health == fleet.Unhealthy: // It was dismissed.
+		return string(fleet.Attention)
+	case m.Health == fleet.Offline:
+		return string(fleet.Offline)
 	case m.Outcome == fleet.Undone && m.Failed:
 		return string(fleet.Failed)
 	case m.Outcome == fleet.Undone:
@@ -65,8 +69,63 @@ func StateOf(r *fleet.Rollout, m fleet.Member) string {
 	return cmp.Or(string(m.Outcome), Unknown)
 }
 
-// unproven returns the clusters that have halted the rollout by failing after a change, except those that
-// somebody has seen to since.
+// LeftOutReason returns the reason of a cluster that is [fleet.Member.LeftOut].
+func LeftOutReason() string {
+	return display.Message("this playbook has made it unhealthy before, and this rollout would leave it out")
+}
+
+// ShowOutlook adds what the rollout waits for. A cluster that will not survive that wait becomes urgent.
+func (d *FleetDocument) ShowOutlook(o fleet.Outlook) {
+	d.WaitsFor, d.StandIn, d.starving = o.WaitsFor, o.StandIn, o.Starving
+	for i := range d.Clusters {
+		c := &d.Clusters[i]
+		if c.State != string(fleet.Due) && c.State != Unapproved || !slices.Contains(o.Starving, c.Name) {
+			continue
+		}
+		warning := display.Message("it may expire before the rollout gets to it")
+		if c.State == Unapproved { // The approver still has to see its plan.
+			warning += "\n" + c.Reason
+		}
+		c.State, c.Reason = string(fleet.Urgent), warning
+		c.Next = []string{display.Message("renew it alone at its site, with 'certbook run'")}
+		if c.Inventory != "" {
+			alone := engine.Command{Argv: []string{"certbook", "run", "-i", c.Inventory}}.Line()
+			c.Next = []string{display.Message("to renew it alone: %s", alone)}
+		}
+	}
+}
+
+// ShowRollout adds the last rollout to the result of a check. The metrics of a check replace those of a rollout, and
+// must not end the alerts about a halt.
+func (d *FleetDocument) ShowRollout(status *FleetDocument) {
+	if d.Rollout, d.ApproveCommand = status.Rollout, status.ApproveCommand; d.Rollout == nil {
+		return
+	}
+	d.ShowOutlook(fleet.Outlook{WaitsFor: status.WaitsFor, Starving: status.starving})
+	for i, c := range d.Clusters {
+		if c.State == string(fleet.Attention) && slices.Contains(d.Rollout.Unproven, c.Name) {
+			d.Clusters[i].State = string(fleet.Unhealthy)
+		}
+	}
+}
+
+// standing says in a word where the rollout stands: complete, running, waiting or halted. It is "" without a rollout.
+func (d *FleetDocument) standing() (word, tone string) {
+	switch phase := d.phase(); phase {
+	case "":
+		return "", ""
+	case fleet.Complete:
+		return string(phase), "good"
+	case fleet.Halted:
+		return string(phase), "bad"
+	case fleet.Working:
+		return string(phase), "minor"
+	}
+	return "waiting", "minor"
+}
+
+// unproven returns the clusters that have halted the rollout by being unhealthy, except those that somebody has
+// seen to since.
 func (d *FleetDocument) unproven() (list []string) {
 	if d.phase() != fleet.Halted {
 		return nil
@@ -76,28 +135,32 @@ func (d *FleetDocument) unproven() (list []string) {
 		halting[name] = true
 	}
 	for _, c := range d.Clusters {
-		if halting[c.Name] && c.level() == broken {
+		if halting[c.Name] && (c.level() == broken || c.Reason == LeftOutReason()) {
 			list = append(list, c.Name)
 		}
 	}
 	return list
 }
 
-// waysOut returns the labels and commands that end a halt if its clusters cannot be repaired.
+// waysOut returns the labels and commands that end a halt or a wait if its clusters cannot be repaired.
 func (d *FleetDocument) waysOut(l display.Language) (ways [][2]string) {
 	const most = 20 // clusters that one command names
-	unproven := d.unproven()
-	if unproven == nil {
+	obstacles := append(d.unproven(), d.WaitsFor...)
+	command := d.RunCommand
+	if d.Rollout != nil {
+		command = d.Rollout.Command
+	}
+	if obstacles == nil || command == "" {
 		return nil
 	}
 	if d.RollbackCommand != "" {
 		ways = append(ways, [2]string{l.Say("or undo the whole rollout:"), d.RollbackCommand})
 	}
 	var flags []string
-	for _, name := range unproven[:min(len(unproven), most)] {
+	for _, name := range obstacles[:min(len(obstacles), most)] {
 		flags = append(flags, "--dismiss", name)
 	}
-	return append(ways, [2]string{l.Say("or accept the risk, and go on:"), d.Rollout.Command + " " + engine.Command{Argv: flags}.Line()})
+	return append(ways, [2]string{l.Say("or accept the risk, and go on:"), command + " " + engine.Command{Argv: flags}.Line()})
 }
 
 // stageFlag matches the flag that has chosen the stage of a rotation.

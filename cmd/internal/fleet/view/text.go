@@ -38,8 +38,11 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 	if d.Command == Plan && len(d.Waves) > 1 && d.Has(fleet.Due) {
 		out.WriteString("\n" + display.Wrap(d.course(s.Language, all), s.Width, 0) + "\n")
 	}
-	for _, line := range d.conclusion(s.Language) {
-		end.WriteString(display.Wrap(line, s.Width, 0) + "\n")
+	isOldNews := d.Command == Check && d.phase() == fleet.Complete
+	if !isOldNews {
+		for _, line := range d.conclusion(s.Language) {
+			end.WriteString(display.Wrap(line, s.Width, 0) + "\n")
+		}
 	}
 	if label, command := d.next(s.Language); command != "" {
 		end.WriteString(display.Labeled(label, command, s.Width) + "\n")
@@ -71,11 +74,16 @@ func rows(text string, s report.Style) (n int) {
 
 // title says in one line how the fleet is: "stores: 3 clusters: 1 offline, 2 due".
 func (d *FleetDocument) title(l display.Language) string {
+	return d.Fleet + ": " + d.counts(l)
+}
+
+// counts says how many clusters have each state: "3 clusters: 1 offline, 2 due".
+func (d *FleetDocument) counts(l display.Language) string {
 	var counts []string
 	for _, group := range d.byState() {
 		counts = append(counts, fmt.Sprintf("%d %s", len(group), group[0].State))
 	}
-	return fmt.Sprintf("%s: %s: %s", d.Fleet, l.Count(len(d.Clusters), "cluster"), strings.Join(counts, ", "))
+	return l.Count(len(d.Clusters), "cluster") + ": " + strings.Join(counts, ", ")
 }
 
 func (d *FleetDocument) until(l display.Language, t time.Time) string {
@@ -87,15 +95,19 @@ func (d *FleetDocument) until(l display.Language, t time.Time) string {
 
 // inOrder returns the clusters as a rollout takes them: by wave, and then by expiry.
 func (d *FleetDocument) inOrder() []FleetCluster {
-	wave := func(c FleetCluster) int {
-		return slices.IndexFunc(d.Waves, func(w FleetWave) bool { return w.Name == c.Wave })
-	}
 	return slices.SortedStableFunc(slices.Values(d.Clusters), func(a, b FleetCluster) int {
 		if d.Command == Check {
 			return byExpiry(a, b)
 		}
-		return cmp.Or(wave(a)-wave(b), byExpiry(a, b))
+		return cmp.Or(d.byWave(a, b), byExpiry(a, b))
 	})
+}
+
+func (d *FleetDocument) byWave(a, b FleetCluster) int {
+	wave := func(c FleetCluster) int {
+		return slices.IndexFunc(d.Waves, func(w FleetWave) bool { return w.Name == c.Wave })
+	}
+	return wave(a) - wave(b)
 }
 
 func (d *FleetDocument) writeClusters(w io.Writer, s report.Style) {
@@ -126,22 +138,27 @@ func (d *FleetDocument) course(l display.Language, all bool) string {
 	var waves []string
 	for _, w := range d.Waves {
 		due := slices.DeleteFunc(d.inOrder(), func(c FleetCluster) bool { return c.Wave != w.Name || c.State != string(fleet.Due) })
-		parts := []string{l.Say("%d due", len(due))}
-		if w.Approval {
-			parts = append(parts, l.Say("after approval"))
-		}
-		if w.Parallel > 1 {
-			parts = append(parts, l.Say("%d at a time", w.Parallel))
-		}
-		if w.MaxFailures > 0 {
-			parts = append(parts, l.Say("%d may fail", w.MaxFailures))
-		}
-		if w.Soak > 0 {
-			parts = append(parts, l.Say("soak %s", l.Duration(time.Duration(w.Soak)*time.Second)))
-		}
+		parts := append([]string{l.Say("%d due", len(due))}, w.rules(l)...)
 		waves = append(waves, fmt.Sprintf("%s (%s)", w.Name, strings.Join(parts, ", ")))
 	}
 	return l.Say("Waves: %s.", l.Names(waves, map[bool]int{false: 5}[all]))
+}
+
+// rules returns in what a wave differs from the defaults.
+func (w FleetWave) rules(l display.Language) (parts []string) {
+	if w.Approval {
+		parts = append(parts, l.Say("after approval"))
+	}
+	if w.Parallel > 1 {
+		parts = append(parts, l.Say("%d at a time", w.Parallel))
+	}
+	if w.MaxFailures > 0 {
+		parts = append(parts, l.Say("%d may fail", w.MaxFailures))
+	}
+	if w.Soak > 0 {
+		parts = append(parts, l.Say("soak %s", l.Duration(time.Duration(w.Soak)*time.Second)))
+	}
+	return parts
 }
 
 // reasons returns the clusters that have the same reason, the worst first. What a run would do is a reason
@@ -176,9 +193,16 @@ func (d *FleetDocument) notes(s report.Style, all bool, room int) (text string, 
 
 // conclusion says where the rollout stands, and what is at stake.
 func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
+	var waits []string
+	if d.WaitsFor != nil {
+		waits = append(waits, l.Say("The later waves wait until these have had their turn and are healthy: %s.", l.Names(d.WaitsFor, 4)))
+	}
+	if d.StandIn != "" {
+		waits = append(waits, l.Say("The first wave has no cluster to change, so %s will be the canary.", d.StandIn))
+	}
 	r := d.Rollout
 	if r == nil {
-		return nil
+		return waits
 	}
 	if r.Undoes != "" {
 		return []string{d.rollbackConclusion(l)}
@@ -204,6 +228,7 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 	default:
 		lines = append(lines, l.Say("The rollout of %s is running, in wave %s.", book, r.Wave))
 	}
+	lines = append(lines, waits...)
 	if unproven := d.unproven(); unproven != nil {
 		lines = append(lines, l.Say("No rollout changes a cluster until these are healthy, rolled back or dismissed: %s.", l.Names(unproven, 4)))
 	}
@@ -216,6 +241,8 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 // next returns the next command for the whole fleet, if there is one.
 func (d *FleetDocument) next(l display.Language) (label, command string) {
 	switch phase := d.phase(); {
+	case d.Command == Check && d.Has(fleet.Due) && phase != fleet.Halted && phase != fleet.Approval:
+		return l.Say("to change what is due:"), d.RunCommand
 	case phase == fleet.Approval && d.ApproveCommand != "":
 		return l.Say("to approve these plans:"), d.ApproveCommand
 	case phase == fleet.Approval:

@@ -24,6 +24,9 @@ func scene(n int, states ...string) *FleetDocument {
 	}}
 	for i := range n {
 		c := FleetCluster{Name: fmt.Sprint("store-", i), State: states[i%len(states)], Wave: "rest", Expires: now.AddDate(0, 0, 3+i*37%420), Inventory: fmt.Sprintf("/etc/certbook/%d.yaml", i)}
+		if i == 1 {
+			c.Wave = "canary"
+		}
 		if c.level() >= minor {
 			c.Reason = fmt.Sprintf("m1: cannot connect to 10.0.%d.1: %s", i, strings.Repeat("no route to host\n", 1+i%40))
 		}

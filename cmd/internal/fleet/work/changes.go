@@ -67,23 +67,23 @@ func (c Cluster) owns(r *history.Run) bool {
 }
 
 // changes returns what each rollout has done to the cluster, the oldest change first. It connects to no host.
-func (c Cluster) changes() ([]change, error) {
+func (c Cluster) changes() ([]*change, error) {
 	records, err := c.records()
 	if err != nil || len(records) == 0 {
 		return nil, err
 	}
 	all := c.ownRuns()
 	open := all.Open()
-	var list []change
+	var list []*change
 	for _, rec := range records {
 		list = append(list, c.changeOf(rec, all, open))
 	}
-	slices.SortFunc(list, func(a, b change) int { return strings.Compare(a.lastRun, b.lastRun) })
+	slices.SortFunc(list, func(a, b *change) int { return strings.Compare(a.lastRun, b.lastRun) })
 	return list, nil
 }
 
-func (c Cluster) changeOf(rec *record, all history.Runs, open []history.Operation) change {
-	ch := change{record: rec}
+func (c Cluster) changeOf(rec *record, all history.Runs, open []history.Operation) *change {
+	ch := &change{record: rec}
 	seen := map[string]bool{}
 	for _, id := range rec.runIDs() {
 		i := slices.IndexFunc(all, func(r *history.Run) bool { return r.ID == id })
@@ -153,6 +153,7 @@ func (c Cluster) hasChanged(op history.Operation, rec *record) bool {
 func (c Cluster) Standing(rollout, playbook string) (fleet.Standing, error) {
 	s := fleet.Standing{Cluster: c.Name}
 	changes, err := c.changes()
+	s.Waived = c.isWaived(changes)
 	for _, ch := range changes {
 		own := ch.Task.Rollout == rollout
 		if own {
@@ -176,6 +177,15 @@ func (c Cluster) Standing(rollout, playbook string) (fleet.Standing, error) {
 		case unproven:
 			s.Earlier = ch.addTo(s.Earlier)
 		}
+	}
+	return s, err
+}
+
+// StandingOutside is [Cluster.Standing] for a rollout that leaves the cluster out.
+func (c Cluster) StandingOutside(rollout, playbook string) (fleet.Standing, error) {
+	s, err := c.Standing(rollout, "")
+	if failure, _ := c.FailureOf(playbook); failure != nil { // Standing has read the same records.
+		s.FailedIn = failure.Wave
 	}
 	return s, err
 }
@@ -209,18 +219,7 @@ func (c Cluster) HasUnproven(fleetIDs []string, site string) bool {
 		return false
 	}
 	changes, err := c.changes()
-	return err != nil || slices.ContainsFunc(changes, func(ch change) bool { return ours(ch.record) && ch.unproven() })
-}
-
-// Dismiss stores that a person has decided to go on without the proof of the cluster's changes.
-func (c Cluster) Dismiss() error {
-	changes, err := c.changes()
-	for _, ch := range changes {
-		if ch.unproven() || ch.hasFailed() {
-			err = errors.Join(err, ch.prove(proofDismissed))
-		}
-	}
-	return err
+	return err != nil || slices.ContainsFunc(changes, func(ch *change) bool { return ours(ch.record) && ch.unproven() })
 }
 
 // Import stores with the cluster what 0.3.0 has stored only in a rollout: that a change is unproven.
@@ -247,13 +246,16 @@ func (c Cluster) Import(unproven fleet.Unproven) error {
 // Failure is a playbook's last change of a cluster, after which that was unhealthy.
 type Failure struct {
 	FleetID string
+	Site    string
 	Wave    string // the name of the wave whose budget it has cost
-	InPlace bool   // the change was not undone
 }
 
 // FailureOf returns how a playbook has failed on the cluster, or nil if its last change there has not. An edited or
 // renamed file counts as the same playbook. FailureOf connects to no host.
 func (c Cluster) FailureOf(playbook string) (*Failure, error) {
+	if records, err := c.records(); !slices.ContainsFunc(records, func(r *record) bool { return r.Proof == proofFailed || r.TakenOut }) {
+		return nil, err // This spares reading the logs in the usual case.
+	}
 	changes, err := c.changes()
 	digest := digestOf(playbook)
 	for _, ch := range slices.Backward(changes) {
@@ -264,7 +266,7 @@ func (c Cluster) FailureOf(playbook string) (*Failure, error) {
 		if !ch.hasFailed() {
 			break
 		}
-		return &Failure{FleetID: ch.FleetID, Wave: ch.Task.Budget.Wave, InPlace: ch.unproven()}, nil
+		return &Failure{FleetID: ch.FleetID, Site: ch.Task.Site, Wave: ch.Task.Budget.Wave}, nil
 	}
 	return nil, err
 }

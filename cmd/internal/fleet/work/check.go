@@ -12,6 +12,7 @@ import (
 	"certbook/actions/status"
 	"certbook/cmd/internal/fleet"
 	"certbook/playbooks/launch"
+	"certbook/schema/display"
 )
 
 // Check is 'certbook check'. Unless warn is empty, certificates that expire within this time are due.
@@ -24,8 +25,25 @@ func (c Cluster) Check(ctx context.Context, warn string) fleet.Report {
 	out, found := reportOf(r), overview.New(r.Report, time.Now())
 	if r.Outcome.OK() || found.Urgency() == certs.Urgent {
 		out = judge(found)
+		if steps := stepsBesidesRenewal(found); out.Fix == nil || len(steps) > 1 { // Otherwise one rollout is the whole route.
+			out.Next = describeRoute(steps)
+		}
 	}
-	return c.unlessOpen(out)
+	return c.unlessOpen(c.unlessHarmed(out))
+}
+
+// unlessHarmed returns the report, or one that calls the cluster unhealthy if it has failed its last health check
+// after a change. That check sees more than 'certbook check' does, such as a component that is gone.
+func (c Cluster) unlessHarmed(out fleet.Report) fleet.Report {
+	s, _ := c.Standing("", "") // Rollouts and the status report the records that cannot be read.
+	if s.Earlier == nil || !s.Earlier.Unhealthy || out.Outcome == fleet.Urgent {
+		return out
+	}
+	harm := display.Message("it was not healthy after run %s; the next rollout checks it again", s.Earlier.Run)
+	out.Outcome, out.Run = fleet.Unhealthy, s.Earlier.Run
+	out.Next = nil // The advice is to undo that run.
+	out.Reason = strings.TrimSpace(out.Reason + "\n" + harm)
+	return out
 }
 
 // judge returns the report about what a check has found.

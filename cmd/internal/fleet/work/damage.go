@@ -19,8 +19,8 @@ type damage struct {
 	Subject string `json:"subject"` // a file or a component
 	Kind    string `json:"kind"`    // one word for what is wrong with it
 
-	text  string // for people
-	vital bool   // the control plane needs the subject, unlike admin.conf
+	text     string // for people
+	optional bool   // a file is missing that no component needs, and that some sites remove, such as admin.conf
 }
 
 // isAmong reports whether a list, which may be from an earlier check, has the same damage.
@@ -37,7 +37,7 @@ func damageIn(found overview.Overview) (list []damage) {
 		case h.Expiry == nil: // The host could not be checked.
 		case hasNoControlPlane(h):
 			text := display.Message("no kubeadm certificates found; is this host a master?")
-			list = append(list, damage{Host: h.Host, Subject: "control plane", Kind: "absent", text: text, vital: true})
+			list = append(list, damage{Host: h.Host, Subject: "control plane", Kind: "absent", text: text})
 		default:
 			list = slices.Concat(list, damagedCertificates(h), damagedAuthorities(h, found.Hosts), absentComponents(h))
 		}
@@ -63,7 +63,7 @@ func damagedCertificates(h overview.HostCheck) (list []damage) {
 		}
 		list = append(list, damage{
 			Host: h.Host, Subject: cmp.Or(c.Path, c.Name), Kind: cmp.Or(c.Fault, c.State),
-			text: text, vital: c.IsCA || len(c.UsedBy) > 0,
+			text: text, optional: c.State == string(kube.Missing) && !c.IsCA && len(c.UsedBy) == 0,
 		})
 	}
 	return list
@@ -74,7 +74,7 @@ func damagedCertificates(h overview.HostCheck) (list []damage) {
 func damagedAuthorities(h overview.HostCheck, all []overview.HostCheck) (list []damage) {
 	for _, own := range h.Expiry.Trust.Authorities {
 		if own.Damage != "" {
-			list = append(list, damage{Host: h.Host, Subject: own.Path, Kind: "unusable", text: own.Damage, vital: true})
+			list = append(list, damage{Host: h.Host, Subject: own.Path, Kind: "unusable", text: own.Damage})
 			continue
 		}
 		var differing []string
@@ -93,7 +93,7 @@ func damagedAuthorities(h overview.HostCheck, all []overview.HostCheck) (list []
 		}
 		if differing != nil {
 			text := display.Message("%s differs from that of %s", own.Path, display.Names(differing, 8))
-			list = append(list, damage{Host: h.Host, Subject: own.Path, Kind: "different", text: text, vital: true})
+			list = append(list, damage{Host: h.Host, Subject: own.Path, Kind: "different", text: text})
 		}
 	}
 	return list
@@ -110,7 +110,7 @@ func absentComponents(h overview.HostCheck) (list []damage) {
 	for _, name := range []string{kube.APIServer, kube.ControllerManager, kube.Scheduler} {
 		if !slices.ContainsFunc(h.Uses, func(u node.Use) bool { return u.Component == name }) {
 			text := display.Message("%s has no usable manifest", name)
-			list = append(list, damage{Host: h.Host, Subject: name, Kind: "absent", text: text, vital: true})
+			list = append(list, damage{Host: h.Host, Subject: name, Kind: "absent", text: text})
 		}
 	}
 	return list

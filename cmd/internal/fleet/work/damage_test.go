@@ -37,8 +37,8 @@ func appendZero[T any](list *[]T) *T {
 	return &(*list)[len(*list)-1]
 }
 
-func changeAfter(found overview.Overview) []change {
-	return []change{{record: &record{Running: running(found), Damage: damageIn(found)}}}
+func changeAfter(found overview.Overview) []*change {
+	return []*change{{record: &record{Running: running(found), Damage: damageIn(found)}}}
 }
 
 func TestDamageFailsACanaryOrDisqualifiesIt(t *testing.T) {
@@ -57,6 +57,7 @@ func TestDamageFailsACanaryOrDisqualifiesIt(t *testing.T) {
 		"missing":            {state(1, kube.Missing), fleet.Unhealthy, fleet.Attention, fleet.Attention},
 		"broken":             {state(1, kube.Broken), fleet.Unhealthy, fleet.Attention, fleet.Attention},
 		"missing admin.conf": {state(2, kube.Missing), fleet.Unhealthy, fleet.Healthy, fleet.Attention},
+		"broken admin.conf":  {state(2, kube.Broken), fleet.Unhealthy, fleet.Attention, fleet.Attention},
 		"no scheduler":       {func(h *host) { h.Uses = h.Uses[:3] }, fleet.Unhealthy, fleet.Attention, fleet.Attention},
 		"unusable key": {
 			func(h *host) { h.Expiry.Trust.Authorities[0].Damage = "it is no key" }, fleet.Unhealthy, fleet.Attention, fleet.Attention,

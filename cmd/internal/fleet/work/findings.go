@@ -12,24 +12,52 @@ import (
 	"certbook/schema/lazy"
 )
 
-// mainFinding returns the problem to report among those that a renewal does not fix, or "". A problem that
-// the rollout of another playbook fixes comes first; fix then has that playbook and its flags.
+// mainFinding returns the problem to report among those that a renewal does not fix, or "". If a rollout can take the
+// first step of the route, it is the problem of that step, and fix has the playbook and its flags.
 func mainFinding(found overview.Overview) (problem string, fix []string) {
+	var first advice.Advice
+	if steps := stepsBesidesRenewal(found); len(steps) > 0 && steps[0].IsAutomatic() {
+		first = steps[0].Advice
+		fix = rolloutFor(first)
+	}
 	for _, h := range found.Hosts {
 		for _, f := range h.Findings {
-			if f.Renewal {
-				continue
-			}
 			text := display.Message("%s: %s", h.Host, f.What)
-			if fix := rolloutFor(f.Advised()); fix != nil {
+			switch {
+			case f.Renewal:
+			case fix != nil && f.Advised().Runs(first.Playbook):
 				return text, fix
-			}
-			if problem == "" {
+			case problem == "":
 				problem = text
 			}
 		}
 	}
-	return problem, nil
+	return problem, fix
+}
+
+// stepsBesidesRenewal returns the route of the diagnosis without the renewal of what is only due, which every
+// rollout does.
+func stepsBesidesRenewal(found overview.Overview) []advice.Step {
+	return slices.DeleteFunc(slices.Clone(found.Route()), func(s advice.Step) bool {
+		return s.Kind == advice.KindRoutine && s.Advice.Runs(advice.Renew)
+	})
+}
+
+// describeRoute returns a line for each step. As in 'certbook check', a command that has to wait for a person is left out.
+func describeRoute(steps []advice.Step) (lines []string) {
+	waitsForPerson := false
+	for _, step := range steps {
+		line := step.Purpose()
+		if len(step.Hosts) > 0 {
+			line = display.Message("%s: %s", display.Names(step.Hosts, 4), line)
+		}
+		if isHeldUp := step.IsAutomatic() && waitsForPerson; step.Advice.HasCommand() && !isHeldUp {
+			line = display.Message("%s: %s", line, step.Advice.Command())
+		}
+		lines = append(lines, line)
+		waitsForPerson = waitsForPerson || !step.IsAutomatic()
+	}
+	return lines
 }
 
 // plainAssignment matches the variables that a rollout takes over from advice, which may come from a host.

@@ -54,5 +54,9 @@ func (c Cluster) read(ctx context.Context, playbook, warn string) (*launch.Resul
 	if err != nil {
 		return nil, err
 	}
-	return job.Check(ctx, warn, launch.Control{Stop: c.Control.Stop, Workers: c.Control.Workers})
+	r, err := job.Check(ctx, warn, launch.Control{Stop: c.Control.Stop, Workers: c.Control.Workers})
+	if err == nil && c.Control.Workers { // Only a check of all hosts has what the diagnosis needs.
+		job.Diagnose(r)
+	}
+	return r, err
 }

@@ -17,7 +17,7 @@ import (
 // toUndo returns the operations of a rollout of which something is left, the newest first.
 func (c Cluster) toUndo(rollout string) ([]history.Operation, error) {
 	changes, err := c.changes()
-	i := slices.IndexFunc(changes, func(ch change) bool { return ch.Task.Rollout == rollout })
+	i := slices.IndexFunc(changes, func(ch *change) bool { return ch.Task.Rollout == rollout })
 	if i < 0 {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ package work
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -15,6 +16,7 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/actions/kube"
 	"certbook/cmd/internal/fleet"
+	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
 	"certbook/engine/system"
@@ -77,6 +79,8 @@ func (c Cluster) Do(ctx context.Context, t fleet.Task) fleet.Report {
 		return c.run(ctx, t)
 	case t.Step == fleet.Verify:
 		return c.verify(ctx, t)
+	case t.Step == fleet.Recheck:
+		return c.recheck(ctx, t)
 	default:
 		return failure(errors.New("unknown step; certbook and certbook-fleet must have the same version"))
 	}
@@ -161,6 +165,7 @@ func reportOf(r *launch.Result) fleet.Report {
 		out.Reason, out.Next = failed.Reason, append(failed.Next, r.Next...)
 	case r.Outcome == launch.Postponed:
 		out.Reason = strings.Join(report.NotNow(r.Report, r.Report.Postponed()), "; ")
+		out.Opens = windowOpens(r.Report)
 	case r.Attention:
 		out.Reason, out.Fix = mainFinding(found)
 		out.Reason = cmp.Or(out.Reason, strings.Join(r.Unfinished, "\n"), found.Sentence())
@@ -169,6 +174,24 @@ func reportOf(r *launch.Result) fleet.Report {
 		out.Attention, out.Reason = true, cmp.Or(out.Reason, r.LogErr.Error())
 	}
 	return out
+}
+
+// windowOpens returns when the last of the maintenance windows opens that have postponed a run. It is zero if a
+// step of another kind has.
+func windowOpens(rep *engine.Report) (last time.Time) {
+	for _, steps := range rep.Steps {
+		for _, step := range steps {
+			if step.Postponed == "" {
+				continue
+			}
+			var window struct{ Opens time.Time } // This is an output of the action maintenance-window.
+			outputs, _ := json.Marshal(step.Outputs)
+			if json.Unmarshal(outputs, &window) == nil && window.Opens.After(last) {
+				last = window.Opens
+			}
+		}
+	}
+	return last
 }
 
 // firstFinding returns a problem that a renewal does not fix, or "".

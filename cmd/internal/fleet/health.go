@@ -1,0 +1,139 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+)
+
+// This file has the rule that does not depend on any record: a cluster is only changed while the clusters before
+// it are healthy. A rollout on a machine that remembers nothing therefore stops where the last one has stopped.
+
+// checksHealth reports whether the rollout follows that rule. A rollback does not, as it is what unhealthy clusters
+// need. A rollout of an earlier release does not either, because Temporal replays it with this code.
+func (r *Rollout) checksHealth() bool { return r.Version >= versionWithRechecks && r.Undo == "" }
+
+// needsRecheck reports whether the rollout is done with a cluster, but does not know that it is healthy now.
+func (m Member) needsRecheck() bool {
+	doesNotAnswer := m.Outcome == Offline || m.Outcome == Absent
+	return m.Step == Done && !m.Rechecked && !m.Failed && !doesNotAnswer
+}
+
+// needsRecheckInOwnWave is [Member.needsRecheck] for a change in the cluster's own wave. Such a change relies on the
+// check that has followed the cluster's run, unless the cluster is the canary.
+func (m Member) needsRecheckInOwnWave() bool {
+	checkedAfterItsRun := m.Outcome == Healthy && !m.StandIn
+	return m.needsRecheck() && !m.Outside && !checkedAfterItsRun
+}
+
+// wasNeverChecked reports whether the rollout would end without any health check of a cluster that has its change.
+func (m Member) wasNeverChecked() bool {
+	hasTheChange := m.Outcome == NotDue || m.Outcome == Changed
+	return m.needsRecheckInOwnWave() && hasTheChange && m.Health == ""
+}
+
+// isPutOff reports whether a cluster could not take its turn, and nobody has decided to go on without it.
+func (m Member) isPutOff() bool { return m.Outcome.later() && !m.Failed && !m.Dismissed }
+
+// healthIsUnknown reports whether the rollout could not find out how a cluster is.
+func (m Member) healthIsUnknown() bool {
+	if m.Failed || m.Dismissed {
+		return false
+	}
+	return m.Health.later() || m.isPutOff() && m.Health != Healthy
+}
+
+// mayChange reports whether a cluster of a wave may be changed now. If the answer needs health checks, it schedules them.
+func (r *Rollout) mayChange(wave int, halted bool) bool {
+	if !r.checksHealth() {
+		return true
+	}
+	q := r.queues
+	earlier := q.waves[:wave]
+	// In a halted rollout, the other clusters wait for the failed one that gets another try.
+	earlierIsAtWork := !halted && slices.ContainsFunc(earlier, func(w waveQueue) bool { return w.holding > 0 })
+	if earlierIsAtWork || r.waitsForCanary(wave) {
+		return false
+	}
+	if q.waves[wave].staleInside > 0 || slices.ContainsFunc(earlier, func(w waveQueue) bool { return w.stale > 0 }) {
+		r.scheduleRechecks(func(m Member) bool {
+			return m.Wave < wave && m.needsRecheck() || m.Wave == wave && m.needsRecheckInOwnWave()
+		})
+	}
+	for w := range earlier {
+		if r.mayBeOverBudget(w) {
+			return false
+		}
+	}
+	return q.rechecking == 0
+}
+
+// waitsForCanary reports whether no cluster has proven the change yet, and one before this wave may still do that.
+func (r *Rollout) waitsForCanary(wave int) bool {
+	q := r.queues
+	return q.healthy == 0 && slices.ContainsFunc(q.waves[:wave], func(w waveQueue) bool { return w.putOff > 0 })
+}
+
+// mayBeOverBudget reports whether a wave would halt the rollout if its clusters of unknown health were unhealthy.
+// The change may be why they do not answer.
+func (r *Rollout) mayBeOverBudget(wave int) bool {
+	w := r.queues.waves[wave]
+	return w.unknown > 0 && w.failed+w.unknown > r.Waves[wave].MaxFailures
+}
+
+func (r *Rollout) scheduleRechecks(needed func(Member) bool) {
+	for i, m := range r.Members {
+		if needed(m) {
+			r.update(i, func(m *Member) { m.Step = Recheck })
+		}
+	}
+}
+
+// recheckBeforeTheEnd keeps a rollout from calling itself complete because an earlier attempt has broken all that was due.
+func (r *Rollout) recheckBeforeTheEnd() {
+	q := r.queues
+	nothingIsLeft := q.running+q.ahead+q.unproven == 0
+	if r.checksHealth() && nothingIsLeft && q.neverChecked > 0 {
+		r.scheduleRechecks(Member.wasNeverChecked)
+	}
+}
+
+// expireRechecks makes the next change wait for new health checks. A check counts until the next wave opens, or
+// until the rollout pauses for a soak, a retry or a person.
+func (r *Rollout) expireRechecks() {
+	if r.index().rechecked == 0 {
+		return
+	}
+	for i, m := range r.Members {
+		if m.Rechecked && m.Step == Done {
+			r.update(i, func(m *Member) { m.Rechecked = false })
+		}
+	}
+}
+
+// recordRecheck notes the result of a recheck. What the playbook has done or found on the cluster stays as it is.
+func (r *Rollout) recordRecheck(m *Member, outcome Outcome, now time.Time) {
+	m.Step, m.Running, m.After = Done, false, time.Time{}
+	m.Tasks++
+	m.Rechecked = true
+	switch outcome {
+	case Healthy, NoKubernetes:
+		m.Health = outcome
+	case Unhealthy, Attention, Manual:
+		m.Health = Unhealthy
+		m.Failed = !m.Dismissed
+		if !m.Changed {
+			m.Budget = r.budget(*m)
+		}
+	case Undone:
+		m.Result = Result{Outcome: Undone}
+		m.Health = ""
+		m.Changed = false
+		m.Failed, m.RolledBack = true, true
+	default:
+		m.Health = Offline
+		if m.Tries < r.Retries && !m.Dismissed {
+			m.Step, m.After = Recheck, now.Add(r.RetryAfter)
+			m.Tries++
+		}
+	}
+}
