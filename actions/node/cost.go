@@ -29,7 +29,7 @@ func ReplacementCost(f kube.Found, now time.Time, takes time.Duration) engine.Co
 }
 
 // RestartCost returns the cost of restarting a component until it is healthy again. The times
-// are measured: see "What a renewal costs" in docs/lab.md. An API server without its etcd
+// are measured: see "What a renewal costs" in docs/development/lab.md. An API server without its etcd
 // member is as good as down.
 func RestartCost(component string) engine.Cost {
 	switch component {

@@ -152,7 +152,7 @@ func (a *RenewCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 }
 
 // renewalTakes is how long kubeadm takes to renew the certificates of a master: see "What a
-// renewal costs" in docs/lab.md.
+// renewal costs" in docs/development/lab.md.
 const renewalTakes = 1200 * time.Millisecond
 
 // find lists the certificates to renew, and fails if one cannot be renewed.

@@ -10,7 +10,7 @@ import (
 	"certbook/engine"
 )
 
-// What differs from the restart that node.RestartCost is measured for; see docs/lab.md.
+// What differs from the restart that node.RestartCost is measured for; see docs/development/lab.md.
 const (
 	usualGrace   = 5 * time.Second
 	kubeletGrace = 30 * time.Second // for a pod whose manifest is moved away

@@ -69,7 +69,7 @@ func TestEveryFailureHasItsSources(t *testing.T) {
 }
 
 // contributorPages are the pages for people who change Certbook.
-var contributorPages = []string{"CONTRIBUTING.md", "docs/architecture.md", "docs/lab.md"}
+var contributorPages = []string{"CONTRIBUTING.md", "docs/architecture.md", "docs/development/lab.md"}
 
 // goTest matches the name of a Go test, its file, and the command that runs it.
 var goTest = regexp.MustCompile(`\b(Test|Fuzz|Benchmark)[A-Z]\w*|\w+_test\.go|\w+\.txtar|\bgo test\b`)
@@ -79,7 +79,7 @@ var goTest = regexp.MustCompile(`\b(Test|Fuzz|Benchmark)[A-Z]\w*|\w+_test\.go|\w
 func TestOperatorsPagesNameNoTests(t *testing.T) {
 	for page, text := range markdown(t) {
 		if !slices.Contains(contributorPages, page) {
-			require.Empty(t, goTest.FindAllString(text, -1), "%s is for operators; name tests in %s or in docs/lab.md", page, casesFile)
+			require.Empty(t, goTest.FindAllString(text, -1), "%s is for operators; name tests in %s or in docs/development/lab.md", page, casesFile)
 		}
 	}
 	for text, want := range map[string]string{

@@ -12,7 +12,7 @@ vars:
   # In this time an API server finishes its requests; after that it only waits for
   # watches, which clients resume elsewhere. The kubelet would give it 30s, but if
   # it is down for more than 10s, kube-controller-manager and kube-scheduler lose
-  # their leases, exit, and restart with a growing backoff. (docs/lab.md has the
+  # their leases, exit, and restart with a growing backoff. (docs/development/lab.md has the
   # figures.)
   restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed.}
 
