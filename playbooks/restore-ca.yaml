@@ -9,7 +9,8 @@
 # One master at a time gets the certificates and keys of m1, new certificates in
 # place of those that another CA has signed, and restarts. Keys pass through the
 # controller's memory only. Without from, the masters must agree on the key; a
-# certificate that none of them has is taken from a copy, or signed again.
+# certificate that none of them has is taken from a copy, or signed again. A master
+# that has missed a rotation gets the keys of those that have made it.
 #
 # A second run changes nothing.
 version: 1
@@ -19,6 +20,8 @@ description: Restore a CA or sa.key that is missing, damaged or different on a m
 vars:
   cas: {default: [ca, etcd-ca, front-proxy-ca, sa], about: What to restore; sa is sa.key and sa.pub.}
   ca_validity: {default: 3650d, type: duration, about: Validity of a CA's certificate that is lost and must be signed again.}
+  revoked: {default: false, about: "Accept the master in from even if a rotation has revoked its key, which then signs again."}
+  copy_keys: {default: false, about: Also copy the private keys to masters that neither have nor read them.}
 
 include_vars: [vars/source-of-cas.yaml, vars/renewal.yaml, vars/restarts.yaml]
 
@@ -46,6 +49,8 @@ plays:
           names: ${vars.cas}
           from: ${vars.from}
           minority: ${vars.minority}
+          revoked: ${vars.revoked}
+          copy_keys: ${vars.copy_keys}
           adopt: ${vars.adopt}
           validity: ${vars.ca_validity}
 

@@ -45,9 +45,15 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (res engine.Res
 func (a *CheckExpiry) addOthers(res *engine.Result, listed []*othercerts.Certificate, now time.Time) {
 	out, _ := res.Outputs.(Expiry)
 	var groups []group
+	var revokedCopies []string
 	for _, c := range listed {
 		if a.Final && c.Problem != nil {
 			res.Findings = append(res.Findings, *c.Problem)
+		}
+		if file := c.RevokedCopy(); file != "" && c.Problem == nil && !slices.Contains(revokedCopies, file) {
+			revokedCopies = append(revokedCopies, file)
+			what := display.Message("%s still trusts a key that a rotation has revoked", file)
+			res.Findings = append(res.Findings, engine.Finding{Code: codes.KeyRevoked, What: what}.With(advice.Run(advice.Renew)))
 		}
 		if i := slices.IndexFunc(out.Certificates, func(row Certificate) bool { return row.Path == c.Path }); i >= 0 {
 			out.Certificates[i].Listed = true // It is also kubeadm's, such as the API server's for an external etcd.

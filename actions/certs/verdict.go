@@ -67,12 +67,13 @@ func modelOf(rep *engine.Report) (hosts []trust.Host) {
 	for _, steps := range rep.Steps {
 		waited = waited || slices.ContainsFunc(steps, func(s *engine.StepReport) bool { return s.Role == engine.RoleAwaitsNodes && !s.Disabled })
 	}
-	unreachable := unreachableMasters(rep)
+	unreachable, planned := unreachableMasters(rep), trust.PlannedRotations(rep)
 	for _, name := range rep.Order {
 		s := lastSeen(rep.Steps[name])
 		before, _ := schema.ParseDuration(s.DueWithin) // 0 if the host was not checked
 		h := trust.Host{Name: name, Node: s.Node, Held: s.Trust, View: s.proofs.Cluster, Before: before.Std(), Outdated: s.outdated, Explained: s.changed || s.KubeletDue > 0}
 		h.Unreachable = slices.Contains(unreachable, name)
+		h.Planned = planned
 		if waited {
 			h.Silent, h.More = nil, 0
 		}

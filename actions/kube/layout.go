@@ -59,6 +59,7 @@ func Patterns() []string {
 		"/etc/etcd.env", "/etc/etcd/etcd.*", // etcd as a unit
 		storedHostname, kernelHostname,
 		calicoCert, ciliumCert, unlinkedList,
+		"/var/lib/certbook/key-order/*", // which keys rotations have chosen
 	)
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/issue"
+	"certbook/actions/internal/signer"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -39,7 +40,8 @@ type GenKubeconfig struct {
 	old       kube.Found       // the previous client certificate
 	link      string           // kubelet-client-current.pem, if it was changed
 	made      bool
-	onlyCA    bool // the certificate is good, but not the copy of the CA
+	elsewhere signer.CA // It has no host unless another master signs.
+	onlyCA    bool      // the certificate is good, but not the copy of the CA
 	workspace engine.Workspace
 
 	// Deprecated: the workspace has the directories.
@@ -243,7 +245,7 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	switch {
 	case a.onlyCA:
 		return engine.Result{Changes: []engine.Change{{Subject: a.path(), Path: a.path(), From: display.Message("has a wrong copy of the CA"), To: "as in ca.crt", Cost: node.KeepsAPI(renewalTakes)}}}, nil
-	case problem != "" && !a.possible(e, layout, now):
+	case problem != "" && !a.possible(e, layout, now) && !a.findSignerElsewhere(ctx, p, e, layout):
 		what := display.Message("%s needs a new certificate, but the key of the CA is not on this host", a.path())
 		if a.Name == kubelet && e.found.Sound() && e.found.State(now, 0) == kube.OK { // it still works
 			return engine.Result{Findings: []engine.Finding{engine.NewFinding(what, advice.Run(advice.Renew))}}, nil
@@ -268,6 +270,16 @@ func (a *GenKubeconfig) possible(e existing, layout kube.Layout, now time.Time) 
 	found := kube.Inventory(layout, nil)
 	return !slices.Contains(layout.ExternalCAs, "ca") || e.file.Pending ||
 		a.rotates() && (kube.Find(found, "kubelet-client").Pending || layout.Kubelet.Embedded && a.rotated(layout, found, now))
+}
+
+// findSignerElsewhere reports whether the certificate is lost or damaged, and another master can sign a new one.
+func (a *GenKubeconfig) findSignerElsewhere(ctx context.Context, p engine.Probe, e existing, layout kube.Layout) (found bool) {
+	isDamaged := e.found.Leaf() == nil || e.found.Fault != ""
+	if a.Name != kubelet || layout.Worker || !isDamaged {
+		return false
+	}
+	a.elsewhere, found = issue.SignerElsewhere(ctx, p, kube.Find(kube.Inventory(layout, nil), "ca"))
+	return found
 }
 
 // foresee returns the errors that generating the file would have, so that a plan has them too.

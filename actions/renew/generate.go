@@ -52,12 +52,16 @@ func (a *GenKubeconfig) issuer(ctx context.Context, h engine.Host, b basis, e ex
 		return nil, errors.New(unreadableCA(ca))
 	}
 	own := signer.CA{Cert: ca.Leaf(), Host: h, KeyFile: ca.KeyPath}
+	isElsewhere := a.elsewhere.Host != nil
+	if isElsewhere {
+		own = a.elsewhere
+	}
 	isRepair := e.found.Fault != "" || e.wrongCA
 	keepsDates := isRepair && pki.Wish{Before: a.Before.Std(), Force: a.Force}.KeepsDates(e.found, ca.Chain, b.now)
 	switch {
 	case keepsDates && e.found.Leaf().Subject.CommonName == want.Subject.CommonName && signer.Ready(ctx, h) == nil:
 		return &issue.Signer{CA: own, Dates: pki.DatesOf(e.found.Leaf())}, nil
-	case a.Signer == byCertbook, isVersion1CA(ca.Leaf()):
+	case a.Signer == byCertbook, isVersion1CA(ca.Leaf()), isElsewhere:
 		return &issue.Signer{CA: own, Dates: pki.NewDates(b.now, year)}, nil
 	case !b.version.Has(kube.KubeconfigConfig):
 		return &issue.KubeadmUser{Layout: b.layout, Version: b.version}, nil

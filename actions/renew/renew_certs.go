@@ -46,7 +46,8 @@ type RenewCerts struct {
 	applied  bool
 	fellBack bool
 
-	hasVersion1CA bool // see isVersion1CA
+	hasVersion1CA bool                 // see isVersion1CA
+	elsewhere     map[string]signer.CA // the CAs that sign on another master, by their names
 	warnings      []string
 	workspace     engine.Workspace
 
@@ -100,6 +101,8 @@ lost one gets the names in the host's files and the cluster's configuration, and
 those of the certificate that is still served or was last replaced. What kubeadm
 does not keep of a certificate made with another tool (country, unit, URIs, more
 key usages, an odd type of key) is a warning, also in a plan.
+
+If the key of its CA is on another master only, such a certificate is signed there.
 
 A certificate that is not due keeps its dates when it is repaired or gets other
 names, unless force or another validity is set. Certbook signs it with openssl.
@@ -205,6 +208,7 @@ func (a *RenewCerts) examine(ctx context.Context, p engine.Probe, layout kube.La
 	}
 	found = kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, public))
 	a.targets, a.skipped = nil, nil
+	a.findSignersElsewhere(ctx, p, layout, found)
 	a.hasVersion1CA = slices.ContainsFunc(found, func(f kube.Found) bool {
 		return a.selects(f) && !f.External && isVersion1CA(kube.Find(found, f.CA).Leaf())
 	})
@@ -352,7 +356,7 @@ func (a *RenewCerts) authorities(found []kube.Found, public map[string][]byte, n
 			problems = append(problems, display.Message("CA %s expired on %s: renewing certificates does not help; run 'certbook run extend-ca'", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
 		case now.Before(leaf.NotBefore):
 			problems = append(problems, display.Message("CA %s is not valid before %s, and cannot sign until then; correct the clock if it is wrong now, or run 'certbook run extend-ca' if the clock was wrong then", ca.Name, leaf.NotBefore.UTC().Format(time.DateOnly)))
-		case string(public[ca.KeyPath]) != string(leaf.RawSubjectPublicKeyInfo):
+		case a.elsewhere[ca.Name].Host == nil && string(public[ca.KeyPath]) != string(leaf.RawSubjectPublicKeyInfo):
 			problems = append(problems, fmt.Sprintf("CA %s: the key %s does not match the certificate %s", ca.Name, ca.KeyPath, ca.Path))
 		case leaf.NotAfter.Sub(now) < a.Before.Std():
 			res.Warnings = append(res.Warnings, display.Message("CA %s expires on %s, before the certificates that it signs; run 'certbook run extend-ca'", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))

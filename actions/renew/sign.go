@@ -35,7 +35,27 @@ const signingTakes = 400 * time.Millisecond
 
 // signs reports whether Certbook signs, and not kubeadm.
 func (a *RenewCerts) signs() bool {
-	return a.Signer == byCertbook || a.Validity != 0 || a.hasVersion1CA
+	return a.Signer == byCertbook || a.Validity != 0 || a.hasVersion1CA || len(a.elsewhere) > 0
+}
+
+// findSignersElsewhere looks for masters that can sign the damaged certificates whose CA has no key on this host. In
+// found, those certificates are then no longer external.
+func (a *RenewCerts) findSignersElsewhere(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) {
+	a.elsewhere = map[string]signer.CA{}
+	for _, name := range layout.ExternalCAs {
+		needsIt := func(f kube.Found) bool { return f.CA == name && a.selects(f) && pki.NeedsKeyOfOtherMaster(layout, f) }
+		if !slices.ContainsFunc(found, needsIt) {
+			continue
+		}
+		ca, exists := issue.SignerElsewhere(ctx, p, kube.Find(found, name))
+		if !exists {
+			continue
+		}
+		a.elsewhere[name] = ca
+		for i, f := range found {
+			found[i].External = f.External && !needsIt(f)
+		}
+	}
 }
 
 // isVersion1CA reports whether a CA, which may be nil, is of X.509 version 1. The components accept such a
@@ -178,7 +198,10 @@ func (a *RenewCerts) signKeepers(ctx context.Context, p engine.Probe, found []ku
 
 // signerFor returns Certbook's signer for a target.
 func (a *RenewCerts) signerFor(t target, h engine.Host, ca kube.Found, now time.Time) *issue.Signer {
-	own := signer.CA{Cert: ca.Leaf(), Host: h, KeyFile: ca.KeyPath}
+	own, isElsewhere := a.elsewhere[ca.Name]
+	if !isElsewhere {
+		own = signer.CA{Cert: ca.Leaf(), Host: h, KeyFile: ca.KeyPath}
+	}
 	if t.keepsDates {
 		return &issue.Signer{CA: own, Dates: pki.DatesOf(t.Leaf())}
 	}

@@ -197,6 +197,8 @@ func TestRestoreCA(t *testing.T) {
 		s := newCASite(t, map[string]kubeadm.Tree{"m1": m1, "m2": m2})
 		losePKI(t, s.trees["m1"], "etcd")
 		s.mends(t, "restore-ca", "--set", "from=m2", "--set", "cas=[etcd-ca]", "--limit", "m1")
+		require.NoFileExists(t, s.trees["m1"].KeyFile("etcd-ca"))
+		s.mends(t, "restore-ca", "--set", "copy_keys=true")
 		require.FileExists(t, s.trees["m1"].KeyFile("etcd-ca"))
 	})
 	t.Run("a failure restores the master", func(t *testing.T) {

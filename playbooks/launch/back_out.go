@@ -59,6 +59,7 @@ type keyChange struct {
 	Name   string `json:"name"`
 	Target string `json:"target"` // the key that is to remain, as PEM; empty if it is yet to be made
 	Other  string `json:"other"`  // the key that is to go; empty if it is gone from all masters
+	Back   bool   `json:"back"`   // whether the run backs out; releases up to 0.4.0 do not say
 }
 
 // keyChanges returns the output rotations, given as the action returns it or as a log has it.
@@ -116,7 +117,7 @@ func newLoggedRotation(first *history.Run, activity engine.Activity) *loggedRota
 func (r *loggedRotation) addPlannedKeys(changes []keyChange, wentBack bool) {
 	for _, change := range changes {
 		old, fresh := keyID(change.Other), keyID(change.Target)
-		if wentBack {
+		if wentBack || change.Back {
 			old, fresh = fresh, old
 		}
 		r.oldKey[change.Name] = old

@@ -190,7 +190,6 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 	if next.check != nil {
 		next.shareWith(rep)
 	}
-	j.wayBack(rep).turnFindings(rep)
 	r.aftermath = *next
 	r.Next = next.lines(j.Scope())
 	r.Unfinished = open

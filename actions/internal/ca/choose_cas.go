@@ -18,11 +18,13 @@ type chooseCAs struct {
 	Names    []string        `yaml:"names" default:"[ca, etcd-ca, front-proxy-ca]" doc:"which of ca, etcd-ca, front-proxy-ca and sa"`
 	From     string          `yaml:"from" examples:"[m1]" doc:"the host whose files are right; needed if hosts have different keys"`
 	Minority bool            `yaml:"minority" doc:"accept that host even if more hosts use another key"`
+	Revoked  bool            `yaml:"revoked" doc:"accept that host even if a rotation has revoked its key"`
+	CopyKeys bool            `yaml:"copy_keys" doc:"have private keys also copied to masters that neither have nor read them"`
 	Adopt    []string        `yaml:"adopt" examples:"[[m3]]" doc:"masters that may be changed although most of their keys are those of another cluster"`
 	Extend   bool            `yaml:"extend" doc:"have CAs signed again that have less than nine tenths of validity left, or no subject key identifier"`
 	Validity schema.Lifetime `yaml:"validity" default:"3650d" doc:"how long a certificate is valid if it is signed again; with 0, none is"`
 
-	Excluded []string `yaml:"excluded" default:"${map(filter(values(hosts), .excluded), .name)}" doc:"hosts that --limit excludes; a CA that is damaged everywhere is restored on another one"`
+	Excluded []string `yaml:"excluded" default:"${map(filter(values(hosts), .excluded), .name)}" doc:"hosts that --limit excludes; no CA is signed or restored there"`
 }
 
 // ChooseCAsSpec describes the action choose-cas.
@@ -36,8 +38,9 @@ from, all hosts must agree on the key, and the certificate that ends last is tak
 if none is left, a copy; if there is no copy, a new one is signed for the issuer
 that the certificates of this key name.
 
-During a rotation, it only restores a public file that is lost, with both keys, or
-the private key that a master needs to replace a damaged certificate.
+A key that a rotation has chosen beats the one that it replaces, however many hosts
+have that. During a rotation, it only restores a public file that is lost or has missed
+a stage, with both keys, or a private key that a master needs for a repair.
 
 It fails if a key is lost, or if a CA must be signed again but is signed by another
 CA or has its key elsewhere. It changes nothing.`,
@@ -72,6 +75,9 @@ func (a *chooseCAs) Validate() error {
 	if validity != 0 && outOfRange {
 		return display.Errorf("a CA must be valid for between a day and a hundred years, not %s; ten years are 3650d", display.Duration(validity))
 	}
+	if a.Revoked && a.From == "" {
+		return display.Errorf("revoked needs the master whose key is to sign again; name it with --set from=HOST")
+	}
 	if hosts := pki.HostCAs(a.Found).Hosts(); a.From != "" && !slices.Contains(hosts, a.From) {
 		return display.Errorf("from: %q is not a master of this run; choose among %s", a.From, strings.Join(hosts, ", "))
 	}
@@ -88,6 +94,8 @@ func (a *chooseCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		Names:    a.Names,
 		From:     a.From,
 		Minority: a.Minority,
+		Revoked:  a.Revoked,
+		CopyKeys: a.CopyKeys,
 		Adopt:    a.Adopt,
 		Excluded: a.Excluded,
 		Extend:   a.Extend,

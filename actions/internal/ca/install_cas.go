@@ -23,7 +23,7 @@ type installCAs struct {
 	Master bool           `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a master; no other host gets a private key"`
 
 	written   []string
-	newKeys   []string // the warnings about private keys that this step has brought to the host
+	keyless   []string // the warnings about CAs that this step has restored without their private keys
 	replaced  issue.Files
 	workspace engine.Workspace
 }
@@ -44,11 +44,9 @@ the same CA are also replaced in the kubeconfigs in /etc/kubernetes, and in bund
 that components name; other CAs in these stay.
 
 A private key passes from the source to a master through the controller's memory
-only, and is checked before it is written. A master that has the right certificate
-and no key gets none, unless a component names that file, or the master has to replace
-a damaged certificate of that CA. Plan and run warn if a master gets a key that it did
-not have and that no component names. Any other host is refused if it seems to belong
-to another cluster. Replaced files are saved for a rollback.
+only, and is checked before it is written. A master without a key gets none, unless a
+component names that file, or choose-cas had copy_keys. Any other host is refused if it
+seems to belong to another cluster. Replaced files are saved for a rollback.
 
 If ca.crt has several certificates, kube-controller-manager cannot sign with it. Its
 manifest then gets ca-signer.crt, which has only the CA that signs.`,
@@ -67,6 +65,7 @@ type gap struct {
 	own    Pair
 	layout kube.Layout
 
+	isBehind       bool        // The host is a master that has missed a rotation, or a part of one.
 	lacksPublic    bool        // The certificate, or sa.pub, must be written.
 	lacksKey       bool        // The private key must be written.
 	outdatedCopies []kube.File // These files have another certificate of the same CA.
@@ -87,16 +86,14 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 		if !ok {
 			continue
 		}
-		mustSign := false
-		if a.Master && own.Key == nil && chosen.KeyFile != "" {
-			found, err := examine(ctx, p, layout)
-			if err != nil {
-				return nil, err
-			}
-			mustSign = pki.LacksKeyForRepair(layout, found, chosen.Name)
+		if slices.Contains(chosen.Behind, a.Host) {
+			gaps = append(gaps, gapOfRestored(chosen, own, layout))
+			continue
 		}
+		has := pki.HostCA{Master: a.Master, Public: own.Public, KeyFile: own.KeyFile, KeyID: pki.KeyID(own.Key), NeedsKey: own.NeedsKey}
+		lacksKey := a.Master && chosen.ReplacesKey(has)
 		if chosen.Bundle != "" { // A rotation is going on, and its next run mends everything else.
-			lacksKey := mustSign && chosen.Is(own.Public)
+			lacksKey = lacksKey && chosen.KeyFile != "" && own.Key == nil && chosen.Is(own.Public)
 			gaps = append(gaps, gap{chosen: chosen, own: own, layout: layout, lacksPublic: own.Public == "", lacksKey: lacksKey})
 			continue
 		}
@@ -104,14 +101,12 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 			return nil, display.Errorf("CA %s of %s is not in %s, and has signed nothing here; "+
 				"remove this host from the inventory if it belongs to another cluster, or let it join again", chosen.Name, chosen.From, own.File)
 		}
-		has := pki.HostCA{Master: a.Master, Public: own.Public, KeyFile: own.KeyFile, KeyID: pki.KeyID(own.Key), NeedsKey: own.NeedsKey}
-		has.MustSign = mustSign
 		gaps = append(gaps, gap{
 			chosen:         chosen,
 			own:            own,
 			layout:         layout,
 			lacksPublic:    !chosen.Is(own.Public),
-			lacksKey:       a.Master && chosen.ReplacesKey(has),
+			lacksKey:       lacksKey,
 			outdatedCopies: CopiesOf(layout, renews(chosen, pki.FirstCert(chosen.Public)), own.File),
 		})
 	}
@@ -138,12 +133,9 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 			}
 		}
 		res.Changes = append(res.Changes, g.changes(a.Host)...)
-		if g.spreadsKey() {
-			res.Warnings = append(res.Warnings, display.Message("this master has no private key of CA %s, and gets %s from %s; "+
-				"if you keep that key off this master on purpose, leave %[1]s out of cas", g.chosen.Name, g.own.KeyFile, g.chosen.From))
-		}
+		res.Warnings = append(res.Warnings, a.warnOfMissingKey(g)...)
 	}
-	res.Warnings = append(res.Warnings, a.newKeys...)
+	res.Warnings = append(res.Warnings, a.keyless...)
 	for _, file := range a.written {
 		done := engine.Change{Subject: file, Path: file, To: "written"}
 		if i := slices.IndexFunc(gaps, func(g gap) bool { return g.own.File == file }); i >= 0 {
@@ -155,9 +147,18 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 	return res, err
 }
 
-// spreadsKey reports whether the host gets a private key that it may have been meant not to have: the file is not
-// there, and no component names it.
-func (g gap) spreadsKey() bool { return g.lacksKey && !g.own.NeedsKey }
+// warnOfMissingKey returns a warning if a master gets a lost CA without its private key, which it may have lost too.
+func (a *installCAs) warnOfMissingKey(g gap) []string {
+	staysWithoutKey := g.own.Key == nil && !g.lacksKey && g.own.KeyFile != ""
+	if !a.Master || g.own.Public != "" || !staysWithoutKey || g.chosen.KeyFile == "" {
+		return nil
+	}
+	return []string{display.Message("this master has no private key of CA %s, which stays on %s; "+
+		"if it should have that key, run restore-ca with --set copy_keys=true", g.chosen.Name, g.chosen.From)}
+}
+
+// mustRecordChoice reports whether the host's record still calls the key revoked that the user has chosen.
+func (g gap) mustRecordChoice() bool { return g.chosen.Revoked && g.own.Order != g.chosen.Order }
 
 // changes describes the gap of a host for a plan.
 func (g gap) changes(host string) (list []engine.Change) {
@@ -190,6 +191,9 @@ func (g gap) changes(host string) (list []engine.Change) {
 	}
 	for _, f := range g.outdatedCopies {
 		add(f.Path, true, nil)
+	}
+	if g.mustRecordChoice() {
+		list = append(list, engine.Change{Subject: pki.OrderFile(g.own.Name), From: "the key is revoked", To: "the key signs again", Cost: engine.Cost{Takes: WriteTakes}})
 	}
 	if g.lacksSignerFile() {
 		manager, _ := g.layout.Pods.Component(kube.ControllerManager)
@@ -226,36 +230,52 @@ func (a *installCAs) Apply(ctx context.Context, h engine.Host) error {
 	return nil
 }
 
-// fill writes what the host lacks. The key comes first. If the run were interrupted after the certificate,
-// the next one would take the missing key for one that is kept elsewhere on purpose.
+// fill writes what the host lacks.
 func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
 	public, err := a.publicFile(ctx, h, g)
 	if err != nil {
 		return err
 	}
-	if g.lacksKey {
-		key, err := FetchKey(ctx, h, g.chosen.From, g.chosen.KeyFile, g.chosen.KeyID)
-		if err != nil {
-			return err
-		}
-		if err := a.write(ctx, h, g, g.own.KeyFile, key); err != nil {
-			return err
-		}
-		if g.spreadsKey() {
-			a.newKeys = append(a.newKeys, display.Message("this master had no private key of CA %s, and got %s from %s; "+
-				"if you keep that key off this master on purpose, remove the file after the repair", g.chosen.Name, g.own.KeyFile, g.chosen.From))
-		}
+	if err := a.fillPair(ctx, h, g, public); err != nil {
+		return err
 	}
-	if g.lacksPublic {
-		if err := a.write(ctx, h, g, g.own.File, public); err != nil {
-			return err
-		}
+	change := renews(g.chosen, pki.FirstCert(string(public)))
+	if g.isBehind {
+		change = catchesUp(g.chosen.Order, pki.ParseBundle(public))
 	}
 	for _, f := range g.outdatedCopies {
-		if err := Rewrite(ctx, h, &a.replaced, a.workspace, f, renews(g.chosen, pki.FirstCert(string(public)))); err != nil {
+		if err := Rewrite(ctx, h, &a.replaced, a.workspace, f, change); err != nil {
 			return err
 		}
 		a.written = append(a.written, f.Path)
+	}
+	a.keyless = append(a.keyless, a.warnOfMissingKey(g)...)
+	return RecordOrder(ctx, h, g.own, g.own.Order.Later(g.chosen.Order))
+}
+
+// fillPair writes the private key and the public file, as far as the host lacks them.
+func (a *installCAs) fillPair(ctx context.Context, h engine.Host, g gap, public []byte) (err error) {
+	var files []string
+	content := map[string][]byte{g.own.File: public}
+	if g.lacksKey {
+		if content[g.own.KeyFile], err = FetchKey(ctx, h, g.chosen.From, g.chosen.KeyFile, g.chosen.KeyID); err != nil {
+			return err
+		}
+		files = append(files, g.own.KeyFile)
+	}
+	if g.lacksPublic {
+		files = append(files, g.own.File)
+	}
+	// Usually the key comes first, so that a run that is interrupted in between leaves a visible mismatch. But a master
+	// that is behind may only stop trusting a revoked key while that key still signs there, which shows that the other
+	// masters refuse it anyway.
+	if g.isBehind {
+		slices.Reverse(files)
+	}
+	for _, file := range files {
+		if err := a.write(ctx, h, g, file, content[file]); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -266,9 +286,10 @@ func (a *installCAs) publicFile(ctx context.Context, h engine.Host, g gap) (data
 	switch chosen := g.chosen; {
 	case !g.lacksPublic:
 		return old.Data, nil
+	case g.isBehind:
+		return g.presentFile(ctx, h)
 	case chosen.Bundle != "":
-		bundle := pki.ParseBundle([]byte(chosen.Bundle))
-		return []byte(bundle.SigningWith(pki.KeyID(g.own.Key)).String()), nil
+		return []byte(g.bundleOfRotation().String()), nil
 	case chosen.From != a.Host:
 		data, err = fetch(ctx, h, chosen.From, chosen.File, func(data []byte) bool { return chosen.Is(pki.SharedPart(chosen.Name, data)) })
 	case chosen.Until != "":

@@ -23,6 +23,8 @@ type Pair struct {
 	Key      []byte     // The public part of the private key, or nil if that cannot be read.
 	NeedsKey bool       // Whether the key's file exists, or a component names it.
 
+	Order pki.KeyOrder // What the host has recorded of the pair's rotations.
+
 	leaves []kube.Found // The readable certificates of the host that this CA should have signed.
 }
 
@@ -77,6 +79,8 @@ func pairsOf(layout kube.Layout) []Pair {
 		own.Public = pki.SharedPart(name, file.Data)
 		own.Bundle = pki.ParseBundle(file.Data)
 		own.NeedsKey = isNeeded(own.KeyFile)
+		order, _ := layout.File(pki.OrderFile(name))
+		own.Order = pki.ParseKeyOrder(order.Data)
 		for _, f := range found {
 			if f.CA == name && f.Leaf() != nil {
 				own.leaves = append(own.leaves, f)
@@ -98,6 +102,14 @@ func filesRead(layout kube.Layout) (files []string) {
 		}
 	}
 	return files
+}
+
+// SigningID returns the ID of the key that signs. A host without the private key knows it from the public file.
+func (p Pair) SigningID() string {
+	if p.Key == nil && len(p.Bundle) > 0 {
+		return p.Bundle[0].ID
+	}
+	return pki.KeyID(p.Key)
 }
 
 // leafCertificates returns the pair's leaves without their chains.

@@ -112,6 +112,7 @@ func (a *readCAs) describe(own Pair, layout kube.Layout, now time.Time) pki.Host
 		KeyFile:  own.KeyFile,
 		KeyID:    pki.KeyID(own.Key),
 		NeedsKey: own.NeedsKey,
+		Order:    own.Order,
 	}
 	switch own.Name {
 	case pki.ClusterCA:

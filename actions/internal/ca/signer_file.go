@@ -40,8 +40,13 @@ func PointSigner(ctx context.Context, h engine.Host, files *issue.Files, w engin
 // lacksSignerFile reports whether the static pod of kube-controller-manager needs a file with only the chosen CA.
 func (g gap) lacksSignerFile() bool {
 	manager, _ := g.layout.Pods.Component(kube.ControllerManager)
-	isClusterCA := g.chosen.Name == pki.ClusterCA && g.chosen.Bundle == ""
-	return isClusterCA && manager.Unit == "" && SignsWithBundle(g.layout, g.own.File, g.own.Bundle)
+	isLeftToRotation := g.chosen.Bundle != "" && !g.isBehind
+	if g.chosen.Name != pki.ClusterCA || isLeftToRotation || manager.Unit != "" {
+		return false
+	}
+	file, _ := g.layout.File(SignerFile(g.own.File))
+	hasEarlierCA := g.isBehind && SignsWith(g.layout, SignerFile(g.own.File)) && string(file.Data) != g.own.Public
+	return hasEarlierCA || SignsWithBundle(g.layout, g.own.File, g.own.Bundle)
 }
 
 // separateSigner gives kube-controller-manager that file, if it needs one now that the CA is in place.

@@ -45,6 +45,24 @@ func Peers(ctx context.Context, p engine.Probe, withWorkers bool) ([]pki.Credent
 	return peers, ctx.Err()
 }
 
+// KeyHolder returns another master that has the private key of one of this host's CAs, and the file with that key.
+// holder is nil if none that can be read has it.
+func KeyHolder(ctx context.Context, p engine.Probe, ca kube.Found) (holder engine.Probe, keyFile string) {
+	run, ok := p.(observer)
+	if !ok {
+		return nil, ""
+	}
+	peers := run.OtherHosts(ctx, mayBeMaster)
+	id := pki.KeyID(ca.Leaf().RawSubjectPublicKeyInfo)
+	for _, name := range slices.Sorted(maps.Keys(peers)) {
+		peer, _ := Read(ctx, peers[name]) // A host that cannot be read has no keys.
+		if i := slices.IndexFunc(peer.CAKeys, func(key pki.CAKey) bool { return key.ID == id }); i >= 0 {
+			return peers[name], peer.CAKeys[i].Path
+		}
+	}
+	return nil, ""
+}
+
 // AnyPeerRuns reports whether the API server or etcd of another host may be running. It is false only if none
 // of them accepts a connection.
 func AnyPeerRuns(ctx context.Context, p engine.Probe) bool {

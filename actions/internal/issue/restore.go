@@ -9,6 +9,7 @@ import (
 
 	"certbook/actions/internal/credentials"
 	"certbook/actions/internal/pki"
+	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/replaced"
 	"certbook/engine"
 )
@@ -22,7 +23,58 @@ func CheckRollback(ctx context.Context, p engine.Probe, files []replaced.File) e
 			kind = pki.ForcedRollback
 		}
 	}
-	return new(checker).check(ctx, p, kind, restorations(p, files))
+	if err := new(checker).check(ctx, p, kind, restorations(p, files)); err != nil || kind != pki.ForcedRollback {
+		return err
+	}
+	return checkRevokedCAs(ctx, p, files)
+}
+
+// checkRevokedCAs returns an error if a rollback would undo what a later rotation has done to a file. The checker only
+// knows the files of kubeadm, and this also covers those of a site's own services.
+func checkRevokedCAs(ctx context.Context, p engine.Probe, files []replaced.File) error {
+	var hosts []pki.Credentials
+	for _, f := range toRestore(files) {
+		if f.Untouched() || f.Old == "-" || f.Old == "link" {
+			continue
+		}
+		versions, err := p.ReadFiles(ctx, f.Path, f.Saved)
+		if err != nil {
+			return err
+		}
+		file := pki.RestoredFile{Path: f.Path, Now: certificatesOf(versions, f.Path), Old: certificatesOf(versions, f.Saved)}
+		if !file.CrossesRotation() {
+			continue
+		}
+		if hosts == nil {
+			own, err := credentials.Read(ctx, p)
+			if err != nil {
+				return err
+			}
+			peers, err := credentials.Peers(ctx, p, false)
+			if err != nil {
+				return err
+			}
+			hosts = append(peers, own)
+		}
+		if err := file.Check(hosts); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// certificatesOf returns the certificates in one of some files, which may be a kubeconfig.
+func certificatesOf(files []engine.File, name string) pki.Bundle {
+	i := slices.IndexFunc(files, func(f engine.File) bool { return f.Path == name })
+	if i < 0 {
+		return nil
+	}
+	b := pki.ParseBundle(files[i].Data)
+	config, _ := kubeconfig.ParseKubeconfig(files[i].Data) // Any other file has no entries.
+	if cluster, user, err := config.Current(); err == nil {
+		b = slices.Concat(b, pki.ParseBundle(user.CertData), pki.ParseBundle(cluster.CAData))
+	}
+	return b
 }
 
 // Rollback restores the files that an operation has replaced, and saves the current ones. A failure in a home

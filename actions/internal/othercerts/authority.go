@@ -26,6 +26,22 @@ type authority struct {
 	host   string
 	file   string
 	bundle []*x509.Certificate // all certificates in that file
+	order  pki.KeyOrder        // what that host has recorded of the rotations of one of kubeadm's CAs
+}
+
+// withoutRevoked returns a copy of the CA with the present keys in place of those that a rotation has dropped, and
+// whether it had such a key.
+func (ca authority) withoutRevoked(own pki.Bundle) (pki.Bundle, bool) {
+	present := pki.ParseBundle(certificate.EncodeChain(ca.bundle))
+	if len(present) == 0 {
+		return own, false
+	}
+	order := pki.Assess([]pki.Holder{{Signs: present[0].ID, Lineage: pki.LineageOf(present, ca.order)}}).Order
+	wasDropped := func(m pki.Member) bool { return present.Index(m.ID) < 0 && order.Prefers(present[0].ID, m.ID) }
+	if !slices.ContainsFunc(own, wasDropped) {
+		return own, false
+	}
+	return order.CatchUp(own, present)
 }
 
 // observer is implemented by the Probe and the Host that the engine gives to an action.
@@ -145,6 +161,8 @@ func (c *cluster) firstWithCA(ctx context.Context, hosts []string, e Entry) (ca 
 		if ca, err = c.readAuthority(ctx, host, own.Path, keyFiles); err != nil {
 			return ca, false, err
 		}
+		order, _ := c.layouts[host].File(pki.OrderFile(e.CA))
+		ca.order = pki.ParseKeyOrder(order.Data)
 		if ca.Cert != nil || e.External {
 			return ca, true, nil
 		}

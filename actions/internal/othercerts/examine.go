@@ -31,6 +31,7 @@ type Certificate struct {
 	copy        engine.File // the entry's ca_copy
 	newCopy     []byte      // what that must contain
 	copyDiffers bool
+	copyRevoked bool // It trusts a key that a rotation has revoked.
 
 	usable bool   // Its files are whole, so its service may load them.
 	loaded string // the digest that its service has loaded according to the host's record; "" if there is none
@@ -321,6 +322,14 @@ func (c *Certificate) checkCA(look Look) error {
 	return refuse(why, display.Message("give that CA a new certificate with the same key and a later end"))
 }
 
+// RevokedCopy returns the path of the entry's copy of the CA if that trusts a revoked key, and otherwise "".
+func (c *Certificate) RevokedCopy() string {
+	if !c.copyRevoked || c.copy.Pending {
+		return ""
+	}
+	return c.copy.Path
+}
+
 // planCopy works out what the entry's copy of the CA must contain. Other CAs in that file stay.
 func (c *Certificate) planCopy(ctx context.Context, hosts *cluster, look Look) error {
 	if c.entry.CACopy == "" {
@@ -332,6 +341,10 @@ func (c *Certificate) planCopy(ctx context.Context, hosts *cluster, look Look) e
 			members[i].Text = string(certificate.EncodeChain([]*x509.Certificate{c.ca.current(m.Cert)}))
 			c.copyDiffers = true
 		}
+	}
+	if len(look.rotations) == 0 {
+		members, c.copyRevoked = c.ca.withoutRevoked(members)
+		c.copyDiffers = c.copyDiffers || c.copyRevoked
 	}
 	c.newCopy = []byte(members.String())
 	for _, r := range look.rotations {

@@ -35,7 +35,9 @@ func KeyID(key []byte) string {
 
 // Mark returns the text by which a new key names the key that it replaces. The ID is shortened, because
 // the serial number of a subject has room for only 64 characters.
-func Mark(id string) string { return "replaces-" + id[:min(len(id), 48)] }
+func Mark(id string) string { return markPrefix + shortID(id) }
+
+const markPrefix = "replaces-"
 
 var markForm = lazy.Regexp(`replaces-[0-9a-f]{48}`)
 

@@ -139,10 +139,23 @@ func (c Change) adoptsCAOf(hosts []Credentials, file TrustFile) bool {
 	added := c.addedTo(file)
 	return slices.ContainsFunc(hosts, func(host Credentials) bool {
 		theirs := host.bundleOf(file.CA)
-		if len(theirs) == 0 || theirs.Stage() != "" {
+		if len(theirs) == 0 {
 			return false
 		}
-		return added.Index(theirs[0].ID) >= 0
+		return theirs.Stage() == "" && added.Index(theirs[0].ID) >= 0 || c.catchesUpWith(theirs, file)
+	})
+}
+
+// catchesUpWith reports whether a file gets the bundle of a master that has gone on without this host. That master
+// has dropped the key which has signed one of the host's certificates, so the host was restored from a backup.
+func (c Change) catchesUpWith(theirs Bundle, file TrustFile) bool {
+	old, _ := c.Before.trustFile(file.Name)
+	showsRotation := old.Trusts.Stage() != "" || theirs.Stage() != ""
+	if c.Kind != Installation || !showsRotation || file.Trusts.Index(theirs[0].ID) < 0 {
+		return false
+	}
+	return slices.ContainsFunc(c.Before.Identities, func(id Identity) bool {
+		return !id.Unmanaged && old.Trusts.vouchesFor(id, anyTime) && !theirs.vouchesFor(id, anyTime)
 	})
 }
 

@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"crypto/x509"
 	"slices"
 
 	"certbook/schema/display"
@@ -72,4 +73,42 @@ func (m Member) commonName() string {
 		return ""
 	}
 	return m.Cert.Subject.CommonName
+}
+
+// RestoredFile is a file of any service whose old version a rollback would bring back.
+type RestoredFile struct {
+	Path     string
+	Now, Old Bundle // The certificates in the two versions.
+}
+
+// CrossesRotation reports whether a rotation may have changed the file since its old version.
+func (f RestoredFile) CrossesRotation() bool {
+	showsRotation := func(m Member) bool {
+		return m.Rotated() || m.Cert != nil && markForm().MatchString(m.Cert.Issuer.SerialNumber)
+	}
+	return len(f.Old) > 0 && slices.ContainsFunc(slices.Concat(f.Now, f.Old), showsRotation)
+}
+
+// Check returns an error if the old version has a CA that a rotation has dropped, or a certificate of such a CA.
+// hosts are this host and its peers.
+func (f RestoredFile) Check(hosts []Credentials) error {
+	for _, name := range []string{ClusterCA, EtcdCA, FrontProxyCA} {
+		var trusted Bundle
+		for _, host := range withoutWorkers(hosts) {
+			trusted = append(trusted, host.bundleOf(name)...)
+		}
+		isOfCluster := func(m Member) bool {
+			return m.Cert != nil && trusted.vouchesFor(Identity{Chain: []*x509.Certificate{m.Cert}}, anyTime)
+		}
+		// A rotation keeps the common name of a CA.
+		isOfDroppedCA := func(m Member) bool {
+			hasItsName := m.Cert != nil && len(trusted) > 0 && m.Cert.Issuer.CommonName == trusted[0].commonName()
+			return hasItsName && !isOfCluster(m) && f.Now.Index(m.ID) < 0
+		}
+		if slices.ContainsFunc(f.Now, isOfCluster) && slices.ContainsFunc(f.Old, isOfDroppedCA) {
+			return display.Errorf("the old version of %s depends on a key of %s that a rotation has revoked; "+
+				"no option overrides this, so keep the present file", f.Path, name)
+		}
+	}
+	return nil
 }

@@ -13,6 +13,8 @@ type ChoiceRequest struct {
 	Names    []string      // The CAs that may be changed.
 	From     string        // The host whose files are right, or "" to have the hosts agree.
 	Minority bool          // Accept From even if more hosts use another key.
+	Revoked  bool          // Accept From even if a rotation has revoked its key.
+	CopyKeys bool          // Give the private keys also to masters that do not have or read them.
 	Adopt    []string      // Masters that may be changed although they look like those of another cluster.
 	Excluded []string      // Hosts that the run reads, but does not change.
 	Extend   bool          // Sign CAs again that have less than nine tenths of Validity left.
@@ -49,12 +51,14 @@ func ChooseCAs(found HostCAs, req ChoiceRequest, now time.Time) (Choice, error) 
 		if err := req.checkOneCluster(found, chosen.From, owners.Hosts()); err != nil {
 			return Choice{}, err
 		}
+		chosen.CopyKeys = req.CopyKeys
 		choice.CAs = append(choice.CAs, chosen)
-		if chosen.Bundle != "" {
-			continue // No master that works is changed.
-		}
 		for _, h := range owners {
-			if !chosen.Is(h.Public) || chosen.ReplacesKey(h) {
+			isBehind := slices.Contains(chosen.Behind, h.Host)
+			if chosen.Bundle != "" && !isBehind {
+				continue // During a rotation, no other master that works is changed.
+			}
+			if isBehind || !chosen.Is(h.Public) || chosen.ReplacesKey(h) {
 				changed = append(changed, h)
 			}
 			refusedByPeers := h.Expired || h.identity() != chosen.KeyID
@@ -98,7 +102,8 @@ func (req ChoiceRequest) checkLeftOut(owners HostCAs, now time.Time) error {
 }
 
 // checkOneCluster returns an error if one of the hosts uses more keys of its own than it shares with the
-// source. Such a host may belong to another cluster, which would not survive the change.
+// source, or has shared before a rotation. Such a host may belong to another cluster, which would not
+// survive the change.
 func (req ChoiceRequest) checkOneCluster(found HostCAs, source string, hosts []string) error {
 	sourceKeys := map[string]string{}
 	for _, h := range found {
@@ -110,7 +115,7 @@ func (req ChoiceRequest) checkOneCluster(found HostCAs, source string, hosts []s
 	for _, h := range found {
 		switch key := sourceKeys[h.Name]; {
 		case key == "":
-		case key == h.identity():
+		case key == h.identity(), found.ownersOf(h.Name).succession().Links(key, h.identity()):
 			shared[h.Host]++
 		case h.Intact() && h.InUse:
 			own[h.Host]++
@@ -131,21 +136,80 @@ func (req ChoiceRequest) checkOneCluster(found HostCAs, source string, hosts []s
 
 // choose decides about one CA.
 func (req ChoiceRequest) choose(owners HostCAs, now time.Time) (ChosenCA, error) {
+	masters := owners.succession()
+	if req.Revoked && req.From != "" {
+		return req.chooseRevoked(owners, masters, now)
+	}
+	if masters.IsBehind(req.From) {
+		return ChosenCA{}, display.Errorf("a rotation has replaced the %s of %s, so its key is revoked or about to be; "+
+			"use --set from=%s, or add --set revoked=true to restore-ca if that key is to sign again", owners[0].Name, req.From, masters.Ahead[0])
+	}
+	chosen, err := req.chooseSuccessor(owners, masters, now)
+	if err != nil {
+		return ChosenCA{}, err
+	}
+	for _, h := range owners {
+		if masters.Order.Revokes(chosen.KeyID) && !HasKey(h.Public, chosen.KeyID) {
+			return ChosenCA{}, display.Errorf("%s would get a key of %s that a rotation has revoked; put the files from after the rotation back "+
+				"on one master, or add --set from=%s --set revoked=true to restore-ca if that key is to sign again", h.Host, h.Name, chosen.From)
+		}
+	}
+	return chosen, nil
+}
+
+// chooseRevoked decides about one CA if the user accepts the key of From whatever rotations have decided.
+func (req ChoiceRequest) chooseRevoked(owners HostCAs, masters Succession, now time.Time) (ChosenCA, error) {
+	req.Minority = req.Minority || masters.IsBehind(req.From)
+	chosen, err := req.chooseAmong(owners, owners, now)
+	if chosen.Bundle == "" && (masters.IsBehind(req.From) || masters.Order.Revokes(chosen.KeyID)) {
+		chosen.Revoked = true
+		chosen.Order = masters.Order.FinishedWith(chosen.KeyID)
+	}
+	return chosen, err
+}
+
+// chooseSuccessor decides about one CA so that masters which are behind get what those have that are ahead.
+func (req ChoiceRequest) chooseSuccessor(owners HostCAs, masters Succession, now time.Time) (chosen ChosenCA, err error) {
+	if len(masters.Behind) == 0 {
+		return req.chooseAmong(owners, owners, now)
+	}
+	if !slices.Contains(masters.Ahead, req.From) { // It may have been named for the sake of another CA.
+		req.From = ""
+	}
+	ahead := owners.where(func(h HostCA) bool { return slices.Contains(masters.Ahead, h.Host) })
+	switch isRotating := ahead[0].trusted().Stage() != ""; {
+	case !isRotating:
+		chosen, err = req.chooseAmong(owners, ahead, now)
+	case req.Extend:
+		err = errRotationHasBegun(owners[0].Name)
+	default:
+		chosen, err = chooseStageOf(ahead, owners)
+	}
+	chosen.Behind = masters.Behind
+	chosen.Order = masters.Order
+	return chosen, err
+}
+
+func errRotationHasBegun(name string) error {
+	return display.Errorf("a rotation of %s has begun; finish it, or leave it out of cas; 'certbook check' shows the next command", name)
+}
+
+// chooseAmong decides about one CA. Only the candidates among its owners may be the source.
+func (req ChoiceRequest) chooseAmong(owners, candidates HostCAs, now time.Time) (ChosenCA, error) {
 	name := owners[0].Name
-	if chosen, ok := chooseDuringRotation(owners); ok {
+	if chosen, ok := chooseDuringRotation(candidates); ok {
 		if req.Extend {
 			return ChosenCA{}, owners.where(func(h HostCA) bool { return h.Public == "" })[0].errDamaged()
 		}
 		return chosen, nil
 	}
-	if slices.ContainsFunc(owners, func(h HostCA) bool { return h.trusted().Stage() != "" }) {
-		if chosen, ok := chooseKeyDuringRotation(owners); ok && !req.Extend {
+	if slices.ContainsFunc(candidates, func(h HostCA) bool { return h.trusted().Stage() != "" }) {
+		if chosen, ok := chooseKeyDuringRotation(candidates); ok && !req.Extend {
 			return chosen, nil
 		}
-		return ChosenCA{}, display.Errorf("a rotation of %s has begun; "+
-			"finish it, or leave it out of cas; 'certbook check' shows the next command", name)
+		return ChosenCA{}, errRotationHasBegun(name)
 	}
-	source, err := req.source(owners)
+	source, err := req.source(candidates)
 	if err != nil {
 		return ChosenCA{}, err
 	}
@@ -157,14 +221,14 @@ func (req ChoiceRequest) choose(owners HostCAs, now time.Time) (ChosenCA, error)
 	due := req.Extend && (invalid || endsSoon)
 	switch {
 	case req.Validity > 0 && (lost || due):
-		if source, err = signerOf(chosen, source, owners); err != nil {
+		if source, err = req.signerOf(chosen, source, owners); err != nil {
 			return ChosenCA{}, err
 		}
 		chosen.Until = now.Add(req.Validity).UTC().Format(time.RFC3339)
 	case req.Validity > 0 && req.Extend && lacksKeyIdentifier(cert):
 		// The CA works, so it is no error if it cannot be signed again. Its new end must be later
 		// than the old one, because hosts recognize the new certificate by it.
-		if signer, err := signerOf(chosen, source, owners); err == nil {
+		if signer, err := req.signerOf(chosen, source, owners); err == nil {
 			source = signer
 			end := slices.MaxFunc([]time.Time{now.Add(req.Validity), cert.NotAfter.Add(time.Second)}, time.Time.Compare)
 			chosen.Until = end.UTC().Format(time.RFC3339)
@@ -183,8 +247,8 @@ func (req ChoiceRequest) choose(owners HostCAs, now time.Time) (ChosenCA, error)
 }
 
 // signerOf returns the host that signs a new certificate for the chosen CA. That is the source if it has
-// the private key, and otherwise the first host that has it.
-func signerOf(chosen ChosenCA, source HostCA, owners HostCAs) (HostCA, error) {
+// the private key, and otherwise the first host that has it. The signer is changed, so --limit must include it.
+func (req ChoiceRequest) signerOf(chosen ChosenCA, source HostCA, owners HostCAs) (HostCA, error) {
 	signers := append(HostCAs{source}, owners...).where(func(h HostCA) bool { return h.KeyID == chosen.KeyID })
 	if len(signers) == 0 {
 		return HostCA{}, display.Errorf("no host of this run has the key of CA %s; add the host that has it to the group masters or etcd, "+
@@ -193,7 +257,12 @@ func signerOf(chosen ChosenCA, source HostCA, owners HostCAs) (HostCA, error) {
 	if err := CanSelfSign(FirstCert(chosen.Public)); err != nil {
 		return HostCA{}, display.Errorf("CA %s %w; leave it out of cas, and get a new certificate from its issuer", chosen.Name, err)
 	}
-	return signers[0], nil
+	included := signers.where(func(h HostCA) bool { return !slices.Contains(req.Excluded, h.Host) })
+	if len(included) == 0 {
+		return HostCA{}, display.Errorf("CA %s has to be signed on a host that has its key, and --limit leaves out all of them; "+
+			"add %s to --limit", chosen.Name, signers[0].Host)
+	}
+	return included[0], nil
 }
 
 // checkOwners returns an error if a host needs the chosen key and cannot get it. With mustAgree, it is

@@ -168,10 +168,12 @@ func TestChosenCA(t *testing.T) {
 	}
 	require.False(t, ChosenCA{KeyID: f.id("X"), Until: toBeSigned.Until}.Is(f.pem("L")))
 
-	for master, want := range map[string]bool{"A/A": false, "A": false, "A/?": true, "A/X": true, "X": true} {
+	for master, want := range map[string]bool{"A/A": false, "A": false, "A/?": true, "A/X": true, "X": false} {
 		require.Equal(t, want, known.ReplacesKey(f.masters(ClusterCA, master)[0]), master)
 	}
 	other := f.masters(ClusterCA, "X")[0]
+	known.CopyKeys, toBeSigned.CopyKeys = true, true
+	require.True(t, known.ReplacesKey(other), "the user has asked for it")
 	require.False(t, toBeSigned.ReplacesKey(other), "the source has no key to give")
 	other.Master = false
 	require.False(t, known.ReplacesKey(other))

@@ -18,7 +18,12 @@ type ChosenCA struct {
 	KeyID   string `yaml:"key_id" expr:"key_id" examples:"[9f86d081]" doc:"SHA-256 of the public key" json:"key_id"`
 	Public  string `yaml:"public" expr:"public" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the certificate or the public keys, as PEM; with until, the previous certificate if there is one" json:"public"`
 	Until   string `yaml:"until" expr:"until" examples:"['2036-12-01T08:00:00Z']" doc:"if that host signs a new certificate: its end, RFC 3339" json:"until"`
-	Bundle  string `yaml:"bundle" expr:"bundle" examples:"['-----BEGIN CERTIFICATE-----']" doc:"during a rotation: both keys, as PEM; only hosts that have lost the public file, or need the private key for a repair, are changed" json:"bundle,omitempty"`
+	Bundle  string `yaml:"bundle" expr:"bundle" examples:"['-----BEGIN CERTIFICATE-----']" doc:"during a rotation: both keys, as PEM; only hosts that have lost the public file, are behind, or need the private key for a repair are changed" json:"bundle,omitempty"`
+
+	Behind   []string `yaml:"behind" expr:"behind" examples:"[[m2]]" doc:"the masters that have missed a rotation or a part of one, as after a restoration from a backup" json:"behind,omitempty"`
+	Order    KeyOrder `yaml:"order" expr:"order" examples:"[9f86d081]" doc:"the keys in the order in which rotations have chosen them, for the masters to record" json:"order,omitempty"`
+	Revoked  bool     `yaml:"revoked" expr:"revoked" doc:"whether the user has chosen a key that a rotation has revoked" json:"revoked,omitempty"`
+	CopyKeys bool     `yaml:"copy_keys" expr:"copy_keys" doc:"whether masters that have no private key get it" json:"copy_keys,omitempty"`
 }
 
 // Is reports whether a host's SharedPart is the chosen one. A certificate that is signed during the run
@@ -36,9 +41,8 @@ func (c ChosenCA) Is(public string) bool {
 
 // ReplacesKey reports whether a host must get the chosen private key.
 //
-// A host that needs a key gets it. So does a master that gets another CA, if the source has the key. A
-// master with the right certificate and without a key is left alone, since its key may be kept elsewhere on
-// purpose. It only gets the key if it has to replace a damaged certificate.
+// A host gets it if it has a file for the key, or if one of its components reads that file. Any other master only
+// gets it if the user asks for that, since the key may be kept elsewhere on purpose.
 func (c ChosenCA) ReplacesKey(h HostCA) bool {
 	switch {
 	case h.KeyID == c.KeyID:
@@ -48,7 +52,7 @@ func (c ChosenCA) ReplacesKey(h HostCA) bool {
 	case h.KeyFile == "" || c.KeyFile == "":
 		return false
 	}
-	return h.Master && (h.MustSign || !HasKey(h.Public, c.KeyID))
+	return h.Master && c.CopyKeys
 }
 
 // Outdates reports whether a PEM text has another certificate of the chosen CA, such as the one from

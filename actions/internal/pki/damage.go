@@ -12,11 +12,16 @@ import (
 // LacksKeyForRepair reports whether a master has lost or damaged a certificate, and cannot replace it only because
 // the private key of its CA is not there.
 func LacksKeyForRepair(layout kube.Layout, found []kube.Found, ca string) bool {
-	signsElsewhere := layout.Worker || ca == EtcdCA && layout.Etcd.External
-	if signsElsewhere || !slices.Contains(layout.ExternalCAs, ca) {
+	return slices.ContainsFunc(found, func(f kube.Found) bool { return f.CA == ca && NeedsKeyOfOtherMaster(layout, f) })
+}
+
+// NeedsKeyOfOtherMaster reports whether one certificate of a master is lost or damaged, and the key of its CA is not there.
+func NeedsKeyOfOtherMaster(layout kube.Layout, f kube.Found) bool {
+	signsElsewhere := layout.Worker || f.CA == EtcdCA && layout.Etcd.External
+	if signsElsewhere || !slices.Contains(layout.ExternalCAs, f.CA) {
 		return false
 	}
-	return slices.ContainsFunc(found, func(f kube.Found) bool { return f.CA == ca && f.Renewable && isDamaged(f) })
+	return f.Renewable && isDamaged(f)
 }
 
 // StopsEtcd reports whether a certificate with which the host's member of etcd serves is damaged or has expired.

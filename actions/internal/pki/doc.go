@@ -5,6 +5,8 @@
 // a public file and a private key. A [Bundle] is the content of a public file, and a [HostCA] describes
 // what one host has of one of the four.
 //
+// A [KeyOrder] records which key a rotation has chosen, and [Assess] tells from it which masters are behind.
+//
 // [ChooseCAs] decides what a restoration or an extension gives the hosts. It uses [ChooseSource], the
 // one rule for which host has the right CA. [PlanRotation] decides what a run of a rotation does, and
 // [Staged] what a file contains after each stage. [QuorumLost] says whether expired certificates keep

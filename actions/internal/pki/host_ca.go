@@ -28,7 +28,9 @@ type HostCA struct {
 	Serves   bool     `yaml:"serves" expr:"serves" doc:"whether it is the CA of this host's API server or etcd" json:"serves"`
 	Expired  bool     `yaml:"expired" expr:"expired" doc:"whether it has expired, or a certificate of it that these need" json:"expired"`
 
-	MustSign bool `yaml:"must_sign" expr:"must_sign" doc:"whether the host lacks the private key, and needs it to replace a damaged certificate" json:"must_sign,omitempty"`
+	MustSign bool `yaml:"must_sign" expr:"must_sign" doc:"whether the host has a damaged certificate, and lacks the private key to replace it" json:"must_sign,omitempty"`
+
+	Order KeyOrder `yaml:"order" expr:"order" examples:"[9f86d081]" doc:"the keys in the order in which rotations have chosen them, one in each line" json:"order,omitempty"`
 
 	Moved MovedPair `yaml:"moved" expr:"moved" doc:"if the private key is lost: a copy in another folder of the host" json:"moved,omitzero"`
 }

@@ -54,6 +54,11 @@ func PlanRotation(found HostCAs, req RotationRequest, now time.Time) (RotationPl
 			return RotationPlan{}, errKeyIsLost(r, owners, req.Stage)
 		}
 		r.Name, r.From, r.Key = name, source.Host, source.KeyFile
+		r.Back = req.Stage == StageBack
+		r.Order = owners.succession().Order
+		if !r.NeedsNewKey() && r.Other != "" {
+			r.Order = r.OrderOn("", FirstMember(r.Target))
+		}
 		plan.Rotations = append(plan.Rotations, r)
 		plan.Names = append(plan.Names, name)
 		plan.Open = plan.Open || r.Other != ""
@@ -135,14 +140,26 @@ func planKeys(owners HostCAs, stage string, now time.Time) (Rotation, error) {
 // continueRotation plans a rotation of which at least one host trusts both keys.
 func continueRotation(owners HostCAs, old, fresh Member, stage string) (Rotation, error) {
 	forward := Rotation{Target: fresh.Text, Other: old.Text}
+	masters := owners.succession()
+	// A stage makes up for what a master has missed. But no member of etcd may be restarted while another one is shut out.
+	if len(masters.Behind) > 0 && owners[0].Name == EtcdCA {
+		return Rotation{}, masters.errBehind(EtcdCA)
+	}
 	for _, h := range owners {
 		if h.Master && h.Public == "" {
 			return Rotation{}, h.errDamaged()
+		}
+		if !forward.Fits(h.trusted()) && len(masters.Behind) > 0 {
+			return Rotation{}, masters.errBehind(h.Name)
 		}
 		if !forward.Fits(h.trusted()) {
 			return Rotation{}, display.Errorf("%s on %s does not belong to the rotation that has begun; "+
 				"copy it from another master, and run again", h.File, h.Host)
 		}
+	}
+	if stage != StageBack && masters.Order.Revokes(fresh.ID) {
+		return Rotation{}, display.Errorf("the rotation of %s was backed out, which has revoked its new key, but a master still trusts that; "+
+			"'certbook check' shows the command that removes it", owners[0].Name)
 	}
 	if stage != StageBack {
 		return forward, nil

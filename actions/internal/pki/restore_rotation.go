@@ -43,27 +43,36 @@ func chooseDuringRotation(owners HostCAs) (chosen ChosenCA, ok bool) {
 	}, true
 }
 
-// chooseKeyDuringRotation returns the private key for a master that has to replace a damaged certificate during a
-// rotation. That is the key with which its own public file begins, so its stage does not change. ok is false if no
-// master needs a key, or if no other one signs with it.
+// chooseKeyDuringRotation returns the CA for a master that has to replace a damaged certificate during a rotation,
+// and has no private key. That is the CA with which its own public file begins, so its stage does not change. ok is
+// false if there is no such master, or if no other one signs with that CA.
 func chooseKeyDuringRotation(owners HostCAs) (chosen ChosenCA, ok bool) {
 	for _, keyless := range owners.where(func(h HostCA) bool { return h.MustSign }) {
 		signers := owners.where(func(h HostCA) bool { return h.KeyID != "" && h.Intact() && h.Public == keyless.Public })
 		if len(signers) == 0 {
 			continue
 		}
-		source := signers[0]
-		return ChosenCA{
-			Name:    source.Name,
-			From:    source.Host,
-			File:    source.File,
-			KeyFile: source.KeyFile,
-			KeyID:   source.KeyID,
-			Public:  source.Public,
-			Bundle:  source.Bundle,
-		}, true
+		return signers[0].asChosen(), true
 	}
 	return ChosenCA{}, false
+}
+
+// chooseStageOf returns what masters get that are behind during a rotation. One that signs with neither of its two
+// keys also needs a private key.
+func chooseStageOf(ahead, owners HostCAs) (ChosenCA, error) {
+	source := ChooseSource(ahead, func(h HostCA) Candidate { return Candidate{Damaged: !h.Intact(), HasPrivateKey: h.KeyID != ""} })
+	chosen := source.asChosen()
+	ofOtherKey := owners.where(func(h HostCA) bool { return h.KeyID != "" && source.trusted().Index(h.KeyID) < 0 })
+	return chosen, checkOwners(chosen, ofOtherKey, false)
+}
+
+// asChosen returns a CA as the host has it during a rotation.
+func (h HostCA) asChosen() ChosenCA {
+	chosen := ChosenCA{Name: h.Name, From: h.Host, File: h.File, KeyID: h.identity(), Public: h.Public, Bundle: h.Bundle}
+	if h.KeyID != "" {
+		chosen.KeyFile = h.KeyFile
+	}
+	return chosen
 }
 
 // rebuildBundle returns a bundle with both keys of a rotation from what the masters have saved. It returns

@@ -20,6 +20,14 @@ type Rotation struct {
 	Key    string `yaml:"key_file" expr:"key_file" examples:"[/etc/kubernetes/pki/ca.key]" doc:"path of the key that is in use there" json:"key_file"`
 	Target string `yaml:"target" expr:"target" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the certificate or public key that is to remain, as PEM; empty if it is yet to be made" json:"target"`
 	Other  string `yaml:"other" expr:"other" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the one that is to go; empty if it is gone from all masters" json:"other"`
+
+	Back  bool     `yaml:"back" expr:"back" doc:"whether the target is the key from before the rotation" json:"back,omitempty"`
+	Order KeyOrder `yaml:"order" expr:"order" examples:"[9f86d081]" doc:"the keys in the order in which rotations have chosen them, for the hosts to record" json:"order,omitempty"`
+}
+
+// OrderOn returns what a host records, in place of its own order, when it goes towards the target.
+func (r Rotation) OrderOn(own KeyOrder, target Member) KeyOrder {
+	return own.Later(r.Order).Towards(FirstMember(r.Other).ID, target.ID)
 }
 
 // NeedsNewKey reports whether the run begins the rotation. The plan then has no target, because make-keys

@@ -26,7 +26,8 @@ func ForgetKeysSpec() engine.Spec {
 		Summary: "remove the keys that a finished rotation has kept",
 		Doc: `Removes the files of these pairs in /var/lib/certbook/rotation. It fails while the host
 trusts both keys of a rotation, because then either may be needed. It also fails if one of
-the files is the last copy of a key that is trusted.`,
+the files is the last copy of a key that is trusted. It records in
+/var/lib/certbook/key-order that the other key is revoked.`,
 		Example: `- id: forget
   action: forget-keys
   with: {names: [ca]}`,
@@ -86,6 +87,16 @@ func (a *forgetKeys) Apply(ctx context.Context, h engine.Host) error {
 	files, err := a.removable(ctx, h)
 	if err != nil {
 		return err
+	}
+	_, pairs, err := ca.Survey(ctx, h)
+	if err != nil {
+		return err
+	}
+	for _, name := range a.Names {
+		own := pairs[name]
+		if err := ca.RecordOrder(ctx, h, own, own.Order.FinishedWith(own.SigningID())); err != nil {
+			return err
+		}
 	}
 	return issue.Destroy(ctx, h, files...)
 }

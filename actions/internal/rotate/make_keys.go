@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"path"
+	"slices"
 	"time"
 
 	"certbook/actions/internal/ca"
@@ -33,7 +34,10 @@ func MakeKeysSpec() engine.Spec {
 		Summary: "create the new keys of a rotation, on the host that signs",
 		Doc: `openssl creates a key of the same kind as the old one in /var/lib/certbook/rotation.
 A new CA has the old one's name, and a serial number in its subject that says which
-key it replaces. Nobody trusts it before rotate-files. Other hosts are not changed.`,
+key it replaces. Nobody trusts it before rotate-files.
+
+If a rotation that has begun changes its direction, every host records that in
+/var/lib/certbook/key-order. Checks then advise to go on in that direction.`,
 		Example: Example + `
 - id: new_keys
   action: make-keys
@@ -68,8 +72,42 @@ func (a *makeKeys) missing(ctx context.Context, p engine.Probe) (list []pki.Rota
 	return list, nil
 }
 
+// turn is a direction of a rotation that a host has yet to record.
+type turn struct {
+	own   ca.Pair
+	order pki.KeyOrder
+}
+
+// turns returns the rotations that go in another direction than the host has recorded. Without a record, the marks
+// of the keys say that a rotation goes forward.
+func (a *makeKeys) turns(ctx context.Context, p engine.Probe) (list []turn, err error) {
+	if !slices.ContainsFunc(a.Rotations, func(r pki.Rotation) bool { return !r.NeedsNewKey() && r.Other != "" }) {
+		return nil, nil
+	}
+	_, pairs, err := ca.Survey(ctx, p)
+	for _, r := range a.Rotations {
+		own, target := pairs[r.Name], pki.FirstMember(r.Target)
+		if r.Other == "" || own.Bundle.Index(target.ID) < 0 {
+			continue
+		}
+		order := r.OrderOn(own.Order, target)
+		if order != own.Order && (r.Back || own.Order != "") {
+			list = append(list, turn{own, order})
+		}
+	}
+	return list, err
+}
+
 // Check implements engine.Action.
 func (a *makeKeys) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	turns, err := a.turns(ctx, p)
+	if err != nil {
+		return res, err
+	}
+	for _, t := range turns {
+		change := engine.Change{Subject: pki.OrderFile(t.own.Name), From: "outdated", To: "names the key that remains", Cost: engine.Cost{Takes: ca.WriteTakes}}
+		res.Changes = append(res.Changes, change)
+	}
 	list, err := a.missing(ctx, p)
 	for _, r := range list {
 		change := engine.Change{Subject: pki.DraftFile(r.Name), From: "missing", To: "a new key", Cost: engine.Cost{Takes: keyTakes}}
@@ -95,6 +133,15 @@ func (a *makeKeys) Apply(ctx context.Context, h engine.Host) error {
 	for _, r := range list {
 		if err := a.makeKey(ctx, h, r); err != nil {
 			return fmt.Errorf("%s: %w", r.Name, err)
+		}
+	}
+	turns, err := a.turns(ctx, h)
+	if err != nil {
+		return err
+	}
+	for _, t := range turns {
+		if err := ca.RecordOrder(ctx, h, t.own, t.order); err != nil {
+			return err
 		}
 	}
 	return nil

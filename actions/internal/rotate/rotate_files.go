@@ -275,7 +275,13 @@ func (a *rotateFiles) rotate(ctx context.Context, h engine.Host, r pki.Rotation)
 			return err
 		}
 	}
-	for _, e := range a.edits(s) {
+	edits := a.edits(s)
+	if len(edits) > 0 && a.mayHaveKeyOf(r.Name) {
+		if err := ca.RecordOrder(ctx, h, s.own, r.OrderOn(s.own.Order, s.target)); err != nil {
+			return err
+		}
+	}
+	for _, e := range edits {
 		if err := e.apply(ctx, h); err != nil {
 			return err
 		}

@@ -5,6 +5,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"certbook/actions/internal/pki"
 )
 
 // Host is what the steps of a run have found on one host.
@@ -17,6 +19,8 @@ type Host struct {
 	Before    time.Duration // what another master serves is due if it expires within this time
 	Outdated  bool          // its files have been changed since, so Held only tells to which cluster it belongs
 	Explained bool          // if its kubelet is silent, the reason is known: it was just restarted, or its certificate is reported
+
+	Planned []pki.Rotation // what the run or the plan has decided; see PlannedRotations
 
 	Unreachable bool // it is a master of the inventory, but the run could not connect to it
 }
@@ -67,9 +71,12 @@ func (h Host) belongsWith(other Host) bool {
 	}
 	count(h.Endpoint, other.Endpoint)
 	for _, a := range h.Authorities {
-		if b := other.authority(a.Name); a.Key == b.Key || a.Former+b.Former == "" {
+		switch b := other.authority(a.Name); {
+		case a.Key != b.Key && (cluster{h, other}).succession(a.Name).Links(a.Key, b.Key):
+			count(a.Key, a.Key)
+		case a.Key == b.Key || a.Former+b.Former == "":
 			count(a.Key, b.Key)
-		} else {
+		default:
 			count(cmp.Or(a.Former, a.Key), cmp.Or(b.Former, b.Key))
 		}
 	}

@@ -1,7 +1,6 @@
 package trust
 
 import (
-	"bytes"
 	"cmp"
 	"path"
 	"slices"
@@ -38,10 +37,13 @@ type Authority struct {
 	Damage   string `expr:"damage" doc:"why it cannot be used; empty if it can" json:"damage,omitempty"`
 	Stage    string `expr:"stage" doc:"trust or sign if a rotation has come that far on this host, and has not dropped the old key" json:"stage,omitempty"`
 	Former   string `expr:"former_sha256" doc:"during a rotation: SHA-256 of the old public key" json:"former_sha256,omitempty"`
-	NoNewKey bool   `expr:"no_new_key" doc:"at the stage trust: whether this host lacks the new private key" json:"no_new_key,omitempty"`
+	NoNewKey bool   `expr:"no_new_key" doc:"during a rotation: whether this host lacks the new private key" json:"no_new_key,omitempty"`
+	NoOldKey bool   `expr:"no_old_key" doc:"during a rotation: whether this host lacks the old private key" json:"no_old_key,omitempty"`
 	Moved    bool   `expr:"moved" doc:"whether its private key is not in its place, but in another folder of this host" json:"moved,omitempty"`
-	MustSign bool   `expr:"must_sign" doc:"whether this host lacks the private key, and needs it to replace a damaged certificate" json:"must_sign,omitempty"`
+	MustSign bool   `expr:"must_sign" doc:"whether this host has a damaged certificate, and lacks the private key to replace it" json:"must_sign,omitempty"`
 	Pending  bool   `expr:"pending" doc:"in a plan: an earlier step would replace one of its files" json:"pending,omitempty"`
+
+	Lineage pki.Lineage `expr:"lineage" doc:"what this host knows of its rotations" json:"lineage,omitzero"`
 }
 
 // HeldBy returns what a host shares with other masters, nothing if it is none. found is the result of
@@ -68,6 +70,7 @@ const maxText = 256
 func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 	key, private := l.File(ca.KeyPath)
 	a := Authority{Name: ca.Name, Path: ca.Path, Private: private, Damage: ca.Reason, Pending: ca.Pending || key.Pending}
+	a.Lineage.Order = recordedOrder(l, ca.Name)
 	leaf := ca.Leaf()
 	if leaf == nil {
 		a.Damage = display.Message("%s cannot be read: %s", ca.Path, ca.Reason)
@@ -78,7 +81,9 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 	a.NotAfter = stamp(leaf.NotAfter)
 	a.Written = stamp(ca.ModTime)
 	public, _ := l.File(ca.Path)
-	a.noteRotation(public.Data)
+	if leaf.Subject.SerialNumber != "" || len(ca.Chain) > 1 { // Only such a file can have a key of a rotation.
+		a.noteRotation(public.Data)
+	}
 	a.MustSign = pki.LacksKeyForRepair(l, found, ca.Name)
 	if !private && ca.KeyPath != "" && file(l, kube.ControllerManager, "cluster-signing-key-file") == ca.KeyPath {
 		a.Damage = display.Message("%s is missing, and kube-controller-manager does not start without it unless its flags --cluster-signing-* are empty", ca.KeyPath)
@@ -92,12 +97,12 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 }
 
 func (a *Authority) noteRotation(public []byte) {
-	if bytes.Count(public, []byte("-----BEGIN")) < 2 { // A rotation has two keys, so most files need not be parsed.
-		return
-	}
 	b := pki.ParseBundle(public)
 	old, _, _ := b.Rotation()
 	a.Stage, a.Former = b.Stage(), old.ID
+	if lineage := pki.LineageOf(b, a.Lineage.Order); lineage.New != "" {
+		a.Lineage = lineage
+	}
 }
 
 // AccountsKey returns the path of the key that signs the tokens of service accounts, or "".
@@ -110,6 +115,7 @@ func accountsAuthority(l kube.Layout, public map[string][]byte) Authority {
 	key, private := l.File(name)
 	accepted, _ := l.File(verifier)
 	a := Authority{Name: pki.SA, Path: name, Private: private, Pending: key.Pending || accepted.Pending}
+	a.Lineage.Order = recordedOrder(l, pki.SA)
 	switch {
 	case !private:
 		a.Damage = display.Message("the private key %s is missing", name)

@@ -18,7 +18,7 @@ type Verdict struct {
 	Findings []engine.Finding
 	Mend     advice.Advice // What must restore or confirm its CAs before anything is renewed. It may be zero.
 	Due      time.Time     // When a master that was not checked is due. It is zero if there is none.
-	GetsKeys []string      // The CAs whose private key Mend brings from another master.
+	GetsKeys []string      // The CAs whose private key it lacks, so that Mend has another master sign its certificates.
 
 	// NeedsOthers is set if its restoration has to wait for masters that are down. That is so if it works with
 	// another CA, because the gate then protects it, and if its member of etcd must restart.
@@ -64,6 +64,7 @@ func Judge(hosts []Host) map[string]Verdict {
 		}
 		v.addNodes(witness.View, c)
 		v.addRotations(current)
+		v.addRevoked(current)
 		if witness.Problem != "" {
 			what := display.Message("the other masters and the nodes were not checked, because no API server could be asked: %s", witness.Problem)
 			v.add(codes.APIDown, what, MendTheRest())
@@ -83,17 +84,24 @@ type mismatch struct{ host, authority, what string }
 // compare adds the mismatches of the cluster's masters to their verdicts.
 func (c cluster) compare(all map[string]Verdict) {
 	right := map[string]Authority{}
+	successions := map[string]pki.Succession{}
 	var mismatches []mismatch
 	for _, h := range c {
 		for _, a := range h.Authorities {
 			if _, known := right[a.Name]; !known {
 				right[a.Name] = c.source(a.Name).authority(a.Name)
+				successions[a.Name] = c.succession(a.Name)
 			}
 			rotating := c.rotating(a.Name)
 			mayGetKey := !a.Pending && (rotating || a.is(right[a.Name]))
 			switch {
+			case successions[a.Name].IsBehind(h.Name):
+				mismatches = append(mismatches, mismatch{h.Name, a.Name, whyBehind(a, successions[a.Name], rotating)})
+				v := all[h.Name]
+				v.NeedsOthers = true
+				all[h.Name] = v
 			case mayGetKey && a.MustSign && len(c.signers(a)) > 0:
-				what := display.Message("the private key of %s is missing, so this master cannot replace its damaged certificates; it can get the key from %s",
+				what := display.Message("the private key of %s is missing, so this master cannot replace its damaged certificates by itself; %s can sign them",
 					a.Path, display.Names(c.signers(a), mostNames))
 				mismatches = append(mismatches, mismatch{h.Name, a.Name, what})
 				v := all[h.Name]
@@ -101,9 +109,10 @@ func (c cluster) compare(all map[string]Verdict) {
 				all[h.Name] = v
 			case rotating && a.Damage != "":
 				v := all[h.Name]
-				v.add(codes.CADamaged, a.Damage, mendDuringRotation(a))
+				cure := c.mendDuringRotation(a)
+				v.add(codes.CADamaged, a.Damage, cure)
 				if a.Name != pki.SA {
-					v.Mend = cmp.Or(v.Mend, mendDuringRotation(a))
+					v.Mend = cmp.Or(v.Mend, cure)
 				}
 				all[h.Name] = v
 			case rotating, a.Pending, a.is(right[a.Name]):
@@ -136,10 +145,14 @@ func (c cluster) compare(all map[string]Verdict) {
 // restoration returns the advice for a mismatch of one authority. names are all authorities with a
 // mismatch. If one master has the right version of each of them, a single command restores them all.
 func (c cluster) restoration(authority string, names []string, right map[string]Authority) advice.Advice {
+	if c.lostSuccessor(authority) {
+		return c.withoutSuccessor(authority)
+	}
+	names = slices.DeleteFunc(slices.Clone(names), c.lostSuccessor)
 	for _, h := range c {
 		lacksOne := slices.ContainsFunc(names, func(name string) bool {
 			own := h.authority(name)
-			return !own.is(right[name]) || own.Private != right[name].Private
+			return c.succession(name).IsBehind(h.Name) || !own.is(right[name]) || own.Private != right[name].Private
 		})
 		if !lacksOne {
 			return restore(h.Name, names...)
@@ -150,7 +163,7 @@ func (c cluster) restoration(authority string, names []string, right map[string]
 		return right[name].Key == "" && !slices.ContainsFunc(c, hasKey)
 	}
 	isDisputed := func(name string) bool {
-		return slices.ContainsFunc(c, func(h Host) bool {
+		return slices.ContainsFunc(c.without(c.succession(name).Behind), func(h Host) bool {
 			own := h.authority(name)
 			return own.Damage == "" && own.Key != "" && own.Key != right[name].Key
 		})
@@ -198,6 +211,9 @@ const mostNames = 8
 
 // source returns the master whose authority is the right one, or the zero value if all are damaged.
 func (c cluster) source(name string) Host {
+	if s := c.succession(name); len(s.Behind) > 0 {
+		c = c.only(s.Ahead)
+	}
 	intact := slices.DeleteFunc(slices.Clone(c), func(h Host) bool {
 		a := h.authority(name)
 		return a.Key == "" || a.Damage != ""

@@ -12,8 +12,8 @@ func TestMasterWithoutTheKeyOfACA(t *testing.T) {
 	require.Empty(t, said(a, b), "no master has the key, so the CA is an external one")
 
 	a.Authorities[1].Private = true
-	require.Equal(t, "b: the private key of etcd-ca is missing, so this master cannot replace its damaged certificates; "+
-		"it can get the key from a: certbook run restore-ca --set 'cas=[etcd-ca]' --set from=a\n", said(a, b))
+	require.Equal(t, "b: the private key of etcd-ca is missing, so this master cannot replace its damaged certificates by itself; "+
+		"a can sign them: certbook run restore-ca --set 'cas=[etcd-ca]' --set from=a\n", said(a, b))
 
 	b.Authorities[1].MustSign = false
 	require.Empty(t, said(a, b), "the key may be kept off this master on purpose")

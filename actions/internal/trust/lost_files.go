@@ -48,6 +48,8 @@ func BundledSigner(layout kube.Layout, found []kube.Found) []engine.Finding {
 	case manager.Unit != "":
 		fix = advice.Manual(display.Message("save the certificate that belongs to %s as %s, name that file in the flags --cluster-signing-* "+
 			"of %s, and restart it", authority.KeyPath, ca.SignerFile(authority.Path), manager.Unit))
+	case recordedOrder(layout, pki.ClusterCA).GoesBack(bundle):
+		fix = pki.RotateCommand(pki.StageBack, pki.ClusterCA)
 	case bundle.Stage() != "":
 		fix = pki.RotateCommand(bundle.Stage(), pki.ClusterCA)
 	}

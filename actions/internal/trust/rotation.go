@@ -13,20 +13,30 @@ import (
 	"certbook/schema/display"
 )
 
-// NoteNewKeys finds out whether the host still has the new key of each rotation at the stage trust. Until
-// that key signs, it is only in pki.KeysDir. A host without such a rotation is not asked anything.
+// NoteNewKeys finds out whether the host still has both keys of each rotation. The one that does not sign on
+// the host is only in pki.KeysDir. A host without a rotation is not asked anything.
 func (h *Held) NoteNewKeys(ctx context.Context, p engine.Probe) error {
 	for i, a := range h.Authorities {
-		if a.Stage != pki.StageTrust || a.Pending {
+		if a.Stage == "" || a.Pending {
 			continue
 		}
-		kept, err := ca.KeptKeys(ctx, p, a.Name)
+		keys, err := ca.KeptKeys(ctx, p, a.Name)
 		if err != nil {
 			return err
 		}
-		h.Authorities[i].NoNewKey = !slices.ContainsFunc(kept, func(id string) bool { return id != a.Former })
+		if a.Private {
+			keys = append(keys, a.Key)
+		}
+		h.Authorities[i].NoNewKey = !slices.ContainsFunc(keys, func(id string) bool { return id != a.Former })
+		h.Authorities[i].NoOldKey = !slices.Contains(keys, a.Former)
 	}
 	return nil
+}
+
+// goesBack reports whether a rotation is being backed out, and a master still has the old key for that.
+func (c cluster) goesBack(name string) bool {
+	mayHaveOldKey := func(h Host) bool { return !h.authority(name).NoOldKey }
+	return c.succession(name).Back && slices.ContainsFunc(c, mayHaveOldKey)
 }
 
 // lostNewKey reports whether the masters have the old key of a rotation, but none has the new one.
@@ -38,7 +48,7 @@ func (c cluster) lostNewKey(name string) bool {
 
 // mendDuringRotation returns the command that mends a damaged authority while a rotation lasts. The next run
 // of the rotation installs a private key, but only restore-ca brings back a public file.
-func mendDuringRotation(a Authority) advice.Advice {
+func (c cluster) mendDuringRotation(a Authority) advice.Advice {
 	lostPublicFile := a.Key == ""
 	if a.Name == pki.SA { // Its Key is read from the private key, and its Stage from the public file.
 		lostPublicFile = a.Key != "" && a.Stage == ""
@@ -46,12 +56,21 @@ func mendDuringRotation(a Authority) advice.Advice {
 	if lostPublicFile {
 		return restore("", a.Name)
 	}
+	if c.goesBack(a.Name) {
+		return pki.RotateCommand(pki.StageBack, a.Name)
+	}
 	return pki.RotateCommand(pki.StageSign, a.Name)
 }
 
-// rotating reports whether a master shows a rotation of an authority. Masters may then differ.
+// rotating reports whether a master shows a rotation of an authority. Masters may then differ. What a master
+// shows that is behind does not count, nor does a drop that has yet to reach all masters while one is behind.
 func (c cluster) rotating(name string) bool {
-	return slices.ContainsFunc(c, func(h Host) bool { return h.authority(name).Stage != "" })
+	showsRotation := func(h Host) bool { return h.authority(name).Stage != "" }
+	if !slices.ContainsFunc(c, showsRotation) {
+		return false
+	}
+	s := c.succession(name)
+	return len(s.Behind) == 0 || slices.ContainsFunc(c.only(s.Ahead), showsRotation)
 }
 
 // oldKeySigns reports whether the old key of a rotation still signs on a master. That master either trusts
@@ -71,14 +90,22 @@ func (c cluster) oldKeySigns(name string) bool {
 // one playbook, and SA by another.
 func (v *Verdict) addRotations(c cluster) {
 	for _, group := range [][]string{{pki.ClusterCA, pki.EtcdCA, pki.FrontProxyCA}, {pki.SA}} {
-		var names []string
+		var names, backwards []string
 		for _, name := range group {
-			if c.lostNewKey(name) {
+			switch {
+			case !c.rotating(name):
+			case c.goesBack(name):
+				backwards = append(backwards, name)
+			case c.lostNewKey(name):
 				v.add(codes.RotationUnfinished, display.Message("the rotation of %s cannot be finished: no master that was checked has its new key in %s",
 					name, pki.KeysDir), pki.RotateCommand(pki.StageBack, name))
-			} else if c.rotating(name) {
+			default:
 				names = append(names, name)
 			}
+		}
+		if len(backwards) > 0 {
+			v.add(codes.RotationUnfinished, display.Message("the rotation of %s is being backed out: the new key is still trusted; "+
+				"until it is over, do not upgrade or add a master", strings.Join(backwards, ", ")), pki.RotateCommand(pki.StageBack, backwards...))
 		}
 		switch list := strings.Join(names, ", "); {
 		case len(names) == 0:

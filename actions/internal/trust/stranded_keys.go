@@ -36,7 +36,9 @@ func StrandedKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found
 			continue
 		}
 		next := pki.StageDrop
-		if bundle.Stage() == pki.StageTrust {
+		if recordedOrder(layout, name).GoesBack(bundle) {
+			next = pki.StageBack
+		} else if bundle.Stage() == pki.StageTrust {
 			next = pki.StageSign
 		}
 		what := display.Message("%s is missing; this host has that key only in %s, from where the rotation installs it", authority.KeyPath, pki.KeysDir)
@@ -45,7 +47,7 @@ func StrandedKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found
 	return findings, nil
 }
 
-// ForgottenKeys reports each CA whose old private key is still in pki.KeysDir, although the host no longer
+// ForgottenKeys reports each CA whose dropped private key is still in pki.KeysDir, although the host no longer
 // trusts it. Only the last stage of the rotation removes it. A host whose CAs were never rotated is not
 // asked anything.
 func ForgottenKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) ([]engine.Finding, error) {
@@ -63,7 +65,8 @@ func ForgottenKeys(ctx context.Context, p engine.Probe, layout kube.Layout, foun
 			continue
 		}
 		bundle := pki.ParseBundle(file.Data)
-		i := slices.IndexFunc(bundle, pki.Member.Rotated)
+		order := recordedOrder(layout, name)
+		i := slices.IndexFunc(bundle, func(m pki.Member) bool { return m.Rotated() || order.Has(m.ID) })
 		if i < 0 || bundle.Stage() != "" {
 			continue
 		}
@@ -71,9 +74,14 @@ func ForgottenKeys(ctx context.Context, p engine.Probe, layout kube.Layout, foun
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(kept, bundle[i].Replaces) {
+		wasBackedOut := func(id string) bool { return order.Prefers(bundle[i].ID, id) }
+		switch {
+		case slices.ContainsFunc(kept, bundle[i].Replaces):
 			what := display.Message("the rotation of %s is not finished: the old key is no longer trusted here, but is still in %s", name, pki.KeysDir)
 			findings = append(findings, engine.Finding{Code: codes.RotationUnfinished, What: what}.With(pki.RotateCommand(pki.StageDrop, name)))
+		case slices.ContainsFunc(kept, wasBackedOut):
+			what := display.Message("backing out of the rotation of %s is not finished: the new key is no longer trusted here, but is still in %s", name, pki.KeysDir)
+			findings = append(findings, engine.Finding{Code: codes.RotationUnfinished, What: what}.With(pki.RotateCommand(pki.StageBack, name)))
 		}
 	}
 	return findings, nil

@@ -4,14 +4,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
+	"certbook/actions/internal/codes"
 	"certbook/actions/internal/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
-
-	"github.com/stretchr/testify/require"
 )
 
 func TestStrandedKeys(t *testing.T) {
@@ -30,6 +31,7 @@ func TestStrandedKeys(t *testing.T) {
 
 	h.Delete("/etc/kubernetes/pki/ca.key")
 	require.Equal(t, []engine.Finding{{
+		Code: codes.CADamaged,
 		What: "/etc/kubernetes/pki/ca.key is missing; this host has that key only in /var/lib/certbook/rotation, from where the rotation installs it",
 		Cure: "certbook run rotate-ca --set stage=drop --set 'cas=[ca]'",
 
