@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"certbook/lab/sequences/internal/judge"
 
@@ -23,35 +22,6 @@ const mostPastes = 3
 type ending struct {
 	pastes      int
 	needsPerson bool // The judge refuses the cluster, and check says what a person must do.
-}
-
-// endings counts them over all sequences.
-var endings struct {
-	sync.Mutex
-	count map[ending]int
-}
-
-func countEnding(e ending) {
-	endings.Lock()
-	defer endings.Unlock()
-	if endings.count == nil {
-		endings.count = map[ending]int{}
-	}
-	endings.count[e]++
-}
-
-// endingCounts says how many sequences have ended in which way.
-func endingCounts() string {
-	endings.Lock()
-	defer endings.Unlock()
-	var accepted []string
-	needPerson := 0
-	for pastes := range mostPastes + 1 {
-		accepted = append(accepted, fmt.Sprintf("%d after %d", endings.count[ending{pastes: pastes}], pastes))
-		needPerson += endings.count[ending{pastes: pastes, needsPerson: true}]
-	}
-	return fmt.Sprintf("clusters that the judge accepts, by the number of pasted commands: %s; clusters that need a person: %d",
-		strings.Join(accepted, ", "), needPerson)
 }
 
 // advisedCommand matches a command that changes something, at the end of a line of advice.
@@ -73,7 +43,7 @@ var forPerson = regexp.MustCompile(`Needs attention:\n  \S.*\n +\S`)
 func (c *cluster) followAdvice() ending {
 	c.Helper()
 	var end ending
-	check := c.ask("check", "-i", c.box.Inventory())
+	check := c.checkAll()
 	for ; end.pastes < mostPastes && firstAdvice(check.output) != ""; end.pastes++ {
 		command := firstAdvice(check.output)
 		if strings.HasPrefix(command, "resume") || strings.HasPrefix(command, "rollback") {
@@ -82,16 +52,28 @@ func (c *cluster) followAdvice() ending {
 		}
 		s := c.paste(command)
 		c.expect(s.exit == 0 || s.exit == 3, "the advice has failed:\n%s\n%s", check.output, s.output+s.errors)
-		check = c.ask("check", "-i", c.box.Inventory())
+		check = c.checkAll()
 	}
-	if refusals := c.judge.Refusals(); len(refusals) > 0 {
+	if refusals := c.flaws(); len(refusals) > 0 {
 		end.needsPerson = check.exit != 0 && firstAdvice(check.output) == "" && forPerson.MatchString(check.output)
 		c.expect(end.needsPerson, "after the advice, %s\ncheck says:\n%s", summary(refusals), check.output+check.errors)
 		c.Logf("a person is needed:\n%s", check.output)
 	}
-	countEnding(end)
 	return end
 }
+
+// flaws returns why the judge does not call the cluster healthy.
+func (c *cluster) flaws() []string { return append(c.judge.Refusals(), c.judge.Revoked()...) }
+
+// site returns the flags with which a user names the cluster and its service.
+func (c *cluster) site() []string {
+	if c.service == "" {
+		return []string{"-i", c.box.Inventory()}
+	}
+	return []string{"-i", c.box.Inventory(), "-f", c.service}
+}
+
+func (c *cluster) checkAll() *step { return c.ask(append([]string{"check"}, c.site()...)...) }
 
 // expect ends the test unless a condition is true, and says how to replay the sequence.
 func (c *cluster) expect(condition bool, format string, args ...any) {
@@ -136,7 +118,7 @@ func (c *cluster) paste(command string) *step {
 			s.op = &judge.Operation{Rotates: target.op.Rotates, Undoes: cmp.Or(target.op.Undoes, target.op)}
 		}
 	}
-	c.history = append(c.history, s)
+	c.record(s)
 	c.execute(s, 0, append(args, "--yes", "--progress", "json"))
 	return s
 }

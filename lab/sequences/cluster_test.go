@@ -4,6 +4,7 @@ package sequences
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,10 +18,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"certbook/cmd/certbook/sandbox"
 	"certbook/lab/sequences/internal/judge"
-
-	"github.com/stretchr/testify/require"
 )
 
 var masters = []string{"m1", "m2", "m3"}
@@ -40,6 +41,8 @@ type cluster struct {
 	judge   *judge.Judge
 	history []*step
 	moved   map[string]string // where each moved file is now, by its old path
+	off     string            // the master that is switched off, or ""
+	service string            // the overlay that lists the certificate of a service, or ""
 }
 
 // step is a command that has run.
@@ -49,6 +52,7 @@ type step struct {
 	manual   bool   // The run has restart=none.
 	pasted   bool   // The command is one that check has advised.
 	run      string // the ID; it is empty if the command has started no run
+	runDir   string // It is "" for the usual run directory.
 	exit     int
 	output   string
 	errors   string // standard error, without the progress
@@ -74,6 +78,7 @@ func newCluster(t *testing.T) *cluster {
 		require.FailNow(t, "the sandbox has not started", "%v", err)
 	}
 	t.Cleanup(func() {
+		c.bringDiskBack()
 		stop()
 		require.NoError(t, <-ended)
 	})
@@ -85,26 +90,51 @@ func newCluster(t *testing.T) *cluster {
 // do runs a command, and ends the test if it breaks a rule.
 func (c *cluster) do(command string) {
 	c.Helper()
-	if strings.TrimSpace(command) == "advice" {
+	switch strings.TrimSpace(command) {
+	case "advice":
 		c.followAdvice()
+		return
+	case "repair":
+		c.repair()
 		return
 	}
 	s := &step{command: strings.TrimSpace(command)}
-	c.history = append(c.history, s)
+	c.record(s)
 	words := strings.Fields(command)
 	require.NotEmpty(c, words, "an empty command")
-	if changesFiles(s.command) {
+	if isEvent(s.command) {
 		c.Logf("%d: %s", len(c.history), s.command)
-		c.changeFiles(words)
+		events[words[0]](c, words)
 		require.NoError(c, c.judge.Accept())
 		return
 	}
 	killAfter := 0
-	if words[0] == "kill" {
-		killAfter = c.number(words[1])
-		words = words[2:]
+	var flags []string
+	for {
+		switch words[0] {
+		case "kill":
+			killAfter = c.number(words[1])
+			words = words[2:]
+		case "window":
+			flags = append(flags, "-f", c.closedWindow(words[1]))
+			words = words[2:]
+		case "elsewhere":
+			s.runDir = "other-runs"
+			words = words[1:]
+		case "listed":
+			flags = append(flags, "-f", c.service)
+			words = words[1:]
+		default:
+			c.execute(s, killAfter, append(c.arguments(s, words), flags...))
+			return
+		}
 	}
-	c.execute(s, killAfter, c.arguments(s, words))
+}
+
+// record adds a step to the history, and saves the files that the masters have before it.
+func (c *cluster) record(s *step) {
+	c.history = append(c.history, s)
+	c.backUp()
 }
 
 // execute runs certbook for the last step, and has the result judged.
@@ -113,7 +143,7 @@ func (c *cluster) execute(s *step, killAfter int, args []string) {
 	c.certbook(s, killAfter, args)
 	c.Logf("%d: %s (exit code %d, changed %t)%s", len(c.history), s.command, s.exit, c.check(s), s.complaint())
 	if s.manual && s.exit != killed && s.op.Changed() {
-		c.restartAll()
+		c.restart(masters...)
 	}
 }
 
@@ -144,7 +174,7 @@ func (c *cluster) replayCommand() string {
 			commands = append(commands, s.command)
 		}
 	}
-	return fmt.Sprintf("make search REPLAY='%s; advice'", strings.Join(commands, "; "))
+	return fmt.Sprintf("make search REPLAY='%s; repair'", strings.Join(commands, "; "))
 }
 
 // summary returns the first three violations of each rule.
@@ -191,6 +221,7 @@ func (c *cluster) arguments(s *step, words []string) []string {
 	case "rollback":
 		target := c.earlier(words[1])
 		s.op = &judge.Operation{Rotates: target.op.Rotates, Undoes: target.op}
+		s.runDir = target.runDir
 		args = []string{"rollback", target.run}
 		if target.op.Rotates { // Certbook repeats the run with stage=back, and with its overlay and variables.
 			s.playbook = target.playbook
@@ -204,6 +235,7 @@ func (c *cluster) arguments(s *step, words []string) []string {
 		s.playbook = target.playbook
 		s.manual = target.manual
 		s.op = target.op
+		s.runDir = target.runDir
 		args = []string{"resume", target.run}
 	default:
 		c.Fatalf("unknown command: %s", s.command)
@@ -230,7 +262,8 @@ func (c *cluster) certbook(s *step, killAfter int, args []string) {
 	cmd := exec.CommandContext(c.Context(), program(c.T), args...)
 	cmd.Dir = c.home
 	cmd.Env = []string{
-		"PATH=" + os.Getenv("PATH"), "HOME=" + c.home, "CERTBOOK_SANDBOX=" + c.box.Dir, "CERTBOOK_RUN_DIR=" + filepath.Join(c.home, "runs"),
+		"PATH=" + os.Getenv("PATH"), "HOME=" + c.home, "CERTBOOK_SANDBOX=" + c.box.Dir,
+		"CERTBOOK_RUN_DIR=" + filepath.Join(c.home, cmp.Or(s.runDir, "runs")),
 		"GOMAXPROCS=1", "GOGC=400", // These two only save CPU time.
 	}
 	var stdout, stderr strings.Builder
@@ -283,9 +316,12 @@ func (c *cluster) mastersAreIdle() bool {
 	})
 }
 
-// restartAll restarts the kubelets and all containers, as a user does after a run with restart=none.
-func (c *cluster) restartAll() {
-	for _, master := range masters {
+// restart restarts the kubelets and all containers of some masters, as a user does after a run with restart=none.
+func (c *cluster) restart(hosts ...string) {
+	for _, master := range hosts {
+		if master == c.off {
+			continue
+		}
 		c.onMaster(master, "systemctl", "restart", "kubelet")
 		old := c.containers(master)
 		for _, id := range old {
@@ -316,68 +352,4 @@ func (c *cluster) onMaster(master, name string, args ...string) []byte {
 	out, err := cmd.CombinedOutput()
 	require.NoError(c, err, "%s", out)
 	return out
-}
-
-// changesFiles reports whether the test itself runs a command, without Certbook.
-func changesFiles(command string) bool {
-	verb, _, _ := strings.Cut(command, " ")
-	return slices.Contains([]string{"lose", "move", "link", "return", "cut", "forge", "prepend"}, verb)
-}
-
-// changeFiles runs the commands that change files without Certbook.
-func (c *cluster) changeFiles(words []string) {
-	if words[0] == "return" {
-		for path, kept := range c.moved {
-			if _, err := os.Lstat(path); err != nil {
-				require.NoError(c, os.Rename(kept, path))
-			}
-		}
-		clear(c.moved)
-		return
-	}
-	require.Len(c, words, 3, "want %s HOSTS FILE", words[0])
-	for master := range strings.SplitSeq(words[1], ",") {
-		require.Contains(c, masters, master)
-		require.True(c, filepath.IsLocal(words[2]), "%s is not below /etc/kubernetes", words[2])
-		root := filepath.Join(c.box.Dir, master)
-		path := filepath.Join(root, "etc/kubernetes", words[2])
-		if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
-			continue // An earlier command has taken it.
-		}
-		name := fmt.Sprintf("%s-%d-%s", master, len(c.history), filepath.Base(path))
-		switch words[0] {
-		case "lose":
-			require.NoError(c, os.Remove(path))
-		case "cut":
-			require.NoError(c, os.Truncate(path, 100))
-		case "forge":
-			c.selfSign(path, strings.TrimSuffix(path, ".crt")+".key")
-		case "prepend":
-			own, err := os.ReadFile(path)
-			require.NoError(c, err)
-			foreign := c.selfSign(path, filepath.Join(c.home, name))
-			require.NoError(c, os.WriteFile(path, append(foreign, own...), 0o600))
-		case "move":
-			c.moved[path] = filepath.Join(c.home, name)
-			require.NoError(c, os.Rename(path, c.moved[path]))
-		case "link":
-			target := filepath.Join(root, "etc/kubernetes/moved", name)
-			relative, err := filepath.Rel(filepath.Dir(path), target)
-			require.NoError(c, err)
-			require.NoError(c, os.MkdirAll(filepath.Dir(target), 0o700))
-			require.NoError(c, os.Rename(path, target))
-			require.NoError(c, os.Symlink(relative, path))
-		}
-	}
-}
-
-// selfSign writes a certificate that nobody trusts, and its key. It returns the certificate.
-func (c *cluster) selfSign(file, keyFile string) []byte {
-	out, err := exec.CommandContext(c.Context(), "openssl", "req", "-config", "/dev/null", "-x509", "-nodes", "-days", "2000",
-		"-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-subj", "/CN=foreign", "-addext", "basicConstraints=critical,CA:true",
-		"-out", file, "-keyout", keyFile).CombinedOutput()
-	require.NoError(c, err, "%s", out)
-	text, err := os.ReadFile(file)
-	require.NoError(c, err)
-	return text
 }

@@ -127,18 +127,17 @@ func TestAllPeerCertificatesLost(t *testing.T) {
 	require.Regexp(t, `^run recover `, firstAdvice(run.errors))
 }
 
-// A site may keep a CA's key off a master on purpose, so it must be told before and after the key is copied there.
-func TestCopiedKeyIsAnnounced(t *testing.T) {
+// A site may keep a CA's key on one master on purpose, and a repair of the others leaves it there.
+func TestKeyStaysOnItsMaster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
-	c.do("lose m2 pki/front-proxy-ca.key")
+	c.do("lose m2,m3 pki/front-proxy-ca.key")
 	c.do("cut m2 pki/front-proxy-client.crt")
-	const key = "/etc/kubernetes/pki/front-proxy-ca.key"
-	plan := c.ask("plan", "restore-ca", "-i", c.box.Inventory())
-	require.Contains(t, plan.output, "m2: this master has no private key of CA front-proxy-ca, and gets "+key+" from m1")
-	run := c.ask("run", "restore-ca", "-i", c.box.Inventory(), "--set", "restart=none", "--set", "verify_served=false", "--limit", "m2", "--yes")
-	require.Zero(t, run.exit, run.errors)
-	require.Contains(t, run.errors, "this master had no private key of CA front-proxy-ca, and got "+key+" from m1")
+	c.do("lose m3 pki/front-proxy-ca.crt")
+	require.Equal(t, ending{pastes: 1}, c.followAdvice())
+	for _, master := range masters[1:] {
+		require.NoFileExists(t, filepath.Join(c.root(master), "etc/kubernetes/pki/front-proxy-ca.key"))
+	}
 }
 
 // A run is not advised to be resumed once more if only a person can remove the cause.

@@ -8,6 +8,13 @@
 //	rollback N [NAME=VALUE...] [--FLAG...]     certbook rollback of the run that command N has started
 //	resume N                                   certbook resume of that run
 //	kill K COMMAND                             one of these three, killed after it has written K files
+//	window HOST[-STAGE] COMMAND                the maintenance window closes before that host, or before that stage on it
+//	listed COMMAND                             with the overlay that lists the certificate of the service
+//	elsewhere COMMAND                          with a second run directory
+//	service HOST CA                            give a master a service with a certificate and a copy of that CA
+//	restore HOSTS N [etc]                      go back to the files from before command N; with etc, only /etc/kubernetes
+//	off HOST                                   switch a master off
+//	on                                         switch it on again
 //	lose HOSTS FILE                            remove a file; HOSTS is a list such as m1,m2
 //	move HOSTS FILE                            take a file off these masters, and keep it
 //	return                                     put the moved files back, unless their places are taken
@@ -16,6 +23,8 @@
 //	forge HOSTS FILE                           replace a certificate and its key with a self-signed pair
 //	prepend HOSTS FILE                         put a foreign certificate in front of those in a file
 //	advice                                     paste the first advice of check, at most three times
+//	repair                                     certbook repair, and the commands that it leaves to a person
 //
 // FILE is relative to /etc/kubernetes. After a run with restart=none, the test restarts all components.
+// One master must never be restored. Otherwise nothing in the cluster may be left that tells of a dropped key.
 package sequences

@@ -20,6 +20,7 @@ type generator struct {
 	subject judge.Authority
 	cas     string // the variable for rotate-ca and extend-ca
 	manual  bool   // The runs have restart=none.
+	spared  string // This master is never restored.
 }
 
 // issued are the certificates of each authority: kubeadm's name, and the file below /etc/kubernetes.
@@ -46,6 +47,7 @@ func newGenerator(c *cluster, seed uint64) *generator {
 		g.cas = "cas=[ca,etcd-ca,front-proxy-ca]"
 	}
 	g.manual = g.percent(100 - *restarts)
+	g.spared = oneOf(g, masters...)
 	return g
 }
 
@@ -84,6 +86,9 @@ func (g *generator) choose(choices []choice) string {
 // next returns the next command.
 func (g *generator) next() string {
 	last := len(g.history)
+	if last == 0 && g.subject.Name != "sa" && g.percent(25) {
+		return fmt.Sprintf("service %s %s", oneOf(g, masters...), g.subject.Name)
+	}
 	unfinished := g.unfinished()
 	if unfinished > 0 && (unfinished == last && g.percent(80) || g.percent(50)) {
 		return g.choose([]choice{{3, fmt.Sprintf("resume %d", unfinished)}, {1, g.rollbackOf(unfinished)}})
@@ -92,11 +97,14 @@ func (g *generator) next() string {
 	for tries := 0; g.isPointless(command) && tries < 20; tries++ {
 		command = g.choose(slices.Concat(g.rotationChoices(), g.otherChoices()))
 	}
-	if changesFiles(command) {
+	if isEvent(command) {
 		return command
 	}
 	if unfinished > 0 {
 		command += " --break-lock"
+	}
+	if strings.HasPrefix(command, "run ") {
+		command = g.circumstances(command)
 	}
 	if g.percent(14) {
 		command = fmt.Sprintf("kill %d %s", 1+g.random.IntN(oneOf(g, 4, 12, 40)), command)
@@ -104,12 +112,44 @@ func (g *generator) next() string {
 	return command
 }
 
-// isPointless reports whether a command can show nothing: it changes files after the last run of
-// the sequence, or Certbook has refused it and nothing has changed since.
-func (g *generator) isPointless(command string) bool {
-	if changesFiles(command) {
-		return len(g.history) == *length-1
+// circumstances adds to a run what a site may do with any playbook.
+func (g *generator) circumstances(run string) string {
+	isRotation, prunes := strings.Contains(run, " rotate-"), strings.Contains(run, " prune")
+	limits := 20
+	if isRotation {
+		limits = 4 // A rotation refuses to leave out a master.
 	}
+	switch {
+	case g.off != "" && g.percent(70):
+		run += " --limit=!" + g.off
+	case g.percent(limits):
+		run += " --limit=" + oneOf(g, "m1", "m2", "m3", "m1,m3", "m2,m3")
+	}
+	if g.service != "" && !prunes && g.percent(70) {
+		run = "listed " + run
+	}
+	if !prunes && g.percent(14) {
+		at := oneOf(g, masters...)
+		if isRotation {
+			at += oneOf(g, "", "-trust", "-sign", "-drop")
+		}
+		run = fmt.Sprintf("window %s %s", at, run)
+	}
+	if g.percent(12) {
+		run = "elsewhere " + run
+	}
+	return run
+}
+
+// restoration returns a command that restores one or two masters from any earlier moment.
+func (g *generator) restoration() string {
+	others := slices.DeleteFunc(slices.Clone(masters), func(master string) bool { return master == g.spared })
+	hosts := oneOf(g, others[0], others[1], strings.Join(others, ","))
+	return fmt.Sprintf("restore %s %d%s", hosts, 1+g.random.IntN(max(1, len(g.history))), g.maybe(40, "etc"))
+}
+
+// isPointless reports whether Certbook has refused a command, and nothing has changed since.
+func (g *generator) isPointless(command string) bool {
 	for _, s := range slices.Backward(g.history) {
 		if s.op == nil || s.op.Changed() {
 			break
@@ -165,7 +205,7 @@ func (g *generator) otherChoices() []choice {
 	if g.judge.Stage(g.subject) != judge.NotRotating {
 		losses = 22
 	}
-	if slices.ContainsFunc(g.history, func(s *step) bool { return s.op == nil && !strings.HasPrefix(s.command, "link") }) {
+	if slices.ContainsFunc(g.history, func(s *step) bool { return s.op == nil && isDamage(s.command) }) {
 		losses /= 2
 		repairs = 12
 	}
@@ -181,10 +221,26 @@ func (g *generator) otherChoices() []choice {
 		{losses, g.loss()},
 		{returns, "return"},
 	}
+	if slices.ContainsFunc(g.history, func(s *step) bool { return s.op != nil && s.op.Rotates && s.op.Changed() }) {
+		choices = append(choices, choice{20, g.restoration()})
+	} else if len(g.history) > 0 {
+		choices = append(choices, choice{3, g.restoration()})
+	}
+	switch offAt := slices.IndexFunc(g.history, func(s *step) bool { return strings.HasPrefix(s.command, "off ") }); {
+	case offAt < 0:
+		choices = append(choices, choice{4, "off " + oneOf(g, masters...)})
+	case g.off != "" && offAt < len(g.history)-1: // The master has missed at least one command.
+		choices = append(choices, choice{50, "on"})
+	}
 	if runs := g.runs(); len(runs) > 0 {
 		choices = append(choices, choice{rollbacks, g.rollbackOf(oneOf(g, runs...))})
 	}
 	return choices
+}
+
+func isDamage(event string) bool {
+	verb, _, _ := strings.Cut(event, " ")
+	return slices.Contains([]string{"lose", "move", "restore"}, verb)
 }
 
 // run returns the command that runs a playbook.
@@ -199,8 +255,7 @@ func (g *generator) run(playbook string) string {
 func (g *generator) certificate() string { return oneOf(g, issued[g.subject.Name]...).name }
 
 func (g *generator) renew() string {
-	return g.run("renew force=true" + g.maybe(60, "names=["+g.certificate()+"]") +
-		g.maybe(15, "signer=certbook") + g.maybe(40, "--limit="+oneOf(g, masters...)))
+	return g.run("renew force=true" + g.maybe(60, "names=["+g.certificate()+"]") + g.maybe(15, "signer=certbook"))
 }
 
 // runs returns the numbers of the commands whose runs can be rolled back. The more a rollback

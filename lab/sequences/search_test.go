@@ -45,9 +45,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// TestSearch runs random sequences of commands, and then follows the advice of check. Each is a subtest, whose name has its seed.
+// TestSearch runs random sequences of commands, and then repairs the cluster. Each is a subtest, whose name has its seed.
 func TestSearch(t *testing.T) {
-	t.Cleanup(func() { t.Log(endingCounts()) })
 	if *replay != "" {
 		c := newCluster(t)
 		for command := range strings.SplitSeq(*replay, ";") {
@@ -55,6 +54,8 @@ func TestSearch(t *testing.T) {
 		}
 		return
 	}
+	outcomes := &tally{count: map[string]int{}}
+	t.Cleanup(func() { t.Log(outcomes) })
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			t.Parallel()
@@ -62,7 +63,11 @@ func TestSearch(t *testing.T) {
 			for range *length {
 				g.do(g.next())
 			}
-			g.followAdvice()
+			if g.off != "" {
+				g.repair()
+				g.do("on")
+			}
+			outcomes.add(g.repair())
 		})
 	}
 }

@@ -3,7 +3,8 @@
 //
 //   - Rule 1: a peer that accepted a master before still accepts it.
 //   - Rule 2: the last copy of a trusted key is not removed.
-//   - Rule 4: a rollback undoes only its own operation, and no dropped key is trusted again.
+//   - Rule 4: a rollback undoes only its own operation.
+//   - Rule 5: a dropped key is never trusted again, even if a master was restored from a backup that has it.
 //
 // It imports only the standard library, so that it cannot share a mistake with Certbook.
 package judge
@@ -22,6 +23,7 @@ type Judge struct {
 	accepted map[acceptance]bool // in now
 	signed   map[keyID]bool      // the keys that have ever been a master's signing key
 	dropped  map[keyID]bool      // the keys that a command has taken out of the trust of all masters
+	restored map[string]bool     // the masters that the test has restored, until they agree with the others again
 }
 
 // Operation is a run, together with the runs that resume it.
@@ -36,20 +38,28 @@ type Operation struct {
 
 // New reads the masters, each of which has its root directory below dir.
 func New(dir string, masters []string) (*Judge, error) {
-	j := &Judge{dir: dir, now: &snapshot{masters: masters}, signed: map[keyID]bool{}, dropped: map[keyID]bool{}}
+	j := &Judge{dir: dir, now: &snapshot{masters: masters}, signed: map[keyID]bool{}, dropped: map[keyID]bool{}, restored: map[string]bool{}}
 	return j, j.Accept()
 }
 
+// NoteRestored tells the judge that the test has given a master the files of an earlier moment.
+func (j *Judge) NoteRestored(master string) { j.restored[master] = true }
+
 // Accept reads the masters without judging them, after the test itself has removed or moved files.
 func (j *Judge) Accept() error {
-	now, err := takeSnapshot(j.dir, j.now.masters, ".")
+	now, err := j.now.next(j.dir, ".")
 	if err != nil {
 		return err
 	}
 	j.now = now
 	j.accepted = now.acceptances()
 	for key := range now.trusted() {
-		delete(j.dropped, key)
+		if !j.signed[key] { // The first stage of a rotation has failed, and is repeated with the same new key.
+			delete(j.dropped, key)
+		}
+	}
+	if len(j.Refusals()) == 0 {
+		clear(j.restored)
 	}
 	for _, master := range now.masters {
 		for _, authority := range Authorities {
@@ -64,7 +74,7 @@ func (j *Judge) Accept() error {
 // Check reads the masters after a run of an operation, and returns the violations of the rules.
 func (j *Judge) Check(op *Operation) ([]string, error) {
 	before := j.now
-	acceptedBefore := j.accepted
+	acceptedBefore := j.protected()
 	droppedBefore := j.revoked()
 	if op.Undoes != nil {
 		droppedBefore = maps.Clone(j.dropped)
@@ -80,7 +90,7 @@ func (j *Judge) Check(op *Operation) ([]string, error) {
 			violations = append(violations, "rule 1: "+a.String())
 		}
 	}
-	violations = append(violations, lostKeys(before, after)...)
+	violations = append(violations, lostKeys(before, after, droppedBefore)...)
 	if op.Undoes != nil {
 		violations = append(violations, op.Undoes.foreignChanges(before, after)...)
 	}
@@ -101,19 +111,29 @@ func (j *Judge) Check(op *Operation) ([]string, error) {
 // the command's own rollback might hide later. A file that is missing or does not fit its key is
 // none: the command may be replacing it at this moment.
 func (j *Judge) CheckMeanwhile() ([]string, error) {
-	now, err := takeSnapshot(j.dir, j.now.masters, configDir, kubeletDir)
+	now, err := j.now.next(j.dir, configDir, kubeletDir, ServiceDir)
 	if err != nil {
 		return nil, err
 	}
 	violations := trustedAgain(j.now, now, j.revoked())
 	accepted := now.acceptances()
-	for a := range j.accepted {
+	for a := range j.protected() {
 		if !accepted[a] && now.isComplete(a) {
 			violations = append(violations, "rule 1: for a while, "+a.String())
 		}
 	}
 	slices.Sort(violations)
 	return violations, nil
+}
+
+// protected returns the acceptances that rule 1 is about. Restored masters may accept each other by a revoked key,
+// which has to end when the first of them is repaired.
+func (j *Judge) protected() map[acceptance]bool {
+	protected := maps.Clone(j.accepted)
+	maps.DeleteFunc(protected, func(a acceptance, _ bool) bool {
+		return j.restored[a.verifier.master] && j.restored[a.presented.master]
+	})
+	return protected
 }
 
 // revoked returns the dropped keys that have ever signed. The others are those of a first stage
@@ -125,35 +145,44 @@ func (j *Judge) revoked() map[keyID]bool {
 }
 
 // lostKeys checks rule 2.
-func lostKeys(before, after *snapshot) []string {
+func lostKeys(before, after *snapshot, dropped map[keyID]bool) []string {
 	var violations []string
+	copiesBefore, copiesAfter := before.copies(), after.copies()
 	for key, trustedIn := range after.trusted() {
-		was, existed := before.copies[key]
-		if _, exists := after.copies[key]; existed && !exists {
+		was, existed := copiesBefore[key]
+		if _, exists := copiesAfter[key]; existed && !exists && !dropped[key] {
 			violations = append(violations, fmt.Sprintf("rule 2: %s trusts the key %s, whose last copies are gone, such as %s", trustedIn, key, was))
 		}
 	}
 	return violations
 }
 
-// trustedAgain checks the second half of rule 4, also for the CAs in kubeconfigs.
+// trustedAgain checks rule 5 for the authorities, for the CAs in kubeconfigs, and for the files of the service.
 func trustedAgain(before, after *snapshot, dropped map[keyID]bool) []string {
-	files := slices.Clone(kubeconfigs)
-	for _, authority := range Authorities {
-		files = append(files, authority.Trusted)
-	}
 	var violations []string
 	for _, at := range changedFiles(before, after) {
-		if !slices.Contains(files, at.file) {
-			continue
-		}
-		for _, key := range after.keys(at) {
-			if dropped[key] && !slices.Contains(before.keys(at), key) {
-				violations = append(violations, fmt.Sprintf("rule 4: %s trusts the dropped key %s again", at, key))
+		for _, key := range after.reliedOn(at) {
+			// A restored master may copy a key between its own files until it is repaired.
+			wasTrusted := slices.Contains(before.reliedOn(at), key) || before.isTrustedBy(at.master, key)
+			if dropped[key] && !wasTrusted {
+				violations = append(violations, fmt.Sprintf("rule 5: %s trusts the dropped key %s again", at, key))
 			}
 		}
 	}
 	return violations
+}
+
+// Revoked returns the files that still rely on a dropped key.
+func (j *Judge) Revoked() []string {
+	var files []string
+	revoked := j.revoked()
+	for at := range j.now.files {
+		if slices.ContainsFunc(j.now.reliedOn(at), func(key keyID) bool { return revoked[key] }) {
+			files = append(files, fmt.Sprintf("revoked: %s relies on a dropped key", at))
+		}
+	}
+	slices.Sort(files)
+	return files
 }
 
 // foreignChanges checks the first half of rule 4: it returns what a rollback of op has changed

@@ -113,3 +113,28 @@ func TestRollbacks(t *testing.T) {
 		require.Regexp(t, c.want, f.verdict(&Operation{Undoes: c.undone}))
 	}
 }
+
+func TestRestoredMasterDoesNotExcuseADroppedKey(t *testing.T) {
+	const public = pkiDir + "front-proxy-ca.crt"
+	f := newFixture(t)
+	old := f.read(f.own, public)
+	f.write(public, f.read(f.foreign, public), masters...)
+	f.verdict(&Operation{Rotates: true})
+	require.Empty(t, f.Revoked())
+
+	f.write(public, old, "m1", "m2")
+	require.NoError(t, f.Accept())
+	require.Len(t, f.Revoked(), 2)
+	f.write(public, old, "m3")
+	require.Contains(t, f.verdict(&Operation{}), "rule 5: m3:")
+}
+
+func TestServiceGetsACertificateOfADroppedCA(t *testing.T) {
+	const public = pkiDir + "front-proxy-ca.crt"
+	f := newFixture(t)
+	f.write(public, f.read(f.foreign, public), masters...)
+	f.verdict(&Operation{Rotates: true})
+	require.NoError(t, os.Mkdir(filepath.Join(f.own, "m2", ServiceDir), 0o700))
+	f.write(ServiceCert, f.read(f.own, pkiDir+"front-proxy-client.crt"), "m2")
+	require.Contains(t, f.verdict(&Operation{}), "rule 5: m2:/"+ServiceCert)
+}

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/sha256"
 	"crypto/tls"
@@ -22,6 +23,14 @@ const (
 	pkiDir        = configDir + "pki/"
 	kubeletDir    = "var/lib/kubelet/pki/"
 	kubeletClient = kubeletDir + "kubelet-client-current.pem"
+)
+
+// These are the files of a service that a master may have beside those of kubeadm.
+const (
+	ServiceDir  = "etc/service/"
+	ServiceCert = ServiceDir + "tls.crt"
+	ServiceKey  = ServiceDir + "tls.key"
+	ServiceCA   = ServiceDir + "ca.crt"
 )
 
 // Authority is a CA, or the key of service accounts.
@@ -55,21 +64,47 @@ func (p place) String() string { return p.master + ":/" + p.file }
 // snapshot has the files of all masters at one moment.
 type snapshot struct {
 	masters []string
-	files   map[place][]byte // what the components read
-	copies  map[keyID]place  // one copy of each private key that is anywhere on a master
+	files   map[place][]byte  // what the components read
+	secrets map[place][]keyID // the private keys in any file of a master
 }
 
-// takeSnapshot reads some directories of the masters, each of which has its root directory below dir.
-func takeSnapshot(dir string, masters []string, trees ...string) (*snapshot, error) {
-	s := &snapshot{masters: masters, files: map[place][]byte{}, copies: map[keyID]place{}}
-	for _, master := range masters {
+// next reads some directories of the masters, each of which has its root directory below dir. A master without that
+// directory is switched off, and keeps its files.
+func (s *snapshot) next(dir string, trees ...string) (*snapshot, error) {
+	next := &snapshot{masters: s.masters, files: map[place][]byte{}, secrets: map[place][]keyID{}}
+	for _, master := range s.masters {
+		root := filepath.Join(dir, master)
+		if _, err := os.Stat(root); errors.Is(err, fs.ErrNotExist) {
+			copyOfMaster(next.files, s.files, master)
+			copyOfMaster(next.secrets, s.secrets, master)
+			continue
+		}
 		for _, tree := range trees {
-			if err := s.addTree(filepath.Join(dir, master), master, tree); err != nil {
+			if err := next.addTree(root, master, tree); err != nil {
 				return nil, err
 			}
 		}
 	}
-	return s, nil
+	return next, nil
+}
+
+func copyOfMaster[T any](to, from map[place]T, master string) {
+	for at, value := range from {
+		if at.master == master {
+			to[at] = value
+		}
+	}
+}
+
+// copies returns one place of each private key that is anywhere on a master.
+func (s *snapshot) copies() map[keyID]place {
+	copies := map[keyID]place{}
+	for at, keys := range s.secrets {
+		for _, key := range keys {
+			copies[key] = at
+		}
+	}
+	return copies
 }
 
 func (s *snapshot) addTree(root, master, tree string) error {
@@ -101,9 +136,7 @@ func (s *snapshot) add(root string, at place) error {
 	if err != nil {
 		return err
 	}
-	for _, key := range privateKeys(data) {
-		s.copies[key] = at
-	}
+	s.secrets[at] = privateKeys(data)
 	if isCredential(at.file) {
 		s.files[at] = data
 	}
@@ -112,7 +145,7 @@ func (s *snapshot) add(root string, at place) error {
 
 // isCredential reports whether a file is one that the components read.
 func isCredential(file string) bool {
-	if file == kubeletClient || slices.Contains(kubeconfigs, file) {
+	if slices.Contains(kubeconfigs, file) || slices.Contains([]string{kubeletClient, ServiceCert, ServiceKey, ServiceCA}, file) {
 		return true
 	}
 	return strings.HasPrefix(file, pkiDir) && slices.Contains([]string{".crt", ".key", ".pub"}, filepath.Ext(file))
@@ -135,11 +168,49 @@ func (s *snapshot) keys(at place) []keyID {
 	for _, block := range blocks(s.trustedPEM(at)) {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
 			ids = append(ids, idOf(c.PublicKey))
+			if c.IsCA {
+				knownCAs.Store(idOf(c.PublicKey), c)
+			}
 		} else if public, err := x509.ParsePKIXPublicKey(block.Bytes); err == nil {
 			ids = append(ids, idOf(public))
 		}
 	}
 	return ids
+}
+
+// reliedOn returns the keys that a file trusts. For the certificate of the service, it is the key that has signed it.
+func (s *snapshot) reliedOn(at place) []keyID {
+	isTrusted := func(a Authority) bool { return at.file == a.Trusted }
+	switch {
+	case at.file == ServiceCA, slices.Contains(kubeconfigs, at.file), slices.ContainsFunc(Authorities, isTrusted):
+		return s.keys(at)
+	case at.file == ServiceCert:
+		return signersOf(s.files[at])
+	}
+	return nil
+}
+
+// signersOf returns the key of the CA that has signed the first certificate of a text, if that CA was ever trusted.
+func signersOf(text []byte) (signers []keyID) {
+	all := blocks(text)
+	if len(all) == 0 {
+		return nil
+	}
+	leaf, err := x509.ParseCertificate(all[0].Bytes)
+	if err != nil {
+		return nil
+	}
+	for _, known := range knownCAs.Range {
+		if ca := known.(*x509.Certificate); bytes.Equal(leaf.RawIssuer, ca.RawSubject) && leaf.CheckSignatureFrom(ca) == nil {
+			signers = append(signers, idOf(ca.PublicKey))
+		}
+	}
+	return signers
+}
+
+// isTrustedBy reports whether a key is among the authorities of a master.
+func (s *snapshot) isTrustedBy(master string, key keyID) bool {
+	return slices.ContainsFunc(Authorities, func(a Authority) bool { return slices.Contains(s.keys(place{master, a.Trusted}), key) })
 }
 
 // trusted returns the keys of CAs and of service accounts that any master trusts, each with one place where it does.
@@ -240,6 +311,9 @@ func idOf(public crypto.PublicKey) keyID {
 	sum := sha256.Sum256(der)
 	return keyID(hex.EncodeToString(sum[:6]))
 }
+
+// knownCAs has a certificate of each CA that was ever read, by the ID of its key.
+var knownCAs sync.Map
 
 // These caches have the results of cryptography by its input. Most files stay the same from one snapshot to the next.
 var parsedKeys, chains, verdicts sync.Map

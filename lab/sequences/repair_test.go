@@ -1,0 +1,96 @@
+//go:build linux
+
+package sequences
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"certbook/lab/sequences/internal/judge"
+)
+
+// Rule 6 of the search: 'certbook repair' leads to a healthy cluster, or names what a person must do.
+
+// These are the ways in which a repair may end.
+const (
+	healthyAtOnce       = "healthy after one repair"
+	healthyAfterCommand = "healthy after commands that the repair has left to a person"
+	workByHand          = "a person has to work by hand"
+)
+
+// firstStep matches the first step of the last route that a repair has printed.
+var firstStep = regexp.MustCompile(`(?s)^.*What to do, in this order:\n +1\. ([^\n]*(?:\n {5}[^\n]*)*)`)
+
+// repair runs 'certbook repair' until it is content, and plays the person: it pastes the commands that are left to one,
+// such as the next stage of a rotation. Each of them must work.
+func (c *cluster) repair() string {
+	c.Helper()
+	outcome := healthyAtOnce
+	for pastes := 0; ; pastes++ {
+		s := c.runRepair()
+		if s.exit == 1 && strings.Contains(s.errors, "--break-lock") { // Another run directory has the killed run.
+			outcome = healthyAfterCommand
+			s = c.runRepair("--break-lock")
+		}
+		said := s.output + s.errors
+		if s.exit == 0 {
+			c.expect(len(c.flaws()) == 0, "rule 6: the repair is content, but %s\n%s", summary(c.flaws()), said)
+			return outcome
+		}
+		step := firstStep.FindStringSubmatch(s.output)
+		missesMaster := s.exit == 1 && c.off != "" && !s.op.Changed()
+		hasRoute := (s.exit == 3 || s.exit == 4 || missesMaster) && step != nil
+		c.expect(hasRoute && !strings.Contains(said, "has not helped"), "rule 6: the repair has failed:\n%s", said)
+		command := firstAdvice(step[1])
+		if command == "" {
+			c.expect(c.mayNeedHands(), "rule 6: the repair leaves work to a person, although nothing is lost:\n%s", said)
+			c.Logf("a person is needed: %s", step[1])
+			return workByHand
+		}
+		c.expect(pastes <= mostPastes, "rule 6: the advice does not come to an end:\n%s", said)
+		pasted := c.paste(command)
+		c.expect(pasted.exit == 0 || pasted.exit == 3, "rule 6: the advice has failed:\n%s\n%s", said, pasted.output+pasted.errors)
+		outcome = healthyAfterCommand
+	}
+}
+
+func (c *cluster) runRepair(flags ...string) *step {
+	c.Helper()
+	s := &step{command: "repair", pasted: true, op: &judge.Operation{}}
+	c.record(s)
+	c.execute(s, 0, slices.Concat([]string{"repair", "--yes", "--progress", "json"}, c.site(), flags))
+	return s
+}
+
+// mayNeedHands reports whether the sequence has done something that no command can make up for.
+func (c *cluster) mayNeedHands() bool {
+	return c.off != "" || slices.ContainsFunc(c.history, func(s *step) bool {
+		return strings.HasPrefix(s.command, "lose ") || strings.HasPrefix(s.command, "move ")
+	})
+}
+
+// tally counts how the sequences have ended.
+type tally struct {
+	sync.Mutex
+	count map[string]int
+}
+
+func (t *tally) add(outcome string) {
+	t.Lock()
+	defer t.Unlock()
+	t.count[outcome]++
+}
+
+func (t *tally) String() string {
+	t.Lock()
+	defer t.Unlock()
+	var lines []string
+	for _, outcome := range slices.Sorted(maps.Keys(t.count)) {
+		lines = append(lines, fmt.Sprintf("%s: %d", outcome, t.count[outcome]))
+	}
+	return strings.Join(lines, "; ")
+}
