@@ -123,9 +123,11 @@ func TestDistantMaster(t *testing.T) {
 	}
 	require.NoError(t, os.WriteFile(c.knownHosts, known, 0o600))
 	c.ssh["connect_timeout"] = "60s"
+	// This master has no processes, so a check would go on to ask why.
+	asIfHealthy := overlay(t, "- {id: obstacles, off: only a master with a problem needs it}\n")
 	check := away(t, near, far, handshake+2.5, func(port int) {
 		c.ssh["port"] = strconv.Itoa(port)
-		_, stdout, stderr := certbook(t, "check", "--all", "-i", c.inventory(t), "--ssh-config", c.sshConfig)
+		_, stdout, stderr := certbook(t, append([]string{"check", "--all", "-i", c.inventory(t), "--ssh-config", c.sshConfig}, asIfHealthy...)...)
 		require.Contains(t, stdout, "apiserver-etcd-client", stderr)
 	})
 	require.Less(t, check-handshake, 2.5)
