@@ -75,10 +75,11 @@ var sequences = map[string]func(p *player){
 	},
 	"a canary is rolled back while a later wave is at work": func(p *player) {
 		p.write(p.file, threeWaves)
-		gate := filepath.Join(p.runDir, "gate")
+		gate := filepath.Join(p.dir, "c2/m1/gate") // Commands start in the root of their host.
 		require.NoError(p, syscall.Mkfifo(gate, 0o600))
-		const overlay = `{version: 1, name: gate, insert: [{after: write, steps: [{id: gate, action: run-command, with: {argv: [cat, %q], harmless: true}}]}]}`
-		require.NoError(p, os.WriteFile("gate.yaml", fmt.Appendf(nil, overlay, gate), 0o600))
+		defer os.Remove(gate)
+		const overlay = `{version: 1, name: gate, insert: [{after: write, steps: [{id: gate, action: run-command, with: {argv: [cat, gate], harmless: true}}]}]}`
+		require.NoError(p, os.WriteFile("gate.yaml", []byte(overlay), 0o600))
 		go func() {
 			writer, err := os.OpenFile(gate, os.O_WRONLY, 0) // This waits until the run on c2 reads.
 			if assert.NoError(p, err) {

@@ -33,6 +33,7 @@ func (c Cluster) checkHealth(ctx context.Context, t fleet.Task, suspects, all []
 	if err := system.Replace(file, healthPlaybook, 0o600); err != nil {
 		return failure(err)
 	}
+	c.SiteOverlays = nil // They may name steps of the playbook that is rolled out, which this one does not have.
 	dismissed := slices.DeleteFunc(slices.Clone(all), func(ch *change) bool { return !ch.dismissedInPlace() })
 	hasJustEnded := func(ch *change) bool { return ch.Proof == proofPending && time.Since(ch.ended) < settleTime }
 	for {
