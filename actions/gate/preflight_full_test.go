@@ -11,11 +11,12 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
+	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host"
-
-	"github.com/stretchr/testify/require"
 )
 
 // TestPreflightFindsKubeadm checks real processes: it finds one of root called kubeadm, but
@@ -30,9 +31,9 @@ func TestPreflightFindsKubeadm(t *testing.T) {
 		a := &Preflight{Paths: []string{"/"}}
 		facts, err := a.machine(t.Context(), h)
 		require.NoError(t, err)
-		a.judge(h, facts, func(format string, args ...any) {
-			problems = append(problems, fmt.Sprintf(format, args...))
-		}, &engine.Result{})
+		for _, f := range a.obstacles(kube.Layout{}, facts) {
+			problems = append(problems, f.What)
+		}
 		return strings.Join(problems, "\n")
 	}
 	sh, err := exec.LookPath("sh")

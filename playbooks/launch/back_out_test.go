@@ -30,17 +30,17 @@ func TestRollbackOnlyBacksOutOfItsOwnRotation(t *testing.T) {
 		back keyChange
 		want bool
 	}{
-		"the run that began it":        {began, nil, keyChange{"ca", a, b}, true},
-		"a run that continued it":      {continued, nil, keyChange{"ca", a, b}, true},
-		"only its files are left":      {began, nil, keyChange{"ca", a, ""}, true},
-		"a run that went back":         {[]engine.Event{planned(a, b)}, []string{stageBack}, keyChange{"ca", a, b}, true},
-		"the next rotation":            {began, nil, keyChange{"ca", b, c}, false},
-		"the next one has made a key":  {began, nil, keyChange{"ca", b, ""}, false},
-		"a drop that was made up for":  {[]engine.Event{planned(b, "")}, nil, keyChange{"ca", b, c}, false},
-		"a new one after backing out":  {began, nil, keyChange{"ca", a, c}, false},
-		"the same, by a copied key":    {copied, nil, keyChange{"ca", a, c}, false},
-		"the same, by the planned key": {continued, nil, keyChange{"ca", a, c}, false},
-		"that of another CA":           {began, nil, keyChange{"etcd-ca", a, b}, false},
+		"the run that began it":        {began, nil, keyChange{Name: "ca", Target: a, Other: b}, true},
+		"a run that continued it":      {continued, nil, keyChange{Name: "ca", Target: a, Other: b}, true},
+		"only its files are left":      {began, nil, keyChange{Name: "ca", Target: a, Other: ""}, true},
+		"a run that went back":         {[]engine.Event{planned(a, b)}, []string{stageBack}, keyChange{Name: "ca", Target: a, Other: b}, true},
+		"the next rotation":            {began, nil, keyChange{Name: "ca", Target: b, Other: c}, false},
+		"the next one has made a key":  {began, nil, keyChange{Name: "ca", Target: b, Other: ""}, false},
+		"a drop that was made up for":  {[]engine.Event{planned(b, "")}, nil, keyChange{Name: "ca", Target: b, Other: c}, false},
+		"a new one after backing out":  {began, nil, keyChange{Name: "ca", Target: a, Other: c}, false},
+		"the same, by a copied key":    {copied, nil, keyChange{Name: "ca", Target: a, Other: c}, false},
+		"the same, by the planned key": {continued, nil, keyChange{Name: "ca", Target: a, Other: c}, false},
+		"that of another CA":           {began, nil, keyChange{Name: "etcd-ca", Target: a, Other: b}, false},
 	} {
 		var past engine.Past
 		for _, e := range test.log {
