@@ -95,7 +95,8 @@ func (f form) replaceValues(text string, replace func(string) string) string {
 		name, value := text[at+m[2]:at+m[3]], text[at+m[4]:at+m[5]]
 		out.WriteString(text[done : at+m[4]])
 		done = at + m[4]
-		if !strings.HasPrefix(name, "--ask-") && !masked(value) && !mapping(name, value) {
+		takesNoSecret := strings.HasPrefix(name, "--ask-") || name == "NOPASSWD: " // The latter is a tag in sudoers.
+		if !takesNoSecret && !masked(value) && !mapping(name, value) {
 			out.WriteString(replace(value))
 			done = at + m[5]
 		}

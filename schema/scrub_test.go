@@ -42,6 +42,7 @@ func TestScrubKnowsMappings(t *testing.T) {
 		`{"secret":{"secretName":"x"}}`:                         `{"secret":{"secretName":"x"}}`,
 		"- secret:\n    secretName: x":                          "- secret:\n    secretName: x",
 		"automountServiceAccountToken: false":                   "automountServiceAccountToken: false",
+		`add "ops ALL=(root) NOPASSWD: ALL"`:                    `add "ops ALL=(root) NOPASSWD: ALL"`,
 		"give --ask-sudo-pass or NOPASSWD":                      "give --ask-sudo-pass or NOPASSWD",
 		"--ask-sudo-pass: there is no terminal to ask on":       "--ask-sudo-pass: there is no terminal to ask on",
 		"--set smtp_password=hunter2 --sudo-password-file /x/y": "--set smtp_password=REDACTED --sudo-password-file /x/y",

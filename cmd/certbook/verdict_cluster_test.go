@@ -94,7 +94,7 @@ func TestWorkerIsNamed(t *testing.T) {
 	s.workerHeard(time.Now().Add(-time.Hour))
 	check, timer, status = s.ends(3)
 	for _, said := range []string{check, timer, status} {
-		require.Regexp(t, `the kubelet of the worker w1 has not reported .*\n +certbook run kubelets -i `+s.inventory+" --ssh-config none( --run-dir \\S+)?\n", said)
+		require.Regexp(t, `the kubelet of the worker w1 has not reported (?s:.*)\n +certbook run kubelets -i `+s.inventory+" --ssh-config none( --run-dir \\S+)?\n", said)
 	}
 }
 

@@ -67,7 +67,8 @@ func TestViewsAgreeWithTheHost(t *testing.T) {
 
 	renew(5, "plays: [{name: renew, on_failure: stop}]\ninsert: [{after: renew, steps: [{id: smoke, action: run-command, with: {argv: [test, -e, fine], read_only: true}}]}]")
 	shown, page = views()
-	require.Contains(t, shown, "unknown on m1")
+	require.NotContains(t, shown, "unknown on m1", "the cluster was checked after the failure")
+	require.Contains(t, shown, "first expiry  in 8 days", "m2 and m3 are still due")
 	require.NotContains(t, page, "8 days")
 	certbook(t, "run", "check", "--yes", "-i", s.inventory, "--run-dir", runs)
 	shown, _ = views()

@@ -23,7 +23,8 @@ var packages = map[string]string{
 // CheckFit returns the error with which a run would refuse to start on this machine, apart from the lock of
 // another run. It starts its commands in the way that a change does, but leaves the machine as it is.
 func (h *Host) CheckFit(ctx context.Context) error {
-	out, err := h.script(ctx, lockScript, input{}, engine.MaxOutput, "", h.Path(engine.LockDir), "", "", "", "", "check", h.neededPrograms())
+	const unused = "" // The script needs these arguments only to take the lock.
+	out, err := h.script(ctx, lockScript, input{}, engine.MaxOutput, unused, h.Path(engine.LockDir), unused, unused, unused, unused, "check", h.neededPrograms())
 	if err != nil {
 		return err
 	}

@@ -88,8 +88,8 @@ type sealedOutput struct {
 }
 
 func (o *sealedOutput) Write(p []byte) (int, error) {
-	ofKey := min(len(p), publicKeySize-len(o.hostKey))
-	o.hostKey = append(o.hostKey, p[:ofKey]...)
+	keyLength := min(len(p), publicKeySize-len(o.hostKey))
+	o.hostKey = append(o.hostKey, p[:keyLength]...)
 	if len(o.hostKey) < publicKeySize {
 		return len(p), nil
 	}
@@ -98,12 +98,12 @@ func (o *sealedOutput) Write(p []byte) (int, error) {
 			return 0, fmt.Errorf("the host's key for the encryption of a command: %w", err)
 		}
 	}
-	plain := make([]byte, len(p)-ofKey)
-	o.decrypt.XORKeyStream(plain, p[ofKey:])
+	plain := make([]byte, len(p)-keyLength)
+	o.decrypt.XORKeyStream(plain, p[keyLength:])
 	plain = slices.Concat(o.tail, plain)
-	ofProgram := max(0, len(plain)-statusSize)
-	o.tail = plain[ofProgram:]
-	_, err := o.to.Write(plain[:ofProgram])
+	outputLength := max(0, len(plain)-statusSize)
+	o.tail = plain[outputLength:]
+	_, err := o.to.Write(plain[:outputLength])
 	return len(p), err
 }
 

@@ -32,7 +32,7 @@ func printSlowest(w io.Writer, seconds map[string]float64) {
 // sequential subtests, but not the parallel ones. So a test counts for at least the sum of its subtests.
 func withSubtests(seconds map[string]float64) map[string]float64 {
 	ofSubtests, total := map[string]float64{}, map[string]float64{}
-	for _, key := range slices.Backward(slices.Sorted(maps.Keys(seconds))) { // Subtests come before their test.
+	for _, key := range slices.Backward(slices.Sorted(maps.Keys(seconds))) { // In this order, each subtest comes before its parent.
 		took := max(seconds[key], ofSubtests[key])
 		if parent, isSubtest := parentOf(key, seconds); isSubtest {
 			ofSubtests[parent] += took
