@@ -21,7 +21,7 @@ import (
 // repair follows the route of the diagnosis. It decides nothing about the cluster itself: it takes the first step, looks
 // again, and goes on until no step is left or the next one needs a person.
 type repair struct {
-	job                      // It is the renewal with the user's settings, and is never run itself.
+	job                      // It has the user's inventory, overlays and variables. Each run copies them from here.
 	command overview.Command // It returns a command line with the user's flags.
 	cluster *launch.Cluster  // It has read the inventory, which may have come through a pipe.
 

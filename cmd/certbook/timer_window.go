@@ -81,7 +81,7 @@ func (w *timerWindows) check(notices io.Writer, schedules []schedule.Schedule) e
 	}
 	switch best {
 	case schedule.Never:
-		return fmt.Errorf("with %s, the timer never starts inside the maintenance window at %s, so it would renew nothing\nnext: %s", times, window, advice)
+		return fmt.Errorf("with %s, the timer never starts inside the maintenance window at %s, so it would renew nothing (a calendar without a zone is in this machine's time)\nnext: %s", times, window, advice)
 	case schedule.Sometimes:
 		fmt.Fprintf(notices, "warning: with %s, the timer may miss the maintenance window at %s for months; %s\n", times, window, advice)
 	case schedule.Unknown:

@@ -50,7 +50,8 @@ func (j *Job) unusedVariables(plan *engine.Plan) []*schema.Diagnostic {
 	for _, vars := range j.docs.userVariables() {
 		for name, value := range vars {
 			_, isFormer := former[name] // The compiler warns of these.
-			opensWindows := name == ignoreWindow && value == j.docs.set[name]
+			isFromCommandLine := value == j.docs.set[name]
+			opensWindows := name == ignoreWindow && isFromCommandLine
 			isUsed := plan.Reads(name) || opensWindows || slices.Contains(controls, name)
 			switch {
 			case isUsed && name == "auto_recover" && isWrittenTrue(value) && j.toRecover() == nil:

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"certbook/actions/certs"
+	"certbook/actions/internal/codes"
 	"certbook/engine"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -20,6 +21,9 @@ type note struct {
 }
 
 func (n note) text(l display.Language) string {
+	if n.Code == codes.OwnKubeconfig { // That file is on this machine, and not on the host.
+		return display.Line(l.Text(n.What))
+	}
 	return l.Names(n.hosts, most) + ": " + display.Line(l.Text(n.What))
 }
 

@@ -145,8 +145,8 @@ func (c *cluster) renewal(renew advice.Advice) advice.Advice {
 	return c.limitedToDownMasters(renew)
 }
 
-// mendCAs returns what must be done before any certificate can be signed, or the zero value.
-func (c *cluster) mendCAs() advice.Advice {
+// fixForCAs returns what must be done before any certificate can be signed, or the zero value.
+func (c *cluster) fixForCAs() advice.Advice {
 	var restoration, extension advice.Advice
 	anyNeedsOthers := false // A master that works can only be restored while no other one is down.
 	mustWait := false

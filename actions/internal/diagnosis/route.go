@@ -46,7 +46,7 @@ type cause struct {
 	host    string
 	finding engine.Finding
 	step    step
-	waits   bool // The step is only what the finding's own fix has to wait for.
+	waits   bool // The step does not fix the finding. It has to be taken before the finding can be fixed.
 }
 
 // route is the diagnosis of one cluster.
@@ -57,7 +57,7 @@ type route struct {
 
 // route gives each cause its step, and sorts the steps.
 func (c *cluster) route() route {
-	p := planner{cluster: c, mendCAs: c.mendCAs(), damaged: slices.ContainsFunc(c.hosts, Host.needsNewCertificate)}
+	p := planner{cluster: c, caFix: c.fixForCAs(), damaged: slices.ContainsFunc(c.hosts, Host.needsNewCertificate)}
 	for _, h := range c.hosts {
 		for _, f := range h.Findings {
 			if !c.isSymptom(h, f) {
@@ -75,8 +75,8 @@ func (c *cluster) route() route {
 // planner collects the steps of a cluster.
 type planner struct {
 	*cluster
-	mendCAs advice.Advice
-	damaged bool // A renewal has to replace something that no longer works.
+	caFix   advice.Advice // It must be done before any certificate can be signed, and may be zero.
+	damaged bool          // A renewal has to replace something that no longer works.
 
 	causes []cause
 	steps  []step
@@ -126,14 +126,14 @@ func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
 		return automatic(maintain, fix)
 	case fix.Verb == advice.VerbKubeconfig:
 		return automatic(updateKubeconfig, fix)
-	case fix == p.mendCAs:
+	case fix == p.caFix:
 		return automatic(mendCAs, fix)
 	case fix.Verb != advice.VerbRun:
 		return forPerson(byHand, fix, h.Name)
 	case h.isWorker() && p.hasOnlyWorkers():
 		return forPerson(reachMasters, startFromMaster(h), h.Name)
 	case p.waitsForCAs(fix):
-		return automatic(mendCAs, p.mendCAs)
+		return automatic(mendCAs, p.caFix)
 	case isRenewal(fix):
 		return p.renewalStep(fix)
 	case f.Code == codes.RotationUnfinished: // When the next stage begins is for its owner to decide.
@@ -148,15 +148,15 @@ func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
 	return automatic(repairSeparately, fix)
 }
 
-// waitsForCAs reports whether a run signs certificates or restores CAs, so that mendCAs must take its place.
+// waitsForCAs reports whether a run signs certificates or restores CAs, so that caFix must take its place.
 func (p *planner) waitsForCAs(run advice.Advice) bool {
 	switch {
-	case p.mendCAs.IsZero():
+	case p.caFix.IsZero():
 		return false
 	case isRotation(run):
-		return !isRotation(p.mendCAs) // Each stage installs the keys that a host has lost.
+		return !isRotation(p.caFix) // Each stage installs the keys that a host has lost.
 	case run.Runs(advice.Restore):
-		return p.mendCAs.Runs(advice.Restore)
+		return p.caFix.Runs(advice.Restore)
 	}
 	return isRenewal(run) || run.Runs(advice.Extend)
 }
@@ -176,7 +176,7 @@ func (p *planner) renewalStep(renew advice.Advice) step {
 // addRenewalWithoutFinding adds a renewal for the certificates that are due without a finding. After the masters that
 // are down, it adds one for the others.
 func (p *planner) addRenewalWithoutFinding() {
-	if !p.mendCAs.IsZero() {
+	if !p.caFix.IsZero() {
 		return
 	}
 	renews := slices.ContainsFunc(p.steps, func(s step) bool { return isRenewal(s.Advice) })

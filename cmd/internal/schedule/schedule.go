@@ -67,14 +67,14 @@ func (w *Windows) Judge(s Schedule, now time.Time) (fit Fit, window string) {
 }
 
 // judge is Judge for a window that must stay open for some multiple of the delay.
-func (w *Windows) judge(s Schedule, now time.Time, delays time.Duration) (fit Fit, window string) {
+func (w *Windows) judge(s Schedule, now time.Time, multiple int) (fit Fit, window string) {
 	e, isEvent := parseEvent(s.Calendar)
 	delay, isSpan := parseSpan(s.Delay)
 	fit = Regularly
 	for _, hours := range w.byHost {
 		hostFit := Unknown
 		if isEvent && isSpan {
-			hostFit = fitOf(e, delays*delay, hours, now)
+			hostFit = fitOf(e, time.Duration(multiple)*delay, hours, now)
 		}
 		if hostFit < fit {
 			fit, window = hostFit, hours[0].Step.String()
@@ -135,10 +135,10 @@ func (w *Windows) Choose(given Schedule, calendarIsFree, delayIsFree bool, now t
 	if delayIsFree {
 		delays = []string{given.Delay, "1h", "30min", "15min", "5min", "0"}
 	}
-	for _, room := range []time.Duration{2, 1} { // If possible, the latest start leaves time for the run itself.
+	for _, multiple := range []int{2, 1} { // If the window lasts twice the delay, even the latest start leaves time for the run.
 		for _, delay := range delays {
 			for _, calendar := range calendars {
-				if fit, _ := w.judge(Schedule{calendar, delay}, now, room); fit == Regularly {
+				if fit, _ := w.judge(Schedule{calendar, delay}, now, multiple); fit == Regularly {
 					return Schedule{calendar, delay}
 				}
 			}
