@@ -12,7 +12,7 @@
 //
 // The names of the files begin with their stage: compile, plan, run, resume and rollback. Those that
 // begin with log define the events, and fold them into the state that reports, resumed runs and
-// rollbacks read. docs/architecture.md says where to start in each.
+// rollbacks read. docs/development/architecture.md says where to start in each.
 //
 // # The step loop
 //
@@ -94,7 +94,7 @@
 // Up to the last step that has acted on a host, conditions are not evaluated again, and expressions see
 // the results from the log. Read-only steps run again, so that they can stop the run. What was cut off,
 // reverted or taken back by finally is repeated, except a command whose effect nobody has seen
-// ([Repeater]). The later steps run as in a new run. docs/resuming.md has the cases.
+// ([Repeater]). The later steps run as in a new run. docs/reference/resuming.md has the cases.
 //
 // Once the run has come as far as the earlier attempts, a rollback includes their steps
 // ([Restorer]). [Plan.Undoing] adds the same to a run that rolls the operation back later.

@@ -13,7 +13,7 @@
 # A second run only brings the CAs to hosts that the first has not reached.
 version: 1
 name: extend-ca
-description: Give the CAs a new end, with the same keys, also after they have expired.
+description: Give the CAs a later expiry, with the same keys, also after they have expired.
 
 vars:
   cas: {default: [ca, etcd-ca, front-proxy-ca], about: The CAs to extend.}

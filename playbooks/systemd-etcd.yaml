@@ -22,7 +22,7 @@ vars:
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
   force: {default: false, about: Also renew certificates that are not due.}
   validity: {default: 0, type: duration, about: "Validity of a new certificate; 0 is that of the old one, at least a year. None outlasts the CA."}
-  ca_validity: {default: 3650d, type: duration, about: "New validity of etcd's CA if it ends within a year; 0 leaves it alone."}
+  ca_validity: {default: 3650d, type: duration, about: "New validity of etcd's CA if it expires within a year; 0 leaves it alone."}
   keep_backups: {default: 10, about: How many backups to keep on each host.}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew. With none, etcd is not restarted either."}
 

@@ -25,7 +25,7 @@ import (
 type SignCerts struct {
 	From     string          `yaml:"from" required:"true" examples:"[requests]" doc:"a directory on the controller with one subdirectory per host, as request-certs creates them; NAME.crt is written next to NAME.csr"`
 	Names    []string        `yaml:"names" default:"[apiserver-etcd-client]" doc:"the certificates to sign: client certificates for etcd, or for kubelets (kubelet-client, kubelet.conf)"`
-	Validity schema.Duration `yaml:"validity" default:"365d" doc:"validity of the certificates, at most until the CA ends"`
+	Validity schema.Duration `yaml:"validity" default:"365d" doc:"validity of the certificates, at most until the CA expires"`
 
 	Hosts inventoryHosts `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all hosts of the inventory; a kubelet gets no certificate for the node of another one"`
 

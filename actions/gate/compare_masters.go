@@ -12,14 +12,14 @@ import (
 
 // compareMasters concludes from what was found on each master how the control plane is.
 type compareMasters struct {
-	CAs          map[string]string   `yaml:"cas" examples:"[{m1: 9f86d081}]" doc:"that output of check-expiry, by host; a host without it was not checked"`
-	Node         map[string]string   `yaml:"node" examples:"[{m1: node-a}]" doc:"that output of check-expiry, by host"`
+	CAs          map[string]string   `yaml:"cas" examples:"[{m1: 9f86d081}]" doc:"the output of check-expiry with this name, for each host; a host without it was not checked"`
+	Node         map[string]string   `yaml:"node" examples:"[{m1: node-a}]" doc:"the output of check-expiry with this name, for each host"`
 	Unconfirmed  map[string][]string `yaml:"unconfirmed" examples:"[{m1: [node-c]}]" doc:"trust.unconfirmed of check-expiry, by host"`
-	EtcdExpired  map[string]int      `yaml:"etcd_expired" examples:"[{m1: 2}]" doc:"that output of check-expiry, by host"`
-	EtcdDown     map[string]bool     `yaml:"etcd_down" examples:"[{m1: true}]" doc:"that output of check-expiry, by host"`
-	APIExpired   map[string]int      `yaml:"api_expired" examples:"[{m1: 4}]" doc:"that output of check-expiry, by host"`
-	PlaneExpired map[string]int      `yaml:"control_plane_expired" examples:"[{m1: 6}]" doc:"that output of check-expiry, by host"`
-	Held         map[string]bool     `yaml:"held" examples:"[{m1: true}]" doc:"that output of lock-cluster, by host"`
+	EtcdExpired  map[string]int      `yaml:"etcd_expired" examples:"[{m1: 2}]" doc:"the output of check-expiry with this name, for each host"`
+	EtcdDown     map[string]bool     `yaml:"etcd_down" examples:"[{m1: true}]" doc:"the output of check-expiry with this name, for each host"`
+	APIExpired   map[string]int      `yaml:"api_expired" examples:"[{m1: 4}]" doc:"the output of check-expiry with this name, for each host"`
+	PlaneExpired map[string]int      `yaml:"control_plane_expired" examples:"[{m1: 6}]" doc:"the output of check-expiry with this name, for each host"`
+	Held         map[string]bool     `yaml:"held" examples:"[{m1: true}]" doc:"the output of lock-cluster with this name, for each host"`
 	Work         map[string]pki.Work `yaml:"work" examples:"[{m1: {due: true}}]" doc:"the output summary of find-work, by host"`
 
 	Group  string              `yaml:"group" examples:"[etcd]" doc:"compare only the hosts of this group; by default the group masters and all hosts that were checked"`

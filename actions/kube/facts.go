@@ -41,7 +41,7 @@ const (
 type release struct{ minor, patch int }
 
 // facts has the first release for each fact, and the source. If a fix was backported, it has
-// the first patch release of each minor version. docs/failures.md has the same table.
+// the first patch release of each minor version. docs/development/failures.md has the same table.
 var facts = [...]struct {
 	since  []release
 	what   string

@@ -36,7 +36,7 @@ func TestFacts(t *testing.T) {
 	require.Equal(t, "1.24", KubeletClientReread.Since())
 }
 
-// TestSourcesPage checks that docs/failures.md matches the table.
+// TestSourcesPage checks that docs/development/failures.md matches the table.
 func TestSourcesPage(t *testing.T) {
 	var table strings.Builder
 	for _, f := range facts {
@@ -47,9 +47,9 @@ func TestSourcesPage(t *testing.T) {
 		require.NotEmpty(t, since)
 		fmt.Fprintf(&table, "| %s | %s | %s |\n", strings.Join(since, ", "), f.what, f.source)
 	}
-	page, err := os.ReadFile("../../docs/failures.md")
+	page, err := os.ReadFile("../../docs/development/failures.md")
 	require.NoError(t, err)
-	require.Contains(t, string(page), "| --- | --- | --- |\n"+table.String()+"\n", "copy this table into docs/failures.md")
+	require.Contains(t, string(page), "| --- | --- | --- |\n"+table.String()+"\n", "copy this table into docs/development/failures.md")
 }
 
 // TestVersionNumbersAreFacts checks that other files have no version numbers, in texts or in

@@ -1,5 +1,5 @@
 // Package plugin runs actions that are not part of Certbook: programs on the controller
-// called certbook-action-NAME. docs/plugins.md describes them to their authors.
+// called certbook-action-NAME. docs/reference/plugins.md describes them to their authors.
 //
 // A program runs on the controller, with the rights of the user who runs Certbook. This is
 // where the APIs of load balancers and appliances can be reached, and where a key for an HSM

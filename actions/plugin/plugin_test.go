@@ -258,9 +258,9 @@ func TestConformance(t *testing.T) {
 	require.ErrorContains(t, Test(t.Context(), "/bin/sh", nil, false, nil), "want a file called certbook-action-NAME")
 }
 
-// TestDocumentedProtocol compares docs/plugins.md with the code.
+// TestDocumentedProtocol compares docs/reference/plugins.md with the code.
 func TestDocumentedProtocol(t *testing.T) {
-	page, err := os.ReadFile("../../docs/plugins.md")
+	page, err := os.ReadFile("../../docs/reference/plugins.md")
 	require.NoError(t, err)
 	for field := range reflect.TypeFor[description]().Fields() {
 		require.Contains(t, string(page), "`"+field.Tag.Get("json")+"`")

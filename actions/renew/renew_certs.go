@@ -31,7 +31,7 @@ type RenewCerts struct {
 	External string          `yaml:"external" default:"fail" enum:"fail|skip" doc:"what to do if a certificate is due, but the key of its CA is not on this host"`
 	Config   string          `yaml:"config" examples:"[/etc/kubernetes/kubeadm.yaml]" doc:"a kubeadm configuration file on the host; by default the cluster's, or one generated from the files on disk if the API cannot be reached"`
 
-	Validity   schema.Duration `yaml:"validity" examples:"[1825d]" doc:"Certbook signs, for this long but never past the CA's end, and also renews what was issued for another time"`
+	Validity   schema.Duration `yaml:"validity" examples:"[1825d]" doc:"Certbook signs, for this long but never past the CA's expiry, and also renews what was issued for another time"`
 	Signer     string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"certbook needs only openssl on the host"`
 	AddSANs    []string        `yaml:"add_sans" examples:"[[api.example, 192.0.2.7]]" doc:"names and addresses that apiserver must have"`
 	RemoveSANs []string        `yaml:"remove_sans" examples:"[[old.example]]" doc:"those that it must not have"`

@@ -75,8 +75,8 @@ At startup, kube-apiserver also generates a certificate for itself, which it
 keeps only in memory: for 365 days up to 1.32, for three years from 1.33. Once
 that has expired, no pod can be created through it, whatever is on disk. So
 kube-apiserver is also restarted if this certificate expires within memory_before,
-or before the next renewal, which is memory_before before the first certificate on
-disk expires. With certificates for a year, this happens at every renewal up to
+or would expire before the next renewal. That renewal is expected when the first certificate
+on disk has only memory_before left. With certificates for a year, this happens at every renewal up to
 1.32, and at every third one from 1.33. Aggregated API servers such as
 metrics-server have the same kind of certificate; restart those yourself.
 

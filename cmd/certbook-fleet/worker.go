@@ -90,7 +90,7 @@ worker is killed, they go on, and the next worker collects their results.`,
 	f.StringVar(&runner.Program, "certbook", "", "the `program` certbook; by default the one beside this program, or in the PATH")
 	f.StringArrayVar(&allowed, "playbook", []string{defaultPlaybook}, "a `playbook` that rollouts may name: a shipped one, or a file, called like it without .yaml; can be repeated")
 	f.StringSliceVar(&s.variables, "allow-set", nil, "`names` of the variables that rollouts may give a value with --set, such as stage")
-	f.StringVar(&notifyFile, "notify", "", "send the messages of all rollouts as configured in this `file`; see docs/temporal.md")
+	f.StringVar(&notifyFile, "notify", "", "send the messages of all rollouts as configured in this `file`; see docs/reference/temporal.md")
 	return cmd
 }
 

@@ -21,9 +21,9 @@ func actionsCommand(std streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "actions [NAME]",
 		Short: "List the actions for playbooks, or describe one",
-		Long: `Lists the actions for playbooks, or describes one with an example. Plug-ins
-that are installed on this machine are included; docs/plugins.md says how to
-write one.`,
+		Long: `Lists the actions for playbooks, the basic ones first, or describes one with an
+example. Plug-ins that are installed on this machine are included;
+docs/reference/plugins.md says how to write one.`,
 		Args: arguments(0, 1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return slices.Sorted(maps.Keys(launch.Actions())), cobra.ShellCompDirectiveNoFileComp
@@ -31,12 +31,7 @@ write one.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			width := std.style(std.out, false).Width
 			if len(args) == 0 {
-				registry := loadedActions(std)
-				var rows [][]string
-				for _, name := range slices.Sorted(maps.Keys(registry)) {
-					rows = append(rows, []string{name, registry[name].Summary})
-				}
-				return display.Table(std.out, width, make([]display.Column, 2), rows)
+				return listActions(std.out, width, loadedActions(std))
 			}
 			registry := launch.Actions()
 			spec, ok := registry[args[0]]
@@ -54,6 +49,23 @@ write one.`,
 	}
 	cmd.AddCommand(testActionCommand(std))
 	return cmd
+}
+
+// listActions writes a table of names and summaries for each group of actions.
+func listActions(w io.Writer, width int, registry engine.Registry) error {
+	for _, group := range groupActions(registry) {
+		var rows [][]string
+		for _, name := range group.names {
+			rows = append(rows, []string{name, registry[name].Summary})
+		}
+		fmt.Fprintf(w, "%s:\n", group.title)
+		if err := display.Table(w, width, make([]display.Column, 2), rows); err != nil {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
+	_, err := fmt.Fprintln(w, "For the arguments of one and an example, run 'certbook actions NAME'.")
+	return err
 }
 
 // loadedActions returns the descriptions of all actions. It leaves out plug-ins that do not work,

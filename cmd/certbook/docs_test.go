@@ -85,9 +85,9 @@ func TestCommandsInPages(t *testing.T) {
 	}
 }
 
-// TestExitCodesPage checks that docs/renewing.md has the exit codes of the program's help.
+// TestExitCodesPage checks that docs/exit-codes.md has the exit codes of the program's help.
 func TestExitCodesPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/renewing.md")
+	page, err := os.ReadFile("../../docs/exit-codes.md")
 	require.NoError(t, err)
 	listed := func(text, form string) (codes []string) {
 		for _, m := range regexp.MustCompile(form).FindAllStringSubmatch(text, -1) {

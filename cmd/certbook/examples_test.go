@@ -113,7 +113,7 @@ func TestCustomizations(t *testing.T) {
 	require.Equal(t, []string{""}, calls, "nothing is due")
 }
 
-// TestCustomizationsOfPrograms runs the examples of docs/customizing.md that write a file and reload
+// TestCustomizationsOfPrograms runs the examples of docs/reference/overlays.md that write a file and reload
 // two services. The second one fails, and everything is rolled back.
 func TestCustomizationsOfPrograms(t *testing.T) {
 	t.Parallel()
@@ -122,7 +122,7 @@ func TestCustomizationsOfPrograms(t *testing.T) {
 [ "$1" = reload ] || exec "${0%/local/bin/*}/bin/systemctl" "$@"
 note "reload $2"
 [ ! -e "$dir/no-$2" ]`)
-	page := nodetest.Text(t, "../../docs/customizing.md")
+	page := nodetest.Text(t, "../../docs/reference/overlays.md")
 	examples := regexp.MustCompile("(?s)```yaml\nversion: 1\nname: \\w+\ninsert:\n(.*?)```").FindAllStringSubmatch(page, -1)
 	require.Len(t, examples, 2)
 	template := regexp.MustCompile("(?s)```\n(listen .*?)```").FindStringSubmatch(page)

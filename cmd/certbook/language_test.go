@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestLanguagePage checks that docs/language.md lists every key of the documents, as it is
+// TestLanguagePage checks that docs/reference/language.md lists every key of the documents, as it is
 // declared, and that its examples use every key and are correct. With CERTBOOK_UPDATE=1 it
 // writes the tables.
 func TestLanguagePage(t *testing.T) {
-	const file = "../../docs/language.md"
+	const file = "../../docs/reference/language.md"
 	data, err := os.ReadFile(file)
 	require.NoError(t, err)
 	page := string(data)

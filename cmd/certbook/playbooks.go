@@ -89,14 +89,17 @@ func withSchema(text string) string {
 	return schemaLine(".", strings.TrimSuffix(path.Base(line), ".schema.json")) + rest
 }
 
-// documentVariables lists the variables of a playbook in the order of the file. width is that of
-// the terminal.
-func documentVariables(w io.Writer, book *schema.Playbook, width int) {
-	names := slices.SortedFunc(maps.Keys(book.Vars), func(a, b string) int {
+// variableNames returns the variables of a playbook in the order of the file.
+func variableNames(book *schema.Playbook) []string {
+	return slices.SortedFunc(maps.Keys(book.Vars), func(a, b string) int {
 		at, other := book.Vars[a].Declared, book.Vars[b].Declared
 		return cmp.Or(cmp.Compare(at.Source.Included.Column, other.Source.Included.Column), cmp.Compare(at.Line, other.Line), cmp.Compare(at.Column, other.Column))
 	})
-	for _, name := range names {
+}
+
+// documentVariables lists the variables of a playbook. width is that of the terminal.
+func documentVariables(w io.Writer, book *schema.Playbook, width int) {
+	for _, name := range variableNames(book) {
 		v := book.Vars[name]
 		note := "no default"
 		if v.HasDefault() {

@@ -35,7 +35,7 @@ func installPlugin(t *testing.T, name, text string) string {
 	return file
 }
 
-// TestShellPlugin runs the example in docs/plugins.md.
+// TestShellPlugin runs the example in docs/reference/plugins.md.
 func TestShellPlugin(t *testing.T) {
 	hosttest.Needs(t, "jq")
 	hosttest.Needs(t, "curl")
@@ -44,7 +44,7 @@ func TestShellPlugin(t *testing.T) {
 		calls = append(calls, r.Method+" "+r.URL.Path)
 	}))
 	t.Cleanup(balancer.Close)
-	page, err := os.ReadFile("../../docs/plugins.md")
+	page, err := os.ReadFile("../../docs/reference/plugins.md")
 	require.NoError(t, err)
 	block := func(kind string) string {
 		_, rest, _ := strings.Cut(string(page), "```"+kind+"\n")

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestRunOfAnotherProgram renews the sandbox with the example of docs/plugins.md.
+// TestRunOfAnotherProgram renews the sandbox with the example of docs/reference/plugins.md.
 func TestRunOfAnotherProgram(t *testing.T) {
 	t.Parallel()
 	s := newCustomized(t)

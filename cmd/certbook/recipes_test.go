@@ -10,10 +10,10 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// recipe returns the YAML in docs/unattended.md that starts with these words.
+// recipe returns the YAML in docs/reference/schedulers.md that starts with these words.
 func recipe(t *testing.T, start string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/unattended.md")
+	page, err := os.ReadFile("../../docs/reference/schedulers.md")
 	require.NoError(t, err)
 	_, block, found := strings.Cut(string(page), "```yaml\n"+start)
 	require.True(t, found, start)

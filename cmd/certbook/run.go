@@ -28,9 +28,18 @@ func runCommand(std streams) *cobra.Command {
 		Use:        "run [PLAYBOOK|PLAN]",
 		SuggestFor: []string{"renew", "apply", "start"},
 		Short:      "Run a playbook (default: renew, which renews certificates)",
-		Long: `Runs a playbook: the name of a shipped one ('certbook playbooks' lists them), or
-the path of a file. The default is renew. On a terminal, run shows the plan and
-asks before it changes anything; without a terminal it needs --yes.
+		Long: `Renews the certificates that expire within 30 days, on this master or on those
+that -i names. It shows the plan and asks before it changes anything; without a
+terminal it needs --yes. If they have expired already, use 'certbook repair'.
+
+To renew certificates that are not due yet, add --set force=true. For the other
+variables that --set takes, see 'certbook playbooks renew --vars'.
+
+Ctrl-C stops the run after the current step, and a second Ctrl-C stops it at
+once. 'certbook resume' finishes it later.
+
+PLAYBOOK selects another task than renew: the name of a shipped playbook
+('certbook playbooks' lists them), or the path of a file.
 
 PLAN is a file from 'certbook plan --out'. It is run with the flags that it was
 made with, if the run would change exactly what the plan says; otherwise run
@@ -38,16 +47,14 @@ says what has changed since, and does nothing. A plan that was made elsewhere
 says only what to expect: give playbook, inventory and variables yourself, and
 the plan with --expect.
 
-Ctrl-C stops the run after the current step. A second Ctrl-C stops it
-immediately.
-
 A run that changes something locks its hosts first, and fails if another run has
 locked one of them ('certbook locks' lists the locks).
 
 The audit log of the run is RUN-DIR/RUN/audit.jsonl. With --sign-key, signed
 checkpoints are stored next to it; see 'certbook audit verify --help'.`,
-		Example: `  certbook run --yes
-  certbook run renew -i inventory.yaml
+		Example: `  certbook run
+  certbook run -i inventory.yaml
+  certbook run -i inventory.yaml --set force=true
   certbook plan -i inventory.yaml --out plan.json && certbook run plan.json
   certbook run ./mine.yaml -i inventory.yaml -f site.yaml -l m1`,
 		Args:              arguments(0, 1),

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"certbook/actions/node/nodetest"
 )
 
 // TestSecretsPassphrase decrypts secrets with a passphrase that is typed once, for both
@@ -79,12 +81,11 @@ func TestSecretOfAnotherHost(t *testing.T) {
 	}
 }
 
-// TestSecretsPage follows docs/secrets.md, with the documents shown there.
+// TestSecretsPage follows docs/secrets.md and its reference, with the documents shown there.
 func TestSecretsPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/secrets.md")
-	require.NoError(t, err)
+	page := nodetest.Text(t, "../../docs/secrets.md") + nodetest.Text(t, "../../docs/reference/secret-variables.md")
 	dir := t.TempDir()
-	for _, block := range regexp.MustCompile("(?s)```yaml\n# (\\S+)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+	for _, block := range regexp.MustCompile("(?s)```yaml\n# (\\S+)\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, block[1]), []byte(block[2]), 0o600))
 	}
 	in := func(name string) string { return filepath.Join(dir, name) }
@@ -101,13 +102,13 @@ func TestSecretsPage(t *testing.T) {
 	require.Zero(t, code, stderr)
 	require.Empty(t, stderr)
 
-	for _, command := range regexp.MustCompile(`(?m)^certbook (.*?)(?: +#.*)?$`).FindAllStringSubmatch(string(page), -1) {
+	for _, command := range regexp.MustCompile(`(?m)^certbook (.*?)(?: +#.*)?$`).FindAllStringSubmatch(page, -1) {
 		words := strings.Fields(command[1])
 		cmd, rest, err := rootCommand(streams{out: io.Discard, err: io.Discard}).Find(words)
 		require.NoError(t, err)
 		require.NoError(t, cmd.ParseFlags(rest), command[1])
 	}
-	for _, flag := range regexp.MustCompile("--[a-z][a-z-]*").FindAllString(string(page), -1) {
+	for _, flag := range regexp.MustCompile("--[a-z][a-z-]*").FindAllString(page, -1) {
 		if flag != "--netrc-file" {
 			require.True(t, understands([]string{"run", flag}) == nil || understands([]string{"plan", flag}) == nil, flag)
 		}

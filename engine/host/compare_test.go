@@ -37,7 +37,7 @@ type sshCase struct {
 }
 
 // sshCases are what both clients are tried with. certbook is "" if they behave the same;
-// docs/ssh.md lists the others.
+// docs/reference/ssh-client.md lists the others.
 var sshCases = []struct {
 	what     string
 	server   hosttest.SSHDOptions
@@ -206,13 +206,13 @@ func TestCompareOpenSSH(t *testing.T) {
 	}
 }
 
-// compareTable compares the table in docs/ssh.md with what the cases have shown.
+// compareTable compares the table in docs/reference/ssh-client.md with what the cases have shown.
 func compareTable(t *testing.T, rows []string) {
 	t.Helper()
 	if t.Failed() || slices.Contains(rows, "") {
 		return // -run has chosen some
 	}
-	const page = "../../docs/ssh.md"
+	const page = "../../docs/reference/ssh-client.md"
 	data, err := os.ReadFile(page)
 	require.NoError(t, err)
 	rows = slices.DeleteFunc(rows, func(row string) bool {

@@ -161,7 +161,9 @@ func page(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile("../../docs/unattended.md")
 	require.NoError(t, err)
-	return string(text)
+	reference, err := os.ReadFile("../../docs/reference/schedulers.md")
+	require.NoError(t, err)
+	return string(text) + string(reference)
 }
 
 // recipe returns the channel of docs/unattended.md with a word in its URL, led to another one.

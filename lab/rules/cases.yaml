@@ -3,9 +3,9 @@
 # case     The words on the page: the bold beginning of an item, or the first cell of a table's row.
 # tests    Each is "DIRECTORY TestName", "DIRECTORY TestName/CASE", or the path of a script.
 # sources  The facts about other programs on which the case rests: names in sources.yaml, or "versions" for that table in
-#          docs/failures.md. Every case of docs/failures.md has this key; the list is empty if the case needs no such fact.
+#          docs/development/failures.md. Every case of docs/development/failures.md has this key; the list is empty if the case needs no such fact.
 
-docs/failures.md:
+docs/development/failures.md:
   # kubeadm
   - case: "`kubeadm alpha certs renew` does nothing."
     tests: [cmd/certbook TestTrapAlphaCommand]
@@ -454,7 +454,7 @@ docs/ssh.md:
   - case: the API server is down
     tests: [actions/gate TestHealthGate, engine/report TestPlanWithoutAPI, lab/e2e TestServerDown]
 
-docs/alternatives.md:
+docs/reference/alternatives.md:
   - case: renews all certificates of a master, with etcd's
     tests: [cmd/certbook TestShippedPlaybooksWithRealKubeadm]
   - case: renews all masters with one command

@@ -22,7 +22,7 @@ import (
 const (
 	casesFile   = "lab/rules/cases.yaml"
 	sourcesFile = "lab/rules/sources.yaml"
-	// versionsTable is the source that stands for the table of versions in docs/failures.md.
+	// versionsTable is the source that stands for the table of versions in docs/development/failures.md.
 	versionsTable = "versions"
 )
 
@@ -47,9 +47,9 @@ func TestEveryCaseHasATest(t *testing.T) {
 		cases []string
 		least int
 	}{
-		"docs/failures.md":     {boldItems(pages["docs/failures.md"]), 100},
-		"docs/ssh.md":          {firstCells(pages["docs/ssh.md"], "Common mistakes"), 20},
-		"docs/alternatives.md": {firstCells(pages["docs/alternatives.md"], "Features"), 12},
+		"docs/development/failures.md":   {boldItems(pages["docs/development/failures.md"]), 100},
+		"docs/ssh.md":                    {firstCells(pages["docs/ssh.md"], "Common mistakes"), 20},
+		"docs/reference/alternatives.md": {firstCells(pages["docs/reference/alternatives.md"], "Features"), 12},
 	}
 	known := readYAML[map[string][]evidence](t, casesFile)
 	require.ElementsMatch(t, slices.Collect(maps.Keys(listed)), slices.Collect(maps.Keys(known)))
@@ -59,17 +59,17 @@ func TestEveryCaseHasATest(t *testing.T) {
 	}
 }
 
-// TestEveryFailureHasItsSources checks that each case of docs/failures.md says on which facts about
+// TestEveryFailureHasItsSources checks that each case of docs/development/failures.md says on which facts about
 // other programs it rests, and that each fact is used and has an exact place.
 func TestEveryFailureHasItsSources(t *testing.T) {
-	cases := readYAML[map[string][]evidence](t, casesFile)["docs/failures.md"]
+	cases := readYAML[map[string][]evidence](t, casesFile)["docs/development/failures.md"]
 	facts := readYAML[map[string]upstreamFact](t, sourcesFile)
 	require.NotEmpty(t, facts)
 	require.Empty(t, wrongSources(cases, facts), "%s and %s do not agree", casesFile, sourcesFile)
 }
 
 // contributorPages are the pages for people who change Certbook.
-var contributorPages = []string{"CONTRIBUTING.md", "docs/architecture.md", "docs/development/lab.md"}
+var contributorPages = []string{"CONTRIBUTING.md", "docs/development/architecture.md", "docs/development/lab.md"}
 
 // goTest matches the name of a Go test, its file, and the command that runs it.
 var goTest = regexp.MustCompile(`\b(Test|Fuzz|Benchmark)[A-Z]\w*|\w+_test\.go|\w+\.txtar|\bgo test\b`)

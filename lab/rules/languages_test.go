@@ -287,3 +287,9 @@ func (c constantTexts) collect(e ast.Expr, to map[string]bool) {
 		}
 	}
 }
+
+// telling reports whether a message has words of its own, not only those of another one.
+func telling(text string) bool {
+	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" .:,;'()", r) })
+	return len(words) >= 2
+}

@@ -18,7 +18,7 @@ import (
 
 // TestPagesNameWhatIsThere holds the pages for those who change the source to it.
 func TestPagesNameWhatIsThere(t *testing.T) {
-	for _, name := range []string{"docs/architecture.md", "CONTRIBUTING.md"} {
+	for _, name := range []string{"docs/development/architecture.md", "CONTRIBUTING.md"} {
 		page, err := os.ReadFile(name)
 		require.NoError(t, err)
 		found, mistakes := readPage(string(page))
@@ -39,7 +39,7 @@ func TestPagesNameWhatIsThere(t *testing.T) {
 	}
 }
 
-// TestPackagesSayWhatTheyAreFor: docs/architecture.md relies on their comments.
+// TestPackagesSayWhatTheyAreFor: docs/development/architecture.md relies on their comments.
 func TestPackagesSayWhatTheyAreFor(t *testing.T) {
 	dirs := packages(t)
 	for _, s := range sources(t) { // These include the root and the other modules.

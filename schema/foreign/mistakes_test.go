@@ -195,7 +195,7 @@ func TestLists(t *testing.T) {
 func TestInventoryPage(t *testing.T) {
 	code, err := os.ReadFile("settings.go")
 	require.NoError(t, err)
-	page, err := os.ReadFile("../../docs/inventory.md")
+	page, err := os.ReadFile("../../docs/reference/inventories.md")
 	require.NoError(t, err)
 	names := regexp.MustCompile(`"(ansible_[a-z_]*[a-z])"`).FindAllStringSubmatch(string(code), -1)
 	require.Greater(t, len(names), 15)

@@ -34,7 +34,7 @@ func ChooseCAsSpec() engine.Spec {
 		Outputs: pki.Choice{},
 		Summary: "decide which CAs all hosts must have, and which are signed again",
 		Doc: `The source of a CA is the host in from, whose certificate must fit its key. Without
-from, all hosts must agree on the key, and the certificate that ends last is taken;
+from, all hosts must agree on the key, and the certificate that expires last is taken;
 if none is left, a copy; if there is no copy, a new one is signed for the issuer
 that the certificates of this key name.
 

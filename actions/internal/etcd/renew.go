@@ -24,7 +24,7 @@ type renewEtcd struct {
 	Before     schema.Duration `yaml:"before" default:"30d" doc:"renew what expires within this time"`
 	Force      bool            `yaml:"force" doc:"also renew what is not due, except the CA"`
 	Validity   schema.Lifetime `yaml:"validity" examples:"[3650d]" doc:"of a new certificate; 0 is that of the old one, at least a year"`
-	CAValidity schema.Lifetime `yaml:"ca_validity" default:"3650d" doc:"of a CA that ends within a year; 0 leaves it alone"`
+	CAValidity schema.Lifetime `yaml:"ca_validity" default:"3650d" doc:"of a CA that expires within a year; 0 leaves it alone"`
 	FindOnly   bool            `yaml:"find_only" doc:"change nothing: only set the output, or fail"`
 
 	done      []engine.Change

@@ -24,7 +24,7 @@ type ChoiceRequest struct {
 // Choice is the answer of ChooseCAs. It is the output of choose-cas.
 type Choice struct {
 	CAs     []ChosenCA `expr:"cas" doc:"what all hosts must have; for install-cas" json:"cas"`
-	Working []string   `expr:"working" examples:"[[m2]]" doc:"the hosts that get other files although their own let them work" json:"working"`
+	Working []string   `expr:"working" examples:"[[m2]]" doc:"the hosts that work now, and whose CAs are replaced all the same" json:"working"`
 	Down    bool       `expr:"down" doc:"whether expired CAs or certificates leave no API server, or etcd without a quorum" json:"down"`
 }
 

@@ -17,7 +17,7 @@ type ChosenCA struct {
 	KeyFile string `yaml:"key_file" expr:"key_file" examples:"[/etc/kubernetes/pki/ca.key]" doc:"path of the private key there; empty if it has none" json:"key_file"`
 	KeyID   string `yaml:"key_id" expr:"key_id" examples:"[9f86d081]" doc:"SHA-256 of the public key" json:"key_id"`
 	Public  string `yaml:"public" expr:"public" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the certificate or the public keys, as PEM; with until, the previous certificate if there is one" json:"public"`
-	Until   string `yaml:"until" expr:"until" examples:"['2036-12-01T08:00:00Z']" doc:"if that host signs a new certificate: its end, RFC 3339" json:"until"`
+	Until   string `yaml:"until" expr:"until" examples:"['2036-12-01T08:00:00Z']" doc:"if that host signs a new certificate: its expiry, RFC 3339" json:"until"`
 	Bundle  string `yaml:"bundle" expr:"bundle" examples:"['-----BEGIN CERTIFICATE-----']" doc:"during a rotation: both keys, as PEM; only hosts that have lost the public file, are behind, or need the private key for a repair are changed" json:"bundle,omitempty"`
 
 	Behind   []string `yaml:"behind" expr:"behind" examples:"[[m2]]" doc:"the masters that have missed a rotation or a part of one, as after a restoration from a backup" json:"behind,omitempty"`

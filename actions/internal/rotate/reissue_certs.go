@@ -57,7 +57,7 @@ func ReissueCertsSpec() engine.Spec {
 		Summary:  "have the new CA of a rotation sign the certificates of a host",
 		Doc: `Each certificate of kubeadm and the kubelet that the old CA has signed gets a new key,
 which stays on its host. It keeps its subject, names, usages and dates, within the end
-of the new CA. One that ends within 30 days gets a year. The CA's key signs on the host
+of the new CA. One that expires within 30 days gets a year. The CA's key signs on the host
 that has it. The same holds for all pairs of an etcd of Kubespray or KubeKey, also for
 copies of other hosts' pairs. Other certificates of the old CA are a finding.
 

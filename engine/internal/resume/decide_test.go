@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// row is a row of the table in docs/resuming.md, with examples of it.
+// row is a row of the table in docs/reference/resuming.md, with examples of it.
 type row struct {
 	earlier, resumed string
 	examples         []example
@@ -157,7 +157,7 @@ func table() []row {
 				{"finally has run", halfway(step("it", command, ranHarmlessly(10))), cleanUp(), resume.Rerun},
 			},
 		},
-		{"A change has finished, and `finally` has changed the same thing since.", "It is made again.", []example{
+		{"A change has finished, but a step in `finally` has overwritten it, for example by writing the same file.", "It is made again.", []example{
 			{"the same subject", halfway(step("it", change, changed(10, node))), cleanUp(node), resume.Rerun},
 			{"its file", halfway(step("it", change, changed(10, file))), cleanUp(resume.Target{Subject: "rm /run/flag"}), resume.Rerun},
 			{"something else", halfway(step("it", change, changed(10, file))), cleanUp(node), resume.Skip},
@@ -196,10 +196,10 @@ func TestVerdicts(t *testing.T) {
 
 // TestManualHasTheSameRows compares the table above with the one that users read.
 func TestManualHasTheSameRows(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/resuming.md")
+	page, err := os.ReadFile("../../../docs/reference/resuming.md")
 	require.NoError(t, err)
 	_, rest, found := strings.Cut(string(page), "| step in the earlier attempt | in the resumed run |\n|---|---|\n")
-	require.True(t, found, "docs/resuming.md has no table of the steps")
+	require.True(t, found, "docs/reference/resuming.md has no table of the steps")
 	documented, _, _ := strings.Cut(rest, "\n\n")
 
 	var tested []string

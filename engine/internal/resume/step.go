@@ -9,7 +9,7 @@
 // has acted: it may have left a change, or it has run a harmless command, such as a drain, whose effect
 // still lasts. The steps after it run as in a new run. The operation has built on the steps up to it. They
 // keep their conditions and results, because acting may have altered what a condition would read now.
-// docs/resuming.md has a table of the cases, and the test of this package has the same rows.
+// docs/reference/resuming.md has a table of the cases, and the test of this package has the same rows.
 package resume
 
 // Step is one step of the plan on one host.
