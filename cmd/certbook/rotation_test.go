@@ -88,7 +88,7 @@ func TestRotateCA(t *testing.T) {
 		require.Equal(t, old, s.pki(t, "m2", "ca-signer.crt"))
 		require.Contains(t, nodetest.Text(t, s.trees["m2"].Path("/etc/kubernetes/manifests/kube-controller-manager.yaml")), "--cluster-signing-cert-file="+pkiDir+"ca-signer.crt")
 		s.accepted(t)
-		s.refuses(t, "next: first: certbook run rotate-ca --set stage=sign", drop...)
+		s.refuses(t, "next: first, go on with the rotation: certbook run rotate-ca --set stage=sign", drop...)
 		s.refuses(t, "a rotation of ca has begun", "extend-ca")
 		s.goes(t, attentionCode, "renew", "--set", "force=true")
 
