@@ -6,6 +6,7 @@ import (
 
 	"certbook/actions/access"
 	"certbook/actions/certs/overview"
+	"certbook/actions/internal/codes"
 	"certbook/actions/internal/diagnosis"
 	"certbook/engine"
 	"certbook/engine/history"
@@ -48,6 +49,9 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 			circumstances.Stopped = stopped.forDiagnosis(scopeWith(flags))
 		}
 		list[i].Diagnose(circumstances)
+		for k, h := range list[i].Hosts { // Unfinished has these runs, with more ways to end them.
+			list[i].Hosts[k].Findings = slices.DeleteFunc(h.Findings, func(f engine.Finding) bool { return f.Code == codes.RunUnfinished })
+		}
 		for _, u := range slices.Backward(list[i].Unfinished) { // The newest must be finished first.
 			list[i].Next = append(list[i].Next, u.Next...)
 		}

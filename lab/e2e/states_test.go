@@ -92,7 +92,7 @@ func TestMemberDown(t *testing.T) {
 	require.Equal(t, "unchanged", r.Outcome, r.stderr)
 	require.Contains(t, r.stderr, "the etcd member "+lab.Nodes[2].Name+" ")
 	require.Contains(t, r.stderr, "2 of 3 etcd members are healthy, and the quorum is 2")
-	require.Contains(t, r.stderr, "for these hosts: certbook check ")
+	require.Contains(t, r.stderr, "try again: certbook run renew ")
 	require.Equal(t, before, serials(t), "nothing was renewed")
 	t.Log(r.stderr)
 }

@@ -118,6 +118,8 @@ func (a aftermath) lines(scope advice.Scope) (list []string) {
 		switch {
 		case s.Kind == advice.KindRoutine: // It is due, and may have nothing to do with the failure.
 			list = append(list, line)
+		case s.Advice.Limit != "": // Its text says that it comes first.
+			list = append(list, line)
 		case i == 0:
 			list = append(list, display.Message("first, %s", line))
 		default:
