@@ -316,7 +316,9 @@ func TestExtendCA(t *testing.T) {
 		s := newCASite(t, map[string]kubeadm.Tree{"m1": m1})
 		askOpenSSL(t, "x509", "-in", m1.CertFile("front-proxy-ca"), "-CA", foreign.CertFile("ca"), "-CAkey", foreign.KeyFile("ca"), "-set_serial", "2", "-out", s.trees["m1"].CertFile("front-proxy-ca"))
 		s.refuses(t, "CA front-proxy-ca is signed by another CA", "extend-ca")
-		s.refuses(t, "ten years are 3650d", "extend-ca", "--set", "ca_validity=10m")
+		code, _, stderr := s.run(t, "run", "extend-ca", "--set", "ca_validity=10m")
+		require.Equal(t, 2, code, "no host is contacted")
+		require.Contains(t, stderr, "ten years are 3650d")
 	})
 	t.Run("bundles, and a worker of another cluster", func(t *testing.T) {
 		s := newCASite(t, map[string]kubeadm.Tree{"m1": m1, "m2": m2, "w1": worker(t, foreign, "w1", time.Now().AddDate(1, 0, 0))})

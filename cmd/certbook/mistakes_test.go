@@ -25,7 +25,7 @@ func explains(t *testing.T, text string, want ...string) {
 	_, last, _ := strings.Cut("\n"+text, "\ncertbook: ")
 	for line := range strings.SplitSeq(last, "\n") {
 		if len(line) > 80 {
-			require.Regexp(t, `^next: |^\S+$|'`, line)
+			require.Regexp(t, `^next: |^ +certbook |^\S+$|'`, line)
 		}
 	}
 	flat := strings.Join(strings.Fields(text), " ")

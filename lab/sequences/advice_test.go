@@ -36,7 +36,7 @@ func firstAdvice(output string) string {
 }
 
 // forPerson matches a problem with advice that is no command of certbook.
-var forPerson = regexp.MustCompile(`Needs attention:\n  \S.*\n +\S`)
+var forPerson = regexp.MustCompile(`Needs attention:\n  \S.*\n +\S|What to do, in this order:`)
 
 // followAdvice pastes the first advice of check until there is none. Each command must work, and at the end the
 // judge must accept the cluster, unless check says what a person has to do.

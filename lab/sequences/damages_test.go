@@ -100,7 +100,7 @@ func TestLostPeerCertificate(t *testing.T) {
 	c.do("lose m2 pki/etcd/peer.crt")
 	check := c.ask("check", "-i", c.box.Inventory(), "--all").output
 	require.Contains(t, check, "etcd/peer.crt: no such file")
-	require.Contains(t, check, "Repair m2 first, because no working master may be restarted while another one is down.")
+	require.Contains(t, check, "1. repair m2 first, because no working master may be restarted while another one is down:")
 
 	run := c.ask("run", "-i", c.box.Inventory(), "--yes") // It has the retries of the shipped playbook.
 	require.Equal(t, 1, run.exit)

@@ -82,7 +82,10 @@ func worksOnKubernetes(r *Result) bool {
 // command, since what only a person can do after that has nothing to do with the failure.
 func (j *Job) stepsBeforeRetry(found overview.Overview, failedRun string) []advice.Step {
 	route := found.Route()
-	isRetry := func(s advice.Step) bool { return s.Advice.Run == failedRun || j.repeats(s.Advice) }
+	isRetry := func(s advice.Step) bool {
+		isSameRoutine := s.Kind == advice.KindRoutine && s.Advice.Runs(j.origin.Invocation.Playbook)
+		return s.Advice.Run == failedRun || isSameRoutine || j.repeats(s.Advice)
+	}
 	if i := slices.IndexFunc(route, isRetry); i >= 0 {
 		return route[:i]
 	}
