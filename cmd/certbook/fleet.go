@@ -289,7 +289,7 @@ func fleetPlanCommand(std streams) *cobra.Command {
 		Use:   "plan FLEET [PLAYBOOK]",
 		Short: "Show what a rollout would change, and in which order",
 		Long: `Plans a playbook (default: renew) on all clusters. It changes nothing. The exit
-code is 1 if a cluster is offline, or its run would fail.`,
+code is 1 if a cluster is offline or unhealthy, or its run would fail.`,
 		Args: arguments(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := j.open(args); err != nil {

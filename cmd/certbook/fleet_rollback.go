@@ -29,7 +29,8 @@ ROLLOUT is an ID; the default is the last rollout that has changed a cluster.
 
 The last wave goes first. Each wave keeps its parallel and max_failures, but
 none soaks or waits for an approval. The command shows its plan and asks;
-without a terminal it needs --yes. Repeat it to undo what it has left out.
+without a terminal it needs --yes. Repeat it to undo what it has left out. It
+names each cluster that is not healthy afterwards.
 
 The exit code is 5 if a cluster needs manual attention, else 1 if one has failed
 or stayed offline or busy, else 3 if something is left or needs attention.`,

@@ -45,7 +45,7 @@ func TestRolloutHaltedAndThenEdited(t *testing.T) {
 		u.want(5, u.now, "fleet run fleet.yaml ./p.yaml --yes")
 		require.NoFileExists(u, u.path("prod/made"))
 
-		u.want(0, u.now, "fleet rollback fleet.yaml --yes --set restart=none --set verify_served=false")
+		u.want(3, u.now, "fleet rollback fleet.yaml --yes --set restart=none --set verify_served=false") // It is still unhealthy.
 		require.NoFileExists(u, u.path("dev/made"))
 	})
 }

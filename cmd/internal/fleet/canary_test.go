@@ -81,6 +81,37 @@ func TestForecast(t *testing.T) {
 	assert.Equal(t, []string{"a"}, forecast(Result{Outcome: Postponed, Opens: epoch.AddDate(0, 0, 9)}).Starving)
 }
 
+func TestForecastNamesABrokenCanary(t *testing.T) {
+	plans := map[string]Result{"dev": {Outcome: NotDue, UnhealthyBefore: true}, "a": {Outcome: Due}}
+	assert.Equal(t, Outlook{HaltsAt: []string{"dev"}}, newWorld([]Wave{{}, {}}, "dev", "a").Forecast(plans, epoch))
+}
+
+// The playbook is always due, so it is due on the cluster that an earlier attempt has broken, too.
+func TestUnhealthyClusterThatIsDueGoesFirst(t *testing.T) {
+	start := func(afterwards Outcome) *world {
+		w := newWorld([]Wave{{Parallel: 3}}, "a sick b")
+		w.days = map[string]int{"a": 1, "b": 2, "sick": 3}
+		w.unhealthy = "sick"
+		w.answers["verify sick"] = []Outcome{afterwards}
+		return w
+	}
+	start(Attention).expect(t, Halted, "run sick, verify sick")
+	start(Healthy).expect(t, Complete, "run sick, verify sick, run a, run b, verify a, verify b")
+}
+
+func TestLimitDoesNotGetPastDamageInTheSameWave(t *testing.T) {
+	limited := func(health Outcome, daysLeft int) *world {
+		w := newWorld([]Wave{{}}, "a")
+		w.Review(AllSites, []Standing{{Cluster: "other", Unselected: true}})
+		w.answers["recheck other"], w.days["other"] = []Outcome{health}, daysLeft
+		return w
+	}
+	limited(Unhealthy, 5).expect(t, Halted, "")
+	limited(Healthy, 5).expect(t, Complete, "run a, verify a")
+	limited(Offline, 5).expect(t, Complete, "run a, verify a")
+	limited(Unhealthy, -1).expect(t, Complete, "run a, verify a") // It has expired.
+}
+
 func TestSoakThatAClusterWillNotSurvive(t *testing.T) {
 	w := newWorld([]Wave{{Soak: 72 * time.Hour}, {}}, "dev", "a")
 	w.days["a"] = 2

@@ -22,27 +22,38 @@ func (m Member) needsRecheck() bool {
 // check that has followed the cluster's run, unless the cluster is the canary.
 func (m Member) needsRecheckInOwnWave() bool {
 	checkedAfterItsRun := m.Outcome == Healthy && !m.StandIn
-	return m.needsRecheck() && !m.Outside && !checkedAfterItsRun
+	belongsToTheWave := !m.Outside || m.Unselected
+	return m.needsRecheck() && belongsToTheWave && !checkedAfterItsRun
+}
+
+// awaitsRepair reports whether a cluster was unhealthy when it was found due, and has yet to be changed and checked.
+// The playbook may be its repair, as for expired certificates, or an earlier attempt with that playbook has broken it.
+// To find out which, the rollout changes it before the healthy clusters of its wave.
+func (m Member) awaitsRepair() bool {
+	isOnItsWay := m.Step == Run || m.Step == Verify && m.JustChanged
+	return m.UnhealthyBefore && isOnItsWay && !m.Dismissed
 }
 
 // wasNeverChecked reports whether the rollout would end without any health check of a cluster that has its change.
 func (m Member) wasNeverChecked() bool {
 	hasTheChange := m.Outcome == NotDue || m.Outcome == Changed
-	return m.needsRecheckInOwnWave() && hasTheChange && m.Health == ""
+	return m.needsRecheckInOwnWave() && !m.Outside && hasTheChange && m.Health == ""
 }
 
 // isPutOff reports whether a cluster could not take its turn, and nobody has decided to go on without it.
-func (m Member) isPutOff() bool { return m.Outcome.later() && !m.Failed && !m.Dismissed }
+func (m Member) isPutOff() bool { return m.Outcome.isTemporary() && !m.Failed && !m.Dismissed }
 
 // healthIsUnknown reports whether the rollout could not find out how a cluster is.
 func (m Member) healthIsUnknown() bool {
 	if m.Failed || m.Dismissed {
 		return false
 	}
-	return m.Health.later() || m.isPutOff() && m.Health != Healthy
+	recheckGotNoAnswer := m.Health == Offline
+	putOffWithoutCheck := m.isPutOff() && m.Health != Healthy
+	return recheckGotNoAnswer || putOffWithoutCheck
 }
 
-// mayChange reports whether a cluster of a wave may be changed now. If the answer needs health checks, it schedules them.
+// mayChange reports whether the next cluster of a wave may be changed now. If the answer needs health checks, it schedules them.
 func (r *Rollout) mayChange(wave int, halted bool) bool {
 	if !r.checksHealth() {
 		return true
@@ -51,10 +62,13 @@ func (r *Rollout) mayChange(wave int, halted bool) bool {
 	earlier := q.waves[:wave]
 	// In a halted rollout, the other clusters wait for the failed one that gets another try.
 	earlierIsAtWork := !halted && slices.ContainsFunc(earlier, func(w waveQueue) bool { return w.holding > 0 })
-	if earlierIsAtWork || r.waitsForCanary(wave) {
+	next := r.Members[q.waves[wave].ready.first()]
+	waitsForRepair := q.waves[wave].awaitingRepair > 0 && !next.goesFirst()
+	if earlierIsAtWork || waitsForRepair || r.waitsForCanary(wave) {
 		return false
 	}
-	if q.waves[wave].staleInside > 0 || slices.ContainsFunc(earlier, func(w waveQueue) bool { return w.stale > 0 }) {
+	earlierIsUnchecked := slices.ContainsFunc(earlier, func(w waveQueue) bool { return w.uncheckedForLaterWaves > 0 })
+	if earlierIsUnchecked || q.waves[wave].uncheckedForOwnWave > 0 {
 		r.scheduleRechecks(func(m Member) bool {
 			return m.Wave < wave && m.needsRecheck() || m.Wave == wave && m.needsRecheckInOwnWave()
 		})
@@ -111,20 +125,23 @@ func (r *Rollout) expireRechecks() {
 }
 
 // recordRecheck notes the result of a recheck. What the playbook has done or found on the cluster stays as it is.
-func (r *Rollout) recordRecheck(m *Member, outcome Outcome, now time.Time) {
+func (r *Rollout) recordRecheck(m *Member, result Result, now time.Time) {
 	m.Step, m.Running, m.After = Done, false, time.Time{}
 	m.Tasks++
 	m.Rechecked = true
-	switch outcome {
-	case Healthy, NoKubernetes:
+	if r.ignoresRecheck(*m, result, now) {
+		return
+	}
+	switch outcome := result.Outcome; {
+	case outcome == Healthy, outcome == NoKubernetes:
 		m.Health = outcome
-	case Unhealthy, Attention, Manual:
+	case outcome.FailsHealthCheck():
 		m.Health = Unhealthy
 		m.Failed = !m.Dismissed
 		if !m.Changed {
 			m.Budget = r.budget(*m)
 		}
-	case Undone:
+	case outcome == Undone:
 		m.Result = Result{Outcome: Undone}
 		m.Health = ""
 		m.Changed = false
@@ -136,4 +153,12 @@ func (r *Rollout) recordRecheck(m *Member, outcome Outcome, now time.Time) {
 			m.Tries++
 		}
 	}
+}
+
+// ignoresRecheck reports whether the result of a recheck holds nobody up. People use --limit to renew a cluster while
+// others of its wave are offline or have expired, so only damage counts there. For later waves, every result counts.
+func (r *Rollout) ignoresRecheck(m Member, result Result, now time.Time) bool {
+	isForItsOwnWave := m.Wave >= r.Open
+	isDamaged := result.Outcome.FailsHealthCheck() && !result.HasExpired(now)
+	return m.Unselected && isForItsOwnWave && !isDamaged
 }

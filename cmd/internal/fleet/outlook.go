@@ -8,6 +8,7 @@ import (
 // Outlook says what stands between a rollout and the clusters that are still due.
 type Outlook struct {
 	StandIn  string   // of a forecast: the cluster of a later wave that would be the canary, or ""
+	HaltsAt  []string // of a forecast: the clusters that would halt the rollout, because they are not healthy
 	WaitsFor []string // the clusters that hold a later wave up, because they are offline, busy or postponed
 	Starving []string // the clusters that are due, and may expire before the rollout gets to them
 }
@@ -92,17 +93,21 @@ func (r *Rollout) waitsFor() (list []Member) {
 	return list
 }
 
-// Forecast plays a new rollout through as if all its runs and health checks succeeded, and all its waves were
-// approved at once. That uses it up. plans has the result of a look at each cluster.
+// Forecast plays a new rollout through as if all its runs succeeded and left their clusters healthy, and all its waves
+// were approved at once. That uses it up. plans has the result of a look at each cluster, with its health.
 func (r *Rollout) Forecast(plans map[string]Result, now time.Time) (o Outlook) {
 	r.Retries = 0
 	for {
 		next := r.Next(now)
 		for _, t := range next.Start {
 			result := plans[t.Cluster]
-			if t.Step == Run {
+			switch {
+			case t.Step == Look:
+			case t.Step == Run:
 				result.Outcome = Changed
-			} else if t.Step != Look {
+			case t.Step == Recheck && result.UnhealthyBefore && !t.AfterChange:
+				result.Outcome = Unhealthy
+			default:
 				result.Outcome = Healthy
 			}
 			r.Record(t, result, now)
@@ -122,6 +127,9 @@ func (r *Rollout) Forecast(plans map[string]Result, now time.Time) (o Outlook) {
 	}
 	if i := slices.IndexFunc(r.Members, func(m Member) bool { return m.StandIn }); i >= 0 {
 		o.StandIn = r.Members[i].Name
+	}
+	for _, m := range r.Harmed() {
+		o.HaltsAt = append(o.HaltsAt, m.Name)
 	}
 	return o
 }

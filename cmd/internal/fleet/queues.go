@@ -39,10 +39,11 @@ type waveQueue struct {
 	failed     int
 	unapproved int
 
-	stale       int // see [Member.needsRecheck]
-	staleInside int // see [Member.needsRecheckInOwnWave]
-	putOff      int // see [Member.isPutOff]
-	unknown     int // see [Member.healthIsUnknown]
+	uncheckedForLaterWaves int // see [Member.needsRecheck]
+	uncheckedForOwnWave    int // see [Member.needsRecheckInOwnWave]
+	awaitingRepair         int // see [Member.awaitsRepair]
+	putOff                 int // see [Member.isPutOff]
+	unknown                int // see [Member.healthIsUnknown]
 }
 
 func (r *Rollout) index() *queues {
@@ -107,8 +108,9 @@ func (r *Rollout) count(m Member, n int) {
 	q.rechecking += n * one(m.Step == Recheck && !m.Rechecked)
 	q.rechecked += n * one(m.Step == Done && m.Rechecked)
 	q.neverChecked += n * one(m.wasNeverChecked())
-	wave.stale += n * one(m.needsRecheck())
-	wave.staleInside += n * one(m.needsRecheckInOwnWave())
+	wave.uncheckedForLaterWaves += n * one(m.needsRecheck())
+	wave.uncheckedForOwnWave += n * one(m.needsRecheckInOwnWave())
+	wave.awaitingRepair += n * one(m.awaitsRepair())
 	wave.putOff += n * one(m.isPutOff())
 	wave.unknown += n * one(m.healthIsUnknown())
 	wave.running += n * one(m.Running && m.Step == Run)

@@ -83,7 +83,8 @@ func (r *Rollout) Review(site string, standings []Standing) {
 			m.Outcome, m.Budget = Undone, Budget{Wave: s.FailedIn}
 			m.Failed, m.LeftOut = true, true
 		case s.Unselected:
-			r.addOutside(s.Cluster, site, s.Wave).Outcome = NotDue
+			m := r.addOutside(s.Cluster, site, s.Wave)
+			m.Outcome, m.Unselected = NotDue, true
 		}
 	}
 

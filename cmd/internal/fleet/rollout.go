@@ -68,6 +68,9 @@ type Member struct {
 	// or the document no longer lists it.
 	Outside bool `json:"outside,omitempty"`
 
+	// Unselected says that the cluster is outside only because of --limit, and has no unproven change.
+	Unselected bool `json:"unselected,omitempty"`
+
 	// RolledBack says that its change was undone, and that it has not been planned again since.
 	RolledBack bool `json:"rolled_back,omitempty"`
 
@@ -93,7 +96,7 @@ func (m Member) harmed() bool {
 
 // goesFirst reports whether the cluster decides whether a halt stands, or whether others may be changed.
 func (m Member) goesFirst() bool {
-	return m.Failed || m.Inherited || m.JustChanged || m.Step == Recheck
+	return m.Failed || m.Inherited || m.JustChanged || m.Step == Recheck || m.awaitsRepair()
 }
 
 func (m Member) isAt(site string) bool {
@@ -360,12 +363,12 @@ func (r *Rollout) putOff(site string, now time.Time, except func(*Member) bool) 
 func (r *Rollout) record(m *Member, result Result, now time.Time) {
 	step, outcome := m.Step, result.Outcome
 	if step == Recheck {
-		r.recordRecheck(m, outcome, now)
+		r.recordRecheck(m, result, now)
 		return
 	}
 	m.takeResult(result)
 	switch {
-	case outcome.later() && m.Tries < r.Retries && !m.Failed:
+	case outcome.isTemporary() && m.Tries < r.Retries && !m.Failed:
 		m.Step, m.After, m.Tries = Look, now.Add(r.RetryAfter), m.Tries+1
 		if step == Verify {
 			m.Step = Verify
@@ -377,7 +380,7 @@ func (r *Rollout) record(m *Member, result Result, now time.Time) {
 		m.Changed, m.Failed, m.RolledBack = false, true, true
 	case step == Verify:
 		r.recordVerification(m, now)
-	case outcome.later():
+	case outcome.isTemporary():
 	case outcome == NotDue, outcome == Waiting:
 		m.Failed = false
 	case step == Look, outcome == Due: // if the look has failed, the run will say so when it is its turn
@@ -404,11 +407,14 @@ func (m *Member) takeResult(result Result) {
 	if !slices.Contains([]Outcome{Due, Changed, NotDue}, result.Outcome) {
 		result.Plan = m.Plan // An approval outlasts a cluster that is offline.
 	}
+	if m.Step != Look {
+		result.UnhealthyBefore = m.UnhealthyBefore
+	}
 	if m.Step == Verify {
 		result.Attention = result.Attention || m.Attention
 		result.NextStage = m.NextStage
 	}
-	if !result.Outcome.later() {
+	if !result.Outcome.isTemporary() {
 		m.Health = ""
 	}
 	planHasChanged := result.Plan != m.Plan || m.Step == Run && result.Outcome == Due
@@ -473,7 +479,7 @@ func (r *Rollout) Cancel() { r.Cancelled = true }
 
 // Settled reports whether the rollout has nothing left to do for the cluster, and has not given up on it.
 func (m Member) Settled() bool {
-	return m.Step == Done && !m.Failed && !m.Outcome.later() && !m.healthIsUnknown()
+	return m.Step == Done && !m.Failed && !m.Outcome.isTemporary() && !m.healthIsUnknown()
 }
 
 // FirstLeft returns the cluster that expires first among those that are not settled. It is nil if no

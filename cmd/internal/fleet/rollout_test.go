@@ -18,11 +18,12 @@ var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 // world drives a rollout with simulated clusters. Tasks end in the order in which they have started.
 type world struct {
 	*Rollout
-	now     time.Time
-	answers map[string][]Outcome // by "STEP CLUSTER"; the last one stays; by default all goes well
-	days    map[string]int       // until a cluster expires
-	plan    string
-	log     []string // the runs that were started, and the verifications after the soak
+	now       time.Time
+	answers   map[string][]Outcome // by "STEP CLUSTER"; the last one stays; by default all goes well
+	days      map[string]int       // until a cluster expires
+	plan      string
+	unhealthy string   // the cluster that a look finds unhealthy
+	log       []string // the runs that were started, and the verifications after the soak
 }
 
 // newWorld takes the names of the clusters of each wave, separated by spaces.
@@ -47,7 +48,7 @@ func (w *world) answer(t Task) Result {
 		r.Outcome = Due
 	}
 	if r.Outcome == Due {
-		r.Plan = w.plan
+		r.Plan, r.UnhealthyBefore = w.plan, t.Cluster == w.unhealthy
 	}
 	return r
 }
@@ -202,6 +203,7 @@ func TestRandomRollouts(t *testing.T) {
 			if running := w.Running(); len(running) > 0 {
 				task := running[random.IntN(len(running))]
 				result := Result{Outcome: outcomes[task.Step][random.IntN(len(outcomes[task.Step]))], Expires: epoch.AddDate(0, 0, random.IntN(3))}
+				result.UnhealthyBefore = task.Step == Look && random.IntN(4) == 0
 				w.Record(task, result, w.now)
 				w.Record(task, Result{Outcome: Failed}, w.now) // delivered twice
 			} else if d.Phase == Approval {

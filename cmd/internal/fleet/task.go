@@ -81,8 +81,13 @@ const (
 	Urgent    Outcome = "urgent" // a certificate has expired, or is refused
 )
 
-// later reports whether another try may have another outcome without anybody's help.
-func (o Outcome) later() bool { return o == Offline || o == Busy || o == Postponed || o == Absent }
+// isTemporary reports whether another try may have another outcome without anybody's help.
+func (o Outcome) isTemporary() bool {
+	return o == Offline || o == Busy || o == Postponed || o == Absent
+}
+
+// FailsHealthCheck reports whether a health check with this outcome has found the cluster damaged or out of order.
+func (o Outcome) FailsHealthCheck() bool { return o == Unhealthy || o == Attention || o == Manual }
 
 // Result is what a rollout needs to know about a task that has ended.
 type Result struct {
@@ -93,6 +98,8 @@ type Result struct {
 	Attention bool      `json:"attention,omitempty"` // there is a problem that the playbook does not fix
 	Urgent    bool      `json:"urgent,omitempty"`    // a certificate expires before the postponed run can take place
 
+	UnhealthyBefore bool `json:"unhealthy_before,omitempty"` // of a look: the cluster fails the health check as it is
+
 	Opens time.Time `json:"opens,omitzero"` // if it is postponed: when its maintenance window opens; zero if unknown
 
 	NextStage string `json:"next_stage,omitempty"` // the playbook rotates keys, and has stopped before this stage
@@ -100,6 +107,9 @@ type Result struct {
 	// NeedsProof says that a run was begun as one that needs it, whatever its wave says by now.
 	NeedsProof bool `json:"needs_proof,omitempty"`
 }
+
+// HasExpired reports whether a certificate of the cluster is known to have expired.
+func (r Result) HasExpired(now time.Time) bool { return !r.Expires.IsZero() && r.Expires.Before(now) }
 
 // LastStage is the stage that ends a rotation of keys.
 const LastStage = "drop"

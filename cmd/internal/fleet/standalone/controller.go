@@ -60,13 +60,13 @@ func (c *Controller) clusterIn(of fleet.Cluster, storage fleet.ClusterStorage) w
 }
 
 // each calls do for the clusters, Forks at a time, until ctx ends.
-func (c *Controller) each(ctx context.Context, do func(i int, cluster work.Cluster)) {
+func (c *Controller) each(ctx context.Context, clusters []fleet.Cluster, do func(i int, cluster work.Cluster)) {
 	slots := make(chan struct{}, c.Forks)
 	var wg sync.WaitGroup
-	for i := 0; i < len(c.Fleet.Clusters) && ctx.Err() == nil; i++ {
+	for i := 0; i < len(clusters) && ctx.Err() == nil; i++ {
 		slots <- struct{}{}
 		wg.Go(func() {
-			do(i, c.cluster(c.Fleet.Clusters[i]))
+			do(i, c.cluster(clusters[i]))
 			<-slots
 		})
 	}
@@ -114,7 +114,7 @@ func (c *Controller) Examine(ctx context.Context, playbook string, trust func(fi
 			c.Compiled(job, plan)
 		}
 	}
-	c.each(ctx, func(i int, cluster work.Cluster) {
+	c.each(ctx, c.Fleet.Clusters, func(i int, cluster work.Cluster) {
 		cluster.LintCache = cache
 		masters[i], errs[i] = examine(ctx, cluster, playbook, trust, compiled)
 	})
@@ -217,7 +217,7 @@ func (c *Controller) joined(errs []error) error {
 // Rehearse tries for each cluster what a timer will need.
 func (c *Controller) Rehearse(ctx context.Context, playbook string) error {
 	errs := make([]error, len(c.Fleet.Clusters))
-	c.each(ctx, func(i int, cluster work.Cluster) {
+	c.each(ctx, c.Fleet.Clusters, func(i int, cluster work.Cluster) {
 		if i > 0 { // once is enough for these
 			cluster.Metrics, cluster.Notify = "", nil
 		}
@@ -246,22 +246,14 @@ func (c *Controller) Plan(ctx context.Context, playbook string, dismiss []string
 	}
 	c.markUnproven(doc, playbook)
 	c.warn(c.notePlan(playbook, found))
-
-	plans := map[string]fleet.Result{}
-	for i, cluster := range c.Fleet.Clusters {
-		plans[cluster.Name] = found[i].Result
-	}
-	r, _ := c.rehearsal(playbook) // The rows show the records that cannot be read.
-	r.Follow(fleet.Succession{Dismiss: dismiss})
-	doc.ShowOutlook(r.Forecast(plans, doc.Time))
-	return doc, nil
+	return doc, c.forecast(ctx, doc, playbook, dismiss, found)
 }
 
 func (c *Controller) survey(
 	ctx context.Context, command string, done func(), look func(work.Cluster) fleet.Report,
 ) (*view.FleetDocument, []sighting, error) {
 	found := make([]sighting, len(c.Fleet.Clusters))
-	c.each(ctx, func(i int, cluster work.Cluster) {
+	c.each(ctx, c.Fleet.Clusters, func(i int, cluster work.Cluster) {
 		cluster.Terse = true
 		found[i] = sighting{look(cluster), cluster.Inventory, time.Now().UTC()}
 		done()

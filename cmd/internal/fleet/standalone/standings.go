@@ -79,7 +79,8 @@ func (c *Controller) standings(clusters []fleet.Cluster, rollout, playbook strin
 			s, err = c.cluster(cluster).Standing(rollout, playbook)
 		} else {
 			s, err = c.cluster(cluster).StandingOutside(rollout, playbook)
-			s.Unselected = cluster.Wave < lastWave && sites[cluster.Site] // This machine may not reach another site.
+			isInReach := sites[cluster.Site] // This machine may not reach another site.
+			s.Unselected = cluster.Wave <= lastWave && isInReach && c.lists(cluster.Name)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cluster %s: %w", cluster.Name, err)

@@ -27,7 +27,8 @@ type FleetDocument struct {
 	WaitsFor []string `json:"waits_for,omitempty" examples:"[[dev]]" doc:"the clusters that hold later waves up, because they are offline, busy or postponed"`
 	StandIn  string   `json:"stand_in,omitempty" doc:"of plan: the cluster of a later wave that would be the canary"`
 
-	starving []string // see [fleet.Outlook]
+	starving, haltsAt []string // see [fleet.Outlook]
+	recovered         []string // of a check: the clusters that have halted the last rollout, and are healthy again
 
 	RunCommand string `json:"-"` // with which to change the clusters that are due
 

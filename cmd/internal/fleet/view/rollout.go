@@ -76,7 +76,8 @@ func LeftOutReason() string {
 
 // ShowOutlook adds what the rollout waits for. A cluster that will not survive that wait becomes urgent.
 func (d *FleetDocument) ShowOutlook(o fleet.Outlook) {
-	d.WaitsFor, d.StandIn, d.starving = o.WaitsFor, o.StandIn, o.Starving
+	d.WaitsFor, d.StandIn = o.WaitsFor, o.StandIn
+	d.starving, d.haltsAt = o.Starving, o.HaltsAt
 	for i := range d.Clusters {
 		c := &d.Clusters[i]
 		if c.State != string(fleet.Due) && c.State != Unapproved || !slices.Contains(o.Starving, c.Name) {
@@ -101,12 +102,29 @@ func (d *FleetDocument) ShowRollout(status *FleetDocument) {
 	if d.Rollout, d.ApproveCommand = status.Rollout, status.ApproveCommand; d.Rollout == nil {
 		return
 	}
+	d.Rollout.FirstLeft, d.Rollout.Expires = "", time.Time{} // The check has newer dates.
+	if d.haltIsOver() {
+		d.recovered = d.Rollout.Unproven
+		d.Rollout.Phase, d.Rollout.Unproven = string(fleet.Incomplete), nil
+		return
+	}
 	d.ShowOutlook(fleet.Outlook{WaitsFor: status.WaitsFor, Starving: status.starving})
 	for i, c := range d.Clusters {
 		if c.State == string(fleet.Attention) && slices.Contains(d.Rollout.Unproven, c.Name) {
 			d.Clusters[i].State = string(fleet.Unhealthy)
 		}
 	}
+}
+
+// haltIsOver reports whether unhealthy clusters have halted the rollout, and this check finds nothing wrong with them.
+func (d *FleetDocument) haltIsOver() bool {
+	sound := 0
+	for _, c := range d.Clusters {
+		if c.level() <= pending && c.State != Unknown && slices.Contains(d.Rollout.Unproven, c.Name) {
+			sound++
+		}
+	}
+	return d.phase() == fleet.Halted && sound > 0 && sound == len(d.Rollout.Unproven)
 }
 
 // standing says in a word where the rollout stands: complete, running, waiting or halted. It is "" without a rollout.
@@ -145,7 +163,7 @@ func (d *FleetDocument) unproven() (list []string) {
 // waysOut returns the labels and commands that end a halt or a wait if its clusters cannot be repaired.
 func (d *FleetDocument) waysOut(l display.Language) (ways [][2]string) {
 	const most = 20 // clusters that one command names
-	obstacles := append(d.unproven(), d.WaitsFor...)
+	obstacles := slices.Concat(d.unproven(), d.haltsAt, d.WaitsFor)
 	command := d.RunCommand
 	if d.Rollout != nil {
 		command = d.Rollout.Command
@@ -174,13 +192,20 @@ func (r *FleetRollout) nextStageCommand() string {
 // rollbackConclusion says where a rollback stands.
 func (d *FleetDocument) rollbackConclusion(l display.Language) string {
 	r := d.Rollout
+	troubled := slices.DeleteFunc(slices.Clone(d.Clusters), func(c FleetCluster) bool { return !c.Attention })
 	switch phase := d.phase(); {
+	case phase == fleet.Complete && len(troubled) > 0:
+		return l.Say("The rollback of rollout %s has ended, but these clusters need attention: %s.", r.Undoes, l.Names(names(troubled), 4))
 	case phase == fleet.Complete:
 		return l.Say("The rollback of rollout %s is complete.", r.Undoes)
+	case phase == fleet.Halted && !d.hasWaves():
+		return l.Say("The rollback of rollout %s has halted: more clusters have failed than the fleet allows.", r.Undoes)
 	case phase == fleet.Halted:
 		return l.Say("The rollback of rollout %s has halted: more clusters have failed than wave %s allows.", r.Undoes, r.Wave)
 	case slices.Contains([]fleet.Phase{fleet.Incomplete, fleet.Cancelled, CutOff}, phase):
 		return l.Say("The rollback of rollout %s has not reached all clusters.", r.Undoes)
+	case !d.hasWaves():
+		return l.Say("The rollback of rollout %s is running.", r.Undoes)
 	}
 	return l.Say("The rollback of rollout %s is running, in wave %s.", r.Undoes, r.Wave)
 }

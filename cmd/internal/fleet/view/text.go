@@ -35,7 +35,7 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 	} else {
 		d.writeStates(&out, s)
 	}
-	if d.Command == Plan && len(d.Waves) > 1 && d.Has(fleet.Due) {
+	if d.Command == Plan && d.hasWaves() && d.Has(fleet.Due) {
 		out.WriteString("\n" + display.Wrap(d.course(s.Language, all), s.Width, 0) + "\n")
 	}
 	isOldNews := d.Command == Check && d.phase() == fleet.Complete
@@ -63,6 +63,9 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 	_, err := io.WriteString(w, out.String())
 	return err
 }
+
+// hasWaves reports whether the names of waves mean something to the reader.
+func (d *FleetDocument) hasWaves() bool { return len(d.Waves) > 1 }
 
 // rows returns how many rows of a terminal a text takes.
 func rows(text string, s report.Style) (n int) {
@@ -116,7 +119,7 @@ func (d *FleetDocument) writeClusters(w io.Writer, s report.Style) {
 	for _, c := range d.inOrder() {
 		table = append(table, []string{c.Name, c.Wave, c.State, d.until(s.Language, c.Expires)})
 	}
-	if len(d.Waves) == 1 {
+	if !d.hasWaves() {
 		columns = slices.Delete(columns, 1, 2)
 		for i := range table {
 			table[i] = slices.Delete(table[i], 1, 2)
@@ -200,6 +203,9 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 	if d.StandIn != "" {
 		waits = append(waits, l.Say("The first wave has no cluster to change, so %s will be the canary.", d.StandIn))
 	}
+	if d.haltsAt != nil {
+		waits = append(waits, l.Say("The rollout would halt, because these are not healthy: %s.", l.Names(d.haltsAt, 4)))
+	}
 	r := d.Rollout
 	if r == nil {
 		return waits
@@ -207,26 +213,9 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 	if r.Undoes != "" {
 		return []string{d.rollbackConclusion(l)}
 	}
-	book := display.Line(filepath.Base(r.Playbook))
-	switch d.phase() {
-	case fleet.Complete:
-		return []string{l.Say("The rollout of %s is complete.", book)}
-	case fleet.Staged:
-		return []string{l.Say("The rotation is not over: %s waits for the stage %s.", book, r.NextStage)}
-	case fleet.Halted:
-		lines = append(lines, l.Say("The rollout of %s has halted: more clusters have failed than wave %s allows.", book, r.Wave))
-	case fleet.Approval:
-		lines = append(lines, l.Say("The rollout of %s waits for the approval of wave %s.", book, r.Approve))
-	case fleet.Cancelled:
-		lines = append(lines, l.Say("The rollout of %s was cancelled.", book))
-	case fleet.Incomplete:
-		lines = append(lines, l.Say("The rollout of %s has left clusters out.", book))
-	case CutOff:
-		lines = append(lines, l.Say("The rollout of %s was cut off.", book))
-	case fleet.Soaking, fleet.Retrying:
-		lines = append(lines, l.Say("The rollout of %s is in wave %s, and goes on %s.", book, r.Wave, d.until(l, r.Until)))
-	default:
-		lines = append(lines, l.Say("The rollout of %s is running, in wave %s.", book, r.Wave))
+	lines = []string{d.rolloutSentence(l)}
+	if d.phase() == fleet.Complete || d.phase() == fleet.Staged {
+		return lines
 	}
 	lines = append(lines, waits...)
 	if unproven := d.unproven(); unproven != nil {
@@ -238,11 +227,49 @@ func (d *FleetDocument) conclusion(l display.Language) (lines []string) {
 	return lines
 }
 
+// rolloutSentence says what the rollout is doing, or how it has ended.
+func (d *FleetDocument) rolloutSentence(l display.Language) string {
+	r := d.Rollout
+	book := display.Line(filepath.Base(r.Playbook))
+	pauses := d.phase() == fleet.Soaking || d.phase() == fleet.Retrying
+	switch phase := d.phase(); {
+	case d.recovered != nil:
+		return l.Say("The rollout of %s had halted at clusters that are healthy again: %s.", book, l.Names(d.recovered, 4))
+	case phase == fleet.Complete:
+		return l.Say("The rollout of %s is complete.", book)
+	case phase == fleet.Staged:
+		return l.Say("The rotation is not over: %s waits for the stage %s.", book, r.NextStage)
+	case phase == fleet.Halted && d.hasWaves():
+		return l.Say("The rollout of %s has halted: more clusters have failed than wave %s allows.", book, r.Wave)
+	case phase == fleet.Halted:
+		return l.Say("The rollout of %s has halted: more clusters have failed than the fleet allows.", book)
+	case phase == fleet.Approval:
+		return l.Say("The rollout of %s waits for the approval of wave %s.", book, r.Approve)
+	case phase == fleet.Cancelled:
+		return l.Say("The rollout of %s was cancelled.", book)
+	case phase == fleet.Incomplete:
+		return l.Say("The rollout of %s has left clusters out.", book)
+	case phase == CutOff:
+		return l.Say("The rollout of %s was cut off.", book)
+	case pauses && d.hasWaves():
+		return l.Say("The rollout of %s is in wave %s, and goes on %s.", book, r.Wave, d.until(l, r.Until))
+	case pauses:
+		return l.Say("The rollout of %s goes on %s.", book, d.until(l, r.Until))
+	case d.hasWaves():
+		return l.Say("The rollout of %s is running, in wave %s.", book, r.Wave)
+	}
+	return l.Say("The rollout of %s is running.", book)
+}
+
 // next returns the next command for the whole fleet, if there is one.
 func (d *FleetDocument) next(l display.Language) (label, command string) {
 	switch phase := d.phase(); {
 	case d.Command == Check && d.Has(fleet.Due) && phase != fleet.Halted && phase != fleet.Approval:
 		return l.Say("to change what is due:"), d.RunCommand
+	case d.recovered != nil: // Nothing says that the playbook is safe by now.
+		return "", ""
+	case d.haltsAt != nil:
+		return l.Say("when that is fixed, continue:"), d.RunCommand
 	case phase == fleet.Approval && d.ApproveCommand != "":
 		return l.Say("to approve these plans:"), d.ApproveCommand
 	case phase == fleet.Approval:

@@ -70,6 +70,27 @@ func TestMessageBeginsWithWhatIsAtStake(t *testing.T) {
 	assert.Nil(t, fine.Message("id", 0))
 }
 
+func TestCheckAfterAHalt(t *testing.T) {
+	check := func(canary string) (text string, code int) {
+		status, d := scene(2, "due"), scene(2, "fine", canary)
+		status.Rollout.Unproven = []string{"store-1"}
+		d.Command = Check
+		d.ShowRollout(status)
+		var out strings.Builder
+		require.NoError(t, d.Text(&out, report.Style{}, false))
+		assert.NotContains(t, out.String(), "expires first")
+		return out.String(), d.ExitCode()
+	}
+	text, code := check("fine")
+	assert.Contains(t, text, "healthy again: store-1.")
+	assert.NotContains(t, text, "certbook fleet run")
+	assert.Zero(t, code)
+
+	text, code = check("attention")
+	assert.Contains(t, text, "has halted")
+	assert.Equal(t, 3, code)
+}
+
 func TestChartHasEveryClusterOnce(t *testing.T) {
 	for name, d := range scenes() {
 		chart := d.expiryChart()

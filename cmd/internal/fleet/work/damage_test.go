@@ -82,6 +82,14 @@ func TestDamageFailsACanaryOrDisqualifiesIt(t *testing.T) {
 	}
 }
 
+func TestDamagedFileIsNamedBeforeItsSymptom(t *testing.T) {
+	sound := twoMasters(func(*overview.HostCheck) {})
+	damaged := twoMasters(func(h *overview.HostCheck) { h.Expiry.Certificates[0].State = string(kube.Unreadable) })
+	assert.Regexp(t, `^m1: /apiserver.crt cannot be read.*\nno answer$`, withCause("no answer", damaged, changeAfter(sound)))
+	assert.Regexp(t, `^it was already damaged before this rollout: m1: /apiserver.crt`, withCause("no answer", damaged, changeAfter(damaged)))
+	assert.Equal(t, "no answer", withCause("no answer", sound, changeAfter(sound)))
+}
+
 func TestDismissedClusterIsNoCanaryWhileAComponentIsLost(t *testing.T) {
 	sound := twoMasters(func(*overview.HostCheck) {})
 	damaged := twoMasters(func(h *overview.HostCheck) { h.Uses = h.Uses[1:] })

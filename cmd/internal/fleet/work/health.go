@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	_ "embed" // the playbook
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,7 +15,6 @@ import (
 	"certbook/actions/kube"
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
-	"certbook/engine/system"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
@@ -27,14 +27,36 @@ const (
 	settlePause = 3 * time.Second // The health check is repeated after this time.
 )
 
-// checkHealth finds out whether the control plane works, and whether the suspects have harmed it. There may be none.
+// Health finds out whether the control plane works now. It stores nothing. lastWave is as in [fleet.Task].
+func (c Cluster) Health(ctx context.Context, lastWave bool) fleet.Report {
+	return c.probeHealth(ctx, lastWave, nil, nil)
+}
+
+// checkHealth is [Cluster.probeHealth] for a task. It ends a dismissal if the cluster is healthy, or damaged anew.
 func (c Cluster) checkHealth(ctx context.Context, t fleet.Task, suspects, all []*change) fleet.Report {
-	file := filepath.Join(c.RunDir, "health.yaml")
-	if err := system.Replace(file, healthPlaybook, 0o600); err != nil {
+	dismissed := slices.DeleteFunc(slices.Clone(all), func(ch *change) bool { return !ch.dismissedInPlace() })
+	out := c.probeHealth(ctx, t.LastWave, suspects, dismissed)
+	isDamagedAnew := out.Outcome == fleet.Unhealthy && len(suspects) > 0
+	if (out.Outcome == fleet.Healthy || isDamagedAnew) && c.isWaived(all) {
+		if err := c.setWaived(false); err != nil {
+			return failure(err)
+		}
+	}
+	return out
+}
+
+// probeHealth finds out whether the control plane works, and whether the suspects have harmed it. There may be none.
+func (c Cluster) probeHealth(ctx context.Context, lastWave bool, suspects, dismissed []*change) fleet.Report {
+	dir, err := os.MkdirTemp("", "certbook-health-") // For a plan, the cluster may have no run directory.
+	if err != nil {
+		return failure(err)
+	}
+	defer os.RemoveAll(dir)
+	file := filepath.Join(dir, "health.yaml")
+	if err := os.WriteFile(file, healthPlaybook, 0o600); err != nil {
 		return failure(err)
 	}
 	c.SiteOverlays = nil // They may name steps of the playbook that is rolled out, which this one does not have.
-	dismissed := slices.DeleteFunc(slices.Clone(all), func(ch *change) bool { return !ch.dismissedInPlace() })
 	hasJustEnded := func(ch *change) bool { return ch.Proof == proofPending && time.Since(ch.ended) < settleTime }
 	for {
 		r, err := c.read(ctx, file, "")
@@ -42,25 +64,16 @@ func (c Cluster) checkHealth(ctx context.Context, t fleet.Task, suspects, all []
 			return failure(err)
 		}
 		found := overview.New(r.Report, time.Now())
-		out := healthReport(r, found, suspects, dismissed)
-		if t.LastWave && found.NoMaster() && newDamage(found, suspects) == nil {
+		if lastWave && found.NoMaster() && newDamage(found, suspects) == nil {
 			return fleet.Report{Result: fleet.Result{Outcome: fleet.NoKubernetes}}
 		}
-
+		out := healthReport(r, found, suspects, dismissed)
 		filesAreSound := damageIn(found) == nil && found.Urgency() != certs.Urgent
 		mayBeStarting := out.Outcome == fleet.Unhealthy && filesAreSound && slices.ContainsFunc(suspects, hasJustEnded)
-		if mayBeStarting {
-			time.Sleep(settlePause)
-			continue
+		if !mayBeStarting {
+			return out
 		}
-
-		isDamagedAnew := out.Outcome == fleet.Unhealthy && len(suspects) > 0
-		if (out.Outcome == fleet.Healthy || isDamagedAnew) && c.isWaived(all) {
-			if err := c.setWaived(false); err != nil {
-				return failure(err)
-			}
-		}
-		return out
+		time.Sleep(settlePause)
 	}
 }
 
@@ -69,10 +82,8 @@ func healthReport(r *launch.Result, found overview.Overview, suspects, dismissed
 	out := reportOf(r)
 	switch down := notReady(r.Report); {
 	case r.Outcome == launch.Offline, r.Outcome == launch.Interrupted:
-	case down != "":
-		out.Outcome, out.Reason = fleet.Unhealthy, down
-	case r.Err != nil:
-		out.Outcome = fleet.Unhealthy
+	case down != "", r.Err != nil:
+		out.Outcome, out.Reason = fleet.Unhealthy, withCause(cmp.Or(down, out.Reason), found, suspects)
 	default:
 		out.Outcome, out.Reason = judgeHealth(found, suspects, dismissed)
 		out.Attention = out.Outcome != fleet.Unhealthy && out.Reason != ""
@@ -84,6 +95,14 @@ func healthReport(r *launch.Result, found overview.Overview, suspects, dismissed
 	return out
 }
 
+// withCause puts what is wrong with the files, if anything is, before the symptom that a component shows.
+func withCause(symptom string, found overview.Overview, suspects []*change) string {
+	if outcome, cause := judgeFiles(found, suspects); outcome != fleet.Healthy {
+		return cause + "\n" + symptom
+	}
+	return symptom
+}
+
 // judgeHealth compares what a check has found with how the cluster was before the suspected changes.
 //
 // The outcome is Unhealthy if something has become worse, or nothing works. It is Attention if the control plane was
@@ -92,6 +111,18 @@ func judgeHealth(found overview.Overview, suspects, dismissed []*change) (outcom
 	if lost := gone(suspects, running(found)); lost != nil {
 		return fleet.Unhealthy, strings.Join(lost, "\n")
 	}
+	if outcome, reason := judgeFiles(found, suspects); outcome != fleet.Healthy {
+		return outcome, reason
+	}
+	if lost := gone(dismissed, running(found)); lost != nil {
+		return fleet.Attention, alreadyDamaged(lost[0])
+	}
+	problem, _ := mainFinding(found)
+	return fleet.Healthy, problem
+}
+
+// judgeFiles is the part of [judgeHealth] that is about certificates, keys and manifests.
+func judgeFiles(found overview.Overview, suspects []*change) (outcome fleet.Outcome, reason string) {
 	if slices.ContainsFunc(found.Hosts, hasNoControlPlane) {
 		return fleet.Unhealthy, describeDamage(damageIn(found))
 	}
@@ -101,12 +132,15 @@ func judgeHealth(found overview.Overview, suspects, dismissed []*change) (outcom
 	if found.Urgency() == certs.Urgent {
 		return fleet.Unhealthy, found.Sentence()
 	}
-	old := slices.DeleteFunc(damageIn(found), func(d damage) bool { return d.optional })
-	if earlier := cmp.Or(describeDamage(old), strings.Join(gone(dismissed, running(found)), "\n")); earlier != "" {
-		first, _, _ := strings.Cut(earlier, "\n") // 'certbook check' shows all of it.
-		return fleet.Attention, display.Message("it was already damaged before this rollout: %s", first)
+	if old := slices.DeleteFunc(damageIn(found), func(d damage) bool { return d.optional }); len(old) > 0 {
+		return fleet.Attention, alreadyDamaged(describeDamage(old))
 	}
-	return fleet.Healthy, firstFinding(found)
+	return fleet.Healthy, ""
+}
+
+func alreadyDamaged(how string) string {
+	first, _, _ := strings.Cut(how, "\n") // 'certbook check' shows all of it.
+	return display.Message("it was already damaged before this rollout: %s", first)
 }
 
 // newDamage returns the damage that the cluster did not have before one of the suspects.

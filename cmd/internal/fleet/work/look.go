@@ -2,6 +2,8 @@ package work
 
 import (
 	"context"
+	"strings"
+	"time"
 
 	"certbook/cmd/internal/fleet"
 	"certbook/engine/report"
@@ -10,7 +12,7 @@ import (
 	"certbook/schema/display"
 )
 
-// Look finds out what a run of a playbook would change.
+// Look finds out what a run of a playbook would change, and whether a cluster that is due is healthy.
 func (c Cluster) Look(ctx context.Context, playbook string) fleet.Report {
 	out := c.plan(ctx, playbook)
 	if out.Expires.IsZero() && out.Outcome != fleet.Offline && out.Outcome != fleet.Interrupted { // not every playbook looks at certificates
@@ -18,6 +20,16 @@ func (c Cluster) Look(ctx context.Context, playbook string) fleet.Report {
 			checked := reportOf(r)
 			out.Expires, out.Due = checked.Expires, checked.Due
 		}
+	}
+	if getsARun := out.Outcome == fleet.Due || out.Outcome == fleet.Failed; !getsARun {
+		return out
+	}
+	health := c.Health(ctx, true)
+	out.UnhealthyBefore = health.Outcome.FailsHealthCheck()
+	problemIsShown := out.Outcome == fleet.Failed || out.HasExpired(time.Now())
+	if out.UnhealthyBefore && !problemIsShown {
+		cause, _, _ := strings.Cut(health.Reason, "\n")
+		out.Attention, out.Reason = true, cause+"\n"+out.Reason
 	}
 	return out
 }

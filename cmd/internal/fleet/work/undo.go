@@ -14,21 +14,21 @@ import (
 	"certbook/schema/display"
 )
 
-// toUndo returns the operations of a rollout of which something is left, the newest first.
-func (c Cluster) toUndo(rollout string) ([]history.Operation, error) {
+// toUndo returns the change of a rollout, and its operations of which something is left, the newest first.
+func (c Cluster) toUndo(rollout string) (*change, []history.Operation, error) {
 	changes, err := c.changes()
 	i := slices.IndexFunc(changes, func(ch *change) bool { return ch.Task.Rollout == rollout })
 	if i < 0 {
-		return nil, err
+		return nil, nil, err
 	}
 	slices.Reverse(changes[i].inPlace)
-	return changes[i].inPlace, nil
+	return changes[i], changes[i].inPlace, nil
 }
 
 // PlanUndo finds out what the rollback of a rollout would change. It connects to the cluster only if that
 // rollout has changed it.
 func (c Cluster) PlanUndo(ctx context.Context, rollout string) fleet.Report {
-	operations, err := c.toUndo(rollout)
+	_, operations, err := c.toUndo(rollout)
 	if err != nil {
 		return failure(err)
 	}
@@ -56,7 +56,7 @@ func (c Cluster) PlanUndo(ctx context.Context, rollout string) fleet.Report {
 
 // undo rolls back what a rollout has changed. It may be repeated: what was undone is not undone again.
 func (c Cluster) undo(ctx context.Context, rollout string) fleet.Report {
-	operations, err := c.toUndo(rollout)
+	ch, operations, err := c.toUndo(rollout)
 	if err != nil {
 		return failure(err)
 	}
@@ -80,6 +80,23 @@ func (c Cluster) undo(ctx context.Context, rollout string) fleet.Report {
 		default:
 			return out
 		}
+	}
+	if out.Outcome != fleet.Changed {
+		return out
+	}
+	return c.noteRemainingDamage(ctx, out, ch)
+}
+
+// noteRemainingDamage adds to the report of a rollback if the cluster is not healthy. A rollback only restores what
+// its rollout has found, and that may have been damaged.
+func (c Cluster) noteRemainingDamage(ctx context.Context, out fleet.Report, undone *change) fleet.Report {
+	var suspects []*change
+	if hasStateBefore := len(undone.Running) > 0; hasStateBefore {
+		suspects = append(suspects, undone)
+	}
+	if health := c.probeHealth(ctx, true, suspects, nil); health.Outcome.FailsHealthCheck() {
+		out.Attention, out.Fix = true, nil
+		out.Reason = display.Message("it is not healthy after the rollback") + "\n" + health.Reason
 	}
 	return out
 }

@@ -68,7 +68,7 @@ func suspectsAmong(changes []*change, own *change) (suspects []*change) {
 			suspects = append(suspects, ch)
 		}
 	}
-	if own == nil || !own.whole || own.unproven() {
+	if !own.isWhole() || slices.Contains(suspects, own) {
 		return suspects
 	}
 	if len(suspects) == 0 || own.Proof == proofUnknown {
@@ -77,10 +77,13 @@ func suspectsAmong(changes []*change, own *change) (suspects []*change) {
 	return suspects
 }
 
+// isWhole reports whether there is a change, and the cluster still has all of it.
+func (ch *change) isWhole() bool { return ch != nil && ch.whole }
+
 // notePass stores that the suspects have done no harm, except for those that still have to soak. The cluster only
 // passes if it still has the rollout's own change.
 func (c Cluster) notePass(ctx context.Context, t fleet.Task, out fleet.Report, own *change, suspects []*change) fleet.Report {
-	if own != nil && own.whole && own.WasUnhealthy { // Whoever has repaired the cluster may have taken the change out.
+	if own.isWhole() && own.WasUnhealthy { // Whoever has repaired the cluster may have taken the change out.
 		own.TakenOut = !own.AlwaysDue && c.isDue(ctx, t.Playbook)
 		own.WasUnhealthy = false
 	}
@@ -108,7 +111,7 @@ func (c Cluster) notePass(ctx context.Context, t fleet.Task, out fleet.Report, o
 
 // noteFailure stores that the suspects have harmed the cluster, and adds the commands that undo them, the newest first.
 func (c Cluster) noteFailure(ctx context.Context, t fleet.Task, out fleet.Report, own *change, suspects []*change) fleet.Report {
-	if own != nil && own.whole && !own.WasUnhealthy {
+	if own.isWhole() && !own.WasUnhealthy {
 		own.AlwaysDue = c.isDue(ctx, t.Playbook)
 	}
 	for _, ch := range slices.Backward(suspects) {

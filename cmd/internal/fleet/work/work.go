@@ -194,12 +194,6 @@ func windowOpens(rep *engine.Report) (last time.Time) {
 	return last
 }
 
-// firstFinding returns a problem that a renewal does not fix, or "".
-func firstFinding(found overview.Overview) string {
-	problem, _ := mainFinding(found)
-	return problem
-}
-
 // nextDue returns when the first certificate is due.
 func nextDue(found overview.Overview) (first time.Time) {
 	for _, h := range found.Hosts {
