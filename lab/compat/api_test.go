@@ -44,7 +44,8 @@ func TestGoNames(t *testing.T) {
 			require.NoError(t, err)
 			for line := range strings.Lines(changes) {
 				name, change, _ := strings.Cut(strings.TrimSpace(line), ": ")
-				if !private.MatchString(name) && !onlyMoved(change) {
+				isNextNumber := path.Base(name) == "release.Number" && strings.HasPrefix(change, "value changed")
+				if !private.MatchString(name) && !onlyMoved(change) && !isNextNumber {
 					u.broken(strings.NewReplacer("(*", "", ")", "").Replace(path.Base(name)), "%s", change)
 				}
 			}
