@@ -51,7 +51,7 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 		switch {
 		case step.IsAutomatic() && waitsForPerson: // It would fail if it was pasted now.
 			line = ""
-		case step.Advice.HasCommand() && step.Advice.Flags == "":
+		case step.Advice.Verb == advice.VerbRun && step.Advice.Flags == "":
 			line = command(step.Advice.Arguments()...)
 		}
 		fmt.Fprintf(w, "%3d. %s\n", i+1, o.stepText(step, line, s.Width))
