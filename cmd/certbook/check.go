@@ -81,6 +81,9 @@ kube-apiserver before its certificate in memory expires.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v.all = v.all || cmd.Flags().Changed("sort") || len(v.states) > 0
 			v.next = sameHosts(cmd.Flags())
+			if !cmd.Flags().Changed("warn") {
+				v.warn = "" // The variable renew_before decides, and has the same default.
+			}
 			err := check(cmd.Context(), std, docs, opt, v)
 			if v.output == "nagios" {
 				return unknown(std, err)
@@ -91,7 +94,7 @@ kube-apiserver before its certificate in memory expires.`,
 	docs.flags(cmd.Flags())
 	opt.conn.flags(cmd.Flags())
 	opt.runDirFlag(cmd.Flags())
-	cmd.Flags().StringVar(&v.warn, "warn", "", "report certificates as due that expire within this `time` (default: the variable renew_before, or "+defaultWarn+")")
+	cmd.Flags().StringVar(&v.warn, "warn", defaultWarn, "report certificates as due that expire within this `time`; without it, renew_before counts if you have set that")
 	cmd.Flags().BoolVarP(&v.all, "all", "a", false, "list every certificate")
 	cmd.Flags().StringVar(&v.sort, "sort", "host", "list every certificate in this `order`: "+strings.Join(overview.Orders(), ", "))
 	cmd.Flags().StringSliceVar(&v.states, "state", nil, "list only certificates in these `states`: "+strings.Join(overview.States(), ", "))
