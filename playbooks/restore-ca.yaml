@@ -10,7 +10,8 @@
 # place of those that another CA has signed, and restarts. Keys pass through the
 # controller's memory only. Without from, the masters must agree on the key; a
 # certificate that none of them has is taken from a copy, or signed again. A master
-# that has missed a rotation gets the keys of those that have made it.
+# that has missed a rotation gets the keys of those that have made it. If expired or
+# lost certificates have brought the control plane down, all masters are changed at once.
 #
 # A second run changes nothing.
 version: 1
@@ -77,6 +78,21 @@ plays:
         action: install-cas
         with: {cas: "${filter(steps.chosen.cas, .from == host.name)}"}
 
+  # A control plane that is down is changed on all masters at once, as in the playbook
+  # recover, because a single member of etcd would find no quorum. If this fails, the
+  # new files stay: restoring lost or expired ones would not help.
+  - name: revive
+    hosts: masters
+    serial: all
+    on_failure: stop
+    steps:
+      - id: revive_files
+        action: install-cas
+        when: steps.chosen.down
+        with: {cas: "${filter(steps.chosen.cas, .from != host.name)}"}
+
+      - {include: steps/revive.yaml, as: revive, when: steps.chosen.down}
+
   # The damaged masters come first: the cluster may not be able to spare another.
   - name: restore
     hosts: masters
@@ -96,11 +112,12 @@ plays:
 
       - id: ca_files
         action: install-cas
+        when: not steps.chosen.down
         with: {cas: "${filter(steps.chosen.cas, .from != host.name)}"}
 
       # A master that is down is repaired here even if its CAs are right. The play
       # renew could restart no master before it.
-      - {include: steps/adopt-cas.yaml, as: ca, when: 'steps.ca_source.changed || steps.ca_files.changed || ((steps?.own_cas?.down ?? false) && not steps.chosen.down)'}
+      - {include: steps/adopt-cas.yaml, as: ca, when: 'not steps.chosen.down && (steps.ca_source.changed || steps.ca_files.changed || (steps?.own_cas?.down ?? false))'}
 
       - place: after_host
     finally:

@@ -102,7 +102,8 @@ those of the certificate that is still served or was last replaced. What kubeadm
 does not keep of a certificate made with another tool (country, unit, URIs, more
 key usages, an odd type of key) is a warning, also in a plan.
 
-If the key of its CA is on another master only, such a certificate is signed there.
+If the key of its CA is on another master only, such a certificate is signed there,
+and so is one that has expired.
 
 A certificate that is not due keeps its dates when it is repaired or gets other
 names, unless force or another validity is set. Certbook signs it with openssl.
@@ -208,7 +209,7 @@ func (a *RenewCerts) examine(ctx context.Context, p engine.Probe, layout kube.La
 	}
 	found = kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, public))
 	a.targets, a.skipped = nil, nil
-	a.findSignersElsewhere(ctx, p, layout, found)
+	a.findSignersElsewhere(ctx, p, layout, found, now)
 	a.hasVersion1CA = slices.ContainsFunc(found, func(f kube.Found) bool {
 		return a.selects(f) && !f.External && isVersion1CA(kube.Find(found, f.CA).Leaf())
 	})

@@ -38,12 +38,15 @@ func (a *RenewCerts) signs() bool {
 	return a.Signer == byCertbook || a.Validity != 0 || a.hasVersion1CA || len(a.elsewhere) > 0
 }
 
-// findSignersElsewhere looks for masters that can sign the damaged certificates whose CA has no key on this host. In
-// found, those certificates are then no longer external.
-func (a *RenewCerts) findSignersElsewhere(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) {
+// findSignersElsewhere looks for masters that can sign the damaged or expired certificates whose CA has no key on
+// this host. In found, those certificates are then no longer external.
+func (a *RenewCerts) findSignersElsewhere(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, now time.Time) {
 	a.elsewhere = map[string]signer.CA{}
 	for _, name := range layout.ExternalCAs {
-		needsIt := func(f kube.Found) bool { return f.CA == name && a.selects(f) && pki.NeedsKeyOfOtherMaster(layout, f) }
+		needsIt := func(f kube.Found) bool {
+			hasExpired := pki.LacksKeyOf(layout, f) && f.State(now, 0) == kube.Expired
+			return f.CA == name && a.selects(f) && (hasExpired || pki.NeedsKeyOfOtherMaster(layout, f))
+		}
 		if !slices.ContainsFunc(found, needsIt) {
 			continue
 		}

@@ -21,12 +21,12 @@ func examine(ctx context.Context, p engine.Probe, layout kube.Layout) ([]kube.Fo
 	return kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, public)), nil
 }
 
-// isDown reports whether certificates keep a master's etcd or API server from serving. An API server goes on with
-// the certificates that it has loaded, so it is asked.
-func isDown(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, now time.Time) bool {
-	if pki.StopsEtcd(found, now) {
-		return true
-	}
+// stoppedServers reports whether certificates keep a master's etcd and its API server from serving, by the names of
+// their CAs. An API server goes on with the certificates that it has loaded, so it is asked.
+func stoppedServers(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, now time.Time) map[string]bool {
 	api, _ := layout.Pods.Component(kube.APIServer)
-	return pki.StopsAPIServer(found, now) && node.HealthProblem(ctx, p, node.Authorities(layout, api), api.HealthURLs()...) != ""
+	return map[string]bool{
+		pki.EtcdCA:    pki.StopsEtcd(found, now),
+		pki.ClusterCA: pki.StopsAPIServer(found, now) && node.HealthProblem(ctx, p, node.Authorities(layout, api), api.HealthURLs()...) != "",
+	}
 }

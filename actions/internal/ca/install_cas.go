@@ -45,8 +45,9 @@ that components name; other CAs in these stay.
 
 A private key passes from the source to a master through the controller's memory
 only, and is checked before it is written. A master without a key gets none, unless a
-component names that file, or choose-cas had copy_keys. Any other host is refused if it
-seems to belong to another cluster. Replaced files are saved for a rollback.
+component names that file, its own pair was moved into a folder such as pki.bak, or
+choose-cas had copy_keys. Any other host is refused if it seems to belong to another
+cluster. Replaced files are saved for a rollback.
 
 If ca.crt has several certificates, kube-controller-manager cannot sign with it. Its
 manifest then gets ca-signer.crt, which has only the CA that signs.`,
@@ -68,6 +69,7 @@ type gap struct {
 	isBehind       bool        // The host is a master that has missed a rotation, or a part of one.
 	lacksPublic    bool        // The certificate, or sa.pub, must be written.
 	lacksKey       bool        // The private key must be written.
+	movedKey       string      // The host itself has the private key in this file, to which somebody has moved it.
 	outdatedCopies []kube.File // These files have another certificate of the same CA.
 }
 
@@ -101,16 +103,34 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 			return nil, display.Errorf("CA %s of %s is not in %s, and has signed nothing here; "+
 				"remove this host from the inventory if it belongs to another cluster, or let it join again", chosen.Name, chosen.From, own.File)
 		}
+		movedKey, err := a.movedKey(ctx, p, layout, own, chosen)
+		if err != nil {
+			return nil, err
+		}
 		gaps = append(gaps, gap{
 			chosen:         chosen,
 			own:            own,
 			layout:         layout,
 			lacksPublic:    !chosen.Is(own.Public),
-			lacksKey:       lacksKey,
+			lacksKey:       lacksKey || movedKey != "",
+			movedKey:       movedKey,
 			outdatedCopies: CopiesOf(layout, renews(chosen, pki.FirstCert(chosen.Public)), own.File),
 		})
 	}
 	return gaps, nil
+}
+
+// movedKey returns the file to which somebody has moved a master's own copy of the chosen key, or "". Such a master
+// was meant to have that key, whether or not a component reads it.
+func (a *installCAs) movedKey(ctx context.Context, p engine.Probe, layout kube.Layout, own Pair, chosen pki.ChosenCA) (string, error) {
+	if !a.Master {
+		return "", nil
+	}
+	moved, err := findMoved(ctx, p, layout, own)
+	if moved.KeyID != chosen.KeyID {
+		return "", err
+	}
+	return moved.KeyFile, err
 }
 
 // belongsTo reports whether the host shows any sign of the chosen CA: its certificate, its key, or a leaf.
@@ -258,7 +278,11 @@ func (a *installCAs) fillPair(ctx context.Context, h engine.Host, g gap, public 
 	var files []string
 	content := map[string][]byte{g.own.File: public}
 	if g.lacksKey {
-		if content[g.own.KeyFile], err = FetchKey(ctx, h, g.chosen.From, g.chosen.KeyFile, g.chosen.KeyID); err != nil {
+		from, file := g.chosen.From, g.chosen.KeyFile
+		if g.movedKey != "" {
+			from, file = a.Host, g.movedKey
+		}
+		if content[g.own.KeyFile], err = FetchKey(ctx, h, from, file, g.chosen.KeyID); err != nil {
 			return err
 		}
 		files = append(files, g.own.KeyFile)

@@ -70,11 +70,13 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	}
 	out := reading{EtcdMember: runsEtcd(layout), EtcdDir: string(layout.EtcdDir())}
 	var found []kube.Found
+	var stopped map[string]bool
 	if a.Master {
 		if found, err = examine(ctx, p, layout); err != nil {
 			return engine.Result{}, err
 		}
-		out.Down = isDown(ctx, p, layout, found, now)
+		stopped = stoppedServers(ctx, p, layout, found, now)
+		out.Down = stopped[pki.EtcdCA] || stopped[pki.ClusterCA]
 	}
 	for _, name := range pki.Names {
 		own, ok := pairs[name]
@@ -82,6 +84,7 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 			continue
 		}
 		h := a.describe(own, layout, now)
+		h.Stopped = stopped[name]
 		h.MustSign = pki.LacksKeyForRepair(layout, found, name)
 		if err := describeRotation(ctx, p, own, &h); err != nil {
 			return engine.Result{}, err

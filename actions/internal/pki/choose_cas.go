@@ -25,7 +25,7 @@ type ChoiceRequest struct {
 type Choice struct {
 	CAs     []ChosenCA `expr:"cas" doc:"what all hosts must have; for install-cas" json:"cas"`
 	Working []string   `expr:"working" examples:"[[m2]]" doc:"the hosts that work now, and whose CAs are replaced all the same" json:"working"`
-	Down    bool       `expr:"down" doc:"whether expired CAs or certificates leave no API server, or etcd without a quorum" json:"down"`
+	Down    bool       `expr:"down" doc:"whether expired or lost certificates leave no API server, or etcd without a quorum" json:"down"`
 }
 
 // ChooseCAs decides which CAs all hosts must have, and which of them are signed again. It returns an
@@ -71,20 +71,25 @@ func ChooseCAs(found HostCAs, req ChoiceRequest, now time.Time) (Choice, error) 
 	return choice, nil
 }
 
-// controlPlaneIsDown reports whether expired certificates leave no API server, or etcd without a majority.
+// controlPlaneIsDown reports whether expired or lost certificates leave no API server, or etcd without a majority.
 func controlPlaneIsDown(found HostCAs) bool {
-	servers := func(name string) Servers {
-		var s Servers
-		for _, h := range found {
-			if h.Name == name && h.Serves {
-				s.Add(h.Expired)
+	var api, etcd Servers
+	etcdDown := 0
+	for _, h := range found.where(func(h HostCA) bool { return h.Serves }) {
+		isDown := h.Expired || h.Stopped
+		switch h.Name {
+		case ClusterCA:
+			api.Add(isDown)
+		case EtcdCA:
+			etcd.Add(h.Expired)
+			if isDown {
+				etcdDown++
 			}
 		}
-		return s
 	}
-	etcd := servers(EtcdCA)
 	etcdIsKnown := etcd.Total() > 0 // The hosts of an external etcd may not be part of the run.
-	return servers(ClusterCA).Valid == 0 || etcdIsKnown && !etcd.HasMajority()
+	hasNoQuorum := !etcd.HasMajority() || OneRepairIsNotEnough(etcdDown, etcd.Total())
+	return api.Valid == 0 || etcdIsKnown && hasNoQuorum
 }
 
 // checkLeftOut returns an error if a CA that was not asked for would keep a host from working afterwards.
@@ -269,7 +274,7 @@ func (req ChoiceRequest) signerOf(chosen ChosenCA, source HostCA, owners HostCAs
 // also an error if a master does not have the chosen key already.
 func checkOwners(chosen ChosenCA, owners HostCAs, mustAgree bool) error {
 	for _, h := range owners {
-		canGetKey := h.Master && chosen.KeyFile != ""
+		canGetKey := h.Master && (chosen.KeyFile != "" || h.Moved.KeyID == chosen.KeyID)
 		if chosen.ReplacesKey(h) && !canGetKey {
 			return display.Errorf("%s needs the key of %s in %s, and cannot get it from %s; "+
 				"name a master that has it with --set from=HOST, or restore the file from a backup", h.Host, chosen.Name, h.KeyFile, chosen.From)

@@ -17,11 +17,13 @@ func LacksKeyForRepair(layout kube.Layout, found []kube.Found, ca string) bool {
 
 // NeedsKeyOfOtherMaster reports whether one certificate of a master is lost or damaged, and the key of its CA is not there.
 func NeedsKeyOfOtherMaster(layout kube.Layout, f kube.Found) bool {
+	return LacksKeyOf(layout, f) && isDamaged(f)
+}
+
+// LacksKeyOf reports whether a master would renew one of its certificates itself if it had the key of its CA.
+func LacksKeyOf(layout kube.Layout, f kube.Found) bool {
 	signsElsewhere := layout.Worker || f.CA == EtcdCA && layout.Etcd.External
-	if signsElsewhere || !slices.Contains(layout.ExternalCAs, f.CA) {
-		return false
-	}
-	return f.Renewable && isDamaged(f)
+	return f.Renewable && !signsElsewhere && slices.Contains(layout.ExternalCAs, f.CA)
 }
 
 // StopsEtcd reports whether a certificate with which the host's member of etcd serves is damaged or has expired.

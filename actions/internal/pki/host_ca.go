@@ -28,6 +28,8 @@ type HostCA struct {
 	Serves   bool     `yaml:"serves" expr:"serves" doc:"whether it is the CA of this host's API server or etcd" json:"serves"`
 	Expired  bool     `yaml:"expired" expr:"expired" doc:"whether it has expired, or a certificate of it that these need" json:"expired"`
 
+	Stopped bool `yaml:"stopped" expr:"stopped" doc:"whether lost, damaged or expired certificates keep that API server or etcd from serving" json:"stopped,omitempty"`
+
 	MustSign bool `yaml:"must_sign" expr:"must_sign" doc:"whether the host has a damaged certificate, and lacks the private key to replace it" json:"must_sign,omitempty"`
 
 	Order KeyOrder `yaml:"order" expr:"order" examples:"[9f86d081]" doc:"the keys in the order in which rotations have chosen them, one in each line" json:"order,omitempty"`

@@ -131,11 +131,15 @@ func (c cluster) compare(all map[string]Verdict) {
 		names = append(names, m.authority)
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	lost := c.lostFiles(names, right)
 	for _, m := range mismatches {
 		cure := c.restoration(m.authority, names, right)
+		if len(lost) > 0 { // No run can bring a master back without them.
+			cure = bringBack(lost)
+		}
 		v := all[m.host]
 		v.add(codes.CADamaged, m.what, cure)
-		if m.authority != pki.SA { // No certificate depends on SA, so it does not hold up a renewal.
+		if m.authority != pki.SA || len(lost) > 0 { // No certificate depends on SA, so a renewal need not wait for a run that restores it.
 			v.Mend = cmp.Or(v.Mend, cure)
 		}
 		all[m.host] = v
@@ -158,22 +162,14 @@ func (c cluster) restoration(authority string, names []string, right map[string]
 			return restore(h.Name, names...)
 		}
 	}
-	isLost := func(name string) bool {
-		hasKey := func(h Host) bool { return h.authority(name).Private || h.authority(name).Moved }
-		return right[name].Key == "" && !slices.ContainsFunc(c, hasKey)
-	}
 	isDisputed := func(name string) bool {
 		return slices.ContainsFunc(c.without(c.succession(name).Behind), func(h Host) bool {
 			own := h.authority(name)
 			return own.Damage == "" && own.Key != "" && own.Key != right[name].Key
 		})
 	}
-	switch {
-	case isLost(authority):
-		return advice.Manual(display.Message("no master that was checked has that key: " +
-			"copy the file from another master, or from where you keep it"))
-	case !slices.ContainsFunc(names, isDisputed): // The run finds a source for each of them.
-		return restore("", slices.DeleteFunc(slices.Clone(names), isLost)...)
+	if !slices.ContainsFunc(names, isDisputed) { // The run finds a source for each of them.
+		return restore("", names...)
 	}
 	return restore(c.source(authority).Name, authority)
 }

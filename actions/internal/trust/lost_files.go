@@ -2,6 +2,8 @@ package trust
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"certbook/actions/internal/ca"
 	"certbook/actions/internal/codes"
@@ -29,6 +31,34 @@ func (h *Held) NoteMovedFiles(ctx context.Context, p engine.Probe, layout kube.L
 		}
 	}
 	return nil
+}
+
+// lostFiles returns the files that a person has to bring back, because no master has a usable version of their
+// authority or its private key. sa.pub is not among them, since a run derives it from sa.key.
+func (c cluster) lostFiles(names []string, right map[string]Authority) (files []string) {
+	for _, name := range names {
+		hasKey := func(h Host) bool { return h.authority(name).Private || h.authority(name).Moved }
+		if right[name].Key != "" || slices.ContainsFunc(c, hasKey) || c.lostSuccessor(name) {
+			continue
+		}
+		owner := slices.IndexFunc(c, func(h Host) bool { return h.authority(name).Name == name })
+		file := c[owner].authority(name).Path
+		if name == pki.SA {
+			files = append(files, file)
+			continue
+		}
+		if hasCertificate := func(h Host) bool { return h.authority(name).Key != "" }; !slices.ContainsFunc(c, hasCertificate) {
+			files = append(files, file)
+		}
+		files = append(files, strings.TrimSuffix(file, ".crt")+".key")
+	}
+	return files
+}
+
+// bringBack returns the advice for the result of lostFiles.
+func bringBack(files []string) advice.Advice {
+	return advice.Manual(display.Message("no master that was checked has these files; copy them from another master, or from where you keep them, "+
+		"to these paths on one master: %s", strings.Join(files, " ")))
 }
 
 // BundledSigner reports a kube-controller-manager that is to sign with a file of several certificates, as after a
