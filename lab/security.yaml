@@ -18,6 +18,8 @@ linters:
       - {path: ^actions/controller/exchange.go$, text: G301} # requests and certificates are public; another user may sign them
       - {path: '^(actions/evidence/html|cmd/internal/fleet/view/page).go$', text: G203} # the style sheet and the script that are part of the program
       - {path: ^engine/host/throttle.go$, text: G404} # a random delay, which is not secret
+      - {path: ^engine/host/login.go$, text: G115} # the dates of an SSH certificate, which only a message shows
+      - {path: ^actions/access/file.go$, text: G703} # the user's own KUBECONFIG and home
       - {path: ^engine/host/proxy.go$, text: G702} # the user's own ProxyCommand; names from documents contain no shell characters
       - {path: ^engine/host/sshkeys.go$, text: G704} # the agent's socket in SSH_AUTH_SOCK
       - {path: ^engine/host/tls.go$, text: 'G(402|123)'} # inspects served certificates, even expired ones; sends no secrets

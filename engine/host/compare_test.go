@@ -107,25 +107,25 @@ var sshCases = []struct {
 		m.lines, m.keys = []string{"IdentitiesOnly yes"}, []string{m.Dir + "/d"}
 	}, "reached", ""},
 	{"a user certificate beside the key", hosttest.SSHDOptions{Prepare: trustUsers}, func(m *sshCase) {
-		m.keys = []string{m.certified("id")}
+		m.keys = []string{m.certified()}
 	}, "reached", ""},
 	{"a user certificate by CertificateFile", hosttest.SSHDOptions{Prepare: trustUsers}, func(m *sshCase) {
-		key := m.certified("id")
+		key := m.certified()
 		require.NoError(m.t, os.Rename(key+"-cert.pub", key+".elsewhere"))
 		m.lines, m.keys = []string{"CertificateFile " + key + ".elsewhere"}, []string{key}
 	}, "reached", ""},
 	{"a user certificate that has expired", hosttest.SSHDOptions{Prepare: trustUsers}, func(m *sshCase) {
-		m.keys = []string{m.certified("id", "-V", "20200101:20200102")}
+		m.keys = []string{m.certified("-V", "20200101:20200102")}
 	}, "Permission denied", `whose SSH certificate "id" expired at`},
 	{"an expired user certificate in the agent", hosttest.SSHDOptions{Prepare: trustUsers}, func(m *sshCase) {
 		m.load()
-		add := exec.Command("ssh-add", m.certified("id", "-V", "20200101:20200102"))
+		add := exec.Command("ssh-add", m.certified("-V", "20200101:20200102"))
 		add.Env = append(os.Environ(), "SSH_AUTH_SOCK="+m.agent)
 		require.NoError(m.t, add.Run())
 		m.keys = []string{"/none"}
 	}, "Permission denied", `whose SSH certificate "id" expired at`},
 	{"a user certificate that is not valid yet", hosttest.SSHDOptions{Prepare: trustUsers}, func(m *sshCase) {
-		m.keys = []string{m.certified("id", "-V", "+1d:+2d")}
+		m.keys = []string{m.certified("-V", "+1d:+2d")}
 	}, "Permission denied", `whose SSH certificate "id" is not valid before`},
 	{"a password", hosttest.SSHDOptions{Config: []string{"PasswordAuthentication yes"}, Password: "pass 'word"}, func(m *sshCase) {
 		m.keys, m.answer = []string{"/none"}, "pass 'word"
@@ -332,8 +332,8 @@ func (m *sshCase) load(names ...string) {
 }
 
 // certified creates a key with a certificate signed by the server's CA.
-func (m *sshCase) certified(name string, options ...string) string {
-	key := m.key(name, "ed25519", "", false)
+func (m *sshCase) certified(options ...string) string {
+	key := m.key("id", "ed25519", "", false)
 	sign(m.t, append(options, "-s", m.Dir+"/authority", "-I", "id", "-n", m.user, key+".pub")...)
 	return key
 }

@@ -24,7 +24,7 @@ var packages = map[string]string{
 // another run. It starts its commands in the way that a change does, but leaves the machine as it is.
 func (h *Host) CheckFit(ctx context.Context) error {
 	const unused = "" // The script needs these arguments only to take the lock.
-	out, err := h.script(ctx, lockScript, input{}, engine.MaxOutput, unused, h.Path(engine.LockDir), unused, unused, unused, unused, "check", h.neededPrograms())
+	out, err := h.script(ctx, lockScript, input{}, unused, h.Path(engine.LockDir), unused, unused, unused, unused, "check", h.neededPrograms())
 	if err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (h *Host) CheckFit(ctx context.Context) error {
 		return err
 	}
 	if h.mayLogStreams() { // A run writes its files through sealed commands.
-		_, err = h.script(ctx, rootScript, input{isSecret: true}, engine.MaxOutput)
+		_, err = h.script(ctx, rootScript, input{isSecret: true})
 	}
 	return err
 }

@@ -228,8 +228,8 @@ func tail(out engine.Output, mask []string) string {
 
 // script runs a constant shell script. If it fails, the error is the last line of its
 // standard error.
-func (h *Host) script(ctx context.Context, text string, stdin input, limit int, args ...string) ([]byte, error) {
-	return h.runScript(ctx, text, stdin, limit, changes, args...)
+func (h *Host) script(ctx context.Context, text string, stdin input, args ...string) ([]byte, error) {
+	return h.runScript(ctx, text, stdin, engine.MaxOutput, changes, args...)
 }
 
 // queryScript is script for a script that changes nothing, and ends by itself.

@@ -67,7 +67,7 @@ func (a *userHost) saveOld(ctx context.Context, file, save, new string) error {
 		}
 		sum = hashOf(old)
 	}
-	_, err = a.machine.script(ctx, keepScript, contentOf(old), engine.MaxOutput, a.Path(path.Clean(save)), file, a.actAs, sum, new,
+	_, err = a.machine.script(ctx, keepScript, contentOf(old), a.Path(path.Clean(save)), file, a.actAs, sum, new,
 		strconv.Itoa(len(old)), fmt.Sprintf("%04o", oldFile.Mode.Perm()), fmt.Sprintf("%d:%d", oldFile.UID, oldFile.GID))
 	if err != nil {
 		return fmt.Errorf("save the old version: %w", err)

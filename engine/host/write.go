@@ -96,7 +96,7 @@ func (h *Host) Remove(ctx context.Context, name, save string) error {
 		}
 	}
 	if err == nil {
-		_, err = h.script(ctx, removeScript, input{}, engine.MaxOutput, args...)
+		_, err = h.script(ctx, removeScript, input{}, args...)
 	}
 	if err != nil {
 		return fmt.Errorf("remove %s: %w", name, err)
@@ -135,7 +135,7 @@ func (h *Host) write(ctx context.Context, files []engine.Copy, data input, hash 
 		}
 		args = append(args, h.resolve(f.Dst), path.Clean(f.Dst), src)
 	}
-	_, err := h.script(ctx, writeScript, data, engine.MaxOutput, args...)
+	_, err := h.script(ctx, writeScript, data, args...)
 	return err
 }
 

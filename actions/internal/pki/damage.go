@@ -40,7 +40,8 @@ func StopsAPIServer(found []kube.Found, now time.Time) bool {
 // certificate that this names cannot be used.
 func StopsKubelet(found []kube.Found, now time.Time) bool {
 	return slices.ContainsFunc(found, func(f kube.Found) bool {
-		isNeeded := !f.Unused && !(f.Absent && f.Optional)
+		mayBeAbsent := f.Absent && f.Optional
+		isNeeded := !f.Unused && !mayBeAbsent
 		isUnusable := !f.Sound() || f.State(now, 0) == kube.Expired
 		return kube.IsKubeletClient(f.Name) && isNeeded && isUnusable
 	})

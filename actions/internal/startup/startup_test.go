@@ -45,8 +45,9 @@ func unit(name, active, sub string, started int) []string {
 
 func running(name string) []string { return unit(name, "active", "running", 100) }
 
-// failing is the records of a unit whose last attempt has logged these lines.
-func failing(name string, started int, lines ...string) []string {
+// failing is the records of a kubelet whose last attempt has logged these lines.
+func failing(started int, lines ...string) []string {
+	const name = "kubelet"
 	journal := "Started " + name + ".service.\n" + strings.Join(lines, "\n") + "\n" + name + ".service: Main process exited, code=exited, status=1/FAILURE\n"
 	return append(unit(name, "activating", "auto-restart", started), "journal", name, journal)
 }
@@ -83,7 +84,7 @@ func TestReasonsOfAService(t *testing.T) {
 			want:  []string{"Error: REDACTED at https://REDACTEDproxy with --token=REDACTED ?[2J"},
 		},
 	} {
-		kubelet := parse(output(failing("kubelet", 495, c.lines...)), master(t)).Kubelet
+		kubelet := parse(output(failing(495, c.lines...)), master(t)).Kubelet
 		require.Equal(t, Failing, kubelet.State, name)
 		require.Equal(t, c.want, kubelet.Log, name)
 		require.Equal(t, c.needsCertificate, kubelet.NeedsCertificate, name)
@@ -135,7 +136,7 @@ func TestReadSettledSeesTheNextAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mended := changing(func(second int) []byte {
 			if second < 8 {
-				return output(failing("kubelet", 495, swap))
+				return output(failing(495, swap))
 			}
 			return output(running("kubelet"))
 		})
@@ -144,7 +145,7 @@ func TestReadSettledSeesTheNextAttempt(t *testing.T) {
 		require.Equal(t, Running, facts.Kubelet.State)
 
 		began := time.Now()
-		facts, err = ReadSettled(t.Context(), changing(func(int) []byte { return output(failing("kubelet", 495, expired, noToken)) }), master(t))
+		facts, err = ReadSettled(t.Context(), changing(func(int) []byte { return output(failing(495, expired, noToken)) }), master(t))
 		require.NoError(t, err)
 		require.True(t, facts.Kubelet.NeedsCertificate)
 		require.Zero(t, time.Since(began), "an expired certificate does not mend itself")
@@ -159,12 +160,12 @@ func TestWatch(t *testing.T) {
 		want  string // "" if the wait must go on
 	}{
 		"the kubelet keeps exiting": {
-			func(s int) []byte { return output(failing("kubelet", 400+s/10, swap), noAPIServer) },
+			func(s int) []byte { return output(failing(400+s/10, swap), noAPIServer) },
 			"kubelet keeps exiting; its log says: failed to run Kubelet: running with swap on is not supported",
 		},
 		"the runtime hides the kubelet": {
 			func(int) []byte {
-				return output(failing("kubelet", 495, swap), unit("containerd", "inactive", "dead", 0), noAPIServer)
+				return output(failing(495, swap), unit("containerd", "inactive", "dead", 0), noAPIServer)
 			},
 			"containerd is not running; start it with 'systemctl start containerd'",
 		},
@@ -182,7 +183,7 @@ func TestWatch(t *testing.T) {
 		"the process needs no kubelet": {state: func(int) []byte { return output(unit("kubelet", "inactive", "dead", 0)) }},
 		"the kubelet exits once": {state: func(s int) []byte {
 			if s < 11 {
-				return output(failing("kubelet", 495, swap), noAPIServer)
+				return output(failing(495, swap), noAPIServer)
 			}
 			return output(up, noAPIServer)
 		}},

@@ -12,7 +12,7 @@ page=$("$@" get --raw "$path") || exit
 # The errors of a format may quote the objects, which may be Secrets.
 rows=$(printf '{"apiVersion":"certbook/v1","kind":"Page","metadata":{"name":"page"},"page":%s}' "$page" |
 	"$@" annotate --local -f - certbook=page -o "$format" 2>/dev/null) || {
-	echo "kubectl cannot read the response of the API server" >&2
-	exit 1
-}
+		echo "kubectl cannot read the response of the API server" >&2
+		exit 1
+	}
 printf '%s\n' "$rows"
