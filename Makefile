@@ -98,8 +98,8 @@ search: ## run random sequences of commands on sandboxes, and check that none ma
 	go test -count=1 -timeout 0 -v -run '^TestSearch$$' ./lab/sequences -seeds $(or $(COUNT),300) -first $(or $(FIRST),1) \
 		-restarts $(or $(RESTARTS),80) -replay '$(REPLAY)' -program '$(abspath $(PROGRAM))'
 
-# What catches most in eight minutes.
-SHORT_SCENARIOS := ^Test(RotateOneMaster|Versions)$$
+# What catches most in ten minutes.
+SHORT_SCENARIOS := ^Test(Repair|RotateOneMaster|Versions)$$
 
 # CI wants the summary of lab/test.sh. A person wants to see the progress.
 E2E = $(if $(CI),sh lab/test.sh only,go test -count=1 -timeout 75m -v)

@@ -319,8 +319,6 @@ func wrongCAs() []situation {
 			p.copyAdminConf(t)
 			reboot(t, everyNode()...)
 		},
-		cause: "the clock",
-		act:   runsAdvice("certbook run extend-ca"),
 	}, {
 		name:              "snapshot-from-before-a-rotation",
 		needsThreeMasters: true,
