@@ -1,6 +1,8 @@
 package glance
 
 import (
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"strings"
 	"testing"
@@ -36,6 +38,15 @@ func TestLook(t *testing.T) {
 	n.RenewFiles("scheduler.conf")
 	m, text := look(true)
 	require.True(t, m.Due)
+	require.Contains(t, text, "/etc/kubernetes/pki/sa.key", "no renewal can begin without that file")
+	require.NotContains(t, text, "next:")
+
+	serviceAccounts := nodetest.Issue(t, nil, "sa", now, now.Add(time.Hour))
+	public, err := x509.MarshalPKIXPublicKey(serviceAccounts.Key.Public())
+	require.NoError(t, err)
+	n.Put("/etc/kubernetes/pki/sa.key", serviceAccounts.KeyPEM(t))
+	n.Put("/etc/kubernetes/pki/sa.pub", pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}))
+	_, text = look(true)
 	require.Contains(t, text, "\n  certbook repair\n")
 
 	m, text = look(false)

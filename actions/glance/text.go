@@ -15,7 +15,7 @@ import (
 // inventory that the user has, or "".
 func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
 	m.Found.Language = s.Language
-	if m.Root && !m.Found.Repair().IsZero() {
+	if m.Root && m.needsRepair() {
 		fmt.Fprintln(w, display.Wrap(display.Line(m.versions(s.Language)), s.Width, 0))
 		_ = overview.Text(w, m.Found, s, func(args ...string) string { // Like the other lines, this is lost with its terminal.
 			if m.HA && inventory != "" && args[0] == "repair" {
@@ -34,6 +34,12 @@ func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
 	}
 	command, purpose := m.next(inventory)
 	fmt.Fprintf(w, "\n%s %s   # %s\n", s.Say("next:"), command, s.Text(purpose))
+}
+
+// needsRepair reports whether something has stopped working, or a person has to act before a renewal can begin.
+func (m *Master) needsRepair() bool {
+	renewalIsBlocked := m.Due && !m.Found.FirstStep().HasCommand()
+	return !m.Found.Repair().IsZero() || renewalIsBlocked
 }
 
 func (m *Master) versions(l display.Language) string {

@@ -8,6 +8,7 @@ import (
 	"embed"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -72,12 +73,19 @@ type Facts struct {
 
 // Read reads the facts with one script. On a host without systemd, and on the sandbox, both services are absent.
 func Read(ctx context.Context, p engine.Probe, layout kube.Layout) (Facts, error) {
+	return read(ctx, p, layout, 1)
+}
+
+// read passes the number of the look to the script, which does not use it. A plan or a check remembers the output of each
+// command line, and would otherwise answer a later look with what the first one has seen.
+func read(ctx context.Context, p engine.Probe, layout kube.Layout, look int) (Facts, error) {
 	var out engine.Output
 	if simulated := p.Path("/") != "/"; !simulated {
 		units := strings.Join(append(runtimeUnits(layout), kubeletUnit), " ")
 		components := strings.Join(staticComponents(layout), " ")
+		const purpose = "look at the kubelet, the container runtime and the control plane"
 		var err error
-		out, err = p.Query(ctx, engine.Script("look at the kubelet, the container runtime and the control plane", readScript, "/var/log/pods", units, components))
+		out, err = p.Query(ctx, engine.Script(purpose, readScript, "/var/log/pods", units, components, strconv.Itoa(look)))
 		if _, exited := errors.AsType[*engine.ExitError](err); err != nil && !exited {
 			return parse(nil, layout), err
 		}
@@ -95,13 +103,14 @@ const retryTime = 15 * time.Second
 func ReadSettled(ctx context.Context, p engine.Probe, layout kube.Layout) (Facts, error) {
 	first, err := Read(ctx, p, layout)
 	facts := first
-	for deadline := time.Now().Add(retryTime); err == nil && !settled(first, facts) && time.Now().Before(deadline); {
+	deadline := time.Now().Add(retryTime)
+	for look := 2; err == nil && !settled(first, facts) && time.Now().Before(deadline); look++ {
 		select {
 		case <-ctx.Done():
 			return facts, ctx.Err()
 		case <-time.After(time.Second):
 		}
-		facts, err = Read(ctx, p, layout)
+		facts, err = read(ctx, p, layout, look)
 	}
 	return facts, err
 }

@@ -132,6 +132,21 @@ func changing(state func(second int) []byte) engine.Probe {
 	return host
 }
 
+// remembering is a probe that answers each command line only once, as that of a check does.
+type remembering struct {
+	engine.Probe
+	known map[string]engine.Output
+}
+
+func (r remembering) Query(ctx context.Context, c engine.Command) (out engine.Output, err error) {
+	out, isKnown := r.known[c.Line()]
+	if !isKnown {
+		out, err = r.Probe.Query(ctx, c)
+		r.known[c.Line()] = out
+	}
+	return out, err
+}
+
 func TestReadSettledSeesTheNextAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mended := changing(func(second int) []byte {
@@ -140,7 +155,7 @@ func TestReadSettledSeesTheNextAttempt(t *testing.T) {
 			}
 			return output(running("kubelet"))
 		})
-		facts, err := ReadSettled(t.Context(), mended, master(t))
+		facts, err := ReadSettled(t.Context(), remembering{mended, map[string]engine.Output{}}, master(t))
 		require.NoError(t, err)
 		require.Equal(t, Running, facts.Kubelet.State)
 
