@@ -2,6 +2,8 @@ package gate
 
 import (
 	"context"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -84,11 +86,27 @@ func (a *Preflight) obstacles(layout kube.Layout, facts engine.Output) (list []e
 	for _, duplicate := range layout.Pods.Duplicates {
 		list = append(list, engine.Finding{
 			Code: codes.ManifestDuplicate,
-			What: duplicate,
-			Cure: display.Message("the kubelet runs every file in the manifests directory, so move the copy elsewhere"),
+			What: display.Message("%s, and the kubelet runs every file in that directory", duplicate),
+			Cure: removeCopies(layout.Pods),
 		})
 	}
 	return list
+}
+
+// removeCopies says how to leave one manifest for each pod. It has a command if the copies are those of kubeadm's manifests.
+func removeCopies(pods kube.Pods) string {
+	var copies []string
+	for _, m := range pods.Manifests {
+		original, exists := pods.Component(m.Component)
+		hasKubeadmsName := exists && path.Base(original.Path) == m.Component+".yaml"
+		if hasKubeadmsName && slices.Contains(kube.Components(), m.Component) && m.Path != original.Path {
+			copies = append(copies, m.Path)
+		}
+	}
+	if len(copies) == 0 {
+		return display.Message("move the copy elsewhere")
+	}
+	return engine.Command{Argv: slices.Concat([]string{"mv", "-i"}, copies, []string{"/root/"})}.Line()
 }
 
 // lackOfRoom reports a file system that has too little space or too few inodes. index is that of its path.

@@ -27,6 +27,7 @@ type Master struct {
 	Found  overview.Overview
 	Due    bool // whether a renewal has something to do
 	Root   bool // whether root has looked; others see only a part
+	Sudo   bool // whether a user has become root with sudo, which the advised commands then need too
 	Hidden int  // certificates that only root can read
 }
 

@@ -46,8 +46,13 @@ func TestLook(t *testing.T) {
 	require.NoError(t, err)
 	n.Put("/etc/kubernetes/pki/sa.key", serviceAccounts.KeyPEM(t))
 	n.Put("/etc/kubernetes/pki/sa.pub", pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}))
-	_, text = look(true)
+	m, text = look(true)
 	require.Contains(t, text, "\n  certbook repair\n")
+
+	var underSudo strings.Builder
+	m.Sudo = true
+	m.Text(&underSudo, report.Style{Width: 80}, "")
+	require.Contains(t, underSudo.String(), "\n  sudo certbook repair\n")
 
 	m, text = look(false)
 	require.Equal(t, 1, m.Hidden, "scheduler.conf is no kubeconfig now")

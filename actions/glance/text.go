@@ -21,7 +21,7 @@ func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
 			if m.HA && inventory != "" && args[0] == "repair" {
 				args = append(args, "-i", inventory)
 			}
-			return "certbook " + strings.Join(args, " ")
+			return m.withSudo("certbook " + strings.Join(args, " "))
 		})
 		return
 	}
@@ -33,7 +33,14 @@ func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
 		fmt.Fprintln(w, display.Wrap(display.Line(line), s.Width, 0))
 	}
 	command, purpose := m.next(inventory)
-	fmt.Fprintf(w, "\n%s %s   # %s\n", s.Say("next:"), command, s.Text(purpose))
+	fmt.Fprintf(w, "\n%s %s   # %s\n", s.Say("next:"), m.withSudo(command), s.Text(purpose))
+}
+
+func (m *Master) withSudo(command string) string {
+	if m.Sudo {
+		return "sudo " + command
+	}
+	return command
 }
 
 // needsRepair reports whether something has stopped working, or a person has to act before a renewal can begin.

@@ -1,11 +1,15 @@
 package main
 
 import (
-	"certbook/engine"
-	"certbook/schema"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/pflag"
+
+	"certbook/engine"
+	"certbook/schema"
 )
 
 // sameHosts returns a function for command lines of certbook that concern the same hosts as the
@@ -13,7 +17,21 @@ import (
 // their files are on the controller.
 func sameHosts(given *pflag.FlagSet) func(args ...string) string {
 	words := sameHostsWords(given)
-	return func(args ...string) string { return engine.Command{Argv: words(args...)}.Line() }
+	return func(args ...string) string { return sudoPrefix() + engine.Command{Argv: words(args...)}.Line() }
+}
+
+// sudoPrefix returns "sudo " if that is how the user has started this program. An advised command needs the same rights.
+func sudoPrefix() string {
+	if isStartedBySudo() {
+		return "sudo "
+	}
+	return ""
+}
+
+// isStartedBySudo is false in a shell that sudo has started, since SUDO_COMMAND then names that shell.
+func isStartedBySudo() bool {
+	program, _, _ := strings.Cut(os.Getenv("SUDO_COMMAND"), " ")
+	return filepath.Base(program) == "certbook" && os.Getenv("SUDO_USER") != "root"
 }
 
 // sameHostsWords is sameHosts for callers that change the words of the command line before they print it.

@@ -26,3 +26,16 @@ func TestViewCommand(t *testing.T) {
 	v := view{warn: "60d", next: sameHosts(checkCommand(streams{}).Flags())}
 	require.Equal(t, "certbook run --set renew_before=60d", v.command("run"), "it renews what check calls due")
 }
+
+func TestAdviceKeepsSudo(t *testing.T) {
+	t.Setenv("SUDO_USER", "ops")
+	for started, want := range map[string]string{
+		"/usr/local/bin/certbook check": "sudo certbook repair",
+		"/usr/local/bin/certbook":       "sudo certbook repair",
+		"/bin/bash":                     "certbook repair",
+		"":                              "certbook repair",
+	} {
+		t.Setenv("SUDO_COMMAND", started)
+		require.Equal(t, want, sameHosts(checkCommand(streams{}).Flags())("repair"), started)
+	}
+}

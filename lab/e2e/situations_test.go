@@ -283,7 +283,7 @@ func cannotStart() []situation {
 		reports: []string{"kubernetes/kubeadm#2823", "kubernetes/website#54427"},
 		arrange: expiredAnd("cp " + apiServerManifest + " " + apiServerManifest + ".bak"),
 		cause:   "kube-apiserver.yaml.bak",
-		act:     does("mv " + apiServerManifest + ".bak /root"),
+		act:     pastes("mv -i "),
 	}, {
 		name:    "mistake-in-a-manifest",
 		reports: []string{"kubernetes/kubernetes#48219", "kubernetes/kubeadm#106"},
