@@ -12,6 +12,7 @@ description: Remove old backups and replaced files, which contain private keys.
 
 vars:
   keep_backups: {default: 10, about: For how many runs to keep files on each host.}
+  backup_root: {default: /var/backups/certbook, about: "Directory for backups on each host, with one subdirectory (0700) per run."}
   keep_for: {default: 90d, type: duration, about: How long to keep them at most.}
 
 plays:
@@ -22,4 +23,8 @@ plays:
     steps:
       - id: prune
         action: prune-kept
-        with: {keep: "${vars.keep_backups}", keep_for: "${vars.keep_for}"}
+        with:
+          # Backups from before backup_root was set are still in the default directory.
+          dirs: '${uniq([vars.backup_root, "/var/backups/certbook", "/var/lib/certbook/replaced"])}'
+          keep: ${vars.keep_backups}
+          keep_for: ${vars.keep_for}

@@ -25,7 +25,7 @@ const (
 	CAExpired          = "ca-expired"          // A CA has expired.
 	CANotYetValid      = "ca-not-yet-valid"    // A CA is not valid yet, because it was made while the clock was ahead.
 	CADamaged          = "ca-damaged"          // A CA or sa.key is missing or damaged on a master, or differs from that of the others.
-	KeyRevoked         = "key-revoked"         // A key that a rotation has dropped is still trusted, on all masters or by a service.
+	KeyRevoked         = "key-revoked"         // A rotation has dropped a key, but all masters or another service still trust it.
 	RotationUnfinished = "rotation-unfinished" // A rotation has begun, and waits for its next stage.
 	ClusterInfo        = "cluster-info"        // The ConfigMap kube-public/cluster-info would keep nodes from joining.
 )
