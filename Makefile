@@ -57,7 +57,7 @@ compat: ## check that what worked with each release still does; RUN=TestName for
 	@sh lab/test.sh only ./lab/compat -tags compat -parallel 6 $(if $(RUN),-run '$(RUN)')
 
 race: ## run the command line's tests with the race detector, which make test-all does not
-	go test -tags full -race -count=1 -timeout 90m ./cmd/certbook
+	go test -tags full -race -count=1 -timeout 90m ./cmd/internal/cli
 
 bench: ## compare the speed of a check and of the engine with other tools; as root. HOSTS=500,1000 for more hosts
 	go run ./lab/kubeadm/build >/dev/null
@@ -128,7 +128,7 @@ e2e-versions: ## renew, roll back and recover a cluster of each version; needs m
 
 schemas: build ## regenerate the JSON Schemas, and the pages that list actions, keys, variables and findings
 	for k in playbook overlay steps inventory fleet secrets report; do $(BIN) schema --no-plugins $$k > schema/$$k.schema.json; done
-	CERTBOOK_UPDATE=1 go test -count=1 -run 'TestActionsPage|TestLanguagePage|TestVariablesPage|TestFindingsPage' ./lab/rules ./cmd/certbook
+	CERTBOOK_UPDATE=1 go test -count=1 -run 'TestActionsPage|TestLanguagePage|TestVariablesPage|TestFindingsPage' ./lab/rules ./cmd/internal/cli
 
 mutants: ## make random small errors in the source, and report which of them the tests of the same package miss
 	@sh lab/mutants.sh

@@ -45,11 +45,11 @@ count() {
 
 faults model '^TestRandomRuns$' ./engine
 faults laws '^TestInterruptedLikeUninterrupted$' ./engine
-faults examples '^TestExamplesKilled$' ./cmd/certbook
-faults rotations '^TestRotationKilled$' ./cmd/certbook
-faults steps '^TestFailureAnywhere$' ./cmd/certbook
-faults crash '^TestCrash' ./cmd/certbook
-faults cuts '^(TestConnectionLost|TestNetworkPause|TestSudoRevoked|TestTrapNoRoom|TestTrapKubeadmEnds)$|^TestTrapsRefused$/^clock' ./cmd/certbook
+faults examples '^TestExamplesKilled$' ./cmd/internal/cli
+faults rotations '^TestRotationKilled$' ./cmd/internal/cli
+faults steps '^TestFailureAnywhere$' ./cmd/internal/cli
+faults crash '^TestCrash' ./cmd/internal/cli
+faults cuts '^(TestConnectionLost|TestNetworkPause|TestSudoRevoked|TestTrapNoRoom|TestTrapKubeadmEnds)$|^TestTrapsRefused$/^clock' ./cmd/internal/cli
 faults attacks '^TestHomesRace$' ./actions/undo
 on_lab crash '^(TestDeadMansSwitch|TestConnectionLostMidway)$/^controller'
 on_lab cuts '^TestConnectionLostMidway$/^(node|kubelet)'

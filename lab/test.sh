@@ -56,9 +56,9 @@ run_quick() {
 		go_test quick -p 4 ./...
 		return
 	fi
-	go_test quick -p 4 -race -skip "$limits" $(go list ./... | grep -v '/cmd/certbook$')
+	go_test quick -p 4 -race -skip "$limits" $(go list ./... | grep -v '/cmd/internal/cli$')
 	go_test quick -run "$limits" $(grep -rl '^func Test.*AreBounded(' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
-	go_test quick ./cmd/certbook
+	go_test quick ./cmd/internal/cli
 }
 
 # full_files prints the test files that are only compiled with the tag "full".
@@ -91,14 +91,14 @@ run_rest() {
 	(
 		# The tests of the command line start the program and kubeadm hundreds of times and mostly
 		# wait for them. They run with more parallelism than there are processors, beside the others.
-		run_named commands ./cmd/certbook "$(full_tests ./cmd/certbook)" -parallel 16
+		run_named commands ./cmd/internal/cli "$(full_tests ./cmd/internal/cli)" -parallel 16
 		# This is a module of its own, so none of its tests is among the quick ones. They install Temporal's
 		# server with micromamba, unless it is in the PATH. With the race detector, the SDK would be compiled a second time.
 		go_test commands -C cmd/certbook-fleet -tags full $(skip_long ./cmd/certbook-fleet) ./...
 		exit $status
 	) &
 	commands=$!
-	for dir in $(dirname $files | sort -u | grep -vx ./cmd/certbook); do
+	for dir in $(dirname $files | sort -u | grep -vx ./cmd/internal/cli); do
 		run_named others "$dir" "$(full_tests "$dir" | grep -v "$limits")" $race
 		run_named others "$dir" "$(full_tests "$dir" | grep "$limits")"
 	done

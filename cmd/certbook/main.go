@@ -1,17 +1,17 @@
 // Command certbook renews the certificates of kubeadm control planes. It runs
 // a playbook on this machine or, over SSH, on the masters of an inventory.
+//
+// The commands are in the package cmd/internal/cli.
 package main
 
 import (
-	"io"
-	"log"
 	"os"
-	_ "time/tzdata" // for timezone() in expressions, if this machine has no time zones
+
+	"certbook/cmd/internal/cli"
 )
 
-func main() {
-	log.SetOutput(io.Discard) // net/http logs unsolicited responses, which may hold anything
-	disableCoreDumps()
-	language := localeLanguage()
-	os.Exit(run(os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr, language: &language}))
-}
+// buildVersion replaces the number for those who package Certbook under a version of their own. The linker
+// sets it: -X main.buildVersion=1.2.3.
+var buildVersion string
+
+func main() { os.Exit(cli.Main(buildVersion)) }

@@ -166,7 +166,7 @@ func extras(program, work string) error {
 	if err := os.Mkdir(man, 0o755); err != nil {
 		return err
 	}
-	if err := runGo([]string{"CERTBOOK_MAN=" + man}, "test", "-count=1", "-run", "^TestManualPages$", "./cmd/certbook"); err != nil {
+	if err := runGo([]string{"CERTBOOK_MAN=" + man}, "test", "-count=1", "-run", "^TestManualPages$", "./cmd/internal/cli"); err != nil {
 		return err
 	}
 	for name, args := range map[string][]string{

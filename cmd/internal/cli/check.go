@@ -1,0 +1,271 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
+	"certbook/actions/evidence"
+	"certbook/cmd/certbook/advice"
+	"certbook/engine"
+	"certbook/playbooks/launch"
+	"certbook/schema"
+	"certbook/schema/display"
+
+	"github.com/spf13/cobra"
+)
+
+// defaultWarn is also the default of renew_before in the playbooks.
+const defaultWarn = "30d"
+
+// view is how check shows what it finds.
+type view struct {
+	output string
+	all    bool
+	sort   string
+	states []string
+	warn   string // "" leaves it to the variable renew_before
+	next   overview.Command
+}
+
+func checkCommand(std streams) *cobra.Command {
+	var docs documents
+	var opt options
+	var v view
+	cmd := &cobra.Command{
+		Use:        "check",
+		SuggestFor: []string{"expiry", "expiration", "show"},
+		Short:      "Show which certificates expire soon and whether all are in use",
+		Long: `Checks the control plane's certificates on every host of the group masters: when
+they expire, who signed them, and whether running processes use them. It
+compares the masters, and asks the cluster for other masters and for silent
+nodes. It also reads the group workers; a worker that cannot be reached is only
+named. If something is wrong, it also looks at the kubelet, the container
+runtime, the manifests and the disk. Your own kubeconfig is checked, too. It
+changes nothing; 'certbook repair' takes the steps that it advises.
+
+It prints a summary, and then only what needs attention. --all lists every
+certificate, and so do --sort and --state. Formats:
+
+  table       for people; on a terminal it fits the width
+  wide        every certificate with all that is known about it, in long lines
+  csv         the same for spreadsheets, with a header
+  json, yaml  everything that was found; see 'certbook schema report'
+  prometheus  metrics for the textfile collector of node_exporter, with the
+              names of x509-certificate-exporter, such as x509_cert_not_after
+  nagios      one line with performance data. The exit code is that of a plugin:
+              0 ok, 1 warning, 2 critical, 3 unknown
+  html        a web page in one file, to keep or to send; save it with '> FILE'
+  markdown    a summary for a ticket
+  junit       a test for each certificate, for CI servers
+
+The exit code is 3 if a certificate is due, missing, unreadable, broken or
+stale, or if anything else needs attention, and 4 if one has expired, is not
+valid yet, or is refused.
+
+  broken     its peer refuses it, as for its signer, usage, names or subject
+  stale      renewed on disk, but the process still uses the old certificate,
+             which is still valid
+  refused    the same, but the old certificate is no longer accepted
+  in memory  not in any file: the process creates the certificate when it starts
+
+'certbook run' restarts the processes that still use an old certificate, and
+kube-apiserver before its certificate in memory expires.`,
+		Args: onlyFlags,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			v.all = v.all || cmd.Flags().Changed("sort") || len(v.states) > 0
+			v.next = sameHosts(cmd.Flags())
+			if !cmd.Flags().Changed("warn") {
+				v.warn = "" // The variable renew_before decides, and has the same default.
+			}
+			err := check(cmd.Context(), std, docs, opt, v)
+			if v.output == "nagios" {
+				return unknown(std, err)
+			}
+			return err
+		},
+	}
+	docs.flags(cmd.Flags())
+	opt.conn.flags(cmd.Flags())
+	opt.runDirFlag(cmd.Flags())
+	cmd.Flags().StringVar(&v.warn, "warn", defaultWarn, "report certificates as due that expire within this `time`; without it, renew_before counts if you have set that")
+	cmd.Flags().BoolVarP(&v.all, "all", "a", false, "list every certificate")
+	cmd.Flags().StringVar(&v.sort, "sort", "host", "list every certificate in this `order`: "+strings.Join(overview.Orders(), ", "))
+	cmd.Flags().StringSliceVar(&v.states, "state", nil, "list only certificates in these `states`: "+strings.Join(overview.States(), ", "))
+	cmd.Flags().StringVarP(&v.output, "output", "o", "table", "output `format`: table, wide, csv, json, yaml, prometheus, nagios, html, markdown or junit")
+	return cmd
+}
+
+func check(ctx context.Context, std streams, docs documents, opt options, v view) error {
+	if err := cmp.Or(v.check(), checkPage(std, v.output)); err != nil {
+		return err
+	}
+	if err := opt.conn.check(); err != nil {
+		return err
+	}
+	l, err := newJob(std, docs, opt).load(ctx, "check")
+	if err != nil {
+		return err
+	}
+	rep, err := l.execute(ctx, true, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
+		ctl.Events = func(e engine.Event) {
+			if e.Origin != nil {
+				shown := *e.Origin
+				e.Origin, shown.Plan = &shown, false // people know it as a check
+			}
+			l.prompts.out.Emit(e)
+		}
+		ctl.Workers = true
+		return l.Check(ctx, v.warn, ctl)
+	})
+	if err != nil {
+		return err
+	}
+	reportNotRun(std, rep.Report)
+	l.Diagnose(rep.Result)
+	found := overview.New(rep.Report, time.Now())
+	if v.output == "nagios" {
+		code, err := overview.Nagios(std.out, found, dueWithin(found))
+		if err != nil || code == 0 {
+			return err
+		}
+		return &exitError{code: code}
+	}
+	if slices.Contains(evidence.Formats(), v.output) {
+		err = evidence.Evidence{Report: rep.Report, Check: true, Time: found.Time}.Write(std.out, v.output)
+	} else {
+		err = v.print(std, found)
+	}
+	if err != nil {
+		return err
+	}
+	return checkOutcome(l, rep, found)
+}
+
+// check returns an error for invalid values of flags.
+func (v view) check() error {
+	if err := checkOutput(v.output, append([]string{"table", "wide", "csv", "json", "yaml", "prometheus", "nagios"}, evidence.Formats()...)...); err != nil {
+		return err
+	}
+	if !slices.Contains(overview.Orders(), v.sort) {
+		return usageError{display.Errorf("--sort %s: want %s", v.sort, strings.Join(overview.Orders(), ", "))}
+	}
+	for _, s := range v.states {
+		if !slices.Contains(overview.States(), s) {
+			return usageError{display.Errorf("--state %s: want %s", s, strings.Join(overview.States(), ", "))}
+		}
+	}
+	if _, err := schema.ParseDuration(cmp.Or(v.warn, defaultWarn)); err != nil {
+		return usageError{fmt.Errorf("--warn: %w", err)}
+	}
+	return nil
+}
+
+// dueWithin returns the longest time before its end in which a certificate has counted as due on any host.
+func dueWithin(found overview.Overview) (longest time.Duration) {
+	for _, h := range found.Hosts {
+		if h.Expiry != nil {
+			within, _ := schema.ParseDuration(h.Expiry.DueWithin) // The action has written it.
+			longest = max(longest, within.Std())
+		}
+	}
+	return longest
+}
+
+// print prints what was found, and on stderr which hosts could not be checked.
+func (v view) print(std streams, found overview.Overview) (err error) {
+	found.Language = std.style(std.out, false).Language
+	listed, most := found.With(v.states), 8
+	if v.all {
+		most = 0
+	}
+	switch {
+	case v.output == "json":
+		return printJSON(std, checkDocument{apiVersion, found.Verdict(), listed.Hosts, found.Route()})
+	case v.output == "yaml":
+		return printYAML(std, checkDocument{apiVersion, found.Verdict(), listed.Hosts, found.Route()})
+	case v.output == "prometheus":
+		err = overview.Prometheus(std.out, found)
+	case v.output == "csv":
+		err = overview.CSV(std.out, listed.Rows(v.sort))
+		overview.Findings(std.err, found)
+	case v.output == "wide" || v.all:
+		err = overview.Table(std.out, found, listed.Rows(v.sort), std.style(std.out, false), v.output == "wide", v.command)
+	default:
+		err = overview.Text(std.out, found, std.style(std.out, false), v.command)
+	}
+	overview.Errors(std.err, found, most)
+	return err
+}
+
+// command returns the next command to run, for the same hosts and the same certificates.
+func (v view) command(args ...string) string {
+	if v.warn != "" {
+		args = append(args, "--set", "renew_before="+v.warn)
+	}
+	return v.next(args...)
+}
+
+// unknown prints the error of a check that failed as a plugin of Nagios does.
+func unknown(std streams, err error) error {
+	if exit, ok := errors.AsType[*exitError](err); err == nil || ok && exit.text == "" {
+		return err // it has printed what it found
+	}
+	return errors.Join(overview.NagiosUnknown(std.out, err.Error()), &exitError{code: 3})
+}
+
+// reportNotRun names the steps of an overlay that were not run, as they do more than read.
+func reportNotRun(std streams, rep *engine.Report) {
+	var steps []string
+	hosts := map[string][]string{}
+	for _, name := range rep.Order {
+		for _, step := range rep.Steps[name] {
+			if step.Status == engine.StatusPlanned || step.Status == engine.StatusPending {
+				if hosts[step.ID] == nil {
+					steps = append(steps, step.ID)
+				}
+				hosts[step.ID] = append(hosts[step.ID], name)
+			}
+		}
+	}
+	for _, id := range steps {
+		fmt.Fprintf(std.err, "%s: step %s was not run, as check only reads; to run it, use 'certbook run check'\n", display.Names(hosts[id], 8), display.Line(id))
+	}
+}
+
+// checkOutcome returns the exit code for what was found, as an *exitError, or nil.
+func checkOutcome(l job, rep result, found overview.Overview) error {
+	code := map[certs.Urgency]int{certs.Fine: 0, certs.Needed: 3, certs.Urgent: 4}[found.Urgency()]
+	if code == 4 || rep.Err == nil {
+		if code == 0 {
+			return nil
+		}
+		return &exitError{code: code}
+	}
+	err := l.outcome(rep)
+	if exit, ok := errors.AsType[*exitError](err); ok {
+		exit.text = unreadHosts(found.Hosts)
+	}
+	return err
+}
+
+// unreadHosts names the hosts that could not be checked. Their errors are printed before.
+func unreadHosts(list []overview.HostCheck) string {
+	var names []string
+	for _, h := range list {
+		if h.Error != "" {
+			names = append(names, display.Line(h.Host))
+		}
+	}
+	text := display.Message("could not check %s", display.Names(names, 8))
+	if len(names) < len(list) && len(names) <= 8 {
+		text += "; " + display.Message("to check only the other hosts, use %s", advice.Without(names))
+	}
+	return text
+}

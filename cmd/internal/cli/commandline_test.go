@@ -1,0 +1,41 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSameHosts(t *testing.T) {
+	for want, given := range map[string][]string{
+		"certbook run": nil,
+		"certbook run -i 'my hosts.yaml' -l '!m3' --ssh-config none":                        {"--inventory", "my hosts.yaml", "-l", "!m3", "--ssh-config=none"},
+		"certbook run -K -f a.yaml -f b,c.yaml --set 'x=[1, 2]' --set db_password=REDACTED": {"-K", "-f", "a.yaml", "-f", "b,c.yaml", "--set", "x=[1, 2]", "--set", "db_password=hunter2"},
+		"certbook run -i m1": {"-i", "m1", "-o", "json", "--all", "--sort", "ends"},
+	} {
+		cmd := checkCommand(streams{})
+		require.NoError(t, cmd.ParseFlags(given))
+		require.Equal(t, want, sameHosts(cmd.Flags())("run"))
+	}
+	plan := planCommand(streams{})
+	require.NoError(t, plan.ParseFlags([]string{"--exchange", "keys", "--diff"}))
+	require.Equal(t, "certbook run --exchange keys", sameHosts(plan.Flags())("run"))
+}
+
+func TestViewCommand(t *testing.T) {
+	v := view{warn: "60d", next: sameHosts(checkCommand(streams{}).Flags())}
+	require.Equal(t, "certbook run --set renew_before=60d", v.command("run"), "it renews what check calls due")
+}
+
+func TestAdviceKeepsSudo(t *testing.T) {
+	t.Setenv("SUDO_USER", "ops")
+	for started, want := range map[string]string{
+		"/usr/local/bin/certbook check": "sudo certbook repair",
+		"/usr/local/bin/certbook":       "sudo certbook repair",
+		"/bin/bash":                     "certbook repair",
+		"":                              "certbook repair",
+	} {
+		t.Setenv("SUDO_COMMAND", started)
+		require.Equal(t, want, sameHosts(checkCommand(streams{}).Flags())("repair"), started)
+	}
+}

@@ -1,0 +1,180 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+
+	"certbook/engine/history"
+	"certbook/engine/report"
+	"certbook/playbooks/launch"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// exitHelp is printed with the program's help, and exitHint with that of its commands.
+const (
+	exitHelp = `
+Exit codes:
+  0  success
+  1  failed; the hosts are unchanged or were restored: refused, locked by
+     another run, unreachable, or rolled back and verified
+  2  wrong usage or an invalid document; no host was contacted
+  3  needs attention:
+       check                     a certificate is due, missing, unreadable or
+                                 stale
+       plan --detailed-exitcode  something would change or needs attention
+       run                       succeeded, but found another problem on a host;
+                                 the report says how to fix it
+       run                       an external CA has to sign certificates first
+       run                       succeeded, but the report could not be printed
+       run --copy-checkpoint     succeeded, but a host has no copy of the
+                                 checkpoint
+       fmt --check               a file is not formatted
+  4  urgent: a certificate has expired, is not valid yet, or is refused
+       run --unattended          a postponed renewal is about to come too late,
+                                 or a message could not be sent
+  5  failed, needs manual attention: the report says what was left on which host
+  129, 130, 131, 143  interrupted by SIGHUP, SIGINT, SIGQUIT, SIGTERM
+`
+	exitHint = `
+Exit codes are listed by 'certbook --help'.
+`
+)
+
+// usageError is an error in the command line or in a document: exit code 2.
+type usageError struct{ error }
+
+func (e usageError) Unwrap() error { return e.error }
+
+// exitError sets the exit code. Its text is printed, unless it is empty.
+type exitError struct {
+	code int
+	text string
+}
+
+func (e *exitError) Error() string { return e.text }
+
+// exitCode prints an error and returns the exit code for it.
+func exitCode(std streams, err error) int {
+	if err == nil {
+		return 0
+	}
+	if errors.Is(err, launch.ErrInterrupted) {
+		err = &exitError{code: 130, text: display.Message("interrupted, nothing was changed")}
+	}
+	var exit *exitError
+	var usage usageError
+	var unknown *history.NotFoundError
+	code := 1
+	switch {
+	case errors.As(err, &exit):
+		code = exit.code
+	case errors.As(err, &usage), errors.As(err, &unknown), errors.Is(err, launch.ErrInvalid):
+		code = 2
+	}
+	style := std.style(std.err, false)
+	text, prefix := translateLines(err.Error(), style), "certbook: "
+	if _, ok := errors.AsType[*schema.Diagnostic](err); ok {
+		prefix = "" // each line starts with file:line:column, which editors can jump to
+	}
+	if text != "" {
+		fmt.Fprintln(std.err, wrapProse(display.Text(prefix+text), style.Width))
+	}
+	return code
+}
+
+// translateLines translates those lines of an error that are a [display.Message].
+func translateLines(text string, style report.Style) string {
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		if next, found := strings.CutPrefix(line, "next: "); found {
+			lines[i] = style.Say("next:") + " " + style.Text(next)
+		} else {
+			lines[i] = style.Text(line)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// wrapProse wraps the lines of a message up to the first that says what to do next: people copy
+// commands from there. The line of a document above a caret is shortened instead.
+func wrapProse(text string, width int) string {
+	lines := strings.Split(text, "\n")
+	for i := 0; i < len(lines); i++ {
+		line := lines[i]
+		if strings.HasPrefix(line, "next: ") || strings.HasPrefix(line, display.Korean.Say("next:")) {
+			break
+		}
+		if i+1 < len(lines) {
+			if fitted, ok := fitSourceLine(line, lines[i+1], width); ok {
+				copy(lines[i:], fitted)
+				i++ // The line with the caret is done, too.
+				continue
+			}
+		}
+		if display.Width(line) > width {
+			indent := len(line) - len(strings.TrimLeft(line, " "))
+			lines[i] = line[:indent] + display.Wrap(line[indent:], width, indent)
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// isCobraUsage reports whether err is one of cobra's own errors about arguments.
+func isCobraUsage(err error) bool {
+	for _, start := range []string{"unknown command", "accepts ", "requires ", "invalid argument"} {
+		if strings.HasPrefix(err.Error(), start) {
+			return true
+		}
+	}
+	return false
+}
+
+// signalCode returns the exit code of a program that was ended by a signal.
+func signalCode(sig os.Signal) int {
+	if s, ok := sig.(syscall.Signal); ok {
+		return 128 + int(s)
+	}
+	return 130
+}
+
+// outcome returns the exit code and message for a result, as an *exitError, or nil for
+// success.
+func (l job) outcome(r result) error {
+	switch {
+	case r.Outcome == launch.Interrupted:
+		return &exitError{code: signalCode(r.signal), text: l.advice(r).Interrupted(l.prompts.std.style(l.prompts.std.err, false).Language)}
+
+	case r.Outcome.OK() && r.Attention && !r.Report.Run.Plan:
+		return &exitError{code: r.attentionCode()}
+	case r.Outcome.OK():
+		return nil
+	}
+	exit := &exitError{code: cmp.Or(map[launch.Outcome]int{launch.Waiting: r.attentionCode(), launch.Manual: 5}[r.Outcome], 1)}
+	if r.Outcome == launch.Waiting { // All hosts usually wait for the same thing.
+		exit.text = r.withNext(report.Failures(r.Report))
+	} else if r.Err != nil {
+		exit.text = r.withNext(r.Err.Error())
+	}
+	return exit
+}
+
+// attentionCode returns the exit code of a run that has not failed, but needs a person. Schedulers count 3 as success.
+func (r result) attentionCode() int {
+	if r.Urgent {
+		return 4
+	}
+	return 3
+}
+
+// withNext adds the commands that its failure names to a text about a result.
+func (r result) withNext(text string) string {
+	for _, next := range r.Next {
+		text += "\nnext: " + display.Line(next)
+	}
+	return strings.TrimPrefix(text, "\n")
+}

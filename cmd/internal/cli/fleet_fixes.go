@@ -1,0 +1,22 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"certbook/engine"
+)
+
+// fixCommand returns the command line that rolls fix, a playbook with its flags, out to some clusters. It keeps the
+// flags for reaching them, but no overlays and variables, which were given for another playbook.
+func (j *fleetJob) fixCommand(fix, clusters []string) string {
+	file := j.file
+	if j.forTimer { // The reader of a timer's message is in another directory.
+		file = j.Fleet.File
+	}
+	return engine.Command{Argv: slices.Concat(
+		[]string{"certbook", "fleet", "run", file}, fix,
+		[]string{"--limit", strings.Join(clusters, ",")},
+		j.givenFlags("run-dir", "age-identity", "sudo-password-file", "ssh-config", "sign-key"),
+	)}.Line()
+}

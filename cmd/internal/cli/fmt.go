@@ -1,0 +1,142 @@
+package cli
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"certbook/engine/system"
+	"certbook/schema"
+	"certbook/schema/display"
+	"certbook/schema/foreign"
+
+	"github.com/hashicorp/go-multierror"
+	"github.com/spf13/cobra"
+)
+
+func fmtCommand(std streams) *cobra.Command {
+	check := false
+	cmd := &cobra.Command{
+		Use:        "fmt FILE|DIRECTORY...",
+		SuggestFor: []string{"format"},
+		Short:      "Format playbooks, overlays and inventories",
+		Long: `Formats documents in the layout of the shipped playbooks, and prints the names
+of the files that it changes. It changes only white space: indentation, spaces
+and empty lines. Comments stay where they belong.
+
+In a directory it formats all documents of Certbook and no other YAML files. For
+an editor, - formats standard input to standard output.`,
+		Example: `  certbook fmt site.yaml
+  certbook fmt --check .      # in CI: exit code 3 if a file is not formatted`,
+		Args: arguments(1, math.MaxInt),
+		RunE: func(_ *cobra.Command, args []string) error {
+			if slices.Equal(args, []string{foreign.Stdin}) {
+				return formatStream(std)
+			}
+			return formatFiles(std.out, args, check)
+		},
+	}
+	cmd.Flags().BoolVar(&check, "check", false, "change no file; the exit code is 3 if one is not formatted")
+	return cmd
+}
+
+func formatStream(std streams) error {
+	data, err := io.ReadAll(io.LimitReader(std.in, schema.MaxDocument+1))
+	if err != nil {
+		return err
+	}
+	text, err := schema.Format(&schema.Source{Name: "<stdin>", Data: data})
+	if err != nil {
+		return usageError{err}
+	}
+	_, err = std.out.Write(text)
+	return err
+}
+
+// formatFiles formats files and the documents in directories, and prints the names of those that
+// were not formatted. It reports the errors of all files together.
+func formatFiles(out io.Writer, names []string, check bool) error {
+	errs := &multierror.Error{ErrorFormat: display.Errors}
+	var changed []string
+	for _, name := range names {
+		files, err := documentsIn(name)
+		errs = multierror.Append(errs, err)
+		for _, file := range files {
+			different, err := formatFile(file, check)
+			errs = multierror.Append(errs, err)
+			if different {
+				changed = append(changed, file)
+				fmt.Fprintln(out, display.Line(file))
+			}
+		}
+	}
+	if errs.Len() > 0 {
+		return usageError{errs}
+	}
+	if check && len(changed) > 0 {
+		return &exitError{code: 3, text: display.Message("%s not formatted; 'certbook fmt' formats them", display.Count(len(changed), "file"))}
+	}
+	return nil
+}
+
+// documentsIn returns the documents of Certbook in a directory and those below it, or name itself
+// if it is a file.
+func documentsIn(name string) ([]string, error) {
+	if info, err := os.Stat(name); err != nil || !info.IsDir() {
+		return []string{name}, nil // an error is reported when it is read
+	}
+	var files []string
+	err := filepath.WalkDir(name, func(path string, entry fs.DirEntry, err error) error {
+		hidden := path != name && strings.HasPrefix(entry.Name(), ".")
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && hidden:
+			return fs.SkipDir
+		case !entry.Type().IsRegular() || hidden || !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(path)):
+			return nil
+		}
+		src, err := schema.ReadSource(path)
+		if err == nil && ours(schema.PlainText(src.Data)) {
+			files = append(files, path)
+		}
+		return err
+	})
+	return files, err
+}
+
+var (
+	versionKey = regexp.MustCompile(`(?m)^version:[ \t]+1\b`)
+	usualKey   = regexp.MustCompile(`(?m)^(plays|steps|insert|hosts|vars|clusters):`)
+)
+
+// ours reports whether a YAML file is a document of Certbook, even if it contains errors.
+func ours(data []byte) bool { return versionKey.Match(data) && usualKey.Match(data) }
+
+// formatFile formats a file, unless check is set, and reports whether it was not formatted. The
+// file keeps its mode; if its name is a link, the file that it leads to is replaced.
+func formatFile(name string, check bool) (bool, error) {
+	src, err := schema.ReadSource(name)
+	if err != nil {
+		return false, err
+	}
+	text, err := schema.Format(src)
+	if err != nil || bytes.Equal(text, src.Data) {
+		return false, err
+	}
+	if check {
+		return true, nil
+	}
+	target, err := filepath.EvalSymlinks(name)
+	if err != nil {
+		return false, err
+	}
+	return true, system.Replace(target, text, 0)
+}

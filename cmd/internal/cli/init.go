@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"certbook/actions/kube"
+	"certbook/engine"
+	"certbook/playbooks"
+	"certbook/schema"
+	"certbook/schema/display"
+	"certbook/schema/starter"
+
+	"github.com/spf13/cobra"
+)
+
+// first are the flags of init.
+type first struct {
+	docs       documents
+	conn       connection
+	kubeconfig string
+	user       string
+	dir        string
+}
+
+func initCommand(std streams) *cobra.Command {
+	var o first
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "Write an inventory of your masters, and check that they work",
+		Long: `Finds the masters of a cluster and writes two files: inventory.yaml, which says
+how to reach them, and site.yaml, an overlay with the settings of your site. It
+never overwrites them. Their schemas, for your editor, are in .certbook. Then it
+checks every master, like 'certbook ping'.
+
+The masters are those of a running cluster, which kubectl lists, or of an
+inventory of Ansible, KubeKey or KubeOne. If the API server is down, name them
+with -i.`,
+		Example: `  certbook init --kubeconfig admin.conf --user ops
+  certbook init -i inventory/prod/hosts.yaml
+  certbook init -i ops@10.0.0.1,ops@10.0.0.2,ops@10.0.0.3`,
+		Args: onlyFlags,
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context(), std) },
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.kubeconfig, "kubeconfig", "", "find the masters with this kubeconfig `file` (default "+adminConf+" if it is readable, else that of kubectl)")
+	f.VarP(inventories{&o.docs.Documents}, "inventory", "i", "take the masters from this inventory `file` or comma-separated list of hosts")
+	f.VarP(hostList{&o.docs.Limit}, "limit", "l", "take only these `hosts` or groups of the inventory: NAME[,NAME...], or !NAME to exclude one")
+	f.Lookup("limit").DefValue = "masters"
+	o.docs.roleFlags(f)
+	f.StringVar(&o.user, "user", "", "login `name` for all masters")
+	f.StringVar(&o.dir, "dir", ".", "`directory` for the new files")
+	o.conn.flags(f)
+	return cmd
+}
+
+const adminConf = kube.ConfigDir + "/admin.conf"
+
+func (o *first) run(ctx context.Context, std streams) error {
+	if err := o.conn.check(); err != nil {
+		return err
+	}
+	if o.kubeconfig != "" && o.docs.Inventory != "" {
+		return usageError{display.Errorf("use either --kubeconfig or --inventory, not both")}
+	}
+	ctx, done := untilSignal(ctx)
+	defer done()
+	hosts, site := filepath.Join(o.dir, starter.InventoryName), filepath.Join(o.dir, starter.OverlayName)
+	if err := starter.Free(hosts, site); err != nil {
+		return usageError{err}
+	}
+	inv, source, err := o.masters(ctx, std)
+	if err != nil {
+		return err
+	}
+	if inv, err = starter.Adopt(inv, o.dir, o.user); err != nil {
+		return usageError{err}
+	}
+	overlay, err := playbooks.Example("examples/site/overlay.yaml")
+	if err != nil {
+		return err
+	}
+	text, err := starter.Text(inv, source, hosts)
+	if err != nil {
+		return usageError{err}
+	}
+	if err := saveSchemas(std, o.dir, false); err != nil {
+		return err
+	}
+	masters, _ := inv.Members("masters")
+	wrote := fmt.Sprintf("Wrote %s with %s from %s, and the overlay %s.", hosts, display.Count(len(masters), "master"), display.Line(source), site)
+	o.docs.Limit, o.docs.HostChoice = "", engine.HostChoice{}
+	if o.docs.Inventory == "" && starter.OnlyThisMachine(inv) {
+		wrote = fmt.Sprintf("This machine is the only master, so it needs no inventory. Wrote the overlay %s.", site)
+	} else {
+		o.docs.Inventory = hosts
+		if err := starter.Create(hosts, append([]byte(schemaLine(o.dir, schema.KindInventory)), text...)); err != nil {
+			return err
+		}
+	}
+	if err := starter.Create(site, append([]byte(schemaLine(o.dir, schema.KindOverlay)), overlay.Data...)); err != nil {
+		return err
+	}
+	fmt.Fprintf(std.out, "%s\n\n", display.Wrap(wrote, std.style(std.out, false).Width, 0))
+	return pingHosts(ctx, std, o.docs, o.conn, "text")
+}
+
+// masters returns an inventory of the masters, and where it is from.
+func (o *first) masters(ctx context.Context, std streams) (inv *schema.Inventory, source string, err error) {
+	if o.docs.Inventory != "" {
+		o.docs.Limit = cmp.Or(o.docs.Limit, "masters")
+		inv, err := o.docs.readSelected(std, true)
+		return inv, strings.Join(o.docs.Inventories(), " and "), err
+	}
+	if o.kubeconfig == "" {
+		if f, err := os.Open(adminConf); err == nil {
+			f.Close()
+			o.kubeconfig = adminConf
+		}
+	}
+	inv, err = starter.Cluster(ctx, o.kubeconfig)
+	if err != nil {
+		return nil, "", fmt.Errorf("cannot list the masters of the cluster: %w\nnext: use another kubeconfig (--kubeconfig FILE), or name the masters: certbook init -i m1,m2,m3", err)
+	}
+	source = "the cluster of " + o.kubeconfig
+	if o.kubeconfig == "" {
+		source = "the cluster of kubectl's current context"
+	}
+	return inv, source, nil
+}

@@ -1,0 +1,210 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/go-multierror"
+	"github.com/spf13/cobra"
+
+	"certbook/cmd/certbook/advice"
+	"certbook/engine"
+	"certbook/playbooks"
+	"certbook/playbooks/launch"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+func lintCommand(std streams) *cobra.Command {
+	var docs documents
+	cmd := &cobra.Command{
+		Use:        "lint [FLEET] [PLAYBOOK...]",
+		SuggestFor: []string{"validate", "verify"},
+		Short:      "Find errors in playbooks, overlays and inventories",
+		Long: `Checks each playbook together with the overlays and the inventory, and prints
+every error with its file, line and column. It connects to no host. The exit
+code is 2 if there are errors.
+
+An overlay given as PLAYBOOK is checked with the shipped playbook that it
+changes. After the file of a fleet, the playbooks (default: renew) are checked
+with all its clusters.
+
+Without PLAYBOOK it checks renew if there are overlays; otherwise every shipped
+playbook whose groups are in the inventory.
+
+It also names the variables and changes of overlays that have no effect: on the
+playbooks that you name, or else on any of those that it checks.
+
+The inventory's secrets are decrypted only with --age-identity. Without it, lint
+lists the variables that they must contain.`,
+		ValidArgsFunction: completePlaybooks,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 && isFleet(args[0]) {
+				// Each cluster leaves garbage and little else, so the collector would run all the time.
+				defer debug.SetGCPercent(debug.SetGCPercent(300))
+				return lintFleets(cmd.Context(), std, docs, args)
+			}
+			cluster := docs.examined(std)
+			checksAll := len(args) == 0 && len(docs.Overlays) == 0
+			if checksAll {
+				args = playbooksFor(cmd.Context(), std, cluster)
+			} else if len(args) == 0 { // an overlay is for one playbook, usually this one
+				args = []string{"renew"}
+			}
+			var unusedByPlaybook [][]*schema.Diagnostic
+			var errs *multierror.Error
+			seen := map[string]bool{} // every playbook meets the mistakes of the inventory
+			for _, name := range args {
+				unused, err := lint(cmd.Context(), std, cluster, name)
+				if err != nil {
+					for _, mistake := range mistakesIn(err) {
+						if text := mistake.Error(); !seen[text] {
+							seen[text], errs = true, multierror.Append(errs, mistake)
+						}
+					}
+					continue
+				}
+				if checksAll {
+					unusedByPlaybook = append(unusedByPlaybook, unused)
+				} else {
+					printNotes(std, unused)
+				}
+				fmt.Fprintf(std.out, "%s: ok\n", name)
+			}
+			if errs == nil {
+				printNotes(std, unusedByAll(unusedByPlaybook))
+				return nil
+			}
+			errs.ErrorFormat = display.Errors
+			return usageError{errs}
+		},
+	}
+	docs.flags(cmd.Flags())
+	return cmd
+}
+
+func printNotes(std streams, notes []*schema.Diagnostic) {
+	for _, note := range notes {
+		fmt.Fprintln(std.err, display.Line(note.Line()))
+	}
+}
+
+// unusedByAll returns the notes about those settings that have an effect on none of several playbooks.
+func unusedByAll(byPlaybook [][]*schema.Diagnostic) []*schema.Diagnostic {
+	if len(byPlaybook) == 0 {
+		return nil
+	}
+	common := byPlaybook[0]
+	for _, notes := range byPlaybook[1:] {
+		common = slices.DeleteFunc(common, func(candidate *schema.Diagnostic) bool {
+			return !slices.ContainsFunc(notes, func(note *schema.Diagnostic) bool { return note.Pos.String() == candidate.Pos.String() })
+		})
+	}
+	for _, note := range common {
+		note.Hint = strings.TrimSuffix("the same holds for the other playbooks; "+note.Hint, "; ")
+	}
+	return common
+}
+
+// mistakesIn returns the single errors of which err consists.
+func mistakesIn(err error) []error {
+	all, ok := errors.AsType[*multierror.Error](err)
+	if !ok || all.Error() != err.Error() {
+		return []error{err}
+	}
+	var list []error
+	for _, err := range all.Errors {
+		list = append(list, mistakesIn(err)...)
+	}
+	return list
+}
+
+// playbooksFor returns the shipped playbooks that can run on the inventory. Not everyone has workers or an
+// external etcd, and an inventory of Ansible may have machines that Certbook does not support.
+func playbooksFor(ctx context.Context, std streams, cluster *launch.Cluster) []string {
+	inventory, err := cluster.Inventory(ctx)
+	if err != nil {
+		return playbooks.Names() // lint reports the error
+	}
+	selected, _ := cluster.Hosts(ctx) // lint reports the error
+	unsupported := unsupportedHosts(inventory, selected)
+	lacksGroup := func(play schema.Play) bool {
+		return !play.MayBeEmpty && slices.ContainsFunc(play.Hosts, func(h schema.Text) bool {
+			members, _ := inventory.Members(h.Value)
+			return len(members) == 0 && h.Value != "masters" // every inventory must have this group
+		})
+	}
+	hasUnsupportedHost := func(play schema.Play) bool {
+		hosts := inventory.Select(play.Hosts, new(schema.Diagnostics))
+		return slices.ContainsFunc(hosts, func(host string) bool { return slices.Contains(unsupported, host) })
+	}
+	var names, skipped []string
+	for _, name := range playbooks.Names() {
+		book, err := launch.ReadPlaybook(name)
+		switch {
+		case err != nil || slices.ContainsFunc(book.Plays, lacksGroup): // Shipped playbooks are valid.
+		case slices.ContainsFunc(book.Plays, hasUnsupportedHost):
+			skipped = append(skipped, name)
+		default:
+			names = append(names, name)
+		}
+	}
+	if len(skipped) > 0 {
+		reportUnsupported(std, inventory, unsupported)
+		fmt.Fprintf(std.err, "not checked, because they would work on these hosts: %s; to check or run them, add %s\n",
+			strings.Join(skipped, ", "), advice.Without(unsupported))
+	}
+	return names
+}
+
+// changedBy returns the shipped playbook that an overlay changes: renew, unless that lacks a step
+// or play which another one has.
+func changedBy(overlay *schema.Overlay) string {
+	for _, name := range append([]string{"renew", "external-etcd", "kubelets", "recover"}, playbooks.Names()...) { // extend-ca has steps of all these
+		if book, err := launch.ReadPlaybook(name); err == nil {
+			if _, err := book.With(overlay); err == nil {
+				return name
+			}
+		}
+	}
+	return "renew"
+}
+
+// lint compiles one playbook, and returns what has no effect on it. An overlay is checked with the playbook that it changes.
+func lint(ctx context.Context, std streams, cluster *launch.Cluster, name string) ([]*schema.Diagnostic, error) {
+	var overlays []string
+	if _, err := launch.ReadPlaybook(name); err != nil {
+		if overlay, err := launch.ReadOverlay(name); err == nil {
+			overlays = []string{name}
+			if name = changedBy(overlay); name != "renew" {
+				fmt.Fprintf(std.err, "%s is for the playbook %s\n", overlay.Source.Name, name)
+			}
+		}
+	}
+	l, err := cluster.Load(ctx, name, overlays...)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := l.Compile()
+	if err != nil {
+		return nil, err
+	}
+	if inv, err := cluster.Inventory(ctx); err == nil && inv.SecretsUnopened() {
+		reportUnopened(std, name, inv, plan)
+	}
+	return l.Unused(plan), nil
+}
+
+// reportUnopened says that the inventory's secrets were not decrypted, and which variables
+// they must contain.
+func reportUnopened(std streams, name string, inv *schema.Inventory, plan *engine.Plan) {
+	needs := "this playbook needs no variables from it"
+	if len(plan.AssumedSecret) > 0 {
+		needs = "it must contain the variables " + strings.Join(plan.AssumedSecret, ", ")
+	}
+	fmt.Fprintf(std.err, "%s: %s was not decrypted, as --age-identity was not given; %s\n", name, inv.Sealed.Name, needs)
+}

@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// windowSteps returns the steps of the action maintenance-window, on all hosts.
+func windowSteps(rep *engine.Report) (steps []*engine.StepReport) {
+	for _, host := range rep.Order {
+		for _, step := range rep.Steps[host] {
+			if step.Action == "maintenance-window" {
+				steps = append(steps, step)
+			}
+		}
+	}
+	return steps
+}
+
+// previewedTime returns the time at which a plan has judged a maintenance window, or "" if that was the present.
+func previewedTime(rep *engine.Report) string {
+	for _, step := range windowSteps(rep) {
+		if at, _ := step.PublicOutputs()["preview"].(string); at != "" {
+			return at
+		}
+	}
+	return ""
+}
+
+// withoutPreview returns a command line without the --set that gives a variable the previewed time.
+func withoutPreview(argv []string, at string) []string {
+	for i := 1; i < len(argv); i++ {
+		if argv[i-1] == "--set" && strings.Contains(argv[i], at) {
+			return withoutPreview(slices.Concat(argv[:i-1], argv[i+1:]), at)
+		}
+	}
+	return argv
+}
+
+// windowHint tells somebody whose run was postponed by a maintenance window how to get past it.
+func (l job) windowHint(rep result) string {
+	isClosed := func(step *engine.StepReport) bool { return step.Postponed != "" }
+	if l.forTimer || !slices.ContainsFunc(windowSteps(rep.Report), isClosed) {
+		return ""
+	}
+	style := l.prompts.std.style(l.prompts.std.err, false)
+	return display.Wrap(style.Say("if this cannot wait for the window, repeat the command with --set ignore_window=true"), style.Width, 0)
+}

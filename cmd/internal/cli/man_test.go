@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"cmp"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/spf13/cobra/doc"
+	"github.com/stretchr/testify/require"
+)
+
+// TestManualPages writes the manual pages, with CERTBOOK_MAN into that directory: this is how
+// 'make dist' gets them, because the program itself does not contain their generator.
+func TestManualPages(t *testing.T) {
+	t.Setenv("CERTBOOK_RUN_DIR", "/var/lib/certbook/runs") // the default of root
+	dir := cmp.Or(os.Getenv("CERTBOOK_MAN"), t.TempDir())
+	root := rootCommand(streams{in: os.Stdin, out: io.Discard, err: io.Discard})
+	root.DisableAutoGenTag = true // it has a date
+	require.NoError(t, doc.GenManTree(root, &doc.GenManHeader{Title: "CERTBOOK", Section: "1", Source: "certbook", Manual: "Certbook"}, dir))
+	page, err := os.ReadFile(filepath.Join(dir, "certbook-install-timer.1"))
+	require.NoError(t, err)
+	require.Contains(t, string(page), "systemd timer")
+}

@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"certbook/engine/report/live"
+	"certbook/playbooks/launch"
+	"certbook/schema/display"
+
+	"github.com/spf13/pflag"
+)
+
+// options are the flags that control how a plan is run. No command has all of them.
+type options struct {
+	conn      connection
+	sign      signing
+	reporting reporting
+	output    string // format of the report: text or json, and for a plan also those of package evidence
+	progress  string // how to show the progress, see package live
+	runDir    string
+	cluster   string // its name
+	exchange  string // directory in which copy-file may read and write secrets
+	yes       bool
+	verbose   bool
+	breakLock bool   // take over locks that any other run left behind
+	queries   bool   // --run-queries: a plan runs the read-only programs of documents
+	diff      bool   // --diff: a plan shows how files change
+	out       string // --out: the file in which to save a plan
+	expect    string // --expect: the file with a saved plan
+
+	forTimer bool // --unattended
+	try      bool
+}
+
+// check returns an error for invalid values of flags. formats are those of the output besides text
+// and json.
+func (o *options) check(formats ...string) error {
+	if err := checkOutput(o.output, append([]string{"text", "json"}, formats...)...); err != nil {
+		return err
+	}
+	if modes := []string{"", string(live.Auto), string(live.TTY), string(live.Plain), string(live.JSON)}; !slices.Contains(modes, o.progress) {
+		return usageError{display.Errorf("--progress %s: must be one of %s", o.progress, strings.Join(modes[1:], ", "))}
+	}
+	if err := o.reporting.check(); err != nil {
+		return err
+	}
+	if o.try && !o.forTimer {
+		return usageError{display.Errorf("--try requires --unattended")}
+	}
+	if o.sign.copies && o.sign.file == "" {
+		return usageError{display.Errorf("--copy-checkpoint requires --sign-key")}
+	}
+	return o.conn.check()
+}
+
+// timerFlags adds the flags of a run that can also be given to install-timer.
+func (o *options) timerFlags(f *pflag.FlagSet) {
+	o.conn.flags(f)
+	o.exchangeFlag(f)
+	o.sign.flags(f)
+	o.reporting.flags(f)
+	o.runDirFlag(f)
+	f.StringVar(&o.cluster, "cluster", "", "`name` of the cluster in its status, messages and metrics (default: that in the inventory)")
+}
+
+// runFlags adds the flags of every command that starts one run.
+func (o *options) runFlags(f *pflag.FlagSet) {
+	o.changeFlags(f)
+	f.StringVarP(&o.output, "output", "o", "text", "output `format`: text or json")
+}
+
+// changeFlags adds the flags of every command that starts runs.
+func (o *options) changeFlags(f *pflag.FlagSet) {
+	o.timerFlags(f)
+	f.BoolVar(&o.breakLock, "break-lock", false, "take over locks that another run left behind, and clean up after it; never those of a run that is still running")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVarP(&o.verbose, "verbose", "v", false, "show the plan with all steps by host, and every command, every file written and every change")
+	f.StringVar(&o.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty (updated in place), plain (lines), json (events), or auto: tty on a terminal, else plain")
+}
+
+func (o *options) runDirFlag(f *pflag.FlagSet) {
+	f.StringVar(&o.runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
+}
+
+const runDirUsage = "`directory` for logs, with a subdirectory for each run"
+
+func (o *options) exchangeFlag(f *pflag.FlagSet) {
+	f.StringVar(&o.exchange, "exchange", launch.DefaultExchange, "local `directory` where copy-file may read and write keys and other secrets")
+}
+
+// checkOutput returns an error if --output has none of the allowed formats.
+func checkOutput(format string, allowed ...string) error {
+	if slices.Contains(allowed, format) {
+		return nil
+	}
+	return usageError{display.Errorf("--output %s: must be one of %s", format, strings.Join(allowed, ", "))}
+}

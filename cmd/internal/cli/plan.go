@@ -1,0 +1,127 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+
+	"certbook/actions/evidence"
+	"certbook/engine"
+	"certbook/engine/report"
+	"certbook/schema/display"
+
+	"github.com/spf13/cobra"
+)
+
+func planCommand(std streams) *cobra.Command {
+	var docs documents
+	var opt options
+	var detailed bool
+	cmd := &cobra.Command{
+		Use:   "plan [PLAYBOOK]",
+		Short: "Show what a run would change, without changing anything",
+		Long: `Connects to the hosts and shows what a run would change there, in which order
+and why. It runs only commands that read. What can only be checked after a
+change is listed as such. --verbose lists all steps by host, including those
+that have nothing to change, and --diff shows the content of kubeconfigs, and of
+other files that everybody may read. Secrets are never shown.
+
+Programs that a playbook or overlay runs to read something (run-command with
+read_only: true) are shown but not run, so that it is safe to plan a playbook
+that somebody else wrote. --run-queries runs them.
+
+The log is RUN-DIR/plans/RUN/audit.jsonl. The newest hundred are kept.
+
+With --detailed-exitcode the exit code is 3 if something would change or needs
+attention.`,
+		Args:              arguments(0, 1),
+		ValidArgsFunction: completePlaybooks,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			next := sameHostsWords(cmd.Flags())(append([]string{"run"}, args...)...)
+			return showPlan(cmd.Context(), std, docs, opt, playbookName(args), detailed, next)
+		},
+	}
+	docs.flags(cmd.Flags())
+	opt.conn.flags(cmd.Flags())
+	opt.exchangeFlag(cmd.Flags())
+	cmd.Flags().BoolVarP(&opt.yes, "yes", "y", false, "no effect, as a plan never asks; accepted so that run and plan take the same flags")
+	cmd.Flags().BoolVarP(&opt.verbose, "verbose", "v", false, "list all steps by host, and show every command")
+	cmd.Flags().StringVarP(&opt.output, "output", "o", "text", "output `format`: text, json, html, markdown or junit; see 'certbook report'")
+	cmd.Flags().BoolVar(&opt.diff, "diff", false, "also show how files and kubeconfigs would change, without their secrets")
+	cmd.Flags().StringVar(&opt.out, "out", "", "save the plan in `file`, for 'certbook run FILE'; it holds no secrets")
+	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with code 3 if something would change or needs attention")
+	cmd.Flags().BoolVar(&opt.queries, "run-queries", false, "also run the read-only programs of playbooks and overlays, as root if the login user can")
+	opt.runDirFlag(cmd.Flags())
+	return cmd
+}
+
+// showPlan prints what a run would change. next is the command line of that run.
+func showPlan(ctx context.Context, std streams, docs documents, opt options, playbook string, detailed bool, next []string) error {
+	if err := cmp.Or(opt.check(evidence.Formats()...), checkPage(std, opt.output)); err != nil {
+		return err
+	}
+	opt.sign = signing{} // prune has these flags, but plans are not signed
+	l, err := newJob(std, docs, opt).load(ctx, playbook)
+	if err != nil {
+		return err
+	}
+	rep, err := l.dryRun(ctx)
+	if err != nil {
+		return err
+	}
+	var text bytes.Buffer
+	switch opt.output {
+	case "json":
+		err = report.JSON(&text, rep.Report)
+	case "text":
+		report.Plan(&text, rep.Report, std.style(std.out, opt.verbose))
+		if opt.diff {
+			report.Files(&text, rep.Report, std.style(std.out, opt.verbose))
+		}
+	default:
+		err = evidence.Evidence{Report: rep.Report, Time: rep.Report.Ended, Origin: rep.Origin}.Write(&text, opt.output)
+	}
+	if err != nil {
+		return err
+	}
+	if _, err := std.out.Write(text.Bytes()); err != nil {
+		return fmt.Errorf("cannot print the plan: %w", err)
+	}
+	if style := std.style(std.out, false); rep.Err != nil && style.Width > 0 && opt.output == "text" {
+		return l.failedPlan(rep, "")
+	}
+	if err := l.outcome(rep); err != nil {
+		return err
+	}
+	heading := std.style(std.out, false).Say("To do this:")
+	if at := previewedTime(rep.Report); at != "" {
+		if opt.out != "" {
+			return usageError{display.Errorf("--out: this plan is a preview of %s, so it cannot be run and was not saved; leave out that time", at)}
+		}
+		heading = std.style(std.out, false).Say("To do this when the window is open:")
+		next = withoutPreview(next, at)
+	}
+	if opt.out != "" {
+		if err := l.savePlan(rep); err != nil {
+			return err
+		}
+		next = []string{"certbook", "run", opt.out}
+	}
+	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) {
+		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, engine.Command{Argv: next}.Line())
+	}
+	if detailed && (rep.HasStep(engine.StatusPlanned) || rep.Attention) {
+		return &exitError{code: 3}
+	}
+	return nil
+}
+
+// dryRun finds out what a run would change.
+func (l job) dryRun(ctx context.Context) (result, error) {
+	rep, err := l.execute(ctx, !l.verbose, l.Plan) // the plan will say it all
+	if err == nil && rep.LogErr != nil {
+		fmt.Fprintf(l.prompts.std.err, "the log of this plan is incomplete: %s\n", display.Line(rep.LogErr.Error()))
+	}
+	return rep, err
+}

@@ -1,0 +1,28 @@
+package cli
+
+import (
+	"certbook/cmd/internal/channels"
+	"certbook/engine/notify"
+
+	"github.com/spf13/pflag"
+)
+
+// reporting are the flags for who is told about a run besides the person who starts it.
+type reporting struct {
+	notifyFile string
+	metrics    string
+	channels   *notify.Config // of notifyFile; nil for none
+}
+
+func (o *reporting) flags(f *pflag.FlagSet) {
+	f.StringVar(&o.notifyFile, "notify", "", "send messages as configured in this `file`; see docs/unattended.md")
+	f.StringVar(&o.metrics, "metrics", "", "write metrics for the textfile collector of node_exporter to this `file`, such as certbook.prom")
+}
+
+// check reads the file of --notify.
+func (o *reporting) check() (err error) {
+	if o.channels, err = channels.Read(o.notifyFile); err != nil {
+		return usageError{err}
+	}
+	return nil
+}

@@ -1,0 +1,247 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"certbook/actions/certs/overview"
+	"certbook/actions/status"
+	"certbook/cmd/certbook/advice"
+	"certbook/engine"
+	"certbook/engine/report"
+	"certbook/engine/timer"
+	"certbook/playbooks/launch"
+	"certbook/schema/display"
+
+	"github.com/spf13/cobra"
+)
+
+func runCommand(std streams) *cobra.Command {
+	var docs documents
+	var opt options
+	cmd := &cobra.Command{
+		Use:        "run [PLAYBOOK|PLAN]",
+		SuggestFor: []string{"renew", "apply", "start"},
+		Short:      "Run a playbook (default: renew, which renews certificates)",
+		Long: `Renews the certificates that expire within 30 days, on this master or on those
+that -i names. It shows the plan and asks before it changes anything; without a
+terminal it needs --yes. If they have expired already, use 'certbook repair'.
+
+To renew certificates that are not due yet, add --set force=true. For the other
+variables that --set takes, see 'certbook playbooks renew --vars'.
+
+Ctrl-C stops the run after the current step, and a second Ctrl-C stops it at
+once. 'certbook resume' finishes it later.
+
+PLAYBOOK selects another task than renew: the name of a shipped playbook
+('certbook playbooks' lists them), or the path of a file.
+
+PLAN is a file from 'certbook plan --out'. It is run with the flags that it was
+made with, if the run would change exactly what the plan says; otherwise run
+says what has changed since, and does nothing. A plan that was made elsewhere
+says only what to expect: give playbook, inventory and variables yourself, and
+the plan with --expect.
+
+A run that changes something locks its hosts first, and fails if another run has
+locked one of them ('certbook locks' lists the locks).
+
+The audit log of the run is RUN-DIR/RUN/audit.jsonl. With --sign-key, signed
+checkpoints are stored next to it; see 'certbook audit verify --help'.`,
+		Example: `  certbook run
+  certbook run -i inventory.yaml
+  certbook run -i inventory.yaml --set force=true
+  certbook plan -i inventory.yaml --out plan.json && certbook run plan.json
+  certbook run ./mine.yaml -i inventory.yaml -f site.yaml -l m1`,
+		Args:              arguments(0, 1),
+		ValidArgsFunction: completePlaybooks,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runPlaybook(cmd.Context(), std, docs, opt, playbookName(args))
+		},
+	}
+	docs.flags(cmd.Flags())
+	opt.runFlags(cmd.Flags())
+	cmd.Flags().StringVar(&opt.expect, "expect", "", "run only if the changes are exactly those of the saved plan in `file`")
+	cmd.Flags().BoolVar(&opt.forTimer, "unattended", false, "for timers: ask nothing, print nothing if nothing is due, and wait while another run is working")
+	cmd.Flags().BoolVar(&opt.try, "try", false, "with --unattended: change nothing, but try what it will need on the day when something is due")
+	return cmd
+}
+
+func playbookName(args []string) string {
+	if len(args) == 0 {
+		return "renew"
+	}
+	return args[0]
+}
+
+func runPlaybook(ctx context.Context, std streams, docs documents, opt options, playbook string) error {
+	if err := opt.check(); err != nil {
+		return err
+	}
+	run := newJob(std, docs, opt)
+	var err error
+	if run.expected, err = expectedPlan(&run.settings, opt, &playbook); err != nil {
+		return err
+	}
+	if opt.forTimer && !opt.try {
+		return run.unattended(ctx, playbook)
+	}
+	if run, err = run.load(ctx, playbook); err != nil {
+		return err
+	}
+	if opt.try {
+		return run.rehearse(ctx, docs, playbook)
+	}
+	return run.run(ctx)
+}
+
+// run runs the plan. If another one is expected, it first compares them. Unless --yes was given,
+// it shows the plan and asks for confirmation.
+func (l job) run(ctx context.Context) error {
+	if !l.yes || l.expected != nil {
+		if err := l.confirmPlan(ctx); err != nil {
+			return err
+		}
+	}
+	surviveSIGPIPE()
+	rep, err := l.execute(ctx, false, l.Run)
+	if err != nil {
+		return err
+	}
+	return l.finish(ctx, rep)
+}
+
+// confirmPlan finds out what the run would change, compares that with the expected plan, if
+// any, and unless --yes was given shows it and asks. The error is nil if the run may start.
+func (l job) confirmPlan(ctx context.Context) error {
+	std := l.prompts.std
+	if !l.yes && !std.terminal() {
+		if _, err := l.Compile(); err != nil {
+			return err
+		}
+		return usageError{errors.New("no terminal to ask for confirmation; check the plan with 'certbook plan', then use --yes")}
+	}
+	rep, err := l.dryRun(ctx)
+	if err != nil {
+		return err
+	}
+	if rep.Outcome == launch.Interrupted { // it has not seen everything
+		return l.outcome(rep)
+	}
+	if rep.Err == nil {
+		if err := l.checkExpected(rep); err != nil || l.yes {
+			return err
+		}
+		if rep.Outcome != launch.Due {
+			return nil // the run verifies that, and reports what needs attention
+		}
+	}
+	style := std.style(std.err, l.verbose)
+	if rep.Origin.Resumes != "" {
+		found := overview.New(rep.Report, time.Now())
+		found.Language = style.Language
+		fmt.Fprintln(std.err, display.Wrap(found.Resuming(rep.Origin.Playbook)+".", style.Width, 0))
+	}
+	report.Plan(std.err, rep.Report, style)
+	l.prompts.out.Warned(rep.Report)
+	if rep.Err != nil {
+		return l.failedPlan(rep, display.Message("the run was not started"))
+	}
+	fmt.Fprintln(std.err)
+	yes, err := l.prompts.Confirm(ctx, display.Message("Run this plan?"))
+	if err != nil {
+		return err
+	}
+	if !yes {
+		return &exitError{code: 1, text: display.Message("cancelled, nothing was changed")}
+	}
+	return nil
+}
+
+// failedPlan returns the error for a plan that was shown and would fail. It does not repeat what the
+// plan says, only what else has failed, or if there is nothing else, the given text.
+func (l job) failedPlan(rep result, text string) error {
+	err := l.outcome(rep)
+	if exit, ok := errors.AsType[*exitError](err); ok && rep.Outcome != launch.Interrupted {
+		exit.text = rep.withNext(cmp.Or(report.OtherFailures(rep.Report), text))
+	}
+	return err
+}
+
+// finish prints the report of a run, and returns the error for its exit code.
+func (l job) finish(ctx context.Context, rep result) error {
+	std := l.prompts.std
+	next := l.advice(rep).Next(rep.LogErr)
+	printErr := l.printReport(rep, next)
+	style := std.style(std.err, false)
+	fmt.Fprintln(std.err, style.Say("audit log: %s", rep.Log))
+	for _, hint := range []string{l.windowHint(rep), l.kubeconfigHint(rep), l.timerHint(rep)} {
+		if hint != "" {
+			fmt.Fprintln(std.err, hint)
+		}
+	}
+	for _, line := range rep.Unfinished {
+		fmt.Fprintln(std.err, line)
+	}
+	copyErr := l.copyCheckpoint(ctx, rep)
+	if outcome := l.outcome(rep); outcome != nil {
+		if len(next) > 0 {
+			outcome = fmt.Errorf("%w\n%s", outcome, advice.Text(next, style.Language, style.Width))
+		}
+		return outcome
+	}
+	return errors.Join(printErr, rep.LogErr, copyErr)
+}
+
+// timerHint tells somebody at a terminal who has renewed certificates how to have that done by a
+// timer, unless this machine has one.
+func (l job) timerHint(rep result) string {
+	in, style := rep.Origin.Invocation, l.prompts.std.style(l.prompts.std.err, false)
+	if l.forTimer || rep.Origin.Undoes != "" || !rep.Outcome.OK() || style.Width == 0 ||
+		status.Of(rep.Report, in, time.Now()).Run.Renewed == 0 || timer.Installed(timer.Dir) {
+		return ""
+	}
+	argv := []string{"certbook", "install-timer"}
+	switch {
+	case strings.ContainsAny(in.Playbook, "/."): // a file
+		argv = append(argv, in.Playbook)
+	case in.Playbook != playbookName(nil): // such as recover, which is not for timers
+		return ""
+	}
+	argv = append(argv, l.RepeatFlags()...)
+	return display.Labeled(style.Say("to renew automatically from now on:"), engine.Command{Argv: argv}.Line(), style.Width)
+}
+
+// printReport prints the report of a run. The JSON form includes what to do next.
+func (l job) printReport(rep result, next []advice.Step) error {
+	var text bytes.Buffer
+	if l.output == "json" {
+		var lines []string
+		lines = append(lines, rep.Next...)
+		for _, step := range next {
+			lines = append(lines, step.String())
+		}
+		if err := report.JSON(&text, rep.Report, lines...); err != nil {
+			return err
+		}
+	} else {
+		style := l.prompts.std.style(l.prompts.std.out, l.verbose)
+		report.Result(&text, rep.Report, style)
+		found := overview.New(rep.Report, time.Now())
+		found.Language = style.Language
+		if len(rep.Report.Postponed()) > 0 && found.Sentence() != "" {
+			fmt.Fprintln(&text, display.Wrap(found.Sentence(), style.Width, 0))
+		}
+		if again := found.RenewedAgain(); again != "" && rep.Origin.Undoes != "" {
+			fmt.Fprintln(&text, display.Wrap(again, style.Width, 0))
+		}
+	}
+	if _, err := l.prompts.std.out.Write(text.Bytes()); err != nil { // the run itself succeeded
+		return &exitError{code: 3, text: display.Message("cannot print the report: %v; see the audit log for what was done", err)}
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"fmt"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/actions/status"
+	"certbook/cmd/internal/fleet"
+	"certbook/engine/history"
+	"certbook/engine/timer"
+	"certbook/playbooks/launch"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+
+	"github.com/spf13/cobra"
+)
+
+func statusCommand(std streams) *cobra.Command {
+	var output string
+	var opt options
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the last run of each cluster, and what needs attention",
+		Long: `Shows what this machine knows about each cluster since the last run or the last
+check of a timer: how it ended, when the next renewal is due, and what somebody
+has to do. It connects to no host; 'certbook check' does.
+
+The exit code is 3 if something needs attention, and 4 if a certificate has
+expired.`,
+		Args: arguments(0, 0),
+		RunE: func(*cobra.Command, []string) error {
+			if err := checkOutput(output, "text", "json"); err != nil {
+				return err
+			}
+			return showStatus(std, opt.runDir, output)
+		},
+	}
+	cmd.Flags().StringVarP(&output, "output", "o", "text", "output `format`: text or json")
+	opt.runDirFlag(cmd.Flags())
+	return cmd
+}
+
+func showStatus(std streams, runDir, output string) error {
+	list, errs := status.In(runDir).All()
+	runs, unread := history.Dir(runDir).Runs()
+	now := time.Now()
+	list = status.WithRuns(list, runs, launch.RunDirFlag(runDir), now)
+	if output == "json" {
+		if err := printJSON(std, statusDocument{apiVersion, list}); err != nil {
+			return err
+		}
+	} else if style := std.style(std.out, false); len(list) == 0 {
+		record := advice.Run("check").Command() + launch.RunDirFlag(runDir)
+		fmt.Fprintln(std.out, style.Say("No cluster is known here yet. To check one and record it: %s", record))
+	} else {
+		status.TextIn(style.Language, std.out, list, now, timer.Installed(timer.Dir), style.Width)
+	}
+	if names := fleet.Names(runDir); names != nil {
+		fmt.Fprintln(std.err, std.style(std.err, false).Say("Fleets are not shown here (%s): certbook fleet status FILE", display.Line(display.Names(names, 5))))
+	}
+	errs = append(errs, unread...)
+	for _, err := range errs {
+		fmt.Fprintln(std.err, display.Line(err.Error()))
+	}
+	if len(errs) > 0 {
+		return &exitError{code: 1, text: display.Message("cannot read all files in %s; for details, use 'certbook audit verify'", runDir)}
+	}
+	code := 0
+	for _, c := range list {
+		code = max(code, map[certs.Urgency]int{certs.Fine: 0, certs.Needed: 3, certs.Urgent: 4}[c.Urgency(now)])
+	}
+	if code != 0 {
+		return &exitError{code: code}
+	}
+	return nil
+}

@@ -1,0 +1,17 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestShortThresholdWarns(t *testing.T) {
+	t.Parallel()
+	_, _, stderr := certbook(t, "lint", "renew", "--set", "renew_before=2m")
+	require.Contains(t, stderr, "m means minutes")
+	_, _, stderr = certbook(t, "lint", "renew", "--set", "renew_before=1d")
+	require.Empty(t, stderr)
+	_, _, stderr = certbook(t, "check", "--root", t.TempDir(), "--warn", "2m")
+	require.Contains(t, stderr, "m means minutes")
+}

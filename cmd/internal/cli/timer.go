@@ -1,0 +1,265 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"certbook/engine/history"
+	"certbook/engine/timer"
+	"certbook/schema"
+	"certbook/schema/display"
+	"certbook/schema/foreign"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+func installTimerCommand(std streams) *cobra.Command {
+	var docs documents
+	var opt options
+	var print bool
+	unit := timer.Timer{Dir: timer.Dir, Run: timer.Run, Env: timer.Environment()}
+	cmd := &cobra.Command{
+		Use:   "install-timer [FLEET] [PLAYBOOK]",
+		Short: "Renew certificates regularly, by a systemd timer",
+		Long: `Installs a systemd timer that runs 'certbook run --unattended' with the playbook
+and flags that are given here. It renews what is due, and does nothing on other
+days. Given the file of a fleet, it runs 'certbook fleet run --unattended'.
+
+Install it on each master, or with -i on one machine for all masters. The
+masters do not start together, and a run waits while another one is working on
+the cluster.
+
+If the documents have a maintenance window, the timer gets a time inside it.
+A --calendar that never starts inside the window is refused.
+
+The units are readable by all users, so flags with secrets are refused: put them
+into the inventory's secrets. Documents that other users can write to are
+refused, too. The timer keeps the present HTTPS_PROXY, HTTP_PROXY, NO_PROXY,
+SSL_CERT_FILE and SSL_CERT_DIR.
+
+It then tries what the timer will need on the day when something is due, and
+changes nothing by that. The exit code is 3 if something is missing.`,
+		Example: `  certbook install-timer
+  certbook install-timer --print -i /etc/certbook/inventory.yaml
+  certbook install-timer --name prod -i /etc/prod.yaml --calendar 'Sat 02:00'`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 && isFleet(args[0]) {
+				return arguments(1, 2)(cmd, args)
+			}
+			return arguments(0, 1)(cmd, args)
+		},
+		ValidArgsFunction: completePlaybooks,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var err error
+			var fleet string
+			var windows timerWindows
+			if len(args) > 0 && isFleet(args[0]) {
+				fleet, args, err = args[0], args[1:], checkFleetTimer(cmd, std, docs, opt, args, &windows)
+			} else {
+				err = checkTimer(cmd.Context(), std, docs, opt, playbookName(args), &windows)
+			}
+			if err != nil {
+				return err
+			}
+			if unit.Command, err = timerCommand(cmd.Flags(), fleet, playbookName(args), "print", "name", "calendar", "delay"); err != nil {
+				return usageError{err}
+			}
+			if err := unit.Check(); err != nil {
+				return usageError{err}
+			}
+			if err := windows.fitTimer(std.err, &unit, !cmd.Flags().Changed("calendar"), !cmd.Flags().Changed("delay")); err != nil {
+				return usageError{err}
+			}
+			if print {
+				if err := unit.CheckTimes(cmd.Context()); err != nil && !errors.Is(err, exec.ErrNotFound) { // the units may be for another machine
+					return usageError{err}
+				}
+				fmt.Fprint(std.out, unit)
+				return nil
+			}
+			if err := unit.Install(cmd.Context()); err != nil {
+				return rootHint(err)
+			}
+			fmt.Fprintf(std.err, "installed %s.timer\nto see when it runs next: systemctl list-timers %[1]s.timer\nto try it now:            systemctl start %[1]s.service\nto read what it did:      journalctl -u %[1]s.service\n", unit.Name)
+			return tryTimer(cmd.Context(), std, unit)
+		},
+	}
+	docs.flags(cmd.Flags())
+	opt.timerFlags(cmd.Flags())
+	cmd.Flags().BoolVar(&print, "print", false, "print the units without installing them")
+	cmd.Flags().StringVar(&unit.Calendar, "calendar", timer.Calendar, "`time` to start, as in OnCalendar= of systemd; see 'man systemd.time'")
+	cmd.Flags().StringVar(&unit.Delay, "delay", timer.Delay, "start up to this `time` later; each machine has its own delay")
+	timerNameFlag(cmd.Flags(), &unit)
+	return cmd
+}
+
+func uninstallTimerCommand(std streams) *cobra.Command {
+	unit := timer.Timer{Dir: timer.Dir, Run: timer.Run}
+	cmd := &cobra.Command{
+		Use:   "uninstall-timer",
+		Short: "Remove the timer that install-timer has installed",
+		Args:  arguments(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			found, err := unit.Uninstall(cmd.Context())
+			if err != nil {
+				return rootHint(err)
+			}
+			if !found {
+				return usageError{display.Errorf("there is no %s.timer in %s", unit.Name, unit.Dir)}
+			}
+			fmt.Fprintf(std.err, "removed %s.timer and %[1]s.service\n", unit.Name)
+			return nil
+		},
+	}
+	timerNameFlag(cmd.Flags(), &unit)
+	return cmd
+}
+
+func timerNameFlag(f *pflag.FlagSet, unit *timer.Timer) {
+	f.StringVar(&unit.Name, "name", "certbook", "`name` of the units; to have several timers, give each its own")
+}
+
+// checkTimer returns an error for what would fail at night, such as documents that do not
+// compile, and for documents that other users could change. It adds their maintenance windows to windows.
+func checkTimer(ctx context.Context, std streams, docs documents, opt options, playbook string, windows *timerWindows) error {
+	switch {
+	case opt.conn.askSudo:
+		return usageError{errors.New("--ask-sudo-pass: a timer cannot ask; use --sudo-password-file, or sudo_password in the inventory's secrets")}
+	case slices.Contains(docs.Inventories(), foreign.Stdin):
+		return usageError{errors.New("-i -: a timer has no standard input; save the inventory in a file")}
+	}
+	if err := errors.Join(opt.conn.check(), opt.reporting.check()); err != nil {
+		return err
+	}
+	cluster := docs.examined(std)
+	loaded, err := cluster.Load(ctx, playbook)
+	if err != nil {
+		return err
+	}
+	plan, err := loaded.Compile()
+	if err != nil {
+		return err
+	}
+	windows.add(plan)
+	var errs []error
+	inv, _ := cluster.Inventory(ctx)                                                      // the plan is made of it
+	for _, name := range append(slices.Sorted(maps.Keys(plan.Documents)), inv.Files...) { // also those that others include
+		if _, err := os.Stat(name); err == nil {
+			errs = append(errs, trusted(name, "/etc/certbook"))
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
+// tryTimer tries the command of a timer that is installed. What is missing may come later, so the
+// timer stays.
+func tryTimer(ctx context.Context, std streams, unit timer.Timer) error {
+	if hidden := unit.Hidden(); hidden != nil {
+		return &exitError{code: 3, text: display.Message("the timer is installed, but has its own /tmp and /var/tmp, and does not see %s; use another directory, then install it again", strings.Join(hidden, ", "))}
+	}
+	fmt.Fprintln(std.err, "\ntrying it as the timer will run it, without SSH agent and terminal")
+	if err := unit.Try(ctx, std.err, "--try"); err != nil {
+		return &exitError{code: 3, text: display.Message("the timer is installed, but its trial has failed (%v); fix what is named above, then install it again", err)}
+	}
+	return nil
+}
+
+// timerCommand returns the command of a timer: run with the flags that were given, except the
+// skipped ones. Paths are made absolute, and the environment's defaults become flags. fleet may be "".
+func timerCommand(f *pflag.FlagSet, fleet, playbook string, skip ...string) ([]string, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(trusted(program, "/usr/local/bin"), setFromEnvironment(f)); err != nil {
+		return nil, err
+	}
+	words := []string{program, "run", "--unattended"}
+	var errs []error
+	if fleet != "" {
+		full, err := filepath.Abs(fleet)
+		words, errs = []string{program, "fleet", "run", "--unattended", full}, []error{err, trusted(full, "/etc/certbook")}
+	}
+	f.Visit(func(flag *pflag.Flag) {
+		if slices.Contains(skip, flag.Name) {
+			return
+		}
+		values := []string{flag.Value.String()}
+		if list, ok := flag.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		for _, value := range values {
+			if isPath(flag, value) {
+				full, err := filepath.Abs(value)
+				if flag.Name != "metrics" { // which is only written, often to a directory of Prometheus
+					err = errors.Join(err, trusted(full, "/etc/certbook"))
+				}
+				errs = append(errs, err)
+				value = full
+			} else if _, found := schema.Scrub("", value); found > 0 {
+				errs = append(errs, display.Errorf("--%s: looks like a secret, and all users could read it in the unit; put it into the inventory's secrets", flag.Name))
+			}
+			words = append(words, "--"+flag.Name+"="+value)
+		}
+	})
+	if strings.ContainsAny(playbook, "/.") {
+		full, err := filepath.Abs(playbook)
+		errs = append(errs, err, trusted(full, "/etc/certbook"))
+		playbook = full
+	}
+	return append(words, playbook), errors.Join(errs...)
+}
+
+// setFromEnvironment sets the flags whose defaults come from environment variables, which a
+// timer does not have.
+func setFromEnvironment(f *pflag.FlagSet) error {
+	var errs []error
+	for name, variable := range map[string]string{"run-dir": "CERTBOOK_RUN_DIR", "sign-key": "CERTBOOK_SIGN_KEY", "age-identity": "CERTBOOK_AGE_IDENTITY"} {
+		if f.Changed(name) {
+			continue
+		}
+		for _, value := range filepath.SplitList(os.Getenv(variable)) {
+			errs = append(errs, f.Set(name, value))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// trusted returns an error if other users could change what a timer does by writing to a file.
+// better is a directory where they cannot.
+func trusted(file, better string) error {
+	if writers, ok := errors.AsType[*history.UntrustedError](history.CheckWriters(file)); ok {
+		return display.Errorf("%s: %w, and could change what the timer does; move it, for example to %s", file, writers, better)
+	}
+	return nil
+}
+
+// isPath reports whether the value of a flag is the path of a file or directory.
+func isPath(flag *pflag.Flag, value string) bool {
+	kind, _ := pflag.UnquoteUsage(flag)
+	switch flag.Name {
+	case "inventory":
+		return foreign.IsFile(value)
+	case "ssh-config", "ansible-config":
+		return value != "none"
+	}
+	return kind == "file" || kind == "directory"
+}
+
+func rootHint(err error) error {
+	if os.Geteuid() != 0 {
+		return display.Errorf("%w; run it as root", err)
+	}
+	return err
+}

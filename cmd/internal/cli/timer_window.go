@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/actions"
+	"certbook/cmd/internal/schedule"
+	"certbook/engine"
+	"certbook/engine/timer"
+	"certbook/schema/display"
+)
+
+// timerWindows are the maintenance windows that a timer has to meet.
+type timerWindows struct {
+	schedule.Windows
+	unknown []string // the positions of the windows whose hours only a run can tell
+}
+
+// add adds the windows of one cluster's plan.
+func (w *timerWindows) add(plan *engine.Plan) {
+	hours, unknown := actions.Windows(plan)
+	w.Add(hours)
+	for _, pos := range unknown {
+		if !slices.Contains(w.unknown, pos.String()) {
+			w.unknown = append(w.unknown, pos.String())
+		}
+	}
+}
+
+// fitTimer moves a new timer into the windows, as far as the user has not chosen its times.
+func (w *timerWindows) fitTimer(notices io.Writer, unit *timer.Timer, calendarIsFree, delayIsFree bool) error {
+	given := schedule.Schedule{Calendar: unit.Calendar, Delay: unit.Delay}
+	chosen := w.Choose(given, calendarIsFree, delayIsFree, time.Now())
+	if chosen != given {
+		unit.Calendar, unit.Delay = chosen.Calendar, chosen.Delay
+		fmt.Fprintf(notices, "to start inside the maintenance window, the timer gets --calendar '%s' --delay %s\n", chosen.Calendar, chosen.Delay)
+	}
+	return w.check(notices, []schedule.Schedule{chosen})
+}
+
+// checkInstalled judges the timers in a directory that run the same documents as the arguments of this command.
+func (w *timerWindows) checkInstalled(notices io.Writer, dir string, docs documents, args ...string) error {
+	var schedules []schedule.Schedule
+	for _, installed := range schedule.Installed(dir) {
+		if runsSameDocuments(installed.Command, docs, args) {
+			schedules = append(schedules, installed.Schedules...)
+		}
+	}
+	if len(schedules) == 0 && !w.Empty() {
+		fmt.Fprintln(notices, "warning: no timer of this machine runs this command, so it was not checked whether it starts inside the "+
+			"maintenance window; make sure that your scheduler does, or use 'certbook install-timer', which chooses such a time")
+		return nil
+	}
+	return w.check(notices, schedules)
+}
+
+// check returns an error if none of the schedules ever starts inside the windows, and warns if that is not certain.
+func (w *timerWindows) check(notices io.Writer, schedules []schedule.Schedule) error {
+	for _, pos := range w.unknown {
+		fmt.Fprintf(notices, "warning: %s: only a run can tell the hours of this maintenance window; make sure that the timer starts inside it\n", pos)
+	}
+	if w.Empty() {
+		return nil
+	}
+	var times, window string
+	best := schedule.Never
+	for _, s := range schedules {
+		if fit, worst := w.Judge(s, time.Now()); fit >= best {
+			best, window = fit, worst
+			times = display.Line(fmt.Sprintf("--calendar '%s' --delay %s", s.Calendar, s.Delay))
+		}
+	}
+	advice := "run 'certbook install-timer' without --calendar and --delay, and it chooses a time inside the window"
+	if !w.hasDailyTime() {
+		advice = "no single time of day is inside all windows, so give 'certbook install-timer' several, or --calendar '*:0/30' --delay 5min"
+	}
+	switch best {
+	case schedule.Never:
+		return fmt.Errorf("with %s, the timer never starts inside the maintenance window at %s, so it would renew nothing (a calendar without a zone is in this machine's time)\nnext: %s", times, window, advice)
+	case schedule.Sometimes:
+		fmt.Fprintf(notices, "warning: with %s, the timer may miss the maintenance window at %s for months; %s\n", times, window, advice)
+	case schedule.Unknown:
+		fmt.Fprintf(notices, "warning: cannot tell whether a timer with %s starts inside the maintenance window at %s; make sure that it does\n", times, window)
+	}
+	return nil
+}
+
+// hasDailyTime reports whether install-timer can find times by itself.
+func (w *timerWindows) hasDailyTime() bool {
+	chosen := w.Choose(schedule.Schedule{Calendar: timer.Calendar, Delay: timer.Delay}, true, true, time.Now())
+	fit, _ := w.Judge(chosen, time.Now())
+	return fit == schedule.Regularly
+}
+
+// runsSameDocuments reports whether the command of a timer has these inventories and overlays and no others, and
+// all of these arguments. timerCommand has made its paths absolute.
+func runsSameDocuments(command []string, docs documents, args []string) bool {
+	isSame := func(inUnit, given string) bool {
+		full, _ := filepath.Abs(given)
+		return inUnit == given || inUnit == full
+	}
+	valuesOf := func(flag string) (values []string) {
+		for _, word := range command {
+			if value, isFlag := strings.CutPrefix(word, flag+"="); isFlag {
+				values = append(values, value)
+			}
+		}
+		return values
+	}
+	isMissing := func(arg string) bool {
+		return !slices.ContainsFunc(command, func(word string) bool { return isSame(word, arg) })
+	}
+	hasSameHosts := slices.EqualFunc(valuesOf("--inventory"), docs.Inventories(), isSame)
+	hasSameOverlays := slices.EqualFunc(valuesOf("--overlay"), docs.Overlays, isSame)
+	isUnattended := slices.Contains(command, "--unattended")
+	return isUnattended && hasSameHosts && hasSameOverlays && !slices.ContainsFunc(args, isMissing)
+}
