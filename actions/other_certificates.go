@@ -1,7 +1,7 @@
 package actions
 
 import (
-	"certbook/actions/internal/othercerts"
+	"certbook/actions/internal/steps/othercerts"
 	"certbook/schema"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"certbook/actions/certs"
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"certbook/actions/certs"
-	"certbook/actions/internal/codes"
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube/certificate"
 	"certbook/engine"
 	"certbook/schema"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/signer"
+	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"

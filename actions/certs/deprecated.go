@@ -1,7 +1,7 @@
 package certs
 
 import (
-	"certbook/actions/internal/pki"
+	"certbook/actions/internal/model/pki"
 	"certbook/engine"
 	"certbook/schema/advice"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"certbook/actions/internal/pki"
+	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/codes"
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

@@ -5,7 +5,7 @@ import (
 	"path"
 	"slices"
 
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/engine"
 )

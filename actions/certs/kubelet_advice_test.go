@@ -3,7 +3,7 @@ package certs
 import (
 	"testing"
 
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/model/trust"
 	"certbook/engine"
 
 	"github.com/stretchr/testify/require"

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/codes"
-	"certbook/actions/internal/othercerts"
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

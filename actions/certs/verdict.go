@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/codes"
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/trust"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/advice"

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/codes"
-	"certbook/actions/internal/startup"
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

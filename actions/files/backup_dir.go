@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/credentials"
+	"certbook/actions/internal/hostio/credentials"
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"

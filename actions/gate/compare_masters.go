@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"certbook/actions/internal/pki"
+	"certbook/actions/internal/model/pki"
 	"certbook/engine"
 )
 

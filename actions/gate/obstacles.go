@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"certbook/actions/internal/codes"
-	"certbook/actions/internal/startup"
+	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"certbook/actions/internal/pki"
+	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

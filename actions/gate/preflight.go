@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/sans"
-	"certbook/actions/internal/startup"
+	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"

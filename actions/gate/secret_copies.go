@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/kubeapi"
+	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"

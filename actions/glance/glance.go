@@ -10,7 +10,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
-	"certbook/actions/internal/diagnosis"
+	"certbook/actions/internal/model/diagnosis"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/actions/internal/handshake"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 	"certbook/schema/display"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"certbook/actions/internal/handshake"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube/certificate"
 	"certbook/schema/display"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"certbook/actions/internal/handshake"
+	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/kube/kubetest"
 )

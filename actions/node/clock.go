@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"certbook/actions/internal/codes"
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/advice"

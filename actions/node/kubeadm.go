@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"certbook/actions/internal/codes"
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"

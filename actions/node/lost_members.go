@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/startup"
+	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/excerpt"
+	"certbook/actions/internal/hostio/excerpt"
 	"certbook/actions/kube"
 	"certbook/engine"
 )

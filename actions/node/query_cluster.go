@@ -5,8 +5,8 @@ import (
 	"path"
 	"strings"
 
-	"certbook/actions/internal/excerpt"
-	"certbook/actions/internal/kubeapi"
+	"certbook/actions/internal/hostio/excerpt"
+	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"

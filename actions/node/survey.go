@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"certbook/actions/internal/startup"
+	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/engine"
 )

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"certbook/actions/internal/age"
+	"certbook/actions/internal/hostio/age"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/actions/internal/issue"
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

@@ -3,7 +3,7 @@ package renew
 import (
 	"context"
 
-	"certbook/actions/internal/issue"
+	"certbook/actions/internal/hostio/issue"
 	"certbook/engine"
 )
 

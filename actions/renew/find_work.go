@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/othercerts"
-	"certbook/actions/internal/pki"
-	"certbook/actions/internal/signer"
+	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/restart"

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/issue"
-	"certbook/actions/internal/signer"
+	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"

@@ -10,9 +10,9 @@ import (
 	"path"
 	"time"
 
-	"certbook/actions/internal/issue"
-	"certbook/actions/internal/pki"
-	"certbook/actions/internal/signer"
+	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"

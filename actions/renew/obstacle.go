@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"certbook/actions/internal/issue"
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/kube"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"certbook/actions/internal/issue"
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/replaced"

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/issue"
-	"certbook/actions/internal/sans"
-	"certbook/actions/internal/signer"
+	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"

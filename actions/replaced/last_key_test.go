@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"certbook/actions/internal/credentials/clustertest"
+	"certbook/actions/internal/hostio/credentials/clustertest"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 

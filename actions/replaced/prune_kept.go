@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/credentials"
+	"certbook/actions/internal/hostio/credentials"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/actions/internal/credentials"
+	"certbook/actions/internal/hostio/credentials"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"

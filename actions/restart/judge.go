@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/age"
+	"certbook/actions/internal/hostio/age"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

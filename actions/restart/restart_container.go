@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/quorum"
+	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/age"
-	"certbook/actions/internal/startup"
+	"certbook/actions/internal/hostio/age"
+	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

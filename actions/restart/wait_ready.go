@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"certbook/actions/internal/quorum"
-	"certbook/actions/internal/startup"
+	"certbook/actions/internal/hostio/quorum"
+	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

@@ -6,8 +6,8 @@ import (
 
 	"certbook/actions/access"
 	"certbook/actions/certs/overview"
-	"certbook/actions/internal/codes"
-	"certbook/actions/internal/diagnosis"
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/diagnosis"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema/advice"

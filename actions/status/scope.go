@@ -1,7 +1,7 @@
 package status
 
 import (
-	"certbook/actions/internal/diagnosis"
+	"certbook/actions/internal/model/diagnosis"
 	"certbook/engine"
 	"certbook/schema/advice"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"certbook/actions"
-	"certbook/actions/internal/diagnosis"
+	"certbook/actions/internal/model/diagnosis"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema/advice"

@@ -3,7 +3,7 @@ package undo
 import (
 	"context"
 
-	"certbook/actions/internal/issue"
+	"certbook/actions/internal/hostio/issue"
 	"certbook/engine"
 )
 

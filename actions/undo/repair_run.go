@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/actions/internal/issue"
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/actions/restart"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/issue"
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"

@@ -279,7 +279,7 @@ docs/development/failures.md:
     tests: [actions/gate TestSecretsLeaveOnlyCertificates]
     sources: [s43]
   - case: A network plug-in has hard links to the API server's certificate and key for etcd.
-    tests: [actions/internal/issue TestHardLinksAreRenewedAndRestored]
+    tests: [actions/internal/hostio/issue TestHardLinksAreRenewedAndRestored]
     sources: []
   - case: Workers have a copy of etcd's client certificate.
     tests: [actions/kube TestWorkerLayout]

@@ -84,19 +84,19 @@ func echoes(script string) []string {
 // name of a file that somebody else has made stands in it. All others get names
 // with a NUL behind each.
 var byLine = map[string]string{
-	"actions/internal/kubelets/read_kubelet.go addressesOf": "the name of an interface has no white space",
-	"actions/files/backup_dir.go exist":                     "yes or no",
-	"actions/files/backup_dir.go checkSpace":                "sizes",
-	"actions/internal/issue/hard_links.go countLinks":       "paths that are about to be written, which cannot have a newline",
-	"actions/internal/issue/hard_links.go leftBehind":       "the script leaves out names with a newline",
-	"actions/renew/immutable.go immutable":                  "numbers",
-	"actions/internal/issue/possession.go SignWithKeyOf":    "signatures in base64",
-	"actions/gate/obstacles.go obstacles":                   "numbers, and command lines without newlines",
-	"actions/gate/preflight.go judge":                       "numbers, and paths of root's",
-	"actions/restart/restart_service.go notFound":           "names of units",
-	"actions/node/units.go ShowUnit":                        "properties of a unit",
-	"engine/history/checkpoints.go WriteCheckpoint":         "names in a directory of root's, of which only those of one form count",
-	"engine/host/host.go scriptError":                       "the last line of an error",
+	"actions/internal/steps/kubelets/read_kubelet.go addressesOf": "the name of an interface has no white space",
+	"actions/files/backup_dir.go exist":                           "yes or no",
+	"actions/files/backup_dir.go checkSpace":                      "sizes",
+	"actions/internal/hostio/issue/hard_links.go countLinks":      "paths that are about to be written, which cannot have a newline",
+	"actions/internal/hostio/issue/hard_links.go leftBehind":      "the script leaves out names with a newline",
+	"actions/renew/immutable.go immutable":                        "numbers",
+	"actions/internal/hostio/issue/possession.go SignWithKeyOf":   "signatures in base64",
+	"actions/gate/obstacles.go obstacles":                         "numbers, and command lines without newlines",
+	"actions/gate/preflight.go judge":                             "numbers, and paths of root's",
+	"actions/restart/restart_service.go notFound":                 "names of units",
+	"actions/node/units.go ShowUnit":                              "properties of a unit",
+	"engine/history/checkpoints.go WriteCheckpoint":               "names in a directory of root's, of which only those of one form count",
+	"engine/host/host.go scriptError":                             "the last line of an error",
 }
 
 // TestOutputIsNotSplitAtNewlines keeps to that: a name may have a newline in it,

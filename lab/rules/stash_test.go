@@ -11,7 +11,7 @@ import (
 func TestCertificatesAreChangedInOneWay(t *testing.T) {
 	unchecked := []string{"replaced.Stash", "replaced.Restore", "replaced.RestoreStep", "replaced.RestoreStepIf"}
 	allowed := []string{
-		"actions/internal/issue",
+		"actions/internal/hostio/issue",
 		"actions/files",  // copy-file, write-file and restore-dir do what they are told
 		"actions/object", // saves objects of the API, and replaces no file
 	}

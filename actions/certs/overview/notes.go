@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"certbook/actions/certs"
-	"certbook/actions/internal/codes"
+	"certbook/actions/internal/model/codes"
 	"certbook/engine"
 	"certbook/schema/advice"
 	"certbook/schema/display"

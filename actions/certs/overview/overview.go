@@ -8,7 +8,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/gate"
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

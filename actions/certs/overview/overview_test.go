@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"certbook/actions/certs"
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

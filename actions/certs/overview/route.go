@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/diagnosis"
+	"certbook/actions/internal/model/diagnosis"
 	"certbook/engine"
 	"certbook/schema/advice"
 )

@@ -1,0 +1,171 @@
+package issue
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/hostio/credentials"
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/actions/replaced"
+	"certbook/engine"
+)
+
+// CheckRollback returns the error with which Rollback would refuse. files are all that an operation has
+// replaced on the host.
+func CheckRollback(ctx context.Context, p engine.Probe, files []replaced.File) error {
+	kind := pki.Rollback
+	for _, f := range toRestore(files) {
+		if !f.Untouched() {
+			kind = pki.ForcedRollback
+		}
+	}
+	if err := new(checker).check(ctx, p, kind, restorations(p, files)); err != nil || kind != pki.ForcedRollback {
+		return err
+	}
+	return checkRevokedCAs(ctx, p, files)
+}
+
+// checkRevokedCAs returns an error if a rollback would undo what a later rotation has done to a file. The checker only
+// knows the files of kubeadm, and this also covers those of a site's own services.
+func checkRevokedCAs(ctx context.Context, p engine.Probe, files []replaced.File) error {
+	var hosts []pki.Credentials
+	for _, f := range toRestore(files) {
+		if f.Untouched() || f.Old == "-" || f.Old == "link" {
+			continue
+		}
+		versions, err := p.ReadFiles(ctx, f.Path, f.Saved)
+		if err != nil {
+			return err
+		}
+		file := pki.RestoredFile{Path: f.Path, Now: certificatesOf(versions, f.Path), Old: certificatesOf(versions, f.Saved)}
+		if !file.CrossesRotation() {
+			continue
+		}
+		if hosts == nil {
+			own, err := credentials.Read(ctx, p)
+			if err != nil {
+				return err
+			}
+			peers, err := credentials.Peers(ctx, p, false)
+			if err != nil {
+				return err
+			}
+			hosts = append(peers, own)
+		}
+		if err := file.Check(hosts); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// certificatesOf returns the certificates in one of some files, which may be a kubeconfig.
+func certificatesOf(files []engine.File, name string) pki.Bundle {
+	i := slices.IndexFunc(files, func(f engine.File) bool { return f.Path == name })
+	if i < 0 {
+		return nil
+	}
+	b := pki.ParseBundle(files[i].Data)
+	config, _ := kubeconfig.ParseKubeconfig(files[i].Data) // Any other file has no entries.
+	if cluster, user, err := config.Current(); err == nil {
+		b = slices.Concat(b, pki.ParseBundle(user.CertData), pki.ParseBundle(cluster.CAData))
+	}
+	return b
+}
+
+// Rollback restores the files that an operation has replaced, and saves the current ones. A failure in a home
+// directory is no error: it is returned in homes, by user.
+func (f *Files) Rollback(ctx context.Context, h engine.Host, files []replaced.File) (homes map[string]error, err error) {
+	if err := CheckRollback(ctx, h, files); err != nil {
+		return nil, err
+	}
+	stash := replaced.Stash{Dir: f.Dir, Undoes: true}
+	if err := stash.Prepare(ctx, h); err != nil {
+		return nil, err
+	}
+	err = keepingHardLinks(ctx, h, overwritten(files), func() (err error) {
+		homes, err = replaced.Restore(ctx, h, files, f.Dir)
+		return err
+	})
+	return homes, err
+}
+
+// RevertRollback undoes the Rollback of a run whose later step has failed. Like Revert, it is not checked.
+func RevertRollback(ctx context.Context, h engine.Host, run string) error {
+	files, err := replaced.Read(ctx, h, run)
+	if err != nil {
+		return err
+	}
+	return keepingHardLinks(ctx, h, overwritten(files), func() error {
+		_, err := replaced.Restore(ctx, h, files, engine.Workspace{Run: run, Step: "undone"}.Replaced())
+		return err
+	})
+}
+
+// RestoreStep undoes the changes that a step has made in an earlier run. It is the body of an action's Restore.
+// Unlike Revert it is checked, because the other hosts may have moved on since that run.
+func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
+	var links hardLinks
+	err := replaced.RestoreStepIf(ctx, h, earlier, func(files []replaced.File) (err error) {
+		if err := new(checker).check(ctx, h, pki.StepReversal, restorations(h, files)); err != nil {
+			return err
+		}
+		if links, err = findHardLinks(ctx, h, overwritten(files)); err != nil {
+			return err
+		}
+		return links.hold(ctx, h)
+	})
+	return errors.Join(err, links.rejoin(ctx, h))
+}
+
+// overwritten returns the paths of the files that get their old content back, and not a link or nothing.
+func overwritten(files []replaced.File) (paths []string) {
+	for _, f := range toRestore(files) {
+		if f.Old != "-" && f.Old != "link" {
+			paths = append(paths, f.Path)
+		}
+	}
+	return paths
+}
+
+// toRestore returns the files that differ from their old versions. Those in home directories are only copies,
+// on which no component depends.
+func toRestore(files []replaced.File) []replaced.File {
+	return slices.DeleteFunc(slices.Clone(files), func(f replaced.File) bool { return f.User != "" || f.Restored() })
+}
+
+// restorations returns the edits that bring back the old versions of files.
+func restorations(p engine.Probe, files []replaced.File) (edits []credentials.Edit) {
+	files = toRestore(files)
+	for _, f := range files {
+		edit := credentials.Edit{Path: f.Path, From: f.Saved}
+		switch f.Old {
+		case "-":
+			edit = credentials.Edit{Path: f.Path, Remove: true}
+		case "link":
+			edit.From = linkedContent(p, f, files)
+		}
+		edits = append(edits, edit)
+	}
+	return edits
+}
+
+// linkedContent returns the file that now has the content to which a restored link would lead.
+func linkedContent(p engine.Probe, link replaced.File, restored []replaced.File) string {
+	target := strings.TrimPrefix(link.SavedHash, "link ")
+	if !path.IsAbs(target) {
+		target = path.Join(path.Dir(link.Path), target)
+	} else if below, ok := strings.CutPrefix(target, path.Clean(p.Path("/"))+"/"); ok { // a host with a root directory
+		target = "/" + below
+	}
+	for _, f := range restored {
+		if f.Path == target {
+			return f.Saved
+		}
+	}
+	return target
+}

@@ -1,0 +1,57 @@
+package startup
+
+import (
+	"certbook/actions/internal/model/codes"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// Findings reports what does not start. It leaves out what only follows from that: a kubelet exits without its
+// container runtime, and a component exits without etcd or the API server.
+func (f Facts) Findings() []engine.Finding {
+	switch {
+	case f.Runtime.Down():
+		return []engine.Finding{f.Runtime.finding(codes.RuntimeDown)}
+	case f.Kubelet.State == Stopped:
+		return []engine.Finding{f.Kubelet.finding(codes.KubeletStopped)}
+	case f.Kubelet.NeedsCertificate:
+		return []engine.Finding{f.Kubelet.finding(codes.CannotLoad)}
+	case f.Kubelet.State == Failing:
+		return []engine.Finding{f.Kubelet.finding(codes.KubeletFailing)}
+	}
+	var list []engine.Finding
+	for _, c := range f.Exiting {
+		if !c.Symptom {
+			list = append(list, c.finding())
+		}
+	}
+	return list
+}
+
+func (s Service) finding(code string) engine.Finding {
+	if s.State == Stopped {
+		start := "systemctl start " + s.Unit
+		return engine.Finding{Code: code, What: display.Message("%s is not running", s.Unit), Cure: start}
+	}
+	what := display.Message("%s keeps exiting", s.Unit)
+	if len(s.Log) > 0 {
+		what = display.Message("%s keeps exiting; its log says: %s", s.Unit, quoted(s.Log))
+	}
+	return engine.Finding{
+		Code: code,
+		What: what,
+		Cure: display.Message("remove the cause that 'journalctl -u %s' shows, then run 'systemctl restart %[1]s'", s.Unit),
+	}
+}
+
+func (c Component) finding() engine.Finding {
+	code := codes.ComponentFailing
+	if c.NeedsCertificate {
+		code = codes.CannotLoad
+	}
+	return engine.Finding{
+		Code: code,
+		What: display.Message("%s does not start; its log says: %s", c.Name, quoted(c.Log)),
+		Cure: display.Message("remove that cause, usually in the manifest of %s, then run 'systemctl restart kubelet'", c.Name),
+	}
+}

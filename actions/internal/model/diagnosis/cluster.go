@@ -1,0 +1,221 @@
+package diagnosis
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/internal/model/trust"
+	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// cluster is the hosts of one cluster.
+type cluster struct {
+	hosts       []Host
+	masters     string // It is the value of --masters that selects the cluster, or "" if the inventory has only one.
+	isRemainder bool   // The hosts are those of an inventory of several clusters that are known to belong to none.
+	stopped     *Stopped
+
+	verdicts  map[string]trust.Verdict // by host
+	unchecked map[string][]string      // the nodes of the masters that were not checked, by the host that has seen them
+}
+
+func (c *cluster) namesOf(matches func(Host) bool) (names []string) {
+	for _, h := range c.hosts {
+		if matches(h) {
+			names = append(names, h.Name)
+		}
+	}
+	return names
+}
+
+func (c *cluster) unreachable() []string {
+	return c.namesOf(func(h Host) bool { return h.Unreachable })
+}
+
+// excluded returns how many masters of the inventory --limit has left out.
+func (c *cluster) excluded() (n int) {
+	for _, h := range c.hosts {
+		if h.Expiry != nil {
+			n = max(n, h.Expiry.Trust.Excluded)
+		}
+	}
+	return n
+}
+
+// leftOut returns how many masters the inventory has beside those that were reached.
+func (c *cluster) leftOut() int { return c.excluded() + len(c.unreachable()) }
+
+// uncheckedMasters returns the masters that were only seen from the outside.
+func (c *cluster) uncheckedMasters() (list []trust.Master) {
+	for _, h := range c.hosts {
+		for _, m := range h.View.Masters {
+			if slices.Contains(c.unchecked[h.Name], m.Node) {
+				list = append(list, m)
+			}
+		}
+	}
+	return list
+}
+
+// works reports whether another master has shown certificates that had not expired when the cluster was observed.
+func (c *cluster) works(m trust.Master) bool {
+	var now string
+	for _, h := range c.hosts {
+		now = max(now, h.View.Time)
+	}
+	hasExpired := func(s trust.Served) bool { return isBefore(s.NotAfter, now) }
+	return m.Problem == "" && !slices.ContainsFunc(m.Served, hasExpired)
+}
+
+func isBefore(a, b string) bool {
+	first, errFirst := time.Parse(time.RFC3339, a)
+	second, errSecond := time.Parse(time.RFC3339, b)
+	return errFirst == nil && errSecond == nil && first.Before(second)
+}
+
+// apiIsUp reports whether an API server of the cluster is known to work.
+func (c *cluster) apiIsUp() bool {
+	hasAnswered := func(h Host) bool { return h.View.Time != "" && h.View.Problem == "" }
+	return slices.ContainsFunc(c.hosts, hasAnswered) || slices.ContainsFunc(c.uncheckedMasters(), c.works)
+}
+
+// controlPlane counts the masters as the step all_masters of a run would.
+func (c *cluster) controlPlane() pki.ControlPlane {
+	// A run only knows whether the API answers when it has tried to lock the cluster. Assuming that it does
+	// never advises a recovery that would be refused.
+	plane := pki.ControlPlane{APIAnswers: true}
+	plane.Etcd.Unchecked = c.excluded()
+	for _, h := range c.hosts {
+		switch {
+		case h.Expiry == nil:
+			plane.Etcd.Unchecked++
+		case h.mayBeMaster():
+			plane.Add(h.Expiry.EtcdExpired > 0, h.Expiry.APIExpired > 0, h.Expiry.EtcdDown)
+		}
+	}
+	return plane
+}
+
+// needsRecovery reports whether the masters must be renewed all at once, and not one after the other.
+func (c *cluster) needsRecovery() bool {
+	plane := c.controlPlane()
+	hasExpired := plane.API.Expired+plane.Etcd.Expired+plane.EtcdDown > 0
+	return !plane.HasQuorum() || plane.IsDown() && hasExpired && !c.apiIsUp()
+}
+
+// downFirst returns the masters that are down, if a run would otherwise begin with one that works. The cluster can
+// spare no other master until they are back.
+func (c *cluster) downFirst() []string {
+	anyWorks := false
+	for _, h := range c.hosts {
+		switch {
+		case h.Expiry == nil || !h.mayBeMaster():
+		case !h.isDown():
+			anyWorks = true
+		case anyWorks:
+			return c.namesOf(func(h Host) bool { return h.mayBeMaster() && h.isDown() })
+		}
+	}
+	return nil
+}
+
+// limitedToDownMasters limits a run to the masters of downFirst, if there are any.
+func (c *cluster) limitedToDownMasters(run advice.Advice) advice.Advice {
+	down := c.downFirst()
+	if len(down) == 0 || run.Text != "" {
+		return run
+	}
+	run.Limit = strings.Join(down, ",")
+	return run.After(display.Message("repair %s first, because no working master may be restarted while another one is down",
+		display.Names(down, 0)))
+}
+
+// renewal returns the run that does the work of the playbook renew in this cluster.
+func (c *cluster) renewal(renew advice.Advice) advice.Advice {
+	if c.needsRecovery() {
+		return advice.Run(advice.Recover)
+	}
+	return c.limitedToDownMasters(renew)
+}
+
+// fixForCAs returns what must be done before any certificate can be signed, or the zero value.
+func (c *cluster) fixForCAs() advice.Advice {
+	var restoration, extension advice.Advice
+	anyNeedsOthers := false // A master that works can only be restored while no other one is down.
+	mustWait := false
+	for _, h := range c.hosts {
+		if !h.mayBeMaster() {
+			continue
+		}
+		restoration = cmp.Or(restoration, c.verdicts[h.Name].Mend)
+		extension = cmp.Or(extension, h.extension())
+		if h.isDown() {
+			mustWait = mustWait || anyNeedsOthers
+		} else {
+			anyNeedsOthers = anyNeedsOthers || c.verdicts[h.Name].NeedsOthers
+		}
+	}
+	if mustWait && restoration.Runs(advice.Restore) {
+		return c.limitedToDownMasters(restoration)
+	}
+	return cmp.Or(restoration, extension)
+}
+
+// extension returns the advice for the host's CAs if one of them is outside its dates, and otherwise the zero value.
+func (h Host) extension() advice.Advice {
+	i := slices.IndexFunc(h.Findings, func(f engine.Finding) bool {
+		return f.Code != codes.Clock && ownAdvice(f).Runs(advice.Extend)
+	})
+	if i < 0 || !h.hasInvalidCA() {
+		return advice.Advice{}
+	}
+	return withoutFlags(ownAdvice(h.Findings[i]))
+}
+
+// missingMasters returns the advice if no run on these hosts can bring the control plane back, because etcd needs
+// masters that are not among them. Otherwise it returns the zero value.
+func (c *cluster) missingMasters() advice.Advice {
+	others := c.uncheckedMasters()
+	reached := c.namesOf(func(h Host) bool { return h.Expiry != nil && h.mayBeMaster() })
+	hasStackedEtcd := slices.ContainsFunc(c.hosts, func(h Host) bool { return h.hasCertificateNamed("etcd-server") })
+	afterRepair := pki.Servers{Valid: len(reached), Unchecked: len(others)}
+	isInInventory := len(others) <= c.leftOut()
+	if !hasStackedEtcd || isInInventory || afterRepair.HasMajority() || c.apiIsUp() || !c.needsRecovery() {
+		return advice.Advice{}
+	}
+	var addresses []string
+	for _, h := range c.hosts {
+		if h.Expiry != nil && h.Expiry.Trust.Address != "" {
+			addresses = append(addresses, h.Expiry.Trust.Address)
+		}
+	}
+	for _, m := range others {
+		address, _, _ := net.SplitHostPort(m.Address)
+		addresses = append(addresses, address)
+	}
+	return advice.Manual(display.Message("etcd needs the other masters too, and they are down; repair all of them over SSH with 'certbook repair -i %s', "+
+		"or start 'certbook run recover' on each of them at the same time", advice.Join(strings.Join(addresses, ","))))
+}
+
+// canGoOnWithoutUnreachable reports whether the masters that were reached are enough for a quorum of etcd.
+func (c *cluster) canGoOnWithoutUnreachable() bool {
+	reached := c.namesOf(func(h Host) bool { return h.Expiry != nil && h.mayBeMaster() })
+	return pki.Servers{Valid: len(reached), Unchecked: c.leftOut()}.HasMajority()
+}
+
+// hasOnlyWorkers reports whether somebody has started Certbook on a worker, or has named no master.
+func (c *cluster) hasOnlyWorkers() bool {
+	return !c.isRemainder && !slices.ContainsFunc(c.hosts, Host.mayBeMaster)
+}
+
+func withoutFlags(a advice.Advice) advice.Advice {
+	a.Flags = ""
+	return a
+}

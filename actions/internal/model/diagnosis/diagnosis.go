@@ -1,0 +1,187 @@
+// Package diagnosis decides what is wrong with a cluster, and what to do about it in which order.
+//
+// An action knows what would fix the problem that it has found. It does not know whether that command can work: a
+// renewal fails while the kubelet cannot start, while a CA is lost, or while another master is down. [Diagnose] is the
+// only place that knows. Everything that advises a next step prints its result, and 'certbook repair' follows it.
+//
+// The package does no I/O. It works in three passes:
+//
+//   - symptoms.go leaves out the findings that only follow from another one. What remains are the causes.
+//   - cluster.go concludes how the control plane is, with the same functions as the guards of the playbooks.
+//   - route.go gives each cause its step, and puts the steps in order.
+//
+// A finding keeps its own advice beside the one that it gets here. So findings can be diagnosed again when more is
+// known, as when a stored status is read after another run has been interrupted.
+package diagnosis
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"certbook/actions/certs"
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/trust"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema/advice"
+)
+
+// Host is what was observed on one host.
+type Host struct {
+	Name        string
+	Unreachable bool          // It is a master of the inventory, but could not be reached.
+	Expiry      *certs.Expiry // It is nil if the certificates of the host are not known.
+	Uses        []node.Use
+	View        trust.View
+	Findings    []engine.Finding
+}
+
+// Circumstances are what the controller knows beside the hosts.
+type Circumstances struct {
+	Stopped *Stopped // It is nil unless an operation on the cluster has not come to its end.
+
+	// Retry is set if somebody has asked for a repair. That person may have fixed what made the operation fail.
+	Retry bool
+
+	Scope advice.Scope // It gives each command the flags that it needs for these hosts.
+
+	// ScopeIsPartial is set if the flags that findings already have are better than those of the scope. A stored
+	// status has no other record of how its hosts are reached.
+	ScopeIsPartial bool
+}
+
+// Stopped is an operation that was interrupted, or has failed halfway.
+type Stopped struct {
+	Playbook string
+	What     string        // It describes the operation, and is "" if that has not changed anything yet.
+	Finish   advice.Advice // It takes the operation to its end.
+	Obstacle advice.Advice // It is what a person must fix first, because a second try has failed. It may be zero.
+
+	NeedsPerson   bool // Finishing it would drop a key, or would run steps that Certbook has not shipped.
+	FailedAgain   bool // Its last attempt was already meant to finish it, and has failed too.
+	StoppedByGate bool // Its last attempt has failed because the cluster could not spare a master.
+}
+
+// Diagnosis is the result of [Diagnose].
+type Diagnosis struct {
+	// Causes has the findings of each host without their symptoms. The advice of each can be followed now.
+	Causes map[string][]engine.Finding
+
+	// Route leads to a healthy cluster. It is empty if there is nothing to do.
+	Route []advice.Step
+}
+
+// Diagnose returns the causes of what was observed, and the route to a healthy cluster. If the hosts belong to several
+// clusters, the route has the steps of one after those of the other.
+func Diagnose(hosts []Host, c Circumstances) Diagnosis {
+	d := Diagnosis{Causes: map[string][]engine.Finding{}}
+	if c.Stopped == nil && !slices.ContainsFunc(hosts, Host.needsAttention) {
+		return d
+	}
+	if c.Stopped != nil && !c.Stopped.Obstacle.IsZero() && !c.Retry {
+		blocked := *c.Stopped
+		blocked.Finish = blocked.Obstacle
+		c.Stopped = &blocked
+	}
+	complete := c.Scope.Complete
+	if c.ScopeIsPartial {
+		complete = preferKnownFlags(hosts, c.Scope)
+	}
+	for _, one := range clustersOf(hosts) {
+		one.stopped = c.Stopped
+		c.Stopped = nil // A run is for one cluster, so it is only reported once.
+		r := one.route()
+		for _, cause := range r.causes {
+			d.Causes[cause.host] = append(d.Causes[cause.host], r.advised(cause, complete))
+		}
+		for _, step := range r.steps {
+			step.Advice = complete(step.Advice)
+			d.Route = append(d.Route, step.Step)
+		}
+	}
+	return d
+}
+
+func (h Host) needsAttention() bool {
+	return h.Unreachable || len(h.Findings) > 0 || h.hasWorkForRenewal()
+}
+
+// ownAdvice returns what fixes a finding alone, even if an earlier diagnosis has given it other advice.
+func ownAdvice(f engine.Finding) advice.Advice {
+	if f.Own.HasCommand() {
+		return f.Own
+	}
+	return f.Advised()
+}
+
+// preferKnownFlags returns a function that gives a run the flags that findings have for the same playbook, or else
+// for a renewal. If there are none, it gives those of the scope.
+func preferKnownFlags(hosts []Host, scope advice.Scope) func(advice.Advice) advice.Advice {
+	known := map[string]advice.Words{}
+	for _, h := range hosts {
+		for _, f := range h.Findings {
+			for _, a := range []advice.Advice{ownAdvice(f), f.Advised()} {
+				if a.Verb == advice.VerbRun {
+					known[a.Playbook] = a.Flags
+				}
+			}
+		}
+	}
+	return func(a advice.Advice) advice.Advice {
+		if a.Verb == advice.VerbRun {
+			a.Flags = cmp.Or(known[a.Playbook], known[advice.Renew], known[advice.Recover])
+		}
+		if a.Flags == "" {
+			return scope.Complete(a)
+		}
+		return a
+	}
+}
+
+// clustersOf groups the hosts. If they are masters of several clusters, the other hosts form a last group.
+func clustersOf(hosts []Host) []*cluster {
+	var model []trust.Host
+	for _, h := range hosts {
+		model = append(model, h.inTrustModel())
+	}
+	verdicts, unchecked := trust.Judge(model), trust.Unchecked(model)
+	group := func(members []Host, masters string) *cluster {
+		return &cluster{hosts: members, masters: masters, verdicts: verdicts, unchecked: unchecked}
+	}
+	several := trust.Several(model)
+	if several == nil {
+		return []*cluster{group(hosts, "")}
+	}
+	var list []*cluster
+	rest := slices.Clone(hosts)
+	for _, names := range several {
+		isMember := func(h Host) bool { return slices.Contains(names, h.Name) }
+		members := slices.DeleteFunc(slices.Clone(rest), func(h Host) bool { return !isMember(h) })
+		list = append(list, group(members, strings.Join(names, ",")))
+		rest = slices.DeleteFunc(rest, isMember)
+	}
+	others := group(rest, "")
+	others.isRemainder = true
+	return append(list, others)
+}
+
+func (h Host) inTrustModel() trust.Host {
+	model := trust.Host{Name: h.Name, View: h.View, Unreachable: h.Unreachable}
+	if h.Expiry != nil {
+		model.Node = h.Expiry.Node
+		model.Held = h.Expiry.Trust
+	}
+	return model
+}
+
+// has reports whether the host has a finding with one of these codes.
+func (h Host) has(wanted ...string) bool {
+	return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return slices.Contains(wanted, f.Code) })
+}
+
+// obstacles are the codes of what keeps a control plane from starting or a run from beginning.
+var obstacles = []string{
+	codes.Clock, codes.DiskFull, codes.Swap, codes.RuntimeDown, codes.ManifestMissing, codes.ManifestParked,
+	codes.ManifestDuplicate, codes.ComponentFailing, codes.KubeletFailing, codes.KubeletStopped, codes.Kubeadm,
+}

@@ -1,0 +1,100 @@
+package diagnosis
+
+import (
+	"slices"
+
+	"certbook/actions/certs"
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema/advice"
+)
+
+// This file has the questions that the diagnosis asks about a single host.
+
+// hasCertificate reports whether the host is known to have a certificate that satisfies a condition.
+func (h Host) hasCertificate(matches func(certs.Certificate) bool) bool {
+	return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, matches)
+}
+
+func (h Host) hasCertificateNamed(name string) bool {
+	return h.hasCertificate(func(c certs.Certificate) bool { return c.Name == name })
+}
+
+// isWorker reports whether the host has the certificates of a node, but none of a master or of etcd.
+func (h Host) isWorker() bool {
+	return h.hasCertificateNamed("kubelet.conf/ca") && !h.hasCertificateNamed("apiserver") && !h.hasCertificateNamed("etcd-server")
+}
+
+// mayBeMaster reports whether the host is a master, or is not known to be something else.
+func (h Host) mayBeMaster() bool { return h.Expiry == nil || !h.isWorker() && !h.Expiry.OnlyOthers }
+
+// servingCertificates are those without which a master's etcd or API server serves nobody.
+var servingCertificates = []string{"apiserver", "apiserver-etcd-client", "etcd-server", "etcd-peer"}
+
+// isDown reports whether the master's etcd or API server is out of service because of a certificate. One whose
+// file is lost works until its process ends.
+func (h Host) isDown() bool {
+	isRunning := len(certs.Unproven(h.Uses)) == 0
+	hasUselessCertificate := h.hasCertificate(func(c certs.Certificate) bool {
+		isLost := c.State == string(kube.Missing) || c.State == string(kube.Unreadable)
+		isRefused := c.State == string(kube.Expired) || c.State == string(kube.Broken)
+		return slices.Contains(servingCertificates, c.Name) && (isRefused || isLost && !isRunning)
+	})
+	return hasUselessCertificate || h.Expiry != nil && h.Expiry.EtcdDown
+}
+
+// hasInvalidCA reports whether a CA of the host is outside its dates, so that it can sign nothing that works.
+func (h Host) hasInvalidCA() bool {
+	return h.hasCertificate(func(c certs.Certificate) bool {
+		isOutsideDates := c.State == string(kube.Expired) || c.State == string(kube.NotYetValid)
+		return c.IsCA && c.Fault == "" && isOutsideDates
+	})
+}
+
+func (h Host) hasUse(states ...kube.Usage) bool {
+	return slices.ContainsFunc(h.Uses, func(u node.Use) bool { return slices.Contains(states, kube.Usage(u.State)) })
+}
+
+// isDamaged reports whether a certificate, a CA or a process of the host has stopped working.
+func (h Host) isDamaged() bool {
+	damage := []string{
+		codes.CertificateExpired, codes.CertificateNotYetValid, codes.CertificateUnreadable, codes.CertificateBroken,
+		codes.CAExpired, codes.CANotYetValid, codes.CADamaged,
+	}
+	return h.has(damage...) || h.hasUse(kube.Refused)
+}
+
+// needsNewCertificate reports whether a renewal has to replace something on the host that no longer works.
+func (h Host) needsNewCertificate() bool {
+	isRepairedByRenewal := func(f engine.Finding) bool {
+		stillWorks := f.OnlyDue || f.Component != ""
+		return f.Renewal && !stillWorks && isRenewal(ownAdvice(f))
+	}
+	return slices.ContainsFunc(h.Findings, isRepairedByRenewal) || h.hasUse(kube.Refused)
+}
+
+// hasWorkForRenewal reports whether a renewal has something to do on the host. That is not always a finding: a
+// certificate of an external CA is due without one, and a plan has none for what it would renew itself.
+func (h Host) hasWorkForRenewal() bool {
+	if h.hasUse(kube.Stale, kube.Refused) {
+		return true
+	}
+	if h.isWorker() { // A renewal leaves it alone.
+		return false
+	}
+	hasEtcdUnit := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return ownAdvice(f).Runs(advice.SystemdEtcd) })
+	return h.hasCertificate(func(c certs.Certificate) bool {
+		if hasEtcdUnit && c.CA == "etcd-ca" { // That etcd has a playbook of its own.
+			return false
+		}
+		isExpiring := slices.Contains([]kube.State{kube.Due, kube.Expired, kube.NotYetValid}, kube.State(c.State))
+		isRenewedHere := c.RenewedBy != "" && (c.RenewedBy != kube.ByIssuer || c.External)
+		return c.Renewable && c.State == string(kube.Missing) || isExpiring && isRenewedHere
+	})
+}
+
+func isRenewal(a advice.Advice) bool { return a.Runs(advice.Renew, advice.Recover) }
+
+func isRotation(a advice.Advice) bool { return a.Runs(advice.RotateCA, advice.RotateSAKey) }

@@ -1,0 +1,325 @@
+package diagnosis
+
+import (
+	"cmp"
+	"slices"
+
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/pki"
+	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// stage says where a step stands in a route. Each stage needs the earlier ones.
+type stage int
+
+const (
+	reachMasters     stage = iota // Every run would stop at a master that it cannot reach.
+	removeObstacles               // Nothing starts on a master, or no run begins there.
+	finishOperation               // Its locks keep other runs away.
+	mendCAs                       // Nothing can be signed without them.
+	repairDownFirst               // The cluster cannot spare a working master.
+	repairSeparately              // These playbooks repair what a renewal needs, such as sa.key or an etcd under systemd.
+	renewMasters
+	finishAfterRepair // An operation that has failed because of the damage gets another try.
+	mendByRotation    // A rotation refuses to work with damaged certificates.
+	updateKubeconfig  // It is a copy of admin.conf.
+	prepareWorkers
+	repairWorkers // A master signs for them, and they report to the API.
+	maintain      // These things are due, and still work.
+	await         // Something is not running, and no reason is known.
+	byHand
+)
+
+// holdsUpOthers reports whether no command of a later stage can work before the steps of this one are done.
+func (s stage) holdsUpOthers() bool { return s <= renewMasters && s != repairSeparately }
+
+// step is a step of a route.
+type step struct {
+	advice.Step
+	stage stage
+}
+
+// cause is a finding that is no symptom, and the step that deals with it.
+type cause struct {
+	host    string
+	finding engine.Finding
+	step    step
+	waits   bool // The step does not fix the finding. It has to be taken before the finding can be fixed.
+}
+
+// route is the diagnosis of one cluster.
+type route struct {
+	causes []cause
+	steps  []step // in order
+}
+
+// route gives each cause its step, and sorts the steps.
+func (c *cluster) route() route {
+	p := planner{cluster: c, caFix: c.fixForCAs(), damaged: slices.ContainsFunc(c.hosts, Host.needsNewCertificate)}
+	for _, h := range c.hosts {
+		for _, f := range h.Findings {
+			if !c.isSymptom(h, f) {
+				p.addCause(h, f)
+			}
+		}
+	}
+	p.addRenewalWithoutFinding()
+	p.addStopped()
+	p.addAbsentMasters()
+	slices.SortStableFunc(p.steps, func(a, b step) int { return cmp.Compare(a.stage, b.stage) })
+	return p.result()
+}
+
+// planner collects the steps of a cluster.
+type planner struct {
+	*cluster
+	caFix   advice.Advice // It must be done before any certificate can be signed, and may be zero.
+	damaged bool          // A renewal has to replace something that no longer works.
+
+	causes []cause
+	steps  []step
+}
+
+func (p *planner) addCause(h Host, f engine.Finding) {
+	fix := ownAdvice(f)
+	if fix.Verb == advice.VerbRun {
+		fix = withoutFlags(fix)
+	}
+	s := p.stepFor(h, f, fix)
+	isOtherRun := s.stage == mendCAs && s.Advice != fix
+	isOtherMachine := s.stage == reachMasters
+	p.causes = append(p.causes, cause{host: h.Name, finding: f, step: s, waits: isOtherRun || isOtherMachine})
+	p.add(s)
+}
+
+// add adds a step unless the route has it. A step that several causes share is as urgent as the most urgent of them.
+func (p *planner) add(s step) {
+	i := slices.IndexFunc(p.steps, func(known step) bool { return known.Advice == s.Advice })
+	if i < 0 {
+		p.steps = append(p.steps, s)
+		return
+	}
+	known := &p.steps[i]
+	for _, host := range s.Hosts {
+		if !slices.Contains(known.Hosts, host) {
+			known.Hosts = append(slices.Clip(known.Hosts), host)
+		}
+	}
+	if s.stage < known.stage {
+		known.stage = s.stage
+		known.Kind = s.Kind
+	}
+}
+
+// stepFor returns the step that deals with a finding. fix is what would fix it in a cluster without other problems.
+func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
+	switch {
+	case slices.Contains(obstacles, f.Code) && h.isWorker():
+		return forPerson(prepareWorkers, fix, h.Name)
+	case slices.Contains(obstacles, f.Code):
+		return forPerson(removeObstacles, fix, h.Name)
+	case slices.Contains([]string{codes.APIDown, codes.ProcessDown, codes.MasterSilent}, f.Code):
+		return step{advice.Step{Kind: advice.KindWait, Hosts: []string{h.Name}, Advice: fix}, await}
+	case fix.Verb == advice.VerbKubeconfig && f.OnlyDue:
+		return automatic(maintain, fix)
+	case fix.Verb == advice.VerbKubeconfig:
+		return automatic(updateKubeconfig, fix)
+	case fix == p.caFix:
+		return automatic(mendCAs, fix)
+	case fix.Verb != advice.VerbRun:
+		return forPerson(byHand, fix, h.Name)
+	case h.isWorker() && p.hasOnlyWorkers():
+		return forPerson(reachMasters, startFromMaster(h), h.Name)
+	case p.waitsForCAs(fix):
+		return automatic(mendCAs, p.caFix)
+	case isRenewal(fix):
+		return p.renewalStep(fix)
+	case f.Code == codes.RotationUnfinished: // When the next stage begins is for its owner to decide.
+		return forPerson(byHand, fix)
+	case isRotation(fix):
+		return automatic(mendByRotation, fix)
+	case f.OnlyDue || f.Code == codes.CADue:
+		return automatic(maintain, fix)
+	case h.isWorker() || fix.Runs(advice.Kubelets):
+		return automatic(repairWorkers, fix)
+	}
+	return automatic(repairSeparately, fix)
+}
+
+// waitsForCAs reports whether a run signs certificates or restores CAs, so that caFix must take its place.
+func (p *planner) waitsForCAs(run advice.Advice) bool {
+	switch {
+	case p.caFix.IsZero():
+		return false
+	case isRotation(run):
+		return !isRotation(p.caFix) // Each stage installs the keys that a host has lost.
+	case run.Runs(advice.Restore):
+		return p.caFix.Runs(advice.Restore)
+	}
+	return isRenewal(run) || run.Runs(advice.Extend)
+}
+
+// renewalStep returns the step for what the playbook renew would fix in a cluster that works.
+func (p *planner) renewalStep(renew advice.Advice) step {
+	run := p.renewal(renew)
+	switch {
+	case run.Limit != "":
+		return automatic(repairDownFirst, run)
+	case p.damaged || run.Runs(advice.Recover):
+		return automatic(renewMasters, run)
+	}
+	return automatic(maintain, run)
+}
+
+// addRenewalWithoutFinding adds a renewal for the certificates that are due without a finding. After the masters that
+// are down, it adds one for the others.
+func (p *planner) addRenewalWithoutFinding() {
+	if !p.caFix.IsZero() {
+		return
+	}
+	renews := slices.ContainsFunc(p.steps, func(s step) bool { return isRenewal(s.Advice) })
+	if !renews && slices.ContainsFunc(p.hosts, Host.hasWorkForRenewal) {
+		p.add(p.renewalStep(advice.Run(advice.Renew)))
+	}
+	down := p.downFirst()
+	isLeftOut := func(h Host) bool { return h.hasWorkForRenewal() && !slices.Contains(down, h.Name) }
+	if len(down) > 0 && !p.needsRecovery() && slices.ContainsFunc(p.hosts, isLeftOut) {
+		p.add(automatic(maintain, advice.Run(advice.Renew)))
+	}
+}
+
+// addStopped adds the step that finishes an operation. That comes before any other run, unless it has already
+// failed because of damage that a run can repair.
+func (p *planner) addStopped() {
+	stopped := p.stopped
+	if stopped == nil || len(p.hosts) == 0 {
+		return
+	}
+	finish := step{advice.Step{Kind: advice.KindRepair, Advice: stopped.Finish}, finishOperation}
+	if stopped.NeedsPerson || !stopped.Finish.HasCommand() {
+		finish.Kind = advice.KindPerson
+	}
+	if stopped.What == "" {
+		p.replaceRuns(stopped.Playbook, finish)
+		return
+	}
+	repairsAnything := func(s step) bool {
+		return s.Kind == advice.KindRepair && s.Advice.Verb == advice.VerbRun && s.stage <= renewMasters
+	}
+	repairsMasters := func(s step) bool {
+		return repairsAnything(s) && s.Advice.Runs(advice.Renew, advice.Recover, advice.Restore)
+	}
+	repairComesFirst := stopped.FailedAgain && slices.ContainsFunc(p.steps, repairsAnything) ||
+		stopped.StoppedByGate && slices.ContainsFunc(p.steps, repairsMasters)
+	if repairComesFirst {
+		finish.stage = finishAfterRepair
+	} else {
+		p.replaceRuns(stopped.Playbook, finish)
+	}
+	unfinished := cause{host: p.hosts[0].Name, finding: engine.Finding{Code: codes.RunUnfinished, What: stopped.What}, step: finish, waits: true}
+	p.causes = slices.Insert(p.causes, 0, unfinished)
+	p.add(finish)
+}
+
+// replaceRuns lets the step that finishes an operation take the place of new runs of its playbook.
+func (p *planner) replaceRuns(playbook string, finish step) {
+	if !finish.Advice.HasCommand() {
+		return
+	}
+	for i, c := range p.causes {
+		if c.step.Advice.Runs(playbook) {
+			p.causes[i].step = finish
+			p.causes[i].waits = true
+			p.add(finish)
+		}
+	}
+	if slices.ContainsFunc(p.steps, func(s step) bool { return s.Advice == finish.Advice }) {
+		p.steps = slices.DeleteFunc(p.steps, func(s step) bool { return s.Advice.Runs(playbook) })
+	}
+}
+
+// addAbsentMasters adds the step for masters without which no run can work.
+func (p *planner) addAbsentMasters() {
+	unreachable := p.unreachable()
+	missing := p.missingMasters()
+	switch {
+	case len(unreachable) > 0 && p.canGoOnWithoutUnreachable():
+		p.add(forPerson(reachMasters, advice.Reach(unreachable...)))
+	case len(unreachable) > 0:
+		p.add(forPerson(reachMasters, advice.Manual(display.Message("cannot reach %s, and etcd needs more than half of the masters: start them, "+
+			"or see with 'certbook ping' why they cannot be reached", display.Names(unreachable, 0)))))
+	case !missing.IsZero():
+		p.add(forPerson(reachMasters, missing))
+	}
+}
+
+// result returns the route, with commands that select this cluster.
+func (p *planner) result() route {
+	for i := range p.causes {
+		p.causes[i].step.Advice = p.selecting(p.causes[i].step.Advice)
+	}
+	for i := range p.steps {
+		p.steps[i].Advice = p.selecting(p.steps[i].Advice)
+	}
+	return route{causes: p.causes, steps: p.steps}
+}
+
+// selecting returns the advice for this cluster only, since a run is for one cluster.
+func (c *cluster) selecting(a advice.Advice) advice.Advice {
+	if a.Verb == advice.VerbRun && c.masters != "" {
+		a.Masters = c.masters
+	}
+	return a
+}
+
+// advised returns the finding of a cause with advice that can be followed now: its own step, or the first step of the
+// route if that has to be taken before.
+func (r route) advised(c cause, complete func(advice.Advice) advice.Advice) engine.Finding {
+	own, now := ownAdvice(c.finding), c.step.Advice
+	f := c.finding
+	f.Waits = c.waits
+	first := r.steps[0]
+	if now.HasCommand() && first.stage.holdsUpOthers() && first.stage < c.step.stage && first.Advice != now {
+		f.Waits = true
+		now = first.Advice
+	}
+	f = f.With(complete(now))
+	f.Own = advice.Advice{}
+	if own.HasCommand() && withoutFlags(own) != withoutFlags(now) {
+		f.Own = complete(own)
+	}
+	return f
+}
+
+// automatic returns a step that 'certbook repair' takes, unless its advice needs a person.
+func automatic(at stage, a advice.Advice) step {
+	switch {
+	case needsPerson(a):
+		return forPerson(at, a)
+	case at == maintain:
+		return step{advice.Step{Kind: advice.KindRoutine, Advice: a}, at}
+	}
+	return step{advice.Step{Kind: advice.KindRepair, Advice: a}, at}
+}
+
+func forPerson(at stage, a advice.Advice, hosts ...string) step {
+	return step{advice.Step{Kind: advice.KindPerson, Hosts: hosts, Advice: a}, at}
+}
+
+// needsPerson reports whether somebody has to act before a command, or has to decide on it because it drops a key or
+// overrules a guard. The text of a command with a limit only gives the reason for that limit.
+func needsPerson(a advice.Advice) bool {
+	hasInstruction := a.Text != "" && a.Limit == ""
+	dropsKey := a.Variable("stage") == pki.StageDrop || a.Variable("stage") == pki.StageBack
+	overrulesGuard := a.Variable("adopt") != "" || a.Variable("minority") != ""
+	return !a.HasCommand() || hasInstruction || dropsKey || overrulesGuard
+}
+
+// startFromMaster returns the advice for a worker on which somebody has started Certbook.
+func startFromMaster(worker Host) advice.Advice {
+	name := advice.Join(cmp.Or(worker.Expiry.Node, "WORKER"))
+	return advice.Manual(display.Message("this is a worker, and only a master can sign its certificate; start from a master, or from a machine that "+
+		"reaches both over SSH, with the master's address in place of MASTER: 'certbook repair -i MASTER,%s --masters MASTER --workers %[1]s'", name))
+}

@@ -1,0 +1,50 @@
+package diagnosis
+
+import (
+	"slices"
+
+	"certbook/actions/internal/model/codes"
+	"certbook/engine"
+)
+
+// isSymptom reports whether a finding of a host only follows from another problem. If it does not go away with that
+// problem, the next diagnosis reports it.
+func (c *cluster) isSymptom(h Host, f engine.Finding) bool {
+	switch f.Code {
+	case codes.RunUnfinished:
+		return c.stopped != nil // The history is newer than an earlier diagnosis.
+	case codes.ManifestParked:
+		return c.stopped != nil
+	case codes.OwnKubeconfig: // A renewal of admin.conf comes first, and may replace this copy, too.
+		return f.OnlyDue && slices.ContainsFunc(c.hosts, Host.hasWorkForRenewal)
+	case codes.KubeletStopped:
+		return h.Expiry != nil && h.Expiry.PlaneExpired > 0 // The renewal starts the kubelet.
+	case codes.CannotLoad:
+		return h.isDamaged()
+	case codes.ComponentFailing:
+		return h.has(codes.Clock, codes.ManifestMissing, codes.ManifestParked)
+	case codes.APIDown:
+		return c.cannotRun() || c.has(codes.ProcessDown)
+	case codes.ProcessDown, codes.MasterSilent:
+		return c.cannotRun()
+	case codes.PartiallyExamined:
+		return h.has(codes.RuntimeDown)
+	case codes.MasterNotChecked:
+		return len(c.unreachable()) > 0 && len(c.uncheckedMasters()) <= c.leftOut()
+	case codes.WorkerSilent:
+		return slices.ContainsFunc(c.hosts, func(other Host) bool { return other.isWorker() && other.has(obstacles...) })
+	}
+	return false
+}
+
+// cannotRun reports whether a reason is known why a part of the control plane does not work.
+func (c *cluster) cannotRun() bool {
+	return slices.ContainsFunc(c.hosts, func(h Host) bool {
+		cannotStart := h.has(obstacles...) || h.has(codes.CannotLoad)
+		return h.mayBeMaster() && (cannotStart || h.isDamaged())
+	})
+}
+
+func (c *cluster) has(code string) bool {
+	return slices.ContainsFunc(c.hosts, func(h Host) bool { return h.has(code) })
+}

@@ -1,0 +1,89 @@
+package trust
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/internal/steps/ca"
+	"certbook/actions/kube"
+	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// NoteMovedFiles finds the authorities whose files somebody has moved into another folder of the host. A host
+// without a damaged authority is not asked anything.
+func (h *Held) NoteMovedFiles(ctx context.Context, p engine.Probe, layout kube.Layout) error {
+	for i, a := range h.Authorities {
+		if a.Damage == "" || a.Private || a.Pending {
+			continue
+		}
+		folder, err := ca.FindMoved(ctx, p, layout, a.Name)
+		if err != nil {
+			return err
+		}
+		if folder != "" {
+			h.Authorities[i].Moved = true
+			h.Authorities[i].Damage += "; " + display.Message("a copy is in %s", folder)
+		}
+	}
+	return nil
+}
+
+// lostFiles returns the files that a person has to bring back, because no master has a usable version of their
+// authority or its private key. sa.pub is not among them, since a run derives it from sa.key.
+func (c cluster) lostFiles(names []string, right map[string]Authority) (files []string) {
+	for _, name := range names {
+		hasKey := func(h Host) bool { return h.authority(name).Private || h.authority(name).Moved }
+		if right[name].Key != "" || slices.ContainsFunc(c, hasKey) || c.lostSuccessor(name) {
+			continue
+		}
+		owner := slices.IndexFunc(c, func(h Host) bool { return h.authority(name).Name == name })
+		file := c[owner].authority(name).Path
+		if name == pki.SA {
+			files = append(files, file)
+			continue
+		}
+		if hasCertificate := func(h Host) bool { return h.authority(name).Key != "" }; !slices.ContainsFunc(c, hasCertificate) {
+			files = append(files, file)
+		}
+		files = append(files, strings.TrimSuffix(file, ".crt")+".key")
+	}
+	return files
+}
+
+// bringBack returns the advice for the result of lostFiles.
+func bringBack(files []string) advice.Advice {
+	return advice.Manual(display.Message("no master that was checked has these files; copy them from another master, or from where you keep them, "+
+		"to these paths on one master: %s", strings.Join(files, " ")))
+}
+
+// BundledSigner reports a kube-controller-manager that is to sign with a file of several certificates, as after a
+// rotation by hand. It does not start then. The other certificates may still be needed, so the fix leaves them
+// trusted, and gives kube-controller-manager a file of its own.
+func BundledSigner(layout kube.Layout, found []kube.Found) []engine.Finding {
+	authority := kube.Find(found, pki.ClusterCA)
+	manager, _ := layout.Pods.Component(kube.ControllerManager)
+	manifest, _ := layout.File(manager.Path)
+	file, _ := layout.File(authority.Path)
+	bundle := pki.ParseBundle(file.Data)
+	if file.Pending || manifest.Pending || !ca.SignsWithBundle(layout, authority.Path, bundle) {
+		return nil
+	}
+	fix := restore("", pki.ClusterCA)
+	switch {
+	case manager.Unit != "":
+		fix = advice.Manual(display.Message("save the certificate that belongs to %s as %s, name that file in the flags --cluster-signing-* "+
+			"of %s, and restart it", authority.KeyPath, ca.SignerFile(authority.Path), manager.Unit))
+	case recordedOrder(layout, pki.ClusterCA).GoesBack(bundle):
+		fix = pki.RotateCommand(pki.StageBack, pki.ClusterCA)
+	case bundle.Stage() != "":
+		fix = pki.RotateCommand(bundle.Stage(), pki.ClusterCA)
+	}
+	what := display.Message("%s has %d certificates, and kube-controller-manager does not start unless the file "+
+		"with which it signs has only one", authority.Path, len(bundle))
+	return []engine.Finding{engine.Finding{Code: codes.CADamaged, What: what}.With(fix)}
+}

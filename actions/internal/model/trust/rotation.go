@@ -1,0 +1,120 @@
+package trust
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/internal/steps/ca"
+	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// NoteNewKeys finds out whether the host still has both keys of each rotation. The one that does not sign on
+// the host is only in pki.KeysDir. A host without a rotation is not asked anything.
+func (h *Held) NoteNewKeys(ctx context.Context, p engine.Probe) error {
+	for i, a := range h.Authorities {
+		if a.Stage == "" || a.Pending {
+			continue
+		}
+		keys, err := ca.KeptKeys(ctx, p, a.Name)
+		if err != nil {
+			return err
+		}
+		if a.Private {
+			keys = append(keys, a.Key)
+		}
+		h.Authorities[i].NoNewKey = !slices.ContainsFunc(keys, func(id string) bool { return id != a.Former })
+		h.Authorities[i].NoOldKey = !slices.Contains(keys, a.Former)
+	}
+	return nil
+}
+
+// goesBack reports whether a rotation is being backed out, and a master still has the old key for that.
+func (c cluster) goesBack(name string) bool {
+	mayHaveOldKey := func(h Host) bool { return !h.authority(name).NoOldKey }
+	return c.succession(name).Back && slices.ContainsFunc(c, mayHaveOldKey)
+}
+
+// lostNewKey reports whether the masters have the old key of a rotation, but none has the new one.
+func (c cluster) lostNewKey(name string) bool {
+	hasOnlyOldKey := func(h Host) bool { return h.authority(name).Private && h.authority(name).NoNewKey }
+	mayHaveNewKey := func(h Host) bool { return h.authority(name).Stage != "" && !h.authority(name).NoNewKey }
+	return slices.ContainsFunc(c, hasOnlyOldKey) && !slices.ContainsFunc(c, mayHaveNewKey)
+}
+
+// mendDuringRotation returns the command that mends a damaged authority while a rotation lasts. The next run
+// of the rotation installs a private key, but only restore-ca brings back a public file.
+func (c cluster) mendDuringRotation(a Authority) advice.Advice {
+	lostPublicFile := a.Key == ""
+	if a.Name == pki.SA { // Its Key is read from the private key, and its Stage from the public file.
+		lostPublicFile = a.Key != "" && a.Stage == ""
+	}
+	if lostPublicFile {
+		return restore("", a.Name)
+	}
+	if c.goesBack(a.Name) {
+		return pki.RotateCommand(pki.StageBack, a.Name)
+	}
+	return pki.RotateCommand(pki.StageSign, a.Name)
+}
+
+// rotating reports whether a master shows a rotation of an authority. Masters may then differ. What a master
+// shows that is behind does not count, nor does a drop that has yet to reach all masters while one is behind.
+func (c cluster) rotating(name string) bool {
+	showsRotation := func(h Host) bool { return h.authority(name).Stage != "" }
+	if !slices.ContainsFunc(c, showsRotation) {
+		return false
+	}
+	s := c.succession(name)
+	return len(s.Behind) == 0 || slices.ContainsFunc(c.only(s.Ahead), showsRotation)
+}
+
+// oldKeySigns reports whether the old key of a rotation still signs on a master. That master either trusts
+// both keys, or has not been reached by the rotation at all.
+func (c cluster) oldKeySigns(name string) bool {
+	isOld := func(key string) bool {
+		return key != "" && slices.ContainsFunc(c, func(h Host) bool { return h.authority(name).Former == key })
+	}
+	return slices.ContainsFunc(c, func(h Host) bool {
+		a := h.authority(name)
+		notReached := a.Stage == "" && isOld(a.Key)
+		return notReached || a.Stage == pki.StageTrust
+	})
+}
+
+// addRotations reports the rotations that have begun, with their next command. The CAs are rotated by
+// one playbook, and SA by another.
+func (v *Verdict) addRotations(c cluster) {
+	for _, group := range [][]string{{pki.ClusterCA, pki.EtcdCA, pki.FrontProxyCA}, {pki.SA}} {
+		var names, backwards []string
+		for _, name := range group {
+			switch {
+			case !c.rotating(name):
+			case c.goesBack(name):
+				backwards = append(backwards, name)
+			case c.lostNewKey(name):
+				v.add(codes.RotationUnfinished, display.Message("the rotation of %s cannot be finished: no master that was checked has its new key in %s",
+					name, pki.KeysDir), pki.RotateCommand(pki.StageBack, name))
+			default:
+				names = append(names, name)
+			}
+		}
+		if len(backwards) > 0 {
+			v.add(codes.RotationUnfinished, display.Message("the rotation of %s is being backed out: the new key is still trusted; "+
+				"until it is over, do not upgrade or add a master", strings.Join(backwards, ", ")), pki.RotateCommand(pki.StageBack, backwards...))
+		}
+		switch list := strings.Join(names, ", "); {
+		case len(names) == 0:
+		case slices.ContainsFunc(names, c.oldKeySigns):
+			v.add(codes.RotationUnfinished, display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; "+
+				"until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageSign, names...))
+		default:
+			v.add(codes.RotationUnfinished, display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; "+
+				"until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageDrop, names...))
+		}
+	}
+}

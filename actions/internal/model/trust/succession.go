@@ -1,0 +1,116 @@
+package trust
+
+import (
+	"slices"
+
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/kube"
+	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// PlannedRotations returns the rotations that a run or a plan has decided on. The hosts may have been read before
+// they recorded that decision, and in a plan they never do.
+func PlannedRotations(rep *engine.Report) []pki.Rotation {
+	for _, name := range rep.Order {
+		for _, step := range rep.Steps[name] {
+			if plan, ok := step.Outputs.(pki.RotationPlan); ok {
+				return plan.Rotations
+			}
+		}
+	}
+	return nil
+}
+
+// recordedOrder returns the order of an authority's keys as a host has recorded it.
+func recordedOrder(l kube.Layout, name string) pki.KeyOrder {
+	file, _ := l.File(pki.OrderFile(name)) // A missing file has no data.
+	return pki.ParseKeyOrder(file.Data)
+}
+
+// succession says where the masters stand in the rotations of an authority.
+func (c cluster) succession(name string) pki.Succession {
+	var masters []pki.Holder
+	for _, h := range c {
+		a := h.authority(name)
+		holder := pki.Holder{Host: h.Name, Signs: a.Key, Lineage: a.Lineage}
+		// A plan has replaced some of its files, or sa.pub is lost. The remaining files would give a wrong picture.
+		if a.Pending || name == pki.SA && a.Damage != "" {
+			holder.Signs = ""
+		}
+		for _, r := range h.Planned {
+			if r.Name == name {
+				holder.Order = holder.Order.Later(r.Order)
+			}
+		}
+		masters = append(masters, holder)
+	}
+	return pki.Assess(masters)
+}
+
+// only returns the masters with some names.
+func (c cluster) only(names []string) cluster {
+	return slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return !slices.Contains(names, h.Name) })
+}
+
+// without returns the masters with other names.
+func (c cluster) without(names []string) cluster {
+	return slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return slices.Contains(names, h.Name) })
+}
+
+// whyBehind describes the authority of a master that has missed a rotation, or a part of one.
+func whyBehind(a Authority, s pki.Succession, rotating bool) string {
+	ahead := display.Names(s.Ahead, mostNames)
+	if rotating {
+		return display.Message("%s has missed a stage of the rotation that %s made, as after a restoration from a backup", a.Path, ahead)
+	}
+	return display.Message("%s has a key that a rotation has revoked, as after a restoration from a backup; its successor is on %s", a.Path, ahead)
+}
+
+// lostSuccessor reports whether the masters could only be mended with a revoked key, because the private key of its
+// successor is on none of them.
+func (c cluster) lostSuccessor(name string) bool {
+	s := c.succession(name)
+	if s.Order.Revokes(c.source(name).authority(name).Key) {
+		return true
+	}
+	needsKey := func(h Host) bool { return h.authority(name).Private }
+	hasKey := func(h Host) bool { return h.authority(name).Private || h.authority(name).Moved }
+	return !c.rotating(name) && slices.ContainsFunc(c.only(s.Behind), needsKey) && !slices.ContainsFunc(c.without(s.Behind), hasKey)
+}
+
+// withoutSuccessor returns the advice for that case. Only a person may decide to use a revoked key again.
+func (c cluster) withoutSuccessor(name string) advice.Advice {
+	withRevokedKey := c.source(name).Name
+	if behind := c.succession(name).Behind; len(behind) > 0 {
+		withRevokedKey = behind[0]
+	}
+	return advice.Manual(display.Message("put the files from after the rotation back on one master; or go back to the revoked key with '%s'",
+		keepRevoked(name, withRevokedKey).Command()))
+}
+
+// addRevoked reports the authorities of which the masters have only a revoked key. No run can bring back its
+// successor, and only a person can say whether that key may stay.
+func (v *Verdict) addRevoked(c cluster) {
+	for _, name := range pki.Names {
+		s := c.succession(name)
+		isUnsound := func(h Host) bool { return h.authority(name).Damage != "" || h.authority(name).Pending }
+		if len(s.Ahead) == 0 || len(s.Behind) > 0 || c.rotating(name) || slices.ContainsFunc(c, isUnsound) {
+			continue
+		}
+		a := c.only(s.Ahead)[0].authority(name)
+		if !s.Order.Revokes(a.Key) {
+			continue
+		}
+		v.add(codes.KeyRevoked, display.Message("%s has a key that a rotation has revoked, and no master that was checked has its successor", a.Path),
+			advice.Manual(display.Message("put the files from after the rotation back on one master; or replace the key once more with '%s'; "+
+				"or keep the revoked key with '%s'", pki.RotateCommand(pki.StageSign, name).Command(), keepRevoked(name, s.Ahead[0]).Command())))
+	}
+}
+
+// keepRevoked returns the command that makes the revoked key of a master that of the cluster again.
+func keepRevoked(name, from string) advice.Advice {
+	return advice.Run(advice.Restore, advice.List("cas", name), "from="+from, "revoked=true")
+}

@@ -1,0 +1,84 @@
+package ca
+
+import (
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/kube"
+	"certbook/engine"
+)
+
+// Recipes for a renewal by hand often begin by moving files into a folder such as pki/old or pki.bak. If the
+// recipe then fails, the only copy of a CA may be there.
+
+// FindMoved returns the folder with the files of a CA that a host has lost from their place, or "".
+func FindMoved(ctx context.Context, p engine.Probe, layout kube.Layout, name string) (string, error) {
+	pairs, err := readPairs(ctx, p, layout)
+	if err != nil {
+		return "", err
+	}
+	own, exists := pairs[name]
+	if !exists {
+		return "", nil
+	}
+	moved, err := findMoved(ctx, p, layout, own)
+	if moved.KeyID == "" {
+		return "", err
+	}
+	return path.Dir(moved.KeyFile), err
+}
+
+// findMoved looks for the private key of a pair that is not in its place, and for the public file that belongs to
+// it. It returns the zero value unless exactly one key fits what the host still has.
+func findMoved(ctx context.Context, p engine.Probe, layout kube.Layout, own Pair) (pki.MovedPair, error) {
+	hasLostKey := own.Key == nil && (own.NeedsKey || own.Public == "")
+	if own.KeyFile == "" || !hasLostKey {
+		return pki.MovedPair{}, nil
+	}
+	files, err := p.ReadFiles(ctx, slices.Concat(layout.MovedCopies(own.KeyFile), layout.MovedCopies(own.File))...)
+	if err != nil {
+		return pki.MovedPair{}, err
+	}
+	publics := []string{own.Public}
+	var keyFiles []string
+	for _, f := range files {
+		switch {
+		case own.isOfEtcdInstead(f.Path):
+		case path.Base(f.Path) == path.Base(own.KeyFile):
+			keyFiles = append(keyFiles, f.Path)
+		case own.Public == "":
+			publics = append(publics, pki.SharedPart(own.Name, f.Data))
+		}
+	}
+	keys, err := p.PublicKeys(ctx, keyFiles...)
+	if err != nil {
+		return pki.MovedPair{}, err
+	}
+	var found pki.MovedPair
+	for _, file := range keyFiles {
+		id := pki.KeyID(keys[file])
+		i := slices.IndexFunc(publics, func(public string) bool { return pki.HasKey(public, id) && own.fitsLeaves(public) })
+		switch {
+		case i < 0, id == found.KeyID:
+		case found.KeyID != "": // Only a person can tell which of two keys is the right one.
+			return pki.MovedPair{}, nil
+		default:
+			found = pki.MovedPair{KeyFile: file, KeyID: id, Public: publics[i]}
+		}
+	}
+	return found, nil
+}
+
+// isOfEtcdInstead reports whether a file with the name of one of the cluster's CA is that of etcd's CA. Both are
+// called ca.crt and ca.key.
+func (p Pair) isOfEtcdInstead(file string) bool {
+	return p.Name == pki.ClusterCA && strings.Contains(path.Base(path.Dir(file)), "etcd")
+}
+
+// fitsLeaves reports whether a CA has signed one of the host's certificates, or whether none is left to tell.
+func (p Pair) fitsLeaves(public string) bool {
+	return len(p.leaves) == 0 || p.hasLeafOf(pki.FirstCert(public))
+}

@@ -1,0 +1,349 @@
+package othercerts
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"encoding/pem"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// renewOthers replaces the listed certificates that are due, reloads their services, and proves the result.
+type renewOthers struct {
+	List
+	Before   schema.Duration `yaml:"before" default:"30d" doc:"renew what expires within this time"`
+	Force    bool            `yaml:"force" doc:"also renew what is not due, unless its CA is external"`
+	Validity schema.Lifetime `yaml:"validity" examples:"[365d]" doc:"of new certificates whose entry has none; 0 is that of the old one"`
+	Exchange string          `yaml:"exchange" default:"certbook-requests/${host.name}" doc:"the directory on the controller for requests to an external CA, and its answers"`
+	Reload   bool            `yaml:"reload" default:"true" doc:"if false, no unit or container is reloaded; reload-other-certs can do that later"`
+	Wait     schema.Duration `yaml:"wait" default:"1m" doc:"how long a service may take until it serves its new certificate"`
+
+	Rotations []pki.Rotation `yaml:"rotations" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation; then only these change anything, and no date does"`
+	Stage     string         `yaml:"stage" default:"sign" enum:"trust|sign|drop" doc:"the stage of these rotations"`
+
+	reloader  reloadOthers
+	renewed   []string         // the paths that Apply has replaced
+	done      []engine.Change  // of Apply
+	findings  []engine.Finding // of Apply
+	follows   bool             // The old files are back, and only the services have to follow.
+	files     issue.Files
+	workspace engine.Workspace
+}
+
+// renewal is what renewOthers has done.
+type renewal struct {
+	Renewed []string `expr:"renewed" examples:"[[/etc/haproxy/tls.pem]]" doc:"the files of the certificates that were replaced" json:"renewed"`
+}
+
+// RenewSpec describes the action renew-other-certs.
+func RenewSpec() engine.Spec {
+	return engine.Spec{
+		New: func(w engine.Workspace) engine.Action {
+			return &renewOthers{workspace: w, files: issue.Files{Dir: w.Replaced()}}
+		},
+		Outputs:  renewal{},
+		Outdates: true,
+		Verb:     "renew",
+		Object:   "certificate",
+		Scope:    engine.ScopeSiteService,
+		Role:     engine.RoleRenewsDue,
+		Summary:  "renew the certificates of a site's own services, reload these, and prove it",
+		Doc: `Each certificate that is due gets a new key, which stays on its host. It keeps its
+subject, names, usages and chain, and its files keep their owner, mode and links. The
+CA signs on the host that has its key. For an external CA the step writes a request,
+and installs the answer when it runs again. The old files are saved for a rollback.
+
+Then each unit or container is reloaded once, and its port must serve the new
+certificate. After a rollback it is reloaded again.
+
+A certificate that cannot be renewed is a finding, and does not hold up the others.
+That is so if its key does not fit, its CA has not signed it, or its port does not
+answer. For a host that is no master, a CA of the cluster signs no name of the API
+server and no user or group of Kubernetes, unless the entry allows it.`,
+		Example: `- id: haproxy
+  action: renew-other-certs
+  with:
+    certificates:
+      - file: /etc/haproxy/tls.pem
+        ca: /etc/site-ca/ca.crt
+        ca_host: m1
+        reload: haproxy
+        port: 8443`,
+	}
+}
+
+var (
+	_ engine.Reverter  = (*renewOthers)(nil)
+	_ engine.Follower  = (*renewOthers)(nil)
+	_ engine.Validator = (*renewOthers)(nil)
+)
+
+// work is what a renewal has to do on a host.
+type work struct {
+	look     Look
+	due      []*Certificate
+	copies   []*Certificate // those whose ca_copy must change, one for each file
+	exchange exchange
+	findings []engine.Finding
+}
+
+func (a *renewOthers) rotates() bool { return len(a.Rotations) > 0 }
+
+func (a *renewOthers) findWork(ctx context.Context, p engine.Probe) (w work, err error) {
+	if a.follows || len(a.entries()) == 0 {
+		return w, nil
+	}
+	w.look = Look{Before: a.Before.Std(), CAs: true, Ports: true, rotations: a.Rotations, stage: a.Stage}
+	if w.look.Now, err = p.Now(ctx); err != nil {
+		return w, err
+	}
+	certs, err := a.Examine(ctx, p, w.look)
+	if err != nil {
+		return w, err
+	}
+	if !a.rotates() {
+		open := slices.DeleteFunc(slices.Clone(certs), func(c *Certificate) bool { return slices.Contains(a.renewed, c.Path) })
+		if w.exchange, err = readExchange(ctx, p, a.Exchange, open, w.look); err != nil {
+			return w, err
+		}
+	}
+	w.findings = w.exchange.findings
+	for _, c := range certs {
+		if c.Problem != nil {
+			w.findings = append(w.findings, *c.Problem)
+			continue
+		}
+		if a.why(c, w) != "" {
+			w.due = append(w.due, c)
+		}
+		if c.copyDiffers && !slices.ContainsFunc(w.copies, func(other *Certificate) bool { return other.copy.Path == c.copy.Path }) {
+			w.copies = append(w.copies, c)
+		}
+	}
+	return w, nil
+}
+
+// why returns the reason for replacing a certificate, or "".
+func (a *renewOthers) why(c *Certificate, w work) string {
+	_, answered := w.exchange.answered[c.Path]
+	switch {
+	case slices.Contains(a.renewed, c.Path), c.entry.External && !answered:
+		return ""
+	case c.rotation != nil:
+		return display.Message("stage 2: sign with the key that remains")
+	case a.rotates():
+		return ""
+	}
+	why := c.StateAt(w.look.Now, w.look.Before).Why(w.look.Before)
+	if why == "" && a.Force {
+		return display.Message("forced")
+	}
+	return why
+}
+
+// dates returns the dates that a certificate's successor is asked for.
+func (a *renewOthers) dates(c *Certificate, now time.Time) pki.Dates {
+	if c.rotation != nil && c.StateAt(now, a.Before.Std()) == kube.OK {
+		return c.rotation.Leaving(nil).Dates(c.Leaf(), now)
+	}
+	lifetime := c.Leaf().NotAfter.Sub(c.Leaf().NotBefore).Round(time.Hour)
+	if lifetime <= 2*a.Before.Std() { // A successor like this one would soon be due again.
+		lifetime = max(lifetime, pki.UsualValidity)
+	}
+	return pki.NewDates(now, cmp.Or(c.entry.Validity.Std(), a.Validity.Std(), lifetime))
+}
+
+// takes is about how long it takes to create a key and to sign a certificate.
+const takes = 400 * time.Millisecond
+
+func (a *renewOthers) changes(w work) (list []engine.Change) {
+	for _, c := range w.due {
+		list = append(list, engine.Change{
+			Subject: c.Name, Path: c.Path, From: c.Expiry(), To: "renewed", Why: a.why(c, w), Before: c.Evidence(), Cost: node.KeepsAPI(takes),
+		})
+	}
+	for _, c := range w.copies {
+		list = append(list, engine.Change{
+			Subject: c.copy.Path, Path: c.copy.Path, From: display.Message("an outdated copy of the CA"), To: "updated", Cost: node.KeepsAPI(0),
+		})
+	}
+	for _, change := range w.exchange.changes() { // The verb of this action must not say that the certificate is renewed.
+		change.Subject = display.Message("the signing request for %s", change.Subject)
+		list = append(list, change)
+	}
+	return list
+}
+
+// Check implements engine.Action.
+func (a *renewOthers) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	a.reloader.List, a.reloader.Wait = a.List, a.Wait
+	w, err := a.findWork(ctx, p)
+	if err != nil {
+		return engine.Result{}, err
+	}
+	res := engine.Result{Changes: a.changes(w), Done: a.done, Findings: slices.Concat(w.findings, a.findings), Outputs: renewal{a.renewed}}
+	res.Warnings = a.reloader.warnings
+	if !a.Reload {
+		return res, nil
+	}
+	reload, err := a.reloader.Check(ctx, p)
+	for _, change := range reload.Changes {
+		change.Subject = display.Message("the certificate in %s", change.Subject)
+		res.Changes = append(res.Changes, change)
+	}
+	return res, err
+}
+
+// Apply implements engine.Applier.
+func (a *renewOthers) Apply(ctx context.Context, h engine.Host) error {
+	w, err := a.findWork(ctx, h)
+	if err != nil {
+		return err
+	}
+	if err := w.exchange.send(ctx, h); err != nil {
+		return err
+	}
+	if len(w.due)+len(w.copies) > 0 {
+		if err := a.replace(ctx, h, w); err != nil {
+			return err
+		}
+	}
+	if a.Reload {
+		if err := a.reloader.Apply(ctx, h); err != nil {
+			return err
+		}
+	}
+	reloadThemselves := slices.DeleteFunc(w.due, func(c *Certificate) bool { return c.entry.service().name != "" })
+	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
+	defer cancel()
+	return a.reloader.prove(ctx, h, reloadThemselves)
+}
+
+// replace installs the new certificates and copies together. Afterwards the due certificates are the new ones.
+func (a *renewOthers) replace(ctx context.Context, h engine.Host, w work) error {
+	job := issue.Job{Workspace: a.workspace, Files: &a.files}
+	for _, c := range w.due {
+		request, answered := w.exchange.answered[c.Path]
+		if !answered && c.ca.Cert == nil {
+			return display.Errorf("%s: the new CA is not on the masters yet, or its key is lost; run rotate-files there first", c.Path)
+		}
+		if !answered {
+			request = c.signedRequest(a.dates(c, w.look.Now))
+		}
+		job.Requests = append(job.Requests, request)
+	}
+	for _, c := range w.copies {
+		job.Also = append(job.Also, issue.Text{Path: c.copy.Path, Data: c.newCopy})
+	}
+	if err := recordAll(ctx, h, slices.Concat(w.due, w.copies), func(*Certificate) string { return notLoaded }); err != nil {
+		return err
+	}
+	result, err := issue.Replace(ctx, h, job)
+	if err != nil {
+		return err
+	}
+	a.findings = append(a.findings, result.Findings...)
+	for i, c := range w.due {
+		fresh := result.New[i]
+		a.done = append(a.done, engine.Change{
+			Subject: c.Name, Path: c.Path, From: c.Expiry(), To: fresh.Expiry(), Before: c.Evidence(), After: fresh.Evidence(),
+		})
+		a.renewed = append(a.renewed, c.Path)
+		c.Chain = fresh.Chain
+	}
+	for _, c := range w.copies {
+		a.done = append(a.done, engine.Change{Subject: c.copy.Path, Path: c.copy.Path, To: "updated"})
+	}
+	a.done = append(a.done, engine.Change{Subject: "backup", To: "saved", Backup: a.workspace.Replaced()})
+	return nil
+}
+
+// request asks for a certificate like this one, in the same files. It has no issuer yet.
+func (c *Certificate) request() issue.Request {
+	return issue.Request{
+		Found:       c.Found,
+		Want:        c.Leaf(),
+		Previous:    c.Leaf(),
+		OtherBlocks: otherBlocks(c.file.Data),
+		Kubeconfig:  issue.Kubeconfig{Old: kube.File(c.file)},
+	}
+}
+
+// signedRequest is request for a CA whose key a host has.
+func (c *Certificate) signedRequest(dates pki.Dates) issue.Request {
+	request := c.request()
+	request.Issuer = &issue.Signer{CA: c.ca.CA, Dates: dates}
+	request.CAs = []*x509.Certificate{c.ca.Cert}
+	request.Algorithm, _ = signer.Algorithm(c.Leaf().RawSubjectPublicKeyInfo) // checkFiles has checked it.
+	request.End = issue.EndsAsAsked
+	request.Intermediates = c.newIssuers()
+	return request
+}
+
+// newIssuers returns what follows the new certificate in its file. The result is never nil.
+func (c *Certificate) newIssuers() []*x509.Certificate {
+	issuers := []*x509.Certificate{}
+	isServer := c.Kind != kube.KindKubeconfig && (c.entry.Port != 0 || slices.Contains(c.Leaf().ExtKeyUsage, x509.ExtKeyUsageServerAuth))
+	hasOtherSigner := !kube.Leads(c.Chain[:1], []*x509.Certificate{c.ca.Cert})
+	switch {
+	case c.bridge != nil && isServer: // Clients that only know the old CA go on working until the drop.
+		return append(issuers, c.bridge)
+	case hasOtherSigner && len(c.Chain) > 1:
+		return append(issuers, c.ca.Cert)
+	}
+	for _, old := range c.Chain[1:] {
+		issuers = append(issuers, c.ca.current(old))
+	}
+	return issuers
+}
+
+// otherBlocks returns the PEM blocks of a file that are neither certificates nor belong to its key.
+func otherBlocks(text []byte) (blocks []byte) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		isOfKey := strings.HasSuffix(block.Type, " KEY") || block.Type == "EC PARAMETERS"
+		if block.Type != "CERTIFICATE" && !isOfKey {
+			blocks = append(blocks, pem.EncodeToMemory(block)...)
+		}
+	}
+	return blocks
+}
+
+// Revert implements engine.Reverter.
+func (a *renewOthers) Revert(ctx context.Context, h engine.Host) error {
+	return a.files.Revert(ctx, h)
+}
+
+// Restore implements engine.Restorer.
+func (a *renewOthers) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
+	return issue.RestoreStep(ctx, h, earlier)
+}
+
+// Follow implements engine.Follower.
+func (a *renewOthers) Follow() {
+	a.follows = true
+	a.renewed, a.done, a.findings = nil, nil, nil
+	a.reloader.Follow()
+}
+
+// WillChange reports whether a renewal would sign one of the certificates, or reload a service if reloads is set.
+// A certificate of an external CA counts if it is due.
+func (o Others) WillChange(ctx context.Context, p engine.Probe, look Look, force, reloads bool) (bool, error) {
+	look.CAs, look.Ports = true, true
+	certs, err := List(o).Examine(ctx, p, look)
+	return slices.ContainsFunc(certs, func(c *Certificate) bool {
+		isDue := c.StateAt(look.Now, look.Before) != kube.OK || force && !c.entry.External
+		needsReload := reloads && new(reloadOthers).why(c) != ""
+		return needsReload || c.Problem == nil && (isDue || c.copyDiffers)
+	}), err
+}

@@ -1,0 +1,102 @@
+package rotate
+
+import (
+	"context"
+	"path"
+
+	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/internal/steps/ca"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// forgetKeys removes the keys that a finished rotation has kept.
+type forgetKeys struct {
+	Names []string `yaml:"names" required:"true" examples:"[[ca]]" doc:"the output names of plan-rotation"`
+}
+
+// ForgetKeysSpec describes the action forget-keys.
+func ForgetKeysSpec() engine.Spec {
+	return engine.Spec{
+		New:     func(engine.Workspace) engine.Action { return &forgetKeys{} },
+		Effect:  engine.Prepares,
+		Verb:    "remove",
+		Object:  "file",
+		Summary: "remove the keys that a finished rotation has kept",
+		Doc: `Removes the files of these pairs in /var/lib/certbook/rotation. It fails while the host
+trusts both keys of a rotation, because then either may be needed. It also fails if one of
+the files is the last copy of a key that is trusted. It records in
+/var/lib/certbook/key-order that the other key is revoked.`,
+		Example: `- id: forget
+  action: forget-keys
+  with: {names: [ca]}`,
+	}
+}
+
+var _ engine.Applier = (*forgetKeys)(nil)
+
+// Validate implements engine.Validator.
+func (a *forgetKeys) Validate() error { return pki.CheckNames(a.Names) }
+
+// Check implements engine.Action.
+func (a *forgetKeys) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	files, err := a.removable(ctx, p)
+	for _, file := range files {
+		res.Changes = append(res.Changes, engine.Change{Subject: file, From: "kept", To: "removed", Cost: engine.Cost{Takes: ca.WriteTakes}})
+	}
+	return res, err
+}
+
+// removable returns the files that the rotations have kept, or an error if one may still be needed.
+func (a *forgetKeys) removable(ctx context.Context, p engine.Probe) ([]string, error) {
+	layout, pairs, err := ca.Survey(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	var all []string
+	for _, name := range a.Names {
+		own := pairs[name]
+		found, err := p.ReadFiles(ctx, path.Join(pki.KeysDir, name+".*"))
+		if err != nil {
+			return nil, err
+		}
+		var files []string
+		for _, f := range found {
+			files = append(files, f.Path)
+		}
+		all = append(all, files...)
+		public, _ := layout.File(own.File)
+		key, _ := layout.File(own.KeyFile)
+		if public.Pending || key.Pending { // This is a plan, and an earlier step would change what is judged here.
+			continue
+		}
+		if own.Bundle.Stage() != "" {
+			return nil, &engine.ObsoleteError{What: display.Message("%s still has both keys of a rotation, which may be a later one; "+
+				"do not resume this run, but run 'certbook check', which shows the next command", own.File)}
+		}
+		if err := issue.CheckDestroy(ctx, p, files...); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// Apply implements engine.Applier.
+func (a *forgetKeys) Apply(ctx context.Context, h engine.Host) error {
+	files, err := a.removable(ctx, h)
+	if err != nil {
+		return err
+	}
+	_, pairs, err := ca.Survey(ctx, h)
+	if err != nil {
+		return err
+	}
+	for _, name := range a.Names {
+		own := pairs[name]
+		if err := ca.RecordOrder(ctx, h, own, own.Order.FinishedWith(own.SigningID())); err != nil {
+			return err
+		}
+	}
+	return issue.Destroy(ctx, h, files...)
+}

@@ -1,0 +1,90 @@
+package rotate
+
+import (
+	"context"
+	"fmt"
+
+	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/internal/steps/ca"
+	"certbook/engine"
+)
+
+// readDraft returns the new key that make-keys has made on a host for this rotation. found is false if
+// there is none, if it is from another rotation, or if its private key is missing.
+func readDraft(ctx context.Context, p engine.Probe, r pki.Rotation) (draft pki.Member, found bool, err error) {
+	files, err := p.ReadFiles(ctx, pki.DraftFile(r.Name))
+	if err != nil || len(files) == 0 {
+		return pki.Member{}, false, err
+	}
+	draft = pki.FirstMember(string(files[0].Data))
+	if !draft.Replaces(pki.FirstMember(r.Other).ID) {
+		return pki.Member{}, false, nil
+	}
+	keyFile := pki.KeptKey(r.Name, draft.ID)
+	keys, err := p.PublicKeys(ctx, keyFile)
+	return draft, pki.KeyID(keys[keyFile]) == draft.ID, err
+}
+
+// fetchTarget returns the new key that the rotation's source has made in this run.
+func fetchTarget(ctx context.Context, h engine.Host, r pki.Rotation) (pki.Member, error) {
+	source, err := ca.Peer(h, r.From)
+	if err != nil {
+		return pki.Member{}, err
+	}
+	draft, found, err := readDraft(ctx, source, r)
+	if err == nil && !found {
+		err = ca.NotAsPlanned(r.From, pki.DraftFile(r.Name))
+	}
+	return draft, err
+}
+
+// signingCA returns one of the two CAs of a rotation for signing. Its key stays on the rotation's source.
+func signingCA(ctx context.Context, h engine.Host, r pki.Rotation, m pki.Member) (signer.CA, error) {
+	source, err := ca.Peer(h, r.From)
+	if err != nil {
+		return signer.CA{}, err
+	}
+	file, err := sourceKeyFile(ctx, source, r, m)
+	return signer.CA{Cert: m.Cert, Host: source, KeyFile: file}, err
+}
+
+// sourceKeyFile returns the file in which the rotation's source has the private key of m.
+func sourceKeyFile(ctx context.Context, source engine.Probe, r pki.Rotation, m pki.Member) (string, error) {
+	files := []string{pki.KeptKey(r.Name, m.ID), r.Key}
+	keys, err := source.PublicKeys(ctx, files...)
+	if err != nil {
+		return "", fmt.Errorf("keys of %s: %w", r.From, err)
+	}
+	for _, file := range files {
+		if pki.KeyID(keys[file]) == m.ID {
+			return file, nil
+		}
+	}
+	return "", ca.NotAsPlanned(r.From, files[0])
+}
+
+// keepKey copies a private key into the host's pki.KeysDir. It takes the key from the host's own file if
+// that has it, and otherwise from the rotation's source.
+func keepKey(ctx context.Context, h engine.Host, r pki.Rotation, own ca.Pair, m pki.Member) error {
+	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", h.Path(pki.KeysDir)}}); err != nil {
+		return err
+	}
+	kept, private := pki.KeptKey(r.Name, m.ID), engine.FileOptions{Mode: 0o600}
+	if pki.KeyID(own.Key) == m.ID {
+		return h.Install(ctx, own.KeyFile, kept, private)
+	}
+	source, err := ca.Peer(h, r.From)
+	if err != nil {
+		return err
+	}
+	file, err := sourceKeyFile(ctx, source, r, m)
+	if err != nil {
+		return err
+	}
+	key, err := ca.FetchKey(ctx, h, r.From, file, m.ID)
+	if err != nil {
+		return err
+	}
+	return h.WriteFile(ctx, kept, key, private)
+}
