@@ -86,3 +86,18 @@ func TestNoWaitForABackoff(t *testing.T) {
 		require.Less(t, time.Since(began), 10*time.Second)
 	})
 }
+
+// TestComponentThatRunsForAMoment has a scheduler that keeps exiting, and happens to have a container when its turn comes.
+func TestComponentThatRunsForAMoment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := withoutScheduler(t, func() []string { return exitingScheduler("Error: unknown flag: --mistake") })
+		n.Containers = slices.DeleteFunc(n.Containers, func(c nodetest.Container) bool { return c.Pod == "kube-scheduler-m1" })
+		a := &RestartContainer{Components: []string{kube.Scheduler}, Method: "auto", Wait: schema.Duration(5 * time.Minute)}
+		_, err := a.Check(t.Context(), n)
+		require.NoError(t, err)
+
+		n.Advance(time.Minute)
+		n.Start(kube.Scheduler, "kube-scheduler-m1", "kube-system", "0123456789abcdef0123456789abcdef")
+		require.ErrorContains(t, a.Apply(t.Context(), n), "unknown flag: --mistake")
+	})
+}

@@ -24,6 +24,10 @@ func (o outages) begin(component string) {
 	}
 }
 
+// end notes that a component serves again. It does nothing for one that was not stopped.
 func (o outages) end(component string) {
+	if o[component].since.IsZero() {
+		return
+	}
 	o[component] = outage{first: o[component].first, total: o[component].total + time.Since(o[component].since)}
 }

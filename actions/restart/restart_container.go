@@ -34,6 +34,7 @@ type RestartContainer struct {
 	restartedBefore map[string]string // what was restarted before that
 	drained         bool              // the API server was stopped before its etcd, and must still come up
 	noQuorum        bool              // Apply has given up, because etcd cannot get a quorum
+	notRunning      []string          // the components that had no process at the last Check
 	workspace       engine.Workspace
 
 	// Deprecated: the workspace has the directories.
@@ -156,6 +157,7 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 	}
 	res := engine.Result{Outputs: out}
 	a.adopt(ctx, p, layout, running)
+	a.notRunning = slices.DeleteFunc(slices.Clone(a.Components), func(component string) bool { return len(running.Of(component)) > 0 })
 	for _, component := range a.Components {
 		m, ok := layout.Pods.Component(component)
 		if !ok {
@@ -308,9 +310,14 @@ func (a *RestartContainer) restart(ctx context.Context, h engine.Host, c node.Co
 			continue
 		}
 		change, _, err := a.judge(ctx, h, c, layout, m, running)
-		if err == nil && change != nil {
+		switch {
+		case err != nil:
+		case change != nil:
 			stopped = append(stopped, m)
 			err = a.stop(ctx, h, c, layout, m)
+		case slices.Contains(a.notRunning, component):
+			// The kubelet has started it meanwhile. It may be about to exit again, and only a wait finds out why.
+			stopped = append(stopped, m)
 		}
 		if err != nil {
 			return false, fmt.Errorf("%s: %w", component, err)

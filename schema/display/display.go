@@ -158,7 +158,7 @@ func Labeled(label, command string, width int) string {
 }
 
 // command matches a fix that is only a command.
-var command = lazy.Regexp(`^(certbook|cp|etcdctl|kubeadm|kubectl|mkdir|rm|systemctl|\{) `)
+var command = lazy.Regexp(`^(certbook|cp|etcdctl|kubeadm|kubectl|mkdir|mv|rm|systemctl|\{) `)
 
 // unbroken matches a quoted command or a word.
 var unbroken = lazy.Regexp(`\(?'[^'\s][^'\n]*'\S*|\S+`)
