@@ -25,14 +25,14 @@ const (
 // [Language.Text] translates it when it is printed.
 func Message(format string, args ...any) string {
 	text := fmt.Sprintf(format, args...)
-	record(text, format, args)
+	knownPhrases.record(text, format, args)
 	return text
 }
 
 // Errorf is [fmt.Errorf] for an error whose text is a [Message].
 func Errorf(format string, args ...any) error {
 	err := fmt.Errorf(format, args...)
-	record(err.Error(), format, args)
+	knownPhrases.record(err.Error(), format, args)
 	return err
 }
 
@@ -53,8 +53,8 @@ func Verbatim(text string) string {
 
 // record adds the format and the arguments of a text to the phrasebook. It records them in the pieces that will
 // be looked up later.
-func record(text, format string, args []any) {
-	if p, known := knownPhrases.find(text); known && p.format() == format {
+func (b *phrasebook) record(text, format string, args []any) {
+	if p, known := b.find(text); known && p.format() == format {
 		return
 	}
 	arguments := formatArguments(format, args)
@@ -67,7 +67,7 @@ func record(text, format string, args []any) {
 	// "%s is locked\nnext: %s" becomes two phrases, and each gets the arguments of its own verbs.
 	for lineFormat := range strings.SplitSeq(format, adviceSeparator) {
 		verbs := min(strings.Count(lineFormat, "%"), len(arguments))
-		knownPhrases.add(append(Phrase{lineFormat}, arguments[:verbs]...))
+		b.add(append(Phrase{lineFormat}, arguments[:verbs]...))
 		arguments = arguments[verbs:]
 	}
 }

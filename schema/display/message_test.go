@@ -48,3 +48,13 @@ func TestStoredPhrases(t *testing.T) {
 	Learn(append(stored, nil, Phrase{"%s has expired"}, Phrase{"%s has expired", "b", "c"}))
 	require.Equal(t, "a 단계가 실패했습니다: b: 만료되었습니다", Korean.Text(text))
 }
+
+func TestTranslatorOnlyKnowsItsOwnPhrasebook(t *testing.T) {
+	own := translator{phrases: newPhrasebook(), onUse: func(Phrase) {}}
+	own.phrases.record("own.crt has expired", "%s has expired", []any{"own.crt"})
+	require.Equal(t, "own.crt: 만료되었습니다", own.text("own.crt has expired"))
+	require.Equal(t, "own.crt has expired", Korean.Text("own.crt has expired"))
+
+	ofProcess := Message("%s has expired", "process.crt")
+	require.Equal(t, ofProcess, own.text(ofProcess))
+}

@@ -63,7 +63,7 @@ func Phrases(texts ...string) []Phrase {
 		}
 	}
 	for _, text := range texts {
-		translator{onUse: collect}.text(text) // Translating a text is the way to find the phrases in it.
+		translator{phrases: knownPhrases, onUse: collect}.text(text) // Translating a text is the way to find the phrases in it.
 	}
 	return needed
 }
@@ -75,8 +75,9 @@ func Learn(phrases []Phrase) {
 	}
 }
 
-// knownPhrases is the phrasebook of this process.
-var knownPhrases = phrasebook{permanent: map[string]Phrase{}, recent: map[string]Phrase{}}
+// knownPhrases is the phrasebook of this process. Only the exported functions name it, because their released
+// signatures have no place for one. All other code is given a phrasebook.
+var knownPhrases = newPhrasebook()
 
 // phrasebook finds a phrase by the English text of its message.
 type phrasebook struct {
@@ -91,6 +92,10 @@ type phrasebook struct {
 	// becomes older, and what was in older is forgotten.
 	recent, older map[string]Phrase
 	recentBytes   int
+}
+
+func newPhrasebook() *phrasebook {
+	return &phrasebook{permanent: map[string]Phrase{}, recent: map[string]Phrase{}}
 }
 
 // These limit the memory of a phrasebook.

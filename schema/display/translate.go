@@ -11,6 +11,8 @@ import (
 // Text translates what [Message] and [Errorf] have returned, and constant texts that have a
 // translation. Messages may be joined by "; ", and follow what they are about: "m1: ". Any other
 // text stays as it is.
+//
+// Only code that prints may call Text. What is logged, stored or compared must stay in English.
 func (l Language) Text(english string) string {
 	if l == English {
 		return english
@@ -18,7 +20,7 @@ func (l Language) Text(english string) string {
 	if translation := translateConstant(english); translation != "" {
 		return translation
 	}
-	return translator{onUse: func(Phrase) {}}.text(english)
+	return translator{phrases: knownPhrases, onUse: func(Phrase) {}}.text(english)
 }
 
 // translateConstant returns the translation of a text without arguments, or "". Such a text is its own format,
@@ -38,7 +40,8 @@ const (
 
 // translator translates into Korean.
 type translator struct {
-	onUse func(Phrase) // It is called with each phrase that the translation needs.
+	phrases *phrasebook  // The messages are looked up here.
+	onUse   func(Phrase) // It is called with each phrase that the translation needs.
 }
 
 // text translates all messages in a text. The parts between its semicolons are called clauses here. A clause may
@@ -106,7 +109,7 @@ func (t translator) message(english string) (translation string, found bool) {
 	if translation = translateConstant(english); translation != "" && strings.Contains(english, messageSeparator) {
 		return translation, true
 	}
-	p, known := knownPhrases.find(english)
+	p, known := t.phrases.find(english)
 	if !known {
 		return "", false
 	}
