@@ -29,6 +29,9 @@ func brokeLock(e Event) bool { return strings.HasSuffix(e.Message, brokeLockSuff
 
 // NeedsAnswer reports whether a plain 'certbook resume' would fail in the same way as this run. The run's error
 // then has the command to use instead.
+//
+// A typed error cannot replace this search, because [Replay.Report] makes reports from logs, and the logs of all
+// releases keep only the text of an error.
 func (rep *Report) NeedsAnswer() bool {
 	return rep.Err != nil && strings.Contains(rep.Err.Error(), againFlag)
 }
