@@ -11,24 +11,26 @@ import (
 	"strings"
 )
 
-// reached is a name or address that clients use to connect to the server with a certificate.
-type reached struct{ name, host string }
+// dialedHost is a name or address that clients use to connect to a server, and which its certificate therefore needs.
+type dialedHost struct {
+	certificate string // kubeadm's name for the server's certificate
+	host        string
+}
 
-// reached returns the names and addresses that clients use for the API server and the etcd
-// member, according to the host's files. A certificate that was copied from another master
-// lacks them.
-func (l Layout) reached() (list []reached) {
-	add := func(name string, hosts ...string) {
+// dialedHosts returns the names and addresses that clients use for the API server and the member of etcd, according to
+// the host's files. A certificate that was copied from another master lacks them.
+func (l Layout) dialedHosts() (dialed []dialedHost) {
+	add := func(certificate string, hosts ...string) {
 		for _, host := range hosts {
 			if host != "" {
-				list = append(list, reached{name, strings.ToLower(host)})
+				dialed = append(dialed, dialedHost{certificate, strings.ToLower(host)})
 			}
 		}
 	}
 	api, _ := l.Pods.Component(APIServer)
 	if path.Clean(api.Args.Value("tls-cert-file")) == l.pki("apiserver.crt") {
 		add("apiserver", api.Args.Value("advertise-address"))
-		for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
+		for _, file := range l.managedKubeconfigs() {
 			add("apiserver", l.verifiedName(file))
 		}
 		if address := l.serviceAddress(); address != "" {
@@ -38,15 +40,17 @@ func (l Layout) reached() (list []reached) {
 	etcd, _ := l.Pods.Component(Etcd)
 	add("etcd-server", httpsHosts(etcd.Args.List("advertise-client-urls"))...)
 	add("etcd-peer", httpsHosts(etcd.Args.List("initial-advertise-peer-urls"))...)
-	listens := httpsHosts(etcd.Args.List("listen-client-urls"))
+	listening := httpsHosts(etcd.Args.List("listen-client-urls"))
 	for _, host := range httpsHosts(l.Etcd.Endpoints) {
-		if len(listens) > 0 && (loopback(host) || slices.Contains(listens, host)) { // The others are other members.
+		isThisMember := isLoopback(host) || slices.Contains(listening, host)
+		if len(listening) > 0 && isThisMember {
 			add("etcd-server", host)
 		}
 	}
-	return list
+	return dialed
 }
 
+// httpsHosts returns the hosts of those URLs that use TLS.
 func httpsHosts(urls []string) (hosts []string) {
 	for _, raw := range urls {
 		if u, err := url.Parse(raw); err == nil && u.Scheme == "https" {
@@ -58,16 +62,15 @@ func httpsHosts(urls []string) (hosts []string) {
 
 // verifiedName returns the name that the client with a kubeconfig requires in the API server's certificate, or "".
 func (l Layout) verifiedName(file string) string {
-	config, _ := l.configs.Parse(l.data(file)) // A damaged one has no current context.
-	cluster, _, err := config.Current()
-	if err != nil || cluster.Insecure {
+	cluster, _, ok := l.currentContext(file)
+	if !ok || cluster.Insecure {
 		return ""
 	}
 	return cmp.Or(cluster.ServerName, cmp.Or(httpsHosts([]string{cluster.Server})...))
 }
 
-// serviceAddress returns the address of the Service kubernetes, at which pods reach the API server, or "". It is the
-// first address of the first service network.
+// serviceAddress returns the address of the Service kubernetes, at which pods reach the API server, or "". The Service has
+// the first address of the first service network.
 func (l Layout) serviceAddress() string {
 	api, _ := l.Pods.Component(APIServer)
 	network, err := netip.ParsePrefix(cmp.Or(api.Args.List("service-cluster-ip-range")...))
@@ -83,15 +86,15 @@ func (l Layout) Lacks(f Found) (names []string) {
 	if f.Leaf() == nil || !slices.Contains([]string{"apiserver", "etcd-server", "etcd-peer"}, f.Name) {
 		return nil
 	}
-	for _, s := range l.reached() {
-		valid := func(chain []*x509.Certificate) bool { return chain[0].VerifyHostname(s.host) == nil }
-		isUnspecified := net.ParseIP(s.host).IsUnspecified()
-		if s.name != f.Name || isUnspecified || valid(f.Chain) {
+	for _, dialed := range l.dialedHosts() {
+		valid := func(chain []*x509.Certificate) bool { return chain[0].VerifyHostname(dialed.host) == nil }
+		isUnspecified := net.ParseIP(dialed.host).IsUnspecified()
+		if dialed.certificate != f.Name || isUnspecified || valid(f.Chain) {
 			continue
 		}
 		hasOtherCertificate := f.Name == "apiserver" && slices.ContainsFunc(l.alsoServed(), valid)
-		if !hasOtherCertificate && !slices.Contains(names, s.host) {
-			names = append(names, s.host)
+		if !hasOtherCertificate && !slices.Contains(names, dialed.host) {
+			names = append(names, dialed.host)
 		}
 	}
 	return names
@@ -100,8 +103,12 @@ func (l Layout) Lacks(f Found) (names []string) {
 // alsoServed returns the chains that the API server serves beside kubeadm's, or in its place.
 func (l Layout) alsoServed() (chains [][]*x509.Certificate) {
 	api, _ := l.Pods.Component(APIServer)
-	for _, p := range append(api.pairs(), servingPair{cert: api.Args.Value("tls-cert-file")}) {
-		if chain, err := l.Chain(api.onHost(p.cert)); err == nil && api.onHost(p.cert) != l.pki("apiserver.crt") {
+	for _, pair := range append(api.sniPairs(), servingPair{cert: api.Args.Value("tls-cert-file")}) {
+		file := api.onHost(pair.cert)
+		if file == l.pki("apiserver.crt") {
+			continue
+		}
+		if chain, err := l.Chain(file); err == nil {
 			chains = append(chains, chain)
 		}
 	}

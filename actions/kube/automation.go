@@ -11,14 +11,14 @@ import (
 )
 
 // RunningKubeadm returns the command of a kubeadm process up to the first flag, because a
-// token may follow. It returns "" if the process has exited or only prints its version.
+// token may follow. The result is "" if the process has exited or only prints its version.
 func RunningKubeadm(commandLine string) string {
 	words := strings.Fields(display.Line(commandLine))
 	if len(words) == 0 {
 		return ""
 	}
 	command := []string{path.Base(words[0])}
-	if path.Base(words[0]) != "kubeadm" { // a script called kubeadm, after its interpreter
+	if path.Base(words[0]) != "kubeadm" { // The first word is the interpreter of a script that is called kubeadm.
 		command = []string{"kubeadm"}
 		words = words[1:]
 	}
@@ -62,28 +62,42 @@ func RenewalPaths(node string, cluster bool) []string {
 	return paths
 }
 
+// The positions of the paths that RenewalPaths returns, and of the responses for them.
+const (
+	nodeResponse = iota
+	kuceroResponse
+	ekcoResponse
+)
+
 // ClusterRenewals describes software in the cluster that renews certificates, from the
 // responses for RenewalPaths.
 func ClusterRenewals(answers [][]byte) ([]string, error) {
-	var out []string
-	for i, data := range answers {
+	var renewals []string
+	for response, data := range answers {
 		list, err := parseObjects(data)
 		if err != nil {
 			return nil, err
 		}
 		for _, o := range list {
-			switch i {
-			case 0:
+			switch response {
+			case nodeResponse:
 				if machine := o.annotation("cluster.x-k8s.io/machine"); machine != "" {
-					out = append(out, fmt.Sprintf("Cluster API manages this node (%s %s, machine %s): after the renewal, remove the annotation machine.cluster.x-k8s.io/certificates-expiry from the Machine and its KubeadmConfig, otherwise the machine will be replaced because of the old expiry date",
-						o.annotation("cluster.x-k8s.io/owner-kind"), o.annotation("cluster.x-k8s.io/owner-name"), machine))
+					renewals = append(renewals, clusterAPIRenewal(o, machine))
 				}
-			case 1:
-				out = append(out, display.Message("kucero (DaemonSet %s) also renews certificates; disable one of the two", o.fullName()))
-			case 2:
-				out = append(out, display.Message("ekco (Deployment %s) also renews certificates; disable one of the two", o.fullName()))
+			case kuceroResponse:
+				renewals = append(renewals, display.Message("kucero (DaemonSet %s) also renews certificates; disable one of the two", o.fullName()))
+			case ekcoResponse:
+				renewals = append(renewals, display.Message("ekco (Deployment %s) also renews certificates; disable one of the two", o.fullName()))
 			}
 		}
 	}
-	return out, nil
+	return renewals, nil
+}
+
+// clusterAPIRenewal says what to do about a node that Cluster API would replace before its certificates expire.
+func clusterAPIRenewal(node object, machine string) string {
+	return fmt.Sprintf("Cluster API manages this node (%s %s, machine %s): after the renewal, remove the annotation "+
+		"machine.cluster.x-k8s.io/certificates-expiry from the Machine and its KubeadmConfig, "+
+		"otherwise the machine will be replaced because of the old expiry date",
+		node.annotation("cluster.x-k8s.io/owner-kind"), node.annotation("cluster.x-k8s.io/owner-name"), machine)
 }

@@ -66,17 +66,21 @@ func UsualKeys() (list []string) {
 	return append(list, "/var/lib/kubelet/pki/kubelet.key")
 }
 
-// Certs returns the certificates that a host with this layout should have: those that
-// kubeadm renews, the kubelet's own, the CAs, and the CA in each kubeconfig. For a host with
-// only etcd, they are etcd's and the kubelet's; for a worker, the kubelet's.
+// Certs returns the certificates that a host with this layout should have. A master has those that kubeadm renews, the
+// kubelet's own, the CAs, and a copy of the CA in each kubeconfig.
 func (l Layout) Certs() []Cert {
 	switch {
 	case l.EtcdOnly:
 		return l.etcdHostCerts()
 	case l.Worker:
-		return slices.Concat(l.kubeletCerts(), l.caCerts())
+		return slices.Concat(l.kubeletCerts(), l.caCerts(), l.copiesOfCA())
 	}
-	var out []Cert
+	return slices.Concat(l.controlPlaneCerts(), l.kubeletCerts(), l.caCerts(), l.copiesOfCA())
+}
+
+// controlPlaneCerts returns a certificate for each row of the table issued that applies to this master.
+func (l Layout) controlPlaneCerts() []Cert {
+	var certs []Cert
 	for _, row := range issued {
 		if row.Stacked && l.Etcd.External {
 			continue
@@ -84,24 +88,35 @@ func (l Layout) Certs() []Cert {
 		c := l.cert(row)
 		c.Unused = row.Name == "apiserver" && l.servesAnother(c.Path)
 		if row.Name == etcdClient && l.Etcd.External {
-			// kubeadm does not renew the client certificate of an external etcd.
-			c.Renewable, c.RenewedBy, c.Path, c.KeyPath = false, ByIssuer, l.Etcd.CertFile, l.Etcd.KeyFile
-			if c.Path == "" {
-				continue // plain http
+			if l.Etcd.CertFile == "" { // The API server reaches etcd without TLS.
+				continue
 			}
+			// kubeadm does not renew the client certificate of an external etcd.
+			c.Renewable, c.RenewedBy = false, ByIssuer
+			c.Path, c.KeyPath = l.Etcd.CertFile, l.Etcd.KeyFile
 		}
-		out = append(out, c)
+		certs = append(certs, c)
 	}
-	return slices.Concat(out, l.kubeletCerts(), l.caCerts())
+	return certs
 }
 
-// etcdClient is kubeadm's name for the API server's client certificate.
+// etcdClient is kubeadm's name for the certificate with which the API server connects to etcd.
 const etcdClient = "apiserver-etcd-client"
 
 // cert returns the certificate for a row of the table issued.
 func (l Layout) cert(row Issued) Cert {
-	c := Cert{Name: row.Name, CA: row.CA, Kind: KindPKI, Renewable: true, RenewedBy: ByKubeadm, Optional: row.Optional(), Vital: row.Vital,
-		Path: l.pki(row.File + ".crt"), KeyPath: l.pki(row.File + ".key"), Consumers: consumers(row.Reader)}
+	c := Cert{
+		Name:      row.Name,
+		Path:      l.pki(row.File + ".crt"),
+		KeyPath:   l.pki(row.File + ".key"),
+		CA:        row.CA,
+		Kind:      KindPKI,
+		Renewable: true,
+		RenewedBy: ByKubeadm,
+		Optional:  row.Optional(),
+		Vital:     row.Vital,
+		Consumers: consumers(row.Reader),
+	}
 	if row.Kubeconfig() {
 		c.Kind, c.Path = KindKubeconfig, path.Join(ConfigDir, row.Name)
 		c.KeyPath = c.Path
@@ -109,36 +124,40 @@ func (l Layout) cert(row Issued) Cert {
 	return c
 }
 
-// servesAnother reports whether flags of the API server set other serving certificates than
-// file.
+// servesAnother reports whether the API server has a serving certificate, and none of its flags names file.
 func (l Layout) servesAnother(file string) bool {
 	api, _ := l.Pods.Component(APIServer)
-	return api.Args.Value("tls-cert-file") != "" && !slices.ContainsFunc(api.Reads(), func(r Read) bool { return r.Path == file })
+	isFile := func(r Read) bool { return r.Path == file }
+	return api.Args.Value("tls-cert-file") != "" && !slices.ContainsFunc(api.Reads(), isFile)
 }
 
-// etcdHostCerts returns the certificates on a host of an external etcd. The client
-// certificate of the API servers exists only on the host where it was created.
+// etcdHostCerts returns the certificates on a host of an external etcd.
 func (l Layout) etcdHostCerts() []Cert {
 	if ca, ok := l.etcdDirCA(); ok { // The host has nothing of kubeadm.
 		return []Cert{ca}
 	}
-	var out []Cert
+	var certs []Cert
 	for _, row := range issued {
-		if row.CA == "etcd-ca" {
-			c := l.cert(row)
-			c.Optional, c.Vital = !row.Stacked, row.Stacked && row.Vital
-			out = append(out, c)
+		if row.CA != "etcd-ca" {
+			continue
 		}
+		c := l.cert(row)
+		// The client certificate of the API servers exists only on the host where it was created.
+		c.Optional = !row.Stacked
+		c.Vital = row.Stacked && row.Vital
+		certs = append(certs, c)
 	}
+	isNode := l.Exists(l.Kubelet.Kubeconfig) // Otherwise the kubelet only runs etcd's pod, and belongs to no cluster.
 	for _, c := range l.kubeletCerts() {
-		if !l.Exists(l.Kubelet.Kubeconfig) { // the host may not be a node of a cluster
+		if !isNode {
 			c.Optional, c.Vital = true, false
 		}
-		out = append(out, c)
+		certs = append(certs, c)
 	}
-	return append(out, Cert{Name: "etcd-ca", Path: l.pki("etcd/ca.crt"), KeyPath: l.pki("etcd/ca.key"), Kind: KindCA})
+	return append(certs, Cert{Name: "etcd-ca", Path: l.pki("etcd/ca.crt"), KeyPath: l.pki("etcd/ca.key"), Kind: KindCA})
 }
 
+// consumers returns a list of one component, or nil for "".
 func consumers(name string) []string {
 	if name == "" {
 		return nil
@@ -146,88 +165,140 @@ func consumers(name string) []string {
 	return []string{name}
 }
 
+// kubeletCerts returns the kubelet's client certificates and its serving certificate.
 func (l Layout) kubeletCerts() []Cert {
-	k := l.Kubelet
-	reads := []string{"kubelet"}
-	var out []Cert
-	if k.Embedded || !l.logsIn(k.Kubeconfig) {
-		out = append(out, Cert{Name: "kubelet.conf", Path: k.Kubeconfig, KeyPath: k.Kubeconfig, CA: "ca", Kind: KindKubeconfig, RenewedBy: ByCertbook, Vital: true, Consumers: reads})
+	var certs []Cert
+	// kubelet.conf usually refers to the rotated certificate. The file is only listed itself if it does not, or is damaged.
+	if conf := l.Kubelet.Kubeconfig; l.Kubelet.Embedded || !l.hasCredentials(conf) {
+		certs = append(certs, Cert{
+			Name:      "kubelet.conf",
+			Path:      conf,
+			KeyPath:   conf,
+			CA:        "ca",
+			Kind:      KindKubeconfig,
+			RenewedBy: ByCertbook,
+			Vital:     true,
+			Consumers: consumers("kubelet"),
+		})
 	}
-	client := Cert{Name: "kubelet-client", Path: k.ClientPEM, KeyPath: k.ClientPEM, CA: "ca", Kind: KindPEM, RenewedBy: ByKubelet,
-		Optional: k.Embedded, Vital: !k.Embedded, Consumers: reads}
-	if k.RotationOff {
-		client.RenewedBy = ByCertbook
+	certs = append(certs, l.Kubelet.rotatedClientCert())
+	// If tlsCertFile names the usual path, the file is the site's own, and Unmanaged lists it.
+	if server := l.kubeletServerCert(); server.Path != l.Kubelet.ServingCert {
+		certs = append(certs, server)
 	}
-	out = append(out, client)
-
-	server := Cert{Name: "kubelet-server", Kind: KindPKI, RenewedBy: ByCertbook, Optional: true, Unused: k.ServingCert != "", Consumers: reads,
-		Path: path.Join(k.PKI, "kubelet.crt"), KeyPath: path.Join(k.PKI, "kubelet.key")}
-	pem := path.Join(k.PKI, "kubelet-server-current.pem")
-	if k.ServerTLSBootstrap || l.Exists(pem) && !l.Exists(server.Path) { // otherwise it is a leftover
-		server.Path, server.KeyPath, server.CA, server.Kind, server.RenewedBy = pem, pem, "ca", KindPEM, ByKubelet
-	} else if chain, err := l.Chain(server.Path); err == nil && !SelfMade(chain[0]) {
-		server.RenewedBy = ByIssuer
-	}
-	if k.ServingCert == server.Path {
-		return out // it is configured, and the kubelet generates no other
-	}
-	return append(out, server)
+	return certs
 }
 
-// logsIn reports whether a kubeconfig can be read, and has credentials or refers to them.
-func (l Layout) logsIn(file string) bool {
-	k, err := l.configs.Parse(l.data(file))
-	if err != nil {
+// rotatedClientCert returns the client certificate that the kubelet requests for itself.
+func (k Kubelet) rotatedClientCert() Cert {
+	c := Cert{
+		Name:      "kubelet-client",
+		Path:      k.ClientPEM,
+		KeyPath:   k.ClientPEM,
+		CA:        "ca",
+		Kind:      KindPEM,
+		RenewedBy: ByKubelet,
+		Optional:  k.Embedded,
+		Vital:     !k.Embedded,
+		Consumers: consumers("kubelet"),
+	}
+	if k.RotationOff {
+		c.RenewedBy = ByCertbook
+	}
+	return c
+}
+
+// kubeletServerCert returns the serving certificate that the kubelet requests from the cluster, or else the one that it
+// makes for itself.
+func (l Layout) kubeletServerCert() Cert {
+	k := l.Kubelet
+	c := Cert{
+		Name:      "kubelet-server",
+		Path:      path.Join(k.PKI, "kubelet.crt"),
+		KeyPath:   path.Join(k.PKI, "kubelet.key"),
+		Kind:      KindPKI,
+		RenewedBy: ByCertbook,
+		Optional:  true,
+		Unused:    k.ServingCert != "",
+		Consumers: consumers("kubelet"),
+	}
+	requested := path.Join(k.PKI, "kubelet-server-current.pem")
+	hasOnlyRequested := l.Exists(requested) && !l.Exists(c.Path) // Beside kubelet.crt, that file is a leftover.
+	if k.ServerTLSBootstrap || hasOnlyRequested {
+		c.Path, c.KeyPath, c.Kind = requested, requested, KindPEM
+		c.CA, c.RenewedBy = "ca", ByKubelet
+		return c
+	}
+	if chain, err := l.Chain(c.Path); err == nil && !SelfMade(chain[0]) { // Somebody has replaced the kubelet's own.
+		c.RenewedBy = ByIssuer
+	}
+	return c
+}
+
+// hasCredentials reports whether a kubeconfig can be read, and has credentials or refers to them.
+func (l Layout) hasCredentials(file string) bool {
+	_, user, ok := l.currentContext(file)
+	if !ok {
 		return false
 	}
-	_, user, err := k.Current()
-	return err == nil && (user.Token || user.Exec || user.HasKey || user.KeyFile != "")
+	hasKey := user.HasKey || user.KeyFile != ""
+	return hasKey || user.Token || user.Exec
 }
 
+// caCerts returns the CAs of a master or a worker.
 func (l Layout) caCerts() []Cert {
-	var out []Cert
+	var cas []Cert
 	for _, a := range authorities {
 		if ca, ok := l.etcdDirCA(); ok && a.name == ca.Name { // A worker may be a member of that etcd.
-			out = append(out, ca)
+			cas = append(cas, ca)
 			continue
 		}
 		if l.Worker && a.name != "ca" {
 			continue
 		}
-		c := Cert{Name: a.name, Path: l.pki(a.base + ".crt"), KeyPath: l.pki(a.base + ".key"), Kind: KindCA}
+		ca := Cert{Name: a.name, Path: l.pki(a.base + ".crt"), KeyPath: l.pki(a.base + ".key"), Kind: KindCA}
 		if a.name == "etcd-ca" && l.Etcd.External {
-			c.Path, c.KeyPath = l.Etcd.CAFile, ""
-			if c.Path == "" {
+			if l.Etcd.CAFile == "" { // The API server reaches etcd without TLS.
 				continue
 			}
+			ca.Path, ca.KeyPath = l.Etcd.CAFile, ""
 		}
-		out = append(out, c)
+		cas = append(cas, ca)
 	}
-	for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
-		k, err := l.configs.Parse(l.data(file))
-		if err != nil {
+	return cas
+}
+
+// copySuffix follows the name of a kubeconfig in the name of its copy of the CA, as in admin.conf/ca.
+const copySuffix = "/ca"
+
+// IsCopy reports whether the certificate is the copy of a CA in a kubeconfig.
+func (c Cert) IsCopy() bool { return c.Kind == KindCA && strings.HasSuffix(c.Name, copySuffix) }
+
+// isOriginalCA reports whether the certificate is that of a CA, in the CA's own file.
+func (c Cert) isOriginalCA() bool { return c.Kind == KindCA && !c.IsCopy() }
+
+// copiesOfCA returns the copy of the CA in each kubeconfig that has one, or needs one.
+func (l Layout) copiesOfCA() []Cert {
+	var copies []Cert
+	for _, file := range l.managedKubeconfigs() {
+		cluster, _, ok := l.currentContext(file)
+		if !ok {
 			continue
 		}
-		if cluster, _, err := k.Current(); err == nil && l.embedsCA(cluster) {
-			out = append(out, Cert{Name: path.Base(file) + "/ca", Path: file, Kind: KindCA, Optional: true})
+		if cluster.HasCA || l.needsCopyOfCA(cluster) {
+			copies = append(copies, Cert{Name: path.Base(file) + copySuffix, Path: file, Kind: KindCA, Optional: true})
 		}
 	}
-	return out
+	return copies
 }
 
-// embedsCA reports whether the entry of a kubeconfig has a CA, or needs one. Without any, clients trust
-// the CAs of the system, which only helps with a certificate that is not kubeadm's.
-func (l Layout) embedsCA(c kubeconfig.Cluster) bool {
-	return c.HasCA || c.CAFile == "" && !c.Insecure && strings.HasPrefix(c.Server, "https:") && !l.Worker && len(l.alsoServed()) == 0
-}
-
-// kubeconfigFiles returns the paths of kubeadm's kubeconfigs.
-func kubeconfigFiles() []string {
-	var files []string
-	for _, row := range issued {
-		if row.Kubeconfig() {
-			files = append(files, path.Join(ConfigDir, row.Name))
-		}
+// needsCopyOfCA reports whether clients cannot verify the server of a kubeconfig unless that embeds the cluster's CA.
+func (l Layout) needsCopyOfCA(cluster kubeconfig.Cluster) bool {
+	verifiesServer := strings.HasPrefix(cluster.Server, "https:") && !cluster.Insecure
+	if !verifiesServer || cluster.CAFile != "" {
+		return false
 	}
-	return files
+	// Without a CA, clients trust those of the system. That only works if the API server serves a certificate that is not
+	// kubeadm's, and a worker's files do not tell whether it does.
+	return !l.Worker && len(l.alsoServed()) == 0
 }

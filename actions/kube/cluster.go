@@ -42,6 +42,23 @@ func (o object) annotation(name string) string {
 	return input.Clip(display.Line(o.Metadata.Annotations[name]))
 }
 
+// isStaticPod reports whether the object is the mirror that the kubelet creates for a static pod.
+func (o object) isStaticPod() bool {
+	return o.Metadata.Annotations["kubernetes.io/config.mirror"] != ""
+}
+
+// nodeName returns the node of a pod, or "" if that is unknown or not safe to print.
+func (o object) nodeName() string {
+	var spec struct {
+		NodeName string `json:"nodeName"`
+	}
+	if json.Unmarshal(o.Spec, &spec) != nil || !isObjectName(spec.NodeName) {
+		return ""
+	}
+	return spec.NodeName
+}
+
+// parseObjects returns the items of a list that the API server has returned.
 func parseObjects(data []byte) ([]object, error) {
 	var list struct {
 		Items []object `json:"items"`
@@ -101,42 +118,46 @@ type Server struct {
 
 // ParseServerPods is ParseServers with the names of the nodes.
 func ParseServerPods(data []byte, port string) ([]Server, error) {
-	list, err := parseObjects(data)
-	var out []Server
-	for _, o := range list {
-		if o.Metadata.Annotations["kubernetes.io/config.mirror"] == "" {
+	pods, err := parseObjects(data)
+	var servers []Server
+	for _, pod := range pods {
+		address := advertisedAddress(pod, port)
+		if !pod.isStaticPod() || !isAddress(address) {
 			continue
 		}
-		var status struct {
-			HostIP string `json:"hostIP"`
-		}
-		address := o.Metadata.Annotations[advertised]
-		if address == "" && json.Unmarshal(o.Status, &status) == nil {
-			address = net.JoinHostPort(status.HostIP, port)
-		}
-		var spec struct {
-			NodeName string `json:"nodeName"`
-		}
-		if json.Unmarshal(o.Spec, &spec) != nil || !isObjectName(spec.NodeName) {
-			spec.NodeName = ""
-		}
-		if isAddress(address) && !slices.ContainsFunc(out, func(s Server) bool { return s.Address == address }) && len(out) < maxServers {
-			out = append(out, Server{spec.NodeName, address})
+		isListed := slices.ContainsFunc(servers, func(s Server) bool { return s.Address == address })
+		if !isListed && len(servers) < maxServers {
+			servers = append(servers, Server{Node: pod.nodeName(), Address: address})
 		}
 	}
-	slices.SortFunc(out, func(a, b Server) int { return strings.Compare(a.Address, b.Address) })
-	return out, err
+	slices.SortFunc(servers, func(a, b Server) int { return strings.Compare(a.Address, b.Address) })
+	return servers, err
+}
+
+// advertisedAddress returns the address in kubeadm's annotation of an API server's pod, or else that of the pod's host.
+func advertisedAddress(pod object, defaultPort string) string {
+	var status struct {
+		HostIP string `json:"hostIP"`
+	}
+	address := pod.Metadata.Annotations[advertised]
+	if address == "" && json.Unmarshal(pod.Status, &status) == nil {
+		return net.JoinHostPort(status.HostIP, defaultPort)
+	}
+	return address
 }
 
 // isAddress reports whether s is IP:port.
 func isAddress(s string) bool {
 	host, port, err := net.SplitHostPort(s)
-	n, bad := strconv.ParseUint(port, 10, 16)
-	return err == nil && bad == nil && n > 0 && net.ParseIP(host) != nil
+	if err != nil || net.ParseIP(host) == nil {
+		return false
+	}
+	_, isPort := parsePort(port)
+	return isPort
 }
 
-// Server returns the URL of the API server, or "".
-func (m Manifest) Server() string { return strings.TrimSuffix(m.HealthURL(), "/readyz") }
-
-// SecurePort returns the port for HTTPS.
-func (m Manifest) SecurePort() string { return m.securePort() }
+// parsePort returns the number of a TCP port, and whether the text is one.
+func parsePort(text string) (port int, ok bool) {
+	number, err := strconv.ParseUint(text, 10, 16)
+	return int(number), err == nil && number > 0
+}

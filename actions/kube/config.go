@@ -6,7 +6,6 @@ import (
 	"math"
 	"net"
 	"slices"
-	"strconv"
 	"time"
 
 	"certbook/actions/kube/certificate"
@@ -65,53 +64,61 @@ func ConfigAPIVersion(kubeadm Version) string {
 	return "kubeadm.k8s.io/v1beta2"
 }
 
-// ClusterConfig returns a kubeadm configuration (InitConfiguration and ClusterConfiguration,
-// YAML) generated from the files on disk. It replaces the cluster's configuration (kubeadm
-// --config) if the API is down. Otherwise kubeadm would silently use its defaults: another
-// key algorithm, validity and directory, and a local etcd.
+// ClusterConfig returns a kubeadm configuration (InitConfiguration and ClusterConfiguration, YAML) generated from the
+// files on disk. If the API is down, kubeadm gets this configuration with --config. Otherwise kubeadm would silently use
+// its defaults: another key algorithm, validity and directory, and a local etcd.
 //
-// Algorithm and validity are those of most certificates in found. A validity of at most least
-// is ignored, because renewed certificates would immediately be due again; kubeadm's default
-// is used instead. It fails if this kubeadm does not support the cluster's version.
+// Algorithm and validity are those of most certificates in found. A validity of at most least is ignored, because renewed
+// certificates would immediately be due again; kubeadm's default is used instead. A kubeadm that does not support the
+// cluster's version is an error.
 func ClusterConfig(l Layout, kubeadm Version, found []Found, least time.Duration) ([]byte, error) {
 	if err := kubeadm.Supported(); err != nil {
 		return nil, err
 	}
-	at := l.endpoint(kubeadm)
-	if err := Skew(kubeadm, at.version); err != nil {
+	api := l.endpoint(kubeadm)
+	if err := Skew(kubeadm, api.version); err != nil {
 		return nil, err
 	}
-	version := ConfigAPIVersion(kubeadm)
-	first := initConfiguration{APIVersion: version, Kind: "InitConfiguration",
-		LocalAPIEndpoint: localEndpoint{AdvertiseAddress: at.address, BindPort: at.port},
+	node := initConfiguration{
+		APIVersion:       ConfigAPIVersion(kubeadm),
+		Kind:             "InitConfiguration",
+		LocalAPIEndpoint: localEndpoint{AdvertiseAddress: api.address, BindPort: api.port},
 		NodeRegistration: nodeRegistration{Name: l.Node.Name, CRISocket: criSocket(l)},
 	}
-	second := clusterConfiguration{APIVersion: version, Kind: "ClusterConfiguration",
-		KubernetesVersion: at.version.String(), CertificatesDir: l.CertificatesDir, ControlPlaneEndpoint: l.ControlPlaneEndpoint()}
-	switch algorithm := UsualAlgorithm(kubeadm, found); {
+	cluster := clusterConfiguration{
+		APIVersion:           ConfigAPIVersion(kubeadm),
+		Kind:                 "ClusterConfiguration",
+		KubernetesVersion:    api.version.String(),
+		CertificatesDir:      l.CertificatesDir,
+		ControlPlaneEndpoint: l.ControlPlaneEndpoint(),
+	}
+	cluster.setAlgorithm(kubeadm, UsualAlgorithm(kubeadm, found))
+	if validity := medianValidity(found); kubeadm.Has(ConfigV1beta4) && validity > max(least, 24*time.Hour) {
+		cluster.CertificateValidityPeriod = validity.String()
+	}
+	if etcd := l.Etcd; etcd.External {
+		cluster.Etcd = &etcdConfig{External: externalEtcd{Endpoints: etcd.Endpoints, CAFile: etcd.CAFile, CertFile: etcd.CertFile, KeyFile: etcd.KeyFile}}
+	}
+	nodeText, err := yaml.Marshal(node)
+	if err != nil {
+		return nil, err
+	}
+	clusterText, err := yaml.Marshal(cluster)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(nodeText, []byte("---\n"), clusterText), nil
+}
+
+// setAlgorithm asks for a type of key in the way that this version of kubeadm understands.
+func (c *clusterConfiguration) setAlgorithm(kubeadm Version, algorithm string) {
+	switch {
 	case algorithm == defaultAlgorithm:
 	case kubeadm.Has(ConfigV1beta4):
-		second.EncryptionAlgorithm = algorithm
-	default:
-		second.FeatureGates = map[string]bool{"PublicKeysECDSA": true}
+		c.EncryptionAlgorithm = algorithm
+	default: // An older kubeadm knows only one other type.
+		c.FeatureGates = map[string]bool{"PublicKeysECDSA": true}
 	}
-	if kubeadm.Has(ConfigV1beta4) {
-		if d := validity(found); d > max(least, 24*time.Hour) {
-			second.CertificateValidityPeriod = d.String()
-		}
-	}
-	if l.Etcd.External {
-		second.Etcd = &etcdConfig{External: externalEtcd{Endpoints: l.Etcd.Endpoints, CAFile: l.Etcd.CAFile, CertFile: l.Etcd.CertFile, KeyFile: l.Etcd.KeyFile}}
-	}
-	a, err := yaml.Marshal(first)
-	if err != nil {
-		return nil, err
-	}
-	b, err := yaml.Marshal(second)
-	if err != nil {
-		return nil, err
-	}
-	return append(append(a, "---\n"...), b...), nil
 }
 
 // endpoint is the address and version of a host's API server.
@@ -122,19 +129,19 @@ type endpoint struct {
 }
 
 // anyAddress stands for an address that the host's files do not have. kubeadm requires one, but
-// neither connects to it nor writes it to a renewed certificate. It is reserved for examples.
+// neither connects to it nor writes it to a renewed certificate. RFC 5737 reserves this one for examples.
 const anyAddress = "192.0.2.1"
 
-// endpoint reads them from the manifest of the API server, or else of etcd. An image without a
-// version is taken to have that of kubeadm.
+// endpoint reads the API server's address and version from its manifest, or else the address from that of etcd. An image
+// without a version is taken to have that of kubeadm.
 func (l Layout) endpoint(kubeadm Version) endpoint {
 	at := endpoint{kubeadm, anyAddress, 6443}
 	api, _ := l.Pods.Component(APIServer)
 	if version, err := api.Version(); err == nil {
 		at.version = version
 	}
-	if port, err := strconv.ParseUint(api.securePort(), 10, 16); err == nil && port > 0 {
-		at.port = int(port)
+	if port, ok := parsePort(api.SecurePort()); ok {
+		at.port = port
 	}
 	addresses := []string{api.Args.Value("advertise-address"), api.host()}
 	etcd, _ := l.Pods.Component(Etcd)
@@ -172,10 +179,13 @@ func UsualAlgorithm(kubeadm Version, found []Found) string {
 	}
 	count := map[string]int{}
 	for _, f := range found {
-		if leaf := f.Leaf(); leaf != nil && f.Renewable && !f.External {
-			if a := certificate.KeyAlgorithm(leaf); f.Kind != KindKubeconfig || a != defaultAlgorithm {
-				count[a]++
-			}
+		if f.Leaf() == nil || !f.Renewable || f.External {
+			continue
+		}
+		algorithm := certificate.KeyAlgorithm(f.Leaf())
+		mayIgnoreConfiguration := f.Kind == KindKubeconfig && algorithm == defaultAlgorithm
+		if !mayIgnoreConfiguration {
+			count[algorithm]++
 		}
 	}
 	return slices.MaxFunc(supported, func(a, b string) int { return count[a] - count[b] })
@@ -209,14 +219,14 @@ func ConfiguredValidity(config []byte) (time.Duration, error) {
 // IssuedFor reports whether a certificate of a CA is known to have been issued with a validity.
 func IssuedFor(c *x509.Certificate, ca []*x509.Certificate, validity time.Duration) bool {
 	d, known := lifetime(c, ca)
-	return known && !differ(d, validity)
+	return known && !periodsDiffer(d, validity)
 }
 
 // backdating is how far in the past kubeadm 1.31 and later sets NotBefore.
 const backdating = 5 * time.Minute
 
-// validity returns the median validity of the renewable certificates, or 0 if unknown.
-func validity(found []Found) time.Duration {
+// medianValidity returns the median validity of the renewable certificates, or 0 if unknown.
+func medianValidity(found []Found) time.Duration {
 	var cas []*x509.Certificate
 	for _, f := range found {
 		if f.Kind == KindCA {
@@ -230,11 +240,11 @@ func validity(found []Found) time.Duration {
 			continue
 		}
 		d, known := lifetime(leaf, cas)
-		if d%time.Hour != 0 {
-			d -= backdating // whole hours are not backdated
-		}
-		if !known {
+		switch {
+		case !known:
 			d = 0
+		case d%time.Hour != 0: // A validity of whole hours was not backdated.
+			d -= backdating
 		}
 		periods = append(periods, d)
 	}

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"net"
 	"net/url"
 	"path"
@@ -28,6 +29,7 @@ const (
 	always Fact = -2
 )
 
+// fileFlags returns the flags of a component that name certificates, keys or kubeconfigs.
 func fileFlags(component string) []fileFlag {
 	switch component {
 	case APIServer:
@@ -63,33 +65,47 @@ func fileFlags(component string) []fileFlag {
 // in the order of the known flags, and then kubeconfigs that it mounts without a flag, such
 // as kube-vip. Live is false if the version is unknown: then the component must be restarted.
 func (m Manifest) Reads() []Read {
-	v, _ := m.Version() // no fact holds for an unknown version
-	var out []Read
-	for _, f := range fileFlags(m.Component) {
-		live := f.reread == always || f.reread != never && v.Has(f.reread)
-		values := []string{m.Args.Value(f.name)}
-		if f.name == "service-account-key-file" { // The API server reads the file of each repetition.
-			values = m.Args.All(f.name)
-		}
-		if f.name == "tls-sni-cert-key" {
-			values = nil
-			for _, p := range m.pairs() {
-				values = append(values, p.cert, p.key)
-			}
-		}
-		for _, v := range values {
-			if strings.HasPrefix(v, "/") {
-				out = append(out, Read{Flag: f.name, Path: m.onHost(v), Live: live && !m.pinned(v)})
+	version, _ := m.Version() // No fact holds for an unknown version.
+	var reads []Read
+	for _, flag := range fileFlags(m.Component) {
+		for _, file := range m.filesOfFlag(flag.name) {
+			if path.IsAbs(file) {
+				reads = append(reads, Read{Flag: flag.name, Path: m.onHost(file), Live: flag.isReloadedBy(version) && !m.mountsAlone(file)})
 			}
 		}
 	}
-	for _, p := range m.HostPaths {
-		known := slices.ContainsFunc(out, func(r Read) bool { return r.Path == p })
-		if strings.HasSuffix(p, ".conf") && path.Dir(p) == ConfigDir && !known {
-			out = append(out, Read{Path: p})
+	for _, mounted := range m.HostPaths {
+		isListed := slices.ContainsFunc(reads, func(r Read) bool { return r.Path == mounted })
+		if isKubeconfig(mounted) && !isListed {
+			reads = append(reads, Read{Path: mounted})
 		}
 	}
-	return out
+	return reads
+}
+
+// isReloadedBy reports whether this version of a component notices that the flag's file has changed.
+func (f fileFlag) isReloadedBy(version Version) bool {
+	switch f.reread {
+	case always:
+		return true
+	case never:
+		return false
+	}
+	return version.Has(f.reread)
+}
+
+// filesOfFlag returns the paths in a flag, as the container sees them.
+func (m Manifest) filesOfFlag(name string) (files []string) {
+	switch name {
+	case "service-account-key-file": // The API server reads the file of each repetition.
+		return m.Args.All(name)
+	case "tls-sni-cert-key":
+		for _, pair := range m.sniPairs() {
+			files = append(files, pair.cert, pair.key)
+		}
+		return files
+	}
+	return []string{m.Args.Value(name)}
 }
 
 // servingPair is a parsed value of --tls-sni-cert-key: cert,key[:names].
@@ -98,7 +114,8 @@ type servingPair struct {
 	names     []string
 }
 
-func (m Manifest) pairs() []servingPair {
+// sniPairs returns the certificates that the component serves for certain names.
+func (m Manifest) sniPairs() []servingPair {
 	var out []servingPair
 	for _, v := range m.Args.All("tls-sni-cert-key") {
 		files, names, _ := strings.Cut(v, ":")
@@ -119,35 +136,43 @@ type Endpoint struct {
 // scheduler generate theirs in memory unless a flag sets one.
 func (m Manifest) Serves() []Endpoint {
 	if m.Component == Etcd {
-		return append(m.urls("listen-client-urls", "cert-file"), m.urls("listen-peer-urls", "peer-cert-file")...)
+		return append(m.etcdEndpoints("listen-client-urls", "cert-file"), m.etcdEndpoints("listen-peer-urls", "peer-cert-file")...)
 	}
 	cert := m.Args.Value("tls-cert-file")
-	pairs := m.pairs()
+	pairs := m.sniPairs()
 	if i := slices.IndexFunc(pairs, func(p servingPair) bool { return slices.Contains(p.names, m.host()) }); i >= 0 {
 		cert = pairs[i].cert
 	}
-	if port := m.securePort(); cert != "" && port != "" && port != "0" {
-		return []Endpoint{{Address: net.JoinHostPort(m.host(), port), Path: m.onHost(cert)}}
+	if cert == "" || !m.servesHTTPS() {
+		return nil
 	}
-	return nil
+	return []Endpoint{{Address: m.secureAddress(), Path: m.onHost(cert)}}
 }
 
 // ProvenByHandshake reports whether a handshake with the process proves that it uses the current version
 // of a file: a served certificate, or its key.
 func (m Manifest) ProvenByHandshake(r Read) bool {
 	file := r.Path
-	if cert, ok := map[string]string{"tls-private-key-file": "tls-cert-file", "key-file": "cert-file", "peer-key-file": "peer-cert-file"}[r.Flag]; ok {
-		file = m.onHost(m.Args.Value(cert))
+	certFlagOfKey := map[string]string{"tls-private-key-file": "tls-cert-file", "key-file": "cert-file", "peer-key-file": "peer-cert-file"}
+	if certFlag, isKey := certFlagOfKey[r.Flag]; isKey {
+		file = m.onHost(m.Args.Value(certFlag))
 	}
 	return slices.ContainsFunc(m.Serves(), func(e Endpoint) bool { return e.Path == file })
 }
 
-func (m Manifest) securePort() string {
+// SecurePort returns the port for HTTPS.
+func (m Manifest) SecurePort() string {
 	if port, ok := m.Args.Get("secure-port"); ok {
 		return port
 	}
 	return map[string]string{APIServer: "6443", ControllerManager: "10257", Scheduler: "10259"}[m.Component]
 }
+
+// servesHTTPS reports whether the component has a known port for HTTPS, and has not turned it off.
+func (m Manifest) servesHTTPS() bool { return m.SecurePort() != "" && m.SecurePort() != "0" }
+
+// secureAddress returns host:port for HTTPS from the same host.
+func (m Manifest) secureAddress() string { return net.JoinHostPort(m.host(), m.SecurePort()) }
 
 // host returns the address for connections from the same host: the bind address, or else the
 // advertise address, or else loopback.
@@ -160,60 +185,89 @@ func (m Manifest) host() string {
 	return "127.0.0.1"
 }
 
-func (m Manifest) urls(flag, cert string) []Endpoint {
-	var out []Endpoint
-	for _, raw := range m.Args.List(flag) {
-		u, err := url.Parse(raw)
-		if err != nil || u.Scheme != "https" || u.Port() == "" || m.Args.Value(cert) == "" {
-			continue
-		}
-		out = append(out, Endpoint{Address: net.JoinHostPort(reachable(u.Hostname()), u.Port()), Path: m.onHost(m.Args.Value(cert))})
+// etcdEndpoints returns the addresses in one flag of etcd at which it serves the certificate in another flag.
+func (m Manifest) etcdEndpoints(urlsFlag, certFlag string) []Endpoint {
+	cert := m.Args.Value(certFlag)
+	if cert == "" {
+		return nil
 	}
-	return out
+	var endpoints []Endpoint
+	for _, raw := range m.Args.List(urlsFlag) {
+		if u := parseListenURL(raw); u != nil && u.Scheme == "https" {
+			endpoints = append(endpoints, Endpoint{Address: reachableAddress(u), Path: m.onHost(cert)})
+		}
+	}
+	return endpoints
 }
+
+// parseListenURL parses a URL at which etcd listens. The result is nil unless the URL is for HTTP or HTTPS, and has a port.
+func parseListenURL(raw string) *url.URL {
+	u, err := url.Parse(raw)
+	if err != nil {
+		return nil
+	}
+	if isHTTP := u.Scheme == "http" || u.Scheme == "https"; !isHTTP || u.Port() == "" {
+		return nil
+	}
+	return u
+}
+
+// reachableAddress returns host:port for connecting to a server on the same host that listens at a URL.
+func reachableAddress(u *url.URL) string { return net.JoinHostPort(reachable(u.Hostname()), u.Port()) }
 
 // reachable replaces an unspecified address with loopback.
 func reachable(host string) string {
 	ip := net.ParseIP(host)
 	switch {
-	case host == "" || ip != nil && ip.IsUnspecified() && ip.To4() != nil:
+	case host == "", ip.Equal(net.IPv4zero):
 		return "127.0.0.1"
-	case ip != nil && ip.IsUnspecified():
+	case ip.Equal(net.IPv6unspecified):
 		return "::1"
 	}
 	return host
 }
 
-// HealthURL returns the URL to check whether the component is ready, or "" if unknown. It is
-// /readyz for the API server, /health on etcd's metrics address (which needs a quorum), and
-// the URL of the probes for others. Systemd units have no probes; for them it is /healthz.
+// HealthURL returns the URL to check whether the component is ready, or "" if that is unknown. The API server has
+// /readyz, and etcd has /health on its metrics address, which needs a quorum. Other components have the URL of a probe,
+// or /healthz if they are systemd units, which have no probes.
 func (m Manifest) HealthURL() string {
+	secureURL := func(urlPath string) string {
+		return (&url.URL{Scheme: "https", Host: m.secureAddress(), Path: urlPath}).String()
+	}
 	switch m.Component {
 	case APIServer:
-		return (&url.URL{Scheme: "https", Host: net.JoinHostPort(m.host(), m.securePort()), Path: "/readyz"}).String()
+		return secureURL("/readyz")
 	case Etcd:
-		if u := m.metricsURL(); u != "" {
+		if u := m.urlOnMetricsPort("/health"); u != "" {
 			return u
 		}
 	}
-	for _, kind := range []string{"readinessProbe", "livenessProbe", "startupProbe"} {
-		p, ok := m.probes[kind]
-		if !ok || p.port == "" {
-			continue
-		}
-		host := p.host
-		if host == "" {
-			host = m.host()
-		}
-		where, query, _ := strings.Cut(p.path, "?")
-		u := url.URL{Scheme: p.scheme, Host: net.JoinHostPort(reachable(host), p.port), Path: "/" + strings.TrimLeft(where, "/"), RawQuery: query}
-		return u.String()
+	if u := m.probeURL(); u != "" {
+		return u
 	}
-	if m.Unit != "" && m.securePort() != "" {
-		return (&url.URL{Scheme: "https", Host: net.JoinHostPort(m.host(), m.securePort()), Path: "/healthz"}).String()
+	if m.Unit != "" && m.SecurePort() != "" {
+		return secureURL("/healthz")
 	}
 	return ""
 }
+
+// probeURL returns the URL of the pod's most telling HTTP probe, or "".
+func (m Manifest) probeURL() string {
+	for _, kind := range []string{"readinessProbe", "livenessProbe", "startupProbe"} {
+		probe := m.probes[kind]
+		if probe.port == "" {
+			continue
+		}
+		address := net.JoinHostPort(reachable(cmp.Or(probe.host, m.host())), probe.port)
+		urlPath, query, _ := strings.Cut(probe.path, "?")
+		u := url.URL{Scheme: probe.scheme, Host: address, Path: "/" + strings.TrimLeft(urlPath, "/"), RawQuery: query}
+		return u.String()
+	}
+	return ""
+}
+
+// Server returns the URL of the API server, or "".
+func (m Manifest) Server() string { return strings.TrimSuffix(m.HealthURL(), "/readyz") }
 
 // HealthURLs returns all URLs that a healthy component must answer: HealthURL and, for the
 // API server, /livez. Since 1.36, only /livez fails if its in-memory certificate has expired.
@@ -228,10 +282,11 @@ func (m Manifest) HealthURLs() []string {
 	return []string{url}
 }
 
-func (m Manifest) metricsURL() string {
+// urlOnMetricsPort returns the URL of a path at the first address at which etcd serves metrics, or "".
+func (m Manifest) urlOnMetricsPort(urlPath string) string {
 	for _, raw := range m.Args.List("listen-metrics-urls") {
-		if u, err := url.Parse(raw); err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Port() != "" {
-			return (&url.URL{Scheme: u.Scheme, Host: net.JoinHostPort(reachable(u.Hostname()), u.Port()), Path: "/health"}).String()
+		if u := parseListenURL(raw); u != nil {
+			return (&url.URL{Scheme: u.Scheme, Host: reachableAddress(u), Path: urlPath}).String()
 		}
 	}
 	return ""

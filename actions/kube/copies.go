@@ -23,18 +23,18 @@ func (l Layout) unlinked() []string {
 	return strings.FieldsFunc(string(l.data(unlinkedList)), func(r rune) bool { return r == '\n' })
 }
 
-// addCopies adds those of these files that are not the same as a managed certificate.
+// addCopies adds the files of the network plug-ins and the hard links, unless they are the same as a managed certificate.
 func (c *collection) addCopies() {
 	add := func(file, component, usedAs string) {
-		text := string(c.l.data(file))
-		isOriginal := func(managed Cert) bool { return string(c.l.data(managed.Path)) == text }
-		if text != "" && !slices.ContainsFunc(c.l.Certs(), isOriginal) {
+		text := string(c.layout.data(file))
+		isOriginal := func(managed Cert) bool { return string(c.layout.data(managed.Path)) == text }
+		if text != "" && !slices.ContainsFunc(c.layout.Certs(), isOriginal) {
 			c.add(file, component, usedAs)
 		}
 	}
 	add(calicoCert, "calico", "etcd_cert_file")
 	add(ciliumCert, "cilium", "cert-file")
-	for _, file := range c.l.unlinked() {
+	for _, file := range c.layout.unlinked() {
 		add(file, "", "a hard link")
 	}
 }

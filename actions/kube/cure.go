@@ -27,31 +27,26 @@ func (l Layout) Cure(f Found) (cure string, renewed bool) {
 }
 
 // Advice returns the fix for a certificate that is due, has expired or is damaged, and whether a renewal
-// does it.
+// does it. The first case that applies decides.
 func (l Layout) Advice(f Found) (fix advice.Advice, renewed bool) {
-	_, own := OwnPair([]Found{f})
+	_, isMadeByKubelet := OwnPair([]Found{f})
 	switch {
 	case f.Fault == ForbiddenByCA:
 		return advice.Run(advice.Renew).After(display.Message("restore the CA's certificate from a backup, or have it signed again with the same key " +
 			"and without that constraint; put it on all hosts, then")), false
 	case l.EtcdDir().Has(f.Path) && (f.Sound() || f.Fault == OtherKey):
 		return advice.Run(advice.SystemdEtcd), false
-	case f.IsCopy() && !l.Worker && (!f.Sound() || l.copyProblem(f, Inventory(l, nil)) != ""): // the CA itself is newer
-	case f.Kind == KindCA && l.Worker && !f.Sound():
-		return advice.Run(advice.Extend, "ca_validity=0"), false // which only hands out the CAs of the masters
-	case f.Kind == KindCA && (l.Worker || f.IsCopy() || l.Exists(f.KeyPath)):
-		return advice.Run(advice.Extend), false
+	case l.isWrongCopyOnMaster(f): // A renewal puts the master's own CA into the kubeconfig.
+		return advice.Run(advice.Renew), true
 	case f.Kind == KindCA:
-		return advice.Manual(display.Message("its key is elsewhere: have its owner sign it again with the same key, "+
-			"replace %s on all hosts, then 'certbook run'", f.Path)), false
-	case own && !f.Sound():
-		return advice.Manual(fmt.Sprintf("rm -f %s %s && systemctl restart kubelet", f.Path, f.KeyPath)), f.Leaf() == nil || !l.Exists(f.KeyPath)
-	case own:
-		return advice.Manual(fmt.Sprintf("rm %s %s && systemctl restart kubelet", f.Path, f.KeyPath)), true // the kubelet generates a new pair
+		return l.adviceForCA(f), false
+	case isMadeByKubelet:
+		return l.adviceForOwnPair(f)
 	case f.Name == "kubelet-server":
 		return advice.Manual(display.Message("get a new one from its issuer, replace the file and restart the kubelet")), false
-	case l.Worker && slices.Contains([]Fault{NotAccepted, OtherSubject}, f.Fault): // It cannot prove which node it is.
-		return advice.Manual(display.Message("join the node again: 'kubeadm reset' there, then what 'kubeadm token create --print-join-command' prints on a master")), false
+	case l.Worker && (f.Fault == NotAccepted || f.Fault == OtherSubject): // The worker cannot prove which node it is.
+		return advice.Manual(display.Message("join the node again: 'kubeadm reset' there, " +
+			"then what 'kubeadm token create --print-join-command' prints on a master")), false
 	case l.Worker:
 		return advice.Run(advice.Kubelets), true
 	case f.External && !f.Sound():
@@ -60,25 +55,60 @@ func (l Layout) Advice(f Found) (fix advice.Advice, renewed bool) {
 	return advice.Run(advice.Renew), true
 }
 
+// isWrongCopyOnMaster reports whether f is a damaged, foreign or outdated copy of the CA in a master's kubeconfig.
+func (l Layout) isWrongCopyOnMaster(f Found) bool {
+	if !f.IsCopy() || l.Worker {
+		return false
+	}
+	return !f.Sound() || l.copyProblem(f, Inventory(l, nil)) != ""
+}
+
+// adviceForCA returns the fix for a CA, or for a copy of it.
+func (l Layout) adviceForCA(ca Found) advice.Advice {
+	switch {
+	case l.Worker && !ca.Sound():
+		return advice.Run(advice.Extend, "ca_validity=0") // That run only hands out the CAs of the masters.
+	case l.Worker, ca.IsCopy(), l.Exists(ca.KeyPath):
+		return advice.Run(advice.Extend)
+	}
+	return advice.Manual(display.Message("its key is elsewhere: have its owner sign it again with the same key, "+
+		"replace %s on all hosts, then 'certbook run'", ca.Path))
+}
+
+// adviceForOwnPair returns the fix for the serving certificate that a kubelet generates when it starts without one.
+func (l Layout) adviceForOwnPair(f Found) (fix advice.Advice, renewed bool) {
+	if f.Sound() {
+		return advice.Manual(fmt.Sprintf("rm %s %s && systemctl restart kubelet", f.Path, f.KeyPath)), true
+	}
+	isIncomplete := f.Leaf() == nil || !l.Exists(f.KeyPath)
+	return advice.Manual(fmt.Sprintf("rm -f %s %s && systemctl restart kubelet", f.Path, f.KeyPath)), isIncomplete
+}
+
 // Pending reports whether an earlier step of a plan would replace a certificate.
 func (l Layout) Pending(f Found) bool {
 	file, _ := l.File(f.Path)
-	if f.Name == "kubelet-client" && !file.Pending { // kubelet.conf refers to it
+	if f.Name == "kubelet-client" && !file.Pending { // A new kubelet.conf makes the kubelet request a new one.
 		file, _ = l.File(l.Kubelet.Kubeconfig)
 	}
 	return file.Pending
 }
 
 // servingDue is the time left at which a kubelet should already have a new serving
-// certificate. It requests one when a fifth of the lifetime, usually a year, is left.
+// certificate. The kubelet requests one when a fifth of the lifetime, usually a year, is left.
 const servingDue = 30 * 24 * time.Hour
 
 // ServingRequest says that a kubelet is waiting for somebody to approve its request for a
 // serving certificate, or "".
 func ServingRequest(l Layout, found []Found, now time.Time) string {
+	if !l.Kubelet.ServerTLSBootstrap {
+		return ""
+	}
 	for _, f := range found {
-		if f.Name == "kubelet-server" && l.Kubelet.ServerTLSBootstrap && !f.Unused && f.State(now, servingDue) != OK {
-			return display.Message("%s is %s: with serverTLSBootstrap, somebody must approve the kubelet's request for it", f.Path, f.State(now, servingDue))
+		if f.Name != "kubelet-server" || f.Unused {
+			continue
+		}
+		if state := f.State(now, servingDue); state != OK {
+			return display.Message("%s is %s: with serverTLSBootstrap, somebody must approve the kubelet's request for it", f.Path, state)
 		}
 	}
 	return ""
@@ -100,9 +130,10 @@ func (l Layout) ApprovalAdvice() advice.Advice {
 // are "" otherwise. A renewal only removes the group with the first of these versions;
 // clusters that skipped it keep the group.
 func Privileged(l Layout, f Found) (what, cure string) {
-	v, _ := l.Version()
-	leaf := f.Leaf()
-	if !v.Has(AdminsGroup) || leaf == nil || f.External || !slices.Contains(leaf.Subject.Organization, mastersGroup) {
+	version, _ := l.Version()
+	kubeadmCanRegroup := version.Has(AdminsGroup) && !f.External
+	hasMastersGroup := f.Leaf() != nil && slices.Contains(f.Leaf().Subject.Organization, mastersGroup)
+	if !kubeadmCanRegroup || !hasMastersGroup {
 		return "", ""
 	}
 	switch f.Name {
@@ -112,11 +143,13 @@ func Privileged(l Layout, f Found) (what, cure string) {
 		const binding = "clusterrolebinding kubeadm:apiserver-kubelet-client"
 		cure = fmt.Sprintf("(kubectl get %s || kubectl create %s --clusterrole=system:kubelet-api-admin --user=%s) && "+
 			"mv %s %s /root/ && kubeadm init phase certs %s --cert-dir %s", binding, binding, kubeletClient, f.Path, f.KeyPath, f.Name, l.CertificatesDir)
-	case "admin.conf": // a new one does not work without the binding
-		cure = fmt.Sprintf("kubectl get clusterrolebinding %s && kubectl -n kube-system get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >/root/kubeadm.yaml && "+
+	case "admin.conf": // A new one does not work without the binding.
+		cure = fmt.Sprintf("kubectl get clusterrolebinding %s && "+
+			"kubectl -n kube-system get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >/root/kubeadm.yaml && "+
 			"mv %s /root/ && kubeadm init phase kubeconfig admin --config /root/kubeadm.yaml", adminsGroup, f.Path)
 	default:
 		return "", ""
 	}
-	return display.Message("%s has the group %s, which bypasses authorization; kubeadm no longer uses it there since %s, but a renewal keeps it", f.Path, mastersGroup, AdminsGroup.Since()), cure
+	return display.Message("%s has the group %s, which bypasses authorization; "+
+		"kubeadm no longer uses it there since %s, but a renewal keeps it", f.Path, mastersGroup, AdminsGroup.Since()), cure
 }

@@ -373,7 +373,8 @@ func ParseSecretCopies(data []byte, cas []*x509.Certificate) []SecretCopy {
 		}
 		chain, err := certificate.ParseChain(block)
 		block = nil
-		if err == nil && !chain[0].IsCA && certificate.SignedBy(chain[0], cas) != nil && at.Namespace != "" && len(list) < certificate.MaxChain {
+		isClientOfEtcd := err == nil && !chain[0].IsCA && certificate.SignedBy(chain[0], cas) != nil
+		if isClientOfEtcd && at.Namespace != "" && len(list) < certificate.MaxChain {
 			list = append(list, SecretCopy{at.Namespace, at.Secret, chain[0]})
 		}
 	}

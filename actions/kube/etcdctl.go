@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/url"
 	"path"
 	"slices"
@@ -38,7 +37,7 @@ func (m EtcdMember) String() string {
 	return m.Name + " (" + m.URLs[0] + ")"
 }
 
-// EtcdctlArgv returns the etcdctl command for the container of a member, or the host of a unit. It uses
+// EtcdctlArgv returns the etcdctl command for the container of a member, or the host of a unit. The command uses
 // the member's own certificate, which kubeadm also issues for clients. Before 3.4, etcdctl uses
 // version 2 of the API unless a variable is set; images of those releases have env.
 func (m Manifest) EtcdctlArgv(endpoint string, words ...string) []string {
@@ -49,7 +48,7 @@ func (m Manifest) EtcdctlArgv(endpoint string, words ...string) []string {
 		}
 	}
 	argv = append(argv, "--endpoints="+endpoint)
-	if m.Unit != "" { // etcdctl refuses a flag if its variable is set, as in a shell that has read the unit's
+	if m.Unit != "" { // etcdctl refuses a flag whose variable is set too, as in a shell that has read the unit's environment.
 		argv = append([]string{"env", "-i", "PATH=" + path.Dir(path.Join("/", m.program)) + ":/usr/local/bin:/usr/bin", "ETCDCTL_API=3"}, argv...)
 	} else if v, err := m.Version(); err == nil && v.Compare(etcdctlV3) < 0 {
 		argv = append([]string{"env", "ETCDCTL_API=3"}, argv...)
@@ -61,7 +60,7 @@ func (m Manifest) EtcdctlArgv(endpoint string, words ...string) []string {
 func (m Manifest) ClientURL() string {
 	for _, raw := range m.Args.List("listen-client-urls") {
 		if u := clientURL(raw); u != nil {
-			u.Host = net.JoinHostPort(reachable(u.Hostname()), u.Port())
+			u.Host = reachableAddress(u)
 			return u.String()
 		}
 	}
@@ -81,7 +80,7 @@ func ParseMembers(data []byte) ([]EtcdMember, error) {
 			IsLearner  bool     `json:"isLearner"`
 		} `json:"members"`
 	}
-	if err := first("etcdctl member list", data, &list); err != nil {
+	if err := decodeFirstJSON("etcdctl member list", data, &list); err != nil {
 		return nil, err
 	}
 	if len(list.Members) == 0 || len(list.Members) > maxMembers {
@@ -101,39 +100,38 @@ func ParseMembers(data []byte) ([]EtcdMember, error) {
 }
 
 // healthyLine matches the output of etcdctl before 3.4 for a healthy endpoint, in any
-// format. It prints the others to standard error.
+// format. That etcdctl prints the others to standard error.
 var healthyLine = lazy.Regexp(`(?m)^(http\S+) is healthy: `)
 
 // ParseEndpointHealth sets the health of members from the output of etcdctl endpoint health.
 // A member is healthy if one of its URLs is.
 func ParseEndpointHealth(data []byte, members []EtcdMember) error {
-	var list []struct {
+	if lines := healthyLine().FindAllSubmatch(data[:min(len(data), input.MaxFile)], maxMembers); len(lines) > 0 {
+		for _, line := range lines {
+			hasURL := func(m EtcdMember) bool { return slices.Contains(m.URLs, string(line[1])) }
+			if i := slices.IndexFunc(members, hasURL); i >= 0 {
+				members[i].Healthy = true
+			}
+		}
+		return nil
+	}
+	var answers []struct {
 		Endpoint string `json:"endpoint"`
 		Health   bool   `json:"health"`
 		Error    string `json:"error"`
 	}
-	lines := healthyLine().FindAllSubmatch(data[:min(len(data), input.MaxFile)], maxMembers)
-	for _, line := range lines {
-		i := slices.IndexFunc(members, func(m EtcdMember) bool { return slices.Contains(m.URLs, string(line[1])) })
-		if i >= 0 {
-			members[i].Healthy = true
-		}
-	}
-	if len(lines) > 0 {
-		return nil
-	}
-	if err := first("etcdctl endpoint health", data, &list); err != nil {
+	if err := decodeFirstJSON("etcdctl endpoint health", data, &answers); err != nil {
 		return err
 	}
 	for i := range members {
-		m := &members[i]
-		for _, e := range list {
+		member := &members[i]
+		for _, answer := range answers {
 			switch {
-			case !slices.Contains(m.URLs, e.Endpoint):
-			case e.Health:
-				m.Healthy = true
+			case !slices.Contains(member.URLs, answer.Endpoint):
+			case answer.Health:
+				member.Healthy = true
 			default:
-				m.Problem = input.Clip(display.Line(e.Error))
+				member.Problem = input.Clip(display.Line(answer.Error))
 			}
 		}
 	}
@@ -166,25 +164,24 @@ func NonMembers(pods []byte, members []EtcdMember) []string {
 	if err != nil {
 		return nil
 	}
-	var out []string
-	for _, o := range list {
-		var spec struct {
-			NodeName string `json:"nodeName"`
-		}
-		if o.Metadata.Annotations["kubernetes.io/config.mirror"] == "" || json.Unmarshal(o.Spec, &spec) != nil || !isObjectName(spec.NodeName) {
+	var nodes []string
+	for _, pod := range list {
+		node := pod.nodeName()
+		if !pod.isStaticPod() || node == "" {
 			continue
 		}
-		known := slices.ContainsFunc(members, func(m EtcdMember) bool { return m.Name == spec.NodeName || m.Name == "" })
-		if !known && len(out) < maxMembers {
-			out = append(out, spec.NodeName)
+		// A member that has never started has no name yet, so it may be that of any node.
+		mayBeMember := slices.ContainsFunc(members, func(m EtcdMember) bool { return m.Name == node || m.Name == "" })
+		if !mayBeMember && len(nodes) < maxMembers {
+			nodes = append(nodes, node)
 		}
 	}
-	return out
+	return nodes
 }
 
-// first decodes the JSON document at the start of data. crictl may append text from standard
+// decodeFirstJSON decodes the JSON document at the start of data. crictl may append text from standard
 // error.
-func first(what string, data []byte, into any) error {
+func decodeFirstJSON(what string, data []byte, into any) error {
 	if len(data) > input.MaxFile {
 		return fmt.Errorf("%s: too large: %d bytes", what, len(data))
 	}
@@ -194,11 +191,10 @@ func first(what string, data []byte, into any) error {
 	return nil
 }
 
-// clientURL parses a URL. It returns nil if it cannot be used in etcdctl's list of
-// endpoints.
+// clientURL parses a URL. The result is nil if etcdctl cannot take the URL in its list of endpoints, which commas separate.
 func clientURL(raw string) *url.URL {
-	u, err := url.Parse(raw)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || u.Hostname() == "" || strings.Contains(u.Host, ",") {
+	u := parseListenURL(raw)
+	if u == nil || u.Hostname() == "" || strings.Contains(u.Host, ",") {
 		return nil
 	}
 	return &url.URL{Scheme: u.Scheme, Host: u.Host}

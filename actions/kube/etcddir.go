@@ -9,24 +9,25 @@ import (
 )
 
 // EtcdDir is the directory in which Kubespray, and KubeKey up to 3, keep etcd's certificates: ca.pem,
-// member-HOST.pem, admin-HOST.pem and node-HOST.pem, each with its key in NAME-key.pem. It is "" on a
-// host without one.
+// member-HOST.pem, admin-HOST.pem and node-HOST.pem, each with its key in NAME-key.pem. A host without such
+// a directory has "".
 type EtcdDir string
 
 // EtcdDir returns that directory, according to the flags of etcd's unit or of the API server.
 func (l Layout) EtcdDir() EtcdDir {
 	ca := cmp.Or(l.Etcd.Unit.Args.Value("trusted-ca-file"), l.Etcd.CAFile)
-	if !path.IsAbs(ca) || strings.ContainsAny(ca, "*?[\\\n") {
+	isPlainPath := path.IsAbs(ca) && !strings.ContainsAny(ca, "*?[\\\n") // The directory becomes part of patterns.
+	if !isPlainPath {
 		return ""
 	}
-	dir, uses := EtcdDir(path.Dir(ca)), l.EtcdPairs()
-	for _, pair := range uses {
+	dir, pairs := EtcdDir(path.Dir(ca)), l.EtcdPairs()
+	if len(pairs) == 0 || path.Clean(ca) != dir.CA() {
+		return ""
+	}
+	for _, pair := range pairs {
 		if !dir.Has(pair.Cert) || pair.Key != dir.KeyOf(pair.Cert) {
 			return ""
 		}
-	}
-	if len(uses) == 0 || path.Clean(ca) != dir.CA() {
-		return ""
 	}
 	return dir
 }
@@ -51,7 +52,11 @@ type EtcdPair struct{ Cert, Key string }
 // EtcdPairs returns the pairs that etcd's unit presents, and that the API server presents to etcd.
 func (l Layout) EtcdPairs() (list []EtcdPair) {
 	args := l.Etcd.Unit.Args
-	for _, p := range []EtcdPair{{args.Value("cert-file"), args.Value("key-file")}, {args.Value("peer-cert-file"), args.Value("peer-key-file")}, {l.Etcd.CertFile, l.Etcd.KeyFile}} {
+	for _, p := range []EtcdPair{
+		{args.Value("cert-file"), args.Value("key-file")},
+		{args.Value("peer-cert-file"), args.Value("peer-key-file")},
+		{l.Etcd.CertFile, l.Etcd.KeyFile},
+	} {
 		if p.Cert != "" {
 			list = append(list, EtcdPair{path.Clean(p.Cert), path.Clean(p.Key)})
 		}

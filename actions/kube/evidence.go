@@ -65,17 +65,18 @@ func Judge(before, after *x509.Certificate, ca []*x509.Certificate, keySPKI []by
 	if after == nil {
 		return []Finding{{Kind: NoCertificate, Severity: Fatal, Text: "there is no certificate"}}
 	}
-	j := judgement{}
-	if before != nil && before.SerialNumber == nil {
-		j.identity(before, after)
-		before = nil
+	var j judgement
+	hasPredecessor := before != nil && before.SerialNumber != nil
+	if hasPredecessor {
+		j.compareWithPredecessor(before, after, now)
+	} else if before != nil {
+		j.compareIdentity(before, after)
 	}
-	if before != nil {
-		j.compare(before, after, now)
+	j.checkKey(after, keySPKI)
+	if isSigned := j.checkSigner(after, ca, now); isSigned && hasPredecessor {
+		j.compareLifetime(before, after, ca)
 	}
-	j.key(after, keySPKI)
-	j.trust(before, after, ca, now)
-	if now.After(after.NotAfter) || now.Before(after.NotBefore) {
+	if !isValidAt(after, now) {
 		j.add(NotValidNow, Fatal, fmt.Sprintf("the certificate is not valid at %s", stamp(now)), "", window(after))
 	}
 	return j.findings
@@ -86,31 +87,36 @@ func HasFatal(findings []Finding) bool {
 	return slices.ContainsFunc(findings, func(f Finding) bool { return f.Severity == Fatal })
 }
 
+// judgement collects the findings about one certificate.
 type judgement struct{ findings []Finding }
 
 func (j *judgement) add(kind FindingKind, s Severity, text, before, after string) {
 	j.findings = append(j.findings, Finding{Kind: kind, Severity: s, Text: text, Before: before, After: after})
 }
 
-func (j *judgement) compare(before, after *x509.Certificate, now time.Time) {
+// compareWithPredecessor checks that a certificate is new, ends later, and is otherwise like the one that it replaces.
+func (j *judgement) compareWithPredecessor(before, after *x509.Certificate, now time.Time) {
 	if before.SerialNumber.Cmp(after.SerialNumber) == 0 {
 		j.add(SerialKept, Fatal, "the certificate was not replaced: its serial number is the same", certificate.Serial(before), certificate.Serial(after))
 	}
-	if !after.NotAfter.After(before.NotAfter) && !now.Before(before.NotBefore) { // one from the future was created with a wrong clock
+	wasMadeWithWrongClock := now.Before(before.NotBefore) // Then the end of the old certificate means nothing.
+	if !after.NotAfter.After(before.NotAfter) && !wasMadeWithWrongClock {
 		j.add(NotLater, Fatal, "the certificate does not expire later than the old one", stamp(before.NotAfter), stamp(after.NotAfter))
 	}
-	j.identity(before, after)
+	j.compareIdentity(before, after)
 	if before.KeyUsage != after.KeyUsage {
 		severity := Warning
-		if before.KeyUsage&^after.KeyUsage != 0 || after.KeyUsage&x509.KeyUsageCertSign != 0 {
+		lostUsage := before.KeyUsage&^after.KeyUsage != 0
+		maySignCertificates := after.KeyUsage&x509.KeyUsageCertSign != 0
+		if lostUsage || maySignCertificates {
 			severity = Fatal
 		}
 		j.add(KeyUsageChanged, severity, "the key usages are different", list(certificate.KeyUsages(before)), list(certificate.KeyUsages(after)))
 	}
 	if a, b := certificate.KeyAlgorithm(before), certificate.KeyAlgorithm(after); a != b {
-		severity := Fatal // kubeadm may have used its default
+		severity := Fatal // kubeadm may have fallen back to its default.
 		if a == defaultAlgorithm {
-			severity = Warning // a different one must have been configured
+			severity = Warning // Somebody must have configured the new one.
 		}
 		j.add(AlgorithmChanged, severity, "the key algorithm or size is different", a, b)
 	}
@@ -119,7 +125,8 @@ func (j *judgement) compare(before, after *x509.Certificate, now time.Time) {
 	}
 }
 
-func (j *judgement) identity(before, after *x509.Certificate) {
+// compareIdentity compares the subjects, the names and the extended key usages.
+func (j *judgement) compareIdentity(before, after *x509.Certificate) {
 	if a, b := certificate.Subject(before), certificate.Subject(after); a != b {
 		severity, text := subjectChange(before, after)
 		j.add(SubjectChanged, severity, text, a, b)
@@ -132,7 +139,8 @@ func (j *judgement) identity(before, after *x509.Certificate) {
 	}
 }
 
-func (j *judgement) key(after *x509.Certificate, spki []byte) {
+// checkKey checks that spki, the public part of the private key on disk, is the certificate's.
+func (j *judgement) checkKey(after *x509.Certificate, spki []byte) {
 	switch {
 	case len(spki) == 0:
 		j.add(KeyMismatch, Fatal, "no private key was found for the certificate", "", certificate.SPKIHash(after))
@@ -141,7 +149,8 @@ func (j *judgement) key(after *x509.Certificate, spki []byte) {
 	}
 }
 
-func (j *judgement) trust(before, after *x509.Certificate, ca []*x509.Certificate, now time.Time) {
+// checkSigner reports whether one of the CAs has signed the certificate, and checks the dates of that CA.
+func (j *judgement) checkSigner(after *x509.Certificate, ca []*x509.Certificate, now time.Time) (isSigned bool) {
 	signer := certificate.SignedBy(after, ca)
 	if signer == nil {
 		text := "the certificate is not signed by a CA certificate on disk"
@@ -149,37 +158,48 @@ func (j *judgement) trust(before, after *x509.Certificate, ca []*x509.Certificat
 			text = "there is no CA certificate to verify the signature"
 		}
 		j.add(Untrusted, Fatal, text, "", "issuer "+input.Clip(after.Issuer.String()))
-		return
+		return false
 	}
-	if now.After(signer.NotAfter) || now.Before(signer.NotBefore) {
-		j.add(CAInvalid, Fatal, display.Message("the CA %q is not valid at %s; renewing certificates does not help, run 'certbook run extend-ca'", input.Clip(signer.Subject.CommonName), stamp(now)), "", window(signer))
+	name := input.Clip(signer.Subject.CommonName)
+	if !isValidAt(signer, now) {
+		text := display.Message("the CA %q is not valid at %s; renewing certificates does not help, run 'certbook run extend-ca'", name, stamp(now))
+		j.add(CAInvalid, Fatal, text, "", window(signer))
 	}
 	if after.NotAfter.After(signer.NotAfter) {
-		j.add(OutlivesCA, Warning, fmt.Sprintf("the certificate expires later than its CA %q, which expires at %s", input.Clip(signer.Subject.CommonName), stamp(signer.NotAfter)), "", stamp(after.NotAfter))
+		text := fmt.Sprintf("the certificate expires later than its CA %q, which expires at %s", name, stamp(signer.NotAfter))
+		j.add(OutlivesCA, Warning, text, "", stamp(after.NotAfter))
 	}
-	if before == nil {
-		return
-	}
-	a, known := lifetime(before, ca)
-	b, same := lifetime(after, ca)
-	if known && same && differ(a, b) {
-		j.add(ValidityChanged, Warning, "the validity period is different from that of the old certificate", display.Duration(a), display.Duration(b))
+	return true
+}
+
+// compareLifetime warns if the two certificates are known to have been issued for different periods.
+func (j *judgement) compareLifetime(before, after *x509.Certificate, ca []*x509.Certificate) {
+	old, oldIsKnown := lifetime(before, ca)
+	fresh, freshIsKnown := lifetime(after, ca)
+	if oldIsKnown && freshIsKnown && periodsDiffer(old, fresh) {
+		j.add(ValidityChanged, Warning, "the validity period is different from that of the old certificate", display.Duration(old), display.Duration(fresh))
 	}
 }
 
-// lifetime returns the validity period that a certificate was issued for. It is unknown if
+func isValidAt(c *x509.Certificate, now time.Time) bool {
+	return !now.Before(c.NotBefore) && !now.After(c.NotAfter)
+}
+
+// lifetime returns the validity period that a certificate was issued for. The period is unknown if
 // the certificate becomes valid at the same time as its CA and is valid for much more than a
 // year: kubeadm up to 1.30 uses the NotBefore of the CA for renewed certificates, so their
 // period includes the age of the CA.
-func lifetime(c *x509.Certificate, ca []*x509.Certificate) (d time.Duration, known bool) {
-	d = c.NotAfter.Sub(c.NotBefore)
-	backdated := slices.ContainsFunc(ca, func(a *x509.Certificate) bool { return c.NotBefore.Equal(a.NotBefore) })
-	return d, !backdated || d <= 366*24*time.Hour
+func lifetime(c *x509.Certificate, ca []*x509.Certificate) (period time.Duration, known bool) {
+	const leapYear = 366 * 24 * time.Hour
+	period = c.NotAfter.Sub(c.NotBefore)
+	beginsWithCA := slices.ContainsFunc(ca, func(a *x509.Certificate) bool { return c.NotBefore.Equal(a.NotBefore) })
+	return period, !beginsWithCA || period <= leapYear
 }
 
-// differ reports whether two periods differ, by more than backdating and one percent.
-func differ(a, b time.Duration) bool {
-	return (a - b).Abs() > 10*time.Minute+max(a, b).Abs()/100
+// periodsDiffer reports whether two periods differ by more than backdating and one percent.
+func periodsDiffer(a, b time.Duration) bool {
+	tolerance := 10*time.Minute + max(a, b).Abs()/100
+	return (a - b).Abs() > tolerance
 }
 
 // Groups that kubeadm uses in certificates.
@@ -201,10 +221,11 @@ func subjectChange(before, after *x509.Certificate) (Severity, string) {
 	if a.String() != b.String() {
 		return Fatal, "the subject is different"
 	}
+	isClientOfEtcd := a.CommonName == signable[etcdClient].commonName || a.CommonName == signable["etcd-healthcheck-client"].commonName
 	switch {
 	case slices.Contains(after.Subject.Organization, mastersGroup):
 		return Fatal, "the organization is now system:masters, which bypasses authorization"
-	case oldGroups == mastersGroup && newGroups == "" && (a.CommonName == signable[etcdClient].cn || a.CommonName == signable["etcd-healthcheck-client"].cn):
+	case oldGroups == mastersGroup && newGroups == "" && isClientOfEtcd:
 		return Warning, fmt.Sprintf("kubeadm %s has removed the organization, which etcd does not need", AdminsGroup.Since())
 	case oldGroups == mastersGroup && newGroups == adminsGroup && a.CommonName == kubeletClient:
 		return Warning, fmt.Sprintf("kubeadm %s has changed the organization: the ClusterRoleBinding kubeadm:cluster-admins must exist", AdminsGroup.Since())
@@ -212,8 +233,33 @@ func subjectChange(before, after *x509.Certificate) (Severity, string) {
 	return Fatal, "the organization is different"
 }
 
+// list joins untrusted texts for a message.
 func list(s []string) string { return input.Clip(strings.Join(s, ", ")) }
 
+// stamp formats a time for a finding.
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
+// window formats the period in which a certificate is valid.
 func window(c *x509.Certificate) string { return stamp(c.NotBefore) + " to " + stamp(c.NotAfter) }
+
+// String returns the text of the finding with the old and new values.
+func (f Finding) String() string {
+	switch {
+	case f.Before != "" && f.After != "":
+		return fmt.Sprintf("%s: %s, was %s", f.Text, f.After, f.Before)
+	case f.After != "":
+		return fmt.Sprintf("%s: %s", f.Text, f.After)
+	}
+	return f.Text
+}
+
+// Explain returns the fatal findings on one line.
+func Explain(findings []Finding) string {
+	var texts []string
+	for _, f := range findings {
+		if f.Severity == Fatal {
+			texts = append(texts, f.String())
+		}
+	}
+	return strings.Join(texts, ", ")
+}

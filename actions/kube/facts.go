@@ -58,10 +58,12 @@ var facts = [...]struct {
 	KubeconfigConfigOptional: {[]release{{27, 0}}, "`--config` of `kubeconfig user` is optional",
 		"kubernetes 1.27.0 `cmd/kubeadm/app/cmd/kubeconfig.go:116`; 1.26.0 has `MarkFlagRequired` for it on line 117"},
 	ConfigV1beta2: {[]release{{15, 0}}, "kubeadm writes configurations of `kubeadm.k8s.io/v1beta2`, and reads `v1beta1`",
-		"kubernetes 1.15.0 `cmd/kubeadm/app/util/config/common.go:60`; which versions of kubeadm convert an old configuration is in 1.34.4 `cmd/kubeadm/app/util/config/common.go:68`"},
+		"kubernetes 1.15.0 `cmd/kubeadm/app/util/config/common.go:60`; " +
+			"which versions of kubeadm convert an old configuration is in 1.34.4 `cmd/kubeadm/app/util/config/common.go:68`"},
 	ConfigV1beta3: {[]release{{22, 0}}, "kubeadm reads configurations of `kubeadm.k8s.io/v1beta3`",
 		"kubernetes 1.22.0 `cmd/kubeadm/app/apis/kubeadm/scheme/scheme.go:46`; up to 1.36 (1.37.2 `cmd/kubeadm/app/util/config/common.go:84`)"},
-	ConfigV1beta4: {[]release{{31, 0}}, "kubeadm reads `kubeadm.k8s.io/v1beta4`, which has `encryptionAlgorithm` and `certificateValidityPeriod`, and renews certificates accordingly",
+	ConfigV1beta4: {[]release{{31, 0}}, "kubeadm reads `kubeadm.k8s.io/v1beta4`, which has `encryptionAlgorithm` and `certificateValidityPeriod`, " +
+		"and renews certificates accordingly",
 		"kubernetes 1.31.0 `cmd/kubeadm/app/phases/certs/renewal/manager.go:261`; up to 1.30.0 it is experimental (`cmd/kubeadm/app/util/config/common.go:90`)"},
 	AlgorithmP384: {[]release{{34, 0}}, "`encryptionAlgorithm` may be `ECDSA-P384`",
 		"kubernetes 1.34.0 `cmd/kubeadm/app/apis/kubeadm/v1beta4/types.go:565`"},
@@ -71,17 +73,24 @@ var facts = [...]struct {
 		"kubernetes 1.27.0 `pkg/kubelet/apis/config/v1beta1/defaults.go:275`; 1.24.0 has no default"},
 	SuperAdminConf: {[]release{{29, 0}}, "kubeadm creates and renews `super-admin.conf`",
 		"kubernetes 1.29.0 `cmd/kubeadm/app/phases/certs/renewal/manager.go:154`"},
-	AdminsGroup: {[]release{{29, 0}}, "new certificates no longer have the group `system:masters`: admin.conf and apiserver-kubelet-client have `kubeadm:cluster-admins`, etcd's clients have no group",
-		"kubernetes 1.29.0 `cmd/kubeadm/app/phases/kubeconfig/kubeconfig.go:447`, `cmd/kubeadm/app/phases/certs/certlist.go:294`; a renewal changes the groups in 1.29.x only (`cmd/kubeadm/app/phases/certs/renewal/manager.go:425`); a new apiserver-kubelet-client has no group in 1.37.2 (`cmd/kubeadm/app/phases/certs/certlist.go:319`) and the last patches of 1.33 to 1.36 (kubernetes#138957)"},
+	AdminsGroup: {[]release{{29, 0}}, "new certificates no longer have the group `system:masters`: " +
+		"admin.conf and apiserver-kubelet-client have `kubeadm:cluster-admins`, etcd's clients have no group",
+		"kubernetes 1.29.0 `cmd/kubeadm/app/phases/kubeconfig/kubeconfig.go:447`, `cmd/kubeadm/app/phases/certs/certlist.go:294`; " +
+			"a renewal changes the groups in 1.29.x only (`cmd/kubeadm/app/phases/certs/renewal/manager.go:425`); " +
+			"a new apiserver-kubelet-client has no group in 1.37.2 (`cmd/kubeadm/app/phases/certs/certlist.go:319`) and the last patches of 1.33 to 1.36 " +
+			"(kubernetes#138957)"},
 	SigningRequestsV1: {[]release{{19, 0}}, "the API has `certificates.k8s.io/v1`, previously `v1beta1`",
 		"kubernetes 1.19.16 has `pkg/apis/certificates/v1`, 1.18.0 does not"},
 	ServingCertReread: {[]release{{17, 0}}, "kube-apiserver, kube-controller-manager and kube-scheduler reload a serving certificate and client CAs by themselves",
 		"apiserver 0.17.0 `pkg/server/options/serving.go:229`, `pkg/server/options/authentication.go:149`"},
 	FrontProxyClientReread: {[]release{{19, 0}}, "kube-apiserver reloads `--proxy-client-cert-file` by itself",
 		"kube-aggregator 0.19.0 `pkg/apiserver/apiserver.go:216`; 0.18.0 reads it once"},
-	KubeletClientReread: {[]release{{24, 11}, {25, 7}, {26, 2}}, "kube-apiserver reloads `--kubelet-client-certificate` by itself, within 5 minutes, and closes the connections made with the old one",
-		"kubernetes 1.25.7 `pkg/kubelet/client/kubelet_client.go:122`, client-go 0.24.11, 0.25.7 and 0.26.2 `transport/cache.go` (kubernetes#115315), `transport/cert_rotation.go:38`"},
-	LoopbackThreeYears: {[]release{{33, 0}}, "kube-apiserver's in-memory certificate for its own clients is valid for three years and a day, previously for 365 days",
+	KubeletClientReread: {[]release{{24, 11}, {25, 7}, {26, 2}}, "kube-apiserver reloads `--kubelet-client-certificate` by itself, within 5 minutes, " +
+		"and closes the connections made with the old one",
+		"kubernetes 1.25.7 `pkg/kubelet/client/kubelet_client.go:122`, client-go 0.24.11, 0.25.7 and 0.26.2 `transport/cache.go` (kubernetes#115315), " +
+			"`transport/cert_rotation.go:38`"},
+	LoopbackThreeYears: {[]release{{33, 0}}, "kube-apiserver's in-memory certificate for its own clients is valid for three years and a day, " +
+		"previously for 365 days",
 		"apiserver 0.33.0 `pkg/server/options/serving_with_loopback.go:57`; 0.32.0 uses client-go's year on line 54"},
 	LoopbackInLivez: {[]release{{36, 0}}, "/livez and /healthz of kube-apiserver fail if that certificate has expired; /readyz does not",
 		"apiserver 0.36.0 `pkg/server/options/serving_with_loopback.go:121`"},
@@ -90,7 +99,8 @@ var facts = [...]struct {
 	KubeletClientUngrouped: {[]release{{37, 0}}, "a new apiserver-kubelet-client has no group; its user is bound instead",
 		"kubernetes 1.37.2 `cmd/kubeadm/app/phases/certs/certlist.go:319`"},
 	BoundTokens: {[]release{{21, 0}}, "pods get tokens that the kubelet renews, previously those in their service account's Secret",
-		"kubernetes 1.19.16 `pkg/features/kube_features.go:688` has BoundServiceAccountTokenVolume off; by `kube-apiserver --help`, it is off in 1.20.3 and on in 1.21.2"},
+		"kubernetes 1.19.16 `pkg/features/kube_features.go:688` has BoundServiceAccountTokenVolume off; by `kube-apiserver --help`, " +
+			"it is off in 1.20.3 and on in 1.21.2"},
 	sha1Refused: {[]release{{24, 0}}, "the components refuse certificates that are signed with SHA-1",
 		"1.24 is the first release built with Go 1.18 (kubernetes#109024); `GODEBUG=x509sha1=1` is gone since Go 1.24 (kubernetes#125689)"},
 	shortRSARefused: {[]release{{33, 0}}, "the components refuse RSA keys of less than 1024 bits",

@@ -18,18 +18,18 @@ type Fault string
 
 // The faults of a certificate. If several apply, only one is reported.
 const (
-	OtherSigner  Fault = "other-signer"  // its peer does not trust its signer
-	OtherAddress Fault = "other-address" // it lacks a name by which clients connect; see Layout.Lacks
-	OtherKey     Fault = "other-key"     // its private key is missing, unreadable, or that of another one
-	OtherCA      Fault = "other-ca"      // its kubeconfig has a damaged, foreign or outdated copy of the CA
+	OtherSigner  Fault = "other-signer"  // The peer does not trust the signer.
+	OtherAddress Fault = "other-address" // The certificate lacks a name by which clients connect; see Layout.Lacks.
+	OtherKey     Fault = "other-key"     // The private key is missing, unreadable, or that of another certificate.
+	OtherCA      Fault = "other-ca"      // The kubeconfig has a damaged, foreign or outdated copy of the CA.
 
-	NotAccepted   Fault = "not-accepted"    // its peer refuses its usages, key, signature algorithm or extensions
-	OtherSubject  Fault = "other-subject"   // its common name or its groups are not those that its role needs
-	ForbiddenByCA Fault = "forbidden-by-ca" // a constraint of its CA rules it out, so a new certificate would not help
+	NotAccepted   Fault = "not-accepted"    // The peer refuses the usages, key, signature algorithm or extensions.
+	OtherSubject  Fault = "other-subject"   // The common name or the groups are not those that the role needs.
+	ForbiddenByCA Fault = "forbidden-by-ca" // A constraint of the CA rules the certificate out, so a new one would not help.
 )
 
 // Examine sets Fault and Reason for each certificate of a host that does not work. public maps the path of each
-// private key to its public key. If it is nil, certificates are not compared with their keys.
+// private key to its public key. If public is nil, certificates are not compared with their keys.
 //
 // If a CA is damaged, the certificates that it should have signed are not compared with it, since they may be right.
 func Examine(l Layout, found []Found, public map[string][]byte) []Found {
@@ -37,28 +37,32 @@ func Examine(l Layout, found []Found, public map[string][]byte) []Found {
 	// The order matters: a certificate is compared with its CA, and a kubeconfig with the API server's certificate.
 	for _, kinds := range [][]Kind{{KindCA}, {KindPKI, KindPEM}, {KindKubeconfig}} {
 		for i, f := range found {
-			if slices.Contains(kinds, f.Kind) && f.Leaf() != nil && !f.Unused && !f.IsCopy() {
-				found[i].Fault, found[i].Reason = l.fault(f, found, public)
+			if slices.Contains(kinds, f.Kind) && f.needsExamination() {
+				found[i].Fault, found[i].Reason = l.firstFault(f, found, public)
 			}
 		}
 	}
-	for i, f := range found { // kubelet.conf usually has a CA, but no certificate of its own
-		if f.IsCopy() && f.Leaf() != nil {
-			if found[i].Reason = l.copyProblem(f, found); found[i].Reason != "" {
-				found[i].Fault = OtherCA
-			}
+	// The copies of the CA also get a verdict of their own, because kubelet.conf usually has nothing but such a copy.
+	for i, f := range found {
+		if !f.IsCopy() || f.Leaf() == nil {
+			continue
+		}
+		found[i].Reason = l.copyProblem(f, found)
+		if found[i].Reason != "" {
+			found[i].Fault = OtherCA
 		}
 	}
 	return found
 }
 
-// IsCopy reports whether it is the copy of a CA in a kubeconfig.
-func (c Cert) IsCopy() bool { return c.Kind == KindCA && strings.HasSuffix(c.Name, "/ca") }
+// needsExamination reports whether the certificate can be read, is in use, and is no mere copy of a CA.
+func (f Found) needsExamination() bool { return f.Leaf() != nil && !f.Unused && !f.IsCopy() }
 
 // Sound reports whether the certificate can be read and has no Fault.
 func (f Found) Sound() bool { return f.Leaf() != nil && f.Fault == "" }
 
-func (l Layout) fault(f Found, found []Found, public map[string][]byte) (Fault, string) {
+// firstFault checks a certificate's chain, names, key, copy of the CA and subject, and returns the first fault with its reason.
+func (l Layout) firstFault(f Found, found []Found, public map[string][]byte) (Fault, string) {
 	if f.CA != "" {
 		if fault, reason := l.refusal(f, Find(found, f.CA)); fault != "" {
 			return fault, reason
@@ -70,7 +74,7 @@ func (l Layout) fault(f Found, found []Found, public map[string][]byte) (Fault, 
 	if problem := l.keyProblem(f, public); problem != "" {
 		return OtherKey, problem
 	}
-	if copied := Find(found, f.Name+"/ca"); !copied.Absent {
+	if copied := Find(found, f.Name+copySuffix); !copied.Absent {
 		if problem := l.copyProblem(copied, found); problem != "" {
 			return OtherCA, problem
 		}
@@ -81,9 +85,8 @@ func (l Layout) fault(f Found, found []Found, public map[string][]byte) (Fault, 
 	return "", ""
 }
 
-// accepted reports whether a certificate is signed by its CA, or by another one that its verifier
-// trusts.
-func (l Layout) accepted(f, ca Found) bool {
+// hasTrustedSigner reports whether a certificate is signed by its CA, or by another one that its verifier trusts.
+func (l Layout) hasTrustedSigner(f, ca Found) bool {
 	if Leads(f.Chain, ca.Chain) {
 		return true
 	}
@@ -105,23 +108,34 @@ func Leads(chain, cas []*x509.Certificate) bool {
 	if len(chain) == 0 {
 		return false
 	}
-	c, rest := chain[0], slices.Clone(chain[1:min(len(chain), maxLinks)])
-	signed := func(ca *x509.Certificate) bool {
-		if !bytes.Equal(c.RawIssuer, ca.RawSubject) {
-			return false
-		}
-		err := ca.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) // unlike CheckSignatureFrom, it knows SHA-1
-		return err == nil || ca.PublicKey == nil && errors.Is(err, x509.ErrUnsupportedAlgorithm)
-	}
-	for !slices.ContainsFunc(cas, signed) {
-		i := slices.IndexFunc(rest, func(ca *x509.Certificate) bool { return ca.IsCA && signed(ca) })
+	current := chain[0]
+	intermediates := slices.Clone(chain[1:min(len(chain), maxLinks)])
+	signedCurrent := func(ca *x509.Certificate) bool { return hasSigned(ca, current) }
+	for !slices.ContainsFunc(cas, signedCurrent) {
+		i := slices.IndexFunc(intermediates, func(ca *x509.Certificate) bool { return ca.IsCA && signedCurrent(ca) })
 		if i < 0 {
 			return false
 		}
-		c = rest[i]
-		rest = slices.Delete(rest, i, i+1)
+		current = intermediates[i]
+		intermediates = slices.Delete(intermediates, i, i+1) // Each is used once, so a circle ends.
 	}
 	return true
+}
+
+// hasSigned reports whether ca has signed c, or is named as its issuer and has a key of an unknown type.
+func hasSigned(ca, c *x509.Certificate) bool {
+	if !bytes.Equal(c.RawIssuer, ca.RawSubject) {
+		return false
+	}
+	// CheckSignatureFrom would refuse SHA-1, which old peers accept.
+	err := ca.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature)
+	hasUnknownKeyType := ca.PublicKey == nil && errors.Is(err, x509.ErrUnsupportedAlgorithm)
+	return err == nil || hasUnknownKeyType
+}
+
+// anyLeads reports whether one of the chains leads to one of the CAs.
+func anyLeads(chains [][]*x509.Certificate, cas []*x509.Certificate) bool {
+	return slices.ContainsFunc(chains, func(chain []*x509.Certificate) bool { return Leads(chain, cas) })
 }
 
 // maxLinks is how many certificates of a chain are followed.
@@ -129,8 +143,9 @@ const maxLinks = 8
 
 // keyProblem says what is wrong with the private key of a certificate, or returns "".
 func (l Layout) keyProblem(f Found, public map[string][]byte) string {
+	isExternalCA := f.Kind == KindCA && !l.Exists(f.KeyFile)
 	switch key := public[f.KeyFile]; {
-	case f.KeyFile == "", f.Kind == KindCA && !l.Exists(f.KeyFile): // an external CA
+	case f.KeyFile == "", isExternalCA:
 		return ""
 	case !l.Exists(f.KeyFile):
 		return display.Message("the private key %s is missing", f.KeyFile)
@@ -145,36 +160,54 @@ func (l Layout) keyProblem(f Found, public map[string][]byte) string {
 }
 
 // copyProblem says what is wrong with the copy of the CA in a kubeconfig, or returns "".
-func (l Layout) copyProblem(f Found, found []Found) string {
-	ca := Find(found, "ca")
+func (l Layout) copyProblem(copied Found, found []Found) string {
+	ca, api := Find(found, "ca"), Find(found, "apiserver")
 	switch {
-	case f.Leaf() == nil:
-		return display.Message("the CA in %s cannot be read", f.Path)
-	case !ca.Sound(), slices.ContainsFunc(f.Chain, ca.Leaf().Equal):
+	case copied.Leaf() == nil:
+		return display.Message("the CA in %s cannot be read", copied.Path)
+	case !ca.Sound(): // The copy may be right, and there is nothing to compare it with.
+		return ""
+	case slices.ContainsFunc(copied.Chain, ca.Leaf().Equal):
 		return ""
 	}
-	for _, c := range f.Chain {
-		if bytes.Equal(c.RawSubjectPublicKeyInfo, ca.Leaf().RawSubjectPublicKeyInfo) && bytes.Equal(c.RawSubject, ca.Leaf().RawSubject) {
-			if c.NotAfter.Before(ca.Leaf().NotAfter) {
-				return display.Message("the CA in %s ends before the one in %s", f.Path, ca.Path)
-			}
-			api, client := Find(found, "apiserver").Chain, handshake.Server()
-			if client.Verify(api, f.Chain) != nil && client.Verify(api, ca.Chain) == nil {
-				return display.Message("the CA in %s is not the one in %s", f.Path, ca.Path)
-			}
+	// A CA that was extended or signed again has another certificate, but the same name and key.
+	sameCA := slices.IndexFunc(copied.Chain, func(c *x509.Certificate) bool {
+		return haveSameKey(c, ca.Leaf()) && bytes.Equal(c.RawSubject, ca.Leaf().RawSubject)
+	})
+	switch {
+	case sameCA < 0:
+		if anyLeads(l.servedChains(api, ca), copied.Chain) {
 			return ""
 		}
-	}
-	served := l.alsoServed()
-	if api := Find(found, "apiserver"); api.Leaf() == nil { // as on a worker: any CA of the file may have signed it
-		for i := range ca.Chain {
-			served = append(served, ca.Chain[i:])
-		}
-	} else if api.Fault != OtherSigner {
-		served = append(served, api.Chain)
-	}
-	if slices.ContainsFunc(served, func(chain []*x509.Certificate) bool { return Leads(chain, f.Chain) }) {
+	case copied.Chain[sameCA].NotAfter.Before(ca.Leaf().NotAfter):
+		return display.Message("the CA in %s ends before the one in %s", copied.Path, ca.Path)
+	case !refusesOnlyWithCopy(api, copied, ca):
 		return ""
 	}
-	return display.Message("the CA in %s is not the one in %s", f.Path, ca.Path)
+	return display.Message("the CA in %s is not the one in %s", copied.Path, ca.Path)
+}
+
+func haveSameKey(a, b *x509.Certificate) bool {
+	return bytes.Equal(a.RawSubjectPublicKeyInfo, b.RawSubjectPublicKeyInfo)
+}
+
+// refusesOnlyWithCopy reports whether clients accept the API server's certificate if they trust the CA, but not if they
+// trust the copy, for example because of a constraint in it.
+func refusesOnlyWithCopy(api, copied, ca Found) bool {
+	client := handshake.Server()
+	return client.Verify(api.Chain, copied.Chain) != nil && client.Verify(api.Chain, ca.Chain) == nil
+}
+
+// servedChains returns the chains that the API server may rightly present to clients.
+func (l Layout) servedChains(api, ca Found) [][]*x509.Certificate {
+	chains := l.alsoServed()
+	switch {
+	case api.Leaf() == nil: // A worker lacks that certificate, so any CA in the file may have signed it.
+		for i := range ca.Chain {
+			chains = append(chains, ca.Chain[i:])
+		}
+	case api.Fault != OtherSigner:
+		chains = append(chains, api.Chain)
+	}
+	return chains
 }

@@ -2,6 +2,7 @@ package kube
 
 import (
 	"iter"
+	"path"
 	"slices"
 	"strings"
 )
@@ -9,11 +10,11 @@ import (
 // Args are the arguments of a command line, without the program.
 type Args []string
 
-// All returns all values of a flag, in order. It supports --name=value and --name value,
-// also with a single dash. A flag without a value is "".
+// All returns all values of a flag, in order. A flag may be written as --name=value or --name value, also with a single
+// dash. A flag without a value is "".
 func (a Args) All(name string) []string { return slices.Collect(a.values(name)) }
 
-// Get returns the value of a flag. If it is set several times, the last one wins.
+// Get returns the value of a flag. If the flag is set several times, the last value wins.
 func (a Args) Get(name string) (value string, ok bool) {
 	for value = range a.values(name) {
 		ok = true
@@ -25,11 +26,15 @@ func (a Args) values(name string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for i, word := range a {
 			after, ok := cutFlag(word, name)
-			if !ok || after != "" && after[0] != '=' {
+			if !ok {
 				continue
 			}
-			value := strings.TrimPrefix(after, "=")
-			if after == "" && i+1 < len(a) && !strings.HasPrefix(a[i+1], "-") {
+			value, hasEquals := strings.CutPrefix(after, "=")
+			if after != "" && !hasEquals { // The word is another flag, whose name is longer.
+				continue
+			}
+			valueFollows := i+1 < len(a) && !strings.HasPrefix(a[i+1], "-")
+			if !hasEquals && valueFollows {
 				value = a[i+1]
 			}
 			if !yield(value) {
@@ -56,6 +61,22 @@ func (a Args) List(name string) []string {
 	return out
 }
 
+// absolutePath returns the value of a flag if that is an absolute path, and otherwise fallback.
+func (a Args) absolutePath(name, fallback string) string {
+	if file := a.Value(name); path.IsAbs(file) {
+		return path.Clean(file)
+	}
+	return fallback
+}
+
+// isOn returns the value of a Boolean flag, or fallback if the flag is not set.
+func (a Args) isOn(name string, fallback bool) bool {
+	if value, isSet := a.Get(name); isSet {
+		return value != "false"
+	}
+	return fallback
+}
+
 // cutFlag returns what follows the name of a flag in a word.
 func cutFlag(word, name string) (after string, ok bool) {
 	word, dash := strings.CutPrefix(word, "-")
@@ -70,35 +91,41 @@ const maxWords = 4096
 // as kubeadm-flags.env: KEY="--a=b --c=d" lines, Environment= and ExecStart= lines.
 // References to variables are ignored.
 func environmentArgs(data []byte) Args {
-	var out Args
+	var args Args
 	for line := range unitLines(data) {
-		var words Args
-		for _, quoted := range unitWords(line) {
-			for _, word := range unitWords(quoted) { // like systemd, split the value of a variable
-				if i := strings.Index(word, "=--"); i >= 0 && !strings.HasPrefix(word, "-") {
-					word = word[i+1:]
-				}
-				if keepWord(word, words) {
-					words = append(words, word)
-				}
-			}
-		}
-		if len(out)+len(words) > maxWords {
+		words := flagsOfLine(line)
+		if len(args)+len(words) > maxWords {
 			break
 		}
-		out = append(out, words...)
+		args = append(args, words...)
 	}
-	return out
+	return args
 }
 
-// keepWord reports whether a word is a flag, or the value of the previous flag.
-func keepWord(word string, before Args) bool {
+// flagsOfLine returns the flags and their values in one line of such a file.
+func flagsOfLine(line string) (args Args) {
+	for _, quoted := range unitWords(line) {
+		for _, word := range unitWords(quoted) { // systemd also splits the value of a variable.
+			if i := strings.Index(word, "=--"); i >= 0 && !strings.HasPrefix(word, "-") { // The word is NAME=--flag.
+				word = word[i+1:]
+			}
+			if isFlagOrValue(word, args) {
+				args = append(args, word)
+			}
+		}
+	}
+	return args
+}
+
+// isFlagOrValue reports whether a word is a flag, or the value of the flag that precedes it.
+func isFlagOrValue(word string, before Args) bool {
 	if strings.HasPrefix(word, "-") {
 		return true
 	}
-	if len(before) == 0 || strings.HasPrefix(word, "$") || strings.HasSuffix(word, "=") {
+	isVariable := strings.HasPrefix(word, "$") || strings.HasSuffix(word, "=")
+	if len(before) == 0 || isVariable {
 		return false
 	}
-	last := before[len(before)-1]
-	return strings.HasPrefix(last, "-") && !strings.Contains(last, "=")
+	previous := before[len(before)-1]
+	return strings.HasPrefix(previous, "-") && !strings.Contains(previous, "=")
 }

@@ -2,8 +2,6 @@ package kube
 
 import (
 	"crypto/x509"
-	"fmt"
-	"strings"
 	"time"
 
 	"certbook/actions/kube/certificate"
@@ -13,17 +11,19 @@ import (
 // HalfRenewed reports whether a certificate does not match its private key, and kubeadm can
 // renew both.
 func HalfRenewed(layout Layout, f Found, public map[string][]byte) bool {
-	return f.Renewable && !f.External && !f.Unused && f.Leaf() != nil && f.KeyFile != "" && layout.Exists(f.KeyFile) &&
-		!certificate.HasKeyOf(public[f.KeyFile], f.Leaf())
+	kubeadmRenews := f.Renewable && !f.External && !f.Unused
+	hasBothFiles := f.Leaf() != nil && f.KeyFile != "" && layout.Exists(f.KeyFile)
+	return kubeadmRenews && hasBothFiles && !certificate.HasKeyOf(public[f.KeyFile], f.Leaf())
 }
 
 // TimeLeft says how much time is left until t, when a certificate expires, or how long ago it
 // expired.
 func TimeLeft(now, t time.Time) string {
-	if d := t.Sub(now); d < 0 {
-		return "expired " + display.Duration(-d) + " ago"
+	left := t.Sub(now)
+	if left < 0 {
+		return "expired " + display.Duration(-left) + " ago"
 	}
-	return display.Duration(t.Sub(now)) + " left"
+	return display.Duration(left) + " left"
 }
 
 // Why returns the reason for renewing a certificate in this state, or "" if there is none.
@@ -47,28 +47,6 @@ func (f Found) Expiry() string {
 	return display.Message("expires %s", notAfter.UTC().Format(time.DateOnly))
 }
 
-// String returns the text of the finding with the old and new values.
-func (f Finding) String() string {
-	switch {
-	case f.Before != "" && f.After != "":
-		return fmt.Sprintf("%s: %s, was %s", f.Text, f.After, f.Before)
-	case f.After != "":
-		return fmt.Sprintf("%s: %s", f.Text, f.After)
-	}
-	return f.Text
-}
-
-// Explain returns the fatal findings on one line.
-func Explain(findings []Finding) string {
-	var texts []string
-	for _, f := range findings {
-		if f.Severity == Fatal {
-			texts = append(texts, f.String())
-		}
-	}
-	return strings.Join(texts, ", ")
-}
-
 // Find returns the certificate with a name. If there is none, the result is Absent.
 func Find(found []Found, name string) Found {
 	for _, f := range found {
@@ -76,7 +54,7 @@ func Find(found []Found, name string) Found {
 			return f
 		}
 	}
-	return Found{Absent: true, Reason: "no such file"}
+	return Found{Absent: true, Reason: noSuchFile}
 }
 
 // ChainOf returns the certificates of a CA, starting with the CA itself, or nil if there are
@@ -102,9 +80,10 @@ func (f Found) Evidence() map[string]string {
 
 // DaysLeft returns the whole days from now until t, rounded down.
 func DaysLeft(now, t time.Time) int {
-	d := t.Sub(now)
-	days := int(d / (24 * time.Hour))
-	if d < 0 && d%(24*time.Hour) != 0 {
+	const oneDay = 24 * time.Hour
+	left := t.Sub(now)
+	days := int(left / oneDay)
+	if left%oneDay < 0 { // The division has rounded a negative time up.
 		days--
 	}
 	return days

@@ -76,8 +76,8 @@ func IdentitySigner(request, identity []byte) (*x509.Certificate, error) {
 // signable has the certificates that one host signs for another: client certificates for
 // etcd, on a host of an external etcd, and those of kubelets, on a master.
 var signable = map[string]struct {
-	ca, cn string
-	groups []string
+	ca, commonName string
+	groups         []string
 }{
 	etcdClient:                {"etcd-ca", "kube-apiserver-etcd-client", nil},
 	"etcd-healthcheck-client": {"etcd-ca", "kube-etcd-healthcheck-client", nil},
@@ -91,11 +91,11 @@ const nodesGroup = "system:nodes"
 // Signable returns the names of certificates that one host may sign for another.
 func Signable() []string { return slices.Sorted(maps.Keys(signable)) }
 
-// SigningCA returns the name of the CA for one of them.
+// SigningCA returns the name of the CA that signs one of the certificates in Signable.
 func SigningCA(name string) string { return signable[name].ca }
 
 // IsKubeletClient reports whether a certificate is a kubelet's client certificate.
-func IsKubeletClient(name string) bool { return signable[name].cn == nodePrefix }
+func IsKubeletClient(name string) bool { return signable[name].commonName == nodePrefix }
 
 // checkSubject returns an error unless the requested subject is right for the certificate
 // called name.
@@ -103,12 +103,14 @@ func checkSubject(name string, c *x509.Certificate) error {
 	want := signable[name]
 	cn, groups := c.Subject.CommonName, c.Subject.Organization
 	if !IsKubeletClient(name) {
-		if cn != want.cn {
-			return fmt.Errorf("it requests the common name %q, not %q", input.Clip(cn), want.cn)
+		if cn != want.commonName {
+			return fmt.Errorf("it requests the common name %q, not %q", input.Clip(cn), want.commonName)
 		}
 		return nil
 	}
-	if node, ok := strings.CutPrefix(cn, nodePrefix); !ok || !subject().MatchString(node) || !slices.Equal(groups, want.groups) {
+	node, hasPrefix := strings.CutPrefix(cn, nodePrefix)
+	namesNode := hasPrefix && dnsName().MatchString(node)
+	if !namesNode || !slices.Equal(groups, want.groups) {
 		return fmt.Errorf("it requests %q with the groups %q, not %sNAME with %s", input.Clip(cn), input.Clip(strings.Join(groups, ", ")), nodePrefix, nodesGroup)
 	}
 	return nil

@@ -7,27 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
-)
-
-// State is the state of a certificate at some time.
-type State string
-
-// States of a certificate.
-const (
-	OK          State = "ok"
-	Due         State = "due" // it expires within the threshold
-	Expired     State = "expired"
-	NotYetValid State = "not-yet-valid"
-	Missing     State = "missing"
-	Unreadable  State = "unreadable"
-	Broken      State = "broken" // it has a Fault; Found.State only looks at dates
-	Unused      State = "unused" // no process uses it, so its expiry does not matter
 )
 
 // noSuchFile is the reason why a file that is missing has no certificate.
@@ -47,98 +31,113 @@ type Found struct {
 	KeyFile  string              // current path of its private key: KeyPath, or the file that a kubeconfig refers to
 }
 
-// Inventory finds every certificate of the layout in files. If files is nil, it uses those
-// of the survey.
+// Inventory looks for every certificate of the layout in files. If files is nil, those of the survey are used.
 func Inventory(l Layout, files []File) []Found {
-	index := map[string]File{}
 	if files == nil {
 		files = l.files
 	}
+	byPath := map[string]File{}
 	for _, f := range files {
-		index[f.Path] = f
+		byPath[f.Path] = f
 	}
-	var out []Found
+	var found []Found
 	for _, c := range l.Certs() {
-		found := Found{Cert: c, External: l.external(c), KeyFile: c.KeyPath}
-		f, ok := index[c.Path]
-		switch {
-		case !ok:
-			found.Absent, found.Reason = true, noSuchFile
-		case f.Err != "":
-			found.Reason = f.Err
-		default:
-			chain, err := l.certificates(c, f.Data, index)
-			if err != nil {
-				found.Reason = err.Error()
-			}
-			found.Chain = chain
-			for _, n := range l.named(c, f.Data) {
-				if n.Key() {
-					found.KeyFile = n.Path
-				}
-			}
-		}
-		found.Target, found.ModTime, found.Pending = f.Target, f.ModTime, f.Pending
-		out = append(out, found)
+		found = append(found, l.lookFor(c, byPath))
 	}
-	return out
+	return found
 }
 
-// external reports whether the CA of c cannot sign on this host.
-func (l Layout) external(c Cert) bool {
+// lookFor reads one certificate from its file, or says why that fails.
+func (l Layout) lookFor(c Cert, files map[string]File) Found {
+	file, exists := files[c.Path]
+	found := Found{
+		Cert:     c,
+		Target:   file.Target,
+		ModTime:  file.ModTime,
+		Pending:  file.Pending,
+		External: l.hasExternalCA(c),
+		KeyFile:  c.KeyPath,
+	}
+	if !exists {
+		found.Absent, found.Reason = true, noSuchFile
+		return found
+	}
+	if file.Err != "" {
+		found.Reason = file.Err
+		return found
+	}
+	var err error
+	if found.Chain, err = l.extractChain(c, file.Data, files); err != nil {
+		found.Reason = err.Error()
+	}
+	for _, ref := range l.fileRefs(c, file.Data) {
+		if ref.Key() {
+			found.KeyFile = ref.Path
+		}
+	}
+	return found
+}
+
+// hasExternalCA reports whether the CA of c cannot sign on this host.
+func (l Layout) hasExternalCA(c Cert) bool {
 	if c.CA == "etcd-ca" && l.Etcd.External {
 		return true
 	}
 	return c.CA != "" && slices.Contains(l.ExternalCAs, c.CA)
 }
 
-// certificates extracts the certificates from data, a file of c's kind, or from the file
-// that a kubeconfig refers to.
-func (l Layout) certificates(c Cert, data []byte, files map[string]File) ([]*x509.Certificate, error) {
-	kubeconfigCA := c.Kind == KindCA && strings.HasSuffix(c.Name, "/ca")
-	if c.Kind != KindKubeconfig && !kubeconfigCA {
+// extractChain returns the chain of c. data is the content of c's file, which is PEM or a kubeconfig.
+func (l Layout) extractChain(c Cert, data []byte, files map[string]File) ([]*x509.Certificate, error) {
+	if c.Kind != KindKubeconfig && !c.IsCopy() {
 		return l.chains.ParseChain(data)
 	}
-	k, err := l.configs.Parse(data)
+	config, err := l.configs.Parse(data)
 	if err != nil {
 		return nil, err
 	}
-	cluster, user, err := k.Current()
+	cluster, user, err := config.Current()
 	switch {
 	case err != nil:
 		return nil, err
-	case kubeconfigCA && len(cluster.CAData) == 0:
+	case !c.IsCopy():
+		return l.chainOfUser(user, c.Path, files)
+	case len(cluster.CAData) == 0:
 		return nil, errors.New("certificate-authority-data is missing, or is not base64")
-	case kubeconfigCA:
-		return l.chains.ParseChain(cluster.CAData)
-	case len(user.CertData) == 0 && user.CertFile != "":
-		file, exists := files[kubeconfig.Absolute(user.CertFile, c.Path)]
-		if !exists {
-			return nil, fmt.Errorf("the certificate file of user %q, %q, is missing", input.Clip(user.Name), input.Clip(user.CertFile))
-		}
-		chain, err := l.chains.ParseChain(file.Data)
-		if err != nil {
-			return nil, fmt.Errorf("the certificate file of user %q, %q, is invalid: %v", input.Clip(user.Name), input.Clip(user.CertFile), err)
-		}
-		return chain, nil
-	case len(user.CertData) == 0:
-		return nil, fmt.Errorf("user %q has no certificate", input.Clip(user.Name))
 	}
-	return l.chains.ParseChain(user.CertData)
+	return l.chains.ParseChain(cluster.CAData)
 }
 
-// Authorities returns one fingerprint for all CA certificates, or "" if there are none. It
-// is the same on all masters of a cluster.
+// chainOfUser returns the client certificate that a user of the kubeconfig at configPath embeds, or else refers to.
+func (l Layout) chainOfUser(user kubeconfig.User, configPath string, files map[string]File) ([]*x509.Certificate, error) {
+	if len(user.CertData) > 0 {
+		return l.chains.ParseChain(user.CertData)
+	}
+	if user.CertFile == "" {
+		return nil, fmt.Errorf("user %q has no certificate", input.Clip(user.Name))
+	}
+	file, exists := files[kubeconfig.Absolute(user.CertFile, configPath)]
+	if !exists {
+		return nil, fmt.Errorf("the certificate file of user %q, %q, is missing", input.Clip(user.Name), input.Clip(user.CertFile))
+	}
+	chain, err := l.chains.ParseChain(file.Data)
+	if err != nil {
+		return nil, fmt.Errorf("the certificate file of user %q, %q, is invalid: %v", input.Clip(user.Name), input.Clip(user.CertFile), err)
+	}
+	return chain, nil
+}
+
+// Authorities returns one fingerprint for all CA certificates, or "" if there are none. All masters of a cluster have
+// the same fingerprint.
 func Authorities(found []Found) string {
 	sum := sha256.New()
-	n := 0
+	hasCA := false
 	for _, f := range found {
-		if leaf := f.Leaf(); leaf != nil && f.Kind == KindCA && !strings.HasSuffix(f.Name, "/ca") {
-			fmt.Fprintf(sum, "%s %s\n", f.Name, certificate.Fingerprint(leaf))
-			n++
+		if f.isOriginalCA() && f.Leaf() != nil {
+			fmt.Fprintf(sum, "%s %s\n", f.Name, certificate.Fingerprint(f.Leaf()))
+			hasCA = true
 		}
 	}
-	if n == 0 {
+	if !hasCA {
 		return ""
 	}
 	return hex.EncodeToString(sum.Sum(nil))
@@ -152,63 +151,14 @@ func (f Found) Leaf() *x509.Certificate {
 	return f.Chain[0]
 }
 
-// Validity returns the period in which the whole chain is valid. For a CA, only the first
-// certificate counts, which kubeadm signs with.
-func (f Found) Validity() (notBefore, notAfter time.Time) {
-	for i, c := range f.Chain {
-		if i > 0 && f.Kind == KindCA {
-			break
-		}
-		if i == 0 || c.NotBefore.After(notBefore) {
-			notBefore = c.NotBefore
-		}
-		if i == 0 || c.NotAfter.Before(notAfter) {
-			notAfter = c.NotAfter
-		}
-	}
-	return notBefore, notAfter
-}
-
-// State returns the state of the certificate at now. It is valid up to and including its
-// NotAfter, and due if before or less is left. The kubelet rotates its certificates when at
-// most 30 percent of their lifetime is left; they are due if that should already have
-// happened, which is at a tenth of the lifetime if that is less than before. The same applies
-// to certificates of other issuers with a lifetime of at most before, because somebody must
-// renew them automatically.
-func (f Found) State(now time.Time, before time.Duration) State {
-	switch {
-	case f.Harmless:
-		return OK
-	case f.Unused:
-		return Unused
-	case f.Absent:
-		return Missing
-	case len(f.Chain) == 0:
-		return Unreadable
-	}
-	notBefore, notAfter := f.Validity()
-	if life := notAfter.Sub(notBefore); f.Kind == KindPEM || f.RenewedBy == ByIssuer && life <= before {
-		before = min(before, life/10)
-	}
-	switch {
-	case now.After(notAfter):
-		return Expired
-	case now.Before(notBefore):
-		return NotYetValid
-	case notAfter.Sub(now) <= before:
-		return Due
-	}
-	return OK
-}
-
-// named returns the files that a certificate's kubeconfig refers to.
-func (l Layout) named(c Cert, data []byte) []kubeconfig.FileRef {
+// fileRefs returns the files that the kubeconfig of c refers to. data is its content. Other kinds of files refer to none.
+func (l Layout) fileRefs(c Cert, data []byte) []kubeconfig.FileRef {
 	if c.Kind != KindKubeconfig {
 		return nil
 	}
-	k, err := l.configs.Parse(data)
+	config, err := l.configs.Parse(data)
 	if err != nil {
 		return nil
 	}
-	return k.FileRefs(c.Path)
+	return config.FileRefs(c.Path)
 }

@@ -3,15 +3,15 @@ package kube
 import "slices"
 
 // Issued is a certificate that kubeadm creates and renews. Everything that Certbook knows
-// about it follows from its row in the table below.
+// about such a certificate follows from its row in the table below.
 type Issued struct {
 	Name        string // kubeadm's name, for "kubeadm certs renew NAME"
 	Description string // the description that kubeadm prints, the same from 1.15 to 1.37
 	Since       Fact   // the first version of kubeadm that creates it
 	CA          string // name of the CA that signs it
 
-	// File is its path in the certificates directory, without the extension. It is "" for a
-	// kubeconfig, which is in ConfigDir.
+	// File is the path in the certificates directory, without the extension. A kubeconfig has none,
+	// because it is in ConfigDir.
 	File string
 
 	Reader  string // the component that uses it, or ""
@@ -27,9 +27,9 @@ var issued = [...]Issued{
 		Description: "certificate for serving the Kubernetes API"},
 	{Name: "apiserver-etcd-client", File: "apiserver-etcd-client", CA: "etcd-ca", Reader: APIServer, Vital: true,
 		Description: "certificate the apiserver uses to access etcd"},
-	{Name: "apiserver-kubelet-client", File: "apiserver-kubelet-client", CA: "ca", Reader: APIServer, // logs and exec only
+	{Name: "apiserver-kubelet-client", File: "apiserver-kubelet-client", CA: "ca", Reader: APIServer, // Only logs and exec need it.
 		Description: "certificate for the API server to connect to kubelet"},
-	{Name: "front-proxy-client", File: "front-proxy-client", CA: "front-proxy-ca", Reader: APIServer, // aggregated APIs only
+	{Name: "front-proxy-client", File: "front-proxy-client", CA: "front-proxy-ca", Reader: APIServer, // Only aggregated APIs need it.
 		Description: "certificate for the front proxy client"},
 	{Name: "etcd-server", File: "etcd/server", CA: "etcd-ca", Reader: Etcd, Vital: true, Stacked: true,
 		Description: "certificate for serving etcd"},
@@ -66,7 +66,7 @@ func (v Version) Names() []string {
 // Kubeconfig reports whether the certificate is in a kubeconfig.
 func (c Issued) Kubeconfig() bool { return c.File == "" }
 
-// Optional reports whether a healthy host may lack it, because an upgrade from an older
+// Optional reports whether a healthy host may lack the certificate, because an upgrade from an older
 // version does not create it.
 func (c Issued) Optional() bool { return c.Since != KubeconfigsRenewed }
 
@@ -86,15 +86,20 @@ func findIssued(matches func(Issued) bool) Issued {
 	return Issued{}
 }
 
+// issuedNamed returns the row with kubeadm's name for a certificate, or the zero value.
+func issuedNamed(name string) Issued {
+	return findIssued(func(c Issued) bool { return c.Name == name })
+}
+
 // IssuedConf returns the row of a kubeconfig, given its name without ".conf".
 func IssuedConf(name string) (c Issued, ok bool) {
-	c = findIssued(func(c Issued) bool { return c.Name == name+".conf" })
+	c = issuedNamed(name + ".conf")
 	return c, c.Name != ""
 }
 
 // nameOfDescription returns kubeadm's name for a description that it prints.
-func nameOfDescription(long string) string {
-	return findIssued(func(c Issued) bool { return c.Description == long }).Name
+func nameOfDescription(description string) string {
+	return findIssued(func(c Issued) bool { return c.Description == description }).Name
 }
 
 // nameOfFile returns kubeadm's name for a file, which it prints in errors.

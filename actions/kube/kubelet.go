@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"gopkg.in/yaml.v3"
+
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/schema/display"
@@ -35,93 +37,96 @@ type Kubelet struct {
 	Endpoint           string // containerRuntimeEndpoint in its configuration files, or ""
 }
 
+// nodePrefix precedes the node's name in the common name of a kubelet's client certificate.
 const nodePrefix = "system:node:"
 
-// kubelet reads the kubelet's configuration.
-func (l Layout) kubelet() Kubelet {
+// readKubelet reads the kubelet's configuration. Flags override configuration files, and those override the defaults.
+func (l Layout) readKubelet() Kubelet {
+	args := l.kubeletArgs()
 	k := Kubelet{
-		Config:     "/var/lib/kubelet/config.yaml",
-		Kubeconfig: ConfigDir + "/kubelet.conf",
-		PKI:        DefaultKubeletPKI,
+		Args:       args,
+		Config:     args.absolutePath("config", "/var/lib/kubelet/config.yaml"),
+		Kubeconfig: args.absolutePath("kubeconfig", ConfigDir+"/kubelet.conf"),
+		PKI:        args.absolutePath("cert-dir", DefaultKubeletPKI),
 	}
-	k.Args = l.kubeletArgs()
-	for flag, field := range map[string]*string{"config": &k.Config, "kubeconfig": &k.Kubeconfig, "cert-dir": &k.PKI} {
-		if v := k.Args.Value(flag); path.IsAbs(v) {
-			*field = path.Clean(v)
-		}
+	config := l.kubeletConfiguration(k)
+	k.Endpoint = config.value("containerRuntimeEndpoint")
+	k.ManifestsDir = config.value("staticPodPath")
+	if file := cmp.Or(args.Value("tls-cert-file"), config.value("tlsCertFile")); file != "" {
+		k.ServingCert = path.Clean(file)
 	}
-	port, address, healthPort, healthAddress := "10250", "", "10248", "127.0.0.1"
-	forbidden := true // swap, by default
+	k.ServerTLSBootstrap = args.isOn("rotate-server-certificates", config.value("serverTLSBootstrap") == "true")
+	failsWithSwap := cmp.Or(config.value("failSwapOn"), "true") == "true"
+	k.SwapAllowed = !args.isOn("fail-swap-on", failsWithSwap)
+
+	address := cmp.Or(args.Value("address"), config.value("address"))
+	port := cmp.Or(args.Value("port"), config.value("port"), "10250")
+	k.Address = net.JoinHostPort(reachable(address), port)
+
+	healthAddress := cmp.Or(args.Value("healthz-bind-address"), config.value("healthzBindAddress"), "127.0.0.1")
+	healthPort := cmp.Or(args.Value("healthz-port"), config.value("healthzPort"), "10248")
+	if healthPort != "0" {
+		k.HealthURL = "http://" + net.JoinHostPort(reachable(healthAddress), healthPort) + "/healthz"
+	}
+
+	k.RotationOff = l.isRotationOff(k)
+	l.findClientCertificate(&k)
+	return k
+}
+
+// configFiles are the parsed configuration files of a kubelet, in the order in which it reads them.
+type configFiles []*yaml.Node
+
+// kubeletConfiguration parses the kubelet's configuration files, and leaves out the damaged ones.
+func (l Layout) kubeletConfiguration(k Kubelet) (files configFiles) {
 	for _, file := range append([]string{k.Config, "/var/lib/kubelet/instance-config.yaml"}, l.dropIns(k)...) {
 		if root, err := input.ParseRecent(l.data(file)); err == nil {
-			port, address = cmp.Or(input.Text(root, "port"), port), cmp.Or(input.Text(root, "address"), address)
-			healthPort, healthAddress = cmp.Or(input.Text(root, "healthzPort"), healthPort), cmp.Or(input.Text(root, "healthzBindAddress"), healthAddress)
-			if e := input.Text(root, "containerRuntimeEndpoint"); e != "" {
-				k.Endpoint = e
-			}
-			k.ServingCert = cmp.Or(input.Text(root, "tlsCertFile"), k.ServingCert)
-			k.ManifestsDir = cmp.Or(input.Text(root, "staticPodPath"), k.ManifestsDir)
-			for field, is := range map[string]*bool{"serverTLSBootstrap": &k.ServerTLSBootstrap, "failSwapOn": &forbidden} {
-				if v := input.Text(root, field); v != "" {
-					*is = v == "true"
-				}
-			}
+			files = append(files, root)
 		}
 	}
-	if k.ServingCert = cmp.Or(k.Args.Value("tls-cert-file"), k.ServingCert); k.ServingCert != "" {
-		k.ServingCert = path.Clean(k.ServingCert)
+	return files
+}
+
+// value returns a setting from the last file that has it, or "".
+func (files configFiles) value(setting string) (value string) {
+	for _, root := range files {
+		value = cmp.Or(input.Text(root, setting), value)
 	}
-	for flag, is := range map[string]*bool{"rotate-server-certificates": &k.ServerTLSBootstrap, "fail-swap-on": &forbidden} {
-		if v, ok := k.Args.Get(flag); ok {
-			*is = v != "false"
-		}
-	}
-	k.SwapAllowed = !forbidden
-	k.Address = net.JoinHostPort(reachable(cmp.Or(k.Args.Value("address"), address)), cmp.Or(k.Args.Value("port"), port))
-	if healthPort = cmp.Or(k.Args.Value("healthz-port"), healthPort); healthPort != "0" {
-		k.HealthURL = "http://" + net.JoinHostPort(reachable(cmp.Or(k.Args.Value("healthz-bind-address"), healthAddress)), healthPort) + "/healthz"
-	}
-	k.RotationOff = l.rotationOff(k)
-	l.clientCertificate(&k)
-	return k
+	return value
 }
 
 // kubeletArgs returns the kubelet's flags in the order in which systemd applies them: unit,
 // drop-ins, kubeadm's file, the administrator's.
 func (l Layout) kubeletArgs() Args {
-	var units, env, extra Args
+	var ofUnit, ofKubeadm, ofSite Args
 	for _, f := range l.files {
 		switch {
 		case strings.Contains(f.Path, "/systemd/system/kubelet.service"):
-			units = append(units, environmentArgs(f.Data)...)
+			ofUnit = append(ofUnit, environmentArgs(f.Data)...)
 		case f.Path == kubeadmFlags:
-			env = append(env, environmentArgs(f.Data)...)
+			ofKubeadm = append(ofKubeadm, environmentArgs(f.Data)...)
 		case slices.Contains(siteFlags, f.Path):
-			extra = append(extra, environmentArgs(f.Data)...)
+			ofSite = append(ofSite, environmentArgs(f.Data)...)
 		}
 	}
-	return slices.Concat(units, env, extra)
+	return slices.Concat(ofUnit, ofKubeadm, ofSite)
 }
 
-// clientCertificate finds out from the kubelet's kubeconfig where its client certificate is.
-func (l Layout) clientCertificate(k *Kubelet) {
+// findClientCertificate finds out from the kubelet's kubeconfig where its client certificate is.
+func (l Layout) findClientCertificate(k *Kubelet) {
 	k.ClientPEM = path.Join(k.PKI, currentPEM)
-	conf, err := l.configs.Parse(l.data(k.Kubeconfig))
-	if err != nil {
-		return
-	}
-	_, user, err := conf.Current()
-	if err != nil {
+	_, user, ok := l.currentContext(k.Kubeconfig)
+	if !ok {
 		return
 	}
 	file := kubeconfig.Absolute(user.CertFile, k.Kubeconfig)
 	switch {
 	case len(user.CertData) > 0:
 		k.Embedded = true
-	case user.CertFile == "":
+	case user.CertFile == "": // The kubelet has other credentials, or none.
 	case path.Base(file) == currentPEM:
 		k.ClientPEM = file
-	default:
+	default: // Nothing rotates another file, so that is as bad as an embedded certificate.
 		k.Embedded, k.ClientFile = true, file
 	}
 }
@@ -136,12 +141,15 @@ func (k Kubelet) DropInPattern() string {
 	return path.Join(dir, "*.conf")
 }
 
-// dropIns returns these files in the order in which the kubelet reads them; the last one
-// wins.
+// dropIns returns the drop-in files of the kubelet's configuration, in the order in which it reads them.
 func (l Layout) dropIns(k Kubelet) []string {
+	pattern := k.DropInPattern()
+	if pattern == "" {
+		return nil
+	}
 	var files []string
 	for _, f := range l.files {
-		if pattern := k.DropInPattern(); pattern != "" && covered(f.Path, []string{pattern}) {
+		if covered(f.Path, []string{pattern}) {
 			files = append(files, f.Path)
 		}
 	}
@@ -152,14 +160,17 @@ func (l Layout) dropIns(k Kubelet) []string {
 // currentPEM is the link that the kubelet updates when it rotates its client certificate.
 const currentPEM = "kubelet-client-current.pem"
 
-// rotationOff reports whether the kubelet's configuration disables rotation, if it is in a
-// single file. Rotation is disabled by default; kubeadm enables it.
-func (l Layout) rotationOff(k Kubelet) bool {
+// isRotationOff reports whether the kubelet certainly does not rotate its client certificate. Rotation is off by default,
+// and kubeadm turns it on. A configuration with drop-in files is not judged.
+func (l Layout) isRotationOff(k Kubelet) bool {
 	root, err := input.ParseRecent(l.data(k.Config))
-	_, more := k.Args.Get("config-dir")
-	flag, set := k.Args.Get("rotate-certificates")
-	return err == nil && input.Text(root, "kind") == "KubeletConfiguration" && !more &&
-		input.Text(root, "rotateCertificates") != "true" && (!set || flag == "false")
+	isReadable := err == nil && input.Text(root, "kind") == "KubeletConfiguration"
+	_, hasDropIns := k.Args.Get("config-dir")
+	if !isReadable || hasDropIns {
+		return false
+	}
+	isOnInFile := input.Text(root, "rotateCertificates") == "true"
+	return !isOnInFile && !k.Args.isOn("rotate-certificates", false)
 }
 
 // IgnoresKubeletConf reports whether the kubelet uses a valid certificate that it rotates, and not
@@ -182,66 +193,21 @@ func (k Kubelet) NotRotated() string {
 // "" if it can.
 func (l Layout) RotationProblem() (what, cure string) {
 	k := l.Kubelet
-	f, ok := l.File(k.ClientPEM)
+	// A kubelet without a kubeconfig has no client certificate, as on the hosts of an external etcd.
+	isNode := l.Exists(k.Kubeconfig)
+	current, exists := l.File(k.ClientPEM)
+	isReadable := exists && current.Err == ""
+	// If the real path ends in the same name, only a directory on the way is a link.
+	isLink := current.Target != "" && path.Base(current.Target) != currentPEM
 	switch {
-	case k.RotationOff && l.Exists(k.Kubeconfig): // without it, there is no client certificate, as on hosts of an external etcd
+	case k.RotationOff && isNode:
 		return display.Message("%s disables rotation of the kubelet's client certificate, and nothing else renews it", k.Config),
 			display.Message("set rotateCertificates: true there and in the ConfigMap kube-system/kubelet-config, then 'systemctl restart kubelet'")
-	case ok && f.Err == "" && (f.Target == "" || path.Base(f.Target) == currentPEM):
+	case isReadable && !isLink:
 		return display.Message("%s is a regular file instead of a symbolic link, so the kubelet cannot rotate its client certificate", k.ClientPEM),
 			fmt.Sprintf("cd %s && mv %s kubelet-client-first.pem && ln -s \"$PWD/kubelet-client-first.pem\" %[2]s", path.Dir(k.ClientPEM), currentPEM)
 	}
 	return "", ""
-}
-
-// node returns the node's name. A certificate may be that of another node, so what the kubelet goes by comes first.
-func (l Layout) node() Node {
-	node := l.certifiedNode()
-	if certain := l.certainNodeName(); certain.Name != "" && certain.Name != node.Name {
-		return certain
-	}
-	return node
-}
-
-// certifiedNode returns the name that the host's certificates give to its node.
-func (l Layout) certifiedNode() Node {
-	if conf, err := l.configs.Parse(l.data(l.Kubelet.Kubeconfig)); err == nil {
-		if _, user, err := conf.Current(); err == nil {
-			rotated, _ := l.nodeName(l.data(l.Kubelet.ClientPEM))
-			if name, ok := l.nodeName(user.CertData); ok && (rotated == "" || rotated != l.configuredName()) {
-				return Node{Name: name, From: l.Kubelet.Kubeconfig}
-			}
-		}
-	}
-	for _, file := range []string{l.Kubelet.ClientPEM, l.Kubelet.ClientFile} {
-		if name, ok := l.nodeName(l.data(file)); ok {
-			return Node{Name: name, From: file}
-		}
-	}
-	server := l.pki("etcd/server.crt")
-	if chain, err := l.Chain(server); err == nil && chain[0].Subject.CommonName != "" {
-		return Node{Name: chain[0].Subject.CommonName, From: server}
-	}
-	if name := l.Kubelet.Args.Value("hostname-override"); name != "" {
-		return Node{Name: strings.ToLower(name), From: "--hostname-override"}
-	}
-	return Node{}
-}
-
-// configuredName returns the name that the kubelet uses for its node: the configured one, or
-// else the hostname. It is only used to choose between certificates, because kubelet.conf may
-// have been regenerated with a wrong name.
-func (l Layout) configuredName() string {
-	return strings.ToLower(cmp.Or(l.Kubelet.Args.Value("hostname-override"), strings.TrimSpace(string(l.data(storedHostname)))))
-}
-
-func (l Layout) nodeName(pem []byte) (string, bool) {
-	chain, err := l.chains.ParseChain(pem)
-	if err != nil {
-		return "", false
-	}
-	name, ok := strings.CutPrefix(chain[0].Subject.CommonName, nodePrefix)
-	return name, ok && name != ""
 }
 
 // selfMade matches the common name that client-go uses for a certificate that a server such
@@ -253,14 +219,19 @@ func SelfMade(c *x509.Certificate) bool {
 	return selfMade.MatchString(c.Subject.CommonName) && selfMade.MatchString(c.Issuer.CommonName)
 }
 
-// OwnPair returns the serving certificate that the kubelet generates for itself, and whether
-// it does. It generates one, valid for a year, only if it starts without one. It returns
-// false if somebody has replaced the certificate, or if it is not used.
+// OwnPair returns the serving certificate that the kubelet generates for itself, and whether it does. The kubelet only
+// generates one, valid for a year, if it starts without one. The answer is no if somebody has replaced the certificate,
+// or if the kubelet uses another one.
 func OwnPair(found []Found) (Found, bool) {
 	i := slices.IndexFunc(found, func(f Found) bool { return f.Name == "kubelet-server" })
-	if i < 0 || found[i].CA != "" || found[i].Target != "" && path.Base(found[i].Target) != path.Base(found[i].Path) || found[i].Unused {
+	if i < 0 {
 		return Found{}, false
 	}
-	leaf := found[i].Leaf()
-	return found[i], leaf == nil || SelfMade(leaf)
+	server := found[i]
+	isFromCluster := server.CA != ""
+	linksToOtherFile := server.Target != "" && path.Base(server.Target) != path.Base(server.Path)
+	if isFromCluster || linksToOtherFile || server.Unused {
+		return Found{}, false
+	}
+	return server, server.Leaf() == nil || SelfMade(server.Leaf())
 }

@@ -4,10 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"io/fs"
-	"net"
-	"net/url"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -23,8 +20,7 @@ const (
 	DefaultKubeletPKI      = "/var/lib/kubelet/pki"
 )
 
-// File is a file on a host without its secrets. It has the same fields as the engine's File,
-// so that can be converted: kube.File(f).
+// File is a file on a host without its secrets. The engine's File has the same fields, so kube.File(f) converts one.
 type File struct {
 	Path    string      // as found
 	Target  string      // the real path if there are symbolic links, or ""
@@ -35,32 +31,9 @@ type File struct {
 	ModTime time.Time
 	Data    []byte // content without private keys; a key file is empty
 	Err     string // why the content could not be read, or ""
-	Pending bool
+	Pending bool   // in a plan: an earlier step would replace the file
 
 	ChangeTime time.Time // of the last status change (ctime); zero if it is not known
-}
-
-// Patterns returns the glob patterns of files that Survey needs.
-func Patterns() []string {
-	return append(append(unitPatterns("kube-*"), unitPatterns("etcd*")...),
-		"/etc/kubernetes/*.conf",
-		"/etc/kubernetes/kubelet.env", "/etc/kubernetes/kubelet-config.yaml", // kubespray
-		"/etc/kubernetes/manifests/*",
-		"/etc/kubernetes/pki/*.crt", "/etc/kubernetes/pki/*.key", "/etc/kubernetes/pki/*.pub", "/etc/kubernetes/pki/*.pem",
-		"/etc/kubernetes/pki/etcd/*.crt", "/etc/kubernetes/pki/etcd/*.key",
-		"/etc/kubernetes/ssl/*.crt", "/etc/kubernetes/ssl/*.key", "/etc/kubernetes/ssl/*.pub", "/etc/kubernetes/ssl/*.pem",
-		"/etc/kubernetes/ssl/etcd/*.crt", "/etc/kubernetes/ssl/etcd/*.key",
-		"/lib/systemd/system/kubelet.service", "/lib/systemd/system/kubelet.service.d/*.conf",
-		"/usr/lib/systemd/system/kubelet.service", "/usr/lib/systemd/system/kubelet.service.d/*.conf",
-		"/etc/systemd/system/kubelet.service", "/etc/systemd/system/kubelet.service.d/*.conf",
-		"/var/lib/kubelet/config.yaml", "/var/lib/kubelet/instance-config.yaml",
-		"/var/lib/kubelet/kubeadm-flags.env", "/etc/default/kubelet", "/etc/sysconfig/kubelet",
-		"/var/lib/kubelet/pki/*",
-		"/etc/etcd.env", "/etc/etcd/etcd.*", // etcd as a unit
-		storedHostname, kernelHostname,
-		calicoCert, ciliumCert, unlinkedList,
-		"/var/lib/certbook/key-order/*", // which keys rotations have chosen
-	)
 }
 
 // Layout describes the files and components of Kubernetes on one host.
@@ -83,7 +56,7 @@ type Layout struct {
 	configs *kubeconfig.Cache
 	chains  *certificate.Cache
 
-	switched    []string // kubeconfigs whose current context is not the administrator's; see focus
+	switched    []string // kubeconfigs whose current context is not the administrator's; see selectAdminContexts
 	contextless []string // those of them whose current context does not exist
 }
 
@@ -106,52 +79,51 @@ type EtcdTopology struct {
 // Survey derives a host's layout from its files. Missing and damaged files are no error:
 // kubeadm's defaults are used instead.
 func Survey(files []File) Layout {
-	l := Layout{files: files, index: map[string]int{}, Servers: map[string]string{}, configs: &kubeconfig.Cache{}, chains: &certificate.Cache{}}
+	l := Layout{files: files, index: map[string]int{}, configs: &kubeconfig.Cache{}, chains: &certificate.Cache{}}
 	for i, f := range files {
 		if _, seen := l.index[f.Path]; !seen {
 			l.index[f.Path] = i
 		}
 	}
-	l.Kubelet = l.kubelet()
+
+	// The order matters. The kubelet's settings lead to the manifests, and their flags to the certificates.
+	l.Kubelet = l.readKubelet()
 	l.ManifestsDir = l.manifestsDir()
 	l.Pods = ParsePods(l.ManifestsDir, files)
 	l.addUnits()
 	l.CertificatesDir = l.certificatesDir()
-	l.Etcd = l.etcd()
-	l.focus()
-	l.kubeconfigs()
+	l.Etcd = l.etcdTopology()
+	l.selectAdminContexts()
+	l.Servers = l.serversOfKubeconfigs()
 	l.Node = l.node()
-	for _, ca := range authorities {
-		crt, key := l.pki(ca.base+".crt"), l.pki(ca.base+".key")
-		if l.Exists(crt) && !l.Exists(key) {
-			l.ExternalCAs = append(l.ExternalCAs, ca.name)
-		}
-	}
+	l.ExternalCAs = l.casWithoutKey()
 	l.ServiceAccountKey = l.Exists(l.pki("sa.key"))
-	l.HA = l.ha()
-	l.EtcdOnly = l.etcdOnly()
-	l.Worker = l.worker()
+	l.HA = l.isHighlyAvailable()
+	l.EtcdOnly = l.isEtcdOnly()
+	l.Worker = l.isWorker()
 	return l
 }
 
 // addUnits adds the components that run as systemd units instead of static pods.
 func (l *Layout) addUnits() {
 	for _, name := range []string{APIServer, ControllerManager, Scheduler} {
-		if _, pod := l.Pods.Component(name); !pod {
-			if m, ok := l.unit(name); ok {
-				l.Pods.Manifests = append(l.Pods.Manifests, m)
-			}
+		if _, hasPod := l.Pods.Component(name); hasPod {
+			continue
+		}
+		if unit, ok := l.unit(name); ok {
+			l.Pods.Manifests = append(l.Pods.Manifests, unit)
 		}
 	}
 }
 
-// Unused reports whether the host has certificates of a control plane, but none of its
-// components.
-func (l Layout) Unused() bool {
-	return l.Exists(l.pki("apiserver.crt")) && !slices.ContainsFunc(Components(), func(name string) bool {
-		_, ok := l.Pods.Component(name)
-		return ok
-	})
+// casWithoutKey returns the names of the CAs whose certificate is on the host, but not their key.
+func (l Layout) casWithoutKey() (names []string) {
+	for _, ca := range authorities {
+		if l.Exists(l.pki(ca.base+".crt")) && !l.Exists(l.pki(ca.base+".key")) {
+			names = append(names, ca.name)
+		}
+	}
+	return names
 }
 
 // File returns a file of the survey.
@@ -167,7 +139,7 @@ func (l Layout) File(path string) (File, bool) {
 func (l Layout) Newest() File {
 	var newest File
 	for _, f := range l.files {
-		if f.ModTime.After(newest.ModTime) && f.Path != kernelHostname { // That one has the time at which it is read.
+		if f.ModTime.After(newest.ModTime) && f.Path != kernelHostname { // The kernel dates that file by the time of reading.
 			newest = f
 		}
 	}
@@ -186,8 +158,8 @@ func (l Layout) data(path string) []byte {
 	return f.Data
 }
 
-// Chain returns the certificates of a file of the survey, the leaf first. They are shared and
-// must not be changed.
+// Chain returns the certificates of a file of the survey, the leaf first. Callers share the certificates, and must not
+// change them.
 func (l Layout) Chain(path string) ([]*x509.Certificate, error) {
 	switch f, exists := l.File(path); {
 	case !exists:
@@ -207,70 +179,7 @@ func (l Layout) Version() (Version, error) {
 	return m.Version()
 }
 
-// MorePatterns returns patterns that a complete survey needs in addition to Patterns and
-// read, the patterns read since: for a certificates directory, static pods, kubeconfigs or
-// certificates in other places. It is empty if everything was read.
-func (l Layout) MorePatterns(read ...string) []string {
-	want := []string{l.Kubelet.Config, l.Kubelet.DropInPattern(), l.Kubelet.Kubeconfig, l.Kubelet.ClientPEM, path.Join(l.Kubelet.PKI, "*")}
-	if l.ManifestsDir != "" {
-		want = append(want, path.Join(l.ManifestsDir, "*"))
-	}
-	for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
-		if k, err := l.configs.Parse(l.data(file)); err == nil {
-			for _, n := range k.FileRefs(file) {
-				want = append(want, n.Path)
-			}
-		}
-	}
-	for _, p := range []string{"*.crt", "*.key", "*.pub", "*.pem", "etcd/*.crt", "etcd/*.key"} {
-		want = append(want, path.Join(l.CertificatesDir, p))
-	}
-	want = append(want, l.unlinked()...)
-	want = append(want, l.Kubelet.ServingCert, l.Etcd.Unit.variables[etcdctlCert])
-	if dir := l.EtcdDir(); dir != "" {
-		want = append(want, dir.KeyOf(dir.CA()))
-		for _, m := range l.unitsNamedLikeEtcd() {
-			want = append(want, m.environment...)
-		}
-	}
-	for _, m := range append(slices.Clip(l.Pods.Manifests), l.Etcd.Unit) {
-		want = append(want, m.environment...)
-		files, _ := l.configurations(m)
-		want = append(want, files...)
-		for _, r := range l.Reads(m) {
-			want = append(want, r.Path, l.clientFile(r.Path))
-		}
-	}
-	for _, f := range l.files {
-		if isKubeconfig(f.Path) {
-			want = append(want, l.clientFile(f.Path))
-		}
-	}
-	have := slices.Concat(Patterns(), read)
-	var more []string
-	for _, w := range want {
-		if path.IsAbs(w) && !strings.ContainsAny(w, "\n\x00") && !covered(w, have) && !slices.Contains(more, w) {
-			more = append(more, w)
-		}
-	}
-	return more
-}
-
-// covered reports whether one of the patterns equals or matches w.
-func covered(w string, patterns []string) bool {
-	return slices.ContainsFunc(patterns, func(p string) bool {
-		if p == w {
-			return true
-		}
-		start, _, isPattern := strings.Cut(p, "*")
-		if !isPattern || !strings.HasPrefix(w, start) { // most of them; Match is slower
-			return false
-		}
-		ok, err := path.Match(p, w)
-		return err == nil && ok
-	})
-}
-
+// manifestsDir returns the directory from which the kubelet reads static pods. A flag overrides its configuration file.
 func (l Layout) manifestsDir() string {
 	if dir := l.Kubelet.Args.Value("pod-manifest-path"); path.IsAbs(dir) {
 		return path.Clean(dir)
@@ -281,7 +190,8 @@ func (l Layout) manifestsDir() string {
 	return DefaultManifestsDir
 }
 
-// certificatesDir returns the directory in the flags that kubeadm writes.
+// certificatesDir returns the directory of the certificates that kubeadm names in the flags of the components.
+// Without such flags, the place of ca.crt decides.
 func (l Layout) certificatesDir() string {
 	flags := []struct{ component, flag, base string }{
 		{APIServer, "client-ca-file", "ca.crt"},
@@ -296,8 +206,9 @@ func (l Layout) certificatesDir() string {
 			return path.Dir(path.Clean(file))
 		}
 	}
-	if spray := "/etc/kubernetes/ssl"; !l.Exists(DefaultCertificatesDir+"/ca.crt") && l.Exists(spray+"/ca.crt") {
-		return spray
+	const kubesprayDir = "/etc/kubernetes/ssl"
+	if !l.Exists(DefaultCertificatesDir+"/ca.crt") && l.Exists(kubesprayDir+"/ca.crt") {
+		return kubesprayDir
 	}
 	return DefaultCertificatesDir
 }
@@ -310,138 +221,54 @@ func (l Layout) RealCertificatesDir() string {
 			continue
 		}
 		if f.Target == "" || path.Base(f.Target) != path.Base(f.Path) {
-			return l.CertificatesDir // only some of its files are links
+			return l.CertificatesDir // The directory is no link, although some of its files may be.
 		}
 		dir = path.Dir(f.Target)
 	}
 	return dir
 }
 
-func (l Layout) etcd() EtcdTopology {
-	own, pod := l.Pods.Component(Etcd)
-	unit := Manifest{}
-	if !pod && !l.Exists(l.pki("etcd/server.crt")) {
-		if m, ok := l.etcdUnit(Etcd); ok {
-			own, unit = m, m
-		}
-	}
-	api, ok := l.Pods.Component(APIServer)
-	if !ok {
-		return EtcdTopology{Unit: unit}
-	}
-	t := EtcdTopology{
-		Endpoints: api.Args.List("etcd-servers"),
-		CAFile:    api.Args.Value("etcd-cafile"),
-		CertFile:  api.Args.Value("etcd-certfile"),
-		KeyFile:   api.Args.Value("etcd-keyfile"),
-	}
-	local := []string{api.Args.Value("advertise-address")}
-	for _, flag := range []string{"listen-client-urls", "advertise-client-urls"} {
-		for _, u := range own.Args.List(flag) {
-			local = append(local, hostname(u))
-		}
-	}
-	here := slices.ContainsFunc(t.Endpoints, func(u string) bool {
-		h := hostname(u)
-		return h != "" && (loopback(h) || slices.Contains(local, h))
-	})
-	t.External = len(t.Endpoints) > 0 && (!here || !pod && !l.Exists(l.pki("etcd/server.crt")))
-	if here {
-		t.Unit = unit
-	}
-	return t
-}
-
-func hostname(raw string) string {
-	u, err := url.Parse(raw)
-	if err != nil {
-		return ""
-	}
-	return u.Hostname()
-}
-
-func loopback(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
-}
-
-// etcdOnly reports whether the host has only etcd. A control plane with a missing file does
-// not count as one.
-func (l Layout) etcdOnly() bool {
-	_, api := l.Pods.Component(APIServer)
-	if api || l.Exists(l.pki("apiserver.crt")) || l.Exists(ConfigDir+"/admin.conf") {
-		return false
-	}
-	hasOnlyUnit := l.EtcdDir() != "" && !l.Exists(l.Kubelet.Kubeconfig) // With a kubelet, it counts as a worker.
-	return hasOnlyUnit || l.Exists(l.pki("etcd/server.crt"))
-}
-
-// worker reports whether the host is a worker. A control plane with missing files does not
-// count as one. A worker may have a copy of etcd's client certificate and key, as set up by
-// kubespray for Cilium.
-func (l Layout) worker() bool {
-	parts := slices.ContainsFunc(l.files, func(f File) bool {
-		return strings.HasPrefix(f.Path, l.CertificatesDir+"/") && strings.HasSuffix(f.Path, ".key") && path.Base(f.Path) != "apiserver-etcd-client.key"
-	})
-	for _, c := range Components() {
-		_, runs := l.Pods.Component(c)
-		parts = parts || runs
-	}
-	return l.Exists(l.Kubelet.Kubeconfig) && !parts && !l.Exists(ConfigDir+"/controller-manager.conf")
-}
-
-// isKubeconfig reports whether file is a path for kubeadm's kubeconfigs.
+// isKubeconfig reports whether a file is placed and named like kubeadm's kubeconfigs.
 func isKubeconfig(file string) bool {
 	return path.Dir(file) == ConfigDir && strings.HasSuffix(file, ".conf")
 }
 
-// kubeconfigs sets Servers.
-func (l Layout) kubeconfigs() {
+// managedKubeconfigs returns the paths of the kubeconfigs of kubeadm and the kubelet, whether they exist or not.
+func (l Layout) managedKubeconfigs() []string {
+	var files []string
+	for _, row := range issued {
+		if row.Kubeconfig() {
+			files = append(files, path.Join(ConfigDir, row.Name))
+		}
+	}
+	return append(files, l.Kubelet.Kubeconfig)
+}
+
+// currentContext returns the cluster and the user that a kubeconfig of the survey uses. ok is false if the file is
+// missing or damaged, or has no current context.
+func (l Layout) currentContext(file string) (cluster kubeconfig.Cluster, user kubeconfig.User, ok bool) {
+	config, err := l.configs.Parse(l.data(file))
+	if err != nil {
+		return cluster, user, false
+	}
+	cluster, user, err = config.Current()
+	return cluster, user, err == nil
+}
+
+// serversOfKubeconfigs returns the URL of the server in each kubeconfig, by the path of the kubeconfig.
+func (l Layout) serversOfKubeconfigs() map[string]string {
+	servers := map[string]string{}
 	for _, f := range l.files {
 		if f.Path != l.Kubelet.Kubeconfig && !isKubeconfig(f.Path) {
 			continue
 		}
-		if k, err := l.configs.Parse(f.Data); err == nil {
-			if cluster, _, err := k.Current(); err == nil {
-				l.Servers[f.Path] = cluster.Server
-			}
+		config, err := l.configs.Parse(f.Data)
+		if err != nil {
+			continue
+		}
+		if cluster, _, err := config.Current(); err == nil {
+			servers[f.Path] = cluster.Server
 		}
 	}
-}
-
-// ha reports whether etcd has several members, or admin.conf refers to another server.
-func (l Layout) ha() bool {
-	etcd, _ := l.Pods.Component(Etcd)
-	return len(etcd.EtcdMembers()) > 1 || l.ControlPlaneEndpoint() != ""
-}
-
-// OtherServers returns the addresses of other API servers, according to the host's files:
-// the server in admin.conf, and the hosts of etcd's other members.
-func (l Layout) OtherServers() []string {
-	var list []string
-	if e := l.ControlPlaneEndpoint(); e != "" {
-		list = append(list, e)
-	}
-	api, _ := l.Pods.Component(APIServer)
-	etcd, _ := l.Pods.Component(Etcd)
-	for _, m := range etcd.EtcdMembers() {
-		if host := hostname(m.PeerURL); host != "" && host != api.Args.Value("advertise-address") && api.SecurePort() != "" {
-			list = append(list, net.JoinHostPort(host, api.SecurePort()))
-		}
-	}
-	return list
-}
-
-// ControlPlaneEndpoint returns host:port of the server in admin.conf, or "" if that is this
-// node's own API server.
-func (l Layout) ControlPlaneEndpoint() string {
-	u, err := url.Parse(l.Servers[ConfigDir+"/admin.conf"])
-	if err != nil || u.Host == "" || loopback(u.Hostname()) {
-		return ""
-	}
-	api, _ := l.Pods.Component(APIServer)
-	if u.Hostname() == api.Args.Value("advertise-address") {
-		return ""
-	}
-	return u.Host
+	return servers
 }

@@ -61,9 +61,8 @@ const maxContainers = 64
 // containerName matches valid names of containers in Kubernetes.
 var containerName = lazy.Regexp(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
-// ParseManifest parses the manifest of a static pod (YAML or JSON). If there are several
-// containers, it uses the one with the name in the pod's component label or that of the pod,
-// or else the first. It returns ErrNoManifest for any other document.
+// ParseManifest parses the manifest of a static pod (YAML or JSON). Of several containers, the one counts that has the
+// name in the pod's component label, or else that of the pod, or else the first. Any other document gives ErrNoManifest.
 func ParseManifest(file string, data []byte) (Manifest, error) {
 	root, err := input.ParseRecent(data)
 	if err != nil {
@@ -92,49 +91,59 @@ func ParseManifest(file string, data []byte) (Manifest, error) {
 	}
 	m.Args = commandArgs(input.Texts(c, "command"), input.Texts(c, "args"))
 	m.probes = httpProbes(c)
-	volumes := map[string]string{}
-	for _, v := range input.Items(root, "spec", "volumes") {
-		if p := input.Text(v, "hostPath", "path"); p != "" {
-			volumes[input.Text(v, "name")] = path.Clean(p)
-			m.HostPaths = append(m.HostPaths, path.Clean(p))
-		}
-	}
-	slices.Sort(m.HostPaths)
-	for _, v := range input.Items(c, "volumeMounts") {
-		if from := volumes[input.Text(v, "name")]; from != "" {
-			m.mounts = append(m.mounts, mount{at: path.Clean(input.Text(v, "mountPath")), from: path.Join(from, input.Text(v, "subPath"))})
-		}
-	}
+	m.HostPaths, m.mounts = hostMounts(root, c)
 	return m, nil
+}
+
+// hostMounts returns the paths that a pod mounts from the host, sorted, and where one of its containers sees them.
+func hostMounts(pod, container *yaml.Node) (hostPaths []string, mounts []mount) {
+	pathOfVolume := map[string]string{}
+	for _, volume := range input.Items(pod, "spec", "volumes") {
+		if hostPath := input.Text(volume, "hostPath", "path"); hostPath != "" {
+			pathOfVolume[input.Text(volume, "name")] = path.Clean(hostPath)
+			hostPaths = append(hostPaths, path.Clean(hostPath))
+		}
+	}
+	slices.Sort(hostPaths)
+	for _, entry := range input.Items(container, "volumeMounts") {
+		if from := pathOfVolume[input.Text(entry, "name")]; from != "" {
+			mounts = append(mounts, mount{at: path.Clean(input.Text(entry, "mountPath")), from: path.Join(from, input.Text(entry, "subPath"))})
+		}
+	}
+	return hostPaths, mounts
 }
 
 // onHost returns the path on the host of a file in the container.
 func (m Manifest) onHost(file string) string {
 	file = path.Clean(file)
-	best := mount{}
+	innermost := mount{}
 	for _, v := range m.mounts {
-		if below(file, v.at) && len(v.at) > len(best.at) {
-			best = v
+		if below(file, v.at) && len(v.at) > len(innermost.at) {
+			innermost = v
 		}
 	}
-	if best.from == best.at && path.IsAbs(file) { // the usual case
+	if innermost.from == innermost.at && path.IsAbs(file) { // kubeadm mounts everything at its own path.
 		return file
 	}
-	return path.Join("/", best.from, strings.TrimPrefix(file, best.at))
+	return path.Join("/", innermost.from, strings.TrimPrefix(file, innermost.at))
 }
 
-// pinned reports whether a single file is mounted in the container: if it is replaced by a
+// mountsAlone reports whether a single file is mounted in the container: if it is replaced by a
 // rename, the process still sees the old one.
-func (m Manifest) pinned(file string) bool {
+func (m Manifest) mountsAlone(file string) bool {
 	return slices.ContainsFunc(m.mounts, func(v mount) bool { return v.at == path.Clean(file) })
 }
 
 // below reports whether file is dir, or in dir.
 func below(file, dir string) bool {
-	rest, ok := strings.CutPrefix(file, dir)
-	return ok && (rest == "" || rest[0] == '/') || dir == "/"
+	if dir == "/" {
+		return true
+	}
+	rest, hasPrefix := strings.CutPrefix(file, dir)
+	return hasPrefix && (rest == "" || rest[0] == '/')
 }
 
+// mainContainer returns the container with the first of the names that any has, or else the first container.
 func mainContainer(containers []*yaml.Node, names ...string) *yaml.Node {
 	for _, name := range names {
 		for _, c := range containers {
@@ -150,10 +159,9 @@ func mainContainer(containers []*yaml.Node, names ...string) *yaml.Node {
 // the script.
 func commandArgs(command, args []string) Args {
 	words := slices.Concat(command, args)
-	if len(words) > maxWords {
-		words = words[:maxWords]
-	}
-	if len(words) > 2 && strings.HasSuffix(words[0], "sh") && words[1] == "-c" {
+	words = words[:min(len(words), maxWords)]
+	runsScript := len(words) > 2 && strings.HasSuffix(words[0], "sh") && words[1] == "-c"
+	if runsScript {
 		return Args(unitWords(words[2]))
 	}
 	if len(command) > 0 {
@@ -162,6 +170,7 @@ func commandArgs(command, args []string) Args {
 	return Args(words)
 }
 
+// httpProbes returns the HTTP probes of a container by their kind, with numbers in the place of named ports.
 func httpProbes(c *yaml.Node) map[string]httpProbe {
 	ports := map[string]string{}
 	for _, p := range input.Items(c, "ports") {
@@ -173,12 +182,14 @@ func httpProbes(c *yaml.Node) map[string]httpProbe {
 		if get == nil {
 			continue
 		}
-		p := httpProbe{scheme: strings.ToLower(input.Text(get, "scheme")), host: input.Text(get, "host"), port: input.Text(get, "port"), path: input.Text(get, "path")}
-		if named, ok := ports[p.port]; ok && p.port != "" {
-			p.port = named
+		p := httpProbe{
+			scheme: cmp.Or(strings.ToLower(input.Text(get, "scheme")), "http"),
+			host:   input.Text(get, "host"),
+			port:   input.Text(get, "port"),
+			path:   input.Text(get, "path"),
 		}
-		if p.scheme == "" {
-			p.scheme = "http"
+		if number, isNamed := ports[p.port]; isNamed && p.port != "" {
+			p.port = number
 		}
 		out[kind] = p
 	}
@@ -214,9 +225,10 @@ type Pods struct {
 // there is therefore reported as a duplicate.
 func ParsePods(dir string, files []File) Pods {
 	var pods Pods
-	first := map[string]string{}
+	firstFileOf := map[string]string{}
 	for _, f := range files {
-		if path.Dir(f.Path) != path.Clean(dir) || strings.HasPrefix(path.Base(f.Path), ".") || f.Mode.IsDir() {
+		kubeletIgnores := strings.HasPrefix(path.Base(f.Path), ".") || f.Mode.IsDir()
+		if path.Dir(f.Path) != path.Clean(dir) || kubeletIgnores {
 			continue
 		}
 		if f.Err != "" {
@@ -230,13 +242,13 @@ func ParsePods(dir string, files []File) Pods {
 		}
 		what := cmp.Or(m.Pod, f.Path)
 		if slices.Contains(Components(), m.Component) {
-			what = m.Component // only one of each may run, whatever its pod is called
+			what = m.Component // Only one of each may run, whatever its pod is called.
 		}
 		key := m.Namespace + "/" + what
-		if before, ok := first[key]; ok {
+		if before, ok := firstFileOf[key]; ok {
 			pods.Duplicates = append(pods.Duplicates, fmt.Sprintf("%s and %s both describe %s", before, f.Path, what))
 		} else {
-			first[key] = f.Path
+			firstFileOf[key] = f.Path
 		}
 		pods.Manifests = append(pods.Manifests, m)
 	}

@@ -27,11 +27,10 @@ const loopbackName = "apiserver-loopback-client"
 // has one. The controller manager and the scheduler have one unless a flag sets another, and
 // its expiry only matters to clients that verify it, such as a metrics scraper.
 func (m Manifest) Memory() (Memory, bool) {
-	port := m.securePort()
-	if port == "" || port == "0" {
+	if !m.servesHTTPS() {
 		return Memory{}, false
 	}
-	at := Memory{Component: m.Component, Address: net.JoinHostPort(m.host(), port)}
+	at := Memory{Component: m.Component, Address: m.secureAddress()}
 	switch m.Component {
 	case APIServer:
 		at.ServerName = loopbackName
@@ -54,10 +53,16 @@ func UsualServers(ip string) []Memory {
 	return list
 }
 
-// Found returns the in-memory certificate from a served chain. It returns false if that is
-// another certificate: a server that does not know the name serves its regular one.
+// Found returns the in-memory certificate from a served chain. The second result is false if the chain has another
+// certificate: a server that does not know the name serves its regular one.
 func (m Memory) Found(served [][]byte) (Found, bool) {
-	f := Found{Cert: Cert{Name: m.Component + " (in memory)", Kind: KindMemory, RenewedBy: ByRestart, Harmless: m.Component != APIServer, Consumers: []string{m.Component}}}
+	f := Found{Cert: Cert{
+		Name:      m.Component + " (in memory)",
+		Kind:      KindMemory,
+		RenewedBy: ByRestart,
+		Harmless:  m.Component != APIServer,
+		Consumers: []string{m.Component},
+	}}
 	for _, der := range served[:min(len(served), certificate.MaxChain)] {
 		c, err := x509.ParseCertificate(der)
 		if err != nil {
@@ -65,7 +70,10 @@ func (m Memory) Found(served [][]byte) (Found, bool) {
 		}
 		f.Chain = append(f.Chain, c)
 	}
-	if len(f.Chain) == 0 || m.ServerName != "" && !strings.HasPrefix(f.Leaf().Subject.CommonName, m.ServerName+"@") {
+	if len(f.Chain) == 0 {
+		return Found{}, false
+	}
+	if m.ServerName != "" && !strings.HasPrefix(f.Leaf().Subject.CommonName, m.ServerName+"@") {
 		return Found{}, false
 	}
 	return f, true
@@ -80,7 +88,7 @@ const year = 365 * 24 * time.Hour
 
 // RenewedFor returns how long new certificates are valid: a year, or as long as those on disk if
 // that is longer.
-func RenewedFor(found []Found) time.Duration { return max(validity(found), year) }
+func RenewedFor(found []Found) time.Duration { return max(medianValidity(found), year) }
 
 // NeedsRestart reports whether a process must be restarted now because its in-memory
 // certificate expires within before, or before the next renewal. The next renewal is expected
@@ -91,14 +99,14 @@ func (f Found) NeedsRestart(disk []Found, now time.Time, before time.Duration) b
 	if notAfter.Sub(now) <= before {
 		return true
 	}
-	next := nextExpiry(disk, now).Add(-before)
-	fresh := now.Add(notAfter.Sub(notBefore) - backdated)
-	return notAfter.Before(next) && !next.After(fresh)
+	nextRenewal := nextExpiry(disk, now).Add(-before)
+	endAfterRestart := now.Add(notAfter.Sub(notBefore) - backdated)
+	restartHelps := !nextRenewal.After(endAfterRestart)
+	return notAfter.Before(nextRenewal) && restartHelps
 }
 
-// nextExpiry returns when the first certificate expires that runs renew, with kubeadm or an
-// external CA. In a plan, a certificate that an earlier step would renew gets the same
-// validity as before, from now.
+// nextExpiry returns the earliest expiry among the certificates that runs renew, with kubeadm or an external CA. In a
+// plan, a certificate that an earlier step would renew gets the same validity as before, from now.
 func nextExpiry(found []Found, now time.Time) time.Time {
 	first := time.Time{}
 	for _, f := range found {
@@ -107,7 +115,7 @@ func nextExpiry(found []Found, now time.Time) time.Time {
 		}
 		_, end := f.Validity()
 		if f.Pending {
-			end = now.Add(cmp.Or(validity(found), year))
+			end = now.Add(cmp.Or(medianValidity(found), year))
 		}
 		if first.IsZero() || end.Before(first) {
 			first = end

@@ -17,7 +17,7 @@ func (l Layout) MovedCopies(file string) []string {
 		path.Join(ConfigDir, "*", below),
 		path.Join(ConfigDir, "*", path.Base(l.CertificatesDir), below),
 	}
-	if dir, name := path.Split(file); name != below { // It is a file of etcd.
+	if dir, name := path.Split(file); name != below { // The file is in etcd's subdirectory.
 		patterns = append(patterns, path.Join(dir, "*", name))
 	}
 	return patterns

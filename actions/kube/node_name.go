@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -24,6 +25,63 @@ const kubeadmFlags = "/var/lib/kubelet/kubeadm-flags.env"
 // siteFlags are the files in which packages and Kubespray let a site set flags of the kubelet.
 var siteFlags = []string{"/etc/default/kubelet", "/etc/sysconfig/kubelet", ConfigDir + "/kubelet.env"}
 
+// node returns the node's name. A certificate may be that of another node, so the kubelet's settings come first.
+func (l Layout) node() Node {
+	node := l.certifiedNode()
+	if certain := l.certainNodeName(); certain.Name != "" && certain.Name != node.Name {
+		return certain
+	}
+	return node
+}
+
+// certifiedNode returns the name that the host's certificates give to its node.
+func (l Layout) certifiedNode() Node {
+	if name, ok := l.nodeOfKubeletConf(); ok {
+		return Node{Name: name, From: l.Kubelet.Kubeconfig}
+	}
+	for _, file := range []string{l.Kubelet.ClientPEM, l.Kubelet.ClientFile} {
+		if name, ok := l.nodeOfCertificate(l.data(file)); ok {
+			return Node{Name: name, From: file}
+		}
+	}
+	etcdServer := l.pki("etcd/server.crt")
+	if chain, err := l.Chain(etcdServer); err == nil && chain[0].Subject.CommonName != "" {
+		return Node{Name: chain[0].Subject.CommonName, From: etcdServer}
+	}
+	if name := l.Kubelet.Args.Value("hostname-override"); name != "" {
+		return Node{Name: strings.ToLower(name), From: "--hostname-override"}
+	}
+	return Node{}
+}
+
+// nodeOfKubeletConf returns the node whose certificate kubelet.conf embeds. Somebody may have regenerated that file with
+// a wrong name, so it does not count if the rotated certificate has the configured name.
+func (l Layout) nodeOfKubeletConf() (name string, ok bool) {
+	_, user, ok := l.currentContext(l.Kubelet.Kubeconfig)
+	if !ok {
+		return "", false
+	}
+	if rotated, _ := l.nodeOfCertificate(l.data(l.Kubelet.ClientPEM)); rotated != "" && rotated == l.configuredName() {
+		return "", false
+	}
+	return l.nodeOfCertificate(user.CertData)
+}
+
+// nodeOfCertificate returns the node's name in a kubelet's client certificate.
+func (l Layout) nodeOfCertificate(pem []byte) (name string, ok bool) {
+	chain, err := l.chains.ParseChain(pem)
+	if err != nil {
+		return "", false
+	}
+	name, ok = strings.CutPrefix(chain[0].Subject.CommonName, nodePrefix)
+	return name, ok && name != ""
+}
+
+// configuredName returns the name that the kubelet is likely to use for its node: that of its flag, or else the host name.
+func (l Layout) configuredName() string {
+	return strings.ToLower(cmp.Or(l.Kubelet.Args.Value("hostname-override"), strings.TrimSpace(string(l.data(storedHostname)))))
+}
+
 // certainNodeName returns the node's name and where it is from, if that is known without the kubelet's client
 // certificate. The host name alone is not enough, because the host may have been renamed while the kubelet runs.
 func (l Layout) certainNodeName() Node {
@@ -31,7 +89,7 @@ func (l Layout) certainNodeName() Node {
 		return Node{}
 	}
 	override := strings.ToLower(l.Kubelet.Args.Value("hostname-override"))
-	if subject().MatchString(override) { // Otherwise it is missing, or a variable of systemd.
+	if dnsName().MatchString(override) { // Otherwise the flag is missing, or a variable of systemd.
 		return Node{Name: override, From: "--hostname-override"}
 	}
 	if hosts := l.hostNames(); len(hosts) > 0 && l.wasSetUpAs(hosts[0].Name) && l.isNamedAfterHost() {
@@ -48,7 +106,7 @@ func (l Layout) hasBuiltInCloudProvider() bool {
 // hostNames returns the names of the host, first the one that the kubelet would see.
 func (l Layout) hostNames() (names []Node) {
 	for _, file := range []string{kernelHostname, storedHostname} {
-		if name := strings.ToLower(strings.TrimSpace(string(l.data(file)))); subject().MatchString(name) {
+		if name := strings.ToLower(strings.TrimSpace(string(l.data(file)))); dnsName().MatchString(name) {
 			names = append(names, Node{Name: name, From: file})
 		}
 	}
@@ -65,7 +123,7 @@ func (l Layout) wasSetUpAs(name string) bool {
 	return err == nil && SelfMade(serving[0]) && strings.HasPrefix(serving[0].Subject.CommonName, name+"@")
 }
 
-// isNamedAfterHost reports whether the kubelet takes the host name for its node. It is false if the kubelet's unit may
+// isNamedAfterHost reports whether the kubelet takes the host name for its node. The answer is no if its unit may
 // get flags from a script or a file that the survey has not read.
 func (l Layout) isNamedAfterHost() bool {
 	if l.Kubelet.Args.Value("hostname-override") != "" || l.hasBuiltInCloudProvider() {
@@ -81,7 +139,7 @@ func (l Layout) isNamedAfterHost() bool {
 // host was renamed, or has got all files of another node, as a cloned machine does.
 func (l Layout) renamedHost() (WrongSetting, bool) {
 	hosts := l.hostNames()
-	isJoined := l.Exists(kubeadmFlags) && l.Exists(l.Kubelet.Kubeconfig) && subject().MatchString(l.Node.Name)
+	isJoined := l.Exists(kubeadmFlags) && l.Exists(l.Kubelet.Kubeconfig) && dnsName().MatchString(l.Node.Name)
 	if !isJoined || len(hosts) == 0 || !l.isNamedAfterHost() {
 		return WrongSetting{}, false
 	}

@@ -71,10 +71,12 @@ func ParseNodes(leases, nodes []byte) ([]NodeState, error) {
 	}
 	var out []NodeState
 	for _, o := range list {
-		if n := (NodeState{Name: o.Metadata.Name, Heard: heard[o.Metadata.Name]}); isObjectName(n.Name) {
-			n.Ready, n.Problem = ready(o.Status)
-			out = append(out, n)
+		if !isObjectName(o.Metadata.Name) {
+			continue
 		}
+		node := NodeState{Name: o.Metadata.Name, Heard: heard[o.Metadata.Name]}
+		node.Ready, node.Problem = ready(o.Status)
+		out = append(out, node)
 	}
 	slices.SortFunc(out, func(a, b NodeState) int { return strings.Compare(a.Name, b.Name) })
 	return out, nil
@@ -113,45 +115,65 @@ const ServingSigner = "kubernetes.io/kubelet-serving"
 
 // IsServingRequest reports whether a request is for such a certificate. Old ones name no signer.
 func IsServingRequest(signer string, usages []string) bool {
-	return signer == ServingSigner || signer == "" && slices.Contains(usages, "server auth")
+	if signer == "" {
+		return slices.Contains(usages, "server auth")
+	}
+	return signer == ServingSigner
 }
 
 // ParseSigningRequests returns the requests that are neither approved nor denied.
 func ParseSigningRequests(data []byte) ([]SigningRequest, error) {
 	list, err := parseObjects(data)
-	var out []SigningRequest
+	var pending []SigningRequest
 	for _, o := range list {
+		if !isObjectName(o.Metadata.Name) || !isUndecided(o.Status) {
+			continue
+		}
 		var spec struct {
 			Username   string   `json:"username"`
 			SignerName string   `json:"signerName"`
 			Usages     []string `json:"usages"`
 		}
-		var status struct {
-			Conditions []json.RawMessage `json:"conditions"`
+		if json.Unmarshal(o.Spec, &spec) != nil {
+			continue
 		}
-		if isObjectName(o.Metadata.Name) && json.Unmarshal(o.Spec, &spec) == nil && (len(o.Status) == 0 || json.Unmarshal(o.Status, &status) == nil) && len(status.Conditions) == 0 {
-			if IsServingRequest(spec.SignerName, spec.Usages) {
-				spec.SignerName = ServingSigner
-			}
-			out = append(out, SigningRequest{o.Metadata.Name, input.Clip(display.Line(spec.Username)), input.Clip(display.Line(spec.SignerName))})
+		if IsServingRequest(spec.SignerName, spec.Usages) {
+			spec.SignerName = ServingSigner
 		}
+		pending = append(pending, SigningRequest{
+			Name:      o.Metadata.Name,
+			Requestor: input.Clip(display.Line(spec.Username)),
+			Signer:    input.Clip(display.Line(spec.SignerName)),
+		})
 	}
-	return out, err
+	return pending, err
+}
+
+// isUndecided reports whether the status of a signing request shows that nobody has approved or denied it.
+func isUndecided(status json.RawMessage) bool {
+	if len(status) == 0 {
+		return true
+	}
+	var s struct {
+		Conditions []json.RawMessage `json:"conditions"`
+	}
+	return json.Unmarshal(status, &s) == nil && len(s.Conditions) == 0
 }
 
 // isObjectName reports whether s is a valid name of an API object, and safe in a command
 // that a user may copy.
 func isObjectName(s string) bool {
-	return len(s) <= 253 && subject().MatchString(s) && !strings.HasPrefix(s, "*")
+	return len(s) <= 253 && dnsName().MatchString(s) && !strings.HasPrefix(s, "*")
 }
 
 // NodeKubeconfigCommand returns the command that generates a kubeconfig for a node's kubelet
 // on a master. node must be a name from the API. Without the cluster's configuration, kubeadm
 // would use the address of that master as the server.
 func NodeKubeconfigCommand(v Version, node string) string {
-	prepare, config := "kubectl -n kube-system get configmap kubeadm-config -o jsonpath={.data.ClusterConfiguration} >kubeadm.yaml && ", "kubeadm.yaml"
+	const config = "kubeadm.yaml"
+	prepare := "kubectl -n kube-system get configmap kubeadm-config -o jsonpath={.data.ClusterConfiguration} >kubeadm.yaml && "
 	argv, err := KubeconfigUserArgv(v, nodePrefix+node, []string{nodesGroup}, config)
-	if err != nil { // unknown version
+	if err != nil { // The version is unknown, and is taken for a new one.
 		argv = []string{"kubeadm", "kubeconfig", "user", "--client-name=" + nodePrefix + node, "--org=" + nodesGroup, "--config=" + config}
 	}
 	if !slices.Contains(argv, "--config="+config) {

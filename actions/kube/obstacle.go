@@ -26,6 +26,7 @@ func (f Found) Obstacle() string {
 	if f.Kind == KindKubeconfig {
 		phase, files = "kubeconfig "+strings.TrimSuffix(f.Name, ".conf"), f.Path
 	}
-	return display.Message("%s was not created by kubeadm: it has no %s, which kubeadm needs to renew it; move %s away and generate a new one with 'kubeadm init phase %s --config FILE', where FILE is the cluster's configuration",
+	return display.Message("%s was not created by kubeadm: it has no %s, which kubeadm needs to renew it; "+
+		"move %s away and generate a new one with 'kubeadm init phase %s --config FILE', where FILE is the cluster's configuration",
 		f.Path, missing, files, phase)
 }

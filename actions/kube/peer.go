@@ -80,7 +80,7 @@ func (l Layout) refusal(f, ca Found) (Fault, string) {
 
 // chainRefusal verifies a certificate as its peer does, and finds out which part of the chain is to blame.
 func (l Layout) chainRefusal(peer handshake.Peer, f, ca Found) (Fault, string) {
-	trusted, _ := l.Chain(l.trustFile(f.Cert)) // It is empty if the file is elsewhere.
+	trusted, _ := l.Chain(l.trustFile(f.Cert)) // The result is empty if the file is on another host.
 	trusted = slices.Concat(ca.Chain, trusted)
 	err := peer.Verify(f.Chain, trusted)
 	if err == nil {
@@ -89,7 +89,7 @@ func (l Layout) chainRefusal(peer handshake.Peer, f, ca Found) (Fault, string) {
 	weak, weakIsAccepted := peer.WeakSignature(f.Chain)
 	cannotBeChecked := f.Leaf().SignatureAlgorithm == x509.MD5WithRSA
 	switch {
-	case !cannotBeChecked && !l.accepted(f, ca):
+	case !cannotBeChecked && !l.hasTrustedSigner(f, ca):
 		return OtherSigner, display.Message("%s is not signed by the CA in %s", f.Path, ca.Path)
 	case weak != "" && !weakIsAccepted:
 		return notAccepted(f, display.Message("it is signed with %s", weak))
@@ -118,8 +118,8 @@ func constraint(leaf, ca *x509.Certificate, err error) string {
 	return display.Short(display.Line(err.Error()), maxReason)
 }
 
-// Correct changes the template for the successor of a certificate, so that its peer accepts its usages and its
-// subject. It reports whether the peer accepts the type of its key.
+// Correct changes the template for the successor of a certificate, so that the peer accepts its usages and its
+// subject. The result says whether the peer accepts the type of its key.
 func (l Layout) Correct(f Found, template *x509.Certificate, kubeadm Version) (keyIsAccepted bool) {
 	peer := l.peerOf(f.Cert)
 	usual, _ := l.Usual(f.Name, kubeadm, nil)

@@ -3,7 +3,6 @@ package kube
 import (
 	"bufio"
 	"bytes"
-	"net/url"
 	"strings"
 
 	"certbook/actions/kube/input"
@@ -44,17 +43,8 @@ func ParseQuorum(metrics []byte) Quorum {
 // quorum, or all others if there are too few for one.
 func (q Quorum) Needed() int { return min(q.Members/2+1, q.Members-1) }
 
-// MayStop reports whether this member may stop without breaking the quorum. It may if there is
-// none.
+// MayStop reports whether this member may stop without breaking the quorum. A quorum that is already lost cannot be broken.
 func (q Quorum) MayStop() bool { return !q.HasLeader || q.Connected >= q.Needed() }
 
 // MetricsURL returns the URL of etcd's metrics that needs no client certificate, or "".
-func (m Manifest) MetricsURL() string {
-	raw := m.metricsURL()
-	u, err := url.Parse(raw)
-	if raw == "" || err != nil {
-		return ""
-	}
-	u.Path = "/metrics"
-	return u.String()
-}
+func (m Manifest) MetricsURL() string { return m.urlOnMetricsPort("/metrics") }

@@ -19,14 +19,14 @@ const maxConfigurations = 32
 // Reads returns the files with the certificates, keys and kubeconfigs of a component: those
 // in its flags, and those in its configuration files, if the survey has read them.
 func (l Layout) Reads(m Manifest) []Read {
-	_, named := l.configurations(m)
-	out := m.Reads()
-	for _, r := range named {
-		if i := slices.IndexFunc(out, func(o Read) bool { return o.Path == r.Path }); i < 0 {
-			out = append(out, r)
+	reads := m.Reads()
+	_, credentials := l.configurations(m)
+	for _, r := range credentials {
+		if !slices.ContainsFunc(reads, func(listed Read) bool { return listed.Path == r.Path }) {
+			reads = append(reads, r)
 		}
 	}
-	return out
+	return reads
 }
 
 // configurations returns the configuration files of a component, including those that other
@@ -43,12 +43,12 @@ func (l Layout) configurations(m Manifest) (files []string, credentials []Read) 
 			files = append(files, m.onHost(file))
 			root, err := input.ParseYAML(l.data(m.onHost(file)))
 			if err != nil {
-				continue // its process reports it
+				continue // The component itself reports a damaged file.
 			}
-			for _, name := range named(root, "path") {
+			for _, name := range valuesOfKeys(root, "path") {
 				todo = append(todo, kubeconfig.Absolute(name, file))
 			}
-			for _, name := range named(root, "kubeconfig", "kubeConfigFile", "clientCert", "clientKey") {
+			for _, name := range valuesOfKeys(root, "kubeconfig", "kubeConfigFile", "clientCert", "clientKey") {
 				credentials = append(credentials, Read{Flag: flag, Path: m.onHost(kubeconfig.Absolute(name, file))})
 			}
 		}
@@ -56,17 +56,19 @@ func (l Layout) configurations(m Manifest) (files []string, credentials []Read) 
 	return files, credentials
 }
 
-// named returns the values of some keys anywhere in a document.
-func named(n *yaml.Node, keys ...string) []string {
-	var out []string
+// valuesOfKeys returns the texts that some keys have anywhere in a document.
+func valuesOfKeys(n *yaml.Node, keys ...string) []string {
 	if n == nil {
 		return nil
 	}
-	for i, c := range n.Content {
-		if n.Kind == yaml.MappingNode && i%2 == 1 && c.Kind == yaml.ScalarNode && c.Value != "" && slices.Contains(keys, n.Content[i-1].Value) {
-			out = append(out, c.Value)
+	var values []string
+	for i, child := range n.Content {
+		isValue := n.Kind == yaml.MappingNode && i%2 == 1 // In a mapping, each value follows its key.
+		isText := child.Kind == yaml.ScalarNode && child.Value != ""
+		if isValue && isText && slices.Contains(keys, n.Content[i-1].Value) {
+			values = append(values, child.Value)
 		}
-		out = append(out, named(c, keys...)...)
+		values = append(values, valuesOfKeys(child, keys...)...)
 	}
-	return out[:min(len(out), maxConfigurations)]
+	return values[:min(len(values), maxConfigurations)]
 }

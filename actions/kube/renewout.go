@@ -27,7 +27,7 @@ type Outcome struct {
 	Detail string // the error, or the CA whose key is not on the host
 }
 
-// RenewOutput is the parsed output of kubeadm certs renew. It proves nothing: only the
+// RenewOutput is the parsed output of kubeadm certs renew. That output proves nothing: only the
 // certificates themselves prove a renewal.
 type RenewOutput struct {
 	Outcomes []Outcome
@@ -52,14 +52,14 @@ const maxReason = 2 << 10
 func ParseRenew(stdout, stderr []byte, code int) RenewOutput {
 	var out RenewOutput
 	for line := range strings.Lines(input.Bounded(stdout)) {
-		out.line(strings.TrimSpace(line))
+		out.readOutcome(strings.TrimSpace(line))
 	}
 	var errorLines []string
 	for line := range strings.Lines(input.Bounded(stderr)) {
 		line = strings.TrimSpace(line)
-		out.flags(line)
+		out.readNotice(line)
 		line = strings.TrimSpace(strings.TrimPrefix(line, "error:"))
-		if line != "" && !klog(line) && !strings.HasPrefix(line, "To see the stack trace") && !strings.HasPrefix(line, "[") {
+		if isPartOfError(line) {
 			errorLines = append(errorLines, line)
 		}
 	}
@@ -69,20 +69,32 @@ func ParseRenew(stdout, stderr []byte, code int) RenewOutput {
 		if failure == "" {
 			failure = "kubeadm gave no reason"
 		}
-		out.Outcomes = out.Outcomes[:min(len(out.Outcomes), maxOutcomes-1)] // make room for the failure
+		out.Outcomes = out.Outcomes[:min(len(out.Outcomes), maxOutcomes-1)] // The failure must still fit.
 		out.add(Outcome{Name: name, Status: RenewFailed, Detail: failure[:min(len(failure), maxReason)]})
 	}
 	out.NoOp = out.NoOp && len(out.Outcomes) == 0
 	return out
 }
 
-// klog reports whether a line is a log message such as "W1124 06:34:36.99 ...".
-func klog(line string) bool {
-	return len(line) > 5 && strings.IndexByte("IWEF", line[0]) >= 0 && strings.Trim(line[1:5], "0123456789") == ""
+// isPartOfError reports whether a line of kubeadm's standard error says why it has failed.
+func isPartOfError(line string) bool {
+	isProgress := isLogLine(line) || strings.HasPrefix(line, "[")
+	isHint := strings.HasPrefix(line, "To see the stack trace")
+	return line != "" && !isProgress && !isHint
 }
 
-func (o *RenewOutput) line(line string) {
-	o.flags(line)
+// isLogLine reports whether a line is a message of klog, which begins with a level and a date: "W1124 06:34:36.99 ...".
+func isLogLine(line string) bool {
+	if len(line) <= len("W1124") {
+		return false
+	}
+	level, date := line[:1], line[1:5]
+	return strings.Contains("IWEF", level) && strings.Trim(date, "0123456789") == ""
+}
+
+// readOutcome reads a line of standard output, which may be about one certificate.
+func (o *RenewOutput) readOutcome(line string) {
+	o.readNotice(line)
 	if m := externalLine().FindStringSubmatch(line); m != nil {
 		o.add(Outcome{Name: nameOfDescription(m[2]), Status: ExternalCA, Detail: input.Clip(m[1])})
 	} else if long, ok := strings.CutPrefix(line, "MISSING! "); ok {
@@ -92,13 +104,16 @@ func (o *RenewOutput) line(line string) {
 	}
 }
 
-func (o *RenewOutput) flags(line string) {
+// readNotice reads a line of either stream, which may be about the whole command.
+func (o *RenewOutput) readNotice(line string) {
 	switch {
 	case strings.Contains(line, "Falling back to default configuration"):
 		o.Fallback = true
 	case strings.HasPrefix(line, "Done renewing certificates"):
 		o.Done = true
-	case strings.Contains(line, "experimental sub-commands"), strings.HasPrefix(line, "Usage:"), strings.HasPrefix(line, "This command is not meant to be run on its own"):
+	case strings.Contains(line, "experimental sub-commands"),
+		strings.HasPrefix(line, "Usage:"),
+		strings.HasPrefix(line, "This command is not meant to be run on its own"):
 		o.NoOp = true
 	}
 }
@@ -109,6 +124,7 @@ func (o *RenewOutput) add(outcome Outcome) {
 	}
 }
 
+// failedName returns kubeadm's name for the certificate that an error is about, or "".
 func failedName(line string) string {
 	for _, form := range []*regexp.Regexp{failureLine(), confFailure()} {
 		if m := form.FindStringSubmatch(line); m != nil {

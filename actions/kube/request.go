@@ -49,10 +49,17 @@ func RequestConfig(c *x509.Certificate) ([]byte, error) {
 // quotable matches values that need no escaping between quotes in openssl's configuration.
 var quotable = lazy.Regexp(`^[\pL\pN][\pL\pN:._@/ ,&()-]*$`)
 
-// requestSubject formats a subject. It supports the attributes that kubeadm and the kubelet
+// requestSubject formats a subject. The supported attributes are those that kubeadm and the kubelet
 // use, and those that the CA of a company usually adds.
 func requestSubject(n pkix.Name) (string, error) {
-	known := pkix.Name{Country: n.Country, Province: n.Province, Locality: n.Locality, Organization: n.Organization, OrganizationalUnit: n.OrganizationalUnit, CommonName: n.CommonName}
+	known := pkix.Name{
+		Country:            n.Country,
+		Province:           n.Province,
+		Locality:           n.Locality,
+		Organization:       n.Organization,
+		OrganizationalUnit: n.OrganizationalUnit,
+		CommonName:         n.CommonName,
+	}
 	if known.String() != n.String() {
 		return "", fmt.Errorf("subject %q has more than C, ST, L, O, OU and CN", input.Clip(n.String()))
 	}
@@ -73,46 +80,64 @@ func requestSubject(n pkix.Name) (string, error) {
 
 // extensionLines formats the extensions of c for openssl's configuration.
 func extensionLines(c *x509.Certificate) (string, error) {
-	var b strings.Builder
-	fmt.Fprintln(&b, "basicConstraints = critical, CA:FALSE")
-	if u := certificate.KeyUsages(c); len(u) > 0 {
-		for i := range u {
-			if u[i] == "contentCommitment" {
-				u[i] = "nonRepudiation" // its older name, which openssl knows
-			}
-		}
-		fmt.Fprintln(&b, "keyUsage = critical, "+strings.Join(u, ", "))
+	extendedUsages, err := opensslExtendedUsages(c)
+	if err != nil {
+		return "", err
 	}
-	var purposes []string // in their original order
-	for _, u := range c.ExtKeyUsage {
-		purposes = append(purposes, certificate.UsageNames[u])
+	names, err := opensslNames(c)
+	if err != nil {
+		return "", err
+	}
+	lines := "basicConstraints = critical, CA:FALSE\n"
+	add := func(start string, values []string) {
+		if len(values) > 0 {
+			lines += start + strings.Join(values, ", ") + "\n"
+		}
+	}
+	add("keyUsage = critical, ", opensslKeyUsages(c))
+	add("extendedKeyUsage = ", extendedUsages)
+	add("subjectAltName = ", names)
+	return lines, nil
+}
+
+// opensslKeyUsages returns the key usages of c under the names that openssl knows.
+func opensslKeyUsages(c *x509.Certificate) []string {
+	usages := certificate.KeyUsages(c)
+	if i := slices.Index(usages, "contentCommitment"); i >= 0 {
+		usages[i] = "nonRepudiation"
+	}
+	return usages
+}
+
+// opensslExtendedUsages returns the extended key usages of c in their original order.
+func opensslExtendedUsages(c *x509.Certificate) (usages []string, err error) {
+	for _, usage := range c.ExtKeyUsage {
+		usages = append(usages, certificate.UsageNames[usage])
 	}
 	for _, oid := range c.UnknownExtKeyUsage {
-		purposes = append(purposes, oid.String())
+		usages = append(usages, oid.String())
 	}
-	if slices.Contains(purposes, "") || slices.Contains(purposes, "any") {
-		return "", fmt.Errorf("extended key usages %q cannot be requested", certificate.EKUs(c))
+	if slices.Contains(usages, "") || slices.Contains(usages, "any") {
+		return nil, fmt.Errorf("extended key usages %q cannot be requested", certificate.EKUs(c))
 	}
-	if len(purposes) > 0 {
-		fmt.Fprintln(&b, "extendedKeyUsage = "+strings.Join(purposes, ", "))
-	}
-	var sans []string // in their original order
-	for _, n := range c.DNSNames {
-		if !plain().MatchString(strings.TrimPrefix(n, "*.")) {
-			return "", fmt.Errorf("subject alternative name %q cannot be requested", input.Clip(n))
+	return usages, nil
+}
+
+// opensslNames returns the subject alternative names of c in their original order.
+func opensslNames(c *x509.Certificate) (names []string, err error) {
+	for _, name := range c.DNSNames {
+		if !plain().MatchString(strings.TrimPrefix(name, "*.")) {
+			return nil, fmt.Errorf("subject alternative name %q cannot be requested", input.Clip(name))
 		}
-		sans = append(sans, "DNS:"+n)
+		names = append(names, "DNS:"+name)
 	}
 	for _, ip := range c.IPAddresses {
-		sans = append(sans, "IP:"+ip.String())
+		names = append(names, "IP:"+ip.String())
 	}
-	if len(c.URIs)+len(c.EmailAddresses) > 0 {
-		return "", fmt.Errorf("subject alternative names %s cannot be requested", list(certificate.SANs(c)))
+	if len(c.URIs) > 0 || len(c.EmailAddresses) > 0 {
+		return nil, fmt.Errorf("subject alternative names %s cannot be requested", list(certificate.SANs(c)))
 	}
-	if len(sans) > 0 {
-		fmt.Fprintln(&b, "subjectAltName = "+strings.Join(sans, ", "))
-	}
-	return b.String(), nil
+	return names, nil
 }
 
 // RequestKeyArgs returns the arguments of openssl req for a new key with the same algorithm
@@ -139,7 +164,8 @@ func ParseRequest(data []byte) (*x509.CertificateRequest, error) {
 		return nil, fmt.Errorf("too large: %d bytes, the maximum is %d", len(data), input.MaxFile)
 	}
 	block, _ := pem.Decode(data)
-	if block == nil || block.Type != "CERTIFICATE REQUEST" && block.Type != "NEW CERTIFICATE REQUEST" {
+	isRequest := block != nil && (block.Type == "CERTIFICATE REQUEST" || block.Type == "NEW CERTIFICATE REQUEST")
+	if !isRequest {
 		return nil, errors.New("no PEM certificate request")
 	}
 	if !bytes.Equal(bytes.TrimSpace(data), bytes.TrimSpace(pem.EncodeToMemory(block))) {
@@ -158,13 +184,20 @@ func ParseRequest(data []byte) (*x509.CertificateRequest, error) {
 	return req, nil
 }
 
+// The object identifiers of the extensions that a request may ask for.
+const (
+	oidKeyUsage         = "2.5.29.15"
+	oidBasicConstraints = "2.5.29.19"
+	oidExtendedKeyUsage = "2.5.29.37"
+)
+
 // requested returns a certificate with everything that a request asks for, without key and
 // signature.
 func requested(req *x509.CertificateRequest) (*x509.Certificate, error) {
 	c := &x509.Certificate{Subject: req.Subject, DNSNames: req.DNSNames, IPAddresses: req.IPAddresses, URIs: req.URIs, EmailAddresses: req.EmailAddresses}
 	for _, e := range req.Extensions {
 		switch e.Id.String() {
-		case "2.5.29.15":
+		case oidKeyUsage:
 			var bits asn1.BitString
 			if _, err := asn1.Unmarshal(e.Value, &bits); err != nil {
 				return nil, fmt.Errorf("key usage: %v", err)
@@ -174,19 +207,19 @@ func requested(req *x509.CertificateRequest) (*x509.Certificate, error) {
 					c.KeyUsage |= 1 << i
 				}
 			}
-		case "2.5.29.37":
+		case oidExtendedKeyUsage:
 			var oids []asn1.ObjectIdentifier
 			if _, err := asn1.Unmarshal(e.Value, &oids); err != nil {
 				return nil, fmt.Errorf("extended key usage: %v", err)
 			}
 			for _, oid := range oids {
-				if u, ok := usages[oid.String()]; ok {
+				if u, ok := usageOfOID[oid.String()]; ok {
 					c.ExtKeyUsage = append(c.ExtKeyUsage, u)
 				} else {
 					c.UnknownExtKeyUsage = append(c.UnknownExtKeyUsage, oid)
 				}
 			}
-		case "2.5.29.19":
+		case oidBasicConstraints:
 			var basic struct {
 				CA bool `asn1:"optional"`
 			}
@@ -199,7 +232,8 @@ func requested(req *x509.CertificateRequest) (*x509.Certificate, error) {
 	return c, nil
 }
 
-var usages = map[string]x509.ExtKeyUsage{
+// usageOfOID has the extended key usages that Kubernetes uses.
+var usageOfOID = map[string]x509.ExtKeyUsage{
 	"1.3.6.1.5.5.7.3.1": x509.ExtKeyUsageServerAuth,
 	"1.3.6.1.5.5.7.3.2": x509.ExtKeyUsageClientAuth,
 }
@@ -221,8 +255,8 @@ func SameRequest(req *x509.CertificateRequest, c *x509.Certificate) error {
 	return nil
 }
 
-// RequestedClient returns the certificate that a request asks for, as a template. It fails
-// unless that is the client certificate called name, and nothing else.
+// RequestedClient returns the certificate that a request asks for, as a template. A request for
+// anything but the client certificate called name is an error.
 func RequestedClient(name string, req *x509.CertificateRequest) (*x509.Certificate, error) {
 	if _, ok := signable[name]; !ok {
 		return nil, fmt.Errorf("%q cannot be signed for another host", name)

@@ -11,7 +11,7 @@ import (
 	"certbook/schema/lazy"
 )
 
-// RuntimeKind is the kind of container runtime of a node. It decides which tools work.
+// RuntimeKind is the kind of container runtime of a node, and decides which tools work.
 type RuntimeKind string
 
 // Kinds of container runtimes.

@@ -1,7 +1,6 @@
 package kube
 
 import (
-	"bytes"
 	"crypto/x509"
 	"net/url"
 	"slices"
@@ -20,14 +19,14 @@ type WrongSetting struct {
 	Fix  advice.Advice
 }
 
-// WrongSettings returns those of a host. found is the result of Examine.
+// WrongSettings returns the wrong settings of a host. found is the result of Examine.
 func WrongSettings(l Layout, found []Found) (wrong []WrongSetting) {
 	for _, f := range found {
 		if setting, ok := l.distrustingFlag(f, Find(found, f.CA)); ok && !slices.Contains(wrong, setting) {
 			wrong = append(wrong, setting)
 		}
 	}
-	for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
+	for _, file := range l.managedKubeconfigs() {
 		if what, args := l.kubeconfigProblem(file, found); what != "" {
 			command := advice.Join(slices.Concat([]string{"kubectl", "--kubeconfig", file, "config"}, args)...)
 			wrong = append(wrong, WrongSetting{What: what, Fix: advice.Manual(display.Line(string(command)))})
@@ -64,7 +63,7 @@ func (l Layout) distrustingFlag(f, ca Found) (WrongSetting, bool) {
 }
 
 // kubeconfigProblem says why clients refuse to use a kubeconfig, and returns the arguments of 'kubectl config' that
-// fix it. Its certificates, and files that cannot be parsed, are judged by Examine.
+// fix it. Examine judges the certificates, and files that cannot be parsed.
 func (l Layout) kubeconfigProblem(file string, found []Found) (what string, fix []string) {
 	config, _ := l.configs.Parse(l.data(file))
 	cluster, user, err := config.Current()
@@ -72,6 +71,9 @@ func (l Layout) kubeconfigProblem(file string, found []Found) (what string, fix 
 		return "", nil
 	}
 	ca := Find(found, "ca")
+	namesWrongCA := func() bool {
+		return cluster.CAFile != "" && ca.Sound() && !l.verifiesAPI(kubeconfig.Absolute(cluster.CAFile, file), ca)
+	}
 	embedCA := []string{"set-cluster", cluster.Name, "--certificate-authority=" + ca.Path, "--embed-certs"}
 	switch {
 	case slices.Contains(l.contextless, file):
@@ -81,20 +83,20 @@ func (l Layout) kubeconfigProblem(file string, found []Found) (what string, fix 
 	case !isHTTPS(cluster.Server) && l.httpsServer() != "":
 		return display.Message("the server in %s is no https URL", file), []string{"set-cluster", cluster.Name, "--server=" + l.httpsServer()}
 	case cluster.HasCA && cluster.CAFile != "":
-		return both(file, "certificate-authority-data", "certificate-authority"), embedCA
+		return conflictingSettings(file, "certificate-authority-data", "certificate-authority"), embedCA
 	case cluster.Insecure && (cluster.HasCA || cluster.CAFile != ""):
-		return both(file, "certificate-authority", "insecure-skip-tls-verify"), embedCA
+		return conflictingSettings(file, "certificate-authority", "insecure-skip-tls-verify"), embedCA
 	case len(user.CertData) > 0 && user.CertFile != "":
-		return both(file, "client-certificate-data", "client-certificate"), []string{"unset", "users." + user.Name + ".client-certificate"}
+		return conflictingSettings(file, "client-certificate-data", "client-certificate"), []string{"unset", "users." + user.Name + ".client-certificate"}
 	case user.HasKey && user.KeyFile != "":
-		return both(file, "client-key-data", "client-key"), []string{"unset", "users." + user.Name + ".client-key"}
-	case cluster.CAFile != "" && ca.Sound() && !l.verifiesAPI(kubeconfig.Absolute(cluster.CAFile, file), ca):
+		return conflictingSettings(file, "client-key-data", "client-key"), []string{"unset", "users." + user.Name + ".client-key"}
+	case namesWrongCA():
 		return display.Message("%s refers to %s, which lacks the CA in %s", file, input.Clip(cluster.CAFile), ca.Path), embedCA
 	}
 	return "", nil
 }
 
-func both(file, setting, other string) string {
+func conflictingSettings(file, setting, other string) string {
 	return display.Message("%s has both %s and %s, which clients refuse", file, setting, other)
 }
 
@@ -105,7 +107,7 @@ func isHTTPS(server string) bool {
 
 // httpsServer returns a URL of the API server from the host's files, or "".
 func (l Layout) httpsServer() string {
-	for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
+	for _, file := range l.managedKubeconfigs() {
 		if u, err := url.Parse(l.Servers[file]); err == nil && u.Scheme == "https" {
 			return l.Servers[file]
 		}
@@ -117,10 +119,8 @@ func (l Layout) httpsServer() string {
 // server serves.
 func (l Layout) verifiesAPI(file string, ca Found) bool {
 	trusted, _ := l.Chain(file) // A missing file verifies nothing.
-	hasKeyOfCA := func(c *x509.Certificate) bool {
-		return bytes.Equal(c.RawSubjectPublicKeyInfo, ca.Leaf().RawSubjectPublicKeyInfo)
-	}
+	hasKeyOfCA := func(c *x509.Certificate) bool { return haveSameKey(c, ca.Leaf()) }
 	own, _ := l.Chain(l.pki("apiserver.crt"))
 	served := append(l.alsoServed(), own, ca.Chain)
-	return slices.ContainsFunc(trusted, hasKeyOfCA) || slices.ContainsFunc(served, func(chain []*x509.Certificate) bool { return Leads(chain, trusted) })
+	return slices.ContainsFunc(trusted, hasKeyOfCA) || anyLeads(served, trusted)
 }

@@ -54,7 +54,8 @@ func (l Layout) mayDoEverything(groups []string) bool {
 func (l Layout) isBoundUser(c Cert, user string) bool {
 	if c.Name == "apiserver-kubelet-client" {
 		version, err := l.Version()
-		return user == kubeletClient && (err != nil || version.Has(KubeletClientUngrouped))
+		mayBeBound := err != nil || version.Has(KubeletClientUngrouped) // An unknown version is taken for a new one.
+		return user == kubeletClient && mayBeBound
 	}
 	row, _ := IssuedConf(strings.TrimSuffix(c.Name, ".conf"))
 	return row.Reader != "" && user == row.User
@@ -88,6 +89,7 @@ func (l Layout) allowedNames(c Cert) (flag string, names []string) {
 	return flag, names
 }
 
+// allowsName reports whether the server that verifies a certificate accepts this common name.
 func (l Layout) allowsName(c Cert, commonName string) bool {
 	_, names := l.allowedNames(c)
 	return len(names) == 0 || slices.Contains(names, commonName)

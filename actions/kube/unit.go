@@ -27,34 +27,48 @@ func unitPatterns(name string) []string {
 // arguments.
 func (l Layout) unit(component string) (Manifest, bool) {
 	m := Manifest{Component: component, Unit: component + ".service"}
-	var s service
-	for _, dir := range unitDirs {
-		if f, ok := l.File(path.Join(dir, m.Unit)); ok {
-			m.Path = f.Path
-			s.read(f.Data)
-			break
-		}
-	}
-	if m.Path == "" {
+	unitFile, exists := l.unitFile(m.Unit)
+	if !exists {
 		return m, false
 	}
-	for _, dir := range slices.Backward(unitDirs[:]) {
-		for _, f := range l.files {
-			if path.Dir(f.Path) == path.Join(dir, m.Unit+".d") && strings.HasSuffix(f.Path, ".conf") {
-				s.read(f.Data)
-			}
-		}
+	var s service
+	s.read(unitFile.Data)
+	for _, dropIn := range l.dropInsOfUnit(m.Unit) {
+		s.read(dropIn.Data)
 	}
-	m.environment = s.files
 	for _, file := range s.files {
-		f, _ := l.File(file)
-		for line := range unitLines(f.Data) {
+		for line := range unitLines(l.data(file)) {
 			s.set(line)
 		}
 	}
-	m.Args, m.variables = s.args(), s.variables
+	m.Path = unitFile.Path
+	m.Args = s.args()
+	m.environment, m.variables = s.files, s.variables
 	m.program, _, _ = strings.Cut(s.start, " ")
 	return m, true
+}
+
+// unitFile returns the file that systemd reads for a unit. That file hides those in later directories.
+func (l Layout) unitFile(unit string) (File, bool) {
+	for _, dir := range unitDirs {
+		if f, exists := l.File(path.Join(dir, unit)); exists {
+			return f, true
+		}
+	}
+	return File{}, false
+}
+
+// dropInsOfUnit returns the drop-ins of a unit, those with the highest precedence last.
+func (l Layout) dropInsOfUnit(unit string) (files []File) {
+	for _, dir := range slices.Backward(unitDirs[:]) {
+		dropInDir := path.Join(dir, unit+".d")
+		for _, f := range l.files {
+			if path.Dir(f.Path) == dropInDir && strings.HasSuffix(f.Path, ".conf") {
+				files = append(files, f)
+			}
+		}
+	}
+	return files
 }
 
 // service has the settings of a systemd service.
@@ -72,7 +86,7 @@ func (s *service) read(data []byte) {
 		value = strings.TrimSpace(value)
 		switch strings.TrimSpace(key) {
 		case "ExecStart":
-			s.start = value // an empty value resets it
+			s.start = value // An empty value resets the command.
 		case "Environment":
 			for _, word := range unitWords(value) {
 				s.set(word)
@@ -96,11 +110,22 @@ func (s *service) set(assignment string) {
 	if s.variables == nil {
 		s.variables = map[string]string{}
 	}
-	if value = strings.TrimSpace(value); len(value) > 1 && (value[0] == '"' || value[0] == '\'') && value[len(value)-1] == value[0] {
-		value = value[1 : len(value)-1]
-	}
-	s.variables[strings.TrimSpace(name)] = value
+	s.variables[strings.TrimSpace(name)] = unquote(strings.TrimSpace(value))
 }
+
+// unquote removes one pair of single or double quotes around a value.
+func unquote(value string) string {
+	if len(value) < 2 {
+		return value
+	}
+	first, last := value[0], value[len(value)-1]
+	if isQuote(rune(first)) && first == last {
+		return value[1 : len(value)-1]
+	}
+	return value
+}
+
+func isQuote(r rune) bool { return r == '"' || r == '\'' }
 
 // args returns the arguments without the program. Like systemd, it splits a variable into
 // words if it is an argument of its own.
@@ -133,7 +158,11 @@ func unitLines(data []byte) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		for line := range strings.Lines(text) {
 			line = strings.TrimSpace(line)
-			if line != "" && line[0] != '#' && line[0] != ';' && !yield(line) {
+			isComment := strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";")
+			if line == "" || isComment {
+				continue
+			}
+			if !yield(line) {
 				return
 			}
 		}
@@ -144,7 +173,8 @@ func unitLines(data []byte) func(yield func(string) bool) {
 func unitWords(line string) []string {
 	var words []string
 	var word strings.Builder
-	quote, started := rune(0), false
+	var quote rune   // the quote that is open, or 0
+	var started bool // whether a word has begun; a pair of quotes begins an empty one
 	end := func() {
 		if started && len(words) < maxWords {
 			words = append(words, word.String())
@@ -156,7 +186,7 @@ func unitWords(line string) []string {
 		switch {
 		case quote != 0 && r == quote:
 			quote = 0
-		case quote == 0 && (r == '"' || r == '\''):
+		case quote == 0 && isQuote(r):
 			quote, started = r, true
 		case quote == 0 && unicode.IsSpace(r):
 			end()

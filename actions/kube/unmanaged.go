@@ -21,11 +21,14 @@ import (
 // renews them. Files without a certificate, such as a kubeconfig with a token, are omitted.
 func Unmanaged(l Layout) []Found {
 	cas := l.signers()
-	var out []Found
-	for _, c := range l.unmanaged() {
-		f, _ := l.File(c.Path)
-		chain, err := l.certificates(c, f.Data, nil)
-		if err != nil || c.UsedAs == "" && certificate.IsAuthority(chain[0]) {
+	var found []Found
+	for _, c := range l.unmanagedFiles() {
+		file, _ := l.File(c.Path)
+		chain, err := l.extractChain(c, file.Data, nil)
+		if err != nil {
+			continue
+		}
+		if c.UsedAs == "" && certificate.IsAuthority(chain[0]) { // No process presents this CA as its certificate.
 			continue
 		}
 		for name, ca := range cas {
@@ -33,59 +36,45 @@ func Unmanaged(l Layout) []Found {
 				c.CA = name
 			}
 		}
-		out = append(out, Found{Cert: c, Chain: chain, Target: f.Target, ModTime: f.ModTime})
+		found = append(found, Found{Cert: c, Chain: chain, Target: file.Target, ModTime: file.ModTime})
 	}
-	return out
+	return found
 }
 
-// Foreign reports whether kubeadm does not renew a file that a process uses: it is one of
+// Foreign reports whether kubeadm does not renew a file that a process uses: the file is one of
 // Unmanaged, or exists only in the process's container.
 func (l Layout) Foreign(file string) bool {
-	in := func(list []Cert) bool { return slices.ContainsFunc(list, func(c Cert) bool { return c.Path == file }) }
-	return in(l.unmanaged()) || !l.Exists(file) && !in(l.Certs())
+	isFile := func(c Cert) bool { return c.Path == file }
+	if slices.ContainsFunc(l.unmanagedFiles(), isFile) {
+		return true
+	}
+	return !l.Exists(file) && !slices.ContainsFunc(l.Certs(), isFile)
 }
 
 // signers returns the certificates of kubeadm's CAs, by name.
 func (l Layout) signers() map[string][]*x509.Certificate {
-	out := map[string][]*x509.Certificate{}
-	for _, c := range l.caCerts() {
-		if !strings.HasSuffix(c.Name, "/ca") {
-			out[c.Name], _ = l.Chain(c.Path)
-		}
+	chains := map[string][]*x509.Certificate{}
+	for _, ca := range l.caCerts() {
+		chains[ca.Name], _ = l.Chain(ca.Path)
 	}
-	return out
+	return chains
 }
 
 // collection collects the files for Unmanaged.
 type collection struct {
-	l     Layout
-	known map[string]bool // paths of managed certificates, and targets of links there
-	list  []Cert
+	layout  Layout
+	managed map[string]bool // see managedPaths
+	certs   []Cert
 }
 
-func (l Layout) unmanaged() []Cert {
-	c := collection{l: l, known: map[string]bool{}}
-	for _, cert := range l.Certs() {
-		f, _ := l.File(cert.Path)
-		c.known[cert.Path], c.known[f.Target] = true, true
-		for _, n := range l.named(cert, f.Data) {
-			c.known[n.Path] = true
-		}
-	}
-	for _, row := range issued { // may be left over from an etcd that was on this host
-		if file := l.pki(row.File + ".crt"); !row.Kubeconfig() {
-			c.known[file] = !l.Worker || c.known[file]
-		}
-	}
-	delete(c.known, "")
-	for _, s := range []struct{ name, flag string }{{"etcd-server", "cert-file"}, {"etcd-peer", "peer-cert-file"}} {
-		if file := l.Etcd.Unit.Args.Value(s.flag); file != "" {
-			c.list = append(c.list, Cert{Name: s.name, Path: path.Clean(file), Kind: KindPKI, RenewedBy: ByIssuer, UsedAs: "--" + s.flag, Consumers: []string{Etcd}})
-		}
-	}
+// unmanagedFiles returns the files that may have an unmanaged certificate. Those with a known user come first.
+func (l Layout) unmanagedFiles() []Cert {
+	c := collection{layout: l, managed: l.managedPaths()}
+	c.addOfEtcdUnit("etcd-server", "cert-file")
+	c.addOfEtcdUnit("etcd-peer", "peer-cert-file")
 	for _, m := range l.Pods.Manifests {
 		for _, r := range l.Reads(m) {
-			if !trusts().MatchString(r.Flag) {
+			if !trustFlag().MatchString(r.Flag) {
 				c.add(r.Path, m.Component, "--"+r.Flag)
 			}
 		}
@@ -96,47 +85,73 @@ func (l Layout) unmanaged() []Cert {
 	}
 	c.addCopies()
 	for _, f := range l.files {
-		if isKubeconfig(f.Path) || f.Path != l.CertificatesDir && below(f.Path, l.CertificatesDir) {
+		isAmongCertificates := f.Path != l.CertificatesDir && below(f.Path, l.CertificatesDir)
+		if isKubeconfig(f.Path) || isAmongCertificates {
 			c.add(f.Path, "", "")
 		}
 	}
-	return c.list
+	return c.certs
 }
 
-// trusts matches flags for files that a process uses to verify or sign other certificates.
-var trusts = lazy.Regexp(`ca-?file|authority|signing|service-account`)
+// managedPaths returns the paths of the managed certificates, the targets of links there, and the files that managed
+// kubeconfigs refer to.
+func (l Layout) managedPaths() map[string]bool {
+	managed := map[string]bool{}
+	for _, cert := range l.Certs() {
+		file, _ := l.File(cert.Path)
+		managed[cert.Path] = true
+		managed[file.Target] = true
+		for _, ref := range l.fileRefs(cert, file.Data) {
+			managed[ref.Path] = true
+		}
+	}
+	// A master may have leftovers of an etcd that once ran there. On a worker, such a file is a copy that something uses.
+	for _, row := range issued {
+		if !l.Worker && !row.Kubeconfig() {
+			managed[l.pki(row.File+".crt")] = true
+		}
+	}
+	delete(managed, "")
+	return managed
+}
+
+// trustFlag matches flags for files that a process uses to verify or sign other certificates.
+var trustFlag = lazy.Regexp(`ca-?file|authority|signing|service-account`)
+
+// addOfEtcdUnit adds the certificate in a flag of etcd's systemd unit, under kubeadm's name for its role.
+func (c *collection) addOfEtcdUnit(name, flag string) {
+	if file := c.layout.Etcd.Unit.Args.Value(flag); file != "" {
+		c.certs = append(c.certs, Cert{Name: name, Path: path.Clean(file), Kind: KindPKI, RenewedBy: ByIssuer, UsedAs: "--" + flag, Consumers: []string{Etcd}})
+	}
+}
 
 // add adds a file that component uses because of the flag or setting usedAs. Both are "" if
-// it is not known to be used.
+// the file is not known to be used.
 func (c *collection) add(file, component, usedAs string) {
-	file = cmp.Or(c.l.clientFile(file), file)
-	f, ok := c.l.File(file)
-	if !ok || c.known[file] || c.known[f.Target] {
+	file = cmp.Or(c.layout.clientFile(file), file)
+	f, exists := c.layout.File(file)
+	isManaged := c.managed[file] || c.managed[f.Target]
+	if !exists || isManaged {
 		return
 	}
-	same := func(o Cert) bool { return o.Path == file }
-	if i := slices.IndexFunc(c.list, same); i >= 0 {
-		if component != "" && !slices.Contains(c.list[i].Consumers, component) {
-			c.list[i].Consumers = append(c.list[i].Consumers, component)
+	if i := slices.IndexFunc(c.certs, func(listed Cert) bool { return listed.Path == file }); i >= 0 {
+		if listed := &c.certs[i]; component != "" && !slices.Contains(listed.Consumers, component) {
+			listed.Consumers = append(listed.Consumers, component)
 		}
 		return
 	}
 	kind := KindPKI
-	if _, err := c.l.configs.Parse(f.Data); err == nil {
+	if _, err := c.layout.configs.Parse(f.Data); err == nil {
 		kind = KindKubeconfig
 	}
-	c.list = append(c.list, Cert{Name: file, Path: file, Kind: kind, RenewedBy: ByIssuer, UsedAs: usedAs, Consumers: consumers(component)})
+	c.certs = append(c.certs, Cert{Name: file, Path: file, Kind: kind, RenewedBy: ByIssuer, UsedAs: usedAs, Consumers: consumers(component)})
 }
 
 // clientFile returns the file with the client certificate of a kubeconfig, or "" if it is
 // embedded or missing.
 func (l Layout) clientFile(file string) string {
-	k, err := l.configs.Parse(l.data(file))
-	if err != nil {
-		return ""
-	}
-	_, user, err := k.Current()
-	if err != nil || user.CertFile == "" || len(user.CertData) > 0 {
+	_, user, ok := l.currentContext(file)
+	if !ok || user.CertFile == "" || len(user.CertData) > 0 {
 		return ""
 	}
 	return kubeconfig.Absolute(user.CertFile, file)
@@ -158,13 +173,15 @@ func (f Found) Unrenewed(now time.Time) (what, cure string) {
 		return display.Message(tense("%s expires on %s, and kubeadm does not renew it", "%s expired on %s, and kubeadm does not renew it"), f.Path, day),
 			display.Message("remove it if nothing uses it; otherwise get a new one from %s", issuer)
 	}
-	what = display.Message(tense("the certificate of %s in %s (%s) expires on %s, and kubeadm does not renew it", "the certificate of %s in %s (%s) expired on %s, and kubeadm does not renew it"), users, f.Path, f.UsedAs, day)
+	what = display.Message(tense("the certificate of %s in %s (%s) expires on %s, and kubeadm does not renew it",
+		"the certificate of %s in %s (%s) expired on %s, and kubeadm does not renew it"), users, f.Path, f.UsedAs, day)
+	isOtherProgram := func(consumer string) bool { return !slices.Contains(Components(), consumer) }
 	switch {
 	case users == "kubelet":
 		cure = display.Message("get a new one from %s and replace the file, then 'systemctl restart kubelet'", issuer)
 	case f.Name == "etcd-server" || f.Name == "etcd-peer":
 		cure = display.Message("get a new one from %s and replace the file (kubespray's cluster.yml does this); etcd reloads it by itself", issuer)
-	case !slices.ContainsFunc(f.Consumers, func(c string) bool { return !slices.Contains(Components(), c) }):
+	case !slices.ContainsFunc(f.Consumers, isOtherProgram):
 		cure = display.Message("get a new one from %s and replace the file; 'certbook run' restarts the components that still use the old one", issuer)
 	default:
 		cure = display.Message("get a new one from %s and replace the file, then restart %s", issuer, users)

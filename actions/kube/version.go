@@ -42,14 +42,14 @@ func (v Version) String() string {
 
 // Compare returns -1, 0 or 1. A pre-release comes before its release.
 func (v Version) Compare(w Version) int {
-	early := func(v Version) int {
+	rank := func(v Version) int {
 		if strings.HasPrefix(v.Pre, "-") {
 			return 0
 		}
 		return 1
 	}
 	return cmp.Or(cmp.Compare(v.Major, w.Major), cmp.Compare(v.Minor, w.Minor),
-		cmp.Compare(v.Patch, w.Patch), cmp.Compare(early(v), early(w)))
+		cmp.Compare(v.Patch, w.Patch), cmp.Compare(rank(v), rank(w)))
 }
 
 // Known reports whether the version is known: an image may have no tag with a version, and
@@ -71,7 +71,8 @@ func (v Version) Supported() error {
 // Skew returns an error if kubeadm does not support the cluster's version: it supports its
 // own minor version and the previous one.
 func Skew(kubeadm, cluster Version) error {
-	if d := kubeadm.Minor - cluster.Minor; kubeadm.Major != cluster.Major || d < 0 || d > 1 {
+	minorsAhead := kubeadm.Minor - cluster.Minor
+	if kubeadm.Major != cluster.Major || minorsAhead < 0 || minorsAhead > 1 {
 		return display.Errorf("kubeadm %s does not support cluster version %s; use kubeadm v%d.%d", kubeadm, cluster, cluster.Major, cluster.Minor)
 	}
 	return nil
@@ -95,7 +96,8 @@ func RenewArgv(v Version, name string, opt RenewOptions) ([]string, error) {
 		return nil, fmt.Errorf("kubeadm %s has no certificate %q: %s", v, input.Clip(name), strings.Join(v.Names(), ", "))
 	}
 	if opt.Config != "" && opt.CertDir != "" {
-		return nil, display.Errorf("renew %s: kubeadm ignores --cert-dir %q if --config %q is set; set certificatesDir in the configuration", name, opt.CertDir, opt.Config)
+		return nil, display.Errorf("renew %s: kubeadm ignores --cert-dir %q if --config %q is set; set certificatesDir in the configuration",
+			name, opt.CertDir, opt.Config)
 	}
 	argv := []string{"kubeadm"}
 	if !v.Has(CertsCommand) {
@@ -114,7 +116,8 @@ func KubeconfigUserArgv(v Version, client string, orgs []string, config string) 
 	if client == "" {
 		return nil, fmt.Errorf("kubeconfig user: no client name")
 	}
-	if config == "" && v.Has(KubeconfigConfig) && !v.Has(KubeconfigConfigOptional) {
+	needsConfig := v.Has(KubeconfigConfig) && !v.Has(KubeconfigConfigOptional)
+	if needsConfig && config == "" {
 		return nil, fmt.Errorf("kubeconfig user %q: kubeadm %s requires a configuration file", client, v)
 	}
 	argv := []string{"kubeadm"}

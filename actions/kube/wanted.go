@@ -16,41 +16,55 @@ import (
 // as the host's files tell. stored is the response for ConfigurationPath, or nil; complete is false
 // if the certificate may have had more names, which only that would show.
 func (l Layout) Usual(name string, kubeadm Version, stored []byte) (c *x509.Certificate, complete bool) {
-	row := findIssued(func(c Issued) bool { return c.Name == name })
-	version, err := l.Version() // which decides what groups are bound
+	version, err := l.Version() // The cluster's version decides which groups are bound to roles.
 	if err != nil {
 		version = kubeadm
 	}
+	c, names := l.defaultTemplate(name, version)
+	cert := l.cert(issuedNamed(name))
+	if !l.allowsName(cert, c.Subject.CommonName) {
+		_, allowed := l.allowedNames(cert)
+		c.Subject.CommonName = allowed[0]
+	}
+	configured, _ := configuredNames(stored) // The result is nil if the configuration cannot be read.
+	addNames(c, append(names, configured[name]...))
+	l.AddAddresses(name, c)
+	isClient := names == nil
+	return c, isClient || configured != nil
+}
+
+// defaultTemplate returns the subject and the usages that a version of kubeadm gives a certificate without any
+// configuration. For a server, it also returns the names.
+func (l Layout) defaultTemplate(name string, version Version) (c *x509.Certificate, names []string) {
+	row := issuedNamed(name)
 	node := cmp.Or(l.Node.Name, l.configuredName())
-	c = &x509.Certificate{Subject: pkix.Name{CommonName: row.User, Organization: row.Groups(version)}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
-	var names []string
+	c = &x509.Certificate{
+		Subject:     pkix.Name{CommonName: row.User, Organization: row.Groups(version)},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
 	switch name {
 	case "apiserver":
-		c.Subject.CommonName, c.ExtKeyUsage = APIServer, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+		c.Subject.CommonName = APIServer
+		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 		names = append([]string{node}, l.apiNames()...)
 	case "etcd-server", "etcd-peer":
-		c.Subject.CommonName, c.ExtKeyUsage = cmp.Or(node, name), []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
+		c.Subject.CommonName = cmp.Or(node, name)
+		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 		names = []string{node, "localhost", "127.0.0.1", "::1"}
 	case "apiserver-kubelet-client":
 		c.Subject.CommonName = kubeletClient
-		if !version.Has(KubeletClientUngrouped) {
+		if !version.Has(KubeletClientUngrouped) { // Until then, this client has the group of admin.conf.
 			c.Subject.Organization = Issued{Group: []string{adminsGroup}}.Groups(version)
 		}
 	case "front-proxy-client":
 		c.Subject.CommonName = name
 	case etcdClient, "etcd-healthcheck-client":
-		c.Subject.CommonName = signable[name].cn
+		c.Subject.CommonName = signable[name].commonName
 		if !version.Has(AdminsGroup) {
 			c.Subject.Organization = []string{mastersGroup}
 		}
 	}
-	if _, allowed := l.allowedNames(l.cert(row)); !l.allowsName(l.cert(row), c.Subject.CommonName) {
-		c.Subject.CommonName = allowed[0]
-	}
-	configured, _ := configuredNames(stored) // nil if it cannot be read
-	addNames(c, append(names, configured[name]...))
-	l.AddAddresses(name, c)
-	return c, names == nil || configured != nil
+	return c, names
 }
 
 // AddAddresses adds to a certificate the names and addresses by which clients reach its server.
@@ -61,7 +75,7 @@ func (l Layout) AddAddresses(name string, c *x509.Certificate) {
 // apiNames returns the names by which pods and the kubeconfigs of this host reach the API server.
 func (l Layout) apiNames() []string {
 	names := l.serviceNames()
-	for _, file := range append(kubeconfigFiles(), l.Kubelet.Kubeconfig) {
+	for _, file := range l.managedKubeconfigs() {
 		names = append(names, hostname(l.Servers[file]))
 	}
 	return names
@@ -90,7 +104,7 @@ func (l Layout) serviceNames() []string {
 func addNames(c *x509.Certificate, names []string) {
 	for _, name := range names {
 		switch ip := net.ParseIP(name); {
-		case ip == nil && subject().MatchString(name) && !slices.Contains(c.DNSNames, name):
+		case ip == nil && dnsName().MatchString(name) && !slices.Contains(c.DNSNames, name):
 			c.DNSNames = append(slices.Clip(c.DNSNames), name)
 		case ip != nil && !ip.IsUnspecified() && !slices.ContainsFunc(c.IPAddresses, ip.Equal):
 			c.IPAddresses = append(slices.Clip(c.IPAddresses), ip)
@@ -99,7 +113,7 @@ func addNames(c *x509.Certificate, names []string) {
 }
 
 // configuredNames returns the additional names of each server's certificate, from the response for
-// ConfigurationPath. It returns nil if the cluster has no configuration.
+// ConfigurationPath. The result is nil if the cluster has no configuration.
 func configuredNames(stored []byte) (map[string][]string, error) {
 	list, err := parseObjects(stored)
 	if err != nil || len(list) == 0 {
@@ -124,25 +138,28 @@ func configuredNames(stored []byte) (map[string][]string, error) {
 // similar one, or else the API server of this host. Components use their own master, people the
 // cluster's endpoint.
 func (l Layout) ServerFor(file string) string {
-	of := func(name string) string { return l.Servers[path.Join(ConfigDir, name+".conf")] }
-	people := cmp.Or(of("admin"), of("super-admin"), l.Servers[l.Kubelet.Kubeconfig])
-	components := cmp.Or(of("controller-manager"), of("scheduler"))
+	serverOf := func(name string) string { return l.Servers[path.Join(ConfigDir, name+".conf")] }
+	ofPeople := cmp.Or(serverOf("admin"), serverOf("super-admin"), l.Servers[l.Kubelet.Kubeconfig])
+	ofComponents := cmp.Or(serverOf("controller-manager"), serverOf("scheduler"))
 	api, _ := l.Pods.Component(APIServer)
-	if findIssued(func(c Issued) bool { return c.Name == path.Base(file) }).Reader != "" {
-		return cmp.Or(l.Servers[file], components, people, api.Server())
+	if isForComponent := issuedNamed(path.Base(file)).Reader != ""; isForComponent {
+		return cmp.Or(l.Servers[file], ofComponents, ofPeople, api.Server())
 	}
-	return cmp.Or(l.Servers[file], people, components, api.Server())
+	return cmp.Or(l.Servers[file], ofPeople, ofComponents, api.Server())
 }
 
 // Regroups reports whether kubeadm would move a certificate to a group that may have no rights in
 // this cluster. The binding is created when the cluster is upgraded, which is after kubeadm was.
 func (l Layout) Regroups(kubeadm Version, name string, c *x509.Certificate) bool {
-	if name != "apiserver-kubelet-client" || !kubeadm.Has(AdminsGroup) || kubeadm.Has(GroupsKept) {
+	renewalChangesGroups := kubeadm.Has(AdminsGroup) && !kubeadm.Has(GroupsKept)
+	if name != "apiserver-kubelet-client" || !renewalChangesGroups {
 		return false
 	}
-	cluster, _ := l.Version() // an unknown one has no binding
+	cluster, _ := l.Version() // A cluster of unknown version is taken to lack the binding.
 	groups := c.Subject.Organization
-	return !slices.Equal(groups, []string{adminsGroup}) && (!cluster.Has(AdminsGroup) || !slices.Equal(groups, []string{mastersGroup}))
+	hasNewGroup := slices.Equal(groups, []string{adminsGroup})
+	keepsItsRights := cluster.Has(AdminsGroup) && slices.Equal(groups, []string{mastersGroup})
+	return !hasNewGroup && !keepsItsRights
 }
 
 // Among reports whether the argument names of an action selects a certificate. As for kubeadm, "all"

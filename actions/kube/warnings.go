@@ -25,7 +25,7 @@ func Warnings(l Layout, found []Found) []string {
 		warn("%s %s", l.Kubelet.Kubeconfig, l.Kubelet.NotRotated())
 	}
 	for _, f := range found {
-		if f.Kind == KindCA && !certificate.IsChain(f.Chain) && !strings.HasSuffix(f.Name, "/ca") {
+		if f.isOriginalCA() && !certificate.IsChain(f.Chain) {
 			warn("%s has %d certificates: all are trusted, and kubeadm signs with the first one", f.Path, len(f.Chain))
 		}
 	}
@@ -79,43 +79,48 @@ func NameWarnings(l Layout, found []Found, data []byte) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	reported := l.reached()
+	reported := l.dialedHosts()
 	var out []string
 	for _, f := range found {
 		if f.Unused {
 			continue
 		}
-		missing := lacking(f.Leaf(), slices.DeleteFunc(wanted[f.Name], func(host string) bool {
-			return slices.Contains(reported, reached{f.Name, host})
-		}))
+		isReported := func(host string) bool { return slices.Contains(reported, dialedHost{f.Name, host}) }
+		missing := missingNames(f.Leaf(), slices.DeleteFunc(wanted[f.Name], isReported))
 		switch {
 		case len(missing) == 0:
 		case f.Name == "apiserver" && !f.External:
-			out = append(out, display.Message("%s is not valid for %s, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names; to add them, renew with %s",
+			out = append(out, display.Message("%s is not valid for %s, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names; "+
+				"to add them, renew with %s",
 				f.Path, strings.Join(missing, ", "), `--set 'add_sans=["`+strings.Join(missing, `", "`)+`"]'`))
 		default:
-			out = append(out, display.Message("%s is not valid for %s, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names"+keepsNames, f.Path, strings.Join(missing, ", ")))
+			out = append(out, display.Message("%s is not valid for %s, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names"+
+				keepsNames, f.Path, strings.Join(missing, ", ")))
 		}
 	}
 	return out, nil
 }
 
-// subject matches names that kubeadm writes to certificates. It omits others.
-var subject = lazy.Regexp(`^(\*\.)?[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`)
+// dnsName matches the DNS names that kubeadm writes to certificates. kubeadm omits all others.
+var dnsName = lazy.Regexp(`^(\*\.)?[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`)
 
 // maxNames is the maximum number of missing names that are reported for a certificate.
 const maxNames = 5
 
-// lacking returns the names in wanted that the certificate lacks.
-func lacking(leaf *x509.Certificate, wanted []string) []string {
-	var list []string
+// missingNames returns those of the wanted names that kubeadm would accept, and for which the certificate is not valid.
+func missingNames(leaf *x509.Certificate, wanted []string) []string {
+	if leaf == nil {
+		return nil
+	}
+	var missing []string
 	for _, name := range wanted {
-		if leaf == nil || net.ParseIP(name) == nil && !subject().MatchString(name) || leaf.VerifyHostname(name) == nil {
+		kubeadmAccepts := net.ParseIP(name) != nil || dnsName().MatchString(name)
+		if !kubeadmAccepts || leaf.VerifyHostname(name) == nil {
 			continue
 		}
-		if name = input.Clip(name); !slices.Contains(list, name) && len(list) < maxNames {
-			list = append(list, name)
+		if name = input.Clip(name); !slices.Contains(missing, name) && len(missing) < maxNames {
+			missing = append(missing, name)
 		}
 	}
-	return list
+	return missing
 }

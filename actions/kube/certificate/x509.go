@@ -22,8 +22,8 @@ import (
 const MaxChain = 64
 
 // ParseChain returns the certificates of a PEM file, leaf first as the file has them. Blocks
-// of another type, such as private keys, are skipped. It fails if there is no valid
-// certificate.
+// of another type, such as private keys, are skipped. A file without a valid certificate
+// is an error.
 func ParseChain(data []byte) ([]*x509.Certificate, error) {
 	switch {
 	case len(bytes.TrimSpace(data)) == 0:
@@ -186,7 +186,8 @@ func KeyAlgorithm(c *x509.Certificate) string {
 // IsAuthority reports whether a certificate is that of a CA. One of X.509 version 1 has no extensions that
 // could say so. Go and OpenSSL take it for a CA if it is its own issuer, although its field IsCA is false.
 func IsAuthority(c *x509.Certificate) bool {
-	return c.IsCA || c.Version == 1 && bytes.Equal(c.RawIssuer, c.RawSubject)
+	isOldRoot := c.Version == 1 && bytes.Equal(c.RawIssuer, c.RawSubject)
+	return c.IsCA || isOldRoot
 }
 
 // SignedBy returns the first certificate in ca that signed c, or nil.

@@ -149,7 +149,7 @@ func CtrTasksArgv(address string) []string {
 }
 
 // CtrKillArgv returns the command that sends a signal, such as SIGTERM, to a
-// container's process. It does not wait.
+// container's process. The command does not wait.
 func CtrKillArgv(address, id, signal string) []string {
 	return []string{"ctr", "--address", address, "-n", "k8s.io", "tasks", "kill", "-s", signal, id}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // Cache remembers what was parsed from a text, and errors. The results are shared and must not be
-// changed. Its methods may be called concurrently.
+// changed. A Cache may be used concurrently.
 type Cache[T any] struct {
 	Most int // how much text to remember, in bytes; 0: no limit
 

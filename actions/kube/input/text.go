@@ -21,7 +21,7 @@ func DecodeJSON(what string, data []byte, into any) error {
 	return nil
 }
 
-// Timestamp parses an RFC 3339 time. It returns the zero time if s is invalid.
+// Timestamp parses an RFC 3339 time. An invalid one gives the zero time.
 func Timestamp(s string) time.Time {
 	t, err := time.Parse(time.RFC3339Nano, s)
 	if err != nil || t.Year() < 1971 {

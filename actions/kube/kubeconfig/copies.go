@@ -9,8 +9,12 @@ func (k Kubeconfig) Older(admin *x509.Certificate, ca []*x509.Certificate) []*x5
 	var list []*x509.Certificate
 	for _, u := range k.Users {
 		leaf, err := u.Leaf()
-		if err == nil && leaf.Subject.CommonName == admin.Subject.CommonName && sameIssuer(leaf, admin, ca) &&
-			leaf.SerialNumber.Cmp(admin.SerialNumber) != 0 && leaf.NotAfter.Before(admin.NotAfter) {
+		if err != nil {
+			continue
+		}
+		isSameClient := leaf.Subject.CommonName == admin.Subject.CommonName && sameIssuer(leaf, admin, ca)
+		isOlder := leaf.SerialNumber.Cmp(admin.SerialNumber) != 0 && leaf.NotAfter.Before(admin.NotAfter)
+		if isSameClient && isOlder {
 			list = append(list, leaf)
 		}
 	}

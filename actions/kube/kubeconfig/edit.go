@@ -22,10 +22,9 @@ type pair struct{ key, value string }
 // locate finds the mapping to edit in a parsed document.
 type locate func(root *yaml.Node) (*yaml.Node, error)
 
-// apply changes only one mapping of a document. It edits the text itself, which preserves
-// comments, order and layout, and verifies the result by parsing it. If the text is too
-// unusual for that, it writes the edited tree, which preserves comments and order, but not
-// the layout.
+// apply changes only one mapping of a document. The text itself is edited, which preserves comments, order and layout,
+// and the result is verified by parsing it. If the text is too unusual for that, the edited tree is written, which
+// preserves comments and order, but not the layout.
 func apply(data []byte, find locate, e edit) ([]byte, error) {
 	if _, err := kubeconfigRoot(data); err != nil {
 		return nil, err
@@ -127,8 +126,11 @@ func spliced(data []byte, find locate, e edit) ([]byte, bool) {
 // comments.
 func equal(a, b *yaml.Node) bool {
 	a, b = input.Deref(a), input.Deref(b)
-	if a == nil || b == nil || a.Kind != b.Kind || len(a.Content) != len(b.Content) {
+	if a == nil || b == nil {
 		return a == b
+	}
+	if a.Kind != b.Kind || len(a.Content) != len(b.Content) {
+		return false
 	}
 	switch a.Kind {
 	case yaml.ScalarNode:

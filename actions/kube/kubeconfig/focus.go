@@ -44,7 +44,7 @@ func (k Kubeconfig) ContextOf(commonName string, ca []*x509.Certificate) string 
 	return name
 }
 
-// WithContext returns a kubeconfig with another current context. It is for reading: all other
+// WithContext returns a kubeconfig with another current context. The result is for reading: all other
 // fields stay on their lines, so that a Swap for the result also fits the file.
 func WithContext(data []byte, context string) ([]byte, error) {
 	return apply(data, func(root *yaml.Node) (*yaml.Node, error) { return root, nil }, edit{set: []pair{{"current-context", context}}})

@@ -116,7 +116,7 @@ func kubeconfigRoot(data []byte) (*yaml.Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("kubeconfig: %v", err)
 	}
-	if root == nil || root.Kind != yaml.MappingNode || input.Text(root, "kind") != "Config" && input.Get(root, "clusters") == nil && input.Get(root, "users") == nil {
+	if !looksLikeKubeconfig(root) {
 		return nil, errNoConfig
 	}
 	mappings := []*yaml.Node{root}
@@ -140,10 +140,19 @@ func kubeconfigRoot(data []byte) (*yaml.Node, error) {
 	return root, nil
 }
 
+// looksLikeKubeconfig reports whether a document has the kind of a kubeconfig, or one of its lists.
+func looksLikeKubeconfig(root *yaml.Node) bool {
+	if root == nil || root.Kind != yaml.MappingNode {
+		return false
+	}
+	hasList := input.Get(root, "clusters") != nil || input.Get(root, "users") != nil
+	return hasList || input.Text(root, "kind") == "Config"
+}
+
 // decoded returns the bytes of a *-data field, or nil if it is not base64.
 func decoded(s string) []byte {
 	s = strings.Map(func(r rune) rune {
-		if r == ' ' || r == '\n' || r == '\r' || r == '\t' {
+		if r == ' ' || r == '\t' { // The decoder itself skips line breaks.
 			return -1
 		}
 		return r
@@ -206,7 +215,7 @@ func (u User) Leaf() (*x509.Certificate, error) {
 }
 
 // matchUsers finds the users in k whose certificate has the same identity and CA as leaf.
-// It may have expired.
+// Their certificate may have expired.
 func (k Kubeconfig) matchUsers(leaf *x509.Certificate, ca []*x509.Certificate) ([]locate, error) {
 	var found []locate
 	for i, u := range k.Users {

@@ -33,7 +33,7 @@ const (
 )
 
 // Line identifies a field on its own line: the Nth field of that name in the file, starting
-// at 1. This also works in the complete file if only a redacted one was read.
+// at 1. That count also holds in the complete file if only a redacted one was read.
 type Line struct {
 	Field string
 	Nth   int
@@ -116,8 +116,14 @@ func Successor(old, renewed []byte, ca []*x509.Certificate) (swaps []Swap, ok bo
 // first of ca, or the issuer of an intermediate CA.
 func trustsSigner(cluster Cluster, ca []*x509.Certificate) bool {
 	bundle, err := certificate.ParseChain(cluster.CAData)
-	return err == nil && (len(ca) == 0 || slices.ContainsFunc(bundle, ca[0].Equal) ||
-		certificate.SignedBy(ca[0], ca[:1]) == nil && certificate.SignedBy(ca[0], bundle) != nil)
+	if err != nil {
+		return false
+	}
+	if len(ca) == 0 || slices.ContainsFunc(bundle, ca[0].Equal) {
+		return true
+	}
+	isIntermediate := certificate.SignedBy(ca[0], ca[:1]) == nil
+	return isIntermediate && certificate.SignedBy(ca[0], bundle) != nil
 }
 
 // anyLine returns the line of the first field that has one.

@@ -55,7 +55,8 @@ func (s source) lineEnd(line int) int {
 // token returns the start and end of a scalar on a single line.
 func (s source) token(n *yaml.Node) (start, end int, ok bool) {
 	start, ok = s.offset(n)
-	if !ok || n.Kind != yaml.ScalarNode || n.Anchor != "" || n.Style&yaml.TaggedStyle != 0 {
+	hasAnchorOrTag := n.Anchor != "" || n.Style&yaml.TaggedStyle != 0
+	if !ok || n.Kind != yaml.ScalarNode || hasAnchorOrTag {
 		return 0, 0, false
 	}
 	rest := s.data[start:s.lineEnd(n.Line)]
@@ -78,9 +79,9 @@ func quotedEnd(rest []byte, quote byte) int {
 	}
 	for i := 1; i < len(rest); i++ {
 		switch {
-		case rest[i] == '\\' && quote == '"':
+		case quote == '"' && rest[i] == '\\': // A backslash escapes the next character.
 			i++
-		case rest[i] == quote && quote == '\'' && i+1 < len(rest) && rest[i+1] == quote:
+		case quote == '\'' && bytes.HasPrefix(rest[i:], []byte("''")): // Two single quotes stand for one.
 			i++
 		case rest[i] == quote:
 			return i + 1

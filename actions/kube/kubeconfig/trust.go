@@ -59,7 +59,10 @@ func (k Kubeconfig) copiesOf(cluster Cluster, user User, commonName string) (fou
 			}
 		}
 		leaf, err := u.Leaf()
-		if u.Name == user.Name && u.HasKey && (err != nil || leaf.Subject.CommonName == commonName) && slices.Equal(slices.Compact(servers), []string{cluster.Server}) {
+		isSameEntry := u.Name == user.Name && u.HasKey
+		mayBeSameClient := err != nil || leaf.Subject.CommonName == commonName
+		isOnlyForServer := slices.Equal(slices.Compact(servers), []string{cluster.Server})
+		if isSameEntry && mayBeSameClient && isOnlyForServer {
 			found = append(found, userAt(i))
 		}
 	}
