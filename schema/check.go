@@ -10,24 +10,25 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// field decodes a value into a field and checks it against the field's enum and limits.
-func (d *Decoder) field(v Value, f Field, t reflect.Value) {
+// decodeField decodes a value into a field, and checks it against the field's enum and limits.
+func (d *Decoder) decodeField(v Value, f Field, target reflect.Value) {
 	if d.refuseCommandLine(v, f) {
 		return
 	}
 	before := d.Len()
-	d.value(v, t)
+	d.decodeValue(v, target)
 	if d.Len() > before {
 		return
 	}
 	if len(f.Enum) > 0 {
-		d.enum(v, f, t)
+		d.checkEnum(v, f, target)
 	}
 	if f.Min != "" || f.Max != "" {
-		d.bounds(v, f, t)
+		d.checkLimits(v, f, target)
 	}
 }
 
+// isDeferred reports whether a node stands for a value that is only known at run time.
 func (d *Decoder) isDeferred(n *yaml.Node) bool {
 	if d.Deferred == nil {
 		return false
@@ -36,34 +37,33 @@ func (d *Decoder) isDeferred(n *yaml.Node) bool {
 	return ok
 }
 
-// enum checks a text, or each element of a list, against the values that its field
-// allows.
-func (d *Decoder) enum(v Value, f Field, t reflect.Value) {
+// checkEnum checks a text, or each item of a list, against the values that its field allows.
+func (d *Decoder) checkEnum(v Value, f Field, target reflect.Value) {
 	if d.isDeferred(v.Node) {
 		return
 	}
-	if t.Kind() == reflect.Slice {
+	if target.Kind() == reflect.Slice {
 		for i, item := range v.Items() {
-			d.enum(item, f, t.Index(i))
+			d.checkEnum(item, f, target.Index(i))
 		}
 		return
 	}
-	if t.Kind() == reflect.String && !slices.Contains(f.Enum, t.String()) {
+	if target.Kind() == reflect.String && !slices.Contains(f.Enum, target.String()) {
 		d.Add(v.Pos(), "%s: want one of %s, not %q%s", f.Name, strings.Join(f.Enum, ", "), v.Source.shown(v.Node.Value), Suggest(v.Node.Value, f.Enum))
 	}
 }
 
-// bounds checks a number against the minimum and maximum of its field.
-func (d *Decoder) bounds(v Value, f Field, t reflect.Value) {
+// checkLimits checks a number against the minimum and maximum of its field.
+func (d *Decoder) checkLimits(v Value, f Field, target reflect.Value) {
 	if d.isDeferred(v.Node) {
 		return
 	}
-	var x float64
+	var number float64
 	switch {
-	case t.CanInt():
-		x = float64(t.Int())
-	case t.CanFloat():
-		x = t.Float()
+	case target.CanInt():
+		number = float64(target.Int())
+	case target.CanFloat():
+		number = target.Float()
 	}
 	low, high := math.Inf(-1), math.Inf(1)
 	if n, err := strconv.ParseFloat(f.Min, 64); err == nil {
@@ -72,7 +72,7 @@ func (d *Decoder) bounds(v Value, f Field, t reflect.Value) {
 	if n, err := strconv.ParseFloat(f.Max, 64); err == nil {
 		high = n
 	}
-	if x >= low && x <= high { // false for a NaN
+	if number >= low && number <= high { // Both comparisons are false for NaN, which is therefore refused.
 		return
 	}
 	want := "at least " + f.Min
@@ -85,13 +85,11 @@ func (d *Decoder) bounds(v Value, f Field, t reflect.Value) {
 	d.Add(v.Pos(), "%s: want %s, not %s", f.Name, want, v.Source.shown(v.Node.Value))
 }
 
-func isWhole(t reflect.Value) bool { return t.CanInt() || t.CanUint() }
-
-// whole reports whether a number has no fraction, which yaml.v3 would silently drop.
-func whole(n *yaml.Node) bool {
+// isWholeNumber reports whether a node is a number without a fraction.
+func isWholeNumber(n *yaml.Node) bool {
 	if n.Tag == "!!int" {
 		return true
 	}
-	var x float64
-	return n.Decode(&x) == nil && x == math.Trunc(x)
+	var number float64
+	return n.Decode(&number) == nil && number == math.Trunc(number)
 }

@@ -13,8 +13,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// Decoder fills Go values from YAML nodes. It records every error instead of stopping
-// at the first.
+// Decoder fills Go values from YAML nodes, and records every error instead of stopping at the first.
 type Decoder struct {
 	Diagnostics
 
@@ -23,7 +22,7 @@ type Decoder struct {
 	// target, which remains unset. Deferred may be nil.
 	Deferred func(*yaml.Node) (reflect.Type, bool)
 
-	included size // of all included files
+	included includedSize // the total of all included files
 }
 
 // unmarshaler is a type that decodes itself from a node.
@@ -36,8 +35,8 @@ type Text struct {
 	Value string
 	Pos   Pos
 
-	written Value
-	parts   [2]*textPart // of a text that And has made
+	written Value        // the node from which the text was decoded
+	parts   [2]*textPart // the two conditions that And has joined, if the text is its result
 }
 
 // String returns the text.
@@ -67,7 +66,7 @@ func (t Text) At(n int) Pos {
 
 func (t *Text) unmarshal(d *Decoder, v Value) {
 	t.Pos, t.written = v.TextPos(), v
-	if v.Node.Kind != yaml.ScalarNode || v.IsNull() {
+	if !v.isScalar() {
 		d.Add(v.Pos(), "want text, not %s", kindName(v.Node))
 		return
 	}
@@ -75,7 +74,7 @@ func (t *Text) unmarshal(d *Decoder, v Value) {
 }
 
 func (o *Duration) unmarshal(d *Decoder, v Value) {
-	if v.Node.Kind != yaml.ScalarNode || v.IsNull() {
+	if !v.isScalar() {
 		d.Add(v.Pos(), "want a duration, not %s", kindName(v.Node))
 		return
 	}
@@ -92,20 +91,20 @@ func (o *Duration) unmarshal(d *Decoder, v Value) {
 
 func (o *Value) unmarshal(d *Decoder, v Value) {
 	*o = v
-	d.keys(v)
+	d.checkKeys(v)
 }
 
-// keys checks the keys of a value that is decoded later.
-func (d *Decoder) keys(v Value) {
+// checkKeys reports duplicate and invalid keys in a value that is decoded later.
+func (d *Decoder) checkKeys(v Value) {
 	if v.Node.Kind == yaml.MappingNode {
 		entries, _ := d.entries(v)
 		for _, e := range entries {
-			d.keys(e.value)
+			d.checkKeys(e.value)
 		}
 		return
 	}
 	for _, c := range v.Node.Content {
-		d.keys(Value{Node: c, Source: v.Source})
+		d.checkKeys(Value{Node: c, Source: v.Source})
 	}
 }
 
@@ -113,34 +112,23 @@ var unmarshalerType = reflect.TypeFor[unmarshaler]()
 
 // Decode decodes v into target, a pointer. Errors are added to the Diagnostics.
 func (d *Decoder) Decode(v Value, target any) {
-	d.value(v, reflect.ValueOf(target).Elem())
+	d.decodeValue(v, reflect.ValueOf(target).Elem())
 }
 
 // Arguments decodes args into the struct that target points to. The arguments may come
 // from different documents. Missing arguments are reported at the position at. Every
 // message begins with the argument's name.
 func (d *Decoder) Arguments(args map[string]Value, at Pos, target any) {
-	t := reflect.ValueOf(target).Elem()
-	fields := Fields(t.Type())
-	names := make([]string, len(fields))
-	for i, f := range fields {
-		names[i] = f.Name
-		v, given := args[f.Name]
-		if !given {
-			if f.Required {
-				d.Add(at, "missing argument %q: %s", f.Name, f.Doc)
-			}
-			continue
+	object := reflect.ValueOf(target).Elem()
+	fields := Fields(object.Type())
+	for _, f := range fields {
+		if v, given := args[f.Name]; given {
+			d.decodeArgument(v, f, object.FieldByIndex(f.index))
+		} else if f.Required {
+			d.Add(at, "missing argument %q: %s", f.Name, f.Doc)
 		}
-		one := Decoder{Deferred: d.Deferred}
-		one.field(v, f, t.FieldByIndex(f.index))
-		for _, m := range one.list {
-			if !strings.HasPrefix(m.Message, f.Name+":") {
-				m.Message = f.Name + ": " + m.Message
-			}
-		}
-		d.Append(&one.Diagnostics)
 	}
+	names := fieldNames(fields)
 	for _, name := range slices.Sorted(maps.Keys(args)) {
 		if !slices.Contains(names, name) {
 			d.Add(args[name].Pos(), "unknown argument %q%s", name, suggestOrList(name, names))
@@ -148,57 +136,86 @@ func (d *Decoder) Arguments(args map[string]Value, at Pos, target any) {
 	}
 }
 
-func (d *Decoder) value(v Value, t reflect.Value) {
+// decodeArgument decodes one argument, and puts its name in front of each of its errors.
+func (d *Decoder) decodeArgument(v Value, f Field, target reflect.Value) {
+	argument := Decoder{Deferred: d.Deferred}
+	argument.decodeField(v, f, target)
+	for _, diagnostic := range argument.list {
+		if !strings.HasPrefix(diagnostic.Message, f.Name+":") {
+			diagnostic.Message = f.Name + ": " + diagnostic.Message
+		}
+	}
+	d.Append(&argument.Diagnostics)
+}
+
+// decodeValue decodes v into a Go value of any type.
+func (d *Decoder) decodeValue(v Value, target reflect.Value) {
 	if d.Deferred != nil {
 		if actual, ok := d.Deferred(v.Node); ok {
-			d.deferred(v, actual, t.Type())
+			d.checkDeferred(v, actual, target.Type())
 			return
 		}
 	}
-	if t.CanAddr() && t.Addr().Type().Implements(unmarshalerType) {
-		t.Addr().Interface().(unmarshaler).unmarshal(d, v)
+	if target.CanAddr() && target.Addr().Type().Implements(unmarshalerType) {
+		target.Addr().Interface().(unmarshaler).unmarshal(d, v)
 		return
 	}
-	switch t.Kind() {
+	switch target.Kind() {
 	case reflect.Pointer:
-		p := reflect.New(t.Type().Elem())
-		d.value(v, p.Elem())
-		t.Set(p)
+		p := reflect.New(target.Type().Elem())
+		d.decodeValue(v, p.Elem())
+		target.Set(p)
 	case reflect.Struct:
-		d.structure(v, t)
+		d.decodeStruct(v, target)
 	case reflect.Map:
-		d.mapping(v, t)
+		d.decodeMap(v, target)
 	case reflect.Slice:
-		d.slice(v, t)
+		d.decodeList(v, target)
 	default:
-		d.scalar(v, t)
+		d.decodeScalar(v, target)
 	}
 }
 
-func (d *Decoder) scalar(v Value, t reflect.Value) {
+// decodeScalar decodes a text, a boolean or a number. After an error, the target keeps its value.
+func (d *Decoder) decodeScalar(v Value, target reflect.Value) {
 	n := v.Node
-	want := typeName(t.Type())
-	if n.Kind != yaml.ScalarNode || v.IsNull() {
+	want := typeName(target.Type())
+	if !v.isScalar() {
 		d.Add(v.Pos(), "want %s, not %s", want, kindName(n))
 		return
 	}
-	if t.Kind() == reflect.String {
-		t.SetString(n.Value)
+	if target.Kind() == reflect.String {
+		target.SetString(n.Value)
 		return
 	}
-	if t.Kind() == reflect.Bool && slices.Contains([]string{"True", "TRUE", "False", "FALSE"}, n.Value) {
-		t.SetBool(strings.EqualFold(n.Value, "true")) // These are texts if they come from a variable; see Value.Plain.
+	if target.Kind() == reflect.Bool && slices.Contains([]string{"True", "TRUE", "False", "FALSE"}, n.Value) {
+		target.SetBool(strings.EqualFold(n.Value, "true")) // These spellings are texts if they come from a variable; see Value.Plain.
 		return
 	}
-	before := t.Interface()
-	if err := n.Decode(t.Addr().Interface()); err != nil || t.Kind() == reflect.Bool && n.Tag != "!!bool" || isWhole(t) && !whole(n) || octal.MatchString(n.Value) {
-		t.Set(reflect.ValueOf(before))
-		if expression.MatchString(n.Value) {
-			d.Add(v.Pos(), "want %s, not %q; write an expression as ${...}", want, v.Source.shown(n.Value))
-			return
-		}
-		d.Add(v.Pos(), "want %s, not %q", want, v.Source.shown(n.Value))
+	before := target.Interface()
+	if err := n.Decode(target.Addr().Interface()); err == nil && !isMisread(n, target) {
+		return
 	}
+	target.Set(reflect.ValueOf(before))
+	if expression.MatchString(n.Value) {
+		d.Add(v.Pos(), "want %s, not %q; write an expression as ${...}", want, v.Source.shown(n.Value))
+		return
+	}
+	d.Add(v.Pos(), "want %s, not %q", want, v.Source.shown(n.Value))
+}
+
+// isMisread reports whether yaml.v3 accepts a scalar for a target, but would give it a meaning that its author
+// may not have intended.
+func isMisread(n *yaml.Node, target reflect.Value) bool {
+	switch {
+	case octal.MatchString(n.Value):
+		return true
+	case target.Kind() == reflect.Bool: // yaml.v3 also takes words such as yes and off.
+		return n.Tag != "!!bool"
+	case target.CanInt(), target.CanUint(): // yaml.v3 silently drops a fraction.
+		return !isWholeNumber(n)
+	}
+	return false
 }
 
 // expression matches what is most likely an expression, which some keys, such as when, take without ${...}.
@@ -207,76 +224,70 @@ var expression = regexp.MustCompile(`[=<>(]|\b(steps|vars|hosts?)\.`)
 // octal matches numbers that YAML reads as octal, although people mean decimal.
 var octal = regexp.MustCompile(`^[-+]?0[0-9_]`)
 
-func (d *Decoder) slice(v Value, t reflect.Value) {
-	items, ok := d.listItems(v, t.Type().Elem())
+// decodeList decodes a list, or a single item, into a slice.
+func (d *Decoder) decodeList(v Value, target reflect.Value) {
+	itemType := target.Type().Elem()
+	items, ok := d.listItems(v, itemType)
 	if !ok {
 		return
 	}
-	out := reflect.MakeSlice(t.Type(), len(items), len(items))
+	list := reflect.MakeSlice(target.Type(), len(items), len(items))
 	for i, item := range items {
 		before := d.Len()
-		d.value(item, out.Index(i))
-		if d.Len() > before && item.Node.Kind == yaml.ScalarNode && isMapping(t.Type().Elem()) {
-			d.list[before].Hint = keysOf(t.Type().Elem())
+		d.decodeValue(item, list.Index(i))
+		failed := d.Len() > before
+		if failed && item.Node.Kind == yaml.ScalarNode && isMapping(itemType) {
+			d.list[before].Hint = keysHint(itemType)
 		}
 	}
-	t.Set(out)
+	target.Set(list)
 }
 
-// keysOf names the keys of a struct for somebody who has written a text in its place. It is "" for other types.
-func keysOf(t reflect.Type) string {
+// keysHint names the keys of a struct for somebody who has written a text in its place. Other types have no hint.
+func keysHint(t reflect.Type) string {
 	if t.Kind() != reflect.Struct {
 		return ""
 	}
-	var names []string
-	for _, f := range Fields(t) {
-		names = append(names, f.Name)
-	}
-	return "the keys of an item are " + strings.Join(names, ", ")
+	return "the keys of an item are " + strings.Join(fieldNames(Fields(t)), ", ")
 }
 
-func (d *Decoder) mapping(v Value, t reflect.Value) {
+// decodeMap decodes a mapping with arbitrary keys into a map.
+func (d *Decoder) decodeMap(v Value, target reflect.Value) {
 	entries, ok := d.entries(v)
 	if !ok {
 		return
 	}
-	out := reflect.MakeMapWithSize(t.Type(), len(entries))
+	out := reflect.MakeMapWithSize(target.Type(), len(entries))
 	for _, e := range entries {
-		item := reflect.New(t.Type().Elem()).Elem()
-		d.value(e.value, item)
-		out.SetMapIndex(reflect.ValueOf(e.key.Node.Value).Convert(t.Type().Key()), item)
+		item := reflect.New(target.Type().Elem()).Elem()
+		d.decodeValue(e.value, item)
+		out.SetMapIndex(reflect.ValueOf(e.key.Node.Value).Convert(target.Type().Key()), item)
 	}
-	t.Set(out)
+	target.Set(out)
 }
 
-func (d *Decoder) structure(v Value, t reflect.Value) {
-	fields := Fields(t.Type())
-	if v.IsNull() && !anyRequired(fields) { // "m1:" with nothing after it
+// decodeStruct decodes a mapping into the fields of a struct. Fields without a key get their defaults.
+func (d *Decoder) decodeStruct(v Value, target reflect.Value) {
+	fields := Fields(target.Type())
+	if v.IsNull() && !anyRequired(fields) { // "m1:" with nothing after it is an empty mapping.
 		v.Node = &yaml.Node{Kind: yaml.MappingNode, Line: v.Node.Line, Column: v.Node.Column}
 	}
 	entries, ok := d.entries(v)
 	if !ok {
 		return
 	}
-	names := make([]string, len(fields))
-	for i, f := range fields {
-		names[i] = f.Name
-	}
+	names := fieldNames(fields)
 	given := map[string]bool{}
 	for _, e := range entries {
 		name := e.key.Node.Value
 		given[name] = true
 		i := slices.Index(names, name)
 		if i < 0 {
-			hint := nested(name, fields)
-			if hint == "" {
-				hint = suggestOrList(name, names)
-			}
-			d.Add(e.key.Pos(), "unknown key %q%s", v.Source.shown(name), hint).Minor = true
+			d.Add(e.key.Pos(), "unknown key %q%s", v.Source.shown(name), unknownKeyHint(name, fields)).Minor = true
 			continue
 		}
-		d.field(e.value, fields[i], t.FieldByIndex(fields[i].index))
-		if name == "vars" { // in every document
+		d.decodeField(e.value, fields[i], target.FieldByIndex(fields[i].index))
+		if name == "vars" { // The key vars has variables in every kind of document.
 			d.checkVars(e.value)
 		}
 	}
@@ -288,34 +299,27 @@ func (d *Decoder) structure(v Value, t reflect.Value) {
 			d.Add(v.Pos(), "missing key %q", f.Name)
 		}
 		if f.Default != "" {
-			d.value(Value{Node: f.DefaultNode(v.Node), Source: v.Source}, t.FieldByIndex(f.index))
+			d.decodeValue(Value{Node: f.DefaultNode(v.Node), Source: v.Source}, target.FieldByIndex(f.index))
 		}
 	}
 }
 
-// nested returns a hint if name is a key one level below, as port is a key of ssh.
-func nested(name string, fields []Field) string {
+// unknownKeyHint returns the end of the error for an unknown key. The key may belong one level below, as port
+// belongs below ssh, or it may be misspelled.
+func unknownKeyHint(name string, fields []Field) string {
 	for _, f := range fields {
 		inner := f.Type
 		if inner.Kind() == reflect.Pointer {
 			inner = inner.Elem()
 		}
-		if inner.Kind() == reflect.Struct && slices.ContainsFunc(Fields(inner), func(g Field) bool { return g.Name == name }) {
+		if inner.Kind() == reflect.Struct && slices.Contains(fieldNames(Fields(inner)), name) {
 			return fmt.Sprintf("; did you mean %s: {%s: ...}?", f.Name, name)
 		}
 	}
-	return ""
+	return suggestOrList(name, fieldNames(fields))
 }
 
-func anyRequired(fields []Field) bool {
-	for _, f := range fields {
-		if f.Required {
-			return true
-		}
-	}
-	return false
-}
-
+// entry is one key of a mapping, with its value.
 type entry struct{ key, value Value }
 
 // entries returns the entries of a mapping, and reports duplicate and invalid keys.
@@ -324,31 +328,31 @@ func (d *Decoder) entries(v Value) ([]entry, bool) {
 		d.Add(v.Pos(), "want a mapping, not %s", kindName(v.Node))
 		return nil, false
 	}
-	first := map[string]int{}
+	firstLine := map[string]int{}
 	var list []entry
-	for i := 0; i+1 < len(v.Node.Content); i += 2 {
-		key := Value{Node: v.Node.Content[i], Source: v.Source}
+	for key, value := range v.pairs() {
 		if key.Node.Kind != yaml.ScalarNode {
 			d.Add(key.Pos(), "want text as a key, not %s", kindName(key.Node))
 			continue
 		}
-		if line, dup := first[key.Node.Value]; dup {
+		if line, isDuplicate := firstLine[key.Node.Value]; isDuplicate {
 			d.Add(key.Pos(), "duplicate key %q (first on line %d)", v.Source.shown(key.Node.Value), line).Minor = true
 			continue
 		}
-		first[key.Node.Value] = key.Node.Line
-		list = append(list, entry{key, Value{Node: v.Node.Content[i+1], Source: v.Source}})
+		firstLine[key.Node.Value] = key.Node.Line
+		list = append(list, entry{key, value})
 	}
 	return list, true
 }
 
-// deferred checks the type of an expression against its target.
-func (d *Decoder) deferred(v Value, actual, target reflect.Type) {
+// checkDeferred checks the type of an expression against its target.
+func (d *Decoder) checkDeferred(v Value, actual, target reflect.Type) {
 	if !assignable(actual, target) {
 		d.Add(v.Pos(), "want %s, but the expression is %s", typeName(target), typeName(actual))
 	}
 }
 
+// suggestOrList returns the end of the error for an unknown name: similar names, or else all that are allowed.
 func suggestOrList(name string, names []string) string {
 	if s := Suggest(name, names); s != "" {
 		return s

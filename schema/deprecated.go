@@ -34,13 +34,13 @@ func CheckJSONSchema(file, kind string, actions []ActionDoc) error {
 
 // sizes returns Sizes, unless a program has set Count or Percent instead.
 func (s Serial) sizes() []Amount {
-	switch set := (Amount{s.Count, s.Percent}); set {
+	switch first := (Amount{s.Count, s.Percent}); first {
 	case s.parsed:
 		return s.Sizes
 	case Amount{}:
 		return nil
 	default:
-		return []Amount{set}
+		return []Amount{first}
 	}
 }
 

@@ -1,6 +1,6 @@
 package schema
 
-// The commands that renew certificates on masters that do not use kubeadm. They are the advice both
+// These commands renew certificates on masters that do not use kubeadm. Certbook advises them both
 // for such a host and for an inventory of such hosts.
 const (
 	RenewK3s  = "systemctl restart k3s"

@@ -21,7 +21,7 @@ func ParseDuration(s string) (Duration, error) {
 		"ms": time.Millisecond, "s": time.Second, "m": time.Minute, "h": time.Hour,
 		"d": 24 * time.Hour, "w": 7 * 24 * time.Hour, "y": 365 * 24 * time.Hour,
 	}
-	bad := fmt.Errorf("not a duration: %q (write 90s, 5m, 12h, 30d or 2w)", s)
+	errSyntax := fmt.Errorf("not a duration: %q (write 90s, 5m, 12h, 30d or 2w)", s)
 	if s == "0" {
 		return 0, nil
 	}
@@ -29,17 +29,18 @@ func ParseDuration(s string) (Duration, error) {
 	for rest := s; rest != ""; {
 		m := durationPart().FindStringSubmatch(rest)
 		if m == nil {
-			return 0, bad
+			return 0, errSyntax
 		}
-		n, err := strconv.ParseFloat(m[1], 64)
+		part, number, unit := m[0], m[1], m[2]
+		n, err := strconv.ParseFloat(number, 64)
 		if err != nil {
-			return 0, bad
+			return 0, errSyntax
 		}
-		sum += n * float64(units[m[2]])
-		rest = rest[len(m[0]):]
+		sum += n * float64(units[unit])
+		rest = rest[len(part):]
 	}
 	if s == "" {
-		return 0, bad
+		return 0, errSyntax
 	}
 	if sum > float64(100*366*24*time.Hour) {
 		return 0, fmt.Errorf("duration %q is longer than 100 years", s)

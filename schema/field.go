@@ -2,6 +2,7 @@ package schema
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 
@@ -22,8 +23,8 @@ type Field struct {
 	Command  bool // the list is a program and its arguments
 	Type     reflect.Type
 
-	index []int
-	node  *yaml.Node // of Default; nil if there is none
+	index       []int      // for reflect.Value.FieldByIndex
+	defaultNode *yaml.Node // the parsed Default; nil if there is none
 }
 
 // fieldCache contains the fields of the types for which Fields was called.
@@ -35,43 +36,44 @@ func Fields(t reflect.Type) []Field {
 	if list, ok := fieldCache.Load(t); ok {
 		return list.([]Field)
 	}
-	list := fields(t)
+	list := readFields(t)
 	fieldCache.Store(t, list)
 	return list
 }
 
-func fields(t reflect.Type) []Field {
+// readFields is Fields without the cache.
+func readFields(t reflect.Type) []Field {
 	var list []Field
 	for i := range t.NumField() {
-		sf := t.Field(i)
-		if sf.Anonymous && sf.Type.Kind() == reflect.Struct {
-			for _, f := range fields(sf.Type) {
+		structField := t.Field(i)
+		if structField.Anonymous && structField.Type.Kind() == reflect.Struct {
+			for _, f := range readFields(structField.Type) {
 				f.index = append([]int{i}, f.index...)
 				list = append(list, f)
 			}
 			continue
 		}
-		name, _, _ := strings.Cut(sf.Tag.Get("yaml"), ",")
+		name, _, _ := strings.Cut(structField.Tag.Get("yaml"), ",")
 		if name == "" || name == "-" {
 			continue
 		}
 		f := Field{
 			Name:     name,
-			Doc:      sf.Tag.Get("doc"),
-			Default:  sf.Tag.Get("default"),
-			Examples: sf.Tag.Get("examples"),
-			Min:      sf.Tag.Get("min"),
-			Max:      sf.Tag.Get("max"),
-			Required: sf.Tag.Get("required") == "true",
-			Secret:   sf.Tag.Get("secret") == "true",
-			Command:  sf.Tag.Get("command") == "true",
-			Type:     sf.Type,
+			Doc:      structField.Tag.Get("doc"),
+			Default:  structField.Tag.Get("default"),
+			Examples: structField.Tag.Get("examples"),
+			Min:      structField.Tag.Get("min"),
+			Max:      structField.Tag.Get("max"),
+			Required: structField.Tag.Get("required") == "true",
+			Secret:   structField.Tag.Get("secret") == "true",
+			Command:  structField.Tag.Get("command") == "true",
+			Type:     structField.Type,
 			index:    []int{i},
 		}
 		if f.Default != "" {
-			f.node = parseDefault(f.Default)
+			f.defaultNode = parseTagValue(f.Default)
 		}
-		if e := sf.Tag.Get("enum"); e != "" {
+		if e := structField.Tag.Get("enum"); e != "" {
 			f.Enum = strings.Split(e, "|")
 		}
 		list = append(list, f)
@@ -79,10 +81,23 @@ func fields(t reflect.Type) []Field {
 	return list
 }
 
-// DefaultNode returns the default as a node with the position of near.
-func (f Field) DefaultNode(near *yaml.Node) *yaml.Node { return placed(f.node, near) }
+func fieldNames(fields []Field) []string {
+	names := make([]string, len(fields))
+	for i, f := range fields {
+		names[i] = f.Name
+	}
+	return names
+}
 
-func parseDefault(text string) *yaml.Node {
+func anyRequired(fields []Field) bool {
+	return slices.ContainsFunc(fields, func(f Field) bool { return f.Required })
+}
+
+// DefaultNode returns the default as a node with the position of near.
+func (f Field) DefaultNode(near *yaml.Node) *yaml.Node { return copyAt(f.defaultNode, near) }
+
+// parseTagValue parses the YAML in the tag default or examples. What is not YAML is taken as text.
+func parseTagValue(text string) *yaml.Node {
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &doc); err != nil || len(doc.Content) == 0 {
 		return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
@@ -90,15 +105,15 @@ func parseDefault(text string) *yaml.Node {
 	return doc.Content[0]
 }
 
-// placed returns a copy of a node, at the position of near unless that is nil.
-func placed(n, near *yaml.Node) *yaml.Node {
+// copyAt returns a copy of a node, at the position of near unless that is nil.
+func copyAt(n, near *yaml.Node) *yaml.Node {
 	out := *n
 	if near != nil {
 		out.Line, out.Column = near.Line, near.Column
 	}
 	out.Content = nil
 	for _, c := range n.Content {
-		out.Content = append(out.Content, placed(c, near))
+		out.Content = append(out.Content, copyAt(c, near))
 	}
 	return &out
 }

@@ -34,14 +34,18 @@ type Wave struct {
 	Pos Pos
 }
 
-// IsFleet reports whether a document is meant to be a fleet. It may have errors.
+// IsFleet reports whether a document is meant to be a fleet, even if it has errors.
 func IsFleet(src *Source) bool {
 	top, ok := Parse(src, new(Diagnostics))
-	has := func(key string) bool { _, found := top.lookup(key); return found }
-	return ok && (has("clusters") || has("waves")) && !has("plays") && !has("hosts") && !has("apiVersion")
+	if !ok {
+		return false
+	}
+	hasKeysOfFleet := top.has("clusters") || top.has("waves")
+	hasKeysOfOthers := top.has("plays") || top.has("hosts") || top.has("apiVersion")
+	return hasKeysOfFleet && !hasKeysOfOthers
 }
 
-// ParseFleet parses a fleet. It opens none of the files that it names, and returns all errors
+// ParseFleet parses a fleet without opening the files that it names. All errors are returned
 // together, see [Diagnostics.Err].
 func ParseFleet(src *Source) (*Fleet, error) {
 	var d Decoder

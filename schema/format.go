@@ -9,7 +9,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// Format returns a document in the usual layout. It changes only white space:
+// Format returns a document in the usual layout. Only white space changes:
 //
 //   - Each level is indented by two spaces, also a list below its key.
 //   - One space follows a colon, a comma and the dash of a list. Brackets have none inside.
@@ -17,39 +17,49 @@ import (
 //   - Comments move with the lines that they belong to. Those after a value keep their column
 //     if there is room, so that they stay aligned.
 //
-// The encoding and the line ends stay. It returns the errors of [Parse] if the document is not valid.
+// The encoding and the line ends stay. For a document that is not valid, Format returns the errors of [Parse].
 //
-// This is our own code because the formatters that build on an encoder do more than that:
+// Certbook has its own formatter, because those that build on an encoder change more than white space:
 // google/yamlfmt 0.21 changes {m1: } to {m1: ""}, which is another value, moves comments to
 // another level, and joins the lines of a long expression.
 func Format(src *Source) ([]byte, error) {
 	var d Diagnostics
-	src = new(*src) // the caller compares the result with the data as it was saved
+	src = new(*src) // Parse decodes the data in place, but the caller compares the result with the data as it was saved.
 	before, ok := Parse(src, &d)
 	if !ok {
 		return nil, d.Err()
 	}
 	f := formatter{text: string(src.Data)}
 	for f.at < len(f.text) && !f.failed {
-		f.next()
+		f.formatLine()
 	}
 	if f.failed {
 		d.Add(src.pos(f.at), "fmt does not support this way to write a key or value; write it as KEY: VALUE")
 		return nil, d.Err()
 	}
-	f.flush(-1, 0)
+	f.flushComments(-1, 0)
 	out := &Source{Name: src.Name, Data: []byte(f.out.String()), Secret: src.Secret}
-	after, ok := Parse(out, &Diagnostics{})
-	if !ok || !same(before.Node, after.Node) || !bytes.Equal(withoutSpace(src.Data), withoutSpace(out.Data)) {
+	if !differsOnlyInSpace(before, out) {
 		d.Add(before.Pos(), "fmt would change what this document means, so it did not format it; please report this error")
 		return nil, d.Err()
 	}
 	return src.form.encode(out.Data)
 }
 
-// same reports whether two nodes have the same value, written in the same style.
-func same(a, b *yaml.Node) bool {
-	return a.Kind == b.Kind && a.Style == b.Style && a.Tag == b.Tag && a.Value == b.Value && slices.EqualFunc(a.Content, b.Content, same)
+// differsOnlyInSpace reports whether a formatted document has the values and the comments of the original one.
+func differsOnlyInSpace(original Value, formatted *Source) bool {
+	parsed, ok := Parse(formatted, &Diagnostics{})
+	if !ok || !sameNode(original.Node, parsed.Node) {
+		return false
+	}
+	return bytes.Equal(withoutSpace(original.Source.Data), withoutSpace(formatted.Data))
+}
+
+// sameNode reports whether two nodes have the same value, written in the same style.
+func sameNode(a, b *yaml.Node) bool {
+	sameType := a.Kind == b.Kind && a.Tag == b.Tag
+	sameText := a.Style == b.Style && a.Value == b.Value
+	return sameType && sameText && slices.EqualFunc(a.Content, b.Content, sameNode)
 }
 
 func withoutSpace(data []byte) []byte {
@@ -64,169 +74,210 @@ func withoutSpace(data []byte) []byte {
 // formatter reads a valid document from start to end, as a YAML parser does, and writes the
 // same tokens with other white space.
 type formatter struct {
-	text   string
-	at     int  // where the next token begins in text
-	end    int  // where its line ends; 0 if unknown
-	failed bool // the token there is not supported
+	text    string
+	at      int  // the offset in text where the next token begins
+	lineEnd int  // the offset where the line of that token ends; 0 if unknown
+	failed  bool // that token is not supported
 
-	out   strings.Builder // whole lines
-	line  []byte          // the line that is being written
-	shift int             // how much further to the right it is than in text
-	blank bool            // an empty line comes before it
+	out            strings.Builder // the finished lines
+	line           []byte          // the line that is being written
+	shift          int             // how much further to the right that line is than in text
+	afterEmptyLine bool            // an empty line comes before that line
 
-	levels   []level   // the mappings and lists around the next line, the outermost first
-	comments []comment // the lines above it that are only a comment; they are not yet written
-	aside    level     // the columns of the comment at the end of the line above
+	levels      []level   // the mappings and lists around the next line, the outermost first
+	comments    []comment // the lines above the next line that are only a comment, and are not yet written
+	lineComment level     // the columns of the comment at the end of the line above
 }
 
 // level is a mapping or list that is written without brackets.
 type level struct {
-	from, to int // its column in text, and its new one
-	list     bool
+	oldColumn, newColumn int
+	list                 bool
 }
 
+// comment is a line that has only a comment.
 type comment struct {
-	level // its column, and the new one if it belongs to the lines above
-	text  string
-	aside bool // it continues the comment at the end of the line above
-	blank bool // an empty line comes before it
+	level          // newColumn applies if the comment belongs to the lines above
+	text           string
+	isContinuation bool // the comment continues the one at the end of the line above
+	afterEmptyLine bool
 }
 
-// next formats an empty line, a comment, or a key or item with its value.
-func (f *formatter) next() {
+// formatLine formats an empty line, a comment, or a key or item with its value.
+func (f *formatter) formatLine() {
 	start := f.at
 	f.skip(" \t")
 	column, rest := f.at-start, f.rest()
 	switch {
 	case rest == "":
-		f.blank = true
+		f.afterEmptyLine = true
 		f.at++
 	case rest[0] == '#':
-		c := comment{level: level{from: column}, text: strings.TrimRight(rest, " \t"), blank: f.blank}
-		for _, l := range f.levels {
-			if c.to = l.to; l.from >= column {
-				break
-			}
-		}
-		if f.aside.from == column && column > 0 && !f.blank {
-			c.to, c.aside = f.aside.to, true
-		}
-		f.comments, f.blank = append(f.comments, c), false
-		f.at += len(rest) + 1
-	case column == 0 && (rest[0] == '%' || begins(rest, "---") || begins(rest, "...")):
-		f.flush(0, 0)
-		if rest[0] == '%' {
-			f.token(len(rest))
-		} else {
-			f.token(3)
-		}
-		f.levels = nil
-		f.finish()
+		f.holdComment(column, rest)
+	case column == 0 && rest[0] == '%': // A directive, such as %YAML 1.1, takes the whole line.
+		f.writeDocumentLine(len(rest))
+	case column == 0 && hasDocumentMarker(rest):
+		f.writeDocumentLine(len("---"))
 	default:
-		to := f.top().to + 2
-		if begins(rest, "-") || keyLength(rest) > 0 {
-			to = f.enter(column, begins(rest, "-"))
-		}
-		f.flush(column, to)
-		f.shift = to - column
-		f.write(strings.Repeat(" ", to))
-		f.entry(column, to)
-		if len(f.line) > 0 { // text in block style has written its lines
-			f.finish()
-		}
+		f.writeIndented(column, rest)
 	}
 }
 
-// top returns the innermost mapping or list.
-func (f *formatter) top() level {
+// holdComment keeps a line with only a comment until flushComments. Its new column depends on the line that follows.
+func (f *formatter) holdComment(column int, text string) {
+	c := comment{level: level{oldColumn: column}, text: strings.TrimRight(text, " \t"), afterEmptyLine: f.afterEmptyLine}
+	for _, l := range f.levels {
+		c.newColumn = l.newColumn
+		if l.oldColumn >= column {
+			break
+		}
+	}
+	isBelowLineComment := column > 0 && column == f.lineComment.oldColumn
+	if isBelowLineComment && !f.afterEmptyLine {
+		c.newColumn = f.lineComment.newColumn
+		c.isContinuation = true
+	}
+	f.comments = append(f.comments, c)
+	f.afterEmptyLine = false
+	f.at += len(text) + 1
+}
+
+// writeDocumentLine writes a directive or a marker of the given length, which is outside of all mappings and lists.
+func (f *formatter) writeDocumentLine(length int) {
+	f.flushComments(0, 0)
+	f.copyToken(length)
+	f.levels = nil
+	f.finishLine()
+}
+
+// writeIndented writes a line with a key, an item or a value at its new column.
+func (f *formatter) writeIndented(column int, line string) {
+	newColumn := f.innermost().newColumn + 2
+	if beginsKeyOrItem(line) {
+		newColumn = f.enter(column, hasIndicator(line, "-"))
+	}
+	f.flushComments(column, newColumn)
+	f.shift = newColumn - column
+	f.write(strings.Repeat(" ", newColumn))
+	f.writeEntry(column, newColumn)
+	if len(f.line) > 0 { // Text in block style has already finished its lines.
+		f.finishLine()
+	}
+}
+
+// innermost returns the innermost mapping or list.
+func (f *formatter) innermost() level {
 	if n := len(f.levels); n > 0 {
 		return f.levels[n-1]
 	}
-	return level{from: -1, to: -2}
+	return level{oldColumn: -1, newColumn: -2}
 }
 
 // enter leaves the mappings and lists that do not contain a key or item at this column, enters
 // the one that it begins, and returns its new column.
-func (f *formatter) enter(column int, list bool) int {
-	for f.top().from > column || f.top().from == column && f.top().list && !list {
+func (f *formatter) enter(column int, isItem bool) int {
+	for f.innermost().endsAt(column, isItem) {
 		f.levels = f.levels[:len(f.levels)-1]
 	}
-	if top := f.top(); top.from < column || list && !top.list { // a list may be at the column of its key
-		f.levels = append(f.levels, level{from: column, to: top.to + 2, list: list})
+	outer := f.innermost()
+	beginsList := isItem && !outer.list // A list may be at the column of its key.
+	if outer.oldColumn < column || beginsList {
+		f.levels = append(f.levels, level{oldColumn: column, newColumn: outer.newColumn + 2, list: isItem})
 	}
-	return f.top().to
+	return f.innermost().newColumn
 }
 
-// entry writes a key or item with its value, or a value on a line of its own.
-func (f *formatter) entry(column, to int) {
-	for begins(f.rest(), "-") {
+// endsAt reports whether a key or item at the given column is no longer part of the mapping or list.
+func (l level) endsAt(column int, isItem bool) bool {
+	if column == l.oldColumn {
+		return l.list && !isItem
+	}
+	return column < l.oldColumn
+}
+
+// writeEntry writes a key or item with its value, or a value on a line of its own.
+func (f *formatter) writeEntry(column, to int) {
+	for hasIndicator(f.rest(), "-") {
 		start := f.at
-		f.token(1)
+		f.copyToken(1)
 		f.skip(" \t")
 		if f.lineEnds() {
 			return
 		}
 		f.write(" ")
-		column, to = column+f.at-start, to+2
-		if rest := f.rest(); begins(rest, "-") || keyLength(rest) > 0 {
-			f.enter(column, begins(rest, "-"))
+		column += f.at - start
+		to += 2
+		if rest := f.rest(); beginsKeyOrItem(rest) {
+			f.enter(column, hasIndicator(rest, "-"))
 		}
 	}
 	if n := keyLength(f.rest()); n > 0 {
-		f.token(n)
+		f.copyToken(n)
 		f.skip(" \t")
-		f.token(1) // the colon
+		f.copyToken(1) // the colon
 		f.skip(" \t")
 		if f.lineEnds() {
 			return
 		}
 		f.write(" ")
 	}
-	f.value(to)
+	f.writeValue(to)
 }
 
-// value writes a value. to is the new column of its key or, without one, its own.
-func (f *formatter) value(to int) {
+// writeValue writes a value. to is the new column of its key or, without one, its own.
+func (f *formatter) writeValue(to int) {
 	if n := tagLength(f.rest()); n > 0 {
-		f.token(n)
+		f.copyToken(n)
 		f.skip(" \t")
 		if f.lineEnds() {
 			return
 		}
 		f.write(" ")
 	}
-	indent, rest := f.top().to+2, f.rest()
+	indent, rest := f.innermost().newColumn+2, f.rest()
 	switch first := rest[0]; {
-	case begins(rest, "?") || begins(rest, ":"):
+	case hasIndicator(rest, "?") || hasIndicator(rest, ":"):
 		f.failed = true
-	case first == '{' || first == '[':
-		f.flow(to)
-	case first == '|' || first == '>':
-		f.block(indent)
-	case first == '"' || first == '\'':
-		f.quoted(indent)
+	case first == '{', first == '[':
+		f.writeFlow(to)
+	case first == '|', first == '>':
+		f.writeBlock(indent)
+	case isQuote(first):
+		f.writeQuoted(indent)
 	default:
-		f.plain(indent, false)
+		f.writePlain(indent, false)
 	}
 }
 
-// plain writes text without quotes. Its further lines begin at the column indent.
-func (f *formatter) plain(indent int, flow bool) {
+// writePlain writes text without quotes. Its further lines begin at the column indent.
+func (f *formatter) writePlain(indent int, flow bool) {
 	for {
-		f.token(plainLength(f.rest(), flow))
+		f.copyToken(plainLength(f.rest(), flow))
 		start := f.at
 		f.skip(" \t\n")
-		rest, breaks := f.rest(), strings.Count(f.text[start:f.at], "\n")
-		if breaks == 0 || plainLength(rest, flow) == 0 || !flow && f.column() <= f.top().from || f.column() == 0 && (begins(rest, "---") || begins(rest, "...")) {
-			f.at, f.end = start, 0
+		breaks := strings.Count(f.text[start:f.at], "\n")
+		if breaks == 0 || !f.continuesPlain(flow) {
+			f.at, f.lineEnd = start, 0
 			return
 		}
 		f.breakLine(breaks, indent)
 	}
 }
 
-// quoted writes text in quotes. Its further lines begin at the column indent.
-func (f *formatter) quoted(indent int) {
+// continuesPlain reports whether the text at the beginning of a line continues the text without quotes above it.
+func (f *formatter) continuesPlain(flow bool) bool {
+	rest, column := f.rest(), f.column()
+	switch {
+	case plainLength(rest, flow) == 0:
+		return false
+	case column == 0 && hasDocumentMarker(rest):
+		return false
+	}
+	return flow || column > f.innermost().oldColumn // Indentation means nothing in brackets.
+}
+
+// writeQuoted writes text in quotes. Its further lines begin at the column indent.
+func (f *formatter) writeQuoted(indent int) {
 	text := f.text[f.at:]
 	text = text[:quotedLength(text)]
 	f.at += len(text)
@@ -238,56 +289,67 @@ func (f *formatter) quoted(indent int) {
 			}
 			f.shift = indent + utf8.RuneCountInString(line) - f.column()
 		}
-		if trimmed := strings.TrimRight(line, " \t"); !strings.HasSuffix(trimmed, `\`) { // which may escape a space
+		if trimmed := strings.TrimRight(line, " \t"); !strings.HasSuffix(trimmed, `\`) { // A backslash may escape the space after it.
 			line = trimmed
 		}
 		f.write(line)
 	}
 }
 
-// block writes text in block style, which begins with | or >, at the column indent.
-func (f *formatter) block(indent int) {
-	n := strings.IndexAny(f.rest()+" ", " \t")
-	header := f.rest()[:n]
-	f.token(n)
-	f.finish()
-	from := 0 // the column of the text; that of its first line if the header does not say it
-	if n := strings.IndexAny(header, "123456789"); n > 0 {
-		from, indent = f.top().from+int(header[n]-'0'), f.top().to+int(header[n]-'0')
+// writeBlock writes text in block style, which begins with | or >, at the column indent.
+func (f *formatter) writeBlock(indent int) {
+	header := f.rest()[:strings.IndexAny(f.rest()+" ", " \t")]
+	f.copyToken(len(header))
+	f.finishLine()
+	oldIndent := 0 // Unless the header has a number, the first line of text sets the indentation.
+	if digit := strings.IndexAny(header, "123456789"); digit > 0 {
+		given := int(header[digit] - '0')
+		oldIndent = f.innermost().oldColumn + given
+		indent = f.innermost().newColumn + given
 	}
-	empty := 0
-	for ; f.at < len(f.text); f.at++ {
-		line := f.rest()
-		column := len(line) - len(strings.TrimLeft(line, " "))
-		if column == len(line) && (from == 0 || column <= from) {
-			f.at += len(line)
-			if f.at < len(f.text) {
-				empty++
-			}
-			continue
-		}
-		if from == 0 {
-			from = max(column, f.top().from+1)
-		}
-		if column < from {
-			break
-		}
-		f.out.WriteString(strings.Repeat("\n", empty) + strings.Repeat(" ", indent) + line[from:])
-		empty = 0
-		if f.at += len(line); f.at < len(f.text) || strings.Contains(header, "-") { // otherwise a newline would be part of the text
-			f.out.WriteByte('\n')
-		}
-	}
-	if strings.Contains(header, "+") {
-		f.out.WriteString(strings.Repeat("\n", empty))
+	emptyLines := f.writeBlockLines(oldIndent, indent, strings.Contains(header, "-"))
+	if strings.Contains(header, "+") { // The empty lines at the end are part of the text.
+		f.out.WriteString(strings.Repeat("\n", emptyLines))
 	} else {
-		f.blank = empty > 0
+		f.afterEmptyLine = emptyLines > 0
 	}
 }
 
-// flow writes a mapping or list in brackets. Further lines are indented by two spaces for each
+// writeBlockLines moves the lines of a block from the column oldIndent to indent, and returns the number of empty
+// lines after them, which it has not written. stripsNewline says that the last newline is no part of the text.
+func (f *formatter) writeBlockLines(oldIndent, indent int, stripsNewline bool) (emptyLines int) {
+	for ; f.at < len(f.text); f.at++ {
+		line := f.rest()
+		column := indentation(line)
+		hasOnlySpaces := column == len(line)
+		hasSpacesAsText := oldIndent > 0 && column > oldIndent
+		if hasOnlySpaces && !hasSpacesAsText {
+			f.at += len(line)
+			if f.at < len(f.text) {
+				emptyLines++
+			}
+			continue
+		}
+		if oldIndent == 0 {
+			oldIndent = max(column, f.innermost().oldColumn+1)
+		}
+		if column < oldIndent {
+			break
+		}
+		f.out.WriteString(strings.Repeat("\n", emptyLines) + strings.Repeat(" ", indent) + line[oldIndent:])
+		emptyLines = 0
+		f.at += len(line)
+		hadNewline := f.at < len(f.text)
+		if hadNewline || stripsNewline { // Otherwise an added newline would become part of the text.
+			f.out.WriteByte('\n')
+		}
+	}
+	return emptyLines
+}
+
+// writeFlow writes a mapping or list in brackets. Further lines are indented by two spaces for each
 // open bracket.
-func (f *formatter) flow(to int) {
+func (f *formatter) writeFlow(to int) {
 	last := byte(' ')
 	for depth := 0; ; {
 		start := f.at
@@ -298,17 +360,14 @@ func (f *formatter) flow(to int) {
 			f.breakLine(min(breaks, 2), to+2*(depth-closed))
 			last = ' '
 		}
-		token := rest[0]
-		if !strings.ContainsRune("{}[],:?#", rune(token)) {
-			token = 'x' // a key or value
-		}
-		if last == ':' || (last == ',' || last == 'x') && strings.ContainsRune("x{[", rune(token)) {
+		token := flowToken(rest[0])
+		if needsSpace(last, token) {
 			f.write(" ")
 		}
 		last = token
 		switch token {
 		case '#':
-			f.comment()
+			f.writeLineComment()
 			continue
 		case '?':
 			f.failed = true
@@ -320,14 +379,14 @@ func (f *formatter) flow(to int) {
 		}
 		indent := to + 2*depth
 		switch {
-		case token != 'x':
-			f.token(1)
-		case rest[0] == '"' || rest[0] == '\'':
-			f.quoted(indent)
+		case token != scalarToken:
+			f.copyToken(1)
+		case isQuote(rest[0]):
+			f.writeQuoted(indent)
 		case rest[0] == '!':
-			f.token(tagLength(rest))
+			f.copyToken(tagLength(rest))
 		default:
-			f.plain(indent, true)
+			f.writePlain(indent, true)
 		}
 		if depth == 0 {
 			return
@@ -335,62 +394,86 @@ func (f *formatter) flow(to int) {
 	}
 }
 
-// finish ends a line, with its comment if it has one.
-func (f *formatter) finish() {
-	if f.skip(" \t"); !f.lineEnds() {
+// scalarToken stands for any key or value in brackets. The other tokens there are single characters.
+const scalarToken = 'x'
+
+// flowToken returns the token that begins with a character in brackets.
+func flowToken(first byte) byte {
+	if strings.IndexByte("{}[],:?#", first) >= 0 {
+		return first
+	}
+	return scalarToken
+}
+
+// needsSpace reports whether a space separates two tokens in brackets.
+func needsSpace(last, next byte) bool {
+	switch last {
+	case ':':
+		return true
+	case ',', scalarToken:
+		return next == scalarToken || next == '{' || next == '['
+	}
+	return false
+}
+
+// finishLine ends a line, with its comment if it has one.
+func (f *formatter) finishLine() {
+	f.skip(" \t")
+	if !f.lineEnds() {
 		f.failed = true
 	}
 	if f.failed {
 		return
 	}
-	f.aside = level{from: -1}
+	f.lineComment = level{oldColumn: -1}
 	if f.rest() != "" {
-		f.comment()
+		f.writeLineComment()
 	}
 	f.endLine()
 	f.at++
 }
 
-// comment writes the comment at the end of a line.
-func (f *formatter) comment() {
+// writeLineComment writes the comment at the end of a line.
+func (f *formatter) writeLineComment() {
 	width, rest := utf8.RuneCount(f.line), f.rest()
-	f.aside = level{from: f.column(), to: f.column() + f.shift}
+	f.lineComment = level{oldColumn: f.column(), newColumn: f.column() + f.shift}
 	if len(bytes.TrimSpace(f.line)) > 0 {
-		f.aside.to = max(f.aside.to, width+1)
+		f.lineComment.newColumn = max(f.lineComment.newColumn, width+1)
 	}
-	f.write(strings.Repeat(" ", f.aside.to-width) + strings.TrimRight(rest, " \t"))
+	f.write(strings.Repeat(" ", f.lineComment.newColumn-width) + strings.TrimRight(rest, " \t"))
 	f.at += len(rest)
 }
 
-// flush writes the comments above a line, whose column and new column are given.
-func (f *formatter) flush(from, to int) {
-	blank := f.blank
+// flushComments writes the comments above a line, whose column and new column are given.
+func (f *formatter) flushComments(from, to int) {
+	afterEmptyLine := f.afterEmptyLine
 	for _, c := range f.comments {
 		switch {
-		case c.aside:
-		case c.from <= from:
-			c.to = to
+		case c.isContinuation:
+		case c.oldColumn <= from:
+			c.newColumn = to
 		default:
-			c.to = max(c.to, to)
+			c.newColumn = max(c.newColumn, to)
 		}
-		f.blank = c.blank
-		f.write(strings.Repeat(" ", c.to) + c.text)
+		f.afterEmptyLine = c.afterEmptyLine
+		f.write(strings.Repeat(" ", c.newColumn) + c.text)
 		f.endLine()
 	}
-	f.comments, f.blank = nil, blank
+	f.comments = nil
+	f.afterEmptyLine = afterEmptyLine
 }
 
-// token writes the next n bytes of text unchanged.
-func (f *formatter) token(n int) {
+// copyToken writes the next n bytes of text unchanged.
+func (f *formatter) copyToken(n int) {
 	f.write(f.text[f.at : f.at+n])
 	f.at += n
 }
 
 func (f *formatter) write(text string) {
-	if f.blank && f.out.Len() > 0 {
+	if f.afterEmptyLine && f.out.Len() > 0 {
 		f.out.WriteByte('\n')
 	}
-	f.blank = false
+	f.afterEmptyLine = false
 	f.line = append(f.line, text...)
 }
 
@@ -415,11 +498,11 @@ func (f *formatter) skip(space string) {
 
 // rest returns the rest of the line.
 func (f *formatter) rest() string {
-	if f.end < f.at || f.end == 0 {
+	if f.lineEnd < f.at || f.lineEnd == 0 {
 		line, _, _ := strings.Cut(f.text[f.at:], "\n")
-		f.end = f.at + len(line)
+		f.lineEnd = f.at + len(line)
 	}
-	return f.text[f.at:f.end]
+	return f.text[f.at:f.lineEnd]
 }
 
 // lineEnds reports whether nothing or only a comment follows on the line.
@@ -432,61 +515,4 @@ func (f *formatter) lineEnds() bool {
 func (f *formatter) column() int {
 	before := f.text[:f.at]
 	return utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:])
-}
-
-// begins reports whether a line begins with an indicator such as "-", which needs a space after it.
-func begins(line, indicator string) bool {
-	after, ok := strings.CutPrefix(line, indicator)
-	return ok && (after == "" || after[0] == ' ' || after[0] == '\t')
-}
-
-// keyLength returns the length of the key with which a line begins, or 0.
-func keyLength(line string) int {
-	var n int
-	switch {
-	case line == "" || strings.ContainsRune("{[|>", rune(line[0])) || begins(line, "?"):
-		return 0
-	case line[0] == '"' || line[0] == '\'':
-		n = quotedLength(line)
-	default:
-		n = plainLength(line, false)
-	}
-	if n == tagLength(line) || !begins(strings.TrimLeft(line[n:], " \t"), ":") {
-		return 0
-	}
-	return n
-}
-
-// plainLength returns the length of the text without quotes with which a line begins. In
-// brackets, these end it too.
-func plainLength(line string, flow bool) int {
-	n := 0
-	for ; n < len(line); n++ {
-		if begins(line[n:], ":") || line[n] == '#' && (n == 0 || strings.ContainsRune(" \t", rune(line[n-1]))) || flow && strings.ContainsRune(",?[]{}", rune(line[n])) {
-			break
-		}
-	}
-	return len(strings.TrimRight(line[:n], " \t"))
-}
-
-// quotedLength returns the length of the text in quotes with which text begins.
-func quotedLength(text string) int {
-	for n := 1; n < len(text); n++ {
-		switch {
-		case text[n] == '\\' && text[0] == '"', text[n] == '\'' && strings.HasPrefix(text[n:], "''") && text[0] == '\'':
-			n++
-		case text[n] == text[0]:
-			return n + 1
-		}
-	}
-	return len(text)
-}
-
-// tagLength returns the length of the tag with which a line begins, or 0. Documents may only have
-// !!str.
-func tagLength(line string) int {
-	if !strings.HasPrefix(line, "!") {
-		return 0
-	}
-	return len(line) - len(strings.TrimLeft(line, "!abcdefghijklmnopqrstuvwxyz"))
 }

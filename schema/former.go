@@ -17,8 +17,8 @@ const (
 	RootName     NameKind = "name"     // with which an expression can begin; it is an empty mapping
 )
 
-// Former is a name that a release had, and that therefore keeps working. It counts only where nothing
-// has that name today. Schemas, help and suggestions do not list it.
+// Former is a name that a release had, and that therefore keeps working. A former name counts only where
+// nothing has that name today. Schemas, help and suggestions do not list it.
 type Former struct {
 	Kind NameKind
 	Name string
@@ -27,12 +27,15 @@ type Former struct {
 	Note string // what has become of it, and what to do
 }
 
+const foundByItself = "is no longer needed: Certbook finds the certificates directory by itself; " +
+	"remove it, and use steps.expiry.certificates_dir in your own steps"
+
 const keptForRollback = "is ignored: old files are always kept where resume and rollback find them; remove it"
 
 const decidedInGo = "is ignored: the step nothing_left is no longer an assertion; remove it, and name files that may stay in leave_out"
 
 var formerNames = []Former{
-	{VariableName, "certificates_dir", nil, "/etc/kubernetes/pki", "is no longer needed: Certbook finds the certificates directory by itself; remove it, and use steps.expiry.certificates_dir in your own steps"},
+	{VariableName, "certificates_dir", nil, "/etc/kubernetes/pki", foundByItself},
 	{StepName, "nothing_expired", []string{"renew", "recover"}, "renewed_good", `is now called "renewed_good"; write that`},
 	{ArgumentName, "stash", []string{"renew-certs", "gen-kubeconfig", "install-certs"}, "", keptForRollback},
 	{ArgumentName, "save", []string{"copy-file", "restore-dir", "undo-run"}, "", keptForRollback},
@@ -53,7 +56,8 @@ var formerNames = []Former{
 func FormerNames(kind NameKind, in string) map[string]Former {
 	var all map[string]Former
 	for _, f := range formerNames {
-		if f.Kind == kind && (f.In == nil || slices.Contains(f.In, in)) {
+		appliesHere := f.In == nil || slices.Contains(f.In, in)
+		if f.Kind == kind && appliesHere {
 			if all == nil {
 				all = map[string]Former{}
 			}
@@ -73,11 +77,11 @@ func (p *Playbook) presentID(id *Text) *Text {
 	if id == nil {
 		return nil
 	}
-	has := func(id string) bool {
+	hasStep := func(id string) bool {
 		return slices.ContainsFunc(p.Steps(), func(s Step) bool { return s.ID.Value == id })
 	}
-	f, former := FormerNames(StepName, p.Name.Value)[id.Value]
-	if !former || has(f.Name) || !has(f.Now) {
+	f, isFormer := FormerNames(StepName, p.Name.Value)[id.Value]
+	if !isFormer || hasStep(f.Name) || !hasStep(f.Now) {
 		return id
 	}
 	p.Warnings = append(slices.Clip(p.Warnings), f.Warning(id.Pos))

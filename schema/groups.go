@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"gopkg.in/yaml.v3"
 )
 
 // Members returns the names of the hosts in a group, sorted. "all" is every host, and
@@ -21,22 +19,23 @@ func (inv *Inventory) Members(name string) (hosts []string, ok bool) {
 	if _, isGroup := inv.Groups[name]; !isGroup {
 		return nil, false
 	}
-	set, seen := map[string]bool{}, map[string]bool{}
-	inv.gather(name, set, seen)
-	return slices.Sorted(maps.Keys(set)), true
+	members := map[string]bool{}
+	inv.gather(name, members, map[string]bool{})
+	return slices.Sorted(maps.Keys(members)), true
 }
 
-// gather adds the hosts of a group to set, and visits each group once.
-func (inv *Inventory) gather(group string, set, seen map[string]bool) {
-	if seen[group] {
+// gather adds the hosts of a group to hosts. The group and all groups within it are added to visited, and each
+// is only entered once.
+func (inv *Inventory) gather(group string, hosts, visited map[string]bool) {
+	if visited[group] {
 		return
 	}
-	seen[group] = true
+	visited[group] = true
 	for _, h := range inv.Groups[group].Hosts {
-		set[h.Value] = true
+		hosts[h.Value] = true
 	}
 	for _, child := range inv.Groups[group].Groups {
-		inv.gather(child.Value, set, seen)
+		inv.gather(child.Value, hosts, visited)
 	}
 }
 
@@ -44,56 +43,62 @@ func (inv *Inventory) gather(group string, set, seen map[string]bool) {
 // groups that are then empty.
 func (inv *Inventory) Only(hosts []string) *Inventory {
 	out := *inv
-	out.Hosts, out.Groups, out.parents = map[string]Host{}, map[string]Group{}, nil
+	out.Hosts = map[string]Host{}
+	out.Groups = map[string]Group{}
+	out.parents = nil
+	kept := map[string]bool{} // the hosts, and the groups that contain one of them
 	for _, name := range hosts {
 		out.Hosts[name] = inv.Hosts[name]
-	}
-	used := map[string]bool{}
-	for _, name := range hosts {
-		for _, g := range append(inv.GroupsOf(name), name) {
-			used[g] = true
+		kept[name] = true
+		for _, group := range inv.GroupsOf(name) {
+			kept[group] = true
 		}
 	}
-	empty := func(name Text) bool { return !used[name.Value] }
+	isLeftOut := func(name Text) bool { return !kept[name.Value] }
 	for name, g := range inv.Groups {
-		if !empty(Text{Value: name}) {
-			g.Hosts, g.Groups = slices.DeleteFunc(slices.Clone(g.Hosts), empty), slices.DeleteFunc(slices.Clone(g.Groups), empty)
+		if kept[name] {
+			g.Hosts = slices.DeleteFunc(slices.Clone(g.Hosts), isLeftOut)
+			g.Groups = slices.DeleteFunc(slices.Clone(g.Groups), isLeftOut)
 			out.Groups[name] = g
 		}
 	}
 	return &out
 }
 
-// Select returns the hosts that a list of names refers to, sorted. Unknown names are
-// added to d as errors.
+// Select returns the hosts that a list of names refers to, sorted. A name that begins with ! excludes its hosts,
+// wherever it is in the list. Unknown names are added to d as errors.
 func (inv *Inventory) Select(names Hosts, d *Diagnostics) []string {
-	set := map[string]bool{}
-	if !slices.ContainsFunc(names, func(n Text) bool { return !strings.HasPrefix(n.Value, "!") }) {
-		for h := range inv.Hosts {
-			set[h] = true
+	var included, excluded Hosts
+	for _, name := range names {
+		if rest, excludes := strings.CutPrefix(name.Value, "!"); excludes {
+			excluded = append(excluded, Text{Value: rest, Pos: name.Pos})
+		} else {
+			included = append(included, name)
 		}
 	}
-	for _, adding := range []bool{true, false} { // first the names that add hosts, then those that exclude them
-		for _, n := range names {
-			name, out := strings.CutPrefix(n.Value, "!")
-			if out == adding {
-				continue
-			}
-			members, ok := inv.Members(name)
-			if !ok {
-				inv.addUnknown(name, n.Pos, d)
-				continue
-			}
-			for _, m := range members {
-				if out {
-					delete(set, m)
-				} else {
-					set[m] = true
-				}
-			}
+	if len(included) == 0 {
+		included = Hosts{{Value: "all"}}
+	}
+	selected := inv.membersOfAll(included, d)
+	for host := range inv.membersOfAll(excluded, d) {
+		delete(selected, host)
+	}
+	return slices.Sorted(maps.Keys(selected))
+}
+
+// membersOfAll returns the hosts that some names stand for. Unknown names are added to d as errors.
+func (inv *Inventory) membersOfAll(names Hosts, d *Diagnostics) map[string]bool {
+	hosts := map[string]bool{}
+	for _, name := range names {
+		members, ok := inv.Members(name.Value)
+		if !ok {
+			inv.addUnknown(name.Value, name.Pos, d)
+		}
+		for _, host := range members {
+			hosts[host] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(set))
+	return hosts
 }
 
 // addUnknown adds an error for a name that is used at a position and is no host or group. A missing
@@ -104,14 +109,14 @@ func (inv *Inventory) addUnknown(name string, at Pos, d *Diagnostics) {
 		groups := slices.Sorted(maps.Keys(inv.Groups))
 		hint := Suggest(name, slices.Concat([]string{"all"}, groups, slices.Sorted(maps.Keys(inv.Hosts))))
 		if hint == "" && len(groups) > 0 {
-			hint = "; its groups: " + some(groups)
+			hint = "; its groups: " + shortList(groups)
 		}
 		d.Add(at, "no host or group %q in inventory %s%s", name, inv.Source.Name, hint)
 		return
 	}
-	at = Pos{Source: &Source{Name: inv.Source.Name, Flag: true}} // without a line
+	at = Pos{Source: &Source{Name: inv.Source.Name, Flag: true}} // The error is about the whole inventory, so it has no line.
 	if i := slices.IndexFunc(d.list, func(m *Diagnostic) bool { return m.Message == text }); i >= 0 {
-		at = d.list[i].Pos // Err leaves out duplicates
+		at = d.list[i].Pos // Err leaves out an error with the same text and position.
 	}
 	d.Add(at, "%s", text)
 }
@@ -119,16 +124,19 @@ func (inv *Inventory) addUnknown(name string, at Pos, d *Diagnostics) {
 // Index prepares the data for GroupsOf. Call it when the groups are complete.
 func (inv *Inventory) Index() { inv.parents = inv.parentsOf() }
 
+// parentsOf returns, for each host and group, the groups that list it.
 func (inv *Inventory) parentsOf() map[string][]string {
-	naming := map[string][]string{}
+	parents := map[string][]string{}
 	for name, g := range inv.Groups {
 		for _, member := range slices.Concat(g.Hosts, g.Groups) {
-			if list := naming[member.Value]; len(list) == 0 || list[len(list)-1] != name {
-				naming[member.Value] = append(list, name)
+			list := parents[member.Value]
+			listedTwice := len(list) > 0 && list[len(list)-1] == name
+			if !listedTwice {
+				parents[member.Value] = append(list, name)
 			}
 		}
 	}
-	return naming
+	return parents
 }
 
 // GroupsOf returns the groups that contain a host, outermost first: a group comes after
@@ -138,22 +146,20 @@ func (inv *Inventory) GroupsOf(host string) []string {
 	if parents == nil {
 		parents = inv.parentsOf()
 	}
-	list := slices.Clone(parents[host])
+	var groups []string
 	seen := map[string]bool{}
-	for i := 0; i < len(list); i++ { // parents are appended to list
-		if seen[list[i]] {
-			list = slices.Delete(list, i, i+1)
-			i--
-			continue
+	for queue := slices.Clone(parents[host]); len(queue) > 0; queue = queue[1:] {
+		if group := queue[0]; !seen[group] {
+			seen[group] = true
+			groups = append(groups, group)
+			queue = append(queue, parents[group]...)
 		}
-		seen[list[i]] = true
-		list = append(list, parents[list[i]]...)
 	}
 	depths := map[string]int{}
-	slices.SortFunc(list, func(a, b string) int {
+	slices.SortFunc(groups, func(a, b string) int {
 		return cmp.Or(cmp.Compare(depth(a, parents, depths), depth(b, parents, depths)), strings.Compare(a, b))
 	})
-	return list
+	return groups
 }
 
 // depth returns the length of the longest chain of groups that contain name. known
@@ -171,9 +177,8 @@ func depth(name string, parents map[string][]string, known map[string]int) int {
 	return deepest
 }
 
-// cycles reports every group that contains itself, at the reference that closes the
-// cycle.
-func (inv *Inventory) cycles(d *Diagnostics) {
+// checkCycles reports every group that contains itself, at the reference that closes the cycle.
+func (inv *Inventory) checkCycles(d *Diagnostics) {
 	done := map[string]bool{}
 	var path []string
 	var visit func(name string)
@@ -184,8 +189,8 @@ func (inv *Inventory) cycles(d *Diagnostics) {
 		path = append(path, name)
 		for _, child := range inv.Groups[name].Groups {
 			if i := slices.Index(path, child.Value); i >= 0 {
-				circle := append(slices.Clone(path[i:]), child.Value)
-				d.Add(child.Pos, "group %q contains itself: %s", child.Value, strings.Join(circle, " -> "))
+				cycle := append(slices.Clone(path[i:]), child.Value)
+				d.Add(child.Pos, "group %q contains itself: %s", child.Value, strings.Join(cycle, " -> "))
 				continue
 			}
 			visit(child.Value)
@@ -195,76 +200,5 @@ func (inv *Inventory) cycles(d *Diagnostics) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(inv.Groups)) {
 		visit(name)
-	}
-}
-
-// settingPlaces contains the positions of settings, by the name of a group or host.
-type settingPlaces map[string]map[string]Pos
-
-// add adds the variables, and the settings in the mapping at path, of a group or host.
-func (l settingPlaces) add(name string, vars map[string]Value, top Value, path ...string) {
-	l[name] = map[string]Pos{}
-	for v, value := range vars {
-		l[name]["variable "+v] = value.Pos()
-	}
-	if set, ok := top.lookup(path...); ok && !set.IsNull() && set.Node.Kind == yaml.MappingNode {
-		for i := 0; i+1 < len(set.Node.Content); i += 2 {
-			if key := (Value{Node: set.Node.Content[i], Source: top.Source}); key.Node.Value != "vars" {
-				l[name]["setting "+key.Node.Value] = key.Pos()
-			}
-		}
-	}
-}
-
-// conflicts reports settings that a host gets from two groups, if neither group
-// contains the other and nothing more specific overrides them. Which one applies would
-// be arbitrary.
-func (inv *Inventory) conflicts(groups, hosts settingPlaces, d *Diagnostics) {
-	maps.DeleteFunc(groups, func(_ string, set map[string]Pos) bool { return len(set) == 0 })
-	parts, members := map[string]map[string]bool{}, map[string][]string{}
-	for name := range groups {
-		parts[name] = map[string]bool{}
-		inv.gather(name, map[string]bool{}, parts[name])
-		members[name], _ = inv.Members(name)
-	}
-	in := func(group, host string) bool {
-		_, found := slices.BinarySearch(members[group], host)
-		return found
-	}
-	names := slices.Sorted(maps.Keys(groups))
-	earlier := map[string][]string{} // the groups of each host so far
-	for _, one := range names {
-		sets, overlapping := slices.Sorted(maps.Keys(groups[one])), map[string]bool{}
-		for _, host := range members[one] {
-			for _, other := range earlier[host] {
-				overlapping[other] = true
-			}
-			earlier[host] = append(earlier[host], one)
-		}
-		for _, other := range slices.Sorted(maps.Keys(overlapping)) {
-			if d.Len() > maxReported {
-				return
-			}
-			if parts[one][other] || parts[other][one] {
-				continue
-			}
-			for _, set := range sets {
-				at, both := groups[other][set]
-				if !both {
-					continue
-				}
-				decided := func(host string) bool {
-					_, own := hosts[host][set]
-					return own || !in(other, host) || slices.ContainsFunc(names, func(n string) bool {
-						_, sets := groups[n][set]
-						return sets && n != one && n != other && (parts[one][n] || parts[other][n]) && in(n, host)
-					})
-				}
-				if h := slices.IndexFunc(members[one], func(host string) bool { return !decided(host) }); h >= 0 {
-					d.Add(groups[one][set], "host %q is in the groups %q and %q, which both define the %s (the other one at %s); define it for the host, or make one group part of the other",
-						members[one][h], other, one, set, at)
-				}
-			}
-		}
 	}
 }

@@ -35,30 +35,29 @@ type TextFile struct {
 	Include Text `yaml:"include" required:"true" examples:"[haproxy.cfg]" doc:"a file in the directory of this document or below it; its text is the argument, in which ${...} is replaced as always"`
 }
 
-// size is how much text was included.
-type size struct{ bytes, values int }
+// includedSize is how much text a document has included.
+type includedSize struct{ bytes, values int }
 
-func (s size) tooLarge() bool { return s.bytes > MaxDocument || s.values > maxStepValues }
+func (s includedSize) tooLarge() bool { return s.bytes > MaxDocument || s.values > maxStepValues }
 
 func (s *Steps) unmarshal(d *Decoder, v Value) {
-	if _, isInclusion := v.lookup("include"); !isInclusion {
+	if !v.has("include") { // A single inclusion needs no list around it.
 		if _, ok := d.listItems(v, reflect.TypeFor[Step]()); !ok {
 			return
 		}
 	}
 	*s = Steps{}
 	for _, item := range v.Items() {
-		if _, ok := item.lookup("include"); ok {
+		switch {
+		case item.has("include"):
 			*s = append(*s, d.include(item)...)
-			continue
+		case item.has("place"):
+			*s = append(*s, d.decodePlace(item))
+		default:
+			var step Step
+			d.Decode(item, &step)
+			*s = append(*s, step)
 		}
-		if _, ok := item.lookup("place"); ok {
-			*s = append(*s, d.place(item))
-			continue
-		}
-		var step Step
-		d.Decode(item, &step)
-		*s = append(*s, step)
 	}
 }
 
@@ -67,21 +66,33 @@ func (d *Decoder) include(item Value) Steps {
 	var in Inclusion
 	before := d.Len()
 	d.Decode(item, &in)
-	as := in.As.Value
-	if in.Include.Value == "" && d.Len() > before {
+	if in.Include.Value == "" && d.Len() > before { // Decode has said what is wrong with the name of the file.
 		return nil
 	}
-	if as != "" && !stepID.MatchString(as) {
-		d.Add(in.As.Pos, "as: want lower case letters, digits and _, beginning with a letter, not %q", as)
+	prefix := in.As.Value
+	if prefix != "" && !stepID.MatchString(prefix) {
+		d.Add(in.As.Pos, "as: want lower case letters, digits and _, beginning with a letter, not %q", prefix)
 		return nil
 	}
 	src := d.readIncluded(in.Include)
 	if src == nil {
 		return nil
 	}
-	if as != "" {
-		src.StepIDs = map[string]string{} // before texts in files refer to it
+	if prefix != "" {
+		src.StepIDs = map[string]string{} // The texts that the steps include share this map, so it must exist before them.
 	}
+	steps := d.decodeStepFile(src)
+	if prefix != "" {
+		steps.prefixIDs(prefix, src.StepIDs)
+	}
+	if in.When != nil {
+		steps.addCondition(*in.When)
+	}
+	return steps
+}
+
+// decodeStepFile returns the steps and places in an included file.
+func (d *Decoder) decodeStepFile(src *Source) Steps {
 	top, ok := parseSteps(src, &d.Diagnostics)
 	if !ok || refuseOther(top, listOfSteps, &d.Diagnostics) {
 		return nil
@@ -90,7 +101,7 @@ func (d *Decoder) include(item Value) Steps {
 		d.Add(nested.keyPos("include"), "an included file cannot include others")
 		return nil
 	}
-	var file struct { // This is StepFile with places among its steps.
+	var file struct { // Unlike StepFile, this type allows places among its steps.
 		Version     int    `yaml:"version" required:"true"`
 		Description string `yaml:"description"`
 		Steps       Steps  `yaml:"steps" required:"true"`
@@ -100,22 +111,21 @@ func (d *Decoder) include(item Value) Steps {
 	if file.Steps != nil && len(file.Steps) == 0 {
 		d.Add(top.keyPos("steps"), "steps is empty")
 	}
-	if as != "" {
-		for i := range file.Steps {
-			if id := &file.Steps[i].ID.Value; *id != "" {
-				src.StepIDs[*id] = as + "_" + *id
-				*id = src.StepIDs[*id]
-			}
-		}
-	}
-	if in.When != nil {
-		file.Steps.require(*in.When)
-	}
 	return file.Steps
 }
 
-// require adds a condition to all steps and places.
-func (s *Steps) require(condition Text) {
+// prefixIDs puts a name in front of the id of each step, and records the new ids in renamed.
+func (s *Steps) prefixIDs(prefix string, renamed map[string]string) {
+	for i := range *s {
+		if id := &(*s)[i].ID; id.Value != "" {
+			renamed[id.Value] = prefix + "_" + id.Value
+			id.Value = renamed[id.Value]
+		}
+	}
+}
+
+// addCondition adds a condition to all steps and places.
+func (s *Steps) addCondition(condition Text) {
 	for i := range *s {
 		if step := &(*s)[i]; step.place != nil {
 			step.place.When = condition.And(step.place.When)
@@ -125,7 +135,7 @@ func (s *Steps) require(condition Text) {
 	}
 }
 
-// readIncluded reads a file that a document includes. It returns nil after an error.
+// readIncluded reads a file that a document includes. The result is nil after an error.
 func (d *Decoder) readIncluded(name Text) *Source {
 	from := name.Pos.Source
 	switch {
@@ -135,10 +145,10 @@ func (d *Decoder) readIncluded(name Text) *Source {
 	case !from.file:
 		d.Add(name.Pos, "include: only a document in a file can include others")
 		return nil
-	case !filepath.IsLocal(name.Value): // what is in it is shown to whoever writes this document
+	case !filepath.IsLocal(name.Value): // Errors would show the content of the file to the author of the document.
 		d.Add(name.Pos, "include: %q is not in the directory of this document or below it", name.Value)
 		return nil
-	case d.included.tooLarge(): // which was reported
+	case d.included.tooLarge(): // An earlier inclusion has reported that.
 		return nil
 	}
 	src, err := ReadSource(filepath.Join(filepath.Dir(from.Name), name.Value))
@@ -160,8 +170,10 @@ func (a *Arguments) unmarshal(d *Decoder, v Value) {
 	var given map[string]Value
 	d.Decode(v, &given)
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		if _, ok := given[name].lookup("include"); ok && len(given[name].Node.Content) == 2 {
-			given[name] = d.includeText(given[name])
+		argument := given[name]
+		hasOnlyInclude := argument.has("include") && len(argument.Node.Content) == 2
+		if hasOnlyInclude {
+			given[name] = d.includeText(argument)
 		}
 	}
 	*a = given
@@ -179,8 +191,9 @@ func (d *Decoder) includeText(argument Value) Value {
 	if src == nil {
 		return argument
 	}
-	src.Text, src.StepIDs = true, argument.Source.StepIDs
-	if src.Hidden != "" { // whoever writes the document could copy it to a host
+	src.Text = true
+	src.StepIDs = argument.Source.StepIDs
+	if src.Hidden != "" { // The author of the document could copy the private file to a host.
 		d.Add(in.Include.Pos, "include: %s; replace the link with a copy", src.Hidden)
 		return argument
 	}
@@ -189,11 +202,8 @@ func (d *Decoder) includeText(argument Value) Value {
 	}
 	text := string(src.Data)
 	if clean, found := Scrub("", text); found > 0 {
-		same := 0
-		for same < min(len(clean), len(text)) && clean[same] == text[same] {
-			same++
-		}
-		d.Add(src.pos(same), "this looks like a secret; put it into the secrets of the inventory, and write ${vars.NAME} here")
+		firstSecret := commonPrefixLength([]byte(clean), src.Data)
+		d.Add(src.pos(firstSecret), "this looks like a secret; put it into the secrets of the inventory, and write ${vars.NAME} here")
 	}
 	return Value{Node: &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text, Line: 1, Column: 1}, Source: src}
 }
@@ -201,8 +211,11 @@ func (d *Decoder) includeText(argument Value) Value {
 // addDuplicate reports a step whose id another one has. format takes the id and the place of
 // the other one.
 func (d *Diagnostics) addDuplicate(id Text, first Pos, format string) {
-	if a, b := first.Source, id.Pos.Source; a != b && a.Name == b.Name && b.Included.Source != nil {
-		d.Add(b.Included, "%s is already included (at %s); to include it again, name these steps: {include: FILE, as: NAME}", b.Name, a.Included)
+	earlier, later := first.Source, id.Pos.Source
+	isSameFileAgain := earlier != later && earlier.Name == later.Name
+	if isSameFileAgain && later.Included.Source != nil {
+		d.Add(later.Included, "%s is already included (at %s); to include it again, name these steps: {include: FILE, as: NAME}",
+			later.Name, earlier.Included)
 		return
 	}
 	d.Add(id.Pos, format, id.Value, first)

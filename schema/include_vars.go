@@ -7,7 +7,7 @@ type variableFile struct {
 	Vars        map[string]Variable `yaml:"vars" required:"true"`
 }
 
-// includeVars adds the variables of the files in IncludeVars to the playbook. Its own declarations win.
+// includeVars adds the variables of the files in IncludeVars to the playbook. The playbook's own declarations win.
 func (d *Decoder) includeVars(p *Playbook) {
 	included := map[string]Variable{}
 	for _, name := range p.IncludeVars {

@@ -16,18 +16,10 @@ type Insertion struct {
 	Optional bool   `yaml:"optional" doc:"insert nothing if the playbook does not have that step or play; 'certbook lint' reports it"`
 }
 
-// check reports what the field types cannot express. It adds the names of the new plays
-// and the IDs of the new steps to those of earlier insertions.
+// check reports what the field types cannot express. The names of the new plays and the ids of the new steps
+// are added to those of earlier insertions.
 func (in Insertion) check(d *Decoder, item Value, plays, steps map[string]Pos) {
-	given := func(keys ...string) (n int) {
-		for _, key := range keys {
-			if _, ok := item.lookup(key); ok {
-				n++
-			}
-		}
-		return n
-	}
-	if given("at", "before", "after", "finally") != 1 {
+	if item.countKeys("at", "before", "after", "finally") != 1 {
 		d.Add(item.Pos(), "insert: give one of at, before, after and finally")
 	}
 	if in.At != nil && !slices.Contains(PlaceNames(), in.At.Value) {
@@ -39,11 +31,12 @@ func (in Insertion) check(d *Decoder, item Value, plays, steps map[string]Pos) {
 		}
 	}
 	takePlaces(d, in.Plays)
-	if given("steps", "plays") != 1 {
+	switch {
+	case item.countKeys("steps", "plays") != 1:
 		d.Add(item.Pos(), "insert: give either steps or plays")
-	} else if given("finally", "plays") == 2 {
+	case item.has("plays") && item.has("finally"):
 		d.Add(item.keyPos("plays"), "insert: finally of a play takes steps; to add a play, use before or after")
-	} else if given("at", "plays") == 2 {
+	case item.has("plays") && item.has("at"):
 		d.Add(item.keyPos("plays"), "insert: a place takes steps; to add a play, use before or after")
 	}
 	checkPlays(d, in.Plays, plays)
@@ -60,15 +53,19 @@ type inserter struct {
 	*Playbook
 	d *Diagnostics
 
-	lastStep, lastPlay map[string]string // by step or play: the last one that was inserted after it
+	// lastStep and lastPlay name, for a step or play, the last one that the overlay has inserted after it.
+	lastStep, lastPlay map[string]string
 }
 
+// insert adds the steps or plays of one insertion to the playbook.
 func (p *inserter) insert(in Insertion) {
 	p.checkNew(in)
 	if in.Plays == nil {
-		in.Before, in.After = p.presentID(in.Before), p.presentID(in.After)
+		in.Before = p.presentID(in.Before)
+		in.After = p.presentID(in.After)
 	}
-	switch anchor := cmp.Or(in.Before, in.After, in.Finally); {
+	anchor := cmp.Or(in.Before, in.After, in.Finally)
+	switch {
 	case in.At != nil:
 		p.Placed = append(p.Placed, PlacedSteps{At: *in.At, Steps: slices.Clone(in.Steps)})
 	case in.Finally != nil:
@@ -80,14 +77,19 @@ func (p *inserter) insert(in Insertion) {
 			p.Plays = insertAt(p.Plays, in, clonePlays(in.Plays), p.lastPlay, func(play Play) string { return play.Name.Value })
 		}
 	default:
-		if p.find(*anchor, in.Optional, p.d) == nil {
-			return
+		if p.findStep(*anchor, in.Optional, p.d) != nil {
+			p.insertSteps(in)
 		}
-		for _, list := range p.lists() {
-			before := len(*list)
-			if *list = insertAt(*list, in, in.Steps, p.lastStep, func(s Step) string { return s.ID.Value }); len(*list) > before {
-				return
-			}
+	}
+}
+
+// insertSteps adds steps to the first list of steps that has the step which the insertion names.
+func (p *inserter) insertSteps(in Insertion) {
+	for _, list := range p.stepLists() {
+		lengthBefore := len(*list)
+		*list = insertAt(*list, in, in.Steps, p.lastStep, func(s Step) string { return s.ID.Value })
+		if len(*list) > lengthBefore {
+			return
 		}
 	}
 }
@@ -99,29 +101,31 @@ func (p *inserter) checkNew(in Insertion) {
 		taken = append(taken, p.Steps()...)
 	}
 	for _, s := range in.steps() {
-		for _, have := range taken {
-			if have.ID.Value == s.ID.Value {
-				p.d.addDuplicate(s.ID, have.ID.Pos, "step id %q is already used (at %s)")
+		for _, existing := range taken {
+			if existing.ID.Value == s.ID.Value {
+				p.d.addDuplicate(s.ID, existing.ID.Pos, "step id %q is already used (at %s)")
 			}
 		}
 	}
 	for _, play := range in.Plays {
-		for _, have := range p.Plays {
-			if have.Name.Value == play.Name.Value {
-				p.d.Add(play.Name.Pos, "play name %q is already used (at %s)", play.Name.Value, have.Name.Pos)
+		for _, existing := range p.Plays {
+			if existing.Name.Value == play.Name.Value {
+				p.d.Add(play.Name.Pos, "play name %q is already used (at %s)", play.Name.Value, existing.Name.Pos)
 			}
 		}
 	}
 }
 
-// insertAt inserts items into a list if the insertion's step or play is in it. What
-// several insertions add after the same one keeps its order.
+// insertAt inserts items into a list if the insertion's step or play is in it. If several
+// insertions add items after the same one, the items keep the order of the insertions.
 func insertAt[T any](list []T, in Insertion, items []T, last map[string]string, name func(T) string) []T {
-	anchor, offset := "", 0
+	var anchor string
+	offset := 0
 	if in.Before != nil {
 		anchor = in.Before.Value
 	} else {
-		anchor, offset = cmp.Or(last[in.After.Value], in.After.Value), 1
+		anchor = cmp.Or(last[in.After.Value], in.After.Value)
+		offset = 1
 	}
 	at := slices.IndexFunc(list, func(item T) bool { return name(item) == anchor })
 	if at < 0 || len(items) == 0 {

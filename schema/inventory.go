@@ -30,11 +30,11 @@ type Inventory struct {
 	// Remarks are notes that matter only when the inventory is examined or converted.
 	Remarks Diagnostics
 
-	// Files are the other files that it was read from, such as group_vars.
+	// Files are the other files that the inventory was read from, such as group_vars.
 	Files []string
 
-	parts   []*Inventory        // that it was merged from
-	taken   map[string]string   // the group that was taken for masters, workers or etcd; "" if the user chose
+	parts   []*Inventory        // the inventories from which this one was merged
+	taken   map[string]string   // for masters, workers or etcd: the group that stands for it; "" if the user has chosen the hosts
 	opened  *Secrets            // the decrypted secrets; nil if they are not open
 	parents map[string][]string // by name, the groups that list a host or group; see Index
 }
@@ -83,13 +83,12 @@ type SSH struct {
 	CommandTimeout *Duration `yaml:"command_timeout" examples:"[20m]" doc:"the time limit for one command; 10m, 0 for no limit"`
 }
 
-// ParseInventory parses an inventory. It returns all errors together, see
-// [Diagnostics.Err].
+// ParseInventory parses an inventory, and returns all errors together; see [Diagnostics.Err].
 func ParseInventory(src *Source) (*Inventory, error) {
 	var d Decoder
 	inv := &Inventory{Source: src}
 	top, ok := Parse(src, &d.Diagnostics)
-	if !ok || refuseOther(top, "inventory", &d.Diagnostics) {
+	if !ok || refuseOther(top, KindInventory, &d.Diagnostics) {
 		return nil, d.Err()
 	}
 	d.Decode(top, inv)
@@ -125,6 +124,7 @@ const (
 	maxGroups = 2_000
 )
 
+// check reports what the field types cannot express.
 func (inv *Inventory) check(d *Decoder, top Value) {
 	if inv.Name.Value != "" {
 		CheckName(&d.Diagnostics, "cluster", inv.Name.Value, inv.Name.Pos)
@@ -135,61 +135,75 @@ func (inv *Inventory) check(d *Decoder, top Value) {
 	if _, ok := inv.Groups["all"]; ok {
 		d.Add(top.keyPos("groups", "all"), "the group \"all\" always exists and contains every host; choose another name")
 	}
-	hosts, groups := slices.Sorted(maps.Keys(inv.Hosts)), slices.Sorted(maps.Keys(inv.Groups))
-	if len(hosts) > maxHosts || len(groups) > maxGroups {
-		d.Add(top.Pos(), "%d hosts in %d groups; the limit is %d hosts in %d groups", len(hosts), len(groups), maxHosts, maxGroups)
+	if len(inv.Hosts) > maxHosts || len(inv.Groups) > maxGroups {
+		d.Add(top.Pos(), "%d hosts in %d groups; the limit is %d hosts in %d groups", len(inv.Hosts), len(inv.Groups), maxHosts, maxGroups)
 		return
 	}
-	hostAt, groupAt := top.index("hosts"), top.index("groups")
-	for _, name := range hosts {
-		h, at := inv.Hosts[name], hostAt[name]
-		CheckName(&d.Diagnostics, "host", name, at.key.Pos())
-		if _, both := inv.Groups[name]; both {
-			d.Add(groupAt[name].key.Pos(), "%q is the name of both a host and a group", name)
+	hostEntries, groupEntries := top.entriesByKey("hosts"), top.entriesByKey("groups")
+	inv.checkHosts(hostEntries, groupEntries, &d.Diagnostics)
+	inv.SSH.checkPaths(&d.Diagnostics)
+	inv.checkGroups(groupEntries, &d.Diagnostics)
+	inv.checkCycles(&d.Diagnostics)
+
+	ofGroups, ofHosts := definitions{}, definitions{}
+	for name, g := range inv.Groups {
+		ofGroups.add(name, g.Vars, groupEntries[name].value, "ssh")
+	}
+	for name, h := range inv.Hosts {
+		ofHosts.add(name, h.Vars, hostEntries[name].value, "ssh")
+	}
+	inv.checkConflicts(ofGroups, ofHosts, &d.Diagnostics)
+}
+
+// checkHosts checks the name and the connection of each host, and splits its address.
+func (inv *Inventory) checkHosts(hostEntries, groupEntries map[string]entry, d *Diagnostics) {
+	for _, name := range slices.Sorted(maps.Keys(inv.Hosts)) {
+		h, written := inv.Hosts[name], hostEntries[name]
+		CheckName(d, "host", name, written.key.Pos())
+		if _, isGroup := inv.Groups[name]; isGroup {
+			d.Add(groupEntries[name].key.Pos(), "%q is the name of both a host and a group", name)
 		}
 		if h.Root != "" && h.Connection != "local" {
-			d.Add(at.value.keyPos("root"), "host %q: root needs connection: local", name)
+			d.Add(written.value.keyPos("root"), "host %q: root needs connection: local", name)
 		}
-		h.SplitAddress(name, at.key.Pos())
+		h.SplitAddress(name, written.key.Pos())
 		inv.Hosts[name] = h
 	}
+}
+
+// checkGroups checks the name and the settings of each group, and that its members exist.
+func (inv *Inventory) checkGroups(groupEntries map[string]entry, d *Diagnostics) {
+	const maxErrorsWithSuggestions = 20 // Each suggestion may compare a name with thousands of others.
 	suggest := func(name string, known []string) string {
-		if d.Len() > 20 { // each compares the name with thousands
+		if d.Len() > maxErrorsWithSuggestions {
 			return ""
 		}
 		return Suggest(name, known)
 	}
-	inv.SSH.checkPaths(&d.Diagnostics)
+	hosts, groups := slices.Sorted(maps.Keys(inv.Hosts)), slices.Sorted(maps.Keys(inv.Groups))
 	for _, name := range groups {
-		CheckName(&d.Diagnostics, "group", name, groupAt[name].key.Pos())
-		inv.Groups[name].SSH.checkPaths(&d.Diagnostics)
-		for _, h := range inv.Groups[name].Hosts {
+		group := inv.Groups[name]
+		CheckName(d, "group", name, groupEntries[name].key.Pos())
+		group.SSH.checkPaths(d)
+		for _, h := range group.Hosts {
 			if _, ok := inv.Hosts[h.Value]; !ok {
 				d.Add(h.Pos, "group %q: no host %q in hosts%s", name, h.Value, suggest(h.Value, hosts))
 			}
 		}
-		for _, child := range inv.Groups[name].Groups {
+		for _, child := range group.Groups {
 			if _, ok := inv.Groups[child.Value]; !ok {
 				d.Add(child.Pos, "group %q: no group %q%s", name, child.Value, suggest(child.Value, groups))
 			}
 		}
 	}
-	inv.cycles(&d.Diagnostics)
-	own, ofHosts := settingPlaces{}, settingPlaces{}
-	for _, name := range groups {
-		own.add(name, inv.Groups[name].Vars, groupAt[name].value, "ssh")
-	}
-	for _, name := range hosts {
-		ofHosts.add(name, inv.Hosts[name].Vars, hostAt[name].value, "ssh")
-	}
-	inv.conflicts(own, ofHosts, &d.Diagnostics)
 }
 
 // CheckName reports names that would be ambiguous in --limit, in hosts: or in the log.
 func CheckName(d *Diagnostics, kind, name string, p Pos) {
-	if name == "" || strings.ContainsFunc(name, func(r rune) bool {
+	isForbidden := func(r rune) bool {
 		return unicode.IsSpace(r) || !unicode.IsPrint(r) || strings.ContainsRune(",!/'\"", r)
-	}) {
+	}
+	if name == "" || strings.ContainsFunc(name, isForbidden) {
 		d.Add(p, "%s name %q: spaces, commas, quotes, / and ! are not allowed", kind, name)
 	}
 	if kind == "host" && name == "all" {

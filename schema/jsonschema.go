@@ -30,8 +30,8 @@ type ActionDoc struct {
 	Args    reflect.Type // the struct whose tagged fields are the arguments
 }
 
-// JSONSchema returns the draft-07 JSON Schema of a kind of document, for editors. It is
-// indented, ends with a newline, and is the same for the same input. It accepts
+// JSONSchema returns the draft-07 JSON Schema of a kind of document, for editors. The text is
+// indented, ends with a newline, and is the same for the same input. The schema accepts
 // everything that the parser and the compiler accept.
 func JSONSchema(kind string, actions []ActionDoc) ([]byte, error) {
 	top, ok := map[string]reflect.Type{
@@ -43,16 +43,18 @@ func JSONSchema(kind string, actions []ActionDoc) ([]byte, error) {
 		KindFleet:     reflect.TypeFor[Fleet](),
 	}[kind]
 	if !ok {
-		return nil, display.Errorf("unknown kind of document %q; want %s, %s, %s, %s, %s or %s", kind, KindPlaybook, KindOverlay, KindSteps, KindInventory, KindFleet, KindSecrets)
+		return nil, display.Errorf("unknown kind of document %q; want %s, %s, %s, %s, %s or %s",
+			kind, KindPlaybook, KindOverlay, KindSteps, KindInventory, KindFleet, KindSecrets)
 	}
 	g := generator{actions: slices.Clone(actions), names: map[structUse]string{}}
 	slices.SortFunc(g.actions, func(a, b ActionDoc) int { return strings.Compare(a.Name, b.Name) })
 	root := g.object(top)
 	// Editors would repeat a title above the description of every key.
-	root.Schema, root.Description = "http://json-schema.org/draft-07/schema#", "Certbook "+kind
+	root.Description = "Certbook " + kind
+	root.Schema = "http://json-schema.org/draft-07/schema#"
 	root.Definitions = g.definitions
 	slices.SortFunc(root.Definitions, func(a, b member) int { return strings.Compare(a.name, b.name) })
-	return encode(root, "  ")
+	return encodeJSON(root, "  ")
 }
 
 // jsonSchema is a JSON Schema with its keywords in a readable order.
@@ -104,11 +106,11 @@ func (m members) MarshalJSON() ([]byte, error) {
 		if i > 0 {
 			b.WriteByte(',')
 		}
-		name, err := encode(one.name, "")
+		name, err := encodeJSON(one.name, "")
 		if err != nil {
 			return nil, err
 		}
-		value, err := encode(one.schema, "")
+		value, err := encodeJSON(one.schema, "")
 		if err != nil {
 			return nil, err
 		}
@@ -120,7 +122,7 @@ func (m members) MarshalJSON() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-func encode(v any, indent string) ([]byte, error) {
+func encodeJSON(v any, indent string) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
@@ -145,7 +147,7 @@ func (f Field) examples() []any {
 		return nil
 	}
 	var list []any
-	for _, n := range parseDefault(f.Examples).Content {
+	for _, n := range parseTagValue(f.Examples).Content {
 		list = append(list, f.jsonValue(n))
 	}
 	return list
@@ -153,7 +155,9 @@ func (f Field) examples() []any {
 
 // jsonValue returns a value of the field. Text and durations stay as they are written.
 func (f Field) jsonValue(n *yaml.Node) any {
-	if kind := typeName(f.Type); n.Kind == yaml.ScalarNode && (kind == "a duration" || kind == "text") {
+	kind := typeName(f.Type)
+	isWrittenAsText := kind == "a duration" || kind == "text"
+	if n.Kind == yaml.ScalarNode && isWrittenAsText {
 		return n.Value
 	}
 	var v any

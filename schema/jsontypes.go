@@ -13,8 +13,8 @@ import (
 type generator struct {
 	actions     []ActionDoc
 	definitions members
-	args        bool                 // inside an action's arguments, where ${...} is allowed
-	names       map[structUse]string // of the structs that are among the definitions
+	inArguments bool                 // inside an action's arguments, where ${...} is allowed
+	names       map[structUse]string // the names of the structs among the definitions
 }
 
 // structUse identifies the definition of a struct. One type can have two, because arguments accept
@@ -25,20 +25,20 @@ type structUse struct {
 }
 
 const (
-	durationPattern = `^(0|([0-9]+([.][0-9]+)?(ms|s|m|h|d|w|y))+)$`
-	codePattern     = `\$\{`
-	namePattern     = `^[^\s,!/'"]+$`
+	durationPattern   = `^(0|([0-9]+([.][0-9]+)?(ms|s|m|h|d|w|y))+)$`
+	expressionPattern = `\$\{`
+	namePattern       = `^[^\s,!/'"]+$`
 )
 
 // scalars returns the JSON types that YAML may produce where text is expected: a
 // version such as 1.30 needs no quotes.
 func scalars() []string { return []string{"string", "number", "boolean"} }
 
-// schemaOf returns the schema of a type.
+// schemaOf returns the schema of a type. Inside arguments, an expression may stand for the value.
 func (g *generator) schemaOf(t reflect.Type) *jsonSchema {
-	s := g.plain(t)
-	if g.args && !acceptsText(s) {
-		return &jsonSchema{AnyOf: []*jsonSchema{s, {Type: "string", Pattern: codePattern}}}
+	s := g.literalSchema(t)
+	if g.inArguments && !acceptsText(s) {
+		return &jsonSchema{AnyOf: []*jsonSchema{s, {Type: "string", Pattern: expressionPattern}}}
 	}
 	return s
 }
@@ -53,7 +53,8 @@ func acceptsText(s *jsonSchema) bool {
 	return s.Type == nil && s.Enum == nil && !hasSubschemas
 }
 
-func (g *generator) plain(t reflect.Type) *jsonSchema {
+// literalSchema returns the schema of a type whose value is written out, and is not an expression.
+func (g *generator) literalSchema(t reflect.Type) *jsonSchema {
 	switch t {
 	case reflect.TypeFor[Value]():
 		return &jsonSchema{}
@@ -69,10 +70,20 @@ func (g *generator) plain(t reflect.Type) *jsonSchema {
 	case reflect.TypeFor[Items]():
 		return &jsonSchema{Type: []string{"array", "string", "number", "object"}}
 	case reflect.TypeFor[Serial]():
-		size := &jsonSchema{Type: []string{"integer", "string"}, Minimum: "1", Pattern: `^(all|0*[1-9][0-9]*|0*([1-9][0-9]?|100)%)$`, ErrorMessage: "want a number from 1, a percentage or all"}
+		size := &jsonSchema{
+			Type:         []string{"integer", "string"},
+			Minimum:      "1",
+			Pattern:      `^(all|0*[1-9][0-9]*|0*([1-9][0-9]?|100)%)$`,
+			ErrorMessage: "want a number from 1, a percentage or all",
+		}
 		return &jsonSchema{AnyOf: []*jsonSchema{size, {Type: "array", MinItems: 1, Items: size}}}
 	case reflect.TypeFor[MaxFailures]():
-		return &jsonSchema{Type: []string{"integer", "string"}, Minimum: "0", Pattern: `^([0-9]+|0*([0-9]{1,2}|100)%)$`, ErrorMessage: "want a number or a percentage"}
+		return &jsonSchema{
+			Type:         []string{"integer", "string"},
+			Minimum:      "0",
+			Pattern:      `^([0-9]+|0*([0-9]{1,2}|100)%)$`,
+			ErrorMessage: "want a number or a percentage",
+		}
 	case reflect.TypeFor[Steps]():
 		return listOf(&jsonSchema{If: &jsonSchema{Required: []string{"include"}}, Then: g.reference(reflect.TypeFor[Inclusion]()), Else: g.stepOrPlace()})
 	case reflect.TypeFor[[]Step]():
@@ -81,11 +92,16 @@ func (g *generator) plain(t reflect.Type) *jsonSchema {
 		return &jsonSchema{AnyOf: []*jsonSchema{{Type: scalars()}, {Type: "array", MinItems: 1, Items: &jsonSchema{Type: scalars()}}}}
 	}
 	if change, ok := reflect.TypeAssert[interface{ kind() reflect.Type }](reflect.Zero(t)); ok {
-		return &jsonSchema{AnyOf: []*jsonSchema{g.plain(change.kind()), {Type: "null"}}}
+		return &jsonSchema{AnyOf: []*jsonSchema{g.literalSchema(change.kind()), {Type: "null"}}}
 	}
+	return g.schemaByKind(t)
+}
+
+// schemaByKind returns the schema of a type that does not decode itself.
+func (g *generator) schemaByKind(t reflect.Type) *jsonSchema {
 	switch t.Kind() {
 	case reflect.Pointer:
-		return g.plain(t.Elem())
+		return g.literalSchema(t.Elem())
 	case reflect.Bool:
 		return &jsonSchema{Type: "boolean"}
 	case reflect.String:
@@ -123,10 +139,10 @@ func (g *generator) stepOrPlace() *jsonSchema {
 // first used. Without it, every action that takes the struct would repeat the schema, and every list
 // would double it.
 func (g *generator) reference(t reflect.Type) *jsonSchema {
-	use := structUse{t, g.args}
+	use := structUse{t, g.inArguments}
 	if _, defined := g.names[use]; !defined {
 		name := g.unusedName(t)
-		g.names[use] = name // before its fields, which may refer to it
+		g.names[use] = name // The name is recorded first, because the fields may refer to the struct.
 		at := len(g.definitions)
 		g.definitions = append(g.definitions, member{name: name})
 		object := g.object(t)
@@ -139,7 +155,7 @@ func (g *generator) reference(t reflect.Type) *jsonSchema {
 // packages, and those of plug-ins have no name, so a number tells them apart where that is needed.
 func (g *generator) unusedName(t reflect.Type) string {
 	base := strings.ToLower(t.Name())
-	if g.args {
+	if g.inArguments {
 		base = "argument-" + cmp.Or(base, "mapping")
 	}
 	name := base
@@ -151,8 +167,8 @@ func (g *generator) unusedName(t reflect.Type) string {
 
 // arguments returns the schema of an action's arguments.
 func (g *generator) arguments(a ActionDoc) *jsonSchema {
-	g.args = true
-	defer func() { g.args = false }()
+	g.inArguments = true
+	defer func() { g.inArguments = false }()
 	return g.object(a.Args)
 }
 
@@ -162,16 +178,17 @@ func (g *generator) object(t reflect.Type) *jsonSchema {
 	fields := Fields(t)
 	for _, f := range fields {
 		s.Properties = append(s.Properties, member{f.Name, g.field(t, f)})
-		if f.Required && (f.Default == "" || !g.args) {
+		getsDefault := g.inArguments && f.Default != ""
+		if f.Required && !getsDefault {
 			s.Required = append(s.Required, f.Name)
 		}
 	}
 	if !anyRequired(fields) {
-		s.Type = []string{"object", "null"} // "m1:" with nothing after it
+		s.Type = []string{"object", "null"} // A key such as "m1:" may have nothing after it.
 	}
 	switch t {
 	case reflect.TypeFor[Step]():
-		g.perAction(s)
+		g.addActions(s)
 	case reflect.TypeFor[Insertion]():
 		s.OneOf = []*jsonSchema{{Required: []string{"at"}}, {Required: []string{"before"}}, {Required: []string{"after"}}, {Required: []string{"finally"}}}
 		s.AllOf = []*jsonSchema{{OneOf: []*jsonSchema{{Required: []string{"steps"}}, {Required: []string{"plays"}}}}}
@@ -180,60 +197,65 @@ func (g *generator) object(t reflect.Type) *jsonSchema {
 	return s
 }
 
+// field returns the schema of a field of the struct owner, with all that its tags say.
 func (g *generator) field(owner reflect.Type, f Field) *jsonSchema {
-	s := g.plain(f.Type)
+	s := g.literalSchema(f.Type)
 	if len(f.Enum) > 0 {
-		target := s
-		if s.Items != nil {
-			target = s.Items
-			target.AnyOf = nil
-		}
-		target.Type, target.Enum = nil, f.Enum
-		if g.args && target != s {
-			*target = jsonSchema{AnyOf: []*jsonSchema{{Enum: f.Enum}, {Type: "string", Pattern: codePattern}}}
-		}
+		g.restrictToEnum(s, f.Enum)
 	}
 	if f.Command {
-		s.Else = &jsonSchema{Type: scalars(), Pattern: `^\S+$|` + codePattern, ErrorMessage: "want a list, not a command line"}
+		s.Else = &jsonSchema{Type: scalars(), Pattern: `^\S+$|` + expressionPattern, ErrorMessage: "want a list, not a command line"}
 	}
 	if f.Min != "" || f.Max != "" {
 		s.Minimum, s.Maximum = json.Number(f.Min), json.Number(f.Max)
 	}
-	if !g.args {
-		narrow(owner, f, s)
+	if !g.inArguments {
+		addParserRules(owner, f, s)
 	}
-	if s.Ref != "" { // draft-07 ignores keywords next to $ref
+	if s.Ref != "" { // Draft-07 ignores keywords next to $ref.
 		s = &jsonSchema{AllOf: []*jsonSchema{s}}
 	}
-	if g.args {
+	if g.inArguments {
 		s = g.argument(f, s)
 	}
 	s.Description, s.Default, s.Examples = f.Doc, f.defaultValue(), f.examples()
 	return s
 }
 
+// restrictToEnum allows only some values for a text, or for each item of a list.
+func (g *generator) restrictToEnum(s *jsonSchema, enum []string) {
+	switch {
+	case s.Items == nil:
+		s.Type, s.Enum = nil, enum
+	case g.inArguments:
+		*s.Items = jsonSchema{AnyOf: []*jsonSchema{{Enum: enum}, {Type: "string", Pattern: expressionPattern}}}
+	default:
+		s.Items.Type, s.Items.AnyOf, s.Items.Enum = nil, nil, enum
+	}
+}
+
 // argument also allows an expression, null for the default, or a file with the text, instead of
 // a value.
 func (g *generator) argument(f Field, s *jsonSchema) *jsonSchema {
-	any := []*jsonSchema{s}
+	forms := []*jsonSchema{s}
 	if !acceptsText(s) {
-		any = append(any, &jsonSchema{Type: "string", Pattern: codePattern})
+		forms = append(forms, &jsonSchema{Type: "string", Pattern: expressionPattern})
 	}
 	if !f.Required || f.Default != "" {
-		any = append(any, &jsonSchema{Type: "null"})
+		forms = append(forms, &jsonSchema{Type: "null"})
 	}
 	if f.Type.Kind() == reflect.String && len(f.Enum) == 0 {
-		any = append(any, &jsonSchema{Ref: "#/definitions/textfile"})
+		forms = append(forms, &jsonSchema{Ref: "#/definitions/textfile"})
 	}
-	if len(any) == 1 {
+	if len(forms) == 1 {
 		return s
 	}
-	return &jsonSchema{AnyOf: any}
+	return &jsonSchema{AnyOf: forms}
 }
 
-// narrow adds the rules that the parser checks for the keys of a document, beyond types, enums and limits.
-// They do not hold for an action's argument of the same name.
-func narrow(owner reflect.Type, f Field, s *jsonSchema) {
+// addParserRules adds the rules that the parser checks for the keys of a document, beyond types, enums and limits.
+// These rules do not hold for an action's argument of the same name.
+func addParserRules(owner reflect.Type, f Field, s *jsonSchema) {
 	switch {
 	case f.Name == "version":
 		s.Type, s.Const = nil, 1
@@ -258,15 +280,16 @@ func narrow(owner reflect.Type, f Field, s *jsonSchema) {
 	}
 }
 
-// perAction adds the list of actions, and a schema for the arguments of each.
-func (g *generator) perAction(step *jsonSchema) {
+// addActions adds the list of actions, and a schema for the arguments of each.
+func (g *generator) addActions(step *jsonSchema) {
 	if len(g.actions) == 0 {
 		return
 	}
 	g.reference(reflect.TypeFor[TextFile]())
 	var names, summaries []string
 	for _, a := range g.actions {
-		names, summaries = append(names, a.Name), append(summaries, a.Summary)
+		names = append(names, a.Name)
+		summaries = append(summaries, a.Summary)
 		with := g.arguments(a)
 		then := &jsonSchema{Properties: members{
 			{"action", &jsonSchema{Description: a.Summary}},

@@ -6,7 +6,7 @@ import (
 	"certbook/schema/display"
 )
 
-// Lifetime is a [Duration] for which a certificate is issued. It is at least a day, because whoever writes 6m
+// Lifetime is a [Duration] for which a certificate is issued. The minimum is a day, because whoever writes 6m
 // means six months, and would get a certificate for six minutes. 0 leaves the choice to the action.
 type Lifetime Duration
 

@@ -7,13 +7,14 @@ import (
 	"path/filepath"
 )
 
-// hiddenReason returns why error messages must not quote a document, or "". This is the
-// case if other users may not read the file, and it is reached through a link from
-// outside its directory. Otherwise, whoever writes the documents could add a link to a
+// hiddenReason returns why error messages must not quote a document, or "". A document is
+// hidden if other users may not read its file, and a link leads to that file from outside its
+// directory. Otherwise, whoever writes the documents could add a link to a
 // key or password on this machine, and see it in an error message, for example in the
 // log of a CI job.
 func hiddenReason(name string, info fs.FileInfo) string {
-	if info.Mode().Perm()&0o004 != 0 {
+	othersMayRead := info.Mode().Perm()&0o004 != 0
+	if othersMayRead {
 		return ""
 	}
 	if now, err := os.Stat(name); err != nil || !os.SameFile(now, info) {
@@ -23,7 +24,7 @@ func hiddenReason(name string, info fs.FileInfo) string {
 		if at, err := os.Lstat(path); err != nil || at.Mode()&fs.ModeSymlink == 0 {
 			continue
 		}
-		if target := resolved(path); !below(resolved(filepath.Dir(path)), target) {
+		if target := resolved(path); !isBelow(resolved(filepath.Dir(path)), target) {
 			return fmt.Sprintf("the link %s points to %s, which other users may not read", path, target)
 		}
 	}
@@ -42,7 +43,7 @@ func resolved(path string) string {
 	return path
 }
 
-func below(dir, path string) bool {
+func isBelow(dir, path string) bool {
 	rel, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(rel)
 }

@@ -25,8 +25,8 @@ func (v Value) Items() []Value {
 	return items
 }
 
-// listItems returns the items of a list of the given type. It reports a value that is neither a list nor
-// clearly one such item.
+// listItems returns the items of a list of the given type. A value that is neither a list nor clearly one
+// such item is an error.
 func (d *Decoder) listItems(v Value, item reflect.Type) (items []Value, ok bool) {
 	switch {
 	case v.Node.Kind == yaml.SequenceNode:
@@ -45,17 +45,15 @@ func (d *Decoder) listItems(v Value, item reflect.Type) (items []Value, ok bool)
 // writes true, false or an empty text does not mean an item.
 func (v Value) canBeItem(item reflect.Type) bool {
 	if v.Node.Kind == yaml.ScalarNode {
-		isSwitch := v.Node.Tag == "!!bool"
-		return !v.IsNull() && !isSwitch && v.Node.Value != "" && !isMapping(item)
+		isEmpty := v.IsNull() || v.Node.Value == ""
+		isBoolean := v.Node.Tag == "!!bool"
+		return !isEmpty && !isBoolean && !isMapping(item)
 	}
 	if item == reflect.TypeFor[Value]() || item.Kind() == reflect.Map {
 		return len(v.Node.Content) > 0
 	}
 	// A mapping without any key of an item is more likely a mapping of names to items.
-	return isMapping(item) && slices.ContainsFunc(Fields(item), func(f Field) bool {
-		_, has := v.lookup(f.Name)
-		return has
-	})
+	return isMapping(item) && slices.ContainsFunc(fieldNames(Fields(item)), v.has)
 }
 
 // isMapping reports whether documents write a value of the type as a mapping.

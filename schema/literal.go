@@ -11,14 +11,15 @@ import (
 // show from instead of a position.
 func Literal(v any, from string) Value {
 	var n yaml.Node
-	_ = n.Encode(v) // only fails for other types
-	escape(&n)
+	_ = n.Encode(v) // Encode only fails for other types than those above.
+	escapeExpressions(&n)
 	return Value{Node: &n, Source: &Source{Name: from, Flag: true}}
 }
 
-func escape(n *yaml.Node) {
+// escapeExpressions writes each ${ as $${, so that it begins no expression.
+func escapeExpressions(n *yaml.Node) {
 	n.Value = strings.ReplaceAll(n.Value, "${", "$${")
 	for _, c := range n.Content {
-		escape(c)
+		escapeExpressions(c)
 	}
 }

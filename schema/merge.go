@@ -13,7 +13,11 @@ import (
 // secrets itself, and groups only list hosts.
 func (inv *Inventory) flat() *Inventory {
 	out := *inv
-	out.Vars, out.SSH, out.Hosts, out.Groups, out.parents = nil, SSH{}, map[string]Host{}, map[string]Group{}, nil
+	out.Vars = nil
+	out.SSH = SSH{}
+	out.Hosts = map[string]Host{}
+	out.Groups = map[string]Group{}
+	out.parents = nil
 	if inv.opened != nil {
 		out.opened = &Secrets{KeyPassphrases: inv.opened.KeyPassphrases, Hosts: map[string]Secret{}}
 	}
@@ -27,11 +31,12 @@ func (inv *Inventory) flat() *Inventory {
 			out.opened.Hosts[name] = s
 		}
 	}
-	if inv.PinsHostKeys() && !out.PinsHostKeys() { // for a group that somebody has emptied, which must not unpin the others
+	if inv.PinsHostKeys() && !out.PinsHostKeys() {
+		// Only a group without hosts has pinned keys. The other hosts must not be trusted just because it is empty.
 		out.opened.Groups = map[string]Secret{"": {HostKeys: []Text{}}}
 	}
 	for name := range inv.Groups {
-		out.Groups[name] = groupOf(inv.outside("", name))
+		out.Groups[name] = groupOf(inv.hostsIn(name))
 	}
 	return &out
 }
@@ -45,14 +50,20 @@ func MergeInventories(list ...*Inventory) (*Inventory, error) {
 	if len(list) == 1 {
 		return list[0], nil
 	}
-	out := &Inventory{Version: 1, Hosts: map[string]Host{}, Groups: map[string]Group{}, Source: &Source{}, parts: list,
-		opened: &Secrets{KeyPassphrases: map[string]Text{}, Hosts: map[string]Secret{}, Groups: map[string]Secret{}}}
 	var parts []*Inventory
 	var names []string
 	for _, inv := range list {
-		parts, names = append(parts, inv.flat()), append(names, inv.Source.Name)
+		parts = append(parts, inv.flat())
+		names = append(names, inv.Source.Name)
 	}
-	out.Source.Name = strings.Join(names, " + ")
+	out := &Inventory{
+		Version: 1,
+		Hosts:   map[string]Host{},
+		Groups:  map[string]Group{},
+		Source:  &Source{Name: strings.Join(names, " + ")},
+		parts:   list,
+		opened:  &Secrets{KeyPassphrases: map[string]Text{}, Hosts: map[string]Secret{}, Groups: map[string]Secret{}},
+	}
 	var d Diagnostics
 	shared := sharedNames(parts, &d)
 	for i, part := range parts {
@@ -64,7 +75,8 @@ func MergeInventories(list ...*Inventory) (*Inventory, error) {
 		})
 	}
 	if len(shared) > 0 {
-		out.Notes.Add(Pos{}, "%s: the same names stand for different machines (%s); NAME.1 is that of the first inventory, NAME.2 that of the second", out.Source.Name, some(slices.Sorted(maps.Keys(shared))))
+		out.Notes.Add(Pos{}, "%s: the same names stand for different machines (%s); NAME.1 is that of the first inventory, NAME.2 that of the second",
+			out.Source.Name, shortList(slices.Sorted(maps.Keys(shared))))
 	}
 	for _, name := range slices.Sorted(maps.Keys(out.Groups)) {
 		if _, both := out.Hosts[name]; both {
@@ -78,36 +90,59 @@ func MergeInventories(list ...*Inventory) (*Inventory, error) {
 	return out, d.Err()
 }
 
-// sharedNames returns the names that stand for different machines in flat inventories. It reports
-// hosts that may be one machine, but are not defined alike.
+// sharedNames returns the names that stand for different machines in flat inventories. Hosts that may be one
+// machine, but are not defined alike, are errors.
 func sharedNames(parts []*Inventory, d *Diagnostics) map[string]bool {
 	shared := map[string]bool{}
-	place := func(h Host) string { return fmt.Sprint(h.Address, h.Root, cmp.Or(h.SSH.Port, 22), h.SSH.Jump) }
 	for i, part := range parts {
 		for _, earlier := range parts[:i] {
 			var unclear []string
 			for name, h := range part.Hosts {
-				switch other, both := earlier.Hosts[name]; {
-				case !both || same(document(reflect.ValueOf(h)), document(reflect.ValueOf(other))):
-				case h.Address.Value+h.Root != "" && other.Address.Value+other.Root != "" && place(h) != place(other):
+				other, inBoth := earlier.Hosts[name]
+				switch {
+				case !inBoth, h.isDefinedLike(other):
+				case h.isOtherMachineThan(other):
 					shared[name] = true
 				default:
 					unclear = append(unclear, name)
 				}
 			}
-			if slices.Sort(unclear); len(unclear) > 0 {
-				d.Add(Pos{}, "%s and %s have different settings for %s; define a host in only one of them, or use one inventory at a time", earlier.Source.Name, part.Source.Name, some(unclear))
+			if len(unclear) > 0 {
+				slices.Sort(unclear)
+				d.Add(Pos{}, "%s and %s have different settings for %s; define a host in only one of them, or use one inventory at a time",
+					earlier.Source.Name, part.Source.Name, shortList(unclear))
 			}
 		}
 	}
 	for _, part := range parts {
 		for name := range part.Hosts {
-			if at := strings.LastIndexByte(name, '.'); at > 0 && shared[name[:at]] && strings.Trim(name[at+1:], "0123456789") == "" {
-				d.Add(Pos{}, "%q stands for different machines, and %q is taken; use one inventory at a time", name[:at], name)
+			if stem, isNumbered := cutNumber(name); isNumbered && shared[stem] {
+				d.Add(Pos{}, "%q stands for different machines, and %q is taken; use one inventory at a time", stem, name)
 			}
 		}
 	}
 	return shared
+}
+
+// isDefinedLike reports whether two hosts have the same settings and variables.
+func (h *Host) isDefinedLike(other Host) bool {
+	return sameNode(toNode(reflect.ValueOf(*h)), toNode(reflect.ValueOf(other)))
+}
+
+// isOtherMachineThan reports whether both hosts say where they are, and are not at the same place.
+func (h *Host) isOtherMachineThan(other Host) bool {
+	hasLocation := func(h Host) bool { return h.Address.Value != "" || h.Root != "" }
+	location := func(h Host) string { return fmt.Sprint(h.Address, h.Root, cmp.Or(h.SSH.Port, 22), h.SSH.Jump) }
+	return hasLocation(*h) && hasLocation(other) && location(*h) != location(other)
+}
+
+// cutNumber returns NAME for a name of the form NAME.1.
+func cutNumber(name string) (stem string, isNumbered bool) {
+	dot := strings.LastIndexByte(name, '.')
+	if dot <= 0 {
+		return "", false
+	}
+	return name[:dot], strings.Trim(name[dot+1:], "0123456789") == ""
 }
 
 // add adds a flat inventory to one that is being merged.
@@ -128,7 +163,7 @@ func (inv *Inventory) add(part *Inventory, renamed func(host string) string) {
 		}
 	}
 	for name, g := range part.Groups {
-		inv.Groups[name] = Group{Hosts: inv.Groups[name].Hosts} // even if it is empty
+		inv.Groups[name] = Group{Hosts: inv.Groups[name].Hosts} // An empty group is kept, too.
 		for _, h := range g.Hosts {
 			join(name, renamed(h.Value))
 		}
@@ -137,6 +172,12 @@ func (inv *Inventory) add(part *Inventory, renamed func(host string) string) {
 		maps.Copy(inv.opened.KeyPassphrases, part.opened.KeyPassphrases)
 		maps.Copy(inv.opened.Groups, part.opened.Groups)
 	}
+	inv.addOrigin(part)
+}
+
+// addOrigin records the files and notes of a part. The data of a merged inventory is the list of its parts'
+// hashes, so that its own hash changes with any of them.
+func (inv *Inventory) addOrigin(part *Inventory) {
 	inv.Source.Data = fmt.Appendln(inv.Source.Data, part.Source.SHA256())
 	if part.Sealed != nil {
 		inv.Source.Data = fmt.Appendln(inv.Source.Data, part.Sealed.SHA256())
@@ -145,7 +186,8 @@ func (inv *Inventory) add(part *Inventory, renamed func(host string) string) {
 	if part.SecretsUnopened() {
 		inv.Sealed = part.Sealed
 	}
-	inv.Overlays, inv.Files = append(inv.Overlays, part.Overlays...), append(inv.Files, part.Files...)
+	inv.Overlays = append(inv.Overlays, part.Overlays...)
+	inv.Files = append(inv.Files, part.Files...)
 	inv.Notes.Append(&part.Notes)
 	inv.Remarks.Append(&part.Remarks)
 }

@@ -6,58 +6,54 @@ import (
 	"certbook/schema/display"
 )
 
-// refuseOther adds an error if a document is clearly of another kind than the one that was
-// expected: playbook, overlay, inventory or list of steps. Otherwise every key of it would be an error.
+// refuseOther adds an error if a document is clearly of another kind than the one that is wanted. Otherwise every
+// key of the document would be an error. The first case that applies decides.
 func refuseOther(top Value, want string, d *Diagnostics) bool {
-	has := func(key string) bool { _, ok := top.lookup(key); return ok }
-	hasItem := func(list, key string) bool { _, ok := top.itemWith(list, key); return ok }
-	mayBeOverlay := want == "overlay" || has("name") || has("vars") || has("insert") // Its steps may have an action, too.
-	var kind, use string
+	hasPlays, hasHosts := top.has("plays"), top.has("hosts")
+	hasNeither := !hasPlays && !hasHosts
+	looksLikeFleet := hasNeither && top.hasItemWith("clusters", "inventory")
+	looksLikeInventory := hasHosts && !hasPlays
+	looksLikePlaybook := !hasHosts && top.hasItemWith("plays", "steps")
+
+	// Overlays and lists of steps both have the key steps, and the steps of both may have an action.
+	hasKeysOfOverlay := top.has("name") || top.has("vars") || top.has("insert")
+	looksLikeSteps := hasNeither && !hasKeysOfOverlay && top.hasItemWith("steps", "action")
+	changesSteps := top.has("steps") && want != listOfSteps
+	looksLikeOverlay := hasNeither && (changesSteps || top.has("insert"))
+	insertsUnderSteps := top.hasItemWith("steps", "before") || top.hasItemWith("steps", "after")
+
+	var kind, hint string
 	switch {
-	case has("apiVersion") && has("kind"):
+	case top.has("apiVersion") && top.has("kind"):
 		name, _ := top.lookup("kind")
 		kind = fmt.Sprintf("a Kubernetes document (%s)", display.Line(name.String()))
-	case hasItem("clusters", "inventory") && !has("hosts") && !has("plays") && want != KindFleet:
-		kind, use = "a fleet", "use it with certbook fleet"
-	case has("hosts") && !has("plays") && want != "inventory":
-		kind, use = "an inventory", "use it with -i"
-	case want == "overlay" && (hasItem("steps", "before") || hasItem("steps", "after")):
+	case looksLikeFleet && want != KindFleet:
+		kind, hint = "a fleet", "use it with certbook fleet"
+	case looksLikeInventory && want != KindInventory:
+		kind, hint = "an inventory", "use it with -i"
+	case insertsUnderSteps && want == KindOverlay:
 		d.Add(top.keyPos("steps"), "steps of an overlay only changes the playbook's steps; to add some, write insert: [{before: STEP, steps: [...]}]")
 		return true
-	case !has("plays") && !has("hosts") && hasItem("steps", "action") && want != listOfSteps && !mayBeOverlay:
-		kind, use = "a "+listOfSteps, "include it in a playbook or an overlay"
-	case has("plays") && !has("hosts") && hasItem("plays", "steps") && want != "playbook":
-		kind, use = "a playbook", "run it: certbook run FILE"
-	case (has("steps") && want != listOfSteps || has("insert")) && !has("plays") && !has("hosts") && want != "overlay":
-		kind, use = "an overlay", "use it with -f"
+	case looksLikeSteps && want != listOfSteps && want != KindOverlay:
+		kind, hint = "a "+listOfSteps, "include it in a playbook or an overlay"
+	case looksLikePlaybook && want != KindPlaybook:
+		kind, hint = "a playbook", "run it: certbook run FILE"
+	case looksLikeOverlay && want != KindOverlay:
+		kind, hint = "an overlay", "use it with -f"
 	default:
 		return false
 	}
-	d.Add(top.Pos(), "this is %s, not %s", kind, article(want)).Hint = use
+	d.Add(top.Pos(), "this is %s, not %s", kind, withArticle(want)).Hint = hint
 	return true
 }
 
 // listOfSteps is what messages call a file with steps that playbooks include.
 const listOfSteps = "list of steps"
 
-func article(kind string) string {
-	if kind == "playbook" || kind == listOfSteps || kind == KindFleet {
+func withArticle(kind string) string {
+	switch kind {
+	case KindPlaybook, KindFleet, listOfSteps:
 		return "a " + kind
 	}
 	return "an " + kind
-}
-
-// itemWith returns the first item with a key in a list of the document. Only plays of a playbook
-// have steps.
-func (v Value) itemWith(list, key string) (Value, bool) {
-	items, ok := v.lookup(list)
-	if !ok {
-		return Value{}, false
-	}
-	for _, item := range items.Items() {
-		if _, ok := item.lookup(key); ok {
-			return item, true
-		}
-	}
-	return Value{}, false
 }

@@ -17,13 +17,13 @@ func OutputSchema(title string, shapes ...reflect.Type) ([]byte, error) {
 	}
 	slices.SortFunc(o.definitions, func(a, b member) int { return strings.Compare(a.name, b.name) })
 	root.Definitions = o.definitions
-	return encode(root, "  ")
+	return encodeJSON(root, "  ")
 }
 
 // outputs generates the schemas of Go types as encoded by encoding/json.
 type outputs struct {
 	definitions members
-	names       map[reflect.Type]string // of the structs that are among the definitions
+	names       map[reflect.Type]string // the names of the structs among the definitions
 }
 
 func (o *outputs) schemaOf(t reflect.Type) *jsonSchema {
@@ -51,24 +51,25 @@ func (o *outputs) schemaOf(t reflect.Type) *jsonSchema {
 	return &jsonSchema{Type: "integer"}
 }
 
+// object returns a reference to the schema of a struct, and adds that schema to the definitions when it is first used.
 func (o *outputs) object(t reflect.Type) *jsonSchema {
 	if name, isDefined := o.names[t]; isDefined {
 		return &jsonSchema{Ref: "#/definitions/" + name}
 	}
-	own := t.Name()
-	if slices.ContainsFunc(o.definitions, func(m member) bool { return m.name == own }) { // Another package has such a type, too.
-		own = t.String()
+	definition := t.Name()
+	if slices.ContainsFunc(o.definitions, func(m member) bool { return m.name == definition }) { // Another package has such a type, too.
+		definition = t.String()
 	}
-	o.names[t] = own
+	o.names[t] = definition
 	s := &jsonSchema{Type: "object", Additional: false}
-	o.definitions = append(o.definitions, member{own, s}) // before its fields, which may refer to it
+	o.definitions = append(o.definitions, member{definition, s}) // The definition comes first, because the fields may refer to it.
 	for f := range t.Fields() {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "" || name == "-" {
 			continue
 		}
 		field := o.schemaOf(f.Type)
-		if field.Ref != "" { // draft-07 ignores keywords next to $ref
+		if field.Ref != "" { // Draft-07 ignores keywords next to $ref.
 			field = &jsonSchema{AllOf: []*jsonSchema{field}}
 		}
 		field.Description = f.Tag.Get("doc")
@@ -83,5 +84,5 @@ func (o *outputs) object(t reflect.Type) *jsonSchema {
 			s.Required = append(s.Required, name)
 		}
 	}
-	return &jsonSchema{Ref: "#/definitions/" + own}
+	return &jsonSchema{Ref: "#/definitions/" + definition}
 }

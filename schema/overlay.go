@@ -70,13 +70,12 @@ func (c *Change[T]) unmarshal(d *Decoder, v Value) {
 // kind returns the type of the new value.
 func (Change[T]) kind() reflect.Type { return reflect.TypeFor[T]() }
 
-// ParseOverlay parses an overlay. It returns all errors together, see
-// [Diagnostics.Err].
+// ParseOverlay parses an overlay, and returns all errors together; see [Diagnostics.Err].
 func ParseOverlay(src *Source) (*Overlay, error) {
 	var d Decoder
 	o := &Overlay{Source: src}
 	top, ok := parseSteps(src, &d.Diagnostics)
-	if !ok || refuseOther(top, "overlay", &d.Diagnostics) {
+	if !ok || refuseOther(top, KindOverlay, &d.Diagnostics) {
 		return nil, d.Err()
 	}
 	d.Decode(top, o)
@@ -84,9 +83,19 @@ func ParseOverlay(src *Source) (*Overlay, error) {
 	if o.Name.Value == "" {
 		o.Name = Text{Value: strings.TrimSuffix(filepath.Base(src.Name), filepath.Ext(src.Name)), Pos: top.Pos()}
 	}
+	o.checkPatches(&d)
+	o.checkInsertions(&d, top)
+	if err := d.Err(); err != nil {
+		return nil, err
+	}
+	return o, nil
+}
+
+// checkPatches reports steps that the overlay changes twice, or disables without a reason.
+func (o *Overlay) checkPatches(d *Decoder) {
 	seen := map[string]Pos{}
 	for _, s := range o.Steps {
-		if first, dup := seen[s.ID.Value]; dup && s.ID.Value != "" {
+		if first, twice := seen[s.ID.Value]; twice && s.ID.Value != "" {
 			d.Add(s.ID.Pos, "step %q is changed twice (first at %s)", s.ID.Value, first)
 		}
 		seen[s.ID.Value] = s.ID.Pos
@@ -94,15 +103,15 @@ func ParseOverlay(src *Source) (*Overlay, error) {
 			d.Add(s.Off.To.Pos, "off: write the reason for disabling step %q, in a few words; to run the step, remove off", s.ID.Value)
 		}
 	}
+}
+
+// checkInsertions checks each insertion, and that no two of them add the same play or step.
+func (o *Overlay) checkInsertions(d *Decoder, top Value) {
 	list, _ := top.lookup("insert")
 	newPlays, newSteps := map[string]Pos{}, map[string]Pos{}
 	for i, in := range o.Insert {
-		in.check(&d, list.Items()[i], newPlays, newSteps)
+		in.check(d, list.Items()[i], newPlays, newSteps)
 	}
-	if err := d.Err(); err != nil {
-		return nil, err
-	}
-	return o, nil
 }
 
 // isReason reports whether a text is a reason. Words and numbers that would normally
@@ -117,23 +126,17 @@ func (t Text) isReason() bool {
 	}
 }
 
-// With returns a copy of the playbook with the changes of the overlay. It does not
-// modify p. It returns an error if the overlay changes a play or step that does not
-// exist, unless that change is optional; see Playbook.NotApplied.
+// With returns a copy of the playbook with the changes of the overlay; p stays as it is. A change of a play or
+// step that does not exist is an error, unless that change is optional; see Playbook.NotApplied.
+//
+// The insertions come before the changes, so that an overlay can also change what it inserts.
 func (p *Playbook) With(o *Overlay) (*Playbook, error) {
 	var d Diagnostics
 	out := p.clone()
-	for name, v := range o.Vars {
-		declared := out.Vars[name]
-		declared.Type, declared.Default = declared.Kind(), v
-		out.Vars[name] = declared
-		for _, play := range out.Plays {
-			delete(play.Vars, name)
-		}
-	}
-	adds := inserter{out, &d, map[string]string{}, map[string]string{}}
+	out.overrideVars(o.Vars)
+	inserter := inserter{Playbook: out, d: &d, lastStep: map[string]string{}, lastPlay: map[string]string{}}
 	for _, in := range o.Insert {
-		adds.insert(in)
+		inserter.insert(in)
 	}
 	for _, patch := range o.Plays {
 		if play := out.findPlay(patch.Name, patch.Optional, &d); play != nil {
@@ -141,12 +144,7 @@ func (p *Playbook) With(o *Overlay) (*Playbook, error) {
 		}
 	}
 	for _, patch := range o.Steps {
-		errsBefore := d.Len()
-		if s := out.find(*out.presentID(&patch.ID), patch.Optional, &d); s != nil {
-			s.patch(patch, &d)
-		} else if patch.Action != nil && d.Len() > errsBefore {
-			d.list[errsBefore].Hint = "to add a step, write insert: [{before: STEP, steps: [...]}]"
-		}
+		out.patchStep(patch, &d)
 	}
 	if err := d.Err(); err != nil {
 		return nil, err
@@ -154,6 +152,34 @@ func (p *Playbook) With(o *Overlay) (*Playbook, error) {
 	return out, nil
 }
 
+// overrideVars gives variables new defaults, which also replace the values that plays have for them. A variable
+// keeps its type.
+func (p *Playbook) overrideVars(vars map[string]Value) {
+	for name, value := range vars {
+		variable := p.Vars[name]
+		variable.Type = variable.Kind() // Kind may depend on the old default.
+		variable.Default = value
+		p.Vars[name] = variable
+		for _, play := range p.Plays {
+			delete(play.Vars, name)
+		}
+	}
+}
+
+// patchStep changes the step that a patch names.
+func (p *Playbook) patchStep(patch StepPatch, d *Diagnostics) {
+	errorsBefore := d.Len()
+	if step := p.findStep(*p.presentID(&patch.ID), patch.Optional, d); step != nil {
+		step.patch(patch, d)
+		return
+	}
+	looksLikeNewStep := patch.Action != nil
+	if looksLikeNewStep && d.Len() > errorsBefore {
+		d.list[errorsBefore].Hint = "to add a step, write insert: [{before: STEP, steps: [...]}]"
+	}
+}
+
+// clone returns a copy of the playbook that an overlay can change without changing p.
 func (p *Playbook) clone() *Playbook {
 	out := *p
 	out.Vars = maps.Clone(p.Vars)
@@ -179,6 +205,7 @@ func clonePlays(plays []Play) []Play {
 	return plays
 }
 
+// patch makes the changes that an overlay has for the play.
 func (p *Play) patch(patch PlayPatch) {
 	if patch.Hosts != nil {
 		p.Hosts = patch.Hosts
@@ -198,8 +225,8 @@ func (p *Play) patch(patch PlayPatch) {
 	}
 }
 
-// lists returns every list of steps of the playbook. Those at places come first.
-func (p *Playbook) lists() []*Steps {
+// stepLists returns every list of steps of the playbook. Those at places come first.
+func (p *Playbook) stepLists() []*Steps {
 	var lists []*Steps
 	for i := range p.Placed {
 		lists = append(lists, &p.Placed[i].Steps)
@@ -210,10 +237,10 @@ func (p *Playbook) lists() []*Steps {
 	return lists
 }
 
-// find returns the step that an overlay changes, or nil.
-func (p *Playbook) find(id Text, optional bool, d *Diagnostics) *Step {
+// findStep returns the step that an overlay changes, or nil.
+func (p *Playbook) findStep(id Text, optional bool, d *Diagnostics) *Step {
 	var ids []string
-	for _, list := range p.lists() {
+	for _, list := range p.stepLists() {
 		for i := range *list {
 			if (*list)[i].ID.Value == id.Value {
 				return &(*list)[i]
@@ -221,7 +248,7 @@ func (p *Playbook) find(id Text, optional bool, d *Diagnostics) *Step {
 			ids = append(ids, (*list)[i].ID.Value)
 		}
 	}
-	p.missing("step", id, ids, optional, d)
+	p.reportMissing("step", id, ids, optional, d)
 	return nil
 }
 
@@ -234,12 +261,13 @@ func (p *Playbook) findPlay(name Text, optional bool, d *Diagnostics) *Play {
 		}
 		names = append(names, p.Plays[i].Name.Value)
 	}
-	p.missing("play", name, names, optional, d)
+	p.reportMissing("play", name, names, optional, d)
 	return nil
 }
 
-// missing reports a step or play that the playbook does not have.
-func (p *Playbook) missing(kind string, name Text, names []string, optional bool, d *Diagnostics) {
+// reportMissing reports a step or play that the playbook does not have: as an error, or in NotApplied if the
+// change is optional.
+func (p *Playbook) reportMissing(kind string, name Text, names []string, optional bool, d *Diagnostics) {
 	text := fmt.Sprintf("no %s %q in playbook %q", kind, name.Value, p.Name.Value)
 	hint := Suggest(name.Value, names)
 	if slices.Contains(PlaceNames(), name.Value) {
@@ -252,24 +280,14 @@ func (p *Playbook) missing(kind string, name Text, names []string, optional bool
 	p.NotApplied = append(p.NotApplied, &Diagnostic{Pos: name.Pos, Message: clip(text + ", so this optional change was not applied" + hint)})
 }
 
+// patch makes the changes that an overlay has for the step.
 func (s *Step) patch(p StepPatch, d *Diagnostics) {
 	if p.Action != nil && p.Action.Value != s.Action.Value {
 		s.Action = *p.Action
-		s.Name, s.With, s.Retry = "", nil, nil // These belong to the old action.
+		s.Name, s.With, s.Retry = "", nil, nil // The title, the arguments and the retries belong to the old action.
 	}
 	if p.With != nil {
-		s.With = maps.Clone(s.With)
-		if s.With == nil {
-			s.With = map[string]Value{}
-		}
-		for name, v := range p.With {
-			// A key with nothing after it has the effect of null. It stays, so that an action can warn of it.
-			if v.IsNull() && v.Node.Value != "" {
-				delete(s.With, name)
-			} else {
-				s.With[name] = v
-			}
-		}
+		s.With = s.With.patched(p.With)
 	}
 	if p.Each.Given {
 		s.Each = p.Each.To
@@ -297,4 +315,20 @@ func (s *Step) patch(p StepPatch, d *Diagnostics) {
 	case p.Off.Given:
 		s.Off, s.OffPos = "", Pos{}
 	}
+}
+
+// patched returns a copy of the arguments with the changes of an overlay, in which null removes an argument.
+func (a *Arguments) patched(changes Arguments) Arguments {
+	out := Arguments{}
+	maps.Copy(out, *a)
+	for name, v := range changes {
+		// A key with nothing after it has the effect of null. Such a key stays, so that an action can warn of it.
+		isWrittenNull := v.IsNull() && v.Node.Value != ""
+		if isWrittenNull {
+			delete(out, name)
+		} else {
+			out[name] = v
+		}
+	}
+	return out
 }

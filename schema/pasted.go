@@ -11,36 +11,45 @@ import (
 )
 
 // isFalseSpace reports whether a character looks like a space, or like nothing, but is a letter
-// for YAML. Text that was copied from a web page or a chat has them.
+// for YAML. Text that was copied from a web page or a chat has such false spaces.
 func isFalseSpace(r rune) bool {
-	return r > unicode.MaxASCII && (unicode.Is(unicode.Zs, r) || r == '\u200b' || r == '\ufeff')
+	if r <= unicode.MaxASCII {
+		return false
+	}
+	isInvisible := r == '\u200b' || r == '\ufeff'
+	return isInvisible || unicode.Is(unicode.Zs, r)
 }
 
+// falseSpace is isFalseSpace as a regular expression.
 const falseSpace = `[\x{a0}\x{1680}\x{2000}-\x{200b}\x{202f}\x{205f}\x{3000}\x{feff}]`
 
 // falseLayout matches a false space where YAML needs a real one: in the indentation, or after the
 // dash of a list or the colon of a key.
 var falseLayout = lazy.Regexp(`(?m)^ *(?:- +)*(?:-|[\w.-]+:)?` + falseSpace)
 
-// mendSpaces removes false spaces around values without quotes. It reports the first one that
-// has changed the structure of the document, and returns false then. key is that of v, or nil.
+// mendSpaces removes false spaces around values without quotes. If a false space has changed the structure of
+// the document, mendSpaces reports it and returns false. key is the key of v, or nil.
 func mendSpaces(v Value, key *yaml.Node, d *Diagnostics) bool {
 	n := v.Node
 	if n.Kind == yaml.ScalarNode && n.Style == 0 {
-		if (key == nil || key.Line != n.Line) && falseLayout().MatchString(n.Value) {
-			addFalseSpace(v.Source, len(v.Source.Data)-len(v.Source.from(n.Line, n.Column)), d)
+		followsKey := key != nil && key.Line == n.Line
+		if !followsKey && falseLayout().MatchString(n.Value) {
+			offset := len(v.Source.Data) - len(v.Source.from(n.Line, n.Column))
+			addFalseSpace(v.Source, offset, d)
 			return false
 		}
-		if text := strings.TrimFunc(n.Value, func(r rune) bool { return r == ' ' || isFalseSpace(r) }); text != n.Value && !v.Secret() {
-			n.Value, n.Tag = text, ""
-			n.Tag = n.ShortTag()
+		trimmed := strings.TrimFunc(n.Value, func(r rune) bool { return r == ' ' || isFalseSpace(r) })
+		if trimmed != n.Value && !v.Secret() {
+			n.Value, n.Tag = trimmed, ""
+			n.Tag = n.ShortTag() // Without the spaces, the text may be a number or a boolean.
 		}
 	}
-	for i, c := range n.Content {
-		if key = nil; n.Kind == yaml.MappingNode && i%2 == 1 {
-			key = n.Content[i-1]
+	for i, child := range n.Content {
+		var childKey *yaml.Node
+		if n.Kind == yaml.MappingNode && !isKey(n, i) {
+			childKey = n.Content[i-1]
 		}
-		if !mendSpaces(Value{Node: c, Source: v.Source}, key, d) {
+		if !mendSpaces(Value{Node: child, Source: v.Source}, childKey, d) {
 			return false
 		}
 	}

@@ -48,12 +48,12 @@ type Place struct {
 
 	Pos Pos
 
-	// Previous and Next are the ids of the steps between which the place was declared. They are empty at the
+	// Previous and Next are the ids of the steps between which the place was declared. An id is empty at the
 	// ends of the list.
 	Previous, Next string
 }
 
-// kind returns the properties of the place. They are all false if no place has its name.
+// kind returns the properties of the place. All properties are false if no place has its name.
 func (p Place) kind() placeKind {
 	for _, kind := range placeKinds {
 		if kind.name == p.Name {
@@ -72,8 +72,8 @@ func (p Place) IsForWholeRun() bool { return p.kind().isForWholeRun }
 // RunsAfterFailure reports whether the steps at the place run even if an earlier step has failed.
 func (p Place) RunsAfterFailure() bool { return p.kind().runsAfterFailure }
 
-// place decodes an item with the key place. The result stands in its list until takePlaces removes it.
-func (d *Decoder) place(item Value) Step {
+// decodePlace decodes an item with the key place. The result stands in its list until takePlaces removes it.
+func (d *Decoder) decodePlace(item Value) Step {
 	place := &Place{Pos: item.Pos()}
 	d.Decode(item, place)
 	if len(place.Ignore) > 0 && place.Name != BeforeHost {
@@ -105,6 +105,7 @@ func takePlaces(d *Decoder, plays []Play) {
 	}
 }
 
+// takePlaces removes the places from a list of steps, and returns them with the ids of their neighbours.
 func (s *Steps) takePlaces() []Place {
 	var places []Place
 	previous := ""
@@ -125,12 +126,13 @@ func (s *Steps) takePlaces() []Place {
 	return places
 }
 
+// checkPlaces reports places of a play that are in the wrong order, or that need a play of their own.
 func (p *Play) checkPlaces(d *Decoder) {
 	order := PlaceNames()
-	hasMore := len(p.Steps)+len(p.Finally)+len(p.Places) > 1
+	hasOtherItems := len(p.Steps)+len(p.Finally)+len(p.Places) > 1
 	for i, place := range p.Places {
 		switch {
-		case place.IsForWholeRun() && hasMore:
+		case place.IsForWholeRun() && hasOtherItems:
 			d.Add(place.Pos, "the place %s needs a play of its own, with all hosts that the run may change", place.Name)
 		case i > 0 && slices.Index(order, place.Name) <= slices.Index(order, p.Places[i-1].Name):
 			d.Add(place.Pos, "the place %s cannot come after %s in the same play", place.Name, p.Places[i-1].Name)

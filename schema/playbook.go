@@ -87,7 +87,7 @@ type Hosts []Text
 
 func (h *Hosts) unmarshal(d *Decoder, v Value) {
 	if v.Node.Kind != yaml.SequenceNode {
-		v = Value{Node: &yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{v.Node}, Line: v.Node.Line, Column: v.Node.Column}, Source: v.Source}
+		v.Node = &yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{v.Node}, Line: v.Node.Line, Column: v.Node.Column}
 	}
 	list := make([]Text, len(v.Node.Content))
 	for i, c := range v.Node.Content {
@@ -113,14 +113,14 @@ var (
 	varName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 )
 
-// ParsePlaybook parses a playbook. It returns all errors together, see
-// [Diagnostics.Err]. If all errors are minor, such as unknown keys, it also returns the
-// playbook, so that the caller can check the rest.
+// ParsePlaybook parses a playbook, and returns all errors together; see [Diagnostics.Err]. If all
+// errors are minor, such as unknown keys, the playbook is returned too, so that the caller can
+// check the rest.
 func ParsePlaybook(src *Source) (*Playbook, error) {
 	var d Decoder
 	p := &Playbook{Source: src}
 	top, ok := parseSteps(src, &d.Diagnostics)
-	if !ok || refuseOther(top, "playbook", &d.Diagnostics) {
+	if !ok || refuseOther(top, KindPlaybook, &d.Diagnostics) {
 		return nil, d.Err()
 	}
 	d.Decode(top, p)
@@ -142,20 +142,20 @@ func ParsePlaybook(src *Source) (*Playbook, error) {
 	return p, d.Err()
 }
 
+// checkVersion reports a version other than 1. Decoding reports a version that is missing or is no number.
 func checkVersion(d *Decoder, top Value, version int) {
-	if v, ok := top.lookup("version"); ok && version != 1 && v.Node.Tag == "!!int" {
+	v, found := top.lookup("version")
+	isNumber := found && v.Node.Tag == "!!int"
+	if isNumber && version != 1 {
 		d.Add(v.Pos(), "unknown version %s; this certbook supports version 1", v.Source.shown(strconv.Itoa(version)))
 	}
 }
 
 // checkVars checks the names of variables.
 func (d *Decoder) checkVars(vars Value) {
-	if vars.Node.Kind != yaml.MappingNode {
-		return // reported
-	}
-	for i := 0; i+1 < len(vars.Node.Content); i += 2 {
-		if key := vars.Node.Content[i]; key.Kind == yaml.ScalarNode {
-			CheckVariable(&d.Diagnostics, key.Value, Value{Node: key, Source: vars.Source}.Pos())
+	for key := range vars.pairs() {
+		if key.Node.Kind == yaml.ScalarNode {
+			CheckVariable(&d.Diagnostics, key.Node.Value, key.Pos())
 		}
 	}
 }
@@ -171,8 +171,8 @@ func CheckVariable(d *Diagnostics, name string, at Pos) {
 // and adds their names to seen.
 func checkPlays(d *Decoder, plays []Play, seen map[string]Pos) {
 	for _, play := range plays {
-		first, dup := seen[play.Name.Value]
-		if dup && play.Name.Value != "" {
+		first, isDuplicate := seen[play.Name.Value]
+		if isDuplicate && play.Name.Value != "" {
 			d.Add(play.Name.Pos, "duplicate play name %q (first at %s)", play.Name.Value, first)
 			continue
 		}
@@ -184,7 +184,7 @@ func checkPlays(d *Decoder, plays []Play, seen map[string]Pos) {
 func checkSteps(d *Decoder, steps []Step, seen map[string]Pos) {
 	for _, s := range steps {
 		if s.ID.Value == "" {
-			continue // reported as missing
+			continue // Decoding has reported that the id is missing.
 		}
 		if !stepID.MatchString(s.ID.Value) {
 			m := d.Add(s.ID.Pos, "step id %q: want lower case letters, digits and _, beginning with a letter", s.ID.Value)
@@ -192,7 +192,7 @@ func checkSteps(d *Decoder, steps []Step, seen map[string]Pos) {
 				m.Hint = "write " + fixed
 			}
 		}
-		if first, dup := seen[s.ID.Value]; dup {
+		if first, isDuplicate := seen[s.ID.Value]; isDuplicate {
 			d.addDuplicate(s.ID, first, "duplicate step id %q (first at %s)")
 			continue
 		}
@@ -204,7 +204,8 @@ func checkSteps(d *Decoder, steps []Step, seen map[string]Pos) {
 func (p *Playbook) Steps() []Step {
 	var list []Step
 	for _, play := range p.Plays {
-		list = append(append(list, play.Steps...), play.Finally...)
+		list = append(list, play.Steps...)
+		list = append(list, play.Finally...)
 	}
 	return list
 }

@@ -19,9 +19,9 @@ func (v Value) TextPos() Pos {
 	return p
 }
 
-// At returns the position of byte n of a scalar's text in its document. It takes
+// At returns the position of byte n of a scalar's text in its document, taking
 // quotes, escapes, indentation and folded lines into account. If the document does not
-// contain the text, as for the default of an action, it returns the position of the
+// contain the text, as for the default of an action, the result is the position of the
 // value.
 func (v Value) At(n int) Pos {
 	if v.Node == nil || v.Source == nil || v.Node.Kind != yaml.ScalarNode {
@@ -37,7 +37,7 @@ func (v Value) At(n int) Pos {
 		return v.Pos()
 	}
 	p := v.Pos()
-	passed := raw[:s.r]
+	passed := raw[:s.rawAt]
 	if end := bytes.LastIndexByte(passed, '\n'); end >= 0 {
 		p.Line += bytes.Count(passed, []byte("\n"))
 		p.Column = 1
@@ -48,9 +48,10 @@ func (v Value) At(n int) Pos {
 
 // scan steps through a scalar's text and its source in parallel.
 type scan struct {
-	raw  []byte
-	text string
-	r, t int // current offsets in raw and in text
+	raw    []byte // the document, from the beginning of the scalar on
+	rawAt  int    // the current offset in raw
+	text   string // the value of the scalar
+	textAt int    // the current offset in text
 
 	style yaml.Style
 }
@@ -58,76 +59,78 @@ type scan struct {
 // begin skips a tag, an opening quote or the first line of a block scalar.
 func (s *scan) begin() {
 	if bytes.HasPrefix(s.raw, []byte("!!str")) {
-		s.r = len("!!str")
-		s.space()
+		s.rawAt = len("!!str")
+		s.skipSpace()
 	}
 	switch {
 	case s.style&anyQuotes != 0:
-		s.r++
+		s.rawAt++
 	case s.style&(yaml.LiteralStyle|yaml.FoldedStyle) != 0:
-		s.r = max(bytes.IndexByte(s.raw, '\n'), 0)
+		s.rawAt = max(bytes.IndexByte(s.raw, '\n'), 0)
 	}
 }
 
 // advance moves to byte n of the text, and reports whether raw is its source.
 func (s *scan) advance(n int) bool {
-	for s.t < n {
-		if s.r >= len(s.raw) {
+	for s.textAt < n {
+		if s.rawAt >= len(s.raw) {
 			return false
 		}
-		c := s.raw[s.r]
+		c := s.raw[s.rawAt]
 		switch {
 		case c == '\n':
-			s.space()
-			for s.t < len(s.text) && isSpace(s.text[s.t]) {
-				s.t++
+			s.skipSpace()
+			for s.textAt < len(s.text) && isSpace(s.text[s.textAt]) {
+				s.textAt++
 			}
 		case c == '\\' && s.style&yaml.DoubleQuotedStyle != 0:
-			s.escape()
+			s.skipEscape()
 		case c == '\'' && s.style&yaml.SingleQuotedStyle != 0:
-			s.r, s.t = s.r+2, s.t+1
-		case c == s.text[s.t]:
-			s.r, s.t = s.r+1, s.t+1
+			s.rawAt += 2 // The quote is doubled in the document.
+			s.textAt++
+		case c == s.text[s.textAt]:
+			s.rawAt++
+			s.textAt++
 		case isSpace(c):
-			s.r++ // at the end of a folded line
+			s.rawAt++ // The text does not have the spaces at the end of a folded line.
 		default:
 			return false
 		}
 	}
-	if s.t < len(s.text) && !isSpace(s.text[s.t]) {
-		s.space()
+	if s.textAt < len(s.text) && !isSpace(s.text[s.textAt]) {
+		s.skipSpace()
 	}
-	return s.r <= len(s.raw)
+	return s.rawAt <= len(s.raw)
 }
 
-func (s *scan) space() {
-	for s.r < len(s.raw) && isSpace(s.raw[s.r]) {
-		s.r++
+func (s *scan) skipSpace() {
+	for s.rawAt < len(s.raw) && isSpace(s.raw[s.rawAt]) {
+		s.rawAt++
 	}
 }
 
-// escape skips one escape of a double-quoted scalar.
-func (s *scan) escape() {
-	if s.r+1 >= len(s.raw) {
-		s.r = len(s.raw)
+// skipEscape skips one escape of a double-quoted scalar.
+func (s *scan) skipEscape() {
+	if s.rawAt+1 >= len(s.raw) {
+		s.rawAt = len(s.raw)
 		return
 	}
-	c := s.raw[s.r+1]
-	s.r += 2
+	c := s.raw[s.rawAt+1]
+	s.rawAt += 2
 	digits := map[byte]int{'x': 2, 'u': 4, 'U': 8}[c]
 	switch {
-	case digits > 0 && s.r+digits <= len(s.raw):
-		code, _ := strconv.ParseUint(string(s.raw[s.r:s.r+digits]), 16, 32) // yaml.v3 has already accepted it
-		s.r += digits
-		s.t += max(utf8.RuneLen(rune(code)), 1)
-	case c == '\n':
-		s.space()
-	case c == 'N' || c == '_':
-		s.t += 2
-	case c == 'L' || c == 'P':
-		s.t += 3
+	case digits > 0 && s.rawAt+digits <= len(s.raw):
+		code, _ := strconv.ParseUint(string(s.raw[s.rawAt:s.rawAt+digits]), 16, 32) // yaml.v3 has already accepted the digits.
+		s.rawAt += digits
+		s.textAt += max(utf8.RuneLen(rune(code)), 1)
+	case c == '\n': // The backslash joins two lines.
+		s.skipSpace()
+	case c == 'N', c == '_': // U+0085 and U+00A0 have two bytes in UTF-8.
+		s.textAt += 2
+	case c == 'L', c == 'P': // U+2028 and U+2029 have three.
+		s.textAt += 3
 	default:
-		s.t++
+		s.textAt++
 	}
 }
 

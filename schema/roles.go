@@ -14,10 +14,11 @@ import (
 // role is a group that the shipped playbooks use, and how inventories call it. The expressions
 // match the result of bareName.
 type role struct {
-	name, hosts string
-	plain       func() *regexp.Regexp // names that mean nothing else
-	related     func() *regexp.Regexp // names of some such hosts, or of those of one of several clusters
-	vague       func() *regexp.Regexp // names that mean it if no name is related
+	name    string
+	hosts   string                // what messages call its hosts
+	plain   func() *regexp.Regexp // names that mean nothing else
+	related func() *regexp.Regexp // names of some such hosts, or of those of one of several clusters
+	vague   func() *regexp.Regexp // names that mean it if no name is related
 }
 
 const (
@@ -25,23 +26,34 @@ const (
 	filler   = `(?:` + kubeWord + `|cluster|nodes?|hosts?|servers?|vms?|group|role|tag|all)*`
 )
 
+// newRole returns a role. word and vague are regular expressions for the words that name it clearly and vaguely.
 func newRole(name, hosts, word, vague string) role {
-	return role{name, hosts,
-		lazy.Regexp(`^` + filler + `(?:` + word + `)s?` + filler + `$|` + kubeWord + `.*(?:` + word + `)`),
-		lazy.Regexp(word),
-		lazy.Regexp(`^` + filler + `(?:` + vague + `)s?` + filler + `$`)}
+	return role{
+		name:    name,
+		hosts:   hosts,
+		plain:   lazy.Regexp(`^` + filler + `(?:` + word + `)s?` + filler + `$|` + kubeWord + `.*(?:` + word + `)`),
+		related: lazy.Regexp(word),
+		vague:   lazy.Regexp(`^` + filler + `(?:` + vague + `)s?` + filler + `$`),
+	}
 }
 
-var roles = []role{
-	newRole("masters", "the hosts of the control plane", `master|(?:control|ctrl)plane|`+kubeWord+`(?:control(?:ler)?|cp)`, `controller|manager|cp`),
-	newRole("workers", "the other nodes", `worker|minion`, `node`),
-	newRole("etcd", "the hosts of etcd", `etcd`, `etcd`),
-}
+var (
+	mastersRole = newRole("masters", "the hosts of the control plane",
+		`master|(?:control|ctrl)plane|`+kubeWord+`(?:control(?:ler)?|cp)`, `controller|manager|cp`)
+	workersRole = newRole("workers", "the other nodes", `worker|minion`, `node`)
+	etcdRole    = newRole("etcd", "the hosts of etcd", `etcd`, `etcd`)
+
+	roles = []role{mastersRole, workersRole, etcdRole}
+)
 
 // otherProduct matches the groups of other software that has masters or workers.
-var otherProduct = lazy.Regexp(`ansible|jenkins|puppet|salt|sql|postgres|maria|mongo|redis|elastic|spark|hadoop|swarm|dns|ldap|nfs|k3s|k0s|rke2|^db|^lb|lb$|balancer|haproxy|keepalived`)
+var otherProduct = lazy.Regexp(`ansible|jenkins|puppet|salt|sql|postgres|maria|mongo|redis|elastic|` +
+	`spark|hadoop|swarm|dns|ldap|nfs|k3s|k0s|rke2|^db|^lb|lb$|balancer|haproxy|keepalived`)
 
-var bareName = strings.NewReplacer("_", "", "-", "", ".", "").Replace
+var separators = strings.NewReplacer("_", "", "-", "", ".", "")
+
+// bareName returns the name of a group in lower case, without the separators between its words.
+func bareName(name string) string { return separators.Replace(strings.ToLower(name)) }
 
 // mastersAliases are the names of kubespray and KubeKey for the group masters.
 var mastersAliases = []string{"kube_control_plane", "kube-master", "kube_master", "control-plane", "control_plane", "controlplane", "master"}
@@ -54,7 +66,8 @@ func (inv *Inventory) AddMasters() {
 	}
 	for _, name := range mastersAliases {
 		if g, ok := inv.Groups[name]; ok {
-			inv.Groups["masters"] = Group{Hosts: g.Hosts, Groups: g.Groups} // next to it, so that the precedence of variables does not change
+			// The new group does not contain the old one, because that would change the precedence of variables.
+			inv.Groups["masters"] = Group{Hosts: g.Hosts, Groups: g.Groups}
 			return
 		}
 	}
@@ -69,13 +82,14 @@ func (inv *Inventory) AddRoles() {
 		if members, _ := inv.Members(r.name); len(members) > 0 {
 			continue
 		}
-		groups, except := inv.meaning(r), ""
-		if r.name == "workers" { // kube_node and the like may contain the masters
-			except = "masters"
+		groups := inv.groupsFor(r)
+		hosts := inv.hostsIn(groups...)
+		if r.name == "workers" { // Groups such as kube_node may contain the masters.
+			hosts = inv.withoutMasters(hosts)
 		}
-		hosts := inv.outside(except, groups...)
 		if len(hosts) > 0 {
-			inv.Groups[r.name], inv.taken[r.name] = groupOf(hosts), strings.Join(groups, " with ")
+			inv.Groups[r.name] = groupOf(hosts)
+			inv.taken[r.name] = strings.Join(groups, " with ")
 		}
 	}
 }
@@ -87,29 +101,42 @@ func groupOf(hosts []string) (g Group) {
 	return g
 }
 
-// meaning returns the group that plainly has a role and contains all others that may have it, or
-// else the groups that are plainly its parts.
-func (inv *Inventory) meaning(r role) []string {
+// groupsFor returns the group that plainly has a role and contains all others that may have it, or else the
+// groups that are plainly its parts. The result is nil if the names leave any doubt.
+func (inv *Inventory) groupsFor(r role) []string {
 	plain, related := inv.groupsLike(r.plain()), inv.groupsLike(r.related())
-	// A controller or manager may be Ansible's or OpenStack's, unless it has workers.
-	if len(related) == 0 && (r.name != "masters" || len(inv.groupsLike(roles[1].plain())) > 0) {
+	if len(related) == 0 && inv.trustsVagueNames(r) {
 		plain = inv.groupsLike(r.vague())
 		related = plain
 	}
-	all := len(inv.outside("", related...))
+	candidates := inv.hostsIn(related...)
 	for _, name := range plain {
-		if hosts, _ := inv.Members(name); len(hosts) == all {
+		if hosts, _ := inv.Members(name); len(hosts) == len(candidates) {
 			return []string{name}
 		}
 	}
-	stems := map[string]bool{}
-	for _, name := range related {
-		stems[strings.TrimSuffix(joinOrder().ReplaceAllString(bareName(strings.ToLower(name)), ""), "s")] = true
-	}
-	if list := slices.Collect(maps.Keys(stems)); len(list) == 1 && r.plain().MatchString(list[0]) {
+	if r.isDividedInto(related) {
 		return related
 	}
 	return nil
+}
+
+// trustsVagueNames reports whether a vague name is enough for a role. A group of controllers or managers may be
+// Ansible's or OpenStack's, unless the inventory also has workers.
+func (inv *Inventory) trustsVagueNames(r role) bool {
+	return r.name != "masters" || len(inv.groupsLike(workersRole.plain())) > 0
+}
+
+// isDividedInto reports whether some groups plainly have the role, and their names only differ in the order in
+// which their hosts have joined, such as first_master and other_masters.
+func (r role) isDividedInto(groups []string) bool {
+	var stems []string
+	for _, name := range groups {
+		stem := joinOrder().ReplaceAllString(bareName(name), "")
+		stems = append(stems, strings.TrimSuffix(stem, "s"))
+	}
+	stems = slices.Compact(stems)
+	return len(stems) == 1 && r.plain().MatchString(stems[0])
 }
 
 // joinOrder matches the words that tell the master of 'kubeadm init' from those that have joined.
@@ -119,7 +146,9 @@ var joinOrder = lazy.Regexp(`first|init(?:ial)?|primary|main|leader|additional|o
 func (inv *Inventory) groupsLike(like *regexp.Regexp) []string {
 	var list []string
 	for name, g := range inv.Groups {
-		if bare := bareName(strings.ToLower(name)); len(g.Hosts)+len(g.Groups) > 0 && like.MatchString(bare) && !otherProduct().MatchString(bare) {
+		bare := bareName(name)
+		hasMembers := len(g.Hosts) > 0 || len(g.Groups) > 0
+		if hasMembers && like.MatchString(bare) && !otherProduct().MatchString(bare) {
 			list = append(list, name)
 		}
 	}
@@ -127,17 +156,22 @@ func (inv *Inventory) groupsLike(like *regexp.Regexp) []string {
 	return list
 }
 
-// outside returns the hosts of some groups that are not in another one, sorted.
-func (inv *Inventory) outside(other string, groups ...string) []string {
-	hosts, seen := map[string]bool{}, map[string]bool{}
+// hostsIn returns the hosts of some groups, sorted.
+func (inv *Inventory) hostsIn(groups ...string) []string {
+	hosts, visited := map[string]bool{}, map[string]bool{}
 	for _, name := range groups {
-		inv.gather(name, hosts, seen)
-	}
-	members, _ := inv.Members(other)
-	for _, h := range members {
-		delete(hosts, h)
+		inv.gather(name, hosts, visited)
 	}
 	return slices.Sorted(maps.Keys(hosts))
+}
+
+// withoutMasters removes the masters from a list of hosts.
+func (inv *Inventory) withoutMasters(hosts []string) []string {
+	masters, _ := inv.Members("masters")
+	return slices.DeleteFunc(hosts, func(host string) bool {
+		_, isMaster := slices.BinarySearch(masters, host)
+		return isMaster
+	})
 }
 
 // missingRole says what to do about a missing group of the shipped playbooks; "" for other names.
@@ -149,18 +183,19 @@ func (inv *Inventory) missingRole(name string) string {
 	text := display.Message("there is no group %q; add it, with %s", name, roles[i].hosts)
 	switch related := inv.groupsLike(roles[i].related()); {
 	case len(related) > 1:
-		return display.Message("there is no group %q, and several may be meant: %s; if these are several clusters, work on one at a time: --%[1]s %[3]s; if they are one: --%[1]s %[4]s",
-			name, some(related), related[0], strings.Join(related, ","))
+		return display.Message("there is no group %q, and several may be meant: %s; "+
+			"if these are several clusters, work on one at a time: --%[1]s %[3]s; if they are one: --%[1]s %[4]s",
+			name, shortList(related), related[0], strings.Join(related, ","))
 	case len(related) == 1:
 		return fmt.Sprintf("%s, or name them: --%s %s", text, name, related[0])
 	case len(inv.Groups) > 0:
-		return display.Message("%s, or name them with --%s GROUP; its groups: %s", text, name, some(slices.Sorted(maps.Keys(inv.Groups))))
+		return display.Message("%s, or name them with --%s GROUP; its groups: %s", text, name, shortList(slices.Sorted(maps.Keys(inv.Groups))))
 	}
 	return fmt.Sprintf("%s, or name them: --%s all", text, name)
 }
 
-// some lists the first of many names.
-func some(names []string) string {
+// shortList lists names for a message. Of many, only the first ones are given.
+func shortList(names []string) string {
 	const most = 20
 	if len(names) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
@@ -177,12 +212,14 @@ func (inv *Inventory) AboutRole(name string) []string {
 	}
 	group, taken := inv.taken[name]
 	if members, _ := inv.Members(name); name == "workers" && len(members) == 0 {
-		if related := inv.groupsLike(roles[1].related()); len(related) > 0 {
-			say("no hosts count as workers, although these groups sound like them: %s; choose with --workers %s", some(related), related[0])
+		if related := inv.groupsLike(workersRole.related()); len(related) > 0 {
+			say("no hosts count as workers, although these groups sound like them: %s; choose with --workers %s", shortList(related), related[0])
 		}
 		return lines
 	}
-	if _, exists := inv.Groups[name]; !exists || taken && group == "" {
+	_, exists := inv.Groups[name]
+	chosenByUser := taken && group == ""
+	if !exists || chosenByUser {
 		return nil
 	}
 	if inv.parts != nil {
@@ -194,12 +231,15 @@ func (inv *Inventory) AboutRole(name string) []string {
 	if name != "masters" || len(inv.Groups) == 1 {
 		return lines
 	}
-	if left := inv.outside(name, inv.groupsLike(roles[0].related())...); len(left) > 0 {
-		say("left out, although in groups that sound like masters: %s; if they belong to this cluster, use --masters %s; another cluster needs a run of its own, with --masters GROUP",
-			some(left), strings.Join(inv.groupsLike(roles[0].related()), ","))
+	related := inv.groupsLike(mastersRole.related())
+	if leftOut := inv.withoutMasters(inv.hostsIn(related...)); len(leftOut) > 0 {
+		say("left out, although in groups that sound like masters: %s; if they belong to this cluster, use --masters %s; "+
+			"another cluster needs a run of its own, with --masters GROUP",
+			shortList(leftOut), strings.Join(related, ","))
 	}
 	if groups, first := inv.clusters(); len(groups) > 1 {
-		say("the masters seem to belong to several clusters (%s); work on one at a time, such as --masters %s, or give each its own inventory", some(groups), strings.Join(first, ","))
+		say("the masters seem to belong to several clusters (%s); work on one at a time, such as --masters %s, or give each its own inventory",
+			shortList(groups), strings.Join(first, ","))
 	}
 	return lines
 }
@@ -208,14 +248,17 @@ func (inv *Inventory) AboutRole(name string) []string {
 func (inv *Inventory) aboutParts(name string) []string {
 	var lines []string
 	all, _ := inv.Members(name)
-	several := name == "masters"
+	noPartHasAll := true
 	for _, part := range inv.parts {
 		lines = append(lines, part.AboutRole(name)...)
 		hosts, _ := part.Members(name)
-		several = several && len(hosts) < len(all)
+		if len(hosts) >= len(all) {
+			noPartHasAll = false
+		}
 	}
-	if several {
-		lines = append(lines, clip(inv.Source.Name+": the masters are from several inventories; if these are several clusters, renew one at a time, with a single -i"))
+	if name == "masters" && noPartHasAll {
+		const text = "the masters are from several inventories; if these are several clusters, renew one at a time, with a single -i"
+		lines = append(lines, clip(inv.Source.Name+": "+text))
 	}
 	return lines
 }
@@ -231,13 +274,16 @@ func (inv *Inventory) clusters() (groups, first []string) {
 	for _, name := range inv.groupsLike(clusterName()) {
 		hosts, _ := inv.Members(name)
 		hosts = slices.DeleteFunc(hosts, func(h string) bool { return !masters[h] })
-		if len(hosts) == 0 || len(hosts) == len(masters) || slices.ContainsFunc(hosts, func(h string) bool { return used[h] }) {
+		hasSomeMasters := len(hosts) > 0 && len(hosts) < len(masters)
+		overlapsEarlierGroup := slices.ContainsFunc(hosts, func(h string) bool { return used[h] })
+		if !hasSomeMasters || overlapsEarlierGroup {
 			continue
 		}
 		for _, h := range hosts {
 			used[h] = true
 		}
-		if groups = append(groups, name); first == nil {
+		groups = append(groups, name)
+		if first == nil {
 			first = hosts
 		}
 	}

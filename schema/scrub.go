@@ -14,8 +14,8 @@ const redacted = "REDACTED"
 
 // SecretNames is a regular expression for names of secrets. A name that ends with a
 // match has a secret as its value, whatever comes before (sudo_password,
-// bootstrapToken, DB_PASS, --certificate-key). It is in lower case, has no groups, and
-// means the same in Go and in awk.
+// bootstrapToken, DB_PASS, --certificate-key). The expression is in lower case, has no
+// groups, and means the same in Go and in awk.
 const SecretNames = `token|secret|password|passwd|passphrase|[-_]pass|becomepass|loginpass|sudopass|` +
 	`access[-_]?key|api[-_]?key|certificate[-_]?key|private[-_]?key|secret[-_]?key|client[-_]?key[-_]?data|tls[.]key`
 
@@ -27,18 +27,23 @@ var (
 	secretName   = lazy.Regexp(`(?i)(?:` + SecretNames + `)$`)
 )
 
-// form is a way to write a secret. Its expression matches from the start of a word that contains one
-// of its hints. The second group is the secret.
-type form struct {
+// secretForm is a way to write a secret. The expression matches from the start of a word that contains one
+// of the hints. Its first group is the name, and its second the secret.
+type secretForm struct {
 	hints []string // in lower case
 	match func() *regexp.Regexp
 }
 
-var forms = []form{
+var secretForms = []secretForm{
+	// name: value, or name=value
 	{[]string{"key", "token", "pass", "secret"}, lazy.Regexp(`(?i)^([\w.-]*(?:` + SecretNames + `)\\?["']?\s*[:=]\s*)(\\?"(?:[^"\\]|\\.)*"?|'[^']*'?|[^\s,}]+)`)},
+	// --name value
 	{[]string{"key", "token", "pass", "secret"}, lazy.Regexp(`(?i)^[\w.-]*?(--[\w.-]*(?:` + SecretNames + `)\s+)('[^']*'?|"[^"]*"?|[^\s-]\S*)`)},
+	// a token in an HTTP header
 	{[]string{"bearer"}, lazy.Regexp(`(?i)^(?:[\w.-]*?[.-])??(bearer\s+)([A-Za-z0-9._~+/-]{8,}=*)`)},
+	// a JSON Web Token
 	{[]string{"eyj"}, lazy.Regexp(`^(?:[\w.-]*?[.-])??()(eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]*)`)},
+	// a private key of age
 	{[]string{"age-secret-key-"}, lazy.Regexp(`^(?:[\w.-]*?[.-])??()(AGE-SECRET-KEY-[A-Z0-9-]{8,})`)},
 }
 
@@ -46,10 +51,10 @@ var forms = []form{
 // password replaced by REDACTED, and the number of replacements. key is the text's key
 // in a mapping, which may be the name of a secret; otherwise "".
 func Scrub(key, text string) (clean string, found int) {
-	if hinted(key) && secretName().MatchString(key) && !masked(text) {
+	if mayMatch(key) && secretName().MatchString(key) && !isHarmless(text) {
 		return redacted, 1
 	}
-	if plainText(text) {
+	if cannotHaveSecret(text) {
 		return text, 0
 	}
 	replace := func(string) string {
@@ -58,30 +63,32 @@ func Scrub(key, text string) (clean string, found int) {
 	}
 	text = pemKey().ReplaceAllStringFunc(text, replace)
 	text = pemBase64().ReplaceAllStringFunc(text, func(b string) string {
-		if certificates(b) {
+		if onlyCertificates(b) {
 			return b
 		}
 		return replace(b)
 	})
-	small := strings.ToLower(text)
-	for _, f := range forms {
-		if f.hinted(small) {
+	lowered := strings.ToLower(text)
+	for _, f := range secretForms {
+		if f.hasHint(lowered) {
 			text = f.replaceValues(text, replace)
 		}
 	}
 	return text, found
 }
 
-// hinted reports whether a text, in lower case, contains a hint.
-func (f form) hinted(small string) bool {
-	return slices.ContainsFunc(f.hints, func(hint string) bool { return strings.Contains(small, hint) })
+// hasHint reports whether a text, in lower case, contains a hint.
+func (f secretForm) hasHint(lowered string) bool {
+	return slices.ContainsFunc(f.hints, func(hint string) bool { return strings.Contains(lowered, hint) })
 }
 
 // replaceValues replaces the secret of each match. If that is not a secret, it is searched
 // too, because it may be a mapping that contains one.
-func (f form) replaceValues(text string, replace func(string) string) string {
+func (f secretForm) replaceValues(text string, replace func(string) string) string {
 	var out strings.Builder
-	for at, done := 0, 0; ; { // out has the text before done; that before at has no further match
+	at := 0   // The text before this offset has no further match.
+	done := 0 // The text before this offset has been written to out.
+	for {
 		word, ok := f.nextWord(text[at:])
 		if !ok {
 			return out.String() + text[done:]
@@ -92,13 +99,14 @@ func (f form) replaceValues(text string, replace func(string) string) string {
 			at += word.length
 			continue
 		}
-		name, value := text[at+m[2]:at+m[3]], text[at+m[4]:at+m[5]]
-		out.WriteString(text[done : at+m[4]])
-		done = at + m[4]
+		valueStart, valueEnd := at+m[4], at+m[5]
+		name, value := text[at+m[2]:at+m[3]], text[valueStart:valueEnd]
+		out.WriteString(text[done:valueStart])
+		done = valueStart
 		takesNoSecret := strings.HasPrefix(name, "--ask-") || name == "NOPASSWD: " // The latter is a tag in sudoers.
-		if !takesNoSecret && !masked(value) && !mapping(name, value) {
+		if !takesNoSecret && !isHarmless(value) && !beginsMapping(name, value) {
 			out.WriteString(replace(value))
-			done = at + m[5]
+			done = valueEnd
 		}
 		at = done
 	}
@@ -107,13 +115,13 @@ func (f form) replaceValues(text string, replace func(string) string) string {
 type word struct{ start, length int }
 
 // nextWord finds the next word that contains a hint.
-func (f form) nextWord(text string) (word, bool) {
+func (f secretForm) nextWord(text string) (word, bool) {
 	for start := 0; start < len(text); {
 		length := 0
 		for start+length < len(text) && inWord[text[start+length]] {
 			length++
 		}
-		if f.hinted(strings.ToLower(text[start : start+length])) {
+		if f.hasHint(strings.ToLower(text[start : start+length])) {
 			return word{start, length}, true
 		}
 		start += length + 1
@@ -129,41 +137,58 @@ var inWord = func() (in [256]bool) {
 	return in
 }()
 
-// mapping reports whether the value after a name begins a mapping.
-func mapping(name, value string) bool {
-	return strings.HasSuffix(value, ":") && (value[0] == '{' || strings.Contains(name, "\n")) || strings.HasPrefix(value, `{"`)
+// beginsMapping reports whether the word after a name is the first key of a mapping, and so not the secret itself.
+func beginsMapping(name, word string) bool {
+	if strings.HasPrefix(word, `{"`) { // The mapping is JSON.
+		return true
+	}
+	inBraces := strings.HasPrefix(word, "{")
+	onLaterLine := strings.Contains(name, "\n")
+	return strings.HasSuffix(word, ":") && (inBraces || onLaterLine)
 }
 
-// plainText reports whether a text cannot contain a secret, which is true for most
-// names and paths.
-func plainText(t string) bool {
-	return !strings.ContainsAny(t, ":= \t\n") && !strings.Contains(t, "LS0tLS1") && !strings.Contains(t, "eyJ") && !strings.Contains(t, "AGE-SECRET-KEY-") || !hinted(t)
+// cannotHaveSecret is a quick test that rules out most names and paths.
+func cannotHaveSecret(text string) bool {
+	mayBeNamedSecret := strings.ContainsAny(text, ":= \t\n")
+	if !mayBeNamedSecret && !hasKnownPrefix(text) {
+		return true
+	}
+	return !mayMatch(text)
+}
+
+// hasKnownPrefix reports whether a text contains the beginning of a secret that needs no name: PEM in base64,
+// a JSON Web Token, or a key of age.
+func hasKnownPrefix(text string) bool {
+	return strings.Contains(text, "LS0tLS1") || strings.Contains(text, "eyJ") || strings.Contains(text, "AGE-SECRET-KEY-")
 }
 
 // hints are texts of which every match of the expressions above contains at least one, in
 // lower case. To search for them is much faster.
 var hints = []string{"key", "token", "pass", "secret", "bearer", "ls0tls1", "eyj"}
 
-// hinted reports whether a text may match one of the expressions above.
-func hinted(t string) bool {
+// mayMatch reports whether a text may match one of the expressions above.
+func mayMatch(t string) bool {
 	for i := range len(t) {
 		if t[i] >= utf8.RuneSelf {
-			return true // (?i) also matches other letters, such as ſ for s
+			return true // With (?i), other letters match too, such as ſ for s.
 		}
 	}
 	t = strings.ToLower(t)
 	return slices.ContainsFunc(hints, func(hint string) bool { return strings.Contains(t, hint) })
 }
 
-// masked reports whether a value was already replaced, cannot be a secret, or only
-// refers to one.
-func masked(value string) bool {
+// isHarmless reports whether a value is empty or already replaced, cannot be a secret, or
+// only refers to one.
+func isHarmless(value string) bool {
 	value = strings.Trim(value, `\"'`)
-	return slices.Contains([]string{"", redacted, "true", "false", "null"}, value) || strings.Trim(value, "*") == "" || value == "{{" || strings.HasPrefix(value, "${vars.")
+	isReplaced := value == redacted || strings.Trim(value, "*") == ""
+	isKeyword := slices.Contains([]string{"true", "false", "null"}, value)
+	isReference := value == "{{" || strings.HasPrefix(value, "${vars.")
+	return isReplaced || isKeyword || isReference
 }
 
-// certificates reports whether base64 text contains only certificates.
-func certificates(b string) bool {
+// onlyCertificates reports whether base64 text contains only certificates.
+func onlyCertificates(b string) bool {
 	plain, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.Join(strings.Fields(b), ""), "="))
 	return err == nil && strings.HasPrefix(string(plain), "-----BEGIN CERTIFICATE") && !strings.Contains(string(plain), "PRIVATE KEY")
 }

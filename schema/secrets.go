@@ -16,8 +16,8 @@ import (
 // could not be distinguished from other text in a log.
 const MinSecret = 4
 
-// Secrets is the YAML document in the encrypted file that an inventory refers to. It
-// contains what must not be in the inventory in plain text, on the same levels.
+// Secrets is the YAML document in the encrypted file that an inventory refers to. The
+// document has what must not be in the inventory in plain text, on the same levels.
 type Secrets struct {
 	Version        int               `yaml:"version" required:"true" doc:"the version of the language; 1"`
 	SudoPassword   Text              `yaml:"sudo_password" doc:"the sudo password on all hosts"`
@@ -40,8 +40,8 @@ type Secret struct {
 	Vars         map[string]Value `yaml:"vars" examples:"[{chat_token: the token}]" doc:"secret variables"`
 }
 
-// ParseSecrets parses a decrypted document. It returns all errors together, see
-// [Diagnostics.Err]. They contain positions, but never any text of the document.
+// ParseSecrets parses a decrypted document, and returns all errors together; see [Diagnostics.Err].
+// The errors contain positions, but never any text of the document.
 func ParseSecrets(src *Source) (*Secrets, error) {
 	var d Decoder
 	src = &Source{Name: src.Name, Data: src.Data, Secret: true}
@@ -60,18 +60,20 @@ func ParseSecrets(src *Source) (*Secrets, error) {
 	return s, nil
 }
 
+// check reports what the field types cannot express, on all three levels.
 func (s *Secrets) check(d *Decoder, top Value) {
 	checkPasswords(d, top)
 	checkSecretVars(d, top)
-	for _, level := range []struct {
-		name string
-		of   map[string]Secret
-	}{{"groups", s.Groups}, {"hosts", s.Hosts}} {
-		for name, at := range top.index(level.name) {
-			checkHostKeys(d, level.of[name].HostKeys)
-			checkPasswords(d, at.value)
-			checkSecretVars(d, at.value)
-		}
+	checkLevel(d, s.Groups, top.entriesByKey("groups"))
+	checkLevel(d, s.Hosts, top.entriesByKey("hosts"))
+}
+
+// checkLevel checks the secrets of all groups, or those of all hosts.
+func checkLevel(d *Decoder, secrets map[string]Secret, entries map[string]entry) {
+	for name, e := range entries {
+		checkHostKeys(d, secrets[name].HostKeys)
+		checkPasswords(d, e.value)
+		checkSecretVars(d, e.value)
 	}
 }
 
@@ -79,7 +81,10 @@ func (s *Secrets) check(d *Decoder, top Value) {
 func checkPasswords(d *Decoder, top Value) {
 	for _, key := range []string{"sudo_password", "ssh_password"} {
 		v, ok := top.lookup(key)
-		if ok && v.Node.Kind == yaml.ScalarNode && !v.IsNull() && (v.Node.Value == "" || strings.ContainsAny(v.Node.Value, "\n\x00")) {
+		if !ok || !v.isScalar() { // Decoding reports a password that is no text.
+			continue
+		}
+		if password := v.Node.Value; password == "" || strings.ContainsAny(password, "\n\x00") {
 			d.Add(v.Pos(), "%s is empty or has more than one line", key)
 		}
 	}
@@ -103,7 +108,8 @@ func checkSecretVars(d *Decoder, top Value) {
 	if v, ok := top.lookup("vars"); ok {
 		for _, text := range v.scalars() {
 			if utf8.RuneCountInString(text.Node.Value) < MinSecret {
-				d.Add(text.Pos(), "a secret with fewer than %d characters cannot be removed from logs; if it is not secret, move it to the vars of the inventory", MinSecret)
+				d.Add(text.Pos(), "a secret with fewer than %d characters cannot be removed from logs; "+
+					"if it is not secret, move it to the vars of the inventory", MinSecret)
 			}
 		}
 	}
@@ -116,7 +122,7 @@ func (v Value) scalars() []Value {
 	}
 	var list []Value
 	for i, c := range v.Node.Content {
-		if v.Node.Kind != yaml.MappingNode || i%2 == 1 {
+		if !isKey(v.Node, i) {
 			list = append(list, Value{Node: c, Source: v.Source}.scalars()...)
 		}
 	}
@@ -124,8 +130,8 @@ func (v Value) scalars() []Value {
 }
 
 // With returns a copy of the inventory with the secrets: variables on their levels, and
-// passwords for SudoPassword, SSHPassword and KeyPassphrase. It returns an error if the
-// secrets contain a group or host that is not in the inventory.
+// passwords for SudoPassword, SSHPassword and KeyPassphrase. A group or host of the secrets
+// that is not in the inventory is an error.
 func (inv *Inventory) With(s *Secrets) (*Inventory, error) {
 	var d Diagnostics
 	out := *inv
@@ -148,16 +154,21 @@ func (inv *Inventory) With(s *Secrets) (*Inventory, error) {
 		h.Vars = mergeVars(h.Vars, s.Hosts[name].Vars)
 		out.Hosts[name] = h
 	}
-	groupAt, hostAt := s.top.index("groups"), s.top.index("hosts")
-	groups, hosts := settingPlaces{}, settingPlaces{}
-	for name, g := range out.Groups {
-		groups.add(name, g.Vars, groupAt[name].value)
-	}
-	for name, h := range out.Hosts {
-		hosts.add(name, h.Vars, hostAt[name].value)
-	}
-	out.conflicts(groups, hosts, &d)
+	out.checkSecretConflicts(&d)
 	return &out, d.Err()
+}
+
+// checkSecretConflicts is checkConflicts for the variables and passwords of an inventory whose secrets are open.
+func (inv *Inventory) checkSecretConflicts(d *Diagnostics) {
+	groupEntries, hostEntries := inv.opened.top.entriesByKey("groups"), inv.opened.top.entriesByKey("hosts")
+	ofGroups, ofHosts := definitions{}, definitions{}
+	for name, g := range inv.Groups {
+		ofGroups.add(name, g.Vars, groupEntries[name].value)
+	}
+	for name, h := range inv.Hosts {
+		ofHosts.add(name, h.Vars, hostEntries[name].value)
+	}
+	inv.checkConflicts(ofGroups, ofHosts, d)
 }
 
 func mergeVars(base, overrides map[string]Value) map[string]Value {
@@ -215,16 +226,26 @@ func (inv *Inventory) HostKeys(host string) []Text {
 
 // PinsHostKeys reports whether the secrets pin the keys of any host.
 func (inv *Inventory) PinsHostKeys() bool {
-	pins := func(s Secret) bool { return s.HostKeys != nil }
-	return inv.opened != nil && (slices.ContainsFunc(slices.Collect(maps.Values(inv.opened.Groups)), pins) ||
-		slices.ContainsFunc(slices.Collect(maps.Values(inv.opened.Hosts)), pins))
+	if inv.opened == nil {
+		return false
+	}
+	return anyHasHostKeys(inv.opened.Groups) || anyHasHostKeys(inv.opened.Hosts)
+}
+
+func anyHasHostKeys(secrets map[string]Secret) bool {
+	for _, s := range secrets {
+		if s.HostKeys != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // HasSecretsFor reports whether the secrets contain a sudo password or variables for a
-// host. It ignores login passwords, because few hosts ask for one.
+// host. Login passwords do not count, because few hosts ask for one.
 func (inv *Inventory) HasSecretsFor(host string) bool {
-	_, password := inv.SudoPassword(host)
-	return password || slices.ContainsFunc(slices.Collect(maps.Values(inv.VarsOf(host))), Value.Secret)
+	_, hasPassword := inv.SudoPassword(host)
+	return hasPassword || slices.ContainsFunc(slices.Collect(maps.Values(inv.VarsOf(host))), Value.Secret)
 }
 
 // KeyPassphrase returns the passphrase of a key file, if the secrets contain one. Both

@@ -24,7 +24,8 @@ func parseAmount(v Value) (Amount, bool) {
 	}
 	number, isPercent := strings.CutSuffix(v.Node.Value, "%")
 	n, err := strconv.Atoi(number)
-	if err != nil || isPercent && n > 100 {
+	exceedsAll := isPercent && n > 100
+	if err != nil || exceedsAll {
 		return Amount{}, false
 	}
 	if isPercent {
@@ -49,7 +50,7 @@ type Serial struct {
 
 	// Deprecated: use Sizes; these are the first of them.
 	Count, Percent int
-	parsed         Amount // what they were in the document
+	parsed         Amount // Count and Percent as the document has them, to notice if a program changes them
 }
 
 func (s *Serial) unmarshal(d *Decoder, v Value) {
@@ -107,7 +108,7 @@ func (m *MaxFailures) unmarshal(d *Decoder, v Value) {
 
 // described returns a value as error messages show it.
 func (v Value) described() string {
-	if v.Node.Kind != yaml.ScalarNode || v.IsNull() {
+	if !v.isScalar() {
 		return kindName(v.Node)
 	}
 	return strconv.Quote(v.Source.shown(v.Node.Value))

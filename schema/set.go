@@ -12,7 +12,7 @@ import (
 
 // ParseSet parses the values of --set flags, each NAME=VALUE. A value in quotes, [] or
 // {} is parsed as YAML. Any other value is taken literally, so that no character ends
-// it. It returns all errors together.
+// it. All errors are returned together.
 func ParseSet(flags []string) (map[string]Value, error) {
 	var d Decoder
 	set := map[string]Value{}
@@ -22,27 +22,40 @@ func ParseSet(flags []string) (map[string]Value, error) {
 			return nil, fmt.Errorf("--set %s: want NAME=VALUE", f)
 		}
 		set[name] = flagValue(&Source{Name: "--set " + name, Data: []byte(text), Flag: true})
-		d.keys(set[name])
+		d.checkKeys(set[name])
 	}
 	return set, d.Err()
 }
 
+// flagValue returns the value of one --set flag: what YAML reads if that loses nothing, and otherwise the text itself.
 func flagValue(src *Source) Value {
-	var doc, more yaml.Node
-	read := yaml.NewDecoder(bytes.NewReader(src.Data))
-	if read.Decode(&doc) == nil && len(doc.Content) == 1 && errors.Is(read.Decode(&more), io.EOF) {
-		v := Value{Node: doc.Content[0], Source: src}
-		quoted := v.Node.Style&(yaml.FlowStyle|yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0
-		comment := v.Node.HeadComment + v.Node.LineComment + v.Node.FootComment + doc.HeadComment + doc.FootComment
-		if v.Node.Value == string(src.Data) || quoted && comment == "" && checkPlain(v, 0, &Diagnostics{}) {
-			return v
-		}
+	if v, ok := flagAsYAML(src); ok {
+		return v
 	}
 	return Value{Node: &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: string(src.Data), Line: 1, Column: 1}, Source: src}
 }
 
-// ParseVars parses a file of --vars: a mapping of names to values, and nothing else. It returns all
-// errors together.
+// flagAsYAML parses the value of a flag. ok is false if YAML would drop or reinterpret a part of it.
+func flagAsYAML(src *Source) (v Value, ok bool) {
+	var doc, secondDoc yaml.Node
+	decoder := yaml.NewDecoder(bytes.NewReader(src.Data))
+	if decoder.Decode(&doc) != nil || len(doc.Content) != 1 {
+		return Value{}, false
+	}
+	if !errors.Is(decoder.Decode(&secondDoc), io.EOF) {
+		return Value{}, false
+	}
+	v = Value{Node: doc.Content[0], Source: src}
+	if v.Node.Value == string(src.Data) { // The whole text is one scalar, such as 5 or true.
+		return v, true
+	}
+	inQuotesOrBrackets := v.Node.Style&(anyQuotes|yaml.FlowStyle) != 0
+	comments := v.Node.HeadComment + v.Node.LineComment + v.Node.FootComment + doc.HeadComment + doc.FootComment
+	return v, inQuotesOrBrackets && comments == "" && checkPlain(v, 0, &Diagnostics{})
+}
+
+// ParseVars parses a file of --vars: a mapping of names to values, and nothing else. All errors are
+// returned together.
 func ParseVars(src *Source) (map[string]Value, error) {
 	var d Decoder
 	top, ok := Parse(src, &d.Diagnostics)
@@ -52,7 +65,7 @@ func ParseVars(src *Source) (map[string]Value, error) {
 		})
 		return nil, d.Err()
 	}
-	if _, isDocument := top.lookup("vars"); isDocument {
+	if top.has("vars") {
 		d.Add(top.keyPos("vars"), "want only NAME: VALUE on each line; if this is an overlay, use it with -f")
 		return nil, d.Err()
 	}

@@ -23,11 +23,11 @@ const MaxDocument = 4 << 20
 type Source struct {
 	Name   string // file name as given, or a description in angle brackets
 	Data   []byte
-	Flag   bool   // it is the value of a flag, which has no line numbers
-	Secret bool   // its text is never shown: errors have a position, but no excerpt
-	Hidden string // why messages must not quote it, because it may not be a document; "" if they may
+	Flag   bool   // the text is the value of a flag, which has no line numbers
+	Secret bool   // the text is never shown: errors have a position, but no excerpt
+	Hidden string // why messages must not quote the text, which may not be a document; "" if they may
 
-	Text     bool              // it is text with ${...}, not a document
+	Text     bool              // the data is text with ${...}, not a document
 	Included Pos               // where another document includes it; zero if none does
 	StepIDs  map[string]string // if it is included as NAME: the ids in its text, and those that its steps have
 
@@ -43,7 +43,7 @@ func (s *Source) shown(text string) string {
 	return text
 }
 
-// ReadSource reads a document from a file. It must be a regular file of at most
+// ReadSource reads a document from a file, which must be a regular file of at most
 // MaxDocument bytes. Errors begin with the name of the file.
 func ReadSource(name string) (*Source, error) {
 	info, err := os.Stat(name)
@@ -59,17 +59,17 @@ func ReadSource(name string) (*Source, error) {
 	if info.Size() > MaxDocument {
 		return nil, display.Errorf("%s has %d bytes; the limit for documents is %d", name, info.Size(), MaxDocument)
 	}
-	if info.Size() == 0 { // the kernel reports 0 for its own files, some of which are endless
+	if info.Size() == 0 { // The kernel reports 0 for its own files, some of which are endless.
 		return &Source{Name: name, file: true}, nil
 	}
-	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // by now it may be a pipe
+	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // The file may have been replaced by a pipe since Stat.
 	if err != nil {
 		return nil, fmt.Errorf("%s: %v", name, cause(err))
 	}
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, MaxDocument+1))
 	if err == nil {
-		info, err = f.Stat() // of the file that was read
+		info, err = f.Stat() // Only this call describes the file that was read.
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %v", name, cause(err))
@@ -107,7 +107,9 @@ func (s *Source) continuesSecret(n int) bool {
 		above = bytes.TrimSuffix(above, []byte("\n"))
 		start := bytes.LastIndexByte(above, '\n') + 1
 		line := string(above[start:])
-		if above = above[:start]; strings.TrimSpace(line) != "" && indentation(line) < indent {
+		above = above[:start]
+		isParent := strings.TrimSpace(line) != "" && indentation(line) < indent
+		if isParent {
 			return secretBegins().MatchString(line)
 		}
 	}

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"bytes"
+	"encoding/binary"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -16,7 +17,7 @@ func PlainText(data []byte) []byte {
 	return text
 }
 
-// InFormOf is the reverse of [PlainText]. It returns a plain text with the encoding, the byte order mark
+// InFormOf is the reverse of [PlainText]: it gives a plain text the encoding, the byte order mark
 // and the line ends that an original file has.
 func InFormOf(original, text []byte) ([]byte, error) {
 	_, form := decodeText(original)
@@ -32,6 +33,7 @@ type textForm struct {
 
 const byteOrderMark = "\ufeff"
 
+// decodeText returns the PlainText of data, and the form in which it was saved.
 func decodeText(data []byte) ([]byte, textForm) {
 	form := textForm{wide: utf16Of(data)}
 	if form.wide != nil {
@@ -45,9 +47,10 @@ func decodeText(data []byte) ([]byte, textForm) {
 	data = bytes.TrimLeft(data, byteOrderMark)
 	switch {
 	case bytes.Contains(data, []byte("\r\n")):
-		form.lineEnd, data = "\r\n", bytes.TrimSuffix(data, []byte("\r"))
+		form.lineEnd = "\r\n"
+		data = bytes.TrimSuffix(data, []byte("\r"))
 	case bytes.Contains(data, []byte("\r")) && !bytes.Contains(data, []byte("\n")):
-		form.lineEnd = "\r" // among other line ends, it could hide a line from whoever reads the file
+		form.lineEnd = "\r" // Among other line ends it is refused, because it could hide a line from a reader.
 	default:
 		return data, form
 	}
@@ -57,16 +60,19 @@ func decodeText(data []byte) ([]byte, textForm) {
 // utf16Of returns the kind of UTF-16 that data begins with, or nil. Without a byte order mark, the
 // first two characters must be Latin.
 func utf16Of(data []byte) encoding.Encoding {
-	latin := func(low, high int) bool {
-		return len(data) >= 4 && data[low] != 0 && data[high] == 0 && data[low+2] != 0 && data[high+2] == 0
-	}
 	switch {
-	case bytes.HasPrefix(data, []byte("\xff\xfe")) || latin(0, 1):
+	case bytes.HasPrefix(data, []byte("\xff\xfe")), beginsWithLatin(data, binary.LittleEndian):
 		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	case bytes.HasPrefix(data, []byte("\xfe\xff")) || latin(1, 0):
+	case bytes.HasPrefix(data, []byte("\xfe\xff")), beginsWithLatin(data, binary.BigEndian):
 		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
 	}
 	return nil
+}
+
+// beginsWithLatin reports whether data begins with two characters of Latin-1, if it is read as UTF-16.
+func beginsWithLatin(data []byte, order binary.ByteOrder) bool {
+	isLatin := func(unit uint16) bool { return unit != 0 && unit <= 0xff }
+	return len(data) >= 4 && isLatin(order.Uint16(data)) && isLatin(order.Uint16(data[2:]))
 }
 
 // encode is the reverse of decodeText.

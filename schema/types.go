@@ -9,23 +9,23 @@ import (
 // Types that are only known at run time always can.
 func assignable(actual, target reflect.Type) bool {
 	if actual == nil || actual.Kind() == reflect.Interface {
-		return true // known at run time only
+		return true
 	}
-	duration := actual == reflect.TypeFor[time.Duration]() || actual == reflect.TypeFor[Duration]()
+	isDuration := actual == reflect.TypeFor[time.Duration]() || actual == reflect.TypeFor[Duration]()
 	switch {
 	case target == reflect.TypeFor[Value]():
 		return true
 	case target == reflect.TypeFor[Duration](), target == reflect.TypeFor[Lifetime]():
-		return duration || actual.Kind() == reflect.String
+		return isDuration || actual.Kind() == reflect.String
 	case target.Kind() == reflect.Pointer:
 		return assignable(actual, target.Elem())
 	case target.Kind() == reflect.String, target == reflect.TypeFor[Text]():
 		return actual.Kind() == reflect.String || actual.Kind() == reflect.Bool || isNumber(actual.Kind())
 	case isNumber(target.Kind()):
-		return isNumber(actual.Kind()) && !duration
+		return isNumber(actual.Kind()) && !isDuration
 	case target.Kind() == reflect.Slice && actual.Kind() == reflect.Slice:
 		return assignable(actual.Elem(), target.Elem())
-	case target.Kind() == reflect.Slice: // a single value
+	case target.Kind() == reflect.Slice: // A single value stands for a list with that item.
 		return actual.Kind() != reflect.Bool && assignable(actual, target.Elem())
 	case target.Kind() == reflect.Map:
 		return actual.Kind() == reflect.Map || actual.Kind() == reflect.Struct

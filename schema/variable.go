@@ -23,7 +23,8 @@ func (o *Variable) unmarshal(d *Decoder, v Value) {
 	o.Declared = v.Pos()
 	if isDeclaration(v) {
 		before := d.Len()
-		if d.structure(v, reflect.ValueOf(o).Elem()); d.Len() > before && !o.HasDefault() {
+		d.decodeStruct(v, reflect.ValueOf(o).Elem())
+		if d.Len() > before && !o.HasDefault() {
 			d.list[before].Hint = "if this mapping is the value, write {default: {...}}"
 		}
 		return
@@ -34,25 +35,30 @@ func (o *Variable) unmarshal(d *Decoder, v Value) {
 // isDeclaration reports whether a value is a mapping with keys of a Variable, and no others except
 // misspellings of these.
 func isDeclaration(v Value) bool {
-	var keys []string
-	for _, f := range Fields(reflect.TypeFor[Variable]()) {
-		keys = append(keys, f.Name)
-	}
-	known := false
-	for i := 0; v.Node.Kind == yaml.MappingNode && i < len(v.Node.Content); i += 2 {
-		given := v.Node.Content[i].Value
-		if !slices.ContainsFunc(keys, func(key string) bool { return len(given) <= len(key)+1 && distance(given, key) <= 1 }) {
+	known := fieldNames(Fields(reflect.TypeFor[Variable]()))
+	hasKnownKey := false
+	for key := range v.pairs() {
+		given := key.Node.Value
+		resembles := func(name string) bool { return len(given) <= len(name)+1 && distance(given, name) <= 1 }
+		switch {
+		case slices.Contains(known, given):
+			hasKnownKey = true
+		case !slices.ContainsFunc(known, resembles):
 			return false
 		}
-		known = known || slices.Contains(keys, given)
 	}
-	return known
+	return hasKnownKey
 }
 
 // Bare reports whether the variable is written as {}. That is an empty mapping, and also a declaration
 // that allows any type.
 func (o Variable) Bare() bool {
-	return o.HasDefault() && o.Default.Node.Kind == yaml.MappingNode && len(o.Default.Node.Content) == 0 && o.Default.Pos() == o.Declared
+	if !o.HasDefault() {
+		return false
+	}
+	isEmptyMapping := o.Default.Node.Kind == yaml.MappingNode && len(o.Default.Node.Content) == 0
+	isWholeDeclaration := o.Default.Pos() == o.Declared // The positions differ in {default: {}}, and for the value of an overlay.
+	return isEmptyMapping && isWholeDeclaration
 }
 
 // HasDefault reports whether the variable has a default value.
@@ -61,8 +67,12 @@ func (o Variable) HasDefault() bool { return o.Default.Node != nil }
 // Kind returns the type that values must have: the declared one, otherwise that of the
 // default, and "" if any type is allowed.
 func (o Variable) Kind() string {
-	if o.Type != "" || !o.HasDefault() || o.Bare() || strings.Contains(o.Default.Node.Value, "${") {
+	if o.Type != "" || !o.HasDefault() {
 		return o.Type
+	}
+	hasExpression := strings.Contains(o.Default.Node.Value, "${")
+	if hasExpression || o.Bare() {
+		return ""
 	}
 	switch o.Default.Plain().(type) {
 	case string:
@@ -132,8 +142,8 @@ func (v Value) Plain() any {
 		return list
 	case yaml.MappingNode:
 		m := make(map[string]any, len(n.Content)/2)
-		for i := 0; i+1 < len(n.Content); i += 2 {
-			m[n.Content[i].Value] = Value{Node: n.Content[i+1], Source: v.Source}.Plain()
+		for key, value := range v.pairs() {
+			m[key.Node.Value] = value.Plain()
 		}
 		return m
 	}
