@@ -280,3 +280,71 @@ func TestErrorsOfSeveralDocumentsStayTogether(t *testing.T) {
 	require.NoError(t, none.Err())
 	require.False(t, errors.As(none.Err(), new(*multierror.Error)))
 }
+
+// source returns a document that is not in a file.
+func source(text string) *schema.Source { return &schema.Source{Name: "doc.yaml", Data: []byte(text)} }
+
+func TestLimitsOfADocument(t *testing.T) {
+	const start = "version: 1\n" // This line counts as one value.
+	withValues := func(n int) *schema.Source { return source(start + strings.Repeat("\n", n-1)) }
+	withBytes := func(n int) *schema.Source { return source(start + "#" + strings.Repeat("x", n-len(start)-1)) }
+	parse := func(src *schema.Source) error {
+		var d schema.Diagnostics
+		schema.Parse(src, &d)
+		return d.Err()
+	}
+	require.NoError(t, overlay(withValues(10_000)))
+	require.ErrorContains(t, overlay(withValues(10_001)), "more than 10000 values, the limit for playbooks and overlays")
+	require.NoError(t, parse(withValues(schema.MaxValues)))
+	require.ErrorContains(t, parse(withValues(schema.MaxValues+1)), "more than 250000 values")
+	require.NoError(t, parse(withBytes(schema.MaxDocument)))
+
+	for _, opening := range []string{",", "[", "{"} {
+		require.ErrorContains(t, overlay(source(start+"#"+strings.Repeat(opening, 10_001))), "more than 10000 values", opening)
+	}
+}
+
+func TestForbiddenCharacterAtTheVeryBeginning(t *testing.T) {
+	for text, want := range map[string]string{
+		"\rversion: 1\n":     "there is a carriage return inside this line; delete it",
+		"\x00\x00version: 1": "the file contains a NUL byte; it is not text",
+		"\u2029version: 1\n": "the line separator U+2029 is not supported; delete it or use a newline",
+		"\xc3version: 1\n":   "the file is not UTF-8 from here on",
+	} {
+		require.Equal(t, []mistake{{"1:1", want}}, mistakes(t, overlay, text))
+	}
+}
+
+func TestReplacementCharacterIsValidUTF8(t *testing.T) {
+	require.Equal(t, []mistake{{"1:5", "the file is not UTF-8 from here on"}}, mistakes(t, overlay, "# \ufffd \xff"))
+}
+
+func TestErrorShowsItsLine(t *testing.T) {
+	const text = "name: value"
+	for _, c := range []struct {
+		name   string
+		source schema.Source
+		column int
+		shown  bool
+	}{
+		{"in a document", schema.Source{}, 1, true},
+		{"not in a secret document", schema.Source{Secret: true}, 2, false},
+		{"not in a hidden document", schema.Source{Hidden: "it is private"}, 2, false},
+		{"inside the value of a flag", schema.Source{Flag: true}, 2, true},
+		{"not for the whole value of a flag", schema.Source{Flag: true}, 1, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			c.source.Data = []byte(text)
+			d := schema.Diagnostic{Pos: schema.Pos{Source: &c.source, Line: 1, Column: c.column}, Message: "wrong"}
+			require.Equal(t, c.shown, strings.Contains(d.Error(), text), d.Error())
+		})
+	}
+}
+
+func TestVeryLongMessageIsCut(t *testing.T) {
+	var d schema.Diagnostics
+	longest := strings.Repeat("x", 2000)
+	d.Add(schema.Pos{}, "%s", longest)
+	d.Add(schema.Pos{}, "%s", longest+"y")
+	require.Equal(t, []string{longest, longest + "..."}, d.Lines())
+}

@@ -189,7 +189,7 @@ func (d *Decoder) decodeScalar(v Value, target reflect.Value) {
 		return
 	}
 	if target.Kind() == reflect.Bool && slices.Contains([]string{"True", "TRUE", "False", "FALSE"}, n.Value) {
-		target.SetBool(strings.EqualFold(n.Value, "true")) // These spellings are texts if they come from a variable; see Value.Plain.
+		target.SetBool(strings.EqualFold(n.Value, "true")) // A variable has these spellings as texts; see Value.Plain.
 		return
 	}
 	before := target.Interface()

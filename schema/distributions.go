@@ -1,6 +1,6 @@
 package schema
 
-// These commands renew certificates on masters that do not use kubeadm. Certbook advises them both
+// The following commands renew certificates on masters that do not use kubeadm. Certbook advises them both
 // for such a host and for an inventory of such hosts.
 const (
 	RenewK3s  = "systemctl restart k3s"

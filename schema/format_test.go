@@ -220,3 +220,31 @@ func checkFormat(t *testing.T, data []byte) {
 		t.Fatalf("%v\n%q becomes\n%q, and then\n%q", err, data, once, twice)
 	}
 }
+
+func TestFormatRecognizesTokens(t *testing.T) {
+	for _, c := range []struct{ name, text, want string }{
+		{"a directive", "%YAML 1.1\n---\na:   1\n", "%YAML 1.1\n---\na: 1\n"},
+		{"a marker ends a text", "a:   b\n...\n", "a: b\n...\n"},
+		{"indented dashes are text", "a:   b\n    --- c\n", "a: b\n  --- c\n"},
+		{"an indented percent sign is text", "a: b\n    %c\n", "a: b\n  %c\n"},
+		{"a comment ends a text", "a: b\n    # c\nd: e\n", "a: b\n# c\nd: e\n"},
+		{"a hash inside a word", "a:   b#c   # d\n", "a: b#c     # d\n"},
+		{"a colon inside a word", "a:b:   c:d\n", "a:b: c:d\n"},
+		{"commas outside of brackets", "a:   b,c  ,d\n", "a: b,c  ,d\n"},
+		{"text in brackets continues at any column", "a:\n  b: [c\n  d]\n", "a:\n  b: [c\n    d]\n"},
+		{"a key in single quotes", "'it''s: a'  :   b\n", "'it''s: a': b\n"},
+		{"a key in double quotes", `"a\": b"  :   c` + "\n", `"a\": b": c` + "\n"},
+		{"a backslash in single quotes", `a:   ['b\',c]` + "\n", `a: ['b\', c]` + "\n"},
+		{"a tag above its value", "a:   !!str\n     1\n", "a: !!str\n  1\n"},
+		{"a tag in brackets", "a: [!!str   1,{b: c},[d]]\n", "a: [!!str 1, {b: c}, [d]]\n"},
+		{"a key after a list at its column", "a:\n- b\nc: d\n", "a:\n  - b\nc: d\n"},
+		{"an empty block", "a:   |\nb: c\n", "a: |\nb: c\n"},
+		{"spaces that are text in a block", "a: |\n    b\n      \n    c\n", "a: |\n  b\n    \n  c\n"},
+		{"spaces that are no text in a block", "a: |\n    b\n    \n    c\n", "a: |\n  b\n\n  c\n"},
+		{"a block without its last newline", "a: |-\n    b", "a: |-\n  b\n"},
+		{"an empty line ends a continued comment", "a: 1  # b\n\n      # c\nd: 2\n", "a: 1  # b\n\n# c\nd: 2\n"},
+		{"a comment in brackets on a line of its own", "a: [\n# b\nc]\n", "a: [\n  # b\n  c]\n"},
+	} {
+		t.Run(c.name, func(t *testing.T) { require.Equal(t, c.want, format(t, c.text)) })
+	}
+}

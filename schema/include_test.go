@@ -163,3 +163,31 @@ func TestBrokenIncludes(t *testing.T) {
 	_, err = schema.ParsePlaybook(read(t, "drain.yaml"))
 	require.ErrorContains(t, err, "drain.yaml:1:1: this is a list of steps, not a playbook; include it in a playbook or an overlay")
 }
+
+func TestConditionOfAnInclusionAppliesToItsPlaces(t *testing.T) {
+	files(t, map[string]string{
+		"p.yaml":     head + "      {include: steps.yaml, when: outer, as: x}\n",
+		"steps.yaml": "version: 1\nsteps: [{place: before_host, when: inner}, {id: a, action: b}]\n",
+	})
+	p, err := schema.ParsePlaybook(read(t, "p.yaml"))
+	require.NoError(t, err)
+	require.Equal(t, "outer && inner", p.Plays[0].Places[0].When.Value)
+	require.Equal(t, "x_a", p.Plays[0].Places[0].Next)
+}
+
+func TestIncludedVariables(t *testing.T) {
+	files(t, map[string]string{"a.yaml": "version: 1\nvars: {x: 1}\n", "b.yaml": "version: 1\nvars: {x: 2}\n", "broken.yaml": "["})
+	including := func(names string) (*schema.Playbook, error) {
+		text := "version: 1\nname: p\ninclude_vars: [" + names + "]\nplays: [{name: a, hosts: all, steps: []}]\n"
+		require.NoError(t, os.WriteFile("p.yaml", []byte(text), 0o600))
+		return schema.ParsePlaybook(read(t, "p.yaml"))
+	}
+	p, err := including("a.yaml")
+	require.NoError(t, err)
+	require.Equal(t, 1, p.Vars["x"].Default.Plain(), "the playbook needs no variables of its own")
+
+	_, err = including("missing.yaml, broken.yaml, a.yaml, b.yaml")
+	require.ErrorContains(t, err, "missing.yaml: no such file")
+	require.ErrorContains(t, err, "broken.yaml:1:1: not valid YAML")
+	require.ErrorContains(t, err, `variable "x" is already declared (at a.yaml:2:11)`)
+}

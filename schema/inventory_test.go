@@ -2,13 +2,16 @@ package schema_test
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"certbook/schema"
-
 	"github.com/stretchr/testify/require"
+
+	"certbook/schema"
 )
 
 func parseInventory(t *testing.T, text string) *schema.Inventory {
@@ -70,28 +73,34 @@ func TestInventoryLevels(t *testing.T) {
 	require.Equal(t, "hosts.yaml:7:18", inv.VarsOf("m1")["host"].Pos().String(), "where the winning value is written")
 }
 
-func TestInventorySSHLevels(t *testing.T) {
+func TestEachSSHSettingComesFromTheNarrowestLevelThatHasIt(t *testing.T) {
 	inv := parseInventory(t, fleet)
-	words := func(list []schema.Text) string {
-		var w []string
-		for _, x := range list {
-			w = append(w, x.Value)
-		}
-		return strings.Join(w, ",")
-	}
-	for host, want := range map[string]string{
-		"m1":       "inventory 2 m auto w 3s 4s 5s []",
-		"m2":       "inventory 2 m auto w 3s 3s 3s [w]",
-		"m3":       "inventory 1 i never i 1s 1s 1s [i]",
-		"10.0.0.4": "inventory 1 i never i 1s 1s 1s [i]",
-	} {
-		s := inv.SSHOf(host)
-		got := fmt.Sprintf("%s %d %s %s %s %s %s %s [%s]", s.User, s.Port, words(s.Identity), s.Sudo, words(s.KnownHosts),
-			s.ConnectTimeout, s.KeepAlive, s.CommandTimeout, words(s.Jump))
-		require.Equal(t, want, got, host)
-	}
-	require.Equal(t, "inventory", inv.SSH.User.Value)
+
+	m1 := inv.SSHOf("m1") // m1 is in zz_narrow, which is in mid, which is in wide.
+	require.Equal(t, "inventory", m1.User.Value, "only the inventory has a user")
+	require.Equal(t, 2, m1.Port, "from the group wide")
+	require.Equal(t, []string{"w"}, valuesOf(m1.KnownHosts), "from the group wide")
+	require.Equal(t, []string{"m"}, valuesOf(m1.Identity), "from the group mid")
+	require.Equal(t, "auto", m1.Sudo, "from the group mid")
+	require.Equal(t, 3*time.Second, m1.ConnectTimeout.Std(), "from the group mid")
+	require.Equal(t, 4*time.Second, m1.KeepAlive.Std(), "from the group zz_narrow")
+	require.Equal(t, 5*time.Second, m1.CommandTimeout.Std(), "from the host")
+	require.Empty(t, m1.Jump, "the host's empty list overrides the lists of its groups")
+
+	m2 := inv.SSHOf("m2") // m2 is in mid, but not in zz_narrow.
+	require.Equal(t, 3*time.Second, m2.KeepAlive.Std(), "from the group mid")
+	require.Equal(t, []string{"w"}, valuesOf(m2.Jump), "from the group wide")
+
+	require.Equal(t, inv.SSH, inv.SSHOf("m3"), "a host without a group has the settings of the inventory")
 	require.Equal(t, time.Second, inv.SSH.CommandTimeout.Std(), "the wider level is not changed")
+}
+
+func valuesOf(texts []schema.Text) []string {
+	var values []string
+	for _, text := range texts {
+		values = append(values, text.Value)
+	}
+	return values
 }
 
 func TestInventoryHosts(t *testing.T) {
@@ -258,4 +267,46 @@ func TestMastersByOtherNames(t *testing.T) {
 	inv := parseInventory(t, "version: 1\nhosts: {m1: , m2: }\ngroups: {master: {hosts: [m1]}, masters: {hosts: [m2]}}\n")
 	members, _ := inv.Members("masters")
 	require.Equal(t, []string{"m2"}, members, "a group of that name is it")
+}
+
+func TestNameOfTheClusterIsChecked(t *testing.T) {
+	require.Empty(t, mistakes(t, inventory, "version: 1\nname: all\nhosts: {m1: }\n"))
+	require.Equal(t, []mistake{{"2:7", `cluster name "a/b": spaces, commas, quotes, / and ! are not allowed`}},
+		mistakes(t, inventory, "version: 1\nname: a/b\nhosts: {m1: }\n"))
+	require.Len(t, mistakes(t, inventory, "version: 1\nname: \"a\\x01\"\nhosts: {m1: }\n"), 1, "a control character")
+}
+
+// numbered returns a mapping with the keys PREFIX0, PREFIX1 and so on, and no values.
+func numbered(prefix string, count int) string {
+	var keys []string
+	for i := range count {
+		keys = append(keys, prefix+strconv.Itoa(i)+": ")
+	}
+	return "{" + strings.Join(keys, ", ") + "}"
+}
+
+func TestLimitsOfAnInventory(t *testing.T) {
+	parse := func(hosts, groups int) error {
+		return inventory(source("version: 1\nhosts: " + numbered("h", hosts) + "\ngroups: " + numbered("g", groups) + "\n"))
+	}
+	require.NoError(t, parse(20_000, 2_000))
+	require.ErrorContains(t, parse(20_001, 0), "20001 hosts in 0 groups; the limit is 20000 hosts in 2000 groups")
+	require.ErrorContains(t, parse(1, 2_001), "1 hosts in 2001 groups")
+}
+
+func TestOnlyTheFirstUnknownMembersGetSuggestions(t *testing.T) {
+	members := strings.Repeat("mastr, ", 30)
+	err := inventory(source("version: 1\nhosts: {master: }\ngroups: {g: {hosts: [" + members + "]}}\n"))
+	require.Equal(t, 21, strings.Count(err.Error(), `did you mean "master"?`))
+}
+
+func TestOnlyKeepsSomeHostsAndTheirGroups(t *testing.T) {
+	whole := parseInventory(t, fleet)
+	part := whole.Only([]string{"m2", "m3"})
+	require.ElementsMatch(t, []string{"m2", "m3"}, slices.Collect(maps.Keys(part.Hosts)))
+	require.ElementsMatch(t, []string{"wide", "mid"}, slices.Collect(maps.Keys(part.Groups)))
+	require.Equal(t, []string{"m2"}, valuesOf(part.Groups["mid"].Hosts))
+	require.Empty(t, part.Groups["mid"].Groups)
+	require.Equal(t, whole.SSHOf("m2"), part.SSHOf("m2"))
+	require.Equal(t, []string{"zz_narrow"}, valuesOf(whole.Groups["mid"].Groups), "the original is not changed")
 }

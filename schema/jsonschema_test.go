@@ -2,15 +2,16 @@ package schema_test
 
 import (
 	"encoding/json"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
 
-	"certbook/schema"
-
 	"github.com/google/jsonschema-go/jsonschema"
 	"github.com/stretchr/testify/require"
 	"gopkg.in/yaml.v3"
+
+	"certbook/schema"
 )
 
 type backupArgs struct {
@@ -208,4 +209,28 @@ func TestJSONSchemaText(t *testing.T) {
 	}
 	_, err = schema.JSONSchema("recipe", nil)
 	require.EqualError(t, err, `unknown kind of document "recipe"; want playbook, overlay, steps, inventory, fleet or secrets`)
+}
+
+// The schemas of these kinds do not depend on the actions, so this package can tell if their files are current.
+func TestShippedSchemasAreCurrent(t *testing.T) {
+	for _, kind := range []string{schema.KindInventory, schema.KindFleet, schema.KindSecrets} {
+		want, err := schema.JSONSchema(kind, nil)
+		require.NoError(t, err)
+		shipped, err := os.ReadFile(kind + ".schema.json")
+		require.NoError(t, err)
+		require.Equal(t, string(want), string(shipped), "run make schemas")
+	}
+}
+
+func TestOnlyTextArgumentsMayBeInAFile(t *testing.T) {
+	validate := compiled(t, schema.KindPlaybook)
+	require.NoError(t, validate(stepWith("backup-dir", "{src: {include: a}}")))
+	require.Error(t, validate(stepWith("backup-dir", "{src: a, mode: {include: a}}")), "an argument with fixed values")
+	require.Error(t, validate(stepWith("backup-dir", "{src: a, keep: {include: a}}")), "a number")
+}
+
+func TestJSONSchemaKnowsThePlaces(t *testing.T) {
+	validate := compiled(t, schema.KindOverlay)
+	require.NoError(t, validate("version: 1\ninsert: [{at: before_host, steps: []}]\n"))
+	require.Error(t, validate("version: 1\ninsert: [{at: somewhere, steps: []}]\n"))
 }

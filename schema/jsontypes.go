@@ -254,7 +254,7 @@ func (g *generator) argument(f Field, s *jsonSchema) *jsonSchema {
 }
 
 // addParserRules adds the rules that the parser checks for the keys of a document, beyond types, enums and limits.
-// These rules do not hold for an action's argument of the same name.
+// The rules do not hold for an action's argument of the same name.
 func addParserRules(owner reflect.Type, f Field, s *jsonSchema) {
 	switch {
 	case f.Name == "version":

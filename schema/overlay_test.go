@@ -2,11 +2,13 @@ package schema_test
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 
-	"certbook/schema"
-
 	"github.com/stretchr/testify/require"
+
+	"certbook/schema"
 )
 
 func parseOverlay(t *testing.T, text string) *schema.Overlay {
@@ -279,4 +281,49 @@ func TestBrokenOverlays(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) { require.Equal(t, c.want, mistakes(t, overlay, c.text)) })
 	}
+}
+
+func TestAnotherActionDropsWhatBelongsToTheOldOne(t *testing.T) {
+	replaced := step(t, with(t, parseWhole(t), "steps: [{id: backup, action: run-command, with: {argv: [sync]}}]\n"), "backup")
+	require.Equal(t, "run-command", replaced.Action.Value)
+	require.Equal(t, []string{"argv"}, slices.Collect(maps.Keys(replaced.With)))
+	require.Empty(t, replaced.Name)
+	require.Nil(t, replaced.Retry)
+	require.NotNil(t, replaced.When)
+
+	same := step(t, with(t, parseWhole(t), "steps: [{id: backup, action: backup-dir}]\n"), "backup")
+	require.Contains(t, same.With, "src")
+}
+
+func TestArgumentWithNothingAfterItStays(t *testing.T) {
+	backup := step(t, with(t, parseWhole(t), "steps: [{id: backup, with: {src: , depth: ~}}]\n"), "backup")
+	require.True(t, backup.With["src"].IsNull())
+	require.Equal(t, []string{"src"}, slices.Collect(maps.Keys(backup.With)))
+}
+
+func TestOverlayChangesItemsAndVariablesOfPlays(t *testing.T) {
+	p := with(t, parseWhole(t), "plays: [{name: renew, vars: {zone: a}, max_failures: 2}]\nsteps: [{id: again, each: null}]\n")
+	require.Nil(t, step(t, p, "again").Each)
+	require.Equal(t, 2, p.Plays[1].MaxFailures.Count)
+	require.ElementsMatch(t, []string{"region", "zone"}, slices.Collect(maps.Keys(p.Plays[1].Vars)))
+
+	p = with(t, p, "vars: {region: asia}\n")
+	require.NotContains(t, p.Plays[1].Vars, "region", "a variable of the overlay wins over that of a play")
+}
+
+func TestHintsForStepsThatDoNotExist(t *testing.T) {
+	for text, want := range map[string]string{
+		"steps: [{id: mine, action: x}]":           "to add a step, write insert: [{before: STEP, steps: [...]}]",
+		"insert: [{after: after_host, steps: []}]": `that is a place, so insert steps there with "at: after_host"`,
+	} {
+		_, err := parseWhole(t).With(parseOverlay(t, text))
+		require.ErrorContains(t, err, want)
+	}
+	p := with(t, parseWhole(t), "steps: [{id: mine, action: x, optional: true}]")
+	require.Len(t, p.NotApplied, 1)
+}
+
+func TestInsertionWithoutStepsChangesNothing(t *testing.T) {
+	p := with(t, parseWhole(t), "insert: [{after: backup, steps: []}]")
+	require.Equal(t, ids(parseWhole(t).Steps()), ids(p.Steps()))
 }

@@ -48,3 +48,72 @@ func TestIncludedVariablesAndConditions(t *testing.T) {
 	require.Equal(t, "book.yaml", filepath.Base(both.At(1).Source.Name))
 	require.Equal(t, "steps.yaml", filepath.Base(both.At(len(both.Value)-1).Source.Name))
 }
+
+func TestPlacesKnowTheirNeighbours(t *testing.T) {
+	p, err := schema.ParsePlaybook(source(head + `      - {place: before_host, ignore: [a], with: {stage: one}}
+      - {id: a, action: x}
+      - {id: b, action: x}
+      - {place: after_host}
+    finally:
+      - {place: always_after_host}
+  - {name: last, hosts: all, steps: [{place: after_run}]}
+`))
+	require.NoError(t, err)
+	require.Equal(t, []string{"a", "b"}, ids(p.Steps()))
+	before, after := p.Plays[0].Places[0], p.Plays[0].Places[1]
+	require.Equal(t, [2]string{"", "a"}, [2]string{before.Previous, before.Next})
+	require.Equal(t, [2]string{"b", ""}, [2]string{after.Previous, after.Next})
+	require.False(t, after.RunsAfterFailure())
+	require.True(t, p.Plays[0].Places[2].RunsAfterFailure())
+	require.True(t, p.HasPlace(schema.AfterRun))
+	require.False(t, p.HasPlace(schema.BeforeRun))
+}
+
+func TestPlaceNeedsItsOwnPosition(t *testing.T) {
+	for play, want := range map[string]string{
+		"steps: [{place: after_host}, {place: after_host}]":          "cannot come after after_host",
+		"steps: [{place: after_run}], finally: [{id: a, action: x}]": "needs a play of its own",
+	} {
+		require.ErrorContains(t, playbook(source("version: 1\nname: a\nplays: [{name: p, hosts: all, "+play+"}]\n")), want, play)
+	}
+}
+
+func TestOverlayCannotDeclarePlacesOrPutPlaysThere(t *testing.T) {
+	require.ErrorContains(t, overlay(source("version: 1\ninsert: [{after: a, steps: [{place: after_host}]}]\n")), "only a play can declare a place")
+	require.ErrorContains(t, overlay(source("version: 1\ninsert: [{at: after_run, plays: []}]\n")), "a place takes steps")
+}
+
+func TestStepsAtAPlaceAreKeptApart(t *testing.T) {
+	const atPlace = "insert: [{at: before_host, steps: [{id: backup, action: x}]}]\n" // The playbook has this id, too.
+	first := with(t, parseWhole(t), atPlace)
+	second := with(t, first, "insert: [{after: backup, steps: [{id: more, action: x}]}]\nsteps: [{id: backup, off: not now}]\n")
+	require.Equal(t, []string{"backup", "more"}, ids(second.Placed[0].Steps))
+	require.Equal(t, "not now", second.Placed[0].Steps[0].Off)
+	require.Equal(t, parseWhole(t).Steps(), second.Steps(), "the playbook's own steps are not changed")
+	require.Empty(t, first.Placed[0].Steps[0].Off, "the earlier playbook is not changed")
+
+	_, err := first.With(parseOverlay(t, atPlace))
+	require.ErrorContains(t, err, `step id "backup" is already used`)
+}
+
+func TestPartOfAnOverlayThatFitsEveryPlaybook(t *testing.T) {
+	earlier := parseOverlay(t, "insert: [{at: before_host, steps: [{id: drain, action: x}]}]\n")
+	part := parseOverlay(t, `
+vars: {x: 1}
+insert:
+  - {after: backup, steps: [{id: only_for_renew, action: x}]}
+  - {at: after_host, steps: [{id: uncordon, action: x}]}
+  - {before: drain, steps: [{id: silence, action: x}]}
+  - {after: uncordon, steps: [{id: tell, action: x}]}
+  - {after: drain, plays: [{name: own, hosts: all, steps: []}]}
+steps: [{id: backup, timeout: 1s}, {id: drain, timeout: 1s}]
+`).ForPlaces([]*schema.Overlay{earlier})
+
+	require.Len(t, part.Insert, 3)
+	for i, want := range []string{"uncordon", "silence", "tell"} {
+		require.Equal(t, []string{want}, ids(part.Insert[i].Steps))
+	}
+	require.Len(t, part.Steps, 1)
+	require.Equal(t, "drain", part.Steps[0].ID.Value)
+	require.Empty(t, part.Vars)
+}

@@ -1,12 +1,13 @@
 package schema_test
 
 import (
+	"encoding/base64"
 	"strings"
 	"testing"
 
-	"certbook/schema"
-
 	"github.com/stretchr/testify/require"
+
+	"certbook/schema"
 )
 
 // TestExcerptsHideSecrets reports errors on lines with a secret: the line is shown
@@ -85,5 +86,45 @@ func BenchmarkScrub(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+func TestValueIsSecretByItsKey(t *testing.T) {
+	for _, c := range []struct{ key, value, want string }{
+		{"sudo_password", "hunter2", "REDACTED"},
+		{"paſſword", "hunter2", "REDACTED"},
+		{"password_file", "/etc/a", "/etc/a"},
+		{"password", "", ""},
+		{"password", "***", "***"},
+		{"password", "null", "null"},
+		{"password", "{{", "{{"},
+		{"password", "${vars.x}", "${vars.x}"},
+	} {
+		clean, found := schema.Scrub(c.key, c.value)
+		require.Equal(t, c.want, clean)
+		require.Equal(t, c.want != c.value, found == 1, c.value)
+	}
+	_, found := schema.Scrub("password", "REDACTED")
+	require.Zero(t, found, "a secret is only counted once")
+}
+
+func TestEncodedPEMIsSecretUnlessItHasOnlyCertificates(t *testing.T) {
+	const certificate = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
+	const key = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n"
+	const other = "-----BEGIN OTHER DATA-----\nAAAA\n-----END OTHER DATA-----\n"
+	for text, isSecret := range map[string]bool{certificate: false, key: true, certificate + key: true, other: true} {
+		clean, _ := schema.Scrub("", base64.StdEncoding.EncodeToString([]byte(text)))
+		require.Equal(t, isSecret, clean == "REDACTED", text)
+	}
+}
+
+func TestSecretThatLooksLikeTheStartOfAMapping(t *testing.T) {
+	for text, want := range map[string]string{
+		"password: hunter2:":   "password: REDACTED",
+		"password: {hunter2":   "password: REDACTED",
+		"password:\n  hunter2": "password:\n  REDACTED",
+	} {
+		clean, _ := schema.Scrub("", text)
+		require.Equal(t, want, clean)
 	}
 }

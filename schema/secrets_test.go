@@ -104,3 +104,30 @@ func TestBrokenSecrets(t *testing.T) {
 		require.Equal(t, 1, strings.Count(err.Error()+"\n", "\n"), "no line is shown: %s", err)
 	}
 }
+
+func TestPinnedHostKeysComeFromTheNarrowestLevel(t *testing.T) {
+	const hosts = "hosts: {own: , grouped: , other: }\ngroups: {inner: {hosts: [own, grouped]}, outer: {groups: [inner]}, plain: {hosts: [grouped]}}"
+	inv := openedInventory(t, "f", hosts, `
+groups: {outer: {host_keys: [outer AAAA]}, inner: {host_keys: [inner AAAA]}}
+hosts: {own: {host_keys: [own AAAA]}}`)
+	require.Equal(t, []string{"own AAAA"}, valuesOf(inv.HostKeys("own")))
+	require.Equal(t, []string{"inner AAAA"}, valuesOf(inv.HostKeys("grouped")))
+	require.Empty(t, inv.HostKeys("other"))
+
+	require.True(t, openedInventory(t, "f", hosts, "hosts: {own: {host_keys: [own AAAA]}}").PinsHostKeys())
+	require.False(t, openedInventory(t, "f", hosts, "hosts: {own: {sudo_password: words}}").PinsHostKeys())
+	closed := parseInventory(t, "version: 1\n"+hosts)
+	require.False(t, closed.PinsHostKeys())
+	require.Empty(t, closed.HostKeys("own"))
+}
+
+func TestWhichSecretsAHostWouldReceive(t *testing.T) {
+	for secrets, want := range map[string]bool{"sudo_password: words": true, "vars: {x: four}": true, "ssh_password: words": false} {
+		require.Equal(t, want, openedInventory(t, "f", "hosts: {m1: {vars: {y: 1}}}", secrets).HasSecretsFor("m1"), secrets)
+	}
+}
+
+func TestEveryPasswordAndHostKeyIsChecked(t *testing.T) {
+	require.ErrorContains(t, secrets(source("version: 1\nssh_password: ''\n")), "ssh_password is empty")
+	require.ErrorContains(t, secrets(source("version: 1\nhosts: {m1: {host_keys: [good AAAA, 'bad !']}}\n")), "2:38: want the public key")
+}

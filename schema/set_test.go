@@ -24,3 +24,23 @@ func TestSet(t *testing.T) {
 	_, err = schema.ParseSet([]string{"v"})
 	require.EqualError(t, err, "--set v: want NAME=VALUE")
 }
+
+func TestSetNeedsAName(t *testing.T) {
+	_, err := schema.ParseSet([]string{"=5"})
+	require.EqualError(t, err, "--set =5: want NAME=VALUE")
+}
+
+func TestFileOfVariables(t *testing.T) {
+	vars, err := schema.ParseVars(source("force: true\n"))
+	require.NoError(t, err)
+	require.Equal(t, true, vars["force"].Plain())
+
+	for text, want := range map[string]string{
+		"force=true\n":          "the document is text; want NAME: VALUE on each line",
+		"vars: {force: true}\n": "if this is an overlay, use it with -f",
+		"renew-before: 1d\n":    `variable name "renew-before"`,
+	} {
+		_, err := schema.ParseVars(source(text))
+		require.ErrorContains(t, err, want)
+	}
+}

@@ -37,19 +37,3 @@ func TestExcerptOfALongLine(t *testing.T) {
 	require.Equal(t, short, part)
 	require.Equal(t, 101, at)
 }
-
-// TestInventoryYAML writes an inventory so that it can be read again.
-func TestInventoryYAML(t *testing.T) {
-	const text = `version: 1
-hosts:
-  m1: {address: 10.0.0.11, vars: {mode: "0644", region: eu}}
-  m2: {ssh: {user: ops, port: 2222}}
-groups:
-  masters: {hosts: [m1, m2]}
-`
-	inv, err := ParseInventory(&Source{Name: "hosts.yaml", Data: []byte(text)})
-	require.NoError(t, err)
-	out, err := inv.YAML()
-	require.NoError(t, err)
-	require.Equal(t, text, string(out))
-}

@@ -78,3 +78,28 @@ func TestPastedText(t *testing.T) {
 		require.Equal(t, want, overlay.Vars[name].Plain())
 	}
 }
+
+func TestTextIsSavedLikeItsOriginal(t *testing.T) {
+	saved, err := schema.InFormOf(wide(binary.BigEndian, "old\r\n"), []byte("new\n"))
+	require.NoError(t, err)
+	require.Equal(t, wide(binary.BigEndian, "new\r\n"), saved)
+}
+
+func TestUTF16WithoutAMarkNeedsTwoLatinCharacters(t *testing.T) {
+	for data, want := range map[string]string{
+		"a\x00\xff\x00":    "aÿ",
+		"a\x00b":           "a\x00b",
+		"a\x00bc":          "a\x00bc",
+		"abc\x00":          "abc\x00",
+		"\x00\x00\x00\x00": "\x00\x00\x00\x00",
+	} {
+		require.Equal(t, want, string(schema.PlainText([]byte(data))))
+	}
+}
+
+func TestInvisibleCharactersAroundAValueAreRemoved(t *testing.T) {
+	for _, invisible := range []string{"\u200b", "\ufeff", "\u3000"} {
+		require.Equal(t, 5, parseOverlay(t, "vars: {a: 5"+invisible+"}\n").Vars["a"].Plain(), "%q", invisible)
+	}
+	require.Equal(t, "words\u00a0", parseSecrets(t, "version: 1\nsudo_password: words\u00a0\n").SudoPassword.Value, "a password stays as it is")
+}

@@ -215,3 +215,29 @@ func TestSuggest(t *testing.T) {
 	}
 	require.Equal(t, "", schema.Suggest("x", nil))
 }
+
+func TestSuggestionsByTheBeginningOfAName(t *testing.T) {
+	names := []string{"backup_1", "backup_2", "backup_3", "backup_4", "backup_5", "backup_6"}
+	const firstFour = `; did you mean "backup_1", "backup_2", "backup_3", "backup_4"`
+	require.Empty(t, schema.Suggest("bac", names), "three letters are too few")
+	require.Equal(t, firstFour+` or "backup_5"?`, schema.Suggest("back", names[:5]))
+	require.Equal(t, firstFour+`, "backup_5" or another one that begins so?`, schema.Suggest("back", append(names, "backup_7")))
+}
+
+func TestHowSimilarASuggestionMustBe(t *testing.T) {
+	require.NotEmpty(t, schema.Suggest("abcdef", []string{"abcdXY"}), "a third of the letters may differ")
+	require.Empty(t, schema.Suggest("abcdef", []string{"abcXYZ"}))
+	require.NotEmpty(t, schema.Suggest("abcdef", []string{strings.Repeat("x", 50), "abcdeX"}), "a long candidate does not end the search")
+
+	for length, isCompared := range map[int]bool{100: true, 101: false} {
+		name := strings.Repeat("a", length)
+		similar := []string{"b" + name}
+		require.Equal(t, isCompared, schema.Suggest(name, similar) != "", length)
+		require.Equal(t, isCompared, schema.Misspelt(name, similar) != "", length)
+	}
+}
+
+func TestValueAsOneLine(t *testing.T) {
+	require.Equal(t, "a b", schema.Literal("a b", "here").String())
+	require.Equal(t, `{"a":[1,"b"]}`, schema.Literal(map[string]any{"a": []any{1, "b"}}, "here").String())
+}
