@@ -31,7 +31,8 @@ func (c Controller) addFlags(rep *engine.Report) {
 		for i, f := range h.Findings {
 			if run := f.Advised(); run.Verb == advice.VerbRun {
 				flags, hasHosts := c.Flags(run.Playbook)
-				h.Findings[i] = f.With(advice.Scope{Access: advice.Words(flags).List(), NoWorkers: !hasHosts}.Complete(run))
+				scope := advice.Scope{Access: advice.Words(flags).List(), NoWorkers: !hasHosts}
+				h.Findings[i] = f.With(scope.Complete(run))
 			}
 		}
 	}

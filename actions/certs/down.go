@@ -18,7 +18,8 @@ func (e *Expiry) noteWhatIsDown(ctx context.Context, p engine.Probe, layout kube
 		return exists && node.HealthProblem(ctx, p, nil, m.HealthURLs()...) != ""
 	}
 	stopsKubelet := pki.StopsKubelet(found, now)
-	e.EtcdDown = (stopsKubelet || pki.StopsEtcd(found, now)) && isDown(kube.Etcd)
+	mayStopEtcd := stopsKubelet || pki.StopsEtcd(found, now)
+	e.EtcdDown = mayStopEtcd && isDown(kube.Etcd)
 
 	// After a reboot, nothing runs until the kubelet does. The API server then needs the kubelet's certificate, too.
 	if stopsKubelet && e.APIExpired == 0 && isDown(kube.APIServer) {

@@ -7,41 +7,58 @@ import (
 )
 
 const (
-	day         = 24 * time.Hour
-	usualBefore = 30 * day
+	day = 24 * time.Hour
+
+	// defaultBefore is the default of the argument before.
+	defaultBefore = 30 * day
 )
 
-// notice returns how long before its end somebody should renew a certificate. That is before, unless a
-// daily timer would miss so short a time. A certificate that was made to be renewed more often gets
-// the usual share of its life.
-func notice(f kube.Found, before time.Duration) time.Duration {
-	const share = 12 // a month of a year
-	switch start, end := f.Validity(); {
-	case before >= day:
+// leadTime returns how long before its end somebody should renew a certificate. That is the argument before, unless
+// before is so short that a daily timer would miss it.
+func leadTime(f kube.Found, before time.Duration) time.Duration {
+	if before >= day {
 		return before
-	case end.Sub(start) > usualBefore:
-		return usualBefore
-	default:
-		return max(before, end.Sub(start)/share)
 	}
+	start, end := f.Validity()
+	lifetime := end.Sub(start)
+	if lifetime > defaultBefore {
+		return defaultBefore
+	}
+	// A short-lived certificate is meant to be renewed often. It gets the same share of its lifetime as a month is of a year.
+	return max(before, lifetime/12)
 }
 
 // nextDue returns when a run next has something to do, or zero if never. That is never after the end of
 // a certificate in use, except of those that the kubelet renews by itself.
 func nextDue(found []kube.Found, before time.Duration) time.Time {
-	first := time.Time{}
+	var first time.Time
 	for _, f := range found {
-		foreign := f.RenewedBy == kube.ByIssuer && !f.External
-		if f.Leaf() == nil || f.Unused || f.Harmless || f.RenewedBy == kube.ByKubelet && !f.External || foreign && len(f.Consumers) == 0 {
-			continue
-		}
-		_, due := f.Validity()
-		if !foreign { // whose issuer may renew it much later
-			due = due.Add(-notice(f, before))
-		}
-		if first.IsZero() || due.Before(first) {
+		due, exists := dueTime(f, before)
+		if exists && isSooner(due, first) {
 			first = due
 		}
 	}
 	return first
 }
+
+// dueTime returns when a run has to renew or report a certificate. exists is false if no run ever has to.
+func dueTime(f kube.Found, before time.Duration) (_ time.Time, exists bool) {
+	kubeletRenews := f.RenewedBy == kube.ByKubelet && !f.External
+	if !expiryMatters(f) || kubeletRenews {
+		return time.Time{}, false
+	}
+	_, end := f.Validity()
+	anotherProgramRenews := f.RenewedBy == kube.ByIssuer && !f.External
+	if anotherProgramRenews { // That program may act at the last moment, so only the expiry of a certificate in use counts.
+		return end, len(f.Consumers) > 0
+	}
+	return end.Add(-leadTime(f, before)), true
+}
+
+// expiryMatters reports whether a certificate can be read, and something may fail when it expires.
+func expiryMatters(f kube.Found) bool {
+	return f.Leaf() != nil && !f.Harmless && !f.Unused
+}
+
+// isSooner reports whether due comes before the first time found so far, which is zero if there is none.
+func isSooner(due, first time.Time) bool { return first.IsZero() || due.Before(first) }

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/codes"
+	"certbook/actions/internal/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -13,106 +14,177 @@ import (
 	"certbook/schema/display"
 )
 
-// findings reports the certificates that need attention. Those that a renewal fixes are reported only
-// if none follows (Final). Damage to a CA is left to the verdict, which knows the other masters.
-func (a *CheckExpiry) findings(layout kube.Layout, found []kube.Found, now time.Time) []engine.Finding {
+// certificateFindings reports the certificates that need attention. Those that a renewal fixes are reported only
+// if no renewal follows, which the argument final says.
+func (a *CheckExpiry) certificateFindings(layout kube.Layout, found []kube.Found, now time.Time) []engine.Finding {
 	if node.Outside(found) {
 		return nil
 	}
-	request := kube.ServingRequest(layout, found, now)
-	lasts := kube.RenewedFor(found) > a.Before.Std() // otherwise a new one would be due, too
-	var list []engine.Finding
+	pendingRequest := kube.ServingRequest(layout, found, now)
+	renewalHelps := kube.RenewedFor(found) > a.Before.Std() // Otherwise a new certificate would be due, too.
+	var findings []engine.Finding
 	var groups []group
 	for _, f := range found {
-		state := a.state(f, now)
-		if state == kube.OK || state == kube.Unused || f.Absent && !f.Vital && (f.Optional || f.Kind == kube.KindKubeconfig) ||
-			layout.Pending(f) || f.Name == "kubelet-server" && request != "" {
+		awaitsApproval := f.Name == "kubelet-server" && pendingRequest != ""
+		if awaitsApproval || layout.Pending(f) {
 			continue
 		}
-		cure, renewed := layout.Advice(f)
-		if cure == advice.Run(advice.Extend) {
-			cure = a.extension(layout, found, now)
-		}
-		if renewed && !a.Final {
+		c, needsFinding := a.concernAbout(f, layout, found, now)
+		if !needsFinding {
 			continue
 		}
-		_, own := kube.OwnPair([]kube.Found{f})
-		if layout.Worker && renewed {
-			cure, renewed = a.onWorker(f, state, cure), false
-		}
-		switch {
-		case f.Kind == kube.KindCA && !f.IsCopy() && !f.Sound() && !layout.Worker:
-		case f.Leaf() == nil:
-			list = append(list, engine.Finding{Code: codes.CertificateUnreadable, What: cannotBeRead(f.Path, f.Reason), Renewal: renewed}.With(cure))
-		case state == kube.Broken:
-			list = append(list, engine.Finding{Code: codes.CertificateBroken, What: f.Reason, Renewal: renewed}.With(cure))
-		case f.IsCopy() && f.Sound() && a.state(kube.Find(found, "ca"), now) == state: // that is reported
-		case state == kube.Due && f.Kind == kube.KindCA:
-			what := display.Message("the CA %s %s, and with it everything that it has signed", f.Name, f.Expiry())
-			list = append(list, engine.Finding{Code: codes.CADue, What: what}.With(cure))
-		case state == kube.Due && own && lasts:
-			what := display.Message("%s %s, and the kubelet does not renew it by itself", f.Name, f.Expiry())
-			list = append(list, engine.Finding{Code: codes.CertificateDue, What: what, Renewal: renewed}.With(cure))
-		case state == kube.Expired, state == kube.NotYetValid && renewed, state == kube.Due && lasts && (f.Renewable || !renewed):
-			groups = addTo(groups, group{state, cure, renewed, []string{f.Name}})
+		if finding, exists := c.ownFinding(renewalHelps); exists {
+			findings = append(findings, finding.With(c.cure))
+		} else if c.belongsInGroup(renewalHelps) {
+			groups = addTo(groups, group{state: c.state, cure: c.cure, byRenewal: c.byRenewal, names: []string{f.Name}})
 		}
 	}
 	for _, g := range groups {
-		list = append(list, engine.Finding{Code: g.code(), What: g.what(), Renewal: g.renewed, OnlyDue: g.state == kube.Due}.With(g.cure))
+		findings = append(findings, g.finding())
 	}
-	if request != "" {
-		list = append(list, engine.Finding{Code: codes.RequestPending, What: request}.With(layout.ApprovalAdvice()))
+	if pendingRequest != "" {
+		findings = append(findings, engine.Finding{Code: codes.RequestPending, What: pendingRequest}.With(layout.ApprovalAdvice()))
 	}
-	return append(list, a.heldBack(found, now)...)
+	return append(findings, a.missedByTimer(found, now)...)
+}
+
+// concern is a certificate that is not as it should be, with its fix.
+type concern struct {
+	kube.Found
+	state     kube.State
+	cure      advice.Advice
+	byRenewal bool // The playbook renew fixes it.
+}
+
+// concernAbout returns the state and the fix of a certificate. needsFinding is false if nothing is wrong with it,
+// if the renewal that follows will fix it, or if another finding covers it.
+func (a *CheckExpiry) concernAbout(f kube.Found, layout kube.Layout, found []kube.Found, now time.Time) (c concern, needsFinding bool) {
+	c = concern{Found: f, state: a.state(f, now)}
+	if c.isFine() || a.isReportedWithCA(c, layout, found, now) {
+		return c, false
+	}
+	c.cure, c.byRenewal = layout.Advice(f)
+	if c.cure == advice.Run(advice.Extend) {
+		c.cure = a.adviceToExtend(layout, found, now)
+	}
+	if c.byRenewal && !a.Final {
+		return c, false
+	}
+	if c.byRenewal && layout.Worker {
+		c.cure = a.adviceOnWorker(c)
+		c.byRenewal = false
+	}
+	return c, true
+}
+
+// isFine reports whether the certificate is good, or the cluster does not need it.
+func (c concern) isFine() bool {
+	if c.state == kube.OK || c.state == kube.Unused {
+		return true
+	}
+	mayBeAbsent := c.Optional || c.Kind == kube.KindKubeconfig
+	return c.Absent && mayBeAbsent && !c.Vital
+}
+
+// isReportedWithCA reports whether the concern is about a CA that gets its finding in another place.
+func (a *CheckExpiry) isReportedWithCA(c concern, layout kube.Layout, found []kube.Found, now time.Time) bool {
+	if c.IsCopy() { // A good copy in a kubeconfig is due or has expired together with its original.
+		return c.Sound() && c.state == a.state(kube.Find(found, "ca"), now)
+	}
+	// The damaged CA of a master is left to Controller.conclude, which knows the other masters.
+	isDamagedCA := c.Kind == kube.KindCA && !c.Sound()
+	return isDamagedCA && !layout.Worker
+}
+
+// ownFinding returns the finding, without its fix, for a concern that needs its own explanation.
+func (c concern) ownFinding(renewalHelps bool) (_ engine.Finding, exists bool) {
+	_, isMadeByKubelet := kube.OwnPair([]kube.Found{c.Found})
+	isDue := c.state == kube.Due
+	switch {
+	case c.Leaf() == nil:
+		return engine.Finding{Code: codes.CertificateUnreadable, What: cannotBeRead(c.Path, c.Reason), Renewal: c.byRenewal}, true
+	case c.state == kube.Broken:
+		return engine.Finding{Code: codes.CertificateBroken, What: c.Reason, Renewal: c.byRenewal}, true
+	case isDue && c.Kind == kube.KindCA:
+		what := display.Message("the CA %s %s, and with it everything that it has signed", c.Name, c.Expiry())
+		return engine.Finding{Code: codes.CADue, What: what}, true
+	case isDue && isMadeByKubelet && renewalHelps:
+		what := display.Message("%s %s, and the kubelet does not renew it by itself", c.Name, c.Expiry())
+		return engine.Finding{Code: codes.CertificateDue, What: what, Renewal: c.byRenewal}, true
+	}
+	return engine.Finding{}, false
+}
+
+// belongsInGroup reports whether a concern without a finding of its own is listed with the others in its state.
+func (c concern) belongsInGroup(renewalHelps bool) bool {
+	switch c.state {
+	case kube.Expired:
+		return true
+	case kube.NotYetValid:
+		return c.byRenewal
+	case kube.Due:
+		// This leaves out a master's kubelet, whose client certificate a renewal replaces later than the others.
+		hasOwnThreshold := c.byRenewal && !c.Renewable
+		return renewalHelps && !hasOwnThreshold
+	}
+	return false
 }
 
 func cannotBeRead(path, reason string) string {
 	return display.Message("%s cannot be read: %s", path, reason)
 }
 
-// onWorker returns the advice for a worker's certificate that would be renewed on a master. A renewal leaves
+// adviceOnWorker returns the advice for a worker's certificate that would be renewed on a master. A renewal leaves
 // workers alone, and by default the playbook kubelets waits longer than a check does.
-func (a *CheckExpiry) onWorker(f kube.Found, state kube.State, fix advice.Advice) advice.Advice {
+func (a *CheckExpiry) adviceOnWorker(c concern) advice.Advice {
 	switch {
-	case state != kube.Due && state != kube.Expired:
-		return fix
-	case isKubeletClient(f) && state == kube.Due:
+	case c.state == kube.Expired:
+		return advice.Run(advice.Kubelets)
+	case c.state != kube.Due:
+		return c.cure
+	case isKubeletClient(c.Found):
 		return advice.Run(advice.Kubelets, "before="+a.Before.String())
-	case state == kube.Due && a.Before.Std() != usualBefore:
+	case a.Before.Std() != defaultBefore:
 		return advice.Run(advice.Kubelets, "renew_before="+a.Before.String())
 	}
 	return advice.Run(advice.Kubelets)
 }
 
-// extension returns the one command for all CAs that are due, and whose key is here.
-func (a *CheckExpiry) extension(layout kube.Layout, found []kube.Found, now time.Time) advice.Advice {
+// adviceToExtend returns the one command for all CAs that are due, and whose key is here.
+func (a *CheckExpiry) adviceToExtend(layout kube.Layout, found []kube.Found, now time.Time) advice.Advice {
 	var names []string
 	for _, f := range found {
-		if f.Kind == kube.KindCA && f.Sound() && layout.Exists(f.KeyPath) && a.state(f, now) != kube.OK {
+		canSign := f.Kind == kube.KindCA && f.Sound() && layout.Exists(f.KeyPath)
+		if canSign && a.state(f, now) != kube.OK {
 			names = append(names, f.Name)
 		}
 	}
-	if len(names) == 0 { // on a worker
+	if len(names) == 0 { // A worker has no keys of CAs.
 		return advice.Run(advice.Extend)
 	}
 	return advice.Run(advice.Extend, advice.List("cas", names...))
 }
 
-// group is the certificates with the same state and fix.
+// group is the certificates with the same state and fix, which share one finding.
 type group struct {
-	state   kube.State
-	cure    advice.Advice
-	renewed bool
-	names   []string
+	state     kube.State
+	cure      advice.Advice
+	byRenewal bool // The playbook renew fixes them.
+	names     []string
 }
 
+// addTo adds the names of g to the group with the same state and fix, or else adds g as a new group.
 func addTo(groups []group, g group) []group {
-	i := slices.IndexFunc(groups, func(o group) bool { return o.state == g.state && o.cure == g.cure })
+	i := slices.IndexFunc(groups, func(other group) bool { return other.state == g.state && other.cure == g.cure })
 	if i < 0 {
 		return append(groups, g)
 	}
 	groups[i].names = append(groups[i].names, g.names...)
 	return groups
+}
+
+func (g group) finding() engine.Finding {
+	return engine.Finding{Code: g.code(), What: g.what(), Renewal: g.byRenewal, OnlyDue: g.state == kube.Due}.With(g.cure)
 }
 
 func (g group) code() string {
@@ -140,10 +212,17 @@ func (g group) what() string {
 	return display.Message("%s have expired", names)
 }
 
-// heldBack reports that a timer does not renew because its threshold is shorter than its interval.
-func (a *CheckExpiry) heldBack(found []kube.Found, now time.Time) []engine.Finding {
+// missedByTimer reports that a timer does not renew, because its threshold is shorter than its interval.
+func (a *CheckExpiry) missedByTimer(found []kube.Found, now time.Time) []engine.Finding {
+	if !a.unattended {
+		return nil
+	}
 	for _, f := range found {
-		if a.unattended && f.Renewable && !f.Pending && a.state(f, now) == kube.OK && f.State(now, notice(f, a.Before.Std())) == kube.Due {
+		if !f.Renewable || f.Pending {
+			continue
+		}
+		shouldBeDue := f.State(now, leadTime(f, a.Before.Std())) == kube.Due
+		if shouldBeDue && a.state(f, now) == kube.OK {
 			return []engine.Finding{{
 				Code: codes.Setting,
 				What: display.Message("%s %s, but is not due until %s before that (m is minutes), which a daily run misses", f.Name, f.Expiry(), a.Before),
@@ -152,4 +231,39 @@ func (a *CheckExpiry) heldBack(found []kube.Found, now time.Time) []engine.Findi
 		}
 	}
 	return nil
+}
+
+// unmanagedFindings reports the certificates that kubeadm does not manage and that are not ok, once for each file.
+func (a *CheckExpiry) unmanagedFindings(layout kube.Layout, unmanaged []kube.Found, now time.Time) (findings []engine.Finding) {
+	reported := map[string]bool{}
+	for _, f := range unmanaged {
+		if reported[f.Path] || f.State(now, a.Before.Std()) == kube.OK {
+			continue
+		}
+		reported[f.Path] = true
+		what, cure := f.Unrenewed(now)
+		fix := advice.Manual(cure)
+		if layout.EtcdDir().Has(f.Path) {
+			fix = advice.Run(advice.SystemdEtcd)
+		}
+		findings = append(findings, engine.Finding{Code: codes.CertificateUnmanaged, What: what}.With(fix))
+	}
+	return findings
+}
+
+// settingFindings reports what is wrong with the configuration of the host, and with the groups of its certificates.
+func settingFindings(layout kube.Layout, found []kube.Found) []engine.Finding {
+	findings := trust.BundledSigner(layout, found)
+	if what, cure := layout.RotationProblem(); what != "" {
+		findings = append(findings, engine.Finding{Code: codes.Setting, What: what, Cure: cure})
+	}
+	for _, wrong := range kube.WrongSettings(layout, found) {
+		findings = append(findings, engine.Finding{Code: codes.Setting, What: wrong.What}.With(wrong.Fix))
+	}
+	for _, f := range found {
+		if what, cure := kube.Privileged(layout, f); what != "" {
+			findings = append(findings, engine.Finding{Code: codes.CertificatePrivileged, What: what, Cure: cure})
+		}
+	}
+	return findings
 }

@@ -17,64 +17,60 @@ import (
 // This file adds the certificates of the variable other_certificates to what check-expiry finds, so that
 // tables, metrics, reports and the status have them like kubeadm's.
 
-// Check implements engine.Action.
-func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	if a.OnlyOthers {
-		out := a.summarize(nil, time.Time{}, false)
-		out.OnlyOthers = true
-		res.Outputs = out
-	} else if res, err = a.checkKubernetes(ctx, p); err != nil {
-		return res, err
-	}
+// checkOthers examines the listed certificates, and adds them to the result.
+func (a *CheckExpiry) checkOthers(ctx context.Context, p engine.Probe, res *engine.Result) error {
 	if len(a.Others.Certificates) == 0 {
-		return res, nil
+		return nil
 	}
 	clock, err := node.ReadClock(ctx, p, a.now)
 	if err != nil {
-		return res, err
+		return err
 	}
-	if a.OnlyOthers {
+	if a.OnlyOthers { // Otherwise checkKubernetes has reported a wrong clock.
 		res.Findings = clock.Findings()
 	}
 	look := othercerts.Look{Now: clock.Latest(), Before: a.Before.Std(), CAs: a.Final, Ports: a.Final}
 	listed, err := othercerts.List(a.Others).Examine(ctx, p, look)
-	a.addOthers(&res, listed, look.Now)
-	return res, err
+	a.addOthers(res, listed, look.Now)
+	return err
 }
 
+// addOthers adds the rows and findings of the listed certificates to a result.
 func (a *CheckExpiry) addOthers(res *engine.Result, listed []*othercerts.Certificate, now time.Time) {
 	out, _ := res.Outputs.(Expiry)
 	var groups []group
-	var revokedCopies []string
+	revokedCopies := map[string]bool{} // Several entries may share one copy of their CA.
 	for _, c := range listed {
-		if a.Final && c.Problem != nil {
+		canBeRenewed := c.Problem == nil
+		if a.Final && !canBeRenewed {
 			res.Findings = append(res.Findings, *c.Problem)
 		}
-		if file := c.RevokedCopy(); file != "" && c.Problem == nil && !slices.Contains(revokedCopies, file) {
-			revokedCopies = append(revokedCopies, file)
-			what := display.Message("%s still trusts a key that a rotation has revoked", file)
-			res.Findings = append(res.Findings, engine.Finding{Code: codes.KeyRevoked, What: what}.With(advice.Run(advice.Renew)))
+		if file := c.RevokedCopy(); file != "" && canBeRenewed && !revokedCopies[file] {
+			revokedCopies[file] = true
+			res.Findings = append(res.Findings, trustsRevokedKey(file))
 		}
 		if i := slices.IndexFunc(out.Certificates, func(row Certificate) bool { return row.Path == c.Path }); i >= 0 {
-			out.Certificates[i].Listed = true // It is also kubeadm's, such as the API server's for an external etcd.
+			out.Certificates[i].Listed = true // The certificate is also kubeadm's, such as the API server's for an external etcd.
 			continue
 		}
 		state := c.StateAt(now, a.Before.Std())
-		out.Certificates = append(out.Certificates, describeOther(c, state, now))
+		row := describeOther(c, state, now)
+		out.Certificates = append(out.Certificates, row)
 		if c.Leaf() == nil {
 			continue
 		}
+		out.DaysLeft = min(out.DaysLeft, row.DaysLeft)
 		_, end := c.Validity()
-		out.DaysLeft = min(out.DaysLeft, kube.DaysLeft(now, end))
-		if due := end.Add(-notice(c.Found, a.Before.Std())); res.Due.IsZero() || due.Before(res.Due) {
+		if due := end.Add(-leadTime(c.Found, a.Before.Std())); isSooner(due, res.Due) {
 			res.Due = due
-			out.NextDue = due.UTC().Format(time.RFC3339)
+			out.NextDue = timestamp(due)
 		}
-		if c.Pending { // An earlier step of the plan replaces it.
+		if c.Pending { // An earlier step of the plan replaces the certificate.
 			continue
 		}
-		if a.Final && c.Problem == nil && state != kube.OK {
-			groups = addTo(groups, group{state: state, cure: advice.Run(advice.Renew), renewed: true, names: []string{c.Name}})
+		needsRenewal := canBeRenewed && state != kube.OK
+		if a.Final && needsRenewal {
+			groups = addTo(groups, group{state: state, cure: advice.Run(advice.Renew), byRenewal: true, names: []string{c.Name}})
 		}
 		if c.Use != nil {
 			out.OtherUses = append(out.OtherUses, *c.Use)
@@ -82,18 +78,24 @@ func (a *CheckExpiry) addOthers(res *engine.Result, listed []*othercerts.Certifi
 		}
 	}
 	for _, g := range groups {
-		res.Findings = append(res.Findings, engine.Finding{Code: g.code(), What: g.what(), Renewal: true, OnlyDue: g.state == kube.Due}.With(g.cure))
+		res.Findings = append(res.Findings, g.finding())
 	}
 	res.Outputs = out
 }
 
+func trustsRevokedKey(file string) engine.Finding {
+	what := display.Message("%s still trusts a key that a rotation has revoked", file)
+	return engine.Finding{Code: codes.KeyRevoked, What: what}.With(advice.Run(advice.Renew))
+}
+
+// describeOther returns the row of a listed certificate. state is its state by the dates alone.
 func describeOther(c *othercerts.Certificate, state kube.State, now time.Time) Certificate {
 	row := describeCertificate(c.Found, state, now)
 	row.Listed = true
 	if c.External {
 		row.RenewedBy = kube.ByIssuer
 	}
-	if c.Fault != "" && (state == kube.OK || state == kube.Due) {
+	if c.Fault != "" && isWithinDates(state) {
 		row.State = string(kube.Broken)
 	}
 	if c.Problem != nil { // No run renews it before somebody has dealt with the finding.
@@ -108,19 +110,20 @@ func reportUse(res *engine.Result, c *othercerts.Certificate) {
 	switch {
 	case use.State == string(kube.Current):
 		res.Done = append(res.Done, engine.Change{
-			Subject: use.Component, To: "serves " + use.Path + " at " + use.Address + ", serial " + use.Serial,
-			Why: display.Message("the certificate on disk is served"),
+			Subject: use.Component,
+			To:      describeServed(use),
+			Why:     display.Message("the certificate on disk is served"),
 		})
-	case c.Problem != nil || use.State == string(kube.NotProven):
-	case len(c.Consumers) == 0:
+	case c.Problem != nil: // The problem has its own finding, and must be solved first.
+	case use.State == string(kube.NotProven): // The service is not known to have an old certificate.
+	case len(c.Consumers) == 0: // The entry names no service that a renewal could reload.
 		res.Findings = append(res.Findings, engine.Finding{
 			Code: codes.OldCertificateInUse,
 			What: describeUse(use),
 			Cure: display.Message("reload its service, and name that as reload, restart or container in its entry"),
 		})
 	default:
-		finding := engine.Finding{Code: codes.OldCertificateInUse, What: describeUse(use), Renewal: true, Component: use.Component}
-		res.Findings = append(res.Findings, finding.With(advice.Run(advice.Renew)))
+		res.Findings = append(res.Findings, usesOldCertificate(use))
 	}
 }
 

@@ -14,103 +14,33 @@ import (
 
 // Controller is what check-expiry knows of how it was started.
 type Controller struct {
-	Now        func() time.Time // its clock; may be nil
-	Unattended bool             // a timer has started the run
+	Now        func() time.Time // the controller's clock; may be nil
+	Unattended bool             // A timer has started the run.
 	Excluded   int              // how many masters of the inventory --limit leaves out
 
 	// Flags returns what makes 'certbook run' of a playbook work on the same hosts, with a space in
-	// front. ok is false if the inventory lacks the hosts for that playbook. It may be nil:
+	// front. ok is false if the inventory lacks the hosts for that playbook. Flags may be nil, because
 	// package launch adds the flags to the advice of all actions.
 	Flags func(playbook string) (flags string, ok bool)
-}
-
-// seen is what the steps of a run have last found on a host.
-type seen struct {
-	Expiry
-	proofs   Proofs
-	outdated bool     // its files have been changed since
-	changed  bool     // a step has changed the host, or would
-	works    bool     // the playbook has a step that can change the host
-	renews   bool     // and one that renews its certificates
-	kubelet  bool     // and one that renews the kubelet's serving certificate
-	etcd     bool     // a plan would renew the etcd of Kubespray or KubeKey
-	planned  []string // the subjects of the changes that a plan would make
-}
-
-func lastSeen(steps []*engine.StepReport) (s seen) {
-	for _, step := range steps {
-		switch out := step.Outputs.(type) {
-		case Expiry:
-			s.Expiry, s.outdated = out, step.Outdated
-		case Proofs:
-			if !step.Outdated {
-				s.proofs = out
-			}
-		}
-		if step.Status == engine.StatusPlanned {
-			s.etcd = s.etcd || step.Role == engine.RoleRenewsEtcd
-			for _, c := range step.Changes {
-				s.planned = append(s.planned, c.Subject)
-			}
-		}
-		s.works = s.works || step.Effect == engine.Changes
-		s.renews = s.renews || step.Role == engine.RoleRenewsDue
-		s.kubelet = s.kubelet || step.Role == engine.RoleRenewsKubelet
-		s.changed = s.changed || step.Status == engine.StatusChanged || step.Status == engine.StatusPlanned
-	}
-	return s
-}
-
-// modelOf returns the model of trust for the hosts of a run.
-func modelOf(rep *engine.Report) (hosts []trust.Host) {
-	waited := false // a step has given the nodes time to come back, and reports those that have not
-	for _, steps := range rep.Steps {
-		waited = waited || slices.ContainsFunc(steps, func(s *engine.StepReport) bool { return s.Role == engine.RoleAwaitsNodes && !s.Disabled })
-	}
-	unreachable, planned := unreachableMasters(rep), trust.PlannedRotations(rep)
-	for _, name := range rep.Order {
-		s := lastSeen(rep.Steps[name])
-		before, _ := schema.ParseDuration(s.DueWithin) // 0 if the host was not checked
-		h := trust.Host{Name: name, Node: s.Node, Held: s.Trust, View: s.proofs.Cluster, Before: before.Std(), Outdated: s.outdated, Explained: s.changed || s.KubeletDue > 0}
-		h.Unreachable = slices.Contains(unreachable, name)
-		h.Planned = planned
-		if waited {
-			h.Silent, h.More = nil, 0
-		}
-		if s.PlaneExpired > 0 || h.Problem != "" && s.Expired+s.Broken+s.Unreadable > 0 { // the cause is reported
-			h.Problem, h.Silent, h.More = "", nil, 0
-		}
-		hosts = append(hosts, h)
-	}
-	return hosts
 }
 
 // conclude adds to a report what follows from all of its hosts together. From then on, everything that
 // needs attention is a finding. Which of them are causes, and in which order to fix them, is left to the diagnosis.
 func (c Controller) conclude(rep *engine.Report) {
-	model := modelOf(rep)
-	verdicts, unchecked := trust.Judge(model), trust.Unchecked(model)
-	publishes := publishesCA(rep)
+	hosts := hostsToCompare(rep)
+	verdicts, unchecked := trust.Judge(hosts), trust.Unchecked(hosts)
+	caIsPublished := publishesCA(rep)
 	for _, name := range rep.Order {
-		h, verdict, s := rep.Hosts[name], verdicts[name], lastSeen(rep.Steps[name])
-		h.Unchecked = unchecked[name]
-		if s.outdated && rep.Outcome == engine.OutcomeOK && h.Due.UTC().Format(time.RFC3339) == s.NextDue {
-			h.Due = time.Time{} // The playbook has not checked again after it replaced those certificates.
-		}
-		if !verdict.Due.IsZero() && verdict.Due.Before(h.Due) {
-			h.Due = verdict.Due
-		}
-		h.Findings = slices.DeleteFunc(slices.Concat(verdict.Findings, h.Findings), s.isTakenCareOf)
-		if publishes {
-			h.Findings = slices.DeleteFunc(h.Findings, func(f engine.Finding) bool { return f.Advice == trust.PublishCA() })
-		}
-		s.preferRenewal(h.Findings)
-		h.Findings = s.waitForKeys(h.Findings, verdict)
-		isUnexplained := len(h.Findings) == 0 && !s.changed && h.Err == nil
-		if left := Unproven(s.proofs.Uses); len(left) > 0 && isUnexplained {
-			h.Findings = []engine.Finding{{
+		host, verdict, steps := rep.Hosts[name], verdicts[name], sumUpSteps(rep.Steps[name])
+		host.Unchecked = unchecked[name]
+		host.Due = steps.correctDue(host.Due, verdict, rep.Outcome)
+		host.Findings = steps.correctFindings(host.Findings, verdict, caIsPublished)
+
+		isExplained := len(host.Findings) > 0 || steps.changed || host.Err != nil
+		if unproven := Unproven(steps.proofs.Uses); len(unproven) > 0 && !isExplained {
+			host.Findings = []engine.Finding{{
 				Code: codes.ProcessDown,
-				What: describeUse(left[len(left)-1]),
+				What: describeUse(unproven[len(unproven)-1]),
 				Cure: display.Message("find out why on the host: journalctl -u kubelet"),
 			}}
 		}
@@ -118,12 +48,108 @@ func (c Controller) conclude(rep *engine.Report) {
 	c.addFlags(rep)
 }
 
+// hostSteps is what the steps of a run have last found on a host, and what they have done there.
+type hostSteps struct {
+	expiry           Expiry
+	expiryIsOutdated bool // The host's files have been changed since.
+	proofs           Proofs
+
+	changed         bool     // A step has changed the host, or would in a plan.
+	plannedSubjects []string // the subjects of the changes that a plan would make
+	plansEtcd       bool     // A plan would renew the etcd of Kubespray or KubeKey.
+
+	// These say which kinds of steps the playbook has, whether or not they have run.
+	canChange             bool
+	canRenew              bool
+	canRenewKubeletServer bool
+}
+
+func sumUpSteps(steps []*engine.StepReport) (s hostSteps) {
+	for _, step := range steps {
+		switch out := step.Outputs.(type) {
+		case Expiry:
+			s.expiry = out
+			s.expiryIsOutdated = step.Outdated
+		case Proofs:
+			if !step.Outdated {
+				s.proofs = out
+			}
+		}
+		if step.Status == engine.StatusPlanned {
+			s.plansEtcd = s.plansEtcd || step.Role == engine.RoleRenewsEtcd
+			for _, change := range step.Changes {
+				s.plannedSubjects = append(s.plannedSubjects, change.Subject)
+			}
+		}
+		s.changed = s.changed || changesOrWould(step)
+		s.canChange = s.canChange || step.Effect == engine.Changes
+		s.canRenew = s.canRenew || step.Role == engine.RoleRenewsDue
+		s.canRenewKubeletServer = s.canRenewKubeletServer || step.Role == engine.RoleRenewsKubelet
+	}
+	return s
+}
+
+// changesOrWould reports whether a step has changed its host, or a plan says that it would.
+func changesOrWould(step *engine.StepReport) bool {
+	return step.Status == engine.StatusChanged || step.Status == engine.StatusPlanned
+}
+
+// anyStep reports whether a step on any host of a run matches.
+func anyStep(rep *engine.Report, matches func(*engine.StepReport) bool) bool {
+	for _, steps := range rep.Steps {
+		if slices.ContainsFunc(steps, matches) {
+			return true
+		}
+	}
+	return false
+}
+
+// publishesCA reports whether a run has written the CA to cluster-info, or a plan would.
+func publishesCA(rep *engine.Report) bool {
+	return anyStep(rep, func(step *engine.StepReport) bool { return step.Role == engine.RolePublishesCA && changesOrWould(step) })
+}
+
+// hostsToCompare describes the hosts of a run for trust.Judge. It leaves out the symptoms that another finding explains.
+func hostsToCompare(rep *engine.Report) (hosts []trust.Host) {
+	// Such a step has given the nodes time to come back, and reports those that have not.
+	nodesWereAwaited := anyStep(rep, func(step *engine.StepReport) bool { return step.Role == engine.RoleAwaitsNodes && !step.Disabled })
+	unreachable, plannedRotations := unreachableMasters(rep), trust.PlannedRotations(rep)
+	for _, name := range rep.Order {
+		steps := sumUpSteps(rep.Steps[name])
+		expiry := steps.expiry
+		before, _ := schema.ParseDuration(expiry.DueWithin) // The result is 0 if the host was not checked.
+		host := trust.Host{
+			Name:        name,
+			Node:        expiry.Node,
+			Held:        expiry.Trust,
+			View:        steps.proofs.Cluster,
+			Before:      before.Std(),
+			Outdated:    steps.expiryIsOutdated,
+			Explained:   steps.changed || expiry.KubeletDue > 0,
+			Planned:     plannedRotations,
+			Unreachable: slices.Contains(unreachable, name),
+		}
+		hasBadCertificate := expiry.Expired+expiry.Broken+expiry.Unreadable > 0
+		apiProblemIsExplained := host.Problem != "" && hasBadCertificate
+		outageIsExplained := expiry.PlaneExpired > 0 || apiProblemIsExplained
+		if outageIsExplained {
+			host.Problem = ""
+		}
+		if outageIsExplained || nodesWereAwaited {
+			host.Silent, host.More = nil, 0
+		}
+		hosts = append(hosts, host)
+	}
+	return hosts
+}
+
 // unreachableMasters returns the masters of a run to which it could not connect.
 func unreachableMasters(rep *engine.Report) (names []string) {
 	for _, play := range rep.Plays {
 		for _, name := range slices.Concat(play.Batches...) {
-			h := rep.Hosts[name]
-			if play.Group == "masters" && h != nil && h.Unreachable && !slices.Contains(names, name) {
+			host := rep.Hosts[name]
+			isUnreachable := host != nil && host.Unreachable
+			if play.Group == "masters" && isUnreachable && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}
@@ -131,26 +157,67 @@ func unreachableMasters(rep *engine.Report) (names []string) {
 	return names
 }
 
+// correctDue returns when a run next has something to do on the host or on a master that was not checked.
+// due is what the host's steps have said. Both are zero if the time is unknown.
+func (s hostSteps) correctDue(due time.Time, verdict trust.Verdict, outcome engine.Outcome) time.Time {
+	isOfOldFiles := s.expiryIsOutdated && timestamp(due) == s.expiry.NextDue
+	if isOfOldFiles && outcome == engine.OutcomeOK { // The playbook has replaced those certificates, and has not checked again.
+		due = time.Time{}
+	}
+	if !verdict.Due.IsZero() && verdict.Due.Before(due) {
+		return verdict.Due
+	}
+	return due
+}
+
+// correctFindings returns the findings of the verdict and of the host's steps. It leaves out those that the run takes
+// care of, and corrects the advice that a step has given without knowing the playbook or the other masters.
+func (s hostSteps) correctFindings(ofSteps []engine.Finding, verdict trust.Verdict, caIsPublished bool) []engine.Finding {
+	findings := slices.DeleteFunc(slices.Concat(verdict.Findings, ofSteps), s.isTakenCareOf)
+	if caIsPublished {
+		findings = slices.DeleteFunc(findings, func(f engine.Finding) bool { return f.Advice == trust.PublishCA() })
+	}
+	s.preferRenewal(findings)
+	s.preferOtherSigner(findings, verdict)
+	return findings
+}
+
+// isTakenCareOf reports whether a finding needs no attention, because the plan or what follows the run fixes it.
+func (s hostSteps) isTakenCareOf(f engine.Finding) bool {
+	switch fix := f.Advised(); {
+	case f.Component != "":
+		return slices.Contains(s.plannedSubjects, f.Component)
+	case fix.Runs(advice.SystemdEtcd):
+		return s.plansEtcd
+	case fix.Runs(advice.Extend):
+		return slices.ContainsFunc(s.expiry.Trust.Authorities, func(a trust.Authority) bool { return a.Pending })
+	}
+	renewalFollows := s.canChange && !s.canRenew // After a playbook such as external-etcd, scripts run renew.
+	return renewalFollows && f.Renewal && f.OnlyDue
+}
+
 // preferRenewal advises a renewal for the kubelet's serving certificate, in place of the commands that remove it
 // without a backup. Those stay if the playbook has the step for it, since its variables have then turned that step off.
-func (s seen) preferRenewal(findings []engine.Finding) {
-	if s.kubelet {
+func (s hostSteps) preferRenewal(findings []engine.Finding) {
+	if s.canRenewKubeletServer {
 		return
 	}
-	isDue := slices.ContainsFunc(s.Certificates, func(c Certificate) bool { return c.Name == "kubelet-server" && c.Due })
+	isDue := slices.ContainsFunc(s.expiry.Certificates, func(c Certificate) bool { return c.Name == "kubelet-server" && c.Due })
 	for i, f := range findings {
-		if f.Renewal && display.IsCommand(f.Cure) && !f.Advised().HasCommand() {
+		advisesShellCommand := display.IsCommand(f.Cure) && !f.Advised().HasCommand()
+		if f.Renewal && advisesShellCommand {
 			f.OnlyDue = isDue
 			findings[i] = f.With(advice.Run(advice.Renew))
 		}
 	}
 }
 
-// waitForKeys changes the advice for damaged certificates that the host cannot sign, if another master has the key.
+// preferOtherSigner changes the advice for damaged certificates that the host cannot sign, if another master has the key.
 // The host has taken their CA for an external one.
-func (s seen) waitForKeys(findings []engine.Finding, verdict trust.Verdict) []engine.Finding {
-	for _, c := range s.Certificates {
-		if c.Reason == "" || !slices.Contains(verdict.GetsKeys, c.CA) {
+func (s hostSteps) preferOtherSigner(findings []engine.Finding, verdict trust.Verdict) {
+	for _, c := range s.expiry.Certificates {
+		isDamaged := c.Reason != ""
+		if !isDamaged || !slices.Contains(verdict.GetsKeys, c.CA) {
 			continue
 		}
 		for i, f := range findings {
@@ -159,32 +226,4 @@ func (s seen) waitForKeys(findings []engine.Finding, verdict trust.Verdict) []en
 			}
 		}
 	}
-	return findings
-}
-
-// publishesCA reports whether a run has written the CA to cluster-info, or a plan would.
-func publishesCA(rep *engine.Report) bool {
-	for _, steps := range rep.Steps {
-		for _, s := range steps {
-			changes := s.Status == engine.StatusChanged || s.Status == engine.StatusPlanned
-			if changes && s.Role == engine.RolePublishesCA {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// isTakenCareOf reports whether a finding needs no attention, because the plan or what follows the run fixes it.
-func (s seen) isTakenCareOf(f engine.Finding) bool {
-	switch fix := f.Advised(); {
-	case f.Component != "":
-		return slices.Contains(s.planned, f.Component)
-	case fix.Runs(advice.SystemdEtcd):
-		return s.etcd
-	case fix.Runs(advice.Extend):
-		return slices.ContainsFunc(s.Trust.Authorities, func(a trust.Authority) bool { return a.Pending })
-	}
-	renewsElsewhere := s.works && !s.renews // After a playbook such as external-etcd, scripts run renew.
-	return renewsElsewhere && f.Renewal && f.OnlyDue
 }

@@ -14,7 +14,6 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
-	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -85,58 +84,155 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	if err != nil {
 		return engine.Result{}, err
 	}
-	var missing []engine.Finding
-	if layout.Unused() || !a.Fail && !a.onlyHost {
-		missing = startup.MissingManifests(ctx, p, layout)
+	if layout.Unused() {
+		return a.reportNoComponents(ctx, p, layout)
 	}
-	if layout.Unused() && a.Fail {
+	var missingManifests []engine.Finding
+	if !a.Fail && !a.onlyHost {
+		missingManifests = startup.MissingManifests(ctx, p, layout)
+	}
+	proofs, processErr := a.gatherProofs(ctx, p, layout, now)
+	res := a.reportUncheckedProcesses(processErr)
+	res.Findings = append(res.Findings, missingManifests...)
+	if a.clusterInfos != nil {
+		res.Findings = append(res.Findings, a.clusterInfos.Findings(ctx, p, layout, proofs.Cluster, now)...)
+	}
+	res.Outputs = proofs
+	problems := a.reportUses(&res, proofs.Uses, layout.Foreign)
+	if !a.Fail {
+		res.Warnings = append(res.Warnings, problems...)
+		return res, nil
+	}
+	if processErr != nil && !errors.Is(processErr, node.ErrNoTool) {
+		problems = append(problems, processErr.Error())
+	}
+	if len(problems) > 0 {
+		return res, errors.New(strings.Join(slices.Compact(problems), "; "))
+	}
+	return res, nil
+}
+
+// reportNoComponents returns the result for a master that has certificates, but the manifest of no component.
+func (a *VerifyCerts) reportNoComponents(ctx context.Context, p engine.Probe, layout kube.Layout) (engine.Result, error) {
+	missing := startup.MissingManifests(ctx, p, layout)
+	if a.Fail {
 		return engine.Result{}, fmt.Errorf("%s: %s", missing[0].What, missing[0].Cure)
 	}
-	if layout.Unused() {
-		return engine.Result{Outputs: Proofs{}, Findings: missing}, nil
-	}
+	return engine.Result{Outputs: Proofs{}, Findings: missing}, nil
+}
+
+// gatherProofs asks the ports, the processes and the API server at the same time. processErr says why some or all
+// processes could not be checked. The rest of the proofs is good even then.
+func (a *VerifyCerts) gatherProofs(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (proofs Proofs, processErr error) {
 	var manifests []kube.Manifest
 	for _, component := range a.Components {
-		if m, ok := layout.Pods.Component(component); ok {
+		if m, exists := layout.Pods.Component(component); exists {
 			manifests = append(manifests, m)
 		}
 	}
-	var processes []node.Use
-	var runtimeProblem error
-	ask := []func() error{func() error {
-		processes, runtimeProblem = a.processes(ctx, p, layout, manifests, now)
-		return nil
-	}}
-	var view trust.View
-	if slices.Contains(a.Components, kube.APIServer) && !a.onlyHost {
-		ask = append(ask, func() error { view = trust.Look(ctx, p, layout, now); return nil })
+	var ports, processes []node.Use
+	requests := []func() error{
+		func() error { ports = portUses(ctx, p, layout, manifests, now); return nil },
+		func() (err error) { processes, err = a.processUses(ctx, p, layout, manifests, now); return err },
 	}
-	ports := make([]node.Use, 0, 2*len(manifests))
-	for _, m := range manifests {
-		for _, e := range m.Serves() {
-			i := len(ports)
-			ports = append(ports, node.Use{})
-			ask = append(ask, func() error { ports[i] = node.PortUse(ctx, p, layout, m.Component, e, now); return nil })
+	if slices.Contains(a.Components, kube.APIServer) && !a.onlyHost {
+		requests = append(requests, func() error { proofs.Cluster = trust.Look(ctx, p, layout, now); return nil })
+	}
+	processErr = node.Parallel(requests...)
+	proofs.Uses = append(ports, processes...)
+	for _, use := range proofs.Uses {
+		switch kube.Usage(use.State) {
+		case kube.Stale:
+			proofs.Stale++
+		case kube.Refused:
+			proofs.Refused++
 		}
 	}
-	_ = node.Parallel(ask...) // these functions return no errors
-	res := a.unchecked(runtimeProblem)
-	res.Findings = append(res.Findings, missing...)
-	if a.clusterInfos != nil {
-		res.Findings = append(res.Findings, a.clusterInfos.Findings(ctx, p, layout, view, now)...)
-	}
-	return a.sumUp(res, Proofs{Uses: append(ports, processes...), Cluster: view}, layout.Foreign, runtimeProblem)
+	return proofs, processErr
 }
 
-// unchecked reports that the processes could not be checked. If the step does not fail for
-// it, this must not look like success.
-func (a *VerifyCerts) unchecked(problem error) (res engine.Result) {
-	if problem == nil {
+// portUses makes a handshake with each port of the components, all at the same time.
+func portUses(ctx context.Context, p engine.Probe, layout kube.Layout, manifests []kube.Manifest, now time.Time) []node.Use {
+	uses := []node.Use{} // The log has an empty list, and not null, for a host without components.
+	var handshakes []func() error
+	for _, m := range manifests {
+		for _, endpoint := range m.Serves() {
+			i := len(uses)
+			uses = append(uses, node.Use{})
+			handshakes = append(handshakes, func() error { uses[i] = node.PortUse(ctx, p, layout, m.Component, endpoint, now); return nil })
+		}
+	}
+	_ = node.Parallel(handshakes...) // A failed handshake is a use that is not proven.
+	return uses
+}
+
+// processUses returns which files the process of each component uses, and that of each other static pod that
+// reads one. It may return some uses together with an error.
+func (a *VerifyCerts) processUses(ctx context.Context, p engine.Probe, layout kube.Layout, manifests []kube.Manifest, now time.Time) ([]node.Use, error) {
+	if !a.Processes || len(manifests) == 0 {
+		return nil, nil
+	}
+	runtime, err := node.FindRuntime(ctx, p, layout)
+	if err != nil {
+		return nil, err
+	}
+	manifests = slices.Concat(manifests, a.otherPodsThatRead(layout, runtime))
+	var components []string
+	for _, m := range manifests {
+		components = append(components, m.Component)
+	}
+	running, err := runtime.List(ctx, p, components...)
+	if err != nil {
+		return nil, err
+	}
+	var uses []node.Use
+	var unknownAge error
+	for _, m := range manifests {
+		containers := running.Of(m.Component)
+		if len(containers) == 0 && a.isOtherPod(m.Component) {
+			continue // Such a pod need not run, and then it uses no certificate.
+		}
+		// Without a container tool or a systemd unit, only the process in /proc tells when a component was started.
+		dependsOnProc := runtime.Tool == "" && m.Unit == ""
+		isMissingInProc := len(containers) > 0 && containers[0].Pid == 0
+		if dependsOnProc && isMissingInProc {
+			unknownAge = fmt.Errorf("%s: %w", m.Component, runtime.Missing())
+			continue
+		}
+		more, err := node.ProcessUses(ctx, p, containers, layout, m, now)
+		if err != nil {
+			return uses, err
+		}
+		uses = append(uses, more...)
+	}
+	return uses, unknownAge
+}
+
+// otherPodsThatRead returns the other static pods that read a certificate or kubeconfig, and that the runtime can list.
+func (a *VerifyCerts) otherPodsThatRead(layout kube.Layout, runtime node.Containers) (manifests []kube.Manifest) {
+	for _, m := range layout.Pods.Manifests {
+		if a.isOtherPod(m.Component) && runtime.CanList(m.Component) && len(layout.Reads(m)) > 0 {
+			manifests = append(manifests, m)
+		}
+	}
+	return manifests
+}
+
+// isOtherPod reports whether a static pod, such as kube-vip, is neither of the control plane nor in the argument components.
+func (a *VerifyCerts) isOtherPod(component string) bool {
+	return !slices.Contains(kube.Components(), component) && !slices.Contains(a.Components, component)
+}
+
+// reportUncheckedProcesses returns a result that says why the processes could not be checked, unless that fails the step.
+// A step that goes on without the proof must not look like a success.
+func (a *VerifyCerts) reportUncheckedProcesses(processErr error) (res engine.Result) {
+	if processErr == nil {
 		return res
 	}
-	what := display.Message("not proven that the processes were started after their kubeconfigs were written: %v", problem)
+	what := display.Message("not proven that the processes were started after their kubeconfigs were written: %v", processErr)
+	lacksTool := errors.Is(processErr, node.ErrNoTool)
 	switch {
-	case !a.Fail && errors.Is(problem, node.ErrNoTool):
+	case !a.Fail && lacksTool:
 		res.Findings = []engine.Finding{{What: what, Cure: display.Message("install crictl on this host, and try again")}}
 	case !a.Fail:
 		res.Findings = []engine.Finding{{
@@ -144,120 +240,64 @@ func (a *VerifyCerts) unchecked(problem error) (res engine.Result) {
 			What: what,
 			Cure: display.Message("check that the container runtime is running on this host, and try again"),
 		}}
-	case errors.Is(problem, node.ErrNoTool):
+	case lacksTool:
 		res.Warnings = []string{what}
 	}
 	return res
 }
 
-// processes returns which files the process of each component uses.
-func (a *VerifyCerts) processes(ctx context.Context, p engine.Probe, layout kube.Layout, manifests []kube.Manifest, now time.Time) (uses []node.Use, err error) {
-	if !a.Processes || len(manifests) == 0 {
-		return nil, nil
-	}
-	c, err := node.FindRuntime(ctx, p, layout)
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range layout.Pods.Manifests {
-		if a.bystander(m.Component) && c.CanList(m.Component) && len(layout.Reads(m)) > 0 {
-			manifests = append(slices.Clip(manifests), m)
+// reportUses adds to a result what each use proves or calls for. It returns the problems for which the step fails, or
+// of which it warns if it must not fail. isUnmanaged tells the files that no run renews.
+func (a *VerifyCerts) reportUses(res *engine.Result, uses []node.Use, isUnmanaged func(file string) bool) (problems []string) {
+	for _, use := range uses {
+		usage := kube.Usage(use.State)
+		isRunning := use.Since != ""
+		isOld := usage == kube.Stale || usage == kube.Refused
+		switch {
+		case usage == kube.Current:
+			res.Done = withProof(res.Done, use, uses)
+		case usage == kube.ByVersion:
+			reloads := "reloads " + use.Path + " by itself in this version, which a handshake cannot show"
+			res.Done = append(res.Done, engine.Change{Subject: use.Component, To: reloads})
+		case usage == kube.NotProven && isRunning: // The file is dated in the future, which no restart would change.
+			res.Warnings = append(res.Warnings, describeUse(use))
+		case !a.Fail:
+			if isOld {
+				res.Findings = append(res.Findings, usesOldCertificate(use))
+			}
+			problems = append(problems, describeUse(use))
+		case isOld && a.isOtherPod(use.Component): // Only the control plane can fail a renewal.
+			res.Findings = append(res.Findings, usesOldCertificate(use))
+		case isUnmanaged(use.Path):
+			res.Findings = append(res.Findings, engine.Finding{
+				Code:      codes.OldCertificateInUse,
+				What:      describeUse(use),
+				Cure:      display.Message("check that %s can read the file, and restart it", use.Component),
+				Component: use.Component,
+			})
+		default:
+			problems = append(problems, describeUse(use))
 		}
 	}
-	var components []string
-	for _, m := range manifests {
-		components = append(components, m.Component)
-	}
-	running, err := c.List(ctx, p, components...)
-	if err != nil {
-		return nil, err
-	}
-	var unseen error
-	for _, m := range manifests {
-		own := running.Of(m.Component)
-		if a.bystander(m.Component) && len(own) == 0 {
-			continue // it uses no certificate
-		}
-		isAgeAssumed := c.Tool == "" && m.Unit == "" && len(own) > 0 && own[0].Pid == 0
-		if isAgeAssumed {
-			unseen = fmt.Errorf("%s: %w", m.Component, c.Missing())
-			continue
-		}
-		more, err := node.ProcessUses(ctx, p, own, layout, m, now)
-		if err != nil {
-			return uses, err
-		}
-		uses = append(uses, more...)
-	}
-	return uses, unseen
-}
-
-// bystander reports whether a static pod is neither of the control plane nor among the components.
-func (a *VerifyCerts) bystander(component string) bool {
-	return !slices.Contains(kube.Components(), component) && !slices.Contains(a.Components, component)
+	return problems
 }
 
 // inUse is what is proven for each component.
 var inUse = display.Message("they use the certificates on disk")
 
-// sumUp turns the uses into a result. Files that no run renews (foreign) never fail the
-// step.
-func (a *VerifyCerts) sumUp(res engine.Result, out Proofs, foreign func(file string) bool, problem error) (engine.Result, error) {
-	uses := out.Uses
-	var problems []string
-	for _, u := range uses {
-		switch kube.Usage(u.State) {
-		case kube.Current:
-			proven := slices.ContainsFunc(res.Done, func(c engine.Change) bool { return c.Subject == u.Component })
-			doubted := slices.ContainsFunc(uses, func(o node.Use) bool {
-				return o.Component == u.Component && kube.Usage(o.State) != kube.Current
-			})
-			switch {
-			case u.Address != "":
-				res.Done = append(res.Done, engine.Change{Subject: u.Component, To: "serves " + u.Path + " at " + u.Address + ", serial " + u.Serial, Why: inUse,
-					After: map[string]string{"serial": u.Serial, "path": u.Path}})
-			case !proven && !doubted:
-				res.Done = append(res.Done, engine.Change{Subject: u.Component, To: "started after the files that it reads were written", Why: inUse})
-			}
-			continue
-		case kube.ByVersion:
-			res.Done = append(res.Done, engine.Change{Subject: u.Component, To: "reloads " + u.Path + " by itself in this version, which a handshake cannot show"})
-			continue
-		case kube.NotProven:
-			if isRunning := u.Since != ""; isRunning { // Only its file's date is of no use, which no restart would change.
-				res.Warnings = append(res.Warnings, describeUse(u))
-				continue
-			}
-		case kube.Stale:
-			out.Stale++
-		case kube.Refused:
-			out.Refused++
-		}
-		if kube.Usage(u.State) != kube.NotProven && (!a.Fail || a.bystander(u.Component)) {
-			stale := engine.Finding{Code: codes.OldCertificateInUse, What: describeUse(u), Renewal: true, Component: u.Component}
-			res.Findings = append(res.Findings, stale.With(advice.Run(advice.Renew)))
-			if a.Fail {
-				continue
-			}
-		}
-		if a.Fail && foreign(u.Path) {
-			res.Findings = append(res.Findings, engine.Finding{
-				Code: codes.OldCertificateInUse, What: describeUse(u), Component: u.Component,
-				Cure: display.Message("check that %s can read the file, and restart it", u.Component),
-			})
-			continue
-		}
-		problems = append(problems, describeUse(u))
+// withProof adds a use that is current to the proofs in done. Each port gets a line. A process gets one only if its
+// component has none yet, and all uses of that component are current.
+func withProof(done []engine.Change, use node.Use, all []node.Use) []engine.Change {
+	if isPort := use.Address != ""; isPort {
+		evidence := map[string]string{"serial": use.Serial, "path": use.Path}
+		return append(done, engine.Change{Subject: use.Component, To: describeServed(use), Why: inUse, After: evidence})
 	}
-	if a.Fail && problem != nil && !errors.Is(problem, node.ErrNoTool) {
-		problems = append(problems, problem.Error())
+	hasLine := slices.ContainsFunc(done, func(c engine.Change) bool { return c.Subject == use.Component })
+	isInDoubt := slices.ContainsFunc(all, func(other node.Use) bool {
+		return other.Component == use.Component && kube.Usage(other.State) != kube.Current
+	})
+	if hasLine || isInDoubt {
+		return done
 	}
-	res.Outputs = out
-	switch {
-	case len(problems) > 0 && a.Fail:
-		return res, errors.New(strings.Join(slices.Compact(problems), "; "))
-	case len(problems) > 0:
-		res.Warnings = append(res.Warnings, problems...)
-	}
-	return res, nil
+	return append(done, engine.Change{Subject: use.Component, To: "started after the files that it reads were written", Why: inUse})
 }

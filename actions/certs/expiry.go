@@ -1,0 +1,240 @@
+package certs
+
+import (
+	"cmp"
+	"crypto/x509"
+	"fmt"
+	"time"
+
+	"certbook/actions/internal/trust"
+	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/node"
+	"certbook/schema/display"
+)
+
+// This file has the outputs of check-expiry: a row for each certificate, and their counts by state.
+
+// Expiry is what CheckExpiry finds.
+type Expiry struct {
+	Certificates []Certificate `expr:"certificates" doc:"every certificate; see below" json:"certificates"`
+	Due          int           `expr:"due" doc:"certificates that renew-certs would renew: due, expired or not yet valid, with the CA's key on this host" json:"due"`
+	KubeletDue   int           `expr:"kubelet_due" doc:"1 if the kubelet's client certificate is due, expired, missing or unreadable" json:"kubelet_due"`
+	ExternalDue  int           `expr:"external_due" doc:"certificates that are due, but whose CA's key is not on this host" json:"external_due"`
+	CADue        int           `expr:"ca_due" doc:"CAs that expire within ca_before" json:"ca_due"`
+	Expired      int           `expr:"expired" doc:"expired certificates, including CAs" json:"expired"`
+	PlaneExpired int           `expr:"control_plane_expired" doc:"certificates that have expired or that their peer refuses in the handshake, and that the control plane needs to work: serving certificates of the API server and etcd, client certificates for etcd, the kubeconfigs of the controller manager and the scheduler, the kubelet's client certificate" json:"control_plane_expired"`
+	APIExpired   int           `expr:"api_expired" doc:"those of them that this host's API server or etcd needs to answer" json:"api_expired"`
+	EtcdExpired  int           `expr:"etcd_expired" doc:"those of them that etcd presents to peers and clients" json:"etcd_expired"`
+	EtcdDown     bool          `expr:"etcd_down" doc:"whether this host's member of etcd has a missing, damaged or expired certificate, and is not healthy" json:"etcd_down,omitempty"`
+	NotYetValid  int           `expr:"not_yet_valid" doc:"certificates that are not valid yet" json:"not_yet_valid"`
+	Missing      int           `expr:"missing" doc:"certificates that are missing" json:"missing"`
+	Unreadable   int           `expr:"unreadable" doc:"files without a readable certificate" json:"unreadable"`
+	Broken       int           `expr:"broken" doc:"certificates that cannot work whatever their dates are; see fault below" json:"broken"`
+	DaysLeft     int           `expr:"days_left" doc:"whole days until the first certificate expires; negative if one has expired" json:"days_left"`
+	NextDue      string        `expr:"next_due" doc:"when the first certificate that a run renews is due, or another one expires, RFC 3339, UTC; empty if there is none" json:"next_due,omitempty"`
+	DueWithin    string        `expr:"due_within" doc:"the argument before: a certificate that expires within this time is due" json:"due_within,omitempty"`
+	StaleCopies  []string      `expr:"stale_copies" examples:"[[/home/ops/.kube/config]]" doc:"files in home directories with an older certificate or CA than admin.conf" json:"stale_copies"`
+	CAs          string        `expr:"cas" doc:"fingerprint of the CA certificates: the same on all masters of a cluster; empty on a worker" json:"cas"`
+	Dir          string        `expr:"certificates_dir" doc:"the certificates directory in use, with symbolic links resolved" json:"certificates_dir"`
+	Node         string        `expr:"node" doc:"the node's name in the cluster" json:"node"`
+	Trust        trust.Held    `expr:"trust" doc:"what this master shares with the others" json:"trust,omitzero"`
+
+	OtherUses  []node.Use `expr:"other_uses" doc:"how services use the certificates of the argument others" json:"other_uses,omitempty"`
+	OnlyOthers bool       `expr:"only_others" doc:"whether only those were checked" json:"only_others,omitempty"`
+}
+
+// Certificate is one certificate of a host.
+type Certificate struct {
+	Name      string `expr:"name" doc:"kubeadm's name, or kubelet-client, kubelet-server, ca, etcd-ca, front-proxy-ca, FILE/ca, COMPONENT (in memory); the path if kubeadm does not know the certificate" json:"name"`
+	Path      string `expr:"path" doc:"the file; empty if only a process has it, in memory" json:"path"`
+	State     string `expr:"state" doc:"ok, due, expired, not-yet-valid, missing, unreadable, broken (see fault), or unused (another one is used in its place)" json:"state"`
+	Reason    string `expr:"reason" doc:"why it is missing, unreadable or broken" json:"reason,omitempty"`
+	Fault     string `expr:"fault" doc:"other-signer: its CA has not signed it; other-address: it lacks a name by which clients connect; other-key: its private key is missing or does not fit; other-ca: a foreign or outdated copy of the CA; not-accepted: its peer refuses its usages, key, signature algorithm or extensions; other-subject: its common name or groups do not fit its role; forbidden-by-ca: a constraint of its CA rules it out" json:"fault,omitempty"`
+	Due       bool   `expr:"due" doc:"whether it is due, even if its state is a worse one" json:"due,omitempty"`
+	NotBefore string `expr:"not_before" doc:"start of its validity, RFC 3339, UTC" json:"not_before,omitempty"`
+	NotAfter  string `expr:"not_after" doc:"expiry time, RFC 3339, UTC" json:"not_after,omitempty"`
+	DaysLeft  int    `expr:"days_left" doc:"whole days until it expires; negative if it has expired" json:"days_left"`
+	Serial    string `expr:"serial" doc:"serial number, hexadecimal" json:"serial,omitempty"`
+	SHA256    string `expr:"sha256" doc:"fingerprint, hexadecimal" json:"sha256,omitempty"`
+	Subject   string `expr:"subject" doc:"subject, RFC 2253" json:"subject,omitempty"`
+	CA        string `expr:"ca" doc:"name of the CA that signs it" json:"ca,omitempty"`
+	IsCA      bool   `expr:"is_ca" doc:"whether it is the certificate of a CA" json:"is_ca,omitempty"`
+	Renewable bool   `expr:"renewable" doc:"whether kubeadm renews it" json:"renewable,omitempty"`
+	External  bool   `expr:"external" doc:"whether its CA's key is missing on this host" json:"external,omitempty"`
+	Optional  bool   `expr:"optional" doc:"whether a healthy host may lack it" json:"optional,omitempty"`
+	Issuer    string `expr:"issuer" doc:"common name of its issuer" json:"issuer,omitempty"`
+	RenewedBy string `expr:"renewed_by" doc:"kubeadm, kubelet, certbook, a restart, or its issuer; empty for a CA" json:"renewed_by,omitempty"`
+
+	CommonName string   `expr:"common_name" doc:"common name of its subject" json:"common_name,omitempty"`
+	SANs       []string `expr:"sans" examples:"[['DNS:kubernetes', 'IP:10.96.0.1']]" doc:"subject alternative names, such as DNS:kubernetes and IP:10.96.0.1" json:"sans,omitempty"`
+	UsedBy     []string `expr:"used_by" examples:"[[kube-apiserver]]" doc:"the components that use it" json:"used_by,omitempty"`
+	Listed     bool     `expr:"listed" doc:"whether other_certificates lists it" json:"listed,omitempty"`
+}
+
+// century is the time left on a host without any certificate that can expire.
+const century = 100 * 365 * day
+
+// summarize lists the certificates of a host, and counts them by state. kubeletConfIsIgnored says that the kubelet
+// has a rotated certificate, and so does not need the one in kubelet.conf.
+func (a *CheckExpiry) summarize(found []kube.Found, now time.Time, kubeletConfIsIgnored bool) Expiry {
+	out := Expiry{DueWithin: a.Before.String(), DaysLeft: kube.DaysLeft(now, now.Add(century))}
+	for _, f := range found {
+		mayBeAbsent := f.Optional || f.Unused
+		if f.Absent && mayBeAbsent {
+			continue
+		}
+		if kubeletConfIsIgnored && f.Name == "kubelet.conf" {
+			f.Vital = false
+		}
+		byDates := a.stateByDates(f, now)
+		out.count(f, byDates)
+		row := describeCertificate(f, byDates, now)
+		row.State = string(a.state(f, now))
+		out.Certificates = append(out.Certificates, row)
+		if expiryMatters(f) {
+			out.DaysLeft = min(out.DaysLeft, row.DaysLeft)
+		}
+	}
+	return out
+}
+
+// stateByDates returns the state of a certificate without regard to its faults. A CA has a threshold of its own.
+func (a *CheckExpiry) stateByDates(f kube.Found, now time.Time) kube.State {
+	if f.Kind == kube.KindCA {
+		return f.State(now, a.CABefore.Std())
+	}
+	return f.State(now, a.Before.Std())
+}
+
+// state returns the worst state of a certificate. A fault is worse than being due, but not worse than having expired.
+func (a *CheckExpiry) state(f kube.Found, now time.Time) kube.State {
+	byDates := a.stateByDates(f, now)
+	// The copy of the CA in a kubeconfig has a row of its own, so its fault does not count for the client certificate.
+	isFaultOfCopy := f.Fault == kube.OtherCA && !f.IsCopy()
+	hasOwnFault := f.Fault != "" && !isFaultOfCopy
+	if isWithinDates(byDates) && hasOwnFault {
+		return kube.Broken
+	}
+	return byDates
+}
+
+// isWithinDates reports whether a certificate in this state has begun and has not expired.
+func isWithinDates(state kube.State) bool { return state == kube.OK || state == kube.Due }
+
+// count adds a certificate to all counts that apply to it. state is its state by the dates alone.
+func (e *Expiry) count(f kube.Found, state kube.State) {
+	e.countDue(f, state)
+	e.countOutage(f, state)
+	if f.Fault != "" {
+		e.Broken++
+	}
+	switch state {
+	case kube.Expired:
+		e.Expired++
+	case kube.NotYetValid:
+		e.NotYetValid++
+	case kube.Missing:
+		e.Missing++
+	case kube.Unreadable:
+		e.Unreadable++
+	}
+}
+
+// countDue counts a certificate that needs a successor, by who can issue that.
+func (e *Expiry) countDue(f kube.Found, state kube.State) {
+	needsNewDates := state == kube.Due || state == kube.Expired || state == kube.NotYetValid
+	needsSuccessor := needsNewDates || !f.Sound()
+	switch {
+	case needsNewDates && f.Kind == kube.KindCA:
+		e.CADue++
+	case needsNewDates && f.External:
+		e.ExternalDue++
+	case needsNewDates && f.Renewable:
+		e.Due++
+	case needsSuccessor && isKubeletClient(f):
+		e.KubeletDue = 1
+	}
+}
+
+// countOutage counts a certificate with which no handshake succeeds, by what stops working without it.
+func (e *Expiry) countOutage(f kube.Found, state kube.State) {
+	isRefused := f.Fault == kube.OtherSigner || f.Fault == kube.NotAccepted
+	if state != kube.Expired && !isRefused {
+		return
+	}
+	if f.Vital {
+		e.PlaneExpired++
+	}
+	if f.Vital && f.Kind == kube.KindPKI {
+		e.APIExpired++
+	}
+	if f.Name == "etcd-server" || f.Name == "etcd-peer" {
+		e.EtcdExpired++
+	}
+}
+
+func isKubeletClient(f kube.Found) bool {
+	return f.Name == "kubelet-client" || f.Name == "kubelet.conf"
+}
+
+// describeCertificate returns the row of a certificate in the outputs.
+func describeCertificate(f kube.Found, state kube.State, now time.Time) Certificate {
+	row := Certificate{
+		Name:      f.Name,
+		Path:      f.Path,
+		State:     string(state),
+		Reason:    f.Reason,
+		Fault:     string(f.Fault),
+		Due:       state == kube.Due,
+		CA:        f.CA,
+		IsCA:      f.Kind == kube.KindCA,
+		Renewable: f.Renewable && !f.External,
+		External:  f.External,
+		Optional:  f.Optional,
+		RenewedBy: f.RenewedBy,
+		UsedBy:    f.Consumers,
+	}
+	if f.External && f.Renewable { // kubeadm could only renew it with the key of its CA.
+		row.RenewedBy = kube.ByIssuer
+	}
+	leaf := f.Leaf()
+	if leaf == nil {
+		return row
+	}
+	notBefore, notAfter := f.Validity()
+	row.NotBefore = timestamp(notBefore)
+	row.NotAfter = timestamp(notAfter)
+	row.DaysLeft = kube.DaysLeft(now, notAfter)
+	row.SHA256 = certificate.Fingerprint(leaf)
+	row.Serial = short(certificate.Serial(leaf))
+	row.Subject = short(certificate.Subject(leaf))
+	row.CommonName = short(leaf.Subject.CommonName)
+	row.Issuer = short(cmp.Or(leaf.Issuer.CommonName, leaf.Issuer.String()))
+	row.SANs = shortSANs(leaf)
+	return row
+}
+
+// timestamp returns a time as the outputs have it.
+func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// A certificate may have a megabyte of names, which would then be in every table, metric and
+// message. The names that kubeadm gives have up to 64 characters.
+const (
+	maxName = 256
+	maxSANs = 100
+)
+
+func short(name string) string { return display.Short(name, maxName) }
+
+// shortSANs returns the first subject alternative names of a certificate, and how many more it has.
+func shortSANs(leaf *x509.Certificate) []string {
+	names := certificate.SANs(leaf)
+	if more := len(names) - maxSANs; more > 0 {
+		names = append(names[:maxSANs], fmt.Sprintf("and %d more", more))
+	}
+	for i := range names {
+		names[i] = short(names[i])
+	}
+	return names
+}

@@ -1,0 +1,147 @@
+package certs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/actions/node"
+	"certbook/actions/replaced"
+	"certbook/engine"
+)
+
+// This file finds copies of admin.conf in home directories that are older than the original.
+
+// homeConfigs reads the kubeconfigs in home directories, each with the rights of the directory's owner.
+func homeConfigs(ctx context.Context, p engine.Probe, homes []string) ([]engine.File, error) {
+	ctx, cancel := context.WithTimeout(ctx, replaced.HomeTimeout)
+	defer cancel()
+	configsByOwner, listErr := findHomeConfigs(ctx, p, homes)
+	owners := slices.Sorted(maps.Keys(configsByOwner))
+	configs := make([][]engine.File, len(owners))
+	var requests []func() error
+	for i, owner := range owners {
+		requests = append(requests, func() (err error) {
+			configs[i], err = p.LookAs(owner).ReadFiles(ctx, configsByOwner[owner]...)
+			if owner != rootOwner { // Only a timeout counts, because a copy that its owner cannot read is of no use.
+				return ctx.Err()
+			}
+			return err
+		})
+	}
+	err := errors.Join(listErr, node.Parallel(requests...))
+	if err != nil {
+		err = fmt.Errorf("cannot look for copies of admin.conf in %s: %w", strings.Join(homes, ", "), err)
+	}
+	return slices.Concat(configs...), err
+}
+
+// rootOwner is the user that engine.Probe.LookAs takes for root.
+const rootOwner = ""
+
+// findHomeConfigs returns the paths of the kubeconfigs in home directories, by the ID of the user who may read them.
+func findHomeConfigs(ctx context.Context, p engine.Probe, homes []string) (map[string][]string, error) {
+	patterns := slices.Clone(homes)
+	for _, home := range homes {
+		patterns = append(patterns, kubeDirIn(home))
+	}
+	dirs, err := p.ReadFiles(ctx, patterns...)
+	dirByPath := map[string]engine.File{}
+	for _, dir := range dirs {
+		dirByPath[dir.Path] = dir
+	}
+	configsByOwner := map[string][]string{}
+	for _, home := range dirs {
+		kubeDir, exists := dirByPath[kubeDirIn(home.Path)]
+		if !exists {
+			continue
+		}
+		owner := rootOwner
+		if uid := cmp.Or(home.UID, kubeDir.UID); uid != 0 {
+			owner = strconv.Itoa(uid)
+		}
+		isWorldWritable := (home.Mode|kubeDir.Mode)&0o002 != 0
+		if owner == rootOwner && isWorldWritable { // Anybody could put a link there, which root would follow.
+			continue
+		}
+		configsByOwner[owner] = append(configsByOwner[owner], path.Join(home.Path, ".kube/config"))
+	}
+	return configsByOwner, err
+}
+
+// kubeDirIn returns the directory .kube of a home. The trailing slash keeps root from opening anything else that
+// a user has put there.
+func kubeDirIn(home string) string { return path.Join(home, ".kube") + "/" }
+
+// olderCopies finds copies of admin.conf with an older certificate or CA, and returns
+// their paths and a warning for each.
+func olderCopies(files []engine.File, found []kube.Found, now time.Time) (paths, warnings []string) {
+	admin := kube.Find(found, "admin.conf")
+	if admin.Leaf() == nil {
+		return nil, nil
+	}
+	ca := kube.Find(found, admin.CA)
+	for _, file := range files {
+		config, err := kubeconfig.ParseKubeconfig(file.Data)
+		if err != nil {
+			continue
+		}
+		for _, leaf := range config.Older(admin.Leaf(), ca.Chain) {
+			paths = append(paths, file.Path)
+			warnings = append(warnings, fmt.Sprintf(
+				"%s has an older certificate for %s than admin.conf, and it %s: copy admin.conf again, or add the user to kubeconfig_users",
+				file.Path, short(leaf.Subject.CommonName), expiresOn(leaf, now)))
+		}
+		if old := olderCA(config, admin.Leaf(), ca.Leaf()); old != nil && !slices.Contains(paths, file.Path) {
+			paths = append(paths, file.Path)
+			warnings = append(warnings, fmt.Sprintf(
+				"%s has an older copy of the CA than this master, and it %s: copy admin.conf again, or add the user to kubeconfig_users",
+				file.Path, expiresOn(old, now)))
+		}
+	}
+	return slices.Compact(paths), warnings
+}
+
+func expiresOn(c *x509.Certificate, now time.Time) string {
+	date := c.NotAfter.UTC().Format(time.DateOnly)
+	if c.NotAfter.Before(now) {
+		return "expired on " + date
+	}
+	return "expires on " + date
+}
+
+// olderCA returns the certificate from before an extension of the CA, if a kubeconfig of the administrator has
+// only that. Otherwise it returns nil.
+func olderCA(config kubeconfig.Kubeconfig, admin, ca *x509.Certificate) *x509.Certificate {
+	isAdmin := func(user kubeconfig.User) bool {
+		leaf, err := user.Leaf()
+		return err == nil && leaf.Subject.CommonName == admin.Subject.CommonName
+	}
+	if ca == nil || !slices.ContainsFunc(config.Users, isAdmin) {
+		return nil
+	}
+	hasOtherKey := func(c *x509.Certificate) bool {
+		return !bytes.Equal(c.RawSubjectPublicKeyInfo, ca.RawSubjectPublicKeyInfo)
+	}
+	lastsAsLong := func(c *x509.Certificate) bool { return !c.NotAfter.Before(ca.NotAfter) }
+	for _, cluster := range config.Clusters {
+		chain, _ := certificate.ParseChain(cluster.CAData) // The entry may be for another cluster, so its errors do not matter.
+		copies := slices.DeleteFunc(chain, hasOtherKey)
+		if len(copies) > 0 && !slices.ContainsFunc(copies, lastsAsLong) {
+			return copies[0]
+		}
+	}
+	return nil
+}
