@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/kubeapi"
-	"certbook/actions/internal/othercerts"
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/model/trust"
+	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

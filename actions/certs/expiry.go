@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/codes"
-	"certbook/actions/internal/trust"
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

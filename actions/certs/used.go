@@ -3,7 +3,7 @@ package certs
 import (
 	"slices"
 
-	"certbook/actions/internal/codes"
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"

@@ -12,8 +12,8 @@ import (
 	"certbook/schema/display"
 )
 
-// basis is what a renewal knows about its host.
-type basis struct {
+// hostFacts is what a renewal knows about its host.
+type hostFacts struct {
 	layout  kube.Layout
 	version kube.Version
 	now     time.Time
@@ -23,17 +23,17 @@ type basis struct {
 // cluster's is of no use.
 func (a *RenewCerts) Apply(ctx context.Context, h engine.Host) (err error) {
 	a.files.Dir = a.workspace.Replaced()
-	b := basis{version: a.version}
-	if b.layout, b.now, err = node.SurveyNow(ctx, h); err != nil {
+	facts := hostFacts{version: a.version}
+	if facts.layout, facts.now, err = node.SurveyNow(ctx, h); err != nil {
 		return err
 	}
-	err = a.replace(ctx, h, b, a.config)
-	if warning := a.needsOwnConfig(ctx, h, b, err); warning != "" {
+	err = a.replace(ctx, h, facts, a.config)
+	if warning := a.whyToGenerateConfig(ctx, h, facts, err); warning != "" {
 		a.warnings = append(a.warnings, warning)
 		a.fellBack = true
 		var config []byte
-		if config, err = diskConfig(b.layout, b.version, a.Before); err == nil {
-			err = a.replace(ctx, h, b, config)
+		if config, err = diskConfig(facts.layout, facts.version, a.Before); err == nil {
+			err = a.replace(ctx, h, facts, config)
 		}
 	}
 	if wrong, ok := errors.AsType[*issue.WrongError](err); ok && a.needsKubeadm() {
@@ -43,31 +43,32 @@ func (a *RenewCerts) Apply(ctx context.Context, h engine.Host) (err error) {
 	return err
 }
 
-// needsOwnConfig says why a generated configuration may help against an error, or returns "".
-func (a *RenewCerts) needsOwnConfig(ctx context.Context, p engine.Probe, b basis, err error) string {
+// whyToGenerateConfig returns the warning for an error against which a generated configuration may help, or else "".
+func (a *RenewCerts) whyToGenerateConfig(ctx context.Context, p engine.Probe, facts hostFacts, err error) string {
 	if unread, ok := errors.AsType[*issue.NoConfigError](err); ok {
-		return configurationWarning(ctx, p, b, unread.Output)
+		return configurationWarning(ctx, p, facts, unread.Output)
 	}
-	if wrong, ok := errors.AsType[*issue.WrongError](err); ok && wrong.KeyType && a.config == nil {
+	usedClusterConfig := a.config == nil
+	if wrong, ok := errors.AsType[*issue.WrongError](err); ok && wrong.KeyType && usedClusterConfig {
 		return "the cluster's configuration has another type of key than the certificates; " + fromDisk
 	}
 	return ""
 }
 
 // replace replaces all targets, each with its issuer. config is for kubeadm.
-func (a *RenewCerts) replace(ctx context.Context, h engine.Host, b basis, config []byte) error {
-	found := kube.Inventory(b.layout, nil)
-	kubeadm := &issue.Kubeadm{Layout: b.layout, Version: b.version, Config: config}
+func (a *RenewCerts) replace(ctx context.Context, h engine.Host, facts hostFacts, config []byte) error {
+	found := kube.Inventory(facts.layout, nil)
+	kubeadm := &issue.Kubeadm{Layout: facts.layout, Version: facts.version, Config: config}
 	job := issue.Job{Workspace: a.workspace, Files: &a.files}
 	for _, t := range a.targets {
 		ca := kube.Find(found, t.CA)
 		if ca.Leaf() == nil {
 			return errors.New(unreadableCA(ca))
 		}
-		request := t.request(b.layout, ca.Chain)
+		request := t.request(facts.layout, ca.Chain)
 		request.Issuer = kubeadm
-		if t.signed {
-			request.Issuer = a.signerFor(t, h, ca, b.now)
+		if t.certbookSigns {
+			request.Issuer = a.signerFor(t, h, ca, facts.now)
 		}
 		job.Requests = append(job.Requests, request)
 	}

@@ -15,40 +15,47 @@ import (
 	"certbook/schema/display"
 )
 
-// chooseConfig returns the configuration for kubeadm, or nil to let it read the cluster's.
-// That is pointless if admin.conf does not work. It fails if a configuration could not be
-// generated, whether or not one is needed now: the API may stop answering.
-func (a *RenewCerts) chooseConfig(ctx context.Context, p engine.Probe, b basis) ([]byte, error) {
+// chooseConfig returns the configuration for kubeadm, or nil to let kubeadm read the cluster's, for which admin.conf
+// must work. It fails if no configuration can be generated, even if none is needed now, because the API may stop answering.
+func (a *RenewCerts) chooseConfig(ctx context.Context, p engine.Probe, facts hostFacts) ([]byte, error) {
 	if a.Config != "" {
-		files, err := p.ReadFiles(ctx, a.Config)
-		switch {
-		case err != nil:
-			return nil, err
-		case len(files) == 0:
-			return nil, fmt.Errorf("config: no file %s", a.Config)
-		case files[0].Err != "":
-			return nil, fmt.Errorf("config: %s: %s", a.Config, files[0].Err)
-		}
-		return files[0].Data, nil
+		return a.givenConfig(ctx, p)
 	}
-	config, err := diskConfig(b.layout, b.version, a.Before)
-	why := a.adminProblem(b)
-	if err != nil || why == "" {
+	config, err := diskConfig(facts.layout, facts.version, a.Before)
+	if err != nil {
 		return nil, err
 	}
+	problem := a.adminConfProblem(facts)
+	if problem == "" {
+		return nil, nil
+	}
 	a.fellBack = true
-	a.warnings = append(a.warnings, display.Message("admin.conf is %s, so the cluster's configuration cannot be read; %s", why, fromDisk))
+	a.warnings = append(a.warnings, display.Message("admin.conf is %s, so the cluster's configuration cannot be read; %s", problem, fromDisk))
 	return config, nil
 }
 
-// adminProblem says why kubeadm cannot use the copy of admin.conf, or "".
-func (a *RenewCerts) adminProblem(b basis) string {
-	admin := kube.Find(kube.Inventory(b.layout, nil), "admin.conf")
-	isOdd := func(t target) bool { return t.Name == admin.Name && t.expected().NeedsStandIn(b.layout) }
-	switch s := admin.State(b.now, 0); {
-	case s != kube.OK && s != kube.Due:
-		return string(s)
-	case !issue.KubeadmReads(b.layout, admin.Path), slices.ContainsFunc(a.targets, isOdd):
+// givenConfig reads the file that the argument config names.
+func (a *RenewCerts) givenConfig(ctx context.Context, p engine.Probe) ([]byte, error) {
+	files, err := p.ReadFiles(ctx, a.Config)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(files) == 0:
+		return nil, fmt.Errorf("config: no file %s", a.Config)
+	case files[0].Err != "":
+		return nil, fmt.Errorf("config: %s: %s", a.Config, files[0].Err)
+	}
+	return files[0].Data, nil
+}
+
+// adminConfProblem says why kubeadm cannot use its copy of admin.conf, or returns "".
+func (a *RenewCerts) adminConfProblem(facts hostFacts) string {
+	admin := kube.Find(kube.Inventory(facts.layout, nil), "admin.conf")
+	if state := admin.State(facts.now, 0); state != kube.OK && state != kube.Due {
+		return string(state)
+	}
+	getsStandIn := func(t target) bool { return t.Name == admin.Name && t.expected().NeedsStandIn(facts.layout) }
+	if !issue.KubeadmReads(facts.layout, admin.Path) || slices.ContainsFunc(a.targets, getsStandIn) {
 		return "not as kubeadm wrote it"
 	}
 	return ""
@@ -59,11 +66,11 @@ const fromDisk = "kubeadm uses one generated from the certificates on disk"
 
 // configurationWarning says why kubeadm could not read the cluster's configuration. kubeadm
 // itself does not say why, but the API server may.
-func configurationWarning(ctx context.Context, p engine.Probe, b basis, output kube.RenewOutput) string {
+func configurationWarning(ctx context.Context, p engine.Probe, facts hostFacts, output kube.RenewOutput) string {
 	reason := ""
-	answers, err := node.QueryCluster(ctx, p, b.layout, kube.ConfigurationPath)
+	answers, err := node.QueryCluster(ctx, p, facts.layout, kube.ConfigurationPath)
 	if err == nil {
-		reason, err = kube.StoredConfiguration(answers[0], b.version)
+		reason, err = kube.StoredConfiguration(answers[0], facts.version)
 	}
 	if err != nil && !errors.Is(err, node.ErrNoCluster) {
 		reason = err.Error()
@@ -74,9 +81,10 @@ func configurationWarning(ctx context.Context, p engine.Probe, b basis, output k
 	if reason != "" {
 		reason = " (" + reason + ")"
 	}
-	return display.Message("kubeadm %s could not read the cluster's configuration, ConfigMap kube-system/kubeadm-config%s; %s", b.version, reason, fromDisk)
+	return display.Message("kubeadm %s could not read the cluster's configuration, ConfigMap kube-system/kubeadm-config%s; %s", facts.version, reason, fromDisk)
 }
 
+// diskConfig generates a configuration for kubeadm from the certificates on disk.
 func diskConfig(layout kube.Layout, version kube.Version, before schema.Duration) ([]byte, error) {
 	return kube.ClusterConfig(layout, version, kube.Inventory(layout, nil), before.Std())
 }

@@ -26,7 +26,7 @@ func TestUnreadableConfiguration(t *testing.T) {
 			require.NoError(t, err)
 			version, err := kube.ParseVersion("v1.34.3")
 			require.NoError(t, err)
-			said := configurationWarning(t.Context(), n, basis{layout: layout, version: version}, kube.RenewOutput{Fallback: true})
+			said := configurationWarning(t.Context(), n, hostFacts{layout: layout, version: version}, kube.RenewOutput{Fallback: true})
 			require.Equal(t, "kubeadm v1.34.3 could not read the cluster's configuration, ConfigMap kube-system/kubeadm-config"+c.want+fromDisk, said)
 		})
 	}

@@ -22,5 +22,5 @@ func (a *RenewKubeletServer) Restore(ctx context.Context, h engine.Host, earlier
 	if err := issue.RestoreStep(ctx, h, earlier); err != nil {
 		return err
 	}
-	return a.Revert(ctx, h) // which restarts the kubelet
+	return a.Revert(ctx, h) // Revert restarts the kubelet, so that it serves the restored certificate.
 }

@@ -49,7 +49,7 @@ func TestGivenConfiguration(t *testing.T) {
 	n.Put("/root/kubeadm.yaml", []byte("kind: ClusterConfiguration\n"))
 	n.Mkdir("/root/directory")
 	for file, want := range map[string]string{"/root/kubeadm.yaml": "", "/none": "config: no file /none", "/root/directory": "config: /root/directory: "} {
-		data, err := (&RenewCerts{Config: file}).chooseConfig(t.Context(), n, basis{now: now})
+		data, err := (&RenewCerts{Config: file}).chooseConfig(t.Context(), n, hostFacts{now: now})
 		if want == "" {
 			require.NoError(t, err)
 			require.Equal(t, "kind: ClusterConfiguration\n", string(data))

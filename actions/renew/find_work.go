@@ -33,7 +33,6 @@ type findWork struct {
 	Others othercerts.Others `yaml:"others" doc:"as for check-expiry"`
 
 	workspace engine.Workspace
-	warnings  []string
 }
 
 // work is what findWork finds.
@@ -77,73 +76,117 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 	if err != nil {
 		return engine.Result{}, err
 	}
-	out, err := a.certificates(ctx, p, layout, now)
+	out, warnings, err := a.findCertificates(ctx, p, layout, now)
 	if err != nil {
 		return engine.Result{}, err
 	}
-	changes := func(action engine.Action) bool {
-		res, err := action.Check(ctx, p) // the step itself reports an error
-		return err != nil || len(res.Changes) > 0
+	// The kubelet and the site's own certificates are left alone if the user names certificates, and on a host of etcd.
+	renewsAll := kube.Among(a.Names, "all") && !layout.EtcdOnly
+	if !out.NeedsBackup && renewsAll {
+		out.NeedsBackup = wouldChange(ctx, p, &GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true, Signer: a.Signer})
 	}
-	all := kube.Among(a.Names, "all") && !layout.EtcdOnly
-	out.NeedsBackup = out.NeedsBackup || len(out.External) > 0 || all && changes(&GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true, Signer: a.Signer})
-	containers := restart.RestartContainerSpec().New(a.workspace).(*restart.RestartContainer)
-	containers.Components, containers.Method, containers.All, containers.MemoryBefore = kube.Components(), a.Restart, a.RestartAll, a.Before
-	containers.Others = !layout.EtcdOnly
-	restarts := []engine.Action{containers, &restart.RestartService{Name: kubelet, Reads: []string{kube.ConfigDir + "/kubelet.conf"}}}
-	if all && a.KubeletServer {
-		restarts = append(restarts, &RenewKubeletServer{Before: a.Before})
-	}
-	out.WillChange = out.NeedsRenewal || out.NeedsBackup || a.Restart != "none" && slices.ContainsFunc(restarts, changes)
-	if all && !out.WillChange {
+	out.WillChange = out.NeedsRenewal || out.NeedsBackup || a.wouldRestart(ctx, p, layout, renewsAll)
+	if !out.WillChange && renewsAll {
 		look := othercerts.Look{Now: now, Before: a.Before.Std()}
-		if out.WillChange, err = a.Others.WillChange(ctx, p, look, a.Force, a.Restart != "none"); err != nil {
+		if out.WillChange, err = a.Others.WillChange(ctx, p, look, a.Force, a.mayRestart()); err != nil {
 			return engine.Result{}, err
 		}
 	}
 	out.Summary = pki.Work{Due: out.NeedsRenewal || len(out.External) > 0, CannotWait: out.CannotWait, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs}
-	return engine.Result{Outputs: out, Warnings: a.warnings}, ctx.Err()
+	return engine.Result{Outputs: out, Warnings: warnings}, ctx.Err()
 }
 
-// certificates finds the work of renew-certs and install-certs.
-func (a *findWork) certificates(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (work, error) {
-	renewal := RenewCerts{Before: a.Before, Force: a.Force, Names: a.Names, Missing: a.Missing, External: "skip",
-		Validity: a.Validity, Signer: a.Signer, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs}
-	found, problems, err := renewal.examine(ctx, p, layout, now, &engine.Result{})
+// wouldChange reports whether an action has something to do. An error counts as that, and is reported by the action's own step.
+func wouldChange(ctx context.Context, p engine.Probe, action engine.Action) bool {
+	res, err := action.Check(ctx, p)
+	return err != nil || len(res.Changes) > 0
+}
+
+func (a *findWork) mayRestart() bool { return a.Restart != "none" }
+
+// wouldRestart reports whether a renewal would restart a component or the kubelet, even if it replaced no file before.
+func (a *findWork) wouldRestart(ctx context.Context, p engine.Probe, layout kube.Layout, renewsAll bool) bool {
+	if !a.mayRestart() {
+		return false
+	}
+	containers := restart.RestartContainerSpec().New(a.workspace).(*restart.RestartContainer)
+	containers.Components = kube.Components()
+	containers.Method = a.Restart
+	containers.All = a.RestartAll
+	containers.MemoryBefore = a.Before
+	containers.Others = !layout.EtcdOnly
+	actions := []engine.Action{containers, &restart.RestartService{Name: kubelet, Reads: []string{kube.ConfigDir + "/kubelet.conf"}}}
+	if renewsAll && a.KubeletServer {
+		actions = append(actions, &RenewKubeletServer{Before: a.Before})
+	}
+	return slices.ContainsFunc(actions, func(action engine.Action) bool { return wouldChange(ctx, p, action) })
+}
+
+// findCertificates finds the work of renew-certs and install-certs.
+func (a *findWork) findCertificates(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (out work, warnings []string, err error) {
+	renewal := RenewCerts{
+		Before: a.Before, Force: a.Force, Names: a.Names, Missing: a.Missing, External: "skip",
+		Validity: a.Validity, Signer: a.Signer, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs,
+	}
+	chosen, err := renewal.selectTargets(ctx, p, layout, now)
 	if err != nil {
-		return work{}, err
+		return work{}, nil, err
 	}
-	if a.warnings, err = renewal.notSigned(found); err != nil {
-		return work{}, err
+	if warnings, err = renewal.checkValidityApplies(chosen.found); err != nil {
+		return work{}, nil, err
 	}
-	if renewal.signs() && len(renewal.targets) > 0 { // known before the first master is changed
+	if renewal.certbookSigns() && len(renewal.targets) > 0 { // A missing openssl must be known before the first master is changed.
 		if err := signer.Ready(ctx, p); err != nil {
-			return work{}, err
+			return work{}, nil, err
 		}
 	}
-	out := work{NeedsRenewal: len(renewal.targets)+len(problems) > 0, External: []string{}}
-	var external []kube.Found
-	for _, f := range found {
-		due := slices.Contains([]kube.State{kube.Due, kube.Expired, kube.NotYetValid}, f.State(now, a.Before.Std()))
-		if due && f.External && !a.Others.Has(f.Path) && kube.Among(a.Names, f.Name) {
-			external, out.External = append(external, f), append(out.External, f.Name)
-		}
+	external := a.dueWithExternalCA(chosen.found, now)
+	out = work{
+		NeedsRenewal: len(renewal.targets) > 0 || len(chosen.problems) > 0,
+		NeedsBackup:  len(external) > 0,
+		External:     []string{},
+	}
+	for _, f := range external {
+		out.External = append(out.External, f.Name)
 	}
 	for _, t := range renewal.targets {
-		out.NeedsBackup = out.NeedsBackup || t.Leaf() != nil
-		out.Damaged = out.Damaged || t.damage != "" && len(t.Consumers) > 0
-		out.CannotWait = out.CannotWait || len(external) > 0 && t.endsBefore(external, now)
+		if t.Leaf() != nil {
+			out.NeedsBackup = true
+		}
+		if t.damage != "" && len(t.Consumers) > 0 {
+			out.Damaged = true
+		}
+		if len(external) > 0 && t.cannotWaitFor(external, now) {
+			out.CannotWait = true
+		}
 	}
-	return out, nil
+	return out, warnings, nil
 }
 
-// endsBefore reports whether the target would be a problem while other certificates still work, so
-// that it cannot wait for them. Those that were issued together end on the same day.
-func (t *target) endsBefore(others []kube.Found, now time.Time) bool {
-	_, own := t.Validity()
-	broken := t.damage != "" || now.After(own)
-	return !slices.ContainsFunc(others, func(f kube.Found) bool {
-		_, end := f.Validity()
-		return f.Vital && now.After(end) || !broken && end.Sub(own) < 24*time.Hour
-	})
+// dueWithExternalCA returns the certificates that need new dates, and must be signed elsewhere. It leaves out those
+// in other_certificates, whose entries say who signs them.
+func (a *findWork) dueWithExternalCA(found []kube.Found, now time.Time) (external []kube.Found) {
+	for _, f := range found {
+		state := f.State(now, a.Before.Std())
+		needsNewDates := state == kube.Due || state == kube.Expired || state == kube.NotYetValid
+		isSelected := kube.Among(a.Names, f.Name) && !a.Others.Has(f.Path)
+		if needsNewDates && f.External && isSelected {
+			external = append(external, f)
+		}
+	}
+	return external
+}
+
+// cannotWaitFor reports whether the target is a problem, or becomes one, while all the other certificates still
+// work. It should then be renewed without waiting for them.
+func (t *target) cannotWaitFor(others []kube.Found, now time.Time) bool {
+	_, ownEnd := t.Validity()
+	stillWorks := t.damage == "" && !now.After(ownEnd)
+	isAsUrgent := func(other kube.Found) bool {
+		_, end := other.Validity()
+		hasStoppedComponent := other.Vital && now.After(end)
+		endsNoLater := end.Sub(ownEnd) < day // Certificates that were issued together end on the same day.
+		return hasStoppedComponent || stillWorks && endsNoLater
+	}
+	return !slices.ContainsFunc(others, isAsUrgent)
 }

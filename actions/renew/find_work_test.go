@@ -57,6 +57,6 @@ func TestEndsBefore(t *testing.T) {
 		return f
 	}
 	for days, want := range map[[2]int]bool{{-1, 20}: true, {5, 20}: true, {20, 20}: false, {25, 20}: false, {-9, -1}: false} {
-		require.Equal(t, want, (&target{Found: left(days[0])}).endsBefore([]kube.Found{left(days[1])}, now), days)
+		require.Equal(t, want, (&target{Found: left(days[0])}).cannotWaitFor([]kube.Found{left(days[1])}, now), days)
 	}
 }

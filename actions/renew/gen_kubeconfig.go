@@ -35,14 +35,18 @@ type GenKubeconfig struct {
 	Config        string          `yaml:"config" examples:"[/etc/kubernetes/kubeadm.yaml]" doc:"a kubeadm configuration file on the host; by default one is generated from the files on disk"`
 	Signer        string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"as for renew-certs"`
 
-	files     issue.Files
-	findings  []engine.Finding // of Apply
-	old       kube.Found       // the previous client certificate
-	link      string           // kubelet-client-current.pem, if it was changed
-	made      bool
-	elsewhere signer.CA // It has no host unless another master signs.
-	onlyCA    bool      // the certificate is good, but not the copy of the CA
 	workspace engine.Workspace
+
+	// The first Check decides these.
+	onlyCAIsWrong bool      // The certificate is good, so only the copy of the CA is replaced.
+	remoteSigner  signer.CA // Its Host is nil unless another master signs.
+
+	// Apply leaves these for the second Check and for Revert.
+	applied   bool
+	files     issue.Files
+	findings  []engine.Finding
+	old       kube.Found // the previous client certificate
+	movedLink string     // the path of kubelet-client-current.pem if that link was changed, or ""
 
 	// Deprecated: the workspace has the directories.
 	Stash, Scratch string
@@ -93,7 +97,9 @@ func (a *GenKubeconfig) Validate() error {
 	if a.Path != "" && !path.IsAbs(a.Path) {
 		return fmt.Errorf("path: %q is not an absolute path", a.Path)
 	}
-	if _, known := kube.IssuedConf(a.Name); !known && a.Name != kubelet && a.ClientName == "" {
+	_, isOfKubeadm := kube.IssuedConf(a.Name)
+	hasDefaultName := isOfKubeadm || a.Name == kubelet
+	if !hasDefaultName && a.ClientName == "" {
 		return fmt.Errorf("client_name: the common name is required for %q", a.Name)
 	}
 	if strings.ContainsAny(a.Server, "|\\&\n\r ") {
@@ -112,123 +118,6 @@ func (a *GenKubeconfig) path() string {
 // kubelet is the name of the kubelet's kubeconfig, which kubeadm does not renew.
 const kubelet = "kubelet"
 
-// identity is the subject of a client certificate.
-type identity struct {
-	name          string
-	organizations []string
-}
-
-// existing is the current kubeconfig.
-type existing struct {
-	found   kube.Found // its client certificate
-	file    kube.File
-	cluster kubeconfig.Cluster
-	there   bool
-	wrongCA bool // its copy of the CA is damaged, foreign or outdated
-}
-
-// look reads and examines the existing file.
-func (a *GenKubeconfig) look(ctx context.Context, p engine.Probe, layout kube.Layout) (existing, error) {
-	e, err := a.read(ctx, p, layout)
-	if err != nil || e.found.Leaf() == nil {
-		return e, err
-	}
-	for _, f := range kube.Examine(layout, kube.Inventory(layout, nil), nil) {
-		if f.IsCopy() && f.Path == a.path() {
-			e.wrongCA = !f.Sound()
-		} else if isRefused(f) && f.Leaf().Equal(e.found.Leaf()) {
-			e.found.Fault = f.Fault
-		}
-	}
-	public, err := p.PublicKeys(ctx, e.found.KeyFile)
-	if !certificate.HasKeyOf(public[e.found.KeyFile], e.found.Leaf()) {
-		e.found.Fault = kube.OtherKey
-	}
-	return e, err
-}
-
-// isRefused reports whether the API server refuses a client certificate, but would accept a new one. Whether a
-// subject has rights is left to renew-certs, which asks the API server.
-func isRefused(f kube.Found) bool {
-	isOtherNode := f.Fault == kube.OtherSubject && kube.IsKubeletClient(f.Name)
-	return isOtherNode || f.Fault == kube.OtherSigner || f.Fault == kube.NotAccepted
-}
-
-func (a *GenKubeconfig) read(ctx context.Context, p engine.Probe, layout kube.Layout) (existing, error) {
-	var e existing
-	f, err := node.ReadFile(ctx, p, a.path())
-	if err != nil || f == nil {
-		return e, err
-	}
-	e.there, e.file, e.found.KeyFile = true, kube.File(*f), a.path()
-	if layout.OwnContext(a.path()) != "" {
-		e.file, _ = layout.File(a.path())
-	}
-	config, err := kubeconfig.ParseKubeconfig(e.file.Data)
-	if err != nil {
-		e.found.Reason = err.Error()
-		return e, nil // it is replaced
-	}
-	cluster, user, err := config.Current()
-	if err != nil {
-		e.found.Reason = err.Error()
-		return e, nil
-	}
-	e.cluster = cluster
-	data := user.CertData
-	for _, n := range config.FileRefs(a.path()) {
-		if n.Key() {
-			e.found.KeyFile = n.Path
-		}
-		if !n.Certificate() {
-			continue
-		}
-		files, err := p.ReadFiles(ctx, n.Path)
-		if err != nil || len(files) == 0 || files[0].Err != "" {
-			e.found.Reason = "no certificate file " + n.Path
-			return e, err
-		}
-		data = files[0].Data
-		if a.Name == kubelet {
-			e.found.Kind = kube.KindPEM // the kubelet rotates it
-		}
-	}
-	if e.found.Chain, err = certificate.ParseChain(data); err != nil {
-		e.found.Reason = err.Error()
-	}
-	return e, nil
-}
-
-// want returns the subject for the new certificate: from the step's arguments, or else the
-// existing certificate, or else kubeadm's default.
-func (a *GenKubeconfig) want(e existing, layout kube.Layout, v kube.Version) (identity, error) {
-	id := identity{name: a.ClientName, organizations: a.Organizations}
-	if leaf := e.found.Leaf(); leaf != nil && a.ClientName == "" {
-		id.name = leaf.Subject.CommonName
-		if a.Organizations == nil {
-			id.organizations = leaf.Subject.Organization
-		}
-	}
-	row, known := kube.IssuedConf(a.Name)
-	k := identity{row.User, row.Groups(v)}
-	if a.Name == kubelet {
-		if layout.Node.Name == "" && id.name == "" {
-			return id, errors.New("cannot tell the node's name from any certificate on this host; set client_name: system:node:NAME")
-		}
-		k, known = identity{"system:node:" + layout.Node.Name, []string{"system:nodes"}}, true
-	}
-	if !known {
-		return id, nil
-	}
-	if id.name == "" {
-		id = k
-	}
-	if a.Name == kubelet && a.ClientName == "" && layout.Node.Name != "" {
-		id = k
-	}
-	return id, nil
-}
-
 // Check implements engine.Action.
 func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	a.workspace = a.workspace.At(a.Stash, a.Scratch, "")
@@ -236,105 +125,131 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	if err != nil {
 		return engine.Result{}, err
 	}
-	e, err := a.look(ctx, p, layout)
+	old, err := a.examineExisting(ctx, p, layout)
 	if err != nil {
 		return engine.Result{}, err
 	}
-	problem := a.problem(e, layout, now)
-	a.onlyCA = problem == "" && e.wrongCA
+	problem := a.certificateProblem(old, layout, now)
+	a.onlyCAIsWrong = problem == "" && old.hasWrongCA
+	change := engine.Change{Subject: a.path(), Path: a.path()}
 	switch {
-	case a.onlyCA:
-		return engine.Result{Changes: []engine.Change{{Subject: a.path(), Path: a.path(), From: display.Message("has a wrong copy of the CA"), To: "as in ca.crt", Cost: node.KeepsAPI(renewalTakes)}}}, nil
-	case problem != "" && !a.possible(e, layout, now) && !a.findSignerElsewhere(ctx, p, e, layout):
-		what := display.Message("%s needs a new certificate, but the key of the CA is not on this host", a.path())
-		if a.Name == kubelet && e.found.Sound() && e.found.State(now, 0) == kube.OK { // it still works
-			return engine.Result{Findings: []engine.Finding{engine.NewFinding(what, advice.Run(advice.Renew))}}, nil
-		}
-		return engine.Result{}, display.Errorf("%s (%s); have one signed by the CA, or restore the file from a backup", what, problem)
 	case problem != "":
-		if err := a.foresee(ctx, p, e, layout, now); err != nil {
-			return engine.Result{}, err
-		}
-		return engine.Result{Changes: []engine.Change{{Subject: a.path(), Path: a.path(), From: problem, To: "a new certificate", Before: e.found.Evidence(),
-			Why: a.why(e, now), Cost: node.KeepsAPI(renewalTakes)}}}, nil
-	case a.made:
-		done := engine.Change{Subject: a.path(), Path: a.path(), To: e.found.Expiry(), After: e.found.Evidence()}
-		return engine.Result{Done: []engine.Change{done}, Findings: a.findings}, nil
+		return a.planNewCertificate(ctx, p, old, problem, layout, now)
+	case a.onlyCAIsWrong:
+		change.From = display.Message("has a wrong copy of the CA")
+		change.To = "as in ca.crt"
+		change.Cost = node.KeepsAPI(renewalTakes)
+		return engine.Result{Changes: []engine.Change{change}}, nil
+	case a.applied:
+		change.To = old.client.Expiry()
+		change.After = old.client.Evidence()
+		return engine.Result{Done: []engine.Change{change}, Findings: a.findings}, nil
 	}
 	return engine.Result{}, nil
 }
 
-// possible reports whether the file can get a good certificate on this host, or will get one from an
-// earlier step of a plan.
-func (a *GenKubeconfig) possible(e existing, layout kube.Layout, now time.Time) bool {
-	found := kube.Inventory(layout, nil)
-	return !slices.Contains(layout.ExternalCAs, "ca") || e.file.Pending ||
-		a.rotates() && (kube.Find(found, "kubelet-client").Pending || layout.Kubelet.Embedded && a.rotated(layout, found, now))
+// certificateProblem says why the existing file needs a new certificate, or returns "".
+func (a *GenKubeconfig) certificateProblem(old existingKubeconfig, layout kube.Layout, now time.Time) string {
+	leaf, state := old.client.Leaf(), old.client.State(now, a.Before.Std())
+	switch {
+	case !old.exists:
+		return "missing"
+	case leaf == nil:
+		return "unreadable: " + old.client.Reason
+	case state != kube.OK:
+		return stateAndTimeLeft(old.client, state, now)
+	case old.client.Fault != "":
+		return damageOf(old.client)
+	case a.ClientName != "" && leaf.Subject.CommonName != a.ClientName:
+		return "for " + leaf.Subject.CommonName
+	case a.mustStartRotation(layout, now):
+		return layout.Kubelet.NotRotated()
+	case a.Force && !a.applied:
+		return "good"
+	}
+	return ""
 }
 
-// findSignerElsewhere reports whether the certificate is lost or damaged, and another master can sign a new one.
-func (a *GenKubeconfig) findSignerElsewhere(ctx context.Context, p engine.Probe, e existing, layout kube.Layout) (found bool) {
-	isDamaged := e.found.Leaf() == nil || e.found.Fault != ""
-	if a.Name != kubelet || layout.Worker || !isDamaged {
+// planNewCertificate returns the change that fixes a problem of the certificate, or says why this host cannot make it.
+func (a *GenKubeconfig) planNewCertificate(
+	ctx context.Context, p engine.Probe, old existingKubeconfig, problem string, layout kube.Layout, now time.Time,
+) (engine.Result, error) {
+	if !a.canGetCertificateHere(old, layout, now) && !a.findRemoteSigner(ctx, p, old, layout) {
+		what := display.Message("%s needs a new certificate, but the key of the CA is not on this host", a.path())
+		stillWorks := old.client.Sound() && old.client.State(now, 0) == kube.OK
+		if a.Name == kubelet && stillWorks {
+			return engine.Result{Findings: []engine.Finding{engine.NewFinding(what, advice.Run(advice.Renew))}}, nil
+		}
+		return engine.Result{}, display.Errorf("%s (%s); have one signed by the CA, or restore the file from a backup", what, problem)
+	}
+	if err := a.checkCanGenerate(ctx, p, old, layout, now); err != nil {
+		return engine.Result{}, err
+	}
+	change := engine.Change{
+		Subject: a.path(),
+		Path:    a.path(),
+		From:    problem,
+		To:      "a new certificate",
+		Before:  old.client.Evidence(),
+		Cost:    node.KeepsAPI(renewalTakes),
+	}
+	if old.client.Leaf() != nil {
+		change.Why = old.client.State(now, a.Before.Std()).Why(a.Before.Std())
+	}
+	return engine.Result{Changes: []engine.Change{change}}, nil
+}
+
+// hasKeyOfCA reports whether the host can sign client certificates for the API server.
+func hasKeyOfCA(layout kube.Layout) bool { return !slices.Contains(layout.ExternalCAs, "ca") }
+
+// clusterCA returns the CA that signs those certificates.
+func clusterCA(layout kube.Layout) kube.Found { return kube.Find(kube.Inventory(layout, nil), "ca") }
+
+// canGetCertificateHere reports whether the file can get a good certificate on this host, or will get one from an
+// earlier step of a plan.
+func (a *GenKubeconfig) canGetCertificateHere(old existingKubeconfig, layout kube.Layout, now time.Time) bool {
+	if hasKeyOfCA(layout) || old.file.Pending {
+		return true
+	}
+	getsRotatedPair := a.rotates() && kube.Find(kube.Inventory(layout, nil), "kubelet-client").Pending
+	return getsRotatedPair || a.canReferToRotatedPair(layout, now)
+}
+
+// findRemoteSigner reports whether the certificate of a master's kubelet is lost or damaged, and another master can
+// sign a new one. It notes that master for Apply.
+func (a *GenKubeconfig) findRemoteSigner(ctx context.Context, p engine.Probe, old existingKubeconfig, layout kube.Layout) (found bool) {
+	isKubeletOfMaster := a.Name == kubelet && !layout.Worker
+	if !isKubeletOfMaster || old.client.Sound() {
 		return false
 	}
-	a.elsewhere, found = issue.SignerElsewhere(ctx, p, kube.Find(kube.Inventory(layout, nil), "ca"))
+	a.remoteSigner, found = issue.SignerElsewhere(ctx, p, clusterCA(layout))
 	return found
 }
 
-// foresee returns the errors that generating the file would have, so that a plan has them too.
-func (a *GenKubeconfig) foresee(ctx context.Context, p engine.Probe, e existing, layout kube.Layout, now time.Time) error {
-	found := kube.Inventory(layout, nil)
-	ca := kube.Find(found, "ca")
-	if slices.Contains(layout.ExternalCAs, "ca") || ca.Pending || a.rotates() && layout.Kubelet.Embedded && a.rotated(layout, found, now) {
-		return nil // it is not generated, or with another CA
+// checkCanGenerate returns the error that generating the file would have, so that a plan has it too.
+func (a *GenKubeconfig) checkCanGenerate(ctx context.Context, p engine.Probe, old existingKubeconfig, layout kube.Layout, now time.Time) error {
+	ca := clusterCA(layout)
+	anotherCASigns := !hasKeyOfCA(layout) || ca.Pending
+	if anotherCASigns || a.canReferToRotatedPair(layout, now) {
+		return nil
 	}
 	if state := ca.State(now, 0); state != kube.OK {
 		return fmt.Errorf("CA ca cannot sign a certificate for %s: %s is %s", a.path(), ca.Path, state)
 	}
 	version, err := a.version(ctx, p, layout)
-	if err == nil {
-		_, err = a.want(e, layout, version)
+	if err != nil {
+		return err
 	}
-	if err == nil && a.server(layout, e) == "" {
-		err = display.Errorf("no file on this host has the address of the API server for %s; set server", a.path())
+	if _, err := a.subject(old, layout, version); err != nil {
+		return err
 	}
-	if err == nil && a.Signer != byCertbook && version.Has(kube.KubeconfigConfig) {
+	if a.server(layout, old) == "" {
+		return display.Errorf("no file on this host has the address of the API server for %s; set server", a.path())
+	}
+	if a.Signer != byCertbook && version.Has(kube.KubeconfigConfig) {
 		_, err = a.configuration(ctx, p, layout, version)
 	}
 	return err
-}
-
-// why returns the reason for a new file, if it is the time that its certificate has left.
-func (a *GenKubeconfig) why(e existing, now time.Time) string {
-	if !e.there || e.found.Leaf() == nil {
-		return ""
-	}
-	return e.found.State(now, a.Before.Std()).Why(a.Before.Std())
-}
-
-// problem says why the existing file must be replaced, or "".
-func (a *GenKubeconfig) problem(e existing, layout kube.Layout, now time.Time) string {
-	switch s := e.found.State(now, a.Before.Std()); {
-	case !e.there:
-		return "missing"
-	case s != kube.OK:
-		if e.found.Leaf() == nil {
-			return "unreadable: " + e.found.Reason
-		}
-		_, notAfter := e.found.Validity()
-		return fmt.Sprintf("%s (%s)", s, kube.TimeLeft(now, notAfter))
-	case e.found.Fault != "":
-		return damageOf(e.found)
-	case a.ClientName != "" && e.found.Leaf().Subject.CommonName != a.ClientName:
-		return "for " + e.found.Leaf().Subject.CommonName
-	case a.rotates() && layout.Kubelet.Embedded && a.path() == layout.Kubelet.Kubeconfig &&
-		(!slices.Contains(layout.ExternalCAs, "ca") || a.rotated(layout, kube.Inventory(layout, nil), now)):
-		return layout.Kubelet.NotRotated()
-	case a.Force && !a.made:
-		return "good"
-	}
-	return ""
 }
 
 // Apply implements engine.Applier.
@@ -344,29 +259,29 @@ func (a *GenKubeconfig) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	e, err := a.look(ctx, h, layout)
+	old, err := a.examineExisting(ctx, h, layout)
 	if err != nil {
 		return err
 	}
-	a.old = e.found
-	err = a.renew(ctx, h, layout, e)
-	a.made = err == nil
+	a.old = old.client
+	err = a.renew(ctx, h, layout, old)
+	a.applied = err == nil
 	return err
 }
 
 // renew does the least that helps: it replaces the copy of the CA, makes kubelet.conf refer to an
 // existing valid certificate, or generates a new one.
-func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.Layout, e existing) error {
-	if a.onlyCA {
-		if done, err := a.replaceCA(ctx, h, layout, e); done || err != nil {
+func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.Layout, old existingKubeconfig) error {
+	if a.onlyCAIsWrong {
+		if done, err := a.replaceCA(ctx, h, layout, old.file); done || err != nil {
 			return err
 		}
 	}
-	if e.wrongCA && !e.cluster.HasCA {
-		e.file.Data = nil // it lacks a line, so its text cannot be kept
+	if old.hasWrongCA && !old.cluster.HasCA {
+		old.file.Data = nil // The old text has no line for the CA, so it cannot be kept.
 	}
 	if a.rotates() {
-		if done, err := a.repoint(ctx, h, layout, e); done || err != nil {
+		if done, err := a.reuseRotatedPair(ctx, h, layout, old.file); done || err != nil {
 			return err
 		}
 	}
@@ -374,7 +289,7 @@ func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.La
 	if err != nil {
 		return err
 	}
-	id, err := a.want(e, layout, version)
+	subject, err := a.subject(old, layout, version)
 	if err != nil {
 		return err
 	}
@@ -382,7 +297,26 @@ func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.La
 	if err != nil {
 		return err
 	}
-	return a.generate(ctx, h, basis{layout: layout, version: version, now: now}, e, id)
+	return a.generate(ctx, h, hostFacts{layout: layout, version: version, now: now}, old, subject)
+}
+
+// replaceCA replaces the copy of the CA with the host's. done is false if the file has no line for that.
+func (a *GenKubeconfig) replaceCA(ctx context.Context, h engine.Host, layout kube.Layout, conf kube.File) (done bool, err error) {
+	ca := certificate.EncodeChain(clusterCA(layout).Chain)
+	text, swaps, ok := kubeconfig.ClusterLines(conf.Data, kubeconfig.Cluster{CAData: ca})
+	if !ok || len(swaps) == 0 {
+		return false, nil
+	}
+	return a.editLines(ctx, h, conf, issue.Edit{Swaps: swaps, Text: text})
+}
+
+// editLines replaces some lines of the kubeconfig conf. done is false if its format does not allow that.
+func (a *GenKubeconfig) editLines(ctx context.Context, h engine.Host, conf kube.File, edit issue.Edit) (done bool, err error) {
+	err = a.files.EditKubeconfig(ctx, h, a.workspace, conf, edit)
+	if errors.Is(err, issue.ErrFormat) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // Revert implements engine.Reverter.
@@ -391,13 +325,11 @@ func (a *GenKubeconfig) Revert(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	if a.made && a.old.State(now, 0) == kube.Expired {
+	if a.applied && a.old.State(now, 0) == kube.Expired {
 		return replaced.NotRestored([]string{a.path()})
 	}
-	if a.link != "" {
-		if _, err := h.Exec(ctx, engine.Script("restore the link", relinkScript, h.Path(path.Join(a.workspace.Replaced(), a.link)), h.Path(a.link))); err != nil {
-			return fmt.Errorf("%s: %w", a.link, err)
-		}
+	if err := a.restoreLink(ctx, h); err != nil {
+		return err
 	}
 	return a.files.Revert(ctx, h)
 }

@@ -12,8 +12,8 @@ import (
 	"certbook/schema/display"
 )
 
-// immutable returns an error if some files cannot be replaced even by root, before anything
-// is changed: hardening guides recommend chattr +i for certificates.
+// immutable returns an error if even root cannot replace some of the files. Hardening guides recommend chattr +i
+// for certificates, and a renewal must fail for that before it changes anything.
 func immutable(ctx context.Context, p engine.Probe, files []string) error {
 	var args []string
 	for _, f := range files {
@@ -26,7 +26,7 @@ func immutable(ctx context.Context, p engine.Probe, files []string) error {
 		return err
 	}
 	var found []string
-	for number := range strings.FieldsSeq(string(out.Stdout)) {
+	for number := range strings.FieldsSeq(string(out.Stdout)) { // The script prints the positions of its arguments, from 1.
 		if n, err := strconv.Atoi(number); err == nil && n > 0 && n <= len(args) {
 			found = append(found, args[n-1])
 		}
@@ -35,5 +35,6 @@ func immutable(ctx context.Context, p engine.Probe, files []string) error {
 		return nil
 	}
 	names := strings.Join(found[:min(len(found), node.MaxNamed)], " ")
-	return display.Errorf("cannot replace %s: immutable by chattr; run 'chattr -i -a %s' first, and set the attributes again afterwards", strings.ReplaceAll(names, " ", ", "), names)
+	return display.Errorf("cannot replace %s: immutable by chattr; run 'chattr -i -a %s' first, and set the attributes again afterwards",
+		strings.ReplaceAll(names, " ", ", "), names)
 }

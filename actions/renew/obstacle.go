@@ -13,7 +13,7 @@ import (
 )
 
 // obstacle says why a file cannot be replaced without losing something else in it, and what to do
-// about that; or "".
+// about that. It returns "" if nothing is in the way.
 func (t *target) obstacle(layout kube.Layout, ca []*x509.Certificate) string {
 	for _, name := range []string{t.Path, t.KeyPath} {
 		if f, _ := layout.File(name); f.Err != "" {
@@ -22,7 +22,7 @@ func (t *target) obstacle(layout kube.Layout, ca []*x509.Certificate) string {
 	}
 	request := t.request(layout, ca)
 	needsStandIn := request.NeedsStandIn(layout)
-	if !needsStandIn && !t.signed {
+	if !needsStandIn && !t.certbookSigns { // kubeadm renews a copy of the file as it is.
 		return ""
 	}
 	switch _, err := request.StandIn(); {
@@ -41,30 +41,31 @@ func (t *target) obstacle(layout kube.Layout, ca []*x509.Certificate) string {
 		t.Path, t.want.Subject.CommonName, moveAway(t.Path))
 }
 
+// moveAway returns the advice for a file that is in the way of a renewal.
 func moveAway(file string) string {
 	return fmt.Sprintf("move it away with '%s', and run again", engine.Command{Argv: []string{"mv", file, file + ".old"}})
 }
 
 // kubeconfig describes the target's kubeconfig, and what may happen to it.
 func (t *target) kubeconfig(layout kube.Layout) issue.Kubeconfig {
-	f, _ := layout.File(t.Path)
-	config, _ := kubeconfig.ParseKubeconfig(f.Data) // A damaged one has no entries.
-	k := issue.Kubeconfig{Old: f, Server: layout.ServerFor(t.Path), MendCA: true}
+	file, _ := layout.File(t.Path)
+	config, _ := kubeconfig.ParseKubeconfig(file.Data) // A damaged kubeconfig has no entries.
+	described := issue.Kubeconfig{Old: file, Server: layout.ServerFor(t.Path), MendCA: true}
 	if t.expected().NeedsStandIn(layout) {
-		k.MayRewrite = !hasMore(config)
+		described.MayRewrite = !hasExtraEntries(config)
 	} else {
-		k.MayRewrite = !t.signed // kubeadm writes all entries again.
+		described.MayRewrite = !t.certbookSigns // kubeadm writes all entries again.
 	}
 	cluster, _, _ := config.Current()
 	needsCA := !kube.Find(kube.Inventory(layout, nil), t.Name+"/ca").Absent
-	if needsCA && !cluster.HasCA { // There is no line to replace.
-		k.Old.Data = nil
+	if needsCA && !cluster.HasCA { // The old text has no line for the CA, so it cannot be kept.
+		described.Old.Data = nil
 	}
-	return k
+	return described
 }
 
-// hasMore reports whether a kubeconfig has entries or credentials that a generated one would lack.
-func hasMore(k kubeconfig.Kubeconfig) bool {
+// hasExtraEntries reports whether a kubeconfig has entries or credentials that a generated one would lack.
+func hasExtraEntries(k kubeconfig.Kubeconfig) bool {
 	hasOtherCredentials := func(u kubeconfig.User) bool { return u.Token || u.Exec }
 	return len(k.Clusters) > 1 || len(k.Users) > 1 || slices.ContainsFunc(k.Users, hasOtherCredentials)
 }

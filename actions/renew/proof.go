@@ -15,7 +15,7 @@ type Judged struct {
 	Name     string
 	change   engine.Change
 	findings []kube.Finding
-	left     time.Duration // until it expires
+	timeLeft time.Duration // until it expires
 }
 
 // JudgeAll checks the certificates on disk against the previous ones. want describes the
@@ -28,45 +28,45 @@ func JudgeAll(ctx context.Context, p engine.Probe, before []kube.Found, want str
 	return judgeAll(ctx, p, targets, want)
 }
 
-func judgeAll(ctx context.Context, p engine.Probe, before []target, want string) ([]Judged, error) {
-	var keys []string
-	for _, b := range before {
-		keys = append(keys, b.KeyPath)
+// judgeAll checks the certificates on disk against what the targets expect of their successors.
+func judgeAll(ctx context.Context, p engine.Probe, targets []target, want string) ([]Judged, error) {
+	var keyFiles []string
+	for _, t := range targets {
+		keyFiles = append(keyFiles, t.KeyPath)
 	}
 	var layout kube.Layout
 	var now time.Time
-	var public map[string][]byte
+	var publicKeys map[string][]byte
 	err := node.Parallel(
 		func() (err error) { layout, now, err = node.SurveyNow(ctx, p); return err },
-		func() (err error) { public, err = p.PublicKeys(ctx, keys...); return err },
+		func() (err error) { publicKeys, err = p.PublicKeys(ctx, keyFiles...); return err },
 	)
 	if err != nil {
 		return nil, err
 	}
 	found := kube.Inventory(layout, nil)
 	var list []Judged
-	for _, b := range before {
-		after := kube.Find(found, b.Name)
-		request := b.expected()
-		request.CAs = kube.ChainOf(found, b.CA)
-		j := Judged{Name: b.Name, findings: request.Judge(after.Leaf(), public[b.KeyPath], now)}
-		j.change = engine.Change{Subject: b.Name, Path: b.Path, Before: b.Evidence(), After: after.Evidence(), From: b.Expiry(), To: after.Expiry()}
-		_, end := after.Validity()
-		j.left = end.Sub(now)
-		if kube.HasFatal(j.findings) {
-			j.change.From, j.change.To = kube.Explain(j.findings), want
+	for _, t := range targets {
+		successor := kube.Find(found, t.Name)
+		request := t.expected()
+		request.CAs = kube.ChainOf(found, t.CA)
+		findings := request.Judge(successor.Leaf(), publicKeys[t.KeyPath], now)
+		change := engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), After: successor.Evidence(), From: t.Expiry(), To: successor.Expiry()}
+		if kube.HasFatal(findings) {
+			change.From, change.To = kube.Explain(findings), want
 		}
-		list = append(list, j)
+		_, end := successor.Validity()
+		list = append(list, Judged{Name: t.Name, change: change, findings: findings, timeLeft: end.Sub(now)})
 	}
 	return list, nil
 }
 
 // SortOut adds certificates to a result, as done or as still to be changed, and returns
-// those that are done.
+// those that are done. Certificates with the same warning share one line.
 func SortOut(list []Judged, res *engine.Result) []Judged {
 	var good []Judged
-	var texts []string
-	byWarning := map[string][]string{} // certificates by warning
+	var warnings []string // in the order in which they first occur
+	namesByWarning := map[string][]string{}
 	for _, j := range list {
 		if kube.HasFatal(j.findings) {
 			res.Changes = append(res.Changes, j.change)
@@ -75,15 +75,15 @@ func SortOut(list []Judged, res *engine.Result) []Judged {
 		res.Done = append(res.Done, j.change)
 		good = append(good, j)
 		for _, f := range j.findings {
-			text := f.String()
-			if byWarning[text] == nil {
-				texts = append(texts, text)
+			warning := f.String()
+			if namesByWarning[warning] == nil {
+				warnings = append(warnings, warning)
 			}
-			byWarning[text] = append(byWarning[text], j.Name)
+			namesByWarning[warning] = append(namesByWarning[warning], j.Name)
 		}
 	}
-	for _, text := range texts {
-		res.Warnings = append(res.Warnings, strings.Join(byWarning[text], ", ")+": "+text)
+	for _, warning := range warnings {
+		res.Warnings = append(res.Warnings, strings.Join(namesByWarning[warning], ", ")+": "+warning)
 	}
 	return good
 }

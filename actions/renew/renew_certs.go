@@ -10,10 +10,8 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
-	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/signer"
-	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -36,20 +34,23 @@ type RenewCerts struct {
 	AddSANs    []string        `yaml:"add_sans" examples:"[[api.example, 192.0.2.7]]" doc:"names and addresses that apiserver must have"`
 	RemoveSANs []string        `yaml:"remove_sans" examples:"[[old.example]]" doc:"those that it must not have"`
 
-	lasts    time.Duration // validity of what Certbook signs
-	version  kube.Version  // of kubeadm
-	config   []byte        // see chooseConfig
-	targets  []target      // the certificates to renew, as Check found them
-	skipped  []Outcome     // the certificates that Check skipped
-	files    issue.Files
-	findings []engine.Finding // of Apply
-	applied  bool
-	fellBack bool
+	workspace engine.Workspace
 
-	hasVersion1CA bool                 // see isVersion1CA
-	elsewhere     map[string]signer.CA // the CAs that sign on another master, by their names
-	warnings      []string
-	workspace     engine.Workspace
+	// The first Check decides these.
+	targets        []target             // the certificates to renew
+	skipped        []Outcome            // the certificates that need a renewal, but do not get one
+	remoteSigners  map[string]signer.CA // the CAs that sign on another master, by their names
+	hasVersion1CA  bool                 // kubeadm cannot sign with one of the CAs; see isVersion1CA.
+	signedValidity time.Duration        // the validity of what Certbook signs; 0 if kubeadm signs
+	version        kube.Version         // the version of kubeadm, or else that of the cluster
+	config         []byte               // the configuration for kubeadm; nil lets it read the cluster's
+
+	// Apply leaves these for the second Check and for Revert. The first Check may set the last two.
+	applied  bool
+	files    issue.Files
+	findings []engine.Finding
+	fellBack bool // kubeadm gets a generated configuration, because it cannot use the cluster's.
+	warnings []string
 
 	// Deprecated: the workspace has the directories.
 	Stash, Scratch string
@@ -129,15 +130,17 @@ var (
 
 // Validate implements engine.Validator.
 func (a *RenewCerts) Validate() error {
-	if !a.sans().Empty() && !kube.Among(a.Names, sans.Certificate) {
+	if !a.sansChange().Empty() && !kube.Among(a.Names, sans.Certificate) {
 		return display.Errorf("add_sans and remove_sans change the certificate apiserver; add it to names")
 	}
-	return cmp.Or(a.sans().Validate(), checkValidity(a.Validity, a.Before))
+	return cmp.Or(a.sansChange().Validate(), checkValidity(a.Validity, a.Before))
 }
 
-func (a *RenewCerts) sans() sans.Change { return sans.Change{Add: a.AddSANs, Remove: a.RemoveSANs} }
+func (a *RenewCerts) sansChange() sans.Change {
+	return sans.Change{Add: a.AddSANs, Remove: a.RemoveSANs}
+}
 
-// Check implements engine.Action. Before Apply, it finds the certificates to renew; after
+// Check implements engine.Action. Before Apply, it finds the certificates to renew. After
 // Apply, it verifies the renewed ones.
 func (a *RenewCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	a.workspace = a.workspace.At(a.Stash, a.Scratch, "")
@@ -161,228 +164,117 @@ const renewalTakes = 1200 * time.Millisecond
 
 // find lists the certificates to renew, and fails if one cannot be renewed.
 func (a *RenewCerts) find(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (engine.Result, error) {
-	var res engine.Result
-	found, problems, err := a.examine(ctx, p, layout, now, &res)
+	chosen, err := a.selectTargets(ctx, p, layout, now)
 	if err != nil {
-		return res, err
+		return engine.Result{}, err
 	}
-	if res.Outputs = (Renewal{Outcomes: a.skipped}); len(problems) > 0 {
-		return res, errors.New(strings.Join(problems, "; "))
+	res := engine.Result{Outputs: Renewal{Outcomes: a.skipped}, Warnings: chosen.warnings}
+	if len(chosen.problems) > 0 {
+		return res, errors.New(strings.Join(chosen.problems, "; "))
 	}
 	if len(a.targets) == 0 {
 		return res, nil
 	}
-	warnings, err := a.prepare(ctx, p, basis{layout: layout, now: now}, found)
+	warnings, err := a.prepare(ctx, p, hostFacts{layout: layout, now: now}, chosen.found)
 	if err != nil {
 		return res, err
 	}
 	res.Warnings = append(res.Warnings, warnings...)
-	takes := renewalTakes / time.Duration(len(a.targets))
-	if a.signs() {
-		takes = signingTakes
-	}
-	if valid := cmp.Or(a.lasts, kube.RenewedFor(found)); valid <= a.Before.Std() {
-		res.Findings = []engine.Finding{dueAgain(valid, a.Before)}
+	if validity := cmp.Or(a.signedValidity, kube.RenewedFor(chosen.found)); validity <= a.Before.Std() {
+		res.Findings = []engine.Finding{dueAgain(validity, a.Before)}
 	}
 	for _, t := range a.targets {
-		_, notAfter := t.Validity()
-		state := t.State(now, a.Before.Std())
-		from, why := fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), cmp.Or(t.asked, state.Why(a.Before.Std()), display.Message("forced"))
-		if t.damage != "" {
-			from, why = t.damage, ""
-		}
-		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), From: from, To: "renewed", Why: why,
-			Cost: node.ReplacementCost(t.Found, now, takes)})
+		res.Changes = append(res.Changes, a.plannedChange(t, now))
 	}
 	return res, nil
 }
 
-// examine sorts the certificates into targets, skipped ones and problems.
-func (a *RenewCerts) examine(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time, res *engine.Result) (found []kube.Found, problems []string, err error) {
-	found = kube.Inventory(layout, nil)
-	if err := a.checkNames(found); err != nil {
-		return nil, nil, err
+// plannedChange describes the renewal of a target for a plan and for the log.
+func (a *RenewCerts) plannedChange(t target, now time.Time) engine.Change {
+	takes := renewalTakes / time.Duration(len(a.targets))
+	if a.certbookSigns() {
+		takes = signingTakes
 	}
-	public, err := node.PublicKeysOf(ctx, p, layout, found)
-	if err != nil {
-		return nil, nil, err
+	change := engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), To: "renewed", Cost: node.ReplacementCost(t.Found, now, takes)}
+	if t.damage != "" {
+		change.From = t.damage
+		return change
 	}
-	found = kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, public))
-	a.targets, a.skipped = nil, nil
-	a.findSignersElsewhere(ctx, p, layout, found, now)
-	a.hasVersion1CA = slices.ContainsFunc(found, func(f kube.Found) bool {
-		return a.selects(f) && !f.External && isVersion1CA(kube.Find(found, f.CA).Leaf())
-	})
-	wish := pki.Wish{Before: a.Before.Std(), Force: a.Force, Validity: a.Validity.Std()}
-	for _, f := range found {
-		if !a.selects(f) {
-			continue
-		}
-		state := f.State(now, a.Before.Std())
-		outcome, problem, renew := a.triage(f, state)
-		t := target{Found: f, damage: damageOf(f), early: state == kube.OK || state == kube.Unused, signed: a.signs(), validity: a.Validity.Std()}
-		t.keepsDates = wish.KeepsDates(f, kube.ChainOf(found, f.CA), now)
-		if f.Name == sans.Certificate && !a.sans().Empty() {
-			problem = cmp.Or(problem, t.rename(layout, a.sans()))
-		}
-		switch ca := kube.Find(found, f.CA); {
-		case f.External || t.damage != "" || state == kube.Unused || state == kube.NotYetValid:
-		case t.asked != "":
-			renew = true
-		case !a.Force && a.endsWithCA(f, ca, now):
-			if renew {
-				outcome, renew = Outcome{Name: f.Name, Result: "ca-ends-first", Detail: "it already lasts as long as CA " + f.CA}, false
-			}
-		case a.Validity != 0 && !kube.IssuedFor(f.Leaf(), ca.Chain, a.Validity.Std()):
-			t.asked, renew = display.Message("to be valid for %s", a.Validity), true
-		}
-		if outcome.Name != "" {
-			a.skipped = append(a.skipped, outcome)
-		}
-		if problem != "" {
-			problems = append(problems, problem)
-		}
-		if renew {
-			a.targets = append(a.targets, t)
-		}
-	}
-	return found, append(problems, a.authorities(found, public, now, res)...), nil
+	state := t.State(now, a.Before.Std())
+	change.From = stateAndTimeLeft(t.Found, state, now)
+	change.Why = cmp.Or(t.requestedChange, state.Why(a.Before.Std()), display.Message("forced"))
+	return change
+}
+
+// stateAndTimeLeft describes a readable certificate, as in "due (10d left)".
+func stateAndTimeLeft(f kube.Found, state kube.State, now time.Time) string {
+	_, notAfter := f.Validity()
+	return fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter))
 }
 
 // prepare makes every decision for Apply, so that a plan fails wherever a run would.
-func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, b basis, found []kube.Found) (warnings []string, err error) {
-	var files, problems []string
-	for _, t := range a.targets {
-		files = append(files, t.Path, t.KeyPath)
-	}
-	warnings = a.signKeepers(ctx, p, found, b.now)
+func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, facts hostFacts, found []kube.Found) (warnings []string, err error) {
+	warnings = a.signThoseThatKeepDates(ctx, p, found, facts.now)
 	err = node.Parallel(
-		func() error { return immutable(ctx, p, files) },
+		func() error { return immutable(ctx, p, a.targetFiles()) },
 		func() (err error) {
 			if !a.needsKubeadm() {
-				return a.prepareSigning(ctx, p, &b)
+				return a.prepareSigning(ctx, p, &facts)
 			}
-			b.version, err = node.KubeadmVersion(ctx, p)
+			facts.version, err = node.KubeadmVersion(ctx, p)
 			return err
 		},
 	)
 	if err != nil {
 		return nil, err
 	}
+	var problems []string
 	for i := range a.targets {
 		t := &a.targets[i]
-		warnings = append(warnings, t.design(ctx, p, b, found)...)
-		if obstacle := t.obstacle(b.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
+		warnings = append(warnings, t.design(ctx, p, facts, found)...)
+		if obstacle := t.obstacle(facts.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
 			problems = append(problems, t.Name+": "+obstacle)
 		}
-		if !t.signed && !slices.Contains(b.version.Names(), t.Name) {
-			problems = append(problems, display.Message("kubeadm %s does not know %s; %s", b.version, t.Name, moveAway(t.Path)))
+		if !t.certbookSigns && !slices.Contains(facts.version.Names(), t.Name) {
+			problems = append(problems, display.Message("kubeadm %s does not know %s; %s", facts.version, t.Name, moveAway(t.Path)))
 		}
 	}
 	if len(problems) > 0 {
 		return nil, errors.New(strings.Join(problems, "; "))
 	}
-	a.version, a.warnings = b.version, slices.Clone(warnings)
+	a.version = facts.version
+	a.warnings = slices.Clone(warnings)
 	if !a.needsKubeadm() {
-		a.warnings = append(a.warnings, a.signingWarnings(found, b.now)...)
+		a.warnings = append(a.warnings, a.signingWarnings(found, facts.now)...)
 		return a.warnings, nil
 	}
-	a.config, err = a.chooseConfig(ctx, p, b)
+	a.config, err = a.chooseConfig(ctx, p, facts)
 	return warnings, err
 }
 
-// checkNames returns an error if a name in Names is unknown.
-func (a *RenewCerts) checkNames(found []kube.Found) error {
-	var names []string
-	for _, f := range found {
-		if f.Renewable || f.External && a.External == "skip" {
-			names = append(names, f.Name)
-		}
+// targetFiles returns the files with the certificates and keys of the targets.
+func (a *RenewCerts) targetFiles() (files []string) {
+	for _, t := range a.targets {
+		files = append(files, t.Path, t.KeyPath)
 	}
-	for _, n := range a.Names {
-		if n != "all" && !slices.Contains(names, n) {
-			return fmt.Errorf("names: this host has no certificate %q that kubeadm renews%s", n, schema.Suggest(n, names))
-		}
-	}
-	return nil
-}
-
-// triage decides what one certificate needs.
-func (a *RenewCerts) triage(f kube.Found, s kube.State) (outcome Outcome, problem string, renew bool) {
-	switch {
-	case s == kube.Missing && f.Optional, s == kube.Unused && (!a.Force || f.Leaf() == nil):
-	case s == kube.Missing && (a.Missing != "generate" || f.External):
-		outcome = Outcome{Name: f.Name, Result: "missing", Detail: f.Path + " does not exist"}
-		if a.Missing != "skip" {
-			problem = display.Message("%s: %s does not exist; restore it, or set missing: skip", f.Name, f.Path)
-		}
-	case s == kube.Unreadable && f.External:
-		problem = display.Message("%s: %s: %s; restore it from a backup, or exclude it with names", f.Name, f.Path, f.Reason)
-	case s == kube.OK && !a.Force && (damageOf(f) == "" || f.External):
-	case f.External:
-		outcome = Outcome{Name: f.Name, Result: "external-ca", Detail: "the key of CA " + f.CA + " is not on this host"}
-		if a.External == "fail" {
-			problem = display.Message("%s is due, but the key of CA %s is not on this host (external CA); have it signed there, or set external: skip", f.Name, f.CA)
-		}
-	default:
-		renew = true
-	}
-	return outcome, problem, renew
-}
-
-// selects reports whether the step is about a certificate.
-func (a *RenewCerts) selects(f kube.Found) bool {
-	return f.Renewable && kube.Among(a.Names, f.Name)
-}
-
-// authorities checks the CAs that sign the targets, and finds unreadable ones.
-func (a *RenewCerts) authorities(found []kube.Found, public map[string][]byte, now time.Time, res *engine.Result) (problems []string) {
-	var cas []kube.Found
-	for _, ca := range found {
-		signs := func(f kube.Found) bool { return f.CA == ca.Name }
-		switch {
-		case ca.Kind != kube.KindCA:
-		case slices.ContainsFunc(a.targets, func(t target) bool { return signs(t.Found) }):
-			cas = append(cas, ca)
-		case ca.Leaf() == nil && slices.ContainsFunc(found, func(f kube.Found) bool { return signs(f) && a.selects(f) && !f.Absent }):
-			problems = append(problems, unreadableCA(ca))
-		}
-	}
-	for _, ca := range cas {
-		leaf := ca.Leaf()
-		switch {
-		case leaf == nil:
-			problems = append(problems, unreadableCA(ca))
-		case now.After(leaf.NotAfter):
-			problems = append(problems, display.Message("CA %s expired on %s: renewing certificates does not help; run 'certbook run extend-ca'", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
-		case now.Before(leaf.NotBefore):
-			problems = append(problems, display.Message("CA %s is not valid before %s, and cannot sign until then; correct the clock if it is wrong now, or run 'certbook run extend-ca' if the clock was wrong then", ca.Name, leaf.NotBefore.UTC().Format(time.DateOnly)))
-		case a.elsewhere[ca.Name].Host == nil && string(public[ca.KeyPath]) != string(leaf.RawSubjectPublicKeyInfo):
-			problems = append(problems, fmt.Sprintf("CA %s: the key %s does not match the certificate %s", ca.Name, ca.KeyPath, ca.Path))
-		case leaf.NotAfter.Sub(now) < a.Before.Std():
-			res.Warnings = append(res.Warnings, display.Message("CA %s expires on %s, before the certificates that it signs; run 'certbook run extend-ca'", ca.Name, leaf.NotAfter.UTC().Format(time.DateOnly)))
-		}
-	}
-	return problems
-}
-
-func unreadableCA(ca kube.Found) string {
-	return display.Message("CA %s: %s: %s; run 'certbook run restore-ca'", ca.Name, ca.Path, ca.Reason)
+	return files
 }
 
 // prove checks the certificates on disk against the previous ones.
 func (a *RenewCerts) prove(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	out := Renewal{FellBack: a.fellBack, Outcomes: slices.Clone(a.skipped)}
 	res := engine.Result{Warnings: slices.Clone(a.warnings)}
-	list, err := judgeAll(ctx, p, a.targets, "a proven renewal")
+	judged, err := judgeAll(ctx, p, a.targets, "a proven renewal")
 	if err != nil {
 		return res, err
 	}
-	for _, j := range SortOut(list, &res) {
+	for _, j := range SortOut(judged, &res) {
 		out.Renewed = append(out.Renewed, j.Name)
-		out.Outcomes = append(out.Outcomes, outcomes(j.Name, j.findings)...)
-		if j.left <= a.Before.Std() && a.lasts <= a.Before.Std() && res.Findings == nil { // one is enough: kubeadm gives all the same validity
-			res.Findings = []engine.Finding{dueAgain(j.left, a.Before)}
+		out.Outcomes = append(out.Outcomes, outcomesOfRenewal(j.Name, j.findings)...)
+		// If Certbook has signed for longer, only the CA has cut the certificate short, and no run renews it again.
+		isDueAgain := j.timeLeft <= a.Before.Std() && a.signedValidity <= a.Before.Std()
+		if isDueAgain && res.Findings == nil { // One finding is enough, because all certificates get the same validity.
+			res.Findings = []engine.Finding{dueAgain(j.timeLeft, a.Before)}
 		}
 	}
 	res.Outputs = out
@@ -390,24 +282,25 @@ func (a *RenewCerts) prove(ctx context.Context, p engine.Probe) (engine.Result, 
 	return res, nil
 }
 
-// dueAgain reports that new certificates are due at once. left is how long they are valid.
-func dueAgain(left time.Duration, before schema.Duration) engine.Finding {
+// dueAgain reports that new certificates are due at once, because their validity is too short.
+func dueAgain(validity time.Duration, before schema.Duration) engine.Finding {
 	return engine.Finding{
-		What: display.Message("new certificates are valid for %s, but renew_before is %s, so every run renews them again", display.Duration(left), before),
-		Cure: display.Message("set renew_before to less than that, for example %s", display.Duration(left/3)),
+		What: display.Message("new certificates are valid for %s, but renew_before is %s, so every run renews them again", display.Duration(validity), before),
+		Cure: display.Message("set renew_before to less than that, for example %s", display.Duration(validity/3)),
 	}
 }
 
-func outcomes(name string, findings []kube.Finding) []Outcome {
-	list := []Outcome{{Name: name, Result: "renewed", Detail: "verified by serial number, expiry, subject, key and signature"}}
+// outcomesOfRenewal returns the outcome of a certificate that was renewed, and one more for each of its findings.
+func outcomesOfRenewal(name string, findings []kube.Finding) []Outcome {
+	outcomes := []Outcome{{Name: name, Result: "renewed", Detail: "verified by serial number, expiry, subject, key and signature"}}
 	for _, f := range findings {
 		result := string(f.Kind)
 		if f.Kind == kube.OutlivesCA {
 			result = "ca-ends-first"
 		}
-		list = append(list, Outcome{Name: name, Result: result, Detail: f.String()})
+		outcomes = append(outcomes, Outcome{Name: name, Result: result, Detail: f.String()})
 	}
-	return list
+	return outcomes
 }
 
 // Revert implements engine.Reverter.

@@ -23,30 +23,34 @@ import (
 // target is a certificate to renew, and what its successor must look like.
 type target struct {
 	kube.Found
-	damage    string            // what is wrong with it besides its dates, or ""
-	early     bool              // it is not due, so its successor may expire sooner
-	want      *x509.Certificate // subject, names and usages of the successor; the rest is the old certificate's
-	algorithm string            // the cluster's type of key
+	damage string // what is wrong with the certificate besides its dates, or ""
+	notDue bool   // The certificate is not due, so its successor may expire sooner.
 
-	asked    string        // what the owner wants to be different, or ""
-	names    sans.Change   // of its names
-	signed   bool          // by Certbook, not kubeadm
-	validity time.Duration // that the owner wants, or 0
+	// The user asks for these.
+	requestedChange string        // what must be different in the successor, for the plan; "" if nothing
+	sansChange      sans.Change   // the names to add and to remove
+	validity        time.Duration // 0 if the user has named none
 
-	// keepsDates says that it is replaced for another reason than its age. kubeadm cannot keep dates, so
-	// Certbook signs its successor, which then also keeps everything else.
+	certbookSigns bool // Certbook signs the successor, and not kubeadm.
+
+	// keepsDates says that the certificate is replaced for another reason than its age. kubeadm cannot keep dates, so
+	// Certbook signs the successor, which then also keeps everything else.
 	keepsDates bool
+
+	// The method design sets these.
+	want      *x509.Certificate // subject, names and usages of the successor; the rest is the old certificate's
+	algorithm string            // the type of the successor's key
 }
 
-// rename notes a change of the names, and says why it cannot be made, or "".
-func (t *target) rename(layout kube.Layout, change sans.Change) string {
-	t.names = change
-	left := change.Left(t.Leaf())
-	if !left.Empty() {
-		t.asked = left.String()
+// changeSANs notes a change of the subject alternative names. It returns why the change cannot be made, or "".
+func (t *target) changeSANs(layout kube.Layout, change sans.Change) (problem string) {
+	t.sansChange = change
+	remaining := change.Left(t.Leaf())
+	if !remaining.Empty() {
+		t.requestedChange = remaining.String()
 	}
 	err := change.Refuse(layout, t.Leaf())
-	if t.External && !left.Empty() {
+	if t.External && !remaining.Empty() {
 		err = sans.External(t.Found)
 	}
 	if err != nil {
@@ -55,7 +59,7 @@ func (t *target) rename(layout kube.Layout, change sans.Change) string {
 	return ""
 }
 
-// damageOf says in a few words what a new certificate would fix besides the dates, or "".
+// damageOf says in a few words what a new certificate would fix besides the dates, or returns "".
 func damageOf(f kube.Found) string {
 	switch {
 	case f.Absent:
@@ -74,38 +78,40 @@ func damageOf(f kube.Found) string {
 }
 
 // design decides what the successor must look like, and warns of what will differ.
-func (t *target) design(ctx context.Context, p engine.Probe, b basis, found []kube.Found) (warnings []string) {
-	if t.algorithm = kube.UsualAlgorithm(b.version, found); t.signed {
+func (t *target) design(ctx context.Context, p engine.Probe, facts hostFacts, found []kube.Found) (warnings []string) {
+	t.algorithm = kube.UsualAlgorithm(facts.version, found)
+	if t.certbookSigns {
 		t.algorithm = kube.CommonAlgorithm(found)
 	}
 	if t.Leaf() == nil {
-		warnings = t.reconstruct(ctx, p, b, kube.ChainOf(found, t.CA))
+		warnings = t.reconstruct(ctx, p, facts, kube.ChainOf(found, t.CA))
 	} else {
-		warnings = t.inherit(b)
+		warnings = t.inherit(facts)
 	}
-	if !t.names.Empty() {
-		t.want = t.names.Apply(t.want)
+	if !t.sansChange.Empty() {
+		t.want = t.sansChange.Apply(t.want)
 	}
 	return warnings
 }
 
-// inherit designs a certificate like the old one, with what that lacks.
-func (t *target) inherit(b basis) (warnings []string) {
+// inherit designs a successor like the old certificate, and corrects what is wrong with that.
+func (t *target) inherit(facts hostFacts) (warnings []string) {
 	want := *t.Leaf()
-	keyIsAccepted := b.layout.Correct(t.Found, &want, b.version)
+	keyIsAccepted := facts.layout.Correct(t.Found, &want, facts.version)
 	if t.keepsDates {
 		want.KeyUsage &^= x509.KeyUsageCertSign
 		if own, err := signer.Algorithm(want.RawSubjectPublicKeyInfo); err == nil && keyIsAccepted {
 			t.algorithm = own
 		}
 	} else if lost := reduceForKubeadm(&want); len(lost) > 0 {
-		warnings = append(warnings, display.Message("%s was not created by kubeadm, which does not keep %q; Kubernetes does not use that", t.Path, lost[:min(len(lost), node.MaxNamed)]))
+		warnings = append(warnings, display.Message("%s was not created by kubeadm, which does not keep %q; Kubernetes does not use that",
+			t.Path, lost[:min(len(lost), node.MaxNamed)]))
 	}
-	if has := certificate.KeyAlgorithm(t.Leaf()); has != t.algorithm && t.Kind == kube.KindPKI {
-		warnings = append(warnings, fmt.Sprintf("%s has a key of type %s, and gets one of the cluster's type, %s", t.Path, has, t.algorithm))
+	if oldAlgorithm := certificate.KeyAlgorithm(t.Leaf()); oldAlgorithm != t.algorithm && t.Kind == kube.KindPKI {
+		warnings = append(warnings, fmt.Sprintf("%s has a key of type %s, and gets one of the cluster's type, %s", t.Path, oldAlgorithm, t.algorithm))
 	}
 	if t.damage != "" {
-		b.layout.AddAddresses(t.Name, &want)
+		facts.layout.AddAddresses(t.Name, &want)
 	}
 	t.want = &want
 	return warnings
@@ -127,71 +133,92 @@ func traits(c *x509.Certificate) []string {
 
 // reconstruct designs a certificate whose file is lost. It gets what kubeadm would give it, and
 // the names of every predecessor that can still be found.
-func (t *target) reconstruct(ctx context.Context, p engine.Probe, b basis, ca []*x509.Certificate) (warnings []string) {
-	var complete bool
-	if t.want, complete = b.layout.Usual(t.Name, b.version, nil); complete {
+func (t *target) reconstruct(ctx context.Context, p engine.Probe, facts hostFacts, ca []*x509.Certificate) (warnings []string) {
+	var hasAllNames bool
+	if t.want, hasAllNames = facts.layout.Usual(t.Name, facts.version, nil); hasAllNames {
 		return nil
 	}
-	if stored, err := node.QueryCluster(ctx, p, b.layout, kube.ConfigurationPath); err == nil {
-		t.want, complete = b.layout.Usual(t.Name, b.version, stored[0])
+	if stored, err := node.QueryCluster(ctx, p, facts.layout, kube.ConfigurationPath); err == nil {
+		t.want, hasAllNames = facts.layout.Usual(t.Name, facts.version, stored[0])
 	}
-	for _, old := range t.predecessors(ctx, p, b.layout) {
-		if certificate.SignedBy(old, ca) != nil && slices.Contains(old.ExtKeyUsage, x509.ExtKeyUsageServerAuth) { // anybody could listen on the port
-			t.want.DNSNames, t.want.IPAddresses = append(t.want.DNSNames, old.DNSNames...), append(t.want.IPAddresses, old.IPAddresses...)
-			complete = true
+	for _, old := range t.predecessors(ctx, p, facts.layout) {
+		// Anybody could listen on the port, so only a serving certificate of the CA counts.
+		isGenuine := certificate.SignedBy(old, ca) != nil && slices.Contains(old.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+		if isGenuine {
+			t.want.DNSNames = append(t.want.DNSNames, old.DNSNames...)
+			t.want.IPAddresses = append(t.want.IPAddresses, old.IPAddresses...)
+			hasAllNames = true
 		}
 	}
-	if complete {
+	if hasAllNames {
 		return nil
 	}
-	return []string{display.Message("%s gets the names in this host's files, %s; if it had more (certSANs), they are unknown, because neither an earlier certificate nor the cluster's configuration can be read",
-		t.Path, strings.Join(certificate.SANs(t.want), ", "))}
+	return []string{display.Message("%s gets the names in this host's files, %s; if it had more (certSANs), they are unknown, "+
+		"because neither an earlier certificate nor the cluster's configuration can be read", t.Path, strings.Join(certificate.SANs(t.want), ", "))}
+}
+
+// predecessors returns the earlier certificates of a lost file that can still be found.
+func (t *target) predecessors(ctx context.Context, p engine.Probe, layout kube.Layout) (found []*x509.Certificate) {
+	if saved := t.lastSaved(ctx, p, layout); saved != nil {
+		found = append(found, saved)
+	}
+	if served := t.stillServed(ctx, p, layout); served != nil {
+		found = append(found, served)
+	}
+	return found
+}
+
+// lastSaved returns the last certificate that a run has replaced in the target's file, or else one that somebody has
+// moved aside, or nil.
+func (t *target) lastSaved(ctx context.Context, p engine.Probe, layout kube.Layout) *x509.Certificate {
+	// The ID of a run begins with its time, so the newest file comes last.
+	files, _ := p.ReadFiles(ctx, path.Join(engine.Workspace{Run: "*", Step: "*"}.Replaced(), t.Path))
+	if len(files) == 0 {
+		files, _ = p.ReadFiles(ctx, layout.MovedCopies(t.Path)...)
+	}
+	for _, f := range slices.Backward(files) {
+		if chain, err := certificate.ParseChain(f.Data); err == nil {
+			return chain[0]
+		}
+	}
+	return nil
 }
 
 // servedTimeout is how long a process may take to show its certificate.
 const servedTimeout = 5 * time.Second
 
-// predecessors returns the certificate that a process still serves for the target's file, and the
-// last one that a run has replaced, or else that somebody has moved aside. Either may be missing.
-func (t *target) predecessors(ctx context.Context, p engine.Probe, layout kube.Layout) (list []*x509.Certificate) {
-	kept, _ := p.ReadFiles(ctx, path.Join(engine.Workspace{Run: "*", Step: "*"}.Replaced(), t.Path)) // sorted by the time of the run
-	if len(kept) == 0 {
-		kept, _ = p.ReadFiles(ctx, layout.MovedCopies(t.Path)...)
-	}
-	for _, f := range kept {
-		if chain, err := certificate.ParseChain(f.Data); err == nil {
-			list = chain[:1]
-		}
-	}
+// stillServed returns the certificate that a process serves for the target's file, or nil.
+func (t *target) stillServed(ctx context.Context, p engine.Probe, layout kube.Layout) *x509.Certificate {
 	ctx, cancel := context.WithTimeout(ctx, servedTimeout)
 	defer cancel()
 	for _, m := range layout.Pods.Manifests {
-		for _, e := range m.Serves() {
-			if e.Path != t.Path {
+		for _, endpoint := range m.Serves() {
+			if endpoint.Path != t.Path {
 				continue
 			}
-			if leaf, err := node.ServedLeaf(ctx, p, e.Address); err == nil {
-				return append(list, leaf)
+			if leaf, err := node.ServedLeaf(ctx, p, endpoint.Address); err == nil {
+				return leaf
 			}
 		}
 	}
-	return list
+	return nil
 }
 
 // expected returns what the successor is judged by.
 func (t *target) expected() issue.Request {
 	r := issue.Request{Found: t.Found, Want: t.want, Previous: t.Leaf(), Algorithm: t.algorithm}
-	r.OldFileIsNoModel = t.damage != "" || !t.names.Empty()
+	isDamaged := t.damage != ""
+	r.OldFileIsNoModel = isDamaged || !t.sansChange.Empty()
 	switch {
 	case t.keepsDates || t.validity != 0:
 		r.End = issue.EndsAsAsked
-	case t.early || t.signed || t.damage != "":
+	case t.notDue || t.certbookSigns || isDamaged:
 		r.End = issue.MayEndSooner
 	}
 	return r
 }
 
-// request returns the request for the successor, without its issuer. ca is the file of its CA.
+// request returns the request for the successor, without its issuer. ca has the certificates in the file of its CA.
 func (t *target) request(layout kube.Layout, ca []*x509.Certificate) issue.Request {
 	r := t.expected()
 	r.CAs = ca

@@ -1,0 +1,93 @@
+package renew
+
+import (
+	"context"
+
+	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/kubeconfig"
+	"certbook/actions/node"
+	"certbook/engine"
+)
+
+// existingKubeconfig is the file that gen-kubeconfig finds at its path.
+type existingKubeconfig struct {
+	exists     bool
+	file       kube.File
+	client     kube.Found         // its client certificate; Reason says why that cannot be read
+	cluster    kubeconfig.Cluster // the cluster of its current context
+	hasWrongCA bool               // Its copy of the CA is damaged, foreign or outdated.
+}
+
+// examineExisting reads the existing file, and finds the faults of its certificate and of its copy of the CA.
+func (a *GenKubeconfig) examineExisting(ctx context.Context, p engine.Probe, layout kube.Layout) (existingKubeconfig, error) {
+	old, err := a.readExisting(ctx, p, layout)
+	if err != nil || old.client.Leaf() == nil {
+		return old, err
+	}
+	for _, f := range kube.Examine(layout, kube.Inventory(layout, nil), nil) {
+		if f.IsCopy() && f.Path == a.path() {
+			old.hasWrongCA = !f.Sound()
+		} else if isRefused(f) && f.Leaf().Equal(old.client.Leaf()) {
+			old.client.Fault = f.Fault
+		}
+	}
+	publicKeys, err := p.PublicKeys(ctx, old.client.KeyFile)
+	if !certificate.HasKeyOf(publicKeys[old.client.KeyFile], old.client.Leaf()) {
+		old.client.Fault = kube.OtherKey
+	}
+	return old, err
+}
+
+// isRefused reports whether the API server refuses a client certificate, but would accept a new one. Whether a
+// subject has rights is left to renew-certs, which asks the API server.
+func isRefused(f kube.Found) bool {
+	isOtherNode := f.Fault == kube.OtherSubject && kube.IsKubeletClient(f.Name)
+	return isOtherNode || f.Fault == kube.OtherSigner || f.Fault == kube.NotAccepted
+}
+
+// readExisting reads the existing file and its certificate. A damaged file is no error, because the step replaces it.
+func (a *GenKubeconfig) readExisting(ctx context.Context, p engine.Probe, layout kube.Layout) (existingKubeconfig, error) {
+	file, err := node.ReadFile(ctx, p, a.path())
+	if err != nil || file == nil {
+		return existingKubeconfig{}, err
+	}
+	old := existingKubeconfig{exists: true, file: kube.File(*file), client: kube.Found{KeyFile: a.path()}}
+	if layout.OwnContext(a.path()) != "" { // Somebody has switched the context. In the layout's version of the file, it is the administrator's.
+		old.file, _ = layout.File(a.path())
+	}
+	config, err := kubeconfig.ParseKubeconfig(old.file.Data)
+	if err != nil {
+		old.client.Reason = err.Error()
+		return old, nil
+	}
+	cluster, user, err := config.Current()
+	if err != nil {
+		old.client.Reason = err.Error()
+		return old, nil
+	}
+	old.cluster = cluster
+	certData := user.CertData
+	for _, ref := range config.FileRefs(a.path()) {
+		if ref.Key() {
+			old.client.KeyFile = ref.Path
+		}
+		if !ref.Certificate() {
+			continue
+		}
+		files, err := p.ReadFiles(ctx, ref.Path)
+		isReadable := err == nil && len(files) > 0 && files[0].Err == ""
+		if !isReadable {
+			old.client.Reason = "no certificate file " + ref.Path
+			return old, err
+		}
+		certData = files[0].Data
+		if a.Name == kubelet {
+			old.client.Kind = kube.KindPEM // The kubelet rotates such a file, so it becomes due later.
+		}
+	}
+	if old.client.Chain, err = certificate.ParseChain(certData); err != nil {
+		old.client.Reason = err.Error()
+	}
+	return old, nil
+}
