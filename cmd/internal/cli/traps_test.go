@@ -217,7 +217,7 @@ func TestTrapsRefused(t *testing.T) {
 			func(t *testing.T, tree kubeadm.Tree) {
 				copyFile(t, tree.Path("/etc/kubernetes/manifests/etcd.yaml"), tree.Path("/etc/kubernetes/manifests/etcd.yaml.bak"))
 			},
-			[]string{"preflight: ", "etcd.yaml.bak", "move the copy elsewhere"},
+			[]string{"preflight: ", "mv -i /etc/kubernetes/manifests/etcd.yaml.bak /root/"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
