@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"certbook/actions/internal/model/trust"
+	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -31,7 +31,7 @@ func Expected(p engine.Probe, ip string) {
 	_, _ = homeConfigs(ctx, p, []string{"/root", "/home/*"})
 	_, _ = p.ReadFiles(ctx, "/root/.kube/config")
 	if ip != "" {
-		trust.Expected(ctx, p, ip)
+		clusterview.Expected(ctx, p, ip)
 	}
 }
 
@@ -39,7 +39,7 @@ func Expected(p engine.Probe, ip string) {
 func ExpectedFirst(p engine.Probe, ip string) {
 	Expected(p, ip)
 	if ip != "" {
-		trust.ExpectedOnce(context.Background(), p, ip)
+		clusterview.ExpectedOnce(context.Background(), p, ip)
 	}
 }
 
@@ -63,7 +63,7 @@ func (a *CheckExpiry) askAhead(ctx context.Context, p engine.Probe, layout kube.
 	askCluster := func() error {
 		now, err := p.Now(ctx)
 		if err == nil {
-			trust.Look(ctx, p, layout, now)
+			clusterview.Look(ctx, p, layout, now)
 		}
 		return err
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/cafiles"
+	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/internal/steps/othercerts"
@@ -208,14 +210,14 @@ func (a *CheckExpiry) readCertificates(ctx context.Context, p engine.Probe, host
 // sharedWithMasters describes the host's CAs and keys, which Controller.conclude compares with those of the other masters.
 func (a *CheckExpiry) sharedWithMasters(ctx context.Context, p engine.Probe, host *reading, found []kube.Found) (trust.Held, error) {
 	held := trust.HeldBy(host.layout, found, host.publicKeys)
-	if err := held.NoteNewKeys(ctx, p); err != nil {
+	if err := cafiles.NoteNewKeys(ctx, p, &held); err != nil {
 		return trust.Held{}, err
 	}
-	if err := held.NoteMovedFiles(ctx, p, host.layout); err != nil {
+	if err := cafiles.NoteMovedFiles(ctx, p, host.layout, &held); err != nil {
 		return trust.Held{}, err
 	}
 	held.Unattended = a.unattended
 	held.Excluded = a.excluded
-	held.Unconfirmed = trust.Unconfirmed(ctx, p, host.layout, found, host.clock.Latest())
+	held.Unconfirmed = clusterview.Unconfirmed(ctx, p, host.layout, found, host.clock.Latest())
 	return held, nil
 }

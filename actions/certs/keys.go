@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
@@ -59,11 +60,11 @@ func (a *CheckExpiry) keyFindings(ctx context.Context, p engine.Probe, host *rea
 	if !a.Final {
 		return findings, nil
 	}
-	stranded, err := trust.StrandedKeys(ctx, p, host.layout, found)
+	stranded, err := cafiles.StrandedKeys(ctx, p, host.layout, found)
 	if err != nil {
 		return nil, err
 	}
-	forgotten, err := trust.ForgottenKeys(ctx, p, host.layout, found)
+	forgotten, err := cafiles.ForgottenKeys(ctx, p, host.layout, found)
 	if err != nil {
 		return nil, err
 	}

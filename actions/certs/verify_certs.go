@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
@@ -24,8 +25,8 @@ type VerifyCerts struct {
 	Enabled    bool     `yaml:"enabled" default:"true" doc:"false skips the proof, with a warning"`
 	Fail       bool     `yaml:"fail" default:"true" doc:"fail if something is not proven; if false, only report it in the outputs"`
 
-	clusterInfos *trust.ClusterInfos // shared by all hosts of a run; nil if cluster-info is not checked
-	onlyHost     bool                // The API server is not asked for the masters and nodes.
+	clusterInfos *clusterview.ClusterInfos // shared by all hosts of a run; nil if cluster-info is not checked
+	onlyHost     bool                      // The API server is not asked for the masters and nodes.
 }
 
 // Proofs is what VerifyCerts finds.
@@ -38,7 +39,7 @@ type Proofs struct {
 
 // VerifyCertsSpec describes the action verify-certs.
 func VerifyCertsSpec() engine.Spec {
-	clusterInfos := &trust.ClusterInfos{}
+	clusterInfos := &clusterview.ClusterInfos{}
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &VerifyCerts{clusterInfos: clusterInfos} },
 		Outputs: Proofs{},
@@ -136,7 +137,7 @@ func (a *VerifyCerts) gatherProofs(ctx context.Context, p engine.Probe, layout k
 		func() (err error) { processes, err = a.processUses(ctx, p, layout, manifests, now); return err },
 	}
 	if slices.Contains(a.Components, kube.APIServer) && !a.onlyHost {
-		requests = append(requests, func() error { proofs.Cluster = trust.Look(ctx, p, layout, now); return nil })
+		requests = append(requests, func() error { proofs.Cluster = clusterview.Look(ctx, p, layout, now); return nil })
 	}
 	processErr = node.Parallel(requests...)
 	proofs.Uses = append(ports, processes...)

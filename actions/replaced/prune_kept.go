@@ -80,8 +80,8 @@ func (a *PruneKept) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	}
 	for _, key := range lastCopies {
 		res.Findings = append(res.Findings, engine.Finding{
-			What: display.Message("%s is kept, because no host has the private key of %s in use, and %s is a copy of it", key.Dir, key.CA.CA, key.Path),
-			Cure: display.Message("copy that file to %s on a master; if you keep the key elsewhere, delete the file yourself", key.CA.KeyPath),
+			What: display.Message("%s is kept, because no host has the private key of %s in use, and %s is a copy of it", key.Dir, key.CA.Name, key.Path),
+			Cure: display.Message("copy that file to %s on a master; if you keep the key elsewhere, delete the file yourself", key.CA.KeyFile),
 		})
 	}
 	return res, nil

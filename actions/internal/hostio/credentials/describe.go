@@ -36,7 +36,7 @@ func newSnapshot(files []kube.File) snapshot {
 
 // describe returns the host as package pki sees it.
 func (s snapshot) describe() pki.Credentials {
-	c := pki.Credentials{Worker: s.layout.Worker, CAFiles: s.caFiles()}
+	c := pki.Credentials{Worker: s.layout.Worker, CAs: s.pairs()}
 	c.Identities = append(s.certificates(), s.tokenSigners()...)
 	c.Verifiers = s.kubeconfigs()
 	if s.isClusterHost() {
@@ -47,8 +47,8 @@ func (s snapshot) describe() pki.Credentials {
 			c.CAKeys = append(c.CAKeys, pki.CAKey{Path: file, ID: id, Installed: installed})
 		}
 	}
-	for _, ca := range c.CAFiles {
-		addKey(ca.KeyPath, true)
+	for _, ca := range c.CAs {
+		addKey(ca.KeyFile, true)
 	}
 	for _, file := range s.kept {
 		addKey(file, false)
@@ -77,15 +77,14 @@ func (s snapshot) bundle(file string) pki.Bundle {
 	return pki.ParseBundle(f.Data)
 }
 
-// caFiles returns the public file of each CA that the host should have.
-func (s snapshot) caFiles() (files []pki.TrustFile) {
+// pairs returns the CAs that the host should have.
+func (s snapshot) pairs() (pairs []pki.Pair) {
 	for _, name := range pki.Names {
-		public, private := s.pathsOf(name)
-		if public != "" {
-			files = append(files, pki.TrustFile{Name: name, CA: name, Path: public, KeyPath: private, Trusts: s.bundle(public)})
+		if public, private := s.pathsOf(name); public != "" {
+			pairs = append(pairs, pki.PairAt(s.layout, name, public, private))
 		}
 	}
-	return files
+	return pairs
 }
 
 // pathsOf returns where the host has a CA, or "" if it has no use for it.

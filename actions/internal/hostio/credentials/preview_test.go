@@ -126,7 +126,7 @@ func TestReadEtcdHosts(t *testing.T) {
 	static := c.Add("e1", "etcd")
 	static.PutPair(dir+"etcd/ca", c.Etcd)
 	static.PutPair(dir+"etcd/server", c.Leaf(c.Etcd, "e1"))
-	assert.Equal(t, map[string]string{"etcd-ca": dir + "etcd/ca.crt"}, paths(read(t, static).CAFiles))
+	assert.Equal(t, map[string]string{"etcd-ca": dir + "etcd/ca.crt"}, publicFiles(read(t, static).CAs))
 	assert.Equal(t, []string{clustertest.KeyID(c.Etcd)}, trusted(read(t, static), "etcd-client"))
 
 	const ssl = "/etc/ssl/etcd/ssl/"
@@ -152,7 +152,7 @@ func TestReadWorker(t *testing.T) {
 	got := read(t, w1)
 	assert.True(t, got.Worker)
 	assert.Equal(t, []string{"kubelet api-client key running"}, identities(got))
-	assert.Equal(t, map[string]string{"ca": dir + "ca.crt"}, paths(got.CAFiles))
+	assert.Equal(t, map[string]string{"ca": dir + "ca.crt"}, publicFiles(got.CAs))
 
 	w1.Put("/etc/kubernetes/kubelet.conf", []byte(nodetest.Kubeconfig(t, c.CA, c.Leaf(c.CA, "kubernetes-admin"), "c", "u")))
 	assert.Equal(t, []string{"kubelet api-client key running unmanaged"}, identities(read(t, w1)), "no rotation gives it this identity again")
@@ -342,4 +342,13 @@ func TestPeerIsReadOnce(t *testing.T) {
 	require.NoError(t, err)
 	_, err = readPeer(t.Context(), &failsLater{Host: m2, limit: counted.reads.Load()})
 	require.NoError(t, err)
+}
+
+// publicFiles returns the public file of each CA by its name.
+func publicFiles(cas []pki.Pair) map[string]string {
+	files := map[string]string{}
+	for _, ca := range cas {
+		files[ca.Name] = ca.File
+	}
+	return files
 }

@@ -59,7 +59,7 @@ func findKeys(ctx context.Context, p engine.Probe, dirs []string) ([]savedKey, e
 type LastCopy struct {
 	Dir  string // the directory of the run
 	Path string
-	CA   pki.TrustFile
+	CA   pki.Pair
 }
 
 // LastCopies returns the keys below some directories that belong to a trusted CA, and that no host has in use.
@@ -96,13 +96,13 @@ func lastCopies(keys []savedKey, own pki.Credentials, peers []pki.Credentials) (
 }
 
 // caWithKeyNamed returns a CA whose private key has the same base name as a file.
-func caWithKeyNamed(own pki.Credentials, file string) (ca pki.TrustFile, ok bool) {
-	for _, ca := range own.CAFiles {
-		if path.Base(ca.KeyPath) == path.Base(file) {
+func caWithKeyNamed(own pki.Credentials, file string) (ca pki.Pair, ok bool) {
+	for _, ca := range own.CAs {
+		if path.Base(ca.KeyFile) == path.Base(file) {
 			return ca, true
 		}
 	}
-	return pki.TrustFile{}, false
+	return pki.Pair{}, false
 }
 
 // RemoveOldRuns removes the directories of runs that a script of package replaced has listed, except those
@@ -179,7 +179,7 @@ func readHistory(ctx context.Context, p engine.Probe, own pki.Credentials, keys 
 	var names []string
 	for _, key := range keys {
 		if ca, ok := caWithKeyNamed(own, key.path); ok {
-			names = append(names, path.Join(path.Dir(key.path), path.Base(ca.Path)))
+			names = append(names, path.Join(path.Dir(key.path), path.Base(ca.File)))
 		}
 	}
 	files, err := p.ReadFiles(ctx, names...)

@@ -15,7 +15,7 @@ type Credentials struct {
 
 	Identities []Identity  // those that can be read
 	Verifiers  []TrustFile // the files by which its components and kubeconfigs decide whom they accept
-	CAFiles    []TrustFile // the public file of each CA, such as ca.crt and sa.pub
+	CAs        []Pair      // each CA that the host should have, as PairAt returns it
 	CAKeys     []CAKey     // the private keys of CAs that can be read
 }
 
@@ -59,7 +59,6 @@ type TrustFile struct {
 	CA      string // one of Names
 	Purpose Purpose
 	Trusts  Bundle // empty if the file is missing or damaged
-	KeyPath string // only in CAFiles: where the private key belongs; empty if the host has no use for it
 }
 
 // CAKey is the private key of a CA in one file.
@@ -117,13 +116,21 @@ func (c Credentials) trustFile(name string) (f TrustFile, ok bool) {
 	return files[i], true
 }
 
-func (c Credentials) trustFiles() []TrustFile { return slices.Concat(c.CAFiles, c.Verifiers) }
+func (c Credentials) trustFiles() []TrustFile { return slices.Concat(c.publicFiles(), c.Verifiers) }
+
+// publicFiles returns the public file of each CA, such as ca.crt and sa.pub.
+func (c Credentials) publicFiles() (files []TrustFile) {
+	for _, ca := range c.CAs {
+		files = append(files, TrustFile{Name: ca.Name, CA: ca.Name, Path: ca.File, Trusts: ca.Bundle})
+	}
+	return files
+}
 
 // bundleOf returns the content of a CA's public file.
 func (c Credentials) bundleOf(ca string) Bundle {
-	for _, f := range c.CAFiles {
-		if f.CA == ca {
-			return f.Trusts
+	for _, pair := range c.CAs {
+		if pair.Name == ca {
+			return pair.Bundle
 		}
 	}
 	return nil

@@ -82,7 +82,7 @@ func (c Change) mayBeRefused(old Identity) bool {
 		return false
 	}
 	signerIsKnown := false
-	for _, file := range c.Before.CAFiles {
+	for _, file := range c.Before.publicFiles() {
 		for _, m := range file.Trusts {
 			if !(Bundle{m}).vouchesFor(old, c.Now) {
 				continue

@@ -21,7 +21,7 @@ func (c Change) undoesRotation(peers []Credentials) string {
 			}
 		}
 	}
-	for _, old := range c.Before.CAFiles {
+	for _, old := range c.Before.publicFiles() {
 		stage := old.Trusts.Stage()
 		leavesStage := stage != "" && c.After.bundleOf(old.CA).Stage() != stage
 		if leavesStage && c.Kind == ForcedRollback {

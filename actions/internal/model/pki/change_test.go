@@ -67,16 +67,16 @@ func etcdMember(name string, signer testCA, trusts ...testCA) Credentials {
 		Host:       name,
 		Identities: []Identity{{Name: "peer", Path: "/peer.crt", Purpose: EtcdPeer, Chain: signer.leafUntil(changeNextYear), HasKey: true, Running: true}},
 		Verifiers:  []TrustFile{{Name: "peers", Path: "/ca.crt", CA: EtcdCA, Purpose: EtcdPeer}},
-		CAFiles:    []TrustFile{{Name: EtcdCA, Path: "/ca.crt", CA: EtcdCA, KeyPath: "/ca.key"}},
+		CAs:        []Pair{{Name: EtcdCA, File: "/ca.crt", KeyFile: "/ca.key"}},
 	}
 	return trusting(host, trusts...)
 }
 
 // trusting returns the host with other CAs in all of its files.
 func trusting(host Credentials, cas ...testCA) Credentials {
-	host.Verifiers, host.CAFiles = slices.Clone(host.Verifiers), slices.Clone(host.CAFiles)
+	host.Verifiers, host.CAs = slices.Clone(host.Verifiers), slices.Clone(host.CAs)
 	host.Verifiers[0].Trusts = bundleOfCAs(cas...)
-	host.CAFiles[0].Trusts = bundleOfCAs(cas...)
+	host.CAs[0].Bundle = bundleOfCAs(cas...)
 	return host
 }
 

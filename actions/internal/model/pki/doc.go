@@ -2,8 +2,8 @@
 // runs no command: actions collect the facts, ask this package, and carry out its answer.
 //
 // A cluster has three CAs and one key for the tokens of service accounts; see [Names]. Each consists of
-// a public file and a private key. A [Bundle] is the content of a public file, and a [HostCA] describes
-// what one host has of one of the four.
+// a public file and a private key. A [Bundle] is the content of a public file. A [Pair] is what one host
+// has of one of the four, and a [HostCA] is its record in a log.
 //
 // A [KeyOrder] records which key a rotation has chosen, and [Assess] tells from it which masters are behind.
 //

@@ -7,8 +7,8 @@ import (
 	"certbook/schema/display"
 )
 
-// HostCA describes what one host has of one CA, or of SA. It contains no secret. read-cas writes it to
-// the log, so the tags of its fields must not change.
+// HostCA is the record of a [Pair] that read-cas writes to the log, with what else the host has of that CA. The
+// choices for a whole cluster are made from these records. It contains no secret, and its tags must not change.
 type HostCA struct {
 	Name     string   `yaml:"name" expr:"name" doc:"ca, etcd-ca, front-proxy-ca or sa" json:"name"`
 	Host     string   `yaml:"host" expr:"host" examples:"[m1]" doc:"the host" json:"host"`

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/kube"
 	"certbook/schema/lazy"
 )
 
@@ -148,4 +149,10 @@ func (o KeyOrder) CatchUp(own, present Bundle) (fresh Bundle, differs bool) {
 	isMissing := func(m Member) bool { return own.Index(m.ID) < 0 }
 	differs = len(own) != len(present)+len(others) || slices.ContainsFunc(present, isMissing)
 	return append(present, others...), differs
+}
+
+// RecordedOrder returns the order of an authority's keys as a host has recorded it.
+func RecordedOrder(l kube.Layout, name string) KeyOrder {
+	file, _ := l.File(OrderFile(name)) // A missing file has no data.
+	return ParseKeyOrder(file.Data)
 }

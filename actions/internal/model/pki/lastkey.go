@@ -20,7 +20,7 @@ func (c Change) checkLastKeys(peers []Credentials) error {
 		ca, last := c.After.NeedsCopyOf(key.ID, peers)
 		if last && !c.givesWayToTrustedKey(key, peers) {
 			return display.Errorf("%s is the last copy of the private key of %s, which is still trusted, so it is not removed; "+
-				"first copy it to %s on a master", key.Path, ca.CA, ca.KeyPath)
+				"first copy it to %s on a master", key.Path, ca.Name, ca.KeyFile)
 		}
 	}
 	return nil
@@ -39,16 +39,16 @@ func (c Change) givesWayToTrustedKey(old CAKey, peers []Credentials) bool {
 }
 
 // NeedsCopyOf reports whether a private key belongs to a trusted CA, and neither this host nor a peer has it.
-// Then a copy elsewhere is the last one. ca is the file that trusts the key.
+// Then a copy elsewhere is the last one. ca is the CA whose public file has the key.
 //
 // A peer only counts if the key is installed there: it may be removing its other copies at this very moment.
-func (c Credentials) NeedsCopyOf(id string, peers []Credentials) (ca TrustFile, needed bool) {
+func (c Credentials) NeedsCopyOf(id string, peers []Credentials) (ca Pair, needed bool) {
 	if c.hasKey(id) {
-		return TrustFile{}, false
+		return Pair{}, false
 	}
 	for _, peer := range withoutWorkers(peers) {
 		if slices.ContainsFunc(peer.CAKeys, func(key CAKey) bool { return key.ID == id && key.Installed }) {
-			return TrustFile{}, false
+			return Pair{}, false
 		}
 	}
 	return c.caOf(id, peers)
@@ -57,23 +57,23 @@ func (c Credentials) NeedsCopyOf(id string, peers []Credentials) (ca TrustFile, 
 // KnowsAllCAs reports whether the host can read the public file of each of its CAs. If not, only its peers
 // can tell which keys are trusted.
 func (c Credentials) KnowsAllCAs() bool {
-	return !slices.ContainsFunc(c.CAFiles, func(f TrustFile) bool { return len(f.Trusts) == 0 })
+	return !slices.ContainsFunc(c.CAs, func(ca Pair) bool { return len(ca.Bundle) == 0 })
 }
 
 func (c Credentials) hasKey(id string) bool {
 	return slices.ContainsFunc(c.CAKeys, func(key CAKey) bool { return key.ID == id })
 }
 
-// caOf returns the public file that has a key, of this host or else of a peer.
-func (c Credentials) caOf(id string, peers []Credentials) (ca TrustFile, trusted bool) {
+// caOf returns the CA whose public file has a key, of this host or else of a peer.
+func (c Credentials) caOf(id string, peers []Credentials) (ca Pair, trusted bool) {
 	for _, host := range append([]Credentials{c}, withoutWorkers(peers)...) {
-		for _, file := range host.CAFiles {
-			if file.Trusts.Index(id) >= 0 {
-				return file, true
+		for _, pair := range host.CAs {
+			if pair.Bundle.Index(id) >= 0 {
+				return pair, true
 			}
 		}
 	}
-	return TrustFile{}, false
+	return Pair{}, false
 }
 
 // Revoked reports whether a rotation has dropped a key, so that its copies are of no use to anybody but a thief.
@@ -84,8 +84,8 @@ func (c Credentials) Revoked(id string, history Bundle, peers []Credentials) boo
 		return false
 	}
 	var family Bundle
-	for _, file := range c.CAFiles {
-		family = append(family, file.Trusts...)
+	for _, ca := range c.CAs {
+		family = append(family, ca.Bundle...)
 	}
 	for i := 0; i < len(family); i++ { // The list grows meanwhile.
 		member := family[i]

@@ -79,7 +79,7 @@ func TestNewKeyWithoutItsMark(t *testing.T) {
 	_, err := PlanRotation(found, RotationRequest{Names: Names, Stage: StageBack}, fixtureNow)
 	require.ErrorContains(t, err, "too late to back out")
 
-	host := Credentials{CAFiles: []TrustFile{{Trusts: ParseBundle([]byte(bare))}}}
+	host := Credentials{CAs: []Pair{{Bundle: ParseBundle([]byte(bare))}}}
 	require.True(t, host.Revoked(f.id("A"), f.bundle("AB"), nil))
 	require.False(t, host.Revoked(f.id("X"), f.bundle("ABX"), nil))
 }

@@ -82,17 +82,15 @@ func (h Host) belongsWith(other Host) bool {
 	}
 	// A working API server that does not know the other one settles it, too.
 	known := slices.ContainsFunc(h.Masters, other.is) || slices.ContainsFunc(other.Masters, h.is)
-	if !known && h.answered() && other.answered() {
+	if !known && h.Answered() && other.Answered() {
 		return same == all
 	}
-	return 2*same >= all || known && (same > 1 || h.answered() != other.answered())
+	return 2*same >= all || known && (same > 1 || h.Answered() != other.Answered())
 }
-
-func (v View) answered() bool { return v.Time != "" && v.Problem == "" }
 
 // is reports whether h is the master that another one sees.
 func (h Host) is(m Master) bool {
-	return m.Node == h.Node || hostOf(m.Address) == h.Address && !net.ParseIP(h.Address).IsLoopback()
+	return m.Node == h.Node || HostOf(m.Address) == h.Address && !net.ParseIP(h.Address).IsLoopback()
 }
 
 func (h Held) authority(name string) Authority {
@@ -111,7 +109,7 @@ func (c cluster) witness() Host {
 	for _, h := range c[1:] {
 		hasAsked := h.Time != ""
 		knowsAsMany := hasAsked && len(h.Masters) >= len(best.Masters)
-		if h.answered() || !best.answered() && knowsAsMany {
+		if h.Answered() || !best.Answered() && knowsAsMany {
 			best = h
 		}
 	}

@@ -2,16 +2,12 @@ package trust
 
 import (
 	"cmp"
-	"context"
 	"crypto/x509"
-	"net"
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube"
@@ -24,41 +20,9 @@ import (
 
 // A node that joins takes the address of the API server and the cluster's CA from the ConfigMap kube-public/cluster-info.
 
-// ClusterInfos reads cluster-info for the masters of one run. In a check or a plan, only one master of each cluster
-// is asked for it. The zero value is ready to use.
-type ClusterInfos struct {
-	requests sync.Map // The key stands for a cluster. The value is a function that asks once.
-}
-
-// ExpectedOnce makes the request of [ClusterInfos.Findings] on a usual master with an address, for a Probe that notes it.
-func ExpectedOnce(ctx context.Context, p engine.Probe, ip string) {
-	server := "https://" + net.JoinHostPort(ip, "6443")
-	_, _ = readClusterInfo(ctx, kubeapi.Client{Host: p, Kubeconfig: kubeapi.AdminConf, Server: server})
-}
-
-func readClusterInfo(ctx context.Context, client kubeapi.Client) (string, error) {
-	info, err := client.ConfigMap(ctx, "kube-public", "cluster-info")
-	return info.Data["kubeconfig"], err
-}
-
-// Findings says why a node that joins would refuse the API server of this master. A cluster without cluster-info
-// is fine: its nodes join in another way.
-func (c *ClusterInfos) Findings(ctx context.Context, p engine.Probe, l kube.Layout, view View, now time.Time) []engine.Finding {
-	client, err := kubeapi.Local(p, l)
-	if err != nil || !view.answered() { // The view reports that.
-		return nil
-	}
-	found := kube.Inventory(l, nil)
-	read := sync.OnceValues(func() (string, error) { return readClusterInfo(ctx, client) })
-	if engine.Recalls(ctx) {
-		shared, _ := c.requests.LoadOrStore(clusterKey(l, found, view), read)
-		read = shared.(func() (string, error))
-	}
-	config, err := read()
-	if err != nil {
-		what := display.Message("the ConfigMap kube-public/cluster-info was not checked: %s", display.Short(display.Line(err.Error()), maxText))
-		return []engine.Finding{{Code: codes.PartiallyExamined, What: what, Cure: display.Message("mend that, and check again")}}
-	}
+// JudgeClusterInfo says why a node that joins with config, the kubeconfig in cluster-info, would refuse the API
+// server of a master.
+func JudgeClusterInfo(config string, l kube.Layout, found []kube.Found, now time.Time) []engine.Finding {
 	if RefusesCA(config, l, now) {
 		what := display.Message("the ConfigMap kube-public/cluster-info has another or an expired CA, so no node can join")
 		return []engine.Finding{engine.Finding{Code: codes.ClusterInfo, What: what}.With(PublishCA())}
@@ -74,16 +38,6 @@ func (c *ClusterInfos) Findings(ctx context.Context, p engine.Probe, l kube.Layo
 // PublishCA returns the advice that puts the masters' CA into cluster-info. It extends no CA, and restarts no pod.
 func PublishCA() advice.Advice {
 	return advice.Run(advice.Extend, "ca_validity=0", advice.List("cas", "ca"), advice.List("roll_namespaces"))
-}
-
-// clusterKey is the same for the masters of one cluster. Clusters may share their CAs or their addresses, but hardly both.
-func clusterKey(l kube.Layout, found []kube.Found, view View) string {
-	addresses := []string{ownAddress(l)}
-	for _, m := range view.Masters {
-		addresses = append(addresses, hostOf(m.Address))
-	}
-	slices.Sort(addresses)
-	return kube.Authorities(found) + " " + strings.Join(addresses, " ")
 }
 
 // servesOnly reports whether the API server has no other certificate than this one. Otherwise it is unknown which one
@@ -127,5 +81,5 @@ func serverName(config string) string {
 	if err != nil {
 		return ""
 	}
-	return display.Short(display.Line(strings.ToLower(cmp.Or(parsed.Clusters[0].ServerName, server.Hostname()))), maxText)
+	return Clip(strings.ToLower(cmp.Or(parsed.Clusters[0].ServerName, server.Hostname())))
 }

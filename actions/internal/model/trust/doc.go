@@ -5,4 +5,6 @@
 // that it shares with the other masters, and [View], the masters and nodes that the cluster knows.
 // [Judge] derives from those of all hosts what no host can tell alone. It only reads these records, so
 // a log gives the same verdict as its run.
+//
+// Packages cafiles and clusterview ask the hosts for what a survey does not show.
 package trust

@@ -23,8 +23,8 @@ type Held struct {
 	Unattended  bool        `expr:"unattended" doc:"whether a timer has started the run" json:"unattended,omitempty"`
 }
 
-// Authority is a key that signs for the cluster, as one master has it. It is the short form of a
-// pki.HostCA that check-expiry writes to the log of every check.
+// Authority is a key that signs for the cluster, as one master has it. It is the short record of a
+// pki.Pair that check-expiry writes to the log of every check, so its tags must not change.
 type Authority struct {
 	Name     string `expr:"name" doc:"ca, etcd-ca, front-proxy-ca, or sa for service accounts" json:"name"`
 	Path     string `expr:"path" doc:"the certificate of a CA; for sa, the private key" json:"path"`
@@ -52,7 +52,7 @@ func HeldBy(l kube.Layout, found []kube.Found, public map[string][]byte) Held {
 	if l.Worker || l.EtcdOnly || !slices.ContainsFunc(found, func(f kube.Found) bool { return !f.Absent }) {
 		return Held{}
 	}
-	held := Held{Address: ownAddress(l), Endpoint: display.Short(l.ControlPlaneEndpoint(), maxText)}
+	held := Held{Address: OwnAddress(l), Endpoint: display.Short(l.ControlPlaneEndpoint(), maxText)}
 	for _, f := range found {
 		if f.Kind == kube.KindCA && !f.IsCopy() {
 			held.Authorities = append(held.Authorities, authority(l, f, found))
@@ -67,10 +67,13 @@ func HeldBy(l kube.Layout, found []kube.Found, public map[string][]byte) Held {
 // maxText is the greatest length of a text from a host.
 const maxText = 256
 
+// Clip returns a text from a host as one line that is short enough for a record.
+func Clip(text string) string { return display.Short(display.Line(text), maxText) }
+
 func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 	key, private := l.File(ca.KeyPath)
 	a := Authority{Name: ca.Name, Path: ca.Path, Private: private, Damage: ca.Reason, Pending: ca.Pending || key.Pending}
-	a.Lineage.Order = recordedOrder(l, ca.Name)
+	a.Lineage.Order = pki.RecordedOrder(l, ca.Name)
 	leaf := ca.Leaf()
 	if leaf == nil {
 		a.Damage = display.Message("%s cannot be read: %s", ca.Path, ca.Reason)
@@ -78,8 +81,8 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 	}
 	a.Key = certificate.SPKIHash(leaf)
 	a.SHA256 = certificate.Fingerprint(leaf)
-	a.NotAfter = stamp(leaf.NotAfter)
-	a.Written = stamp(ca.ModTime)
+	a.NotAfter = Stamp(leaf.NotAfter)
+	a.Written = Stamp(ca.ModTime)
 	public, _ := l.File(ca.Path)
 	if leaf.Subject.SerialNumber != "" || len(ca.Chain) > 1 { // Only such a file can have a key of a rotation.
 		a.noteRotation(public.Data)
@@ -115,7 +118,7 @@ func accountsAuthority(l kube.Layout, public map[string][]byte) Authority {
 	key, private := l.File(name)
 	accepted, _ := l.File(verifier)
 	a := Authority{Name: pki.SA, Path: name, Private: private, Pending: key.Pending || accepted.Pending}
-	a.Lineage.Order = recordedOrder(l, pki.SA)
+	a.Lineage.Order = pki.RecordedOrder(l, pki.SA)
 	switch {
 	case !private:
 		a.Damage = display.Message("the private key %s is missing", name)
@@ -125,7 +128,7 @@ func accountsAuthority(l kube.Layout, public map[string][]byte) Authority {
 		return a
 	}
 	a.Key = pki.KeyID(public[name])
-	a.Written = stamp(key.ModTime)
+	a.Written = Stamp(key.ModTime)
 	// The flag may be repeated, and may name private keys, of which a survey sees nothing.
 	api, _ := l.Pods.Component(kube.APIServer)
 	for _, r := range api.Reads() {
@@ -152,10 +155,11 @@ func file(l kube.Layout, component, flag string) string {
 	return ""
 }
 
-// ownAddress returns the IP address of the host's API server, or "".
-func ownAddress(l kube.Layout) string {
+// OwnAddress returns the IP address of the host's API server, or "".
+func OwnAddress(l kube.Layout) string {
 	api, _ := l.Pods.Component(kube.APIServer)
-	return hostOf(strings.TrimPrefix(api.Server(), "https://"))
+	return HostOf(strings.TrimPrefix(api.Server(), "https://"))
 }
 
-func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+// Stamp returns a time as the records have it.
+func Stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -1,37 +1,16 @@
 package trust
 
 import (
-	"context"
 	"slices"
 	"strings"
 
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
-
-// NoteMovedFiles finds the authorities whose files somebody has moved into another folder of the host. A host
-// without a damaged authority is not asked anything.
-func (h *Held) NoteMovedFiles(ctx context.Context, p engine.Probe, layout kube.Layout) error {
-	for i, a := range h.Authorities {
-		if a.Damage == "" || a.Private || a.Pending {
-			continue
-		}
-		folder, err := ca.FindMoved(ctx, p, layout, a.Name)
-		if err != nil {
-			return err
-		}
-		if folder != "" {
-			h.Authorities[i].Moved = true
-			h.Authorities[i].Damage += "; " + display.Message("a copy is in %s", folder)
-		}
-	}
-	return nil
-}
 
 // lostFiles returns the files that a person has to bring back, because no master has a usable version of their
 // authority or its private key. sa.pub is not among them, since a run derives it from sa.key.
@@ -70,15 +49,15 @@ func BundledSigner(layout kube.Layout, found []kube.Found) []engine.Finding {
 	manifest, _ := layout.File(manager.Path)
 	file, _ := layout.File(authority.Path)
 	bundle := pki.ParseBundle(file.Data)
-	if file.Pending || manifest.Pending || !ca.SignsWithBundle(layout, authority.Path, bundle) {
+	if file.Pending || manifest.Pending || !pki.SignsWithBundle(layout, authority.Path, bundle) {
 		return nil
 	}
 	fix := restore("", pki.ClusterCA)
 	switch {
 	case manager.Unit != "":
 		fix = advice.Manual(display.Message("save the certificate that belongs to %s as %s, name that file in the flags --cluster-signing-* "+
-			"of %s, and restart it", authority.KeyPath, ca.SignerFile(authority.Path), manager.Unit))
-	case recordedOrder(layout, pki.ClusterCA).GoesBack(bundle):
+			"of %s, and restart it", authority.KeyPath, pki.SignerFile(authority.Path), manager.Unit))
+	case pki.RecordedOrder(layout, pki.ClusterCA).GoesBack(bundle):
 		fix = pki.RotateCommand(pki.StageBack, pki.ClusterCA)
 	case bundle.Stage() != "":
 		fix = pki.RotateCommand(bundle.Stage(), pki.ClusterCA)

@@ -1,37 +1,14 @@
 package trust
 
 import (
-	"context"
 	"slices"
 	"strings"
 
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
-	"certbook/engine"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
-
-// NoteNewKeys finds out whether the host still has both keys of each rotation. The one that does not sign on
-// the host is only in pki.KeysDir. A host without a rotation is not asked anything.
-func (h *Held) NoteNewKeys(ctx context.Context, p engine.Probe) error {
-	for i, a := range h.Authorities {
-		if a.Stage == "" || a.Pending {
-			continue
-		}
-		keys, err := ca.KeptKeys(ctx, p, a.Name)
-		if err != nil {
-			return err
-		}
-		if a.Private {
-			keys = append(keys, a.Key)
-		}
-		h.Authorities[i].NoNewKey = !slices.ContainsFunc(keys, func(id string) bool { return id != a.Former })
-		h.Authorities[i].NoOldKey = !slices.Contains(keys, a.Former)
-	}
-	return nil
-}
 
 // goesBack reports whether a rotation is being backed out, and a master still has the old key for that.
 func (c cluster) goesBack(name string) bool {

@@ -5,7 +5,6 @@ import (
 
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -22,12 +21,6 @@ func PlannedRotations(rep *engine.Report) []pki.Rotation {
 		}
 	}
 	return nil
-}
-
-// recordedOrder returns the order of an authority's keys as a host has recorded it.
-func recordedOrder(l kube.Layout, name string) pki.KeyOrder {
-	file, _ := l.File(pki.OrderFile(name)) // A missing file has no data.
-	return pki.ParseKeyOrder(file.Data)
 }
 
 // succession says where the masters stand in the rotations of an authority.

@@ -6,10 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"certbook/actions/kube"
-	"certbook/actions/node"
-	"certbook/actions/node/nodetest"
-
 	"github.com/stretchr/testify/require"
 )
 
@@ -52,64 +48,4 @@ func TestWhichMasterIsOdd(t *testing.T) {
 		prefer(&a.Authorities[0], &b.Authorities[0])
 		require.Regexp(t, "^a: .*from=b\n$", said(a, b), name)
 	}
-}
-
-// TestRestOfTheCluster looks from one master at another one and at three workers.
-func TestRestOfTheCluster(t *testing.T) {
-	n := nodetest.NewNode(t, "crictl")
-	now, err := n.Now(t.Context())
-	require.NoError(t, err)
-	ca := nodetest.ControlPlane(t, n.Fake, now)
-	layout, err := node.Survey(t.Context(), n)
-	require.NoError(t, err)
-	pod := func(name, ip string) string {
-		return fmt.Sprintf(`{"metadata": {"annotations": {"kubernetes.io/config.mirror": "x"}}, "spec": {"nodeName": %q}, "status": {"hostIP": %q}}`, name, ip)
-	}
-	lease := func(name string, age time.Duration) string {
-		return fmt.Sprintf(`{"metadata": {"name": %q}, "spec": {"renewTime": %q}}`, name, stamp(now.Add(-age)))
-	}
-	ready := func(name, status string) {
-		n.API[kube.NodePath(name)] = fmt.Sprintf(`{"items": [{"metadata": {"name": %q}, "status": {"conditions": [{"type": "Ready", "status": %q}]}}]}`, name, status)
-	}
-	serve := func(ca nodetest.Pair, left time.Duration) {
-		pair := nodetest.Issue(t, &ca, "kube-apiserver", now.Add(-300*day), now.Add(left))
-		n.Serve("172.30.0.12:6443", func() ([][]byte, error) { return [][]byte{pair.Cert.Raw}, nil })
-	}
-	n.API = map[string]string{
-		kube.ServersPath:                    `{"items": [` + pod("node-a", "172.30.0.11") + "," + pod("node-b", "172.30.0.12") + `]}`,
-		kube.NodeLeasesPath:                 `{"metadata": {"continue": "2"}, "items": [` + lease("w1", 0) + "," + lease("deleted", day) + `]}`,
-		kube.NodeLeasesPath + "&continue=2": `{"items": [` + lease("w2", time.Minute) + `]}`,
-	}
-	ready("w2", "True") // its clock is slow
-	look := func() Host {
-		h := master("a", "1234")
-		h.View = Look(t.Context(), n, layout, now)
-		return h
-	}
-	replaced := []kube.Found{{Cert: kube.Cert{CA: "ca"}, Fault: kube.OtherSigner}}
-
-	require.Contains(t, said(look()), "the master node-b was not checked, and its API server does not answer")
-	serve(ca, 60*day)
-	require.Empty(t, said(look()))
-	require.Equal(t, map[string][]string{"a": {"node-b"}}, Unchecked([]Host{look()}))
-	require.WithinDuration(t, now.Add(30*day), Judge([]Host{look()})["a"].Due, time.Second)
-	require.Empty(t, Unconfirmed(t.Context(), n, layout, replaced, now))
-
-	serve(ca, 2*day)
-	require.Contains(t, said(look()), "the master node-b was not checked, and its certificate apiserver expires on "+now.Add(2*day).UTC().Format(time.DateOnly))
-	require.Empty(t, said(look(), master("b", "1234")), "it reports that itself")
-	require.Empty(t, Unchecked([]Host{look(), master("b", "1234")}))
-
-	serve(nodetest.Issue(t, nil, ca.Cert.Subject.CommonName, now.Add(-day), now.Add(day)), 60*day)
-	require.Contains(t, said(look()), "apiserver is not signed by ca of this one")
-	require.Equal(t, []string{"node-b"}, Unconfirmed(t.Context(), n, layout, replaced, now))
-
-	serve(ca, 60*day)
-	ready("w2", "Unknown")
-	require.Regexp(t, "^a: the kubelet of the worker w2 has not reported since .*: certbook run kubelets\n$", said(look()))
-
-	n.API[kube.NodeLeasesPath] = `{"kind": "Status"}`
-	require.Contains(t, said(look()), "no API server could be asked", "an answer that is not understood")
-	n.NoAPI = "Unauthorized"
-	require.Contains(t, said(look()), "Unauthorized")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -14,9 +15,9 @@ import (
 // keeps nothing of its own file, because that may trust a revoked key.
 
 // gapOfRestored returns what a master lacks that is behind.
-func gapOfRestored(chosen pki.ChosenCA, own Pair, layout kube.Layout) gap {
+func gapOfRestored(host string, chosen pki.ChosenCA, own pki.Pair, layout kube.Layout) gap {
 	g := gap{chosen: chosen, own: own, layout: layout, isBehind: true}
-	g.lacksKey = chosen.ReplacesKey(pki.HostCA{Master: true, KeyFile: own.KeyFile, KeyID: pki.KeyID(own.Key), NeedsKey: own.NeedsKey})
+	g.lacksKey = chosen.ReplacesKey(own.Record(host, true))
 	g.lacksPublic = !chosen.Is(own.Public) || own.Bundle.Stage() != ""
 	present := pki.ParseBundle([]byte(chosen.Public))
 	if chosen.Bundle != "" {
@@ -24,7 +25,7 @@ func gapOfRestored(chosen pki.ChosenCA, own Pair, layout kube.Layout) gap {
 		g.lacksPublic = own.Bundle.String() != present.String()
 		g.lacksKey = g.lacksKey && present.Index(pki.KeyID(own.Key)) < 0
 	}
-	g.outdatedCopies = CopiesOf(layout, catchesUp(chosen.Order, present), own.File, SignerFile(own.File))
+	g.outdatedCopies = cafiles.CopiesOf(layout, catchesUp(chosen.Order, present), own.File, pki.SignerFile(own.File))
 	return g
 }
 
@@ -37,7 +38,7 @@ func (g gap) bundleOfRotation() pki.Bundle {
 // presentFile returns the public file for a master that is behind.
 func (g gap) presentFile(ctx context.Context, h engine.Host) ([]byte, error) {
 	chosen := g.chosen
-	data, err := fetch(ctx, h, chosen.From, chosen.File, func(data []byte) bool {
+	data, err := cafiles.Fetch(ctx, h, chosen.From, chosen.File, func(data []byte) bool {
 		if chosen.Bundle != "" {
 			return pki.ParseBundle(data).String() == chosen.Bundle
 		}
@@ -50,7 +51,7 @@ func (g gap) presentFile(ctx context.Context, h engine.Host) ([]byte, error) {
 }
 
 // catchesUp returns the change that gives a copy of a CA the keys which the masters trust now.
-func catchesUp(order pki.KeyOrder, present pki.Bundle) bundleChange {
+func catchesUp(order pki.KeyOrder, present pki.Bundle) cafiles.BundleChange {
 	return func(text []byte) ([]byte, bool) {
 		own := pki.ParseBundle(text)
 		isNoCA := func(m pki.Member) bool { return m.Cert == nil || !certificate.IsAuthority(m.Cert) }

@@ -5,6 +5,6 @@
 // install-cas gives it to a host. The first two handle only public data. So the log has the decision,
 // and a resumed run keeps to it.
 //
-// Package pki makes the decisions. Package rotate replaces keys, and package workloads brings a change
-// to those who get their CAs through the Kubernetes API.
+// Package pki makes the decisions, and package cafiles reads and writes the files. Package rotate replaces keys, and
+// package workloads brings a change to those who get their CAs through the Kubernetes API.
 package ca

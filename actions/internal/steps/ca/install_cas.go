@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
@@ -63,7 +64,7 @@ var _ engine.Reverter = (*installCAs)(nil)
 // gap is what a host lacks of a chosen CA.
 type gap struct {
 	chosen pki.ChosenCA
-	own    Pair
+	own    pki.Pair
 	layout kube.Layout
 
 	isBehind       bool        // The host is a master that has missed a rotation, or a part of one.
@@ -78,7 +79,7 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 	if len(list) == 0 {
 		return nil, nil
 	}
-	layout, pairs, err := Survey(ctx, p)
+	layout, pairs, err := cafiles.Survey(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -89,17 +90,16 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 			continue
 		}
 		if slices.Contains(chosen.Behind, a.Host) {
-			gaps = append(gaps, gapOfRestored(chosen, own, layout))
+			gaps = append(gaps, gapOfRestored(a.Host, chosen, own, layout))
 			continue
 		}
-		has := pki.HostCA{Master: a.Master, Public: own.Public, KeyFile: own.KeyFile, KeyID: pki.KeyID(own.Key), NeedsKey: own.NeedsKey}
-		lacksKey := a.Master && chosen.ReplacesKey(has)
+		lacksKey := a.Master && chosen.ReplacesKey(own.Record(a.Host, a.Master))
 		if chosen.Bundle != "" { // A rotation is going on, and its next run mends everything else.
 			lacksKey = lacksKey && chosen.KeyFile != "" && own.Key == nil && chosen.Is(own.Public)
 			gaps = append(gaps, gap{chosen: chosen, own: own, layout: layout, lacksPublic: own.Public == "", lacksKey: lacksKey})
 			continue
 		}
-		if !a.Master && !own.belongsTo(chosen) {
+		if !a.Master && !own.BelongsTo(chosen) {
 			return nil, display.Errorf("CA %s of %s is not in %s, and has signed nothing here; "+
 				"remove this host from the inventory if it belongs to another cluster, or let it join again", chosen.Name, chosen.From, own.File)
 		}
@@ -114,7 +114,7 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 			lacksPublic:    !chosen.Is(own.Public),
 			lacksKey:       lacksKey || movedKey != "",
 			movedKey:       movedKey,
-			outdatedCopies: CopiesOf(layout, renews(chosen, pki.FirstCert(chosen.Public)), own.File),
+			outdatedCopies: cafiles.CopiesOf(layout, renews(chosen, pki.FirstCert(chosen.Public)), own.File),
 		})
 	}
 	return gaps, nil
@@ -122,21 +122,15 @@ func (a *installCAs) gaps(ctx context.Context, p engine.Probe, list ...pki.Chose
 
 // movedKey returns the file to which somebody has moved a master's own copy of the chosen key, or "". Such a master
 // was meant to have that key, whether or not a component reads it.
-func (a *installCAs) movedKey(ctx context.Context, p engine.Probe, layout kube.Layout, own Pair, chosen pki.ChosenCA) (string, error) {
+func (a *installCAs) movedKey(ctx context.Context, p engine.Probe, layout kube.Layout, own pki.Pair, chosen pki.ChosenCA) (string, error) {
 	if !a.Master {
 		return "", nil
 	}
-	moved, err := findMoved(ctx, p, layout, own)
+	moved, err := cafiles.FindMoved(ctx, p, layout, own)
 	if moved.KeyID != chosen.KeyID {
 		return "", err
 	}
 	return moved.KeyFile, err
-}
-
-// belongsTo reports whether the host shows any sign of the chosen CA: its certificate, its key, or a leaf.
-func (p Pair) belongsTo(chosen pki.ChosenCA) bool {
-	hasSameKey := pki.HasKey(p.Public, chosen.KeyID) || pki.KeyID(p.Key) == chosen.KeyID
-	return hasSameKey || p.hasLeafOf(pki.FirstCert(chosen.Public))
 }
 
 // WriteTakes is about how long it takes to replace a file.
@@ -159,7 +153,7 @@ func (a *installCAs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 	for _, file := range a.written {
 		done := engine.Change{Subject: file, Path: file, To: "written"}
 		if i := slices.IndexFunc(gaps, func(g gap) bool { return g.own.File == file }); i >= 0 {
-			done.After = gaps[i].own.evidence()
+			done.After = evidence(gaps[i].own)
 			res.Findings = append(res.Findings, pluginFindings(gaps[i].layout, gaps[i].own)...)
 		}
 		res.Done = append(res.Done, done)
@@ -207,7 +201,7 @@ func (g gap) changes(host string) (list []engine.Change) {
 		add(g.own.KeyFile, g.own.Key != nil, nil)
 	}
 	if g.lacksPublic {
-		add(g.own.File, g.own.Public != "", g.own.evidence())
+		add(g.own.File, g.own.Public != "", evidence(g.own))
 	}
 	for _, f := range g.outdatedCopies {
 		add(f.Path, true, nil)
@@ -217,20 +211,12 @@ func (g gap) changes(host string) (list []engine.Change) {
 	}
 	if g.lacksSignerFile() {
 		manager, _ := g.layout.Pods.Component(kube.ControllerManager)
-		to = "signs with " + SignerFile(g.own.File)
+		to = "signs with " + pki.SignerFile(g.own.File)
 		why = display.Message("kube-controller-manager cannot sign with a file of several certificates")
-		add(SignerFile(g.own.File), true, nil)
+		add(pki.SignerFile(g.own.File), true, nil)
 		add(manager.Path, true, nil)
 	}
 	return list
-}
-
-// evidence describes the pair's certificate for the log. It returns nil if there is none.
-func (p Pair) evidence() map[string]string {
-	if c := pki.FirstCert(p.Public); c != nil {
-		return kube.Found{Chain: []*x509.Certificate{c}}.Evidence()
-	}
-	return nil
 }
 
 // Apply implements engine.Applier.
@@ -264,13 +250,13 @@ func (a *installCAs) fill(ctx context.Context, h engine.Host, g gap) error {
 		change = catchesUp(g.chosen.Order, pki.ParseBundle(public))
 	}
 	for _, f := range g.outdatedCopies {
-		if err := Rewrite(ctx, h, &a.replaced, a.workspace, f, change); err != nil {
+		if err := cafiles.Rewrite(ctx, h, &a.replaced, a.workspace, f, change); err != nil {
 			return err
 		}
 		a.written = append(a.written, f.Path)
 	}
 	a.keyless = append(a.keyless, a.warnOfMissingKey(g)...)
-	return RecordOrder(ctx, h, g.own, g.own.Order.Later(g.chosen.Order))
+	return cafiles.RecordOrder(ctx, h, g.own, g.own.Order.Later(g.chosen.Order))
 }
 
 // fillPair writes the private key and the public file, as far as the host lacks them.
@@ -282,7 +268,7 @@ func (a *installCAs) fillPair(ctx context.Context, h engine.Host, g gap, public 
 		if g.movedKey != "" {
 			from, file = a.Host, g.movedKey
 		}
-		if content[g.own.KeyFile], err = FetchKey(ctx, h, from, file, g.chosen.KeyID); err != nil {
+		if content[g.own.KeyFile], err = cafiles.FetchKey(ctx, h, from, file, g.chosen.KeyID); err != nil {
 			return err
 		}
 		files = append(files, g.own.KeyFile)
@@ -315,9 +301,9 @@ func (a *installCAs) publicFile(ctx context.Context, h engine.Host, g gap) (data
 	case chosen.Bundle != "":
 		return []byte(g.bundleOfRotation().String()), nil
 	case chosen.From != a.Host:
-		data, err = fetch(ctx, h, chosen.From, chosen.File, func(data []byte) bool { return chosen.Is(pki.SharedPart(chosen.Name, data)) })
+		data, err = cafiles.Fetch(ctx, h, chosen.From, chosen.File, func(data []byte) bool { return chosen.Is(pki.SharedPart(chosen.Name, data)) })
 	case chosen.Until != "":
-		data, err = sign(ctx, h, g.own, chosen)
+		data, err = cafiles.Sign(ctx, h, g.own, chosen)
 	default:
 		data = []byte(chosen.Public)
 	}
@@ -364,4 +350,31 @@ func (a *installCAs) Revert(ctx context.Context, h engine.Host) error {
 // Restore implements engine.Restorer.
 func (a *installCAs) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
 	return issue.RestoreStep(ctx, h, earlier)
+}
+
+// pluginFindings reports that the network plug-in has yet to get a CA which was written.
+func pluginFindings(layout kube.Layout, own pki.Pair) []engine.Finding {
+	if pki.PluginCertificate(layout, own) == "" {
+		return nil
+	}
+	return []engine.Finding{{
+		What: display.Message("the network plug-in uses etcd, and the workers still have the previous %s", own.File),
+		Cure: display.Message("run Kubespray's cluster.yml, which hands the new one to all nodes, and restart the plug-in's pods"),
+	}}
+}
+
+// evidence describes the pair's certificate for the log. It returns nil if there is none.
+func evidence(own pki.Pair) map[string]string {
+	if c := pki.FirstCert(own.Public); c != nil {
+		return kube.Found{Chain: []*x509.Certificate{c}}.Evidence()
+	}
+	return nil
+}
+
+// renews returns the change that puts ca in the place of outdated certificates.
+func renews(chosen pki.ChosenCA, ca *x509.Certificate) cafiles.BundleChange {
+	return func(bundle []byte) ([]byte, bool) {
+		fresh, _ := pki.ReplaceCert(bundle, ca)
+		return fresh, chosen.Outdates(bundle)
+	}
 }

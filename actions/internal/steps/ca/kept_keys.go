@@ -6,23 +6,15 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/engine"
 )
 
-// KeptKeys returns the IDs of a pair's keys in pki.KeysDir.
-func KeptKeys(ctx context.Context, p engine.Probe, name string) (ids []string, err error) {
-	files, err := p.ReadFiles(ctx, pki.KeptKey(name, "*"))
-	for _, f := range files {
-		ids = append(ids, strings.TrimSuffix(strings.TrimPrefix(path.Base(f.Path), name+"."), ".key"))
-	}
-	return ids, err
-}
-
 // describeRotation adds to h what a rotation keeps of a pair on the host.
-func describeRotation(ctx context.Context, p engine.Probe, own Pair, h *pki.HostCA) (err error) {
-	if h.Kept, err = KeptKeys(ctx, p, own.Name); err != nil || len(h.Kept) == 0 {
+func describeRotation(ctx context.Context, p engine.Probe, own pki.Pair, h *pki.HostCA) (err error) {
+	if h.Kept, err = cafiles.KeptKeys(ctx, p, own.Name); err != nil || len(h.Kept) == 0 {
 		return err
 	}
 	drafts, err := p.ReadFiles(ctx, pki.DraftFile(own.Name))
@@ -40,7 +32,7 @@ func describeRotation(ctx context.Context, p engine.Probe, own Pair, h *pki.Host
 
 // earlierVersions returns the versions of a public file that runs have replaced and that have a kept key,
 // the newest last. As those may have been pruned, the list begins with each kept key that is known otherwise.
-func earlierVersions(ctx context.Context, p engine.Probe, own Pair, kept []string) ([]string, error) {
+func earlierVersions(ctx context.Context, p engine.Probe, own pki.Pair, kept []string) ([]string, error) {
 	versions, err := singleKeys(ctx, p, own.Name, kept)
 	if err != nil {
 		return nil, err
@@ -62,7 +54,7 @@ func earlierVersions(ctx context.Context, p engine.Probe, own Pair, kept []strin
 func singleKeys(ctx context.Context, p engine.Probe, name string, kept []string) (texts []string, err error) {
 	if name != pki.SA {
 		configs, err := p.ReadFiles(ctx, kube.ConfigDir+"/*.conf")
-		for _, cert := range certificatesIn(configs) {
+		for _, cert := range cafiles.CertificatesIn(configs) {
 			texts = append(texts, pki.EncodeCert(cert))
 		}
 		return slices.Compact(slices.Sorted(slices.Values(texts))), err

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
-	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/node"
 	"certbook/engine"
 )
@@ -64,7 +64,7 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	if node.Outside(kube.Inventory(layout, nil)) {
 		return engine.Result{}, node.WhyOutside(ctx, p)
 	}
-	pairs, err := readPairs(ctx, p, layout)
+	pairs, err := cafiles.ReadPairs(ctx, p, layout)
 	if err != nil {
 		return engine.Result{}, err
 	}
@@ -89,12 +89,12 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		if err := describeRotation(ctx, p, own, &h); err != nil {
 			return engine.Result{}, err
 		}
-		h.Obstacle = rotationObstacle(layout, own, len(h.Kept) > 0)
+		h.Obstacle = pki.RotationObstacle(layout, own, len(h.Kept) > 0)
 		if !h.Intact() {
 			if h.Spare, err = a.spare(ctx, p, layout, own); err != nil {
 				return engine.Result{}, err
 			}
-			if h.Moved, err = findMoved(ctx, p, layout, own); err != nil {
+			if h.Moved, err = cafiles.FindMoved(ctx, p, layout, own); err != nil {
 				return engine.Result{}, err
 			}
 		}
@@ -104,19 +104,8 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 }
 
 // describe returns what the survey says about a pair.
-func (a *readCAs) describe(own Pair, layout kube.Layout, now time.Time) pki.HostCA {
-	h := pki.HostCA{
-		Name:     own.Name,
-		Host:     a.Host,
-		Master:   a.Master,
-		File:     own.File,
-		Public:   own.Public,
-		Bundle:   own.Bundle.String(),
-		KeyFile:  own.KeyFile,
-		KeyID:    pki.KeyID(own.Key),
-		NeedsKey: own.NeedsKey,
-		Order:    own.Order,
-	}
+func (a *readCAs) describe(own pki.Pair, layout kube.Layout, now time.Time) pki.HostCA {
+	h := own.Record(a.Host, a.Master)
 	switch own.Name {
 	case pki.ClusterCA:
 		h.Serves = a.Master
@@ -128,17 +117,17 @@ func (a *readCAs) describe(own Pair, layout kube.Layout, now time.Time) pki.Host
 	case own.Name == pki.SA: // Its tokens are not on the host, so there is nothing to compare it with.
 		h.InUse = true
 	case own.Key != nil:
-		h.InUse = own.leafOfKey() != nil
+		h.InUse = own.LeafOfKey() != nil
 	default:
-		h.InUse = own.hasLeafOf(cert)
+		h.InUse = own.HasLeafOf(cert)
 	}
 	stopsServer := func(f kube.Found) bool { return f.Vital && f.Kind == kube.KindPKI && now.After(f.Leaf().NotAfter) }
-	h.Expired = pki.InvalidAt(cert, now) || slices.ContainsFunc(own.leaves, stopsServer)
+	h.Expired = pki.InvalidAt(cert, now) || slices.ContainsFunc(own.Leaves, stopsServer)
 	return h
 }
 
 // spare returns a substitute for the public file, or "". Of several copies it is the one that ends last.
-func (a *readCAs) spare(ctx context.Context, p engine.Probe, layout kube.Layout, own Pair) (string, error) {
+func (a *readCAs) spare(ctx context.Context, p engine.Probe, layout kube.Layout, own pki.Pair) (string, error) {
 	if own.NeedsKey && own.Key == nil {
 		return "", nil
 	}
@@ -154,10 +143,10 @@ func (a *readCAs) spare(ctx context.Context, p engine.Probe, layout kube.Layout,
 		return "", err
 	}
 	var best *x509.Certificate
-	for _, c := range certificatesIn(files) {
+	for _, c := range cafiles.CertificatesIn(files) {
 		fitsKey := own.Key == nil || certificate.HasKeyOf(own.Key, c)
 		lastsLonger := best == nil || c.NotAfter.After(best.NotAfter)
-		isProven := own.hasLeafOf(c) || own.Key != nil && own.isInUse(c)
+		isProven := own.HasLeafOf(c) || own.Key != nil && own.IsInUse(c)
 		if fitsKey && lastsLonger && isProven {
 			best = c
 		}
@@ -165,28 +154,8 @@ func (a *readCAs) spare(ctx context.Context, p engine.Probe, layout kube.Layout,
 	return pki.EncodeCert(best), nil
 }
 
-// isInUse reports whether the host shows no other CA than this one in use: it has no certificate left that the CA
-// should have signed, or it trusts the CA beside another one, as after a rotation by hand.
-func (p Pair) isInUse(ca *x509.Certificate) bool {
-	return len(p.leaves) == 0 || p.Bundle.Index(pki.KeyID(ca.RawSubjectPublicKeyInfo)) >= 0
-}
-
-// certificatesIn returns the certificates of PEM files, and the CAs of kubeconfigs.
-func certificatesIn(files []engine.File) (certs []*x509.Certificate) {
-	for _, f := range files {
-		for _, text := range append(EmbeddedCAs(f.Data), f.Data) {
-			chain, _ := certificate.ParseChain(text) // The chain is empty if the text is damaged or something else.
-			certs = append(certs, chain...)
-		}
-	}
-	return certs
-}
-
-// EmbeddedCAs returns the CAs of each cluster in a kubeconfig, and nothing for another file.
-func EmbeddedCAs(data []byte) (bundles [][]byte) {
-	config, _ := kubeconfig.ParseKubeconfig(data)
-	for _, c := range config.Clusters {
-		bundles = append(bundles, c.CAData)
-	}
-	return bundles
+// runsEtcd reports whether a host has a member of etcd, as a static pod or as a unit.
+func runsEtcd(layout kube.Layout) bool {
+	_, hasPod := layout.Pods.Component(kube.Etcd)
+	return hasPod || layout.EtcdOnly || layout.Etcd.Unit.Component != ""
 }

@@ -1,9 +1,6 @@
 package ca
 
 import (
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -14,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/credentials/clustertest"
-	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/kube/kubetest"
@@ -89,7 +86,7 @@ func TestRestoreFromAnotherMaster(t *testing.T) {
 		require.Equal(t, m1.Text(pkiDir+file), m2.Text(pkiDir+file))
 		require.Equal(t, mode, modeOf(t, m2.At(pkiDir+file)), file)
 	}
-	_, err := FetchKey(t.Context(), m2, "m1", pkiDir+"ca.key", clustertest.KeyID(c.Etcd))
+	_, err := cafiles.FetchKey(t.Context(), m2, "m1", pkiDir+"ca.key", clustertest.KeyID(c.Etcd))
 	require.ErrorContains(t, err, "ca.key on m1 is not as this run has planned")
 }
 
@@ -228,23 +225,6 @@ func TestReadCAsReportsEveryLostRequest(t *testing.T) {
 		}
 		return err
 	})
-}
-
-func TestSuccessorKeepsASerialNumberThatLeavesName(t *testing.T) {
-	t.Parallel()
-	c := clustertest.New(t)
-	m1 := c.Master("m1")
-	// This authorityKeyIdentifier has an empty key ID and the serial number 1.
-	withSerial := pkix.Extension{Id: asn1.ObjectIdentifier{2, 5, 29, 35}, Value: []byte{0x30, 5, 0x80, 0, 0x82, 1, 1}}
-	leaves := []kube.Found{{Chain: []*x509.Certificate{{Extensions: []pkix.Extension{withSerial}}}}}
-	old := *c.CA.Cert
-	old.NotBefore = time.Now().AddDate(1, 0, 0)
-	future := kubetest.Sign(t, &old, nil, c.CA.Key).Cert
-	text, err := Successor(t.Context(), signer.CA{Cert: future, Host: m1, KeyFile: pkiDir + "ca.key"}, leaves, time.Now().AddDate(20, 0, 0))
-	require.NoError(t, err)
-	cert := pki.FirstCert(string(text))
-	require.Equal(t, old.SerialNumber, cert.SerialNumber)
-	require.True(t, cert.NotBefore.Before(time.Now()), "a CA that was not valid yet becomes valid")
 }
 
 func TestAUnitThatSignsWithTheCAIsAnObstacle(t *testing.T) {

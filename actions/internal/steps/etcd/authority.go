@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/engine"
@@ -85,7 +85,7 @@ func (a *renewEtcd) authority(ctx context.Context, h engine.Host, s store) (out 
 	}
 	if from := a.source(); !s.signs && from.Name != "" {
 		out.KeyFile = from.KeyFile
-		if out.Host, err = ca.Peer(h, from.Name); err != nil {
+		if out.Host, err = cafiles.Peer(h, from.Name); err != nil {
 			return out, err
 		}
 	}
@@ -93,7 +93,7 @@ func (a *renewEtcd) authority(ctx context.Context, h engine.Host, s store) (out 
 		if !a.ends(out.Cert, s.now) {
 			break
 		}
-		p, err := ca.Peer(h, other.Name)
+		p, err := cafiles.Peer(h, other.Name)
 		if err != nil {
 			return out, err
 		}
@@ -112,7 +112,7 @@ func (a *renewEtcd) authority(ctx context.Context, h engine.Host, s store) (out 
 	for _, l := range s.leaves {
 		leaves = append(leaves, l.Found)
 	}
-	text, err := ca.Successor(ctx, out, leaves, s.now.Add(a.CAValidity.Std()))
+	text, err := cafiles.Successor(ctx, out, leaves, s.now.Add(a.CAValidity.Std()))
 	if out.Cert = s.same(text); err == nil && out.Cert == nil {
 		err = errors.New("the new certificate of the CA differs from the old one in more than its dates")
 	}

@@ -20,7 +20,8 @@ type readEtcd struct {
 	now func() time.Time // the controller's clock
 }
 
-// holder is what the hosts of a run know of each other.
+// holder is what the hosts of a run know of each other: a record of the pki.Pair of etcd's CA. It is written to the
+// log, so its tags must not change.
 type holder struct {
 	Name    string `yaml:"name" expr:"name" examples:"[m1]" doc:"the host's name in the inventory" json:"name"`
 	CA      string `yaml:"ca" expr:"ca" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the certificate of etcd's CA, as PEM" json:"ca"`

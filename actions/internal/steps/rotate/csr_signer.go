@@ -3,8 +3,8 @@ package rotate
 import (
 	"context"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/actions/kube"
 	"certbook/engine"
 )
@@ -16,8 +16,8 @@ import (
 // separateSigner returns the edits that make kube-controller-manager sign with a file that has only the
 // certificate which signs.
 func (a *rotateFiles) separateSigner(s hostState, signs pki.Member) (list []edit) {
-	signerFile := ca.SignerFile(s.own.File)
-	usesTheCA := ca.SignsWith(s.layout, s.own.File) || ca.SignsWith(s.layout, signerFile)
+	signerFile := pki.SignerFile(s.own.File)
+	usesTheCA := pki.SignsWith(s.layout, s.own.File) || pki.SignsWith(s.layout, signerFile)
 	if s.rotation.Name != pki.ClusterCA || !usesTheCA {
 		return nil
 	}
@@ -36,7 +36,7 @@ func (a *rotateFiles) rejoinSigner(s hostState) []edit {
 	if s.rotation.Name != pki.ClusterCA || manager.Unit != "" {
 		return nil
 	}
-	signerFile := ca.SignerFile(s.own.File)
+	signerFile := pki.SignerFile(s.own.File)
 	list := a.pointSigner(s.layout, signerFile, s.own.File)
 	if s.layout.Exists(signerFile) {
 		list = append(list, edit{[]string{signerFile}, func(ctx context.Context, h engine.Host) error {
@@ -49,11 +49,11 @@ func (a *rotateFiles) rejoinSigner(s hostState) []edit {
 // pointSigner returns the edit that changes the signing flags in the manifest from one file to another. It
 // returns none if no flag names the first file.
 func (a *rotateFiles) pointSigner(layout kube.Layout, from, to string) []edit {
-	if !ca.SignsWith(layout, from) {
+	if !pki.SignsWith(layout, from) {
 		return nil
 	}
 	manager, _ := layout.Pods.Component(kube.ControllerManager)
 	return []edit{{[]string{manager.Path}, func(ctx context.Context, h engine.Host) error {
-		return ca.PointSigner(ctx, h, &a.replaced, a.workspace, layout, from, to)
+		return cafiles.PointSigner(ctx, h, &a.replaced, a.workspace, layout, from, to)
 	}}}
 }

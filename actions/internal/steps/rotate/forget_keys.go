@@ -4,6 +4,7 @@ import (
 	"context"
 	"path"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/ca"
@@ -50,7 +51,7 @@ func (a *forgetKeys) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 
 // removable returns the files that the rotations have kept, or an error if one may still be needed.
 func (a *forgetKeys) removable(ctx context.Context, p engine.Probe) ([]string, error) {
-	layout, pairs, err := ca.Survey(ctx, p)
+	layout, pairs, err := cafiles.Survey(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -88,13 +89,13 @@ func (a *forgetKeys) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	_, pairs, err := ca.Survey(ctx, h)
+	_, pairs, err := cafiles.Survey(ctx, h)
 	if err != nil {
 		return err
 	}
 	for _, name := range a.Names {
 		own := pairs[name]
-		if err := ca.RecordOrder(ctx, h, own, own.Order.FinishedWith(own.SigningID())); err != nil {
+		if err := cafiles.RecordOrder(ctx, h, own, own.Order.FinishedWith(own.SigningID())); err != nil {
 			return err
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/engine"
 )
 
@@ -28,20 +28,20 @@ func readDraft(ctx context.Context, p engine.Probe, r pki.Rotation) (draft pki.M
 
 // fetchTarget returns the new key that the rotation's source has made in this run.
 func fetchTarget(ctx context.Context, h engine.Host, r pki.Rotation) (pki.Member, error) {
-	source, err := ca.Peer(h, r.From)
+	source, err := cafiles.Peer(h, r.From)
 	if err != nil {
 		return pki.Member{}, err
 	}
 	draft, found, err := readDraft(ctx, source, r)
 	if err == nil && !found {
-		err = ca.NotAsPlanned(r.From, pki.DraftFile(r.Name))
+		err = cafiles.NotAsPlanned(r.From, pki.DraftFile(r.Name))
 	}
 	return draft, err
 }
 
 // signingCA returns one of the two CAs of a rotation for signing. Its key stays on the rotation's source.
 func signingCA(ctx context.Context, h engine.Host, r pki.Rotation, m pki.Member) (signer.CA, error) {
-	source, err := ca.Peer(h, r.From)
+	source, err := cafiles.Peer(h, r.From)
 	if err != nil {
 		return signer.CA{}, err
 	}
@@ -61,12 +61,12 @@ func sourceKeyFile(ctx context.Context, source engine.Probe, r pki.Rotation, m p
 			return file, nil
 		}
 	}
-	return "", ca.NotAsPlanned(r.From, files[0])
+	return "", cafiles.NotAsPlanned(r.From, files[0])
 }
 
 // keepKey copies a private key into the host's pki.KeysDir. It takes the key from the host's own file if
 // that has it, and otherwise from the rotation's source.
-func keepKey(ctx context.Context, h engine.Host, r pki.Rotation, own ca.Pair, m pki.Member) error {
+func keepKey(ctx context.Context, h engine.Host, r pki.Rotation, own pki.Pair, m pki.Member) error {
 	if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "-m", "0700", "--", h.Path(pki.KeysDir)}}); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func keepKey(ctx context.Context, h engine.Host, r pki.Rotation, own ca.Pair, m 
 	if pki.KeyID(own.Key) == m.ID {
 		return h.Install(ctx, own.KeyFile, kept, private)
 	}
-	source, err := ca.Peer(h, r.From)
+	source, err := cafiles.Peer(h, r.From)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func keepKey(ctx context.Context, h engine.Host, r pki.Rotation, own ca.Pair, m 
 	if err != nil {
 		return err
 	}
-	key, err := ca.FetchKey(ctx, h, r.From, file, m.ID)
+	key, err := cafiles.FetchKey(ctx, h, r.From, file, m.ID)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/ca"
@@ -74,7 +75,7 @@ func (a *makeKeys) missing(ctx context.Context, p engine.Probe) (list []pki.Rota
 
 // turn is a direction of a rotation that a host has yet to record.
 type turn struct {
-	own   ca.Pair
+	own   pki.Pair
 	order pki.KeyOrder
 }
 
@@ -84,7 +85,7 @@ func (a *makeKeys) turns(ctx context.Context, p engine.Probe) (list []turn, err 
 	if !slices.ContainsFunc(a.Rotations, func(r pki.Rotation) bool { return !r.NeedsNewKey() && r.Other != "" }) {
 		return nil, nil
 	}
-	_, pairs, err := ca.Survey(ctx, p)
+	_, pairs, err := cafiles.Survey(ctx, p)
 	for _, r := range a.Rotations {
 		own, target := pairs[r.Name], pki.FirstMember(r.Target)
 		if r.Other == "" || own.Bundle.Index(target.ID) < 0 {
@@ -140,7 +141,7 @@ func (a *makeKeys) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	for _, t := range turns {
-		if err := ca.RecordOrder(ctx, h, t.own, t.order); err != nil {
+		if err := cafiles.RecordOrder(ctx, h, t.own, t.order); err != nil {
 			return err
 		}
 	}

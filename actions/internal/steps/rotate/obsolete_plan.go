@@ -3,8 +3,8 @@ package rotate
 import (
 	"context"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/engine"
 )
 
@@ -13,7 +13,7 @@ import (
 
 // requireFit returns an error unless the files of a master still fit the planned rotations.
 func requireFit(ctx context.Context, master engine.Probe, rotations ...pki.Rotation) error {
-	_, pairs, err := ca.Survey(ctx, master)
+	_, pairs, err := cafiles.Survey(ctx, master)
 	if err != nil {
 		return err
 	}
@@ -27,7 +27,7 @@ func requireFit(ctx context.Context, master engine.Probe, rotations ...pki.Rotat
 
 // requireFitOfSource returns an error unless the files of the rotation's source still fit it.
 func requireFitOfSource(ctx context.Context, p engine.Probe, r pki.Rotation) error {
-	source, err := ca.Peer(p, r.From)
+	source, err := cafiles.Peer(p, r.From)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (s hostState) requireCurrentPlan(ctx context.Context, h engine.Host) error 
 		return nil
 	}
 	// The host is about to trust the target. If a later run has dropped that key, the source has removed it.
-	source, err := ca.Peer(h, r.From)
+	source, err := cafiles.Peer(h, r.From)
 	if err != nil {
 		return err
 	}

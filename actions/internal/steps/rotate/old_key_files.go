@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/lazy"
@@ -67,12 +67,12 @@ func findOldKeyFiles(ctx context.Context, p engine.Probe, states []hostState) ([
 // changedByRotation returns the real paths of the files from which the rotation itself removes the old key.
 func (s hostState) changedByRotation() map[string]bool {
 	files := append(s.ownFiles(), s.own.KeyFile)
-	for _, f := range ca.CopiesOf(s.layout, s.copyChange(pki.StageDrop)) {
+	for _, f := range cafiles.CopiesOf(s.layout, s.copyChange(pki.StageDrop)) {
 		files = append(files, f.Path)
 	}
 	changed := map[string]bool{}
 	for _, file := range files {
-		changed[ca.Resolved(s.layout, file)] = true
+		changed[pki.Resolved(s.layout, file)] = true
 	}
 	return changed
 }
@@ -83,7 +83,7 @@ func withOldKey(ctx context.Context, p engine.Probe, s hostState, files []namedF
 	usualKeys := []string{path.Join(s.layout.CertificatesDir, "ca.key"), path.Join(s.layout.CertificatesDir, "sa.key")}
 	var found, privateKeys []string
 	for _, f := range files {
-		if slices.ContainsFunc(append(ca.EmbeddedCAs(f.Data), f.Data), s.rotation.IsDroppedIn) {
+		if slices.ContainsFunc(append(cafiles.EmbeddedCAs(f.Data), f.Data), s.rotation.IsDroppedIn) {
 			found = append(found, f.Path)
 		}
 		hasSecret := f.Size != int64(len(f.Data)) // The host leaves private keys out of what it sends.
@@ -125,7 +125,7 @@ func namedByFlags(layout kube.Layout) (files []namedFile) {
 				continue
 			}
 			for _, value := range m.Args.All(flag) {
-				add(m, flag, ca.PathOnHost(m, value))
+				add(m, flag, pki.PathOnHost(m, value))
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func namedBySettings(configurations []namedFile) (files []namedFile) {
 		for _, match := range caSetting().FindAllSubmatch(config.Data, -1) {
 			file := path.Join(path.Dir(config.Path), string(match[1]))
 			if value := string(match[1]); path.IsAbs(value) {
-				file = ca.PathOnHost(config.component, value)
+				file = pki.PathOnHost(config.component, value)
 			}
 			files = append(files, namedFile{File: kube.File{Path: file}, component: config.component})
 		}

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/actions/internal/steps/etcd"
 	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
@@ -121,7 +121,7 @@ func (r *reissuing) add(l leaf, want *x509.Certificate) (err error) {
 
 // find sorts the certificates that the CA which is to go has signed.
 func (a *reissueCerts) find(ctx context.Context, p engine.Probe) (found reissuing, err error) {
-	layout, pairs, err := ca.Survey(ctx, p)
+	layout, pairs, err := cafiles.Survey(ctx, p)
 	if err != nil {
 		return found, err
 	}

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
@@ -73,14 +74,14 @@ type edit struct {
 type hostState struct {
 	rotation pki.Rotation
 	layout   kube.Layout
-	own      ca.Pair
+	own      pki.Pair
 	keys     pki.HostKeys // This is the zero value on a host that must not get private keys.
 	target   pki.Member   // This is the zero value while only the rotation's source knows the new key.
 }
 
 // read returns the host's state in each rotation. It leaves out CAs that the host does not have.
 func (a *rotateFiles) read(ctx context.Context, p engine.Probe, rotations ...pki.Rotation) ([]hostState, error) {
-	layout, pairs, err := ca.Survey(ctx, p)
+	layout, pairs, err := cafiles.Survey(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +104,7 @@ func (a *rotateFiles) read(ctx context.Context, p engine.Probe, rotations ...pki
 		}
 		s := hostState{rotation: r, layout: layout, own: own, target: r.TargetIn(own.Bundle)}
 		if a.mayHaveKeyOf(r.Name) {
-			kept, err := ca.KeptKeys(ctx, p, r.Name)
+			kept, err := cafiles.KeptKeys(ctx, p, r.Name)
 			if err != nil {
 				return nil, err
 			}
@@ -142,9 +143,9 @@ func (a *rotateFiles) edits(s hostState) (list []edit) {
 		list = append(list, a.installPair(s, bundle, keys.Install))
 	}
 	restage := s.copyChange(a.Stage)
-	for _, f := range ca.CopiesOf(s.layout, restage, s.ownFiles()...) {
+	for _, f := range cafiles.CopiesOf(s.layout, restage, s.ownFiles()...) {
 		list = append(list, edit{[]string{f.Path}, func(ctx context.Context, h engine.Host) error {
-			return ca.Rewrite(ctx, h, &a.replaced, a.workspace, f, restage)
+			return cafiles.Rewrite(ctx, h, &a.replaced, a.workspace, f, restage)
 		}})
 	}
 	if !trustsBoth {
@@ -161,7 +162,7 @@ func (s hostState) copyChange(stage string) func([]byte) ([]byte, bool) {
 // ownFiles returns the public files that have edits of their own, and are therefore not treated as copies.
 func (s hostState) ownFiles() []string {
 	if s.rotation.Name == pki.ClusterCA {
-		return []string{s.own.File, ca.SignerFile(s.own.File)}
+		return []string{s.own.File, pki.SignerFile(s.own.File)}
 	}
 	return []string{s.own.File}
 }
@@ -277,7 +278,7 @@ func (a *rotateFiles) rotate(ctx context.Context, h engine.Host, r pki.Rotation)
 	}
 	edits := a.edits(s)
 	if len(edits) > 0 && a.mayHaveKeyOf(r.Name) {
-		if err := ca.RecordOrder(ctx, h, s.own, r.OrderOn(s.own.Order, s.target)); err != nil {
+		if err := cafiles.RecordOrder(ctx, h, s.own, r.OrderOn(s.own.Order, s.target)); err != nil {
 			return err
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -66,7 +66,7 @@ func (s copySearch) validate() error {
 
 // changedCAs returns the CAs of the search, with what this master has of them.
 func (s copySearch) changedCAs(ctx context.Context, p engine.Probe) (cas []changedCA, err error) {
-	_, pairs, err := ca.Survey(ctx, p)
+	_, pairs, err := cafiles.Survey(ctx, p)
 	if err != nil {
 		return nil, err
 	}

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/trust"
-	"certbook/actions/internal/steps/ca"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
@@ -95,7 +95,7 @@ func isOutdatedBy(bundle []byte, cert *x509.Certificate) bool {
 // withCA returns a kubeconfig that has cert in the place of other certificates of the same CA. found
 // reports whether the kubeconfig has that CA at all.
 func withCA(config string, cert *x509.Certificate) (result string, found bool) {
-	for _, old := range ca.EmbeddedCAs([]byte(config)) {
+	for _, old := range cafiles.EmbeddedCAs([]byte(config)) {
 		bundle, hasCA := pki.ReplaceCert(old, cert)
 		if hasCA && strings.Contains(config, inBase64(old)) {
 			found = true

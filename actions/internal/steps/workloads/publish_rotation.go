@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/actions/internal/steps/rotate"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -114,7 +114,7 @@ type update struct {
 
 // findUpdate compares the cluster with the files of this master.
 func (a *publishRotation) findUpdate(ctx context.Context, p engine.Probe) (update, error) {
-	layout, pairs, err := ca.Survey(ctx, p)
+	layout, pairs, err := cafiles.Survey(ctx, p)
 	if err != nil {
 		return update{}, err
 	}
@@ -152,7 +152,7 @@ func (a *publishRotation) findObjects(ctx context.Context, p engine.Probe, m mas
 	restage := func(text string) string { return stagedText(text, m.target, a.Stage) }
 	if m.name == pki.ClusterCA {
 		err := u.editConfigMap(ctx, p, object{"kube-public", "cluster-info"}, "kubeconfig", func(config string) string {
-			for _, old := range ca.EmbeddedCAs([]byte(config)) {
+			for _, old := range cafiles.EmbeddedCAs([]byte(config)) {
 				config = strings.ReplaceAll(config, inBase64(old), inBase64([]byte(restage(string(old)))))
 			}
 			return config

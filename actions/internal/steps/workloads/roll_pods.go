@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
@@ -85,7 +85,7 @@ func (a *rollPods) publishedSince(ctx context.Context, p engine.Probe) (string, 
 	if len(names) == 0 {
 		return "", nil
 	}
-	layout, pairs, err := ca.Survey(ctx, p)
+	layout, pairs, err := cafiles.Survey(ctx, p)
 	if err != nil {
 		return "", err
 	}

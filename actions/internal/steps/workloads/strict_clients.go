@@ -4,8 +4,8 @@ import (
 	"context"
 	"strings"
 
+	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/engine"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -21,7 +21,7 @@ func findLeavesForStrictClients(ctx context.Context, p engine.Probe, extended []
 		if !getsIdentifier {
 			continue
 		}
-		_, pairs, err := ca.Survey(ctx, p)
+		_, pairs, err := cafiles.Survey(ctx, p)
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package ca
+package cafiles
 
 import (
 	"context"
@@ -24,11 +24,11 @@ func Peer(p engine.Probe, name string) (engine.Probe, error) {
 
 // FetchKey returns the private key in a file of another host. It fails unless the key has the ID.
 func FetchKey(ctx context.Context, h engine.Host, from, file, id string) ([]byte, error) {
-	return fetch(ctx, h, from, file, func(data []byte) bool { return pki.KeyID(host.PublicKey(data)) == id })
+	return Fetch(ctx, h, from, file, func(data []byte) bool { return pki.KeyID(host.PublicKey(data)) == id })
 }
 
-// fetch returns a file of another host. It fails if the file is no longer what the run has planned with.
-func fetch(ctx context.Context, h engine.Host, from, file string, isAsPlanned func([]byte) bool) ([]byte, error) {
+// Fetch returns a file of another host. It fails if the file is no longer what the run has planned with.
+func Fetch(ctx context.Context, h engine.Host, from, file string, isAsPlanned func([]byte) bool) ([]byte, error) {
 	peers, ok := h.(engine.Peers)
 	if !ok {
 		return nil, errNoPeers

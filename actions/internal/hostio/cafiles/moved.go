@@ -1,4 +1,4 @@
-package ca
+package cafiles
 
 import (
 	"context"
@@ -14,9 +14,9 @@ import (
 // Recipes for a renewal by hand often begin by moving files into a folder such as pki/old or pki.bak. If the
 // recipe then fails, the only copy of a CA may be there.
 
-// FindMoved returns the folder with the files of a CA that a host has lost from their place, or "".
-func FindMoved(ctx context.Context, p engine.Probe, layout kube.Layout, name string) (string, error) {
-	pairs, err := readPairs(ctx, p, layout)
+// movedFolder returns the folder with the files of a CA that a host has lost from their place, or "".
+func movedFolder(ctx context.Context, p engine.Probe, layout kube.Layout, name string) (string, error) {
+	pairs, err := ReadPairs(ctx, p, layout)
 	if err != nil {
 		return "", err
 	}
@@ -24,16 +24,16 @@ func FindMoved(ctx context.Context, p engine.Probe, layout kube.Layout, name str
 	if !exists {
 		return "", nil
 	}
-	moved, err := findMoved(ctx, p, layout, own)
+	moved, err := FindMoved(ctx, p, layout, own)
 	if moved.KeyID == "" {
 		return "", err
 	}
 	return path.Dir(moved.KeyFile), err
 }
 
-// findMoved looks for the private key of a pair that is not in its place, and for the public file that belongs to
+// FindMoved looks for the private key of a pair that is not in its place, and for the public file that belongs to
 // it. It returns the zero value unless exactly one key fits what the host still has.
-func findMoved(ctx context.Context, p engine.Probe, layout kube.Layout, own Pair) (pki.MovedPair, error) {
+func FindMoved(ctx context.Context, p engine.Probe, layout kube.Layout, own pki.Pair) (pki.MovedPair, error) {
 	hasLostKey := own.Key == nil && (own.NeedsKey || own.Public == "")
 	if own.KeyFile == "" || !hasLostKey {
 		return pki.MovedPair{}, nil
@@ -46,7 +46,7 @@ func findMoved(ctx context.Context, p engine.Probe, layout kube.Layout, own Pair
 	var keyFiles []string
 	for _, f := range files {
 		switch {
-		case own.isOfEtcdInstead(f.Path):
+		case isOfEtcdInstead(own, f.Path):
 		case path.Base(f.Path) == path.Base(own.KeyFile):
 			keyFiles = append(keyFiles, f.Path)
 		case own.Public == "":
@@ -60,7 +60,7 @@ func findMoved(ctx context.Context, p engine.Probe, layout kube.Layout, own Pair
 	var found pki.MovedPair
 	for _, file := range keyFiles {
 		id := pki.KeyID(keys[file])
-		i := slices.IndexFunc(publics, func(public string) bool { return pki.HasKey(public, id) && own.fitsLeaves(public) })
+		i := slices.IndexFunc(publics, func(public string) bool { return pki.HasKey(public, id) && own.FitsLeaves(public) })
 		switch {
 		case i < 0, id == found.KeyID:
 		case found.KeyID != "": // Only a person can tell which of two keys is the right one.
@@ -74,11 +74,6 @@ func findMoved(ctx context.Context, p engine.Probe, layout kube.Layout, own Pair
 
 // isOfEtcdInstead reports whether a file with the name of one of the cluster's CA is that of etcd's CA. Both are
 // called ca.crt and ca.key.
-func (p Pair) isOfEtcdInstead(file string) bool {
-	return p.Name == pki.ClusterCA && strings.Contains(path.Base(path.Dir(file)), "etcd")
-}
-
-// fitsLeaves reports whether a CA has signed one of the host's certificates, or whether none is left to tell.
-func (p Pair) fitsLeaves(public string) bool {
-	return len(p.leaves) == 0 || p.hasLeafOf(pki.FirstCert(public))
+func isOfEtcdInstead(own pki.Pair, file string) bool {
+	return own.Name == pki.ClusterCA && strings.Contains(path.Base(path.Dir(file)), "etcd")
 }

@@ -1,23 +1,15 @@
-package ca
+package pki
 
 import (
 	"crypto/x509"
 	"path"
 	"slices"
 
-	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
-	"certbook/engine"
 	"certbook/schema/display"
 )
 
 // Kubespray and KubeKey run etcd as a systemd unit, with a CA and certificates that kubeadm does not know.
-
-// runsEtcd reports whether a host has a member of etcd, as a static pod or as a unit.
-func runsEtcd(layout kube.Layout) bool {
-	_, hasPod := layout.Pods.Component(kube.Etcd)
-	return hasPod || layout.EtcdOnly || layout.Etcd.Unit.Component != ""
-}
 
 // leavesOfEtcdUnit returns the readable certificates that such a unit and the host's API server present.
 func leavesOfEtcdUnit(layout kube.Layout) (leaves []kube.Found) {
@@ -26,23 +18,23 @@ func leavesOfEtcdUnit(layout kube.Layout) (leaves []kube.Found) {
 	}
 	for _, pair := range layout.EtcdPairs() {
 		if chain, err := layout.Chain(pair.Cert); err == nil {
-			cert := kube.Cert{Name: path.Base(pair.Cert), Path: pair.Cert, CA: pki.EtcdCA, Kind: kube.KindPKI, Vital: true}
+			cert := kube.Cert{Name: path.Base(pair.Cert), Path: pair.Cert, CA: EtcdCA, Kind: kube.KindPKI, Vital: true}
 			leaves = append(leaves, kube.Found{Cert: cert, Chain: chain})
 		}
 	}
 	return leaves
 }
 
-// pluginCertificate returns the file with which a network plug-in on the host logs in to Kubespray's etcd, or "".
+// PluginCertificate returns the file with which a network plug-in on the host logs in to Kubespray's etcd, or "".
 // Kubespray gives every node such a pair and a copy of the CA, which no run changes on the workers.
-func pluginCertificate(layout kube.Layout, own Pair) string {
-	if own.Name != pki.EtcdCA || layout.EtcdDir() == "" {
+func PluginCertificate(layout kube.Layout, own Pair) string {
+	if own.Name != EtcdCA || layout.EtcdDir() == "" {
 		return ""
 	}
 	files := []string{"/etc/calico/certs/cert.crt", "/etc/cilium/certs/cert.crt"}
 	i := slices.IndexFunc(files, func(file string) bool {
 		chain, _ := layout.Chain(file) // A file without a certificate leads to no CA.
-		ca := pki.FirstCert(own.Public)
+		ca := FirstCert(own.Public)
 		return ca != nil && kube.Leads(chain, []*x509.Certificate{ca})
 	})
 	if i < 0 {
@@ -53,21 +45,10 @@ func pluginCertificate(layout kube.Layout, own Pair) string {
 
 // pluginObstacle refuses a rotation after which the network plug-in of the workers could not reach etcd.
 func pluginObstacle(layout kube.Layout, own Pair) string {
-	file := pluginCertificate(layout, own)
+	file := PluginCertificate(layout, own)
 	if file == "" {
 		return ""
 	}
 	return display.Message("the network plug-in logs in to etcd with %s, and would lose it on all workers; "+
 		"leave etcd-ca out of cas, or remove that file from the masters and hosts of etcd if the plug-in no longer uses etcd", file)
-}
-
-// pluginFindings reports that the network plug-in has yet to get a CA which was written.
-func pluginFindings(layout kube.Layout, own Pair) []engine.Finding {
-	if pluginCertificate(layout, own) == "" {
-		return nil
-	}
-	return []engine.Finding{{
-		What: display.Message("the network plug-in uses etcd, and the workers still have the previous %s", own.File),
-		Cure: display.Message("run Kubespray's cluster.yml, which hands the new one to all nodes, and restart the plug-in's pods"),
-	}}
 }

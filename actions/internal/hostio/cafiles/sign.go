@@ -1,4 +1,4 @@
-package ca
+package cafiles
 
 import (
 	"context"
@@ -9,13 +9,14 @@ import (
 
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
+	"certbook/actions/kube"
 	"certbook/engine"
 )
 
-// sign makes a new certificate for a CA with its key on the host. The certificate is like the old one, with
+// Sign makes a new certificate for a CA with its key on the host. The certificate is like the old one, with
 // the extensions that it lacks. If the old one is lost, it is like one of kubeadm, for the issuer that the CA's
 // leaves name.
-func sign(ctx context.Context, h engine.Probe, own Pair, w pki.ChosenCA) ([]byte, error) {
+func Sign(ctx context.Context, h engine.Probe, own pki.Pair, w pki.ChosenCA) ([]byte, error) {
 	now, err := h.Now(ctx)
 	if err != nil {
 		return nil, err
@@ -23,13 +24,13 @@ func sign(ctx context.Context, h engine.Probe, own Pair, w pki.ChosenCA) ([]byte
 	var t x509.Certificate
 	if old := pki.FirstCert(w.Public); old != nil {
 		t = x509.Certificate{RawSubject: old.RawSubject, NotBefore: old.NotBefore}
-		if t.ExtraExtensions, err = pki.CompleteExtensions(old, own.leafCertificates()); err != nil {
+		if t.ExtraExtensions, err = pki.CompleteExtensions(old, own.LeafCertificates()); err != nil {
 			return nil, err
 		}
-		if own.namesSerial(old) {
+		if namesSerial(own, old) {
 			t.SerialNumber = old.SerialNumber
 		}
-	} else if leaf := own.leafOfKey(); leaf != nil {
+	} else if leaf := own.LeafOfKey(); leaf != nil {
 		t = x509.Certificate{
 			RawSubject: leaf.RawIssuer, SubjectKeyId: leaf.AuthorityKeyId, NotBefore: leaf.NotBefore,
 			IsCA: true, BasicConstraintsValid: true,
@@ -53,8 +54,8 @@ func sign(ctx context.Context, h engine.Probe, own Pair, w pki.ChosenCA) ([]byte
 
 // namesSerial reports whether the CA or a leaf names its issuer by the serial number. OpenSSL then
 // accepts no certificate of the CA with another one.
-func (p Pair) namesSerial(ca *x509.Certificate) bool {
-	all := append(p.leafCertificates(), ca)
+func namesSerial(own pki.Pair, ca *x509.Certificate) bool {
+	all := append(own.LeafCertificates(), ca)
 	authorityKeyIdentifier := asn1.ObjectIdentifier{2, 5, 29, 35}
 	const headers = 4 // If that extension has only the key's ID, it is this many bytes longer than the ID.
 	for _, c := range all {
@@ -65,4 +66,11 @@ func (p Pair) namesSerial(ca *x509.Certificate) bool {
 		}
 	}
 	return false
+}
+
+// Successor returns the certificate that extend-ca would give a CA: the same, with another end. It
+// verifies the leaves of the old one.
+func Successor(ctx context.Context, old signer.CA, leaves []kube.Found, end time.Time) ([]byte, error) {
+	own := pki.Pair{KeyFile: old.KeyFile, Key: old.Cert.RawSubjectPublicKeyInfo, Leaves: leaves}
+	return Sign(ctx, old.Host, own, pki.ChosenCA{Public: pki.EncodeCert(old.Cert), Until: end.UTC().Format(time.RFC3339)})
 }

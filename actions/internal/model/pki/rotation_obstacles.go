@@ -1,27 +1,26 @@
-package ca
+package pki
 
 import (
 	"slices"
 	"strings"
 
-	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/schema/display"
 )
 
-// rotationObstacle says why the flags of a host's components do not allow a rotation of a pair, and what
+// RotationObstacle says why the flags of a host's components do not allow a rotation of a pair, and what
 // to change. It returns "" if they do. A host keeps keys from the start of a rotation until all hosts have ended it.
-func rotationObstacle(layout kube.Layout, own Pair, keepsKeys bool) string {
+func RotationObstacle(layout kube.Layout, own Pair, keepsKeys bool) string {
 	manager, _ := layout.Pods.Component(kube.ControllerManager)
 	isUnit := manager.Unit != ""
-	if own.Name == pki.ClusterCA && isUnit && SignsWith(layout, own.File) {
+	if own.Name == ClusterCA && isUnit && SignsWith(layout, own.File) {
 		return display.Message("%s signs with %s, which must not have two certificates; "+
 			"copy that file to %s, name the copy in the unit's flags --cluster-signing-*, and run again", manager.Unit, own.File, SignerFile(own.File))
 	}
 	api, _ := layout.Pods.Component(kube.APIServer)
 	hasExternalSigner := api.Args.Value("service-account-signing-endpoint") != ""
 	hasBegun := keepsKeys || own.Bundle.Stage() != ""
-	if own.Name == pki.SA && hasExternalSigner && !hasBegun {
+	if own.Name == SA && hasExternalSigner && !hasBegun {
 		return display.Message("kube-apiserver has --service-account-signing-endpoint, so an external program signs its tokens, " +
 			"and a new sa.key would revoke none of them; rotate the key in that program")
 	}
@@ -29,11 +28,11 @@ func rotationObstacle(layout kube.Layout, own Pair, keepsKeys bool) string {
 		return ""
 	}
 	switch own.Name {
-	case pki.ClusterCA:
+	case ClusterCA:
 		return signerObstacle(layout, own)
-	case pki.EtcdCA:
+	case EtcdCA:
 		return pluginObstacle(layout, own)
-	case pki.SA:
+	case SA:
 		return verifierObstacle(layout, own)
 	}
 	return ""
@@ -47,7 +46,7 @@ func signerObstacle(layout kube.Layout, own Pair) string {
 	for _, flag := range signingFlags {
 		for _, file := range flagFiles(manager, flag) {
 			f, _ := layout.File(file)
-			if pki.HasKey(string(f.Data), own.Bundle[0].ID) && !slices.Contains(managed, Resolved(layout, file)) {
+			if HasKey(string(f.Data), own.Bundle[0].ID) && !slices.Contains(managed, Resolved(layout, file)) {
 				return display.Message("kube-controller-manager signs with %s, which is a copy of the CA; "+
 					"name %s in --%s, and %s as its key, and run again", file, own.File, flag, own.KeyFile)
 			}

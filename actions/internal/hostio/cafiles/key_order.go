@@ -1,4 +1,4 @@
-package ca
+package cafiles
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 
 // RecordOrder writes the order of a pair's keys on a host, unless the host has it. A rollback does not take that
 // back, because the decision has been made all the same.
-func RecordOrder(ctx context.Context, h engine.Host, own Pair, order pki.KeyOrder) error {
+func RecordOrder(ctx context.Context, h engine.Host, own pki.Pair, order pki.KeyOrder) error {
 	if order == "" || order == own.Order {
 		return nil
 	}

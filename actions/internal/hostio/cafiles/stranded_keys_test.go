@@ -1,11 +1,10 @@
-package trust
+package cafiles
 
 import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
+	"certbook/actions/internal/hostio/credentials/clustertest"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
@@ -13,6 +12,8 @@ import (
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestStrandedKeys(t *testing.T) {
@@ -42,18 +43,23 @@ func TestStrandedKeys(t *testing.T) {
 	require.Empty(t, findings(), "the CA is an external one")
 }
 
-func TestStageOfARotation(t *testing.T) {
-	at := func(name, stage string) Host {
-		h := master(name, "1234")
-		if stage != "" {
-			h.Authorities[0].Stage, h.Authorities[0].Former = stage, "1"
+func TestForgottenKeys(t *testing.T) {
+	c := clustertest.New(t)
+	m1 := c.Master("m1")
+	successor := c.Successor(c.FrontProxy)
+	cures := func(bundle ...[]byte) (list []string) {
+		m1.Put(clustertest.PKI+"front-proxy-ca.crt", bundle...)
+		layout, err := node.Survey(t.Context(), m1)
+		require.NoError(t, err)
+		findings, err := ForgottenKeys(t.Context(), m1, layout, kube.Inventory(layout, nil))
+		require.NoError(t, err)
+		for _, f := range findings {
+			list = append(list, f.Cure)
 		}
-		if stage == pki.StageSign {
-			h.Authorities[0].Key = "n"
-		}
-		return h
+		return list
 	}
-	require.Regexp(t, "^a: the rotation of ca is at stage 1 .*stage=sign .*\n$", said(at("a", pki.StageSign), at("b", pki.StageTrust)))
-	require.Contains(t, said(at("a", pki.StageSign), at("b", "")), "at stage 1", "the rotation has not reached b")
-	require.Regexp(t, "^a: the rotation of ca is at stage 2 .*stage=drop .*\n$", said(at("a", pki.StageSign), at("b", pki.StageSign)))
+	require.Empty(t, cures(successor.CertPEM()))
+	m1.Put(pki.KeptKey(pki.FrontProxyCA, clustertest.KeyID(c.FrontProxy)), c.FrontProxy.KeyPEM(t))
+	require.Empty(t, cures(successor.CertPEM(), c.FrontProxy.CertPEM()))
+	require.Equal(t, []string{pki.RotateCommand(pki.StageDrop, pki.FrontProxyCA).String()}, cures(successor.CertPEM()))
 }

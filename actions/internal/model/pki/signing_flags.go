@@ -1,4 +1,4 @@
-package ca
+package pki
 
 import (
 	"cmp"
@@ -55,3 +55,11 @@ func SignsWith(layout kube.Layout, file string) bool {
 
 // SignerFile returns the file from which kube-controller-manager takes its CA during a rotation.
 func SignerFile(caFile string) string { return strings.TrimSuffix(caFile, ".crt") + "-signer.crt" }
+
+// SignsWithBundle reports whether a flag tells kube-controller-manager to sign with a file that has several
+// certificates. bundle is the content of that file.
+func SignsWithBundle(layout kube.Layout, file string, bundle Bundle) bool {
+	manager, _ := layout.Pods.Component(kube.ControllerManager)
+	namesFile := func(flag string) bool { return slices.Contains(flagFiles(manager, flag), file) }
+	return len(bundle) > 1 && slices.ContainsFunc(signingFlags, namesFile)
+}

@@ -1,4 +1,4 @@
-package trust
+package cafiles
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/steps/ca"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -36,7 +35,7 @@ func StrandedKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found
 			continue
 		}
 		next := pki.StageDrop
-		if recordedOrder(layout, name).GoesBack(bundle) {
+		if pki.RecordedOrder(layout, name).GoesBack(bundle) {
 			next = pki.StageBack
 		} else if bundle.Stage() == pki.StageTrust {
 			next = pki.StageSign
@@ -65,12 +64,12 @@ func ForgottenKeys(ctx context.Context, p engine.Probe, layout kube.Layout, foun
 			continue
 		}
 		bundle := pki.ParseBundle(file.Data)
-		order := recordedOrder(layout, name)
+		order := pki.RecordedOrder(layout, name)
 		i := slices.IndexFunc(bundle, func(m pki.Member) bool { return m.Rotated() || order.Has(m.ID) })
 		if i < 0 || bundle.Stage() != "" {
 			continue
 		}
-		kept, err := ca.KeptKeys(ctx, p, name)
+		kept, err := KeptKeys(ctx, p, name)
 		if err != nil {
 			return nil, err
 		}
