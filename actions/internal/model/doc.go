@@ -3,6 +3,6 @@
 // They do no I/O. A function gets the facts and the time as arguments, and returns its answer. So its test
 // needs no host, and a log gives the same answer as the run that wrote it.
 //
-// Package hostio collects the facts, and package steps acts on the answers. Nothing here imports either.
-// lab/rules/layers_test.go enforces these rules.
+// The packages below hostio collect the facts, and those below steps act on the answers. Nothing here imports
+// either group. The released package actions/kube belongs to this one. lab/rules/layers_test.go enforces these rules.
 package model
