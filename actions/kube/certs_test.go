@@ -3,16 +3,17 @@ package kube
 import (
 	"bytes"
 	"crypto/x509"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/kube/kubetest"
-
-	"github.com/stretchr/testify/require"
 )
 
 func found(t *testing.T, h *host, name string) Found {
@@ -156,4 +157,114 @@ func FuzzParseChain(f *testing.F) {
 			_, _, _ = certificate.Serial(c), certificate.KeyUsages(c), Judge(c, c, chain, c.RawSubjectPublicKeyInfo, kubetest.Noon)
 		}
 	})
+}
+
+func TestKubeletConfIsOnlyListedIfItHasACertificateOrNoCredentials(t *testing.T) {
+	for user, wantListed := range map[string]bool{
+		"{token: REDACTED}":           false,
+		"{exec: {command: login}}":    false,
+		"{client-key: /a.pem}":        false,
+		"{client-key-data: REDACTED}": false,
+		"{}":                          true,
+		"{client-certificate: /a.pem, client-key: /a.pem}": true,
+	} {
+		l := Survey(filesOf(map[string]string{kubeletConf: "clusters: [{name: c}]\nusers: [{name: u, user: " + user + "}]"}))
+		require.Equal(t, wantListed, slices.Contains(namesOf(l.Certs()), "kubelet.conf"), user)
+	}
+}
+
+func TestWhichKubeconfigsMustEmbedTheCA(t *testing.T) {
+	withoutCA := func(h *host) { h.setCopyOfCA(t, kubeletConf, "") }
+	for name, c := range map[string]struct {
+		newHost func(*testing.T) *host
+		change  func(h *host)
+		want    bool
+	}{
+		"one that has no CA":        {newSoundHost, withoutCA, true},
+		"one that refers to a file": {newSoundHost, func(h *host) { h.setCopyOfCA(t, kubeletConf, "certificate-authority: pki/ca.crt") }, false},
+		"one that does not verify":  {newSoundHost, func(h *host) { h.setCopyOfCA(t, kubeletConf, "insecure-skip-tls-verify: true") }, false},
+		"one without TLS":           {newSoundHost, func(h *host) { withoutCA(h); h.edit(t, kubeletConf, "https://", "http://") }, false},
+		"one of a worker":           {newWorker, withoutCA, false},
+		"one after a damaged one":   {newSoundHost, func(h *host) { h.write(adminConf, "x") }, true},
+		"the system may have the CA": {newSoundHost, func(h *host) {
+			withoutCA(h)
+			h.flag(apiManifest, "--tls-sni-cert-key=/srv/sni.crt,/srv/sni.key")
+			h.corporate(t, "/srv/sni.crt")
+		}, false},
+	} {
+		h := c.newHost(t)
+		c.change(h)
+		require.Equal(t, c.want, slices.Contains(namesOf(Survey(h.files).Certs()), "kubelet.conf/ca"), name)
+	}
+}
+
+func TestAnExternalEtcdWithoutTLSNeedsNoCertificates(t *testing.T) {
+	h := newHost(t)
+	h.edit(t, apiManifest, "https://127.0.0.1:2379", "http://10.0.0.9:2379")
+	h.edit(t, apiManifest, "--etcd-c", "--unused-c")
+	names := namesOf(Survey(h.files).Certs())
+	require.NotContains(t, strings.Join(names, " "), "etcd")
+	require.Subset(t, names, []string{"apiserver-kubelet-client", "scheduler.conf", "ca", "front-proxy-ca"})
+}
+
+func TestTheCertificatesOfAHostOfAnExternalEtcd(t *testing.T) {
+	vital := func(files map[string]string) (names []string) {
+		for _, c := range Survey(filesOf(files)).Certs() {
+			if c.Vital {
+				names = append(names, c.Name)
+			}
+		}
+		return names
+	}
+	files := map[string]string{pkiDir + "etcd/server.crt": ""}
+	require.Equal(t, []string{"etcd-server", "etcd-peer"}, vital(files))
+	files[kubeletConf], files[pkiDir+"etcd/server.key"] = "", ""
+	require.Equal(t, []string{"etcd-server", "etcd-peer", "kubelet.conf", "kubelet-client"}, vital(files), "the host is also a node")
+}
+
+func TestAnExternalEtcdMakesOnlyItsClientExternal(t *testing.T) {
+	h := newHost(t)
+	h.edit(t, apiManifest, "https://127.0.0.1:2379", "https://10.0.0.9:2379")
+	for _, f := range Inventory(Survey(h.files), nil) {
+		require.Equal(t, f.Name == etcdClient, f.External, f.Name)
+	}
+}
+
+func TestTheAPIServersCertificateIsUsedUnlessAFlagNamesAnother(t *testing.T) {
+	h := newHost(t)
+	h.edit(t, apiManifest, "--tls-cert-file=", "--unused=")
+	require.False(t, found(t, h, "apiserver").Unused)
+}
+
+func TestAReplacedServingCertificateOfTheKubeletIsRenewedByItsIssuer(t *testing.T) {
+	h := newHost(t)
+	h.corporate(t, kubeletServing)
+	require.Equal(t, ByIssuer, found(t, h, "kubelet-server").RenewedBy)
+}
+
+func TestWhyAKubeconfigHasNoCertificate(t *testing.T) {
+	for user, want := range map[string]string{
+		"{token: REDACTED}":               `user "u" has no certificate`,
+		"{client-certificate: /none.crt}": `the certificate file of user "u", "/none.crt", is missing`,
+		"{client-certificate: empty.crt}": `the certificate file of user "u", "empty.crt", is invalid: empty`,
+	} {
+		l := Survey(filesOf(map[string]string{adminConf: "clusters: [{name: c}]\nusers: [{name: u, user: " + user + "}]", ConfigDir + "/empty.crt": ""}))
+		require.Equal(t, want, Find(Inventory(l, nil), "admin.conf").Reason)
+	}
+}
+
+func TestUsualKeysAreThoseOfAMaster(t *testing.T) {
+	var want []string
+	for _, f := range newHost(t).files {
+		if strings.HasSuffix(f.Path, ".key") && f.Path != pkiDir+"sa.key" {
+			want = append(want, f.Path)
+		}
+	}
+	require.ElementsMatch(t, want, UsualKeys())
+}
+
+func TestOnlyCertificatesOfLaterVersionsAreOptional(t *testing.T) {
+	for _, row := range AllIssued() {
+		require.Equal(t, row.Name == "super-admin.conf", row.Optional(), row.Name)
+	}
 }

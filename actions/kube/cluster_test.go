@@ -7,9 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"certbook/actions/kube/kubetest"
-
 	"github.com/stretchr/testify/require"
+
+	"certbook/actions/kube/input"
+	"certbook/actions/kube/kubetest"
 )
 
 func TestRunningKubeadm(t *testing.T) {
@@ -220,4 +221,28 @@ func TestClusterRenewals(t *testing.T) {
 	require.Error(t, err)
 	require.Len(t, RenewalPaths("m1", false), 1)
 	require.Len(t, RenewalPaths("m1", true), 3)
+}
+
+func TestServerPodsHaveTheirNodesIfTheNameIsValid(t *testing.T) {
+	pod := func(node, address string) string {
+		return fmt.Sprintf(`{"metadata":{"annotations":{"kubernetes.io/config.mirror":"a"}},"spec":{"nodeName":%q},"status":{"hostIP":%q}}`, node, address)
+	}
+	servers, err := ParseServerPods(items(pod("m0", ""), pod("m1", "10.0.0.1"), pod("a b", "10.0.0.2")), "6443")
+	require.NoError(t, err)
+	require.Equal(t, []Server{{"m1", "10.0.0.1:6443"}, {"", "10.0.0.2:6443"}}, servers)
+}
+
+func TestALearnerDoesNotHideLaterMembers(t *testing.T) {
+	require.Equal(t, 1, QuorumOf([]EtcdMember{{Learner: true}, {Name: "m1"}}, "m1").Members)
+}
+
+func TestTheLargestListOfMembersIsAccepted(t *testing.T) {
+	members, err := ParseMembers([]byte(`{"members":[{}` + strings.Repeat(`,{}`, maxMembers-1) + `]}`))
+	require.NoError(t, err)
+	require.Len(t, members, maxMembers)
+}
+
+func TestTheAnswerOfEtcdctlIsLimited(t *testing.T) {
+	require.NoError(t, ParseEndpointHealth([]byte("[]"+strings.Repeat(" ", input.MaxFile-2)), nil))
+	require.ErrorContains(t, ParseEndpointHealth([]byte("[]"+strings.Repeat(" ", input.MaxFile-1)), nil), "too large")
 }

@@ -6,14 +6,16 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/rsa"
+	"crypto/x509"
+	"math/big"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/kube/kubetest"
-
-	"github.com/stretchr/testify/require"
 )
 
 func TestClusterConfig(t *testing.T) {
@@ -43,8 +45,8 @@ certificateValidityPeriod: 8760h0m0s
 	require.NotContains(t, string(got), "certificateValidityPeriod", "what it makes would be due at once")
 }
 
-// at returns a host with one version, whose keys have the given algorithm.
-func at(t *testing.T, cluster string) (*host, Layout, []Found) {
+// surveyOfVersion surveys a master whose API server has a version.
+func surveyOfVersion(t *testing.T, cluster string) (*host, Layout, []Found) {
 	h := newHost(t)
 	const api = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 	h.put(api, bytes.Replace(h.data(api), []byte(":v1.34.3"), []byte(":"+cluster), 1))
@@ -56,7 +58,7 @@ func TestClusterConfigVersions(t *testing.T) {
 	for v, want := range map[string]string{
 		"v1.19.16": "v1beta2", "v1.21.14": "v1beta2", "v1.22.0": "v1beta3", "v1.30.9": "v1beta3", "v1.31.0": "v1beta4", "v1.37.2": "v1beta4",
 	} {
-		_, l, found := at(t, v)
+		_, l, found := surveyOfVersion(t, v)
 		got, err := ClusterConfig(l, version(t, v), found, 0)
 		require.NoError(t, err)
 		require.Equal(t, 2, strings.Count(string(got), "apiVersion: kubeadm.k8s.io/"+want+"\n"))
@@ -70,7 +72,7 @@ func TestClusterConfigVersions(t *testing.T) {
 // TestClusterConfigOldKubeconfigs: kubeadm 1.19 creates kubeconfigs with RSA even with
 // PublicKeysECDSA.
 func TestClusterConfigOldKubeconfigs(t *testing.T) {
-	h, l, _ := at(t, "v1.19.16")
+	h, l, _ := surveyOfVersion(t, "v1.19.16")
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	require.NoError(t, err)
 	const admin = "/etc/kubernetes/admin.conf"
@@ -145,7 +147,7 @@ func TestClusterConfigValidity(t *testing.T) {
 }
 
 func TestClusterConfigRefuses(t *testing.T) {
-	_, l, found := at(t, "v1.34.3")
+	_, l, found := surveyOfVersion(t, "v1.34.3")
 	_, err := ClusterConfig(l, version(t, "v1.37.2"), found, 0)
 	require.ErrorContains(t, err, "does not support cluster version v1.34.3")
 	_, err = ClusterConfig(l, version(t, "v1.14.1"), found, 0)
@@ -154,7 +156,7 @@ func TestClusterConfigRefuses(t *testing.T) {
 
 // TestClusterConfigOddOne lets no single certificate decide about the others.
 func TestClusterConfigOddOne(t *testing.T) {
-	h, l, found := at(t, "v1.34.3")
+	h, l, found := surveyOfVersion(t, "v1.34.3")
 	want, err := ClusterConfig(l, version(t, "v1.34.3"), found, 0)
 	require.NoError(t, err)
 	key, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
@@ -174,11 +176,84 @@ func TestClusterConfigOddOne(t *testing.T) {
 
 // TestClusterConfigUnknown needs neither the version nor the address of the API server.
 func TestClusterConfigUnknown(t *testing.T) {
-	_, latest, _ := at(t, "latest")
+	_, latest, _ := surveyOfVersion(t, "latest")
 	for address, l := range map[string]Layout{"172.30.0.11": latest, anyAddress: Survey(nil)} {
 		got, err := ClusterConfig(l, version(t, "v1.34.2"), nil, 0)
 		require.NoError(t, err)
 		require.Contains(t, string(got), "kubernetesVersion: v1.34.2\n")
 		require.Contains(t, string(got), "advertiseAddress: "+address+"\n    bindPort: 6443\n")
+	}
+}
+
+func TestConfiguredValidityIsThatOfAnyDocument(t *testing.T) {
+	for config, want := range map[string]time.Duration{"": 0, "kind: a\n---\ncertificateValidityPeriod: 48h": 48 * time.Hour} {
+		got, err := ConfiguredValidity([]byte(config))
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+	for _, config := range []string{"certificateValidityPeriod: 0s", "certificateValidityPeriod: 90d", "["} {
+		_, err := ConfiguredValidity([]byte(config))
+		require.Error(t, err, config)
+	}
+}
+
+func TestStoredClusterConfigIsNilWithoutOne(t *testing.T) {
+	require.Equal(t, "kind: x", string(StoredClusterConfig(storedConfiguration("kind: x"))))
+	require.Nil(t, StoredClusterConfig(items()))
+}
+
+func TestIssuedForAllowsBackdatingAndOnePercent(t *testing.T) {
+	const validity, tolerance = 100 * day, day + 10*time.Minute
+	require.True(t, IssuedFor(validFor(validity-tolerance, day), nil, validity))
+	require.False(t, IssuedFor(validFor(validity-tolerance-time.Second, day), nil, validity))
+}
+
+func TestALongValidityIsUnknownIfItBeginsWithTheCAs(t *testing.T) {
+	for validity, known := range map[time.Duration]bool{366 * day: true, 366*day + time.Second: false} {
+		c := validFor(validity, day)
+		require.Equal(t, known, IssuedFor(c, []*x509.Certificate{{NotBefore: c.NotBefore}}, validity), validity)
+	}
+}
+
+func TestAValidityOfADayOrOfTheThresholdIsNotConfigured(t *testing.T) {
+	for _, c := range []struct {
+		validity, least time.Duration
+		want            bool
+	}{{day, 0, false}, {day + time.Hour, 0, true}, {30 * day, 30 * day, false}} {
+		found := []Found{{Cert: Cert{Renewable: true}, Chain: []*x509.Certificate{validFor(c.validity, time.Hour)}}}
+		config, err := ClusterConfig(Survey(nil), version(t, "v1.34.3"), found, c.least)
+		require.NoError(t, err)
+		require.Equal(t, c.want, strings.Contains(string(config), "certificateValidityPeriod"), c.validity)
+	}
+}
+
+func TestWhichCertificatesDecideTheUsualAlgorithm(t *testing.T) {
+	withRSA := func(bits uint, c Cert) Found {
+		return Found{Cert: c, Chain: []*x509.Certificate{{PublicKey: &rsa.PublicKey{N: new(big.Int).Lsh(big.NewInt(1), bits-1)}}}}
+	}
+	file, conf := Cert{Renewable: true, Kind: KindPKI}, Cert{Renewable: true, Kind: KindKubeconfig}
+	external := withRSA(4096, file)
+	external.External = true
+	for name, c := range map[string]struct {
+		found []Found
+		want  string
+	}{
+		"the majority":                   {[]Found{withRSA(4096, file), withRSA(2048, file), withRSA(2048, file)}, "RSA-2048"},
+		"a kubeconfig with another key":  {[]Found{withRSA(4096, conf)}, "RSA-4096"},
+		"no kubeconfig with the default": {[]Found{withRSA(2048, conf), withRSA(2048, conf), withRSA(3072, file)}, "RSA-3072"},
+		"none that kubeadm cannot renew": {[]Found{{Cert: file}, external, withRSA(4096, Cert{}), withRSA(4096, Cert{}), withRSA(3072, file)}, "RSA-3072"},
+		"none of an external CA":         {[]Found{external}, "RSA-2048"},
+	} {
+		require.Equal(t, c.want, CommonAlgorithm(c.found), name)
+	}
+}
+
+func TestClusterConfigHasThePortOfTheAPIServer(t *testing.T) {
+	for port, want := range map[string]string{"8443": "8443", "0": "6443", "70000": "6443"} {
+		h := newHost(t)
+		h.edit(t, apiManifest, "--secure-port=6443", "--secure-port="+port)
+		config, err := ClusterConfig(Survey(h.files), version(t, "v1.34.3"), nil, 0)
+		require.NoError(t, err)
+		require.Contains(t, string(config), "bindPort: "+want+"\n")
 	}
 }

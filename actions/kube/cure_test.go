@@ -2,13 +2,14 @@ package kube
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/kube/kubetest"
-
-	"github.com/stretchr/testify/require"
 )
 
 func TestServingRequest(t *testing.T) {
@@ -24,7 +25,7 @@ func TestServingRequest(t *testing.T) {
 		"lives for a day":          {began: kubetest.Noon.Add(-12 * time.Hour), ends: kubetest.Noon.Add(12 * time.Hour)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := naming(t)
+			h := newSoundHost(t)
 			require.Empty(t, ServingRequest(Survey(h.files), Inventory(Survey(h.files), nil), kubetest.Noon), "a kubelet that makes its own")
 			h.put(config, append(h.data(config), "serverTLSBootstrap: true\n"...))
 			if !c.ends.IsZero() {
@@ -108,4 +109,80 @@ func TestIgnoresKubeletConf(t *testing.T) {
 	require.False(t, l.IgnoresKubeletConf(found, kubetest.Noon.AddDate(2, 0, 0)), "that one has expired, too")
 	l.Kubelet.RotationOff = true
 	require.False(t, l.IgnoresKubeletConf(found, kubetest.Noon))
+}
+
+func TestAdviceForEachKindOfCertificate(t *testing.T) {
+	const handOutCAs, removePair = "certbook run extend-ca --set ca_validity=0", "rm -f " + kubeletServing
+	keep := func(*host) {}
+	foreignCopy := func(file string) func(*host) { return func(h *host) { h.setCopyOfCA(t, file, embedding(h.etcdCA)) } }
+	without := func(file string) func(*host) { return func(h *host) { h.drop(file) } }
+	for name, c := range map[string]struct {
+		newHost     func(*testing.T) *host
+		change      func(h *host)
+		certificate string
+		fault       Fault
+		want        string // the start of the advice
+		renewed     bool
+	}{
+		"forbidden by its CA":              {newSoundHost, keep, "apiserver", ForbiddenByCA, "restore the CA's certificate from a backup", false},
+		"a wrong subject on a master":      {newSoundHost, keep, "admin.conf", OtherSubject, Renew, true},
+		"an external CA":                   {newSoundHost, without(pkiDir + "ca.key"), "ca", "", "its key is elsewhere", false},
+		"a CA with another key":            {newSoundHost, keep, "ca", OtherKey, Extend, false},
+		"a sound one of an external CA":    {newSoundHost, without(pkiDir + "ca.key"), "apiserver", "", Renew, true},
+		"a damaged one of an external CA":  {newSoundHost, without(pkiDir + "ca.key"), "apiserver", OtherKey, "restore it with its key", false},
+		"a current copy of the CA":         {newSoundHost, keep, "admin.conf/ca", "", Extend, false},
+		"a foreign copy of the CA":         {newSoundHost, foreignCopy(adminConf), "admin.conf/ca", "", Renew, true},
+		"a copy of the CA with a fault":    {newSoundHost, keep, "admin.conf/ca", OtherCA, Renew, true},
+		"the kubelet's own, with a fault":  {newSoundHost, keep, "kubelet-server", OtherKey, removePair, false},
+		"the kubelet's own, lost":          {newSoundHost, without(kubeletServing), "kubelet-server", "", removePair, true},
+		"the kubelet's own, without key":   {newSoundHost, without("/var/lib/kubelet/pki/kubelet.key"), "kubelet-server", OtherKey, removePair, true},
+		"a worker's CA":                    {newWorker, keep, "ca", "", Extend, false},
+		"a worker's lost CA":               {newWorker, without(pkiDir + "ca.crt"), "ca", "", handOutCAs, false},
+		"a worker's foreign copy":          {newWorker, foreignCopy(kubeletConf), "kubelet.conf/ca", OtherCA, handOutCAs, false},
+		"a worker's client":                {newWorker, keep, "kubelet-client", "", Kubelets, true},
+		"a worker's client, not accepted":  {newWorker, keep, "kubelet-client", NotAccepted, "join the node again", false},
+		"a worker's client, of other node": {newWorker, keep, "kubelet-client", OtherSubject, "join the node again", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := c.newHost(t)
+			c.change(h)
+			f := found(t, h, c.certificate)
+			f.Fault = c.fault
+			cure, renewed := Survey(h.files).Cure(f)
+			require.True(t, strings.HasPrefix(cure, c.want), cure)
+			require.Equal(t, c.want == handOutCAs, cure == handOutCAs, cure)
+			require.Equal(t, c.renewed, renewed)
+		})
+	}
+}
+
+func TestRequestsAreApprovedByThePlaybookForTheKindOfHost(t *testing.T) {
+	require.Equal(t, Renew+" --set approve_requests=true", Layout{}.ApprovalCure())
+	require.Equal(t, Kubelets+" --set approve_requests=true", Layout{Worker: true}.ApprovalCure())
+}
+
+func TestPendingFollowsTheFileThatAPlanWouldReplace(t *testing.T) {
+	client := Found{Cert: Cert{Name: "kubelet-client", Path: kubeletClientPEM}}
+	admin := Found{Cert: Cert{Name: "admin.conf", Path: adminConf}}
+	for replaced, want := range map[string]struct{ client, admin bool }{
+		adminConf:        {admin: true},
+		kubeletClientPEM: {client: true},
+		kubeletConf:      {client: true},
+		schedulerConf:    {},
+	} {
+		l := Survey([]File{{Path: replaced, Pending: true}})
+		require.Equal(t, want.client, l.Pending(client), replaced)
+		require.Equal(t, want.admin, l.Pending(admin), replaced)
+	}
+}
+
+func TestPrivilegedIgnoresWhatKubeadmCannotReplace(t *testing.T) {
+	h := newHost(t)
+	h.login(t, adminConf, "kubernetes-admin", mastersGroup)
+	h.drop(pkiDir + "ca.key")
+	l := Survey(h.files)
+	for _, f := range []Found{found(t, h, "admin.conf"), {Cert: Cert{Name: "admin.conf"}, Absent: true}} {
+		what, _ := Privileged(l, f)
+		require.Empty(t, what)
+	}
 }

@@ -167,3 +167,19 @@ func TestJudgeOrganization(t *testing.T) {
 		require.Contains(t, got[0].Text, tt.text)
 	}
 }
+
+func TestATemplateIsOnlyComparedByItsIdentity(t *testing.T) {
+	ca := kubetest.NewCA(t, "kubernetes")
+	fresh := kubetest.Issue(t, ca, kubetest.Leaf(t, "x"))
+	template := &x509.Certificate{Subject: fresh.Cert.Subject, ExtKeyUsage: fresh.Cert.ExtKeyUsage}
+	require.Empty(t, Judge(template, fresh.Cert, chainOf(ca), fresh.SPKI(), kubetest.Noon))
+	template.DNSNames = []string{"m1"}
+	require.Equal(t, []FindingKind{SANsChanged}, kinds(Judge(template, fresh.Cert, chainOf(ca), fresh.SPKI(), kubetest.Noon)))
+}
+
+func TestAnUntrustedCertificateSaysWhetherThereIsACA(t *testing.T) {
+	ca := kubetest.NewCA(t, "kubernetes")
+	fresh := kubetest.Issue(t, ca, kubetest.Leaf(t, "x"))
+	require.Contains(t, Explain(Judge(nil, fresh.Cert, nil, fresh.SPKI(), kubetest.Noon)), "there is no CA certificate")
+	require.Contains(t, Explain(Judge(nil, fresh.Cert, chainOf(kubetest.NewCA(t, "other")), fresh.SPKI(), kubetest.Noon)), "is not signed by")
+}

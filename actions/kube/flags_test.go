@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -16,4 +17,24 @@ func TestArgs(t *testing.T) {
 	require.True(t, ok)
 	_, ok = args.Get("c")
 	require.False(t, ok)
+}
+
+func TestAValueMayFollowItsFlagAsTheLastWord(t *testing.T) {
+	require.Equal(t, "1", Args{"--ab", "2", "--a", "1"}.Value("a"))
+}
+
+func TestEnvironmentFilesOnlyGiveFlagsAndTheirValues(t *testing.T) {
+	for line, want := range map[string]Args{
+		"A=--a=1 word":       {"--a=1"},
+		"A=--a 1 word":       {"--a", "1"},
+		"A=--a $B C= --b":    {"--a", "--b"},
+		"=--a --b=--not-one": {"--a", "--b=--not-one"},
+	} {
+		require.Equal(t, want, environmentArgs([]byte(line)), line)
+	}
+}
+
+func TestTheFlagsOfEnvironmentFilesAreLimited(t *testing.T) {
+	require.Len(t, environmentArgs([]byte(strings.Repeat("-a\n", maxWords+1))), maxWords)
+	require.Len(t, environmentArgs([]byte(strings.Repeat("-a\n", maxWords-1)+"-b -c\n-d")), maxWords-1, "nothing is read after a line that is too long")
 }

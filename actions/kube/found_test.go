@@ -1,13 +1,15 @@
 package kube
 
 import (
+	"crypto/sha256"
 	"crypto/x509"
+	"fmt"
 	"testing"
 	"time"
 
-	"certbook/actions/kube/kubetest"
-
 	"github.com/stretchr/testify/require"
+
+	"certbook/actions/kube/kubetest"
 )
 
 func TestTimeLeft(t *testing.T) {
@@ -86,4 +88,12 @@ func TestObstacle(t *testing.T) {
 	require.Contains(t, pair.Obstacle(), "move /pki/a.crt and /pki/a.key away and generate a new one with 'kubeadm init phase certs apiserver ")
 	require.Contains(t, conf.Obstacle(), "it has no common name")
 	require.Contains(t, conf.Obstacle(), "move /admin.conf away and generate a new one with 'kubeadm init phase kubeconfig admin ")
+}
+
+func TestEvidenceIdentifiesACertificate(t *testing.T) {
+	ca := kubetest.NewCA(t, "kubernetes")
+	evidence := Found{Chain: chainOf(ca)}.Evidence()
+	require.Equal(t, "CN=kubernetes", evidence["subject"])
+	require.Equal(t, "2035-06-01T12:00:00Z", evidence["not_after"])
+	require.Equal(t, fmt.Sprintf("%x", sha256.Sum256(ca.Cert.Raw)), evidence["sha256"])
 }

@@ -7,11 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/kube/kubetest"
-
-	"github.com/stretchr/testify/require"
 )
 
 func TestSurvey(t *testing.T) {
@@ -346,4 +347,56 @@ func TestRealCertificatesDir(t *testing.T) {
 		}
 	}
 	require.Equal(t, "/etc/kubernetes/pki", l.RealCertificatesDir())
+}
+
+func TestNewestIgnoresTheKernelsFile(t *testing.T) {
+	l := Survey([]File{
+		{Path: "/old", ModTime: kubetest.Noon},
+		{Path: "/new", ModTime: kubetest.Noon.Add(time.Hour)},
+		{Path: "/older", ModTime: kubetest.Noon.Add(-time.Hour)},
+		{Path: kernelHostname, ModTime: kubetest.Noon.Add(2 * time.Hour)},
+	})
+	require.Equal(t, "/new", l.Newest().Path)
+}
+
+func TestChainSaysWhyAFileHasNone(t *testing.T) {
+	l := Survey([]File{{Path: "/locked.crt", Err: "permission denied"}})
+	_, err := l.Chain("/locked.crt")
+	require.EqualError(t, err, "permission denied")
+	_, err = l.Chain("/none.crt")
+	require.EqualError(t, err, "no such file")
+}
+
+func TestWithoutManifestsThePlaceOfTheCADecides(t *testing.T) {
+	const ofKubespray = "/etc/kubernetes/ssl/ca.crt"
+	require.Equal(t, "/etc/kubernetes/ssl", Survey([]File{{Path: ofKubespray}}).CertificatesDir)
+	require.Equal(t, DefaultCertificatesDir, Survey([]File{{Path: ofKubespray}, {Path: pkiDir + "ca.crt"}}).CertificatesDir)
+}
+
+func TestServersComeFromTheKubeconfigsOfKubeadmAndTheKubelet(t *testing.T) {
+	const config = "clusters: [{name: c, cluster: {server: 'https://x'}}]\nusers: [{name: u}]"
+	l := Survey([]File{
+		{Path: schedulerConf, Data: []byte("damaged")},
+		{Path: "/srv/other.conf", Data: []byte(config)},
+		{Path: ConfigDir + "/admin.conf.bak", Data: []byte(config)},
+		{Path: adminConf, Data: []byte(config)},
+		{Path: "/srv/kubelet", Data: []byte(config)},
+		{Path: kubeadmFlags, Data: []byte("ARGS=--kubeconfig=/srv/kubelet")},
+	})
+	require.Equal(t, map[string]string{adminConf: "https://x", "/srv/kubelet": "https://x"}, l.Servers)
+}
+
+func TestMorePatternsFollowKubeconfigsAndHardLinks(t *testing.T) {
+	l := Survey(filesOf(map[string]string{
+		schedulerConf: "clusters: [{name: c, cluster: {certificate-authority: /srv/ca.crt}}]\nusers: [{name: u}]",
+		unlinkedList:  "/srv/a.crt\n/srv/b.crt\n",
+	}))
+	require.Equal(t, []string{"/srv/ca.crt", "/srv/a.crt", "/srv/b.crt"}, l.MorePatterns())
+}
+
+func TestWhereAMovedFileIsLookedFor(t *testing.T) {
+	l := Survey(nil)
+	require.Equal(t, []string{pkiDir + "*/ca.crt", "/etc/kubernetes/*/ca.crt", "/etc/kubernetes/*/pki/ca.crt"}, l.MovedCopies(pkiDir+"ca.crt"))
+	require.Contains(t, l.MovedCopies(pkiDir+"etcd/ca.crt"), pkiDir+"etcd/*/ca.crt")
+	require.Empty(t, l.MovedCopies(adminConf))
 }

@@ -1,12 +1,13 @@
 package kube
 
 import (
+	"io/fs"
 	"strings"
 	"testing"
 
-	"certbook/actions/kube/kubetest"
-
 	"github.com/stretchr/testify/require"
+
+	"certbook/actions/kube/kubetest"
 )
 
 func manifest(t testing.TB, component string) Manifest {
@@ -207,4 +208,98 @@ func FuzzParseManifest(f *testing.F) {
 		}
 		Survey([]File{{Path: "/etc/kubernetes/manifests/x", Data: data}, {Path: "/etc/kubernetes/kubelet.env", Data: data}}).MorePatterns()
 	})
+}
+
+// podWith parses the manifest of a pod whose only container is the API server. container and spec are further fields.
+func podWith(t *testing.T, container, spec string) Manifest {
+	m, err := ParseManifest("pod.yaml", []byte("{apiVersion: v1, kind: Pod, spec: {containers: [{name: kube-apiserver, "+container+"}], "+spec+"}}"))
+	require.NoError(t, err)
+	return m
+}
+
+func TestPathsInAContainerLeadToTheHostsFiles(t *testing.T) {
+	const volumes = "volumes: [{name: a, hostPath: {path: /host/a}}, {name: b, hostPath: {path: /host/b}}]"
+	const mounts = "volumeMounts: [{name: b, mountPath: /in/deep}, {name: a, mountPath: /in}, {name: a, mountPath: /one.crt, subPath: c.crt}]"
+	for inContainer, want := range map[string]Read{
+		"/in/x.crt":      {Path: "/host/a/x.crt", Live: true},
+		"/in/deep/x.crt": {Path: "/host/b/x.crt", Live: true},
+		"/inside/x.crt":  {Path: "/inside/x.crt", Live: true},
+		"/one.crt":       {Path: "/host/a/c.crt"}, // The container keeps seeing a file that was mounted alone.
+	} {
+		want.Flag = "etcd-certfile"
+		require.Equal(t, []Read{want}, podWith(t, "args: [--etcd-certfile="+inContainer+"], "+mounts, volumes).Reads())
+	}
+	require.True(t, Manifest{HostPaths: []string{"/"}}.Mounts("/etc/x"))
+}
+
+func TestEachRepetitionOfTheServiceAccountKeyIsRead(t *testing.T) {
+	m := Manifest{Component: APIServer, Args: Args{"--service-account-key-file=/old.pub", "--service-account-key-file=/new.pub"}}
+	require.Len(t, m.Reads(), 2)
+}
+
+func TestTheHealthURLComesFromTheMostTellingProbe(t *testing.T) {
+	for probes, want := range map[string]string{
+		"livenessProbe: {httpGet: {port: 1, path: live}}, readinessProbe: {httpGet: {port: 2, path: '/ready?x=1'}}": "http://127.0.0.1:2/ready?x=1",
+		"startupProbe: {httpGet: {port: 3, host: 10.0.0.1, scheme: HTTPS}}":                                         "https://10.0.0.1:3/",
+		"readinessProbe: {httpGet: {port: web}}, ports: [{name: web, containerPort: 4}]":                            "http://127.0.0.1:4/",
+		"readinessProbe: {httpGet: {path: /}}, ports: [{containerPort: 5}]":                                         "",
+	} {
+		m := podWith(t, probes, "")
+		m.Component = Scheduler
+		require.Equal(t, want, m.HealthURL(), probes)
+	}
+	require.Empty(t, Manifest{Component: Etcd, Unit: "etcd.service"}.HealthURLs())
+	require.Equal(t, []string{"https://127.0.0.1:10259/healthz"}, Manifest{Component: Scheduler, Unit: "kube-scheduler.service"}.HealthURLs())
+}
+
+func TestAHandshakeOnlyProvesAServedCertificateAndItsKey(t *testing.T) {
+	var proven []string
+	for _, m := range []Manifest{manifest(t, APIServer), manifest(t, Etcd), manifest(t, Scheduler)} {
+		for _, r := range m.Reads() {
+			if m.ProvenByHandshake(r) {
+				proven = append(proven, r.Flag)
+			}
+		}
+	}
+	require.Equal(t, []string{"tls-cert-file", "tls-private-key-file", "cert-file", "key-file", "peer-cert-file", "peer-key-file"}, proven)
+}
+
+func TestNothingIsServedWithoutACertificateOrAPort(t *testing.T) {
+	require.Empty(t, Manifest{Component: Scheduler, Args: Args{"--tls-cert-file=/c", "--secure-port=0"}}.Serves())
+	require.Empty(t, Manifest{Component: "haproxy", Args: Args{"--tls-cert-file=/c"}}.Serves())
+	require.Empty(t, Manifest{Component: Etcd, Args: Args{"--listen-client-urls=https://10.0.0.1:2379"}}.Serves())
+}
+
+func TestTheProgramIsNoArgument(t *testing.T) {
+	for container, want := range map[string]Args{
+		"command: [etcd, --a]":      {"--a"},
+		"args: [--a]":               {"--a"},
+		"command: [sh, -c]":         {"-c"},
+		"command: [sh, script, a]":  {"script", "a"},
+		"command: [etcd, -c, a b]":  {"-c", "a b"},
+		"command: [bash, -c, a -b]": {"a", "-b"},
+	} {
+		require.Equal(t, want, podWith(t, container, "").Args, container)
+	}
+}
+
+func TestWhichContainersAManifestMayHave(t *testing.T) {
+	pod := func(containers string) []byte {
+		return []byte("{apiVersion: v1, kind: Pod, spec: {containers: [" + containers + "]}}")
+	}
+	m, err := ParseManifest("f", pod("{name: first}, {}"+strings.Repeat(", {name: a}", maxContainers-2)))
+	require.NoError(t, err)
+	require.Equal(t, "first", m.Component)
+	_, err = ParseManifest("f", pod("{name: -a}"))
+	require.ErrorContains(t, err, "is not a valid container name")
+}
+
+func TestParsePodsGoesOnAfterFilesThatItCannotUse(t *testing.T) {
+	pods := ParsePods("/m", []File{
+		{Path: "/m/old", Mode: fs.ModeDir},
+		{Path: "/m/locked.yaml", Err: "permission denied"},
+		{Path: "/m/etcd.yaml", Data: kubetest.Testdata(t, "manifests/etcd.yaml")},
+	})
+	require.Equal(t, []string{"/m/locked.yaml: permission denied"}, pods.Unreadable)
+	require.Len(t, pods.Manifests, 1)
 }

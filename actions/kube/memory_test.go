@@ -94,3 +94,27 @@ func TestInMemoryCertificateRenewal(t *testing.T) {
 		})
 	}
 }
+
+func TestUsualServersNeedAnAddressForTheAPIServer(t *testing.T) {
+	require.Len(t, UsualServers(""), 3)
+	require.Contains(t, UsualServers("fd00::1"), Memory{Address: "[fd00::1]:6443", ServerName: loopbackName})
+}
+
+func TestNewCertificatesLastAtLeastAYear(t *testing.T) {
+	for onDisk, want := range map[time.Duration]time.Duration{90 * day: 365 * day, 730 * day: 730 * day} {
+		require.Equal(t, want, RenewedFor([]Found{{Cert: Cert{Renewable: true}, Chain: []*x509.Certificate{validFor(onDisk, day)}}}))
+	}
+}
+
+func TestARestartIsOnlyNeededIfItBridgesTheTimeToTheNextRenewal(t *testing.T) {
+	const threshold, lifetime = 30 * day, 365 * day
+	inMemory := Found{Chain: []*x509.Certificate{validFor(lifetime, 100*day)}}
+	nextRenewalIn := func(d time.Duration) []Found {
+		return []Found{
+			{Cert: Cert{Renewable: true, Unused: true}, Chain: []*x509.Certificate{validFor(lifetime, day)}},
+			{Cert: Cert{Renewable: true}, Chain: []*x509.Certificate{validFor(2*lifetime, d+threshold)}},
+		}
+	}
+	require.True(t, inMemory.NeedsRestart(nextRenewalIn(lifetime-backdated), kubetest.Noon, threshold))
+	require.False(t, inMemory.NeedsRestart(nextRenewalIn(lifetime-backdated+time.Second), kubetest.Noon, threshold))
+}

@@ -49,7 +49,7 @@ func TestTheKubeletsCertificateMustBeForItsNode(t *testing.T) {
 		"nothing else has the host's name": {drop: []string{etcd, serving}, want: unclear},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := naming(t)
+			h := newSoundHost(t)
 			h.put(kernelHostname, []byte("M1\n"))
 			h.put(kubeadmFlags, nil)
 			h.put(unit, []byte("EnvironmentFile=-"+kubeadmFlags+"\nExecStart=/usr/bin/kubelet $KUBELET_KUBEADM_ARGS"))

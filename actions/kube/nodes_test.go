@@ -83,3 +83,28 @@ func TestNodeKubeconfigCommand(t *testing.T) {
 	require.Equal(t, config+command, NodeKubeconfigCommand(Version{}, "w1"))
 	require.Equal(t, "kubeadm alpha kubeconfig user --client-name=system:node:w1 --org=system:nodes >w1.conf", NodeKubeconfigCommand(version(t, "v1.18.20"), "w1"))
 }
+
+func TestWhichRequestsAreForServingCertificates(t *testing.T) {
+	require.True(t, IsServingRequest(ServingSigner, nil))
+	require.True(t, IsServingRequest("", []string{"server auth"}))
+	require.False(t, IsServingRequest("", []string{"client auth"}))
+	require.False(t, IsServingRequest("example.org/signer", []string{"server auth"}))
+}
+
+func TestUnusableObjectsDoNotHideLaterOnes(t *testing.T) {
+	longest := strings.Repeat("a", 253)
+	named := func(name, rest string) string { return fmt.Sprintf(`{"metadata":{"name":%q},%s}`, name, rest) }
+	nodes, err := ParseNodes(nil, items(named(longest+"a", `"spec":{}`), named("*.a", `"spec":{}`), named(longest, `"spec":{}`)))
+	require.NoError(t, err)
+	require.Len(t, nodes, 1)
+	require.Equal(t, longest, nodes[0].Name)
+
+	requests, err := ParseSigningRequests(items(named("a", `"spec":[]`), named("b", `"spec":{},"status":[]`), named("c", `"spec":{}`)))
+	require.NoError(t, err)
+	require.Equal(t, []SigningRequest{{Name: "c"}}, requests)
+}
+
+func TestPathsOfOneNodeEscapeItsName(t *testing.T) {
+	require.Equal(t, "/api/v1/nodes?fieldSelector=metadata.name%3Da%26b", NodePath("a&b"))
+	require.Equal(t, "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/a%2Fb", NodeLeasePath("a/b"))
+}

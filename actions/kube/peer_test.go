@@ -1,7 +1,6 @@
 package kube
 
 import (
-	"bytes"
 	"crypto/rsa"
 	"crypto/x509"
 	"math/big"
@@ -16,23 +15,6 @@ import (
 
 // Real servers judge most of these faults in lab/light. These cases depend on versions and flags that it does not have.
 
-func (h *host) edit(t *testing.T, file, old, replacement string) {
-	t.Helper()
-	require.Contains(t, string(h.data(file)), old)
-	h.put(file, bytes.ReplaceAll(h.data(file), []byte(old), []byte(replacement)))
-}
-
-func (h *host) setVersion(t *testing.T, component, version string) {
-	t.Helper()
-	m, _ := Survey(h.files).Pods.Component(component)
-	h.edit(t, m.Path, m.Image, "registry.k8s.io/"+component+":"+version)
-}
-
-func (h *host) examined() (Layout, []Found) {
-	l := Survey(h.files)
-	return l, Examine(l, Inventory(l, nil), nil)
-}
-
 func TestSHA1DependsOnTheVersionOfThePeer(t *testing.T) {
 	for _, c := range []struct {
 		certificate, peer, version string
@@ -44,7 +26,7 @@ func TestSHA1DependsOnTheVersionOfThePeer(t *testing.T) {
 		{"apiserver-etcd-client", Etcd, "3.5.8-0", NotAccepted},
 		{"apiserver-etcd-client", Etcd, "latest", NotAccepted},
 	} {
-		h := naming(t)
+		h := newSoundHost(t)
 		h.setVersion(t, c.peer, c.version)
 		template := kubetest.Leaf(t, "client", mastersGroup)
 		template.SignatureAlgorithm = x509.ECDSAWithSHA1
@@ -69,7 +51,7 @@ func TestSizesOfRSAKeys(t *testing.T) {
 
 func TestTheGroupOfAdministratorsIsBoundSince129(t *testing.T) {
 	for version, want := range map[string]Fault{"v1.28.9": OtherSubject, "v1.29.0": ""} {
-		h := naming(t)
+		h := newSoundHost(t)
 		h.setVersion(t, APIServer, version)
 		admin := kubetest.Issue(t, h.ca, kubetest.Leaf(t, "kubernetes-admin", adminsGroup))
 		h.put("/etc/kubernetes/admin.conf", kubetest.Kubeconfig("https://172.30.0.11:6443", h.ca, admin, kubeconfig.Redacted))
@@ -79,7 +61,7 @@ func TestTheGroupOfAdministratorsIsBoundSince129(t *testing.T) {
 }
 
 func TestANewFrontProxyClientGetsAnAllowedName(t *testing.T) {
-	h := naming(t)
+	h := newSoundHost(t)
 	h.edit(t, apiManifest, "--requestheader-allowed-names=front-proxy-client", "--requestheader-allowed-names=aggregator,other")
 	l, found := h.examined()
 	old := Find(found, "front-proxy-client")
@@ -90,10 +72,54 @@ func TestANewFrontProxyClientGetsAnAllowedName(t *testing.T) {
 }
 
 func TestAFlagThatTrustsAnotherCA(t *testing.T) {
-	h := naming(t)
+	h := newSoundHost(t)
 	require.Empty(t, WrongSettings(h.examined()))
 	h.edit(t, apiManifest, "--etcd-cafile=/etc/kubernetes/pki/etcd/ca.crt", "--etcd-cafile=/etc/kubernetes/pki/ca.crt")
 	wrong := WrongSettings(h.examined())
 	require.Len(t, wrong, 1)
 	require.Contains(t, wrong[0].Fix.String(), "set --etcd-cafile=/etc/kubernetes/pki/etcd/ca.crt in "+apiManifest)
+}
+
+func TestWhichUsagesPeersRequire(t *testing.T) {
+	server, client := x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth
+	h := newHost(t)
+	l := Survey(h.files)
+	for name, want := range map[string][]x509.ExtKeyUsage{
+		"apiserver":      {server},
+		"etcd-server":    {server},
+		"kubelet-server": {server},
+		"etcd-peer":      {client, server},
+		"admin.conf":     {client},
+	} {
+		require.Equal(t, want, l.peerOf(Cert{Name: name}).Usages, name)
+	}
+	h.flag(etcdManifest, "--peer-client-cert-file=/srv/peer-client.crt")
+	require.Equal(t, []x509.ExtKeyUsage{server}, Survey(h.files).peerOf(Cert{Name: "etcd-peer"}).Usages, "etcd dials with another certificate")
+}
+
+func TestCorrectChangesOnlyWhatPeersRefuse(t *testing.T) {
+	server, client := x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth
+	type usages = []x509.ExtKeyUsage
+	l := Survey(newSoundHost(t).files)
+	for name, c := range map[string]struct {
+		certificate string
+		fault       Fault
+		commonName  string
+		usages      usages
+		wantSubject string
+		wantUsages  usages
+	}{
+		"a sound certificate":      {"admin.conf", "", "bob", usages{client, server}, "CN=bob,O=team", usages{client, server}},
+		"no usages":                {"admin.conf", "", "bob", nil, "CN=bob,O=team", usages{client}},
+		"a wrong usage":            {"admin.conf", NotAccepted, "bob", usages{server}, "CN=bob,O=team", usages{client}},
+		"a subject without rights": {"admin.conf", OtherSubject, "bob", usages{client}, "CN=kubernetes-admin,O=" + adminsGroup, usages{client}},
+		"no common name":           {"apiserver", "", "", usages{server}, "CN=kube-apiserver,O=team", usages{server}},
+		"a forbidden common name":  {"front-proxy-client", OtherSubject, "bob", usages{client}, "CN=front-proxy-client,O=team", usages{client}},
+	} {
+		template := kubetest.Leaf(t, c.commonName, "team")
+		template.ExtKeyUsage = c.usages
+		l.Correct(Found{Cert: Cert{Name: c.certificate}, Fault: c.fault}, template, Version{})
+		require.Equal(t, c.wantSubject, template.Subject.String(), name)
+		require.Equal(t, c.wantUsages, template.ExtKeyUsage, name)
+	}
 }

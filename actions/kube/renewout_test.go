@@ -167,3 +167,8 @@ func FuzzParseRenew(f *testing.F) {
 		}
 	})
 }
+
+func TestTheReasonOfAFailureLeavesOutProgressAndHints(t *testing.T) {
+	stderr := "[renew] Reading configuration\nW1124 a warning\n\nerror: Early failure\nW1124\n12345 files\nTo see the stack trace of this error\n"
+	require.Equal(t, []Outcome{{Status: RenewFailed, Detail: "Early failure W1124 12345 files"}}, ParseRenew(nil, []byte(stderr), 1).Outcomes)
+}

@@ -2,15 +2,19 @@ package kube
 
 import (
 	"crypto/rand"
+	"crypto/rsa"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/pem"
+	"math/big"
 	"strings"
 	"testing"
 
-	"certbook/actions/kube/kubetest"
-
 	"github.com/stretchr/testify/require"
+
+	"certbook/actions/kube/input"
+	"certbook/actions/kube/kubetest"
 )
 
 // TestRequestKeyArgs uses a named curve, which is not the default of openssl 1.0.2: Go
@@ -43,4 +47,46 @@ func TestTwoRequests(t *testing.T) {
 	got, err := ParseRequest([]byte("\n" + node + "\n"))
 	require.NoError(t, err)
 	require.Equal(t, "system:node:w1", got.Subject.CommonName)
+}
+
+func TestRequestConfigHasTheExtensionsInOpensslsWords(t *testing.T) {
+	config, err := RequestConfig(&x509.Certificate{
+		Subject:            pkix.Name{CommonName: "m1"},
+		KeyUsage:           x509.KeyUsageContentCommitment,
+		UnknownExtKeyUsage: []asn1.ObjectIdentifier{{1, 2, 3}},
+		DNSNames:           []string{"*.example.org"},
+	})
+	require.NoError(t, err)
+	require.Contains(t, string(config), "keyUsage = critical, nonRepudiation\nextendedKeyUsage = 1.2.3\nsubjectAltName = DNS:*.example.org\n")
+}
+
+func TestRequestKeyArgsForOtherTypesOfKeys(t *testing.T) {
+	args, err := RequestKeyArgs(&x509.Certificate{PublicKey: &rsa.PublicKey{N: big.NewInt(255)}})
+	require.NoError(t, err)
+	require.Equal(t, []string{"-newkey", "rsa:8"}, args)
+	_, err = RequestKeyArgs(&x509.Certificate{})
+	require.ErrorContains(t, err, "unknown algorithm")
+}
+
+func TestParseRequestSaysWhatIsWrongWithAFile(t *testing.T) {
+	block := func(kind string) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: []byte("x")}) }
+	for _, c := range []struct {
+		data []byte
+		want string
+	}{
+		{make([]byte, input.MaxFile), "no PEM certificate request"},
+		{make([]byte, input.MaxFile+1), "too large"},
+		{block("CERTIFICATE"), "no PEM certificate request"},
+		{block("NEW CERTIFICATE REQUEST"), "the request is damaged"},
+	} {
+		_, err := ParseRequest(c.data)
+		require.ErrorContains(t, err, c.want)
+	}
+}
+
+func TestARequestMustHaveTheSameKeyUsagesAndConstraints(t *testing.T) {
+	require.NoError(t, SameRequest(&x509.CertificateRequest{}, &x509.Certificate{}))
+	for _, c := range []*x509.Certificate{{KeyUsage: x509.KeyUsageDigitalSignature}, {IsCA: true}} {
+		require.EqualError(t, SameRequest(&x509.CertificateRequest{}, c), "it requests different key usages")
+	}
 }

@@ -1,11 +1,14 @@
 package kube
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
-	"certbook/actions/kube/kubetest"
-
 	"github.com/stretchr/testify/require"
+
+	"certbook/actions/kube/input"
+	"certbook/actions/kube/kubetest"
 )
 
 // TestUnits finds the components of a control plane in systemd units: of a manually
@@ -67,4 +70,48 @@ func TestCertificatesWithoutComponents(t *testing.T) {
 	require.True(t, Survey(h.files).Unused())
 	h.drop("/etc/kubernetes/pki/apiserver.crt")
 	require.False(t, Survey(h.files).Unused(), "a worker")
+}
+
+func TestAUnitIsReadAsSystemdReadsIt(t *testing.T) {
+	const unit, start = "/etc/systemd/system/kube-scheduler.service", "\nExecStart=/bin/scheduler "
+	const envFile = "EnvironmentFile=/env" + start + "${A}"
+	for name, c := range map[string]struct {
+		files map[string]string
+		want  Args
+	}{
+		"quotes keep words together":    {map[string]string{unit: start + `"a 'b" '' c`}, Args{"a 'b", "", "c"}},
+		"$A is split, and ${A} is not":  {map[string]string{unit: `Environment="A=x y"` + start + "$A ${A}"}, Args{"x", "y", "x y"}},
+		"comments and empty lines":      {map[string]string{unit: envFile, "/env": "#A=1\n\n;A=2\nA=3\nA"}, Args{"3"}},
+		"quotes around a value":         {map[string]string{unit: envFile, "/env": "A = 'x'"}, Args{"x"}},
+		"an empty value in quotes":      {map[string]string{unit: envFile, "/env": `A=""`}, Args{""}},
+		"a single quote":                {map[string]string{unit: envFile, "/env": `A="`}, Args{`"`}},
+		"two different quotes":          {map[string]string{unit: envFile, "/env": `A="x'`}, Args{`"x'`}},
+		"equal ends are no quotes":      {map[string]string{unit: envFile, "/env": "A=aba"}, Args{"aba"}},
+		"an empty setting resets files": {map[string]string{unit: envFile + "\nEnvironmentFile=", "/env": "A=x"}, Args{""}},
+		"a relative file is ignored":    {map[string]string{unit: envFile + "\nEnvironmentFile=env", "/env": "A=x"}, Args{"x"}},
+		"the drop-in in /etc wins": {map[string]string{
+			unit:                 start + "unit",
+			unit + ".d/a.conf":   start + "etc",
+			unit + ".d/b.backup": start + "backup",
+			"/lib/systemd/system/kube-scheduler.service.d/z.conf": start + "lib",
+		}, Args{"etc"}},
+	} {
+		m, _ := Survey(filesOf(c.files)).Pods.Component(Scheduler)
+		require.Equal(t, c.want, m.Args, name)
+	}
+}
+
+func TestTheWordsAndVariablesOfAUnitAreLimited(t *testing.T) {
+	require.Len(t, unitWords(strings.Repeat("a ", maxWords+1)), maxWords)
+
+	var s service
+	for i := range maxWords + 1 {
+		s.set(fmt.Sprintf("A%d=x", i))
+	}
+	require.Len(t, s.variables, maxWords)
+
+	s = service{variables: map[string]string{"HALF": strings.Repeat("x", input.MaxFile/2)}}
+	require.NotEmpty(t, s.value("HALF"))
+	require.NotEmpty(t, s.value("HALF"))
+	require.Empty(t, s.value("HALF"))
 }

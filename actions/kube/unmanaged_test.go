@@ -9,27 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/kube/kubetest"
-
-	"github.com/stretchr/testify/require"
 )
-
-const (
-	apiManifest       = "/etc/kubernetes/manifests/kube-apiserver.yaml"
-	schedulerManifest = "/etc/kubernetes/manifests/kube-scheduler.yaml"
-)
-
-// flag adds flags to the container of a manifest.
-func (h *host) flag(file string, flags ...string) {
-	component := strings.TrimSuffix(file[strings.LastIndexByte(file, '/')+1:], ".yaml")
-	program := "    - " + component + "\n"
-	more := program
-	for _, f := range flags {
-		more += fmt.Sprintf("    - %q\n", f)
-	}
-	h.put(file, bytes.Replace(h.data(file), []byte(program), []byte(more), 1))
-}
 
 // corporate writes a certificate from another CA to path, with five days left.
 func (h *host) corporate(t testing.TB, path string) {
@@ -289,4 +273,84 @@ func TestLeftOverCertificates(t *testing.T) {
 	rows, findings := unmanaged(h)
 	require.Equal(t, []string{"/etc/kubernetes/pki/sni.crt"}, rows, "a CA is no leaf")
 	require.Equal(t, []string{"/etc/kubernetes/pki/sni.crt expired on 2026-05-29, and kubeadm does not renew it: remove it if nothing uses it; otherwise get a new one from kubernetes"}, findings)
+}
+
+func TestWhichFilesAreForeign(t *testing.T) {
+	h := newHost(t)
+	h.corporate(t, pkiDir+"sni.crt")
+	h.drop(schedulerConf)
+	l := Survey(h.files)
+	for file, want := range map[string]bool{
+		pkiDir + "sni.crt":       true,
+		"/only/in/the/container": true,
+		pkiDir + "apiserver.crt": false,
+		schedulerConf:            false, // The file is lost, but kubeadm makes it.
+		kubeletConfig:            false,
+	} {
+		require.Equal(t, want, l.Foreign(file), file)
+	}
+}
+
+func TestLinksToManagedCertificatesAreNotListedAgain(t *testing.T) {
+	h := newHost(t)
+	h.link(pkiDir+"apiserver.crt", pkiDir+"real.crt")
+	h.put(pkiDir+"real.crt", h.data(pkiDir+"apiserver.crt"))
+	h.put(pkiDir+"alias.crt", h.data(pkiDir+"front-proxy-client.crt"))
+	h.link(pkiDir+"alias.crt", pkiDir+"front-proxy-client.crt")
+	require.Empty(t, Unmanaged(Survey(h.files)))
+}
+
+func TestLeftoversOfAStackedEtcdAreNotListed(t *testing.T) {
+	h := newHost(t)
+	h.edit(t, apiManifest, "https://127.0.0.1:2379", "https://10.0.0.9:2379")
+	h.drop(etcdManifest)
+	require.Empty(t, Unmanaged(Survey(h.files)))
+}
+
+func TestACAIsOnlyListedIfAProcessPresentsIt(t *testing.T) {
+	h := newHost(t)
+	h.put(pkiDir+"bundle.crt", kubetest.NewCA(t, "Corp CA").PEM())
+	h.put("/srv/self-signed.crt", kubetest.NewCA(t, "scheduler").PEM())
+	h.flag(schedulerManifest, "--tls-cert-file=/srv/self-signed.crt", "--client-ca-file="+pkiDir+"bundle.crt")
+	h.corporate(t, pkiDir+"last.crt")
+	rows, _ := unmanaged(h)
+	require.Equal(t, []string{"/srv/self-signed.crt kube-scheduler --tls-cert-file", pkiDir + "last.crt"}, rows)
+}
+
+func TestAHardLinkWithAnOldCertificateIsListed(t *testing.T) {
+	h := newHost(t)
+	h.write(unlinkedList, "/srv/link.crt\n")
+	h.corporate(t, "/srv/link.crt")
+	rows, _ := unmanaged(h)
+	require.Equal(t, []string{"/srv/link.crt  a hard link"}, rows)
+}
+
+func TestWhatToDoAfterReplacingAnUnmanagedCertificate(t *testing.T) {
+	chain := []*x509.Certificate{validFor(365*day, day)}
+	for _, c := range []struct{ name, consumer, want string }{
+		{"etcd-server", Etcd, "etcd reloads it by itself"},
+		{"etcd-peer", Etcd, "etcd reloads it by itself"},
+		{"/a.crt", Etcd, "'certbook run' restarts the components"},
+		{"/a.crt", "calico", "then restart calico"},
+	} {
+		_, cure := Found{Cert: Cert{Name: c.name, Consumers: []string{c.consumer}}, Chain: chain}.Unrenewed(kubetest.Noon)
+		require.Contains(t, cure, c.want)
+	}
+}
+
+func TestADamagedConfigurationDoesNotHideTheNextOne(t *testing.T) {
+	l := Survey(filesOf(map[string]string{
+		"/a.yaml":       "plugins: [{path: damaged.yaml}, {path: a.yaml}, {path: b.yaml}]",
+		"/damaged.yaml": "[",
+		"/b.yaml":       "kubeconfig: b.conf\nclientKey: ''\nlist: [clientCert, not-a-value]\nother: text",
+	}))
+	require.Equal(t, []Read{{Flag: "config", Path: "/b.conf"}}, l.Reads(Manifest{Args: Args{"--config=/a.yaml"}}))
+}
+
+func TestTheNumberOfConfigurationsIsLimited(t *testing.T) {
+	files := map[string]string{}
+	for i := range 2 * maxConfigurations {
+		files[fmt.Sprintf("/%d.yaml", i)] = fmt.Sprintf("{path: %d.yaml, kubeconfig: %d.conf}", i+1, i)
+	}
+	require.Len(t, Survey(filesOf(files)).Reads(Manifest{Args: Args{"--config=/0.yaml"}}), maxConfigurations)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTurned(t *testing.T) {
+func TestRejectedReadsTheLogSinceATime(t *testing.T) {
 	now := time.Date(2026, 11, 24, 18, 0, 30, 0, time.UTC)
 	for name, c := range map[string]struct {
 		log  string

@@ -16,24 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// naming is newHost with certificates that are valid for the addresses of their servers.
-func naming(t *testing.T) *host {
-	h := newHost(t)
-	server := func(ca kubetest.Signer, cn string, names []string, addresses ...string) kubetest.Signer {
-		c := kubetest.Leaf(t, cn)
-		c.DNSNames = append(names, "kubernetes.default.svc")
-		c.ExtKeyUsage = append(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
-		for _, a := range addresses {
-			c.IPAddresses = append(c.IPAddresses, net.ParseIP(a))
-		}
-		return kubetest.Issue(t, ca, c)
-	}
-	h.pair("/etc/kubernetes/pki/apiserver", server(h.ca, "kube-apiserver", []string{"m1", "*.wild.example.org"}, "172.30.0.11", "172.30.0.10", "10.96.0.1"))
-	h.pair("/etc/kubernetes/pki/etcd/server", server(h.etcdCA, "m1", []string{"m1"}, "172.30.0.11", "127.0.0.1"))
-	h.pair("/etc/kubernetes/pki/etcd/peer", server(h.etcdCA, "m1", []string{"m1"}, "172.30.0.11"))
-	return h
-}
-
 func TestWarnings(t *testing.T) {
 	for name, tt := range map[string]struct {
 		set  func(h *host)
@@ -95,7 +77,7 @@ func TestWarnings(t *testing.T) {
 		}, []string{"/etc/kubernetes/kubelet.conf embeds its client certificate, which nothing rotates"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := naming(t)
+			h := newSoundHost(t)
 			tt.set(h)
 			l := Survey(h.files)
 			said := Warnings(l, Inventory(l, nil))
@@ -135,7 +117,7 @@ func TestNameWarnings(t *testing.T) {
 		"many":                    {"apiServer: {certSANs: [a, b, c, d, e, f, g]}\n", []string{lacks("apiserver.crt", "a, b, c, d, e")}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := naming(t)
+			h := newSoundHost(t)
 			h.put("/etc/kubernetes/admin.conf", kubetest.Kubeconfig("https://vip.example.org:6443", h.ca, kubetest.Issue(t, h.ca, kubetest.Leaf(t, "kubernetes-admin")), kubeconfig.Redacted))
 			l := Survey(h.files)
 			answer, err := json.Marshal(map[string]any{"items": []any{map[string]any{"data": map[string]string{"ClusterConfiguration": tt.config}}}})

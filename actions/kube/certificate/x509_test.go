@@ -69,3 +69,20 @@ AiEA6/XkiYJcP35ZbH+clsseQh9zX7PtTiFxBUED/1jbFHY=
 		require.Equal(t, "-5", Serial(chain[0]))
 	}
 }
+
+func TestASelfSignedCertificateOfVersion1IsACA(t *testing.T) {
+	require.True(t, IsAuthority(&x509.Certificate{Version: 3, IsCA: true}))
+	require.True(t, IsAuthority(&x509.Certificate{Version: 1}))
+	require.False(t, IsAuthority(&x509.Certificate{Version: 1, RawIssuer: []byte("another")}))
+	require.False(t, IsAuthority(&x509.Certificate{Version: 3}))
+}
+
+func TestACacheSharesWhatItHasParsed(t *testing.T) {
+	data := EncodeChain([]*x509.Certificate{kubetest.NewCA(t, "kubernetes").Cert})
+	for cache, shares := range map[*Cache]bool{new(Cache): true, nil: false} {
+		first, err := cache.ParseChain(data)
+		require.NoError(t, err)
+		second, _ := cache.ParseChain(data)
+		require.Equal(t, shares, first[0] == second[0])
+	}
+}

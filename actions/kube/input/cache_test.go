@@ -28,3 +28,25 @@ func TestParseRecent(t *testing.T) {
 	}
 	require.NotSame(t, first, parse(pod+"a"), "it was forgotten")
 }
+
+func TestACacheForgetsWhenItIsFull(t *testing.T) {
+	for name, c := range map[string]struct {
+		most         int
+		texts, wants []string
+	}{
+		"no limit":        {0, []string{"ab", "cd", "ab"}, []string{"ab", "cd"}},
+		"exactly full":    {4, []string{"ab", "cd", "ab"}, []string{"ab", "cd"}},
+		"too full":        {3, []string{"ab", "cd", "ab"}, []string{"ab", "cd", "ab"}},
+		"a text fits":     {2, []string{"ab", "ab"}, []string{"ab"}},
+		"a text does not": {2, []string{"a", "long", "long", "a"}, []string{"a", "long", "long"}},
+	} {
+		cache := Cache[string]{Most: c.most}
+		var parsed []string
+		for _, text := range c.texts {
+			got, err := cache.Parse([]byte(text), func([]byte) (string, error) { parsed = append(parsed, text); return text, nil })
+			require.NoError(t, err)
+			require.Equal(t, text, got)
+		}
+		require.Equal(t, c.wants, parsed, name)
+	}
+}

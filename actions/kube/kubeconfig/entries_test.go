@@ -1,0 +1,101 @@
+package kubeconfig
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/actions/kube/kubetest"
+)
+
+func TestAddBuildsAKubeconfigFromNothing(t *testing.T) {
+	ca := kubetest.NewCA(t, "kubernetes")
+	data, err := Add(nil, Context{Name: "x", Cluster: "c", User: "u"})
+	require.NoError(t, err)
+	data, err = SetServer(data, "", "https://api")
+	require.NoError(t, err)
+	data, err = SetCA(data, "c", ca.PEM())
+	require.NoError(t, err)
+	data, err = SetCredentials(data, "u", []byte("cert"), []byte("key"))
+	require.NoError(t, err)
+
+	k := parse(t, data)
+	require.Equal(t, "x", k.CurrentContext)
+	require.Equal(t, []Cluster{{Name: "c", Server: "https://api", CAData: ca.PEM(), HasCA: true}}, k.Clusters)
+	require.Equal(t, []User{{Name: "u", CertData: []byte("cert"), HasKey: true}}, k.Users)
+	require.Equal(t, "key", string(KeyOf(data, "u")))
+	require.Nil(t, KeyOf(data, "nobody"))
+	require.Nil(t, KeyOf(nil, "u"))
+}
+
+func TestAddKeepsWhatExists(t *testing.T) {
+	const entries = "clusters: [{name: c}]\nusers: [{name: other}]\ncontexts: null\n"
+	for current, want := range map[string]string{"old": "old", "''": "x"} {
+		data, err := Add([]byte(entries+"current-context: "+current), Context{Name: "x", Cluster: "c", User: "u"})
+		require.NoError(t, err)
+		k := parse(t, data)
+		require.Equal(t, want, k.CurrentContext)
+		require.Len(t, k.Clusters, 1)
+		require.Len(t, k.Users, 2)
+		require.Equal(t, []Context{{"x", "c", "u"}}, k.Contexts)
+	}
+	_, err := Add([]byte("clusters: &a []\nusers: *a"), Context{})
+	require.ErrorContains(t, err, "cannot be edited safely")
+}
+
+func TestAddUserToChangesOneContext(t *testing.T) {
+	const config = "{kind: Config, contexts: [{name: a, context: {user: u}}, {name: b, context: {user: u}}, {name: bare}, {name: text, context: x}]}"
+	data, err := AddUserTo([]byte(config), "b", "new")
+	require.NoError(t, err)
+	require.NotEqual(t, byte('{'), data[0], "kubectl would take that for JSON")
+	k := parse(t, data)
+	require.Equal(t, []Context{{Name: "a", User: "u"}, {Name: "b", User: "new"}}, k.Contexts[:2])
+	require.Equal(t, "new", k.Users[0].Name)
+	for _, context := range []string{"none", "bare", "text"} {
+		_, err = AddUserTo([]byte(config), context, "new")
+		require.ErrorContains(t, err, "no context")
+	}
+}
+
+func TestOnlySetCertificateKeepsAToken(t *testing.T) {
+	const config = "clusters: [{name: c}]\nusers: [{name: u, user: {token: x, client-key: /a.key}}]"
+	data, err := SetCertificate([]byte(config), "u", []byte("cert"), []byte("key"))
+	require.NoError(t, err)
+	require.Equal(t, []User{{Name: "u", CertData: []byte("cert"), HasKey: true, Token: true}}, parse(t, data).Users)
+
+	data, err = PointToPEM(data, "/a.pem")
+	require.NoError(t, err)
+	require.Equal(t, []User{{Name: "u", CertFile: "/a.pem", KeyFile: "/a.pem"}}, parse(t, data).Users)
+}
+
+func TestAClusterMustBeUniqueToBeChanged(t *testing.T) {
+	const config = "clusters: [{name: twice}, {name: twice}, {name: bare}, {name: text, cluster: x}]"
+	for cluster, want := range map[string]string{
+		"twice": "2 clusters are called",
+		"none":  "0 clusters are called",
+		"bare":  "has no settings",
+		"text":  "has no settings",
+		"":      "no context",
+	} {
+		_, err := SetServer([]byte(config), cluster, "https://api")
+		require.ErrorContains(t, err, want)
+	}
+}
+
+func TestAnEditChangesOnlyItsValue(t *testing.T) {
+	const start = "clusters:\n-   name: c\n    cluster:"
+	for before, after := range map[string]string{
+		"\n        server: old # why\n":                                    "\n        server: new # why\n",
+		"\n        server: 'o''ld' # why\n":                                "\n        server: \"new\" # why\n",
+		"\n        server: \"o\\\"ld\" # why\n":                            "\n        server: \"new\" # why\n",
+		"\n        server: !!str old\n":                                    "\n        server: new\n",
+		"\n        server: |\n          a\n\n          b\n        x:  y\n": "\n        server: new\n        x:  y\n",
+		"\n        x:  y\n":                                                "\n        server: new\n        x:  y\n",
+		" {x:  y}\n":                                                       " {\"server\": \"new\", x:  y}\n",
+		" {}\n":                                                            " {\"server\": \"new\"}\n",
+	} {
+		data, err := SetServer([]byte(start+before), "c", "new")
+		require.NoError(t, err)
+		require.Equal(t, start+after, string(data))
+	}
+}
