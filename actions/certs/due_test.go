@@ -12,8 +12,6 @@ import (
 
 // TestNextDue finds the certificate that a run renews first.
 func TestNextDue(t *testing.T) {
-	const day = 24 * time.Hour
-	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	ends := func(days int, by string) kube.Found {
 		f := kube.Found{Cert: kube.Cert{RenewedBy: by}}
 		f.Chain = []*x509.Certificate{{NotBefore: noon, NotAfter: noon.Add(time.Duration(days) * day)}}
@@ -30,4 +28,23 @@ func TestNextDue(t *testing.T) {
 	foreign := ends(20, kube.ByIssuer)
 	foreign.Consumers = []string{kube.APIServer}
 	require.Equal(t, noon.Add(20*day), nextDue(append(found, foreign, ends(5, kube.ByIssuer)), 30*day))
+}
+
+func TestLeadTimeIsLongEnoughForADailyTimer(t *testing.T) {
+	for name, c := range map[string]struct{ lifetime, before, want time.Duration }{
+		"a day is enough":                      {lifetime: 365 * day, before: day, want: day},
+		"less becomes a month":                 {lifetime: 365 * day, before: day - time.Second, want: 30 * day},
+		"a short life gets a twelfth":          {lifetime: 30 * day, before: time.Minute, want: 60 * time.Hour},
+		"but never less than the user has set": {lifetime: day, before: 8 * time.Hour, want: 8 * time.Hour},
+	} {
+		f := kube.Found{Chain: []*x509.Certificate{{NotBefore: noon, NotAfter: noon.Add(c.lifetime)}}}
+		require.Equal(t, c.want, leadTime(f, c.before), name)
+	}
+}
+
+func TestCertificateOfAnExternalCAIsDueAheadOfItsEnd(t *testing.T) {
+	for _, renewedBy := range []string{kube.ByKubelet, kube.ByIssuer} {
+		found := external(endingIn(100, kube.Cert{RenewedBy: renewedBy}))
+		require.Equal(t, noon.Add(70*day), nextDue([]kube.Found{found}, 30*day), renewedBy)
+	}
 }

@@ -1,9 +1,12 @@
 package certs
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
@@ -21,7 +24,6 @@ const (
 // TestExpiredFindings reports what a renewal does not fix and, with Final, everything that
 // has expired.
 func TestExpiredFindings(t *testing.T) {
-	const remove = "rm " + servingCrt + " " + servingKey + " && systemctl restart kubelet"
 	for name, c := range map[string]struct {
 		set           func(f *hosttest.Fake, ca nodetest.Pair, now time.Time)
 		before, final []engine.Finding
@@ -35,10 +37,10 @@ func TestExpiredFindings(t *testing.T) {
 		}, nil, []engine.Finding{{Code: "certificate-expired", What: "apiserver, etcd-peer have expired", Cure: "certbook run renew", Renewal: true}}},
 		"the kubelet's own, expired": {func(f *hosttest.Fake, _ nodetest.Pair, now time.Time) {
 			putServing(t, f, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(-time.Second)))
-		}, nil, []engine.Finding{{Code: "certificate-expired", What: "kubelet-server has expired", Cure: remove, Renewal: true}}},
+		}, nil, []engine.Finding{{Code: "certificate-expired", What: "kubelet-server has expired", Cure: removeServing, Renewal: true}}},
 		"the kubelet's own, due": {func(f *hosttest.Fake, _ nodetest.Pair, now time.Time) {
 			putServing(t, f, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(nodetest.Day)))
-		}, nil, []engine.Finding{{Code: "certificate-due", What: "kubelet-server expires 2026-01-03, and the kubelet does not renew it by itself", Cure: remove, Renewal: true}}},
+		}, nil, []engine.Finding{{Code: "certificate-due", What: "kubelet-server expires 2026-01-03, and the kubelet does not renew it by itself", Cure: removeServing, Renewal: true}}},
 		"a pair of which only the key is new": {func(f *hosttest.Fake, ca nodetest.Pair, now time.Time) {
 			pair := nodetest.Issue(t, &ca, "x", now.Add(-nodetest.Day), now.Add(300*nodetest.Day))
 			for _, file := range []string{"apiserver", "etcd/ca"} {
@@ -100,4 +102,152 @@ func putServing(t *testing.T, f *hosttest.Fake, pair nodetest.Pair) {
 	t.Helper()
 	f.Put(servingCrt, pair.CertPEM())
 	f.Put(servingKey, pair.KeyPEM(t))
+}
+
+const (
+	renew         = "certbook run renew"
+	removeServing = "rm " + servingCrt + " " + servingKey + " && systemctl restart kubelet"
+)
+
+func TestFindingsOnAMaster(t *testing.T) {
+	layout := newMaster(t).layout()
+	for name, c := range map[string]struct {
+		found []kube.Found
+		want  []engine.Finding
+	}{
+		"nothing for a good certificate":          {found: []kube.Found{endingIn(100, apiserver)}},
+		"nothing for an unused one":               {found: []kube.Found{unused(unreadable(apiserver))}},
+		"nothing on a host without certificates":  {found: []kube.Found{missing(apiserver)}},
+		"nothing for a missing optional one":      {found: []kube.Found{endingIn(100, apiserver), missing(kubeletServer)}},
+		"nothing for a missing admin.conf":        {found: []kube.Found{endingIn(100, apiserver), missing(adminConf)}},
+		"nothing for a kubelet that is only due":  {found: []kube.Found{endingIn(10, kubeletConf)}},
+		"a damaged CA is left to the comparison":  {found: []kube.Found{unreadable(clusterCA)}},
+		"nothing for a CA that has not yet begun": {found: []kube.Found{endingIn(400, clusterCA)}},
+		"a missing kubeconfig that is needed": {
+			found: []kube.Found{endingIn(100, apiserver), missing(kubeletConf)},
+			want:  []engine.Finding{{Code: "certificate-unreadable", What: kubeletConf.Path + " cannot be read: no such file", Cure: renew, Renewal: true}},
+		},
+		"an unreadable admin.conf": {
+			found: []kube.Found{unreadable(adminConf)},
+			want:  []engine.Finding{{Code: "certificate-unreadable", What: adminConf.Path + " cannot be read: no PEM", Cure: renew, Renewal: true}},
+		},
+		"a fault": {
+			found: []kube.Found{withFault(kube.OtherKey, endingIn(100, apiserver))},
+			want:  []engine.Finding{{Code: "certificate-broken", What: "it is faulty", Cure: renew, Renewal: true}},
+		},
+		"a wrong copy of the CA": {
+			found: []kube.Found{withFault(kube.OtherCA, endingIn(100, clusterCA)), withFault(kube.OtherCA, endingIn(100, copyOfCA))},
+			want:  []engine.Finding{{Code: "certificate-broken", What: "it is faulty", Cure: renew, Renewal: true}},
+		},
+		"one finding for each state": {
+			found: []kube.Found{endingIn(10, apiserver), endingIn(-1, adminConf), endingIn(10, etcdPeer), endingIn(400, etcdServer)},
+			want: []engine.Finding{
+				{Code: "certificate-due", What: "due to be renewed: apiserver, etcd-peer", Cure: renew, Renewal: true, OnlyDue: true},
+				{Code: "certificate-expired", What: "admin.conf has expired", Cure: renew, Renewal: true},
+				{Code: "certificate-not-yet-valid", What: "not valid yet: etcd-server", Cure: renew, Renewal: true},
+			},
+		},
+		"a CA that is due, without its copies": {
+			found: []kube.Found{endingIn(10, clusterCA), endingIn(10, copyOfCA), endingIn(100, etcdCA)},
+			want: []engine.Finding{{
+				Code: "ca-due",
+				What: "the CA ca expires 2026-06-11, and with it everything that it has signed",
+				Cure: "certbook run extend-ca --set 'cas=[ca]'",
+			}},
+		},
+		"one command for all expired CAs": {
+			found: []kube.Found{endingIn(-1, clusterCA), endingIn(-1, etcdCA), endingIn(-1, kubeletServer)},
+			want: []engine.Finding{
+				{Code: "ca-expired", What: "ca, etcd-ca have expired", Cure: "certbook run extend-ca --set 'cas=[ca,etcd-ca]'"},
+				{Code: "certificate-expired", What: "kubelet-server has expired", Cure: removeServing, Renewal: true},
+			},
+		},
+		"which leaves out a damaged CA": {
+			found: []kube.Found{endingIn(-1, clusterCA), withFault(kube.OtherKey, endingIn(-1, etcdCA))},
+			want:  []engine.Finding{{Code: "ca-expired", What: "ca has expired", Cure: "certbook run extend-ca --set 'cas=[ca]'"}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := &CheckExpiry{Before: month, CABefore: month, Final: true}
+			require.Equal(t, c.want, withoutAdvice(a.certificateFindings(layout, c.found, noon)))
+		})
+	}
+}
+
+func TestNothingIsDueIfANewCertificateWouldBeToo(t *testing.T) {
+	layout := newMaster(t).layout()
+	found := []kube.Found{endingIn(100, apiserver)}
+	const lifetime = schema.Duration(365 * day)
+	require.Empty(t, (&CheckExpiry{Before: lifetime, Final: true}).certificateFindings(layout, found, noon))
+	require.Len(t, (&CheckExpiry{Before: lifetime - 1, Final: true}).certificateFindings(layout, found, noon), 1)
+}
+
+func TestAdviceOnAWorker(t *testing.T) {
+	layout := newMaster(t).layout()
+	layout.Worker = true
+	keylessCA := kube.Cert{Name: "ca", Path: clusterCA.Path, Kind: kube.KindCA}
+	for name, c := range map[string]struct {
+		found  kube.Found
+		before schema.Duration
+		want   string
+	}{
+		"an expired client certificate":        {endingIn(-1, kubeletConf), month, "certbook run kubelets"},
+		"a client certificate that is due":     {endingIn(10, kubeletConf), month, "certbook run kubelets --set before=30d"},
+		"an expired serving certificate":       {endingIn(-1, kubeletServer), 2 * month, "certbook run kubelets"},
+		"a serving certificate that is due":    {endingIn(10, kubeletServer), month, "certbook run kubelets"},
+		"one that is due by another threshold": {endingIn(40, kubeletServer), 2 * month, "certbook run kubelets --set renew_before=60d"},
+		"an unreadable serving certificate":    {unreadable(kubeletServer), month, strings.Replace(removeServing, "rm", "rm -f", 1)},
+		"an expired CA":                        {endingIn(-1, keylessCA), month, "certbook run extend-ca"},
+		"a damaged CA":                         {unreadable(keylessCA), month, "certbook run extend-ca --set ca_validity=0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			findings := (&CheckExpiry{Before: c.before, Final: true}).certificateFindings(layout, []kube.Found{c.found}, noon)
+			require.Len(t, findings, 1)
+			require.Equal(t, c.want, findings[0].Cure)
+			require.False(t, findings[0].Renewal, "a renewal leaves workers alone")
+		})
+	}
+}
+
+func TestPendingRequestReplacesTheFindingOfItsCertificate(t *testing.T) {
+	layout := newMaster(t).layout()
+	layout.Kubelet.ServerTLSBootstrap = true
+	found := []kube.Found{endingIn(-1, kubeletServer), endingIn(-1, apiserver)}
+	findings := (&CheckExpiry{Before: month, Final: true}).certificateFindings(layout, found, noon)
+	require.Equal(t, []string{codes.CertificateExpired, codes.RequestPending}, codesOf(findings))
+	require.Equal(t, "apiserver has expired", findings[0].What)
+}
+
+func TestThresholdThatATimerMisses(t *testing.T) {
+	const minutes = schema.Duration(30 * time.Minute)
+	for name, c := range map[string]struct {
+		check      CheckExpiry
+		found      kube.Found
+		isReported bool
+	}{
+		"minutes, and ten days left":     {CheckExpiry{Before: minutes, unattended: true}, endingIn(10, apiserver), true},
+		"a person has started the run":   {CheckExpiry{Before: minutes}, endingIn(10, apiserver), false},
+		"the threshold is a day":         {CheckExpiry{Before: schema.Duration(day), unattended: true}, endingIn(10, apiserver), false},
+		"the certificate is due":         {CheckExpiry{Before: month, unattended: true}, endingIn(10, apiserver), false},
+		"much time is left":              {CheckExpiry{Before: minutes, unattended: true}, endingIn(100, apiserver), false},
+		"the plan replaces it":           {CheckExpiry{Before: minutes, unattended: true}, pending(endingIn(10, apiserver)), false},
+		"kubeadm does not renew it ever": {CheckExpiry{Before: minutes, unattended: true}, endingIn(10, kubeletConf), false},
+	} {
+		findings := c.check.missedByTimer([]kube.Found{endingIn(100, clusterCA), c.found}, noon)
+		require.Equal(t, c.isReported, len(findings) > 0, name)
+	}
+}
+
+func TestUnmanagedFileIsReportedOnce(t *testing.T) {
+	good, bad := kube.Cert{Name: "good", Path: "/good.crt"}, kube.Cert{Name: "bad", Path: "/bad.crt"}
+	found := []kube.Found{endingIn(100, good), endingIn(-1, bad), endingIn(10, bad)}
+	findings := (&CheckExpiry{Before: month}).unmanagedFindings(newMaster(t).layout(), found, noon)
+	require.Len(t, findings, 1)
+	require.Contains(t, findings[0].What, "/bad.crt expired on")
+}
+
+func TestRotationThatIsTurnedOffIsAFinding(t *testing.T) {
+	m := newMaster(t)
+	m.Put("/var/lib/kubelet/config.yaml", []byte("kind: KubeletConfiguration\nrotateCertificates: false\n"))
+	require.Equal(t, []string{codes.Setting}, codesOf(m.check(&CheckExpiry{}).Findings))
 }

@@ -2,12 +2,15 @@ package certs
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"certbook/actions/kube"
+	"certbook/actions/kube/kubetest"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
@@ -66,3 +69,67 @@ func (h hungHomes) ReadFiles(ctx context.Context, patterns ...string) ([]engine.
 }
 
 func (h hungHomes) LookAs(string) engine.Probe { return h }
+
+// listing is a host that answers every request for files with the same ones.
+type listing struct {
+	engine.Probe
+	files []engine.File
+}
+
+func (l listing) ReadFiles(context.Context, ...string) ([]engine.File, error) { return l.files, nil }
+
+func TestWhoReadsTheKubeconfigOfAHome(t *testing.T) {
+	config := []string{"/home/a/.kube/config"}
+	for name, c := range map[string]struct {
+		home, kubeDir engine.File
+		want          map[string][]string
+	}{
+		"root, in its own home":                {want: map[string][]string{rootOwner: config}},
+		"the owner of the home":                {home: engine.File{UID: 7}, kubeDir: engine.File{UID: 8}, want: map[string][]string{"7": config}},
+		"or else the owner of .kube":           {kubeDir: engine.File{UID: 8}, want: map[string][]string{"8": config}},
+		"a user, even if anybody can write":    {home: engine.File{UID: 7, Mode: 0o777}, want: map[string][]string{"7": config}},
+		"not root, if anybody can write there": {home: engine.File{Mode: 0o777}, want: map[string][]string{}},
+		"nor if anybody can write to .kube":    {kubeDir: engine.File{Mode: 0o777}, want: map[string][]string{}},
+	} {
+		c.home.Path, c.kubeDir.Path = "/home/a", "/home/a/.kube/"
+		skipped := []engine.File{{Path: "/home/empty"}, {Path: "/home/open", Mode: 0o777}, {Path: "/home/open/.kube/"}}
+		got, err := findHomeConfigs(t.Context(), listing{files: append(skipped, c.home, c.kubeDir)}, []string{"/home/*"})
+		require.NoError(t, err)
+		require.Equal(t, c.want, got, name)
+	}
+}
+
+func TestCopyWithTheCAFromBeforeAnExtension(t *testing.T) {
+	m := newMaster(t)
+	admin, olderAdmin := m.issue("kubernetes-admin", 300), m.issue("kubernetes-admin", 100)
+	template := *m.ca.Cert
+	template.NotAfter = m.now.Add(-day)
+	oldCA := nodetest.Pair(kubetest.Sign(t, &template, nil, m.ca.Key))
+	foreignCA := nodetest.Issue(t, nil, "kubernetes", m.now, m.now.Add(day))
+	found := []kube.Found{{Cert: adminConf, Chain: []*x509.Certificate{admin.Cert}}, {Cert: clusterCA, Chain: []*x509.Certificate{m.ca.Cert}}}
+	for name, c := range map[string]struct {
+		ca, client nodetest.Pair
+		warning    string
+	}{
+		"the present CA":              {ca: m.ca, client: admin},
+		"the CA of another cluster":   {ca: foreignCA, client: admin},
+		"the old CA of another user":  {ca: oldCA, client: m.issue("jane", 300)},
+		"the old CA":                  {ca: oldCA, client: admin, warning: "has an older copy of the CA than this master, and it expired on 2026-01-01"},
+		"one warning if both are old": {ca: oldCA, client: olderAdmin, warning: "has an older certificate for kubernetes-admin"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			files := []engine.File{
+				{Path: "/damaged", Data: []byte("{")},
+				{Path: "/copy", Data: []byte(nodetest.Kubeconfig(t, c.ca, c.client, "k", "u"))},
+			}
+			paths, warnings := olderCopies(files, found, m.now)
+			if c.warning == "" {
+				require.Empty(t, paths)
+				return
+			}
+			require.Equal(t, []string{"/copy"}, paths)
+			require.Len(t, warnings, 1)
+			require.Contains(t, warnings[0], c.warning)
+		})
+	}
+}

@@ -5,6 +5,7 @@ import (
 
 	"certbook/actions/internal/model/trust"
 	"certbook/engine"
+	"certbook/schema/advice"
 
 	"github.com/stretchr/testify/require"
 )
@@ -16,4 +17,29 @@ func TestRenewalIsAdvisedForTheKubeletsServingCertificate(t *testing.T) {
 
 	turnedOff := &engine.StepReport{Role: engine.RoleRenewsKubelet, Status: engine.StatusSkipped}
 	require.Equal(t, remove, concluded(trust.Held{}, expired, turnedOff)[0].Cure, "another renewal would skip it again")
+}
+
+func TestOtherAdviceIsNotReplacedByARenewal(t *testing.T) {
+	for name, finding := range map[string]engine.Finding{
+		"a command that no renewal runs": {Cure: "systemctl restart kubelet"},
+		"advice in words":                {Cure: "ask the owner", Renewal: true},
+		"another playbook":               engine.Finding{Renewal: true}.With(advice.Run(advice.Recover)),
+	} {
+		require.Equal(t, finding.Cure, concluded(trust.Held{}, []engine.Finding{finding})[0].Cure, name)
+	}
+}
+
+func TestAdvisedRenewalSaysWhetherTheCertificateIsOnlyDue(t *testing.T) {
+	for name, c := range map[string]struct {
+		row     Certificate
+		onlyDue bool
+	}{
+		"due":                {Certificate{Name: "kubelet-server", Due: true}, true},
+		"expired":            {Certificate{Name: "kubelet-server"}, false},
+		"another one is due": {Certificate{Name: "apiserver", Due: true}, false},
+	} {
+		findings := []engine.Finding{{Cure: removeServing, Renewal: true}}
+		hostSteps{expiry: Expiry{Certificates: []Certificate{c.row}}}.preferRenewal(findings)
+		require.Equal(t, c.onlyDue, findings[0].OnlyDue, name)
+	}
 }

@@ -23,6 +23,9 @@ func TestUsed(t *testing.T) {
 		{"ok", []string{"stale"}, "stale", Needed},
 		{"due", []string{"stale", "refused"}, "refused", Urgent},
 		{"due", nil, "due", Needed},
+		{"due", []string{"stale"}, "due", Needed},
+		{"ok", []string{"refused", "stale"}, "refused", Urgent},
+		{"ok", []string{"stale", "refused"}, "refused", Urgent},
 		{"missing", []string{"stale"}, "missing", Needed},
 		{"expired", []string{"stale"}, "expired", Urgent},
 	} {
