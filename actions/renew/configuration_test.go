@@ -1,11 +1,16 @@
 package renew
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
+	"certbook/engine/host/hosttest"
+	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
 )
@@ -30,4 +35,71 @@ func TestUnreadableConfiguration(t *testing.T) {
 			require.Equal(t, "kubeadm v1.34.3 could not read the cluster's configuration, ConfigMap kube-system/kubeadm-config"+c.want+fromDisk, said)
 		})
 	}
+}
+
+func TestConfigurationIsGeneratedIfKubeadmCannotUseAdminConf(t *testing.T) {
+	for name, c := range map[string]struct {
+		set     func(*fakeMaster)
+		targets []target
+		warning string
+	}{
+		"a good one":               {set: func(*fakeMaster) {}},
+		"one in its last second":   {set: func(m *fakeMaster) { m.putKubeconfig(admin, m.issue("kubernetes-admin", 0)) }},
+		"another file is repaired": {set: func(*fakeMaster) {}, targets: []target{{Found: unreadable(serverRole), damage: "unreadable"}}},
+		"an expired one":           {set: func(m *fakeMaster) { m.putKubeconfig(admin, m.issue("kubernetes-admin", -1)) }, warning: "admin.conf is expired"},
+		"a missing one":            {set: func(m *fakeMaster) { m.Delete(admin) }, warning: "admin.conf is missing"},
+		"one without its key":      {set: func(m *fakeMaster) { m.editAdminConf(" *client-key-data.*\n", "") }, warning: "not as kubeadm wrote it"},
+		"one that gets a stand-in": {set: func(*fakeMaster) {}, targets: []target{{Found: missing(adminRole), damage: "any"}}, warning: "not as kubeadm wrote it"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newFakeMaster(t)
+			c.set(m)
+			step := &RenewCerts{targets: c.targets}
+			config, err := step.chooseConfig(t.Context(), m, m.facts())
+			require.NoError(t, err)
+			require.Equal(t, c.warning != "", config != nil)
+			require.Equal(t, c.warning != "", step.fellBack)
+			require.Contains(t, strings.Join(step.warnings, "\n"), c.warning)
+		})
+	}
+}
+
+func TestWrongKeyTypeIsTriedAgainOnlyAfterTheClustersConfiguration(t *testing.T) {
+	for name, c := range map[string]struct {
+		config     []byte
+		err        error
+		triesAgain bool
+	}{
+		"the cluster's configuration": {nil, &issue.WrongError{KeyType: true}, true},
+		"another configuration":       {[]byte("given"), &issue.WrongError{KeyType: true}, false},
+		"another mistake":             {nil, &issue.WrongError{}, false},
+		"another error":               {nil, errors.New("no space"), false},
+	} {
+		warning := (&RenewCerts{config: c.config}).whyToGenerateConfig(t.Context(), nil, hostFacts{}, c.err)
+		require.Equal(t, c.triesAgain, warning != "", name)
+	}
+}
+
+func TestWarningSaysWhyNeitherCertbookNorKubeadmReadsTheConfiguration(t *testing.T) {
+	output := kube.RenewOutput{Outcomes: []kube.Outcome{{Detail: "no route"}}}
+	warning := configurationWarning(t.Context(), hosttest.NewFake(), hostFacts{}, output)
+	require.Contains(t, warning, "kubeadm-config (cannot query the API server: there is no "+admin+"; no route); ")
+}
+
+// TestGivenConfiguration gives kubeadm the file that the step names.
+func TestGivenConfiguration(t *testing.T) {
+	n, _, now := master(t)
+	n.Put("/root/kubeadm.yaml", []byte("kind: ClusterConfiguration\n"))
+	n.Mkdir("/root/directory")
+	for file, want := range map[string]string{"/root/kubeadm.yaml": "", "/none": "config: no file /none", "/root/directory": "config: /root/directory: "} {
+		data, err := (&RenewCerts{Config: file}).chooseConfig(t.Context(), n, hostFacts{now: now})
+		if want == "" {
+			require.NoError(t, err)
+			require.Equal(t, "kind: ClusterConfiguration\n", string(data))
+		} else {
+			require.ErrorContains(t, err, want)
+		}
+	}
+	_, err := (&RenewCerts{Before: schema.Duration(30 * nodetest.Day), Config: "/none"}).Check(t.Context(), n)
+	require.ErrorContains(t, err, "config: no file /none", "a plan says so")
 }

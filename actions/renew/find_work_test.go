@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
-	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
 )
@@ -16,22 +16,30 @@ func TestFindWork(t *testing.T) {
 		f, _ := n.File("/etc/kubernetes/scheduler.conf")
 		n.Put("/etc/kubernetes/scheduler.conf", f.Data)
 	}
-	month, renewal := schema.Duration(30*nodetest.Day), work{WillChange: true, NeedsBackup: true, NeedsRenewal: true}
+	renewal := work{WillChange: true, NeedsBackup: true, NeedsRenewal: true}
 	for name, c := range map[string]struct {
 		ask    findWork
 		change change
 		want   work
 	}{
-		"nothing":          {},
-		"due":              {ask: findWork{Before: month}, want: renewal},
-		"other names":      {ask: findWork{Before: month, Names: []string{"etcd-peer"}}},
-		"forced":           {ask: findWork{Force: true}, want: renewal},
-		"only a restart":   {change: touch, want: work{WillChange: true}},
-		"but no restarts":  {ask: findWork{Restart: "none"}, change: touch},
-		"the kubelet":      {change: damage("/etc/kubernetes/kubelet.conf"), want: work{WillChange: true, NeedsBackup: true}},
-		"a lost key":       {change: remove(apiserver + ".key"), want: work{WillChange: true, NeedsBackup: true, NeedsRenewal: true, Damaged: true}},
-		"missing, skipped": {ask: findWork{Missing: "skip"}, change: remove(apiserver + ".crt")},
-		"an external CA":   {ask: findWork{Before: month}, change: remove(pkiDir + "ca.key"), want: work{WillChange: true, NeedsBackup: true, External: []string{"apiserver"}}},
+		"nothing":                         {},
+		"due":                             {ask: findWork{Before: month}, want: renewal},
+		"other names":                     {ask: findWork{Before: month, Names: []string{"etcd-peer"}}},
+		"forced":                          {ask: findWork{Force: true}, want: renewal},
+		"only a restart":                  {change: touch, want: work{WillChange: true}},
+		"but no restarts":                 {ask: findWork{Restart: "none"}, change: touch},
+		"the kubelet":                     {change: damage("/etc/kubernetes/kubelet.conf"), want: work{WillChange: true, NeedsBackup: true}},
+		"a lost key":                      {change: remove(apiserver + ".key"), want: work{WillChange: true, NeedsBackup: true, NeedsRenewal: true, Damaged: true}},
+		"a lost file":                     {ask: findWork{Missing: "generate"}, change: remove(apiserver + ".crt"), want: work{WillChange: true, NeedsRenewal: true, Damaged: true}},
+		"one that is refused":             {ask: findWork{Missing: "fail"}, change: remove(apiserver + ".crt"), want: work{WillChange: true, NeedsRenewal: true}},
+		"one that no component needs":     {ask: findWork{Missing: "generate"}, change: remove(admin), want: work{WillChange: true, NeedsRenewal: true}},
+		"the kubelet, but other names":    {ask: findWork{Names: []string{"etcd-peer"}, Restart: "none"}, change: damage(kubeletConf)},
+		"an external CA, but other names": {ask: findWork{Before: month, Names: []string{"etcd-peer"}}, change: remove(pkiDir + "ca.key")},
+		"the kubelet's own pair":          {ask: findWork{KubeletServer: true}, change: damage(kubeletCrt), want: work{WillChange: true}},
+		"but that is turned off":          {change: damage(kubeletCrt)},
+		"or not among the names":          {ask: findWork{KubeletServer: true, Names: []string{"etcd-peer"}}, change: damage(kubeletCrt)},
+		"missing, skipped":                {ask: findWork{Missing: "skip"}, change: remove(apiserver + ".crt")},
+		"an external CA":                  {ask: findWork{Before: month}, change: remove(pkiDir + "ca.key"), want: work{WillChange: true, NeedsBackup: true, External: []string{"apiserver"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, ca, now := master(t)
@@ -49,14 +57,58 @@ func TestFindWork(t *testing.T) {
 	}
 }
 
-// TestEndsBefore has the days left of a certificate, and of one that must be signed elsewhere.
-func TestEndsBefore(t *testing.T) {
-	now := time.Now()
-	left := func(days int) (f kube.Found) {
-		f.Vital, f.Chain = true, append(f.Chain, nodetest.Issue(t, nil, "x", now.AddDate(-1, 0, 0), now.AddDate(0, 0, days)).Cert)
-		return f
+func TestWhatCannotWaitForAnExternalCA(t *testing.T) {
+	vital := serverRole
+	vital.Vital = true
+	for name, c := range map[string]struct {
+		own        target
+		external   kube.Found
+		cannotWait bool
+	}{
+		"it has expired":                     {target{Found: endingIn(-1, adminRole)}, endingIn(20, vital), true},
+		"it is damaged":                      {target{Found: endingIn(300, adminRole), damage: "any"}, endingIn(20, vital), true},
+		"it ends a day sooner":               {target{Found: endingIn(19, adminRole)}, endingIn(20, vital), true},
+		"it ends on the same day":            {target{Found: endingIn(20, adminRole)}, endingIn(20, vital), false},
+		"it ends later":                      {target{Found: endingIn(25, adminRole)}, endingIn(20, vital), false},
+		"the other one has stopped a server": {target{Found: endingIn(-9, adminRole)}, endingIn(-1, vital), false},
+		"the other one has stopped nothing":  {target{Found: endingIn(-9, adminRole)}, endingIn(-1, serverRole), true},
+	} {
+		require.Equal(t, c.cannotWait, c.own.cannotWaitFor([]kube.Found{c.external}, noon), name)
 	}
-	for days, want := range map[[2]int]bool{{-1, 20}: true, {5, 20}: true, {20, 20}: false, {25, 20}: false, {-9, -1}: false} {
-		require.Equal(t, want, (&target{Found: left(days[0])}).cannotWaitFor([]kube.Found{left(days[1])}, now), days)
+}
+
+func TestRepairDoesNotWaitForAnExternalCA(t *testing.T) {
+	m := newFakeMaster(t)
+	m.putPair(apiserver, m.issue("kube-apiserver", 10))
+	m.loseKeyOfCA()
+	m.Delete(pkiDir + "etcd/peer.key")
+	out := m.check(&findWork{Before: month}).Outputs.(work)
+	require.Equal(t, []string{"apiserver"}, out.External)
+	require.True(t, out.CannotWait)
+}
+
+func TestExternalCertificateNeedsNewDatesUnlessItIsGood(t *testing.T) {
+	for daysLeft, want := range map[int]int{-1: 1, 10: 1, 100: 0, 400: 1} {
+		found := []kube.Found{external(endingIn(daysLeft, serverRole))}
+		require.Len(t, (&findWork{Before: month}).dueWithExternalCA(found, noon), want, "%d days left", daysLeft)
 	}
+}
+
+func TestMissingOpensslIsFoundOnlyIfThereIsSomethingToSign(t *testing.T) {
+	m := newFakeMaster(t)
+	m.check(&findWork{Signer: byCertbook, Restart: "none"})
+	_, err := (&findWork{Signer: byCertbook, Force: true}).Check(t.Context(), m)
+	require.ErrorContains(t, err, "install the package openssl")
+}
+
+func TestListedCertificateCountsAsWorkUnlessNamesAreGiven(t *testing.T) {
+	m := newFakeMaster(t)
+	m.installOpenssl()
+	m.putPair("/proxy", m.issue("proxy", 10))
+	entries := []othercerts.Entry{{File: "/proxy.crt", Key: "/proxy.key", CA: "ca"}}
+	others := othercerts.Others{Certificates: entries, Host: "m1", Groups: []string{"masters"}}
+	step := findWork{Before: month, Restart: "none", Others: others}
+	require.True(t, m.check(&step).Outputs.(work).WillChange)
+	step.Names = []string{"apiserver"}
+	require.False(t, m.check(&step).Outputs.(work).WillChange)
 }

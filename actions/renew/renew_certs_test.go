@@ -148,3 +148,60 @@ func replaceCA(t *testing.T, from, end time.Duration) change {
 		n.Put(pkiDir+"ca.crt", kubetest.Sign(t, &template, nil, ca.Key).PEM())
 	}
 }
+
+func TestRenewCertsArguments(t *testing.T) {
+	name := []string{"api.example"}
+	for title, c := range map[string]struct {
+		step RenewCerts
+		err  string
+	}{
+		"only names":                  {step: RenewCerts{Names: []string{"admin.conf"}}},
+		"a new name":                  {step: RenewCerts{AddSANs: name}},
+		"a new name, but not for it":  {step: RenewCerts{AddSANs: name, Names: []string{"admin.conf"}}, err: "add it to names"},
+		"a validity above before":     {step: RenewCerts{Before: month, Validity: month + 1}},
+		"a validity as long as that":  {step: RenewCerts{Before: month, Validity: month}, err: "so every run would renew again"},
+		"a validity of a few minutes": {step: RenewCerts{Validity: schema.Duration(6 * time.Minute)}, err: "less than a day"},
+	} {
+		if c.err == "" {
+			require.NoError(t, c.step.Validate(), title)
+		} else {
+			require.ErrorContains(t, c.step.Validate(), c.err, title)
+		}
+	}
+}
+
+func TestPlanSharesTheTimeOfKubeadmAmongTheCertificates(t *testing.T) {
+	two := []target{{Found: endingIn(10, serverRole)}, {Found: endingIn(10, adminRole)}}
+	require.Equal(t, 600*time.Millisecond, (&RenewCerts{targets: two}).plannedChange(two[0], noon).Cost.Takes)
+	require.Equal(t, 400*time.Millisecond, (&RenewCerts{targets: two, Signer: byCertbook}).plannedChange(two[0], noon).Cost.Takes)
+}
+
+func TestPlanSaysIfNewCertificatesAreDueAtOnce(t *testing.T) {
+	for before, findings := range map[int]int{364: 0, 365: 1} {
+		m := newFakeMaster(t)
+		m.installOpenssl()
+		m.Put("/kubeadm.yaml", []byte("certificateValidityPeriod: 8760h\n"))
+		step := &RenewCerts{Before: days(before), Names: []string{"apiserver"}, Force: true, Signer: byCertbook, Config: "/kubeadm.yaml"}
+		require.Len(t, m.check(step).Findings, findings, "before: %dd", before)
+	}
+}
+
+func TestKubeadmMustKnowTheCertificate(t *testing.T) {
+	const superAdmin = "/etc/kubernetes/super-admin.conf"
+	m := newFakeMaster(t)
+	m.Kubeadm = "v1.28.0"
+	m.putKubeconfig(superAdmin, m.issue("kubernetes-admin", 10))
+	_, err := (&RenewCerts{Before: month}).Check(t.Context(), m)
+	require.ErrorContains(t, err, "kubeadm v1.28.0 does not know super-admin.conf")
+
+	m.installOpenssl()
+	require.Len(t, m.check(&RenewCerts{Before: month, Signer: byCertbook}).Changes, 1)
+}
+
+func TestOnlyPositionsOfArgumentsCountAsImmutable(t *testing.T) {
+	m := newFakeMaster(t)
+	m.Handle("sh", func(context.Context, engine.Command) (engine.Output, error) {
+		return engine.Output{Stdout: []byte("x 0 1 3\n")}, nil
+	})
+	require.ErrorContains(t, immutable(t.Context(), m, []string{"/pki/a.crt"}), "cannot replace /pki: immutable")
+}

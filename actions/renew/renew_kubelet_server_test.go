@@ -2,6 +2,7 @@ package renew
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
 	"certbook/actions/undo"
 	"certbook/engine"
@@ -200,4 +202,41 @@ func TestRenewKubeletServerUnmanaged(t *testing.T) {
 			nodetest.RequireClean(t, kubeletServer(), h)
 		})
 	}
+}
+
+func TestWhyTheKubeletMustRestart(t *testing.T) {
+	good, due := endingIn(100, kube.Cert{}), endingIn(10, kube.Cert{})
+	good.Leaf().Raw = []byte("on disk")
+	another := &x509.Certificate{Raw: []byte("in memory")}
+	for name, c := range map[string]struct {
+		pair ownPair
+		want string
+	}{
+		"it serves a good pair":              {ownPair{found: good, state: kube.OK, served: good.Leaf()}, ""},
+		"it is down, with a good pair":       {ownPair{found: good, state: kube.OK}, ""},
+		"it is down, without a pair":         {ownPair{found: missing(kube.Cert{}), state: kube.Missing}, ""},
+		"it serves an earlier certificate":   {ownPair{found: good, state: kube.OK, served: another}, "the kubelet serves another certificate"},
+		"it serves one whose files are gone": {ownPair{found: missing(kube.Cert{}), state: kube.Missing, served: another}, "the kubelet serves another certificate"},
+		"the key is gone":                    {ownPair{found: good, state: kube.OK, isIncomplete: true}, "certificate or key is missing"},
+		"the certificate is damaged":         {ownPair{found: unreadable(kube.Cert{}), state: kube.Unreadable}, "unreadable: no PEM"},
+		"the certificate is due":             {ownPair{found: due, state: kube.Due, now: noon}, "due (10d left)"},
+	} {
+		require.Equal(t, c.want, c.pair.problem(), name)
+	}
+}
+
+func TestRegeneratedPairIsDoneEvenIfItIsDue(t *testing.T) {
+	h, _ := ownKubelet(t, time.Now().AddDate(0, 0, 10), true)
+	step := kubeletServer()
+	step.Before = days(400)
+	require.Len(t, nodetest.RunStep(t, step, h).Done, 1)
+}
+
+func TestForeignServingCertificateIsNeitherReplacedNorRestored(t *testing.T) {
+	h, at := ownKubelet(t, time.Now().AddDate(0, 0, 10), true)
+	nodetest.Put(t, at("/var/lib/kubelet/config.yaml"), "serverTLSBootstrap: true\n", 0o644)
+	step := kubeletServer()
+	require.NoError(t, step.Apply(t.Context(), h))
+	require.NoError(t, step.Revert(t.Context(), h))
+	require.Empty(t, nodetest.Text(t, at("/restarts")))
 }
