@@ -167,10 +167,15 @@ plays:
     serial: all
     on_failure: stop
     steps:
+      # With restart: none, a run makes one stage. So if it goes on to sign, the user
+      # has restarted the masters since the stage trust.
       - id: trust_published
         action: publish-rotation
         once: true
-        when: steps.course.open && (vars.restart != "none" || steps.course.sign)
+        when: >-
+          let old_key_is_trusted = steps.course.open;
+          let masters_are_restarted = vars.restart != "none" || steps.course.sign;
+          old_key_is_trusted && masters_are_restarted
         with: {rotations: "${steps.course.rotations}", stage: trust}
 
       - {include: steps/stage-in-copies.yaml, as: trust}
@@ -311,7 +316,13 @@ plays:
         action: publish-rotation
         once: true
         when: steps.course.drop && "masters" in host.groups
-        with: {rotations: "${steps.course.rotations}", stage: drop, before_restart: '${vars.restart == "none" && steps.course.open}'}
+        with:
+          rotations: ${steps.course.rotations}
+          stage: drop
+          before_restart: >-
+            ${let user_restarts = vars.restart == "none";
+            let this_run_drops_old_key = steps.course.open;
+            user_restarts && this_run_drops_old_key}
 
       - {include: steps/stage-in-copies.yaml, as: drop}
 
