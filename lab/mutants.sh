@@ -15,14 +15,17 @@ git config user.name mutants
 git config user.email mutants@localhost
 git config diff.context 0
 
-# Gremlins runs all tests below a directory to learn what they cover, and how long they take.
-git rm -rq cmd lab
-git ls-files '*_test.go' | grep -Ev -- "${PKG:-.}" | xargs -r git rm -q
-git commit -qm 'Keep the tests beside the code'
+files=$(git ls-files '*.go' | grep -Ev '_test\.go$|test/|^(cmd|lab|playbooks)/' | grep -E -- "${PKG:-.}")
+packages=$(echo "$files" | sed 's|\(.*\)/.*|./\1|' | sort -u)
+
+# The time limit for an error is a multiple of the first run of the tests. A new comment
+# makes that run compile the packages, as each later one must.
+for file in $files; do echo "// $dir" >>"$file"; done
+git commit -qam 'Keep the packages out of the build cache'
 kept=$(git rev-parse HEAD)
 
-# It can be told to change only the lines that differ from a commit: one without the sample.
-git ls-files '*.go' | grep -Ev '_test\.go$|test/|^playbooks/' | grep -E -- "${PKG:-.}" |
+# Gremlins can be told to change only the lines that differ from a commit: one without the sample.
+echo "$files" |
 	xargs awk -v seed="${SEED:-1}" -v share="${SHARE:-4}" '
 		BEGIN { srand(seed) }
 		FNR == 1 { if (file) close(file); file = FILENAME ".rest"; printf "" >file }
@@ -35,5 +38,8 @@ sample=$(git rev-parse HEAD)
 git checkout -q "$kept" -- .
 git commit -qm 'Bring the sample back'
 
-GOFLAGS='-tags=full -trimpath -buildvcs=false -vet=off -ldflags=-w -parallel=8' "$dir/bin/gremlins" unleash --diff "$sample" \
-	--invert-logical --invert-loopctrl --output-statuses lctv --timeout-coefficient 3 --workers "${WORKERS:-2}" .
+install -m 755 lab/mutants-go.sh "$dir/bin/go"
+real_go=$(command -v go)
+export GOFLAGS='-tags=full -trimpath -buildvcs=false -vet=off -ldflags=-w -parallel=8'
+REAL_GO=$real_go PACKAGES=$packages PATH=$dir/bin:$PATH gremlins unleash --diff "$sample" \
+	--invert-logical --invert-loopctrl --output-statuses lktv --timeout-coefficient 4 --workers "${WORKERS:-2}" .
