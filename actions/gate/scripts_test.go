@@ -9,5 +9,5 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, TestPreflightNamesRenewals, TestSecretsLeaveOnlyCertificates, TestSecretsOfAnyLength, TestSecretsNotUnderstood)
+	hosttest.EachShell(t, TestPreflightNamesRenewals)
 }

@@ -1,18 +1,13 @@
 package gate
 
 import (
-	"bytes"
 	"context"
 	"crypto/x509"
-	"encoding/base64"
-	"slices"
 	"time"
 
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
-	"certbook/actions/kube/input"
-	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
@@ -28,19 +23,15 @@ const maxCopies = 1000
 func secretCopies(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, now time.Time, before time.Duration) ([]engine.Finding, error) {
 	api, _ := layout.Pods.Component(kube.APIServer)
 	cas := kube.ChainOf(found, "etcd-ca")
-	copies, err := kubeapi.FollowPages(kube.SecretsPath(), func(page []byte) ([]kube.SecretCopy, error) { return parseCopies(page, cas) }, func(path string) ([]byte, error) {
-		ctx, cancel := context.WithTimeout(ctx, node.ClusterTimeout)
-		defer cancel()
-		get := kubeapi.Client{Host: p, Kubeconfig: kubeapi.AdminConf, Server: api.Server()}.Request("get", path, nil)
-		look := engine.Script("look for copies of etcd's client certificate in Secrets", certificatesOnly, get.Argv...)
-		look.Env = get.Env
-		out, err := p.Query(ctx, look)
-		return out.Stdout, err
-	})
+	client := kubeapi.Client{Host: p, Kubeconfig: kubeapi.AdminConf, Server: api.Server()}
+	hasCopy := func(secret kubeapi.Holder) bool { return len(copiesIn(secret, cas)) > 0 }
+	secrets, err := client.FindFirstCertificates(ctx, kube.SecretsPath(), hasCopy)
 	var list []engine.Finding
-	for _, c := range copies {
-		if what, cure := c.Due(now, before); what != "" {
-			list = append(list, engine.Finding{What: what, Cure: cure})
+	for _, secret := range secrets {
+		for _, c := range copiesIn(secret, cas) {
+			if what, cure := c.Due(now, before); what != "" {
+				list = append(list, engine.Finding{What: what, Cure: cure})
+			}
 		}
 	}
 	if more := len(list) - maxCopies; more > 0 {
@@ -55,24 +46,15 @@ func secretCopies(ctx context.Context, p engine.Probe, layout kube.Layout, found
 // objectName matches the names of Secrets and namespaces, which are safe in a command.
 var objectName = lazy.Regexp(`^[a-z0-9][-.a-z0-9]{0,252}$`)
 
-// parseCopies returns the certificates of these CAs in what certificatesOnly prints.
-func parseCopies(page []byte, cas []*x509.Certificate) (list []kube.SecretCopy, err error) {
-	var filtered struct {
-		Items []struct{ Namespace, Name, PEM string }
+// copiesIn returns the certificates in a Secret that one of some CAs has signed.
+func copiesIn(secret kubeapi.Holder, cas []*x509.Certificate) (copies []kube.SecretCopy) {
+	if !objectName().MatchString(secret.Namespace) || !objectName().MatchString(secret.Name) {
+		return nil
 	}
-	err = input.DecodeJSON("response of the API server", page, &filtered)
-	for _, item := range filtered.Items {
-		text, _ := base64.StdEncoding.DecodeString(item.PEM) // whatever is damaged is no certificate
-		der, _ := base64.StdEncoding.AppendDecode(nil, bytes.Join(bytes.Fields(bytes.TrimRight(text, "-")), nil))
-		if !slices.ContainsFunc(cas, func(ca *x509.Certificate) bool { return bytes.Contains(der, ca.RawSubject) }) {
-			continue // as nearly all are of other issuers, they are not parsed
-		}
-		leaf, bad := x509.ParseCertificate(der)
-		isIssuedByCA := bad == nil && !certificate.IsAuthority(leaf) && certificate.SignedBy(leaf, cas) != nil
-		hasValidNames := objectName().MatchString(item.Namespace) && objectName().MatchString(item.Name)
-		if isIssuedByCA && hasValidNames {
-			list = append(list, kube.SecretCopy{Namespace: item.Namespace, Secret: item.Name, Leaf: leaf})
+	for _, block := range secret.Blocks {
+		if !certificate.IsAuthority(block.Cert) && certificate.SignedBy(block.Cert, cas) != nil {
+			copies = append(copies, kube.SecretCopy{Namespace: secret.Namespace, Secret: secret.Name, Leaf: block.Cert})
 		}
 	}
-	return list, err
+	return copies
 }

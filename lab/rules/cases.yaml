@@ -276,7 +276,7 @@ docs/development/failures.md:
     tests: [actions/kube TestOldEtcdctl]
     sources: [s76]
   - case: A Secret has a copy of etcd's client certificate.
-    tests: [actions/gate TestSecretsLeaveOnlyCertificates]
+    tests: [actions/gate TestPreflightFindsSecretCopies]
     sources: [s43]
   - case: A network plug-in has hard links to the API server's certificate and key for etcd.
     tests: [actions/internal/hostio/issue TestHardLinksAreRenewedAndRestored]

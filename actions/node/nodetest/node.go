@@ -142,12 +142,13 @@ func (n *FakeNode) Shell(ctx context.Context, c engine.Command) (engine.Output, 
 		return n.processes(ctx)
 	case strings.HasPrefix(purpose, "read the log of "):
 		return engine.Output{Stdout: []byte(n.Logs[c.Argv[5]])}, nil
-	case strings.HasPrefix(purpose, "look for copies of etcd's client certificate"):
-		out, err := n.kubectl(ctx, engine.Command{Argv: c.Argv[4:]})
+	case purpose == "search Secrets for certificates":
+		program, mode, get := c.Argv[4], c.Argv[5], c.Argv[6:]
+		out, err := n.kubectl(ctx, engine.Command{Argv: get})
 		if err != nil || out.Code != 0 || !bytes.Contains(out.Stdout, []byte(`"data"`)) {
 			return out, err
 		}
-		filter := exec.CommandContext(ctx, "sh", "-c", c.Argv[2], "sh", "cat") // the real filter
+		filter := exec.CommandContext(ctx, "sh", "-c", c.Argv[2], "sh", program, mode, "cat") // the real filter
 		filter.Stdin = bytes.NewReader(out.Stdout)
 		out.Stdout, err = filter.Output()
 		return out, err

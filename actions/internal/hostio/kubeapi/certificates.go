@@ -88,16 +88,33 @@ func (c Client) FindHolders(ctx context.Context, kind, selector string, keep fun
 
 // searchPages returns the holders that keep accepts in the list at a path.
 func (c Client) searchPages(ctx context.Context, kind, path string, keep func(Holder) bool) ([]Holder, error) {
-	parse := func(page []byte) ([]Holder, error) {
-		holders, err := parseHolders(kind, page)
+	return followPages(path, parserOfHolders(kind, keep), func(page string) ([]byte, error) {
+		return c.findBlocks(ctx, kind, "list", c.getSlowly(page))
+	})
+}
+
+// FindFirstCertificates is [Client.FindHolders] for the Secrets of the list at a path, and for only the certificate
+// with which a value begins. That is quick enough to do before each renewal. If a page fails, it returns the error
+// together with the Secrets of the pages before.
+func (c Client) FindFirstCertificates(ctx context.Context, path string, keep func(Holder) bool) ([]Holder, error) {
+	return followPages(path, parserOfHolders(KindSecret, keep), func(page string) ([]byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, Timeout)
+		defer cancel()
+		return c.findBlocks(ctx, KindSecret, "first", c.Request("get", page, nil))
+	})
+}
+
+// parserOfHolders returns a function that finds the holders which keep accepts in the report about one page.
+func parserOfHolders(kind string, keep func(Holder) bool) func(report []byte) ([]Holder, error) {
+	return func(report []byte) ([]Holder, error) {
+		holders, err := parseHolders(kind, report)
 		return slices.DeleteFunc(holders, func(h Holder) bool { return !keep(h) }), err
 	}
-	return FollowPages(path, parse, func(page string) ([]byte, error) { return c.findBlocks(ctx, kind, "list", page) })
 }
 
 // Inspect reads a holder again, with its private keys among the blocks.
 func (c Client) Inspect(ctx context.Context, h Holder) (Holder, error) {
-	report, err := c.findBlocks(ctx, h.Kind, "inspect", h.path())
+	report, err := c.findBlocks(ctx, h.Kind, "inspect", c.getSlowly(h.path()))
 	if err != nil {
 		return Holder{}, err
 	}
@@ -108,9 +125,13 @@ func (c Client) Inspect(ctx context.Context, h Holder) (Holder, error) {
 	return holders[0], nil
 }
 
-// findBlocks returns the report of pem-blocks.awk about the response for a path.
-func (c Client) findBlocks(ctx context.Context, kind, mode, path string) ([]byte, error) {
-	get := c.Command("--request-timeout=3m", "get", "--raw", path) // kubectl reads no faster than awk.
+// getSlowly returns a request that leaves awk the time to decode all values, since kubectl reads no faster.
+func (c Client) getSlowly(path string) engine.Command {
+	return c.Command("--request-timeout=3m", "get", "--raw", path)
+}
+
+// findBlocks returns the report of pem-blocks.awk about the response to a request.
+func (c Client) findBlocks(ctx context.Context, kind, mode string, get engine.Command) ([]byte, error) {
 	search := engine.Script("search "+kind+"s for certificates", findBlocksScript, append([]string{pemBlocksAWK, mode}, get.Argv...)...)
 	search.Env = get.Env
 	out, err := c.Host.Query(ctx, search)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/json"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/kubeapi/apitest"
+	"certbook/actions/kube"
 	"certbook/actions/kube/kubetest"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
@@ -120,6 +122,59 @@ func TestBlocksInEveryForm(t *testing.T) {
 		require.NotContains(t, host.heard.String(), "hunter2")
 		require.NotContains(t, host.heard.String(), strings.Split(string(pair.KeyPEM(t)), "\n")[1])
 	}
+}
+
+// TestFirstCertificates has the end of a certificate at each alignment of base64, and private keys beside, after
+// and inside the certificates.
+func TestFirstCertificates(t *testing.T) {
+	machine, at := nodetest.TempHost(t)
+	api, host := apitest.Install(t, at), &listener{Host: machine}
+	ca := kubetest.NewCA(t, "ca")
+	pair := kubetest.Issue(t, ca, kubetest.Leaf(t, "client"))
+	cert, key := string(pair.PEM()), string(pair.KeyPEM(t))
+	data := map[string]string{
+		"chain":      cert + string(ca.PEM()),
+		"crlf":       forms["crlf"](cert),
+		"cut":        cert[:len(cert)-60] + key,
+		"key":        key,
+		"kubeconfig": forms["kubeconfig"](cert),
+		"no-end":     cert[:len(cert)-60] + "hunter2",
+	}
+	for i := range 3 {
+		data[fmt.Sprint("shifted-", i)] = strings.Replace(cert, "-\n", "-\n"+strings.Repeat("\n", i), 1) + key
+	}
+	api.Put(apitest.Object{Kind: kubeapi.KindSecret, Namespace: "shop", Name: "db", Data: data})
+
+	found, err := kubeapi.Admin(host).FindFirstCertificates(t.Context(), kube.SecretsPath(), keepAll)
+	require.NoError(t, err)
+	require.Len(t, found, 1)
+	var fields []string
+	for _, b := range found[0].Blocks {
+		require.True(t, pair.Cert.Equal(b.Cert), b.Field)
+		fields = append(fields, b.Field)
+	}
+	require.Equal(t, []string{"chain", "crlf", "shifted-0", "shifted-1", "shifted-2"}, fields)
+	require.NotContains(t, host.heard.String(), "hunter2")
+	require.NotContains(t, host.heard.String(), strings.Split(key, "\n")[1])
+}
+
+func TestResponseThatIsNoList(t *testing.T) {
+	host, at := nodetest.TempHost(t)
+	apitest.Install(t, at)
+	search := func(kubectl string) error {
+		require.NoError(t, os.WriteFile(at("/usr/bin/kubectl"), []byte("#!/bin/sh\n"+kubectl), 0o700))
+		_, err := kubeapi.Admin(host).FindFirstCertificates(t.Context(), kube.SecretsPath(), keepAll)
+		return err
+	}
+	for _, response := range []string{"", "<html>", `{"kind":"Status","code":410}`, `{"items":[{}`} {
+		require.ErrorContains(t, search("printf %s '"+response+"'"), "not the expected JSON", response)
+	}
+	require.NoError(t, search(`printf %s '{"kind":"SecretList","metadata":{},"items":[]}'`))
+
+	var exit *engine.ExitError
+	require.ErrorAs(t, search("echo refused >&2; exit 1"), &exit)
+	require.Equal(t, 1, exit.Code)
+	require.Equal(t, "refused", strings.TrimSpace(exit.Stderr), "kubectl has said why there is no response")
 }
 
 func TestSearchInPages(t *testing.T) {

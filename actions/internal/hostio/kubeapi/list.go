@@ -24,7 +24,7 @@ func List[T any](ctx context.Context, host engine.Probe, layout kube.Layout, pat
 	if err != nil {
 		return nil, err
 	}
-	return FollowPages(path, parse, func(page string) ([]byte, error) { return client.getBriefly(ctx, page) })
+	return followPages(path, parse, func(page string) ([]byte, error) { return client.getBriefly(ctx, page) })
 }
 
 // getBriefly is Get with an error that is short enough for a finding.
@@ -33,9 +33,9 @@ func (c Client) getBriefly(ctx context.Context, path string) ([]byte, error) {
 	return response, excerpt.Failure("kubectl get --raw", err)
 }
 
-// FollowPages is [List] for a caller that gets each page itself. If a page fails, it returns the error together
+// followPages is [List] for a caller that gets each page itself. If a page fails, it returns the error together
 // with the items of the pages before.
-func FollowPages[T any](path string, parse func([]byte) ([]T, error), get func(path string) ([]byte, error)) ([]T, error) {
+func followPages[T any](path string, parse func([]byte) ([]T, error), get func(path string) ([]byte, error)) ([]T, error) {
 	return followTokens(path, func(pagePath string) ([]T, string, error) {
 		page, err := get(pagePath)
 		if err != nil {

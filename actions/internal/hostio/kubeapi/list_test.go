@@ -27,7 +27,7 @@ func TestFollow(t *testing.T) {
 			path + "&continue=c":     `{"items":[` + item + `],"metadata":{"continue":"last"}}`,
 			path + "&continue=last":  last,
 		}
-		found, err := FollowPages(path, kube.ParseLeases, func(path string) ([]byte, error) {
+		found, err := followPages(path, kube.ParseLeases, func(path string) ([]byte, error) {
 			if answers[path] == "" {
 				return nil, errors.New("refused")
 			}
@@ -41,7 +41,7 @@ func TestFollow(t *testing.T) {
 		}
 	}
 	asked := 0
-	_, err := FollowPages(path, kube.ParseLeases, func(string) ([]byte, error) {
+	_, err := followPages(path, kube.ParseLeases, func(string) ([]byte, error) {
 		asked++
 		return fmt.Appendf(nil, `{"metadata":{"continue":"%d"},"items":[]}`, asked), nil
 	})

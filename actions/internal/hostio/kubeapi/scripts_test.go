@@ -15,7 +15,7 @@ import (
 )
 
 func TestEachShell(t *testing.T) {
-	hosttest.EachShell(t, kubeapi.TestGetAsNode, TestTablesAreReadInPages, TestBlocksInEveryForm, TestFailuresOfTheSearchAndTheEdit)
+	hosttest.EachShell(t, kubeapi.TestGetAsNode, TestTablesAreReadInPages, TestBlocksInEveryForm, TestFailuresOfTheSearchAndTheEdit, TestResponseThatIsNoList)
 }
 
 // TestEachAWK puts the other implementations in the place of mawk, which the scripts prefer.
@@ -29,6 +29,8 @@ func TestEachAWK(t *testing.T) {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, "mawk"), []byte("#!/bin/sh\nexec "+program+" "+argument+` "$@"`), 0o700))
 			t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 			TestBlocksInEveryForm(t)
+			TestFirstCertificates(t)
+			TestResponseThatIsNoList(t)
 			TestSearchInPages(t)
 			TestFailuresOfTheSearchAndTheEdit(t)
 		})

@@ -6,5 +6,9 @@
 program=$1 mode=$2
 shift 2
 exec 3>&1
-status=$({ { "$@" || printf %s $? >&4; } | run_awk "$program" "$mode" >&3; } 4>&1) || exit
-exit "${status:-0}"
+command_status=$({ { "$@" || printf %s $? >&4; } | run_awk "$program" "$mode" >&3; } 4>&1)
+awk_status=$?
+if [ "$awk_status" = 4 ] && [ -z "$command_status" ]; then
+	echo "the response of the API server is not the expected JSON" >&2
+fi
+exit "${command_status:-$awk_status}"

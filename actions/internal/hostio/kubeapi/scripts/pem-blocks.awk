@@ -3,17 +3,20 @@
 # A block may be part of a longer text, indented or escaped, and that text may be in base64 several times.
 #
 #	pem-blocks.awk list                    prints the certificates of each object in a page of a list
+#	pem-blocks.awk first                   is list for only the certificate with which a value of a Secret begins
 #	pem-blocks.awk inspect                 prints those of one object, and the public parts of its keys
 #	pem-blocks.awk replace VERSION EDITS   prints one object with some of its blocks replaced
 #
-# list and inspect print nothing else of a value. certificates.go describes their output.
+# list, first and inspect print nothing else of a value. certificates.go describes their output.
 #
 # EDITS has three lines for each block: its field, its number within that field, and what takes its place.
 # That is "-" for nothing, "@FILE" for the key in a file, or certificates in base64 with commas between them.
 #
-# The exit status is 3 if the object is not at VERSION or lacks a block, and 4 if the input is incomplete.
+# The exit status is 3 if the object is not at VERSION or lacks a block, and 4 if the input is incomplete
+# or no list.
 BEGIN {
-	mode = ARGV[1]
+	only_first = ARGV[1] == "first"
+	mode = only_first ? "list" : ARGV[1]
 	object_depth = (mode == "list") ? 3 : 1
 	RS = "\""
 	if (mode == "replace") read_edits()
@@ -42,6 +45,7 @@ in_string {
 		if (mode == "replace") printf "\"%s\"", string
 	}
 	if (mode == "replace") printf "%s", $0
+	if (depth == 1 && key[1] == "items") has_items = 1
 	if (depth == object_depth && key[depth] == "immutable" && $0 ~ /^[ :]*true/) immutable = 1
 	if (key[depth] == "controller" && is_in_owner() && $0 ~ /^[ :]*true/) controller = owner["kind"] " " owner["name"]
 	if ($0 != ":" && $0 != ",") follow_brackets($0)
@@ -49,7 +53,7 @@ in_string {
 	in_string = 1
 }
 END {
-	if (!complete || depth != 0) exit 4
+	if (!complete || depth != 0 || (mode == "list" && !has_items)) exit 4
 	if (mode == "replace") exit (edits_left || found_version != ARGV[2]) ? 3 : 0
 	print_report()
 }
@@ -99,6 +103,7 @@ function visit_value(value,   section) {
 function is_in_owner() { return depth == object_depth + 3 && key[object_depth + 1] == "ownerReferences" }
 
 function visit_field(name, value) {
+	if (only_first) value = first_certificate(value)
 	field = name
 	blocks = ""
 	block_count = text_count = 0
@@ -109,6 +114,15 @@ function visit_field(name, value) {
 	}
 	if (blocks_of[value] != "") fields = with_comma(fields) "{\"name\":\"" name "\",\"blocks\":[" blocks_of[value] "]}"
 	return value
+}
+
+# first_certificate returns the part of a value in base64 that has its first certificate, or "" if the value begins
+# with something else. Decoding takes most of the time, so the lines BEGIN and END are found in base64. END has
+# three forms there, and is over after 40 digits.
+function first_certificate(value) {
+	if (index(value, "LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0t") != 1) return ""
+	if (!match(value, /LS0t(LS1FTkQgQ0VS|LUVORCBDRVJU|RU5EIENFUlRJ)/)) return ""
+	return substr(value, 1, RSTART - 1 + 40)
 }
 
 function end_object() {
