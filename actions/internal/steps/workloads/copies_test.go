@@ -244,7 +244,7 @@ func TestCopiesOfAnExtendedCA(t *testing.T) {
 func TestNeedsOfCopies(t *testing.T) {
 	c := clustertest.New(t)
 	old, fresh := c.CA, c.Successor(c.CA)
-	rotated := changedCA{name: pki.ClusterCA, rotation: pki.Rotation{Name: pki.ClusterCA}}
+	rotated := rotatedCA{rotation: pki.Rotation{Name: pki.ClusterCA}}
 	rotated.target, rotated.other = pki.FirstMember(string(fresh.CertPEM())), pki.FirstMember(string(old.CertPEM()))
 	sign := func(ca nodetest.Pair, change func(*x509.Certificate)) *x509.Certificate {
 		template := kubetest.Leaf(t, "leaf")

@@ -19,7 +19,7 @@ import (
 // describe returns the finding for a need that Certbook does not meet.
 func (c caCopy) describe(n need) engine.Finding {
 	place := c.String() + " (" + n.block.Field + ")"
-	name, isBack := n.ca.name, goesBack(n.ca.rotation)
+	name, isBack := n.caName, n.progress.isBack
 	var what string
 	switch {
 	case n.kind == lacksTarget && c.isCABundle():
@@ -48,7 +48,7 @@ func (c caCopy) describe(n need) engine.Finding {
 	byHand := c.byHand(n)
 	if c.isCABundle() {
 		cure := display.Message("%s, in base64, with 'kubectl edit %s %s'", byHand, strings.ToLower(c.Kind), c.Name)
-		if n.ca.isRotated() {
+		if n.isOfRotation() {
 			cure = display.Message("%s; its server needs a certificate of the CA that remains before you remove the other", cure)
 		}
 		return engine.Finding{What: what, Cure: cure}
@@ -69,18 +69,18 @@ func (c caCopy) warnOfController() engine.Finding {
 
 // byHand says how and when the user can meet a need.
 func (c caCopy) byHand(n need) string {
-	isBack := goesBack(n.ca.rotation)
+	isBack := n.progress.isBack
 	var content string
 	switch {
-	case n.kind == lacksTarget && n.ca.reached != pki.StageDrop:
-		content = display.Message("both certificates of %s", n.ca.file)
+	case n.kind == lacksTarget && n.progress.reached != pki.StageDrop:
+		content = display.Message("both certificates of %s", n.caFile)
 	case n.isAboutLeaf() && isBack:
 		content = display.Message("the certificate and key from before the rotation (or a pair that you sign with %s)",
-			pki.KeptKey(n.ca.name, n.ca.target.ID))
+			pki.KeptKey(n.caName, n.progress.targetID))
 	case n.isAboutLeaf():
-		content = display.Message("a new key and a certificate from the first CA in %s", n.ca.file)
+		content = display.Message("a new key and a certificate from the first CA in %s", n.caFile)
 	default:
-		content = display.Message("the present %s", n.ca.file)
+		content = display.Message("the present %s", n.caFile)
 	}
 	change := display.Message("put %s into it", content)
 	if c.Controller != "" && !c.isCABundle() {

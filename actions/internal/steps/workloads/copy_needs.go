@@ -2,19 +2,32 @@ package workloads
 
 import (
 	"bytes"
+	"context"
 	"crypto/x509"
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/kube"
+	"certbook/engine"
 	"certbook/schema/display"
 )
 
-// This file decides what a copy of a CA, or of a certificate that the CA has signed, needs when that CA
-// changes. It does no I/O.
+// This file describes what a copy of a CA, or of a certificate that the CA has signed, needs when that CA changes.
+
+// changedCA is a CA that a run changes: a rotatedCA or an extendedCA.
+type changedCA interface {
+	// needsOf returns what must change in an object because of this CA.
+	needsOf(h kubeapi.Holder, now time.Time) []need
+
+	// isIn reports whether an object has a certificate that belongs to the changed CA.
+	isIn(h kubeapi.Holder) bool
+
+	// requestSuccessor returns the request for the certificate that replaces one of an object.
+	requestSuccessor(ctx context.Context, h engine.Host, in kubeapi.Holder, old *x509.Certificate, now time.Time) (issue.Request, error)
+}
 
 // needKind says what is wrong with a certificate in a Secret or ConfigMap. The kinds are in the order in which
 // they are met.
@@ -40,13 +53,6 @@ func comesAfter(stage, other string) bool {
 // stageBefore returns the stage before sign or drop.
 func stageBefore(stage string) string { return stageOrder[slices.Index(stageOrder, stage)-1] }
 
-// stageOfProgress names the stage that a host has completed. It has none for a host that has not begun.
-var stageOfProgress = map[pki.Progress]string{
-	pki.TargetTrusted: pki.StageTrust,
-	pki.TargetSigns:   pki.StageSign,
-	pki.OtherDropped:  pki.StageDrop,
-}
-
 // goesBack reports whether a rotation leads from the new key to the old one. It then makes the same three stages.
 func goesBack(r pki.Rotation) bool {
 	return pki.FirstMember(r.Other).Replaces(pki.FirstMember(r.Target).ID)
@@ -54,83 +60,48 @@ func goesBack(r pki.Rotation) bool {
 
 // need is one thing that must change in a Secret or ConfigMap.
 type need struct {
-	kind  needKind
-	block kubeapi.Block
-	ca    changedCA
+	kind     needKind
+	block    kubeapi.Block
+	obstacle string // The obstacle says why Certbook cannot meet the need.
 
-	due      string // It can be met once the hosts are at this stage. It is "" for an extension.
+	ca         changedCA
+	caName     string
+	caFile     string            // The masters have the CA in this file.
+	wanted     *x509.Certificate // Copies are to have this certificate of the CA. It is nil until this master has it.
+	lacksCAKey bool              // No host of the run has the private key of the extended CA.
+
+	// An extension has no stages, and leaves these fields empty.
+	due      string // The need can be met once the hosts are at this stage.
 	breaksAt string // From this stage on, the copy does not work unless the need is met. "" is no stage.
-	obstacle string // This says why Certbook cannot meet it.
+	progress progress
 }
+
+// progress says how far a rotation has come on this master.
+type progress struct {
+	targetID  string // The key with this ID remains.
+	reached   string // The master has made this stage, or "" if it has made none.
+	isBack    bool   // The rotation is being backed out.
+	isDropped bool   // The other key is no longer trusted.
+}
+
+// isOfRotation tells a need that a rotation causes from one that an extension causes.
+func (n need) isOfRotation() bool { return n.due != "" }
 
 // isAboutLeaf tells a certificate that the CA has signed from a copy of the CA itself.
 func (n need) isAboutLeaf() bool { return n.kind == signedByOther || n.kind == namesOtherSubject }
 
 // isDue reports whether the masters have come so far that the need can be met now.
-func (n need) isDue() bool { return !comesAfter(n.due, n.ca.reached) }
+func (n need) isDue() bool { return !comesAfter(n.due, n.progress.reached) }
 
 // hasBroken reports whether the masters have already made the stage at which the copy stops working.
-func (n need) hasBroken() bool { return n.breaksAt != "" && !comesAfter(n.breaksAt, n.ca.reached) }
+func (n need) hasBroken() bool {
+	return n.breaksAt != "" && !comesAfter(n.breaksAt, n.progress.reached)
+}
 
 // breaksBy reports whether a copy does not work at a stage unless the need is met. After the drop, a run that
 // catches up on a worker breaks nothing more.
 func (n need) breaksBy(stage string) bool {
-	isDropped := n.ca.other.ID == ""
-	return n.breaksAt != "" && !comesAfter(n.breaksAt, stage) && !isDropped
-}
-
-// changedCA is a CA that a run rotates or extends.
-type changedCA struct {
-	name string
-	file string // The masters have it there.
-
-	rotation      pki.Rotation // It has its target, except in a plan that has yet to make that.
-	target, other pki.Member
-	reached       string // This master has made this stage towards the target. It is "" before the first.
-
-	extension pki.ChosenCA
-	extended  *x509.Certificate   // This is nil while the master does not have the extended certificate.
-	chosen    *x509.Certificate   // This is the CA before or after the extension, or nil if its certificate is lost.
-	siblings  []*x509.Certificate // These are the master's other CAs. Somebody may have given them the same key.
-}
-
-// isRotated tells a rotation from an extension.
-func (c changedCA) isRotated() bool { return c.rotation.Name != "" }
-
-// isTarget reports whether a block is the certificate of the CA that remains.
-func (c changedCA) isTarget(b kubeapi.Block) bool { return isRoot(b) && keyIDOf(b) == c.target.ID }
-
-// isOther reports whether a block is the certificate of the CA that is to go, or has gone.
-func (c changedCA) isOther(b kubeapi.Block) bool {
-	if !isRoot(b) {
-		return false
-	}
-	if c.other.ID != "" {
-		return keyIDOf(b) == c.other.ID
-	}
-	return c.target.Related(pki.FirstMember(pki.EncodeCert(b.Cert)))
-}
-
-// isExtended reports whether a block is a certificate of the extended CA, with whichever end. The key decides,
-// because a CA that somebody has made again by hand may have its subject in another encoding.
-func (c changedCA) isExtended(b kubeapi.Block) bool {
-	if b.Cert == nil || keyIDOf(b) != c.extension.KeyID {
-		return false
-	}
-	isSibling := slices.ContainsFunc(c.siblings, func(sibling *x509.Certificate) bool { return pki.SameCA(sibling, b.Cert) })
-	return pki.SameCA(b.Cert, c.chosen) || isRoot(b) && !isSibling
-}
-
-// hasSignedUnderOtherSubject reports whether the extended CA has signed a certificate when its subject had another
-// encoding. Programs in Go compare these bytes, so the cluster refuses such a certificate.
-func (c changedCA) hasSignedUnderOtherSubject(cert *x509.Certificate) bool {
-	if c.chosen == nil || bytes.Equal(cert.RawIssuer, c.chosen.RawSubject) {
-		return false
-	}
-	formerCA := *c.chosen
-	formerCA.RawSubject = cert.RawIssuer
-	hasSameName := cert.Issuer.String() == c.chosen.Subject.String()
-	return hasSameName && kube.Leads([]*x509.Certificate{cert}, []*x509.Certificate{&formerCA})
+	return n.breaksAt != "" && !comesAfter(n.breaksAt, stage) && !n.progress.isDropped
 }
 
 func isRoot(b kubeapi.Block) bool {
@@ -139,30 +110,14 @@ func isRoot(b kubeapi.Block) bool {
 
 func keyIDOf(b kubeapi.Block) string { return pki.KeyID(b.Cert.RawSubjectPublicKeyInfo) }
 
+// hasRootWithKey reports whether one of some blocks is a self-signed certificate of the key with an ID.
+func hasRootWithKey(blocks []kubeapi.Block, id string) bool {
+	return slices.ContainsFunc(blocks, func(b kubeapi.Block) bool { return isRoot(b) && keyIDOf(b) == id })
+}
+
 // textOf returns the blocks that are in the same text as b.
 func textOf(h kubeapi.Holder, b kubeapi.Block) []kubeapi.Block {
 	return slices.DeleteFunc(slices.Clone(h.Blocks), func(other kubeapi.Block) bool { return !b.InSameText(other) })
-}
-
-// othersIn returns the certificates of the CA that is to go which the masters vouch for. After the drop,
-// only an object itself may still have one.
-func (c changedCA) othersIn(h kubeapi.Holder) (others pki.Bundle) {
-	if c.other.Cert != nil {
-		return pki.Bundle{c.other}
-	}
-	for _, b := range h.Blocks {
-		if isRoot(b) && c.target.Replaces(keyIDOf(b)) {
-			others = append(others, pki.FirstMember(pki.EncodeCert(b.Cert)))
-		}
-	}
-	return others
-}
-
-// isSignedByOneOf reports whether one of some CAs has signed a certificate.
-func isSignedByOneOf(cert *x509.Certificate, cas pki.Bundle) bool {
-	return slices.ContainsFunc(cas, func(ca pki.Member) bool {
-		return ca.Cert != nil && kube.Leads([]*x509.Certificate{cert}, []*x509.Certificate{ca.Cert})
-	})
 }
 
 // needsFor returns what must change in an object because of some CAs.
@@ -171,87 +126,6 @@ func needsFor(cas []changedCA, h kubeapi.Holder, now time.Time) (needs []need) {
 		needs = append(needs, c.needsOf(h, now)...)
 	}
 	return needs
-}
-
-// needsOf returns what must change in an object because of this CA.
-func (c changedCA) needsOf(h kubeapi.Holder, now time.Time) (needs []need) {
-	if !c.isRotated() {
-		return c.needsOfExtension(h, now)
-	}
-	others := c.othersIn(h)
-	for _, b := range h.Blocks {
-		switch {
-		case b.Cert == nil:
-		case c.isOther(b):
-			if c.needsTargetBeside(h, b) {
-				needs = append(needs, need{kind: lacksTarget, block: b, ca: c, due: pki.StageTrust, breaksAt: c.stopsVerifyingAt(b)})
-			}
-			needs = append(needs, need{kind: trustsOther, block: b, ca: c, due: pki.StageDrop})
-		case keyIDOf(b) == c.target.ID: // The API server presents this one for clients that only know the other CA.
-		case now.After(b.Cert.NotAfter): // The rotation cannot break what has stopped working.
-		case isSignedByOneOf(b.Cert, others):
-			needs = append(needs, need{kind: signedByOther, block: b, ca: c, due: pki.StageSign, breaksAt: pki.StageDrop})
-		}
-	}
-	return needs
-}
-
-// needsTargetBeside reports whether a copy of the other CA lacks the target. A CA in the same text as a
-// certificate of a client or server is only its chain, if the object trusts the target somewhere else.
-func (c changedCA) needsTargetBeside(h kubeapi.Holder, b kubeapi.Block) bool {
-	text := textOf(h, b)
-	isChain := slices.ContainsFunc(text, func(one kubeapi.Block) bool { return one.Cert != nil && !isRoot(one) })
-	if isChain {
-		text = h.Blocks
-	}
-	return !slices.ContainsFunc(text, c.isTarget)
-}
-
-// stopsVerifyingAt returns the stage from which the other CA alone verifies nothing. For the API server
-// that is the drop, because until then it also presents the target as signed by the other CA.
-func (c changedCA) stopsVerifyingAt(b kubeapi.Block) string {
-	if c.name == pki.ClusterCA && b.ForServer {
-		return pki.StageDrop
-	}
-	return pki.StageSign
-}
-
-// needsOfExtension returns the certificates of the CA that do not have the extended one beside them, and those that
-// the CA has signed but does not verify.
-func (c changedCA) needsOfExtension(h kubeapi.Holder, now time.Time) (needs []need) {
-	end, err := time.Parse(time.RFC3339, c.extension.Until)
-	if err != nil && c.chosen != nil { // This run only distributes it.
-		end = c.chosen.NotAfter
-	}
-	hasPresentSubject := func(b kubeapi.Block) bool { return c.chosen == nil || pki.SameCA(b.Cert, c.chosen) }
-	isUpToDate := func(b kubeapi.Block) bool {
-		return c.isExtended(b) && hasPresentSubject(b) && !b.Cert.NotAfter.Before(end)
-	}
-	for _, b := range h.Blocks {
-		switch {
-		case b.Cert == nil:
-		case !c.isExtended(b):
-			if !now.After(b.Cert.NotAfter) && c.hasSignedUnderOtherSubject(b.Cert) {
-				needs = append(needs, need{kind: namesOtherSubject, block: b, ca: c})
-			}
-		case slices.ContainsFunc(textOf(h, b), isUpToDate):
-		case hasPresentSubject(b):
-			needs = append(needs, need{kind: endsEarlier, block: b, ca: c})
-		default:
-			needs = append(needs, need{kind: hasOtherSubject, block: b, ca: c})
-		}
-	}
-	return needs
-}
-
-// isIn reports whether an object has one of this CA's certificates, or one that the target has signed.
-func (c changedCA) isIn(h kubeapi.Holder) bool {
-	return slices.ContainsFunc(h.Blocks, func(b kubeapi.Block) bool {
-		if b.Cert == nil || !c.isRotated() {
-			return c.isExtended(b)
-		}
-		return isSignedByOneOf(b.Cert, pki.Bundle{c.target})
-	})
 }
 
 // keysOf returns the blocks that have the private key of a certificate.
@@ -270,7 +144,7 @@ func (n need) obstacleIn(h kubeapi.Holder) string {
 		return display.Message("it is immutable")
 	case n.kind == endsEarlier, n.kind == hasOtherSubject:
 		return ""
-	case n.kind == namesOtherSubject && n.ca.extension.KeyFile == "":
+	case n.kind == namesOtherSubject && n.lacksCAKey:
 		return display.Message("no host of this run has the key of the CA")
 	case !n.isAboutLeaf() && len(keysOf(h, cert)) > 0:
 		return display.Message("it has the private key of the CA")
@@ -278,7 +152,7 @@ func (n need) obstacleIn(h kubeapi.Holder) string {
 		return ""
 	case cert.IsCA:
 		return display.Message("that certificate is a CA")
-	case !isForClients(cert, n.ca.name):
+	case !isForClients(cert, n.caName):
 		return display.Message("that certificate is a server's, whose clients may not know the new CA")
 	case len(keysOf(h, cert)) == 0: // Certificates are public, so anybody could put the administrator's into a Secret.
 		return display.Message("it does not have the private key of that certificate")
@@ -313,13 +187,13 @@ func editsOfCAs(h kubeapi.Holder, needs []need) (edits []kubeapi.BlockEdit) {
 		case signedByOther, namesOtherSubject:
 			continue
 		case lacksTarget:
-			edit.Certs = []*x509.Certificate{n.block.Cert, n.ca.target.Cert}
+			edit.Certs = []*x509.Certificate{n.block.Cert, n.wanted}
 		case trustsOther:
-			if !slices.ContainsFunc(textOf(h, n.block), n.ca.isTarget) {
-				edit.Certs = []*x509.Certificate{n.ca.target.Cert}
+			if !hasRootWithKey(textOf(h, n.block), n.progress.targetID) {
+				edit.Certs = []*x509.Certificate{n.wanted}
 			}
 		case endsEarlier, hasOtherSubject:
-			edit.Certs = []*x509.Certificate{n.ca.extended}
+			edit.Certs = []*x509.Certificate{n.wanted}
 		}
 		edits = slices.DeleteFunc(edits, func(e kubeapi.BlockEdit) bool { return isSameBlock(e.Block, n.block) })
 		edits = append(edits, edit)

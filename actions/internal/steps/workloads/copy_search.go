@@ -71,29 +71,14 @@ func (s copySearch) changedCAs(ctx context.Context, p engine.Probe) (cas []chang
 		return nil, err
 	}
 	for _, r := range s.rotations {
-		own := pairs[r.Name]
-		if len(own.Bundle) > 0 && !r.Fits(own.Bundle) {
-			return nil, pki.ErrObsolete(own.File)
+		rotated, err := newRotatedCA(r, pairs[r.Name])
+		if err != nil {
+			return nil, err
 		}
-		target := r.TargetIn(own.Bundle)
-		r.Target = target.Text
-		c := changedCA{name: r.Name, file: own.File, rotation: r, target: target, other: pki.FirstMember(r.Other)}
-		c.reached = stageOfProgress[pki.ProgressOf(own.Bundle, target)]
-		cas = append(cas, c)
+		cas = append(cas, rotated)
 	}
-	for _, chosen := range s.extended {
-		own := pairs[chosen.Name]
-		c := changedCA{name: chosen.Name, file: own.File, extension: chosen, chosen: pki.FirstCert(chosen.Public)}
-		if chosen.Is(own.Public) {
-			c.extended = pki.FirstCert(own.Public)
-			c.chosen = c.extended
-		}
-		for name, sibling := range pairs {
-			if name != chosen.Name {
-				c.siblings = append(c.siblings, pki.FirstCert(sibling.Public))
-			}
-		}
-		cas = append(cas, c)
+	for _, extension := range s.extended {
+		cas = append(cas, newExtendedCA(extension, pairs))
 	}
 	return cas, nil
 }

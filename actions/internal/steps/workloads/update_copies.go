@@ -222,8 +222,8 @@ func (a *updateCopies) withEdits(ctx context.Context, h engine.Host, c caCopy, n
 	}
 	var requests []issue.Request
 	for _, n := range needs {
-		if n.ca.target.Cert == nil && n.ca.extended == nil {
-			return display.Errorf("%s on this master does not have the new certificate yet; run this again with all masters", n.ca.file)
+		if n.wanted == nil {
+			return display.Errorf("%s on this master does not have the new certificate yet; run this again with all masters", n.caFile)
 		}
 		isRequested := slices.ContainsFunc(requests, func(r issue.Request) bool { return r.Previous.Equal(n.block.Cert) })
 		if !n.isAboutLeaf() || isRequested {
@@ -243,19 +243,6 @@ func (a *updateCopies) withEdits(ctx context.Context, h engine.Host, c caCopy, n
 		}
 		return store(edits)
 	})
-}
-
-// requestSuccessor returns the request for the certificate that replaces one of an object.
-func (c changedCA) requestSuccessor(ctx context.Context, h engine.Host, in kubeapi.Holder, old *x509.Certificate, now time.Time) (issue.Request, error) {
-	if c.isRotated() {
-		return rotate.RequestSuccessor(ctx, h, c.rotation, old, c.othersIn(in), now)
-	}
-	toExtended := pki.Rotation{Name: c.name, From: c.extension.From, Key: c.extension.KeyFile, Target: pki.EncodeCert(c.extended)}
-	request, err := rotate.RequestSuccessor(ctx, h, toExtended, old, nil, now)
-	if signer, ok := request.Issuer.(*issue.Signer); ok {
-		signer.Dates = pki.DatesOf(old) // Nobody gets a longer access from this.
-	}
-	return request, err
 }
 
 // editsOfPair returns the edits that replace a certificate and its key, wherever an object has them.
