@@ -48,8 +48,9 @@ var (
 // Follow implements engine.Follower.
 func (a *reloadOthers) Follow() { a.done, a.warnings = nil, nil }
 
-// why returns the reason for reloading the service of a certificate, or "".
-func (a *reloadOthers) why(c *Certificate) string {
+// whyReload returns the reason for reloading the service of a certificate, or "". caChanged says that another step
+// may have changed the service's copy of the CA.
+func (c *Certificate) whyReload(caChanged bool) string {
 	switch {
 	case c.entry.service().name == "" || !c.usable:
 		return ""
@@ -59,7 +60,7 @@ func (a *reloadOthers) why(c *Certificate) string {
 		return ""
 	case c.silent || c.isStale():
 		return c.Use.Reason
-	case a.CAChanged && c.entry.CACopy != "" && c.loaded == "":
+	case caChanged && c.entry.CACopy != "" && c.loaded == "":
 		return display.Message("it has read the old %s", c.entry.CACopy)
 	}
 	return ""
@@ -82,7 +83,7 @@ func (a *reloadOthers) outdated(ctx context.Context, p engine.Probe) ([]*Certifi
 		return nil, err
 	}
 	certs, err := a.Examine(ctx, p, Look{Now: now, Ports: true})
-	return slices.DeleteFunc(certs, func(c *Certificate) bool { return a.why(c) == "" }), err
+	return slices.DeleteFunc(certs, func(c *Certificate) bool { return c.whyReload(a.CAChanged) == "" }), err
 }
 
 // Check implements engine.Action.
@@ -91,7 +92,7 @@ func (a *reloadOthers) Check(ctx context.Context, p engine.Probe) (engine.Result
 	res := engine.Result{Done: a.done, Warnings: a.warnings}
 	for _, group := range byService(certs) {
 		s := group[0].entry.service()
-		change := engine.Change{Subject: s.name, From: a.why(group[0]), To: s.done()}
+		change := engine.Change{Subject: s.name, From: group[0].whyReload(a.CAChanged), To: s.done()}
 		if s.how != reloadUnit {
 			change.Why = display.Message("by a restart, because %s", change.From)
 		}

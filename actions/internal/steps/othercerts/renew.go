@@ -1,7 +1,6 @@
 package othercerts
 
 import (
-	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/pem"
@@ -91,30 +90,34 @@ var (
 
 // work is what a renewal has to do on a host.
 type work struct {
-	look     Look
+	policy   policy
 	due      []*Certificate
 	copies   []*Certificate // those whose ca_copy must change, one for each file
 	exchange exchange
 	findings []engine.Finding
 }
 
-func (a *renewOthers) rotates() bool { return len(a.Rotations) > 0 }
-
+// findWork reads the host, and lets the policy choose the certificates to replace.
 func (a *renewOthers) findWork(ctx context.Context, p engine.Probe) (w work, err error) {
 	if a.follows || len(a.entries()) == 0 {
 		return w, nil
 	}
-	w.look = Look{Before: a.Before.Std(), CAs: true, Ports: true, rotations: a.Rotations, stage: a.Stage}
-	if w.look.Now, err = p.Now(ctx); err != nil {
-		return w, err
-	}
-	certs, err := a.Examine(ctx, p, w.look)
+	now, err := p.Now(ctx)
 	if err != nil {
 		return w, err
 	}
-	if !a.rotates() {
-		open := slices.DeleteFunc(slices.Clone(certs), func(c *Certificate) bool { return slices.Contains(a.renewed, c.Path) })
-		if w.exchange, err = readExchange(ctx, p, a.Exchange, open, w.look); err != nil {
+	look := Look{Now: now, Before: a.Before.Std(), CAs: true, Ports: true, rotations: a.Rotations, stage: a.Stage}
+	certs, err := a.Examine(ctx, p, look)
+	if err != nil {
+		return w, err
+	}
+	isRenewed := func(c *Certificate) bool { return slices.Contains(a.renewed, c.Path) }
+	expiry := byExpiry{now: now, before: look.Before, force: a.Force, validity: a.Validity.Std()}
+	if len(a.Rotations) > 0 { // An external CA takes no part in a rotation.
+		w.policy = byRotation{renewal: expiry}
+	} else {
+		w.policy = expiry
+		if w.exchange, err = readExchange(ctx, p, a.Exchange, slices.DeleteFunc(slices.Clone(certs), isRenewed), look); err != nil {
 			return w, err
 		}
 	}
@@ -124,7 +127,9 @@ func (a *renewOthers) findWork(ctx context.Context, p engine.Probe) (w work, err
 			w.findings = append(w.findings, *c.Problem)
 			continue
 		}
-		if a.why(c, w) != "" {
+		_, isAnswered := w.exchange.answered[c.Path]
+		canBeSigned := !c.entry.External || isAnswered
+		if canBeSigned && !isRenewed(c) && w.policy.why(c) != "" {
 			w.due = append(w.due, c)
 		}
 		if c.copyDiffers && !slices.ContainsFunc(w.copies, func(other *Certificate) bool { return other.copy.Path == c.copy.Path }) {
@@ -134,43 +139,14 @@ func (a *renewOthers) findWork(ctx context.Context, p engine.Probe) (w work, err
 	return w, nil
 }
 
-// why returns the reason for replacing a certificate, or "".
-func (a *renewOthers) why(c *Certificate, w work) string {
-	_, answered := w.exchange.answered[c.Path]
-	switch {
-	case slices.Contains(a.renewed, c.Path), c.entry.External && !answered:
-		return ""
-	case c.rotation != nil:
-		return display.Message("stage 2: sign with the key that remains")
-	case a.rotates():
-		return ""
-	}
-	why := c.StateAt(w.look.Now, w.look.Before).Why(w.look.Before)
-	if why == "" && a.Force {
-		return display.Message("forced")
-	}
-	return why
-}
-
-// dates returns the dates that a certificate's successor is asked for.
-func (a *renewOthers) dates(c *Certificate, now time.Time) pki.Dates {
-	if c.rotation != nil && c.StateAt(now, a.Before.Std()) == kube.OK {
-		return c.rotation.Leaving(nil).Dates(c.Leaf(), now)
-	}
-	lifetime := c.Leaf().NotAfter.Sub(c.Leaf().NotBefore).Round(time.Hour)
-	if lifetime <= 2*a.Before.Std() { // A successor like this one would soon be due again.
-		lifetime = max(lifetime, pki.UsualValidity)
-	}
-	return pki.NewDates(now, cmp.Or(c.entry.Validity.Std(), a.Validity.Std(), lifetime))
-}
-
 // takes is about how long it takes to create a key and to sign a certificate.
 const takes = 400 * time.Millisecond
 
-func (a *renewOthers) changes(w work) (list []engine.Change) {
+// changes describes the work for a plan.
+func (w work) changes() (list []engine.Change) {
 	for _, c := range w.due {
 		list = append(list, engine.Change{
-			Subject: c.Name, Path: c.Path, From: c.Expiry(), To: "renewed", Why: a.why(c, w), Before: c.Evidence(), Cost: node.KeepsAPI(takes),
+			Subject: c.Name, Path: c.Path, From: c.Expiry(), To: "renewed", Why: w.policy.why(c), Before: c.Evidence(), Cost: node.KeepsAPI(takes),
 		})
 	}
 	for _, c := range w.copies {
@@ -192,7 +168,7 @@ func (a *renewOthers) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	if err != nil {
 		return engine.Result{}, err
 	}
-	res := engine.Result{Changes: a.changes(w), Done: a.done, Findings: slices.Concat(w.findings, a.findings), Outputs: renewal{a.renewed}}
+	res := engine.Result{Changes: w.changes(), Done: a.done, Findings: slices.Concat(w.findings, a.findings), Outputs: renewal{a.renewed}}
 	res.Warnings = a.reloader.warnings
 	if !a.Reload {
 		return res, nil
@@ -239,7 +215,7 @@ func (a *renewOthers) replace(ctx context.Context, h engine.Host, w work) error 
 			return display.Errorf("%s: the new CA is not on the masters yet, or its key is lost; run rotate-files there first", c.Path)
 		}
 		if !answered {
-			request = c.signedRequest(a.dates(c, w.look.Now))
+			request = c.signedRequest(w.policy.dates(c))
 		}
 		job.Requests = append(job.Requests, request)
 	}
@@ -342,8 +318,10 @@ func (o Others) WillChange(ctx context.Context, p engine.Probe, look Look, force
 	look.CAs, look.Ports = true, true
 	certs, err := List(o).Examine(ctx, p, look)
 	return slices.ContainsFunc(certs, func(c *Certificate) bool {
-		isDue := c.StateAt(look.Now, look.Before) != kube.OK || force && !c.entry.External
-		needsReload := reloads && new(reloadOthers).why(c) != ""
-		return needsReload || c.Problem == nil && (isDue || c.copyDiffers)
+		isForced := force && !c.entry.External
+		isDue := c.StateAt(look.Now, look.Before) != kube.OK
+		isReplaced := c.Problem == nil && (isDue || isForced || c.copyDiffers)
+		isReloaded := reloads && c.whyReload(false) != "" // A renewal changes no CA.
+		return isReplaced || isReloaded
 	}), err
 }
