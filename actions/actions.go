@@ -1,5 +1,6 @@
 // Package actions lists all actions of playbooks. Each action has its own file in the
-// package of its subject, with its test next to it.
+// package of its subject, with its test next to it. A new action goes into a package below
+// actions/internal/steps, and gets a line in [Registry]; see "Add an action" in CONTRIBUTING.md.
 //
 // The fields of an action's struct are its arguments. Check reads the host and reports the
 // necessary changes; Apply makes them. Only actions/kube knows the files and commands of
@@ -77,88 +78,89 @@ func Registry(c Context) engine.Registry {
 		// Checks before a renewal.
 		"check-expiry":    diagnosing(expiry.CheckExpirySpec()), // decides which certificates are due
 		"preflight":       gate.PreflightSpec(c.Now),            // finds what would make a renewal fail halfway
-		"find-work":       renew.FindWorkSpec(),                 // whether a master will be changed
-		"compare-masters": gate.CompareMastersSpec(),            // whether they can be changed one at a time
-		"health-gate":     gate.HealthGateSpec(),                // the cluster must be able to run without this master
-		"check-cluster":   gate.CheckClusterSpec(),              // nodes and requests that renewing the masters does not fix
+		"find-work":       renew.FindWorkSpec(),                 // finds out whether a master will be changed
+		"compare-masters": gate.CompareMastersSpec(),            // finds out whether masters can be changed one at a time
+		"health-gate":     gate.HealthGateSpec(),                // waits until the cluster can run without this master
+		"check-cluster":   gate.CheckClusterSpec(),              // reports what renewing the masters does not fix
 		"lock-cluster":    gate.LockClusterSpec(c.Lock),         // prevents two controllers from changing one cluster
 		"confirm":         operator.ConfirmSpec(),               // lets a person decide
-		"assert":          basic.AssertSpec(),                   // conditions of a site
+		"assert":          basic.AssertSpec(),                   // checks a condition of a site
 		"postpone":        basic.PostponeSpec(),                 // leaves a host to a later run
 
 		"maintenance-window": window.Spec(windows), // postpones by days, times and freezes
 
 		// Backups.
-		"backup-dir":  files.BackupDirSpec(),    // a verified copy of a directory
+		"backup-dir":  files.BackupDirSpec(),    // copies a directory, and verifies the copy
 		"restore-dir": files.RestoreDirSpec(),   // restores such a copy
-		"prune-kept":  replaced.PruneKeptSpec(), // old backups contain private keys
+		"prune-kept":  replaced.PruneKeptSpec(), // removes old backups, which contain private keys
 
 		// New certificates.
 		"renew-certs":          renew.RenewCertsSpec(),         // runs the host's kubeadm on copies
-		"gen-kubeconfig":       renew.GenKubeconfigSpec(),      // for kubeconfigs that are missing or refer to the wrong certificate
-		"renew-kubelet-server": renew.RenewKubeletServerSpec(), // kubeadm does not renew kubelet.crt
-		"request-certs":        external.RequestCertsSpec(),    // for an external CA
-		"sign-certs":           external.SignCertsSpec(),       // on the host that has the CA's key
+		"gen-kubeconfig":       renew.GenKubeconfigSpec(),      // replaces a kubeconfig that is missing or has the wrong certificate
+		"renew-kubelet-server": renew.RenewKubeletServerSpec(), // renews kubelet.crt, which kubeadm does not
+		"request-certs":        external.RequestCertsSpec(),    // writes requests for an external CA
+		"sign-certs":           external.SignCertsSpec(),       // signs them on the host that has the CA's key
 		"install-certs":        external.InstallCertsSpec(),    // installs what was signed
 		"copy-file":            files.CopyFileSpec(c.Exchange), // copies admin.conf to users' kubeconfigs
 
 		// Kubelets with serverTLSBootstrap.
-		"read-kubelet":     kubelets.ReadKubeletSpec(),     // whose names are whose
-		"approve-kubelets": kubelets.ApproveKubeletsSpec(), // Kubernetes never does
+		"read-kubelet":     kubelets.ReadKubeletSpec(),     // finds the names and addresses of a host
+		"approve-kubelets": kubelets.ApproveKubeletsSpec(), // approves the requests that have only those names
 
 		// Restarts and proofs.
-		"restart-container": restart.RestartContainerSpec(), // for processes that do not reload their certificates
-		"restart-service":   restart.RestartServiceSpec(),   // for the kubelet, and components that run as systemd units
-		"wait-for":          restart.WaitForSpec(),          // for other servers of a site
-		"wait-ready":        restart.WaitReadySpec(),        // the next master is not changed before this one is healthy
-		"verify-certs":      certs.VerifyCertsSpec(),        // by TLS handshakes and process start times
+		"restart-container": restart.RestartContainerSpec(), // restarts a process that does not reload its certificates
+		"restart-service":   restart.RestartServiceSpec(),   // restarts the kubelet, or another systemd unit
+		"wait-for":          restart.WaitForSpec(),          // waits for another server of a site
+		"wait-ready":        restart.WaitReadySpec(),        // waits until this master is healthy again
+		"verify-certs":      certs.VerifyCertsSpec(),        // proves that the new certificates are in use
 
 		// The etcd of Kubespray and KubeKey.
-		"read-etcd-certs":   etcd.ReadSpec(c.Now), // who has the CA's key, and who is down
-		"renew-etcd-certs":  etcd.RenewSpec(),     // kubeadm does not know them
-		"restart-etcd":      etcd.RestartSpec(),   // a unit reads its CA only once
-		"verify-etcd-certs": etcd.VerifySpec(),    // a unit has no probes
+		"read-etcd-certs":   etcd.ReadSpec(c.Now), // finds out who has the CA's key, and who is down
+		"renew-etcd-certs":  etcd.RenewSpec(),     // renews the certificates, which kubeadm does not know
+		"restart-etcd":      etcd.RestartSpec(),   // restarts a unit that is older than its CA
+		"verify-etcd-certs": etcd.VerifySpec(),    // proves that etcd works with its certificates
+
 		// Names of the API server.
-		"check-sans":   sans.CheckSpec(),   // none that is in use is removed
-		"verify-sans":  sans.VerifySpec(),  // by a handshake under each name
-		"publish-sans": sans.PublishSpec(), // for masters that join later
+		"check-sans":   sans.CheckSpec(),   // refuses to remove a name that is in use
+		"verify-sans":  sans.VerifySpec(),  // makes a handshake under each name
+		"publish-sans": sans.PublishSpec(), // stores the names for masters that join later
 
 		// The certificates of a site's own services.
-		"request-other-certs": othercerts.RequestSpec(), // for an external CA
-		"renew-other-certs":   othercerts.RenewSpec(),   // also reloads and proves
-		"reload-other-certs":  othercerts.ReloadSpec(),  // the second half of that, as a step of its own
-		"find-other-certs":    othercerts.FindSpec(),    // before a rotation drops their CA
+		"request-other-certs": othercerts.RequestSpec(), // writes requests for an external CA
+		"renew-other-certs":   othercerts.RenewSpec(),   // renews them, and reloads their services
+		"reload-other-certs":  othercerts.ReloadSpec(),  // only reloads the services
+		"find-other-certs":    othercerts.FindSpec(),    // finds those that a rotation has yet to sign again
 
 		// CAs.
-		"read-cas":      ca.ReadCAsSpec(),            // what each host has
-		"choose-cas":    ca.ChooseCAsSpec(),          // what all must have
-		"install-cas":   ca.InstallCAsSpec(),         // signs once, and copies from there
-		"publish-ca":    workloads.PublishCASpec(),   // for nodes that join later
-		"roll-pods":     workloads.RollPodsSpec(),    // pods read the CA only at startup
-		"find-left-out": workloads.FindLeftOutSpec(), // nodes that are not in the inventory
+		"read-cas":      ca.ReadCAsSpec(),            // describes what each host has
+		"choose-cas":    ca.ChooseCAsSpec(),          // decides what all hosts must have
+		"install-cas":   ca.InstallCAsSpec(),         // gives that to a host
+		"publish-ca":    workloads.PublishCASpec(),   // stores the CA for nodes that join later
+		"roll-pods":     workloads.RollPodsSpec(),    // replaces pods, which read the CA only at startup
+		"find-left-out": workloads.FindLeftOutSpec(), // finds nodes that are not in the inventory
 
 		// New keys for CAs and service accounts.
-		"plan-rotation":        rotate.PlanRotationSpec(),       // the stage is read from the hosts
-		"require-nodes":        workloads.RequireNodesSpec(),    // no stage begins without a holder
-		"make-keys":            rotate.MakeKeysSpec(),           // on one master
-		"rotate-files":         rotate.RotateFilesSpec(),        // who is trusted, and who signs
-		"reissue-certs":        rotate.ReissueCertsSpec(),       // all that the old CA has signed
-		"publish-rotation":     workloads.PublishRotationSpec(), // for pods and nodes that join
-		"find-outsiders":       workloads.FindOutsidersSpec(),   // who needs new credentials
-		"check-issuer":         workloads.CheckIssuerSpec(),     // services with a fixed set of keys need sa.pub early
-		"find-copies":          workloads.FindCopiesSpec(),      // Secrets and ConfigMaps with the CA or its certificates
+		"plan-rotation":        rotate.PlanRotationSpec(),       // reads from the hosts which stages remain
+		"require-nodes":        workloads.RequireNodesSpec(),    // refuses to begin while a node is left out
+		"make-keys":            rotate.MakeKeysSpec(),           // makes the new keys on one master
+		"rotate-files":         rotate.RotateFilesSpec(),        // changes which key a host trusts, and which one signs
+		"reissue-certs":        rotate.ReissueCertsSpec(),       // has the new CA sign what the old one has signed
+		"publish-rotation":     workloads.PublishRotationSpec(), // brings a stage to pods and to nodes that join
+		"find-outsiders":       workloads.FindOutsidersSpec(),   // finds users and programs that need new credentials
+		"check-issuer":         workloads.CheckIssuerSpec(),     // reports services that need the new sa.pub early
+		"find-copies":          workloads.FindCopiesSpec(),      // finds Secrets and ConfigMaps with the CA or its certificates
 		"update-copies":        workloads.UpdateCopiesSpec(),    // changes them stage by stage, and rolls their pods
-		"require-nothing-left": rotate.RequireNothingLeftSpec(), // before the old key is dropped
-		"forget-keys":          rotate.ForgetKeysSpec(),         // when nobody can back out any more
+		"require-nothing-left": rotate.RequireNothingLeftSpec(), // refuses to drop a key that is still needed
+		"forget-keys":          rotate.ForgetKeysSpec(),         // removes the keys that were kept for backing out
 
 		// Repair and rollback.
-		"repair-run": undo.RepairRunSpec(),    // after an interrupted run
-		"undo-run":   undo.UndoRunSpec(c.Now), // works weeks later
+		"repair-run": undo.RepairRunSpec(),    // cleans up after an interrupted run
+		"undo-run":   undo.UndoRunSpec(c.Now), // restores what an earlier run has replaced
 
-		"write-file":   files.WriteFileSpec(),   // for the configuration of other programs
-		"kube-object":  object.KubeObjectSpec(), // for copies of certificates in the cluster
-		"http-request": basic.HTTPRequestSpec(), // for the APIs of a site: chat, alerts, load balancers
-		"run-command":  basic.RunCommandSpec(),  // for everything else
+		"write-file":   files.WriteFileSpec(),   // writes the configuration of another program
+		"kube-object":  object.KubeObjectSpec(), // changes an object in the cluster
+		"http-request": basic.HTTPRequestSpec(), // calls an API of a site: chat, alerts, load balancers
+		"run-command":  basic.RunCommandSpec(),  // runs any other program
 	}
 }
 
