@@ -41,17 +41,8 @@ var errNoted = errors.New("not asked yet")
 func (n *notes) run(_ context.Context, p process) (int, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	p.argv = withEnv(p.env, p.argv)
 	n.list = append(n.list, p)
 	return -1, errNoted
-}
-
-// withEnv returns a command line that sets the variables of a program itself.
-func withEnv(env, argv []string) []string {
-	if len(env) == 0 {
-		return argv
-	}
-	return slices.Concat([]string{"env"}, env, argv)
 }
 
 func (n *notes) connect(s server) error {
@@ -67,7 +58,7 @@ func (n *notes) close() error                                   { return nil }
 // ahead is a command that runs before somebody asks for it.
 type ahead struct {
 	*job
-	argv           []string
+	argv, env      []string
 	shell          *shell
 	stdout, stderr *limitedBuffer
 	done           chan struct{} // closed when it has ended, or is given up
@@ -94,7 +85,7 @@ func (h *Host) handshakes(forward dialFunc, list []server) {
 		h.served[s] = a
 		h.shells.tasks.Go(func() {
 			defer close(a.done)
-			a.chain, a.err = handshakeWith(ctx, forward, s)
+			a.chain, a.err = handshakeWith(ctx, forward, s, fastCurves())
 		})
 	}
 }
@@ -114,20 +105,26 @@ func scriptWords(argv []string) []string {
 	return argv
 }
 
-// line returns argv as a command line for shell.sh.
-func (v *variables) line(argv []string) string {
-	argv = scriptWords(argv)
-	words := make([]string, len(argv))
-	for i, a := range argv {
+// line returns a command line for shell.sh that runs argv with additional variables, each NAME=value.
+func (v *variables) line(argv, env []string) string {
+	var words []string
+	for _, variable := range env {
+		name, value, _ := strings.Cut(variable, "=") // checkCommand has checked the name.
+		words = append(words, name+"="+script.Quote(value))
+	}
+	if len(env) == 0 { // Before the call of a function, some shells would keep the variables for later commands.
+		argv = scriptWords(argv)
+	}
+	for _, a := range argv {
 		if len(a) < 200 {
-			words[i] = script.Quote(a)
+			words = append(words, script.Quote(a))
 			continue
 		}
 		if v.names[a] == "" {
 			v.names[a] = fmt.Sprintf("text%d", len(v.names))
 			v.set.WriteString(v.names[a] + "=" + script.Quote(a) + " ")
 		}
-		words[i] = `"$` + v.names[a] + `"`
+		words = append(words, `"$`+v.names[a]+`"`)
 	}
 	return strings.Join(words, " ")
 }
@@ -150,8 +147,8 @@ func (h *Host) start(ctx context.Context, expect func(p engine.Probe, ip string)
 			buffer := func(w io.Writer) *limitedBuffer {
 				return &limitedBuffer{host: h.t, limit: w.(*limitedBuffer).limit, full: func(error) { s.stop() }}
 			}
-			a := &ahead{argv: p.argv, shell: s, stdout: buffer(p.stdout), stderr: buffer(p.stderr), done: make(chan struct{})}
-			a.job = s.expect(shared.line(p.argv), a.stdout, a.stderr)
+			a := &ahead{argv: p.argv, env: p.env, shell: s, stdout: buffer(p.stdout), stderr: buffer(p.stderr), done: make(chan struct{})}
+			a.job = s.expect(shared.line(p.argv, p.env), a.stdout, a.stderr)
 			list, args = append(list, a), append(args, a.mark, a.line)
 		}
 	}
@@ -212,9 +209,9 @@ func (h *Host) chain(ctx context.Context, s server) (chain [][]byte, err error, 
 }
 
 // answered returns the result of a command that has run ahead. ok is false if there is none.
-func (h *Host) answered(ctx context.Context, argv []string) (out engine.Output, err error, ok bool) {
+func (h *Host) answered(ctx context.Context, argv, env []string) (out engine.Output, err error, ok bool) {
 	h.mu.Lock()
-	i := slices.IndexFunc(h.ahead, func(a *ahead) bool { return slices.Equal(a.argv, argv) })
+	i := slices.IndexFunc(h.ahead, func(a *ahead) bool { return slices.Equal(a.argv, argv) && slices.Equal(a.env, env) })
 	if i < 0 {
 		h.mu.Unlock()
 		return out, nil, false
@@ -232,5 +229,6 @@ func (h *Host) answered(ctx context.Context, argv []string) (out engine.Output, 
 	out.Code = a.code
 	out.Stdout, tooMuch = a.stdout.close()
 	out.Stderr, tooLoud = a.stderr.close()
-	return out, nil, a.ok && !tooMuch && !tooLoud
+	isMissing := a.code == 127 // The command runs again in wrap.sh, which says where the program was looked for.
+	return out, nil, a.ok && !tooMuch && !tooLoud && !isMissing
 }

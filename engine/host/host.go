@@ -316,7 +316,7 @@ func (h *Host) run(ctx context.Context, argv, env []string, stdin input, limit i
 		session, how = h.inSealedSession, changes // A persistent shell cannot seal a command.
 	}
 	if how != changes {
-		if out, err, ok := h.answered(ctx, withEnv(env, argv)); ok {
+		if out, err, ok := h.answered(ctx, argv, env); ok {
 			return out, err
 		}
 	}

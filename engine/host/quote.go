@@ -1,7 +1,6 @@
 package host
 
 import (
-	"fmt"
 	"strings"
 
 	"certbook/engine/script"
@@ -25,6 +24,7 @@ func commandLine(argv []string) (string, error) {
 // printfFormat returns a format with which printf prints text. It has only printable ASCII characters.
 func printfFormat(text string) string {
 	var format strings.Builder
+	format.Grow(len(text) + len(text)/2) // The quotes of a script take about that much more.
 	for _, c := range []byte(text) {
 		isPrintable := ' ' <= c && c <= '~'
 		switch {
@@ -35,7 +35,8 @@ func printfFormat(text string) string {
 		case c == '\t':
 			format.WriteString(`\t`)
 		case !isPrintable, c == '\'', c == '\\', c == '!':
-			fmt.Fprintf(&format, `\%03o`, c)
+			octal := [...]byte{'\\', '0' + c/64, '0' + c/8%8, '0' + c%8}
+			format.Write(octal[:])
 		default:
 			format.WriteByte(c)
 		}

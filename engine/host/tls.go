@@ -29,12 +29,17 @@ func (h *Host) Handshake(ctx context.Context, address, serverName string) ([][]b
 	if chain, err, ok := h.chain(ctx, s); ok {
 		return chain, err
 	}
-	return handshakeWith(ctx, h.t.dial, s)
+	return handshakeWith(ctx, h.t.dial, s, append(fastCurves(), tls.X25519))
 }
+
+// fastCurves returns the key exchanges for handshakes that are made ahead. A server that accepts none of
+// them is asked again with X25519, which takes three times as long as P-256. Nothing in these handshakes is
+// secret, so none offers the still slower exchanges that resist quantum computers.
+func fastCurves() []tls.CurveID { return []tls.CurveID{tls.CurveP256, tls.CurveP384, tls.CurveP521} }
 
 type dialFunc func(ctx context.Context, address string) (net.Conn, error)
 
-func handshakeWith(ctx context.Context, dial dialFunc, s server) ([][]byte, error) {
+func handshakeWith(ctx context.Context, dial dialFunc, s server, curves []tls.CurveID) ([][]byte, error) {
 	address := s.address
 	name, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -59,10 +64,8 @@ func handshakeWith(ctx context.Context, dial dialFunc, s server) ([][]byte, erro
 			chain = raw
 			return nil
 		},
-		KeyLogWriter: &signed,
-		// Nothing here is secret, and key exchanges that resist quantum computers take longer
-		// than everything else in the handshake.
-		CurvePreferences: []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521},
+		KeyLogWriter:     &signed,
+		CurvePreferences: curves,
 	}
 	err = tls.Client(conn, conf).HandshakeContext(ctx)
 	switch {
