@@ -10,6 +10,10 @@ func Parallel(functions ...func() error) error {
 	errs := make([]error, len(functions))
 	var all sync.WaitGroup
 	for i, f := range functions {
+		if isLast := i == len(functions)-1; isLast { // That saves a goroutine, whose stack would have to grow.
+			errs[i] = f()
+			break
+		}
 		all.Go(func() { errs[i] = f() })
 	}
 	all.Wait()

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/expr-lang/expr/types"
 )
@@ -108,15 +109,32 @@ func ValueOf(v reflect.Value) any {
 		}
 		return m
 	case reflect.Struct:
-		m := map[string]any{}
-		for i := range v.NumField() {
-			if name := v.Type().Field(i).Tag.Get("expr"); name != "" {
+		names := fieldNames(v.Type())
+		m := make(map[string]any, len(names))
+		for i, name := range names {
+			if name != "" {
 				m[name] = ValueOf(v.Field(i))
 			}
 		}
 		return m
 	}
 	return nil
+}
+
+// knownFieldNames has the results of fieldNames by type, because tags are slow to parse.
+var knownFieldNames sync.Map
+
+// fieldNames returns the name that each field of a struct has in expressions, or "" if it has none.
+func fieldNames(t reflect.Type) []string {
+	if names, ok := knownFieldNames.Load(t); ok {
+		return names.([]string)
+	}
+	var names []string
+	for field := range t.Fields() {
+		names = append(names, field.Tag.Get("expr"))
+	}
+	knownFieldNames.Store(t, names)
+	return names
 }
 
 // TypeOfValue returns the type of a variable's value. Lists may contain anything, and

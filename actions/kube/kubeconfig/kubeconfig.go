@@ -151,12 +151,8 @@ func looksLikeKubeconfig(root *yaml.Node) bool {
 
 // decoded returns the bytes of a *-data field, or nil if it is not base64.
 func decoded(s string) []byte {
-	s = strings.Map(func(r rune) rune {
-		if r == ' ' || r == '\t' { // The decoder itself skips line breaks.
-			return -1
-		}
-		return r
-	}, s)
+	s = strings.ReplaceAll(s, " ", "")
+	s = strings.ReplaceAll(s, "\t", "") // The decoder itself skips line breaks.
 	b, err := base64.StdEncoding.DecodeString(s)
 	if err != nil || len(b) == 0 {
 		return nil

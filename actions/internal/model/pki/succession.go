@@ -110,13 +110,17 @@ func latestOrder(masters []Holder) (order KeyOrder) {
 	for _, h := range masters {
 		// A host that has joined again may still have the record of another cluster.
 		hasRecordedKey := func(m Holder) bool { return h.Order.Has(m.Signs) || h.Order.Has(m.New) }
-		if slices.ContainsFunc(masters, hasRecordedKey) {
-			order = order.Later(h.Order)
+		if later := order.Later(h.Order); later != order && slices.ContainsFunc(masters, hasRecordedKey) {
+			order = later
 		}
 	}
 	for range masters { // A mark may only fit in after that of another master.
+		before := order
 		for _, h := range masters {
 			order = order.withMark(h.Old, h.New)
+		}
+		if order == before {
+			break
 		}
 	}
 	return order
