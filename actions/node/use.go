@@ -1,8 +1,7 @@
 package node
 
 import (
-	"certbook/actions/kube/certificate"
-	"certbook/actions/kube/cri"
+	"bytes"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -10,6 +9,8 @@ import (
 
 	"certbook/actions/internal/hostio/age"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
+	"certbook/actions/kube/cri"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -33,7 +34,7 @@ func PortUse(ctx context.Context, p engine.Probe, layout kube.Layout, component 
 		use.Reason = fmt.Sprintf("%s: %v", e.Path, err)
 		return use
 	}
-	leaf, err := ServedLeaf(ctx, p, e.Address)
+	leaf, err := servedLeaf(ctx, p, e.Address, chain[0])
 	if err != nil {
 		use.Reason = err.Error()
 		return use
@@ -56,12 +57,20 @@ func PortUse(ctx context.Context, p engine.Probe, layout kube.Layout, component 
 
 // ServedLeaf returns the certificate that a port serves.
 func ServedLeaf(ctx context.Context, p engine.Probe, address string) (*x509.Certificate, error) {
+	return servedLeaf(ctx, p, address, nil)
+}
+
+// servedLeaf is ServedLeaf, but does not parse a certificate that is the expected one. expected may be nil.
+func servedLeaf(ctx context.Context, p engine.Probe, address string, expected *x509.Certificate) (*x509.Certificate, error) {
 	raw, err := p.Handshake(ctx, address, "")
 	if err != nil {
 		return nil, err
 	}
 	if len(raw) == 0 {
 		return nil, fmt.Errorf("%s served no certificate", address)
+	}
+	if expected != nil && bytes.Equal(raw[0], expected.Raw) {
+		return expected, nil
 	}
 	leaf, err := x509.ParseCertificate(raw[0])
 	if err != nil {

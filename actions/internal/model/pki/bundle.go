@@ -71,9 +71,9 @@ func ParseBundle(text []byte) (b Bundle) {
 			if m.Rotated() {
 				m.Text = "# " + m.replaces + "\n" + m.Text
 			}
-		}
-		if key, err := x509.ParsePKCS1PublicKey(block.Bytes); err == nil { // An RSA key has one ID in both of its forms.
-			m.Key, _ = x509.MarshalPKIXPublicKey(key) // That cannot fail for RSA.
+			if key, err := x509.ParsePKCS1PublicKey(block.Bytes); err == nil { // An RSA key has one ID in both of its forms.
+				m.Key, _ = x509.MarshalPKIXPublicKey(key) // That cannot fail for RSA.
+			}
 		}
 		m.ID = KeyID(m.Key)
 		b = append(b, m)

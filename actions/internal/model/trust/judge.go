@@ -85,14 +85,16 @@ type mismatch struct{ host, authority, what string }
 func (c cluster) compare(all map[string]Verdict) {
 	right := map[string]Authority{}
 	successions := map[string]pki.Succession{}
+	isRotating := map[string]bool{}
 	var mismatches []mismatch
 	for _, h := range c {
 		for _, a := range h.Authorities {
 			if _, known := right[a.Name]; !known {
 				right[a.Name] = c.source(a.Name).authority(a.Name)
 				successions[a.Name] = c.succession(a.Name)
+				isRotating[a.Name] = c.rotating(a.Name)
 			}
-			rotating := c.rotating(a.Name)
+			rotating := isRotating[a.Name]
 			mayGetKey := !a.Pending && (rotating || a.is(right[a.Name]))
 			switch {
 			case successions[a.Name].IsBehind(h.Name):
