@@ -20,17 +20,17 @@ import (
 // To ask a distant host something takes two round trips in a new session, and starting
 // sessions and sudo takes most of the host's CPU time. Dial therefore starts one session,
 // with a shell that runs hello.sh and then the commands of SSHOptions.Expect. Their output is
-// kept until somebody asks for it. At the same time, it connects to the servers that Expect
+// kept until somebody asks for it. At the same time, Dial connects to the servers that Expect
 // asks for their certificates.
 //
 // If that shell does not start, Dial takes one step after the other and finds out why.
 
-// notes is a transport that only notes which programs it should run, and which servers it should
-// connect to.
-type notes struct {
-	mu      sync.Mutex
-	list    []process
-	servers []server
+// expectedRequests is the transport that SSHOptions.Expect gets. Instead of reaching the machine, it notes
+// which programs to run there, and which servers to connect to.
+type expectedRequests struct {
+	mu       sync.Mutex
+	programs []process
+	servers  []server
 }
 
 // server is a TLS server: host:port, and the name that the client asks for.
@@ -38,197 +38,227 @@ type server struct{ address, name string }
 
 var errNoted = errors.New("not asked yet")
 
-func (n *notes) run(_ context.Context, p process) (int, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.list = append(n.list, p)
+func (e *expectedRequests) run(_ context.Context, p process) (int, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.programs = append(e.programs, p)
 	return -1, errNoted
 }
 
-func (n *notes) connect(s server) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.servers = append(n.servers, s)
+func (e *expectedRequests) connect(s server) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.servers = append(e.servers, s)
 	return errNoted
 }
 
-func (n *notes) dial(context.Context, string) (net.Conn, error) { return nil, errNoted }
-func (n *notes) close() error                                   { return nil }
+func (e *expectedRequests) dial(context.Context, string) (net.Conn, error) { return nil, errNoted }
+func (e *expectedRequests) close() error                                   { return nil }
 
-// ahead is a command that runs before somebody asks for it.
-type ahead struct {
+// prefetchedCommand is a command that runs before somebody asks for it.
+type prefetchedCommand struct {
 	*job
 	argv, env      []string
 	shell          *shell
 	stdout, stderr *limitedBuffer
-	done           chan struct{} // closed when it has ended, or is given up
+	done           chan struct{} // closed when the command has ended, or is given up
 	code           int
-	ok             bool // whether code and output are complete
+	complete       bool // the shell has reported the exit status and all output
 }
 
-// handshake is a TLS handshake that is made before somebody asks for it.
-type handshake struct {
-	done  chan struct{} // closed when it has ended
+// prefetchedHandshake is a TLS handshake that is made before somebody asks for it.
+type prefetchedHandshake struct {
+	done  chan struct{} // closed when the handshake has ended
 	chain [][]byte
 	err   error
 }
 
-// handshakes starts handshakes with servers, which end with the connection. If the machine does
-// not forward connections, they fail, and are made in another way when somebody asks for them.
-func (h *Host) handshakes(forward dialFunc, list []server) {
-	ctx, cancel := context.WithCancel(context.Background())
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.served, h.endHandshakes = map[server]*handshake{}, cancel
-	for _, s := range list {
-		a := &handshake{done: make(chan struct{})}
-		h.served[s] = a
-		h.shells.tasks.Go(func() {
-			defer close(a.done)
-			a.chain, a.err = handshakeWith(ctx, forward, s, fastCurves())
-		})
-	}
-}
-
-// variables are arguments, such as scripts, that several commands can share. A shell gets each only
-// once, as a variable.
-type variables struct {
-	names map[string]string // by value
-	set   strings.Builder   // a line of shell that sets them
-}
-
-// scriptWords returns the words with which shell.sh runs a script, or argv if it is another program.
-func scriptWords(argv []string) []string {
-	if len(argv) > 3 && slices.Equal(argv[:2], []string{"sh", "-c"}) {
-		return slices.Concat([]string{"script", argv[2]}, argv[4:]) // argv[3] is only a name
-	}
-	return argv
-}
-
-// line returns a command line for shell.sh that runs argv with additional variables, each NAME=value.
-func (v *variables) line(argv, env []string) string {
-	var words []string
-	for _, variable := range env {
-		name, value, _ := strings.Cut(variable, "=") // checkCommand has checked the name.
-		words = append(words, name+"="+script.Quote(value))
-	}
-	if len(env) == 0 { // Before the call of a function, some shells would keep the variables for later commands.
-		argv = scriptWords(argv)
-	}
-	for _, a := range argv {
-		if len(a) < 200 {
-			words = append(words, script.Quote(a))
-			continue
-		}
-		if v.names[a] == "" {
-			v.names[a] = fmt.Sprintf("text%d", len(v.names))
-			v.set.WriteString(v.names[a] + "=" + script.Quote(a) + " ")
-		}
-		words = append(words, `"$`+v.names[a]+`"`)
-	}
-	return strings.Join(words, " ")
-}
-
-// start starts the first shell of a connection, and what expect asks for. If the shell
+// startFirstShell starts the first shell of a connection, and what expect asks for. If the shell
 // does not start, or not as root although that is needed, why is the last line that the host
 // has printed.
-func (h *Host) start(ctx context.Context, expect func(p engine.Probe, ip string), needsRoot bool) (why string, ok bool) {
-	s, run := h.newShell()
+func (h *Host) startFirstShell(ctx context.Context, expect func(p engine.Probe, ip string), needsRoot bool) (why string, ok bool) {
+	s, start := h.newShell()
 	h.shells.add(s)
-	out, stderr := &limitedBuffer{limit: 4 << 10}, &limitedBuffer{limit: 4 << 10}
-	first := s.expect("", out, stderr) // hello.sh prints before it
-	shared := variables{names: map[string]string{}}
-	var args []string
-	var list []*ahead
-	noted := &notes{}
-	if expect != nil {
-		expect(&Host{name: h.name, user: h.user, timeout: h.timeout, t: noted, direct: true, clock: time.Now}, h.ip)
-		for _, p := range noted.list {
-			buffer := func(w io.Writer) *limitedBuffer {
-				return &limitedBuffer{host: h.t, limit: w.(*limitedBuffer).limit, full: func(error) { s.stop() }}
-			}
-			a := &ahead{argv: p.argv, env: p.env, shell: s, stdout: buffer(p.stdout), stderr: buffer(p.stderr), done: make(chan struct{})}
-			a.job = s.expect(shared.line(p.argv, p.env), a.stdout, a.stderr)
-			list, args = append(list, a), append(args, a.mark, a.line)
-		}
+	stdout, stderr := &limitedBuffer{limit: maxGreeting}, &limitedBuffer{limit: maxGreeting}
+	helloJob := s.expect("", stdout, stderr) // The job has no command line: hello.sh has printed before its marker.
+
+	expected := h.noteRequests(expect)
+	commands, args := h.prepareCommands(s, expected.programs)
+	start(append([]string{helloJob.mark}, args...)...)
+	if r, isRemote := h.transport.(*remote); isRemote && h.handshakes == nil {
+		h.startHandshakes(r.forward, expected.servers)
 	}
-	run(append([]string{first.mark, shared.set.String()}, args...)...)
-	if r, ok := h.t.(*remote); ok && h.served == nil {
-		h.handshakes(r.forward, noted.servers)
-	}
-	code, _, ok := s.await(ctx, first, nil)
-	text, _ := out.close()
+
+	code, _, answered := s.await(ctx, helloJob, nil)
+	text, _ := stdout.close()
 	reason, _ := stderr.close()
-	var hello greeting
-	if ok = ok && code == 0; ok {
-		hello, ok = parseGreeting(string(text))
-	}
-	if !ok || needsRoot && !hello.root {
+	hello, understood := parseGreeting(string(text))
+	started := answered && code == 0 && understood
+	lacksRoot := needsRoot && !hello.root
+	if !started || lacksRoot {
 		s.stop()
 		<-s.ended
 		h.shells.reset()
-		printed := strings.TrimSpace(string(reason))
-		return printed[strings.LastIndexByte(printed, '\n')+1:], false
+		return lastLine(reason), false
 	}
-	if len(list) == 0 {
+	if len(commands) == 0 {
 		h.shells.release(s)
 		return "", true
 	}
 	began := time.Now()
 	h.clock = func() time.Time { return hello.now.Add(time.Since(began)) }
-	h.ahead = slices.Clone(list)
-	h.shells.tasks.Go(func() {
-		for i, a := range list {
-			a.code, _, a.ok = s.await(context.Background(), a.job, nil)
-			if i == len(list)-1 && a.ok { // who gets the last answer can use the shell
-				h.shells.release(s)
-			}
-			close(a.done)
-		}
-	})
+	h.prefetched = slices.Clone(commands)
+	h.shells.tasks.Go(func() { h.awaitCommands(s, commands) })
 	return "", true
 }
 
-// chain returns the result of a handshake that was made ahead. ok is false if there is none, or
-// if another attempt may succeed.
-func (h *Host) chain(ctx context.Context, s server) (chain [][]byte, err error, ok bool) {
+// noteRequests returns the requests that expect makes. expect may be nil.
+func (h *Host) noteRequests(expect func(p engine.Probe, ip string)) *expectedRequests {
+	requests := &expectedRequests{}
+	if expect != nil {
+		expect(&Host{name: h.name, user: h.user, timeout: h.timeout, transport: requests, direct: true, clock: time.Now}, h.ip)
+	}
+	return requests
+}
+
+// prepareCommands prepares a new shell for the output of some programs. args are the arguments with which
+// shell.sh runs them: a line that sets their shared variables, and then the marker and the line of each.
+func (h *Host) prepareCommands(s *shell, programs []process) (commands []*prefetchedCommand, args []string) {
+	bufferLike := func(w io.Writer) *limitedBuffer {
+		return &limitedBuffer{host: h.transport, limit: w.(*limitedBuffer).limit, full: func(error) { s.stop() }}
+	}
+	shared := sharedArguments{variables: map[string]string{}}
+	for _, p := range programs {
+		c := &prefetchedCommand{argv: p.argv, env: p.env, shell: s, stdout: bufferLike(p.stdout), stderr: bufferLike(p.stderr), done: make(chan struct{})}
+		c.job = s.expect(shared.commandLine(p.argv, p.env), c.stdout, c.stderr)
+		commands = append(commands, c)
+		args = append(args, c.mark, c.line)
+	}
+	return commands, append([]string{shared.assignments.String()}, args...)
+}
+
+// awaitCommands stores the results of the prefetched commands as they arrive.
+func (h *Host) awaitCommands(s *shell, commands []*prefetchedCommand) {
+	for i, c := range commands {
+		c.code, _, c.complete = s.await(context.Background(), c.job, nil)
+		isLast := i == len(commands)-1
+		if isLast && c.complete { // The shell is released first, so that whoever gets the last result can use it.
+			h.shells.release(s)
+		}
+		close(c.done)
+	}
+}
+
+// startHandshakes starts handshakes with servers, which end with the connection. If the machine does
+// not forward connections, they fail, and are made in another way when somebody asks for them.
+func (h *Host) startHandshakes(forward dialFunc, servers []server) {
+	ctx, cancel := context.WithCancel(context.Background())
 	h.mu.Lock()
-	a := h.served[s]
-	delete(h.served, s)
+	defer h.mu.Unlock()
+	h.handshakes = map[server]*prefetchedHandshake{}
+	h.endHandshakes = cancel
+	for _, s := range servers {
+		handshake := &prefetchedHandshake{done: make(chan struct{})}
+		h.handshakes[s] = handshake
+		h.shells.tasks.Go(func() {
+			defer close(handshake.done)
+			handshake.chain, handshake.err = handshakeWith(ctx, forward, s, fastCurves())
+		})
+	}
+}
+
+// prefetchedChain returns the result of a prefetched handshake, only once. ok is false if there is none, or
+// if another attempt may succeed.
+func (h *Host) prefetchedChain(ctx context.Context, s server) (chain [][]byte, err error, ok bool) {
+	h.mu.Lock()
+	handshake := h.handshakes[s]
+	delete(h.handshakes, s)
 	h.mu.Unlock()
-	if a == nil {
+	if handshake == nil {
 		return nil, nil, false
 	}
 	select {
-	case <-a.done:
+	case <-handshake.done:
 	case <-ctx.Done():
 		return nil, handshakeError(s.address, context.Cause(ctx)), true
 	}
-	refused, _ := errors.AsType[*ssh.OpenChannelError](a.err)
-	return a.chain, a.err, a.err == nil || refused != nil && refused.Reason == ssh.ConnectionFailed
+	refusal, isRefusal := errors.AsType[*ssh.OpenChannelError](handshake.err)
+	serverIsDown := isRefusal && refusal.Reason == ssh.ConnectionFailed
+	return handshake.chain, handshake.err, handshake.err == nil || serverIsDown
 }
 
-// answered returns the result of a command that has run ahead. ok is false if there is none.
-func (h *Host) answered(ctx context.Context, argv, env []string) (out engine.Output, err error, ok bool) {
-	h.mu.Lock()
-	i := slices.IndexFunc(h.ahead, func(a *ahead) bool { return slices.Equal(a.argv, argv) && slices.Equal(a.env, env) })
-	if i < 0 {
-		h.mu.Unlock()
+// prefetchedOutput returns the result of a prefetched command, only once. ok is false if there is none, or if
+// the command has to run again.
+func (h *Host) prefetchedOutput(ctx context.Context, argv, env []string) (out engine.Output, err error, ok bool) {
+	c := h.takePrefetched(argv, env)
+	if c == nil {
 		return out, nil, false
 	}
-	a := h.ahead[i]
-	h.ahead = slices.Delete(h.ahead, i, i+1)
-	h.mu.Unlock()
 	select {
-	case <-a.done:
+	case <-c.done:
 	case <-ctx.Done():
-		a.shell.stop()
+		c.shell.stop()
 		return engine.Output{Code: -1}, context.Cause(ctx), true
 	}
-	var tooMuch, tooLoud bool
-	out.Code = a.code
-	out.Stdout, tooMuch = a.stdout.close()
-	out.Stderr, tooLoud = a.stderr.close()
-	isMissing := a.code == 127 // The command runs again in wrap.sh, which says where the program was looked for.
-	return out, nil, a.ok && !tooMuch && !tooLoud && !isMissing
+	out, truncated := capture{c.stdout, c.stderr}.close(c.code)
+	isMissing := c.code == 127 // Only wrap.sh says where the program was looked for.
+	return out, nil, c.complete && !truncated && !isMissing
+}
+
+// takePrefetched removes a command from those that are prefetched. The result is nil if it is not among them.
+func (h *Host) takePrefetched(argv, env []string) *prefetchedCommand {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for i, c := range h.prefetched {
+		if slices.Equal(c.argv, argv) && slices.Equal(c.env, env) {
+			h.prefetched = slices.Delete(h.prefetched, i, i+1)
+			return c
+		}
+	}
+	return nil
+}
+
+// sharedArguments are long arguments, such as scripts, that several commands may have. A shell gets each only
+// once, as a variable.
+type sharedArguments struct {
+	variables   map[string]string // the name of the variable for each argument
+	assignments strings.Builder   // a line of shell that sets the variables
+}
+
+// commandLine returns a command line for shell.sh that runs argv with additional variables, each NAME=value.
+func (s *sharedArguments) commandLine(argv, env []string) string {
+	var words []string
+	for _, variable := range env {
+		name, value, _ := strings.Cut(variable, "=") // checkCommand has checked the name.
+		words = append(words, name+"="+script.Quote(value))
+	}
+	if len(env) == 0 { // Some shells would keep variables that are set for a function, such as script.
+		argv = scriptWords(argv)
+	}
+	for _, arg := range argv {
+		words = append(words, s.word(arg))
+	}
+	return strings.Join(words, " ")
+}
+
+// word returns an argument as a word for the shell: in quotes, or as a variable if it is long.
+func (s *sharedArguments) word(arg string) string {
+	const minSharedLength = 200
+	if len(arg) < minSharedLength {
+		return script.Quote(arg)
+	}
+	if s.variables[arg] == "" {
+		s.variables[arg] = fmt.Sprintf("text%d", len(s.variables))
+		s.assignments.WriteString(s.variables[arg] + "=" + script.Quote(arg) + " ")
+	}
+	return `"$` + s.variables[arg] + `"`
+}
+
+// scriptWords returns the words with which shell.sh runs a script, or argv if it is another program.
+func scriptWords(argv []string) []string {
+	isScript := len(argv) > 3 && slices.Equal(argv[:2], []string{"sh", "-c"})
+	if !isScript {
+		return argv
+	}
+	return slices.Concat([]string{"script", argv[2]}, argv[4:]) // argv[3] is only the name of the script.
 }

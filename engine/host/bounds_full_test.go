@@ -22,7 +22,7 @@ func TestLargeFile(t *testing.T) {
 	root := t.TempDir()
 	local, err := Local(t.Context(), LocalOptions{Root: root})
 	require.NoError(t, err)
-	shell := &Host{t: loginShell{}}
+	shell := &Host{transport: loginShell{}}
 	t.Cleanup(func() { require.NoError(t, shell.Close()) })
 	for name, c := range map[string]struct {
 		h   *Host

@@ -59,7 +59,7 @@ func TestSudoLanguages(t *testing.T) {
 			dir := t.TempDir()
 			require.NoError(t, os.WriteFile(dir+"/sudo", []byte(strings.Replace(passwordSudo, `shift 2; exec "$@"`, says+"; exit 1", 1)), 0o700))
 			require.NoError(t, os.WriteFile(dir+"/id", []byte("#!/bin/sh\necho 0\n"), 0o700))
-			s, err := probeSudo(t.Context(), &Host{t: loginShell{path: dir}}, SudoAuto, "", func(context.Context, string) (string, error) { return `se "cr$et`, nil })
+			s, err := probeSudo(t.Context(), &Host{transport: loginShell{path: dir}}, SudoAuto, "", func(context.Context, string) (string, error) { return `se "cr$et`, nil })
 			require.NoError(t, err)
 			require.NotEmpty(t, s.password)
 		})
@@ -120,7 +120,7 @@ func TestFloodingHosts(t *testing.T) {
 	var all sync.WaitGroup
 	var floods atomic.Int32
 	for range 20 {
-		h := &Host{t: flood{}, direct: true}
+		h := &Host{transport: flood{}, direct: true}
 		all.Go(func() {
 			for ctx.Err() == nil {
 				if _, err := h.ReadFiles(ctx, "/etc/*"); err == nil {
@@ -140,10 +140,10 @@ func TestFloodingHosts(t *testing.T) {
 	}
 	stop()
 	all.Wait()
-	answers.mu.Lock()
-	defer answers.mu.Unlock()
-	require.LessOrEqual(t, answers.peak, maxHeld)
-	require.Zero(t, answers.held, "nothing is left behind")
+	outputBudget.mu.Lock()
+	defer outputBudget.mu.Unlock()
+	require.LessOrEqual(t, outputBudget.peak, maxHeld)
+	require.Zero(t, outputBudget.held, "nothing is left behind")
 }
 
 // TestManyAnswersOfOneHost: sixteen outputs of a flooding host are longer in total than

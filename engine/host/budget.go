@@ -13,7 +13,8 @@ import (
 const maxHeld = 64 << 20
 
 // errFlood is the error of a command whose output was dropped because of maxHeld.
-var errFlood = errors.New("the output of all hosts together takes too much memory, and this host has the most; check what it prints, or use fewer hosts at a time (--forks)")
+var errFlood = errors.New("the output of all hosts together takes too much memory, and this host has the most; " +
+	"check what it prints, or use fewer hosts at a time (--forks)")
 
 // memoryBudget limits the memory for command output. If it is exceeded, the host with
 // the most output loses its longest one. A host that floods the controller, even with
@@ -25,41 +26,48 @@ type memoryBudget struct {
 	sizes map[*limitedBuffer]int
 }
 
-var answers = memoryBudget{sizes: map[*limitedBuffer]int{}}
+// outputBudget is the budget for the output of all hosts.
+var outputBudget = memoryBudget{sizes: map[*limitedBuffer]int{}}
+
+// minCountedLimit is the limit up to which a buffer is too small to count towards maxHeld.
+const minCountedLimit = 64 << 10
 
 // update records the current size of a buffer. The caller holds the lock.
-func (a *memoryBudget) update(b *limitedBuffer) {
-	if b.limit <= 64<<10 {
+func (m *memoryBudget) update(b *limitedBuffer) {
+	if b.limit <= minCountedLimit {
 		return
 	}
-	a.held += b.buf.Cap() - a.sizes[b]
-	a.sizes[b] = b.buf.Cap()
-	for a.held > maxHeld {
-		longest := a.longest()
-		a.forget(longest)
+	m.held += b.buf.Cap() - m.sizes[b]
+	m.sizes[b] = b.buf.Cap()
+	for m.held > maxHeld {
+		longest := m.longest()
+		m.forget(longest)
 		longest.buf = bytes.Buffer{}
 		longest.truncate(errFlood)
 	}
-	a.peak = max(a.peak, a.held)
+	m.peak = max(m.peak, m.held)
 }
 
 // longest returns the longest output of the host with the most output.
-func (a *memoryBudget) longest() (found *limitedBuffer) {
+func (m *memoryBudget) longest() (found *limitedBuffer) {
 	total := map[transport]int{}
-	for b, size := range a.sizes {
+	for b, size := range m.sizes {
 		total[b.host] += size
 	}
-	for b, size := range a.sizes {
-		if found == nil || total[b.host] > total[found.host] || b.host == found.host && size > a.sizes[found] {
+	for b, size := range m.sizes {
+		switch {
+		case found == nil, total[b.host] > total[found.host]:
+			found = b
+		case b.host == found.host && size > m.sizes[found]:
 			found = b
 		}
 	}
 	return found
 }
 
-func (a *memoryBudget) forget(b *limitedBuffer) {
-	a.held -= a.sizes[b]
-	delete(a.sizes, b)
+func (m *memoryBudget) forget(b *limitedBuffer) {
+	m.held -= m.sizes[b]
+	delete(m.sizes, b)
 }
 
 // limitedBuffer keeps the first limit bytes. If there are more, it calls full once with
@@ -69,21 +77,21 @@ type limitedBuffer struct {
 	limit int
 	full  func(why error) // may be nil
 
-	// The other fields are guarded by answers.mu.
+	// The other fields are guarded by outputBudget.mu.
 	buf       bytes.Buffer
 	truncated bool
 	closed    bool // close was called
 }
 
 func (b *limitedBuffer) Write(p []byte) (int, error) {
-	answers.mu.Lock()
-	defer answers.mu.Unlock()
+	outputBudget.mu.Lock()
+	defer outputBudget.mu.Unlock()
 	if b.truncated || b.closed {
-		return len(p), nil // keep reading, so that the program can exit
+		return len(p), nil // The output must still be read, so that the program can exit.
 	}
 	room := b.limit - b.buf.Len()
 	b.buf.Write(p[:min(room, len(p))])
-	answers.update(b)
+	outputBudget.update(b)
 	if room < len(p) && !b.truncated {
 		b.truncate(fmt.Errorf("printed more than %d bytes", b.limit))
 	}
@@ -109,12 +117,12 @@ func (b *limitedBuffer) truncate(reason error) {
 	}
 }
 
-// close returns the output, and whether it is incomplete. It ignores further output of
-// a command that was abandoned.
+// close returns the output, and whether it is incomplete. Further output, which an abandoned
+// command may print, is ignored.
 func (b *limitedBuffer) close() (data []byte, truncated bool) {
-	answers.mu.Lock()
-	defer answers.mu.Unlock()
+	outputBudget.mu.Lock()
+	defer outputBudget.mu.Unlock()
 	b.closed = true
-	answers.forget(b)
+	outputBudget.forget(b)
 	return b.buf.Bytes(), b.truncated
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // confineProgram is the program with which a master of the sandbox runs a command inside its root directory.
-// Without arguments it only tries whether that is possible.
+// Without arguments, the program only tries whether that is possible.
 const confineProgram = "/.sandbox/confine"
 
 // confinement is what a Host has found out about its confineProgram.

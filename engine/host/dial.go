@@ -28,9 +28,9 @@ type SSHOptions struct {
 	Identity []string // private key files; each must exist
 	NoAgent  bool     // do not use the agent
 	Agent    string   // its socket; default is SSH_AUTH_SOCK
-	// Passphrase returns the passphrase of a key file. It is called if the server would
-	// accept the key. It may be called for several hosts at once and should cache its
-	// results. May be nil.
+	// Passphrase returns the passphrase of a key file, and is only called if the server
+	// would accept the key. The function may be called for several hosts at once, and should
+	// cache its results. May be nil.
 	Passphrase func(ctx context.Context, keyFile string) (string, error)
 
 	Jump       []string               // [user@]host[:port] of jump hosts, in order; "none" overrides the configuration file
@@ -43,18 +43,18 @@ type SSHOptions struct {
 	Sudo         SudoMode                                               // whether commands and files use sudo
 	SudoPassword func(ctx context.Context, host string) (string, error) // called once if sudo requires a password; may be nil
 
-	// Answer answers a server's question other than for a key: a password or a code. It
-	// returns ErrNobodyToAsk if there is nobody to ask. May be nil.
+	// Answer answers a server's question other than for a key: a password or a code. The
+	// function returns ErrNobodyToAsk if there is nobody to ask. May be nil.
 	Answer func(context.Context, Question) (string, error)
 
 	// Warn is called with every setting of the ssh configuration file that is ignored
-	// because it would change which host keys are trusted. It may be called for several
-	// hosts at once. May be nil.
+	// because it would change which host keys are trusted. The calls for several hosts may
+	// come at once. May be nil.
 	Warn func(text string)
 
-	// Expect makes the requests with which the work on the machine will begin. They are sent
-	// with the first command. For connections that only read; the requests must not change
-	// anything either. The Probe returns nothing but errors. ip is the machine's address, or ""
+	// Expect makes the requests with which the work on the machine will begin, so that they are
+	// sent with the first command. Expect is for connections that only read, and its requests must not
+	// change anything either. The Probe returns nothing but errors. ip is the machine's address, or ""
 	// behind a jump host. May be nil.
 	Expect func(p engine.Probe, ip string)
 
@@ -89,36 +89,20 @@ func dial(ctx context.Context, opt SSHOptions) (*Host, error) {
 	}
 	opt.ConnectTimeout = cmp.Or(max(opt.ConnectTimeout, 0), schema.DefaultConnectTimeout)
 	opt.KeepAlive = cmp.Or(opt.KeepAlive, schema.DefaultKeepAlive)
-	var clients []*ssh.Client
-	for i, hop := range hops {
-		for _, text := range hop.Ignored {
-			if opt.Warn != nil {
-				opt.Warn(text)
-			}
-		}
-		var via *ssh.Client
-		if i > 0 {
-			via = clients[i-1]
-		}
-		c, err := hop.connect(ctx, via, opt)
-		if err != nil {
-			for _, c := range clients {
-				c.Close()
-			}
-			if i < len(hops)-1 {
-				err = failedAt(StageConnect, fmt.Errorf("jump host %s: %w", hop.address(), err))
-			}
-			return nil, err
-		}
-		clients = append(clients, c)
+	clients, err := connectAll(ctx, hops, opt)
+	if err != nil {
+		return nil, err
 	}
+	machine := hops[len(hops)-1]
 	r := newRemote(clients, opt.KeepAlive)
-	h := &Host{name: opt.Name, user: hops[len(hops)-1].User, t: r, timeout: cmp.Or(opt.CommandTimeout, schema.DefaultCommandTimeout)}
-	if len(clients) == 1 {
+	h := &Host{name: opt.Name, user: machine.User, transport: r, timeout: cmp.Or(opt.CommandTimeout, schema.DefaultCommandTimeout)}
+	if len(clients) == 1 { // Behind a jump host, the machine's address is unknown.
 		h.ip, _, _ = net.SplitHostPort(r.client().RemoteAddr().String())
 	}
 	r.freeSession = h.shells.stopIdle
-	errTimeout := display.Errorf("%s accepts the login of user %s, but runs no command within %v; check what its processes are waiting for", hops[len(hops)-1].address(), h.user, opt.ConnectTimeout)
+
+	errTimeout := display.Errorf("%s accepts the login of user %s, but runs no command within %v; check what its processes are waiting for",
+		machine.address(), h.user, opt.ConnectTimeout)
 	ctx, untimed, stop := pausableTimeout(ctx, opt.ConnectTimeout, errTimeout)
 	defer stop()
 	if ask := opt.SudoPassword; ask != nil {
@@ -134,7 +118,33 @@ func dial(ctx context.Context, opt SSHOptions) (*Host, error) {
 	return h, nil
 }
 
-// pausableTimeout returns a context that is cancelled with the error late after limit.
+// connectAll logs in to each hop, through the one before it. After an error, no connection stays open.
+func connectAll(ctx context.Context, hops []*hop, opt SSHOptions) ([]*ssh.Client, error) {
+	var clients []*ssh.Client
+	var via *ssh.Client
+	for i, hop := range hops {
+		if opt.Warn != nil {
+			for _, text := range hop.Ignored {
+				opt.Warn(text)
+			}
+		}
+		client, err := hop.connect(ctx, via, opt)
+		if err != nil {
+			for _, earlier := range clients {
+				earlier.Close()
+			}
+			if isJumpHost := i < len(hops)-1; isJumpHost {
+				err = failedAt(StageConnect, fmt.Errorf("jump host %s: %w", hop.address(), err))
+			}
+			return nil, err
+		}
+		clients = append(clients, client)
+		via = client
+	}
+	return clients, nil
+}
+
+// pausableTimeout returns a context that is cancelled with errTimeout after limit.
 // Time spent in untimed does not count, so that people can take their time to answer a
 // prompt.
 func pausableTimeout(ctx context.Context, limit time.Duration, errTimeout error) (_ context.Context, untimed func(func()), stop func()) {
@@ -148,37 +158,40 @@ func pausableTimeout(ctx context.Context, limit time.Duration, errTimeout error)
 	return ctx, untimed, func() { clock.Stop(); cancel(nil) }
 }
 
-// becomeRoot decides whether to use sudo.
+// becomeRoot decides whether to use sudo. The first attempt guesses from the name of the user, and saves round
+// trips if it is right. Otherwise the host is asked step by step.
 func (h *Host) becomeRoot(ctx context.Context, opt SSHOptions) error {
 	if !slices.Contains([]SudoMode{SudoNever, SudoAuto, SudoAlways, SudoDoas}, opt.Sudo) {
 		return fmt.Errorf("unknown sudo mode %q", opt.Sudo)
 	}
-	if opt.Sudo == SudoAlways || opt.Sudo != SudoNever && h.user != "root" {
+	if opt.Sudo.appliesTo(h.user == "root") {
 		h.sudo = newSudo(opt.Sudo)
 	}
-	why, ok := h.start(ctx, opt.Expect, opt.Sudo != SudoNever)
+	refusal, ok := h.startFirstShell(ctx, opt.Expect, opt.Sudo != SudoNever)
 	if ok {
 		return nil
 	}
+
 	h.sudo = nil
 	hello, err := h.greet(ctx)
 	if err != nil {
 		return failedAt(StageLogin, err)
 	}
-	if opt.Sudo != SudoNever && (opt.Sudo == SudoAlways || !hello.root) {
-		if h.sudo, err = probeSudo(ctx, h, opt.Sudo, why, opt.SudoPassword); err != nil {
+	if opt.Sudo.appliesTo(hello.root) {
+		if h.sudo, err = probeSudo(ctx, h, opt.Sudo, refusal, opt.SudoPassword); err != nil {
 			return failedAt(StageSudo, err)
 		}
 	}
 	if opt.Expect != nil {
-		h.start(ctx, opt.Expect, false) // otherwise the requests are made later
+		h.startFirstShell(ctx, opt.Expect, false) // If this shell fails too, each request is made when it is needed.
 	}
 	return nil
 }
 
 // handshake runs the SSH handshake and logs in.
 func (p *hop) handshake(ctx context.Context, conn net.Conn, opt SSHOptions) (*ssh.Client, error) {
-	errTimeout := display.Errorf("%s accepts connections, but the SSH handshake takes longer than %v; check whether sshd hangs there, or another program uses its port", p.address(), p.ConnectTimeout)
+	errTimeout := display.Errorf("%s accepts connections, but the SSH handshake takes longer than %v; "+
+		"check whether sshd hangs there, or another program uses its port", p.address(), p.ConnectTimeout)
 	ctx, untimed, stop := pausableTimeout(ctx, p.ConnectTimeout, errTimeout)
 	defer stop()
 	keys, err := p.keyring(ctx, opt, untimed)
@@ -192,32 +205,41 @@ func (p *hop) handshake(ctx context.Context, conn net.Conn, opt SSHOptions) (*ss
 		conn.Close()
 		return nil, failedAt(StageHostKey, err)
 	}
-	in := &login{hop: p, keys: keys, answer: p.answerer(ctx, opt, untimed)}
+	login := &login{hop: p, keys: keys, answer: p.answerer(ctx, opt, untimed)}
 	c, err := sshHandshake(ctx, conn, p.address(), &ssh.ClientConfig{
 		Config:            ssh.Config{KeyExchanges: secureAlgorithms.KeyExchanges, Ciphers: secureAlgorithms.Ciphers, MACs: secureAlgorithms.MACs},
 		User:              p.User,
-		AuthCallback:      in.nextMethod,
+		AuthCallback:      login.nextMethod,
 		HostKeyCallback:   trust.check,
 		HostKeyAlgorithms: trust.algorithms(),
 		ClientVersion:     "SSH-2.0-certbook",
 	})
-	var none *ssh.AlgorithmNegotiationError
 	switch {
 	case err == nil:
 		return c, nil
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
-	case trust.err != nil:
-		return nil, failedAt(StageHostKey, trust.err)
-	case errors.As(err, &none) && none.What == "host key" && len(trust.recorded()) > 0:
-		return nil, trust.otherType(none)
-	case errors.As(err, &none):
-		return nil, display.Errorf("%s only offers algorithms that are no longer secure; allow others in its sshd_config, or update OpenSSH there (%w)", p.address(), err)
 	}
-	if err = in.explainDisconnect(err); trust.checked {
-		err = failedAt(StageLogin, err)
+	return nil, p.explainHandshake(err, trust, login)
+}
+
+// explainHandshake says why the SSH handshake has failed: because of the host key, the algorithms or the login.
+func (p *hop) explainHandshake(err error, trust *hostKeyVerifier, login *login) error {
+	if trust.err != nil {
+		return failedAt(StageHostKey, trust.err)
 	}
-	return nil, err
+	if mismatch, ok := errors.AsType[*ssh.AlgorithmNegotiationError](err); ok {
+		if mismatch.What == "host key" && len(trust.recorded()) > 0 {
+			return trust.otherType(mismatch)
+		}
+		return display.Errorf("%s only offers algorithms that are no longer secure; allow others in its sshd_config, or update OpenSSH there (%w)",
+			p.address(), err)
+	}
+	err = login.explainDisconnect(err)
+	if trust.checked {
+		return failedAt(StageLogin, err)
+	}
+	return err
 }
 
 // sshHandshake runs the SSH handshake, and returns when ctx ends even if the handshake

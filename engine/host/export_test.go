@@ -10,5 +10,5 @@ const ExtraPath = extraPath
 
 // Connect connects to an address from the host.
 func (h *Host) Connect(ctx context.Context, address string) (net.Conn, error) {
-	return h.t.dial(ctx, address)
+	return h.transport.dial(ctx, address)
 }

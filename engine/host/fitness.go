@@ -21,7 +21,7 @@ var packages = map[string]string{
 }
 
 // CheckFit returns the error with which a run would refuse to start on this machine, apart from the lock of
-// another run. It starts its commands in the way that a change does, but leaves the machine as it is.
+// another run. The check starts its commands in the way that a change does, but leaves the machine as it is.
 func (h *Host) CheckFit(ctx context.Context) error {
 	const unused = "" // The script needs these arguments only to take the lock.
 	out, err := h.script(ctx, lockScript, input{}, unused, h.Path(engine.LockDir), unused, unused, unused, unused, "check", h.neededPrograms())
@@ -40,13 +40,13 @@ func (h *Host) CheckFit(ctx context.Context) error {
 // neededPrograms returns the programs that a run needs here, separated by spaces.
 func (h *Host) neededPrograms() string {
 	programs := slices.Sorted(maps.Keys(packages))
-	if h.direct { // This process reads the keys itself.
+	if h.direct { // Certbook reads the keys itself.
 		programs = slices.DeleteFunc(programs, func(p string) bool { return p == "openssl" })
 	}
 	return strings.Join(programs, " ")
 }
 
-// explainUnfit turns a line of unfit.sh into an error. It returns nil for any other line.
+// explainUnfit turns a line of unfit.sh into an error. Any other line gives nil.
 func explainUnfit(line string) error {
 	problem, isUnfit := strings.CutPrefix(line, "unfit ")
 	if !isUnfit {

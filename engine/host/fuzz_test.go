@@ -85,9 +85,9 @@ func FuzzCommandLine(f *testing.F) {
 	}
 	way := loginShell{path: dir}
 	hosts := map[string]*Host{
-		"login user":           {t: way},
-		"sudo":                 {t: way, sudo: &sudo{}},
-		"sudo with a password": {t: way, sudo: &sudo{password: `se "cr$et`, prompt: "certbook-prompt:"}},
+		"login user":           {transport: way},
+		"sudo":                 {transport: way, sudo: &sudo{}},
+		"sudo with a password": {transport: way, sudo: &sudo{password: `se "cr$et`, prompt: "certbook-prompt:"}},
 	}
 	f.Cleanup(func() {
 		for _, h := range hosts {

@@ -16,6 +16,9 @@ type greeting struct {
 	now  time.Time
 }
 
+// maxGreeting is the number of bytes that are kept of the first command's output.
+const maxGreeting = 4 << 10
+
 func parseGreeting(text string) (greeting, bool) {
 	uid, clock, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(text, ready)), "\n")
 	now, err := parseTime(clock)
@@ -24,18 +27,18 @@ func parseGreeting(text string) (greeting, bool) {
 
 // greet runs greeting.sh, and explains why that is not possible.
 func (h *Host) greet(ctx context.Context) (greeting, error) {
-	var out, stderr limitedBuffer
-	out.limit, stderr.limit = 4<<10, 4<<10
-	code, err := h.open(ctx, []string{"sh", "-c", greetingScript, "sh", readyArg(true)}, process{stdout: &out, stderr: &stderr})
+	stdout, stderr := &limitedBuffer{limit: maxGreeting}, &limitedBuffer{limit: maxGreeting}
+	code, err := h.open(ctx, []string{"sh", "-c", greetingScript, "sh", readyArg(true)}, process{stdout: stdout, stderr: stderr})
 	if err != nil {
 		return greeting{}, fmt.Errorf("first command: %w", err)
 	}
-	text, _ := out.close()
+	text, _ := stdout.close()
 	reason, _ := stderr.close()
 	hello, ok := parseGreeting(string(text))
 	switch {
 	case code != 0 && len(reason) == 0:
-		return greeting{}, display.Errorf("user %s can log in, but the login shell runs no commands (exit status %d); check the shell in /etc/passwd there", h.user, code)
+		return greeting{}, display.Errorf("user %s can log in, but the login shell runs no commands (exit status %d); check the shell in /etc/passwd there",
+			h.user, code)
 	case code != 0:
 		return greeting{}, fmt.Errorf("user %s can log in, but the host runs no commands: %s", h.user, strings.TrimSpace(string(reason)))
 	case !ok:

@@ -3,10 +3,8 @@ package host
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"regexp"
 	"slices"
@@ -25,21 +23,21 @@ var _ engine.Machine = (*Host)(nil)
 
 // Host is a machine. Its methods may be called concurrently.
 type Host struct {
-	name    string
-	user    string
-	ip      string // its address, if it is known
-	t       transport
-	root    string   // prefix of every path; "" for "/"
-	env     []string // environment of every command
-	direct  bool     // the transport starts programs itself, without the wrapper
-	sudo    *sudo    // nil: run as the login user
-	actAs   string   // run programs with the rights of this user only; see userHost
-	timeout time.Duration
+	name      string
+	user      string
+	ip        string // its address, if it is known
+	transport transport
+	root      string   // prefix of every path; "" for "/"
+	env       []string // environment of every command
+	direct    bool     // the transport starts programs itself, without the wrapper
+	sudo      *sudo    // nil: run as the login user
+	actAs     string   // run programs with the rights of this user only; see userHost
+	timeout   time.Duration
 
-	clock func() time.Time // the time there, if it is known; only while the host is not changed
-	ahead []*ahead         // commands that run before somebody asks for them
-
-	served        map[server]*handshake // handshakes that are made before somebody asks for them
+	// SSHOptions.Expect sets these fields, so they are only for a host that is not changed; see ahead.go.
+	clock         func() time.Time // the time there, if it is known
+	prefetched    []*prefetchedCommand
+	handshakes    map[server]*prefetchedHandshake
 	endHandshakes func()
 
 	confinement confinement
@@ -73,24 +71,24 @@ func (h *Host) stripRoot(p string) string {
 // lock.
 func (h *Host) Close() error {
 	h.mu.Lock()
-	holders := h.lockSessions
+	locks := h.lockSessions
 	h.lockSessions = nil
-	for _, a := range h.ahead {
-		a.stdout.close()
-		a.stderr.close()
+	for _, c := range h.prefetched {
+		c.stdout.close()
+		c.stderr.close()
 	}
 	if h.endHandshakes != nil {
 		h.endHandshakes()
 	}
 	h.mu.Unlock()
-	for _, k := range holders {
-		k.stop()
+	for _, lock := range locks {
+		lock.stop()
 	}
 	h.shells.close()
-	err := h.t.close()
+	err := h.transport.close()
 	h.shells.tasks.Wait()
-	for _, k := range holders {
-		k.tasks.Wait()
+	for _, lock := range locks {
+		lock.tasks.Wait()
 	}
 	return err
 }
@@ -117,21 +115,24 @@ const firstSecond, lastSecond = -62135596800, 253402300799
 // parseTime parses seconds.nanoseconds, as printed by GNU date and stat. busybox's date
 // prints %N instead of nanoseconds.
 func parseTime(s string) (time.Time, error) {
-	sec, frac, _ := strings.Cut(strings.TrimSuffix(s, "%N"), ".")
-	n, err := strconv.ParseInt(sec, 10, 64)
+	whole, fraction, _ := strings.Cut(strings.TrimSuffix(s, "%N"), ".")
+	seconds, err := strconv.ParseInt(whole, 10, 64)
 	if err != nil {
 		return time.Time{}, err
 	}
-	ns, err := strconv.ParseUint((frac + "000000000")[:9], 10, 32)
-	if err == nil && (n < firstSecond || n > lastSecond) {
-		err = fmt.Errorf("%q is beyond the year 9999", s)
+	nanoseconds, err := strconv.ParseUint((fraction + "000000000")[:9], 10, 32)
+	if err != nil {
+		return time.Time{}, err
 	}
-	return time.Unix(n, int64(ns)).UTC(), err
+	if seconds < firstSecond || seconds > lastSecond {
+		return time.Time{}, fmt.Errorf("%q is beyond the year 9999", s)
+	}
+	return time.Unix(seconds, int64(nanoseconds)).UTC(), nil
 }
 
-// Query implements engine.Probe. It leaves no process behind.
+// Query implements engine.Probe. A query leaves no process behind.
 func (h *Host) Query(ctx context.Context, c engine.Command) (engine.Output, error) {
-	if c.Stdout != "" { // it writes a file
+	if c.Stdout != "" { // The command writes a file.
 		return h.exec(ctx, c, changes)
 	}
 	return h.exec(ctx, c, queries)
@@ -153,7 +154,7 @@ func checkCommand(c engine.Command) error {
 		}
 	}
 	for _, word := range slices.Concat(c.Argv, c.Env, []string{c.Stdout}) {
-		if strings.ContainsRune(word, 0) { // it would end the command line in a shell
+		if strings.ContainsRune(word, 0) { // A NUL would end the command line in a shell.
 			return fmt.Errorf("%q contains a NUL byte", c)
 		}
 	}
@@ -165,6 +166,7 @@ func (h *Host) Exec(ctx context.Context, c engine.Command) (engine.Output, error
 	return h.exec(ctx, c, changes)
 }
 
+// exec runs a command of an action. An exit status other than 0 is an *engine.ExitError.
 func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.Output, error) {
 	if err := checkCommand(c); err != nil {
 		return engine.Output{Code: -1}, err
@@ -192,8 +194,7 @@ func (h *Host) exec(ctx context.Context, c engine.Command, how effect) (engine.O
 // such program. Only the exit status is not enough: a shell that has done something also exits
 // with 127 if it does not find its last command.
 func notStarted(program string, out engine.Output) bool {
-	text := strings.TrimSpace(string(out.Stderr))
-	reason, ok := strings.CutPrefix(text[strings.LastIndexByte(text, '\n')+1:], program+": ")
+	reason, ok := strings.CutPrefix(lastLine(out.Stderr), program+": ")
 	switch {
 	case !ok || len(out.Stdout) > 0:
 		return false
@@ -207,7 +208,7 @@ func notStarted(program string, out engine.Output) bool {
 // an error.
 const maxErrorText = 2 << 10
 
-// tail returns the last lines that a command printed. It removes secrets first, because
+// tail returns the last lines that a command printed. Secrets are removed first, because
 // a truncated secret would not be recognised.
 func tail(out engine.Output, mask []string) string {
 	const searched = 64 << 10
@@ -255,154 +256,14 @@ func (h *Host) runScript(ctx context.Context, text string, stdin input, limit in
 
 // scriptError returns the last line that a failed script has printed on standard error.
 func scriptError(out engine.Output) error {
-	lines := strings.Split(strings.TrimSpace(string(out.Stderr)), "\n")
-	if last := lines[len(lines)-1]; last != "" {
+	if last := lastLine(out.Stderr); last != "" {
 		return errors.New(last[:min(len(last), maxErrorText)])
 	}
 	return fmt.Errorf("exit status %d", out.Code)
 }
 
-// input is the standard input of a program. The zero value is empty.
-type input struct {
-	io.Reader
-	size     int64 // in bytes
-	isSecret bool  // the input or the program's output may have a private key, see sealed.go
-}
-
-// contentOf returns the content of a file as input. Any file may be a key, in any format.
-func contentOf(data []byte) input {
-	return input{Reader: bytes.NewReader(data), size: int64(len(data)), isSecret: true}
-}
-
-// commandInput returns the input of a command. sudo may log it, unless it seems to have a secret.
-func (h *Host) commandInput(c engine.Command) input {
-	in := input{Reader: bytes.NewReader(c.Stdin), size: int64(len(c.Stdin))}
-	if in.size > 0 && h.mayLogStreams() {
-		_, secrets := schema.Scrub("", string(c.Stdin))
-		in.isSecret = secrets > 0 || len(c.Mask) > 0
-	}
-	return in
-}
-
-// effect says what a program does to a machine.
-type effect int
-
-const (
-	changes effect = iota
-	queries        // nothing: it may run twice
-	reads          // nothing, and it is a script of this package that ends by itself
-)
-
-// run runs a program in the way that this machine requires.
-func (h *Host) run(ctx context.Context, argv, env []string, stdin input, limit int, how effect) (engine.Output, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	if _, bounded := ctx.Deadline(); h.timeout > 0 && (!bounded || h.timeout != schema.DefaultCommandTimeout) { // a step's timeout overrides the default
-		errTimeout := fmt.Errorf("still running after %v", h.timeout)
-		c, stop := context.WithTimeoutCause(ctx, h.timeout, errTimeout)
-		defer stop()
-		ctx = c
-	}
-	streams := func() (stdout, stderr *limitedBuffer) {
-		return &limitedBuffer{host: h.t, limit: limit, full: cancel}, &limitedBuffer{host: h.t, limit: min(limit, engine.MaxOutput), full: cancel}
-	}
-	stdout, stderr := streams()
-	all := append(append([]string{}, h.env...), env...)
-	if h.actAs != "" {
-		argv, all, how = asUser(h.actAs, argv, all), nil, changes
-	}
-	session := h.inSession
-	if stdin.isSecret && h.mayLogStreams() {
-		session, how = h.inSealedSession, changes // A persistent shell cannot seal a command.
-	}
-	if how != changes {
-		if out, err, ok := h.answered(ctx, argv, env); ok {
-			return out, err
-		}
-	}
-	code, err, done := -1, error(nil), false
-	if how != changes && !h.direct && stdin.size == 0 {
-		line := quote(wrap(argv, all, 0, "", false))
-		if how == reads && len(all) == 0 {
-			line = quote(scriptWords(argv)) + " </dev/null"
-		}
-		code, err, done = h.inShell(ctx, line, stdout, stderr)
-	}
-	if !done {
-		stdout.close()
-		stderr.close()
-		stdout, stderr = streams()
-		code, err = session(ctx, argv, all, stdin, stdout, stderr)
-	}
-	out := engine.Output{Code: code}
-	var tooMuch, tooLoud bool
-	out.Stdout, tooMuch = stdout.close()
-	out.Stderr, tooLoud = stderr.close()
-	if err == nil && (tooMuch || tooLoud || code != 0 && ctx.Err() != nil) {
-		out.Code, err = -1, context.Cause(ctx)
-	}
-	if err != nil {
-		err = addSurvivors(err, out.Stderr)
-	}
-	return out, err
-}
-
-// inSession runs a program in its own session.
-func (h *Host) inSession(ctx context.Context, argv, env []string, stdin input, stdout, stderr io.Writer) (int, error) {
-	p := process{stdout: stdout, stderr: stderr, isolated: h.actAs != ""}
-	if stdin.size > 0 {
-		p.feed = func(w io.Writer, _ <-chan struct{}) error { _, err := io.Copy(w, stdin.Reader); return err }
-	}
-	if h.direct {
-		p.argv, p.env = argv, env
-		if h.actAs == "" {
-			p.mark = rand.Text()
-		}
-		return h.t.run(ctx, p)
-	}
-	p.keepStdinOpen = true
-	return h.open(ctx, wrap(argv, env, stdin.size, h.actAs, true), p)
-}
-
-// runDialog runs a long-lived constant script, and passes it what is received from
-// input. It needs no wrapper, because the script watches its standard input itself.
-func (h *Host) runDialog(ctx context.Context, text string, args []string, say <-chan string, p process) (int, error) {
-	p.longLived = true
-	p.feed = func(w io.Writer, done <-chan struct{}) error {
-		for {
-			select {
-			case words := <-say:
-				if _, err := io.WriteString(w, words); err != nil {
-					return err
-				}
-			case <-done:
-				return nil
-			case <-ctx.Done():
-				return nil
-			}
-		}
-	}
-	program := func(say bool) []string { return append([]string{"sh", "-c", text, "sh", readyArg(say)}, args...) }
-	if h.direct {
-		p.argv, p.env = program(false), h.env
-		return h.t.run(ctx, p)
-	}
-	return h.open(ctx, program(true), p)
-}
-
-// inShell runs a line in a persistent shell. If done is false, the program has to run in its
-// own session.
-func (h *Host) inShell(ctx context.Context, line string, stdout, stderr io.Writer) (code int, err error, done bool) {
-	if err := checkLine(line); err != nil {
-		return -1, err, true
-	}
-	s := h.takeShell()
-	if s == nil {
-		return -1, nil, false
-	}
-	code, err, done = s.await(ctx, s.expect(line, stdout, stderr), s.input)
-	if done && err == nil {
-		h.shells.release(s)
-	}
-	return code, err, done
+// lastLine returns the last line of an output that is not blank.
+func lastLine(output []byte) string {
+	text := strings.TrimSpace(string(output))
+	return text[strings.LastIndexByte(text, '\n')+1:]
 }

@@ -15,9 +15,10 @@ import (
 func withOwnKeys(start func() error) error {
 	started := make(chan error, 1)
 	go func() {
-		runtime.LockOSThread() // the keyring belongs to the thread, which ends with this function
+		runtime.LockOSThread() // The keyring belongs to the thread, which ends with this function.
 		_, err := unix.KeyctlInt(unix.KEYCTL_JOIN_SESSION_KEYRING, 0, 0, 0, 0)
-		if err == nil || errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // containers often have no access to keyrings
+		hasNoKeyrings := errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) // Containers often have no access to them.
+		if err == nil || hasNoKeyrings {
 			err = start()
 		}
 		started <- err

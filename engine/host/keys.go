@@ -42,7 +42,8 @@ func (h *Host) PublicKeys(ctx context.Context, paths ...string) (map[string][]by
 	if len(paths) == 0 {
 		return map[string][]byte{}, nil
 	}
-	if _, noting := h.t.(*notes); h.direct && !noting {
+	_, standsForRemoteHost := h.transport.(*expectedRequests)
+	if h.direct && !standsForRemoteHost {
 		return h.localKeys(paths), nil
 	}
 	files := make([]string, len(paths))
@@ -57,6 +58,7 @@ func (h *Host) PublicKeys(ctx context.Context, paths ...string) (map[string][]by
 		}
 		return out, nil
 	}
+	// One call of openssl for all keys is fastest. If one of them is unusual, each needs a call of its own.
 	out, err := ask("together")
 	if err != nil {
 		return nil, err
@@ -77,7 +79,7 @@ func (h *Host) PublicKeys(ctx context.Context, paths ...string) (map[string][]by
 // have the public part of every key.
 func parseTogether(out []byte, paths []string) (keys map[string][]byte, ok bool) {
 	keys = make(map[string][]byte)
-	var files []string // of each private key
+	var files []string // the file of each private key
 	var public [][]byte
 	for line := range strings.Lines(string(out)) {
 		kind, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
@@ -155,11 +157,11 @@ func parseKeys(out []byte, paths []string) (map[string][]byte, error) {
 func (h *Host) localKeys(paths []string) map[string][]byte {
 	keys := make(map[string][]byte)
 	for _, p := range paths {
-		f, err := os.OpenFile(h.resolve(p), os.O_RDONLY|syscall.O_NONBLOCK, 0) // do not block on a FIFO
+		f, err := os.OpenFile(h.resolve(p), os.O_RDONLY|syscall.O_NONBLOCK, 0) // A FIFO must not block the call.
 		if err != nil {
 			continue
 		}
-		data, err := regular(f)
+		data, err := readRegular(f)
 		f.Close()
 		if err != nil {
 			continue
@@ -171,7 +173,8 @@ func (h *Host) localKeys(paths []string) map[string][]byte {
 	return keys
 }
 
-func regular(f *os.File) ([]byte, error) {
+// readRegular reads a file, unless it is too large or is no regular file.
+func readRegular(f *os.File) ([]byte, error) {
 	fi, err := f.Stat()
 	if err != nil || !fi.Mode().IsRegular() || fi.Size() > engine.MaxFileSize {
 		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", f.Name(), engine.MaxFileSize)
@@ -202,6 +205,7 @@ func PublicKey(data []byte) []byte {
 	return keys
 }
 
+// firstKey returns the public part of the first private key in PEM, or nil.
 func firstKey(data []byte) []byte {
 	for {
 		var block *pem.Block
@@ -224,23 +228,28 @@ func firstKey(data []byte) []byte {
 	}
 }
 
-// clientKeyData is equivalent to keysAWK.
+// clientKeyData returns the values of client-key-data in a kubeconfig, as keysAWK does on a host.
 func clientKeyData(text string) []string {
 	var keys []string
-	more := false
+	inBlock := false // The last value continues on the following lines.
 	for line := range strings.SplitSeq(text, "\n") {
-		if m := onlyData().FindStringSubmatch(line); more && m != nil {
+		if m := onlyData().FindStringSubmatch(line); inBlock && m != nil {
 			keys[len(keys)-1] += m[1]
 			continue
 		}
-		more = false
-		for at := keyData().FindStringIndex(line); at != nil && !more && len(keys) < maxKeys; at = keyData().FindStringIndex(line) {
-			line = line[at[1]:]
-			more = blockTop().MatchString(line)
-			keys = append(keys, "")
-			if b := base64At().FindStringSubmatch(line); b != nil && !more {
-				keys[len(keys)-1] = b[1]
+		inBlock = false
+		for !inBlock && len(keys) < maxKeys { // A line of JSON may have several keys.
+			name := keyData().FindStringIndex(line)
+			if name == nil {
+				break
 			}
+			line = line[name[1]:]
+			inBlock = blockTop().MatchString(line)
+			value := ""
+			if m := base64At().FindStringSubmatch(line); m != nil && !inBlock {
+				value = m[1]
+			}
+			keys = append(keys, value)
 		}
 	}
 	return keys
@@ -250,6 +259,7 @@ func clientKeyData(text string) []string {
 // a key of 400 kB takes more than a minute and cannot be interrupted.
 const maxKeySize = 16 << 10
 
+// privateKey parses a key in any of the three usual formats, or returns nil.
 func privateKey(der []byte) any {
 	if len(der) > maxKeySize {
 		return nil

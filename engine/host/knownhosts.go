@@ -43,59 +43,59 @@ type hostKeyVerifier struct {
 	accept     bool
 	onRecorded func(key string) error // called if a new key was recorded; may be nil
 	checked    bool                   // check was called
-	err        error                  // its result
+	err        error                  // the result of check
 }
 
 func (p *hop) verifier() (*hostKeyVerifier, error) {
-	t := &hostKeyVerifier{name: openssh.HostName{Host: p.HostName, Port: p.Port}, files: p.KnownHosts, accept: p.acceptNew, onRecorded: p.onRecorded}
+	v := &hostKeyVerifier{name: openssh.HostName{Host: p.HostName, Port: p.Port}, files: p.KnownHosts, accept: p.acceptNew, onRecorded: p.onRecorded}
 	if p.HostKeyAlias != "" {
-		t.name = openssh.HostName{Host: p.HostKeyAlias}
+		v.name = openssh.HostName{Host: p.HostKeyAlias}
 	}
 	for _, text := range p.hostKeys {
 		key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(text))
 		if err != nil {
 			return nil, fmt.Errorf("invalid host key in the secrets: %w", err)
 		}
-		t.pinned = append(t.pinned, openssh.Recorded{Key: key, File: "the inventory's secrets"})
+		v.pinned = append(v.pinned, openssh.Recorded{Key: key, File: "the inventory's secrets"})
 	}
 	var err error
-	t.known, err = openssh.ReadKnownHosts(t.files...)
-	return t, err
+	v.known, err = openssh.ReadKnownHosts(v.files...)
+	return v, err
 }
 
 // recorded returns the pinned keys, or those in the files for this host.
-func (t *hostKeyVerifier) recorded() []openssh.Recorded {
-	if t.pinned != nil {
-		return t.pinned
+func (v *hostKeyVerifier) recorded() []openssh.Recorded {
+	if v.pinned != nil {
+		return v.pinned
 	}
-	return t.known.Keys(t.name)
+	return v.known.Keys(v.name)
 }
 
 // algorithms returns the host key algorithms in order of preference. Those of the
 // recorded keys come first, because a server with several keys might otherwise present
 // one that is not recorded.
-func (t *hostKeyVerifier) algorithms() []string {
-	var first []string
-	recorded := t.recorded()
+func (v *hostKeyVerifier) algorithms() []string {
+	var ofRecorded []string
+	recorded := v.recorded()
 	if len(recorded) == 0 {
-		recorded = t.known.Elsewhere(t.name)
+		recorded = v.known.Elsewhere(v.name)
 	}
 	for _, k := range recorded {
 		switch {
 		case k.Authority:
-			first = append(first, ssh.CertAlgoED25519v01, ssh.CertAlgoECDSA256v01, ssh.CertAlgoECDSA384v01,
+			ofRecorded = append(ofRecorded, ssh.CertAlgoED25519v01, ssh.CertAlgoECDSA256v01, ssh.CertAlgoECDSA384v01,
 				ssh.CertAlgoECDSA521v01, ssh.CertAlgoRSASHA512v01, ssh.CertAlgoRSASHA256v01)
 		case k.Key.Type() == ssh.KeyAlgoRSA:
-			first = append(first, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256)
+			ofRecorded = append(ofRecorded, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256)
 		default:
-			first = append(first, k.Key.Type())
+			ofRecorded = append(ofRecorded, k.Key.Type())
 		}
 	}
 	var preferred, rest []string
 	for _, a := range hostKeyOrder {
 		switch {
 		case !slices.Contains(secureAlgorithms.HostKeys, a):
-		case slices.Contains(first, a):
+		case slices.Contains(ofRecorded, a):
 			preferred = append(preferred, a)
 		default:
 			rest = append(rest, a)
@@ -115,87 +115,104 @@ var hostKeyOrder = []string{
 var newlyRecorded sync.Map
 
 // check is the HostKeyCallback.
-func (t *hostKeyVerifier) check(_ string, _ net.Addr, key ssh.PublicKey) error {
-	t.checked, t.err = true, t.verify(key)
-	return t.err
+func (v *hostKeyVerifier) check(_ string, _ net.Addr, key ssh.PublicKey) error {
+	v.checked, v.err = true, v.verify(key)
+	return v.err
 }
 
-func (t *hostKeyVerifier) verify(key ssh.PublicKey) error {
-	if r := t.known.Revoked(t.name, key); r != nil {
+// verify returns nil if the host may be trusted with this key. With --accept-new, the first key of a host is recorded.
+func (v *hostKeyVerifier) verify(key ssh.PublicKey) error {
+	if r := v.known.Revoked(v.name, key); r != nil {
 		return &hostKeyError{ErrHostKeyRevoked, display.Message(
 			"the host key %s is revoked in %s:%d; do not connect until the host has a new key",
 			ssh.FingerprintSHA256(key), r.File, r.Line)}
 	}
-	recorded := t.recorded()
-	if cert, signed := key.(*ssh.Certificate); signed {
-		if t.pinned == nil && slices.ContainsFunc(append(t.known.Elsewhere(t.name), recorded...), func(r openssh.Recorded) bool {
-			return r.Authority && openssh.Same(r.Key, cert.SignatureKey)
-		}) {
-			return t.certificate(cert)
+	if cert, isCertificate := key.(*ssh.Certificate); isCertificate {
+		if v.trustsAuthority(cert.SignatureKey) {
+			return v.verifyCertificate(cert)
 		}
-		key = cert.Key // treat it as a plain key if the authority is unknown
+		key = cert.Key // A certificate of an unknown authority counts as a plain key.
 	}
 	matches := func(r openssh.Recorded) bool { return !r.Authority && openssh.Same(r.Key, key) }
+	recorded := v.recorded()
 	switch {
-	case t.pinned != nil && slices.ContainsFunc(recorded, matches):
+	case slices.ContainsFunc(v.pinned, matches):
 		return nil
-	case slices.ContainsFunc(recorded, matches), t.pinned == nil && slices.ContainsFunc(t.known.Elsewhere(t.name), matches):
-		if _, new := newlyRecorded.Load(string(key.Marshal())); new {
-			return t.reportRecorded(key)
+	case v.pinned != nil: // Pinned keys override the files.
+		return v.keyChanged(key, v.pinned)
+	case slices.ContainsFunc(recorded, matches), slices.ContainsFunc(v.known.Elsewhere(v.name), matches):
+		if _, isNew := newlyRecorded.Load(string(key.Marshal())); isNew {
+			return v.reportRecorded(key)
 		}
 		return nil
 	case len(recorded) > 0:
-		return t.keyChanged(key, recorded)
-	case t.accept:
-		if err := t.record(key); err != nil {
+		return v.keyChanged(key, recorded)
+	case v.accept:
+		if err := v.record(key); err != nil {
 			return err
 		}
 		newlyRecorded.Store(string(key.Marshal()), true)
-		return t.reportRecorded(key)
+		return v.reportRecorded(key)
 	}
 	return &hostKeyError{ErrHostKeyUnknown, display.Message(
-		"unknown host key: %s presents %s %s, and there is no key for it in %s; compare the fingerprint on the host with 'ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub', then record it with ssh or use --accept-new",
-		t.name, key.Type(), ssh.FingerprintSHA256(key), strings.Join(t.files, ", "))}
+		"unknown host key: %s presents %s %s, and there is no key for it in %s; "+
+			"compare the fingerprint on the host with 'ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub', then record it with ssh or use --accept-new",
+		v.name, key.Type(), ssh.FingerprintSHA256(key), strings.Join(v.files, ", "))}
+}
+
+// trustsAuthority reports whether the files name a key as an authority for this host. No authority is trusted
+// for a host with pinned keys.
+func (v *hostKeyVerifier) trustsAuthority(key ssh.PublicKey) bool {
+	if v.pinned != nil {
+		return false
+	}
+	return slices.ContainsFunc(slices.Concat(v.known.Elsewhere(v.name), v.known.Keys(v.name)), func(r openssh.Recorded) bool {
+		return r.Authority && openssh.Same(r.Key, key)
+	})
 }
 
 // reportRecorded reports a key that was unknown before this run.
-func (t *hostKeyVerifier) reportRecorded(key ssh.PublicKey) error {
-	if t.onRecorded == nil {
+func (v *hostKeyVerifier) reportRecorded(key ssh.PublicKey) error {
+	if v.onRecorded == nil {
 		return nil
 	}
-	return t.onRecorded(key.Type() + " " + ssh.FingerprintSHA256(key))
+	return v.onRecorded(key.Type() + " " + ssh.FingerprintSHA256(key))
 }
 
-// certificate verifies a host certificate that was signed by a recorded authority.
-func (t *hostKeyVerifier) certificate(cert *ssh.Certificate) error {
+// verifyCertificate verifies a host certificate that was signed by a recorded authority.
+func (v *hostKeyVerifier) verifyCertificate(cert *ssh.Certificate) error {
 	checker := ssh.CertChecker{IsHostAuthority: func(ssh.PublicKey, string) bool { return true }}
-	if err := checker.CheckHostKey(net.JoinHostPort(t.name.Host, "22"), nil, cert); err != nil {
+	if err := checker.CheckHostKey(net.JoinHostPort(v.name.Host, "22"), nil, cert); err != nil {
 		return &hostKeyError{ErrHostKeyChanged, display.Message("the host certificate %q of %s is invalid: %s; sign a new one",
-			cert.KeyId, t.name, strings.TrimPrefix(err.Error(), "ssh: "))}
+			cert.KeyId, v.name, strings.TrimPrefix(err.Error(), "ssh: "))}
 	}
 	return nil
 }
 
-func (t *hostKeyVerifier) keyChanged(key ssh.PublicKey, want []openssh.Recorded) error {
-	fix := fmt.Sprintf("remove the old key with 'ssh-keygen -R \"%s\" -f %s'", t.name, want[0].File)
-	if t.pinned != nil {
+func (v *hostKeyVerifier) keyChanged(key ssh.PublicKey, want []openssh.Recorded) error {
+	fix := fmt.Sprintf("remove the old key with 'ssh-keygen -R \"%s\" -f %s'", v.name, want[0].File)
+	if v.pinned != nil {
 		fix = "pin the new key there"
 	}
 	return &hostKeyError{ErrHostKeyChanged, display.Message(
-		"THE HOST KEY HAS CHANGED: %s presents %s %s, but the recorded key is%s; this may be a man-in-the-middle attack, or the host was reinstalled: find out which, and only then %s",
-		t.name, key.Type(), ssh.FingerprintSHA256(key), describeKeys(want), fix)}
+		"THE HOST KEY HAS CHANGED: %s presents %s %s, but the recorded key is%s; "+
+			"this may be a man-in-the-middle attack, or the host was reinstalled: find out which, and only then %s",
+		v.name, key.Type(), ssh.FingerprintSHA256(key), describeKeys(want), fix)}
 }
 
 // otherType explains that the server has no key of a recorded type, or only supports an
 // insecure algorithm for it.
-func (t *hostKeyVerifier) otherType(none *ssh.AlgorithmNegotiationError) error {
-	if slices.Contains(none.RequestedAlgorithms, ssh.KeyAlgoRSA) &&
-		slices.ContainsFunc(t.recorded(), func(r openssh.Recorded) bool { return r.Key.Type() == ssh.KeyAlgoRSA }) {
-		return display.Errorf("%s only supports ssh-rsa (SHA-1) for its host key, which is no longer secure; allow rsa-sha2-512 in HostKeyAlgorithms of its sshd_config, or update OpenSSH there", t.name)
+func (v *hostKeyVerifier) otherType(mismatch *ssh.AlgorithmNegotiationError) error {
+	offersSHA1 := slices.Contains(mismatch.RequestedAlgorithms, ssh.KeyAlgoRSA)
+	hasRecordedRSA := slices.ContainsFunc(v.recorded(), func(r openssh.Recorded) bool { return r.Key.Type() == ssh.KeyAlgoRSA })
+	if offersSHA1 && hasRecordedRSA {
+		return display.Errorf("%s only supports ssh-rsa (SHA-1) for its host key, which is no longer secure; "+
+			"allow rsa-sha2-512 in HostKeyAlgorithms of its sshd_config, or update OpenSSH there", v.name)
 	}
 	return &hostKeyError{ErrHostKeyChanged, display.Message(
-		"THE HOST KEY HAS CHANGED: %s has no key of a recorded type; the recorded key is%s; check its current keys with ssh-keyscan, and compare them on the host (%v)",
-		t.name, describeKeys(t.recorded()), none)}
+		"THE HOST KEY HAS CHANGED: %s has no key of a recorded type; the recorded key is%s; "+
+			"check its current keys with ssh-keyscan, and compare them on the host (%v)",
+		v.name, describeKeys(v.recorded()), mismatch)}
 }
 
 // describeKeys lists recorded keys and where they are recorded.
@@ -213,11 +230,11 @@ func describeKeys(keys []openssh.Recorded) string {
 
 // record appends a key to the first file, unless it was recorded in the meantime. A
 // lock on the file makes this safe for several hosts and programs at once.
-func (t *hostKeyVerifier) record(key ssh.PublicKey) error {
-	if len(t.files) == 0 {
+func (v *hostKeyVerifier) record(key ssh.PublicKey) error {
+	if len(v.files) == 0 {
 		return errors.New("known hosts: no file for new keys")
 	}
-	name := t.files[0]
+	name := v.files[0]
 	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return fmt.Errorf("known hosts: %w", err)
 	}
@@ -225,19 +242,19 @@ func (t *hostKeyVerifier) record(key ssh.PublicKey) error {
 	if err != nil {
 		return fmt.Errorf("known hosts: %w", err)
 	}
-	defer f.Close() // releases the lock
+	defer f.Close() // Closing the file releases the lock.
 	if err := system.Lock(f); err != nil {
 		return fmt.Errorf("known hosts: lock %s: %w", name, err)
 	}
-	recheck := *t
+	recheck := *v
 	recheck.accept = false
-	if recheck.known, err = openssh.ReadKnownHosts(t.files...); err != nil {
+	if recheck.known, err = openssh.ReadKnownHosts(v.files...); err != nil {
 		return err
 	}
 	if err := recheck.verify(key); !errors.Is(err, ErrHostKeyUnknown) {
 		return err
 	}
-	line := knownhosts.Line([]string{t.name.String()}, key) + "\n"
+	line := knownhosts.Line([]string{v.name.String()}, key) + "\n"
 	if !endsLine(f) {
 		line = "\n" + line
 	}

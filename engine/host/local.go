@@ -28,7 +28,7 @@ type LocalOptions struct {
 	// first in PATH.
 	Root string
 
-	// Sudo says whether commands and files use sudo. The zero value is SudoNever: they
+	// Sudo says whether commands and files use sudo. With SudoNever, the zero value, they
 	// run with the rights of the current user.
 	Sudo SudoMode
 
@@ -39,7 +39,7 @@ type LocalOptions struct {
 	CommandTimeout time.Duration
 }
 
-// Local returns the machine on which Certbook runs. It returns an error if Root is not
+// Local returns the machine on which Certbook runs. The call fails if Root is not
 // a directory, if sudo does not work, or on Windows.
 func Local(ctx context.Context, opt LocalOptions) (*Host, error) {
 	if runtime.GOOS == "windows" {
@@ -59,9 +59,10 @@ func Local(ctx context.Context, opt LocalOptions) (*Host, error) {
 			h.env = []string{"CERTBOOK_ROOT=" + root}
 		}
 	}
-	h.t = t
+	h.transport = t
 	h.env = append(h.env, "LC_ALL=C", "LANG=C", "PATH="+t.path)
-	if opt.Sudo == SudoNever || opt.Sudo == SudoAuto && os.Geteuid() == 0 {
+	isRootAlready := opt.Sudo == SudoAuto && os.Geteuid() == 0
+	if opt.Sudo == SudoNever || isRootAlready {
 		h.direct = true
 		return h, nil
 	}
@@ -80,7 +81,7 @@ func Local(ctx context.Context, opt LocalOptions) (*Host, error) {
 var passedVars = []string{"PATH", "HOME", "USER", "LOGNAME", "TZ"}
 
 func environment() []string {
-	list := []string{} // nil would mean the whole environment
+	list := []string{} // For os/exec, nil would mean the whole environment.
 	for _, name := range passedVars {
 		if value, ok := os.LookupEnv(name); ok {
 			list = append(list, name+"="+value)
@@ -128,18 +129,7 @@ func (l *local) run(ctx context.Context, p process) (int, error) {
 		fmt.Fprintf(p.stderr, "%v\n", err)
 		return 127, nil
 	}
-	cmd := exec.CommandContext(ctx, name, p.argv[1:]...)
-	cmd.Args[0] = p.argv[0]
-	cmd.Dir = l.dir
-	cmd.Env = append(environment(), p.env...)
-	cmd.Stdout, cmd.Stderr = p.stdout, p.stderr
-	cmd.SysProcAttr = system.OwnGroup(p.isolated)
-	cmd.Cancel = func() error { return system.SignalGroup(cmd.Process, syscall.SIGTERM) }
-	if p.mark != "" {
-		cmd.Env = append(cmd.Env, markName+"="+p.mark)
-		cmd.Cancel = func() error { return endLocal(p.mark, cmd.Process.Pid, p.stderr) }
-	}
-	cmd.WaitDelay = grace
+	cmd := l.command(ctx, name, p)
 	start := cmd.Start
 	if p.isolated {
 		start = func() error { return withOwnKeys(cmd.Start) }
@@ -162,10 +152,27 @@ func (l *local) run(ctx context.Context, p process) (int, error) {
 		defer close(fed)
 		p.writeStdin(ctx, w, done)
 	}()
-	err = cmd.Wait() // closes w
+	err = cmd.Wait() // Wait closes w.
 	close(done)
 	<-fed
 	return exitStatus(ctx, cmd, err)
+}
+
+// command prepares the program in the file name, and how it is ended when ctx ends.
+func (l *local) command(ctx context.Context, name string, p process) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, name, p.argv[1:]...)
+	cmd.Args[0] = p.argv[0]
+	cmd.Dir = l.dir
+	cmd.Env = append(environment(), p.env...)
+	cmd.Stdout, cmd.Stderr = p.stdout, p.stderr
+	cmd.SysProcAttr = system.OwnGroup(p.isolated)
+	cmd.Cancel = func() error { return system.SignalGroup(cmd.Process, syscall.SIGTERM) }
+	if p.mark != "" {
+		cmd.Env = append(cmd.Env, markName+"="+p.mark)
+		cmd.Cancel = func() error { return endLocal(p.mark, cmd.Process.Pid, p.stderr) }
+	}
+	cmd.WaitDelay = grace
+	return cmd
 }
 
 // exitStatus converts the result of a command to its exit status.
@@ -187,7 +194,7 @@ func exitStatus(ctx context.Context, cmd *exec.Cmd, err error) (int, error) {
 		}
 		return exit.ExitCode(), nil
 	case errors.Is(err, exec.ErrWaitDelay):
-		return cmd.ProcessState.ExitCode(), nil // a child kept the output open
+		return cmd.ProcessState.ExitCode(), nil // A child has kept the output open.
 	case errors.Is(err, fs.ErrNotExist):
 		fmt.Fprintf(cmd.Stderr, "%s: command not found\n", cmd.Args[0])
 		return 127, nil
@@ -205,14 +212,19 @@ func (l *local) lookPath(name string) (string, error) {
 	}
 	for _, dir := range filepath.SplitList(l.path) {
 		if dir == "" {
-			continue // do not run programs from the current directory
+			continue // An empty entry would run programs from the current directory.
 		}
 		file := filepath.Join(dir, name)
-		if fi, err := os.Stat(file); err == nil && fi.Mode().IsRegular() && fi.Mode()&0o111 != 0 {
+		if isExecutable(file) {
 			return file, nil
 		}
 	}
 	return "", fmt.Errorf("%s: command not found in PATH=%s", name, l.path)
+}
+
+func isExecutable(file string) bool {
+	info, err := os.Stat(file)
+	return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
 }
 
 func (l *local) dial(ctx context.Context, address string) (net.Conn, error) {

@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -28,40 +29,45 @@ const (
 
 // Lock implements engine.Locker.
 func (h *Host) Lock(ctx context.Context, holder engine.Holder, take func(engine.Lock) error) (engine.Held, error) {
-	h.mu.Lock()
-	k := h.preparedLock
-	h.preparedLock = nil
-	h.mu.Unlock()
-	if k != nil {
-		select {
-		case k.input <- "now\n":
-		case <-k.ended: // begin returns the reason
-		case <-ctx.Done():
-		}
-	} else {
-		var err error
-		if k, err = h.startLockSession(ctx, holder, ""); err != nil {
-			return nil, err
-		}
-	}
-	if err := k.begin(ctx, take); err != nil {
-		k.stop()
-		k.tasks.Wait()
+	s, err := h.requestLock(ctx, holder)
+	if err != nil {
 		return nil, err
 	}
-	k.tasks.Go(k.sendHeartbeats)
-	return k, nil
+	if err := s.begin(ctx, take); err != nil {
+		s.stop()
+		s.tasks.Wait()
+		return nil, err
+	}
+	s.tasks.Go(s.sendHeartbeats)
+	return s, nil
+}
+
+// requestLock returns a session that tries to take the lock now: the one of PrepareLock, or else a new one.
+func (h *Host) requestLock(ctx context.Context, holder engine.Holder) (*lockSession, error) {
+	h.mu.Lock()
+	prepared := h.preparedLock
+	h.preparedLock = nil
+	h.mu.Unlock()
+	if prepared == nil {
+		return h.startLockSession(ctx, holder, "")
+	}
+	select {
+	case prepared.input <- "now\n":
+	case <-prepared.ended: // lockSession.begin returns the reason.
+	case <-ctx.Done():
+	}
+	return prepared, nil
 }
 
 // PrepareLock implements engine.Locker.
 func (h *Host) PrepareLock(ctx context.Context, holder engine.Holder) {
-	k, err := h.startLockSession(ctx, holder, "wait")
+	s, err := h.startLockSession(ctx, holder, "wait")
 	if err != nil {
-		return // Lock returns it
+		return // Lock will meet the same error, and return it.
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.preparedLock = k
+	h.preparedLock = s
 }
 
 // ReadLock implements engine.Locker.
@@ -78,27 +84,25 @@ func (h *Host) ReadLock(ctx context.Context) (*engine.Lock, error) {
 	return &lock, err
 }
 
-// parseLock parses the output of lockScript for an existing lock.
+// parseLock parses the line with which lockScript describes an existing lock: held or left, the host's time, the
+// time of the last heartbeat, and the lock file in base64.
 func parseLock(line string) (engine.Lock, error) {
 	words := strings.Split(line, " ")
-	if len(words) != 4 || words[0] != "held" && words[0] != "left" {
+	isKnownState := words[0] == "held" || words[0] == "left"
+	if len(words) != 4 || !isKnownState {
 		return engine.Lock{}, fmt.Errorf("unexpected answer about the lock: %.100q", line)
 	}
-	lock := engine.Lock{Living: words[0] == "held"}
-	var err error
-	if lock.Now, err = parseTime(words[1]); err == nil {
-		lock.Seen, err = parseTime(words[2])
-	}
-	if err != nil {
+	now, nowErr := parseTime(words[1])
+	seen, seenErr := parseTime(words[2])
+	if err := cmp.Or(nowErr, seenErr); err != nil {
 		return engine.Lock{}, fmt.Errorf("unexpected answer about the lock: %.100q: %w", line, err)
 	}
 	content, err := base64.StdEncoding.DecodeString(words[3])
-	if holder, ok := parseHolder(content); err == nil && ok {
-		lock.Holder = holder
-	} else {
-		lock.Holder = engine.Holder{Changed: true}
+	holder, ok := parseHolder(content)
+	if err != nil || !ok {
+		holder = engine.Holder{Changed: true} // An unknown run may have changed the host.
 	}
-	return lock, nil
+	return engine.Lock{Holder: holder, Living: words[0] == "held", Now: now, Seen: seen}, nil
 }
 
 // runName matches run IDs that are safe in a command that people may copy from a
@@ -111,7 +115,10 @@ func parseHolder(data []byte) (engine.Holder, bool) {
 	const longest = 200
 	var holder engine.Holder
 	dec := json.NewDecoder(bytes.NewReader(data))
-	if len(data) >= maxLock || dec.Decode(&holder) != nil || len(bytes.TrimSpace(data[dec.InputOffset():])) > 0 {
+	if len(data) >= maxLock || dec.Decode(&holder) != nil {
+		return engine.Holder{}, false
+	}
+	if rest := bytes.TrimSpace(data[dec.InputOffset():]); len(rest) > 0 {
 		return engine.Holder{}, false
 	}
 	for _, word := range []string{holder.Owner, holder.Run, holder.Playbook, holder.Undoes} {
@@ -119,8 +126,9 @@ func parseHolder(data []byte) (engine.Holder, bool) {
 			return engine.Holder{}, false
 		}
 	}
-	known := runName.MatchString(holder.Run) && (holder.Undoes == "" || runName.MatchString(holder.Undoes))
-	return holder, holder.Owner != "" && known && !holder.Since.IsZero()
+	isComplete := holder.Owner != "" && !holder.Since.IsZero()
+	hasSafeIDs := runName.MatchString(holder.Run) && (holder.Undoes == "" || runName.MatchString(holder.Undoes))
+	return holder, isComplete && hasSafeIDs
 }
 
 // lockSession is the lock of a machine: the session in which lockScript runs. Only one
@@ -129,7 +137,7 @@ type lockSession struct {
 	input   chan string   // requests for the script
 	output  chan string   // lines from the script
 	ended   chan struct{} // closed when the session has ended
-	endErr  error         // why it has ended; valid once ended is closed
+	endErr  error         // why the session has ended; valid once ended is closed
 	stopped chan struct{} // closed by stop
 	stop    func()        // ends the session
 	tasks   sync.WaitGroup
@@ -137,60 +145,62 @@ type lockSession struct {
 	mutex      chan struct{} // contains one value, which the current request has taken
 	lost       error         // why the lock is no longer held
 	lastAnswer time.Time     // when the last answered request was sent; wall clock, which continues while this machine is suspended
-	changed    bool
+	changed    bool          // the lock file says that the run has changed the host
 }
 
-// startLockSession starts lockScript. With turn, that waits for a word before it does anything.
+// startLockSession starts lockScript. If turn is "wait", the script waits for a request before it does anything.
 func (h *Host) startLockSession(ctx context.Context, holder engine.Holder, turn string) (*lockSession, error) {
 	holder.Changed = false
-	line, err := json.Marshal(holder)
+	beforeChange, err := json.Marshal(holder)
 	if err != nil {
 		return nil, err
 	}
 	holder.Changed = true
-	marked, err := json.Marshal(holder)
+	afterChange, err := json.Marshal(holder)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
-	k := &lockSession{
-		input: make(chan string), output: make(chan string, 8), ended: make(chan struct{}), stopped: make(chan struct{}),
-		mutex: make(chan struct{}, 1),
+	s := &lockSession{
+		input:   make(chan string),
+		output:  make(chan string, 8),
+		ended:   make(chan struct{}),
+		stopped: make(chan struct{}),
+		mutex:   make(chan struct{}, 1),
 	}
-	k.mutex <- struct{}{}
-	k.stop = sync.OnceFunc(func() {
-		close(k.stopped)
+	s.mutex <- struct{}{}
+	s.stop = sync.OnceFunc(func() {
+		close(s.stopped)
 		cancel(errCancelled)
 	})
 	stderr := &limitedBuffer{limit: maxErrorText}
 	p := process{
-		stdout: &lineWriter{to: k.output, full: func() { cancel(errors.New("unexpected output from the host")) }},
+		stdout: &lineWriter{to: s.output, full: func() { cancel(errors.New("unexpected output from the host")) }},
 		stderr: stderr,
 	}
-	args := []string{h.Path(engine.LockDir), seconds(lockWait), seconds(lockTimeout), string(line), string(marked), turn, h.neededPrograms()}
-	k.tasks.Go(func() {
-		defer close(k.ended)
-		code, err := h.runDialog(ctx, lockScript, args, k.input, p)
+	args := []string{h.Path(engine.LockDir), seconds(lockWait), seconds(lockTimeout), string(beforeChange), string(afterChange), turn, h.neededPrograms()}
+	s.tasks.Go(func() {
+		defer close(s.ended)
+		code, err := h.runDialog(ctx, lockScript, args, s.input, p)
 		if err == nil {
 			err = fmt.Errorf("the process that holds the lock has ended with exit status %d", code)
-			if text, _ := stderr.close(); len(bytes.TrimSpace(text)) > 0 {
-				output := strings.Split(string(bytes.TrimSpace(text)), "\n")
-				err = errors.New(output[len(output)-1])
+			if text, _ := stderr.close(); lastLine(text) != "" {
+				err = errors.New(lastLine(text))
 			}
 		}
-		k.endErr = err
+		s.endErr = err
 	})
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.lockSessions = append(h.lockSessions, k)
-	return k, nil
+	h.lockSessions = append(h.lockSessions, s)
+	return s, nil
 }
 
 func seconds(d time.Duration) string { return strconv.Itoa(int(d / time.Second)) }
 
 // begin follows the output of the script until the lock is held.
-func (k *lockSession) begin(ctx context.Context, take func(engine.Lock) error) error {
-	first, err := k.readLine(ctx, answerTimeout)
+func (s *lockSession) begin(ctx context.Context, take func(engine.Lock) error) error {
+	first, err := s.readLine(ctx, answerTimeout)
 	if err != nil {
 		return err
 	}
@@ -198,53 +208,58 @@ func (k *lockSession) begin(ctx context.Context, take func(engine.Lock) error) e
 		return err
 	}
 	if first != "locked" {
-		lock, err := parseLock(first)
-		switch {
-		case err != nil:
-			return err
-		case lock.Living:
-			return &engine.LockedError{Lock: lock}
-		}
-		if err := take(lock); err != nil {
-			return err
-		}
-		word := "take"
-		if k.changed = lock.Changed; k.changed {
-			word = "mark"
-		}
-		if err := k.request(word, "locked"); err != nil {
+		if err := s.takeOver(first, take); err != nil {
 			return err
 		}
 	}
-	k.lastAnswer = time.Now().Round(0)
+	s.lastAnswer = time.Now().Round(0)
 	return nil
 }
 
+// takeOver takes the lock that a line of the script describes, if its run has ended and take agrees.
+func (s *lockSession) takeOver(line string, take func(engine.Lock) error) error {
+	lock, err := parseLock(line)
+	if err != nil {
+		return err
+	}
+	if lock.Living {
+		return &engine.LockedError{Lock: lock}
+	}
+	if err := take(lock); err != nil {
+		return err
+	}
+	s.changed = lock.Changed
+	if s.changed { // The lock must keep saying that the host was changed.
+		return s.request("mark", "locked")
+	}
+	return s.request("take", "locked")
+}
+
 // readLine returns the next line of the script.
-func (k *lockSession) readLine(ctx context.Context, patience time.Duration) (string, error) {
+func (s *lockSession) readLine(ctx context.Context, patience time.Duration) (string, error) {
 	timeout := time.NewTimer(patience)
 	defer timeout.Stop()
 	select {
-	case line := <-k.output:
+	case line := <-s.output:
 		return line, nil
-	case <-k.ended:
+	case <-s.ended:
 	case <-ctx.Done():
 		return "", context.Cause(ctx)
 	case <-timeout.C:
 		return "", fmt.Errorf("no response from the host for %v", patience)
 	}
 	select {
-	case line := <-k.output: // its last output
+	case line := <-s.output: // The script may have printed a line just before it ended.
 		return line, nil
 	default:
-		return "", k.endErr
+		return "", s.endErr
 	}
 }
 
 // request sends a request and expects an answer. On any error the lock is lost.
-func (k *lockSession) request(word, want string) error {
-	if k.lost != nil {
-		return k.lost
+func (s *lockSession) request(word, want string) error {
+	if s.lost != nil {
+		return s.lost
 	}
 	sent := time.Now().Round(0)
 	timeout := time.NewTimer(answerTimeout)
@@ -252,10 +267,10 @@ func (k *lockSession) request(word, want string) error {
 	var got string
 	var err error
 	select {
-	case k.input <- word + "\n":
-		got, err = k.readLine(context.Background(), answerTimeout)
-	case <-k.ended:
-		err = k.endErr
+	case s.input <- word + "\n":
+		got, err = s.readLine(context.Background(), answerTimeout)
+	case <-s.ended:
+		err = s.endErr
 	case <-timeout.C:
 		err = fmt.Errorf("no response from the host for %v", answerTimeout)
 	}
@@ -263,104 +278,106 @@ func (k *lockSession) request(word, want string) error {
 		err = fmt.Errorf("unexpected answer about the lock: %.100q", got)
 	}
 	if err != nil {
-		k.lost = err
-		k.stop()
+		s.lost = err
+		s.stop()
 		return err
 	}
-	k.lastAnswer = sent
+	s.lastAnswer = sent
 	return nil
 }
 
 // sendHeartbeats sends a heartbeat regularly.
-func (k *lockSession) sendHeartbeats() {
+func (s *lockSession) sendHeartbeats() {
 	tick := time.NewTicker(heartbeatInterval)
 	defer tick.Stop()
 	for {
 		select {
-		case <-k.stopped:
+		case <-s.stopped:
 			return
-		case <-k.ended:
+		case <-s.ended:
 			return
 		case <-tick.C:
 		}
 		select {
-		case <-k.mutex:
-			_ = k.request("beat", "alive") // the error is returned before the next change
-			k.mutex <- struct{}{}
-		case <-k.stopped:
+		case <-s.mutex:
+			_ = s.request("beat", "alive") // The next change gets the error, from s.lost.
+			s.mutex <- struct{}{}
+		case <-s.stopped:
 			return
 		}
 	}
 }
 
 // acquire waits for the mutex and returns a function that releases it.
-func (k *lockSession) acquire(ctx context.Context) (func(), error) {
+func (s *lockSession) acquire(ctx context.Context) (func(), error) {
 	if err := ctx.Err(); err != nil {
 		return nil, context.Cause(ctx)
 	}
 	select {
-	case <-k.mutex:
-		return func() { k.mutex <- struct{}{} }, nil
+	case <-s.mutex:
+		return func() { s.mutex <- struct{}{} }, nil
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
 }
 
 // Check implements engine.Held.
-func (k *lockSession) Check(ctx context.Context) error {
-	done, err := k.acquire(ctx)
+func (s *lockSession) Check(ctx context.Context) error {
+	done, err := s.acquire(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	return k.confirm()
+	return s.confirm()
 }
 
 // confirm checks with the host that it still has the lock, unless it has answered
 // recently. After this machine was suspended, the host may have released it.
-func (k *lockSession) confirm() error {
+func (s *lockSession) confirm() error {
 	select {
-	case <-k.ended:
-		if k.lost == nil {
-			k.lost = k.endErr
+	case <-s.ended:
+		if s.lost == nil {
+			s.lost = s.endErr
 		}
 	default:
 	}
-	if since := time.Since(k.lastAnswer); k.lost == nil && 0 <= since && since < confirmAfter {
+	silence := time.Since(s.lastAnswer) // The duration is negative if the clock was set back.
+	answeredRecently := 0 <= silence && silence < confirmAfter
+	if s.lost == nil && answeredRecently {
 		return nil
 	}
-	return k.request("beat", "alive")
+	return s.request("beat", "alive")
 }
 
 // Change implements engine.Held.
-func (k *lockSession) Change(ctx context.Context) error {
-	done, err := k.acquire(ctx)
+func (s *lockSession) Change(ctx context.Context) error {
+	done, err := s.acquire(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	word := "hold" // somebody may have removed the lock file since the last request
-	if !k.changed {
+	word := "hold" // The host is always asked, because somebody may have removed the lock file.
+	if !s.changed {
 		word = "mark"
 	}
-	err = k.request(word, "alive")
-	k.changed = k.changed || err == nil
+	err = s.request(word, "alive")
+	s.changed = s.changed || err == nil
 	return err
 }
 
 // Release implements engine.Held.
-func (k *lockSession) Release(ctx context.Context) error {
-	done, err := k.acquire(ctx)
+func (s *lockSession) Release(ctx context.Context) error {
+	done, err := s.acquire(ctx)
 	if err != nil {
 		return err
 	}
-	err = k.request("free", "freed")
-	if k.lost == nil {
-		k.lost = errors.New("it was released")
+	err = s.request("free", "freed")
+	if s.lost == nil {
+		s.lost = errors.New("it was released")
 	}
 	done()
-	k.stop()
-	k.tasks.Wait()
+	s.stop()
+	s.tasks.Wait()
 	return err
 }
 
@@ -372,7 +389,7 @@ type lineWriter struct {
 }
 
 func (l *lineWriter) Write(p []byte) (int, error) {
-	const longest = 4*maxLock/3 + 200
+	const longest = 4*maxLock/3 + 200 // The longest line has a lock file in base64, and a few words.
 	l.part = append(l.part, p...)
 	for {
 		line, rest, ok := bytes.Cut(l.part, []byte("\n"))

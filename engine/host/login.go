@@ -36,8 +36,8 @@ func (e authError) Error() string        { return string(e) }
 func (e authError) Is(target error) bool { return target == ErrAuth }
 
 // login authenticates with whatever the server accepts: first keys, in the order of
-// OpenSSH's client, then answers to its questions, then a password. It also handles
-// servers that require several methods.
+// OpenSSH's client, then answers to its questions, then a password. A server may
+// require several of these methods.
 type login struct {
 	hop    *hop
 	keys   *keyring
@@ -51,40 +51,54 @@ type login struct {
 	err           error    // why a question was not answered
 }
 
-// nextMethod returns the next method to try. If there is none, it returns the reason as
-// an error.
-func (l *login) nextMethod(at *ssh.ClientAuthContext) (ssh.AuthMethod, error) {
-	l.allowed, l.accepted = at.AllowedMethods, at.PartialSuccessMethods
+// nextMethod returns the next method to try. If there is none, the error says why the login has failed.
+func (l *login) nextMethod(state *ssh.ClientAuthContext) (ssh.AuthMethod, error) {
+	l.allowed, l.accepted = state.AllowedMethods, state.PartialSuccessMethods
 	if slices.Contains(l.allowed, "publickey") {
 		if keys := l.keys.nextKeys(); keys != nil {
 			return ssh.PublicKeys(keys...), nil
 		}
 	}
-	wrong := l.answered && l.acceptedCount == len(l.accepted) // do not repeat a wrong password, which could lock the account
-	if l.answer != nil && l.hop.Password && l.err == nil && !wrong {
-		for _, method := range []string{"keyboard-interactive", "password"} {
-			if !slices.Contains(l.allowed, method) || slices.Contains(l.asked, method) {
-				continue
-			}
-			l.asked = append(l.asked, method)
-			if method == "password" {
-				return ssh.PasswordCallback(func() (string, error) { return l.ask("Password: ", false) }), nil
-			}
-			return ssh.KeyboardInteractive(func(_, _ string, questions []string, echos []bool) ([]string, error) {
-				answers := make([]string, len(questions))
-				for i, q := range questions {
-					var err error
-					if answers[i], err = l.ask(q, echos[i]); err != nil {
-						return nil, err
-					}
-				}
-				return answers, nil
-			}), nil
-		}
+	switch {
+	case !l.mayAsk():
+	case l.tryOnce("keyboard-interactive"):
+		return ssh.KeyboardInteractive(l.askAll), nil
+	case l.tryOnce("password"):
+		return ssh.PasswordCallback(func() (string, error) { return l.ask("Password: ", false) }), nil
 	}
 	return nil, l.refused()
 }
 
+// mayAsk reports whether the login may go on with questions. A wrong password is not repeated, because that could
+// lock the account.
+func (l *login) mayAsk() bool {
+	somebodyAnswers := l.answer != nil && l.err == nil
+	lastAnswerWasWrong := l.answered && l.acceptedCount == len(l.accepted)
+	return l.hop.Password && somebodyAnswers && !lastAnswerWasWrong
+}
+
+// tryOnce reports whether the server allows a method that was not tried yet, and counts it as tried.
+func (l *login) tryOnce(method string) bool {
+	if !slices.Contains(l.allowed, method) || slices.Contains(l.asked, method) {
+		return false
+	}
+	l.asked = append(l.asked, method)
+	return true
+}
+
+// askAll answers the questions of the method keyboard-interactive.
+func (l *login) askAll(_, _ string, questions []string, echos []bool) ([]string, error) {
+	answers := make([]string, len(questions))
+	for i, question := range questions {
+		var err error
+		if answers[i], err = l.ask(question, echos[i]); err != nil {
+			return nil, err
+		}
+	}
+	return answers, nil
+}
+
+// ask gets the answer to one question of the server, and remembers how that went.
 func (l *login) ask(question string, echo bool) (string, error) {
 	answer, err := l.answer(question, echo)
 	switch {
@@ -109,13 +123,15 @@ func (l *login) refused() error {
 	case l.keys.err != nil && !l.answered:
 		return l.keys.err
 	case len(l.accepted) > 0:
-		return authError(fmt.Sprintf("%s has accepted %s for user %s, but also requires %s, which is not available", at, strings.Join(l.accepted, " and "), user, strings.Join(l.allowed, " or ")))
+		return authError(fmt.Sprintf("%s has accepted %s for user %s, but also requires %s, which is not available",
+			at, strings.Join(l.accepted, " and "), user, strings.Join(l.allowed, " or ")))
 	case l.answered && outOfDate != nil:
 		return authError(display.Message("%s rejects the password of user %s, and before that: %v", at, user, outOfDate))
 	case l.answered:
 		return authError(fmt.Sprintf("%s rejects the password of user %s", at, user))
 	case !slices.Contains(l.allowed, "publickey"):
-		return authError(display.Message("%s accepts no keys from user %s, only %s; run on a terminal, or add ssh_password to the secrets of the inventory", at, user, strings.Join(l.allowed, " or ")))
+		return authError(display.Message("%s accepts no keys from user %s, only %s; run on a terminal, or add ssh_password to the secrets of the inventory",
+			at, user, strings.Join(l.allowed, " or ")))
 	case outOfDate != nil:
 		return outOfDate
 	case len(l.keys.list) == 0:
@@ -125,7 +141,8 @@ func (l *login) refused() error {
 		}
 		return authError(text)
 	}
-	return authError(display.Message("%s rejects the login of user %s with these keys: %s; check the name of the user, or add one of the keys to authorized_keys there", at, user, tried))
+	return authError(display.Message("%s rejects the login of user %s with these keys: %s; "+
+		"check the name of the user, or add one of the keys to authorized_keys there", at, user, tried))
 }
 
 // outOfDateCertificate returns an error if the user has SSH certificates, and none of them is valid now. A
@@ -149,7 +166,8 @@ func (l *login) outOfDateCertificate() error {
 	}
 	date := func(seconds uint64) string { return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02 15:04 UTC") }
 	if now < newest.ValidAfter {
-		return authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q is not valid before %s; check the clocks of this machine and of your SSH CA",
+		return authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q is not valid before %s; "+
+			"check the clocks of this machine and of your SSH CA",
 			l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidAfter)))
 	}
 	return authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q expired at %s; get a new one from your SSH CA",
@@ -165,7 +183,8 @@ func (l *login) explainDisconnect(err error) error {
 		if outOfDate := l.outOfDateCertificate(); outOfDate != nil {
 			return outOfDate
 		}
-		return authError(display.Message("%s closes the connection of user %s after too many keys (MaxAuthTries); choose one with identity in the inventory, or with IdentityFile and IdentitiesOnly yes in ~/.ssh/config; tried: %s",
+		return authError(display.Message("%s closes the connection of user %s after too many keys (MaxAuthTries); "+
+			"choose one with identity in the inventory, or with IdentityFile and IdentitiesOnly yes in ~/.ssh/config; tried: %s",
 			l.hop.address(), l.hop.User, strings.Join(l.keys.tried, ", ")))
 	}
 	return err

@@ -18,41 +18,44 @@ const (
 
 // open runs a program on a machine where a login shell, its startup files or sudo may
 // print something first. The program first prints the marker ready on both streams, and
-// output before that is not part of its own. It is only returned, as the reason, if the
-// program never runs.
+// output before that is not part of its own. The earlier output is only returned, as the
+// reason, if the program never runs.
 func (h *Host) open(ctx context.Context, program []string, p process) (int, error) {
 	p.argv = program
 	subject := "the login shell of " + h.user
-	o := &startup{stdout: p.stdout, stderr: p.stderr, asked: make(chan struct{}, 1), ready: make(chan struct{})}
+	s := &startup{stdout: p.stdout, stderr: p.stderr, asked: make(chan struct{}, 1), ready: make(chan struct{})}
 	if h.sudo != nil {
-		subject, o.sudo, p.argv = "sudo", true, h.sudo.argv(program)
+		subject = "sudo"
+		s.sudo = true
+		p.argv = h.sudo.argv(program)
 		if h.sudo.password != "" {
-			o.prompt, o.password = []byte(h.sudo.prompt), h.sudo.password
+			s.prompt, s.password = []byte(h.sudo.prompt), h.sudo.password
 		}
 	}
-	if p.keepStdinOpen || o.prompt != nil {
-		p.feed = o.feed(ctx, p.feed, p.keepStdinOpen)
+	if p.keepStdinOpen || s.prompt != nil {
+		p.feed = s.feed(ctx, p.feed, p.keepStdinOpen)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	o.abort = func(reason string) { cancel(startupError{subject + " " + reason, h.sudo != nil}) }
+	s.abort = func(reason string) { cancel(startupError{subject + " " + reason, h.sudo != nil}) }
 	timeout := time.AfterFunc(startupTimeout, func() {
 		select {
-		case <-o.ready:
+		case <-s.ready:
 		default:
-			o.abort(fmt.Sprintf("has not started the command within %v", startupTimeout))
+			s.abort(fmt.Sprintf("has not started the command within %v", startupTimeout))
 		}
 	})
 	defer timeout.Stop()
-	p.stdout, p.stderr = startupStdout{o}, startupStderr{o}
-	code, err := h.t.run(ctx, p)
-	if ran := o.finish(); !ran && err == nil && code == 0 {
-		return -1, errors.New("the host runs a different command than requested; check ForceCommand in its sshd_config, and command= in authorized_keys")
-	}
+	p.stdout, p.stderr = startupStdout{s}, startupStderr{s}
+	code, err := h.transport.run(ctx, p)
+	ran := s.finish()
 	switch {
-	case err == nil && code != 0 && ctx.Err() != nil:
+	case err != nil:
+	case code == 0 && !ran:
+		return -1, errors.New("the host runs a different command than requested; check ForceCommand in its sshd_config, and command= in authorized_keys")
+	case code != 0 && ctx.Err() != nil:
 		err = context.Cause(ctx)
-	case err == nil && code == 128+int(syscall.SIGHUP) && h.sudo != nil:
+	case code == 128+int(syscall.SIGHUP) && h.sudo != nil:
 		fmt.Fprintf(p.stderr, "\nended by SIGHUP, which sudo sends if sudoers has a command_timeout; add \"Defaults:%s command_timeout=0\" there\n", h.user)
 	}
 	return code, err
@@ -78,11 +81,11 @@ type startup struct {
 	stderrReady    bool         // the marker was printed on standard error
 	prompt         []byte       // sudo's password prompt; nil if there is no password
 	password       string
-	prompts        int
-	asked          chan struct{}
-	ready          chan struct{}
-	aborted        bool // ignore further output
-	sudo           bool
+	prompts        int           // how often sudo has asked for the password
+	asked          chan struct{} // receives a value when sudo asks
+	ready          chan struct{} // closed when the program runs
+	aborted        bool          // further output is ignored
+	sudo           bool          // the program runs through sudo
 	abort          func(why string)
 	stdout, stderr io.Writer
 }
@@ -90,7 +93,7 @@ type startup struct {
 // feed sends the password when sudo asks for it, and then the program's input. If waits
 // is set, the program waits for the word go, so that it never starts if it was
 // cancelled before.
-func (o *startup) feed(ctx context.Context, input feed, waits bool) feed {
+func (s *startup) feed(ctx context.Context, input feed, waits bool) feed {
 	return func(w io.Writer, done <-chan struct{}) error {
 		for {
 			select {
@@ -98,11 +101,11 @@ func (o *startup) feed(ctx context.Context, input feed, waits bool) feed {
 				return nil
 			case <-done:
 				return nil
-			case <-o.asked:
-				if _, err := io.WriteString(w, o.password+"\n"); err != nil {
+			case <-s.asked:
+				if _, err := io.WriteString(w, s.password+"\n"); err != nil {
 					return err
 				}
-			case <-o.ready:
+			case <-s.ready:
 				if waits {
 					if _, err := io.WriteString(w, "go\n"); err != nil {
 						return err
@@ -120,102 +123,105 @@ func (o *startup) feed(ctx context.Context, input feed, waits bool) feed {
 type startupStdout struct{ *startup }
 type startupStderr struct{ *startup }
 
-func (o startupStdout) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
+func (s startupStdout) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	switch {
-	case o.aborted:
+	case s.aborted:
 		return len(p), nil
-	case o.stdoutReady:
-		return o.stdout.Write(p)
+	case s.stdoutReady:
+		return s.stdout.Write(p)
 	}
-	o.stdoutHead.Write(p)
-	_, rest, ok := bytes.Cut(o.stdoutHead.Bytes(), []byte(ready))
+	s.stdoutHead.Write(p)
+	_, rest, ok := bytes.Cut(s.stdoutHead.Bytes(), []byte(ready))
 	if !ok {
-		o.tooMuch(o.stdoutHead.Len())
+		s.abortIfTooMuch(s.stdoutHead.Len())
 		return len(p), nil
 	}
-	o.stdoutReady = true
-	close(o.ready)
-	if len(rest) == 0 {
+	s.stdoutReady = true
+	close(s.ready)
+	return passOn(s.stdout, rest, len(p))
+}
+
+func (s startupStderr) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.aborted:
 		return len(p), nil
+	case s.stderrReady:
+		return s.stderr.Write(p)
 	}
-	if _, err := o.stdout.Write(rest); err != nil {
+	s.stderrHead.Write(p)
+	if _, rest, ok := bytes.Cut(s.stderrHead.Bytes(), []byte(ready)); ok {
+		s.stderrReady = true
+		return passOn(s.stderr, rest, len(p))
+	}
+	if !s.abortIfTooMuch(s.stderrHead.Len()) && s.prompt != nil {
+		s.watchPrompts()
+	}
+	return len(p), nil
+}
+
+// passOn writes what follows the marker in a write of n bytes, and returns the result of that write.
+func passOn(w io.Writer, afterMarker []byte, n int) (int, error) {
+	if len(afterMarker) == 0 {
+		return n, nil
+	}
+	if _, err := w.Write(afterMarker); err != nil {
 		return 0, err
 	}
-	return len(p), nil
+	return n, nil
 }
 
-func (o startupStderr) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	switch {
-	case o.aborted:
-		return len(p), nil
-	case o.stderrReady:
-		return o.stderr.Write(p)
+// watchPrompts has the password sent when sudo first asks for it. A second prompt means that it was wrong.
+func (s *startup) watchPrompts() {
+	prompts := bytes.Count(s.stderrHead.Bytes(), s.prompt)
+	if prompts == s.prompts {
+		return
 	}
-	o.stderrHead.Write(p)
-	if _, rest, ok := bytes.Cut(o.stderrHead.Bytes(), []byte(ready)); ok {
-		o.stderrReady = true
-		if len(rest) == 0 {
-			return len(p), nil
-		}
-		if _, err := o.stderr.Write(rest); err != nil {
-			return 0, err
-		}
-		return len(p), nil
+	s.prompts = prompts
+	if prompts > 1 {
+		s.aborted = true
+		s.abort("rejected the password")
+		return
 	}
-	if o.tooMuch(o.stderrHead.Len()) || o.prompt == nil {
-		return len(p), nil
-	}
-	n := bytes.Count(o.stderrHead.Bytes(), o.prompt)
-	if n == o.prompts {
-		return len(p), nil
-	}
-	o.prompts = n
-	if n > 1 {
-		o.aborted = true
-		o.abort("rejected the password")
-		return len(p), nil
-	}
-	o.asked <- struct{}{}
-	return len(p), nil
+	s.asked <- struct{}{}
 }
 
-// tooMuch aborts if n, the number of bytes before the marker, exceeds the limit.
-func (o *startup) tooMuch(n int) bool {
+// abortIfTooMuch aborts if n, the number of bytes before the marker, exceeds the limit.
+func (s *startup) abortIfTooMuch(n int) bool {
 	if n <= maxStartupOutput {
 		return false
 	}
-	o.aborted = true
-	o.abort(fmt.Sprintf("printed more than %d bytes before the command ran", maxStartupOutput))
+	s.aborted = true
+	s.abort(fmt.Sprintf("printed more than %d bytes before the command ran", maxStartupOutput))
 	return true
 }
 
 // finish reports whether the program has run. If not, it passes on the output, which
 // contains the reason.
-func (o *startup) finish() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.stdoutReady || o.stderrReady {
+func (s *startup) finish() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stdoutReady || s.stderrReady {
 		return true
 	}
-	text := bytes.TrimSpace(o.stderrHead.Bytes())
+	text := bytes.TrimSpace(s.stderrHead.Bytes())
 	switch {
-	case o.prompt != nil:
-		text = withoutArguments(bytes.ReplaceAll(text, o.prompt, nil))
-	case o.sudo:
+	case s.prompt != nil:
+		text = withoutArguments(bytes.ReplaceAll(text, s.prompt, nil))
+	case s.sudo:
 		text = withoutArguments(text)
-	default: // a login shell may repeat the whole script
+	default: // A login shell may repeat the whole script, so only its first line is kept.
 		if len(text) == 0 {
-			text = bytes.TrimSpace(o.stdoutHead.Bytes()) // nologin prints the reason there
+			text = bytes.TrimSpace(s.stdoutHead.Bytes()) // nologin prints the reason there.
 		}
 		text, _, _ = bytes.Cut(text, []byte("\n"))
 		text = text[:min(len(text), 200)]
 	}
 	if len(text) > 0 {
-		_, _ = o.stderr.Write(text)
+		_, _ = s.stderr.Write(text)
 	}
 	return false
 }

@@ -84,6 +84,7 @@ func (p *proxy) Write(b []byte) (int, error) {
 	return n, p.explain(err)
 }
 
+// explain replaces an error of the socket by the reason why the command has ended, if that is known.
 func (p *proxy) explain(err error) error {
 	if err == nil || errors.Is(err, net.ErrClosed) {
 		return err
@@ -124,10 +125,11 @@ type outputTail struct {
 }
 
 func (t *outputTail) Write(b []byte) (int, error) {
+	const maxLength = 400
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.text = append(t.text, b...)
-	if excess := len(t.text) - 400; excess > 0 {
+	if excess := len(t.text) - maxLength; excess > 0 {
 		t.text = t.text[excess:]
 	}
 	return len(b), nil

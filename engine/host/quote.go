@@ -21,7 +21,7 @@ func commandLine(argv []string) (string, error) {
 	return line, checkLine(line)
 }
 
-// printfFormat returns a format with which printf prints text. It has only printable ASCII characters.
+// printfFormat returns a format with which printf prints text. The format has only printable ASCII characters.
 func printfFormat(text string) string {
 	var format strings.Builder
 	format.Grow(len(text) + len(text)/2) // The quotes of a script take about that much more.

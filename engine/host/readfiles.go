@@ -76,7 +76,8 @@ func (h *Host) ReadFiles(ctx context.Context, patterns ...string) ([]engine.File
 	return files, nil
 }
 
-// parseFiles parses the output of readAWK.
+// parseFiles parses the output of readAWK. Each line is a frame, and its first character says of which kind:
+// F begins a file, + is a line of its content, X is an error, and Z is the end. addFrame has the other kinds.
 func parseFiles(out []byte) ([]engine.File, error) {
 	var files []engine.File
 	var data []byte
@@ -88,9 +89,10 @@ func parseFiles(out []byte) ([]engine.File, error) {
 		out = rest
 		if line[0] == '+' {
 			if data == nil && len(files) > 0 {
-				data = make([]byte, 0, max(0, min(files[len(files)-1].Size+1, 64<<10)))
+				expectedSize := files[len(files)-1].Size + 1
+				data = make([]byte, 0, max(0, min(expectedSize, 64<<10)))
 			}
-			if len(data) <= engine.MaxFileSize+1 { // dataFrame reports it
+			if len(data) <= engine.MaxFileSize+1 { // More is dropped, and dataFrame reports that the file is too large.
 				data = append(append(data, line[1:]...), '\n')
 			}
 			continue
@@ -112,13 +114,15 @@ func parseFiles(out []byte) ([]engine.File, error) {
 		if len(files) == 0 {
 			return nil, fmt.Errorf("unexpected output %.80q", line)
 		}
-		if err := frame(&files[len(files)-1], key, value, data); err != nil {
-			return nil, fmt.Errorf("%s: %w", files[len(files)-1].Path, err)
+		current := &files[len(files)-1]
+		if err := addFrame(current, key, value, data); err != nil {
+			return nil, fmt.Errorf("%s: %w", current.Path, err)
 		}
 	}
 	return nil, fmt.Errorf("the output is incomplete")
 }
 
+// cutLine returns the first line. ok is false if that is empty or has no end.
 func cutLine(b []byte) (line, rest []byte, ok bool) {
 	i := bytes.IndexByte(b, '\n')
 	if i < 0 {
@@ -127,9 +131,12 @@ func cutLine(b []byte) (line, rest []byte, ok bool) {
 	return b[:i], b[i+1:], i > 0
 }
 
-// frame adds one frame of the output to a file.
-func frame(f *engine.File, key, value string, data []byte) error {
-	if (key == "D" || key == "E") && (f.Data != nil || f.Err != "") { // sent twice
+// addFrame adds one frame of the output to a file. T has the target of a link, and S the output of stat. The
+// last frame of a file is D, after its content, or E, with the reason why it has none.
+func addFrame(f *engine.File, key, value string, data []byte) error {
+	isLastFrame := key == "D" || key == "E"
+	hadLastFrame := f.Data != nil || f.Err != ""
+	if isLastFrame && hadLastFrame {
 		return fmt.Errorf("unexpected output %.80q", key)
 	}
 	switch key {
@@ -153,7 +160,7 @@ func frame(f *engine.File, key, value string, data []byte) error {
 	return nil
 }
 
-// dataFrame sets the content of a file. whole is set if the host has removed nothing
+// dataFrame sets the content of a file. complete is set if the host has removed nothing
 // from it.
 func dataFrame(f *engine.File, complete bool, data []byte) {
 	n := int64(len(data))
@@ -162,7 +169,7 @@ func dataFrame(f *engine.File, complete bool, data []byte) {
 		f.Err = TooLarge(f.Size)
 		return
 	case complete && n == f.Size+1:
-		data = data[:n-1] // the last line has no newline
+		data = data[:n-1] // The last line of the file has no newline.
 	case complete && n != f.Size:
 		f.Err = "is not text, or changed while it was read"
 		return
@@ -176,31 +183,36 @@ func dataFrame(f *engine.File, complete bool, data []byte) {
 // statFrame parses the output of stat: mode, user, group, size, modification time and, if it is
 // known, the time of the last status change.
 func statFrame(f *engine.File, value string) error {
-	w := strings.Fields(value)
-	if len(w) != 5 && len(w) != 6 {
-		return display.Errorf("unexpected output of stat: %.80q; GNU coreutils are required", value)
-	}
-	mode, err := strconv.ParseUint(w[0], 16, 32)
-	if err == nil {
-		f.Mode = fs.FileMode(mode & 0o777)
-		f.UID, err = strconv.Atoi(w[1])
-	}
-	if err == nil {
-		f.GID, err = strconv.Atoi(w[2])
-	}
-	if err == nil {
-		var size uint64
-		size, err = strconv.ParseUint(w[3], 10, 63)
-		f.Size = int64(size)
-	}
-	if err == nil {
-		f.ModTime, err = parseTime(w[4])
-	}
-	if err == nil && len(w) == 6 {
-		f.ChangeTime, err = parseTime(w[5])
-	}
-	if err != nil {
+	words := strings.Fields(value)
+	hasAllWords := len(words) == 5 || len(words) == 6
+	if !hasAllWords || parseStat(f, words) != nil {
 		return display.Errorf("unexpected output of stat: %.80q; GNU coreutils are required", value)
 	}
 	return nil
+}
+
+func parseStat(f *engine.File, words []string) error {
+	mode, err := strconv.ParseUint(words[0], 16, 32)
+	if err != nil {
+		return err
+	}
+	f.Mode = fs.FileMode(mode & 0o777)
+	if f.UID, err = strconv.Atoi(words[1]); err != nil {
+		return err
+	}
+	if f.GID, err = strconv.Atoi(words[2]); err != nil {
+		return err
+	}
+	size, err := strconv.ParseUint(words[3], 10, 63)
+	if err != nil {
+		return err
+	}
+	f.Size = int64(size)
+	if f.ModTime, err = parseTime(words[4]); err != nil {
+		return err
+	}
+	if len(words) == 6 {
+		f.ChangeTime, err = parseTime(words[5])
+	}
+	return err
 }

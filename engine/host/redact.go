@@ -27,7 +27,7 @@ var (
 
 // namedAWK is secretKey and secretWords for redact.awk, so that the names are defined only once.
 const namedAWK = `function named(s) { return match(s, /(` + schema.SecretNames + `)\\?["\047]?([ \t]*[:=]|[ \t]+)/) }
-function plain(s) { return s !~ /` + secretWords + "|" + smallPEMStart + `/ }
+function plain(s) { return s !~ /` + secretWords + "|" + lowerPEMStart + `/ }
 `
 
 // maxInLine limits the work per line. Everything after that many secrets is treated as
@@ -35,56 +35,56 @@ function plain(s) { return s !~ /` + secretWords + "|" + smallPEMStart + `/ }
 const maxInLine = 500
 
 const pemStart = "LS0tLS1CRUdJTi"                  // base64 of -----BEGIN
-const smallPEMStart = "ls0tls1crudjti"             // pemStart in lower case
+const lowerPEMStart = "ls0tls1crudjti"             // pemStart in lower case
 const certStart = "LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS" // base64 of -----BEGIN CERTIFICATE
 
 // secretWords are words of which every match of secretKey contains at least one, in lower case.
 // Most texts contain none, and searching for words is much faster.
 const secretWords = "key|token|pass|secret"
 
-// wordFollows matches what follows such a word in a match of secretKey. It excludes the flags of
+// wordFollows matches what follows such a word in a match of secretKey. The expression excludes the flags of
 // kube-apiserver that name files, and random words in certificates.
 var wordFollows = lazy.Regexp(`^(?:word|wd|phrase|[-_]?(?:key|data))?[\\"' \t:=]`)
 
-// search finds lines of a text that contain nothing that could belong to a secret. It looks for each
-// word only once in the whole text.
+// search finds lines of a text that contain nothing that could belong to a secret. Each word is only
+// searched once in the whole text.
 type search struct {
-	small []byte // the text in lower case
-	next  []int  // where each of words is found next
+	lowered []byte // the text in lower case
+	next    []int  // where each of words is found next
 }
 
 var (
 	nameWords = strings.Split(secretWords, "|")
-	words     = append(slices.Clone(nameWords), "private key", smallPEMStart)
+	words     = append(slices.Clone(nameWords), "private key", lowerPEMStart)
 )
 
-// plain returns the end of such lines from the offset at, which is the beginning of a line.
-func (f *search) plain(at int) int {
+// harmlessUntil returns the end of such lines from the offset at, which is the beginning of a line.
+func (f *search) harmlessUntil(at int) int {
 	if f.next == nil {
 		f.next = slices.Repeat([]int{-1}, len(words))
 	}
 	for i, w := range words {
 		if f.next[i] < at {
-			f.next[i] = find(f.small, w, at, i < len(nameWords))
+			f.next[i] = find(f.lowered, w, at, i < len(nameWords))
 		}
 	}
 	first := slices.Min(f.next)
-	if first == len(f.small) {
+	if first == len(f.lowered) {
 		return first
 	}
-	return max(at, bytes.LastIndexByte(f.small[:first], '\n')+1)
+	return max(at, bytes.LastIndexByte(f.lowered[:first], '\n')+1)
 }
 
 // find returns where a text contains a word, from an offset on, or the length of the text. If name is
 // set, the word must be one that a match of secretKey could contain.
-func find(small []byte, word string, at int, name bool) int {
+func find(lowered []byte, word string, at int, name bool) int {
 	for {
-		n := bytes.Index(small[at:], []byte(word))
+		n := bytes.Index(lowered[at:], []byte(word))
 		if n < 0 {
-			return len(small)
+			return len(lowered)
 		}
 		end := at + n + len(word)
-		if !name || wordFollows().Match(small[end:min(end+16, len(small))]) {
+		if !name || wordFollows().Match(lowered[end:min(end+16, len(lowered))]) {
 			return at + n
 		}
 		at = end
@@ -106,23 +106,24 @@ func Redact(text []byte) ([]byte, bool) {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
 	*buffer = lower((*buffer)[:0], text)
-	f := search{small: *buffer}
-	if f.plain(0) == len(text) {
+	f := search{lowered: *buffer}
+	if f.harmlessUntil(0) == len(text) {
 		return slices.Clip(text), false
 	}
 	r := &redactor{out: make([]byte, 0, len(text)), dropIndent: -1}
 	for at := 0; at < len(text); {
 		if r.betweenSecrets() {
-			end := f.plain(at)
+			end := f.harmlessUntil(at)
 			r.out = append(r.out, text[at:end]...)
-			if at = end; at == len(text) {
+			at = end
+			if at == len(text) {
 				break
 			}
 		}
-		line, _, newline := bytes.Cut(text[at:], []byte("\n"))
+		line, _, hasNewline := bytes.Cut(text[at:], []byte("\n"))
 		before := len(r.out)
-		r.line(string(line))
-		if !newline && len(r.out) > before {
+		r.addLine(string(line))
+		if !hasNewline && len(r.out) > before { // addLine has added a newline that the text does not have.
 			r.out = r.out[:len(r.out)-1]
 		}
 		at += len(line) + 1
@@ -142,15 +143,18 @@ type redactor struct {
 
 // betweenSecrets reports whether the next line belongs to no secret that has begun before.
 func (r *redactor) betweenSecrets() bool {
-	return !r.inKey && r.dropIndent < 0 && !r.pending && r.quote == 0
+	inBlock := r.inKey || r.dropIndent >= 0
+	inValue := r.pending || r.quote != 0
+	return !inBlock && !inValue
 }
 
-func (r *redactor) line(s string) {
-	s, keep := r.blocks(s)
+// addLine adds a line to the output, without its secrets. A line that only continues a secret is dropped.
+func (r *redactor) addLine(s string) {
+	s, keep := r.removeKeys(s)
 	if !keep {
 		return
 	}
-	s = r.encoded(s)
+	s = r.replaceEncoded(s)
 	if r.quote != 0 {
 		n := stringEnd(s, r.quote)
 		if n < 0 {
@@ -161,8 +165,10 @@ func (r *redactor) line(s string) {
 			return
 		}
 	}
-	if indent := len(s) - len(strings.TrimLeft(s, " \t")); r.dropIndent >= 0 {
-		if indent > r.dropIndent || indent == len(s) {
+	if r.dropIndent >= 0 {
+		indent := len(s) - len(strings.TrimLeft(s, " \t"))
+		isEmpty := indent == len(s)
+		if indent > r.dropIndent || isEmpty {
 			r.found = true
 			return
 		}
@@ -175,12 +181,12 @@ func (r *redactor) line(s string) {
 			s = "REDACTED"
 		}
 	}
-	r.out = append(append(r.out, r.values(s)...), '\n')
+	r.out = append(append(r.out, r.replaceValues(s)...), '\n')
 }
 
-// blocks removes PEM private keys from a line. keep is false if nothing else is left.
-func (r *redactor) blocks(s string) (string, bool) {
-	out, hit := "", r.inKey
+// removeKeys removes PEM private keys from a line. keep is false if nothing else is left.
+func (r *redactor) removeKeys(s string) (string, bool) {
+	out, hadKey := "", r.inKey
 	for n := 0; ; n++ {
 		if r.inKey {
 			at := keyEnd().FindStringIndex(s)
@@ -195,18 +201,20 @@ func (r *redactor) blocks(s string) (string, bool) {
 			break
 		}
 		if n == maxInLine {
-			out, hit, r.inKey = out+"REDACTED", true, true
+			out += "REDACTED"
+			r.inKey, hadKey = true, true
 			break
 		}
 		out += s[:at[0]]
-		s, r.inKey, hit = s[at[1]:], true, true
+		s = s[at[1]:]
+		r.inKey, hadKey = true, true
 	}
-	r.found = r.found || hit
-	return out, !hit || !blank(out)
+	r.found = r.found || hadKey
+	return out, !hadKey || !blank(out)
 }
 
-// encoded replaces all encoded PEM in a line, except certificates.
-func (r *redactor) encoded(s string) string {
+// replaceEncoded replaces all encoded PEM in a line, except certificates.
+func (r *redactor) replaceEncoded(s string) string {
 	out := ""
 	for {
 		at := strings.Index(s, pemStart)
@@ -216,7 +224,7 @@ func (r *redactor) encoded(s string) string {
 		rest := strings.TrimLeft(s[at+len(pemStart):], base64Chars)
 		if end := len(s) - len(rest); end > at+len(pemStart) {
 			rest = strings.TrimLeft(rest, "=")
-			out += s[:at] + r.base64(s[at:len(s)-len(rest)])
+			out += s[:at] + r.unlessCertificate(s[at:len(s)-len(rest)])
 		} else {
 			out += s[:end]
 		}
@@ -224,8 +232,8 @@ func (r *redactor) encoded(s string) string {
 	}
 }
 
-// base64 replaces encoded PEM unless it only contains certificates.
-func (r *redactor) base64(s string) string {
+// unlessCertificate replaces encoded PEM, unless it only contains certificates.
+func (r *redactor) unlessCertificate(s string) string {
 	if strings.HasPrefix(s, certStart) {
 		plain, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(s, "="))
 		if !bytes.Contains(plain, []byte("PRIVATE KEY")) {
@@ -236,91 +244,144 @@ func (r *redactor) base64(s string) string {
 	return "REDACTED"
 }
 
-// values replaces the values of secrets in a line.
-func (r *redactor) values(s string) string {
-	lowered := lower(nil, []byte(s))
-	if !slices.ContainsFunc(nameWords, func(w string) bool { return find(lowered, w, 0, true) < len(lowered) }) {
+// partialLine is a line whose secrets are being replaced from left to right.
+type partialLine struct {
+	done      string // the beginning of the line, without its secrets
+	rest      string // the remainder of the original line
+	openQuote byte   // the quote of the string that is open at the end of done; 0 for none
+}
+
+// replaceValues replaces the values of secrets in a line.
+func (r *redactor) replaceValues(s string) string {
+	inLowerCase := lower(nil, []byte(s))
+	hasName := func(word string) bool { return find(inLowerCase, word, 0, true) < len(inLowerCase) }
+	if !slices.ContainsFunc(nameWords, hasName) {
 		return s
 	}
-	small := string(lowered)
-	out, open := "", byte(0) // open is the quote of the string that is open at the end of out
+	lowered := string(inLowerCase)
+	line := &partialLine{rest: s}
 	for n := 0; ; n++ {
-		small = small[len(small)-len(s):] // not computed again: lines can be very long
-		at := secretKey().FindStringIndex(small)
-		if at == nil {
-			return out + s
+		lowered = lowered[len(lowered)-len(line.rest):] // Lines can be very long, so the rest is not converted again.
+		match := secretKey().FindStringIndex(lowered)
+		if match == nil {
+			return line.done + line.rest
 		}
 		if n == maxInLine {
 			r.found, r.dropIndent = true, 0
-			return out + "REDACTED"
+			return line.done + "REDACTED"
 		}
-		head := strings.TrimRight(small[:at[0]], wordChars)
-		name, start := small[len(head):at[1]], len(out)+len(head)
-		if head != "" && isQuote(head[len(head)-1]) {
-			start--
-		}
-		open = quoteAfter(open, s[:at[1]])
-		out, s = out+s[:at[1]], s[at[1]:]
-		if !hasValue(name, s) || closes(s, open) {
-			continue
-		}
-		if !strings.HasSuffix(name, ":") && s != "" && !blank(s[:1]) && !isQuote(s[0]) {
-			r.found = true
-			out, s = out+"REDACTED", s[wordLength(s, open):]
-			if blank(s) && !strings.HasPrefix(name, "--") {
-				r.dropIndent = start
-			}
-			continue
-		}
-		ahead := strings.TrimRight(out[:start], " \t")
-		flow := strings.HasSuffix(ahead, "{") || strings.HasSuffix(ahead, ",")
-		value := strings.TrimLeft(s, " \t")
-		out, s = out+s[:len(s)-len(value)], value
+		name, column := line.takeName(lowered, match[0], match[1])
 		switch {
-		case s == "" || s[0] == '#' || s == "\r":
-			r.pending, r.dropIndent = true, start
-			return out
-		case s[0] == '{' && (flow || strings.ContainsAny(name, `"'`)):
-			continue // names within the mapping are checked individually
-		case isQuote(s[0]):
-			r.found = true
-			out += s[:1] + "REDACTED" + s[:1]
-			n := stringEnd(s[1:], s[0])
-			if n < 0 {
-				r.quote = s[0]
-				return out
-			}
-			s = s[1+n:]
-			continue
+		case !hasValue(name, line.rest), closes(line.rest, line.openQuote):
+		case isBareWord(name, line.rest):
+			r.replaceWord(line, name, column)
+		default:
+			r.replaceValue(line, name, column)
 		}
-		r.found = true
-		out += "REDACTED"
-		end := strings.IndexAny(s, ",}")
-		if !flow {
-			r.dropIndent = start
-		}
-		if !flow || end < 0 {
-			return out
-		}
-		s = s[end:]
 	}
+}
+
+// takeName moves past the name of a secret and its separator, whose end secretKey has found between the offsets
+// from and to of the rest. The results are the whole name with the separator, and the column where it begins.
+func (l *partialLine) takeName(loweredRest string, from, to int) (name string, column int) {
+	before := strings.TrimRight(loweredRest[:from], wordChars)
+	column = len(l.done) + len(before)
+	if before != "" && isQuote(before[len(before)-1]) {
+		column--
+	}
+	l.openQuote = quoteAfter(l.openQuote, l.rest[:to])
+	l.keep(to)
+	return loweredRest[len(before):to], column
+}
+
+// keep copies the next n bytes of the line.
+func (l *partialLine) keep(n int) {
+	l.done += l.rest[:n]
+	l.rest = l.rest[n:]
+}
+
+// replace puts a text in the place of the next n bytes of the line.
+func (l *partialLine) replace(n int, text string) {
+	l.done += text
+	l.rest = l.rest[n:]
+}
+
+// isBareWord reports whether the text after a name is the value of a flag or variable, without quotes.
+func isBareWord(name, rest string) bool {
+	if strings.HasSuffix(name, ":") || rest == "" {
+		return false
+	}
+	return !blank(rest[:1]) && !isQuote(rest[0])
+}
+
+// replaceWord replaces the value of a flag or variable. That of a variable may continue on lines that are
+// indented more.
+func (r *redactor) replaceWord(line *partialLine, name string, column int) {
+	r.found = true
+	line.replace(wordLength(line.rest, line.openQuote), "REDACTED")
+	if blank(line.rest) && !strings.HasPrefix(name, "--") {
+		r.dropIndent = column
+	}
+}
+
+// replaceValue replaces a value in YAML, JSON or TOML, whose name begins at the given column.
+func (r *redactor) replaceValue(line *partialLine, name string, column int) {
+	beforeName := strings.TrimRight(line.done[:column], " \t")
+	inBraces := strings.HasSuffix(beforeName, "{") || strings.HasSuffix(beforeName, ",")
+	isJSON := strings.ContainsAny(name, `"'`)
+	value := strings.TrimLeft(line.rest, " \t")
+	line.keep(len(line.rest) - len(value))
+	switch {
+	case value == "", value == "\r", value[0] == '#': // The value begins on a later line.
+		r.pending, r.dropIndent = true, column
+		line.rest = ""
+	case value[0] == '{' && (inBraces || isJSON): // The names within the mapping are checked one by one.
+	case isQuote(value[0]):
+		r.replaceQuoted(line)
+	case inBraces:
+		r.found = true
+		end := strings.IndexAny(value, ",}")
+		if end < 0 {
+			end = len(value)
+		}
+		line.replace(end, "REDACTED")
+	default:
+		r.found, r.dropIndent = true, column
+		line.replace(len(value), "REDACTED")
+	}
+}
+
+// replaceQuoted replaces the string in quotes with which the rest of a line begins. The string may end on a later line.
+func (r *redactor) replaceQuoted(line *partialLine) {
+	r.found = true
+	quote := line.rest[0]
+	length := len(line.rest)
+	if n := stringEnd(line.rest[1:], quote); n >= 0 {
+		length = 1 + n
+	} else {
+		r.quote = quote
+	}
+	line.replace(length, string(quote)+"REDACTED"+string(quote))
 }
 
 const base64Chars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 
 const wordChars = "abcdefghijklmnopqrstuvwxyz0123456789_.-"
 
-// hasValue reports whether s, the text after a name and its separator, is a value.
-// After a space this is only true for flags.
-func hasValue(name, s string) bool {
-	flag := strings.HasPrefix(name, "--")
+// hasValue reports whether rest, the text after a name and its separator, is a value.
+// After a space, only a flag has a value.
+func hasValue(name, rest string) bool {
+	isFlag := strings.HasPrefix(name, "--")
 	switch name[len(name)-1] {
 	case ':':
 		return true
 	case '=':
-		return !flag || s != "" && !blank(s[:1])
+		wordFollows := rest != "" && !blank(rest[:1])
+		return !isFlag || wordFollows
 	}
-	return flag && !strings.HasPrefix(name, "--ask-") && s != "" && s[0] != '-' && s[0] != '\\'
+	takesValue := isFlag && !strings.HasPrefix(name, "--ask-")
+	valueFollows := rest != "" && rest[0] != '-' && rest[0] != '\\' // A dash begins the next flag, and a backslash continues the line.
+	return takesValue && valueFollows
 }
 
 // quoteAfter returns the quote of the string that is open at the end of s, 0 for none.
@@ -342,7 +403,10 @@ func quoteAfter(open byte, s string) byte {
 
 // closes reports whether s begins with the end of the open string.
 func closes(s string, open byte) bool {
-	return open != 0 && s != "" && s[0] == open && (len(s) == 1 || strings.IndexByte(" \t\r,]}", s[1]) >= 0)
+	if open == 0 || !strings.HasPrefix(s, string(open)) {
+		return false
+	}
+	return len(s) == 1 || strings.IndexByte(" \t\r,]}", s[1]) >= 0 // Otherwise the quote may begin the value.
 }
 
 // wordLength returns the length of the value of a flag or variable at the beginning of
@@ -376,11 +440,11 @@ func stringEnd(s string, quote byte) int {
 // lower appends s to an empty buffer, with ASCII letters in lower case. The others stay as they
 // are, so that the offsets do not change.
 func lower(buffer, s []byte) []byte {
-	small := slices.Grow(buffer, len(s))[:len(s)]
+	lowered := slices.Grow(buffer, len(s))[:len(s)]
 	for i, c := range s {
-		small[i] = lowerCase[c]
+		lowered[i] = lowerCase[c]
 	}
-	return small
+	return lowered
 }
 
 // buffers are for lower.

@@ -25,7 +25,7 @@ func (h *Host) resolveLink(p string) string {
 	for range maxLinks {
 		target, err := os.Readlink(h.Path(p))
 		if err != nil {
-			return p // not a link, or missing: the caller reports that
+			return p // The path is no link, or is missing, which the caller reports.
 		}
 		if path.IsAbs(target) {
 			p = path.Clean(target)
@@ -33,7 +33,7 @@ func (h *Host) resolveLink(p string) string {
 			p = path.Join(path.Dir(p), target)
 		}
 	}
-	return start // the links form a cycle
+	return start // The links form a cycle.
 }
 
 // resolve returns the path on this machine of the content of p.
@@ -44,7 +44,8 @@ func (h *Host) resolve(p string) string { return h.Path(h.resolveLink(p)) }
 func (h *Host) resolveFiles(ctx context.Context, files []engine.File) ([]engine.File, error) {
 	for i, f := range files {
 		target := h.resolveLink(f.Path)
-		if target == f.Path || target == f.Target && f.Err == "" {
+		wasReadFromTarget := target == f.Target && f.Err == ""
+		if target == f.Path || wasReadFromTarget {
 			continue
 		}
 		if _, err := os.Lstat(h.Path(target)); err != nil {

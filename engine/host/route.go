@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,7 +14,7 @@ import (
 	"certbook/schema/display"
 )
 
-// maxHops is the maximum number of jump hosts; it also detects cycles.
+// maxHops is the maximum number of jump hosts. The limit also detects cycles.
 const maxHops = 8
 
 // hop is an SSH server on the way to a machine, or the machine itself.
@@ -23,17 +24,14 @@ type hop struct {
 	hostKeys           []string // pinned host keys
 	acceptNew          bool
 	onRecorded         func(key string) error // called if its key was recorded now; may be nil
-	jump               bool                   // it is a jump host
+	jump               bool                   // the hop is a jump host
 }
 
 func (p *hop) address() string { return p.Address() }
 
 // route returns the hops to the machine, which is the last one.
 func route(ctx context.Context, opt SSHOptions) ([]*hop, error) {
-	name := opt.Address
-	if name == "" {
-		name = opt.Name
-	}
+	name := cmp.Or(opt.Address, opt.Name)
 	target, err := resolve(ctx, opt, openssh.Destination{Host: name, User: opt.User, Port: opt.Port})
 	if err != nil {
 		return nil, err
@@ -41,7 +39,7 @@ func route(ctx context.Context, opt SSHOptions) ([]*hop, error) {
 	target.hostKeys, target.onRecorded = opt.HostKeys, opt.OnRecorded
 	if len(opt.Jump) > 0 {
 		target.ProxyJump, target.ProxyCommand = opt.Jump, ""
-		if len(opt.Jump) == 1 && opt.Jump[0] == "none" {
+		if slices.Equal(opt.Jump, []string{"none"}) {
 			target.ProxyJump = nil
 		}
 	}
@@ -60,7 +58,7 @@ func hopsTo(ctx context.Context, opt SSHOptions, p *hop, depth int) ([]*hop, err
 			return nil, err
 		}
 		if i > 0 {
-			j.ProxyJump, j.ProxyCommand = nil, "" // it is reached through the previous one
+			j.ProxyJump, j.ProxyCommand = nil, "" // The previous jump host leads to this one.
 		}
 		previous, err := hopsTo(ctx, opt, j, depth+1)
 		if err != nil {
@@ -68,7 +66,8 @@ func hopsTo(ctx context.Context, opt SSHOptions, p *hop, depth int) ([]*hop, err
 		}
 		hops = append(hops, previous...)
 	}
-	if hops = append(hops, p); len(hops) > maxHops+1 {
+	hops = append(hops, p)
+	if len(hops) > maxHops+1 {
 		return nil, fmt.Errorf("more than %d jump hosts to %s", maxHops, p.HostName)
 	}
 	return hops, nil
@@ -82,16 +81,17 @@ func jumpHost(ctx context.Context, opt SSHOptions, spec string) (*hop, error) {
 		login, rest = s[:i], s[i+1:]
 	}
 	d := openssh.Destination{Host: strings.Trim(rest, "[]"), User: login}
-	if h, p, err := net.SplitHostPort(rest); err == nil {
-		d.Host = h
-		if d.Port, err = strconv.Atoi(p); err != nil || d.Port < 1 || d.Port > 65535 {
-			return nil, fmt.Errorf("jump host %q: %q is not a port", spec, p)
+	if host, port, err := net.SplitHostPort(rest); err == nil {
+		d.Host = host
+		d.Port, err = strconv.Atoi(port)
+		if err != nil || d.Port < 1 || d.Port > 65535 {
+			return nil, fmt.Errorf("jump host %q: %q is not a port", spec, port)
 		}
 	}
 	if d.Host == "" || strings.ContainsAny(d.Host, " \t/") {
 		return nil, fmt.Errorf("jump host %q is not [user@]host[:port]", spec)
 	}
-	d.AddIdentities = true // the inventory specifies the keys for the machine, not always for its jump hosts
+	d.AddIdentities = true // The inventory names the keys for the machine, but not always those for its jump hosts.
 	p, err := resolve(ctx, opt, d)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ import (
 // sudo. Both ends make a key for that one command and exchange the public parts (ECDH), so the log has
 // nothing with which it could be decrypted. sudo still logs the command and its arguments.
 //
-// This only hides data from a reader of that log. SSH protects it from everybody else.
+// Sealing only hides data from a reader of that log. SSH protects it from everybody else.
 
 const (
 	sealedFirstLine = "sealed\n" // precedes the program's input

@@ -7,18 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 )
 
 // A session with sudo and the wrapper takes two round trips, and more time than most
-// read-only commands. These therefore run in persistent shells, one command at a time
+// read-only commands. Such commands therefore run in persistent shells, one at a time
 // in each. Commands that change something have their own session, and so do commands
 // with input, and commands for which no shell is free.
 //
 // A shell that has ended or printed unexpected output is not used again, and its
-// command runs again in its own session. This is safe because it changes nothing.
+// command runs again in its own session. Running it twice is safe, because it changes nothing.
 
 // maxShells is the maximum number of shells per connection.
 const maxShells = 4
@@ -32,13 +33,13 @@ type shells struct {
 	tasks   sync.WaitGroup
 }
 
-// shell is a persistent shell. It runs one command at a time.
+// shell is a persistent shell, which runs one command at a time.
 type shell struct {
 	input       chan string
 	out, errOut *commandOutput
 	ended       chan struct{} // closed when the shell has ended
 	stop        func()        // ends the shell
-	answered    atomic.Bool
+	answered    atomic.Bool   // the shell has finished at least one job
 }
 
 // takeShell returns an idle shell, or a new one, or nil if the maximum is reached.
@@ -88,12 +89,7 @@ func (s *shells) remove(one *shell, refused bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.alive, one)
-	for i, other := range s.idle {
-		if other == one {
-			s.idle = append(s.idle[:i], s.idle[i+1:]...)
-			break
-		}
-	}
+	s.idle = slices.DeleteFunc(s.idle, func(other *shell) bool { return other == one })
 	if refused {
 		s.reduced++
 	}
@@ -137,8 +133,8 @@ var (
 
 // job is a command in a shell.
 type job struct {
-	mark, line string
-	code, end  <-chan int // receive the exit status after the last output on each stream
+	mark, line           string
+	stdoutEnd, stderrEnd <-chan int // each receives the exit status after the last output on its stream
 }
 
 // newShell returns a shell, and a function that starts it. args are markers and lines of
@@ -147,15 +143,20 @@ func (h *Host) newShell() (_ *shell, start func(args ...string)) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	stop, unexpected := func() { cancel(errCancelled) }, func() { cancel(errUnexpectedOutput) }
 	one := &shell{
-		input: make(chan string), ended: make(chan struct{}), stop: stop,
-		out: &commandOutput{unexpected: unexpected}, errOut: &commandOutput{unexpected: unexpected},
+		input:  make(chan string),
+		ended:  make(chan struct{}),
+		stop:   stop,
+		out:    &commandOutput{unexpected: unexpected},
+		errOut: &commandOutput{unexpected: unexpected},
 	}
 	return one, func(args ...string) {
 		h.shells.tasks.Go(func() {
 			defer close(one.ended)
 			// The error does not matter: the command runs again in its own session.
 			_, _ = h.runDialog(ctx, shellScript, args, one.input, process{stdout: one.out, stderr: one.errOut, optional: true})
-			h.shells.remove(one, !one.answered.Load() && !errors.Is(context.Cause(ctx), errCancelled))
+			wasStopped := errors.Is(context.Cause(ctx), errCancelled)
+			refused := !one.answered.Load() && !wasStopped
+			h.shells.remove(one, refused)
 		})
 	}
 }
@@ -163,24 +164,25 @@ func (h *Host) newShell() (_ *shell, start func(args ...string)) {
 // expect prepares the shell for the output of a command line. Commands must run in the same order.
 func (s *shell) expect(line string, stdout, stderr io.Writer) *job {
 	j := &job{mark: rand.Text(), line: line}
-	j.code, j.end = s.out.expect(j.mark, stdout), s.errOut.expect(j.mark, stderr)
+	j.stdoutEnd = s.out.expect(j.mark, stdout)
+	j.stderrEnd = s.errOut.expect(j.mark, stderr)
 	return j
 }
 
 // await returns the result of a job. ok is false if the shell does not report it. If ctx ends,
-// the shell is ended, and the program with it. The job is first sent to say, unless that is nil
+// the shell is ended, and the program with it. The job is first sent to input, unless that is nil
 // because the shell has it already.
-func (s *shell) await(ctx context.Context, j *job, say chan<- string) (code int, err error, ok bool) {
+func (s *shell) await(ctx context.Context, j *job, input chan<- string) (code int, err error, ok bool) {
 	text := fmt.Sprintf("%d %s\n%s", len(j.line), j.mark, j.line)
-	first, second := j.code, j.end
-	for first != nil || second != nil {
+	stdoutEnd, stderrEnd := j.stdoutEnd, j.stderrEnd
+	for stdoutEnd != nil || stderrEnd != nil { // Each channel is set to nil once it has been used.
 		select {
-		case say <- text:
-			say = nil
-		case code = <-first:
-			first = nil
-		case <-second:
-			second = nil
+		case input <- text:
+			input = nil
+		case code = <-stdoutEnd:
+			stdoutEnd = nil
+		case <-stderrEnd:
+			stderrEnd = nil
 		case <-s.ended:
 			return -1, nil, false
 		case <-ctx.Done():
@@ -193,7 +195,7 @@ func (s *shell) await(ctx context.Context, j *job, say chan<- string) (code int,
 	return code, nil, true
 }
 
-// commandOutput processes one output stream of a shell. It passes on the output of each
+// commandOutput processes one output stream of a shell, and passes on the output of each
 // command, up to its marker.
 type commandOutput struct {
 	mu         sync.Mutex
@@ -209,52 +211,54 @@ type expectedOutput struct {
 }
 
 // expect adds the output of a command. The channel receives its exit status.
-func (a *commandOutput) expect(mark string, to io.Writer) <-chan int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (o *commandOutput) expect(mark string, to io.Writer) <-chan int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	code := make(chan int, 1)
-	a.expected = append(a.expected, expectedOutput{[]byte("\x01" + mark + " "), to, code})
+	o.expected = append(o.expected, expectedOutput{[]byte("\x01" + mark + " "), to, code})
 	return code
 }
 
-func (a *commandOutput) Write(p []byte) (int, error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (o *commandOutput) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	text := p
-	if len(a.buffered) > 0 {
-		text = append(a.buffered, p...)
+	if len(o.buffered) > 0 {
+		text = append(o.buffered, p...)
 	}
 	for len(text) > 0 {
-		if len(a.expected) == 0 {
-			a.unexpected()
+		if len(o.expected) == 0 {
+			o.unexpected()
 			text = nil
 			break
 		}
-		now := a.expected[0]
-		at := bytes.Index(text, now.mark)
-		if at < 0 {
-			at = max(0, len(text)-len(now.mark)+1)
+		current := o.expected[0]
+		at := bytes.Index(text, current.mark)
+		if at < 0 { // The last bytes may be the beginning of the marker, so they are held back.
+			at = max(0, len(text)-len(current.mark)+1)
 		}
-		if _, err := now.dst.Write(text[:at]); err != nil {
+		if _, err := current.dst.Write(text[:at]); err != nil {
 			return 0, err
 		}
 		text = text[at:]
-		status, found := bytes.CutPrefix(text, now.mark)
+		status, found := bytes.CutPrefix(text, current.mark)
 		if !found {
 			break
 		}
 		status, rest, complete := bytes.Cut(status, []byte("\n"))
-		if !complete && len(status) <= len("255") {
+		if !complete && len(status) <= len("255") { // The rest of the exit status is still to come.
 			break
 		}
 		code, err := strconv.Atoi(string(status))
-		if !complete || err != nil || len(rest) > 0 && len(a.expected) == 1 {
-			a.unexpected()
+		hasStatus := complete && err == nil
+		outputAfterLastCommand := len(rest) > 0 && len(o.expected) == 1
+		if !hasStatus || outputAfterLastCommand {
+			o.unexpected()
 			break
 		}
-		a.expected, text = a.expected[1:], rest
-		now.code <- code
+		o.expected, text = o.expected[1:], rest
+		current.code <- code
 	}
-	a.buffered = bytes.Clone(text)
+	o.buffered = bytes.Clone(text)
 	return len(p), nil
 }

@@ -39,7 +39,7 @@ func (c *counted) run(ctx context.Context, p process) (int, error) {
 
 func started(t *testing.T, full bool) (*Host, *counted) {
 	c := &counted{full: full}
-	h := &Host{t: c}
+	h := &Host{transport: c}
 	t.Cleanup(func() { require.NoError(t, h.Close()) })
 	return h, c
 }

@@ -20,11 +20,11 @@ const (
 	maxMissedKeepAlives = 3 // unanswered keepalive probes after which a connection is closed
 )
 
-// remote is the transport for a machine behind SSH. It has one connection, and a
+// remote is the transport for a machine behind SSH, with one connection, and a
 // session for each program.
 type remote struct {
 	clients      []*ssh.Client // the jump hosts in order, then the machine
-	slots        chan struct{}
+	slots        chan struct{} // has one value for each session that is open or being opened
 	done         chan struct{} // closed by close
 	gone         chan struct{} // closed when the connection has ended
 	tasks        sync.WaitGroup
@@ -123,7 +123,7 @@ func (r *remote) close() error {
 		defer timeout.Stop()
 		select {
 		case <-ended:
-		case <-timeout.C: // see run
+		case <-timeout.C: // A session may block forever; see run.
 		}
 	})
 	return nil
@@ -134,8 +134,8 @@ type exitResult struct {
 	err  error
 }
 
-// run runs a program in its own session. If ctx or the connection ends, it waits for
-// the session for as long as ending the program may take. It then returns anyway,
+// run runs a program in its own session. If ctx or the connection ends, run waits for
+// the session for as long as ending the program may take. Then run returns anyway,
 // because a session that is being opened while the connection is lost may block forever
 // (in ssh's OpenChannel).
 func (r *remote) run(ctx context.Context, p process) (int, error) {
@@ -167,7 +167,7 @@ func (r *remote) run(ctx context.Context, p process) (int, error) {
 	select {
 	case e := <-result:
 		if e.err == nil || ctx.Err() == nil {
-			return e.code, e.err // it may have ended before that
+			return e.code, e.err // The program may have ended before it was cancelled.
 		}
 	case <-timeout.C:
 	}
@@ -177,21 +177,17 @@ func (r *remote) run(ctx context.Context, p process) (int, error) {
 	return -1, context.Cause(ctx)
 }
 
-// open opens a session. If the server allows fewer sessions than we need, it tries
-// again when others may have ended.
-func (r *remote) open(ctx context.Context, option bool) (*ssh.Session, error) {
+// open opens a session. If the server allows fewer sessions than are needed, open tries again when others may
+// have ended. An optional session is only tried once.
+func (r *remote) open(ctx context.Context, optional bool) (*ssh.Session, error) {
 	for try := 1; ; try++ {
 		s, err := r.client().NewSession()
-		var refused *ssh.OpenChannelError
-		lasting := int(r.longSessions.Load())
-		switch {
-		case err == nil || !errors.As(err, &refused) || try == 50 || option:
+		refused := errors.As(err, new(*ssh.OpenChannelError))
+		if !refused || optional {
 			return s, err
-		case r.freeSession != nil && r.freeSession(): // a session will be free soon
-		case len(r.slots)-lasting < 2 && lasting > 0:
-			return nil, display.Errorf("the SSH server allows only one session per connection, which is used by the lock; set MaxSessions in its sshd_config to 2 or more (%w)", err)
-		case len(r.slots) < 2 && try > 10: // the server may not have ended the last one yet
-			return s, err
+		}
+		if err := r.giveUp(err, try); err != nil {
+			return nil, err
 		}
 		wait := time.NewTimer(200 * time.Millisecond)
 		select {
@@ -203,6 +199,29 @@ func (r *remote) open(ctx context.Context, option bool) (*ssh.Session, error) {
 	}
 }
 
+// giveUp returns the error with which open ends after the server has refused a session, or nil if another try
+// may succeed.
+func (r *remote) giveUp(refusal error, try int) error {
+	const maxTries, maxTriesAlone = 50, 10
+	longLived := int(r.longSessions.Load())
+	if try == maxTries {
+		return refusal
+	}
+	if r.freeSession != nil && r.freeSession() { // A shell ends, so a session will be free soon.
+		return nil
+	}
+	others := len(r.slots) - 1 // One slot is that of the refused session.
+	switch {
+	case longLived > 0 && others <= longLived:
+		return display.Errorf("the SSH server allows only one session per connection, which is used by the lock; "+
+			"set MaxSessions in its sshd_config to 2 or more (%w)", refusal)
+	case others <= 0 && try > maxTriesAlone: // Until then, the server may not have ended the last session.
+		return refusal
+	}
+	return nil
+}
+
+// session runs a command line in a new session, and waits until it has ended.
 func (r *remote) session(ctx context.Context, line string, p process) (int, error) {
 	s, err := r.open(ctx, p.optional)
 	if err != nil {
@@ -281,12 +300,17 @@ func (r *remote) forward(ctx context.Context, address string) (net.Conn, error) 
 
 func (r *remote) dial(ctx context.Context, address string) (net.Conn, error) {
 	c, err := r.forward(ctx, address)
-	var refused *ssh.OpenChannelError
-	if errors.As(err, &refused) && (refused.Reason == ssh.Prohibited || refused.Reason == ssh.UnknownChannelType) {
-		return r.stream(ctx, address) // AllowTcpForwarding no
+	if forbidsForwarding(err) {
+		return r.stream(ctx, address)
 	}
 	if err != nil {
 		return nil, r.lostErr(err)
 	}
 	return c, nil
+}
+
+// forbidsForwarding reports whether an error is that of a server with AllowTcpForwarding no.
+func forbidsForwarding(err error) bool {
+	refusal, ok := errors.AsType[*ssh.OpenChannelError](err)
+	return ok && (refusal.Reason == ssh.Prohibited || refusal.Reason == ssh.UnknownChannelType)
 }

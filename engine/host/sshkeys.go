@@ -33,6 +33,12 @@ type keyring struct {
 	err   error // why an accepted key could not be used
 }
 
+// foundKey is a key with the description of its origin for messages.
+type foundKey struct {
+	ssh.Signer
+	from string
+}
+
 // keyring collects the keys for a hop. For untimed see pausableTimeout.
 func (p *hop) keyring(ctx context.Context, opt SSHOptions, untimed func(func())) (*keyring, error) {
 	k := &keyring{}
@@ -41,88 +47,113 @@ func (p *hop) keyring(ctx context.Context, opt SSHOptions, untimed func(func()))
 	for _, name := range p.CertificateFiles {
 		certificates = append(certificates, certificate(name))
 	}
-	type found struct {
-		ssh.Signer
-		from string
-	}
-	var inAgent, inFiles []found
+	var inAgent, inFiles []foundKey
 	for _, name := range p.IdentityFiles {
-		s, err := k.readKey(ctx, name, opt, untimed, held)
-		switch {
-		case err == nil && containsKey(held, s.PublicKey()):
-			inAgent = append(inAgent, found{s, name + ", by the agent"})
-		case err == nil:
-			inFiles = append(inFiles, found{s, name})
-		case p.identitiesRequired:
-			k.close()
-			return nil, err
-		case !errors.Is(err, fs.ErrNotExist):
-			k.tried = append(k.tried, name+" (not usable: "+err.Error()+")")
+		key, err := k.readKey(ctx, name, opt, untimed, held)
+		if err != nil {
+			if p.identitiesRequired {
+				k.close()
+				return nil, err
+			}
+			if !errors.Is(err, fs.ErrNotExist) {
+				k.tried = append(k.tried, name+" (not usable: "+err.Error()+")")
+			}
+			continue
 		}
-		if err == nil {
-			certificates = append(certificates, certificate(name+"-cert.pub"))
-		}
-	}
-	ordered := append(inAgent, inFiles...)
-	if !p.IdentitiesOnly {
-		var others []found
-		for _, s := range held {
-			others = append(others, found{s, "agent"})
-		}
-		if p.identitiesRequired {
-			ordered = append(ordered, others...)
+		if containsKey(held, key.PublicKey()) {
+			inAgent = append(inAgent, foundKey{key, name + ", by the agent"})
 		} else {
-			ordered = slices.Concat(inAgent, others, inFiles)
+			inFiles = append(inFiles, foundKey{key, name})
 		}
+		certificates = append(certificates, certificate(name+"-cert.pub"))
 	}
-	add := func(s ssh.Signer, from string) {
-		if !containsKey(k.list, s.PublicKey()) {
-			k.list = append(k.list, s)
-			k.tried = append(k.tried, from+" ("+ssh.FingerprintSHA256(s.PublicKey())+")")
-		}
-	}
-	for _, cert := range certificates {
-		for _, s := range ordered {
-			if cert == nil || !openssh.Same(cert.Key, s.PublicKey()) {
-				continue
-			}
-			if signed, err := ssh.NewCertSigner(cert, s.Signer); err == nil {
-				add(signed, s.from+" with its certificate")
-			}
-		}
-	}
-	for _, s := range ordered {
-		add(s.Signer, s.from)
+	keys := p.orderKeys(inAgent, inFiles, held)
+	k.addCertified(certificates, keys)
+	for _, key := range keys {
+		k.add(key.Signer, key.from)
 	}
 	return k, nil
 }
 
-// nextKeys returns the keys to offer next, or nil if there are none left. It stops
+// orderKeys returns the keys in the order in which they are offered. inAgent and inFiles are the keys of the
+// hop's files that the agent has and lacks. held are all keys of the agent.
+func (p *hop) orderKeys(inAgent, inFiles []foundKey, held []ssh.Signer) []foundKey {
+	if p.IdentitiesOnly {
+		return slices.Concat(inAgent, inFiles)
+	}
+	var others []foundKey
+	for _, key := range held {
+		others = append(others, foundKey{key, "agent"})
+	}
+	if p.identitiesRequired {
+		return slices.Concat(inAgent, inFiles, others)
+	}
+	return slices.Concat(inAgent, others, inFiles)
+}
+
+// addCertified adds each certificate that belongs to one of the keys. The list of certificates may contain nil.
+func (k *keyring) addCertified(certificates []*ssh.Certificate, keys []foundKey) {
+	for _, cert := range certificates {
+		for _, key := range keys {
+			if cert == nil || !openssh.Same(cert.Key, key.PublicKey()) {
+				continue
+			}
+			if certified, err := ssh.NewCertSigner(cert, key.Signer); err == nil {
+				k.add(certified, key.from+" with its certificate")
+			}
+		}
+	}
+}
+
+// add adds a key, unless the keyring already has it.
+func (k *keyring) add(key ssh.Signer, from string) {
+	if !containsKey(k.list, key.PublicKey()) {
+		k.list = append(k.list, key)
+		k.tried = append(k.tried, from+" ("+ssh.FingerprintSHA256(key.PublicKey())+")")
+	}
+}
+
+// nextKeys returns the keys to offer next, or nil if there are none left. The list ends
 // after a key with a passphrase, so that the remaining keys are offered if that one
 // cannot be unlocked.
 func (k *keyring) nextKeys() []ssh.Signer {
 	var keys []ssh.Signer
-	for k.next < len(k.list) {
-		s := k.list[k.next]
+	for _, key := range k.list[k.next:] {
 		k.next++
-		if rsa, ok := s.(ssh.AlgorithmSigner); ok && s.PublicKey().Type() == ssh.KeyAlgoRSA {
-			if strict, err := ssh.NewSignerWithAlgorithms(rsa, []string{ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256}); err == nil {
-				s = strict
-			}
-		}
-		keys = append(keys, s)
-		if _, locked := k.list[k.next-1].(*lockedKey); locked {
+		keys = append(keys, withoutSHA1(key))
+		if _, locked := key.(*lockedKey); locked {
 			break
 		}
 	}
 	return keys
 }
 
-func containsKey(list []ssh.Signer, key ssh.PublicKey) bool {
-	return slices.ContainsFunc(list, func(s ssh.Signer) bool { return openssh.Same(s.PublicKey(), key) })
+// withoutSHA1 restricts an RSA key to signatures with SHA-2. Other keys stay as they are.
+func withoutSHA1(key ssh.Signer) ssh.Signer {
+	signer, choosesAlgorithm := key.(ssh.AlgorithmSigner)
+	if !choosesAlgorithm || key.PublicKey().Type() != ssh.KeyAlgoRSA {
+		return key
+	}
+	restricted, err := ssh.NewSignerWithAlgorithms(signer, []string{ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256})
+	if err != nil {
+		return key
+	}
+	return restricted
 }
 
-// askAgent returns the agent's keys. If there is an error, it returns none.
+func containsKey(list []ssh.Signer, public ssh.PublicKey) bool { return findKey(list, public) != nil }
+
+// findKey returns the key in a list that has the given public part, or nil. public may be nil.
+func findKey(list []ssh.Signer, public ssh.PublicKey) ssh.Signer {
+	for _, key := range list {
+		if public != nil && openssh.Same(key.PublicKey(), public) {
+			return key
+		}
+	}
+	return nil
+}
+
+// askAgent returns the agent's keys, or none if there is an error.
 func (k *keyring) askAgent(socket string, patience time.Duration) []ssh.Signer {
 	if socket == "" {
 		return nil
@@ -133,9 +164,9 @@ func (k *keyring) askAgent(socket string, patience time.Duration) []ssh.Signer {
 		return nil
 	}
 	k.agent = conn
-	_ = conn.SetDeadline(time.Now().Add(patience)) // this type of connection supports deadlines
+	_ = conn.SetDeadline(time.Now().Add(patience)) // A Unix socket supports deadlines.
 	signers, err := agent.NewClient(conn).Signers()
-	_ = conn.SetDeadline(time.Time{}) // it may ask the user before it signs
+	_ = conn.SetDeadline(time.Time{}) // The agent may ask the user before it signs.
 	if err != nil {
 		k.tried = append(k.tried, "agent ("+err.Error()+")")
 	}
@@ -153,9 +184,9 @@ func (k *keyring) close() {
 // Otherwise the passphrase is requested when the key is needed.
 func (k *keyring) readKey(ctx context.Context, name string, opt SSHOptions, untimed func(func()), held []ssh.Signer) (ssh.Signer, error) {
 	data, err := readSmall(name)
-	if errors.Is(err, fs.ErrNotExist) { // the private key may only be in the agent
-		if pub, pubErr := publicFile(name + ".pub"); pubErr == nil && containsKey(held, pub) {
-			return held[slices.IndexFunc(held, func(s ssh.Signer) bool { return openssh.Same(s.PublicKey(), pub) })], nil
+	if errors.Is(err, fs.ErrNotExist) { // Only the agent may have the private key.
+		if key := findKey(held, publicFile(name+".pub")); key != nil {
+			return key, nil
 		}
 	}
 	if err != nil {
@@ -165,25 +196,23 @@ func (k *keyring) readKey(ctx context.Context, name string, opt SSHOptions, unti
 	if err == nil {
 		return s, checkPermissions(name)
 	}
-	var locked *ssh.PassphraseMissingError
 	var pub ssh.PublicKey
-	if errors.As(err, &locked) {
+	locked, isLocked := errors.AsType[*ssh.PassphraseMissingError](err)
+	if isLocked {
 		pub = locked.PublicKey
-	} else if key, _, _, _, err := ssh.ParseAuthorizedKey(data); err == nil {
-		pub = key
+	} else {
+		pub = parsePublicKey(data)
 	}
 	if pub == nil {
-		pub, _ = publicFile(name + ".pub") // nil when there is none
+		pub = publicFile(name + ".pub")
 	}
-	if pub != nil {
-		if i := slices.IndexFunc(held, func(s ssh.Signer) bool { return openssh.Same(s.PublicKey(), pub) }); i >= 0 {
-			return held[i], nil
-		}
+	if key := findKey(held, pub); key != nil {
+		return key, nil
 	}
 	switch {
-	case locked != nil && pub == nil:
+	case isLocked && pub == nil:
 		return nil, display.Errorf("key file %s is encrypted in an old format, and %s.pub is missing; convert it with ssh-keygen -p -o -f %s", name, name, name)
-	case locked != nil:
+	case isLocked:
 		return &lockedKey{pub: pub, unlock: sync.OnceValues(func() (ssh.Signer, error) {
 			s, err := unlock(ctx, name, data, opt, untimed)
 			if err != nil {
@@ -206,39 +235,49 @@ func checkPermissions(name string) error {
 	if err != nil {
 		return err
 	}
-	if user, _, ok := system.Owner(info); ok && user == os.Getuid() && info.Mode().Perm()&0o077 != 0 {
+	owner, _, hasOwner := system.Owner(info)
+	isOwnFile := hasOwner && owner == os.Getuid()
+	othersHaveAccess := info.Mode().Perm()&0o077 != 0
+	if isOwnFile && othersHaveAccess {
 		return display.Errorf("key file %s can be read by other users; run chmod 600 %s", name, name)
 	}
 	return nil
 }
 
-func publicFile(name string) (ssh.PublicKey, error) {
+// publicFile returns the public key in a file, or nil if there is none.
+func publicFile(name string) ssh.PublicKey {
 	data, err := readSmall(name)
 	if err != nil {
-		return nil, err
+		return nil
 	}
+	return parsePublicKey(data)
+}
+
+// parsePublicKey returns the public key in a line as in authorized_keys, or nil if there is none.
+func parsePublicKey(data []byte) ssh.PublicKey {
 	pub, _, _, _, err := ssh.ParseAuthorizedKey(data)
-	return pub, err
+	if err != nil {
+		return nil
+	}
+	return pub
 }
 
 // certificate reads the certificate of a key, nil if there is none.
 func certificate(name string) *ssh.Certificate {
-	pub, err := publicFile(name)
-	if err != nil {
-		return nil
-	}
-	cert, _ := pub.(*ssh.Certificate)
+	cert, _ := publicFile(name).(*ssh.Certificate)
 	return cert
 }
 
 // readSmall reads up to 1 MiB of a file without blocking, because an inventory may name
 // any file, such as /proc/kmsg.
 func readSmall(name string) ([]byte, error) {
-	if info, err := os.Stat(name); err != nil {
+	info, err := os.Stat(name)
+	switch {
+	case err != nil:
 		return nil, err
-	} else if !info.Mode().IsRegular() {
+	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file", name)
-	} else if info.Size() == 0 {
+	case info.Size() == 0:
 		return nil, nil
 	}
 	f, err := os.Open(name)
@@ -250,6 +289,7 @@ func readSmall(name string) ([]byte, error) {
 	return schema.PlainText(data), err
 }
 
+// unlock asks for the passphrase of a key, and decrypts the key.
 func unlock(ctx context.Context, name string, data []byte, opt SSHOptions, untimed func(func())) (ssh.Signer, error) {
 	if opt.Passphrase == nil {
 		return nil, authError(display.Message("key file %s has a passphrase; add the key to the agent with ssh-add", name))

@@ -29,7 +29,7 @@ func (r *remote) stream(ctx context.Context, address string) (net.Conn, error) {
 	stderr := &limitedBuffer{limit: 4 << 10}
 	s.Stderr = stderr
 	c := &streamConn{s: s, address: address, ended: sync.OnceValue(func() error {
-		_ = s.Wait() // waits for standard error
+		_ = s.Wait() // Wait returns once all of standard error has arrived.
 		if text, _ := stderr.close(); len(text) > 0 {
 			return noConnection{fmt.Errorf("connect from the host: %.200s", text)}
 		}
@@ -81,7 +81,7 @@ func (c *streamConn) Close() error {
 
 func (c *streamConn) LocalAddr() net.Addr              { return streamAddr("ssh session") }
 func (c *streamConn) RemoteAddr() net.Addr             { return streamAddr(c.address) }
-func (c *streamConn) SetDeadline(time.Time) error      { return nil } // the caller's context closes it
+func (c *streamConn) SetDeadline(time.Time) error      { return nil } // The caller's context closes the connection.
 func (c *streamConn) SetReadDeadline(time.Time) error  { return nil }
 func (c *streamConn) SetWriteDeadline(time.Time) error { return nil }
 

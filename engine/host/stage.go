@@ -78,7 +78,8 @@ func explainDial(address string, err error) error {
 	case errors.As(err, &refused) && refused.Reason == ssh.Prohibited:
 		text = display.Message("the jump host before %s does not allow forwarding; enable it in its sshd_config: AllowTcpForwarding yes, PermitOpen any", address)
 	case errors.As(err, &refused):
-		text = display.Message("the jump host cannot connect to %s: %s; check the address and port in the inventory, and that sshd is running", address, refused.Message)
+		text = display.Message("the jump host cannot connect to %s: %s; check the address and port in the inventory, and that sshd is running",
+			address, refused.Message)
 	default:
 		return err
 	}

@@ -25,6 +25,17 @@ const (
 	SudoDoas   SudoMode = "doas"   // like SudoAuto, but with doas, which must not ask for a password
 )
 
+// appliesTo reports whether the commands of a login user run through sudo.
+func (m SudoMode) appliesTo(userIsRoot bool) bool {
+	switch m {
+	case SudoNever:
+		return false
+	case SudoAlways:
+		return true
+	}
+	return !userIsRoot
+}
+
 // ErrSudo is returned, wrapped, if sudo refuses to run a command.
 var ErrSudo = errors.New("sudo refused")
 
@@ -68,7 +79,7 @@ func probeSudo(ctx context.Context, h *Host, mode SudoMode, refusal string, ask 
 	defer func() { h.sudo = nil }()
 	var err error
 	if !s.doas && wantsPassword.MatchString(refusal) {
-		err = errors.New(refusal)
+		err = errors.New(refusal) // Another try without a password would only cost time.
 	} else if err = h.trySudo(ctx); err == nil {
 		return s, nil
 	}
@@ -78,20 +89,30 @@ func probeSudo(ctx context.Context, h *Host, mode SudoMode, refusal string, ask 
 	if !wantsPassword.MatchString(err.Error()) {
 		return nil, explainSudo(h, err)
 	}
-	if ask == nil {
-		needed := sudoError(display.Message("%s needs a password for sudo; use --ask-sudo-pass, or set NOPASSWD in sudoers", h.userLabel()))
-		return nil, cmp.Or(h.checkSudoRules(ctx), error(needed))
-	}
-	if s.password, err = ask(ctx, h.name); err != nil {
-		return nil, cmp.Or(h.checkSudoRules(ctx), fmt.Errorf("%s: sudo: %w", h.name, err))
-	}
-	if s.password == "" || strings.ContainsAny(s.password, "\n\x00") {
-		return nil, sudoError(h.userLabel() + ": the sudo password is empty or has more than one line")
-	}
-	if err := h.trySudo(ctx); err != nil {
-		return nil, explainSudo(h, err)
+	if err := h.trySudoPassword(ctx, ask); err != nil {
+		return nil, err
 	}
 	return s, nil
+}
+
+// trySudoPassword asks for the password, stores it in h.sudo, and tries whether sudo accepts it. ask may be nil.
+func (h *Host) trySudoPassword(ctx context.Context, ask func(context.Context, string) (string, error)) error {
+	if ask == nil {
+		needed := sudoError(display.Message("%s needs a password for sudo; use --ask-sudo-pass, or set NOPASSWD in sudoers", h.userLabel()))
+		return cmp.Or(h.checkSudoRules(ctx), error(needed))
+	}
+	password, err := ask(ctx, h.name)
+	h.sudo.password = password
+	if err != nil {
+		return cmp.Or(h.checkSudoRules(ctx), fmt.Errorf("%s: sudo: %w", h.name, err))
+	}
+	if password == "" || strings.ContainsAny(password, "\n\x00") {
+		return sudoError(h.userLabel() + ": the sudo password is empty or has more than one line")
+	}
+	if err := h.trySudo(ctx); err != nil {
+		return explainSudo(h, err)
+	}
+	return nil
 }
 
 // trySudo runs a script as root. If that fails, the error is the line in which sudo gives the reason.
@@ -107,13 +128,14 @@ func (h *Host) trySudo(ctx context.Context) error {
 }
 
 // checkSudoRules returns an error if sudoers is known not to allow sh. sudo asks for a password before it
-// refuses a command, so its question alone does not mean that a password would help. But it tells a user who
+// refuses a command, so its question alone does not mean that a password would help. But sudo tells a user who
 // has any rule with NOPASSWD whether a command is allowed, by nothing but its exit status.
 func (h *Host) checkSudoRules(ctx context.Context) error {
 	said := &limitedBuffer{limit: maxErrorText}
-	code, err := h.t.run(ctx, process{argv: []string{"sh", "-c", sudoScript, "sh", "-n", "-l", "sh"}, stdout: io.Discard, stderr: said})
+	code, err := h.transport.run(ctx, process{argv: []string{"sh", "-c", sudoScript, "sh", "-n", "-l", "sh"}, stdout: io.Discard, stderr: said})
 	text, _ := said.close()
-	if err == nil && code == 1 && !wantsPassword.Match(text) {
+	saysNo := err == nil && code == 1
+	if saysNo && !wantsPassword.Match(text) {
 		return h.shellRefused(display.Message("sudo -l shows that sudoers allows only other commands"))
 	}
 	return nil
@@ -125,7 +147,8 @@ func (h *Host) shellRefused(reason string) error {
 	if h.sudo.password != "" {
 		rule = h.user + " ALL=(root) ALL"
 	}
-	return sudoError(display.Message("%s may not use sudo to run sh, which starts every command of Certbook (%s); add \"%s\" to sudoers, after the other rules for this user",
+	return sudoError(display.Message("%s may not use sudo to run sh, which starts every command of Certbook (%s); "+
+		"add \"%s\" to sudoers, after the other rules for this user",
 		h.userLabel(), reason, rule))
 }
 
@@ -164,7 +187,7 @@ func (s *sudo) argv(program []string) []string {
 }
 
 // Login returns the user who has logged in, and how it becomes root: "root", "ops with sudo" or,
-// if commands run with its own rights, "ops". It is "" for the local machine.
+// if commands run with its own rights, "ops". The result is "" for the local machine.
 func (h *Host) Login() string {
 	switch {
 	case h.sudo == nil || h.user == "":

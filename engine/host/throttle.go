@@ -45,7 +45,8 @@ func (p *hop) connect(ctx context.Context, via *ssh.Client, opt SSHOptions) (*ss
 			return c, err
 		}
 		if time.Since(begin) > 3*p.ConnectTimeout {
-			return nil, display.Errorf("%s closes the connection without a response (%d attempts in %v); check its log for the reason, and increase MaxStartups in its sshd_config if there are many connections at once",
+			return nil, display.Errorf("%s closes the connection without a response (%d attempts in %v); "+
+				"check its log for the reason, and increase MaxStartups in its sshd_config if there are many connections at once",
 				p.address(), try, time.Since(begin).Round(time.Second))
 		}
 		throttled.LoadOrStore(p.address(), make(chan struct{}, maxLogins))
@@ -59,16 +60,32 @@ func (p *hop) connect(ctx context.Context, via *ssh.Client, opt SSHOptions) (*ss
 	}
 }
 
-// connectOnce connects once. It waits for a slot if the server is throttled.
+// connectOnce connects once, after waiting for a slot if the server is throttled.
 func (p *hop) connectOnce(ctx context.Context, via *ssh.Client, opt SSHOptions) (*ssh.Client, error) {
-	if door, ok := throttled.Load(p.address()); ok {
+	if stored, isThrottled := throttled.Load(p.address()); isThrottled {
+		slots := stored.(chan struct{})
 		select {
-		case door.(chan struct{}) <- struct{}{}:
-			defer func() { <-door.(chan struct{}) }()
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
 	}
+	conn, err := p.dialInTime(ctx, via)
+	if err != nil {
+		return nil, err
+	}
+	watched := &greetingConn{Conn: conn}
+	c, err := p.handshake(ctx, watched, opt)
+	if isHangUp(err) && watched.silent() {
+		return nil, errDropped
+	}
+	return c, err
+}
+
+// dialInTime opens the connection within the hop's time limit. While a host is slow to accept it, another host
+// may take its place among those that are worked on at a time.
+func (p *hop) dialInTime(ctx context.Context, via *ssh.Client) (net.Conn, error) {
 	dialCtx, cancel := context.WithTimeoutCause(ctx, p.ConnectTimeout,
 		display.Errorf("no connection to %s within %v; check the address, the port and firewalls", p.address(), p.ConnectTimeout))
 	defer cancel()
@@ -78,18 +95,15 @@ func (p *hop) connectOnce(ctx context.Context, via *ssh.Client, opt SSHOptions) 
 	if !silence.Stop() {
 		enter()
 	}
-	if err != nil {
-		if dialCtx.Err() != nil {
-			err = context.Cause(dialCtx)
-		}
-		return nil, err
+	if err != nil && dialCtx.Err() != nil {
+		return nil, context.Cause(dialCtx)
 	}
-	first := &greetingConn{Conn: conn}
-	c, err := p.handshake(ctx, first, opt)
-	if err != nil && first.silent() && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)) {
-		return nil, errDropped
-	}
-	return c, err
+	return conn, err
+}
+
+// isHangUp reports whether an error says that the other side has closed the connection.
+func isHangUp(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 // greetingConn records the first bytes that a server sends.
@@ -99,18 +113,18 @@ type greetingConn struct {
 	received []byte
 }
 
-func (f *greetingConn) Read(b []byte) (int, error) {
-	n, err := f.Conn.Read(b)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.received = append(f.received, b[:min(n, 32-len(f.received))]...)
+func (c *greetingConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.received = append(c.received, b[:min(n, 32-len(c.received))]...)
 	return n, err
 }
 
 // silent reports whether the server sent no greeting. Newer servers send the reason
 // instead.
-func (f *greetingConn) silent() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return len(f.received) == 0 || bytes.HasPrefix(f.received, []byte("Exceeded MaxStartups"))
+func (c *greetingConn) silent() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.received) == 0 || bytes.HasPrefix(c.received, []byte("Exceeded MaxStartups"))
 }

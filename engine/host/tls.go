@@ -23,13 +23,13 @@ const networkTimeout = 15 * time.Second
 // Handshake implements engine.Probe.
 func (h *Host) Handshake(ctx context.Context, address, serverName string) ([][]byte, error) {
 	s := server{address, serverName}
-	if n, ok := h.t.(*notes); ok {
-		return nil, n.connect(s)
+	if expected, ok := h.transport.(*expectedRequests); ok {
+		return nil, expected.connect(s)
 	}
-	if chain, err, ok := h.chain(ctx, s); ok {
+	if chain, err, ok := h.prefetchedChain(ctx, s); ok {
 		return chain, err
 	}
-	return handshakeWith(ctx, h.t.dial, s, append(fastCurves(), tls.X25519))
+	return handshakeWith(ctx, h.transport.dial, s, append(fastCurves(), tls.X25519))
 }
 
 // fastCurves returns the key exchanges for handshakes that are made ahead. A server that accepts none of
@@ -39,6 +39,7 @@ func fastCurves() []tls.CurveID { return []tls.CurveID{tls.CurveP256, tls.CurveP
 
 type dialFunc func(ctx context.Context, address string) (net.Conn, error)
 
+// handshakeWith returns the chain that a server presents, if the server proves that it has the key.
 func handshakeWith(ctx context.Context, dial dialFunc, s server, curves []tls.CurveID) ([][]byte, error) {
 	address := s.address
 	name, _, err := net.SplitHostPort(address)
@@ -73,8 +74,8 @@ func handshakeWith(ctx context.Context, dial dialFunc, s server, curves []tls.Cu
 		err = errors.New("no certificate was served")
 	case chain == nil:
 	case err == nil || bool(signed):
-		return chain, nil // an error after this is only about a client certificate
-	default: // anybody can present a copy of a certificate
+		return chain, nil // After the proof, an error is only about a client certificate.
+	default: // Anybody can present a copy of a certificate.
 		err = fmt.Errorf("the server has not proved that it holds the key of its certificate: %w", err)
 	}
 	return nil, handshakeError(address, err)
@@ -95,8 +96,8 @@ func handshakeError(address string, err error) error {
 
 // keyExchange records that a server using TLS 1.2 has signed its part of the key
 // exchange with the certificate's key. Only after that do both sides have a master
-// secret, which a client logs. With TLS 1.3 this is true at the end of the handshake,
-// before the server requests a client certificate.
+// secret, which a client logs. With TLS 1.3 the proof ends the client's handshake,
+// before the server can complain that there is no client certificate.
 type keyExchange bool
 
 func (k *keyExchange) Write(line []byte) (int, error) {
@@ -108,21 +109,21 @@ func (k *keyExchange) Write(line []byte) (int, error) {
 
 // Dial implements engine.Host.
 func (h *Host) Dial(ctx context.Context, address string) (net.Conn, error) {
-	return h.t.dial(ctx, address)
+	return h.transport.dial(ctx, address)
 }
 
 // Get implements engine.Probe.
 func (h *Host) Get(ctx context.Context, rawURL string) (engine.Response, error) {
 	u, err := url.Parse(rawURL)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+	if err != nil || !isHTTP(u) {
 		return engine.Response{}, fmt.Errorf("get: %q is not an http or https URL", rawURL)
 	}
 	ctx, cancel := context.WithTimeout(ctx, networkTimeout)
 	defer cancel()
 	t := &http.Transport{
-		Proxy: nil, // the host uses its own network
+		Proxy: nil, // The host uses its own network.
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return h.t.dial(ctx, address)
+			return h.transport.dial(ctx, address)
 		},
 		// Health endpoints of a control plane are requested by address, and their
 		// certificates may have just expired. No secret is sent, and the caller gets
@@ -148,7 +149,7 @@ func (h *Host) Get(ctx context.Context, rawURL string) (engine.Response, error) 
 	if err != nil {
 		return engine.Response{}, fmt.Errorf("get %s: %w", u.Redacted(), err)
 	}
-	date, _ := http.ParseTime(resp.Header.Get("Date")) // the zero time when there is none
+	date, _ := http.ParseTime(resp.Header.Get("Date")) // Without that header, the date is the zero time.
 	r := engine.Response{Status: resp.StatusCode, Body: body, Date: date}
 	if resp.TLS != nil {
 		for _, c := range resp.TLS.PeerCertificates {
@@ -157,3 +158,6 @@ func (h *Host) Get(ctx context.Context, rawURL string) (engine.Response, error) 
 	}
 	return r, nil
 }
+
+// isHTTP reports whether a URL names a server and the scheme http or https.
+func isHTTP(u *url.URL) bool { return u.Host != "" && (u.Scheme == "http" || u.Scheme == "https") }

@@ -30,9 +30,9 @@ type process struct {
 	mark          string   // of a command without the wrapper, see ending.go
 	feed          feed     // writes standard input; nil if there is none
 	keepStdinOpen bool     // until the program exits
-	longLived     bool     // it runs as long as the connection is used
-	optional      bool     // it can be omitted if the machine allows no further session
-	isolated      bool     // it must not have access to the terminal or the keys of this process
+	longLived     bool     // the program runs as long as the connection is used
+	optional      bool     // the program can be omitted if the machine allows no further session
+	isolated      bool     // the program must not have access to the terminal or the keys of this process
 	stdout        io.Writer
 	stderr        io.Writer
 }
@@ -42,7 +42,7 @@ type process struct {
 func (p process) writeStdin(ctx context.Context, w io.WriteCloser, done <-chan struct{}) {
 	defer w.Close()
 	if p.feed != nil {
-		_ = p.feed(w, done) // programs may ignore their input
+		_ = p.feed(w, done) // A program may ignore its input.
 	}
 	if p.keepStdinOpen {
 		select {
@@ -52,6 +52,6 @@ func (p process) writeStdin(ctx context.Context, w io.WriteCloser, done <-chan s
 	}
 }
 
-// feed writes the standard input of a program, in its own goroutine. It returns when
+// feed writes the standard input of a program, in its own goroutine, and returns when
 // done is closed, which means that the program has exited.
 type feed func(w io.Writer, done <-chan struct{}) error

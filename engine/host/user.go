@@ -31,7 +31,7 @@ func (h *Host) ActAs(user string) engine.Host {
 		return h
 	}
 	return &userHost{machine: h, Host: &Host{
-		name: h.name, user: h.user, t: h.t, root: h.root, env: h.env, direct: h.direct, sudo: h.sudo, timeout: h.timeout, actAs: user,
+		name: h.name, user: h.user, transport: h.transport, root: h.root, env: h.env, direct: h.direct, sudo: h.sudo, timeout: h.timeout, actAs: user,
 	}}
 }
 
@@ -46,8 +46,8 @@ func asUser(user string, argv, env []string) []string {
 }
 
 // saveOld lets the machine itself save the old version of a user's file before it is
-// replaced. new is the hash of the new content, "-" if the file is removed.
-func (a *userHost) saveOld(ctx context.Context, file, save, new string) error {
+// replaced. newHash is the hash of the new content, "-" if the file is removed.
+func (u *userHost) saveOld(ctx context.Context, file, save, newHash string) error {
 	if save == "" {
 		return nil
 	}
@@ -55,19 +55,21 @@ func (a *userHost) saveOld(ctx context.Context, file, save, new string) error {
 		return fmt.Errorf("save: %w", err)
 	}
 	file = path.Clean(file)
-	found, err := a.ReadFiles(ctx, quotePattern(file))
+	found, err := u.ReadFiles(ctx, quotePattern(file))
 	if err != nil {
 		return err
 	}
-	old, sum, oldFile := []byte(nil), "-", engine.File{}
+	var old []byte
+	var oldFile engine.File
+	oldHash := "-"
 	if len(found) == 1 {
 		oldFile = found[0]
-		if old, err = a.ReadSecret(ctx, file); err != nil {
+		if old, err = u.ReadSecret(ctx, file); err != nil {
 			return fmt.Errorf("read the old version: %w", err)
 		}
-		sum = hashOf(old)
+		oldHash = hashOf(old)
 	}
-	_, err = a.machine.script(ctx, keepScript, contentOf(old), a.Path(path.Clean(save)), file, a.actAs, sum, new,
+	_, err = u.machine.script(ctx, keepScript, contentOf(old), u.Path(path.Clean(save)), file, u.actAs, oldHash, newHash,
 		strconv.Itoa(len(old)), fmt.Sprintf("%04o", oldFile.Mode.Perm()), fmt.Sprintf("%d:%d", oldFile.UID, oldFile.GID))
 	if err != nil {
 		return fmt.Errorf("save the old version: %w", err)
@@ -82,13 +84,13 @@ func hashOf(data []byte) string {
 
 // PublicKeys implements engine.Probe. If the machine itself does not need openssl,
 // neither does the user: this process reads the files with the user's rights.
-func (a *userHost) PublicKeys(ctx context.Context, paths ...string) (map[string][]byte, error) {
-	if !a.direct {
-		return a.Host.PublicKeys(ctx, paths...)
+func (u *userHost) PublicKeys(ctx context.Context, paths ...string) (map[string][]byte, error) {
+	if !u.direct {
+		return u.Host.PublicKeys(ctx, paths...)
 	}
 	keys := make(map[string][]byte)
 	for _, p := range paths {
-		data, err := a.ReadSecret(ctx, p)
+		data, err := u.ReadSecret(ctx, p)
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("public keys: %w", err)
 		}
@@ -100,58 +102,58 @@ func (a *userHost) PublicKeys(ctx context.Context, paths ...string) (map[string]
 }
 
 // WriteFile implements engine.Host.
-func (a *userHost) WriteFile(ctx context.Context, file string, data []byte, opt engine.FileOptions) error {
+func (u *userHost) WriteFile(ctx context.Context, file string, data []byte, opt engine.FileOptions) error {
 	if err := checkPath(file); err != nil {
 		return fmt.Errorf("write %s: %w", file, err)
 	}
-	if err := a.saveOld(ctx, file, opt.Save, hashOf(data)); err != nil {
+	if err := u.saveOld(ctx, file, opt.Save, hashOf(data)); err != nil {
 		return fmt.Errorf("write %s: %w", file, err)
 	}
-	return a.Host.WriteFile(ctx, file, data, engine.FileOptions{Mode: opt.Mode})
+	return u.Host.WriteFile(ctx, file, data, engine.FileOptions{Mode: opt.Mode})
 }
 
 // Upload implements engine.Host.
-func (a *userHost) Upload(ctx context.Context, file string, data engine.Data, opt engine.FileOptions) error {
+func (u *userHost) Upload(ctx context.Context, file string, data engine.Data, opt engine.FileOptions) error {
 	if err := checkPath(file); err != nil {
 		return fmt.Errorf("write %s: %w", file, err)
 	}
-	if err := a.saveOld(ctx, file, opt.Save, data.SHA256); err != nil {
+	if err := u.saveOld(ctx, file, opt.Save, data.SHA256); err != nil {
 		return fmt.Errorf("write %s: %w", file, err)
 	}
-	return a.Host.Upload(ctx, file, data, engine.FileOptions{Mode: opt.Mode})
+	return u.Host.Upload(ctx, file, data, engine.FileOptions{Mode: opt.Mode})
 }
 
 // Install implements engine.Host.
-func (a *userHost) Install(ctx context.Context, src, dst string, opt engine.FileOptions) error {
-	data, err := a.machine.ReadSecret(ctx, src)
+func (u *userHost) Install(ctx context.Context, src, dst string, opt engine.FileOptions) error {
+	data, err := u.machine.ReadSecret(ctx, src)
 	if err != nil {
 		return fmt.Errorf("install %s as %s: %w", src, dst, err)
 	}
-	return a.WriteFile(ctx, dst, data, opt)
+	return u.WriteFile(ctx, dst, data, opt)
 }
 
 // InstallAll implements engine.Host.
-func (a *userHost) InstallAll(ctx context.Context, files []engine.Copy, opt engine.FileOptions) error {
+func (u *userHost) InstallAll(ctx context.Context, files []engine.Copy, opt engine.FileOptions) error {
 	var errs []error
 	for _, f := range files {
-		errs = append(errs, a.Install(ctx, f.Src, f.Dst, opt))
+		errs = append(errs, u.Install(ctx, f.Src, f.Dst, opt))
 	}
 	return errors.Join(errs...)
 }
 
 // Remove implements engine.Host.
-func (a *userHost) Remove(ctx context.Context, file, save string) error {
-	err := a.saveOld(ctx, file, save, "-")
+func (u *userHost) Remove(ctx context.Context, file, save string) error {
+	err := u.saveOld(ctx, file, save, "-")
 	if err != nil {
 		return fmt.Errorf("remove %s: %w", file, err)
 	}
-	return a.Host.Remove(ctx, file, "")
+	return u.Host.Remove(ctx, file, "")
 }
 
 // The following methods do not depend on the user.
 
 // ActAs implements engine.Host.
-func (a *userHost) ActAs(user string) engine.Host { return a.machine.ActAs(user) }
+func (u *userHost) ActAs(user string) engine.Host { return u.machine.ActAs(user) }
 
 // LookAs implements engine.Probe.
-func (a *userHost) LookAs(user string) engine.Probe { return a.machine.ActAs(user) }
+func (u *userHost) LookAs(user string) engine.Probe { return u.machine.ActAs(user) }

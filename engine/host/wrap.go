@@ -10,16 +10,17 @@ const extraPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:
 // Everything before it is output of sudo or of startup files.
 const ready = "\x01certbook-ready\n"
 
-func readyArg(say bool) string {
-	if say {
+// readyArg returns the argument that tells a script whether to print the marker ready.
+func readyArg(printsReady bool) string {
+	if printsReady {
 		return "1"
 	}
 	return ""
 }
 
 // wrap returns the argv that runs argv through wrapScript.
-func wrap(argv, env []string, stdin int64, user string, say bool) []string {
-	w := []string{"sh", "-c", wrapScript, "sh", readyArg(say), strconv.FormatInt(stdin, 10), user}
+func wrap(argv, env []string, stdinSize int64, user string, printsReady bool) []string {
+	w := []string{"sh", "-c", wrapScript, "sh", readyArg(printsReady), strconv.FormatInt(stdinSize, 10), user}
 	w = append(w, env...)
 	w = append(w, "--")
 	return append(w, argv...)

@@ -35,7 +35,7 @@ func (h *Host) Upload(ctx context.Context, path string, data engine.Data, opt en
 	return nil
 }
 
-// wholeReader reads a number of bytes. If there are fewer, it ends the command that waits for them.
+// wholeReader reads a number of bytes. If there are fewer, the reader ends the command that waits for them.
 type wholeReader struct {
 	r     io.Reader
 	left  int64
@@ -88,20 +88,27 @@ func (h *Host) InstallAll(ctx context.Context, files []engine.Copy, opt engine.F
 // Remove implements engine.Host.
 func (h *Host) Remove(ctx context.Context, name, save string) error {
 	name = path.Clean(name)
-	err := checkPath(name)
-	args := []string{h.Path(name), "", "", name}
-	if err == nil && save != "" {
-		if err = checkPath(save); err == nil {
-			args[1], args[2] = h.Path(path.Join(save, name)), h.Path(path.Join(save, engine.ReplacedList))
-		}
-	}
-	if err == nil {
-		_, err = h.script(ctx, removeScript, input{}, args...)
-	}
-	if err != nil {
+	if err := h.remove(ctx, name, save); err != nil {
 		return fmt.Errorf("remove %s: %w", name, err)
 	}
 	return nil
+}
+
+// remove removes a file, and keeps it below the directory save unless that is "".
+func (h *Host) remove(ctx context.Context, name, save string) error {
+	if err := checkPath(name); err != nil {
+		return err
+	}
+	var savedFile, savedList string
+	if save != "" {
+		if err := checkPath(save); err != nil {
+			return err
+		}
+		savedFile = h.Path(path.Join(save, name))
+		savedList = h.Path(path.Join(save, engine.ReplacedList))
+	}
+	_, err := h.script(ctx, removeScript, input{}, h.Path(name), savedFile, savedList, name)
+	return err
 }
 
 // write replaces files. Those without a source get data as their content, which must have the
@@ -152,7 +159,7 @@ func checkPath(p string) error {
 	return nil
 }
 
-// ReadSecret implements engine.Host. It reads at most engine.MaxOutput bytes.
+// ReadSecret implements engine.Host, for files of at most engine.MaxOutput bytes.
 func (h *Host) ReadSecret(ctx context.Context, path string) ([]byte, error) {
 	err := checkPath(path)
 	var out []byte

@@ -45,7 +45,7 @@ func TestShellScriptsAreFiles(t *testing.T) {
 		}
 		for _, text := range shellTexts(s.file) {
 			found++
-			if name(text) == "text" && (s.path == "engine/host/host.go" || s.path == "engine/host.go") {
+			if name(text) == "text" && slices.Contains([]string{"engine/host.go", "engine/host/host.go", "engine/host/run.go"}, s.path) {
 				continue // the parameter of one of scriptMethods, whose callers are looked at
 			}
 			require.True(t, scripts[s.qualified(name(text))], "%s: put the script into a file, see CONTRIBUTING.md", s.set.Position(text.Pos()))

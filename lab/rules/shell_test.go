@@ -96,7 +96,6 @@ var byLine = map[string]string{
 	"actions/restart/restart_service.go notFound":                 "names of units",
 	"actions/node/units.go ShowUnit":                              "properties of a unit",
 	"engine/history/checkpoints.go WriteCheckpoint":               "names in a directory of root's, of which only those of one form count",
-	"engine/host/host.go scriptError":                             "the last line of an error",
 }
 
 // TestOutputIsNotSplitAtNewlines keeps to that: a name may have a newline in it,

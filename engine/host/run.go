@@ -1,0 +1,198 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"slices"
+
+	"certbook/engine"
+	"certbook/schema"
+)
+
+// input is the standard input of a program. The zero value is empty.
+type input struct {
+	io.Reader
+	size     int64 // in bytes
+	isSecret bool  // the input or the program's output may have a private key, see sealed.go
+}
+
+// contentOf returns the content of a file as input. Any file may be a key, in any format.
+func contentOf(data []byte) input {
+	return input{Reader: bytes.NewReader(data), size: int64(len(data)), isSecret: true}
+}
+
+// commandInput returns the input of a command. sudo may log it, unless it seems to have a secret.
+func (h *Host) commandInput(c engine.Command) input {
+	in := input{Reader: bytes.NewReader(c.Stdin), size: int64(len(c.Stdin))}
+	if in.size > 0 && h.mayLogStreams() {
+		_, secrets := schema.Scrub("", string(c.Stdin))
+		in.isSecret = secrets > 0 || len(c.Mask) > 0
+	}
+	return in
+}
+
+// effect says what a program does to a machine.
+type effect int
+
+const (
+	changes effect = iota // The program may change the machine.
+	queries               // The program changes nothing, so it may run twice.
+	reads                 // The program changes nothing, and is a script of this package that ends by itself.
+)
+
+// run runs a program in the cheapest way that is safe. A program that changes nothing may have run already, or
+// runs in a persistent shell. Every other program gets a session of its own.
+func (h *Host) run(ctx context.Context, argv, env []string, stdin input, limit int, how effect) (engine.Output, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	ctx, stop := h.withCommandTimeout(ctx)
+	defer stop()
+
+	fullEnv := slices.Concat(h.env, env)
+	if h.actAs != "" {
+		argv = asUser(h.actAs, argv, fullEnv)
+		fullEnv = nil
+		how = changes // A user's program must not share a shell with those of root.
+	}
+	inOwnSession := h.inSession
+	if stdin.isSecret && h.mayLogStreams() {
+		inOwnSession = h.inSealedSession
+		how = changes // A persistent shell cannot seal a command.
+	}
+
+	readOnly := how != changes
+	if readOnly {
+		if out, err, ok := h.prefetchedOutput(ctx, argv, env); ok {
+			return out, err
+		}
+	}
+	if readOnly && !h.direct && stdin.size == 0 {
+		output := h.newCapture(limit, cancel)
+		code, err, done := h.inShell(ctx, shellLine(argv, fullEnv, how), output.stdout, output.stderr)
+		if done {
+			return output.result(ctx, code, err)
+		}
+		output.close(code) // The program runs again, so this output is dropped.
+	}
+	output := h.newCapture(limit, cancel)
+	code, err := inOwnSession(ctx, argv, fullEnv, stdin, output.stdout, output.stderr)
+	return output.result(ctx, code, err)
+}
+
+// withCommandTimeout limits the time of one command. The timeout of a step overrides the default limit, but not
+// one that the user has set.
+func (h *Host) withCommandTimeout(ctx context.Context) (_ context.Context, stop func()) {
+	_, stepHasTimeout := ctx.Deadline()
+	isOverridden := stepHasTimeout && h.timeout == schema.DefaultCommandTimeout
+	if h.timeout <= 0 || isOverridden {
+		return ctx, func() {}
+	}
+	return context.WithTimeoutCause(ctx, h.timeout, fmt.Errorf("still running after %v", h.timeout))
+}
+
+// shellLine returns the line with which a persistent shell runs a program. A script of this package needs no
+// wrapper, unless it has variables.
+func shellLine(argv, env []string, how effect) string {
+	if how == reads && len(env) == 0 {
+		return quote(scriptWords(argv)) + " </dev/null"
+	}
+	return quote(wrap(argv, env, 0, "", false))
+}
+
+// capture receives the output of one program.
+type capture struct{ stdout, stderr *limitedBuffer }
+
+// newCapture returns buffers for at most limit bytes each. If the program prints more, they call cancel.
+func (h *Host) newCapture(limit int, cancel func(why error)) capture {
+	return capture{
+		stdout: &limitedBuffer{host: h.transport, limit: limit, full: cancel},
+		stderr: &limitedBuffer{host: h.transport, limit: min(limit, engine.MaxOutput), full: cancel},
+	}
+}
+
+// close returns the output so far with an exit status, and whether a part of it was dropped.
+func (c capture) close(code int) (_ engine.Output, truncated bool) {
+	stdout, stdoutTruncated := c.stdout.close()
+	stderr, stderrTruncated := c.stderr.close()
+	return engine.Output{Code: code, Stdout: stdout, Stderr: stderr}, stdoutTruncated || stderrTruncated
+}
+
+// result returns the output of a program that has ended with the exit status code, or with the error err. The
+// exit status does not count if the program has printed too much, or has failed after it was cancelled.
+func (c capture) result(ctx context.Context, code int, err error) (engine.Output, error) {
+	out, truncated := c.close(code)
+	wasCancelled := code != 0 && ctx.Err() != nil
+	if err == nil && (truncated || wasCancelled) {
+		out.Code = -1
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		err = addSurvivors(err, out.Stderr)
+	}
+	return out, err
+}
+
+// inSession runs a program in its own session.
+func (h *Host) inSession(ctx context.Context, argv, env []string, stdin input, stdout, stderr io.Writer) (int, error) {
+	p := process{stdout: stdout, stderr: stderr, isolated: h.actAs != ""}
+	if stdin.size > 0 {
+		p.feed = func(w io.Writer, _ <-chan struct{}) error { _, err := io.Copy(w, stdin.Reader); return err }
+	}
+	if h.direct {
+		p.argv, p.env = argv, env
+		if h.actAs == "" {
+			p.mark = rand.Text()
+		}
+		return h.transport.run(ctx, p)
+	}
+	p.keepStdinOpen = true
+	return h.open(ctx, wrap(argv, env, stdin.size, h.actAs, true), p)
+}
+
+// runDialog runs a long-lived constant script, and passes it what is received from
+// requests. The script needs no wrapper, because it watches its standard input itself.
+func (h *Host) runDialog(ctx context.Context, text string, args []string, requests <-chan string, p process) (int, error) {
+	p.longLived = true
+	p.feed = func(w io.Writer, done <-chan struct{}) error {
+		for {
+			select {
+			case words := <-requests:
+				if _, err := io.WriteString(w, words); err != nil {
+					return err
+				}
+			case <-done:
+				return nil
+			case <-ctx.Done():
+				return nil
+			}
+		}
+	}
+	program := func(printsReady bool) []string {
+		return append([]string{"sh", "-c", text, "sh", readyArg(printsReady)}, args...)
+	}
+	if h.direct {
+		p.argv, p.env = program(false), h.env
+		return h.transport.run(ctx, p)
+	}
+	return h.open(ctx, program(true), p)
+}
+
+// inShell runs a line in a persistent shell. If done is false, the program has to run in its
+// own session.
+func (h *Host) inShell(ctx context.Context, line string, stdout, stderr io.Writer) (code int, err error, done bool) {
+	if err := checkLine(line); err != nil {
+		return -1, err, true
+	}
+	s := h.takeShell()
+	if s == nil {
+		return -1, nil, false
+	}
+	code, err, done = s.await(ctx, s.expect(line, stdout, stderr), s.input)
+	if done && err == nil {
+		h.shells.release(s)
+	}
+	return code, err, done
+}
