@@ -173,3 +173,25 @@ func FuzzParseLock(f *testing.F) {
 		}
 	})
 }
+
+func TestLinesOfTheLockScript(t *testing.T) {
+	lines, wasFull := make(chan string, 1), false
+	w := &lineWriter{to: lines, full: func() { wasFull = true }}
+	write := func(text string) {
+		wasFull = false
+		_, err := w.Write([]byte(text))
+		require.NoError(t, err)
+	}
+
+	write("loc")
+	write("ked\n")
+	require.False(t, wasFull)
+	write("alive\n")
+	require.True(t, wasFull, "nobody has received the first line")
+	require.Equal(t, "locked", <-lines)
+
+	write(strings.Repeat("x", base64.StdEncoding.EncodedLen(maxLock)))
+	require.False(t, wasFull, "the largest lock file fits")
+	write(strings.Repeat("x", maxLock))
+	require.True(t, wasFull)
+}
