@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -109,6 +111,7 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 	if err := opt.conn.check(); err != nil {
 		return err
 	}
+	defer runtime.KeepAlive(newBallast())
 	l, err := newJob(std, docs, opt).load(ctx, "check")
 	if err != nil {
 		return err
@@ -146,6 +149,18 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 		return err
 	}
 	return checkOutcome(l, rep, found)
+}
+
+// newBallast returns unused memory, which makes the garbage collector run less often for as long as it is kept.
+//
+// The check of a host leaves 2 MiB of garbage and little else. The collector runs whenever the heap has doubled,
+// so with a small heap it would take a tenth of the CPU. A higher GOGC would help as much, but would multiply
+// the memory for a large inventory, while the ballast adds only about its own size.
+func newBallast() []byte {
+	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" { // The user has chosen how the collector works.
+		return nil
+	}
+	return make([]byte, 32<<20)
 }
 
 // check returns an error for invalid values of flags.
