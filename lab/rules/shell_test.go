@@ -103,7 +103,7 @@ var byLine = map[string]string{
 func TestOutputIsNotSplitAtNewlines(t *testing.T) {
 	found := map[string]bool{}
 	for _, s := range sources(t) {
-		if !strings.HasPrefix(s.dir(), "actions/") && !slices.Contains([]string{"engine/history", "engine/host", "playbooks/launch", "cmd/internal/cli"}, s.dir()) || strings.HasSuffix(s.dir(), "test") {
+		if !strings.HasPrefix(s.dir(), "actions/") && !within(s.dir(), "playbooks") && !slices.Contains([]string{"engine/history", "engine/host", "cmd/internal/cli"}, s.dir()) || strings.HasSuffix(s.dir(), "test") {
 			continue
 		}
 		for _, d := range s.file.Decls {

@@ -3,14 +3,20 @@ package launch
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"sync"
+	"time"
 
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/release"
+	"certbook/playbooks/internal/connect"
+	"certbook/playbooks/internal/documents"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // Cluster is the hosts of one inventory.
@@ -25,9 +31,8 @@ type known struct {
 	inventory    *schema.Inventory
 	inventoryErr error
 
-	trials   passwordTrials
-	newHosts sync.Map // names of the hosts whose keys were recorded
-	noticed  sync.Map // notices about connections that were written
+	connections connect.Memory
+	noticed     sync.Map // the notices that were written
 }
 
 // New returns the cluster that the options describe. It reads nothing yet.
@@ -45,7 +50,7 @@ func New(o Options) *Cluster {
 	return &Cluster{o, &known{}}
 }
 
-// with returns the cluster with other options.
+// with returns the cluster with other options. If they name the same hosts, what is known about those is shared.
 func (c *Cluster) with(o Options) *Cluster {
 	if !slices.Equal(o.Flags(o.Inventory), c.opt.Flags(c.opt.Inventory)) || o.Root != c.opt.Root {
 		return New(o)
@@ -55,11 +60,58 @@ func (c *Cluster) with(o Options) *Cluster {
 
 func (c *Cluster) runs() history.Dir { return history.Dir(c.opt.RunDir) }
 
+// allRuns returns the runs of the run directory, without those whose logs cannot be read. 'certbook status' names those.
+func (c *Cluster) allRuns() history.Runs {
+	runs, _ := c.runs().Runs()
+	return runs
+}
+
+// runsAfter returns all runs as they will be when the one with an ID has written its last event.
+func (c *Cluster) runsAfter(id string, outcome engine.Outcome) history.Runs {
+	runs := c.allRuns()
+	for _, r := range runs {
+		if r.ID == id {
+			r.Running = false
+			r.Finished = time.Now()
+			r.Outcome = outcome
+		}
+	}
+	return runs
+}
+
+// noticeOnce writes those lines that no job on these hosts has written before.
+func (c *Cluster) noticeOnce(lines ...string) {
+	for _, line := range lines {
+		if _, again := c.noticed.LoadOrStore(line, true); !again {
+			fmt.Fprintln(c.opt.Notices, display.Text(line))
+		}
+	}
+}
+
 // Inventory returns the inventory with its secrets. It is read only once, as a pipe cannot be read
 // again.
 func (c *Cluster) Inventory(ctx context.Context) (*schema.Inventory, error) {
 	c.read.Do(func() { c.inventory, c.inventoryErr = c.openInventory(ctx) })
 	return c.inventory, c.inventoryErr
+}
+
+func (c *Cluster) openInventory(ctx context.Context) (*schema.Inventory, error) {
+	keys := documents.Keys{Identities: c.opt.Identities, Lint: c.opt.Lint, Passphrase: c.opt.Prompter.Password}
+	inv, err := c.opt.inventorySource().Open(ctx, keys)
+	if errors.Is(err, context.Canceled) {
+		return nil, ErrInterrupted
+	}
+	if err == nil && !c.opt.Terse {
+		c.noticeOnce(inv.Notes.Lines()...)
+	}
+	return inv, err
+}
+
+// explain says which hosts were taken for those of masters, workers and etcd that are among the names.
+func (c *Cluster) explain(inv *schema.Inventory, names schema.Hosts) {
+	if !c.opt.Terse {
+		c.noticeOnce(documents.AboutRoles(inv, names)...)
+	}
 }
 
 // Hosts returns the names of the hosts that Limit selects, sorted.
@@ -85,15 +137,15 @@ func (c *Cluster) Each(ctx context.Context, names []string, work func(i int, h e
 	if err != nil {
 		return slices.Repeat([]error{err}, len(names))
 	}
-	d := c.dialer(inv)
+	d := c.dialer(inv, nil)
 	errs := make([]error, len(names))
-	slots := make(chan struct{}, d.Forks)
+	slots := make(chan struct{}, c.opt.Forks)
 	var wg sync.WaitGroup
 	for i, name := range names {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			h, err := d.dial(ctx, name)
+			h, err := d.Dial(ctx, name)
 			if err != nil {
 				errs[i] = err
 				return
@@ -104,4 +156,20 @@ func (c *Cluster) Each(ctx context.Context, names []string, work func(i int, h e
 	}
 	wg.Wait()
 	return errs
+}
+
+// dialer returns what connects to the hosts. plan is nil if they are only read.
+func (c *Cluster) dialer(inv *schema.Inventory, plan *engine.Plan) *connect.Dialer {
+	return &connect.Dialer{
+		Inventory:    inv,
+		Plan:         plan,
+		Memory:       &c.connections,
+		AcceptNew:    c.opt.AcceptNew,
+		SSHConfig:    c.opt.SSHConfig,
+		Sandbox:      c.opt.Sandbox,
+		Root:         c.opt.Root,
+		SudoPassword: c.opt.SudoPassword,
+		Prompter:     c.opt.Prompter,
+		Notice:       func(text string) { c.noticeOnce(display.Line(text)) },
+	}
 }

@@ -3,76 +3,67 @@ package launch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"time"
 
 	"certbook/actions/status"
 	"certbook/engine"
-	"certbook/engine/notify"
-	"certbook/schema/display"
+	"certbook/playbooks/internal/monitoring"
+	"certbook/playbooks/internal/nextstep"
 )
 
-// conclude records what a run or a check has found, writes the metrics, and sends the message about
-// it, which is nil if there is nothing new, and those that have not arrived yet. It returns an event
-// for each message and channel. None of this fails a run: errors are printed.
-func (j *Job) conclude(ctx context.Context, c *status.Cluster, id string) (*notify.Message, []engine.Event) {
-	failed := func(what string, err error) {
-		if err != nil {
-			fmt.Fprintf(j.cluster.opt.Notices, "%s: %s\n", what, display.Line(err.Error()))
-		}
-	}
-	c.SetUnfinished(j.runsAfter(id, c.Outcome).Open(), RunDirFlag(j.cluster.opt.RunDir))
-	store, channels, key := status.In(j.cluster.opt.RunDir), j.cluster.opt.Notify, ""
-	if channels != nil {
-		key = channels.Key()
-	}
-	news, err := store.SaveFor(c, key)
-	failed("cannot save the status of the cluster", err)
-	if j.cluster.opt.Metrics != "" {
-		failed("--metrics", c.WriteMetrics(j.cluster.opt.Metrics))
-	}
-	message := c.Message(id, news)
-	if channels == nil {
-		return message, nil
-	}
-	var events []engine.Event
-	for _, r := range channels.Deliver(ctx, store.Outbox(*c), message) {
-		e := engine.Event{Kind: engine.Notified, Message: r.Channel}
-		if r.Err != nil {
-			e.Error = r.Err.Error()
-			failed("cannot notify: "+r.Channel, r.Err)
-		}
-		events = append(events, e)
-	}
-	return message, events
+// This file hands the end of a run to the package monitoring.
+
+// conclusion is what was found out and sent at the end of a run.
+type conclusion struct {
+	aftermath  nextstep.Aftermath
+	sent       monitoring.Sent
+	unfinished []string // lines about the operations that other runs have left open
 }
 
-// status returns what a run or a check has found. Its advice works in any directory, since it is read later.
-func (j *Job) status(rep *engine.Report, next aftermath) status.Cluster {
-	found := status.Of(rep, j.origin.Invocation, time.Now())
-	if next.hosts != nil { // The check is newer, and has looked at everything.
-		found.Hosts = slices.Clone(next.hosts)
+// concludeRun checks the cluster if a run has failed, and publishes the result.
+func (j *Job) concludeRun(ctx context.Context, r *Result, m mode) *conclusion {
+	rep := r.Report
+	end := &conclusion{aftermath: j.checkAfterFailure(ctx, r, m)}
+	triesAgain := m.unattended && engine.IsLocked(rep.Err)
+	if j.skipsStatus || triesAgain {
+		return end
 	}
-	scope := j.scope(j.origin.Invocation)
-	found.Diagnose(status.Circumstances(nil, j.isOfCluster, scope))
-	found.Next = next.lines(scope)
-	return found
+	found := j.adviser().Status(rep, end.aftermath)
+	refusedByLock := hostsWhere(rep, func(h *engine.HostReport) bool { return errors.As(h.Err, new(*engine.AbandonedError)) })
+	j.findAbandoned(ctx, &found, refusedByLock)
+	end.sent = j.publish(ctx, &found, rep.Run.ID)
+	if rep.Outcome == engine.OutcomeOK { // A failure has advice of its own.
+		end.unfinished = found.Open(rep.Run.ID)
+	}
+	return end
 }
 
-// undelivered reports whether an event of conclude is about a message that has not arrived.
-func undelivered(e engine.Event) bool { return e.Error != "" }
+// hostsWhere returns the hosts of a report for which a condition holds, in their order.
+func hostsWhere(rep *engine.Report, holds func(*engine.HostReport) bool) []string {
+	return slices.DeleteFunc(slices.Clone(rep.Order), func(name string) bool { return !holds(rep.Hosts[name]) })
+}
 
-// concludeRun is conclude for the end of a run. It also returns what other runs have left open.
-func (j *Job) concludeRun(ctx context.Context, rep *engine.Report, next aftermath) (events []engine.Event, open []string) {
-	if j.aside || j.unattended && engine.IsLocked(rep.Err) { // the latter tries again
-		return nil, nil
+// findOverdue reports the renewals that a timer has postponed for too long. A rollout is exempt, because it holds
+// clusters back on purpose and has alerts of its own.
+func (j *Job) findOverdue(rep *engine.Report, m mode) {
+	if m.unattended && j.cluster.opt.Fleet == "" {
+		monitoring.FindOverdue(rep)
 	}
-	found := j.status(rep, next)
-	refused := slices.DeleteFunc(slices.Clone(rep.Order), func(name string) bool { return !errors.As(rep.Hosts[name].Err, new(*engine.AbandonedError)) })
-	j.findAbandoned(ctx, &found, refused)
-	if _, events = j.conclude(ctx, &found, rep.Run.ID); rep.Outcome == engine.OutcomeOK { // a failure has advice of its own
-		open = found.Open(rep.Run.ID)
-	}
-	return events, open
+}
+
+// publish records and sends what the run or check with an ID has found, and which operations are unfinished after it.
+func (j *Job) publish(ctx context.Context, found *status.Cluster, id string) monitoring.Sent {
+	c := j.cluster
+	found.SetUnfinished(c.runsAfter(id, found.Outcome).Open(), RunDirFlag(c.opt.RunDir))
+	return c.publisher().Publish(ctx, found, id)
+}
+
+// NotStarted tells the channels that an unattended run could not even begin, as when a document has
+// a mistake. That happens again every time, so the message is not kept.
+func (c *Cluster) NotStarted(ctx context.Context, reason error) {
+	c.publisher().NotStarted(ctx, &engine.Invocation{Cluster: c.opt.Name, Inventory: c.opt.Inventory}, reason)
+}
+
+func (c *Cluster) publisher() monitoring.Publisher {
+	return monitoring.Publisher{RunDir: c.opt.RunDir, Metrics: c.opt.Metrics, Channels: c.opt.Notify, Notices: c.opt.Notices}
 }

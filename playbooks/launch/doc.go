@@ -7,6 +7,10 @@
 // [Job], which [Job.Plan] tries without a change, and [Job.Run] or [Job.Unattended] runs. These
 // return an error only if they could not begin. How a run has ended is the [Outcome] of its [Result].
 //
+// This package only puts those things in order; run.go shows how. The work is done by the packages below
+// playbooks/internal: documents loads, connect reaches the hosts, rollback reads what there is to undo,
+// nextstep advises, and monitoring notifies.
+//
 // The package handles no signals and uses no terminal. Several clusters can be worked on at once.
 //
 // A module that imports it needs "godebug x509negativeserial=1" in its go.mod, or the CAs of some

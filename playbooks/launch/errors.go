@@ -22,8 +22,3 @@ func (e usageError) Unwrap() []error { return []error{e.error, ErrInvalid} }
 type logError struct{ error }
 
 func (e logError) Unwrap() []error { return []error{e.error, ErrNoLog} }
-
-// refusal is why an unattended run is not started.
-type refusal struct{ text string }
-
-func (e refusal) Error() string { return e.text }

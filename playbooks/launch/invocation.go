@@ -10,17 +10,14 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/schema"
 	"certbook/schema/display"
 	"certbook/schema/foreign"
 )
 
 // invocation returns the flags of a run as its log records them. Paths are absolute, so that
 // the run can be resumed from any directory.
-func (o *Options) invocation(playbook string) (*engine.Invocation, error) {
-	in := &engine.Invocation{HostChoice: o.HostChoice, Playbook: playbook, Set: o.Set, Limit: o.Limit, Fleet: o.Fleet, Rollout: o.Rollout}
-	if o.Root != "/" {
-		in.Root = o.Root
-	}
+func (o *Options) invocation(playbook string, inventory *schema.Inventory) (*engine.Invocation, error) {
 	var errs []error
 	absolute := func(name string) string {
 		if name == "" {
@@ -30,33 +27,66 @@ func (o *Options) invocation(playbook string) (*engine.Invocation, error) {
 		errs = append(errs, err)
 		return full
 	}
+	absoluteIfFile := func(name string) string { // An inventory may also be a list of hosts.
+		if foreign.IsFile(name) {
+			return absolute(name)
+		}
+		return name
+	}
+
+	in := o.typedInvocation(playbook)
 	if strings.ContainsAny(playbook, "/.") {
 		in.Playbook = absolute(playbook)
 	}
-	if in.Inventory, in.Root = o.Inventory, absolute(in.Root); foreign.IsFile(o.Inventory) {
-		in.Inventory = absolute(o.Inventory)
+	if in.AnsibleConfig != "none" {
+		in.AnsibleConfig = absolute(in.AnsibleConfig)
 	}
-	in.MoreInventories = nil
-	for _, name := range o.MoreInventories {
-		if foreign.IsFile(name) {
-			name = absolute(name)
-		}
-		in.MoreInventories = append(in.MoreInventories, name)
+	in.Root = absolute(in.Root)
+	in.Inventory = absoluteIfFile(in.Inventory)
+	in.MoreInventories = mapped(in.MoreInventories, absoluteIfFile)
+	in.Vars = mapped(in.Vars, absolute)
+	in.Overlays = mapped(in.Overlays, absolute)
+	in.SiteOverlays = mapped(in.SiteOverlays, absolute)
+	in.Exchange = absolute(cmp.Or(in.Exchange, DefaultExchange))
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
 	}
-	if o.AnsibleConfig != "none" {
-		in.AnsibleConfig = absolute(o.AnsibleConfig)
+
+	name, err := o.inventorySource().ClusterName(o.Name, inventory)
+	if err != nil {
+		return nil, usageError{err}
 	}
-	for _, name := range o.Vars {
-		in.Vars = append(in.Vars, absolute(name))
+	in.Cluster = name
+	return in, nil
+}
+
+// typedInvocation returns the flags of a run as the user has typed them.
+func (o *Options) typedInvocation(playbook string) *engine.Invocation {
+	in := &engine.Invocation{
+		HostChoice:   o.HostChoice,
+		Playbook:     playbook,
+		Inventory:    o.Inventory,
+		Overlays:     o.Overlays,
+		SiteOverlays: o.SiteOverlays,
+		Vars:         o.Vars,
+		Set:          o.Set,
+		Limit:        o.Limit,
+		Exchange:     o.Exchange,
+		Fleet:        o.Fleet,
+		Rollout:      o.Rollout,
 	}
-	for _, name := range o.Overlays {
-		in.Overlays = append(in.Overlays, absolute(name))
+	if o.Root != "/" {
+		in.Root = o.Root
 	}
-	for _, name := range o.SiteOverlays {
-		in.SiteOverlays = append(in.SiteOverlays, absolute(name))
+	return in
+}
+
+// mapped returns a new list with the result of a function for each item.
+func mapped(items []string, change func(string) string) (changed []string) {
+	for _, item := range items {
+		changed = append(changed, change(item))
 	}
-	in.Exchange = absolute(cmp.Or(o.Exchange, DefaultExchange))
-	return in, errors.Join(errs...)
+	return changed
 }
 
 // useHostsOf sets the flags that select hosts to those of an earlier run, except where they

@@ -18,8 +18,8 @@ func TestResumeAfterAnUpgrade(t *testing.T) {
 	o.RunDir, o.Notices = t.TempDir(), &notices
 	job, err := New(o).Load(t.Context(), "renew")
 	require.NoError(t, err)
-	present := job.docs.playbook.Source
-	job.docs.playbook, err = schema.ParsePlaybook(&schema.Source{Name: present.Name, Data: []byte(earlier)})
+	present := job.docs.Playbook.Source
+	job.docs.Playbook, err = schema.ParsePlaybook(&schema.Source{Name: present.Name, Data: []byte(earlier)})
 	require.NoError(t, err)
 
 	var last *Result
@@ -29,7 +29,7 @@ func TestResumeAfterAnUpgrade(t *testing.T) {
 		require.ErrorContains(t, last.Report.Err, "not yet")
 		job, err = New(o).Resume(t.Context(), last.Report.Run.ID)
 		require.NoError(t, err)
-		require.Equal(t, earlier, string(job.docs.playbook.Source.Data))
+		require.Equal(t, earlier, string(job.docs.Playbook.Source.Data))
 	}
 	require.NotContains(t, notices.String(), "warning")
 
@@ -41,6 +41,6 @@ func TestResumeAfterAnUpgrade(t *testing.T) {
 	require.NoError(t, os.Remove(kept))
 	job, err = New(o).Resume(t.Context(), last.Report.Run.ID)
 	require.NoError(t, err)
-	require.Equal(t, present.Data, job.docs.playbook.Source.Data)
+	require.Equal(t, present.Data, job.docs.Playbook.Source.Data)
 	require.Contains(t, notices.String(), "where steps may differ")
 }

@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions/access"
 	"certbook/engine"
+	"certbook/playbooks/internal/documents"
 	"certbook/schema"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -37,8 +38,7 @@ func (c *Cluster) Kubeconfig(ctx context.Context, request access.Request, plan b
 	}
 	var failed []*Result
 	for _, master := range compiled.Plays[0].Hosts() {
-		j.docs.limit = hostsOf("--limit", master)
-		r, err := j.Check(ctx, "", Control{})
+		r, err := j.check(ctx, mode{dryRun: true, onlyHost: master}, Control{})
 		if err != nil || r.Outcome == Interrupted || errors.As(r.Err, new(access.FileError)) {
 			return r, err
 		}
@@ -52,33 +52,38 @@ func (c *Cluster) Kubeconfig(ctx context.Context, request access.Request, plan b
 		if plan || r.Outcome != Due {
 			return r, nil
 		}
-		return j.Run(ctx, Control{})
+		return j.run(ctx, mode{onlyHost: master}, Control{})
 	}
-	return failed[max(0, slices.IndexFunc(failed, func(r *Result) bool { return r.Outcome != Offline }))], nil
+	// The error of a master that was reached says more than that of one that is down.
+	firstReached := slices.IndexFunc(failed, func(r *Result) bool { return r.Outcome != Offline })
+	return failed[max(0, firstReached)], nil
 }
 
-func (c *Cluster) kubeconfigJob(ctx context.Context, request access.Request) (_ *Job, err error) {
-	j := &Job{cluster: c, docs: &loaded{limit: c.opt.Selection()}, aside: true}
-	if j.docs.inventory, err = c.Inventory(ctx); err != nil {
+func (c *Cluster) kubeconfigJob(ctx context.Context, request access.Request) (*Job, error) {
+	inventory, err := c.Inventory(ctx)
+	if err != nil {
 		return nil, usageError{err}
 	}
-	if j.docs.playbook, err = schema.ParsePlaybook(&schema.Source{Name: "<kubeconfig.yaml>", Data: []byte(kubeconfigPlaybook)}); err != nil {
+	playbook, err := schema.ParsePlaybook(&schema.Source{Name: "<kubeconfig.yaml>", Data: []byte(kubeconfigPlaybook)})
+	if err != nil {
 		return nil, err
 	}
-	c.explain(j.docs.inventory, j.docs.playbook.Plays[0].Hosts)
-	if j.origin.Invocation, err = c.opt.invocation(access.Playbook); err != nil {
+	c.explain(inventory, playbook.Plays[0].Hosts)
+	invocation, err := c.opt.invocation(access.Playbook, inventory)
+	if err != nil {
 		return nil, err
 	}
-	if j.origin.Invocation.Cluster, err = c.opt.name(j.docs.inventory); err != nil {
-		return nil, err
-	}
-	request.Cluster = j.origin.Invocation.Cluster
-	if flags := j.Scope().Complete(advice.Check()).Flags; flags != "" {
+	origin := engine.Origin{Invocation: invocation}
+	request.Cluster = invocation.Cluster
+	if flags := c.adviser(origin, inventory).Scope().Complete(advice.Check()).Flags; flags != "" {
 		request.Flags = " " + string(flags)
 	}
-	j.docs.plugins = engine.Registry{"update-kubeconfig": access.Spec(request)}
-	j.key, err = c.signKey(ctx)
-	return j, err
+	key, err := c.signKey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	docs := documents.Plain(playbook, engine.Registry{"update-kubeconfig": access.Spec(request)}, inventory, c.opt.Limit)
+	return &Job{cluster: c, docs: docs, key: key, origin: origin, skipsStatus: true}, nil
 }
 
 // notKubeconfig returns an error for a run of Kubeconfig, which Resume and Rollback cannot continue.
@@ -88,18 +93,4 @@ func (c *Cluster) notKubeconfig(name string) error {
 		return nil
 	}
 	return display.Errorf("run %s was 'certbook kubeconfig', which changes no host; run that again, or copy back FILE.certbook-TIME, which is beside the kubeconfig", run.ID)
-}
-
-// OutdatedKubeconfig returns the kubeconfig of this machine's user if it lacks what the masters have
-// after a run, and the command that updates it. Otherwise both are "".
-func (j *Job) OutdatedKubeconfig(r *Result) (file, command string) {
-	file, master := access.Outdated(access.OwnFiles(), r.Report)
-	if file == "" {
-		return "", ""
-	}
-	update := advice.Advice{Verb: advice.VerbKubeconfig}
-	if j.cluster.opt.Limit != "" { // the others may not have it
-		update.Limit = master
-	}
-	return file, j.Scope().Complete(update).Command()
 }

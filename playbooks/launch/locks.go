@@ -4,16 +4,41 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/history"
-	"certbook/schema"
 	"certbook/schema/display"
 )
+
+// locking returns the owner of the locks of this run, and which other locks it may take over:
+// those of the runs that it resumes or undoes, and of runs that succeeded.
+func (j *Job) locking() engine.Locking {
+	c := j.cluster
+	who, machine := whoAndWhere()
+	login, _, _ := strings.Cut(who, " as ")
+	return engine.Locking{
+		Owner:     login + "@" + machine,
+		PID:       os.Getpid(),
+		Break:     c.opt.BreakLock,
+		Flag:      RunDirFlag(c.opt.RunDir),
+		Resumable: c.runs().Resumable,
+		Final:     j.isFinal,
+		Related:   func(run string) bool { return j.earlier.includes(run) || c.runs().Succeeded(run) },
+	}
+}
+
+// isFinal reports whether a run of this machine can no longer be rolled back. The ID comes from a host.
+func (j *Job) isFinal(id string) bool {
+	if !history.IsID(id) {
+		return false
+	}
+	run, err := j.cluster.runs().Run(id)
+	return err == nil && !status.CanBeUndone(run)
+}
 
 // readLocks returns the locks of those hosts that have one, and why others could not be asked.
 func (j *Job) readLocks(ctx context.Context, hosts []string) (map[string]engine.Lock, map[string]error) {
@@ -52,7 +77,7 @@ func (j *Job) findAbandoned(ctx context.Context, c *status.Cluster, hosts []stri
 	selected, _ := j.cluster.Hosts(ctx) // the job was compiled for them
 	known := map[string]status.Lock{}
 	for _, lock := range status.In(j.cluster.opt.RunDir).Locks(*c) {
-		if _, exists := j.docs.inventory.Hosts[lock.Host]; exists {
+		if _, exists := j.docs.Inventory.Hosts[lock.Host]; exists {
 			known[lock.Host] = lock
 		}
 		if slices.Contains(selected, lock.Host) && !slices.Contains(hosts, lock.Host) {
@@ -77,53 +102,28 @@ func (j *Job) findAbandoned(ctx context.Context, c *status.Cluster, hosts []stri
 	}
 }
 
-// breaking returns the job with the runs whose locks BreakLock takes over. While another run is
-// working it breaks none: the run would release them again before it had cleaned up.
-func (j *Job) breaking(ctx context.Context) (*Job, error) {
-	if !j.cluster.opt.BreakLock {
-		return j, nil
-	}
-	plan, err := j.Compile()
+// runsToDisplace returns the runs whose locks BreakLock takes over, each with its hosts. While another run is
+// working it takes over none: the run would release them again before it had cleaned up.
+func (j *Job) runsToDisplace(ctx context.Context, m mode) (map[string][]string, error) {
+	m.dryRun = true
+	plan, err := j.compile("", m)
 	if err != nil {
 		return nil, err
 	}
-	out := *j
-	out.origin.BreakLock, out.origin.Displaces = true, map[string][]string{}
-	maps.Copy(out.origin.Displaces, j.origin.Displaces)
-	locks, _ := j.readLocks(ctx, plan.HostNames()) // the run reports hosts that cannot be reached
+	displaced := map[string][]string{}
+	maps.Copy(displaced, j.origin.Displaces)       // A resumed run keeps those of its earlier attempts.
+	locks, _ := j.readLocks(ctx, plan.HostNames()) // The run reports hosts that cannot be reached.
 	for _, name := range slices.Sorted(maps.Keys(locks)) {
-		lock := locks[name]
-		if !j.abandoned(lock) || !history.IsID(lock.Run) || j.ownsLock != nil && j.ownsLock(lock.Run) {
+		run := locks[name].Run
+		if !j.abandoned(locks[name]) || !history.IsID(run) || j.earlier.includes(run) {
 			continue
 		}
 		if err := living(locks); err != nil {
 			return nil, err
 		}
-		if hosts := out.origin.Displaces[lock.Run]; !slices.Contains(hosts, name) {
-			out.origin.Displaces[lock.Run] = append(slices.Clip(hosts), name)
+		if !slices.Contains(displaced[run], name) {
+			displaced[run] = append(slices.Clip(displaced[run]), name)
 		}
 	}
-	return &out, nil
-}
-
-// cleaningUp returns the documents with plays in front that clean up after displaced runs, whose
-// scratch directories hold keys.
-func (l *loaded) cleaningUp(displaced map[string][]string) *loaded {
-	const source = "--break-lock"
-	text := func(value string) schema.Text {
-		return schema.Text{Value: value, Pos: schema.Pos{Source: &schema.Source{Name: source, Flag: true}}}
-	}
-	docs, playbook := *l, *l.playbook
-	for _, run := range slices.Sorted(maps.Keys(displaced)) {
-		play := schema.Play{Name: text("clean up after " + run), OnFailure: "stop", Steps: []schema.Step{{
-			ID: text("repair_" + run[strings.LastIndex(run, "-")+1:]), Action: text("repair-run"),
-			With: map[string]schema.Value{"run": schema.Literal(run, source)}, Timeout: schema.Duration(10 * time.Minute),
-		}}}
-		for _, name := range displaced[run] {
-			play.Hosts = append(play.Hosts, text(name))
-		}
-		playbook.Plays = append([]schema.Play{play}, playbook.Plays...)
-	}
-	docs.playbook = &playbook
-	return &docs
+	return displaced, nil
 }

@@ -7,8 +7,9 @@ import (
 	"path/filepath"
 
 	"certbook/engine"
-	"certbook/engine/host/openssh"
 	"certbook/engine/notify"
+	"certbook/playbooks/internal/documents"
+	"certbook/playbooks/internal/nextstep"
 	"certbook/schema/display"
 )
 
@@ -100,7 +101,7 @@ func (absent) Password(_ context.Context, _ string, nobody error) (string, error
 func (absent) Code(_ context.Context, _ string, nobody error) (string, error) { return "", nobody }
 
 // DefaultExchange is the default of [Options.Exchange], in the current directory.
-const DefaultExchange = "certbook-exchange"
+const DefaultExchange = nextstep.DefaultExchange
 
 // DefaultRunDir returns the run directory that the command line uses by default.
 func DefaultRunDir() string {
@@ -113,16 +114,7 @@ func DefaultRunDir() string {
 	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, "certbook", "runs")
 	}
-	return filepath.Join(home(), ".local", "state", "certbook", "runs")
-}
-
-// home returns the user's home directory, even if $HOME is not set, as in some services and jobs.
-func home() string {
-	dir, err := os.UserHomeDir()
-	if err != nil {
-		return openssh.Home()
-	}
-	return dir
+	return filepath.Join(documents.Home(), ".local", "state", "certbook", "runs")
 }
 
 // RunDirFlag returns the flag by which commands find the runs of a directory, "" if they need none.

@@ -3,54 +3,38 @@ package launch
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"certbook/actions/gate"
 	"certbook/engine"
+	"certbook/playbooks/internal/documents"
 	"certbook/schema/display"
 )
 
-// toRecover returns the masters of the inventory if the variable auto_recover is true for all of them.
-func (j *Job) toRecover() (masters []string) {
-	plan, err := j.Compile()
-	if err != nil {
+// recovery returns the job that an unattended renewal runs in its own place, given its plan and the result of its dry
+// run, or nil. If the documents do not fit that job, it says so at once, and not only when the cluster is down.
+func (j *Job) recovery(ctx context.Context, plan *engine.Plan, checked *Result) *Job {
+	masters := documents.MastersToRecover(plan)
+	if j.BasedOn() != "renew" || masters == nil {
 		return nil
 	}
-	for name, host := range plan.Hosts {
-		if !slices.Contains(host.Groups, "masters") {
-			continue
-		}
-		if allowed, _ := host.Vars["auto_recover"].(bool); !allowed {
-			return nil
-		}
-		masters = append(masters, name)
-	}
-	return masters
-}
-
-// recovering reports whether this is a recovery that may start unattended, without the cluster's
-// lock. It locks every master instead.
-func (j *Job) recovering(rep *engine.Report) bool {
-	return j.BasedOn() == "recover" && gate.Recoverable(rep, j.toRecover())
-}
-
-// recovery returns the job that an unattended renewal runs in its own place, given its plan, or nil.
-// If the documents do not fit that job, it says so at once, and not only when the cluster is down.
-func (j *Job) recovery(ctx context.Context, plan *Result) *Job {
-	if j.BasedOn() != "renew" || j.toRecover() == nil {
-		return nil
-	}
-	other, err := j.cluster.Load(ctx, "recover")
+	recovery, err := j.cluster.Load(ctx, "recover")
 	if err == nil {
-		_, err = other.Compile()
+		_, err = recovery.Compile()
 	}
 	if err != nil {
-		fmt.Fprintf(j.cluster.opt.Notices, "warning: %s\n", display.Message("auto_recover has no effect; mark what only fits the playbook renew with optional: true: %s", display.Text(err.Error())))
+		text := display.Message("auto_recover has no effect; mark what only fits the playbook renew with optional: true: %s", display.Text(err.Error()))
+		fmt.Fprintf(j.cluster.opt.Notices, "warning: %s\n", text)
 		return nil
 	}
-	if plan.Outcome != Due && plan.Outcome != Failed || !gate.Recoverable(plan.Report, j.toRecover()) {
+	isDueOrFailed := checked.Outcome == Due || checked.Outcome == Failed
+	if !isDueOrFailed || !gate.Recoverable(checked.Report, masters) {
 		return nil
 	}
-	other.unattended = true
-	return other
+	return recovery
+}
+
+// mayRecover reports whether this job is a recovery that may start unattended, without the cluster's lock. It locks
+// every master instead.
+func (j *Job) mayRecover(plan *engine.Plan, rep *engine.Report) bool {
+	return j.BasedOn() == "recover" && gate.Recoverable(rep, documents.MastersToRecover(plan))
 }

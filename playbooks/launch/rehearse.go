@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,12 +23,10 @@ import (
 // error for all that is missing. It makes a plan, with the variable force if the playbook has one. It
 // changes no host, and sends no message.
 func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
-	trial, docs, o := *j, *j.docs, j.cluster.opt
-	o.Yes, o.Queries = true, true
-	trial.cluster, trial.docs, trial.unattended = j.cluster.with(o), &docs, true
-	if _, found := docs.playbook.Vars["force"]; found {
-		docs.set = maps.Clone(docs.set)
-		docs.set["force"] = schema.Literal(true, "--try")
+	o := j.cluster.opt
+	m := mode{dryRun: true, unattended: true}
+	if _, found := j.docs.Playbook.Vars["force"]; found {
+		m.set = map[string]schema.Value{"force": schema.Literal(true, "--try")}
 	}
 	plan, err := j.Compile()
 	if err != nil {
@@ -37,7 +34,7 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 	}
 	j.warnOfUnused(plan)
 	j.warn(actions.ConfirmWarnings(plan)...)
-	r, err := trial.Check(ctx, "", Control{Stop: ctl.Stop})
+	r, err := j.check(ctx, m, Control{Stop: ctl.Stop})
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +45,7 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 	if r.Outcome != Waiting { // for an external CA, which is how it should be
 		errs = append(errs, r.Err)
 	}
-	errs = append(errs, trial.unfitHosts(ctx, r.Report)...)
+	errs = append(errs, j.unfitHosts(ctx, r.Report)...)
 	for _, problem := range report.Problems(r.Report) {
 		if problem.Urgent {
 			errs = append(errs, fmt.Errorf("%s: %s\nnext: %s", display.Names(problem.Hosts, 8), problem.What, problem.Cure))
@@ -82,7 +79,7 @@ func (j *Job) unfitHosts(ctx context.Context, plan *engine.Report) []error {
 		return nil
 	}
 	names := slices.DeleteFunc(slices.Clone(plan.Order), func(name string) bool {
-		_, isListed := j.docs.inventory.Hosts[name] // The controller is not.
+		_, isListed := j.docs.Inventory.Hosts[name] // The controller is not.
 		return !isListed || plan.Hosts[name].Unreachable
 	})
 	errs := j.cluster.Each(ctx, names, func(_ int, m engine.Machine) error { return m.(*host.Host).CheckFit(ctx) })

@@ -5,6 +5,8 @@ import (
 
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/playbooks/internal/monitoring"
+	"certbook/playbooks/internal/nextstep"
 )
 
 // Outcome is how a run or a plan has ended, by what its caller has to do next.
@@ -45,44 +47,72 @@ type Result struct {
 
 	Unfinished []string // lines about other runs that have left changes halfway, and what to do
 
-	aftermath aftermath
+	aftermath nextstep.Aftermath
 
 	checkpoint, signature []byte // the last ones of a signed log
 }
 
 func newResult(rep *engine.Report, origin engine.Origin) *Result {
 	r := &Result{Report: rep, Origin: origin, Err: rep.Err}
+	r.Outcome = r.outcome()
 	if rep.Run.Plan && rep.Err != nil {
 		r.Err = planError{rep}
 	}
-	unreachable, other := false, false
 	for _, h := range rep.Hosts {
-		r.Attention = r.Attention || len(h.Findings) > 0
-		unreachable, other = unreachable || h.Unreachable, other || h.Err != nil && !h.Unreachable
-	}
-	switch unchanged := rep.Outcome == engine.OutcomeUnchanged; {
-	case rep.Outcome == engine.OutcomeInterrupted, rep.Outcome == "":
-		r.Outcome = Interrupted
-	case rep.Outcome == engine.OutcomePartial:
-		r.Outcome = Manual
-	case unchanged && rep.AttentionOnly:
-		r.Outcome = Waiting
-	case unchanged && engine.IsLocked(rep.Err):
-		r.Outcome = Busy
-	case unchanged && unreachable && !other:
-		r.Outcome = Offline
-	case rep.Outcome != engine.OutcomeOK:
-		r.Outcome = Failed
-	case rep.Run.Plan && r.HasStep(engine.StatusPlanned, engine.StatusPending):
-		r.Outcome = Due
-	case len(rep.Postponed()) > 0:
-		r.Outcome = Postponed
-	case r.HasStep(engine.StatusChanged):
-		r.Outcome = Changed
-	default:
-		r.Outcome = NotDue
+		if len(h.Findings) > 0 {
+			r.Attention = true
+		}
 	}
 	return r
+}
+
+// outcome returns the outcome that follows from the report.
+func (r *Result) outcome() Outcome {
+	rep := r.Report
+	failedWithoutChange := rep.Outcome == engine.OutcomeUnchanged
+	switch {
+	case rep.Outcome == engine.OutcomeInterrupted, rep.Outcome == "":
+		return Interrupted
+	case rep.Outcome == engine.OutcomePartial:
+		return Manual
+	case failedWithoutChange && rep.AttentionOnly:
+		return Waiting
+	case failedWithoutChange && engine.IsLocked(rep.Err):
+		return Busy
+	case failedWithoutChange && onlyConnectionsFailed(rep):
+		return Offline
+	case rep.Outcome != engine.OutcomeOK:
+		return Failed
+	case rep.Run.Plan && r.HasStep(engine.StatusPlanned, engine.StatusPending):
+		return Due
+	case len(rep.Postponed()) > 0:
+		return Postponed
+	case r.HasStep(engine.StatusChanged):
+		return Changed
+	}
+	return NotDue
+}
+
+// onlyConnectionsFailed reports whether a host was unreachable, and none has failed for another reason.
+func onlyConnectionsFailed(rep *engine.Report) bool {
+	anyUnreachable := false
+	for _, h := range rep.Hosts {
+		if h.Unreachable {
+			anyUnreachable = true
+		} else if h.Err != nil {
+			return false
+		}
+	}
+	return anyUnreachable
+}
+
+// setUrgency marks the result of an unattended run that must not count as a success: a certificate will expire unless
+// a person acts, or the message that would tell that person about anything has not arrived.
+func (r *Result) setUrgency(sent monitoring.Sent) {
+	r.Urgent = monitoring.HasUrgentFinding(r.Report) || sent.HasFailed()
+	if r.Urgent || r.Unfinished != nil {
+		r.Attention = true
+	}
 }
 
 // planError is the failures of a plan, each named once with its hosts.

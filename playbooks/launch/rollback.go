@@ -1,19 +1,22 @@
 package launch
 
 import (
+	"cmp"
 	"context"
-	"maps"
+	"errors"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 
 	"certbook/engine"
-	"certbook/schema"
+	"certbook/engine/history"
+	"certbook/playbooks/internal/rollback"
 	"certbook/schema/display"
 )
 
-// Rollback prepares a run that undoes an operation, given any of its attempts.
-// Overlays and variables of the options are for
-// the playbook rollback.
+// Rollback prepares a run that undoes an operation, given any of its attempts. Overlays and variables of the options
+// are for the playbook rollback.
 func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	if err := c.notKubeconfig(name); err != nil {
 		return nil, err
@@ -22,10 +25,10 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := c.opt
-	if rotates(past) {
+	if rollback.Rotates(past) {
 		return c.backOut(ctx, past)
 	}
+	o := c.opt
 	if err := o.useHostsOf(past.Run); err != nil {
 		return nil, err
 	}
@@ -37,41 +40,35 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	then, now := past.Run.Origin.Invocation, j.origin.Invocation
-	now.Inventory, now.MoreInventories = then.Inventory, then.MoreInventories // the status knows the cluster by these, wherever they are now
-	j.docs.inherit("renew_before", then)
-	maps.Copy(j.docs.set, past.Variables())
-	j.ownsLock, j.origin.Undoes = past.Owns, past.Run.ID
-	j.docs.set["other_hosts"] = schema.Literal(otherHosts(past, j.docs.inventory), "the log of run "+past.Run.ID)
-	j.docs.set["etcd_hosts"] = schema.Literal(etcdHosts(past), "the log of run "+past.Run.ID)
+	// The status knows the cluster by the inventories of that run, wherever they are now.
+	then := past.Run.Origin.Invocation
+	j.origin.Invocation.Inventory = then.Inventory
+	j.origin.Invocation.MoreInventories = then.MoreInventories
+	j.origin.Undoes = past.Run.ID
+	j.docs = j.docs.Inheriting("renew_before", then).WithVariables(rollback.Variables(past, j.docs.Inventory))
 	j.dropUnfitPlaces()
-	j.continues, j.undo = &past.Operation, c.undo(ctx, past)
+	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, undo: c.undo(ctx, past)}
 	return j, nil
 }
 
-// inherit gives a variable the value that it had in an earlier run, unless it is set now. An overlay
-// of that run which can no longer be read is ignored.
-func (l *loaded) inherit(name string, run *engine.Invocation) {
-	var before []*schema.Overlay
-	for _, file := range run.Overlays {
-		if overlay, err := ReadOverlay(file); err == nil && overlay.Vars[name].Node != nil {
-			overlay.Vars = map[string]schema.Value{name: overlay.Vars[name]}
-			overlay.Plays, overlay.Steps, overlay.Insert = nil, nil, nil
-			before = append(before, overlay)
-		}
+// dropUnfitPlaces leaves out the inventory's steps at places if the playbook rollback cannot be compiled with
+// them. They may read a variable or a step of another playbook, and that must not prevent a rollback.
+func (j *Job) dropUnfitPlaces() {
+	if !j.docs.HasSitePlaces() {
+		return
 	}
-	l.overlays = append(before, l.overlays...)
-	if set, err := schema.ParseSet(run.Set); err == nil {
-		for _, file := range slices.Backward(run.Vars) {
-			if read, err := readVars(file); err == nil && set[name].Node == nil && read.Vars[name].Node != nil {
-				set[name] = read.Vars[name]
-			}
-		}
-		maps.Copy(set, l.set)
-		if value, ok := set[name]; ok {
-			l.set[name] = value
-		}
+	_, unfit := j.Compile()
+	if unfit == nil {
+		return
 	}
+	all := j.docs
+	j.docs = all.WithoutSitePlaces()
+	if _, err := j.Compile(); err != nil { // The places were not the reason.
+		j.docs = all
+		return
+	}
+	text := display.Message("the steps at places do not fit the playbook rollback, and are left out: %s", display.Text(unfit.Error()))
+	j.cluster.noticeOnce("warning: " + text)
 }
 
 // limitTo returns Limit, narrowed to the hosts that the run changed.
@@ -88,4 +85,63 @@ func (c *Cluster) limitTo(ctx context.Context, changed []string) (string, error)
 		return "", usageError{display.Errorf("--limit %s: the run changed nothing there, only on %s", c.opt.Limit, strings.Join(changed, ", "))}
 	}
 	return strings.Join(both, ","), nil
+}
+
+// backOut prepares the rollback of a rotation, which is its own playbook with the stage back. To restore
+// files would leave each master without the trust of those that come after it.
+func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, error) {
+	o := c.opt
+	if err := o.Repeat(past.Run); err != nil {
+		return nil, err
+	}
+	o.Overlays = slices.Concat(o.Overlays, c.opt.Overlays)
+	given := slices.DeleteFunc(slices.Clone(c.opt.Set), func(set string) bool { return set == "force=true" }) // No stage can be forced.
+	o.Set = slices.Concat(o.Set, given, []string{rollback.StageBack})
+	o.Limit = cmp.Or(c.opt.Limit, o.Limit)
+	j, err := c.with(o).Load(ctx, past.Run.Origin.Invocation.Playbook)
+	if err != nil {
+		return nil, err
+	}
+	j.origin.Undoes = past.Run.ID
+	j.earlier = earlierRuns{
+		owns:     past.Owns,
+		rotation: rollback.RotationOf(past.Run, past.Done.Activity()),
+		undo:     c.undo(ctx, past), // The run may have left a host drained.
+	}
+	return j, nil
+}
+
+// undo returns what the engine needs to undo the steps of an operation that the playbook rollback
+// does not know. Without the documents of the operation, these are only named.
+func (c *Cluster) undo(ctx context.Context, past *history.Rollback) *engine.Undo {
+	u := &engine.Undo{Past: past.Done, Files: "undo", Processes: "restart"}
+	plan, err := c.planOf(ctx, past.Run)
+	if u.Plan = plan; err != nil {
+		reason, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "cannot resume run "+past.Run.ID+": "), "\n")
+		u.Missing = fmt.Errorf("undo and finally need the documents of the run: %s", reason)
+	}
+	return u
+}
+
+// planOf compiles the documents of an earlier run, which must be unchanged.
+func (c *Cluster) planOf(ctx context.Context, run *history.Run) (*engine.Plan, error) {
+	o, in := c.opt, run.Origin.Invocation
+	if slices.ContainsFunc(in.Set, func(set string) bool { return strings.Contains(set, "REDACTED") }) {
+		return nil, errors.New("its log does not have the values of all --set flags")
+	}
+	o.Notices = io.Discard
+	if err := o.Repeat(run); err != nil {
+		return nil, err
+	}
+	c = c.with(o)
+	docs, err := c.loadDocuments(ctx, in.Playbook)
+	if err != nil {
+		return nil, err
+	}
+	j := &Job{cluster: c, docs: docs}
+	if err := j.useDocumentsOf(run); err != nil {
+		return nil, err
+	}
+	j.earlier = earlierRuns{firstAttempt: run.ID, started: run.Started}
+	return j.compile("", mode{})
 }

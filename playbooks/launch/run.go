@@ -5,16 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"time"
 
-	"certbook/actions/certs/overview"
-	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/audit"
 	"certbook/engine/history"
-	"certbook/schema"
+	"certbook/playbooks/internal/nextstep"
 )
 
 // Control is how a caller follows and stops one run or plan. All fields may be zero.
@@ -38,25 +35,29 @@ type Control struct {
 }
 
 // Run makes the changes. It writes the log, records the status, and sends the messages.
-func (j *Job) Run(ctx context.Context, ctl Control) (*Result, error) {
-	if r, err := j.stored(ctl.ID); r != nil || err != nil {
+func (j *Job) Run(ctx context.Context, ctl Control) (*Result, error) { return j.run(ctx, mode{}, ctl) }
+
+// run is the one way in which a run is started: it finds out whether earlier runs allow it, compiles the documents,
+// creates the log, and hands the plan to the engine.
+func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
+	if r, err := j.storedResult(ctl.ID); r != nil || err != nil {
 		return r, err
 	}
-	ctl.Workers = ctl.Workers || j.isCheck()
-	informed := *j
-	informed.missed = j.missedCleanups()
-	if err := j.cleanupRefusal(informed.missed); err != nil {
+	missed := j.missedCleanups()
+	if err := j.cleanupRefusal(missed); err != nil {
 		return nil, err
 	}
-	j, err := informed.breaking(ctx)
+	var err error
+	if j.cluster.opt.BreakLock {
+		if m.displaces, err = j.runsToDisplace(ctx, m); err != nil {
+			return nil, err
+		}
+	}
+	earlierAttempts, err := j.cluster.replay(j.origin.Resumes)
 	if err != nil {
 		return nil, err
 	}
-	earlier, err := j.cluster.fold(j.origin.Resumes)
-	if err != nil {
-		return nil, err
-	}
-	plan, err := j.compile(ctl.ID, false)
+	plan, err := j.compile(ctl.ID, m)
 	if err != nil {
 		return nil, err
 	}
@@ -64,21 +65,22 @@ func (j *Job) Run(ctx context.Context, ctl Control) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	j.keepPlaybook(plan.Run.ID)
-	if j.key != nil {
-		log.SignWith(j.key)
-	}
-	var failed error
-	r := j.execute(ctx, plan, earlier, ctl, func(e engine.Event) error {
-		failed = log.Write(e)
-		return failed
+
+	var writeErr error
+	runner := j.runner(plan, m, ctl, func(e engine.Event) error {
+		writeErr = log.Write(e)
+		return writeErr
 	})
-	r.Log, r.LogErr = j.cluster.runs().Log(plan.Run.ID), cmp.Or(failed, log.Close())
+	runner.Earlier = earlierAttempts
+	r := j.execute(ctx, runner, plan, missed, m, ctl)
+
+	r.Log = j.cluster.runs().Log(plan.Run.ID)
+	r.LogErr = cmp.Or(writeErr, log.Close())
 	r.checkpoint, r.signature = log.LastCheckpoint()
 	return r, nil
 }
 
-// createLog creates the log of a run.
+// createLog creates the log of a run, and keeps the playbook beside it.
 func (j *Job) createLog(run string) (*audit.Log, error) {
 	log, err := j.cluster.runs().Create(run)
 	if errors.As(err, new(*history.UntrustedError)) {
@@ -87,80 +89,26 @@ func (j *Job) createLog(run string) (*audit.Log, error) {
 	if err != nil {
 		return nil, logError{fmt.Errorf("--run-dir: %w", err)}
 	}
+	j.keepPlaybook(run)
+	if j.key != nil {
+		log.SignWith(j.key)
+	}
 	return log, nil
 }
 
-// Plan finds out what a run would change, and writes a log. If the log cannot be written, as on a
-// full disk, it goes on, unless it runs queries.
-func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
-	plan, err := j.compile(ctl.ID, true)
-	if err != nil {
-		return nil, err
-	}
-	if j.continues == nil { // The variables of a rollback come from a log.
-		j.warnOfUnused(plan)
-	}
-	for _, m := range j.missedCleanups() {
-		j.cluster.noticeOnce("warning: " + describeMissed(m))
-	}
-	log, failed := j.cluster.runs().CreatePlan(plan.Run.ID)
-	if failed != nil && j.cluster.opt.Queries {
-		return nil, logError{fmt.Errorf("--run-queries: %w", failed)}
-	}
-	r := j.execute(ctx, plan, nil, ctl, func(e engine.Event) error {
-		if failed == nil {
-			failed = log.Write(e)
-		}
-		if j.cluster.opt.Queries {
-			return failed
-		}
-		return nil
-	})
-	if r.LogErr = failed; log != nil {
-		r.LogErr = cmp.Or(failed, log.Close())
-	}
-	return r, nil
-}
-
-// Check is a plan without a log. Unless warn is empty, certificates that expire within this time,
-// such as "30d", count as due.
-func (j *Job) Check(ctx context.Context, warn string, ctl Control) (*Result, error) {
-	check, docs := *j, *j.docs
-	if check.docs = &docs; warn != "" {
-		docs.set = maps.Clone(docs.set)
-		docs.set["renew_before"] = schema.Literal(warn, "--warn")
-	}
-	plan, err := check.compile(ctl.ID, true)
-	if err != nil {
-		return nil, err
-	}
-	return check.execute(ctx, plan, nil, ctl, func(engine.Event) error { return nil }), nil
-}
-
-// execute runs a plan. Each event goes to log first, then to the caller.
-func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Replay, ctl Control, log func(engine.Event) error) *Result {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	d := j.cluster.dialer(j.docs.inventory)
-	d.plan = plan
-	origin := j.fullOrigin()
-	origin.Playbook, origin.Documents = plan.Name, plan.Documents
-	var open []string
-	var sent []engine.Event
-	var next *aftermath // A run finds it before it sends its messages, and a plan at its end.
-	runner := &engine.Runner{
-		Dial: d.dial, Now: time.Now, Sleep: sleep, Rand: rand.Float64, Forks: d.Forks, Queries: d.Queries,
-		Lock: j.locking(), Stop: ctl.Stop, Earlier: earlier, FromOverlay: j.docs.overlaySteps(),
-		Notify: func(ctx context.Context, rep *engine.Report) []engine.Event {
-			if ctl.Workers {
-				j.addWorkers(ctx, rep, ctl.Stop)
-			}
-			reportMissedCleanups(rep, j.missed)
-			j.findOverdue(rep)
-			next = new(j.lookAfterFailure(ctx, newResult(rep, origin)))
-			sent, open = j.concludeRun(ctx, rep, *next)
-			return sent
-		},
+// runner returns the engine's runner for a plan. Each event goes to log first, then to the caller.
+func (j *Job) runner(plan *engine.Plan, m mode, ctl Control, log func(engine.Event) error) *engine.Runner {
+	o := j.options(m)
+	return &engine.Runner{
+		Dial:        j.cluster.dialer(j.docs.Inventory, plan).Dial,
+		Now:         time.Now,
+		Sleep:       sleep,
+		Rand:        rand.Float64,
+		Forks:       o.Forks,
+		Queries:     o.Queries,
+		Lock:        j.locking(),
+		Stop:        ctl.Stop,
+		FromOverlay: j.docs.OverlaySteps(),
 		Emit: func(e engine.Event) error {
 			err := log(e)
 			if err == nil && ctl.Events != nil {
@@ -169,33 +117,42 @@ func (j *Job) execute(ctx context.Context, plan *engine.Plan, earlier *engine.Re
 			return err
 		},
 	}
-	if !plan.Run.Plan {
-		origin.Previous = j.cluster.runs().Previous(plan.Run.ID)
-		if ctl.Alter != nil {
-			ctl.Alter(runner)
+}
+
+// execute lets a runner make the changes of a plan. missed are the steps that earlier runs have left undone.
+func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.Plan, missed []history.MissedCleanup, m mode, ctl Control) *Result {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	origin := j.originOf(plan)
+	origin.Previous = j.cluster.runs().Previous(plan.Run.ID)
+	if j.cluster.opt.BreakLock {
+		origin.BreakLock = true
+		origin.Displaces = m.displaces
+	}
+
+	// The engine calls Notify before it logs the end of the run, so that the log also says which messages were sent.
+	var end *conclusion
+	runner.Notify = func(ctx context.Context, rep *engine.Report) []engine.Event {
+		if ctl.Workers || j.isCheck() {
+			j.addWorkers(ctx, rep, m, ctl.Stop)
 		}
+		nextstep.ReportMissedCleanups(rep, missed)
+		j.findOverdue(rep, m)
+		end = j.concludeRun(ctx, newResult(rep, origin), m)
+		return end.sent.Events
 	}
-	rep := runner.Run(ctx, plan, origin)
-	if plan.Run.Plan { // A run has done this before its messages.
-		if ctl.Workers {
-			j.addWorkers(ctx, rep, ctl.Stop)
-		}
-		j.findOverdue(rep)
+	if ctl.Alter != nil {
+		ctl.Alter(runner)
 	}
-	r := newResult(rep, origin)
-	if next == nil {
-		next = new(j.lookAfterFailure(ctx, r))
+
+	r := newResult(runner.Run(ctx, plan, origin), origin)
+	if end == nil { // Alter has kept the engine from calling Notify.
+		end = &conclusion{aftermath: j.checkAfterFailure(ctx, r, m)}
 	}
-	overview.Diagnose(rep, status.Circumstances(nil, j.isOfCluster, j.Scope()))
-	if next.check != nil {
-		next.shareWith(rep)
-	}
-	r.aftermath = *next
-	r.Next = next.lines(j.Scope())
-	r.Unfinished = open
-	if j.unattended {
-		r.Urgent = isUrgent(rep, sent)
-		r.Attention = r.Attention || r.Urgent || open != nil
+	j.addAdvice(r, end.aftermath)
+	r.Unfinished = end.unfinished
+	if m.unattended {
+		r.setUrgency(end.sent)
 	}
 	return r
 }

@@ -8,6 +8,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/audit"
 	"certbook/engine/history"
+	"certbook/playbooks/internal/connect"
 	"certbook/schema/display"
 
 	"golang.org/x/crypto/ssh"
@@ -45,7 +46,7 @@ func (j *Job) CopyCheckpoint(ctx context.Context, r *Result) (failed []string) {
 	}
 	var reached []string
 	for _, name := range r.Report.Order {
-		if errors.As(r.Report.Hosts[name].Err, new(dialError)) {
+		if errors.As(r.Report.Hosts[name].Err, new(connect.Error)) {
 			fail(name, "the run could not connect to this host")
 			continue
 		}

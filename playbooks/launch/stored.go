@@ -9,14 +9,14 @@ import (
 	"certbook/engine/history"
 )
 
-// fold reads the logs of a run and of those that it resumed; "" has none.
-func (c *Cluster) fold(run string) (*engine.Replay, error) {
+// replay reads the logs of a run and of those that it resumed; "" has none.
+func (c *Cluster) replay(run string) (*engine.Replay, error) {
 	replay := &engine.Replay{Registry: actions.Registry(actions.Context{})}
 	return replay, c.runs().Events(run, replay.Add)
 }
 
-// stored returns the result of the run with this ID from its log, or nil if there is no such run.
-func (j *Job) stored(id string) (*Result, error) {
+// storedResult returns the result of the run with this ID from its log, or nil if there is no such run.
+func (j *Job) storedResult(id string) (*Result, error) {
 	runs := j.cluster.runs()
 	if _, err := os.Lstat(runs.Log(id)); err != nil || !history.IsID(id) {
 		return nil, nil
@@ -25,16 +25,23 @@ func (j *Job) stored(id string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if was, is := run.Origin.Invocation, j.origin.Invocation; was != nil && (was.Playbook != is.Playbook || was.Inventory != is.Inventory || was.Root != is.Root || was.Cluster != is.Cluster) {
+	if logged := run.Origin.Invocation; logged != nil && !isSameJob(logged, j.origin.Invocation) {
 		return nil, fmt.Errorf("%w: run %s was for another playbook or cluster", ErrInvalid, id)
 	}
-	replay, err := j.cluster.fold(id)
+	replay, err := j.cluster.replay(id)
 	if err != nil {
 		return nil, err
 	}
 	r := newResult(replay.Report(), run.Origin)
-	if r.Log = run.Log; run.Running {
+	r.Log = run.Log
+	if run.Running {
 		r.Outcome, r.Err = Busy, fmt.Errorf("run %s is still running", id)
 	}
 	return r, nil
+}
+
+// isSameJob reports whether two runs are of the same playbook on the same cluster.
+func isSameJob(a, b *engine.Invocation) bool {
+	isSameCluster := a.Inventory == b.Inventory && a.Root == b.Root && a.Cluster == b.Cluster
+	return isSameCluster && a.Playbook == b.Playbook
 }

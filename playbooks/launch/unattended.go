@@ -2,6 +2,7 @@ package launch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -11,7 +12,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/report"
-	"certbook/schema"
+	"certbook/playbooks/internal/monitoring"
 	"certbook/schema/display"
 )
 
@@ -19,30 +20,27 @@ import (
 // writes no log and has no events, and the result is that of its plan. While another run works on
 // the hosts, it waits, at most for about the given time.
 func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (*Result, error) {
-	if r, err := j.stored(ctl.ID); r != nil || err != nil {
+	if r, err := j.storedResult(ctl.ID); r != nil || err != nil {
 		return r, err
 	}
 	ctl.Workers = ctl.Workers || j.isCheck()
-	alone, o := *j, j.cluster.opt
-	o.Yes, o.Queries = true, true // a run would run these programs, too
-	alone.cluster, alone.unattended = j.cluster.with(o), true
+	next := j // Once a recovery has taken the place of a renewal, the next try is a recovery too.
 	waited := time.Duration(0)
 	for pause := time.Second; ; pause = min(2*pause, 5*time.Minute) {
-		r, err := alone.due(ctx, Control{Stop: ctl.Stop, Workers: ctl.Workers})
-		if err == nil && r.Outcome == Due {
-			r, err = alone.Run(ctx, ctl)
-		}
+		r, tried, err := next.runIfDue(ctx, ctl)
 		if err != nil || r.Outcome != Busy {
 			return r, err
 		}
-		if waited >= wait || r.Report.Run.ID == ctl.ID { // an ID is for one run
+		next = tried
+		idIsUsedUp := r.Report.Run.ID == ctl.ID
+		if waited >= wait || idIsUsedUp {
 			found := status.Failed(j.origin.Invocation, r.Err.Error(), time.Now())
 			j.findAbandoned(ctx, &found, nil)
-			j.conclude(ctx, &found, history.NewID(time.Now().UTC()))
+			j.publish(ctx, &found, history.NewID(time.Now().UTC()))
 			return r, nil
 		}
 		if waited == 0 {
-			fmt.Fprintf(o.Notices, "waiting up to %s for another run: %s\n", display.Duration(wait), display.Text(r.Err.Error()))
+			fmt.Fprintf(j.cluster.opt.Notices, "waiting up to %s for another run: %s\n", display.Duration(wait), display.Text(r.Err.Error()))
 		}
 		select {
 		case <-time.After(pause):
@@ -55,98 +53,101 @@ func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (
 	}
 }
 
-// due finds out whether a run is to follow. If not, or if it cannot be found out, it concludes the
-// check.
-func (j *Job) due(ctx context.Context, ctl Control) (*Result, error) {
-	r, err := j.Check(ctx, "", ctl)
+// runIfDue checks the cluster, and starts a run if one is due and may begin. tried is the job that the result is
+// about: this one, or the recovery that has taken its place.
+func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job, err error) {
+	m := mode{dryRun: true, unattended: true}
+	plan, err := j.compile("", m)
 	if err != nil {
-		return nil, err
+		return nil, j, err
 	}
-	if other := j.recovery(ctx, r); other != nil {
-		*j = *other // which is the copy that Unattended has made
-		return j.due(ctx, ctl)
+	r = j.dryRun(ctx, plan, m, Control{Stop: ctl.Stop, Workers: ctl.Workers}, noLog)
+	if recovery := j.recovery(ctx, plan, r); recovery != nil {
+		return recovery.runIfDue(ctx, ctl)
 	}
-	refused := j.cleanupRefusal(j.missedCleanups())
-	if refused != nil && (r.Outcome.OK() || j.onlyWorkersFail(r)) { // It is reported like any other failure of a timer.
-		r.Outcome, r.Err = Failed, refused
-	} else if r.Outcome == Due || j.onlyWorkersFail(r) {
-		r.Outcome, r.Err = j.decide(ctx, r.Report)
-		r.aftermath = j.lookAfterFailure(ctx, r)
-		r.Next = r.aftermath.lines(j.Scope())
+
+	hasWork := r.Outcome == Due || j.onlyWorkersFail(r)
+	refusal := j.cleanupRefusal(j.missedCleanups())
+	switch {
+	case refusal != nil && (hasWork || r.Outcome.OK()): // The refusal is reported like any other failure of a timer.
+		r.Outcome, r.Err = Failed, refusal
+	case hasWork:
+		r.Outcome, r.Err = j.mayRun(ctx, plan, r.Report)
+		r.aftermath = j.checkAfterFailure(ctx, r, m)
+		r.Next = r.aftermath.Lines(j.Scope())
 	}
-	switch r.Outcome {
-	case Due, Busy, Interrupted:
-		return r, nil
-	case Postponed:
-		for _, reason := range report.NotNow(r.Report, r.Report.Postponed()) {
-			fmt.Fprintf(j.cluster.opt.Notices, "not now: %s\n", display.Line(reason))
-		}
+	if r.Outcome == Busy || r.Outcome == Interrupted {
+		return r, j, nil
 	}
-	findNoKubectl(r)
-	found := j.status(r.Report, r.aftermath)
-	if r.Err != nil {
-		found.Fail(r.Err.Error())
+	if r.Outcome != Due {
+		j.concludeCheck(ctx, r) // It may still find a reason for a run.
 	}
-	j.findAbandoned(ctx, &found, slices.DeleteFunc(slices.Clone(r.Report.Order), func(name string) bool { return r.Report.Hosts[name].Unreachable }))
-	if j.cluster.opt.BreakLock && r.Outcome == NotDue && len(found.Locks) > 0 {
-		r.Outcome = Due // to clean up
-		return r, nil
+	if r.Outcome == Due {
+		r, err = j.run(ctx, mode{unattended: true}, ctl)
 	}
-	message, sent := j.conclude(ctx, &found, r.Report.Run.ID)
-	if message != nil {
-		r.News = message.Text
-	}
-	r.Unfinished = found.Open("")
-	r.Urgent = isUrgent(r.Report, sent)
-	r.Attention = r.Attention || r.Urgent || r.Unfinished != nil
-	return r, nil
+	return r, j, err
 }
 
-// findNoKubectl adds a finding for the hosts of a plan that could not lock the cluster without kubectl.
-// Otherwise nobody would know until something is due.
-func findNoKubectl(r *Result) {
-	if gate.Unlocked(r.Report) == "" {
-		return
+// onlyWorkersFail reports whether a dry run has found changes, and has failed only on workers. Among hundreds,
+// one is always down, which must not keep a timer from renewing the others and the masters.
+func (j *Job) onlyWorkersFail(r *Result) bool {
+	hasFailed := r.Outcome == Offline || r.Outcome == Failed
+	if !hasFailed || !r.HasStep(engine.StatusPlanned) || !j.docs.ChangesWorkers() {
+		return false
 	}
-	for name, steps := range r.Report.Steps {
-		if slices.ContainsFunc(steps, func(s *engine.StepReport) bool {
-			lock, _ := s.Outputs.(gate.ClusterLock)
-			return lock.Reason == gate.NoKubectl
-		}) {
-			r.Attention = true
-			r.Report.Hosts[name].Findings = append(r.Report.Hosts[name].Findings, engine.Finding{
-				What: display.Message("there is no kubectl to lock the cluster, so a timer will renew nothing"),
-				Cure: display.Message("install kubectl in /usr/bin or /usr/local/bin"),
-			})
+	failedWorker := false
+	for name, h := range r.Report.Hosts {
+		if h.Err == nil {
+			continue
 		}
+		if slices.Contains(j.docs.Inventory.GroupsOf(name), "masters") {
+			return false
+		}
+		failedWorker = true
 	}
+	return failedWorker
 }
 
-// NotStarted tells the channels that an unattended run could not even begin, as when a document has
-// a mistake. That happens again every time, so the message is not kept.
-func (c *Cluster) NotStarted(ctx context.Context, reason error) {
-	if c.opt.Notify == nil {
-		return
+// mayRun returns Due if a run may make the changes that a dry run has found. It may not where another run is working,
+// or could be working unnoticed.
+func (j *Job) mayRun(ctx context.Context, plan *engine.Plan, rep *engine.Report) (Outcome, error) {
+	if reason := gate.Unlocked(rep); reason != "" && !j.mayRecover(plan, rep) {
+		problem := display.Message("something is due, but nothing was changed: the cluster cannot be locked, so another run could be working on it: %s", reason)
+		next := display.Message("check the API server, then renew with 'certbook run', or 'certbook run recover' if certificates have expired")
+		return Failed, errors.New(problem + "\nnext: " + next)
 	}
-	text, _ := schema.Scrub("", reason.Error())
-	found := status.Failed(&engine.Invocation{Cluster: c.opt.Name, Inventory: c.opt.Inventory}, text, time.Now())
-	for _, r := range c.opt.Notify.Send(ctx, *found.Message(history.NewID(found.Checked), nil)) {
-		if r.Err != nil {
-			fmt.Fprintf(c.opt.Notices, "cannot notify: %s: %s\n", r.Channel, display.Line(r.Err.Error()))
-		}
-	}
-}
-
-// decide returns Due if a run may make the changes of a plan: not where another run is working, or
-// could be working unnoticed.
-func (j *Job) decide(ctx context.Context, rep *engine.Report) (Outcome, error) {
-	if reason := gate.Unlocked(rep); reason != "" && !j.recovering(rep) {
-		return Failed, refusal{display.Message("something is due, but nothing was changed: the cluster cannot be locked, so another run could be working on it: %s", reason) +
-			"\nnext: " + display.Message("check the API server, then renew with 'certbook run', or 'certbook run recover' if certificates have expired")}
-	}
-	locks, _ := j.readLocks(ctx, rep.Order) // the run would find out, too, but each try would leave a log
+	locks, _ := j.readLocks(ctx, rep.Order) // The run would find out, too, but each try would leave a log.
 	if err := living(locks); err != nil {
 		return Busy, err
 	}
 	return Due, nil
+}
+
+// concludeCheck publishes the result of a dry run after which no run follows. If BreakLock has abandoned locks to
+// take over, it publishes nothing and changes the outcome to Due, because only a run can clean up.
+func (j *Job) concludeCheck(ctx context.Context, r *Result) {
+	if r.Outcome == Postponed {
+		for _, reason := range report.NotNow(r.Report, r.Report.Postponed()) {
+			fmt.Fprintf(j.cluster.opt.Notices, "not now: %s\n", display.Line(reason))
+		}
+	}
+	if monitoring.FindNoKubectl(r.Report) {
+		r.Attention = true
+	}
+	found := j.adviser().Status(r.Report, r.aftermath)
+	if r.Err != nil {
+		found.Fail(r.Err.Error())
+	}
+	reached := hostsWhere(r.Report, func(h *engine.HostReport) bool { return !h.Unreachable })
+	j.findAbandoned(ctx, &found, reached)
+	if j.cluster.opt.BreakLock && r.Outcome == NotDue && len(found.Locks) > 0 {
+		r.Outcome = Due
+		return
+	}
+	sent := j.publish(ctx, &found, r.Report.Run.ID)
+	if sent.Message != nil {
+		r.News = sent.Message.Text
+	}
+	r.Unfinished = found.Open("")
+	r.setUrgency(sent)
 }

@@ -7,29 +7,25 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/engine"
-	"certbook/schema"
+	"certbook/playbooks/internal/documents"
 	"certbook/schema/display"
 )
 
 // Among hundreds of workers one is always down, and many sites allow no login on them. So they are not hosts of the
 // run, which would fail without them. They are checked afterwards, and added to its report.
 
-// isCheck reports whether the job runs the playbook check, which reads the same hosts as 'certbook check'.
-func (j *Job) isCheck() bool { return j.BasedOn() == checkPlaybook }
+// Workers returns the workers of the inventory that are no masters.
+func (j *Job) Workers() []string { return j.docs.Workers() }
 
 // addWorkers checks those workers of the inventory that a report lacks, and adds them to it. A worker that cannot be
 // checked is only named.
-func (j *Job) addWorkers(ctx context.Context, rep *engine.Report, stop <-chan struct{}) {
+func (j *Job) addWorkers(ctx context.Context, rep *engine.Report, m mode, stop <-chan struct{}) {
 	master, dueWithin := firstChecked(rep)
-	selected := j.docs.inventory.Select(j.docs.limit, &schema.Diagnostics{})
-	workers := slices.DeleteFunc(j.Workers(), func(name string) bool {
-		_, isSelected := slices.BinarySearch(selected, name)
-		return !isSelected || rep.Hosts[name] != nil
-	})
+	workers := slices.DeleteFunc(j.docs.SelectedWorkers(), func(name string) bool { return rep.Hosts[name] != nil })
 	if master == "" || len(workers) == 0 || rep.Outcome == engine.OutcomeInterrupted {
 		return
 	}
-	checked, err := j.checkWorkers(ctx, workers, dueWithin, stop)
+	checked, err := j.checkWorkers(ctx, workers, dueWithin, m, stop)
 	unchecked := map[string]string{}
 	for _, name := range workers {
 		if problem := cmp.Or(err, workerProblem(checked, name)); problem != nil {
@@ -68,30 +64,16 @@ func workerProblem(rep *engine.Report, name string) error {
 	return ErrInterrupted
 }
 
-// checkWorkers plans the shipped playbook check for some workers. Overlays are left out, because they were written
-// for masters.
-func (j *Job) checkWorkers(ctx context.Context, workers []string, dueWithin string, stop <-chan struct{}) (*engine.Report, error) {
-	playbook, err := ReadPlaybook("check")
+// checkWorkers checks some workers after a run or a dry run in a mode.
+func (j *Job) checkWorkers(ctx context.Context, workers []string, dueWithin string, m mode, stop <-chan struct{}) (*engine.Report, error) {
+	docs, err := j.documents(m).CheckOfWorkers(workers, dueWithin)
 	if err != nil {
 		return nil, err
 	}
-	playbook.Plays[0].Hosts = nil
-	for _, name := range workers {
-		playbook.Plays[0].Hosts = append(playbook.Plays[0].Hosts, schema.Text{Value: name})
-	}
-	docs := &loaded{
-		playbook: playbook, inventory: j.docs.inventory, plugins: j.docs.plugins, declared: func(string) bool { return true },
-	}
-	// The masters' threshold applies, unless the inventory gives a worker its own and the command does not override that.
-	threshold := playbook.Vars["renew_before"]
-	threshold.Default = schema.Literal(dueWithin, "--warn")
-	playbook.Vars["renew_before"] = threshold
-	if _, isSet := j.docs.set["renew_before"]; isSet {
-		docs.set = map[string]schema.Value{"renew_before": threshold.Default}
-	}
-	plan, err := docs.compile(j.actions(), "", true)
+	check := mode{dryRun: true, unattended: m.unattended}
+	plan, err := docs.Compile(docs.Actions(j.actionContext(check)), documents.NewDryRun())
 	if err != nil {
 		return nil, err
 	}
-	return j.execute(ctx, plan, nil, Control{Stop: stop}, func(engine.Event) error { return nil }).Report, nil
+	return j.dryRun(ctx, plan, check, Control{Stop: stop}, noLog).Report, nil
 }

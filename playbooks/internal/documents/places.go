@@ -1,0 +1,90 @@
+package documents
+
+import (
+	"fmt"
+	"slices"
+
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// usesPlaces reports whether an overlay inserts steps at a place.
+func (l *Loaded) usesPlaces() bool {
+	return len(textsAtPlaces(slices.Concat(l.site, l.overlays))) > 0
+}
+
+// textsAtPlaces returns the expressions and arguments of the steps that overlays have at places.
+func textsAtPlaces(overlays []*schema.Overlay) []string {
+	var texts []string
+	add := func(when *schema.Text, with schema.Arguments, each *schema.Items, retry *schema.Retry) {
+		texts = append(texts, fmt.Sprint(when, with, each))
+		if retry != nil {
+			texts = append(texts, fmt.Sprint(retry.Until))
+		}
+	}
+	for i, overlay := range overlays {
+		part := overlay.ForPlaces(overlays[:i])
+		for _, in := range part.Insert {
+			for _, step := range in.Steps {
+				add(step.When, step.With, step.Each, step.Retry)
+			}
+		}
+		for _, patch := range part.Steps {
+			add(patch.When.To, patch.With, patch.Each.To, patch.Retry.To)
+		}
+	}
+	return texts
+}
+
+// describePart says that a playbook takes only a part of an overlay of the inventory, or returns "" if that is all
+// of it. It only suggests -f if the playbook has the steps that the overlay names.
+func describePart(file, playbook string, book *schema.Playbook, whole, part *schema.Overlay) string {
+	_, unfit := book.With(whole)
+	switch {
+	case len(whole.Plays)+len(whole.Steps)+len(whole.Insert) == len(part.Steps)+len(part.Insert):
+		return ""
+	case len(part.Insert) > 0:
+		return display.Message("%s names steps of another playbook, so %s takes only its variables and its steps at places", file, playbook)
+	case unfit != nil:
+		return display.Message("%s names steps of another playbook, so %s takes only its variables", file, playbook)
+	}
+	return display.Message("%s is for another playbook, so %s takes only its variables; to apply all of it, add -f %[1]s", file, playbook)
+}
+
+// HasSitePlaces reports whether an overlay of the inventory inserts steps at a place.
+func (l *Loaded) HasSitePlaces() bool { return len(textsAtPlaces(l.site)) > 0 }
+
+// WithoutSitePlaces returns the documents without the steps of those overlays of the inventory that only have steps
+// at places. The variables that the playbook uses remain.
+func (l *Loaded) WithoutSitePlaces() *Loaded {
+	reduced := *l
+	reduced.site = nil
+	for i, overlay := range l.site {
+		if hasOnlyPlaces(overlay, l.site[:i]) {
+			overlay = &schema.Overlay{Name: overlay.Name, Source: overlay.Source, Vars: usedBy(textsOf(l.Playbook), overlay.Vars)}
+		}
+		reduced.site = append(reduced.site, overlay)
+	}
+	return &reduced
+}
+
+// hasOnlyPlaces reports whether all steps that an overlay inserts or changes are at places. Such an overlay names
+// nothing of one playbook. earlier are the overlays before it, whose steps it may change.
+func hasOnlyPlaces(overlay *schema.Overlay, earlier []*schema.Overlay) bool {
+	part := overlay.ForPlaces(earlier)
+	return len(part.Insert)+len(part.Steps) == len(overlay.Insert)+len(overlay.Steps)+len(overlay.Plays)
+}
+
+// OverlaysAtPlaces returns those files that are overlays with only variables and steps at places. It also returns
+// the variables of some assignments that these steps use.
+func OverlaysAtPlaces(files, assignments []string) (kept []string, used map[string]schema.Value) {
+	var overlays []*schema.Overlay
+	for _, file := range files {
+		if overlay, err := ReadOverlay(file); err == nil && hasOnlyPlaces(overlay, overlays) {
+			overlays = append(overlays, overlay)
+			kept = append(kept, file)
+		}
+	}
+	set, _ := schema.ParseSet(assignments) // A run was loaded with these values.
+	return kept, usedBy(textsAtPlaces(overlays), set)
+}

@@ -1,0 +1,49 @@
+package documents
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"certbook/playbooks"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// ReadPlaybook reads a shipped playbook, given its name, or a file.
+func ReadPlaybook(name string) (*schema.Playbook, error) {
+	isPath := strings.ContainsAny(name, "/.")
+	if !isPath {
+		src, err := playbooks.Source(name)
+		if err == nil {
+			return schema.ParsePlaybook(src)
+		}
+		if _, statErr := os.Stat(name); statErr != nil {
+			if strings.HasSuffix(err.Error(), "?") { // it suggests a name
+				return nil, err
+			}
+			return nil, display.Errorf("%w; to use your own file, give its path, such as ./%s.yaml", err, name)
+		}
+	}
+	src, err := schema.ReadSource(name)
+	if err != nil {
+		return nil, err
+	}
+	return schema.ParsePlaybook(src)
+}
+
+// ReadOverlay reads the file of an overlay.
+func ReadOverlay(name string) (*schema.Overlay, error) {
+	var uncached *Cache
+	return uncached.readOverlay(name)
+}
+
+// ReadVars reads a file with variables, as an overlay that sets them.
+func ReadVars(file string) (*schema.Overlay, error) {
+	src, err := schema.ReadSource(file)
+	if err != nil {
+		return nil, err
+	}
+	vars, err := schema.ParseVars(src)
+	return &schema.Overlay{Name: schema.Text{Value: filepath.Base(file)}, Source: src, Vars: vars}, err
+}

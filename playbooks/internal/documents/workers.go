@@ -1,0 +1,57 @@
+package documents
+
+import (
+	"slices"
+
+	"certbook/schema"
+)
+
+// Workers returns the workers of the inventory that are no masters.
+func (l *Loaded) Workers() []string {
+	workers, _ := l.Inventory.Members("workers")
+	masters, _ := l.Inventory.Members("masters")
+	return slices.DeleteFunc(slices.Clone(workers), func(name string) bool { return slices.Contains(masters, name) })
+}
+
+// SelectedWorkers returns those of them that --limit selects.
+func (l *Loaded) SelectedWorkers() []string {
+	selected := l.selected()
+	return slices.DeleteFunc(l.Workers(), func(name string) bool {
+		_, isSelected := slices.BinarySearch(selected, name)
+		return !isSelected
+	})
+}
+
+// ChangesWorkers reports whether the playbook is a shipped one that renews certificates on hosts besides the masters.
+func (l *Loaded) ChangesWorkers() bool {
+	switch l.BasedOn() {
+	case "kubelets":
+		return true
+	case "renew":
+		return l.isTrue("include_workers") || l.isTrue(otherCertificates)
+	}
+	return false
+}
+
+// CheckOfWorkers returns the shipped playbook check for some workers. Overlays are left out, because they were
+// written for masters. dueWithin is the masters' value of renew_before. It also applies to the workers, unless the
+// inventory gives one its own and the command does not override that.
+func (l *Loaded) CheckOfWorkers(workers []string, dueWithin string) (*Loaded, error) {
+	playbook, err := ReadPlaybook("check")
+	if err != nil {
+		return nil, err
+	}
+	playbook.Plays[0].Hosts = nil
+	for _, name := range workers {
+		playbook.Plays[0].Hosts = append(playbook.Plays[0].Hosts, schema.Text{Value: name})
+	}
+	threshold := playbook.Vars["renew_before"]
+	threshold.Default = schema.Literal(dueWithin, "--warn")
+	playbook.Vars["renew_before"] = threshold
+
+	check := &Loaded{Playbook: playbook, Inventory: l.Inventory, plugins: l.plugins, mayBeUnused: anyVariable}
+	if _, isSet := l.set["renew_before"]; isSet {
+		check.set = map[string]schema.Value{"renew_before": threshold.Default}
+	}
+	return check, nil
+}

@@ -1,0 +1,83 @@
+package monitoring
+
+import (
+	"slices"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
+	"certbook/actions/gate"
+	"certbook/actions/kube"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// A postponed run counts as a success, because a later one will do its work. But if the scheduler never starts inside
+// the window, or nobody ever gives the approval, every later run is postponed too.
+
+// lastDays is how long before an expiry a postponed run stops counting as a success.
+const lastDays = 10 * 24 * time.Hour
+
+const overdueCode = "postponed-too-long"
+
+// FindOverdue adds an urgent finding for each host on which an unattended run has postponed a renewal in the last
+// days of a certificate.
+func FindOverdue(rep *engine.Report) {
+	if len(rep.Postponed()) == 0 {
+		return
+	}
+	now := time.Now()
+	isOverdue := func(c certs.Certificate) bool {
+		end, err := time.Parse(time.RFC3339, c.NotAfter)
+		isDue := c.State == string(kube.Due) || c.State == string(kube.Expired)
+		return err == nil && isDue && end.Sub(now) < lastDays
+	}
+	for _, found := range overview.New(rep, now).Hosts {
+		host := rep.Hosts[found.Host]
+		if found.Expiry == nil || hasUrgentFinding(host) || !slices.ContainsFunc(found.Expiry.Certificates, isOverdue) {
+			continue
+		}
+		host.Findings = append(slices.Clip(host.Findings), engine.Finding{
+			Code:   overdueCode,
+			What:   display.Message("the renewal was postponed, although certificates have less than %s left", display.Duration(lastDays)),
+			Cure:   display.Message("make sure that a run starts in time and is not postponed, or renew by hand"),
+			Urgent: true,
+		})
+	}
+}
+
+func hasUrgentFinding(host *engine.HostReport) bool {
+	return slices.ContainsFunc(host.Findings, func(f engine.Finding) bool { return f.Urgent })
+}
+
+// HasUrgentFinding reports whether a certificate will expire unless a person acts.
+func HasUrgentFinding(rep *engine.Report) bool {
+	for _, host := range rep.Hosts {
+		if hasUrgentFinding(host) {
+			return true
+		}
+	}
+	return false
+}
+
+// FindNoKubectl adds a finding for the hosts of a dry run that could not lock the cluster without kubectl, and reports
+// whether there are any. Otherwise nobody would know until something is due.
+func FindNoKubectl(rep *engine.Report) (found bool) {
+	if gate.Unlocked(rep) == "" {
+		return false
+	}
+	lacksKubectl := func(s *engine.StepReport) bool {
+		lock, _ := s.Outputs.(gate.ClusterLock)
+		return lock.Reason == gate.NoKubectl
+	}
+	for name, steps := range rep.Steps {
+		if slices.ContainsFunc(steps, lacksKubectl) {
+			found = true
+			rep.Hosts[name].Findings = append(rep.Hosts[name].Findings, engine.Finding{
+				What: display.Message("there is no kubectl to lock the cluster, so a timer will renew nothing"),
+				Cure: display.Message("install kubectl in /usr/bin or /usr/local/bin"),
+			})
+		}
+	}
+	return found
+}

@@ -1,0 +1,105 @@
+// Package nextstep turns what a run has found into commands that the user can paste. The diagnosis decides what to
+// advise; see actions/internal/model/diagnosis. This package tells it what only the controller knows: the flags of the
+// run, and the other runs on the cluster. It starts nothing.
+package nextstep
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"certbook/actions/access"
+	"certbook/actions/certs/overview"
+	"certbook/actions/status"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema/advice"
+)
+
+// Adviser gives the advice of one run.
+type Adviser struct {
+	Origin engine.Origin      // the run as its log describes it, with absolute paths
+	Typed  *engine.Invocation // its flags as the user has typed them
+	Runs   history.Dir
+
+	// These are the other flags that an advised command needs.
+	Cluster string   // the value of --cluster
+	RunDir  string   // the value of --run-dir; "" for the default
+	Access  []string // the flags that are needed to reach the hosts
+
+	HasWorkers bool // The inventory has a group of workers.
+
+	// Compiles reports whether a playbook can be compiled for this cluster with some settings.
+	Compiles func(playbook string, settings advice.Settings) bool
+}
+
+// Scope returns what an advised command needs to work on all hosts of the run. Paths are as they were typed.
+func (a Adviser) Scope() advice.Scope { return a.scope(a.Typed) }
+
+// scope returns the scope of the run with the paths of an invocation.
+func (a Adviser) scope(in *engine.Invocation) advice.Scope {
+	scope := status.ScopeOf(in)
+	scope.Cluster = a.Cluster
+	scope.RunDir = a.RunDir
+	scope.Access = a.Access
+	scope.NoWorkers = !a.HasWorkers
+	isChosen := func(name string) bool { return !strings.HasPrefix(name, "!") }
+	if !slices.ContainsFunc(strings.Split(a.Typed.Limit, ","), isChosen) {
+		scope.Without = a.Typed.Limit
+	}
+
+	var known sync.Map // Hundreds of hosts may advise the same playbook.
+	scope.Settings = func(playbook string) advice.Settings {
+		find, _ := known.LoadOrStore(playbook, sync.OnceValue(func() advice.Settings { return a.settingsFor(playbook, in) }))
+		return find.(func() advice.Settings)()
+	}
+	return scope
+}
+
+// IsOfCluster reports whether another run was for the same hosts. Its invocation may be nil.
+func (a Adviser) IsOfCluster(other *engine.Invocation) bool {
+	return other != nil && slices.Equal(status.ScopeOf(other).Hosts, status.ScopeOf(a.Origin.Invocation).Hosts)
+}
+
+// Diagnose leaves only the causes among the findings of a report, and gives it a route. An unfinished operation
+// among the runs comes first in it. runs may be nil.
+func (a Adviser) Diagnose(rep *engine.Report, runs history.Runs) {
+	overview.Diagnose(rep, status.Circumstances(runs, a.IsOfCluster, a.Scope()))
+}
+
+// DiagnoseCheck is Diagnose for a check that somebody reads now. It also looks at that user's own kubeconfig. retry
+// is set if the user has asked for a repair.
+func (a Adviser) DiagnoseCheck(check *engine.Report, runs history.Runs, retry bool) {
+	circumstances := status.Circumstances(runs, a.IsOfCluster, a.Scope())
+	circumstances.Retry = retry
+	access.ReportOwn(check, circumstances.Scope, time.Now())
+	overview.Diagnose(check, circumstances)
+}
+
+// Status returns what a run or a check has found, for the status of the cluster. Its advice works in any directory,
+// since it is read later.
+func (a Adviser) Status(rep *engine.Report, after Aftermath) status.Cluster {
+	found := status.Of(rep, a.Origin.Invocation, time.Now())
+	if after.hosts != nil { // The check is newer, and has looked at everything.
+		found.Hosts = slices.Clone(after.hosts)
+	}
+	scope := a.scope(a.Origin.Invocation)
+	found.Diagnose(status.Circumstances(nil, a.IsOfCluster, scope))
+	found.Next = after.Lines(scope)
+	return found
+}
+
+// OutdatedKubeconfig returns the kubeconfig of this machine's user if it lacks what the masters have after a run,
+// and the command that updates it. Otherwise both are "".
+func (a Adviser) OutdatedKubeconfig(rep *engine.Report) (file, command string) {
+	file, master := access.Outdated(access.OwnFiles(), rep)
+	if file == "" {
+		return "", ""
+	}
+	update := advice.Advice{Verb: advice.VerbKubeconfig}
+	if a.Typed.Limit != "" { // The other masters may not have the new certificate.
+		update.Limit = master
+	}
+	return file, a.Scope().Complete(update).Command()
+}

@@ -1,0 +1,68 @@
+package nextstep
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"certbook/actions/status"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema/display"
+)
+
+// This file says what to do about the steps at always_after_host that an earlier run has left undone.
+
+// DescribeMissed returns a sentence that names the run, the host and the steps.
+func DescribeMissed(m history.MissedCleanup) string {
+	return display.Message("run %s has left these steps at always_after_host undone on %s: %s",
+		m.Operation.Last().ID, display.Line(m.Host), display.Line(strings.Join(m.Steps, ", ")))
+}
+
+// MissedCleanupError returns the error of a new run that is refused because of missed steps.
+func (a Adviser) MissedCleanupError(missed []history.MissedCleanup) error {
+	var lines []string
+	for _, m := range missed {
+		lines = append(lines, DescribeMissed(m))
+	}
+	lines = append(lines, display.Message("no new run begins until they are done; nothing was changed"))
+	stopped := status.Stopped{Operation: missed[0].Operation}
+	if finish := stopped.Finish(a.Scope()); finish.HasCommand() {
+		lines = append(lines, "next: "+display.Message("finish that run: %s", finish.Command()))
+	}
+	if undo := stopped.Undo(a.Scope()); undo.HasCommand() {
+		lines = append(lines, "next: "+display.Message("or undo that run: %s", undo.Command()))
+	}
+	lines = append(lines, "next: "+display.Message("or do those steps by hand, and repeat this command with --break-lock"))
+	return errors.New(strings.Join(lines, "\n"))
+}
+
+// ReportMissedCleanups adds a finding to the report of a run for each host with missed steps.
+func ReportMissedCleanups(rep *engine.Report, missed []history.MissedCleanup) {
+	if len(rep.Order) == 0 {
+		return
+	}
+	for _, m := range missed {
+		h := rep.Hosts[m.Host]
+		if h == nil {
+			h = rep.Hosts[rep.Order[0]]
+		}
+		h.Findings = append(h.Findings, engine.Finding{
+			What: DescribeMissed(m),
+			Cure: display.Message("this run has not made up for them; do them by hand, unless you already have"),
+		})
+	}
+}
+
+// WithMissedCleanup adds the missed steps of an operation to the error that says why it cannot be resumed.
+func WithMissedCleanup(err error, past *history.Resumption) error {
+	missed := past.Done.MissedCleanup()
+	for _, host := range slices.Sorted(maps.Keys(missed)) {
+		advised := display.Message("unless you resume it, do these steps at always_after_host by hand on %s: %s",
+			display.Line(host), display.Line(strings.Join(missed[host], ", ")))
+		err = fmt.Errorf("%w\nnext: %s", err, advised)
+	}
+	return err
+}

@@ -1,0 +1,124 @@
+package nextstep
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"certbook/engine"
+	"certbook/playbooks"
+	"certbook/playbooks/internal/documents"
+	"certbook/schema"
+	"certbook/schema/advice"
+)
+
+// This file decides which overlays and variables of a run go into the command for another playbook.
+
+// settingsFor returns the overlays and variables with which a shipped playbook is advised. The run's own playbook
+// keeps all of them. So does a rotation, whose stages may be days apart: it gets those of its last run.
+func (a Adviser) settingsFor(playbook string, in *engine.Invocation) advice.Settings {
+	if playbook == in.Playbook {
+		return settingsOf(in)
+	}
+	if playbook == advice.RotateCA || playbook == advice.RotateSAKey {
+		if last := a.lastRunOf(playbook); last != nil {
+			return settingsOf(last)
+		}
+	}
+	all := settingsOf(in)
+	shared := sharedSettings(playbook, all)
+	wider := withPlaces(shared, all)
+	if playbook == advice.Recover && len(all.Overlays) > len(shared.Overlays) {
+		all.Set = wider.Set
+		if a.fits(playbook, all) { // Most steps of a renewal are also in a recovery.
+			return all
+		}
+	}
+	if len(wider.Overlays) > len(shared.Overlays) && a.fits(playbook, wider) {
+		return wider
+	}
+	return shared
+}
+
+// withPlaces widens the shared settings by the overlays that have only variables and steps at places, and by
+// the variables that these overlays use.
+func withPlaces(shared, all advice.Settings) advice.Settings {
+	overlays, used := documents.OverlaysAtPlaces(all.Overlays, all.Set)
+	wider := advice.Settings{Overlays: overlays, Vars: all.Vars, Exchange: all.Exchange}
+	for _, assignment := range all.Set {
+		name, _, _ := strings.Cut(assignment, "=")
+		if used[name].Node != nil || slices.Contains(shared.Set, assignment) {
+			wider.Set = append(wider.Set, assignment)
+		}
+	}
+	return wider
+}
+
+// fits reports whether a shipped playbook compiles with some settings. A step at a place may read a step or
+// a variable that only another playbook has.
+func (a Adviser) fits(playbook string, settings advice.Settings) bool {
+	return slices.Contains(playbooks.Names(), playbook) && a.Compiles(playbook, settings)
+}
+
+// DefaultExchange is the default of --exchange, which an advised command does not have to name.
+const DefaultExchange = "certbook-exchange"
+
+// settingsOf returns the settings of an invocation, without the default of --exchange.
+func settingsOf(in *engine.Invocation) advice.Settings {
+	settings := advice.Settings{Overlays: in.Overlays, Vars: in.Vars, Set: in.Set, Exchange: in.Exchange}
+	if filepath.Base(in.Exchange) == DefaultExchange {
+		settings.Exchange = ""
+	}
+	return settings
+}
+
+// lastRunOf returns how the last run of a playbook on this cluster was started, or nil. A run that has failed
+// without a change does not count, since its variables may have been the reason.
+func (a Adviser) lastRunOf(playbook string) *engine.Invocation {
+	runs, _ := a.Runs.Runs() // 'certbook status' names logs that cannot be read
+	for _, run := range slices.Backward(runs) {
+		in := run.Origin.Invocation
+		if a.IsOfCluster(in) && in.Playbook == playbook && run.Outcome != engine.OutcomeUnchanged {
+			return in
+		}
+	}
+	return nil
+}
+
+// sharedSettings returns those settings of another playbook that a shipped one can use. An overlay that changes
+// steps is left out; withPlaces adds those that only have steps at places.
+func sharedSettings(playbook string, other advice.Settings) advice.Settings {
+	if !slices.Contains(playbooks.Names(), playbook) {
+		return advice.Settings{}
+	}
+	book, err := documents.ReadPlaybook(playbook)
+	if err != nil {
+		return advice.Settings{}
+	}
+	shared := advice.Settings{Exchange: other.Exchange}
+	for _, file := range other.Overlays {
+		if overlay, err := documents.ReadOverlay(file); err == nil && setsOnlyShippedVariables(overlay) {
+			shared.Overlays = append(shared.Overlays, file)
+		}
+	}
+	for _, file := range other.Vars {
+		if overlay, err := documents.ReadVars(file); err == nil && setsOnlyShippedVariables(overlay) {
+			shared.Vars = append(shared.Vars, file)
+		}
+	}
+	for _, assignment := range other.Set {
+		name, _, _ := strings.Cut(assignment, "=")
+		if _, declared := book.Vars[name]; declared {
+			shared.Set = append(shared.Set, assignment)
+		}
+	}
+	return shared
+}
+
+// setsOnlyShippedVariables reports whether an overlay fits every shipped playbook.
+func setsOnlyShippedVariables(overlay *schema.Overlay) bool {
+	changesSteps := len(overlay.Plays)+len(overlay.Steps)+len(overlay.Insert) > 0
+	isForeign := func(name string) bool { return !playbooks.Declares(name) }
+	return !changesSteps && !slices.ContainsFunc(slices.Collect(maps.Keys(overlay.Vars)), isForeign)
+}

@@ -1,0 +1,93 @@
+package launch
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"certbook/actions"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// Compile finds the errors that only show when the documents are put together. It connects to no
+// host. Plans and runs do this themselves.
+func (j *Job) Compile() (*engine.Plan, error) { return j.compile("", mode{dryRun: true}) }
+
+// compile makes the plan for the run with an ID, or with a new one if that is "". It prints the warnings.
+func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
+	now := time.Now().UTC()
+	run := engine.RunInfo{
+		ID:        cmp.Or(id, history.NewID(now)),
+		Operation: j.earlier.firstAttempt,
+		Started:   cmp.Or(j.earlier.started, now),
+		Plan:      m.dryRun,
+	}
+	if !history.IsID(run.ID) {
+		return nil, fmt.Errorf("%w: %q is not an ID from history.NewID", ErrInvalid, id)
+	}
+	docs := j.documents(m)
+	registry := docs.Actions(j.actionContext(m))
+	if j.earlier.rotation != nil {
+		j.earlier.rotation.Restrict(registry)
+	}
+	plan, err := docs.Compile(registry, run)
+	if err != nil {
+		return nil, usageError{err}
+	}
+
+	warnings := docs.Warnings(plan)
+	if !m.unattended { // A timer prints nothing unless something is wrong.
+		warnings = append(warnings, docs.OverriddenVariables()...)
+	}
+	if j.cluster.opt.Lint { // Lint gets these from Unused, and knows whether another playbook applies them.
+		for _, note := range plan.NotApplied {
+			warnings = slices.DeleteFunc(warnings, func(text string) bool { return text == note.Line() })
+		}
+	}
+	j.warn(warnings...)
+	return j.continued(plan)
+}
+
+// actionContext returns what the actions need from the controller.
+func (j *Job) actionContext(m mode) actions.Context {
+	o := j.options(m)
+	ask := o.Prompter.Confirm
+	if o.Yes {
+		ask = func(context.Context, string) (bool, error) { return true, nil }
+	}
+	return actions.Context{
+		Ask:        ask,
+		Yes:        o.Yes,
+		Now:        time.Now,
+		Exchange:   cmp.Or(o.Exchange, DefaultExchange),
+		Lock:       j.locking(),
+		RealRun:    !m.dryRun,
+		Unattended: m.unattended,
+		Excluded:   j.docs.ExcludedMasters(),
+	}
+}
+
+// Unused returns a note for each variable and each change of an overlay that has no effect on a plan of this job.
+// The notes show no values, which may be secret.
+func (j *Job) Unused(plan *engine.Plan) []*schema.Diagnostic {
+	return slices.Concat(j.docs.OmittedSteps(), j.docs.Unused(plan))
+}
+
+// warnOfUnused prints what has no effect on a plan. Loading has already named the omitted steps.
+func (j *Job) warnOfUnused(plan *engine.Plan) {
+	for _, note := range j.docs.Unused(plan) {
+		j.warn(note.Line())
+	}
+}
+
+// warn prints the warnings that were not printed before.
+func (j *Job) warn(warnings ...string) {
+	for _, text := range warnings {
+		j.cluster.noticeOnce("warning: " + display.Line(text))
+	}
+}

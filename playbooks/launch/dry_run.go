@@ -1,0 +1,88 @@
+package launch
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"certbook/engine"
+	"certbook/playbooks/internal/monitoring"
+	"certbook/playbooks/internal/nextstep"
+	"certbook/schema"
+)
+
+// Plan finds out what a run would change, and writes a log. If the log cannot be written, as on a
+// full disk, it goes on, unless it runs queries.
+func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
+	m := mode{dryRun: true}
+	plan, err := j.compile(ctl.ID, m)
+	if err != nil {
+		return nil, err
+	}
+	if j.earlier.operation == nil { // The variables of a rollback come from a log.
+		j.warnOfUnused(plan)
+	}
+	for _, missed := range j.missedCleanups() {
+		j.cluster.noticeOnce("warning: " + nextstep.DescribeMissed(missed))
+	}
+
+	needsLog := j.cluster.opt.Queries
+	log, logErr := j.cluster.runs().CreatePlan(plan.Run.ID)
+	if logErr != nil && needsLog {
+		return nil, logError{fmt.Errorf("--run-queries: %w", logErr)}
+	}
+	r := j.dryRun(ctx, plan, m, ctl, func(e engine.Event) error {
+		if logErr == nil {
+			logErr = log.Write(e)
+		}
+		if needsLog {
+			return logErr
+		}
+		return nil
+	})
+	r.LogErr = logErr
+	if log != nil {
+		r.LogErr = cmp.Or(logErr, log.Close())
+	}
+	return r, nil
+}
+
+// Check is a plan without a log. Unless warn is empty, certificates that expire within this time,
+// such as "30d", count as due.
+func (j *Job) Check(ctx context.Context, warn string, ctl Control) (*Result, error) {
+	m := mode{dryRun: true}
+	if warn != "" {
+		m.set = map[string]schema.Value{"renew_before": schema.Literal(warn, "--warn")}
+	}
+	return j.check(ctx, m, ctl)
+}
+
+// check compiles the job in a mode that is a dry run, and executes it without a log.
+func (j *Job) check(ctx context.Context, m mode, ctl Control) (*Result, error) {
+	plan, err := j.compile(ctl.ID, m)
+	if err != nil {
+		return nil, err
+	}
+	return j.dryRun(ctx, plan, m, ctl, noLog), nil
+}
+
+func noLog(engine.Event) error { return nil }
+
+// dryRun executes a plan that applies no step. Unlike a run, it records no status and sends no message.
+func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control, log func(engine.Event) error) *Result {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	origin := j.originOf(plan)
+	rep := j.runner(plan, m, ctl, log).Run(ctx, plan, origin)
+	if ctl.Workers {
+		j.addWorkers(ctx, rep, m, ctl.Stop)
+	}
+	j.findOverdue(rep, m)
+
+	r := newResult(rep, origin)
+	j.addAdvice(r, j.checkAfterFailure(ctx, r, m))
+	if m.unattended {
+		r.setUrgency(monitoring.Sent{})
+	}
+	return r
+}

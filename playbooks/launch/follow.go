@@ -1,0 +1,87 @@
+package launch
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"certbook/playbooks/internal/documents"
+	"certbook/playbooks/internal/nextstep"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// This file prepares the jobs that follow from another one: what it advises, and the check after its failure.
+
+// Follow prepares the command that some advice names, for the hosts and with the settings of this job. The advice is to
+// check, to run a playbook, or to resume a run.
+func (j *Job) Follow(ctx context.Context, a advice.Advice) (*Job, error) {
+	if a.Verb == advice.VerbResume {
+		return j.cluster.Resume(ctx, a.Run)
+	}
+	return j.loadAdvised(ctx, a, j.cluster.opt)
+}
+
+// loadAdvised loads the check or the run that some advice names. It changes the options as that command would.
+func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job, error) {
+	if a.Verb == advice.VerbCheck {
+		a.Playbook = checkPlaybook
+		o.SignKey = ""
+		o.Notices = io.Discard
+	}
+	scope := j.Scope()
+	settings := scope.SettingsFor(a)
+	j.noticeLeftOut(a, settings)
+	isOtherVariable := func(assignment string) bool { return !strings.HasPrefix(assignment, documents.IgnoreWindow+"=") }
+	ignoreWindow := slices.DeleteFunc(slices.Clone(o.Set), isOtherVariable)
+	o.Overlays, o.Vars = settings.Overlays, settings.Vars
+	o.Set = slices.Concat(settings.Set, ignoreWindow, a.Set.List())
+	o.Masters = cmp.Or(a.Masters, o.Masters)
+	switch {
+	case strings.HasPrefix(a.Limit, "!"):
+		o.Limit = strings.TrimPrefix(o.Limit+","+a.Limit, ",")
+	case a.Limit != "":
+		o.Limit = strings.TrimSuffix(a.Limit+","+scope.Without, ",")
+	}
+	return j.cluster.with(o).Load(ctx, a.Playbook)
+}
+
+// noticeLeftOut names the files of this job that an advised run cannot use.
+func (j *Job) noticeLeftOut(run advice.Advice, kept advice.Settings) {
+	o := j.cluster.opt
+	for _, file := range slices.Concat(o.Overlays, o.Vars) {
+		isKept := slices.Contains(kept.Overlays, file) || slices.Contains(kept.Vars, file)
+		if run.Verb == advice.VerbRun && !isKept {
+			j.cluster.noticeOnce(display.Message("warning: %s", display.Message("%s does not fit the playbook %s, which runs without it", file, run.Playbook)))
+		}
+	}
+}
+
+// afterFailureTimeout ends the check if the run has failed because a host hangs.
+const afterFailureTimeout = 40 * time.Second
+
+// checkAfterFailure checks the cluster if its state may be the reason why a run or a plan has failed.
+func (j *Job) checkAfterFailure(ctx context.Context, r *Result, m mode) nextstep.Aftermath {
+	hasFailed := r.Err != nil && slices.Contains([]Outcome{Failed, Manual, Waiting}, r.Outcome)
+	failure := nextstep.Failure{Playbook: r.Origin.Playbook, Report: r.Report, Err: r.Err, Waits: r.Outcome == Waiting}
+	if !hasFailed || !failure.NeedsCheck() {
+		return nextstep.Aftermath{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, afterFailureTimeout)
+	defer cancel()
+	o := j.options(m)
+	o.Limit = j.Scope().Without // The masters that the run has left out may be the reason.
+	check, err := j.loadAdvised(ctx, advice.Check(), o)
+	if err != nil {
+		return nextstep.Aftermath{}
+	}
+	checked, err := check.Check(ctx, "", Control{})
+	if err != nil || checked.Outcome == Interrupted {
+		return nextstep.Aftermath{}
+	}
+	id := r.Report.Run.ID
+	return j.adviser().AfterFailure(id, checked.Report, j.cluster.runsAfter(id, r.Report.Outcome))
+}
