@@ -57,7 +57,7 @@ compat: ## check that what worked with each release still does; RUN=TestName for
 	@sh lab/test.sh only ./lab/compat -tags compat -parallel 6 $(if $(RUN),-run '$(RUN)')
 
 race: ## run the command line's tests with the race detector, which make test-all does not
-	go test -tags full -race -count=1 -timeout 90m ./cmd/internal/cli
+	go test -tags full -race -count=1 -timeout 90m -p 2 ./cmd/internal/cli ./cmd/acceptance/...
 
 bench: ## compare the speed of a check and of the engine with other tools; as root. HOSTS=500,1000 for more hosts
 	go run ./lab/kubeadm/build >/dev/null

@@ -45,11 +45,11 @@ count() {
 
 faults model '^TestRandomRuns$' ./engine
 faults laws '^TestInterruptedLikeUninterrupted$' ./engine
-faults examples '^TestExamplesKilled$' ./cmd/internal/cli
-faults rotations '^TestRotationKilled$' ./cmd/internal/cli
-faults steps '^TestFailureAnywhere$' ./cmd/internal/cli
-faults crash '^TestCrash' ./cmd/internal/cli
-faults cuts '^(TestConnectionLost|TestNetworkPause|TestSudoRevoked|TestTrapNoRoom|TestTrapKubeadmEnds)$|^TestTrapsRefused$/^clock' ./cmd/internal/cli
+faults examples '^TestExamplesKilled$' ./cmd/acceptance/customizing
+faults rotations '^TestRotationKilled$' ./cmd/acceptance/cas
+faults steps '^TestFailureAnywhere$' ./cmd/acceptance/renewal
+faults crash '^TestCrash' ./cmd/acceptance/...
+faults cuts '^(TestConnectionLost|TestNetworkPause|TestSudoRevoked|TestTrapNoRoom|TestTrapKubeadmEnds)$|^TestTrapsRefused$/^clock' ./cmd/acceptance/renewal
 faults attacks '^TestHomesRace$' ./actions/undo
 on_lab crash '^(TestDeadMansSwitch|TestConnectionLostMidway)$/^controller'
 on_lab cuts '^TestConnectionLostMidway$/^(node|kubelet)'

@@ -5,7 +5,7 @@
 # security.yaml lists its exclusions with reasons.
 set -eu
 cd "$(dirname "$0")/.."
-go test -tags full -count=1 ./engine ./engine/report ./engine/host ./cmd/internal/cli \
+go test -tags full -count=1 ./engine ./engine/report ./engine/host ./cmd/internal/cli ./cmd/acceptance/commands ./cmd/acceptance/ssh \
 	-run '^(TestLoopsAreBounded|TestHostileTextIsEscaped|TestJSONEscapes|TestYAMLEscapes|TestConfigurationDoesNotTrust|TestWeakAlgorithms|TestLockSuspended|TestInventoryGetsNoPassword|TestScript|TestScriptWithPrograms)$/^(queries|hostile|audit_sign|[A-Z].*|)$'
 [ -z "${SHORT:-}" ] || exit 0
 FUZZTIME=${FUZZTIME:-1m} FUZZ='schema|engine\.|engine/host' sh lab/fuzz.sh

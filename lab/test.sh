@@ -35,10 +35,18 @@ go_test() {
 	go test "$@" $short -vet=off -count=1 -timeout 70m -json >>"$log" || status=1
 }
 
-# skip_long ./DIR prints the flag of go test that leaves out the long tests of a package, if SHORT is set.
+# The packages with the tests of the command line. The slowest comes first, so that it starts first.
+commands="./cmd/acceptance/renewal $(printf '%s\n' ./cmd/acceptance/* | grep -vx ./cmd/acceptance/renewal) ./cmd/internal/cli"
+
+# except_commands copies a list of directories or import paths, without those packages.
+except_commands() {
+	grep -Ev '/cmd/(acceptance/|internal/cli$)'
+}
+
+# skip_long ./DIR... prints the flag of go test that leaves out the long tests of these packages, if SHORT is set.
 skip_long() {
 	[ -n "$short" ] || return 0
-	long=$(awk -v dir="$1" '"./" $1 == dir { print $2 }' lab/long-tests.txt | paste -s -d '|' -)
+	long=$(awk -v dirs=" $* " 'index(dirs, " ./" $1 " ") { print $2 }' lab/long-tests.txt | paste -s -d '|' -)
 	[ -z "$long" ] || echo "-skip=^($long)\$"
 }
 
@@ -56,9 +64,9 @@ run_quick() {
 		go_test quick -p 4 ./...
 		return
 	fi
-	go_test quick -p 4 -race -skip "$limits" $(go list ./... | grep -v '/cmd/internal/cli$')
+	go_test quick -p 4 -race -skip "$limits" $(go list ./... | except_commands)
 	go_test quick -run "$limits" $(grep -rl '^func Test.*AreBounded(' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
-	go_test quick ./cmd/internal/cli
+	go_test quick -p 4 ./cmd/acceptance/... ./cmd/internal/cli
 }
 
 # full_files prints the test files that are only compiled with the tag "full".
@@ -69,40 +77,42 @@ full_files() {
 	printf '%s\n' $tagged | grep -vxF "$(printf '%s\n' $untagged)" | sed 's|^certbook/|./|'
 }
 
-# full_tests DIR prints the names of the tests in those files of one package.
+# full_tests DIR... prints the names of the tests in those files of these packages.
 full_tests() {
-	for file in $files; do
-		[ "${file%/*}" != "$1" ] || sed -En 's/^func ((Test|Fuzz|Example)[A-Za-z0-9_]*)\(.*/\1/p' "$file"
+	for dir; do
+		for file in $files; do
+			[ "${file%/*}" != "$dir" ] || sed -En 's/^func ((Test|Fuzz|Example)[A-Za-z0-9_]*)\(.*/\1/p' "$file"
+		done
 	done
 }
 
-# run_named LOG DIR NAMES FLAG... runs these tests of a package, if there are any.
+# run_named LOG DIRS NAMES FLAG... runs these tests of these packages, if there are any.
 run_named() {
 	[ -n "$3" ] || return 0
 	name=$1
-	package=$2
+	packages=$2
 	pattern="^($(printf '%s\n' $3 | paste -s -d '|' -))\$"
 	shift 3
-	go_test "$name" "$package" -tags full -run "$pattern" $(skip_long "$package") "$@"
+	go_test "$name" $packages -tags full -run "$pattern" $(skip_long $packages) "$@"
 }
 
 run_rest() {
 	files=$(full_files)
 	(
 		# The tests of the command line start the program and kubeadm hundreds of times and mostly
-		# wait for them. They run with more parallelism than there are processors, beside the others.
-		run_named commands ./cmd/internal/cli "$(full_tests ./cmd/internal/cli)" -parallel 16
+		# wait for them. Sixteen of them run at once, in two packages, beside the other tests.
+		run_named commands "$commands" "$(full_tests $commands)" -p 2 -parallel 8
 		# This is a module of its own, so none of its tests is among the quick ones. They install Temporal's
 		# server with micromamba, unless it is in the PATH. With the race detector, the SDK would be compiled a second time.
 		go_test commands -C cmd/certbook-fleet -tags full $(skip_long ./cmd/certbook-fleet) ./...
 		exit $status
 	) &
-	commands=$!
-	for dir in $(dirname $files | sort -u | grep -vx ./cmd/internal/cli); do
+	background=$!
+	for dir in $(dirname $files | sort -u | except_commands); do
 		run_named others "$dir" "$(full_tests "$dir" | grep -v "$limits")" $race
 		run_named others "$dir" "$(full_tests "$dir" | grep "$limits")"
 	done
-	wait $commands || status=1
+	wait $background || status=1
 }
 
 case ${1:-} in

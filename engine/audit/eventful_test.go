@@ -22,7 +22,7 @@ type sound struct {
 }
 
 // eventful is the log of a run that contains every kind of event; see TestEventfulLog
-// in cmd/certbook.
+// in cmd/acceptance/commands.
 func eventful(t *testing.T) *sound {
 	t.Helper()
 	log, err := os.ReadFile("testdata/eventful.jsonl")

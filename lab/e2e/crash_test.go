@@ -63,7 +63,7 @@ insert:
 // still good, and then forward again.
 func TestRollback(t *testing.T) {
 	if testing.Short() {
-		t.Skip("a renewal and two rollbacks: make e2e-all; cmd/certbook does them with real kubeadm")
+		t.Skip("a renewal and two rollbacks: make e2e-all; cmd/acceptance does them with real kubeadm")
 	}
 	ages(t, rollback)
 }

@@ -116,7 +116,7 @@ func paste(t *testing.T, want int, command string) string {
 // TestDamageOnRunningMasters has damage whose cure must pass the gates and restarts of a real cluster.
 func TestDamageOnRunningMasters(t *testing.T) {
 	if testing.Short() {
-		t.Skip("make e2e-all; cmd/certbook has all kinds of damage, on files")
+		t.Skip("make e2e-all; cmd/acceptance has all kinds of damage, on files")
 	}
 	reset(t)
 	const again = "cd /etc/kubernetes/pki; openssl req -x509 -newkey rsa:2048 -nodes -days 3650 "

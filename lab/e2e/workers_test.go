@@ -18,7 +18,7 @@ import (
 // certificate of its kubelet has ended, too. The control plane comes first.
 func TestWorkers(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it needs a lab of its own and two recoveries: make e2e-all; cmd/certbook does it with real kubeadm")
+		t.Skip("it needs a lab of its own and two recoveries: make e2e-all; cmd/acceptance does it with real kubeadm")
 	}
 	on(t, cluster.Options{Masters: 1, Worker: true})
 	w, all := lab.Workers[0], slices.Concat(lab.Nodes, lab.Workers)

@@ -27,7 +27,7 @@ func everyNode() []cluster.Node { return slices.Concat(lab.Nodes, lab.Workers, l
 func onCALab(t *testing.T, opt cluster.Options) []string {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("it needs a lab of its own: make e2e-all; cmd/certbook does it with real kubeadm")
+		t.Skip("it needs a lab of its own: make e2e-all; cmd/acceptance does it with real kubeadm")
 	}
 	on(t, opt)
 	return []string{"extend-ca", "--set", "exchange=" + t.TempDir()}

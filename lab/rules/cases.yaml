@@ -8,31 +8,31 @@
 docs/development/failures.md:
   # kubeadm
   - case: "`kubeadm alpha certs renew` does nothing."
-    tests: [cmd/internal/cli TestTrapAlphaCommand]
+    tests: [cmd/acceptance/renewal TestTrapAlphaCommand]
     sources: [versions, s1]
   - case: kubeadm exits with 0, but has renewed nothing.
     tests: [actions/kube TestParseRenew]
     sources: [s2]
   - case: kubeadm stops halfway through its list.
-    tests: [cmd/internal/cli TestTrapAllLost]
+    tests: [cmd/acceptance/renewal TestTrapAllLost]
     sources: [s3]
   - case: kubeadm cannot reach the cluster, and falls back to its defaults.
-    tests: [cmd/internal/cli TestTrapClusterUnreachable]
+    tests: [cmd/acceptance/renewal TestTrapClusterUnreachable]
     sources: [s17]
   - case: kubeadm cannot get a configuration at all.
-    tests: [cmd/internal/cli TestTrapDeadEnds]
+    tests: [cmd/acceptance/renewal TestTrapDeadEnds]
     sources: [s17, s50]
   - case: The cluster's kubeadm configuration is years old.
     tests: [actions/kube TestMigration]
     sources: [versions]
   - case: kubeadm is older or newer than the cluster.
-    tests: [cmd/internal/cli TestTrapsRefused]
+    tests: [cmd/acceptance/renewal TestTrapsRefused]
     sources: [s31]
   - case: kubeadm was patched to issue certificates for ten or a hundred years.
     tests: [actions/node TestUnproxiedKubectl]
     sources: [s69]
   - case: kubeadm hangs.
-    tests: [cmd/internal/cli TestTrapKubeadmEnds]
+    tests: [cmd/acceptance/renewal TestTrapKubeadmEnds]
     sources: []
   - case: Another kubeadm is running on the host.
     tests: [actions/gate TestPreflight]
@@ -43,28 +43,28 @@ docs/development/failures.md:
 
   # CAs and keys
   - case: A CA has expired, or expires before the certificates that it signs.
-    tests: [cmd/internal/cli TestExtendCA]
+    tests: [cmd/acceptance/cas TestExtendCA]
     sources: [s14, s15]
   - case: "`ca.key` does not match `ca.crt`, or `ca.crt` is a bundle or was replaced."
-    tests: [cmd/internal/cli TestTrapsRefused]
+    tests: [cmd/acceptance/renewal TestTrapsRefused]
     sources: [s16]
   - case: The key of a CA is not on the master.
-    tests: [cmd/internal/cli TestExternalCA]
+    tests: [cmd/acceptance/renewal TestExternalCA]
     sources: [s13]
   - case: The CA's key has a passphrase.
     tests: [actions/gate TestPreflight]
     sources: [s68]
   - case: An intermediate CA signs the certificates.
-    tests: [cmd/internal/cli TestTrapChain]
+    tests: [cmd/acceptance/renewal TestTrapChain]
     sources: [s16]
   - case: An old CA has a negative serial number.
     tests: [actions/kube/certificate TestParseOldChain]
     sources: [s66]
   - case: "`sa.key` is replaced, and every token becomes invalid."
-    tests: [cmd/internal/cli TestTrapUnchangedKeys]
+    tests: [cmd/acceptance/renewal TestTrapUnchangedKeys]
     sources: [s28]
   - case: "The Secret `kubeadm-certs` or the ConfigMap `cluster-info` no longer matches the files."
-    tests: [cmd/internal/cli TestTrapUnchangedKeys]
+    tests: [cmd/acceptance/renewal TestTrapUnchangedKeys]
     sources: [s29, s15]
   - case: "Aggregated APIs reject the new `front-proxy-client` certificate."
     tests: [lab/e2e TestRenewalUnderLoad]
@@ -75,22 +75,22 @@ docs/development/failures.md:
     tests: [actions/kube TestJudge]
     sources: [s10, s11]
   - case: Certificates were copied from another master.
-    tests: [cmd/internal/cli TestTrapTwoMasters, cmd/internal/cli TestTrapDeadEnds]
+    tests: [cmd/acceptance/renewal TestTrapTwoMasters, cmd/acceptance/renewal TestTrapDeadEnds]
     sources: [s10, s11]
   - case: A renewed certificate has other groups than the old one.
     tests: [actions/kube TestJudgeOrganization]
     sources: [versions]
   - case: "`super-admin.conf` is on one master only."
-    tests: [cmd/internal/cli TestTrapTwoMasters]
+    tests: [cmd/acceptance/renewal TestTrapTwoMasters]
     sources: [versions]
   - case: A certificate was created by hand.
-    tests: [cmd/internal/cli TestTrapDeadEnds]
+    tests: [cmd/acceptance/renewal TestTrapDeadEnds]
     sources: [s51]
   - case: A certificate file begins with openssl's text output, or has Windows line endings.
     tests: [actions/kube/certificate TestParseOldChain]
     sources: []
   - case: A clock is wrong.
-    tests: [cmd/internal/cli TestTrapsRefused]
+    tests: [cmd/acceptance/renewal TestTrapsRefused]
     sources: []
   - case: A file's date lies in the future.
     tests: [actions/restart TestFileFromTheFuture, actions/restart TestClockSetBack]
@@ -101,48 +101,48 @@ docs/development/failures.md:
 
   # Kubeconfigs
   - case: A command that generates a kubeconfig fails, and leaves an empty file.
-    tests: [cmd/internal/cli TestGenKubeconfigFails]
+    tests: [cmd/acceptance/renewal TestGenKubeconfigFails]
     sources: []
   - case: A kubeconfig was edited by hand.
-    tests: [cmd/internal/cli TestTrapEditedKubeconfigs]
+    tests: [cmd/acceptance/renewal TestTrapEditedKubeconfigs]
     sources: [s16]
   - case: A kubeconfig names the files of its certificate, key or CA.
-    tests: [cmd/internal/cli TestTrapEditedKubeconfigs]
+    tests: [cmd/acceptance/renewal TestTrapEditedKubeconfigs]
     sources: [s47]
   - case: "Copies of `admin.conf` in home directories keep the old certificate."
-    tests: [cmd/internal/cli TestTrapCopiesInHomes]
+    tests: [cmd/acceptance/renewal TestTrapCopiesInHomes]
     sources: [s24]
   - case: "`~/.kube/config` is not a copy of `admin.conf`."
     tests: [actions/files TestCopyFileOptional]
     sources: []
   - case: A user or a home directory cannot be used.
-    tests: [cmd/internal/cli TestTrapHomes]
+    tests: [cmd/acceptance/renewal TestTrapHomes]
     sources: []
 
   # The kubelet
   - case: "`kubelet.conf` embeds a certificate that nothing renews."
-    tests: [cmd/internal/cli TestTrapKubeletEmbedded]
+    tests: [cmd/acceptance/renewal TestTrapKubeletEmbedded]
     sources: [s5, s6]
   - case: That embedded certificate has expired, but the kubelet runs with a valid one.
     tests: [actions/certs TestCheckExpiry]
     sources: [s5, s6]
   - case: The kubelet's client certificate has expired.
-    tests: [cmd/internal/cli TestTrapKubeletEmbedded]
+    tests: [cmd/acceptance/renewal TestTrapKubeletEmbedded]
     sources: [s7]
   - case: The node's name differs from the host's name.
     tests: [actions/kube TestNodeName]
     sources: [s8]
   - case: "`kubelet.conf` was generated again for the wrong node."
-    tests: [cmd/internal/cli TestTrapKubeletEmbedded]
+    tests: [cmd/acceptance/renewal TestTrapKubeletEmbedded]
     sources: [s70]
   - case: "`kubelet.conf` names the two files of an old bootstrap."
-    tests: [cmd/internal/cli TestTrapKubeletForms]
+    tests: [cmd/acceptance/renewal TestTrapKubeletForms]
     sources: [s48]
   - case: "`kubelet-client-current.pem` is a dangling link."
-    tests: [cmd/internal/cli TestTrapKubeletForms]
+    tests: [cmd/acceptance/renewal TestTrapKubeletForms]
     sources: [s48]
   - case: The kubelet cannot rotate its client certificate.
-    tests: [cmd/internal/cli TestTrapKubeletForms]
+    tests: [cmd/acceptance/renewal TestTrapKubeletForms]
     sources: [s6, s49]
   - case: Short-lived client certificates always seem about to expire.
     tests: [actions/certs TestCheckExpiry]
@@ -151,7 +151,7 @@ docs/development/failures.md:
     tests: [actions/renew TestRenewKubeletServer]
     sources: [s38, s34]
   - case: That serving certificate is mistaken for an outage of the control plane.
-    tests: [cmd/internal/cli TestTrapKubeletServing]
+    tests: [cmd/acceptance/renewal TestTrapKubeletServing]
     sources: []
   - case: The kubelet gets its serving certificate from elsewhere.
     tests: [actions/renew TestRenewKubeletServerUnmanaged, actions/kube TestKubeletCustomServingCertificate]
@@ -213,7 +213,7 @@ docs/development/failures.md:
     tests: [actions/node TestOldContainerd]
     sources: [s61]
   - case: The host has neither crictl nor another tool for its runtime.
-    tests: [actions/restart TestWithoutTool, cmd/internal/cli TestRenewalWithoutCrictl]
+    tests: [actions/restart TestWithoutTool, cmd/acceptance/renewal TestRenewalWithoutCrictl]
     sources: []
   - case: "Somebody has restarted a component with `docker restart`."
     tests: [actions/kube/cri TestDocker]
@@ -233,7 +233,7 @@ docs/development/failures.md:
 
   # Certificates that are only in memory
   - case: kube-apiserver's certificate for its own clients expires.
-    tests: [cmd/internal/cli TestDemo]
+    tests: [cmd/acceptance/commands TestDemo]
     sources: [versions]
   - case: An API server with such an expired certificate stays ready.
     tests: [actions/restart TestLoopbackHealth]
@@ -247,7 +247,7 @@ docs/development/failures.md:
 
   # Certificates that kubeadm does not know
   - case: The API server serves certificates from elsewhere.
-    tests: [cmd/internal/cli TestTrapServedFromElsewhere, actions/kube TestSNICertificates]
+    tests: [cmd/acceptance/renewal TestTrapServedFromElsewhere, actions/kube TestSNICertificates]
     sources: [s37]
   - case: "`/etc/kubernetes` has other kubeconfigs, such as `konnectivity-server.conf`."
     tests: [actions/kube TestOtherKubeconfigs]
@@ -259,7 +259,7 @@ docs/development/failures.md:
     tests: [actions/kube TestShortLivedElsewhere]
     sources: []
   - case: A certificate that has nothing to do with the run has expired.
-    tests: [cmd/internal/cli TestTrapKubeletServing]
+    tests: [cmd/acceptance/renewal TestTrapKubeletServing]
     sources: [s38]
 
   # etcd and its quorum
@@ -325,21 +325,21 @@ docs/development/failures.md:
     tests: [actions/files TestBackupDirGrowingFile]
     sources: []
   - case: Owners, modes, SELinux labels, attributes or links are lost.
-    tests: [cmd/internal/cli TestTrapLinks]
+    tests: [cmd/acceptance/renewal TestTrapLinks]
     sources: [s25]
   - case: "The certificates are not in `/etc/kubernetes/pki`."
-    tests: [cmd/internal/cli TestTrapCertificatesDir]
+    tests: [cmd/acceptance/renewal TestTrapCertificatesDir]
     sources: [s25]
   - case: "Certificates were made immutable with `chattr +i`."
-    tests: [cmd/internal/cli TestTrapImmutableFile]
+    tests: [cmd/acceptance/renewal TestTrapImmutableFile]
     sources: []
   - case: The disk is full, or becomes read-only.
-    tests: [cmd/internal/cli TestTrapsRefused]
+    tests: [cmd/acceptance/renewal TestTrapsRefused]
     sources: []
 
   # Failures during a run
   - case: A step fails on a master.
-    tests: [cmd/internal/cli TestTrapNotInUse]
+    tests: [cmd/acceptance/renewal TestTrapNotInUse]
     sources: []
   - case: A container never comes back, or is unhealthy afterwards.
     tests: [actions/restart TestRestartContainerGone]
@@ -354,7 +354,7 @@ docs/development/failures.md:
     tests: [actions/restart TestArm]
     sources: []
   - case: A successful renewal has to be undone.
-    tests: [cmd/internal/cli TestRollbackRefuses]
+    tests: [cmd/acceptance/renewal TestRollbackRefuses]
     sources: []
 
   # Connections and sudo
@@ -374,7 +374,7 @@ docs/development/failures.md:
     tests: [engine/host TestSudoLanguages]
     sources: [s33]
   - case: sudo logs what commands read and print.
-    tests: [engine/host TestSudoLogHasNoKeys, cmd/internal/cli TestKeysOfCAsStayOutOfSudosLog]
+    tests: [engine/host TestSudoLogHasNoKeys, cmd/acceptance/ssh TestKeysOfCAsStayOutOfSudosLog]
     sources: []
   - case: The login shell is fish or csh.
     tests: [engine/host TestLoginShells]
@@ -388,7 +388,7 @@ docs/development/failures.md:
 
   # Old and unusual hosts
   - case: "The host has busybox's programs, or the disk of `/var/lib/certbook` is full."
-    tests: [engine/host TestBusyboxOnThisMachine, engine/host TestDiskOfTheLock, cmd/internal/cli TestOneCheckOfAHost]
+    tests: [engine/host TestBusyboxOnThisMachine, engine/host TestDiskOfTheLock, cmd/acceptance/ssh TestOneCheckOfAHost]
     sources: []
   - case: The tools of an old distribution lack an option.
     tests: [lab/rules TestShellScriptsSuitOldHosts]
@@ -414,21 +414,21 @@ docs/development/failures.md:
 
 docs/ssh.md:
   - case: wrong user or key
-    tests: [cmd/internal/cli TestMistakesWithHosts/wrong user]
+    tests: [cmd/acceptance/ssh TestMistakesWithHosts/wrong user]
   - case: the user may not use sudo
-    tests: [cmd/internal/cli TestMistakesWithHosts/no sudo]
+    tests: [cmd/acceptance/ssh TestMistakesWithHosts/no sudo]
   - case: sudo needs a password
-    tests: [cmd/internal/cli TestMistakesWithHosts/password wanted]
+    tests: [cmd/acceptance/ssh TestMistakesWithHosts/password wanted]
   - case: the host is new to this machine
-    tests: [cmd/internal/cli TestMistakesWithHosts/host key unknown]
+    tests: [cmd/acceptance/ssh TestMistakesWithHosts/host key unknown]
   - case: the host was reinstalled
-    tests: [cmd/internal/cli TestMistakesWithHosts/host key changed]
+    tests: [cmd/acceptance/ssh TestMistakesWithHosts/host key changed]
   - case: sshd uses another port
-    tests: [cmd/internal/cli TestMistakesWithHosts/port closed]
+    tests: [cmd/acceptance/ssh TestMistakesWithHosts/port closed]
   - case: a typo in a host's name
-    tests: [cmd/internal/cli TestMistakesWithHosts/name that does not resolve]
+    tests: [cmd/acceptance/ssh TestMistakesWithHosts/name that does not resolve]
   - case: kubeadm is missing
-    tests: [cmd/internal/cli TestMistakesWithMasters/kubeadm missing]
+    tests: [cmd/acceptance/ssh TestMistakesWithMasters/kubeadm missing]
   - case: started on a machine that is not a master
     tests: [actions/ping TestReached/no node]
   - case: the masters belong to k3s, RKE2, k0s or MicroK8s
@@ -436,33 +436,33 @@ docs/ssh.md:
   - case: a wrong clock
     tests: [actions/ping TestReached/clock]
   - case: no group plainly means the masters
-    tests: [cmd/internal/cli/testdata/script/mistakes.txtar]
+    tests: [cmd/acceptance/commands/testdata/script/mistakes.txtar]
   - case: another file as inventory, playbook or overlay
-    tests: [cmd/internal/cli/testdata/script/mistakes.txtar]
+    tests: [cmd/acceptance/commands/testdata/script/mistakes.txtar]
   - case: a typo in a step, variable, host or playbook
-    tests: [cmd/internal/cli/testdata/script/mistakes.txtar]
+    tests: [cmd/acceptance/commands/testdata/script/mistakes.txtar]
   - case: no terminal, as in a cron job
-    tests: [cmd/internal/cli/testdata/script/mistakes.txtar]
+    tests: [cmd/acceptance/commands/testdata/script/mistakes.txtar]
   - case: nothing is due
-    tests: [cmd/internal/cli TestMistakesWithMasters/nothing due]
+    tests: [cmd/acceptance/ssh TestMistakesWithMasters/nothing due]
   - case: the disk is full
-    tests: [cmd/internal/cli TestMistakesWithMasters/full disk]
+    tests: [cmd/acceptance/ssh TestMistakesWithMasters/full disk]
   - case: the CA has expired
-    tests: [cmd/internal/cli TestMistakesWithMasters/expired CA]
+    tests: [cmd/acceptance/ssh TestMistakesWithMasters/expired CA]
   - case: two runs at once
-    tests: [cmd/internal/cli/testdata/script/locks.txtar]
+    tests: [cmd/acceptance/commands/testdata/script/locks.txtar]
   - case: the API server is down
     tests: [actions/gate TestHealthGate, engine/report TestPlanWithoutAPI, lab/e2e TestServerDown]
 
 docs/reference/alternatives.md:
   - case: renews all certificates of a master, with etcd's
-    tests: [cmd/internal/cli TestShippedPlaybooksWithRealKubeadm]
+    tests: [cmd/acceptance/renewal TestShippedPlaybooksWithRealKubeadm]
   - case: renews all masters with one command
     tests: [lab/e2e TestRenewalUnderLoad]
   - case: renews only what expires soon
     tests: [lab/e2e TestNothingDue]
   - case: shows first what it would change
-    tests: [cmd/internal/cli/testdata/script/plan.txtar]
+    tests: [cmd/acceptance/commands/testdata/script/plan.txtar]
   - case: makes a backup
     tests: [actions/files TestBackupDir]
   - case: checks etcd and the other API servers before each master
@@ -476,6 +476,6 @@ docs/reference/alternatives.md:
   - case: works if everything has expired
     tests: [lab/e2e TestEverythingExpired]
   - case: has certificates signed by an external CA
-    tests: [cmd/internal/cli TestExternalCA]
+    tests: [cmd/acceptance/renewal TestExternalCA]
   - case: writes a log that shows tampering
-    tests: [cmd/internal/cli/testdata/script/audit_chain.txtar]
+    tests: [cmd/acceptance/commands/testdata/script/audit_chain.txtar]

@@ -140,21 +140,21 @@ func TestWrongSourcesAreFound(t *testing.T) {
 
 func TestMissingTestsAreFound(t *testing.T) {
 	for ref, want := range map[string]string{
-		"engine TestStepLifecycle":                                  "",
-		"lab/e2e TestMemberDown":                                    "",
-		"actions/kube FuzzSurvey":                                   "",
-		"cmd/internal/cli TestTrapsRefused/expired CA":              "",
-		"cmd/internal/cli/testdata/script/hostile.txtar":            "",
-		"engine TestTheOneloop":                                     "no test TestTheOneloop in engine",
-		"engine TestSudo":                                           "no test TestSudo in engine",
-		"nowhere TestStepLifecycle":                                 "no test TestStepLifecycle in nowhere",
-		"engine world":                                              `"engine world" is not a test`,
-		"cmd/internal/cli TestTrapsRefused/expired":                 `TestTrapsRefused in cmd/internal/cli has no case "expired"`,
-		"cmd/internal/cli TestTrapBundle/expired CA":                `TestTrapBundle in cmd/internal/cli has no case "expired CA"`,
-		"cmd/internal/cli/testdata/script/none.txtar":               "no file cmd/internal/cli/testdata/script/none.txtar",
-		"cmd/internal/cli/testdata/script/../../script_test.go":     `"cmd/internal/cli/testdata/script/../../script_test.go" is not a test`,
-		"playbooks/renew.yaml":                                      `"playbooks/renew.yaml" is not a test`,
-		"cmd/internal/cli TestTrapsRefused/expired CA/and its name": `TestTrapsRefused in cmd/internal/cli has no case "and its name"`,
+		"engine TestStepLifecycle":                                        "",
+		"lab/e2e TestMemberDown":                                          "",
+		"actions/kube FuzzSurvey":                                         "",
+		"cmd/acceptance/renewal TestTrapsRefused/expired CA":              "",
+		"cmd/acceptance/commands/testdata/script/hostile.txtar":           "",
+		"engine TestTheOneloop":                                           "no test TestTheOneloop in engine",
+		"engine TestSudo":                                                 "no test TestSudo in engine",
+		"nowhere TestStepLifecycle":                                       "no test TestStepLifecycle in nowhere",
+		"engine world":                                                    `"engine world" is not a test`,
+		"cmd/acceptance/renewal TestTrapsRefused/expired":                 `TestTrapsRefused in cmd/acceptance/renewal has no case "expired"`,
+		"cmd/acceptance/renewal TestTrapBundle/expired CA":                `TestTrapBundle in cmd/acceptance/renewal has no case "expired CA"`,
+		"cmd/acceptance/commands/testdata/script/none.txtar":              "no file cmd/acceptance/commands/testdata/script/none.txtar",
+		"cmd/acceptance/commands/testdata/script/../../script_test.go":    `"cmd/acceptance/commands/testdata/script/../../script_test.go" is not a test`,
+		"playbooks/renew.yaml":                                            `"playbooks/renew.yaml" is not a test`,
+		"cmd/acceptance/renewal TestTrapsRefused/expired CA/and its name": `TestTrapsRefused in cmd/acceptance/renewal has no case "and its name"`,
 	} {
 		require.Equal(t, want, missing(t, ref), ref)
 	}
@@ -262,7 +262,7 @@ func wrongSources(cases []evidence, facts map[string]upstreamFact) (mistakes []s
 var (
 	quoted    = regexp.MustCompile("`([^`]+)`")
 	testRef   = regexp.MustCompile(`^([a-z0-9/.]+) ((?:Test|Fuzz)[A-Za-z0-9]+)(?:/(.+))?$`)
-	scriptRef = regexp.MustCompile(`^cmd/internal/cli/testdata/script/[a-z_]+\.txtar$`)
+	scriptRef = regexp.MustCompile(`^cmd/acceptance/commands/testdata/script/[a-z_]+\.txtar$`)
 )
 
 // missing says why a test that cases.yaml names cannot be found. It returns "" if the test exists.

@@ -66,6 +66,8 @@ func forbidden(from, to string) string {
 	readsOutputs := from == diagnosis && slices.Contains(packagesOfOutputs, to)
 	leavesGroupUpward := groupOf(from) != outside && groupOf(to) > groupOf(from)
 	switch {
+	case from == "cmd/internal/clitest" && to == "lab/kubeadm":
+		return "" // The tests of the command line run the real kubeadm.
 	case layer(to) > layer(from):
 		return "imports point down: " + strings.Join(layers, " < ")
 	case within(from, "lab/sequences/internal/judge"):

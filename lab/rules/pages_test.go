@@ -139,7 +139,7 @@ func repeatedHeadings(page string) (repeated []string) {
 }
 
 // TestExpiredPages checks that the Korean page has the same headings, commands and messages as
-// docs/expired.md. TestPages in cmd/certbook runs the commands.
+// docs/expired.md. TestPages in cmd/acceptance/pages runs the commands.
 func TestExpiredPages(t *testing.T) {
 	pages := markdown(t)
 	page, korean := pages["docs/expired.md"], pages["docs/ko/expired.md"]

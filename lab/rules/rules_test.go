@@ -100,7 +100,7 @@ func TestNoInitAndNoPanic(t *testing.T) {
 		}
 		for _, call := range calls(s) {
 			require.NotContains(t, []string{"panic", "log.Fatal", "log.Fatalf", "log.Panic"}, call.name, "%s", call.at)
-			if call.name == "os.Exit" && s.dir() != "engine/host/hosttest" { // which is there for TestMain
+			if call.name == "os.Exit" && !within(s.dir(), "engine/host/hosttest", "cmd/internal/clitest") { // These are there for TestMain.
 				require.Equal(t, "main main.go", s.file.Name.Name+" "+filepath.Base(s.path), "%s", call.at)
 			}
 		}

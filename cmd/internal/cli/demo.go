@@ -87,7 +87,7 @@ func demo(ctx context.Context, std streams, keep string, clusters int, try, expi
 	}
 	boxes := make([]*sandbox.Sandbox, 1)
 	if clusters > 0 {
-		boxes, err = demoFleet(dir, program, clusters, validFor)
+		boxes, err = DemoFleet(dir, program, clusters, validFor)
 	} else {
 		boxes[0], err = sandbox.New(dir, program, validFor)
 	}

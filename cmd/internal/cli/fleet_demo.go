@@ -19,8 +19,8 @@ import (
 // maxDemoFleet limits the clusters of a demo, each of which has a dozen processes.
 const maxDemoFleet = 20
 
-// demoFleet creates sandboxes for n clusters, and the file of their fleet. The later ones expire earlier.
-func demoFleet(dir, program string, n int, validFor time.Duration) (boxes []*sandbox.Sandbox, err error) {
+// DemoFleet creates sandboxes for n clusters, and the file of their fleet. The later ones expire earlier.
+func DemoFleet(dir, program string, n int, validFor time.Duration) (boxes []*sandbox.Sandbox, err error) {
 	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
 		return nil, fmt.Errorf("%s is not empty", dir)
 	}

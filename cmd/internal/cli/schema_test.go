@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -93,4 +94,15 @@ func needsExample(kind, pointer string, property map[string]any) bool {
 	// In a step, what with contains depends on the action.
 	obvious := []string{"name", "description", "about", "message", "warning", "reason", "sudo_password", "ssh_password", "step/properties/with"}
 	return !slices.ContainsFunc(obvious, func(name string) bool { return strings.HasSuffix(pointer, "/"+name) })
+}
+
+// TestSchemas checks that the committed schemas are up to date.
+func TestSchemas(t *testing.T) {
+	for _, kind := range []string{"playbook", "overlay", "steps", "inventory", "fleet", "secrets", "report"} {
+		committed, err := os.ReadFile("../../../schema/" + kind + ".schema.json")
+		require.NoError(t, err)
+		code, out, _ := certbook(t, "schema", "--no-plugins", kind)
+		require.Zero(t, code)
+		require.True(t, out == string(committed), "schema/%s.schema.json is stale; run: make schemas", kind)
+	}
 }

@@ -5,13 +5,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/stretchr/testify/require"
-
-	"certbook/actions/node/nodetest"
 	"certbook/engine/timer"
 	"certbook/playbooks/launch"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestTrialJudgesTheInstalledTimer reads units as install-timer writes them.
@@ -52,30 +50,4 @@ func TestTrialJudgesTheInstalledTimer(t *testing.T) {
 	notices, err = try(same...)
 	require.NoError(t, err)
 	require.Empty(t, notices)
-}
-
-// TestSiteSettingsOnTheSandbox has certificates with eight days left.
-func TestSiteSettingsOnTheSandbox(t *testing.T) {
-	t.Parallel()
-	s := newSandbox(t, 8*24*time.Hour, func(string) {})
-	overlay := func(text string) string {
-		file := filepath.Join(t.TempDir(), "site.yaml")
-		require.NoError(t, os.WriteFile(file, []byte("version: 1\n"+text), 0o600))
-		return file
-	}
-
-	// check takes its threshold from the documents, unless --warn is given.
-	late := overlay("vars: {renew_before: 5d}")
-	s.ends(0, "check", "-f", late)
-	s.ends(3, "check", "-f", late, "--warn", "30d")
-
-	// A timer fails, and its message is critical, if it is still postponed in the last days.
-	held := overlay("insert: [{at: before_run, steps: [{id: ask, action: confirm, with: {message: Go, unattended: postpone}}]}]")
-	sent, notify := channel(t)
-	const overdue = "the renewal was postponed, although certificates have less than"
-	require.Contains(t, s.ends(1, "run", "--unattended", "--try", "-f", held), overdue)
-	for range 2 { // The second run has nothing new to send.
-		require.Contains(t, s.ends(4, "run", "--unattended", "-f", held, "--notify", notify), overdue)
-	}
-	require.Contains(t, nodetest.Text(t, sent), `"critical"`)
 }

@@ -1,0 +1,77 @@
+//go:build full
+
+package commands_test
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"certbook/cmd/internal/clitest"
+	"certbook/engine/host/hosttest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestFullRunDirectory has no space for the first line of the log: nothing must be run,
+// and the report must not ask for manual attention.
+func TestFullRunDirectory(t *testing.T) {
+	dir := t.TempDir()
+	runs, playbook := filepath.Join(dir, "runs"), filepath.Join(dir, "p.yaml")
+	require.NoError(t, os.Mkdir(runs, 0o700))
+	if err := syscall.Mount("tmpfs", runs, "tmpfs", 0, "size=4k"); err != nil {
+		hosttest.Lacks(t, "this test needs to mount a file system: "+err.Error())
+	}
+	t.Cleanup(func() { require.NoError(t, syscall.Unmount(runs, 0)) })
+	require.NoError(t, os.WriteFile(filepath.Join(runs, "full"), make([]byte, 4096), 0o600))
+	require.NoError(t, os.WriteFile(playbook, []byte(`version: 1
+name: p
+plays: [{name: one, hosts: all, steps: [{id: make, action: run-command, with: {argv: [touch, made]}}]}]
+`), 0o600))
+	code, stdout, stderr := clitest.Certbook(t, "run", playbook, "--root", dir, "--yes", "--run-dir", runs)
+	require.Equal(t, 1, code)
+	require.Contains(t, stderr, "no space left on device")
+	require.Contains(t, stderr, "\nnext: check that "+runs+" is writable and has free space, or use another --run-dir\n")
+	require.NotContains(t, stdout, "needs manual attention")
+	require.NoFileExists(t, filepath.Join(dir, "made"))
+}
+
+// TestDiskFillsInTheMiddle fills the disk during a run. The report must have the changes
+// that were made, nothing may be changed without a log, and the run can be resumed once
+// there is space.
+func TestDiskFillsInTheMiddle(t *testing.T) {
+	dir := t.TempDir()
+	runs, playbook := filepath.Join(dir, "runs"), filepath.Join(dir, "p.yaml")
+	require.NoError(t, os.Mkdir(runs, 0o700))
+	if err := syscall.Mount("tmpfs", runs, "tmpfs", 0, "size=64k"); err != nil {
+		hosttest.Lacks(t, "this test needs to mount a file system: "+err.Error())
+	}
+	t.Cleanup(func() { require.NoError(t, syscall.Unmount(runs, 0)) })
+	require.NoError(t, os.WriteFile(playbook, []byte(`version: 1
+name: p
+plays:
+- name: one
+  hosts: all
+  steps:
+  - {id: first, action: run-command, with: {argv: [touch, first], creates: /first}}
+  - {id: fill, action: run-command, with: {argv: [sh, -c, 'touch filled; cat /dev/zero >runs/full; true'], creates: /filled}}
+  - {id: second, action: run-command, with: {argv: [touch, second], creates: /second}}
+- name: two
+  hosts: all
+  steps:
+  - {id: third, action: run-command, with: {argv: [touch, third], creates: /third}}
+`), 0o600))
+	code, stdout, stderr := clitest.Certbook(t, "run", playbook, "--root", dir, "--yes", "--run-dir", runs)
+	require.Equal(t, 5, code)
+	require.Contains(t, stdout, "localhost: stopped before it was finished\n")
+	require.Contains(t, stderr, "\nnext: check that "+runs+" is writable and has free space, or use another --run-dir\nnext: then resume the run: certbook resume ")
+	require.NoFileExists(t, filepath.Join(dir, "second"))
+	require.NoError(t, os.Remove(filepath.Join(runs, "full")))
+	code, stdout, stderr = clitest.Certbook(t, "resume", "--run-dir", runs, "--yes")
+	require.Zero(t, code, stderr)
+	require.Regexp(t, `^run \S+: ok, 1 host in \d+s\n  ran +touch first, sh -c .*, touch second, touch third\n`, stdout, "of both attempts")
+	require.NotContains(t, stderr, "touch first")
+	require.FileExists(t, filepath.Join(dir, "second"))
+	require.FileExists(t, filepath.Join(dir, "third"))
+}

@@ -1,0 +1,15 @@
+//go:build full
+
+package commands_test
+
+import (
+	"testing"
+
+	"certbook/engine/host/hosttest"
+)
+
+// TestScriptWithPrograms is TestScript for the scripts that need other programs.
+func TestScriptWithPrograms(t *testing.T) {
+	hosttest.Needs(t, "ssh-keygen", "systemd-analyze")
+	runScripts(t, "testdata/script-full")
+}

@@ -1,0 +1,39 @@
+package customizing_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"certbook/actions/node/nodetest"
+	"certbook/cmd/internal/clitest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestSiteSettingsOnTheSandbox has certificates with eight days left.
+func TestSiteSettingsOnTheSandbox(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 8*24*time.Hour, func(string) {})
+	overlay := func(text string) string {
+		file := filepath.Join(t.TempDir(), "site.yaml")
+		require.NoError(t, os.WriteFile(file, []byte("version: 1\n"+text), 0o600))
+		return file
+	}
+
+	// check takes its threshold from the documents, unless --warn is given.
+	late := overlay("vars: {renew_before: 5d}")
+	s.Ends(0, "check", "-f", late)
+	s.Ends(3, "check", "-f", late, "--warn", "30d")
+
+	// A timer fails, and its message is critical, if it is still postponed in the last days.
+	held := overlay("insert: [{at: before_run, steps: [{id: ask, action: confirm, with: {message: Go, unattended: postpone}}]}]")
+	sent, notify := clitest.NotifyChannel(t)
+	const overdue = "the renewal was postponed, although certificates have less than"
+	require.Contains(t, s.Ends(1, "run", "--unattended", "--try", "-f", held), overdue)
+	for range 2 { // The second run has nothing new to send.
+		require.Contains(t, s.Ends(4, "run", "--unattended", "-f", held, "--notify", notify), overdue)
+	}
+	require.Contains(t, nodetest.Text(t, sent), `"critical"`)
+}

@@ -1,0 +1,125 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"certbook/actions"
+	"certbook/engine"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestActionsPage checks that docs/reference/actions.md describes every action as it is. With
+// CERTBOOK_UPDATE=1 it writes the page.
+func TestActionsPage(t *testing.T) {
+	const file = "../../../docs/reference/actions.md"
+	page := actionsPage()
+	if os.Getenv("CERTBOOK_UPDATE") != "" {
+		require.NoError(t, os.WriteFile(file, []byte(page), 0o644))
+	}
+	committed, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.True(t, page == string(committed), "docs/reference/actions.md is stale; run: make schemas")
+}
+
+func actionsPage() string {
+	registry := actions.Registry(actions.Context{})
+	var list, rest strings.Builder
+	for _, group := range groupActions(registry) {
+		fmt.Fprintf(&list, "\n**%s**\n\n| action | what it does |\n|---|---|\n", group.title)
+		fmt.Fprintf(&rest, "\n## %s\n", group.title)
+		for _, name := range group.names {
+			fmt.Fprintf(&list, "| [`%s`](#%[1]s) | %s |\n", name, registry[name].Summary)
+			describeAction(&rest, name, registry[name])
+		}
+	}
+	return `# Actions
+
+What a step of a playbook can do. ` + "`certbook actions NAME`" + ` prints the same for one action, and has [plug-ins](plugins.md) too. The
+[language reference](language.md) says how to write a step.
+
+Every action has the outputs ` + "`changed`, `skipped`, `failed` and `reverted`" + `, which are true or false, and ` + "`status`" + `:
+` + "`" + strings.Join(engine.Statuses, "`, `") + "`. Expressions read them as `steps.ID.NAME`" + `.
+
+The seven basic actions are the steps of a renewal by hand. The [README](../../README.md#a-playbook-of-your-own) has a playbook that is made of them.
+` + list.String() + rest.String()
+}
+
+func describeAction(page *strings.Builder, name string, spec engine.Spec) {
+	fmt.Fprintf(page, "\n### %s\n\n%s%s.\n", name, strings.ToUpper(spec.Summary[:1]), spec.Summary[1:])
+	if doc := strings.TrimSpace(spec.Doc); doc != "" {
+		fmt.Fprintf(page, "\n%s\n", doc)
+	}
+	if arguments := spec.Arguments(); arguments.NumField() > 0 {
+		fmt.Fprintf(page, "\n%s", strings.Replace(keyTable(arguments), "| key |", "| argument |", 1))
+	}
+	if spec.Outputs != nil {
+		page.WriteString("\nOutputs:\n\n")
+		listOutputs(page, reflect.TypeOf(spec.Outputs), "")
+	}
+	fmt.Fprintf(page, "\nReverted by a rollback: %s.\n\n```yaml\n%s\n```\n", rollbackText(spec), strings.TrimSpace(spec.Example))
+}
+
+// TestGroupsOfActions checks that the groups have every action once, and none that does not exist.
+func TestGroupsOfActions(t *testing.T) {
+	registry := actions.Registry(actions.Context{})
+	var listed []string
+	for _, group := range groupActions(registry) {
+		listed = append(listed, group.names...)
+	}
+	require.ElementsMatch(t, slices.Collect(maps.Keys(registry)), listed)
+}
+
+// listOutputs writes the outputs of an action, and below a list the fields of its items.
+func listOutputs(page *strings.Builder, t reflect.Type, indent string) {
+	for f := range t.Fields() {
+		if name := f.Tag.Get("expr"); name != "" {
+			fmt.Fprintf(page, "%s- `%s`: %s\n", indent, name, f.Tag.Get("doc"))
+			if f.Type.Kind() == reflect.Slice && f.Type.Elem().Kind() == reflect.Struct {
+				listOutputs(page, f.Type.Elem(), indent+"  ")
+			}
+		}
+	}
+}
+
+// TestActionPages checks the documentation of every action.
+func TestActionPages(t *testing.T) {
+	_, list, _ := certbook(t, "actions")
+	for name, spec := range actions.Registry(actions.Context{}) {
+		require.Contains(t, list, name)
+		code, page, _ := certbook(t, "actions", name)
+		require.Zero(t, code)
+		require.Truef(t, strings.HasPrefix(page, name+" - "+spec.Summary+"\n"), "%s", page)
+		rest := page
+		for _, part := range []string{"\nArguments:\n", "\nOutputs, as steps.ID.NAME in expressions:\n", "\nReverted by a rollback: ", "\nExample:\n  - id: "} {
+			_, after, found := strings.Cut(rest, part)
+			require.Truef(t, found, "%s: no %q in its place", name, part)
+			rest = after
+		}
+		require.Containsf(t, rest, "action: "+name, "the example of %s", name)
+	}
+}
+
+// TestActionExamples compiles the example in every action's documentation.
+func TestActionExamples(t *testing.T) {
+	for name, spec := range actions.Registry(actions.Context{}) {
+		text := "version: 1\nname: example\nplays:\n- name: one\n  hosts: all\n  steps:\n"
+		if strings.Contains(spec.Example, "steps.expiry.") && name != "check-expiry" {
+			text += "  - {id: expiry, action: check-expiry}\n"
+		}
+		for line := range strings.Lines(spec.Example) {
+			text += "  " + line
+		}
+		file := filepath.Join(t.TempDir(), "example.yaml")
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		code, _, errs := certbook(t, "lint", file)
+		require.Zerof(t, code, "the example of %s: %s", name, errs)
+	}
+}

@@ -1,8 +1,0 @@
-//go:build full
-
-package cli
-
-import "certbook/engine/host/hosttest"
-
-// isolate keeps the tests that run as root away from this machine's own files and its network.
-func isolate() { hosttest.Offline() }
