@@ -6,13 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/standalone"
 	fleetview "certbook/cmd/internal/fleet/view"
 	"certbook/cmd/internal/fleet/work"
-	"certbook/engine"
 	"certbook/engine/report/live"
 	"certbook/playbooks/launch"
 	"certbook/schema"
@@ -139,48 +137,6 @@ func isFleet(name string) bool {
 	return err == nil && schema.IsFleet(src)
 }
 
-// givenFlags returns those of these flags that were given, as arguments for another command.
-func (j *fleetJob) givenFlags(names ...string) (args []string) {
-	j.given.Visit(func(f *pflag.Flag) {
-		values := []string{f.Value.String()}
-		if list, ok := f.Value.(pflag.SliceValue); ok {
-			values = list.GetSlice()
-		}
-		for _, value := range values {
-			switch {
-			case !slices.Contains(names, f.Name):
-			case f.Value.Type() != "bool":
-				args = append(args, "--"+f.Name, value)
-			case value == "true":
-				args = append(args, "--"+f.Name)
-			}
-		}
-	})
-	return args
-}
-
-// clusterFlags are the flags of a rollout that the run on each cluster gets.
-var clusterFlags = []string{"overlay", "set", "vars", "exchange", "age-identity", "accept-new", "sudo-password-file", "ssh-config", "sign-key"}
-
-// runCommand returns the command line that rolls the playbook out to the same clusters. With absolute, it
-// works in any directory.
-func (j *fleetJob) runCommand(absolute bool) string {
-	argv := []string{"certbook", "fleet", "run", j.file}
-	if j.playbook != playbookName(nil) {
-		argv = append(argv, j.playbook)
-	}
-	argv = append(argv, j.givenFlags(append([]string{"limit", "run-dir", "notify", "metrics"}, clusterFlags...)...)...)
-	for i := 3; i < len(argv); i++ {
-		flag := j.given.Lookup(argv[i-1][min(2, len(argv[i-1])):])
-		isFile := i == 3 || i == 4 && argv[i] == j.playbook && filepath.Ext(j.playbook) != "" || flag != nil && isPath(flag, argv[i])
-		if full, err := filepath.Abs(argv[i]); absolute && isFile && err == nil {
-			argv[i] = full
-		}
-		argv[i], _ = schema.Scrub("", argv[i]) // somebody may have set a password
-	}
-	return engine.Command{Argv: argv}.Line()
-}
-
 // show begins to show the progress. The caller stops j.prompts.out.
 func (j *fleetJob) show() *fleetview.Progress {
 	shown := j.std.progress(live.Mode(j.progress), false)
@@ -264,7 +220,7 @@ be checked, else 3 if one is due or needs attention.`,
 			if err != nil {
 				return err
 			}
-			if doc.RunCommand = j.runCommand(false); warn != "" {
+			if doc.RunCommand = j.runCommand(asGiven); warn != "" {
 				doc.RunCommand += " --set renew_before=" + warn
 			}
 			status, unreadable := j.Status()
@@ -302,7 +258,7 @@ code is 1 if a cluster is offline or unhealthy, or its run would fail.`,
 			if err != nil {
 				return err
 			}
-			doc.RunCommand = j.runCommand(false)
+			doc.RunCommand = j.runCommand(asGiven)
 			doc.AdviseFixes(j.fixCommand)
 			if err := j.print(doc); err != nil || doc.ExitCode() == 3 && !detailed {
 				return err
@@ -336,7 +292,7 @@ needs attention, or was never looked at.`,
 			if err != nil {
 				return err
 			}
-			doc.RunCommand = j.runCommand(false)
+			doc.RunCommand = j.runCommand(asGiven)
 			doc.AdviseFixes(j.fixCommand)
 			return cmp.Or(j.print(doc), exitWith(doc.ExitCode()))
 		},

@@ -17,6 +17,6 @@ func (j *fleetJob) fixCommand(fix, clusters []string) string {
 	return engine.Command{Argv: slices.Concat(
 		[]string{"certbook", "fleet", "run", file}, fix,
 		[]string{"--limit", strings.Join(clusters, ",")},
-		j.givenFlags("run-dir", "age-identity", "sudo-password-file", "ssh-config", "sign-key"),
+		j.givenFlags(asGiven, "run-dir", "age-identity", "sudo-password-file", "ssh-config", "sign-key"),
 	)}.Line()
 }

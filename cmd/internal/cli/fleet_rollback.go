@@ -5,11 +5,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"certbook/cmd/internal/fleet/standalone"
 	fleetview "certbook/cmd/internal/fleet/view"
-	"certbook/engine"
 	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -180,25 +178,4 @@ func (j *fleetJob) undoHaltCommand(doc *fleetview.FleetDocument) string {
 		return ""
 	}
 	return j.rollbackCommand(file, id)
-}
-
-// commandLine returns 'certbook fleet' with arguments, and with those of the named flags that were given.
-// It works in any directory.
-func (j *fleetJob) commandLine(args, flags []string) string {
-	argv := append([]string{"certbook", "fleet"}, args...)
-	var flag string
-	for _, word := range j.givenFlags(flags...) {
-		if known := j.given.Lookup(flag); known != nil && isPath(known, word) {
-			if full, err := filepath.Abs(word); err == nil {
-				word = full
-			}
-		}
-		flag = ""
-		if name, isFlag := strings.CutPrefix(word, "--"); isFlag {
-			flag = name
-		}
-		word, _ = schema.Scrub("", word) // Somebody may have set a password.
-		argv = append(argv, word)
-	}
-	return engine.Command{Argv: argv}.Line()
 }

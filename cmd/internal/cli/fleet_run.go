@@ -88,7 +88,7 @@ func (j *fleetJob) run(ctx context.Context, args []string, order standalone.Orde
 		order.AskApproval = j.ask
 	}
 	surviveSIGPIPE()
-	order.Playbook, order.Unattended, order.Command = j.playbook, j.forTimer, j.runCommand(true)
+	order.Playbook, order.Unattended, order.Command = j.playbook, j.forTimer, j.runCommand(absolutePath)
 	if j.yes || j.forTimer {
 		order.Command += " --yes"
 	}
@@ -181,7 +181,7 @@ func (j *fleetJob) requireCanaries(dismissed []string) error {
 		if slices.Contains(dismissed, canary.Name) {
 			continue
 		}
-		command := j.runCommand(true)
+		command := j.runCommand(absolutePath)
 		withFlag := func(flag string) string {
 			return command + " " + engine.Command{Argv: []string{flag, canary.Name}}.Line()
 		}
@@ -203,7 +203,7 @@ func (j *fleetJob) requireCanaries(dismissed []string) error {
 
 // prepareTasks sets what the processes of the clusters are started with.
 func (j *fleetJob) prepareTasks() (err error) {
-	j.Flags = j.givenFlags(clusterFlags...)
+	j.Flags = j.givenFlags(asGiven, clusterFlags...)
 	j.Options.Prompter = nil // as in those processes
 	j.Program, err = os.Executable()
 	return err

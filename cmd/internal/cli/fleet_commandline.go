@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"path/filepath"
+	"slices"
+
+	"certbook/engine"
+	"certbook/schema"
+
+	"github.com/spf13/pflag"
+)
+
+// This file builds the command lines that a command on a fleet passes on, or advises.
+
+// clusterFlags are the flags of a rollout that the run on each cluster gets.
+var clusterFlags = []string{"overlay", "set", "vars", "exchange", "age-identity", "accept-new", "sudo-password-file", "ssh-config", "sign-key"}
+
+// pathForm writes a path for a command line. It is either asGiven or absolutePath.
+type pathForm func(path string) string
+
+func asGiven(path string) string { return path }
+
+// absolutePath makes a command work in any directory. If the current one is unknown, the path stays as it is.
+func absolutePath(path string) string {
+	if full, err := filepath.Abs(path); err == nil {
+		return full
+	}
+	return path
+}
+
+// runCommand returns the command line that rolls the playbook out to the same clusters.
+func (j *fleetJob) runCommand(form pathForm) string {
+	args := []string{form(j.file)}
+	switch {
+	case filepath.Ext(j.playbook) != "": // The playbook is a file, and not a shipped one.
+		args = append(args, form(j.playbook))
+	case j.playbook != playbookName(nil): // The default playbook needs no argument.
+		args = append(args, j.playbook)
+	}
+	args = append(args, j.givenFlags(form, append([]string{"limit", "run-dir", "notify", "metrics"}, clusterFlags...)...)...)
+	return fleetCommandLine([]string{"run"}, withoutSecrets(args))
+}
+
+// commandLine returns 'certbook fleet' with arguments, and with those of the named flags that were given.
+// It works in any directory.
+func (j *fleetJob) commandLine(args, flags []string) string {
+	return fleetCommandLine(args, withoutSecrets(j.givenFlags(absolutePath, flags...)))
+}
+
+func fleetCommandLine(args, more []string) string {
+	return engine.Command{Argv: slices.Concat([]string{"certbook", "fleet"}, args, more)}.Line()
+}
+
+// givenFlags returns those of the named flags that were given, as arguments for another command.
+func (j *fleetJob) givenFlags(form pathForm, names ...string) (args []string) {
+	j.given.Visit(func(flag *pflag.Flag) {
+		if slices.Contains(names, flag.Name) {
+			args = append(args, repeatFlag(flag, form)...)
+		}
+	})
+	return args
+}
+
+// repeatFlag returns the arguments that give a flag its present value.
+func repeatFlag(flag *pflag.Flag, form pathForm) (args []string) {
+	name, values := "--"+flag.Name, []string{flag.Value.String()}
+	if flag.Value.Type() == "bool" {
+		if values[0] == "true" {
+			return []string{name}
+		}
+		return nil
+	}
+	if list, ok := flag.Value.(pflag.SliceValue); ok {
+		values = list.GetSlice()
+	}
+	for _, value := range values {
+		if isPath(flag, value) {
+			value = form(value)
+		}
+		args = append(args, name, value)
+	}
+	return args
+}
+
+// withoutSecrets hides what looks like a secret, since somebody may have given a password to --set.
+func withoutSecrets(args []string) (shown []string) {
+	for _, arg := range args {
+		scrubbed, _ := schema.Scrub("", arg)
+		shown = append(shown, scrubbed)
+	}
+	return shown
+}
