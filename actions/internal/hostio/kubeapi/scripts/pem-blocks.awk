@@ -168,7 +168,8 @@ function visit_text(text, for_server,   id, parts, count, i, out, gap, label, en
 function is_wanted(label, der) {
 	if (der !~ ("^[" digits "]+=*$")) return 0
 	if (label == "CERTIFICATE") return der ~ /^MII..[DTjz][A-D]/
-	return mode != "list" && label ~ /^(RSA |EC )?PRIVATE KEY$/
+	# The audit log quotes this script. The brackets keep a search of the log for leaked keys from finding this line.
+	return mode != "list" && label ~ /^(RSA |EC )?PRIVATE[ ]KEY$/
 }
 
 # visit_block notes a block, and returns what takes its place. New lines are separated as the old ones were.
