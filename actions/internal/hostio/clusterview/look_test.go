@@ -2,6 +2,7 @@ package clusterview
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
+	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -93,4 +95,26 @@ func TestRestOfTheCluster(t *testing.T) {
 	require.Contains(t, said(look()), "no API server could be asked", "an answer that is not understood")
 	n.NoAPI = "Unauthorized"
 	require.Contains(t, said(look()), "Unauthorized")
+}
+
+// TestExpiredEtcdIsNotAsked looks from a master whose API is down. etcdctl would only wait for its timeout.
+func TestExpiredEtcdIsNotAsked(t *testing.T) {
+	n := nodetest.Cluster(t, "crictl")
+	n.NoAPI = "Unauthorized"
+	now, err := n.Now(t.Context())
+	require.NoError(t, err)
+	nodetest.ControlPlane(t, n.Fake, now)
+	n.Edit(t, "etcd", "--initial-cluster=", "--initial-cluster=first=https://172.30.0.19:2380,")
+	layout, err := node.Survey(t.Context(), n)
+	require.NoError(t, err)
+	asksEtcd := func(c hosttest.Call) bool { return slices.Contains(c.Command.Argv, "etcdctl") }
+
+	afterExpiry := Look(t.Context(), n, layout, now.Add(366*day))
+	require.False(t, slices.ContainsFunc(n.Calls(), asksEtcd))
+	require.Len(t, afterExpiry.Masters, 1, "the manifest names one other member")
+	require.Equal(t, "172.30.0.19:6443", afterExpiry.Masters[0].Address)
+
+	beforeExpiry := Look(t.Context(), n, layout, now.Add(364*day))
+	require.True(t, slices.ContainsFunc(n.Calls(), asksEtcd))
+	require.Len(t, beforeExpiry.Masters, 2, "etcd names two other members")
 }
