@@ -216,6 +216,12 @@ func judge(p engine.Probe, facts engine.Output, problem func(string, ...any), re
 // cluster's configuration that certificates lack, and reports Secrets with a copy of etcd's
 // client certificate that expires soon. An API server that does not answer is no problem.
 func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) (warnings []string, copies []engine.Finding) {
+	// Each request starts a kubectl, and a recovery waits for them. One is enough to learn that admin.conf is refused.
+	if kube.Find(found, "admin.conf").State(a.now(), 0) == kube.Expired {
+		if _, err := node.QueryCluster(ctx, p, layout, kube.ConfigurationPath); err != nil {
+			return unansweredWarnings(err), nil
+		}
+	}
 	paths := append([]string{kube.ConfigurationPath}, kube.RenewalPaths(layout.Node.Name, a.Cluster)...)
 	var answers [][]byte
 	var copiesErr error
@@ -228,12 +234,10 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 			return nil
 		},
 	)
-	switch {
-	case errors.Is(err, node.ErrNoCluster):
-		return nil, nil
-	case err != nil:
-		return []string{fmt.Sprintf("cannot look for kucero, ekco and Cluster API, nor check names in the cluster's configuration: %v", err)}, copies
-	case copiesErr != nil:
+	if err != nil {
+		return unansweredWarnings(err), copies
+	}
+	if copiesErr != nil {
 		warnings = append(warnings, fmt.Sprintf("cannot look for copies of etcd's client certificate in Secrets: %v", copiesErr))
 	}
 	names, err := kube.NameWarnings(layout, a.withAdded(found), answers[0])
@@ -245,6 +249,15 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 		renewals = []string{fmt.Sprintf("cannot look for kucero, ekco and Cluster API: %v", err)}
 	}
 	return slices.Concat(warnings, names, renewals[:min(len(renewals), node.MaxNamed)]), copies
+}
+
+// unansweredWarnings says what is not checked because the API server has not answered. A host that is no master has
+// nothing to check.
+func unansweredWarnings(err error) []string {
+	if errors.Is(err, node.ErrNoCluster) {
+		return nil
+	}
+	return []string{fmt.Sprintf("cannot look for kucero, ekco and Cluster API, nor check names in the cluster's configuration: %v", err)}
 }
 
 // withAdded returns the certificates with the names that the run adds.

@@ -130,6 +130,36 @@ func TestPreflightNamesRenewalsInTheCluster(t *testing.T) {
 	}
 }
 
+// TestPreflightAsksOnceWithAnExpiredAdminConf counts the requests, because a recovery waits for each of them.
+func TestPreflightAsksOnceWithAnExpiredAdminConf(t *testing.T) {
+	ask := func(age time.Duration, refusal string) (requests int, warnings []string) {
+		n := nodetest.NewNode(t, "crictl")
+		n.NoAPI = refusal
+		now, err := n.Now(t.Context())
+		require.NoError(t, err)
+		nodetest.ControlPlane(t, n.Fake, now.Add(-age))
+		a := &Preflight{Cluster: true, now: func() time.Time { return now }}
+		s, err := a.survey(t.Context(), n)
+		require.NoError(t, err)
+		for _, call := range n.Calls("Query") {
+			if strings.Contains(call.Command.Line(), "kubectl --kubeconfig") {
+				requests++
+			}
+		}
+		return requests, s.inCluster
+	}
+	const overAYear = 366 * 24 * time.Hour
+	usualRequests, usualWarnings := ask(0, "Unauthorized")
+	require.Greater(t, usualRequests, 1)
+
+	requests, warnings := ask(overAYear, "Unauthorized")
+	require.Equal(t, 1, requests)
+	require.Equal(t, usualWarnings, warnings)
+
+	requests, _ = ask(overAYear, "")
+	require.Greater(t, requests, usualRequests, "an API server that accepts admin.conf is asked everything")
+}
+
 // TestPreflightNamesRenewals checks real files: enabled timers and crontabs that renew
 // certificates, or run a script that does.
 func TestPreflightNamesRenewals(t *testing.T) {
