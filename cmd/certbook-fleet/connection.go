@@ -51,7 +51,9 @@ func (c *connection) needsMutual() bool {
 // settings checks the flags, and returns those of TLS, or nil. It connects to nothing.
 func (c *connection) settings() (*tls.Config, error) {
 	host, port, err := net.SplitHostPort(c.address)
-	if _, notPort := net.LookupPort("tcp", port); err != nil || notPort != nil || host == "" || port == "" {
+	_, portErr := net.LookupPort("tcp", port)
+	hasBoth := err == nil && host != "" && port != ""
+	if !hasBoth || portErr != nil {
 		return nil, display.Errorf("--address %q is not a host and a port; write it like temporal.example.org:7233", c.address)
 	}
 	switch {

@@ -134,11 +134,17 @@ func againFor(cmd *cobra.Command, arg string) string {
 	return engine.Command{Argv: words}.Line()
 }
 
+// looksLikeAFile reports whether an argument has a directory, or the extension of a document.
+func looksLikeAFile(arg string) bool {
+	return strings.Contains(arg, "/") || slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(arg))
+}
+
 // openNamed is like open for a document or the name of a fleet, so that a rollout can be cancelled
 // while its document is broken.
 func (c *connection) openNamed(cmd *cobra.Command, arg string) (session, error) {
 	info, err := os.Stat(arg)
-	if (err != nil || info.IsDir()) && !strings.Contains(arg, "/") && !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(arg)) {
+	isFile := err == nil && !info.IsDir()
+	if !isFile && !looksLikeAFile(arg) {
 		return c.open(cmd, arg, arg)
 	}
 	f, err := fleet.Load(arg)

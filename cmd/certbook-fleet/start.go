@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,7 +33,7 @@ func (o *order) flags(f *pflag.FlagSet) {
 
 // load reads the document for an order.
 func (o order) load(file string) (*fleet.Fleet, error) {
-	if o.Playbook == "" || strings.ContainsAny(o.Playbook, "/") || strings.HasSuffix(o.Playbook, ".yaml") || strings.HasSuffix(o.Playbook, ".yml") {
+	if o.Playbook == "" || looksLikeAFile(o.Playbook) {
 		return nil, wrongUsage{display.Errorf("--playbook %q is no name; give the file to --playbook of each worker, and here its name without .yaml", o.Playbook)}
 	}
 	if err := checkVariables(o.Set); err != nil {
@@ -113,7 +112,8 @@ func begin(ctx context.Context, c client.Client, f *fleet.Fleet, o order, anew b
 	s := state{Rollout: f.Rollout(history.NewID(now), o.Playbook, now), limits: o.limits, Digest: f.Digest(), Set: o.Set}
 	s.Announces = true
 	s.Looks = min(looksPerSite*len(sitesOf(f)), 200)
-	sameOrder := err == nil && !anew && last.Playbook == o.Playbook && slices.Equal(last.Set, o.Set)
+	mayContinue := err == nil && !anew
+	sameOrder := mayContinue && last.Playbook == o.Playbook && slices.Equal(last.Set, o.Set)
 	left, err := reminded(ctx, c, f.Name)
 	if err != nil {
 		return false, err

@@ -57,14 +57,18 @@ func statusCommand(conn *connection) *cobra.Command {
 
 func hasEnded(phase fleet.Phase) bool { return fleet.Decision{Phase: phase}.Ended() }
 
+func goesOnByItself(phase fleet.Phase) bool { return !hasEnded(phase) && phase != fleet.Approval }
+
 func (s session) status(ctx context.Context, o showing) error {
 	now, phase, err := s.current(ctx)
-	for pause := time.Second / 4; err == nil && o.wait && !hasEnded(phase) && phase != fleet.Approval; pause = min(pause*5/4, 15*time.Second) {
+	pause := time.Second / 4
+	for err == nil && o.wait && goesOnByItself(phase) {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
 		}
 		now, phase, err = s.current(ctx)
+		pause = min(pause*5/4, 15*time.Second)
 	}
 	if err != nil {
 		return err

@@ -63,8 +63,10 @@ func (r *Rollout) Approve(wave string) (approved int) {
 // others from shown, because an approval is used once.
 func (r *Rollout) ApproveShown(wave string, shown Plans) (approved int) {
 	for i, m := range r.Members {
-		plan, wasShown := shown[m.Name]
-		if r.Waves[m.Wave].Name == wave && r.Unapproved(m) && wasShown && plan == m.Plan {
+		if r.Waves[m.Wave].Name != wave || !r.Unapproved(m) {
+			continue
+		}
+		if plan, wasShown := shown[m.Name]; wasShown && plan == m.Plan {
 			delete(shown, m.Name)
 			r.Members[i].Approved, r.queues = true, nil
 			approved++

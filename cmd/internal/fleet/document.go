@@ -101,7 +101,11 @@ func Load(file string) (*Fleet, error) {
 func checkName(errs *schema.Diagnostics, kind, name string, at schema.Pos) {
 	before := errs.Len()
 	schema.CheckName(errs, kind, name, at)
-	if errs.Len() == before && (strings.ContainsAny(name[:1], ".-") || strings.ContainsAny(name, `\:`) || len(name) > 100) {
+	if errs.Len() != before {
+		return
+	}
+	beginsBadly := strings.ContainsAny(name[:1], ".-")
+	if beginsBadly || strings.ContainsAny(name, `\:`) || len(name) > 100 {
 		errs.Add(at, "%s name %q: it must not begin with . or -, contain \\ or :, or be longer than 100 bytes; set another with the key name", kind, name)
 	}
 }

@@ -70,7 +70,10 @@ func (r *Rollout) mayChange(wave int, halted bool) bool {
 	earlierIsUnchecked := slices.ContainsFunc(earlier, func(w waveQueue) bool { return w.uncheckedForLaterWaves > 0 })
 	if earlierIsUnchecked || q.waves[wave].uncheckedForOwnWave > 0 {
 		r.scheduleRechecks(func(m Member) bool {
-			return m.Wave < wave && m.needsRecheck() || m.Wave == wave && m.needsRecheckInOwnWave()
+			if m.Wave == wave {
+				return m.needsRecheckInOwnWave()
+			}
+			return m.Wave < wave && m.needsRecheck()
 		})
 	}
 	for w := range earlier {

@@ -222,7 +222,8 @@ func (r *Rollout) rewind(wave int) {
 	r.Open = wave
 	for i := range r.Members {
 		m := &r.Members[i]
-		if m.Wave > wave && m.Failed && !m.Running && !m.harmed() {
+		failedWithoutHarm := m.Failed && !m.harmed()
+		if m.Wave > wave && failedWithoutHarm && !m.Running {
 			// A halted rollout would try it again at once. Now it waits for its turn.
 			m.Failed, m.StandIn = false, false
 			m.schedule(Look, time.Time{})

@@ -486,7 +486,10 @@ func (m Member) Settled() bool {
 // such expiry is known.
 func (r *Rollout) FirstLeft() (first *Member) {
 	for i, m := range r.Members {
-		if !m.Settled() && !m.Expires.IsZero() && (first == nil || m.Expires.Before(first.Expires)) {
+		if m.Settled() || m.Expires.IsZero() {
+			continue
+		}
+		if first == nil || m.Expires.Before(first.Expires) {
 			first = &r.Members[i]
 		}
 	}

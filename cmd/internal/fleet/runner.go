@@ -66,15 +66,17 @@ type Request struct {
 // The process outlives ctx and the caller: ending ctx only ends the waiting, with the error of ctx. Any
 // other error means that nothing was started. The caller decides which playbooks a task may name.
 func (r Runner) Do(ctx context.Context, c Cluster, t Task) (Report, error) {
-	for again := false; ; again = true {
-		report, err := r.once(ctx, c, t)
-		if err != nil && again && ctx.Err() == nil {
-			return Report{Result: Result{Outcome: Lost}, Reason: err.Error()}, nil
-		}
-		if err != nil || report.Outcome != Lost || again || r.stopped() {
-			return report, err
-		}
+	report, err := r.once(ctx, c, t)
+	if err != nil || report.Outcome != Lost || r.stopped() {
+		return report, err
 	}
+
+	// The process has ended without a report, so the task gets a second one.
+	report, err = r.once(ctx, c, t)
+	if err != nil && ctx.Err() == nil { // The first process was started, which an error would deny.
+		return Report{Result: Result{Outcome: Lost}, Reason: err.Error()}, nil
+	}
+	return report, err
 }
 
 func (r Runner) stopped() bool {

@@ -77,8 +77,9 @@ func (c *Controller) each(ctx context.Context, clusters []fleet.Cluster, do func
 func (c *Controller) Limit(terms []string) error {
 	has := func(cluster fleet.Cluster, term string) bool {
 		key, value, isLabel := strings.Cut(term, "=")
-		label, ok := cluster.Labels[key]
-		return cluster.Name == term || isLabel && ok && label == value
+		label, hasKey := cluster.Labels[key]
+		hasLabel := isLabel && hasKey && label == value
+		return cluster.Name == term || hasLabel
 	}
 	for _, term := range terms {
 		if !slices.ContainsFunc(c.Fleet.Clusters, func(cluster fleet.Cluster) bool { return has(cluster, term) }) {

@@ -39,13 +39,12 @@ func (d *driver) Cancelled() bool {
 	}
 }
 
-// Store saves the rollout. What looks have found may wait: they can be repeated.
+// Store saves the rollout, unless that can wait.
 func (d *driver) Store(next fleet.Decision) error {
 	if next.Phase != d.Phase {
 		d.Progress.Phase(next)
 	}
-	changes := slices.ContainsFunc(next.Start, func(t fleet.Task) bool { return t.Step == fleet.Run })
-	if !d.unsaved && !changes && next.Phase == d.Phase && (len(next.Start) == 0 || time.Since(d.Saved) < 5*time.Second) {
+	if !d.mustSave(next) {
 		return nil
 	}
 	d.Phase, d.Until, d.Saved, d.unsaved = next.Phase, next.Wake, d.Now(), false
@@ -53,6 +52,16 @@ func (d *driver) Store(next fleet.Decision) error {
 		return display.Errorf("cannot save the rollout, so nothing more was started: %w; fix that, and repeat the command", err)
 	}
 	return nil
+}
+
+// mustSave reports whether the rollout has to be saved before a decision is carried out. What looks have found
+// may wait for a few seconds, because they can be repeated.
+func (d *driver) mustSave(next fleet.Decision) bool {
+	startsARun := slices.ContainsFunc(next.Start, func(t fleet.Task) bool { return t.Step == fleet.Run })
+	if d.unsaved || startsARun || next.Phase != d.Phase {
+		return true
+	}
+	return len(next.Start) > 0 && time.Since(d.Saved) >= 5*time.Second
 }
 
 func (d *driver) Start(t fleet.Task, done func(fleet.Result)) {
@@ -87,8 +96,9 @@ func (d *driver) note(t fleet.Task, report fleet.Report) {
 	}
 	passed := seen.Outcome == fleet.Healthy || seen.Outcome == fleet.NoKubernetes
 	playbookHasReported := slices.Contains([]fleet.Outcome{fleet.Changed, fleet.NotDue, fleet.Waiting, fleet.Postponed, fleet.Busy}, before.Outcome)
+	reportSaysMore := before.Reason != "" || t.Step == fleet.Recheck
 	switch {
-	case passed && playbookHasReported && (before.Reason != "" || t.Step == fleet.Recheck):
+	case passed && playbookHasReported && reportSaysMore:
 		return // A check that has passed adds nothing to what the playbook has found.
 	case t.Step == fleet.Recheck && d.wasDismissedAfterItsChange(t.Cluster):
 		return // Its reason says that.

@@ -11,6 +11,7 @@ import (
 
 	"certbook/cmd/internal/fleet"
 	"certbook/cmd/internal/fleet/view"
+	"certbook/cmd/internal/fleet/work"
 	"certbook/schema"
 	"certbook/schema/display"
 )
@@ -32,10 +33,14 @@ func (c *Controller) Concerned(playbook string) []fleet.Cluster {
 		names[cluster.Name] = true
 	}
 	related := c.relatedFleets()
+	isOurs := func(failure *work.Failure) bool {
+		isAtThisSite := c.Site == fleet.AllSites || c.Site == failure.Site
+		return isAtThisSite && slices.Contains(related, failure.FleetID)
+	}
 	for _, other := range c.others {
 		stored := c.clusterIn(other.Cluster, other.storage)
 		failure, _ := stored.FailureOf(playbook) // An unreadable record may have nothing to do with this fleet.
-		hasFailed := failure != nil && slices.Contains(related, failure.FleetID) && (c.Site == fleet.AllSites || c.Site == failure.Site)
+		hasFailed := failure != nil && isOurs(failure)
 		if !hasFailed && !stored.HasUnproven(related, c.Site) {
 			continue
 		}

@@ -3,6 +3,7 @@ package standalone
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	"certbook/cmd/internal/fleet"
@@ -36,7 +37,7 @@ func (c *Controller) Status() (*view.FleetDocument, error) {
 	}
 	doc := c.status(view.Status, s)
 	defer c.markUnproven(doc, "") // last, when the states are final
-	if s != nil && !rolling && s.Phase != fleet.Approval && !(fleet.Decision{Phase: s.Phase}).Ended() {
+	if s != nil && s.needsAProcess() && !rolling {
 		doc.Rollout.Phase, doc.Rollout.Until = view.CutOff, time.Time{}
 		for i, row := range doc.Clusters {
 			if row.State == view.Running && !c.cluster(c.Fleet.Clusters[i]).Working() {
@@ -45,6 +46,12 @@ func (c *Controller) Status() (*view.FleetDocument, error) {
 		}
 	}
 	return doc, nil
+}
+
+// needsAProcess reports whether the rollout was at work when it was saved: it had not ended, and waited for no approval.
+func (s *stored) needsAProcess() bool {
+	hasEnded := fleet.Decision{Phase: s.Phase}.Ended()
+	return !hasEnded && s.Phase != fleet.Approval
 }
 
 // status joins what a rollout, checks and runs by hand have found. s may be nil.
@@ -67,7 +74,10 @@ func (c *Controller) status(command string, s *stored) *view.FleetDocument {
 			seen, state = sighting{report, cluster.Inventory, at}, ""
 		}
 		row := c.row(cluster, seen)
-		row.State, row.Canary = aged(cmp.Or(state, row.State), seen, doc.Time), listed && m.Changed && (m.StandIn || m.Outcome == fleet.Healthy)
+		row.State = aged(cmp.Or(state, row.State), seen, doc.Time)
+		if listed && m.Changed {
+			row.Canary = m.StandIn || m.Outcome == fleet.Healthy
+		}
 		if row.State == view.Running {
 			row.Reason, row.Next = c.Progress(cluster.Name), nil
 		}
@@ -120,8 +130,10 @@ func (c *Controller) outsideRows(s *stored) (rows []view.FleetCluster) {
 // aged returns what has become of a good state since the cluster was seen.
 func aged(state string, s sighting, now time.Time) string {
 	passed := func(t time.Time) bool { return t.After(s.At) && t.Before(now) }
-	switch outcome := fleet.Outcome(state); {
-	case outcome != fleet.Fine && outcome != fleet.NotDue && outcome != fleet.Changed && outcome != fleet.Due:
+	good := []fleet.Outcome{fleet.Fine, fleet.NotDue, fleet.Changed, fleet.Due}
+	switch {
+	case !slices.Contains(good, fleet.Outcome(state)):
+		return state
 	case passed(s.Expires):
 		return string(fleet.Urgent)
 	case passed(s.Due):

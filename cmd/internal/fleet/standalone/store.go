@@ -100,8 +100,7 @@ func (c *Controller) rollbackFile(rollout string) string {
 func readRollout(file string) (*stored, error) {
 	s := &stored{file: file}
 	err := read(file, s)
-	if r := s.Rollout; err == nil && r != nil && (s.Clusters == nil || r.Open < 0 || r.Open >= len(r.Waves) ||
-		slices.ContainsFunc(r.Members, func(m fleet.Member) bool { return m.Wave < 0 || m.Wave >= len(r.Waves) })) {
+	if err == nil && s.Rollout != nil && !s.isConsistent() {
 		err = fmt.Errorf("%s: not a rollout", file)
 	}
 	if err != nil {
@@ -114,6 +113,17 @@ func readRollout(file string) (*stored, error) {
 	return s, nil
 }
 
+// isConsistent reports whether a rollout that was read has its clusters, and all the waves that it refers to.
+func (s *stored) isConsistent() bool {
+	isWave := func(i int) bool { return i >= 0 && i < len(s.Rollout.Waves) }
+	for _, m := range s.Rollout.Members {
+		if !isWave(m.Wave) {
+			return false
+		}
+	}
+	return s.Clusters != nil && isWave(s.Rollout.Open)
+}
+
 // lastRollout returns the rollout that was worked on last, or nil.
 func (c *Controller) lastRollout() (*stored, error) {
 	dir := filepath.Join(c.dir(), "rollouts")
@@ -123,7 +133,11 @@ func (c *Controller) lastRollout() (*stored, error) {
 	}
 	var last fs.FileInfo
 	for _, e := range entries {
-		if info, err := e.Info(); err == nil && filepath.Ext(e.Name()) == ".json" && (last == nil || info.ModTime().After(last.ModTime())) {
+		info, err := e.Info()
+		if err != nil || filepath.Ext(e.Name()) != ".json" {
+			continue
+		}
+		if last == nil || info.ModTime().After(last.ModTime()) {
 			last = info
 		}
 	}

@@ -31,7 +31,9 @@ func (c *Controller) Tell(ctx context.Context, channels *notify.Config, doc *vie
 	var last told
 	c.warn(read(file, &last))
 	now := told{doc.Problems(), doc.Time}
-	if m != nil && changed == 0 && !slices.Contains(m.About, notify.Failed) && last.Problems == now.Problems && now.At.Sub(last.At) < repeat {
+	isOnlyAReminder := m != nil && changed == 0 && !slices.Contains(m.About, notify.Failed)
+	wasToldRecently := last.Problems == now.Problems && now.At.Sub(last.At) < repeat
+	if isOnlyAReminder && wasToldRecently {
 		m = nil
 	} else {
 		c.warn(write(file, now))

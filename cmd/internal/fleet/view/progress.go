@@ -50,7 +50,11 @@ func (p *Progress) Task(t fleet.Task, result *fleet.Result, text string) {
 
 // Phase reports that a rollout has begun to wait.
 func (p *Progress) Phase(d fleet.Decision) {
-	if left := time.Until(d.Wake).Round(time.Second); !d.Wake.IsZero() && left > 0 && d.Phase != fleet.Working && p.Mode != live.TTY {
+	waits := d.Phase != fleet.Working && !d.Wake.IsZero()
+	if !waits || p.Mode == live.TTY {
+		return
+	}
+	if left := time.Until(d.Wake).Round(time.Second); left > 0 {
 		p.Line(p.waiting(d.Phase, left))
 	}
 }

@@ -38,12 +38,13 @@ func Summary(r *fleet.Rollout, phase fleet.Phase, until time.Time, command strin
 
 // StateOf returns the state of a cluster in a rollout.
 func StateOf(r *fleet.Rollout, m fleet.Member) string {
+	mayBeDamaged := m.Changed || m.Inherited || m.Health == fleet.Unhealthy
 	switch {
 	case m.Running && m.Step == fleet.Run:
 		return Running
 	case m.Failed && m.Inherited && m.Outcome == fleet.Manual:
 		return string(fleet.Manual)
-	case m.Failed && (m.Changed || m.Inherited || m.Health == fleet.Unhealthy):
+	case m.Failed && mayBeDamaged:
 		return string(fleet.Unhealthy)
 	case m.Step == fleet.Verify:
 		return Soaking

@@ -168,7 +168,8 @@ func (w FleetWave) rules(l display.Language) (parts []string) {
 // only where somebody decides about it.
 func (d *FleetDocument) reasons() [][]FleetCluster {
 	return groups(d.worstFirst(), func(c FleetCluster) string {
-		if c.State == string(fleet.Due) && !c.Attention && d.Command != Plan || c.Reason == "" {
+		isOnlyDue := c.State == string(fleet.Due) && !c.Attention
+		if c.Reason == "" || isOnlyDue && d.Command != Plan {
 			return ""
 		}
 		return c.State + c.Reason
@@ -263,8 +264,10 @@ func (d *FleetDocument) rolloutSentence(l display.Language) string {
 
 // next returns the next command for the whole fleet, if there is one.
 func (d *FleetDocument) next(l display.Language) (label, command string) {
-	switch phase := d.phase(); {
-	case d.Command == Check && d.Has(fleet.Due) && phase != fleet.Halted && phase != fleet.Approval:
+	phase := d.phase()
+	waitsForAPerson := phase == fleet.Halted || phase == fleet.Approval
+	switch {
+	case d.Command == Check && d.Has(fleet.Due) && !waitsForAPerson:
 		return l.Say("to change what is due:"), d.RunCommand
 	case d.recovered != nil: // Nothing says that the playbook is safe by now.
 		return "", ""

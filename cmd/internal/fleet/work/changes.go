@@ -17,9 +17,11 @@ type change struct {
 	lastRun string              // the newest run that has changed something, also if it was undone since
 	inPlace []history.Operation // the operations of which something is left on the hosts, oldest first
 	open    *leftover           // the operation, or its rollback, has stopped halfway
-	whole   bool                // the last task has made its change, and nothing of that was undone
 	logLost bool                // the log of a run that has changed it was removed or damaged
 	ended   time.Time           // when the last operation has ended; zero if it has not
+
+	// fullyInPlace says that the last task has made its change, and that nothing of that was undone.
+	fullyInPlace bool
 }
 
 // unproven reports whether the cluster was changed, and has not been proven healthy since.
@@ -98,7 +100,7 @@ func (c Cluster) changeOf(rec *record, all history.Runs, open []history.Operatio
 			continue
 		}
 		seen[op.First().ID] = true
-		ch.lastRun, ch.whole = op.Last().ID, false
+		ch.lastRun, ch.fullyInPlace = op.Last().ID, false
 
 		// A rollback can be rolled back, which brings the change back.
 		op.Rollbacks = slices.DeleteFunc(op.Rollbacks, func(r *history.Run) bool { return !hadEffect(r) || all.Operation(r).UndoneBy() != nil })
@@ -107,7 +109,7 @@ func (c Cluster) changeOf(rec *record, all history.Runs, open []history.Operatio
 		}
 		ch.inPlace = append(ch.inPlace, op)
 		ch.ended = op.Last().Finished
-		ch.whole = rec.madeChange() && len(op.Rollbacks) == 0 && !rec.TakenOut
+		ch.fullyInPlace = rec.madeChange() && len(op.Rollbacks) == 0 && !rec.TakenOut
 		if j := slices.IndexFunc(open, func(o history.Operation) bool { return op.Owns(o.First().ID) }); j >= 0 {
 			ch.open = &leftover{open[j], true}
 		}
@@ -160,19 +162,21 @@ func (c Cluster) Standing(rollout, playbook string) (fleet.Standing, error) {
 			s.LastRunTask = ch.Task.Number
 		}
 		// What an earlier version of the playbook has done is no evidence for the present one.
-		if own && ch.whole && !ch.wasEdited(playbook) {
+		if own && ch.fullyInPlace && !ch.wasEdited(playbook) {
 			s.Changed, s.Run = true, ch.lastRun
 			s.Healthy = ch.Proof == proofPassed
 		}
 		// A task that has outlived its rollout may be about to change the cluster.
-		unproven := ch.unproven() || ch.Report == nil && ch.Proof.missing() && c.Working()
+		mayBeChanging := ch.Report == nil && ch.Proof.missing()
+		unproven := ch.unproven() || mayBeChanging && c.Working()
+		wasUnhealthyWithIt := ch.fullyInPlace && ch.WasUnhealthy
 		switch {
 		case ch.Proof == proofDismissed:
 			goesOnWithout := own && ch.dismissedInPlace() || ch.open != nil
 			s.Dismissed = s.Dismissed || goesOnWithout
 		case ch.open != nil && playbook != "" && c.resumes(ch.open, playbook):
 			// The rollout finishes this run, and verifies the cluster afterwards.
-		case own && (unproven || ch.whole && ch.WasUnhealthy):
+		case own && (unproven || wasUnhealthyWithIt):
 			s.Own = ch.addTo(nil)
 		case unproven:
 			s.Earlier = ch.addTo(s.Earlier)

@@ -51,7 +51,7 @@ func (c Cluster) run(ctx context.Context, t fleet.Task) fleet.Report {
 
 // storedReport returns the report of a task that has ended, unless its change was undone since.
 func (c Cluster) storedReport(rec *record) fleet.Report {
-	if rec.madeChange() && !c.changeOf(rec, c.ownRuns(), nil).whole {
+	if rec.madeChange() && !c.changeOf(rec, c.ownRuns(), nil).fullyInPlace {
 		return undone()
 	}
 	return *rec.Report
@@ -152,7 +152,13 @@ func (c Cluster) resumes(left *leftover, playbook string) bool {
 			last = attempt
 		}
 	}
-	return c.Resume && in.Playbook == playbook && len(left.Rollbacks) == 0 && last.Resumable() && last.Outcome != engine.OutcomePartial
+	if !c.Resume || in.Playbook != playbook {
+		return false
+	}
+	if len(left.Rollbacks) > 0 { // Somebody has begun to undo the operation.
+		return false
+	}
+	return last.Resumable() && last.Outcome != engine.OutcomePartial
 }
 
 // resumption returns the job that finishes an operation, or nil if there is none to resume.

@@ -10,31 +10,34 @@ import (
 	"certbook/schema/display"
 )
 
-// verify finds out whether the cluster is healthy after the change of the task's rollout, and after all
-// others that are unproven. It stores the answer with them.
+// This file decides whether a changed cluster, such as a canary, has passed. A cluster passes if it is healthy and
+// still has the change. A healthy cluster whose change was undone says nothing about the playbook.
+
+// verify checks the health of the cluster after the change of the task's rollout. The result also holds for the
+// changes of other rollouts that still wait for a health check, and is stored with each of them.
 func (c Cluster) verify(ctx context.Context, t fleet.Task) fleet.Report {
 	changes, err := c.changes()
 	if err != nil {
 		return failure(err)
 	}
-	own := changeBy(changes, t.Rollout)
-	suspects := suspectsAmong(changes, own)
-	if len(suspects) == 0 {
+	v := verification{cluster: c, task: t, ownChange: changeBy(changes, t.Rollout)}
+	v.suspects = v.suspectsAmong(changes)
+	if len(v.suspects) == 0 {
 		return undone()
 	}
-	for _, ch := range suspects {
-		if ch.open != nil {
-			return c.manual(ch.open)
+	for _, suspect := range v.suspects {
+		if suspect.open != nil { // A run has stopped halfway, so a person has to finish or undo it first.
+			return c.manual(suspect.open)
 		}
 	}
 
-	switch out := c.checkHealth(ctx, t, suspects, changes); out.Outcome {
+	switch health := c.checkHealth(ctx, t, v.suspects, changes); health.Outcome {
 	case fleet.Healthy, fleet.Attention, fleet.NoKubernetes:
-		return c.notePass(ctx, t, out, own, suspects)
+		return v.storePass(ctx, health)
 	case fleet.Unhealthy:
-		return c.noteFailure(ctx, t, out, own, suspects)
-	default: // The check has found nothing out.
-		return out
+		return v.storeFailure(ctx, health)
+	default: // The check got no answer, for example because the hosts are offline.
+		return health
 	}
 }
 
@@ -50,7 +53,20 @@ func (c Cluster) recheck(ctx context.Context, t fleet.Task) fleet.Report {
 	return c.checkHealth(ctx, t, nil, changes)
 }
 
-// changeBy returns the change that a rollout has completed on the cluster, even if it was undone since, or nil.
+// verification is one health check of a cluster, with the changes that it judges.
+type verification struct {
+	cluster Cluster
+	task    fleet.Task
+
+	// ownChange is the change that the task's rollout has completed, even if it was undone since. It is nil if the
+	// rollout has completed none, and only verifies what earlier rollouts have left.
+	ownChange *change
+
+	// suspects are the changes that get the blame if the cluster is unhealthy.
+	suspects []*change
+}
+
+// changeBy returns the change that a rollout has completed on the cluster, or nil.
 func changeBy(changes []*change, rollout string) *change {
 	for _, ch := range changes {
 		if ch.Task.Rollout == rollout && ch.madeChange() {
@@ -60,74 +76,96 @@ func changeBy(changes []*change, rollout string) *change {
 	return nil
 }
 
-// suspectsAmong returns the changes that are to blame if the cluster is unhealthy: the unproven ones. The rollout's
-// own change, which may be nil, is a suspect if there is no other, or if nothing is stored about its proof.
-func suspectsAmong(changes []*change, own *change) (suspects []*change) {
+// ownChangeIsInPlace reports whether the rollout has changed the cluster, and nothing of that was undone.
+func (v verification) ownChangeIsInPlace() bool {
+	return v.ownChange != nil && v.ownChange.fullyInPlace
+}
+
+// suspectsAmong returns the changes that are unproven. It adds the rollout's own change if no other change can be
+// to blame, or if nothing is stored about its proof.
+func (v verification) suspectsAmong(changes []*change) (suspects []*change) {
 	for _, ch := range changes {
 		if ch.unproven() {
 			suspects = append(suspects, ch)
 		}
 	}
-	if !own.isWhole() || slices.Contains(suspects, own) {
+	if !v.ownChangeIsInPlace() || slices.Contains(suspects, v.ownChange) {
 		return suspects
 	}
-	if len(suspects) == 0 || own.Proof == proofUnknown {
-		return append(suspects, own)
+	if len(suspects) == 0 || v.ownChange.Proof == proofUnknown {
+		return append(suspects, v.ownChange)
 	}
 	return suspects
 }
 
-// isWhole reports whether there is a change, and the cluster still has all of it.
-func (ch *change) isWhole() bool { return ch != nil && ch.whole }
-
-// notePass stores that the suspects have done no harm, except for those that still have to soak. The cluster only
-// passes if it still has the rollout's own change.
-func (c Cluster) notePass(ctx context.Context, t fleet.Task, out fleet.Report, own *change, suspects []*change) fleet.Report {
-	if own.isWhole() && own.WasUnhealthy { // Whoever has repaired the cluster may have taken the change out.
-		own.TakenOut = !own.AlwaysDue && c.isDue(ctx, t.Playbook)
+// storePass stores that the suspects have done no harm. It returns health if the cluster has passed, and
+// otherwise a report that the rollout's change is gone.
+func (v verification) storePass(ctx context.Context, health fleet.Report) fleet.Report {
+	own := v.ownChange
+	if v.ownChangeIsInPlace() && own.WasUnhealthy {
+		// Somebody has repaired the cluster. If the playbook is due again, they have taken the change out by hand.
+		own.TakenOut = !own.AlwaysDue && v.playbookIsDue(ctx)
 		own.WasUnhealthy = false
 	}
-	for _, ch := range suspects {
-		found := proofPassed
-		switch {
-		case out.Outcome != fleet.Healthy:
-			found = proofInconclusive
-		case ch == own && t.BeforeSoak && !ch.TakenOut:
-			found = proofPending
-		}
-		stillSoaks := ch.Task.Rollout != t.Rollout && ch.Proof != proofFailed && ch.soakEnds().After(time.Now())
-		if stillSoaks {
+	for _, suspect := range v.suspects {
+		if v.soaksForAnotherRollout(suspect) {
 			continue
 		}
-		if err := ch.prove(found); err != nil {
+		if err := suspect.prove(v.proofAfterPass(suspect, health.Outcome)); err != nil {
 			return failure(err)
 		}
 	}
-	if own != nil && (!own.whole || own.TakenOut) {
+	if own == nil {
+		return health
+	}
+	if !own.fullyInPlace || own.TakenOut {
 		return undone()
 	}
-	return out
+	return health
 }
 
-// noteFailure stores that the suspects have harmed the cluster, and adds the commands that undo them, the newest first.
-func (c Cluster) noteFailure(ctx context.Context, t fleet.Task, out fleet.Report, own *change, suspects []*change) fleet.Report {
-	if own.isWhole() && !own.WasUnhealthy {
-		own.AlwaysDue = c.isDue(ctx, t.Playbook)
+// soaksForAnotherRollout reports whether it is too early to pass a change that another rollout has made.
+func (v verification) soaksForAnotherRollout(ch *change) bool {
+	if ch.Task.Rollout == v.task.Rollout || ch.Proof == proofFailed {
+		return false
 	}
-	for _, ch := range slices.Backward(suspects) {
-		if err := ch.prove(proofFailed); err != nil {
+	return ch.soakEnds().After(time.Now())
+}
+
+// proofAfterPass returns what a health check that has found no new damage proves about a change.
+func (v verification) proofAfterPass(ch *change, outcome fleet.Outcome) proof {
+	isCheckedAgainAfterSoak := ch == v.ownChange && v.task.BeforeSoak
+	switch {
+	case outcome != fleet.Healthy:
+		return proofInconclusive
+	case isCheckedAgainAfterSoak && !ch.TakenOut:
+		return proofPending
+	}
+	return proofPassed
+}
+
+// storeFailure stores that the suspects have harmed the cluster. It returns health with the commands that undo
+// them, the newest first.
+func (v verification) storeFailure(ctx context.Context, health fleet.Report) fleet.Report {
+	if v.ownChangeIsInPlace() && !v.ownChange.WasUnhealthy {
+		// Some playbooks are due even with their change in place. storePass has to know that after a repair.
+		v.ownChange.AlwaysDue = v.playbookIsDue(ctx)
+	}
+	for _, suspect := range slices.Backward(v.suspects) {
+		if err := suspect.prove(proofFailed); err != nil {
 			return failure(err)
 		}
-		for _, op := range slices.Backward(ch.inPlace) {
-			out.Run = cmp.Or(out.Run, op.Last().ID)
-			out.Next = append(out.Next, display.Message("to undo its change: %s", c.command("rollback", op.Last())))
+		for _, op := range slices.Backward(suspect.inPlace) {
+			rollback := v.cluster.command("rollback", op.Last())
+			health.Run = cmp.Or(health.Run, op.Last().ID)
+			health.Next = append(health.Next, display.Message("to undo its change: %s", rollback))
 		}
 	}
-	return out
+	return health
 }
 
-func (c Cluster) isDue(ctx context.Context, playbook string) bool {
-	return c.plan(ctx, playbook).Outcome == fleet.Due
+func (v verification) playbookIsDue(ctx context.Context) bool {
+	return v.cluster.plan(ctx, v.task.Playbook).Outcome == fleet.Due
 }
 
 // undone returns the report about a cluster that no longer has the change of the task's rollout.

@@ -214,9 +214,15 @@ func expires(found overview.Overview) (first time.Time) {
 			continue
 		}
 		for _, cert := range h.Expiry.Certificates {
+			kubeletRenewsIt := cert.State == string(kube.OK) && cert.RenewedBy == kube.ByKubelet
+			if kubeletRenewsIt || cert.State == string(kube.Unused) {
+				continue
+			}
 			end, err := time.Parse(time.RFC3339, cert.NotAfter)
-			ignored := cert.State == string(kube.Unused) || cert.State == string(kube.OK) && cert.RenewedBy == kube.ByKubelet
-			if err == nil && !ignored && (first.IsZero() || end.Before(first)) {
+			if err != nil {
+				continue
+			}
+			if first.IsZero() || end.Before(first) {
 				first = end
 			}
 		}
