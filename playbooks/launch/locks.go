@@ -15,7 +15,7 @@ import (
 )
 
 // locking returns the owner of the locks of this run, and which other locks it may take over:
-// those of the runs that it resumes or undoes, and of runs that succeeded.
+// those of the runs that it resumes or undoes, and of runs that need nothing more.
 func (j *Job) locking() engine.Locking {
 	c := j.cluster
 	who, machine := whoAndWhere()
@@ -27,8 +27,22 @@ func (j *Job) locking() engine.Locking {
 		Flag:      RunDirFlag(c.opt.RunDir),
 		Resumable: c.runs().Resumable,
 		Final:     j.isFinal,
-		Related:   func(run string) bool { return j.earlier.includes(run) || c.runs().Succeeded(run) },
+		Related:   func(run string) bool { return j.earlier.includes(run) || j.isOver(run) },
 	}
+}
+
+// isOver reports whether a run of this machine has succeeded, or was finished or undone by later runs. Its lock comes
+// back if a host is restored from a backup that was made before that. The ID comes from a host.
+func (j *Job) isOver(id string) bool {
+	dir := j.cluster.runs()
+	runs, _ := dir.Runs() // 'certbook status' names logs that cannot be read.
+	i := slices.IndexFunc(runs, func(run *history.Run) bool { return run.ID == id })
+	if i < 0 {
+		return false
+	}
+	op := runs.Operation(runs[i])
+	hasSucceeded := func(attempt *history.Run) bool { return dir.Succeeded(attempt.ID) }
+	return slices.ContainsFunc(op.Attempts, hasSucceeded) || op.UndoneBy() != nil
 }
 
 // isFinal reports whether a run of this machine can no longer be rolled back. The ID comes from a host.
@@ -69,7 +83,7 @@ func living(locks map[string]engine.Lock) error {
 
 // abandoned reports whether a lock is that of a run which has ended halfway.
 func (j *Job) abandoned(lock engine.Lock) bool {
-	return !lock.Living && lock.Changed && !j.cluster.runs().Succeeded(lock.Run)
+	return !lock.Living && lock.Changed && !j.isOver(lock.Run)
 }
 
 // findAbandoned records the abandoned locks on these hosts, and on those that had one last time.
