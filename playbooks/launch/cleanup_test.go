@@ -31,20 +31,18 @@ func siteFiles(t *testing.T, inventory string, overlays ...string) Options {
 	return o
 }
 
-func TestMissedCleanupHoldsUpNewRuns(t *testing.T) {
-	o := siteFiles(t, "")
-	load := func(playbook string) *Job {
-		job, err := New(o).Load(t.Context(), playbook)
-		require.NoError(t, err)
-		return job
-	}
+// runLogger returns a function that writes the log of a run on m1, and returns its ID.
+func runLogger(t *testing.T, o Options, playbook string) func(engine.Origin, ...engine.Event) string {
+	t.Helper()
+	job, err := New(o).Load(t.Context(), playbook)
+	require.NoError(t, err)
 	now := time.Now().UTC()
-	logRun := func(origin engine.Origin, events ...engine.Event) string {
+	return func(origin engine.Origin, events ...engine.Event) string {
 		now = now.Add(time.Second)
 		id := history.NewID(now)
 		log, err := history.Dir(o.RunDir).Create(id)
 		require.NoError(t, err)
-		origin.Invocation = load("renew").origin.Invocation
+		origin.Invocation = job.origin.Invocation
 		for _, e := range append([]engine.Event{{Kind: engine.RunStarted, Origin: &origin, Hosts: []string{"m1"}}}, events...) {
 			e.Run, e.Time = id, now
 			require.NoError(t, log.Write(e))
@@ -52,6 +50,49 @@ func TestMissedCleanupHoldsUpNewRuns(t *testing.T) {
 		require.NoError(t, log.Close())
 		return id
 	}
+}
+
+// A host that is restored from a backup has the lock of a run again, although later runs have dealt with that run.
+func TestLockOfAFinishedOrUndoneRunIsTakenOver(t *testing.T) {
+	o := siteFiles(t, "")
+	logRun := runLogger(t, o, "renew")
+	job, err := New(o).Load(t.Context(), "renew")
+	require.NoError(t, err)
+	change := engine.Event{Kind: engine.StepIntent, Host: "m1", Play: "renew", Step: "renew"}
+	success := engine.Event{Kind: engine.RunFinished, Outcome: engine.OutcomeOK}
+
+	open, resumed, undone := logRun(engine.Origin{}, change), logRun(engine.Origin{}, change), logRun(engine.Origin{}, change)
+	logRun(engine.Origin{Resumes: open}, change)
+	logRun(engine.Origin{Resumes: resumed}, success)
+	logRun(engine.Origin{Undoes: undone}, success)
+	for run, isOver := range map[string]bool{open: false, resumed: true, undone: true, "../" + resumed: false} {
+		require.Equal(t, isOver, job.locking().Related(run), run)
+		require.Equal(t, !isOver, job.abandoned(engine.Lock{Holder: engine.Holder{Run: run, Changed: true}}), run)
+	}
+}
+
+func TestAdvisedRotationHasTheSettingsOfItsLastRunAndThePresentOnes(t *testing.T) {
+	present := siteFiles(t, "", "vars: {renew_before: 60d}", "vars: {other_certificates: [{hosts: lb1, file: /one.pem, ca: ca}]}")
+	present.Set = []string{"restart_grace=9s"}
+	earlier := present
+	earlier.Overlays, earlier.Set = present.Overlays[:1], []string{"restart_grace=7s", "verify_served=false"}
+	runLogger(t, earlier, "rotate-ca")(engine.Origin{}, engine.Event{Kind: engine.RunFinished, Outcome: engine.OutcomeOK})
+
+	job, err := New(present).Load(t.Context(), "renew")
+	require.NoError(t, err)
+	advised := job.Scope().Settings("rotate-ca")
+	require.Equal(t, present.Overlays, advised.Overlays)
+	require.Equal(t, []string{"verify_served=false", "restart_grace=9s"}, advised.Set)
+}
+
+func TestMissedCleanupHoldsUpNewRuns(t *testing.T) {
+	o := siteFiles(t, "")
+	load := func(playbook string) *Job {
+		job, err := New(o).Load(t.Context(), playbook)
+		require.NoError(t, err)
+		return job
+	}
+	logRun := runLogger(t, o, "renew")
 	drain := engine.Event{Kind: engine.StepIntent, Host: "m1", Play: "renew", Step: "drain", Cleanup: []string{"uncordon"}}
 	success := engine.Event{Kind: engine.RunFinished, Outcome: engine.OutcomeOK}
 

@@ -1,6 +1,7 @@
 package nextstep
 
 import (
+	"cmp"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -16,16 +17,53 @@ import (
 // This file decides which overlays and variables of a run go into the command for another playbook.
 
 // settingsFor returns the overlays and variables with which a shipped playbook is advised. The run's own playbook
-// keeps all of them. So does a rotation, whose stages may be days apart: it gets those of its last run.
+// keeps all of them. A rotation, whose stages may be days apart, also gets those of its last run.
 func (a Adviser) settingsFor(playbook string, in *engine.Invocation) advice.Settings {
 	if playbook == in.Playbook {
 		return settingsOf(in)
 	}
-	if playbook == advice.RotateCA || playbook == advice.RotateSAKey {
-		if last := a.lastRunOf(playbook); last != nil {
-			return settingsOf(last)
-		}
+	inherited := a.inheritedSettings(playbook, in)
+	if playbook != advice.RotateCA && playbook != advice.RotateSAKey {
+		return inherited
 	}
+	last := a.lastRunOf(playbook)
+	if last == nil {
+		return inherited
+	}
+	if both := combined(settingsOf(last), inherited); a.fits(playbook, both) {
+		return both
+	}
+	return settingsOf(last)
+}
+
+// combined returns the settings of an earlier run together with the present ones, which win.
+func combined(earlier, present advice.Settings) advice.Settings {
+	nameOfVariable := func(assignment string) string {
+		name, _, _ := strings.Cut(assignment, "=")
+		return name
+	}
+	absolutePath := func(file string) string {
+		absolute, _ := filepath.Abs(file) // It only fails without a working directory.
+		return cmp.Or(absolute, file)
+	}
+	return advice.Settings{
+		Overlays: appendOnce(earlier.Overlays, present.Overlays, absolutePath),
+		Vars:     appendOnce(earlier.Vars, present.Vars, absolutePath),
+		Set:      appendOnce(earlier.Set, present.Set, nameOfVariable),
+		Exchange: cmp.Or(present.Exchange, earlier.Exchange),
+	}
+}
+
+// appendOnce joins two lists. An earlier item is left out if a present one has the same key.
+func appendOnce(earlier, present []string, key func(string) string) []string {
+	isRepeated := func(item string) bool {
+		return slices.ContainsFunc(present, func(other string) bool { return key(other) == key(item) })
+	}
+	return append(slices.DeleteFunc(slices.Clone(earlier), isRepeated), present...)
+}
+
+// inheritedSettings returns as many settings of a run as another playbook can use.
+func (a Adviser) inheritedSettings(playbook string, in *engine.Invocation) advice.Settings {
 	all := settingsOf(in)
 	shared := sharedSettings(playbook, all)
 	wider := withPlaces(shared, all)
