@@ -5,13 +5,14 @@ import (
 	"context"
 	"slices"
 
+	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
 )
 
-// awaitSpare waits until etcd can run without this member.
+// awaitSpare waits until etcd can run without this member, unless the missing members wait for its restart.
 func (a *RestartContainer) awaitSpare(ctx context.Context, h engine.Host, layout kube.Layout, m kube.Manifest) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
 	defer cancel()
@@ -23,22 +24,22 @@ func (a *RestartContainer) awaitSpare(ctx context.Context, h engine.Host, layout
 
 // quorumProblem says why this host's etcd member must not stop. It returns "" if it may, or
 // if that is unknown.
-func quorumProblem(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest) string {
+func quorumProblem(ctx context.Context, h engine.Host, layout kube.Layout, m kube.Manifest) string {
 	var metrics []byte // kubeadm 1.15 gives etcd no address for them
 	if url := m.MetricsURL(); url != "" {
-		r, err := p.Get(ctx, url)
+		r, err := h.Get(ctx, url)
 		if err != nil || bytes.Contains(r.Body, []byte("etcd_server_has_leader 0\n")) {
 			return "" // the member is down already, or has no quorum to lose
 		}
 		metrics = r.Body
 	}
-	members, err := node.EtcdMembers(ctx, p, layout, m)
+	members, err := node.EtcdMembers(ctx, h, layout, m)
 	q := kube.ParseQuorum(withoutLearners(metrics, members))
 	if q.Members == 0 && err == nil { // metrics of etcd before 3.6 lack the number of members
 		q = kube.QuorumOf(members, m.Args.Value("name"))
 		q.HasLeader = bytes.Contains(metrics, []byte("etcd_server_has_leader 1\n")) || slices.ContainsFunc(members, func(m kube.EtcdMember) bool { return m.Healthy })
 	}
-	if !q.MayStop() {
+	if !q.MayStop() && !quorum.RestartAdmitsEnough(ctx, h, layout, q) {
 		return display.Message("this member is connected to %d of the %d others, and without it etcd needs %d for a quorum; start the missing members first",
 			q.Connected, q.Members-1, q.Needed())
 	}

@@ -86,8 +86,9 @@ running and healthy before the next one is restarted. There are two exceptions.
 kube-controller-manager and kube-scheduler restart together, because neither has
 clients. An API server that must restart with its etcd member is stopped first, so
 clients never reach an API server without etcd. An etcd member is not stopped if
-the others would have no quorum. If etcd's certificates have expired on so many
-other masters that no quorum can come, the step fails at once and names recover.
+the others would have no quorum, unless the missing members run, and wait for this
+one to load the CA of their certificates. If etcd's certificates have expired on
+so many other masters that no quorum can come, the step fails at once and names recover.
 If the kubelet, the runtime or the component keeps exiting, it fails within 30
 seconds and quotes the log.
 

@@ -50,7 +50,9 @@ func FindMoved(ctx context.Context, p engine.Probe, layout kube.Layout, own pki.
 		case path.Base(f.Path) == path.Base(own.KeyFile):
 			keyFiles = append(keyFiles, f.Path)
 		case own.Public == "":
-			publics = append(publics, pki.SharedPart(own.Name, f.Data))
+			if public := pki.SharedPart(own.Name, f.Data); !own.Order.RevokesPartOf(public) {
+				publics = append(publics, public)
+			}
 		}
 	}
 	keys, err := p.PublicKeys(ctx, keyFiles...)

@@ -81,7 +81,9 @@ func (s snapshot) bundle(file string) pki.Bundle {
 func (s snapshot) pairs() (pairs []pki.Pair) {
 	for _, name := range pki.Names {
 		if public, private := s.pathsOf(name); public != "" {
-			pairs = append(pairs, pki.PairAt(s.layout, name, public, private))
+			pair := pki.PairAt(s.layout, name, public, private)
+			pair.Order = pki.RecordedOrder(s.layout, name)
+			pairs = append(pairs, pair)
 		}
 	}
 	return pairs

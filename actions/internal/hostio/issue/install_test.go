@@ -202,3 +202,16 @@ func TestStepIsNotTakenBackAfterThePeersHaveMovedOn(t *testing.T) {
 	require.NoError(t, RestoreStep(t.Context(), m1, earlier))
 	assert.Equal(t, string(c.Etcd.CertPEM()), m1.Text(etcdCert))
 }
+
+func TestRollbackGivesNoServiceARevokedKey(t *testing.T) {
+	c := clustertest.New(t)
+	m1, fresh := c.Master("m1"), c.Successor(c.Etcd)
+	const copyOfCA = "/etc/service/ca.crt"
+	m1.Put(copyOfCA, c.Etcd.CertPEM())
+	require.NoError(t, filesOfRun("one").Write(t.Context(), m1, copyOfCA, fresh.CertPEM(), engine.FileOptions{}))
+	require.NoError(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)))
+
+	order := pki.KeyOrder("").Towards(clustertest.KeyID(c.Etcd), clustertest.KeyID(fresh)).FinishedWith(clustertest.KeyID(fresh))
+	c.Master("m2").Put(pki.OrderFile(pki.EtcdCA), []byte(order))
+	require.ErrorContains(t, CheckRollback(t.Context(), m1, replacedByRunOne(t, m1)), "a key of etcd-ca that a rotation has revoked")
+}

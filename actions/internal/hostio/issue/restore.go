@@ -23,44 +23,55 @@ func CheckRollback(ctx context.Context, p engine.Probe, files []replaced.File) e
 			kind = pki.ForcedRollback
 		}
 	}
-	if err := new(checker).check(ctx, p, kind, restorations(p, files)); err != nil || kind != pki.ForcedRollback {
+	if err := new(checker).check(ctx, p, kind, restorations(p, files)); err != nil {
 		return err
 	}
 	return checkRevokedCAs(ctx, p, files)
 }
 
-// checkRevokedCAs returns an error if a rollback would undo what a later rotation has done to a file. The checker only
+// checkRevokedCAs returns an error if a rollback would bring back a key that a rotation has revoked. The checker only
 // knows the files of kubeadm, and this also covers those of a site's own services.
 func checkRevokedCAs(ctx context.Context, p engine.Probe, files []replaced.File) error {
-	var hosts []pki.Credentials
-	for _, f := range toRestore(files) {
-		if f.Untouched() || f.Old == "-" || f.Old == "link" {
-			continue
-		}
-		versions, err := p.ReadFiles(ctx, f.Path, f.Saved)
-		if err != nil {
-			return err
-		}
-		file := pki.RestoredFile{Path: f.Path, Now: certificatesOf(versions, f.Path), Old: certificatesOf(versions, f.Saved)}
-		if !file.CrossesRotation() {
-			continue
-		}
-		if hosts == nil {
-			own, err := credentials.Read(ctx, p)
-			if err != nil {
-				return err
-			}
-			peers, err := credentials.Peers(ctx, p, false)
-			if err != nil {
-				return err
-			}
-			hosts = append(peers, own)
-		}
+	restored, err := readVersions(ctx, p, files)
+	if err != nil || !slices.ContainsFunc(restored, pki.RestoredFile.ConcernsRotations) {
+		return err
+	}
+	own, err := credentials.Read(ctx, p)
+	if err != nil {
+		return err
+	}
+	hosts, err := credentials.Peers(ctx, p, false)
+	if err != nil {
+		return err
+	}
+	hosts = append(hosts, own)
+	for _, file := range restored {
 		if err := file.Check(hosts); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// readVersions returns the present and the old version of each file that gets its old content back.
+func readVersions(ctx context.Context, p engine.Probe, files []replaced.File) (restored []pki.RestoredFile, err error) {
+	files = slices.DeleteFunc(toRestore(files), func(f replaced.File) bool { return f.Old == "-" || f.Old == "link" })
+	if len(files) == 0 {
+		return nil, nil
+	}
+	var paths []string
+	for _, f := range files {
+		paths = append(paths, f.Path, f.Saved)
+	}
+	versions, err := p.ReadFiles(ctx, paths...)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range files {
+		now, old := certificatesOf(versions, f.Path), certificatesOf(versions, f.Saved)
+		restored = append(restored, pki.RestoredFile{Path: f.Path, Now: now, Old: old, Changed: !f.Untouched()})
+	}
+	return restored, nil
 }
 
 // certificatesOf returns the certificates in one of some files, which may be a kubeconfig.

@@ -1,5 +1,6 @@
 // Package quorum finds out from the masters' files whether etcd can get a quorum. Actions use it to fail at
-// once, where they would otherwise wait in vain for members whose certificates have expired.
+// once, where they would otherwise wait in vain for members whose certificates have expired. It also
+// finds the members that wait for the restart of another one.
 package quorum
 
 import (
@@ -86,7 +87,7 @@ func isHealthy(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
 func judge(ctx context.Context, r run, own member, renewed []string) error {
 	masters := 0
 	others := r.OtherHosts(ctx, func(groups []string, active bool) bool {
-		isMaster := slices.Contains(groups, "masters") || (active && !slices.Contains(groups, "workers"))
+		isMaster := mayBeMaster(groups, active)
 		if isMaster {
 			masters++
 		}
@@ -114,6 +115,11 @@ func judge(ctx context.Context, r run, own member, renewed []string) error {
 	}
 	return lostError{display.Errorf("etcd cannot get a quorum, because its certificates have expired on %s; "+
 		"renewing one master at a time cannot work; run 'certbook run recover', which renews all of them at once", display.Names(expiredOn, 0))}
+}
+
+// mayBeMaster selects the masters, and for inventories without that group, the hosts of the run that are no workers.
+func mayBeMaster(groups []string, active bool) bool {
+	return slices.Contains(groups, "masters") || active && !slices.Contains(groups, "workers")
 }
 
 // member is what the files of a host say about its member of etcd.

@@ -126,15 +126,18 @@ func (c Credentials) publicFiles() (files []TrustFile) {
 	return files
 }
 
-// bundleOf returns the content of a CA's public file.
-func (c Credentials) bundleOf(ca string) Bundle {
+// pairOf returns a CA of the host, or the zero value.
+func (c Credentials) pairOf(ca string) Pair {
 	for _, pair := range c.CAs {
 		if pair.Name == ca {
-			return pair.Bundle
+			return pair
 		}
 	}
-	return nil
+	return Pair{}
 }
+
+// bundleOf returns the content of a CA's public file.
+func (c Credentials) bundleOf(ca string) Bundle { return c.pairOf(ca).Bundle }
 
 // withoutWorkers returns the masters and the hosts of etcd. What a worker says never permits a change.
 func withoutWorkers(hosts []Credentials) []Credentials {

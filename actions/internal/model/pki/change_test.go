@@ -289,7 +289,7 @@ func TestRollbackDoesNotUndoARotation(t *testing.T) {
 		"after two rotations":           {ForcedRollback, twice, trusting(twice, third, first), nil, again},
 		"after the stage back":          {ForcedRollback, never, trusting(never, first, second), nil, again},
 		"the peers know of the drop":    {ForcedRollback, lost, trusting(lost, first), hosts(etcdMember("m2", second, second)), again},
-		"a worker does not count":       {ForcedRollback, lost, trusting(lost, first), hosts(asWorker(etcdMember("w1", second, second))), ""},
+		"a worker does not count":       {ForcedRollback, lost, trusting(lost, second), hosts(asWorker(etcdMember("w1", first, first))), ""},
 		"a lost file comes back":        {ForcedRollback, lost, done, hosts(etcdMember("m2", second, second)), ""},
 		"the key is still trusted":      {ForcedRollback, withKubeconfig(trusted, first), withKubeconfig(trusted, first, second), nil, ""},
 		"a CA of the site":              {ForcedRollback, done, trusting(done, second, ofTheSite), nil, ""},

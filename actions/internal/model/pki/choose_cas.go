@@ -154,12 +154,29 @@ func (req ChoiceRequest) choose(owners HostCAs, now time.Time) (ChosenCA, error)
 		return ChosenCA{}, err
 	}
 	for _, h := range owners {
-		if masters.Order.Revokes(chosen.KeyID) && !HasKey(h.Public, chosen.KeyID) {
+		if slices.ContainsFunc(keysGained(h, chosen, owners), masters.Order.Revokes) {
 			return ChosenCA{}, display.Errorf("%s would get a key of %s that a rotation has revoked; put the files from after the rotation back "+
 				"on one master, or add --set from=%s --set revoked=true to restore-ca if that key is to sign again", h.Host, h.Name, chosen.From)
 		}
 	}
 	return chosen, nil
+}
+
+// keysGained returns the IDs of the keys that a host does not trust now, and would trust with the chosen CA.
+func keysGained(h HostCA, chosen ChosenCA, owners HostCAs) (ids []string) {
+	offered := ParseBundle([]byte(chosen.Public + chosen.Bundle))
+	if !HasKey(h.Public, chosen.KeyID) { // Such a host gets the whole file of the source.
+		ids = append(ids, chosen.KeyID)
+		for _, source := range owners.where(func(owner HostCA) bool { return owner.Host == chosen.From }) {
+			offered = append(offered, source.trusted()...)
+		}
+	}
+	for _, m := range offered {
+		if h.trusted().Index(m.ID) < 0 {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }
 
 // chooseRevoked decides about one CA if the user accepts the key of From whatever rotations have decided.
@@ -303,6 +320,11 @@ func (req ChoiceRequest) source(owners HostCAs) (HostCA, error) {
 		return HostCA{}, display.Errorf("%s, and nothing on this host can replace it; "+
 			"restore it from a backup of your own, or add a master that has it to the inventory", owners[0].damage())
 	}
+	order := owners.succession().Order
+	isSuccessor := func(h HostCA) bool { return order.Has(h.identity()) && !order.Revokes(h.identity()) }
+	if slices.ContainsFunc(usable, isSuccessor) {
+		usable = usable.where(func(h HostCA) bool { return !order.Revokes(h.identity()) })
+	}
 	// If the source has to restore its own files first, it must be a host that the run may change.
 	candidates := usable.where(func(h HostCA) bool { return !slices.Contains(req.Excluded, h.Host) })
 	if len(candidates) == 0 || slices.ContainsFunc(owners, HostCA.Intact) {
@@ -326,7 +348,8 @@ func (req ChoiceRequest) namedSource(owners HostCAs) (HostCA, error) {
 		return HostCA{}, display.Errorf("%s has no %s; name another master in from", req.From, owners[0].Name)
 	}
 	source := named[0]
-	if !source.Intact() {
+	// The choice of a revoked key needs a name, also if no master has the public file for it.
+	if canBeNamed := source.Intact() || req.Revoked && source.restorable(); !canBeNamed {
 		return HostCA{}, display.Errorf("%s; name another master in from, or none", source.damage())
 	}
 	if req.Minority {

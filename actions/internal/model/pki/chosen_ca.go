@@ -51,6 +51,8 @@ func (c ChosenCA) ReplacesKey(h HostCA) bool {
 		return true
 	case h.KeyFile == "" || c.KeyFile == "":
 		return false
+	case h.Host == c.From && c.KeyFile == KeptKey(c.Name, c.KeyID): // All masters have lost it from its place.
+		return true
 	}
 	return h.Master && c.CopyKeys
 }

@@ -81,6 +81,11 @@ func (o KeyOrder) Revokes(id string) bool {
 	return o.Has(id) && o.rank(id) < len(o.ids())-inUse
 }
 
+// RevokesPartOf reports whether a rotation has dropped one of the keys in a PEM text.
+func (o KeyOrder) RevokesPartOf(public string) bool {
+	return slices.ContainsFunc(ParseBundle([]byte(public)), func(m Member) bool { return o.Revokes(m.ID) })
+}
+
 // Towards returns the order after the decision to go from one key to another. from is "" if that key is gone.
 func (o KeyOrder) Towards(from, to string) KeyOrder {
 	decision := []string{shortID(from), shortID(to)}
@@ -116,6 +121,17 @@ func (o KeyOrder) Later(other KeyOrder) KeyOrder {
 		return other
 	}
 	return o
+}
+
+// latestWith returns the latest of some orders that has the key with an ID, or "". It is the one that decides about
+// that key, also if the hosts have lost the files that would show which orders belong to their cluster.
+func latestWith(id string, orders []KeyOrder) (latest KeyOrder) {
+	for _, o := range orders {
+		if o.Has(id) {
+			latest = latest.Later(o)
+		}
+	}
+	return latest
 }
 
 // withMark adds what the mark of a key says, unless the order has both keys already or is about other keys.

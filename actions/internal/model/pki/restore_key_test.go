@@ -16,6 +16,9 @@ func TestKeyForARepairDuringRotation(t *testing.T) {
 		"BA/?/AB BA/B/AB":    {"m2", "B"},
 		"AB BA/B/AB AB/A/AB": {"m3", "A"},
 		"AB BA/B/AB":         {},
+		"AB AB//AB":          {"m2", "A"},
+		"BA//AB BA":          {"m1", "B"},
+		"BA//A BA":           {},
 		"BA BA":              {},
 	} {
 		found := f.masters(FrontProxyCA, masters)
@@ -33,6 +36,8 @@ func TestKeyForARepairDuringRotation(t *testing.T) {
 		require.NoError(t, err, masters)
 		require.Equal(t, want.source, choice.CAs[0].From, masters)
 		require.Equal(t, f.id(want.key), choice.CAs[0].KeyID, masters)
+		source := found.where(func(h HostCA) bool { return h.Host == want.source })[0]
+		require.Equal(t, source.KeyID == "", choice.CAs[0].ReplacesKey(source), "%s: a key that is only kept gets its place back", masters)
 
 		request.Extend = true
 		_, err = ChooseCAs(found, request, fixtureNow)

@@ -45,14 +45,21 @@ func chooseDuringRotation(owners HostCAs) (chosen ChosenCA, ok bool) {
 
 // chooseKeyDuringRotation returns the CA for a master that has to replace a damaged certificate during a rotation,
 // and has no private key. That is the CA with which its own public file begins, so its stage does not change. ok is
-// false if there is no such master, or if no other one signs with that CA.
+// false if there is no such master, or if no master has the key of that CA, not even in KeysDir.
 func chooseKeyDuringRotation(owners HostCAs) (chosen ChosenCA, ok bool) {
 	for _, keyless := range owners.where(func(h HostCA) bool { return h.MustSign }) {
 		signers := owners.where(func(h HostCA) bool { return h.KeyID != "" && h.Intact() && h.Public == keyless.Public })
-		if len(signers) == 0 {
-			continue
+		if len(signers) > 0 {
+			return signers[0].asChosen(), true
 		}
-		return signers[0].asChosen(), true
+		keepers := owners.where(func(h HostCA) bool {
+			return h.KeyID == "" && h.Public == keyless.Public && slices.Contains(h.Kept, h.identity())
+		})
+		if len(keepers) > 0 {
+			chosen = keepers[0].asChosen()
+			chosen.KeyFile = KeptKey(chosen.Name, chosen.KeyID)
+			return chosen, true
+		}
 	}
 	return ChosenCA{}, false
 }
@@ -94,6 +101,9 @@ func rebuildBundle(owners HostCAs) Bundle {
 	if !found || slices.ContainsFunc(owners, func(h HostCA) bool { return h.mayHaveDropped(old, fresh) }) {
 		return nil
 	}
+	if order := latestWith(fresh.ID, owners.orders()); order.Revokes(old.ID) || order.Revokes(fresh.ID) {
+		return nil // The master that still keeps both keys was restored from a backup.
+	}
 	// The newest version with the old key also has the members that are not part of the rotation.
 	for _, version := range slices.Backward(versions) {
 		if version.Index(old.ID) >= 0 {
@@ -124,6 +134,22 @@ func (b Bundle) SigningWith(id string) Bundle {
 		return b
 	}
 	return Staged(b, b[i], StageSign)
+}
+
+// QuorumWarnings returns a warning if the members of etcd that have missed a rotation hold its quorum. They refuse the
+// others until they restart, so the first restart interrupts etcd.
+func QuorumWarnings(found HostCAs, choice Choice) (warnings []string) {
+	members := found.where(func(h HostCA) bool { return h.Name == EtcdCA && h.Serves })
+	for _, chosen := range choice.CAs {
+		refusing := members.where(func(h HostCA) bool {
+			return slices.Contains(chosen.Behind, h.Host) && h.trusted().Index(chosen.KeyID) < 0
+		})
+		if chosen.Name == EtcdCA && 2*len(refusing) > len(members) {
+			warnings = append(warnings, display.Message("only %s are in the quorum of etcd, and they must restart to accept the other members; "+
+				"the API does not answer until the first of them is back", display.Names(refusing.Hosts(), 0)))
+		}
+	}
+	return warnings
 }
 
 // EndedRotations reports the rotations that a restoration ends, because it brings back only one of their keys.

@@ -158,7 +158,21 @@ func (list HostCAs) succession() Succession {
 		}
 		masters = append(masters, holder)
 	}
-	return Assess(masters)
+	s := Assess(masters)
+	if s.Order == "" { // Without a public file, the private keys and the copies show which records are about this CA.
+		for _, h := range list {
+			s.Order = s.Order.Later(latestWith(cmp.Or(h.identity(), h.Moved.KeyID), list.orders()))
+		}
+	}
+	return s
+}
+
+// orders returns what the hosts have recorded.
+func (list HostCAs) orders() (orders []KeyOrder) {
+	for _, h := range list {
+		orders = append(orders, h.Order)
+	}
+	return orders
 }
 
 // errBehind tells the user to bring the masters that are behind to the present stage.

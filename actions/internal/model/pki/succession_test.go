@@ -141,3 +141,13 @@ func TestOnlyAHostOfTheRunSignsACA(t *testing.T) {
 	require.Contains(t, describeChoice(f, f.masters(ClusterCA, "A/A A/A A/A"), req), `"A" from m2 until`)
 	require.Contains(t, describeChoice(f, f.masters(ClusterCA, "A/A A A"), req), "add m1 to --limit")
 }
+
+func TestWarningIfRestoredMastersHoldTheQuorum(t *testing.T) {
+	f := newFixture(t)
+	for masters, warnings := range map[string]int{"BA/B A/A A/A": 1, "B/B A/A A/A": 1, "BA/B BA/B A/A": 0} {
+		found := f.masters(EtcdCA, masters)
+		choice, err := ChooseCAs(found, ChoiceRequest{Names: Names}, fixtureNow)
+		require.NoError(t, err, masters)
+		require.Len(t, QuorumWarnings(found, choice), warnings, masters)
+	}
+}

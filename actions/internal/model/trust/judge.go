@@ -235,10 +235,20 @@ func (c cluster) with(right Authority) (names []string) {
 	return names
 }
 
-// signers returns the masters that have an authority together with its private key.
+// signers returns the masters that have an authority together with its private key. If there are none, it returns
+// those on which a rotation still keeps that key.
 func (c cluster) signers(a Authority) []string {
 	lacksKey := func(h Host) bool { return !h.authority(a.Name).Private }
-	return slices.DeleteFunc(slices.Clone(c), lacksKey).with(a)
+	if names := slices.DeleteFunc(slices.Clone(c), lacksKey).with(a); len(names) > 0 {
+		return names
+	}
+	var keepers []string
+	for _, h := range c {
+		if own := h.authority(a.Name); own.SHA256 == a.SHA256 && own.hasOnlyKeptKey() {
+			keepers = append(keepers, h.Name)
+		}
+	}
+	return keepers
 }
 
 // addMaster judges a master by what it serves.

@@ -18,3 +18,13 @@ func TestMasterWithoutTheKeyOfACA(t *testing.T) {
 	b.Authorities[1].MustSign = false
 	require.Empty(t, said(a, b), "the key may be kept off this master on purpose")
 }
+
+func TestKeyThatOnlyARotationKeeps(t *testing.T) {
+	a, b := master("a", "1234"), master("b", "1234")
+	a.Authorities[1].Stage = "trust"
+	b.Authorities[1].MustSign = true
+	require.Contains(t, said(a, b), "a can sign them: certbook run restore-ca --set 'cas=[etcd-ca]'")
+
+	a.Authorities[1].NoOldKey = true
+	require.NotContains(t, said(a, b), "restore-ca")
+}

@@ -16,7 +16,10 @@ import (
 // authority or its private key. sa.pub is not among them, since a run derives it from sa.key.
 func (c cluster) lostFiles(names []string, right map[string]Authority) (files []string) {
 	for _, name := range names {
-		hasKey := func(h Host) bool { return h.authority(name).Private || h.authority(name).Moved }
+		hasKey := func(h Host) bool {
+			a := h.authority(name)
+			return a.Private || a.Moved || a.MustSign && len(c.signers(a)) > 0
+		}
 		if right[name].Key != "" || slices.ContainsFunc(c, hasKey) || c.lostSuccessor(name) {
 			continue
 		}

@@ -23,6 +23,13 @@ func (c cluster) lostNewKey(name string) bool {
 	return slices.ContainsFunc(c, hasOnlyOldKey) && !slices.ContainsFunc(c, mayHaveNewKey)
 }
 
+// hasOnlyKeptKey reports whether a master has lost the private key that signs from its place, and a rotation still
+// keeps that key in pki.KeysDir.
+func (a Authority) hasOnlyKeptKey() bool {
+	isKept := a.Stage == pki.StageTrust && !a.NoOldKey || a.Stage == pki.StageSign && !a.NoNewKey
+	return isKept && !a.Private && !a.Pending
+}
+
 // mendDuringRotation returns the command that mends a damaged authority while a rotation lasts. The next run
 // of the rotation installs a private key, but only restore-ca brings back a public file.
 func (c cluster) mendDuringRotation(a Authority) advice.Advice {

@@ -105,5 +105,5 @@ func (a *chooseCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	if err != nil {
 		return engine.Result{}, err
 	}
-	return engine.Result{Outputs: choice, Findings: pki.EndedRotations(a.Found, choice)}, nil
+	return engine.Result{Outputs: choice, Findings: pki.EndedRotations(a.Found, choice), Warnings: pki.QuorumWarnings(a.Found, choice)}, nil
 }

@@ -41,3 +41,22 @@ func TestRestoreCopiesTheBundleOfTheSource(t *testing.T) {
 	install(t, "m2", m2, choose(t, chooseCAs{Names: []string{pki.FrontProxyCA}, From: "m1"}, m1, m2))
 	require.Equal(t, m1.Text(pkiDir+"front-proxy-ca.crt"), m2.Text(pkiDir+"front-proxy-ca.crt"))
 }
+
+// The master has lost all files of a CA. A folder has those from before its rotation, and another one the later ones.
+func TestReadCAsPassesOverRevokedCopies(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t)
+	m1, fresh := c.Master("m1"), c.Successor(c.FrontProxy)
+	order := pki.KeyOrder("").Towards(clustertest.KeyID(c.FrontProxy), clustertest.KeyID(fresh)).FinishedWith(clustertest.KeyID(fresh))
+	m1.Put(pki.OrderFile(pki.FrontProxyCA), []byte(order))
+	m1.PutPair(pkiDir+"old/front-proxy-ca", c.FrontProxy)
+	m1.Delete(pkiDir + "front-proxy-ca.crt")
+	m1.Delete(pkiDir + "front-proxy-ca.key")
+	found := describeHost(t, "m1", m1)[pki.FrontProxyCA]
+	require.Empty(t, found.Spare)
+	require.Empty(t, found.Moved)
+
+	m1.Delete(pkiDir + "front-proxy-client.crt")
+	m1.PutPair(pkiDir+"bak/front-proxy-ca", fresh)
+	require.Equal(t, clustertest.KeyID(fresh), describeHost(t, "m1", m1)[pki.FrontProxyCA].Moved.KeyID)
+}

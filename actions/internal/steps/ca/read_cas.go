@@ -144,7 +144,10 @@ func (a *readCAs) spare(ctx context.Context, p engine.Probe, layout kube.Layout,
 	}
 	var best *x509.Certificate
 	for _, c := range cafiles.CertificatesIn(files) {
-		fitsKey := own.Key == nil || certificate.HasKeyOf(own.Key, c)
+		fitsKey := certificate.HasKeyOf(own.Key, c)
+		if own.Key == nil { // Any key will do that is not revoked.
+			fitsKey = !own.Order.Revokes(pki.KeyID(c.RawSubjectPublicKeyInfo))
+		}
 		lastsLonger := best == nil || c.NotAfter.After(best.NotAfter)
 		isProven := own.HasLeafOf(c) || own.Key != nil && own.IsInUse(c)
 		if fitsKey && lastsLonger && isProven {

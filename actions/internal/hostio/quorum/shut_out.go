@@ -1,0 +1,111 @@
+package quorum
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"slices"
+	"time"
+
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+)
+
+// etcd reads its CAs only at startup. So a member that was restored from before a rotation goes on refusing those
+// that have made it, even after its files were repaired. They can only come back when it restarts.
+
+// RestartAdmitsEnough reports whether the members that this host's etcd lacks for a safe restart are running, and
+// only wait for that restart. q is what the member says of its connections. It is false if that cannot be found out.
+func RestartAdmitsEnough(ctx context.Context, h engine.Host, layout kube.Layout, q kube.Quorum) bool {
+	r, ok := h.(run)
+	if !ok {
+		return false
+	}
+	etcd, _ := layout.Pods.Component(kube.Etcd)
+	inFile, _ := layout.Chain(fileOfFlag(etcd, "peer-trusted-ca-file")) // A file that cannot be read admits nobody.
+	loaded := loadedCAs(ctx, h, peerAddress(etcd))
+	isLoaded := func(ca *x509.Certificate) bool { return slices.Contains(loaded, string(ca.RawSubject)) }
+	awaited := slices.DeleteFunc(slices.Clone(inFile), isLoaded)
+	if len(loaded) == 0 || len(awaited) == 0 {
+		return false
+	}
+	running, shutOut := 0, 0
+	for _, other := range r.OtherHosts(ctx, mayBeMaster) {
+		chain := peerChain(ctx, other)
+		if kube.Leads(chain, inFile) {
+			running++
+		}
+		if kube.Leads(chain, awaited) {
+			shutOut++
+		}
+	}
+	// A member may count as both connected and shut out, because connections outlast a change of certificates.
+	return min(q.Connected+shutOut, running) >= q.Needed()
+}
+
+const handshakeTimeout = 10 * time.Second
+
+var errNoCertificate = errors.New("there is no client certificate")
+
+// loadedCAs returns the subjects of the CAs that the server at an address of the host accepts for its clients. It
+// returns nil if the server does not tell. A rotation gives the new CA a subject of its own.
+func loadedCAs(ctx context.Context, h engine.Host, address string) (subjects []string) {
+	if address == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	conn, err := h.Dial(ctx, address)
+	if err != nil {
+		return nil
+	}
+	defer conn.Close()
+	client := tls.Client(conn, &tls.Config{
+		InsecureSkipVerify: true, // The host connects to itself, and sends nothing.
+		GetClientCertificate: func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			for _, subject := range request.AcceptableCAs {
+				subjects = append(subjects, string(subject))
+			}
+			return nil, errNoCertificate
+		},
+	})
+	_ = client.HandshakeContext(ctx) // It is meant to fail, when the server has named its CAs.
+	return subjects
+}
+
+// peerChain returns the certificates that a host's member of etcd shows to its peers, or nil if it does not run.
+func peerChain(ctx context.Context, p engine.Probe) []*x509.Certificate {
+	layout, err := node.Survey(ctx, p)
+	etcd, _ := layout.Pods.Component(kube.Etcd)
+	if err != nil || peerAddress(etcd) == "" {
+		return nil
+	}
+	served, err := p.Handshake(ctx, peerAddress(etcd), "")
+	if err != nil {
+		return nil
+	}
+	chain, _ := x509.ParseCertificates(slices.Concat(served...)) // The handshake has parsed them before.
+	return chain
+}
+
+// peerAddress returns where a member of etcd accepts its peers with TLS, or "".
+func peerAddress(etcd kube.Manifest) string {
+	for _, endpoint := range slices.Backward(etcd.Serves()) { // Those for clients come first, and may have the same file.
+		if endpoint.Path == fileOfFlag(etcd, "peer-cert-file") {
+			return endpoint.Address
+		}
+	}
+	return ""
+}
+
+// fileOfFlag returns the file of the host that a flag names, or "".
+func fileOfFlag(m kube.Manifest, flag string) string {
+	for _, read := range m.Reads() {
+		if read.Flag == flag {
+			return read.Path
+		}
+	}
+	return ""
+}

@@ -1,0 +1,86 @@
+package quorum
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"io"
+	"log"
+	"net/http/httptest"
+	"testing"
+
+	"certbook/actions/internal/hostio/credentials/clustertest"
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/actions/node/nodetest"
+	"certbook/engine"
+
+	"github.com/stretchr/testify/require"
+)
+
+// runningMember is a master whose etcd shows a certificate, or does not run if that is nil.
+type runningMember struct {
+	engine.Host
+	shows  *x509.Certificate
+	others map[string]engine.Probe
+}
+
+func (m runningMember) Handshake(context.Context, string, string) ([][]byte, error) {
+	if m.shows == nil {
+		return nil, engine.ErrNoConnection
+	}
+	return [][]byte{m.shows.Raw}, nil
+}
+
+func (m runningMember) OtherHosts(context.Context, func([]string, bool) bool) map[string]engine.Probe {
+	return m.others
+}
+
+func (runningMember) Outlook() ([]engine.Action, []string) { return nil, nil }
+
+// servePeers starts a server that asks for certificates of some CAs, and returns its URL.
+func servePeers(t *testing.T, cas ...nodetest.Pair) string {
+	t.Helper()
+	server := httptest.NewUnstartedServer(nil)
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.TLS = &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: x509.NewCertPool()}
+	for _, ca := range cas {
+		server.TLS.ClientCAs.AddCert(ca.Cert)
+	}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+// The file of m1 has both CAs of a rotation, and its etcd is connected to one of the two others.
+func TestRestartAdmitsEnough(t *testing.T) {
+	c := clustertest.New(t)
+	old, fresh := c.Etcd, c.Successor(c.Etcd)
+	ofOld, ofFresh := c.Leaf(old, "peer").Cert, c.Leaf(fresh, "peer").Cert
+	ofForeign := c.Leaf(c.NewCA("foreign"), "peer").Cert
+	restored, current := servePeers(t, old), servePeers(t, old, fresh)
+	m1, peer := c.Master("m1"), c.Master("peer")
+	m1.Put(clustertest.PKI+"etcd/ca.crt", old.CertPEM(), fresh.CertPEM())
+	for name, want := range map[string]struct {
+		url    string
+		m2, m3 *x509.Certificate
+		admits bool
+	}{
+		"m3 is shut out":                   {restored, ofOld, ofFresh, true},
+		"m3 does not run":                  {restored, ofOld, nil, false},
+		"m2 has an old connection":         {restored, ofFresh, nil, false},
+		"m3 stays shut out":                {restored, ofOld, ofForeign, false},
+		"m3 is missing for another reason": {restored, ofOld, ofOld, false},
+		"the member has loaded both CAs":   {current, ofOld, ofFresh, false},
+	} {
+		for _, h := range []*clustertest.Host{m1, peer} {
+			h.Put("/etc/kubernetes/manifests/etcd.yaml", clustertest.Manifest(kube.Etcd, "--listen-peer-urls="+want.url,
+				"--peer-cert-file="+clustertest.PKI+"etcd/peer.crt", "--peer-trusted-ca-file="+clustertest.PKI+"etcd/ca.crt"))
+		}
+		others := map[string]engine.Probe{"m2": runningMember{Host: peer, shows: want.m2}, "m3": runningMember{Host: peer, shows: want.m3}}
+		layout, err := node.Survey(t.Context(), m1)
+		require.NoError(t, err)
+		got := RestartAdmitsEnough(t.Context(), runningMember{Host: m1, others: others}, layout, kube.Quorum{Members: 3, Connected: 1, HasLeader: true})
+		require.Equal(t, want.admits, got, name)
+	}
+}
