@@ -13,6 +13,7 @@ import (
 // compareMasters concludes from what was found on each master how the control plane is.
 type compareMasters struct {
 	CAs          map[string]string   `yaml:"cas" examples:"[{m1: 9f86d081}]" doc:"the output of check-expiry with this name, for each host; a host without it was not checked"`
+	Rotation     map[string]string   `yaml:"rotation" examples:"[{m1: 2c26b46b}]" doc:"trust.rotation of check-expiry, by host"`
 	Node         map[string]string   `yaml:"node" examples:"[{m1: node-a}]" doc:"the output of check-expiry with this name, for each host"`
 	Unconfirmed  map[string][]string `yaml:"unconfirmed" examples:"[{m1: [node-c]}]" doc:"trust.unconfirmed of check-expiry, by host"`
 	EtcdExpired  map[string]int      `yaml:"etcd_expired" examples:"[{m1: 2}]" doc:"the output of check-expiry with this name, for each host"`
@@ -153,5 +154,17 @@ func (a *compareMasters) haveSameCAs() bool {
 			}
 		}
 	}
-	return len(fingerprints) < 2
+	return len(fingerprints) < 2 || a.areInOneRotation()
+}
+
+// areInOneRotation reports whether all masters trust both keys of the same rotation. While its stage sign has reached
+// only some of them, they sign with different keys, and still accept each other's certificates.
+func (a *compareMasters) areInOneRotation() bool {
+	rotations := map[string]bool{}
+	for _, m := range a.Masters {
+		if m.CAs != "" {
+			rotations[a.Rotation[m.Name]] = true
+		}
+	}
+	return len(rotations) == 1 && !rotations[""]
 }

@@ -48,3 +48,16 @@ func TestReplacedCANeedsAllMasters(t *testing.T) {
 		require.Equal(t, checked, res.Outputs.(comparison).SameCAs)
 	}
 }
+
+// The stage sign of a rotation may stop between two masters, and their certificates must still be renewable.
+func TestMastersInOneRotationHaveSameCAs(t *testing.T) {
+	for rotations, same := range map[[2]string]bool{{"x", "x"}: true, {"x", "y"}: false, {"x", ""}: false, {"", ""}: false} {
+		a := compareMasters{
+			Masters:  []master{{Name: "m1", Checked: true, CAs: "new"}, {Name: "m2", Checked: true, CAs: "old"}},
+			Rotation: map[string]string{"m1": rotations[0], "m2": rotations[1]},
+		}
+		res, err := a.Check(t.Context(), nil)
+		require.NoError(t, err)
+		require.Equal(t, same, res.Outputs.(comparison).SameCAs, rotations)
+	}
+}

@@ -25,6 +25,9 @@ const (
 // firstStep matches the first step of the last route that a repair has printed.
 var firstStep = regexp.MustCompile(`(?s)^.*What to do, in this order:\n +1\. ([^\n]*(?:\n {5}[^\n]*)*)`)
 
+// ignoreWindow is what a postponed run advises. The windows of the search stay closed, so the person takes that advice.
+const ignoreWindow = "--set ignore_window=true"
+
 // repair runs 'certbook repair' until it is content, and plays the person: it pastes the commands that are left to one,
 // such as the next stage of a rotation. Each of them must work.
 func (c *cluster) repair() string {
@@ -35,6 +38,10 @@ func (c *cluster) repair() string {
 		if s.exit == 1 && strings.Contains(s.errors, "--break-lock") { // Another run directory has the killed run.
 			outcome = healthyAfterCommand
 			s = c.runRepair("--break-lock")
+		}
+		if strings.Contains(s.errors, ignoreWindow) {
+			outcome = healthyAfterCommand
+			s = c.runRepair(strings.Fields(ignoreWindow)...)
 		}
 		said := s.output + s.errors
 		if s.exit == 0 {
@@ -53,6 +60,9 @@ func (c *cluster) repair() string {
 		}
 		c.expect(pastes <= mostPastes, "rule 6: the advice does not come to an end:\n%s", said)
 		pasted := c.paste(command)
+		if strings.Contains(pasted.errors, ignoreWindow) {
+			pasted = c.paste(command + " " + ignoreWindow)
+		}
 		c.expect(pasted.exit == 0 || pasted.exit == 3, "rule 6: the advice has failed:\n%s\n%s", said, pasted.output+pasted.errors)
 		outcome = healthyAfterCommand
 	}

@@ -8,6 +8,7 @@ steps:
     action: compare-masters
     with:
       cas: ${gather_by_host("expiry.cas")}
+      rotation: ${gather_by_host("expiry.trust.rotation")}
       node: ${gather_by_host("expiry.node")}
       unconfirmed: ${gather_by_host("expiry.trust.unconfirmed")}
       etcd_expired: ${gather_by_host("expiry.etcd_expired")}

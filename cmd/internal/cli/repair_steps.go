@@ -27,6 +27,8 @@ type repair struct {
 
 	taken    []advice.Advice // A command that has not helped is not started again.
 	leftOver *engine.Report  // It has the findings of the runs that a check does not look for.
+
+	lastRunHasChanged bool // The last run has succeeded, and has changed something.
 }
 
 // look is one check of the cluster.
@@ -184,6 +186,7 @@ func (r *repair) take(ctx context.Context, step advice.Step) (err error) {
 	if err != nil {
 		return err
 	}
+	r.lastRunHasChanged = rep.Outcome == launch.Changed
 	return r.afterRun(ctx, l, rep)
 }
 

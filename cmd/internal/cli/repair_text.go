@@ -93,9 +93,8 @@ func (r *repair) afterRun(ctx context.Context, l job, rep result) error {
 	if err := errors.Join(rep.LogErr, l.copyCheckpoint(ctx, rep)); err != nil {
 		return err
 	}
-	switch {
-	case rep.Outcome == launch.Postponed:
-		hint := l.windowHint(rep)
+	switch hint := l.windowHint(rep); {
+	case rep.Outcome == launch.Postponed, rep.Outcome.OK() && hint != "":
 		return &exitError{code: 3, text: strings.TrimSpace(display.Message("the repair was postponed") + "\n" + hint)}
 	case rep.Outcome.OK():
 		return nil
@@ -142,6 +141,16 @@ func (r *repair) sayUpdated(request access.Request, updated *launch.Result) {
 	r.say(r.style().Say("updated %s; an old file is kept beside it", strings.Join(request.Files, ", ")))
 }
 
+// sayWhyStepIsLeft explains a route that begins with a step which the repair has already taken.
+func (r *repair) sayWhyStepIsLeft(step advice.Step) {
+	style := r.style()
+	if step.Advice.Runs(advice.RotateCA, advice.RotateSAKey) && r.lastRunHasChanged {
+		r.say(style.Say("The rotation is not over. With restart=none, a run makes only one stage: restart the components, and then go on."))
+		return
+	}
+	r.say(style.Say("Step 1 has been taken, and has not helped. 'certbook audit show' says what it has done."))
+}
+
 // end prints how the cluster is now, and returns the error for the exit code.
 func (r *repair) end(found look) error {
 	style := r.style()
@@ -152,7 +161,7 @@ func (r *repair) end(found look) error {
 		return err
 	}
 	if route := found.Route(); len(route) > 0 && slices.Contains(r.taken, route[0].Advice) {
-		r.say(style.Say("Step 1 has been taken, and has not helped. 'certbook audit show' says what it has done."))
+		r.sayWhyStepIsLeft(route[0])
 	}
 	if err := checkOutcome(r.job, found.result, found.Overview); err != nil {
 		return err

@@ -232,6 +232,17 @@ func TestStoppedOperation(t *testing.T) {
 	}
 }
 
+// A master that was restored from a backup would make the resumed rotation fail.
+func TestCAsAreRestoredBeforeStoppedRotation(t *testing.T) {
+	hosts := (&world{masters: []*machine{{name: "m1"}}}).observe()
+	hosts[0].Findings = []engine.Finding{finding(codes.CADamaged, advice.Run(advice.Restore, "from=m2"))}
+	stopped := Stopped{Playbook: advice.RotateCA, What: "cut off", Finish: advice.Resume("7")}
+	route := Diagnose(hosts, Circumstances{Stopped: &stopped}).Route
+	require.Len(t, route, 1)
+	require.Equal(t, advice.KindPerson, route[0].Kind)
+	require.Equal(t, "certbook run restore-ca --set from=m2 --break-lock", route[0].Advice.Command())
+}
+
 func TestSomeStepsAreNeverAutomatic(t *testing.T) {
 	for _, fix := range []advice.Advice{
 		advice.Run(advice.RotateCA, "stage=drop"), advice.Run(advice.RotateSAKey, "stage=back"),

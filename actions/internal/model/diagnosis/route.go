@@ -213,14 +213,35 @@ func (p *planner) addStopped() {
 	}
 	repairComesFirst := stopped.FailedAgain && slices.ContainsFunc(p.steps, repairsAnything) ||
 		stopped.StoppedByGate && slices.ContainsFunc(p.steps, repairsMasters)
-	if repairComesFirst {
+	restoration := slices.IndexFunc(p.steps, func(s step) bool { return s.Advice.Runs(advice.Restore) })
+	switch {
+	case repairComesFirst:
 		finish.stage = finishAfterRepair
-	} else {
+	case isRotation(advice.Run(stopped.Playbook)) && restoration >= 0:
+		finish = p.restoreInPlaceOfRotation(restoration)
+	default:
 		p.replaceRuns(stopped.Playbook, finish)
 	}
 	unfinished := cause{host: p.hosts[0].Name, finding: engine.Finding{Code: codes.RunUnfinished, What: stopped.What}, step: finish, waits: true}
 	p.causes = slices.Insert(p.causes, 0, unfinished)
 	p.add(finish)
+}
+
+// restoreInPlaceOfRotation lets the step with an index, which restores CAs, take over the locks of a rotation that
+// has stopped. That rotation would fail at the master whose CA is wrong. Nothing is lost by giving it up, because the
+// next run of a rotation reads its stage from the hosts.
+func (p *planner) restoreInPlaceOfRotation(index int) step {
+	restore := p.steps[index].Advice
+	takeOver := restore.After(display.Message("the rotation that has stopped cannot go on until all masters have the same CAs, so take over its locks"))
+	takeOver.BreakLock = true
+	first := forPerson(finishOperation, takeOver)
+	p.steps[index] = first
+	for i, c := range p.causes {
+		if c.step.Advice == restore {
+			p.causes[i].step = first
+		}
+	}
+	return first
 }
 
 // replaceRuns lets the step that finishes an operation take the place of new runs of its playbook.

@@ -2,6 +2,9 @@ package trust
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -18,6 +21,7 @@ type Held struct {
 	Address     string      `expr:"address" doc:"IP address of its API server" json:"address,omitempty"`
 	Endpoint    string      `expr:"endpoint" doc:"the address that all API servers share, host:port; empty if there is none" json:"endpoint,omitempty"`
 	Authorities []Authority `expr:"authorities" doc:"its CAs, and its key for service accounts" json:"authorities,omitempty"`
+	Rotation    string      `expr:"rotation" doc:"during a rotation: fingerprint of the CAs that it trusts, whichever key signs" json:"rotation,omitempty"`
 	Unconfirmed []string    `expr:"unconfirmed" examples:"[[node-c]]" doc:"if a CA of this host has not signed all of its certificates: the node names of the other masters that are not seen to use that CA" json:"unconfirmed,omitempty"`
 	Excluded    int         `expr:"excluded" doc:"how many masters of the inventory --limit has left out" json:"excluded,omitempty"`
 	Unattended  bool        `expr:"unattended" doc:"whether a timer has started the run" json:"unattended,omitempty"`
@@ -58,10 +62,28 @@ func HeldBy(l kube.Layout, found []kube.Found, public map[string][]byte) Held {
 			held.Authorities = append(held.Authorities, authority(l, f, found))
 		}
 	}
+	held.Rotation = rotationFingerprint(held.Authorities)
 	if AccountsKey(l) != "" && public != nil {
 		held.Authorities = append(held.Authorities, accountsAuthority(l, public))
 	}
 	return held
+}
+
+// rotationFingerprint returns a fingerprint that is the same for all masters which trust the same CAs, even if they sign
+// with different keys of a rotation. It is "" unless a CA has two keys.
+func rotationFingerprint(cas []Authority) string {
+	if !slices.ContainsFunc(cas, func(ca Authority) bool { return ca.Lineage.Both }) {
+		return ""
+	}
+	sum := sha256.New()
+	for _, ca := range cas {
+		if ca.Lineage.Both {
+			fmt.Fprintln(sum, ca.Name, ca.Lineage.Old, ca.Lineage.New)
+		} else {
+			fmt.Fprintln(sum, ca.Name, ca.SHA256)
+		}
+	}
+	return hex.EncodeToString(sum.Sum(nil))
 }
 
 // maxText is the greatest length of a text from a host.
