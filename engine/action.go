@@ -101,7 +101,10 @@ type Result struct {
 	Warnings []string // for people; never fail a step
 
 	// Findings are problems on the host that this step does not fix. They never fail a
-	// step, but a run that ends with one asks for attention.
+	// step, but a run that ends with one asks for attention. If the action has no Apply, they
+	// replace those of its earlier steps on the host, whatever their arguments, because the
+	// run may have fixed those since. So an action that judges only what its arguments
+	// name returns an error instead; a step with "on_error: warn" makes that a finding.
 	Findings []Finding
 
 	// Due is when a run will next have something to do on the host, such as renewing a

@@ -36,7 +36,7 @@ type mode struct {
 
 	set       map[string]schema.Value // variables that override those of the documents
 	onlyHost  string                  // takes the place of --limit, unless it is ""
-	displaces map[string][]string     // takes the place of the origin's Displaces, unless it is nil
+	displaces map[string][]string     // the hosts, by run, whose abandoned locks --break-lock takes over; nil keeps those of the resumed run
 }
 
 // Load reads the documents of a new run. playbook is the name of a shipped one, or a path. The

@@ -66,7 +66,7 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 		return nil, err
 	}
 
-	var writeErr error
+	var writeErr error // After its first failure, a log returns that error for every event.
 	runner := j.runner(plan, m, ctl, func(e engine.Event) error {
 		writeErr = log.Write(e)
 		return writeErr
@@ -130,7 +130,8 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 		origin.Displaces = m.displaces
 	}
 
-	// The engine calls Notify before it logs the end of the run, so that the log also says which messages were sent.
+	// The engine calls Notify after the last step, and before it logs the end of the run. The run is concluded there,
+	// so that the messages have the complete report, and the log says which of them were sent.
 	var end *conclusion
 	runner.Notify = func(ctx context.Context, rep *engine.Report) []engine.Event {
 		if ctl.Workers || j.isCheck() {
@@ -146,7 +147,7 @@ func (j *Job) execute(ctx context.Context, runner *engine.Runner, plan *engine.P
 	}
 
 	r := newResult(runner.Run(ctx, plan, origin), origin)
-	if end == nil { // Alter has kept the engine from calling Notify.
+	if end == nil { // The caller has removed Notify with Control.Alter, or has made the run a dry run.
 		end = &conclusion{aftermath: j.checkAfterFailure(ctx, r, m)}
 	}
 	j.addAdvice(r, end.aftermath)

@@ -50,11 +50,12 @@ type Loaded struct {
 	// The rest is only kept for warnings and errors.
 	warnings     []string
 	varsFiles    []map[string]schema.Value // what each file of --vars sets, even if another one overrides it
-	partialVars  []map[string]schema.Value // all variables of the inventory's overlays for other playbooks
+	foreignVars  []map[string]schema.Value // what the inventory's overlays for other playbooks set
 	omittedSteps []*schema.Diagnostic      // what is left out of those overlays
 }
 
-// Load reads all documents, and returns their errors together. The playbook's errors come first.
+// Load reads all documents. It returns as many errors together as it can find, and those of the playbook first.
+// It works in stages, because the documents of a later stage cannot be judged without those of the earlier one.
 func Load(r Request) (*Loaded, error) {
 	l := &Loaded{limit: Selection(r.Limit), plugins: r.Cache.installedPlugins(), cache: r.Cache, mayBeUnused: playbooks.Declares}
 	if r.AnyVariables {
@@ -66,8 +67,10 @@ func Load(r Request) (*Loaded, error) {
 	if l.Playbook != nil && errs == nil {
 		errs = l.complete(r)
 	}
-	if l.Playbook != nil && errs == nil && playbookErr != nil {
-		errs = withoutNil(l.Validate()) // The user learns of the mistakes in the steps at the same time.
+	// The steps are validated when the playbook is compiled. One with mistakes never gets there, so it is validated here.
+	onlyPlaybookHasMistakes := l.Playbook != nil && playbookErr != nil && errs == nil
+	if onlyPlaybookHasMistakes {
+		errs = withoutNil(l.Validate())
 	}
 	if playbookErr == nil && errs == nil {
 		return l, nil

@@ -43,7 +43,7 @@ func (l *Loaded) addSiteOverlays(r Request) error {
 	}
 	texts := slices.Concat(textsOf(l.Playbook), textsAtPlaces(slices.Concat(l.site, l.overlays)))
 	for _, part := range partial {
-		l.partialVars = append(l.partialVars, part.Vars)
+		l.foreignVars = append(l.foreignVars, part.Vars)
 		part.Vars = usedBy(texts, part.Vars)
 	}
 	return errors.Join(errs...)

@@ -80,7 +80,7 @@ func (l *Loaded) howToUse(name string) string {
 
 // userVariables returns the variables of all documents and flags, except the playbook and the shipped overlays.
 func (l *Loaded) userVariables() []map[string]schema.Value {
-	all := slices.Concat(l.partialVars, l.varsFiles, []map[string]schema.Value{l.set, l.Inventory.Vars})
+	all := slices.Concat(l.foreignVars, l.varsFiles, []map[string]schema.Value{l.set, l.Inventory.Vars})
 	for _, overlay := range slices.Concat(l.site, l.overlays) {
 		if IsShipped(overlay.Source) {
 			continue

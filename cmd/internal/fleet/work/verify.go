@@ -32,7 +32,7 @@ func (c Cluster) verify(ctx context.Context, t fleet.Task) fleet.Report {
 	}
 
 	switch health := c.checkHealth(ctx, t, v.suspects, changes); health.Outcome {
-	case fleet.Healthy, fleet.Attention, fleet.NoKubernetes:
+	case fleet.Healthy, fleet.Attention, fleet.NoKubernetes: // The last two have no new damage, but prove less.
 		return v.storePass(ctx, health)
 	case fleet.Unhealthy:
 		return v.storeFailure(ctx, health)
@@ -82,7 +82,7 @@ func (v verification) ownChangeIsInPlace() bool {
 }
 
 // suspectsAmong returns the changes that are unproven. It adds the rollout's own change if no other change can be
-// to blame, or if nothing is stored about its proof.
+// to blame, or if release 0.3.0 has made it, which stored no proof with a change.
 func (v verification) suspectsAmong(changes []*change) (suspects []*change) {
 	for _, ch := range changes {
 		if ch.unproven() {
@@ -103,7 +103,8 @@ func (v verification) suspectsAmong(changes []*change) (suspects []*change) {
 func (v verification) storePass(ctx context.Context, health fleet.Report) fleet.Report {
 	own := v.ownChange
 	if v.ownChangeIsInPlace() && own.WasUnhealthy {
-		// Somebody has repaired the cluster. If the playbook is due again, they have taken the change out by hand.
+		// Somebody has repaired the cluster. If the playbook would change it again, they have taken the change out
+		// by hand. A change that has failed is a suspect, so the loop below stores this.
 		own.TakenOut = !own.AlwaysDue && v.playbookIsDue(ctx)
 		own.WasUnhealthy = false
 	}
@@ -124,7 +125,8 @@ func (v verification) storePass(ctx context.Context, health fleet.Report) fleet.
 	return health
 }
 
-// soaksForAnotherRollout reports whether it is too early to pass a change that another rollout has made.
+// soaksForAnotherRollout reports whether it is too early to pass a change that another rollout has made. One that
+// has failed does not soak again after the repair.
 func (v verification) soaksForAnotherRollout(ch *change) bool {
 	if ch.Task.Rollout == v.task.Rollout || ch.Proof == proofFailed {
 		return false
@@ -164,6 +166,7 @@ func (v verification) storeFailure(ctx context.Context, health fleet.Report) fle
 	return health
 }
 
+// playbookIsDue reports whether a plan finds something to change. It is false if the plan fails.
 func (v verification) playbookIsDue(ctx context.Context) bool {
 	return v.cluster.plan(ctx, v.task.Playbook).Outcome == fleet.Due
 }
