@@ -10,6 +10,7 @@ import (
 	"certbook/actions/internal/hostio/age"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
@@ -146,7 +147,7 @@ func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Resu
 	case a.Force || len(a.Reads) == 0:
 		change.From = display.Message("running")
 	default:
-		newer, err := newerThan(ctx, p, a.Reads, u.Started)
+		newer, err := a.unreadFile(ctx, p, u.Started)
 		if err != nil {
 			return engine.Result{}, err
 		}
@@ -155,25 +156,45 @@ func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Resu
 		}
 		change.From = "older than " + newer
 	}
-	if strings.TrimSuffix(a.Name, ".service") == "kubelet" {
+	if a.isKubelet() {
 		change.Cost = node.KeepsAPI(node.KubeletRestart)
 	}
 	return engine.Result{Changes: []engine.Change{change}}, nil
 }
 
-// newerThan returns the first file that was written after t, or would be written in this
-// plan.
-func newerThan(ctx context.Context, p engine.Probe, patterns []string, t time.Time) (string, error) {
-	files, err := p.ReadFiles(ctx, patterns...)
+// unreadFile returns the first file that was written after the service was started, or would be written in this plan.
+func (a *RestartService) unreadFile(ctx context.Context, p engine.Probe, started time.Time) (string, error) {
+	files, err := p.ReadFiles(ctx, a.Reads...)
 	if err != nil {
 		return "", err
 	}
 	for _, f := range files {
-		if age.OfProcess(ctx, p, t, kube.File(f)) == age.Older {
-			return f.Path, nil
+		if age.OfProcess(ctx, p, started, kube.File(f)) != age.Older {
+			continue
 		}
+		if a.isKubelet() && isKubeletsOwnCertificate(ctx, p, f) {
+			continue
+		}
+		return f.Path, nil
 	}
 	return "", nil
+}
+
+func (a *RestartService) isKubelet() bool { return strings.TrimSuffix(a.Name, ".service") == "kubelet" }
+
+// isKubeletsOwnCertificate reports whether the kubelet has made the certificate in a file, and serves it. It writes
+// that file just after its start, so the dates would call for a restart that changes nothing.
+func isKubeletsOwnCertificate(ctx context.Context, p engine.Probe, f engine.File) bool {
+	chain, err := certificate.ParseChain(f.Data)
+	if err != nil || f.Pending || !kube.SelfMade(chain[0]) {
+		return false
+	}
+	layout, err := node.Survey(ctx, p)
+	if err != nil {
+		return false
+	}
+	served, err := node.ServedLeaf(ctx, p, layout.Kubelet.Address)
+	return err == nil && served.Equal(chain[0])
 }
 
 // Apply implements engine.Applier.
@@ -185,7 +206,7 @@ func (a *RestartService) Apply(ctx context.Context, h engine.Host) error {
 	a.before = before
 	a.health = a.HealthURL
 	var watch *startup.Watch
-	if strings.TrimSuffix(a.Name, ".service") == "kubelet" {
+	if a.isKubelet() {
 		layout, err := node.Survey(ctx, h)
 		if err != nil && a.health == "" {
 			return err

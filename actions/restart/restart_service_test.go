@@ -83,3 +83,22 @@ func testRestartService(t *testing.T) {
 	require.ErrorContains(t, (&RestartService{Name: "--all"}).Validate(), `name: "--all" is not`)
 	require.ErrorContains(t, (&RestartService{Name: "a", HealthURL: "x"}).Validate(), "health_url: ")
 }
+
+func TestKubeletIsNotRestartedForItsOwnCertificate(t *testing.T) {
+	const file = "/var/lib/kubelet/pki/kubelet.crt"
+	f := hosttest.NewFake()
+	nodetest.Systemd(f, "kubelet")
+	f.Advance(time.Minute)
+	now := time.Now()
+	own := nodetest.Issue(t, nil, "m1@1700000000", now, now.Add(nodetest.Day))
+	f.Serve("127.0.0.1:10250", func() ([][]byte, error) { return [][]byte{own.Cert.Raw}, nil })
+	service := &RestartService{Name: "kubelet", Reads: []string{file}}
+
+	f.Put(file, own.CertPEM())
+	nodetest.RequireClean(t, service, f)
+
+	f.Put(file, nodetest.Issue(t, nil, "m1@1600000000", now, now.Add(nodetest.Day)).CertPEM())
+	res, err := service.Check(t.Context(), f)
+	require.NoError(t, err)
+	require.Len(t, res.Changes, 1, "a rollback has brought back another certificate")
+}

@@ -158,6 +158,7 @@ func showUnit(root, unit string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	since += 0.01 // /proc/uptime has cut off the rest. A unit must not seem older than a file that it has read.
 	fmt.Fprintln(out, "LoadState=loaded\nActiveState=active\nSubState=running")
 	fmt.Fprintf(out, "InvocationID=%s\nExecMainStartTimestampMonotonic=%.0f\n", invocation, since*1e6)
 	return nil
