@@ -25,7 +25,7 @@ type ChoiceRequest struct {
 type Choice struct {
 	CAs     []ChosenCA `expr:"cas" doc:"what all hosts must have; for install-cas" json:"cas"`
 	Working []string   `expr:"working" examples:"[[m2]]" doc:"the hosts that work now, and whose CAs are replaced all the same" json:"working"`
-	Down    bool       `expr:"down" doc:"whether expired or lost certificates leave no API server, or etcd without a quorum" json:"down"`
+	Down    bool       `expr:"down" doc:"whether expired or lost certificates leave no API server, or etcd without a quorum, or the repair of one master would" json:"down"`
 }
 
 // ChooseCAs decides which CAs all hosts must have, and which of them are signed again. It returns an
@@ -67,6 +67,7 @@ func ChooseCAs(found HostCAs, req ChoiceRequest, now time.Time) (Choice, error) 
 			}
 		}
 	}
+	choice.Down = choice.Down || etcdMembersOf(found, choice).mustChangeTogether()
 	choice.Working = slices.DeleteFunc(changed.Hosts(), func(host string) bool { return slices.Contains(broken.Hosts(), host) })
 	return choice, nil
 }

@@ -136,20 +136,41 @@ func (b Bundle) SigningWith(id string) Bundle {
 	return Staged(b, b[i], StageSign)
 }
 
-// QuorumWarnings returns a warning if the members of etcd that have missed a rotation hold its quorum. They refuse the
-// others until they restart, so the first restart interrupts etcd.
-func QuorumWarnings(found HostCAs, choice Choice) (warnings []string) {
-	members := found.where(func(h HostCA) bool { return h.Name == EtcdCA && h.Serves })
+// etcdMembers sorts the members of etcd by what they lack of the chosen CA.
+type etcdMembers struct {
+	all      HostCAs
+	behind   HostCAs // These have missed a rotation, or a part of one.
+	refusing HostCAs // These are behind, and do not even trust the chosen key.
+}
+
+func etcdMembersOf(found HostCAs, choice Choice) (m etcdMembers) {
+	m.all = found.where(func(h HostCA) bool { return h.Name == EtcdCA && h.Serves })
 	for _, chosen := range choice.CAs {
-		refusing := members.where(func(h HostCA) bool {
-			return slices.Contains(chosen.Behind, h.Host) && h.trusted().Index(chosen.KeyID) < 0
-		})
-		if chosen.Name == EtcdCA && 2*len(refusing) > len(members) {
-			warnings = append(warnings, display.Message("only %s are in the quorum of etcd, and they must restart to accept the other members; "+
-				"the API does not answer until the first of them is back", display.Names(refusing.Hosts(), 0)))
+		if chosen.Name == EtcdCA {
+			m.behind = m.all.where(func(h HostCA) bool { return slices.Contains(chosen.Behind, h.Host) })
+			m.refusing = m.behind.where(func(h HostCA) bool { return h.trusted().Index(chosen.KeyID) < 0 })
 		}
 	}
-	return warnings
+	return m
+}
+
+func (m etcdMembers) haveQuorum(some HostCAs) bool { return 2*len(some) > len(m.all) }
+
+// mustChangeTogether reports whether the quorum consists of members that trust the chosen key and of members that
+// refuse it. One of the first kind would lose the others by its new certificates, and could then never restart.
+func (m etcdMembers) mustChangeTogether() bool {
+	return m.haveQuorum(m.behind) && len(m.refusing) > 0 && !m.haveQuorum(m.refusing)
+}
+
+// QuorumWarnings returns a warning if the members of etcd that have missed a rotation hold its quorum. They refuse the
+// others until they restart, so the first restart interrupts etcd.
+func QuorumWarnings(found HostCAs, choice Choice) []string {
+	members := etcdMembersOf(found, choice)
+	if !members.haveQuorum(members.behind) || len(members.refusing) == 0 {
+		return nil
+	}
+	return []string{display.Message("only %s are in the quorum of etcd, and they must restart to accept the other members; "+
+		"the API does not answer until the first of them is back", display.Names(members.behind.Hosts(), 0))}
 }
 
 // EndedRotations reports the rotations that a restoration ends, because it brings back only one of their keys.

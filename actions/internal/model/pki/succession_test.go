@@ -151,3 +151,12 @@ func TestWarningIfRestoredMastersHoldTheQuorum(t *testing.T) {
 		require.Len(t, QuorumWarnings(found, choice), warnings, masters)
 	}
 }
+
+func TestRestoredMastersOfDifferentStagesChangeTogether(t *testing.T) {
+	f := newFixture(t)
+	for masters, together := range map[string]bool{"AB/A B/B A/A": true, "A/A B/B A/A": false, "AB/A B/B AB/A": false, "B/B B/B A/A": false} {
+		choice, err := ChooseCAs(append(f.masters(ClusterCA, "A/A A/A A/A"), f.masters(EtcdCA, masters)...), ChoiceRequest{Names: Names}, fixtureNow)
+		require.NoError(t, err, masters)
+		require.Equal(t, together, choice.Down, masters)
+	}
+}
