@@ -95,6 +95,7 @@ func TestOpen(t *testing.T) {
 		"another playbook":         {[]logged{{origin{Playbook: "prune"}, "m1", ok}}, 1},
 		"again, with no change":    {[]logged{{origin{}, "m2", ok}}, 1},
 		"again, with a change":     {[]logged{{origin{}, "m1", ok}}, 0},
+		"again, and then resumed":  {[]logged{{origin{}, "m1", ok}, {origin{Resumes: nth(0)}, "", engine.OutcomeUnchanged}}, 0},
 		"given up":                 {[]logged{{origin{Playbook: "check", BreakLock: true}, "", ok}}, 0},
 		"another cluster given up": {[]logged{{origin{BreakLock: true, Invocation: &engine.Invocation{Inventory: "x"}}, "m1", ok}}, 1},
 	} {

@@ -19,11 +19,21 @@ func (all Runs) Open() (list []Operation) {
 		for _, attempt := range op.Attempts {
 			seen[attempt.ID] = true
 		}
-		if op.Unfinished() && !all.replaced(op, all[max(i, slices.Index(all, op.Last()))+1:]) {
+		isReplaced := func(op Operation) bool { return all.replaced(op, all[max(i, slices.Index(all, op.Last()))+1:]) }
+		if op.Unfinished() && !isReplaced(op) && !isReplaced(op.untilLastEffect()) {
 			list = append(list, op)
 		}
 	}
 	return list
+}
+
+// untilLastEffect returns the operation without its last attempts if they have failed before any change. Somebody may
+// try to resume it after another run has taken its place, and that does not open it again.
+func (op Operation) untilLastEffect() Operation {
+	for len(op.Attempts) > 1 && op.Last().Outcome == engine.OutcomeUnchanged {
+		op.Attempts = op.Attempts[:len(op.Attempts)-1]
+	}
+	return op
 }
 
 // replaced reports whether later runs have taken the place of an operation on all hosts that it has
