@@ -13,11 +13,12 @@ import (
 	"certbook/engine"
 )
 
-// etcd reads its CAs only at startup. So a member that was restored from before a rotation goes on refusing those
-// that have made it, even after its files were repaired. They can only come back when it restarts.
+// etcd reads its CAs only at startup. So a member that was restored from before a rotation goes on refusing the
+// members with certificates of the new CA, even after its files were repaired. They can only come back when it restarts.
 
-// RestartAdmitsEnough reports whether the members that this host's etcd lacks for a safe restart are running, and
-// only wait for that restart. q is what the member says of its connections. It is false if that cannot be found out.
+// RestartAdmitsEnough reports whether this host's etcd may restart although it is connected to too few members. It may
+// if enough other members run, and it refuses them only because it has not loaded their CA yet.
+// q is what the member says of its connections. The answer is false if that cannot be found out.
 func RestartAdmitsEnough(ctx context.Context, h engine.Host, layout kube.Layout, q kube.Quorum) bool {
 	r, ok := h.(run)
 	if !ok {

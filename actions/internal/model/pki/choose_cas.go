@@ -292,7 +292,8 @@ func (req ChoiceRequest) signerOf(chosen ChosenCA, source HostCA, owners HostCAs
 // also an error if a master does not have the chosen key already.
 func checkOwners(chosen ChosenCA, owners HostCAs, mustAgree bool) error {
 	for _, h := range owners {
-		canGetKey := h.Master && (chosen.KeyFile != "" || h.Moved.KeyID == chosen.KeyID)
+		hasOwnCopy := h.Moved.KeyID == chosen.KeyID || slices.Contains(h.Kept, chosen.KeyID)
+		canGetKey := h.Master && (chosen.KeyFile != "" || hasOwnCopy)
 		if chosen.ReplacesKey(h) && !canGetKey {
 			return display.Errorf("%s needs the key of %s in %s, and cannot get it from %s; "+
 				"name a master that has it with --set from=HOST, or restore the file from a backup", h.Host, chosen.Name, h.KeyFile, chosen.From)

@@ -14,7 +14,7 @@ import (
 //
 // It has one line for each decision, with the short ID of the key that was chosen. A rotation from A to B gives
 // "A B", and backing out of it gives "A B A". So the last two keys are those of the latest rotation, and a longer
-// order is a later one. The last line is "finished" once the other key of that rotation has been dropped.
+// order is a later one. The line "finished" follows once the other key of a rotation has been dropped.
 //
 // Each master has it in OrderFile, and logs have it, so its form must not change. Releases up to 0.4.0 have not
 // written it. The marks of the keys stand in for it then; see Assess.
@@ -26,7 +26,7 @@ func OrderFile(name string) string { return path.Join("/var/lib/certbook/key-ord
 
 const finishedLine = "finished"
 
-var orderForm = lazy.Regexp(`^([0-9a-f]{48}\n)+(finished\n)?$`)
+var orderForm = lazy.Regexp(`^([0-9a-f]{48}\n(finished\n)?)+$`)
 
 // ParseKeyOrder returns the content of an OrderFile. A damaged file counts as a missing one.
 func ParseKeyOrder(text []byte) KeyOrder {
@@ -42,7 +42,7 @@ func shortID(id string) string { return id[:min(len(id), 48)] }
 func orderOf(ids ...string) KeyOrder { return KeyOrder(strings.Join(ids, "\n") + "\n") }
 
 func (o KeyOrder) ids() []string {
-	return strings.Fields(strings.TrimSuffix(string(o), finishedLine+"\n"))
+	return slices.DeleteFunc(strings.Fields(string(o)), func(line string) bool { return line == finishedLine })
 }
 
 func (o KeyOrder) isFinished() bool { return strings.HasSuffix(string(o), finishedLine+"\n") }
@@ -88,7 +88,7 @@ func (o KeyOrder) RevokesPartOf(public string) bool {
 
 // Towards returns the order after the decision to go from one key to another. from is "" if that key is gone.
 func (o KeyOrder) Towards(from, to string) KeyOrder {
-	decision := []string{shortID(from), shortID(to)}
+	decision := slices.Compact([]string{shortID(from), shortID(to)})
 	if from == "" {
 		decision = decision[1:]
 	}
@@ -98,7 +98,10 @@ func (o KeyOrder) Towards(from, to string) KeyOrder {
 	if o.endsWith(decision...) {
 		return o
 	}
-	return orderOf(slices.Compact(append(o.ids(), decision...))...)
+	if o.endsWith(decision[0]) { // No key has two lines in a row.
+		decision = decision[1:]
+	}
+	return o + orderOf(decision...)
 }
 
 // endsWith reports whether the keys with these short IDs were the last ones to be chosen.
@@ -112,12 +115,36 @@ func (o KeyOrder) FinishedWith(id string) KeyOrder {
 	if !o.Has(id) {
 		return o
 	}
-	return orderOf(append(o.Towards("", id).ids(), finishedLine)...)
+	if o = o.Towards("", id); !o.isFinished() {
+		o += orderOf(finishedLine)
+	}
+	return o
 }
 
-// Later returns the later one of two orders.
+// AfterDrop returns the order at the end of a rotation that has left only the key with an ID.
+//
+// That key may have been revoked before: all masters were restored from a backup, and a rotation was then backed out.
+// It stays revoked, because only an explicit choice may change that.
+func (o KeyOrder) AfterDrop(id string) KeyOrder {
+	if before := o.atLastDrop(); before.Revokes(id) {
+		return o.FinishedWith(before.onlyKey())
+	}
+	return o.FinishedWith(id)
+}
+
+// atLastDrop returns the order as it was when a rotation last finished, or "" if none has.
+func (o KeyOrder) atLastDrop() KeyOrder {
+	last := strings.LastIndex(string(o), finishedLine)
+	if last < 0 {
+		return ""
+	}
+	return o[:last] + orderOf(finishedLine)
+}
+
+// Later returns the later one of two orders. That is the one with more decisions, or else the finished one.
 func (o KeyOrder) Later(other KeyOrder) KeyOrder {
-	if len(other) > len(o) { // The line "finished" is shorter than an ID, so the length of the text decides.
+	moreDecisions := len(other.ids()) - len(o.ids())
+	if moreDecisions > 0 || moreDecisions == 0 && other.isFinished() && !o.isFinished() {
 		return other
 	}
 	return o
@@ -141,7 +168,7 @@ func (o KeyOrder) withMark(old, fresh string) KeyOrder {
 		return o
 	case o == "" || o.endsWith(old):
 		return o.Towards(old, fresh)
-	case o.Has(fresh):
+	case o.Has(fresh): // The mark tells of a rotation from before the record began.
 		return orderOf(old) + o
 	}
 	return o

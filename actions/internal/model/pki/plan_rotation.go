@@ -205,6 +205,9 @@ func isNewKey(key Member, owners HostCAs) bool {
 
 // commonKey returns the key that all hosts use while no rotation is going on.
 func commonKey(owners HostCAs) (Member, error) {
+	if masters := owners.succession(); len(masters.Behind) > 0 {
+		return Member{}, masters.errBehind(owners[0].Name)
+	}
 	var common Member
 	for i, h := range owners {
 		b := h.trusted()

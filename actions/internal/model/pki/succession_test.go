@@ -20,14 +20,15 @@ func (f fixture) withSecondRotation(t *testing.T) fixture {
 	return f
 }
 
-// order returns the order of some keys. A period at the end stands for the line "finished".
+// order returns the order of some keys. A period stands for the line "finished".
 func (f fixture) order(letters string) KeyOrder {
 	text := ""
-	for _, id := range f.ids(strings.TrimSuffix(letters, ".")) {
-		text += shortID(id) + "\n"
-	}
-	if strings.HasSuffix(letters, ".") {
-		text += "finished\n"
+	for _, letter := range letters {
+		if letter == '.' {
+			text += "finished\n"
+		} else {
+			text += shortID(f.id(string(letter))) + "\n"
+		}
 	}
 	return ParseKeyOrder([]byte(text))
 }
@@ -159,4 +160,31 @@ func TestRestoredMastersOfDifferentStagesChangeTogether(t *testing.T) {
 		require.NoError(t, err, masters)
 		require.Equal(t, together, choice.Down, masters)
 	}
+}
+
+func TestBackingOutToARevokedKeyLeavesItRevoked(t *testing.T) {
+	f := newFixture(t)
+	a, b, x := f.id("A"), f.id("B"), f.id("X")
+	for name, c := range map[string]struct {
+		order     KeyOrder
+		isRevoked bool
+	}{
+		"an ordinary rotation":                        {f.order("AB").Towards(b, a), false},
+		"a second attempt":                            {f.order("ABA.").Towards(a, x).Towards(x, a), false},
+		"masters from before the rotation":            {f.order("AB.").Towards(a, x).Towards(x, a), true},
+		"masters from before the drop":                {f.order("AB.").Towards(b, a), true},
+		"the user has chosen the revoked key earlier": {f.order("AB.").FinishedWith(a).Towards(a, x).Towards(x, a), false},
+	} {
+		after := c.order.AfterDrop(a)
+		require.Equal(t, c.isRevoked, after.Revokes(a), name)
+		require.Equal(t, after, c.order.Later(ParseKeyOrder([]byte(after))), name)
+		require.Equal(t, after, after.AfterDrop(a), name)
+	}
+	require.False(t, f.order("AB.").Towards(a, x).AfterDrop(x).Revokes(x))
+}
+
+func TestRestoredMasterIsTheOnlyOneWithTheKey(t *testing.T) {
+	f := newFixture(t)
+	got := describeChoice(f, f.recorded(ClusterCA, "AB/A/AB B B", "AB."), ChoiceRequest{Names: []string{ClusterCA}})
+	require.True(t, strings.HasPrefix(got, `"B" from m2`), got)
 }

@@ -30,6 +30,13 @@ func (a Authority) hasOnlyKeptKey() bool {
 	return isKept && !a.Private && !a.Pending
 }
 
+// keeps reports whether a master is in a rotation, and has the private key with an ID as one of its two keys.
+func (a Authority) keeps(key string) bool {
+	isOld := key == a.Former
+	isNew := a.Lineage.New != "" && strings.HasPrefix(key, a.Lineage.New)
+	return a.Stage != "" && (isOld && !a.NoOldKey || isNew && !a.NoNewKey)
+}
+
 // mendDuringRotation returns the command that mends a damaged authority while a rotation lasts. The next run
 // of the rotation installs a private key, but only restore-ca brings back a public file.
 func (c cluster) mendDuringRotation(a Authority) advice.Advice {

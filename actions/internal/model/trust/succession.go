@@ -71,7 +71,8 @@ func (c cluster) lostSuccessor(name string) bool {
 	}
 	needsKey := func(h Host) bool { return h.authority(name).Private }
 	hasKey := func(h Host) bool { return h.authority(name).Private || h.authority(name).Moved }
-	return !c.rotating(name) && slices.ContainsFunc(c.only(s.Behind), needsKey) && !slices.ContainsFunc(c.without(s.Behind), hasKey)
+	lacksSuccessor := func(h Host) bool { return needsKey(h) && !h.authority(name).keeps(c.source(name).authority(name).Key) }
+	return !c.rotating(name) && slices.ContainsFunc(c.only(s.Behind), lacksSuccessor) && !slices.ContainsFunc(c.without(s.Behind), hasKey)
 }
 
 // withoutSuccessor returns the advice for that case. Only a person may decide to use a revoked key again.
@@ -80,8 +81,8 @@ func (c cluster) withoutSuccessor(name string) advice.Advice {
 	if behind := c.succession(name).Behind; len(behind) > 0 {
 		withRevokedKey = behind[0]
 	}
-	return advice.Manual(display.Message("put the files from after the rotation back on one master; or go back to the revoked key with '%s'",
-		keepRevoked(name, withRevokedKey).Command()))
+	return advice.Manual(display.Message("put the files from after the rotation back on one master; or go back to the revoked key: run restore-ca with %s",
+		flagsToKeepRevoked(name, withRevokedKey)))
 }
 
 // addRevoked reports the authorities of which the masters have only a revoked key. No run can bring back its
@@ -98,12 +99,13 @@ func (v *Verdict) addRevoked(c cluster) {
 			continue
 		}
 		v.add(codes.KeyRevoked, display.Message("%s has a key that a rotation has revoked, and no master that was checked has its successor", a.Path),
-			advice.Manual(display.Message("put the files from after the rotation back on one master; or replace the key once more with '%s'; "+
-				"or keep the revoked key with '%s'", pki.RotateCommand(pki.StageSign, name).Command(), keepRevoked(name, s.Ahead[0]).Command())))
+			pki.RotateCommand(pki.StageSign, name).After(display.Message("put the files from after the rotation back on one master; "+
+				"or keep the revoked key: run restore-ca with %s; or replace the key once more", flagsToKeepRevoked(name, s.Ahead[0]))))
 	}
 }
 
-// keepRevoked returns the command that makes the revoked key of a master that of the cluster again.
-func keepRevoked(name, from string) advice.Advice {
-	return advice.Run(advice.Restore, advice.List("cas", name), "from="+from, "revoked=true")
+// flagsToKeepRevoked returns the flags of restore-ca that make the revoked key of a master that of the cluster again.
+// They are no whole command, so that nobody pastes it without reading.
+func flagsToKeepRevoked(name, from string) string {
+	return string(advice.Join("--set", advice.List("cas", name), "--set", "from="+from, "--set", "revoked=true"))
 }

@@ -33,7 +33,8 @@ func TestMastersWithARevokedKey(t *testing.T) {
 	findings := Judge([]Host{rotated("m1", "ABB", dropped)})["m1"].Findings
 	require.Len(t, findings, 1)
 	require.Equal(t, codes.KeyRevoked, findings[0].Code)
-	require.False(t, findings[0].Advised().HasCommand(), "only a person may decide")
+	require.NotEmpty(t, findings[0].Advised().Text, "only a person may decide")
+	require.Equal(t, "certbook run rotate-ca --set stage=sign --set 'cas=[ca]'", findings[0].Advised().Command())
 }
 
 func TestAdviceFollowsTheRecordedDirection(t *testing.T) {

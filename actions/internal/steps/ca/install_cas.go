@@ -265,8 +265,11 @@ func (a *installCAs) fillPair(ctx context.Context, h engine.Host, g gap, public 
 	content := map[string][]byte{g.own.File: public}
 	if g.lacksKey {
 		from, file := g.chosen.From, g.chosen.KeyFile
-		if g.movedKey != "" {
+		switch {
+		case g.movedKey != "":
 			from, file = a.Host, g.movedKey
+		case file == "": // The source has no key, and this host still keeps it from a rotation.
+			from, file = a.Host, pki.KeptKey(g.chosen.Name, g.chosen.KeyID)
 		}
 		if content[g.own.KeyFile], err = cafiles.FetchKey(ctx, h, from, file, g.chosen.KeyID); err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/ca"
+	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -42,19 +43,33 @@ func (a *forgetKeys) Validate() error { return pki.CheckNames(a.Names) }
 
 // Check implements engine.Action.
 func (a *forgetKeys) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
-	files, err := a.removable(ctx, p)
-	for _, file := range files {
-		res.Changes = append(res.Changes, engine.Change{Subject: file, From: "kept", To: "removed", Cost: engine.Cost{Takes: ca.WriteTakes}})
+	layout, pairs, err := cafiles.Survey(ctx, p)
+	if err != nil {
+		return res, err
 	}
-	return res, err
+	files, err := a.removable(ctx, p, layout, pairs)
+	if err != nil {
+		return res, err
+	}
+	cost := engine.Cost{Takes: ca.WriteTakes}
+	for _, file := range files {
+		res.Changes = append(res.Changes, engine.Change{Subject: file, From: "kept", To: "removed", Cost: cost})
+	}
+	if len(files) > 0 {
+		return res, nil
+	}
+	// A master without private keys has kept nothing. It still has to record the end, or a master that is restored
+	// from a backup could give it the dropped key again.
+	for _, name := range a.Names {
+		if own := pairs[name]; own.Order.AfterDrop(own.SigningID()) != own.Order {
+			res.Changes = append(res.Changes, engine.Change{Subject: "the dropped key from " + pki.OrderFile(name), From: "in use", To: "revoked", Cost: cost})
+		}
+	}
+	return res, nil
 }
 
 // removable returns the files that the rotations have kept, or an error if one may still be needed.
-func (a *forgetKeys) removable(ctx context.Context, p engine.Probe) ([]string, error) {
-	layout, pairs, err := cafiles.Survey(ctx, p)
-	if err != nil {
-		return nil, err
-	}
+func (a *forgetKeys) removable(ctx context.Context, p engine.Probe, layout kube.Layout, pairs map[string]pki.Pair) ([]string, error) {
 	var all []string
 	for _, name := range a.Names {
 		own := pairs[name]
@@ -85,17 +100,17 @@ func (a *forgetKeys) removable(ctx context.Context, p engine.Probe) ([]string, e
 
 // Apply implements engine.Applier.
 func (a *forgetKeys) Apply(ctx context.Context, h engine.Host) error {
-	files, err := a.removable(ctx, h)
+	layout, pairs, err := cafiles.Survey(ctx, h)
 	if err != nil {
 		return err
 	}
-	_, pairs, err := cafiles.Survey(ctx, h)
+	files, err := a.removable(ctx, h, layout, pairs)
 	if err != nil {
 		return err
 	}
 	for _, name := range a.Names {
 		own := pairs[name]
-		if err := cafiles.RecordOrder(ctx, h, own, own.Order.FinishedWith(own.SigningID())); err != nil {
+		if err := cafiles.RecordOrder(ctx, h, own, own.Order.AfterDrop(own.SigningID())); err != nil {
 			return err
 		}
 	}
