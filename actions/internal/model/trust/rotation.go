@@ -32,9 +32,14 @@ func (a Authority) hasOnlyKeptKey() bool {
 
 // keeps reports whether a master is in a rotation, and has the private key with an ID as one of its two keys.
 func (a Authority) keeps(key string) bool {
+	if a.Stage == "" {
+		return false
+	}
 	isOld := key == a.Former
 	isNew := a.Lineage.New != "" && strings.HasPrefix(key, a.Lineage.New)
-	return a.Stage != "" && (isOld && !a.NoOldKey || isNew && !a.NoNewKey)
+	keepsItAsOldKey := isOld && !a.NoOldKey
+	keepsItAsNewKey := isNew && !a.NoNewKey
+	return keepsItAsOldKey || keepsItAsNewKey
 }
 
 // mendDuringRotation returns the command that mends a damaged authority while a rotation lasts. The next run
