@@ -5,11 +5,9 @@ package commands_test
 import (
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"certbook/cmd/internal/clitest"
-	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -20,10 +18,7 @@ func TestFullRunDirectory(t *testing.T) {
 	dir := t.TempDir()
 	runs, playbook := filepath.Join(dir, "runs"), filepath.Join(dir, "p.yaml")
 	require.NoError(t, os.Mkdir(runs, 0o700))
-	if err := syscall.Mount("tmpfs", runs, "tmpfs", 0, "size=4k"); err != nil {
-		hosttest.Lacks(t, "this test needs to mount a file system: "+err.Error())
-	}
-	t.Cleanup(func() { require.NoError(t, syscall.Unmount(runs, 0)) })
+	clitest.MountTmpfs(t, runs, "size=4k")
 	require.NoError(t, os.WriteFile(filepath.Join(runs, "full"), make([]byte, 4096), 0o600))
 	require.NoError(t, os.WriteFile(playbook, []byte(`version: 1
 name: p
@@ -44,10 +39,7 @@ func TestDiskFillsInTheMiddle(t *testing.T) {
 	dir := t.TempDir()
 	runs, playbook := filepath.Join(dir, "runs"), filepath.Join(dir, "p.yaml")
 	require.NoError(t, os.Mkdir(runs, 0o700))
-	if err := syscall.Mount("tmpfs", runs, "tmpfs", 0, "size=64k"); err != nil {
-		hosttest.Lacks(t, "this test needs to mount a file system: "+err.Error())
-	}
-	t.Cleanup(func() { require.NoError(t, syscall.Unmount(runs, 0)) })
+	clitest.MountTmpfs(t, runs, "size=64k")
 	require.NoError(t, os.WriteFile(playbook, []byte(`version: 1
 name: p
 plays:

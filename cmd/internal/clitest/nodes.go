@@ -3,15 +3,12 @@
 package clitest
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
-	"syscall"
 	"testing"
 	"time"
 
-	"certbook/engine/host/hosttest"
 	"certbook/lab/kubeadm"
 
 	"github.com/stretchr/testify/require"
@@ -100,10 +97,7 @@ func SmallDisk(t *testing.T, tree kubeadm.Tree, options string) (remount func(fl
 	aside := at + ".aside"
 	require.NoError(t, os.Rename(at, aside))
 	require.NoError(t, os.Mkdir(at, 0o755))
-	if err := syscall.Mount("tmpfs", at, "tmpfs", 0, options); err != nil {
-		hosttest.Lacks(t, fmt.Sprintf("this test needs to mount a file system: %v", err))
-	}
-	t.Cleanup(func() { require.NoError(t, syscall.Unmount(at, 0)) })
+	remount = MountTmpfs(t, at, options)
 	require.NoError(t, os.CopyFS(at, os.DirFS(aside)))
 	require.NoError(t, filepath.WalkDir(aside, func(file string, d os.DirEntry, err error) error {
 		if err != nil {
@@ -115,9 +109,7 @@ func SmallDisk(t *testing.T, tree kubeadm.Tree, options string) (remount func(fl
 		}
 		return os.Chmod(at+file[len(aside):], info.Mode())
 	}))
-	return func(flags uintptr) {
-		require.NoError(t, syscall.Mount("tmpfs", at, "tmpfs", syscall.MS_REMOUNT|flags, options))
-	}
+	return remount
 }
 
 // PutFile writes a file on a node and creates its parent directories.
