@@ -77,5 +77,6 @@ func TestDropWithoutTheListOfOtherCertificates(t *testing.T) {
 	require.Contains(t, c.checkAll().output, "/"+judge.ServiceCA+" still trusts a key that a rotation has revoked")
 	c.do("rollback 2 --force")
 	require.Contains(t, c.last().errors, "no option overrides this")
+	require.NotContains(t, c.last().errors, "try again")
 	require.Equal(t, ending{pastes: 1}, c.followAdvice())
 }

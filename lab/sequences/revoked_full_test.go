@@ -18,6 +18,7 @@ func TestLostCAComesBackWithoutItsRevokedKey(t *testing.T) {
 
 	c.do("rollback 1 --force restart=none verify_served=false")
 	require.Contains(t, c.last().errors, "no option overrides this")
+	require.NotContains(t, c.last().errors, "try again")
 	require.False(t, c.last().op.Changed())
 	c.requireMended()
 }

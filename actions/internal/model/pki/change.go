@@ -3,9 +3,11 @@ package pki
 import (
 	"cmp"
 	"crypto/x509"
+	"errors"
 	"slices"
 	"time"
 
+	"certbook/engine"
 	"certbook/schema/display"
 )
 
@@ -40,11 +42,15 @@ func (c Change) isRollback() bool { return c.Kind == Rollback || c.Kind == Force
 // They may be left out unless ConcernsPeers is true.
 func (c Change) Check(peers []Credentials) error {
 	problem := cmp.Or(c.refusedByPeer(peers), c.refusesPeer(peers), c.refusesItself(peers), c.undoesRotation(peers))
-	if problem != "" {
-		return display.Errorf("%s; no option overrides this, and 'certbook check' shows whether the hosts need a repair "+
-			"or the next stage of a rotation", problem)
+	if problem == "" {
+		return c.checkLastKeys(peers)
 	}
-	return c.checkLastKeys(peers)
+	refusal := display.Message("%s; no option overrides this, and 'certbook check' shows whether the hosts need a repair "+
+		"or the next stage of a rotation", problem)
+	if c.isRollback() {
+		return &engine.ObsoleteError{What: refusal} // Another try would be refused in the same way.
+	}
+	return errors.New(refusal)
 }
 
 // OnlyDatesObject reports whether a rollback is refused for no other reason than that it restores expired

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"certbook/actions/kube/certificate"
+	"certbook/engine"
 	"certbook/schema/display"
 )
 
@@ -127,8 +128,8 @@ func (f RestoredFile) Check(hosts []Credentials) error {
 	masters := withoutWorkers(hosts)
 	for _, name := range Names {
 		if f.regainsRevokedKey(name, masters) || f.returnsToDroppedCA(name, masters) {
-			return display.Errorf("the old version of %s depends on a key of %s that a rotation has revoked; "+
-				"no option overrides this, so keep the present file, or see with 'certbook check' how to repair it", f.Path, name)
+			return &engine.ObsoleteError{What: display.Message("the old version of %s depends on a key of %s that a rotation has revoked; "+
+				"no option overrides this, so keep the present file, or see with 'certbook check' how to repair it", f.Path, name)}
 		}
 	}
 	return nil
