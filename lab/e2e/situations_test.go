@@ -201,6 +201,8 @@ func halfRepaired() []situation {
 	}, {
 		name:    "kubelet.conf-for-the-wrong-node",
 		reports: []string{"kubernetes/kubeadm#2916", "kubernetes/kubeadm#2354"},
+		// The kubelet may leave a signing request under the wrong name. Nobody approves it, and a later repair reports it.
+		needsReset: true,
 		arrange: func(t *testing.T, _ *person) {
 			n := lab.Nodes[0]
 			shell(t, n, "rm /var/lib/kubelet/pki/kubelet-client*")
