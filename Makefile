@@ -53,8 +53,8 @@ test-setup: ## only install what test-all needs
 test-rest: ## like test-all, but without the tests of make test; SHORT=1 for the part that CI runs
 	@sh lab/test.sh rest
 
-compat: ## check that what worked with each release still does; RUN=TestName for one test, SHORT=1 for the part that CI runs
-	@sh lab/test.sh only ./lab/compat -tags compat -parallel 6 $(if $(RUN),-run '$(RUN)')
+compat: ## check that what worked with the oldest and the newest release still does; ALL=1 for every release, RUN=TestName for one test, SHORT=1 for the part that CI runs
+	@sh lab/test.sh compat $(if $(RUN),-run '$(RUN)') $(if $(ALL)$(RUN),-every-release)
 
 race: ## run the command line's tests with the race detector, which make test-all does not
 	go test -tags full -race -count=1 -timeout 90m -p 2 ./cmd/internal/cli ./cmd/acceptance/...
@@ -118,7 +118,7 @@ PART_SCENARIOS = $(shell awk -v part='$(PART)' '$$1 == part { print $$2 }' lab/e
 PART_PATTERN = ^($(or $(PART_SCENARIOS),$(error lab/e2e/parts.txt has no part $(PART))))$$
 
 # CI runs these with SHORT=1. Here they run whole, unless only some scenarios are asked for.
-SHORTENED_IN_CI = $(if $(PART)$(RUN),,lint test-all compat)
+SHORTENED_IN_CI = $(if $(PART)$(RUN),,lint test-all)
 
 e2e-all: $(SHORTENED_IN_CI) $(if $(PART),,e2e-fleet e2e-light) ## run what CI leaves out, and all scenarios: timers, CAs, other topologies, faults, figures of restarts; PART=1 for a part of lab/e2e/parts.txt
 	go test -tags e2e -count=1 -timeout 480m -v -run '$(if $(PART),$(PART_PATTERN),$(RUN))' ./lab/e2e

@@ -1,12 +1,14 @@
 #!/bin/sh
 # Usage: test.sh quick|setup|rest|all
+#        test.sh compat FLAG...
 #        test.sh only ./PACKAGE FLAG...
 #
 #   quick  make test: the tests without a build tag. They need only Go and openssl, and none may
 #          be skipped. RACE=1 adds the race detector, which needs gcc.
 #   setup  make test-setup: installs what the other tests need.
 #   rest   make test-rest: installs that, and runs only those tests.
-#   all    make test-all: both, with the race detector if there is a gcc.
+#   all    make test-all: both, with the race detector if there is a gcc, and compat for every release.
+#   compat make compat: compares the program with earlier releases.
 #   only   runs go test on one package, and summarizes its output like the others.
 #
 # SHORT=1 leaves out the race detector and the tests in long-tests.txt, and passes -short to the
@@ -115,6 +117,10 @@ run_rest() {
 	wait $background || status=1
 }
 
+run_compat() {
+	go_test compat ./lab/compat -tags compat -parallel 6 $(skip_long ./lab/compat) "$@"
+}
+
 case ${1:-} in
 quick)
 	race=${RACE:+-race}
@@ -133,13 +139,18 @@ all)
 	set_up
 	run_quick
 	run_rest
+	run_compat -every-release
+	;;
+compat)
+	shift
+	run_compat "$@"
 	;;
 only)
 	shift
 	go_test only "$@" $(skip_long "$1")
 	;;
 *)
-	echo "usage: test.sh quick|setup|rest|all, or test.sh only ./PACKAGE FLAG..." >&2
+	echo "usage: test.sh quick|setup|rest|all, test.sh compat FLAG..., or test.sh only ./PACKAGE FLAG..." >&2
 	exit 2
 	;;
 esac

@@ -14,8 +14,6 @@ import (
 	"strings"
 	"testing"
 
-	"certbook/engine/release"
-
 	"github.com/stretchr/testify/require"
 )
 
@@ -36,7 +34,7 @@ func TestGoNames(t *testing.T) {
 	}
 	now := t.TempDir()
 	require.NoError(t, describe(checkout, now))
-	for _, r := range release.Earlier[position(t, unlessShort("0.1.0")):] {
+	for _, r := range triedSince(t, unlessShort("0.1.0")) {
 		t.Run(r.Number, func(t *testing.T) {
 			u := &upgrade{T: t, old: released(t, r.Number)}
 			old := cached(t, r.Commit+"-api-"+apidiffVersion, func(dir string) error { return describe(u.old.source, dir) })

@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -119,15 +120,30 @@ func position(t *testing.T, number string) int {
 	return i
 }
 
-// eachRelease runs a test for every release.
+var everyRelease = flag.Bool("every-release", false, "also try the releases between the oldest and the newest")
+
+// triedSince returns the releases to try, from the first one that has a feature. Unless every release is asked for,
+// those between the oldest and the newest are left out, so that a new release does not make the tests take longer.
+func triedSince(t *testing.T, first string) []release.Release {
+	oldest, newest := release.Earlier[0], release.Earlier[len(release.Earlier)-1]
+	var tried []release.Release
+	for _, r := range release.Earlier[position(t, first):] {
+		if *everyRelease || r == oldest || r == newest {
+			tried = append(tried, r)
+		}
+	}
+	return tried
+}
+
+// eachRelease runs a test for each release that is tried.
 func eachRelease(t *testing.T, test func(*upgrade)) {
 	eachReleaseSince(t, release.Earlier[0].Number, test)
 }
 
-// eachReleaseSince runs a test for the first release that has a feature, and for all later ones.
+// eachReleaseSince is like eachRelease for a feature that the releases before the first one lack.
 func eachReleaseSince(t *testing.T, first string, test func(*upgrade)) {
 	t.Parallel()
-	for _, r := range release.Earlier[position(t, first):] {
+	for _, r := range triedSince(t, first) {
 		t.Run(r.Number, func(t *testing.T) {
 			t.Parallel()
 			test(newUpgrade(t, r.Number))
