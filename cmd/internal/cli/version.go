@@ -23,6 +23,36 @@ func version() string { return cmp.Or(buildVersion, release.ID()) }
 //go:embed licenses.txt
 var licenses string
 
+// build is what 'certbook version' and --version say about this program.
+type build struct {
+	Commit   string `json:"commit"`
+	Go       string `json:"go"`
+	Kubeadm  string `json:"kubeadm"`
+	Platform string `json:"platform"`
+	Version  string `json:"version"`
+}
+
+func thisBuild() build {
+	return build{
+		Commit:   cmp.Or(release.Commit(), "unknown"),
+		Go:       runtime.Version(),
+		Kubeadm:  "1.15 and later 1.x",
+		Platform: runtime.GOOS + "/" + runtime.GOARCH,
+		Version:  cmp.Or(buildVersion, release.Number),
+	}
+}
+
+func (b build) String() string {
+	return fmt.Sprintf("certbook %s (commit %s, %s %s), for kubeadm %s", b.Version, b.Commit, b.Go, b.Platform, b.Kubeadm)
+}
+
+// addVersionFlag adds --version. Cobra's own flag would also take -v, which means --verbose in the commands.
+func addVersionFlag(root *cobra.Command) {
+	root.Version = thisBuild().String()
+	root.SetVersionTemplate("{{.Version}}\n")
+	root.Flags().Bool("version", false, "print the version")
+}
+
 func versionCommand(std streams) *cobra.Command {
 	var output string
 	var showLicenses bool
@@ -38,16 +68,10 @@ func versionCommand(std streams) *cobra.Command {
 				fmt.Fprint(std.out, licenses)
 				return nil
 			}
-			number := cmp.Or(buildVersion, release.Number)
-			commit := cmp.Or(release.Commit(), "unknown")
-			platform := runtime.GOOS + "/" + runtime.GOARCH
 			if output == "json" {
-				return json.NewEncoder(std.out).Encode(map[string]string{
-					"version": number, "commit": commit, "go": runtime.Version(), "platform": platform,
-					"kubeadm": "1.15 and later 1.x",
-				})
+				return json.NewEncoder(std.out).Encode(thisBuild())
 			}
-			fmt.Fprintf(std.out, "certbook %s (commit %s, %s %s), for kubeadm 1.15 and later 1.x\n", number, commit, runtime.Version(), platform)
+			fmt.Fprintln(std.out, thisBuild())
 			return nil
 		},
 	}
