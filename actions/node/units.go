@@ -59,7 +59,8 @@ func ShowUnit(ctx context.Context, p engine.Probe, name string) (Unit, error) {
 	if began > 0 {
 		u.Invocation = cmp.Or(u.Invocation, start) // systemd has no InvocationID before 232
 	}
-	if began > 0 && uptime > 0 && now > 0 {
+	// A start in the future shows that the clocks differ. The unit then counts as older than any file.
+	if began > 0 && uptime+1 > began && now > 0 {
 		u.Started = time.UnixMicro(int64((now - uptime + began) * 1e6)).UTC()
 	}
 	if u.Load == "" {

@@ -71,6 +71,7 @@ func TestUnitStates(t *testing.T) {
 		loaded + "ExecMainStartTimestampMonotonic=0\nUptime=100.00\nNow=1780315260\n":                         {Load: "loaded", Active: "active", Sub: "running", file: "enabled"},
 		loaded + "ExecMainStartTimestampMonotonic=40000000\nNow=1780315260\n":                                 {Load: "loaded", Active: "active", Sub: "running", file: "enabled", Invocation: "40000000"},
 		loaded + "ExecMainStartTimestampMonotonic=40000000\nUptime=100.00\n":                                  {Load: "loaded", Active: "active", Sub: "running", file: "enabled", Invocation: "40000000"},
+		loaded + "ExecMainStartTimestampMonotonic=864000000000\nUptime=120.00\nNow=1780315260\n":              {Load: "loaded", Active: "active", Sub: "running", file: "enabled", Invocation: "864000000000"},
 		"": {},
 	} {
 		f := hosttest.NewFake()

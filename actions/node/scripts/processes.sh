@@ -6,11 +6,11 @@
 # PROC is the directory /proc. The first line has the host's uptime and its clock, in seconds. Each
 # process has a line that begins with "process", followed by lines about it. Of its arguments, only
 # those that name a file are printed, because others may be secrets.
+. ./uptime.sh
 proc=$1
 shift
 names=$(printf '%s\n' "$@")
-read -r uptime _ </proc/uptime
-printf 'clock %s %s\n' "$uptime" "$(date +%s.%N)"
+printf 'clock %s %s\n' "$(kernel_uptime)" "$(date +%s.%N)"
 cd -- "$proc" 2>/dev/null || exit 0
 printf '%s/comm\n' [0-9]* | xargs grep -lsxF -e "$names" | while read -r file; do
 	pid=${file%/comm}
