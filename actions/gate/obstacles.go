@@ -43,9 +43,22 @@ func (a *Preflight) report(ctx context.Context, p engine.Probe) (engine.Result, 
 	if len(res.Findings) > 0 || !a.Running { // The logs would only show the consequences of these obstacles.
 		return res, nil
 	}
-	running, err := startup.ReadSettled(ctx, p, s.layout)
+	read := startup.ReadSettled
+	if hasFileToMend(ctx, p, s.layout) { // That file is mended whatever the logs say, so they are not worth a wait.
+		read = startup.Read
+	}
+	running, err := read(ctx, p, s.layout)
 	res.Findings = running.Findings()
 	return res, err
+}
+
+// hasFileToMend reports whether a certificate, a key or a kubeconfig of the host is lost, damaged or expired.
+func hasFileToMend(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
+	now, err := p.Now(ctx)
+	return err == nil && slices.ContainsFunc(examine(ctx, p, layout), func(f kube.Found) bool {
+		isNeeded := !f.Unused && (!f.Optional || !f.Absent)
+		return isNeeded && (!f.Sound() || f.State(now, 0) == kube.Expired)
+	})
 }
 
 // isEtcdUnitHost reports whether a host has only an etcd under systemd. It has no kubeadm, kubelet or containers.

@@ -14,8 +14,6 @@ func (f Facts) Findings() []engine.Finding {
 		return []engine.Finding{f.Runtime.finding(codes.RuntimeDown)}
 	case f.Kubelet.State == Stopped:
 		return []engine.Finding{f.Kubelet.finding(codes.KubeletStopped)}
-	case f.Kubelet.NeedsCertificate:
-		return []engine.Finding{f.Kubelet.finding(codes.CannotLoad)}
 	case f.Kubelet.State == Failing:
 		return []engine.Finding{f.Kubelet.finding(codes.KubeletFailing)}
 	}
@@ -45,13 +43,15 @@ func (s Service) finding(code string) engine.Finding {
 }
 
 func (c Component) finding() engine.Finding {
-	code := codes.ComponentFailing
-	if c.NeedsCertificate {
-		code = codes.CannotLoad
-	}
-	return engine.Finding{
-		Code: code,
+	f := engine.Finding{
+		Code: codes.ComponentFailing,
 		What: display.Message("%s does not start; its log says: %s", c.Name, quoted(c.Log)),
-		Cure: display.Message("remove that cause, usually in the manifest of %s, then run 'systemctl restart kubelet'", c.Name),
+		Cure: display.Message("remove the cause that the log of %s names, then run 'systemctl restart kubelet'", c.Name),
 	}
+	if c.HasDamagedData {
+		f.What = display.Message("etcd does not start, because its database is damaged; its log says: %s", quoted(c.Log))
+		f.Cure = display.Message("etcd's database is damaged, and no certificate mends that; if the other masters work, remove this member " +
+			"('etcdctl member remove ID'), run 'kubeadm reset' here, and join this master again; otherwise restore a snapshot ('etcdutl snapshot restore')")
+	}
+	return f
 }

@@ -40,7 +40,6 @@ func seconds(text string) time.Duration {
 func parse(output []byte, layout kube.Layout) Facts {
 	r := readRecords(output)
 	facts := Facts{Kubelet: r.service(kubeletUnit), Runtime: Service{State: Absent}}
-	facts.Kubelet.NeedsCertificate = slices.ContainsFunc(facts.Kubelet.Log, kubeletCredentials().MatchString)
 	for i, unit := range runtimeUnits(layout) {
 		if s := r.service(unit); i == 0 || s.Down() && !facts.Runtime.Down() {
 			facts.Runtime = s
@@ -85,6 +84,8 @@ func (r records) service(unit string) Service {
 		s.State = Absent
 	case active == "failed" || strings.HasPrefix(r.property(unit, "SubState"), "auto-restart"):
 		s.State, s.Log = Failing, reasons(lastAttempt(r.text("journal", unit)))
+	case active == "inactive" && r.text("socket", unit) == "active": // systemd starts it for its first client.
+		s.State = Running
 	case active == "inactive":
 		s.State = Stopped
 	default:
@@ -111,9 +112,12 @@ func (r records) component(name string, layout kube.Layout) Component {
 		return c
 	}
 
-	lines := fatalLines(logLines(r.text("log", name)))
+	lines := lastWords(logLines(r.text("log", name)))
 	c.Log, c.attempt = quoteLast(lines), r.text("written", name)
-	c.Symptom = len(lines) > 0 && dependency().MatchString(lines[len(lines)-1])
-	c.NeedsCertificate = !c.Symptom && slices.ContainsFunc(c.Log, credentials().MatchString)
+	if name == kube.Etcd {
+		c.HasDamagedData = damagedData().MatchString(strings.Join(c.Log, "\n"))
+	} else {
+		c.Symptom = len(lines) > 0 && dependency().MatchString(lines[len(lines)-1])
+	}
 	return c
 }

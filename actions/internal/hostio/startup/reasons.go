@@ -12,6 +12,8 @@ import (
 
 // This file picks the lines of a log that say why a program has exited. Most of such a log is noise: a kubelet
 // without an API server logs several errors a second, and none of them ends it.
+//
+// The lines only explain. No pattern here decides whether files are mended, because no list of them is complete.
 
 var (
 	// unitStarts and unitExits match what systemd itself writes into the journal of a unit.
@@ -26,7 +28,7 @@ var (
 		`^failed to start daemon|^unable to configure the Docker daemon|Failed at step |Failed to load environment files|^exec \S+: `)
 
 	// routine matches lines that never give a reason.
-	routine = lazy.Regexp(`^[IW]\d{4} |level=(?:debug|info|warn)|"level":"(?:debug|info|warn)"|^Flag --\S+ has been deprecated|` +
+	routine = lazy.Regexp(`^[IW]\d{4} |level=(?:debug|info|warn)|"level":"(?:debug|info|warn)"|^\{"ts":.*"v":\d|^Flag --\S+ has been deprecated|` +
 		`^(?:Start(?:ed|ing)|Stopp(?:ed|ing)|Failed to start) |^\S+\.service(?::| holdoff| failed)|^Unit \S+ entered`)
 
 	// dependency matches the last words of a component that has lost etcd or the API server.
@@ -34,8 +36,12 @@ var (
 		`leader ?elect|PostStartHook|storage backend|creating leases|unauthorized|forbidden|certificate has expired|unknown authority|` +
 		`unable to load configmap|failed to wait for apiserver|etcdserver: (?:no leader|leader changed)`)
 
-	kubeletCredentials = lazy.Regexp(`bootstrap kubeconfig|bootstrap client certificate|kubelet-client|kubelet\.conf|client certificate manager`)
-	credentials        = lazy.Regexp(`(?i)\.(?:crt|key|pub|pem|conf)\b|\btls: |\bx509: `)
+	// damagedData matches the last words of an etcd whose database, snapshot or write-ahead log is damaged.
+	damagedData = lazy.Regexp(`(?i)invalid database|checksum error|crc mismatch|corrupt|recover(?:ing)? (?:v3 )?backend|database snapshot file|freepages|freelist|` +
+		`\bpage\b.* (?:already freed|expected to be|type)|file size too small|max entry size|(?:read|open) WAL.*(?:EOF|not found)`)
+
+	// logged matches a line that a program's logger has written, or the continuation of one.
+	logged = lazy.Regexp(`^(?:[IWE]\d{4} |\{|\d{4}[-/]|raft\d{4}|Trace\[|WARNING|Flag --|\[[+-]\])|check failed$`)
 
 	// cannotCreate matches why a kubelet cannot even start a container.
 	cannotCreate = lazy.Regexp(`ErrImage|ImagePullBackOff|InvalidImageName|CreateContainer(?:Config)?Error|RunContainerError|CreatePodSandboxError`)
@@ -90,6 +96,16 @@ func reasons(lines []string) []string {
 	return quoteLast(matching(lines, unitExits().MatchString))
 }
 
+// lastWords returns the lines that say why a component has exited, or none if it may just have been stopped. A program
+// that gives up without a known fatal error prints its reason last, and not through its logger.
+func lastWords(lines []string) []string {
+	found := fatalLines(lines)
+	if len(found) == 0 && len(lines) > 0 && !logged().MatchString(lines[len(lines)-1]) {
+		return lines[len(lines)-1:]
+	}
+	return found
+}
+
 func fatalLines(lines []string) []string { return matching(lines, fatal().MatchString) }
 
 func matching(lines []string, matches func(string) bool) []string {
@@ -130,9 +146,9 @@ func quoteLast(lines []string) []string {
 // quote returns a line without its header, secrets and control characters.
 func quote(line string) string {
 	line = header().ReplaceAllString(line, "")
-	var etcd struct{ Msg, Error string }
-	if json.Unmarshal([]byte(line), &etcd) == nil && etcd.Msg != "" {
-		line = strings.TrimSuffix(etcd.Msg+": "+etcd.Error, ": ")
+	var entry struct{ Msg, Error, Err string } // etcd calls the reason "error", and Kubernetes calls it "err".
+	if json.Unmarshal([]byte(line), &entry) == nil && entry.Msg != "" {
+		line = strings.TrimSuffix(strings.TrimSpace(entry.Msg)+": "+entry.Error+entry.Err, ": ")
 	}
 	if len(line) > 1 && line[0] == '"' && strings.Count(line, `"`)-strings.Count(line, `\"`) == 2 {
 		line = strings.TrimSuffix(line[1:], `"`)

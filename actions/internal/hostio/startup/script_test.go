@@ -24,10 +24,12 @@ func TestScript(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755))
 	}
 	stack := strings.Repeat("goroutine 1 [running]:\nk8s.io/klog/v2.stacks(0xc0, 0x1)\n\t/go/klog.go:1026 +0xb9\n\n", 200)
-	put("journal", "Started kubelet.\n"+noToken+"\n"+stack+"kubelet.service: Main process exited\n")
+	usage := "Usage:\nkubelet [flags]\n" + strings.Repeat("--v Level   number for the verbosity\nAllAlpha=true|false\n", 200)
+	unindented := strings.ReplaceAll(stack, "\t", "") // as in the journal of CentOS 7
+	put("journal", "Started kubelet.\n"+usage+noToken+"\n"+unindented+"kubelet.service: Main process exited\n")
 	put("bin/journalctl", "#!/bin/sh\ncat '"+dir+"/journal'\n")
 	put("bin/systemctl", "#!/bin/sh\nprintf 'LoadState=loaded\\nActiveState=activating\\nSubState=auto-restart\\n'\n")
-	put("pods/kube-system_first-m1_0/first/3.log", "2024-03-01T10:00:00.1+09:00 stderr F "+badFlag+"\n")
+	put("pods/kube-system_first-m1_0/first/3.log", "2024-03-01T10:00:00.1+09:00 stderr F "+badFlag+"\n"+stack)
 	put("pods/kube-system_second-m1_0/second/0.log", `{"log":"Error: \"x\"\n","stream":"stderr","time":"2024-03-01T10:00:00Z"}`+"\n")
 
 	cmd := exec.CommandContext(t.Context(), "sh", "-c", readScript, "sh", dir+"/pods", "kubelet", "first second sh")
@@ -35,7 +37,7 @@ func TestScript(t *testing.T) {
 	out, err := cmd.Output()
 	require.NoError(t, err)
 
-	require.True(t, parse(out, kube.Layout{}).Kubelet.NeedsCertificate, "the reason is above a long stack trace")
+	require.Equal(t, []string{quote(noToken)}, parse(out, kube.Layout{}).Kubelet.Log)
 	r := readRecords(out)
 	require.Equal(t, []string{badFlag}, logLines(r.text("log", "first")))
 	require.Equal(t, []string{`Error: "x"`}, logLines(r.text("log", "second")))

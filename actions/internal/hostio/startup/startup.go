@@ -36,10 +36,6 @@ type Service struct {
 	State string   `json:"state"`
 	Log   []string `json:"log,omitempty"` // the few lines that say why it is failing, without secrets
 
-	// NeedsCertificate is set for a kubelet that is failing because its kubeconfig or client certificate is
-	// expired, missing or damaged. The kubelet checks that early, so another cause may be hidden behind it.
-	NeedsCertificate bool `json:"needs_certificate,omitempty"`
-
 	attempt  string // It changes with each start.
 	unproven bool   // systemd has just started it again after an exit, so it may be about to exit once more.
 }
@@ -57,8 +53,8 @@ type Component struct {
 	// It comes up by itself once they do.
 	Symptom bool `json:"symptom,omitempty"`
 
-	// NeedsCertificate is set if it has exited because it cannot load a certificate, a key or a kubeconfig.
-	NeedsCertificate bool `json:"needs_certificate,omitempty"`
+	// HasDamagedData is set for a member of etcd that cannot read its database or its write-ahead log.
+	HasDamagedData bool `json:"has_damaged_data,omitempty"`
 
 	attempt string // It changes with each start.
 }
@@ -98,8 +94,8 @@ func read(ctx context.Context, p engine.Probe, layout kube.Layout, look int) (Fa
 const retryTime = 15 * time.Second
 
 // ReadSettled is [Read] for somebody who will tell a person what is wrong. That person may have removed the cause a
-// moment ago, and systemd has not tried again yet. So if a service is failing, and not for its certificate, this
-// waits for its next attempt, for 15 seconds at most.
+// moment ago, and systemd has not tried again yet. So if a service is failing, this waits for its next attempt, for
+// 15 seconds at most.
 func ReadSettled(ctx context.Context, p engine.Probe, layout kube.Layout) (Facts, error) {
 	first, err := Read(ctx, p, layout)
 	facts := first
@@ -119,7 +115,7 @@ func ReadSettled(ctx context.Context, p engine.Probe, layout kube.Layout) (Facts
 // counts if that is up.
 func settled(first, now Facts) bool {
 	isSettled := func(first, now Service) bool {
-		awaitsRetry := now.State == Failing && !now.NeedsCertificate && now.attempt == first.attempt && !first.unproven
+		awaitsRetry := now.State == Failing && now.attempt == first.attempt && !first.unproven
 		return !awaitsRetry && !now.unproven
 	}
 	return isSettled(first.Runtime, now.Runtime) && (now.Runtime.Down() || isSettled(first.Kubelet, now.Kubelet))

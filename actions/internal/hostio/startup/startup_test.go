@@ -68,17 +68,24 @@ const (
 
 func TestReasonsOfAService(t *testing.T) {
 	for name, c := range map[string]struct {
-		lines, want      []string
-		needsCertificate bool
+		lines, want []string
 	}{
 		"among noise": {lines: []string{noise, swap, noise}, want: []string{"failed to run Kubelet: running with swap on is not supported"}},
-		"an expired certificate": {lines: []string{expired, noToken}, needsCertificate: true, want: []string{
+		"an expired certificate": {lines: []string{expired, noToken}, want: []string{
 			"part of the existing bootstrap client certificate is expired: 2024-03-01 09:00:00 +0000 UTC",
 			"failed to run Kubelet: unable to load bootstrap kubeconfig: stat /etc/kubernetes/bootstrap-kubelet.conf: no such file or directory",
 		}},
 		"only the last attempt": {lines: []string{expired, noToken, "kubelet.service: Main process exited", "Started kubelet.service.", badFlag}, want: []string{badFlag}},
 		"unknown last words":    {lines: []string{"I0301 10:00:00.1 812 server.go:1] Version", "out of luck"}, want: []string{"out of luck"}},
 		"no word at all":        {want: []string{"kubelet.service: Main process exited, code=exited, status=1/FAILURE"}},
+		"JSON": {
+			lines: []string{`{"ts":1.5,"msg":"Client rotation is on","v":0}`, `{"ts":1.6,"msg":"command failed","err":"unable to load client CA file"}`},
+			want:  []string{"command failed: unable to load client CA file"},
+		},
+		"unknown last words in JSON": {
+			lines: []string{`{"ts":1.5,"msg":"No luck\n","err":"none left"}`, `{"ts":1.6,"msg":"Shutting down","v":0}`},
+			want:  []string{"No luck: none left"},
+		},
 		"secrets and escapes": {
 			lines: []string{"Error: abcdef.0123456789abcdef at https://ann:hunter2@proxy with --token=hunter3 \x1b[2J"},
 			want:  []string{"Error: REDACTED at https://REDACTEDproxy with --token=REDACTED ?[2J"},
@@ -87,7 +94,6 @@ func TestReasonsOfAService(t *testing.T) {
 		kubelet := parse(output(failing(495, c.lines...)), master(t)).Kubelet
 		require.Equal(t, Failing, kubelet.State, name)
 		require.Equal(t, c.want, kubelet.Log, name)
-		require.Equal(t, c.needsCertificate, kubelet.NeedsCertificate, name)
 	}
 }
 
@@ -102,7 +108,12 @@ func TestReasonsOfAComponent(t *testing.T) {
 		"no etcd": {exited(kube.APIServer, 1990, noEtcd), []Component{{Name: kube.APIServer, Symptom: true,
 			Log: []string{"Error creating leases: error creating storage factory: context deadline exceeded"}}}},
 		"no key": {exited(kube.Etcd, 1990, `{"level":"fatal","msg":"discovery failed","error":"open peer.key: no such file"}`),
-			[]Component{{Name: kube.Etcd, NeedsCertificate: true, Log: []string{"discovery failed: open peer.key: no such file"}}}},
+			[]Component{{Name: kube.Etcd, Log: []string{"discovery failed: open peer.key: no such file"}}}},
+		"unknown last words": {exited(kube.APIServer, 1990, noise, "invalid configuration"), []Component{{Name: kube.APIServer, Log: []string{"invalid configuration"}}}},
+		"a ruined database": {exited(kube.Etcd, 1990, `{"level":"panic","msg":"failed to open database","error":"invalid database"}`),
+			[]Component{{Name: kube.Etcd, HasDamagedData: true, Log: []string{"failed to open database: invalid database"}}}},
+		"etcd depends on nothing": {exited(kube.Etcd, 1990, `{"level":"fatal","msg":"failed to read WAL, cannot be repaired","error":"unexpected EOF"}`),
+			[]Component{{Name: kube.Etcd, HasDamagedData: true, Log: []string{"failed to read WAL, cannot be repaired: unexpected EOF"}}}},
 		"no image": {[]string{"missing", kube.Etcd, "", "pods", "kubelet", pull},
 			[]Component{{Name: kube.Etcd, Log: []string{`"Error syncing pod, skipping" err="ImagePullBackOff" pod="kube-system/etcd-m1"`}}}},
 		"stopped without an error":     {exited(kube.APIServer, 1990, noise), nil},
@@ -113,6 +124,13 @@ func TestReasonsOfAComponent(t *testing.T) {
 			facts.Exiting[i].attempt = ""
 		}
 		require.Equal(t, c.want, facts.Exiting, name)
+	}
+}
+
+func TestRuntimeThatWaitsForItsFirstClient(t *testing.T) {
+	for socket, want := range map[string]string{"active": Running, "inactive": Stopped} {
+		facts := parse(output(unit("containerd", "inactive", "dead", 0), []string{"socket", "containerd", socket}), master(t))
+		require.Equal(t, want, facts.Runtime.State)
 	}
 }
 
@@ -158,12 +176,6 @@ func TestReadSettledSeesTheNextAttempt(t *testing.T) {
 		facts, err := ReadSettled(t.Context(), remembering{mended, map[string]engine.Output{}}, master(t))
 		require.NoError(t, err)
 		require.Equal(t, Running, facts.Kubelet.State)
-
-		began := time.Now()
-		facts, err = ReadSettled(t.Context(), changing(func(int) []byte { return output(failing(495, expired, noToken)) }), master(t))
-		require.NoError(t, err)
-		require.True(t, facts.Kubelet.NeedsCertificate)
-		require.Zero(t, time.Since(began), "an expired certificate does not mend itself")
 	})
 }
 

@@ -48,7 +48,7 @@ const (
 const (
 	APIDown           = "api-down"           // No API server could be asked.
 	ProcessDown       = "process-down"       // A component is not running, or does not answer.
-	CannotLoad        = "cannot-load"        // The kubelet or a component exits because it cannot use a certificate or kubeconfig.
+	CannotLoad        = "cannot-load"        // Only earlier versions report this, for a process that cannot use a certificate.
 	ManifestParked    = "manifest-parked"    // A run has moved a manifest away to restart its pod, and has not moved it back.
 	MasterSilent      = "master-silent"      // The kubelet of a master no longer reports.
 	WorkerSilent      = "worker-silent"      // The kubelet of a worker no longer reports.

@@ -59,7 +59,7 @@ func randomWorld(r *rand.Rand) *world {
 	for i := range []int{1, 3, 3, 5}[r.IntN(4)] {
 		m := &machine{name: fmt.Sprint("m", i+1), off: r.IntN(8) == 0, expired: r.IntN(2) == 0, due: r.IntN(3) == 0, kubeletExpired: r.IntN(6) == 0}
 		if r.IntN(8) == 0 {
-			m.obstacle = []string{codes.Swap, codes.DiskFull, codes.KubeletFailing, codes.RuntimeDown, codes.ManifestMissing}[r.IntN(5)]
+			m.obstacle = []string{codes.Swap, codes.DiskFull, codes.ManifestDuplicate, codes.RuntimeDown, codes.ManifestMissing}[r.IntN(5)]
 		}
 		w.masters = append(w.masters, m)
 	}
@@ -108,7 +108,7 @@ func (w *world) examine(m *machine, h *Host) {
 		h.Expiry.Certificates = append(h.Expiry.Certificates, certs.Certificate{Name: name, State: state, RenewedBy: "kubeadm"})
 	}
 	if m.kubeletExpired {
-		report(codes.CannotLoad, advice.Manual("read the log"))
+		report(codes.KubeletFailing, advice.Manual("read the log"))
 	}
 	if m.obstacle != "" {
 		report(m.obstacle, advice.Manual("remove "+m.obstacle))
@@ -195,7 +195,7 @@ func requireStable(t *testing.T, hosts []Host, d Diagnosis) {
 	})
 	for i, h := range hosts {
 		hosts[i].Findings = d.Causes[h.Name]
-		require.False(t, hosts[i].has(codes.CannotLoad))
+		require.False(t, hosts[i].has(codes.KubeletFailing))
 		require.False(t, hasCause && hosts[i].isDamaged() && hosts[i].has(codes.APIDown))
 	}
 	require.Equal(t, d.Route[0], Diagnose(hosts, Circumstances{}).Route[0])

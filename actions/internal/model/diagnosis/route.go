@@ -27,6 +27,7 @@ const (
 	updateKubeconfig  // It is a copy of admin.conf.
 	prepareWorkers
 	repairWorkers // A master signs for them, and they report to the API.
+	startFailed   // A kubelet or a component does not start, although the files of its host are right.
 	maintain      // These things are due, and still work.
 	await         // Something is not running, and no reason is known.
 	byHand
@@ -116,6 +117,8 @@ func (p *planner) add(s step) {
 // stepFor returns the step that deals with a finding. fix is what would fix it in a cluster without other problems.
 func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
 	switch {
+	case slices.Contains(failures, f.Code) && p.mendsOthersFirst():
+		return forPerson(startFailed, fix, h.Name)
 	case slices.Contains(obstacles, f.Code) && h.isWorker():
 		return forPerson(prepareWorkers, fix, h.Name)
 	case slices.Contains(obstacles, f.Code):

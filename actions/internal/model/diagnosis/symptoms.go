@@ -17,12 +17,10 @@ func (c *cluster) isSymptom(h Host, f engine.Finding) bool {
 		return c.stopped != nil
 	case codes.OwnKubeconfig: // A renewal of admin.conf comes first, and may replace this copy, too.
 		return f.OnlyDue && slices.ContainsFunc(c.hosts, Host.hasWorkForRenewal)
-	case codes.KubeletStopped:
-		return h.Expiry != nil && h.Expiry.PlaneExpired > 0 // The renewal starts the kubelet.
-	case codes.CannotLoad:
-		return h.isDamaged()
+	case codes.KubeletStopped, codes.KubeletFailing, codes.CannotLoad:
+		return h.hasFileToMend() // Whatever its log says, the run mends that file and starts the kubelet.
 	case codes.ComponentFailing:
-		return h.has(codes.Clock, codes.ManifestMissing, codes.ManifestParked)
+		return h.hasFileToMend() || h.has(codes.Clock, codes.ManifestMissing, codes.ManifestParked)
 	case codes.APIDown:
 		return c.cannotRun() || c.has(codes.ProcessDown)
 	case codes.ProcessDown, codes.MasterSilent:
@@ -47,4 +45,18 @@ func (c *cluster) cannotRun() bool {
 
 func (c *cluster) has(code string) bool {
 	return slices.ContainsFunc(c.hosts, func(h Host) bool { return h.has(code) })
+}
+
+// hasFileToMend reports whether a file of the host may be the reason why something does not start there.
+func (h Host) hasFileToMend() bool {
+	return h.isDamaged() || h.Expiry != nil && h.Expiry.PlaneExpired > 0
+}
+
+// failures are the codes of a kubelet or a component that does not run, although its files are right.
+var failures = []string{codes.KubeletStopped, codes.KubeletFailing, codes.ComponentFailing}
+
+// mendsOthersFirst reports whether other hosts have files to mend. A failure that only a log explains does not hold
+// that up. A worker needs the API, though.
+func (c *cluster) mendsOthersFirst() bool {
+	return slices.ContainsFunc(c.hosts, func(h Host) bool { return h.hasFileToMend() && (h.mayBeMaster() || c.apiIsUp()) })
 }

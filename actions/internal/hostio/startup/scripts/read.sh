@@ -9,14 +9,19 @@ command -v systemctl >/dev/null 2>&1 || exit 0
 
 record() { printf '%s\0%s\0%s\0' "$1" "$2" "$3"; }
 
-# last_lines leaves out the stack traces and the usage text that may follow a fatal error by the hundreds of lines.
+# last_lines leaves out the stack traces and the usage text that may follow a fatal error by the hundreds of lines. The
+# journal of systemd 219 has no indentation, so they reach up to the next line of a logger or of systemd.
 last_lines() {
 	tr -d '\000' | sed -e 's/^[0-9TZ:.+-]* std[a-z]* [FP] //' -e 's/^{"log":"\(.*\)\\n","stream":.*/json:\1/' |
-		grep -Ev '^(json:)?([[:space:]]|\\t|\\u0009|$|goroutine |created by |[^[:space:]]*\(.*\)$|[A-Za-z ]*([Ff]lags|Usage):$)' |
+		awk '/^(json:)?(Usage:|goroutine [0-9]+ )/ { skips = 1 }
+			/^(json:)?([IWEF][0-9][0-9][0-9][0-9] |[{]|[Ee]rror: |panic: |(Start|Stopp)(ed|ing) |[^ ]*[.]service[: ])/ { skips = 0 }
+			!skips' |
+		grep -Ev '^(json:)?([[:space:]]|\\t|\\u0009|$|created by |[^[:space:]]*\(.*\)$)' |
 		tail -n 60 | cut -c 1-1500
 }
 
-record clock uptime "$(cut -d' ' -f1 /proc/uptime)"
+# In LXC, /proc/uptime has the age of the container. The start of awk itself is on the kernel's clock, as systemd is.
+record clock uptime "$(awk '{ t = NR == 1 ? $1 : $22 / 100; if (t > up) up = t } END { printf "%.2f", up }' /proc/uptime /proc/self/stat)"
 record clock now "$(date +%s)"
 
 for unit in $2; do
@@ -24,6 +29,7 @@ for unit in $2; do
 	record unit "$unit" "$properties"
 	case $properties in
 	'' | *LoadState=not-found* | *ActiveState=active*) ;;
+	*ActiveState=inactive*) record socket "$unit" "$(systemctl is-active -- "$unit.socket" 2>/dev/null)" ;;
 	*) record journal "$unit" "$(journalctl -q -b --no-pager -o cat -n 3000 -u "$unit" 2>/dev/null | last_lines)" ;;
 	esac
 done

@@ -1,0 +1,25 @@
+package diagnosis
+
+import (
+	"testing"
+
+	"certbook/actions/internal/model/codes"
+	"certbook/schema/advice"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestLogExplainsAndNeverForbids(t *testing.T) {
+	const person, recovery = "person: read the log", "repair: certbook run recover"
+	for _, code := range []string{codes.KubeletFailing, codes.KubeletStopped, codes.ComponentFailing} {
+		route := func(masters ...*machine) []string {
+			hosts := (&world{masters: masters}).observe()
+			hosts[0].Findings = append(hosts[0].Findings, finding(code, advice.Manual("read the log")))
+			return firstSteps(Diagnose(hosts, Circumstances{}))
+		}
+		require.Equal(t, []string{recovery}, route(&machine{name: "m1", expired: true}), "its own files come first")
+		require.Equal(t, []string{recovery, person},
+			route(&machine{name: "m1"}, &machine{name: "m2", expired: true}, &machine{name: "m3", expired: true}), "so do those of others")
+		require.Equal(t, []string{person, "routine: certbook run renew"}, route(&machine{name: "m1", due: true}), "nothing is left to mend")
+	}
+}
