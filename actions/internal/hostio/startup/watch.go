@@ -109,7 +109,7 @@ func (w *Watch) judge(facts Facts, now time.Time) error {
 		first := w.remember(c.Name, c.attempt, now)
 		failedAgain := c.attempt != first.attempt && now.Sub(first.since) >= retryGrace
 		if failedAgain || now.Sub(first.since) >= componentGrace {
-			return blockedError{display.Errorf("%s", c.finding().What)}
+			return blockedError{errors.New(c.finding().What)}
 		}
 	}
 	return nil
