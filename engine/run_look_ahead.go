@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"reflect"
 	"slices"
 
 	"certbook/engine/language"
@@ -28,17 +29,16 @@ var errUnknown = errors.New("the result is not known in advance")
 
 // foresight checks the later steps of one host. Their results are visible to each other until it ends.
 type foresight struct {
-	opener  *stepRun
+	present *stepRun // the step that looks ahead
 	later   []*stepRun
-	tried   map[*stepRun]error // the steps that were checked, with the error that says why one has no result
+	tried   map[*stepRun]error     // the steps that were checked, with the error that says why one has no result
+	earlier map[string]*stepResult // the results that the host had before
 	probe   *planProbe
 	outcome placeChange
 }
 
-// lookAhead returns what the steps that an opener watches would change on its host. A step that changes the host
-// counts as doing so if it cannot be checked: the steps of the site must rather run once too often.
-func (s *stepRun) lookAhead(ctx context.Context) placeChange {
-	f := foresight{opener: s, later: s.laterSteps(), tried: map[*stepRun]error{}}
+func (s *stepRun) newForesight() *foresight {
+	f := &foresight{present: s, later: s.laterSteps(), tried: map[*stepRun]error{}}
 	f.probe = &planProbe{Probe: s.recorder(), unresponsive: &unresponsiveServers{}, now: s.Now, memory: &memory{}}
 	f.probe.pending = map[string]string{}
 	if s.plan.Run.Plan {
@@ -46,6 +46,16 @@ func (s *stepRun) lookAhead(ctx context.Context) placeChange {
 		f.probe.memory = s.h.memory
 		maps.Copy(f.probe.pending, s.h.pending)
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f.earlier = maps.Clone(s.h.results)
+	return f
+}
+
+// lookAhead returns what the steps that an opener watches would change on its host. A step that changes the host
+// counts as doing so if it cannot be checked: the steps of the site must rather run once too often.
+func (s *stepRun) lookAhead(ctx context.Context) placeChange {
+	f := s.newForesight()
 	defer f.forget()
 	var postponed *PlannedPlay
 	for _, later := range f.later {
@@ -92,12 +102,25 @@ func (f *foresight) check(ctx context.Context, s *stepRun) error {
 	f.tried[s] = errUnknown // An expression may read its own step.
 	result, err := f.foresee(ctx, s)
 	if f.tried[s] = err; err == nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.h.results[s.step.ID] = result
-		delete(s.views, s.h.name)
+		f.assume(s, result)
 	}
 	return err
+}
+
+// assume gives a step a result until the foresight ends.
+func (f *foresight) assume(s *stepRun, result *stepResult) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.h.results[s.step.ID] = result
+	delete(s.views, s.h.name)
+}
+
+// actionOf returns the action of a later step, with the arguments that it will have.
+func (f *foresight) actionOf(ctx context.Context, s *stepRun) (Action, error) {
+	if err := f.resolve(ctx, s, slices.Collect(maps.Values(s.step.bound(s.h.name).exprs))...); err != nil {
+		return nil, err
+	}
+	return s.actionIn(s.plan.Run.ID)
 }
 
 // foresee returns the result that a later step would have. It never runs a query or waits, because the step
@@ -108,10 +131,7 @@ func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error
 	if err != nil || !runs {
 		return &stepResult{status: StatusSkipped}, err
 	}
-	if err := f.resolve(ctx, s, slices.Collect(maps.Values(bound.exprs))...); err != nil {
-		return nil, err
-	}
-	action, err := s.actionIn(s.plan.Run.ID)
+	action, err := f.actionOf(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +188,7 @@ func (f *foresight) resolve(ctx context.Context, s *stepRun, exprs ...*language.
 
 // record notes what a later step would change, so that the steps after it see its files as pending.
 func (f *foresight) record(step *PlannedStep, changes []Change) {
-	if host := f.opener.h.name; f.opener.step.placed.counts(step, host) {
+	if host := f.present.h.name; f.present.step.placed.opens() && f.present.step.placed.counts(step, host) {
 		f.outcome.add(host, step.spec, changes)
 	}
 	for _, change := range changes {
@@ -186,13 +206,42 @@ func (f *foresight) result(s *stepRun) *stepResult {
 
 // forget removes the results of the later steps, which have not really run.
 func (f *foresight) forget() {
-	s := f.opener
+	s := f.present
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for later := range f.tried {
-		delete(s.h.results, later.step.ID)
-	}
+	s.h.results = f.earlier
 	delete(s.views, s.h.name)
+}
+
+// predictor is an action whose outputs say what later steps will do, for the conditions of a backup or a drain.
+// It gets those steps from the engine, so that it sees the arguments that overlays have given them.
+type predictor interface {
+	// SeeLaterSteps is called before Check, with [stepRun.laterActions].
+	SeeLaterSteps(func(ctx context.Context, like Action, outputs any) (actions []Action, complete bool))
+}
+
+// laterActions returns the actions of the later steps that may run on the host, and have the same type as like.
+// Their conditions and arguments see outputs as those of the present step. complete is false if the arguments of
+// such a step are not known yet.
+func (s *stepRun) laterActions(ctx context.Context, like Action, outputs any) (actions []Action, complete bool) {
+	f := s.newForesight()
+	defer f.forget()
+	f.assume(s, &stepResult{status: StatusOK, outputs: outputs})
+	complete = true
+	for _, later := range f.later {
+		if later.step.spec.Arguments() != reflect.TypeOf(like).Elem() {
+			continue
+		}
+		if runs, err := f.wouldRun(ctx, later); err == nil && !runs {
+			continue
+		}
+		if action, err := f.actionOf(ctx, later); err == nil {
+			actions = append(actions, action)
+		} else {
+			complete = false
+		}
+	}
+	return actions, complete
 }
 
 // An action can look ahead, too. It may then refuse to begin a change that a later step of its play could not

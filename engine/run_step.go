@@ -178,7 +178,11 @@ func (s *stepRun) actionIn(run string) (Action, error) {
 	if err := s.checkLostOutputs(exprs...); err != nil {
 		return nil, err
 	}
-	return s.step.action(run, s.h.name, s.values(exprs...), s.secrets, s.explainMissing)
+	action, err := s.step.action(run, s.h.name, s.values(exprs...), s.secrets, s.explainMissing)
+	if p, ok := action.(predictor); ok {
+		p.SeeLaterSteps(s.laterActions)
+	}
+	return action, err
 }
 
 // event emits an event of the step.

@@ -13,6 +13,7 @@ import (
 	"certbook/actions/restart"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // findWork says what a renewal would do on a host.
@@ -32,7 +33,8 @@ type findWork struct {
 
 	Others othercerts.Others `yaml:"others" doc:"as for check-expiry"`
 
-	workspace engine.Workspace
+	workspace  engine.Workspace
+	laterSteps func(ctx context.Context, like engine.Action, outputs any) (actions []engine.Action, complete bool)
 }
 
 // work is what findWork finds.
@@ -54,13 +56,11 @@ func FindWorkSpec() engine.Spec {
 		Outputs: work{},
 		Logged:  true,
 		Summary: "find out whether a renewal will change this master",
-		Doc: `Asks the actions of a renewal what they would do with these arguments, and changes
-nothing. Its outputs are for the conditions of other steps, such as a backup, a drain
-or an approval. If it cannot find out whether a process must restart, will_change is
-true. Copies of admin.conf in home directories do not count.
-
-In the shipped playbooks this is the step this_master. It gets their variables, but
-does not see arguments that an overlay gives to later steps.`,
+		Doc: `Asks the later steps of a renewal what they would do, with the arguments that they
+really have, and changes nothing. Its own arguments stand in for a step that is missing,
+disabled or replaced. Its outputs are for the conditions of other steps, such as a backup,
+a drain or an approval. What cannot be known yet counts as a change. Copies of admin.conf
+in home directories do not count. In the shipped playbooks this is the step this_master.`,
 		Example: `- id: this_master
   action: find-work
 - id: ask
@@ -68,6 +68,25 @@ does not see arguments that an overlay gives to later steps.`,
   when: steps.this_master.will_change
   with: {message: "change ${host.name}?"}`,
 	}
+}
+
+// SeeLaterSteps is called by the engine before Check.
+func (a *findWork) SeeLaterSteps(find func(context.Context, engine.Action, any) ([]engine.Action, bool)) {
+	a.laterSteps = find
+}
+
+// later returns the actions of type T that later steps may run on the host, if this step has the given outputs.
+// complete is false if there are more, whose arguments are not known yet.
+func later[T engine.Action](ctx context.Context, a *findWork, outputs work) (actions []T, complete bool) {
+	if a.laterSteps == nil {
+		return nil, true
+	}
+	var like T
+	found, complete := a.laterSteps(ctx, like, outputs)
+	for _, action := range found {
+		actions = append(actions, action.(T))
+	}
+	return actions, complete
 }
 
 // Check implements engine.Action.
@@ -82,10 +101,8 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 	}
 	// The kubelet and the site's own certificates are left alone if the user names certificates, and on a host of etcd.
 	renewsAll := kube.Among(a.Names, "all") && !layout.EtcdOnly
-	if !out.NeedsBackup && renewsAll {
-		out.NeedsBackup = wouldChange(ctx, p, &GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true, Signer: a.Signer})
-	}
-	out.WillChange = out.NeedsRenewal || out.NeedsBackup || a.wouldRestart(ctx, p, layout, renewsAll)
+	out.NeedsBackup = out.NeedsBackup || a.wouldGenerate(ctx, p, out, renewsAll)
+	out.WillChange = out.NeedsRenewal || out.NeedsBackup || a.wouldRestart(ctx, p, layout, out, renewsAll)
 	if !out.WillChange && renewsAll {
 		look := othercerts.Look{Now: now, Before: a.Before.Std()}
 		if out.WillChange, err = a.Others.WillChange(ctx, p, look, a.Force, a.mayRestart()); err != nil {
@@ -96,60 +113,86 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 	return engine.Result{Outputs: out, Warnings: warnings}, ctx.Err()
 }
 
-// wouldChange reports whether an action has something to do. An error counts as that, and is reported by the action's own step.
-func wouldChange(ctx context.Context, p engine.Probe, action engine.Action) bool {
-	res, err := action.Check(ctx, p)
-	return err != nil || len(res.Changes) > 0
+// wouldChange reports whether one of the actions has something to do. An error counts as that, and is reported by
+// the action's own step.
+func wouldChange[T engine.Action](ctx context.Context, p engine.Probe, actions []T) bool {
+	return slices.ContainsFunc(actions, func(action T) bool {
+		res, err := action.Check(ctx, p)
+		return err != nil || len(res.Changes) > 0
+	})
+}
+
+// wouldGenerate reports whether gen-kubeconfig would replace a file.
+func (a *findWork) wouldGenerate(ctx context.Context, p engine.Probe, soFar work, renewsAll bool) bool {
+	steps, complete := later[*GenKubeconfig](ctx, a, soFar)
+	if len(steps) == 0 && renewsAll {
+		steps = append(steps, &GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true, Signer: a.Signer})
+	}
+	return !complete || wouldChange(ctx, p, steps)
 }
 
 func (a *findWork) mayRestart() bool { return a.Restart != "none" }
 
 // wouldRestart reports whether a renewal would restart a component or the kubelet, even if it replaced no file before.
-func (a *findWork) wouldRestart(ctx context.Context, p engine.Probe, layout kube.Layout, renewsAll bool) bool {
-	if !a.mayRestart() {
-		return false
+func (a *findWork) wouldRestart(ctx context.Context, p engine.Probe, layout kube.Layout, soFar work, renewsAll bool) bool {
+	containers, complete := later[*restart.RestartContainer](ctx, a, soFar)
+	if len(containers) == 0 && a.mayRestart() {
+		containers = append(containers, a.ownRestart(layout))
 	}
+	containers = slices.DeleteFunc(containers, func(step *restart.RestartContainer) bool { return step.Method == "none" })
+	// The restart of another service says nothing about this master's certificates.
+	kubelets, _ := later[*restart.RestartService](ctx, a, soFar)
+	kubelets = slices.DeleteFunc(kubelets, func(step *restart.RestartService) bool { return step.Name != kubelet })
+	if len(kubelets) == 0 && a.mayRestart() {
+		kubelets = append(kubelets, &restart.RestartService{Name: kubelet, Reads: []string{kube.ConfigDir + "/kubelet.conf"}})
+	}
+	servers, _ := later[*RenewKubeletServer](ctx, a, soFar)
+	if len(servers) == 0 && a.mayRestart() && renewsAll && a.KubeletServer {
+		servers = append(servers, &RenewKubeletServer{Before: a.Before})
+	}
+	return !complete || wouldChange(ctx, p, containers) || wouldChange(ctx, p, kubelets) || wouldChange(ctx, p, servers)
+}
+
+// ownRestart returns the restart that the arguments of this step describe.
+func (a *findWork) ownRestart(layout kube.Layout) *restart.RestartContainer {
 	containers := restart.RestartContainerSpec().New(a.workspace).(*restart.RestartContainer)
 	containers.Components = kube.Components()
 	containers.Method = a.Restart
 	containers.All = a.RestartAll
 	containers.MemoryBefore = a.Before
 	containers.Others = !layout.EtcdOnly
-	actions := []engine.Action{containers, &restart.RestartService{Name: kubelet, Reads: []string{kube.ConfigDir + "/kubelet.conf"}}}
-	if renewsAll && a.KubeletServer {
-		actions = append(actions, &RenewKubeletServer{Before: a.Before})
-	}
-	return slices.ContainsFunc(actions, func(action engine.Action) bool { return wouldChange(ctx, p, action) })
+	return containers
 }
 
 // findCertificates finds the work of renew-certs and install-certs.
 func (a *findWork) findCertificates(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (out work, warnings []string, err error) {
-	renewal := RenewCerts{
-		Before: a.Before, Force: a.Force, Names: a.Names, Missing: a.Missing, External: "skip",
-		Validity: a.Validity, Signer: a.Signer, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs,
+	// The condition of a renewal reads the output that is yet to be found, so this asks as if there were work.
+	renewals, complete := later[*RenewCerts](ctx, a, work{WillChange: true, NeedsBackup: true, NeedsRenewal: true})
+	if len(renewals) == 0 {
+		renewals = append(renewals, &RenewCerts{
+			Before: a.Before, Force: a.Force, Names: a.Names, Missing: a.Missing, External: "skip",
+			Validity: a.Validity, Signer: a.Signer, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs,
+		})
 	}
-	chosen, err := renewal.selectTargets(ctx, p, layout, now)
-	if err != nil {
-		return work{}, nil, err
-	}
-	if warnings, err = renewal.checkValidityApplies(chosen.found); err != nil {
-		return work{}, nil, err
-	}
-	if renewal.certbookSigns() && len(renewal.targets) > 0 { // A missing openssl must be known before the first master is changed.
-		if err := signer.Ready(ctx, p); err != nil {
+	out = work{NeedsRenewal: !complete, NeedsBackup: !complete, External: []string{}}
+	var found []kube.Found
+	var targets []target
+	for _, renewal := range renewals {
+		chosen, err := a.examineRenewal(ctx, p, renewal, layout, now)
+		if err != nil {
 			return work{}, nil, err
 		}
+		out.NeedsRenewal = out.NeedsRenewal || len(renewal.targets) > 0 || len(chosen.problems) > 0
+		found = chosen.found
+		targets = append(targets, renewal.targets...)
+		warnings = append(warnings, chosen.warnings...)
 	}
-	external := a.dueWithExternalCA(chosen.found, now)
-	out = work{
-		NeedsRenewal: len(renewal.targets) > 0 || len(chosen.problems) > 0,
-		NeedsBackup:  len(external) > 0,
-		External:     []string{},
-	}
+	external := a.dueWithExternalCA(found, now)
 	for _, f := range external {
 		out.External = append(out.External, f.Name)
+		out.NeedsBackup = true
 	}
-	for _, t := range renewal.targets {
+	for _, t := range targets {
 		if t.Leaf() != nil {
 			out.NeedsBackup = true
 		}
@@ -161,6 +204,38 @@ func (a *findWork) findCertificates(ctx context.Context, p engine.Probe, layout 
 		}
 	}
 	return out, warnings, nil
+}
+
+// examineRenewal selects the targets of a renewal, and refuses what must be known before the first master is
+// changed. The selection only has the warnings that the renewal does not give itself.
+func (a *findWork) examineRenewal(ctx context.Context, p engine.Probe, renewal *RenewCerts, layout kube.Layout, now time.Time) (selection, error) {
+	chosen, err := renewal.selectTargets(ctx, p, layout, now)
+	if err != nil {
+		return chosen, err
+	}
+	if chosen.warnings, err = renewal.checkValidityApplies(chosen.found); err != nil {
+		return chosen, err
+	}
+	if renewal.certbookSigns() && len(renewal.targets) > 0 {
+		if err := signer.Ready(ctx, p); err != nil {
+			return chosen, err
+		}
+	}
+	isDueButLeft := func(f kube.Found) bool {
+		return renewal.selects(f) && f.State(now, a.Before.Std()) == kube.Due && f.State(now, renewal.Before.Std()) == kube.OK
+	}
+	if !renewal.Force && slices.ContainsFunc(chosen.found, isDueButLeft) {
+		chosen.warnings = append(chosen.warnings, display.Message("certificates count as due within %s, but renew-certs renews them only within %s; "+
+			"the variable renew_before sets both", a.Before, renewal.Before))
+	}
+	// The steps that guard and store a change of names only know the names that this step has.
+	hasOtherNames := !slices.Equal(renewal.AddSANs, a.AddSANs) || !slices.Equal(renewal.RemoveSANs, a.RemoveSANs)
+	if hasOtherNames && len(renewal.targets) > 0 {
+		_, err = renewal.sansChange().Check(ctx, p)
+		chosen.warnings = append(chosen.warnings, display.Message("names that only the step of renew-certs has are not stored for masters that join later; "+
+			"use the variables add_sans and remove_sans"))
+	}
+	return chosen, err
 }
 
 // dueWithExternalCA returns the certificates that need new dates, and must be signed elsewhere. It leaves out those

@@ -1,12 +1,15 @@
 package renew
 
 import (
+	"context"
+	"reflect"
 	"testing"
 	"time"
 
 	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
+	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
 )
@@ -111,4 +114,31 @@ func TestListedCertificateCountsAsWorkUnlessNamesAreGiven(t *testing.T) {
 	require.True(t, m.check(&step).Outputs.(work).WillChange)
 	step.Names = []string{"apiserver"}
 	require.False(t, m.check(&step).Outputs.(work).WillChange)
+}
+
+func TestLaterStepsDecide(t *testing.T) {
+	renewal := work{WillChange: true, NeedsBackup: true, NeedsRenewal: true}
+	for name, c := range map[string]struct {
+		own     findWork
+		step    engine.Action
+		unknown bool
+		want    work
+	}{
+		"the step is forced":        {step: &RenewCerts{Force: true}, want: renewal},
+		"only find-work is forced":  {own: findWork{Force: true}, step: &RenewCerts{}},
+		"the step is replaced":      {own: findWork{Force: true}, step: &RenewKubeletServer{}, want: renewal},
+		"its arguments are unknown": {step: &RenewCerts{}, unknown: true, want: renewal},
+		"a kubeconfig is forced":    {step: &GenKubeconfig{Name: "admin", Force: true}, want: work{WillChange: true, NeedsBackup: true}},
+	} {
+		c.own.Restart = "none"
+		c.own.SeeLaterSteps(func(_ context.Context, like engine.Action, _ any) ([]engine.Action, bool) {
+			if reflect.TypeOf(like) != reflect.TypeOf(c.step) {
+				return nil, true
+			}
+			return []engine.Action{c.step}, !c.unknown
+		})
+		got := newFakeMaster(t).check(&c.own).Outputs.(work)
+		got.External, got.Summary = nil, c.want.Summary
+		require.Equal(t, c.want, got, name)
+	}
 }

@@ -59,6 +59,11 @@ func (a *checkSANs) Check(ctx context.Context, p engine.Probe) (res engine.Resul
 	return res, nil
 }
 
+// Check does for a change what a step of check-sans does.
+func (c Change) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	return (&checkSANs{Add: c.Add, Remove: c.Remove}).Check(ctx, p)
+}
+
 // External returns the error for a certificate that cannot be signed on its host.
 func External(f kube.Found) error {
 	return display.Errorf("the names of %s cannot be changed here, because the key of its CA is not on this host; have the CA issue one with the new names", f.Path)
