@@ -4,26 +4,35 @@
 #   certbook plan  -i inventory.yaml     show the changes, by master
 #   certbook run   -i inventory.yaml     make them
 #
-# All masters are checked first; if one is not ready, nothing is changed anywhere.
-# Then, one master at a time: back up, renew what is due, restart what still uses an
-# old certificate, and prove that the new ones are in use. If a step fails, that
-# master is rolled back and the run ends; the remaining masters are not touched.
+# Seven steps do the work:
 #
-# A second run changes nothing. To change a step for your site, write an overlay
-# (certbook playbooks examples); do not copy this file.
+#      id                 action             main variables
+#   1  expiry             check-expiry       renew_before
+#   2  backup_kubernetes  backup-dir         backup_root, keep_backups
+#   3  renew              renew-certs        force, names, validity
+#   4  kubelet_conf       gen-kubeconfig     kubelet_before
+#   5  root_kubeconfig    copy-file
+#   6  kubelet            restart-service    restart
+#   7  restart            restart-container  restart, restart_grace
+#
+# The other steps can be skipped at a first reading:
+#
+#   guards          cluster_lock, preflight, this_master, all_masters, quorum,
+#                   same_cas, gate, healthy_before
+#   proofs          healthy_after, verify, result, renewed_good
+#   an external CA  requests, signed, install
+#   new names       check_sans, verify_sans, publish_sans
+#   other files     backup_pki, user_kubeconfigs, kubelet_server
+#
+# Step 1 runs on all masters first; if one is not ready, nothing is changed anywhere.
+# Steps 2 to 7 run on one master at a time. If a step fails, that master is rolled
+# back and the run ends. A second run changes nothing.
+#
+# The variables are at the end. To change a step for your site, write an overlay; do
+# not copy this file. 'certbook playbooks' lists examples.
 version: 1
 name: renew
 description: Renew the certificates that are due, one master at a time, and prove that the new ones are in use.
-
-include_vars: [vars/renewal.yaml, vars/restarts.yaml]
-
-vars:
-  include_workers: {default: false, about: "After the masters, check the group workers, and renew the serving certificates of their kubelets in batches."}
-  approve_requests: {default: false, about: "Approve the requests of kubelets with serverTLSBootstrap that are exactly their node's."}
-
-  other_certificates: {default: [], about: "Certificates of your own services, such as haproxy; see docs/other-certificates.md."}
-
-  auto_recover: {default: false, about: "With --unattended: run the playbook recover if expired certificates keep the control plane down, and all masters are reachable."}
 
 plays:
   - name: lock
@@ -103,3 +112,13 @@ plays:
     hosts: masters
     steps:
       - place: after_run
+
+include_vars: [vars/renewal.yaml, vars/restarts.yaml]
+
+vars:
+  include_workers: {default: false, about: "After the masters, check the group workers, and renew the serving certificates of their kubelets in batches."}
+  approve_requests: {default: false, about: "Approve the requests of kubelets with serverTLSBootstrap that are exactly their node's."}
+
+  other_certificates: {default: [], about: "Certificates of your own services, such as haproxy; see docs/other-certificates.md."}
+
+  auto_recover: {default: false, about: "With --unattended: run the playbook recover if expired certificates keep the control plane down, and all masters are reachable."}

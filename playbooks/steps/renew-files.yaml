@@ -2,6 +2,7 @@
 version: 1
 description: Renew certificates and kubeconfigs.
 steps:
+  # Step 3 of a renewal: renew the certificates that are due.
   # kubeadm works on copies; each new certificate is checked before it replaces
   # the old one. Includes admin.conf, controller-manager.conf, scheduler.conf
   # and super-admin.conf. What is missing, damaged or not signed by its CA is
@@ -32,7 +33,8 @@ steps:
       partly: ${steps.all_masters.cannot_wait}
       before: ${vars.renew_before}
 
-  # kubeadm does not renew the kubelet's own client certificate.
+  # Step 4 of a renewal: renew the kubelet's own client certificate, which kubeadm
+  # does not.
   - id: kubelet_conf
     action: gen-kubeconfig
     when: ("all" in vars.names)
@@ -42,6 +44,7 @@ steps:
       config: ${vars.config}
       signer: ${vars.signer}
 
+  # Step 5 of a renewal: give root's kubectl the new admin certificate.
   # These copies are a convenience, so a problem in a home directory is reported,
   # and does not fail the run.
   - id: root_kubeconfig

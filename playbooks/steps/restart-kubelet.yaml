@@ -2,6 +2,7 @@
 version: 1
 description: Have the kubelet use new certificates.
 steps:
+  # Step 6 of a renewal: have the kubelet use its new certificate.
   # The kubelet is only restarted if kubelet.conf is newer than its process, or if
   # expired certificates may have made it back off from restarting containers.
   - id: kubelet

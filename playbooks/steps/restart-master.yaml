@@ -2,6 +2,7 @@
 version: 1
 description: Restart what uses old files, and wait until the master is healthy.
 steps:
+  # Step 7 of a renewal: have the control plane use the new certificates.
   # This step restarts only what still uses an old certificate, and an API server
   # whose certificate in memory would expire before the next renewal. etcd and
   # kube-apiserver restart one at a time.

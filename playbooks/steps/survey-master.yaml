@@ -2,6 +2,7 @@
 version: 1
 description: Find out how a master is, and what it needs.
 steps:
+  # Step 1 of a renewal: find out which certificates are due.
   - id: expiry
     action: check-expiry
     with: {before: "${vars.renew_before}"}
@@ -24,8 +25,8 @@ steps:
     when: len(vars.add_sans) + len(vars.remove_sans) > 0
     with: {add: "${vars.add_sans}", remove: "${vars.remove_sans}"}
 
-  # This step finds out what the later ones will do here. They are skipped if it
-  # finds no work for them.
+  # This step asks the later ones what they will do here. They are skipped if it
+  # finds no work. Its arguments stand in for those that an overlay has replaced.
   - id: this_master
     action: find-work
     with:
