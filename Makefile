@@ -126,9 +126,10 @@ e2e-all: $(SHORTENED_IN_CI) $(if $(PART),,e2e-fleet e2e-light) ## run what CI le
 e2e-versions: ## renew, roll back and recover a cluster of each version; needs micromamba. RUN=1.20 for one
 	go test -tags e2e -count=1 -timeout 180m -v -run 'TestVersions/$(RUN)' ./lab/e2e -versions
 
-schemas: build ## regenerate the JSON Schemas, and the pages that list actions, keys, variables and findings
+schemas: build ## regenerate the JSON Schemas, and the pages that list commands, actions, keys, variables and findings
 	for k in playbook overlay steps inventory fleet secrets report; do $(BIN) schema --no-plugins $$k > schema/$$k.schema.json; done
-	CERTBOOK_UPDATE=1 go test -count=1 -run 'TestActionsPage|TestLanguagePage|TestVariablesPage|TestFindingsPage' ./lab/rules ./cmd/internal/cli
+	CERTBOOK_UPDATE=1 go test -count=1 -run 'TestActionsPage|TestCommandsPage|TestLanguagePage|TestVariablesPage|TestFindingsPage' ./lab/rules ./cmd/internal/cli
+	CERTBOOK_UPDATE=1 go test -C $(FLEET) -count=1 -run TestCommandsPage .
 
 mutants: ## make random small errors in the source, and report which of them the tests of the same package miss
 	@sh lab/mutants.sh

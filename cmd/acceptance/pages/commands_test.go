@@ -69,7 +69,8 @@ func understands(args []string) error {
 func TestCommandsInPages(t *testing.T) {
 	count := 0
 	require.NoError(t, filepath.WalkDir("../../..", func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".md" {
+		isMadeFromHelp := filepath.Base(path) == "commands.md"
+		if err != nil || filepath.Ext(path) != ".md" || isMadeFromHelp {
 			return err
 		}
 		page, err := os.ReadFile(path)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"certbook/actions"
+	"certbook/cmd/internal/helptest"
 	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
@@ -19,27 +20,38 @@ import (
 // TestActionsPage checks that docs/reference/actions.md describes every action as it is. With
 // CERTBOOK_UPDATE=1 it writes the page.
 func TestActionsPage(t *testing.T) {
-	const file = "../../../docs/reference/actions.md"
-	page := actionsPage()
-	if os.Getenv("CERTBOOK_UPDATE") != "" {
-		require.NoError(t, os.WriteFile(file, []byte(page), 0o644))
-	}
-	committed, err := os.ReadFile(file)
-	require.NoError(t, err)
-	require.True(t, page == string(committed), "docs/reference/actions.md is stale; run: make schemas")
+	helptest.RequirePage(t, "../../../docs/reference/actions.md", actionsPage())
 }
 
 func actionsPage() string {
 	registry := actions.Registry(actions.Context{})
-	var list, rest strings.Builder
-	for _, group := range groupActions(registry) {
-		fmt.Fprintf(&list, "\n**%s**\n\n| action | what it does |\n|---|---|\n", group.title)
-		fmt.Fprintf(&rest, "\n## %s\n", group.title)
+	groups := groupActions(registry)
+	private := groups[len(groups)-1]
+
+	var page strings.Builder
+	page.WriteString(actionsIntroduction())
+	for _, group := range buildingBlocks {
+		var links []string
 		for _, name := range group.names {
-			fmt.Fprintf(&list, "| [`%s`](#%[1]s) | %s |\n", name, registry[name].Summary)
-			describeAction(&rest, name, registry[name])
+			links = append(links, fmt.Sprintf("[`%s`](#%[1]s)", name))
+		}
+		fmt.Fprintf(&page, "- %s: %s\n", group.title, strings.Join(links, ", "))
+	}
+	page.WriteString("- [Private steps of the shipped playbooks](#private-steps)\n")
+	for _, group := range buildingBlocks {
+		fmt.Fprintf(&page, "\n## %s\n", group.title)
+		for _, name := range group.names {
+			describeAction(&page, name, registry[name])
 		}
 	}
+	page.WriteString("\n## Private steps\n\nThe shipped playbooks use these, and you rarely need them in your own. `certbook actions NAME` describes each in full.\n\n")
+	for _, name := range private.names {
+		fmt.Fprintf(&page, "- `%s`: %s\n", name, registry[name].Summary)
+	}
+	return page.String()
+}
+
+func actionsIntroduction() string {
 	return `# Actions
 
 What a step of a playbook can do. ` + "`certbook actions NAME`" + ` prints the same for one action, and has [plug-ins](plugins.md) too. The
@@ -49,7 +61,8 @@ Every action has the outputs ` + "`changed`, `skipped`, `failed` and `reverted`"
 ` + "`" + strings.Join(engine.Statuses, "`, `") + "`. Expressions read them as `steps.ID.NAME`" + `.
 
 The seven basic actions are the steps of a renewal by hand. The [README](../../README.md#a-playbook-of-your-own) has a playbook that is made of them.
-` + list.String() + rest.String()
+
+`
 }
 
 func describeAction(page *strings.Builder, name string, spec engine.Spec) {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"certbook/cmd/internal/helptest"
+
 	"github.com/spf13/cobra/doc"
 	"github.com/stretchr/testify/require"
 )
@@ -22,4 +24,18 @@ func TestManualPages(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(dir, "certbook-install-timer.1"))
 	require.NoError(t, err)
 	require.Contains(t, string(page), "systemd timer")
+}
+
+const commandsIntroduction = `# Commands
+
+This page is generated from the help. It has the first paragraph and the flags of each command; ` + "`certbook COMMAND --help`" + ` has the details and examples.
+Without a command, ` + "`certbook`" + ` says what this machine is and what to do next. [Exit codes](../exit-codes.md) and
+[certbook-fleet](fleet-commands.md) have pages of their own.
+`
+
+// TestCommandsPage checks that docs/reference/commands.md says what the help says.
+func TestCommandsPage(t *testing.T) {
+	t.Setenv("CERTBOOK_RUN_DIR", "/var/lib/certbook/runs") // the default of root
+	root := rootCommand(streams{in: os.Stdin, out: io.Discard, err: io.Discard})
+	helptest.RequirePage(t, "../../../docs/reference/commands.md", commandsIntroduction+helptest.Reference(root))
 }

@@ -1,0 +1,139 @@
+// Package helptest writes the reference of a program's commands from their help. The tests of certbook and of
+// certbook-fleet compare it with the pages in docs/reference.
+package helptest
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
+)
+
+// RequirePage checks that a file has this text. With CERTBOOK_UPDATE=1 it writes the file.
+func RequirePage(t *testing.T, file, page string) {
+	t.Helper()
+	if os.Getenv("CERTBOOK_UPDATE") != "" {
+		require.NoError(t, os.WriteFile(file, []byte(page), 0o644))
+	}
+	committed, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.True(t, page == string(committed), "%s is stale; run: make schemas", file)
+}
+
+// Reference returns a section of Markdown for each command below root. A flag that means the same in several
+// commands is described once, in a last section.
+func Reference(root *cobra.Command) string {
+	commands := commandsBelow(root)
+	shared := sharedFlags(commands)
+
+	var page strings.Builder
+	for _, cmd := range commands {
+		page.WriteString(section(cmd, shared))
+	}
+	page.WriteString("\n## Shared flags\n\n")
+	for _, name := range slices.Sorted(maps.Keys(shared)) {
+		page.WriteString(shared[name])
+	}
+	page.WriteString("\nEvery command takes `--help`, and:\n\n")
+	root.PersistentFlags().VisitAll(func(flag *pflag.Flag) { page.WriteString(describe(flag)) })
+	return page.String()
+}
+
+// sharedFlags returns the descriptions that several commands have, by the name of the flag. If a name has several
+// such descriptions, only the most frequent one counts, so that the name alone identifies it.
+func sharedFlags(commands []*cobra.Command) map[string]string {
+	uses := map[string]int{} // by description
+	shared := map[string]string{}
+	for _, cmd := range commands {
+		for _, flag := range flagsOf(cmd) {
+			description := describe(flag)
+			uses[description]++
+			if uses[description] > max(1, uses[shared[flag.Name]]) {
+				shared[flag.Name] = description
+			}
+		}
+	}
+	return shared
+}
+
+// commandsBelow returns the commands in the order of the help. The shells of "completion" are left to its own help.
+func commandsBelow(parent *cobra.Command) (list []*cobra.Command) {
+	children := slices.Clone(parent.Commands())
+	slices.SortStableFunc(children, func(a, b *cobra.Command) int { return cmp.Compare(groupIndex(a), groupIndex(b)) })
+	for _, cmd := range children {
+		if !cmd.IsAvailableCommand() {
+			continue
+		}
+		list = append(list, cmd)
+		if cmd.Name() != "completion" {
+			list = append(list, commandsBelow(cmd)...)
+		}
+	}
+	return list
+}
+
+// groupIndex returns the position of a command's group. Commands without a group come last.
+func groupIndex(cmd *cobra.Command) int {
+	groups := cmd.Parent().Groups()
+	if i := slices.IndexFunc(groups, func(g *cobra.Group) bool { return g.ID == cmd.GroupID }); i >= 0 {
+		return i
+	}
+	return len(groups)
+}
+
+func flagsOf(cmd *cobra.Command) (list []*pflag.Flag) {
+	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			list = append(list, flag)
+		}
+	})
+	return list
+}
+
+// summary returns the first paragraph of a command's help, unless that only introduces the next one.
+func summary(cmd *cobra.Command) string {
+	first, _, _ := strings.Cut(strings.TrimSpace(cmd.Long), "\n\n")
+	if first == "" || strings.HasSuffix(first, ":") {
+		return cmd.Short + "."
+	}
+	return first
+}
+
+func section(cmd *cobra.Command, shared map[string]string) string {
+	text := fmt.Sprintf("\n## %s\n\n", strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" "))
+	if _, arguments, takesSome := strings.Cut(cmd.Use, " "); takesSome {
+		text += fmt.Sprintf("`%s %s`\n\n", cmd.CommandPath(), arguments)
+	}
+	text += summary(cmd) + "\n"
+
+	var own, sharedNames []string
+	for _, flag := range flagsOf(cmd) {
+		if describe(flag) == shared[flag.Name] {
+			sharedNames = append(sharedNames, "`--"+flag.Name+"`")
+		} else {
+			own = append(own, describe(flag))
+		}
+	}
+	if len(own) > 0 {
+		text += "\n" + strings.Join(own, "")
+	}
+	if len(sharedNames) > 0 {
+		text += fmt.Sprintf("\n[Shared flags](#shared-flags): %s.\n", strings.Join(sharedNames, ", "))
+	}
+	return text
+}
+
+// describe returns the item of a list for a flag, in the words of the help.
+func describe(flag *pflag.Flag) string {
+	alone := pflag.NewFlagSet("", pflag.ContinueOnError)
+	alone.AddFlag(flag)
+	form, meaning, _ := strings.Cut(strings.TrimSpace(alone.FlagUsages()), "   ")
+	return fmt.Sprintf("- `%s`: %s\n", form, strings.TrimSpace(meaning))
+}
