@@ -62,6 +62,9 @@ type Context struct {
 	// IgnoreWindows lets the run pass each step of maintenance-window, even if that window is closed.
 	IgnoreWindows bool
 
+	// CallerDiagnoses leaves the symptoms among the findings of a report, for a caller that knows more than the hosts.
+	CallerDiagnoses bool
+
 	// Unattended, Excluded and Flags are those of [certs.Controller].
 	Unattended bool
 	Excluded   int
@@ -76,16 +79,16 @@ func Registry(c Context) engine.Registry {
 	windows := window.Controller{Now: c.Now, RealRun: c.RealRun, Ignore: c.IgnoreWindows}
 	return engine.Registry{
 		// Checks before a renewal.
-		"check-expiry":    diagnosing(expiry.CheckExpirySpec()), // decides which certificates are due
-		"preflight":       gate.PreflightSpec(c.Now),            // finds what would make a renewal fail halfway
-		"find-work":       renew.FindWorkSpec(),                 // finds out whether a master will be changed
-		"compare-masters": gate.CompareMastersSpec(),            // finds out whether masters can be changed one at a time
-		"health-gate":     gate.HealthGateSpec(),                // waits until the cluster can run without this master
-		"check-cluster":   gate.CheckClusterSpec(),              // reports what renewing the masters does not fix
-		"lock-cluster":    gate.LockClusterSpec(c.Lock),         // prevents two controllers from changing one cluster
-		"confirm":         operator.ConfirmSpec(),               // lets a person decide
-		"assert":          basic.AssertSpec(),                   // checks a condition of a site
-		"postpone":        basic.PostponeSpec(),                 // leaves a host to a later run
+		"check-expiry":    c.diagnosing(expiry.CheckExpirySpec()), // decides which certificates are due
+		"preflight":       gate.PreflightSpec(c.Now),              // finds what would make a renewal fail halfway
+		"find-work":       renew.FindWorkSpec(),                   // finds out whether a master will be changed
+		"compare-masters": gate.CompareMastersSpec(),              // finds out whether masters can be changed one at a time
+		"health-gate":     gate.HealthGateSpec(),                  // waits until the cluster can run without this master
+		"check-cluster":   gate.CheckClusterSpec(),                // reports what renewing the masters does not fix
+		"lock-cluster":    gate.LockClusterSpec(c.Lock),           // prevents two controllers from changing one cluster
+		"confirm":         operator.ConfirmSpec(),                 // lets a person decide
+		"assert":          basic.AssertSpec(),                     // checks a condition of a site
+		"postpone":        basic.PostponeSpec(),                   // leaves a host to a later run
 
 		"maintenance-window": window.Spec(windows), // postpones by days, times and freezes
 
@@ -165,7 +168,10 @@ func Registry(c Context) engine.Registry {
 }
 
 // diagnosing lets the conclusion of an action end with the diagnosis of all findings.
-func diagnosing(spec engine.Spec) engine.Spec {
+func (c Context) diagnosing(spec engine.Spec) engine.Spec {
+	if c.CallerDiagnoses {
+		return spec
+	}
 	conclude := spec.Conclude
 	spec.Conclude = func(rep *engine.Report) {
 		conclude(rep)

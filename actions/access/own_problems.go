@@ -30,10 +30,10 @@ func ReportOwn(rep *engine.Report, scope advice.Scope, now time.Time) {
 		if problem.What == "" {
 			continue
 		}
-		if i > 0 { // The command would update the first list.
-			flags = append(flags, "--kubeconfig", names[0])
-		}
 		update := scope.Complete(advice.Advice{Verb: advice.VerbKubeconfig})
+		if i > 0 { // The command would update the first list.
+			update.Kubeconfig = names[0]
+		}
 		update.Flags = advice.Join(append(flags, update.Flags.List()...)...)
 		problem.Code = codes.OwnKubeconfig
 		rep.Hosts[host].Findings = append(slices.Clip(rep.Hosts[host].Findings), problem.With(update))

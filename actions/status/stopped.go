@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -61,9 +62,25 @@ func (s Stopped) Finish(scope advice.Scope) advice.Advice {
 // Undo returns the command that undoes the operation, or the zero value if that would be refused.
 func (s Stopped) Undo(scope advice.Scope) advice.Advice {
 	if r := s.Last(); r.Origin.Undoes == "" && CanBeUndone(r) {
-		return scope.Complete(advice.Rollback(r.ID))
+		return scope.Complete(advice.Rollback(r.ID)).After(display.Message("or undo it"))
 	}
 	return advice.Advice{}
+}
+
+// Ways returns a sentence for each way to end the operation: to finish it, and to undo it.
+func (s Stopped) Ways(scope advice.Scope) (lines []string) {
+	switch finish, byHand := s.Finish(scope), s.failedAgain(scope); {
+	case !byHand.IsZero():
+		lines = append(lines, byHand.String())
+	case finish.Verb == advice.VerbResume:
+		lines = append(lines, display.Message("finish the run: %s", finish.Command()))
+	case finish.Verb == advice.VerbRollback:
+		lines = append(lines, display.Message("finish the rollback: %s", finish.Command()))
+	}
+	if undo := s.Undo(scope); undo.HasCommand() {
+		lines = append(lines, undo.String())
+	}
+	return lines
 }
 
 // CanBeUndone reports whether a rollback of a run and its earlier attempts has a chance. It has none once a
@@ -102,26 +119,45 @@ func Circumstances(runs history.Runs, isOfCluster func(*engine.Invocation) bool,
 	c := diagnosis.Circumstances{Scope: scope}
 	if stopped, found := LastStopped(runs, isOfCluster); found {
 		c.Stopped = stopped.forDiagnosis(scope)
+		c.Stopped.Hosts = stopped.hostsToCleanUp(runs, isOfCluster)
+		isOwn := func(m history.MissedCleanup) bool { return stopped.Owns(m.Operation.Last().ID) }
+		c.Stopped.HasMissedSteps = slices.ContainsFunc(runs.MissedCleanups(isOfCluster), isOwn)
 	}
 	return c
 }
 
-// repairPlaybooks are those that a route can have. Whoever has started another one decides whether to finish it.
+// hostsToCleanUp returns the hosts that the operation has changed, without those on which a later run has taken over.
+func (s Stopped) hostsToCleanUp(runs history.Runs, isOfCluster func(*engine.Invocation) bool) []string {
+	activity, _ := history.DirOf(s.Last().Log).Activity(s.Last().ID) // If the log cannot be read, resume says so.
+	maps.DeleteFunc(activity.Hosts, func(_ string, h engine.HostActivity) bool { return len(h.Changes) == 0 })
+	hosts := slices.Sorted(maps.Keys(activity.Hosts))
+	for _, r := range runs[slices.Index(runs, s.Last())+1:] {
+		hasTakenOver := r.Origin.BreakLock && r.Outcome == engine.OutcomeOK
+		if hasTakenOver && isOfCluster(r.Origin.Invocation) {
+			hosts = slices.DeleteFunc(hosts, func(host string) bool { return slices.Contains(r.Hosts, host) })
+		}
+	}
+	return hosts
+}
+
+// repairPlaybooks are those that a repair starts. Whoever has started another one decides whether to finish it.
 var repairPlaybooks = []string{
-	advice.Renew, advice.Recover, advice.Kubelets, advice.Extend, advice.Restore, advice.RotateCA, advice.RotateSAKey, advice.SystemdEtcd,
+	advice.Renew, advice.Recover, advice.Kubelets, advice.Extend, advice.Restore, advice.SystemdEtcd, advice.CheckOnly,
 }
 
 func (s Stopped) forDiagnosis(scope advice.Scope) *diagnosis.Stopped {
 	r := s.Last()
-	activity, _ := history.DirOf(r.Log).Activity(r.ID) // If the log cannot be read, resume says so.
 	isRepair := r.Origin.Undoes == "" && slices.Contains(repairPlaybooks, r.Origin.Invocation.Playbook)
 	isSecondTry := r.Origin.Resumes != "" || r.Origin.Undoes != ""
 	startAgain := advice.Manual(display.Message("start a new run with the same flags, and add --break-lock"))
 	stopped := &diagnosis.Stopped{
+		Run:           r.ID,
 		Playbook:      r.Origin.Playbook,
 		Finish:        cmp.Or(s.Finish(scope), startAgain),
+		Undo:          s.Undo(scope),
 		Obstacle:      s.failedAgain(scope),
-		NeedsPerson:   !isRepair || dropsOldKey(activity),
+		NeedsPerson:   !isRepair,
+		IsCutOff:      r.Finished.IsZero(),
 		FailedAgain:   s.hasFailed() && isSecondTry,
 		StoppedByGate: s.hasFailed() && s.wasStoppedByGate(),
 	}

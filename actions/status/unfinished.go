@@ -46,17 +46,7 @@ func (c *Cluster) SetUnfinished(open []history.Operation, flags string) {
 		}
 		stopped := Stopped{op, true}
 		u := stopped.unfinished()
-		switch finish, byHand := stopped.Finish(scope), stopped.failedAgain(scope); {
-		case !byHand.IsZero():
-			u.Next = append(u.Next, byHand.String())
-		case finish.Verb == advice.VerbResume:
-			u.Next = append(u.Next, display.Message("finish the run: %s", finish.Command()))
-		case finish.Verb == advice.VerbRollback:
-			u.Next = append(u.Next, display.Message("finish the rollback: %s", finish.Command()))
-		}
-		if undo := stopped.Undo(scope); undo.HasCommand() {
-			u.Next = append(u.Next, display.Message("or undo it: %s", undo.Command()))
-		}
+		u.Next = stopped.Ways(scope)
 		byHand := c.check(scope)
 		byHand.BreakLock = true
 		u.Next = append(u.Next, display.Message("or, if you have done the rest by hand: %s", byHand.Command()))

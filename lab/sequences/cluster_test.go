@@ -48,11 +48,12 @@ type cluster struct {
 // step is a command that has run.
 type step struct {
 	command  string
-	playbook string // of its run; the rollback of a rotation has the playbook of the rotation
-	manual   bool   // The run has restart=none.
-	pasted   bool   // The command is one that check has advised.
-	run      string // the ID; it is empty if the command has started no run
-	runDir   string // It is "" for the usual run directory.
+	playbook string   // of its run; the rollback of a rotation has the playbook of the rotation
+	manual   bool     // The run has restart=none.
+	pasted   bool     // The command is one that check has advised.
+	run      string   // the ID; it is empty if the command has started no run
+	started  []string // the playbooks of its runs
+	runDir   string   // It is "" for the usual run directory.
 	exit     int
 	output   string
 	errors   string // standard error, without the progress
@@ -118,6 +119,12 @@ func (c *cluster) do(command string) {
 		case "window":
 			flags = append(flags, "-f", c.closedWindow(words[1]))
 			words = words[2:]
+		case "frozen":
+			flags = append(flags, "-f", c.freeze())
+			words = words[1:]
+		case "once":
+			c.repairOnce(s, killAfter, append(flags, words[2:]...))
+			return
 		case "elsewhere":
 			s.runDir = "other-runs"
 			words = words[1:]
@@ -274,13 +281,17 @@ func (c *cluster) certbook(s *step, killAfter int, args []string) {
 	written, judged := 0, 0
 	lines := bufio.NewScanner(progress)
 	for lines.Buffer(nil, 16<<20); lines.Scan(); {
-		var event struct{ Event, Run string }
+		var event struct {
+			Event, Run string
+			Origin     struct{ Playbook string }
+		}
 		if json.Unmarshal(lines.Bytes(), &event) != nil {
 			fmt.Fprintln(&stderr, lines.Text())
 		}
 		switch event.Event {
 		case "run-started":
 			s.run = event.Run
+			s.started = append(s.started, event.Origin.Playbook)
 		case "step-changed", "step-failed":
 			if judged < written && len(s.violations) == 0 {
 				judged = written
@@ -334,11 +345,20 @@ func (c *cluster) restart(hosts ...string) {
 	}
 }
 
-func (c *cluster) containers(master string) []string {
-	var list struct{ Containers []struct{ ID string } }
+type container struct {
+	ID       string
+	Metadata struct{ Name string }
+}
+
+func (c *cluster) running(master string) []container {
+	var list struct{ Containers []container }
 	require.NoError(c, json.Unmarshal(c.onMaster(master, "crictl", "ps", "-o", "json"), &list))
+	return list.Containers
+}
+
+func (c *cluster) containers(master string) []string {
 	var ids []string
-	for _, container := range list.Containers {
+	for _, container := range c.running(master) {
 		ids = append(ids, container.ID)
 	}
 	return ids

@@ -7,8 +7,10 @@
 //	run PLAYBOOK [NAME=VALUE...] [--FLAG...]   certbook run, with these variables and flags
 //	rollback N [NAME=VALUE...] [--FLAG...]     certbook rollback of the run that command N has started
 //	resume N                                   certbook resume of that run
-//	kill K COMMAND                             one of these three, killed after it has written K files
+//	once repair [--limit=HOSTS]                certbook repair --yes, compared with its dry run
+//	kill K COMMAND                             one of these four, killed after it has written K files
 //	window HOST[-STAGE] COMMAND                the maintenance window closes before that host, or before that stage on it
+//	frozen COMMAND                             with an overlay that has a change freeze
 //	listed COMMAND                             with the overlay that lists the certificate of the service
 //	elsewhere COMMAND                          with a second run directory
 //	service HOST CA                            give a master a service with a certificate and a copy of that CA

@@ -90,6 +90,9 @@ func (g *generator) next() string {
 		return fmt.Sprintf("service %s %s", oneOf(g, masters...), g.subject.Name)
 	}
 	unfinished := g.unfinished()
+	if g.mayNeedRepair() && g.percent(40) {
+		return g.singleRepair()
+	}
 	if unfinished > 0 && (unfinished == last && g.percent(80) || g.percent(50)) {
 		return g.choose([]choice{{3, fmt.Sprintf("resume %d", unfinished)}, {1, g.rollbackOf(unfinished)}})
 	}
@@ -108,6 +111,25 @@ func (g *generator) next() string {
 	}
 	if g.percent(14) {
 		command = fmt.Sprintf("kill %d %s", 1+g.random.IntN(oneOf(g, 4, 12, 40)), command)
+	}
+	return command
+}
+
+// mayNeedRepair reports whether the last command has left something that a repair could take for its business.
+func (g *generator) mayNeedRepair() bool {
+	if len(g.history) == 0 {
+		return false
+	}
+	last := g.history[len(g.history)-1]
+	return last.exit == killed || isDamage(last.command) || last.op != nil && (last.op.Rotates || last.exit != 0)
+}
+
+// singleRepair returns one repair, with a random limit, overlay and interruption.
+func (g *generator) singleRepair() string {
+	command := "once repair" + g.maybe(45, "--limit="+oneOf(g, "m1", "m2", "m1,m3", "!m1", "!m2", "!m3"))
+	command = oneOf(g, "", "", "frozen ", "window "+oneOf(g, masters...)+" ") + command
+	if g.percent(20) {
+		command = fmt.Sprintf("kill %d %s", 1+g.random.IntN(6), command)
 	}
 	return command
 }

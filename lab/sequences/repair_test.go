@@ -46,6 +46,7 @@ func (c *cluster) repair() string {
 		said := s.output + s.errors
 		if s.exit == 0 {
 			c.expect(len(c.flaws()) == 0, "rule 6: the repair is content, but %s\n%s", summary(c.flaws()), said)
+			c.requireNoChange(append([]string{"repair", "--yes"}, c.site()...)...)
 			return outcome
 		}
 		step := firstStep.FindStringSubmatch(s.output)
@@ -73,6 +74,7 @@ func (c *cluster) runRepair(flags ...string) *step {
 	s := &step{command: "repair", pasted: true, op: &judge.Operation{}}
 	c.record(s)
 	c.execute(s, 0, slices.Concat([]string{"repair", "--yes", "--progress", "json"}, c.site(), flags))
+	c.requireShown(s)
 	return s
 }
 

@@ -75,10 +75,8 @@ func (j *Job) RepeatFlags() []string {
 
 // Diagnose adds to the result of a check what this machine knows: the user's own kubeconfig, and the operation that
 // it has left unfinished on the cluster. The commands of the report's route get the flags of this job.
-//
-// If this job is not the check itself, it is the renewal of somebody who has asked for a repair.
 func (j *Job) Diagnose(check *Result) {
-	j.adviser().DiagnoseCheck(check.Report, j.cluster.allRuns(), !j.isCheck())
+	j.adviser().DiagnoseCheck(check.Report, j.cluster.allRuns())
 }
 
 // OutdatedKubeconfig returns the kubeconfig of this machine's user if it lacks what the masters have

@@ -69,6 +69,8 @@ func (j *Job) actionContext(m mode) actions.Context {
 		RealRun:    !m.dryRun,
 		Unattended: m.unattended,
 		Excluded:   j.docs.ExcludedMasters(),
+
+		CallerDiagnoses: m.dryRun, // A run publishes its findings before it has ended.
 	}
 }
 

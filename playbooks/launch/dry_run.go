@@ -80,7 +80,9 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 	j.findOverdue(rep, m)
 
 	r := newResult(rep, origin)
-	j.addAdvice(r, j.checkAfterFailure(ctx, r, m))
+	if !ctl.Undiagnosed {
+		j.addAdvice(r, j.checkAfterFailure(ctx, r, m))
+	}
 	if m.unattended {
 		r.setUrgency(monitoring.Sent{})
 	}

@@ -22,6 +22,8 @@ type earlierRuns struct {
 	// These are for a rollback.
 	undo     *engine.Undo
 	rotation *rollback.Rotation // the only rotation that the job may back out of; may be nil
+
+	madeUpFor []history.MissedCleanup // what a job that takes over runs in the place of the operation, through undo
 }
 
 // includes reports whether a run is one of the earlier ones, whose locks the job takes over.

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"certbook/playbooks/internal/documents"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -35,11 +34,10 @@ func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job
 	scope := j.Scope()
 	settings := scope.SettingsFor(a)
 	j.noticeLeftOut(a, settings)
-	isOtherVariable := func(assignment string) bool { return !strings.HasPrefix(assignment, documents.IgnoreWindow+"=") }
-	ignoreWindow := slices.DeleteFunc(slices.Clone(o.Set), isOtherVariable)
 	o.Overlays, o.Vars = settings.Overlays, settings.Vars
-	o.Set = slices.Concat(settings.Set, ignoreWindow, a.Set.List())
+	o.Set = slices.Concat(settings.Set, windowOverride(o.Set), a.Set.List())
 	o.Masters = cmp.Or(a.Masters, o.Masters)
+	o.BreakLock = o.BreakLock || a.BreakLock
 	switch {
 	case strings.HasPrefix(a.Limit, "!"):
 		o.Limit = strings.TrimPrefix(o.Limit+","+a.Limit, ",")

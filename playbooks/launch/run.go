@@ -30,6 +30,9 @@ type Control struct {
 	// Workers adds a check of the inventory's workers to the result. Those that cannot be reached are only named.
 	Workers bool
 
+	// Undiagnosed leaves the findings of a check as its steps have reported them. The caller then uses [Job.Diagnose].
+	Undiagnosed bool
+
 	// Alter changes the runner of a run before it starts, so that tests can cause faults.
 	Alter func(*engine.Runner)
 }

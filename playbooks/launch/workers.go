@@ -75,5 +75,5 @@ func (j *Job) checkWorkers(ctx context.Context, workers []string, dueWithin stri
 	if err != nil {
 		return nil, err
 	}
-	return j.dryRun(ctx, plan, check, Control{Stop: stop}, noLog).Report, nil
+	return j.dryRun(ctx, plan, check, Control{Stop: stop, Undiagnosed: true}, noLog).Report, nil
 }

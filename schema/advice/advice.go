@@ -37,6 +37,7 @@ const (
 	RotateCA    = "rotate-ca"
 	RotateSAKey = "rotate-sa-key"
 	SystemdEtcd = "systemd-etcd"
+	CheckOnly   = "check"
 )
 
 // Advice is one thing to do: something that only a person can do, a command of certbook, or the first and then
@@ -51,6 +52,8 @@ type Advice struct {
 	Masters   string `json:"masters,omitempty" doc:"the masters of the cluster, if the inventory has several clusters"`
 	Limit     string `json:"limit,omitempty" doc:"the value of --limit"`
 	BreakLock bool   `json:"break_lock,omitempty" doc:"whether the command needs --break-lock"`
+
+	Kubeconfig string `json:"kubeconfig,omitempty" doc:"the file to update, if it is not the one that kubectl reads by default"`
 
 	Flags Words `json:"flags,omitempty" doc:"the flags for the inventory, the run directory, the overlays and the other variables"`
 }
@@ -124,6 +127,7 @@ func (a Advice) Arguments() []string {
 	}
 	args = appendFlag(args, "--set", a.Set.List()...)
 	args = appendFlag(args, "--masters", a.Masters)
+	args = appendFlag(args, "--kubeconfig", a.Kubeconfig)
 	args = append(args, a.Flags.List()...)
 	args = appendFlag(args, "--limit", a.Limit)
 	if a.BreakLock {

@@ -10,6 +10,7 @@ type Step struct {
 	Kind   Kind     `json:"kind" enum:"repair|routine|person|wait" doc:"repair: a command for something that is broken; routine: a command for something that is due; person: only a person may do or start it; wait: something is not running, and may still be starting"`
 	Hosts  []string `json:"hosts,omitempty" examples:"[[m1]]" doc:"the hosts on which a person has to act"`
 	Advice Advice   `json:"advice" doc:"what to do"`
+	Cost   Cost     `json:"cost,omitzero" doc:"what it does to the cluster; only for the runs that a repair is about to start"`
 }
 
 // Kind says who takes a [Step], and how urgent it is.
@@ -35,6 +36,8 @@ func (s Step) Purpose() string {
 		return a.Text
 	case a.Verb == VerbResume:
 		return display.Message("finish the run that has stopped")
+	case a.Runs(CheckOnly):
+		return display.Message("clean up after the run that has stopped")
 	case a.Verb == VerbRollback:
 		return display.Message("finish the rollback that has stopped")
 	case a.Verb == VerbKubeconfig:
@@ -49,6 +52,8 @@ func (s Step) Purpose() string {
 		return display.Message("sign the CAs again with their own keys")
 	case a.Runs(Restore):
 		return display.Message("give all masters the same CAs again")
+	case a.Runs(RotateCA, RotateSAKey) && a.Variable("stage") == "drop":
+		return display.Message("finish the rotation by dropping the old key, which cannot be undone")
 	case a.Runs(RotateCA, RotateSAKey):
 		return display.Message("go on with the rotation")
 	case a.Runs(SystemdEtcd):

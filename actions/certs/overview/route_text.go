@@ -45,16 +45,15 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 		steps = steps[:min(len(steps), 2*most)]
 	}
 	fmt.Fprintf(w, "\n%s\n", o.Say("What to do, in this order:"))
-	for i, step := range steps {
-		waitsForPerson := slices.ContainsFunc(steps[:i], func(earlier advice.Step) bool { return !earlier.IsAutomatic() })
-		line := step.Advice.Command()
-		switch {
-		case step.IsAutomatic() && waitsForPerson: // It would fail if it was pasted now.
-			line = ""
-		case step.Advice.Verb == advice.VerbRun && step.Advice.Flags == "":
-			line = command(step.Advice.Arguments()...)
+	for i, worded := range advice.Worded(steps) {
+		step, line := steps[i], worded.Command()
+		if worded.Verb == advice.VerbRun && worded.Flags == "" {
+			line = command(worded.Arguments()...)
 		}
 		fmt.Fprintf(w, "%3d. %s\n", i+1, o.stepText(step, line, s.Width))
+		for _, sentence := range step.Cost.Sentences() {
+			fmt.Fprintf(w, "     %s\n", display.Wrap(o.Text(sentence), s.Width, 5))
+		}
 	}
 	o.more(w, len(steps), len(o.route)-len(steps), "more step")
 
@@ -71,13 +70,10 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 // stepText returns the lines of a step, without the indentation of the first. The command may be "".
 func (o Overview) stepText(step advice.Step, command string, width int) string {
 	const indent = 5
-	text := o.Text(step.Purpose())
-	if display.IsCommand(text) {
-		text, command = o.Say("run this"), text
+	if purpose := step.Purpose(); display.IsCommand(purpose) {
+		step.Advice, command = advice.Advice{}, purpose
 	}
-	if len(step.Hosts) > 0 {
-		text = o.Say("on %s: %s", o.Names(step.Hosts, most), text)
-	}
+	text := o.Text(step.Worded().Text)
 	text = display.Wrap(display.Line(text), width, indent)
 	if command == "" {
 		return text

@@ -270,7 +270,7 @@ func (r Run) commands() []Step {
 		list = append(list, Step{display.Message("then resume the run"), finish.Command()})
 	}
 	if undo := stopped.Undo(r.scope()); undo.HasCommand() && run.HasReplaced() {
-		list = append(list, Step{display.Message("or undo it"), undo.Command()})
+		list = append(list, Step{undo.Text, undo.Command()})
 	}
 	return list
 }

@@ -124,7 +124,7 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 			}
 			l.prompts.out.Emit(e)
 		}
-		ctl.Workers = true
+		ctl.Workers, ctl.Undiagnosed = true, true
 		return l.Check(ctx, v.warn, ctl)
 	})
 	if err != nil {

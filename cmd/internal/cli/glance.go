@@ -86,7 +86,7 @@ func checkHere(ctx context.Context, std streams) (overview.Overview, error) {
 	if err != nil {
 		return overview.Overview{}, err
 	}
-	r, err := l.Check(ctx, "", launch.Control{})
+	r, err := l.Check(ctx, "", launch.Control{Undiagnosed: true})
 	if err != nil {
 		return overview.Overview{}, err
 	}

@@ -17,6 +17,7 @@ import (
 	fleetview "certbook/cmd/internal/fleet/view"
 	"certbook/engine/notify"
 	"certbook/engine/report"
+	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/advice"
 )
@@ -30,6 +31,21 @@ type checkDocument struct {
 	Verdict    string               `json:"verdict" enum:"fine|attention|urgent|unknown" doc:"how the cluster is; unknown if a host could not be checked and nothing is urgent"`
 	Hosts      []overview.HostCheck `json:"hosts" doc:"what was found on each host"`
 	Route      []advice.Step        `json:"route,omitempty" doc:"the steps that lead to a healthy cluster, in their order"`
+}
+
+type repairDocument struct {
+	APIVersion string         `json:"apiVersion" enum:"certbook/v1" doc:"the version of this format"`
+	Outcome    launch.Outcome `json:"outcome" enum:"not-due|changed|due|waiting|postponed|busy|offline|failed|manual|interrupted" doc:"not-due and changed: the cluster is healthy; due: a dry run has found steps; waiting: a person has to act; the others are those of the step or check that has not succeeded"`
+	Error      string         `json:"error,omitempty" doc:"why the repair has failed, or has left a step"`
+	Steps      []takenStep    `json:"steps" doc:"the steps that were taken, in their order"`
+	Check      checkDocument  `json:"check" doc:"the last check; its route has the steps that are left"`
+}
+
+type takenStep struct {
+	Step    advice.Step    `json:"step" doc:"the step as it was shown"`
+	Run     string         `json:"run,omitempty" doc:"ID of its run"`
+	Outcome launch.Outcome `json:"outcome" enum:"not-due|changed|waiting|postponed|busy|offline|failed|manual|interrupted" doc:"how it has ended"`
+	Log     string         `json:"log,omitempty" doc:"path of its audit log"`
 }
 
 type runsDocument struct {
@@ -105,5 +121,6 @@ func writeVisible(w io.Writer, text []byte) error {
 func reportSchema() ([]byte, error) {
 	return schema.OutputSchema("What Certbook prints with -o json", reflect.TypeFor[report.Document](),
 		reflect.TypeFor[checkDocument](), reflect.TypeFor[runsDocument](), reflect.TypeFor[locksDocument](), reflect.TypeFor[pingDocument](),
-		reflect.TypeFor[statusDocument](), reflect.TypeFor[notify.Message](), reflect.TypeFor[verdict](), reflect.TypeFor[fleetview.FleetDocument]())
+		reflect.TypeFor[statusDocument](), reflect.TypeFor[notify.Message](), reflect.TypeFor[verdict](), reflect.TypeFor[fleetview.FleetDocument](),
+		reflect.TypeFor[repairDocument]())
 }

@@ -2,75 +2,91 @@ package cli
 
 import (
 	"context"
-	"slices"
-	"strings"
+	"errors"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"certbook/actions/certs/overview"
 	"certbook/playbooks/launch"
-	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
 func repairCommand(std streams) *cobra.Command {
 	var docs documents
-	opt := options{output: "text"}
+	var opt options
+	var dryRun bool
 	cmd := &cobra.Command{
 		Use:        "repair",
 		SuggestFor: []string{"fix", "recover", "heal", "doctor"},
 		Short:      "Find out what is wrong with the certificates, and repair it",
-		Long: `Says what is wrong, shows the steps that lead to a healthy cluster, and asks
-once. Then it runs the shipped playbooks that are needed, with backups and audit
-logs, and checks again after each. At the end it updates your own kubeconfig;
-under sudo, that is not root's. On a healthy cluster it changes nothing.
+		Long: `Says what is wrong, shows the steps that lead to a healthy cluster with what
+each of them changes and restarts, and asks. Then it runs the shipped playbooks
+that are needed, with backups and audit logs, and checks again after each. At
+the end it updates your own kubeconfig; under sudo, that is not root's. On a
+healthy cluster it changes nothing.
+
+If a later check calls for more, it shows that and asks again. With --yes it
+goes on, but stops before a change of a CA or of sa.key that it did not show
+at first.
 
 Without -i it repairs the master on which it runs. Workers are repaired if the
 inventory lists them. Overlays and variables are those of 'certbook run'.
 
-It never drops a key, adopts an unknown host, or changes the settings of the
-kubelet or the machine. If such a step is needed, it says what you have to do,
-and stops. Run it again after that, or after an interruption.
+It never takes a stage of a rotation, adopts an unknown host, or changes the
+settings of the kubelet or the machine. If such a step is needed, it says what
+you have to do, and stops. Run it again after that, or after an interruption.
+It cleans up after a run that has stopped, and does not resume it.
 
 If a master cannot be reached, it asks whether to go on without it. With --yes,
 leave that master out with --limit '!NAME'.
 
 The exit code is 0 only if 'certbook check' finds nothing afterwards. It is 3 or
-4 if you have to do something, and that of the run if a run has failed.`,
+4 if something is left to do, and that of the run if a run has failed.`,
 		Example: `  sudo certbook repair
-  certbook repair -i m1,m2,m3
+  certbook repair -i m1,m2,m3 --dry-run
   certbook repair -i inventory.yaml --yes --limit '!m3'`,
 		Args: onlyFlags,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := opt.check(); err != nil {
 				return err
 			}
-			r := repair{job: newJob(std, docs, opt), command: sameHosts(cmd.Flags())}
-			if err := r.load(cmd.Context()); err != nil {
-				return err
-			}
-			return r.run(cmd.Context())
+			return repairCluster(cmd.Context(), std, docs, opt, sameHosts(cmd.Flags()), dryRun)
 		},
 	}
 	docs.flags(cmd.Flags())
-	opt.changeFlags(cmd.Flags())
+	opt.runFlags(cmd.Flags())
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the steps and what each would change and restart, and change nothing")
 	return cmd
 }
 
-// load reads the documents as those of a renewal. Every run of the repair takes its settings from that.
-func (r *repair) load(ctx context.Context) (err error) {
-	r.cluster = launch.New(r.settings)
-	if r.Job, err = r.cluster.Load(ctx, advice.Renew); err != nil {
-		return err
+func repairCluster(ctx context.Context, std streams, docs documents, opt options, command overview.Command, dryRun bool) error {
+	wantsJSON, forPeople := opt.output == "json", std
+	if wantsJSON {
+		forPeople.out, opt.output = std.err, "text"
 	}
-	if _, err := r.Compile(); err != nil {
-		return err
+	p := repairPrinter{job: newJob(forPeople, docs, opt), command: command}
+	if !std.terminal() {
+		p.settings.Prompter = nil
 	}
-	inherited := r.Scope().SettingsFor(advice.Run(advice.Renew)).Set
-	for _, assignment := range r.settings.Set {
-		name, _, _ := strings.Cut(assignment, "=")
-		if !slices.Contains(inherited, assignment) && name != "ignore_window" {
-			return usageError{display.Errorf("--set %s: a repair finds out itself what each run has to do; to decide that yourself, use 'certbook run'", name)}
-		}
+	repaired, err := launch.New(p.settings).Repair(ctx, launch.RepairControl{DryRun: dryRun, Show: p.propose, Start: p.start})
+	exit := p.end(ctx, repaired, err)
+	if wantsJSON && repaired.Check != nil {
+		return errors.Join(exit, printJSON(std, newRepairDocument(repaired, exit)))
 	}
-	return nil
+	return exit
+}
+
+// newRepairDocument returns what a repair prints with -o json. exit is the error of the command.
+func newRepairDocument(repaired *launch.Repaired, exit error) repairDocument {
+	found := overview.New(repaired.Check.Report, time.Now())
+	doc := repairDocument{APIVersion: apiVersion, Outcome: repaired.Outcome, Steps: []takenStep{}}
+	doc.Check = checkDocument{apiVersion, found.Verdict(), found.Hosts, found.Route()}
+	if exit != nil {
+		doc.Error = display.Text(exit.Error())
+	}
+	for _, s := range repaired.Steps {
+		doc.Steps = append(doc.Steps, takenStep{Step: s.Step, Run: s.Result.Report.Run.ID, Outcome: s.Result.Outcome, Log: s.Result.Log})
+	}
+	return doc
 }

@@ -1,183 +1,192 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
+	"time"
 
-	"certbook/actions"
 	"certbook/actions/access"
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/engine/report/live"
 	"certbook/playbooks/launch"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
-// A repair prints what is wrong, the route, the result of each run, and how the cluster is at the end. The steps of the
-// runs and their warnings are in the audit logs.
+// repairPrinter prints what is wrong, the route, the result of each run, and how the cluster is at the end. The steps
+// of the runs and their warnings are in the audit logs.
+type repairPrinter struct {
+	job                      // It is the job that the repair has started last.
+	command overview.Command // It returns a command line with the user's flags.
 
-const mostHosts = 8
-
-func (r *repair) style() report.Style { return r.prompts.std.style(r.prompts.std.out, r.verbose) }
-
-// say prints a sentence.
-func (r *repair) say(text string) {
-	fmt.Fprintln(r.prompts.std.out, display.Wrap(display.Line(text), r.style().Width, 0))
+	hasTakenStep bool
+	signal       os.Signal // It has interrupted the repair, or is nil.
+	windowHint   string    // It says how to get past the window that has held up the last run.
 }
 
-// show prints the causes and the route. With again, it ends with the command that goes on later.
-func (r *repair) show(found look, again bool) error {
+func (p *repairPrinter) style() report.Style {
+	return p.prompts.std.style(p.prompts.std.out, p.verbose)
+}
+
+// say prints a sentence.
+func (p *repairPrinter) say(text string) {
+	fmt.Fprintln(p.prompts.std.out, display.Wrap(display.Line(text), p.style().Width, 0))
+}
+
+// show prints the causes and the route of a check. With again, it ends with the command that goes on later.
+func (p *repairPrinter) show(check *launch.Result, again bool) (overview.Overview, error) {
 	command := func(args ...string) string {
 		if args[0] == "repair" && !again {
 			return ""
 		}
-		return r.command(args...)
+		return p.command(args...)
 	}
-	err := overview.RouteText(r.prompts.std.out, found.Overview, r.style(), command)
-	overview.Errors(r.prompts.std.err, found.Overview, mostHosts)
-	return err
+	found := overview.New(check.Report, time.Now())
+	found.Language = p.style().Language
+	if p.hasTakenStep {
+		fmt.Fprintln(p.prompts.std.out)
+	}
+	err := overview.RouteText(p.prompts.std.out, found, p.style(), command)
+	overview.Errors(p.prompts.std.err, found, 8)
+	return found, err
 }
 
-// showAndConfirm returns nil if the repair may begin.
-func (r *repair) showAndConfirm(ctx context.Context, found look, createsKubeconfig bool) error {
-	if err := r.show(found, false); err != nil {
-		return err
-	}
-	if createsKubeconfig {
-		r.say(r.style().Say("You have no kubeconfig here, so you will get a copy of admin.conf in %s.", strings.Join(access.OwnFiles(), ", ")))
-	}
-	if r.yes {
-		return nil
-	}
-	if !r.prompts.std.terminal() {
-		return usageError{display.Errorf("no terminal to ask for confirmation; to take these steps, add --yes")}
-	}
-	fmt.Fprintln(r.prompts.std.err)
-	yes, err := r.prompts.Confirm(ctx, display.Message("Take these steps?"))
-	if err == nil && !yes {
-		return &exitError{code: 1, text: display.Message("cancelled, nothing was changed")}
+// propose prints what the question is about.
+func (p *repairPrinter) propose(check *launch.Result) error {
+	_, err := p.show(check, false)
+	if p.prompts.std.terminal() && !p.yes {
+		fmt.Fprintln(p.prompts.std.err)
 	}
 	return err
 }
 
-func (r *repair) announce(step advice.Step) {
-	style := r.style()
-	fmt.Fprintf(r.prompts.std.out, "\n==> %s\n", display.Wrap(display.Line(style.Text(step.Purpose())), style.Width, 4))
+// start does a part of the repair with its progress and its signals, and prints the result if it is a step.
+func (p *repairPrinter) start(ctx context.Context, j *launch.Job, step advice.Step, work launch.Work) (*launch.Result, error) {
+	p.Job = j
+	style := p.style()
+	switch {
+	case step.Kind == advice.KindWait:
+		p.say(style.Text(step.Purpose()))
+	case step.IsAutomatic():
+		surviveSIGPIPE()
+		p.hasTakenStep = true
+		fmt.Fprintf(p.prompts.std.out, "\n==> %s\n", display.Wrap(display.Line(style.Text(step.Purpose())), style.Width, 4))
+	}
+	showsEvents := p.verbose || live.Mode(p.progress) != live.Auto
+	rep, err := p.execute(ctx, !showsEvents, work)
+	p.signal = rep.signal
+	if err != nil || !step.IsAutomatic() {
+		return rep.Result, err
+	}
+	if rep.signal != nil && rep.Outcome.OK() { // The step was too near its end to stop.
+		err = launch.ErrInterrupted
+	}
+	return rep.Result, errors.Join(err, p.afterStep(ctx, step, rep))
 }
 
-func (r *repair) sayWaiting(found look) {
-	style := r.style()
-	for _, h := range found.Hosts {
-		if i := slices.IndexFunc(h.Findings, func(f engine.Finding) bool { return f.Advised() == found.Route()[0].Advice }); i >= 0 {
-			r.say(h.Host + ": " + style.Text(h.Findings[i].What))
-			break
-		}
-	}
-	r.say(style.Say("No cause is known, and it may still be starting. Waiting for up to %s.", style.Duration(startTime)))
-}
-
-// afterRun prints the result of a run. The error is nil if the repair can go on.
-func (r *repair) afterRun(ctx context.Context, l job, rep result) error {
-	if rep.Outcome == launch.Interrupted {
-		return &exitError{code: signalCode(rep.signal), text: errRepairInterrupted.text}
-	}
-	if rep.Outcome == launch.Busy || rep.Outcome == launch.Waiting { // The error says what to wait for.
-		return l.finish(ctx, rep)
-	}
-	std, style := r.prompts.std, r.style()
-	report.Result(std.out, r.withoutFindings(rep.Report), style)
-	if err := errors.Join(rep.LogErr, l.copyCheckpoint(ctx, rep)); err != nil {
-		return err
-	}
-	switch hint := l.windowHint(rep); {
-	case rep.Outcome == launch.Postponed, rep.Outcome.OK() && hint != "":
-		return &exitError{code: 3, text: strings.TrimSpace(display.Message("the repair was postponed") + "\n" + hint)}
-	case rep.Outcome.OK():
+// afterStep prints the result of a step, unless the end of the repair does.
+func (p *repairPrinter) afterStep(ctx context.Context, step advice.Step, rep result) error {
+	switch {
+	case step.Advice.Verb == advice.VerbKubeconfig:
+		p.sayUpdated(step.Advice, rep.Result)
+		return nil
+	case rep.Outcome == launch.Interrupted, onlyWaits(rep.Result):
 		return nil
 	}
-	fmt.Fprintln(std.err, style.Say("audit log: %s", rep.Log))
-	if len(rep.Next) == 0 {
-		rep.Next = []string{display.Message("remove that cause, then go on with: %s", r.command("repair"))}
-	}
-	return l.outcome(rep)
+	report.Result(p.prompts.std.out, withoutFindings(rep.Report), p.style())
+	p.windowHint = p.job.windowHint(rep)
+	return p.copyCheckpoint(ctx, rep)
 }
 
-// withoutFindings returns a copy of a run's report that has no findings. The next check finds most of them again, unless
-// they are gone. The others are kept for the end, such as a Secret with an expired copy of a certificate.
-func (r *repair) withoutFindings(rep *engine.Report) *engine.Report {
-	if r.leftOver == nil {
-		r.leftOver = &engine.Report{Hosts: map[string]*engine.HostReport{}}
-	}
-	registry := actions.Registry(actions.Context{})
+// onlyWaits reports whether a run has ended because of another run or a person. Its report says what to wait for.
+func onlyWaits(r *launch.Result) bool { return r.Outcome == launch.Busy || r.Outcome == launch.Waiting }
+
+// withoutFindings returns a copy of a run's report that has no findings. The next check has those that still stand.
+func withoutFindings(rep *engine.Report) *engine.Report {
 	shown := *rep
 	shown.Hosts = map[string]*engine.HostReport{}
 	for name, h := range rep.Hosts {
 		without := *h
 		without.Findings = nil
 		shown.Hosts[name] = &without
-
-		isCheckedAgain := func(f engine.Finding) bool {
-			_, hasNoOwnCode := registry[f.Code]
-			return !hasNoOwnCode || f.Advised().HasCommand() || f.Code == "check-expiry" || f.Code == "verify-certs"
-		}
-		if r.leftOver.Hosts[name] == nil {
-			r.leftOver.Order = append(r.leftOver.Order, name)
-		}
-		r.leftOver.Hosts[name] = &engine.HostReport{Findings: slices.DeleteFunc(slices.Clone(h.Findings), isCheckedAgain)}
 	}
-	slices.Sort(r.leftOver.Order)
 	return &shown
 }
 
-func (r *repair) sayUpdated(request access.Request, updated *launch.Result) {
-	if r.verbose || updated.Attention {
-		printKubeconfig(r.prompts.std, request, updated)
-		return
+func (p *repairPrinter) sayUpdated(update advice.Advice, updated *launch.Result) {
+	files := cmp.Or(update.Kubeconfig, strings.Join(access.OwnFiles(), ", "))
+	switch {
+	case !updated.Outcome.OK():
+	case p.verbose || updated.Attention || updated.Outcome != launch.Changed:
+		printKubeconfig(p.prompts.std, access.Request{Files: []string{files}}, updated)
+	default:
+		p.say(p.style().Say("updated %s; an old file is kept beside it", files))
 	}
-	r.say(r.style().Say("updated %s; an old file is kept beside it", strings.Join(request.Files, ", ")))
 }
 
-// sayWhyStepIsLeft explains a route that begins with a step which the repair has already taken.
-func (r *repair) sayWhyStepIsLeft(step advice.Step) {
-	style := r.style()
-	if step.Advice.Runs(advice.RotateCA, advice.RotateSAKey) && r.lastRunHasChanged {
-		r.say(style.Say("The rotation is not over. With restart=none, a run makes only one stage: restart the components, and then go on."))
-		return
-	}
-	r.say(style.Say("Step 1 has been taken, and has not helped. 'certbook audit show' says what it has done."))
-}
-
-// end prints how the cluster is now, and returns the error for the exit code.
-func (r *repair) end(found look) error {
-	style := r.style()
-	if len(r.taken) > 0 {
-		fmt.Fprintln(r.prompts.std.out)
-	}
-	if err := r.show(found, true); err != nil {
+// end prints how the repair has ended, and returns the error for the exit code.
+func (p *repairPrinter) end(ctx context.Context, repaired *launch.Repaired, err error) error {
+	switch {
+	case repaired.Outcome == launch.Interrupted:
+		return &exitError{code: signalCode(p.signal), text: display.Message("interrupted; run the same command again to go on")}
+	case errors.Is(err, launch.ErrDeclined) && !p.hasTakenStep:
+		return &exitError{code: 1, text: display.Message("cancelled, nothing was changed")}
+	case err != nil:
 		return err
 	}
-	if route := found.Route(); len(route) > 0 && slices.Contains(r.taken, route[0].Advice) {
-		r.sayWhyStepIsLeft(route[0])
+	if n := len(repaired.Steps); n > 0 && !repaired.Steps[n-1].Result.Outcome.OK() {
+		return p.endWithFailure(ctx, result{Result: repaired.Steps[n-1].Result})
 	}
-	if err := checkOutcome(r.job, found.result, found.Overview); err != nil {
+	found, err := p.show(repaired.Check, true)
+	if err != nil {
 		return err
 	}
+	if repaired.Outcome == launch.Postponed {
+		return &exitError{code: 3, text: strings.TrimSpace(repaired.Reason + "\n" + p.windowHint)}
+	}
+	err = checkOutcome(p.job, result{Result: repaired.Check}, found)
 	if len(found.Route()) > 0 {
-		return &exitError{code: 3}
+		exit, _ := errors.AsType[*exitError](cmp.Or[error](err, &exitError{code: 3}))
+		exit.text = cmp.Or(exit.text, repaired.Reason)
+		return exit
 	}
-	if r.leftOver != nil && len(report.Problems(r.leftOver)) > 0 {
-		report.Findings(r.prompts.std.out, r.leftOver, style)
-		return &exitError{code: 3}
+	if err == nil {
+		p.sayHealthy()
 	}
-	if len(r.taken) == 0 {
-		r.say(style.Say("There is nothing to repair."))
+	return err
+}
+
+func (p *repairPrinter) endWithFailure(ctx context.Context, rep result) error {
+	if onlyWaits(rep.Result) {
+		return p.finish(ctx, rep)
 	}
-	if !hasOwnKubeconfig() {
-		fmt.Fprintln(r.prompts.std.out, display.Labeled(style.Say("You have no kubeconfig here. To get one:"), r.Scope().Complete(advice.Advice{Verb: advice.VerbKubeconfig}).Command(), style.Width))
+	if rep.Log != "" {
+		fmt.Fprintln(p.prompts.std.err, p.style().Say("audit log: %s", rep.Log))
 	}
-	return nil
+	if len(rep.Next) == 0 {
+		rep.Next = []string{display.Message("remove that cause, then go on with: %s", p.command("repair"))}
+	}
+	return p.outcome(rep)
+}
+
+func (p *repairPrinter) sayHealthy() {
+	style := p.style()
+	if !p.hasTakenStep {
+		p.say(style.Say("There is nothing to repair."))
+	}
+	exists := func(file string) bool {
+		_, err := os.Stat(file)
+		return !errors.Is(err, os.ErrNotExist)
+	}
+	if !slices.ContainsFunc(access.OwnFiles(), exists) {
+		create := p.Scope().Complete(advice.Advice{Verb: advice.VerbKubeconfig})
+		fmt.Fprintln(p.prompts.std.out, display.Labeled(style.Say("You have no kubeconfig here. To get one:"), create.Command(), style.Width))
+	}
 }

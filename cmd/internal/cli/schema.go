@@ -36,8 +36,8 @@ schema if the document starts with this line:
 It knows the plug-ins that are installed here. Use --no-plugins if the schema is
 for others, too.
 
-The type report is what run, plan, resume, rollback, check, runs, locks and
-audit verify print with -o json.`,
+The type report is what run, plan, resume, rollback, check, repair, runs, locks
+and audit verify print with -o json.`,
 		ValidArgs: schemaKinds,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if save {

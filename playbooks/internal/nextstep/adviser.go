@@ -68,12 +68,20 @@ func (a Adviser) Diagnose(rep *engine.Report, runs history.Runs) {
 	overview.Diagnose(rep, status.Circumstances(runs, a.IsOfCluster, a.Scope()))
 }
 
-// DiagnoseCheck is Diagnose for a check that somebody reads now. It also looks at that user's own kubeconfig. retry
-// is set if the user has asked for a repair.
-func (a Adviser) DiagnoseCheck(check *engine.Report, runs history.Runs, retry bool) {
-	circumstances := status.Circumstances(runs, a.IsOfCluster, a.Scope())
-	circumstances.Retry = retry
-	access.ReportOwn(check, circumstances.Scope, time.Now())
+// DiagnoseCheck is Diagnose for a check that somebody reads now. It also looks at that user's own kubeconfig.
+func (a Adviser) DiagnoseCheck(check *engine.Report, runs history.Runs) {
+	access.ReportOwn(check, a.Scope(), time.Now())
+	a.Diagnose(check, runs)
+}
+
+// DiagnoseForRepair is DiagnoseCheck for somebody who has asked for a repair. The runs of the route have only the
+// limits that the diagnosis has given them.
+func (a Adviser) DiagnoseForRepair(check *engine.Report, runs history.Runs) {
+	scope := a.Scope()
+	access.ReportOwn(check, scope, time.Now())
+	scope.Without = ""
+	circumstances := status.Circumstances(runs, a.IsOfCluster, scope)
+	circumstances.ForRepair = true
 	overview.Diagnose(check, circumstances)
 }
 

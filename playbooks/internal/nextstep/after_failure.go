@@ -100,10 +100,7 @@ func (a Adviser) repeats(advised advice.Advice) bool {
 // Lines returns the steps as sentences, with the flags of a scope.
 func (a Aftermath) Lines(scope advice.Scope) (list []string) {
 	for i, s := range a.steps {
-		line := scope.Complete(s.Advice).After(s.Purpose()).String()
-		if len(s.Hosts) > 0 {
-			line = display.Message("on %s: %s", display.Names(s.Hosts, 0), line)
-		}
+		line := scope.Complete(s.Worded()).String()
 		switch {
 		case s.Kind == advice.KindRoutine: // It is due, and may have nothing to do with the failure.
 			list = append(list, line)

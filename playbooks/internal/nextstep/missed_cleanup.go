@@ -29,11 +29,8 @@ func (a Adviser) MissedCleanupError(missed []history.MissedCleanup) error {
 	}
 	lines = append(lines, display.Message("no new run begins until they are done; nothing was changed"))
 	stopped := status.Stopped{Operation: missed[0].Operation}
-	if finish := stopped.Finish(a.Scope()); finish.HasCommand() {
-		lines = append(lines, "next: "+display.Message("finish that run: %s", finish.Command()))
-	}
-	if undo := stopped.Undo(a.Scope()); undo.HasCommand() {
-		lines = append(lines, "next: "+display.Message("or undo that run: %s", undo.Command()))
+	for _, way := range stopped.Ways(a.Scope()) {
+		lines = append(lines, "next: "+way)
 	}
 	lines = append(lines, "next: "+display.Message("or do those steps by hand, and repeat this command with --break-lock"))
 	return errors.New(strings.Join(lines, "\n"))

@@ -21,6 +21,7 @@ type cluster struct {
 	masters     string // It is the value of --masters that selects the cluster, or "" if the inventory has only one.
 	isRemainder bool   // The hosts are those of an inventory of several clusters that are known to belong to none.
 	stopped     *Stopped
+	forRepair   bool
 
 	verdicts  map[string]trust.Verdict // by host
 	unchecked map[string][]string      // the nodes of the masters that were not checked, by the host that has seen them

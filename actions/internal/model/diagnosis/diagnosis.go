@@ -41,8 +41,9 @@ type Host struct {
 type Circumstances struct {
 	Stopped *Stopped // It is nil unless an operation on the cluster has not come to its end.
 
-	// Retry is set if somebody has asked for a repair. That person may have fixed what made the operation fail.
-	Retry bool
+	// ForRepair is set if somebody has asked for a repair. The route then cleans up after the operation, and does not
+	// resume it, and its steps have their cost.
+	ForRepair bool
 
 	Scope advice.Scope // It gives each command the flags that it needs for these hosts.
 
@@ -53,14 +54,19 @@ type Circumstances struct {
 
 // Stopped is an operation that was interrupted, or has failed halfway.
 type Stopped struct {
+	Run      string // It is the ID of its last attempt.
 	Playbook string
+	Hosts    []string      // It has changed these, and no later run has cleaned up there.
 	What     string        // It describes the operation, and is "" if that has not changed anything yet.
 	Finish   advice.Advice // It takes the operation to its end.
+	Undo     advice.Advice // It takes the operation back. It may be zero.
 	Obstacle advice.Advice // It is what a person must fix first, because a second try has failed. It may be zero.
 
-	NeedsPerson   bool // Finishing it would drop a key, or would run steps that Certbook has not shipped.
-	FailedAgain   bool // Its last attempt was already meant to finish it, and has failed too.
-	StoppedByGate bool // Its last attempt has failed because the cluster could not spare a master.
+	NeedsPerson    bool // It is a rotation or a rollback, or has steps that Certbook has not shipped.
+	IsCutOff       bool // Its process has ended early, and has not released its locks.
+	HasMissedSteps bool // It has left steps at always_after_host undone.
+	FailedAgain    bool // Its last attempt was already meant to finish it, and has failed too.
+	StoppedByGate  bool // Its last attempt has failed because the cluster could not spare a master.
 }
 
 // Diagnosis is the result of [Diagnose].
@@ -79,7 +85,7 @@ func Diagnose(hosts []Host, c Circumstances) Diagnosis {
 	if c.Stopped == nil && !slices.ContainsFunc(hosts, Host.needsAttention) {
 		return d
 	}
-	if c.Stopped != nil && !c.Stopped.Obstacle.IsZero() && !c.Retry {
+	if c.Stopped != nil && !c.Stopped.Obstacle.IsZero() && !c.ForRepair {
 		blocked := *c.Stopped
 		blocked.Finish = blocked.Obstacle
 		c.Stopped = &blocked
@@ -89,7 +95,7 @@ func Diagnose(hosts []Host, c Circumstances) Diagnosis {
 		complete = preferKnownFlags(hosts, c.Scope)
 	}
 	for _, one := range clustersOf(hosts) {
-		one.stopped = c.Stopped
+		one.stopped, one.forRepair = c.Stopped, c.ForRepair
 		c.Stopped = nil // A run is for one cluster, so it is only reported once.
 		r := one.route()
 		for _, cause := range r.causes {

@@ -213,22 +213,18 @@ func TestStoppedOperation(t *testing.T) {
 	resume := advice.Resume("7")
 	for name, c := range map[string]struct {
 		stopped Stopped
-		retry   bool
 		want    []string
 	}{
 		"a recovery is finished, and not started again": {
-			Stopped{Playbook: advice.Recover, What: "cut off", Finish: resume}, false, []string{"repair: certbook resume 7"}},
+			Stopped{Playbook: advice.Recover, What: "cut off", Finish: resume}, []string{"repair: certbook resume 7"}},
 		"the drop of a key is left to a person": {
-			Stopped{Playbook: advice.RotateCA, What: "cut off", Finish: resume, NeedsPerson: true}, false,
+			Stopped{Playbook: advice.RotateCA, What: "cut off", Finish: resume, NeedsPerson: true},
 			[]string{"person: certbook resume 7", "repair: certbook run recover"}},
 		"damage comes before a third try": {
-			Stopped{Playbook: advice.RotateCA, What: "failed", Finish: resume, FailedAgain: true, Obstacle: advice.Manual("fix it")}, false,
+			Stopped{Playbook: advice.RotateCA, What: "failed", Finish: resume, FailedAgain: true, Obstacle: advice.Manual("fix it")},
 			[]string{"repair: certbook run recover", "person: fix it"}},
-		"a repair tries again": {
-			Stopped{Playbook: advice.RotateCA, What: "failed", Finish: resume, FailedAgain: true, Obstacle: advice.Manual("fix it")}, true,
-			[]string{"repair: certbook run recover", "repair: certbook resume 7"}},
 	} {
-		require.Equal(t, c.want, firstSteps(Diagnose(w.observe(), Circumstances{Stopped: &c.stopped, Retry: c.retry})), name)
+		require.Equal(t, c.want, firstSteps(Diagnose(w.observe(), Circumstances{Stopped: &c.stopped})), name)
 	}
 }
 
@@ -245,7 +241,7 @@ func TestCAsAreRestoredBeforeStoppedRotation(t *testing.T) {
 
 func TestSomeStepsAreNeverAutomatic(t *testing.T) {
 	for _, fix := range []advice.Advice{
-		advice.Run(advice.RotateCA, "stage=drop"), advice.Run(advice.RotateSAKey, "stage=back"),
+		advice.Run(advice.RotateCA, "stage=drop"), advice.Run(advice.RotateCA, "stage=sign"), advice.Run(advice.RotateSAKey, "stage=back"),
 		advice.Run(advice.Restore, "adopt=[m2]"), advice.Run(advice.Restore, "minority=true"),
 	} {
 		hosts := (&world{masters: []*machine{{name: "m1"}}}).observe()

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"certbook/actions/internal/model/codes"
-	"certbook/actions/internal/model/pki"
 	"certbook/engine"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -67,9 +66,14 @@ func (c *cluster) route() route {
 		}
 	}
 	p.addRenewalWithoutFinding()
-	p.addStopped()
+	p.addExtension()
 	p.addAbsentMasters()
-	slices.SortStableFunc(p.steps, func(a, b step) int { return cmp.Compare(a.stage, b.stage) })
+	if c.forRepair {
+		p.planRepair()
+	} else {
+		p.addStopped()
+		p.sort()
+	}
 	return p.result()
 }
 
@@ -225,8 +229,7 @@ func (p *planner) addStopped() {
 	default:
 		p.replaceRuns(stopped.Playbook, finish)
 	}
-	unfinished := cause{host: p.hosts[0].Name, finding: engine.Finding{Code: codes.RunUnfinished, What: stopped.What}, step: finish, waits: true}
-	p.causes = slices.Insert(p.causes, 0, unfinished)
+	p.causes = slices.Insert(p.causes, 0, p.unfinished(finish))
 	p.add(finish)
 }
 
@@ -332,13 +335,12 @@ func forPerson(at stage, a advice.Advice, hosts ...string) step {
 	return step{advice.Step{Kind: advice.KindPerson, Hosts: hosts, Advice: a}, at}
 }
 
-// needsPerson reports whether somebody has to act before a command, or has to decide on it because it drops a key or
+// needsPerson reports whether somebody has to act before a command, or has to decide on it because it rotates a key or
 // overrules a guard. The text of a command with a limit only gives the reason for that limit.
 func needsPerson(a advice.Advice) bool {
 	hasInstruction := a.Text != "" && a.Limit == ""
-	dropsKey := a.Variable("stage") == pki.StageDrop || a.Variable("stage") == pki.StageBack
 	overrulesGuard := a.Variable("adopt") != "" || a.Variable("minority") != ""
-	return !a.HasCommand() || hasInstruction || dropsKey || overrulesGuard
+	return !a.HasCommand() || hasInstruction || isRotation(a) || overrulesGuard
 }
 
 // startFromMaster returns the advice for a worker on which somebody has started Certbook.

@@ -43,19 +43,10 @@ func stepsBesidesRenewal(found overview.Overview) []advice.Step {
 	})
 }
 
-// describeRoute returns a line for each step. As in 'certbook check', a command that has to wait for a person is left out.
+// describeRoute returns a line for each step.
 func describeRoute(steps []advice.Step) (lines []string) {
-	waitsForPerson := false
-	for _, step := range steps {
-		line := step.Purpose()
-		if len(step.Hosts) > 0 {
-			line = display.Message("%s: %s", display.Names(step.Hosts, 4), line)
-		}
-		if isHeldUp := step.IsAutomatic() && waitsForPerson; step.Advice.HasCommand() && !isHeldUp {
-			line = display.Message("%s: %s", line, step.Advice.Command())
-		}
-		lines = append(lines, line)
-		waitsForPerson = waitsForPerson || !step.IsAutomatic()
+	for _, step := range advice.Worded(steps) {
+		lines = append(lines, step.String())
 	}
 	return lines
 }

@@ -1,0 +1,217 @@
+package launch
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// proposal is a step of a route that is ready to be taken. Its advice has the variables, and the flags for the rest.
+type proposal struct {
+	advice.Step
+	job       *Job
+	documents map[string]string // the hashes of the playbook, the inventory, the overlays and the files of variables
+}
+
+// agreement is the steps that were shown, and to which a person or --yes has agreed.
+type agreement []proposal
+
+// covers reports whether a step does nothing but what one of the agreed steps may do. No step is taken without this.
+func (a agreement) covers(next proposal) bool {
+	return slices.ContainsFunc(a, func(agreed proposal) bool {
+		may, does := agreed.Cost, next.Cost
+		if agreed.Advice.Runs(advice.Extend) { // Its variables only say which CAs it changes.
+			agreed.Advice.Set = next.Advice.Set
+		}
+		isSameJob := isSameWork(agreed.Advice, next.Advice) && maps.Equal(agreed.documents, next.documents)
+		staysWithin := isSubset(does.Hosts, may.Hosts) && isSubset(does.Restarts, may.Restarts) && isSubset(does.Keys, may.Keys)
+		keepsAPI := does.API != advice.OutageBrief || may.API != advice.OutageNone
+		givesUpNoOtherRun := does.CleansUp == "" || does.CleansUp == may.CleansUp
+		return isSameJob && staysWithin && keepsAPI && givesUpNoOtherRun
+	})
+}
+
+// isSameWork reports whether two commands differ at most in their reason, and in the locks that they take over.
+func isSameWork(a, b advice.Advice) bool {
+	a.Text, a.BreakLock = b.Text, b.BreakLock
+	return a == b
+}
+
+func isSubset(some, all []string) bool {
+	return !slices.ContainsFunc(some, func(item string) bool { return !slices.Contains(all, item) })
+}
+
+// agree returns the first step of the route, and whether it may be taken now. If it lies outside the agreement, the
+// route is shown, and the agreement is widened or the repair gets its outcome.
+func (r *repair) agree(ctx context.Context) (next proposal, isAgreed bool, err error) {
+	route, yes := r.Check.Report.Route, r.options().Yes
+	if next, err = r.propose(ctx, route[0]); err != nil {
+		return next, false, err
+	}
+	if somebodyDecides := r.DryRun || !yes; somebodyDecides && !r.agreed.covers(next) {
+		if next.Cost, err = r.plannedCost(ctx, next); err != nil {
+			return next, false, err
+		}
+	}
+	if r.agreed.covers(next) {
+		return next, true, nil
+	}
+	shown, err := r.withLaterSteps(ctx, next)
+	if err != nil {
+		return next, false, err
+	}
+	if yes && len(r.agreed) > 0 { // --yes was given for what the first check had found.
+		shown = shown[:1]
+		if len(next.Cost.Keys) > 0 {
+			r.Outcome = Waiting
+			r.Reason = display.Message("step 1 changes a CA or sa.key, and was not shown at first, so --yes does not cover it; to take it, repeat the command")
+			return next, false, nil
+		}
+	}
+	if r.DryRun {
+		r.Outcome = Due
+		return next, false, nil
+	}
+	if err := r.showAndAsk(ctx); err != nil {
+		return next, false, err
+	}
+	r.agreed = append(r.agreed, shown...)
+	return next, yes, nil
+}
+
+// withLaterSteps returns the next step and those after it, up to the first one for a person. The route gets their costs.
+func (r *repair) withLaterSteps(ctx context.Context, next proposal) ([]proposal, error) {
+	route, list := r.Check.Report.Route, []proposal{next}
+	for _, step := range leadingSteps(route)[1:] {
+		later, err := r.propose(ctx, step)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, later)
+	}
+	for i, p := range list {
+		route[i] = p.Step
+	}
+	return list, nil
+}
+
+// showAndAsk returns nil if the steps of the route may be taken.
+func (r *repair) showAndAsk(ctx context.Context) error {
+	if err := r.Show(r.Check); err != nil || r.options().Yes {
+		return err
+	}
+	if !r.canAsk() {
+		return usageError{display.Errorf("no terminal to ask for confirmation; to take these steps, add --yes")}
+	}
+	yes, err := r.options().Prompter.Confirm(ctx, display.Message("Take these steps?"))
+	if err == nil && !yes {
+		return ErrDeclined
+	}
+	return err
+}
+
+// propose loads the job of a step, which says what it cannot apply of the overlays. The cost is all that the job can reach.
+func (r *repair) propose(ctx context.Context, step advice.Step) (p proposal, err error) {
+	p = proposal{Step: step, job: r.site}
+	if step.Advice.Verb != advice.VerbRun {
+		return p, nil
+	}
+	o, run := r.options(), step.Advice
+	o.Limit, run.Limit = run.Limit, "" // The advice has the whole limit.
+	if p.job, err = r.site.loadAdvised(ctx, run, o); err != nil {
+		return p, err
+	}
+	if step.Cost.CleansUp != "" && !o.BreakLock { // With --break-lock, the user has done the missed steps by hand.
+		checked := hostsWhere(r.Check.Report, func(h *engine.HostReport) bool { return h.Err == nil })
+		if err := p.job.takeOver(ctx, step.Cost.CleansUp, checked); err != nil {
+			return p, err
+		}
+	}
+	plan, err := p.job.Compile()
+	if err != nil {
+		return p, err
+	}
+	p.documents = plan.Documents
+	p.Cost.Hosts = plan.HostNames()
+	p.Cost = withRestarts(p.Cost, mayRestart(plan))
+	for _, missed := range p.job.earlier.madeUpFor {
+		p.Cost.Missed = append(p.Cost.Missed, mapped(missed.Steps, func(id string) string { return missed.Host + "/" + id })...)
+	}
+	return p, nil
+}
+
+// restartedBy has what the actions that restart something may restart.
+var restartedBy = map[string][]string{
+	"restart-service":      {"kubelet"},
+	"restart-container":    {"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"},
+	"renew-kubelet-server": {"kubelet"},
+	"restart-etcd":         {"etcd"},
+	"roll-pods":            {"pods"},
+}
+
+// mayRestart returns what the steps of a plan may restart.
+func mayRestart(plan *engine.Plan) (names []string) {
+	for action, restarted := range restartedBy {
+		if len(plan.StepsOf(action)) > 0 {
+			names = append(names, restarted...)
+		}
+	}
+	return names
+}
+
+// withRestarts returns a cost with these restarts. Unless etcd or an API server is among them, the API is not taken away.
+func withRestarts(cost advice.Cost, names []string) advice.Cost {
+	cost.Restarts = slices.Compact(slices.Sorted(slices.Values(names)))
+	restartsAPI := slices.Contains(names, "etcd") || slices.Contains(names, "kube-apiserver")
+	if cost.API == advice.OutageBrief && !restartsAPI {
+		cost.API = advice.OutageNone
+	}
+	return cost
+}
+
+// plannedCost narrows the cost of a step to what its plan changes. The cost stays as it is if the plan cannot tell,
+// as when the step first has to clean up.
+func (r *repair) plannedCost(ctx context.Context, p proposal) (advice.Cost, error) {
+	if p.Advice.Verb != advice.VerbRun || p.Cost.CleansUp != "" {
+		return p.Cost, nil
+	}
+	step := advice.Step{Advice: advice.Advice{Verb: advice.VerbPlan, Playbook: p.Advice.Playbook}}
+	plan, err := r.Start(ctx, p.job, step, func(ctx context.Context, ctl Control) (*Result, error) {
+		return p.job.Check(ctx, "", Control{Stop: ctl.Stop, Undiagnosed: true})
+	})
+	switch {
+	case err != nil:
+		return p.Cost, err
+	case plan.Outcome == Interrupted:
+		return p.Cost, ErrInterrupted
+	case plan.Outcome != Due:
+		return p.Cost, nil
+	}
+	var hosts, restarts []string
+	for _, host := range plan.Report.Order {
+		for _, s := range plan.Report.Steps[host] {
+			if s.Effect == engine.Changes && (s.Status == engine.StatusPlanned || s.Status == engine.StatusPending) {
+				hosts = append(hosts, host)
+				restarts = append(restarts, restartsOf(s)...)
+			}
+		}
+	}
+	cost := withRestarts(p.Cost, restarts)
+	cost.Hosts, cost.Planned = slices.Compact(hosts), true
+	return cost, nil
+}
+
+// restartsOf returns what a step of a plan restarts. Of one that is pending, the plan only knows what it may restart.
+func restartsOf(s *engine.StepReport) (names []string) {
+	if s.Verb != "restart" || s.Status == engine.StatusPending || s.Action == "roll-pods" {
+		return restartedBy[s.Action]
+	}
+	for _, change := range s.Changes {
+		names = append(names, change.Subject)
+	}
+	return names
+}
