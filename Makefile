@@ -3,10 +3,12 @@ BIN := bin/certbook
 FLEET := cmd/certbook-fleet
 FUZZTIME ?= 10m
 PREFIX ?= /usr/local
+IMAGE ?= certbook
+DOCKER ?= docker
 BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 
 .DEFAULT_GOAL := help
-.PHONY: help build build-fleet install demo fleet-demo test test-all test-setup test-rest compat race bench bench-compare size fuzz report-test pictures lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-light e2e-all e2e-versions faults search security mutants
+.PHONY: help build build-fleet install image demo fleet-demo test test-all test-setup test-rest compat race bench bench-compare size fuzz report-test pictures lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-light e2e-all e2e-versions faults search security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -30,6 +32,22 @@ install: $(if $(shell command -v go),build) ## build, and copy the program to PR
 	@test -x $(BIN) || { echo "go is not in the PATH; run 'make build' first, without sudo" >&2; exit 1; }
 	mkdir -p '$(BINDIR)'
 	install -m 0755 $(BIN) '$(BINDIR)/certbook'
+
+# These are the places of the trusted CAs on Debian, RHEL, SUSE and macOS.
+CA_BUNDLE ?= $(firstword $(wildcard /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.crt /etc/ssl/ca-bundle.pem /etc/ssl/cert.pem))
+IMAGE_ROOT = $(CURDIR)/bin/image/root
+BUILD_FOR_IMAGE = -trimpath -ldflags='-s $(LDFLAGS_GO)' -o '$(IMAGE_ROOT)/usr/local/bin/'
+
+image: ## build a container image with both programs, without pulling anything; IMAGE=NAME:TAG
+	@test -f '$(CA_BUNDLE)' || { echo "no file with trusted CAs was found; name one with CA_BUNDLE=FILE" >&2; exit 1; }
+	rm -rf bin/image
+	CGO_ENABLED=0 GOOS=linux go build $(BUILD_FOR_IMAGE) ./cmd/certbook
+	CGO_ENABLED=0 GOOS=linux go build -C $(FLEET) $(BUILD_FOR_IMAGE) .
+	cd '$(IMAGE_ROOT)' && mkdir -p etc/ssl/certs home/certbook tmp work
+	cp '$(CA_BUNDLE)' '$(IMAGE_ROOT)/etc/ssl/certs/ca-certificates.crt'
+	cd '$(IMAGE_ROOT)' && chmod -R u=rwX,go=rX . && chmod 1777 tmp
+	cp cmd/dist/Dockerfile bin/image
+	$(DOCKER) build -t '$(IMAGE)' bin/image
 
 size: build ## print what takes up space in bin/certbook, by module
 	@$(PARTS) 20
@@ -134,13 +152,13 @@ schemas: build ## regenerate the JSON Schemas, and the pages that list commands,
 mutants: ## make random small errors in the source, and report which of them the tests of the same package miss
 	@sh lab/mutants.sh
 
-dist: ## build the files of a release into dist: programs, packages, checksums
+dist: ## build the files of a release into dist: programs, packages, checksums; PLATFORMS=linux/amd64 for only some
 	rm -rf dist
-	go run ./cmd/dist dist
+	go run ./cmd/dist dist $(PLATFORMS)
 
-dist-test: ## build a release twice and compare; install from a clone and from packages, and run the demo; as root on Debian
-	command -v rpm >/dev/null || sh lab/apt/install.sh rpm
-	go test -tags dist -count=1 -timeout 60m -v ./cmd/dist
+dist-test: ## build a release twice and compare; follow docs/install.md, and run the demo; as root on Debian
+	sh lab/apt/install.sh rpm man-db openssh-server sudo
+	go test -tags dist -count=1 -timeout 60m -v $(if $(RUN),-run '$(RUN)') ./cmd/dist
 
 clean: ## remove what was built
 	rm -rf bin dist

@@ -81,6 +81,18 @@ if [ "$(yaml-language-server --version 2>/dev/null)" != $server ]; then
 	npm install --silent --no-audit --no-fund --ignore-scripts --prefix "$tools" yaml-language-server@$server >/dev/null ||
 		echo "missing: yaml-language-server; the test that needs it is skipped" >&2
 fi
+
+# actionlint checks the workflow for GitHub Actions. conda-forge has it ready, and Go can build it.
+version=1.7.12
+if ! command -v actionlint >/dev/null 2>&1; then
+	echo "downloading: actionlint" >&2
+	if command -v micromamba >/dev/null 2>&1; then
+		micromamba create --quiet --yes --no-deps --prefix "$tools/conda" --override-channels --channel conda-forge actionlint==$version >/dev/null
+		ln -sf conda/bin/actionlint "$tools/actionlint"
+	else
+		GOBIN=$tools go install github.com/rhysd/actionlint/cmd/actionlint@v$version
+	fi
+fi
 [ "$(id -u)" = 0 ] || echo "not root: the tests with real kubeadm and sshd are skipped" >&2
 
 # The tests of the command line have no network. The programs of Kubernetes are put into a

@@ -33,12 +33,16 @@ const (
 	cyclonedx = "github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0"
 )
 
-var platforms = []string{"linux/amd64", "linux/arm64", "darwin/arm64", "windows/amd64"}
+var allPlatforms = []string{"linux/amd64", "linux/arm64", "darwin/arm64", "windows/amd64"}
 
 func main() {
-	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: go run ./cmd/dist DIRECTORY")
+	if len(os.Args) < 2 {
+		fmt.Fprintln(os.Stderr, "usage: go run ./cmd/dist DIRECTORY [SYSTEM/PROCESSOR...]")
 		os.Exit(2)
+	}
+	platforms := os.Args[2:]
+	if len(platforms) == 0 {
+		platforms = allPlatforms
 	}
 	err := build(os.Args[1], platforms)
 	if key := os.Getenv("CERTBOOK_RELEASE_KEY"); err == nil && key != "" {
@@ -69,6 +73,11 @@ func maintainer() (string, error) {
 }
 
 func build(dir string, platforms []string) error {
+	for _, platform := range platforms {
+		if !slices.Contains(allPlatforms, platform) {
+			return fmt.Errorf("no release is built for %q; choose among %s", platform, strings.Join(allPlatforms, ", "))
+		}
+	}
 	builder, err := maintainer()
 	if err != nil {
 		return err

@@ -44,3 +44,20 @@ func TestAnsibleRecipe(t *testing.T) {
 	require.Contains(t, play("make.yaml"), "changed=0 ")
 	require.Contains(t, play("sign.yaml"), "failed=0 ")
 }
+
+// TestGitHubWorkflow has actionlint judge the documented workflow. TestImage in lab/e2e runs its scripts.
+func TestGitHubWorkflow(t *testing.T) {
+	t.Parallel()
+	hosttest.Needs(t, "actionlint")
+	lint := func(workflow string) ([]byte, error) {
+		cmd := exec.Command("actionlint", "-")
+		cmd.Stdin = strings.NewReader(workflow)
+		return cmd.CombinedOutput()
+	}
+	workflow := recipe(t, "# .github/workflows/certbook.yaml")
+	out, err := lint(workflow)
+	require.NoError(t, err, "%s", out)
+
+	out, err = lint(strings.Replace(workflow, "needs: plan", "needs: plans", 1))
+	require.Error(t, err, "%s", out)
+}
