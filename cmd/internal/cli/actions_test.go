@@ -38,10 +38,15 @@ func actionsPage() string {
 		fmt.Fprintf(&page, "- %s: %s\n", group.title, strings.Join(links, ", "))
 	}
 	page.WriteString("- [Private steps of the shipped playbooks](#private-steps)\n")
+	described := map[reflect.Type]string{}
 	for _, group := range buildingBlocks {
 		fmt.Fprintf(&page, "\n## %s\n", group.title)
 		for _, name := range group.names {
-			describeAction(&page, name, registry[name])
+			spec := registry[name]
+			if !slices.Contains(groupsInFull, group.title) {
+				spec.Doc = beginningOf(spec.Doc)
+			}
+			describeAction(&page, name, spec, described)
 		}
 	}
 	page.WriteString("\n## Private steps\n\nThe shipped playbooks use these, and you rarely need them in your own. `certbook actions NAME` describes each in full.\n\n")
@@ -51,21 +56,34 @@ func actionsPage() string {
 	return page.String()
 }
 
+// groupsInFull have the actions whose rules no other page explains.
+var groupsInFull = []string{"Commands, files and requests", "Conditions and waits"}
+
+// beginningOf returns the first paragraph of a text, unless that only introduces the next one.
+func beginningOf(doc string) string {
+	first, _, _ := strings.Cut(strings.TrimSpace(doc), "\n\n")
+	if strings.HasSuffix(first, ":") {
+		return ""
+	}
+	return first
+}
+
 func actionsIntroduction() string {
 	return `# Actions
 
-What a step of a playbook can do. ` + "`certbook actions NAME`" + ` prints the same for one action, and has [plug-ins](plugins.md) too. The
-[language reference](language.md) says how to write a step.
+What a step of a playbook can do. The [language reference](language.md) says how to write a step. For the actions that renew, restart and check, this page has
+only the beginning of the description. ` + "`certbook actions NAME`" + ` prints all of it, and has [plug-ins](plugins.md) too.
 
 Every action has the outputs ` + "`changed`, `skipped`, `failed` and `reverted`" + `, which are true or false, and ` + "`status`" + `:
-` + "`" + strings.Join(engine.Statuses, "`, `") + "`. Expressions read them as `steps.ID.NAME`" + `.
+` + "`" + strings.Join(engine.Statuses, "`, `") + "`. Expressions read them as `steps.ID.NAME`" + `. Unless an action says otherwise,
+it leaves nothing for a rollback to undo.
 
 The seven basic actions are the steps of a renewal by hand. The [README](../../README.md#a-playbook-of-your-own) has a playbook that is made of them.
 
 `
 }
 
-func describeAction(page *strings.Builder, name string, spec engine.Spec) {
+func describeAction(page *strings.Builder, name string, spec engine.Spec, described map[reflect.Type]string) {
 	fmt.Fprintf(page, "\n### %s\n\n%s%s.\n", name, strings.ToUpper(spec.Summary[:1]), spec.Summary[1:])
 	if doc := strings.TrimSpace(spec.Doc); doc != "" {
 		fmt.Fprintf(page, "\n%s\n", doc)
@@ -75,9 +93,12 @@ func describeAction(page *strings.Builder, name string, spec engine.Spec) {
 	}
 	if spec.Outputs != nil {
 		page.WriteString("\nOutputs:\n\n")
-		listOutputs(page, reflect.TypeOf(spec.Outputs), "")
+		listOutputs(page, reflect.TypeOf(spec.Outputs), "", name, described)
 	}
-	fmt.Fprintf(page, "\nReverted by a rollback: %s.\n\n```yaml\n%s\n```\n", rollbackText(spec), strings.TrimSpace(spec.Example))
+	if text := rollbackText(spec); !strings.HasPrefix(text, "not needed") {
+		fmt.Fprintf(page, "\nReverted by a rollback: %s.\n", text)
+	}
+	fmt.Fprintf(page, "\n```yaml\n%s\n```\n", strings.TrimSpace(spec.Example))
 }
 
 // TestGroupsOfActions checks that the groups have every action once, and none that does not exist.
@@ -90,15 +111,24 @@ func TestGroupsOfActions(t *testing.T) {
 	require.ElementsMatch(t, slices.Collect(maps.Keys(registry)), listed)
 }
 
-// listOutputs writes the outputs of an action, and below a list the fields of its items.
-func listOutputs(page *strings.Builder, t reflect.Type, indent string) {
+// listOutputs writes the outputs of an action, and below a list the fields of its items. For a type of item that
+// another action has described, it refers to that action.
+func listOutputs(page *strings.Builder, t reflect.Type, indent, action string, described map[reflect.Type]string) {
 	for f := range t.Fields() {
-		if name := f.Tag.Get("expr"); name != "" {
-			fmt.Fprintf(page, "%s- `%s`: %s\n", indent, name, f.Tag.Get("doc"))
-			if f.Type.Kind() == reflect.Slice && f.Type.Elem().Kind() == reflect.Struct {
-				listOutputs(page, f.Type.Elem(), indent+"  ")
-			}
+		name := f.Tag.Get("expr")
+		if name == "" {
+			continue
 		}
+		fmt.Fprintf(page, "%s- `%s`: %s\n", indent, name, f.Tag.Get("doc"))
+		if f.Type.Kind() != reflect.Slice || f.Type.Elem().Kind() != reflect.Struct {
+			continue
+		}
+		if place, isDescribed := described[f.Type]; isDescribed {
+			fmt.Fprintf(page, "%s  - the same fields as %s\n", indent, place)
+			continue
+		}
+		described[f.Type] = fmt.Sprintf("`%s` of [`%s`](#%[2]s)", name, action)
+		listOutputs(page, f.Type.Elem(), indent+"  ", action, described)
 	}
 }
 
