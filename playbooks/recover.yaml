@@ -114,10 +114,16 @@ plays:
       - include: steps/restart-kubelet.yaml
 
       # On all masters at once: a single member has no quorum and does not become
-      # healthy.
+      # healthy. If the inventory has only one master of several, the run does its
+      # part, and ends as soon as etcd misses the others.
       - id: etcd
         action: restart-container
-        with: {components: [etcd], method: "${vars.restart}", all: "${vars.restart_all}", grace: "${vars.restart_grace}"}
+        with:
+          components: [etcd]
+          method: ${vars.restart}
+          all: ${vars.restart_all}
+          grace: ${vars.restart_grace}
+          alone: ${count(values(hosts), "masters" in .groups) == 1}
         timeout: 10m
 
       - id: restart
@@ -129,14 +135,16 @@ plays:
           all: ${vars.restart_all}
           grace: ${vars.restart_grace}
           memory_before: ${vars.renew_before}
+          alone: ${count(values(hosts), "masters" in .groups) == 1}
         timeout: 20m
 
       - id: healthy
         action: wait-ready
         when: vars.restart != "none"
-        with: {within: 5m}
+        with: {within: 5m, alone: '${count(values(hosts), "masters" in .groups) == 1}'}
 
       - include: steps/prove.yaml
+        when: not (steps?.healthy?.misses_others ?? false) # No API server runs without a quorum.
 
       - place: after_host
     finally:
@@ -152,7 +160,7 @@ plays:
     steps:
       - id: cluster
         action: check-cluster
-        when: true not in gather("cluster.asked")
+        when: true not in gather("cluster.asked") && not (steps?.healthy?.misses_others ?? false)
 
   - name: after run
     hosts: masters

@@ -26,6 +26,7 @@ func Expected(p engine.Probe, ip string) {
 	runtime.Tool = "crictl"
 	_, _ = runtime.List(ctx, p, kube.Components()...)
 	_, _ = p.PublicKeys(ctx, usualKeys()...)
+	_, _ = node.ShowUnit(ctx, p, kubeletUnit)
 
 	// The remaining requests come last, because a home directory or an API server may hang.
 	_, _ = homeConfigs(ctx, p, []string{"/root", "/home/*"})

@@ -45,6 +45,7 @@ func (c Controller) conclude(rep *engine.Report) {
 			}}
 		}
 	}
+	reportEmptyMasters(rep)
 	c.addFlags(rep)
 }
 
@@ -144,12 +145,15 @@ func hostsToCompare(rep *engine.Report) (hosts []trust.Host) {
 }
 
 // unreachableMasters returns the masters of a run to which it could not connect.
-func unreachableMasters(rep *engine.Report) (names []string) {
+func unreachableMasters(rep *engine.Report) []string {
+	return slices.DeleteFunc(mastersOf(rep), func(name string) bool { return !rep.Hosts[name].Unreachable })
+}
+
+// mastersOf returns the hosts of a run that its inventory calls masters.
+func mastersOf(rep *engine.Report) (names []string) {
 	for _, play := range rep.Plays {
 		for _, name := range slices.Concat(play.Batches...) {
-			host := rep.Hosts[name]
-			isUnreachable := host != nil && host.Unreachable
-			if play.Group == "masters" && isUnreachable && !slices.Contains(names, name) {
+			if play.Group == "masters" && rep.Hosts[name] != nil && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
 		}

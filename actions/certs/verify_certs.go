@@ -67,7 +67,8 @@ process may need a second to reload a file.
 With kube-apiserver among the components, it also asks that for the other masters
 and for nodes that no longer report, and asks those masters for the certificates
 that they serve. It is a finding if the ConfigMap cluster-info would keep nodes
-from joining. This never fails the step; see check-expiry.`,
+from joining. This never fails the step; see check-expiry. Without fail, it also
+reports a kubelet that is not running, and a load balancer that does not answer.`,
 		Example: `- id: verify
   action: verify-certs
   retry: {attempts: 10, delay: 2s}`,
@@ -97,6 +98,11 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	res.Findings = append(res.Findings, missingManifests...)
 	if a.clusterInfos != nil {
 		res.Findings = append(res.Findings, a.clusterInfos.Findings(ctx, p, layout, proofs.Cluster, now)...)
+	}
+	if !a.Fail && !a.onlyHost {
+		uses, findings := kubeletIfDown(ctx, p, layout)
+		proofs.Uses = append(proofs.Uses, uses...)
+		res.Findings = slices.Concat(res.Findings, findings, causesElsewhere(ctx, p, layout, proofs.Cluster))
 	}
 	res.Outputs = proofs
 	problems := a.reportUses(&res, proofs.Uses, layout.Foreign)

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -22,7 +24,8 @@ type CheckCluster struct {
 	Within      schema.Duration `yaml:"within" default:"1m" doc:"how long to wait for nodes to report again"`
 	SkipServing bool            `yaml:"skip_serving" doc:"leave the requests of kubelets for serving certificates to approve-kubelets"`
 
-	waited bool
+	waited           bool
+	balancerDeadline time.Time // It is zero until the load balancer has been seen down.
 }
 
 // ClusterState is what CheckCluster finds.
@@ -88,11 +91,16 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 		return res, nil
 	}
 	out := ClusterState{Asked: true, Nodes: len(nodes)}
+	if down := clusterview.Balancer(ctx, p, layout); len(down) > 0 {
+		return a.withoutBalancer(out, down), nil
+	}
 	for _, n := range nodes {
 		switch {
 		case n.Lost(now):
 			out.Lost = append(out.Lost, n.Name)
-			a.missing(&res, n, "silent", lostNode(n, now, version))
+			if a.waited || !isMasterThatIsDown(ctx, p, n.Name, etcdPods[0]) {
+				a.missing(&res, n, "silent", lostNode(n, now, version))
+			}
 		case !n.Ready:
 			out.NotReady = append(out.NotReady, n.Name)
 			a.missing(&res, n, "not ready", engine.Finding{What: display.Message("node %s is not ready: %s", n.Name, n.Problem), Cure: display.Message("kubectl describe node %s; and on the node: journalctl -u kubelet", n.Name)})
@@ -113,6 +121,35 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 	}
 	res.Outputs = out
 	return res, nil
+}
+
+// balancerTime is how long a load balancer gets to notice the API servers, or kube-vip to take its address.
+const balancerTime = 30 * time.Second
+
+// withoutBalancer returns the result while the load balancer is down. It leaves out the nodes, which report through that.
+func (a *CheckCluster) withoutBalancer(out ClusterState, down []engine.Finding) engine.Result {
+	a.balancerDeadline = cmp.Or(a.balancerDeadline, time.Now().Add(balancerTime))
+	if a.waited || time.Now().After(a.balancerDeadline) {
+		return engine.Result{Outputs: out, Unchanged: true, Findings: down}
+	}
+	return engine.Result{Outputs: out, Changes: []engine.Change{{Subject: "load balancer", From: "silent", To: "ready"}}}
+}
+
+// peerTimeout is how long a member of etcd on another master may take to accept a connection.
+const peerTimeout = 2 * time.Second
+
+// isMasterThatIsDown reports whether a node has a member of etcd that does not run. The run has then left that master
+// out, so no waiting brings it back. etcdPods is the response for EtcdPodsPath.
+func isMasterThatIsDown(ctx context.Context, p engine.Probe, name string, etcdPods []byte) bool {
+	members, _ := kube.ParseServerPods(etcdPods, "2380") // If they are not understood, every node is awaited.
+	i := slices.IndexFunc(members, func(m kube.Server) bool { return m.Node == name })
+	if i < 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	_, err := p.Handshake(ctx, members[i].Address, "")
+	return err != nil
 }
 
 // listNodes returns all nodes, each with the time of its lease.

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"context"
+	"net/netip"
 	"path"
 	"slices"
 	"strconv"
@@ -67,12 +68,17 @@ func isEtcdUnitHost(layout kube.Layout) bool { return layout.EtcdOnly && layout.
 // obstacles returns those that the layout and the output of preflightScript show.
 func (a *Preflight) obstacles(layout kube.Layout, facts engine.Output) (list []engine.Finding) {
 	hasSwap, kubeadms := false, 0
+	var addresses []netip.Addr
 	for line := range strings.Lines(string(facts.Stdout)) {
 		key, value, _ := strings.Cut(strings.TrimRight(line, "\n"), " ")
 		first, rest, _ := strings.Cut(value, " ")
 		switch key {
 		case "swap":
 			hasSwap = true
+		case "address":
+			text, _, _ := strings.Cut(first, "/")
+			address, _ := netip.ParseAddr(text) // The zero value is equal to no address of a manifest.
+			addresses = append(addresses, address)
 		case "free":
 			list = append(list, a.lackOfRoom(first, rest, a.FreeMiB, "MiB")...)
 		case "inodes":
@@ -95,6 +101,9 @@ func (a *Preflight) obstacles(layout kube.Layout, facts engine.Output) (list []e
 			What: display.Message("swap is enabled, so the kubelet would not start again after a restart"),
 			Cure: display.Message("run 'swapoff -a' and remove the swap from /etc/fstab, or set failSwapOn: false in %s", layout.Kubelet.Config),
 		})
+	}
+	if a.Running {
+		list = append(list, lostAddress(layout, addresses)...)
 	}
 	for _, duplicate := range layout.Pods.Duplicates {
 		list = append(list, engine.Finding{

@@ -35,6 +35,14 @@ func TestPreflight(t *testing.T) {
 			a.Running = true
 			n.Facts += "swap /dev/dm-1\n"
 		}, []string{"swap is enabled, so the kubelet would not start again after a restart; run 'swapoff -a'"}},
+		"address": {func(n *nodetest.FakeNode, a *Preflight) {
+			a.Running = true
+			n.Facts += "address 127.0.0.1/8\naddress 172.30.0.111/24\naddress fe80::1/64\n"
+		}, []string{"the address 172.30.0.11 in its manifests is no longer one of this host, which has 172.30.0.111; "}},
+		"address, ok": {func(n *nodetest.FakeNode, a *Preflight) {
+			a.Running = true
+			n.Facts += "address 172.30.0.111/24\naddress 172.30.0.11/32\n"
+		}, nil},
 		"swap, ok": {func(n *nodetest.FakeNode, _ *Preflight) {
 			n.Facts += "swap /dev/dm-1\n"
 			f, _ := n.File("/var/lib/kubelet/config.yaml")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -13,6 +14,9 @@ import (
 
 // awaitNew waits until a container other than old is running and healthy.
 func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.Containers, layout kube.Layout, m kube.Manifest, old string) error {
+	if a.isAlone {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
 	defer cancel()
 	if c.CanList(m.Component) {
@@ -41,7 +45,20 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 			return err
 		}
 	}
+	if m.Component == kube.Etcd {
+		if err := a.findOutIfAlone(ctx, h, layout); err != nil || a.isAlone {
+			return err
+		}
+	}
 	return node.AwaitHealthy(ctx, h, layout, m, m.Component == kube.APIServer)
+}
+
+// findOutIfAlone sets isAlone, if the arguments allow that.
+func (a *RestartContainer) findOutIfAlone(ctx context.Context, h engine.Host, layout kube.Layout) (err error) {
+	if a.Alone {
+		a.isAlone, err = quorum.AwaitAlone(ctx, h, layout, a.Wait.Std())
+	}
+	return err
 }
 
 // awaitGone waits until a component has no running container.

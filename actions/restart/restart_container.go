@@ -27,7 +27,9 @@ type RestartContainer struct {
 	Grace        schema.Duration `yaml:"grace" default:"5s" doc:"how long a container may take to stop before it is killed (at least 30s for etcd); an API server finishes its requests quickly, but waits for watches the whole time"`
 	Wait         schema.Duration `yaml:"wait" default:"3m" doc:"how long to wait until a new container is healthy"`
 	MemoryBefore schema.Duration `yaml:"memory_before" default:"30d" doc:"also restart kube-apiserver if its in-memory certificate expires within this time, or before the next renewal, which is this long before the certificates on disk expire; 0 skips this check"`
+	Alone        bool            `yaml:"alone" doc:"the run has only this master: if its etcd runs and misses the other members, restart what needs it, but wait for nothing"`
 
+	isAlone         bool              // etcd runs, and misses the other members
 	restarted       map[string]string // component to the id of its stopped container
 	outages         outages
 	following       bool              // the files were reverted
@@ -167,6 +169,9 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 			}
 			continue
 		}
+		if a.isAlone && len(running.Of(component)) == 0 {
+			continue // The kubelet keeps starting it, until etcd has a quorum.
+		}
 		change, done, err := a.judge(ctx, p, c, layout, m, running)
 		if err != nil {
 			return res, fmt.Errorf("%s: %w", component, err)
@@ -259,6 +264,11 @@ func (a *RestartContainer) restartAll(ctx context.Context, h engine.Host) error 
 	}
 	if quorum.Needed(a) {
 		if err := quorum.BeforeWaiting(ctx, h, layout); err != nil {
+			return err
+		}
+	}
+	if !slices.Contains(a.Components, kube.Etcd) {
+		if err := a.findOutIfAlone(ctx, h, layout); err != nil {
 			return err
 		}
 	}
@@ -418,7 +428,7 @@ func (a *RestartContainer) drain(ctx context.Context, h engine.Host, c node.Cont
 // awaitAPIServer waits for this host's API server.
 func (a *RestartContainer) awaitAPIServer(ctx context.Context, h engine.Host, layout kube.Layout) error {
 	m, ok := layout.Pods.Component(kube.APIServer)
-	if !ok {
+	if !ok || a.isAlone {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
@@ -20,6 +21,14 @@ type WaitReady struct {
 	URLs       []string        `yaml:"urls" examples:"[[\"https://127.0.0.1:8443/readyz\"]]" doc:"additional http or https URLs, requested from the host; their certificates are not verified"`
 	Node       bool            `yaml:"node" doc:"also wait until this host's kubelet reports to the API server, which is checked with the kubelet's own certificate"`
 	Within     schema.Duration `yaml:"within" default:"3m" doc:"how long to wait"`
+	Alone      bool            `yaml:"alone" doc:"the run has only this master: if its etcd runs and misses the other members, report that, and do not wait"`
+
+	missesOthers bool
+}
+
+// waited is what WaitReady has found.
+type waited struct {
+	MissesOthers bool `expr:"misses_others" doc:"with alone: whether etcd has no quorum without masters that the run does not have" json:"misses_others,omitempty"`
 }
 
 // WaitReadySpec describes the action wait-ready.
@@ -27,6 +36,7 @@ func WaitReadySpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &WaitReady{} },
 		Effect:  engine.Waits,
+		Outputs: waited{},
 		Verb:    "wait for",
 		Object:  "component",
 		Summary: "wait until the control plane is healthy",
@@ -68,6 +78,14 @@ func (a *WaitReady) Awaits() []string { return a.Components }
 
 // Check implements engine.Action.
 func (a *WaitReady) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	if a.missesOthers {
+		layout, now, err := node.SurveyNow(ctx, p)
+		if err != nil {
+			return engine.Result{}, err
+		}
+		findings := clusterview.AwaitedMasters(layout, clusterview.Look(ctx, p, layout, now))
+		return engine.Result{Outputs: waited{MissesOthers: true}, Findings: findings, Unchanged: true}, nil
+	}
 	targets, err := a.targets(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
@@ -78,7 +96,7 @@ func (a *WaitReady) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		ask = append(ask, func() error { problems[i] = t.problem(ctx, p); return nil })
 	}
 	_ = node.Parallel(ask...)
-	res := engine.Result{}
+	res := engine.Result{Outputs: waited{}}
 	for i, t := range targets {
 		if problem := problems[i]; problem != "" {
 			change := engine.Change{Subject: t.name, From: problem, To: "healthy", Why: "not healthy"}
@@ -99,6 +117,11 @@ func (a *WaitReady) Apply(ctx context.Context, h engine.Host) error {
 	}
 	if len(targets) > 0 && quorum.Needed(a) {
 		if err := quorum.BeforeWaiting(ctx, h, targets[0].layout); err != nil {
+			return err
+		}
+	}
+	if len(targets) > 0 && a.Alone {
+		if a.missesOthers, err = quorum.AwaitAlone(ctx, h, targets[0].layout, a.Within.Std()); err != nil || a.missesOthers {
 			return err
 		}
 	}

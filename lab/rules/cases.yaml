@@ -287,6 +287,12 @@ docs/development/failures.md:
   - case: A master no longer exists.
     tests: [cmd/certbook/advice TestNextWithLostMaster]
     sources: [s9]
+  - case: One master of several is repaired alone.
+    tests: [cmd/acceptance/renewal TestRepairOnEachMasterInTurn]
+    sources: [s9]
+  - case: A master was reset.
+    tests: [cmd/acceptance/renewal TestRepairWithoutMasterThatWasReset]
+    sources: [s9]
   - case: Two of three masters are lost.
     tests: [actions/restart TestLostQuorum]
     sources: [s9, s56]

@@ -9,10 +9,10 @@ import (
 	"net"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -58,7 +58,7 @@ func look(ctx context.Context, p engine.Probe, l kube.Layout, now time.Time) tru
 		view.Problem = trust.Clip(err.Error())
 	}
 	if len(servers) == 0 { // the API is down, or its servers are no static pods
-		servers = besideEtcd(ctx, p, l, api.SecurePort(), now)
+		servers = besideEtcd(ctx, p, l, api.SecurePort())
 	}
 	for _, s := range servers {
 		if s.Node != l.Node.Name && trust.HostOf(s.Address) != trust.OwnAddress(l) {
@@ -70,35 +70,18 @@ func look(ctx context.Context, p engine.Probe, l kube.Layout, now time.Time) tru
 }
 
 // besideEtcd returns the masters according to a stacked etcd.
-func besideEtcd(ctx context.Context, p engine.Probe, l kube.Layout, port string, now time.Time) (list []kube.Server) {
+func besideEtcd(ctx context.Context, p engine.Probe, l kube.Layout, port string) (list []kube.Server) {
 	etcd, stacked := l.Pods.Component(kube.Etcd)
 	if !stacked {
 		return nil
 	}
-	known := etcdMembers(ctx, p, l, etcd, now)
+	known := quorum.Members(ctx, p, etcd)
 	for _, m := range known[:min(len(known), node.MaxNamed)] {
 		if u, err := url.Parse(m.PeerURL); err == nil && u.Hostname() != "" && m.Name != etcd.Args.Value("name") {
 			list = append(list, kube.Server{Node: trust.Clip(m.Name), Address: net.JoinHostPort(u.Hostname(), port)})
 		}
 	}
 	return list
-}
-
-// etcdMembers returns the members of etcd, or if it does not tell them, those that it had when this one joined.
-func etcdMembers(ctx context.Context, p engine.Probe, l kube.Layout, etcd kube.Manifest, now time.Time) (known []kube.Member) {
-	// etcdctl does not give up on an expired certificate. It tries again until its time is over.
-	hasExpired := kube.Find(kube.Inventory(l, nil), "etcd-server").State(now, 0) == kube.Expired
-	if hasExpired && strings.HasPrefix(etcd.ClientURL(), "https:") {
-		return etcd.EtcdMembers()
-	}
-	members, err := node.EtcdMembers(ctx, p, l, etcd)
-	if err != nil {
-		return etcd.EtcdMembers()
-	}
-	for _, m := range members {
-		known = append(known, kube.Member{Name: m.Name, PeerURL: cmp.Or(m.URLs...)})
-	}
-	return known
 }
 
 // late is the age of a lease at which its node is asked for. Kubelets renew theirs every ten seconds,

@@ -1,6 +1,7 @@
 package clusterview
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -10,7 +11,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
-	"certbook/engine/host/hosttest"
+	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
 )
@@ -97,8 +98,8 @@ func TestRestOfTheCluster(t *testing.T) {
 	require.Contains(t, said(look()), "Unauthorized")
 }
 
-// TestExpiredEtcdIsNotAsked looks from a master whose API is down. etcdctl would only wait for its timeout.
-func TestExpiredEtcdIsNotAsked(t *testing.T) {
+// TestMastersWithoutAPI looks from a master whose API is down.
+func TestMastersWithoutAPI(t *testing.T) {
 	n := nodetest.Cluster(t, "crictl")
 	n.NoAPI = "Unauthorized"
 	now, err := n.Now(t.Context())
@@ -107,14 +108,17 @@ func TestExpiredEtcdIsNotAsked(t *testing.T) {
 	n.Edit(t, "etcd", "--initial-cluster=", "--initial-cluster=first=https://172.30.0.19:2380,")
 	layout, err := node.Survey(t.Context(), n)
 	require.NoError(t, err)
-	asksEtcd := func(c hosttest.Call) bool { return slices.Contains(c.Command.Argv, "etcdctl") }
 
-	afterExpiry := Look(t.Context(), n, layout, now.Add(366*day))
-	require.False(t, slices.ContainsFunc(n.Calls(), asksEtcd))
-	require.Len(t, afterExpiry.Masters, 1, "the manifest names one other member")
-	require.Equal(t, "172.30.0.19:6443", afterExpiry.Masters[0].Address)
+	masters := Look(t.Context(), n, layout, now).Masters
+	require.Len(t, masters, 1, "etcd does not answer, and the manifest names one other member")
+	require.Equal(t, "172.30.0.19:6443", masters[0].Address)
 
-	beforeExpiry := Look(t.Context(), n, layout, now.Add(364*day))
-	require.True(t, slices.ContainsFunc(n.Calls(), asksEtcd))
-	require.Len(t, beforeExpiry.Masters, 2, "etcd names two other members")
+	asksPeer := func(c engine.Command) bool { return slices.Contains(c.Argv, "/members") }
+	n.HandleFunc(asksPeer, func(context.Context, engine.Command) (engine.Output, error) {
+		return engine.Output{Stdout: []byte(`[{"id":1,"peerURLs":["https://172.30.0.11:2380"],"name":"node-a"},
+			{"id":2,"peerURLs":["https://172.30.0.12:2380"],"name":"node-b"},{"id":3,"peerURLs":["https://172.30.0.13:2380"],"name":"node-c"}]`)}, nil
+	})
+	masters = Look(t.Context(), n, layout, now).Masters
+	require.Len(t, masters, 2)
+	require.Equal(t, "node-c", masters[1].Node)
 }

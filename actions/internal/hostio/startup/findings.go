@@ -12,8 +12,6 @@ func (f Facts) Findings() []engine.Finding {
 	switch {
 	case f.Runtime.Down():
 		return []engine.Finding{f.Runtime.finding(codes.RuntimeDown)}
-	case f.Kubelet.State == Stopped:
-		return []engine.Finding{f.Kubelet.finding(codes.KubeletStopped)}
 	case f.Kubelet.State == Failing:
 		return []engine.Finding{f.Kubelet.finding(codes.KubeletFailing)}
 	}
@@ -24,6 +22,11 @@ func (f Facts) Findings() []engine.Finding {
 		}
 	}
 	return list
+}
+
+// KubeletStopped returns the finding for a kubelet that was stopped. It needs no log, and is not among the [Facts.Findings].
+func KubeletStopped() engine.Finding {
+	return Service{Unit: kubeletUnit, State: Stopped}.finding(codes.KubeletStopped)
 }
 
 func (s Service) finding(code string) engine.Finding {

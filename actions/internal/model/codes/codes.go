@@ -41,6 +41,10 @@ const (
 	ComponentFailing  = "component-failing"  // A component of the control plane keeps exiting.
 	ManifestMissing   = "manifest-missing"   // The manifest of a component is not in the kubelet's directory.
 	ManifestDuplicate = "manifest-duplicate" // The kubelet's directory has two manifests for one component.
+	AddressLost       = "address-lost"       // A master no longer has the IP address in its manifests.
+	MasterEmpty       = "master-empty"       // A master has no files of Kubernetes, as after kubeadm reset.
+	EtcdAlone         = "etcd-alone"         // The only master that was checked is done, and its etcd waits for the other members.
+	BalancerDown      = "balancer-down"      // The API server works, but not through the load balancer or virtual address.
 	Kubeadm           = "kubeadm"            // kubeadm is missing, does not fit the cluster's version, or is running.
 )
 

@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"cmp"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -50,8 +49,13 @@ func (c *cluster) excluded() (n int) {
 	return n
 }
 
-// leftOut returns how many masters the inventory has beside those that were reached.
-func (c *cluster) leftOut() int { return c.excluded() + len(c.unreachable()) }
+// empty returns the masters without any files of Kubernetes. They count like those that are switched off.
+func (c *cluster) empty() []string {
+	return c.namesOf(func(h Host) bool { return h.has(codes.MasterEmpty) })
+}
+
+// leftOut returns how many masters the inventory has beside those that a run can work on.
+func (c *cluster) leftOut() int { return c.excluded() + len(c.unreachable()) + len(c.empty()) }
 
 // uncheckedMasters returns the masters that were only seen from the outside.
 func (c *cluster) uncheckedMasters() (list []trust.Master) {
@@ -178,31 +182,6 @@ func (h Host) extension() advice.Advice {
 		return advice.Advice{}
 	}
 	return withoutFlags(ownAdvice(h.Findings[i]))
-}
-
-// missingMasters returns the advice if no run on these hosts can bring the control plane back, because etcd needs
-// masters that are not among them. Otherwise it returns the zero value.
-func (c *cluster) missingMasters() advice.Advice {
-	others := c.uncheckedMasters()
-	reached := c.namesOf(func(h Host) bool { return h.Expiry != nil && h.mayBeMaster() })
-	hasStackedEtcd := slices.ContainsFunc(c.hosts, func(h Host) bool { return h.hasCertificateNamed("etcd-server") })
-	afterRepair := pki.Servers{Valid: len(reached), Unchecked: len(others)}
-	isInInventory := len(others) <= c.leftOut()
-	if !hasStackedEtcd || isInInventory || afterRepair.HasMajority() || c.apiIsUp() || !c.needsRecovery() {
-		return advice.Advice{}
-	}
-	var addresses []string
-	for _, h := range c.hosts {
-		if h.Expiry != nil && h.Expiry.Trust.Address != "" {
-			addresses = append(addresses, h.Expiry.Trust.Address)
-		}
-	}
-	for _, m := range others {
-		address, _, _ := net.SplitHostPort(m.Address)
-		addresses = append(addresses, address)
-	}
-	return advice.Manual(display.Message("etcd needs the other masters too, and they are down; repair all of them over SSH with 'certbook repair -i %s', "+
-		"or start 'certbook run recover' on each of them at the same time", advice.Join(strings.Join(addresses, ","))))
 }
 
 // canGoOnWithoutUnreachable reports whether the masters that were reached are enough for a quorum of etcd.

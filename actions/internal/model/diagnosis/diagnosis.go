@@ -148,7 +148,11 @@ func preferKnownFlags(hosts []Host, scope advice.Scope) func(advice.Advice) advi
 // clustersOf groups the hosts. If they are masters of several clusters, the other hosts form a last group.
 func clustersOf(hosts []Host) []*cluster {
 	var model []trust.Host
-	for _, h := range hosts {
+	hosts = slices.Clone(hosts)
+	for i, h := range hosts {
+		if h.has(codes.MasterEmpty) { // Its missing certificates are no work for a renewal.
+			hosts[i].Expiry = nil
+		}
 		model = append(model, h.inTrustModel())
 	}
 	verdicts, unchecked := trust.Judge(model), trust.Unchecked(model)
@@ -188,6 +192,6 @@ func (h Host) has(wanted ...string) bool {
 
 // obstacles are the codes of what keeps a control plane from starting or a run from beginning.
 var obstacles = []string{
-	codes.Clock, codes.DiskFull, codes.Swap, codes.RuntimeDown, codes.ManifestMissing, codes.ManifestParked,
+	codes.Clock, codes.AddressLost, codes.DiskFull, codes.Swap, codes.RuntimeDown, codes.ManifestMissing, codes.ManifestParked,
 	codes.ManifestDuplicate, codes.ComponentFailing, codes.KubeletFailing, codes.KubeletStopped, codes.Kubeadm,
 }

@@ -24,6 +24,7 @@ const (
 	finishAfterRepair // An operation that has failed because of the damage gets another try.
 	mendByRotation    // A rotation refuses to work with damaged certificates.
 	updateKubeconfig  // It is a copy of admin.conf.
+	reachAPI          // Other masters or the load balancer are down, and workers cannot report without them.
 	prepareWorkers
 	repairWorkers // A master signs for them, and they report to the API.
 	startFailed   // A kubelet or a component does not start, although the files of its host are right.
@@ -121,6 +122,8 @@ func (p *planner) add(s step) {
 // stepFor returns the step that deals with a finding. fix is what would fix it in a cluster without other problems.
 func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
 	switch {
+	case f.Code == codes.EtcdAlone, f.Code == codes.BalancerDown:
+		return forPerson(reachAPI, fix)
 	case slices.Contains(failures, f.Code) && p.mendsOthersFirst():
 		return forPerson(startFailed, fix, h.Name)
 	case slices.Contains(obstacles, f.Code) && h.isWorker():
@@ -270,15 +273,15 @@ func (p *planner) replaceRuns(playbook string, finish step) {
 // addAbsentMasters adds the step for masters without which no run can work.
 func (p *planner) addAbsentMasters() {
 	unreachable := p.unreachable()
-	missing := p.missingMasters()
 	switch {
 	case len(unreachable) > 0 && p.canGoOnWithoutUnreachable():
 		p.add(forPerson(reachMasters, advice.Reach(unreachable...)))
 	case len(unreachable) > 0:
 		p.add(forPerson(reachMasters, advice.Manual(display.Message("cannot reach %s, and etcd needs more than half of the masters: start them, "+
 			"or see with 'certbook ping' why they cannot be reached", display.Names(unreachable, 0)))))
-	case !missing.IsZero():
-		p.add(forPerson(reachMasters, missing))
+	case len(p.empty()) > 0 && p.needsRecovery() && !p.canGoOnWithoutUnreachable():
+		p.add(forPerson(reachMasters, advice.Manual(display.Message("Kubernetes has no files on %s, and etcd needs more than half of the masters: "+
+			"restore them from a backup, or take a host that is no master out of the inventory", display.Names(p.empty(), 0)))))
 	}
 }
 
@@ -297,6 +300,9 @@ func (p *planner) result() route {
 func (c *cluster) selecting(a advice.Advice) advice.Advice {
 	if a.Verb == advice.VerbRun && c.masters != "" {
 		a.Masters = c.masters
+	}
+	if empty := c.empty(); a.Verb == advice.VerbRun && a.Limit == "" && len(empty) > 0 {
+		a.Limit = advice.Without(empty...)
 	}
 	return a
 }

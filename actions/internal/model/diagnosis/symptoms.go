@@ -17,20 +17,26 @@ func (c *cluster) isSymptom(h Host, f engine.Finding) bool {
 		return c.stopped != nil
 	case codes.OwnKubeconfig: // A renewal of admin.conf comes first, and may replace this copy, too.
 		return f.OnlyDue && slices.ContainsFunc(c.hosts, Host.hasWorkForRenewal)
+	case codes.EtcdAlone: // It says that the master is done, and that the others are not in the inventory.
+		return h.hasFileToMend() || c.leftOut() > 0
 	case codes.KubeletStopped, codes.KubeletFailing, codes.CannotLoad:
 		return h.hasFileToMend() // Whatever its log says, the run mends that file and starts the kubelet.
 	case codes.ComponentFailing:
 		return h.hasFileToMend() || h.has(codes.Clock, codes.ManifestMissing, codes.ManifestParked)
 	case codes.APIDown:
 		return c.cannotRun() || c.has(codes.ProcessDown)
-	case codes.ProcessDown, codes.MasterSilent:
-		return c.cannotRun()
+	case codes.ProcessDown:
+		return c.cannotRun() || h.has(obstacles...)
+	case codes.MasterSilent:
+		return c.cannotRun() || c.has(codes.BalancerDown, codes.MasterEmpty)
 	case codes.PartiallyExamined:
 		return h.has(codes.RuntimeDown)
 	case codes.MasterNotChecked:
-		return len(c.unreachable()) > 0 && len(c.uncheckedMasters()) <= c.leftOut()
+		isInInventory := c.leftOut() > c.excluded() && len(c.uncheckedMasters()) <= c.leftOut()
+		return isInInventory || c.has(codes.EtcdAlone)
 	case codes.WorkerSilent:
-		return slices.ContainsFunc(c.hosts, func(other Host) bool { return other.isWorker() && other.has(obstacles...) })
+		hasObstacle := func(other Host) bool { return other.isWorker() && other.has(obstacles...) }
+		return c.has(codes.BalancerDown) || slices.ContainsFunc(c.hosts, hasObstacle)
 	}
 	return false
 }
@@ -38,13 +44,13 @@ func (c *cluster) isSymptom(h Host, f engine.Finding) bool {
 // cannotRun reports whether a reason is known why a part of the control plane does not work.
 func (c *cluster) cannotRun() bool {
 	return slices.ContainsFunc(c.hosts, func(h Host) bool {
-		cannotStart := h.has(obstacles...) || h.has(codes.CannotLoad)
+		cannotStart := h.has(obstacles...) || h.has(codes.CannotLoad, codes.EtcdAlone)
 		return h.mayBeMaster() && (cannotStart || h.isDamaged())
 	})
 }
 
-func (c *cluster) has(code string) bool {
-	return slices.ContainsFunc(c.hosts, func(h Host) bool { return h.has(code) })
+func (c *cluster) has(wanted ...string) bool {
+	return slices.ContainsFunc(c.hosts, func(h Host) bool { return h.has(wanted...) })
 }
 
 // hasFileToMend reports whether a file of the host may be the reason why something does not start there.

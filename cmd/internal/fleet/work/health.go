@@ -13,6 +13,7 @@ import (
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/kube"
+	"certbook/actions/node"
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
 	"certbook/playbooks/launch"
@@ -111,6 +112,9 @@ func judgeHealth(found overview.Overview, suspects, dismissed []*change) (outcom
 	if lost := gone(suspects, running(found)); lost != nil {
 		return fleet.Unhealthy, strings.Join(lost, "\n")
 	}
+	if hosts := withoutKubelet(found); hosts != nil {
+		return fleet.Unhealthy, withCause(display.Message("%s: the kubelet is not running", display.Names(hosts, 8)), found, suspects)
+	}
 	if outcome, reason := judgeFiles(found, suspects); outcome != fleet.Healthy {
 		return outcome, reason
 	}
@@ -119,6 +123,16 @@ func judgeHealth(found overview.Overview, suspects, dismissed []*change) (outcom
 	}
 	problem, _ := mainFinding(found)
 	return fleet.Healthy, problem
+}
+
+// withoutKubelet returns the hosts whose kubelet is not running. Their static pods go on, but nothing would restart them.
+func withoutKubelet(found overview.Overview) (hosts []string) {
+	for _, h := range found.Hosts {
+		if slices.ContainsFunc(certs.Unproven(h.Uses), func(u node.Use) bool { return u.Component == "kubelet" }) {
+			hosts = append(hosts, h.Host)
+		}
+	}
+	return hosts
 }
 
 // judgeFiles is the part of [judgeHealth] that is about certificates, keys and manifests.

@@ -1,0 +1,52 @@
+package certs
+
+import (
+	"path"
+	"slices"
+
+	"certbook/actions/internal/model/codes"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// reportEmptyMasters adds a finding for each master that has no files of Kubernetes, if another one has. Certificates
+// cannot make it a master again, because its manifests and its data are gone, too.
+func reportEmptyMasters(rep *engine.Report) {
+	var empty []string
+	var intact Expiry
+	for _, name := range mastersOf(rep) {
+		steps := sumUpSteps(rep.Steps[name])
+		hasNoCertificate := steps.expiry.Missing > 0 && steps.expiry.Missing == len(steps.expiry.Certificates)
+		switch {
+		case hasNoCertificate && len(steps.proofs.Uses) == 0 && len(rep.Hosts[name].Findings) == 0:
+			empty = append(empty, name)
+		case len(steps.expiry.Trust.Authorities) > 0:
+			intact = steps.expiry
+		}
+	}
+	if intact.Dir == "" {
+		return
+	}
+	for _, name := range empty {
+		rep.Hosts[name].Findings = []engine.Finding{{
+			Code: codes.MasterEmpty,
+			What: display.Message("it has no certificates and no manifests, as after 'kubeadm reset'"),
+			Cure: joinAgain(intact),
+		}}
+	}
+}
+
+// joinAgain says how a master that was reset gets back into the cluster of an intact one.
+func joinAgain(intact Expiry) string {
+	join := display.Message("join it again: on another master, run 'kubeadm init phase upload-certs --upload-certs' and " +
+		"'kubeadm token create --print-join-command'; here, run the printed command with --control-plane and --certificate-key")
+	if !slices.ContainsFunc(intact.Certificates, func(c Certificate) bool { return c.Name == "etcd-server" }) {
+		return join
+	}
+	dir := path.Join(intact.Dir, "etcd")
+	list := engine.Command{Argv: []string{
+		"kubectl", "-n", "kube-system", "exec", "etcd-" + intact.Node, "--",
+		"etcdctl", "--cacert", dir + "/ca.crt", "--cert", dir + "/peer.crt", "--key", dir + "/peer.key", "member", "list",
+	}}
+	return display.Message("remove its member from etcd: find the ID with '%s', and repeat that with 'member remove ID' at its end; then %s", list.Line(), join)
+}

@@ -1,0 +1,62 @@
+//go:build full
+
+package renewal_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"certbook/cmd/internal/clitest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestRepairOnEachMasterInTurn has an operator without an inventory, who logs in to one expired master after the other.
+func TestRepairOnEachMasterInTurn(t *testing.T) {
+	e := newEmergency(t)
+	repairOn := func(master string) (code int, words string) {
+		code, stdout, stderr := clitest.Certbook(t, "repair", "--yes", "--root", filepath.Join(e.dir, master), "--run-dir", t.TempDir())
+		return code, strings.Join(strings.Fields(stdout+stderr), " ")
+	}
+	code, output := repairOn("m1")
+	require.Equal(t, 3, code, output)
+	require.Contains(t, output, "this master is done")
+	require.Contains(t, output, "'sudo certbook repair' on each of")
+	require.Contains(t, output, "'certbook repair -i ")
+	require.NotContains(t, output, "snapshot")
+
+	for _, master := range []string{"m2", "m3"} {
+		code, output = repairOn(master)
+		require.Zero(t, code, output)
+	}
+	_, checked := e.check()
+	require.Equal(t, "fine", checked.Verdict)
+
+	// The static pods go on without a kubelet, but the cluster is not healthy.
+	stop := exec.Command(filepath.Join(e.dir, "m2/usr/bin/systemctl"), "stop", "kubelet")
+	stop.Env = append(os.Environ(), "CERTBOOK_ROOT="+filepath.Join(e.dir, "m2"))
+	require.NoError(t, stop.Run())
+	codes, _ := e.check()
+	require.Equal(t, []string{"kubelet-stopped"}, codes)
+}
+
+// TestRepairWithoutMasterThatWasReset has three expired masters, of which one has lost all its files.
+func TestRepairWithoutMasterThatWasReset(t *testing.T) {
+	e := newEmergency(t)
+	for _, dir := range []string{"m3/etc/kubernetes", "m3/var/lib/kubelet"} {
+		require.NoError(t, os.RemoveAll(filepath.Join(e.dir, dir)))
+	}
+	code, output := e.certbook("repair", "--yes")
+	require.Equal(t, 3, code, output)
+	require.Regexp(t, `on m3: remove its member from etcd`, output)
+	for _, master := range []string{"m1", "m2"} {
+		pki := filepath.Join(e.dir, master, "etc/kubernetes/pki")
+		require.True(t, clitest.OpenSSLAccepts(t, pki+"/ca.crt", pki+"/apiserver.crt", 300), master)
+	}
+	require.NoDirExists(t, filepath.Join(e.dir, "m3/etc/kubernetes"))
+	codes, _ := e.check()
+	require.Equal(t, []string{"master-empty"}, codes)
+}
