@@ -2,10 +2,14 @@ package launch
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"certbook/engine"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema"
+	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // The package documents does the loading. This file tells it what the options name.
@@ -35,6 +39,35 @@ func (c *Cluster) loadDocuments(ctx context.Context, playbook string) (*document
 	}
 	return docs, nil
 }
+
+// requireGuards returns an error if a dry run has found a change of a CA or of sa.key, and the playbook lacks a guard
+// of the site. Nobody reads the warnings of an unattended run before it is too late.
+func (j *Job) requireGuards(rep *engine.Report) error {
+	unplaced := j.docs.UnplacedGuards()
+	if len(unplaced) == 0 || !changesSharedKey(rep) {
+		return nil
+	}
+	problem := display.Message("nothing was changed, because %s would change a CA or sa.key without the step %s (%s)", j.docs.Playbook.Name.Value, unplaced[0].Value, unplaced[0].Pos)
+	next := display.Message("insert that step at a place, such as before_run, or let a person start the run")
+	return errors.New(problem + "\nnext: " + next)
+}
+
+// changesSharedKey reports whether a dry run would take a rotation further, or write a file of a CA or of sa.key.
+func changesSharedKey(rep *engine.Report) bool {
+	isShared := func(c engine.Change) bool { return sharedKeyFile().MatchString(c.Path) }
+	for _, steps := range rep.Steps {
+		for _, step := range steps {
+			rotates := step.Role == engine.RoleStoresKeys && step.Status == engine.StatusPlanned
+			if rotates || slices.ContainsFunc(step.Changes, isShared) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// sharedKeyFile matches the files of the CAs and of the service accounts, as kubeadm, Kubespray and KubeKey name them.
+var sharedKeyFile = lazy.Regexp(`/(ca|ca-key|front-proxy-ca|sa)\.(crt|key|pem|pub)$`)
 
 // LintCache lets the clusters of a fleet share the work on the documents that they have in common. It reads each
 // playbook and looks for plug-ins only once, so it is meant for one pass over the clusters. The zero value is empty.

@@ -33,7 +33,9 @@ func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job
 	}
 	scope := j.Scope()
 	settings := scope.SettingsFor(a)
-	j.noticeLeftOut(a, settings)
+	if a.Verb == advice.VerbRun {
+		o.SiteOverlays = slices.Concat(o.SiteOverlays, j.leftOut(a, settings))
+	}
 	o.Overlays, o.Vars = settings.Overlays, settings.Vars
 	o.Set = slices.Concat(settings.Set, windowOverride(o.Set), a.Set.List())
 	o.Masters = cmp.Or(a.Masters, o.Masters)
@@ -47,15 +49,21 @@ func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job
 	return j.cluster.with(o).Load(ctx, a.Playbook)
 }
 
-// noticeLeftOut names the files of this job that an advised run cannot use.
-func (j *Job) noticeLeftOut(run advice.Advice, kept advice.Settings) {
+// leftOut returns the overlays of this job that an advised run cannot take with -f. It takes them as if the inventory
+// named them, so that it keeps their guards or says why not. A recovery skips those anyway, and no overlay may stand in
+// its way. The files that are left out altogether are named.
+func (j *Job) leftOut(run advice.Advice, kept advice.Settings) (overlays []string) {
 	o := j.cluster.opt
 	for _, file := range slices.Concat(o.Overlays, o.Vars) {
-		isKept := slices.Contains(kept.Overlays, file) || slices.Contains(kept.Vars, file)
-		if run.Verb == advice.VerbRun && !isKept {
+		switch {
+		case slices.Contains(kept.Overlays, file), slices.Contains(kept.Vars, file):
+		case slices.Contains(o.Overlays, file) && run.Playbook != advice.Recover:
+			overlays = append(overlays, file)
+		default:
 			j.cluster.noticeOnce(display.Message("warning: %s", display.Message("%s does not fit the playbook %s, which runs without it", file, run.Playbook)))
 		}
 	}
+	return overlays
 }
 
 // afterFailureTimeout ends the check if the run has failed because a host hangs.

@@ -116,6 +116,9 @@ func (j *Job) mayRun(ctx context.Context, plan *engine.Plan, rep *engine.Report)
 		next := display.Message("check the API server, then renew with 'certbook run', or 'certbook run recover' if certificates have expired")
 		return Failed, errors.New(problem + "\nnext: " + next)
 	}
+	if err := j.requireGuards(rep); err != nil {
+		return Failed, err
+	}
 	locks, _ := j.readLocks(ctx, rep.Order) // The run would find out, too, but each try would leave a log.
 	if err := living(locks); err != nil {
 		return Busy, err

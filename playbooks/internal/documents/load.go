@@ -39,6 +39,9 @@ type Loaded struct {
 	overlays []*schema.Overlay       // those of -f
 	set      map[string]schema.Value // the variables of --vars and --set
 
+	written []*schema.Overlay // the overlays of the inventory and of -f, as their files have them
+	partial []*schema.Overlay // those in site and overlays that are only a part of their file
+
 	limit   schema.Hosts
 	plugins engine.Registry // the actions that are not part of Certbook
 	cache   *Cache          // may be nil
@@ -50,7 +53,7 @@ type Loaded struct {
 	// The rest is only kept for warnings and errors.
 	warnings     []string
 	varsFiles    []map[string]schema.Value // what each file of --vars sets, even if another one overrides it
-	foreignVars  []map[string]schema.Value // what the inventory's overlays for other playbooks set
+	foreignVars  []map[string]schema.Value // what the overlays for other playbooks set
 	omittedSteps []*schema.Diagnostic      // what is left out of those overlays
 }
 
@@ -100,6 +103,8 @@ func (l *Loaded) complete(r Request) []error {
 		l.addVars(r.Vars),
 		l.addOptional(), // This comes last, because it depends on the variables of all others.
 	)
+	l.narrowOverlays(r)
+	l.dropForeignVariables()
 	if !r.Terse {
 		for _, play := range l.Playbook.Plays {
 			r.Notice(AboutRoles(l.Inventory, play.Hosts)...)

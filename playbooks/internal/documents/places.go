@@ -36,7 +36,7 @@ func textsAtPlaces(overlays []*schema.Overlay) []string {
 	return texts
 }
 
-// describePart says that a playbook takes only a part of an overlay of the inventory, or returns "" if that is all
+// describePart says that a playbook takes only a part of an overlay, or returns "" if that is all
 // of it. It only suggests -f if the playbook has the steps that the overlay names.
 func describePart(file, playbook string, book *schema.Playbook, whole, part *schema.Overlay) string {
 	_, unfit := book.With(whole)
@@ -75,16 +75,25 @@ func hasOnlyPlaces(overlay *schema.Overlay, earlier []*schema.Overlay) bool {
 	return len(part.Insert)+len(part.Steps) == len(overlay.Insert)+len(overlay.Steps)+len(overlay.Plays)
 }
 
-// OverlaysAtPlaces returns those files that are overlays with only variables and steps at places. It also returns
-// the variables of some assignments that these steps use.
-func OverlaysAtPlaces(files, assignments []string) (kept []string, used map[string]schema.Value) {
+// UsedByOverlays returns the variables of some assignments that a playbook uses because of overlays.
+func UsedByOverlays(playbook string, files, assignments []string) map[string]schema.Value {
+	book, err := ReadPlaybook(playbook)
+	if err != nil {
+		return nil
+	}
 	var overlays []*schema.Overlay
+	var texts []string
 	for _, file := range files {
-		if overlay, err := ReadOverlay(file); err == nil && hasOnlyPlaces(overlay, overlays) {
-			overlays = append(overlays, overlay)
-			kept = append(kept, file)
+		overlay, err := ReadOverlay(file)
+		if err != nil {
+			continue
+		}
+		overlays = append(overlays, overlay)
+		if whole, err := book.With(overlay); err == nil {
+			book = whole
+			texts = append(texts, string(overlay.Source.Data))
 		}
 	}
 	set, _ := schema.ParseSet(assignments) // A run was loaded with these values.
-	return kept, usedBy(textsAtPlaces(overlays), set)
+	return usedBy(append(texts, textsAtPlaces(overlays)...), set)
 }

@@ -17,7 +17,7 @@ import (
 func (l *Loaded) addSiteOverlays(r Request) error {
 	name := cmp.Or(l.BasedOn(), r.Playbook)
 	changed := map[string]*schema.Playbook{name: l.Playbook}
-	var partial []*schema.Overlay
+	var written []*schema.Overlay
 	var errs []error
 	for _, file := range l.siteOverlayFiles(r) {
 		overlay, err := l.readSiteOverlay(file)
@@ -27,25 +27,18 @@ func (l *Loaded) addSiteOverlays(r Request) error {
 		case err != nil:
 			errs = append(errs, err)
 		case l.isFor(name, overlay, changed):
+			written = append(written, overlay)
 			l.site = append(l.site, overlay)
 		default:
-			part := overlay.ForPlaces(l.site)
-			part.Vars = overlay.Vars
+			written = append(written, overlay)
+			part, notice := l.takePart(file, name, changed[name], overlay, l.site)
 			l.site = append(l.site, part)
-			partial = append(partial, part)
-			if text := describePart(file.Path(), name, changed[name], overlay, part); text != "" {
-				l.omittedSteps = append(l.omittedSteps, &schema.Diagnostic{Pos: file.Pos, Message: text})
-				if name != "check" && !r.Terse && !r.Lint {
-					r.Notice(text)
-				}
+			if notice != "" && name != "check" && !r.Terse && !r.Lint {
+				r.Notice(notice)
 			}
 		}
 	}
-	texts := slices.Concat(textsOf(l.Playbook), textsAtPlaces(slices.Concat(l.site, l.overlays)))
-	for _, part := range partial {
-		l.foreignVars = append(l.foreignVars, part.Vars)
-		part.Vars = usedBy(texts, part.Vars)
-	}
+	l.written = append(written, l.overlays...)
 	return errors.Join(errs...)
 }
 

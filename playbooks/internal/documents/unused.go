@@ -30,7 +30,7 @@ func controlVariables(book *schema.Playbook) []string {
 	return names
 }
 
-// OmittedSteps returns a note for each overlay of the inventory that applies only in part. Load has printed them.
+// OmittedSteps returns a note for each overlay that applies only in part. Load has printed them.
 func (l *Loaded) OmittedSteps() []*schema.Diagnostic { return l.omittedSteps }
 
 // Unused returns a note for each variable and each change of an overlay that has no effect on a plan. The notes show

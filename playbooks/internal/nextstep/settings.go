@@ -62,35 +62,35 @@ func appendOnce(earlier, present []string, key func(string) string) []string {
 	return append(slices.DeleteFunc(slices.Clone(earlier), isRepeated), present...)
 }
 
-// inheritedSettings returns as many settings of a run as another playbook can use.
+// inheritedSettings returns as many settings of a run as another playbook can use, be it only in part.
 func (a Adviser) inheritedSettings(playbook string, in *engine.Invocation) advice.Settings {
 	all := settingsOf(in)
 	shared := sharedSettings(playbook, all)
-	wider := withPlaces(shared, all)
-	if playbook == advice.Recover && len(all.Overlays) > len(shared.Overlays) {
-		all.Set = wider.Set
-		if a.fits(playbook, all) { // Most steps of a renewal are also in a recovery.
-			return all
+	if len(all.Overlays)+len(all.Vars) == len(shared.Overlays)+len(shared.Vars) {
+		return shared
+	}
+	withFiles := func(overlays, vars []string) advice.Settings {
+		used := documents.UsedByOverlays(playbook, overlays, all.Set)
+		isUnused := func(assignment string) bool {
+			name, _, _ := strings.Cut(assignment, "=")
+			return used[name].Node == nil && !slices.Contains(shared.Set, assignment)
+		}
+		return advice.Settings{Overlays: overlays, Vars: vars, Set: slices.DeleteFunc(slices.Clone(all.Set), isUnused), Exchange: all.Exchange}
+	}
+	if whole := withFiles(all.Overlays, all.Vars); a.fits(playbook, whole) {
+		return whole
+	}
+	var overlays []string // One file that does not fit must not take the others with it.
+	for _, file := range all.Overlays {
+		more := append(slices.Clip(overlays), file)
+		if slices.Contains(shared.Overlays, file) || a.fits(playbook, withFiles(more, shared.Vars)) {
+			overlays = more
 		}
 	}
-	if len(wider.Overlays) > len(shared.Overlays) && a.fits(playbook, wider) {
-		return wider
+	if withVars := withFiles(overlays, all.Vars); a.fits(playbook, withVars) {
+		return withVars
 	}
-	return shared
-}
-
-// withPlaces widens the shared settings by the overlays that have only variables and steps at places, and by
-// the variables that these overlays use.
-func withPlaces(shared, all advice.Settings) advice.Settings {
-	overlays, used := documents.OverlaysAtPlaces(all.Overlays, all.Set)
-	wider := advice.Settings{Overlays: overlays, Vars: all.Vars, Exchange: all.Exchange}
-	for _, assignment := range all.Set {
-		name, _, _ := strings.Cut(assignment, "=")
-		if used[name].Node != nil || slices.Contains(shared.Set, assignment) {
-			wider.Set = append(wider.Set, assignment)
-		}
-	}
-	return wider
+	return withFiles(overlays, shared.Vars)
 }
 
 // fits reports whether a shipped playbook compiles with some settings. A step at a place may read a step or
@@ -124,8 +124,8 @@ func (a Adviser) lastRunOf(playbook string) *engine.Invocation {
 	return nil
 }
 
-// sharedSettings returns those settings of another playbook that a shipped one can use. An overlay that changes
-// steps is left out; withPlaces adds those that only have steps at places.
+// sharedSettings returns those settings of another playbook that a shipped one can use for certain. An overlay
+// that has steps is left out.
 func sharedSettings(playbook string, other advice.Settings) advice.Settings {
 	if !slices.Contains(playbooks.Names(), playbook) {
 		return advice.Settings{}

@@ -1,0 +1,73 @@
+package documents
+
+import (
+	"slices"
+
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// A guard is a step with which a site keeps a run from changing its hosts. One that stands next to a step of renew
+// has no effect on other playbooks, and nobody would notice that before the day on which it matters.
+
+// guardActions are the actions of guards.
+var guardActions = []string{"assert", "confirm", "maintenance-window", "postpone"}
+
+func isGuard(step schema.Step) bool { return slices.Contains(guardActions, step.Action.Value) }
+
+// guards returns the guards that the user's overlays insert, except those that an overlay disables.
+func (l *Loaded) guards() (guards []schema.Step) {
+	for _, overlay := range l.written {
+		for _, in := range overlay.Insert {
+			guards = slices.Concat(guards, in.Steps, (&schema.Playbook{Plays: in.Plays}).Steps())
+		}
+		for _, patch := range overlay.Steps {
+			guards = slices.DeleteFunc(guards, func(step schema.Step) bool { return patch.Off.To != nil && step.ID.Value == patch.ID.Value })
+		}
+	}
+	return slices.DeleteFunc(guards, func(step schema.Step) bool { return !isGuard(step) || step.Off != "" })
+}
+
+// UnplacedGuards returns the ids of the guards for which the playbook has neither the step nor the place that their
+// overlay names. A check changes nothing, and needs none.
+func (l *Loaded) UnplacedGuards() (ids []schema.Text) {
+	if l.BasedOn() == "check" {
+		return nil
+	}
+	book := withFitting(l.Playbook, slices.Concat(l.site, l.overlays))
+	placed := book.Steps()
+	for _, atPlace := range book.Placed {
+		if book.HasPlace(atPlace.At.Value) {
+			placed = append(placed, atPlace.Steps...)
+		}
+	}
+	for _, guard := range l.guards() {
+		if !slices.ContainsFunc(placed, func(step schema.Step) bool { return step.ID == guard.ID }) {
+			ids = append(ids, guard.ID)
+		}
+	}
+	return ids
+}
+
+// guardWarnings names the guards that do not hold for the playbook. Those that restore or extend CAs end with the steps
+// of renew, so a guard next to such a step only comes when the CAs have been written.
+func (l *Loaded) guardWarnings() (warnings []string) {
+	guards := l.guards()
+	if len(guards) == 0 {
+		return nil
+	}
+	const fix = "at: before_run"
+	name := l.Playbook.Name.Value
+	for _, id := range l.UnplacedGuards() {
+		warnings = append(warnings, display.Message("%s: %s runs without the step %s; for a step to guard every playbook, insert it with %q", id.Pos, name, id.Value, fix))
+	}
+	hasWrittenCAs := false
+	for _, step := range withFitting(l.Playbook, slices.Concat(l.site, l.overlays)).Steps() {
+		hasWrittenCAs = hasWrittenCAs || step.Action.Value == "install-cas"
+		isOfSite := slices.ContainsFunc(guards, func(guard schema.Step) bool { return guard.ID == step.ID })
+		if hasWrittenCAs && isOfSite && step.Action.Value != "assert" { // An assertion may be meant to check the result.
+			warnings = append(warnings, display.Message("%s: %s writes CAs before the step %s; for a step to guard every playbook, insert it with %q", step.ID.Pos, name, step.ID.Value, fix))
+		}
+	}
+	return warnings
+}

@@ -1,0 +1,65 @@
+package documents
+
+import (
+	"slices"
+
+	"certbook/schema"
+)
+
+// A site often has one overlay for everything: its variables, its steps at places, and its changes to a renewal.
+// Another playbook takes the part of it that fits, so that the rules of the site hold there, too.
+
+// takePart returns the part of an overlay that fits every playbook, and a notice of what is left out. The notice is ""
+// if nothing is. earlier are the overlays before it, and book is the playbook with their changes.
+func (l *Loaded) takePart(file schema.Text, playbook string, book *schema.Playbook, whole *schema.Overlay, earlier []*schema.Overlay) (part *schema.Overlay, notice string) {
+	part = whole.ForPlaces(earlier)
+	part.Vars = whole.Vars
+	l.partial = append(l.partial, part)
+	if notice = describePart(file.Path(), playbook, book, whole, part); notice != "" {
+		l.omittedSteps = append(l.omittedSteps, &schema.Diagnostic{Pos: file.Pos, Message: notice})
+	}
+	return part, notice
+}
+
+// narrowOverlays replaces each overlay of -f that fits renew, but not this playbook, by the part that does. If that
+// part is empty, the overlay stays as it is, and compiling reports its errors.
+func (l *Loaded) narrowOverlays(r Request) {
+	for i, file := range r.Overlays {
+		whole := l.overlays[i]
+		earlier := slices.Concat(l.site, l.overlays[:i])
+		book := withFitting(l.Playbook, earlier)
+		if _, err := book.With(whole); err == nil {
+			continue
+		}
+		renewal, _ := l.cache.readPlaybook("renew") // The shipped ones are valid.
+		_, unfit := withFitting(renewal, l.written[:slices.Index(l.written, whole)]).With(whole)
+		hasNothingElse := len(whole.Vars)+len(whole.ForPlaces(earlier).Insert) == 0
+		if unfit != nil || hasNothingElse {
+			continue
+		}
+		part, notice := l.takePart(schema.Text{Value: file}, l.Playbook.Name.Value, book, whole, earlier)
+		l.overlays[i] = part
+		if l.BasedOn() != "check" && !r.Lint {
+			r.Notice(notice)
+		}
+	}
+}
+
+// withFitting returns a playbook with the changes of those overlays that fit it.
+func withFitting(book *schema.Playbook, overlays []*schema.Overlay) *schema.Playbook {
+	for _, overlay := range overlays {
+		if changed, err := book.With(overlay); err == nil {
+			book = changed
+		}
+	}
+	return book
+}
+
+// dropForeignVariables leaves the overlays that apply in part only the variables that the run uses.
+func (l *Loaded) dropForeignVariables() {
+	texts := slices.Concat(textsOf(l.Playbook), textsAtPlaces(slices.Concat(l.site, l.overlays)))
+	for _, part := range l.partial {
+		l.foreignVars = append(l.foreignVars, part.Vars)
+		part.Vars = usedBy(texts, part.Vars)
+	}
+}
