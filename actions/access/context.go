@@ -43,6 +43,9 @@ func (p *planner) updateContext(context contextEntry) error {
 		}
 		p.warn(doubts)
 	}
+	if reason := p.whyNoAdmin(); reason != "" && p.User == "" {
+		return display.Errorf("this command needs sudo, because %s; run '%s'", reason, p.withSudo())
+	}
 	if user.Exec {
 		return display.Errorf("%s: context %q gets its credentials from a program; add another context with --context NAME", context.file.name, context.Name)
 	}

@@ -66,6 +66,8 @@ func readFile(name string) (f file, err error) {
 	return f, nil
 }
 
+func (f file) hasEntries() bool { return len(f.Clusters)+len(f.Users)+len(f.Contexts) > 0 }
+
 // changesLayout reports whether an edited text differs from the file in more than the settings of its
 // entries: in its indentation, its line ends, or by being YAML instead of JSON.
 func (f file) changesLayout(edited []byte) bool {

@@ -114,7 +114,13 @@ func commonName(c *x509.Certificate) string {
 	return c.Subject.CommonName
 }
 
-func expiry(c *x509.Certificate) string { return kube.Found{Chain: []*x509.Certificate{c}}.Expiry() }
+// expiry says when a certificate expires, or that it has.
+func expiry(c *x509.Certificate, now time.Time) string {
+	if now.After(c.NotAfter) {
+		return display.Message("expired on %s", c.NotAfter.UTC().Format(time.DateOnly))
+	}
+	return kube.Found{Chain: []*x509.Certificate{c}}.Expiry()
+}
 
 // lifetime returns the validity with which a certificate was issued.
 func lifetime(c *x509.Certificate) time.Duration {

@@ -56,6 +56,14 @@ func readMaster(ctx context.Context, p engine.Probe) (m master, err error) {
 	return m, nil
 }
 
+// whyNoAdmin says why the user may not read admin.conf, or returns "".
+func (m master) whyNoAdmin() string {
+	if f, _ := m.layout.File(m.admins[0].Path); f.Err != "" {
+		return display.Message("%s cannot be read: %s", f.Path, f.Err)
+	}
+	return ""
+}
+
 // own returns the CAs of this cluster only: two during a rotation, but not the issuers of an
 // intermediate CA, which other clusters may share.
 func (m master) own() []*x509.Certificate {

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"net"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -35,6 +36,9 @@ func ReportOwn(rep *engine.Report, scope advice.Scope, now time.Time) {
 			update.Kubeconfig = names[0]
 		}
 		update.Flags = advice.Join(append(flags, update.Flags.List()...)...)
+		if slices.Contains(flags, "--context") { // 'certbook kubeconfig' does not choose here either.
+			update = update.After(display.Message("if that context is for this cluster, and not for another one with the same address, replace its CA and certificate"))
+		}
 		problem.Code = codes.OwnKubeconfig
 		rep.Hosts[host].Findings = append(slices.Clip(rep.Hosts[host].Findings), problem.With(update))
 	}
@@ -43,6 +47,9 @@ func ReportOwn(rep *engine.Report, scope advice.Scope, now time.Time) {
 // problem returns what is wrong with the first context for this cluster that has a problem, and the flags that
 // 'certbook kubeconfig' needs to fix it. The finding has no text if there is none.
 func (l fileList) problem(masters []certs.Expiry, now time.Time) (f engine.Finding, flags []string) {
+	if l.isEmptyDefault() {
+		f.What = display.Message("your kubeconfig %s is empty, so kubectl knows no cluster", l[0].name)
+	}
 	for _, context := range l.contexts() {
 		cluster, exists := l.cluster(context.Cluster)
 		user, _ := l.user(context.User)
@@ -63,6 +70,16 @@ func (l fileList) problem(masters []certs.Expiry, now time.Time) (f engine.Findi
 	return f, flags
 }
 
+// isEmptyDefault reports whether kubectl reads only a ~/.kube/config that exists and has no entry. A redirection leaves
+// it so if the command before it fails. An empty file with another name is a usual way to have no cluster.
+func (l fileList) isEmptyDefault() bool {
+	if len(l) != 1 {
+		return false
+	}
+	isDefault := l[0].name == defaultFile(filepath.Dir(filepath.Dir(l[0].name)))
+	return isDefault && exists(l[0].name) && !l[0].hasEntries()
+}
+
 // contextProblem judges a context that trusts the CA of a master. Only the administrator's certificate counts, since
 // a check does not know who else should have access.
 func contextProblem(cluster clusterEntry, user userEntry, master certs.Expiry, now time.Time) engine.Finding {
@@ -80,7 +97,7 @@ func contextProblem(cluster clusterEntry, user userEntry, master certs.Expiry, n
 	case ca.NotAfter.Before(now) || ca.NotBefore.After(now.Add(clockTolerance)):
 		return engine.Finding{What: display.Message("your kubeconfig %s has a copy of the CA that is not valid now, so kubectl does not trust the cluster", cluster.file.name)}
 	case isAdmin && client.NotAfter.Before(soon):
-		return engine.Finding{What: display.Message("your kubeconfig %s has a copy of admin.conf that %s", user.file.name, expiry(client)), OnlyDue: true}
+		return engine.Finding{What: display.Message("your kubeconfig %s has a copy of admin.conf that %s", user.file.name, expiry(client, now)), OnlyDue: true}
 	}
 	return engine.Finding{}
 }

@@ -162,7 +162,7 @@ func (p *planner) updateUser(u userEntry) {
 	}
 	change := engine.Change{Subject: display.Message("user %q", u.Name), From: "missing", To: p.describe(g), Why: nowEmbedded(u.CertFile, u.KeyFile)}
 	if old != nil {
-		change.From = expiry(old)
+		change.From = expiry(old, p.now)
 	}
 	p.add(edit{Change: change, file: u.file, grant: g, apply: func(text []byte, c credentials) ([]byte, error) {
 		return kubeconfig.SetCertificate(text, u.Name, c.cert, c.key)

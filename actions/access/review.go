@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -54,8 +55,14 @@ func (p *planner) reviewUser(context contextEntry, user userEntry) {
 		problem = display.Message("has a certificate of another CA, which this cluster refuses")
 	case p.User != "" || p.isAdministrator(client):
 		// updateUser has already dealt with this user.
+	case p.whyNoAdmin() != "" && isDue(client, p.now):
+		problem = display.Message("has a certificate that %s; updating it needs sudo, because %s", expiry(client, p.now), p.whyNoAdmin())
+		repair = p.withSudo()
+	case p.whyNoAdmin() != "":
+		p.warn(display.Message("context %q was not compared with admin.conf; that needs sudo, because %s", context.Name, p.whyNoAdmin()))
+		problem = p.defectOf(user)
 	case isDue(client, p.now):
-		problem = display.Message("is no copy of admin.conf, and its certificate %s", expiry(client))
+		problem = display.Message("is no copy of admin.conf, and its certificate %s", expiry(client, p.now))
 	case p.signerOf(client) != p.ca.Leaf():
 		problem = display.Message("has a certificate of the CA that a rotation will drop")
 	default:
@@ -243,6 +250,20 @@ func (p *planner) command(context string, client *x509.Certificate) string {
 		}
 	}
 	return engine.Command{Argv: argv}.Line() + p.Flags
+}
+
+// withSudo returns the command that fulfils a request for the administrator as root. sudo drops $KUBECONFIG.
+func (r Request) withSudo() string {
+	argv := []string{"sudo", "certbook", "kubeconfig"}
+	if r.Context != "" {
+		argv = append(argv, "--context", r.Context)
+	}
+	if !r.usesOwnFiles() || os.Getenv("KUBECONFIG") != "" {
+		for _, name := range r.Files {
+			argv = append(argv, "--kubeconfig", name)
+		}
+	}
+	return engine.Command{Argv: argv}.Line() + r.Flags
 }
 
 // csvField quotes a value of --group, which would otherwise be split at its commas.

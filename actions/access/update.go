@@ -56,7 +56,7 @@ func (a *update) Check(ctx context.Context, p engine.Probe) (res engine.Result, 
 	res = engine.Result{Done: a.done, Findings: slices.Concat(a.unproven, a.planned.findings)}
 	for _, f := range a.planned.files {
 		edits := a.planned.editsOf(f)
-		if len(edits) > 0 && len(f.Clusters)+len(f.Users)+len(f.Contexts) > 0 {
+		if len(edits) > 0 && f.hasEntries() {
 			if err := kubeconfig.Editable(f.data); err != nil {
 				return res, FileError{f.unusable(err)}
 			}
@@ -76,7 +76,7 @@ func (a *update) Check(ctx context.Context, p engine.Probe) (res engine.Result, 
 	a.warn(a.planned.warnings...)
 	res.Warnings = slices.Clone(a.warnings)
 	if admin := a.master.admins[0]; a.request.User == "" && admin.Leaf() != nil && isDue(admin.Leaf(), a.master.now) {
-		res.Warnings = append(res.Warnings, display.Message("admin.conf itself %s; renew it with %s, then run this again", admin.Expiry(), "'certbook run"+a.request.Flags+"'"))
+		res.Warnings = append(res.Warnings, display.Message("admin.conf itself %s; renew it with %s, then run this again", expiry(admin.Leaf(), a.master.now), "'certbook run"+a.request.Flags+"'"))
 	}
 	return res, nil
 }
@@ -94,6 +94,9 @@ func (a *update) warn(warnings ...string) {
 func (a *update) foresee(ctx context.Context, p engine.Probe, g *grant) (warnings []string, err error) {
 	m := a.master
 	if a.request.User == "" {
+		if reason := m.whyNoAdmin(); reason != "" {
+			return nil, display.Errorf("this command needs sudo, because %s; run '%s'", reason, a.request.withSudo())
+		}
 		if state := g.admin.State(m.now, 0); state != kube.OK || m.signerOf(g.admin.Leaf()) == nil {
 			return nil, display.Errorf("%s has no valid certificate; renew it first: 'certbook run'", g.admin.Path)
 		}
