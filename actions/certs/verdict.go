@@ -130,6 +130,9 @@ func hostsToCompare(rep *engine.Report) (hosts []trust.Host) {
 			Planned:     plannedRotations,
 			Unreachable: slices.Contains(unreachable, name),
 		}
+		for _, use := range steps.proofs.Uses {
+			host.Loaded.Note(use.Path, use.State)
+		}
 		hasBadCertificate := expiry.Expired+expiry.Broken+expiry.Unreadable > 0
 		apiProblemIsExplained := host.Problem != "" && hasBadCertificate
 		outageIsExplained := expiry.PlaneExpired > 0 || apiProblemIsExplained

@@ -24,7 +24,7 @@ const (
 	CADue              = "ca-due"              // A CA expires soon.
 	CAExpired          = "ca-expired"          // A CA has expired.
 	CANotYetValid      = "ca-not-yet-valid"    // A CA is not valid yet, because it was made while the clock was ahead.
-	CADamaged          = "ca-damaged"          // A CA or sa.key is missing or damaged on a master, or differs from that of the others.
+	CADamaged          = "ca-damaged"          // A CA or sa.key is missing or damaged on a master, or a host has another one than the masters.
 	KeyRevoked         = "key-revoked"         // A rotation has dropped a key, but all masters or another service still trust it.
 	RotationUnfinished = "rotation-unfinished" // A rotation has begun, and waits for its next stage.
 	ClusterInfo        = "cluster-info"        // The ConfigMap kube-public/cluster-info would keep nodes from joining.

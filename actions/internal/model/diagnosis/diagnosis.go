@@ -82,6 +82,7 @@ type Diagnosis struct {
 // clusters, the route has the steps of one after those of the other.
 func Diagnose(hosts []Host, c Circumstances) Diagnosis {
 	d := Diagnosis{Causes: map[string][]engine.Finding{}}
+	hosts = withForeignWorkers(hosts)
 	if c.Stopped == nil && !slices.ContainsFunc(hosts, Host.needsAttention) {
 		return d
 	}
@@ -181,6 +182,9 @@ func (h Host) inTrustModel() trust.Host {
 	if h.Expiry != nil {
 		model.Node = h.Expiry.Node
 		model.Held = h.Expiry.Trust
+	}
+	for _, use := range h.Uses {
+		model.Loaded.Note(use.Path, use.State)
 	}
 	return model
 }

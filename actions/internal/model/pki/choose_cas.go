@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -11,11 +12,11 @@ import (
 // ChoiceRequest is what the user asks of a restoration or an extension.
 type ChoiceRequest struct {
 	Names    []string      // The CAs that may be changed.
-	From     string        // The host whose files are right, or "" to have the hosts agree.
+	From     string        // The host whose files are right, or "" to go by the evidence.
 	Minority bool          // Accept From even if more hosts use another key.
 	Revoked  bool          // Accept From even if a rotation has revoked its key.
 	CopyKeys bool          // Give the private keys also to masters that do not have or read them.
-	Adopt    []string      // Masters that may be changed although they look like those of another cluster.
+	Adopt    []string      // Masters that may be changed although nothing shows that they belong to the cluster.
 	Excluded []string      // Hosts that the run reads, but does not change.
 	Extend   bool          // Sign CAs again that have less than nine tenths of Validity left.
 	Validity time.Duration // How long a certificate that is signed again is valid. With 0, none is signed.
@@ -48,9 +49,6 @@ func ChooseCAs(found HostCAs, req ChoiceRequest, now time.Time) (Choice, error) 
 		if err != nil {
 			return Choice{}, err
 		}
-		if err := req.checkOneCluster(found, chosen.From, owners.Hosts()); err != nil {
-			return Choice{}, err
-		}
 		chosen.CopyKeys = req.CopyKeys
 		choice.CAs = append(choice.CAs, chosen)
 		for _, h := range owners {
@@ -65,6 +63,11 @@ func ChooseCAs(found HostCAs, req ChoiceRequest, now time.Time) (Choice, error) 
 			if isDamaged := !h.Intact() || h.MustSign; isDamaged || h.Serves && refusedByPeers {
 				broken = append(broken, h)
 			}
+		}
+	}
+	if len(choice.CAs) > 0 {
+		if err := req.checkOneCluster(found, choice); err != nil {
+			return Choice{}, err
 		}
 	}
 	choice.Down = choice.Down || etcdMembersOf(found, choice).mustChangeTogether()
@@ -105,39 +108,6 @@ func (req ChoiceRequest) checkLeftOut(owners HostCAs, now time.Time) error {
 		}
 	}
 	return nil
-}
-
-// checkOneCluster returns an error if one of the hosts uses more keys of its own than it shares with the
-// source, or has shared before a rotation. Such a host may belong to another cluster, which would not
-// survive the change.
-func (req ChoiceRequest) checkOneCluster(found HostCAs, source string, hosts []string) error {
-	sourceKeys := map[string]string{}
-	for _, h := range found {
-		if h.Host == source {
-			sourceKeys[h.Name] = h.identity()
-		}
-	}
-	shared, own := map[string]int{}, map[string]int{}
-	for _, h := range found {
-		switch key := sourceKeys[h.Name]; {
-		case key == "":
-		case key == h.identity(), found.ownersOf(h.Name).succession().Links(key, h.identity()):
-			shared[h.Host]++
-		case h.Intact() && h.InUse:
-			own[h.Host]++
-		}
-	}
-	var foreign []string
-	for _, host := range hosts {
-		if own[host] > shared[host] && !slices.Contains(req.Adopt, host) {
-			foreign = append(foreign, host)
-		}
-	}
-	if len(foreign) == 0 {
-		return nil
-	}
-	return display.Errorf("most keys on %s are not those of %s, as in another cluster; "+
-		"use an inventory of one cluster, or add --set 'adopt=[%[1]s]' if you are sure", strings.Join(foreign, ", "), source)
 }
 
 // choose decides about one CA.
@@ -232,7 +202,7 @@ func (req ChoiceRequest) chooseAmong(owners, candidates HostCAs, now time.Time) 
 		}
 		return ChosenCA{}, errRotationHasBegun(name)
 	}
-	source, err := req.source(candidates)
+	source, err := req.source(candidates.withSparesOfOthers())
 	if err != nil {
 		return ChosenCA{}, err
 	}
@@ -306,37 +276,39 @@ func checkOwners(chosen ChosenCA, owners HostCAs, mustAgree bool) error {
 	return nil
 }
 
-// source returns the host from which the others get a CA. A run never picks one of several keys by
-// itself: the user has to name a host then.
+// source returns the host from which the others get a CA. If several keys are in use, the user has to name it.
 func (req ChoiceRequest) source(owners HostCAs) (HostCA, error) {
-	if req.From != "" {
-		return req.namedSource(owners)
-	}
 	usable := owners.where(func(h HostCA) bool { return h.Intact() || h.restorable() })
 	if !slices.ContainsFunc(usable, func(h HostCA) bool { return h.KeyID != "" }) { // Moved files are the last resort.
 		for _, h := range owners.where(func(h HostCA) bool { return h.Moved.KeyID != "" }) {
 			usable = append(usable, h.movedBack())
 		}
 	}
-	if len(usable) == 0 {
-		return HostCA{}, display.Errorf("%s, and nothing on this host can replace it; "+
-			"restore it from a backup of your own, or add a master that has it to the inventory", owners[0].damage())
-	}
 	order := owners.succession().Order
-	isSuccessor := func(h HostCA) bool { return order.Has(h.identity()) && !order.Revokes(h.identity()) }
-	if slices.ContainsFunc(usable, isSuccessor) {
-		usable = usable.where(func(h HostCA) bool { return !order.Revokes(h.identity()) })
+	hasSuccessor := slices.ContainsFunc(usable, func(h HostCA) bool { return order.Has(h.identity()) && !order.Revokes(h.identity()) })
+	isRuledOut := func(id string) bool { return hasSuccessor && order.Revokes(id) }
+	ruling := owners.weigh(usable, isRuledOut)
+	if req.From != "" {
+		return req.namedSource(owners, ruling)
+	}
+	holders := usable.where(func(h HostCA) bool { return h.identity() == ruling.KeyID })
+	if len(holders) == 0 {
+		damaged := owners.where(func(h HostCA) bool { return !h.Intact() })
+		return HostCA{}, display.Errorf("%s, and nothing on this host can replace it; "+
+			"restore it from a backup of your own, or add a master that has it to the inventory", damaged[0].damage())
 	}
 	// If the source has to restore its own files first, it must be a host that the run may change.
-	candidates := usable.where(func(h HostCA) bool { return !slices.Contains(req.Excluded, h.Host) })
-	if len(candidates) == 0 || slices.ContainsFunc(owners, HostCA.Intact) {
-		candidates = usable
+	candidates := holders.where(func(h HostCA) bool { return h.Intact() || !slices.Contains(req.Excluded, h.Host) })
+	if len(candidates) == 0 {
+		candidates = holders
 	}
+	keyIsNeeded := slices.ContainsFunc(owners, func(h HostCA) bool { return h.NeedsKey && h.KeyID != ruling.KeyID })
 	source := ChooseSource(candidates, func(h HostCA) Candidate {
-		return Candidate{KeyID: h.identity(), Damaged: !h.Intact(), NotAfter: h.notAfter(), HasPrivateKey: h.KeyID != ""}
+		cannotGiveKey := keyIsNeeded && h.KeyID == ""
+		return Candidate{Damaged: !h.Intact() || cannotGiveKey, NotAfter: h.notAfter(), HasPrivateKey: h.KeyID != ""}
 	})
-	others := usable.where(func(h HostCA) bool { return h.identity() != source.identity() })
-	if len(others) > 0 {
+	if ruling.Contested {
+		others := usable.where(func(h HostCA) bool { return h.identity() != ruling.KeyID })
 		return HostCA{}, display.Errorf("%s is not the same on %s and %s; name the master whose files are right with --set from=HOST",
 			source.Name, source.Host, strings.Join(others.Hosts(), ", "))
 	}
@@ -344,27 +316,26 @@ func (req ChoiceRequest) source(owners HostCAs) (HostCA, error) {
 }
 
 // namedSource returns the CA of the host in From, unless naming that host looks like a mistake.
-func (req ChoiceRequest) namedSource(owners HostCAs) (HostCA, error) {
+func (req ChoiceRequest) namedSource(owners HostCAs, ruling Ruling) (HostCA, error) {
 	named := owners.where(func(h HostCA) bool { return h.Host == req.From })
 	if len(named) == 0 {
 		return HostCA{}, display.Errorf("%s has no %s; name another master in from", req.From, owners[0].Name)
 	}
 	source := named[0]
-	// The choice of a revoked key needs a name, also if no master has the public file for it.
-	if canBeNamed := source.Intact() || req.Revoked && source.restorable(); !canBeNamed {
+	// The choice of a revoked or a disputed key needs a name, also if no master has the public file for it.
+	insists := req.Revoked || req.Minority
+	if canBeNamed := source.Intact() || insists && source.restorable(); !canBeNamed {
 		return HostCA{}, display.Errorf("%s; name another master in from, or none", source.damage())
 	}
-	if req.Minority {
+	better := ruling.preferredTo(source.identity())
+	if req.Minority || better == "" {
 		return source, nil
 	}
-	usersOf := func(ca HostCA) []string {
-		return owners.where(func(h HostCA) bool { return h.InUse && h.identity() == ca.identity() }).Hosts()
+	holders := owners.where(func(h HostCA) bool { return slices.Contains(h.keyIDs(), better) })
+	from := "" // A damaged master cannot be named, and a run without a name puts its files together.
+	if intact := holders.where(func(h HostCA) bool { return h.Intact() && h.identity() == better }); len(intact) > 0 {
+		from = intact[0].Host
 	}
-	for _, other := range owners.where(HostCA.Intact) {
-		if users := usersOf(other); len(users) > len(usersOf(source)) {
-			return HostCA{}, display.Errorf("the cluster seems to use the %s of %s, not that of %s; "+
-				"use --set from=%s, or add --set minority=true if you are sure", source.Name, strings.Join(users, ", "), source.Host, other.Host)
-		}
-	}
-	return source, nil
+	return HostCA{}, display.Errorf("the cluster seems to use the %s of %s, not that of %s; "+
+		"use --set from=%s, or add --set minority=true if you are sure", source.Name, strings.Join(holders.Hosts(), ", "), source.Host, cmp.Or(from, `""`))
 }

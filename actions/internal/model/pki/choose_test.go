@@ -14,16 +14,9 @@ func TestChooseSource(t *testing.T) {
 	early, late := fixtureNow, fixtureNow.Add(time.Second)
 	// In each list the first candidate is right, although it is worse in all that counts less.
 	for name, list := range map[string][]Candidate{
-		"intact":               {{KeyID: "a"}, {KeyID: "a", Damaged: true, NotAfter: late}},
-		"most hosts":           {{KeyID: "a", NotAfter: early}, {KeyID: "a"}, {KeyID: "b", Signed: 9, NotAfter: late}},
-		"damaged do not count": {{KeyID: "a", Signed: 1}, {KeyID: "b", Damaged: true, Signed: 2}, {KeyID: "b"}},
-		"has signed most":      {{KeyID: "a", Signed: 1, Written: late, NotAfter: early}, {KeyID: "a", Signed: 2}, {KeyID: "b", Signed: 2}, {KeyID: "b"}},
-		"oldest key": {
-			{KeyID: "a", Written: late.Add(time.Hour), NotAfter: early}, {KeyID: "a", Written: early},
-			{KeyID: "b", Written: late, NotAfter: late}, {KeyID: "b", Written: late},
-		},
-		"lasts longest":   {{KeyID: "a", NotAfter: late}, {KeyID: "a", NotAfter: early, HasPrivateKey: true}},
-		"has private key": {{KeyID: "a", HasPrivateKey: true}, {KeyID: "a"}},
+		"intact":          {{}, {Damaged: true, NotAfter: late}},
+		"lasts longest":   {{NotAfter: late}, {NotAfter: early, HasPrivateKey: true}},
+		"has private key": {{HasPrivateKey: true}, {}},
 	} {
 		right := list[0]
 		for range 2 {
@@ -138,7 +131,7 @@ func TestChooseCAsLooksAtTheOtherCAs(t *testing.T) {
 
 	found := slices.Concat(f.masters(FrontProxyCA, "A/A X/X"), f.masters(ClusterCA, "A/A X/X")[1:], f.masters(EtcdCA, "A/A A/A"))
 	require.Contains(t, describeChoice(f, found, ChoiceRequest{Names: []string{FrontProxyCA}, From: "m1"}), accepted, "m1 has no ca to compare")
-	found = f.masters(ClusterCA, "A/A X/X")
+	found = slices.Concat(f.masters(ClusterCA, "A/A X/X"), f.masters(EtcdCA, "A/A A/A"), f.masters(FrontProxyCA, "A/A X/X"))
 	found[1].InUse = false
 	require.Contains(t, describeChoice(f, found, ChoiceRequest{Names: Names, From: "m1"}), accepted, "a CA that has signed nothing is no cluster")
 }

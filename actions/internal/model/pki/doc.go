@@ -7,8 +7,8 @@
 //
 // A [KeyOrder] records which key a rotation has chosen, and [Assess] tells from it which masters are behind.
 //
-// [ChooseCAs] decides what a restoration or an extension gives the hosts. It uses [ChooseSource], the
-// one rule for which host has the right CA. [PlanRotation] decides what a run of a rotation does, and
+// [ChooseCAs] decides what a restoration or an extension gives the hosts. It uses [Weigh], the
+// one rule for which key is the right one. [PlanRotation] decides what a run of a rotation does, and
 // [Staged] what a file contains after each stage. [QuorumLost] says whether expired certificates keep
 // the members of etcd from being renewed one at a time.
 package pki

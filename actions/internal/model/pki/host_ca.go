@@ -28,6 +28,10 @@ type HostCA struct {
 	Serves   bool     `yaml:"serves" expr:"serves" doc:"whether it is the CA of this host's API server or etcd" json:"serves"`
 	Expired  bool     `yaml:"expired" expr:"expired" doc:"whether it has expired, or a certificate of it that these need" json:"expired"`
 
+	Written     string `yaml:"written" expr:"written" examples:"['2026-01-01T08:00:00Z']" doc:"when the certificate was written, or for sa the private key, RFC 3339" json:"written,omitempty"`
+	Loaded      bool   `yaml:"loaded" expr:"loaded" doc:"for sa: whether the running components have loaded this key" json:"loaded,omitempty"`
+	OtherLeaves string `yaml:"other_leaves" expr:"other_leaves" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the certificates of the host that it should have signed, and has not, as PEM" json:"other_leaves,omitempty"`
+
 	Stopped bool `yaml:"stopped" expr:"stopped" doc:"whether lost, damaged or expired certificates keep that API server or etcd from serving" json:"stopped,omitempty"`
 
 	MustSign bool `yaml:"must_sign" expr:"must_sign" doc:"whether the host has a damaged certificate, and lacks the private key to replace it" json:"must_sign,omitempty"`
@@ -108,8 +112,11 @@ func (h HostCA) identity() string {
 }
 
 // notAfter returns when the usable certificate expires. It is the zero time if there is none.
-func (h HostCA) notAfter() time.Time {
-	if c := FirstCert(h.usablePublic()); c != nil {
+func (h HostCA) notAfter() time.Time { return endOf(h.usablePublic()) }
+
+// endOf returns when the first certificate of a PEM text expires. It is the zero time if there is none.
+func endOf(public string) time.Time {
+	if c := FirstCert(public); c != nil {
 		return c.NotAfter
 	}
 	return time.Time{}

@@ -122,17 +122,32 @@ func (p Pair) HasLeafOf(ca *x509.Certificate) bool {
 
 // LeafOfKey returns a leaf that the pair's private key has signed, or nil. It needs no certificate of the CA.
 func (p Pair) LeafOfKey() *x509.Certificate {
-	key, err := x509.ParsePKIXPublicKey(p.Key)
-	if err != nil {
-		return nil
-	}
 	for _, f := range p.Leaves {
-		issuer := &x509.Certificate{PublicKey: key, RawSubject: f.Leaf().RawIssuer}
-		if kube.Leads(f.Chain[:1], []*x509.Certificate{issuer}) {
+		if HasSigned(p.Key, f.Leaf()) {
 			return f.Leaf()
 		}
 	}
 	return nil
+}
+
+// HasSigned reports whether the private key that belongs to a public one has signed a certificate.
+func HasSigned(public []byte, leaf *x509.Certificate) bool {
+	key, err := x509.ParsePKIXPublicKey(public)
+	return err == nil && isSignedBy(leaf, &x509.Certificate{PublicKey: key, RawSubject: leaf.RawIssuer})
+}
+
+// OtherLeaves returns the leaves that the key which signs on the host has not signed, as PEM.
+func (p Pair) OtherLeaves() (text string) {
+	key := p.Key
+	if key == nil {
+		key = FirstMember(p.Public).Key
+	}
+	for _, leaf := range p.LeafCertificates() {
+		if !HasSigned(key, leaf) && !leaf.IsCA { // A CA in the place of a leaf only shows that the file is damaged.
+			text += EncodeCert(leaf)
+		}
+	}
+	return text
 }
 
 // IsInUse reports whether the host shows no other CA than this one in use: it has no certificate left that the CA

@@ -1,7 +1,6 @@
 package trust
 
 import (
-	"cmp"
 	"net"
 	"slices"
 	"time"
@@ -15,6 +14,8 @@ type Host struct {
 	Node string // in the cluster
 	Held
 	View
+
+	Loaded Loaded
 
 	Before    time.Duration // what another master serves is due if it expires within this time
 	Outdated  bool          // its files have been changed since, so Held only tells to which cluster it belongs
@@ -49,11 +50,15 @@ func Several(hosts []Host) (names [][]string) {
 	if len(list) < 2 {
 		return nil
 	}
-	for i, c := range list {
-		names = append(names, nil)
-		for _, h := range c {
-			names[i] = append(names[i], h.Name)
-		}
+	for _, c := range list {
+		names = append(names, c.names())
+	}
+	return names
+}
+
+func (c cluster) names() (names []string) {
+	for _, h := range c {
+		names = append(names, h.Name)
 	}
 	return names
 }
@@ -61,31 +66,48 @@ func Several(hosts []Host) (names [][]string) {
 // belongsWith reports whether two masters are of one cluster. No single sign is enough: clusters may
 // share a company's CA or an etcd, and sites that were built alike have the same names and addresses.
 func (h Host) belongsWith(other Host) bool {
-	same, all := 0, 0
-	count := func(a, b string) {
-		if a != "" && b != "" {
-			if all++; a == b {
-				same++
-			}
+	same, different := 0, 0
+	for _, a := range h.Authorities {
+		b := other.authority(a.Name)
+		links := (cluster{h, other}).succession(a.Name).Links
+		isShared := func(key string) bool {
+			return slices.ContainsFunc(b.keys(), func(own string) bool { return key == own || links(key, own) })
+		}
+		switch {
+		case slices.ContainsFunc(a.keys(), isShared):
+			same++
+		case a.isEstablished() && b.isEstablished(): // Anything else may only be a damaged file.
+			different++
 		}
 	}
-	count(h.Endpoint, other.Endpoint)
-	for _, a := range h.Authorities {
-		switch b := other.authority(a.Name); {
-		case a.Key != b.Key && (cluster{h, other}).succession(a.Name).Links(a.Key, b.Key):
-			count(a.Key, a.Key)
-		case a.Key == b.Key || a.Former+b.Former == "":
-			count(a.Key, b.Key)
-		default:
-			count(cmp.Or(a.Former, a.Key), cmp.Or(b.Former, b.Key))
-		}
+	hasOnlyOtherKeys := same == 0 && different > 0
+	switch {
+	case h.Endpoint == "" || other.Endpoint == "":
+	case h.Endpoint == other.Endpoint:
+		same++
+	default:
+		different++
 	}
 	// A working API server that does not know the other one settles it, too.
 	known := slices.ContainsFunc(h.Masters, other.is) || slices.ContainsFunc(other.Masters, h.is)
 	if !known && h.Answered() && other.Answered() {
-		return same == all
+		return different == 0
 	}
-	return 2*same >= all || known && (same > 1 || h.Answered() != other.Answered())
+	mostAgree := same >= different && !hasOnlyOtherKeys
+	return mostAgree || known && (same > 1 || h.Answered() != other.Answered())
+}
+
+// keys returns the IDs of all keys that a master shows for an authority.
+func (a Authority) keys() []string {
+	return slices.DeleteFunc([]string{a.Key, a.Former, a.OtherKey, a.Copied}, func(key string) bool { return key == "" })
+}
+
+// isEstablished reports whether a master has worked with one of these keys, so that it tells its cluster.
+func (a Authority) isEstablished() bool {
+	if a.Name == pki.SA {
+		return a.Key != "" && a.Damage == ""
+	}
+	return a.Signed > 0 || a.OtherKey != "" || a.Copied != ""
 }
 
 // is reports whether h is the master that another one sees.

@@ -25,6 +25,8 @@ type Held struct {
 	Unconfirmed []string    `expr:"unconfirmed" examples:"[[node-c]]" doc:"if a CA of this host has not signed all of its certificates: the node names of the other masters that are not seen to use that CA" json:"unconfirmed,omitempty"`
 	Excluded    int         `expr:"excluded" doc:"how many masters of the inventory --limit has left out" json:"excluded,omitempty"`
 	Unattended  bool        `expr:"unattended" doc:"whether a timer has started the run" json:"unattended,omitempty"`
+
+	Joined []string `expr:"joined" examples:"[[9f86d081]]" doc:"on a worker: SHA-256 of the public keys of the CAs that it trusts" json:"joined,omitempty"`
 }
 
 // Authority is a key that signs for the cluster, as one master has it. It is the short record of a
@@ -47,19 +49,26 @@ type Authority struct {
 	MustSign bool   `expr:"must_sign" doc:"whether this host has a damaged certificate, and lacks the private key to replace it" json:"must_sign,omitempty"`
 	Pending  bool   `expr:"pending" doc:"in a plan: an earlier step would replace one of its files" json:"pending,omitempty"`
 
+	OtherKey string `expr:"other_key_sha256" doc:"if its private key has signed certificates of this host, and is not that of its certificate: SHA-256 of the public part" json:"other_key_sha256,omitempty"`
+	Copied   string `expr:"copied_sha256" doc:"if the kubeconfigs have another CA, which has signed certificates of this host: SHA-256 of its public key" json:"copied_sha256,omitempty"`
+
 	Lineage pki.Lineage `expr:"lineage" doc:"what this host knows of its rotations" json:"lineage,omitzero"`
 }
 
-// HeldBy returns what a host shares with other masters, nothing if it is none. found is the result of
-// kube.Examine with public.
+// HeldBy returns what a host shares with the masters. found is the result of kube.Examine with public.
 func HeldBy(l kube.Layout, found []kube.Found, public map[string][]byte) Held {
-	if l.Worker || l.EtcdOnly || !slices.ContainsFunc(found, func(f kube.Found) bool { return !f.Absent }) {
+	if l.Worker {
+		return Held{Joined: joinedCAs(found)}
+	}
+	if l.EtcdOnly || !slices.ContainsFunc(found, func(f kube.Found) bool { return !f.Absent }) {
 		return Held{}
 	}
 	held := Held{Address: OwnAddress(l), Endpoint: display.Short(l.ControlPlaneEndpoint(), maxText)}
 	for _, f := range found {
 		if f.Kind == kube.KindCA && !f.IsCopy() {
-			held.Authorities = append(held.Authorities, authority(l, f, found))
+			a := authority(l, f, found)
+			a.noteSigners(f, found, public[f.KeyPath])
+			held.Authorities = append(held.Authorities, a)
 		}
 	}
 	held.Rotation = rotationFingerprint(held.Authorities)
@@ -113,12 +122,26 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 	if !private && ca.KeyPath != "" && file(l, kube.ControllerManager, "cluster-signing-key-file") == ca.KeyPath {
 		a.Damage = display.Message("%s is missing, and kube-controller-manager does not start without it unless its flags --cluster-signing-* are empty", ca.KeyPath)
 	}
+	return a
+}
+
+// noteSigners notes which key has signed the certificates of the host. That may be the CA in its own file, its private
+// key, or the CA in a kubeconfig. key is the public part of the private key.
+func (a *Authority) noteSigners(ca kube.Found, found []kube.Found, key []byte) {
 	for _, f := range found {
-		if f.CA == ca.Name && f.Leaf() != nil && !slices.Contains([]kube.Fault{kube.OtherSigner, kube.ForbiddenByCA}, f.Fault) {
+		switch {
+		case f.CA != ca.Name || f.Leaf() == nil || f.Leaf().IsCA:
+		case kube.Leads(f.Chain, ca.Chain):
 			a.Signed++
+		case pki.HasSigned(key, f.Leaf()) && pki.KeyID(key) != a.Key:
+			a.OtherKey = pki.KeyID(key)
+		default:
+			isSigner := func(other kube.Found) bool { return other.IsCopy() && kube.Leads(f.Chain, other.Chain) }
+			if i := slices.IndexFunc(found, isSigner); i >= 0 && ca.Name == pki.ClusterCA {
+				a.Copied = certificate.SPKIHash(found[i].Leaf())
+			}
 		}
 	}
-	return a
 }
 
 func (a *Authority) noteRotation(public []byte) {

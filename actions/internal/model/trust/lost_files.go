@@ -14,13 +14,13 @@ import (
 
 // lostFiles returns the files that a person has to bring back, because no master has a usable version of their
 // authority or its private key. sa.pub is not among them, since a run derives it from sa.key.
-func (c cluster) lostFiles(names []string, right map[string]Authority) (files []string) {
+func (c cluster) lostFiles(names []string, standards map[string]standard) (files []string) {
 	for _, name := range names {
 		hasKey := func(h Host) bool {
 			a := h.authority(name)
 			return a.Private || a.Moved || a.MustSign && len(c.signers(a)) > 0
 		}
-		if right[name].Key != "" || slices.ContainsFunc(c, hasKey) || c.lostSuccessor(name) {
+		if standards[name].source != "" || slices.ContainsFunc(c, hasKey) || c.lostSuccessor(name) {
 			continue
 		}
 		owner := slices.IndexFunc(c, func(h Host) bool { return h.authority(name).Name == name })
@@ -37,8 +37,12 @@ func (c cluster) lostFiles(names []string, right map[string]Authority) (files []
 	return files
 }
 
-// bringBack returns the advice for the result of lostFiles.
-func bringBack(files []string) advice.Advice {
+// bringBack returns the advice for the result of lostFiles. strangers are the masters of other clusters.
+func bringBack(files, strangers []string) advice.Advice {
+	if len(strangers) > 0 {
+		return advice.Manual(display.Message("this master is not of the cluster of %s, and must not get its keys; correct the inventory, or "+
+			"copy these files of its own cluster to one master: %s", display.Names(strangers, mostNames), strings.Join(files, " ")))
+	}
 	return advice.Manual(display.Message("no master that was checked has these files; copy them from another master, or from where you keep them, "+
 		"to these paths on one master: %s", strings.Join(files, " ")))
 }

@@ -66,18 +66,21 @@ func whyBehind(a Authority, s pki.Succession, rotating bool) string {
 // successor is on none of them.
 func (c cluster) lostSuccessor(name string) bool {
 	s := c.succession(name)
-	if s.Order.Revokes(c.source(name).authority(name).Key) {
+	source, _ := c.source(name)
+	key := source.authority(name).Key
+	if s.Order.Revokes(key) {
 		return true
 	}
 	needsKey := func(h Host) bool { return h.authority(name).Private }
 	hasKey := func(h Host) bool { return h.authority(name).Private || h.authority(name).Moved }
-	lacksSuccessor := func(h Host) bool { return needsKey(h) && !h.authority(name).keeps(c.source(name).authority(name).Key) }
+	lacksSuccessor := func(h Host) bool { return needsKey(h) && !h.authority(name).keeps(key) }
 	return !c.rotating(name) && slices.ContainsFunc(c.only(s.Behind), lacksSuccessor) && !slices.ContainsFunc(c.without(s.Behind), hasKey)
 }
 
 // withoutSuccessor returns the advice for that case. Only a person may decide to use a revoked key again.
 func (c cluster) withoutSuccessor(name string) advice.Advice {
-	withRevokedKey := c.source(name).Name
+	source, _ := c.source(name)
+	withRevokedKey := source.Name
 	if behind := c.succession(name).Behind; len(behind) > 0 {
 		withRevokedKey = behind[0]
 	}

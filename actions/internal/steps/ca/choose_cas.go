@@ -20,7 +20,7 @@ type chooseCAs struct {
 	Minority bool            `yaml:"minority" doc:"accept that host even if more hosts use another key"`
 	Revoked  bool            `yaml:"revoked" doc:"accept that host even if a rotation has revoked its key"`
 	CopyKeys bool            `yaml:"copy_keys" doc:"have private keys also copied to masters that neither have nor read them"`
-	Adopt    []string        `yaml:"adopt" examples:"[[m3]]" doc:"masters that may be changed although most of their keys are those of another cluster"`
+	Adopt    []string        `yaml:"adopt" examples:"[[m3]]" doc:"masters that may be changed although their files do not show that they belong to this cluster"`
 	Extend   bool            `yaml:"extend" doc:"have CAs signed again that have less than nine tenths of validity left, or no subject key identifier"`
 	Validity schema.Lifetime `yaml:"validity" default:"3650d" doc:"how long a certificate is valid if it is signed again; with 0, none is"`
 
@@ -34,9 +34,9 @@ func ChooseCAsSpec() engine.Spec {
 		Outputs: pki.Choice{},
 		Summary: "decide which CAs all hosts must have, and which are signed again",
 		Doc: `The source of a CA is the host in from, whose certificate must fit its key. Without
-from, all hosts must agree on the key, and the certificate that expires last is taken;
-if none is left, a copy; if there is no copy, a new one is signed for the issuer
-that the certificates of this key name.
+from, it is the key that is in use; if several are, it fails. The certificate that
+expires last is taken; if none is left, a copy; if there is no copy, a new one is
+signed for the issuer that the certificates of this key name.
 
 A key that a rotation has chosen beats the one that it replaces, however many hosts
 have that. During a rotation, it only restores a public file that is lost or has missed

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/model/pki"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
@@ -85,6 +86,7 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		}
 		h := a.describe(own, layout, now)
 		h.Stopped = stopped[name]
+		h.Loaded = name == pki.SA && isLoaded(ctx, p, layout, own, now)
 		h.MustSign = pki.LacksKeyForRepair(layout, found, name)
 		if err := describeRotation(ctx, p, own, &h); err != nil {
 			return engine.Result{}, err
@@ -113,17 +115,41 @@ func (a *readCAs) describe(own pki.Pair, layout kube.Layout, now time.Time) pki.
 		h.Serves = !layout.Etcd.External || len(layout.EtcdUnits()) > 0
 	}
 	cert := pki.FirstCert(own.Public)
+	dated, _ := layout.File(own.File)
 	switch {
 	case own.Name == pki.SA: // Its tokens are not on the host, so there is nothing to compare it with.
 		h.InUse = true
+		dated, _ = layout.File(own.KeyFile)
 	case own.Key != nil:
 		h.InUse = own.LeafOfKey() != nil
 	default:
 		h.InUse = own.HasLeafOf(cert)
 	}
+	h.Written = trust.Stamp(dated.ModTime)
+	h.OtherLeaves = own.OtherLeaves()
 	stopsServer := func(f kube.Found) bool { return f.Vital && f.Kind == kube.KindPKI && now.After(f.Leaf().NotAfter) }
 	h.Expired = pki.InvalidAt(cert, now) || slices.ContainsFunc(own.Leaves, stopsServer)
 	return h
+}
+
+// isLoaded reports whether the running components have loaded the host's key for service accounts. A component
+// that cannot be asked is no evidence.
+func isLoaded(ctx context.Context, p engine.Probe, layout kube.Layout, own pki.Pair, now time.Time) bool {
+	runtime, err := node.FindRuntime(ctx, p, layout)
+	if err != nil {
+		return false
+	}
+	components := []string{kube.APIServer, kube.ControllerManager}
+	running, _ := runtime.List(ctx, p, components...)
+	var loaded trust.Loaded
+	for _, component := range components {
+		m, _ := layout.Pods.Component(component)
+		uses, _ := node.ProcessUses(ctx, p, running.Of(component), layout, m, now)
+		for _, use := range uses {
+			loaded.Note(use.Path, use.State)
+		}
+	}
+	return loaded.Has(own.KeyFile)
 }
 
 // spare returns a substitute for the public file, or "". Of several copies it is the one that ends last.

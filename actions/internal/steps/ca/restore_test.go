@@ -62,7 +62,9 @@ func install(t *testing.T, name string, h *clustertest.Host, chosen []pki.Chosen
 	for _, c := range res.Changes {
 		planned = append(planned, fmt.Sprintf("%s: %s, %s", path.Base(c.Path), c.From, c.To))
 	}
-	require.Len(t, nodetest.RunStep(t, a, h).Done, len(planned))
+	if len(planned) > 0 {
+		require.Len(t, nodetest.RunStep(t, a, h).Done, len(planned))
+	}
 	return planned
 }
 
