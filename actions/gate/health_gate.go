@@ -296,7 +296,7 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 	}
 	for _, component := range []string{kube.ControllerManager, kube.Scheduler} {
 		m, _ := g.layout.Pods.Component(component)
-		if m.Args.Value("leader-elect") != "false" {
+		if m.Args.IsOn("leader-elect", true) {
 			name := cmp.Or(m.Args.Value("leader-elect-resource-name"), component)
 			if stale := a.lease(g, leases, name, now); stale != "" && isDamaged(ctx, p, g.layout, m, now) {
 				g.warn("%s; the one on this host has an expired certificate, or still uses an old one: the renewal fixes both", stale)

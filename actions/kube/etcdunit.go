@@ -27,7 +27,9 @@ func (l Layout) etcdUnit(name string) (Manifest, bool) {
 	m.Args = append(out, m.Args...)
 	if file := m.Args.Value("config-file"); file != "" {
 		m.environment = append(m.environment, file)
-		m.Args = append(m.Args, etcdConfiguration(l.data(file))...)
+		if settings := etcdConfiguration(l.data(file)); settings != nil { // With this file, etcd ignores its flags and variables.
+			m.Args = append(Args{"--config-file=" + file}, settings...)
+		}
 	}
 	return m, ok
 }
@@ -85,8 +87,9 @@ func etcdConfiguration(data []byte) Args {
 		add(file, "client-transport-security", file)
 		add("peer-"+file, "peer-transport-security", file)
 	}
-	for _, urls := range []string{"listen-client-urls", "advertise-client-urls"} {
-		add(urls, urls)
+	for _, setting := range []string{"name", "initial-cluster", "listen-client-urls", "advertise-client-urls", "listen-metrics-urls",
+		"listen-peer-urls", "initial-advertise-peer-urls"} {
+		add(setting, setting)
 	}
 	return out
 }

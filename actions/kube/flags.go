@@ -1,9 +1,11 @@
 package kube
 
 import (
+	"cmp"
 	"iter"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -11,7 +13,7 @@ import (
 type Args []string
 
 // All returns all values of a flag, in order. A flag may be written as --name=value or --name value, also with a single
-// dash. A flag without a value is "".
+// dash, or with underscores in its name. A flag without a value is "".
 func (a Args) All(name string) []string { return slices.Collect(a.values(name)) }
 
 // Get returns the value of a flag. If the flag is set several times, the last value wins.
@@ -30,9 +32,6 @@ func (a Args) values(name string) iter.Seq[string] {
 				continue
 			}
 			value, hasEquals := strings.CutPrefix(after, "=")
-			if after != "" && !hasEquals { // The word is another flag, whose name is longer.
-				continue
-			}
 			valueFollows := i+1 < len(a) && !strings.HasPrefix(a[i+1], "-")
 			if !hasEquals && valueFollows {
 				value = a[i+1]
@@ -69,19 +68,30 @@ func (a Args) absolutePath(name, fallback string) string {
 	return fallback
 }
 
-// isOn returns the value of a Boolean flag, or fallback if the flag is not set.
-func (a Args) isOn(name string, fallback bool) bool {
-	if value, isSet := a.Get(name); isSet {
-		return value != "false"
-	}
-	return fallback
+// joinedList is List for a flag of Kubernetes whose repetitions add up, such as --etcd-servers.
+func (a Args) joinedList(name string) []string {
+	return Args{"--" + name + "=" + strings.Join(a.All(name), ",")}.List(name)
 }
 
-// cutFlag returns what follows the name of a flag in a word.
+// IsOn returns the value of a Boolean flag, or fallback if the flag is not set. Go programs also accept values such
+// as False and 0, but only after an equals sign.
+func (a Args) IsOn(name string, fallback bool) bool {
+	isOn := fallback
+	for _, word := range a {
+		after, isFlag := cutFlag(word, name)
+		if value, err := strconv.ParseBool(strings.TrimPrefix(cmp.Or(after, "=true"), "=")); isFlag && err == nil {
+			isOn = value
+		}
+	}
+	return isOn
+}
+
+// cutFlag returns what follows the name of a flag in a word: nothing, or an equals sign and a value.
 func cutFlag(word, name string) (after string, ok bool) {
 	word, dash := strings.CutPrefix(word, "-")
-	after, ok = strings.CutPrefix(strings.TrimPrefix(word, "-"), name)
-	return after, ok && dash
+	word = strings.TrimPrefix(word, "-")
+	written, _, _ := strings.Cut(word, "=")
+	return word[len(written):], dash && len(written) == len(name) && strings.ReplaceAll(written, "_", "-") == name
 }
 
 // maxWords is the maximum number of arguments; the rest of a command line is ignored.

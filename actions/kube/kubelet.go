@@ -8,6 +8,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -51,20 +52,19 @@ func (l Layout) readKubelet() Kubelet {
 	}
 	config := l.kubeletConfiguration(k)
 	k.Endpoint = config.value("containerRuntimeEndpoint")
-	k.ManifestsDir = config.value("staticPodPath")
-	if file := cmp.Or(args.Value("tls-cert-file"), config.value("tlsCertFile")); file != "" {
+	k.ManifestsDir = k.fromConfig(config.value("staticPodPath"))
+	if file := cmp.Or(args.Value("tls-cert-file"), k.fromConfig(config.value("tlsCertFile"))); file != "" {
 		k.ServingCert = path.Clean(file)
 	}
-	k.ServerTLSBootstrap = args.isOn("rotate-server-certificates", config.value("serverTLSBootstrap") == "true")
-	failsWithSwap := cmp.Or(config.value("failSwapOn"), "true") == "true"
-	k.SwapAllowed = !args.isOn("fail-swap-on", failsWithSwap)
+	k.ServerTLSBootstrap = args.IsOn("rotate-server-certificates", config.isOn("serverTLSBootstrap", false))
+	k.SwapAllowed = !args.IsOn("fail-swap-on", config.isOn("failSwapOn", true))
 
 	address := cmp.Or(args.Value("address"), config.value("address"))
-	port := cmp.Or(args.Value("port"), config.value("port"), "10250")
+	port := decimal(cmp.Or(args.Value("port"), config.value("port"), "10250"))
 	k.Address = net.JoinHostPort(reachable(address), port)
 
 	healthAddress := cmp.Or(args.Value("healthz-bind-address"), config.value("healthzBindAddress"), "127.0.0.1")
-	healthPort := cmp.Or(args.Value("healthz-port"), config.value("healthzPort"), "10248")
+	healthPort := decimal(cmp.Or(args.Value("healthz-port"), config.value("healthzPort"), "10248"))
 	if healthPort != "0" {
 		k.HealthURL = "http://" + net.JoinHostPort(reachable(healthAddress), healthPort) + "/healthz"
 	}
@@ -72,6 +72,22 @@ func (l Layout) readKubelet() Kubelet {
 	k.RotationOff = l.isRotationOff(k)
 	l.findClientCertificate(&k)
 	return k
+}
+
+// fromConfig returns the path that a setting names. The kubelet looks for a relative one beside its configuration file.
+func (k Kubelet) fromConfig(file string) string {
+	if file == "" || path.IsAbs(file) {
+		return file
+	}
+	return path.Join(path.Dir(k.Config), file)
+}
+
+// decimal returns a number, which flags and YAML may write as 10_250 or 0x0, in its usual form.
+func decimal(text string) string {
+	if number, err := strconv.ParseInt(text, 0, 32); err == nil {
+		return strconv.FormatInt(number, 10)
+	}
+	return text
 }
 
 // configFiles are the parsed configuration files of a kubelet, in the order in which it reads them.
@@ -95,9 +111,23 @@ func (files configFiles) value(setting string) (value string) {
 	return value
 }
 
-// kubeletArgs returns the kubelet's flags in the order in which systemd applies them: unit,
+// isOn returns a Boolean setting from the last file that has it, or fallback.
+func (files configFiles) isOn(setting string, fallback bool) bool {
+	for _, root := range files {
+		fallback = input.Bool(root, fallback, setting)
+	}
+	return fallback
+}
+
+// kubeletArgs returns the flags with which systemd starts the kubelet. There, a variable in an environment file
+// replaces that of a drop-in.
+//
+// If no unit names a command and environment files, it collects the flags of all files in the usual order: unit,
 // drop-ins, kubeadm's file, the administrator's.
 func (l Layout) kubeletArgs() Args {
+	if unit, _ := l.unit("kubelet"); unit.program != "" && len(unit.environment) > 0 {
+		return unit.Args
+	}
 	var ofUnit, ofKubeadm, ofSite Args
 	for _, f := range l.files {
 		switch {
@@ -169,8 +199,7 @@ func (l Layout) isRotationOff(k Kubelet) bool {
 	if !isReadable || hasDropIns {
 		return false
 	}
-	isOnInFile := input.Text(root, "rotateCertificates") == "true"
-	return !isOnInFile && !k.Args.isOn("rotate-certificates", false)
+	return !k.Args.IsOn("rotate-certificates", input.Bool(root, false, "rotateCertificates"))
 }
 
 // IgnoresKubeletConf reports whether the kubelet uses a valid certificate that it rotates, and not

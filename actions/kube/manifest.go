@@ -75,7 +75,7 @@ func ParseManifest(file string, data []byte) (Manifest, error) {
 		Path:        file,
 		Pod:         input.Text(root, "metadata", "name"),
 		Namespace:   input.Text(root, "metadata", "namespace"),
-		HostNetwork: input.Text(root, "spec", "hostNetwork") == "true",
+		HostNetwork: input.Bool(root, false, "spec", "hostNetwork"),
 	}
 	containers := input.Items(root, "spec", "containers")
 	if len(containers) == 0 || len(containers) > maxContainers {
@@ -90,6 +90,7 @@ func ParseManifest(file string, data []byte) (Manifest, error) {
 		return Manifest{}, fmt.Errorf("manifest %q: %q is not a valid container name", file, input.Clip(m.Component))
 	}
 	m.Args = commandArgs(input.Texts(c, "command"), input.Texts(c, "args"))
+	expandVariables(m.Args, c)
 	m.probes = httpProbes(c)
 	m.HostPaths, m.mounts = hostMounts(root, c)
 	return m, nil
@@ -168,6 +169,27 @@ func commandArgs(command, args []string) Args {
 		words = words[1:]
 	}
 	return Args(words)
+}
+
+// variableReference matches $(NAME) in the arguments of a container.
+var variableReference = lazy.Regexp(`\$\([\w.-]+\)`)
+
+// expandVariables replaces the references to those variables of a container whose values are in its manifest, as the
+// kubelet does.
+func expandVariables(args Args, container *yaml.Node) {
+	values := map[string]string{}
+	for _, variable := range input.Items(container, "env") {
+		values["$("+input.Text(variable, "name")+")"] = input.Text(variable, "value")
+	}
+	room := input.MaxFile // The references must not blow a small file up.
+	for i, word := range args {
+		args[i] = variableReference().ReplaceAllStringFunc(word, func(reference string) string {
+			if room -= len(values[reference]); room < 0 {
+				return reference
+			}
+			return cmp.Or(values[reference], reference)
+		})
+	}
 }
 
 // httpProbes returns the HTTP probes of a container by their kind, with numbers in the place of named ports.

@@ -56,6 +56,8 @@ func (l Layout) neededPatterns() []string {
 	if l.ManifestsDir != "" {
 		needed = append(needed, path.Join(l.ManifestsDir, "*"))
 	}
+	unit, _ := l.unit("kubelet")
+	needed = append(needed, unit.environment...)
 	needed = append(needed, l.filesOfKubeconfigs()...)
 	for _, pattern := range []string{"*.crt", "*.key", "*.pub", "*.pem", "etcd/*.crt", "etcd/*.key"} {
 		needed = append(needed, l.pki(pattern))

@@ -42,7 +42,7 @@ func needsRights(c Cert) bool {
 // mayDoEverything reports whether a user with these groups has all rights in a cluster of kubeadm.
 func (l Layout) mayDoEverything(groups []string) bool {
 	api, _ := l.Pods.Component(APIServer)
-	if slices.Contains(groups, mastersGroup) || slices.Contains(api.Args.List("authorization-mode"), "AlwaysAllow") {
+	if slices.Contains(groups, mastersGroup) || slices.Contains(api.Args.joinedList("authorization-mode"), "AlwaysAllow") {
 		return true
 	}
 	version, err := l.Version()

@@ -26,7 +26,7 @@ func (l Layout) etcdTopology() EtcdTopology {
 		return EtcdTopology{Unit: unit}
 	}
 	topology := EtcdTopology{
-		Endpoints: api.Args.List("etcd-servers"),
+		Endpoints: api.Args.joinedList("etcd-servers"),
 		CAFile:    api.Args.Value("etcd-cafile"),
 		CertFile:  api.Args.Value("etcd-certfile"),
 		KeyFile:   api.Args.Value("etcd-keyfile"),

@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"unicode"
 
 	"certbook/actions/kube/input"
+	"certbook/schema/lazy"
 )
 
 // unitDirs are the directories of systemd units, in order of precedence.
@@ -37,9 +39,7 @@ func (l Layout) unit(component string) (Manifest, bool) {
 		s.read(dropIn.Data)
 	}
 	for _, file := range s.files {
-		for line := range unitLines(l.data(file)) {
-			s.set(line)
-		}
+		s.readEnvironment(l.data(file))
 	}
 	m.Path = unitFile.Path
 	m.Args = s.args()
@@ -58,15 +58,20 @@ func (l Layout) unitFile(unit string) (File, bool) {
 	return File{}, false
 }
 
-// dropInsOfUnit returns the drop-ins of a unit, those with the highest precedence last.
+// dropInsOfUnit returns the drop-ins of a unit in the order of their names, whatever their directories are. One hides
+// those with the same name in later directories.
 func (l Layout) dropInsOfUnit(unit string) (files []File) {
+	byName := map[string]File{}
 	for _, dir := range slices.Backward(unitDirs[:]) {
 		dropInDir := path.Join(dir, unit+".d")
 		for _, f := range l.files {
 			if path.Dir(f.Path) == dropInDir && strings.HasSuffix(f.Path, ".conf") {
-				files = append(files, f)
+				byName[path.Base(f.Path)] = f
 			}
 		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		files = append(files, byName[name])
 	}
 	return files
 }
@@ -98,6 +103,17 @@ func (s *service) read(data []byte) {
 				s.files = nil
 			}
 		}
+	}
+}
+
+// assignment matches a variable in an environment file. A value in quotes may have several lines.
+var assignment = lazy.Regexp(`(?m)^\w+[ \t]*=[ \t]*(?:"[^"]*"$|'[^']*'$|.*)`)
+
+// readEnvironment applies the variables of an environment file.
+func (s *service) readEnvironment(data []byte) {
+	text := strings.Join(slices.Collect(unitLines(data)), "\n")
+	for _, variable := range assignment().FindAllString(text, -1) {
+		s.set(variable)
 	}
 }
 

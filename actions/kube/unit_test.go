@@ -89,11 +89,17 @@ func TestAUnitIsReadAsSystemdReadsIt(t *testing.T) {
 		"equal ends are no quotes":      {map[string]string{unit: envFile, "/env": "A=aba"}, Args{"aba"}},
 		"an empty setting resets files": {map[string]string{unit: envFile + "\nEnvironmentFile=", "/env": "A=x"}, Args{""}},
 		"a relative file is ignored":    {map[string]string{unit: envFile + "\nEnvironmentFile=env", "/env": "A=x"}, Args{"x"}},
-		"the drop-in in /etc wins": {map[string]string{
+		"quotes around several lines":   {map[string]string{unit: "EnvironmentFile=/env" + start + "$A", "/env": "A=\"x\n  y\"\nB=z"}, Args{"x", "y"}},
+		"the last name wins": {map[string]string{
+			unit:               start + "unit",
+			unit + ".d/a.conf": start + "etc",
+			"/lib/systemd/system/kube-scheduler.service.d/z.conf": start + "lib",
+		}, Args{"lib"}},
+		"of one name, the drop-in in /etc wins": {map[string]string{
 			unit:                 start + "unit",
 			unit + ".d/a.conf":   start + "etc",
 			unit + ".d/b.backup": start + "backup",
-			"/lib/systemd/system/kube-scheduler.service.d/z.conf": start + "lib",
+			"/lib/systemd/system/kube-scheduler.service.d/a.conf": start + "lib",
 		}, Args{"etc"}},
 	} {
 		m, _ := Survey(filesOf(c.files)).Pods.Component(Scheduler)

@@ -2,10 +2,12 @@ package input
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"regexp"
+	"strings"
 
 	"gopkg.in/yaml.v3"
 )
@@ -112,19 +114,28 @@ func Deref(n *yaml.Node) *yaml.Node {
 // Get returns the value at a path of mapping keys, or nil.
 func Get(n *yaml.Node, path ...string) *yaml.Node {
 	for _, key := range path {
-		n = Deref(n)
-		if n == nil || n.Kind != yaml.MappingNode {
-			return nil
-		}
-		_, v := Entry(n, key)
-		n = v
+		n = valueOf(Deref(n), key)
 	}
 	return Deref(n)
 }
 
-// Entry returns the key and value nodes of a key in a mapping, or nil.
+// valueOf returns the value of a key in a mapping, or in the mappings that it merges with "<<". It may be nil.
+func valueOf(m *yaml.Node, key string) *yaml.Node {
+	if m == nil || m.Kind != yaml.MappingNode {
+		return nil
+	}
+	_, value := Entry(m, key)
+	_, merged := Entry(m, "<<")
+	for _, other := range append(Items(merged), Deref(merged)) {
+		value = cmp.Or(value, valueOf(other, key))
+	}
+	return value
+}
+
+// Entry returns the key and value nodes of a key in a mapping, or nil. If the key is repeated, as when somebody has
+// appended a line, Kubernetes uses the last one.
 func Entry(m *yaml.Node, key string) (k, v *yaml.Node) {
-	for i := 0; i+1 < len(m.Content); i += 2 {
+	for i := len(m.Content) - 2; i >= 0; i -= 2 {
 		if m.Content[i].Kind == yaml.ScalarNode && m.Content[i].Value == key {
 			return m.Content[i], m.Content[i+1]
 		}
@@ -139,6 +150,18 @@ func Text(n *yaml.Node, path ...string) string {
 		return ""
 	}
 	return v.Value
+}
+
+// Bool returns the Boolean at a path, or fallback if there is none. Kubernetes reads YAML 1.1, in which True, yes
+// and on are also true.
+func Bool(n *yaml.Node, fallback bool, path ...string) bool {
+	switch strings.ToLower(Text(n, path...)) {
+	case "true", "yes", "y", "on":
+		return true
+	case "false", "no", "n", "off":
+		return false
+	}
+	return fallback
 }
 
 // Items returns the elements of the sequence at a path.

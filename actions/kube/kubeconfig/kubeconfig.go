@@ -80,7 +80,7 @@ func ParseKubeconfig(data []byte) (Kubeconfig, error) {
 			CAFile: input.Text(n, "cluster", "certificate-authority"),
 
 			HasCA:    input.Text(n, "cluster", "certificate-authority-data") != "",
-			Insecure: input.Text(n, "cluster", "insecure-skip-tls-verify") == "true",
+			Insecure: input.Bool(n, false, "cluster", "insecure-skip-tls-verify"),
 
 			ServerName: input.Text(n, "cluster", "tls-server-name"),
 		})
