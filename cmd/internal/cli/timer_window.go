@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -15,7 +16,7 @@ import (
 	"certbook/schema/display"
 )
 
-// timerWindows are the maintenance windows that a timer has to meet.
+// timerWindows are the maintenance windows that a timer has to meet, and the times in which certificates are due.
 type timerWindows struct {
 	schedule.Windows
 	unknown []string // the positions of the windows whose hours only a run can tell
@@ -24,7 +25,7 @@ type timerWindows struct {
 // add adds the windows of one cluster's plan.
 func (w *timerWindows) add(plan *engine.Plan) {
 	hours, unknown := actions.Windows(plan)
-	w.Add(hours)
+	w.Add(hours, schedule.DueOf(plan))
 	for _, pos := range unknown {
 		if !slices.Contains(w.unknown, pos.String()) {
 			w.unknown = append(w.unknown, pos.String())
@@ -51,19 +52,72 @@ func (w *timerWindows) checkInstalled(notices io.Writer, dir string, docs docume
 			schedules = append(schedules, installed.Schedules...)
 		}
 	}
-	if len(schedules) == 0 && !w.Empty() {
+	if len(schedules) > 0 {
+		return w.check(notices, schedules)
+	}
+	w.warnOfUnknown(notices)
+	if !w.Empty() {
 		fmt.Fprintln(notices, "warning: no timer of this machine runs this command, so it was not checked whether it starts inside the "+
 			"maintenance window; make sure that your scheduler does, or use 'certbook install-timer', which chooses such a time")
-		return nil
 	}
-	return w.check(notices, schedules)
+	return nil
 }
 
-// check returns an error if none of the schedules ever starts inside the windows, and warns if that is not certain.
-func (w *timerWindows) check(notices io.Writer, schedules []schedule.Schedule) error {
+func (w *timerWindows) warnOfUnknown(notices io.Writer) {
 	for _, pos := range w.unknown {
 		fmt.Fprintf(notices, "warning: %s: only a run can tell the hours of this maintenance window; make sure that the timer starts inside it\n", pos)
 	}
+}
+
+// check returns an error if a timer with these schedules can let a certificate expire, and warns if that is not certain.
+func (w *timerWindows) check(notices io.Writer, schedules []schedule.Schedule) error {
+	w.warnOfUnknown(notices)
+	if err := w.checkHours(notices, schedules); err != nil {
+		return err
+	}
+	return w.checkChances(notices, schedules)
+}
+
+// checkChances returns an error if a timer can miss the whole time in which a certificate is due, and warns if a
+// single failure would be enough for that.
+func (w *timerWindows) checkChances(notices io.Writer, schedules []schedule.Schedule) error {
+	times := describeTimes(schedules...)
+	short, isKnown := w.Shortage(schedules, time.Now())
+	if !isKnown {
+		fmt.Fprintf(notices, "warning: cannot tell whether a timer with %s starts at least twice within renew_before; make sure that it does\n", times)
+	}
+	if short == nil {
+		return nil
+	}
+	advice := display.Message("give it a more frequent --calendar, or a shorter --delay")
+	if short.Window != "" {
+		advice = display.Message("only starts inside the maintenance window at %s count; give the timer more of them", short.Window)
+	}
+	if days := int(short.Enough.Hours()/24) + 2; days < 200 { // With more, a certificate of a year would be due for most of its life.
+		advice = display.Message("%s, or raise %s to %dd", advice, short.Setting, days)
+	}
+	from, to, limit := short.From.Format(time.DateOnly), short.To.Format(time.DateOnly), display.Duration(short.Time)
+	if short.Chances == 0 {
+		problem := display.Message("with %s, the timer may have no chance to renew between %s and %s; %s is only %s, so a certificate could expire",
+			times, from, to, short.Setting, limit)
+		return errors.New(problem + "\nnext: " + advice)
+	}
+	fmt.Fprintf(notices, "warning: with %s, the timer may have only one chance to renew between %s and %s; %s is only %s, so one failure "+
+		"could let a certificate expire; %s\n", times, from, to, short.Setting, limit, advice)
+	return nil
+}
+
+// describeTimes returns schedules as the flags of install-timer.
+func describeTimes(schedules ...schedule.Schedule) string {
+	var flags []string
+	for _, s := range schedules {
+		flags = append(flags, fmt.Sprintf("--calendar '%s' --delay %s", s.Calendar, s.Delay))
+	}
+	return display.Line(strings.Join(flags, " and "))
+}
+
+// checkHours returns an error if none of the schedules ever starts inside the windows, and warns if that is not certain.
+func (w *timerWindows) checkHours(notices io.Writer, schedules []schedule.Schedule) error {
 	if w.Empty() {
 		return nil
 	}
@@ -72,7 +126,7 @@ func (w *timerWindows) check(notices io.Writer, schedules []schedule.Schedule) e
 	for _, s := range schedules {
 		if fit, worst := w.Judge(s, time.Now()); fit >= best {
 			best, window = fit, worst
-			times = display.Line(fmt.Sprintf("--calendar '%s' --delay %s", s.Calendar, s.Delay))
+			times = describeTimes(s)
 		}
 	}
 	advice := "run 'certbook install-timer' without --calendar and --delay, and it chooses a time inside the window"

@@ -1,5 +1,5 @@
-// Package schedule compares the times of a systemd timer with maintenance windows. A run does not wait for a window
-// to open, so a timer that never starts inside it succeeds every night and renews nothing.
+// Package schedule compares the times of a systemd timer with maintenance windows, and with the time in which
+// certificates are due. A run does not wait, so a timer that misses either one succeeds every time and renews nothing.
 package schedule
 
 import (
@@ -34,12 +34,13 @@ const (
 type Windows struct {
 	// byHost has the windows that must all be open for one host. Hosts with the same ones share an item.
 	byHost [][]actions.WindowHours
+	needs  []need
 	seen   map[string]bool
 }
 
-// Add adds the windows of one cluster.
-func (w *Windows) Add(hours []actions.WindowHours) {
-	var hosts []string
+// Add adds the windows of one cluster, and the time in which a timer has to renew its certificates.
+func (w *Windows) Add(hours []actions.WindowHours, due Due) {
+	hosts := []string{""} // A host without windows has to be renewed in time, too.
 	byName := map[string][]actions.WindowHours{}
 	for _, h := range hours {
 		if byName[h.Host] == nil {
@@ -47,18 +48,29 @@ func (w *Windows) Add(hours []actions.WindowHours) {
 		}
 		byName[h.Host] = append(byName[h.Host], h)
 	}
-	if w.seen == nil {
-		w.seen = map[string]bool{}
-	}
 	for _, host := range hosts {
-		if key := fmt.Sprint(byName[host]); !w.seen[key] {
-			w.seen[key] = true
-			w.byHost = append(w.byHost, byName[host])
+		regular := slices.DeleteFunc(slices.Clone(byName[host]), func(h actions.WindowHours) bool { return h.Cycle() == 0 })
+		if len(regular) > 0 && w.isNew(regular) {
+			w.byHost = append(w.byHost, regular)
+		}
+		if due.Time > 0 && w.isNew(due.Time, byName[host]) {
+			w.needs = append(w.needs, need{due, byName[host]})
 		}
 	}
 }
 
-// Empty reports whether there is no window, so that any schedule will do.
+// isNew reports whether it is called with these values for the first time.
+func (w *Windows) isNew(values ...any) bool {
+	if w.seen == nil {
+		w.seen = map[string]bool{}
+	}
+	key := fmt.Sprint(values...)
+	wasSeen := w.seen[key]
+	w.seen[key] = true
+	return !wasSeen
+}
+
+// Empty reports whether there are no regular hours, so that any time of day will do.
 func (w *Windows) Empty() bool { return len(w.byHost) == 0 }
 
 // Judge returns how well a schedule fits in the year from now on, and the position of a window that it fits worst.
@@ -93,7 +105,7 @@ func fitOf(e event, delay time.Duration, hours []actions.WindowHours, now time.T
 	until := now.Add(365*day + longestPause)
 	fit, lastSure, isRegular := Never, now, true
 	for _, start := range e.starts(now, until) {
-		may, isSure := startsInside(start, delay, hours)
+		may, isSure := startsInside(start, delay, hours, actions.WindowHours.Contains)
 		if may {
 			fit = Sometimes
 		}
@@ -109,13 +121,13 @@ func fitOf(e event, delay time.Duration, hours []actions.WindowHours, now time.T
 }
 
 // startsInside reports whether all windows are open after some of the possible delays, and after all of them.
-func startsInside(start time.Time, delay time.Duration, hours []actions.WindowHours) (some, all bool) {
-	const step = 5 * time.Minute
+func startsInside(start time.Time, delay time.Duration, hours []actions.WindowHours, isOpen func(actions.WindowHours, time.Time) bool) (some, all bool) {
+	step := max(5*time.Minute, delay/300) // Up to a delay of a day, no window is so short that it is overlooked.
 	latest := max(0, delay-time.Second)
 	all = true
 	for waited := time.Duration(0); waited < latest+step; waited += step {
 		at := start.Add(min(waited, latest))
-		isClosed := slices.ContainsFunc(hours, func(h actions.WindowHours) bool { return !h.Contains(at) })
+		isClosed := slices.ContainsFunc(hours, func(h actions.WindowHours) bool { return !isOpen(h, at) })
 		some, all = some || !isClosed, all && !isClosed
 	}
 	return some, all

@@ -18,11 +18,13 @@ type event struct {
 	years, months, days     []int
 	hours, minutes, seconds []int
 	zone                    *time.Location
+	daysAreFromEnd          bool // 1 is the last day of the month.
 }
 
 var shorthands = map[string]string{
 	"minutely": "*:*", "hourly": "*:00", "daily": "00:00", "weekly": "mon", "monthly": "*-*-01",
 	"quarterly": "*-01/3-01", "semiannually": "*-01,07-01", "yearly": "*-01-01", "annually": "*-01-01",
+	"semi-annually": "*-01,07-01", "biannually": "*-01,07-01", "bi-annually": "*-01,07-01", "anually": "*-01-01",
 }
 
 // weekdayNumbers has the long names first, so that they are replaced as a whole.
@@ -32,7 +34,7 @@ var weekdayNumbers = strings.NewReplacer(
 )
 
 // parseEvent parses "[WEEKDAYS] [[YEAR-]MONTH-DAY] [HOUR:MINUTE[:SECOND]] [ZONE]". ok is false for anything else,
-// such as days that count from the end of the month.
+// such as fractions of a second.
 func parseEvent(text string) (e event, ok bool) {
 	e.zone = time.Local
 	weekdays, date, clock := "*", "*-*-*", "00:00:00"
@@ -56,6 +58,13 @@ func parseEvent(text string) (e event, ok bool) {
 			}
 		}
 	}
+	if month, days, isFromEnd := strings.Cut(date, "~"); isFromEnd {
+		days = untilEndOfMonth().ReplaceAllString(days, "1..$1")
+		if strings.Contains(days, "/") {
+			return e, false
+		}
+		date, e.daysAreFromEnd = month+"-"+days, true
+	}
 	dateParts, clockParts := strings.Split(date, "-"), strings.Split(clock, ":")
 	if len(dateParts) == 2 {
 		dateParts = slices.Insert(dateParts, 0, "*")
@@ -72,6 +81,9 @@ func parseEvent(text string) (e event, ok bool) {
 	lists := [][]int{e.weekdays, e.years, e.months, e.days, e.hours, e.minutes, e.seconds}
 	return e, !slices.ContainsFunc(lists, func(list []int) bool { return list == nil })
 }
+
+// untilEndOfMonth matches days that repeat daily. After a tilde, 7/1 is the last week of the month.
+var untilEndOfMonth = lazy.Regexp(`(\d+)/1\b`)
 
 var rangePattern = lazy.Regexp(`^(\d{1,4})(?:\.\.(\d{1,4}))?(?:/([1-9]\d?))?$`)
 
@@ -129,19 +141,25 @@ func (e event) starts(from, until time.Time) []time.Time {
 func (e event) occursOn(date time.Time) bool {
 	sinceMonday := (int(date.Weekday()) + 6) % 7
 	isInMonth := slices.Contains(e.years, date.Year()) && slices.Contains(e.months, int(date.Month()))
-	return isInMonth && slices.Contains(e.days, date.Day()) && slices.Contains(e.weekdays, sinceMonday)
+	day := date.Day()
+	if e.daysAreFromEnd {
+		day = time.Date(date.Year(), date.Month()+1, 0, 0, 0, 0, 0, time.UTC).Day() + 1 - date.Day()
+	}
+	return isInMonth && slices.Contains(e.days, day) && slices.Contains(e.weekdays, sinceMonday)
 }
 
-var spanPart = lazy.Regexp(`^ *(\d{1,6}(?:\.\d+)?) *([a-z]*) *`)
+var spanPart = lazy.Regexp(`^ *(\d{1,6}(?:\.\d+)?) *([a-zM]*) *`)
 
 var spanUnits = map[string]time.Duration{
 	"": time.Second, "s": time.Second, "sec": time.Second, "second": time.Second, "seconds": time.Second,
 	"m": time.Minute, "min": time.Minute, "minute": time.Minute, "minutes": time.Minute,
 	"h": time.Hour, "hr": time.Hour, "hour": time.Hour, "hours": time.Hour,
 	"d": day, "day": day, "days": day,
+	"w": 7 * day, "week": 7 * day, "weeks": 7 * day,
+	"M": 2629800 * time.Second, "month": 2629800 * time.Second, "months": 2629800 * time.Second,
 }
 
-// parseSpan parses a time span of at most a week, such as 2h, "1h 30min" or 600.
+// parseSpan parses a time span of at most a year, such as 2h, "1h 30min" or 600.
 func parseSpan(text string) (span time.Duration, ok bool) {
 	for text != "" {
 		match := spanPart().FindStringSubmatch(text)
@@ -152,5 +170,5 @@ func parseSpan(text string) (span time.Duration, ok bool) {
 		span += time.Duration(count * float64(spanUnits[match[2]]))
 		text = text[len(match[0]):]
 	}
-	return span, span >= 0 && span <= 7*day
+	return span, span >= 0 && span <= year
 }

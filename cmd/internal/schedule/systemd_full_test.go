@@ -20,6 +20,7 @@ func TestStartsAreThoseOfSystemd(t *testing.T) {
 	for _, calendar := range []string{
 		"*-*-* 03:00:00 UTC", "Sat 02:00 UTC", "Mon..Thu,sunday 23:30 Europe/Berlin", "mon-wed 1:5 Asia/Seoul", "*:0/20 UTC",
 		"Fri *-*-1..7 22:00 America/New_York", "*-1/2-15 4,16:00:10 UTC", "04-01 UTC", "hourly UTC", "weekly UTC", "quarterly UTC",
+		"*-*~1 UTC", "*-02~03 UTC", "Mon *-*~07/1 4:00 UTC", "*-*~2..4,9 UTC", "semi-annually UTC", "biannually UTC",
 	} {
 		cmd := exec.Command("systemd-analyze", "calendar", "--iterations=12", "--base-time=2027-03-20 12:00:30 UTC", calendar)
 		cmd.Env = append(cmd.Environ(), "TZ=UTC")

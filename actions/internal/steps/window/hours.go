@@ -1,6 +1,7 @@
 package window
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -13,7 +14,7 @@ import (
 // name is what documents call the action.
 const name = "maintenance-window"
 
-// Hours are the regular hours of a window on one host. They leave out freezes, which end.
+// Hours are the regular hours and the freezes of a window on one host.
 type Hours struct {
 	Host string
 	Step schema.Pos
@@ -31,7 +32,7 @@ func HoursOf(plan *engine.Plan) (hours []Hours, unknown []schema.Pos) {
 			continue
 		}
 		c, _, _ := action.parse() // The compiler has validated the arguments.
-		if len(c.periods) > 0 && !action.controller.Ignore {
+		if len(c.periods)+len(c.freezes) > 0 && !action.controller.Ignore {
 			hours = append(hours, Hours{Host: step.Host, Step: step.Written.ID.Pos, calendar: c})
 		}
 	}
@@ -41,7 +42,13 @@ func HoursOf(plan *engine.Plan) (hours []Hours, unknown []schema.Pos) {
 // Zone returns the time zone of the hours.
 func (h Hours) Zone() *time.Location { return h.calendar.zone }
 
-// Contains reports whether a time is within the hours.
+// IsFrozen reports whether a time is in a freeze.
+func (h Hours) IsFrozen(t time.Time) bool {
+	_, isFrozen := h.calendar.freezeAt(h.calendar.wall(t))
+	return isFrozen
+}
+
+// Contains reports whether a time is within the regular hours. It disregards freezes, which end.
 func (h Hours) Contains(t time.Time) bool {
 	w := h.calendar.wall(t)
 	return h.calendar.nextInPeriod(w) == w
@@ -57,17 +64,17 @@ func (h Hours) Openings(after time.Time) []time.Time {
 	return openings
 }
 
-// Cycle returns the time after which the most frequent period repeats.
+// Cycle returns the time after which the most frequent period repeats. It is 0 if the window only has freezes.
 func (h Hours) Cycle() time.Duration {
-	every := h.calendar.periods[0].every
-	for _, p := range h.calendar.periods {
-		every = min(every, p.every)
+	if len(h.calendar.periods) == 0 {
+		return 0
 	}
-	return time.Duration(every) * time.Second
+	shortest := slices.MinFunc(h.calendar.periods, func(a, b period) int { return cmp.Compare(a.every, b.every) })
+	return time.Duration(shortest.every) * time.Second
 }
 
 // String returns a text that is equal for equal hours.
-func (h Hours) String() string { return fmt.Sprint(h.calendar.zone, h.calendar.periods) }
+func (h Hours) String() string { return fmt.Sprint(h.calendar.zone, h.calendar.periods, h.calendar.freezes) }
 
 // Warnings names the windows of a plan that are valid, but probably not open when their authors think.
 func Warnings(plan *engine.Plan) []string {
