@@ -1,15 +1,11 @@
 package timer
 
 import (
-	"context"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"certbook/engine/system"
@@ -71,13 +67,4 @@ func (t Timer) Hidden() (paths []string) {
 		}
 	}
 	return paths
-}
-
-// Try runs the command with one more flag, and with no more than the service has: no terminal, no
-// SSH agent, systemd's PATH and its working directory. It is not sandboxed.
-func (t Timer) Try(ctx context.Context, out io.Writer, flag string) error {
-	cmd := exec.CommandContext(ctx, t.Command[0], slices.Concat(t.Command[1:], []string{flag})...)
-	cmd.Env = append([]string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}, t.Env...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = Home, out, out
-	return cmd.Run()
 }

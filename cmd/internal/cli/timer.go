@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/timer"
 	"certbook/schema"
@@ -38,15 +40,15 @@ masters do not start together, and a run waits while another one is working on
 the cluster.
 
 If the documents have a maintenance window, the timer gets a time inside it.
-A --calendar that never starts inside the window is refused.
+Times that can miss the window, or the days of renew_before, are refused.
 
 The units are readable by all users, so flags with secrets are refused: put them
 into the inventory's secrets. Documents that other users can write to are
 refused, too. The timer keeps the present HTTPS_PROXY, HTTP_PROXY, NO_PROXY,
 SSL_CERT_FILE and SSL_CERT_DIR.
 
-It then tries what the timer will need on the day when something is due, and
-changes nothing by that. The exit code is 3 if something is missing.`,
+systemd then tries what the timer will need on the day when something is due,
+which changes nothing. The exit code is 3 if something is missing.`,
 		Example: `  certbook install-timer
   certbook install-timer --print -i /etc/certbook/inventory.yaml
   certbook install-timer --name prod -i /etc/prod.yaml --calendar 'Sat 02:00'`,
@@ -78,6 +80,7 @@ changes nothing by that. The exit code is 3 if something is missing.`,
 			if err := windows.fitTimer(std.err, &unit, !cmd.Flags().Changed("calendar"), !cmd.Flags().Changed("delay")); err != nil {
 				return usageError{err}
 			}
+			warnOfHome(std.err, unit.Command[0])
 			if print {
 				if err := unit.CheckTimes(cmd.Context()); err != nil && !errors.Is(err, exec.ErrNotFound) { // the units may be for another machine
 					return usageError{err}
@@ -169,6 +172,8 @@ func tryTimer(ctx context.Context, std streams, unit timer.Timer) error {
 		return &exitError{code: 3, text: display.Message("the timer is installed, but has its own /tmp and /var/tmp, and does not see %s; use another directory, then install it again", strings.Join(hidden, ", "))}
 	}
 	fmt.Fprintln(std.err, "\ntrying it as the timer will run it, without SSH agent and terminal")
+	ctx, stop := untilSignal(ctx)
+	defer stop()
 	if err := unit.Try(ctx, std.err, "--try"); err != nil {
 		return &exitError{code: 3, text: display.Message("the timer is installed, but its trial has failed (%v); fix what is named above, then install it again", err)}
 	}
@@ -178,7 +183,7 @@ func tryTimer(ctx context.Context, std streams, unit timer.Timer) error {
 // timerCommand returns the command of a timer: run with the flags that were given, except the
 // skipped ones. Paths are made absolute, and the environment's defaults become flags. fleet may be "".
 func timerCommand(f *pflag.FlagSet, fleet, playbook string, skip ...string) ([]string, error) {
-	program, err := os.Executable()
+	program, err := calledProgram(os.Args[0])
 	if err != nil {
 		return nil, err
 	}
@@ -219,6 +224,34 @@ func timerCommand(f *pflag.FlagSet, fleet, playbook string, skip ...string) ([]s
 		playbook = full
 	}
 	return append(words, playbook), errors.Join(errs...)
+}
+
+// calledProgram returns the absolute path by which this program was called. If that is a symbolic link, an upgrade
+// keeps it, but may remove its target.
+func calledProgram(name string) (string, error) {
+	target, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	found, _ := exec.LookPath(name) // If it finds nothing, the comparison below fails.
+	called, _ := filepath.Abs(found)
+	calledFile, _ := os.Stat(called)
+	ownFile, _ := os.Stat(target)
+	if !os.SameFile(calledFile, ownFile) { // Whoever starts a program may give it any name.
+		return target, nil
+	}
+	return called, nil
+}
+
+// warnOfHome warns of a program in a home directory. The units may be for another machine, so it does not ask
+// whether this one has SELinux.
+func warnOfHome(notices io.Writer, program string) {
+	target, _ := filepath.EvalSymlinks(program)
+	isInHome := func(home string) bool { return strings.HasPrefix(program, home) || strings.HasPrefix(target, home) }
+	if slices.ContainsFunc([]string{"/root/", "/home/", "/var/roothome/", "/var/home/"}, isInHome) {
+		install := engine.Command{Argv: []string{"install", program, "/usr/local/bin/certbook"}}.Line() // Unlike mv, it gives the file a new label.
+		fmt.Fprintf(notices, "warning: under SELinux, systemd cannot start a program in a home directory; to be safe, install the timer with a copy: %s\n", install)
+	}
 }
 
 // setFromEnvironment sets the flags whose defaults come from environment variables, which a
