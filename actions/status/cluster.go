@@ -41,6 +41,8 @@ type Cluster struct {
 	Unfinished []Unfinished `json:"unfinished,omitempty" doc:"runs that have left changes halfway, and were neither finished nor undone"`
 	Locks      []Lock       `json:"locks,omitempty" doc:"abandoned locks that will stop the next renewal"`
 
+	Faults []string `json:"faults,omitempty" examples:"[['--metrics: no such directory']]" doc:"why the last result has not reached the status, the metrics or a channel"`
+
 	route   []advice.Step     // It is set by Diagnose.
 	choice  engine.HostChoice // of its last run
 	partial bool              // it is about some of the hosts only

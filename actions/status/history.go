@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -64,13 +65,23 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 	for i := range list {
 		list[i].addUnchecked(flags)
 	}
-	slices.SortFunc(list, func(a, b Cluster) int { return b.Checked.Compare(a.Checked) })
+	slices.SortFunc(list, func(a, b Cluster) int { return cmp.Or(b.Checked.Compare(a.Checked), len(b.Hosts)-len(a.Hosts)) })
 	var later []Cluster
 	return slices.DeleteFunc(list, func(c Cluster) bool {
-		again := slices.ContainsFunc(later, c.within)
+		again := slices.ContainsFunc(later, c.within) || c.isOutdatedStart(later, now)
 		later = append(later, c)
 		return len(c.Unfinished) == 0 && (again || now.Sub(c.Checked) > forgotten)
 	})
+}
+
+// isOutdatedStart reports whether c is only a failed start that could not even tell the name of its cluster, and no
+// longer matters. A later run has read that inventory, or no timer has repeated the mistake for five weeks.
+func (c Cluster) isOutdatedStart(later []Cluster, now time.Time) bool {
+	if c.Given != "" || c.Run != nil || len(c.Hosts) > 0 {
+		return false
+	}
+	hasSameInventory := func(other Cluster) bool { return other.Inventory == c.Inventory && other.Root == c.Root }
+	return slices.ContainsFunc(later, hasSameInventory) || now.Sub(c.Checked) > 35*24*time.Hour
 }
 
 // within reports whether other has all masters of c. A master is known by its node and the CAs of

@@ -35,7 +35,7 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 	switch urgency := c.overview().Urgency(); {
 	case urgency == certs.Urgent, m.About[0] == notify.Failed, c.hasUrgentFinding():
 		m.Severity = "critical"
-	case urgency == certs.Needed, len(c.Unfinished)+len(c.Locks) > 0:
+	case urgency == certs.Needed, len(c.Unfinished)+len(c.Locks)+len(c.Faults) > 0:
 		m.Severity = "warning"
 	}
 	m.Title = c.title(m.About[0], ran)
@@ -71,6 +71,8 @@ func (c Cluster) title(about string, ran bool) string {
 		return fmt.Sprintf("%s has changed %s", display.Line(c.Run.Playbook), c.hostNames())
 	case len(c.Unfinished)+len(c.Locks) > 0:
 		return "a run on " + c.hostNames() + " is unfinished"
+	case len(c.Faults) > 0:
+		return "the monitoring of " + c.hostNames() + " is incomplete"
 	}
 	return c.overview().Sentence()
 }
@@ -79,7 +81,7 @@ func (c Cluster) title(about string, ran bool) string {
 func (c Cluster) details(ran bool) string {
 	var text strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
-	failures := strings.Split(c.Error, "\n")
+	failures := append(strings.Split(c.Error, "\n"), c.Faults...)
 	for _, problem := range failures[:min(len(failures), most)] {
 		line("%s", display.Short(display.Line(strings.TrimSpace(problem)), maxLine))
 	}

@@ -167,6 +167,9 @@ func (c Cluster) problems() map[string]string {
 			list[l.Host+": locked by "+l.Run] = notify.Findings
 		}
 	}
+	for _, fault := range c.Faults {
+		list[timeless(fault)] = notify.Findings
+	}
 	for _, h := range c.Hosts {
 		for _, f := range h.Findings {
 			list[h.Host+": "+timeless(f.What)] = notify.Findings

@@ -23,7 +23,7 @@ func (c Cluster) Urgency(now time.Time) certs.Urgency {
 	if end := c.firstEnd(); !end.IsZero() && end.Before(now) {
 		return certs.Urgent
 	}
-	if len(c.Next)+len(c.Locks) > 0 || c.Outcome != engine.OutcomeOK || !c.NextDue.IsZero() && c.NextDue.Before(now) {
+	if len(c.Next)+len(c.Locks)+len(c.Faults) > 0 || c.Outcome != engine.OutcomeOK || !c.NextDue.IsZero() && c.NextDue.Before(now) {
 		urgency = max(urgency, certs.Needed)
 	}
 	return urgency
@@ -131,6 +131,9 @@ func (c Cluster) text(l display.Language, w io.Writer, now time.Time, width int)
 	wrong := l.Text(display.Message("problem")) // for Say it is a noun with a counter
 	for _, u := range c.Unfinished {
 		line(wrong, l.Text(u.String()))
+	}
+	for _, fault := range c.Faults {
+		line(wrong, fault)
 	}
 	for _, lock := range c.otherLocks() {
 		line(wrong, lock.Host+": "+l.Text(lock.What))

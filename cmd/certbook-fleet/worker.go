@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"os/exec"
@@ -59,8 +60,8 @@ worker is killed, they go on, and the next worker collects their results.`,
 			if err := checkAllowedNames(s.variables); err != nil {
 				return wrongUsage{err}
 			}
-			if s.channels, err = channels.Read(notifyFile); err != nil {
-				return wrongUsage{err}
+			if s.channels, err = channels.Read(notifyFile); err != nil { // The site's certificates must be renewed nevertheless.
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: this worker sends no messages: %s\n", display.Text(err.Error()))
 			}
 			s.again = againFor(cmd, f.File)
 			if runner.RunDir, err = filepath.Abs(runner.RunDir); err != nil {

@@ -110,12 +110,19 @@ groups:
     annotations:
       summary: "The rollout of {{ $labels.fleet }} has waited a day for an approval"
       description: The status of the fleet shows the plans, and the command that approves them.
+  - alert: CertbookFleetFailed
+    expr: certbook_fleet_start_success == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: "The rollout of {{ $labels.fleet }} could not begin, or could not report its result"
+      description: The status of the fleet says why.
   - alert: CertbookFleetNotRunning
     expr: time() - certbook_fleet_timestamp_seconds > 3 * 86400
     labels: {severity: warning}
     annotations:
       summary: "The metrics of {{ $labels.fleet }} were last written {{ $value | humanizeDuration }} ago"
-      description: "Check the timer on {{ $labels.instance }}. An error in the fleet's document or in one inventory stops every rollout; 'certbook lint' finds it."
+      description: "Check the timer on {{ $labels.instance }}."
   - alert: CertbookFleetMetricsLost
     expr: max_over_time(certbook_fleet_timestamp_seconds[30d]) unless certbook_fleet_timestamp_seconds
     for: 1h

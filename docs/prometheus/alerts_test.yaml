@@ -76,7 +76,16 @@ tests:
   - {series: 'certbook_fleet_cluster_attention{fleet="stores",cluster_name="b"}', values: "0x1000"}
   - {series: 'certbook_fleet_rollout_phase{fleet="stores",phase="approval"}', values: "1x39 stale"}
   - {series: 'certbook_fleet_rollout_phase{fleet="stores",phase="halted"}', values: "_x40 1x20"}
+  - {series: 'certbook_fleet_start_success{fleet="stores"}', values: "1x10 0x10"}
   alert_rule_test:
+  - {eval_time: 10h, alertname: CertbookFleetFailed}
+  - eval_time: 13h
+    alertname: CertbookFleetFailed
+    exp_alerts:
+    - exp_labels: {severity: warning, fleet: stores}
+      exp_annotations:
+        summary: The rollout of stores could not begin, or could not report its result
+        description: The status of the fleet says why.
   - {eval_time: 6d, alertname: CertbookFleetClusterExpiresSoon}
   - eval_time: 9d
     alertname: CertbookFleetClusterExpiresSoon
@@ -141,7 +150,7 @@ tests:
     - exp_labels: {severity: warning, fleet: stores, instance: ctl}
       exp_annotations:
         summary: "The metrics of stores were last written 4d 0h 0m 0s ago"
-        description: "Check the timer on ctl. An error in the fleet's document or in one inventory stops every rollout; 'certbook lint' finds it."
+        description: "Check the timer on ctl."
 
 # The file of the cluster a disappears after a day, and the files of b and of a fleet after three days.
 - interval: 1h

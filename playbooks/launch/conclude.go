@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"certbook/actions/status"
 	"certbook/engine"
+	"certbook/engine/history"
 	"certbook/playbooks/internal/monitoring"
 	"certbook/playbooks/internal/nextstep"
+	"certbook/schema"
 )
 
 // This file hands the end of a run to the package monitoring.
@@ -31,7 +34,7 @@ func (j *Job) concludeRun(ctx context.Context, r *Result, m mode) *conclusion {
 	found := j.adviser().Status(rep, end.aftermath)
 	refusedByLock := hostsWhere(rep, func(h *engine.HostReport) bool { return errors.As(h.Err, new(*engine.AbandonedError)) })
 	j.findAbandoned(ctx, &found, refusedByLock)
-	end.sent = j.publish(ctx, &found, rep.Run.ID)
+	end.sent = j.cluster.publish(ctx, &found, rep.Run.ID)
 	if rep.Outcome == engine.OutcomeOK { // A failure has advice of its own.
 		end.unfinished = found.Open(rep.Run.ID)
 	}
@@ -43,27 +46,44 @@ func hostsWhere(rep *engine.Report, holds func(*engine.HostReport) bool) []strin
 	return slices.DeleteFunc(slices.Clone(rep.Order), func(name string) bool { return !holds(rep.Hosts[name]) })
 }
 
-// findOverdue reports the renewals that a timer has postponed for too long. A rollout is exempt, because it holds
-// clusters back on purpose and has alerts of its own.
+// isUnattended reports whether a timer or a rollout has started the job, so that it must tell what is urgent.
+func (j *Job) isUnattended(m mode) bool { return m.unattended || j.cluster.opt.Fleet != "" }
+
+// findOverdue reports the renewals that a timer has postponed for too long.
 func (j *Job) findOverdue(rep *engine.Report, m mode) {
-	if m.unattended && j.cluster.opt.Fleet == "" {
+	if j.isUnattended(m) {
 		monitoring.FindOverdue(rep)
 	}
 }
 
 // publish records and sends what the run or check with an ID has found, and which operations are unfinished after it.
-func (j *Job) publish(ctx context.Context, found *status.Cluster, id string) monitoring.Sent {
-	c := j.cluster
+func (c *Cluster) publish(ctx context.Context, found *status.Cluster, id string) monitoring.Sent {
 	found.SetUnfinished(c.runsAfter(id, found.Outcome).Open(), RunDirFlag(c.opt.RunDir))
 	return c.publisher().Publish(ctx, found, id)
 }
 
-// NotStarted tells the channels that an unattended run could not even begin, as when a document has
-// a mistake. That happens again every time, so the message is not kept.
+// NotStarted records in the status and the metrics that a run has ended without a result, as when a document has a
+// mistake, and tells the channels.
 func (c *Cluster) NotStarted(ctx context.Context, reason error) {
-	c.publisher().NotStarted(ctx, &engine.Invocation{Cluster: c.opt.Name, Inventory: c.opt.Inventory}, reason)
+	text, _ := schema.Scrub("", reason.Error())
+	found := status.Failed(c.identity(ctx), text, time.Now())
+	c.publish(ctx, &found, history.NewID(found.Checked))
+}
+
+// identity returns by what the status tells this cluster from others, even if its inventory cannot be read.
+func (c *Cluster) identity(ctx context.Context) *engine.Invocation {
+	in, _ := c.opt.absoluteInvocation("") // It only fails if the current directory is gone.
+	inv, err := c.Inventory(ctx)
+	if err == nil || c.opt.Name != "" {
+		in.Cluster, err = c.opt.inventorySource().ClusterName(c.opt.Name, inv)
+	}
+	if err != nil {
+		in.Cluster = c.publisher().StoredName(in)
+	}
+	return in
 }
 
 func (c *Cluster) publisher() monitoring.Publisher {
-	return monitoring.Publisher{RunDir: c.opt.RunDir, Metrics: c.opt.Metrics, Channels: c.opt.Notify, Notices: c.opt.Notices}
+	o := c.opt
+	return monitoring.Publisher{RunDir: o.RunDir, Metrics: o.Metrics, Channels: o.Notify, ChannelsErr: o.NotifyErr, Notices: o.Notices}
 }

@@ -54,7 +54,11 @@ func (j *Job) Check(ctx context.Context, warn string, ctl Control) (*Result, err
 	if warn != "" {
 		m.set = map[string]schema.Value{"renew_before": schema.Literal(warn, "--warn")}
 	}
-	return j.check(ctx, m, ctl)
+	r, err := j.check(ctx, m, ctl)
+	if err == nil && j.endsRollout(r) {
+		r = j.concludeLook(ctx, r, ctl)
+	}
+	return r, err
 }
 
 // check compiles the job in a mode that is a dry run, and executes it without a log.
@@ -83,7 +87,7 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 	if !ctl.Undiagnosed {
 		j.addAdvice(r, j.checkAfterFailure(ctx, r, m))
 	}
-	if m.unattended {
+	if j.isUnattended(m) {
 		r.setUrgency(monitoring.Sent{})
 	}
 	return r

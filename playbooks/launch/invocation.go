@@ -18,6 +18,18 @@ import (
 // invocation returns the flags of a run as its log records them. Paths are absolute, so that
 // the run can be resumed from any directory.
 func (o *Options) invocation(playbook string, inventory *schema.Inventory) (*engine.Invocation, error) {
+	in, err := o.absoluteInvocation(playbook)
+	if err != nil {
+		return nil, err
+	}
+	if in.Cluster, err = o.inventorySource().ClusterName(o.Name, inventory); err != nil {
+		return nil, usageError{err}
+	}
+	return in, nil
+}
+
+// absoluteInvocation is invocation without the name of the cluster.
+func (o *Options) absoluteInvocation(playbook string) (*engine.Invocation, error) {
 	var errs []error
 	absolute := func(name string) string {
 		if name == "" {
@@ -48,16 +60,7 @@ func (o *Options) invocation(playbook string, inventory *schema.Inventory) (*eng
 	in.Overlays = mapped(in.Overlays, absolute)
 	in.SiteOverlays = mapped(in.SiteOverlays, absolute)
 	in.Exchange = absolute(cmp.Or(in.Exchange, DefaultExchange))
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
-	}
-
-	name, err := o.inventorySource().ClusterName(o.Name, inventory)
-	if err != nil {
-		return nil, usageError{err}
-	}
-	in.Cluster = name
-	return in, nil
+	return in, errors.Join(errs...)
 }
 
 // typedInvocation returns the flags of a run as the user has typed them.

@@ -41,6 +41,9 @@ type Options struct {
 	Metrics string         // file to write metrics to
 	Notify  *notify.Config // where to send messages
 
+	// NotifyErr is why the file with the channels could not be read. The run goes on without them, and reports that.
+	NotifyErr error
+
 	Prompter Prompter  // nil if there is nobody to ask
 	Notices  io.Writer // gets warnings as lines, from several goroutines; may be nil
 }

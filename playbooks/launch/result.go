@@ -34,7 +34,7 @@ type Result struct {
 	Outcome   Outcome
 	Err       error // why it has failed
 	Attention bool  // there is a problem that the run does not fix, whatever the outcome
-	Urgent    bool  // of an unattended run: a certificate will expire unless a person acts, or a message has not arrived
+	Urgent    bool  // of an unattended run: a certificate will expire unless a person acts, or the result could not be reported
 
 	Next []string // what to do about Err: whole commands, each in a sentence
 
@@ -107,9 +107,9 @@ func onlyConnectionsFailed(rep *engine.Report) bool {
 }
 
 // setUrgency marks the result of an unattended run that must not count as a success: a certificate will expire unless
-// a person acts, or the message that would tell that person about anything has not arrived.
+// a person acts, or the status, the metrics or the messages that would tell that person about anything have failed.
 func (r *Result) setUrgency(sent monitoring.Sent) {
-	r.Urgent = monitoring.HasUrgentFinding(r.Report) || sent.HasFailed()
+	r.Urgent = monitoring.HasUrgentFinding(r.Report) || sent.HasFailed
 	if r.Urgent || r.Unfinished != nil {
 		r.Attention = true
 	}

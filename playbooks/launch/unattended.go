@@ -36,7 +36,7 @@ func (j *Job) Unattended(ctx context.Context, wait time.Duration, ctl Control) (
 		if waited >= wait || idIsUsedUp {
 			found := status.Failed(j.origin.Invocation, r.Err.Error(), time.Now())
 			j.findAbandoned(ctx, &found, nil)
-			j.publish(ctx, &found, history.NewID(time.Now().UTC()))
+			j.cluster.publish(ctx, &found, history.NewID(time.Now().UTC()))
 			return r, nil
 		}
 		if waited == 0 {
@@ -147,10 +147,25 @@ func (j *Job) concludeCheck(ctx context.Context, r *Result) {
 		r.Outcome = Due
 		return
 	}
-	sent := j.publish(ctx, &found, r.Report.Run.ID)
+	sent := j.cluster.publish(ctx, &found, r.Report.Run.ID)
 	if sent.Message != nil {
 		r.News = sent.Message.Text
 	}
 	r.Unfinished = found.Open("")
 	r.setUrgency(sent)
+}
+
+// endsRollout reports whether a dry run is all that the rollout of a renewal does on this cluster.
+func (j *Job) endsRollout(r *Result) bool {
+	noRunFollows := r.Outcome == NotDue || r.Outcome == Postponed
+	return j.cluster.opt.Fleet != "" && j.BasedOn() == "renew" && noRunFollows
+}
+
+// concludeLook ends such a dry run as the cluster's own timer would, so that the fleet reports the same problems.
+func (j *Job) concludeLook(ctx context.Context, dryRun *Result, ctl Control) *Result {
+	j.addWorkers(ctx, dryRun.Report, mode{unattended: true}, ctl.Stop)
+	r := newResult(dryRun.Report, dryRun.Origin)
+	j.addAdvice(r, dryRun.aftermath)
+	j.concludeCheck(ctx, r)
+	return r
 }

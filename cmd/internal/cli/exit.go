@@ -36,7 +36,7 @@ Exit codes:
        fmt --check               a file is not formatted
   4  urgent: a certificate has expired, is not valid yet, or is refused
        run --unattended          a postponed renewal is about to come too late,
-                                 or a message could not be sent
+                                 or the result could not be reported
   5  failed, needs manual attention: the report says what was left on which host
   129, 130, 131, 143  interrupted by SIGHUP, SIGINT, SIGQUIT, SIGTERM
 `

@@ -97,19 +97,29 @@ func (j *fleetJob) open(args []string) (err error) {
 	if err := cmp.Or(j.check("html", "csv", "prometheus"), checkPage(j.std, j.output)); err != nil {
 		return err
 	}
+	if err := j.readFleet(); err != nil {
+		return err
+	}
+	if err := j.Limit(j.limit); err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
+// readFleet makes the controller. Its Fleet is nil if the document has an error.
+func (j *fleetJob) readFleet() (err error) {
 	l := newJob(j.std, j.docs, j.options)
 	j.prompts, j.Controller = l.prompts, &standalone.Controller{Options: l.settings, Forks: j.conn.Forks}
 	j.Options.Forks = 0 // of the hosts in one cluster
 	if j.RunDir, err = filepath.Abs(j.runDir); err != nil {
 		return err
 	}
-	if j.Fleet, err = fleet.Load(j.file); err == nil {
-		j.Locate()
-		err = j.Limit(j.limit)
-	}
+	loaded, err := fleet.Load(j.file)
 	if err != nil {
 		return usageError{err}
 	}
+	j.Fleet = loaded
+	j.Locate()
 	return nil
 }
 

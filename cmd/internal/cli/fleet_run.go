@@ -44,8 +44,9 @@ of any playbook, until it is healthy, was rolled back, or is named in --dismiss.
 Each cluster has its own runs, in RUN-DIR/fleets/FLEET/clusters/NAME. Give that
 directory to resume, rollback and report as their --run-dir.
 
-The exit code is 5 if a cluster needs manual attention, else 1 if one has failed
-or stayed offline or busy, else 3 if something is left or needs attention.`,
+The exit code is 5 if a cluster needs manual attention, else 4 if one may expire
+first, else 1 if one has failed or stayed offline or busy, else 3 if something
+is left or needs attention.`,
 		Example: `  certbook fleet run fleet.yaml
   certbook fleet run fleet.yaml --yes --approve prod
   certbook fleet run fleet.yaml ./mine.yaml -l env=dev`,
@@ -73,9 +74,7 @@ var errNoQuestions = display.Errorf("--ask-sudo-pass: a rollout cannot ask; use 
 
 func (j *fleetJob) run(ctx context.Context, args []string, order standalone.Order) error {
 	if err := j.prepare(ctx, args, order); err != nil {
-		if j.forTimer && !j.try && !errors.Is(err, launch.ErrInterrupted) {
-			launch.New(launch.Options{Name: j.file, Notify: j.reporting.channels, Notices: j.std.err}).NotStarted(ctx, err)
-		}
+		j.recordFailure(ctx, err)
 		return err
 	}
 	if j.try {
@@ -96,15 +95,24 @@ func (j *fleetJob) run(ctx context.Context, args []string, order standalone.Orde
 	return j.rollAndReport(ctx, order)
 }
 
+// recordFailure tells the status, the metrics and the channels that a timer has ended without the result of a rollout.
+func (j *fleetJob) recordFailure(ctx context.Context, reason error) {
+	if !j.isUnattended() {
+		return
+	}
+	if j.Controller == nil {
+		_ = j.readFleet() // If the document has an error, the metrics and the channels still work.
+	}
+	if err := j.NotStarted(ctx, j.file, reason); err != nil {
+		fmt.Fprintln(j.std.err, display.Text(err.Error()))
+	}
+}
+
 // alarm tells people that a cluster will expire while the rollout soaks.
 func (j *fleetJob) alarm(ctx context.Context, order standalone.Order, doc *fleetview.FleetDocument) {
 	doc.RunCommand = order.Command
 	_ = doc.Text(j.prompts.out, j.std.style(j.std.err, false), j.all) // As for progress, nothing depends on the terminal.
-	err := j.WriteMetrics(doc, j.reporting.metrics)
-	if j.reporting.channels != nil {
-		err = errors.Join(err, j.Tell(ctx, j.reporting.channels, doc, 0))
-	}
-	if err != nil {
+	if err := j.Publish(ctx, doc, 0); err != nil {
 		fmt.Fprintln(j.prompts.out, "warning:", display.Line(err.Error()))
 	}
 }
@@ -116,6 +124,7 @@ func (j *fleetJob) rollAndReport(ctx context.Context, order standalone.Order) er
 		return &exitError{code: signalCode(sig), text: display.Message("left the running clusters to themselves; to continue, repeat the command")}
 	}
 	if err != nil {
+		j.recordFailure(ctx, err)
 		return err
 	}
 	doc.RunCommand = order.Command
@@ -124,18 +133,15 @@ func (j *fleetJob) rollAndReport(ctx context.Context, order standalone.Order) er
 	if order.Undo != "" {
 		standalone.MarkHarm(doc, j.OtherHarm(order.Undo, j.undoCommand))
 	}
-	code, besides := doc.ExitCode(), []error{j.WriteMetrics(doc, j.reporting.metrics)}
+	code := doc.ExitCode()
 	if j.forTimer && doc.Quiet() {
 		code = 0
 	}
-	if j.reporting.channels != nil {
-		unsent := j.Tell(ctx, j.reporting.channels, doc, changed)
-		countsAsSuccess := code == 0 || code == 3
-		if unsent != nil && j.forTimer && countsAsSuccess {
-			code = 4 // Otherwise nobody would notice that messages do not arrive.
-		}
-		besides = append(besides, unsent)
+	unreported := j.Publish(ctx, doc, changed)
+	if countsAsSuccess := code == 0 || code == 3; unreported != nil && j.forTimer && countsAsSuccess {
+		code = 4 // Otherwise nobody would notice that the results do not arrive.
 	}
+	besides := []error{unreported}
 	if sig != nil && doc.Rollout.Phase != string(fleet.Complete) {
 		code = signalCode(sig)
 	}
@@ -147,11 +153,11 @@ func (j *fleetJob) rollAndReport(ctx context.Context, order standalone.Order) er
 
 // prepare finds all that is wrong with flags and documents.
 func (j *fleetJob) prepare(ctx context.Context, args []string, order standalone.Order) (err error) {
-	if j.conn.askSudo {
-		return usageError{errNoQuestions}
-	}
 	if err := j.open(args); err != nil {
 		return err
+	}
+	if j.conn.askSudo {
+		return usageError{errNoQuestions}
 	}
 	for _, name := range order.Approve {
 		if !slices.ContainsFunc(j.Fleet.Waves, func(w fleet.Wave) bool { return w.Name == name && w.Approval }) {

@@ -33,17 +33,20 @@ type options struct {
 	try      bool
 }
 
+// isUnattended reports whether this is the real run of a timer, and not its trial.
+func (o *options) isUnattended() bool { return o.forTimer && !o.try }
+
 // check returns an error for invalid values of flags. formats are those of the output besides text
 // and json.
 func (o *options) check(formats ...string) error {
+	if err := o.reporting.check(); err != nil && !o.isUnattended() { // A timer renews nevertheless, and then reports the fault.
+		return err
+	}
 	if err := checkOutput(o.output, append([]string{"text", "json"}, formats...)...); err != nil {
 		return err
 	}
 	if modes := []string{"", string(live.Auto), string(live.TTY), string(live.Plain), string(live.JSON)}; !slices.Contains(modes, o.progress) {
 		return usageError{display.Errorf("--progress %s: must be one of %s", o.progress, strings.Join(modes[1:], ", "))}
-	}
-	if err := o.reporting.check(); err != nil {
-		return err
 	}
 	if o.try && !o.forTimer {
 		return usageError{display.Errorf("--try requires --unattended")}
@@ -77,6 +80,11 @@ func (o *options) changeFlags(f *pflag.FlagSet) {
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "show the plan with all steps by host, and every command, every file written and every change")
 	f.StringVar(&o.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty (updated in place), plain (lines), json (events), or auto: tty on a terminal, else plain")
+}
+
+func (o *options) unattendedFlags(f *pflag.FlagSet) {
+	f.BoolVar(&o.forTimer, "unattended", false, "for timers: ask nothing, print nothing if nothing is due, and wait while another run is working")
+	f.BoolVar(&o.try, "try", false, "with --unattended: change nothing, but try what it will need on the day when something is due")
 }
 
 func (o *options) runDirFlag(f *pflag.FlagSet) {

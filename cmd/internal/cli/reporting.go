@@ -12,6 +12,7 @@ type reporting struct {
 	notifyFile string
 	metrics    string
 	channels   *notify.Config // of notifyFile; nil for none
+	unreadable error          // why notifyFile could not be read
 }
 
 func (o *reporting) flags(f *pflag.FlagSet) {
@@ -20,9 +21,9 @@ func (o *reporting) flags(f *pflag.FlagSet) {
 }
 
 // check reads the file of --notify.
-func (o *reporting) check() (err error) {
-	if o.channels, err = channels.Read(o.notifyFile); err != nil {
-		return usageError{err}
+func (o *reporting) check() error {
+	if o.channels, o.unreadable = channels.Read(o.notifyFile); o.unreadable != nil {
+		return usageError{o.unreadable}
 	}
 	return nil
 }

@@ -16,7 +16,12 @@ func run(args []string, std streams) int {
 	std.language = cmp.Or(std.language, new(display.Language)) // --lang sets it for the error, too
 	cmd := rootCommand(std)
 	cmd.SetArgs(args)
+	hasBegun := false
+	cmd.PersistentPreRun = func(*cobra.Command, []string) { hasBegun = true }
 	used, err := cmd.ExecuteContextC(context.Background())
+	if err != nil && !hasBegun {
+		recordWrongCommandLine(context.Background(), std, used, args, err)
+	}
 	if _, done := errors.AsType[usageError](err); !done && err != nil && isCobraUsage(err) {
 		if !strings.Contains(err.Error(), "\n") { // it suggests nothing
 			err = display.Errorf("%w; see '%s --help'", err, used.CommandPath())

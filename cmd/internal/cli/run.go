@@ -66,8 +66,7 @@ checkpoints are stored next to it; see 'certbook audit verify --help'.`,
 	docs.flags(cmd.Flags())
 	opt.runFlags(cmd.Flags())
 	cmd.Flags().StringVar(&opt.expect, "expect", "", "run only if the changes are exactly those of the saved plan in `file`")
-	cmd.Flags().BoolVar(&opt.forTimer, "unattended", false, "for timers: ask nothing, print nothing if nothing is due, and wait while another run is working")
-	cmd.Flags().BoolVar(&opt.try, "try", false, "with --unattended: change nothing, but try what it will need on the day when something is due")
+	opt.unattendedFlags(cmd.Flags())
 	return cmd
 }
 
@@ -79,6 +78,9 @@ func playbookName(args []string) string {
 }
 
 func runPlaybook(ctx context.Context, std streams, docs documents, opt options, playbook string) error {
+	if opt.isUnattended() {
+		return runUnattended(ctx, std, docs, opt, playbook)
+	}
 	if err := opt.check(); err != nil {
 		return err
 	}
@@ -86,9 +88,6 @@ func runPlaybook(ctx context.Context, std streams, docs documents, opt options, 
 	var err error
 	if run.expected, err = expectedPlan(&run.settings, opt, &playbook); err != nil {
 		return err
-	}
-	if opt.forTimer && !opt.try {
-		return run.unattended(ctx, playbook)
 	}
 	if run, err = run.load(ctx, playbook); err != nil {
 		return err

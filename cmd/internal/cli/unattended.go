@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -12,34 +13,77 @@ import (
 	"certbook/engine/timer"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // maxWait is how long an unattended run waits for another run to end.
 const maxWait = time.Hour
 
-// unattended runs the job for a timer. If there is nothing to do it prints nothing.
-func (l job) unattended(ctx context.Context, playbook string) error {
+// runUnattended runs a playbook for a timer. If there is nothing to do it prints nothing. However it ends, the status,
+// the metrics and the channels learn of it.
+func runUnattended(ctx context.Context, std streams, docs documents, opt options, playbook string) error {
 	surviveSIGPIPE()
-	var r result
-	l, err := l.load(ctx, playbook)
+	err := opt.check()
+	l := newJob(std, docs, opt)
+	cluster := launch.New(l.settings)
 	if err == nil {
-		r, err = l.execute(ctx, false, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
-			ctl.Workers = l.BasedOn() == "renew"
-			return l.Unattended(ctx, maxWait, ctl)
-		})
+		_, err = expectedPlan(&l.settings, opt, &playbook) // It refuses a saved plan.
+	}
+	if err == nil {
+		l.Job, err = cluster.Load(ctx, playbook)
+	}
+	var r result
+	if err == nil {
+		r, err = l.execute(ctx, false, l.runIfDue)
+	}
+	if errors.Is(err, launch.ErrInterrupted) {
+		err = &exitError{code: 130, text: display.Message("interrupted while waiting for another run; nothing was changed")}
 	}
 	switch {
-	case errors.Is(err, launch.ErrInterrupted):
-		return &exitError{code: 130, text: display.Message("interrupted while waiting for another run; nothing was changed")}
 	case err != nil:
-		launch.New(l.settings).NotStarted(ctx, err)
+		cluster.NotStarted(ctx, err)
 		return err
 	case !r.Report.Run.Plan:
 		return l.finish(ctx, r)
+	case r.Outcome == launch.Interrupted:
+		cluster.NotStarted(ctx, launch.ErrInterrupted)
 	case r.Outcome.OK() && r.Attention:
 		return &exitError{code: r.attentionCode(), text: cmp.Or(r.News, urgentProblems(r), strings.Join(r.Unfinished, "\n"))}
 	}
 	return l.outcome(r)
+}
+
+func (l job) runIfDue(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
+	ctl.Workers = l.BasedOn() == "renew"
+	return l.Unattended(ctx, maxWait, ctl)
+}
+
+// recordWrongCommandLine records the ending of an unattended run whose command line was refused, as after a typo in a
+// crontab. It reads the flags that say where to record that, and skips those that it does not understand.
+func recordWrongCommandLine(ctx context.Context, std streams, cmd *cobra.Command, args []string, reason error) {
+	j := &fleetJob{std: std, given: pflag.NewFlagSet("", pflag.ContinueOnError)}
+	flags := j.given
+	flags.ParseErrorsAllowlist.UnknownFlags = true
+	flags.SetOutput(io.Discard)
+	j.docs.flags(flags)
+	j.runFlags(flags)
+	j.unattendedFlags(flags)
+	_ = flags.ParseAll(args, func(flag *pflag.Flag, value string) error {
+		_ = flags.Set(flag.Name, value) // A wrong value must not hide the flags after it.
+		return nil
+	})
+	if cmd.Name() != "run" || !j.isUnattended() {
+		return
+	}
+	_ = j.reporting.check() // The fault is recorded, too.
+	if cmd.Parent().Name() == "fleet" {
+		j.file = flags.Arg(2) // It follows the words "fleet run".
+		j.recordFailure(ctx, reason)
+		return
+	}
+	launch.New(newJob(std, j.docs, j.options).settings).NotStarted(ctx, reason)
 }
 
 // urgentProblems says why a timer fails on the days on which it does not repeat its message.

@@ -7,79 +7,102 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
+	"strings"
 
 	"certbook/actions/status"
 	"certbook/engine"
-	"certbook/engine/history"
 	"certbook/engine/notify"
-	"certbook/schema"
 	"certbook/schema/display"
 )
 
-// Publisher has the places to which the results of runs go.
+// Publisher has the places to which the results of runs go. If one of them fails, the others report that fault.
 type Publisher struct {
-	RunDir   string         // The status is saved here.
-	Metrics  string         // a file; "" is none
-	Channels *notify.Config // may be nil
-	Notices  io.Writer      // gets the errors, none of which fails a run
+	RunDir      string         // The status is saved here.
+	Metrics     string         // a file; "" is none
+	Channels    *notify.Config // may be nil
+	ChannelsErr error          // why there are no Channels, although the user has named some
+	Notices     io.Writer      // gets the faults, none of which stops a run
 }
 
-// Sent is what has become of the messages about a run.
+// Sent is what has become of the result of a run.
 type Sent struct {
-	Message *notify.Message // nil if there is nothing new to say
-	Events  []engine.Event  // one for each message and channel
-}
-
-// HasFailed reports whether a message has not arrived.
-func (s Sent) HasFailed() bool {
-	return slices.ContainsFunc(s.Events, func(e engine.Event) bool { return e.Error != "" })
+	Message   *notify.Message // nil if there is nothing new to say
+	Events    []engine.Event  // one for each message and channel
+	HasFailed bool            // The result has not reached the status, the metrics or a channel.
 }
 
 // Publish saves what the run or check with an ID has found, writes the metrics, and sends the message about it. It
 // also sends the earlier messages that have not arrived yet.
 func (p Publisher) Publish(ctx context.Context, found *status.Cluster, id string) Sent {
-	store := status.In(p.RunDir)
+	p.addFault(found, "cannot notify", p.ChannelsErr)
+	news := p.record(found)
+	sent := Sent{Message: found.Message(id, news)}
+	recorded := len(found.Faults)
+	if p.Channels != nil {
+		sent.Events = p.deliver(ctx, found, sent.Message)
+	}
+	if len(found.Faults) > recorded {
+		p.record(found)
+	}
+	sent.HasFailed = len(found.Faults) > 0
+	return sent
+}
+
+// record saves the status and writes the metrics. It returns what [status.Store.SaveFor] does.
+func (p Publisher) record(found *status.Cluster) (news []string) {
 	channelsKey := ""
 	if p.Channels != nil {
 		channelsKey = p.Channels.Key()
 	}
-	news, err := store.SaveFor(found, channelsKey)
-	p.printError("cannot save the status of the cluster", err)
-	if p.Metrics != "" {
-		p.printError("--metrics", found.WriteMetrics(p.Metrics))
+	for range 2 { // If the metrics fail, the second round adds that to the status.
+		known := len(found.Faults)
+		more, err := status.In(p.RunDir).SaveFor(found, channelsKey)
+		news = append(news, more...)
+		p.addFault(found, "cannot save the status of the cluster", err)
+		if p.Metrics != "" {
+			p.addFault(found, "--metrics", found.WriteMetrics(p.Metrics))
+		}
+		if len(found.Faults) == known {
+			break
+		}
 	}
-	sent := Sent{Message: found.Message(id, news)}
-	if p.Channels == nil {
-		return sent
-	}
-	for _, delivery := range p.Channels.Deliver(ctx, store.Outbox(*found), sent.Message) {
+	slices.Sort(news)
+	return slices.Compact(news)
+}
+
+// deliver sends a message, which may be nil, after those that are still waiting.
+func (p Publisher) deliver(ctx context.Context, found *status.Cluster, message *notify.Message) (events []engine.Event) {
+	for _, delivery := range p.Channels.Deliver(ctx, status.In(p.RunDir).Outbox(*found), message) {
 		e := engine.Event{Kind: engine.Notified, Message: delivery.Channel}
 		if delivery.Err != nil {
 			e.Error = delivery.Err.Error()
-			p.printError("cannot notify: "+delivery.Channel, delivery.Err)
+			p.addFault(found, "cannot notify: "+delivery.Channel, delivery.Err)
 		}
-		sent.Events = append(sent.Events, e)
+		events = append(events, e)
 	}
-	return sent
+	return events
 }
 
-// NotStarted tells the channels that an unattended run could not even begin. That happens again every time, so the
-// message is not kept.
-func (p Publisher) NotStarted(ctx context.Context, run *engine.Invocation, reason error) {
-	if p.Channels == nil {
+// addFault prints an error and adds it to a result, unless it is nil or that place has failed before.
+func (p Publisher) addFault(found *status.Cluster, place string, err error) {
+	isOfPlace := func(fault string) bool { return strings.HasPrefix(fault, place+": ") }
+	if err == nil || slices.ContainsFunc(found.Faults, isOfPlace) {
 		return
 	}
-	text, _ := schema.Scrub("", reason.Error())
-	found := status.Failed(run, text, time.Now())
-	for _, delivery := range p.Channels.Send(ctx, *found.Message(history.NewID(found.Checked), nil)) {
-		p.printError("cannot notify: "+delivery.Channel, delivery.Err)
-	}
+	fault := place + ": " + display.Line(err.Error())
+	found.Faults = append(found.Faults, fault)
+	fmt.Fprintln(p.Notices, fault)
 }
 
-// printError prints an error, unless it is nil.
-func (p Publisher) printError(what string, err error) {
-	if err != nil {
-		fmt.Fprintf(p.Notices, "%s: %s\n", what, display.Line(err.Error()))
+// StoredName returns the name under which the cluster of an inventory was last saved, for a run that cannot read it
+// from that inventory. It is "" unless there is exactly one.
+func (p Publisher) StoredName(in *engine.Invocation) string {
+	stored, _ := status.In(p.RunDir).All() // 'certbook status' names the files that cannot be read.
+	stored = slices.DeleteFunc(stored, func(c status.Cluster) bool {
+		return c.Inventory != in.Inventory || c.Root != in.Root || len(c.Hosts) == 0
+	})
+	if len(stored) != 1 {
+		return ""
 	}
+	return stored[0].Given
 }

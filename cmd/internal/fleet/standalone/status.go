@@ -36,6 +36,7 @@ func (c *Controller) Status() (*view.FleetDocument, error) {
 		return nil, err
 	}
 	doc := c.status(view.Status, s)
+	doc.Fault = c.storedFault()
 	defer c.markUnproven(doc, "") // last, when the states are final
 	if s != nil && s.needsAProcess() && !rolling {
 		doc.Rollout.Phase, doc.Rollout.Until = view.CutOff, time.Time{}

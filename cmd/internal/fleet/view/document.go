@@ -26,6 +26,7 @@ type FleetDocument struct {
 
 	WaitsFor []string `json:"waits_for,omitempty" examples:"[[dev]]" doc:"the clusters that hold later waves up, because they are offline, busy or postponed"`
 	StandIn  string   `json:"stand_in,omitempty" doc:"of plan: the cluster of a later wave that would be the canary"`
+	Fault    string   `json:"fault,omitempty" doc:"why the last rollout could not begin, or could not report its result"`
 
 	starving, haltsAt []string // see [fleet.Outlook]
 	recovered         []string // of a check: the clusters that have halted the last rollout, and are healthy again
@@ -230,7 +231,7 @@ func (d *FleetDocument) ExitCode() int {
 		return d.exitCodeOfCheck()
 	case d.Command != Status && (worst >= failed || phase == fleet.Halted):
 		return 1
-	case worst > good, phase == fleet.Halted, phase == fleet.Staged, phase == CutOff:
+	case worst > good, phase == fleet.Halted, phase == fleet.Staged, phase == CutOff, d.Fault != "":
 		return 3
 	}
 	return 0
@@ -241,7 +242,7 @@ func (d *FleetDocument) exitCodeOfCheck() int {
 	switch {
 	case slices.ContainsFunc(d.Clusters, func(c FleetCluster) bool { return c.level() >= failed && c.State != string(fleet.Unhealthy) }):
 		return 1
-	case d.worst() > good, d.phase() == fleet.Halted:
+	case d.worst() > good, d.phase() == fleet.Halted, d.Fault != "":
 		return 3
 	}
 	return 0
@@ -279,12 +280,14 @@ func (c FleetCluster) advice() []string {
 // excerpt matches the lines with which an error shows its place in a document. In one line, they make no sense.
 var excerpt = lazy.Regexp(`^ +\d* \|`)
 
-// reason returns the reason in one line.
-func (c FleetCluster) reason(l display.Language) string {
-	lines := strings.Split(strings.TrimSpace(c.Reason), "\n")
+// oneLine returns the reason of a cluster or a fault in one line.
+func oneLine(l display.Language, text string) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
 	lines = slices.DeleteFunc(lines, excerpt().MatchString)
 	for i, line := range lines {
 		lines[i] = l.Text(strings.TrimSpace(line))
 	}
 	return display.Line(strings.Join(lines, "; "))
 }
+
+func (c FleetCluster) reason(l display.Language) string { return oneLine(l, c.Reason) }

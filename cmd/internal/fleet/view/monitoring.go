@@ -50,19 +50,56 @@ func (d *FleetDocument) Metrics(w io.Writer) error {
 	if d.Rollout != nil {
 		phase.Set(1, "fleet", d.Fleet, "phase", d.Rollout.Phase)
 	}
-	return metrics.Write(w, checked, counts, phase, state, attention, expiry)
+	return metrics.Write(w, checked, counts, phase, state, attention, expiry, success(d.Fleet, d.Fault == ""))
 }
 
-// WriteMetrics replaces the file of --metrics, unless its name is "". It must be a regular file: /dev/stdout would become one.
+// success returns the metric that says whether the last rollout of a fleet had no fault.
+func success(fleet string, hasSucceeded bool) metrics.Family {
+	family := metrics.Family{Name: "certbook_fleet_start_success", Help: "Whether the last rollout could begin, and could report its result."}
+	family.Set(map[bool]float64{true: 1}[hasSucceeded], "fleet", fleet)
+	return family
+}
+
+var (
+	successLines = lazy.Regexp(`(?m)^(# \w+ )?certbook_fleet_start_success\b.*\n`)
+	fleetLabel   = lazy.Regexp(`\{fleet="(.*?)"`)
+)
+
+// MarkFailed records a fault in the file of --metrics, and keeps what that says about the clusters. The name of the
+// fleet is only used if the file has none yet.
+func MarkFailed(file, fleet string) error {
+	earlier := earlierMetrics(file)
+	if match := fleetLabel().FindStringSubmatch(earlier); match != nil {
+		fleet = match[1]
+	}
+	text := bytes.NewBufferString(successLines().ReplaceAllString(earlier, ""))
+	return cmp.Or(metrics.Write(text, success(fleet, false)), replaceMetrics(file, text.Bytes()))
+}
+
+// earlierMetrics returns the text of a file of metrics, or "" if it cannot be read.
+func earlierMetrics(file string) string {
+	if info, err := os.Lstat(file); err != nil || !info.Mode().IsRegular() {
+		return ""
+	}
+	text, _ := os.ReadFile(file)
+	return string(text)
+}
+
+// WriteMetrics replaces the file of --metrics, unless its name is "".
 func (d *FleetDocument) WriteMetrics(name string) error {
+	var text bytes.Buffer
+	return cmp.Or(d.Metrics(&text), replaceMetrics(name, text.Bytes()))
+}
+
+// replaceMetrics replaces a file, unless its name is "". It must be a regular file: /dev/stdout would become one.
+func replaceMetrics(name string, text []byte) error {
 	if name == "" {
 		return nil
 	}
 	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
 		return display.Errorf("--metrics: %s is not a regular file; to print the metrics, use -o prometheus", name)
 	}
-	var text bytes.Buffer
-	if err := cmp.Or(d.Metrics(&text), system.Replace(name, text.Bytes(), 0o644)); err != nil { // node_exporter has a user of its own
+	if err := system.Replace(name, text, 0o644); err != nil { // node_exporter has a user of its own
 		return fmt.Errorf("--metrics: %w", err)
 	}
 	return nil
@@ -73,12 +110,8 @@ var clusterSeries = lazy.Regexp(`(?m)^certbook_fleet_cluster_(\w+)\{fleet="(.*?)
 
 // WithEarlierMetrics returns a copy that also has what a file of metrics says about the other clusters of the fleet.
 func (d *FleetDocument) WithEarlierMetrics(file string, all []fleet.Cluster) *FleetDocument {
-	var text []byte
-	if info, err := os.Lstat(file); err == nil && info.Mode().IsRegular() {
-		text, _ = os.ReadFile(file) // If it cannot be read, there is nothing to keep.
-	}
 	earlier := map[string]FleetCluster{}
-	for _, match := range clusterSeries().FindAllStringSubmatch(string(text), -1) {
+	for _, match := range clusterSeries().FindAllStringSubmatch(earlierMetrics(file), -1) {
 		metric, fleetName, name, wave, state, value := match[1], match[2], match[3], match[4], match[5], match[6]
 		c := earlier[name]
 		switch {
@@ -125,7 +158,7 @@ func (d *FleetDocument) Message(id string, changed int) *notify.Message {
 	if has(pending) || has(urgent) {
 		m.About = append(m.About, notify.Due)
 	}
-	if has(minor) {
+	if has(minor) || d.Fault != "" {
 		m.About = append(m.About, notify.Findings)
 	}
 	switch {
@@ -133,7 +166,7 @@ func (d *FleetDocument) Message(id string, changed int) *notify.Message {
 		return nil
 	case has(urgent):
 		m.Severity = "critical"
-	case m.Severity == "info" && d.worst() > good:
+	case m.Severity == "info" && (d.worst() > good || d.Fault != ""):
 		m.Severity = "warning"
 	}
 	var text strings.Builder
@@ -152,8 +185,9 @@ func (d *FleetDocument) Problems() string {
 	sum := sha256.New()
 	for _, c := range d.Clusters {
 		if c.level() > good {
-			fmt.Fprintln(sum, c.Name, c.State, c.Attention)
+			fmt.Fprintln(sum, c.Name, c.State, c.Attention, c.Urgent)
 		}
 	}
+	fmt.Fprint(sum, d.Fault != "")
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }

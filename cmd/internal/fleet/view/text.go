@@ -38,6 +38,9 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 	if d.Command == Plan && d.hasWaves() && d.Has(fleet.Due) {
 		out.WriteString("\n" + display.Wrap(d.course(s.Language, all), s.Width, 0) + "\n")
 	}
+	if d.Fault != "" {
+		end.WriteString(display.Wrap(s.Say("The last attempt to roll out has a problem: %s", oneLine(s.Language, d.Fault)), s.Width, 2) + "\n")
+	}
 	isOldNews := d.Command == Check && d.phase() == fleet.Complete
 	if !isOldNews {
 		for _, line := range d.conclusion(s.Language) {

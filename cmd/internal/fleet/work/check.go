@@ -28,6 +28,7 @@ func (c Cluster) Check(ctx context.Context, warn string) fleet.Report {
 		if steps := stepsBesidesRenewal(found); out.Fix == nil || len(steps) > 1 { // Otherwise one rollout is the whole route.
 			out.Next = describeRoute(steps)
 		}
+		out = c.adviseRepairIfDamaged(ctx, out, found)
 	}
 	return c.unlessOpen(c.unlessHarmed(out))
 }
@@ -98,7 +99,8 @@ func (c Cluster) Since(known time.Time) (out fleet.Report, at time.Time, newer b
 	stored, _ := status.In(c.RunDir).All() // without it, nothing is known to be fine
 	for _, s := range stored {
 		if s.Inventory == c.Inventory && s.Given == c.Name && !s.NextDue.IsZero() {
-			out = judge(overview.Overview{Time: s.Checked, Hosts: s.Hosts})
+			found := overview.Overview{Time: s.Checked, Hosts: s.Hosts}
+			out = c.adviseRepairIfDamaged(context.Background(), judge(found), found) // It only reads documents.
 		}
 	}
 	out.Run = last.ID

@@ -31,7 +31,7 @@ func (c Cluster) Look(ctx context.Context, playbook string) fleet.Report {
 		cause, _, _ := strings.Cut(health.Reason, "\n")
 		out.Attention, out.Reason = true, cause+"\n"+out.Reason
 	}
-	return out
+	return c.adviseRepairIfExpired(ctx, out)
 }
 
 func (c Cluster) plan(ctx context.Context, playbook string) fleet.Report {

@@ -76,7 +76,7 @@ func (c Cluster) Do(ctx context.Context, t fleet.Task) fleet.Report {
 	case t.Step == fleet.Look:
 		return c.Look(ctx, t.Playbook)
 	case t.Step == fleet.Run:
-		return c.run(ctx, t)
+		return c.adviseRepairIfExpired(ctx, c.run(ctx, t))
 	case t.Step == fleet.Verify:
 		return c.verify(ctx, t)
 	case t.Step == fleet.Recheck:
@@ -166,6 +166,13 @@ func reportOf(r *launch.Result) fleet.Report {
 	case r.Outcome == launch.Postponed:
 		out.Reason = strings.Join(report.NotNow(r.Report, r.Report.Postponed()), "; ")
 		out.Opens = windowOpens(r.Report)
+		for _, problem := range report.Problems(r.Report) {
+			if problem.Urgent {
+				out.Reason += "\n" + problem.What
+				out.Next = []string{problem.Cure}
+				break
+			}
+		}
 	case r.Attention:
 		out.Reason, out.Fix = mainFinding(found)
 		out.Reason = cmp.Or(out.Reason, strings.Join(r.Unfinished, "\n"), found.Sentence())

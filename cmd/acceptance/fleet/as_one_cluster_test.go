@@ -1,0 +1,72 @@
+//go:build full
+
+package fleet_test
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/cmd/certbook/sandbox"
+	"certbook/cmd/internal/cli"
+	"certbook/cmd/internal/clitest"
+)
+
+// These tests show that a fleet says about a cluster what Certbook says about that cluster alone.
+
+// fleetOfOne starts a fleet with the cluster c1, whose certificates are valid for some time.
+func fleetOfOne(t *testing.T, validFor time.Duration) gated {
+	t.Helper()
+	program, err := os.Executable()
+	require.NoError(t, err)
+	g := gated{t, t.TempDir()}
+	boxes, err := cli.DemoFleet(g.dir, program, 1, validFor)
+	require.NoError(t, err)
+	clitest.StartSandbox(t, boxes[0])
+	g.write("fleet.yaml", "%s", "{version: 1, retries: 0, clusters: [{name: c1, inventory: c1/inventory.yaml, overlays: [site.yaml]}]}")
+	g.write("site.yaml", "%s", "{version: 1, vars: {renew_before: 31d}}")
+	return g
+}
+
+// ends runs a command in a process of its own, as a rollout needs it, and returns its output.
+func ends(t *testing.T, want int, args ...string) string {
+	t.Helper()
+	r := clitest.Prepare(t, args...)
+	r.Starts(t)
+	code := r.Ends(t)
+	require.Equal(t, want, code, "%s%s", r.Out.String(), r.Errors.String())
+	return r.Out.String()
+}
+
+func TestPostponedClusterIsUrgentInAFleetToo(t *testing.T) {
+	t.Parallel()
+	g := fleetOfOne(t, sandbox.ValidFor)
+	for step, want := range map[string]string{
+		"action: maintenance-window, with: {zone: UTC, freezes: [{from: 2026-01-01, to: 2099-01-01}]}": "certificates expire before then",
+		"action: postpone, with: {reason: closed}":                                                     "less than 10d left",
+	} {
+		g.write("site.yaml", "{version: 1, insert: [{at: before_run, steps: [{id: hold, %s}]}]}", step)
+		ends(t, 4, "run", "--unattended", "-i", g.path("c1/inventory.yaml"), "-f", g.path("site.yaml"), "--run-dir", g.path("alone"))
+		require.Contains(t, ends(t, 4, "fleet", "run", g.path("fleet.yaml"), "--unattended", "--run-dir", g.path("runs")), want)
+	}
+}
+
+func TestFleetAdvisesTheRepairOfAnExpiredCluster(t *testing.T) {
+	t.Parallel()
+	g := fleetOfOne(t, -24*time.Hour)
+	onFleet := func(want int, args ...string) string {
+		return ends(t, want, append([]string{"fleet", args[0], g.path("fleet.yaml"), "--run-dir", g.path("runs")}, args[1:]...)...)
+	}
+	repair := regexp.MustCompile(`certbook (repair .*)`)
+	advised := repair.FindStringSubmatch(onFleet(4, "check"))
+	require.NotNil(t, advised)
+	require.Contains(t, advised[1], "-f "+g.path("site.yaml"))
+	require.Contains(t, onFleet(1, "run", "recover", "--yes"), advised[0])
+
+	ends(t, 0, append(strings.Fields(advised[1]), "--yes")...)
+	require.NotContains(t, onFleet(3, "status"), "urgent", "The fleet finds the run of the repair.")
+}

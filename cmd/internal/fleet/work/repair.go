@@ -1,0 +1,72 @@
+package work
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"certbook/actions/certs/overview"
+	"certbook/cmd/internal/fleet"
+	"certbook/playbooks/launch"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// A rollout changes no cluster that it cannot lock, and the lock needs an API server that works. So a cluster that is
+// damaged or has expired is left to 'certbook repair'. This file advises that command.
+
+// adviseRepairIfDamaged advises a repair if the route that a check has found begins with one.
+func (c Cluster) adviseRepairIfDamaged(ctx context.Context, out fleet.Report, found overview.Overview) fleet.Report {
+	route := found.Route()
+	first := slices.IndexFunc(route, func(s advice.Step) bool { return s.Kind == advice.KindRepair && s.Advice.Verb == advice.VerbRun })
+	if first < 0 {
+		return out
+	}
+	byHand := slices.DeleteFunc(slices.Clone(route[:first]), advice.Step.IsAutomatic)
+	out.Fix = nil
+	out.Next = append(describeRoute(byHand), c.repairAdvice(ctx))
+	return out
+}
+
+// adviseRepairIfExpired advises a repair if a plan or a run has failed on a cluster that has expired.
+func (c Cluster) adviseRepairIfExpired(ctx context.Context, out fleet.Report) fleet.Report {
+	if out.Outcome == fleet.Failed && out.HasExpired(time.Now()) {
+		out.Next = []string{c.repairAdvice(ctx)}
+	}
+	return out
+}
+
+// repairAdvice returns the command that repairs the cluster, with its name, run directory, overlays and variables.
+// A repair takes the settings of a renewal, so it gets only those overlays that fit one.
+func (c Cluster) repairAdvice(ctx context.Context) string {
+	o := c.Options
+	o.Lint, o.Notices, o.SignKey = true, nil, ""
+	o.Overlays, o.SiteOverlays = slices.Concat(c.SiteOverlays, c.Overlays), nil
+	scope, fits := renewalScope(ctx, o)
+	if !fits {
+		overlays := o.Overlays
+		o.Overlays, o.Vars, o.Set = nil, nil, nil
+		scope, _ = renewalScope(ctx, o)
+		for _, overlay := range overlays {
+			more := o
+			more.Overlays = append(slices.Clip(o.Overlays), overlay)
+			if wider, fits := renewalScope(ctx, more); fits {
+				o, scope = more, wider
+			}
+		}
+	}
+	return display.Message("to repair the cluster with one command: %s", scope.Complete(advice.Advice{Verb: advice.VerbRepair}).Command())
+}
+
+// renewalScope returns the flags of a renewal with some options. If its documents do not compile, the scope has only
+// the inventory, so that the command never means this machine.
+func renewalScope(ctx context.Context, o launch.Options) (scope advice.Scope, compiles bool) {
+	job, err := launch.New(o).Load(ctx, advice.Renew)
+	if err == nil {
+		_, err = job.Compile()
+	}
+	if err != nil {
+		return advice.Scope{Hosts: []string{"-i", o.Inventory}, Cluster: o.Name, RunDir: o.RunDir}, false
+	}
+	return job.Scope(), true
+}
