@@ -101,6 +101,7 @@ func Registry(c Context) engine.Registry {
 		"renew-certs":          renew.RenewCertsSpec(),         // runs the host's kubeadm on copies
 		"gen-kubeconfig":       renew.GenKubeconfigSpec(),      // replaces a kubeconfig that is missing or has the wrong certificate
 		"renew-kubelet-server": renew.RenewKubeletServerSpec(), // renews kubelet.crt, which kubeadm does not
+		"restore-worker":       renew.RestoreWorkerSpec(),      // makes the lost and damaged files of a worker again
 		"request-certs":        external.RequestCertsSpec(),    // writes requests for an external CA
 		"sign-certs":           external.SignCertsSpec(),       // signs them on the host that has the CA's key
 		"install-certs":        external.InstallCertsSpec(),    // installs what was signed

@@ -3,6 +3,7 @@
 #
 # - the client certificate of a worker, if it has expired, as after a control plane
 #   outage of several weeks. Without one the kubelet does not start.
+# - ca.crt, kubelet.conf and the client certificate of a worker, if they are lost or damaged.
 # - the serving certificate that the kubelet of a worker has generated for itself.
 # - with approve_requests, the serving certificate of any node with serverTLSBootstrap.
 #
@@ -47,11 +48,11 @@ plays:
     steps:
       - id: expiry
         action: check-expiry
-        with: {before: "${vars.before}"}
+        with: {before: "${vars.before}", keys: true}
 
       - id: preflight
         action: preflight
-        with: {cluster: false}
+        with: {cluster: false, signer: certbook}
 
   # Overlays insert steps at the places (docs/customizing.md). A play that has
   # only a place is left out if none does.
@@ -69,8 +70,10 @@ plays:
     serial: all
     on_failure: continue
     steps:
+      # A worker with damaged files cannot make a request. The step restore_worker is for it.
       - id: requests
         action: request-certs
+        when: none(steps.expiry.certificates, .name in ["ca", "kubelet.conf", "kubelet.conf/ca", "kubelet-client"] && .reason != "")
         with:
           to: ${vars.exchange}/${host.name}
           names: ["${any(steps.expiry.certificates, .name == 'kubelet-client') ? 'kubelet-client' : 'kubelet.conf'}"]
@@ -109,8 +112,16 @@ plays:
           node: ${steps.preflight.node}
           kubeadm: ${steps.preflight.kubeadm}
 
+      - id: restore_worker
+        action: restore-worker
+        when: any(steps.expiry.certificates, .name in ["ca", "kubelet.conf", "kubelet.conf/ca", "kubelet-client"] && .reason != "")
+        with:
+          before: ${vars.before}
+          hosts: '${map(values(hosts), ({name: .name, address: .addr, node: .steps?.preflight?.node ?? ""}))}'
+
       - id: install
         action: install-certs
+        when: steps.restore_worker.skipped
         with:
           from: ${vars.exchange}/${host.name}
           names: ["${any(steps.expiry.certificates, .name == 'kubelet-client') ? 'kubelet-client' : 'kubelet.conf'}"]
@@ -123,12 +134,19 @@ plays:
         when: steps.preflight.kubelet_embedded && any(steps.expiry.certificates, .name == "kubelet-client")
         with: {name: kubelet, before: "${vars.before}"}
 
+      # A kubelet exits if its own serving certificate or key is damaged, and makes
+      # both again if neither is there.
+      - id: kubelet_pair
+        action: renew-kubelet-server
+        when: vars.renew_kubelet_server
+        with: {only_remove: true}
+
       - id: kubelet
         action: restart-service
         with:
           name: kubelet
           reads: [/etc/kubernetes/kubelet.conf]
-          force: ${len(steps.install.installed) > 0}
+          force: ${steps.restore_worker.changed || steps.install.changed || steps.kubelet_pair.changed}
           health_url: http://127.0.0.1:10248/healthz
 
       # The kubelet reports to the API server with the new certificate.

@@ -22,7 +22,7 @@
 #   proofs          healthy_after, verify, result, renewed_good
 #   an external CA  requests, signed, install
 #   new names       check_sans, verify_sans, publish_sans
-#   other files     backup_pki, user_kubeconfigs, kubelet_server
+#   other files     backup_pki, user_kubeconfigs, kubelet_pair, kubelet_server
 #
 # Step 1 runs on all masters first; if one is not ready, nothing is changed anywhere.
 # Steps 2 to 7 run on one master at a time. If a step fails, that master is rolled

@@ -10,8 +10,8 @@
 # place of those that another CA has signed, and restarts. Keys pass through the
 # controller's memory only. Without from, the masters must agree on the key; a
 # certificate that none of them has is taken from a copy, or signed again. A master
-# that has missed a rotation gets the keys of those that have made it. If expired or
-# lost certificates have brought the control plane down, all masters are changed at once.
+# that has missed a rotation gets the keys of those that have made it. Masters that
+# are down because of expired or lost files are changed first, and all at once.
 #
 # A second run changes nothing.
 version: 1
@@ -78,22 +78,33 @@ plays:
         action: install-cas
         with: {cas: "${filter(steps.chosen.cas, .from == host.name)}"}
 
-  # A control plane that is down is changed on all masters at once, as in the playbook
-  # recover, because a single member of etcd would find no quorum. If this fails, the
-  # new files stay: restoring lost or expired ones would not help.
+  # The masters that are down come first, because the cluster may not be able to spare
+  # another. Each gets all its files, and only then starts. They are changed at once,
+  # since a single member of etcd may find no quorum. If this fails, the new files
+  # stay: restoring lost or expired ones would not help.
   - name: revive
     hosts: masters
     serial: all
     on_failure: stop
     steps:
+      - place: before_host
+        with:
+          node: ${steps.machine.node}
+          kubeadm: ${steps.machine.kubeadm}
+          down: true
+
       - id: revive_files
         action: install-cas
-        when: steps.chosen.down
+        when: steps.chosen.down || (steps?.own_cas?.down ?? false)
         with: {cas: "${filter(steps.chosen.cas, .from != host.name)}"}
 
-      - {include: steps/revive.yaml, as: revive, when: steps.chosen.down}
+      - {include: steps/revive.yaml, as: revive, when: not steps.revive_files.skipped}
 
-  # The damaged masters come first: the cluster may not be able to spare another.
+      - place: after_host
+    finally:
+      - place: always_after_host
+
+  # The masters that still work get their CAs one at a time.
   - name: restore
     hosts: masters
     serial: 1
@@ -115,9 +126,7 @@ plays:
         when: not steps.chosen.down
         with: {cas: "${filter(steps.chosen.cas, .from != host.name)}"}
 
-      # A master that is down is repaired here even if its CAs are right. The play
-      # renew could restart no master before it.
-      - {include: steps/adopt-cas.yaml, as: ca, when: 'not steps.chosen.down && (steps.ca_source.changed || steps.ca_files.changed || (steps?.own_cas?.down ?? false))'}
+      - {include: steps/adopt-cas.yaml, as: ca, when: steps.revive_files.skipped && (steps.ca_source.changed || steps.ca_files.changed)}
 
       - place: after_host
     finally:

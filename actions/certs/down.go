@@ -13,16 +13,15 @@ import (
 // noteWhatIsDown asks the host's etcd and API server whether a certificate has taken them out of service. The files
 // alone do not tell, because a process that is running keeps its connections, and does not need the kubelet.
 func (e *Expiry) noteWhatIsDown(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, now time.Time) {
+	if !pki.StopsMaster(found, now) {
+		return
+	}
 	isDown := func(component string) bool {
 		m, exists := layout.Pods.Component(component)
 		return exists && node.HealthProblem(ctx, p, nil, m.HealthURLs()...) != ""
 	}
-	stopsKubelet := pki.StopsKubelet(found, now)
-	mayStopEtcd := stopsKubelet || pki.StopsEtcd(found, now)
-	e.EtcdDown = mayStopEtcd && isDown(kube.Etcd)
-
-	// After a reboot, nothing runs until the kubelet does. The API server then needs the kubelet's certificate, too.
-	if stopsKubelet && e.APIExpired == 0 && isDown(kube.APIServer) {
+	e.EtcdDown = isDown(kube.Etcd)
+	if e.APIExpired == 0 && isDown(kube.APIServer) {
 		e.APIExpired = 1
 		e.PlaneExpired = max(e.PlaneExpired, 1)
 	}

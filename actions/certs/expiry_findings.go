@@ -138,10 +138,8 @@ func cannotBeRead(path, reason string) string {
 // workers alone, and by default the playbook kubelets waits longer than a check does.
 func (a *CheckExpiry) adviceOnWorker(c concern) advice.Advice {
 	switch {
-	case c.state == kube.Expired:
-		return advice.Run(advice.Kubelets)
 	case c.state != kube.Due:
-		return c.cure
+		return advice.Run(advice.Kubelets)
 	case isKubeletClient(c.Found):
 		return advice.Run(advice.Kubelets, "before="+a.Before.String())
 	case a.Before.Std() != defaultBefore:

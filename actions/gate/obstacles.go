@@ -13,6 +13,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -35,11 +36,8 @@ func (a *Preflight) report(ctx context.Context, p engine.Probe) (engine.Result, 
 
 	needsKubeadm := !s.layout.Worker && !isEtcdUnitHost(s.layout) && a.Signer != "certbook"
 	if problem := versions(s.layout, s.kubeadm, s.kubeadmErr, &Readiness{}); problem != nil && needsKubeadm {
-		res.Findings = append(res.Findings, engine.Finding{
-			Code: codes.Kubeadm,
-			What: problem.Error(),
-			Cure: display.Message("install the kubeadm of the cluster's version, or renew without kubeadm: add --set signer=certbook"),
-		})
+		cannotSign := engine.Finding{Code: codes.Kubeadm, What: display.Message("%v, or let Certbook sign in its place", problem)}
+		res.Findings = append(res.Findings, cannotSign.With(advice.Run(advice.Renew, "signer=certbook")))
 	}
 	if len(res.Findings) > 0 || !a.Running { // The logs would only show the consequences of these obstacles.
 		return res, nil

@@ -324,8 +324,10 @@ func keys(layout kube.Layout, found []kube.Found, public map[string][]byte, prob
 			continue
 		}
 		key, ok := public[f.KeyFile]
+		_, isMadeByKubelet := kube.OwnPair([]kube.Found{f})
 		switch {
-		case kube.IsKubeletClient(f.Name) && !f.External: // gen-kubeconfig replaces it
+		case kube.IsKubeletClient(f.Name) && (!f.External || layout.Worker): // gen-kubeconfig or restore-worker replaces it.
+		case isMadeByKubelet: // renew-kubelet-server replaces it.
 		case !ok:
 			problem("%s: %s has no readable private key; keys with a passphrase are not supported", f.Name, f.KeyFile)
 		case !certificate.HasKeyOf(key, leaf):

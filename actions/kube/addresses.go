@@ -50,6 +50,30 @@ func (l Layout) dialedHosts() (dialed []dialedHost) {
 	return dialed
 }
 
+// setAsideForeignServers finds the kubeconfigs that were copied from another master, and takes their servers out of
+// l.Servers. kubeadm lets the components and the kubelet of a master use the API server of that master, or the one in
+// admin.conf. Any other IP address, for which this master's certificate is not valid, is that of another master.
+func (l *Layout) setAsideForeignServers() {
+	api, _ := l.Pods.Component(APIServer)
+	own, endpoint := api.Args.Value("advertise-address"), hostname(l.Servers[ConfigDir+"/admin.conf"])
+	served, _ := l.Chain(l.pki("apiserver.crt")) // A lost certificate is valid for no address.
+	l.foreignServers = map[string]string{}
+	if own == "" || endpoint == "" {
+		return
+	}
+	for _, file := range []string{ConfigDir + "/controller-manager.conf", ConfigDir + "/scheduler.conf", l.Kubelet.Kubeconfig} {
+		host := hostname(l.Servers[file])
+		isOtherAddress := net.ParseIP(host).IsGlobalUnicast() && host != own && host != endpoint
+		isServed := slices.ContainsFunc(append(l.alsoServed(), served), func(chain []*x509.Certificate) bool {
+			return len(chain) > 0 && chain[0].VerifyHostname(host) == nil
+		})
+		if isOtherAddress && !isServed {
+			l.foreignServers[file] = l.Servers[file]
+			delete(l.Servers, file)
+		}
+	}
+}
+
 // httpsHosts returns the hosts of those URLs that use TLS.
 func httpsHosts(urls []string) (hosts []string) {
 	for _, raw := range urls {
@@ -63,7 +87,7 @@ func httpsHosts(urls []string) (hosts []string) {
 // verifiedName returns the name that the client with a kubeconfig requires in the API server's certificate, or "".
 func (l Layout) verifiedName(file string) string {
 	cluster, _, ok := l.currentContext(file)
-	if !ok || cluster.Insecure {
+	if !ok || cluster.Insecure || l.foreignServers[file] != "" {
 		return ""
 	}
 	return cmp.Or(cluster.ServerName, cmp.Or(httpsHosts([]string{cluster.Server})...))

@@ -169,7 +169,9 @@ func consumers(name string) []string {
 func (l Layout) kubeletCerts() []Cert {
 	var certs []Cert
 	// kubelet.conf usually refers to the rotated certificate. The file is only listed itself if it does not, or is damaged.
-	if conf := l.Kubelet.Kubeconfig; l.Kubelet.Embedded || !l.hasCredentials(conf) {
+	conf := l.Kubelet.Kubeconfig
+	isDamaged := !l.hasCredentials(conf) || l.foreignServers[conf] != ""
+	if l.Kubelet.Embedded || isDamaged {
 		certs = append(certs, Cert{
 			Name:      "kubelet.conf",
 			Path:      conf,
@@ -229,6 +231,7 @@ func (l Layout) kubeletServerCert() Cert {
 		c.CA, c.RenewedBy = "ca", ByKubelet
 		return c
 	}
+	c.Optional = !l.Exists(c.KeyPath)                                     // The kubelet makes both files, but does not start if only one is there.
 	if chain, err := l.Chain(c.Path); err == nil && !SelfMade(chain[0]) { // Somebody has replaced the kubelet's own.
 		c.RenewedBy = ByIssuer
 	}
@@ -241,7 +244,9 @@ func (l Layout) hasCredentials(file string) bool {
 	if !ok {
 		return false
 	}
-	hasKey := user.HasKey || user.KeyFile != ""
+	// A file that was cut off in its last line refers to a key that does not exist.
+	keyFile := kubeconfig.Absolute(user.KeyFile, file)
+	hasKey := user.HasKey || user.KeyFile != "" && (user.KeyFile == user.CertFile || l.Exists(keyFile))
 	return hasKey || user.Token || user.Exec
 }
 

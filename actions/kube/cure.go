@@ -41,12 +41,9 @@ func (l Layout) Advice(f Found) (fix advice.Advice, renewed bool) {
 	case f.Kind == KindCA:
 		return l.adviceForCA(f), false
 	case isMadeByKubelet:
-		return l.adviceForOwnPair(f)
+		return adviceForOwnPair(f), true
 	case f.Name == "kubelet-server":
 		return advice.Manual(display.Message("get a new one from its issuer, replace the file and restart the kubelet")), false
-	case l.Worker && (f.Fault == NotAccepted || f.Fault == OtherSubject): // The worker cannot prove which node it is.
-		return advice.Manual(display.Message("join the node again: 'kubeadm reset' there, " +
-			"then what 'kubeadm token create --print-join-command' prints on a master")), false
 	case l.Worker:
 		return advice.Run(advice.Kubelets), true
 	case f.External && !f.Sound():
@@ -67,7 +64,7 @@ func (l Layout) isWrongCopyOnMaster(f Found) bool {
 func (l Layout) adviceForCA(ca Found) advice.Advice {
 	switch {
 	case l.Worker && !ca.Sound():
-		return advice.Run(advice.Extend, "ca_validity=0") // That run only hands out the CAs of the masters.
+		return advice.Run(advice.Kubelets)
 	case l.Worker, ca.IsCopy(), l.Exists(ca.KeyPath):
 		return advice.Run(advice.Extend)
 	}
@@ -76,12 +73,11 @@ func (l Layout) adviceForCA(ca Found) advice.Advice {
 }
 
 // adviceForOwnPair returns the fix for the serving certificate that a kubelet generates when it starts without one.
-func (l Layout) adviceForOwnPair(f Found) (fix advice.Advice, renewed bool) {
+func adviceForOwnPair(f Found) advice.Advice {
 	if f.Sound() {
-		return advice.Manual(fmt.Sprintf("rm %s %s && systemctl restart kubelet", f.Path, f.KeyPath)), true
+		return advice.Manual(fmt.Sprintf("rm %s %s && systemctl restart kubelet", f.Path, f.KeyPath))
 	}
-	isIncomplete := f.Leaf() == nil || !l.Exists(f.KeyPath)
-	return advice.Manual(fmt.Sprintf("rm -f %s %s && systemctl restart kubelet", f.Path, f.KeyPath)), isIncomplete
+	return advice.Manual(fmt.Sprintf("rm -f %s %s && systemctl restart kubelet", f.Path, f.KeyPath))
 }
 
 // Pending reports whether an earlier step of a plan would replace a certificate.

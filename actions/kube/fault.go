@@ -19,7 +19,7 @@ type Fault string
 // The faults of a certificate. If several apply, only one is reported.
 const (
 	OtherSigner  Fault = "other-signer"  // The peer does not trust the signer.
-	OtherAddress Fault = "other-address" // The certificate lacks a name by which clients connect; see Layout.Lacks.
+	OtherAddress Fault = "other-address" // The certificate lacks a name by which clients connect, or its kubeconfig names another master.
 	OtherKey     Fault = "other-key"     // The private key is missing, unreadable, or that of another certificate.
 	OtherCA      Fault = "other-ca"      // The kubeconfig has a damaged, foreign or outdated copy of the CA.
 
@@ -70,6 +70,9 @@ func (l Layout) firstFault(f Found, found []Found, public map[string][]byte) (Fa
 	}
 	if names := l.Lacks(f); len(names) > 0 {
 		return OtherAddress, display.Message("%s is not valid for %s, which clients use to connect", f.Path, input.Clip(strings.Join(names, ", ")))
+	}
+	if server := l.foreignServers[f.Path]; server != "" {
+		return OtherAddress, display.Message("%s names %s, which is neither this master nor the server in admin.conf", f.Path, input.Clip(server))
 	}
 	if problem := l.keyProblem(f, public); problem != "" {
 		return OtherKey, problem

@@ -58,6 +58,8 @@ type Layout struct {
 
 	switched    []string // kubeconfigs whose current context is not the administrator's; see selectAdminContexts
 	contextless []string // those of them whose current context does not exist
+
+	foreignServers map[string]string // the servers that were left out of Servers; see setAsideForeignServers
 }
 
 // Node is the node's name in Kubernetes, which may differ from the hostname.
@@ -95,6 +97,7 @@ func Survey(files []File) Layout {
 	l.Etcd = l.etcdTopology()
 	l.selectAdminContexts()
 	l.Servers = l.serversOfKubeconfigs()
+	l.setAsideForeignServers()
 	l.Node = l.node()
 	l.ExternalCAs = l.casWithoutKey()
 	l.ServiceAccountKey = l.Exists(l.pki("sa.key"))

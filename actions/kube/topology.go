@@ -82,7 +82,8 @@ func (l Layout) isEtcdOnly() bool {
 // files is still a master.
 func (l Layout) isWorker() bool {
 	hasFilesOfMaster := l.Exists(ConfigDir+"/controller-manager.conf") || slices.ContainsFunc(l.files, l.isKeyOfControlPlane)
-	return l.Exists(l.Kubelet.Kubeconfig) && !hasFilesOfMaster && !l.hasComponent()
+	hasJoined := l.Exists(l.Kubelet.Kubeconfig) || l.Exists(kubeadmFlags)
+	return hasJoined && !hasFilesOfMaster && !l.hasComponent()
 }
 
 // isKeyOfControlPlane reports whether a file is a private key that no worker has. Kubespray gives workers a copy of the

@@ -17,6 +17,8 @@ type hostFacts struct {
 	layout  kube.Layout
 	version kube.Version
 	now     time.Time
+
+	otherMasters func() []kube.Layout // Only the design of new certificates has it.
 }
 
 // Apply implements engine.Applier. It tries the chosen configuration of kubeadm, and a generated one if the

@@ -2,6 +2,7 @@ package renew
 
 import (
 	"context"
+	"slices"
 
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -31,6 +32,9 @@ func (a *GenKubeconfig) examineExisting(ctx context.Context, p engine.Probe, lay
 		} else if isRefused(f) && f.Leaf().Equal(old.client.Leaf()) {
 			old.client.Fault = f.Fault
 		}
+		if f.Path == a.path() && f.Fault == kube.OtherAddress { // It names another master, so none of it can be kept.
+			old.cluster.Server, old.file.Data = "", nil
+		}
 	}
 	publicKeys, err := p.PublicKeys(ctx, old.client.KeyFile)
 	if !certificate.HasKeyOf(publicKeys[old.client.KeyFile], old.client.Leaf()) {
@@ -43,7 +47,7 @@ func (a *GenKubeconfig) examineExisting(ctx context.Context, p engine.Probe, lay
 // subject has rights is left to renew-certs, which asks the API server.
 func isRefused(f kube.Found) bool {
 	isOtherNode := f.Fault == kube.OtherSubject && kube.IsKubeletClient(f.Name)
-	return isOtherNode || f.Fault == kube.OtherSigner || f.Fault == kube.NotAccepted
+	return isOtherNode || slices.Contains([]kube.Fault{kube.OtherSigner, kube.NotAccepted, kube.OtherAddress}, f.Fault)
 }
 
 // readExisting reads the existing file and its certificate. A damaged file is no error, because the step replaces it.

@@ -37,6 +37,9 @@ type GenKubeconfig struct {
 
 	workspace engine.Workspace
 
+	// A worker must not choose what a master signs for it. restore-worker sets this when it has confirmed ClientName.
+	isConfirmedWorker bool
+
 	// The first Check decides these.
 	onlyCAIsWrong bool      // The certificate is good, so only the copy of the CA is replaced.
 	remoteSigner  signer.CA // Its Host is nil unless another master signs.
@@ -215,11 +218,11 @@ func (a *GenKubeconfig) canGetCertificateHere(old existingKubeconfig, layout kub
 	return getsRotatedPair || a.canReferToRotatedPair(layout, now)
 }
 
-// findRemoteSigner reports whether the certificate of a master's kubelet is lost or damaged, and another master can
-// sign a new one. It notes that master for Apply.
+// findRemoteSigner reports whether the certificate of a kubelet is lost or damaged, and another host can sign a new
+// one. It notes that master for Apply.
 func (a *GenKubeconfig) findRemoteSigner(ctx context.Context, p engine.Probe, old existingKubeconfig, layout kube.Layout) (found bool) {
 	isKubeletOfMaster := a.Name == kubelet && !layout.Worker
-	if !isKubeletOfMaster || old.client.Sound() {
+	if mayAsk := a.isConfirmedWorker || isKubeletOfMaster && !old.client.Sound(); !mayAsk {
 		return false
 	}
 	a.remoteSigner, found = issue.SignerElsewhere(ctx, p, clusterCA(layout))

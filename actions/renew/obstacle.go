@@ -50,7 +50,7 @@ func moveAway(file string) string {
 func (t *target) kubeconfig(layout kube.Layout) issue.Kubeconfig {
 	file, _ := layout.File(t.Path)
 	config, _ := kubeconfig.ParseKubeconfig(file.Data) // A damaged kubeconfig has no entries.
-	described := issue.Kubeconfig{Old: file, Server: layout.ServerFor(t.Path), MendCA: true}
+	described := issue.Kubeconfig{Old: file, Server: t.server, MendCA: true}
 	if t.expected().NeedsStandIn(layout) {
 		described.MayRewrite = !hasExtraEntries(config)
 	} else {
@@ -58,7 +58,8 @@ func (t *target) kubeconfig(layout kube.Layout) issue.Kubeconfig {
 	}
 	cluster, _, _ := config.Current()
 	needsCA := !kube.Find(kube.Inventory(layout, nil), t.Name+"/ca").Absent
-	if needsCA && !cluster.HasCA { // The old text has no line for the CA, so it cannot be kept.
+	lacksLineForCA := needsCA && !cluster.HasCA
+	if lacksLineForCA || t.Fault == kube.OtherAddress { // The old text cannot be kept.
 		described.Old.Data = nil
 	}
 	return described

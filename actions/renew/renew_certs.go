@@ -98,8 +98,9 @@ A certificate is also issued again, whatever its dates are, if it is missing (se
 damaged, is not signed by its CA, lacks its key or the host's address, or is in a
 kubeconfig with a damaged, foreign or outdated copy of the CA. So is one whose peer
 refuses its usages, key, signature or subject; it gets kubeadm's. It keeps its names. A
-lost one gets the names in the host's files and the cluster's configuration, and
-those of the certificate that is still served or was last replaced. What kubeadm
+lost one, or that of another master, gets the names in the host's files and the
+cluster's configuration, and those of the certificate that is still served or was
+last replaced, or else those that the other masters have besides their own. What kubeadm
 does not keep of a certificate made with another tool (country, unit, URIs, more
 key usages, an odd type of key) is a warning, also in a plan.
 
@@ -175,7 +176,7 @@ func (a *RenewCerts) find(ctx context.Context, p engine.Probe, layout kube.Layou
 	if len(a.targets) == 0 {
 		return res, nil
 	}
-	warnings, err := a.prepare(ctx, p, hostFacts{layout: layout, now: now}, chosen.found)
+	warnings, err := a.prepare(ctx, p, hostFacts{layout: layout, now: now, otherMasters: readOtherMasters(ctx, p)}, chosen.found)
 	if err != nil {
 		return res, err
 	}

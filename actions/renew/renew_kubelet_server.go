@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/actions/restart"
@@ -22,6 +23,8 @@ import (
 type RenewKubeletServer struct {
 	Before schema.Duration `yaml:"before" default:"30d" doc:"regenerate the certificate if it expires within this time"`
 	Wait   schema.Duration `yaml:"wait" default:"2m" doc:"how long to wait until the kubelet is healthy and serves the new certificate"`
+
+	OnlyRemove bool `yaml:"only_remove" doc:"only move aside a damaged pair, with which the kubelet would not start; a later step must restart it"`
 
 	files     issue.Files
 	applied   bool
@@ -39,7 +42,7 @@ func RenewKubeletServerSpec() engine.Spec {
 		Summary: "have the kubelet regenerate its own serving certificate",
 		Doc: `A kubelet without a configured serving certificate generates one, kubelet.crt
 with kubelet.key, at its first start. It is valid for a year, and the kubelet
-never renews it. If it is due, this action moves both files aside and restarts the
+never renews it. If it is due or damaged, this action moves both files aside and restarts the
 kubelet, which generates new ones, and waits until the kubelet is healthy and
 serves the new certificate. Pods are not restarted.
 
@@ -59,11 +62,11 @@ var _ engine.Reverter = (*RenewKubeletServer)(nil)
 
 // ownPair is the certificate and key that a kubelet has generated itself, and the certificate that it serves.
 type ownPair struct {
-	found        kube.Found
-	state        kube.State
-	isIncomplete bool              // Only one of the two files exists.
-	served       *x509.Certificate // nil if the kubelet does not answer
-	now          time.Time
+	found  kube.Found
+	state  kube.State
+	damage string            // It says why the kubelet would not start with these files, or is "".
+	served *x509.Certificate // nil if the kubelet does not answer
+	now    time.Time
 }
 
 // readPair returns the kubelet's own pair, or nil if it serves a certificate that it did not generate itself.
@@ -76,8 +79,20 @@ func (a *RenewKubeletServer) readPair(ctx context.Context, p engine.Probe) (*own
 	if !isOwn {
 		return nil, nil
 	}
-	hasCertificate, hasKey := !found.Absent, layout.Exists(found.KeyPath)
-	pair := &ownPair{found: found, state: found.State(now, a.Before.Std()), isIncomplete: hasCertificate != hasKey, now: now}
+	publicKeys, err := node.PublicKeysOf(ctx, p, layout, []kube.Found{found})
+	if err != nil {
+		return nil, err
+	}
+	pair := &ownPair{found: found, state: found.State(now, a.Before.Std()), now: now}
+	switch hasKey := layout.Exists(found.KeyPath); {
+	case found.Absent && !hasKey: // The kubelet makes both at its next start.
+	case found.Absent || !hasKey:
+		pair.damage = "certificate or key is missing"
+	case found.Leaf() == nil:
+		pair.damage = "unreadable: " + found.Reason
+	case !certificate.HasKeyOf(publicKeys[found.KeyPath], found.Leaf()):
+		pair.damage = display.Message("does not match its private key")
+	}
 	if leaf, err := node.ServedLeaf(ctx, p, layout.Kubelet.Address); err == nil {
 		if !kube.SelfMade(leaf) {
 			return nil, nil
@@ -90,7 +105,7 @@ func (a *RenewKubeletServer) readPair(ctx context.Context, p engine.Probe) (*own
 // mustBeRemoved reports whether the files keep the kubelet from generating a good pair at its next start.
 func (o *ownPair) mustBeRemoved() bool {
 	hasBadCertificate := !o.found.Absent && o.state != kube.OK
-	return o.isIncomplete || hasBadCertificate
+	return o.damage != "" || hasBadCertificate
 }
 
 // isServed reports whether the kubelet serves the certificate on disk.
@@ -101,10 +116,8 @@ func (o *ownPair) isServed() bool {
 // problem says why the kubelet must be restarted, or returns "".
 func (o *ownPair) problem() string {
 	switch {
-	case o.isIncomplete:
-		return "certificate or key is missing"
-	case o.mustBeRemoved() && o.found.Leaf() == nil:
-		return "unreadable: " + o.found.Reason
+	case o.damage != "":
+		return o.damage
 	case o.mustBeRemoved():
 		return stateAndTimeLeft(o.found, o.state, o.now)
 	case o.served != nil && !o.isServed():
@@ -126,6 +139,9 @@ func (a *RenewKubeletServer) Check(ctx context.Context, p engine.Probe) (engine.
 		}}}, nil
 	}
 	change := engine.Change{Subject: "kubelet-server", Path: pair.found.Path}
+	if a.OnlyRemove {
+		return a.checkRemoval(pair, change), nil
+	}
 	isRegenerated := a.applied && pair.isServed() // The step is then done, even if the new certificate is due as well.
 	switch problem := pair.problem(); {
 	case problem != "" && !isRegenerated:
@@ -142,6 +158,19 @@ func (a *RenewKubeletServer) Check(ctx context.Context, p engine.Probe) (engine.
 	return engine.Result{}, nil
 }
 
+// checkRemoval is Check for a step with only_remove.
+func (a *RenewKubeletServer) checkRemoval(pair *ownPair, change engine.Change) engine.Result {
+	change.To = display.Message("made again by the kubelet at its next start")
+	switch {
+	case pair.damage != "":
+		change.From = pair.damage
+		return engine.Result{Changes: []engine.Change{change}}
+	case a.applied:
+		return engine.Result{Done: []engine.Change{change}}
+	}
+	return engine.Result{}
+}
+
 // Apply implements engine.Applier.
 func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 	pair, err := a.readPair(ctx, h)
@@ -153,6 +182,10 @@ func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 		if err := a.files.Retire(ctx, h, pair.found.Path, pair.found.KeyPath); err != nil {
 			return err
 		}
+	}
+	if a.OnlyRemove {
+		a.applied = true
+		return nil
 	}
 	err = a.restart(ctx, h)
 	a.applied = err == nil
@@ -191,6 +224,9 @@ func (a *RenewKubeletServer) restart(ctx context.Context, h engine.Host) error {
 
 // Revert implements engine.Reverter.
 func (a *RenewKubeletServer) Revert(ctx context.Context, h engine.Host) error {
+	if a.OnlyRemove { // With the damaged files, the kubelet would not start again.
+		return nil
+	}
 	if err := a.files.Revert(ctx, h); err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +39,7 @@ type target struct {
 	// The method design sets these.
 	want      *x509.Certificate // subject, names and usages of the successor; the rest is the old certificate's
 	algorithm string            // the type of the successor's key
+	server    string            // the API server that a kubeconfig names
 }
 
 // changeSANs notes a change of the subject alternative names. It returns why the change cannot be made, or "".
@@ -66,6 +66,8 @@ func damageOf(f kube.Found) string {
 		return string(kube.Missing)
 	case f.Leaf() == nil:
 		return string(kube.Unreadable)
+	case f.Fault == kube.OtherAddress && f.Kind != kube.KindPKI:
+		return display.Message("names the API server of another master")
 	}
 	return map[kube.Fault]string{
 		kube.OtherSigner:  display.Message("not signed by its CA"),
@@ -83,10 +85,13 @@ func (t *target) design(ctx context.Context, p engine.Probe, facts hostFacts, fo
 	if t.certbookSigns {
 		t.algorithm = kube.CommonAlgorithm(found)
 	}
-	if t.Leaf() == nil {
+	if t.Leaf() == nil || t.isOfAnotherMaster(facts) {
 		warnings = t.reconstruct(ctx, p, facts, kube.ChainOf(found, t.CA))
 	} else {
 		warnings = t.inherit(facts)
+	}
+	if t.Kind == kube.KindKubeconfig {
+		t.server = serverFor(t.Path, facts)
 	}
 	if !t.sansChange.Empty() {
 		t.want = t.sansChange.Apply(t.want)
@@ -129,79 +134,6 @@ func reduceForKubeadm(c *x509.Certificate) (lost []string) {
 // traits lists the parts of a certificate's subject, its names and its usages.
 func traits(c *x509.Certificate) []string {
 	return slices.Concat(strings.Split(certificate.Subject(c), ","), certificate.SANs(c), certificate.KeyUsages(c), certificate.EKUs(c))
-}
-
-// reconstruct designs a certificate whose file is lost. It gets what kubeadm would give it, and
-// the names of every predecessor that can still be found.
-func (t *target) reconstruct(ctx context.Context, p engine.Probe, facts hostFacts, ca []*x509.Certificate) (warnings []string) {
-	var hasAllNames bool
-	if t.want, hasAllNames = facts.layout.Usual(t.Name, facts.version, nil); hasAllNames {
-		return nil
-	}
-	if stored, err := node.QueryCluster(ctx, p, facts.layout, kube.ConfigurationPath); err == nil {
-		t.want, hasAllNames = facts.layout.Usual(t.Name, facts.version, stored[0])
-	}
-	for _, old := range t.predecessors(ctx, p, facts.layout) {
-		// Anybody could listen on the port, so only a serving certificate of the CA counts.
-		isGenuine := certificate.SignedBy(old, ca) != nil && slices.Contains(old.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
-		if isGenuine {
-			t.want.DNSNames = append(t.want.DNSNames, old.DNSNames...)
-			t.want.IPAddresses = append(t.want.IPAddresses, old.IPAddresses...)
-			hasAllNames = true
-		}
-	}
-	if hasAllNames {
-		return nil
-	}
-	return []string{display.Message("%s gets the names in this host's files, %s; if it had more (certSANs), they are unknown, "+
-		"because neither an earlier certificate nor the cluster's configuration can be read", t.Path, strings.Join(certificate.SANs(t.want), ", "))}
-}
-
-// predecessors returns the earlier certificates of a lost file that can still be found.
-func (t *target) predecessors(ctx context.Context, p engine.Probe, layout kube.Layout) (found []*x509.Certificate) {
-	if saved := t.lastSaved(ctx, p, layout); saved != nil {
-		found = append(found, saved)
-	}
-	if served := t.stillServed(ctx, p, layout); served != nil {
-		found = append(found, served)
-	}
-	return found
-}
-
-// lastSaved returns the last certificate that a run has replaced in the target's file, or else one that somebody has
-// moved aside, or nil.
-func (t *target) lastSaved(ctx context.Context, p engine.Probe, layout kube.Layout) *x509.Certificate {
-	// The ID of a run begins with its time, so the newest file comes last.
-	files, _ := p.ReadFiles(ctx, path.Join(engine.Workspace{Run: "*", Step: "*"}.Replaced(), t.Path))
-	if len(files) == 0 {
-		files, _ = p.ReadFiles(ctx, layout.MovedCopies(t.Path)...)
-	}
-	for _, f := range slices.Backward(files) {
-		if chain, err := certificate.ParseChain(f.Data); err == nil {
-			return chain[0]
-		}
-	}
-	return nil
-}
-
-// servedTimeout is how long a process may take to show its certificate.
-const servedTimeout = 5 * time.Second
-
-// stillServed returns the certificate that a process serves for the target's file, or nil.
-func (t *target) stillServed(ctx context.Context, p engine.Probe, layout kube.Layout) *x509.Certificate {
-	ctx, cancel := context.WithTimeout(ctx, servedTimeout)
-	defer cancel()
-	for _, m := range layout.Pods.Manifests {
-		for _, endpoint := range m.Serves() {
-			if endpoint.Path != t.Path {
-				continue
-			}
-			if leaf, err := node.ServedLeaf(ctx, p, endpoint.Address); err == nil {
-				return leaf
-			}
-		}
-	}
-	return nil
 }
 
 // expected returns what the successor is judged by.

@@ -11,6 +11,13 @@ steps:
     action: gen-kubeconfig
     with: {name: kubelet, before: "${vars.kubelet_before}", config: "${vars.config}", signer: "${vars.signer}"}
 
+  # A kubelet exits if its own serving certificate or key is damaged, and makes
+  # both again if neither is there.
+  - id: kubelet_pair
+    action: renew-kubelet-server
+    when: vars.renew_kubelet_server && vars.restart != "none"
+    with: {only_remove: true}
+
   # A restart of the kubelet also ends the backoff of containers that could not start.
   - id: kubelet
     action: restart-service

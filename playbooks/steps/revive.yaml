@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../schema/steps.schema.json
 version: 1
-description: Renew and restart a control plane that is down, on all its hosts at once.
+description: Renew and restart the hosts that are down, all at once.
 steps:
   - id: leaves
     action: renew-certs
@@ -12,6 +12,13 @@ steps:
     when: '"masters" in host.groups'
     with: {name: kubelet, before: "${vars.kubelet_before}", config: "${vars.config}", signer: "${vars.signer}"}
 
+  # A kubelet exits if its own serving certificate or key is damaged, and makes
+  # both again if neither is there.
+  - id: kubelet_pair
+    action: renew-kubelet-server
+    when: vars.renew_kubelet_server && vars.restart != "none"
+    with: {only_remove: true}
+
   - id: kubelet
     action: restart-service
     when: vars.restart != "none"
@@ -22,11 +29,18 @@ steps:
     when: vars.restart != "none" && (steps?.own_cas?.etcd_dir ?? "") != ""
     timeout: 15m
 
+  # A member that works is restarted later, and alone, if other masters depend on it.
   - id: etcd
     action: restart-container
+    when: steps.chosen.down || not (steps?.own_cas?.etcd_works ?? false)
     with: {components: [etcd], method: "${vars.restart}", grace: "${vars.restart_grace}"}
 
   - id: rest
     action: restart-container
-    with: {others: true, method: "${vars.restart}", grace: "${vars.restart_grace}", memory_before: "${vars.renew_before}"}
+    with:
+      components: [kube-apiserver, kube-controller-manager, kube-scheduler]
+      others: true
+      method: ${vars.restart}
+      grace: ${vars.restart_grace}
+      memory_before: ${vars.renew_before}
     timeout: 20m

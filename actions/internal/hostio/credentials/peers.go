@@ -45,19 +45,27 @@ func Peers(ctx context.Context, p engine.Probe, withWorkers bool) ([]pki.Credent
 	return peers, ctx.Err()
 }
 
+// OtherMasters returns the other masters and hosts of etcd that can be reached, in the order of their names.
+func OtherMasters(ctx context.Context, p engine.Probe) (masters []engine.Probe) {
+	run, ok := p.(observer)
+	if !ok {
+		return nil
+	}
+	byName := run.OtherHosts(ctx, mayBeMaster)
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		masters = append(masters, byName[name])
+	}
+	return masters
+}
+
 // KeyHolder returns another master that has the private key of one of this host's CAs, and the file with that key.
 // holder is nil if none that can be read has it.
 func KeyHolder(ctx context.Context, p engine.Probe, ca kube.Found) (holder engine.Probe, keyFile string) {
-	run, ok := p.(observer)
-	if !ok {
-		return nil, ""
-	}
-	peers := run.OtherHosts(ctx, mayBeMaster)
 	id := pki.KeyID(ca.Leaf().RawSubjectPublicKeyInfo)
-	for _, name := range slices.Sorted(maps.Keys(peers)) {
-		peer, _ := Read(ctx, peers[name]) // A host that cannot be read has no keys.
+	for _, master := range OtherMasters(ctx, p) {
+		peer, _ := Read(ctx, master) // A host that cannot be read has no keys.
 		if i := slices.IndexFunc(peer.CAKeys, func(key pki.CAKey) bool { return key.ID == id }); i >= 0 {
-			return peers[name], peer.CAKeys[i].Path
+			return master, peer.CAKeys[i].Path
 		}
 	}
 	return nil, ""
@@ -66,11 +74,7 @@ func KeyHolder(ctx context.Context, p engine.Probe, ca kube.Found) (holder engin
 // AnyPeerRuns reports whether the API server or etcd of another host may be running. It is false only if none
 // of them accepts a connection.
 func AnyPeerRuns(ctx context.Context, p engine.Probe) bool {
-	run, ok := p.(observer)
-	if !ok {
-		return false
-	}
-	for _, peer := range run.OtherHosts(ctx, mayBeMaster) {
+	for _, peer := range OtherMasters(ctx, p) {
 		r := &reading{probe: peer, patterns: kube.Patterns()}
 		if r.survey(ctx) != nil {
 			return true

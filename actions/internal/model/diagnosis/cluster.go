@@ -153,22 +153,11 @@ func (c *cluster) renewal(renew advice.Advice) advice.Advice {
 // fixForCAs returns what must be done before any certificate can be signed, or the zero value.
 func (c *cluster) fixForCAs() advice.Advice {
 	var restoration, extension advice.Advice
-	anyNeedsOthers := false // A master that works can only be restored while no other one is down.
-	mustWait := false
 	for _, h := range c.hosts {
-		if !h.mayBeMaster() {
-			continue
+		if h.mayBeMaster() {
+			restoration = cmp.Or(restoration, c.verdicts[h.Name].Mend)
+			extension = cmp.Or(extension, h.extension())
 		}
-		restoration = cmp.Or(restoration, c.verdicts[h.Name].Mend)
-		extension = cmp.Or(extension, h.extension())
-		if h.isDown() {
-			mustWait = mustWait || anyNeedsOthers
-		} else {
-			anyNeedsOthers = anyNeedsOthers || c.verdicts[h.Name].NeedsOthers
-		}
-	}
-	if mustWait && restoration.Runs(advice.Restore) {
-		return c.limitedToDownMasters(restoration)
 	}
 	return cmp.Or(restoration, extension)
 }

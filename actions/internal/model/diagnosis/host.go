@@ -24,7 +24,8 @@ func (h Host) hasCertificateNamed(name string) bool {
 
 // isWorker reports whether the host has the certificates of a node, but none of a master or of etcd.
 func (h Host) isWorker() bool {
-	return h.hasCertificateNamed("kubelet.conf/ca") && !h.hasCertificateNamed("apiserver") && !h.hasCertificateNamed("etcd-server")
+	isNode := h.hasCertificateNamed("kubelet.conf/ca") || h.hasCertificateNamed("kubelet.conf")
+	return isNode && !h.hasCertificateNamed("apiserver") && !h.hasCertificateNamed("etcd-server")
 }
 
 // mayBeMaster reports whether the host is a master, or is not known to be something else.
@@ -42,7 +43,7 @@ func (h Host) isDown() bool {
 		isRefused := c.State == string(kube.Expired) || c.State == string(kube.Broken)
 		return slices.Contains(servingCertificates, c.Name) && (isRefused || isLost && !isRunning)
 	})
-	return hasUselessCertificate || h.Expiry != nil && h.Expiry.EtcdDown
+	return hasUselessCertificate || h.Expiry != nil && (h.Expiry.EtcdDown || h.Expiry.APIExpired > 0)
 }
 
 // hasInvalidCA reports whether a CA of the host is outside its dates, so that it can sign nothing that works.

@@ -61,13 +61,14 @@ func (c *cluster) route() route {
 	p := planner{cluster: c, caFix: c.fixForCAs(), damaged: slices.ContainsFunc(c.hosts, Host.needsNewCertificate)}
 	for _, h := range c.hosts {
 		for _, f := range h.Findings {
-			if !c.isSymptom(h, f) {
+			if !c.isSymptom(h, f) && !kubeadmCannotSign(f) {
 				p.addCause(h, f)
 			}
 		}
 	}
 	p.addRenewalWithoutFinding()
 	p.addExtension()
+	p.signWithoutKubeadm()
 	p.addAbsentMasters()
 	if c.forRepair {
 		p.planRepair()

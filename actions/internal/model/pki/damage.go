@@ -36,14 +36,16 @@ func StopsAPIServer(found []kube.Found, now time.Time) bool {
 	return anyUnusable(found, now, "apiserver", "apiserver-etcd-client")
 }
 
-// StopsKubelet reports whether the kubelet would exit at its next start, because its kubeconfig or the client
-// certificate that this names cannot be used.
-func StopsKubelet(found []kube.Found, now time.Time) bool {
+// StopsMaster reports whether a file may be the reason why a master's etcd or API server does not run. These two and
+// the kubelet exit at their start if any file that they read is damaged, and without the kubelet nothing is started.
+func StopsMaster(found []kube.Found, now time.Time) bool {
+	isReader := func(name string) bool { return name == kube.Etcd || name == kube.APIServer || name == "kubelet" }
 	return slices.ContainsFunc(found, func(f kube.Found) bool {
-		mayBeAbsent := f.Absent && f.Optional
-		isNeeded := !f.Unused && !mayBeAbsent
-		isUnusable := !f.Sound() || f.State(now, 0) == kube.Expired
-		return kube.IsKubeletClient(f.Name) && isNeeded && isUnusable
+		if f.Kind == kube.KindCA { // Only kube-controller-manager reads the key of a CA.
+			return f.Leaf() == nil && !f.Optional
+		}
+		hasExpired := (f.Vital || kube.IsKubeletClient(f.Name)) && f.State(now, 0) == kube.Expired
+		return slices.ContainsFunc(f.Consumers, isReader) && (isDamaged(f) || hasExpired)
 	})
 }
 

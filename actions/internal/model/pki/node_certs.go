@@ -28,6 +28,11 @@ type InventoryHost struct {
 	Node    string `yaml:"node" examples:"[node-w]" doc:"its name in the cluster; empty if the run has not read it"`
 }
 
+// IsCalled reports whether the inventory has this name or this address for the host.
+func (h InventoryHost) IsCalled(name string) bool {
+	return hostName(name) == hostName(h.Name) || hostName(name) == hostName(h.Address)
+}
+
 // Nodes is what the masters and the inventory know about the names in a cluster.
 type Nodes struct {
 	Hosts    []InventoryHost
@@ -49,7 +54,7 @@ func NodeOf(subject pkix.Name) string {
 // Either that proof or the inventory is enough. If another host has the same name, both are needed.
 func (n Nodes) CheckNode(host InventoryHost, proven bool) error {
 	node := hostName(host.Node)
-	listed := node == hostName(host.Name) || node == hostName(host.Address)
+	listed := host.IsCalled(host.Node)
 	if listed && proven {
 		return nil
 	}

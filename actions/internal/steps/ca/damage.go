@@ -21,12 +21,27 @@ func examine(ctx context.Context, p engine.Probe, layout kube.Layout) ([]kube.Fo
 	return kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, public)), nil
 }
 
-// stoppedServers reports whether certificates keep a master's etcd and its API server from serving, by the names of
-// their CAs. An API server goes on with the certificates that it has loaded, so it is asked.
-func stoppedServers(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, now time.Time) map[string]bool {
-	api, _ := layout.Pods.Component(kube.APIServer)
-	return map[string]bool{
-		pki.EtcdCA:    pki.StopsEtcd(found, now),
-		pki.ClusterCA: pki.StopsAPIServer(found, now) && node.HealthProblem(ctx, p, node.Authorities(layout, api), api.HealthURLs()...) != "",
+// outage says which servers of a master are out of service because of its files.
+type outage struct {
+	stopped   map[string]bool // Its keys are the names of the CAs of etcd and of the API server.
+	etcdWorks bool            // The master's files are damaged, but its member of etcd is still healthy.
+}
+
+// findOutage asks the servers of a master whose files are damaged, because a process goes on with the files that it
+// has loaded. pairs are the master's CAs and its key for service accounts.
+func findOutage(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, pairs map[string]pki.Pair, now time.Time) outage {
+	accounts, hasAccounts := pairs[pki.SA]
+	accountsAreDamaged := hasAccounts && !accounts.Record("", true).Intact()
+	if !accountsAreDamaged && !pki.StopsMaster(found, now) {
+		return outage{}
+	}
+	isDown := func(component string) bool {
+		m, _ := layout.Pods.Component(component) // A component that the host lacks has no URL to fail.
+		return node.HealthProblem(ctx, p, nil, m.HealthURLs()...) != ""
+	}
+	etcdIsDown := isDown(kube.Etcd)
+	return outage{
+		stopped:   map[string]bool{pki.EtcdCA: etcdIsDown || pki.StopsEtcd(found, now), pki.ClusterCA: isDown(kube.APIServer)},
+		etcdWorks: !etcdIsDown,
 	}
 }

@@ -30,6 +30,8 @@ type reading struct {
 
 	Down bool `expr:"down" doc:"whether damaged or expired certificates keep the etcd or the API server of this master from serving" json:"down,omitempty"`
 
+	EtcdWorks bool `expr:"etcd_works" doc:"whether this master has such certificates, and its member of etcd is healthy all the same" json:"etcd_works,omitempty"`
+
 	EtcdMember bool   `expr:"etcd_member" doc:"whether a member of etcd runs on the host" json:"etcd_member"`
 	EtcdDir    string `expr:"etcd_dir" examples:"[/etc/ssl/etcd/ssl]" doc:"where the host has the certificates of an etcd of Kubespray or KubeKey; empty for any other etcd" json:"etcd_dir"`
 }
@@ -71,13 +73,14 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	}
 	out := reading{EtcdMember: runsEtcd(layout), EtcdDir: string(layout.EtcdDir())}
 	var found []kube.Found
-	var stopped map[string]bool
+	var down outage
 	if a.Master {
 		if found, err = examine(ctx, p, layout); err != nil {
 			return engine.Result{}, err
 		}
-		stopped = stoppedServers(ctx, p, layout, found, now)
-		out.Down = stopped[pki.EtcdCA] || stopped[pki.ClusterCA]
+		down = findOutage(ctx, p, layout, found, pairs, now)
+		out.Down = down.stopped[pki.EtcdCA] || down.stopped[pki.ClusterCA]
+		out.EtcdWorks = down.etcdWorks
 	}
 	for _, name := range pki.Names {
 		own, ok := pairs[name]
@@ -85,8 +88,8 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 			continue
 		}
 		h := a.describe(own, layout, now)
-		h.Stopped = stopped[name]
 		h.Loaded = name == pki.SA && isLoaded(ctx, p, layout, own, now)
+		h.Stopped = down.stopped[name]
 		h.MustSign = pki.LacksKeyForRepair(layout, found, name)
 		if err := describeRotation(ctx, p, own, &h); err != nil {
 			return engine.Result{}, err

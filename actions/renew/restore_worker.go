@@ -1,0 +1,186 @@
+package renew
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"path"
+	"slices"
+
+	"certbook/actions/internal/hostio/credentials"
+	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/model/pki"
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// restoreWorker makes the lost and damaged files of a worker again, from what a master has.
+type restoreWorker struct {
+	Host    string              `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
+	Address string              `yaml:"address" default:"${host.addr}" doc:"its address there"`
+	Hosts   []pki.InventoryHost `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all hosts of the inventory; a worker gets no certificate for the node of another one"`
+	Before  schema.Duration     `yaml:"before" default:"1h" doc:"the kubelet's certificate is also replaced if it expires within this time"`
+
+	workspace engine.Workspace
+
+	// The first Check decides these.
+	ca      []byte        // the content for ca.crt, or nil if that file is right
+	caFile  string        // its path
+	conf    GenKubeconfig // It makes kubelet.conf and the client certificate.
+	planned []engine.Change
+
+	// Apply leaves these for the second Check and for Revert.
+	applied bool
+	files   issue.Files
+}
+
+// RestoreWorkerSpec describes the action restore-worker.
+func RestoreWorkerSpec() engine.Spec {
+	return engine.Spec{
+		New:      func(w engine.Workspace) engine.Action { return &restoreWorker{workspace: w} },
+		Verb:     "restore",
+		Object:   "file",
+		Outdates: true,
+		Summary:  "make the lost and damaged files of a worker again",
+		Doc: `The worker gets ca.crt from a master, and a new kubelet.conf and client certificate
+as from gen-kubeconfig, as far as they are missing, damaged or another node's. A
+master signs, and no private key leaves its host.
+
+The certificate is only for the worker's own node. One of these must confirm its
+name: the worker has the key of an earlier certificate for that node, the inventory
+calls the host by that name, or the node in the cluster has the host's address.
+
+A worker whose files are all of another CA is refused.`,
+		Example: `- id: worker_files
+  action: restore-worker`,
+	}
+}
+
+var _ engine.Reverter = (*restoreWorker)(nil)
+
+// Check implements engine.Action.
+func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	layout, err := node.Survey(ctx, p)
+	if err != nil {
+		return engine.Result{}, err
+	}
+	found := kube.Inventory(layout, nil)
+	publicKeys, err := node.PublicKeysOf(ctx, p, layout, found)
+	if err != nil {
+		return engine.Result{}, err
+	}
+	found = kube.Examine(layout, found, publicKeys)
+	changes := damagedFilesOfWorker(found)
+	if a.applied || len(changes) == 0 {
+		return engine.Result{Changes: changes, Done: a.planned}, nil
+	}
+	master, err := findOwnMaster(ctx, p, found)
+	if err != nil {
+		return engine.Result{}, err
+	}
+	name, err := a.confirmedNode(ctx, p, layout, found, master)
+	if err != nil {
+		return engine.Result{}, err
+	}
+	own := kube.Find(found, "ca")
+	a.ca, a.caFile = nil, own.Path
+	if !master.isCAOf(own) {
+		file, _ := master.layout.File(master.ca.Path)
+		a.ca = file.Data
+	}
+	a.conf = GenKubeconfig{
+		Name:              kubelet,
+		Path:              layout.Kubelet.Kubeconfig,
+		ClientName:        "system:node:" + name,
+		Organizations:     []string{"system:nodes"},
+		Server:            cmp.Or(layout.Servers[layout.Kubelet.Kubeconfig], master.layout.ServerFor(kube.ConfigDir+"/admin.conf")),
+		Before:            a.Before,
+		Rotate:            true,
+		Signer:            byCertbook,
+		workspace:         a.workspace,
+		isConfirmedWorker: true,
+	}
+	a.planned = changes
+	return engine.Result{Changes: changes}, nil
+}
+
+// damagedFilesOfWorker returns a change for each file of the CA or of the kubelet's login that does not work.
+func damagedFilesOfWorker(found []kube.Found) (changes []engine.Change) {
+	for _, name := range []string{"ca", "kubelet.conf", "kubelet.conf/ca", "kubelet-client"} {
+		f := kube.Find(found, name)
+		isNeeded := f.Name != "" && !f.Optional || f.IsCopy()
+		if isNeeded && !f.Sound() {
+			changes = append(changes, engine.Change{Subject: name, Path: f.Path, From: damageOf(f), To: "restored", Cost: node.KeepsAPI(signingTakes)})
+		}
+	}
+	return changes
+}
+
+// master is a master from which a worker can get its files.
+type master struct {
+	probe  engine.Probe
+	layout kube.Layout
+	ca     kube.Found
+}
+
+// isCAOf reports whether a file of the worker has the master's CA, or a certificate that this CA has signed.
+func (m master) isCAOf(f kube.Found) bool {
+	isOfCA := func(c *x509.Certificate) bool {
+		return kube.Leads([]*x509.Certificate{c}, m.ca.Chain) || m.ca.Leaf().Equal(c)
+	}
+	return slices.ContainsFunc(f.Chain, isOfCA)
+}
+
+// findOwnMaster returns the first master whose CA the worker has, or has a certificate of. If the worker has no
+// readable file left, any master with a CA will do, and only the cluster can confirm that it has this node.
+func findOwnMaster(ctx context.Context, p engine.Probe, found []kube.Found) (master, error) {
+	signs := slices.DeleteFunc(slices.Clone(found), func(f kube.Found) bool { return f.Leaf() == nil || f.Name == "kubelet-server" })
+	problem := display.Errorf("no master with a readable ca.crt can be reached; repair the masters first")
+	for _, probe := range credentials.OtherMasters(ctx, p) {
+		layout, err := node.Survey(ctx, probe)
+		m := master{probe: probe, layout: layout, ca: clusterCA(layout)}
+		if err != nil || m.ca.Leaf() == nil {
+			continue
+		}
+		if len(signs) == 0 || slices.ContainsFunc(signs, m.isCAOf) {
+			return m, nil
+		}
+		problem = display.Errorf("this worker has another CA than the masters; " +
+			"remove it from the inventory if it belongs to another cluster, or let it join again")
+	}
+	return master{}, problem
+}
+
+// Apply implements engine.Applier.
+func (a *restoreWorker) Apply(ctx context.Context, h engine.Host) error {
+	a.files.Dir = a.workspace.Replaced()
+	if a.ca != nil {
+		if _, err := h.Exec(ctx, engine.Command{Argv: []string{"mkdir", "-p", "--", h.Path(path.Dir(a.caFile))}}); err != nil {
+			return err
+		}
+		if err := a.files.Write(ctx, h, a.caFile, a.ca, engine.FileOptions{Mode: 0o644}); err != nil {
+			return err
+		}
+	}
+	// The kubelet's files can only be judged now, because that needs the right CA.
+	needed, err := a.conf.Check(ctx, h)
+	if err == nil && len(needed.Changes) > 0 {
+		err = a.conf.Apply(ctx, h)
+	}
+	a.applied = err == nil
+	return err
+}
+
+// Revert implements engine.Reverter.
+func (a *restoreWorker) Revert(ctx context.Context, h engine.Host) error {
+	return errors.Join(a.conf.Revert(ctx, h), a.files.Revert(ctx, h))
+}
+
+// Restore implements engine.Restorer.
+func (a *restoreWorker) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
+	return issue.RestoreStep(ctx, h, earlier)
+}

@@ -1,0 +1,202 @@
+//go:build e2e
+
+package e2e_test
+
+import (
+	_ "embed"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/lab/cluster"
+)
+
+//go:embed testdata/judge-files.sh
+var judgeFilesScript string
+
+// The ways in which a file is damaged.
+const (
+	expired     = "expired"
+	missing     = "missing"
+	emptied     = "empty"
+	cutOff      = "cut off"
+	ofOtherNode = "of another node"
+)
+
+// damage is what happens to one file.
+type damage struct {
+	node    cluster.Node
+	file    string
+	way     string
+	percent int          // So much of a file that is cut off is left.
+	donor   cluster.Node // A file of another node is taken from this one.
+}
+
+// round is all that happens to the cluster before a repair.
+type round struct {
+	damages    []damage
+	expiresAll bool
+	hidesLog   bool // The kubelets log to nowhere.
+	rebooted   []cluster.Node
+}
+
+const (
+	kubeletPKI = "/var/lib/kubelet/pki/"
+	clientPEM  = kubeletPKI + "kubelet-client-current.pem"
+	homeConfig = "the person's kubeconfig"
+)
+
+// filesOf returns the files of a node that can be made again, as long as the CAs and sa.key survive on one master.
+func filesOf(n cluster.Node) []string {
+	files := []string{pki + "ca.crt", "/etc/kubernetes/kubelet.conf", clientPEM, kubeletPKI + "kubelet.crt", kubeletPKI + "kubelet.key"}
+	if slices.Contains(lab.Workers, n) {
+		return files
+	}
+	for _, name := range sharedFiles[1:] {
+		files = append(files, pki+name)
+	}
+	for _, name := range []string{"apiserver", "apiserver-etcd-client", "apiserver-kubelet-client", "front-proxy-client", "etcd/server", "etcd/peer", "etcd/healthcheck-client"} {
+		files = append(files, pki+name+".crt", pki+name+".key")
+	}
+	return append(files, "/etc/kubernetes/admin.conf", "/etc/kubernetes/controller-manager.conf", "/etc/kubernetes/scheduler.conf", homeConfig)
+}
+
+func isShared(file string) bool { return slices.Contains(sharedFiles, strings.TrimPrefix(file, pki)) }
+
+// waysOf returns the ways in which a file can be damaged. A CA does not expire here, because mending that changes it.
+func waysOf(file string) []string {
+	ways := []string{missing, emptied, cutOff}
+	switch {
+	case file == homeConfig:
+		return []string{emptied}
+	case isShared(file):
+		return ways
+	case len(everyNode()) > 1:
+		ways = append(ways, ofOtherNode)
+	}
+	if path.Ext(file) != ".key" && path.Base(file) != "kubelet.crt" && path.Base(file) != "kubelet.conf" {
+		ways = append(ways, expired)
+	}
+	return ways
+}
+
+func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
+
+// drawRound chooses one to ten damages. One master keeps its CAs and sa.key.
+func drawRound(r *rand.Rand) round {
+	drawn := round{expiresAll: r.IntN(4) == 0, hidesLog: r.IntN(4) == 0}
+	keeper := pick(r, lab.Nodes)
+	for count := 1 + r.IntN(10); len(drawn.damages) < count; {
+		d := damage{node: pick(r, everyNode()), percent: 5 + r.IntN(90)}
+		d.file = pick(r, filesOf(d.node))
+		d.way = pick(r, waysOf(d.file))
+		donors := slices.DeleteFunc(everyNode(), func(n cluster.Node) bool { return n == d.node || !slices.Contains(filesOf(n), d.file) })
+		if d.way == ofOtherNode {
+			d.donor = pick(r, donors)
+		}
+		mustSurvive := d.node == keeper && isShared(d.file) && d.file != pki+"sa.pub"
+		isTaken := slices.ContainsFunc(drawn.damages, func(other damage) bool { return other.node == d.node && other.file == d.file })
+		if !mustSurvive && !isTaken {
+			drawn.damages = append(drawn.damages, d)
+		}
+	}
+	rebootsAll := r.IntN(3) == 0
+	for _, n := range everyNode() {
+		if rebootsAll || r.IntN(2) == 0 {
+			drawn.rebooted = append(drawn.rebooted, n)
+		}
+	}
+	return drawn
+}
+
+// arrange does the damage. Certificates expire first, while the files of the CAs are still intact.
+func (r round) arrange(t *testing.T, p *person) {
+	t.Logf("everything expires: %t; the kubelets' logs are hidden: %t; rebooted: %v", r.expiresAll, r.hidesLog, r.rebooted)
+	giveAllMastersTheKeys(t)
+	if r.expiresAll {
+		expireMasters(t, p, everything)
+		expire(t, kubeletClient, lab.Workers...)
+	}
+	contents := make([]string, len(r.damages))
+	for i, d := range r.damages {
+		t.Logf("%s: %s is %s", d.node.Host, d.file, d)
+		contents[i] = d.prepare(t)
+	}
+	for i, d := range r.damages {
+		d.apply(t, p, contents[i])
+	}
+	if r.hidesLog {
+		hideKubeletLogs(t)
+	}
+	reboot(t, r.rebooted...)
+}
+
+func (d damage) String() string {
+	switch d.way {
+	case cutOff:
+		return fmt.Sprintf("cut off after %d%%", d.percent)
+	case ofOtherNode:
+		return "that of " + d.donor.Host
+	}
+	return d.way
+}
+
+// prepare lets a certificate expire, or returns the content that the file is to get.
+func (d damage) prepare(t *testing.T) string {
+	switch d.way {
+	case expired:
+		expire(t, " $(readlink -f "+d.file+")", d.node)
+	case cutOff:
+		text := shell(t, d.node, "cat "+d.file)
+		return text[:len(text)*d.percent/100]
+	case ofOtherNode:
+		return shell(t, d.donor, "cat "+d.file)
+	}
+	return ""
+}
+
+// apply removes the file, or writes its new content.
+func (d damage) apply(t *testing.T, p *person, content string) {
+	switch {
+	case d.file == homeConfig:
+		require.Zero(t, p.types(t, ": >config").code)
+	case d.way == missing:
+		shell(t, d.node, "rm $(readlink -f "+d.file+"); rm -f "+d.file)
+	case d.way != expired:
+		_, err := lab.Pipe(t.Context(), d.node, strings.NewReader(content), "sh", "-c", "cat >"+d.file)
+		require.NoError(t, err)
+	}
+}
+
+// giveAllMastersTheKeys puts back the keys that a repair does not hand out, so that each round begins with all files.
+func giveAllMastersTheKeys(t *testing.T) {
+	for _, file := range []string{pki + "etcd/ca.key", pki + "front-proxy-ca.key"} {
+		var key string
+		var lacking []cluster.Node
+		for _, n := range lab.Nodes {
+			if text := shell(t, n, "cat "+file+" 2>/dev/null || :"); text != "" {
+				key = text
+			} else {
+				lacking = append(lacking, n)
+			}
+		}
+		for _, n := range lacking {
+			_, err := lab.Pipe(t.Context(), n, strings.NewReader(key), "sh", "-c", "umask 077; cat >"+file)
+			require.NoError(t, err)
+		}
+	}
+}
+
+// hideKubeletLogs discards what the kubelets write from their next start on, until the test ends.
+func hideKubeletLogs(t *testing.T) {
+	const dropIn = "/run/systemd/system/kubelet.service.d/hidden-log.conf"
+	for _, n := range everyNode() {
+		afterwards(t, n, "rm "+dropIn+"; systemctl daemon-reload")
+		shell(t, n, "mkdir -p "+path.Dir(dropIn)+`; printf '[Service]\nStandardOutput=null\nStandardError=null\n' >`+dropIn+"; systemctl daemon-reload")
+	}
+}

@@ -1,0 +1,132 @@
+//go:build e2e
+
+package e2e_test
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/lab/cluster"
+)
+
+var (
+	firstSeed = flag.Int("first-seed", 1, "the seed of the first round of TestRandomDamage")
+	seeds     = flag.Int("seeds", 0, "how many rounds TestRandomDamage has; by default 30 with three masters, and 10 with one")
+)
+
+// TestRandomDamage damages random files of random nodes in random ways, and requires that one 'certbook repair' mends
+// all of them. A round takes over the cluster that the previous one has repaired.
+//
+//	go test -tags e2e -timeout 0 -v ./lab/e2e -run TestRandomDamage/1.34 -first-seed 41 -seeds 10
+func TestRandomDamage(t *testing.T) {
+	for _, layout := range damageLayouts() {
+		t.Run(layout.Version, func(t *testing.T) {
+			count, mended, isUsable := layout.rounds(), 0, false
+			for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+				isUsable = t.Run(strconv.Itoa(seed), func(t *testing.T) {
+					if !isUsable {
+						on(t, layout.Options)
+					}
+					tryDamage(t, seed)
+					mended++
+				})
+			}
+			figures(t, "%d of %d rounds were mended by one repair, from the seed %d on", mended, count, *firstSeed)
+		})
+	}
+}
+
+// damageLayout is a lab, and the usual number of rounds on it.
+type damageLayout struct {
+	cluster.Options
+	usualRounds int
+}
+
+// damageLayouts returns a new cluster and an old one. In CI, it returns the lab of the scenarios before and after it.
+func damageLayouts() []damageLayout {
+	newest := cluster.Versions()[0]
+	if testing.Short() {
+		return []damageLayout{{cluster.Options{Version: newest, Masters: 1}, 1}}
+	}
+	return []damageLayout{
+		{cluster.Options{Version: newest, Masters: 3, Life: true}, 30},
+		{cluster.Options{Version: cluster.QuickOldVersion, Masters: 1}, 10},
+	}
+}
+
+func (l damageLayout) rounds() int {
+	if *seeds > 0 {
+		return *seeds
+	}
+	return l.usualRounds
+}
+
+// tryDamage is one round.
+func tryDamage(t *testing.T, seed int) {
+	p := onThisMachine(t)
+	p.copyAdminConf(t)
+	shared := sharedKeys(t)
+	drawRound(rand.New(rand.NewPCG(uint64(seed), 0))).arrange(t, p)
+
+	repair := p.types(t, p.repair)
+	require.Zero(t, repair.code)
+
+	require.Zero(t, p.types(t, "kubectl get nodes --request-timeout=20s").code, "the person's kubectl must work")
+	require.Equal(t, shared, sharedKeys(t), "no CA or shared key may change")
+	for _, n := range everyNode() {
+		requireSoundFiles(t, n)
+	}
+	requireAllReport(t)
+	for _, n := range everyNode() {
+		requireLogs(t, n)
+	}
+	figures(t, "mended in %.0f s", repair.took.Seconds())
+}
+
+// sharedFiles are the files that all masters have in common. The first of each pair is public.
+var sharedFiles = []string{"ca.crt", "ca.key", "etcd/ca.crt", "etcd/ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.pub", "sa.key"}
+
+// sharedKeys returns the hashes of the CAs and of the key for service accounts on all nodes. It leaves out the two
+// keys that no component reads, because a master that has lost them cannot be told from one that is not meant to have them.
+// Instead it has the hashes of all copies of those that exist, each once.
+func sharedKeys(t *testing.T) []string {
+	var sums []string
+	for _, n := range everyNode() {
+		for line := range strings.Lines(shell(t, n, "cd "+pki+"; sha256sum "+strings.Join(sharedFiles, " ")+" 2>/dev/null || :")) {
+			if !strings.HasSuffix(line, "etcd/ca.key\n") && !strings.HasSuffix(line, "front-proxy-ca.key\n") {
+				line = n.Host + " " + line
+			}
+			sums = append(sums, line)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(sums)))
+}
+
+// requireSoundFiles lets openssl judge the certificates and keys of a node.
+func requireSoundFiles(t *testing.T, n cluster.Node) {
+	t.Helper()
+	_, err := lab.Run(t.Context(), n, "sh", "-euc", judgeFilesScript, "judge", n.Name, n.Address)
+	require.NoError(t, err, n.Host)
+}
+
+// requireLogs proves that every API server reaches the kubelet of a node, and that this kubelet runs the node's pods.
+func requireLogs(t *testing.T, n cluster.Node) {
+	t.Helper()
+	pod := []string{"-n", "kube-system", "kube-scheduler-" + n.Name}
+	if slices.Contains(lab.Workers, n) {
+		pod = []string{cluster.Client}
+	}
+	for _, master := range lab.Nodes {
+		eventually(t, func() error {
+			_, err := lab.Kubectl(t.Context(), slices.Concat([]string{"logs", "--tail=1", "--request-timeout=5s", fmt.Sprintf("--server=https://%s:6443", master.Address)}, pod)...)
+			return err
+		})
+	}
+}
