@@ -196,9 +196,9 @@ func TestAdviceOnAWorker(t *testing.T) {
 		"an expired serving certificate":       {endingIn(-1, kubeletServer), 2 * month, "certbook run kubelets"},
 		"a serving certificate that is due":    {endingIn(10, kubeletServer), month, "certbook run kubelets"},
 		"one that is due by another threshold": {endingIn(40, kubeletServer), 2 * month, "certbook run kubelets --set renew_before=60d"},
-		"an unreadable serving certificate":    {unreadable(kubeletServer), month, strings.Replace(removeServing, "rm", "rm -f", 1)},
+		"an unreadable serving certificate":    {unreadable(kubeletServer), month, "certbook run kubelets"},
 		"an expired CA":                        {endingIn(-1, keylessCA), month, "certbook run extend-ca"},
-		"a damaged CA":                         {unreadable(keylessCA), month, "certbook run extend-ca --set ca_validity=0"},
+		"a damaged CA":                         {unreadable(keylessCA), month, "certbook run kubelets"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			findings := (&CheckExpiry{Before: c.before, Final: true}).certificateFindings(layout, []kube.Found{c.found}, noon)

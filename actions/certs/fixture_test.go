@@ -29,10 +29,10 @@ var noon = time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
 // These are the roles of some certificates on a master.
 var (
 	apiserver     = kube.Cert{Name: "apiserver", Path: pkiDir + "apiserver.crt", Kind: kube.KindPKI, CA: "ca", Renewable: true, Vital: true}
-	etcdPeer      = kube.Cert{Name: "etcd-peer", Path: pkiDir + "etcd/peer.crt", Kind: kube.KindPKI, CA: "etcd-ca", Renewable: true, Vital: true}
+	etcdPeer      = kube.Cert{Name: "etcd-peer", Path: pkiDir + "etcd/peer.crt", Kind: kube.KindPKI, CA: "etcd-ca", Renewable: true, Vital: true, Consumers: []string{kube.Etcd}}
 	etcdServer    = kube.Cert{Name: "etcd-server", Path: pkiDir + "etcd/server.crt", Kind: kube.KindPKI, CA: "etcd-ca", Renewable: true, Vital: true}
 	adminConf     = kube.Cert{Name: "admin.conf", Path: "/etc/kubernetes/admin.conf", Kind: kube.KindKubeconfig, CA: "ca", Renewable: true}
-	kubeletConf   = kube.Cert{Name: "kubelet.conf", Path: "/etc/kubernetes/kubelet.conf", Kind: kube.KindKubeconfig, CA: "ca", Vital: true}
+	kubeletConf   = kube.Cert{Name: "kubelet.conf", Path: "/etc/kubernetes/kubelet.conf", Kind: kube.KindKubeconfig, CA: "ca", Vital: true, Consumers: []string{"kubelet"}}
 	kubeletServer = kube.Cert{Name: "kubelet-server", Path: servingCrt, KeyPath: servingKey, Kind: kube.KindPKI, Optional: true}
 	clusterCA     = kube.Cert{Name: "ca", Path: pkiDir + "ca.crt", KeyPath: pkiDir + "ca.key", Kind: kube.KindCA}
 	etcdCA        = kube.Cert{Name: "etcd-ca", Path: pkiDir + "etcd/ca.crt", KeyPath: pkiDir + "etcd/ca.key", Kind: kube.KindCA}

@@ -244,9 +244,9 @@ func (l Layout) hasCredentials(file string) bool {
 	if !ok {
 		return false
 	}
-	// A file that was cut off in its last line refers to a key that does not exist.
-	keyFile := kubeconfig.Absolute(user.KeyFile, file)
-	hasKey := user.HasKey || user.KeyFile != "" && (user.KeyFile == user.CertFile || l.Exists(keyFile))
+	// The rotated certificate has its key in the same file. Another name is left of a last line that was cut off.
+	isCutOff := path.Base(user.CertFile) == currentPEM && user.KeyFile != user.CertFile
+	hasKey := user.HasKey || user.KeyFile != "" && !isCutOff
 	return hasKey || user.Token || user.Exec
 }
 

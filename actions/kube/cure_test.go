@@ -112,7 +112,7 @@ func TestIgnoresKubeletConf(t *testing.T) {
 }
 
 func TestAdviceForEachKindOfCertificate(t *testing.T) {
-	const handOutCAs, removePair = "certbook run extend-ca --set ca_validity=0", "rm -f " + kubeletServing
+	const removePair = "rm -f " + kubeletServing
 	keep := func(*host) {}
 	foreignCopy := func(file string) func(*host) { return func(h *host) { h.setCopyOfCA(t, file, embedding(h.etcdCA)) } }
 	without := func(file string) func(*host) { return func(h *host) { h.drop(file) } }
@@ -133,15 +133,15 @@ func TestAdviceForEachKindOfCertificate(t *testing.T) {
 		"a current copy of the CA":         {newSoundHost, keep, "admin.conf/ca", "", Extend, false},
 		"a foreign copy of the CA":         {newSoundHost, foreignCopy(adminConf), "admin.conf/ca", "", Renew, true},
 		"a copy of the CA with a fault":    {newSoundHost, keep, "admin.conf/ca", OtherCA, Renew, true},
-		"the kubelet's own, with a fault":  {newSoundHost, keep, "kubelet-server", OtherKey, removePair, false},
+		"the kubelet's own, with a fault":  {newSoundHost, keep, "kubelet-server", OtherKey, removePair, true},
 		"the kubelet's own, lost":          {newSoundHost, without(kubeletServing), "kubelet-server", "", removePair, true},
 		"the kubelet's own, without key":   {newSoundHost, without("/var/lib/kubelet/pki/kubelet.key"), "kubelet-server", OtherKey, removePair, true},
 		"a worker's CA":                    {newWorker, keep, "ca", "", Extend, false},
-		"a worker's lost CA":               {newWorker, without(pkiDir + "ca.crt"), "ca", "", handOutCAs, false},
-		"a worker's foreign copy":          {newWorker, foreignCopy(kubeletConf), "kubelet.conf/ca", OtherCA, handOutCAs, false},
+		"a worker's lost CA":               {newWorker, without(pkiDir + "ca.crt"), "ca", "", Kubelets, false},
+		"a worker's foreign copy":          {newWorker, foreignCopy(kubeletConf), "kubelet.conf/ca", OtherCA, Kubelets, false},
 		"a worker's client":                {newWorker, keep, "kubelet-client", "", Kubelets, true},
-		"a worker's client, not accepted":  {newWorker, keep, "kubelet-client", NotAccepted, "join the node again", false},
-		"a worker's client, of other node": {newWorker, keep, "kubelet-client", OtherSubject, "join the node again", false},
+		"a worker's client, not accepted":  {newWorker, keep, "kubelet-client", NotAccepted, Kubelets, true},
+		"a worker's client, of other node": {newWorker, keep, "kubelet-client", OtherSubject, Kubelets, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := c.newHost(t)
@@ -150,7 +150,6 @@ func TestAdviceForEachKindOfCertificate(t *testing.T) {
 			f.Fault = c.fault
 			cure, renewed := Survey(h.files).Cure(f)
 			require.True(t, strings.HasPrefix(cure, c.want), cure)
-			require.Equal(t, c.want == handOutCAs, cure == handOutCAs, cure)
 			require.Equal(t, c.renewed, renewed)
 		})
 	}

@@ -217,11 +217,32 @@ func TestWhyTheKubeletMustRestart(t *testing.T) {
 		"it is down, without a pair":         {ownPair{found: missing(kube.Cert{}), state: kube.Missing}, ""},
 		"it serves an earlier certificate":   {ownPair{found: good, state: kube.OK, served: another}, "the kubelet serves another certificate"},
 		"it serves one whose files are gone": {ownPair{found: missing(kube.Cert{}), state: kube.Missing, served: another}, "the kubelet serves another certificate"},
-		"the key is gone":                    {ownPair{found: good, state: kube.OK, isIncomplete: true}, "certificate or key is missing"},
-		"the certificate is damaged":         {ownPair{found: unreadable(kube.Cert{}), state: kube.Unreadable}, "unreadable: no PEM"},
+		"the key is gone":                    {ownPair{found: good, state: kube.OK, damage: "no key"}, "no key"},
 		"the certificate is due":             {ownPair{found: due, state: kube.Due, now: noon}, "due (10d left)"},
 	} {
 		require.Equal(t, c.want, c.pair.problem(), name)
+	}
+}
+
+func TestOnlyRemoveLeavesNoPairWithWhichTheKubeletExits(t *testing.T) {
+	for name, damage := range map[string]func(at func(string) string) error{
+		"the certificate is lost":   func(at func(string) string) error { return os.Remove(at(kubeletCrt)) },
+		"the key is lost":           func(at func(string) string) error { return os.Remove(at(kubeletKey)) },
+		"the certificate is empty":  func(at func(string) string) error { return os.Truncate(at(kubeletCrt), 0) },
+		"the key is cut off":        func(at func(string) string) error { return os.Truncate(at(kubeletKey), 90) },
+		"the key is another node's": func(at func(string) string) error { return os.Rename(at("/next/kubelet.key"), at(kubeletKey)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			h, at := ownKubelet(t, time.Now().AddDate(0, 0, 10), true)
+			step := kubeletServer()
+			step.OnlyRemove = true
+			nodetest.RequireClean(t, step, h) // A pair that is only due is left to a step that can prove the new one.
+			require.NoError(t, damage(at))
+			nodetest.RunStep(t, step, h)
+			require.NoFileExists(t, at(kubeletCrt))
+			require.NoFileExists(t, at(kubeletKey))
+			require.Empty(t, nodetest.Text(t, at("/restarts")))
+		})
 	}
 }
 

@@ -120,15 +120,15 @@ func damagedFilesOfWorker(found []kube.Found) (changes []engine.Change) {
 	return changes
 }
 
-// master is a master from which a worker can get its files.
-type master struct {
+// source is a master from which a worker can get its files.
+type source struct {
 	probe  engine.Probe
 	layout kube.Layout
 	ca     kube.Found
 }
 
 // isCAOf reports whether a file of the worker has the master's CA, or a certificate that this CA has signed.
-func (m master) isCAOf(f kube.Found) bool {
+func (m source) isCAOf(f kube.Found) bool {
 	isOfCA := func(c *x509.Certificate) bool {
 		return kube.Leads([]*x509.Certificate{c}, m.ca.Chain) || m.ca.Leaf().Equal(c)
 	}
@@ -137,12 +137,12 @@ func (m master) isCAOf(f kube.Found) bool {
 
 // findOwnMaster returns the first master whose CA the worker has, or has a certificate of. If the worker has no
 // readable file left, any master with a CA will do, and only the cluster can confirm that it has this node.
-func findOwnMaster(ctx context.Context, p engine.Probe, found []kube.Found) (master, error) {
+func findOwnMaster(ctx context.Context, p engine.Probe, found []kube.Found) (source, error) {
 	signs := slices.DeleteFunc(slices.Clone(found), func(f kube.Found) bool { return f.Leaf() == nil || f.Name == "kubelet-server" })
 	problem := display.Errorf("no master with a readable ca.crt can be reached; repair the masters first")
 	for _, probe := range credentials.OtherMasters(ctx, p) {
 		layout, err := node.Survey(ctx, probe)
-		m := master{probe: probe, layout: layout, ca: clusterCA(layout)}
+		m := source{probe: probe, layout: layout, ca: clusterCA(layout)}
 		if err != nil || m.ca.Leaf() == nil {
 			continue
 		}
@@ -152,7 +152,7 @@ func findOwnMaster(ctx context.Context, p engine.Probe, found []kube.Found) (mas
 		problem = display.Errorf("this worker has another CA than the masters; " +
 			"remove it from the inventory if it belongs to another cluster, or let it join again")
 	}
-	return master{}, problem
+	return source{}, problem
 }
 
 // Apply implements engine.Applier.

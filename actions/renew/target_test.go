@@ -3,6 +3,7 @@ package renew
 import (
 	"crypto/x509"
 	"path"
+	"slices"
 	"testing"
 
 	"certbook/actions/internal/hostio/issue"
@@ -111,7 +112,10 @@ func TestLostCertificateGetsTheNamesOfASavedOne(t *testing.T) {
 				return
 			}
 			require.Empty(t, warnings)
-			require.Equal(t, c.want, lost.want.DNSNames[len(lost.want.DNSNames)-1])
+			require.Contains(t, lost.want.DNSNames, c.want)
+			for _, other := range c.names {
+				require.Equal(t, other == c.want, slices.Contains(lost.want.DNSNames, other), other)
+			}
 		})
 	}
 }

@@ -18,7 +18,7 @@ import (
 // node it is, and something that the worker cannot forge has to confirm that.
 
 // confirmedNode returns the name of the worker's node, or an error that asks for it.
-func (a *restoreWorker) confirmedNode(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, m master) (string, error) {
+func (a *restoreWorker) confirmedNode(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, m source) (string, error) {
 	hasSignOfCluster := slices.ContainsFunc(found, m.isCAOf)
 	var refusal error
 	for _, name := range a.possibleNodes(layout) {
@@ -57,7 +57,7 @@ func (a *restoreWorker) possibleNodes(layout kube.Layout) []string {
 }
 
 // holdsKeyOfNode reports whether the worker has the private key of a certificate that the master's CA has signed for a node.
-func holdsKeyOfNode(ctx context.Context, p engine.Probe, found []kube.Found, m master, name string) (bool, error) {
+func holdsKeyOfNode(ctx context.Context, p engine.Probe, found []kube.Found, m source, name string) (bool, error) {
 	i := slices.IndexFunc(found, func(f kube.Found) bool {
 		isUsable := kube.IsKubeletClient(f.Name) && m.isCAOf(f) && f.Fault != kube.OtherKey
 		return isUsable && pki.NodeOf(f.Leaf().Subject) == name
@@ -70,7 +70,7 @@ func holdsKeyOfNode(ctx context.Context, p engine.Probe, found []kube.Found, m m
 
 // addressesOfNode returns the addresses that the cluster has for a node. Only the kubelet of that node has set them.
 // exists is false if the cluster has no such node, or cannot be asked.
-func addressesOfNode(ctx context.Context, m master, name string) (addresses []string, exists bool) {
+func addressesOfNode(ctx context.Context, m source, name string) (addresses []string, exists bool) {
 	var nodes struct {
 		Items []struct {
 			Status struct{ Addresses []struct{ Address string } }
