@@ -1,7 +1,6 @@
 package certs
 
 import (
-	"strings"
 	"testing"
 	"time"
 
