@@ -26,7 +26,7 @@ type Expiry struct {
 	PlaneExpired int           `expr:"control_plane_expired" doc:"certificates that have expired or that their peer refuses in the handshake, and that the control plane needs to work: serving certificates of the API server and etcd, client certificates for etcd, the kubeconfigs of the controller manager and the scheduler, the kubelet's client certificate" json:"control_plane_expired"`
 	APIExpired   int           `expr:"api_expired" doc:"those of them that this host's API server or etcd needs to answer" json:"api_expired"`
 	EtcdExpired  int           `expr:"etcd_expired" doc:"those of them that etcd presents to peers and clients" json:"etcd_expired"`
-	EtcdDown     bool          `expr:"etcd_down" doc:"whether this host's member of etcd is not healthy, and a missing, damaged or expired file may be the reason" json:"etcd_down,omitempty"`
+	EtcdDown     bool          `expr:"etcd_down" doc:"whether this host's member of etcd has a missing, damaged or expired certificate, or is not healthy while another file that it needs is so" json:"etcd_down,omitempty"`
 	NotYetValid  int           `expr:"not_yet_valid" doc:"certificates that are not valid yet" json:"not_yet_valid"`
 	Missing      int           `expr:"missing" doc:"certificates that are missing" json:"missing"`
 	Unreadable   int           `expr:"unreadable" doc:"files without a readable certificate" json:"unreadable"`

@@ -46,9 +46,9 @@ type master struct {
 
 // comparison is what compareMasters concludes.
 type comparison struct {
-	Quorum     bool     `expr:"have_quorum" doc:"whether a renewed member of etcd finds a quorum: its certificates have expired on at most one master, or are known to be valid on most; and damaged ones do not keep too many other members down" json:"have_quorum"`
+	Quorum     bool     `expr:"have_quorum" doc:"whether a renewed member of etcd finds a quorum: expired or damaged files stop at most one member, or are known to leave most of them working" json:"have_quorum"`
 	SameCAs    bool     `expr:"have_same_cas" doc:"whether all checked masters have the same CAs, and no other master may disagree about one that was replaced" json:"have_same_cas"`
-	Down       bool     `expr:"are_down" doc:"whether no majority of etcd or no API server is known to have valid certificates, or some have expired and no API server answers, or so many members of etcd are down that one repaired member would find no quorum" json:"are_down"`
+	Down       bool     `expr:"are_down" doc:"whether no majority of etcd or no API server is known to have valid certificates, or some have expired and no API server answers" json:"are_down"`
 	Due        bool     `expr:"need_certificates" doc:"whether any master gets new certificates" json:"need_certificates"`
 	CannotWait bool     `expr:"cannot_wait" doc:"whether any master cannot wait for certificates that are signed elsewhere" json:"cannot_wait"`
 	Expired    []string `expr:"expired" doc:"the masters with an expired certificate that the control plane needs" json:"expired"`

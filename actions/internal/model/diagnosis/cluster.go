@@ -111,7 +111,7 @@ func (c *cluster) controlPlane() pki.ControlPlane {
 // needsRecovery reports whether the masters must be renewed all at once, and not one after the other.
 func (c *cluster) needsRecovery() bool {
 	plane := c.controlPlane()
-	hasExpired := plane.API.Expired+plane.Etcd.Expired+plane.EtcdDown > 0
+	hasExpired := plane.API.Expired+plane.Etcd.Expired > 0
 	return !plane.HasQuorum() || plane.IsDown() && hasExpired && !c.apiIsUp()
 }
 

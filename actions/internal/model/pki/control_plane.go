@@ -4,28 +4,22 @@ package pki
 // and recover decide by it, and so does the diagnosis that chooses between the two.
 type ControlPlane struct {
 	Etcd, API  Servers
-	EtcdDown   int  // This many members of etcd are not healthy, and certificates are the reason.
 	APIAnswers bool // An API server has answered a request.
 }
 
-// Add counts a master whose certificates were checked.
+// Add counts a master whose certificates were checked. A member of etcd that is down because of its files counts
+// like one that has expired.
 func (c *ControlPlane) Add(etcdExpired, apiExpired, etcdDown bool) {
-	c.Etcd.Add(etcdExpired)
+	c.Etcd.Add(etcdExpired || etcdDown)
 	c.API.Add(apiExpired)
-	if etcdDown {
-		c.EtcdDown++
-	}
 }
 
 // HasQuorum reports whether the masters can be renewed one at a time, because a renewed member of etcd finds a quorum.
-func (c ControlPlane) HasQuorum() bool {
-	return !QuorumLost(c.Etcd) && !OneRepairIsNotEnough(c.EtcdDown, c.Etcd.Total())
-}
+func (c ControlPlane) HasQuorum() bool { return !QuorumLost(c.Etcd) }
 
 // IsDown reports whether the control plane cannot be expected to work, so that all masters may be changed at once.
 // That is always so if it has no quorum.
 func (c ControlPlane) IsDown() bool {
 	apiIsDown := c.API.Valid == 0 || c.API.Expired > 0 && !c.APIAnswers
-	dependsOnUnchecked := c.EtcdDown > 0 && OneRepairIsNotEnough(c.EtcdDown+c.Etcd.Unchecked, c.Etcd.Total())
-	return apiIsDown || !c.Etcd.HasMajority() || dependsOnUnchecked || !c.HasQuorum()
+	return apiIsDown || !c.Etcd.HasMajority()
 }
