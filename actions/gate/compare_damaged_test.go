@@ -8,7 +8,7 @@ import (
 
 func TestDamagedMembersOfEtcdCostTheQuorum(t *testing.T) {
 	// An x is a master whose member of etcd is down because of a damaged certificate.
-	for masters, hasQuorum := range map[string]bool{"x": true, "..x": true, ".xx": true, "xxx": false, "xx": false, "..xxx": true, ".xxxx": false} {
+	for masters, hasQuorum := range map[string]bool{"x": true, "..x": true, ".xx": false, "xxx": false, "xx": false, "...xx": true, "..xxx": false, ".xxxx": false} {
 		a := compareMasters{EtcdDown: map[string]bool{}}
 		for i, kind := range masters {
 			name := string(rune('a' + i))
