@@ -67,7 +67,6 @@ func (c cluster) examine(host string, a Authority, s standard, v *Verdict) strin
 	mayGetKey := !a.Pending && (s.isRotating || a.is(s.right))
 	switch {
 	case s.succession.IsBehind(host):
-		v.NeedsOthers = true
 		return whyBehind(a, s.succession, s.isRotating)
 	case mayGetKey && a.MustSign && len(c.signers(a)) > 0:
 		v.GetsKeys = append(v.GetsKeys, a.Name)
@@ -83,8 +82,6 @@ func (c cluster) examine(host string, a Authority, s standard, v *Verdict) strin
 	case s.isRotating, a.Pending, a.is(s.right):
 		return ""
 	}
-	restartsEtcd := a.Name == pki.EtcdCA
-	v.NeedsOthers = v.NeedsOthers || a.Damage == "" || restartsEtcd
 	if s.source == "" {
 		return cmp.Or(a.Damage, display.Message("%s does not have the key that the other masters use", a.Path))
 	}

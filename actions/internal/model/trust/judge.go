@@ -18,10 +18,6 @@ type Verdict struct {
 	Mend     advice.Advice // What must restore or confirm its CAs before anything is renewed. It may be zero.
 	Due      time.Time     // When a master that was not checked is due. It is zero if there is none.
 	GetsKeys []string      // The CAs whose private key it lacks, so that Mend has another master sign its certificates.
-
-	// NeedsOthers is set if its restoration has to wait for masters that are down. That is so if it works with
-	// another CA, because the gate then protects it, and if its member of etcd must restart.
-	NeedsOthers bool
 }
 
 // MendTheRest returns the advice for an API server that cannot be asked. Other findings usually have the cause.
