@@ -3,7 +3,7 @@
 // It needs neither root nor Kubernetes.
 //
 // Emulated are kubeadm, crictl, systemctl and the kubelet, as far as the
-// shipped renew playbook uses them, and what the control plane's components do
+// shipped renew playbook uses them, a few everyday queries, and what the control plane's components do
 // beside serving TLS and answering health checks.
 //
 // The commands of users' steps are confined to their master; see confine.go.
@@ -38,6 +38,8 @@ const OldMaster = "m3"
 
 // loopbackDays is the validity of that in-memory certificate for this Version.
 const loopbackDays = 3*365 + 1
+
+var masterNames = []string{"m1", "m2", "m3"}
 
 // Sandbox has the root directories of three masters.
 type Sandbox struct {
@@ -81,13 +83,12 @@ func New(dir, program string, validFor time.Duration) (*Sandbox, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := []string{"m1", "m2", "m3"}
-	held, reserved, err := reservePorts(len(names))
+	held, reserved, err := reservePorts(len(masterNames))
 	if err != nil {
 		return nil, err
 	}
 	s := &Sandbox{Dir: dir, held: held}
-	for i, name := range names {
+	for i, name := range masterNames {
 		m := &master{name: name, root: filepath.Join(dir, name), program: program, validFor: validFor, ports: reserved[i]}
 		if err := m.writeFiles(cas, program); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)

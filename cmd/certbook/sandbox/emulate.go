@@ -7,11 +7,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"certbook/schema/display"
 )
 
 // Emulate runs one of the emulated commands for the master at CERTBOOK_ROOT and returns
@@ -51,7 +54,7 @@ func Emulate(name string, args []string, in io.Reader, out, errs io.Writer) int 
 	case "getent":
 		err = getent(args, out)
 	default:
-		err = fmt.Errorf("not emulated")
+		err = notEmulated(name)
 	}
 	if err != nil {
 		fmt.Fprintf(errs, "%s (emulated): %v\n", name, err)
@@ -60,7 +63,12 @@ func Emulate(name string, args []string, in io.Reader, out, errs io.Writer) int 
 	return 0
 }
 
-// crictl supports ps -o json and stop -t SECONDS ID.
+// notEmulated returns the error for a command that the sandbox does not know.
+func notEmulated(words ...string) error {
+	return display.Errorf("%s is not emulated; docs/reference/language.md#commands-in-the-sandbox lists what is", strings.Join(words, " "))
+}
+
+// crictl supports ps, as JSON or with -q, and stop -t SECONDS ID.
 func crictl(root string, args []string, out io.Writer) error {
 	list, err := containers(root)
 	if err != nil {
@@ -69,7 +77,7 @@ func crictl(root string, args []string, out io.Writer) error {
 	words := positional(args)
 	switch {
 	case slices.Contains(words, "ps"):
-		return json.NewEncoder(out).Encode(map[string]any{"containers": criContainers(list)})
+		return listContainers(list, args, out)
 	case slices.Contains(words, "stop"):
 		id := words[len(words)-1]
 		i := slices.IndexFunc(list, func(c container) bool { return c.ID == id })
@@ -81,7 +89,23 @@ func crictl(root string, args []string, out io.Writer) error {
 		}
 		return stop(list[i].Pid, grace(args))
 	}
-	return fmt.Errorf("%s is not emulated", strings.Join(args, " "))
+	return notEmulated(args...)
+}
+
+// listContainers prints the containers whose names match the regular expression of --name.
+func listContainers(list []container, args []string, out io.Writer) error {
+	name, err := regexp.Compile(flagValue(args, "--name"))
+	if err != nil {
+		return err
+	}
+	list = slices.DeleteFunc(list, func(c container) bool { return !name.MatchString(c.Name) })
+	if !slices.Contains(args, "-q") && !slices.Contains(args, "--quiet") {
+		return json.NewEncoder(out).Encode(map[string]any{"containers": criContainers(list)})
+	}
+	for _, c := range list {
+		fmt.Fprintln(out, c.ID)
+	}
+	return nil
 }
 
 func criContainers(list []container) []map[string]any {
@@ -147,7 +171,7 @@ func askToStop(root string, c container) error {
 // getent knows one user, root: whoever runs the sandbox, as that user owns its files.
 func getent(args []string, out io.Writer) error {
 	if words := positional(args); !slices.Equal(words, []string{"passwd", "root"}) {
-		return fmt.Errorf("%s is not emulated", strings.Join(args, " "))
+		return notEmulated(args...)
 	}
 	_, err := fmt.Fprintf(out, "root:x:%d:%d:root:/root:/bin/sh\n", os.Geteuid(), os.Getegid())
 	return err

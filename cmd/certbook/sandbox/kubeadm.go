@@ -17,7 +17,7 @@ import (
 	"certbook/actions/kube"
 )
 
-// kubeadm supports version, certs renew and kubeconfig user, with the same output as the real one.
+// kubeadm supports version, certs renew, certs check-expiration and kubeconfig user, with the same output as the real one.
 func kubeadm(root string, args []string, out io.Writer) error {
 	if len(args) > 0 && args[0] == "version" {
 		fmt.Fprintln(out, Version)
@@ -26,8 +26,11 @@ func kubeadm(root string, args []string, out io.Writer) error {
 	if len(args) > 1 && args[0] == "kubeconfig" && args[1] == "user" {
 		return kubeconfigUser(root, args[2:], out)
 	}
+	if slices.Equal(args, []string{"certs", "check-expiration"}) {
+		return checkExpiration(root, out)
+	}
 	if len(args) < 3 || args[0] != "certs" || args[1] != "renew" {
-		return fmt.Errorf("%s is not emulated", strings.Join(args, " "))
+		return notEmulated(args...)
 	}
 	for _, a := range args[3:] {
 		if dir, ok := strings.CutPrefix(a, "--rootfs="); ok {
@@ -75,7 +78,7 @@ func renew(root string, c kube.Issued) (missing bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	cert, key, err := reissue(old, filepath.Join(dir, "pki", strings.Replace(c.CA, "etcd-", "etcd/", 1)))
+	cert, key, err := reissue(old, caPath(root, c.CA))
 	if err != nil {
 		return false, err
 	}

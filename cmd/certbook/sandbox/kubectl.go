@@ -15,12 +15,15 @@ import (
 	"syscall"
 )
 
-// kubectl supports get, create and replace --raw for the lease of lock-cluster. All
+// kubectl supports get nodes, and get, create and replace --raw for the lease of lock-cluster. All
 // masters share it, as if they had one etcd. The API server must accept the request first.
 func kubectl(root string, args []string, in io.Reader, out io.Writer) error {
+	if asksForNodes(args) {
+		return getNodes(root, args, out)
+	}
 	i := slices.Index(args, "--raw")
 	if i < 1 || i+1 == len(args) {
-		return errors.New("only requests with --raw are known")
+		return notEmulated(args...)
 	}
 	if err := askAPIServer(root, args, args[i+1]); err != nil {
 		return err
@@ -61,7 +64,7 @@ func kubectl(root string, args []string, in io.Reader, out io.Writer) error {
 	case verb == "replace" && (have == nil || meta["resourceVersion"] != strconv.Itoa(version)):
 		return refusal("Conflict")
 	case verb != "create" && verb != "replace":
-		return fmt.Errorf("%s is not emulated", verb)
+		return notEmulated(verb)
 	}
 	meta["resourceVersion"] = strconv.Itoa(version + 1)
 	data, err := json.Marshal(sent)

@@ -53,7 +53,7 @@ func systemctl(root string, args []string, out io.Writer) error {
 		}
 		return nil
 	case len(units) == 0:
-		return fmt.Errorf("%s without a unit is not emulated", command)
+		return notEmulated(command, "without a unit")
 	case command == "show":
 		return showUnit(root, units[len(units)-1], out) // Names of properties may come first.
 	}
@@ -97,7 +97,7 @@ func controlUnit(root, command, unit string, out io.Writer) error {
 	case "stop":
 		err = write(root, unitState(unit), []byte(stopped), 0o600)
 	default:
-		return fmt.Errorf("%s is not emulated", command)
+		return notEmulated(command)
 	}
 	if err != nil {
 		return err
