@@ -161,6 +161,7 @@ func Registry(c Context) engine.Registry {
 		"repair-run": undo.RepairRunSpec(),    // cleans up after an interrupted run
 		"undo-run":   undo.UndoRunSpec(c.Now), // restores what an earlier run has replaced
 
+		"print":        basic.PrintSpec(),       // shows a message or a value
 		"write-file":   files.WriteFileSpec(),   // writes the configuration of another program
 		"kube-object":  object.KubeObjectSpec(), // changes an object in the cluster
 		"http-request": basic.HTTPRequestSpec(), // calls an API of a site: chat, alerts, load balancers

@@ -29,6 +29,6 @@ func TestNeedRoot(t *testing.T) {
 			without = append(without, name)
 		}
 	}
-	require.Len(t, without, 13, "a new action with ScopeAnyHost must work for any user; if it does, count it here")
+	require.Len(t, without, 14, "a new action with ScopeAnyHost must work for any user; if it does, count it here")
 	require.False(t, actions.NeedRoot("a-program"))
 }

@@ -93,6 +93,12 @@ type Validator interface {
 	Validate() error
 }
 
+// printer is an action that has a text for people, such as a value or the output of a command. The terminal, the
+// log and the report show it however the step ends.
+type printer interface {
+	Printed() string
+}
+
 // Result is what Check returns.
 type Result struct {
 	Changes  []Change // what differs from the desired state; Apply would change it

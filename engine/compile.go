@@ -111,6 +111,7 @@ type builder struct {
 	selected        map[string]bool        // the hosts that --limit selects; nil without --limit
 	hostBySignature map[string]PlannedHost // one host for each signature (see above), without the variables of plays
 	allHostsType    types.Map              // the type of "hosts" in expressions; nil until it is needed
+	groupsType      types.Map              // the type of "groups" in expressions
 	runValues       map[string]any         // the value of "run" in expressions
 
 	// These fields describe the variables of all hosts together.
@@ -219,7 +220,7 @@ func (b *builder) loadSpecs() map[string]Spec {
 		action := step.Action
 		spec, known := b.Registry[action.Value]
 		if !known {
-			similar := schema.Suggest(action.Value, slices.Sorted(maps.Keys(b.Registry)))
+			similar := schema.SuggestAction(action.Value, slices.Sorted(maps.Keys(b.Registry)))
 			b.errs.Add(action.Pos, "unknown action %q%s", action.Value, cmp.Or(similar, "; 'certbook actions' lists them"))
 			continue
 		}

@@ -102,9 +102,9 @@ func (b *builder) findMemo() *memo {
 }
 
 // cacheExpression keeps an expression for other inventories. It does not keep one that may name a host, as in
-// hosts.m1, because that is an error in an inventory without this host.
+// hosts.m1, because that is an error in an inventory without this host. The same holds for groups.
 func (b *builder) cacheExpression(key memoKey, e *language.Expression, usage expressionUsage) {
-	if b.Cache == nil {
+	if b.Cache == nil || e.ReadsGroups() {
 		return
 	}
 	for name := range e.Members {

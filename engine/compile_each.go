@@ -99,7 +99,8 @@ func (b *builder) evaluateInEach(code string, at language.Places, scope language
 		b.errs.Add(at(0), "each: %s is secret, but the log names the items", e.Secret)
 	case host.readsInvalidVariable(e): // Any error in the variable was reported.
 	case !e.Static():
-		b.errs.Add(at(0), "each: %q is only known during the run; the items can depend on vars, host and run", code)
+		b.errs.Add(at(0), "each: %q is only known during the run; the items can depend on vars, host, groups and run; "+
+			"list every possible item and choose with when, as in item in steps.ID.OUTPUT, or loop in the script of one run-command", code)
 	default:
 		value, err := b.budget.Evaluate(e, b.valuesBeforeRun(host))
 		if err != nil {

@@ -52,11 +52,12 @@ func (b *builder) newScope(host PlannedHost) language.Scope {
 	hostType := host.hostTypes()
 	scope := language.Scope{
 		Types: types.Map{
-			"vars":  hostType["vars"],
-			"host":  hostType,
-			"steps": b.earlierSteps, // This map grows with each step, so the scope stays valid for the whole play.
-			"hosts": b.allHostsType,
-			"run":   runTypes,
+			"vars":   hostType["vars"],
+			"host":   hostType,
+			"steps":  b.earlierSteps, // This map grows with each step, so the scope stays valid for the whole play.
+			"hosts":  b.allHostsType,
+			"groups": b.groupsType,
+			"run":    runTypes,
 		},
 		AllSteps:    b.memo.stepIDs,
 		Statuses:    Statuses,
@@ -128,7 +129,7 @@ func (b *builder) typeOfAnyHostsVariables() types.Map {
 
 // valuesBeforeRun returns what the expressions of a step can read on a host without a run.
 func (b *builder) valuesBeforeRun(host PlannedHost) map[string]any {
-	return map[string]any{"vars": host.Vars, "host": host.hostValues(), "run": b.runValues, language.Item: host.item}
+	return map[string]any{"vars": host.Vars, "host": host.hostValues(), "groups": b.plan.groups, "run": b.runValues, language.Item: host.item}
 }
 
 // readsInvalidVariable reports whether an expression reads a variable that has no value on the host.

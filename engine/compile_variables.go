@@ -16,7 +16,7 @@ import (
 
 // Each host has its own variables. From the lowest precedence to the highest, they come from the playbook, the play,
 // the inventory and --set. Overlays have already changed the first two. A variable may read other variables,
-// "host" and "run", but no result of a step, so all of them are evaluated before the run.
+// "host", "groups" and "run", but no result of a step, so all of them are evaluated before the run.
 
 // inventoryHost is a host of the inventory before its variables are evaluated.
 type inventoryHost struct {
@@ -33,9 +33,26 @@ func (b *builder) addHosts() {
 	for _, name := range slices.Sorted(maps.Keys(b.Inventory.Hosts)) {
 		b.inventoryHosts = append(b.inventoryHosts, b.newInventoryHost(name))
 	}
+	b.addGroups()
 	b.plan.Hosts = b.hostsWithVariables(nil)
 	for _, host := range b.plan.Hosts {
 		b.hostBySignature[host.signature] = host
+	}
+}
+
+// addGroups gives expressions the sorted names of each group's hosts, without regard to --limit.
+func (b *builder) addGroups() {
+	members := map[string][]any{}
+	for _, host := range b.inventoryHosts {
+		for _, group := range appendNew([]string{"all"}, host.Groups...) {
+			members[group] = append(members[group], host.Name)
+		}
+	}
+	b.plan.groups = map[string]any{}
+	b.groupsType = types.Map{types.Extra: types.Array(types.String)}
+	for _, group := range append(slices.Collect(maps.Keys(b.Inventory.Groups)), "all") {
+		b.plan.groups[group] = append([]any{}, members[group]...)
+		b.groupsType[group] = types.Array(types.String)
 	}
 }
 
@@ -350,9 +367,10 @@ func (r *variableResolver) evaluate(owner, code string, at language.Places) (val
 	}
 	scope := language.Scope{
 		Types: types.Map{
-			"vars": varTypes,
-			"host": language.TypesOfValues(r.host),
-			"run":  runTypes,
+			"vars":   varTypes,
+			"host":   language.TypesOfValues(r.host),
+			"run":    runTypes,
+			"groups": r.groupsType,
 			// These two only compile so that the error below can say why a variable must not use them.
 			"steps": types.Any,
 			"hosts": types.Any,
@@ -381,7 +399,7 @@ func (r *variableResolver) evaluate(owner, code string, at language.Places) (val
 		r.errs.Add(at(0), "a variable can refer to another one only by name, as in vars.name: %q", code)
 		return nil, false
 	}
-	value, err := r.budget.Evaluate(e, map[string]any{"vars": r.values, "host": r.host, "run": r.runValues})
+	value, err := r.budget.Evaluate(e, map[string]any{"vars": r.values, "host": r.host, "groups": r.plan.groups, "run": r.runValues})
 	if err != nil {
 		r.errs.Add(at(0), "%q: %s", code, language.Reason(err))
 		return nil, false
@@ -420,11 +438,12 @@ func (r *variableResolver) resolveDependencies(owner, code string) (varTypes typ
 // compiles the expression without types, and ignores errors.
 func variablesNamedIn(code string) []string {
 	untyped := language.Scope{Types: types.Map{
-		"vars":  types.Map{types.Extra: types.Any},
-		"host":  types.Any,
-		"run":   types.Any,
-		"steps": types.Any,
-		"hosts": types.Any,
+		"vars":   types.Map{types.Extra: types.Any},
+		"host":   types.Any,
+		"run":    types.Any,
+		"groups": types.Any,
+		"steps":  types.Any,
+		"hosts":  types.Any,
 	}}
 	var ignored schema.Diagnostics
 	nowhere := func(int) schema.Pos { return schema.Pos{} }

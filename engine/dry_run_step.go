@@ -39,7 +39,7 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 			checking = context.WithValue(checking, memoryKey{}, s.h.memory)
 		}
 	}
-	s.attempt = 1
+	s.attempt, s.action = 1, action
 	res, err := s.checkRecovering(checking, action, probe)
 	if err == nil && res.Postponed != "" {
 		s.end(StatusOK, Event{Kind: StepOK}, res)
@@ -69,6 +69,8 @@ func (s *stepRun) whyPending(probe *planProbe, onlyReads bool, res Result, err e
 	switch writer := s.controllerWriter(res); {
 	case writer != "" && foundNothing:
 		return "checked after step " + writer
+	case s.isCertain(err):
+		return ""
 	case readPendingFiles && (failed || onlyReads):
 		return "checked after step " + probe.steps()
 	case failed && (s.mayResolve(err) || observesOtherChanges):

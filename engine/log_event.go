@@ -66,6 +66,7 @@ type Event struct {
 	Changes   []Change       `json:"changes,omitempty"` // planned or intended
 	Done      []Change       `json:"done,omitempty"`    // made and verified
 	Warnings  []string       `json:"warnings,omitempty"`
+	Printed   string         `json:"printed,omitempty"` // at the end of a step: the text that it shows, such as the output of a command
 	Findings  []Finding      `json:"findings,omitempty"`
 	Argv      string         `json:"argv,omitempty"`   // of a command, secrets masked
 	Code      int            `json:"code,omitempty"`   // its exit status

@@ -200,7 +200,7 @@ func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 		Status: statusAfter[e.Kind], Reason: cmp.Or(e.Error, e.Message),
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: postponement(e),
 		FromOverlay: e.Overlay != "", Name: e.Overlay, Finally: e.Finally,
-		Changes: e.Changes, Done: e.Done, Warnings: e.Warnings,
+		Changes: e.Changes, Done: e.Done, Warnings: e.Warnings, Printed: e.Printed,
 		Outputs: loggedOutputs(e.Outputs, spec.Outputs), logged: e.Outputs,
 		Started: t.stepStarted, Duration: time.Duration(e.Millis) * time.Millisecond,
 	}

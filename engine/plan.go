@@ -49,6 +49,7 @@ type Plan struct {
 	NotApplied []*schema.Diagnostic
 
 	readVars map[string]bool // see Reads
+	groups   map[string]any  // the value of "groups" in expressions
 	registry Registry
 	loops    map[string]*PlannedStep // the steps with each, by their ids
 	secrets  *secrets

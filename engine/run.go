@@ -149,6 +149,7 @@ type execution struct {
 
 	// These are only used by a plan.
 	anyPendingOther bool              // On some host, an earlier step would change something other than files.
+	anyUnknownFiles bool              // In a plan, a step may write files that it does not name.
 	controllerFiles map[string]string // by file on the controller: the HOST/STEP that would write it
 }
 

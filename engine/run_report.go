@@ -83,6 +83,7 @@ type StepReport struct {
 	Changes      []Change
 	Done         []Change
 	Warnings     []string
+	Printed      string // the text that it shows, such as the output of a command
 	Outputs      any
 	Outdated     bool // its outputs are evidence, and the host has changed since
 	Discarded    bool // they even describe a state that was rolled back

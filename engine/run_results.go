@@ -203,7 +203,7 @@ func (s *stepRun) values(exprs ...*language.Expression) map[string]any {
 	run := s.plan.Run.values()
 	run["failed"] = s.anyFailed
 	return map[string]any{
-		"vars": host.Vars, "host": host.hostValues(), "run": run, "hosts": hosts, language.HostList: list,
+		"vars": host.Vars, "host": host.hostValues(), "groups": s.plan.groups, "run": run, "hosts": hosts, language.HostList: list,
 		"steps": steps, "facts": s.h.facts, language.Fallback: s.emptySkipped, language.Item: s.step.bound(s.h.name).item,
 	}
 }

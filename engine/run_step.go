@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/engine/internal/resume"
@@ -25,6 +26,7 @@ type stepRun struct {
 	started time.Time
 	attempt int      // counts the retries of the step, from 1
 	intent  []Change // what the latest try has set out to change
+	action  Action   // the action of the latest try, or nil
 
 	earlier           earlierStep // what the runs that this one resumes mean for the step
 	keepsLoggedResult bool        // see Event.Stands
@@ -145,7 +147,11 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 	}
 	source := s.source()
 	if pendingStep := source.dependsOnPending(when); pendingStep != "" {
-		s.endPending(display.Message("its condition depends on step %s", pendingStep))
+		if err := s.refusalOfArguments(ctx); err != nil {
+			s.fail(ctx, err, Result{})
+		} else {
+			s.endPending(display.Message("its condition depends on step %s", pendingStep))
+		}
 		return false
 	}
 	if err := source.checkLostOutputs(when); err != nil {
@@ -228,6 +234,10 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 	if !res.Due.IsZero() {
 		s.h.due = res.Due
 	}
+	if p, ok := s.action.(printer); ok {
+		e.Printed = strings.TrimRight(strings.ReplaceAll(p.Printed(), "\r\n", "\n"), "\n")
+	}
+	s.recordUnknownFiles(status, e.Changes)
 	report := s.newReport(status, e, res)
 	s.h.reports = append(s.h.reports, report)
 
@@ -259,7 +269,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 
 		Status: status, Reason: e.Message,
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: res.Postponed,
-		Changes: e.Changes, Done: e.Done, Warnings: res.Warnings,
+		Changes: e.Changes, Done: e.Done, Warnings: res.Warnings, Printed: e.Printed,
 		Outputs: res.Outputs, public: res.Public,
 		Started: s.started, Duration: s.Now().Sub(s.started),
 	}

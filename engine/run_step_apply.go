@@ -19,6 +19,7 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 	maxDelay := float64(max(retry.MaxDelay, retry.Delay))
 	delay := float64(retry.Delay)
 	for s.attempt = 1; ; s.attempt++ {
+		s.action = action
 		applied, res, err := s.checkAndApply(ctx, action)
 		if err == nil && bound.until != nil {
 			err = s.source().checkUntil(bound.until, applied && !res.Unchanged, res)

@@ -138,6 +138,7 @@ func (s *secrets) event(e Event) Event {
 	e.After = s.hash(e.Path, e.After)
 	e.Message = clean("", e.Message)
 	e.Error = clean("", e.Error)
+	e.Printed = clean("", e.Printed)
 	e.Argv = clean("", e.Argv)
 	e.Path = clean("", e.Path)
 	e.Changes = MapTexts(e.Changes, clean)
@@ -177,6 +178,7 @@ func (s *secrets) report(rep *Report) {
 	for _, steps := range rep.Steps {
 		for _, step := range steps {
 			step.Reason = text("", step.Reason)
+			step.Printed = text("", step.Printed)
 			step.Withheld = text("", step.Withheld)
 			step.Changes = MapTexts(step.Changes, text)
 			step.Done = MapTexts(step.Done, text)

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -316,7 +317,7 @@ func unknownKeyHint(name string, fields []Field) string {
 			return fmt.Sprintf("; did you mean %s: {%s: ...}?", f.Name, name)
 		}
 	}
-	return suggestOrList(name, fieldNames(fields))
+	return cmp.Or(insteadOfKey(name, fieldNames(fields)), suggestOrList(name, fieldNames(fields)))
 }
 
 // entry is one key of a mapping, with its value.

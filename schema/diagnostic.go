@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 
 	"github.com/hashicorp/go-multierror"
 )
@@ -47,6 +48,7 @@ func (d *Diagnostic) Error() string {
 		return d.Line()
 	}
 	line, col := d.Pos.redactedLine()
+	line, col = d.withMistake(line, col)
 	if strings.TrimSpace(string(line)) == "" {
 		return d.Line()
 	}
@@ -85,6 +87,38 @@ func (p Pos) redactedLine() (line []rune, col int) {
 	firstSecret := commonPrefixLength(line, original)
 	if col > firstSecret { // The column keeps its distance from the end of the line, but stays behind the start of the secret.
 		col = max(firstSecret, len(line)-(len(original)-col))
+	}
+	return line, col
+}
+
+// mistakeForm matches an expression, or a word with its quotes.
+var mistakeForm = lazy.Regexp(`\$\{[^}]*\}|["']?[\w.-]+["']?`)
+
+// withMistake returns the redacted line of the error, and the column in it. If redacting has hidden the mistake
+// itself, as in "secret: yes", the line ends with that mistake instead. That is only done for an expression, and for
+// a word that the message quotes anyway.
+func (d *Diagnostic) withMistake(line []rune, col int) ([]rune, int) {
+	text := d.Pos.Source.Line(d.Pos.Line)
+	if len(line) == 0 || string(line) == text {
+		return line, col
+	}
+	original := []rune(text)
+	at := len(string(original[:min(max(d.Pos.Column-1, 0), len(original))]))
+	for _, span := range mistakeForm().FindAllStringIndex(text, -1) {
+		mistake := text[span[0]:span[1]]
+		isPublic := strings.HasPrefix(mistake, "${") || strings.Contains(d.Message, strconv.Quote(strings.Trim(mistake, `"'`)))
+		if at < span[0] || at >= span[1] || !isPublic || strings.Contains(string(line), mistake) {
+			continue
+		}
+		before, _ := Scrub("", text[:span[0]])
+		if d.Pos.Source.continuesSecret(d.Pos.Line) {
+			before = text[:indentation(text)]
+		}
+		after := text[span[1]:]
+		if mistakeForm().MatchString(after) { // It may be the rest of a secret.
+			after = " ..."
+		}
+		return []rune(before + mistake + after), len([]rune(before + text[span[0]:at]))
 	}
 	return line, col
 }

@@ -25,7 +25,7 @@ type HTTPRequest struct {
 	Undo     *call           `yaml:"undo" secret:"true" doc:"the request that undoes this one: url, method, headers and body; a rollback sends it, also if this one has failed"`
 	Harmless bool            `yaml:"harmless" doc:"a rollback has nothing to undo: the request only tells somebody, or a step in finally undoes it; a resumed run repeats it if it was cut off, or if finally has run since"`
 
-	LogOutput bool `yaml:"log_output" doc:"the response is not secret: it is logged and reported, and available to a resumed run"`
+	LogOutput bool `yaml:"log_output" doc:"the response is not secret: it is printed, logged and reported, and available to a resumed run"`
 
 	elsewhere bool // not from the controller
 
@@ -162,6 +162,14 @@ func (a *HTTPRequest) Apply(ctx context.Context, h engine.Host) error {
 	}
 	a.result = &HTTPResponse{Code: resp.Status, Body: clip(resp.Body)}
 	return nil
+}
+
+// Printed returns what the engine shows of the step.
+func (a *HTTPRequest) Printed() string {
+	if !a.LogOutput || a.result == nil {
+		return ""
+	}
+	return a.result.Body
 }
 
 // Repeat implements engine.Repeater.

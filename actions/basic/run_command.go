@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 
 	"certbook/engine"
@@ -21,7 +22,7 @@ type RunCommand struct {
 	Creates     string   `yaml:"creates" examples:"[/etc/haproxy/client.pem]" doc:"a path that the command creates; if it exists, the command is not run"`
 	ReadOnly    bool     `yaml:"read_only" doc:"the command only reads; a plan shows it, and runs it only with --run-queries"`
 	ChangedWhen string   `yaml:"changed_when" default:"true" doc:"an expression with rc, stdout and stderr: whether the command changed something; with read_only, whether the step counts as changed for others, which by default it does not"`
-	LogOutput   bool     `yaml:"log_output" doc:"the output is not secret: it is logged and reported, and available to a resumed run"`
+	LogOutput   bool     `yaml:"log_output" doc:"the output is not secret: it is printed, logged and reported, and available to a resumed run"`
 	FailedWhen  string   `yaml:"failed_when" default:"rc != 0" doc:"an expression with rc, stdout and stderr: whether the command failed"`
 	Undo        []string `yaml:"undo" command:"true" examples:"[[systemctl, start, haproxy]]" doc:"the program and its arguments that undo the command, with the same env and stdin; a rollback runs it, also if the command has failed"`
 	Harmless    bool     `yaml:"harmless" doc:"a rollback has nothing to undo: the command only tells somebody, or a step in finally undoes it; a resumed run repeats it if it was cut off, or if finally has run since"`
@@ -239,4 +240,12 @@ func clip(b []byte) string {
 		b = b[:bytes.LastIndexByte(b, '\n')+1] // whole lines, because a truncated secret would not be redacted
 	}
 	return string(b)
+}
+
+// Printed returns what the engine shows of the step, also after a failure.
+func (a *RunCommand) Printed() string {
+	if !a.LogOutput {
+		return ""
+	}
+	return strings.TrimLeft(strings.TrimSuffix(a.result.Stdout, "\n")+"\n"+a.result.Stderr, "\n")
 }

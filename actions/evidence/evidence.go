@@ -54,6 +54,7 @@ type view struct {
 	Facts    []report.Line
 	Done     string        // the title of Deeds
 	Deeds    []report.Line // what was or would be changed
+	Printed  []report.Line // what steps have shown
 	Failures string        // one a line
 	Problems []report.Note
 	Warnings []report.Note
@@ -94,6 +95,7 @@ func (e Evidence) view() view {
 		Lead: found.Sentence(), Failures: report.Failures(rep), Problems: report.Problems(rep), Warnings: report.Warnings(rep),
 		Run: rep.Run.ID, Plan: rep.Run.Plan && !e.Check, Hosts: rep.Order, Certificates: certificates(rep, found), Time: e.Time.UTC(),
 	}
+	v.Printed = report.Printed(rep)
 	counted := tallyOf(v.Certificates)
 	v.Tally = counted.String()
 	v.Title, v.Verdict, v.Tone = e.verdict(found, counted)

@@ -44,6 +44,12 @@ func markdown(w io.Writer, v view) error {
 	for _, d := range v.Deeds {
 		line("- %s %s", d.Label, display.Markdown(d.Text))
 	}
+	if len(v.Printed) > 0 {
+		line("\n## Printed by steps")
+	}
+	for _, p := range v.Printed { // No text can end a block that is indented.
+		line("\n%s:\n\n    %s", display.Markdown(p.Label), strings.ReplaceAll(p.Text, "\n", "\n    "))
+	}
 	if len(v.PastWarnings) > 0 {
 		line("\n## Warnings during the run\n")
 	}

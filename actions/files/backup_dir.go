@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/credentials"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"
@@ -110,7 +111,7 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		return engine.Result{}, err
 	}
 	if !exists[0] {
-		return engine.Result{}, fmt.Errorf("src: no directory %s on this host", a.Src)
+		return engine.Result{}, refusal.Of(fmt.Errorf("src: no directory %s on this host", a.Src), a.Src)
 	}
 	if !exists[1] {
 		return engine.Result{Outputs: out, Changes: []engine.Change{{Subject: a.Src, Path: a.target(), To: "copied to " + a.target(),

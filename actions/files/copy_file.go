@@ -19,6 +19,7 @@ import (
 	"certbook/actions/kube/kubeconfig"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
@@ -121,6 +122,10 @@ func (a *CopyFile) Validate() error {
 		return errors.New("users: only works with to: host")
 	case a.User != "" && a.Merge == "":
 		return errors.New("user: needs merge: kubeconfig")
+	case a.Owner != "" && !ownerName().MatchString(a.Owner):
+		return fmt.Errorf("owner: %q is not USER or USER:GROUP", a.Owner)
+	case a.To == "controller" && !a.Secret && alwaysHasKey(a.Src):
+		return needsSecret(a.Src)
 	}
 	return nil
 }
@@ -141,17 +146,19 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 		return res, nil
 	}
 	if err != nil {
-		return res, err
+		return res, a.refuseSource(err)
 	}
 	res.Findings, err = a.each(ctx, p, func(ctx context.Context, d destination) error {
 		have, problem, err := a.look(ctx, p, src, d)
 		switch {
 		case err != nil:
-			return err
+			return refusal.Of(err, d.path)
 		case problem != "":
 			change := engine.Change{Subject: d.path, Path: d.path, From: problem, To: a.newState()}
 			if d.user != "" { // no service reads a user's file
 				change.Cost.Takes = 100 * time.Millisecond
+			} else if err := a.checkOwner(ctx, p); err != nil {
+				return refusal.Of(err, accountFiles...)
 			}
 			if src.file.Pending && problem != "missing" {
 				change.Why = a.Src + " changes"
@@ -312,8 +319,13 @@ func (a *CopyFile) wrongMode(have fs.FileMode) string {
 // directory.
 func (a *CopyFile) checkSecret(src, file string) error {
 	if !a.Secret {
-		return display.Errorf("%s contains a private key, a token or a password; to copy it to another machine, set secret: true", src)
+		return refusal.Of(needsSecret(src))
 	}
+	return refusal.Of(a.checkExchange(file))
+}
+
+// checkExchange returns an error unless a file of the controller is safely below the exchange directory.
+func (a *CopyFile) checkExchange(file string) error {
 	dir, name := controller.Abs(a.exchange), controller.Abs(file)
 	below, err := filepath.Rel(dir, name)
 	if err != nil || !filepath.IsLocal(below) {
@@ -508,16 +520,17 @@ func (a *CopyFile) sourceBytes(ctx context.Context, h engine.Host, src source) (
 func (a *CopyFile) checkPull(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	src, err := a.source(ctx, p)
 	if err != nil {
-		return engine.Result{}, err
+		return engine.Result{}, a.refuseSource(err)
 	}
-	if !complete(src.file) {
+	isFutureSecret := a.Secret && src.file.Pending && src.file.Size == 0 // An earlier step of a plan will create it.
+	if !complete(src.file) || isFutureSecret {
 		if err := a.checkSecret(a.Src, a.Dest); err != nil {
 			return engine.Result{}, err
 		}
 	}
 	data, err := controller.Read(a.Dest)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return engine.Result{}, fmt.Errorf("dest: %w", err)
+		return engine.Result{}, refusal.Of(fmt.Errorf("dest: %w", err), a.Dest)
 	}
 	from := "missing"
 	if info, statErr := os.Stat(a.Dest); err == nil && statErr == nil {

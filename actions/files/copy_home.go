@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -71,9 +72,9 @@ func (a *CopyFile) visit(ctx context.Context, p engine.Probe, user string, do fu
 	return a.withTimeout(ctx, user, func(ctx context.Context) error {
 		d, err := a.locate(ctx, p, user)
 		if err == nil && d.path != "" {
-			err = do(ctx, d)
+			return do(ctx, d)
 		}
-		return err
+		return refusal.Of(err, accountFiles...)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -41,9 +42,9 @@ func (a *RenewCerts) givenConfig(ctx context.Context, p engine.Probe) ([]byte, e
 	case err != nil:
 		return nil, err
 	case len(files) == 0:
-		return nil, fmt.Errorf("config: no file %s", a.Config)
+		return nil, refusal.Of(fmt.Errorf("config: no file %s", a.Config), a.Config)
 	case files[0].Err != "":
-		return nil, fmt.Errorf("config: %s: %s", a.Config, files[0].Err)
+		return nil, refusal.Of(fmt.Errorf("config: %s: %s", a.Config, files[0].Err), a.Config)
 	}
 	return files[0].Data, nil
 }

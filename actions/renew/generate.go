@@ -11,6 +11,7 @@ import (
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/pki"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -123,7 +124,7 @@ func (a *GenKubeconfig) configuration(ctx context.Context, p engine.Probe, layou
 		return nil, err
 	}
 	if f == nil {
-		return nil, fmt.Errorf("config: no file %s", a.Config)
+		return nil, refusal.Of(fmt.Errorf("config: no file %s", a.Config), a.Config)
 	}
 	return f.Data, nil
 }

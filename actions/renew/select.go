@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/model/pki"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -31,7 +32,7 @@ type selection struct {
 func (a *RenewCerts) selectTargets(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (selection, error) {
 	found := kube.Inventory(layout, nil)
 	if err := a.checkNames(found); err != nil {
-		return selection{}, err
+		return selection{}, refusal.Of(err, kube.ConfigDir+"/manifests")
 	}
 	publicKeys, err := node.PublicKeysOf(ctx, p, layout, found)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"certbook/actions/internal/hostio/age"
 	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
@@ -75,11 +76,14 @@ func (a *RestartService) Validate() error {
 	return nil
 }
 
+// unitDirs are the directories in which an earlier step could create a unit.
+var unitDirs = []string{"/etc/systemd", "/run/systemd", "/lib/systemd", "/usr/lib/systemd", "/usr/local/lib/systemd"}
+
 // unit returns the state of the service, which must exist unless it is optional.
 func (a *RestartService) unit(ctx context.Context, p engine.Probe) (node.Unit, error) {
 	u, err := node.ShowUnit(ctx, p, a.Name)
 	if err == nil && u.Load == "not-found" && !a.Optional {
-		err = a.notFound(ctx, p)
+		err = refusal.Of(a.notFound(ctx, p), unitDirs...)
 	}
 	return u, err
 }

@@ -3,6 +3,7 @@ package language
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -93,6 +94,12 @@ func (e *Expression) Static() bool {
 // PerHost reports whether the value may differ between hosts on which Vars are the same.
 func (e *Expression) PerHost() bool { return e.roots["host"] || e.AnyVar }
 
+// ReadsGroups reports whether the value depends on the groups of the inventory.
+func (e *Expression) ReadsGroups() bool { return e.roots["groups"] }
+
+// ownGroups matches an expression that declares a name groups of its own, which earlier releases allowed.
+var ownGroups = regexp.MustCompile(`\blet\s+groups\b`)
+
 // Compile parses and type-checks text in a scope. at returns the positions of its
 // bytes. Errors are added to d, and the result is then nil.
 func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ...expr.Option) *Expression {
@@ -103,6 +110,10 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 	if len(text) > maxExpressionLength {
 		d.Add(at(0), "the expression has %d bytes; the limit is %d", len(text), maxExpressionLength)
 		return nil
+	}
+	if ownGroups.MatchString(text) {
+		in.Types = maps.Clone(in.Types)
+		delete(in.Types, "groups")
 	}
 	tree, err := parser.Parse(text)
 	if err != nil {
@@ -211,14 +222,14 @@ func addExpressionError(err error, text string, at Places, in Scope, d *schema.D
 	case name != nil && name[1] == Change:
 		m = d.Add(p, "expression %q: unknown name %q; only steps at a place (insert with at) have it", text, Change)
 	case name != nil:
-		m = d.Add(p, "expression %q: unknown name %q%s", text, name[1], suggest(name[1], in.Types))
+		m = d.Add(p, "expression %q: unknown name %q%s", text, name[1], insteadOfName(name[1], in))
 	case strings.Contains(text, "${"):
 		m = d.Add(p, "expression %q: %s; this is already an expression, write it without ${}", text, firstLine(fe.Message))
 	default:
 		m = d.Add(p, "expression %q: %s", text, firstLine(fe.Message))
 	}
 	if p.Source != nil && p.Source.Text { // such as a script, where ${NAME} means something else
-		m.Hint = "to keep ${ as it is, write $${"
+		m.Hint = escapeHint
 	}
 }
 

@@ -116,7 +116,9 @@ func Interpolate(v schema.Value, eval evaluator, later func(schema.Value) *yaml.
 	}
 	written := func(p piece) Places { return func(n int) schema.Pos { return v.At(p.at + n) } }
 	if len(pieces) == 1 && pieces[0].isCode {
+		errorsBefore := d.Len()
 		value, ok := eval(pieces[0].code, written(pieces[0]))
+		hintAtShell(pieces[0].code, d, errorsBefore)
 		if !ok {
 			return schema.Value{Node: later(v), Source: v.Source}
 		}
@@ -133,15 +135,16 @@ func Interpolate(v schema.Value, eval evaluator, later func(schema.Value) *yaml.
 			b.WriteString(p.literal)
 			continue
 		}
+		errorsBefore := d.Len()
 		value, ok := eval(p.code, written(p))
-		if !ok {
-			known = false // still check the other expressions
-			continue
-		}
 		text, err := scalarText(value)
-		if err != nil {
+		if ok && err != nil {
 			d.Add(v.At(p.at), "%q %v", p.code, err)
-			known = false
+		}
+		hintAtShell(p.code, d, errorsBefore)
+		if !ok || err != nil {
+			known = false // The other expressions are still checked.
+			continue
 		}
 		if b.Len()+len(text) > maxSize {
 			d.Add(v.At(p.at), "%q makes the text longer than %d bytes", p.code, maxSize)

@@ -17,10 +17,13 @@ var (
 	braces = lazy.Regexp(`\{\{-?\s*([^{}]*?)\s*-?\}\}`)
 
 	// ownName matches a name of our expressions. In a Go template, a field begins with a dot and a variable with $.
-	ownName = lazy.Regexp(`(^|[\s(\[,])((host|hosts|vars|steps|run|change|item)[.\[]|item$)`)
+	ownName = lazy.Regexp(`(^|[\s(\[,])((host|hosts|groups|vars|steps|run|change|item)[.\[]|item$)`)
 
 	// jinjaVariable matches a name that may be followed by fields and filters.
 	jinjaVariable = lazy.Regexp(`^([A-Za-z_]\w*)((?:\.\w+)*)\s*(\|.*)?$`)
+
+	positionalParameter = lazy.Regexp(`^\d$`)
+	environmentLookup   = lazy.Regexp(`\{\{\s*lookup\(\s*["'](ansible\.builtin\.)?env["']`)
 
 	weekdayOrder = lazy.Regexp(`[<>]=?\s*["'](Mon|Tue|Wed|Thu|Fri|Sat|Sun)([a-z]*day)?[ "']`)
 )
@@ -31,7 +34,7 @@ var goTemplateWords = []string{"end", "else", "break", "continue", "nil", "true"
 // hostSpellings are our expressions for the names that other tools have for the host.
 var hostSpellings = map[string]string{
 	"host": "host.name", "hostname": "host.name", "inventory_hostname": "host.name", "ansible_hostname": "host.name",
-	"ansible_host": "host.addr", "group_names": "host.groups",
+	"ansible_host": "host.addr", "group_names": "host.groups", "hostvars": "hosts",
 }
 
 // Misleading returns a warning for each text in a value that is written as in Ansible, such as {{ host.name }}, or
@@ -53,6 +56,12 @@ func Misleading(v schema.Value) (warnings []string) {
 	for _, p := range pieces {
 		if p.isCode {
 			warnings = append(warnings, MisleadingExpression(p.code, v.Pos())...)
+		}
+		if isNumber := p.isCode && positionalParameter().MatchString(p.code); isNumber && len(pieces) > 1 {
+			warnings = append(warnings, display.Message("%s: ${%s} is replaced by that number; for the argument of a script, write $${%[2]s}", v.Pos(), p.code))
+		}
+		if environmentLookup().MatchString(p.literal) {
+			warnings = append(warnings, display.Message("%s: lookup is not replaced, and stays in the text; %s", v.Pos(), environmentHint))
 		}
 		for _, match := range braces().FindAllStringSubmatch(p.literal, -1) {
 			if ours := ourSpelling(match[1]); ours != "" {

@@ -178,7 +178,9 @@ func (c *nameChecker) Visit(node *ast.Node) {
 			if need, ok := outputRef(path); ok && !c.optional[n] && !slices.Contains(c.e.Requires, need) {
 				c.e.Requires = append(c.e.Requires, need)
 			}
-			c.check(path, last)
+			if mayLackGroup := path[0] == "groups" && c.optional[n]; !mayLackGroup {
+				c.check(path, last)
+			}
 		}
 	}
 }
@@ -208,7 +210,7 @@ func (c *nameChecker) checkStatus(status, with ast.Node) {
 
 func (c *nameChecker) root(id *ast.IdentifierNode) {
 	if id.Value == "$env" { // it would hide dependencies
-		c.fail(id, "the name $env is not supported")
+		c.fail(id, "the name $env is not supported; %s", environmentHint)
 		return
 	}
 	if _, known := c.Types[id.Value]; known {
@@ -346,7 +348,8 @@ func (c *nameChecker) check(path []string, last ast.Node) {
 				c.e.Unknown = append(c.e.Unknown, name)
 				c.secret = cmp.Or(c.secret, "vars."+name)
 			}
-			if _, open := m[types.Extra]; open && (i != 1 || path[0] != "hosts") || i < len(path)-1 {
+			isFromInventory := i == 1 && (path[0] == "hosts" || path[0] == "groups")
+			if _, open := m[types.Extra]; open && !isFromInventory || i < len(path)-1 {
 				return
 			}
 			if len(path) == 2 && path[0] == "steps" && c.AllSteps[name] {
@@ -378,6 +381,8 @@ func describeMissing(path []string) string {
 		return fmt.Sprintf("no variable %q", name)
 	case len(path) == 2 && path[0] == "hosts":
 		return fmt.Sprintf("no host %q", name)
+	case len(path) == 2 && path[0] == "groups":
+		return fmt.Sprintf("no group %q", name)
 	case len(path) >= 3 && path[len(path)-3] == "steps":
 		return fmt.Sprintf("step %q has no output %q", path[len(path)-2], name)
 	case path[1] == types.Extra:

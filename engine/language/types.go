@@ -11,7 +11,7 @@ import (
 	"github.com/expr-lang/expr/types"
 )
 
-// The environment of expressions consists of vars, host, steps, hosts and run, and of item
+// The environment of expressions consists of vars, host, steps, hosts, groups and run, and of item
 // in a step with each.
 // It exists as types for the compiler and as values for the run. Outputs are Go structs
 // whose fields have expr tags. They are converted to maps here, so that names and types

@@ -54,6 +54,8 @@ type Step struct {
 	Outputs  map[string]any  `json:"outputs,omitempty" examples:"[{changed: true, due: 3}]" doc:"outputs of the action, as listed by 'certbook actions ACTION', except possible secrets"`
 	Millis   int64           `json:"ms" doc:"duration in milliseconds"`
 
+	Printed string `json:"printed,omitempty" doc:"what the step has shown: the message of print, or an output with log_output"`
+
 	Postponed string `json:"postponed,omitempty" doc:"why this step has ended the play on the host, without an error; a later run does the rest"`
 
 	Tolerated bool `json:"tolerated,omitempty" doc:"the step has failed, and the run continued (on_error: warn)"`
@@ -80,7 +82,8 @@ func NewDocument(rep *engine.Report, next ...string) Document {
 		}
 		for _, s := range rep.Steps[name] {
 			h.Steps = append(h.Steps, Step{ID: s.ID, Action: s.Action, On: s.On, Status: s.Status, Reason: s.Reason,
-				Changes: s.Changes, Done: s.Done, Warnings: s.Warnings, Tolerated: s.Tolerated, Postponed: s.Postponed, Outputs: outputs(s), Millis: s.Duration.Milliseconds()})
+				Changes: s.Changes, Done: s.Done, Warnings: s.Warnings, Printed: s.Printed,
+				Tolerated: s.Tolerated, Postponed: s.Postponed, Outputs: outputs(s), Millis: s.Duration.Milliseconds()})
 		}
 		doc.Hosts = append(doc.Hosts, h)
 	}

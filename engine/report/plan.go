@@ -33,6 +33,7 @@ func Plan(w io.Writer, rep *engine.Report, s Style) {
 			p.writeRows(w, strings.TrimSuffix(play.Name+": "+s.Text(pace(play)), ": "), rows, s)
 		}
 	}
+	writePrinted(w, rep, s)
 	p.writeWarnings(w, s)
 	if slices.ContainsFunc(rep.Order, func(host string) bool { return len(rep.Hosts[host].Findings) > 0 }) {
 		fmt.Fprintln(w)
@@ -158,7 +159,7 @@ func rowsOf(s *engine.StepReport) []*row {
 		return []*row{{step: s, verb: display.Message("ask"), subjects: []string{s.Withheld}, why: display.Message("a plan does not run it; --run-queries does")}}
 	case s.Status == engine.StatusPending && s.Effect != engine.Reads:
 		return []*row{{step: s, verb: display.Message(perhaps), subjects: []string{strings.TrimSpace(s.Verb + " (step " + s.ID + ")")}, why: s.Reason}}
-	case s.Status == engine.StatusPending:
+	case s.Status == engine.StatusPending && s.Printed == "":
 		return []*row{{step: s, verb: display.Message(check), subjects: []string{cmp.Or(s.Name, s.ID)}, why: display.Message("after the changes")}}
 	}
 	var rows []*row

@@ -26,6 +26,7 @@ func planSteps(w io.Writer, rep *engine.Report, s Style) {
 			}
 		}
 	}
+	writePrinted(w, rep, s)
 	Findings(w, rep, s)
 	switch {
 	case rep.Err != nil:

@@ -62,7 +62,7 @@ func inBrief(k engine.Kind) bool {
 // Emit writes the line for an event, if it has one.
 func (p *Progress) Emit(e engine.Event) {
 	if p.Brief && !inBrief(e.Kind) {
-		e = engine.Event{Time: e.Time, Host: e.Host, Step: e.Step, Warnings: e.Warnings}
+		e = engine.Event{Time: e.Time, Host: e.Host, Step: e.Step, Warnings: e.Warnings, Printed: e.Printed}
 	}
 	switch e.Kind {
 	case engine.RunStarted:
@@ -87,7 +87,9 @@ func (p *Progress) Emit(e engine.Event) {
 	case engine.LockLost:
 		p.step(e, red, "lock lost", e.Error)
 	case engine.StepOK:
-		p.step(e, "", "ok", e.Message)
+		if e.Printed == "" {
+			p.step(e, "", "ok", e.Message)
+		}
 	case engine.StepSkipped:
 		if p.Verbose || e.Disabled {
 			p.step(e, dim, "skipped", e.Message)
@@ -129,6 +131,9 @@ func (p *Progress) Emit(e engine.Event) {
 			p.step(e, dim, "wrote", e.Path)
 		}
 	}
+	if e.Printed != "" {
+		p.printf(e, "%sprinted%s\n", p.prefix(e), asPrinted("  ", e.Printed))
+	}
 	for _, w := range e.Warnings {
 		p.step(e, yellow, "warning", w)
 	}
@@ -144,10 +149,15 @@ func (p *Progress) printf(e engine.Event, format string, args ...any) {
 	fmt.Fprintf(p.W, format, args...)
 }
 
+// prefix returns the columns of an event's host and step.
+func (p *Progress) prefix(e engine.Event) string {
+	return fmt.Sprintf("  %-*s  %-22s ", p.width, display.Line(e.Host), display.Line(e.Step))
+}
+
 // step writes a line about a step. Details that do not fit follow on lines of their own.
 func (p *Progress) step(e engine.Event, color, word, detail string) {
 	word += place(e.On)
-	line := fmt.Sprintf("  %-*s  %-22s ", p.width, display.Line(e.Host), display.Line(e.Step))
+	line := p.prefix(e)
 	column := utf8.RuneCountInString(line + word)
 	if p.Times {
 		column += len(clock) + 1

@@ -16,7 +16,7 @@ type actionGroup struct {
 // buildingBlocks are the actions that are meant for playbooks and overlays of a site.
 var buildingBlocks = []actionGroup{
 	{"Basic actions", []string{"check-expiry", "backup-dir", "renew-certs", "gen-kubeconfig", "copy-file", "restart-service", "restart-container"}},
-	{"Commands, files and requests", []string{"run-command", "write-file", "restore-dir", "http-request", "kube-object"}},
+	{"Commands, files and requests", []string{"run-command", "write-file", "restore-dir", "http-request", "kube-object", "print"}},
 	{"Conditions and waits", []string{"assert", "confirm", "maintenance-window", "postpone", "wait-for"}},
 	{"Locks, health and proofs", []string{"preflight", "lock-cluster", "health-gate", "wait-ready", "verify-certs", "check-cluster"}},
 	{"More certificates, and external CAs", []string{"renew-kubelet-server", "renew-other-certs", "request-certs", "sign-certs", "install-certs"}},

@@ -36,7 +36,7 @@ docs/reference/plugins.md says how to write one.`,
 			registry := launch.Actions()
 			spec, ok := registry[args[0]]
 			if !ok {
-				return usageError{display.Errorf("no action %q%s", args[0], schema.Suggest(args[0], slices.Sorted(maps.Keys(registry))))}
+				return usageError{display.Errorf("no action %q%s", args[0], schema.SuggestAction(args[0], slices.Sorted(maps.Keys(registry))))}
 			}
 			if spec.Load != nil {
 				var err error

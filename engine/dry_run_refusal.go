@@ -1,0 +1,78 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"certbook/engine/language"
+)
+
+// After a planned change, a plan cannot rely on most errors of later steps. This file finds those on which it can,
+// so that a mistake in a step does not wait for the run, and roll a renewal back.
+
+// refusal is an error of Check that stays whatever a run restarts, and whichever other files it writes.
+type refusal interface {
+	error
+
+	// DependsOn returns the paths whose change may mend it. There are none if only other arguments can.
+	DependsOn() []string
+}
+
+// isCertain reports whether a run would have an error of Check too, after the changes of the earlier steps.
+func (s *stepRun) isCertain(err error) bool {
+	refused, ok := errors.AsType[refusal](err)
+	if !ok {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, path := range refused.DependsOn() {
+		isWritten := func(pending string) bool { return related(path, pending) }
+		if s.anyUnknownFiles || slices.ContainsFunc(slices.Collect(maps.Keys(s.h.pending)), isWritten) {
+			return false
+		}
+	}
+	return true
+}
+
+// recordUnknownFiles records that a step of a plan may write files which it does not name, on any machine.
+func (s *stepRun) recordUnknownFiles(status Status, changes []Change) {
+	hasNoFile := func(c Change) bool { return c.Path+c.Controller == "" }
+	isUnknown := status == StatusPending || status == StatusPlanned && slices.ContainsFunc(changes, hasNoFile)
+	if !isUnknown {
+		return
+	}
+	effect := s.step.bound(s.h.name).effect
+	mayWrite := (effect == Changes || effect == Prepares) && s.step.spec.Verb != "restart"
+	if mayWrite || s.step.isCommand() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.anyUnknownFiles = true
+	}
+}
+
+// earlyRefuser is an action that a plan asks even if it cannot know whether the step will run.
+type earlyRefuser interface {
+	// Refusal returns the error that Check would have, if that may be a refusal.
+	Refusal(ctx context.Context, p Probe) error
+}
+
+// refusalOfArguments returns an error if the step fails whenever it runs, whatever happens before.
+func (s *stepRun) refusalOfArguments(ctx context.Context) error {
+	isPending := func(e *language.Expression) bool { return s.source().dependsOnPending(e) != "" }
+	if slices.ContainsFunc(slices.Collect(maps.Values(s.step.bound(s.h.name).exprs)), isPending) {
+		return nil
+	}
+	action, _ := s.newAction() // The condition may be there to keep the step from reading a missing output.
+	refuser, ok := action.(earlyRefuser)
+	if !ok {
+		return nil
+	}
+	err := refuser.Refusal(ctx, readOnly{s.recorder()})
+	if refused, ok := errors.AsType[refusal](err); ok && len(refused.DependsOn()) == 0 {
+		return err
+	}
+	return nil
+}
