@@ -122,6 +122,8 @@ func (a *CopyFile) Validate() error {
 		return errors.New("users: only works with to: host")
 	case a.User != "" && a.Merge == "":
 		return errors.New("user: needs merge: kubeconfig")
+	case strings.HasSuffix(a.Dest, "/"):
+		return fmt.Errorf("dest: %q is a directory, not a file", a.Dest)
 	case a.Owner != "" && !ownerName().MatchString(a.Owner):
 		return fmt.Errorf("owner: %q is not USER or USER:GROUP", a.Owner)
 	case a.To == "controller" && !a.Secret && alwaysHasKey(a.Src):
