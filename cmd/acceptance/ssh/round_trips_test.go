@@ -101,6 +101,7 @@ func TestDistantMaster(t *testing.T) {
 	programs := t.TempDir()
 	require.NoError(t, os.WriteFile(programs+"/crictl", []byte("#!/bin/sh\necho '{\"containers\": []}'\n"), 0o700))
 	require.NoError(t, os.WriteFile(programs+"/kubectl", []byte("#!/bin/sh\necho '"+kubeadm.OnlyMaster+"'\n"), 0o700))
+	require.NoError(t, os.WriteFile(programs+"/systemctl", []byte("#!/bin/sh\necho LoadState=loaded\necho ActiveState=active\n"), 0o700))
 	s := hosttest.SSHD(t, hosttest.SSHDOptions{HostKeys: []string{"ed25519"}, Binds: map[string]string{
 		"/etc/kubernetes": tree.Path("/etc/kubernetes"), "/var/lib/kubelet": tree.Path("/var/lib/kubelet"), "/root/.kube": t.TempDir(),
 		"/usr/local/sbin": programs,

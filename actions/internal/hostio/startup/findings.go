@@ -6,8 +6,8 @@ import (
 	"certbook/schema/display"
 )
 
-// Findings reports what does not start. It leaves out what only follows from that: a kubelet exits without its
-// container runtime, and a component exits without etcd or the API server.
+// Findings reports what does not start. It leaves out a kubelet whose container runtime is down. A component that
+// blames etcd or the API server is only reported as down, because it may come up by itself.
 func (f Facts) Findings() []engine.Finding {
 	switch {
 	case f.Runtime.Down():
@@ -17,9 +17,7 @@ func (f Facts) Findings() []engine.Finding {
 	}
 	var list []engine.Finding
 	for _, c := range f.Exiting {
-		if !c.Symptom {
-			list = append(list, c.finding())
-		}
+		list = append(list, c.finding())
 	}
 	return list
 }
@@ -50,6 +48,9 @@ func (c Component) finding() engine.Finding {
 		Code: codes.ComponentFailing,
 		What: display.Message("%s does not start; its log says: %s", c.Name, quoted(c.Log)),
 		Cure: display.Message("remove the cause that the log of %s names, then run 'systemctl restart kubelet'", c.Name),
+	}
+	if c.Symptom {
+		f.Code = codes.ProcessDown
 	}
 	if c.HasDamagedData {
 		f.What = display.Message("etcd does not start, because its database is damaged; its log says: %s", quoted(c.Log))

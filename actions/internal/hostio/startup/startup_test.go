@@ -142,7 +142,7 @@ func TestHostWithoutSystemd(t *testing.T) {
 }
 
 // changing returns a host whose state depends on the seconds since now.
-func changing(state func(second int) []byte) engine.Probe {
+func changing(state func(second int) []byte) *hosttest.Fake {
 	began, host := time.Now(), hosttest.NewFake()
 	host.Handle("sh", func(context.Context, engine.Command) (engine.Output, error) {
 		return engine.Output{Stdout: state(int(time.Since(began).Seconds()))}, nil
@@ -238,4 +238,19 @@ func TestWatch(t *testing.T) {
 			require.Less(t, time.Since(began), 25*time.Second, name)
 		})
 	}
+}
+
+// TestWatchOfComponentThatBlamesAHealthyEtcd has an API server with a wrong address of etcd.
+func TestWatchOfComponentThatBlamesAHealthyEtcd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := changing(func(s int) []byte {
+			return output(running("kubelet"), running("containerd"), exited(kube.APIServer, 1900+s/20, noEtcd))
+		})
+		host.Answer("http://127.0.0.1:2381/health", func() (engine.Response, error) { return engine.Response{Status: 200}, nil })
+		watch := ForComponent(host, master(t), kube.APIServer)
+		time.Sleep(10 * time.Second)
+		require.NoError(t, watch.Check(t.Context()), "etcd may have come up after that exit")
+		time.Sleep(15 * time.Second)
+		require.ErrorContains(t, watch.Check(t.Context()), "kube-apiserver does not start; its log says: Error creating leases")
+	})
 }

@@ -1,6 +1,7 @@
 package startup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -36,6 +37,7 @@ type Watch struct {
 	lastLook time.Time
 	facts    Facts
 	failures map[string]failure // by unit or component
+	excused  map[string]string  // the exit of a component that may have been due to what it needs, which is healthy now
 }
 
 // failure is what a Watch remembers about something that is down.
@@ -46,7 +48,7 @@ type failure struct {
 
 // ForKubelet returns a Watch for a wait that needs a running kubelet.
 func ForKubelet(host engine.Probe, layout kube.Layout) *Watch {
-	return &Watch{host: host, layout: layout, lastLook: time.Now(), failures: map[string]failure{}}
+	return &Watch{host: host, layout: layout, lastLook: time.Now(), failures: map[string]failure{}, excused: map[string]string{}}
 }
 
 // ForComponent returns a Watch for a wait until a static pod runs or is healthy.
@@ -73,8 +75,29 @@ func (w *Watch) Check(ctx context.Context) error {
 	if err != nil {
 		return nil
 	}
+	for _, c := range facts.Exiting {
+		if c.Symptom && slices.Contains(w.needs, c.Name) && w.hasNoExcuse(ctx, c) {
+			return c.blocked()
+		}
+	}
 	return w.judge(facts, w.lastLook)
 }
+
+// hasNoExcuse reports whether a component that blames etcd or the API server has exited once more since that is healthy.
+func (w *Watch) hasNoExcuse(ctx context.Context, c Component) bool {
+	needed, _ := w.layout.Pods.Component(kube.APIServer)
+	if c.Name == kube.APIServer {
+		needed, _ = w.layout.Pods.Component(kube.Etcd)
+	}
+	if r, err := w.host.Get(ctx, needed.HealthURL()); err != nil || r.Status != 200 {
+		delete(w.excused, c.Name)
+		return false
+	}
+	w.excused[c.Name] = cmp.Or(w.excused[c.Name], c.attempt)
+	return c.attempt != w.excused[c.Name]
+}
+
+func (c Component) blocked() error { return blockedError{errors.New(c.finding().What)} }
 
 // BacksOff reports whether the awaited component had exited when the host was last read. The kubelet then waits
 // for up to five minutes before it tries again, unless it is restarted.
@@ -109,7 +132,7 @@ func (w *Watch) judge(facts Facts, now time.Time) error {
 		first := w.remember(c.Name, c.attempt, now)
 		failedAgain := c.attempt != first.attempt && now.Sub(first.since) >= retryGrace
 		if failedAgain || now.Sub(first.since) >= componentGrace {
-			return blockedError{errors.New(c.finding().What)}
+			return c.blocked()
 		}
 	}
 	return nil
