@@ -138,13 +138,18 @@ plays:
           alone: ${count(values(hosts), "masters" in .groups) == 1}
         timeout: 20m
 
+      - id: own_member
+        action: wait-ready
+        when: vars.restart != "none" && not (steps?.etcd?.skipped ?? true) && count(values(hosts), "masters" in .groups) == 1
+        with: {components: [etcd], within: 5m, alone: true}
+
       - id: healthy
         action: wait-ready
-        when: vars.restart != "none"
-        with: {within: 5m, alone: '${count(values(hosts), "masters" in .groups) == 1}'}
+        when: vars.restart != "none" && not (steps?.own_member?.misses_others ?? false)
+        with: {within: 5m}
 
       - include: steps/prove.yaml
-        when: not (steps?.healthy?.misses_others ?? false) # No API server runs without a quorum.
+        when: not (steps?.own_member?.misses_others ?? false) # No API server runs without a quorum.
 
       - place: after_host
     finally:
@@ -160,7 +165,7 @@ plays:
     steps:
       - id: cluster
         action: check-cluster
-        when: true not in gather("cluster.asked") && not (steps?.healthy?.misses_others ?? false)
+        when: true not in gather("cluster.asked") && not (steps?.own_member?.misses_others ?? false)
 
   - name: after run
     hosts: masters

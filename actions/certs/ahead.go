@@ -68,5 +68,11 @@ func (a *CheckExpiry) askAhead(ctx context.Context, p engine.Probe, layout kube.
 		}
 		return err
 	}
-	_ = node.Parallel(askHost, askCluster) // The step itself reports errors.
+	askBalancer := func() error {
+		ctx, cancel := context.WithTimeout(ctx, askAheadTimeout)
+		defer cancel()
+		_, err := p.Handshake(ctx, layout.ControlPlaneEndpoint(), "") // It fails at once if there is none.
+		return err
+	}
+	_ = node.Parallel(askHost, askCluster, askBalancer) // The step itself reports errors.
 }

@@ -96,7 +96,7 @@ func away(t *testing.T, near, far int, enough float64, do func(port int)) float6
 // TestDistantMaster counts the round trips to a master: after the SSH handshake, a check takes
 // two, for everything on its disk, the certificates that its processes use, and what its cluster has.
 func TestDistantMaster(t *testing.T) {
-	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3"})
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", Endpoint: "-"})
 	address := tree.Serve(t)
 	programs := t.TempDir()
 	require.NoError(t, os.WriteFile(programs+"/crictl", []byte("#!/bin/sh\necho '{\"containers\": []}'\n"), 0o700))

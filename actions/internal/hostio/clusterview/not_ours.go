@@ -54,7 +54,8 @@ func connectionProblem(ctx context.Context, p engine.Probe, server *url.URL) err
 	}
 	second, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	if _, err := (kubeapi.Client{Host: p, Kubeconfig: kubeapi.AdminConf, Server: server.String()}).Get(second, "/version"); err == nil {
+	_, err := kubeapi.Client{Host: p, Kubeconfig: kubeapi.AdminConf, Server: server.String()}.Get(second, "/version")
+	if err == nil || kubeapi.IsNotFound(err) {
 		return nil
 	}
 	return problem
