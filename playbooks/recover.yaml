@@ -148,8 +148,8 @@ plays:
         when: vars.restart != "none" && not (steps?.own_member?.misses_others ?? false)
         with: {within: 5m}
 
-      - include: steps/prove.yaml
-        when: not (steps?.own_member?.misses_others ?? false) # No API server runs without a quorum.
+      # Without a quorum, no API server runs that could prove anything.
+      - {include: steps/prove.yaml, when: 'not (steps?.own_member?.misses_others ?? false)'}
 
       - place: after_host
     finally:

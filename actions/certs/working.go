@@ -40,7 +40,7 @@ func causesElsewhere(ctx context.Context, p engine.Probe, layout kube.Layout, vi
 	case view.Answered():
 		return clusterview.Balancer(ctx, p, layout)
 	case quorum.IsOnlyMaster(ctx, p) && quorum.IsAlone(ctx, p, layout):
-		return clusterview.AwaitedMasters(layout, view)
+		return clusterview.AwaitedMasters(ctx, p, layout)
 	}
 	return nil
 }

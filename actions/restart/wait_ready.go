@@ -79,11 +79,11 @@ func (a *WaitReady) Awaits() []string { return a.Components }
 // Check implements engine.Action.
 func (a *WaitReady) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	if a.missesOthers {
-		layout, now, err := node.SurveyNow(ctx, p)
+		layout, err := node.Survey(ctx, p)
 		if err != nil {
 			return engine.Result{}, err
 		}
-		findings := clusterview.AwaitedMasters(layout, clusterview.Look(ctx, p, layout, now))
+		findings := clusterview.AwaitedMasters(ctx, p, layout)
 		return engine.Result{Outputs: waited{MissesOthers: true}, Findings: findings, Unchanged: true}, nil
 	}
 	targets, err := a.targets(ctx, p)

@@ -21,8 +21,8 @@ steps:
   # master may have more in the inventory.
   - id: publish_sans
     action: publish-sans
-    once: true
     when: len(vars.add_sans) + len(vars.remove_sans) > 0
+    once: true
     with:
       add: ${steps.all_masters.common_add_sans}
       remove: ${steps.all_masters.common_remove_sans}

@@ -27,6 +27,7 @@ func TestRepairOnEachMasterInTurn(t *testing.T) {
 	require.Contains(t, output, "'sudo certbook repair' on each of")
 	require.Contains(t, output, "'certbook repair -i ")
 	require.NotContains(t, output, "snapshot")
+	require.NotContains(t, output, "verified", "a real API server does not run without a quorum")
 
 	for _, master := range []string{"m2", "m3"} {
 		code, output = repairOn(master)

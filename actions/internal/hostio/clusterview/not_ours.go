@@ -62,10 +62,10 @@ func connectionProblem(ctx context.Context, p engine.Probe, server *url.URL) err
 }
 
 // AwaitedMasters reports that the only master of a run is done, and that its member of etcd waits for the others.
-func AwaitedMasters(l kube.Layout, view trust.View) []engine.Finding {
+func AwaitedMasters(ctx context.Context, p engine.Probe, l kube.Layout) []engine.Finding {
 	var names []string
 	addresses := []string{trust.OwnAddress(l)}
-	for _, m := range view.Masters {
+	for _, m := range besideEtcd(ctx, p, l, "") {
 		names = append(names, m.Node+" ("+trust.HostOf(m.Address)+")")
 		addresses = append(addresses, trust.HostOf(m.Address))
 	}

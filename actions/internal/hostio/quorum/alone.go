@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/url"
+	"slices"
 	"time"
 
 	"certbook/actions/internal/hostio/kubeapi"
@@ -96,11 +97,13 @@ func Members(ctx context.Context, p engine.Probe, etcd kube.Manifest) []kube.Mem
 	ctx, cancel := context.WithTimeout(ctx, membersTimeout)
 	defer cancel()
 	peer := kubeapi.Client{Host: p, Kubeconfig: "/dev/null", Server: (&url.URL{Scheme: "https", Host: address}).String()}
-	out, err := p.Query(ctx, peer.Command(
+	list := peer.Command(
 		"--certificate-authority="+fileOfFlag(etcd, "peer-trusted-ca-file"),
 		"--client-certificate="+fileOfFlag(etcd, "peer-cert-file"),
 		"--client-key="+fileOfFlag(etcd, "peer-key-file"),
-		"get", "--raw", "/members"))
+		"get", "--raw", "/members")
+	list.Env = append(list.Env, "DISABLE_HTTP2=1") // That port offers HTTP/2, but does not speak it.
+	out, err := p.Query(ctx, list)
 	var listed []struct {
 		Name     string
 		PeerURLs []string
@@ -112,5 +115,6 @@ func Members(ctx context.Context, p engine.Probe, etcd kube.Manifest) []kube.Mem
 	for _, m := range listed {
 		members = append(members, kube.Member{Name: m.Name, PeerURL: cmp.Or(m.PeerURLs...)})
 	}
+	slices.SortFunc(members, func(a, b kube.Member) int { return cmp.Compare(a.Name, b.Name) })
 	return members
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/trust"
 	"certbook/engine"
 )
 
@@ -28,7 +29,9 @@ func (c *cluster) isSymptom(h Host, f engine.Finding) bool {
 	case codes.ProcessDown:
 		return c.cannotRun() || h.has(obstacles...)
 	case codes.MasterSilent:
-		return c.cannotRun() || c.has(codes.BalancerDown, codes.MasterEmpty)
+		isDown := func(m trust.Master) bool { return !c.works(m) }
+		awaitsOwnRepair := c.has(codes.MasterNotChecked) && slices.ContainsFunc(c.uncheckedMasters(), isDown)
+		return c.cannotRun() || awaitsOwnRepair || c.has(codes.BalancerDown, codes.MasterEmpty)
 	case codes.PartiallyExamined:
 		return h.has(codes.RuntimeDown)
 	case codes.MasterNotChecked:

@@ -93,8 +93,9 @@ var checkAll = advice.Manual(display.Message("run 'certbook check' with an inven
 
 // addMaster judges a master by what it serves.
 func (v *Verdict) addMaster(witness Host, m Master) {
+	repair := advice.Manual(display.Message("run 'sudo certbook repair' on that master, or here with an inventory of all masters, which 'certbook init' writes"))
 	if m.Problem != "" {
-		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), checkAll)
+		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), repair)
 	}
 	if len(m.Served) == 0 {
 		return
@@ -116,7 +117,7 @@ func (v *Verdict) addMaster(witness Host, m Master) {
 	cure := advice.Manual(display.Message("run 'certbook run' on that master, or here with an inventory that has it"))
 	switch {
 	case now.After(end):
-		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its certificate %s expired on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
+		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its certificate %s expired on %s", m.Node, first.Name, end.Format(time.DateOnly)), repair)
 	case !now.Before(due):
 		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its certificate %s expires on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
 	}
