@@ -20,7 +20,7 @@ import (
 func RequirePage(t *testing.T, file, page string) {
 	t.Helper()
 	if os.Getenv("CERTBOOK_UPDATE") != "" {
-		require.NoError(t, os.WriteFile(file, []byte(page), 0o644))
+		require.NoError(t, os.WriteFile(file, []byte(page), 0o600))
 	}
 	committed, err := os.ReadFile(file)
 	require.NoError(t, err)
