@@ -93,7 +93,7 @@ var checkAll = advice.Manual(display.Message("run 'certbook check' with an inven
 
 // addMaster judges a master by what it serves.
 func (v *Verdict) addMaster(witness Host, m Master) {
-	repair := advice.Manual(display.Message("run 'sudo certbook repair' on that master, or here with an inventory of all masters, which 'certbook init' writes"))
+	repair := advice.Manual(display.Message("run 'sudo certbook repair' on %s, or here with an inventory of all masters, which 'certbook init' writes", m.Node))
 	if m.Problem != "" {
 		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), repair)
 	}
