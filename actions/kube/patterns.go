@@ -11,7 +11,7 @@ import (
 
 // Patterns returns the glob patterns of files that Survey needs.
 func Patterns() []string {
-	return append(append(unitPatterns("kube-*"), unitPatterns("etcd*")...),
+	return append(slices.Concat(unitPatterns("kube-*"), unitPatterns("etcd*"), unitPatterns("kubelet")),
 		"/etc/kubernetes/*.conf",
 		"/etc/kubernetes/kubelet.env", "/etc/kubernetes/kubelet-config.yaml", // kubespray
 		"/etc/kubernetes/manifests/*",
@@ -19,9 +19,6 @@ func Patterns() []string {
 		"/etc/kubernetes/pki/etcd/*.crt", "/etc/kubernetes/pki/etcd/*.key",
 		"/etc/kubernetes/ssl/*.crt", "/etc/kubernetes/ssl/*.key", "/etc/kubernetes/ssl/*.pub", "/etc/kubernetes/ssl/*.pem",
 		"/etc/kubernetes/ssl/etcd/*.crt", "/etc/kubernetes/ssl/etcd/*.key",
-		"/lib/systemd/system/kubelet.service", "/lib/systemd/system/kubelet.service.d/*.conf",
-		"/usr/lib/systemd/system/kubelet.service", "/usr/lib/systemd/system/kubelet.service.d/*.conf",
-		"/etc/systemd/system/kubelet.service", "/etc/systemd/system/kubelet.service.d/*.conf",
 		"/var/lib/kubelet/config.yaml", "/var/lib/kubelet/instance-config.yaml",
 		"/var/lib/kubelet/kubeadm-flags.env", "/etc/default/kubelet", "/etc/sysconfig/kubelet",
 		"/var/lib/kubelet/pki/*",
