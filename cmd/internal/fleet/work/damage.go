@@ -45,6 +45,25 @@ func damageIn(found overview.Overview) (list []damage) {
 	return list
 }
 
+// outageCodes are those of the findings with which a check says that something does not work, or does not answer.
+var outageCodes = []string{
+	"runtime-down", "kubelet-failing", "component-failing", "process-down", "manifest-parked", "manifest-duplicate",
+	"api-down", "balancer-down", "etcd-alone", "master-silent", "worker-silent", "partially-examined",
+}
+
+// outagesIn returns these findings. They only count against a change if they are new, since a large cluster always
+// has a node that is down.
+func outagesIn(found overview.Overview) (list []damage) {
+	for _, h := range found.Hosts {
+		for _, f := range h.Findings {
+			if slices.Contains(outageCodes, f.Code) {
+				list = append(list, damage{Host: h.Host, Subject: "finding", Kind: f.Code, text: f.What})
+			}
+		}
+	}
+	return list
+}
+
 // hasNoControlPlane reports whether a host that was checked has none of the certificates of a master.
 func hasNoControlPlane(h overview.HostCheck) bool {
 	return overview.Overview{Hosts: []overview.HostCheck{h}}.NoMaster()

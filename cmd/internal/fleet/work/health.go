@@ -118,6 +118,9 @@ func judgeHealth(found overview.Overview, suspects, dismissed []*change) (outcom
 	if outcome, reason := judgeFiles(found, suspects); outcome != fleet.Healthy {
 		return outcome, reason
 	}
+	if fresh := newSince(suspects, outagesIn(found)); fresh != nil {
+		return fleet.Unhealthy, describeDamage(fresh)
+	}
 	if lost := gone(dismissed, running(found)); lost != nil {
 		return fleet.Attention, alreadyDamaged(lost[0])
 	}
@@ -158,8 +161,12 @@ func alreadyDamaged(how string) string {
 }
 
 // newDamage returns the damage that the cluster did not have before one of the suspects.
-func newDamage(found overview.Overview, suspects []*change) (list []damage) {
-	for _, d := range damageIn(found) {
+func newDamage(found overview.Overview, suspects []*change) []damage {
+	return newSince(suspects, damageIn(found))
+}
+
+func newSince(suspects []*change, now []damage) (list []damage) {
+	for _, d := range now {
 		if slices.ContainsFunc(suspects, func(ch *change) bool { return !d.isAmong(ch.Damage) }) {
 			list = append(list, d)
 		}

@@ -87,7 +87,7 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 		if before, err := c.read(ctx, "check", ""); err == nil { // the run says what is wrong
 			found := overview.New(before.Report, time.Now())
 			rec.Running = running(found)
-			rec.Damage = damageIn(found)
+			rec.Damage = append(damageIn(found), outagesIn(found)...)
 		}
 	}
 	rec.setRun(history.NewID(time.Now().UTC()))
