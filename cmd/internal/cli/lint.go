@@ -41,7 +41,6 @@ playbooks that you name, or else on any of those that it checks.
 
 The inventory's secrets are decrypted only with --age-identity. Without it, lint
 lists the variables that they must contain.`,
-		ValidArgsFunction: completePlaybooks,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && isFleet(args[0]) {
 				// Each cluster leaves garbage and little else, so the collector would run all the time.

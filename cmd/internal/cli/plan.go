@@ -35,8 +35,7 @@ The log is RUN-DIR/plans/RUN/audit.jsonl. The newest hundred are kept.
 
 With --detailed-exitcode the exit code is 3 if something would change or needs
 attention.`,
-		Args:              arguments(0, 1),
-		ValidArgsFunction: completePlaybooks,
+		Args: arguments(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			next := sameHostsWords(cmd.Flags())(append([]string{"run"}, args...)...)
 			return showPlan(cmd.Context(), std, docs, opt, playbookName(args), detailed, next)

@@ -128,8 +128,3 @@ func listPlaybooks(std streams) error {
 	}
 	return err
 }
-
-// completePlaybooks completes the names of shipped playbooks, and files.
-func completePlaybooks(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	return playbooks.Names(), cobra.ShellCompDirectiveDefault
-}

@@ -79,6 +79,7 @@ and rolls back if a step fails. Each run has a tamper-evident audit log.
 	}
 	root.AddCommand(append(demoCommands(std), versionCommand(std))...)
 	watchRepeats(root, std.err)
+	addCompletions(root)
 	root.InitDefaultCompletionCmd()
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "completion" { // otherwise cobra accepts an unknown shell

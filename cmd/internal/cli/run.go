@@ -57,8 +57,7 @@ checkpoints are stored next to it; see 'certbook audit verify --help'.`,
   certbook run -i inventory.yaml --set force=true
   certbook plan -i inventory.yaml --out plan.json && certbook run plan.json
   certbook run ./mine.yaml -i inventory.yaml -f site.yaml -l m1`,
-		Args:              arguments(0, 1),
-		ValidArgsFunction: completePlaybooks,
+		Args: arguments(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runPlaybook(cmd.Context(), std, docs, opt, playbookName(args))
 		},

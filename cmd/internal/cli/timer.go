@@ -58,7 +58,6 @@ which changes nothing. The exit code is 3 if something is missing.`,
 			}
 			return arguments(0, 1)(cmd, args)
 		},
-		ValidArgsFunction: completePlaybooks,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var err error
 			var fleet string
