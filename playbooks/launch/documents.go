@@ -52,6 +52,26 @@ func (j *Job) requireGuards(rep *engine.Report) error {
 	return errors.New(problem + "\nnext: " + next)
 }
 
+// holdsBackKeys reports whether an unattended run must not begin, because it would make keys or write CAs before it
+// reaches a step that postpones it. A question that needs a person counts even if the dry run could not get that far.
+func (j *Job) holdsBackKeys(plan *engine.Plan, rep *engine.Report) bool {
+	needsPerson := map[string]bool{}
+	for _, step := range plan.StepsOf("confirm") {
+		choice := step.Written.With["unattended"]
+		needsPerson[step.Written.ID.Value] = !choice.IsNull() && choice.Plain() == "postpone"
+	}
+	postpones := func(step *engine.StepReport) bool {
+		return step.Postponed != "" || step.Status == engine.StatusPending && needsPerson[step.ID]
+	}
+	for _, host := range rep.Order {
+		if i := slices.IndexFunc(rep.Steps[host], postpones); i >= 0 && changesSharedKey(rep) {
+			j.cluster.noticeOnce(display.Message("no CA or key was changed, because the step %s postpones an unattended run", rep.Steps[host][i].ID))
+			return true
+		}
+	}
+	return false
+}
+
 // changesSharedKey reports whether a dry run would take a rotation further, or write a file of a CA or of sa.key.
 func changesSharedKey(rep *engine.Report) bool {
 	isShared := func(c engine.Change) bool { return sharedKeyFile().MatchString(c.Path) }

@@ -119,6 +119,9 @@ func (j *Job) mayRun(ctx context.Context, plan *engine.Plan, rep *engine.Report)
 	if err := j.requireGuards(rep); err != nil {
 		return Failed, err
 	}
+	if j.holdsBackKeys(plan, rep) {
+		return Postponed, nil
+	}
 	locks, _ := j.readLocks(ctx, rep.Order) // The run would find out, too, but each try would leave a log.
 	if err := living(locks); err != nil {
 		return Busy, err

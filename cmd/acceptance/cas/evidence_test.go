@@ -3,6 +3,7 @@
 package cas_test
 
 import (
+	"strings"
 	"testing"
 
 	"certbook/actions/kube/kubetest"
@@ -38,6 +39,11 @@ insert: [{before: gate, steps: [{id: approve, action: confirm, with: {message: "
 	before := s.KubernetesFiles()
 	for _, playbook := range []string{"rotate-sa-key", "extend-ca"} {
 		require.Regexp(t, `would\s+change\s+a\s+CA\s+or\s+sa.key\s+without\s+the\s+step\s+approve`, s.Ends(1, "run", playbook, "--unattended"))
+	}
+	nodetest.Put(t, s.Dir+"/site.yaml", strings.Replace(nodetest.Text(t, s.Dir+"/site.yaml"), "before: gate", "at: before_host", 1), 0o644)
+	for _, playbook := range []string{"rotate-sa-key", "extend-ca"} {
+		_, _, notices := clitest.Certbook(t, "run", playbook, "--unattended", "-i", s.Inventory, "--run-dir", s.Runs)
+		require.Contains(t, notices, "approve postpones an unattended run")
 	}
 	require.Equal(t, before, s.KubernetesFiles())
 }
