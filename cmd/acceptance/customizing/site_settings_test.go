@@ -27,6 +27,10 @@ func TestSiteSettingsOnTheSandbox(t *testing.T) {
 	s.Ends(0, "check", "-f", late)
 	s.Ends(3, "check", "-f", late, "--warn", "30d")
 
+	// An argument of a step counts although nothing is due, and gets its backup.
+	forced := overlay("vars: {renew_before: 5d}\nsteps: [{id: renew, with: {force: true}}]")
+	require.Regexp(t, `back up +/etc/kubernetes.*\n +renew +apiserver`, s.Ends(0, "plan", "-f", forced, "--limit", "m1"))
+
 	// A timer fails, and its message is critical, if it is still postponed in the last days.
 	held := overlay("insert: [{at: before_run, steps: [{id: ask, action: confirm, with: {message: Go, unattended: postpone}}]}]")
 	sent, notify := clitest.NotifyChannel(t)
