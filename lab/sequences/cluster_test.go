@@ -122,6 +122,9 @@ func (c *cluster) do(command string) {
 		case "frozen":
 			flags = append(flags, "-f", c.freeze())
 			words = words[1:]
+		case "stranger":
+			c.repairWithStranger(s, words[1:])
+			return
 		case "once":
 			c.repairOnce(s, killAfter, append(flags, words[2:]...))
 			return

@@ -25,6 +25,7 @@
 //	forge HOSTS FILE                           replace a certificate and its key with a self-signed pair
 //	prepend HOSTS FILE                         put a foreign certificate in front of those in a file
 //	advice                                     paste the first advice of check, at most three times
+//	stranger AUTHORITY...                      a repair with a master of another cluster for m3, which has lost these
 //	repair                                     certbook repair, and the commands that it leaves to a person
 //
 // FILE is relative to /etc/kubernetes. After a run with restart=none, the test restarts all components.

@@ -121,7 +121,8 @@ func (g *generator) mayNeedRepair() bool {
 		return false
 	}
 	last := g.history[len(g.history)-1]
-	return last.exit == killed || isDamage(last.command) || last.op != nil && (last.op.Rotates || last.exit != 0)
+	hasRotatedOrFailed := last.op != nil && last.op.Changed() && (last.op.Rotates || last.exit != 0)
+	return last.exit == killed || isDamage(last.command) || hasRotatedOrFailed
 }
 
 // singleRepair returns one repair, with a random limit, overlay and interruption.

@@ -68,6 +68,9 @@ func TestSearch(t *testing.T) {
 				g.do("on")
 			}
 			outcomes.add(g.repair())
+			if g.percent(25) {
+				g.do("stranger " + oneOf(g, "ca etcd-ca front-proxy-ca sa", "ca sa", "front-proxy-ca", "sa"))
+			}
 		})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"certbook/engine"
 	"certbook/schema/advice"
@@ -134,6 +135,9 @@ func (r *repair) propose(ctx context.Context, step advice.Step) (p proposal, err
 	plan, err := p.job.Compile()
 	if err != nil {
 		return p, err
+	}
+	if skipped := p.job.docs.SkippedInEmergency(); step.Cost.API == advice.OutageOngoing && len(skipped) > 0 {
+		p.job.warn(display.Message("nothing may hold up a recovery or a rollback, so these steps of your overlays are skipped: %s", strings.Join(skipped, ", ")))
 	}
 	p.documents = plan.Documents
 	p.Cost.Hosts = plan.HostNames()

@@ -140,6 +140,8 @@ func (p *repairPrinter) end(ctx context.Context, repaired *launch.Repaired, err 
 		return &exitError{code: 1, text: display.Message("cancelled, nothing was changed")}
 	case err != nil:
 		return err
+	case repaired.Outcome == launch.Postponed:
+		return &exitError{code: 3, text: strings.TrimSpace(repaired.Reason + "\n" + p.windowHint)}
 	}
 	if n := len(repaired.Steps); n > 0 && !repaired.Steps[n-1].Result.Outcome.OK() {
 		return p.endWithFailure(ctx, result{Result: repaired.Steps[n-1].Result})
@@ -147,9 +149,6 @@ func (p *repairPrinter) end(ctx context.Context, repaired *launch.Repaired, err 
 	found, err := p.show(repaired.Check, true)
 	if err != nil {
 		return err
-	}
-	if repaired.Outcome == launch.Postponed {
-		return &exitError{code: 3, text: strings.TrimSpace(repaired.Reason + "\n" + p.windowHint)}
 	}
 	err = checkOutcome(p.job, result{Result: repaired.Check}, found)
 	if len(found.Route()) > 0 {

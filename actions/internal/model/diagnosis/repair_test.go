@@ -48,7 +48,7 @@ func TestRepairAfterStoppedOperation(t *testing.T) {
 		"a site's own playbook":       {healthy, halfway("mine", foreign), []string{"person: certbook resume 7", "person: certbook rollback 7"}},
 		"it does not keep all down":   {expired, halfway("mine", foreign), []string{"repair: certbook run recover --break-lock"}},
 		"its hosts are left out": {due, halfway(advice.Renew, func(s *Stopped) { s.Hosts = []string{"m4"} }),
-			[]string{"routine: certbook run renew", "person: certbook resume 7"}},
+			[]string{"routine: certbook run renew", "person: finish the run that has stopped on m4, which this repair leaves alone: certbook resume 7"}},
 	} {
 		require.Equal(t, c.want, firstSteps(Diagnose(threeMasters(c.masters), Circumstances{Stopped: c.stopped, ForRepair: true})), name)
 	}

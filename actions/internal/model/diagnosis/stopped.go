@@ -7,6 +7,7 @@ import (
 	"certbook/actions/internal/model/codes"
 	"certbook/engine"
 	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 // A repair never resumes an operation that has stopped. That was planned for the hosts as they were then, with a limit,
@@ -24,9 +25,10 @@ func (p *planner) addCleanUp() {
 		p.takeOverLease()
 	case !p.hasReachedItsHosts():
 		p.takeOverLease()
-		finish = p.leaveToOwner(byHand)
+		why := display.Message("finish the run that has stopped on %s, which this repair leaves alone", display.Names(stopped.Hosts, 8))
+		finish = p.leaveToOwner(byHand, stopped.Finish.After(cmp.Or(stopped.Finish.Text, why)))
 	case !p.mayGiveUp():
-		finish = p.leaveToOwner(finishOperation)
+		finish = p.leaveToOwner(finishOperation, stopped.Finish)
 	default:
 		finish = p.takeOver(p.runThatCleansUp())
 	}
@@ -56,8 +58,8 @@ func (p *planner) mayGiveUp() bool {
 }
 
 // leaveToOwner adds the commands that finish and undo the operation, and returns the first of them.
-func (p *planner) leaveToOwner(at stage) step {
-	finish := forPerson(at, p.stopped.Finish)
+func (p *planner) leaveToOwner(at stage, command advice.Advice) step {
+	finish := forPerson(at, command)
 	p.add(finish)
 	if p.stopped.Undo.HasCommand() {
 		p.add(forPerson(at, p.stopped.Undo))

@@ -66,7 +66,7 @@ func (c Cluster) read(ctx context.Context, playbook, warn string) (*launch.Resul
 	if err != nil {
 		return nil, err
 	}
-	r, err := job.Check(ctx, warn, launch.Control{Stop: c.Control.Stop, Workers: c.Control.Workers})
+	r, err := job.Check(ctx, warn, launch.Control{Stop: c.Control.Stop, Workers: c.Control.Workers, Undiagnosed: c.Control.Workers})
 	if err == nil && c.Control.Workers { // Only a check of all hosts has what the diagnosis needs.
 		job.Diagnose(r)
 	}

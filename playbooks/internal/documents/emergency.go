@@ -1,0 +1,23 @@
+package documents
+
+import (
+	"slices"
+
+	"certbook/schema"
+)
+
+// SkippedInEmergency returns the ids of the steps that overlays have at before_run and before_host. A run skips them if
+// the control plane is down.
+func (l *Loaded) SkippedInEmergency() (ids []string) {
+	for _, overlay := range slices.Concat(l.site, l.overlays) {
+		for _, in := range overlay.Insert {
+			if in.At == nil || !(schema.Place{Name: in.At.Value}).Precedes() {
+				continue
+			}
+			for _, step := range in.Steps {
+				ids = append(ids, step.ID.Value)
+			}
+		}
+	}
+	return ids
+}
