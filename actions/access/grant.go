@@ -129,5 +129,5 @@ func lifetime(c *x509.Certificate) time.Duration {
 
 // isDue reports whether a certificate ends within 30 days, or a short one within a third of its life.
 func isDue(c *x509.Certificate, now time.Time) bool {
-	return c.NotAfter.Sub(now) < min(due, lifetime(c)/3)
+	return now.After(c.NotAfter) || c.NotAfter.Sub(now) < min(due, lifetime(c)/3)
 }

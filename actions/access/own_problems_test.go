@@ -60,8 +60,8 @@ func TestUnreadableAdminConfNeedsSudo(t *testing.T) {
 	m1 := c.Master("m1")
 	m1.Delete("/etc/kubernetes/admin.conf")
 	m1.Put("/etc/kubernetes/admin.conf/file") // Not even root can read a directory.
-	ended := time.Now().Add(-nodetest.Day)
-	expired := nodetest.Issue(t, &c.CA, "kubernetes-admin", ended.Add(-nodetest.Day), ended)
+	ended := time.Now().Add(-2 * time.Second)
+	expired := nodetest.Issue(t, &c.CA, "kubernetes-admin", ended, ended)
 	check := func(kubeconfig string) (engine.Result, error) {
 		return (&update{request: Request{Files: []string{homeWith(t, kubeconfig)}}}).Check(t.Context(), m1)
 	}
