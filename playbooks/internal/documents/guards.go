@@ -29,9 +29,9 @@ func (l *Loaded) guards() (guards []schema.Step) {
 }
 
 // UnplacedGuards returns the ids of the guards for which the playbook has neither the step nor the place that their
-// overlay names. A check changes nothing, and needs none.
+// overlay names. check and prune do not change the cluster, and need none.
 func (l *Loaded) UnplacedGuards() (ids []schema.Text) {
-	if l.BasedOn() == "check" {
+	if slices.Contains([]string{"check", "prune"}, l.BasedOn()) {
 		return nil
 	}
 	book := withFitting(l.Playbook, slices.Concat(l.site, l.overlays))
