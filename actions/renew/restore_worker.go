@@ -23,7 +23,7 @@ type restoreWorker struct {
 	Host    string              `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 	Address string              `yaml:"address" default:"${host.addr}" doc:"its address there"`
 	Hosts   []pki.InventoryHost `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all hosts of the inventory; a worker gets no certificate for the node of another one"`
-	Before  schema.Duration     `yaml:"before" default:"1h" doc:"the kubelet's certificate is also replaced if it expires within this time"`
+	Before  schema.Duration     `yaml:"before" default:"30d" doc:"the kubelet's certificate is also replaced if it expires within this time"`
 
 	workspace engine.Workspace
 
