@@ -117,7 +117,7 @@ search: ## run random sequences of commands on sandboxes, and check that none ma
 		-restarts $(or $(RESTARTS),80) -replay '$(REPLAY)' -program '$(abspath $(PROGRAM))'
 
 # What catches most in ten minutes.
-SHORT_SCENARIOS := ^Test(Repair|RotateOneMaster|Versions)$$
+SHORT_SCENARIOS := ^Test(RandomDamage|Repair|RotateOneMaster|Versions)$$
 
 # CI wants the summary of lab/test.sh. A person wants to see the progress.
 E2E = $(if $(CI),sh lab/test.sh only,go test -count=1 -timeout 75m -v)

@@ -107,7 +107,7 @@ func TestWrongTypes(t *testing.T) {
 		"names: [¦'${steps.x.names}']": "names: want text, but the expression is a list",
 		"before: ¦'${1 + 1}'":          `before: not a duration: "2" (write 90s, 5m, 12h, 30d or 2w)`,
 		"mode: ¦'${\"fsat\"}'":         `mode: want one of fast, slow, not "fsat"; did you mean "fast"?`,
-		"text: 'a ${¦host.groups} b'":  `"host.groups" is a list or mapping, which cannot be part of a text`,
+		"text: 'a ${¦host.groups} b'":  `"host.groups" is a list or mapping, which cannot be part of a text; use join or toJSON`,
 		"text: 'a ¦${host.name'":       "${ without a closing }",
 		"text: 'a ${¦}'":               "the expression is empty",
 		"n: '${¦1 / [][2]}'":           "",

@@ -21,7 +21,7 @@
 #                   same_cas, gate, healthy_before
 #   proofs          healthy_after, verify, result, renewed_good
 #   an external CA  requests, signed, install
-#   new names       check_sans, verify_sans, publish_sans
+#   new SANs        check_sans, verify_sans, publish_sans
 #   other files     backup_pki, user_kubeconfigs, kubelet_pair, kubelet_server
 #
 # Step 1 runs on all masters first; if one is not ready, nothing is changed anywhere.

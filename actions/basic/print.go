@@ -8,6 +8,7 @@ import (
 
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/lazy"
 
 	"gopkg.in/yaml.v3"
 )
@@ -61,5 +62,8 @@ func isFlat(n *yaml.Node) bool {
 	return true
 }
 
+// bootstrapToken matches what 'kubeadm token create' prints. The engine only recognizes a token by its name.
+var bootstrapToken = lazy.Regexp(`\b[a-z0-9]{6}\.[a-z0-9]{16}\b`)
+
 // Printed returns what the engine shows of the step.
-func (a *printValue) Printed() string { return a.text }
+func (a *printValue) Printed() string { return bootstrapToken().ReplaceAllString(a.text, "REDACTED") }

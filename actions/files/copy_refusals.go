@@ -30,7 +30,7 @@ func alwaysHasKey(file string) bool {
 }
 
 func needsSecret(src string) error {
-	return display.Errorf("%s contains a private key, a token or a password; to copy it to another machine, set secret: true", src)
+	return display.Errorf("%s contains a private key, a token or a password; to copy it to another machine, set secret: true, and keep a copy on the controller below certbook-exchange/", src)
 }
 
 // Refusal lets a plan check a copy between two machines, although its condition is not known yet.

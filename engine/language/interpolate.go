@@ -171,7 +171,7 @@ func scalarText(v any) (string, error) {
 	case nil:
 		return "", fmt.Errorf("has no value")
 	}
-	return "", fmt.Errorf("is a list or mapping, which cannot be part of a text")
+	return "", fmt.Errorf("is a list or mapping, which cannot be part of a text; use join or toJSON")
 }
 
 // toNode returns a value as a YAML node with the position of near.

@@ -70,7 +70,7 @@ func TestInterpolateErrors(t *testing.T) {
 		"'${}'":                                 "book.yaml:1:7 the expression is empty",
 		"'${vars.nn}'":                          `book.yaml:1:12 no variable "nn"; did you mean "n"?`,
 		"'ü ${vars.nn}'":                        `book.yaml:1:14 no variable "nn"; did you mean "n"?`,
-		"'a ${steps.x.names}'":                  `book.yaml:1:9 "steps.x.names" is a list or mapping, which cannot be part of a text`,
+		"'a ${steps.x.names}'":                  `book.yaml:1:9 "steps.x.names" is a list or mapping, which cannot be part of a text; use join or toJSON`,
 		"'a ${nil}'":                            `book.yaml:1:9 "nil" has no value`,
 		"'${map(1..2, repeat(\"x\", 600000))}'": `book.yaml:1:7 "map(1..2, repeat(\"x\", 600000))" is larger than 1048576 bytes`,
 		"'" + long + "${vars.n}${repeat(\"x\", 600000)}'": `book.yaml:1:600016 "repeat(\"x\", 600000)" makes the text longer than 1048576 bytes`,
