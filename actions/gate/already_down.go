@@ -24,6 +24,14 @@ func needsRepair(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
 	return slices.ContainsFunc(layout.Pods.Manifests, func(m kube.Manifest) bool { return isDamaged(ctx, p, layout, m, now) })
 }
 
+// hasUnhealthyController reports whether kube-controller-manager or kube-scheduler is not healthy on this host.
+func hasUnhealthyController(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
+	return slices.ContainsFunc([]string{kube.ControllerManager, kube.Scheduler}, func(name string) bool {
+		m, _ := layout.Pods.Component(name) // A component that the host lacks has no URL to fail.
+		return node.HealthProblem(ctx, p, nil, m.HealthURLs()...) != ""
+	})
+}
+
 // isDamaged reports whether a component has a certificate that has expired, or a lost or refused one that its CA can
 // replace, or whether its process still uses an old one.
 func isDamaged(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, now time.Time) bool {

@@ -30,7 +30,7 @@ type Health struct {
 	Healthy int      `expr:"healthy" doc:"healthy members among them" json:"healthy"`
 	Servers []string `expr:"servers" doc:"the API servers that were checked, host:port" json:"servers"`
 
-	AlreadyDown bool `expr:"already_down" doc:"whether this host's etcd or API server is down, and a certificate needs a repair or a process uses an old one" json:"already_down,omitempty"`
+	AlreadyDown bool `expr:"already_down" doc:"whether a component of this host is down, and a certificate needs a repair or a process uses an old one" json:"already_down,omitempty"`
 }
 
 // HealthGateSpec describes the action health-gate.
@@ -96,7 +96,8 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	if members.out.Members == 2 {
 		members.warn("etcd has only two members: while one of them restarts, it has no quorum")
 	}
-	members.out.AlreadyDown = (members.isDown || servers.isDown) && needsRepair(ctx, p, layout)
+	isDown := members.isDown || servers.isDown || hasUnhealthyController(ctx, p, layout)
+	members.out.AlreadyDown = isDown && needsRepair(ctx, p, layout)
 	for _, g := range []*gate{&members, &servers} {
 		if len(g.problems) > 0 && g.isDown && members.out.AlreadyDown {
 			g.warnings = append(g.warnings, g.problems...)

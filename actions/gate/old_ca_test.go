@@ -25,3 +25,17 @@ func TestGateSaysThatAMasterIsAlreadyDown(t *testing.T) {
 		require.Equal(t, c.want, res.Outputs.(Health).AlreadyDown, "%+v", c)
 	}
 }
+
+// A run that was killed before its restarts leaves a scheduler that the API server refuses. Waiting does not heal it.
+func TestGateSaysThatAStaleSchedulerIsAlreadyDown(t *testing.T) {
+	for _, isRenewed := range []bool{true, false} {
+		n := nodetest.Cluster(t, "crictl")
+		n.Respond(nodetest.HealthURLs["kube-scheduler"], 500, "Unauthorized")
+		if isRenewed {
+			n.RenewFiles("pki/etcd/ca.crt")
+		}
+		res, err := newGate().Check(t.Context(), n)
+		require.NoError(t, err)
+		require.Equal(t, isRenewed, res.Outputs.(Health).AlreadyDown)
+	}
+}
