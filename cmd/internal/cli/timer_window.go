@@ -82,6 +82,9 @@ func (w *timerWindows) check(notices io.Writer, schedules []schedule.Schedule) e
 // single failure would be enough for that.
 func (w *timerWindows) checkChances(notices io.Writer, schedules []schedule.Schedule) error {
 	times := describeTimes(schedules...)
+	if year, ends := schedule.LastYear(schedules); ends {
+		return display.Errorf("with %s, the timer stops for good after %d; write * for the year", times, year)
+	}
 	short, isKnown := w.Shortage(schedules, time.Now())
 	if !isKnown {
 		fmt.Fprintf(notices, "warning: cannot tell whether a timer with %s starts at least twice within renew_before; make sure that it does\n", times)

@@ -97,6 +97,19 @@ func (w *Windows) Shortage(schedules []Schedule, now time.Time) (worst *Shortage
 	return worst, true
 }
 
+// LastYear returns the last year in which a timer with some schedules starts. ends is false if it goes on for ever,
+// or if a schedule has a form that this package does not read.
+func LastYear(schedules []Schedule) (last int, ends bool) {
+	for _, s := range schedules {
+		e, isEvent := parseEvent(s.Calendar)
+		if !isEvent {
+			return 0, false
+		}
+		last = max(last, slices.Max(e.years))
+	}
+	return last, last > 0 && last < finalYear
+}
+
 func (n need) window() string {
 	if len(n.hours) == 0 {
 		return ""

@@ -33,6 +33,9 @@ var weekdayNumbers = strings.NewReplacer(
 	"mon", "0", "tue", "1", "wed", "2", "thu", "3", "fri", "4", "sat", "5", "sun", "6", "-", "..",
 )
 
+// finalYear is the last year that a calendar of systemd can name.
+const finalYear = 2199
+
 // parseEvent parses "[WEEKDAYS] [[YEAR-]MONTH-DAY] [HOUR:MINUTE[:SECOND]] [ZONE]". ok is false for anything else,
 // such as fractions of a second.
 func parseEvent(text string) (e event, ok bool) {
@@ -76,7 +79,7 @@ func parseEvent(text string) (e event, ok bool) {
 		return e, false
 	}
 	e.weekdays = numbers(weekdays, 0, 6)
-	e.years, e.months, e.days = numbers(dateParts[0], 1970, 2199), numbers(dateParts[1], 1, 12), numbers(dateParts[2], 1, 31)
+	e.years, e.months, e.days = numbers(dateParts[0], 1970, finalYear), numbers(dateParts[1], 1, 12), numbers(dateParts[2], 1, 31)
 	e.hours, e.minutes, e.seconds = numbers(clockParts[0], 0, 23), numbers(clockParts[1], 0, 59), numbers(clockParts[2], 0, 59)
 	lists := [][]int{e.weekdays, e.years, e.months, e.days, e.hours, e.minutes, e.seconds}
 	return e, !slices.ContainsFunc(lists, func(list []int) bool { return list == nil })
