@@ -21,7 +21,8 @@ func (e *Expiry) noteWhatIsDown(ctx context.Context, p engine.Probe, layout kube
 		return exists && node.HealthProblem(ctx, p, nil, m.HealthURLs()...) != ""
 	}
 	// A member with a damaged certificate keeps its connections, but one that starts again cannot join it.
-	e.EtcdDown = pki.StopsEtcd(found, now) || isDown(kube.Etcd)
+	_, hasMember := layout.Pods.Component(kube.Etcd)
+	e.EtcdDown = hasMember && pki.StopsEtcd(found, now) || isDown(kube.Etcd)
 	if e.APIExpired == 0 && isDown(kube.APIServer) {
 		e.APIExpired = 1
 		e.PlaneExpired = max(e.PlaneExpired, 1)

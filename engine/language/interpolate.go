@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"certbook/schema"
+	"certbook/schema/display"
 
 	"gopkg.in/yaml.v3"
 )
@@ -171,7 +172,7 @@ func scalarText(v any) (string, error) {
 	case nil:
 		return "", fmt.Errorf("has no value")
 	}
-	return "", fmt.Errorf("is a list or mapping, which cannot be part of a text; use join or toJSON")
+	return "", display.Errorf("is a list or mapping, which cannot be part of a text; use join or toJSON")
 }
 
 // toNode returns a value as a YAML node with the position of near.

@@ -77,8 +77,11 @@ func (a Adviser) inheritedSettings(playbook string, in *engine.Invocation) advic
 		}
 		return advice.Settings{Overlays: overlays, Vars: vars, Set: slices.DeleteFunc(slices.Clone(all.Set), isUnused), Exchange: all.Exchange}
 	}
-	if whole := withFiles(all.Overlays, all.Vars); a.fits(playbook, whole) {
-		return whole
+	// The files are first tried together, because the steps of one may need the variables of another.
+	for _, files := range [][]string{all.Overlays, slices.DeleteFunc(slices.Clone(all.Overlays), hasNothingForOtherPlaybooks)} {
+		if together := withFiles(files, all.Vars); a.fits(playbook, together) {
+			return together
+		}
 	}
 	var overlays []string // One file that does not fit must not take the others with it.
 	for _, file := range all.Overlays {
@@ -91,6 +94,12 @@ func (a Adviser) inheritedSettings(playbook string, in *engine.Invocation) advic
 		return withVars
 	}
 	return withFiles(overlays, shared.Vars)
+}
+
+// hasNothingForOtherPlaybooks reports whether an overlay has neither variables nor steps at places.
+func hasNothingForOtherPlaybooks(file string) bool {
+	overlay, err := documents.ReadOverlay(file)
+	return err == nil && len(overlay.Vars) == 0 && len(overlay.ForPlaces(nil).Insert) == 0
 }
 
 // fits reports whether a shipped playbook compiles with some settings. A step at a place may read a step or

@@ -38,7 +38,9 @@ func (c *cluster) isSymptom(h Host, f engine.Finding) bool {
 		isInInventory := c.leftOut() > c.excluded() && len(c.uncheckedMasters()) <= c.leftOut()
 		return isInInventory || c.has(codes.EtcdAlone)
 	case codes.WorkerSilent:
-		hasObstacle := func(other Host) bool { return other.isWorker() && (other.has(obstacles...) || other.has(codes.CADamaged)) }
+		hasObstacle := func(other Host) bool {
+			return other.isWorker() && (other.has(obstacles...) || other.has(codes.CADamaged))
+		}
 		return c.has(codes.BalancerDown) || slices.ContainsFunc(c.hosts, hasObstacle)
 	}
 	return false

@@ -74,7 +74,9 @@ func (h Hours) Cycle() time.Duration {
 }
 
 // String returns a text that is equal for equal hours.
-func (h Hours) String() string { return fmt.Sprint(h.calendar.zone, h.calendar.periods, h.calendar.freezes) }
+func (h Hours) String() string {
+	return fmt.Sprint(h.calendar.zone, h.calendar.periods, h.calendar.freezes)
+}
 
 // Warnings names the windows of a plan that are valid, but probably not open when their authors think.
 func Warnings(plan *engine.Plan) []string {
