@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
+	"strings"
 
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
@@ -11,18 +12,30 @@ import (
 	"certbook/schema/display"
 )
 
+// localAddresses returns where a process can listen because a device has an address, which is given as IP/BITS. On the
+// loopback device, that is the whole network of the address.
+func localAddresses(text, device string) netip.Prefix {
+	text, bits, _ := strings.Cut(text, "/")
+	address, _ := netip.ParseAddr(text) // The zero value contains no address of a manifest.
+	if network, err := netip.ParsePrefix(text + "/" + bits); err == nil && device == "lo" {
+		return network
+	}
+	return netip.PrefixFrom(address, address.BitLen())
+}
+
 // lostAddress reports an address at which a component must listen, and which the host no longer has, as after a new
 // lease from DHCP. If the host's addresses are unknown, it reports nothing.
-func lostAddress(layout kube.Layout, present []netip.Addr) []engine.Finding {
+func lostAddress(layout kube.Layout, present []netip.Prefix) []engine.Finding {
 	var usable []string
-	for _, address := range present {
-		if address.IsGlobalUnicast() {
-			usable = append(usable, address.String())
+	for _, own := range present {
+		if own.Addr().IsGlobalUnicast() {
+			usable = append(usable, own.Addr().String())
 		}
 	}
 	for _, host := range listenHosts(layout) {
 		address, _ := netip.ParseAddr(host) // A name is no global unicast address either.
-		if len(present) == 0 || !address.IsGlobalUnicast() || slices.Contains(present, address.Unmap()) {
+		isPresent := slices.ContainsFunc(present, func(own netip.Prefix) bool { return own.Contains(address.Unmap()) })
+		if len(present) == 0 || !address.IsGlobalUnicast() || isPresent {
 			continue
 		}
 		return []engine.Finding{{

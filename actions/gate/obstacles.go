@@ -66,7 +66,7 @@ func isEtcdUnitHost(layout kube.Layout) bool { return layout.EtcdOnly && layout.
 // obstacles returns those that the layout and the output of preflightScript show.
 func (a *Preflight) obstacles(layout kube.Layout, facts engine.Output) (list []engine.Finding) {
 	hasSwap, kubeadms := false, 0
-	var addresses []netip.Addr
+	var addresses []netip.Prefix
 	for line := range strings.Lines(string(facts.Stdout)) {
 		key, value, _ := strings.Cut(strings.TrimRight(line, "\n"), " ")
 		first, rest, _ := strings.Cut(value, " ")
@@ -74,9 +74,7 @@ func (a *Preflight) obstacles(layout kube.Layout, facts engine.Output) (list []e
 		case "swap":
 			hasSwap = true
 		case "address":
-			text, _, _ := strings.Cut(first, "/")
-			address, _ := netip.ParseAddr(text) // The zero value is equal to no address of a manifest.
-			addresses = append(addresses, address)
+			addresses = append(addresses, localAddresses(first, rest))
 		case "free":
 			list = append(list, a.lackOfRoom(first, rest, a.FreeMiB, "MiB")...)
 		case "inodes":

@@ -6,7 +6,7 @@
 #	inodes N COUNT          the same for inodes
 #	kubeadm PID COMMAND     a kubeadm of root that uses this machine's CONF
 #	swap FILE               active swap
-#	address IP/BITS         an address of this machine
+#	address IP/BITS DEVICE  an address of this machine
 #	renews NAME<TAB>FILE    a timer or crontab that renews certificates, or runs a script that does
 #
 #	preflight.sh ROOT-DIRECTORY CONF PATH...
@@ -42,7 +42,7 @@ if [ -z "$root" ]; then
 fi
 
 [ -n "$root" ] || awk 'NR > 1 {print "swap", $1}' /proc/swaps 2>/dev/null
-[ -n "$root" ] || ip -o addr show 2>/dev/null | awk '{print "address", $4}'
+[ -n "$root" ] || ip -o addr show 2>/dev/null | awk '{print "address", $4, $2}'
 
 nl='
 '

@@ -60,11 +60,10 @@ groups: {masters: {hosts: [m1]}, workers: {hosts: [w1, w2, w3]}}
 		code, stdout, stderr := clitest.Certbook(t, append(args, clitest.Overlay(t, "- {id: api, off: nothing runs here}\n- {id: kubelet, off: likewise}\n- {id: heard, off: likewise}\n")...)...)
 		return code, stdout + stderr
 	}
-	wasMaster, wasWell, wasThief, wasLost := clitest.Snapshot(t, master), clitest.Snapshot(t, well), clitest.Snapshot(t, thief), lost.Certificate(t, "kubelet.conf")
+	wasMaster, wasWell, wasLost := clitest.Snapshot(t, master), clitest.Snapshot(t, well), lost.Certificate(t, "kubelet.conf")
 	code, said := run("all")
-	require.NotEqual(t, 0, code, said)
-	require.Contains(t, said, "w3: preflight: kubelet-client: the key", "it shows another node's certificate")
-	require.Equal(t, wasThief, clitest.Snapshot(t, thief))
+	require.Equal(t, 0, code, said)
+	require.Equal(t, "system:node:w3", thief.Certificate(t, "kubelet.conf").Subject.CommonName, "it has shown the certificate of w2, but gets its own")
 	is := lost.Certificate(t, "kubelet.conf")
 	require.Equal(t, wasLost.Subject.String(), is.Subject.String())
 	require.NotEqual(t, wasLost.PublicKey, is.PublicKey)
