@@ -73,6 +73,8 @@ plays:
     serial: 1
     on_failure: rollback
     steps:
+      - place: before_host
+
       # Nothing is undone on a host unless its files can be restored.
       - id: restorable
         action: undo-run
@@ -89,8 +91,6 @@ plays:
         when: vars.health_gate && vars.restart != "none" && ("masters" in host.groups || host.name in vars.etcd_hosts || host.name not in vars.other_hosts)
         with: {etcd_unit: "${host.name in vars.etcd_hosts}"}
         retry: {attempts: 8, delay: 2s, backoff: 2, max_delay: 30s}
-
-      - place: before_host
 
       - id: undo
         action: undo-run

@@ -116,7 +116,7 @@ func TestMovedCAsAreRestoredOnAllMasters(t *testing.T) {
 	advised := firstAdvice(c.checkOutput())
 	require.Contains(t, advised, "run restore-ca")
 	c.do("run renew")
-	require.Equal(t, advised, firstAdvice(c.last().errors))
+	require.Regexp(t, "^"+regexp.QuoteMeta(advised)+` -f \S+/renew.yaml$`, firstAdvice(c.last().errors), "the advice keeps the overlay of the run")
 	require.Equal(t, ending{pastes: 1}, c.followAdvice())
 }
 
