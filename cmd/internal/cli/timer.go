@@ -234,7 +234,7 @@ func calledProgram(name string) (string, error) {
 	}
 	found, _ := exec.LookPath(name) // If it finds nothing, the comparison below fails.
 	called, _ := filepath.Abs(found)
-	calledFile, _ := os.Stat(called)
+	calledFile, _ := os.Stat(called) //nolint:gosec // The user has started this very path.
 	ownFile, _ := os.Stat(target)
 	if !os.SameFile(calledFile, ownFile) { // Whoever starts a program may give it any name.
 		return target, nil

@@ -33,7 +33,7 @@ fits $client $client
 openssl x509 -in $client -noout -subject -nameopt RFC2253 | grep "CN=system:node:$node," || fail "the kubelet is another node"
 [ "$(grep -c ": $client\$" ../kubelet.conf)" = 2 ] || fail "kubelet.conf does not refer to $client"
 own=/var/lib/kubelet/pki/kubelet
-[ ! -e $own.crt ] && [ ! -e $own.key ] || fits $own.crt $own.key
+if [ -e $own.crt ] || [ -e $own.key ]; then fits $own.crt $own.key; fi
 [ -e ../manifests/etcd.yaml ] || exit 0
 
 pair ca apiserver -verify_ip "$address" -verify_hostname "$node"
