@@ -120,10 +120,11 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	if !layout.Worker { // A worker has only the cluster's CA, and signs nothing.
 		out.CAs = kube.Authorities(found)
 	}
-	out.noteWhatIsDown(ctx, p, layout, found, now)
 	if out.Trust, err = a.sharedWithMasters(ctx, p, host, found); err != nil {
 		return engine.Result{}, err
 	}
+	// This comes last, because a server that lets it wait is not asked again.
+	out.noteWhatIsDown(ctx, p, layout, found, now)
 	due := nextDue(slices.Concat(found, host.inMemory, unmanaged), before)
 	if !due.IsZero() {
 		out.NextDue = timestamp(due)

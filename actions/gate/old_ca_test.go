@@ -32,7 +32,7 @@ func TestGateSaysThatAStaleSchedulerIsAlreadyDown(t *testing.T) {
 		n := nodetest.Cluster(t, "crictl")
 		n.Respond(nodetest.HealthURLs["kube-scheduler"], 500, "Unauthorized")
 		if isRenewed {
-			n.RenewFiles("pki/etcd/ca.crt")
+			n.RenewFiles("scheduler.conf", "controller-manager.conf")
 		}
 		res, err := newGate().Check(t.Context(), n)
 		require.NoError(t, err)
