@@ -164,7 +164,7 @@ func (d damage) prepare(t *testing.T) string {
 func (d damage) apply(t *testing.T, p *person, content string) {
 	switch {
 	case d.file == homeConfig:
-		require.Zero(t, p.types(t, ": >config").code)
+		require.Zero(t, p.types(t, ": >.kube/config").code)
 	case d.way == missing:
 		shell(t, d.node, "rm $(readlink -f "+d.file+"); rm -f "+d.file)
 	case d.way != expired:

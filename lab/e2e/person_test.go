@@ -43,6 +43,7 @@ func onNode(t *testing.T, n cluster.Node, user string) *person {
 func onThisMachine(t *testing.T) *person {
 	t.Helper()
 	p := &person{home: t.TempDir(), repair: "certbook repair --yes -i inventory.yaml --run-dir runs"}
+	require.NoError(t, os.Mkdir(filepath.Join(p.home, ".kube"), 0o700))
 	inventory, err := os.ReadFile(lab.Path("inventory.yaml"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(p.home, "inventory.yaml"), inventory, 0o644))
@@ -54,7 +55,7 @@ func (p *person) copyAdminConf(t *testing.T) {
 	t.Helper()
 	text := shell(t, lab.Nodes[0], "cat /etc/kubernetes/admin.conf")
 	if p.home != "" {
-		require.NoError(t, os.WriteFile(filepath.Join(p.home, "config"), []byte(text), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(p.home, ".kube", "config"), []byte(text), 0o600))
 		return
 	}
 	_, err := lab.Pipe(t.Context(), p.node, strings.NewReader(text), "runuser", "-u", p.user, "--", "sh", "-ec", "umask 077; mkdir -p ~/.kube; cat >~/.kube/config")
@@ -95,7 +96,7 @@ func (p *person) start(t *testing.T, argv []string) (string, error) {
 	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
 	cmd.Dir = p.home
-	cmd.Env = []string{"HOME=" + p.home, "KUBECONFIG=" + filepath.Join(p.home, "config"), "PATH=" + dir + ":" + filepath.Dir(kubectl) + ":" + os.Getenv("PATH")}
+	cmd.Env = []string{"HOME=" + p.home, "KUBECONFIG=" + filepath.Join(p.home, ".kube", "config"), "PATH=" + dir + ":" + filepath.Dir(kubectl) + ":" + os.Getenv("PATH")}
 	out, err := cmd.Output()
 	return string(out), err
 }
