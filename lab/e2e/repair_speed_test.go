@@ -44,7 +44,7 @@ func TestRepairSpeed(t *testing.T) {
 					byScript = append(byScript, measure(func() { repairByHand(t) }))
 					onMasters(t, restoreKubeletConf)
 				}
-				figures(t, "%d masters: repair %.1f s, script %.1f s, ratio %.2f (target 1.25); all times: %v and %v", len(lab.Nodes),
+				figures(t, "%d masters: repair %.1f s, script %.1f s, ratio %.2f (target: 1.15 times the script, plus 3 s); all times: %v and %v", len(lab.Nodes),
 					median(byCertbook), median(byScript), median(byCertbook)/median(byScript), byCertbook, byScript)
 			})
 		}
