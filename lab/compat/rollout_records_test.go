@@ -111,6 +111,7 @@ func (u *upgrade) killedWhileSoaking(v version, line, earlier string) (rollout s
 func TestRolloutRecordOfAChangeThatSoaks(t *testing.T) {
 	eachReleaseSince(t, "0.4.0", func(u *upgrade) {
 		u.plainFleet("[{name: canary, selector: {name: dev}, soak: 1h}, {name: rest}]")
+		u.makeHealthy("dev") // Since 0.5.0, a canary that is unhealthy at once does not begin to soak.
 		first := u.killedWhileSoaking(u.old, rollOutFile, "")
 		require.FileExists(u, u.path("dev/made"))
 
