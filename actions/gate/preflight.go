@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
@@ -216,11 +217,9 @@ func judge(p engine.Probe, facts engine.Output, problem func(string, ...any), re
 // cluster's configuration that certificates lack, and reports Secrets with a copy of etcd's
 // client certificate that expires soon. An API server that does not answer is no problem.
 func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) (warnings []string, copies []engine.Finding) {
-	// Each request starts a kubectl, and a recovery waits for them. One is enough to learn that admin.conf is refused.
-	if kube.Find(found, "admin.conf").State(a.now(), 0) == kube.Expired {
-		if _, err := node.QueryCluster(ctx, p, layout, kube.ConfigurationPath); err != nil {
-			return unansweredWarnings(err), nil
-		}
+	// Each request starts a kubectl, and a recovery would wait for them only to have them refused.
+	if _, err := kubeapi.Local(p, layout); err == nil && kube.Find(found, "admin.conf").State(a.now(), 0) == kube.Expired {
+		return unansweredWarnings(errors.New("admin.conf has expired")), nil
 	}
 	paths := append([]string{kube.ConfigurationPath}, kube.RenewalPaths(layout.Node.Name, a.Cluster)...)
 	var answers [][]byte

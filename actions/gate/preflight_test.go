@@ -138,11 +138,10 @@ func TestPreflightNamesRenewalsInTheCluster(t *testing.T) {
 	}
 }
 
-// TestPreflightAsksOnceWithAnExpiredAdminConf counts the requests, because a recovery waits for each of them.
-func TestPreflightAsksOnceWithAnExpiredAdminConf(t *testing.T) {
-	ask := func(age time.Duration, refusal string) (requests int, warnings []string) {
+// TestPreflightAsksNothingWithAnExpiredAdminConf counts the requests, because a recovery waits for each of them.
+func TestPreflightAsksNothingWithAnExpiredAdminConf(t *testing.T) {
+	ask := func(age time.Duration) (requests int, warnings []string) {
 		n := nodetest.NewNode(t, "crictl")
-		n.NoAPI = refusal
 		now, err := n.Now(t.Context())
 		require.NoError(t, err)
 		nodetest.ControlPlane(t, n.Fake, now.Add(-age))
@@ -157,15 +156,12 @@ func TestPreflightAsksOnceWithAnExpiredAdminConf(t *testing.T) {
 		return requests, s.inCluster
 	}
 	const overAYear = 366 * 24 * time.Hour
-	usualRequests, usualWarnings := ask(0, "Unauthorized")
+	usualRequests, _ := ask(0)
 	require.Greater(t, usualRequests, 1)
 
-	requests, warnings := ask(overAYear, "Unauthorized")
-	require.Equal(t, 1, requests)
-	require.Equal(t, usualWarnings, warnings)
-
-	requests, _ = ask(overAYear, "")
-	require.Greater(t, requests, usualRequests, "an API server that accepts admin.conf is asked everything")
+	requests, warnings := ask(overAYear)
+	require.Zero(t, requests)
+	require.Equal(t, []string{"cannot look for kucero, ekco and Cluster API, nor check names in the cluster's configuration: admin.conf has expired"}, warnings)
 }
 
 // TestPreflightNamesRenewals checks real files: enabled timers and crontabs that renew
