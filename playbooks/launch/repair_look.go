@@ -160,8 +160,9 @@ func (r *repair) withOwnFlags(a advice.Advice) advice.Advice {
 		return a
 	}
 	o := r.options()
-	if a.Limit == "" { // A limit of the diagnosis has only hosts that were checked.
-		a.Limit = o.Limit
+	// If a limit of the diagnosis names hosts to work on, they were checked, and so are within that of the repair.
+	if namesNoHosts := a.Limit == "" || strings.HasPrefix(a.Limit, "!"); namesNoHosts {
+		a.Limit = strings.Trim(o.Limit+","+a.Limit, ",")
 	}
 	a.BreakLock = a.BreakLock || o.BreakLock
 	return a.WithSettings(advice.Settings{Set: windowOverride(o.Set)})

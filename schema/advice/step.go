@@ -48,6 +48,8 @@ func (s Step) Purpose() string {
 		return display.Message("renew what needs it, one master at a time")
 	case a.Runs(Kubelets):
 		return display.Message("repair the kubelets of the workers")
+	case a.Runs(Extend) && a.Variable("ca_validity") == "0":
+		return display.Message("update all copies of the CAs, which stay as they are")
 	case a.Runs(Extend):
 		return display.Message("sign the CAs again with their own keys")
 	case a.Runs(Restore):

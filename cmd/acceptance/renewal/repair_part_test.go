@@ -61,3 +61,13 @@ func TestRepairWithoutMasterThatWasReset(t *testing.T) {
 	codes, _ := e.check()
 	require.Equal(t, []string{"master-empty"}, codes)
 }
+
+// TestRepairKeepsItsLimitWithoutMasterThatWasReset has a run that leaves out one host, and a user who leaves out another.
+func TestRepairKeepsItsLimitWithoutMasterThatWasReset(t *testing.T) {
+	e := newEmergency(t)
+	for _, dir := range []string{"m3/etc/kubernetes", "m3/var/lib/kubelet"} {
+		require.NoError(t, os.RemoveAll(filepath.Join(e.dir, dir)))
+	}
+	_, output := e.certbook("repair", "--dry-run", "--limit", "m1,m2,m3")
+	require.Regexp(t, `certbook run recover .* --limit 'm1,m2,m3,!m3'`, output)
+}

@@ -35,6 +35,8 @@ type Host struct {
 	Uses        []node.Use
 	View        trust.View
 	Findings    []engine.Finding
+
+	isForeign bool // It is a worker with another CA than the masters.
 }
 
 // Circumstances are what the controller knows beside the hosts.

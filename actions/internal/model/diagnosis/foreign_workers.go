@@ -26,6 +26,7 @@ func withForeignWorkers(hosts []Host) []Host {
 		what := display.Message("this worker has another CA than the masters, so it refuses them, and they refuse it")
 		fix := advice.Manual(display.Message("if the worker belongs to another cluster, remove it from the inventory; otherwise join it again: " +
 			"'kubeadm reset' there, then what 'kubeadm token create --print-join-command' prints on a master"))
+		hosts[i].isForeign = true
 		hosts[i].Findings = []engine.Finding{engine.Finding{Code: codes.CADamaged, What: what}.With(fix)}
 	}
 	return hosts

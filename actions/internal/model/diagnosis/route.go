@@ -297,13 +297,18 @@ func (p *planner) result() route {
 	return route{causes: p.causes, steps: p.steps}
 }
 
-// selecting returns the advice for this cluster only, since a run is for one cluster.
+// selecting returns the advice for this cluster only, since a run is for one cluster. A run leaves out the hosts on
+// which it could only fail.
 func (c *cluster) selecting(a advice.Advice) advice.Advice {
 	if a.Verb == advice.VerbRun && c.masters != "" {
 		a.Masters = c.masters
 	}
-	if empty := c.empty(); a.Verb == advice.VerbRun && a.Limit == "" && len(empty) > 0 {
-		a.Limit = advice.Without(empty...)
+	hopeless := c.empty()
+	if worksOnWorkers := a.Runs(advice.Kubelets, advice.Extend, advice.Restore); worksOnWorkers {
+		hopeless = append(hopeless, c.namesOf(func(h Host) bool { return h.isForeign })...)
+	}
+	if a.Verb == advice.VerbRun && a.Limit == "" && len(hopeless) > 0 {
+		a.Limit = advice.Without(hopeless...)
 	}
 	return a
 }
