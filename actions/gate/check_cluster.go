@@ -124,7 +124,7 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 }
 
 // balancerTime is how long a load balancer gets to notice the API servers, or kube-vip to take its address.
-const balancerTime = 30 * time.Second
+const balancerTime = 20 * time.Second
 
 // withoutBalancer returns the result while the load balancer is down. It leaves out the nodes, which report through that.
 func (a *CheckCluster) withoutBalancer(out ClusterState, down []engine.Finding) engine.Result {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -302,6 +303,9 @@ func (r *remote) dial(ctx context.Context, address string) (net.Conn, error) {
 	c, err := r.forward(ctx, address)
 	if forbidsForwarding(err) {
 		return r.stream(ctx, address)
+	}
+	if refusal, ok := errors.AsType[*ssh.OpenChannelError](err); ok && refusal.Reason == ssh.ConnectionFailed {
+		return nil, &explainedError{strings.ToLower(refusal.Message), err} // The error's own text reads as if SSH had failed.
 	}
 	if err != nil {
 		return nil, r.lostErr(err)
