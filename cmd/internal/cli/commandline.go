@@ -10,6 +10,7 @@ import (
 
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/lazy"
 )
 
 // sameHosts returns a function for command lines of certbook that concern the same hosts as the
@@ -26,6 +27,14 @@ func sudoPrefix() string {
 		return "sudo "
 	}
 	return ""
+}
+
+// nextCommand matches the beginning of a command that an error advises, after "next:" or on the line below that.
+var nextCommand = lazy.Regexp(`(?m)(^\S+: .*: |^ +)(certbook (?:repair|run|resume|rollback)\b)`)
+
+// withSudo puts [sudoPrefix] in front of the commands that an error advises.
+func withSudo(message string) string {
+	return nextCommand().ReplaceAllString(message, "${1}"+sudoPrefix()+"${2}")
 }
 
 // isStartedBySudo is false in a shell that sudo has started, since SUDO_COMMAND then names that shell.
