@@ -3,6 +3,7 @@
 package e2e_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -17,7 +18,7 @@ import (
 )
 
 var (
-	firstSeed = flag.Int("first-seed", 1, "the seed of the first round of TestRandomDamage")
+	firstSeed = flag.Int("first-seed", 0, "the seed of the first round of TestRandomDamage; by default 1")
 	seeds     = flag.Int("seeds", 0, "how many rounds TestRandomDamage has; by default 30 with three masters, and 10 with one")
 )
 
@@ -28,8 +29,9 @@ var (
 func TestRandomDamage(t *testing.T) {
 	for _, layout := range damageLayouts() {
 		t.Run(layout.Version, func(t *testing.T) {
-			count, mended, isUsable := layout.rounds(), 0, false
-			for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+			first, count := cmp.Or(*firstSeed, layout.usualSeed), cmp.Or(*seeds, layout.usualRounds)
+			mended, isUsable := 0, false
+			for seed := first; seed < first+count; seed++ {
 				isUsable = t.Run(strconv.Itoa(seed), func(t *testing.T) {
 					if !isUsable {
 						on(t, layout.Options)
@@ -38,14 +40,15 @@ func TestRandomDamage(t *testing.T) {
 					mended++
 				})
 			}
-			figures(t, "%d of %d rounds were mended by one repair, from the seed %d on", mended, count, *firstSeed)
+			figures(t, "%d of %d rounds were mended by one repair, from the seed %d on", mended, count, first)
 		})
 	}
 }
 
-// damageLayout is a lab, and the usual number of rounds on it.
+// damageLayout is a lab, and the usual rounds on it.
 type damageLayout struct {
 	cluster.Options
+	usualSeed   int
 	usualRounds int
 }
 
@@ -53,19 +56,13 @@ type damageLayout struct {
 func damageLayouts() []damageLayout {
 	newest := cluster.Versions()[0]
 	if testing.Short() {
-		return []damageLayout{{cluster.Options{Version: newest, Masters: 1}, 1}}
+		const severeSeed = 3 // It damages eight files, hides the kubelet's log, and reboots the master.
+		return []damageLayout{{cluster.Options{Version: newest, Masters: 1}, severeSeed, 1}}
 	}
 	return []damageLayout{
-		{cluster.Options{Version: newest, Masters: 3, Life: true}, 30},
-		{cluster.Options{Version: cluster.QuickOldVersion, Masters: 1}, 10},
+		{cluster.Options{Version: newest, Masters: 3, Life: true}, 1, 30},
+		{cluster.Options{Version: cluster.QuickOldVersion, Masters: 1}, 1, 10},
 	}
-}
-
-func (l damageLayout) rounds() int {
-	if *seeds > 0 {
-		return *seeds
-	}
-	return l.usualRounds
 }
 
 // tryDamage is one round.
