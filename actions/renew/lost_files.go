@@ -1,6 +1,7 @@
 package renew
 
 import (
+	"bytes"
 	"context"
 	"crypto/x509"
 	"path"
@@ -20,7 +21,7 @@ import (
 )
 
 // A renewal copies the names from the old certificate, and the server from the old kubeconfig. This file finds them
-// elsewhere if the old file is lost or belongs to another master: on the host, in the cluster's configuration, and
+// elsewhere if the old file is lost, misplaced or another master's: on the host, in the cluster's configuration, and
 // on the other masters.
 
 // readOtherMasters returns a function that surveys the other masters when it is first called. Most renewals never
@@ -40,6 +41,26 @@ func readOtherMasters(ctx context.Context, p engine.Probe) func() []kube.Layout 
 func (t *target) isOfAnotherMaster(facts hostFacts) bool {
 	hasNameOf := func(master kube.Layout) bool { return slices.Contains(t.Leaf().DNSNames, master.Node.Name) }
 	return t.Fault == kube.OtherAddress && !hasNameOf(facts.layout) && slices.ContainsFunc(facts.otherMasters(), hasNameOf)
+}
+
+// isMisplaced reports whether a certificate that does not work was never meant for its file, as when somebody has copied
+// another file over it. found has all certificates of the host.
+func isMisplaced(f kube.Found, found []kube.Found, layout kube.Layout) bool {
+	if f.Fault == "" || f.Kind != kube.KindPKI || f.External {
+		return false
+	}
+	leaf := f.Leaf()
+	hasSubjectOfAnother := slices.ContainsFunc(kube.AllIssued(), func(other kube.Issued) bool {
+		usual, _ := layout.Usual(other.Name, kube.Version{}, nil)
+		isNamedAfterNode := other.Reader == kube.Etcd // Other tools name any certificate that way.
+		return other.Name != f.Name && !isNamedAfterNode && usual.Subject.CommonName == leaf.Subject.CommonName
+	})
+	hasCAOfAnother := f.Fault == kube.OtherSigner && slices.ContainsFunc(kube.AllIssued(), func(other kube.Issued) bool {
+		return other.CA != f.CA && kube.Leads(f.Chain, kube.ChainOf(found, other.CA))
+	})
+	isRoot := leaf.IsCA && bytes.Equal(leaf.RawIssuer, leaf.RawSubject) // So is what 'openssl req -x509' makes.
+	isServerWithoutNames := len(layout.Lacks(f)) > 0 && len(certificate.SANs(leaf)) == 0
+	return hasSubjectOfAnother || hasCAOfAnother || isRoot || isServerWithoutNames
 }
 
 // reconstruct designs a certificate without an old one. It gets what kubeadm would give it, and the names of its

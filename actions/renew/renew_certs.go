@@ -98,11 +98,12 @@ A certificate is also issued again, whatever its dates are, if it is missing (se
 damaged, is not signed by its CA, lacks its key or the host's address, or is in a
 kubeconfig with a damaged, foreign or outdated copy of the CA. So is one whose peer
 refuses its usages, key, signature or subject; it gets kubeadm's. It keeps its names. A
-lost one, or that of another master, gets the names in the host's files and the
-cluster's configuration, and those of the certificate that is still served or was
-last replaced, or else those that the other masters have besides their own. What kubeadm
-does not keep of a certificate made with another tool (country, unit, URIs, more
-key usages, an odd type of key) is a warning, also in a plan.
+lost one, that of another master, or one made for another purpose gets the names in
+the host's files and the cluster's configuration, and those of the certificate that
+is still served or was last replaced, or else those that the other masters have
+besides their own. What kubeadm does not keep of a certificate made with another
+tool (country, unit, URIs, more key usages, an odd type of key) is a warning, also in
+a plan.
 
 If the key of its CA is on another master only, such a certificate is signed there,
 and so is one that has expired.

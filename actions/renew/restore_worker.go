@@ -18,7 +18,8 @@ import (
 	"certbook/schema/display"
 )
 
-// restoreWorker makes the lost and damaged files of a worker again, from what a master has.
+// restoreWorker makes the lost and damaged files of a worker again, from what a master has. worker_name.go decides
+// from Host, Address and Hosts for which node it may get a certificate.
 type restoreWorker struct {
 	Host    string              `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 	Address string              `yaml:"address" default:"${host.addr}" doc:"its address there"`
@@ -138,7 +139,7 @@ func (m source) isCAOf(f kube.Found) bool {
 // findOwnMaster returns the first master whose CA the worker has, or has a certificate of. If the worker has no
 // readable file left, any master with a CA will do, and only the cluster can confirm that it has this node.
 func findOwnMaster(ctx context.Context, p engine.Probe, found []kube.Found) (source, error) {
-	signs := slices.DeleteFunc(slices.Clone(found), func(f kube.Found) bool { return f.Leaf() == nil || f.Name == "kubelet-server" })
+	evidence := slices.DeleteFunc(slices.Clone(found), func(f kube.Found) bool { return f.Leaf() == nil || f.Name == "kubelet-server" })
 	problem := display.Errorf("no master with a readable ca.crt can be reached; repair the masters first")
 	for _, probe := range credentials.OtherMasters(ctx, p) {
 		layout, err := node.Survey(ctx, probe)
@@ -146,7 +147,7 @@ func findOwnMaster(ctx context.Context, p engine.Probe, found []kube.Found) (sou
 		if err != nil || m.ca.Leaf() == nil {
 			continue
 		}
-		if len(signs) == 0 || slices.ContainsFunc(signs, m.isCAOf) {
+		if len(evidence) == 0 || slices.ContainsFunc(evidence, m.isCAOf) {
 			return m, nil
 		}
 		problem = display.Errorf("this worker has another CA than the masters; " +

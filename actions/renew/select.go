@@ -52,6 +52,11 @@ func (a *RenewCerts) selectTargets(ctx context.Context, p engine.Probe, layout k
 		}
 		ca := kube.Find(found, f.CA)
 		t := a.newTarget(f, ca, now)
+		if isMisplaced(f, found, layout) { // Its subject, names and dates mean nothing here, so the file counts as lost.
+			f.Chain = nil
+			t = a.newTarget(f, ca, now)
+			t.damage = display.Message("was made for another purpose")
+		}
 		d := a.decide(&t, ca, layout, now)
 		if d.renew {
 			a.targets = append(a.targets, t)

@@ -53,7 +53,7 @@ func (s Step) Purpose() string {
 	case a.Runs(Extend):
 		return display.Message("sign the CAs again with their own keys")
 	case a.Runs(Restore):
-		return display.Message("give all masters the same CAs again")
+		return display.Message("put back lost copies of the CAs and of sa.key, and renew what needs it")
 	case a.Runs(RotateCA, RotateSAKey) && a.Variable("stage") == "drop":
 		return display.Message("finish the rotation by dropping the old key, which cannot be undone")
 	case a.Runs(RotateCA, RotateSAKey):

@@ -11,7 +11,8 @@ import (
 )
 
 // withForeignWorkers gives each worker that has another CA than the masters one finding, in place of all others. No run
-// can mend such a worker, because only its owner may say that it is to trust this cluster.
+// can mend such a worker, because only its owner may say that it is to trust this cluster. It also marks them, so that the
+// runs of the route leave them out. [trust.ForeignWorkers] tells such a worker from one with a single damaged file.
 func withForeignWorkers(hosts []Host) []Host {
 	var model []trust.Host
 	for _, h := range hosts {
