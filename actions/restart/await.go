@@ -12,6 +12,9 @@ import (
 	"certbook/engine"
 )
 
+// startPatience is how long a kubelet gets to start a component that was not running, before it is restarted.
+const startPatience = 30 * time.Second
+
 // awaitNew waits until a container other than old is running and healthy.
 func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.Containers, layout kube.Layout, m kube.Manifest, old string) error {
 	if a.isAlone {
@@ -20,7 +23,11 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 	ctx, cancel := context.WithTimeout(ctx, a.Wait.Std())
 	defer cancel()
 	if c.CanList(m.Component) {
-		half := time.Now().Add(a.Wait.Std() / 2)
+		patience := a.Wait.Std() / 2
+		if wasDown := old == ""; wasDown {
+			patience = min(patience, startPatience)
+		}
+		nudgeAt := time.Now().Add(patience)
 		watch := startup.ForComponent(h, layout, m.Component)
 		err := node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
 			running, err := c.Running(ctx, h, m.Component)
@@ -31,10 +38,10 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 				return false, "", err
 			}
 			exitedBefore := old == "" && watch.BacksOff()
-			if m.Unit == "" && !half.IsZero() && (exitedBefore || !time.Now().Before(half)) {
+			if m.Unit == "" && !nudgeAt.IsZero() && (exitedBefore || !time.Now().Before(nudgeAt)) {
 				// The kubelet may have lost track of the static pod, or back off from restarting
 				// it. Restarting the kubelet fixes both, and does not affect pods.
-				half = time.Time{}
+				nudgeAt = time.Time{}
 				if err := node.RestartUnit(ctx, h, "kubelet", false); err != nil {
 					return false, "", fmt.Errorf("no new container, and the kubelet cannot be restarted: %w", err)
 				}

@@ -278,6 +278,26 @@ func TestRestartContainerForgotten(t *testing.T) {
 	})
 }
 
+// TestRestartContainerThatWasDown has a kubelet that has lost track of a component which has no process. Nothing is lost
+// by restarting that kubelet early.
+func TestRestartContainerThatWasDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.NewNode(t, "crictl")
+		n.KubeletDown = true
+		n.RenewFiles("scheduler.conf")
+		impatient := &RestartContainer{Components: []string{kube.Scheduler}, Method: "auto", Wait: schema.Duration(time.Second)}
+		require.Error(t, impatient.Apply(t.Context(), n), "the container stops, and none follows")
+
+		n.Handle("systemctl", func(context.Context, engine.Command) (engine.Output, error) {
+			n.Start("kube-scheduler", "kube-scheduler-m1", "kube-system", "0123456789abcdef0123456789abcdef")
+			return engine.Output{}, nil
+		})
+		began := time.Now()
+		nodetest.RunStep(t, &RestartContainer{Components: []string{kube.Scheduler}, Method: "auto", Wait: schema.Duration(time.Hour)}, n)
+		require.InDelta(t, startPatience.Seconds(), time.Since(began).Seconds(), 1)
+	})
+}
+
 // TestRestartContainerUnhealthy does not restart the next component after an unhealthy one.
 func TestRestartContainerUnhealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
