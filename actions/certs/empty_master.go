@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"certbook/actions/internal/model/codes"
+	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -16,9 +17,12 @@ func reportEmptyMasters(rep *engine.Report) {
 	var intact Expiry
 	for _, name := range mastersOf(rep) {
 		steps := sumUpSteps(rep.Steps[name])
-		hasNoCertificate := steps.expiry.Missing > 0 && steps.expiry.Missing == len(steps.expiry.Certificates)
+		hasNoCertificate := steps.expiry.Missing > 0 && !slices.ContainsFunc(steps.expiry.Certificates, isLeftInConfigDir)
+		// If the kubelet's own directory is left, the host has the findings of a worker that has lost its files.
+		looksLikeWorker := !slices.ContainsFunc(steps.expiry.Certificates, func(c Certificate) bool { return c.Name == "apiserver" })
+		hasNoOtherExplanation := looksLikeWorker || len(rep.Hosts[name].Findings) == 0
 		switch {
-		case hasNoCertificate && len(steps.proofs.Uses) == 0 && len(rep.Hosts[name].Findings) == 0:
+		case hasNoCertificate && len(steps.proofs.Uses) == 0 && hasNoOtherExplanation:
 			empty = append(empty, name)
 		case len(steps.expiry.Trust.Authorities) > 0:
 			intact = steps.expiry
@@ -34,6 +38,11 @@ func reportEmptyMasters(rep *engine.Report) {
 			Cure: joinAgain(intact),
 		}}
 	}
+}
+
+// isLeftInConfigDir reports whether a certificate exists, and is none of those that the kubelet keeps for itself.
+func isLeftInConfigDir(c Certificate) bool {
+	return c.State != string(kube.Missing) && c.Name != "kubelet-client" && c.Name != "kubelet-server"
 }
 
 // joinAgain says how a master that was reset gets back into the cluster of an intact one.

@@ -32,14 +32,14 @@ func onlyPartlyOurs() []situation {
 		needsThreeMasters: true,
 		arrange: func(t *testing.T, p *person) {
 			expiredAnd("true")(t, p)
-			shell(t, lab.Nodes[2], "mkdir /root/before-reset; mv /etc/kubernetes/* /root/before-reset; mv /var/lib/kubelet/pki /root/kubelet-pki")
+			shell(t, lab.Nodes[2], "mkdir /root/before-reset; mv /etc/kubernetes/* /root/before-reset")
 		},
 		cause: "on m3: remove its member from etcd",
 		act: func(t *testing.T, p *person, first reply) {
 			require.Contains(t, p.types(t, "kubectl get nodes").screen, lab.Nodes[1].Name, "the other two must work")
 			list := "KUBECONFIG=/etc/kubernetes/admin.conf " + first.advice(t, "kubectl -n kube-system exec")
 			require.Contains(t, shell(t, lab.Nodes[0], list), lab.Nodes[2].Name)
-			shell(t, lab.Nodes[2], "mv /root/before-reset/* /etc/kubernetes; rmdir /root/before-reset; mv -T /root/kubelet-pki /var/lib/kubelet/pki")
+			shell(t, lab.Nodes[2], "mv /root/before-reset/* /etc/kubernetes; rmdir /root/before-reset")
 		},
 	}, {
 		name:    "address-has-changed",

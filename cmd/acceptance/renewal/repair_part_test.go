@@ -46,12 +46,17 @@ func TestRepairOnEachMasterInTurn(t *testing.T) {
 
 // TestRepairWithoutMasterThatWasReset has three expired masters, of which one has lost all its files.
 func TestRepairWithoutMasterThatWasReset(t *testing.T) {
+	t.Run("by kubeadm", func(t *testing.T) { repairWithoutM3(t, 3, "m3/etc/kubernetes", "m3/var/lib/kubelet") })
+	t.Run("by hand", func(t *testing.T) { repairWithoutM3(t, 4, "m3/etc/kubernetes") }) // The kubelet keeps its expired pair.
+}
+
+func repairWithoutM3(t *testing.T, wantCode int, removed ...string) {
 	e := newEmergency(t)
-	for _, dir := range []string{"m3/etc/kubernetes", "m3/var/lib/kubelet"} {
+	for _, dir := range removed {
 		require.NoError(t, os.RemoveAll(filepath.Join(e.dir, dir)))
 	}
 	code, output := e.certbook("repair", "--yes")
-	require.Equal(t, 3, code, output)
+	require.Equal(t, wantCode, code, output)
 	require.Regexp(t, `on m3: remove its member from etcd`, output)
 	for _, master := range []string{"m1", "m2"} {
 		pki := filepath.Join(e.dir, master, "etc/kubernetes/pki")
