@@ -10,8 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -157,6 +159,7 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 			problem("%s", display.Message("%v, or renew without kubeadm: --set signer=certbook", err))
 		}
 	}
+	a.noteOtherSigners(ctx, p, s)
 	if a.SkipCAs {
 		s.found = slices.DeleteFunc(s.found, func(f kube.Found) bool { return f.Kind == kube.KindCA })
 	}
@@ -308,6 +311,22 @@ func versions(layout kube.Layout, kubeadm kube.Version, err error, out *Readines
 		return nil
 	}
 	return kube.Skew(kubeadm, cluster)
+}
+
+// noteOtherSigners looks at the certificates that do not match their keys, and whose CA has no key on this host. In
+// s.found, those that another master can sign again are then no longer external.
+func (a *Preflight) noteOtherSigners(ctx context.Context, p engine.Probe, s surveyed) {
+	for i, f := range s.found {
+		f.External = false
+		if !pki.LacksKeyOf(s.layout, f) || !kube.HalfRenewed(s.layout, f, s.public) {
+			continue
+		}
+		ca := kube.Find(s.found, f.CA)
+		_, hasSigner := issue.SignerElsewhere(ctx, p, ca)
+		if isRestoredFirst := a.SkipCAs && ca.Leaf() == nil; hasSigner || isRestoredFirst {
+			s.found[i] = f
+		}
+	}
 }
 
 // keys checks that every private key matches its certificate, and returns the mismatched

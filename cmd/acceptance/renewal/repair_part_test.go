@@ -76,3 +76,18 @@ func TestRepairKeepsItsLimitWithoutMasterThatWasReset(t *testing.T) {
 	_, output := e.certbook("repair", "--dry-run", "--limit", "m1,m2,m3")
 	require.Regexp(t, `certbook run recover .* --limit 'm1,m2,m3,!m3'`, output)
 }
+
+// TestRepairOfKeyOnMasterWithoutKeyOfCA has a damaged private key on a master for which only the others can sign.
+func TestRepairOfKeyOnMasterWithoutKeyOfCA(t *testing.T) {
+	e := newEmergency(t)
+	pki := filepath.Join(e.dir, "m1/etc/kubernetes/pki")
+	for _, alsoDamaged := range []string{"etcd/server.key", "sa.key", "etcd/ca.crt"} {
+		require.NoError(t, os.RemoveAll(pki+"/etcd/ca.key"))
+		require.NoError(t, os.Truncate(pki+"/etcd/peer.key", 100))
+		require.NoError(t, os.Truncate(filepath.Join(pki, alsoDamaged), 0))
+		code, output := e.certbook("repair", "--yes")
+		require.Zero(t, code, output)
+		require.NoError(t, exec.Command("openssl", "pkey", "-noout", "-in", pki+"/etcd/peer.key").Run())
+		require.True(t, clitest.OpenSSLAccepts(t, pki+"/etcd/ca.crt", pki+"/etcd/peer.crt", 300))
+	}
+}
