@@ -123,6 +123,11 @@ func (r *repair) followRoute(ctx context.Context) error {
 		if isAgreed {
 			err = r.take(ctx, next)
 		}
+		if err == nil && r.needsOtherRenewal(ctx) {
+			r.site.warn(display.Message("the masters have changed since the check, so the repair has planned again"))
+			r.Outcome, r.hasFailedRun = "", false
+			continue
+		}
 		if err != nil || r.Outcome != "" {
 			return err
 		}
@@ -133,6 +138,33 @@ func (r *repair) followRoute(ctx context.Context) error {
 	return nil
 }
 
+// needsOtherRenewal reports whether the last step was a renewal that has refused to begin, and a new check calls for
+// another one. Masters that are starting can gain or lose their quorum between a check and a run, and that decides
+// between renew and recover. The new check is only kept if the answer is yes.
+func (r *repair) needsOtherRenewal(ctx context.Context) bool {
+	if r.Outcome != Failed {
+		return false
+	}
+	last, earlier := r.Steps[len(r.Steps)-1], r.Check
+	isRenewal := func(a advice.Advice) bool { return a.Runs(advice.Renew, advice.Recover) }
+	if !isRenewal(last.Advice) || last.Result.Report.Outcome != engine.OutcomeUnchanged {
+		return false
+	}
+	if check, err := r.look(ctx, Control{}); err == nil && len(check.Report.Route) > 0 {
+		first := check.Report.Route[0]
+		if first.IsAutomatic() && isRenewal(first.Advice) && r.indexOfTaken(first) < 0 {
+			return true
+		}
+	}
+	r.Check = earlier
+	return false
+}
+
+// indexOfTaken returns where the same work is among the steps that were taken, or -1.
+func (r *repair) indexOfTaken(step advice.Step) int {
+	return slices.IndexFunc(r.Steps, func(taken TakenStep) bool { return isSameWork(taken.Advice, step.Advice) })
+}
+
 // hasNextStep reports whether the route begins with a step for the repair. If it does not, it sets the outcome.
 func (r *repair) hasNextStep() bool {
 	route := r.Check.Report.Route
@@ -140,7 +172,7 @@ func (r *repair) hasNextStep() bool {
 		r.Outcome = r.outcomeOfCheck()
 		return false
 	}
-	i := slices.IndexFunc(r.Steps, func(taken TakenStep) bool { return isSameWork(taken.Advice, route[0].Advice) })
+	i := r.indexOfTaken(route[0])
 	switch {
 	case i < 0:
 		return true

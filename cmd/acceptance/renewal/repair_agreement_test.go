@@ -123,3 +123,26 @@ insert:
 	require.Equal(t, files, s.KubernetesFiles(), "m2 and m3 need no renewal")
 	require.NotContains(t, s.Ends(0, "locks"), "left")
 }
+
+// TestRepairPlansAgainIfRecoveryIsNoLongerNeeded has a control plane that comes back between the check and the run.
+func TestRepairPlansAgainIfRecoveryIsNoLongerNeeded(t *testing.T) {
+	e := newEmergency(t)
+	lost := filepath.Join(e.dir, "m2/etc/kubernetes/pki/front-proxy-client.crt")
+	start := func(ctx context.Context, _ *launch.Job, step advice.Step, work launch.Work) (*launch.Result, error) {
+		if step.Advice.Runs(advice.Recover) {
+			code, output := e.certbook("repair", "--yes")
+			require.Zero(t, code, output)
+			require.NoError(t, os.Remove(lost))
+		}
+		return work(ctx, launch.Control{})
+	}
+	o := launch.Options{Yes: true}
+	o.Inventory, o.RunDir, o.Sandbox = e.inventory, filepath.Join(e.dir, "runs"), e.dir
+	repaired, err := launch.New(o).Repair(t.Context(), launch.RepairControl{Start: start})
+	require.NoError(t, err)
+	require.Equal(t, launch.Changed, repaired.Outcome)
+	require.Len(t, repaired.Steps, 2)
+	require.Equal(t, launch.Failed, repaired.Steps[0].Result.Outcome)
+	require.True(t, repaired.Steps[1].Advice.Runs(advice.Renew))
+	require.FileExists(t, lost)
+}
