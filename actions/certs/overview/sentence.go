@@ -109,7 +109,11 @@ func (h HostCheck) worker() bool {
 	has := func(name string) bool {
 		return slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.Name == name })
 	}
-	return h.Expiry != nil && (has("kubelet.conf/ca") || has("kubelet.conf")) && !has("apiserver") && !has("etcd-server")
+	if h.Expiry == nil {
+		return false
+	}
+	isNode := has("kubelet.conf/ca") || has("kubelet.conf") // A lost kubelet.conf has no copy of the CA.
+	return isNode && !has("apiserver") && !has("etcd-server")
 }
 
 // outsideCluster reports whether a host only has certificates of the site's own services.
