@@ -45,7 +45,7 @@ func Shells(t *testing.T) []*Shell {
 		require.NoError(t, os.WriteFile(dir+"/sh", binary, 0o755))
 		require.NoError(t, os.WriteFile(s.Dir+"/sh", fmt.Appendf(nil, `#!%[1]s/sh
 [ "$1" = -c ] || exec "%[1]s/sh" "$@"
-printf '%%s\0' "$2" 2>/dev/null >>"%[1]s/ran/$$"
+(umask 0 && printf '%%s\0' "$2" >>"%[1]s/ran/$$") 2>/dev/null # Another user's process may get the same ID later.
 case $2 in
 "sh -c "*) ;; # the login shell, which starts another sh
 *'eval "shift'*)  # shell.sh, which runs scripts itself
