@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/internal/hostio/signer"
@@ -10,6 +11,7 @@ import (
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -168,10 +170,10 @@ func (a *update) obtain(ctx context.Context, h engine.Host, e edit) (c credentia
 	case refused:
 		return c, display.Errorf("the API server %s refuses the new certificate; nothing was changed: run 'certbook check'", a.master.api())
 	case err != nil:
-		a.unproven = append(a.unproven, engine.Finding{
-			What: display.Message("not proven that the API server accepts the new certificate: %v", err),
-			Cure: display.Message("check the masters: certbook check%s", a.request.Flags),
-		})
+		check := advice.Check().After(display.Message("check the masters"))
+		check.Flags = advice.Words(strings.TrimSpace(a.request.Flags))
+		unproven := engine.Finding{What: display.Message("not proven that the API server accepts the new certificate: %v", err)}
+		a.unproven = append(a.unproven, unproven.With(check))
 	default:
 		e.After["accepted_by"] = a.master.api()
 	}

@@ -134,9 +134,7 @@ func (r *repair) addFindingsOfRuns(check *engine.Report) {
 			}
 			host.Findings = append(host.Findings, slices.DeleteFunc(slices.Clone(rep.Hosts[name].Findings), func(f engine.Finding) bool {
 				isOnlyKnownToRun := f.Code == "" || slices.Contains(looked, f.Code) && !slices.Contains(lookedAgain, f.Code)
-				// An update of a kubeconfig advises a check if the API server was not back yet. This is that check.
-				awaitsCheck := taken.Advice.Verb == advice.VerbKubeconfig && strings.Contains(f.Cure, advice.Check().Command())
-				return !isOnlyKnownToRun || awaitsCheck || f.Advised().HasCommand()
+				return !isOnlyKnownToRun || f.Advised().HasCommand()
 			})...)
 		}
 		lookedAgain = append(lookedAgain, looked...)

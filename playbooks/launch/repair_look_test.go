@@ -13,7 +13,7 @@ func TestCheckOfRepairAnswersWhatKubeconfigLeftUnproven(t *testing.T) {
 	reportWith := func(findings ...engine.Finding) *engine.Report {
 		return &engine.Report{Order: []string{"m1"}, Hosts: map[string]*engine.HostReport{"m1": {Findings: findings}}}
 	}
-	unproven := engine.Finding{What: "not proven that the API server accepts it", Cure: "check the masters: certbook check -i m1"}
+	unproven := engine.Finding{What: "not proven that the API server accepts it"}.With(advice.Check())
 	other := engine.Finding{What: "another context is left", Cure: "remove it"}
 	update := TakenStep{advice.Step{Advice: advice.Advice{Verb: advice.VerbKubeconfig}}, &Result{Report: reportWith(unproven, other)}}
 
