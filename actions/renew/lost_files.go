@@ -129,6 +129,23 @@ func serverFor(file string, facts hostFacts) string {
 	return facts.layout.ServerFor(file)
 }
 
+// lostBalancer warns if a lost admin.conf gets the master's own address, although the cluster may have a load balancer.
+// kubeadm puts the name of that into the API server's certificate, where nothing tells it from other added names.
+func (t *target) lostBalancer(layout kube.Layout, found []kube.Found) (warnings []string) {
+	api, _ := layout.Pods.Component(kube.APIServer)
+	isGuessed := t.Name == "admin.conf" && layout.Servers[t.Path] == "" && t.server == api.Server()
+	serving := kube.Find(found, "apiserver").Leaf()
+	if !isGuessed || serving == nil {
+		return nil
+	}
+	added := certificate.SANs(sans.Change{Remove: layout.OwnNames()}.Apply(serving))
+	if len(added) == 0 {
+		return nil
+	}
+	return []string{display.Message("%s gets this master's own address, because no kubeconfig is left that names another; "+
+		"if the cluster has a load balancer (%s), put it into the line 'server:' there", t.Path, display.Names(added, node.MaxNamed))}
+}
+
 // lastSaved returns the last certificate that a run has replaced in the target's file, or else one that somebody has
 // moved aside, or nil.
 func (t *target) lastSaved(ctx context.Context, p engine.Probe, layout kube.Layout) *x509.Certificate {

@@ -104,8 +104,25 @@ func TestNamesOfALostCertificateComeFromTheOtherMasters(t *testing.T) {
 func TestLostAdminConfGetsTheLoadBalancerOfAnotherMaster(t *testing.T) {
 	m1, _ := twoMasters(t)
 	m1.Put(admin, nil)
-	successor, _ := m1.designed("admin.conf")
+	successor, warnings := m1.designed("admin.conf")
 	require.Equal(t, balancer, successor.server)
+	require.Empty(t, warnings)
+}
+
+func TestLostLoadBalancerIsMentioned(t *testing.T) {
+	m1, _ := twoMasters(t)
+	m1.peers = nil
+	for file := range m1.layout().Servers {
+		m1.Put(file, nil)
+	}
+	successor, warnings := m1.designed("admin.conf")
+	require.Equal(t, "https://"+ownAddress+":6443", successor.server)
+	require.Len(t, warnings, 1)
+	require.Contains(t, warnings[0], "172.30.0.10")
+
+	m1.putPair(apiserver, m1.serving(m1.layout().OwnNames()))
+	_, warnings = m1.designed("admin.conf")
+	require.Empty(t, warnings, "no other name can be a load balancer")
 }
 
 func TestKubeconfigOfAnotherMasterIsWrittenAnew(t *testing.T) {
