@@ -2,6 +2,7 @@ package kube
 
 import (
 	"cmp"
+	"crypto/x509"
 	"path"
 	"slices"
 	"strings"
@@ -120,7 +121,24 @@ func (l Layout) wasSetUpAs(name string) bool {
 		return true
 	}
 	serving, err := l.Chain(path.Join(l.Kubelet.PKI, "kubelet.crt"))
-	return err == nil && SelfMade(serving[0]) && strings.HasPrefix(serving[0].Subject.CommonName, name+"@")
+	return err == nil && SelfMade(serving[0]) && makerOf(serving[0]) == name
+}
+
+// makerOf returns the name under which a kubelet ran when it made a serving certificate for itself.
+func makerOf(selfMade *x509.Certificate) string {
+	name, _, _ := strings.Cut(selfMade.Subject.CommonName, "@")
+	return name
+}
+
+// isMadeByOtherKubelet reports whether a serving certificate is one that the kubelet of another node has made for
+// itself. The answer is no unless the name of this host's kubelet is known, because its next one might be no better.
+func (l Layout) isMadeByOtherKubelet(c *x509.Certificate) bool {
+	hosts, maker := l.hostNames(), makerOf(c)
+	isNameKnown := l.certainNodeName().Name != "" || len(hosts) > 0 && l.isNamedAfterHost()
+	isMaker := func(own Node) bool {
+		return own.Name == maker || withoutDomain(own.Name) == maker || own.Name == withoutDomain(maker)
+	}
+	return SelfMade(c) && isNameKnown && !slices.ContainsFunc(append(hosts, l.Node), isMaker)
 }
 
 // isNamedAfterHost reports whether the kubelet takes the host name for its node. The answer is no if its unit may

@@ -63,3 +63,31 @@ func TestTheKubeletsCertificateMustBeForItsNode(t *testing.T) {
 		})
 	}
 }
+
+// TestTheKubeletsServingCertificateMustBeItsOwn starts from the master m1.
+func TestTheKubeletsServingCertificateMustBeItsOwn(t *testing.T) {
+	for name, c := range map[string]struct {
+		maker, host, flags string
+		want               Fault
+	}{
+		"its own":                          {maker: "m1", host: "m1"},
+		"its own, with a domain":           {maker: "m1.example", host: "m1"},
+		"its own, without the domain":      {maker: "m1", host: "m1.example", flags: "--hostname-override=m1.example"},
+		"from before the host's new name":  {maker: "m1", host: "renamed"},
+		"from before the flag was set":     {maker: "ubuntu", host: "ubuntu", flags: "--hostname-override=m1"},
+		"the kubelet's name is not known":  {maker: "m2", host: "m1", flags: "--hostname-override=${NODE}"},
+		"the host's name is not known":     {maker: "m2"},
+		"another node's":                   {maker: "m2", host: "m1", want: OtherSubject},
+		"another node's, by the flag":      {maker: "m2", flags: "--hostname-override=m1", want: OtherSubject},
+		"another node's, in another place": {maker: "n.west", flags: "--hostname-override=n.east", want: OtherSubject},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newSoundHost(t)
+			h.put(kernelHostname, []byte(c.host))
+			h.put(kubeadmFlags, []byte(`KUBELET_KUBEADM_ARGS="`+c.flags+`"`))
+			h.put("/var/lib/kubelet/pki/kubelet.crt", kubetest.NewCA(t, c.maker+"@1700000000").PEM())
+			_, found := h.examined()
+			require.Equal(t, c.want, Find(found, "kubelet-server").Fault)
+		})
+	}
+}

@@ -19,6 +19,8 @@ func (l Layout) subjectProblem(f Found) string {
 	case !l.allowsName(f.Cert, subject.CommonName):
 		flag, names := l.allowedNames(f.Cert)
 		return display.Message("%s has the common name %q, but --%s allows only %s", f.Path, input.Clip(subject.CommonName), flag, list(names))
+	case f.Name == "kubelet-server" && l.isMadeByOtherKubelet(f.Leaf()):
+		return display.Message("%s is that of the node %s", f.Path, input.Clip(makerOf(f.Leaf())))
 	case !isKubelet && !needsRights(f.Cert):
 		return ""
 	case subject.CommonName == "":

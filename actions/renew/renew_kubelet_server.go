@@ -24,7 +24,7 @@ type RenewKubeletServer struct {
 	Before schema.Duration `yaml:"before" default:"30d" doc:"regenerate the certificate if it expires within this time"`
 	Wait   schema.Duration `yaml:"wait" default:"2m" doc:"how long to wait until the kubelet is healthy and serves the new certificate"`
 
-	OnlyRemove bool `yaml:"only_remove" doc:"only move aside a damaged pair, with which the kubelet would not start; a later step must restart it"`
+	OnlyRemove bool `yaml:"only_remove" doc:"only move aside a damaged pair, or that of another node; a later step must restart the kubelet"`
 
 	files     issue.Files
 	applied   bool
@@ -64,7 +64,7 @@ var _ engine.Reverter = (*RenewKubeletServer)(nil)
 type ownPair struct {
 	found  kube.Found
 	state  kube.State
-	damage string            // It says why the kubelet would not start with these files, or is "".
+	damage string            // It says what is wrong with these files besides their dates, or is "".
 	served *x509.Certificate // nil if the kubelet does not answer
 	now    time.Time
 }
@@ -75,7 +75,7 @@ func (a *RenewKubeletServer) readPair(ctx context.Context, p engine.Probe) (*own
 	if err != nil {
 		return nil, err
 	}
-	found, isOwn := kube.OwnPair(kube.Inventory(layout, nil))
+	found, isOwn := kube.OwnPair(kube.Examine(layout, kube.Inventory(layout, nil), nil))
 	if !isOwn {
 		return nil, nil
 	}
@@ -92,6 +92,8 @@ func (a *RenewKubeletServer) readPair(ctx context.Context, p engine.Probe) (*own
 		pair.damage = "unreadable: " + found.Reason
 	case !certificate.HasKeyOf(publicKeys[found.KeyPath], found.Leaf()):
 		pair.damage = display.Message("does not match its private key")
+	case found.Fault == kube.OtherSubject:
+		pair.damage = display.Message("is that of another node")
 	}
 	if leaf, err := node.ServedLeaf(ctx, p, layout.Kubelet.Address); err == nil {
 		if !kube.SelfMade(leaf) {

@@ -224,13 +224,16 @@ func TestWhyTheKubeletMustRestart(t *testing.T) {
 	}
 }
 
-func TestOnlyRemoveLeavesNoPairWithWhichTheKubeletExits(t *testing.T) {
+func TestOnlyRemoveLeavesNoDamagedPair(t *testing.T) {
 	for name, damage := range map[string]func(at func(string) string) error{
 		"the certificate is lost":   func(at func(string) string) error { return os.Remove(at(kubeletCrt)) },
 		"the key is lost":           func(at func(string) string) error { return os.Remove(at(kubeletKey)) },
 		"the certificate is empty":  func(at func(string) string) error { return os.Truncate(at(kubeletCrt), 0) },
 		"the key is cut off":        func(at func(string) string) error { return os.Truncate(at(kubeletKey), 90) },
 		"the key is another node's": func(at func(string) string) error { return os.Rename(at("/next/kubelet.key"), at(kubeletKey)) },
+		"both are another node's": func(at func(string) string) error {
+			return os.WriteFile(at("/var/lib/kubelet/kubeadm-flags.env"), []byte(`KUBELET_KUBEADM_ARGS="--hostname-override=m2"`), 0o644)
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h, at := ownKubelet(t, time.Now().AddDate(0, 0, 10), true)

@@ -26,6 +26,7 @@ const (
 	emptied     = "empty"
 	cutOff      = "cut off"
 	ofOtherNode = "of another node"
+	copiedPair  = "of another node, with its certificate or key"
 )
 
 // damage is what happens to one file.
@@ -76,6 +77,8 @@ func waysOf(file string) []string {
 		return []string{emptied}
 	case isShared(file):
 		return ways
+	case len(everyNode()) > 1 && mateOf(file) != "":
+		ways = append(ways, ofOtherNode, copiedPair)
 	case len(everyNode()) > 1:
 		ways = append(ways, ofOtherNode)
 	}
@@ -83,6 +86,15 @@ func waysOf(file string) []string {
 		ways = append(ways, expired)
 	}
 	return ways
+}
+
+// mateOf returns the key of a certificate, the certificate of a key, or "" for another file.
+func mateOf(file string) string {
+	other, isHalf := map[string]string{".crt": ".key", ".key": ".crt"}[path.Ext(file)]
+	if !isHalf {
+		return ""
+	}
+	return strings.TrimSuffix(file, path.Ext(file)) + other
 }
 
 func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
@@ -96,13 +108,12 @@ func drawRound(r *rand.Rand) round {
 		d.file = pick(r, filesOf(d.node))
 		d.way = pick(r, waysOf(d.file))
 		donors := slices.DeleteFunc(everyNode(), func(n cluster.Node) bool { return n == d.node || !slices.Contains(filesOf(n), d.file) })
-		if d.way == ofOtherNode {
+		if d.way == ofOtherNode || d.way == copiedPair {
 			d.donor = pick(r, donors)
 		}
 		mustSurvive := d.node == keeper && isShared(d.file) && d.file != pki+"sa.pub"
-		isTaken := slices.ContainsFunc(drawn.damages, func(other damage) bool { return other.node == d.node && other.file == d.file })
-		if !mustSurvive && !isTaken {
-			drawn.damages = append(drawn.damages, d)
+		if !mustSurvive {
+			drawn.add(d)
 		}
 	}
 	rebootsAll := r.IntN(3) == 0
@@ -112,6 +123,19 @@ func drawRound(r *rand.Rand) round {
 		}
 	}
 	return drawn
+}
+
+// add adds a damage unless its file has one. A copied pair is two damages.
+func (r *round) add(d damage) {
+	files := []string{d.file}
+	if d.way == copiedPair {
+		files, d.way = append(files, mateOf(d.file)), ofOtherNode
+	}
+	for _, d.file = range files {
+		if !slices.ContainsFunc(r.damages, func(other damage) bool { return other.node == d.node && other.file == d.file }) {
+			r.damages = append(r.damages, d)
+		}
+	}
 }
 
 // arrange does the damage. Certificates expire first, while the files of the CAs are still intact.

@@ -33,7 +33,10 @@ fits $client $client
 openssl x509 -in $client -noout -subject -nameopt RFC2253 | grep "CN=system:node:$node," || fail "the kubelet is another node"
 [ "$(grep -c ": $client\$" ../kubelet.conf)" = 2 ] || fail "kubelet.conf does not refer to $client"
 own=/var/lib/kubelet/pki/kubelet
-if [ -e $own.crt ] || [ -e $own.key ]; then fits $own.crt $own.key; fi
+if [ -e $own.crt ] || [ -e $own.key ]; then
+	fits $own.crt $own.key
+	openssl x509 -in $own.crt -noout -subject -nameopt RFC2253 | grep "CN=$node@" || fail "$own.crt is another node's"
+fi
 [ -e ../manifests/etcd.yaml ] || exit 0
 
 pair ca apiserver -verify_ip "$address" -verify_hostname "$node"
