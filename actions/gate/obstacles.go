@@ -33,6 +33,9 @@ func (a *Preflight) report(ctx context.Context, p engine.Probe) (engine.Result, 
 		return res, err
 	}
 	res.Findings = a.obstacles(s.layout, s.facts)
+	if slices.ContainsFunc(res.Findings, isSwap) && startup.KubeletIsDown(ctx, p, s.layout) {
+		res.Findings = append(res.Findings, startup.KubeletStopped()) // This tells the diagnosis that a run would begin.
+	}
 
 	needsKubeadm := !s.layout.Worker && !isEtcdUnitHost(s.layout) && a.Signer != "certbook"
 	if problem := versions(s.layout, s.kubeadm, s.kubeadmErr, &Readiness{}); problem != nil && needsKubeadm {
@@ -50,6 +53,9 @@ func (a *Preflight) report(ctx context.Context, p engine.Probe) (engine.Result, 
 	res.Findings = running.Findings()
 	return res, err
 }
+
+// isSwap reports whether an obstacle is swap. A run refuses it only to protect a kubelet that is still running.
+func isSwap(obstacle engine.Finding) bool { return obstacle.Code == codes.Swap }
 
 // hasFileToMend reports whether a certificate, a key or a kubeconfig of the host is lost, damaged or expired.
 func hasFileToMend(ctx context.Context, p engine.Probe, layout kube.Layout) bool {

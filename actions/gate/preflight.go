@@ -62,7 +62,7 @@ func PreflightSpec(now func() time.Time) engine.Spec {
 		Summary: "fail if a renewal would fail halfway",
 		Doc: `Checks that commands run as root; that kubeadm is installed, can renew
 certificates and matches the cluster's version; that no other kubeadm is running;
-that there is enough free space; that swap does not prevent the kubelet from
+that there is enough free space; that swap does not prevent a running kubelet from
 restarting; that the host's clock agrees with the controller's; that every private
 key (including those of the CAs) matches its certificate, or can be renewed with
 it; and that the manifests directory has only one manifest for each component.
@@ -143,6 +143,10 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 
 	hasOnlyEtcdUnit := isEtcdUnitHost(layout)
 	for _, f := range a.obstacles(layout, s.facts) {
+		if isSwap(f) && startup.KubeletIsDown(ctx, p, layout) {
+			res.Warnings = append(res.Warnings, f.What+"; "+f.Cure)
+			continue
+		}
 		problem("%s; %s", f.What, f.Cure)
 	}
 	judge(p, s.facts, problem, &res)

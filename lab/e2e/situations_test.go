@@ -228,6 +228,9 @@ const (
 	kubeletConfig     = "/var/lib/kubelet/config.yaml"
 	manifestDir       = "/etc/kubernetes/manifests"
 	apiServerManifest = manifestDir + "/kube-apiserver.yaml"
+
+	// removeSwap undoes swapScript.
+	removeSwap = "umount /proc/swaps; rm /usr/local/sbin/swapoff; sed -i 's/^failSwapOn:.*/failSwapOn: false/' " + kubeletConfig
 )
 
 // cannotStart returns the situations in which new certificates are not enough.
@@ -237,11 +240,30 @@ func cannotStart() []situation {
 		reports: []string{"kubernetes/kubeadm#1026", "kubernetes-sigs/kubespray#4697"},
 		isShort: true,
 		arrange: func(t *testing.T, p *person) {
-			afterwards(t, lab.Nodes[0], "umount /proc/swaps; rm /usr/local/sbin/swapoff; sed -i 's/^failSwapOn:.*/failSwapOn: false/' "+kubeletConfig)
+			afterwards(t, lab.Nodes[0], removeSwap)
 			expiredAnd(swapScript)(t, p)
+			eventually(t, func() error {
+				_, err := lab.Shell(t.Context(), lab.Nodes[0], "systemctl show -p SubState kubelet | grep -q auto-restart")
+				return err
+			})
 		},
 		cause: "swap is enabled",
-		act:   pastes("swapoff"),
+		act: func(t *testing.T, p *person, first reply) {
+			shell(t, lab.Nodes[0], "openssl x509 -checkend 0 -in "+pki+"apiserver.crt") // The files come first.
+			pastes("swapoff")(t, p, first)
+		},
+	}, {
+		name: "swap-under-a-running-kubelet",
+		arrange: func(t *testing.T, p *person) {
+			afterwards(t, lab.Nodes[0], removeSwap)
+			expireMasters(t, p, controlPlane)
+			shell(t, lab.Nodes[0], swapScript)
+		},
+		cause: "swap is enabled",
+		act: func(t *testing.T, p *person, first reply) {
+			require.NotContains(t, first.screen, "==>", "no run has begun")
+			pastes("swapoff")(t, p, first)
+		},
 	}, {
 		name:    "kubelet-has-lost-its-configuration",
 		reports: []string{"kubernetes/kubernetes#73779", "kubernetes/kubernetes#65863"},

@@ -89,6 +89,13 @@ func read(ctx context.Context, p engine.Probe, layout kube.Layout, look int) (Fa
 	return parse(out.Stdout, layout), nil
 }
 
+// KubeletIsDown reports whether the kubelet is stopped or keeps exiting, so that a restart cannot make things worse.
+// If the host cannot be read, the answer is no.
+func KubeletIsDown(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
+	facts, _ := Read(ctx, p, layout)
+	return facts.Kubelet.Down() || facts.Kubelet.unproven
+}
+
 // retryTime is the longest time from an exit of the kubelet until its next attempt has succeeded or failed.
 // kubeadm's unit has RestartSec=10.
 const retryTime = 15 * time.Second

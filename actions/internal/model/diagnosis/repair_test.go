@@ -54,6 +54,23 @@ func TestRepairAfterStoppedOperation(t *testing.T) {
 	}
 }
 
+func TestSwapHoldsUpRepairOnlyUnderRunningKubelet(t *testing.T) {
+	const swap, recovery = "person: remove swap", "repair: certbook run recover"
+	observe := func(m machine, kubeletIsDown bool) []Host {
+		m.name, m.obstacle = "m1", codes.Swap
+		hosts := (&world{masters: []*machine{&m}}).observe()
+		if kubeletIsDown {
+			hosts[0].Findings = append(hosts[0].Findings, finding(codes.KubeletStopped, advice.Manual("start it")))
+		}
+		return hosts
+	}
+	repair := Circumstances{ForRepair: true}
+	require.Equal(t, []string{recovery, swap}, firstSteps(Diagnose(observe(machine{expired: true}, true), repair)))
+	require.Equal(t, []string{swap, recovery}, firstSteps(Diagnose(observe(machine{expired: true}, false), repair)))
+	require.Equal(t, []string{swap, recovery}, firstSteps(Diagnose(observe(machine{expired: true}, true), Circumstances{})))
+	require.Equal(t, []string{swap}, firstSteps(Diagnose(observe(machine{}, true), repair)))
+}
+
 func TestRepairNamesBothWaysOutOfRotation(t *testing.T) {
 	drop := pki.RotateCommand(pki.StageDrop, pki.SA)
 	hosts := threeMasters(machine{})

@@ -122,10 +122,12 @@ func (p *planner) add(s step) {
 
 // stepFor returns the step that deals with a finding. fix is what would fix it in a cluster without other problems.
 func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
+	// A person who takes the steps had better turn swap off first. A repair does not wait for that.
+	hasFailed := slices.Contains(failures, f.Code) || f.Code == codes.Swap && h.isDownForSwap() && p.forRepair
 	switch {
 	case f.Code == codes.EtcdAlone, f.Code == codes.BalancerDown:
 		return forPerson(reachAPI, fix)
-	case slices.Contains(failures, f.Code) && p.mendsOthersFirst():
+	case hasFailed && p.mendsOthersFirst():
 		return forPerson(startFailed, fix, h.Name)
 	case slices.Contains(obstacles, f.Code) && h.isWorker():
 		return forPerson(prepareWorkers, fix, h.Name)

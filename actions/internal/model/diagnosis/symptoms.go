@@ -21,7 +21,8 @@ func (c *cluster) isSymptom(h Host, f engine.Finding) bool {
 	case codes.EtcdAlone: // It says that the master is done, and that the others are not in the inventory.
 		return h.hasFileToMend() || c.leftOut() > 0
 	case codes.KubeletStopped, codes.KubeletFailing, codes.CannotLoad:
-		return h.hasFileToMend() // Whatever its log says, the run mends that file and starts the kubelet.
+		// Whatever its log says, the run mends that file and starts the kubelet.
+		return h.hasFileToMend() || h.isDownForSwap()
 	case codes.ComponentFailing:
 		return h.hasFileToMend() || h.has(codes.Clock, codes.ManifestMissing, codes.ManifestParked)
 	case codes.APIDown:
@@ -65,6 +66,9 @@ func (h Host) hasFileToMend() bool {
 
 // failures are the codes of a kubelet or a component that does not run, although its files are right.
 var failures = []string{codes.KubeletStopped, codes.KubeletFailing, codes.ComponentFailing}
+
+// isDownForSwap reports whether the host has swap, and its kubelet is down already. A run then has nothing to protect.
+func (h Host) isDownForSwap() bool { return h.has(codes.Swap) && h.has(codes.KubeletStopped) }
 
 // mendsOthersFirst reports whether other hosts have files to mend. A failure that only a log explains does not hold
 // that up. A worker needs the API, though.
