@@ -15,6 +15,10 @@ import (
 // startPatience is how long a kubelet gets to start a component that was not running, before it is restarted.
 const startPatience = 30 * time.Second
 
+// probation is how long the container of a component that has exited before must run to count as started. One that
+// keeps exiting also runs for a moment, and a wait for its health would begin to count its failures anew.
+const probation = 2 * time.Second
+
 // awaitNew waits until a container other than old is running and healthy.
 func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.Containers, layout kube.Layout, m kube.Manifest, old string) error {
 	if a.isAlone {
@@ -29,11 +33,14 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 		}
 		nudgeAt := time.Now().Add(patience)
 		watch := startup.ForComponent(h, layout, m.Component)
+		var lastMissed time.Time
 		err := node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
 			running, err := c.Running(ctx, h, m.Component)
 			if err != nil || len(running) > 0 && running[0].ID != old {
-				return err == nil, "", err
+				mayExitAgain := watch.BacksOff() && time.Since(lastMissed) < probation
+				return err == nil && !mayExitAgain, "", err
 			}
+			lastMissed = time.Now()
 			if err := watch.Check(ctx); err != nil {
 				return false, "", err
 			}

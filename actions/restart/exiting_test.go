@@ -101,3 +101,32 @@ func TestComponentThatRunsForAMoment(t *testing.T) {
 		require.ErrorContains(t, a.Apply(t.Context(), n), "unknown flag: --mistake")
 	})
 }
+
+// TestNextTryOfTheKubeletDoesNotProlongTheWait has a scheduler that runs for a second, 18 seconds after its last exit.
+func TestNextTryOfTheKubeletDoesNotProlongTheWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		exited := exitingScheduler("Error: unknown flag: --mistake")
+		var n *nodetest.FakeNode
+		n = withoutScheduler(t, func() []string {
+			if time.Since(began).Round(2*time.Second) == 18*time.Second {
+				n.Start(kube.Scheduler, "kube-scheduler-m1", "kube-system", "0123456789abcdef0123456789abcdef")
+			}
+			return exited
+		})
+		a := &RestartContainer{Components: []string{kube.Scheduler}, Method: "auto", Wait: schema.Duration(5 * time.Minute)}
+		require.ErrorContains(t, a.Apply(t.Context(), exitsAtOnce{n}), "unknown flag: --mistake")
+		require.Less(t, time.Since(began), 25*time.Second)
+	})
+}
+
+// exitsAtOnce is a node on which each container of kube-scheduler is listed only once after the first was stopped.
+type exitsAtOnce struct{ *nodetest.FakeNode }
+
+func (n exitsAtOnce) Query(ctx context.Context, c engine.Command) (engine.Output, error) {
+	out, err := n.FakeNode.Query(ctx, c)
+	if c.Argv[0] == "crictl" && len(n.Actions) > 0 {
+		n.Containers = slices.DeleteFunc(n.Containers, func(c nodetest.Container) bool { return c.Pod == "kube-scheduler-m1" })
+	}
+	return out, err
+}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -109,9 +110,11 @@ func (s situation) try(t *testing.T) (ending string) {
 		require.NotEmpty(t, s.cause, "one repair must be enough")
 		require.Contains(t, first.words(), s.cause)
 		require.NotContains(t, first.words(), "revert failed")
+		took := min(first.took, sinceNewFiles(t))
+		figures(t, "the cause was named %.0f s after the command, or after the new files", took.Seconds())
 		s.act(t, p, first)
 		last, ending = p.types(t, p.repair), named
-		if first.took > 30*time.Second {
+		if took > 30*time.Second {
 			ending = namedLate
 		}
 	}
@@ -123,6 +126,14 @@ func (s situation) try(t *testing.T) (ending string) {
 	}
 	figures(t, "%s; the first repair took %.0f s and left %d rows", ending, first.took.Seconds(), first.rows())
 	return ending
+}
+
+// sinceNewFiles returns how long ago the first master's API server got its certificate. A repair starts nothing
+// before that, so no component has had more time to fail.
+func sinceNewFiles(t *testing.T) time.Duration {
+	seconds, err := strconv.ParseInt(strings.TrimSpace(shell(t, lab.Nodes[0], "stat -c %Z "+pki+"apiserver.crt")), 10, 64)
+	require.NoError(t, err)
+	return time.Since(time.Unix(seconds, 0))
 }
 
 func (s situation) person(t *testing.T) *person {

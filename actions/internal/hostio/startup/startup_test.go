@@ -240,6 +240,17 @@ func TestWatch(t *testing.T) {
 	}
 }
 
+func TestWatchDoesNotWaitForAnotherTryWithDamagedDatabase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host := changing(func(int) []byte {
+			return output(running("kubelet"), running("containerd"), exited(kube.Etcd, 1990, "panic: invalid database"))
+		})
+		watch := ForComponent(host, master(t), kube.Etcd)
+		time.Sleep(lookInterval)
+		require.ErrorContains(t, watch.Check(t.Context()), "its database is damaged")
+	})
+}
+
 // TestWatchOfComponentThatBlamesAHealthyEtcd has an API server with a wrong address of etcd.
 func TestWatchOfComponentThatBlamesAHealthyEtcd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

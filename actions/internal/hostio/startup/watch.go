@@ -131,7 +131,7 @@ func (w *Watch) judge(facts Facts, now time.Time) error {
 		}
 		first := w.remember(c.Name, c.attempt, now)
 		failedAgain := c.attempt != first.attempt && now.Sub(first.since) >= retryGrace
-		if failedAgain || now.Sub(first.since) >= componentGrace {
+		if c.HasDamagedData || failedAgain || now.Sub(first.since) >= componentGrace {
 			return c.blocked()
 		}
 	}
