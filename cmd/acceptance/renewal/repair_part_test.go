@@ -91,3 +91,16 @@ func TestRepairOfKeyOnMasterWithoutKeyOfCA(t *testing.T) {
 		require.True(t, clitest.OpenSSLAccepts(t, pki+"/etcd/ca.crt", pki+"/etcd/peer.crt", 300))
 	}
 }
+
+// TestRepairSaysThatNamesMayBeMissing has masters that have all lost the certificate of their API server.
+func TestRepairSaysThatNamesMayBeMissing(t *testing.T) {
+	e := newEmergency(t)
+	for _, master := range clitest.SandboxMasters {
+		require.NoError(t, os.Remove(filepath.Join(e.dir, master, "etc/kubernetes/pki/apiserver.crt")))
+		require.NoError(t, os.Remove(filepath.Join(e.dir, master, "etc/kubernetes/pki/etcd/healthcheck-client.crt")))
+	}
+	code, output := e.certbook("repair", "--yes")
+	require.Zero(t, code, output)
+	require.Regexp(t, `warning: m1.*: /etc/kubernetes/pki/apiserver.crt gets the names`, output)
+	require.NotContains(t, output, "cannot lock the cluster")
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ import (
 )
 
 // repairPrinter prints what is wrong, the route, the result of each run, and how the cluster is at the end. The steps
-// of the runs and their warnings are in the audit logs.
+// of the runs are in the audit logs, and so are most of their warnings, which only say that the cluster was down.
 type repairPrinter struct {
 	job                      // It is the job that the repair has started last.
 	command overview.Command // It returns a command line with the user's flags.
@@ -101,8 +102,26 @@ func (p *repairPrinter) afterStep(ctx context.Context, step advice.Step, rep res
 		return nil
 	}
 	report.Result(p.prompts.std.out, withoutFindings(rep.Report), p.style())
+	p.warnAboutNewFiles(rep.Report)
 	p.windowHint = p.job.windowHint(rep)
 	return p.copyCheckpoint(ctx, rep)
+}
+
+// warnAboutNewFiles prints the warnings whose subject is a file that the run has written. They say how it may differ
+// from the old one, as in its names, and no later check can tell that.
+func (p *repairPrinter) warnAboutNewFiles(rep *engine.Report) {
+	isWritten := map[string]bool{}
+	for _, step := range slices.Concat(slices.Collect(maps.Values(rep.Steps))...) {
+		for _, change := range step.Done {
+			isWritten[change.Path] = true
+		}
+	}
+	style := p.style()
+	for _, warning := range report.Warnings(rep) {
+		if subject, _, _ := strings.Cut(warning.What, " "); isWritten[subject] {
+			p.say(style.Say("warning: %s", style.Names(warning.Hosts, 8)+": "+style.Text(warning.What)))
+		}
+	}
 }
 
 // onlyWaits reports whether a run has ended because of another run or a person. Its report says what to wait for.
