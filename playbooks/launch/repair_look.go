@@ -11,6 +11,7 @@ import (
 	"certbook/actions/access"
 	"certbook/actions/certs/overview"
 	"certbook/engine"
+	"certbook/engine/report"
 	"certbook/playbooks/internal/documents"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -48,10 +49,10 @@ func (r *repair) firstLook(ctx context.Context) error {
 	return r.lookUntilStarted(ctx)
 }
 
-// How long a control plane gets to start while no reason is known why it should not, and how often it is asked.
 const (
-	startTime    = 2 * time.Minute
-	lookInterval = 2 * time.Second
+	startTime    = 2 * time.Minute  // A control plane gets so long to start, while no reason is known why it should not.
+	balancerTime = 20 * time.Second // A load balancer gets so long to notice API servers that have just started.
+	lookInterval = 2 * time.Second  // The repair pauses so long between two checks.
 )
 
 // lookUntilStarted checks the cluster until nothing is left that may still be starting.
@@ -61,31 +62,51 @@ func (r *repair) lookUntilStarted(ctx context.Context) (err error) {
 	if r.checker, err = r.site.loadAdvised(ctx, advice.Check(), o); err != nil {
 		return err
 	}
-	if _, err := r.Start(ctx, r.checker, advice.Step{Advice: advice.Check()}, r.look); err != nil || !r.mayBeStarting() {
+	if _, err := r.Start(ctx, r.checker, advice.Step{Advice: advice.Check()}, r.look); err != nil || r.patience() == 0 {
 		return err
 	}
-	why := display.Message("%s; no cause is known, and it may still be starting, so the repair waits for up to %s", r.whatIsDown(), display.Duration(startTime))
+	host, cause := firstCause(r.Check.Report)
+	why := display.Message("%s; no cause is known, and it may still be starting, so the repair waits for up to %s",
+		display.Message("%s: %s", host, cause.What), display.Duration(r.patience()))
 	_, err = r.Start(ctx, r.checker, advice.Step{Kind: advice.KindWait, Advice: advice.Check().After(why)}, r.await)
 	return err
 }
 
-func (r *repair) mayBeStarting() bool {
+// patience returns how long the cause of the route's first step may take to go away by itself. It is 0 for most causes.
+func (r *repair) patience() time.Duration {
 	route := r.Check.Report.Route
-	return len(route) > 0 && route[0].Kind == advice.KindWait && !r.DryRun
+	_, cause := firstCause(r.Check.Report)
+	hasWaitedForBalancer := func(taken TakenStep) bool {
+		return slices.ContainsFunc(report.Problems(taken.Result.Report), func(n report.Note) bool { return blamesBalancer(n.Finding) })
+	}
+	switch {
+	case len(route) == 0 || r.DryRun:
+		return 0
+	case route[0].Kind == advice.KindWait:
+		return startTime
+	case blamesBalancer(cause) && !slices.ContainsFunc(r.Steps, hasWaitedForBalancer):
+		return balancerTime
+	}
+	return 0
 }
 
-// whatIsDown returns a finding for which the first step of the route waits.
-func (r *repair) whatIsDown() string {
-	rep := r.Check.Report
-	host := rep.Route[0].Hosts[0]
-	findings := rep.Hosts[host].Findings
-	i := slices.IndexFunc(findings, func(f engine.Finding) bool { return f.Advised() == rep.Route[0].Advice })
-	return display.Message("%s: %s", host, findings[max(0, i)].What)
+func blamesBalancer(f engine.Finding) bool { return f.Code == "balancer-down" }
+
+// firstCause returns a finding that the first step of a check's route is for, and its host.
+func firstCause(check *engine.Report) (host string, cause engine.Finding) {
+	for _, problem := range report.Problems(check) {
+		if len(check.Route) > 0 && problem.Advised() == check.Route[0].Advice {
+			return problem.Hosts[0], problem.Finding
+		}
+	}
+	return "", engine.Finding{}
 }
 
-// await repeats the check while the control plane may be starting.
+// await repeats the check while something may be starting. The control plane and the load balancer each get their time.
 func (r *repair) await(ctx context.Context, ctl Control) (*Result, error) {
-	for deadline := time.Now().Add(startTime); r.mayBeStarting() && time.Now().Before(deadline); {
+	waited := map[time.Duration]time.Duration{} // by the limit of the wait
+	for limit := r.patience(); waited[limit] < limit; limit = r.patience() {
+		began := time.Now()
 		select {
 		case <-time.After(lookInterval):
 		case <-ctl.Stop:
@@ -96,6 +117,7 @@ func (r *repair) await(ctx context.Context, ctl Control) (*Result, error) {
 		if _, err := r.look(ctx, ctl); err != nil {
 			return nil, err
 		}
+		waited[limit] += time.Since(began)
 	}
 	return r.Check, nil
 }
