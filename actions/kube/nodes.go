@@ -121,7 +121,8 @@ func IsServingRequest(signer string, usages []string) bool {
 	return signer == ServingSigner
 }
 
-// ParseSigningRequests returns the requests that are neither approved nor denied.
+// ParseSigningRequests returns the requests that are neither approved nor denied. It leaves out those of a node for the
+// name of another one, which nobody should approve. Kubernetes deletes them after a day.
 func ParseSigningRequests(data []byte) ([]SigningRequest, error) {
 	list, err := parseObjects(data)
 	var pending []SigningRequest
@@ -133,8 +134,9 @@ func ParseSigningRequests(data []byte) ([]SigningRequest, error) {
 			Username   string   `json:"username"`
 			SignerName string   `json:"signerName"`
 			Usages     []string `json:"usages"`
+			Request    []byte   `json:"request"`
 		}
-		if json.Unmarshal(o.Spec, &spec) != nil {
+		if json.Unmarshal(o.Spec, &spec) != nil || asksForOtherNode(spec.Username, spec.Request) {
 			continue
 		}
 		if IsServingRequest(spec.SignerName, spec.Usages) {
@@ -147,6 +149,17 @@ func ParseSigningRequests(data []byte) ([]SigningRequest, error) {
 		})
 	}
 	return pending, err
+}
+
+// asksForOtherNode reports whether a node has asked for a certificate with the name of another node. A kubelet does
+// that when it starts with that other node's certificate, and its request outlasts the repair of that.
+func asksForOtherNode(requestor string, pem []byte) bool {
+	request, err := ParseRequest(pem)
+	if err != nil {
+		return false
+	}
+	wanted := request.Subject.CommonName
+	return strings.HasPrefix(requestor, nodePrefix) && strings.HasPrefix(wanted, nodePrefix) && wanted != requestor
 }
 
 // isUndecided reports whether the status of a signing request shows that nobody has approved or denied it.

@@ -1,6 +1,10 @@
 package kube
 
 import (
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
 	"fmt"
 	"strings"
 	"testing"
@@ -67,6 +71,17 @@ func TestParseSigningRequests(t *testing.T) {
 	require.Equal(t, []SigningRequest{{"csr-new", "system:node:w1", "kubernetes.io/kubelet-serving"}, {"csr-pending", "system:node:w1", "kubernetes.io/kubelet-serving"}}, list)
 	_, err = ParseSigningRequests([]byte("x"))
 	require.Error(t, err)
+}
+
+func TestRequestOfNodeForAnotherNodeIsLeftOut(t *testing.T) {
+	der, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: pkix.Name{CommonName: "system:node:w1"}}, kubetest.NewKey(t))
+	require.NoError(t, err)
+	request := kubetest.B64(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der}))
+	for requestor, listed := range map[string]int{"system:node:w1": 1, "system:bootstrap:abcdef": 1, "system:node:m1": 0} {
+		list, err := ParseSigningRequests(items(fmt.Sprintf(`{"metadata":{"name":"csr-1"},"spec":{"username":%q,"request":%q}}`, requestor, request)))
+		require.NoError(t, err)
+		require.Len(t, list, listed, requestor)
+	}
 }
 
 func TestSigningRequestsPath(t *testing.T) {

@@ -201,13 +201,21 @@ func halfRepaired() []situation {
 	}, {
 		name:    "kubelet.conf-for-the-wrong-node",
 		reports: []string{"kubernetes/kubeadm#2916", "kubernetes/kubeadm#2354"},
-		// The kubelet may leave a signing request under the wrong name. Nobody approves it, and a later repair reports it.
-		needsReset: true,
 		arrange: func(t *testing.T, _ *person) {
 			n := lab.Nodes[0]
 			shell(t, n, "rm /var/lib/kubelet/pki/kubelet-client*")
 			writeKubeletConf(t, n, n.Host)
 			shell(t, n, "systemctl restart kubelet")
+		},
+	}, {
+		name:        "worker-has-the-kubelet-files-of-a-master",
+		needsWorker: true,
+		who:         onThisMachine,
+		arrange: func(t *testing.T, _ *person) {
+			archive := shell(t, lab.Nodes[0], "tar -cP "+kubeletPKI)
+			_, err := lab.Pipe(t.Context(), lab.Workers[0], strings.NewReader(archive), "tar", "-xPm")
+			require.NoError(t, err)
+			reboot(t, lab.Workers...)
 		},
 	}, {
 		name:    "apiserver.crt-made-again-without-its-names",
