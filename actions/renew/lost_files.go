@@ -52,13 +52,14 @@ func isMisplaced(f kube.Found, found []kube.Found, layout kube.Layout) bool {
 	leaf := f.Leaf()
 	hasSubjectOfAnother := slices.ContainsFunc(kube.AllIssued(), func(other kube.Issued) bool {
 		usual, _ := layout.Usual(other.Name, kube.Version{}, nil)
-		isNamedAfterNode := other.Reader == kube.Etcd // Other tools name any certificate that way.
+		// etcd's certificates have the node's name as their subject. That proves nothing, since other tools give it to all.
+		isNamedAfterNode := other.Reader == kube.Etcd
 		return other.Name != f.Name && !isNamedAfterNode && usual.Subject.CommonName == leaf.Subject.CommonName
 	})
 	hasCAOfAnother := f.Fault == kube.OtherSigner && slices.ContainsFunc(kube.AllIssued(), func(other kube.Issued) bool {
 		return other.CA != f.CA && kube.Leads(f.Chain, kube.ChainOf(found, other.CA))
 	})
-	isRoot := leaf.IsCA && bytes.Equal(leaf.RawIssuer, leaf.RawSubject) // So is what 'openssl req -x509' makes.
+	isRoot := leaf.IsCA && bytes.Equal(leaf.RawIssuer, leaf.RawSubject) // 'openssl req -x509' also makes such a certificate.
 	isServerWithoutNames := len(layout.Lacks(f)) > 0 && len(certificate.SANs(leaf)) == 0
 	return hasSubjectOfAnother || hasCAOfAnother || isRoot || isServerWithoutNames
 }
@@ -82,8 +83,8 @@ func (t *target) reconstruct(ctx context.Context, p engine.Probe, facts hostFact
 		"because neither an earlier certificate nor the cluster's configuration can be read", t.Path, strings.Join(certificate.SANs(t.want), ", "))}
 }
 
-// takeNames gives the successor the names of some certificates, and reports whether one of them counts. Anybody could
-// listen on a port, so only a serving certificate of the CA does.
+// takeNames gives the successor the names of those models that are serving certificates of the CA, and reports whether
+// there was one. Other models are not trusted, because they may come from any process that listens on the port.
 func (t *target) takeNames(models, ca []*x509.Certificate) (taken bool) {
 	for _, model := range models {
 		if certificate.SignedBy(model, ca) != nil && slices.Contains(model.ExtKeyUsage, x509.ExtKeyUsageServerAuth) {
@@ -92,12 +93,13 @@ func (t *target) takeNames(models, ca []*x509.Certificate) (taken bool) {
 			taken = true
 		}
 	}
-	once := issue.LikeKubeadm(t.want)
-	t.want.DNSNames, t.want.IPAddresses = once.DNSNames, once.IPAddresses
+	withoutDuplicates := issue.LikeKubeadm(t.want)
+	t.want.DNSNames, t.want.IPAddresses = withoutDuplicates.DNSNames, withoutDuplicates.IPAddresses
 	return taken
 }
 
-// predecessors returns the earlier certificates of a lost file that can still be found. It leaves out those of other masters.
+// predecessors returns the earlier certificates of a lost file that can still be found. It leaves out the one that is in
+// the file now, which is another master's.
 func (t *target) predecessors(ctx context.Context, p engine.Probe, facts hostFacts) []*x509.Certificate {
 	found := []*x509.Certificate{t.lastSaved(ctx, p, facts.layout), t.stillServed(ctx, p, facts.layout)}
 	return slices.DeleteFunc(found, func(c *x509.Certificate) bool { return c == nil || c.Equal(t.Leaf()) })
@@ -129,21 +131,16 @@ func serverFor(file string, facts hostFacts) string {
 	return facts.layout.ServerFor(file)
 }
 
-// lostBalancer warns if a lost admin.conf gets the master's own address, although the cluster may have a load balancer.
-// kubeadm puts the name of that into the API server's certificate, where nothing tells it from other added names.
-func (t *target) lostBalancer(layout kube.Layout, found []kube.Found) (warnings []string) {
+// lostBalancer warns if a lost admin.conf gets the master's own address. Only the API knows then whether the cluster
+// has a load balancer, and it cannot be asked without that file.
+func (t *target) lostBalancer(layout kube.Layout) (warnings []string) {
 	api, _ := layout.Pods.Component(kube.APIServer)
 	isGuessed := t.Name == "admin.conf" && layout.Servers[t.Path] == "" && t.server == api.Server()
-	serving := kube.Find(found, "apiserver").Leaf()
-	if !isGuessed || serving == nil {
+	if !isGuessed {
 		return nil
 	}
-	added := certificate.SANs(sans.Change{Remove: layout.OwnNames()}.Apply(serving))
-	if len(added) == 0 {
-		return nil
-	}
-	return []string{display.Message("%s gets this master's own address, because no kubeconfig is left that names another; "+
-		"if the cluster has a load balancer (%s), put it into the line 'server:' there", t.Path, display.Names(added, node.MaxNamed))}
+	return []string{display.Message("%s was lost, and now names this master's own address, %s; if 'kubectl -n kube-public describe configmap cluster-info' "+
+		"shows another server, such as a load balancer, put that into this file, and into a new kubelet.conf", t.Path, t.server)}
 }
 
 // lastSaved returns the last certificate that a run has replaced in the target's file, or else one that somebody has

@@ -118,11 +118,7 @@ func TestLostLoadBalancerIsMentioned(t *testing.T) {
 	successor, warnings := m1.designed("admin.conf")
 	require.Equal(t, "https://"+ownAddress+":6443", successor.server)
 	require.Len(t, warnings, 1)
-	require.Contains(t, warnings[0], "172.30.0.10")
-
-	m1.putPair(apiserver, m1.serving(m1.layout().OwnNames()))
-	_, warnings = m1.designed("admin.conf")
-	require.Empty(t, warnings, "no other name can be a load balancer")
+	require.Contains(t, warnings[0], "own address, "+successor.server)
 }
 
 func TestKubeconfigOfAnotherMasterIsWrittenAnew(t *testing.T) {

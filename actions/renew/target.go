@@ -92,7 +92,7 @@ func (t *target) design(ctx context.Context, p engine.Probe, facts hostFacts, fo
 	}
 	if t.Kind == kube.KindKubeconfig {
 		t.server = serverFor(t.Path, facts)
-		warnings = append(warnings, t.lostBalancer(facts.layout, found)...)
+		warnings = append(warnings, t.lostBalancer(facts.layout)...)
 	}
 	if !t.sansChange.Empty() {
 		t.want = t.sansChange.Apply(t.want)

@@ -15,8 +15,8 @@ import (
 // startPatience is how long a kubelet gets to start a component that was not running, before it is restarted.
 const startPatience = 30 * time.Second
 
-// probation is how long the container of a component that has exited before must run to count as started. One that
-// keeps exiting also runs for a moment, and a wait for its health would begin to count its failures anew.
+// probation is how long the new container of a component that has exited before must run to count as started. Without
+// it, each try of the kubelet would look like a start, and Certbook would forget how long the component has been failing.
 const probation = 2 * time.Second
 
 // awaitNew waits until a container other than old is running and healthy.
@@ -33,14 +33,17 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 		}
 		nudgeAt := time.Now().Add(patience)
 		watch := startup.ForComponent(h, layout, m.Component)
-		var lastMissed time.Time
+		var lastSeenDown time.Time
 		err := node.Poll(ctx, node.PollInterval, func(ctx context.Context) (bool, string, error) {
 			running, err := c.Running(ctx, h, m.Component)
-			if err != nil || len(running) > 0 && running[0].ID != old {
-				mayExitAgain := watch.BacksOff() && time.Since(lastMissed) < probation
-				return err == nil && !mayExitAgain, "", err
+			if err != nil {
+				return false, "", err
 			}
-			lastMissed = time.Now()
+			if hasNewContainer := len(running) > 0 && running[0].ID != old; hasNewContainer {
+				mayExitAgain := watch.BacksOff() && time.Since(lastSeenDown) < probation
+				return !mayExitAgain, "", nil
+			}
+			lastSeenDown = time.Now()
 			if err := watch.Check(ctx); err != nil {
 				return false, "", err
 			}
@@ -67,7 +70,8 @@ func (a *RestartContainer) awaitNew(ctx context.Context, h engine.Host, c node.C
 	return node.AwaitHealthy(ctx, h, layout, m, m.Component == kube.APIServer)
 }
 
-// findOutIfAlone sets isAlone, if the arguments allow that.
+// findOutIfAlone sets isAlone if the run has only this master, and its etcd waits for the others. No component can
+// become healthy then, so none is awaited.
 func (a *RestartContainer) findOutIfAlone(ctx context.Context, h engine.Host, layout kube.Layout) (err error) {
 	if a.Alone {
 		a.isAlone, err = quorum.AwaitAlone(ctx, h, layout, a.Wait.Std())

@@ -119,7 +119,7 @@ func (p *repairPrinter) warnAboutNewFiles(rep *engine.Report) {
 	style := p.style()
 	for _, warning := range report.Warnings(rep) {
 		if subject, _, _ := strings.Cut(warning.What, " "); isWritten[subject] {
-			p.say(style.Say("warning: %s", style.Names(warning.Hosts, 8)+": "+style.Text(warning.What)))
+			p.say(style.Text(display.Message("warning: %s", display.Message("%s: %s", display.Names(warning.Hosts, 8), warning.What))))
 		}
 	}
 }
