@@ -25,7 +25,7 @@ var (
 // TestRandomDamage damages random files of random nodes in random ways, and requires that one 'certbook repair' mends
 // all of them. A round takes over the cluster that the previous one has repaired.
 //
-//	go test -tags e2e -timeout 0 -v ./lab/e2e -run TestRandomDamage/1.34 -first-seed 41 -seeds 10
+//	go test -tags e2e -timeout 0 -v ./lab/e2e -run TestRandomDamage/1.34 -first-seed 51 -seeds 10
 func TestRandomDamage(t *testing.T) {
 	for _, layout := range damageLayouts() {
 		t.Run(layout.Version, func(t *testing.T) {
