@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -27,9 +28,13 @@ const (
 	cutOff      = "cut off"
 	ofOtherNode = "of another node"
 	copiedPair  = "of another node, with its certificate or key"
+	zeroed      = "filled with zeros"
+	dangling    = "a link to a disk that is gone"
+	notYetValid = "not valid yet"
+	removedTree = "removed with all that is in it" // This is the way of a directory.
 )
 
-// damage is what happens to one file.
+// damage is what happens to one file or directory.
 type damage struct {
 	node    cluster.Node
 	file    string
@@ -82,10 +87,37 @@ func waysOf(file string) []string {
 	case len(everyNode()) > 1:
 		ways = append(ways, ofOtherNode)
 	}
-	if path.Ext(file) != ".key" && path.Base(file) != "kubelet.crt" && path.Base(file) != "kubelet.conf" {
+	if hasIssuedCertificate(file) {
 		ways = append(ways, expired)
 	}
 	return ways
+}
+
+// rareWaysOf returns what a crash, a lost disk or a wrong clock does to a file.
+func rareWaysOf(file string) []string {
+	switch {
+	case file == homeConfig:
+		return []string{emptied}
+	case hasIssuedCertificate(file):
+		return []string{zeroed, dangling, notYetValid}
+	}
+	return []string{zeroed, dangling}
+}
+
+// hasIssuedCertificate reports whether a file contains a certificate that a CA of the cluster has issued.
+func hasIssuedCertificate(file string) bool {
+	return !isShared(file) && path.Ext(file) != ".key" && path.Base(file) != "kubelet.crt" && path.Base(file) != "kubelet.conf"
+}
+
+// directoriesOf returns the directories that a node can lose. The keeper is the master that keeps its CAs and sa.key.
+func directoriesOf(n, keeper cluster.Node) []string {
+	switch {
+	case n == keeper:
+		return []string{kubeletPKI}
+	case slices.Contains(lab.Workers, n):
+		return []string{kubeletPKI, pki}
+	}
+	return []string{kubeletPKI, pki, pki + "etcd/"}
 }
 
 // mateOf returns the key of a certificate, the certificate of a key, or "" for another file.
@@ -99,30 +131,43 @@ func mateOf(file string) string {
 
 func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
 
-// drawRound chooses one to ten damages. One master keeps its CAs and sa.key.
+// drawRound chooses one to ten common damages, and perhaps some rare ones and a directory. One master keeps its
+// CAs and sa.key. Draw new kinds of damage last, so that each seed keeps the damage that it has.
 func drawRound(r *rand.Rand) round {
 	drawn := round{expiresAll: r.IntN(4) == 0, hidesLog: r.IntN(4) == 0}
 	keeper := pick(r, lab.Nodes)
-	for count := 1 + r.IntN(10); len(drawn.damages) < count; {
-		d := damage{node: pick(r, everyNode()), percent: 5 + r.IntN(90)}
-		d.file = pick(r, filesOf(d.node))
-		d.way = pick(r, waysOf(d.file))
-		donors := slices.DeleteFunc(everyNode(), func(n cluster.Node) bool { return n == d.node || !slices.Contains(filesOf(n), d.file) })
-		if d.way == ofOtherNode || d.way == copiedPair {
-			d.donor = pick(r, donors)
-		}
-		mustSurvive := d.node == keeper && isShared(d.file) && d.file != pki+"sa.pub"
-		if !mustSurvive {
-			drawn.add(d)
-		}
-	}
+	drawn.drawDamages(r, 1+r.IntN(10), keeper, waysOf)
 	rebootsAll := r.IntN(3) == 0
 	for _, n := range everyNode() {
 		if rebootsAll || r.IntN(2) == 0 {
 			drawn.rebooted = append(drawn.rebooted, n)
 		}
 	}
+	if r.IntN(2) == 0 {
+		drawn.drawDamages(r, 1+r.IntN(4), keeper, rareWaysOf)
+	}
+	if r.IntN(3) == 0 {
+		n := pick(r, everyNode())
+		drawn.add(damage{node: n, file: pick(r, directoriesOf(n, keeper)), way: removedTree})
+	}
 	return drawn
+}
+
+// drawDamages adds damages to so many more files.
+func (r *round) drawDamages(random *rand.Rand, count int, keeper cluster.Node, ways func(file string) []string) {
+	for total := len(r.damages) + count; len(r.damages) < total; {
+		d := damage{node: pick(random, everyNode()), percent: 5 + random.IntN(90)}
+		d.file = pick(random, filesOf(d.node))
+		d.way = pick(random, ways(d.file))
+		donors := slices.DeleteFunc(everyNode(), func(n cluster.Node) bool { return n == d.node || !slices.Contains(filesOf(n), d.file) })
+		if d.way == ofOtherNode || d.way == copiedPair {
+			d.donor = pick(random, donors)
+		}
+		mustSurvive := d.node == keeper && isShared(d.file) && d.file != pki+"sa.pub"
+		if !mustSurvive {
+			r.add(d)
+		}
+	}
 }
 
 // add adds a damage unless its file has one. A copied pair is two damages.
@@ -138,7 +183,7 @@ func (r *round) add(d damage) {
 	}
 }
 
-// arrange does the damage. Certificates expire first, while the files of the CAs are still intact.
+// arrange does the damage. Certificates get their dates first, while the files of the CAs are still intact.
 func (r round) arrange(t *testing.T, p *person) {
 	t.Logf("everything expires: %t; the kubelets' logs are hidden: %t; rebooted: %v", r.expiresAll, r.hidesLog, r.rebooted)
 	giveAllMastersTheKeys(t)
@@ -170,11 +215,16 @@ func (d damage) String() string {
 	return d.way
 }
 
-// prepare lets a certificate expire, or returns the content that the file is to get.
+// prepare gives a certificate its wrong dates, or returns the content that the file is to get.
 func (d damage) prepare(t *testing.T) string {
 	switch d.way {
 	case expired:
 		expire(t, " $(readlink -f "+d.file+")", d.node)
+	case notYetValid:
+		tomorrow := time.Now().AddDate(0, 0, 1)
+		redate(t, dates{begin: tomorrow, end: tomorrow.AddDate(1, 0, 0)}, " $(readlink -f "+d.file+")", d.node)
+	case zeroed:
+		return strings.Repeat("\x00", len(shell(t, d.node, "cat "+d.file)))
 	case cutOff:
 		text := shell(t, d.node, "cat "+d.file)
 		return text[:len(text)*d.percent/100]
@@ -184,14 +234,18 @@ func (d damage) prepare(t *testing.T) string {
 	return ""
 }
 
-// apply removes the file, or writes its new content.
+// apply removes the file or directory, or writes the new content.
 func (d damage) apply(t *testing.T, p *person, content string) {
 	switch {
 	case d.file == homeConfig:
 		require.Zero(t, p.types(t, ": >.kube/config").code)
 	case d.way == missing:
 		shell(t, d.node, "rm $(readlink -f "+d.file+"); rm -f "+d.file)
-	case d.way != expired:
+	case d.way == dangling:
+		shell(t, d.node, "rm $(readlink -f "+d.file+"); ln -sf /mnt/gone"+d.file+" "+d.file)
+	case d.way == removedTree:
+		shell(t, d.node, "rm -r "+d.file)
+	case d.way != expired && d.way != notYetValid:
 		_, err := lab.Pipe(t.Context(), d.node, strings.NewReader(content), "sh", "-c", "cat >"+d.file)
 		require.NoError(t, err)
 	}
@@ -210,7 +264,7 @@ func giveAllMastersTheKeys(t *testing.T) {
 			}
 		}
 		for _, n := range lacking {
-			_, err := lab.Pipe(t.Context(), n, strings.NewReader(key), "sh", "-c", "umask 077; cat >"+file)
+			_, err := lab.Pipe(t.Context(), n, strings.NewReader(key), "sh", "-c", "umask 077; rm -f "+file+"; cat >"+file) // It may be a dangling link.
 			require.NoError(t, err)
 		}
 	}
