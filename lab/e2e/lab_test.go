@@ -27,6 +27,7 @@ import (
 
 	"certbook/engine"
 	"certbook/lab/cluster"
+	"certbook/lab/counts"
 )
 
 var (
@@ -34,6 +35,7 @@ var (
 	certbook string // the program
 	dir      string // of this run: the program, run directories; it goes with the lab
 	artifact string // the figures; they stay
+	commit   string // of the program
 )
 
 var reuse = flag.Bool("reuse", false, "let the first scenario take a healthy lab as it is, without a reset")
@@ -49,6 +51,7 @@ func run(m *testing.M) int {
 		dir = filepath.Join(root, ".lab", "e2e")
 		certbook = filepath.Join(dir, "certbook")
 		artifact = filepath.Join(root, ".e2e", "figures.txt")
+		commit = counts.Commit(context.Background(), root)
 		err = errors.Join(os.MkdirAll(dir, 0o755), os.MkdirAll(filepath.Dir(artifact), 0o755))
 	}
 	if err == nil {
@@ -243,6 +246,24 @@ func figures(t *testing.T, format string, args ...any) {
 	_, err = fmt.Fprintf(f, "%s %s: %s\n", time.Now().UTC().Format(time.RFC3339), t.Name(), line)
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
+}
+
+// newTally counts the cases of a scenario, and keeps its line beside the figures.
+func newTally(t *testing.T, setting string, cases int) *counts.Tally {
+	file := filepath.Join(filepath.Dir(artifact), "counts.txt")
+	return counts.New(t, counts.Scenario{Setting: setting, Cases: cases, Commit: commit, File: file})
+}
+
+// nodesOf describes the nodes of a lab, for the line of a tally.
+func nodesOf(layout cluster.Options) string {
+	nodes := fmt.Sprintf("%d masters", layout.Masters)
+	if layout.Masters == 1 {
+		nodes = "1 master"
+	}
+	if layout.Worker || layout.Life {
+		nodes += ", 1 worker"
+	}
+	return nodes
 }
 
 // patience is how long a test waits for what has to come. It bounds no

@@ -30,17 +30,18 @@ func TestRandomDamage(t *testing.T) {
 	for _, layout := range damageLayouts() {
 		t.Run(layout.Version, func(t *testing.T) {
 			first, count := cmp.Or(*firstSeed, layout.usualSeed), cmp.Or(*seeds, layout.usualRounds)
-			mended, isUsable := 0, false
+			tally := newTally(t, fmt.Sprintf("%s, seeds %d to %d", nodesOf(layout.Options), first, first+count-1), count)
+			isUsable := false
 			for seed := first; seed < first+count; seed++ {
-				isUsable = t.Run(strconv.Itoa(seed), func(t *testing.T) {
+				tally.Run(strconv.Itoa(seed), func(t *testing.T) string {
+					t.Cleanup(func() { isUsable = !t.Failed() })
 					if !isUsable {
 						on(t, layout.Options)
 					}
 					tryDamage(t, seed)
-					mended++
+					return ""
 				})
 			}
-			figures(t, "%d of %d rounds were mended by one repair, from the seed %d on", mended, count, first)
 		})
 	}
 }

@@ -52,15 +52,14 @@ func repairLayouts() []cluster.Options {
 
 func (s situation) fits(layout cluster.Options) bool {
 	lacksNodes := s.needsThreeMasters && layout.Masters < 3 || s.needsWorker && !layout.Worker
-	return !lacksNodes && (s.isShort || !testing.Short())
+	return !lacksNodes
 }
 
-// The ways in which a situation can end.
+// The ways in which a situation can end well.
 const (
 	repaired  = "repaired by one command"
 	named     = "named within 30 s, and then repaired"
 	namedLate = "named later, and then repaired" // This is only counted, because a busy machine is enough to cause it.
-	failed    = "failed"
 )
 
 // TestRepair lets a person type 'certbook repair' in each situation, and counts how they end. A situation takes over the
@@ -70,28 +69,23 @@ const (
 func TestRepair(t *testing.T) {
 	for _, layout := range repairLayouts() {
 		t.Run(layout.Version, func(t *testing.T) {
-			counts, isUsable := map[string]int{}, false
+			fitting := slices.DeleteFunc(situations(), func(s situation) bool { return !s.fits(layout) })
+			tally := newTally(t, nodesOf(layout), len(fitting))
+			isUsable := false
 			hasLab := true // It is false once the lab could not be started.
-			for _, s := range situations() {
-				if !s.fits(layout) || !hasLab {
+			for _, s := range fitting {
+				if !hasLab || testing.Short() && !s.isShort {
 					continue
 				}
-				t.Run(s.name, func(t *testing.T) {
-					ending := failed
-					defer func() {
-						counts[ending]++
-						isUsable = ending != failed && !s.needsReset
-					}()
+				tally.Run(s.name, func(t *testing.T) string {
+					t.Cleanup(func() { isUsable = !t.Failed() && !s.needsReset })
 					if !isUsable {
 						hasLab = false
 						on(t, layout)
 						hasLab = true
 					}
-					ending = s.try(t)
+					return s.try(t)
 				})
-			}
-			for _, ending := range []string{repaired, named, namedLate, failed} {
-				figures(t, "%d %s", counts[ending], ending)
 			}
 		})
 	}
