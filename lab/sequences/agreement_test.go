@@ -16,7 +16,8 @@ import (
 	"certbook/lab/sequences/internal/judge"
 )
 
-// Rule 7 of the search: 'certbook repair' does what it has shown, and nothing else. The files and the processes of the
+// Rule 7 of the search: 'certbook repair' does what it has shown, and nothing else. It gives no master the
+// identity of another one, and restarts no process with a key that its peers refuse. The files and the processes of the
 // masters say what it has done.
 
 // footprint has the content of each file of a master, and what identifies each of its processes.
@@ -70,7 +71,7 @@ func (c *cluster) requireNoChange(args ...string) *step {
 // shownStep is a step in the JSON of a repair.
 type shownStep struct {
 	Kind   string
-	Advice struct{ Playbook string }
+	Advice struct{ Verb, Playbook, Limit, Set, Kubeconfig string }
 	Cost   struct {
 		Hosts, Restarts, Keys []string
 		API                   string
@@ -78,17 +79,26 @@ type shownStep struct {
 	}
 }
 
-// repairOnce makes a dry run and one repair, and judges what that has done.
+// repairOnce runs one repair that gives up soon.
 func (c *cluster) repairOnce(s *step, killAfter int, flags []string) {
 	c.Helper()
-	args := slices.Concat([]string{"repair", "-f", shortWaits(c.T, "renew")}, c.site(), flags)
-	dry := c.requireNoChange(append(slices.Clip(args), "--dry-run", "-o", "json")...)
-	var document struct{ Check struct{ Route []shownStep } }
+	s.playbook = "renew"
+	c.judgeRepair(s, killAfter, append([]string{"-f", shortWaits(c.T, "renew")}, flags...))
+}
+
+// judgeRepair makes a dry run and one repair, and judges what that has done. The text of the repair becomes the output of s.
+func (c *cluster) judgeRepair(s *step, killAfter int, flags []string) {
+	c.Helper()
+	args := slices.Concat([]string{"repair", "-o", "json"}, c.site(), flags)
+	dry := c.requireNoChange(append(slices.Clip(args), "--dry-run")...)
+	var document repairDocument
 	c.expect(json.Unmarshal([]byte(dry.output), &document) == nil, "rule 7: the dry run has failed:\n%s", dry.output+dry.errors)
 
-	s.playbook, s.op = "renew", &judge.Operation{}
-	before, stages := c.footprints(judged...), c.stages()
+	s.op = &judge.Operation{}
+	before, stages, impersonations := c.footprints(judged...), c.stages(), c.judge.Impersonations()
 	c.execute(s, killAfter, append(args, "--yes", "--progress", "json"))
+	ending := s.output
+	s.output = s.errors
 	c.requireShown(s)
 	c.expect(!slices.ContainsFunc(judge.Authorities, func(a judge.Authority) bool { return c.judge.Stage(a) > stages[a] }),
 		"rule 7: the repair has carried a rotation to another stage:\n%s", s.output)
@@ -96,8 +106,14 @@ func (c *cluster) repairOnce(s *step, killAfter int, flags []string) {
 		for _, name := range after.differences(before[master]) {
 			change := change{master: master, name: name, old: before[master][name], new: after[name]}
 			objection := c.objection(change, s, document.Check.Route)
-			c.expect(objection == "", "rule 7: the repair has changed %s on %s, %s:\n%s\nThe dry run:\n%s", name, master, objection, s.output+s.errors, dry.errors)
+			c.expect(objection == "", "rule 7: the repair has changed %s on %s, %s:\n%s\nThe dry run:\n%s", name, master, objection, s.output, dry.errors)
 		}
+	}
+	for _, impersonation := range c.judge.Impersonations() {
+		c.expect(slices.Contains(impersonations, impersonation), "rule 7: after the repair, %s:\n%s", impersonation, s.output)
+	}
+	if s.exit != killed {
+		c.requireSoundEnding(s, ending, flags)
 	}
 }
 
@@ -114,17 +130,25 @@ func (c *cluster) objection(made change, repair *step, shown []shownStep) string
 	}
 	first := shown[0].Cost
 	component, isRestart := strings.CutPrefix(made.name, process)
-	isOnlyShownRun := len(repair.started) == 1
+	announcing := shown
+	if len(repair.started) == 1 {
+		announcing = shown[:1]
+	}
+	namesHost := func(s shownStep) bool { return slices.Contains(s.Cost.Hosts, made.master) }
+	namesRestart := func(s shownStep) bool { return namesHost(s) && slices.Contains(s.Cost.Restarts, component) }
 	isCleanUp := first.CleansUp != "" && !isRestart && (made.new == "" || c.hadBefore(made))
 	switch {
 	case isLeftOut(made.master, repair.command):
 		return "which --limit leaves out"
 	case strings.Contains(repair.command, "frozen ") && first.API != "ongoing" && !isCleanUp:
 		return "in a freeze"
-	case isOnlyShownRun && !slices.Contains(first.Hosts, made.master):
-		return "which is not among the hosts that it has shown"
-	case isOnlyShownRun && isRestart && !slices.Contains(first.Restarts, component):
-		return "which is not among the restarts that it has shown"
+	case !slices.ContainsFunc(announcing, namesHost):
+		return "which is not among the hosts of its dry run"
+	case isRestart && !slices.ContainsFunc(announcing, namesRestart):
+		return "which is not among the restarts of its dry run"
+	}
+	if refused := c.judge.RefusedFiles(made.master, component); isRestart && len(refused) > 0 {
+		return "although the other masters refuse its " + strings.Join(refused, " and ")
 	}
 	for _, a := range judge.Authorities {
 		isNamed := slices.ContainsFunc(shown, func(s shownStep) bool { return slices.Contains(s.Cost.Keys, a.Name) })

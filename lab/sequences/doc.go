@@ -24,6 +24,7 @@
 //	cut HOSTS FILE                             keep only the first 100 bytes of a file
 //	forge HOSTS FILE                           replace a certificate and its key with a self-signed pair
 //	prepend HOSTS FILE                         put a foreign certificate in front of those in a file
+//	rekey HOST                                 replace sa.key and sa.pub with a new pair
 //	advice                                     paste the first advice of check, at most three times
 //	stranger AUTHORITY...                      a repair with a master of another cluster for m3, which has lost these
 //	repair                                     certbook repair, and the commands that it leaves to a person

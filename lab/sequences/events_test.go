@@ -25,6 +25,7 @@ var events = map[string]func(c *cluster, words []string){
 	"cut":     (*cluster).changeFiles,
 	"forge":   (*cluster).changeFiles,
 	"prepend": (*cluster).changeFiles,
+	"rekey":   (*cluster).replaceSAKey,
 	"return":  (*cluster).returnFiles,
 	"restore": (*cluster).restore,
 	"off":     (*cluster).switchOff,
@@ -204,6 +205,13 @@ func (c *cluster) changeFiles(words []string) {
 			require.NoError(c, os.Symlink(relative, path))
 		}
 	}
+}
+
+// replaceSAKey gives a master a new sa.key and sa.pub. Its processes keep the old ones.
+func (c *cluster) replaceSAKey(words []string) {
+	require.Len(c, words, 2, "want rekey HOST")
+	require.Contains(c, masters, words[1])
+	c.shell(c.root(words[1]), "cd etc/kubernetes/pki; openssl genrsa -out sa.key 2048; openssl pkey -in sa.key -pubout -out sa.pub")
 }
 
 // selfSign writes a certificate that nobody trusts, and its key. It returns the certificate.

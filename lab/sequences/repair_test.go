@@ -3,14 +3,9 @@
 package sequences
 
 import (
-	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
-
-	"certbook/lab/sequences/internal/judge"
 )
 
 // Rule 6 of the search: 'certbook repair' leads to a healthy cluster, or names what a person must do.
@@ -19,7 +14,7 @@ import (
 const (
 	healthyAtOnce       = "healthy after one repair"
 	healthyAfterCommand = "healthy after commands that the repair has left to a person"
-	workByHand          = "a person has to work by hand"
+	workByHand          = "left for a person to work on by hand"
 )
 
 // firstStep matches the first step of the last route that a repair has printed.
@@ -43,7 +38,7 @@ func (c *cluster) repair() string {
 			outcome = healthyAfterCommand
 			s = c.runRepair(strings.Fields(ignoreWindow)...)
 		}
-		said := s.output + s.errors
+		said := s.output
 		if s.exit == 0 {
 			c.expect(len(c.flaws()) == 0, "rule 6: the repair is content, but %s\n%s", summary(c.flaws()), said)
 			c.requireNoChange(append([]string{"repair", "--yes"}, c.site()...)...)
@@ -52,7 +47,7 @@ func (c *cluster) repair() string {
 		step := firstStep.FindStringSubmatch(s.output)
 		missesMaster := s.exit == 1 && c.off != "" && !s.op.Changed()
 		hasRoute := (s.exit == 3 || s.exit == 4 || missesMaster) && step != nil
-		c.expect(hasRoute && !strings.Contains(said, "has not helped"), "rule 6: the repair has failed:\n%s", said)
+		c.expect(hasRoute, "rule 6: the repair has failed:\n%s", said)
 		command := firstAdvice(step[1])
 		if command == "" {
 			c.expect(c.mayNeedHands(), "rule 6: the repair leaves work to a person, although nothing is lost:\n%s", said)
@@ -71,10 +66,9 @@ func (c *cluster) repair() string {
 
 func (c *cluster) runRepair(flags ...string) *step {
 	c.Helper()
-	s := &step{command: "repair", pasted: true, op: &judge.Operation{}}
+	s := &step{command: "repair", pasted: true}
 	c.record(s)
-	c.execute(s, 0, slices.Concat([]string{"repair", "--yes", "--progress", "json"}, c.site(), flags))
-	c.requireShown(s)
+	c.judgeRepair(s, 0, flags)
 	return s
 }
 
@@ -83,26 +77,4 @@ func (c *cluster) mayNeedHands() bool {
 	return c.off != "" || slices.ContainsFunc(c.history, func(s *step) bool {
 		return strings.HasPrefix(s.command, "lose ") || strings.HasPrefix(s.command, "move ")
 	})
-}
-
-// tally counts how the sequences have ended.
-type tally struct {
-	sync.Mutex
-	count map[string]int
-}
-
-func (t *tally) add(outcome string) {
-	t.Lock()
-	defer t.Unlock()
-	t.count[outcome]++
-}
-
-func (t *tally) String() string {
-	t.Lock()
-	defer t.Unlock()
-	var lines []string
-	for _, outcome := range slices.Sorted(maps.Keys(t.count)) {
-		lines = append(lines, fmt.Sprintf("%s: %d", outcome, t.count[outcome]))
-	}
-	return strings.Join(lines, "; ")
 }

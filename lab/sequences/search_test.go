@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"certbook/cmd/certbook/sandbox"
+	"certbook/lab/counts"
 
 	"github.com/stretchr/testify/require"
 	"gopkg.in/yaml.v3"
@@ -27,6 +28,7 @@ var (
 	restarts    = flag.Int("restarts", 80, "percentage of sequences in which Certbook restarts the components; the others have restart=none")
 	wait        = flag.Duration("wait", 15*time.Second, "how long a run waits for an unhealthy component; raise it on a busy machine")
 	replay      = flag.String("replay", "", "run this sequence instead of random ones")
+	countsFile  = flag.String("counts", "", "append the line with the count of the search to this file")
 )
 
 // scratch is a directory for the files that all sequences share.
@@ -54,10 +56,9 @@ func TestSearch(t *testing.T) {
 		}
 		return
 	}
-	outcomes := &tally{count: map[string]int{}}
-	t.Cleanup(func() { t.Log(outcomes) })
+	tally := counts.New(t, searchScenario(t))
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+		tally.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) string {
 			t.Parallel()
 			g := newGenerator(newCluster(t), seed)
 			for range *length {
@@ -67,12 +68,23 @@ func TestSearch(t *testing.T) {
 				g.repair()
 				g.do("on")
 			}
-			outcomes.add(g.repair())
+			outcome := g.repair()
 			if g.percent(25) {
 				g.do("stranger " + oneOf(g, "ca etcd-ca front-proxy-ca sa", "ca sa", "front-proxy-ca", "sa"))
 			}
+			return outcome
 		})
 	}
+}
+
+// searchScenario describes the search for the line with its count.
+func searchScenario(t *testing.T) counts.Scenario {
+	commit := counts.Commit(t.Context(), ".")
+	if *programFlag != "" {
+		commit = "unknown"
+	}
+	setting := fmt.Sprintf("seeds %d to %d, %d commands, %d%% with restarts", *firstSeed, *firstSeed+*seeds-1, *length, *restarts)
+	return counts.Scenario{Setting: setting, Cases: int(*seeds), Commit: commit, File: *countsFile}
 }
 
 // TestRotationWithLostFile has a component that runs with credentials whose file is lost. A rotation

@@ -138,3 +138,36 @@ func TestServiceGetsACertificateOfADroppedCA(t *testing.T) {
 	f.write(ServiceCert, f.read(f.own, pkiDir+"front-proxy-client.crt"), "m2")
 	require.Contains(t, f.verdict(&Operation{}), "rule 5: m2:/"+ServiceCert)
 }
+
+func TestImpersonations(t *testing.T) {
+	for _, files := range [][]string{
+		{pkiDir + "etcd/peer.crt", pkiDir + "etcd/peer.key"}, {pkiDir + "apiserver.crt", pkiDir + "apiserver.key"}, {kubeletClient},
+	} {
+		f := newFixture(t)
+		require.Empty(t, f.Impersonations())
+		for _, file := range files {
+			f.write(file, f.read(f.own, file), "m2")
+		}
+		require.NoError(t, f.Accept())
+		require.Regexp(t, "^m2:.* is a certificate for m1", strings.Join(f.Impersonations(), "\n"), files[0])
+	}
+}
+
+func TestRefusedFiles(t *testing.T) {
+	const public, private = pkiDir + "sa.pub", pkiDir + "sa.key"
+	f := newFixture(t)
+	for process := range loadedBy {
+		require.Empty(t, f.RefusedFiles("m2", process), process)
+	}
+	f.write(public, f.read(f.foreign, public), "m2")
+	f.write(private, f.read(f.foreign, private), "m2")
+	require.NoError(t, f.Accept())
+	require.Equal(t, []string{private}, f.RefusedFiles("m2", "kube-apiserver"))
+	require.Empty(t, f.RefusedFiles("m2", "etcd"))
+	require.Empty(t, f.RefusedFiles("m1", "kube-apiserver"), "m3 accepts its tokens")
+
+	f.NoteRestored("m1")
+	f.write(public, "", "m3")
+	require.NoError(t, f.Accept())
+	require.Empty(t, f.RefusedFiles("m2", "kube-apiserver"), "no other master has a say")
+}
