@@ -16,9 +16,12 @@ const (
 	Korean
 )
 
+// LanguageCodes returns the codes of the languages, in the order of their constants.
+func LanguageCodes() []string { return []string{"en", "ko"} }
+
 // ParseLanguage returns the language with a code: "en" or "ko".
 func ParseLanguage(code string) (Language, error) {
-	i := slices.Index([]string{"en", "ko"}, code)
+	i := slices.Index(LanguageCodes(), code)
 	if i < 0 {
 		return English, Errorf("no language %q; use en or ko", code)
 	}

@@ -62,13 +62,13 @@ func auditShowCommand(std streams) *cobra.Command {
 		Short: "Show a log, up to the first line that cannot be verified",
 		Args:  arguments(0, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if err := checkOutput(output, "text", "json"); err != nil {
+			if err := checkOutput(output, textFormats); err != nil {
 				return err
 			}
 			return withLog(args, runDir, func(file string) error { return showLog(std, file, output) })
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "text", "output `format`: text or json")
+	outputFlag(cmd.Flags(), &output, textFormats)
 	cmd.Flags().StringVar(&runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
 	return cmd
 }

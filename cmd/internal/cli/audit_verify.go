@@ -47,7 +47,7 @@ Hashes alone cannot show that a whole log was rewritten. Signed checkpoints can:
 		RunE: func(cmd *cobra.Command, args []string) error { return v.run(cmd.Context(), args) },
 	}
 	f := cmd.Flags()
-	f.StringVarP(&v.output, "output", "o", "text", "output `format`: text or json")
+	outputFlag(f, &v.output, textFormats)
 	f.StringVar(&v.runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
 	f.StringVar(&v.signersFile, "allowed-signers", "", "require checkpoints signed by the keys in this `file`, which has the format of ssh-keygen -Y verify")
 	f.BoolVar(&v.copies, "copies", false, "compare the log with the checkpoints on the hosts")
@@ -66,7 +66,7 @@ type verification struct {
 }
 
 func (v verification) run(ctx context.Context, args []string) error {
-	if err := checkOutput(v.output, "text", "json"); err != nil {
+	if err := checkOutput(v.output, textFormats); err != nil {
 		return err
 	}
 	return withLog(args, v.runDir, func(file string) error { return v.verify(ctx, file) })

@@ -100,7 +100,9 @@ kube-apiserver before its certificate in memory expires.`,
 	cmd.Flags().BoolVarP(&v.all, "all", "a", false, "list every certificate")
 	cmd.Flags().StringVar(&v.sort, "sort", "host", "list every certificate in this `order`: "+strings.Join(overview.Orders(), ", "))
 	cmd.Flags().StringSliceVar(&v.states, "state", nil, "list only certificates in these `states`: "+strings.Join(overview.States(), ", "))
-	cmd.Flags().StringVarP(&v.output, "output", "o", "table", "output `format`: table, wide, csv, json, yaml, prometheus, nagios, html, markdown or junit")
+	setChoices(cmd.Flags(), "sort", overview.Orders())
+	setChoices(cmd.Flags(), "state", overview.States())
+	outputFlag(cmd.Flags(), &v.output, checkFormats)
 	return cmd
 }
 
@@ -165,7 +167,7 @@ func newBallast() []byte {
 
 // check returns an error for invalid values of flags.
 func (v view) check() error {
-	if err := checkOutput(v.output, append([]string{"table", "wide", "csv", "json", "yaml", "prometheus", "nagios"}, evidence.Formats()...)...); err != nil {
+	if err := checkOutput(v.output, checkFormats); err != nil {
 		return err
 	}
 	if !slices.Contains(overview.Orders(), v.sort) {

@@ -7,28 +7,36 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"certbook/actions"
 	"certbook/cmd/internal/fleet"
 	"certbook/engine/history"
 	"certbook/playbooks"
 	"certbook/playbooks/launch"
 	"certbook/schema"
 	"certbook/schema/display"
-	"certbook/schema/lazy"
 )
 
-// This file completes values in a shell. What an argument or a flag takes follows from its help, so a new command
-// needs nothing here. Completion reads only local files: it contacts no host, and decrypts no secret. A file that has
-// an error offers nothing, because the command will name that error.
+// This file completes values in a shell. What an argument takes follows from the usage line, and what a flag takes from
+// its choices, so a new command needs nothing here. Completion reads only local files: it contacts no host, and decrypts
+// no secret. A file that has an error offers nothing, because the command will name that error.
 
 // addCompletions gives a command and those below it their completions.
 func addCompletions(cmd *cobra.Command) {
 	if cmd.ValidArgsFunction == nil && cmd.ValidArgs == nil && !cmd.HasSubCommands() {
 		cmd.ValidArgsFunction = completeArgument
 	}
-	for name, complete := range map[string]cobra.CompletionFunc{"output": completeFormat, "set": completeVariable, "limit": completeLimit} {
+	for name, complete := range map[string]cobra.CompletionFunc{"set": completeVariable, "limit": completeLimit} {
 		_ = cmd.RegisterFlagCompletionFunc(name, complete) // It only fails if the command has no such flag.
 	}
+	register := func(flag *pflag.Flag) {
+		if flag.Annotations[choicesAnnotation] != nil {
+			_ = cmd.RegisterFlagCompletionFunc(flag.Name, completeChoice(flag)) // It only fails for a flag that has one already.
+		}
+	}
+	cmd.Flags().VisitAll(register)
+	cmd.PersistentFlags().VisitAll(register)
 	for _, below := range cmd.Commands() {
 		addCompletions(below)
 	}
@@ -80,22 +88,26 @@ func runDirOf(cmd *cobra.Command) history.Dir {
 	return history.Dir(cmp.Or(dir, launch.DefaultRunDir()))
 }
 
-var (
-	listedFormats = lazy.Regexp("`: ([^;]*)") // as in "output `format`: text or json; see ..."
-	betweenWords  = lazy.Regexp(`, | or `)
-)
-
-// completeFormat completes the formats that the help of -o lists.
-func completeFormat(cmd *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-	list := strings.TrimPrefix(listedFormats().FindString(cmd.Flag("output").Usage), "`: ")
-	return startingWith(typed, betweenWords().Split(list, -1)), cobra.ShellCompDirectiveNoFileComp
+// completeChoice completes one of a flag's choices. If the flag takes several with commas, it completes the last one.
+func completeChoice(flag *pflag.Flag) cobra.CompletionFunc {
+	return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+		before := ""
+		if _, takesSeveral := flag.Value.(pflag.SliceValue); takesSeveral {
+			before = typed[:strings.LastIndex(typed, ",")+1]
+		}
+		return startingWith(typed, prefixed(before, flag.Annotations[choicesAnnotation])), cobra.ShellCompDirectiveNoFileComp
+	}
 }
 
-// completeVariable completes the variables of the command's playbook, and those of its overlays.
+// completeVariable completes the variables of the command's playbook, and those of its overlays. After the
+// equals sign, it completes the value.
 func completeVariable(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 	book, err := launch.ReadPlaybook(playbookOf(cmd, args))
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	if name, _, hasValue := strings.Cut(typed, "="); hasValue {
+		return startingWith(typed, prefixed(name+"=", valuesOf(book, name))), cobra.ShellCompDirectiveNoFileComp
 	}
 	about := map[string]string{}
 	overlays, _ := cmd.Flags().GetStringArray("overlay")
@@ -119,6 +131,30 @@ func completeVariable(cmd *cobra.Command, args []string, typed string) ([]string
 	return startingWith(typed, assignments), cobra.ShellCompDirectiveNoSpace | cobra.ShellCompDirectiveNoFileComp
 }
 
+// valuesOf returns the values that a variable can have, or nil if there is no list of them. A playbook declares no such
+// list, so it is that of the first argument of an action which gets the variable as it is.
+func valuesOf(book *schema.Playbook, variable string) []string {
+	if book.Vars[variable].Kind() == "boolean" {
+		return []string{"true", "false"}
+	}
+	builtIn := actions.Registry(actions.Context{}) // Plug-ins are left out, because they would have to be started.
+	for _, play := range book.Plays {
+		for _, step := range slices.Concat(play.Steps, play.Finally) {
+			spec, isBuiltIn := builtIn[step.Action.Value]
+			if !isBuiltIn {
+				continue
+			}
+			for _, argument := range schema.Fields(spec.Arguments()) {
+				given, isGiven := step.With[argument.Name]
+				if isGiven && argument.Enum != nil && given.String() == "${vars."+variable+"}" {
+					return argument.Enum
+				}
+			}
+		}
+	}
+	return nil
+}
+
 // playbookOf returns the playbook that a command line would run. Without an argument for it, that is the one with
 // the name of the command, as for check and rollback, or else the default.
 func playbookOf(cmd *cobra.Command, args []string) string {
@@ -139,11 +175,8 @@ func completeLimit(cmd *cobra.Command, args []string, typed string) ([]string, c
 		names = clustersAndLabels(args)
 	}
 	before := typed[:strings.LastIndexAny(typed, ",!")+1]
-	var lists []string
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		lists = append(lists, before+display.Line(name))
-	}
-	return startingWith(typed, lists), cobra.ShellCompDirectiveNoFileComp
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	return startingWith(typed, prefixed(before, names)), cobra.ShellCompDirectiveNoFileComp
 }
 
 // clustersAndLabels returns what selects clusters of the fleet in the first argument.
@@ -186,6 +219,14 @@ func inventoryOf(cmd *cobra.Command, args []string) *schema.Inventory {
 // described returns a value with the description that some shells show beside it.
 func described(value, description string) string {
 	return cobra.CompletionWithDesc(display.Line(value), display.Line(description))
+}
+
+// prefixed returns the values, each with what was typed before it.
+func prefixed(before string, values []string) (words []string) {
+	for _, value := range values {
+		words = append(words, before+display.Line(value))
+	}
+	return words
 }
 
 func startingWith(typed string, values []string) []string {

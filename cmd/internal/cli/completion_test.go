@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The formats are read from the help of -o. Each command judges them: it lists its own when it refuses another one.
+// Each command judges the completed formats: it lists its own when it refuses another one.
 func TestCompletedFormatsAreThoseThatCommandsTake(t *testing.T) {
 	t.Setenv("CERTBOOK_RUN_DIR", t.TempDir())
 	nothing, err := os.Create(filepath.Join(t.TempDir(), "input"))
@@ -33,7 +33,9 @@ func TestCompletedFormatsAreThoseThatCommandsTake(t *testing.T) {
 		Invocation{Args: append(args, "-o", "other"), In: nothing, Out: &out, Err: &out}.Run()
 		_, taken, isRefused := strings.Cut(strings.TrimSpace(out.String()), "must be one of ")
 		require.True(t, isRefused, "%s: %s", args, out.String())
-		completed, _ := completeFormat(cmd, nil, "")
+		complete, hasCompletion := cmd.GetFlagCompletionFunc("output")
+		require.True(t, hasCompletion, "%s", args)
+		completed, _ := complete(cmd, nil, "")
 		require.ElementsMatch(t, strings.Split(taken, ", "), completed, "%s", args)
 		checked++
 	}

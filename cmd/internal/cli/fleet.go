@@ -69,7 +69,7 @@ func (j *fleetJob) flags(f *pflag.FlagSet) {
 	j.given = f
 	f.StringSliceVarP(&j.limit, "limit", "l", nil, "use only these `clusters`: NAME or LABEL=VALUE, separated by commas")
 	f.BoolVarP(&j.all, "all", "a", false, "list every cluster and every reason")
-	f.StringVarP(&j.output, "output", "o", "text", "output `format`: text, json, html, csv or prometheus")
+	outputFlag(f, &j.output, fleetFormats)
 	j.runDirFlag(f)
 }
 
@@ -94,7 +94,7 @@ func (j *fleetJob) open(args []string) (err error) {
 	if j.given.Lookup("forks") == nil {
 		j.conn.Forks = 1
 	}
-	if err := cmp.Or(j.check("html", "csv", "prometheus"), checkPage(j.std, j.output)); err != nil {
+	if err := cmp.Or(j.checkWith(fleetFormats), checkPage(j.std, j.output)); err != nil {
 		return err
 	}
 	if err := j.readFleet(); err != nil {

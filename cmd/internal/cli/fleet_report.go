@@ -36,7 +36,7 @@ The exit code is 1 if a log was changed or cannot be read; the report says so.`,
   certbook fleet report fleet.yaml -o csv -l env=prod > prod.csv`,
 		Args: arguments(1, 2),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if err := cmp.Or(checkOutput(format, "html", "markdown", "csv"), checkPage(std, format)); err != nil {
+			if err := cmp.Or(checkOutput(format, fleetReportFormats), checkPage(std, format)); err != nil {
 				return err
 			}
 			j.output = "text" // This command has formats of its own.
@@ -63,7 +63,7 @@ The exit code is 1 if a log was changed or cannot be read; the report says so.`,
 	}
 	j.given = cmd.Flags()
 	j.given.StringSliceVarP(&j.limit, "limit", "l", nil, "use only these `clusters`: NAME or LABEL=VALUE, separated by commas")
-	j.given.StringVarP(&format, "output", "o", "html", "output `format`: html, markdown or csv")
+	outputFlag(j.given, &format, fleetReportFormats)
 	j.runDirFlag(j.given)
 	return cmd
 }

@@ -58,6 +58,7 @@ or stayed offline or busy, else 3 if something is left or needs attention.`,
 	f.BoolVar(&planOnly, "plan", false, "only show what would be undone")
 	f.BoolVarP(&j.yes, "yes", "y", false, "do not ask for confirmation")
 	f.StringVar(&j.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty, plain, json, or auto")
+	setChoices(f, "progress", progressModes)
 	return cmd
 }
 

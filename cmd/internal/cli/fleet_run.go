@@ -64,6 +64,7 @@ is left or needs attention.`,
 	f.BoolVar(&order.Restart, "restart", false, "begin a new rollout, without the approvals and failed runs of the last one; unhealthy clusters still stop it")
 	f.StringSliceVar(&order.Dismiss, "dismiss", nil, "go on although these `clusters` are unhealthy, offline or postponed")
 	f.StringVar(&j.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty, plain, json, or auto")
+	setChoices(f, "progress", progressModes)
 	f.BoolVar(&j.forTimer, "unattended", false, "for timers: ask nothing, and print nothing if nothing is due")
 	f.BoolVar(&j.try, "try", false, "with --unattended: change nothing, but try what it will need")
 	return cmd

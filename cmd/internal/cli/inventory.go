@@ -28,7 +28,7 @@ comma-separated list of hosts. Passwords are left out, with a warning.`,
   ansible-inventory -i aws_ec2.yml --list | certbook inventory -`,
 		Args: arguments(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if err := checkOutput(output, "yaml", "json"); err != nil {
+			if err := checkOutput(output, inventoryFormats); err != nil {
 				return err
 			}
 			docs.Inventory = args[0]
@@ -36,7 +36,7 @@ comma-separated list of hosts. Passwords are left out, with a warning.`,
 		},
 	}
 	cmd.Flags().VarP(hostList{&docs.Limit}, "limit", "l", "print only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
-	cmd.Flags().StringVarP(&output, "output", "o", "yaml", "output `format`: yaml or json")
+	outputFlag(cmd.Flags(), &output, inventoryFormats)
 	docs.roleFlags(cmd.Flags())
 	return cmd
 }

@@ -34,7 +34,7 @@ if nothing was changed on the host, or with --break-lock.`,
 	}
 	docs.hostFlags(cmd.Flags())
 	conn.flags(cmd.Flags())
-	cmd.Flags().StringVarP(&output, "output", "o", "table", "output `format`: table or json")
+	outputFlag(cmd.Flags(), &output, tableFormats)
 	return cmd
 }
 
@@ -56,7 +56,7 @@ type hostLock struct {
 }
 
 func locks(ctx context.Context, std streams, docs documents, conn connection, output string) error {
-	if err := checkOutput(output, "table", "json"); err != nil {
+	if err := checkOutput(output, tableFormats); err != nil {
 		return err
 	}
 	cluster, names, err := docs.hosts(ctx, std, conn)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/engine/report/live"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 
@@ -36,17 +35,19 @@ type options struct {
 // isUnattended reports whether this is the real run of a timer, and not its trial.
 func (o *options) isUnattended() bool { return o.forTimer && !o.try }
 
-// check returns an error for invalid values of flags. formats are those of the output besides text
-// and json.
-func (o *options) check(formats ...string) error {
+// check returns an error for invalid values of flags.
+func (o *options) check() error { return o.checkWith(textFormats) }
+
+// checkWith is like check, for a command with other formats of the output.
+func (o *options) checkWith(formats []string) error {
 	if err := o.reporting.check(); err != nil && !o.isUnattended() { // A timer renews nevertheless, and then reports the fault.
 		return err
 	}
-	if err := checkOutput(o.output, append([]string{"text", "json"}, formats...)...); err != nil {
+	if err := checkOutput(o.output, formats); err != nil {
 		return err
 	}
-	if modes := []string{"", string(live.Auto), string(live.TTY), string(live.Plain), string(live.JSON)}; !slices.Contains(modes, o.progress) {
-		return usageError{display.Errorf("--progress %s: must be one of %s", o.progress, strings.Join(modes[1:], ", "))}
+	if o.progress != "" && !slices.Contains(progressModes, o.progress) {
+		return usageError{display.Errorf("--progress %s: must be one of %s", o.progress, strings.Join(progressModes, ", "))}
 	}
 	if o.try && !o.forTimer {
 		return usageError{display.Errorf("--try requires --unattended")}
@@ -70,7 +71,7 @@ func (o *options) timerFlags(f *pflag.FlagSet) {
 // runFlags adds the flags of every command that starts one run.
 func (o *options) runFlags(f *pflag.FlagSet) {
 	o.changeFlags(f)
-	f.StringVarP(&o.output, "output", "o", "text", "output `format`: text or json")
+	outputFlag(f, &o.output, textFormats)
 }
 
 // changeFlags adds the flags of every command that starts runs.
@@ -80,6 +81,7 @@ func (o *options) changeFlags(f *pflag.FlagSet) {
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "show the plan with all steps by host, and every command, every file written and every change")
 	f.StringVar(&o.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty (updated in place), plain (lines), json (events), or auto: tty on a terminal, else plain")
+	setChoices(f, "progress", progressModes)
 }
 
 func (o *options) unattendedFlags(f *pflag.FlagSet) {
@@ -98,7 +100,7 @@ func (o *options) exchangeFlag(f *pflag.FlagSet) {
 }
 
 // checkOutput returns an error if --output has none of the allowed formats.
-func checkOutput(format string, allowed ...string) error {
+func checkOutput(format string, allowed []string) error {
 	if slices.Contains(allowed, format) {
 		return nil
 	}

@@ -37,7 +37,7 @@ host. The exit code is 1 if a host is not ready.`,
 	}
 	docs.hostFlags(cmd.Flags())
 	conn.flags(cmd.Flags())
-	cmd.Flags().StringVarP(&output, "output", "o", "text", "output `format`: text or json")
+	outputFlag(cmd.Flags(), &output, textFormats)
 	return cmd
 }
 
@@ -47,7 +47,7 @@ type pingDocument struct {
 }
 
 func pingHosts(ctx context.Context, std streams, docs documents, conn connection, output string) error {
-	if err := checkOutput(output, "text", "json"); err != nil {
+	if err := checkOutput(output, textFormats); err != nil {
 		return err
 	}
 	if docs.Limit == "" {

@@ -46,7 +46,8 @@ attention.`,
 	opt.exchangeFlag(cmd.Flags())
 	cmd.Flags().BoolVarP(&opt.yes, "yes", "y", false, "no effect, as a plan never asks; accepted so that run and plan take the same flags")
 	cmd.Flags().BoolVarP(&opt.verbose, "verbose", "v", false, "list all steps by host, and show every command")
-	cmd.Flags().StringVarP(&opt.output, "output", "o", "text", "output `format`: text, json, html, markdown or junit; see 'certbook report'")
+	outputFlag(cmd.Flags(), &opt.output, planFormats)
+	cmd.Flag("output").Usage += "; see 'certbook report'"
 	cmd.Flags().BoolVar(&opt.diff, "diff", false, "also show how files and kubeconfigs would change, without their secrets")
 	cmd.Flags().StringVar(&opt.out, "out", "", "save the plan in `file`, for 'certbook run FILE'; it holds no secrets")
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with code 3 if something would change or needs attention")
@@ -57,7 +58,7 @@ attention.`,
 
 // showPlan prints what a run would change. next is the command line of that run.
 func showPlan(ctx context.Context, std streams, docs documents, opt options, playbook string, detailed bool, next []string) error {
-	if err := cmp.Or(opt.check(evidence.Formats()...), checkPage(std, opt.output)); err != nil {
+	if err := cmp.Or(opt.checkWith(planFormats), checkPage(std, opt.output)); err != nil {
 		return err
 	}
 	opt.sign = signing{} // prune has these flags, but plans are not signed

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strings"
 
 	"certbook/actions"
 	"certbook/actions/evidence"
@@ -41,7 +40,7 @@ The exit code is 1 if the log was changed; the report then ends before that.`,
   certbook check -i inventory.yaml -o html > certificates.html`,
 		Args: arguments(0, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if err := cmp.Or(checkOutput(output, evidence.Formats()...), checkPage(std, output)); err != nil {
+			if err := cmp.Or(checkOutput(output, evidence.Formats()), checkPage(std, output)); err != nil {
 				return err
 			}
 			var signers *audit.Signers
@@ -54,7 +53,7 @@ The exit code is 1 if the log was changed; the report then ends before that.`,
 			return withLog(args, runDir, func(file string) error { return reportRun(std, file, output, signers) })
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "html", "output `format`: "+strings.Join(evidence.Formats(), ", "))
+	outputFlag(cmd.Flags(), &output, evidence.Formats())
 	cmd.Flags().StringVar(&runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
 	cmd.Flags().StringVar(&signersFile, "allowed-signers", "", "require checkpoints signed by the keys in this `file`, as 'certbook audit verify' does")
 	return cmd

@@ -60,6 +60,7 @@ and rolls back if a step fails. Each run has a tamper-evident audit log.
 		*std.language, err = display.ParseLanguage(code)
 		return err
 	})
+	setChoices(root.PersistentFlags(), "lang", display.LanguageCodes())
 	addVersionFlag(root)
 	root.CompletionOptions.HiddenDefaultCmd = false
 	for _, group := range []struct {

@@ -25,7 +25,7 @@ crash. Use 'certbook resume' to continue it, or 'certbook rollback' to restore
 the files that it replaced.`,
 		Args: arguments(0, 0),
 		RunE: func(*cobra.Command, []string) error {
-			if err := checkOutput(output, "table", "json"); err != nil {
+			if err := checkOutput(output, tableFormats); err != nil {
 				return err
 			}
 			list, errs := history.Dir(runDir).Runs()
@@ -50,7 +50,7 @@ the files that it replaced.`,
 			return nil
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "table", "output `format`: table or json")
+	outputFlag(cmd.Flags(), &output, tableFormats)
 	cmd.Flags().StringVar(&runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
 	return cmd
 }

@@ -30,13 +30,13 @@ The exit code is 3 if something needs attention, and 4 if a certificate has
 expired.`,
 		Args: arguments(0, 0),
 		RunE: func(*cobra.Command, []string) error {
-			if err := checkOutput(output, "text", "json"); err != nil {
+			if err := checkOutput(output, textFormats); err != nil {
 				return err
 			}
 			return showStatus(std, opt.runDir, output)
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "text", "output `format`: text or json")
+	outputFlag(cmd.Flags(), &output, textFormats)
 	opt.runDirFlag(cmd.Flags())
 	return cmd
 }

@@ -61,7 +61,7 @@ func versionCommand(std streams) *cobra.Command {
 		Short: "Print the version",
 		Args:  arguments(0, 0),
 		RunE: func(*cobra.Command, []string) error {
-			if err := checkOutput(output, "text", "json"); err != nil {
+			if err := checkOutput(output, textFormats); err != nil {
 				return err
 			}
 			if showLicenses {
@@ -75,7 +75,7 @@ func versionCommand(std streams) *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "text", "output `format`: text or json")
+	outputFlag(cmd.Flags(), &output, textFormats)
 	cmd.Flags().BoolVar(&showLicenses, "licenses", false, "print the licenses of all modules in this program")
 	return cmd
 }
