@@ -63,19 +63,17 @@ func imageAsOrdinaryUser(t *testing.T) {
 func imageInWorkflow(t *testing.T) {
 	require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))
 	before := serials(t)
-	planned := newRepository(t)
-	require.Equal(t, "due=true\n", runJob(t, "plan", planned))
+	planned, home := newRepository(t), t.TempDir()
+	require.Equal(t, "due=true\n", runJob(t, "plan", planned, home))
 	require.Contains(t, mustBash(t, planned, "cat summary"), "apiserver")
 	require.Equal(t, before, serials(t))
 
-	approved := newRepository(t)
-	mustBash(t, approved, fmt.Sprintf("cp %q/plan.json .", planned))
-	runJob(t, "renew", approved)
+	runJob(t, "renew", newRepository(t), home)
 	requireServed(t, before)
-	code, stdout, stderr, _ := call(t, "audit", "verify", "--run-dir", filepath.Join(approved, "runs"))
+	code, stdout, stderr, _ := call(t, "audit", "verify", "--run-dir", filepath.Join(home, "certbook/runs"))
 	require.Zero(t, code, "%s%s", stdout, stderr)
 
-	require.Empty(t, runJob(t, "plan", newRepository(t)), "the next night, nothing waits for an approval")
+	require.Empty(t, runJob(t, "plan", newRepository(t), home), "the next night, nothing waits for an approval")
 }
 
 // newRepository returns a directory with an inventory of the masters, and their host keys.
@@ -91,21 +89,24 @@ func newRepository(t *testing.T) string {
 }
 
 // runJob runs the scripts of a job as a runner would, and returns their outputs. Its summary is the file summary.
-func runJob(t *testing.T, job, checkout string) string {
+func runJob(t *testing.T, job, checkout, home string) string {
 	var workflow struct {
 		Env  map[string]string
-		Jobs map[string]struct{ Steps []struct{ Run string } }
+		Jobs map[string]struct{ Steps []struct{ If, Run string } }
 	}
 	text := blockOfPage(t, "docs/reference/schedulers.md", "yaml", "# .github/workflows/")
 	require.NoError(t, yaml.Unmarshal([]byte(text), &workflow))
 	key, err := os.ReadFile(lab.KeyFile())
 	require.NoError(t, err)
 	env := []string{"RUNNER_TEMP=" + t.TempDir(), "GITHUB_OUTPUT=outputs", "GITHUB_STEP_SUMMARY=summary", "SSH_KEY=" + strings.TrimSpace(string(key))}
+	env = append(env, "HOME="+home, "GITHUB_RUN_ID=1")
 	for name, value := range workflow.Env {
 		env = append(env, name+"="+value)
 	}
 	for _, step := range workflow.Jobs[job].Steps {
-		mustBash(t, checkout, step.Run, env...)
+		if step.If != "cancelled()" {
+			mustBash(t, checkout, step.Run, env...)
+		}
 	}
 	return mustBash(t, checkout, "touch outputs; cat outputs")
 }

@@ -42,10 +42,10 @@ func TestAnsibleRecipe(t *testing.T) {
 	require.Contains(t, play("make.yaml"), "changed=1 ")
 	require.FileExists(t, filepath.Join(dir, "made"))
 	require.Contains(t, play("make.yaml"), "changed=0 ")
-	require.Contains(t, play("sign.yaml"), "failed=0 ")
+	require.Contains(t, play("sign.yaml"), "changed=0 unreachable=0 failed=0 ")
 }
 
-// TestGitHubWorkflow has actionlint judge the documented workflow. TestImage in lab/e2e runs its scripts.
+// TestGitHubWorkflow has actionlint judge the documented workflow. The tests in workflow_test.go run its scripts.
 func TestGitHubWorkflow(t *testing.T) {
 	t.Parallel()
 	hosttest.Needs(t, "actionlint")
