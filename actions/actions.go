@@ -65,16 +65,17 @@ type Context struct {
 	// CallerDiagnoses leaves the symptoms among the findings of a report, for a caller that knows more than the hosts.
 	CallerDiagnoses bool
 
-	// Unattended, Excluded and Flags are those of [certs.Controller].
-	Unattended bool
-	Excluded   int
-	Flags      func(playbook string) (flags string, ok bool)
+	// Unattended, Excluded, BeyondLimit and Flags are those of [certs.Controller].
+	Unattended  bool
+	Excluded    int
+	BeyondLimit func() *engine.Report
+	Flags       func(playbook string) (flags string, ok bool)
 }
 
 // Registry returns all actions by name. They are listed in the order in which a renewal uses
 // them.
 func Registry(c Context) engine.Registry {
-	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, Flags: c.Flags}
+	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, BeyondLimit: c.BeyondLimit, Flags: c.Flags}
 	operator := basic.Operator{Ask: c.Ask, Unattended: c.Unattended, Yes: c.Yes, RealRun: c.RealRun}
 	windows := window.Controller{Now: c.Now, RealRun: c.RealRun, Ignore: c.IgnoreWindows}
 	return engine.Registry{

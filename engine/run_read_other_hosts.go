@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"sync"
 
@@ -23,6 +24,27 @@ type hostObserver interface {
 
 	// OtherHost is the same for one host of the inventory. It returns nil where OtherHosts would leave it out.
 	OtherHost(ctx context.Context, name string) Probe
+
+	// InventoryGroups returns the groups of the probe's own host.
+	InventoryGroups() []string
+}
+
+// InventoryGroups implements hostObserver.
+func (r *recorder) InventoryGroups() []string {
+	return r.s.plan.Hosts[cmp.Or(r.other, r.s.machine().name)].Groups
+}
+
+// InventoryGroups implements hostObserver.
+func (r readOnly) InventoryGroups() []string { return inventoryGroups(r.Probe) }
+
+// InventoryGroups implements hostObserver.
+func (f *planProbe) InventoryGroups() []string { return inventoryGroups(f.Probe) }
+
+func inventoryGroups(p Probe) []string {
+	if observer, ok := p.(hostObserver); ok {
+		return observer.InventoryGroups()
+	}
+	return nil
 }
 
 // OtherHosts implements hostObserver.
@@ -56,7 +78,7 @@ func (r *recorder) observe(ctx context.Context, wanted func(name string, groups 
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			probes[name] = readOnly{&recorder{Host: conn, s: s}}
+			probes[name] = readOnly{&recorder{Host: conn, s: s, other: name}}
 		})
 	}
 	dialing.Wait()
@@ -184,7 +206,7 @@ func (r *recorder) ReadSecretOf(ctx context.Context, host, path string) ([]byte,
 // Peer implements Peers.
 func (r *recorder) Peer(host string) (Probe, error) {
 	other, err := r.peer(host)
-	return readOnly{&recorder{Host: other, s: r.s}}, err
+	return readOnly{&recorder{Host: other, s: r.s, other: host}}, err
 }
 
 func (r *recorder) peer(host string) (Host, error) {

@@ -20,7 +20,8 @@ func (r readOnly) LookAs(user string) Probe { return readOnly{r.Probe.LookAs(use
 type recorder struct {
 	Host
 	s       *stepRun
-	locking bool // what it does is not a change, see RunLocker
+	other   string // the name of the host, if that is not the one on which the step runs
+	locking bool   // what it does is not a change, see RunLocker
 }
 
 // recorder returns the machine on which the step runs, as its action gets it.

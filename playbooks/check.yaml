@@ -10,6 +10,7 @@ description: Check when each certificate of the control plane expires.
 vars:
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
   verify_served: {default: true, about: "Check whether processes use the certificates on disk, by TLS handshakes and process start times."}
+  missing: {default: generate, about: "What a renewal does about a missing file. With skip, one that no component reads is fine."}
   signer: {default: kubeadm, about: "Who signs in a renewal. With certbook, a master needs no kubeadm."}
 
 plays:
@@ -20,7 +21,7 @@ plays:
     steps:
       - id: expiry
         action: check-expiry
-        with: {before: "${vars.renew_before}", final: true}
+        with: {before: "${vars.renew_before}", missing: "${vars.missing}", final: true}
         timeout: 2m         # a host that hangs does not delay the others
 
       # Check whether the processes use the certificates on disk.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/actions/certs"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -77,7 +78,7 @@ func (f file) olderThan(m certs.Expiry) bool {
 
 // isCopyOf reports whether a client certificate has the identity of a master's admin.conf or super-admin.conf.
 func isCopyOf(client *x509.Certificate, c certs.Certificate) bool {
-	if c.Name != "admin.conf" && c.Name != "super-admin.conf" {
+	if !catalog.Named(c.Name).IsAdmin() {
 		return false
 	}
 	fromBeforeUpgrade := slices.Equal(kubeconfig.Groups(client), []string{"system:masters"}) // See kubeconfig.SameIdentity.

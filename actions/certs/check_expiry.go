@@ -7,7 +7,7 @@ import (
 
 	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/clusterview"
-	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
@@ -24,6 +24,7 @@ type CheckExpiry struct {
 	CABefore schema.Duration `yaml:"ca_before" default:"365d" doc:"a CA that expires within this time is due; renewing certificates does not help then"`
 	Homes    []string        `yaml:"homes" default:"[/root, '/home/*']" doc:"home directories to search for copies of admin.conf with an older certificate"`
 	Final    bool            `yaml:"final" doc:"no renewal follows: report every certificate that needs one as a finding, with a fix"`
+	Missing  string          `yaml:"missing" default:"generate" enum:"fail|skip|generate" doc:"as for renew-certs; with skip, a missing file is fine unless a component reads it"`
 	Keys     bool            `yaml:"keys" doc:"compare each certificate with its private key, as final always does"`
 
 	Others     othercerts.Others `yaml:"others" doc:"the certificates of the site's own services; the shipped playbooks set it from other_certificates"`
@@ -91,7 +92,7 @@ var _ engine.Action = (*CheckExpiry)(nil)
 // Check implements engine.Action.
 func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
 	if a.OnlyOthers {
-		out := a.summarize(nil, time.Time{}, false)
+		out := a.summarize(kube.Layout{}, nil, time.Time{})
 		out.OnlyOthers = true
 		res.Outputs = out
 	} else if res, err = a.checkKubernetes(ctx, p); err != nil {
@@ -108,10 +109,10 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		return engine.Result{}, err
 	}
 	layout, now, before := host.layout, host.clock.Latest(), a.Before.Std()
-	found := kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, host.onDisk, host.publicKeys))
+	found := examine.WithKeys(ctx, p, layout, host.onDisk, host.publicKeys)
 	unmanaged := a.withoutListed(kube.Unmanaged(layout))
 
-	out := a.summarize(slices.Concat(found, host.inMemory), now, layout.IgnoresKubeletConf(found, now))
+	out := a.summarize(layout, slices.Concat(found, host.inMemory), now)
 	for _, f := range unmanaged { // They are listed, but not counted, because no run renews them.
 		out.Certificates = append(out.Certificates, describeCertificate(f, f.State(now, before), now))
 	}
@@ -150,6 +151,9 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 			host.otherDistributions,
 			keyFindings,
 			settingFindings(layout, found),
+			examine.Worker(layout, found),
+			examine.SharedFilesInTheWay(layout, found),
+			a.emptyCopyOfRoot(layout, host.homeConfigs, found),
 			a.certificateFindings(layout, found, now),
 		),
 	}, nil

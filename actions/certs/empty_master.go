@@ -4,6 +4,7 @@ import (
 	"path"
 	"slices"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -19,7 +20,7 @@ func reportEmptyMasters(rep *engine.Report) {
 		steps := sumUpSteps(rep.Steps[name])
 		hasNoCertificate := steps.expiry.Missing > 0 && !slices.ContainsFunc(steps.expiry.Certificates, isLeftInConfigDir)
 		// If the kubelet's own directory is left, the host has the findings of a worker that has lost its files.
-		looksLikeWorker := !slices.ContainsFunc(steps.expiry.Certificates, func(c Certificate) bool { return c.Name == "apiserver" })
+		looksLikeWorker := !slices.ContainsFunc(steps.expiry.Certificates, func(c Certificate) bool { return c.Name == catalog.APIServing })
 		hasNoOtherExplanation := looksLikeWorker || len(rep.Hosts[name].Findings) == 0
 		switch {
 		case hasNoCertificate && len(steps.proofs.Uses) == 0 && hasNoOtherExplanation:
@@ -42,14 +43,14 @@ func reportEmptyMasters(rep *engine.Report) {
 
 // isLeftInConfigDir reports whether a certificate exists, and is none of those that the kubelet keeps for itself.
 func isLeftInConfigDir(c Certificate) bool {
-	return c.State != string(kube.Missing) && c.Name != "kubelet-client" && c.Name != "kubelet-server"
+	return c.State != string(kube.Missing) && c.Name != catalog.KubeletClient && c.Name != catalog.KubeletServer
 }
 
 // joinAgain says how a master that was reset gets back into the cluster of an intact one.
 func joinAgain(intact Expiry) string {
 	join := display.Message("join it again: on another master, run 'kubeadm init phase upload-certs --upload-certs' and " +
 		"'kubeadm token create --print-join-command'; here, run the printed command with --control-plane and --certificate-key")
-	if !slices.ContainsFunc(intact.Certificates, func(c Certificate) bool { return c.Name == "etcd-server" }) {
+	if !slices.ContainsFunc(intact.Certificates, func(c Certificate) bool { return c.Name == catalog.EtcdServer }) {
 		return join
 	}
 	dir := path.Join(intact.Dir, "etcd")

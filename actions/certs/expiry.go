@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -75,20 +76,19 @@ type Certificate struct {
 // century is the time left on a host without any certificate that can expire.
 const century = 100 * 365 * day
 
-// summarize lists the certificates of a host, and counts them by state. kubeletConfIsIgnored says that the kubelet
-// has a rotated certificate, and so does not need the one in kubelet.conf.
-func (a *CheckExpiry) summarize(found []kube.Found, now time.Time, kubeletConfIsIgnored bool) Expiry {
+// summarize lists the certificates of a host, and counts them by state.
+func (a *CheckExpiry) summarize(layout kube.Layout, found []kube.Found, now time.Time) Expiry {
 	out := Expiry{DueWithin: a.Before.String(), DaysLeft: kube.DaysLeft(now, now.Add(century))}
 	for _, f := range found {
-		mayBeAbsent := f.Optional || f.Unused
-		if f.Absent && mayBeAbsent {
-			continue
-		}
-		if kubeletConfIsIgnored && f.Name == "kubelet.conf" {
+		if f.Name == catalog.KubeletConf && layout.IgnoresKubeletConf(found, now) {
 			f.Vital = false
 		}
+		verdict := a.judge(layout, f, now)
+		if f.Absent && verdict.IsFine() {
+			continue
+		}
 		byDates := a.stateByDates(f, now)
-		out.count(f, byDates)
+		out.count(f, byDates, verdict)
 		row := describeCertificate(f, byDates, now)
 		row.State = string(a.state(f, now))
 		out.Certificates = append(out.Certificates, row)
@@ -97,6 +97,11 @@ func (a *CheckExpiry) summarize(found []kube.Found, now time.Time, kubeletConfIs
 		}
 	}
 	return out
+}
+
+// judge returns the verdict on a certificate, with the thresholds and the settings of this step.
+func (a *CheckExpiry) judge(layout kube.Layout, f kube.Found, now time.Time) catalog.Verdict {
+	return layout.Judge(f, a.stateByDates(f, now), catalog.Site{Missing: a.Missing})
 }
 
 // stateByDates returns the state of a certificate without regard to its faults. A CA has a threshold of its own.
@@ -123,9 +128,9 @@ func (a *CheckExpiry) state(f kube.Found, now time.Time) kube.State {
 func isWithinDates(state kube.State) bool { return state == kube.OK || state == kube.Due }
 
 // count adds a certificate to all counts that apply to it. state is its state by the dates alone.
-func (e *Expiry) count(f kube.Found, state kube.State) {
-	e.countDue(f, state)
-	e.countOutage(f, state)
+func (e *Expiry) count(f kube.Found, state kube.State, v catalog.Verdict) {
+	e.countDue(f, v)
+	e.countOutage(v)
 	if f.Fault != "" {
 		e.Broken++
 	}
@@ -142,40 +147,31 @@ func (e *Expiry) count(f kube.Found, state kube.State) {
 }
 
 // countDue counts a certificate that needs a successor, by who can issue that.
-func (e *Expiry) countDue(f kube.Found, state kube.State) {
-	needsNewDates := state == kube.Due || state == kube.Expired || state == kube.NotYetValid
-	needsSuccessor := needsNewDates || !f.Sound()
+func (e *Expiry) countDue(f kube.Found, v catalog.Verdict) {
 	switch {
-	case needsNewDates && f.Kind == kube.KindCA:
+	case v.NeedsDates && f.Kind == kube.KindCA:
 		e.CADue++
-	case needsNewDates && f.External:
+	case v.NeedsDates && f.External:
 		e.ExternalDue++
-	case needsNewDates && f.Renewable:
+	case v.NeedsDates && f.Renewable:
 		e.Due++
-	case needsSuccessor && isKubeletClient(f):
+	case !v.IsFine() && kube.IsKubeletClient(f.Name):
 		e.KubeletDue = 1
 	}
 }
 
 // countOutage counts a certificate with which no handshake succeeds, by what stops working without it.
-func (e *Expiry) countOutage(f kube.Found, state kube.State) {
-	isRefused := f.Fault == kube.OtherSigner || f.Fault == kube.NotAccepted
-	if state != kube.Expired && !isRefused {
+func (e *Expiry) countOutage(v catalog.Verdict) {
+	if v.Effect != catalog.StopsNow {
 		return
 	}
-	if f.Vital {
-		e.PlaneExpired++
-	}
-	if f.Vital && f.Kind == kube.KindPKI {
+	e.PlaneExpired++
+	if v.Stops(kube.APIServer, kube.Etcd) {
 		e.APIExpired++
 	}
-	if f.Name == "etcd-server" || f.Name == "etcd-peer" {
+	if v.Stops(kube.Etcd) {
 		e.EtcdExpired++
 	}
-}
-
-func isKubeletClient(f kube.Found) bool {
-	return f.Name == "kubelet-client" || f.Name == "kubelet.conf"
 }
 
 // describeCertificate returns the row of a certificate in the outputs.
@@ -237,4 +233,26 @@ func shortSANs(leaf *x509.Certificate) []string {
 		names[i] = short(names[i])
 	}
 	return names
+}
+
+// Verdict returns the verdict on a certificate in the outputs of a check. Those do not show every reason why only a
+// person can make a file again, but the check has given such a file a finding without a command.
+func (c Certificate) Verdict() catalog.Verdict {
+	row := catalog.Named(c.Name)
+	if c.IsCA && row.Form != catalog.CopyOfCA { // It may be the CA of one of the site's own services.
+		row.Form = catalog.Authority
+	}
+	seen := catalog.Seen{
+		State:          catalog.State(c.State),
+		Optional:       c.Optional,
+		Vital:          row.Vital,
+		HasOtherIssuer: c.RenewedBy == kube.ByIssuer && !c.External,
+	}
+	if kube.State(c.State) == kube.Broken {
+		seen.Fault = catalog.Misfit // The counts of the check say whether peers refuse it.
+	}
+	if c.External {
+		seen.SigningKey = catalog.Outside
+	}
+	return catalog.Judge(row, seen, catalog.Site{})
 }

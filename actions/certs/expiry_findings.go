@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
@@ -17,7 +18,8 @@ import (
 // certificateFindings reports the certificates that need attention. Those that a renewal fixes are reported only
 // if no renewal follows, which the argument final says.
 func (a *CheckExpiry) certificateFindings(layout kube.Layout, found []kube.Found, now time.Time) []engine.Finding {
-	if node.Outside(found) {
+	isStillSetUp := layout.Worker && layout.Exists(layout.Kubelet.Config)
+	if node.Outside(found) && !isStillSetUp {
 		return nil
 	}
 	pendingRequest := kube.ServingRequest(layout, found, now)
@@ -25,7 +27,7 @@ func (a *CheckExpiry) certificateFindings(layout kube.Layout, found []kube.Found
 	var findings []engine.Finding
 	var groups []group
 	for _, f := range found {
-		awaitsApproval := f.Name == "kubelet-server" && pendingRequest != ""
+		awaitsApproval := f.Name == catalog.KubeletServer && pendingRequest != ""
 		if awaitsApproval || layout.Pending(f) {
 			continue
 		}
@@ -60,10 +62,15 @@ type concern struct {
 // if the renewal that follows will fix it, or if another finding covers it.
 func (a *CheckExpiry) concernAbout(f kube.Found, layout kube.Layout, found []kube.Found, now time.Time) (c concern, needsFinding bool) {
 	c = concern{Found: f, state: a.state(f, now)}
-	if c.isFine() || a.isReportedWithCA(c, layout, found, now) {
+	verdict := a.judge(layout, f, now)
+	isFaultOfCopy := c.state == kube.OK // The copy of the CA in a kubeconfig has a finding of its own.
+	if verdict.IsFine() || isFaultOfCopy || a.isReportedWithCA(c, verdict, layout, found, now) {
 		return c, false
 	}
 	c.cure, c.byRenewal = layout.Advice(f)
+	if verdict.Obstacle == catalog.NotGenerated {
+		c.cure, c.byRenewal = advice.Manual(display.Message("restore it from a backup, or let a run make it again: set missing to generate")), false
+	}
 	if c.cure == advice.Run(advice.Extend) {
 		c.cure = a.adviceToExtend(layout, found, now)
 	}
@@ -77,23 +84,14 @@ func (a *CheckExpiry) concernAbout(f kube.Found, layout kube.Layout, found []kub
 	return c, true
 }
 
-// isFine reports whether the certificate is good, or the cluster does not need it.
-func (c concern) isFine() bool {
-	if c.state == kube.OK || c.state == kube.Unused {
-		return true
-	}
-	mayBeAbsent := c.Optional || c.Kind == kube.KindKubeconfig
-	return c.Absent && mayBeAbsent && !c.Vital
-}
-
 // isReportedWithCA reports whether the concern is about a CA that gets its finding in another place.
-func (a *CheckExpiry) isReportedWithCA(c concern, layout kube.Layout, found []kube.Found, now time.Time) bool {
+func (a *CheckExpiry) isReportedWithCA(c concern, v catalog.Verdict, layout kube.Layout, found []kube.Found, now time.Time) bool {
 	if c.IsCopy() { // A good copy in a kubeconfig is due or has expired together with its original.
 		return c.Sound() && c.state == a.state(kube.Find(found, "ca"), now)
 	}
 	// The damaged CA of a master is left to Controller.conclude, which knows the other masters.
-	isDamagedCA := c.Kind == kube.KindCA && !c.Sound()
-	return isDamagedCA && !layout.Worker
+	isDamagedCA := c.Kind == kube.KindCA && v.IsDamaged
+	return isDamagedCA && (!layout.Worker || v.Obstacle == catalog.InTheWay)
 }
 
 // ownFinding returns the finding, without its fix, for a concern that needs its own explanation.
@@ -121,7 +119,7 @@ func (c concern) belongsInGroup(renewalHelps bool) bool {
 	case kube.Expired:
 		return true
 	case kube.NotYetValid:
-		return c.byRenewal
+		return c.Kind != kube.KindCA // That of a CA is reported together with the clock.
 	case kube.Due:
 		// This leaves out a master's kubelet, whose client certificate a renewal replaces later than the others.
 		hasOwnThreshold := c.byRenewal && !c.Renewable
@@ -140,7 +138,7 @@ func (a *CheckExpiry) adviceOnWorker(c concern) advice.Advice {
 	switch {
 	case c.state != kube.Due:
 		return advice.Run(advice.Kubelets)
-	case isKubeletClient(c.Found):
+	case kube.IsKubeletClient(c.Name):
 		return advice.Run(advice.Kubelets, "before="+a.Before.String())
 	case a.Before.Std() != defaultBefore:
 		return advice.Run(advice.Kubelets, "renew_before="+a.Before.String())

@@ -39,7 +39,7 @@ func TestCountsOfOneCertificate(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := &CheckExpiry{Before: month, CABefore: 2 * month}
 			var counts Expiry
-			counts.count(c.found, a.stateByDates(c.found, noon))
+			counts.count(c.found, a.stateByDates(c.found, noon), a.judge(kube.Layout{}, c.found, noon))
 			require.Equal(t, c.want, counts)
 		})
 	}
@@ -63,7 +63,7 @@ func TestWorstStateCounts(t *testing.T) {
 
 func TestSummaryLeavesOutWhatMayBeAbsent(t *testing.T) {
 	found := []kube.Found{missing(kubeletServer), unused(missing(apiserver)), missing(etcdPeer), endingIn(100, kubeletServer)}
-	out := (&CheckExpiry{Before: month}).summarize(found, noon, false)
+	out := (&CheckExpiry{Before: month}).summarize(kube.Layout{}, found, noon)
 	require.Len(t, out.Certificates, 2)
 	require.Equal(t, "etcd-peer", out.Certificates[0].Name)
 	require.Equal(t, "kubelet-server", out.Certificates[1].Name)
@@ -72,8 +72,8 @@ func TestSummaryLeavesOutWhatMayBeAbsent(t *testing.T) {
 func TestDaysLeftAreThoseOfTheFirstCertificateThatMatters(t *testing.T) {
 	harmless := endingIn(1, kube.Cert{Harmless: true})
 	found := []kube.Found{harmless, unused(endingIn(2, apiserver)), unreadable(adminConf), endingIn(40, etcdPeer), endingIn(50, etcdServer)}
-	require.Equal(t, 40, (&CheckExpiry{}).summarize(found, noon, false).DaysLeft)
-	require.Equal(t, 36500, (&CheckExpiry{}).summarize(nil, noon, false).DaysLeft)
+	require.Equal(t, 40, (&CheckExpiry{}).summarize(kube.Layout{}, found, noon).DaysLeft)
+	require.Equal(t, 36500, (&CheckExpiry{}).summarize(kube.Layout{}, nil, noon).DaysLeft)
 }
 
 func TestRowSaysWhoRenews(t *testing.T) {

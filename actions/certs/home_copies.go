@@ -14,12 +14,17 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 // This file finds copies of admin.conf in home directories that are older than the original.
@@ -88,7 +93,7 @@ func kubeDirIn(home string) string { return path.Join(home, ".kube") + "/" }
 // olderCopies finds copies of admin.conf with an older certificate or CA, and returns
 // their paths and a warning for each.
 func olderCopies(files []engine.File, found []kube.Found, now time.Time) (paths, warnings []string) {
-	admin := kube.Find(found, "admin.conf")
+	admin := kube.Find(found, catalog.AdminConf)
 	if admin.Leaf() == nil {
 		return nil, nil
 	}
@@ -112,6 +117,18 @@ func olderCopies(files []engine.File, found []kube.Found, now time.Time) (paths,
 		}
 	}
 	return slices.Compact(paths), warnings
+}
+
+// emptyCopyOfRoot reports a kubeconfig of root that has no content, unless a renewal follows, which fills it. A common
+// guide leaves it so, because it copies admin.conf after a failed command has emptied that.
+func (a *CheckExpiry) emptyCopyOfRoot(layout kube.Layout, copies []engine.File, found []kube.Found) []engine.Finding {
+	file := path.Join("/root", catalog.KubeconfigOfUser)
+	isEmpty := slices.ContainsFunc(copies, func(f engine.File) bool { return f.Path == file && examine.IsBlank(f) })
+	if !isEmpty || !a.Final || layout.Worker || kube.Find(found, catalog.AdminConf).Leaf() == nil {
+		return nil
+	}
+	what := display.Message("%s is empty, so root's kubectl knows no cluster", file)
+	return []engine.Finding{engine.Finding{Code: codes.CertificateUnreadable, What: what, Renewal: true}.With(advice.Run(advice.Renew))}
 }
 
 func expiresOn(c *x509.Certificate, now time.Time) string {

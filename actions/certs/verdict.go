@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
 	"certbook/engine"
@@ -18,6 +19,9 @@ type Controller struct {
 	Unattended bool             // A timer has started the run.
 	Excluded   int              // how many masters of the inventory --limit leaves out
 
+	// BeyondLimit waits for a check of those masters, with which the others are compared. It may be nil, or return nil.
+	BeyondLimit func() *engine.Report
+
 	// Flags returns what makes 'certbook run' of a playbook work on the same hosts, with a space in
 	// front. ok is false if the inventory lacks the hosts for that playbook. Flags may be nil, because
 	// package launch adds the flags to the advice of all actions.
@@ -28,7 +32,7 @@ type Controller struct {
 // needs attention is a finding. Which of them are causes, and in which order to fix them, is left to the diagnosis.
 func (c Controller) conclude(rep *engine.Report) {
 	hosts := hostsToCompare(rep)
-	verdicts, unchecked := trust.Judge(hosts), trust.Unchecked(hosts)
+	verdicts, unchecked := trust.Judge(hosts, c.mastersBeyondLimit()...), trust.Unchecked(hosts)
 	caIsPublished := publishesCA(rep)
 	for _, name := range rep.Order {
 		host, verdict, steps := rep.Hosts[name], verdicts[name], sumUpSteps(rep.Steps[name])
@@ -47,6 +51,14 @@ func (c Controller) conclude(rep *engine.Report) {
 	}
 	reportEmptyMasters(rep)
 	c.addFlags(rep)
+}
+
+// mastersBeyondLimit describes the masters that --limit leaves out, as far as they were read.
+func (c Controller) mastersBeyondLimit() []trust.Host {
+	if c.BeyondLimit == nil || c.BeyondLimit() == nil {
+		return nil
+	}
+	return hostsToCompare(c.BeyondLimit())
 }
 
 // hostSteps is what the steps of a run have last found on a host, and what they have done there.
@@ -209,7 +221,7 @@ func (s hostSteps) preferRenewal(findings []engine.Finding) {
 	if s.canRenewKubeletServer {
 		return
 	}
-	isDue := slices.ContainsFunc(s.expiry.Certificates, func(c Certificate) bool { return c.Name == "kubelet-server" && c.Due })
+	isDue := slices.ContainsFunc(s.expiry.Certificates, func(c Certificate) bool { return c.Name == catalog.KubeletServer && c.Due })
 	for i, f := range findings {
 		advisesShellCommand := display.IsCommand(f.Cure) && !f.Advised().HasCommand()
 		if f.Renewal && advisesShellCommand {

@@ -19,6 +19,7 @@ import (
 	"certbook/actions/kube/kubeconfig"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -379,6 +380,8 @@ func (a *CopyFile) problem(ctx context.Context, p engine.Probe, src source, have
 	switch {
 	case have == nil:
 		return "missing", nil
+	case a.Merge == "kubeconfig" && examine.IsBlank(*have):
+		return "empty", nil
 	case src.file.Pending:
 		if a.Merge == "kubeconfig" {
 			_, damaged := a.merge(ctx, p, src.file.Data, src.file.Data) // then it will be another file
@@ -482,7 +485,7 @@ func (a *CopyFile) put(ctx context.Context, h engine.Host, src source, have *eng
 		return err
 	}
 	switch {
-	case a.Merge == "kubeconfig" && have != nil:
+	case a.Merge == "kubeconfig" && have != nil && !examine.IsBlank(*have):
 		full, err := a.sourceBytes(ctx, h, src)
 		if err != nil {
 			return err

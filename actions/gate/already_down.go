@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -32,25 +34,22 @@ func hasUnhealthyController(ctx context.Context, p engine.Probe, layout kube.Lay
 	})
 }
 
-// isDamaged reports whether a component has a certificate that has expired, or a lost or refused one that its CA can
-// replace, or whether its process still uses an old one.
+// isDamaged reports whether a component is stopped by a certificate that has expired or that its CA can replace, or
+// whether its process still uses an old one.
 func isDamaged(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, now time.Time) bool {
-	found := examine(ctx, p, layout)
-	for _, f := range found {
-		isNeeded := slices.Contains(f.Consumers, m.Component) && f.Kind != kube.KindCA && !f.Optional && !f.Unused
-		canBeReplaced := !f.Sound() && kube.Find(found, f.CA).Sound()
-		if isNeeded && (canBeReplaced || f.State(now, 0) == kube.Expired) {
+	found, _, _ := examine.Host(ctx, p, layout) // If the keys cannot be read, they are not compared.
+	for i, v := range pki.JudgeAll(layout, found, now) {
+		if v.Stops(m.Component) && (v.NeedsDates || kube.Find(found, found[i].CA).Sound()) {
 			return true
 		}
 	}
 	return usesOldCertificate(ctx, p, layout, m, now)
 }
 
-// examine returns the certificates of a host with their faults.
-func examine(ctx context.Context, p engine.Probe, layout kube.Layout) []kube.Found {
-	found := kube.Inventory(layout, nil)
-	public, _ := node.PublicKeysOf(ctx, p, layout, found) // Without them, keys are not compared.
-	return kube.Examine(layout, found, public)
+// judgeHost returns the verdicts on the certificates of a host.
+func judgeHost(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) pki.Verdicts {
+	found, _, _ := examine.Host(ctx, p, layout) // If the keys cannot be read, they are not compared.
+	return pki.JudgeAll(layout, found, now)
 }
 
 // usesOldCertificate reports whether the process of a component has not loaded a certificate that was replaced.

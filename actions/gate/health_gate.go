@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -185,7 +186,7 @@ func (g *gate) etcd(ctx context.Context, p engine.Probe) {
 // trustOwnMember counts this host's member as healthy if it says so itself, and etcdctl cannot ask it because its
 // certificate lacks its address. That member still votes, and the run is about to repair it.
 func (g *gate) trustOwnMember(members []kube.EtcdMember, etcd kube.Manifest) {
-	server := kube.Find(kube.Inventory(g.layout, nil), "etcd-server")
+	server := kube.Find(kube.Inventory(g.layout, nil), catalog.EtcdServer)
 	for i, member := range members {
 		if member.Name == etcd.Args.Value("name") && len(g.layout.Lacks(server)) > 0 {
 			members[i].Healthy = true

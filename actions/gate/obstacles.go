@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -60,10 +61,7 @@ func isSwap(obstacle engine.Finding) bool { return obstacle.Code == codes.Swap }
 // hasFileToMend reports whether a certificate, a key or a kubeconfig of the host is lost, damaged or expired.
 func hasFileToMend(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
 	now, err := p.Now(ctx)
-	return err == nil && slices.ContainsFunc(examine(ctx, p, layout), func(f kube.Found) bool {
-		isNeeded := !f.Unused && (!f.Optional || !f.Absent)
-		return isNeeded && (!f.Sound() || f.State(now, 0) == kube.Expired)
-	})
+	return err == nil && slices.ContainsFunc(judgeHost(ctx, p, layout, now), func(v catalog.Verdict) bool { return !v.IsFine() })
 }
 
 // isEtcdUnitHost reports whether a host has only an etcd under systemd. It has no kubeadm, kubelet or containers.

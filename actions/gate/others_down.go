@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -43,11 +42,11 @@ func othersDown(ctx context.Context, p engine.Probe, members, servers gate) (dow
 		if err != nil {
 			continue // A master that cannot be read may be starting.
 		}
-		found := examine(ctx, masters[name], layout)
+		verdicts := judgeHost(ctx, masters[name], layout, now)
 		api, _ := layout.Pods.Component(kube.APIServer)
 		isMissed := slices.ContainsFunc(servers.missed, func(address string) bool { return isOwnServer(api, address) })
-		explainsEtcd := len(members.problems) > 0 && pki.StopsEtcd(found, now)
-		explainsAPI := isMissed && (pki.StopsAPIServer(found, now) || pki.StopsEtcd(found, now))
+		explainsEtcd := len(members.problems) > 0 && verdicts.TakeDown(kube.Etcd)
+		explainsAPI := isMissed && verdicts.TakeDown(kube.APIServer, kube.Etcd)
 		if explainsEtcd || explainsAPI {
 			down = append(down, name)
 		}

@@ -10,9 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
@@ -164,6 +166,9 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		}
 	}
 	a.noteOtherSigners(ctx, p, s)
+	for _, f := range examine.SharedFilesInTheWay(layout, s.found) {
+		problem("%s", f.Cure)
+	}
 	if a.SkipCAs {
 		s.found = slices.DeleteFunc(s.found, func(f kube.Found) bool { return f.Kind == kube.KindCA })
 	}
@@ -225,7 +230,7 @@ func judge(p engine.Probe, facts engine.Output, problem func(string, ...any), re
 // client certificate that expires soon. An API server that does not answer is no problem.
 func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) (warnings []string, copies []engine.Finding) {
 	// Each request starts a kubectl, and a recovery would wait for them only to have them refused.
-	if _, err := kubeapi.Local(p, layout); err == nil && kube.Find(found, "admin.conf").State(a.now(), 0) == kube.Expired {
+	if _, err := kubeapi.Local(p, layout); err == nil && kube.Find(found, catalog.AdminConf).State(a.now(), 0) == kube.Expired {
 		return unansweredWarnings(errors.New("admin.conf has expired")), nil
 	}
 	paths := append([]string{kube.ConfigurationPath}, kube.RenewalPaths(layout.Node.Name, a.Cluster)...)

@@ -9,6 +9,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"certbook/actions/internal/model/catalog"
 )
 
 // dialedHost is a name or address that clients use to connect to a server, and which its certificate therefore needs.
@@ -29,22 +31,22 @@ func (l Layout) dialedHosts() (dialed []dialedHost) {
 	}
 	api, _ := l.Pods.Component(APIServer)
 	if path.Clean(api.Args.Value("tls-cert-file")) == l.pki("apiserver.crt") {
-		add("apiserver", api.Args.Value("advertise-address"))
+		add(catalog.APIServing, api.Args.Value("advertise-address"))
 		for _, file := range l.managedKubeconfigs() {
-			add("apiserver", l.verifiedName(file))
+			add(catalog.APIServing, l.verifiedName(file))
 		}
 		if address := l.serviceAddress(); address != "" {
-			add("apiserver", address, "kubernetes.default.svc")
+			add(catalog.APIServing, address, "kubernetes.default.svc")
 		}
 	}
 	etcd, _ := l.Pods.Component(Etcd)
-	add("etcd-server", httpsHosts(etcd.Args.List("advertise-client-urls"))...)
-	add("etcd-peer", httpsHosts(etcd.Args.List("initial-advertise-peer-urls"))...)
+	add(catalog.EtcdServer, httpsHosts(etcd.Args.List("advertise-client-urls"))...)
+	add(catalog.EtcdPeer, httpsHosts(etcd.Args.List("initial-advertise-peer-urls"))...)
 	listening := httpsHosts(etcd.Args.List("listen-client-urls"))
 	for _, host := range httpsHosts(l.Etcd.Endpoints) {
 		isThisMember := isLoopback(host) || slices.Contains(listening, host)
 		if len(listening) > 0 && isThisMember {
-			add("etcd-server", host)
+			add(catalog.EtcdServer, host)
 		}
 	}
 	return dialed
@@ -107,7 +109,7 @@ func (l Layout) serviceAddress() string {
 // Lacks returns the names and addresses by which clients connect to the server with a certificate,
 // and for which it is not valid.
 func (l Layout) Lacks(f Found) (names []string) {
-	if f.Leaf() == nil || !slices.Contains([]string{"apiserver", "etcd-server", "etcd-peer"}, f.Name) {
+	if f.Leaf() == nil || catalog.Named(f.Name).Names == catalog.NoNames {
 		return nil
 	}
 	for _, dialed := range l.dialedHosts() {
@@ -116,7 +118,7 @@ func (l Layout) Lacks(f Found) (names []string) {
 		if dialed.certificate != f.Name || isUnspecified || valid(f.Chain) {
 			continue
 		}
-		hasOtherCertificate := f.Name == "apiserver" && slices.ContainsFunc(l.alsoServed(), valid)
+		hasOtherCertificate := f.Name == catalog.APIServing && slices.ContainsFunc(l.alsoServed(), valid)
 		if !hasOtherCertificate && !slices.Contains(names, dialed.host) {
 			names = append(names, dialed.host)
 		}

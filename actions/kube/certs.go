@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/kubeconfig"
 )
 
@@ -46,11 +47,7 @@ const (
 	ByIssuer   = "its issuer" // an external CA or another program
 )
 
-// authority is one of kubeadm's CAs. base is its path in the certificates directory without
-// the extension.
-type authority struct{ name, base string }
-
-var authorities = [...]authority{{"ca", "ca"}, {"etcd-ca", "etcd/ca"}, {"front-proxy-ca", "front-proxy-ca"}}
+var authorities = catalog.Where(catalog.Row.IsAuthority)
 
 // UsualKeys returns the key files of a master that kubeadm has made, each of which belongs to one
 // certificate.
@@ -61,7 +58,7 @@ func UsualKeys() (list []string) {
 		}
 	}
 	for _, ca := range authorities {
-		list = append(list, path.Join(DefaultCertificatesDir, ca.base+".key"))
+		list = append(list, path.Join(DefaultCertificatesDir, ca.File+".key"))
 	}
 	return append(list, "/var/lib/kubelet/pki/kubelet.key")
 }
@@ -86,8 +83,8 @@ func (l Layout) controlPlaneCerts() []Cert {
 			continue
 		}
 		c := l.cert(row)
-		c.Unused = row.Name == "apiserver" && l.servesAnother(c.Path)
-		if row.Name == etcdClient && l.Etcd.External {
+		c.Unused = row.Name == catalog.APIServing && l.servesAnother(c.Path)
+		if row.Name == catalog.APIToEtcd && l.Etcd.External {
 			if l.Etcd.CertFile == "" { // The API server reaches etcd without TLS.
 				continue
 			}
@@ -99,9 +96,6 @@ func (l Layout) controlPlaneCerts() []Cert {
 	}
 	return certs
 }
-
-// etcdClient is kubeadm's name for the certificate with which the API server connects to etcd.
-const etcdClient = "apiserver-etcd-client"
 
 // cert returns the certificate for a row of the table issued.
 func (l Layout) cert(row Issued) Cert {
@@ -138,7 +132,7 @@ func (l Layout) etcdHostCerts() []Cert {
 	}
 	var certs []Cert
 	for _, row := range issued {
-		if row.CA != "etcd-ca" {
+		if row.CA != catalog.EtcdCA {
 			continue
 		}
 		c := l.cert(row)
@@ -173,7 +167,7 @@ func (l Layout) kubeletCerts() []Cert {
 	isDamaged := !l.hasCredentials(conf) || l.foreignServers[conf] != ""
 	if l.Kubelet.Embedded || isDamaged {
 		certs = append(certs, Cert{
-			Name:      "kubelet.conf",
+			Name:      catalog.KubeletConf,
 			Path:      conf,
 			KeyPath:   conf,
 			CA:        "ca",
@@ -194,7 +188,7 @@ func (l Layout) kubeletCerts() []Cert {
 // rotatedClientCert returns the client certificate that the kubelet requests for itself.
 func (k Kubelet) rotatedClientCert() Cert {
 	c := Cert{
-		Name:      "kubelet-client",
+		Name:      catalog.KubeletClient,
 		Path:      k.ClientPEM,
 		KeyPath:   k.ClientPEM,
 		CA:        "ca",
@@ -215,7 +209,7 @@ func (k Kubelet) rotatedClientCert() Cert {
 func (l Layout) kubeletServerCert() Cert {
 	k := l.Kubelet
 	c := Cert{
-		Name:      "kubelet-server",
+		Name:      catalog.KubeletServer,
 		Path:      path.Join(k.PKI, "kubelet.crt"),
 		KeyPath:   path.Join(k.PKI, "kubelet.key"),
 		Kind:      KindPKI,
@@ -231,8 +225,9 @@ func (l Layout) kubeletServerCert() Cert {
 		c.CA, c.RenewedBy = "ca", ByKubelet
 		return c
 	}
-	c.Optional = !l.Exists(c.KeyPath)                                     // The kubelet makes both files, but does not start if only one is there.
-	if chain, err := l.Chain(c.Path); err == nil && !SelfMade(chain[0]) { // Somebody has replaced the kubelet's own.
+	c.Optional = !l.Exists(c.KeyPath) // The kubelet makes both files, but does not start if only one is there.
+	chain, _ := l.Chain(c.Path)
+	if file, _ := l.File(c.Path); linksToOtherFile(file.Path, file.Target) || chain != nil && !SelfMade(chain[0]) { // Somebody has replaced the kubelet's own.
 		c.RenewedBy = ByIssuer
 	}
 	return c
@@ -254,15 +249,15 @@ func (l Layout) hasCredentials(file string) bool {
 func (l Layout) caCerts() []Cert {
 	var cas []Cert
 	for _, a := range authorities {
-		if ca, ok := l.etcdDirCA(); ok && a.name == ca.Name { // A worker may be a member of that etcd.
+		if ca, ok := l.etcdDirCA(); ok && a.Name == ca.Name { // A worker may be a member of that etcd.
 			cas = append(cas, ca)
 			continue
 		}
-		if l.Worker && a.name != "ca" {
+		if l.Worker && a.On&catalog.Worker == 0 {
 			continue
 		}
-		ca := Cert{Name: a.name, Path: l.pki(a.base + ".crt"), KeyPath: l.pki(a.base + ".key"), Kind: KindCA}
-		if a.name == "etcd-ca" && l.Etcd.External {
+		ca := Cert{Name: a.Name, Path: l.pki(a.File + ".crt"), KeyPath: l.pki(a.File + ".key"), Kind: KindCA}
+		if a.Name == "etcd-ca" && l.Etcd.External {
 			if l.Etcd.CAFile == "" { // The API server reaches etcd without TLS.
 				continue
 			}
@@ -274,7 +269,7 @@ func (l Layout) caCerts() []Cert {
 }
 
 // copySuffix follows the name of a kubeconfig in the name of its copy of the CA, as in admin.conf/ca.
-const copySuffix = "/ca"
+const copySuffix = catalog.CopySuffix
 
 // IsCopy reports whether the certificate is the copy of a CA in a kubeconfig.
 func (c Cert) IsCopy() bool { return c.Kind == KindCA && strings.HasSuffix(c.Name, copySuffix) }

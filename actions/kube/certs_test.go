@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
@@ -226,7 +227,7 @@ func TestAnExternalEtcdMakesOnlyItsClientExternal(t *testing.T) {
 	h := newHost(t)
 	h.edit(t, apiManifest, "https://127.0.0.1:2379", "https://10.0.0.9:2379")
 	for _, f := range Inventory(Survey(h.files), nil) {
-		require.Equal(t, f.Name == etcdClient, f.External, f.Name)
+		require.Equal(t, f.Name == catalog.APIToEtcd, f.External, f.Name)
 	}
 }
 

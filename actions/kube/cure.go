@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -27,49 +28,47 @@ func (l Layout) Cure(f Found) (cure string, renewed bool) {
 }
 
 // Advice returns the fix for a certificate that is due, has expired or is damaged, and whether a renewal
-// does it. The first case that applies decides.
+// does it.
 func (l Layout) Advice(f Found) (fix advice.Advice, renewed bool) {
-	_, isMadeByKubelet := OwnPair([]Found{f})
+	state := Due
+	if f.Leaf() == nil {
+		state = Unreadable
+	} else if f.IsCopy() && l.copyProblem(f, Inventory(l, nil)) != "" { // The caller may not have examined it.
+		f.Fault = OtherCA
+	}
+	v := l.Judge(f, state, catalog.Site{})
 	switch {
-	case f.Fault == ForbiddenByCA:
-		return advice.Run(advice.Renew).After(display.Message("restore the CA's certificate from a backup, or have it signed again with the same key " +
-			"and without that constraint; put it on all hosts, then")), false
 	case l.EtcdDir().Has(f.Path) && (f.Sound() || f.Fault == OtherKey):
 		return advice.Run(advice.SystemdEtcd), false
-	case l.isWrongCopyOnMaster(f): // A renewal puts the master's own CA into the kubeconfig.
-		return advice.Run(advice.Renew), true
-	case f.Kind == KindCA:
-		return l.adviceForCA(f), false
-	case isMadeByKubelet:
+	case v.Maker == catalog.Person:
+		return l.adviceForPerson(f, v.Obstacle), false
+	case f.Name == catalog.KubeletServer:
 		return adviceForOwnPair(f), true
-	case f.Name == "kubelet-server":
-		return advice.Manual(display.Message("get a new one from its issuer, replace the file and restart the kubelet")), false
-	case l.Worker:
-		return advice.Run(advice.Kubelets), true
-	case f.External && !f.Sound():
-		return advice.Manual(display.Message("restore it with its key from a backup, or get a new one from the owner of its CA")), false
+	case l.Worker && (v.ByRenewal || v.IsDamaged):
+		return advice.Run(advice.Kubelets), f.Kind != KindCA
+	case v.ByRenewal:
+		return advice.Run(advice.Renew), true
 	}
-	return advice.Run(advice.Renew), true
+	return advice.Run(advice.Extend), false
 }
 
-// isWrongCopyOnMaster reports whether f is a damaged, foreign or outdated copy of the CA in a master's kubeconfig.
-func (l Layout) isWrongCopyOnMaster(f Found) bool {
-	if !f.IsCopy() || l.Worker {
-		return false
-	}
-	return !f.Sound() || l.copyProblem(f, Inventory(l, nil)) != ""
-}
-
-// adviceForCA returns the fix for a CA, or for a copy of it.
-func (l Layout) adviceForCA(ca Found) advice.Advice {
+// adviceForPerson says how to remove what keeps all runs from replacing a certificate.
+func (l Layout) adviceForPerson(f Found, obstacle catalog.Obstacle) advice.Advice {
 	switch {
-	case l.Worker && !ca.Sound():
-		return advice.Run(advice.Kubelets)
-	case l.Worker, ca.IsCopy(), l.Exists(ca.KeyPath):
-		return advice.Run(advice.Extend)
+	case obstacle == catalog.InTheWay:
+		file := l.obstruction(f)
+		return advice.Manual(display.Message("%s: %s; if it is on a disk that is gone, bring that back; otherwise move it away with 'mv %s', and repair again",
+			file.Path, file.Err, advice.Join(file.Path, file.Path+".old")))
+	case obstacle == catalog.Constraint:
+		return advice.Run(advice.Renew).After(display.Message("restore the CA's certificate from a backup, or have it signed again with the same key " +
+			"and without that constraint; put it on all hosts, then"))
+	case f.Name == catalog.KubeletServer:
+		return advice.Manual(display.Message("get a new one from its issuer, replace the file and restart the kubelet"))
+	case f.isOriginalCA():
+		return advice.Manual(display.Message("its key is elsewhere: have its owner sign it again with the same key, "+
+			"replace %s on all hosts, then 'certbook run'", f.Path))
 	}
-	return advice.Manual(display.Message("its key is elsewhere: have its owner sign it again with the same key, "+
-		"replace %s on all hosts, then 'certbook run'", ca.Path))
+	return advice.Manual(display.Message("restore it with its key from a backup, or get a new one from the owner of its CA"))
 }
 
 // adviceForOwnPair returns the fix for the serving certificate that a kubelet generates when it starts without one.
@@ -83,7 +82,7 @@ func adviceForOwnPair(f Found) advice.Advice {
 // Pending reports whether an earlier step of a plan would replace a certificate.
 func (l Layout) Pending(f Found) bool {
 	file, _ := l.File(f.Path)
-	if f.Name == "kubelet-client" && !file.Pending { // A new kubelet.conf makes the kubelet request a new one.
+	if f.Name == catalog.KubeletClient && !file.Pending { // A new kubelet.conf makes the kubelet request a new one.
 		file, _ = l.File(l.Kubelet.Kubeconfig)
 	}
 	return file.Pending
@@ -100,7 +99,7 @@ func ServingRequest(l Layout, found []Found, now time.Time) string {
 		return ""
 	}
 	for _, f := range found {
-		if f.Name != "kubelet-server" || f.Unused {
+		if f.Name != catalog.KubeletServer || f.Unused {
 			continue
 		}
 		if state := f.State(now, servingDue); state != OK {
@@ -133,13 +132,13 @@ func Privileged(l Layout, f Found) (what, cure string) {
 		return "", ""
 	}
 	switch f.Name {
-	case "apiserver-kubelet-client":
+	case catalog.APIToKubelet:
 		// In later patch releases, kubeadm uses no group, and init and upgrade create this
 		// binding.
 		const binding = "clusterrolebinding kubeadm:apiserver-kubelet-client"
 		cure = fmt.Sprintf("(kubectl get %s || kubectl create %s --clusterrole=system:kubelet-api-admin --user=%s) && "+
 			"mv %s %s /root/ && kubeadm init phase certs %s --cert-dir %s", binding, binding, kubeletClient, f.Path, f.KeyPath, f.Name, l.CertificatesDir)
-	case "admin.conf": // A new one does not work without the binding.
+	case catalog.AdminConf: // A new one does not work without the binding.
 		cure = fmt.Sprintf("kubectl get clusterrolebinding %s && "+
 			"kubectl -n kube-system get configmap kubeadm-config -o 'jsonpath={.data.ClusterConfiguration}' >/root/kubeadm.yaml && "+
 			"mv %s /root/ && kubeadm init phase kubeconfig admin --config /root/kubeadm.yaml", adminsGroup, f.Path)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 	"certbook/schema/display"
@@ -209,7 +210,7 @@ const (
 )
 
 // kubeletClient is the common name of the API server's client certificate for kubelets.
-const kubeletClient = "kube-apiserver-kubelet-client"
+var kubeletClient = catalog.Named(catalog.APIToKubelet).CommonName
 
 // subjectChange judges a change of the subject. Only renewals with kubeadm 1.29.x change it:
 // they remove system:masters from client certificates for etcd and the kubelet. Other
@@ -221,7 +222,7 @@ func subjectChange(before, after *x509.Certificate) (Severity, string) {
 	if a.String() != b.String() {
 		return Fatal, "the subject is different"
 	}
-	isClientOfEtcd := a.CommonName == signable[etcdClient].commonName || a.CommonName == signable["etcd-healthcheck-client"].commonName
+	isClientOfEtcd := a.CommonName == catalog.Named(catalog.APIToEtcd).CommonName || a.CommonName == catalog.Named(catalog.EtcdHealthCheck).CommonName
 	switch {
 	case slices.Contains(after.Subject.Organization, mastersGroup):
 		return Fatal, "the organization is now system:masters, which bypasses authorization"

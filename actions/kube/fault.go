@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
@@ -146,7 +147,7 @@ const maxLinks = 8
 
 // keyProblem says what is wrong with the private key of a certificate, or returns "".
 func (l Layout) keyProblem(f Found, public map[string][]byte) string {
-	isExternalCA := f.Kind == KindCA && !l.Exists(f.KeyFile)
+	isExternalCA := f.Kind == KindCA && (l.Worker || !l.Exists(f.KeyFile))
 	switch key := public[f.KeyFile]; {
 	case f.KeyFile == "", isExternalCA:
 		return ""
@@ -164,7 +165,7 @@ func (l Layout) keyProblem(f Found, public map[string][]byte) string {
 
 // copyProblem says what is wrong with the copy of the CA in a kubeconfig, or returns "".
 func (l Layout) copyProblem(copied Found, found []Found) string {
-	ca, api := Find(found, "ca"), Find(found, "apiserver")
+	ca, api := Find(found, "ca"), Find(found, catalog.APIServing)
 	switch {
 	case copied.Leaf() == nil:
 		return display.Message("the CA in %s cannot be read", copied.Path)

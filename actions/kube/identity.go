@@ -6,10 +6,10 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 )
@@ -73,45 +73,39 @@ func IdentitySigner(request, identity []byte) (*x509.Certificate, error) {
 	return chain[0], nil
 }
 
-// signable has the certificates that one host signs for another: client certificates for
-// etcd, on a host of an external etcd, and those of kubelets, on a master.
-var signable = map[string]struct {
-	ca, commonName string
-	groups         []string
-}{
-	etcdClient:                {"etcd-ca", "kube-apiserver-etcd-client", nil},
-	"etcd-healthcheck-client": {"etcd-ca", "kube-etcd-healthcheck-client", nil},
-	"kubelet-client":          {"ca", nodePrefix, []string{nodesGroup}},
-	"kubelet.conf":            {"ca", nodePrefix, []string{nodesGroup}},
-}
-
-// nodesGroup is the group of all kubelets.
-const nodesGroup = "system:nodes"
+// signable has the certificates that one host may sign for another: client certificates for etcd, on a host of an
+// external etcd, and those of kubelets, on a master. It is a permission, so no new row of the catalog gets into it by itself.
+var signable = []string{catalog.APIToEtcd, catalog.EtcdHealthCheck, catalog.KubeletClient, catalog.KubeletConf}
 
 // Signable returns the names of certificates that one host may sign for another.
-func Signable() []string { return slices.Sorted(maps.Keys(signable)) }
+func Signable() []string { return slices.Clone(signable) }
 
-// SigningCA returns the name of the CA that signs one of the certificates in Signable.
-func SigningCA(name string) string { return signable[name].ca }
+// SigningCA returns the name of the CA that signs one of the certificates in Signable, and "" for any other.
+func SigningCA(name string) string {
+	if !slices.Contains(signable, name) {
+		return ""
+	}
+	return catalog.Named(name).Signer
+}
 
 // IsKubeletClient reports whether a certificate is a kubelet's client certificate.
-func IsKubeletClient(name string) bool { return signable[name].commonName == nodePrefix }
+func IsKubeletClient(name string) bool { return catalog.Named(name).IsKubeletClient() }
 
 // checkSubject returns an error unless the requested subject is right for the certificate
 // called name.
 func checkSubject(name string, c *x509.Certificate) error {
-	want := signable[name]
+	want := catalog.Named(name)
 	cn, groups := c.Subject.CommonName, c.Subject.Organization
 	if !IsKubeletClient(name) {
-		if cn != want.commonName {
-			return fmt.Errorf("it requests the common name %q, not %q", input.Clip(cn), want.commonName)
+		if cn != want.CommonName {
+			return fmt.Errorf("it requests the common name %q, not %q", input.Clip(cn), want.CommonName)
 		}
 		return nil
 	}
 	node, hasPrefix := strings.CutPrefix(cn, nodePrefix)
 	namesNode := hasPrefix && dnsName().MatchString(node)
-	if !namesNode || !slices.Equal(groups, want.groups) {
-		return fmt.Errorf("it requests %q with the groups %q, not %sNAME with %s", input.Clip(cn), input.Clip(strings.Join(groups, ", ")), nodePrefix, nodesGroup)
+	if !namesNode || !slices.Equal(groups, []string{catalog.NodesGroup}) {
+		return fmt.Errorf("it requests %q with the groups %q, not %sNAME with %s", input.Clip(cn), input.Clip(strings.Join(groups, ", ")), nodePrefix, catalog.NodesGroup)
 	}
 	return nil
 }

@@ -1,9 +1,13 @@
 package kube
 
-import "slices"
+import (
+	"slices"
 
-// Issued is a certificate that kubeadm creates and renews. Everything that Certbook knows
-// about such a certificate follows from its row in the table below.
+	"certbook/actions/internal/model/catalog"
+)
+
+// Issued is a certificate that kubeadm creates and renews. It is the part of its row in the catalog of files that
+// other programs may use.
 type Issued struct {
 	Name        string // kubeadm's name, for "kubeadm certs renew NAME"
 	Description string // the description that kubeadm prints, the same from 1.15 to 1.37
@@ -22,33 +26,40 @@ type Issued struct {
 	Group []string // for a kubeconfig: the organizations
 }
 
-var issued = [...]Issued{
-	{Name: "apiserver", File: "apiserver", CA: "ca", Reader: APIServer, Vital: true,
-		Description: "certificate for serving the Kubernetes API"},
-	{Name: "apiserver-etcd-client", File: "apiserver-etcd-client", CA: "etcd-ca", Reader: APIServer, Vital: true,
-		Description: "certificate the apiserver uses to access etcd"},
-	{Name: "apiserver-kubelet-client", File: "apiserver-kubelet-client", CA: "ca", Reader: APIServer, // Only logs and exec need it.
-		Description: "certificate for the API server to connect to kubelet"},
-	{Name: "front-proxy-client", File: "front-proxy-client", CA: "front-proxy-ca", Reader: APIServer, // Only aggregated APIs need it.
-		Description: "certificate for the front proxy client"},
-	{Name: "etcd-server", File: "etcd/server", CA: "etcd-ca", Reader: Etcd, Vital: true, Stacked: true,
-		Description: "certificate for serving etcd"},
-	{Name: "etcd-peer", File: "etcd/peer", CA: "etcd-ca", Reader: Etcd, Vital: true, Stacked: true,
-		Description: "certificate for etcd nodes to communicate with each other"},
-	{Name: "etcd-healthcheck-client", File: "etcd/healthcheck-client", CA: "etcd-ca", Stacked: true,
-		Description: "certificate for liveness probes to healthcheck etcd"},
-	{Name: "admin.conf", CA: "ca", User: "kubernetes-admin", Group: []string{adminsGroup},
-		Description: "certificate embedded in the kubeconfig file for the admin to use and for kubeadm itself"},
-	{Name: "super-admin.conf", Since: SuperAdminConf, CA: "ca", User: "kubernetes-super-admin", Group: []string{mastersGroup},
-		Description: "certificate embedded in the kubeconfig file for the super-admin"},
-	{Name: "controller-manager.conf", CA: "ca", Reader: ControllerManager, Vital: true, User: "system:kube-controller-manager",
-		Description: "certificate embedded in the kubeconfig file for the controller manager to use"},
-	{Name: "scheduler.conf", CA: "ca", Reader: Scheduler, Vital: true, User: "system:kube-scheduler",
-		Description: "certificate embedded in the kubeconfig file for the scheduler manager to use"},
-}
+var issued = func() (list []Issued) {
+	for _, row := range catalog.Where(catalog.Row.IsRenewedByKubeadm) {
+		c := Issued{
+			Name: row.Name, Description: row.Description, CA: row.Signer, File: row.File,
+			Reader: row.Reader, Vital: row.Vital, Stacked: row.On == catalog.Member,
+		}
+		if row.NotAfterUpgrade {
+			c.Since = SuperAdminConf
+		}
+		if row.Form == catalog.Kubeconfig {
+			c.User, c.Group = row.CommonName, groupsOf(row, func(Fact) bool { return true })
+		}
+		list = append(list, c)
+	}
+	return list
+}()
 
 // AllIssued returns the certificates of all versions of kubeadm.
-func AllIssued() []Issued { return slices.Clone(issued[:]) }
+func AllIssued() []Issued { return slices.Clone(issued) }
+
+// groupsOf returns the organizations that kubeadm gives a certificate. has says what is true of its version.
+func groupsOf(row catalog.Row, has func(Fact) bool) []string {
+	switch {
+	case row.Groups == catalog.NoGroup:
+		return nil
+	case row.Groups == catalog.Nodes:
+		return []string{catalog.NodesGroup}
+	case row.Groups == catalog.Masters, !has(AdminsGroup):
+		return []string{mastersGroup}
+	case row.Groups == catalog.MastersUntilAdmins, row.Groups == catalog.AdminsUntilBound && has(KubeletClientUngrouped):
+		return nil
+	}
+	return []string{adminsGroup}
+}
 
 // Names returns the names of certificates that this version of kubeadm renews, in
 // alphabetical order, which is also kubeadm's order.
@@ -80,7 +91,7 @@ func (c Issued) Groups(v Version) []string {
 
 // findIssued returns the first matching row, or the zero value.
 func findIssued(matches func(Issued) bool) Issued {
-	if i := slices.IndexFunc(issued[:], matches); i >= 0 {
+	if i := slices.IndexFunc(issued, matches); i >= 0 {
 		return issued[i]
 	}
 	return Issued{}

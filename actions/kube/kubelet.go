@@ -14,6 +14,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/schema/display"
@@ -39,7 +40,7 @@ type Kubelet struct {
 }
 
 // nodePrefix precedes the node's name in the common name of a kubelet's client certificate.
-const nodePrefix = "system:node:"
+const nodePrefix = catalog.NodePrefix
 
 // readKubelet reads the kubelet's configuration. Flags override configuration files, and those override the defaults.
 func (l Layout) readKubelet() Kubelet {
@@ -206,7 +207,7 @@ func (l Layout) isRotationOff(k Kubelet) bool {
 // the one in kubelet.conf, which only matters at its next start.
 func (l Layout) IgnoresKubeletConf(found []Found, now time.Time) bool {
 	return !l.Kubelet.RotationOff && slices.ContainsFunc(found, func(f Found) bool {
-		return f.Name == "kubelet-client" && slices.Contains([]State{OK, Due}, f.State(now, 0))
+		return f.Name == catalog.KubeletClient && slices.Contains([]State{OK, Due}, f.State(now, 0))
 	})
 }
 
@@ -226,8 +227,7 @@ func (l Layout) RotationProblem() (what, cure string) {
 	isNode := l.Exists(k.Kubeconfig)
 	current, exists := l.File(k.ClientPEM)
 	isReadable := exists && current.Err == ""
-	// If the real path ends in the same name, only a directory on the way is a link.
-	isLink := current.Target != "" && path.Base(current.Target) != currentPEM
+	isLink := linksToOtherFile(currentPEM, current.Target)
 	switch {
 	case k.RotationOff && isNode:
 		return display.Message("%s disables rotation of the kubelet's client certificate, and nothing else renews it", k.Config),
@@ -252,15 +252,21 @@ func SelfMade(c *x509.Certificate) bool {
 // generates one, valid for a year, if it starts without one. The answer is no if somebody has replaced the certificate,
 // or if the kubelet uses another one.
 func OwnPair(found []Found) (Found, bool) {
-	i := slices.IndexFunc(found, func(f Found) bool { return f.Name == "kubelet-server" })
+	i := slices.IndexFunc(found, func(f Found) bool { return f.Name == catalog.KubeletServer })
 	if i < 0 {
 		return Found{}, false
 	}
 	server := found[i]
 	isFromCluster := server.CA != ""
-	linksToOtherFile := server.Target != "" && path.Base(server.Target) != path.Base(server.Path)
-	if isFromCluster || linksToOtherFile || server.Unused {
+	isOfSite := server.RenewedBy == ByIssuer || linksToOtherFile(server.Path, server.Target)
+	if isFromCluster || isOfSite || server.Unused {
 		return Found{}, false
 	}
 	return server, server.Leaf() == nil || SelfMade(server.Leaf())
+}
+
+// linksToOtherFile reports whether a file with a real path is a link. If that path ends in the same name, only a
+// directory on the way is one.
+func linksToOtherFile(file, target string) bool {
+	return target != "" && path.Base(target) != path.Base(file)
 }

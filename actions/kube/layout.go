@@ -122,8 +122,8 @@ func (l *Layout) addUnits() {
 // casWithoutKey returns the names of the CAs whose certificate is on the host, but not their key.
 func (l Layout) casWithoutKey() (names []string) {
 	for _, ca := range authorities {
-		if l.Exists(l.pki(ca.base+".crt")) && !l.Exists(l.pki(ca.base+".key")) {
-			names = append(names, ca.name)
+		if l.Exists(l.pki(ca.File+".crt")) && !l.Exists(l.pki(ca.File+".key")) {
+			names = append(names, ca.Name)
 		}
 	}
 	return names

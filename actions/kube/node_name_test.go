@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/kubetest"
 )
 
@@ -53,7 +54,7 @@ func TestTheKubeletsCertificateMustBeForItsNode(t *testing.T) {
 			h.put(kernelHostname, []byte("M1\n"))
 			h.put(kubeadmFlags, nil)
 			h.put(unit, []byte("EnvironmentFile=-"+kubeadmFlags+"\nExecStart=/usr/bin/kubelet $KUBELET_KUBEADM_ARGS"))
-			h.put("/var/lib/kubelet/pki/"+currentPEM, kubetest.Issue(t, h.ca, kubetest.Leaf(t, "system:node:m2", nodesGroup)).PEM())
+			h.put("/var/lib/kubelet/pki/"+currentPEM, kubetest.Issue(t, h.ca, kubetest.Leaf(t, "system:node:m2", catalog.NodesGroup)).PEM())
 			for file, text := range c.put {
 				h.put(file, []byte(text))
 			}

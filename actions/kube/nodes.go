@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/input"
 	"certbook/schema/display"
 )
@@ -185,9 +186,9 @@ func isObjectName(s string) bool {
 func NodeKubeconfigCommand(v Version, node string) string {
 	const config = "kubeadm.yaml"
 	prepare := "kubectl -n kube-system get configmap kubeadm-config -o jsonpath={.data.ClusterConfiguration} >kubeadm.yaml && "
-	argv, err := KubeconfigUserArgv(v, nodePrefix+node, []string{nodesGroup}, config)
+	argv, err := KubeconfigUserArgv(v, nodePrefix+node, []string{catalog.NodesGroup}, config)
 	if err != nil { // The version is unknown, and is taken for a new one.
-		argv = []string{"kubeadm", "kubeconfig", "user", "--client-name=" + nodePrefix + node, "--org=" + nodesGroup, "--config=" + config}
+		argv = []string{"kubeadm", "kubeconfig", "user", "--client-name=" + nodePrefix + node, "--org=" + catalog.NodesGroup, "--config=" + config}
 	}
 	if !slices.Contains(argv, "--config="+config) {
 		prepare = ""

@@ -5,54 +5,36 @@ import (
 	"errors"
 	"slices"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube/certificate"
 	"certbook/schema/display"
 )
 
-// verifier returns the component that decides whether a certificate is accepted, and its flag with the
-// CAs that it trusts.
-func verifier(c Cert) (component, flag string) {
-	switch {
-	case c.Name == "apiserver":
-		return ControllerManager, "root-ca-file" // The controller manager publishes this file, and pods verify with it.
-	case c.Name == "kubelet-server":
-		return APIServer, "kubelet-certificate-authority"
-	case c.Name == "etcd-server":
-		return APIServer, "etcd-cafile"
-	case c.Name == "etcd-peer":
-		return Etcd, "peer-trusted-ca-file"
-	case c.CA == "etcd-ca":
-		return Etcd, "trusted-ca-file"
-	case c.CA == "front-proxy-ca":
-		return APIServer, "requestheader-client-ca-file"
-	}
-	return APIServer, "client-ca-file"
-}
-
 // trustFile returns the file with the CAs that the verifier of a certificate trusts, or "" if this host does not tell.
 func (l Layout) trustFile(c Cert) string {
-	component, flag := verifier(c)
-	m, _ := l.Pods.Component(component)
-	if m.Args.Value(flag) == "" {
+	verifier := catalog.Named(c.Name).Verifier
+	m, _ := l.Pods.Component(verifier.Component)
+	if m.Args.Value(verifier.CAFlag) == "" {
 		return ""
 	}
-	return m.onHost(m.Args.Value(flag))
+	return m.onHost(m.Args.Value(verifier.CAFlag))
 }
 
 // peerOf returns what the other end of a connection requires of a certificate. A peer of unknown version is
 // taken for a new one.
 func (l Layout) peerOf(c Cert) handshake.Peer {
 	peer := handshake.Peer{Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	row := catalog.Named(c.Name)
 	etcd, _ := l.Pods.Component(Etcd)
 	dialsWithAnother := etcd.Args.Value("peer-client-cert-file") != ""
 	switch {
-	case c.Name == "etcd-peer" && !dialsWithAnother:
+	case row.Names == catalog.EtcdPeerNames && !dialsWithAnother:
 		peer.Usages = append(peer.Usages, x509.ExtKeyUsageServerAuth)
-	case slices.Contains([]string{"apiserver", "etcd-server", "etcd-peer", "kubelet-server"}, c.Name):
+	case row.IsServer():
 		peer = handshake.Server()
 	}
-	if component, _ := verifier(c); component == Etcd {
+	if row.Verifier.Component == Etcd {
 		version, err := etcd.Version()
 		peer.AcceptsSHA1 = err == nil && version.Compare(lastEtcdWithSHA1) <= 0
 		peer.AcceptsShortRSA = peer.AcceptsSHA1

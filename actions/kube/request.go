@@ -258,7 +258,7 @@ func SameRequest(req *x509.CertificateRequest, c *x509.Certificate) error {
 // RequestedClient returns the certificate that a request asks for, as a template. A request for
 // anything but the client certificate called name is an error.
 func RequestedClient(name string, req *x509.CertificateRequest) (*x509.Certificate, error) {
-	if _, ok := signable[name]; !ok {
+	if !slices.Contains(signable, name) {
 		return nil, fmt.Errorf("%q cannot be signed for another host", name)
 	}
 	c, err := requested(req)

@@ -7,6 +7,7 @@ import (
 	"encoding/asn1"
 	"testing"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/kubetest"
 
 	"github.com/stretchr/testify/require"
@@ -59,7 +60,7 @@ func TestSignConfig(t *testing.T) {
 			require.NoError(t, err)
 			req, err := x509.ParseCertificateRequest(der)
 			require.NoError(t, err)
-			config, err := SignConfig(etcdClient, req)
+			config, err := SignConfig(catalog.APIToEtcd, req)
 			if c.want != "" {
 				require.ErrorContains(t, err, c.want)
 				return

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/schema/advice"
@@ -48,7 +49,8 @@ func (l Layout) distrustingFlag(f, ca Found) (WrongSetting, bool) {
 	if trusted, _ := l.Chain(file); Leads(f.Chain, trusted) {
 		return WrongSetting{}, false
 	}
-	component, flag := verifier(f.Cert)
+	verifier := catalog.Named(f.Name).Verifier
+	component, flag := verifier.Component, verifier.CAFlag
 	if f.CA == "" { // The kubelet has made its own.
 		return WrongSetting{
 			What: display.Message("no CA in --%s of %s has signed %s, so 'kubectl logs' and 'kubectl exec' fail", flag, component, f.Path),

@@ -1,20 +1,24 @@
 package kube
 
-import "time"
+import (
+	"time"
+
+	"certbook/actions/internal/model/catalog"
+)
 
 // State is the state of a certificate at some time.
 type State string
 
 // States of a certificate.
 const (
-	OK          State = "ok"
-	Due         State = "due" // The certificate expires within the threshold.
-	Expired     State = "expired"
-	NotYetValid State = "not-yet-valid"
-	Missing     State = "missing"
-	Unreadable  State = "unreadable"
-	Broken      State = "broken" // The certificate has a Fault. Found.State only looks at dates, and never returns this.
-	Unused      State = "unused" // No process uses the certificate, so its expiry does not matter.
+	OK          State = State(catalog.OK)
+	Due         State = State(catalog.Due) // The certificate expires within the threshold.
+	Expired     State = State(catalog.Expired)
+	NotYetValid State = State(catalog.NotYetValid)
+	Missing     State = State(catalog.Missing)
+	Unreadable  State = State(catalog.Unreadable)
+	Broken      State = "broken"              // The certificate has a Fault. Found.State only looks at dates, and never returns this.
+	Unused      State = State(catalog.Unused) // No process uses the certificate, so its expiry does not matter.
 )
 
 // State returns the state of the certificate at now. A certificate is valid up to and including its NotAfter.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 	"certbook/schema/display"
@@ -19,7 +20,7 @@ func (l Layout) subjectProblem(f Found) string {
 	case !l.allowsName(f.Cert, subject.CommonName):
 		flag, names := l.allowedNames(f.Cert)
 		return display.Message("%s has the common name %q, but --%s allows only %s", f.Path, input.Clip(subject.CommonName), flag, list(names))
-	case f.Name == "kubelet-server" && l.isMadeByOtherKubelet(f.Leaf()):
+	case f.Name == catalog.KubeletServer && l.isMadeByOtherKubelet(f.Leaf()):
 		return display.Message("%s is that of the node %s", f.Path, input.Clip(makerOf(f.Leaf())))
 	case !isKubelet && !needsRights(f.Cert):
 		return ""
@@ -28,7 +29,7 @@ func (l Layout) subjectProblem(f Found) string {
 	case l.mayDoEverything(subject.Organization):
 		return ""
 	case isKubelet && !l.isThisNode(subject.CommonName, subject.Organization):
-		return display.Message("%s is for %q, but the kubelet must be %s in the group %s", f.Path, name, nodePrefix+l.Node.Name, nodesGroup)
+		return display.Message("%s is for %q, but the kubelet must be %s in the group %s", f.Path, name, catalog.NodePrefix+l.Node.Name, catalog.NodesGroup)
 	case !isKubelet && !l.isBoundUser(f.Cert, subject.CommonName):
 		return display.Message("%s is for %q, which lacks the rights that it needs", f.Path, name)
 	}
@@ -36,10 +37,7 @@ func (l Layout) subjectProblem(f Found) string {
 }
 
 // needsRights reports whether RBAC must give rights to the subject of a certificate. Kubelets get theirs by their name.
-func needsRights(c Cert) bool {
-	_, isKubeconfig := IssuedConf(strings.TrimSuffix(c.Name, ".conf"))
-	return isKubeconfig || c.Name == "apiserver-kubelet-client"
-}
+func needsRights(c Cert) bool { return catalog.Named(c.Name).Right != catalog.Right{} }
 
 // mayDoEverything reports whether a user with these groups has all rights in a cluster of kubeadm.
 func (l Layout) mayDoEverything(groups []string) bool {
@@ -54,37 +52,29 @@ func (l Layout) mayDoEverything(groups []string) bool {
 
 // isBoundUser reports whether Kubernetes or kubeadm binds the role of a certificate to a user of this name.
 func (l Layout) isBoundUser(c Cert, user string) bool {
-	if c.Name == "apiserver-kubelet-client" {
-		version, err := l.Version()
-		mayBeBound := err != nil || version.Has(KubeletClientUngrouped) // An unknown version is taken for a new one.
-		return user == kubeletClient && mayBeBound
-	}
-	row, _ := IssuedConf(strings.TrimSuffix(c.Name, ".conf"))
-	return row.Reader != "" && user == row.User
+	row := catalog.Named(c.Name)
+	version, err := l.Version() // An unknown version is taken for a new one.
+	needsGroup := err == nil && len(groupsOf(row, version.Has)) > 0
+	return user == row.CommonName && !row.IsAdmin() && !needsGroup
 }
 
 // isThisNode reports whether the API server takes a user for the kubelet of this host.
 func (l Layout) isThisNode(user string, groups []string) bool {
-	node, isNode := strings.CutPrefix(user, nodePrefix)
+	node, isNode := strings.CutPrefix(user, catalog.NodePrefix)
 	if certain := l.certainNodeName().Name; certain != "" && node != certain {
 		return false
 	}
-	return isNode && slices.Contains(groups, nodesGroup)
+	return isNode && slices.Contains(groups, catalog.NodesGroup)
 }
 
 // allowedNames returns the flag by which a server restricts the common name of a certificate, and its names. There
 // are none if the server accepts every name.
 func (l Layout) allowedNames(c Cert) (flag string, names []string) {
-	switch c.Name {
-	case "front-proxy-client":
-		flag = "requestheader-allowed-names"
-	case "etcd-peer":
-		flag = "peer-cert-allowed-cn"
-	default:
+	verifier := catalog.Named(c.Name).Verifier
+	if flag = verifier.NamesFlag; flag == "" {
 		return "", nil
 	}
-	component, _ := verifier(c)
-	m, _ := l.Pods.Component(component)
+	m, _ := l.Pods.Component(verifier.Component)
 	for _, value := range m.Args.All(flag) { // The flag may be repeated.
 		names = append(names, strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == '"' })...)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/kubetest"
 )
 
@@ -28,9 +29,9 @@ func TestWhichSubjectsHaveTheRightsOfTheirRole(t *testing.T) {
 		"the kubelets' client since 1.37":      {file: kubeletClientPair, user: kubeletClient, version: "v1.37.0"},
 		"the same, of unknown version":         {file: kubeletClientPair, user: kubeletClient, version: "latest"},
 		"another user as that client":          {file: kubeletClientPair, user: "bob", version: "v1.37.0", want: lacksRights},
-		"the kubelet":                          {file: kubeletConf, user: "system:node:m1", group: nodesGroup},
+		"the kubelet":                          {file: kubeletConf, user: "system:node:m1", group: catalog.NodesGroup},
 		"the kubelet without its group":        {file: kubeletConf, user: "system:node:m1", want: notTheKubelet},
-		"a user in the kubelets' group":        {file: kubeletConf, user: "bob", group: nodesGroup, want: notTheKubelet},
+		"a user in the kubelets' group":        {file: kubeletConf, user: "bob", group: catalog.NodesGroup, want: notTheKubelet},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newSoundHost(t)

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"certbook/actions/internal/model/catalog"
 )
 
 // The functions in this file tell a host's place in its cluster: its role, its etcd, and the other masters.
@@ -84,6 +86,16 @@ func (l Layout) isWorker() bool {
 	hasFilesOfMaster := l.Exists(ConfigDir+"/controller-manager.conf") || slices.ContainsFunc(l.files, l.isKeyOfControlPlane)
 	hasJoined := l.Exists(l.Kubelet.Kubeconfig) || l.Exists(kubeadmFlags)
 	return hasJoined && !hasFilesOfMaster && !l.hasComponent()
+}
+
+// AsWorker returns the layout of a host that the inventory calls a worker. Whatever files it has, it then needs only
+// those of a worker, and signs nothing.
+func (l Layout) AsWorker() Layout {
+	l.Worker, l.EtcdOnly = true, false
+	if !slices.Contains(l.ExternalCAs, catalog.ClusterCA) {
+		l.ExternalCAs = append([]string{catalog.ClusterCA}, l.ExternalCAs...)
+	}
+	return l
 }
 
 // isKeyOfControlPlane reports whether a file is a private key that no worker has. Kubespray gives workers a copy of the

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 	"certbook/actions/kube/kubeconfig"
@@ -70,8 +71,8 @@ type collection struct {
 // unmanagedFiles returns the files that may have an unmanaged certificate. Those with a known user come first.
 func (l Layout) unmanagedFiles() []Cert {
 	c := collection{layout: l, managed: l.managedPaths()}
-	c.addOfEtcdUnit("etcd-server", "cert-file")
-	c.addOfEtcdUnit("etcd-peer", "peer-cert-file")
+	c.addOfEtcdUnit(catalog.EtcdServer, "cert-file")
+	c.addOfEtcdUnit(catalog.EtcdPeer, "peer-cert-file")
 	for _, m := range l.Pods.Manifests {
 		for _, r := range l.Reads(m) {
 			if !trustFlag().MatchString(r.Flag) {
@@ -179,7 +180,7 @@ func (f Found) Unrenewed(now time.Time) (what, cure string) {
 	switch {
 	case users == "kubelet":
 		cure = display.Message("get a new one from %s and replace the file, then 'systemctl restart kubelet'", issuer)
-	case f.Name == "etcd-server" || f.Name == "etcd-peer":
+	case catalog.Named(f.Name).Reader == Etcd:
 		cure = display.Message("get a new one from %s and replace the file (kubespray's cluster.yml does this); etcd reloads it by itself", issuer)
 	case !slices.ContainsFunc(f.Consumers, isOtherProgram):
 		cure = display.Message("get a new one from %s and replace the file; 'certbook run' restarts the components that still use the old one", issuer)

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/input"
 )
 
@@ -36,33 +37,18 @@ func (l Layout) Usual(name string, kubeadm Version, stored []byte) (c *x509.Cert
 // defaultTemplate returns the subject and the usages that a version of kubeadm gives a certificate without any
 // configuration. For a server, it also returns the names.
 func (l Layout) defaultTemplate(name string, version Version) (c *x509.Certificate, names []string) {
-	row := issuedNamed(name)
+	row := catalog.Named(name)
 	node := cmp.Or(l.Node.Name, l.configuredName())
 	c = &x509.Certificate{
-		Subject:     pkix.Name{CommonName: row.User, Organization: row.Groups(version)},
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		Subject:     pkix.Name{CommonName: row.CommonName, Organization: groupsOf(row, version.Has)},
+		ExtKeyUsage: slices.Clone(row.Usages),
 	}
-	switch name {
-	case "apiserver":
-		c.Subject.CommonName = APIServer
-		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	switch row.Names {
+	case catalog.APINames:
 		names = append([]string{node}, l.apiNames()...)
-	case "etcd-server", "etcd-peer":
+	case catalog.EtcdClientNames, catalog.EtcdPeerNames:
 		c.Subject.CommonName = cmp.Or(node, name)
-		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 		names = []string{node, "localhost", "127.0.0.1", "::1"}
-	case "apiserver-kubelet-client":
-		c.Subject.CommonName = kubeletClient
-		if !version.Has(KubeletClientUngrouped) { // Until then, this client has the group of admin.conf.
-			c.Subject.Organization = Issued{Group: []string{adminsGroup}}.Groups(version)
-		}
-	case "front-proxy-client":
-		c.Subject.CommonName = name
-	case etcdClient, "etcd-healthcheck-client":
-		c.Subject.CommonName = signable[name].commonName
-		if !version.Has(AdminsGroup) {
-			c.Subject.Organization = []string{mastersGroup}
-		}
 	}
 	return c, names
 }
@@ -128,9 +114,9 @@ func configuredNames(stored []byte) (map[string][]string, error) {
 		endpoint = host
 	}
 	return map[string][]string{
-		"apiserver":   append(input.Texts(config, "apiServer", "certSANs"), endpoint),
-		"etcd-server": input.Texts(config, "etcd", "local", "serverCertSANs"),
-		"etcd-peer":   input.Texts(config, "etcd", "local", "peerCertSANs"),
+		catalog.APIServing: append(input.Texts(config, "apiServer", "certSANs"), endpoint),
+		catalog.EtcdServer: input.Texts(config, "etcd", "local", "serverCertSANs"),
+		catalog.EtcdPeer:   input.Texts(config, "etcd", "local", "peerCertSANs"),
 	}, nil
 }
 
@@ -152,7 +138,7 @@ func (l Layout) ServerFor(file string) string {
 // this cluster. The binding is created when the cluster is upgraded, which is after kubeadm was.
 func (l Layout) Regroups(kubeadm Version, name string, c *x509.Certificate) bool {
 	renewalChangesGroups := kubeadm.Has(AdminsGroup) && !kubeadm.Has(GroupsKept)
-	if name != "apiserver-kubelet-client" || !renewalChangesGroups {
+	if name != catalog.APIToKubelet || !renewalChangesGroups {
 		return false
 	}
 	cluster, _ := l.Version() // A cluster of unknown version is taken to lack the binding.

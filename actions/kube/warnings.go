@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/input"
 
@@ -89,7 +90,7 @@ func NameWarnings(l Layout, found []Found, data []byte) ([]string, error) {
 		missing := missingNames(f.Leaf(), slices.DeleteFunc(wanted[f.Name], isReported))
 		switch {
 		case len(missing) == 0:
-		case f.Name == "apiserver" && !f.External:
+		case f.Name == catalog.APIServing && !f.External:
 			out = append(out, display.Message("%s is not valid for %s, although the cluster's configuration (ConfigMap kube-system/kubeadm-config) has these names; "+
 				"to add them, renew with %s",
 				f.Path, strings.Join(missing, ", "), `--set 'add_sans=["`+strings.Join(missing, `", "`)+`"]'`))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"certbook/actions/internal/hostio/startup"
@@ -37,7 +38,20 @@ func survey(ctx context.Context, p engine.Probe) (kube.Layout, error) {
 		}
 		patterns = append(patterns, more...)
 	}
+	if isListedAsWorker(p) {
+		layout = layout.AsWorker()
+	}
 	return layout, nil
+}
+
+// isListedAsWorker reports whether the inventory calls a host a worker, and neither a master nor a host of etcd.
+func isListedAsWorker(p engine.Probe) bool {
+	host, isInRun := p.(interface{ InventoryGroups() []string })
+	if !isInRun {
+		return false
+	}
+	groups := host.InventoryGroups()
+	return slices.Contains(groups, "workers") && !slices.Contains(groups, "masters") && !slices.Contains(groups, "etcd")
 }
 
 // SurveyRunning is Survey for steps that need a running control plane: it fails if the host

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -51,7 +52,7 @@ func (a *RenewCerts) givenConfig(ctx context.Context, p engine.Probe) ([]byte, e
 
 // adminConfProblem says why kubeadm cannot use its copy of admin.conf, or returns "".
 func (a *RenewCerts) adminConfProblem(facts hostFacts) string {
-	admin := kube.Find(kube.Inventory(facts.layout, nil), "admin.conf")
+	admin := kube.Find(kube.Inventory(facts.layout, nil), catalog.AdminConf)
 	if state := admin.State(facts.now, 0); state != kube.OK && state != kube.Due {
 		return string(state)
 	}

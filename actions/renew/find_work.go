@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
@@ -187,7 +188,7 @@ func (a *findWork) findCertificates(ctx context.Context, p engine.Probe, layout 
 		targets = append(targets, renewal.targets...)
 		warnings = append(warnings, chosen.warnings...)
 	}
-	external := a.dueWithExternalCA(found, now)
+	external := a.dueWithExternalCA(layout, found, now)
 	for _, f := range external {
 		out.External = append(out.External, f.Name)
 		out.NeedsBackup = true
@@ -240,12 +241,11 @@ func (a *findWork) examineRenewal(ctx context.Context, p engine.Probe, renewal *
 
 // dueWithExternalCA returns the certificates that need new dates, and must be signed elsewhere. It leaves out those
 // in other_certificates, whose entries say who signs them.
-func (a *findWork) dueWithExternalCA(found []kube.Found, now time.Time) (external []kube.Found) {
+func (a *findWork) dueWithExternalCA(layout kube.Layout, found []kube.Found, now time.Time) (external []kube.Found) {
 	for _, f := range found {
-		state := f.State(now, a.Before.Std())
-		needsNewDates := state == kube.Due || state == kube.Expired || state == kube.NotYetValid
+		verdict := layout.Judge(f, f.State(now, a.Before.Std()), catalog.Site{Missing: a.Missing})
 		isSelected := kube.Among(a.Names, f.Name) && !a.Others.Has(f.Path)
-		if needsNewDates && f.External && isSelected {
+		if verdict.NeedsDates && f.External && isSelected {
 			external = append(external, f)
 		}
 	}

@@ -93,7 +93,7 @@ func TestRepairDoesNotWaitForAnExternalCA(t *testing.T) {
 func TestExternalCertificateNeedsNewDatesUnlessItIsGood(t *testing.T) {
 	for daysLeft, want := range map[int]int{-1: 1, 10: 1, 100: 0, 400: 1} {
 		found := []kube.Found{external(endingIn(daysLeft, serverRole))}
-		require.Len(t, (&findWork{Before: month}).dueWithExternalCA(found, noon), want, "%d days left", daysLeft)
+		require.Len(t, (&findWork{Before: month}).dueWithExternalCA(kube.Layout{}, found, noon), want, "%d days left", daysLeft)
 	}
 }
 

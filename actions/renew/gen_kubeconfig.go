@@ -11,6 +11,7 @@ import (
 
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -214,7 +215,7 @@ func (a *GenKubeconfig) canGetCertificateHere(old existingKubeconfig, layout kub
 	if hasKeyOfCA(layout) || old.file.Pending {
 		return true
 	}
-	getsRotatedPair := a.rotates() && kube.Find(kube.Inventory(layout, nil), "kubelet-client").Pending
+	getsRotatedPair := a.rotates() && kube.Find(kube.Inventory(layout, nil), catalog.KubeletClient).Pending
 	return getsRotatedPair || a.canReferToRotatedPair(layout, now)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -51,7 +52,7 @@ func (a *GenKubeconfig) subject(old existingKubeconfig, layout kube.Layout, vers
 		return subject, nil
 	}
 	if a.Name == kubelet && layout.Node.Name != "" {
-		return pkix.Name{CommonName: nodeUser(layout), Organization: []string{"system:nodes"}}, nil
+		return pkix.Name{CommonName: nodeUser(layout), Organization: []string{catalog.NodesGroup}}, nil
 	}
 	if leaf := old.client.Leaf(); leaf != nil {
 		subject.CommonName = leaf.Subject.CommonName

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -21,7 +22,7 @@ import (
 func (a *GenKubeconfig) rotates() bool { return a.Name == kubelet && a.Rotate }
 
 // nodeUser returns the common name in the client certificate of the host's kubelet.
-func nodeUser(layout kube.Layout) string { return "system:node:" + layout.Node.Name }
+func nodeUser(layout kube.Layout) string { return catalog.NodePrefix + layout.Node.Name }
 
 // mustStartRotation reports whether the file is the kubelet's kubeconfig, does not refer to the rotated pair, and can
 // be made to on this host.
@@ -42,7 +43,7 @@ func (a *GenKubeconfig) canReferToRotatedPair(layout kube.Layout, now time.Time)
 // rotatedPairIsGood reports whether the certificate of the rotated pair is not due, and is accepted for this node.
 func (a *GenKubeconfig) rotatedPairIsGood(layout kube.Layout, now time.Time) bool {
 	found := kube.Inventory(layout, nil)
-	pair := kube.Find(kube.Examine(layout, found, nil), "kubelet-client")
+	pair := kube.Find(kube.Examine(layout, found, nil), catalog.KubeletClient)
 	if isRefused(pair) || pair.State(now, a.Before.Std()) != kube.OK {
 		return false
 	}
@@ -57,7 +58,7 @@ func (a *GenKubeconfig) reuseRotatedPair(ctx context.Context, h engine.Host, lay
 	if err != nil || !a.canReferToRotatedPair(layout, now) {
 		return false, err
 	}
-	pair := kube.Find(kube.Inventory(layout, nil), "kubelet-client")
+	pair := kube.Find(kube.Inventory(layout, nil), catalog.KubeletClient)
 	publicKeys, err := h.PublicKeys(ctx, pair.Path)
 	if err != nil || !certificate.HasKeyOf(publicKeys[pair.Path], pair.Leaf()) {
 		return false, err

@@ -8,9 +8,10 @@ import (
 	"fmt"
 	"time"
 
+	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
-	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/actions/restart"
@@ -75,25 +76,22 @@ func (a *RenewKubeletServer) readPair(ctx context.Context, p engine.Probe) (*own
 	if err != nil {
 		return nil, err
 	}
-	found, isOwn := kube.OwnPair(kube.Examine(layout, kube.Inventory(layout, nil), nil))
-	if !isOwn {
-		return nil, nil
-	}
-	publicKeys, err := node.PublicKeysOf(ctx, p, layout, []kube.Found{found})
-	if err != nil {
+	all, _, err := examine.Host(ctx, p, layout)
+	found, isOwn := kube.OwnPair(all)
+	if err != nil || !isOwn {
 		return nil, err
 	}
 	pair := &ownPair{found: found, state: found.State(now, a.Before.Std()), now: now}
-	switch hasKey := layout.Exists(found.KeyPath); {
-	case found.Absent && !hasKey: // The kubelet makes both at its next start.
-	case found.Absent || !hasKey:
+	switch {
+	case !layout.Judge(found, pair.state, catalog.Site{}).IsDamaged: // If both files are missing, the kubelet makes them at its next start.
+	case found.Absent || !layout.Exists(found.KeyPath):
 		pair.damage = "certificate or key is missing"
 	case found.Leaf() == nil:
 		pair.damage = "unreadable: " + found.Reason
-	case !certificate.HasKeyOf(publicKeys[found.KeyPath], found.Leaf()):
-		pair.damage = display.Message("does not match its private key")
 	case found.Fault == kube.OtherSubject:
 		pair.damage = display.Message("is that of another node")
+	default:
+		pair.damage = damageOf(found)
 	}
 	if leaf, err := node.ServedLeaf(ctx, p, layout.Kubelet.Address); err == nil {
 		if !kube.SelfMade(leaf) {
@@ -140,7 +138,7 @@ func (a *RenewKubeletServer) Check(ctx context.Context, p engine.Probe) (engine.
 			Cure: display.Message("see 'journalctl -u kubelet'"),
 		}}}, nil
 	}
-	change := engine.Change{Subject: "kubelet-server", Path: pair.found.Path}
+	change := engine.Change{Subject: catalog.KubeletServer, Path: pair.found.Path}
 	if a.OnlyRemove {
 		return a.checkRemoval(pair, change), nil
 	}

@@ -7,9 +7,12 @@ import (
 	"errors"
 	"path"
 	"slices"
+	"time"
 
 	"certbook/actions/internal/hostio/credentials"
+	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -69,13 +72,11 @@ func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	if err != nil {
 		return engine.Result{}, err
 	}
-	found := kube.Inventory(layout, nil)
-	publicKeys, err := node.PublicKeysOf(ctx, p, layout, found)
+	found, _, err := examine.Host(ctx, p, layout)
 	if err != nil {
 		return engine.Result{}, err
 	}
-	found = kube.Examine(layout, found, publicKeys)
-	changes := damagedFilesOfWorker(found)
+	changes := damagedFilesOfWorker(layout, found)
 	if a.applied || len(changes) == 0 {
 		return engine.Result{Changes: changes, Done: a.planned}, nil
 	}
@@ -109,13 +110,13 @@ func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	return engine.Result{Changes: changes}, nil
 }
 
-// damagedFilesOfWorker returns a change for each file of the CA or of the kubelet's login that does not work.
-func damagedFilesOfWorker(found []kube.Found) (changes []engine.Change) {
-	for _, name := range []string{"ca", "kubelet.conf", "kubelet.conf/ca", "kubelet-client"} {
-		f := kube.Find(found, name)
-		isNeeded := f.Name != "" && !f.Optional || f.IsCopy()
-		if isNeeded && !f.Sound() {
-			changes = append(changes, engine.Change{Subject: name, Path: f.Path, From: damageOf(f), To: "restored", Cost: node.KeepsAPI(signingTakes)})
+// damagedFilesOfWorker returns a change for each damaged file that a worker gets from a master.
+func damagedFilesOfWorker(layout kube.Layout, found []kube.Found) (changes []engine.Change) {
+	for _, f := range found {
+		v := layout.Judge(f, f.State(time.Time{}, 0), catalog.Site{}) // Damage does not depend on the time.
+		isInUse := !f.Optional || f.IsCopy()
+		if isInUse && v.IsDamaged && v.Maker == catalog.AnotherMaster && catalog.Named(f.Name).On&catalog.Worker != 0 {
+			changes = append(changes, engine.Change{Subject: f.Name, Path: f.Path, From: damageOf(f), To: "restored", Cost: node.KeepsAPI(signingTakes)})
 		}
 	}
 	return changes

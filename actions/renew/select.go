@@ -8,12 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
-	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/display"
@@ -30,15 +30,13 @@ type selection struct {
 
 // selectTargets examines the certificates of the host, and sets a.targets and a.skipped.
 func (a *RenewCerts) selectTargets(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (selection, error) {
-	found := kube.Inventory(layout, nil)
-	if err := a.checkNames(found); err != nil {
-		return selection{}, refusal.Of(err, kube.ConfigDir+"/manifests")
-	}
-	publicKeys, err := node.PublicKeysOf(ctx, p, layout, found)
+	found, publicKeys, err := examine.Host(ctx, p, layout)
 	if err != nil {
 		return selection{}, err
 	}
-	found = kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, publicKeys))
+	if err := a.checkNames(found); err != nil {
+		return selection{}, refusal.Of(err, kube.ConfigDir+"/manifests")
+	}
 	a.findRemoteSigners(ctx, p, layout, found, now)
 	a.hasVersion1CA = slices.ContainsFunc(found, func(f kube.Found) bool {
 		return a.selects(f) && !f.External && isVersion1CA(kube.Find(found, f.CA).Leaf())
@@ -121,7 +119,7 @@ type decision struct {
 // wants. It notes those wishes in the target.
 func (a *RenewCerts) decide(t *target, ca kube.Found, layout kube.Layout, now time.Time) decision {
 	state := t.State(now, a.Before.Std())
-	d := a.decideByState(t.Found, state)
+	d := a.decideByVerdict(t.Found, state, layout.Judge(t.Found, state, catalog.Site{Missing: a.Missing}))
 	if t.Name == sans.Certificate && !a.sansChange().Empty() {
 		d.problem = cmp.Or(d.problem, t.changeSANs(layout, a.sansChange()))
 	}
@@ -144,36 +142,25 @@ func (a *RenewCerts) decide(t *target, ca kube.Found, layout kube.Layout, now ti
 	return d
 }
 
-// decideByState decides about a certificate by its dates, its damage, and whether its CA can sign here.
-func (a *RenewCerts) decideByState(f kube.Found, state kube.State) decision {
+// decideByVerdict decides about a certificate by its verdict. With force, one that is fine counts as due.
+func (a *RenewCerts) decideByVerdict(f kube.Found, state kube.State, v catalog.Verdict) decision {
+	isForced := a.Force && f.Leaf() != nil
+	// The check reports damage that only a person can mend. It does not keep the other certificates from being renewed.
+	isLeftToPerson := state == kube.OK && (v.Obstacle == catalog.NoSigningKey || v.Obstacle == catalog.Constraint)
 	switch {
-	case !a.needsSuccessor(f, state):
+	case state == kube.Missing && !f.Optional:
+		return a.decideOnMissing(f, v)
+	case (v.IsFine() || isLeftToPerson) && !isForced:
 		return decision{}
-	case state == kube.Missing:
-		return a.decideOnMissing(f)
 	case f.External:
 		return a.decideOnExternal(f, state)
 	}
 	return decision{renew: true}
 }
 
-// needsSuccessor reports whether a certificate is due, damaged or missing, or whether force makes it count as that.
-func (a *RenewCerts) needsSuccessor(f kube.Found, state kube.State) bool {
-	switch state {
-	case kube.Missing:
-		return !f.Optional
-	case kube.Unused:
-		return a.Force && f.Leaf() != nil
-	case kube.OK:
-		canBeRepaired := damageOf(f) != "" && !f.External
-		return a.Force || canBeRepaired
-	}
-	return true
-}
-
 // decideOnMissing decides about a required certificate whose file does not exist, as the argument missing says.
-func (a *RenewCerts) decideOnMissing(f kube.Found) decision {
-	if a.Missing == "generate" && !f.External {
+func (a *RenewCerts) decideOnMissing(f kube.Found, v catalog.Verdict) decision {
+	if v.Maker == catalog.ThisHost || v.Obstacle == catalog.InTheWay { // A later check of the target says what is in the way.
 		return decision{renew: true}
 	}
 	d := decision{skipped: Outcome{Name: f.Name, Result: "missing", Detail: f.Path + " does not exist"}}

@@ -15,6 +15,13 @@ import (
 
 func (j *Job) adviser() nextstep.Adviser { return j.cluster.adviser(j.origin, j.docs.Inventory) }
 
+// adviserOf returns an adviser that also knows what a check has read beyond its limit.
+func (j *Job) adviserOf(r *Result) nextstep.Adviser {
+	adviser := j.adviser()
+	adviser.BeyondLimit = r.beyondLimit
+	return adviser
+}
+
 // adviser returns the adviser of a run with the options of this cluster.
 func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nextstep.Adviser {
 	o := c.opt
@@ -58,7 +65,7 @@ func (c *Cluster) compiles(playbook string, settings advice.Settings) bool {
 
 // addAdvice gives a result its route, and what the check after a failure has found.
 func (j *Job) addAdvice(r *Result, after nextstep.Aftermath) {
-	j.adviser().Diagnose(r.Report, nil)
+	j.adviserOf(r).Diagnose(r.Report, nil)
 	after.ShareWith(r.Report)
 	r.aftermath = after
 	r.Next = after.Lines(j.Scope())
@@ -76,7 +83,7 @@ func (j *Job) RepeatFlags() []string {
 // Diagnose adds to the result of a check what this machine knows: the user's own kubeconfig, and the operation that
 // it has left unfinished on the cluster. The commands of the report's route get the flags of this job.
 func (j *Job) Diagnose(check *Result) {
-	j.adviser().DiagnoseCheck(check.Report, j.cluster.allRuns())
+	j.adviserOf(check).DiagnoseCheck(check.Report, j.cluster.allRuns())
 }
 
 // OutdatedKubeconfig returns the kubeconfig of this machine's user if it lacks what the masters have

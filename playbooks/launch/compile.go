@@ -61,14 +61,15 @@ func (j *Job) actionContext(m mode) actions.Context {
 		ask = func(context.Context, string) (bool, error) { return true, nil }
 	}
 	return actions.Context{
-		Ask:        ask,
-		Yes:        o.Yes,
-		Now:        time.Now,
-		Exchange:   cmp.Or(o.Exchange, DefaultExchange),
-		Lock:       j.locking(),
-		RealRun:    !m.dryRun,
-		Unattended: m.unattended,
-		Excluded:   j.docs.ExcludedMasters(),
+		Ask:         ask,
+		Yes:         o.Yes,
+		Now:         time.Now,
+		Exchange:    cmp.Or(o.Exchange, DefaultExchange),
+		Lock:        j.locking(),
+		RealRun:     !m.dryRun,
+		Unattended:  m.unattended,
+		Excluded:    len(j.docs.ExcludedMasters()),
+		BeyondLimit: m.beyondLimit,
 
 		CallerDiagnoses: m.dryRun, // A run publishes its findings before it has ended.
 	}

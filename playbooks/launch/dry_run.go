@@ -63,6 +63,9 @@ func (j *Job) Check(ctx context.Context, warn string, ctl Control) (*Result, err
 
 // check compiles the job in a mode that is a dry run, and executes it without a log.
 func (j *Job) check(ctx context.Context, m mode, ctl Control) (*Result, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	m.beyondLimit = j.readBeyondLimit(ctx, m, ctl.Stop)
 	plan, err := j.compile(ctl.ID, m)
 	if err != nil {
 		return nil, err
@@ -84,6 +87,10 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 	j.findOverdue(rep, m)
 
 	r := newResult(rep, origin)
+	if m.beyondLimit != nil {
+		r.beyondLimit = m.beyondLimit()
+		j.warnOfUnread(r)
+	}
 	if !ctl.Undiagnosed {
 		j.addAdvice(r, j.checkAfterFailure(ctx, r, m))
 	}

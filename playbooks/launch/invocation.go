@@ -85,7 +85,7 @@ func (o *Options) typedInvocation(playbook string) *engine.Invocation {
 }
 
 // mapped returns a new list with the result of a function for each item.
-func mapped(items []string, change func(string) string) (changed []string) {
+func mapped[From, To any](items []From, change func(From) To) (changed []To) {
 	for _, item := range items {
 		changed = append(changed, change(item))
 	}

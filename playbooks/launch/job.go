@@ -37,6 +37,9 @@ type mode struct {
 	set       map[string]schema.Value // variables that override those of the documents
 	onlyHost  string                  // takes the place of --limit, unless it is ""
 	displaces map[string][]string     // the hosts, by run, whose abandoned locks --break-lock takes over; nil keeps those of the resumed run
+
+	beyondLimit func() *engine.Report // waits for the check of the masters that --limit leaves out; may be nil
+	mayBeOff    []string              // hosts that are not worth a long wait, besides those that --limit excludes by name
 }
 
 // Load reads the documents of a new run. playbook is the name of a shipped one, or a path. The

@@ -214,7 +214,9 @@ func (r *repair) take(ctx context.Context, next proposal) error {
 		return err
 	}
 	r.Steps = append(r.Steps, TakenStep{next.Step, result})
-	if !result.Outcome.OK() {
+	if result.Outcome.OK() {
+		r.warnOfFindings(result.Report)
+	} else {
 		r.Outcome = result.Outcome
 		r.hasFailedRun = next.Advice.Verb == advice.VerbRun
 	}

@@ -38,8 +38,8 @@ func (a agreement) covers(next proposal) bool {
 
 // isSameWork reports whether two commands differ at most in their reason, and in the locks that they take over.
 func isSameWork(a, b advice.Advice) bool {
-	a.Text, a.BreakLock = b.Text, b.BreakLock
-	return a == b
+	a.BreakLock = b.BreakLock
+	return a.After("") == b.After("")
 }
 
 func isSubset(some, all []string) bool {

@@ -2,13 +2,10 @@ package launch
 
 import (
 	"context"
-	"errors"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"certbook/actions/access"
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
@@ -17,7 +14,7 @@ import (
 	"certbook/schema/display"
 )
 
-// This file has the checks of a repair, and completes their routes.
+// This file has the checks of a repair.
 
 // firstLook checks the cluster. If masters cannot be reached, it asks whether to go on without them.
 func (r *repair) firstLook(ctx context.Context) error {
@@ -49,11 +46,8 @@ func (r *repair) firstLook(ctx context.Context) error {
 	return r.lookUntilStarted(ctx)
 }
 
-const (
-	startTime    = 2 * time.Minute  // A control plane gets so long to start, while no reason is known why it should not.
-	balancerTime = 20 * time.Second // A load balancer gets so long to notice API servers that have just started.
-	lookInterval = 2 * time.Second  // The repair pauses so long between two checks.
-)
+// lookInterval is how long the repair pauses between two checks.
+const lookInterval = 2 * time.Second
 
 // lookUntilStarted checks the cluster until nothing is left that may still be starting.
 func (r *repair) lookUntilStarted(ctx context.Context) (err error) {
@@ -75,22 +69,11 @@ func (r *repair) lookUntilStarted(ctx context.Context) (err error) {
 // patience returns how long the cause of the route's first step may take to go away by itself. It is 0 for most causes.
 func (r *repair) patience() time.Duration {
 	route := r.Check.Report.Route
-	_, cause := firstCause(r.Check.Report)
-	hasWaitedForBalancer := func(taken TakenStep) bool {
-		return slices.ContainsFunc(report.Problems(taken.Result.Report), func(n report.Note) bool { return blamesBalancer(n.Finding) })
-	}
-	switch {
-	case len(route) == 0 || r.DryRun:
+	if len(route) == 0 || r.DryRun {
 		return 0
-	case route[0].Kind == advice.KindWait:
-		return startTime
-	case blamesBalancer(cause) && !slices.ContainsFunc(r.Steps, hasWaitedForBalancer):
-		return balancerTime
 	}
-	return 0
+	return route[0].Patience
 }
-
-func blamesBalancer(f engine.Finding) bool { return f.Code == "balancer-down" }
 
 // firstCause returns a finding that the first step of a check's route is for, and its host.
 func firstCause(check *engine.Report) (host string, cause engine.Finding) {
@@ -131,48 +114,26 @@ func (r *repair) look(ctx context.Context, ctl Control) (*Result, error) {
 	if check.Outcome == Interrupted {
 		return nil, ErrInterrupted
 	}
+	r.site.warnOfUnread(check)
 	rep := check.Report
-	r.addFindingsOfRuns(rep)
-	r.site.adviser().DiagnoseForRepair(rep, r.site.cluster.allRuns())
+	taken := mapped(r.Steps, func(s TakenStep) *engine.Report { return s.Result.Report })
+	r.site.adviserOf(check).DiagnoseForRepair(rep, r.site.cluster.allRuns(), taken)
 	for i, step := range rep.Route {
 		rep.Route[i].Advice = r.withOwnFlags(step.Advice)
 	}
-	rep.Route = r.withNewKubeconfig(rep.Route)
 	r.Check = check
 	return check, nil
 }
 
-// addFindingsOfRuns adds to a check what only the runs of the repair have looked for, such as a Secret with an expired
-// copy of a certificate. A finding without a code of its own has the name of its action as its code. It stands until
-// that action has looked again.
-func (r *repair) addFindingsOfRuns(check *engine.Report) {
-	lookedAgain := actionsOf(check)
-	for _, taken := range slices.Backward(r.Steps) {
-		rep, looked := taken.Result.Report, actionsOf(taken.Result.Report)
-		for _, name := range rep.Order {
-			host := check.Hosts[name]
-			if host == nil {
-				host = check.Hosts[check.Order[0]]
-			}
-			host.Findings = append(host.Findings, slices.DeleteFunc(slices.Clone(rep.Hosts[name].Findings), func(f engine.Finding) bool {
-				isOnlyKnownToRun := f.Code == "" || slices.Contains(looked, f.Code) && !slices.Contains(lookedAgain, f.Code)
-				return !isOnlyKnownToRun || f.Advised().HasCommand()
-			})...)
-		}
-		lookedAgain = append(lookedAgain, looked...)
-	}
-}
-
-// actionsOf returns the actions of the steps that a run has not skipped.
-func actionsOf(rep *engine.Report) (actions []string) {
-	for _, steps := range rep.Steps {
-		for _, step := range steps {
-			if step.Status != engine.StatusSkipped {
-				actions = append(actions, step.Action)
-			}
+// warnOfFindings prints what only a step of the repair has looked for, such as a Secret with an expired copy of a
+// certificate. Such a finding has no code, or the name of its action. The repair ends with the findings of its last check.
+func (r *repair) warnOfFindings(rep *engine.Report) {
+	for _, problem := range report.Problems(rep) {
+		isOfAction := slices.ContainsFunc(rep.Steps[problem.Hosts[0]], func(s *engine.StepReport) bool { return s.Action == problem.Code })
+		if (problem.Code == "" || isOfAction) && !problem.Advised().HasCommand() {
+			r.site.warn(display.Message("%s: %s; %s", display.Names(problem.Hosts, 8), problem.What, problem.Cure))
 		}
 	}
-	return actions
 }
 
 // withOwnFlags returns an advised run with the flags of the repair that other advice leaves out, so that the command
@@ -194,23 +155,6 @@ func (r *repair) withOwnFlags(a advice.Advice) advice.Advice {
 func windowOverride(assignments []string) []string {
 	isOtherVariable := func(assignment string) bool { return !strings.HasPrefix(assignment, documents.IgnoreWindow+"=") }
 	return slices.DeleteFunc(slices.Clone(assignments), isOtherVariable)
-}
-
-// withNewKubeconfig adds a step that gives a kubeconfig to somebody who repairs a master on that master, and has none.
-func (r *repair) withNewKubeconfig(route []advice.Step) []advice.Step {
-	o, at := r.options(), len(leadingSteps(route))
-	isOnMaster := o.Inventory == "" && o.Root == "/"
-	staysBroken := slices.ContainsFunc(route[at:], func(s advice.Step) bool { return s.Kind == advice.KindRepair })
-	exists := func(file string) bool {
-		_, err := os.Stat(file)
-		return !errors.Is(err, os.ErrNotExist)
-	}
-	if !isOnMaster || at+len(r.Steps) == 0 || staysBroken || slices.ContainsFunc(access.OwnFiles(), exists) {
-		return route
-	}
-	purpose := display.Message("give you a copy of admin.conf in %s, since you have no kubeconfig here", strings.Join(access.OwnFiles(), ", "))
-	create := r.site.Scope().Complete(advice.Advice{Verb: advice.VerbKubeconfig, Text: purpose})
-	return slices.Insert(route, at, advice.Step{Kind: advice.KindRoutine, Advice: create})
 }
 
 // leadingSteps returns the steps of a route that come before the first one for a person.

@@ -47,7 +47,8 @@ type Result struct {
 
 	Unfinished []string // lines about other runs that have left changes halfway, and what to do
 
-	aftermath nextstep.Aftermath
+	aftermath   nextstep.Aftermath
+	beyondLimit *engine.Report // of a check: that of the masters which --limit leaves out, or nil
 
 	checkpoint, signature []byte // the last ones of a signed log
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"certbook/engine"
@@ -102,8 +103,10 @@ func (j *Job) createLog(run string) (*audit.Log, error) {
 // runner returns the engine's runner for a plan. Each event goes to log first, then to the caller.
 func (j *Job) runner(plan *engine.Plan, m mode, ctl Control, log func(engine.Event) error) *engine.Runner {
 	o := j.options(m)
+	dialer := j.cluster.dialer(j.docs.Inventory, plan)
+	dialer.MayBeOff = slices.Concat(m.mayBeOff, j.docs.ExcludedByName())
 	return &engine.Runner{
-		Dial:        j.cluster.dialer(j.docs.Inventory, plan).Dial,
+		Dial:        dialer.Dial,
 		Now:         time.Now,
 		Sleep:       sleep,
 		Rand:        rand.Float64,

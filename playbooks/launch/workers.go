@@ -25,7 +25,7 @@ func (j *Job) addWorkers(ctx context.Context, rep *engine.Report, m mode, stop <
 	if master == "" || len(workers) == 0 || rep.Outcome == engine.OutcomeInterrupted {
 		return
 	}
-	checked, err := j.checkWorkers(ctx, workers, dueWithin, m, stop)
+	checked, err := j.checkHosts(ctx, workers, dueWithin, m, stop)
 	unchecked := map[string]string{}
 	for _, name := range workers {
 		if problem := cmp.Or(err, workerProblem(checked, name)); problem != nil {
@@ -64,13 +64,13 @@ func workerProblem(rep *engine.Report, name string) error {
 	return ErrInterrupted
 }
 
-// checkWorkers checks some workers after a run or a dry run in a mode.
-func (j *Job) checkWorkers(ctx context.Context, workers []string, dueWithin string, m mode, stop <-chan struct{}) (*engine.Report, error) {
-	docs, err := j.documents(m).CheckOfWorkers(workers, dueWithin)
+// checkHosts checks some hosts beside those of a run or a dry run in a mode.
+func (j *Job) checkHosts(ctx context.Context, hosts []string, dueWithin string, m mode, stop <-chan struct{}) (*engine.Report, error) {
+	docs, err := j.documents(m).CheckOfWorkers(hosts, dueWithin)
 	if err != nil {
 		return nil, err
 	}
-	check := mode{dryRun: true, unattended: m.unattended}
+	check := mode{dryRun: true, unattended: m.unattended, mayBeOff: m.mayBeOff}
 	plan, err := docs.Compile(docs.Actions(j.actionContext(check)), documents.NewDryRun())
 	if err != nil {
 		return nil, err

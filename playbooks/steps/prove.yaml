@@ -31,7 +31,7 @@ steps:
   - id: result
     name: expiry of all certificates
     action: check-expiry
-    with: {before: "${vars.renew_before}", final: true}
+    with: {before: "${vars.renew_before}", missing: "${vars.missing}", final: true}
 
   # The run fails only for certificates that it renewed. Anything else that is
   # wrong on this master is reported with a fix, and does not cause a

@@ -56,6 +56,8 @@ type Advice struct {
 	Kubeconfig string `json:"kubeconfig,omitempty" doc:"the file to update, if it is not the one that kubectl reads by default"`
 
 	Flags Words `json:"flags,omitempty" doc:"the flags for the inventory, the run directory, the overlays and the other variables"`
+
+	textIsReason bool // The text explains the command, and asks nothing of a person. Stored advice does not have this.
 }
 
 // Manual returns advice that has no command of certbook.
@@ -89,11 +91,22 @@ func Reach(hosts ...string) Advice {
 		display.Names(hosts, 0), Join("--limit", Without(hosts...))))
 }
 
-// After returns the advice with a text in front of its command. The text has no colon at its end.
+// After returns the advice with something that a person has to do or to decide before its command. The text has no
+// colon at its end.
 func (a Advice) After(text string) Advice {
-	a.Text = text
+	a.Text, a.textIsReason = text, false
 	return a
 }
+
+// Because returns the advice with the reason for its command. Unlike [Advice.After], that leaves the command to
+// whoever would have run it without the reason.
+func (a Advice) Because(reason string) Advice {
+	a.Text, a.textIsReason = reason, reason != ""
+	return a
+}
+
+// NeedsPerson reports whether the advice has no command, or one that a person has to prepare.
+func (a Advice) NeedsPerson() bool { return !a.HasCommand() || a.Text != "" && !a.textIsReason }
 
 // IsZero reports whether there is no advice.
 func (a Advice) IsZero() bool { return a == Advice{} }

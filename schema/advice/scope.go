@@ -62,7 +62,7 @@ func (s Scope) Complete(a Advice) Advice {
 	}
 	a.Flags = Join(flags...)
 	if s.NoWorkers && a.Runs(Kubelets) {
-		a.Text = display.Message("name the workers in the group workers of an inventory, then")
+		a = a.After(display.Message("name the workers in the group workers of an inventory, then"))
 	}
 	return a
 }

@@ -1,6 +1,8 @@
 package advice
 
 import (
+	"time"
+
 	"certbook/schema/display"
 )
 
@@ -11,6 +13,9 @@ type Step struct {
 	Hosts  []string `json:"hosts,omitempty" examples:"[[m1]]" doc:"the hosts on which a person has to act"`
 	Advice Advice   `json:"advice" doc:"what to do"`
 	Cost   Cost     `json:"cost,omitzero" doc:"what it does to the cluster; only for the runs that a repair is about to start"`
+
+	// Patience is how long a repair waits for the cause of the step to go away by itself. It is 0 for most steps.
+	Patience time.Duration `json:"-"`
 }
 
 // Kind says who takes a [Step], and how urgent it is.

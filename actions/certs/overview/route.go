@@ -21,19 +21,26 @@ func Diagnose(rep *engine.Report, c diagnosis.Circumstances) {
 
 // Diagnosed is [Diagnose] for an overview.
 func (o Overview) Diagnosed(c diagnosis.Circumstances) Overview {
-	var observed []diagnosis.Host
-	for _, h := range o.Hosts {
-		observed = append(observed, diagnosis.Host{
-			Name: h.Host, Unreachable: h.Unreachable, Expiry: h.Expiry, Uses: h.Uses, View: h.Cluster, Findings: h.Findings,
-		})
+	var beyondLimit Overview
+	if c.BeyondLimit != nil {
+		beyondLimit = New(c.BeyondLimit, o.Time)
 	}
-	d := diagnosis.Diagnose(observed, c)
+	d := diagnosis.Diagnose(o.observed(), c, beyondLimit.observed()...)
 	o.Hosts = slices.Clone(o.Hosts)
 	for i, h := range o.Hosts {
 		o.Hosts[i].Findings = d.Causes[h.Host]
 	}
 	o.route = d.Route
 	return o
+}
+
+func (o Overview) observed() (hosts []diagnosis.Host) {
+	for _, h := range o.Hosts {
+		hosts = append(hosts, diagnosis.Host{
+			Name: h.Host, Unreachable: h.Unreachable, Expiry: h.Expiry, Uses: h.Uses, View: h.Cluster, Findings: h.Findings,
+		})
+	}
+	return hosts
 }
 
 // Route returns the steps that lead to a healthy cluster, in their order. It is empty if there is nothing to do.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"certbook/actions/certs"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/schema/display"
@@ -109,11 +110,7 @@ func (h HostCheck) worker() bool {
 	has := func(name string) bool {
 		return slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.Name == name })
 	}
-	if h.Expiry == nil {
-		return false
-	}
-	isNode := has("kubelet.conf/ca") || has("kubelet.conf") // A lost kubelet.conf has no copy of the CA.
-	return isNode && !has("apiserver") && !has("etcd-server")
+	return h.Expiry != nil && catalog.RoleOf(has) == catalog.Worker
 }
 
 // outsideCluster reports whether a host only has certificates of the site's own services.

@@ -130,7 +130,7 @@ func (o Overview) writeFindings(w io.Writer, s report.Style, findings []note, mo
 // isPlainRenewal reports whether some advice is a renewal that needs no person to do something first. The text of
 // one with a limit only gives the reason for that, which writeNext prints once.
 func isPlainRenewal(fix advice.Advice) bool {
-	return fix.Runs(advice.Renew, advice.Recover) && (fix.Text == "" || fix.Limit != "")
+	return fix.Runs(advice.Renew, advice.Recover) && !fix.NeedsPerson()
 }
 
 // writeNext counts the certificates by state and says what a user can do about them. With hint it

@@ -26,6 +26,9 @@ type Dialer struct {
 	Plan      *engine.Plan // nil if the hosts are only read
 	Memory    *Memory
 
+	// MayBeOff are hosts that the user has left out. Each gets one short try, and if that fails, no other.
+	MayBeOff []string
+
 	AcceptNew bool   // Unknown hosts are trusted, and their keys are recorded.
 	SSHConfig string // a file, or "none"; "" is those of OpenSSH
 	Sandbox   string // the directory in which the inventory may give hosts a root directory
@@ -43,6 +46,7 @@ type Dialer struct {
 type Memory struct {
 	trials   passwordTrials
 	newHosts sync.Map // names of the hosts whose keys were recorded
+	off      sync.Map // the errors of the hosts in MayBeOff that could not be reached, by name
 }
 
 // Prompter asks a person for a password, or for a code that is valid once. If it cannot, it returns the error nobody.
@@ -54,6 +58,9 @@ type Prompter interface {
 // usualMasters is how many masters most clusters have. It is unknown which of them will make the requests that a
 // check needs once, so each prepares them. That saves a round trip, and costs the same with any number of hosts.
 const usualMasters = 3
+
+// shortTry is how long a host that may be switched off gets to answer, unless the inventory has a time for it.
+const shortTry = 4 * time.Second
 
 // Dial connects to the host called name. Steps on the controller run here, with the rights of this
 // process; their own timeouts limit them.
@@ -138,7 +145,17 @@ func (d *Dialer) connect(ctx context.Context, name string) (engine.Machine, erro
 			return nil, err
 		}
 	}
+	mayBeOff := slices.Contains(d.MayBeOff, name)
+	if known, isOff := d.Memory.off.Load(name); mayBeOff && isOff {
+		return nil, known.(error)
+	}
+	if mayBeOff {
+		opt.ConnectTimeout = cmp.Or(opt.ConnectTimeout, shortTry)
+	}
 	made, err := host.Dial(ctx, opt)
+	if err != nil && mayBeOff && ctx.Err() == nil {
+		d.Memory.off.Store(name, err)
+	}
 	d.Memory.trials.end(name, err)
 	if err != nil {
 		return nil, err

@@ -35,17 +35,22 @@ func (l *Loaded) LimitedTo(limit string) *Loaded {
 // selected returns the hosts that --limit selects, sorted. Compiling reports a mistake in it.
 func (l *Loaded) selected() []string { return l.Inventory.Select(l.limit, &schema.Diagnostics{}) }
 
-// ExcludedMasters returns how many masters of the inventory --limit leaves out.
-func (l *Loaded) ExcludedMasters() (n int) {
+// ExcludedMasters returns the masters of the inventory that --limit leaves out.
+func (l *Loaded) ExcludedMasters() (names []string) {
 	if len(l.limit) == 0 {
-		return 0
+		return nil
 	}
 	selected := l.selected()
 	masters, _ := l.Inventory.Members("masters")
-	for _, name := range masters {
-		if !slices.Contains(selected, name) {
-			n++
+	return slices.DeleteFunc(slices.Clone(masters), func(name string) bool { return slices.Contains(selected, name) })
+}
+
+// ExcludedByName returns the hosts that --limit names with "!". People leave out a host in this way if it is switched off.
+func (l *Loaded) ExcludedByName() (names []string) {
+	for _, pattern := range l.limit {
+		if name, isExcluded := strings.CutPrefix(pattern.Value, "!"); isExcluded {
+			names = append(names, name)
 		}
 	}
-	return n
+	return names
 }

@@ -4,6 +4,9 @@
 package nextstep
 
 import (
+	"cmp"
+	"errors"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -29,6 +32,8 @@ type Adviser struct {
 	Access  []string // the flags that are needed to reach the hosts
 
 	HasWorkers bool // The inventory has a group of workers.
+
+	BeyondLimit *engine.Report // It is a check of the masters that --limit leaves out, or nil.
 
 	// Compiles reports whether a playbook can be compiled for this cluster with some settings.
 	Compiles func(playbook string, settings advice.Settings) bool
@@ -65,7 +70,9 @@ func (a Adviser) IsOfCluster(other *engine.Invocation) bool {
 // Diagnose leaves only the causes among the findings of a report, and gives it a route. An unfinished operation
 // among the runs comes first in it. runs may be nil.
 func (a Adviser) Diagnose(rep *engine.Report, runs history.Runs) {
-	overview.Diagnose(rep, status.Circumstances(runs, a.IsOfCluster, a.Scope()))
+	circumstances := status.Circumstances(runs, a.IsOfCluster, a.Scope())
+	circumstances.BeyondLimit = a.BeyondLimit
+	overview.Diagnose(rep, circumstances)
 }
 
 // DiagnoseCheck is Diagnose for a check that somebody reads now. It also looks at that user's own kubeconfig.
@@ -75,14 +82,25 @@ func (a Adviser) DiagnoseCheck(check *engine.Report, runs history.Runs) {
 }
 
 // DiagnoseForRepair is DiagnoseCheck for somebody who has asked for a repair. The runs of the route have only the
-// limits that the diagnosis has given them.
-func (a Adviser) DiagnoseForRepair(check *engine.Report, runs history.Runs) {
+// limits that the diagnosis has given them. taken has the reports of the steps that the repair has taken.
+func (a Adviser) DiagnoseForRepair(check *engine.Report, runs history.Runs, taken []*engine.Report) {
 	scope := a.Scope()
 	access.ReportOwn(check, scope, time.Now())
 	scope.Without = ""
 	circumstances := status.Circumstances(runs, a.IsOfCluster, scope)
 	circumstances.ForRepair = true
+	circumstances.BeyondLimit = a.BeyondLimit
+	circumstances.Taken = taken
+	isOnMaster := a.Typed.Inventory == "" && cmp.Or(a.Typed.Root, "/") == "/"
+	if files := access.OwnFiles(); isOnMaster && !slices.ContainsFunc(files, exists) {
+		circumstances.LacksKubeconfig = files
+	}
 	overview.Diagnose(check, circumstances)
+}
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 // Status returns what a run or a check has found, for the status of the cluster. Its advice works in any directory,

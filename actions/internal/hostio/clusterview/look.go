@@ -13,6 +13,7 @@ import (
 
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/quorum"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -141,7 +142,7 @@ func addServed(ctx context.Context, v *trust.View, p engine.Probe, l kube.Layout
 	var ask []func() error
 	for i := range v.Masters {
 		m := &v.Masters[i]
-		m.Served = []trust.Served{{Name: "apiserver", CA: "ca"}, {Name: "etcd-server", CA: "etcd-ca"}}
+		m.Served = []trust.Served{{Name: catalog.APIServing, CA: "ca"}, {Name: catalog.EtcdServer, CA: "etcd-ca"}}
 		ask = append(ask, func() error {
 			if err := readServed(ctx, &m.Served[0], p, m.Address, found); err != nil {
 				m.Problem = trust.Clip(err.Error())

@@ -1,9 +1,11 @@
 package credentials
 
 import (
+	"cmp"
 	"path"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -101,26 +103,14 @@ func (s snapshot) pathsOf(ca string) (public, private string) {
 	return path.Join(s.layout.CertificatesDir, "sa.pub"), path.Join(s.layout.CertificatesDir, "sa.key")
 }
 
-// purposes says where the certificates are presented, by their names in package kube. Nobody in a cluster of
-// kubeadm verifies the serving certificate of a kubelet.
-var purposes = map[string]pki.Purpose{
-	"apiserver":                pki.APIServer,
-	"apiserver-kubelet-client": pki.KubeletClient,
-	"front-proxy-client":       pki.FrontProxy,
-	"apiserver-etcd-client":    pki.EtcdClient,
-	"etcd-healthcheck-client":  pki.EtcdClient,
-	"etcd-server":              pki.EtcdServer,
-	"etcd-peer":                pki.EtcdPeer,
-}
-
 // kubeletName is the name of the kubelet's client certificate, whichever file it is in.
 const kubeletName = "kubelet"
 
 // presented returns the certificates that the host presents and that can be read.
 func (s snapshot) presented() (list []kube.Found) {
-	kubelet := "kubelet-client"
+	kubelet := catalog.KubeletClient
 	if s.layout.Kubelet.Embedded {
-		kubelet = "kubelet.conf"
+		kubelet = catalog.KubeletConf
 	}
 	_, kubeletIsConfigured := s.layout.Servers[s.layout.Kubelet.Kubeconfig]
 	for _, f := range append(s.ofEtcdUnit(), s.found...) {
@@ -129,7 +119,7 @@ func (s snapshot) presented() (list []kube.Found) {
 		case f.Name == kubelet && kubeletIsConfigured:
 			f.Name = kubeletName
 			list = append(list, f)
-		case purposes[f.Name] != "", f.Kind == kube.KindKubeconfig && f.Renewable:
+		case catalog.Named(f.Name).IsRenewedByKubeadm():
 			list = append(list, f)
 		}
 	}
@@ -139,7 +129,7 @@ func (s snapshot) presented() (list []kube.Found) {
 // ofEtcdUnit returns the certificates of an etcd that runs as a systemd unit, which kubeadm does not know.
 func (s snapshot) ofEtcdUnit() (list []kube.Found) {
 	args := s.layout.Etcd.Unit.Args
-	for _, role := range []struct{ name, flagPrefix string }{{"etcd-server", ""}, {"etcd-peer", "peer-"}} {
+	for _, role := range []struct{ name, flagPrefix string }{{catalog.EtcdServer, ""}, {catalog.EtcdPeer, "peer-"}} {
 		file, key := args.Value(role.flagPrefix+"cert-file"), args.Value(role.flagPrefix+"key-file")
 		chain, _ := s.layout.Chain(file) // nil if it cannot be read
 		cert := kube.Cert{Name: role.name, Path: file, KeyPath: key, Consumers: []string{kube.Etcd}}
@@ -150,11 +140,8 @@ func (s snapshot) ofEtcdUnit() (list []kube.Found) {
 
 func (s snapshot) certificates() (list []pki.Identity) {
 	for _, f := range s.presented() {
-		purpose, ok := purposes[f.Name]
-		if !ok {
-			purpose = pki.APIClient
-		}
-		borrowed := s.layout.Worker && !strings.HasPrefix(f.Leaf().Subject.CommonName, "system:node:")
+		purpose := cmp.Or(pki.Purpose(catalog.Named(f.Name).Purpose), pki.APIClient) // The kubelet has a name of its own here.
+		borrowed := s.layout.Worker && !strings.HasPrefix(f.Leaf().Subject.CommonName, catalog.NodePrefix)
 		list = append(list, pki.Identity{
 			Name:      f.Name,
 			Path:      f.Path,

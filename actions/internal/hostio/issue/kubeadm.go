@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -150,7 +151,7 @@ func (k *Kubeadm) commands(requests []Request) (names []string, disguised string
 // renewDisguised renews a certificate whose groups kubeadm would change. kubeadm goes by the name of the
 // file, so the copy takes the place of another one of the same CA meanwhile.
 func (k *Kubeadm) renewDisguised(ctx context.Context, h engine.Host, name string, opt kube.RenewOptions) error {
-	const other = "apiserver"
+	const other = catalog.APIServing
 	dir := path.Join(opt.RootFS, k.Layout.CertificatesDir)
 	exchange := engine.Script("exchange the copies of "+name+" and "+other, exchangeScript, dir, name, other)
 	if _, err := h.Exec(ctx, exchange); err != nil {

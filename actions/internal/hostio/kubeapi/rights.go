@@ -7,31 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/engine"
 )
-
-// right is something that RBAC allows or forbids.
-type right struct {
-	Verb        string `json:"verb"`
-	Group       string `json:"group"`
-	Resource    string `json:"resource"`
-	Subresource string `json:"subresource,omitempty"`
-	Namespace   string `json:"namespace,omitempty"`
-}
-
-// typicalRight returns the right without which the user of a certificate cannot do its work.
-func typicalRight(certificate string) (right, bool) {
-	everything := right{Verb: "*", Group: "*", Resource: "*"}
-	r, ok := map[string]right{
-		"admin.conf":               everything,
-		"super-admin.conf":         everything,
-		"controller-manager.conf":  {Verb: "create", Resource: "serviceaccounts", Namespace: "kube-system"},
-		"scheduler.conf":           {Verb: "create", Resource: "pods", Subresource: "binding"},
-		"apiserver-kubelet-client": {Verb: "get", Resource: "nodes", Subresource: "proxy"},
-	}[certificate]
-	return r, ok
-}
 
 // ConfirmRights returns the result of kube.Examine without the faults of subjects that a site has given rights of its
 // own. The API server is only asked about subjects that are not kubeadm's. If it cannot answer, they keep their subject.
@@ -42,8 +21,8 @@ func ConfirmRights(ctx context.Context, host engine.Probe, layout kube.Layout, f
 	}
 	found = slices.Clone(found)
 	for i, f := range found {
-		needed, ok := typicalRight(f.Name)
-		if f.Fault != kube.OtherSubject || !ok || f.Leaf().Subject.CommonName == "" {
+		needed := catalog.Named(f.Name).Right
+		if f.Fault != kube.OtherSubject || needed == (catalog.Right{}) || f.Leaf().Subject.CommonName == "" {
 			continue
 		}
 		if err != nil || !client.denies(ctx, f, needed) {
@@ -55,11 +34,11 @@ func ConfirmRights(ctx context.Context, host engine.Probe, layout kube.Layout, f
 }
 
 // denies reports whether the API server says that the subject of a certificate lacks a right. A review changes nothing.
-func (c Client) denies(ctx context.Context, f kube.Found, needed right) bool {
+func (c Client) denies(ctx context.Context, f kube.Found, needed catalog.Right) bool {
 	type spec struct {
-		User   string   `json:"user"`
-		Groups []string `json:"groups"`
-		Right  right    `json:"resourceAttributes"`
+		User   string        `json:"user"`
+		Groups []string      `json:"groups"`
+		Right  catalog.Right `json:"resourceAttributes"`
 	}
 	subject := f.Leaf().Subject
 	body, err := json.Marshal(struct {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -144,9 +145,8 @@ func memberIn(layout kube.Layout, now time.Time) member {
 	if _, ok := layout.Pods.Component(kube.Etcd); !ok {
 		return absent
 	}
-	for _, f := range kube.Inventory(layout, nil) {
-		isPresented := f.Name == "etcd-server" || f.Name == "etcd-peer"
-		if isPresented && f.State(now, 0) == kube.Expired {
+	for _, v := range pki.JudgeAll(layout, kube.Inventory(layout, nil), now) {
+		if v.Effect == catalog.StopsNow && v.Stops(kube.Etcd) {
 			return expired
 		}
 	}

@@ -43,6 +43,7 @@ const (
 	ManifestDuplicate = "manifest-duplicate" // The kubelet's directory has two manifests for one component.
 	AddressLost       = "address-lost"       // A master no longer has the IP address in its manifests.
 	MasterEmpty       = "master-empty"       // A master has no files of Kubernetes, as after kubeadm reset.
+	WorkerEmpty       = "worker-empty"       // A worker has no files of Kubernetes, as after kubeadm reset.
 	EtcdAlone         = "etcd-alone"         // The only master that was checked is done, and its etcd waits for the other members.
 	BalancerDown      = "balancer-down"      // The API server works, but not through the load balancer or virtual address.
 	Kubeadm           = "kubeadm"            // kubeadm is missing, does not fit the cluster's version, or is running.
@@ -62,7 +63,8 @@ const (
 
 // These are the remaining problems.
 const (
-	RunUnfinished = "run-unfinished" // A run has left its changes halfway.
-	Setting       = "setting"        // A setting of the cluster or of Certbook keeps certificates from working or from being renewed.
-	NotKubeadm    = "not-kubeadm"    // The host is a master of a distribution that does not use kubeadm.
+	RunUnfinished    = "run-unfinished"     // A run has left its changes halfway.
+	Setting          = "setting"            // A setting of the cluster or of Certbook keeps certificates from working or from being renewed.
+	WorkerLikeMaster = "worker-like-master" // A worker has the keys, the manifests or the name of a master.
+	NotKubeadm       = "not-kubeadm"        // The host is a master of a distribution that does not use kubeadm.
 )

@@ -17,10 +17,12 @@ import (
 // cluster is the hosts of one cluster.
 type cluster struct {
 	hosts       []Host
+	beyondLimit []Host // These masters were read, but --limit keeps runs from changing them.
 	masters     string // It is the value of --masters that selects the cluster, or "" if the inventory has only one.
 	isRemainder bool   // The hosts are those of an inventory of several clusters that are known to belong to none.
 	stopped     *Stopped
 	forRepair   bool
+	taken       []*engine.Report
 
 	verdicts  map[string]trust.Verdict // by host
 	unchecked map[string][]string      // the nodes of the masters that were not checked, by the host that has seen them
@@ -96,8 +98,8 @@ func (c *cluster) controlPlane() pki.ControlPlane {
 	// A run only knows whether the API answers when it has tried to lock the cluster. Assuming that it does
 	// never advises a recovery that would be refused.
 	plane := pki.ControlPlane{APIAnswers: true}
-	plane.Etcd.Unchecked = c.excluded()
-	for _, h := range c.hosts {
+	plane.Etcd.Unchecked = c.excluded() - len(c.beyondLimit)
+	for _, h := range slices.Concat(c.hosts, c.beyondLimit) {
 		switch {
 		case h.Expiry == nil:
 			plane.Etcd.Unchecked++
@@ -121,11 +123,11 @@ func (c *cluster) downFirst() []string {
 	anyWorks := false
 	for _, h := range c.hosts {
 		switch {
-		case h.Expiry == nil || !h.mayBeMaster():
+		case !h.isCheckedMaster() || h.awaitsPerson:
 		case !h.isDown():
 			anyWorks = true
 		case anyWorks:
-			return c.namesOf(func(h Host) bool { return h.mayBeMaster() && h.isDown() })
+			return c.namesOf(func(h Host) bool { return h.isCheckedMaster() && !h.awaitsPerson && h.isDown() })
 		}
 	}
 	return nil
@@ -134,11 +136,11 @@ func (c *cluster) downFirst() []string {
 // limitedToDownMasters limits a run to the masters of downFirst, if there are any.
 func (c *cluster) limitedToDownMasters(run advice.Advice) advice.Advice {
 	down := c.downFirst()
-	if len(down) == 0 || run.Text != "" {
+	if len(down) == 0 || run.NeedsPerson() {
 		return run
 	}
 	run.Limit = strings.Join(down, ",")
-	return run.After(display.Message("repair %s first, because no working master may be restarted while another one is down",
+	return run.Because(display.Message("repair %s first, because no working master may be restarted while another one is down",
 		display.Names(down, 0)))
 }
 
@@ -154,7 +156,7 @@ func (c *cluster) renewal(renew advice.Advice) advice.Advice {
 func (c *cluster) fixForCAs() advice.Advice {
 	var restoration, extension advice.Advice
 	for _, h := range c.hosts {
-		if h.mayBeMaster() {
+		if h.mayBeMaster() && !h.awaitsPerson {
 			restoration = cmp.Or(restoration, c.verdicts[h.Name].Mend)
 			extension = cmp.Or(extension, h.extension())
 		}
@@ -175,7 +177,7 @@ func (h Host) extension() advice.Advice {
 
 // canGoOnWithoutUnreachable reports whether the masters that were reached are enough for a quorum of etcd.
 func (c *cluster) canGoOnWithoutUnreachable() bool {
-	reached := c.namesOf(func(h Host) bool { return h.Expiry != nil && h.mayBeMaster() })
+	reached := c.namesOf(Host.isCheckedMaster)
 	return pki.Servers{Valid: len(reached), Unchecked: c.leftOut()}.HasMajority()
 }
 

@@ -14,6 +14,7 @@ func (p *planner) planRepair() {
 	p.addWaysBack()
 	p.sort()
 	p.addCleanUp()
+	p.addWiderRepair()
 	p.sort()
 	p.addCosts()
 }
@@ -41,7 +42,7 @@ func (p *planner) addCosts() {
 
 // canSpareMaster reports whether etcd keeps its quorum while one master restarts.
 func (c *cluster) canSpareMaster() bool {
-	checked := len(c.namesOf(func(h Host) bool { return h.Expiry != nil && h.mayBeMaster() }))
+	checked := len(c.namesOf(Host.isCheckedMaster))
 	return checked+max(c.leftOut(), len(c.uncheckedMasters())) >= 3
 }
 
@@ -70,7 +71,7 @@ func (c *cluster) isUndisputed(name string) bool {
 
 // authorities returns what each master has of a CA or of SA.
 func (c *cluster) authorities(name string) (list []trust.Authority) {
-	for _, h := range c.hosts {
+	for _, h := range slices.Concat(c.hosts, c.beyondLimit) {
 		list = append(list, h.inTrustModel().Authorities...)
 	}
 	return slices.DeleteFunc(list, func(a trust.Authority) bool { return a.Name != name })

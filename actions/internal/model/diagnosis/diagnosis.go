@@ -4,8 +4,9 @@
 // renewal fails while the kubelet cannot start, while a CA is lost, or while another master is down. [Diagnose] is the
 // only place that knows. Everything that advises a next step prints its result, and 'certbook repair' follows it.
 //
-// The package does no I/O. It works in three passes:
+// The package does no I/O. rules.go has a row for each code of a finding, and the work is done in four passes:
 //
+//   - out_of_reach.go marks the hosts that no run may change.
 //   - symptoms.go leaves out the findings that only follow from another one. What remains are the causes.
 //   - cluster.go concludes how the control plane is, with the same functions as the guards of the playbooks.
 //   - route.go gives each cause its step, and puts the steps in order.
@@ -36,7 +37,9 @@ type Host struct {
 	View        trust.View
 	Findings    []engine.Finding
 
-	isForeign bool // It is a worker with another CA than the masters.
+	// markHosts sets these.
+	hasObstacle  bool
+	awaitsPerson bool // No run may work on it until a person has acted.
 }
 
 // Circumstances are what the controller knows beside the hosts.
@@ -46,6 +49,15 @@ type Circumstances struct {
 	// ForRepair is set if somebody has asked for a repair. The route then cleans up after the operation, and does not
 	// resume it, and its steps have their cost.
 	ForRepair bool
+
+	// Taken has the reports of the steps that this repair has taken.
+	Taken []*engine.Report
+
+	// LacksKubeconfig has the files that kubectl reads, if a repair runs on the master itself and none of them exists.
+	LacksKubeconfig []string
+
+	// BeyondLimit is a check of the masters that --limit leaves out, or nil.
+	BeyondLimit *engine.Report
 
 	Scope advice.Scope // It gives each command the flags that it needs for these hosts.
 
@@ -81,10 +93,17 @@ type Diagnosis struct {
 }
 
 // Diagnose returns the causes of what was observed, and the route to a healthy cluster. If the hosts belong to several
-// clusters, the route has the steps of one after those of the other.
-func Diagnose(hosts []Host, c Circumstances) Diagnosis {
+// clusters, the route has the steps of one after those of the other. The masters beyondLimit are known, but get no steps.
+func Diagnose(hosts []Host, c Circumstances, beyondLimit ...Host) Diagnosis {
+	known := slices.Concat(hosts, beyondLimit)
+	beyondLimit = slices.DeleteFunc(markHosts(beyondLimit, known), func(h Host) bool { return !h.isCheckedMaster() })
+	d := diagnose(markHosts(hosts, known), beyondLimit, c)
+	d.Route = withNewKubeconfig(d.Route, c)
+	return d
+}
+
+func diagnose(hosts, beyondLimit []Host, c Circumstances) Diagnosis {
 	d := Diagnosis{Causes: map[string][]engine.Finding{}}
-	hosts = withForeignWorkers(hosts)
 	if c.Stopped == nil && !slices.ContainsFunc(hosts, Host.needsAttention) {
 		return d
 	}
@@ -97,8 +116,8 @@ func Diagnose(hosts []Host, c Circumstances) Diagnosis {
 	if c.ScopeIsPartial {
 		complete = preferKnownFlags(hosts, c.Scope)
 	}
-	for _, one := range clustersOf(hosts) {
-		one.stopped, one.forRepair = c.Stopped, c.ForRepair
+	for _, one := range clustersOf(hosts, beyondLimit) {
+		one.stopped, one.forRepair, one.taken = c.Stopped, c.ForRepair, c.Taken
 		c.Stopped = nil // A run is for one cluster, so it is only reported once.
 		r := one.route()
 		for _, cause := range r.causes {
@@ -149,18 +168,19 @@ func preferKnownFlags(hosts []Host, scope advice.Scope) func(advice.Advice) advi
 }
 
 // clustersOf groups the hosts. If they are masters of several clusters, the other hosts form a last group.
-func clustersOf(hosts []Host) []*cluster {
-	var model []trust.Host
+func clustersOf(hosts, beyondLimit []Host) []*cluster {
 	hosts = slices.Clone(hosts)
+	model := inTrustModel(hosts)
 	for i, h := range hosts {
 		if h.has(codes.MasterEmpty) { // Its missing certificates are no work for a renewal.
 			hosts[i].Expiry = nil
 		}
-		model = append(model, h.inTrustModel())
 	}
-	verdicts, unchecked := trust.Judge(model), trust.Unchecked(model)
+	verdicts, unchecked := trust.Judge(model, inTrustModel(beyondLimit)...), trust.Unchecked(model)
 	group := func(members []Host, masters string) *cluster {
-		return &cluster{hosts: members, masters: masters, verdicts: verdicts, unchecked: unchecked}
+		isOfOtherCluster := func(h Host) bool { return trust.Several(inTrustModel(append([]Host{h}, members...))) != nil }
+		peers := slices.DeleteFunc(slices.Clone(beyondLimit), isOfOtherCluster)
+		return &cluster{hosts: members, beyondLimit: peers, masters: masters, verdicts: verdicts, unchecked: unchecked}
 	}
 	several := trust.Several(model)
 	if several == nil {
@@ -179,6 +199,13 @@ func clustersOf(hosts []Host) []*cluster {
 	return append(list, others)
 }
 
+func inTrustModel(hosts []Host) (model []trust.Host) {
+	for _, h := range hosts {
+		model = append(model, h.inTrustModel())
+	}
+	return model
+}
+
 func (h Host) inTrustModel() trust.Host {
 	model := trust.Host{Name: h.Name, View: h.View, Unreachable: h.Unreachable}
 	if h.Expiry != nil {
@@ -194,10 +221,4 @@ func (h Host) inTrustModel() trust.Host {
 // has reports whether the host has a finding with one of these codes.
 func (h Host) has(wanted ...string) bool {
 	return slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return slices.Contains(wanted, f.Code) })
-}
-
-// obstacles are the codes of what keeps a control plane from starting or a run from beginning.
-var obstacles = []string{
-	codes.Clock, codes.AddressLost, codes.DiskFull, codes.Swap, codes.RuntimeDown, codes.ManifestMissing, codes.ManifestParked,
-	codes.ManifestDuplicate, codes.ComponentFailing, codes.KubeletFailing, codes.KubeletStopped, codes.Kubeadm,
 }

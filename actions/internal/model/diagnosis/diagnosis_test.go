@@ -104,7 +104,7 @@ func (w *world) examine(m *machine, h *Host) {
 		h.Expiry.APIExpired, h.Expiry.PlaneExpired, h.Expiry.EtcdDown = 1, 1, true
 		report(codes.CertificateExpired, advice.Run(advice.Renew))
 	}
-	for _, name := range servingCertificates {
+	for _, name := range []string{"apiserver", "apiserver-etcd-client", "etcd-server", "etcd-peer"} {
 		h.Expiry.Certificates = append(h.Expiry.Certificates, certs.Certificate{Name: name, State: state, RenewedBy: "kubeadm"})
 	}
 	if m.kubeletExpired {

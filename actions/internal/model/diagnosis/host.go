@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"certbook/actions/certs"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -22,28 +23,26 @@ func (h Host) hasCertificateNamed(name string) bool {
 	return h.hasCertificate(func(c certs.Certificate) bool { return c.Name == name })
 }
 
-// isWorker reports whether the host has the certificates of a node, but none of a master or of etcd.
-func (h Host) isWorker() bool {
-	isNode := h.hasCertificateNamed("kubelet.conf/ca") || h.hasCertificateNamed("kubelet.conf")
-	return isNode && !h.hasCertificateNamed("apiserver") && !h.hasCertificateNamed("etcd-server")
-}
+// isWorker reports whether the host was checked as a worker.
+func (h Host) isWorker() bool { return catalog.RoleOf(h.hasCertificateNamed) == catalog.Worker }
 
 // mayBeMaster reports whether the host is a master, or is not known to be something else.
 func (h Host) mayBeMaster() bool { return h.Expiry == nil || !h.isWorker() && !h.Expiry.OnlyOthers }
 
-// servingCertificates are those without which a master's etcd or API server serves nobody.
-var servingCertificates = []string{"apiserver", "apiserver-etcd-client", "etcd-server", "etcd-peer"}
+func (h Host) isCheckedMaster() bool { return h.Expiry != nil && h.mayBeMaster() }
 
-// isDown reports whether the master's etcd or API server is out of service because of a certificate. One whose
-// file is lost works until its process ends.
+// isOutOfService reports whether the master's etcd or API server serves nobody now.
+func (h Host) isOutOfService() bool { return h.Expiry.APIExpired+h.Expiry.EtcdExpired > 0 }
+
+// isDown reports whether the cluster must not rely on the master's etcd or API server, because of a certificate. One
+// whose file is lost works until its process ends.
 func (h Host) isDown() bool {
 	isRunning := len(certs.Unproven(h.Uses)) == 0
 	hasUselessCertificate := h.hasCertificate(func(c certs.Certificate) bool {
 		isLost := c.State == string(kube.Missing) || c.State == string(kube.Unreadable)
-		isRefused := c.State == string(kube.Expired) || c.State == string(kube.Broken)
-		return slices.Contains(servingCertificates, c.Name) && (isRefused || isLost && !isRunning)
+		return c.Verdict().TakesDown(kube.APIServer, kube.Etcd) && !(isLost && isRunning)
 	})
-	return hasUselessCertificate || h.Expiry != nil && (h.Expiry.EtcdDown || h.Expiry.APIExpired > 0)
+	return hasUselessCertificate || h.Expiry.EtcdDown || h.isOutOfService()
 }
 
 // hasInvalidCA reports whether a CA of the host is outside its dates, so that it can sign nothing that works.
@@ -79,21 +78,20 @@ func (h Host) needsNewCertificate() bool {
 // hasWorkForRenewal reports whether a renewal has something to do on the host. That is not always a finding: a
 // certificate of an external CA is due without one, and a plan has none for what it would renew itself.
 func (h Host) hasWorkForRenewal() bool {
-	if h.hasUse(kube.Stale, kube.Refused) {
+	switch {
+	case h.awaitsPerson:
+		return false
+	case h.hasUse(kube.Stale, kube.Refused):
 		return true
-	}
-	if h.isWorker() { // A renewal leaves it alone.
+	case h.isWorker(): // A renewal leaves it alone.
 		return false
 	}
 	hasEtcdUnit := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return ownAdvice(f).Runs(advice.SystemdEtcd) })
-	return h.hasCertificate(func(c certs.Certificate) bool {
-		if hasEtcdUnit && c.CA == "etcd-ca" { // That etcd has a playbook of its own.
-			return false
-		}
-		isExpiring := slices.Contains([]kube.State{kube.Due, kube.Expired, kube.NotYetValid}, kube.State(c.State))
-		isRenewedHere := c.RenewedBy != "" && (c.RenewedBy != kube.ByIssuer || c.External)
-		return c.Renewable && c.State == string(kube.Missing) || isExpiring && isRenewedHere
+	hasCertificateToRenew := h.hasCertificate(func(c certs.Certificate) bool {
+		hasOwnPlaybook := hasEtcdUnit && c.CA == catalog.EtcdCA
+		return c.Verdict().ByRenewal && !hasOwnPlaybook
 	})
+	return hasCertificateToRenew || h.needsNewCertificate()
 }
 
 func isRenewal(a advice.Advice) bool { return a.Runs(advice.Renew, advice.Recover) }

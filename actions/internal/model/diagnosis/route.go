@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"certbook/actions/internal/model/codes"
 	"certbook/engine"
@@ -14,12 +15,12 @@ import (
 type stage int
 
 const (
-	reachMasters     stage = iota // Every run would stop at a master that it cannot reach.
-	removeObstacles               // Nothing starts on a master, or no run begins there.
-	finishOperation               // Its locks keep other runs away.
-	mendCAs                       // Nothing can be signed without them.
-	repairDownFirst               // The cluster cannot spare a working master.
-	repairSeparately              // These playbooks repair what a renewal needs, such as sa.key or an etcd under systemd.
+	reachMasters     stage = iota + 1 // Every run would stop at a master that it cannot reach.
+	removeObstacles                   // Nothing starts on a master, or no run begins there.
+	finishOperation                   // Its locks keep other runs away.
+	mendCAs                           // Nothing can be signed without them.
+	repairDownFirst                   // The cluster cannot spare a working master.
+	repairSeparately                  // These playbooks repair what a renewal needs, such as sa.key or an etcd under systemd.
 	renewMasters
 	finishAfterRepair // An operation that has failed because of the damage gets another try.
 	mendByRotation    // A rotation refuses to work with damaged certificates.
@@ -61,7 +62,8 @@ func (c *cluster) route() route {
 	p := planner{cluster: c, caFix: c.fixForCAs(), damaged: slices.ContainsFunc(c.hosts, Host.needsNewCertificate)}
 	for _, h := range c.hosts {
 		for _, f := range h.Findings {
-			if !c.isSymptom(h, f) && !kubeadmCannotSign(f) {
+			isSymptom := rules[f.Code].isSymptom != nil && rules[f.Code].isSymptom(c, h, f)
+			if !isSymptom && !kubeadmCannotSign(f) {
 				p.addCause(h, f)
 			}
 		}
@@ -95,9 +97,10 @@ func (p *planner) addCause(h Host, f engine.Finding) {
 		fix = withoutFlags(fix)
 	}
 	s := p.stepFor(h, f, fix)
-	isOtherRun := s.stage == mendCAs && s.Advice != fix
+	s.Patience = p.patienceWith(f)
+	isOtherStep := (s.stage == mendCAs || h.awaitsPerson) && s.Advice != fix
 	isOtherMachine := s.stage == reachMasters
-	p.causes = append(p.causes, cause{host: h.Name, finding: f, step: s, waits: isOtherRun || isOtherMachine})
+	p.causes = append(p.causes, cause{host: h.Name, finding: f, step: s, waits: isOtherStep || isOtherMachine})
 	p.add(s)
 }
 
@@ -120,45 +123,72 @@ func (p *planner) add(s step) {
 	}
 }
 
+// patienceWith returns how long a repair waits for a finding to go away. If one of its runs has ended with something
+// that only a person can remove, that run has already waited.
+func (p *planner) patienceWith(f engine.Finding) time.Duration {
+	for _, run := range p.taken {
+		for _, h := range run.Hosts {
+			if rules[f.Code].treatment != transient && (Host{Findings: h.Findings}).has(f.Code) {
+				return 0
+			}
+		}
+	}
+	return rules[f.Code].patience
+}
+
 // stepFor returns the step that deals with a finding. fix is what would fix it in a cluster without other problems.
 func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
-	// A person who takes the steps had better turn swap off first. A repair does not wait for that.
-	hasFailed := slices.Contains(failures, f.Code) || f.Code == codes.Swap && h.isDownForSwap() && p.forRepair
-	switch {
-	case f.Code == codes.EtcdAlone, f.Code == codes.BalancerDown:
+	switch rules[f.Code].treatment {
+	case elsewhere:
 		return forPerson(reachAPI, fix)
-	case hasFailed && p.mendsOthersFirst():
-		return forPerson(startFailed, fix, h.Name)
-	case slices.Contains(obstacles, f.Code) && h.isWorker():
-		return forPerson(prepareWorkers, fix, h.Name)
-	case slices.Contains(obstacles, f.Code):
-		return forPerson(removeObstacles, fix, h.Name)
-	case slices.Contains([]string{codes.APIDown, codes.ProcessDown, codes.MasterSilent}, f.Code):
+	case obstacle, failure:
+		return forPerson(p.stageOfObstacle(h, f), fix, h.Name)
+	case transient:
 		return step{advice.Step{Kind: advice.KindWait, Hosts: []string{h.Name}, Advice: fix}, await}
-	case fix.Verb == advice.VerbKubeconfig && f.OnlyDue:
-		return automatic(maintain, fix)
-	case fix.Verb == advice.VerbKubeconfig:
-		return automatic(updateKubeconfig, fix)
-	case fix == p.caFix:
+	}
+	switch {
+	case h.awaitsPerson && concernsFilesOfHost(f, fix):
+		return p.stepBeforeRuns(h, f)
+	case !p.caFix.IsZero() && fix == p.caFix:
 		return automatic(mendCAs, fix)
-	case fix.Verb != advice.VerbRun:
+	case fix.Verb != advice.VerbRun && fix.Verb != advice.VerbKubeconfig:
 		return forPerson(byHand, fix, h.Name)
-	case h.isWorker() && p.hasOnlyWorkers():
+	case fix.Verb == advice.VerbRun && h.isWorker() && p.hasOnlyWorkers():
 		return forPerson(reachMasters, startFromMaster(h), h.Name)
 	case p.waitsForCAs(fix):
 		return automatic(mendCAs, p.caFix)
 	case isRenewal(fix):
-		return p.renewalStep(fix)
-	case f.Code == codes.RotationUnfinished: // When the next stage begins is for its owner to decide.
-		return forPerson(byHand, fix)
-	case isRotation(fix):
-		return automatic(mendByRotation, fix)
-	case f.OnlyDue || f.Code == codes.CADue:
-		return automatic(maintain, fix)
-	case h.isWorker() || fix.Runs(advice.Kubelets):
-		return automatic(repairWorkers, fix)
+		return p.renewalStep(h, fix)
 	}
-	return automatic(repairSeparately, fix)
+	return automatic(cmp.Or(rules[f.Code].at, stageOfCommand(h, f, fix)), fix)
+}
+
+// stageOfObstacle says when a person has to remove an obstacle.
+func (p *planner) stageOfObstacle(h Host, f engine.Finding) stage {
+	// A person who takes the steps had better turn swap off first. A repair does not wait for that.
+	hasFailed := rules[f.Code].treatment == failure || f.Code == codes.Swap && h.isDownForSwap() && p.forRepair
+	switch {
+	case hasFailed && p.mendsOthersFirst():
+		return startFailed
+	case h.isWorker():
+		return prepareWorkers
+	}
+	return removeObstacles
+}
+
+// stageOfCommand says when to run a command that is no renewal, and needs no other one before it.
+func stageOfCommand(h Host, f engine.Finding, fix advice.Advice) stage {
+	switch {
+	case isRotation(fix):
+		return mendByRotation
+	case f.OnlyDue:
+		return maintain
+	case fix.Verb == advice.VerbKubeconfig:
+		return updateKubeconfig
+	case h.isWorker() || fix.Runs(advice.Kubelets):
+		return repairWorkers
+	}
+	return repairSeparately
 }
 
 // waitsForCAs reports whether a run signs certificates or restores CAs, so that caFix must take its place.
@@ -174,32 +204,34 @@ func (p *planner) waitsForCAs(run advice.Advice) bool {
 	return isRenewal(run) || run.Runs(advice.Extend)
 }
 
-// renewalStep returns the step for what the playbook renew would fix in a cluster that works.
-func (p *planner) renewalStep(renew advice.Advice) step {
+// renewalStep returns the step for what the playbook renew would fix on a host in a cluster that works.
+func (p *planner) renewalStep(h Host, renew advice.Advice) step {
 	run := p.renewal(renew)
 	switch {
-	case run.Limit != "":
+	case run.Limit != "" && h.isDown():
 		return automatic(repairDownFirst, run)
-	case p.damaged || run.Runs(advice.Recover):
+	case run.Limit != "": // The masters that are down have findings of their own.
+		run = renew
+	}
+	if p.damaged || run.Runs(advice.Recover) {
 		return automatic(renewMasters, run)
 	}
 	return automatic(maintain, run)
 }
 
-// addRenewalWithoutFinding adds a renewal for the certificates that are due without a finding. After the masters that
-// are down, it adds one for the others.
+// addRenewalWithoutFinding adds a renewal for each host that has work for one, and has no finding that says so.
 func (p *planner) addRenewalWithoutFinding() {
 	if !p.caFix.IsZero() {
 		return
 	}
-	renews := slices.ContainsFunc(p.steps, func(s step) bool { return isRenewal(s.Advice) })
-	if !renews && slices.ContainsFunc(p.hosts, Host.hasWorkForRenewal) {
-		p.add(p.renewalStep(advice.Run(advice.Renew)))
-	}
-	down := p.downFirst()
-	isLeftOut := func(h Host) bool { return h.hasWorkForRenewal() && !slices.Contains(down, h.Name) }
-	if len(down) > 0 && !p.needsRecovery() && slices.ContainsFunc(p.hosts, isLeftOut) {
-		p.add(automatic(maintain, advice.Run(advice.Renew)))
+	for _, h := range p.hosts {
+		if !h.hasWorkForRenewal() {
+			continue
+		}
+		needed := p.renewalStep(h, advice.Run(advice.Renew))
+		if !p.hasStep(func(s step) bool { return isRenewal(s.Advice) && s.Advice.Limit == needed.Advice.Limit }) {
+			p.add(needed)
+		}
 	}
 }
 
@@ -305,10 +337,8 @@ func (c *cluster) selecting(a advice.Advice) advice.Advice {
 	if a.Verb == advice.VerbRun && c.masters != "" {
 		a.Masters = c.masters
 	}
-	hopeless := c.empty()
-	if worksOnWorkers := a.Runs(advice.Kubelets, advice.Extend, advice.Restore); worksOnWorkers {
-		hopeless = append(hopeless, c.namesOf(func(h Host) bool { return h.isForeign })...)
-	}
+	worksOnWorkers := a.Runs(advice.Kubelets, advice.Extend, advice.Restore)
+	hopeless := append(c.empty(), c.namesOf(func(h Host) bool { return h.awaitsPerson && (worksOnWorkers || !h.isWorker()) })...)
 	if a.Verb == advice.VerbRun && a.Limit == "" && len(hopeless) > 0 {
 		a.Limit = advice.Without(hopeless...)
 	}
@@ -337,7 +367,7 @@ func (r route) advised(c cause, complete func(advice.Advice) advice.Advice) engi
 // automatic returns a step that 'certbook repair' takes, unless its advice needs a person.
 func automatic(at stage, a advice.Advice) step {
 	switch {
-	case needsPerson(a):
+	case needsPerson(a), at == byHand:
 		return forPerson(at, a)
 	case at == maintain:
 		return step{advice.Step{Kind: advice.KindRoutine, Advice: a}, at}
@@ -350,11 +380,10 @@ func forPerson(at stage, a advice.Advice, hosts ...string) step {
 }
 
 // needsPerson reports whether somebody has to act before a command, or has to decide on it because it rotates a key or
-// overrules a guard. The text of a command with a limit only gives the reason for that limit.
+// overrules a guard.
 func needsPerson(a advice.Advice) bool {
-	hasInstruction := a.Text != "" && a.Limit == ""
 	overrulesGuard := a.Variable("adopt") != "" || a.Variable("minority") != ""
-	return !a.HasCommand() || hasInstruction || isRotation(a) || overrulesGuard
+	return a.NeedsPerson() || isRotation(a) || overrulesGuard
 }
 
 // startFromMaster returns the advice for a worker on which somebody has started Certbook.

@@ -8,49 +8,70 @@ import (
 	"certbook/engine"
 )
 
-// isSymptom reports whether a finding of a host only follows from another problem. If it does not go away with that
-// problem, the next diagnosis reports it.
-func (c *cluster) isSymptom(h Host, f engine.Finding) bool {
-	switch f.Code {
-	case codes.RunUnfinished:
-		return c.stopped != nil // The history is newer than an earlier diagnosis.
-	case codes.ManifestParked:
-		return c.stopped != nil
-	case codes.OwnKubeconfig: // A renewal of admin.conf comes first, and may replace this copy, too.
-		return f.OnlyDue && slices.ContainsFunc(c.hosts, Host.hasWorkForRenewal)
-	case codes.EtcdAlone: // It says that the master is done, and that the others are not in the inventory.
-		return h.hasFileToMend() || c.leftOut() > 0
-	case codes.KubeletStopped, codes.KubeletFailing, codes.CannotLoad:
-		// Whatever its log says, the run mends that file and starts the kubelet.
-		return h.hasFileToMend() || h.isDownForSwap()
-	case codes.ComponentFailing:
-		return h.hasFileToMend() || h.has(codes.Clock, codes.ManifestMissing, codes.ManifestParked)
-	case codes.APIDown:
-		return c.cannotRun() || c.has(codes.ProcessDown)
-	case codes.ProcessDown:
-		return c.cannotRun() || h.has(obstacles...)
-	case codes.MasterSilent:
-		isDown := func(m trust.Master) bool { return !c.works(m) }
-		awaitsOwnRepair := c.has(codes.MasterNotChecked) && slices.ContainsFunc(c.uncheckedMasters(), isDown)
-		return c.cannotRun() || awaitsOwnRepair || c.has(codes.BalancerDown, codes.MasterEmpty)
-	case codes.PartiallyExamined:
-		return h.has(codes.RuntimeDown)
-	case codes.MasterNotChecked:
-		isInInventory := c.leftOut() > c.excluded() && len(c.uncheckedMasters()) <= c.leftOut()
-		return isInInventory || c.has(codes.EtcdAlone)
-	case codes.WorkerSilent:
-		hasObstacle := func(other Host) bool {
-			return other.isWorker() && (other.has(obstacles...) || other.has(codes.CADamaged))
-		}
-		return c.has(codes.BalancerDown) || slices.ContainsFunc(c.hosts, hasObstacle)
-	}
-	return false
+// Each of the functions at the top of this file is the reason why some findings are symptoms. rules.go says which.
+
+// historyKnowsMore reports whether the log of a run that has stopped explains the finding. It is newer than an earlier diagnosis.
+func historyKnowsMore(c *cluster, _ Host, _ engine.Finding) bool { return c.stopped != nil }
+
+// renewalReplacesCopy reports whether a renewal of admin.conf comes first, which may replace a copy that is only due.
+func renewalReplacesCopy(c *cluster, _ Host, f engine.Finding) bool {
+	return f.OnlyDue && slices.ContainsFunc(c.hosts, Host.hasWorkForRenewal)
 }
+
+// masterIsNotDone reports whether it is too early to say that the master is done, and that the others are not in the inventory.
+func masterIsNotDone(c *cluster, h Host, _ engine.Finding) bool {
+	return h.hasFileToMend() || c.leftOut() > 0
+}
+
+// runStartsKubelet reports whether a run will mend files and start the kubelet, whatever its log says.
+func runStartsKubelet(_ *cluster, h Host, _ engine.Finding) bool {
+	return h.hasFileToMend() || h.isDownForSwap()
+}
+
+// componentLacksSomething reports whether a component lacks its files, the right time, or another component.
+func componentLacksSomething(_ *cluster, h Host, _ engine.Finding) bool {
+	return h.hasFileToMend() || h.has(codes.Clock, codes.ManifestMissing, codes.ManifestParked)
+}
+
+// apiCannotRun reports whether the API server, or something that it needs, is known not to run.
+func apiCannotRun(c *cluster, _ Host, _ engine.Finding) bool {
+	return c.cannotRun() || c.has(codes.ProcessDown)
+}
+
+// processCannotRun reports whether something is wrong on the process's own host, or on a master that it may need.
+func processCannotRun(c *cluster, h Host, _ engine.Finding) bool {
+	return c.cannotRun() || h.hasObstacle
+}
+
+// masterCannotReport reports whether the master's kubelet does not run, or does not reach the API.
+func masterCannotReport(c *cluster, _ Host, _ engine.Finding) bool {
+	isDown := func(m trust.Master) bool { return !c.works(m) }
+	awaitsOwnRepair := c.has(codes.MasterNotChecked) && slices.ContainsFunc(c.uncheckedMasters(), isDown)
+	return c.cannotRun() || awaitsOwnRepair || c.has(codes.BalancerDown, codes.MasterEmpty)
+}
+
+// workerCannotReport reports whether a worker has a problem that no run removes, or the load balancer is down.
+func workerCannotReport(c *cluster, _ Host, _ engine.Finding) bool {
+	needsPerson := func(h Host) bool { return h.isWorker() && (h.hasObstacle || h.awaitsPerson || h.has(codes.CADamaged)) }
+	return c.has(codes.BalancerDown) || slices.ContainsFunc(c.hosts, needsPerson)
+}
+
+// masterIsKnown reports whether the master that was not checked has a step of its own.
+func masterIsKnown(c *cluster, _ Host, _ engine.Finding) bool {
+	isInInventory := c.leftOut() > c.excluded() && len(c.uncheckedMasters()) <= c.leftOut()
+	return isInInventory || c.has(codes.EtcdAlone)
+}
+
+// runtimeIsDown reports whether the container runtime is down, without which no process can be examined.
+func runtimeIsDown(_ *cluster, h Host, _ engine.Finding) bool { return h.has(codes.RuntimeDown) }
+
+// isStrayFile reports whether the certificate is probably one of the files of a master that do not belong on the worker.
+func isStrayFile(_ *cluster, h Host, _ engine.Finding) bool { return h.has(codes.WorkerLikeMaster) }
 
 // cannotRun reports whether a reason is known why a part of the control plane does not work.
 func (c *cluster) cannotRun() bool {
-	return slices.ContainsFunc(c.hosts, func(h Host) bool {
-		cannotStart := h.has(obstacles...) || h.has(codes.CannotLoad, codes.EtcdAlone)
+	return slices.ContainsFunc(slices.Concat(c.hosts, c.beyondLimit), func(h Host) bool {
+		cannotStart := h.hasObstacle || h.has(codes.CannotLoad, codes.EtcdAlone)
 		return h.mayBeMaster() && (cannotStart || h.isDamaged())
 	})
 }
@@ -63,9 +84,6 @@ func (c *cluster) has(wanted ...string) bool {
 func (h Host) hasFileToMend() bool {
 	return h.isDamaged() || h.Expiry != nil && h.Expiry.PlaneExpired > 0
 }
-
-// failures are the codes of a kubelet or a component that does not run, although its files are right.
-var failures = []string{codes.KubeletStopped, codes.KubeletFailing, codes.ComponentFailing}
 
 // isDownForSwap reports whether the host has swap, and its kubelet is down already. A run then has nothing to protect.
 func (h Host) isDownForSwap() bool { return h.has(codes.Swap) && h.has(codes.KubeletStopped) }

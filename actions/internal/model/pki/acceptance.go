@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 )
 
@@ -28,8 +29,8 @@ const (
 	APIClient     Purpose = "api-client"
 	KubeletClient Purpose = "kubelet-client"
 	FrontProxy    Purpose = "front-proxy"
-	EtcdServer    Purpose = "etcd-server"
-	EtcdPeer      Purpose = "etcd-peer"
+	EtcdServer    Purpose = catalog.EtcdServer
+	EtcdPeer      Purpose = catalog.EtcdPeer
 	EtcdClient    Purpose = "etcd-client"
 	Tokens        Purpose = "tokens"
 )

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 )
 
@@ -17,7 +18,7 @@ func LacksKeyForRepair(layout kube.Layout, found []kube.Found, ca string) bool {
 
 // NeedsKeyOfOtherMaster reports whether one certificate of a master is lost or damaged, and the key of its CA is not there.
 func NeedsKeyOfOtherMaster(layout kube.Layout, f kube.Found) bool {
-	return LacksKeyOf(layout, f) && isDamaged(f)
+	return LacksKeyOf(layout, f) && layout.Judge(f, f.State(time.Time{}, 0), catalog.Site{}).Obstacle == catalog.NoSigningKey
 }
 
 // LacksKeyOf reports whether a master would renew one of its certificates itself if it had the key of its CA.
@@ -26,40 +27,24 @@ func LacksKeyOf(layout kube.Layout, f kube.Found) bool {
 	return f.Renewable && !signsElsewhere && slices.Contains(layout.ExternalCAs, f.CA)
 }
 
-// StopsEtcd reports whether a certificate with which the host's member of etcd serves is damaged or has expired.
-func StopsEtcd(found []kube.Found, now time.Time) bool {
-	return anyUnusable(found, now, "etcd-server", "etcd-peer")
-}
+// Verdicts are those on all certificates of a host.
+type Verdicts []catalog.Verdict
 
-// StopsAPIServer reports the same for the certificates without which the host's API server does not get ready.
-func StopsAPIServer(found []kube.Found, now time.Time) bool {
-	return anyUnusable(found, now, "apiserver", "apiserver-etcd-client")
-}
-
-// StopsMaster reports whether a file may be the reason why a master's etcd or API server does not run. These two and
-// the kubelet exit at their start if any file that they read is damaged, and without the kubelet nothing is started.
-func StopsMaster(found []kube.Found, now time.Time) bool {
-	isReader := func(name string) bool { return name == kube.Etcd || name == kube.APIServer || name == "kubelet" }
-	return slices.ContainsFunc(found, func(f kube.Found) bool {
-		if f.Kind == kube.KindCA { // Only kube-controller-manager reads the key of a CA.
-			return f.Leaf() == nil && !f.Optional
-		}
-		hasExpired := (f.Vital || kube.IsKubeletClient(f.Name)) && f.State(now, 0) == kube.Expired
-		return slices.ContainsFunc(f.Consumers, isReader) && (isDamaged(f) || hasExpired)
-	})
-}
-
-func anyUnusable(found []kube.Found, now time.Time, names ...string) bool {
-	return slices.ContainsFunc(found, func(f kube.Found) bool {
-		isUnusable := isDamaged(f) || f.State(now, 0) == kube.Expired
-		return f.Vital && isUnusable && slices.Contains(names, f.Name)
-	})
-}
-
-// isDamaged reports whether a certificate is missing or does not work, and a new one would.
-func isDamaged(f kube.Found) bool {
-	if f.Unused || f.Absent && f.Optional {
-		return false
+// JudgeAll returns the verdicts at a time. No certificate counts as due.
+func JudgeAll(layout kube.Layout, found []kube.Found, now time.Time) (all Verdicts) {
+	for _, f := range found {
+		all = append(all, layout.Judge(f, f.State(now, 0), catalog.Site{}))
 	}
-	return !f.Sound() && f.Fault != kube.ForbiddenByCA
+	return all
+}
+
+// TakeDown reports whether one of some servers is of no use to its peers because of a certificate.
+func (all Verdicts) TakeDown(servers ...string) bool {
+	return slices.ContainsFunc(all, func(v catalog.Verdict) bool { return v.TakesDown(servers...) })
+}
+
+// StopMaster reports whether a file may be the reason why a master's etcd or API server does not run. These two and
+// the kubelet exit at their start if any file that they read is damaged, and without the kubelet nothing is started.
+func (all Verdicts) StopMaster() bool {
+	return slices.ContainsFunc(all, func(v catalog.Verdict) bool { return v.Stops(catalog.Etcd, catalog.APIServer, catalog.Kubelet) })
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/input"
 	"certbook/schema/display"
 )
@@ -17,8 +18,8 @@ import (
 // anything into its own files, so they only say what it asks for.
 
 const (
-	nodePrefix = "system:node:"
-	nodesGroup = "system:nodes"
+	nodePrefix = catalog.NodePrefix
+	nodesGroup = catalog.NodesGroup
 )
 
 // InventoryHost is a host of the inventory, with the node that it says it is.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/handshake"
 	"certbook/actions/kube"
@@ -27,7 +28,7 @@ func JudgeClusterInfo(config string, l kube.Layout, found []kube.Found, now time
 		what := display.Message("the ConfigMap kube-public/cluster-info has another or an expired CA, so no node can join")
 		return []engine.Finding{engine.Finding{Code: codes.ClusterInfo, What: what}.With(PublishCA())}
 	}
-	api := kube.Find(found, "apiserver")
+	api := kube.Find(found, catalog.APIServing)
 	if name := serverName(config); name != "" && servesOnly(l, api) && api.Leaf().VerifyHostname(name) != nil {
 		what := display.Message("%s is not valid for %s, at which nodes join according to the ConfigMap kube-public/cluster-info", api.Path, name)
 		return []engine.Finding{engine.Finding{Code: codes.ClusterInfo, What: what}.With(advice.Run(advice.Renew, advice.List("add_sans", `"`+name+`"`)))}
@@ -57,7 +58,7 @@ func RefusesCA(config string, l kube.Layout, now time.Time) bool {
 	found := kube.Inventory(l, nil)
 	verifies := func(cas []*x509.Certificate) bool {
 		isInvalid := func(ca *x509.Certificate) bool { return now.Before(ca.NotBefore) || now.After(ca.NotAfter) }
-		return handshake.Server().Verify(kube.ChainOf(found, "apiserver"), slices.DeleteFunc(slices.Clone(cas), isInvalid)) == nil
+		return handshake.Server().Verify(kube.ChainOf(found, catalog.APIServing), slices.DeleteFunc(slices.Clone(cas), isInvalid)) == nil
 	}
 	published, _ := certificate.ParseChain(parsed.Clusters[0].CAData) // A damaged CA verifies nothing.
 	if verifies(published) {

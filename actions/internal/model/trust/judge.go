@@ -27,8 +27,8 @@ func MendTheRest() advice.Advice {
 }
 
 // Judge returns the verdict of each host, by its name. Findings about a whole cluster are reported once,
-// in the verdict of the master with the best view of it.
-func Judge(hosts []Host) map[string]Verdict {
+// in the verdict of the master with the best view of it. The masters beyondLimit are only compared with the others.
+func Judge(hosts []Host, beyondLimit ...Host) map[string]Verdict {
 	all := map[string]Verdict{}
 	var unreachable []string
 	for _, h := range hosts {
@@ -36,12 +36,16 @@ func Judge(hosts []Host) map[string]Verdict {
 			unreachable = append(unreachable, h.Name)
 		}
 	}
-	list := clusters(hosts)
-	for i, c := range list {
-		current := slices.DeleteFunc(slices.Clone(c), func(h Host) bool { return h.Outdated })
+	list := clusters(slices.Concat(hosts, beyondLimit))
+	for i, whole := range list {
+		c := slices.DeleteFunc(slices.Clone(whole), func(h Host) bool { return slices.Contains(cluster(beyondLimit).names(), h.Name) })
+		if len(c) == 0 {
+			continue
+		}
+		current := slices.DeleteFunc(slices.Clone(whole), func(h Host) bool { return h.Outdated })
 		strangers := slices.Concat(slices.Concat(list[:i], list[i+1:])...)
 		current.compare(all, strangers.names())
-		c.requireOthers(all)
+		whole.requireOthers(all)
 		witness := c.witness()
 		v := all[witness.Name]
 		// Masters that --limit leaves out are in the inventory, and get their own run. So the unchecked

@@ -4,22 +4,11 @@ import (
 	"context"
 	"time"
 
-	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
 )
-
-// examine returns the certificates of a master with their faults, as a check finds them.
-func examine(ctx context.Context, p engine.Probe, layout kube.Layout) ([]kube.Found, error) {
-	found := kube.Inventory(layout, nil)
-	public, err := node.PublicKeysOf(ctx, p, layout, found)
-	if err != nil {
-		return nil, err
-	}
-	return kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, public)), nil
-}
 
 // outage says which servers of a master are out of service because of its files.
 type outage struct {
@@ -32,7 +21,8 @@ type outage struct {
 func findOutage(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, pairs map[string]pki.Pair, now time.Time) outage {
 	accounts, hasAccounts := pairs[pki.SA]
 	accountsAreDamaged := hasAccounts && !accounts.Record("", true).Intact()
-	if !accountsAreDamaged && !pki.StopsMaster(found, now) {
+	verdicts := pki.JudgeAll(layout, found, now)
+	if !accountsAreDamaged && !verdicts.StopMaster() {
 		return outage{}
 	}
 	isDown := func(component string) bool {
@@ -41,7 +31,7 @@ func findOutage(ctx context.Context, p engine.Probe, layout kube.Layout, found [
 	}
 	etcdIsDown := isDown(kube.Etcd)
 	return outage{
-		stopped:   map[string]bool{pki.EtcdCA: etcdIsDown || pki.StopsEtcd(found, now), pki.ClusterCA: isDown(kube.APIServer)},
+		stopped:   map[string]bool{pki.EtcdCA: etcdIsDown || verdicts.TakeDown(kube.Etcd), pki.ClusterCA: isDown(kube.APIServer)},
 		etcdWorks: !etcdIsDown,
 	}
 }

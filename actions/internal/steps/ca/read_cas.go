@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/cafiles"
+	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
@@ -75,7 +76,7 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	var found []kube.Found
 	var down outage
 	if a.Master {
-		if found, err = examine(ctx, p, layout); err != nil {
+		if found, _, err = examine.Host(ctx, p, layout); err != nil {
 			return engine.Result{}, err
 		}
 		down = findOutage(ctx, p, layout, found, pairs, now)

@@ -8,12 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/kube/input"
 	"certbook/schema/display"
 )
 
-const nodePrefix = "system:node:"
+const nodePrefix = catalog.NodePrefix
 
 // judge knows whose each name is.
 type judge struct {
@@ -34,7 +35,7 @@ func newJudge(layout kube.Layout, kubelets []kubelet, nodes []member) (judge, er
 			j.owners[name] = append(j.owners[name], n.name)
 		}
 	}
-	api := kube.Find(kube.Inventory(layout, nil), "apiserver")
+	api := kube.Find(kube.Inventory(layout, nil), catalog.APIServing)
 	if api.Leaf() == nil {
 		return j, display.Errorf("%s cannot be read: %s; run 'certbook check'", api.Path, api.Reason)
 	}
@@ -87,7 +88,7 @@ func (j judge) examine(r request) (_ exact, why string) {
 	hosts := j.kubelets[name]
 	csr, err := kube.ParseRequest(r.Spec.Request)
 	switch {
-	case !isNode || !known || !slices.Contains(r.Spec.Groups, "system:nodes"):
+	case !isNode || !known || !slices.Contains(r.Spec.Groups, catalog.NodesGroup):
 		return exact{}, display.Message("its requester is no node")
 	case len(hosts) == 0:
 		return exact{}, display.Message("no host of this run is that node and has serverTLSBootstrap")
@@ -101,7 +102,7 @@ func (j judge) examine(r request) (_ exact, why string) {
 
 // wrongForm says what a request has besides names that a kubelet's would not have, or returns "".
 func wrongForm(r request, csr *x509.CertificateRequest) string {
-	if len(csr.Subject.Names) != 2 || csr.Subject.CommonName != r.Spec.Username || !slices.Equal(csr.Subject.Organization, []string{"system:nodes"}) {
+	if len(csr.Subject.Names) != 2 || csr.Subject.CommonName != r.Spec.Username || !slices.Equal(csr.Subject.Organization, []string{catalog.NodesGroup}) {
 		return display.Message("it is for %q", input.Clip(csr.Subject.String()))
 	}
 	usages := slices.DeleteFunc(slices.Sorted(slices.Values(r.Spec.Usages)), func(u string) bool { return u == "key encipherment" })

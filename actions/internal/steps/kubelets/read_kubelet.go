@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -72,7 +73,7 @@ func (a *readKubelet) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	}
 	addresses, err := addressesOf(ctx, p)
 	k.Names = slices.Concat(k.Names, addresses, []string{listed})
-	server := kube.Find(kube.Inventory(layout, nil), "kubelet-server")
+	server := kube.Find(kube.Inventory(layout, nil), catalog.KubeletServer)
 	if f, ok := layout.File(server.Path); ok && server.Leaf() != nil {
 		k.Written = f.ModTime.UTC().Format(time.RFC3339)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"certbook/actions/internal/hostio/credentials"
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -229,7 +230,7 @@ func (c *cluster) successor(ctx context.Context, r pki.Rotation) (ca authority, 
 			ca.CA = signer.CA{Cert: target.Cert, Host: source, KeyFile: file}
 		}
 	}
-	if served := kube.ChainOf(all, "apiserver"); len(served) > 1 && sameKey(served[1], target.Cert) {
+	if served := kube.ChainOf(all, catalog.APIServing); len(served) > 1 && sameKey(served[1], target.Cert) {
 		bridge = served[1]
 	}
 	return ca, bridge, err

@@ -10,6 +10,7 @@ import (
 	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/etcd"
 	"certbook/actions/internal/steps/othercerts"
@@ -208,7 +209,7 @@ func (a *reissueCerts) grant(ctx context.Context, p engine.Probe, l leaf, found 
 	}
 	nodes := pki.Nodes{Hosts: a.Hosts, APINames: a.APINames}
 	decide := nodes.KubeletClient
-	if l.Name == "kubelet-server" {
+	if l.Name == catalog.KubeletServer {
 		decide = nodes.KubeletServer
 	}
 	want, refusal := decide(pki.InventoryHost{Name: a.Host, Address: a.Address, Node: a.Node}, l.Leaf(), confirmed && holdsKey)
@@ -296,7 +297,7 @@ func (l leaf) withIssuer(ctx context.Context, h engine.Host, now time.Time) (iss
 	}
 	request.CAs = []*x509.Certificate{target.Cert}
 	request.Issuer = &issue.Signer{CA: target, Dates: l.leaving.Dates(l.Leaf(), now)}
-	if l.Name == "apiserver" && l.rotation.Other != "" {
+	if l.Name == catalog.APIServing && l.rotation.Other != "" {
 		bridge, err := l.crossSign(ctx, h)
 		request.Intermediates = []*x509.Certificate{bridge}
 		return request, err

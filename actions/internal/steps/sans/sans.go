@@ -9,13 +9,14 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/input"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
 // Certificate is kubeadm's name for the certificate whose names are changed.
-const Certificate = "apiserver"
+const Certificate = catalog.APIServing
 
 // Change is the names and addresses to add and to remove.
 type Change struct{ Add, Remove []string }

@@ -58,7 +58,7 @@ var plainAssignment = lazy.Regexp(`^[\w.,=\[\]-]+$`)
 // fleet's file. It returns nil if a rollout cannot do what the advice says.
 func rolloutFor(a advice.Advice) []string {
 	isForSomeHosts := a.Masters != "" || a.Limit != ""
-	if a.Verb != advice.VerbRun || a.Text != "" || isForSomeHosts {
+	if a.Verb != advice.VerbRun || a.NeedsPerson() || isForSomeHosts {
 		return nil
 	}
 	for _, assignment := range a.Set.List() {
@@ -77,14 +77,7 @@ func renewalIsDue(h overview.HostCheck) bool {
 	}
 	systemdEtcd := slices.ContainsFunc(h.Findings, func(f engine.Finding) bool { return f.Advised().Runs(advice.SystemdEtcd) })
 	return slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool {
-		switch {
-		case c.State != string(kube.Due), c.IsCA, c.RenewedBy == "":
-			return false
-		case systemdEtcd && c.CA == "etcd-ca":
-			return false
-		case c.RenewedBy == kube.ByIssuer:
-			return c.External // A run writes the request for the external CA.
-		}
-		return true
+		hasOwnPlaybook := systemdEtcd && c.CA == "etcd-ca"
+		return c.State == string(kube.Due) && c.Verdict().ByRenewal && !hasOwnPlaybook
 	})
 }

@@ -1,0 +1,44 @@
+package launch
+
+import (
+	"context"
+	"sync"
+
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// A limit restricts what is changed, and not what is known. Whether a master has the right CAs and the right sa.key
+// only shows beside the others. So a check also reads the masters that --limit leaves out, although it does not list them.
+
+// mostMasters is how many masters a cluster can have, since etcd advises against more than seven members. If a limit
+// leaves out more, the inventory has several clusters, and reading them all would take too long.
+const mostMasters = 7
+
+// readBeyondLimit starts to check the masters that --limit leaves out, and returns a function that waits for the
+// report. That is nil if there are none.
+func (j *Job) readBeyondLimit(ctx context.Context, m mode, stop <-chan struct{}) func() *engine.Report {
+	masters := j.docs.ExcludedMasters()
+	read := sync.OnceValue(func() *engine.Report {
+		if j.origin.Invocation.Playbook != checkPlaybook || len(masters) == 0 || len(masters) >= mostMasters {
+			return nil
+		}
+		m.mayBeOff = masters
+		rep, _ := j.checkHosts(ctx, masters, "30d", m, stop) // The same documents have been compiled for the other hosts.
+		return rep
+	})
+	go read()
+	return read
+}
+
+// warnOfUnread names the masters beyond the limit that a check could not read.
+func (j *Job) warnOfUnread(check *Result) {
+	if check.beyondLimit == nil || j.cluster.opt.Terse {
+		return
+	}
+	for _, name := range check.beyondLimit.Order {
+		if check.beyondLimit.Hosts[name].Err != nil {
+			j.warn(display.Message("%s, which --limit leaves out, could not be read, so the CAs and sa.key were not compared with it", name))
+		}
+	}
+}
