@@ -125,3 +125,38 @@ func TestMessages(t *testing.T) {
 		u.keeps("the metrics of a run", samples[0], samples[1])
 	})
 }
+
+// TestPrinted compares what the action print shows of the groups, and reads that from the log of the release.
+func TestPrinted(t *testing.T) {
+	eachReleaseSince(t, "0.6.0", func(u *upgrade) {
+		u.emptyHosts("")
+		u.playbook(`{id: show, action: print, with: {message: "${join(groups.masters, ' and ')} are masters, and ${len(groups.absent ?? [])} absent"}}`)
+		const shown = "m1 and m2 are masters, and 0 absent"
+		var reports []facts
+		for _, v := range []version{u.old, u.now} {
+			report := u.want(0, v, runOwn+" --limit m2 -o json").stdout
+			require.Contains(u, report, `"printed": "`+shown, v.name)
+			reports = append(reports, u.fields(report))
+			id, _ := u.lastRun()
+			require.Contains(u, u.want(0, u.now, "audit show "+id).stdout, shown, v.name)
+			require.Contains(u, u.want(0, u.now, "report -o markdown "+id).stdout, shown, v.name)
+		}
+		u.keeps("the JSON of a run that prints", reports[0], reports[1])
+		u.want(0, u.now, "audit verify")
+	})
+}
+
+// TestTimerThatCouldNotStart reads the status that an unattended run has left when its playbook had a typo.
+func TestTimerThatCouldNotStart(t *testing.T) {
+	eachReleaseSince(t, "0.6.0", func(u *upgrade) {
+		u.emptyHosts("")
+		u.playbook("{id: typo, action: run-comand}")
+		var samples []facts
+		for _, v := range []version{u.old, u.now} {
+			u.want(2, v, "run ./own.yaml --unattended --metrics certbook.prom"+hosts)
+			samples = append(samples, metrics(u.take("certbook.prom")))
+			require.Contains(u, u.alike("status"), "run-comand", v.name)
+		}
+		u.keeps("the metrics of a run that could not start", samples[0], samples[1])
+	})
+}
