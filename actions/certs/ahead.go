@@ -26,7 +26,7 @@ func Expected(p engine.Probe, ip string) {
 	runtime.Tool = "crictl"
 	_, _ = runtime.List(ctx, p, kube.Components()...)
 	_, _ = p.PublicKeys(ctx, usualKeys()...)
-	_, _ = node.ShowUnit(ctx, p, kubeletUnit)
+	kubeletState(ctx, p)
 
 	// The remaining requests come last, because a home directory or an API server may hang.
 	_, _ = homeConfigs(ctx, p, []string{"/root", "/home/*"})
@@ -74,5 +74,11 @@ func (a *CheckExpiry) askAhead(ctx context.Context, p engine.Probe, layout kube.
 		_, err := p.Handshake(ctx, layout.ControlPlaneEndpoint(), "") // It fails at once if there is none.
 		return err
 	}
-	_ = node.Parallel(askHost, askCluster, askBalancer) // The step itself reports errors.
+	askSystemd := func() error {
+		ctx, cancel := context.WithTimeout(ctx, askAheadTimeout)
+		defer cancel()
+		kubeletState(ctx, p)
+		return nil
+	}
+	_ = node.Parallel(askSystemd, askHost, askCluster, askBalancer) // The step itself reports errors.
 }

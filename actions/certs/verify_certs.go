@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -140,7 +141,14 @@ func (a *VerifyCerts) gatherProofs(ctx context.Context, p engine.Probe, layout k
 	var ports, processes []node.Use
 	requests := []func() error{
 		func() error { ports = portUses(ctx, p, layout, manifests, now); return nil },
-		func() (err error) { processes, err = a.processUses(ctx, p, layout, manifests, now); return err },
+		func() (err error) { // A check has done this once already, in askAhead.
+			key := fmt.Sprint("processes ", a.Processes, a.Components)
+			processes, err = engine.Recall(ctx, key, func() ([]node.Use, error) {
+				uses, err := a.processUses(ctx, p, layout, manifests, now)
+				return uses, cmp.Or(err, ctx.Err())
+			})
+			return err
+		},
 	}
 	if slices.Contains(a.Components, kube.APIServer) && !a.onlyHost {
 		requests = append(requests, func() error { proofs.Cluster = clusterview.Look(ctx, p, layout, now); return nil })

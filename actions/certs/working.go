@@ -2,6 +2,7 @@ package certs
 
 import (
 	"context"
+	"strings"
 
 	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/quorum"
@@ -22,16 +23,32 @@ func kubeletIfDown(ctx context.Context, p engine.Probe, layout kube.Layout) ([]n
 	if !layout.Exists(layout.Kubelet.Kubeconfig) {
 		return nil, nil
 	}
-	unit, err := node.ShowUnit(ctx, p, kubeletUnit)
-	hasUnit := err == nil && unit.Load != "not-found" // Some hosts start it without systemd.
-	if !hasUnit || unit.Active == "active" {
+	state := kubeletState(ctx, p)
+	if state == "" || state == "active" {
 		return nil, nil
 	}
 	uses := []node.Use{{Component: kubeletUnit, Path: layout.Kubelet.Kubeconfig, State: string(kube.NotProven), Reason: "it is not running"}}
-	if unit.Active == "inactive" {
+	if state == "inactive" {
 		return uses, []engine.Finding{startup.KubeletStopped()}
 	}
 	return uses, nil
+}
+
+// kubeletState returns what systemd calls the kubelet's ActiveState, or "" on a host that starts it without systemd.
+// node.ShowUnit would also find out when it has started, which takes three more processes.
+func kubeletState(ctx context.Context, p engine.Probe) string {
+	state, _ := engine.Recall(ctx, "state of the kubelet", func() (string, error) {
+		show := []string{"systemctl", "show", "-p", "LoadState,ActiveState", kubeletUnit}
+		out, err := p.Query(ctx, engine.Command{Purpose: "systemctl show " + kubeletUnit, Argv: show})
+		properties := string(out.Stdout)
+		if err != nil || strings.Contains(properties, "LoadState=not-found") {
+			return "", ctx.Err()
+		}
+		_, rest, _ := strings.Cut(properties, "ActiveState=")
+		state, _, _ := strings.Cut(rest, "\n")
+		return state, nil
+	})
+	return state
 }
 
 // causesElsewhere reports a load balancer that is down, and other masters for which this one waits.

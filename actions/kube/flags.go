@@ -90,8 +90,9 @@ func (a Args) IsOn(name string, fallback bool) bool {
 func cutFlag(word, name string) (after string, ok bool) {
 	word, dash := strings.CutPrefix(word, "-")
 	word = strings.TrimPrefix(word, "-")
-	written, _, _ := strings.Cut(word, "=")
-	return word[len(written):], dash && len(written) == len(name) && strings.ReplaceAll(written, "_", "-") == name
+	after = word[min(len(name), len(word)):]
+	endsWithName := after == "" || after[0] == '=' // This is tested first, because it is quick and most words fail it.
+	return after, dash && endsWithName && strings.ReplaceAll(word[:len(word)-len(after)], "_", "-") == name
 }
 
 // maxWords is the maximum number of arguments; the rest of a command line is ignored.

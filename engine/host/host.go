@@ -98,6 +98,9 @@ func (h *Host) Now(ctx context.Context) (time.Time, error) {
 	if h.clock != nil {
 		return h.clock().UTC(), nil
 	}
+	if l, isThisMachine := h.transport.(*local); isThisMachine && !l.hasOwnDate() {
+		return time.Now().UTC(), nil
+	}
 	out, err := h.Query(ctx, engine.Command{Argv: []string{"date", "-u", "+%s.%N"}})
 	if err != nil {
 		return time.Time{}, fmt.Errorf("clock: %w", err)

@@ -222,6 +222,12 @@ func (l *local) lookPath(name string) (string, error) {
 	return "", fmt.Errorf("%s: command not found in PATH=%s", name, l.path)
 }
 
+// hasOwnDate reports whether the root directory has a program date, which then says what time it is there.
+func (l *local) hasOwnDate() bool {
+	file, _ := l.lookPath("date")
+	return l.dir != "" && strings.HasPrefix(file, l.dir+"/")
+}
+
 func isExecutable(file string) bool {
 	info, err := os.Stat(file)
 	return err == nil && info.Mode().IsRegular() && info.Mode()&0o111 != 0
