@@ -7,8 +7,12 @@ package bench_test
 import (
 	"bytes"
 	"cmp"
+	"crypto/tls"
 	"fmt"
+	"io"
+	"log"
 	"net"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -120,8 +124,15 @@ func TestMain(m *testing.M) {
 // build builds a program of this module with the release options.
 func build(t *testing.T, pkg string) string {
 	t.Helper()
+	return buildIn(t, ".", pkg)
+}
+
+// buildIn is build for the module that contains a directory.
+func buildIn(t *testing.T, dir, pkg string) string {
+	t.Helper()
 	bin := filepath.Join(t.TempDir(), filepath.Base(pkg))
 	cmd := exec.Command("go", "build", "-trimpath", "-o", bin, pkg)
+	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
@@ -148,14 +159,26 @@ func containers(t *testing.T) string {
 // use its certificates.
 type fleet struct {
 	*hosttest.Server
-	tree    kubeadm.Tree
-	address string
+	tree     kubeadm.Tree
+	address  string
+	balancer string // host:port of the load balancer in the kubeconfigs; "" if nothing answers there
 }
 
 func newFleet(t *testing.T) fleet {
 	t.Helper()
-	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3"})
-	return fleetOf(t, tree, tree.Serve(t), containers(t))
+	balancer := httptest.NewUnstartedServer(nil)
+	balancer.Config.ErrorLog = log.New(io.Discard, "", 0) // The clients hang up as soon as they have its certificate.
+	t.Cleanup(balancer.Close)
+	endpoint := balancer.Listener.Addr().String()
+	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", Endpoint: endpoint})
+	f := fleetOf(t, tree, tree.Serve(t), containers(t))
+
+	pair, err := tls.LoadX509KeyPair(tree.CertFile("apiserver"), tree.KeyFile("apiserver"))
+	require.NoError(t, err)
+	balancer.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
+	balancer.StartTLS()
+	f.balancer = endpoint
+	return f
 }
 
 // fleetOf starts the sshd of a tree at its address, with the programs of a directory.
@@ -174,7 +197,7 @@ func fleetOf(t *testing.T, tree kubeadm.Tree, address, programs string) fleet {
 	known, err := os.ReadFile(s.KnownHosts)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(s.KnownHosts, bytes.ReplaceAll(known, []byte("127.0.0.1"), []byte(address)), 0o600))
-	return fleet{s, tree, address}
+	return fleet{Server: s, tree: tree, address: address}
 }
 
 // inventory writes an inventory of n hosts h0, h1, ... The last ones are at the address dead, with
@@ -219,6 +242,8 @@ func TestCheck(t *testing.T) {
 	for _, port := range []string{"6443", "6443", "2379", "2380"} { // the first one has another certificate, in memory
 		everything = append(everything, net.JoinHostPort(address, port))
 	}
+	everything = append(everything, s.balancer)
+	released := buildRelease(t)
 	const atOnce = "50"
 	for _, n := range sizes(t) {
 		dir := t.TempDir()
@@ -230,10 +255,12 @@ func TestCheck(t *testing.T) {
 		inventory := s.inventory(t, n, 0, nil)
 		list := write(t, dir, "names", names.String())
 		ssh := fmt.Sprintf("-F none -o BatchMode=yes -o UserKnownHostsFile=%s -i %s -p %d", s.KnownHosts, s.Identity, s.Port)
+		check := []string{"check", "--all", "-i", inventory, "--ssh-config", "none", "--forks", atOnce}
 		clients := []client{
 			{name: "floor: one session per host, all files, handshakes", argv: append([]string{floor, target, s.Identity, s.KnownHosts, strconv.Itoa(n), atOnce}, everything...), want: "UTC"},
 			{name: "the same, only ten certificates", argv: append([]string{floor, target, s.Identity, s.KnownHosts, strconv.Itoa(n), atOnce}, files...), want: "UTC"},
-			{name: "certbook check", argv: []string{certbook, "check", "--all", "-i", inventory, "--ssh-config", "none", "--forks", atOnce}, want: "apiserver-etcd-client"},
+			{name: "certbook check", argv: append([]string{certbook}, check...), want: "apiserver-etcd-client"},
+			{name: "the same with " + released.name, argv: append([]string{released.program}, check...), want: "apiserver-etcd-client"},
 		}
 		if n <= 50 {
 			clients = append(clients, client{name: "xargs -P50 ssh, openssl", argv: []string{"sh", "-c", `xargs -a "$1" -P 50 -I{} ssh ` + ssh + ` root@` + address + ` "$2"`, "sh", list, script}, want: "notAfter"})
