@@ -251,6 +251,19 @@ func (d damage) apply(t *testing.T, p *person, content string) {
 	}
 }
 
+// moveLinksAway follows the advice of a repair about dangling links, and reports whether there was any. A repair does not
+// overwrite such a link, because its disk may only be unmounted.
+func (r round) moveLinksAway(t *testing.T, repair reply) (wasAdvised bool) {
+	for _, d := range r.damages {
+		move := "mv " + d.file + " " + d.file + ".old"
+		if d.way == dangling && strings.Contains(repair.words(), move) {
+			shell(t, d.node, "[ ! -L "+d.file+" ] || "+move) // The round may also have removed its directory.
+			wasAdvised = true
+		}
+	}
+	return wasAdvised
+}
+
 // giveAllMastersTheKeys puts back the keys that a repair does not hand out, so that each round begins with all files.
 func giveAllMastersTheKeys(t *testing.T) {
 	for _, file := range []string{pki + "etcd/ca.key", pki + "front-proxy-ca.key"} {

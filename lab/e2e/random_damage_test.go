@@ -23,7 +23,7 @@ var (
 )
 
 // TestRandomDamage damages random files of random nodes in random ways, and requires that one 'certbook repair' mends
-// all of them. A round takes over the cluster that the previous one has repaired.
+// all of them. Only a dangling link may need a person first. A round takes over the cluster that the previous one has repaired.
 //
 //	go test -tags e2e -timeout 0 -v ./lab/e2e -run TestRandomDamage/1.34 -first-seed 51 -seeds 10
 func TestRandomDamage(t *testing.T) {
@@ -38,8 +38,7 @@ func TestRandomDamage(t *testing.T) {
 					if !isUsable {
 						on(t, layout.Options)
 					}
-					tryDamage(t, seed)
-					return ""
+					return tryDamage(t, seed)
 				})
 			}
 		})
@@ -66,14 +65,18 @@ func damageLayouts() []damageLayout {
 	}
 }
 
-// tryDamage is one round.
-func tryDamage(t *testing.T, seed int) {
+// tryDamage is one round. It returns how that has ended.
+func tryDamage(t *testing.T, seed int) (ending string) {
 	p := onThisMachine(t)
 	p.copyAdminConf(t)
 	shared := sharedKeys(t)
-	drawRound(rand.New(rand.NewPCG(uint64(seed), 0))).arrange(t, p)
+	drawn := drawRound(rand.New(rand.NewPCG(uint64(seed), 0)))
+	drawn.arrange(t, p)
 
-	repair := p.types(t, p.repair)
+	repair, ending := p.types(t, p.repair), "mended by one repair"
+	if repair.code != 0 && drawn.moveLinksAway(t, repair) {
+		repair, ending = p.types(t, p.repair), "mended after links were moved away as advised"
+	}
 	require.Zero(t, repair.code)
 
 	require.Zero(t, p.types(t, "kubectl get nodes --request-timeout=20s").code, "the person's kubectl must work")
@@ -86,6 +89,7 @@ func tryDamage(t *testing.T, seed int) {
 		requireLogs(t, n)
 	}
 	figures(t, "mended in %.0f s", repair.took.Seconds())
+	return ending
 }
 
 // sharedFiles are the files that all masters have in common. The first of each pair is public.
