@@ -67,6 +67,16 @@ type Follower interface {
 	Follow()
 }
 
+// Restarter is an action whose Apply may restart a process. Its changes say what it does restart: by their
+// subjects if its Spec has OnlyRestarts, and otherwise by [Change.Restarts].
+type Restarter interface {
+	Applier
+
+	// MayRestart returns all that it can restart with these arguments. It is called before the run, when an
+	// argument that depends on another step is still empty.
+	MayRestart() []string
+}
+
 // RunLocker is an action that locks something beyond a host for the whole run, such as
 // a cluster. This is not a change: Check returns none, and returns an error if the lock
 // is not available. A plan only calls Check.
@@ -154,6 +164,12 @@ type Change struct {
 	Down    int64             `json:"down_ms,omitempty" doc:"how long this service was down for its clients, at most, in milliseconds"`
 
 	DownSince time.Time `json:"down_since,omitzero" doc:"when that began, by the clock of the machine that ran Certbook"`
+
+	Restarts string `json:"restarts,omitempty" doc:"the process that is restarted for it, if the action does more than restart its subjects"`
+
+	// Warnings say how the new file at Path may differ from what its owner expects, as when its names were guessed.
+	// A repair shows them before it asks. They belong into [Result.Warnings] as well, which the log and the report have.
+	Warnings []string `json:"-"`
 
 	Controller string   `json:"-"` // the file on the controller that Apply writes, if any
 	Cost       Cost     `json:"-"`

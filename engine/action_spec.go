@@ -35,6 +35,9 @@ type Spec struct {
 	// 'certbook rollback' then has to revert the step itself, because restoring the files does not.
 	ChangesObjects bool
 
+	// OnlyRestarts is set if Apply restarts the subjects of its changes, and writes no file. See also [Restarter].
+	OnlyRestarts bool
+
 	// RestartsKubernetes is for a [Follower]. It reports whether a step with these changes has restarted
 	// Kubernetes itself, which 'certbook rollback' restarts anyway. It may be nil.
 	RestartsKubernetes func([]Change) bool
@@ -115,6 +118,18 @@ func (s Spec) effect(a Action) Effect {
 		return Waits
 	}
 	return s.Effect
+}
+
+// restartedBy returns what the action restarts to make some changes.
+func (s Spec) restartedBy(changes []Change) (names []string) {
+	for _, change := range changes {
+		if s.OnlyRestarts {
+			names = append(names, change.Subject)
+		} else if change.Restarts != "" {
+			names = append(names, change.Restarts)
+		}
+	}
+	return names
 }
 
 // Rollback says what a rollback does with a step.

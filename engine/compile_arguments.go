@@ -94,6 +94,9 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 	if repeater, ok := action.(Repeater); ok {
 		bound.repeat = repeater.Repeat()
 	}
+	if restarter, ok := action.(Restarter); ok {
+		bound.mayRestart = restarter.MayRestart()
+	}
 	hasNoErrors := decoder.Empty() && b.errs.Len() == errsBefore
 	if hasNoErrors && len(ev.deferred) == 0 { // Validate would mistake a deferred value for a missing one.
 		if err := validate(action); err != nil {

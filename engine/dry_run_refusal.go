@@ -45,7 +45,7 @@ func (s *stepRun) recordUnknownFiles(status Status, changes []Change) {
 		return
 	}
 	effect := s.step.bound(s.h.name).effect
-	mayWrite := (effect == Changes || effect == Prepares) && s.step.spec.Verb != "restart"
+	mayWrite := (effect == Changes || effect == Prepares) && !s.step.spec.OnlyRestarts
 	if mayWrite || s.step.isCommand() {
 		s.mu.Lock()
 		defer s.mu.Unlock()

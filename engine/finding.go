@@ -21,6 +21,7 @@ type Finding struct {
 	Waits     bool          `json:"waits,omitempty" doc:"whether cure is what must be done first, before the problem itself can be fixed"`
 	OnlyDue   bool          `json:"only_due,omitempty" doc:"whether it is about certificates that are due, and still work"`
 	Urgent    bool          `json:"urgent,omitempty" doc:"whether a certificate will expire unless a person acts; an unattended run then ends with exit code 4"`
+	Path      string        `json:"path,omitempty" doc:"the file, if the problem is a certificate that is damaged"`
 	Component string        `json:"component,omitempty" doc:"the component, if the problem is that it uses an old certificate"`
 }
 

@@ -175,6 +175,8 @@ type boundStep struct {
 	effect    Effect
 	repeat    Repeat
 	postponer Action // see HostStep.Action
+
+	mayRestart []string // see Restarter
 }
 
 // expressions returns all expressions of the step.

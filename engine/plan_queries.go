@@ -27,9 +27,27 @@ type HostStep struct {
 // condition is already known to be false.
 func (p *Plan) StepsOf(action string) []HostStep {
 	var steps []HostStep
+	p.visit(func(step *PlannedStep) bool { return step.Action == action }, func(host string, step *PlannedStep, bound *boundStep) {
+		steps = append(steps, HostStep{Host: host, Written: step.written, Action: bound.postponer})
+	})
+	return steps
+}
+
+// MayRestart returns all that the steps can restart, as far as that is known before the run.
+func (p *Plan) MayRestart() (names []string) {
+	isRestarter := func(step *PlannedStep) bool {
+		_, ok := step.spec.New(Workspace{}).(Restarter)
+		return ok
+	}
+	p.visit(isRestarter, func(_ string, _ *PlannedStep, bound *boundStep) { names = appendNew(names, bound.mayRestart...) })
+	return names
+}
+
+// visit calls a function for the wanted steps, on each host where they may run.
+func (p *Plan) visit(isWanted func(*PlannedStep) bool, found func(host string, step *PlannedStep, bound *boundStep)) {
 	for _, play := range p.Plays {
 		for _, step := range slices.Concat(play.Steps, play.Finally) {
-			if step.Action != action || step.Off != "" {
+			if step.Off != "" || !isWanted(&step) {
 				continue
 			}
 			for _, host := range play.Hosts() {
@@ -38,13 +56,12 @@ func (p *Plan) StepsOf(action string) []HostStep {
 				}
 				for _, item := range step.itemsFor(host) {
 					if bound := item.bound(host); bound != nil {
-						steps = append(steps, HostStep{Host: host, Written: step.written, Action: bound.postponer})
+						found(host, &step, bound)
 					}
 				}
 			}
 		}
 	}
-	return steps
 }
 
 // isAlwaysFalse reports whether a condition reads only the host and its variables, and is false with these.

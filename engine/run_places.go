@@ -37,12 +37,10 @@ type placeChange struct {
 func (c *placeChange) add(host string, spec Spec, changes []Change) {
 	c.Changing = true
 	c.Hosts = appendNew(c.Hosts, host)
+	c.Restarts = appendNew(c.Restarts, spec.restartedBy(changes)...)
 	for _, change := range changes {
 		if spec.Object == "certificate" {
 			c.Certificates = appendNew(c.Certificates, change.Subject)
-		}
-		if spec.Verb == "restart" {
-			c.Restarts = appendNew(c.Restarts, change.Subject)
 		}
 		if change.Path != "" {
 			c.Files = appendNew(c.Files, change.Path)

@@ -82,6 +82,7 @@ type StepReport struct {
 	Withheld     string // the program that the plan did not run, because a document names it
 	Changes      []Change
 	Done         []Change
+	Restarts     []string // what its changes restart; if it is pending, all that it may restart
 	Warnings     []string
 	Printed      string // the text that it shows, such as the output of a command
 	Outputs      any

@@ -279,6 +279,10 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 	if status == StatusChanged {
 		report.Changes = s.intent
 	}
+	report.Restarts = s.step.spec.restartedBy(report.Changes)
+	if status == StatusPending {
+		report.Restarts = s.step.bound(s.h.name).mayRestart
+	}
 	return report
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"certbook/schema/display"
 )
@@ -23,7 +24,7 @@ func (s *stepRun) fail(ctx context.Context, err error, res Result) {
 		failed.Error = err.Error()
 	}
 	s.noteFailure()
-	s.h.err = hostError{fmt.Errorf("%s%s: %w", s.step.ID, onMachine(s.step.On), err)}
+	s.h.err = hostError{withLabel(s.step.ID+onMachine(s.step.On), err)}
 	s.end(StatusFailed, failed, res)
 }
 
@@ -79,3 +80,12 @@ type hostError struct{ error }
 
 func (e hostError) Error() string { return display.Indent(e.error.Error()) }
 func (e hostError) Unwrap() error { return e.error }
+
+// withLabel puts the name of a step in front of its error. If the error begins with the same word, as when the step
+// etcd fails with "etcd does not start", the word is not repeated.
+func withLabel(step string, err error) error {
+	if text := err.Error(); strings.HasPrefix(text, step+" ") || strings.HasPrefix(text, step+": ") {
+		return err
+	}
+	return fmt.Errorf("%s: %w", step, err)
+}

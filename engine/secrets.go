@@ -182,6 +182,7 @@ func (s *secrets) report(rep *Report) {
 			step.Withheld = text("", step.Withheld)
 			step.Changes = MapTexts(step.Changes, text)
 			step.Done = MapTexts(step.Done, text)
+			step.Restarts = MapTexts(step.Restarts, text)
 			step.Warnings = MapTexts(step.Warnings, text)
 			step.Outputs = MapTexts(step.Outputs, text)
 		}

@@ -23,6 +23,11 @@ const (
 // merge keys are errors: variables serve the same purpose, and a document cannot
 // expand to more than it contains. Errors are added to d; ok is then false.
 func Parse(src *Source, d *Diagnostics) (Value, bool) {
+	return parseMapping(src, d, `a mapping that begins with "version: 1"`)
+}
+
+// parseMapping is [Parse]. want describes the mapping to somebody who has written something else.
+func parseMapping(src *Source, d *Diagnostics, want string) (Value, bool) {
 	start := Pos{Source: src, Line: 1, Column: 1}
 	docs, ok := Documents(src, 2, d)
 	if !ok {
@@ -44,14 +49,12 @@ func Parse(src *Source, d *Diagnostics) (Value, bool) {
 		if top.IsNull() {
 			d.Add(start, "the document is empty")
 		} else {
-			d.Add(top.Pos(), "the document is %s; %s", kindName(top.Node), wantMapping)
+			d.Add(top.Pos(), "the document is %s; want %s", kindName(top.Node), want)
 		}
 		return Value{}, false
 	}
 	return top, true
 }
-
-const wantMapping = `want a mapping that begins with "version: 1"`
 
 // parseSteps is Parse for documents with steps.
 func parseSteps(src *Source, d *Diagnostics) (Value, bool) {

@@ -58,11 +58,8 @@ func flagAsYAML(src *Source) (v Value, ok bool) {
 // returned together.
 func ParseVars(src *Source) (map[string]Value, error) {
 	var d Decoder
-	top, ok := Parse(src, &d.Diagnostics)
+	top, ok := parseMapping(src, &d.Diagnostics, "NAME: VALUE on each line")
 	if !ok {
-		d.Each(func(m *Diagnostic) {
-			m.Message = strings.Replace(m.Message, wantMapping, "want NAME: VALUE on each line", 1)
-		})
 		return nil, d.Err()
 	}
 	if top.has("vars") {

@@ -100,9 +100,9 @@ func (c concern) ownFinding(renewalHelps bool) (_ engine.Finding, exists bool) {
 	isDue := c.state == kube.Due
 	switch {
 	case c.Leaf() == nil:
-		return engine.Finding{Code: codes.CertificateUnreadable, What: cannotBeRead(c.Path, c.Reason), Renewal: c.byRenewal}, true
+		return engine.Finding{Code: codes.CertificateUnreadable, What: cannotBeRead(c.Path, c.Reason), Path: c.Path, Renewal: c.byRenewal}, true
 	case c.state == kube.Broken:
-		return engine.Finding{Code: codes.CertificateBroken, What: c.Reason, Renewal: c.byRenewal}, true
+		return engine.Finding{Code: codes.CertificateBroken, What: c.Reason, Path: c.Path, Renewal: c.byRenewal}, true
 	case isDue && c.Kind == kube.KindCA:
 		what := display.Message("the CA %s %s, and with it everything that it has signed", c.Name, c.Expiry())
 		return engine.Finding{Code: codes.CADue, What: what}, true

@@ -240,7 +240,7 @@ func (s hostSteps) preferOtherSigner(findings []engine.Finding, verdict trust.Ve
 			continue
 		}
 		for i, f := range findings {
-			if f.What == c.Reason || f.What == cannotBeRead(c.Path, c.Reason) {
+			if f.Path == c.Path {
 				findings[i] = f.With(verdict.Mend)
 			}
 		}

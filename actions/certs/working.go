@@ -27,7 +27,7 @@ func kubeletIfDown(ctx context.Context, p engine.Probe, layout kube.Layout) ([]n
 	if state == "" || state == "active" {
 		return nil, nil
 	}
-	uses := []node.Use{{Component: kubeletUnit, Path: layout.Kubelet.Kubeconfig, State: string(kube.NotProven), Reason: "it is not running"}}
+	uses := []node.Use{{Component: kubeletUnit, Path: layout.Kubelet.Kubeconfig, State: string(kube.NotProven), Reason: "it is not running", Stopped: true}}
 	if state == "inactive" {
 		return uses, []engine.Finding{startup.KubeletStopped()}
 	}

@@ -41,6 +41,8 @@ type seenLease struct {
 type ClusterLock struct {
 	Held   bool   `expr:"held" doc:"whether the run holds the lock; in a plan, whether it could take it" json:"held"`
 	Reason string `expr:"reason" doc:"why it does not, for example because the API does not answer" json:"reason,omitempty"`
+
+	NoKubectl bool `expr:"no_kubectl" doc:"whether the reason is that the host has no kubectl" json:"no_kubectl,omitempty"`
 }
 
 // NoKubectl is the reason in a [ClusterLock] on a host without kubectl.
@@ -118,16 +120,16 @@ func unlocked(ctx context.Context, err error) (engine.Result, error) {
 	if ctx.Err() != nil {
 		return engine.Result{}, err
 	}
-	reason := err.Error()
+	reason, noKubectl := err.Error(), false
 	if exit, ok := errors.AsType[*engine.ExitError](err); ok {
 		reason = exit.Stderr
 		if exit.Code == 127 {
-			reason = NoKubectl
+			reason, noKubectl = NoKubectl, true
 		}
 	}
 	reason = node.FirstWords([]byte(reason))
 	return engine.Result{
-		Outputs:  ClusterLock{Reason: reason},
+		Outputs:  ClusterLock{Reason: reason, NoKubectl: noKubectl},
 		Warnings: []string{"cannot lock the cluster, only the hosts of this run are locked: " + reason},
 	}, nil
 }

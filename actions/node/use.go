@@ -24,6 +24,7 @@ type Use struct {
 	Address   string `expr:"address" doc:"address that serves it, host:port; empty for a client certificate" json:"address,omitempty"`
 	Serial    string `expr:"serial" doc:"serial number of the served certificate, hexadecimal" json:"serial,omitempty"`
 	Since     string `expr:"since" doc:"when the process was started, RFC 3339" json:"since,omitempty"`
+	Stopped   bool   `expr:"stopped" doc:"whether it is not proven because the component is not running" json:"stopped,omitempty"`
 }
 
 // PortUse compares the certificate that a port serves with the one on disk.
@@ -84,7 +85,7 @@ func servedLeaf(ctx context.Context, p engine.Probe, address string, expected *x
 // after they were written.
 func ProcessUses(ctx context.Context, p engine.Probe, running []cri.Container, layout kube.Layout, m kube.Manifest, now time.Time) ([]Use, error) {
 	if len(running) == 0 {
-		return []Use{{Component: m.Component, State: string(kube.NotProven), Reason: "it is not running"}}, nil
+		return []Use{{Component: m.Component, State: string(kube.NotProven), Reason: "it is not running", Stopped: true}}, nil
 	}
 	since := running[0].StartedAt
 	seen := map[string]bool{}

@@ -178,7 +178,7 @@ func preflight(ctx context.Context, m engine.Machine, layout kube.Layout, now fu
 func (h *Result) tryLock(ctx context.Context, m engine.Machine) error {
 	res, _ := (&gate.LockCluster{Kubeconfig: kube.ConfigDir + "/admin.conf"}).Check(ctx, m) // another run may hold it
 	lock, _ := res.Outputs.(gate.ClusterLock)
-	if h.Unlocked = lock.Reason; lock.Reason == gate.NoKubectl {
+	if h.Unlocked = lock.Reason; lock.NoKubectl {
 		return display.Errorf("there is no kubectl to lock the cluster, so a timer will renew nothing; install kubectl in /usr/bin or /usr/local/bin")
 	}
 	return nil

@@ -252,6 +252,7 @@ func (p *program) spec() engine.Spec {
 		s.Verb, s.Object = cmp.Or(p.Verb, "run"), "action"
 		if p.has("check") {
 			s.Verb, s.Object = cmp.Or(p.Verb, "change"), "object"
+			s.OnlyRestarts = p.Verb == "restart" // The protocol has no other way to say that.
 		}
 	}
 	if p.outputsType != nil {

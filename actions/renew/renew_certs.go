@@ -198,6 +198,7 @@ func (a *RenewCerts) plannedChange(t target, now time.Time) engine.Change {
 		takes = signingTakes
 	}
 	change := engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), To: "renewed", Cost: node.ReplacementCost(t.Found, now, takes)}
+	change.Warnings = t.warnings
 	if t.damage != "" {
 		change.From = t.damage
 		return change
@@ -216,7 +217,7 @@ func stateAndTimeLeft(f kube.Found, state kube.State, now time.Time) string {
 
 // prepare makes every decision for Apply, so that a plan fails wherever a run would.
 func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, facts hostFacts, found []kube.Found) (warnings []string, err error) {
-	warnings = a.signThoseThatKeepDates(ctx, p, found, facts.now)
+	a.signThoseThatKeepDates(ctx, p, found, facts.now)
 	err = node.Parallel(
 		func() error { return immutable(ctx, p, a.targetFiles()) },
 		func() (err error) {
@@ -233,7 +234,8 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, facts hostFact
 	var problems []string
 	for i := range a.targets {
 		t := &a.targets[i]
-		warnings = append(warnings, t.design(ctx, p, facts, found)...)
+		t.warnings = append(t.warnings, t.design(ctx, p, facts, found)...)
+		warnings = append(warnings, t.warnings...)
 		if obstacle := t.obstacle(facts.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
 			problems = append(problems, t.Name+": "+obstacle)
 		}

@@ -126,6 +126,9 @@ func (o *ownPair) problem() string {
 	return ""
 }
 
+// MayRestart implements engine.Restarter.
+func (a *RenewKubeletServer) MayRestart() []string { return []string{"kubelet"} }
+
 // Check implements engine.Action.
 func (a *RenewKubeletServer) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	pair, err := a.readPair(ctx, p)
@@ -150,6 +153,7 @@ func (a *RenewKubeletServer) Check(ctx context.Context, p engine.Probe) (engine.
 		change.Before = pair.found.Evidence()
 		change.Why = cmp.Or(pair.state.Why(a.Before.Std()), problem) + "; " + display.Message("this restarts the kubelet")
 		change.Cost = node.KeepsAPI(node.KubeletRestart)
+		change.Restarts = "kubelet"
 		return engine.Result{Changes: []engine.Change{change}}, nil
 	case a.applied:
 		change.To, change.After = pair.found.Expiry(), pair.found.Evidence()

@@ -200,9 +200,9 @@ func (a *RenewCerts) needsKubeadm() bool {
 
 // signThoseThatKeepDates hands the targets that keep their dates to Certbook's signer. On a host without openssl they
 // are left to kubeadm, which gives them new dates.
-func (a *RenewCerts) signThoseThatKeepDates(ctx context.Context, p engine.Probe, found []kube.Found, now time.Time) (warnings []string) {
+func (a *RenewCerts) signThoseThatKeepDates(ctx context.Context, p engine.Probe, found []kube.Found, now time.Time) {
 	if !slices.ContainsFunc(a.targets, func(t target) bool { return t.keepsDates }) {
-		return nil
+		return
 	}
 	canSign := a.certbookSigns() || signer.Ready(ctx, p) == nil // In the first case, prepareSigning looks for openssl.
 	for i := range a.targets {
@@ -217,13 +217,12 @@ func (a *RenewCerts) signThoseThatKeepDates(ctx context.Context, p engine.Probe,
 		lastsLongerThanUsual := end.Sub(now) > year+day
 		switch {
 		case !canSign && lastsLongerThanUsual:
-			warnings = append(warnings, display.Message("%s is valid until %s, but its successor only as long as kubeadm's configuration says; "+
+			t.warnings = append(t.warnings, display.Message("%s is valid until %s, but its successor only as long as kubeadm's configuration says; "+
 				"install openssl to keep that date", t.Path, date(end)))
 		case canSign && end.After(caEnd):
-			warnings = append(warnings, display.Message("%s is valid until %s, but its successor ends with CA %s on %s", t.Path, date(end), t.CA, date(caEnd)))
+			t.warnings = append(t.warnings, display.Message("%s is valid until %s, but its successor ends with CA %s on %s", t.Path, date(end), t.CA, date(caEnd)))
 		}
 	}
-	return warnings
 }
 
 // signerFor returns Certbook's signer for a target.

@@ -36,6 +36,8 @@ type target struct {
 	// Certbook signs the successor, which then also keeps everything else.
 	keepsDates bool
 
+	warnings []string // They say how the successor may differ from what its owner expects.
+
 	// The method design sets these.
 	want      *x509.Certificate // subject, names and usages of the successor; the rest is the old certificate's
 	algorithm string            // the type of the successor's key

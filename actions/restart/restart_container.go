@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/quorum"
+	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -56,6 +57,7 @@ func RestartContainerSpec() engine.Spec {
 		New:                func(w engine.Workspace) engine.Action { return &RestartContainer{workspace: w} },
 		Outputs:            Restarts{},
 		Verb:               "restart",
+		OnlyRestarts:       true,
 		Object:             "component",
 		RestartsKubernetes: onlyControlPlane,
 		Role:               engine.RoleParksManifest,
@@ -125,6 +127,17 @@ func (a *RestartContainer) Follow() {
 func (a *RestartContainer) Awaits() []string {
 	if a.Method == "none" {
 		return nil
+	}
+	return a.Components
+}
+
+// MayRestart implements engine.Restarter.
+func (a *RestartContainer) MayRestart() []string {
+	switch {
+	case a.Method == "none":
+		return nil
+	case a.Others || a.Components == nil: // Components may depend on another step.
+		return slices.Concat(a.Components, []string{"other static pods"})
 	}
 	return a.Components
 }
@@ -331,16 +344,24 @@ func (a *RestartContainer) restart(ctx context.Context, h engine.Host, c node.Co
 			stopped = append(stopped, m)
 		}
 		if err != nil {
-			return false, fmt.Errorf("%s: %w", component, err)
+			return false, aboutComponent(component, err)
 		}
 	}
 	for _, m := range stopped {
 		if err := a.awaitNew(ctx, h, c, layout, m, a.restarted[m.Component]); err != nil {
-			return false, fmt.Errorf("%s: %w", m.Component, err)
+			return false, aboutComponent(m.Component, err)
 		}
 		a.outages.end(m.Component)
 	}
 	return len(stopped) > 0, nil
+}
+
+// aboutComponent puts the name of a component in front of an error, unless that says itself what does not start.
+func aboutComponent(component string, err error) error {
+	if startup.IsBlocked(err) {
+		return err
+	}
+	return fmt.Errorf("%s: %w", component, err)
 }
 
 // stop stops one component, so that it restarts.

@@ -38,6 +38,7 @@ func RestartServiceSpec() engine.Spec {
 	return engine.Spec{
 		New:                func(engine.Workspace) engine.Action { return &RestartService{} },
 		Verb:               "restart",
+		OnlyRestarts:       true,
 		Object:             "service",
 		Scope:              engine.ScopeAnyHost,
 		RestartsKubernetes: includesKubelet,
@@ -124,6 +125,9 @@ func (a *RestartService) notFound(ctx context.Context, p engine.Probe) error {
 	}
 	return display.Errorf("no unit %q on this host; existing units: %s", a.Name, strings.Join(list, ", "))
 }
+
+// MayRestart implements engine.Restarter.
+func (a *RestartService) MayRestart() []string { return []string{cmp.Or(a.Name, "a service")} }
 
 // Check implements engine.Action.
 func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {

@@ -140,9 +140,19 @@ func (r *Run) CheckDocuments(documents map[string]string, flag string) error {
 	if r.Finished.IsZero() { // it has not released its locks
 		again += " with --break-lock, which takes over its locks"
 	}
-	return fmt.Errorf("cannot resume run %s: changed since it was started: %s\nnext: %s\nnext: or undo it: certbook rollback %[1]s%[4]s\nnext: or %[5]s",
-		r.ID, strings.Join(changed, ", "), fix, flag, again)
+	return fmt.Errorf("cannot resume run %s: %w\nnext: %s\nnext: or undo it: certbook rollback %[1]s%[4]s\nnext: or %[5]s",
+		r.ID, changedDocuments(changed), fix, flag, again)
 }
+
+// changedDocuments is the cause in an error of [Run.CheckDocuments].
+type changedDocuments []string
+
+func (c changedDocuments) Error() string {
+	return "changed since it was started: " + strings.Join(c, ", ")
+}
+
+// ChangedDocuments lets other packages find this cause, which they may report without the advice to resume.
+func (c changedDocuments) ChangedDocuments() {}
 
 // Playbook returns the run's playbook with repair plays in front. They clean up what the
 // interrupted runs left behind on hosts that they did not finish.

@@ -188,9 +188,9 @@ func nextRun(rep *engine.Report, s Style) []Line {
 		return nil
 	}
 	if !first.After(rep.Ended) {
-		return []Line{{s.Say("renew"), s.Say("again now: certificates are due")}}
+		return []Line{{s.Say("next"), s.Say("renewal is due now")}}
 	}
-	return []Line{{s.Say("renew"), s.Say("again from %s", first.UTC().Format(s.Say("2 Jan 2006")))}}
+	return []Line{{s.Say("next"), s.Say("renewal is due on %s", first.UTC().Format(s.Say("2 Jan 2006")))}}
 }
 
 // Findings writes the problems found on the hosts and how to fix them. Hosts with the same

@@ -214,6 +214,7 @@ func (r *repair) take(ctx context.Context, next proposal) error {
 		return err
 	}
 	r.Steps = append(r.Steps, TakenStep{next.Step, result})
+	r.warnAboutNewFiles(result.Report)
 	if result.Outcome.OK() {
 		r.warnOfFindings(result.Report)
 	} else {

@@ -1,12 +1,16 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"certbook/actions"
 	"certbook/engine"
+	"certbook/engine/report"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -53,7 +57,9 @@ func (r *repair) agree(ctx context.Context) (next proposal, isAgreed bool, err e
 	if next, err = r.propose(ctx, route[0]); err != nil {
 		return next, false, err
 	}
-	if somebodyDecides := r.DryRun || !yes; somebodyDecides && !r.agreed.covers(next) {
+	// If the API is down and nobody is asked, a plan would only make the outage longer.
+	isInHurry := yes && !r.DryRun && next.Cost.API == advice.OutageOngoing
+	if !isInHurry && !r.agreed.covers(next) {
 		if next.Cost, err = r.plannedCost(ctx, next); err != nil {
 			return next, false, err
 		}
@@ -123,7 +129,7 @@ func (r *repair) propose(ctx context.Context, step advice.Step) (p proposal, err
 	}
 	o, run := r.options(), step.Advice
 	o.Limit, run.Limit = run.Limit, "" // The advice has the whole limit.
-	if p.job, err = r.site.loadAdvised(ctx, run, o); err != nil {
+	if p.job, err = r.loadStep(ctx, run, o); err != nil {
 		return p, err
 	}
 	if step.Cost.CleansUp != "" && !o.BreakLock { // With --break-lock, the user has done the missed steps by hand.
@@ -141,30 +147,23 @@ func (r *repair) propose(ctx context.Context, step advice.Step) (p proposal, err
 	}
 	p.documents = plan.Documents
 	p.Cost.Hosts = plan.HostNames()
-	p.Cost = withRestarts(p.Cost, mayRestart(plan))
+	p.Cost = withRestarts(p.Cost, plan.MayRestart())
+	if step.Cost.API != advice.OutageOngoing { // No window holds up a recovery.
+		p.Cost.Postponed = whyWindowIsClosed(plan)
+	}
 	for _, missed := range p.job.earlier.madeUpFor {
 		p.Cost.Missed = append(p.Cost.Missed, mapped(missed.Steps, func(id string) string { return missed.Host + "/" + id })...)
 	}
 	return p, nil
 }
 
-// restartedBy has what the actions that restart something may restart.
-var restartedBy = map[string][]string{
-	"restart-service":      {"kubelet"},
-	"restart-container":    {"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"},
-	"renew-kubelet-server": {"kubelet"},
-	"restart-etcd":         {"etcd"},
-	"roll-pods":            {"pods"},
-}
-
-// mayRestart returns what the steps of a plan may restart.
-func mayRestart(plan *engine.Plan) (names []string) {
-	for action, restarted := range restartedBy {
-		if len(plan.StepsOf(action)) > 0 {
-			names = append(names, restarted...)
-		}
+// whyWindowIsClosed says why a maintenance window of a plan is closed now, or returns "".
+func whyWindowIsClosed(plan *engine.Plan) (why string) {
+	windows, _ := actions.Windows(plan) // Those that depend on the run are found by plannedCost.
+	for _, window := range windows {
+		why = cmp.Or(why, window.WhyClosed(time.Now()))
 	}
-	return names
+	return why
 }
 
 // withRestarts returns a cost with these restarts. Unless etcd or an API server is among them, the API is not taken away.
@@ -185,37 +184,61 @@ func (r *repair) plannedCost(ctx context.Context, p proposal) (advice.Cost, erro
 	}
 	step := advice.Step{Advice: advice.Advice{Verb: advice.VerbPlan, Playbook: p.Advice.Playbook}}
 	plan, err := r.Start(ctx, p.job, step, func(ctx context.Context, ctl Control) (*Result, error) {
-		return p.job.Check(ctx, "", Control{Stop: ctl.Stop, Undiagnosed: true})
+		return p.job.Check(ctx, "", Control{Events: ctl.Events, Stop: ctl.Stop, Undiagnosed: true})
 	})
 	switch {
 	case err != nil:
 		return p.Cost, err
 	case plan.Outcome == Interrupted:
 		return p.Cost, ErrInterrupted
-	case plan.Outcome != Due:
+	case !plan.Outcome.OK():
 		return p.Cost, nil
 	}
+	p.Cost.Postponed = ""
 	var hosts, restarts []string
 	for _, host := range plan.Report.Order {
 		for _, s := range plan.Report.Steps[host] {
+			if s.Action == "maintenance-window" {
+				p.Cost.Postponed = cmp.Or(p.Cost.Postponed, s.Postponed)
+			}
 			if s.Effect == engine.Changes && (s.Status == engine.StatusPlanned || s.Status == engine.StatusPending) {
 				hosts = append(hosts, host)
-				restarts = append(restarts, restartsOf(s)...)
+				restarts = append(restarts, s.Restarts...)
 			}
 		}
 	}
+	if plan.Outcome != Due || p.Cost.Postponed != "" { // Such a plan ends before the changes.
+		return p.Cost, nil
+	}
 	cost := withRestarts(p.Cost, restarts)
 	cost.Hosts, cost.Planned = slices.Compact(hosts), true
+	cost.Warnings = fileWarnings(plan.Report, engine.StatusPlanned)
 	return cost, nil
 }
 
-// restartsOf returns what a step of a plan restarts. Of one that is pending, the plan only knows what it may restart.
-func restartsOf(s *engine.StepReport) (names []string) {
-	if s.Verb != "restart" || s.Status == engine.StatusPending || s.Action == "roll-pods" {
-		return restartedBy[s.Action]
+// fileWarnings returns the warnings about the files of the steps with a status, each once and with its hosts. They say
+// how a new file may differ from the old one, as in its names, and no later check can tell that.
+func fileWarnings(rep *engine.Report, status engine.Status) (list []string) {
+	var aboutFiles []string
+	for _, step := range slices.Concat(slices.Collect(maps.Values(rep.Steps))...) {
+		for _, change := range step.Changes {
+			if step.Status == status {
+				aboutFiles = append(aboutFiles, change.Warnings...)
+			}
+		}
 	}
-	for _, change := range s.Changes {
-		names = append(names, change.Subject)
+	for _, warning := range report.Warnings(rep) {
+		if slices.Contains(aboutFiles, warning.What) {
+			list = append(list, display.Message("%s: %s", display.Names(warning.Hosts, 8), warning.What))
+		}
 	}
-	return names
+	return list
+}
+
+// warnAboutNewFiles gives those warnings about the files of a run that were not shown with its step.
+func (r *repair) warnAboutNewFiles(run *engine.Report) {
+	wasShown := func(warning string) bool {
+		return slices.ContainsFunc(r.agreed, func(p proposal) bool { return slices.Contains(p.Cost.Warnings, warning) })
+	}
+	r.site.warn(slices.DeleteFunc(fileWarnings(run, engine.StatusChanged), wasShown)...)
 }

@@ -1,6 +1,8 @@
 package launch
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"certbook/schema/advice"
@@ -31,4 +33,29 @@ func TestAgreementCoversOnlyWhatWasShown(t *testing.T) {
 	} {
 		require.False(t, covers(change), name)
 	}
+}
+
+func TestUnplannedStepNamesAllThatItMayRestart(t *testing.T) {
+	overlay := filepath.Join(t.TempDir(), "site.yaml")
+	require.NoError(t, os.WriteFile(overlay, []byte(`version: 1
+name: site
+vars:
+  other_certificates:
+    - {file: /etc/registry/tls.pem, ca: ca, restart: registry}
+    - {file: /etc/haproxy/tls.pem, ca: ca, reload: haproxy}
+insert:
+  - at: after_host
+    steps: [{id: agent, action: restart-service, with: {name: agent}}]
+`), 0o600))
+	mayRestart := func(set ...string) []string {
+		documents := Documents{Root: t.TempDir(), Overlays: []string{overlay}, Set: set}
+		job, err := New(Options{Documents: documents, RunDir: t.TempDir()}).Load(t.Context(), advice.Renew)
+		require.NoError(t, err)
+		p, err := (&repair{site: job}).propose(t.Context(), advice.Step{Advice: advice.Run(advice.Renew)})
+		require.NoError(t, err)
+		return p.Cost.Restarts
+	}
+	require.Subset(t, mayRestart(), []string{"registry", "agent", "etcd", "kube-apiserver", "kubelet"})
+	require.NotContains(t, mayRestart(), "haproxy", "it is only reloaded")
+	require.NotContains(t, mayRestart("restart=none"), "etcd")
 }

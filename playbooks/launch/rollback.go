@@ -111,13 +111,22 @@ func (c *Cluster) backOut(ctx context.Context, past *history.Rollback) (*Job, er
 	return j, nil
 }
 
+// changedDocuments is the cause in an error of [history.Run.CheckDocuments].
+type changedDocuments interface {
+	error
+	ChangedDocuments()
+}
+
 // undo returns what the engine needs to undo the steps of an operation that the playbook rollback
 // does not know. Without the documents of the operation, these are only named.
 func (c *Cluster) undo(ctx context.Context, past *history.Rollback) *engine.Undo {
 	u := &engine.Undo{Past: past.Done, Files: "undo", Processes: "restart"}
 	plan, err := c.planOf(ctx, past.Run)
 	if u.Plan = plan; err != nil {
-		reason, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "cannot resume run "+past.Run.ID+": "), "\n")
+		if cause, ok := errors.AsType[changedDocuments](err); ok {
+			err = cause
+		}
+		reason, _, _ := strings.Cut(err.Error(), "\n")
 		u.Missing = fmt.Errorf("undo and finally need the documents of the run: %s", reason)
 	}
 	return u

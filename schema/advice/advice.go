@@ -53,6 +53,8 @@ type Advice struct {
 	Limit     string `json:"limit,omitempty" doc:"the value of --limit"`
 	BreakLock bool   `json:"break_lock,omitempty" doc:"whether the command needs --break-lock"`
 
+	Sources Words `json:"sources,omitempty" doc:"if a person has to choose a key: for each key the masters that have it, with commas; the variable from names one of them"`
+
 	Kubeconfig string `json:"kubeconfig,omitempty" doc:"the file to update, if it is not the one that kubectl reads by default"`
 
 	Flags Words `json:"flags,omitempty" doc:"the flags for the inventory, the run directory, the overlays and the other variables"`
@@ -162,7 +164,26 @@ func (a Advice) String() string {
 	if a.Text == "" || !a.HasCommand() {
 		return a.Text + a.Command()
 	}
-	return display.Message("%s: %s", a.Text, a.Command())
+	if a.Sources == "" {
+		return display.Message("%s: %s", a.Text, a.Command())
+	}
+	text := a.Text
+	for _, choice := range a.Choices() {
+		text += "; " + choice.String()
+	}
+	return text
+}
+
+// Choices returns the whole advice for each key that a person can keep, or nil if there is nothing to choose.
+func (a Advice) Choices() (list []Advice) {
+	others := slices.DeleteFunc(a.Set.List(), func(assignment string) bool { return strings.HasPrefix(assignment, "from=") })
+	for _, source := range a.Sources.List() {
+		masters := strings.Split(source, ",")
+		choice := a.After(display.Message("to keep the key of %s", display.Names(masters, 8)))
+		choice.Sources, choice.Set = "", Join(append(slices.Clip(others), "from="+masters[0])...)
+		list = append(list, choice)
+	}
+	return list
 }
 
 // appendFlag appends a flag once for each value that is not empty.

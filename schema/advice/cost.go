@@ -8,13 +8,15 @@ import (
 
 // Cost is what a step of a repair does to the cluster. Whoever agrees to the step agrees to this.
 type Cost struct {
-	Hosts    []string `json:"hosts,omitempty" examples:"[[m1]]" doc:"the hosts that it may change"`
-	Restarts []string `json:"restarts,omitempty" examples:"[[kubelet]]" doc:"what it may restart"`
-	Planned  bool     `json:"planned,omitempty" doc:"whether hosts and restarts are those of a plan; otherwise they are all that the playbook can reach"`
-	API      Outage   `json:"api,omitempty" enum:"none|brief|ongoing" doc:"none: the API stays available; brief: it is away during a restart; ongoing: it is down already"`
-	Keys     []string `json:"keys,omitempty" examples:"[[etcd-ca]]" doc:"the CAs that it changes, and sa for the key of service accounts"`
-	CleansUp string   `json:"cleans_up,omitempty" doc:"ID of the unfinished run that it cleans up after, and gives up"`
-	Missed   []string `json:"missed,omitempty" examples:"[[m1/uncordon]]" doc:"the steps at always_after_host of that run that it makes up for"`
+	Hosts     []string `json:"hosts,omitempty" examples:"[[m1]]" doc:"the hosts that it may change"`
+	Restarts  []string `json:"restarts,omitempty" examples:"[[kubelet]]" doc:"what it may restart"`
+	Planned   bool     `json:"planned,omitempty" doc:"whether hosts and restarts are those of a plan; otherwise they are all that the playbook can reach"`
+	API       Outage   `json:"api,omitempty" enum:"none|brief|ongoing" doc:"none: the API stays available; brief: it is away during a restart; ongoing: it is down already"`
+	Keys      []string `json:"keys,omitempty" examples:"[[etcd-ca]]" doc:"the CAs that it changes, and sa for the key of service accounts"`
+	CleansUp  string   `json:"cleans_up,omitempty" doc:"ID of the unfinished run that it cleans up after, and gives up"`
+	Missed    []string `json:"missed,omitempty" examples:"[[m1/uncordon]]" doc:"the steps at always_after_host of that run that it makes up for"`
+	Postponed string   `json:"postponed,omitempty" doc:"why a maintenance window would postpone it now"`
+	Warnings  []string `json:"warnings,omitempty" examples:"[['m1: /etc/kubernetes/admin.conf was lost']]" doc:"how the files that it writes may differ from the old ones, as when their names are guessed"`
 }
 
 // Outage says whether the API is away during a step.
@@ -45,13 +47,25 @@ func (c Cost) Sentences() (list []string) {
 	if len(c.Missed) > 0 {
 		list = append(list, display.Message("It runs the steps that were missed: %s.", display.Line(strings.Join(c.Missed, ", "))))
 	}
-	return append(list, c.changes(), c.availability())
+	list = append(list, c.changes(), c.availability())
+	if c.Postponed != "" {
+		list = append(list, display.Message("It will be postponed: %s.", c.Postponed), display.Message("If it cannot wait, add --set ignore_window=true."))
+	}
+	for _, warning := range c.Warnings {
+		list = append(list, display.Message("warning: %s", warning))
+	}
+	return list
 }
 
 func (c Cost) changes() string {
 	const most = 8
 	hosts, restarts := display.Names(c.Hosts, most), display.Names(c.Restarts, most)
+	if hosts == "localhost" {
+		hosts = display.Message("this machine")
+	}
 	switch {
+	case len(c.Restarts) == 0 && c.Planned:
+		return display.Message("It changes %s, and restarts nothing.", hosts)
 	case len(c.Restarts) == 0:
 		return display.Message("It may change %s, and restarts nothing.", hosts)
 	case c.Planned:
@@ -63,7 +77,7 @@ func (c Cost) changes() string {
 func (c Cost) availability() string {
 	switch c.API {
 	case OutageOngoing:
-		return display.Message("The API is down until the masters are repaired.")
+		return display.Message("The API is down already.")
 	case OutageBrief:
 		return display.Message("The API is away while etcd or kube-apiserver restarts.")
 	}

@@ -16,6 +16,8 @@ type Step struct {
 
 	// Patience is how long a repair waits for the cause of the step to go away by itself. It is 0 for most steps.
 	Patience time.Duration `json:"-"`
+
+	OneMaster bool `json:"-"` // The route is for a single master, so the step does not speak of several.
 }
 
 // Kind says who takes a [Step], and how urgent it is.
@@ -47,6 +49,10 @@ func (s Step) Purpose() string {
 		return display.Message("finish the rollback that has stopped")
 	case a.Verb == VerbKubeconfig:
 		return display.Message("update your kubeconfig")
+	case a.Runs(Recover) && s.OneMaster:
+		return display.Message("renew the certificates, and restart the control plane")
+	case a.Runs(Renew) && s.OneMaster:
+		return display.Message("renew what needs it")
 	case a.Runs(Recover):
 		return display.Message("renew all masters at once, and restart the control plane")
 	case a.Runs(Renew):

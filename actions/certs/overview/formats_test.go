@@ -173,7 +173,7 @@ func TestMany(t *testing.T) {
 		Errors(&out, o, 2)
 		return out.String()
 	}
-	for i, want := range []string{"", "m1: no route\n", "m1: no route\nm2: no route\n", "m1: no route\nm2: no route\n  and 1 more host; --all shows them\n"} {
+	for i, want := range []string{"", "m1: no route\n", "m1: no route\nm2: no route\n", "m1: no route\nm2: no route\n  and 1 more host; 'certbook check --all' shows them\n"} {
 		require.Equal(t, want, errors())
 		h := HostCheck{Host: fmt.Sprintf("m%d", i+1), Error: "no route", Findings: []engine.Finding{{What: fmt.Sprintf("a%d", i), Cure: "b"}}}
 		o.Hosts = append(o.Hosts, h, HostCheck{Host: "fine"})

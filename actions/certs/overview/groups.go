@@ -145,13 +145,19 @@ func (h HostCheck) processes() (list []problem) {
 	last := map[string]int{}
 	for _, u := range certs.Unproven(h.Uses) {
 		p := problem{host: h.Host, state: u.State, what: u.Component}
-		i, found := last[u.Component+u.State]
+		if h.isStopped(u.Component) { // Its ports are silent, too.
+			p.state = stopped
+		}
+		if p.state == stopped && h.isDown() { // The sentence says that.
+			continue
+		}
+		i, found := last[u.Component+p.state]
 		if !found {
 			i = len(list)
-			last[u.Component+u.State] = i
+			last[u.Component+p.state] = i
 			list = append(list, p)
 		}
-		if kube.Usage(u.State) == kube.NotProven { // that it is not running comes after its ports
+		if kube.Usage(p.state) == kube.NotProven {
 			list[i].what = u.Component + " (" + u.Reason + ")"
 		}
 	}

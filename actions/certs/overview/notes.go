@@ -86,7 +86,7 @@ func (o Overview) withFirstStep(list []note, cure string) []note {
 // state does not tell.
 func (h HostCheck) unfixed() []engine.Finding {
 	return slices.DeleteFunc(slices.Clone(h.Findings), func(f engine.Finding) bool {
-		return f.Renewal && (h.Expiry == nil || !slices.ContainsFunc(h.Expiry.Certificates, func(c certs.Certificate) bool { return c.Reason == f.What }))
+		return f.Renewal && f.Code != codes.CertificateBroken
 	})
 }
 
@@ -183,6 +183,6 @@ func first(list []note, most int) []note {
 // more counts the notes that [first] has left out.
 func (o Overview) more(w io.Writer, most, left int, noun string) {
 	if most > 0 && left > 0 {
-		fmt.Fprintf(w, "  %s\n", o.Say("and %s; --all shows them", o.Count(left, noun)))
+		fmt.Fprintf(w, "  %s\n", o.Say("and %s; 'certbook check --all' shows them", o.Count(left, noun)))
 	}
 }

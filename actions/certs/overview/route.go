@@ -31,6 +31,9 @@ func (o Overview) Diagnosed(c diagnosis.Circumstances) Overview {
 		o.Hosts[i].Findings = d.Causes[h.Host]
 	}
 	o.route = d.Route
+	for i := range o.route {
+		o.route[i].OneMaster = o.countMasters() == 1
+	}
 	return o
 }
 

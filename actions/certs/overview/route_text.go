@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/kube"
 	"certbook/engine/report"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -14,21 +16,31 @@ import (
 
 // If something has stopped working, the text has three parts: the causes, the route, and the one command that follows it.
 
-// RouteText is [Text] for a repair. It has no remarks, and has the route even if certificates are only due.
+// RouteText is [Text] for a repair. It has no remarks, and has the whole route, even if certificates are only due.
+// It names few certificates, so that the causes are still on the screen when the question comes.
 func RouteText(w io.Writer, o Overview, s report.Style, command Command) error {
 	var out bytes.Buffer
-	o.writeStates(&out, s)
+	o.writeStates(&out, s, 4)
 	if o.route = o.Route(); len(o.route) > 0 {
-		o.writeCauses(&out, s, screen)
-		o.writeRoute(&out, s, screen, command)
+		o.writeCauses(&out, s, o.causesForRepair(), screen)
+		o.writeRoute(&out, s, 0, command)
 	}
 	_, err := w.Write(out.Bytes())
 	return err
 }
 
-// writeCauses writes the findings that the states of the certificates do not tell. Their fixes are in the route.
-func (o Overview) writeCauses(w io.Writer, s report.Style, most int) {
-	causes := o.notes(HostCheck.unfixed)
+// causesForRepair returns the causes, except those that only follow from the expired certificates above them, and
+// that the repair mends by itself.
+func (o Overview) causesForRepair() []note {
+	hasExpired := o.counts()[string(kube.Expired)] > 0
+	return slices.DeleteFunc(o.notes(HostCheck.unfixed), func(n note) bool {
+		followsFromExpiry := n.Code == codes.CertificateExpired || n.Code == codes.OwnKubeconfig
+		return hasExpired && followsFromExpiry && n.Advised().HasCommand()
+	})
+}
+
+// writeCauses writes findings that the states of the certificates do not tell. Their fixes are in the route.
+func (o Overview) writeCauses(w io.Writer, s report.Style, causes []note, most int) {
 	if len(causes) > 0 {
 		fmt.Fprintf(w, "\n%s\n", s.Yellow(o.Say("Needs attention:")))
 	}
@@ -46,11 +58,14 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 	}
 	fmt.Fprintf(w, "\n%s\n", o.Say("What to do, in this order:"))
 	for i, worded := range advice.Worded(steps) {
-		step, line := steps[i], worded.Command()
-		if worded.Verb == advice.VerbRun && worded.Flags == "" {
-			line = command(worded.Arguments()...)
+		step, line, choices := steps[i], command.line(worded), worded.Choices()
+		if choices != nil {
+			line = ""
 		}
 		fmt.Fprintf(w, "%3d. %s\n", i+1, o.stepText(step, line, s.Width))
+		for _, choice := range choices {
+			fmt.Fprintf(w, "     %s\n", o.stepText(advice.Step{Advice: choice}, command.line(choice), s.Width))
+		}
 		for _, sentence := range step.Cost.Sentences() {
 			fmt.Fprintf(w, "     %s\n", display.Wrap(o.Text(sentence), s.Width, 5))
 		}
@@ -65,6 +80,14 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 	default:
 		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("After your part, one command does the rest:"), repair)
 	}
+}
+
+// line returns the whole command of some advice, or "" if it has none.
+func (command Command) line(a advice.Advice) string {
+	if a.Verb == advice.VerbRun && a.Flags == "" {
+		return command(a.Arguments()...)
+	}
+	return a.Command()
 }
 
 // stepText returns the lines of a step, without the indentation of the first. The command may be "".

@@ -37,8 +37,11 @@ func (o Overview) Sentence() string {
 	if len(clauses) == 0 {
 		clauses = o.good()
 	}
-	if c := o.clause(string(kube.NotProven), problems, true); c != "" {
-		clauses = append(clauses, c)
+	clauses = o.withOutage(clauses)
+	for _, state := range []string{stopped, string(kube.NotProven)} {
+		if c := o.clause(state, problems, true); c != "" {
+			clauses = append(clauses, c)
+		}
 	}
 	if others := o.Unchecked(); len(others) > 0 {
 		clauses = append(clauses, o.Say("other masters, not checked: %s", o.Names(others, most)))
@@ -173,6 +176,8 @@ func (o Overview) clause(state string, problems []problem, again bool) string {
 		return o.Say(one("%s is %s", "%s are %s"), certificates, o.Text(state))
 	case string(kube.Refused):
 		return o.Say(one("%s uses an old certificate that is no longer accepted", "%s use old certificates that are no longer accepted"), processes)
+	case stopped:
+		return o.Say(one("%s is not running", "%s are not running"), processes)
 	case string(kube.Stale):
 		if again {
 			return o.Say(one("%s still uses an old one", "%s still use old ones"), processes)
@@ -191,7 +196,7 @@ func (o Overview) good() []string {
 			continue
 		}
 		hasProofs := len(h.Uses) > 0 || h.worker() // A worker has none of the processes that are checked.
-		proven = proven && hasProofs && len(h.processes()) == 0
+		proven = proven && hasProofs && len(certs.Unproven(h.Uses)) == 0
 		proven = proven && !slices.ContainsFunc(h.Expiry.Certificates, h.isUnseen)
 		for _, c := range h.Expiry.Certificates {
 			if c.State != string(kube.OK) {

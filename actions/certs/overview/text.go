@@ -27,24 +27,25 @@ func Text(w io.Writer, o Overview, s report.Style, command Command) error {
 	if o.Sentence() == "" {
 		return nil
 	}
-	o.writeStates(&out, s)
+	o.writeStates(&out, s, 24)
 	o.writeAdvice(&out, s, screen, command)
 	_, err := w.Write(out.Bytes())
 	return err
 }
 
-// writeStates writes the sentence, and the certificates and processes that are not good.
-func (o Overview) writeStates(w io.Writer, s report.Style) {
+// writeStates writes the sentence, and the certificates and processes that are not good. A line with more than
+// mostNames of them names only the first.
+func (o Overview) writeStates(w io.Writer, s report.Style, mostNames int) {
 	if sentence := o.Sentence(); sentence != "" {
 		fmt.Fprintln(w, display.Wrap(sentence, s.Width, 0))
 	}
 	if groups := o.groups(screen); len(groups) > 0 {
 		fmt.Fprintln(w)
-		o.writeGroups(w, groups, s)
+		o.writeGroups(w, groups, s, mostNames)
 	}
 }
 
-func (o Overview) writeGroups(w io.Writer, groups []group, s report.Style) {
+func (o Overview) writeGroups(w io.Writer, groups []group, s report.Style, mostNames int) {
 	width := 0
 	for _, g := range groups {
 		width = max(width, display.Width(o.Text(g.state)))
@@ -54,7 +55,7 @@ func (o Overview) writeGroups(w io.Writer, groups []group, s report.Style) {
 		if len(o.Hosts) > 1 {
 			text = strings.TrimSpace(o.Say("%s on %s", text, o.Names(g.hosts, most)))
 		}
-		line := strings.TrimPrefix(text+": "+o.Names(g.what, 24), ": ")
+		line := strings.TrimPrefix(text+": "+o.Names(g.what, mostNames), ": ")
 		state := paint(s, g.state, display.Pad(strings.ToUpper(o.Text(g.state)), width))
 		fmt.Fprintf(w, "%s  %s\n", state, display.Wrap(line, s.Width, width+2))
 	}
@@ -81,7 +82,7 @@ func paint(s report.Style, state, text string) string {
 	switch {
 	case urgency == certs.Urgent:
 		return s.Red(text)
-	case urgency == certs.Needed || state == string(kube.NotProven):
+	case urgency == certs.Needed || state == string(kube.NotProven) || state == stopped:
 		return s.Yellow(text)
 	}
 	return text
@@ -100,7 +101,7 @@ func (o Overview) writeAdvice(w io.Writer, s report.Style, most int, command Com
 	o.more(w, most, len(remarks)-most, "more remark")
 
 	if !o.Repair().IsZero() {
-		o.writeCauses(w, s, most)
+		o.writeCauses(w, s, o.notes(HostCheck.unfixed), most)
 		o.writeRoute(w, s, most, command)
 		return
 	}
@@ -127,8 +128,7 @@ func (o Overview) writeFindings(w io.Writer, s report.Style, findings []note, mo
 	o.more(w, most, len(findings)-most, "more problem")
 }
 
-// isPlainRenewal reports whether some advice is a renewal that needs no person to do something first. The text of
-// one with a limit only gives the reason for that, which writeNext prints once.
+// isPlainRenewal reports whether some advice is a renewal that needs no person to do something first.
 func isPlainRenewal(fix advice.Advice) bool {
 	return fix.Runs(advice.Renew, advice.Recover) && !fix.NeedsPerson()
 }
@@ -148,7 +148,7 @@ func (o Overview) writeNext(w io.Writer, s report.Style, hint bool, command Comm
 	}
 	text := o.Say("Certificates: %s.", strings.Join(texts, ", "))
 	if hint {
-		text = o.Say("Certificates: %s; --all lists them.", strings.Join(texts, ", "))
+		text = o.Say("Certificates: %s; 'check --all' lists them.", strings.Join(texts, ", "))
 	}
 	renewals := o.renewals()
 	if len(renewals) == 0 {

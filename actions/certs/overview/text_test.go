@@ -102,3 +102,29 @@ func TestTable(t *testing.T) {
 	require.NoError(t, Table(&out, o, o.With([]string{"expired", "missing"}).Rows("ends"), report.Style{Width: 80}, true, command))
 	golden(t, "wide.txt", out.String())
 }
+
+func TestStoppedControlPlaneIsSaidOnce(t *testing.T) {
+	stop := func(h HostCheck, components ...string) HostCheck {
+		for _, component := range components {
+			h.Uses = append(h.Uses,
+				node.Use{Component: component, Address: "127.0.0.1:1", State: string(kube.NotProven), Reason: "connection refused"},
+				node.Use{Component: component, State: string(kube.NotProven), Reason: "it is not running", Stopped: true})
+		}
+		return h
+	}
+	text := func(hosts ...HostCheck) string {
+		var out strings.Builder
+		require.NoError(t, RouteText(&out, Overview{Time: now, Hosts: hosts}, report.Style{}, command))
+		require.NotRegexp(t, "NOT-PROVEN|could not be checked|it is not running", out.String())
+		return out.String()
+	}
+	all := []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet"}
+	expired := func(name string) HostCheck {
+		h := stop(master(name, -day), all...)
+		h.Expiry.Expired, h.Expiry.PlaneExpired = 10, 7
+		return h
+	}
+	require.Regexp(t, `^2 masters: the control plane is down, because \d+ certificates expired [^;]*\n\nEXPIRED `, text(expired("m1"), expired("m2")))
+	require.Contains(t, text(master("m1", 300*day), stop(master("m2", 300*day), all...)), "2 masters: the control plane is down on m2; all ")
+	require.Contains(t, text(stop(master("m1", 300*day), "kube-scheduler")), "; 1 process is not running\n\nSTOPPED  kube-scheduler\n")
+}

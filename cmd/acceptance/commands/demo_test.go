@@ -39,7 +39,7 @@ func TestDemo(t *testing.T) {
 		"\n# The certificates expire soon, so the exit code is 3.\n$ " + call + "check -i ", "3 masters: 34 certificates expire in 8 days (", "\nDUE  in 8 days (", " on m1, m2, m3: apiserver, ", "\n  certbook run -i ",
 		"\n# What would a renewal change?\n$ " + call + "plan -i ", "3 masters, one after the other: back up /etc/kubernetes, renew 33 certificates, ",
 		"  renew    apiserver, ", "  restart  kube-apiserver (m3): its in-memory certificate expires ",
-		"\n# Renew one master at a time, and verify that the new certificates are in use.\n$ " + call + "run renew --yes ", ": ok, 3 hosts in ", "\n  renewed    33 certificates, valid until ", "\n             kube-apiserver on m3, down for at most ", "\n  renew      again from ",
+		"\n# Renew one master at a time, and verify that the new certificates are in use.\n$ " + call + "run renew --yes ", ": ok, 3 hosts in ", "\n  renewed    33 certificates, valid until ", "\n             kube-apiserver on m3, down for at most ", "\n  next       renewal is due on ",
 		"\n# The certificates that the ports serve, read without certbook.\n", "etcd peer",
 		"\n# All certificates are valid for a year.\n$ " + call + "check -i ", "3 masters: all 66 certificates are valid and in use; the first expires in ",
 		"\n# The log of the run was not tampered with.\n$ " + call + "audit verify ", " of renew: ok\nhead ",

@@ -119,13 +119,6 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 		return err
 	}
 	rep, err := l.execute(ctx, true, func(ctx context.Context, ctl launch.Control) (*launch.Result, error) {
-		ctl.Events = func(e engine.Event) {
-			if e.Origin != nil {
-				shown := *e.Origin
-				e.Origin, shown.Plan = &shown, false // people know it as a check
-			}
-			l.prompts.out.Emit(e)
-		}
 		ctl.Workers, ctl.Undiagnosed = true, true
 		return l.Check(ctx, v.warn, ctl)
 	})

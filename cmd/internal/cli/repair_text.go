@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -80,7 +79,7 @@ func (p *repairPrinter) start(ctx context.Context, j *launch.Job, step advice.St
 		p.hasTakenStep = true
 		fmt.Fprintf(p.prompts.std.out, "\n==> %s\n", display.Wrap(display.Line(style.Text(step.Purpose())), style.Width, 4))
 	}
-	showsEvents := p.verbose || live.Mode(p.progress) != live.Auto
+	showsEvents := step.IsAutomatic() && (p.verbose || live.Mode(p.progress) != live.Auto)
 	rep, err := p.execute(ctx, !showsEvents, work)
 	p.signal = rep.signal
 	if err != nil || !step.IsAutomatic() {
@@ -102,26 +101,8 @@ func (p *repairPrinter) afterStep(ctx context.Context, step advice.Step, rep res
 		return nil
 	}
 	report.Result(p.prompts.std.out, withoutFindings(rep.Report), p.style())
-	p.warnAboutNewFiles(rep.Report)
 	p.windowHint = p.job.windowHint(rep)
 	return p.copyCheckpoint(ctx, rep)
-}
-
-// warnAboutNewFiles prints the warnings whose subject is a file that the run has written. They say how it may differ
-// from the old one, as in its names, and no later check can tell that.
-func (p *repairPrinter) warnAboutNewFiles(rep *engine.Report) {
-	isWritten := map[string]bool{}
-	for _, step := range slices.Concat(slices.Collect(maps.Values(rep.Steps))...) {
-		for _, change := range step.Done {
-			isWritten[change.Path] = true
-		}
-	}
-	style := p.style()
-	for _, warning := range report.Warnings(rep) {
-		if subject, _, _ := strings.Cut(warning.What, " "); isWritten[subject] {
-			p.say(style.Text(display.Message("warning: %s", display.Message("%s: %s", display.Names(warning.Hosts, 8), warning.What))))
-		}
-	}
 }
 
 // onlyWaits reports whether a run has ended because of another run or a person. Its report says what to wait for.

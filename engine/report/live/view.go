@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -55,7 +56,7 @@ func (v *View) Emit(e engine.Event) {
 		v.began, v.order = e.Time, e.Hosts
 		if e.Origin != nil {
 			v.playbook = e.Origin.Playbook
-			if e.Origin.Plan {
+			if e.Origin.Plan && v.playbook != advice.CheckOnly { // A check is a plan, but nobody calls it that.
 				v.playbook = "plan of " + v.playbook
 			}
 		}
@@ -102,6 +103,9 @@ func subjects(changes []engine.Change) string {
 // Lines returns the view at a time, in at most as many lines as fit on the terminal. Each is
 // shorter than columns.
 func (v *View) Lines(columns, rows int, now time.Time) []string {
+	if v.began.IsZero() { // No run has begun.
+		return nil
+	}
 	groups := map[state][]string{}
 	for _, name := range v.order {
 		s := waiting

@@ -19,7 +19,7 @@ func ReadPlaybook(name string) (*schema.Playbook, error) {
 			return schema.ParsePlaybook(src)
 		}
 		if _, statErr := os.Stat(name); statErr != nil {
-			if strings.HasSuffix(err.Error(), "?") { // it suggests a name
+			if isMisspelled := schema.Suggest(name, playbooks.Names()) != ""; isMisspelled {
 				return nil, err
 			}
 			return nil, display.Errorf("%w; to use your own file, give its path, such as ./%s.yaml", err, name)

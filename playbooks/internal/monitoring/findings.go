@@ -68,7 +68,7 @@ func FindNoKubectl(rep *engine.Report) (found bool) {
 	}
 	lacksKubectl := func(s *engine.StepReport) bool {
 		lock, _ := s.Outputs.(gate.ClusterLock)
-		return lock.Reason == gate.NoKubectl
+		return lock.NoKubectl
 	}
 	for name, steps := range rep.Steps {
 		if slices.ContainsFunc(steps, lacksKubectl) {

@@ -3,6 +3,7 @@ package trust
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/pki"
@@ -124,19 +125,34 @@ func (c cluster) restorationFrom(source string, names []string, standards map[st
 		return restore(source, names...)
 	}
 	name := names[i]
-	var holders, others []string
+	holders := map[string][]string{} // by the ID of their key
+	right := standards[name].KeyID
+	keyIDs := []string{right}
 	for _, h := range c {
-		switch keys := h.authority(name).keys(); {
-		case slices.Contains(keys, standards[name].KeyID):
-			holders = append(holders, h.Name)
-		case len(keys) > 0:
-			others = append(others, h.Name)
+		keys := h.authority(name).keys()
+		if len(keys) == 0 {
+			continue
 		}
+		id := keys[0]
+		if slices.Contains(keys, right) {
+			id = right
+		}
+		if !slices.Contains(keyIDs, id) {
+			keyIDs = append(keyIDs, id)
+		}
+		holders[id] = append(holders[id], h.Name)
 	}
-	choice := display.Message("the masters do not show which key of %s is right, and what the other one has signed will be refused; "+
-		"to keep that of %s, name its master in from; to keep that of %s, which is no younger, run",
-		name, display.Names(others, mostNames), display.Names(holders, mostNames))
-	return advice.Run(advice.Restore, advice.List("cas", names...), "from="+cmp.Or(source, holders[0]), "minority=true").After(choice)
+	source = cmp.Or(source, holders[right][0])
+	// A choice takes the key from the first of its masters.
+	holders[right] = slices.Insert(slices.DeleteFunc(holders[right], func(host string) bool { return host == source }), 0, source)
+	var sources []string
+	for _, id := range keyIDs {
+		sources = append(sources, strings.Join(holders[id], ","))
+	}
+	mend := advice.Run(advice.Restore, advice.List("cas", names...), "from="+source, "minority=true")
+	mend.Sources = advice.Join(sources...)
+	return mend.After(display.Message("choose which key of %s to keep, because the masters do not show which is right; "+
+		"what another key has signed will be refused, and the key of %s is at least as old as the others", name, source))
 }
 
 // restore returns the command that mends authorities, with those of a master unless from is "".

@@ -57,7 +57,17 @@ func TestKeyInUseBeatsMostFiles(t *testing.T) {
 	a.Authorities[3].Written = "2021-01-01T00:00:00Z"
 	b.Authorities[3].Written = "2021-01-01T00:00:00Z"
 	mend := func() advice.Advice { return Judge([]Host{a, b, c})["a"].Mend }
-	require.Contains(t, mend().Text, "to keep that of a, b, name its master in from; to keep that of c", "nothing runs")
+	choices := func() (list []string) {
+		for _, choice := range mend().Choices() {
+			list = append(list, choice.String())
+		}
+		return list
+	}
+	const command = ": certbook run restore-ca --set 'cas=[sa]' --set minority=true --set from="
+	require.Equal(t, []string{"to keep the key of c" + command + "c", "to keep the key of a, b" + command + "a"}, choices(), "nothing runs")
+	d := master("d", "123y")
+	d.Authorities[3].Written = "2021-01-01T00:00:00Z"
+	require.ElementsMatch(t, []string{"a,b", "c", "d"}, Judge([]Host{a, b, c, d})["a"].Mend.Sources.List(), "each key is a choice")
 
 	c.Loaded.Note("sa", "current")
 	a.Loaded.Note("sa", "current")

@@ -23,11 +23,12 @@ type restartEtcd struct {
 // RestartSpec describes the action restart-etcd.
 func RestartSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &restartEtcd{} },
-		Scope:   engine.ScopeEtcd,
-		Verb:    "restart",
-		Object:  "service",
-		Summary: "restart the units of an etcd of Kubespray or KubeKey that are older than their CA",
+		New:          func(engine.Workspace) engine.Action { return &restartEtcd{} },
+		Scope:        engine.ScopeEtcd,
+		Verb:         "restart",
+		OnlyRestarts: true,
+		Object:       "service",
+		Summary:      "restart the units of an etcd of Kubespray or KubeKey that are older than their CA",
 		Doc: `This concerns etcd.service, and other running units of etcd with the same ca.pem, such
 as etcd-events.service. A healthy member is only stopped if the others keep their
 quorum, which the host's etcdctl tells. Afterwards it must be healthy and serve the
@@ -53,6 +54,9 @@ func (u unit) whyRestart(ctx context.Context, p engine.Probe, layout kube.Layout
 	}
 	return ""
 }
+
+// MayRestart implements engine.Restarter.
+func (a *restartEtcd) MayRestart() []string { return []string{kube.Etcd} }
 
 // Check implements engine.Action.
 func (a *restartEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {

@@ -86,6 +86,9 @@ func (a *reloadOthers) outdated(ctx context.Context, p engine.Probe) ([]*Certifi
 	return slices.DeleteFunc(certs, func(c *Certificate) bool { return c.whyReload(a.CAChanged) == "" }), err
 }
 
+// MayRestart implements engine.Restarter.
+func (a *reloadOthers) MayRestart() []string { return a.restartedServices() }
+
 // Check implements engine.Action.
 func (a *reloadOthers) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	certs, err := a.outdated(ctx, p)
@@ -95,6 +98,7 @@ func (a *reloadOthers) Check(ctx context.Context, p engine.Probe) (engine.Result
 		change := engine.Change{Subject: s.name, From: group[0].whyReload(a.CAChanged), To: s.done()}
 		if s.how != reloadUnit {
 			change.Why = display.Message("by a restart, because %s", change.From)
+			change.Restarts = s.name
 		}
 		res.Changes = append(res.Changes, change)
 	}

@@ -161,6 +161,9 @@ func (w work) changes() (list []engine.Change) {
 	return list
 }
 
+// MayRestart implements engine.Restarter.
+func (a *renewOthers) MayRestart() []string { return a.restartedServices() }
+
 // Check implements engine.Action.
 func (a *renewOthers) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	a.reloader.List, a.reloader.Wait = a.List, a.Wait

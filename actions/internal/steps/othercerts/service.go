@@ -1,6 +1,7 @@
 package othercerts
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -35,6 +36,16 @@ func (e Entry) service() service {
 		return service{restartUnit, e.Restart}
 	}
 	return service{restartContainer, e.Container}
+}
+
+// restartedServices returns the units and containers of the host's entries that cannot be reloaded.
+func (l List) restartedServices() (names []string) {
+	for _, e := range l.entries() {
+		if name := cmp.Or(e.Restart, e.Container); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // done says what load does to the service.

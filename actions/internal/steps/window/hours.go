@@ -48,6 +48,15 @@ func (h Hours) IsFrozen(t time.Time) bool {
 	return isFrozen
 }
 
+// WhyClosed says why the window is closed at a time, and when it opens. It returns "" if the window is open.
+func (h Hours) WhyClosed(t time.Time) string {
+	opens := h.calendar.nextOpening(t)
+	if opens.Equal(t) {
+		return ""
+	}
+	return whyClosed(h.calendar, t, opens.Format(openingLayout))
+}
+
 // Contains reports whether a time is within the regular hours. It disregards freezes, which end.
 func (h Hours) Contains(t time.Time) bool {
 	w := h.calendar.wall(t)

@@ -32,10 +32,11 @@ type rollPods struct {
 // RollPodsSpec describes the action roll-pods.
 func RollPodsSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &rollPods{} },
-		Verb:    "restart",
-		Object:  "object",
-		Summary: "roll workloads whose pods are older than the extended CA",
+		New:          func(engine.Workspace) engine.Action { return &rollPods{} },
+		Verb:         "restart",
+		OnlyRestarts: true,
+		Object:       "object",
+		Summary:      "roll workloads whose pods are older than the extended CA",
 		Doc: `Most programs read the CA of their service account only at startup. This action finds
 the pods that mount it and were started before publish-ca. It rolls their DaemonSets,
 Deployments and StatefulSets as 'kubectl rollout restart' does, one at a time, kube-proxy
@@ -99,6 +100,9 @@ func (a *rollPods) publishedSince(ctx context.Context, p engine.Probe) (string, 
 	record, err := kubeapi.Admin(p).ConfigMap(ctx, "kube-system", recordName)
 	return record.Data[sinceKey(names[0])], err
 }
+
+// MayRestart implements engine.Restarter.
+func (a *rollPods) MayRestart() []string { return []string{"pods"} }
 
 // Check implements engine.Action.
 func (a *rollPods) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {

@@ -57,7 +57,8 @@ func judge(found overview.Overview) fleet.Report {
 	case damaged != nil: // That is worse than being due.
 		out.Outcome, out.Attention = fleet.Attention, true
 		reason := describeDamage(damaged)
-		if out.Fix != nil && !strings.Contains(reason, out.Reason) { // The advice is for that other problem.
+		isListed := slices.Contains(strings.Split(reason, "\n"), out.Reason)
+		if out.Fix != nil && !isListed { // The advice is for that other problem.
 			reason += "\n" + out.Reason
 		}
 		out.Reason = reason

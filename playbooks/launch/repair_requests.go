@@ -1,0 +1,47 @@
+package launch
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
+	"certbook/schema/advice"
+)
+
+// defaultRequestDir is the default of the variable exchange. It is in the current directory, where a person finds it.
+const defaultRequestDir = "certbook-requests"
+
+// loadStep loads the run of a step. The requests of workers, which a master signs in the same run, are kept in the run
+// directory, unless the user has chosen a place for requests or has to have some signed.
+func (r *repair) loadStep(ctx context.Context, run advice.Advice, o Options) (*Job, error) {
+	job, err := r.site.loadAdvised(ctx, run, o)
+	if err != nil || !run.Runs(advice.Kubelets, advice.Extend) || r.personHandlesRequests() {
+		return job, err
+	}
+	plan, err := job.Compile()
+	if err != nil {
+		return nil, err
+	}
+	isChosen := func(host string) bool { return plan.Hosts[host].Vars["exchange"] != defaultRequestDir }
+	if slices.ContainsFunc(plan.HostNames(), isChosen) {
+		return job, nil
+	}
+	dir := filepath.Join(o.RunDir, "requests", o.Name)
+	run.Set = advice.Join(append(run.Set.List(), "exchange="+strconv.Quote(dir))...)
+	return r.site.loadAdvised(ctx, run, o)
+}
+
+// personHandlesRequests reports whether the cluster has an external CA, or the default directory is in use already.
+func (r *repair) personHandlesRequests() bool {
+	isExternal := func(c certs.Certificate) bool { return c.External }
+	hasExternalCA := func(h overview.HostCheck) bool {
+		return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, isExternal)
+	}
+	_, err := os.Stat(defaultRequestDir)
+	return err == nil || slices.ContainsFunc(overview.New(r.Check.Report, time.Now()).Hosts, hasExternalCA)
+}
