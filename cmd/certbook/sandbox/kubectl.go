@@ -7,27 +7,47 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
+
+	"certbook/actions/kube"
+	"certbook/schema/display"
 )
 
-// kubectl supports get nodes, and get, create and replace --raw for the lease of lock-cluster. All
-// masters share it, as if they had one etcd. The API server must accept the request first.
-func kubectl(root string, args []string, in io.Reader, out io.Writer) error {
-	if asksForNodes(args) {
-		return getNodes(root, args, out)
+// leasePath is that of the lease of lock-cluster, the only object that the sandbox stores.
+const leasePath = kube.LeasesPath + "/certbook"
+
+// rawRequest is 'kubectl get --raw', and the same with create or replace. The API server must accept the request first.
+func rawRequest(c call) error {
+	verb, path := c.operands[0], c.flag("raw")
+	lacksBody := verb != "get" && c.flag("filename") == ""
+	if path == "" || lacksBody {
+		return c.notEmulated()
 	}
-	i := slices.Index(args, "--raw")
-	if i < 1 || i+1 == len(args) {
-		return notEmulated(args...)
-	}
-	if err := askAPIServer(root, args, args[i+1]); err != nil {
+	if err := askAPIServer(c, path); err != nil {
 		return err
 	}
+	switch verb + " " + path {
+	case "get " + leasePath, "replace " + leasePath, "create " + kube.LeasesPath:
+		return accessLease(c.root, verb, c.in, c.out)
+	case "get /version":
+		v := versionInfo()
+		v["emulationMajor"], v["emulationMinor"] = v["major"], v["minor"]
+		v["minCompatibilityMajor"], v["minCompatibilityMinor"] = v["major"], "33" // That is the release before Version.
+		return printJSON(c.out, v)
+	case "get /readyz", "get /livez", "get /healthz":
+		_, err := fmt.Fprint(c.out, "ok")
+		return err
+	}
+	return c.notEmulated()
+}
+
+// accessLease gets, creates or replaces the lease. All masters share it, as if they had one etcd.
+func accessLease(root, verb string, in io.Reader, out io.Writer) error {
 	file, err := os.OpenFile(filepath.Join(filepath.Dir(root), "lease.json"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
@@ -45,7 +65,6 @@ func kubectl(root string, args []string, in io.Reader, out io.Writer) error {
 		old, _ := have["metadata"].(map[string]any)["resourceVersion"].(string)
 		version, _ = strconv.Atoi(old)
 	}
-	verb := args[i-1]
 	if verb == "get" && have == nil {
 		return refusal("NotFound")
 	}
@@ -63,8 +82,6 @@ func kubectl(root string, args []string, in io.Reader, out io.Writer) error {
 		return refusal("AlreadyExists")
 	case verb == "replace" && (have == nil || meta["resourceVersion"] != strconv.Itoa(version)):
 		return refusal("Conflict")
-	case verb != "create" && verb != "replace":
-		return notEmulated(verb)
 	}
 	meta["resourceVersion"] = strconv.Itoa(version + 1)
 	data, err := json.Marshal(sent)
@@ -81,29 +98,19 @@ func kubectl(root string, args []string, in io.Reader, out io.Writer) error {
 	return err
 }
 
-// askAPIServer requests a path with the kubeconfig and from the server that kubectl's arguments name.
-func askAPIServer(root string, args []string, path string) error {
+// askAPIServer requests a path with the kubeconfig and from the server that kubectl would use.
+func askAPIServer(c call, path string) error {
 	// Certbook names the file with the root in front, and a user's command without.
-	kubeconfig := strings.TrimPrefix(flagValue(args, "--kubeconfig"), root)
-	client, err := readKubeconfig(root, below(root, cmp.Or(kubeconfig, "/etc/kubernetes/admin.conf")))
+	named := strings.TrimPrefix(cmp.Or(c.flag("kubeconfig"), os.Getenv("KUBECONFIG")), c.root)
+	client, err := readKubeconfig(c.root, below(c.root, cmp.Or(named, "/root/.kube/config")))
+	if named == "" && errors.Is(err, fs.ErrNotExist) {
+		return display.Errorf("the connection to the server localhost:8080 was refused, because root has no ~/.kube/config; add --kubeconfig=/etc/kubernetes/admin.conf")
+	}
 	if err != nil {
 		return err
 	}
-	client.Server = cmp.Or(flagValue(args, "--server"), client.Server)
+	client.Server = cmp.Or(c.flag("server"), client.Server)
 	return client.get(context.Background(), path)
-}
-
-// flagValue returns the value of "--name value" or "--name=value", or "".
-func flagValue(args []string, name string) string {
-	for i, arg := range args {
-		if value, ok := strings.CutPrefix(arg, name+"="); ok {
-			return value
-		}
-		if arg == name && i+1 < len(args) {
-			return args[i+1]
-		}
-	}
-	return ""
 }
 
 // refusal returns an error like the API server's, with its reason.

@@ -169,7 +169,7 @@ func (k *kubelet) listContainers() error {
 	k.listing.Lock()
 	defer k.listing.Unlock()
 	var list bytes.Buffer
-	if err := crictl(k.root, []string{"ps"}, &list); err != nil {
+	if err := listContainers(call{root: k.root, flags: map[string][]string{"output": {"json"}}, out: &list}); err != nil {
 		return err
 	}
 	file := filepath.Join(k.root, containerList)

@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
@@ -14,12 +15,12 @@ import (
 	"certbook/schema/display"
 )
 
-// shortcuts answer the most frequent requests in the shell, which starts ten times faster than certbook.
+// shortcuts answer Certbook's most frequent requests in the shell, which starts ten times faster than certbook. Each
+// is for exactly one command line, so that it cannot overlook a flag.
 var shortcuts = map[string]string{
-	"kubeadm": `[ "${1-}" = version ] && echo ` + Version + " && exit\n",
-	"crictl": `case " $* " in *" ps "*)
-	[ -f "$CERTBOOK_ROOT/` + containerList + `" ] && read -r list <"$CERTBOOK_ROOT/` + containerList + `" && printf '%s\n' "$list" && exit
-esac
+	"kubeadm": `[ "$*" = "version -o short" ] && echo ` + Version + " && exit\n",
+	"crictl": `list=$CERTBOOK_ROOT/` + containerList + `
+[ "$*" = "--runtime-endpoint ` + runtimeEndpoint + ` ps -o json" ] && [ -f "$list" ] && exec cat "$list"
 `,
 }
 
@@ -46,7 +47,7 @@ func (m *master) writeFiles(cas authorities, program string) error {
 	if err := writeServingPair(m.root, now.Add(m.validFor-365*24*time.Hour)); err != nil {
 		return err
 	}
-	for _, command := range []string{"kubeadm", "kubectl", "crictl", "systemctl", "getent"} {
+	for command := range commands {
 		text := fmt.Sprintf("#!/bin/sh\n# Emulated for certbook demo.\n%sexec \"${%s-}\"%s demo-emulate %s \"$@\"\n",
 			shortcuts[command], machineEnv, script.Quote(program), command)
 		if err := write(m.root, "usr/bin/"+command, []byte(text), 0o755); err != nil {
@@ -62,7 +63,7 @@ func (m *master) writeFiles(cas authorities, program string) error {
 			return err
 		}
 	}
-	if err := prepareConfinement(m.root, program); err != nil {
+	if err := cmp.Or(prepareConfinement(m.root, program), addUsers(m.root)); err != nil {
 		return err
 	}
 	return os.Symlink("kubelet-client-2026.pem", filepath.Join(m.root, "var/lib/kubelet/pki/kubelet-client-current.pem"))
@@ -110,10 +111,10 @@ func (m *master) files(cas authorities, now time.Time) (map[string][]byte, error
 kind: KubeletConfiguration
 staticPodPath: /etc/kubernetes/manifests
 rotateCertificates: true
-containerRuntimeEndpoint: unix:///run/containerd/containerd.sock
+containerRuntimeEndpoint: %s
 port: %d
 healthzPort: %d
-`, m.ports.kubelet, m.ports.kubeletHealth)
+`, runtimeEndpoint, m.ports.kubelet, m.ports.kubeletHealth)
 	files["var/lib/kubelet/kubeadm-flags.env"] = []byte("KUBELET_KUBEADM_ARGS=\"--pod-infra-container-image=registry.k8s.io/pause:3.10.1\"\n")
 	files["etc/hostname"] = []byte(m.name + "\n")
 	for name, manifest := range m.manifests() {

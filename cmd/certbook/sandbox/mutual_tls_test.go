@@ -66,7 +66,7 @@ func unhealthy(ctx context.Context, m *master) string {
 			names = append(names, check.name)
 		}
 	}
-	err := kubectl(m.root, []string{"get", "--raw", "/apis/coordination.k8s.io"}, nil, io.Discard)
+	err := call{root: m.root, args: []string{"--kubeconfig=/etc/kubernetes/admin.conf", "get", "--raw", leasePath}, out: io.Discard}.run("kubectl")
 	if err != nil && !strings.Contains(err.Error(), "(NotFound)") {
 		names = append(names, "kubectl")
 	}

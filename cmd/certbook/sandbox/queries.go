@@ -9,8 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -23,37 +21,38 @@ import (
 func newTable(out io.Writer) *tabwriter.Writer { return tabwriter.NewWriter(out, 6, 4, 3, ' ', 0) }
 
 // checkExpiration prints the tables of 'kubeadm certs check-expiration'.
-func checkExpiration(root string, out io.Writer) error {
-	issued := slices.SortedFunc(slices.Values(kube.AllIssued()), func(a, b kube.Issued) int { return strings.Compare(a.Name, b.Name) })
-	table := newTable(out)
+func checkExpiration(c call) error {
+	config := defaultConfiguration(c.root)
+	printPreamble(c.out, "check-expiration")
+	table := newTable(c.out)
 	fmt.Fprintln(table, "CERTIFICATE\tEXPIRES\tRESIDUAL TIME\tCERTIFICATE AUTHORITY\tEXTERNALLY MANAGED")
-	for _, c := range issued {
-		cert, err := readIssued(root, c)
+	for _, one := range issuedByName() {
+		cert, err := readIssued(config, one)
 		if errors.Is(err, fs.ErrNotExist) {
-			fmt.Fprintf(table, "!MISSING! %s\t\t\t\t\n", c.Name)
+			fmt.Fprintf(table, "!MISSING! %s\t\t\t\t\n", one.Name)
 			continue
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", c.Name, err)
+			return fmt.Errorf("%s: %w", one.Name, err)
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", c.Name, expiryColumns(cert), c.CA, isExternal(root, c.CA))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", one.Name, expiryColumns(cert), one.CA, config.isExternal(one.CA))
 	}
 	fmt.Fprintln(table, "\nCERTIFICATE AUTHORITY\tEXPIRES\tRESIDUAL TIME\tEXTERNALLY MANAGED")
 	for _, ca := range []string{"ca", "etcd-ca", "front-proxy-ca"} {
-		cert, err := readCertificate(caPath(root, ca) + ".crt")
-		if err != nil {
-			return fmt.Errorf("%s: %w", ca, err)
+		cert, err := readCertificate(config.caPath(ca) + ".crt")
+		if err != nil { // What kubeadm prints without a CA depends on the certificates that are left.
+			return fmt.Errorf("%w: %w", err, c.notEmulated())
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\n", ca, expiryColumns(cert), isExternal(root, ca))
+		fmt.Fprintf(table, "%s\t%s\t%s\n", ca, expiryColumns(cert), config.isExternal(ca))
 	}
 	return table.Flush()
 }
 
-func readIssued(root string, c kube.Issued) (*x509.Certificate, error) {
+func readIssued(config configuration, c kube.Issued) (*x509.Certificate, error) {
 	if !c.Kubeconfig() {
-		return readCertificate(filepath.Join(root, "etc/kubernetes/pki", c.File+".crt"))
+		return readCertificate(config.fileOf(c))
 	}
-	client, err := readKubeconfig(root, filepath.Join(root, "etc/kubernetes", c.Name))
+	client, err := readKubeconfig(config.root, config.fileOf(c))
 	if err != nil {
 		return nil, err
 	}
@@ -66,19 +65,6 @@ func readCertificate(file string) (*x509.Certificate, error) {
 		return nil, err
 	}
 	return parseCert(data)
-}
-
-// caPath returns the path of a CA's files, without the extension.
-func caPath(root, ca string) string {
-	return filepath.Join(root, "etc/kubernetes/pki", strings.Replace(ca, "etcd-", "etcd/", 1))
-}
-
-// isExternal says whether a master lacks the key of a CA.
-func isExternal(root, ca string) string {
-	if _, err := os.Stat(caPath(root, ca) + ".key"); err != nil {
-		return "yes"
-	}
-	return "no"
 }
 
 func expiryColumns(cert *x509.Certificate) string {
@@ -96,29 +82,21 @@ func inLargestUnit(d time.Duration) string {
 	return "<invalid>"
 }
 
-// asksForNodes reports whether kubectl's arguments are "get nodes", with no flags but --kubeconfig and --no-headers.
-func asksForNodes(args []string) bool {
-	kubeconfig := flagValue(args, "--kubeconfig")
-	known := []string{"--kubeconfig", kubeconfig, "--kubeconfig=" + kubeconfig, "--no-headers"}
-	words := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return slices.Contains(known, arg) })
-	return slices.Contains([]string{"get nodes", "get node", "get no"}, strings.Join(words, " "))
-}
-
 // getNodes prints the table of 'kubectl get nodes'. The API server must accept the request first.
-func getNodes(root string, args []string, out io.Writer) error {
-	if err := askAPIServer(root, args, "/api/v1/nodes"); err != nil {
+func getNodes(c call) error {
+	if err := askAPIServer(c, "/api/v1/nodes"); err != nil {
 		return err
 	}
-	table := newTable(out)
-	if !slices.Contains(args, "--no-headers") {
+	table := newTable(c.out)
+	if c.flag("no-headers") == "" {
 		fmt.Fprintln(table, "NAME\tSTATUS\tROLES\tAGE\tVERSION")
 	}
-	ca, err := readCertificate(caPath(root, "ca") + ".crt") // The cluster is as old as its CA.
+	ca, err := readCertificate(defaultConfiguration(c.root).caPath("ca") + ".crt") // The cluster is as old as its CA.
 	if err != nil {
 		return err
 	}
 	for _, name := range masterNames {
-		node := filepath.Join(filepath.Dir(root), name)
+		node := filepath.Join(filepath.Dir(c.root), name)
 		fmt.Fprintf(table, "%s\t%s\tcontrol-plane\t%s\t%s\n", name, nodeStatus(node), inLargestUnit(time.Since(ca.NotBefore)), Version)
 	}
 	return table.Flush()

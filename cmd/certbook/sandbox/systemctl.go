@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -31,73 +30,77 @@ const (
 // unitState returns the name of a unit's state file, below the root of a master.
 func unitState(unit string) string { return "run/demo/" + unit + ".service" }
 
-// systemctl emulates the commands that playbooks use with services.
-func systemctl(root string, args []string, out io.Writer) error {
-	words := positional(args)
-	if len(words) == 0 {
-		return errors.New("no command")
+// unitsOf returns the units that a command names.
+func unitsOf(c call) (units []string) {
+	for _, name := range c.operands[1:] {
+		units = append(units, strings.TrimSuffix(name, ".service"))
 	}
-	command, units := words[0], words[1:]
-	for i, unit := range units {
-		if strings.Contains(unit, "/") {
-			return fmt.Errorf("%q is not the name of a unit", unit)
+	return units
+}
+
+func isRunning(state string) bool { return state != "" && state != stopped }
+
+// listUnits is 'systemctl list-unit-files --no-legend'.
+func listUnits(c call) error {
+	if c.flag("no-legend") == "" {
+		return c.notEmulated()
+	}
+	for _, unit := range usualUnits {
+		fmt.Fprintf(c.out, "%s.service enabled enabled\n", unit)
+	}
+	return nil
+}
+
+// isActive is 'systemctl is-active'. It succeeds if one of the units runs.
+func isActive(c call) error {
+	var answer error = exitStatus(3)
+	for _, unit := range unitsOf(c) {
+		state, err := readUnit(c.root, unit)
+		if err != nil {
+			return err
 		}
-		units[i] = strings.TrimSuffix(unit, ".service")
-	}
-	switch {
-	case command == "daemon-reload":
-		return nil
-	case command == "list-unit-files":
-		for _, unit := range usualUnits {
-			fmt.Fprintf(out, "%s.service enabled enabled\n", unit)
+		word := "inactive"
+		if isRunning(state) {
+			word, answer = "active", nil
 		}
-		return nil
-	case len(units) == 0:
-		return notEmulated(command, "without a unit")
-	case command == "show":
-		return showUnit(root, units[len(units)-1], out) // Names of properties may come first.
+		if c.flag("quiet") == "" {
+			fmt.Fprintln(c.out, word)
+		}
 	}
-	for _, unit := range units {
-		if err := controlUnit(root, command, unit, out); err != nil {
+	return answer
+}
+
+// controlUnits starts, stops, restarts or reloads units.
+func controlUnits(c call) error {
+	for _, unit := range unitsOf(c) {
+		if err := controlUnit(c, unit); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// controlUnit runs a command for one unit.
-func controlUnit(root, command, unit string, out io.Writer) error {
+func controlUnit(c call, unit string) error {
+	root, command := c.root, c.operands[0]
 	state, err := readUnit(root, unit)
 	if err != nil {
 		return err
 	}
-	running := state != "" && state != stopped
-	switch command {
-	case "is-enabled":
-		return fmt.Errorf("no unit %s", unit)
-	case "is-active":
-		if !running {
-			return fmt.Errorf("%s.service is inactive", unit)
-		}
-		fmt.Fprintln(out, "active")
-		return nil
-	case "reload", "reload-or-restart", "try-reload-or-restart":
-		if command == "reload" && state == stopped {
-			return fmt.Errorf("%s.service is not active, cannot reload", unit)
-		}
-		if !running {
-			err = startUnit(root, unit)
-		}
-	case "start":
-		if !running {
-			err = startUnit(root, unit)
-		}
-	case "restart", "try-restart":
-		err = startUnit(root, unit)
-	case "stop":
+	if state == "" {
+		fmt.Fprintf(c.errs, "systemctl (emulated): the unit %s is not emulated, so only a real master can tell whether it exists\n", unit)
+	}
+	canReload := unit != "kubelet"
+	keepsProcess := command == "start" || canReload && strings.Contains(command, "reload")
+	switch {
+	case command == "stop":
 		err = write(root, unitState(unit), []byte(stopped), 0o600)
-	default:
-		return notEmulated(command)
+	case command == "reload" && !canReload:
+		return fmt.Errorf("job type reload is not applicable for unit %s.service", unit)
+	case command == "reload" && state == stopped:
+		return fmt.Errorf("%s.service is not active, cannot reload", unit)
+	case strings.HasPrefix(command, "try-") && state == stopped:
+	case !isRunning(state) || !keepsProcess:
+		err = startUnit(root, unit)
 	}
 	if err != nil {
 		return err
@@ -141,25 +144,49 @@ func markStarted(root, unit string) error {
 	return write(root, unitState(unit), []byte(randomID(16)+" "+seconds), 0o600)
 }
 
-func showUnit(root, unit string, out io.Writer) error {
-	state, err := readUnit(root, unit)
-	switch {
-	case err != nil:
-		return err
-	case state == "":
-		fmt.Fprintln(out, "LoadState=not-found\nActiveState=inactive\nSubState=dead")
-		return nil
-	case state == stopped:
-		fmt.Fprintln(out, "LoadState=loaded\nActiveState=inactive\nSubState=dead")
-		return nil
+// knownProperties are those that 'systemctl show' can print, in its order.
+var knownProperties = []string{"NRestarts", "ExecMainStartTimestampMonotonic", "LoadState", "ActiveState", "SubState", "UnitFileState", "CanReload", "InvocationID"}
+
+// showUnit is 'systemctl show --property'. The real one prints hundreds of properties without that flag.
+func showUnit(c call) error {
+	wanted := strings.Split(strings.Join(c.flags["property"], ","), ",")
+	if slices.ContainsFunc(wanted, func(name string) bool { return !slices.Contains(knownProperties, name) }) {
+		return c.notEmulated()
 	}
-	invocation, seconds, _ := strings.Cut(state, " ")
-	since, err := strconv.ParseFloat(seconds, 64)
+	properties, err := propertiesOf(c.root, unitsOf(c)[0])
 	if err != nil {
 		return err
 	}
-	since += 0.01 // /proc/uptime has cut off the rest. A unit must not seem older than a file that it has read.
-	fmt.Fprintln(out, "LoadState=loaded\nActiveState=active\nSubState=running")
-	fmt.Fprintf(out, "InvocationID=%s\nExecMainStartTimestampMonotonic=%.0f\n", invocation, since*1e6)
+	for _, name := range knownProperties {
+		switch {
+		case !slices.Contains(wanted, name):
+		case c.flag("value") != "":
+			fmt.Fprintln(c.out, properties[name])
+		default:
+			fmt.Fprintf(c.out, "%s=%s\n", name, properties[name])
+		}
+	}
 	return nil
+}
+
+// propertiesOf returns the knownProperties of a unit that are not empty.
+func propertiesOf(root, unit string) (map[string]string, error) {
+	p := map[string]string{"NRestarts": "0", "ExecMainStartTimestampMonotonic": "0", "LoadState": "not-found", "ActiveState": "inactive", "SubState": "dead", "CanReload": "no"}
+	state, err := readUnit(root, unit)
+	if state == "" {
+		return p, err
+	}
+	p["LoadState"], p["UnitFileState"] = "loaded", "enabled"
+	if unit != "kubelet" {
+		p["CanReload"] = "yes"
+	}
+	if state == stopped {
+		return p, nil
+	}
+	invocation, seconds, _ := strings.Cut(state, " ")
+	since, err := strconv.ParseFloat(seconds, 64)
+	since += 0.01 // /proc/uptime has cut off the rest. A unit must not seem older than a file that it has read.
+	p["ActiveState"], p["SubState"], p["InvocationID"] = "active", "running", invocation
+	p["ExecMainStartTimestampMonotonic"] = fmt.Sprintf("%.0f", since*1e6)
+	return p, err
 }

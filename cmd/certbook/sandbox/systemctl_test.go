@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,7 +14,7 @@ func TestSystemctlControlsUnits(t *testing.T) {
 	root := t.TempDir()
 	run := func(line string) (string, error) {
 		var out strings.Builder
-		err := systemctl(root, strings.Fields(line), &out)
+		err := call{root: root, args: strings.Fields(line), out: &out, errs: io.Discard}.run("systemctl")
 		return out.String(), err
 	}
 	must := func(line string) string {
@@ -23,13 +24,13 @@ func TestSystemctlControlsUnits(t *testing.T) {
 	}
 	require.Contains(t, must("show -p LoadState -- registry"), "LoadState=not-found")
 	must("reload registry.service")
-	started := must("show registry")
+	started := must("show -p ActiveState,InvocationID registry")
 	require.Contains(t, started, "ActiveState=active")
 
 	must("reload registry haproxy")
-	require.Equal(t, started, must("show registry"), "a reload keeps the process")
+	require.Equal(t, started, must("show -p ActiveState,InvocationID registry"), "a reload keeps the process")
 	must("restart -- registry")
-	require.NotEqual(t, started, must("show registry"))
+	require.NotEqual(t, started, must("show -p ActiveState,InvocationID registry"))
 
 	require.Equal(t, "active\n", must("is-active haproxy"))
 	must("stop haproxy")

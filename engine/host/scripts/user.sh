@@ -8,9 +8,11 @@
 # session keyring when it changes its user, and with it the keys of whoever has logged in, such as
 # Kerberos tickets. keyctl provides a new one, and prints a message on standard error.
 cd -- "${CERTBOOK_ROOT:-/}" || exit 126
-uid=$(id -u -- "$1") || exit 126
 user=$1
 shift
+# The users of a simulated master are unknown to this machine. They all have the ID of whoever runs the sandbox.
+if [ -n "${CERTBOOK_ROOT-}" ] && [ -e .sandbox/confine ]; then exec "$@"; fi
+uid=$(id -u -- "$user") || exit 126
 [ "$uid" != "$(id -u)" ] || exec "$@"
 keys=
 if keyctl session - true >/dev/null 2>&1; then keys="keyctl session -"; fi
