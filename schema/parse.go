@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"certbook/schema/lazy"
+
 	"gopkg.in/yaml.v3"
 )
 
@@ -171,9 +173,23 @@ func addSyntaxError(src *Source, err error, d *Diagnostics) {
 		d.Add(at, "not valid YAML from here on; put text with special characters in single quotes, and double any single quote in it")
 	case strings.Contains(message, "escape"), strings.Contains(message, "hexdecimal"):
 		d.Add(at, "in double quotes, a backslash begins an escape such as \\n; %s", backslashes)
+	case isCausedByExpression(src, message):
+		d.Add(at, "not valid YAML: %s", strings.TrimPrefix(message, yamlLine.FindString(message))).Hint = quoteExpression
 	default:
 		d.Add(at, "not valid YAML: %s", strings.TrimPrefix(message, yamlLine.FindString(message)))
 	}
+}
+
+// quoteExpression is the advice for an expression whose colon, braces or quotes YAML has taken for its own.
+const quoteExpression = `put single quotes around a value with such an expression, as in '${a ? "b" : "c"}'`
+
+// expressionInLine matches ${...}, and the middle of a condition A ? B : C, which needs no braces.
+var expressionInLine = lazy.Regexp(`\$\{(?:[^{}\n]|\{[^{}\n]*\})*\}| \? .*: `)
+
+// isCausedByExpression reports whether a syntax error goes away if plain words stand in for the expressions.
+func isCausedByExpression(src *Source, message string) bool {
+	err := readAll(expressionInLine().ReplaceAll(src.Data, []byte("x")))
+	return err == nil || err.Error() != message
 }
 
 // locateSyntaxError returns the end of the shortest prefix of a document for which yaml.v3 gives the same message.
@@ -224,6 +240,11 @@ func checkPlain(v Value, depth int, d *Diagnostics) bool {
 		child := Value{Node: c, Source: v.Source}
 		if isKey(n, i) && c.Tag == "!!merge" {
 			d.Add(child.Pos(), "merge keys (<<) are not supported; use a variable or an overlay")
+			continue
+		}
+		endsInExpression := strings.LastIndex(c.Value, "${") > strings.LastIndex(c.Value, "}")
+		if isKey(n, i) && endsInExpression { // This is what YAML makes of the item "- ${a ? b : c}".
+			d.Add(child.Pos(), "YAML takes the colon in this expression for the end of a key").Hint = quoteExpression
 			continue
 		}
 		checkPlain(child, depth+1, d)

@@ -103,7 +103,11 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	for _, t := range targets {
 		_, notAfter := t.Validity()
 		state := t.State(now, a.Before.Std())
-		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), Why: state.Why(a.Before.Std()), Cost: node.ReplacementCost(t, now, 100*time.Millisecond),
+		why := state.Why(a.Before.Std())
+		if state == kube.OK && a.Force {
+			why = display.Message("forced")
+		}
+		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), Why: why, Cost: node.ReplacementCost(t, now, 100*time.Millisecond),
 			From: fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), To: "as in " + a.signed[t.Name].Path})
 	}
 	return res, nil

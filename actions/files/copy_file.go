@@ -547,8 +547,12 @@ func (a *CopyFile) checkPull(ctx context.Context, p engine.Probe) (engine.Result
 	if from == "" {
 		return engine.Result{}, nil
 	}
-	return engine.Result{Changes: []engine.Change{{Subject: a.Dest + " on the controller", Controller: controller.Abs(a.Dest), From: from, To: "as in " + a.Src}}}, nil
+	change := engine.Change{Subject: a.Dest + " on the controller", Object: fetchedFile, Controller: controller.Abs(a.Dest), From: from, To: "as in " + a.Src}
+	return engine.Result{Changes: []engine.Change{change}}, nil
 }
+
+// fetchedFile is the object of a change on the controller. A summary lists these files apart from those of the hosts.
+const fetchedFile = "fetched file"
 
 // pull copies the host's file to the controller, atomically.
 func (a *CopyFile) pull(ctx context.Context, h engine.Host) error {

@@ -169,7 +169,7 @@ func (a *GenKubeconfig) certificateProblem(old existingKubeconfig, layout kube.L
 	case a.mustStartRotation(layout, now):
 		return layout.Kubelet.NotRotated()
 	case a.Force && !a.applied:
-		return "good"
+		return display.Message("forced")
 	}
 	return ""
 }

@@ -152,8 +152,10 @@ func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Resu
 		change.From, change.To = "running", "restarted"
 		change.After = map[string]string{"invocation": u.Invocation, "started": u.Started.Format(time.RFC3339)}
 		return engine.Result{Done: []engine.Change{change}}, nil
-	case a.Force || len(a.Reads) == 0:
-		change.From = display.Message("running")
+	case a.Force:
+		change.From, change.Why = display.Message("running"), display.Message("forced")
+	case len(a.Reads) == 0:
+		change.From, change.Why = display.Message("running"), display.Message("at every run, because the step names no files in reads")
 	default:
 		newer, err := a.unreadFile(ctx, p, u.Started)
 		if err != nil {

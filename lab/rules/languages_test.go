@@ -123,7 +123,7 @@ func TestEveryMessageIsInKorean(t *testing.T) {
 			said[spec.Object], messages[spec.Verb], messages[objects] = true, true, true
 		}
 	}
-	said[replaced.RevokedKey] = true
+	said[replaced.RevokedKey], said["fetched file"] = true, true // Changes name these objects themselves.
 	for _, state := range append(overview.States(), string(kube.NotProven), string(status.CutOff)) {
 		messages[state] = true
 	}
