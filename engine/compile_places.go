@@ -184,7 +184,14 @@ func (e *placeExpander) expand(play int, place schema.Place) []schema.Step {
 
 // adaptToPlace returns a step of an overlay as it runs at a place.
 func (e *placeExpander) adaptToPlace(step schema.Step, place string) schema.Step {
-	step.When = schema.Text{Value: language.Change + ".active", Pos: step.ID.Pos}.And(step.When)
+	condition := language.Change + ".active"
+	if e.needsBackup(step) {
+		condition += " && " + language.Change + `.backup != ""`
+	}
+	if (schema.Place{Name: place}).Precedes() && readsBackup().MatchString(fmt.Sprint(step.When, step.With, step.Each)) {
+		e.errs.Add(step.ID.Pos, "change.backup is not known at %s, because the backup comes later; use it at after_host", place)
+	}
+	step.When = schema.Text{Value: condition, Pos: step.ID.Pos}.And(step.When)
 	if e.isEmergency() { // Not even a machine that cannot be reached may hold up such a run.
 		step.OnError = "warn"
 	}
@@ -197,6 +204,24 @@ func (e *placeExpander) adaptToPlace(step schema.Step, place string) schema.Step
 		step.Once = false
 	}
 	return step
+}
+
+var (
+	readsBackup    = lazy.Regexp(`\bchange\??\.backup\b`)
+	comparesBackup = lazy.Regexp(`\bchange\??\.backup\s*[=!]=`)
+)
+
+// needsBackup reports whether a step would work on an empty path where no backup was made, as at some places of
+// restore-ca. Its failure would roll a repair back, so it is skipped there. A step that only judges or asks is never
+// skipped, and neither is one that tests for the backup itself.
+func (e *placeExpander) needsBackup(step schema.Step) bool {
+	arguments := fmt.Sprint(step.With, step.Each)
+	if !readsBackup().MatchString(arguments) || comparesBackup().MatchString(fmt.Sprint(step.When, arguments)) {
+		return false
+	}
+	spec := e.registry[step.Action.Value]
+	onlyJudges := spec.Verb == "" && spec.Load == nil // A plug-in has no verb until it is loaded.
+	return !onlyJudges && spec.Effect != Waits
 }
 
 // isEmergency reports whether the playbook says at before_run that each of its runs is an emergency, as recover does.

@@ -27,6 +27,7 @@ type placeChange struct {
 	Certificates []string `expr:"certificates" json:"certificates,omitempty" doc:"the certificates that are replaced"`
 	Files        []string `expr:"files" json:"files,omitempty" doc:"the files that are written"`
 	Restarts     []string `expr:"restarts" json:"restarts,omitempty" doc:"the components and services that are restarted"`
+	Backup       string   `expr:"backup" json:"backup,omitempty" doc:"the path of the backup that the playbook has made on the host"`
 
 	Down      bool `expr:"down" json:"down,omitempty" doc:"whether the host's control plane does not work before the change"`
 	Emergency bool `expr:"emergency" json:"emergency,omitempty" doc:"whether the steps before the run and before a host are skipped"`
@@ -219,10 +220,21 @@ func (s *stepRun) changesMade(hosts []string) placeChange {
 				if hasChanged && s.step.placed.counts(step, host) {
 					c.add(host, step.spec, s.changesOf(host, step.ID))
 				}
+				c.Backup = cmp.Or(c.Backup, s.backupBy(host, step))
 			}
 		}
 	}
 	return c
+}
+
+// backupBy returns the path of the backup that a step has made on a host, or "". The backups of overlays do not count.
+func (x *execution) backupBy(host string, step *PlannedStep) string {
+	changes := x.changesOf(host, step.ID)
+	isOfOverlay := x.FromOverlay != nil && x.FromOverlay(step.ID, step.Action)
+	if len(changes) == 0 || isOfOverlay || x.ownResult(host, step.ID).status == StatusFailed {
+		return ""
+	}
+	return changes[0].Backup
 }
 
 // changesOf returns the changes of a step on a host, in this run and in earlier attempts.

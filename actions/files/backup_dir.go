@@ -114,7 +114,7 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		return engine.Result{}, refusal.Of(fmt.Errorf("src: no directory %s on this host", a.Src), a.Src)
 	}
 	if !exists[1] {
-		return engine.Result{Outputs: out, Changes: []engine.Change{{Subject: a.Src, Path: a.target(), To: "copied to " + a.target(),
+		return engine.Result{Outputs: out, Changes: []engine.Change{{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
 			Why: display.Message("so that a rollback can restore it"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}}}, nil
 	}
 	counted, err := p.Query(ctx, engine.Script("count the files", countScript, p.Path(a.target())))

@@ -60,7 +60,11 @@ func (c *Cluster) compiles(playbook string, settings advice.Settings) bool {
 	o.Limit = ""
 	o.Notices = io.Discard
 	docs, err := c.with(o).loadDocuments(context.Background(), playbook) // The inventory has been read, so nothing waits.
-	return err == nil && docs.Validate() == nil
+	if err != nil {
+		return false
+	}
+	job := &Job{cluster: c.with(o), docs: docs}
+	return docs.Validate() == nil || job.withoutMisfits(docs, mode{}).Validate() == nil
 }
 
 // addAdvice gives a result its route, and what the check after a failure has found.

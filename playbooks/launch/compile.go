@@ -37,7 +37,13 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
 	}
 	plan, err := docs.Compile(registry, run)
 	if err != nil {
+		plan, err = j.withoutMisfits(docs, m).Compile(registry, run)
+	}
+	if err != nil {
 		return nil, usageError{err}
+	}
+	if j.cluster.opt.Lint || !m.dryRun {
+		j.warnOfMisfitsElsewhere()
 	}
 
 	warnings := docs.Warnings(plan)

@@ -21,6 +21,7 @@ func (j *Job) Plan(ctx context.Context, ctl Control) (*Result, error) {
 	}
 	if j.earlier.operation == nil { // The variables of a rollback come from a log.
 		j.warnOfUnused(plan)
+		j.warnOfMisfitsElsewhere()
 	}
 	for _, missed := range j.missedCleanups() {
 		j.cluster.noticeOnce("warning: " + nextstep.DescribeMissed(missed))

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/user"
 	"slices"
+	"sync"
 
 	"certbook/engine"
 	"certbook/playbooks/internal/documents"
@@ -20,6 +21,9 @@ type Job struct {
 	docs    *documents.Loaded
 	key     ssh.Signer    // signs the log; may be nil
 	origin  engine.Origin // why the run is started; originOf adds by whom
+
+	// misfitsElsewhere returns the steps at places that do not fit other playbooks. Only [Cluster.Load] sets it.
+	misfitsElsewhere func() []documents.Misfit
 
 	earlier earlierRuns // empty unless the job resumes or rolls back
 	answers answers     // from [Job.Decide]
@@ -60,7 +64,8 @@ func (c *Cluster) Load(ctx context.Context, playbook string, overlays ...string)
 	if err != nil {
 		return nil, err
 	}
-	return &Job{cluster: c, docs: docs, key: key, origin: engine.Origin{Invocation: invocation}}, nil
+	origin := engine.Origin{Invocation: invocation}
+	return &Job{cluster: c, docs: docs, key: key, origin: origin, misfitsElsewhere: sync.OnceValue(docs.MisfitsElsewhere)}, nil
 }
 
 // BasedOn returns the name of the shipped playbook that the job runs, or of which it runs a copy. It is "" for

@@ -46,6 +46,8 @@ type Options struct {
 
 	Prompter Prompter  // nil if there is nobody to ask
 	Notices  io.Writer // gets warnings as lines, from several goroutines; may be nil
+
+	isMending bool // see [Cluster.mending]
 }
 
 // Documents say on which hosts a playbook runs, and with which variables.

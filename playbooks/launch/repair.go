@@ -94,7 +94,7 @@ func (r *repair) options() Options { return r.site.cluster.opt }
 
 // load reads the documents as those of a renewal.
 func (r *repair) load(ctx context.Context, c *Cluster) (err error) {
-	if r.site, err = c.Load(ctx, advice.Renew); err != nil {
+	if r.site, err = c.mending().Load(ctx, advice.Renew); err != nil {
 		return err
 	}
 	if _, err := r.site.Compile(); err != nil {

@@ -19,7 +19,7 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	o, run := c.opt, past.Run
+	o, run := c.mending().opt, past.Run
 	if in := run.Origin.Invocation; o.Rollout == "" { // A run that somebody resumes by hand still belongs to its rollout.
 		o.Fleet, o.Rollout = in.Fleet, in.Rollout
 	}

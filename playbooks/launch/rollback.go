@@ -25,6 +25,7 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
+	c = c.mending()
 	if rollback.Rotates(past) {
 		return c.backOut(ctx, past)
 	}
@@ -46,29 +47,8 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	j.origin.Invocation.MoreInventories = then.MoreInventories
 	j.origin.Undoes = past.Run.ID
 	j.docs = j.docs.Inheriting("renew_before", then).WithVariables(rollback.Variables(past, j.docs.Inventory))
-	j.dropUnfitPlaces()
 	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, undo: c.undo(ctx, past)}
 	return j, nil
-}
-
-// dropUnfitPlaces leaves out the inventory's steps at places if the playbook rollback cannot be compiled with
-// them. They may read a variable or a step of another playbook, and that must not prevent a rollback.
-func (j *Job) dropUnfitPlaces() {
-	if !j.docs.HasSitePlaces() {
-		return
-	}
-	_, unfit := j.Compile()
-	if unfit == nil {
-		return
-	}
-	all := j.docs
-	j.docs = all.WithoutSitePlaces()
-	if _, err := j.Compile(); err != nil { // The places were not the reason.
-		j.docs = all
-		return
-	}
-	text := display.Message("the steps at places do not fit the playbook rollback, and are left out: %s", display.Text(unfit.Error()))
-	j.cluster.noticeOnce("warning: " + text)
 }
 
 // limitTo returns Limit, narrowed to the hosts that the run changed.

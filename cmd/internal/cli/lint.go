@@ -34,7 +34,8 @@ changes. After the file of a fleet, the playbooks (default: renew) are checked
 with all its clusters.
 
 Without PLAYBOOK it checks renew if there are overlays; otherwise every shipped
-playbook whose groups are in the inventory.
+playbook whose groups are in the inventory. With renew, it tries the steps at
+places in the other playbooks, too, and warns of those that do not fit.
 
 It also names the variables and changes of overlays that have no effect: on the
 playbooks that you name, or else on any of those that it checks.
@@ -56,14 +57,16 @@ lists the variables that they must contain.`,
 			}
 			var unusedByPlaybook [][]*schema.Diagnostic
 			var errs *multierror.Error
-			seen := map[string]bool{} // every playbook meets the mistakes of the inventory
+			foundWith := map[string][]string{} // by mistake; every playbook meets those of the inventory
 			for _, name := range args {
 				unused, err := lint(cmd.Context(), std, cluster, name)
 				if err != nil {
 					for _, mistake := range mistakesIn(err) {
-						if text := mistake.Error(); !seen[text] {
-							seen[text], errs = true, multierror.Append(errs, mistake)
+						text := mistake.Error()
+						if foundWith[text] == nil {
+							errs = multierror.Append(errs, mistake)
 						}
+						foundWith[text] = append(foundWith[text], name)
 					}
 					continue
 				}
@@ -78,12 +81,23 @@ lists the variables that they must contain.`,
 				printNotes(std, unusedByAll(unusedByPlaybook))
 				return nil
 			}
+			namePlaybooks(errs.Errors, foundWith, len(args))
 			errs.ErrorFormat = display.Errors
 			return usageError{errs}
 		},
 	}
 	docs.flags(cmd.Flags())
 	return cmd
+}
+
+// namePlaybooks adds to each mistake with which playbooks it was found, unless all that were checked have it.
+func namePlaybooks(mistakes []error, foundWith map[string][]string, checked int) {
+	for _, mistake := range mistakes {
+		names := foundWith[mistake.Error()]
+		if located, ok := errors.AsType[*schema.Diagnostic](mistake); ok && len(names) < checked {
+			located.Hint = strings.TrimPrefix(located.Hint+"; found with "+strings.Join(names, ", "), "; ")
+		}
+	}
 }
 
 func printNotes(std streams, notes []*schema.Diagnostic) {

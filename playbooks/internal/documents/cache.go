@@ -14,6 +14,8 @@ type Cache struct {
 	playbooks once[string, *schema.Playbook]
 	overlays  once[sourceKey, *schema.Overlay]
 
+	triedOverlays sync.Map // The keys name the sets of overlays that were tried with all playbooks.
+
 	searchPlugins sync.Once
 	plugins       engine.Registry
 }
@@ -50,6 +52,19 @@ func (c *Cache) parseOverlay(src *schema.Source) (*schema.Overlay, error) {
 	}
 	key := sourceKey{src.Name, src.Hidden, string(src.Data)}
 	return c.overlays.get(key, func() (*schema.Overlay, error) { return schema.ParseOverlay(src) })
+}
+
+// isFirstTrial reports whether no earlier cluster has had the same overlays.
+func (c *Cache) isFirstTrial(overlays []*schema.Overlay) bool {
+	if c == nil {
+		return true
+	}
+	var key string
+	for _, overlay := range overlays {
+		key += overlay.Source.SHA256()
+	}
+	_, wasTried := c.triedOverlays.LoadOrStore(key, true)
+	return !wasTried
 }
 
 func (c *Cache) installedPlugins() engine.Registry {

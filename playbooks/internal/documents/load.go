@@ -45,6 +45,7 @@ type Loaded struct {
 	limit   schema.Hosts
 	plugins engine.Registry // the actions that are not part of Certbook
 	cache   *Cache          // may be nil
+	request Request         // It can load the same documents for another playbook.
 
 	// mayBeUnused reports whether a document may set a variable that this playbook does not read. One overlay
 	// often serves several playbooks.
@@ -60,7 +61,7 @@ type Loaded struct {
 // Load reads all documents. It returns as many errors together as it can find, and those of the playbook first.
 // It works in stages, because the documents of a later stage cannot be judged without those of the earlier one.
 func Load(r Request) (*Loaded, error) {
-	l := &Loaded{limit: Selection(r.Limit), plugins: r.Cache.installedPlugins(), cache: r.Cache, mayBeUnused: playbooks.Declares}
+	l := &Loaded{limit: Selection(r.Limit), plugins: r.Cache.installedPlugins(), cache: r.Cache, request: r, mayBeUnused: playbooks.Declares}
 	if r.AnyVariables {
 		l.mayBeUnused = anyVariable
 	}

@@ -51,30 +51,6 @@ func describePart(file, playbook string, book *schema.Playbook, whole, part *sch
 	return display.Message("%s is for another playbook, so %s takes only its variables; to apply all of it, add -f %[1]s", file, playbook)
 }
 
-// HasSitePlaces reports whether an overlay of the inventory inserts steps at a place.
-func (l *Loaded) HasSitePlaces() bool { return len(textsAtPlaces(l.site)) > 0 }
-
-// WithoutSitePlaces returns the documents without the steps of those overlays of the inventory that only have steps
-// at places. The variables that the playbook uses remain.
-func (l *Loaded) WithoutSitePlaces() *Loaded {
-	reduced := *l
-	reduced.site = nil
-	for i, overlay := range l.site {
-		if hasOnlyPlaces(overlay, l.site[:i]) {
-			overlay = &schema.Overlay{Name: overlay.Name, Source: overlay.Source, Vars: usedBy(textsOf(l.Playbook), overlay.Vars)}
-		}
-		reduced.site = append(reduced.site, overlay)
-	}
-	return &reduced
-}
-
-// hasOnlyPlaces reports whether all steps that an overlay inserts or changes are at places. Such an overlay names
-// nothing of one playbook. earlier are the overlays before it, whose steps it may change.
-func hasOnlyPlaces(overlay *schema.Overlay, earlier []*schema.Overlay) bool {
-	part := overlay.ForPlaces(earlier)
-	return len(part.Insert)+len(part.Steps) == len(overlay.Insert)+len(overlay.Steps)+len(overlay.Plays)
-}
-
 // UsedByOverlays returns the variables of some assignments that a playbook uses because of overlays.
 func UsedByOverlays(playbook string, files, assignments []string) map[string]schema.Value {
 	book, err := ReadPlaybook(playbook)

@@ -1,0 +1,187 @@
+package documents
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"certbook/playbooks"
+	"certbook/schema"
+	"certbook/schema/display"
+)
+
+// A step at a place goes into every playbook, but it may read a step or a variable that only some of them have. A site
+// tests its overlays with renewals, and meets the other playbooks in an emergency. So those run without such a step.
+
+// Misfit is a step at a place that cannot be compiled with a playbook.
+type Misfit struct {
+	Playbook string
+	Step     string // its id in the overlay
+	IsGuard  bool
+	Problem  string // the first error, with its position
+}
+
+// Warning says that the playbook runs without the step.
+func (m Misfit) Warning() string {
+	return display.Message("%s runs without the step %s, which does not fit that playbook: %s; see docs/reference/overlays.md#what-a-step-may-read",
+		m.Playbook, m.Step, m.Problem)
+}
+
+// WithoutMisfits returns the documents in which the steps at places that cannot be compiled are disabled, and these
+// steps. It returns no steps if the documents have other errors, too.
+//
+// The compiler decides what fits, because an error need not be in the lines of its step. It can also be in a variable
+// that the step reads, in an included file, or in another overlay.
+func (l *Loaded) WithoutMisfits() (*Loaded, []Misfit) {
+	steps := l.stepsAtPlaces()
+	if len(steps) == 0 || l.Validate() == nil || l.without(steps).Validate() != nil {
+		return l, nil
+	}
+	var misfits []Misfit
+	var leftOut []schema.Step
+	for i, step := range steps { // Each step is tried with the earlier ones that fit, since it may read their results.
+		if err := l.without(slices.Concat(leftOut, steps[i+1:])).Validate(); err != nil {
+			leftOut = append(leftOut, step)
+			misfits = append(misfits, Misfit{Playbook: l.Playbook.Name.Value, Step: step.ID.Value, IsGuard: isGuard(step), Problem: firstLine(err)})
+		}
+	}
+	return l.without(leftOut), misfits
+}
+
+func firstLine(err error) string {
+	if first, ok := errors.AsType[*schema.Diagnostic](err); ok {
+		return first.Line()
+	}
+	return err.Error()
+}
+
+// FitRenewal reports whether a renewal can compile all of these steps. If it cannot, a step simply has a mistake.
+func (l *Loaded) FitRenewal(misfits []Misfit) bool {
+	renewal, err := l.forPlaybook("renew", l.cache)
+	if err != nil {
+		return false
+	}
+	renewal, mistakes := renewal.WithoutMisfits()
+	isMistake := func(m Misfit) bool {
+		return slices.ContainsFunc(mistakes, func(mistake Misfit) bool { return mistake.Step == m.Step })
+	}
+	return !slices.ContainsFunc(misfits, isMistake) && renewal.Validate() == nil
+}
+
+// MisfitsElsewhere returns the steps at places that do not fit the other shipped playbooks. A playbook that cannot run
+// on this inventory anyway has none. Of the clusters that share a cache and their overlays, only the first is examined.
+func (l *Loaded) MisfitsElsewhere() (misfits []Misfit) {
+	if !l.usesPlaces() || !l.cache.isFirstTrial(l.written) {
+		return nil
+	}
+	cache := &Cache{}
+	for _, name := range playbooks.Names() {
+		if name == l.BasedOn() {
+			continue
+		}
+		if other, err := l.forPlaybook(name, cache); err == nil {
+			_, found := other.WithoutMisfits()
+			misfits = append(misfits, found...)
+		}
+	}
+	return misfits
+}
+
+// forPlaybook loads what a shipped playbook can take of the same documents and flags, for all hosts. It prints nothing.
+func (l *Loaded) forPlaybook(name string, cache *Cache) (*Loaded, error) {
+	r := l.request
+	r.Playbook, r.Limit, r.Cache, r.AnyVariables = name, "", cache, true
+	r.Overlays, r.SiteOverlays = nil, slices.Concat(r.SiteOverlays, r.Overlays)
+	r.Notice = func(...string) {}
+	other, err := Load(r)
+	if err != nil {
+		return nil, err
+	}
+	other.set = usedBy(other.textsOfSteps(nil), other.set)
+	return other, nil
+}
+
+// stepsAtPlaces returns the steps at the places that the playbook has, in the order in which a run reaches them.
+func (l *Loaded) stepsAtPlaces() (steps []schema.Step) {
+	book := withFitting(l.Playbook, slices.Concat(l.site, l.overlays))
+	for _, place := range schema.PlaceNames() {
+		for _, placed := range book.Placed {
+			if placed.At.Value == place && book.HasPlace(place) {
+				steps = append(steps, placed.Steps...)
+			}
+		}
+	}
+	return steps
+}
+
+// without returns the documents in which some steps at places are disabled, and read nothing. Their ids remain, because
+// other steps may be inserted next to them. The variables that only they have read are dropped: nothing would use
+// these, and their values may be what does not fit.
+func (l *Loaded) without(steps []schema.Step) *Loaded {
+	all := maps.Clone(l.set)
+	for _, overlay := range slices.Concat(l.site, l.overlays) {
+		all = lastWins(overlay.Vars, all)
+	}
+	ofSteps, ofOthers := usedBy(textsOfArguments(steps), all), usedBy(l.textsOfSteps(steps), all)
+	withoutTheirs := func(vars map[string]schema.Value) map[string]schema.Value {
+		vars = maps.Clone(vars)
+		maps.DeleteFunc(vars, func(name string, _ schema.Value) bool { return ofSteps[name].Node != nil && ofOthers[name].Node == nil })
+		return vars
+	}
+	reduce := func(overlays []*schema.Overlay) (reduced []*schema.Overlay) {
+		for _, overlay := range overlays {
+			overlay = withDisabled(*overlay, steps)
+			overlay.Vars = withoutTheirs(overlay.Vars)
+			reduced = append(reduced, overlay)
+		}
+		return reduced
+	}
+	reduced := *l
+	reduced.cache = nil // It would take a disabled step for the one that is written at the same position.
+	reduced.site, reduced.overlays, reduced.set = reduce(l.site), reduce(l.overlays), withoutTheirs(l.set)
+	return &reduced
+}
+
+// withDisabled returns an overlay that has empty, disabled steps in the place of some steps, and does not change these.
+func withDisabled(overlay schema.Overlay, steps []schema.Step) *schema.Overlay {
+	const reason = "it does not fit this playbook"
+	overlay.Insert = slices.Clone(overlay.Insert)
+	for i := range overlay.Insert {
+		inserted := slices.Clone(overlay.Insert[i].Steps)
+		for j, step := range inserted {
+			if hasStep(steps, step) {
+				inserted[j] = schema.Step{
+					ID: step.ID, Timeout: step.Timeout, Off: reason, OffPos: step.ID.Pos,
+					Action: schema.Text{Value: "print", Pos: step.ID.Pos}, With: schema.Arguments{"message": schema.Literal(reason, step.ID.Value)},
+				}
+			}
+		}
+		overlay.Insert[i].Steps = inserted
+	}
+	overlay.Steps = slices.DeleteFunc(slices.Clone(overlay.Steps), func(patch schema.StepPatch) bool {
+		changesOne := slices.ContainsFunc(steps, func(step schema.Step) bool { return step.ID.Value == patch.ID.Value })
+		return changesOne && !IsShipped(overlay.Source)
+	})
+	return &overlay
+}
+
+// hasStep reports whether a list has the step that stands at the same position of a document.
+func hasStep(steps []schema.Step, step schema.Step) bool {
+	return slices.ContainsFunc(steps, func(other schema.Step) bool { return other.ID == step.ID })
+}
+
+// textsOfSteps returns the texts in which the playbook, the inventory and all steps but some name variables.
+func (l *Loaded) textsOfSteps(except []schema.Step) []string {
+	book := withFitting(l.Playbook, slices.Concat(l.site, l.overlays))
+	steps := slices.DeleteFunc(slices.Concat(book.Steps(), l.stepsAtPlaces()), func(step schema.Step) bool { return hasStep(except, step) })
+	return slices.Concat(textsOf(l.Playbook), textsOfArguments(steps), []string{string(l.Inventory.Source.Data)})
+}
+
+// textsOfArguments returns the expressions and arguments of steps.
+func textsOfArguments(steps []schema.Step) (texts []string) {
+	for _, step := range steps {
+		texts = append(texts, fmt.Sprint(step.When, step.With, step.Each, step.Retry))
+	}
+	return texts
+}

@@ -1,0 +1,66 @@
+package launch
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"certbook/playbooks/internal/documents"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// This file decides when a run goes on without the steps at places that do not fit its playbook.
+
+// mending returns the cluster for a repair, a rollback or a resumed run. No step at a place keeps those from starting.
+func (c *Cluster) mending() *Cluster {
+	o := c.opt
+	o.isMending = true
+	return c.with(o)
+}
+
+// withoutMisfits returns the documents without the steps at places that cannot be compiled, and warns of these. If the
+// job must not run without them, it returns the documents as they are.
+func (j *Job) withoutMisfits(docs *documents.Loaded, m mode) *documents.Loaded {
+	fitting, misfits := docs.WithoutMisfits()
+	if len(misfits) == 0 {
+		return docs
+	}
+	// Nobody reads the warning of an unattended run. A recovery skips the guards anyway.
+	losesGuard := m.unattended && j.BasedOn() != advice.Recover && slices.ContainsFunc(misfits, func(m documents.Misfit) bool { return m.IsGuard })
+	isOtherShipped := j.BasedOn() != "" && j.BasedOn() != advice.Renew
+	mayGoOn := j.cluster.opt.isMending || isOtherShipped && !losesGuard && docs.FitRenewal(misfits)
+	if !mayGoOn {
+		return docs
+	}
+	if j.cluster.opt.Notices == io.Discard { // A warning is only given once, so a trial must not use it up.
+		return fitting
+	}
+	for _, misfit := range misfits {
+		j.warn(misfit.Warning())
+	}
+	return fitting
+}
+
+// warnOfMisfitsElsewhere lets a renewal name the steps that other playbooks would leave out, long before these are
+// needed. Lint prints a line for each playbook, and a plan or a run only one for each step.
+func (j *Job) warnOfMisfitsElsewhere() {
+	if j.BasedOn() != advice.Renew || j.cluster.opt.isMending {
+		return
+	}
+	misfits := j.misfitsElsewhere()
+	for _, misfit := range misfits {
+		if j.cluster.opt.Lint {
+			j.warn(misfit.Warning())
+			continue
+		}
+		var playbooks []string
+		for _, other := range misfits {
+			if other.Step == misfit.Step {
+				playbooks = append(playbooks, other.Playbook)
+			}
+		}
+		j.warn(display.Message("the step %s does not fit these playbooks, so a repair with them would run without it: %s; 'certbook lint' with the same flags says why",
+			misfit.Step, strings.Join(playbooks, ", ")))
+	}
+}
