@@ -19,7 +19,7 @@ import (
 )
 
 // ReportOwn adds a finding to the report of a check if the kubectl of whoever has typed the command is refused by the
-// cluster, or soon will be. It connects to no host.
+// cluster, or soon will be. If the check has reached an API server, it tries the server that the kubeconfig names.
 func ReportOwn(rep *engine.Report, scope advice.Scope, now time.Time) {
 	masters, host := mastersOf(rep)
 	if masters == nil {
@@ -27,20 +27,23 @@ func ReportOwn(rep *engine.Report, scope advice.Scope, now time.Time) {
 	}
 	for i, names := range ownLists() {
 		files, _ := readFiles(names) // kubectl itself says why it cannot read a file.
-		problem, flags := files.problem(masters, now)
-		if problem.What == "" {
-			continue
-		}
 		update := scope.Complete(advice.Advice{Verb: advice.VerbKubeconfig})
 		if i > 0 { // The command would update the first list.
 			update.Kubeconfig = names[0]
 		}
-		update.Flags = advice.Join(append(flags, update.Flags.List()...)...)
+		problem, flags := files.problem(masters, now)
+		fix := withFlags(update, flags...)
 		if slices.Contains(flags, "--context") { // 'certbook kubeconfig' does not choose here either.
-			update = update.After(display.Message("if that context is for this cluster, and not for another one with the same address, replace its CA and certificate"))
+			fix = fix.After(display.Message("if that context is for this cluster, and not for another one with the same address, replace its CA and certificate"))
 		}
 		problem.Code = codes.OwnKubeconfig
-		rep.Hosts[host].Findings = append(slices.Clip(rep.Hosts[host].Findings), problem.With(update))
+		problem = problem.With(fix)
+		if problem.What == "" { // The file looks right, so the cluster has the last word.
+			problem = ownTrial{report: rep, masters: masters, scope: scope, update: update}.refusal(files)
+		}
+		if problem.What != "" {
+			rep.Hosts[host].Findings = append(slices.Clip(rep.Hosts[host].Findings), problem)
+		}
 	}
 }
 

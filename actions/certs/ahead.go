@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/clusterview"
+	"certbook/actions/internal/hostio/connections"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -27,6 +28,7 @@ func Expected(p engine.Probe, ip string) {
 	_, _ = runtime.List(ctx, p, kube.Components()...)
 	_, _ = p.PublicKeys(ctx, usualKeys()...)
 	kubeletState(ctx, p)
+	connections.Expected(ctx, p)
 
 	// The remaining requests come last, because a home directory or an API server may hang.
 	_, _ = homeConfigs(ctx, p, []string{"/root", "/home/*"})

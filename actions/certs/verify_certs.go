@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/clusterview"
+	"certbook/actions/internal/hostio/connections"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
@@ -27,6 +28,7 @@ type VerifyCerts struct {
 	Fail       bool     `yaml:"fail" default:"true" doc:"fail if something is not proven; if false, only report it in the outputs"`
 
 	clusterInfos *clusterview.ClusterInfos // shared by all hosts of a run; nil if cluster-info is not checked
+	trials       *connections.Trials       // shared in the same way; nil if no connections are tried
 	onlyHost     bool                      // The API server is not asked for the masters and nodes.
 }
 
@@ -40,9 +42,9 @@ type Proofs struct {
 
 // VerifyCertsSpec describes the action verify-certs.
 func VerifyCertsSpec() engine.Spec {
-	clusterInfos := &clusterview.ClusterInfos{}
+	clusterInfos, trials := &clusterview.ClusterInfos{}, &connections.Trials{}
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &VerifyCerts{clusterInfos: clusterInfos} },
+		New:     func(engine.Workspace) engine.Action { return &VerifyCerts{clusterInfos: clusterInfos, trials: trials} },
 		Outputs: Proofs{},
 		Logged:  true,
 		Object:  "process",
@@ -69,7 +71,9 @@ With kube-apiserver among the components, it also asks that for the other master
 and for nodes that no longer report, and asks those masters for the certificates
 that they serve. It is a finding if the ConfigMap cluster-info would keep nodes
 from joining. This never fails the step; see check-expiry. Without fail, it also
-reports a kubelet that is not running, and a load balancer that does not answer.`,
+reports a kubelet that is not running, and a load balancer that does not answer,
+and tries the rights of admin.conf, the tokens of the host's pods, and the API
+server's connections to kubelets and aggregated APIs.`,
 		Example: `- id: verify
   action: verify-certs
   retry: {attempts: 10, delay: 2s}`,
@@ -104,6 +108,9 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		uses, findings := kubeletIfDown(ctx, p, layout)
 		proofs.Uses = append(proofs.Uses, uses...)
 		res.Findings = slices.Concat(res.Findings, findings, causesElsewhere(ctx, p, layout, proofs.Cluster))
+	}
+	if !a.Fail && a.trials != nil {
+		res.Findings = append(res.Findings, a.trials.Try(ctx, p, layout, &proofs.Cluster, now)...)
 	}
 	res.Outputs = proofs
 	problems := a.reportUses(&res, proofs.Uses, layout.Foreign)

@@ -108,6 +108,16 @@ func (o Overview) uncheckedWorkers() (names []string) {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
+// untried returns the kinds of connections that could not be tried, in the language of the overview.
+func (o Overview) untried() (kinds []string) {
+	for _, h := range o.Hosts {
+		for _, u := range h.Cluster.Untried {
+			kinds = append(kinds, o.Text(u.What))
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(kinds)))
+}
+
 // Findings writes the findings, one a line, for formats that have no place for them.
 func Findings(w io.Writer, o Overview) {
 	for _, n := range o.findings(0) {
@@ -118,7 +128,7 @@ func Findings(w io.Writer, o Overview) {
 const orSimilar = ", or similar"
 
 // remarks returns the warnings of all hosts, each once. With all it also has the reasons why
-// processes do not use the certificates on disk, and why workers were not checked.
+// processes do not use the certificates on disk, why workers were not checked, and why connections were not tried.
 func (o Overview) remarks(all bool) []note {
 	checked, empty := o.checked()
 	return o.notes(func(h HostCheck) (list []engine.Finding) {
@@ -133,6 +143,11 @@ func (o Overview) remarks(all bool) []note {
 		for _, name := range slices.Sorted(maps.Keys(h.UncheckedWorkers)) {
 			if all {
 				list = append(list, engine.Finding{What: display.Message("the worker %s was not checked: %s", name, h.UncheckedWorkers[name])})
+			}
+		}
+		for _, u := range h.Cluster.Untried {
+			if all {
+				list = append(list, engine.Finding{What: display.Message("not tried: %s", u.Why)})
 			}
 		}
 		for _, w := range h.Warnings {

@@ -49,6 +49,9 @@ func (o Overview) Sentence() string {
 	if workers := o.uncheckedWorkers(); len(workers) > 0 {
 		clauses = append(clauses, o.Say("workers, not checked: %s", o.Names(workers, most)))
 	}
+	if kinds := o.untried(); len(kinds) > 0 {
+		clauses = append(clauses, o.Say("not tried: %s", strings.Join(kinds, ", ")))
+	}
 	noun := "master"
 	if slices.ContainsFunc(o.Hosts, HostCheck.worker) || slices.ContainsFunc(o.Hosts, HostCheck.outsideCluster) {
 		noun = "host"

@@ -43,7 +43,7 @@ func (c *ClusterInfos) Findings(ctx context.Context, p engine.Probe, l kube.Layo
 	found := kube.Inventory(l, nil)
 	read := sync.OnceValues(func() (string, error) { return readClusterInfo(ctx, client) })
 	if engine.Recalls(ctx) {
-		shared, _ := c.requests.LoadOrStore(clusterKey(l, found, view), read)
+		shared, _ := c.requests.LoadOrStore(ClusterKey(l, found, view), read)
 		read = shared.(func() (string, error))
 	}
 	config, err := read()
@@ -54,8 +54,8 @@ func (c *ClusterInfos) Findings(ctx context.Context, p engine.Probe, l kube.Layo
 	return trust.JudgeClusterInfo(config, l, found, now)
 }
 
-// clusterKey is the same for the masters of one cluster. Clusters may share their CAs or their addresses, but hardly both.
-func clusterKey(l kube.Layout, found []kube.Found, view trust.View) string {
+// ClusterKey is the same for the masters of one cluster. Clusters may share their CAs or their addresses, but hardly both.
+func ClusterKey(l kube.Layout, found []kube.Found, view trust.View) string {
 	addresses := []string{trust.OwnAddress(l)}
 	for _, m := range view.Masters {
 		addresses = append(addresses, trust.HostOf(m.Address))

@@ -3,6 +3,7 @@ package kubeapi
 import (
 	"context"
 	"encoding/json"
+	"time"
 
 	"certbook/actions/kube/input"
 	"certbook/engine"
@@ -28,10 +29,37 @@ func configMapsPath(namespace string) string {
 	return "/api/v1/namespaces/" + namespace + "/configmaps"
 }
 
+// configMapPath returns a list that selects one name. That is empty if the object is missing, so the log records no
+// failed command.
+func configMapPath(namespace, name string) string {
+	return configMapsPath(namespace) + "?fieldSelector=metadata.name%3D" + name
+}
+
+// ConfigMapChanged returns when a ConfigMap was last changed. The time is zero if the API server has no record of that.
+func (c Client) ConfigMapChanged(ctx context.Context, namespace, name string) (last time.Time, err error) {
+	response, err := c.getBriefly(ctx, configMapPath(namespace, name))
+	if err != nil {
+		return last, err
+	}
+	var list struct {
+		Items []struct {
+			Metadata struct{ ManagedFields []struct{ Time time.Time } }
+		}
+	}
+	err = input.DecodeJSON("response of the API server", response, &list)
+	for _, item := range list.Items {
+		for _, change := range item.Metadata.ManagedFields {
+			if change.Time.After(last) {
+				last = change.Time
+			}
+		}
+	}
+	return last, err
+}
+
 // ConfigMap returns a ConfigMap of the cluster, or an empty one if there is none with that name.
 func (c Client) ConfigMap(ctx context.Context, namespace, name string) (ConfigMap, error) {
-	// A list that selects the name is empty if the object is missing, so the log records no failed command.
-	response, err := c.getBriefly(ctx, configMapsPath(namespace)+"?fieldSelector=metadata.name%3D"+name)
+	response, err := c.getBriefly(ctx, configMapPath(namespace, name))
 	if err != nil {
 		return ConfigMap{}, err
 	}

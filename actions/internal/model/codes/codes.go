@@ -30,6 +30,15 @@ const (
 	ClusterInfo        = "cluster-info"        // The ConfigMap kube-public/cluster-info would keep nodes from joining.
 )
 
+// These are connections that a check has tried, and that were refused although the files may be right.
+const (
+	NameMissing          = "name-missing"           // The API server's certificate lacks the name that the user's own kubeconfig uses.
+	AdminRefused         = "admin-refused"          // The API server does not accept admin.conf, or gives it too few rights.
+	TokenRefused         = "token-refused"          // A pod or a network plug-in cannot use the API with its token and its copy of the CA.
+	KubeletRefused       = "kubelet-refused"        // The API server and a kubelet do not accept each other.
+	AggregatedAPIRefused = "aggregated-api-refused" // The API server and an aggregated API do not accept each other.
+)
+
 // These keep a control plane from starting, or a run from beginning. Only a person can remove them.
 const (
 	Clock             = "clock"              // The clock of a host is wrong.

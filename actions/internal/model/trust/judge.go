@@ -66,7 +66,7 @@ func Judge(hosts []Host, beyondLimit ...Host) map[string]Verdict {
 		v.addNodes(witness.View, c)
 		v.addRotations(current)
 		v.addRevoked(current)
-		if witness.Problem != "" {
+		if witness.Problem != "" && !witness.Refused { // A refusal has a finding of its own.
 			what := display.Message("the other masters and the nodes were not checked, because no API server could be asked: %s", witness.Problem)
 			v.add(codes.APIDown, what, MendTheRest())
 		}

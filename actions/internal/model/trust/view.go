@@ -9,6 +9,15 @@ type View struct {
 	Masters []Master `expr:"masters" doc:"the other masters" json:"masters,omitempty"`
 	Silent  []Silent `expr:"silent" doc:"the first nodes whose kubelet no longer reports" json:"silent,omitempty"`
 	More    int      `expr:"more_silent" doc:"how many more there are" json:"more_silent,omitempty"`
+
+	Refused bool      `expr:"refused" doc:"whether the problem is that the API server refuses admin.conf" json:"refused,omitempty"`
+	Untried []Untried `expr:"untried" doc:"the connections that a check could not try" json:"untried,omitempty"`
+}
+
+// Untried is a connection of which nobody knows whether it works.
+type Untried struct {
+	What string `expr:"what" doc:"the kind of connection, in a few words" json:"what"`
+	Why  string `expr:"why" doc:"which ones, and why they could not be tried" json:"why"`
 }
 
 // Master is another master, from the outside.

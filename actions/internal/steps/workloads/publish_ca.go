@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/base64"
@@ -61,6 +62,8 @@ type infoUpdate struct {
 	info   kubeapi.ConfigMap
 	config string // the kubeconfig for cluster-info
 	hasCA  bool   // whether that has the host's CA
+
+	isUseless bool // No node can join with cluster-info as it is, so it does not tell when the CA has changed.
 }
 
 // read returns the host's CA, cluster-info, and what follows from them.
@@ -76,6 +79,7 @@ func (a *publishCA) read(ctx context.Context, p engine.Probe) (u infoUpdate, err
 	if u.info, err = readClusterInfo(ctx, p); err != nil {
 		return u, err
 	}
+	u.isUseless = trust.RefusesCA(u.info.Data["kubeconfig"], layout, now)
 	u.config, u.hasCA = withCA(u.info.Data["kubeconfig"], u.own.Leaf())
 	if trust.RefusesCA(u.config, layout, now) {
 		u.config = caData().ReplaceAllString(u.config, "${1}"+inBase64(certificate.EncodeChain(u.own.Chain)))
@@ -144,14 +148,24 @@ func (a *publishCA) Apply(ctx context.Context, h engine.Host) error {
 	if err := a.awaitPods(ctx, h, u.own.Leaf()); err != nil {
 		return err
 	}
-	now, err := h.Now(ctx)
+	since, err := u.podsHaveCASince(ctx, h)
 	if err != nil {
 		return err
 	}
 	info := u.info
 	info.Data = map[string]string{"kubeconfig": u.config}
-	info.Metadata.Annotations = map[string]string{publishedAt: now.UTC().Format(time.RFC3339)}
+	info.Metadata.Annotations = map[string]string{publishedAt: since.UTC().Format(time.RFC3339)}
 	return kubeapi.Admin(h).SaveConfigMap(ctx, h, "kube-public", "cluster-info", info)
+}
+
+// podsHaveCASince returns since when new pods get the host's CA. If cluster-info is useless, that may have been so for
+// years, and no pod has to restart. The last change of the ConfigMap from which pods get the CA then tells the time.
+func (u infoUpdate) podsHaveCASince(ctx context.Context, p engine.Probe) (time.Time, error) {
+	if !u.isUseless {
+		return p.Now(ctx)
+	}
+	changed, err := kubeapi.Admin(p).ConfigMapChanged(ctx, "kube-system", "kube-root-ca.crt")
+	return cmp.Or(changed, u.own.ModTime), err // Before Kubernetes 1.20, there is no such ConfigMap.
 }
 
 // awaitPods waits until new pods get the certificate.

@@ -241,3 +241,16 @@ func TestPublishRotationOfTheKeyForTokens(t *testing.T) {
 		requireErrorsPassOn(t, c, apply, "get secrets", "patch secret")
 	})
 }
+
+func TestCopyOfAnUnchangedCAMakesNoPodOld(t *testing.T) {
+	c := newFakeCluster(t)
+	const longAgo = "2020-01-02T03:04:05Z"
+	c.answers["%3Dkube-root"] = []string{`{"items":[{"metadata":{"managedFields":[{"time":"2019-01-01T00:00:00Z"},{"time":"` + longAgo + `"}]}}]}`}
+	server := kubetest.Leaf(t, "kube-apiserver")
+	server.ExtKeyUsage = nil
+	c.Put("/etc/kubernetes/pki/apiserver.crt", kubetest.Issue(t, c.old, server).PEM())
+	c.configMaps["cluster-info"]["kubeconfig"] = clusterInfo(c.fresh.PEM())
+
+	nodetest.RunStep(t, &publishCA{Within: schema.Duration(time.Minute)}, c)
+	require.Equal(t, map[string]string{"kubeconfig": clusterInfo(c.old.PEM()), "@" + publishedAt: longAgo}, c.configMaps["cluster-info"])
+}

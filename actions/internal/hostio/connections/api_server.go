@@ -1,0 +1,181 @@
+package connections
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/model/connection"
+	"certbook/actions/kube"
+	"certbook/engine"
+	"certbook/schema/display"
+	"certbook/schema/lazy"
+)
+
+// This file tries admin.conf, and lets the API server of a master try the kubelets and the aggregated APIs.
+
+// adminRequests find out whether the API server is ready, and whether their sender may do everything. A review is
+// not stored.
+var adminRequests = []request{{path: "/readyz"}, {
+	path: "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
+	body: `{"apiVersion":"authorization.k8s.io/v1","kind":"SelfSubjectAccessReview","spec":{"resourceAttributes":{"verb":"*","group":"*","resource":"*"}}}`,
+}}
+
+// adminAttempt interprets the responses to adminRequests. An API server that is starting forbids everything for a
+// moment, so only one that is ready can tell that rights are missing.
+func adminAttempt(ready, review response) connection.Attempt {
+	attempt := connection.Attempt{Kind: connection.Admin, Name: kubeapi.AdminConf}
+	var result struct{ Status *struct{ Allowed bool } }
+	isReviewed := json.Unmarshal(review.body, &result) == nil && result.Status != nil
+	switch {
+	case review.Answer == connection.Unauthorized || review.status == 0:
+		attempt.Reply = review.Reply
+	case isReviewed && result.Status.Allowed:
+		attempt.Answer = connection.Accepted
+	case isReviewed && ready.status == http.StatusOK:
+		attempt.Answer = connection.Forbidden
+	default:
+		attempt.Reply = connection.Untried(display.Message("the API server is not ready"))
+	}
+	return attempt
+}
+
+func (h host) askAsAdmin(requests []request) engine.Command {
+	return h.askAs(kube.Find(h.found, "admin.conf"), h.apiAddress(), requests)
+}
+
+// whyAdminFails returns a finding if the API server runs, and refuses admin.conf.
+func (h host) whyAdminFails(ctx context.Context) []engine.Finding {
+	command := h.askAsAdmin(adminRequests)
+	command.Server = h.apiAddress() // If kubectl has waited for that server in vain, this does not wait again.
+	responses := h.exchange(ctx, command, len(adminRequests))
+	findings, _ := connection.Judge([]connection.Attempt{adminAttempt(responses[0], responses[1])})
+	return findings
+}
+
+// tryAPIServer tries the connections of a master on which kubectl has reached the API server with admin.conf.
+func (h host) tryAPIServer(ctx context.Context) []connection.Attempt {
+	nodes := h.reportingNodes(ctx)
+	asked := nodes[:min(len(nodes), maxKubelets)]
+	requests := append(slices.Clone(adminRequests), request{path: apiServicesPath})
+	for _, name := range asked { // The API server uses the same connection as for kubectl logs.
+		requests = append(requests, request{path: "/api/v1/nodes/" + url.PathEscape(name) + "/proxy/healthz"})
+	}
+	responses := h.exchange(ctx, h.askAsAdmin(requests), len(requests))
+	admin, apiServices, ofKubelets := adminAttempt(responses[0], responses[1]), responses[2], responses[3:]
+	if admin.Answer == connection.Unauthorized { // kubectl was accepted, so it has used other credentials than openssl.
+		admin.Reply = connection.Untried(display.Message("its user logs in with more than a certificate"))
+	}
+	if admin.Answer != connection.Accepted {
+		return []connection.Attempt{admin}
+	}
+	attempts := h.tryAggregatedAPIs(ctx, apiServices)
+	for i, name := range nodes {
+		attempt := connection.Attempt{Kind: connection.Kubelet, Name: name, Fix: connection.Fix{User: h.kubeletClient()}}
+		attempt.Reply = connection.Untried(display.Message("a check tries at most %d kubelets", maxKubelets))
+		if i < len(asked) {
+			attempt.Reply = ofKubelets[i].Reply
+		}
+		attempts = append(attempts, attempt)
+	}
+	return attempts
+}
+
+// maxKubelets limits the time of a check, since the API server asks one kubelet after the other.
+const maxKubelets = 250
+
+// reportingNodes returns the nodes whose kubelet runs. The others are reported as silent, and would only let us wait.
+func (h host) reportingNodes(ctx context.Context) (names []string) {
+	const leaseDuration = 40 * time.Second
+	leases, _ := kubeapi.List(ctx, h.probe, h.layout, kube.NodeLeasesPath, kube.ParseLeases) // The view has just read them.
+	for _, lease := range leases {
+		if h.now.Sub(lease.Renewed) <= leaseDuration {
+			names = append(names, lease.Name)
+		}
+	}
+	return names
+}
+
+// kubeletClient returns the user as which the API server connects to kubelets.
+func (h host) kubeletClient() string {
+	if leaf := kube.Find(h.found, "apiserver-kubelet-client").Leaf(); leaf != nil {
+		return leaf.Subject.CommonName
+	}
+	return "kube-apiserver-kubelet-client"
+}
+
+// apiServicesPath leaves out the APIs that the API server serves itself.
+const apiServicesPath = "/apis/apiregistration.k8s.io/v1/apiservices?labelSelector=%21kube-aggregator.kubernetes.io%2Fautomanaged"
+
+// apiService is the part of an APIService that says where an aggregated API is, and how the API server has found it.
+type apiService struct {
+	Metadata struct{ Name string }
+	Spec     struct {
+		Group, Version string
+		Service        *struct{ Namespace, Name string }
+	}
+	Status struct {
+		Conditions []struct{ Type, Status, Message string }
+	}
+}
+
+func (s apiService) path() string {
+	return "/apis/" + url.PathEscape(s.Spec.Group) + "/" + url.PathEscape(s.Spec.Version)
+}
+
+// whyUnavailable returns why the API server passes no requests on to an aggregated API, or "" if it does.
+func (s apiService) whyUnavailable() string {
+	for _, c := range s.Status.Conditions {
+		if c.Type == "Available" && c.Status != "True" {
+			return c.Message
+		}
+	}
+	return ""
+}
+
+// tryAggregatedAPIs sends a request to each aggregated API in the response for apiServicesPath.
+func (h host) tryAggregatedAPIs(ctx context.Context, list response) (attempts []connection.Attempt) {
+	var services struct{ Items []apiService }
+	if list.status != http.StatusOK || json.Unmarshal(list.body, &services) != nil {
+		reply := connection.Untried(display.Message("the API server has not listed them"))
+		return []connection.Attempt{{Kind: connection.AggregatedAPI, Name: "APIServices", Reply: reply}}
+	}
+	aggregated := slices.DeleteFunc(services.Items, func(s apiService) bool { return s.Spec.Service == nil })
+	if len(aggregated) == 0 {
+		return nil
+	}
+	var requests []request
+	for _, s := range aggregated {
+		requests = append(requests, request{path: s.path()})
+	}
+	for i, r := range h.exchange(ctx, h.askAsAdmin(requests), len(requests)) {
+		s := aggregated[i]
+		if why := s.whyUnavailable(); why != "" {
+			r.Reply = h.tryAsFrontProxy(ctx, s, why)
+		}
+		if r.Answer == connection.Forbidden { // It has accepted the certificate, and has rules of its own for users.
+			r.Answer = connection.Accepted
+		}
+		fix := connection.Fix{Namespace: s.Spec.Service.Namespace, Object: s.Spec.Service.Name}
+		attempts = append(attempts, connection.Attempt{Kind: connection.AggregatedAPI, Name: s.Metadata.Name, Reply: r.Reply, Fix: fix})
+	}
+	return attempts
+}
+
+// refusedProbe matches what the API server notes if an aggregated API has refused its probe. The group is the address.
+var refusedProbe = lazy.Regexp(`bad status from https://([-.:\[\]\w]+)/\S*: 40[13]\b`)
+
+// tryAsFrontProxy repeats the API server's probe of an aggregated API that is unavailable, if that was refused. The
+// API server's note may be half a minute old, and so from before a repair.
+func (h host) tryAsFrontProxy(ctx context.Context, s apiService, whyUnavailable string) connection.Reply {
+	probe := refusedProbe().FindStringSubmatch(whyUnavailable)
+	if probe == nil {
+		return connection.Untried(whyUnavailable)
+	}
+	requests := []request{{path: s.path(), headers: "X-Remote-User: system:kube-aggregator\r\nX-Remote-Group: system:masters\r\n"}}
+	return h.exchange(ctx, h.askAs(kube.Find(h.found, "front-proxy-client"), probe[1], requests), 1)[0].Reply
+}

@@ -1,0 +1,69 @@
+// Package connections tries the connections that a cluster's certificates are for, from the hosts on which the
+// credentials lie. It changes nothing. The package connection of the model judges the replies.
+//
+// A check has to be quick, and kubectl needs a process for each request. So openssl sends many requests over one
+// connection. No key or token leaves its host, or is an argument of a program.
+package connections
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"certbook/actions/internal/hostio/clusterview"
+	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/model/connection"
+	"certbook/actions/internal/model/trust"
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/engine"
+)
+
+// Trials tries the connections for the hosts of one run. In a check, only one master of each cluster tries those of the
+// API server. The zero value is ready to use.
+type Trials struct {
+	ofClusters sync.Map // The key stands for a cluster. The value is a function that tries once.
+}
+
+// host is a node on which connections are tried.
+type host struct {
+	probe  engine.Probe
+	layout kube.Layout
+	found  []kube.Found
+	now    time.Time
+}
+
+// Try returns the findings about the connections of a host. It notes in the host's view of the cluster what could not
+// be tried, and whether the API server has refused admin.conf.
+func (t *Trials) Try(ctx context.Context, p engine.Probe, l kube.Layout, view *trust.View, now time.Time) []engine.Finding {
+	if kubeapi.Simulated(p) {
+		return nil
+	}
+	h := host{probe: p, layout: l, found: kube.Inventory(l, nil), now: now}
+	if view.Problem != "" { // Nothing else can be tried, and the view already says so. The question is only why.
+		refusal := h.whyAdminFails(ctx)
+		view.Refused = len(refusal) > 0
+		return refusal
+	}
+	var ofAPIServer, ofTokens []connection.Attempt
+	_ = node.Parallel( // An error is a connection that could not be tried.
+		func() error { ofAPIServer = t.tryAPIServerOnce(ctx, h, *view); return nil },
+		func() error { ofTokens = h.tryTokens(ctx); return nil },
+	)
+	findings, untried := connection.Judge(slices.Concat(ofAPIServer, ofTokens))
+	view.Untried = untried
+	return findings
+}
+
+func (t *Trials) tryAPIServerOnce(ctx context.Context, h host, view trust.View) []connection.Attempt {
+	if !view.Answered() { // The host is no master.
+		return nil
+	}
+	try := sync.OnceValue(func() []connection.Attempt { return h.tryAPIServer(ctx) })
+	if engine.Recalls(ctx) {
+		shared, _ := t.ofClusters.LoadOrStore(clusterview.ClusterKey(h.layout, h.found, view), try)
+		try = shared.(func() []connection.Attempt)
+	}
+	return try()
+}
