@@ -174,7 +174,7 @@ func TestServerThatIsNotReadyRefusesNoToken(t *testing.T) {
 // newMaster returns a site whose admin.conf has the key of another user before that of the administrator.
 func newMaster(t *testing.T) *site {
 	s := newSite(t, "kubernetes.default.svc")
-	s.put("/etc/kubernetes/pki/apiserver.crt", "")
+	s.put("/etc/kubernetes/pki/apiserver.key", "")
 	_, stranger, _ := strings.Cut(s.kubeconfigOf("stranger"), "users:\n")
 	s.put("/etc/kubernetes/admin.conf", strings.Replace(s.kubeconfigOf("kubernetes-admin"), "users:\n", "users:\n"+stranger, 1))
 	return s

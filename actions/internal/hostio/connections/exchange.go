@@ -38,10 +38,10 @@ var (
 )
 
 // seconds is how long a server gets for all requests of a connection.
-const seconds = "5"
+const seconds = "10"
 
 // exchangeTimeout also covers the time that the host needs to start the programs.
-const exchangeTimeout = 20 * time.Second
+const exchangeTimeout = 25 * time.Second
 
 // request is an HTTP request. One with a body is a POST.
 type request struct {
