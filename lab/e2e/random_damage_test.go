@@ -70,7 +70,8 @@ func tryDamage(t *testing.T, seed int) (ending string) {
 	p := onThisMachine(t)
 	p.copyAdminConf(t)
 	shared := sharedKeys(t)
-	drawn := drawRound(rand.New(rand.NewPCG(uint64(seed), 0)))
+	r := rand.New(rand.NewPCG(uint64(seed), 0))
+	drawn := drawRound(r)
 	drawn.arrange(t, p)
 
 	repair, ending := p.types(t, p.repair), "mended by one repair"
@@ -89,6 +90,10 @@ func tryDamage(t *testing.T, seed int) (ending string) {
 		requireLogs(t, n)
 	}
 	figures(t, "mended in %.0f s", repair.took.Seconds())
+	requireCheckAgrees(t, p, true)
+	if lab.Life {
+		breakConnection(t, r)
+	}
 	return ending
 }
 

@@ -23,6 +23,9 @@ type situation struct {
 
 	needsThreeMasters bool
 	needsWorker       bool
+	needsLife         bool
+	needsSuperAdmin   bool // kubeadm writes that file since 1.29.
+	isRefusal         bool // All certificates are valid, so only a check that tries the connections finds the cause.
 	isShort           bool // It also runs in CI.
 	needsReset        bool // The next situation cannot use the repaired cluster.
 
@@ -40,19 +43,21 @@ type situation struct {
 	mostRows int // The repair of a single master leaves at most so many rows on the terminal.
 }
 
-// repairLayouts returns an old and small cluster, and a new one with three masters. In CI, it returns the cheapest one,
-// which the next scenario needs too.
+// repairLayouts returns an old and small cluster, a new one with three masters, and those with life. In CI, it returns the
+// cheapest one, which the next scenario needs too.
 func repairLayouts() []cluster.Options {
 	newest := cluster.Versions()[0]
 	if testing.Short() {
 		return []cluster.Options{{Version: newest, Masters: 1}}
 	}
-	return []cluster.Options{{Version: cluster.QuickOldVersion, Masters: 1, Worker: true}, {Version: newest, Masters: 3, Worker: true}}
+	return append([]cluster.Options{{Version: cluster.QuickOldVersion, Masters: 1, Worker: true}, {Version: newest, Masters: 3, Worker: true}}, lifeLayouts()...)
 }
 
 func (s situation) fits(layout cluster.Options) bool {
 	lacksNodes := s.needsThreeMasters && layout.Masters < 3 || s.needsWorker && !layout.Worker
-	return !lacksNodes
+	lacksFeature := s.needsLife && !layout.Life || s.needsSuperAdmin && layout.Version == cluster.QuickOldVersion
+	isForOtherLabs := layout.Life && !s.needsLife && !s.isRefusal
+	return !lacksNodes && !lacksFeature && !isForOtherLabs
 }
 
 // The ways in which a situation can end well.
@@ -68,7 +73,11 @@ const (
 //	make e2e-all RUN=TestRepair/1.20/swap
 func TestRepair(t *testing.T) {
 	for _, layout := range repairLayouts() {
-		t.Run(layout.Version, func(t *testing.T) {
+		name := layout.Version
+		if layout.Life {
+			name += "-life"
+		}
+		t.Run(name, func(t *testing.T) {
 			fitting := slices.DeleteFunc(situations(), func(s situation) bool { return !s.fits(layout) })
 			tally := newTally(t, nodesOf(layout), len(fitting))
 			isUsable := false
@@ -97,6 +106,9 @@ func (s situation) try(t *testing.T) (ending string) {
 	p := s.person(t)
 	p.copyAdminConf(t)
 	s.arrange(t, p)
+	if s.isRefusal {
+		requireCheckAgrees(t, p, false)
+	}
 
 	first := p.types(t, p.repair)
 	last, ending := first, repaired
@@ -104,6 +116,9 @@ func (s situation) try(t *testing.T) (ending string) {
 		require.NotEmpty(t, s.cause, "one repair must be enough")
 		require.Contains(t, first.words(), s.cause)
 		require.NotContains(t, first.words(), "revert failed")
+		if s.isRefusal {
+			require.NotContains(t, first.words(), "the repair waits")
+		}
 		took := min(first.took, sinceNewFiles(t))
 		figures(t, "the cause was named %.0f s after the command, or after the new files", took.Seconds())
 		s.act(t, p, first)
@@ -115,6 +130,7 @@ func (s situation) try(t *testing.T) (ending string) {
 	require.Zero(t, last.code)
 	require.Zero(t, p.types(t, "kubectl get nodes --request-timeout=20s").code, "the person's kubectl must work")
 	requireAllReport(t)
+	requireCheckAgrees(t, p, true)
 	if s.mostRows > 0 && len(lab.Nodes) == 1 {
 		require.LessOrEqual(t, first.rows(), s.mostRows)
 	}

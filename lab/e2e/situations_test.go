@@ -17,7 +17,7 @@ import (
 
 // situations returns those of TestRepair. The ones without a report were found by trying Certbook as a new user would.
 func situations() []situation {
-	return slices.Concat(onlyExpired(), halfRepaired(), cannotStart(), wrongCAs(), onlyPartlyOurs())
+	return slices.Concat(onlyExpired(), halfRepaired(), cannotStart(), wrongCAs(), onlyPartlyOurs(), refusedConnections(), []situation{otherCAInClusterInfo()})
 }
 
 // onlyExpired returns the situations in which nobody has tried anything yet, except perhaps a reboot.

@@ -95,6 +95,7 @@ func away(t *testing.T, near, far int, enough float64, do func(port int)) float6
 
 // TestDistantMaster counts the round trips to a master: after the SSH handshake, a check takes
 // two, for everything on its disk, the certificates that its processes use, and what its cluster has.
+// One master of each cluster takes a third, to try the connections of its API server.
 func TestDistantMaster(t *testing.T) {
 	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", Endpoint: "-"})
 	address := tree.Serve(t)
@@ -127,10 +128,10 @@ func TestDistantMaster(t *testing.T) {
 	c.ssh["connect_timeout"] = "60s"
 	// This master has no processes, so a check would go on to ask why.
 	asIfHealthy := clitest.Overlay(t, "- {id: obstacles, off: only a master with a problem needs it}\n")
-	check := away(t, near, far, handshake+2.5, func(port int) {
+	check := away(t, near, far, handshake+3.5, func(port int) {
 		c.ssh["port"] = strconv.Itoa(port)
 		_, stdout, stderr := clitest.Certbook(t, append([]string{"check", "--all", "-i", c.inventory(t), "--ssh-config", c.sshConfig}, asIfHealthy...)...)
 		require.Contains(t, stdout, "apiserver-etcd-client", stderr)
 	})
-	require.Less(t, check-handshake, 2.5)
+	require.Less(t, check-handshake, 3.5)
 }

@@ -49,8 +49,9 @@ they expire, who signed them, and whether running processes use them. It
 compares the masters, and asks the cluster for other masters and for silent
 nodes. It also reads the group workers; a worker that cannot be reached is only
 named. If something is wrong, it also looks at the kubelet, the container
-runtime, the manifests and the disk. Your own kubeconfig is checked, too. It
-changes nothing; 'certbook repair' takes the steps that it advises.
+runtime, the manifests and the disk. It tries the connections of your own
+kubeconfig, admin.conf, pods, kubelets and aggregated APIs. It changes nothing;
+'certbook repair' takes the steps that it advises.
 
 It prints a summary, and then only what needs attention. --all lists every
 certificate, and so do --sort and --state. Formats:
