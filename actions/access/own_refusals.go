@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"certbook/actions/certs"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/connection"
 	"certbook/actions/internal/model/trust"
@@ -31,7 +32,8 @@ type ownTrial struct {
 func (t ownTrial) refusal(files fileList) engine.Finding {
 	step := answeredStep(t.report)
 	own, exists := files.loginFor(t.masters)
-	if step == nil || !exists {
+	isDamaged := func(m certs.Expiry) bool { return m.Expired+m.Broken+m.Unreadable > 0 }
+	if step == nil || !exists || slices.ContainsFunc(t.masters, isDamaged) { // The repair of that master comes first.
 		return engine.Finding{}
 	}
 	reply := own.try(t.masters)
@@ -95,7 +97,7 @@ func (t ownTrial) newCredentials(own login) advice.Advice {
 // wrongIdentity reports a kubeconfig that was made for a kubelet or a component. The finding has no text for any other.
 func (t ownTrial) wrongIdentity(own login, files fileList) engine.Finding {
 	user := commonName(own.user.certificate())
-	if !strings.HasPrefix(user, "system:node:") && !strings.HasPrefix(user, "system:kube-") {
+	if !strings.HasPrefix(user, catalog.NodePrefix) && !strings.HasPrefix(user, "system:kube-") {
 		return engine.Finding{}
 	}
 	name := own.context.file.name

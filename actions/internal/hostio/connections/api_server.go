@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/connection"
 	"certbook/actions/kube"
 	"certbook/engine"
@@ -45,7 +46,7 @@ func adminAttempt(ready, review response) connection.Attempt {
 }
 
 func (h host) askAsAdmin(requests []request) engine.Command {
-	return h.askAs(kube.Find(h.found, "admin.conf"), h.apiAddress(), requests)
+	return h.askAs(kube.Find(h.found, catalog.AdminConf), h.apiAddress(), requests)
 }
 
 // whyAdminFails returns a finding if the API server runs, and refuses admin.conf.
@@ -102,7 +103,7 @@ func (h host) reportingNodes(ctx context.Context) (names []string) {
 
 // kubeletClient returns the user as which the API server connects to kubelets.
 func (h host) kubeletClient() string {
-	if leaf := kube.Find(h.found, "apiserver-kubelet-client").Leaf(); leaf != nil {
+	if leaf := kube.Find(h.found, catalog.APIToKubelet).Leaf(); leaf != nil {
 		return leaf.Subject.CommonName
 	}
 	return "kube-apiserver-kubelet-client"

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/connection"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
@@ -72,7 +73,7 @@ func (h host) holderOf(f engine.File) (found holder, isForCluster bool) {
 
 // judgeCopyOfCA says what a client with some CAs makes of a server that has its certificate from the host's CA.
 func (h host) judgeCopyOfCA(pem []byte) connection.Answer {
-	own := kube.Find(h.found, "ca").Chain
+	own := kube.Find(h.found, catalog.ClusterCA).Chain
 	copies, _ := certificate.ParseChain(pem) // A damaged copy verifies nothing.
 	answer := connection.UnknownAuthority
 	for _, c := range copies {
@@ -98,7 +99,7 @@ func (h host) tryTokens(ctx context.Context) []connection.Attempt {
 		return h.untriedTokens(err.Error())
 	}
 	var holders []holder
-	args := []string{seconds, h.apiAddress(), h.probe.Path(kube.Find(h.found, "ca").Path)}
+	args := []string{seconds, h.apiAddress(), h.probe.Path(kube.Find(h.found, catalog.ClusterCA).Path)}
 	for _, f := range files {
 		if found, isForCluster := h.holderOf(f); isForCluster {
 			holders = append(holders, found)

@@ -143,6 +143,8 @@ func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
 		return forPerson(reachAPI, fix)
 	case obstacle, failure:
 		return forPerson(p.stageOfObstacle(h, f), fix, h.Name)
+	case refusal:
+		return forPerson(rules[f.Code].at, fix)
 	case transient:
 		return step{advice.Step{Kind: advice.KindWait, Hosts: []string{h.Name}, Advice: fix}, await}
 	}

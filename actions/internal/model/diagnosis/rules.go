@@ -31,6 +31,7 @@ const (
 	obstacle                   // A person has to remove it before a run can work on the host.
 	failure                    // It is an obstacle that only a log explains, so the files of other hosts are mended first.
 	elsewhere                  // A person has to act on a machine that was not checked.
+	refusal                    // A person decides on it, and the advice says where to act.
 	transient                  // Nobody acts, because it may still be starting.
 )
 
@@ -62,6 +63,12 @@ var rules = map[string]rule{
 	codes.APIDown:      {treatment: transient, patience: startTime, isSymptom: apiCannotRun},
 	codes.ProcessDown:  {treatment: transient, patience: startTime, isSymptom: processCannotRun},
 	codes.MasterSilent: {treatment: transient, patience: startTime, isSymptom: masterCannotReport},
+
+	codes.AdminRefused:         {treatment: refusal, at: reachAPI, isSymptom: filesExplainRefusal}, // A run needs those rights.
+	codes.NameMissing:          {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
+	codes.TokenRefused:         {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
+	codes.AggregatedAPIRefused: {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
+	codes.KubeletRefused:       {treatment: refusal, at: byHand, isSymptom: kubeletLacksCertificate},
 
 	codes.WorkerSilent:         {isSymptom: workerCannotReport},
 	codes.MasterNotChecked:     {isSymptom: masterIsKnown},

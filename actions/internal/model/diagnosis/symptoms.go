@@ -68,6 +68,17 @@ func runtimeIsDown(_ *cluster, h Host, _ engine.Finding) bool { return h.has(cod
 // isStrayFile reports whether the certificate is probably one of the files of a master that do not belong on the worker.
 func isStrayFile(_ *cluster, h Host, _ engine.Finding) bool { return h.has(codes.WorkerLikeMaster) }
 
+// filesExplainRefusal reports whether the host or a master has a damaged file, or a process that uses an old one.
+func filesExplainRefusal(c *cluster, h Host, _ engine.Finding) bool {
+	explains := func(m Host) bool { return m.mayBeMaster() && (m.hasFileToMend() || m.has(codes.OldCertificateInUse)) }
+	return h.hasFileToMend() || slices.ContainsFunc(c.hosts, explains)
+}
+
+// kubeletLacksCertificate is filesExplainRefusal for kubelets, whose files may be on any host.
+func kubeletLacksCertificate(c *cluster, h Host, f engine.Finding) bool {
+	return filesExplainRefusal(c, h, f) || slices.ContainsFunc(c.hosts, Host.hasFileToMend) || c.has(codes.RequestPending)
+}
+
 // cannotRun reports whether a reason is known why a part of the control plane does not work.
 func (c *cluster) cannotRun() bool {
 	return slices.ContainsFunc(slices.Concat(c.hosts, c.beyondLimit), func(h Host) bool {

@@ -23,3 +23,21 @@ func TestLogExplainsAndNeverForbids(t *testing.T) {
 		require.Equal(t, []string{person, "routine: certbook run renew"}, route(&machine{name: "m1", due: true}), "nothing is left to mend")
 	}
 }
+
+func TestRefusalIsFinalUnlessFilesExplainIt(t *testing.T) {
+	const person, renewal = "person: decide", "routine: certbook run renew"
+	for _, code := range []string{codes.AdminRefused, codes.NameMissing, codes.TokenRefused, codes.KubeletRefused, codes.AggregatedAPIRefused} {
+		route := func(master *machine) []string {
+			hosts := (&world{masters: []*machine{master}}).observe()
+			hosts[0].Findings = append(hosts[0].Findings, finding(code, advice.Manual("decide")))
+			return firstSteps(Diagnose(hosts, Circumstances{}))
+		}
+		require.Equal(t, []string{person}, route(&machine{name: "m1"}))
+		require.Equal(t, []string{"repair: certbook run recover"}, route(&machine{name: "m1", expired: true}))
+		want := []string{renewal, person}
+		if code == codes.AdminRefused {
+			want = []string{person, renewal}
+		}
+		require.Equal(t, want, route(&machine{name: "m1", due: true}), code)
+	}
+}
