@@ -25,26 +25,27 @@ type hostObserver interface {
 	// OtherHost is the same for one host of the inventory. It returns nil where OtherHosts would leave it out.
 	OtherHost(ctx context.Context, name string) Probe
 
-	// InventoryGroups returns the groups of the probe's own host.
-	InventoryGroups() []string
+	// InventoryEntry returns the name and the groups of the probe's own host.
+	InventoryEntry() (name string, groups []string)
 }
 
-// InventoryGroups implements hostObserver.
-func (r *recorder) InventoryGroups() []string {
-	return r.s.plan.Hosts[cmp.Or(r.other, r.s.machine().name)].Groups
+// InventoryEntry implements hostObserver.
+func (r *recorder) InventoryEntry() (name string, groups []string) {
+	name = cmp.Or(r.other, r.s.machine().name)
+	return name, r.s.plan.Hosts[name].Groups
 }
 
-// InventoryGroups implements hostObserver.
-func (r readOnly) InventoryGroups() []string { return inventoryGroups(r.Probe) }
+// InventoryEntry implements hostObserver.
+func (r readOnly) InventoryEntry() (name string, groups []string) { return inventoryEntry(r.Probe) }
 
-// InventoryGroups implements hostObserver.
-func (f *planProbe) InventoryGroups() []string { return inventoryGroups(f.Probe) }
+// InventoryEntry implements hostObserver.
+func (f *planProbe) InventoryEntry() (name string, groups []string) { return inventoryEntry(f.Probe) }
 
-func inventoryGroups(p Probe) []string {
+func inventoryEntry(p Probe) (name string, groups []string) {
 	if observer, ok := p.(hostObserver); ok {
-		return observer.InventoryGroups()
+		return observer.InventoryEntry()
 	}
-	return nil
+	return "", nil
 }
 
 // OtherHosts implements hostObserver.

@@ -42,7 +42,7 @@ func TestCheckExpiry(t *testing.T) {
 		}, Expiry{Due: 1}, 0},
 		"not yet valid": {func(f *hosttest.Fake, ca nodetest.Pair, now time.Time) {
 			f.Put("/etc/kubernetes/pki/apiserver.crt", nodetest.Issue(t, &ca, "x", now.Add(time.Hour), now.Add(99*nodetest.Day)).CertPEM())
-		}, Expiry{Due: 1, NotYetValid: 1}, 99},
+		}, Expiry{Due: 1, NotYetValid: 1, PlaneExpired: 1, APIExpired: 1}, 99},
 		"missing": {func(f *hosttest.Fake, _ nodetest.Pair, _ time.Time) { f.Delete("/etc/kubernetes/scheduler.conf") }, Expiry{Missing: 1}, 365},
 		"unreadable": {func(f *hosttest.Fake, _ nodetest.Pair, _ time.Time) {
 			f.Put("/etc/kubernetes/pki/apiserver.crt", []byte("no certificate"))

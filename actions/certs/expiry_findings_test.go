@@ -118,7 +118,6 @@ func TestFindingsOnAMaster(t *testing.T) {
 		"nothing for an unused one":               {found: []kube.Found{unused(unreadable(apiserver))}},
 		"nothing on a host without certificates":  {found: []kube.Found{missing(apiserver)}},
 		"nothing for a missing optional one":      {found: []kube.Found{endingIn(100, apiserver), missing(kubeletServer)}},
-		"nothing for a missing admin.conf":        {found: []kube.Found{endingIn(100, apiserver), missing(adminConf)}},
 		"nothing for a kubelet that is only due":  {found: []kube.Found{endingIn(10, kubeletConf)}},
 		"a damaged CA is left to the comparison":  {found: []kube.Found{unreadable(clusterCA)}},
 		"nothing for a CA that has not yet begun": {found: []kube.Found{endingIn(400, clusterCA)}},

@@ -17,7 +17,7 @@ func TestCountsOfOneCertificate(t *testing.T) {
 	}{
 		"good":                        {endingIn(100, apiserver), Expiry{}},
 		"due":                         {endingIn(10, apiserver), Expiry{Due: 1}},
-		"not valid yet":               {endingIn(400, apiserver), Expiry{Due: 1, NotYetValid: 1}},
+		"not valid yet":               {endingIn(400, apiserver), Expiry{Due: 1, NotYetValid: 1, PlaneExpired: 1, APIExpired: 1}},
 		"missing":                     {missing(apiserver), Expiry{Missing: 1}},
 		"unreadable":                  {unreadable(apiserver), Expiry{Unreadable: 1}},
 		"a good CA":                   {endingIn(100, clusterCA), Expiry{}},

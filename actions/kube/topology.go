@@ -115,7 +115,7 @@ func (l Layout) hasComponent() bool {
 
 // Unused reports whether the host has the certificates of a control plane, but none of its components.
 func (l Layout) Unused() bool {
-	return l.Exists(l.pki("apiserver.crt")) && !l.hasComponent()
+	return !l.Worker && l.Exists(l.pki("apiserver.crt")) && !l.hasComponent()
 }
 
 // isHighlyAvailable reports whether etcd has several members, or admin.conf refers to another server than this host's.

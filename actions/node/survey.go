@@ -20,7 +20,17 @@ const maxReads = 5
 // second one if flags refer to certificates elsewhere, and another one for each configuration
 // that refers to more files.
 func Survey(ctx context.Context, p engine.Probe) (kube.Layout, error) {
-	return engine.Recall(ctx, "survey", func() (kube.Layout, error) { return survey(ctx, p) })
+	var name string // A step may also survey other hosts than its own.
+	var groups []string
+	if host, isInRun := p.(interface{ InventoryEntry() (string, []string) }); isInRun {
+		name, groups = host.InventoryEntry()
+	}
+	layout, err := engine.Recall(ctx, "survey of "+name, func() (kube.Layout, error) { return survey(ctx, p) })
+	// The inventory says what a host is. Whatever its files claim, they do not give a worker the rights of a master.
+	if slices.Contains(groups, "workers") && !slices.Contains(groups, "masters") && !slices.Contains(groups, "etcd") {
+		layout = layout.AsWorker()
+	}
+	return layout, err
 }
 
 func survey(ctx context.Context, p engine.Probe) (kube.Layout, error) {
@@ -38,20 +48,7 @@ func survey(ctx context.Context, p engine.Probe) (kube.Layout, error) {
 		}
 		patterns = append(patterns, more...)
 	}
-	if isListedAsWorker(p) {
-		layout = layout.AsWorker()
-	}
 	return layout, nil
-}
-
-// isListedAsWorker reports whether the inventory calls a host a worker, and neither a master nor a host of etcd.
-func isListedAsWorker(p engine.Probe) bool {
-	host, isInRun := p.(interface{ InventoryGroups() []string })
-	if !isInRun {
-		return false
-	}
-	groups := host.InventoryGroups()
-	return slices.Contains(groups, "workers") && !slices.Contains(groups, "masters") && !slices.Contains(groups, "etcd")
 }
 
 // SurveyRunning is Survey for steps that need a running control plane: it fails if the host

@@ -110,6 +110,11 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 			return engine.Result{}, err
 		}
 	}
+	if out.WillChange && a.mayRestart() {
+		if err := refuseUnknownAccountsKey(ctx, p, layout); err != nil {
+			return engine.Result{}, err
+		}
+	}
 	out.Summary = pki.Work{Due: out.NeedsRenewal || len(out.External) > 0, CannotWait: out.CannotWait, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs}
 	return engine.Result{Outputs: out, Warnings: warnings}, ctx.Err()
 }

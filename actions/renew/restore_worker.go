@@ -88,11 +88,18 @@ func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	if err != nil {
 		return engine.Result{}, err
 	}
+	needsSignature := slices.ContainsFunc(changes, func(c engine.Change) bool { return kube.IsKubeletClient(c.Subject) })
+	if _, hasSigner := issue.SignerElsewhere(ctx, p, master.ca); needsSignature && !hasSigner {
+		return engine.Result{}, display.Errorf("no master has the key of the CA, so none can sign for this worker; restore its files from a backup, or join it again")
+	}
 	own := kube.Find(found, "ca")
 	a.ca, a.caFile = nil, own.Path
 	if !master.isCAOf(own) {
 		file, _ := master.layout.File(master.ca.Path)
 		a.ca = file.Data
+		if own.Sound() { // Only the master shows that this file is wrong.
+			changes = append(changes, engine.Change{Subject: own.Name, Path: own.Path, From: display.Message("is not the CA of the masters"), To: "restored"})
+		}
 	}
 	a.conf = GenKubeconfig{
 		Name:              kubelet,

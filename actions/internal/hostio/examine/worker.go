@@ -58,6 +58,9 @@ func filesOfMaster(layout kube.Layout) (files []string) {
 		if layout.Exists(file) {
 			files = append(files, file)
 		}
+		if certificate := path.Join(layout.CertificatesDir, row.File+".crt"); row.Form == catalog.Pair && layout.Exists(file) && layout.Exists(certificate) {
+			files = append(files, certificate)
+		}
 	}
 	return files
 }

@@ -74,7 +74,7 @@ func NoManifests(layout kube.Layout) engine.Finding {
 // missingComponents returns the components for which a master has certificates, but neither a manifest nor a unit.
 func missingComponents(layout kube.Layout) []string {
 	has := func(file string) bool { return layout.Exists(path.Join(layout.CertificatesDir, file)) }
-	if !has("apiserver.crt") {
+	if layout.Worker || !has("apiserver.crt") {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(kube.Components()), func(component string) bool {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/certs"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/trust"
@@ -189,4 +191,21 @@ func (c *cluster) hasOnlyWorkers() bool {
 func withoutFlags(a advice.Advice) advice.Advice {
 	a.Flags = ""
 	return a
+}
+
+// kubeletDays is the default of the variable kubelet_before.
+const kubeletDays = 15
+
+// thresholdForKubelets returns the threshold of the check if that finds the client certificate of a master's kubelet due,
+// although a renewal would still wait for the kubelet to rotate it. Otherwise it returns "".
+func (c *cluster) thresholdForKubelets() string {
+	isLeftToKubelet := func(cert certs.Certificate) bool {
+		return catalog.Named(cert.Name).IsKubeletClient() && cert.Due && cert.DaysLeft >= kubeletDays
+	}
+	for _, h := range c.hosts {
+		if h.isCheckedMaster() && h.hasCertificate(isLeftToKubelet) {
+			return h.Expiry.DueWithin
+		}
+	}
+	return ""
 }

@@ -3,6 +3,8 @@ package diagnosis
 import (
 	"slices"
 
+	"certbook/actions/certs"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/trust"
@@ -24,6 +26,11 @@ func markHosts(hosts, known []Host) []Host {
 	for i, h := range hosts {
 		if finding, isOdd := h.withoutPlaceInCluster(known, foreign); isOdd {
 			h.Findings, h.awaitsPerson = []engine.Finding{finding}, true
+		}
+		if h.lacksSigner(known) && !h.awaitsPerson {
+			what := display.Message("the kubelet of this worker needs a new certificate, and no master has the key of the CA")
+			fix := advice.Manual(display.Message("restore its files from a backup, or get a new certificate from the owner of the CA"))
+			h.Findings = append([]engine.Finding{engine.Finding{Code: codes.CertificateBroken, What: what}.With(fix)}, h.Findings...)
 		}
 		if finding, exists := h.unconfirmedChange(known); exists {
 			h.Findings, h.awaitsPerson = slices.Insert(slices.Clone(h.Findings), 0, finding), true
@@ -63,6 +70,20 @@ func (h Host) withoutPlaceInCluster(known []Host, foreign []string) (_ engine.Fi
 	fix := advice.Manual(display.Message("give it a name of its own, and join it again: 'kubeadm reset --skip-phases=remove-etcd-member' there, " +
 		"then what 'kubeadm token create --print-join-command' prints on a master"))
 	return engine.Finding{Code: codes.WorkerLikeMaster, What: what}.With(fix), true
+}
+
+// lacksSigner reports whether a worker's client certificate is damaged, so that it cannot be requested from the owner
+// of the CA, and the masters have that CA without its key.
+func (h Host) lacksSigner(known []Host) bool {
+	hasDamagedLogin := h.hasCertificate(func(c certs.Certificate) bool {
+		return catalog.Named(c.Name).IsKubeletClient() && c.Verdict().IsDamaged
+	})
+	if !h.isWorker() || !hasDamagedLogin {
+		return false
+	}
+	cas := (&cluster{hosts: known}).authorities(catalog.ClusterCA)
+	mayGetKey := func(ca trust.Authority) bool { return ca.Private || ca.Moved || ca.Damage != "" || ca.Stage != "" }
+	return len(cas) > 0 && !slices.ContainsFunc(cas, mayGetKey)
 }
 
 // unconfirmedChange returns a finding if a CA or sa.key of a master is not the one that its processes have loaded, and

@@ -339,6 +339,9 @@ func (c *cluster) selecting(a advice.Advice) advice.Advice {
 	if a.Verb == advice.VerbRun && c.masters != "" {
 		a.Masters = c.masters
 	}
+	if threshold := c.thresholdForKubelets(); threshold != "" && signsCertificates(a) && a.Variable("kubelet_before") == "" {
+		a.Set = advice.Join(append(a.Set.List(), "kubelet_before="+threshold)...)
+	}
 	worksOnWorkers := a.Runs(advice.Kubelets, advice.Extend, advice.Restore)
 	hopeless := append(c.empty(), c.namesOf(func(h Host) bool { return h.awaitsPerson && (worksOnWorkers || !h.isWorker()) })...)
 	if a.Verb == advice.VerbRun && a.Limit == "" && len(hopeless) > 0 {
