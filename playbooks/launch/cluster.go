@@ -33,6 +33,8 @@ type known struct {
 
 	connections connect.Memory
 	noticed     sync.Map // the notices that were written
+
+	dial func(context.Context, string) (engine.Machine, error) // Tests put hosts in memory in the place of the connections.
 }
 
 // New returns the cluster that the options describe. It reads nothing yet.

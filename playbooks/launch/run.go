@@ -105,8 +105,12 @@ func (j *Job) runner(plan *engine.Plan, m mode, ctl Control, log func(engine.Eve
 	o := j.options(m)
 	dialer := j.cluster.dialer(j.docs.Inventory, plan)
 	dialer.MayBeOff = slices.Concat(m.mayBeOff, j.docs.ExcludedByName())
+	dial := j.cluster.dial
+	if dial == nil {
+		dial = dialer.Dial
+	}
 	return &engine.Runner{
-		Dial:        dialer.Dial,
+		Dial:        dial,
 		Now:         time.Now,
 		Sleep:       sleep,
 		Rand:        rand.Float64,

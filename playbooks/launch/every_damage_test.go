@@ -1,0 +1,330 @@
+package launch
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/engine"
+	"certbook/engine/host/hosttest"
+	"certbook/schema/advice"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSampleOfEveryDamage(t *testing.T) { tryDamages(t, 13) }
+
+// tryDamages damages each file of a master and of a worker in each way, under each setting of a site, and repairs the
+// cluster. The checks, the diagnosis, the repair's loop and the plans of its runs are the real ones. Only the changes
+// that a plan names are simulated, so the test fails wherever a check and a run disagree.
+//
+// testdata/every_damage.txt has the outcome of each case. Only one case in every few is tried.
+func tryDamages(t *testing.T, every int) {
+	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
+	own, foreign := newIssuer(t), newIssuer(t)
+	var outcomes sync.Map
+	cases := 0
+	t.Run("with", func(t *testing.T) {
+		for _, s := range siteSettings {
+			healthy := s.filesOf(own, 300*day)
+			for _, d := range damagesUnder(s, own, foreign) {
+				for _, host := range []string{"m2", "w1"} {
+					for _, file := range slices.Sorted(maps.Keys(healthy[host])) {
+						if !d.appliesTo(host, file, healthy[host][file]) {
+							continue
+						}
+						if cases++; cases%every != 0 {
+							continue
+						}
+						name := fmt.Sprintf("%s %s %s %s", s.name, host, strings.ReplaceAll(shortName(file), "/", "-"), d.name)
+						t.Run(name, func(t *testing.T) {
+							t.Parallel()
+							c := newTrial(t, s, host, healthy)
+							d.apply(c.hosts[host], file)
+							outcomes.Store(name, c.repairUntilDone())
+						})
+					}
+				}
+			}
+		}
+	})
+	compareOutcomes(t, &outcomes, every == 1 && os.Getenv("CERTBOOK_UPDATE") != "")
+}
+
+// siteSetting is one way in which a site differs from kubeadm's defaults.
+type siteSetting struct {
+	name        string
+	set         []string
+	isLimited   bool     // The repair has a limit with the damaged host.
+	without     []string // No host has these files.
+	ownsKubelet bool     // The site has replaced kubelet.crt.
+}
+
+var siteSettings = []siteSetting{
+	{name: "default"},
+	{name: "external-ca", without: []string{pkiDir + "ca.key", pkiDir + "etcd/ca.key", pkiDir + "front-proxy-ca.key"}},
+	{name: "own-certificate", ownsKubelet: true},
+	{name: "missing-skip", set: []string{"missing=skip"}},
+	{name: "limit", isLimited: true},
+}
+
+func (s siteSetting) filesOf(i issuer, left time.Duration) map[string]files {
+	all := map[string]files{}
+	for _, host := range hostNames {
+		all[host] = i.filesOf(host, left, s.ownsKubelet)
+		maps.DeleteFunc(all[host], func(file string, _ []byte) bool { return slices.Contains(s.without, file) })
+	}
+	return all
+}
+
+// damage is one thing that can happen to a file.
+type damage struct {
+	name   string
+	change func(h *memoryHost, file string)
+
+	// source has files of which one takes the place of the healthy one, if change is nil.
+	source   map[string]files
+	withPair bool // The other half of a pair is replaced too.
+}
+
+func damagesUnder(s siteSetting, own, foreign issuer) []damage {
+	ofOtherNode := s.filesOf(own, 300*day)
+	ofOtherNode["m2"], ofOtherNode["w1"] = ofOtherNode["m1"], ofOtherNode["m1"]
+	return []damage{
+		{name: "lost", change: func(h *memoryHost, file string) { h.Delete(file) }},
+		{name: "empty", change: func(h *memoryHost, file string) { h.Put(file, nil) }},
+		{name: "zeros", change: func(h *memoryHost, file string) { h.Put(file, make([]byte, len(h.healthy[file]))) }},
+		{name: "cut-off", change: func(h *memoryHost, file string) { h.Put(file, h.healthy[file][:len(h.healthy[file])/3]) }},
+		{name: "dangling", change: func(h *memoryHost, file string) { h.PutFile(file, hosttest.FakeFile{Link: "/mnt/gone/file"}) }},
+		{name: "of-other-node", source: ofOtherNode},
+		{name: "pair-of-other-node", source: ofOtherNode, withPair: true},
+		{name: "pair-of-other-cluster", source: s.filesOf(foreign, 300*day), withPair: true},
+		{name: "due", source: s.filesOf(own, 20*day), withPair: true},
+		{name: "expired", source: s.filesOf(own, -day), withPair: true},
+		{name: "not-yet-valid", source: s.filesOf(own, 400*day), withPair: true},
+	}
+}
+
+// appliesTo reports whether the damage changes a file, and is not the same as that of the other half of its pair.
+func (d damage) appliesTo(host, file string, healthy []byte) bool {
+	isSecondHalf := d.withPair && strings.HasSuffix(file, ".key")
+	return d.change != nil || !isSecondHalf && !slices.Equal(d.source[host][file], healthy)
+}
+
+func (d damage) apply(h *memoryHost, file string) {
+	switch {
+	case d.change != nil:
+		d.change(h, file)
+	case d.withPair && file != kubeletPEM:
+		healthy := h.healthy
+		h.healthy = d.source[h.name]
+		if file == configDir+"kubelet.conf" {
+			h.Put(file, h.healthy[file])
+		} else {
+			h.install(file)
+		}
+		h.healthy = healthy
+	default:
+		h.Put(file, d.source[h.name][file])
+	}
+}
+
+func shortName(file string) string {
+	return strings.NewReplacer(pkiDir, "", configDir, "", kubeletPEM, "kubelet-client.pem", kubeletDir, "", "/root/", "").Replace(file)
+}
+
+// trial is one damaged cluster.
+type trial struct {
+	t       *testing.T
+	cluster *Cluster
+	hosts   map[string]*memoryHost
+
+	shown   []advice.Step // the route that the repair has shown first, which is that of a dry run
+	history []string
+	plan    *Result // the last plan, unless a run has changed the hosts since
+}
+
+func newTrial(t *testing.T, s siteSetting, damaged string, healthy map[string]files) *trial {
+	c := &trial{t: t, hosts: map[string]*memoryHost{}}
+	for _, name := range hostNames {
+		c.hosts[name] = newMemoryHost(t, name, healthy[name])
+		if manager := configDir + "manifests/kube-controller-manager.yaml"; s.without != nil && name != "w1" {
+			old, _ := c.hosts[name].File(manager)
+			old.Data = regexp.MustCompile(`(--cluster-signing-\S+=)\S+`).ReplaceAll(old.Data, []byte("$1"))
+			c.hosts[name].PutFile(manager, old)
+		}
+	}
+	o := Options{RunDir: t.TempDir(), Exchange: t.TempDir(), Prompter: agreeing{}}
+	o.Inventory, o.Masters, o.Workers = strings.Join(hostNames, ","), "m1,m2,m3", "w1"
+	o.Set = s.set
+	if s.isLimited {
+		o.Limit = map[string]string{"m2": "m2", "w1": "m2,w1"}[damaged] // A worker needs a master to sign for it.
+	}
+	c.cluster = New(o)
+	c.cluster.dial = func(_ context.Context, name string) (engine.Machine, error) { return c.hosts[name], nil }
+	return c
+}
+
+// agreeing answers every question with yes.
+type agreeing struct{ absent }
+
+func (agreeing) Confirm(context.Context, string) (bool, error) { return true, nil }
+
+var moveCommand = regexp.MustCompile(`'mv (\S+) \S+'`)
+
+// repairUntilDone repairs the cluster, and repeats that after a person has moved a file away as advised. It returns
+// what has happened.
+func (c *trial) repairUntilDone() string {
+	for {
+		left := c.repair()
+		if len(left) == 0 {
+			return cmp.Or(strings.Join(c.history, ", "), "fine")
+		}
+		moved := moveCommand.FindStringSubmatch(left[0].Advice.Text)
+		if moved == nil || slices.Contains(c.history, "mv") {
+			return strings.Join(append(c.history, "person"), ", ")
+		}
+		c.hosts[left[0].Hosts[0]].Delete(moved[1])
+		c.history = append(c.history, "mv")
+	}
+}
+
+// repair runs one repair, and returns the steps that it leaves.
+func (c *trial) repair() []advice.Step {
+	c.shown = nil
+	show := func(check *Result) error {
+		require.True(c.t, c.shown == nil, "after %v, the repair asks again, for %s", c.history, check.Report.Route[0].Advice.Playbook)
+		c.shown = slices.Clone(check.Report.Route)
+		return nil
+	}
+	done, err := c.cluster.Repair(c.t.Context(), RepairControl{Show: show, Start: c.start})
+	require.NoError(c.t, err)
+	require.Empty(c.t, done.Reason, "after %v", c.history)
+	require.NoError(c.t, done.Check.Err)
+	last := done.Check.Report
+	isHealthy := done.Outcome == NotDue || done.Outcome == Changed
+	require.Equal(c.t, isHealthy, len(last.Route) == 0, "%s: an outcome that is not good needs a next step", done.Outcome)
+	for _, name := range last.Order {
+		if isHealthy {
+			require.Empty(c.t, last.Hosts[name].Findings)
+			requireGoodRows(c.t, last.Steps[name])
+		}
+	}
+	return last.Route
+}
+
+// start lets checks and plans work as they are. It simulates a run by making the changes of its plan.
+func (c *trial) start(ctx context.Context, job *Job, step advice.Step, work Work) (*Result, error) {
+	require.NotEqual(c.t, advice.KindWait, step.Kind, "no process is starting: %s", step.Advice)
+	if step.Advice.Verb != advice.VerbRun {
+		result, err := work(ctx, Control{})
+		if step.Advice.Verb == advice.VerbPlan {
+			c.plan = result
+		}
+		return result, err
+	}
+	c.history = append(c.history, strings.TrimSpace(step.Advice.Playbook+" "+step.Advice.Limit))
+	plan := c.plan
+	if c.plan = nil; plan == nil {
+		var err error
+		plan, err = job.Check(ctx, "", Control{Undiagnosed: true})
+		require.NoError(c.t, err)
+	}
+	if plan.Outcome == Waiting { // A run stops there too, when it has written the requests for an external CA.
+		return plan, nil
+	}
+	require.NoError(c.t, plan.Err, "the last step of %v fails", c.history)
+	for _, name := range plan.Report.Order {
+		for _, s := range plan.Report.Steps[name] {
+			if s.Status == engine.StatusPlanned {
+				c.apply(c.hosts[name], s)
+			}
+		}
+	}
+	plan.Outcome = Changed
+	return plan, nil
+}
+
+// apply makes the changes of one step of a plan.
+func (c *trial) apply(h *memoryHost, s *engine.StepReport) {
+	for _, change := range s.Changes {
+		_, isOurs := h.healthy[change.Path]
+		if isOurs || change.Path == kubeletLink {
+			c.requireShown(h.name, "")
+			h.install(change.Path)
+		}
+		if s.Action == "restart-container" || s.Action == "restart-service" {
+			c.restart(h, change.Subject)
+		}
+		if s.ID == "kubelet_server" || s.ID == "worker_server" {
+			c.restart(h, "kubelet")
+		}
+	}
+}
+
+// restart restarts a process, which must find the files that its peers accept.
+func (c *trial) restart(h *memoryHost, process string) {
+	c.requireShown(h.name, process)
+	certificate, _ := h.File(kubeletDir + "kubelet.crt")
+	key, _ := h.File(kubeletDir + "kubelet.key")
+	_, cannotLoad := tls.X509KeyPair(certificate.Data, key.Data)
+	for _, file := range h.unlikeHealthy() {
+		isUnverified := strings.HasPrefix(file, kubeletDir+"kubelet.") && cannotLoad == nil // Nobody verifies what a kubelet serves.
+		require.False(c.t, h.reads(c.t, process, file) && !isUnverified, "%s: %s is restarted with a damaged %s", h.name, process, file)
+	}
+	h.start(process)
+}
+
+// requireShown requires that the dry run has named a host, and a process if that is not "".
+func (c *trial) requireShown(host, process string) {
+	isShown := slices.ContainsFunc(c.shown, func(s advice.Step) bool {
+		return slices.Contains(s.Cost.Hosts, host) && (process == "" || slices.Contains(s.Cost.Restarts, process))
+	})
+	require.True(c.t, isShown, "the dry run has not shown %s %s", host, process)
+}
+
+// compareOutcomes compares the outcomes of the cases that have run with the recorded ones. The cases of one file with
+// the same outcome share a line.
+func compareOutcomes(t *testing.T, outcomes *sync.Map, update bool) {
+	const recordFile = "testdata/every_damage.txt"
+	damages := map[string][]string{}
+	for name, outcome := range outcomes.Range {
+		at := strings.LastIndex(name.(string), " ")
+		line := fmt.Sprintf("%-55s %s:", name.(string)[:at], outcome)
+		damages[line] = append(damages[line], name.(string)[at+1:])
+	}
+	if update {
+		var text strings.Builder
+		for _, line := range slices.Sorted(maps.Keys(damages)) {
+			fmt.Fprintln(&text, line, strings.Join(slices.Sorted(slices.Values(damages[line])), " "))
+		}
+		require.NoError(t, os.WriteFile(recordFile, []byte(text.String()), 0o644))
+	}
+	recorded, err := os.ReadFile(recordFile)
+	require.NoError(t, err)
+	for line, names := range damages {
+		_, rest, _ := strings.Cut(string(recorded), line)
+		rest, _, _ = strings.Cut(rest, "\n")
+		require.Subset(t, strings.Fields(rest), names, "%s is not what %s has", line, recordFile)
+	}
+}
+
+// requireGoodRows requires that a check has no certificate for which its exit code would not be 0.
+func requireGoodRows(t *testing.T, steps []*engine.StepReport) {
+	for _, s := range steps {
+		if expiry, isExpiry := s.Outputs.(certs.Expiry); isExpiry {
+			require.Equal(t, certs.Fine, expiry.Urgency(), "a certificate is not fine, but there is no next step")
+		}
+	}
+}
