@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -235,13 +236,13 @@ func (s hostSteps) preferRenewal(findings []engine.Finding) {
 // The host has taken their CA for an external one.
 func (s hostSteps) preferOtherSigner(findings []engine.Finding, verdict trust.Verdict) {
 	for _, c := range s.expiry.Certificates {
-		isDamaged := c.Reason != ""
-		if !isDamaged || !slices.Contains(verdict.GetsKeys, c.CA) {
+		signer := cmp.Or(c.CA, catalog.Named(c.Name).Signer)
+		if c.Reason == "" || !slices.Contains(verdict.GetsKeys, signer) {
 			continue
 		}
 		for i, f := range findings {
 			if f.Path == c.Path {
-				findings[i] = f.With(verdict.Mend)
+				findings[i] = f.With(cmp.Or(verdict.Mend, advice.Run(advice.Renew)))
 			}
 		}
 	}

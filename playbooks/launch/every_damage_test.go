@@ -100,7 +100,9 @@ type damage struct {
 
 func damagesUnder(s siteSetting, own, foreign issuer) []damage {
 	ofOtherNode := s.filesOf(own, 300*day)
-	ofOtherNode["m2"], ofOtherNode["w1"] = ofOtherNode["m1"], ofOtherNode["m1"]
+	for _, host := range hostNames {
+		ofOtherNode[host] = ofOtherNode["m3"]
+	}
 	return []damage{
 		{name: "lost", change: func(h *memoryHost, file string) { h.Delete(file) }},
 		{name: "empty", change: func(h *memoryHost, file string) { h.Put(file, nil) }},
@@ -235,41 +237,54 @@ func (c *trial) start(ctx context.Context, job *Job, step advice.Step, work Work
 		return result, err
 	}
 	c.history = append(c.history, strings.TrimSpace(step.Advice.Playbook+" "+step.Advice.Limit))
-	plan := c.plan
-	if c.plan = nil; plan == nil {
-		var err error
-		plan, err = job.Check(ctx, "", Control{Undiagnosed: true})
-		require.NoError(c.t, err)
-	}
-	if plan.Outcome == Waiting { // A run stops there too, when it has written the requests for an external CA.
-		return plan, nil
-	}
-	require.NoError(c.t, plan.Err, "the last step of %v fails", c.history)
-	for _, name := range plan.Report.Order {
-		for _, s := range plan.Report.Steps[name] {
-			if s.Status == engine.StatusPlanned {
-				c.apply(c.hosts[name], s)
-			}
+	for {
+		plan := c.plan
+		if c.plan = nil; plan == nil {
+			var err error
+			plan, err = job.Check(ctx, "", Control{Undiagnosed: true})
+			require.NoError(c.t, err)
+		}
+		if plan.Outcome == Waiting { // A run stops there too, when it has written the requests for an external CA.
+			return plan, nil
+		}
+		require.NoError(c.t, plan.Err, "the last step of %v fails", c.history)
+		// A plan cannot tell what a CA will sign before that CA is back. So the CAs are installed, and the rest is planned again.
+		if c.apply(plan.Report, func(s *engine.StepReport) bool { return s.Action == "install-cas" }) > 0 {
+			continue
+		}
+		mended := c.apply(plan.Report, func(*engine.StepReport) bool { return true })
+		isPending := func(s *engine.StepReport) bool { return s.Effect == engine.Changes && s.Status == engine.StatusPending }
+		if mended == 0 || !slices.ContainsFunc(plan.Report.Steps["w1"], isPending) { // The same goes for a worker's serving certificate.
+			plan.Outcome = Changed
+			return plan, nil
 		}
 	}
-	plan.Outcome = Changed
-	return plan, nil
 }
 
-// apply makes the changes of one step of a plan.
-func (c *trial) apply(h *memoryHost, s *engine.StepReport) {
+// apply makes the changes of some steps of a plan, and returns how many files they have mended.
+func (c *trial) apply(plan *engine.Report, isWanted func(*engine.StepReport) bool) (mended int) {
+	for _, name := range plan.Order {
+		h := c.hosts[name]
+		mended += len(h.unlikeHealthy())
+		for _, s := range plan.Steps[name] {
+			if s.Status == engine.StatusPlanned && isWanted(s) {
+				c.applyStep(h, s)
+			}
+		}
+		mended -= len(h.unlikeHealthy())
+	}
+	return mended
+}
+
+func (c *trial) applyStep(h *memoryHost, s *engine.StepReport) {
 	for _, change := range s.Changes {
-		_, isOurs := h.healthy[change.Path]
-		if isOurs || change.Path == kubeletLink {
+		if _, isOurs := h.healthy[change.Path]; isOurs || change.Path == kubeletLink {
 			c.requireShown(h.name, "")
 			h.install(change.Path)
 		}
-		if s.Action == "restart-container" || s.Action == "restart-service" {
-			c.restart(h, change.Subject)
-		}
-		if s.ID == "kubelet_server" || s.ID == "worker_server" {
-			c.restart(h, "kubelet")
-		}
+	}
+	for _, process := range s.Restarts {
+		c.restart(h, process)
 	}
 }
 

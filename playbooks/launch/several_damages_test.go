@@ -3,7 +3,12 @@ package launch
 import (
 	"context"
 	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,6 +68,13 @@ func TestHostsThatRunsCannotChange(t *testing.T) {
 				c.hosts["m2"].Delete(pkiDir + "apiserver-etcd-client.key")
 			},
 			runs: "renew m2, renew",
+		},
+		"a master has lost the key of the CA, and a file that it signs": {
+			arrange: func(c *trial) {
+				c.hosts["m2"].Delete(pkiDir + "ca.key")
+				c.hosts["m2"].Delete(configDir + "kubelet.conf")
+			},
+			runs: "restore-ca",
 		},
 		"one master has lost a file of an external CA": {
 			site: external,
@@ -149,6 +161,34 @@ func TestHostsThatRunsCannotChange(t *testing.T) {
 			}
 			require.NotEmpty(t, left)
 			require.Contains(t, left[0].Advice.Text, s.advice)
+		})
+	}
+}
+
+var damageSeeds = flag.Int("damage-seeds", 20, "how many random combinations of damages TestRandomDamages tries")
+
+// TestRandomDamages damages several files on two masters and the worker. The third master keeps all keys, so one repair must mend everything.
+func TestRandomDamages(t *testing.T) {
+	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
+	own, plain := newIssuer(t), siteSettings[0]
+	healthy := plain.filesOf(own, 300*day)
+	damages := slices.DeleteFunc(damagesUnder(plain, own, newIssuer(t)), func(d damage) bool {
+		return d.name == "dangling" || d.name == "pair-of-other-cluster" // These may need a person.
+	})
+	for seed := range uint64(*damageSeeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			random, c := rand.New(rand.NewPCG(seed, 0)), newTrial(t, plain, "", healthy)
+			for range 2 + random.IntN(7) {
+				host := []string{"m1", "m2", "m2", "w1"}[random.IntN(4)]
+				all := slices.Sorted(maps.Keys(healthy[host]))
+				file, d := all[random.IntN(len(all))], damages[random.IntN(len(damages))]
+				if d.appliesTo(host, file, healthy[host][file]) {
+					t.Log(host, shortName(file), d.name)
+					d.apply(c.hosts[host], file)
+				}
+			}
+			require.Empty(t, c.repair())
 		})
 	}
 }

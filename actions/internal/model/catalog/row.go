@@ -106,7 +106,7 @@ const CopySuffix = "/ca"
 // Named returns the row of a file. It is the zero value for a file that neither kubeadm nor the kubelet makes.
 func Named(name string) Row {
 	if kubeconfig, isCopy := strings.CutSuffix(name, CopySuffix); isCopy && Named(kubeconfig).Form == Kubeconfig {
-		return Row{Name: name, Form: CopyOfCA, On: Named(kubeconfig).On}
+		return Row{Name: name, Form: CopyOfCA, On: Named(kubeconfig).On, Signer: ClusterCA}
 	}
 	for i := range rows {
 		if rows[i].Name == name {

@@ -2,8 +2,10 @@ package diagnosis
 
 import (
 	"testing"
+	"time"
 
 	"certbook/actions/internal/model/codes"
+	"certbook/engine"
 	"certbook/schema/advice"
 
 	"github.com/stretchr/testify/require"
@@ -40,4 +42,19 @@ func TestRefusalIsFinalUnlessFilesExplainIt(t *testing.T) {
 		}
 		require.Equal(t, want, route(&machine{name: "m1", due: true}), code)
 	}
+}
+
+func TestRepairWaitsForWhatMayGoAway(t *testing.T) {
+	runWith := func(code string) *engine.Report {
+		return &engine.Report{Hosts: map[string]*engine.HostReport{"m2": {Findings: []engine.Finding{{Code: code}}}}}
+	}
+	patience := func(code string, taken ...*engine.Report) time.Duration {
+		hosts := (&world{masters: []*machine{{name: "m1"}}}).observe()
+		hosts[0].Findings = []engine.Finding{finding(code, advice.Manual("look at it"))}
+		return Diagnose(hosts, Circumstances{ForRepair: true, Taken: taken}).Route[0].Patience
+	}
+	require.Equal(t, startTime, patience(codes.ProcessDown, runWith(codes.ProcessDown)))
+	require.Equal(t, balancerTime, patience(codes.BalancerDown, runWith(codes.Swap)))
+	require.Zero(t, patience(codes.BalancerDown, runWith(codes.BalancerDown)), "the run has waited")
+	require.Zero(t, patience(codes.Swap))
 }

@@ -65,12 +65,14 @@ func (c cluster) compare(all map[string]Verdict, strangers []string) {
 // examine says why a restoration has to change an authority of a master, or returns "". It adds to the master's
 // verdict what else follows from that authority.
 func (c cluster) examine(host string, a Authority, s standard, v *Verdict) string {
+	if !a.Private && (a.Moved || len(c.signers(a)) > 0 || s.right.Private) {
+		v.GetsKeys = append(v.GetsKeys, a.Name)
+	}
 	mayGetKey := !a.Pending && (s.isRotating || a.is(s.right))
 	switch {
 	case s.succession.IsBehind(host):
 		return whyBehind(a, s.succession, s.isRotating)
 	case mayGetKey && a.MustSign && len(c.signers(a)) > 0:
-		v.GetsKeys = append(v.GetsKeys, a.Name)
 		return display.Message("the private key of %s is missing, so this master cannot replace its damaged certificates by itself; %s can sign them",
 			a.Path, display.Names(c.signers(a), mostNames))
 	case s.isRotating && a.Damage != "":

@@ -17,7 +17,7 @@ type Verdict struct {
 	Findings []engine.Finding
 	Mend     advice.Advice // What must restore or confirm its CAs before anything is renewed. It may be zero.
 	Due      time.Time     // When a master that was not checked is due. It is zero if there is none.
-	GetsKeys []string      // The CAs whose private key it lacks, so that Mend has another master sign its certificates.
+	GetsKeys []string      // The CAs whose private key is not in its place, although a run can get at that key.
 }
 
 // MendTheRest returns the advice for an API server that cannot be asked. Other findings usually have the cause.
