@@ -241,12 +241,18 @@ func requireJoins(t *testing.T) {
 		return nil
 	})
 
+	joinAgain(t, w)
+}
+
+// joinAgain removes a worker from the cluster, and lets it join with the command that a master prints.
+func joinAgain(t *testing.T, w cluster.Node) {
+	t.Helper()
 	require.NoError(t, lab.Halt(t.Context(), w))
 	_, err := lab.Kubectl(t.Context(), "delete", "node", w.Name)
 	require.NoError(t, err)
 	words := strings.Fields(shell(t, lab.Nodes[0], "kubeadm token create --print-join-command"))
 	hash := words[slices.Index(words, "--discovery-token-ca-cert-hash")+1]
-	shell(t, w, "rm -r /etc/kubernetes/pki /etc/kubernetes/kubelet.conf /var/lib/kubelet/pki\n"+
+	shell(t, w, "rm -rf /etc/kubernetes/pki /etc/kubernetes/kubelet.conf /var/lib/kubelet/pki\n"+
 		"sed 's/unsafeSkipCAVerification: true/caCertHashes: [\""+hash+"\"]/' /etc/lab/kubeadm-w1.yaml >/run/join.yaml\n"+
 		"kubeadm join --config /run/join.yaml --skip-phases=preflight")
 	eventually(t, func() error { return lab.Healthy(t.Context()) })

@@ -218,6 +218,16 @@ func halfRepaired() []situation {
 			reboot(t, lab.Workers...)
 		},
 	}, {
+		name:        "worker-was-reset",
+		reports:     []string{"kubernetes/kubeadm#668"},
+		needsWorker: true,
+		who:         onThisMachine,
+		arrange: func(t *testing.T, _ *person) {
+			shell(t, lab.Workers[0], "kubeadm reset -f --skip-phases=remove-etcd-member")
+		},
+		cause: "kubeadm token create --print-join-command",
+		act:   func(t *testing.T, _ *person, _ reply) { joinAgain(t, lab.Workers[0]) },
+	}, {
 		name:    "apiserver.crt-made-again-without-its-names",
 		reports: []string{"kubernetes/kubeadm#1447", "puppetlabs/puppetlabs-kubernetes#283"},
 		arrange: func(t *testing.T, _ *person) {
