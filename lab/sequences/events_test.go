@@ -3,6 +3,7 @@
 package sequences
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -93,8 +94,9 @@ func (c *cluster) switchOff(words []string) {
 	master := words[1]
 	c.shell(c.root(master), "mv etc/kubernetes/manifests manifests")
 	hasStopped := func() bool {
-		list, _ := os.ReadFile(filepath.Join(c.root(master), "run/demo/crictl-ps.json")) // It is replaced, and never missing.
-		return strings.Contains(string(list), `"containers":[]`)
+		text, _ := os.ReadFile(filepath.Join(c.root(master), "run/demo/crictl-ps.json")) // It is replaced, and never missing.
+		var list struct{ Containers []container }
+		return json.Unmarshal(text, &list) == nil && len(list.Containers) == 0
 	}
 	require.Eventually(c, hasStopped, 5*time.Minute, 50*time.Millisecond)
 	require.NoError(c, os.Rename(c.root(master), c.offlineDisk()))
