@@ -137,7 +137,8 @@ func TestTokens(t *testing.T) {
 	s.put("/etc/cni/net.d/other.d/other.kubeconfig", s.pluginKubeconfig(other, "old.other"))
 
 	findings, untried := connection.Judge(s.host().tryTokens(t.Context()))
-	require.Empty(t, untried)
+	require.Len(t, untried, 1)
+	require.Contains(t, untried[0].Why, "other.kubeconfig")
 	require.Len(t, findings, 4)
 	require.Regexp(t, `\(Unauthorized\).*: shop/web$`, findings[0].What)
 	require.Contains(t, findings[0].Cure, "'systemctl restart kubelet' on w1")

@@ -58,8 +58,8 @@ func (h host) holderOf(f engine.File) (found holder, isForCluster bool) {
 	if path.Base(f.Path) != "ca.crt" {
 		config, _ := kubeconfig.ParseKubeconfig(f.Data) // A damaged one has no CA.
 		cluster, _, _ := config.Current()
-		found = holder{kind: connection.NetworkPlugin, file: f.Path, trust: connection.Accepted}
-		return found, len(config.Users) == 1 && embeddedToken().Match(f.Data) && h.judgeCopyOfCA(cluster.CAData) != connection.UnknownAuthority
+		found = holder{kind: connection.NetworkPlugin, file: f.Path, trust: h.judgeCopyOfCA(cluster.CAData)}
+		return found, len(config.Users) == 1 && embeddedToken().Match(f.Data) && found.trust != connection.UnknownAuthority
 	}
 	dir := path.Dir(f.Path)
 	parts := strings.Split(dir, "/") // They end with UID, volumes, the type and the name of the volume.
@@ -91,7 +91,7 @@ func (h host) judgeCopyOfCA(pem []byte) connection.Answer {
 	return answer
 }
 
-// tryTokens shows each token on the host to the API server.
+// tryTokens finds the tokens on the host that are meant for this cluster, and shows them to the API server.
 func (h host) tryTokens(ctx context.Context) []connection.Attempt {
 	kubeletDir := path.Clean(cmp.Or(h.layout.Kubelet.Args.Value("root-dir"), defaultKubeletDir))
 	files, err := readHolders(ctx, h.probe, kubeletDir)
@@ -99,15 +99,26 @@ func (h host) tryTokens(ctx context.Context) []connection.Attempt {
 		return h.untriedTokens(err.Error())
 	}
 	var holders []holder
-	args := []string{seconds, h.apiAddress(), h.probe.Path(kube.Find(h.found, catalog.ClusterCA).Path)}
+	var untried []connection.Attempt
 	for _, f := range files {
 		if found, isForCluster := h.holderOf(f); isForCluster {
 			holders = append(holders, found)
-			args = append(args, h.probe.Path(found.file))
+		} else if found.kind == connection.NetworkPlugin {
+			reply := connection.Untried(display.Message("it lacks a token, or the CA of this cluster"))
+			untried = append(untried, connection.Attempt{Kind: found.kind, Name: found.file, Reply: reply})
 		}
 	}
+	return append(h.showTokens(ctx, holders), untried...)
+}
+
+// showTokens returns the attempts that were refused, or one that says why none was made.
+func (h host) showTokens(ctx context.Context, holders []holder) []connection.Attempt {
 	if len(holders) == 0 {
 		return nil
+	}
+	args := []string{seconds, h.apiAddress(), h.probe.Path(kube.Find(h.found, catalog.ClusterCA).Path)}
+	for _, found := range holders {
+		args = append(args, h.probe.Path(found.file))
 	}
 	responses := h.exchange(ctx, engine.Script("try the tokens of pods", tokensScript, args...), 1+len(holders))
 	if ready := responses[0]; ready.status >= http.StatusInternalServerError { // It may be unable to look up service accounts.

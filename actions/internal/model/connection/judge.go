@@ -93,7 +93,7 @@ func (a Attempt) finding(names string) engine.Finding {
 		what := display.Message("the API server cannot use the aggregated API %s (%s)", names, answer)
 		return engine.Finding{Code: codes.AggregatedAPIRefused, What: what, Cure: a.aggregatedCure(names)}
 	case NetworkPlugin:
-		what := display.Message("the API server refuses the token in %s (%s), so new pods get no network", names, answer)
+		what := display.Message("the network plug-in is refused with the token and the CA in %s (%s), so new pods get no network", names, answer)
 		return engine.Finding{Code: codes.TokenRefused, What: what, Cure: a.pluginCure()}
 	}
 	return a.podFinding(names)
