@@ -28,7 +28,7 @@ const defaultKubeletDir = "/var/lib/kubelet"
 // named may have a token for another audience or another cluster, so it is left alone.
 const (
 	projectedVolumes = "kubernetes.io~projected/kube-api-access-?????"
-	secretVolumes    = "kubernetes.io~secret/*-token-?????"
+	secretVolumes    = "kubernetes.io~secret/*-token-?????" // #nosec G101 -- It is a pattern for directories.
 )
 
 // readHolders reads the copy of the CA beside each token of a pod, and the kubeconfigs of network plug-ins without their tokens.
