@@ -115,7 +115,7 @@ func (r records) component(name string, layout kube.Layout) Component {
 	lines := lastWords(logLines(r.text("log", name)))
 	c.Log, c.attempt = quoteLast(lines), r.text("written", name)
 	if name == kube.Etcd {
-		c.HasDamagedData = damagedData().MatchString(strings.Join(c.Log, "\n"))
+		c.HasDamagedData = tellsOfDamagedData(c.Log)
 	} else {
 		c.Symptom = len(lines) > 0 && dependency().MatchString(lines[len(lines)-1])
 	}

@@ -40,6 +40,10 @@ var (
 	damagedData = lazy.Regexp(`(?i)invalid database|checksum error|crc mismatch|corrupt|recover(?:ing)? (?:v3 )?backend|database snapshot file|freepages|freelist|` +
 		`\bpage\b.* (?:already freed|expected to be|type)|file size too small|max entry size|(?:read|open) WAL.*(?:EOF|not found)`)
 
+	// setting matches the name of a flag, a variable or a feature gate, and a path. An error repeats those, and some
+	// have the words of damagedData in them, as --experimental-initial-corrupt-check does.
+	setting = lazy.Regexp(`[\w.]*[-_/=][-\w./=]*|\b(?:[A-Z][a-z]+){2,}\b`)
+
 	// logged matches a line that a program's logger has written, or the continuation of one.
 	logged = lazy.Regexp(`^(?:[IWE]\d{4} |\{|\d{4}[-/]|raft\d{4}|Trace\[|WARNING|Flag --|\[[+-]\])|check failed$`)
 
@@ -104,6 +108,11 @@ func lastWords(lines []string) []string {
 		return lines[len(lines)-1:]
 	}
 	return found
+}
+
+// tellsOfDamagedData reports whether the last words of etcd are about damage to its data, and not about its settings.
+func tellsOfDamagedData(lines []string) bool {
+	return damagedData().MatchString(setting().ReplaceAllString(strings.Join(lines, "\n"), " "))
 }
 
 func fatalLines(lines []string) []string { return matching(lines, fatal().MatchString) }

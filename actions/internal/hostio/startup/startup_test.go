@@ -97,6 +97,26 @@ func TestReasonsOfAService(t *testing.T) {
 	}
 }
 
+func TestAWrongSettingOfEtcdIsNoDamageToItsData(t *testing.T) {
+	for line, isDamage := range map[string]bool{
+		"flag provided but not defined: -experimental-initial-corrupt-check": false,
+		`{"level":"fatal","msg":"failed to verify flags","error":"cannot specify both flags: --experimental-initial-corrupt-check=true and ` +
+			`--feature-gates=InitialCorruptCheck=true at the same time, please just use --feature-gates=InitialCorruptCheck=true"}`: false,
+		`invalid value "x" for flag -backend-bbolt-freelist-type: parse error`:                                      false,
+		`invalid value "a" for flag -feature-gates: unrecognized feature gate: InitialCorruptChecks`:                false,
+		`{"level":"fatal","msg":"conflicting environment variable is shadowed","error":"ETCD_CORRUPT_CHECK_TIME"}`:  false,
+		`{"level":"fatal","msg":"discovery failed","error":"mkdir /var/lib/etcd.corrupt: read-only file system"}`:   false,
+		`{"level":"fatal","msg":"discovery failed","error":"etcdserver: corrupt cluster"}`:                          true,
+		`{"level":"fatal","msg":"discovery failed","error":"walpb: crc mismatch in /var/lib/etcd/member/wal/0-1"}`:  true,
+		"panic: freepages: failed to get all reachable pages (page 3: multiple references)":                         true,
+		`{"level":"panic","msg":"failed to recover v3 backend from snapshot","error":"snapshot file is not there"}`: true,
+	} {
+		facts := parse(output(running("kubelet"), running("containerd"), exited(kube.Etcd, 1990, line)), master(t))
+		require.Len(t, facts.Exiting, 1, line)
+		require.Equal(t, isDamage, facts.Exiting[0].HasDamagedData, line)
+	}
+}
+
 func TestReasonsOfAComponent(t *testing.T) {
 	const pull = `E0301 10:00:00.1 812 pod_workers.go:1] "Error syncing pod, skipping" err="ImagePullBackOff" pod="kube-system/etcd-m1"`
 	for name, c := range map[string]struct {
