@@ -35,6 +35,7 @@ const (
 	BoundTokens
 	sha1Refused
 	shortRSARefused
+	kubeletUsesOwnServer
 )
 
 // release is a release 1.minor.patch.
@@ -76,9 +77,7 @@ var facts = [...]struct {
 	AdminsGroup: {[]release{{29, 0}}, "new certificates no longer have the group `system:masters`: " +
 		"admin.conf and apiserver-kubelet-client have `kubeadm:cluster-admins`, etcd's clients have no group",
 		"kubernetes 1.29.0 `cmd/kubeadm/app/phases/kubeconfig/kubeconfig.go:447`, `cmd/kubeadm/app/phases/certs/certlist.go:294`; " +
-			"a renewal changes the groups in 1.29.x only (`cmd/kubeadm/app/phases/certs/renewal/manager.go:425`); " +
-			"a new apiserver-kubelet-client has no group in 1.37.2 (`cmd/kubeadm/app/phases/certs/certlist.go:319`) and the last patches of 1.33 to 1.36 " +
-			"(kubernetes#138957)"},
+			"a renewal changes the groups in 1.29.x only (`cmd/kubeadm/app/phases/certs/renewal/manager.go:425`)"},
 	SigningRequestsV1: {[]release{{19, 0}}, "the API has `certificates.k8s.io/v1`, previously `v1beta1`",
 		"kubernetes 1.19.16 has `pkg/apis/certificates/v1`, 1.18.0 does not"},
 	ServingCertReread: {[]release{{17, 0}}, "kube-apiserver, kube-controller-manager and kube-scheduler reload a serving certificate and client CAs by themselves",
@@ -96,8 +95,8 @@ var facts = [...]struct {
 		"apiserver 0.36.0 `pkg/server/options/serving_with_loopback.go:121`"},
 	GroupsKept: {[]release{{30, 0}}, "a renewal keeps the groups of all certificates again",
 		"kubernetes 1.34.4 `cmd/kubeadm/app/phases/certs/renewal/manager.go:436`; the changes were added for 1.29 only (kubernetes#121841)"},
-	KubeletClientUngrouped: {[]release{{37, 0}}, "a new apiserver-kubelet-client has no group; its user is bound instead",
-		"kubernetes 1.37.2 `cmd/kubeadm/app/phases/certs/certlist.go:319`"},
+	KubeletClientUngrouped: {[]release{{33, 12}, {34, 8}, {35, 5}, {36, 1}}, "a new apiserver-kubelet-client has no group; its user is bound instead",
+		"kubernetes 1.37.2 `cmd/kubeadm/app/phases/certs/certlist.go:319`; kubernetes#138957, backported by #138958, #138959, #138960 and #138964"},
 	BoundTokens: {[]release{{21, 0}}, "pods get tokens that the kubelet renews, previously those in their service account's Secret",
 		"kubernetes 1.19.16 `pkg/features/kube_features.go:688` has BoundServiceAccountTokenVolume off; by `kube-apiserver --help`, " +
 			"it is off in 1.20.3 and on in 1.21.2"},
@@ -105,6 +104,8 @@ var facts = [...]struct {
 		"1.24 is the first release built with Go 1.18 (kubernetes#109024); `GODEBUG=x509sha1=1` is gone since Go 1.24 (kubernetes#125689)"},
 	shortRSARefused: {[]release{{33, 0}}, "the components refuse RSA keys of less than 1024 bits",
 		"Go's `doc/godebug.md` has `rsa1024min` since Go 1.24, which the `go.mod` of kubernetes 1.33.0 is the first to name"},
+	kubeletUsesOwnServer: {[]release{{33, 0}}, "kubelet.conf of a master names the API server of that master, previously the cluster's endpoint",
+		"kubernetes#129956 turns on the feature gate `ControlPlaneKubeletLocalMode`; kubeadm#3243 shows the result"},
 }
 
 // etcdctlV3 is the first release of etcd whose etcdctl uses version 3 of the API by default

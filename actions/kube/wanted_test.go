@@ -21,6 +21,8 @@ func TestTheUsualSubjectDependsOnTheClustersVersion(t *testing.T) {
 		{"etcd-healthcheck-client", "v1.29.0", "CN=kube-etcd-healthcheck-client"},
 		{"apiserver-kubelet-client", "v1.28.0", "CN=kube-apiserver-kubelet-client,O=system:masters"},
 		{"apiserver-kubelet-client", "v1.36.0", "CN=kube-apiserver-kubelet-client,O=kubeadm:cluster-admins"},
+		{"apiserver-kubelet-client", "v1.36.1", "CN=kube-apiserver-kubelet-client"},
+		{"apiserver-kubelet-client", "v1.34.8", "CN=kube-apiserver-kubelet-client"},
 		{"apiserver-kubelet-client", "latest", "CN=kube-apiserver-kubelet-client"}, // Then the version of kubeadm counts.
 	} {
 		h := newHost(t)
