@@ -3,6 +3,8 @@ package engine
 import (
 	"context"
 	"time"
+
+	"certbook/schema/advice"
 )
 
 // Action implements the action of a step. It is a pointer to a struct whose fields are
@@ -170,6 +172,9 @@ type Change struct {
 	// Warnings say how the new file at Path may differ from what its owner expects, as when its names were guessed.
 	// A repair shows them before it asks. They belong into [Result.Warnings] as well, which the log and the report have.
 	Warnings []string `json:"-"`
+
+	// Advice is the one of the Warnings that ends with a command, if there is one. A repair adds the user's flags to it.
+	Advice advice.Advice `json:"-"`
 
 	Controller string   `json:"-"` // the file on the controller that Apply writes, if any
 	Cost       Cost     `json:"-"`

@@ -153,7 +153,7 @@ func (e *Expiry) countDue(f kube.Found, v catalog.Verdict) {
 		e.CADue++
 	case v.NeedsDates && f.External:
 		e.ExternalDue++
-	case v.NeedsDates && f.Renewable:
+	case v.NeedsDates && f.Renewable && v.Obstacle != catalog.OtherIssuer:
 		e.Due++
 	case !v.IsFine() && kube.IsKubeletClient(f.Name):
 		e.KubeletDue = 1
@@ -185,7 +185,7 @@ func describeCertificate(f kube.Found, state kube.State, now time.Time) Certific
 		Due:       state == kube.Due,
 		CA:        f.CA,
 		IsCA:      f.Kind == kube.KindCA,
-		Renewable: f.Renewable && !f.External,
+		Renewable: f.Renewable && !f.External && f.RenewedBy != kube.ByIssuer,
 		External:  f.External,
 		Optional:  f.Optional,
 		RenewedBy: f.RenewedBy,

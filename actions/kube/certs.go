@@ -115,7 +115,15 @@ func (l Layout) cert(row Issued) Cert {
 		c.Kind, c.Path = KindKubeconfig, path.Join(ConfigDir, row.Name)
 		c.KeyPath = c.Path
 	}
+	c.Optional = c.Optional && !l.isMountedByPod(c.Path, row.Since)
 	return c
+}
+
+// isMountedByPod reports whether a static pod cannot start without a file that the cluster's version of kubeadm makes.
+// Kubespray gives super-admin.conf to the kube-vip of the first master.
+func (l Layout) isMountedByPod(file string, since Fact) bool {
+	version, _ := l.Version() // No fact holds for an unknown version.
+	return version.Has(since) && slices.ContainsFunc(l.Pods.Manifests, func(m Manifest) bool { return slices.Contains(m.HostPaths, file) })
 }
 
 // servesAnother reports whether the API server has a serving certificate, and none of its flags names file.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/model/catalog"
+	"certbook/actions/kube/input"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -64,11 +65,25 @@ func (l Layout) adviceForPerson(f Found, obstacle catalog.Obstacle) advice.Advic
 			"and without that constraint; put it on all hosts, then"))
 	case f.Name == catalog.KubeletServer:
 		return advice.Manual(display.Message("get a new one from its issuer, replace the file and restart the kubelet"))
+	case obstacle == catalog.OtherIssuer && f.Renewable:
+		return adviceForOtherIssuer(f)
 	case f.isOriginalCA():
 		return advice.Manual(display.Message("its key is elsewhere: have its owner sign it again with the same key, "+
 			"replace %s on all hosts, then 'certbook run'", f.Path))
 	}
 	return advice.Manual(display.Message("restore it with its key from a backup, or get a new one from the owner of its CA"))
+}
+
+// adviceForOtherIssuer returns the fix for a certificate of kubeadm that a site has replaced with one of its own CA.
+func adviceForOtherIssuer(f Found) advice.Advice {
+	issuer := input.Clip(display.Line(f.Leaf().Issuer.String()))
+	text := display.Message("%s is from %q: get a new one there, put it into that file, and repair again", f.Path, issuer)
+	if f.Kind == KindPKI {
+		request := advice.Join("openssl", "x509", "-x509toreq", "-copy_extensions", "copy", "-in", f.Path, "-signkey", f.KeyPath)
+		text = display.Message("%s; OpenSSL 3 prints the request with '%s'", text, request)
+	}
+	return advice.Manual(display.Message("%s; to let the cluster's CA sign it instead, renew with --set force=true --set %s",
+		text, advice.Join(advice.List("names", f.Name))))
 }
 
 // adviceForOwnPair returns the fix for the serving certificate that a kubelet generates when it starts without one.

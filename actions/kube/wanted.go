@@ -122,13 +122,18 @@ func configuredNames(stored []byte) (map[string][]string, error) {
 
 // ServerFor returns the server for one of the host's kubeconfigs: its own, or else that of the most
 // similar one, or else the API server of this host. Components use their own master, people the
-// cluster's endpoint.
+// cluster's endpoint. For the kubelet, that depends on the version.
 func (l Layout) ServerFor(file string) string {
 	serverOf := func(name string) string { return l.Servers[path.Join(ConfigDir, name+".conf")] }
 	ofPeople := cmp.Or(serverOf("admin"), serverOf("super-admin"), l.Servers[l.Kubelet.Kubeconfig])
 	ofComponents := cmp.Or(serverOf("controller-manager"), serverOf("scheduler"))
 	api, _ := l.Pods.Component(APIServer)
-	if isForComponent := issuedNamed(path.Base(file)).Reader != ""; isForComponent {
+	version, _ := l.Version() // An unknown version gets the rules of the oldest one.
+	isForComponent := issuedNamed(path.Base(file)).Reader != ""
+	switch {
+	case file == l.Kubelet.Kubeconfig && version.Has(kubeletUsesOwnServer):
+		return cmp.Or(l.Servers[file], ofComponents, api.Server(), ofPeople)
+	case isForComponent:
 		return cmp.Or(l.Servers[file], ofComponents, ofPeople, api.Server())
 	}
 	return cmp.Or(l.Servers[file], ofPeople, ofComponents, api.Server())

@@ -69,6 +69,15 @@ func TestALostKubeconfigGetsTheServerOfASimilarOne(t *testing.T) {
 	require.Equal(t, ownServer, l.ServerFor(schedulerConf))
 }
 
+func TestALostKubeletConfGetsTheServerThatKubeadmWouldGiveIt(t *testing.T) {
+	for version, want := range map[string]string{"v1.32.9": "https://172.30.0.10:6443", "v1.33.0": ownServer} {
+		h := newHost(t)
+		h.setVersion(t, APIServer, version)
+		h.drop(ConfigDir + "/kubelet.conf")
+		require.Equal(t, want, Survey(h.files).ServerFor(ConfigDir+"/kubelet.conf"), version)
+	}
+}
+
 func TestWhenARenewalWouldTakeTheRightsOfTheKubeletsClient(t *testing.T) {
 	for name, c := range map[string]struct {
 		kubeadm, cluster, group string

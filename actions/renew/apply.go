@@ -18,7 +18,7 @@ type hostFacts struct {
 	version kube.Version
 	now     time.Time
 
-	otherMasters func() []kube.Layout // Only the design of new certificates has it.
+	sources // Only the design of new files has them.
 }
 
 // Apply implements engine.Applier. It tries the chosen configuration of kubeadm, and a generated one if the

@@ -9,6 +9,7 @@ import (
 
 // Restore implements engine.Restorer.
 func (a *RenewCerts) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
+	defer issue.UpdateRecord(ctx, h)
 	return issue.RestoreStep(ctx, h, earlier)
 }
 

@@ -96,7 +96,7 @@ func (m *fakeMaster) layout() kube.Layout {
 func (m *fakeMaster) facts() hostFacts {
 	version, err := kube.ParseVersion(m.Kubeadm)
 	require.NoError(m.t, err)
-	return hostFacts{layout: m.layout(), version: version, now: m.now, otherMasters: readOtherMasters(m.t.Context(), m)}
+	return hostFacts{layout: m.layout(), version: version, now: m.now, sources: newSources(m.t.Context(), m)}
 }
 
 // check runs the Check of an action, which must not fail.

@@ -44,6 +44,7 @@ type GenKubeconfig struct {
 	// The first Check decides these.
 	onlyCAIsWrong bool      // The certificate is good, so only the copy of the CA is replaced.
 	remoteSigner  signer.CA // Its Host is nil unless another master signs.
+	warnings      []string  // They say what was guessed.
 
 	// Apply leaves these for the second Check and for Revert.
 	applied   bool
@@ -147,7 +148,7 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	case a.applied:
 		change.To = old.client.Expiry()
 		change.After = old.client.Evidence()
-		return engine.Result{Done: []engine.Change{change}, Findings: a.findings}, nil
+		return engine.Result{Done: []engine.Change{change}, Findings: a.findings, Warnings: a.warnings}, nil
 	}
 	return engine.Result{}, nil
 }
@@ -186,7 +187,8 @@ func (a *GenKubeconfig) planNewCertificate(
 		}
 		return engine.Result{}, display.Errorf("%s (%s); have one signed by the CA, or restore the file from a backup", what, problem)
 	}
-	if err := a.checkCanGenerate(ctx, p, old, layout, now); err != nil {
+	cluster := a.cluster(ctx, p, layout, old)
+	if err := a.checkCanGenerate(ctx, p, old, cluster.server, layout, now); err != nil {
 		return engine.Result{}, err
 	}
 	change := engine.Change{
@@ -200,7 +202,8 @@ func (a *GenKubeconfig) planNewCertificate(
 	if old.client.Leaf() != nil {
 		change.Why = old.client.State(now, a.Before.Std()).Why(a.Before.Std())
 	}
-	return engine.Result{Changes: []engine.Change{change}}, nil
+	change.Warnings, a.warnings = cluster.warnings, cluster.warnings
+	return engine.Result{Changes: []engine.Change{change}, Warnings: a.warnings}, nil
 }
 
 // hasKeyOfCA reports whether the host can sign client certificates for the API server.
@@ -231,7 +234,7 @@ func (a *GenKubeconfig) findRemoteSigner(ctx context.Context, p engine.Probe, ol
 }
 
 // checkCanGenerate returns the error that generating the file would have, so that a plan has it too.
-func (a *GenKubeconfig) checkCanGenerate(ctx context.Context, p engine.Probe, old existingKubeconfig, layout kube.Layout, now time.Time) error {
+func (a *GenKubeconfig) checkCanGenerate(ctx context.Context, p engine.Probe, old existingKubeconfig, server string, layout kube.Layout, now time.Time) error {
 	ca := clusterCA(layout)
 	anotherCASigns := !hasKeyOfCA(layout) || ca.Pending
 	if anotherCASigns || a.canReferToRotatedPair(layout, now) {
@@ -247,7 +250,7 @@ func (a *GenKubeconfig) checkCanGenerate(ctx context.Context, p engine.Probe, ol
 	if _, err := a.subject(old, layout, version); err != nil {
 		return err
 	}
-	if a.server(layout, old) == "" {
+	if server == "" {
 		return display.Errorf("no file on this host has the address of the API server for %s; set server", a.path())
 	}
 	if a.Signer != byCertbook && version.Has(kube.KubeconfigConfig) {
@@ -277,7 +280,7 @@ func (a *GenKubeconfig) Apply(ctx context.Context, h engine.Host) error {
 // existing valid certificate, or generates a new one.
 func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.Layout, old existingKubeconfig) error {
 	if a.onlyCAIsWrong {
-		if done, err := a.replaceCA(ctx, h, layout, old.file); done || err != nil {
+		if done, err := a.replaceCA(ctx, h, layout, old); done || err != nil {
 			return err
 		}
 	}
@@ -304,9 +307,9 @@ func (a *GenKubeconfig) renew(ctx context.Context, h engine.Host, layout kube.La
 	return a.generate(ctx, h, hostFacts{layout: layout, version: version, now: now}, old, subject)
 }
 
-// replaceCA replaces the copy of the CA with the host's. done is false if the file has no line for that.
-func (a *GenKubeconfig) replaceCA(ctx context.Context, h engine.Host, layout kube.Layout, conf kube.File) (done bool, err error) {
-	ca := certificate.EncodeChain(clusterCA(layout).Chain)
+// replaceCA replaces the copy of the CA with one that works. done is false if the file has no line for that.
+func (a *GenKubeconfig) replaceCA(ctx context.Context, h engine.Host, layout kube.Layout, old existingKubeconfig) (done bool, err error) {
+	conf, ca := old.file, certificate.EncodeChain(a.cluster(ctx, h, layout, old).cas)
 	text, swaps, ok := kubeconfig.ClusterLines(conf.Data, kubeconfig.Cluster{CAData: ca})
 	if !ok || len(swaps) == 0 {
 		return false, nil

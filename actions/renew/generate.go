@@ -7,6 +7,7 @@ import (
 	"crypto/x509/pkix"
 	"errors"
 	"fmt"
+	"path"
 
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
@@ -24,6 +25,7 @@ import (
 // generate has a certificate with this subject issued, and installs it.
 func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, facts hostFacts, old existingKubeconfig, subject pkix.Name) (err error) {
 	found := kube.Inventory(facts.layout, nil)
+	cluster := a.cluster(ctx, h, facts.layout, old)
 	request := issue.Request{
 		Found: kube.Found{Cert: kube.Cert{Name: a.Name, Kind: kube.KindKubeconfig, Path: a.path(), KeyPath: a.path()}},
 		Want: &x509.Certificate{
@@ -33,7 +35,7 @@ func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, facts hostF
 		},
 		CAs:        kube.ChainOf(found, "ca"),
 		Algorithm:  kube.CommonAlgorithm(found),
-		Kubeconfig: issue.Kubeconfig{Old: old.file, Server: a.server(facts.layout, old), MendCA: true, MayRewrite: true},
+		Kubeconfig: issue.Kubeconfig{Old: old.file, Server: cluster.server, Trusted: cluster.cas, MendCA: true, MayRewrite: true},
 	}
 	if request.Issuer, err = a.issuer(ctx, h, facts, old, subject); err != nil {
 		return err
@@ -72,9 +74,17 @@ func (a *GenKubeconfig) subject(old existingKubeconfig, layout kube.Layout, vers
 	return subject, nil
 }
 
-// server returns the old file's server, or for a new file that of the argument or of another kubeconfig on this host.
-func (a *GenKubeconfig) server(layout kube.Layout, old existingKubeconfig) string {
-	return cmp.Or(old.cluster.Server, a.Server, layout.ServerFor(a.path()))
+// cluster returns the server and the CAs for the file. The server is the old file's, or else that of the argument, or
+// else that of the best source. A file with a name of the user's is new, so nothing about it is a guess.
+func (a *GenKubeconfig) cluster(ctx context.Context, p engine.Probe, layout kube.Layout, old existingKubeconfig) chosenCluster {
+	chosen := hostFacts{layout: layout, sources: newSources(ctx, p)}.findCluster(ctx, a.path(), clusterCA(layout).Chain)
+	if given := cmp.Or(old.cluster.Server, a.Server); given != "" {
+		chosen.server, chosen.warnings = given, nil
+	}
+	if catalog.Named(path.Base(a.path())).Name == "" {
+		chosen.warnings = nil
+	}
+	return chosen
 }
 
 // version returns the version whose rules the new file follows: kubeadm's, or without it the cluster's.

@@ -99,7 +99,7 @@ func (a *GenKubeconfig) rotatePair(ctx context.Context, h engine.Host, facts hos
 	// The old kubelet.conf is missing or cannot be edited, so a new one is written.
 	cas := kubeconfig.KeptCA(conf.Old.Data, request.CAs)
 	if cas == nil {
-		cas = certificate.EncodeChain(request.CAs)
+		cas = request.TrustedCAs()
 	}
 	text := issue.KubeconfigReferring(conf.Server, cas, request.Want.Subject.CommonName, link)
 	return a.files.Write(ctx, h, a.path(), text, engine.FileOptions{})

@@ -1,17 +1,21 @@
 package renew
 
 import (
+	"context"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/json"
 	"math/big"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
-	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubetest"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
@@ -76,49 +80,159 @@ func (m *fakeMaster) serving(names []string) nodetest.Pair {
 func (m *fakeMaster) designed(name string) (target, []string) {
 	found := kube.Examine(m.layout(), kube.Inventory(m.layout(), nil), nil)
 	successor := (&RenewCerts{}).newTarget(kube.Find(found, name), kube.Find(found, "ca"), m.now)
-	warnings := successor.design(m.t.Context(), m, m.facts(), found)
+	warnings := successor.design(m.t.Context(), m.facts(), found)
 	return successor, warnings
 }
 
-func TestNamesOfALostCertificateComeFromTheOtherMasters(t *testing.T) {
+// addThirdMaster gives m1 another peer, which has api.example and a name of its own.
+func (m *fakeMaster) addThirdMaster() {
+	m3 := newFakeMaster(m.t)
+	m3.ca = m.ca
+	m3.putPair(pkiDir+"ca", m.ca)
+	m3.setServer(admin, balancer)
+	m3.putPair(apiserver, m3.serving(append(m3.layout().OwnNames(), "api.example", "172.30.0.10", "m3.example")))
+	m.peers["m3"] = m3
+}
+
+func (m *fakeMaster) text(file string) []byte {
+	f, _ := m.File(file)
+	return f.Data
+}
+
+// withName returns a certificate for the master that has one more name.
+func (m *fakeMaster) withName(name string) nodetest.Pair {
+	return m.serving(append(m.layout().OwnNames(), "172.30.0.10", name))
+}
+
+func (m *fakeMaster) record(file string, text []byte) {
+	record, err := json.Marshal(map[string]issue.Record{"files": {file: text}})
+	require.NoError(m.t, err)
+	m.Put(issue.RecordFile, record)
+}
+
+func TestALostCertificateOnlyGetsTheNamesThatAllOtherMastersHave(t *testing.T) {
 	for name, damage := range map[string]func(m1, m2 *fakeMaster){
-		"it is empty": func(m1, _ *fakeMaster) { m1.Put(apiserver+".crt", nil) },
-		"it is that of m2": func(m1, m2 *fakeMaster) {
-			f, _ := m2.File(apiserver + ".crt")
-			m1.Put(apiserver+".crt", f.Data)
-		},
+		"it is empty":      func(m1, _ *fakeMaster) { m1.Put(apiserver+".crt", nil) },
+		"it is that of m2": func(m1, m2 *fakeMaster) { m1.Put(apiserver+".crt", m2.text(apiserver+".crt")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			m1, m2 := twoMasters(t)
 			damage(m1, m2)
+			successor, _ := m1.designed("apiserver")
+			require.NotContains(t, sans.Of(successor.want), "api.example", "it may be the one other master's own")
+
+			m1.addThirdMaster()
 			successor, warnings := m1.designed("apiserver")
-			names := certificate.SANs(successor.want)
-			require.Subset(t, names, []string{"DNS:api.example", "DNS:m1", "IP:" + ownAddress})
-			require.NotContains(t, names, "DNS:m2")
-			require.NotContains(t, names, "IP:"+otherAddress)
-			require.Empty(t, warnings)
+			names := sans.Of(successor.want)
+			require.Subset(t, names, []string{"api.example", "m1", ownAddress})
+			require.Equal(t, names, without(names, []string{"m2", otherAddress, "m3.example"}))
+			require.Equal(t, []string{apiserver + ".crt gets the names " + strings.Join(names, ", ") +
+				"; the lost one may have had others; to add one: certbook run renew --set 'add_sans=[NAME]'"}, warnings)
 		})
 	}
 }
 
-func TestLostAdminConfGetsTheLoadBalancerOfAnotherMaster(t *testing.T) {
-	m1, _ := twoMasters(t)
-	m1.Put(admin, nil)
-	successor, warnings := m1.designed("admin.conf")
-	require.Equal(t, balancer, successor.server)
-	require.Empty(t, warnings)
+// Each source in turn is the best one that is left, and has a name that no other one has.
+func TestTheSourcesOfALostCertificateHaveOneOrder(t *testing.T) {
+	const replaced = engine.ReplacedDir + "/run/step" + apiserver + ".crt"
+	order := []struct {
+		name string
+		put  func(m *fakeMaster, p nodetest.Pair)
+	}{
+		{"served.example", func(m *fakeMaster, p nodetest.Pair) {
+			m.Serve(ownAddress+":6443", func() ([][]byte, error) { return [][]byte{p.Cert.Raw}, nil })
+		}},
+		{"of-the-key.example", func(m *fakeMaster, p nodetest.Pair) {
+			m.Put(replaced, p.CertPEM())
+			m.Put(apiserver+".key", p.KeyPEM(m.t))
+		}},
+		{"recorded.example", func(m *fakeMaster, p nodetest.Pair) { m.record(apiserver+".crt", p.CertPEM()) }},
+		{"moved.example", func(m *fakeMaster, p nodetest.Pair) { m.Put(apiserver+".crt.old", p.CertPEM()) }},
+		{"api.example", func(m *fakeMaster, _ nodetest.Pair) { m.addThirdMaster() }},
+	}
+	for best := range order {
+		m1, _ := twoMasters(t)
+		m1.Delete(apiserver + ".crt")
+		m1.Delete(apiserver + ".key")
+		m1.Put(replaced, m1.withName("removed.example").CertPEM())
+		for _, source := range order[best:] {
+			source.put(m1, m1.withName(source.name))
+		}
+		successor, warnings := m1.designed("apiserver")
+		extra := slices.DeleteFunc(sans.Of(successor.want), func(name string) bool { return !strings.HasSuffix(name, ".example") })
+		require.Equal(t, []string{order[best].name}, extra)
+		require.Equal(t, best == 0, len(warnings) == 0, "only a served certificate is no guess: %q", warnings)
+	}
 }
 
-func TestLostLoadBalancerIsMentioned(t *testing.T) {
+func TestAStrangerOnThePortIsNoSource(t *testing.T) {
+	m1, _ := twoMasters(t)
+	forged := newFakeMaster(t).withName("forged.example")
+	m1.Serve(ownAddress+":6443", func() ([][]byte, error) { return [][]byte{forged.Cert.Raw}, nil })
+	m1.Delete(apiserver + ".crt")
+	successor, _ := m1.designed("apiserver")
+	require.NotContains(t, sans.Of(successor.want), "forged.example")
+}
+
+func TestRightsAreNeverGuessedUpward(t *testing.T) {
+	subjects := []pkix.Name{
+		{CommonName: "user"},
+		{CommonName: "user", Organization: []string{"kubeadm:cluster-admins"}},
+		{CommonName: "user", Organization: []string{"system:masters"}},
+	}
+	with := func(rights int) kube.Found { return kube.Found{Chain: []*x509.Certificate{{Subject: subjects[rights]}}} }
+	for i := range 3 * 3 * 3 * 2 {
+		usual, earlier, other, hasKey := i%3, i/3%3, i/9%3, i >= 27
+		successor := target{Found: missing(adminRole), want: &x509.Certificate{Subject: subjects[earlier]}}
+		warnings := successor.chooseSubject(subjects[usual], predecessor{Found: with(earlier), hasKey: hasKey}, []counterpart{{Found: with(other)}})
+		want := min(usual, earlier, other)
+		if hasKey {
+			want = min(earlier, other)
+		}
+		require.Equal(t, subjects[want].String(), successor.want.Subject.String(), i)
+		require.Equal(t, want == earlier && want == other, len(warnings) == 0, i)
+	}
+}
+
+func TestLostAdminConfGetsItsLoadBalancerBack(t *testing.T) {
+	for source, arrange := range map[string]func(m1, m2 *fakeMaster){
+		"the record":         func(m1, _ *fakeMaster) { m1.record(admin, m1.text(admin)) },
+		"a moved copy":       func(m1, _ *fakeMaster) { m1.Put("/etc/kubernetes/old/admin.conf", m1.text(admin)) },
+		"the copy of root":   func(m1, _ *fakeMaster) { m1.Put("/root/.kube/config", m1.text(admin)) },
+		"another master":     func(m1, m2 *fakeMaster) { m1.peers = map[string]engine.Probe{"m2": m2} },
+		"super-admin.conf":   func(m1, _ *fakeMaster) { m1.Put("/etc/kubernetes/super-admin.conf", m1.text(admin)) },
+		"nothing but itself": func(*fakeMaster, *fakeMaster) {},
+	} {
+		m1, m2 := twoMasters(t)
+		m1.peers = nil
+		m1.putKubeconfig(admin, m1.issue("kubernetes-admin", 300))
+		m1.setServer(admin, balancer)
+		for file := range m1.layout().Servers {
+			if file != admin {
+				m1.Put(file, nil)
+			}
+		}
+		arrange(m1, m2)
+		m1.Put(admin, nil)
+		chosen := m1.facts().findCluster(t.Context(), admin, []*x509.Certificate{m1.ca.Cert})
+		want := balancer
+		if source == "nothing but itself" {
+			want = "https://" + ownAddress + ":6443"
+		}
+		require.Equal(t, want, chosen.server, source)
+		require.Equal(t, source != "the record", strings.Contains(strings.Join(chosen.warnings, ""), "gets the server "+want), source)
+	}
+}
+
+func TestClusterInfoIsAskedWithoutAdminConf(t *testing.T) {
 	m1, _ := twoMasters(t)
 	m1.peers = nil
-	for file := range m1.layout().Servers {
-		m1.Put(file, nil)
-	}
-	successor, warnings := m1.designed("admin.conf")
-	require.Equal(t, "https://"+ownAddress+":6443", successor.server)
-	require.Len(t, warnings, 1)
-	require.Contains(t, warnings[0], "own address, "+successor.server)
+	m1.Delete(admin)
+	m1.Handle("kubectl", func(_ context.Context, c engine.Command) (engine.Output, error) {
+		require.Contains(t, c.Argv, "/etc/kubernetes/controller-manager.conf")
+		return engine.Output{Stdout: []byte(`{"items": [{"data": {"kubeconfig": "kind: Config\nclusters: [{name: '', cluster: {server: 'https://api.example:443'}}]"}}]}`)}, nil
+	})
+	require.Equal(t, "https://api.example:443", m1.facts().findCluster(t.Context(), admin, []*x509.Certificate{m1.ca.Cert}).server)
 }
 
 func TestKubeconfigOfAnotherMasterIsWrittenAnew(t *testing.T) {

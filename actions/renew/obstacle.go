@@ -50,7 +50,7 @@ func moveAway(file string) string {
 func (t *target) kubeconfig(layout kube.Layout) issue.Kubeconfig {
 	file, _ := layout.File(t.Path)
 	config, _ := kubeconfig.ParseKubeconfig(file.Data) // A damaged kubeconfig has no entries.
-	described := issue.Kubeconfig{Old: file, Server: t.server, MendCA: true}
+	described := issue.Kubeconfig{Old: file, Server: t.cluster.server, Trusted: t.cluster.cas, MendCA: true}
 	if t.expected().NeedsStandIn(layout) {
 		described.MayRewrite = !hasExtraEntries(config)
 	} else {

@@ -35,7 +35,7 @@ func TestKubeconfigIsNotRewrittenIfSomethingWouldBeLost(t *testing.T) {
 				edit(m)
 			}
 			layout := m.layout()
-			repaired := target{Found: kube.Find(kube.Inventory(layout, nil), "admin.conf"), damage: "any", want: client.Cert, server: layout.ServerFor(admin)}
+			repaired := target{Found: kube.Find(kube.Inventory(layout, nil), "admin.conf"), damage: "any", want: client.Cert, cluster: cluster{server: layout.ServerFor(admin)}}
 			obstacle := repaired.obstacle(layout, []*x509.Certificate{m.ca.Cert})
 			require.Equal(t, c.want != "", obstacle != "", obstacle)
 			require.Contains(t, obstacle, c.want)

@@ -12,6 +12,7 @@ import (
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -31,7 +32,7 @@ type RenewCerts struct {
 
 	Validity   schema.Duration `yaml:"validity" examples:"[1825d]" doc:"Certbook signs, for this long but never past the CA's expiry, and also renews what was issued for another time"`
 	Signer     string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"certbook needs only openssl on the host"`
-	AddSANs    []string        `yaml:"add_sans" examples:"[[api.example, 192.0.2.7]]" doc:"names and addresses that apiserver must have"`
+	AddSANs    []string        `yaml:"add_sans" examples:"[[api.example, 192.0.2.7]]" doc:"names and addresses that apiserver must have; if names lacks it, the servers of etcd that names has"`
 	RemoveSANs []string        `yaml:"remove_sans" examples:"[[old.example]]" doc:"those that it must not have"`
 
 	workspace engine.Workspace
@@ -98,10 +99,10 @@ A certificate is also issued again, whatever its dates are, if it is missing (se
 damaged, is not signed by its CA, lacks its key or the host's address, or is in a
 kubeconfig with a damaged, foreign or outdated copy of the CA. So is one whose peer
 refuses its usages, key, signature or subject; it gets kubeadm's. It keeps its names. A
-lost one, that of another master, or one made for another purpose gets the names in
-the host's files and the cluster's configuration, and those of the certificate that
-is still served or was last replaced, or else those that the other masters have
-besides their own. What kubeadm does not keep of a certificate made with another
+lost one, that of another master, or one made for another purpose is made like the
+one that is still served, or that Certbook has last installed or seen. Otherwise it
+follows the host's files, the cluster's configuration, and what all other masters
+have in common. Each guess is a warning, and so is a change of the issuer. What kubeadm does not keep of a certificate made with another
 tool (country, unit, URIs, more key usages, an odd type of key) is a warning, also in
 a plan.
 
@@ -132,10 +133,19 @@ var (
 
 // Validate implements engine.Validator.
 func (a *RenewCerts) Validate() error {
-	if !a.sansChange().Empty() && !kube.Among(a.Names, sans.Certificate) {
+	isServer := func(name string) bool { return catalog.Named(name).IsServer() }
+	addsToEtcd := len(a.RemoveSANs) == 0 && slices.ContainsFunc(a.Names, isServer)
+	if !a.sansChange().Empty() && !kube.Among(a.Names, sans.Certificate) && !addsToEtcd {
 		return display.Errorf("add_sans and remove_sans change the certificate apiserver; add it to names")
 	}
 	return cmp.Or(a.sansChange().Validate(), checkValidity(a.Validity, a.Before))
+}
+
+// changesNamesOf reports whether add_sans and remove_sans apply to a selected certificate. They are for the API server,
+// unless the argument names has only other servers.
+func (a *RenewCerts) changesNamesOf(name string) bool {
+	isMeant := name == sans.Certificate || !kube.Among(a.Names, sans.Certificate) && catalog.Named(name).IsServer()
+	return isMeant && !a.sansChange().Empty()
 }
 
 func (a *RenewCerts) sansChange() sans.Change {
@@ -177,7 +187,7 @@ func (a *RenewCerts) find(ctx context.Context, p engine.Probe, layout kube.Layou
 	if len(a.targets) == 0 {
 		return res, nil
 	}
-	warnings, err := a.prepare(ctx, p, hostFacts{layout: layout, now: now, otherMasters: readOtherMasters(ctx, p)}, chosen.found)
+	warnings, err := a.prepare(ctx, p, hostFacts{layout: layout, now: now, sources: newSources(ctx, p)}, chosen.found)
 	if err != nil {
 		return res, err
 	}
@@ -198,7 +208,7 @@ func (a *RenewCerts) plannedChange(t target, now time.Time) engine.Change {
 		takes = signingTakes
 	}
 	change := engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), To: "renewed", Cost: node.ReplacementCost(t.Found, now, takes)}
-	change.Warnings = t.warnings
+	change.Warnings, change.Advice = t.warnings, t.namesAdvice
 	if t.damage != "" {
 		change.From = t.damage
 		return change
@@ -234,7 +244,7 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, facts hostFact
 	var problems []string
 	for i := range a.targets {
 		t := &a.targets[i]
-		t.warnings = append(t.warnings, t.design(ctx, p, facts, found)...)
+		t.warnings = append(t.warnings, t.design(ctx, facts, found)...)
 		warnings = append(warnings, t.warnings...)
 		if obstacle := t.obstacle(facts.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
 			problems = append(problems, t.Name+": "+obstacle)
@@ -312,5 +322,6 @@ func (a *RenewCerts) Revert(ctx context.Context, h engine.Host) error {
 	if err := signer.RemoveScratch(ctx, h, a.workspace); err != nil {
 		return err
 	}
+	defer issue.UpdateRecord(ctx, h)
 	return a.files.Revert(ctx, h)
 }

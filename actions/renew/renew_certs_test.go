@@ -3,6 +3,7 @@ package renew
 import (
 	"context"
 	"crypto/x509"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -110,21 +111,22 @@ func TestRenewCertsFinds(t *testing.T) {
 	}
 }
 
-// TestLostNames takes the names of a lost certificate from the cluster's configuration, and from the
-// process that still serves it, unless anybody could have made that one.
+// TestLostNames takes the names of a lost certificate from the process that still serves it. If anybody could have made
+// that one, it takes those in the cluster's configuration.
 func TestLostNames(t *testing.T) {
 	n, ca, _ := master(t)
 	n.Put(apiserver+".crt", nil)
 	n.API = map[string]string{kube.ConfigurationPath: `{"items":[{"data":{"ClusterConfiguration":"apiServer: {certSANs: [configured]}"}}]}`}
 	template := kubetest.Leaf(t, "kube-apiserver")
-	template.DNSNames, template.ExtKeyUsage = []string{"served"}, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	template.DNSNames, template.ExtKeyUsage = []string{"served", "kubernetes.default.svc"}, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+	template.IPAddresses = []net.IP{net.ParseIP("10.96.0.1"), net.ParseIP("172.30.0.11")}
 	for trusted, signer := range map[bool]kubetest.Signer{true: kubetest.Signer(ca), false: kubetest.NewCA(t, "kubernetes")} {
 		n.Serve("172.30.0.11:6443", func() ([][]byte, error) { return [][]byte{kubetest.Issue(t, signer, template).Cert.Raw}, nil })
 		a := &RenewCerts{}
 		res, err := a.Check(t.Context(), n)
 		require.NoError(t, err)
-		require.Empty(t, res.Warnings)
-		require.Contains(t, a.targets[0].want.DNSNames, "configured")
+		require.Equal(t, trusted, len(res.Warnings) == 0, res.Warnings)
+		require.Equal(t, !trusted, slices.Contains(a.targets[0].want.DNSNames, "configured"))
 		require.Equal(t, trusted, slices.Contains(a.targets[0].want.DNSNames, "served"))
 	}
 }

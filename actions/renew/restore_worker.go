@@ -1,7 +1,6 @@
 package renew
 
 import (
-	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -32,10 +31,11 @@ type restoreWorker struct {
 	workspace engine.Workspace
 
 	// The first Check decides these.
-	ca      []byte        // the content for ca.crt, or nil if that file is right
-	caFile  string        // its path
-	conf    GenKubeconfig // It makes kubelet.conf and the client certificate.
-	planned []engine.Change
+	ca       []byte        // the content for ca.crt, or nil if that file is right
+	caFile   string        // its path
+	conf     GenKubeconfig // It makes kubelet.conf and the client certificate.
+	planned  []engine.Change
+	warnings []string // They say what was guessed.
 
 	// Apply leaves these for the second Check and for Revert.
 	applied bool
@@ -56,7 +56,8 @@ master signs, and no private key leaves its host.
 
 The certificate is only for the worker's own node. One of these must confirm its
 name: the worker has the key of an earlier certificate for that node, the inventory
-calls the host by that name, or the node in the cluster has the host's address.
+calls the host by that name, or the node in the cluster has the host's address. A name
+that only the inventory has counts if the cluster has such a node.
 
 A worker whose files are all of another CA is refused.`,
 		Example: `- id: worker_files
@@ -78,7 +79,7 @@ func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	}
 	changes := damagedFilesOfWorker(layout, found)
 	if a.applied || len(changes) == 0 {
-		return engine.Result{Changes: changes, Done: a.planned}, nil
+		return engine.Result{Changes: changes, Done: a.planned, Warnings: a.warnings}, nil
 	}
 	master, err := findOwnMaster(ctx, p, found)
 	if err != nil {
@@ -101,12 +102,15 @@ func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Resul
 			changes = append(changes, engine.Change{Subject: own.Name, Path: own.Path, From: display.Message("is not the CA of the masters"), To: "restored"})
 		}
 	}
+	layout.Worker = true // The inventory says so, whatever files the host has.
+	cluster := hostFacts{layout: layout, sources: newSources(ctx, p)}.findCluster(ctx, layout.Kubelet.Kubeconfig, master.ca.Chain)
+	changes[0].Warnings, a.warnings = cluster.warnings, cluster.warnings
 	a.conf = GenKubeconfig{
 		Name:              kubelet,
 		Path:              layout.Kubelet.Kubeconfig,
 		ClientName:        "system:node:" + name,
 		Organizations:     []string{"system:nodes"},
-		Server:            cmp.Or(layout.Servers[layout.Kubelet.Kubeconfig], master.layout.ServerFor(kube.ConfigDir+"/admin.conf")),
+		Server:            cluster.server,
 		Before:            a.Before,
 		Rotate:            true,
 		Signer:            byCertbook,
@@ -114,7 +118,7 @@ func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Resul
 		isConfirmedWorker: true,
 	}
 	a.planned = changes
-	return engine.Result{Changes: changes}, nil
+	return engine.Result{Changes: changes, Warnings: a.warnings}, nil
 }
 
 // damagedFilesOfWorker returns a change for each damaged file that a worker gets from a master.
@@ -150,7 +154,7 @@ func findOwnMaster(ctx context.Context, p engine.Probe, found []kube.Found) (sou
 	evidence := slices.DeleteFunc(slices.Clone(found), func(f kube.Found) bool { return f.Leaf() == nil || f.Name == "kubelet-server" })
 	problem := display.Errorf("no master with a readable ca.crt can be reached; repair the masters first")
 	for _, probe := range credentials.OtherMasters(ctx, p) {
-		layout, err := node.Survey(ctx, probe)
+		layout, err := credentials.Layout(ctx, probe)
 		m := source{probe: probe, layout: layout, ca: clusterCA(layout)}
 		if err != nil || m.ca.Leaf() == nil {
 			continue

@@ -46,7 +46,9 @@ func (m masterWithNodes) Query(ctx context.Context, c engine.Command) (engine.Ou
 	switch line := strings.Join(c.Argv, " "); {
 	case strings.Contains(line, "metadata.name%3Dnode-w"):
 		return engine.Output{Stdout: []byte(`{"items": [{"status": {"addresses": [{"type": "InternalIP", "address": "10.0.0.31"}]}}]}`)}, nil
-	case strings.Contains(line, "/api/v1/nodes"):
+	case strings.Contains(line, "cluster-info"):
+		return engine.Output{Stdout: []byte(`{"items": [{"data": {"kubeconfig": "kind: Config\nclusters: [{name: '', cluster: {server: 'https://joined:443'}}]"}}]}`)}, nil
+	case strings.Contains(line, "/api/v1/nodes"), strings.Contains(line, "kubeadm-config"):
 		return engine.Output{Stdout: []byte(`{"items": []}`)}, nil
 	}
 	return m.Host.Query(ctx, c)
@@ -147,6 +149,27 @@ func TestRestoreWorkerMendsAKubeconfigThatEndsInItsLastLine(t *testing.T) {
 	c.requireWorks(t)
 }
 
+func TestRestoreWorkerTakesTheHostNameAndNotTheAlias(t *testing.T) {
+	t.Parallel()
+	c := newWorkerCluster(t)
+	c.claim("")
+	c.worker.Put("/etc/hostname", []byte("Node-W\n"))
+	c.worker.Delete(pemOfWorker)
+	nodetest.RunStep(t, restoration("10.0.0.31"), c.worker)
+	c.requireWorks(t)
+}
+
+func TestRestoreWorkerTakesTheServerWithWhichNodesJoin(t *testing.T) {
+	t.Parallel()
+	c := newWorkerCluster(t)
+	c.worker.Delete(confOfWorker)
+	planned, err := restoration("10.0.0.31").Check(t.Context(), c.worker)
+	require.NoError(t, err)
+	require.Contains(t, planned.Warnings[0], "gets the server https://joined:443")
+	nodetest.RunStep(t, restoration("10.0.0.31"), c.worker)
+	require.Contains(t, c.worker.Text(confOfWorker), `server: "https://joined:443"`)
+}
+
 func TestRestoreWorkerKeepsAGoodCertificate(t *testing.T) {
 	t.Parallel()
 	c := newWorkerCluster(t)
@@ -183,6 +206,13 @@ func TestRestoreWorkerRefuses(t *testing.T) {
 				for _, file := range []string{caOfWorker, confOfWorker, pemOfWorker} {
 					c.worker.Put(file)
 				}
+			},
+			want: `the cluster has no node "w1"`,
+		},
+		"a worker for which only the inventory has a name": {
+			arrange: func(_ *testing.T, c workerCluster) {
+				c.claim("")
+				c.worker.Delete(pemOfWorker)
 			},
 			want: `the cluster has no node "w1"`,
 		},

@@ -12,7 +12,6 @@ import (
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/refusal"
-	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema"
@@ -120,7 +119,7 @@ type decision struct {
 func (a *RenewCerts) decide(t *target, ca kube.Found, layout kube.Layout, now time.Time) decision {
 	state := t.State(now, a.Before.Std())
 	d := a.decideByVerdict(t.Found, state, layout.Judge(t.Found, state, catalog.Site{Missing: a.Missing}))
-	if t.Name == sans.Certificate && !a.sansChange().Empty() {
+	if a.changesNamesOf(t.Name) {
 		d.problem = cmp.Or(d.problem, t.changeSANs(layout, a.sansChange()))
 	}
 	isInGoodOrder := t.damage == "" && state != kube.Unused && state != kube.NotYetValid
@@ -152,6 +151,8 @@ func (a *RenewCerts) decideByVerdict(f kube.Found, state kube.State, v catalog.V
 		return a.decideOnMissing(f, v)
 	case (v.IsFine() || isLeftToPerson) && !isForced:
 		return decision{}
+	case v.Obstacle == catalog.OtherIssuer && !isForced:
+		return decision{skipped: Outcome{Name: f.Name, Result: "external-ca", Detail: "it is from " + f.Leaf().Issuer.String()}}
 	case f.External:
 		return a.decideOnExternal(f, state)
 	}

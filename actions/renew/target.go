@@ -15,7 +15,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
-	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -41,7 +41,10 @@ type target struct {
 	// The method design sets these.
 	want      *x509.Certificate // subject, names and usages of the successor; the rest is the old certificate's
 	algorithm string            // the type of the successor's key
-	server    string            // the API server that a kubeconfig names
+	cluster   cluster           // the server and the CAs of a kubeconfig
+
+	intermediates []*x509.Certificate // They followed a lost certificate in its file.
+	namesAdvice   advice.Advice       // It lists the names that were guessed, and adds one.
 }
 
 // changeSANs notes a change of the subject alternative names. It returns why the change cannot be made, or "".
@@ -81,20 +84,21 @@ func damageOf(f kube.Found) string {
 	}[f.Fault]
 }
 
-// design decides what the successor must look like, and warns of what will differ.
-func (t *target) design(ctx context.Context, p engine.Probe, facts hostFacts, found []kube.Found) (warnings []string) {
+// design decides what the successor must look like, and warns of what will or may differ.
+func (t *target) design(ctx context.Context, facts hostFacts, found []kube.Found) (warnings []string) {
+	ca := kube.ChainOf(found, t.CA)
 	t.algorithm = kube.UsualAlgorithm(facts.version, found)
 	if t.certbookSigns {
 		t.algorithm = kube.CommonAlgorithm(found)
 	}
 	if t.Leaf() == nil || t.isOfAnotherMaster(facts) {
-		warnings = t.reconstruct(ctx, p, facts, kube.ChainOf(found, t.CA))
+		warnings = t.reconstruct(ctx, facts, found)
 	} else {
-		warnings = t.inherit(facts)
+		warnings = append(t.inherit(t.Found, facts), t.changeOfIssuer(ca, t.Leaf())...)
 	}
 	if t.Kind == kube.KindKubeconfig {
-		t.server = serverFor(t.Path, facts)
-		warnings = append(warnings, t.lostBalancer(facts.layout)...)
+		chosen := facts.findCluster(ctx, t.Path, ca)
+		t.cluster, warnings = chosen.cluster, append(warnings, chosen.warnings...)
 	}
 	if !t.sansChange.Empty() {
 		t.want = t.sansChange.Apply(t.want)
@@ -102,10 +106,10 @@ func (t *target) design(ctx context.Context, p engine.Probe, facts hostFacts, fo
 	return warnings
 }
 
-// inherit designs a successor like the old certificate, and corrects what is wrong with that.
-func (t *target) inherit(facts hostFacts) (warnings []string) {
-	want := *t.Leaf()
-	keyIsAccepted := facts.layout.Correct(t.Found, &want, facts.version)
+// inherit designs a successor like an old certificate, and corrects what is wrong with that.
+func (t *target) inherit(old kube.Found, facts hostFacts) (warnings []string) {
+	want := *old.Leaf()
+	keyIsAccepted := facts.layout.Correct(old, &want, facts.version)
 	if t.keepsDates {
 		want.KeyUsage &^= x509.KeyUsageCertSign
 		if own, err := signer.Algorithm(want.RawSubjectPublicKeyInfo); err == nil && keyIsAccepted {
@@ -115,7 +119,7 @@ func (t *target) inherit(facts hostFacts) (warnings []string) {
 		warnings = append(warnings, display.Message("%s was not created by kubeadm, which does not keep %q; Kubernetes does not use that",
 			t.Path, lost[:min(len(lost), node.MaxNamed)]))
 	}
-	if oldAlgorithm := certificate.KeyAlgorithm(t.Leaf()); oldAlgorithm != t.algorithm && t.Kind == kube.KindPKI {
+	if oldAlgorithm := certificate.KeyAlgorithm(old.Leaf()); oldAlgorithm != t.algorithm && t.Kind == kube.KindPKI {
 		warnings = append(warnings, fmt.Sprintf("%s has a key of type %s, and gets one of the cluster's type, %s", t.Path, oldAlgorithm, t.algorithm))
 	}
 	if t.damage != "" {
@@ -156,7 +160,7 @@ func (t *target) expected() issue.Request {
 // request returns the request for the successor, without its issuer. ca has the certificates in the file of its CA.
 func (t *target) request(layout kube.Layout, ca []*x509.Certificate) issue.Request {
 	r := t.expected()
-	r.CAs = ca
+	r.CAs, r.OldIntermediates = ca, t.intermediates
 	if t.Kind == kube.KindKubeconfig {
 		r.Kubeconfig = t.kubeconfig(layout)
 	}

@@ -1,6 +1,7 @@
 package renew
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -21,15 +22,19 @@ import (
 func (a *restoreWorker) confirmedNode(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, m source) (string, error) {
 	hasSignOfCluster := slices.ContainsFunc(found, m.isCAOf)
 	var refusal error
+	ownNames := namesOfMachine(layout)
 	for _, name := range a.possibleNodes(layout) {
 		isProven, err := holdsKeyOfNode(ctx, p, found, m, name)
 		if err != nil {
 			return "", err
 		}
+		exists := isProven
 		if !isProven {
-			addresses, exists := addressesOfNode(ctx, m, name)
-			if !exists && !hasSignOfCluster {
-				refusal = display.Errorf("the cluster has no node %q, or its API does not answer", name)
+			var addresses []string
+			addresses, exists = addressesOfNode(ctx, m, name)
+			isMereAlias := !slices.Contains(ownNames, name)
+			if !exists && (isMereAlias || !hasSignOfCluster) {
+				refusal = cmp.Or(refusal, display.Errorf("the cluster has no node %q, or its API does not answer", name))
 				continue
 			}
 			isProven = slices.ContainsFunc(addresses, pki.InventoryHost{Name: a.Host, Address: a.Address}.IsCalled)
@@ -38,22 +43,31 @@ func (a *restoreWorker) confirmedNode(ctx context.Context, p engine.Probe, layou
 		if refusal == nil {
 			return name, nil
 		}
+		if exists { // The kubelet takes this name, so a certificate for a later one would be refused.
+			break
+		}
 	}
 	return "", display.Errorf("cannot tell for which node this worker may get a certificate: %w; "+
 		"find its node with 'kubectl get nodes -o wide', and give the host that name or that address in the inventory", refusal)
 }
 
-// possibleNodes returns the name that the worker's files have for its node. If they have none, it returns the names
-// that a node usually has: that of the host in the inventory, and the one that the machine has for itself.
+// possibleNodes returns the name that the worker's files have for its node. If they have none, it returns the machine's
+// own names, which a kubelet takes by default, and then the name of the host in the inventory.
 func (a *restoreWorker) possibleNodes(layout kube.Layout) []string {
 	if layout.Node.Name != "" {
 		return []string{layout.Node.Name}
 	}
-	names := []string{strings.ToLower(a.Host)}
-	if hostname, exists := layout.File("/proc/sys/kernel/hostname"); exists {
+	return append(namesOfMachine(layout), strings.ToLower(a.Host))
+}
+
+// namesOfMachine returns the names that the worker has for itself.
+func namesOfMachine(layout kube.Layout) []string {
+	names := []string{layout.Node.Name}
+	for _, file := range []string{"/proc/sys/kernel/hostname", "/etc/hostname"} {
+		hostname, _ := layout.File(file)
 		names = append(names, strings.ToLower(strings.TrimSpace(string(hostname.Data))))
 	}
-	return names
+	return without(names, []string{""})
 }
 
 // holdsKeyOfNode reports whether the worker has the private key of a certificate that the master's CA has signed for a node.

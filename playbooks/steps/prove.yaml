@@ -13,7 +13,7 @@ steps:
   - id: verify_sans
     name: names of the API server
     action: verify-sans
-    when: len(vars.add_sans) + len(vars.remove_sans) > 0 && vars.verify_served
+    when: len(vars.add_sans) + len(vars.remove_sans) > 0 && ("all" in vars.names || "apiserver" in vars.names) && vars.verify_served
     with: {add: "${vars.add_sans}", remove: "${vars.remove_sans}"}
     retry: {attempts: 5, delay: 2s}
 
@@ -21,7 +21,7 @@ steps:
   # master may have more in the inventory.
   - id: publish_sans
     action: publish-sans
-    when: len(vars.add_sans) + len(vars.remove_sans) > 0
+    when: len(vars.add_sans) + len(vars.remove_sans) > 0 && ("all" in vars.names || "apiserver" in vars.names)
     once: true
     with:
       add: ${steps.all_masters.common_add_sans}

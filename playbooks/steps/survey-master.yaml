@@ -22,7 +22,7 @@ steps:
   # No name that is in use is removed.
   - id: check_sans
     action: check-sans
-    when: len(vars.add_sans) + len(vars.remove_sans) > 0
+    when: len(vars.add_sans) + len(vars.remove_sans) > 0 && ("all" in vars.names || "apiserver" in vars.names)
     with: {add: "${vars.add_sans}", remove: "${vars.remove_sans}"}
 
   # This step asks the later ones what they will do here. They are skipped if it

@@ -77,7 +77,7 @@ func (r Row) left(now time.Time) string {
 
 func (r Row) signedBy() string {
 	switch {
-	case r.CA == "" && r.RenewedBy == kube.ByIssuer:
+	case r.RenewedBy == kube.ByIssuer && !r.External:
 		return r.Issuer
 	case r.CA == "":
 		return "itself"

@@ -209,13 +209,13 @@ func TestTrapDeadEnds(t *testing.T) {
 				require.ElementsMatch(o, append(byOpenSSL{o.T, fresh}.identity(name), "IP Address:127.0.0.77"), o.identity(name))
 			}
 		},
-		"lost, but an earlier run has kept it": func(o byOpenSSL) {
+		"lost, and a run has replaced one with another name": func(o byOpenSSL) {
 			const kept = "/var/lib/certbook/replaced/20200101T000000Z-1/renew" + pki + "apiserver"
 			clitest.PutFile(o.T, o.tree, kept+".crt", "")
-			o.issue(kept, "/CN=kube-apiserver", "-addext", "extendedKeyUsage=serverAuth", "-addext", "subjectAltName=DNS:api.example.org,DNS:kubernetes")
-			names := append(o.identity("apiserver"), "DNS:api.example.org")
+			o.issue(kept, "/CN=kube-apiserver", "-addext", "extendedKeyUsage=serverAuth", "-addext", "subjectAltName=DNS:api.example.org,DNS:"+o.tree.Node)
+			names := o.identity("apiserver")
 			kubeadm.Corrupt(o, o.tree, "apiserver")
-			require.NotContains(o, o.renews(), "certSANs")
+			require.Regexp(o, `such\s+as\s+api.example.org`, o.renews())
 			require.ElementsMatch(o, names, o.identity("apiserver"))
 		},
 		"the current context is another user": func(o byOpenSSL) {
@@ -274,7 +274,7 @@ func TestTrapAllLost(t *testing.T) {
 				was[name] = o.identity(name)
 				require.NoError(t, os.Truncate(o.tree.CertFile(name), 0))
 			}
-			require.Contains(t, o.renews(), "certSANs")
+			require.Regexp(t, `apiserver.crt\s+gets\s+the\s+names`, o.renews())
 			for name, identity := range was {
 				if name == "apiserver" { // the endpoint was only in admin.conf
 					identity = slices.DeleteFunc(identity, func(s string) bool { return s == "IP Address:127.0.0.1" })

@@ -30,6 +30,7 @@ func WithKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found []k
 		lost := &found[slices.IndexFunc(found, func(f kube.Found) bool { return f.Name == catalog.KubeletServer })]
 		lost.RenewedBy, lost.Optional = kube.ByIssuer, false
 	}
+	leaveToIssuers(ctx, p, layout, found)
 	return found
 }
 

@@ -20,6 +20,9 @@ type Kubeconfig struct {
 	Old    kube.File // as the survey has read it; without Data if none of its text can be kept
 	Server string    // the API server, for a file that is written anew
 
+	// Trusted takes the place of a copy of the CA that cannot be kept. By default it is Request.CAs.
+	Trusted []*x509.Certificate
+
 	// MendCA also replaces a copy of the CA that lacks the first of Request.CAs.
 	MendCA bool
 
@@ -59,8 +62,16 @@ func KubeconfigReferring(server string, cas []byte, user, pemFile string) []byte
 
 // kubeconfigWith returns a new kubeconfig with a certificate, and with a placeholder for its key.
 func (r Request) kubeconfigWith(cert []byte) []byte {
-	return newKubeconfig(r.Kubeconfig.Server, certificate.EncodeChain(r.CAs), r.Want.Subject.CommonName,
+	return newKubeconfig(r.Kubeconfig.Server, r.TrustedCAs(), r.Want.Subject.CommonName,
 		"client-certificate-data: "+inBase64(cert), "client-key-data: "+kubeconfig.Redacted)
+}
+
+// TrustedCAs returns the PEM for a kubeconfig whose copy of the CA cannot be kept.
+func (r Request) TrustedCAs() []byte {
+	if r.Kubeconfig.Trusted == nil {
+		return certificate.EncodeChain(r.CAs)
+	}
+	return certificate.EncodeChain(r.Kubeconfig.Trusted)
 }
 
 // requiredCAs returns the CAs that the old kubeconfig must trust to keep its copy. Without any, it keeps
@@ -89,7 +100,7 @@ func (r Request) packKubeconfig(ctx context.Context, h engine.Host, file string,
 	}
 	keptCA := kubeconfig.KeptCA(r.Kubeconfig.Old.Data, r.requiredCAs())
 	if keptCA == nil { // kubeadm writes only the first CA of a bundle.
-		if err := setCluster(ctx, h, d, kubeconfig.Cluster{CAData: certificate.EncodeChain(r.CAs)}); err != nil {
+		if err := setCluster(ctx, h, d, kubeconfig.Cluster{CAData: r.TrustedCAs()}); err != nil {
 			return "", err
 		}
 	}

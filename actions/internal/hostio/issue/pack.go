@@ -15,13 +15,14 @@ import (
 // the intermediate CAs of the old one, because kubeadm omits them and clients may only trust the root.
 func (r Request) chainOf(d draft) []*x509.Certificate {
 	leaf := d.chain[:1]
+	old := slices.Concat(r.Chain[min(1, len(r.Chain)):], r.OldIntermediates)
 	switch {
 	case r.Intermediates != nil:
 		return slices.Concat(leaf, r.Intermediates)
-	case len(d.chain) > 1 || len(r.Chain) < 2:
+	case len(d.chain) > 1 || len(old) == 0:
 		return d.chain
 	}
-	return slices.Concat(leaf, certificate.Issuers(leaf[0], r.Chain[1:], r.CAs))
+	return slices.Concat(leaf, certificate.Issuers(leaf[0], old, r.CAs))
 }
 
 // pack brings a draft into the form of the old files, and returns what to install. file is a free name in

@@ -41,6 +41,9 @@ type Request struct {
 	// Intermediates follow the new certificate in its file. By default it keeps those of the old one.
 	Intermediates []*x509.Certificate
 
+	// OldIntermediates followed the old certificate in its file, if that is lost.
+	OldIntermediates []*x509.Certificate
+
 	// OtherBlocks is PEM that a file with the certificate keeps beside it, such as the DH parameters of haproxy.
 	OtherBlocks []byte
 
@@ -141,6 +144,9 @@ func Replace(ctx context.Context, h engine.Host, job Job) (result Result, err er
 		result.Findings, err = job.install(ctx, h, files)
 		return err
 	})
+	if err == nil {
+		UpdateRecord(ctx, h)
+	}
 	return result, err
 }
 

@@ -102,6 +102,7 @@ func (f *Files) Rollback(ctx context.Context, h engine.Host, files []replaced.Fi
 		homes, err = replaced.Restore(ctx, h, files, f.Dir)
 		return err
 	})
+	UpdateRecord(ctx, h)
 	return homes, err
 }
 

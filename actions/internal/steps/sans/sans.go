@@ -119,7 +119,7 @@ func (c Change) apply(names []string) []string {
 }
 
 // Left returns the part of the change that a certificate does not have yet. It may be nil.
-func (c Change) Left(cert *x509.Certificate) Change { return c.within(namesOf(cert)) }
+func (c Change) Left(cert *x509.Certificate) Change { return c.within(Of(cert)) }
 
 // Apply returns a copy of a certificate with the changed names.
 func (c Change) Apply(cert *x509.Certificate) *x509.Certificate {
@@ -128,7 +128,7 @@ func (c Change) Apply(cert *x509.Certificate) *x509.Certificate {
 		changed = *cert
 	}
 	changed.DNSNames, changed.IPAddresses = nil, nil
-	for _, name := range c.apply(namesOf(cert)) {
+	for _, name := range c.apply(Of(cert)) {
 		if ip := net.ParseIP(name); ip != nil {
 			changed.IPAddresses = append(changed.IPAddresses, ip)
 		} else {
@@ -138,7 +138,8 @@ func (c Change) Apply(cert *x509.Certificate) *x509.Certificate {
 	return &changed
 }
 
-func namesOf(c *x509.Certificate) []string {
+// Of returns the names and addresses of a certificate, which may be nil.
+func Of(c *x509.Certificate) []string {
 	if c == nil {
 		return nil
 	}

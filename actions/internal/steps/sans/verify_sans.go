@@ -58,7 +58,7 @@ func (a *verifySANs) Check(ctx context.Context, p engine.Probe) (res engine.Resu
 		if err != nil {
 			return res, err
 		}
-		if contains(namesOf(leaf), name) && certificate.SignedBy(leaf, ca) != nil {
+		if contains(Of(leaf), name) && certificate.SignedBy(leaf, ca) != nil {
 			return res, fmt.Errorf("%s still serves a certificate for %s", address, name)
 		}
 	}
