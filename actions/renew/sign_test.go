@@ -187,7 +187,8 @@ func TestDatesAreKeptOnlyWithOpenssl(t *testing.T) {
 				m.installOpenssl()
 			}
 			step := RenewCerts{targets: []target{{Found: endingIn(10, adminRole)}, {Found: endingIn(c.daysLeft, serverRole), keepsDates: true}}}
-			warnings := step.signThoseThatKeepDates(t.Context(), m, []kube.Found{caEndingIn(c.caDays)}, noon)
+			step.signThoseThatKeepDates(t.Context(), m, []kube.Found{caEndingIn(c.caDays)}, noon)
+			warnings := step.targets[1].warnings
 			require.Equal(t, c.warning != "", len(warnings) > 0)
 			require.Contains(t, strings.Join(warnings, "\n"), c.warning)
 			require.False(t, step.targets[0].certbookSigns, "a certificate that is due is left to kubeadm")
