@@ -3,7 +3,6 @@ package renew
 import (
 	"context"
 	"crypto/x509"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -118,8 +117,7 @@ func TestLostNames(t *testing.T) {
 	n.Put(apiserver+".crt", nil)
 	n.API = map[string]string{kube.ConfigurationPath: `{"items":[{"data":{"ClusterConfiguration":"apiServer: {certSANs: [configured]}"}}]}`}
 	template := kubetest.Leaf(t, "kube-apiserver")
-	template.DNSNames, template.ExtKeyUsage = []string{"served", "kubernetes.default.svc"}, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	template.IPAddresses = []net.IP{net.ParseIP("10.96.0.1"), net.ParseIP("172.30.0.11")}
+	template.DNSNames, template.ExtKeyUsage = []string{"served", "m1"}, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	for trusted, signer := range map[bool]kubetest.Signer{true: kubetest.Signer(ca), false: kubetest.NewCA(t, "kubernetes")} {
 		n.Serve("172.30.0.11:6443", func() ([][]byte, error) { return [][]byte{kubetest.Issue(t, signer, template).Cert.Raw}, nil })
 		a := &RenewCerts{}
