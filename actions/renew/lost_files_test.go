@@ -180,7 +180,9 @@ func TestRightsAreNeverGuessedUpward(t *testing.T) {
 		{CommonName: "user", Organization: []string{"kubeadm:cluster-admins"}},
 		{CommonName: "user", Organization: []string{"system:masters"}},
 	}
-	with := func(rights int) kube.Found { return kube.Found{Chain: []*x509.Certificate{{Subject: subjects[rights]}}} }
+	with := func(rights int) kube.Found {
+		return kube.Found{Chain: []*x509.Certificate{{Subject: subjects[rights]}}}
+	}
 	for i := range 3 * 3 * 3 * 2 {
 		usual, earlier, other, hasKey := i%3, i/3%3, i/9%3, i >= 27
 		successor := target{Found: missing(adminRole), want: &x509.Certificate{Subject: subjects[earlier]}}

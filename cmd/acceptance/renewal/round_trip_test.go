@@ -223,7 +223,9 @@ func (s *site) roundTrip(file string) {
 func (s *site) traits(file string) (traits []string) {
 	text := nodetest.Text(s.T, file)
 	if strings.HasSuffix(file, ".conf") {
-		field := func(name string) string { return append(regexp.MustCompile(name+`: "?([^\s"]*)`).FindStringSubmatch(text), "", "")[1] }
+		field := func(name string) string {
+			return append(regexp.MustCompile(name+`: "?([^\s"]*)`).FindStringSubmatch(text), "", "")[1]
+		}
 		decoded := func(name string) string {
 			data, err := base64.StdEncoding.DecodeString(field(name))
 			require.NoError(s, err)
