@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/schema/advice"
 )
@@ -36,12 +35,17 @@ func (r *repair) loadStep(ctx context.Context, run advice.Advice, o Options) (*J
 	return r.site.loadAdvised(ctx, run, o)
 }
 
-// personHandlesRequests reports whether the cluster has an external CA, or the default directory is in use already.
+// personHandlesRequests reports whether no master has the key of the cluster's CA, or the default directory is in use already.
 func (r *repair) personHandlesRequests() bool {
-	isExternal := func(c certs.Certificate) bool { return c.External }
-	hasExternalCA := func(h overview.HostCheck) bool {
-		return h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, isExternal)
+	canSign := false
+	for _, h := range overview.New(r.Check.Report, time.Now()).Hosts {
+		if h.Expiry == nil {
+			continue
+		}
+		for _, ca := range h.Expiry.Trust.Authorities {
+			canSign = canSign || ca.Name == "ca" && ca.Private
+		}
 	}
 	_, err := os.Stat(defaultRequestDir)
-	return err == nil || slices.ContainsFunc(overview.New(r.Check.Report, time.Now()).Hosts, hasExternalCA)
+	return err == nil || !canSign
 }

@@ -1,6 +1,8 @@
 package advice
 
 import (
+	"cmp"
+	"strings"
 	"time"
 
 	"certbook/schema/display"
@@ -63,6 +65,8 @@ func (s Step) Purpose() string {
 		return display.Message("update all copies of the CAs, which stay as they are")
 	case a.Runs(Extend):
 		return display.Message("sign the CAs again with their own keys")
+	case a.Runs(Restore) && a.Variable("from") != "" && a.Variable("cas") != "":
+		return display.Message("restore %s from %s, and renew what needs it", authorityNames(a), a.Variable("from"))
 	case a.Runs(Restore):
 		return display.Message("put back lost copies of the CAs and of sa.key, and renew what needs it")
 	case a.Runs(RotateCA, RotateSAKey) && a.Variable("stage") == "drop":
@@ -73,4 +77,13 @@ func (s Step) Purpose() string {
 		return display.Message("renew the certificates of etcd")
 	}
 	return display.Message("run this")
+}
+
+// authorityNames returns the CAs and keys on which a run works, as an operator calls them.
+func authorityNames(run Advice) string {
+	names := strings.Split(strings.Trim(run.Variable("cas"), "[]"), ",")
+	for i, name := range names {
+		names[i] = cmp.Or(map[string]string{"sa": "sa.key", "ca": "ca.crt"}[name], name)
+	}
+	return display.Names(names, 0)
 }

@@ -62,9 +62,9 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 		if choices != nil {
 			line = ""
 		}
-		fmt.Fprintf(w, "%3d. %s\n", i+1, o.stepText(step, line, s.Width))
+		fmt.Fprintf(w, "%3d. %s\n", i+1, o.stepText(step, worded.Text, line, s.Width))
 		for _, choice := range choices {
-			fmt.Fprintf(w, "     %s\n", o.stepText(advice.Step{Advice: choice}, command.line(choice), s.Width))
+			fmt.Fprintf(w, "     %s\n", o.stepText(advice.Step{}, choice.Text, command.line(choice), s.Width))
 		}
 		for _, sentence := range step.Cost.Sentences() {
 			fmt.Fprintf(w, "     %s\n", display.Wrap(o.Text(sentence), s.Width, 5))
@@ -91,13 +91,13 @@ func (command Command) line(a advice.Advice) string {
 }
 
 // stepText returns the lines of a step, without the indentation of the first. The command may be "".
-func (o Overview) stepText(step advice.Step, command string, width int) string {
+func (o Overview) stepText(step advice.Step, text, command string, width int) string {
 	const indent = 5
 	if purpose := step.Purpose(); display.IsCommand(purpose) {
 		step.Advice, command = advice.Advice{}, purpose
+		text = step.Worded().Text
 	}
-	text := o.Text(step.Worded().Text)
-	text = display.Wrap(display.Line(text), width, indent)
+	text = display.Wrap(display.Line(o.Text(text)), width, indent)
 	if command == "" {
 		return text
 	}

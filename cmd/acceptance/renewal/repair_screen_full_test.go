@@ -3,6 +3,7 @@
 package renewal_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"certbook/actions/node/nodetest"
+	"certbook/playbooks/launch"
+	"certbook/schema/advice"
 )
 
 // TestFramesOfLongCommands watches the progress of each command that works on a cluster, and what a repair says it will do.
@@ -51,12 +54,27 @@ insert:
 	require.Subset(t, seen, []string{"check", "recover", "renew"})
 }
 
-// TestRepairKeepsRequestsOfWorkersWithItsRuns has a worker whose certificate has expired. The sandbox cannot start its kubelet.
+// TestRepairKeepsRequestsOfWorkersWithItsRuns only loads the step for a worker, whose kubelet the sandbox cannot start.
 func TestRepairKeepsRequestsOfWorkersWithItsRuns(t *testing.T) {
 	e := newEmergency(t)
 	e.addWorker()
-	s := e.onTerminal("repair", "-i", "inventory.yaml", "--yes")
-	s.ends()
-	require.FileExists(t, filepath.Join(e.dir, "runs/requests/w1/kubelet-client.crt"), strings.Join(s.lines(), "\n"))
-	require.NoDirExists(t, filepath.Join(e.dir, "certbook-requests"))
+	runs := filepath.Join(e.dir, "runs")
+	exchange := func(set ...string) (dir any) {
+		start := func(ctx context.Context, job *launch.Job, step advice.Step, work launch.Work) (*launch.Result, error) {
+			if step.Advice.Playbook != advice.Kubelets {
+				return work(ctx, launch.Control{})
+			}
+			plan, err := job.Compile()
+			require.NoError(t, err)
+			dir = plan.Hosts["w1"].Vars["exchange"]
+			return nil, launch.ErrInterrupted
+		}
+		o := launch.Options{RunDir: runs, Yes: true}
+		o.Inventory, o.Sandbox, o.Set = e.inventory, e.dir, set
+		_, err := launch.New(o).Repair(t.Context(), launch.RepairControl{Start: start})
+		require.ErrorIs(t, err, launch.ErrInterrupted)
+		return dir
+	}
+	require.Equal(t, filepath.Join(runs, "requests"), exchange())
+	require.Equal(t, "mine", exchange("exchange=mine"))
 }

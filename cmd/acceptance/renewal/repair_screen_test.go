@@ -41,7 +41,7 @@ type session struct {
 	closed   chan struct{}
 }
 
-// onTerminal starts a command for the sandbox in an empty directory.
+// onTerminal starts a command in the directory of the sandbox.
 func (e emergency) onTerminal(args ...string) session {
 	s := session{T: e.T, terminal: clitest.OpenTerminal(e.T), written: &clitest.Output{}, closed: make(chan struct{})}
 	require.NoError(e, unix.IoctlSetWinsize(int(s.terminal.TTY.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Row: rows, Col: columns}))

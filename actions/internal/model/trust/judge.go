@@ -97,7 +97,8 @@ var checkAll = advice.Manual(display.Message("run 'certbook check' with an inven
 
 // addMaster judges a master by what it serves.
 func (v *Verdict) addMaster(witness Host, m Master) {
-	repair := advice.Manual(display.Message("run 'sudo certbook repair' on %s, or here with an inventory of all masters, which 'certbook init' writes", m.Node))
+	repair := advice.Manual(display.Message("run 'sudo certbook repair' on each master that was not checked, or here with an inventory of all masters, " +
+		"which 'certbook init' writes"))
 	if m.Problem != "" {
 		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), repair)
 	}
