@@ -82,7 +82,7 @@ func TestQuoted(t *testing.T) {
 func TestNoTwoStepsHaveTheSameTitle(t *testing.T) {
 	var route []advice.Step
 	for _, playbook := range []string{advice.Renew, advice.Recover, advice.Kubelets, advice.Extend, advice.Restore, advice.SystemdEtcd} {
-		for _, run := range []Advice{advice.Run(playbook), advice.Run(playbook, "cas=[ca]"), advice.Run(playbook, "cas=[sa]", "from=m1"), advice.Run(playbook, "cas=[sa]", "from=m2")} {
+		for _, run := range []advice.Advice{advice.Run(playbook), advice.Run(playbook, "cas=[ca]"), advice.Run(playbook, "cas=[sa]", "from=m1"), advice.Run(playbook, "cas=[sa]", "from=m2")} {
 			limited, ofOtherCluster := run, run
 			limited.Limit, ofOtherCluster.Masters = "m2", "m4"
 			route = append(route, advice.Step{Advice: run}, advice.Step{Advice: limited}, advice.Step{Advice: ofOtherCluster})

@@ -84,7 +84,7 @@ func TestCAIsAnnounced(t *testing.T) {
 		if days == 5 {
 			code, stdout, _ := m.Run(t, "run", "renew")
 			require.Equal(t, 3, code)
-			require.Contains(t, stdout, "again now")
+			require.Contains(t, stdout, "renewal is due now")
 		}
 	}
 }

@@ -85,7 +85,7 @@ groups: {masters: {hosts: [m1]}, workers: {hosts: [w1, w2, w3]}}
 	code, said = run("!w3")
 	require.Equal(t, 0, code, said)
 	require.Equal(t, after, clitest.Snapshot(t, lost), "a second run changes nothing")
-	require.Contains(t, said, "again now", "the master has ten days left, and not only the last hour counts")
+	require.Contains(t, said, "renewal is due now", "the master has ten days left, and not only the last hour counts")
 
 	clitest.CopyFile(t, master.KeyFile("ca"), lost.KeyFile("ca"))
 	kubeadm.Reissue(t, lost, []string{"kubelet.conf"}, time.Now().Add(-365*24*time.Hour), time.Now().Add(-time.Minute))

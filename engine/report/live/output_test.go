@@ -184,7 +184,10 @@ func TestClosedTerminal(t *testing.T) {
 // TestNarrower erases the whole view after the terminal has wrapped its lines.
 func TestNarrower(t *testing.T) {
 	columns := 80
-	s := &screen{view: &View{playbook: strings.Repeat("x", 50)}, size: func() (int, int) { return columns, 24 }, now: func() time.Time { return time.Time{} }}
+	began := time.Now()
+	s := &screen{view: &View{playbook: strings.Repeat("x", 50)}, size: func() (int, int) { return columns, 24 }, now: func() time.Time { return began }}
+	require.Empty(t, s.update(nil, true), "no run has begun")
+	s.view.began = began
 	require.Contains(t, string(s.update(nil, true)), "xxx")
 	require.Empty(t, s.update(nil, true), "nothing has changed")
 	columns = 30
@@ -198,6 +201,7 @@ func TestResumed(t *testing.T) {
 		screen, resumed := &terminal{}, new(atomic.Bool)
 		o := New(screen)
 		o.Start(Options{Mode: TTY, Now: time.Now, Size: func() (int, int) { return 80, 24 }, Resumed: resumed.Load})
+		o.Emit(engine.Event{Kind: engine.RunStarted, Time: time.Now(), Hosts: []string{"m1"}, Origin: &engine.Origin{Playbook: "p"}})
 		time.Sleep(interval)
 		synctest.Wait()
 		_, _ = io.WriteString(screen, "$ fg\n")
@@ -205,8 +209,8 @@ func TestResumed(t *testing.T) {
 		time.Sleep(interval)
 		synctest.Wait()
 		resumed.Store(false)
-		require.Regexp(t, `^: connecting to 0 hosts, .*\n\$ fg\n: connecting to 0 hosts, .*$`, screen.String())
+		require.Regexp(t, `\np: connecting to 1 host, .*\n\$ fg\np: connecting to 1 host, .*$`, screen.String())
 		o.Stop()
-		require.Regexp(t, `^: connecting to 0 hosts, .*\n\$ fg$`, screen.String())
+		require.Regexp(t, `\np: connecting to 1 host, .*\n\$ fg$`, screen.String())
 	})
 }
