@@ -46,7 +46,7 @@ func TestExpiredFindings(t *testing.T) {
 				f.Put("/etc/kubernetes/pki/"+file+".key", pair.KeyPEM(t))
 			}
 		}, nil, []engine.Finding{
-			{Code: "certificate-broken", What: "/etc/kubernetes/pki/apiserver.crt does not match its private key /etc/kubernetes/pki/apiserver.key: what uses them will not start again", Cure: "certbook run renew", Renewal: true}, // the CA is left to the verdict
+			{Code: "certificate-broken", What: "/etc/kubernetes/pki/apiserver.crt does not match its private key /etc/kubernetes/pki/apiserver.key: what uses them will not start again", Cure: "certbook run renew", Renewal: true, Path: "/etc/kubernetes/pki/apiserver.crt"}, // the CA is left to the verdict
 		}},
 		"good": {func(*hosttest.Fake, nodetest.Pair, time.Time) {}, nil, nil},
 	} {
@@ -123,19 +123,19 @@ func TestFindingsOnAMaster(t *testing.T) {
 		"nothing for a CA that has not yet begun": {found: []kube.Found{endingIn(400, clusterCA)}},
 		"a missing kubeconfig that is needed": {
 			found: []kube.Found{endingIn(100, apiserver), missing(kubeletConf)},
-			want:  []engine.Finding{{Code: "certificate-unreadable", What: kubeletConf.Path + " cannot be read: no such file", Cure: renew, Renewal: true}},
+			want:  []engine.Finding{{Code: "certificate-unreadable", What: kubeletConf.Path + " cannot be read: no such file", Cure: renew, Renewal: true, Path: kubeletConf.Path}},
 		},
 		"an unreadable admin.conf": {
 			found: []kube.Found{unreadable(adminConf)},
-			want:  []engine.Finding{{Code: "certificate-unreadable", What: adminConf.Path + " cannot be read: no PEM", Cure: renew, Renewal: true}},
+			want:  []engine.Finding{{Code: "certificate-unreadable", What: adminConf.Path + " cannot be read: no PEM", Cure: renew, Renewal: true, Path: adminConf.Path}},
 		},
 		"a fault": {
 			found: []kube.Found{withFault(kube.OtherKey, endingIn(100, apiserver))},
-			want:  []engine.Finding{{Code: "certificate-broken", What: "it is faulty", Cure: renew, Renewal: true}},
+			want:  []engine.Finding{{Code: "certificate-broken", What: "it is faulty", Cure: renew, Renewal: true, Path: "/etc/kubernetes/pki/apiserver.crt"}},
 		},
 		"a wrong copy of the CA": {
 			found: []kube.Found{withFault(kube.OtherCA, endingIn(100, clusterCA)), withFault(kube.OtherCA, endingIn(100, copyOfCA))},
-			want:  []engine.Finding{{Code: "certificate-broken", What: "it is faulty", Cure: renew, Renewal: true}},
+			want:  []engine.Finding{{Code: "certificate-broken", What: "it is faulty", Cure: renew, Renewal: true, Path: adminConf.Path}},
 		},
 		"one finding for each state": {
 			found: []kube.Found{endingIn(10, apiserver), endingIn(-1, adminConf), endingIn(10, etcdPeer), endingIn(400, etcdServer)},
