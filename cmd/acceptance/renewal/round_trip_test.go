@@ -247,7 +247,8 @@ func (s *site) traits(file string) (traits []string) {
 			traits = append(traits, strings.Split(line, ", ")...)
 		}
 	}
-	return traits
+	// Whether a certificate has this usage depends on its key, because only RSA can do that.
+	return slices.DeleteFunc(traits, func(trait string) bool { return trait == "Key Encipherment" })
 }
 
 // kubeletPair returns the file that the kubelet with this kubeconfig uses.
