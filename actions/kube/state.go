@@ -50,10 +50,11 @@ func (f Found) State(now time.Time, before time.Duration) State {
 //
 // A certificate that another program renews is only due once that program has evidently failed, which is at a tenth of the
 // lifetime, if that is less. The kubelet rotates its certificates when at most 30 percent of their lifetime is left. A
-// certificate of another issuer that would be due from its first day must also be renewed by some program.
+// certificate of another issuer that would be due from its first day must also be renewed by some program. In
+// the place of one of kubeadm's, it matters too much to rely on that.
 func (f Found) dueThreshold(before, lifetime time.Duration) time.Duration {
 	isRotatedByKubelet := f.Kind == KindPEM
-	isShortLived := f.RenewedBy == ByIssuer && lifetime <= before
+	isShortLived := f.RenewedBy == ByIssuer && lifetime <= before && !f.Renewable
 	if isRotatedByKubelet || isShortLived {
 		return min(before, lifetime/10)
 	}

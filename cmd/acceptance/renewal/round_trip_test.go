@@ -276,7 +276,9 @@ func TestCertificateOfTheSiteStaysWithItsIssuer(t *testing.T) {
 	}
 	file := s.file(0, servers[0])
 	endsIn := func(days int) {
-		s.signAgain(0, servers[0], &siteCA, func(c *x509.Certificate) { c.NotAfter = time.Now().AddDate(0, 0, days) })
+		s.signAgain(0, servers[0], &siteCA, func(c *x509.Certificate) {
+			c.NotBefore, c.NotAfter = time.Now().AddDate(0, 0, -2), time.Now().AddDate(0, 0, days)
+		})
 	}
 	endsIn(10)
 	for _, command := range [][]string{{"plan"}, {"run", "--yes"}, {"repair", "--yes"}} {
