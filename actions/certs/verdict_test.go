@@ -176,14 +176,9 @@ func TestAnotherMasterSignsDamagedCertificates(t *testing.T) {
 		{CA: "ca", Path: "/lost.crt", Reason: "no such file"},
 	}}}
 	const restore = "certbook run restore-ca"
-	for what, want := range map[string]string{
-		"api is broken":                          restore,
-		"/lost.crt cannot be read: no such file": restore,
-		"peer is broken":                         "ask the owner",
-		"something else":                         "ask the owner",
-	} {
-		findings := []engine.Finding{{What: what, Cure: "ask the owner"}}
+	for file, want := range map[string]string{"/api.crt": restore, "/lost.crt": restore, "/peer.crt": "ask the owner", "/good.crt": "ask the owner"} {
+		findings := []engine.Finding{{Path: file, Cure: "ask the owner"}}
 		steps.preferOtherSigner(findings, trust.Verdict{GetsKeys: []string{"ca"}, Mend: advice.Run(advice.Restore)})
-		require.Equal(t, want, findings[0].Cure, what)
+		require.Equal(t, want, findings[0].Cure, file)
 	}
 }

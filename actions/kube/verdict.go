@@ -11,7 +11,11 @@ func (l Layout) Judge(f Found, state State, site catalog.Site) catalog.Verdict {
 	if state == OK && f.Fault == "" { // Most files are fine, and need no further look at the host.
 		return catalog.Verdict{}
 	}
-	return catalog.Judge(catalog.Named(f.Name), catalog.Seen{
+	row := catalog.Named(f.Name)
+	if f.isOriginalCA() { // The caller may know it by another name.
+		row.Form = catalog.Authority
+	}
+	return catalog.Judge(row, catalog.Seen{
 		State:          catalog.State(state),
 		Fault:          kindOfFault[f.Fault],
 		Optional:       f.Optional,

@@ -189,7 +189,7 @@ func TestWhyAKubeconfigIsReplaced(t *testing.T) {
 	step := GenKubeconfig{Name: "admin"}
 	for name, c := range map[string]planCase{
 		"not if it is good":         {step: step},
-		"force":                     {step: GenKubeconfig{Name: "admin", Force: true}, from: "good"},
+		"force":                     {step: GenKubeconfig{Name: "admin", Force: true}, from: "forced"},
 		"force, only once":          {step: GenKubeconfig{Name: "admin", Force: true, applied: true}},
 		"the wanted user is there":  {step: GenKubeconfig{Name: "admin", ClientName: "kubernetes-admin"}},
 		"another user is wanted":    {step: GenKubeconfig{Name: "admin", ClientName: "jane"}, from: "for kubernetes-admin"},
@@ -229,12 +229,12 @@ func TestPlanOfAKubeconfigFailsWhereTheRunWould(t *testing.T) {
 	withConfig := GenKubeconfig{Name: "admin", Force: true, Config: "/none"}
 	byOpenssl := GenKubeconfig{Name: "admin", Force: true, Config: "/none", Signer: byCertbook}
 	for name, c := range map[string]planCase{
-		"without the key of the CA":        {step: forced, set: (*fakeMaster).loseKeyOfCA, err: "the key of the CA is not on this host (good)"},
+		"without the key of the CA":        {step: forced, set: (*fakeMaster).loseKeyOfCA, err: "the key of the CA is not on this host (forced)"},
 		"with a damaged CA":                {step: forced, set: func(m *fakeMaster) { m.Put(pkiDir+"ca.crt", []byte("x")) }, err: "ca.crt is unreadable"},
 		"without kubeadm":                  {step: forced, set: func(m *fakeMaster) { m.Kubeadm = "" }, err: "kubeadm"},
 		"without the configuration":        {step: withConfig, err: "config: no file /none"},
-		"which kubeadm 1.19 does not read": {step: withConfig, set: func(m *fakeMaster) { m.Kubeadm = "v1.19.0" }, from: "good"},
-		"and Certbook's signer does not":   {step: byOpenssl, set: (*fakeMaster).installOpenssl, from: "good"},
+		"which kubeadm 1.19 does not read": {step: withConfig, set: func(m *fakeMaster) { m.Kubeadm = "v1.19.0" }, from: "forced"},
+		"and Certbook's signer does not":   {step: byOpenssl, set: (*fakeMaster).installOpenssl, from: "forced"},
 		"but that one does need openssl":   {step: byOpenssl, err: "install the package openssl"},
 		"no other master signs admin.conf": {step: forced, set: func(m *fakeMaster) { m.leaveKeyOfCAToPeer(); m.Delete(admin) }, err: "is not on this host"},
 	} {

@@ -140,7 +140,7 @@ func TestNext(t *testing.T) {
 func TestSignedBy(t *testing.T) {
 	for want, c := range map[string]certs.Certificate{
 		"ca":                 {CA: "ca", Issuer: "kubernetes", RenewedBy: "kubeadm"},
-		"etcd/ca":            {CA: "etcd/ca", Issuer: "etcd-ca", RenewedBy: kube.ByIssuer},
+		"etcd-ca":            {CA: "etcd/ca", Issuer: "etcd-ca", RenewedBy: kube.ByIssuer},
 		"etcd/ca (external)": {CA: "etcd/ca", External: true},
 		"Corp CA":            {Issuer: "Corp CA", RenewedBy: kube.ByIssuer},
 		"itself":             {Issuer: "kubernetes"},
