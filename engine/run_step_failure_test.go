@@ -54,6 +54,16 @@ func TestOnErrorWarn(t *testing.T) {
 	require.Equal(t, []engine.Finding{{Code: "put", What: "step w has failed: set w done: exit status 1: broken", Cure: cure}}, rep.Hosts["m1"].Findings)
 }
 
+// TestErrorDoesNotRepeatTheNameOfItsStep prevents lines such as "etcd: etcd does not start".
+func TestErrorDoesNotRepeatTheNameOfItsStep(t *testing.T) {
+	for id, want := range map[string]string{"it": "m1: it is bad", "i": "m1: i: it is bad"} {
+		w := newWorld()
+		w.keys["m1/z"] = "bad"
+		rep := w.run(t, one("  - {id: "+id+", action: look, with: {key: z}}\n"))
+		require.ErrorContains(t, rep.Err, want)
+	}
+}
+
 // TestOnErrorWarnThatCannotBeUndone says what is left, and a later rollback does not hide it.
 func TestOnErrorWarnThatCannotBeUndone(t *testing.T) {
 	for action, want := range map[string]engine.Outcome{"put": engine.OutcomePartial, "set": engine.OutcomePartial, "look": engine.OutcomeReverted} {

@@ -99,7 +99,7 @@ func (a *CheckCluster) Check(ctx context.Context, p engine.Probe) (engine.Result
 		case n.Lost(now):
 			out.Lost = append(out.Lost, n.Name)
 			if a.waited || !isMasterThatIsDown(ctx, p, n.Name, etcdPods[0]) {
-				a.missing(&res, n, "silent", lostNode(n, now, version))
+				a.missing(&res, n, "silent", lostNode(n, out.Lost[0], now, version))
 			}
 		case !n.Ready:
 			out.NotReady = append(out.NotReady, n.Name)
@@ -188,14 +188,18 @@ func (a *CheckCluster) missing(res *engine.Result, n kube.NodeState, state strin
 	}
 }
 
-// lostNode says how to recover a kubelet whose certificate has expired.
-func lostNode(n kube.NodeState, now time.Time, v kube.Version) engine.Finding {
+// lostNode says how to recover a kubelet whose certificate has expired. Only the first lost node gets the whole advice.
+func lostNode(n kube.NodeState, first string, now time.Time, v kube.Version) engine.Finding {
 	since := display.Message("has never reported")
 	if !n.Heard.IsZero() {
 		since = display.Message("has not reported since %s (%s ago), and its certificate may have expired", n.Heard.UTC().Format(time.RFC3339), display.Duration(now.Sub(n.Heard)))
 	}
+	what := display.Message("node %s is lost: its kubelet %s", n.Name, since)
+	if n.Name != first {
+		return engine.Finding{What: what, Cure: display.Message("do the same as for node %s", first)}
+	}
 	return engine.Finding{
-		What: display.Message("node %s is lost: its kubelet %s", n.Name, since),
+		What: what,
 		Cure: display.Message("for a worker 'certbook run kubelets -i INVENTORY' with %s in the group workers; by hand, run on a master: '%s', copy that file to %s as /etc/kubernetes/kubelet.conf, and run 'systemctl restart kubelet' there; for a master 'certbook run renew --limit HOST'; if the node no longer exists: 'kubectl delete node %s'",
 			n.Name, kube.NodeKubeconfigCommand(v, n.Name), n.Name, n.Name),
 	}

@@ -54,7 +54,7 @@ func TestCheckCluster(t *testing.T) {
 	for i, want := range []struct{ what, cure string }{
 		{"node w1 is lost: its kubelet has not reported since", "kubeadm kubeconfig user --client-name=system:node:w1 --org=system:nodes --config=kubeadm.yaml >w1.conf'"},
 		{"node w2 is not ready: KubeletNotReady: cni plugin?[31m not initialized", "kubectl describe node w2"},
-		{"node w3 is lost: its kubelet has never reported", "certbook run kubelets"},
+		{"node w3 is lost: its kubelet has never reported", "do the same as for node w1"},
 		{"certificate signing requests are pending (1): csr-1 (kubernetes.io/kubelet-serving, by system:node:w2)", "'kubectl describe csr csr-1', and approve only those that you expect"},
 	} {
 		require.Contains(t, res.Findings[i].What, want.what)

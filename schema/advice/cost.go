@@ -49,7 +49,7 @@ func (c Cost) Sentences() (list []string) {
 	}
 	list = append(list, c.changes(), c.availability())
 	if c.Postponed != "" {
-		list = append(list, display.Message("It will be postponed: %s.", c.Postponed), display.Message("If it cannot wait, add --set ignore_window=true."))
+		list = append(list, display.Message("It will be postponed: %s.", c.Postponed), display.Message("If it cannot wait, repeat your command with --set ignore_window=true."))
 	}
 	for _, warning := range c.Warnings {
 		list = append(list, display.Message("warning: %s", warning))
@@ -68,8 +68,8 @@ func (c Cost) changes() string {
 		return display.Message("It changes %s, and restarts nothing.", hosts)
 	case len(c.Restarts) == 0:
 		return display.Message("It may change %s, and restarts nothing.", hosts)
-	case c.Planned:
-		return display.Message("It changes %s, and restarts %s.", hosts, restarts)
+	case c.Planned: // Some restarts depend on files that are not written yet, so even a plan cannot be sure of them.
+		return display.Message("It changes %s, and may restart %s.", hosts, restarts)
 	}
 	return display.Message("It may change %s, and may restart %s.", hosts, restarts)
 }

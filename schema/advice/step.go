@@ -75,6 +75,8 @@ func (s Step) Purpose() string {
 		return display.Message("go on with the rotation")
 	case a.Runs(SystemdEtcd):
 		return display.Message("renew the certificates of etcd")
+	case len(s.Hosts) > 0:
+		return display.Message("run this in a root shell")
 	}
 	return display.Message("run this")
 }

@@ -75,6 +75,8 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 	repair := command("repair")
 	switch {
 	case repair == "" || !slices.ContainsFunc(steps, advice.Step.IsAutomatic):
+	case steps[0].Cost.Postponed != "":
+		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("Once the maintenance window is open, one command does this, and asks first:"), repair)
 	case steps[0].IsAutomatic():
 		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("One command does this, and asks first:"), repair)
 	default:

@@ -44,9 +44,11 @@ insert:
     steps: [{id: window, action: maintenance-window, with: {zone: UTC, freezes: [{from: %s, to: %s, reason: audit}]}}]
 `, day(-1), day(2)), 0o600)
 	frozen := []string{"repair", inventory, "-f", "freeze.yaml"}
-	require.Contains(t, run(3, append(frozen, "--dry-run")...), "It will be postponed: change freeze (audit); the maintenance window opens next on")
+	shown := run(3, append(frozen, "--dry-run")...)
+	require.Contains(t, shown, "It will be postponed: change freeze (audit); the maintenance window opens next on")
+	require.Contains(t, shown, "Once the maintenance window is open, one command does this")
 	mended := run(0, append(frozen, "--yes", "--set", "ignore_window=true")...)
-	require.Contains(t, mended, "It changes m2, and restarts")
+	require.Contains(t, mended, "It changes m2, and ")
 	require.NotContains(t, mended, "postponed")
 
 	renewed := run(0, "run", inventory, "--yes", "--limit", "m1", "--set", "force=true", "--set", "names=[front-proxy-client]")

@@ -153,8 +153,20 @@ func (c cluster) restorationFrom(source string, names []string, standards map[st
 	}
 	mend := advice.Run(advice.Restore, advice.List("cas", names...), "from="+source, "minority=true")
 	mend.Sources = advice.Join(sources...)
-	return mend.After(display.Message("choose which key of %s to keep, because the masters do not show which is right; "+
-		"what another key has signed will be refused, and the key of %s is at least as old as the others", name, source))
+	return mend.After(howToChoose(name, source))
+}
+
+// howToChoose tells a person how to find the right key of an authority. No key is older than that of the master oldest.
+func howToChoose(authority, oldest string) string {
+	if authority == pki.SA {
+		return display.Message("choose which sa.key to keep, because the masters do not show which is right: "+
+			"the one in a backup from before the fault, or that of a master which still accepts the token of an old pod; "+
+			"if you cannot tell, keep that of %s, since no other is older; "+
+			"tokens that another key has signed will be refused, so restart their pods afterwards", oldest)
+	}
+	return display.Message("choose which key of the CA %s to keep, because the masters do not show which is right: "+
+		"the one in a backup from before the fault; if you have none, keep that of %s, since no other is older; "+
+		"certificates that another key has signed will be refused, and the run replaces those of the masters", authority, oldest)
 }
 
 // restore returns the command that mends authorities, with those of a master unless from is "".
