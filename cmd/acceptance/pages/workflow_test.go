@@ -87,7 +87,9 @@ insert:
 	require.False(t, clitest.OpenSSLAccepts(t, box.PKI("m3", "ca.crt"), box.PKI("m3", "apiserver.crt"), 100), "the run has stopped before m3")
 
 	r.cancelWhen = nil
-	require.Contains(t, r.run("plan").summary, "Approve to resume it.")
+	summary := r.run("plan").summary
+	require.Contains(t, summary, "Approve to resume it.")
+	require.Contains(t, summary, "apiserver", "the certificates are checked, too")
 	require.True(t, r.asksForApproval())
 	require.Contains(t, r.run("renew").log, "resuming run")
 	requireRenewed(t, box)
@@ -107,6 +109,36 @@ func TestWorkflowFailsIfCertificatesHaveExpired(t *testing.T) {
 	require.False(t, r.asksForApproval())
 }
 
+func TestWorkflowFailsIfTheWindowClosesBeforeTheApproval(t *testing.T) {
+	t.Parallel()
+	r := newRunner(t, clitest.NewSandbox(t, 20*day, func(string) {}))
+	// A saved plan only fits its own documents, so a file on the runner stands in for the clock.
+	closed := filepath.Join(r.home, "closed")
+	r.repository["inventory.yaml"] += "overlays: [window.yaml]\n"
+	r.repository["window.yaml"] = `
+version: 1
+insert:
+- at: before_run
+  steps:
+  - id: clock
+    action: run-command
+    on: controller
+    with: {argv: [sh, -c, 'cat "$0" || true', '` + closed + `'], read_only: true}
+  - {id: window, action: postpone, when: steps.clock.stdout != "", with: {reason: the window is closed}}
+`
+	abandoned := filepath.Join(r.home, "certbook/plan-0.json")
+	nodetest.Put(t, abandoned, "{}", 0o600)
+	require.NoError(t, os.Chtimes(abandoned, time.Time{}, time.Now().Add(-40*day)))
+	r.run("plan")
+	require.True(t, r.asksForApproval())
+	require.NoFileExists(t, abandoned)
+
+	nodetest.Put(t, closed, "closed", 0o600)
+	renewal, err := r.try("renew")
+	require.Error(t, err)
+	require.Contains(t, renewal.log, "::error::The renewal was postponed.")
+}
+
 // A job only gets the secrets of an environment if it names one.
 func TestEachJobOfTheWorkflowHasAnEnvironment(t *testing.T) {
 	jobs := readWorkflow(t).Jobs
@@ -123,8 +155,9 @@ func requireRenewed(t *testing.T, box clitest.Sandbox) {
 }
 
 type workflow struct {
-	Env  map[string]string
-	Jobs map[string]workflowJob
+	Defaults struct{ Run struct{ Shell string } }
+	Env      map[string]string
+	Jobs     map[string]workflowJob
 }
 
 type workflowJob struct {
@@ -240,7 +273,8 @@ func (r *runner) shell(step workflowStep, temp string) (log string, err error) {
 	require.NoError(r.t, err)
 	defer logFile.Close()
 
-	cmd := exec.Command("bash", "-e", "-c", step.Run)
+	require.Equal(r.t, "bash", r.Defaults.Run.Shell, "GitHub sets pipefail only if the shell is named")
+	cmd := exec.Command("bash", "-eo", "pipefail", "-c", step.Run)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = r.workspace, logFile, logFile
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Env = append(os.Environ(), "PATH="+r.programs+":"+os.Getenv("PATH"), "HOME="+r.home, "CONTAINERS="+r.containers,

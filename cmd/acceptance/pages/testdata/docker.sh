@@ -17,7 +17,7 @@ if [ "$1" = stop ]; then # docker stop -t SECONDS NAME
 fi
 
 shift
-name=unnamed mounted=
+name=unnamed-$$ mounted='' pull=missing
 export CERTBOOK_RUN_DIR="$PWD/runs" # This is /work/runs in the image.
 while [ "$1" != certbook ]; do
 	case $1 in
@@ -25,11 +25,14 @@ while [ "$1" != certbook ]; do
 	--name) name=$2 ;;
 	-e) export "${2?}" ;;
 	-v) mounted="$mounted ${2%%:*}" ;;
+	--pull) pull=$2 ;;
 	--network | --user) ;;
 	*) fail "unknown flag $1" ;;
 	esac
 	shift 2
 done
+
+[ "$pull" = never ] || fail "a missing image would be pulled from Docker Hub"
 
 lasts=false
 for directory in $mounted; do
