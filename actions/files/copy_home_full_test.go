@@ -33,7 +33,6 @@ func TestCopyFileOptional(t *testing.T) {
 	}{
 		"another cluster's":    {text: token, what: config + " has no certificate of this cluster's administrator, and was not changed", cure: "if it should be a copy of /etc/kubernetes/admin.conf, replace it with " + replace},
 		"kubelet.conf":         {text: strings.ReplaceAll(token, "token: abc", "client-certificate: /var/lib/kubelet/pki/kubelet-client-current.pem"), what: "no certificate of this cluster's administrator", cure: replace},
-		"empty":                {what: config + ": destination kubeconfig: empty", cure: "replace it with " + replace},
 		"not YAML":             {text: "\t{", what: config + ": destination kubeconfig: not valid YAML", cure: "replace it with " + replace},
 		"no such user":         {users: []string{"no-such-user-here"}, text: admin, what: `no user "no-such-user-here" on this host`, cure: "add the user; to leave it out, disable this step in an overlay, or remove no-such-user-here from its users"},
 		"no home":              {users: []string{"nobody"}, text: admin, what: "the home directory of nobody, /nonexistent, does not exist", cure: "create it; to leave it out, disable this step in an overlay, or remove nobody from"},

@@ -99,7 +99,9 @@ func (t *target) modelsAmong(texts [][]byte, layout kube.Layout, found []kube.Fo
 		if f.Fault == kube.OtherCA || lacksNewAddress {
 			f.Fault = ""
 		}
-		if issue.IsModel(f) && !isMisplaced(f, found, layout) {
+		suspect := f // Even a certificate that worked in this place is no model if it was made for another one.
+		suspect.Fault = cmp.Or(f.Fault, kube.OtherSubject)
+		if issue.IsModel(f) && !isMisplaced(suspect, found, layout) {
 			f.Fault = ""
 			models = append(models, f)
 		}

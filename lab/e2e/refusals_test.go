@@ -120,7 +120,7 @@ func replacesTokens(t *testing.T, p *person, first reply) {
 	if strings.Contains(first.words(), "systemctl restart kubelet") {
 		shell(t, lab.Workers[0], first.advice(t, "systemctl"))
 	}
-	for _, quoted := range strings.Split(first.words(), "'") {
+	for quoted := range strings.SplitSeq(first.words(), "'") {
 		if strings.HasPrefix(quoted, "kubectl -n") {
 			require.Zero(t, p.types(t, quoted).code)
 		}

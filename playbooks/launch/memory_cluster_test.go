@@ -186,12 +186,12 @@ func (h *memoryHost) serve(t *testing.T, address, file string, reloads bool) {
 
 // shell answers the scripts that plans run.
 func (h *memoryHost) shell(ctx context.Context, c engine.Command) (engine.Output, error) {
-	switch {
-	case c.Purpose == "systemctl show kubelet":
+	switch c.Purpose {
+	case "systemctl show kubelet":
 		return h.showKubelet(ctx)
-	case c.Purpose == "look up the home directory of root":
+	case "look up the home directory of root":
 		return engine.Output{Stdout: []byte("0:/root\n")}, nil
-	case c.Purpose == "check which directories exist": // The source of a backup does, and the backup does not.
+	case "check which directories exist": // The source of a backup does, and the backup does not.
 		return engine.Output{Stdout: []byte("yes\n" + strings.Repeat("no\n", len(c.Argv)-5))}, nil
 	}
 	return h.Shell(ctx, c)

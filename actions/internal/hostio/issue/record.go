@@ -43,7 +43,8 @@ func UpdateRecord(ctx context.Context, h engine.Host) {
 	found = slices.DeleteFunc(found, func(f kube.Found) bool {
 		// The copy of the CA stands for kubelet.conf, which has no certificate of its own.
 		isKubeletConf := f.IsCopy() && f.Path == layout.Kubelet.Kubeconfig
-		return !(f.Renewable || isKubeletConf) || !IsModel(f)
+		isRecorded := f.Renewable || isKubeletConf
+		return !isRecorded || !IsModel(f)
 	})
 	if err != nil || len(found) == 0 {
 		return

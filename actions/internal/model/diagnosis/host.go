@@ -40,7 +40,8 @@ func (h Host) isDown() bool {
 	isRunning := len(certs.Unproven(h.Uses)) == 0
 	hasUselessCertificate := h.hasCertificate(func(c certs.Certificate) bool {
 		isLost := c.State == string(kube.Missing) || c.State == string(kube.Unreadable)
-		return c.Verdict().TakesDown(kube.APIServer, kube.Etcd) && !(isLost && isRunning)
+		isStillLoaded := isLost && isRunning
+		return c.Verdict().TakesDown(kube.APIServer, kube.Etcd) && !isStillLoaded
 	})
 	return hasUselessCertificate || h.Expiry.EtcdDown || h.isOutOfService()
 }
