@@ -1,6 +1,7 @@
 package sandbox
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -13,7 +14,10 @@ import (
 
 // An emulated program answers as the real one does, or says that the command is not emulated. A wrong answer would let
 // a step pass a rehearsal, and fail on a real master. So only the commands in this file run: any other operand, flag
-// or value of a flag is refused. Earlier releases run on this sandbox too, so nothing that they pass may be removed.
+// or value of a flag is refused. The function that runs a command can refuse more, such as a unit that it does not know.
+//
+// The tests of compatibility run earlier releases of Certbook against these programs. So keep a command or a flag even
+// if today's Certbook no longer uses it.
 
 // command is one thing that an emulated program can do.
 type command struct {
@@ -25,12 +29,18 @@ type command struct {
 // option is a flag of a command.
 type option struct {
 	name, short string
-	values      string // a regular expression, or isSwitch
+	values      string // a regular expression for the values that are emulated, or noValue
 }
 
 const (
-	isSwitch = "true" // The flag needs no value.
+	noValue  = "" // The flag is a switch, such as --quiet.
 	anyValue = ".+"
+
+	// switchedOn is the value that a switch has when it is given.
+	switchedOn = "true"
+
+	// userName has at least one character that is no digit. getent takes a number for a user's ID, which is not emulated.
+	userName = `\S*[^\s\d]\S*`
 
 	unitNames = `( [\w@:.-]+)+`
 )
@@ -42,8 +52,8 @@ var (
 	serverFlag     = option{"server", "s", "https://.+"}
 	timeoutFlag    = option{"request-timeout", "", `\d+[smh]?`}
 	rawFlag        = option{"raw", "", "/.*"}
-	quietFlag      = option{"quiet", "q", isSwitch}
-	noPagerFlag    = option{"no-pager", "", isSwitch}
+	quietFlag      = option{"quiet", "q", noValue}
+	noPagerFlag    = option{"no-pager", "", noValue}
 )
 
 // commands has the commands of each program. docs/reference/language.md lists those that are of use in a playbook.
@@ -55,7 +65,7 @@ var commands = map[string][]command{
 		{"kubeconfig user", []option{rootfsFlag, configFlag, {"client-name", "", anyValue}, {"org", "", anyValue}}, kubeconfigUser},
 	},
 	"kubectl": {
-		{"get (nodes|node|no)", []option{kubeconfigFlag, serverFlag, timeoutFlag, {"no-headers", "", isSwitch}}, getNodes},
+		{"get (nodes|node|no)", []option{kubeconfigFlag, serverFlag, timeoutFlag, {"no-headers", "", noValue}}, getNodes},
 		{"get", []option{kubeconfigFlag, serverFlag, timeoutFlag, rawFlag}, rawRequest},
 		{"create|replace", []option{kubeconfigFlag, serverFlag, timeoutFlag, rawFlag, {"validate", "", "false"}, {"filename", "f", "-"}}, rawRequest},
 	},
@@ -66,12 +76,12 @@ var commands = map[string][]command{
 	"systemctl": {
 		{"(start|stop|restart|try-restart|reload|reload-or-restart|try-reload-or-restart)" + unitNames, []option{quietFlag, noPagerFlag}, controlUnits},
 		{"is-active" + unitNames, []option{quietFlag, noPagerFlag}, isActive},
-		{`show [\w@:.-]+`, []option{noPagerFlag, {"property", "p", anyValue}, {"value", "", isSwitch}}, showUnit},
+		{`show [\w@:.-]+`, []option{noPagerFlag, {"property", "p", anyValue}, {"value", "", noValue}}, showUnit},
 		{"daemon-reload", nil, func(call) error { return nil }},
-		{"list-unit-files", []option{noPagerFlag, {"type", "t", "service"}, {"no-legend", "", isSwitch}, {"plain", "", isSwitch}}, listUnits},
+		{"list-unit-files", []option{noPagerFlag, {"type", "t", "service"}, {"no-legend", "", noValue}, {"plain", "", noValue}}, listUnits},
 	},
 	"getent": {
-		{`passwd \S*[^\s\d]\S*`, nil, lookUpUser}, // A number would be the ID of a user.
+		{"passwd " + userName, nil, lookUpUser},
 	},
 }
 
@@ -113,13 +123,14 @@ func (c *call) parse(candidate command, args []string) bool {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	for _, o := range candidate.flags {
+		accepted := cmp.Or(o.values, switchedOn) // --quiet=false is not emulated.
 		set.FuncP(o.name, o.short, "", func(value string) error {
 			c.flags[o.name] = append(c.flags[o.name], value)
-			valuesAreKnown = valuesAreKnown && matchesAll(o.values, value)
+			valuesAreKnown = valuesAreKnown && matchesAll(accepted, value)
 			return nil
 		})
-		if o.values == isSwitch {
-			set.Lookup(o.name).NoOptDefVal = isSwitch
+		if o.values == noValue {
+			set.Lookup(o.name).NoOptDefVal = switchedOn
 		}
 	}
 	err := set.Parse(args)

@@ -72,9 +72,11 @@ var answers = []answer{
 	{"systemctl try-restart haproxy && systemctl is-active -q haproxy", ``, 3},
 	{"systemctl start haproxy && systemctl show -p ActiveState haproxy", `ActiveState=active\n`, 0},
 	{"systemctl reload haproxy && systemctl show -p ActiveState haproxy --value", `active\n`, 0},
-	{"systemctl daemon-reload && systemctl restart kubelet && systemctl is-active absent kubelet", `inactive\nactive\n`, 0},
+	{"systemctl daemon-reload && systemctl restart kubelet && systemctl is-active proxy-exporter kubelet", `inactive\nactive\n`, 0},
 	{"systemctl reload kubelet", ``, 1},
-	{"systemctl restart kubelt 2>&1", `.*kubelt is not emulated.*`, 0},
+	{"systemctl restart containerd && systemctl is-active containerd", `active\n`, 0},
+	{"systemctl show -p LoadState,CanReload containerd", `LoadState=loaded\nCanReload=no\n`, 0},
+	{"systemctl show -p LoadState etcd", `LoadState=not-found\n`, 0},
 
 	{"getent passwd ops", `ops:x:\d+:\d+::/home/ops:/bin/sh\n`, 0},
 	{"getent passwd absent", ``, 2},
@@ -105,6 +107,7 @@ func TestCommandsAnswer(t *testing.T) {
 		"kubectl replace --raw /api/v1/nodes/m1 -f -" + asAdmin,
 		"crictl ps -a", "crictl ps -o yaml", "crictl logs ps", "crictl -r unix:///run/crio.sock ps", "crictl ps --runtime-endpoint " + runtimeEndpoint,
 		"systemctl is-enabled kubelet", "systemctl show kubelet", "systemctl show -p MainPID kubelet", "systemctl restart 'kube*'", "systemctl stop ../x",
+		"systemctl restart kubelett", "systemctl is-active sshd", "systemctl show -p ActiveState sshd", "systemctl stop containerd", "crictl ps --quiet=false",
 		"getent group root", "getent passwd", "getent passwd 0",
 	} {
 		stdout, stderr, status := shell(t, root, line)

@@ -12,11 +12,11 @@ import (
 	"strings"
 )
 
-// Of the units of a master, only the kubelet does anything. The others have a state, but no process. The
-// sandbox cannot know which units a site has, so it starts, stops and reloads any that it is asked to.
+// Of the units of a master, only the kubelet does anything. The others have a state, but no process. A master has the
+// sandbox's own units, and those with a file in /etc/systemd/system. Whether a real master has any other is not known.
 
-// usualUnits are running on every master. The examples of the manual use them.
-var usualUnits = []string{"kubelet", "haproxy", "keepalived"}
+// ownUnits are installed on every master. The examples of the manual use them.
+var ownUnits = []string{"containerd", "kubelet", "haproxy", "keepalived", idleUnit}
 
 const (
 	// unitLog has a line for each unit that was started, stopped or reloaded.
@@ -25,6 +25,9 @@ const (
 	// stopped is the content of the state file of a unit that does not run. Otherwise that file has the ID
 	// of the invocation, and the uptime at its start.
 	stopped = "stopped"
+
+	// idleUnit does not run until somebody starts it. All other units run since boot.
+	idleUnit = "proxy-exporter"
 )
 
 // unitState returns the name of a unit's state file, below the root of a master.
@@ -38,14 +41,17 @@ func unitsOf(c call) (units []string) {
 	return units
 }
 
-func isRunning(state string) bool { return state != "" && state != stopped }
+func canReload(unit string) bool { return unit != "kubelet" && unit != "containerd" }
+
+// errUnknownUnit is in the error for a unit that a master does not have.
+var errUnknownUnit = errors.New("this unit is not emulated; to try a unit of your own, first write its file to /etc/systemd/system")
 
 // listUnits is 'systemctl list-unit-files --no-legend'.
 func listUnits(c call) error {
 	if c.flag("no-legend") == "" {
 		return c.notEmulated()
 	}
-	for _, unit := range usualUnits {
+	for _, unit := range ownUnits {
 		fmt.Fprintf(c.out, "%s.service enabled enabled\n", unit)
 	}
 	return nil
@@ -60,7 +66,7 @@ func isActive(c call) error {
 			return err
 		}
 		word := "inactive"
-		if isRunning(state) {
+		if state != stopped {
 			word, answer = "active", nil
 		}
 		if c.flag("quiet") == "" {
@@ -86,20 +92,18 @@ func controlUnit(c call, unit string) error {
 	if err != nil {
 		return err
 	}
-	if state == "" {
-		fmt.Fprintf(c.errs, "systemctl (emulated): the unit %s is not emulated, so only a real master can tell whether it exists\n", unit)
-	}
-	canReload := unit != "kubelet"
-	keepsProcess := command == "start" || canReload && strings.Contains(command, "reload")
+	keepsProcess := command == "start" || canReload(unit) && strings.Contains(command, "reload")
 	switch {
+	case command == "stop" && unit == "containerd": // crictl would still answer.
+		return c.notEmulated()
 	case command == "stop":
 		err = write(root, unitState(unit), []byte(stopped), 0o600)
-	case command == "reload" && !canReload:
+	case command == "reload" && !canReload(unit):
 		return fmt.Errorf("job type reload is not applicable for unit %s.service", unit)
 	case command == "reload" && state == stopped:
 		return fmt.Errorf("%s.service is not active, cannot reload", unit)
 	case strings.HasPrefix(command, "try-") && state == stopped:
-	case !isRunning(state) || !keepsProcess:
+	case state == stopped || !keepsProcess:
 		err = startUnit(root, unit)
 	}
 	if err != nil {
@@ -113,18 +117,20 @@ func controlUnit(c call, unit string) error {
 	return cmp.Or(err, log.Close())
 }
 
-// readUnit returns the content of a unit's state file, or "" if there is no such unit. A unit that was never
-// controlled has run since boot, if it is a usual one or has a unit file.
+// readUnit returns the content of a unit's state file. A unit without that file has its state from boot.
 func readUnit(root, unit string) (string, error) {
 	state, err := os.ReadFile(filepath.Join(root, unitState(unit)))
 	if !errors.Is(err, fs.ErrNotExist) {
 		return string(state), err
 	}
 	_, err = os.Stat(filepath.Join(root, "etc/systemd/system", unit+".service"))
-	if err == nil || slices.Contains(usualUnits, unit) {
+	switch {
+	case unit == idleUnit:
+		return stopped, nil
+	case err == nil || slices.Contains(ownUnits, unit):
 		return strings.Repeat("0", 32) + " 1", nil
 	}
-	return "", nil
+	return "", fmt.Errorf("%s: %w", unit, errUnknownUnit)
 }
 
 func startUnit(root, unit string) error {
@@ -154,7 +160,9 @@ func showUnit(c call) error {
 		return c.notEmulated()
 	}
 	properties, err := propertiesOf(c.root, unitsOf(c)[0])
-	if err != nil {
+	// Certbook reads LoadState to learn whether this master has a unit, such as etcd. The sandbox can answer that.
+	asksWhetherItExists := errors.Is(err, errUnknownUnit) && slices.Contains(wanted, "LoadState")
+	if err != nil && !asksWhetherItExists {
 		return err
 	}
 	for _, name := range knownProperties {
@@ -169,15 +177,16 @@ func showUnit(c call) error {
 	return nil
 }
 
-// propertiesOf returns the knownProperties of a unit that are not empty.
+// propertiesOf returns the knownProperties of a unit that are not empty. With errUnknownUnit, they are those of a
+// unit that systemd cannot find.
 func propertiesOf(root, unit string) (map[string]string, error) {
 	p := map[string]string{"NRestarts": "0", "ExecMainStartTimestampMonotonic": "0", "LoadState": "not-found", "ActiveState": "inactive", "SubState": "dead", "CanReload": "no"}
 	state, err := readUnit(root, unit)
-	if state == "" {
+	if err != nil {
 		return p, err
 	}
 	p["LoadState"], p["UnitFileState"] = "loaded", "enabled"
-	if unit != "kubelet" {
+	if canReload(unit) {
 		p["CanReload"] = "yes"
 	}
 	if state == stopped {

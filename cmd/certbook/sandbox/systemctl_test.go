@@ -12,6 +12,7 @@ import (
 
 func TestSystemctlControlsUnits(t *testing.T) {
 	root := t.TempDir()
+	require.NoError(t, write(root, unitLog, nil, 0o600))
 	run := func(line string) (string, error) {
 		var out strings.Builder
 		err := call{root: root, args: strings.Fields(line), out: &out, errs: io.Discard}.run("systemctl")
@@ -23,6 +24,9 @@ func TestSystemctlControlsUnits(t *testing.T) {
 		return out
 	}
 	require.Contains(t, must("show -p LoadState -- registry"), "LoadState=not-found")
+	_, err := run("reload registry")
+	require.ErrorIs(t, err, errUnknownUnit)
+	require.NoError(t, write(root, "etc/systemd/system/registry.service", nil, 0o600))
 	must("reload registry.service")
 	started := must("show -p ActiveState,InvocationID registry")
 	require.Contains(t, started, "ActiveState=active")
@@ -34,7 +38,7 @@ func TestSystemctlControlsUnits(t *testing.T) {
 
 	require.Equal(t, "active\n", must("is-active haproxy"))
 	must("stop haproxy")
-	_, err := run("reload haproxy")
+	_, err = run("reload haproxy")
 	require.ErrorContains(t, err, "not active")
 
 	log, err := os.ReadFile(filepath.Join(root, unitLog))
