@@ -54,6 +54,9 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
 		for _, note := range plan.NotApplied {
 			warnings = slices.DeleteFunc(warnings, func(text string) bool { return text == note.Line() })
 		}
+		for _, note := range docs.BackupNotes() {
+			j.cluster.noticeOnce(display.Line(note.Line()))
+		}
 	}
 	j.warn(warnings...)
 	return j.continued(plan)

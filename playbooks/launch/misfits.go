@@ -36,22 +36,35 @@ func (j *Job) withoutMisfits(docs *documents.Loaded, m mode) *documents.Loaded {
 	if j.cluster.opt.Notices == io.Discard { // A warning is only given once, so a trial must not use it up.
 		return fitting
 	}
+	if j.cluster.opt.Lint {
+		j.warnOncePerStep(slices.Concat(misfits, j.misfitsElsewhere()))
+		return fitting
+	}
 	for _, misfit := range misfits {
 		j.warn(misfit.Warning())
+		if misfit.IsCleanup {
+			j.warn(display.Message("the clean-up in the step %s will not happen; if another step drains a node or stops something, you must undo that by hand",
+				misfit.Step))
+		}
 	}
 	return fitting
 }
 
 // warnOfMisfitsElsewhere lets a renewal name the steps that other playbooks would leave out, long before these are
-// needed. Lint prints a line for each playbook, and a plan or a run only one for each step.
+// needed.
 func (j *Job) warnOfMisfitsElsewhere() {
-	if j.BasedOn() != advice.Renew || j.cluster.opt.isMending {
-		return
+	if j.BasedOn() == advice.Renew && !j.cluster.opt.isMending {
+		j.warnOncePerStep(j.misfitsElsewhere())
 	}
-	misfits := j.misfitsElsewhere()
+}
+
+// warnedStep is the key with which a cluster remembers that it has warned of a step.
+type warnedStep string
+
+// warnOncePerStep prints one warning for each step, with all playbooks that it does not fit and the first reason.
+func (j *Job) warnOncePerStep(misfits []documents.Misfit) {
 	for _, misfit := range misfits {
-		if j.cluster.opt.Lint {
-			j.warn(misfit.Warning())
+		if _, again := j.cluster.noticed.LoadOrStore(warnedStep(misfit.Step), true); again {
 			continue
 		}
 		var playbooks []string
@@ -60,7 +73,7 @@ func (j *Job) warnOfMisfitsElsewhere() {
 				playbooks = append(playbooks, other.Playbook)
 			}
 		}
-		j.warn(display.Message("the step %s does not fit these playbooks, so a repair with them would run without it: %s; 'certbook lint' with the same flags says why",
-			misfit.Step, strings.Join(playbooks, ", ")))
+		j.warn(display.Message("the step %s does not fit these playbooks, so a repair with them would run without it: %s; in %s: %s",
+			misfit.Step, strings.Join(playbooks, ", "), misfit.Playbook, misfit.Problem))
 	}
 }

@@ -50,9 +50,34 @@ insert:
 	require.Equal(t, "restore-ca", nodetest.Text(t, s.Dir+"/m2/srv/last"), "the other steps have run")
 
 	run := regexp.MustCompile(`run (\S+): ok`).FindStringSubmatch(renewal)[1]
-	_, _, stderr := clitest.Certbook(t, "rollback", run, "--run-dir", s.Runs)
+	code, _, stderr := clitest.Certbook(t, "rollback", run, "--run-dir", s.Runs, "--force")
+	require.Equal(t, 2, code, stderr)
+	require.Regexp(t, `(?s)apiserver.*to take these steps, add --yes`, stderr, "without a terminal, it shows its plan")
 	require.Contains(t, stderr, "rollback runs without the step old")
 	require.Equal(t, 1, strings.Count(stderr, "runs without"))
+}
+
+func TestRunWithoutAStepIsResumed(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewCustomized(t)
+	nodetest.Put(t, s.Site, `version: 1
+insert:
+- at: always_after_host
+  steps:
+  - {id: unfit, action: write-file, with: {dest: /srv/unfit, text: "${steps.backup_kubernetes.path}"}}
+  - {id: fit, action: write-file, with: {dest: /srv/fit, text: "${change.playbook}"}}
+`, 0o600)
+	killed := s.Exits(t, -1, "certbook-cut", "kill", "step-started m1/trust_restart", "run", "rotate-ca", "-i", s.Inventory, "-f", s.Site, "--set", "stage=trust", "--yes")
+	require.NoFileExists(t, s.Dir+"/m3/srv/fit")
+	resumed := s.Exits(t, 3, "certbook", "resume", "--yes") // The later stages remain.
+	for _, output := range []string{killed, resumed} {
+		require.Contains(t, output, "rotate-ca runs without the step unfit")
+		require.Contains(t, output, "the clean-up in the step unfit will not happen")
+	}
+	for _, master := range clitest.SandboxMasters {
+		require.Equal(t, "rotate-ca", nodetest.Text(t, s.Dir+"/"+master+"/srv/fit"))
+		require.NoFileExists(t, s.Dir+"/"+master+"/srv/unfit")
+	}
 }
 
 func TestPlanGivesReasonsForForcedSteps(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 
 	"certbook/cmd/certbook/advice"
 	"certbook/engine/history"
+	"certbook/engine/report"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 
@@ -93,5 +94,27 @@ func rollback(ctx context.Context, std streams, docs documents, opt options, nam
 		return advice.Untrusted(err)
 	}
 	l.Job = l.Decide(done, nil)
+	if !l.yes && !std.terminal() {
+		return l.showPlanAndRefuse(ctx)
+	}
 	return l.run(ctx)
+}
+
+// showPlanAndRefuse ends a rollback that nobody can confirm. It prints the plan, because 'certbook plan' does not know
+// the run that is to be undone.
+func (l job) showPlanAndRefuse(ctx context.Context) error {
+	rep, err := l.dryRun(ctx)
+	if err != nil {
+		return err
+	}
+	if rep.Outcome == launch.Interrupted { // It has not seen everything.
+		return l.outcome(rep)
+	}
+	std := l.prompts.std
+	report.Plan(std.err, rep.Report, std.style(std.err, l.verbose))
+	l.prompts.out.Warned(rep.Report)
+	if rep.Err != nil {
+		return l.failedPlan(rep, display.Message("the run was not started"))
+	}
+	return usageError{display.Errorf("no terminal to ask for confirmation; to take these steps, add --yes")}
 }

@@ -54,8 +54,8 @@ func (c *Cache) parseOverlay(src *schema.Source) (*schema.Overlay, error) {
 	return c.overlays.get(key, func() (*schema.Overlay, error) { return schema.ParseOverlay(src) })
 }
 
-// isFirstTrial reports whether no earlier cluster has had the same overlays.
-func (c *Cache) isFirstTrial(overlays []*schema.Overlay) bool {
+// markAsExamined records that a set of overlays is examined with all playbooks, and reports whether that is new.
+func (c *Cache) markAsExamined(overlays []*schema.Overlay) (isNew bool) {
 	if c == nil {
 		return true
 	}

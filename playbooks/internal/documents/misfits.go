@@ -9,6 +9,7 @@ import (
 	"certbook/playbooks"
 	"certbook/schema"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // A step at a place goes into every playbook, but it may read a step or a variable that only some of them have. A site
@@ -16,10 +17,11 @@ import (
 
 // Misfit is a step at a place that cannot be compiled with a playbook.
 type Misfit struct {
-	Playbook string
-	Step     string // its id in the overlay
-	IsGuard  bool
-	Problem  string // the first error, with its position
+	Playbook  string
+	Step      string // its id in the overlay
+	IsGuard   bool   // It can keep a run from changing hosts, as confirm and maintenance-window do.
+	IsCleanup bool   // It stands at always_after_host, as an uncordon does.
+	Problem   string // the first error, with its position
 }
 
 // Warning says that the playbook runs without the step.
@@ -35,7 +37,11 @@ func (m Misfit) Warning() string {
 // that the step reads, in an included file, or in another overlay.
 func (l *Loaded) WithoutMisfits() (*Loaded, []Misfit) {
 	steps := l.stepsAtPlaces()
-	if len(steps) == 0 || l.Validate() == nil || l.without(steps).Validate() != nil {
+	if len(steps) == 0 || l.Validate() == nil { // Nothing needs to be left out.
+		return l, nil
+	}
+	hasOtherErrors := l.without(steps).Validate() != nil
+	if hasOtherErrors {
 		return l, nil
 	}
 	var misfits []Misfit
@@ -43,17 +49,29 @@ func (l *Loaded) WithoutMisfits() (*Loaded, []Misfit) {
 	for i, step := range steps { // Each step is tried with the earlier ones that fit, since it may read their results.
 		if err := l.without(slices.Concat(leftOut, steps[i+1:])).Validate(); err != nil {
 			leftOut = append(leftOut, step)
-			misfits = append(misfits, Misfit{Playbook: l.Playbook.Name.Value, Step: step.ID.Value, IsGuard: isGuard(step), Problem: firstLine(err)})
+			misfits = append(misfits, Misfit{
+				Playbook: l.Playbook.Name.Value, Step: step.ID.Value, Problem: describeProblem(err),
+				IsGuard: isGuard(step), IsCleanup: hasStep(l.stepsAt(schema.AlwaysAfterHost), step),
+			})
 		}
 	}
 	return l.without(leftOut), misfits
 }
 
-func firstLine(err error) string {
-	if first, ok := errors.AsType[*schema.Diagnostic](err); ok {
-		return first.Line()
+// namesBackupStep matches the compiler's messages about the steps in which a renewal makes its backups.
+var namesBackupStep = lazy.Regexp(`step "backup_(kubernetes|pki)"`)
+
+// describeProblem returns the first error of a step. The compiler's advice to move the step does not help if it reads
+// a backup step, so that is replaced.
+func describeProblem(err error) string {
+	first, ok := errors.AsType[*schema.Diagnostic](err)
+	if !ok {
+		return err.Error()
 	}
-	return err.Error()
+	if namesBackupStep().MatchString(first.Message) {
+		first = &schema.Diagnostic{Pos: first.Pos, Message: display.Message("it reads a backup step of renew; use change.backup for the path of the backup")}
+	}
+	return first.Line()
 }
 
 // FitRenewal reports whether a renewal can compile all of these steps. If it cannot, a step simply has a mistake.
@@ -70,9 +88,10 @@ func (l *Loaded) FitRenewal(misfits []Misfit) bool {
 }
 
 // MisfitsElsewhere returns the steps at places that do not fit the other shipped playbooks. A playbook that cannot run
-// on this inventory anyway has none. Of the clusters that share a cache and their overlays, only the first is examined.
+// on this inventory anyway has none.
 func (l *Loaded) MisfitsElsewhere() (misfits []Misfit) {
-	if !l.usesPlaces() || !l.cache.isFirstTrial(l.written) {
+	// This is slow, so it is only done for the first of a fleet's clusters that have the same overlay files.
+	if !l.usesPlaces() || !l.cache.markAsExamined(l.written) {
 		return nil
 	}
 	cache := &Cache{}
@@ -92,6 +111,7 @@ func (l *Loaded) MisfitsElsewhere() (misfits []Misfit) {
 func (l *Loaded) forPlaybook(name string, cache *Cache) (*Loaded, error) {
 	r := l.request
 	r.Playbook, r.Limit, r.Cache, r.AnyVariables = name, "", cache, true
+	// An overlay of -f must fit its playbook as a whole. Of one that the inventory names, a playbook takes what fits.
 	r.Overlays, r.SiteOverlays = nil, slices.Concat(r.SiteOverlays, r.Overlays)
 	r.Notice = func(...string) {}
 	other, err := Load(r)
@@ -102,10 +122,16 @@ func (l *Loaded) forPlaybook(name string, cache *Cache) (*Loaded, error) {
 	return other, nil
 }
 
+// allOverlays returns the overlays that the inventory names or its variables turn on (site), and then those of -f.
+func (l *Loaded) allOverlays() []*schema.Overlay { return slices.Concat(l.site, l.overlays) }
+
 // stepsAtPlaces returns the steps at the places that the playbook has, in the order in which a run reaches them.
-func (l *Loaded) stepsAtPlaces() (steps []schema.Step) {
-	book := withFitting(l.Playbook, slices.Concat(l.site, l.overlays))
-	for _, place := range schema.PlaceNames() {
+func (l *Loaded) stepsAtPlaces() []schema.Step { return l.stepsAt(schema.PlaceNames()...) }
+
+// stepsAt returns the steps at those of some places that the playbook has.
+func (l *Loaded) stepsAt(places ...string) (steps []schema.Step) {
+	book := withFitting(l.Playbook, l.allOverlays())
+	for _, place := range places {
 		for _, placed := range book.Placed {
 			if placed.At.Value == place && book.HasPlace(place) {
 				steps = append(steps, placed.Steps...)
@@ -120,13 +146,17 @@ func (l *Loaded) stepsAtPlaces() (steps []schema.Step) {
 // these, and their values may be what does not fit.
 func (l *Loaded) without(steps []schema.Step) *Loaded {
 	all := maps.Clone(l.set)
-	for _, overlay := range slices.Concat(l.site, l.overlays) {
+	for _, overlay := range l.allOverlays() {
 		all = lastWins(overlay.Vars, all)
 	}
-	ofSteps, ofOthers := usedBy(textsOfArguments(steps), all), usedBy(l.textsOfSteps(steps), all)
+	readBySteps, readByOthers := usedBy(textsOfArguments(steps), all), usedBy(l.textsOfSteps(steps), all)
 	withoutTheirs := func(vars map[string]schema.Value) map[string]schema.Value {
 		vars = maps.Clone(vars)
-		maps.DeleteFunc(vars, func(name string, _ schema.Value) bool { return ofSteps[name].Node != nil && ofOthers[name].Node == nil })
+		maps.DeleteFunc(vars, func(name string, _ schema.Value) bool {
+			_, stepsReadIt := readBySteps[name]
+			_, othersReadIt := readByOthers[name]
+			return stepsReadIt && !othersReadIt
+		})
 		return vars
 	}
 	reduce := func(overlays []*schema.Overlay) (reduced []*schema.Overlay) {
@@ -159,11 +189,27 @@ func withDisabled(overlay schema.Overlay, steps []schema.Step) *schema.Overlay {
 		}
 		overlay.Insert[i].Steps = inserted
 	}
+	// A patch could bring back what does not fit, so those of the disabled steps are dropped. A shipped overlay knows no
+	// steps of the user: its patch is for a step of the playbook that happens to have the same id, and stays.
 	overlay.Steps = slices.DeleteFunc(slices.Clone(overlay.Steps), func(patch schema.StepPatch) bool {
 		changesOne := slices.ContainsFunc(steps, func(step schema.Step) bool { return step.ID.Value == patch.ID.Value })
 		return changesOne && !IsShipped(overlay.Source)
 	})
 	return &overlay
+}
+
+var readsBackup = lazy.Regexp(`\bchange\??\.backup\b`)
+
+// BackupNotes returns a note for each step at a place that has change.backup in its arguments.
+func (l *Loaded) BackupNotes() (notes []*schema.Diagnostic) {
+	for _, step := range l.stepsAtPlaces() {
+		if readsBackup().MatchString(fmt.Sprint(step.With, step.Each)) {
+			notes = append(notes, &schema.Diagnostic{Pos: step.ID.Pos, Message: display.Message(
+				"the step %s is skipped where no backup is made, as in a repair that only restores ca.crt, unless it compares change.backup itself, or only judges, prints or asks",
+				step.ID.Value)})
+		}
+	}
+	return notes
 }
 
 // hasStep reports whether a list has the step that stands at the same position of a document.
@@ -173,7 +219,7 @@ func hasStep(steps []schema.Step, step schema.Step) bool {
 
 // textsOfSteps returns the texts in which the playbook, the inventory and all steps but some name variables.
 func (l *Loaded) textsOfSteps(except []schema.Step) []string {
-	book := withFitting(l.Playbook, slices.Concat(l.site, l.overlays))
+	book := withFitting(l.Playbook, l.allOverlays())
 	steps := slices.DeleteFunc(slices.Concat(book.Steps(), l.stepsAtPlaces()), func(step schema.Step) bool { return hasStep(except, step) })
 	return slices.Concat(textsOf(l.Playbook), textsOfArguments(steps), []string{string(l.Inventory.Source.Data)})
 }
