@@ -252,7 +252,7 @@ func (c Certificate) Verdict() catalog.Verdict {
 		seen.Fault = catalog.Misfit // The counts of the check say whether peers refuse it.
 	}
 	if c.External {
-		seen.SigningKey = catalog.Outside
+		seen.KeyOfCA = catalog.Outside
 	}
 	return catalog.Judge(row, seen, catalog.Site{})
 }

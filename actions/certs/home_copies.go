@@ -128,7 +128,7 @@ func (a *CheckExpiry) emptyCopyOfRoot(layout kube.Layout, copies []engine.File, 
 		return nil
 	}
 	what := display.Message("%s is empty, so root's kubectl knows no cluster", file)
-	return []engine.Finding{engine.Finding{Code: codes.CertificateUnreadable, What: what, Renewal: true}.With(advice.Run(advice.Renew))}
+	return []engine.Finding{engine.Finding{Code: codes.CertificateUnreadable, What: what}.With(advice.Run(advice.Renew))}
 }
 
 func expiresOn(c *x509.Certificate, now time.Time) string {

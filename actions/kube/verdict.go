@@ -23,7 +23,7 @@ func (l Layout) Judge(f Found, state State, site catalog.Site) catalog.Verdict {
 		IsRead:         l.isRead(f.Path),
 		HasOtherIssuer: hasOtherIssuer(f),
 		IsObstructed:   l.obstruction(f).Err != "",
-		SigningKey:     l.placeOfSigningKey(f),
+		KeyOfCA:        l.placeOfSigningKey(f),
 	}, site)
 }
 

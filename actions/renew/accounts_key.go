@@ -6,7 +6,6 @@ import (
 
 	"certbook/actions/internal/hostio/age"
 	"certbook/actions/internal/hostio/credentials"
-	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -14,7 +13,7 @@ import (
 	"certbook/schema/display"
 )
 
-// refuseUnknownAccountsKey returns an error if sa.key has changed under a running API server, and the other masters
+// refuseUnknownAccountsKey returns an error if sa.key has changed under a running API server, and another master
 // would refuse the tokens that the new key signs. A renewal would restart the API server onto that key.
 func refuseUnknownAccountsKey(ctx context.Context, p engine.Probe, layout kube.Layout) error {
 	key, exists := layout.File(trust.AccountsKey(layout))
@@ -31,9 +30,8 @@ func refuseUnknownAccountsKey(ctx context.Context, p engine.Probe, layout kube.L
 	}
 	own, err := credentials.Read(ctx, p)
 	peers, _ := credentials.Peers(ctx, p, false) // A master that cannot be read refuses nothing.
-	peers = slices.DeleteFunc(peers, func(peer pki.Credentials) bool { return !peer.VerifiesTokens() })
-	if err != nil || len(peers) == 0 || slices.ContainsFunc(peers, own.TokensAreAcceptedBy) {
+	if err != nil || !slices.ContainsFunc(peers, own.TokensAreRefusedBy) {
 		return err
 	}
-	return display.Errorf("%s has changed since kube-apiserver has loaded it, and no other master trusts the new key; 'certbook repair' puts back the right one", key.Path)
+	return display.Errorf("%s has changed since kube-apiserver has loaded it, and another master does not trust the new key; 'certbook repair' puts back the right one", key.Path)
 }

@@ -222,7 +222,7 @@ func TestLostAdminConfGetsItsLoadBalancerBack(t *testing.T) {
 			want = "https://" + ownAddress + ":6443"
 		}
 		require.Equal(t, want, chosen.server, source)
-		require.Equal(t, source != "the record", strings.Contains(strings.Join(chosen.warnings, ""), "gets the server "+want), source)
+		require.Contains(t, strings.Join(chosen.warnings, ""), "gets the server "+want, source)
 	}
 }
 

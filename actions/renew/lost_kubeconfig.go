@@ -79,8 +79,9 @@ func (facts hostFacts) findCluster(ctx context.Context, file string, ca []*x509.
 	chosen.server = cmp.Or(own.server, first, usualServer(facts.layout, master, file))
 	chosen.cas = firstBundle(clues, ca, servedAs(master, chosen.server))
 
-	// The components of a master all use one server, so their other files are as good as the record.
-	hasGoodSource := recorded.server != "" || usersOf(file) == components && len(servers) > 0
+	// The components of a master all use one server, so their other files are as good as the record. People edit their
+	// kubeconfigs between two runs, so the record of such a file may be out of date.
+	hasGoodSource := recorded.server != "" && usersOf(file) != people || usersOf(file) == components && len(servers) > 0
 	isCertain := hasGoodSource && !slices.ContainsFunc(clues, chosen.differsFrom)
 	if own.server == "" && !isCertain {
 		change := engine.Command{Argv: []string{"kubectl", "--kubeconfig", file, "config", "set-cluster", "kubernetes", "--server", "URL"}}

@@ -119,7 +119,9 @@ func (r *repair) look(ctx context.Context, ctl Control) (*Result, error) {
 	taken := mapped(r.Steps, func(s TakenStep) *engine.Report { return s.Result.Report })
 	r.site.adviserOf(check).DiagnoseForRepair(rep, r.site.cluster.allRuns(), taken)
 	for i, step := range rep.Route {
-		rep.Route[i].Advice = r.withOwnFlags(step.Advice)
+		if isChoiceForCluster := !step.IsAutomatic() && step.Advice.Runs(advice.Restore); !isChoiceForCluster {
+			rep.Route[i].Advice = r.withOwnFlags(step.Advice)
+		}
 	}
 	r.Check = check
 	return check, nil

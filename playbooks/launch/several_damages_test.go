@@ -27,7 +27,7 @@ func TestRenewalDoesNotRestartOntoUnknownAccountsKey(t *testing.T) {
 		plan, err := job.Check(t.Context(), "", Control{Undiagnosed: true})
 		require.NoError(t, err)
 		if isRefused {
-			require.ErrorContains(t, plan.Err, "no other master trusts the new key")
+			require.ErrorContains(t, plan.Err, "another master does not trust the new key")
 		} else {
 			require.Equal(t, Due, plan.Outcome, "the same key was only written again")
 		}
@@ -122,7 +122,7 @@ func TestHostsThatRunsCannotChange(t *testing.T) {
 			runs: "renew", advice: "give it a name of its own",
 		},
 		"everything has expired, and the limit has one master": {
-			limit: "m1", arrange: expireMasters, advice: "because m2, m3 must be repaired too",
+			limit: "m1", arrange: expireMasters, advice: "because it needs m2, m3 too",
 		},
 		"everything has expired, and the limit has most masters": {
 			limit: "m1,m2", arrange: expireMasters, runs: "recover m1,m2",
@@ -133,10 +133,18 @@ func TestHostsThatRunsCannotChange(t *testing.T) {
 				c.hosts["m1"].Delete(configDir + "scheduler.conf")
 				c.hosts["m3"].Put(pkiDir+"ca.crt", nil)
 			},
-			advice: "because m3 must be repaired too",
+			advice: "because it needs m3 too",
 		},
 		"sa.key is wrong, and a master beyond the limit has the right one": {
 			limit: "m2,!m3", off: "m3", arrange: replaceAccountsKey, runs: "restore-ca m2,!m3",
+		},
+		"two masters have lost sa.key, and the limit leaves out the third": {
+			limit: "!m1",
+			arrange: func(c *trial) {
+				c.hosts["m2"].Delete(pkiDir + "sa.key")
+				c.hosts["m3"].Delete(pkiDir + "sa.key")
+			},
+			advice: "because it needs m1 too",
 		},
 		"sa.key has changed, and no other master can be read": {
 			limit: "!m1,!m3", off: "m1 m3", arrange: replaceAccountsKey, advice: "start another master",

@@ -33,5 +33,5 @@ func TestKoreanRecovery(t *testing.T) {
 	code, stdout, stderr = clitest.Certbook(t, "run", "recover", "-i", box.Inventory(), "--lang", "ko", "--yes", "--run-dir", t.TempDir())
 	require.Zero(t, code, stderr)
 	require.Regexp(t, `^실행 \S+: 정상, 호스트 3대, \d+초 소요\n  갱신 +인증서 33개, \d{4}년 \d+월 \d+일까지 유효\n`, stdout)
-	require.Regexp(t, `\n  다음 갱신  \d{4}년 \d+월 \d+일부터\n$`, stdout)
+	require.Regexp(t, `\n  다음 +\d{4}년 \d+월 \d+일부터 갱신이 필요합니다\n$`, stdout)
 }

@@ -31,7 +31,14 @@ func TestFramesOfLongCommands(t *testing.T) {
 		return s.prose()
 	}
 	const inventory = "--inventory=inventory.yaml"
-	run(4, "check", inventory)
+	for _, args := range [][]string{{"check", inventory}, {"repair", inventory, "--dry-run"}} {
+		release := e.holdUpChecks()
+		s := e.onTerminal(args...)
+		s.written.Waits(t, "\x1b[?7lcheck") // This is how a frame of a check begins.
+		release()
+		require.Equal(t, 4, s.ends())
+		seen = append(seen, s.requireFrames()...)
+	}
 	run(0, "plan", "recover", inventory)
 	require.Contains(t, run(0, "repair", inventory, "--yes"), "next renewal is due on")
 
@@ -54,6 +61,15 @@ insert:
 	renewed := run(0, "run", inventory, "--yes", "--limit", "m1", "--set", "force=true", "--set", "names=[front-proxy-client]")
 	run(0, "rollback", regexp.MustCompile(`\d{8}T\d{6}Z-\w+`).FindString(renewed), "--yes")
 	require.Subset(t, seen, []string{"check", "recover", "renew"})
+}
+
+// holdUpChecks lets the systemctl of m1 wait until release is called. A check would otherwise end before its first frame.
+func (e emergency) holdUpChecks() (release func()) {
+	program, hold := filepath.Join(e.dir, "m1/usr/bin/systemctl"), filepath.Join(e.TempDir(), "hold")
+	nodetest.Put(e.T, hold, "", 0o600)
+	wait := fmt.Sprintf("\nwhile [ -e '%s' ]; do sleep 0.05; done\n", hold)
+	nodetest.Put(e.T, program, strings.Replace(nodetest.Text(e.T, program), "\n", wait, 1), 0o755)
+	return func() { require.NoError(e, os.Remove(hold)) }
 }
 
 // TestRepairKeepsRequestsOfWorkersWithItsRuns only loads the step for a worker, whose kubelet the sandbox cannot start.

@@ -8,13 +8,13 @@ type Seen struct {
 	Fault Fault
 
 	// These say what the host's configuration makes of the row.
-	Optional bool // A healthy host may lack the file.
-	Vital    bool // Its reader is of no use without it.
-	IsRead   bool // A manifest names it.
+	Optional bool // A healthy host may lack the file, as an upgraded cluster lacks super-admin.conf.
+	IsRead   bool // A manifest names it, so a process exits at its start if the file is missing.
+	Vital    bool // That process is also of no use once peers refuse the file, as etcd is without its peer certificate.
 
 	HasOtherIssuer bool // Somebody else than kubeadm, the kubelet or Certbook provides the file.
 	IsObstructed   bool // Something that cannot be overwritten is in its place, such as a link to a disk that is gone.
-	SigningKey     Place
+	KeyOfCA        Place
 }
 
 // State is the state of a file at some time. Package kube explains the values.
@@ -76,7 +76,7 @@ type Maker int
 
 // The makers of files.
 const (
-	Nobody        Maker = iota // The file is fine.
+	NoneNeeded    Maker = iota // The file is fine.
 	ThisHost                   // kubeadm, Certbook or the kubelet makes it on its own host.
 	AnotherMaster              // Another master signs it, or has a copy.
 	OutsideCA                  // A run writes a request, which the owner of the CA signs.
@@ -122,8 +122,8 @@ func Judge(row Row, seen Seen, site Site) Verdict {
 	}
 	v.Obstacle = obstacleFor(row, seen, site, v.IsDamaged)
 	v.Maker = makerOf(row, seen, v)
-	followsCA := row.Form == Authority || row.Form == CopyOfCA && !v.IsDamaged
-	v.ByRenewal = v.Maker != Person && !followsCA
+	needsPlaybookOfCAs := row.Form == Authority || row.Form == CopyOfCA && !v.IsDamaged // A sound copy ends with its CA.
+	v.ByRenewal = v.Maker != Person && !needsPlaybookOfCAs
 	v.Effect = effectOf(row, seen)
 	return v
 }
@@ -140,9 +140,10 @@ func mayBeMissing(row Row, seen Seen, site Site) bool {
 // obstacleFor says why no run can replace a file that needs it.
 func obstacleFor(row Row, seen Seen, site Site, isDamaged bool) Obstacle {
 	isGenerated := site.Missing == "" || site.Missing == "generate" || !row.IsRenewedByKubeadm()
-	// The successor of a certificate that only needs new dates can be requested. A CA is the other way round: another
-	// master has a copy of a damaged one, but only its key can give it new dates.
-	needsKey := isDamaged != (row.Form == Authority)
+	needsKey := isDamaged // The successor of a certificate that only needs new dates can be requested.
+	if row.Form == Authority {
+		needsKey = !isDamaged // Another master has a copy of a damaged CA, but only its key can give it new dates.
+	}
 	switch {
 	case seen.IsObstructed:
 		return InTheWay
@@ -150,7 +151,7 @@ func obstacleFor(row Row, seen Seen, site Site, isDamaged bool) Obstacle {
 		return Constraint
 	case seen.HasOtherIssuer:
 		return OtherIssuer
-	case needsKey && seen.SigningKey == Outside:
+	case needsKey && seen.KeyOfCA == Outside:
 		return NoSigningKey
 	case seen.State == Missing && !isGenerated:
 		return NotGenerated
@@ -164,9 +165,9 @@ func makerOf(row Row, seen Seen, v Verdict) Maker {
 	switch {
 	case v.Obstacle != NoObstacle:
 		return Person
-	case isShared && v.IsDamaged, seen.SigningKey == OnOtherMaster:
+	case isShared && v.IsDamaged, seen.KeyOfCA == OnOtherMaster:
 		return AnotherMaster
-	case seen.SigningKey == Outside:
+	case seen.KeyOfCA == Outside:
 		return OutsideCA
 	}
 	return ThisHost
@@ -187,7 +188,7 @@ func effectOf(row Row, seen Seen) Effect {
 }
 
 // IsFine reports whether the file needs nothing.
-func (v Verdict) IsFine() bool { return v.Maker == Nobody }
+func (v Verdict) IsFine() bool { return v.Maker == NoneNeeded }
 
 // Stops reports whether the file stops one of some processes, now or at its next start.
 func (v Verdict) Stops(processes ...string) bool {

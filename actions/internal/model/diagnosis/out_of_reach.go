@@ -6,7 +6,6 @@ import (
 	"certbook/actions/certs"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
-	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -113,7 +112,10 @@ func concernsFilesOfHost(f engine.Finding, fix advice.Advice) bool {
 // The other hosts are mended first if that is possible.
 func (p *planner) stepBeforeRuns(h Host, f engine.Finding) step {
 	if ownAdvice(f).HasCommand() {
-		f = h.Findings[max(0, slices.IndexFunc(h.Findings, keepsRunsAway))] // markHosts puts any other reason first.
+		f = h.Findings[0] // markHosts has put the reason first, unless that is a finding of the check.
+		if i := slices.IndexFunc(h.Findings, keepsRunsAway); i >= 0 {
+			f = h.Findings[i]
+		}
 	}
 	if h.isCheckedMaster() && p.isIndispensable(h) {
 		return forPerson(removeObstacles, ownAdvice(f), h.Name)
@@ -121,10 +123,13 @@ func (p *planner) stepBeforeRuns(h Host, f engine.Finding) step {
 	return forPerson(byHand, ownAdvice(f), h.Name)
 }
 
+// needsRestoration reports whether a CA or sa.key of a master is damaged, or is not that of the cluster.
+func (c *cluster) needsRestoration(master Host) bool { return !c.verdicts[master.Name].Mend.IsZero() }
+
 // isIndispensable reports whether the runs of the route fail because they cannot change a master.
 func (c *cluster) isIndispensable(master Host) bool {
 	hasOtherCAs := func(other Host) bool { return other.isCheckedMaster() && other.Expiry.CAs != master.Expiry.CAs }
-	if !c.verdicts[master.Name].Mend.IsZero() && slices.ContainsFunc(c.hosts, hasOtherCAs) {
+	if c.needsRestoration(master) && slices.ContainsFunc(c.hosts, hasOtherCAs) {
 		return true // No run signs anything while the masters disagree about their CAs.
 	}
 	changeable := c.namesOf(func(h Host) bool { return h.isCheckedMaster() && !h.awaitsPerson })
@@ -134,34 +139,40 @@ func (c *cluster) isIndispensable(master Host) bool {
 // keepsQuorum reports whether etcd has a quorum during and after the runs of the route, although the masters that those
 // cannot change stay as they are. A master beyond --limit that could not be read is left to the gates of the run.
 func (c *cluster) keepsQuorum() bool {
-	etcd := pki.Servers{Valid: c.excluded() - len(c.beyondLimit), Unchecked: len(c.unreachable()) + len(c.empty())}
+	masters, down := c.leftOut(), len(c.unreachable())+len(c.empty())
 	for _, h := range c.beyondLimit {
-		etcd.Add(h.isOutOfService())
-	}
-	restartsWorkingMaster := false
-	for _, h := range c.hosts {
-		if h.isCheckedMaster() {
-			etcd.Add(h.awaitsPerson && h.isOutOfService())
-			restartsWorkingMaster = restartsWorkingMaster || h.hasWorkForRenewal() && !h.isOutOfService()
+		if h.isOutOfService() {
+			down++
 		}
 	}
-	if restartsWorkingMaster {
-		etcd.Valid--
-		etcd.Expired++
+	restarting := 0 // A renewal restarts one working master at a time.
+	for _, h := range c.hosts {
+		if !h.isCheckedMaster() {
+			continue
+		}
+		masters++
+		switch {
+		case h.isOutOfService() && h.awaitsPerson:
+			down++
+		case !h.isOutOfService() && h.hasWorkForRenewal():
+			restarting = 1
+		}
 	}
-	return etcd.HasMajority()
+	return 2*(masters-down-restarting) > masters
 }
 
 // addWiderRepair puts a step before all others if the repair cannot succeed without masters beyond its limit.
 func (p *planner) addWiderRepair() {
 	var needed []string
 	for _, h := range p.beyondLimit {
-		if p.isIndispensable(h) {
+		// Masters that share a wrong key only give it up while they see the one that has the right key.
+		isSourceForSeveral := p.caFix.Variable("from") == h.Name && len(p.namesOf(p.needsRestoration)) > 1
+		if p.isIndispensable(h) || isSourceForSeveral {
 			needed = append(needed, h.Name)
 		}
 	}
 	if len(needed) > 0 && p.firstRun() >= 0 {
-		why := display.Message("the repair cannot succeed within --limit, because %s must be repaired too; repeat it without the limit", display.Names(needed, 0))
+		why := display.Message("the repair cannot succeed within --limit, because it needs %s too; repeat it without the limit", display.Names(needed, 0))
 		p.add(forPerson(reachMasters, advice.Advice{Verb: advice.VerbRepair}.After(why)))
 	}
 }

@@ -140,13 +140,11 @@ func (c Credentials) pairOf(ca string) Pair {
 // bundleOf returns the content of a CA's public file.
 func (c Credentials) bundleOf(ca string) Bundle { return c.pairOf(ca).Bundle }
 
-// VerifiesTokens reports whether the host trusts any key for the tokens of service accounts.
-func (c Credentials) VerifiesTokens() bool { return len(c.bundleOf(SA)) > 0 }
-
-// TokensAreAcceptedBy reports whether a peer trusts the key with which this host would sign tokens.
-func (c Credentials) TokensAreAcceptedBy(peer Credentials) bool {
+// TokensAreRefusedBy reports whether a peer verifies the tokens of service accounts, but not with the key of this host.
+func (c Credentials) TokensAreRefusedBy(peer Credentials) bool {
 	signer, _ := c.identity(SA)
-	return peer.bundleOf(SA).vouchesFor(signer, time.Time{})
+	trusted := peer.bundleOf(SA)
+	return len(trusted) > 0 && !trusted.vouchesFor(signer, time.Time{})
 }
 
 // withoutWorkers returns the masters and the hosts of etcd. What a worker says never permits a change.
