@@ -94,7 +94,7 @@ func accept(l net.Listener) {
 			return
 		}
 		go func() {
-			_, _ = io.Copy(io.Discard, c)
+			_, _ = io.CopyN(io.Discard, c, 1) // A client that sends a request would otherwise wait for the response.
 			c.Close()
 		}()
 	}

@@ -26,6 +26,16 @@ func TestCheckReadsWorkers(t *testing.T) {
 	m.Write(t, "/root/inventory.yaml", []byte(withWorkers))
 	m.Must(t, "mkdir w1 && tar -cC / etc/kubernetes/kubelet.conf etc/kubernetes/pki/ca.crt var/lib/kubelet | tar -xC w1")
 	m.Must(t, `cd w1/var/lib/kubelet/pki && ln -sf kubelet-client-2*.pem kubelet-client-current.pem`)
+	m.Must(t, "cd w1/var/lib/kubelet && rm -f pki/kubelet.crt pki/kubelet.key && sed -i s/node-a/node-w/ kubeadm-flags.env")
+	file := "/root/w1" + m.CertFile("kubelet.conf")[len(m.Root):]
+	old := m.Certificate(t, "kubelet.conf")
+	signForWorker := func(end time.Time) {
+		own := *old
+		own.Subject.CommonName, own.RawSubject, own.NotAfter = "system:node:node-w", nil, end
+		signed := sign(t, &own, m.Certificate(t, "ca"), old.PublicKey, m.Key(t, "ca"))
+		m.Write(t, file, bytes.Replace(m.Read(t, m.CertFile("kubelet.conf")[len(m.Root):]), encode(old), encode(signed), 1))
+	}
+	signForWorker(old.NotAfter)
 	const certbook = "CERTBOOK_SANDBOX=/root/w1 certbook "
 	const check, timer = certbook + "check -i inventory.yaml", certbook + "run --unattended -i inventory.yaml"
 	summary := m.Must(t, check)
@@ -33,12 +43,7 @@ func TestCheckReadsWorkers(t *testing.T) {
 	require.Contains(t, summary, "workers, not checked: w2")
 	m.Must(t, timer)
 
-	old := m.Certificate(t, "kubelet.conf")
-	short := *old
-	short.NotAfter = time.Now().Add(2*time.Hour + 30*time.Minute)
-	file := "/root/w1" + m.CertFile("kubelet.conf")[len(m.Root):]
-	signed := sign(t, &short, m.Certificate(t, "ca"), old.PublicKey, m.Key(t, "ca"))
-	m.Write(t, file, bytes.Replace(m.Read(t, file), encode(old), encode(signed), 1))
+	signForWorker(time.Now().Add(2*time.Hour + 30*time.Minute))
 	m.Must(t, "sed -i 's/rotateCertificates: true/rotateCertificates: false/' w1/var/lib/kubelet/config.yaml")
 	for _, command := range []string{check, timer, timer + " --set force=true --set 'names=[admin.conf]'"} {
 		out := m.Run(t, command)

@@ -99,6 +99,9 @@ func away(t *testing.T, near, far int, enough float64, do func(port int)) float6
 func TestDistantMaster(t *testing.T) {
 	tree := kubeadm.Layout(t, kubeadm.Options{Version: "1.34.3", Endpoint: "-"})
 	address := tree.Serve(t)
+	// A kubelet that has run has a serving certificate. Without one, a check would ask the kubelet whose it was.
+	clitest.CopyFile(t, tree.CertFile("apiserver"), tree.Path("/var/lib/kubelet/pki/kubelet.crt"))
+	clitest.CopyFile(t, tree.KeyFile("apiserver"), tree.Path("/var/lib/kubelet/pki/kubelet.key"))
 	programs := t.TempDir()
 	require.NoError(t, os.WriteFile(programs+"/crictl", []byte("#!/bin/sh\necho '{\"containers\": []}'\n"), 0o700))
 	require.NoError(t, os.WriteFile(programs+"/kubectl", []byte("#!/bin/sh\necho '"+kubeadm.OnlyMaster+"'\n"), 0o700))

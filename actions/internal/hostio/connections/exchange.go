@@ -117,12 +117,12 @@ func whyUnanswered(out engine.Output, err error) string {
 	return excerpt.Failure("openssl", err).Error()
 }
 
-// askAs returns the command that sends requests to an address with a client certificate of the host.
+// askAs returns the command that sends requests to an address with a client certificate of the host. They are an
+// argument, because a command with an input needs a session of its own, which costs two more round trips.
 func (h host) askAs(client kube.Found, address string, requests []request) engine.Command {
-	command := engine.Script("try connections with "+client.Name, certificateScript, seconds, address,
-		string(certificate.EncodeChain(client.Chain)), h.probe.Path(cmp.Or(client.KeyFile, client.KeyPath)), strconv.Itoa(h.embeddedKey(client)))
-	command.Stdin = pipeline(address, requests)
-	return command
+	return engine.Script("try connections with "+client.Name, certificateScript, seconds, address,
+		string(certificate.EncodeChain(client.Chain)), h.probe.Path(cmp.Or(client.KeyFile, client.KeyPath)), strconv.Itoa(h.embeddedKey(client)),
+		string(pipeline(address, requests)))
 }
 
 // embeddedKey returns which of the keys in a kubeconfig belongs to a certificate, counted from 1. The result is 0 if the

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Sends the HTTP requests on standard input to a server over one connection, with a client certificate,
+# Sends HTTP requests to a server over one connection, with a client certificate,
 # and prints the responses. The server is not verified, because it gets no secret. The key only passes
 # through a pipe.
 #
-#	ask-with-certificate.sh SECONDS ADDRESS CERTIFICATE KEY-FILE NUMBER
+#	ask-with-certificate.sh SECONDS ADDRESS CERTIFICATE KEY-FILE NUMBER REQUESTS
 #
 # CERTIFICATE is a PEM text. If NUMBER is 0, KEY-FILE is a PEM file. Otherwise it is a kubeconfig, and
 # NUMBER says which of the embedded keys is meant.
@@ -17,7 +17,8 @@ key() {
 	fi
 }
 export SSL_CERT_FILE=/dev/null # Reading the host's public CAs would take longer than all requests.
-exec 5<&0
-printf '%s\n' "$3" | {
-	key "$4" "$5" | timeout "$1" openssl s_client -quiet -connect "$2" -cert /dev/fd/3 -key /dev/fd/4 4<&0 <&5
-} 3<&0
+printf '%s' "$6" | {
+	printf '%s\n' "$3" | {
+		key "$4" "$5" | timeout "$1" openssl s_client -quiet -connect "$2" -cert /dev/fd/3 -key /dev/fd/4 4<&0 <&5
+	} 3<&0
+} 5<&0
