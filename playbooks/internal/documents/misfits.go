@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"certbook/playbooks"
 	"certbook/schema"
@@ -58,8 +59,17 @@ func (l *Loaded) WithoutMisfits() (*Loaded, []Misfit) {
 	return l.without(leftOut), misfits
 }
 
-// namesBackupStep matches the compiler's messages about the steps in which a renewal makes its backups.
-var namesBackupStep = lazy.Regexp(`step "backup_(kubernetes|pki)"`)
+// backupSteps matches an expression that reads a step in which a renewal makes its backups.
+var backupSteps = lazy.Regexp(`steps\??\.backup_(kubernetes|pki)\b`)
+
+// readsBackupStep reports whether the line of a document at a position has such an expression.
+func readsBackupStep(at schema.Pos) bool {
+	if at.Source == nil {
+		return false
+	}
+	lines := strings.Split(string(at.Source.Data), "\n")
+	return at.Line >= 1 && at.Line <= len(lines) && backupSteps().MatchString(lines[at.Line-1])
+}
 
 // describeProblem returns the first error of a step. The compiler's advice to move the step does not help if it reads
 // a backup step, so that is replaced.
@@ -68,7 +78,7 @@ func describeProblem(err error) string {
 	if !ok {
 		return err.Error()
 	}
-	if namesBackupStep().MatchString(first.Message) {
+	if readsBackupStep(first.Pos) {
 		first = &schema.Diagnostic{Pos: first.Pos, Message: display.Message("it reads a backup step of renew; use change.backup for the path of the backup")}
 	}
 	return first.Line()
