@@ -105,7 +105,9 @@ func (h Host) unconfirmedChange(known []Host) (_ engine.Finding, exists bool) {
 // concernsFilesOfHost reports whether a finding is about the files of its host. The others are about the cluster, and
 // only happen to be reported there.
 func concernsFilesOfHost(f engine.Finding, fix advice.Advice) bool {
-	return keepsRunsAway(f) || f.Code == codes.CADamaged || isRenewal(fix) || fix.Runs(advice.Kubelets) && f.Code != codes.WorkerSilent
+	isAboutOwnKubelet := fix.Runs(advice.Kubelets) && f.Code != codes.WorkerSilent // A master reports the silent workers.
+	needsNewFile := isRenewal(fix) || isAboutOwnKubelet || f.Code == codes.CADamaged
+	return keepsRunsAway(f) || needsNewFile
 }
 
 // stepBeforeRuns returns what a person has to do before a run can fix a finding of a host that awaits that person.
