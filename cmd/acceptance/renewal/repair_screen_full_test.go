@@ -63,6 +63,27 @@ insert:
 	require.Subset(t, seen, []string{"check", "recover", "renew"})
 }
 
+// fleetTitle is the first line of a frame of a fleet with one cluster.
+var fleetTitle = regexp.MustCompile(`^(looked at [01]|wave \S+) (of 1 cluster|\(1 of 1\): [01] changed, [01] due, 0 put off, 0 failed)$`)
+
+// TestFramesOfFleetCommands requires a frame while the first cluster has not answered yet.
+func TestFramesOfFleetCommands(t *testing.T) {
+	e := newEmergency(t)
+	nodetest.Put(t, filepath.Join(e.dir, "fleet.yaml"), "version: 1\nclusters: [{inventory: inventory.yaml}]\n", 0o600)
+	code, output := e.certbook("repair", "--yes")
+	require.Zero(t, code, output)
+	var seen []string
+	for _, command := range []string{"check fleet.yaml", "plan fleet.yaml", "run fleet.yaml --yes --set force=true --set names=[admin.conf]"} {
+		release := e.holdUpChecks()
+		s := e.onTerminal(strings.Fields("fleet " + command)...)
+		s.written.Waits(t, "\x1b[?7llooked at 0 of 1 cluster")
+		release()
+		require.Zero(t, s.ends(), strings.Join(s.lines(), "\n"))
+		seen = s.requireFramesWith(fleetTitle)
+	}
+	require.Regexp(t, `^wave `, seen[len(seen)-1], "a rollout must show its wave")
+}
+
 // holdUpChecks lets the systemctl of m1 wait until release is called. A check would otherwise end before its first frame.
 func (e emergency) holdUpChecks() (release func()) {
 	program, hold := filepath.Join(e.dir, "m1/usr/bin/systemctl"), filepath.Join(e.TempDir(), "hold")

@@ -100,7 +100,10 @@ func (s session) requireOneScreen() {
 var title = regexp.MustCompile(`^((?:plan of )?[a-z-]+)(: connecting to [1-9] hosts?|: [a-z ]+)?, (\d+m)?(\d+s)?$`)
 
 // requireFrames requires that each frame of the progress fits and has a proper title. It returns the playbooks in them.
-func (s session) requireFrames() (playbooks []string) {
+func (s session) requireFrames() (playbooks []string) { return s.requireFramesWith(title) }
+
+// requireFramesWith is requireFrames for other titles. It returns what the first group of the pattern has matched.
+func (s session) requireFramesWith(title *regexp.Regexp) (matched []string) {
 	for _, match := range frame.FindAllStringSubmatch(s.written.String(), -1) {
 		lines := strings.Split(strings.TrimSuffix(match[1], "\r\n"), "\r\n")
 		require.Less(s, len(lines), rows)
@@ -108,10 +111,10 @@ func (s session) requireFrames() (playbooks []string) {
 			require.Less(s, display.Width(line), columns, line)
 		}
 		require.Regexp(s, title, lines[0])
-		playbooks = append(playbooks, title.FindStringSubmatch(lines[0])[1])
+		matched = append(matched, title.FindStringSubmatch(lines[0])[1])
 	}
 	require.False(s, slices.ContainsFunc(s.lines(), title.MatchString), "a frame is left on the screen")
-	return slices.Compact(playbooks)
+	return slices.Compact(matched)
 }
 
 // addWorker gives the sandbox a worker whose files are those of m3, except the control plane.

@@ -162,7 +162,7 @@ func (j *fleetJob) survey(ctx context.Context, look func(ctx context.Context, do
 	defer stop()
 	progress := j.show()
 	defer j.prompts.out.Stop()
-	return look(ctx, func() { progress.Looked(len(j.Fleet.Clusters)) })
+	return look(ctx, progress.Looking(len(j.Fleet.Clusters)))
 }
 
 func (j *fleetJob) plan(ctx context.Context, dismiss []string) (*fleetview.FleetDocument, error) {

@@ -24,7 +24,6 @@ type Progress struct {
 
 	mu    sync.Mutex
 	lines []string
-	done  int
 }
 
 // Line writes a line.
@@ -66,12 +65,17 @@ func (p *Progress) waiting(phase fleet.Phase, left time.Duration) string {
 	return p.Style.Say("offline, busy and postponed clusters are tried again in %s", p.Style.Duration(left))
 }
 
-// Looked notes that one more of all clusters was looked at.
-func (p *Progress) Looked(all int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.done++
-	p.lines = []string{p.Style.Say("looked at %d of %s", p.done, p.Style.Count(all, "cluster"))}
+// Looking begins to show how many of all clusters were looked at, and returns the function that counts one more.
+func (p *Progress) Looking(all int) (looked func()) {
+	done := 0
+	add := func(clusters int) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		done += clusters
+		p.lines = []string{p.Style.Say("looked at %d of %s", done, p.Style.Count(all, "cluster"))}
+	}
+	add(0) // The first cluster may take long.
+	return func() { add(1) }
 }
 
 // Show updates the view of a rollout. doing returns what a running cluster is doing.
