@@ -49,11 +49,11 @@ func (t *target) reconstruct(ctx context.Context, facts hostFacts, found []kube.
 		warnings = t.inherit(earlier.Found, facts)
 		t.intermediates = earlier.Chain[1:]
 	}
-	if catalog.Named(t.Name).IsServer() {
-		warnings = append(warnings, t.chooseNames(ctx, facts, earlier, others, kube.ChainOf(found, t.CA))...)
-	}
-	if !earlier.isServed {
+	if !earlier.isServed { // Somebody may have changed the file since any other source was written.
 		warnings = append(warnings, t.chooseSubject(usual.Subject, earlier, others)...)
+		if catalog.Named(t.Name).IsServer() {
+			warnings = append(warnings, t.chooseNames(ctx, facts, earlier, others, kube.ChainOf(found, t.CA)))
+		}
 	}
 	return append(warnings, t.changeOfIssuer(kube.ChainOf(found, t.CA), models...)...)
 }
@@ -122,31 +122,28 @@ func (t *target) findCounterparts(facts hostFacts) (others []counterpart) {
 	return others
 }
 
-// chooseNames gives a server the names of its predecessor, or else the likely ones. Unless that predecessor is still
-// served, somebody may have changed the names since, so a warning lists them.
-func (t *target) chooseNames(ctx context.Context, facts hostFacts, earlier predecessor, others []counterpart, ca []*x509.Certificate) (warnings []string) {
-	if earlier.isServed {
-		return nil
-	}
+// chooseNames gives a server the names of its predecessor, or else the likely ones. The warning lists them with the subject.
+func (t *target) chooseNames(ctx context.Context, facts hostFacts, earlier predecessor, others []counterpart, ca []*x509.Certificate) (warning string) {
 	likely := t.likelyNames(ctx, facts, others, ca)
 	if earlier.Leaf() == nil {
 		t.want = sans.Change{Remove: without(sans.Of(t.want), likely), Add: likely}.Apply(t.want)
 		facts.layout.AddAddresses(t.Name, t.want)
 	}
 	names := sans.Of(t.sansChange.Apply(t.want))
-	text := display.Message("%s gets the names %s; the lost one may have had others", t.Path, strings.Join(names, ", "))
+	text := display.Message("%s gets the subject %q and the names %s; the lost one may have had others",
+		t.Path, t.want.Subject.String(), strings.Join(names, ", "))
 	if doubtful := without(slices.Concat(likely, without(sans.Of(earlier.older), likely)), names); len(doubtful) > 0 {
 		text = display.Message("%s, such as %s", text, strings.Join(doubtful, ", "))
 	}
 	if facts.layout.EtcdOnly { // The playbook for such a host cannot add names.
-		return []string{text}
+		return text
 	}
 	variables := []string{advice.List("add_sans", "NAME")}
 	if t.Name != sans.Certificate {
 		variables = append(variables, advice.List("names", t.Name))
 	}
 	t.namesAdvice = advice.Run(advice.Renew, variables...).After(display.Message("%s; to add one", text))
-	return []string{t.namesAdvice.String()}
+	return t.namesAdvice.String()
 }
 
 // likelyNames returns the names that kubeadm gives the server, those in the cluster's configuration, and those that all
@@ -198,10 +195,10 @@ func (t *target) chooseSubject(usual pkix.Name, earlier predecessor, others []co
 	if i := slices.IndexFunc(known, func(other pkix.Name) bool { return other.String() != chosen }); i >= 0 {
 		return []string{display.Message("%s gets the subject %q; the lost one may have had %q", t.Path, chosen, known[i].String())}
 	}
-	if groupsVary := catalog.Named(t.Name).Groups != catalog.NoGroup; groupsVary && len(known) == 0 {
-		return []string{display.Message("%s gets kubeadm's subject %q; the lost one may have had another", t.Path, chosen)}
+	if catalog.Named(t.Name).IsServer() { // The warning about its names has the subject too.
+		return nil
 	}
-	return nil
+	return []string{display.Message("%s gets the subject %q; the lost one may have had another", t.Path, chosen)}
 }
 
 // rightsOf orders subjects by their groups. RBAC can restrict kubeadm's administrators, but not system:masters.

@@ -126,7 +126,7 @@ func TestALostCertificateOnlyGetsTheNamesThatAllOtherMastersHave(t *testing.T) {
 			names := sans.Of(successor.want)
 			require.Subset(t, names, []string{"api.example", "m1", ownAddress})
 			require.Equal(t, names, without(names, []string{"m2", otherAddress, "m3.example"}))
-			require.Equal(t, []string{apiserver + ".crt gets the names " + strings.Join(names, ", ") +
+			require.Equal(t, []string{apiserver + `.crt gets the subject "CN=kube-apiserver" and the names ` + strings.Join(names, ", ") +
 				"; the lost one may have had others; to add one: certbook run renew --set 'add_sans=[NAME]'"}, warnings)
 		})
 	}

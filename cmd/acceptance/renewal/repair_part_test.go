@@ -101,6 +101,6 @@ func TestRepairSaysThatNamesMayBeMissing(t *testing.T) {
 	}
 	code, output := e.certbook("repair", "--yes")
 	require.Zero(t, code, output)
-	require.Regexp(t, `warning: m1.*: /etc/kubernetes/pki/apiserver.crt gets the names`, output)
+	require.Regexp(t, `warning: m1.*: /etc/kubernetes/pki/apiserver.crt gets the subject "CN=kube-apiserver" and the names`, output)
 	require.NotContains(t, output, "cannot lock the cluster")
 }

@@ -11,6 +11,7 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -208,7 +209,7 @@ func (s *site) roundTrip(file string) {
 	for _, trait := range slices.Concat(gained, lost) {
 		kind, value, _ := strings.Cut(trait, ":")
 		warning := map[string]string{
-			"issuer": "gets the cluster's CA", "DNS": "gets the names", "IP Address": "gets the names", "server": "gets the server", "subject": "subject",
+			"issuer": "gets the cluster's CA", "DNS": "and the names", "IP Address": "and the names", "server": "gets the server", "subject": "subject",
 		}[kind]
 		require.NotEmpty(s, warning, "%s must not change", trait)
 		require.Regexp(s, regexp.QuoteMeta(onHost)+" [^;]*"+warning, announced, "%s has changed without a word", trait)
@@ -217,7 +218,7 @@ func (s *site) roundTrip(file string) {
 		}
 		require.False(s, s.isRecorded, "Certbook has seen the file, so %s must not change", trait)
 		isNew := slices.Contains(gained, trait)
-		require.False(s, isNew && (warning == "gets the names" || strings.Contains(value, "system:masters")), "the old file lacked %s", trait)
+		require.False(s, isNew && (warning == "and the names" || strings.Contains(value, "system:masters")), "the old file lacked %s", trait)
 	}
 }
 
@@ -249,8 +250,7 @@ func (s *site) traits(file string) (traits []string) {
 			traits = append(traits, strings.Split(line, ", ")...)
 		}
 	}
-	// Whether a certificate has this usage depends on its key, because only RSA can do that.
-	return slices.DeleteFunc(traits, func(trait string) bool { return trait == "Key Encipherment" })
+	return traits
 }
 
 // kubeletPair returns the file that the kubelet with this kubeconfig uses.
@@ -267,6 +267,24 @@ func (s *site) openssl(certificate string, args ...string) string {
 	require.NoError(s, err)
 	return string(out)
 }
+
+// TestSubjectThatWasEditedSinceTheLastRunIsAnnounced keeps the key, so that nothing shows that Certbook's record is out of date.
+func TestSubjectThatWasEditedSinceTheLastRunIsAnnounced(t *testing.T) {
+	t.Parallel()
+	s := idleSandbox(t, 0)
+	code, output := s.certbook("run", "--yes", "--set", "force=true")
+	require.Zero(t, code, output)
+	s.random = rand.New(never{})
+	for _, name := range []string{"pki/etcd/peer.crt", "pki/etcd/healthcheck-client.crt"} {
+		s.signAgain(1, name, nil, func(c *x509.Certificate) { c.Subject.Organization, c.RawSubject = []string{"site"}, nil })
+		s.roundTrip(s.file(1, name))
+	}
+}
+
+// never is a source of random numbers with which [site.sometimes] is always false.
+type never struct{}
+
+func (never) Uint64() uint64 { return math.MaxUint64 }
 
 func TestCertificateOfTheSiteStaysWithItsIssuer(t *testing.T) {
 	t.Parallel()

@@ -13,9 +13,8 @@ func kubeconfigUser(c call) error {
 	if c.flag("client-name") == "" || c.flag("config") == "" {
 		return c.notEmulated()
 	}
-	t := x509.Certificate{KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
-	t.Subject.CommonName = c.flag("client-name")
-	t.Subject.Organization = strings.FieldsFunc(strings.Join(c.flags["org"], ","), func(r rune) bool { return r == ',' })
+	groups := strings.FieldsFunc(strings.Join(c.flags["org"], ","), func(r rune) bool { return r == ',' })
+	t := template(c.flag("client-name"), groups, x509.ExtKeyUsageClientAuth)
 	config, err := readConfiguration(c)
 	if err != nil {
 		return err
