@@ -101,17 +101,7 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	proofs, processErr := a.gatherProofs(ctx, p, layout, now)
 	res := a.reportUncheckedProcesses(processErr)
 	res.Findings = append(res.Findings, missingManifests...)
-	if a.clusterInfos != nil {
-		res.Findings = append(res.Findings, a.clusterInfos.Findings(ctx, p, layout, proofs.Cluster, now)...)
-	}
-	if !a.Fail && !a.onlyHost {
-		uses, findings := kubeletIfDown(ctx, p, layout)
-		proofs.Uses = append(proofs.Uses, uses...)
-		res.Findings = slices.Concat(res.Findings, findings, causesElsewhere(ctx, p, layout, proofs.Cluster))
-	}
-	if !a.Fail && a.trials != nil {
-		res.Findings = append(res.Findings, a.trials.Try(ctx, p, layout, &proofs.Cluster, now)...)
-	}
+	res.Findings = append(res.Findings, a.lookFurther(ctx, p, layout, &proofs, now)...)
 	res.Outputs = proofs
 	problems := a.reportUses(&res, proofs.Uses, layout.Foreign)
 	if !a.Fail {
@@ -125,6 +115,31 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		return res, errors.New(strings.Join(slices.Compact(problems), "; "))
 	}
 	return res, nil
+}
+
+// lookFurther asks for cluster-info, looks at the kubelet and the load balancer, and tries the connections. It does
+// all that at the same time, and adds to the proofs.
+func (a *VerifyCerts) lookFurther(ctx context.Context, p engine.Probe, layout kube.Layout, proofs *Proofs, now time.Time) []engine.Finding {
+	view := proofs.Cluster // The trials change the original.
+	var ofClusterInfo, ofKubelet, elsewhere, ofConnections []engine.Finding
+	var requests []func() error
+	if a.clusterInfos != nil {
+		requests = append(requests, func() error { ofClusterInfo = a.clusterInfos.Findings(ctx, p, layout, view, now); return nil })
+	}
+	if !a.Fail && !a.onlyHost {
+		requests = append(requests, func() error {
+			var uses []node.Use
+			uses, ofKubelet = kubeletIfDown(ctx, p, layout)
+			proofs.Uses = append(proofs.Uses, uses...)
+			elsewhere = causesElsewhere(ctx, p, layout, view)
+			return nil
+		})
+	}
+	if !a.Fail && a.trials != nil {
+		requests = append(requests, func() error { ofConnections = a.trials.Try(ctx, p, layout, &proofs.Cluster, now); return nil })
+	}
+	_ = node.Parallel(requests...) // Each of them reports its errors as findings.
+	return slices.Concat(ofClusterInfo, ofKubelet, elsewhere, ofConnections)
 }
 
 // reportNoComponents returns the result for a master that has certificates, but the manifest of no component.
