@@ -19,7 +19,8 @@ type hostFilter = func(groups []string, active bool) bool
 // hostObserver is implemented by the Probe and the Host that a Runner gives to an action.
 type hostObserver interface {
 	// OtherHosts returns the selected hosts except the step's own, for reading, by name. It leaves out
-	// hosts that cannot be reached, and those that --limit excludes by name.
+	// hosts that cannot be reached, and those that --limit excludes by name. It asks wanted about
+	// every other host, one at a time, so a caller can tell how many are left out.
 	OtherHosts(ctx context.Context, wanted hostFilter) map[string]Probe
 
 	// OtherHost is the same for one host of the inventory. It returns nil where OtherHosts would leave it out.
@@ -65,11 +66,11 @@ func (r *recorder) observe(ctx context.Context, wanted func(name string, groups 
 	var dialing sync.WaitGroup
 	probes := map[string]Probe{}
 	for name, host := range s.plan.Hosts {
-		if name == s.machine().name || s.play.excludedByName[name] {
+		if name == s.machine().name {
 			continue
 		}
 		other := s.observed.host(name)
-		if !wanted(name, host.Groups, other.working && !host.excluded) {
+		if !wanted(name, host.Groups, other.working && !host.excluded) || s.play.excludedByName[name] {
 			continue
 		}
 		dialing.Go(func() {

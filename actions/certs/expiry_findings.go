@@ -69,7 +69,8 @@ func (a *CheckExpiry) concernAbout(f kube.Found, layout kube.Layout, found []kub
 	}
 	c.cure, c.byRenewal = layout.Advice(f)
 	if verdict.Obstacle == catalog.NotGenerated {
-		c.cure, c.byRenewal = advice.Manual(display.Message("restore it from a backup, or let a run make it again: set missing to generate")), false
+		c.cure = advice.Run(advice.Renew, "missing=generate").After(display.Message("restore it from a backup, or make it again"))
+		c.byRenewal = false
 	}
 	if c.cure == advice.Run(advice.Extend) {
 		c.cure = a.adviceToExtend(layout, found, now)

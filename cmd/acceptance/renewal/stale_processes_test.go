@@ -63,3 +63,15 @@ func TestStaleProcesses(t *testing.T) {
 	require.Regexp(t, `STALE .* on m2: kube-apiserver, kube-controller-manager\n`, said)
 	require.Regexp(t, `m2 +restart +changed +kube-apiserver, kube-controller-manager, in`, cure(said))
 }
+
+// TestChangedAccountsKeyIsOnlyLoadedIfAMasterConfirmsIt excludes a master by name, so that no step reads its key.
+func TestChangedAccountsKeyIsOnlyLoadedIfAMasterConfirmsIt(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, sandbox.ValidFor, func(string) {})
+	touch(s, "m2", "pki/sa.key")
+	require.Regexp(t, `restart .*kube-apiserver`, s.Ends(0, "plan", "--limit", "!m1"), "m3 has loaded the same key")
+
+	touch(s, "m3", "pki/sa.key")
+	require.Contains(t, s.Ends(1, "run", "--yes", "--limit", "!m1"), "the masters that the run leaves out may not trust the new key")
+	require.Regexp(t, `restart .*kube-apiserver`, s.Ends(0, "plan"))
+}

@@ -46,16 +46,30 @@ func Peers(ctx context.Context, p engine.Probe, withWorkers bool) ([]pki.Credent
 }
 
 // OtherMasters returns the other masters and hosts of etcd that can be reached, in the order of their names.
-func OtherMasters(ctx context.Context, p engine.Probe) (masters []engine.Probe) {
+func OtherMasters(ctx context.Context, p engine.Probe) []engine.Probe {
+	masters, _ := OtherMastersAndUnread(ctx, p)
+	return masters
+}
+
+// OtherMastersAndUnread is [OtherMasters], and also counts those in the inventory that it does not return, because
+// they cannot be reached or --limit excludes them by name.
+func OtherMastersAndUnread(ctx context.Context, p engine.Probe) (masters []engine.Probe, unread int) {
 	run, ok := p.(observer)
 	if !ok {
-		return nil
+		return nil, 0
 	}
-	byName := run.OtherHosts(ctx, mayBeMaster)
+	wanted := 0
+	byName := run.OtherHosts(ctx, func(groups []string, active bool) bool {
+		if !mayBeMaster(groups, active) {
+			return false
+		}
+		wanted++
+		return true
+	})
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		masters = append(masters, byName[name])
 	}
-	return masters
+	return masters, wanted - len(masters)
 }
 
 // KeyHolder returns another master that has the private key of one of this host's CAs, and the file with that key.
