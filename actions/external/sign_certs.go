@@ -135,8 +135,10 @@ func (a *SignCerts) find(found []kube.Found) (q queue, err error) {
 	return q, nil
 }
 
-// rejoin is the fix for a node that cannot prove its identity.
-var rejoin = display.Message("let the node join again: run 'kubeadm token create --print-join-command' on a master, then 'kubeadm reset' and the printed command on the node")
+// rejoin is the fix for a node that cannot prove its identity. If that is a clone of a master, a whole reset would
+// take the original's member out of etcd.
+var rejoin = display.Message("let the node join again: run 'kubeadm token create --print-join-command' on a master, " +
+	"then 'kubeadm reset --skip-phases=remove-etcd-member' and the printed command on the node")
 
 // refusal is an error of one node's request. The requests of other nodes are still signed.
 type refusal struct{ error }

@@ -342,22 +342,19 @@ func (a *Preflight) noteOtherSigners(ctx context.Context, p engine.Probe, s surv
 // certificates that kubeadm can renew with a new key.
 func keys(layout kube.Layout, found []kube.Found, public map[string][]byte, problem func(string, ...any)) (mismatched []string) {
 	for _, f := range found {
-		if kube.HalfRenewed(layout, f, public) {
-			mismatched = append(mismatched, f.Name)
+		key, isReadable := public[f.KeyFile]
+		hasBothFiles := f.Leaf() != nil && !f.Unused && layout.Exists(f.KeyFile)
+		if !hasBothFiles || certificate.HasKeyOf(key, f.Leaf()) {
 			continue
 		}
-		leaf := f.Leaf()
-		if leaf == nil || f.Unused || f.KeyFile == "" || !layout.Exists(f.KeyFile) {
-			continue
-		}
-		key, ok := public[f.KeyFile]
-		_, isMadeByKubelet := kube.OwnPair([]kube.Found{f})
+		f.Fault = kube.OtherKey
 		switch {
-		case kube.IsKubeletClient(f.Name) && (!f.External || layout.Worker): // gen-kubeconfig or restore-worker replaces it.
-		case isMadeByKubelet: // renew-kubelet-server replaces it.
-		case !ok:
+		case kube.HalfRenewed(layout, f, public):
+			mismatched = append(mismatched, f.Name)
+		case layout.Judge(f, kube.OK, catalog.Site{}).ByRenewal: // The steps for the kubelet replace it.
+		case !isReadable:
 			problem("%s: %s has no readable private key; keys with a passphrase are not supported", f.Name, f.KeyFile)
-		case !certificate.HasKeyOf(key, leaf):
+		default:
 			problem("%s: the key %s does not match the certificate %s; 'certbook check' shows what repairs it", f.Name, f.KeyFile, path.Base(f.Path))
 		}
 	}

@@ -156,14 +156,15 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 // certificateProblem says why the existing file needs a new certificate, or returns "".
 func (a *GenKubeconfig) certificateProblem(old existingKubeconfig, layout kube.Layout, now time.Time) string {
 	leaf, state := old.client.Leaf(), old.client.State(now, a.Before.Std())
+	verdict := layout.Judge(old.client, state, catalog.Site{})
 	switch {
 	case !old.exists:
 		return "missing"
 	case leaf == nil:
 		return "unreadable: " + old.client.Reason
-	case state != kube.OK:
+	case verdict.NeedsDates:
 		return stateAndTimeLeft(old.client, state, now)
-	case old.client.Fault != "":
+	case verdict.IsDamaged:
 		return damageOf(old.client)
 	case a.ClientName != "" && leaf.Subject.CommonName != a.ClientName:
 		return "for " + leaf.Subject.CommonName
