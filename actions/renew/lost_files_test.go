@@ -192,9 +192,29 @@ func TestRightsAreNeverGuessedUpward(t *testing.T) {
 			want = min(earlier, other)
 		}
 		require.Equal(t, subjects[want].String(), successor.want.Subject.String(), i)
-		require.Equal(t, want == earlier && want == other, len(warnings) == 0, i)
+		require.Len(t, warnings, 1, i)
+		require.Equal(t, want == earlier && want == other, strings.HasSuffix(warnings[0], "may have had another"), i)
 	}
 }
+
+func TestAWrongKeyHidesNoWrongSubject(t *testing.T) {
+	m1, _ := twoMasters(t)
+	const name = "apiserver-kubelet-client"
+	m1.putPair(pkiDir+name, nodetest.IssueFor(t, &m1.ca, "nobody", m1.now.AddDate(0, 0, -1), m1.now.AddDate(1, 0, 0), x509.ExtKeyUsageClientAuth))
+	found := kube.Inventory(m1.layout(), nil)
+	old := kube.Find(found, name)
+	old.Fault = kube.OtherKey
+	successor := (&RenewCerts{}).newTarget(old, kube.Find(found, "ca"), m1.now)
+	facts := m1.facts()
+	facts.probe = withoutCluster{facts.probe}
+	successor.design(t.Context(), facts, found)
+	require.Equal(t, "kube-"+name, successor.want.Subject.CommonName)
+}
+
+// withoutCluster is a host in a directory, which has no API server that could confirm the rights of a subject.
+type withoutCluster struct{ engine.Probe }
+
+func (withoutCluster) Path(file string) string { return "/sandbox" + file }
 
 func TestLostAdminConfGetsItsLoadBalancerBack(t *testing.T) {
 	for source, arrange := range map[string]func(m1, m2 *fakeMaster){

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/steps/sans"
@@ -94,7 +95,7 @@ func (t *target) design(ctx context.Context, facts hostFacts, found []kube.Found
 	if t.Leaf() == nil || t.isOfAnotherMaster(facts) {
 		warnings = t.reconstruct(ctx, facts, found)
 	} else {
-		warnings = append(t.inherit(t.Found, facts), t.changeOfIssuer(ca, t.Leaf())...)
+		warnings = append(t.inherit(t.withOwnFault(ctx, facts), facts), t.changeOfIssuer(ca, t.Leaf())...)
 	}
 	if t.Kind == kube.KindKubeconfig {
 		chosen := facts.findCluster(ctx, t.Path, ca)
@@ -104,6 +105,17 @@ func (t *target) design(ctx context.Context, facts hostFacts, found []kube.Found
 		t.want = t.sansChange.Apply(t.want)
 	}
 	return warnings
+}
+
+// withOwnFault returns the old certificate with the fault that its successor must not inherit. A certificate only
+// carries its first fault, so a wrong key may hide a wrong subject.
+func (t *target) withOwnFault(ctx context.Context, facts hostFacts) kube.Found {
+	old := t.Found
+	if old.Fault == kube.OtherKey {
+		withoutKeys := examine.WithKeys(ctx, facts.probe, facts.layout, kube.Inventory(facts.layout, nil), nil)
+		old.Fault = kube.Find(withoutKeys, t.Name).Fault
+	}
+	return old
 }
 
 // inherit designs a successor like an old certificate, and corrects what is wrong with that.
