@@ -54,7 +54,7 @@ func (l Layout) distrustingFlag(f, ca Found) (WrongSetting, bool) {
 	if f.CA == "" { // The kubelet has made its own.
 		return WrongSetting{
 			What: display.Message("no CA in --%s of %s has signed %s, so 'kubectl logs' and 'kubectl exec' fail", flag, component, f.Path),
-			Fix:  advice.Manual(display.Message("set serverTLSBootstrap: true in %s and restart the kubelet, or remove that flag", l.Kubelet.Config)),
+			Fix:  advice.Manual(display.Message("remove that flag; or, on every node, set serverTLSBootstrap: true in %s, restart the kubelet, and approve the request that 'kubectl get csr' lists", l.Kubelet.Config)),
 		}, true
 	}
 	m, _ := l.Pods.Component(component)

@@ -7,7 +7,9 @@ package connections
 
 import (
 	"context"
+	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,10 +22,10 @@ import (
 	"certbook/engine"
 )
 
-// Trials tries the connections for the hosts of one run. In a check, only one master of each cluster tries those of the
-// API server. The zero value is ready to use.
+// Trials tries the connections for the hosts of one run. In a check, the masters of a cluster whose API servers have the
+// same flags share one trial of that server's connections. The zero value is ready to use.
 type Trials struct {
-	ofClusters sync.Map // The key stands for a cluster. The value is a function that tries once.
+	ofClusters sync.Map // The key stands for a cluster and those flags. The value is a function that tries once.
 }
 
 // host is a node on which connections are tried.
@@ -62,8 +64,15 @@ func (t *Trials) tryAPIServerOnce(ctx context.Context, h host, view trust.View) 
 	}
 	try := sync.OnceValue(func() []connection.Attempt { return h.tryAPIServer(ctx) })
 	if engine.Recalls(ctx) {
-		shared, _ := t.ofClusters.LoadOrStore(clusterview.ClusterKey(h.layout, h.found, view), try)
+		shared, _ := t.ofClusters.LoadOrStore(clusterview.ClusterKey(h.layout, h.found, view)+h.flagsOfAPIServer(), try)
 		try = shared.(func() []connection.Attempt)
 	}
 	return try()
+}
+
+// flagsOfAPIServer returns the flags of the host's API server without its own address, in which all masters differ.
+func (h host) flagsOfAPIServer() string {
+	api, _ := h.layout.Pods.Component(kube.APIServer)
+	ownAddress := regexp.MustCompile(`\b` + regexp.QuoteMeta(trust.OwnAddress(h.layout)) + `\b`)
+	return ownAddress.ReplaceAllString(strings.Join(api.Args, " "), "")
 }

@@ -240,3 +240,16 @@ func TestAggregatedAPIs(t *testing.T) {
 	require.Equal(t, []trust.Untried{{What: "an aggregated API", Why: "v1.down: endpoints have no addresses"}}, untried)
 	require.Contains(t, s.seen, "front-proxy-client")
 }
+
+func TestMastersOnlyShareATrialIfTheirFlagsAreEqual(t *testing.T) {
+	flags := func(address string, more ...string) string {
+		s := newMaster(t)
+		command := append([]string{"kube-apiserver", "--advertise-address=" + address, "--etcd-servers=https://" + address + ":2379"}, more...)
+		s.put("/etc/kubernetes/manifests/kube-apiserver.yaml", "apiVersion: v1\nkind: Pod\nmetadata: {name: kube-apiserver}\n"+
+			"spec: {containers: [{name: kube-apiserver, command: ["+strings.Join(command, ", ")+"]}]}\n")
+		return s.host().flagsOfAPIServer()
+	}
+	const services = "--service-cluster-ip-range=192.0.2.128/25" // It begins with the address of one master.
+	require.Equal(t, flags("192.0.2.1", services), flags("192.0.2.2", services))
+	require.NotEqual(t, flags("192.0.2.1"), flags("192.0.2.2", "--kubelet-certificate-authority=/etc/kubernetes/pki/ca.crt"))
+}

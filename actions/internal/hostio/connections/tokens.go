@@ -38,7 +38,7 @@ func readHolders(ctx context.Context, p engine.Probe, kubeletDir string) ([]engi
 		"/etc/cni/net.d/*kubeconfig", "/etc/cni/net.d/*/*kubeconfig")
 }
 
-// Expected makes the first request of [Trials.Try] on a usual node, for a Probe that notes it.
+// Expected makes the first request of [Trials.Try] on a usual node. The Probe only notes it, and sends it right after the login.
 func Expected(ctx context.Context, p engine.Probe) { _, _ = readHolders(ctx, p, defaultKubeletDir) }
 
 // holder is a pod or a network plug-in with a token.
@@ -54,6 +54,7 @@ type holder struct {
 var embeddedToken = lazy.Regexp(`\btoken"?:`)
 
 // holderOf describes a file of readHolders. isForCluster is false if it has no token that is meant for this cluster.
+// A kubeconfig or a Secret may be from another cluster, so its CA has to show that. The kubelet only projects tokens of its own.
 func (h host) holderOf(f engine.File) (found holder, isForCluster bool) {
 	if path.Base(f.Path) != "ca.crt" {
 		config, _ := kubeconfig.ParseKubeconfig(f.Data) // A damaged one has no CA.
@@ -64,7 +65,7 @@ func (h host) holderOf(f engine.File) (found holder, isForCluster bool) {
 	dir := path.Dir(f.Path)
 	parts := strings.Split(dir, "/") // They end with UID, volumes, the type and the name of the volume.
 	found = holder{kind: connection.Pod, file: dir + "/token", trust: h.judgeCopyOfCA(f.Data), uid: parts[len(parts)-4], volume: path.Base(dir)}
-	if isSecret := parts[len(parts)-2] == path.Dir(secretVolumes); isSecret { // It may have been copied from another cluster.
+	if isSecret := parts[len(parts)-2] == path.Dir(secretVolumes); isSecret {
 		found.kind = connection.PodWithSecret
 		return found, found.trust != connection.UnknownAuthority
 	}
@@ -121,14 +122,15 @@ func (h host) showTokens(ctx context.Context, holders []holder) []connection.Att
 		args = append(args, h.probe.Path(found.file))
 	}
 	responses := h.exchange(ctx, engine.Script("try the tokens of pods", tokensScript, args...), 1+len(holders))
-	if ready := responses[0]; ready.status >= http.StatusInternalServerError { // It may be unable to look up service accounts.
+	// The script first asks whether the server is ready. One that is not may be unable to look up service accounts.
+	if ready := responses[0]; ready.status >= http.StatusInternalServerError {
 		return h.untriedTokens(display.Message("the API server is not ready"))
 	}
 	var refused []holder
 	for i, r := range responses[1:] {
 		switch {
 		case r.status == 0:
-			return h.untriedTokens(r.Reason)
+			return append(h.describeRefused(ctx, refused), h.untriedTokens(r.Reason)...)
 		case holders[i].trust != connection.Accepted, r.status == http.StatusUnauthorized:
 			refused = append(refused, holders[i])
 		}
