@@ -36,7 +36,10 @@ func refusedConnections() []situation {
 			require.NoError(t, os.WriteFile(filepath.Join(p.home, ".kube", "config"), []byte(text), 0o600))
 		},
 		cause: "logs in as system:node:",
-		act:   typesAdvice("certbook kubeconfig"),
+		act: func(t *testing.T, p *person, first reply) {
+			require.NotRegexp(t, `on m\d: add a context`, first.words(), "the file is on the person's machine")
+			typesAdvice("certbook kubeconfig")(t, p, first)
+		},
 	}, {
 		name:            "binding-of-admin.conf-deleted",
 		reports:         []string{"kubernetes/kubeadm#3308"},

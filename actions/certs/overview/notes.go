@@ -21,7 +21,7 @@ type note struct {
 }
 
 func (n note) text(l display.Language) string {
-	if n.Code == codes.OwnKubeconfig { // That file is on this machine, and not on the host.
+	if n.Code == codes.OwnKubeconfig || n.Code == codes.NameMissing { // That file is on this machine, and not on the host.
 		return display.Line(l.Text(n.What))
 	}
 	return l.Names(n.hosts, most) + ": " + display.Line(l.Text(n.What))

@@ -153,6 +153,8 @@ func (p *planner) stepFor(h Host, f engine.Finding, fix advice.Advice) step {
 		return p.stepBeforeRuns(h, f)
 	case !p.caFix.IsZero() && fix == p.caFix:
 		return automatic(mendCAs, fix)
+	case f.Code == codes.OwnKubeconfig && !fix.HasCommand(): // That file is on this machine, and not on the host.
+		return forPerson(byHand, fix)
 	case fix.Verb != advice.VerbRun && fix.Verb != advice.VerbKubeconfig:
 		return forPerson(byHand, fix, h.Name)
 	case fix.Verb == advice.VerbRun && h.isWorker() && p.hasOnlyWorkers():
