@@ -71,6 +71,8 @@ type Certificate struct {
 	SANs       []string `expr:"sans" examples:"[['DNS:kubernetes', 'IP:10.96.0.1']]" doc:"subject alternative names, such as DNS:kubernetes and IP:10.96.0.1" json:"sans,omitempty"`
 	UsedBy     []string `expr:"used_by" examples:"[[kube-apiserver]]" doc:"the components that use it" json:"used_by,omitempty"`
 	Listed     bool     `expr:"listed" doc:"whether other_certificates lists it" json:"listed,omitempty"`
+
+	isObstructed bool // Something that cannot be overwritten is in its place. Logs do not have this.
 }
 
 // century is the time left on a host without any certificate that can expire.
@@ -91,6 +93,7 @@ func (a *CheckExpiry) summarize(layout kube.Layout, found []kube.Found, now time
 		out.count(f, byDates, verdict)
 		row := describeCertificate(f, byDates, now)
 		row.State = string(a.state(f, now))
+		row.isObstructed = verdict.Obstacle == catalog.InTheWay
 		out.Certificates = append(out.Certificates, row)
 		if expiryMatters(f) {
 			out.DaysLeft = min(out.DaysLeft, row.DaysLeft)

@@ -233,11 +233,11 @@ func (s hostSteps) preferRenewal(findings []engine.Finding) {
 }
 
 // preferOtherSigner changes the advice for damaged certificates that the host cannot sign, if another master has the key.
-// The host has taken their CA for an external one.
+// The host has taken their CA for an external one. A file that cannot be overwritten keeps its advice.
 func (s hostSteps) preferOtherSigner(findings []engine.Finding, verdict trust.Verdict) {
 	for _, c := range s.expiry.Certificates {
 		signer := cmp.Or(c.CA, catalog.Named(c.Name).Signer)
-		if c.Reason == "" || !slices.Contains(verdict.GetsKeys, signer) {
+		if c.Reason == "" || c.isObstructed || !slices.Contains(verdict.GetsKeys, signer) {
 			continue
 		}
 		for i, f := range findings {

@@ -175,14 +175,13 @@ func TestHostsThatRunsCannotChange(t *testing.T) {
 
 var damageSeeds = flag.Int("damage-seeds", 20, "how many random combinations of damages TestRandomDamages tries")
 
-// TestRandomDamages damages several files on two masters and the worker. The third master keeps all keys, so one repair must mend everything.
+// TestRandomDamages damages several files on two masters and the worker. The third master keeps all keys, so one repair must mend
+// everything. Only dangling links may need a person first, and then one repair must name all of them.
 func TestRandomDamages(t *testing.T) {
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
 	own, plain := newIssuer(t), siteSettings[0]
 	healthy := plain.filesOf(own, 300*day)
-	damages := slices.DeleteFunc(damagesUnder(plain, own, newIssuer(t)), func(d damage) bool {
-		return d.name == "dangling" || d.name == "pair-of-other-cluster" // These may need a person.
-	})
+	damages := slices.DeleteFunc(damagesUnder(plain, own, newIssuer(t)), func(d damage) bool { return d.name == "pair-of-other-cluster" })
 	for seed := range uint64(*damageSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -196,7 +195,38 @@ func TestRandomDamages(t *testing.T) {
 					d.apply(c.hosts[host], file)
 				}
 			}
-			require.Empty(t, c.repair())
+			c.requireRepairAfterMoves()
 		})
 	}
+}
+
+// TestDanglingLinksBesideALostCAKey has files that another master could sign again, if they could be written.
+func TestDanglingLinksBesideALostCAKey(t *testing.T) {
+	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
+	own, plain := newIssuer(t), siteSettings[0]
+	damages := damagesUnder(plain, own, newIssuer(t))
+	dangling := damages[slices.IndexFunc(damages, func(d damage) bool { return d.name == "dangling" })]
+	c := newTrial(t, plain, "", plain.filesOf(own, 300*day))
+	c.hosts["m1"].Delete(pkiDir + "ca.key")
+	dangling.apply(c.hosts["m1"], configDir+"admin.conf")
+	dangling.apply(c.hosts["m1"], pkiDir+"apiserver.crt")
+	c.requireRepairAfterMoves()
+}
+
+// requireRepairAfterMoves moves away the links that one repair names. A second one must then leave nothing.
+func (c *trial) requireRepairAfterMoves() {
+	left := c.repair()
+	isMoved := false
+	for _, step := range left {
+		if move := moveCommand.FindStringSubmatch(step.Advice.Text); move != nil {
+			for _, host := range step.Hosts {
+				c.hosts[host].Delete(move[1])
+			}
+			isMoved = true
+		}
+	}
+	if isMoved {
+		left = c.repair()
+	}
+	require.Empty(c.t, left)
 }
