@@ -147,7 +147,8 @@ func breakConnection(t *testing.T, r *rand.Rand) {
 // tryConnections lets kubectl judge the person's kubeconfig, the kubelets, a pod's requests and the aggregated API. Only a
 // lab with life has the last two.
 func (p *person) tryConnections(t *testing.T) error {
-	if kubectl := p.types(t, "kubectl get nodes --request-timeout=20s"); kubectl.code != 0 {
+	// Older versions let a node list the nodes, but none lets it list the namespaces.
+	if kubectl := p.types(t, "kubectl get namespaces --request-timeout=20s"); kubectl.code != 0 {
 		return errors.New(kubectl.screen)
 	}
 	for _, n := range everyNode() {
