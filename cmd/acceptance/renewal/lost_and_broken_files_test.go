@@ -274,7 +274,7 @@ func TestTrapAllLost(t *testing.T) {
 				was[name] = o.identity(name)
 				require.NoError(t, os.Truncate(o.tree.CertFile(name), 0))
 			}
-			require.Regexp(t, `apiserver.crt\s+gets\s+the\s+names`, o.renews())
+			require.Regexp(t, `apiserver.crt\s+gets\s[^;]*\sthe\s+names`, o.renews())
 			for name, identity := range was {
 				if name == "apiserver" { // the endpoint was only in admin.conf
 					identity = slices.DeleteFunc(identity, func(s string) bool { return s == "IP Address:127.0.0.1" })
