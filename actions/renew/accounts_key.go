@@ -24,7 +24,7 @@ func refuseUnknownAccountsKey(ctx context.Context, p engine.Probe, layout kube.L
 	if err != nil {
 		return err
 	}
-	peers, _ := credentials.Peers(ctx, p, false) // A master that cannot be read refuses nothing.
+	peers, _ := credentials.Peers(ctx, p, false) // The masters that cannot be read are dealt with below.
 	if slices.ContainsFunc(peers, own.TokensAreRefusedBy) {
 		return display.Errorf("%s has changed since kube-apiserver has loaded it, and another master does not trust the new key; 'certbook repair' puts back the right one", key)
 	}
