@@ -27,8 +27,9 @@ short=${SHORT:+-short}
 export GOGC="${GOGC:-400}"
 
 # Tests whose names end with AreBounded try huge inputs, in one goroutine. The race detector finds nothing
-# there, but makes them take minutes, and more memory than they allow.
-limits='AreBounded$'
+# there, but makes them take minutes, and more memory than they allow. TestEveryDamage is too long for it as well;
+# TestRandomDamages runs the same code with the race detector.
+limits='AreBounded$|^TestEveryDamage$'
 
 # go_test LOG ARGUMENT... runs go test and adds its output to a log. go vet is left to make lint.
 go_test() {
@@ -67,7 +68,7 @@ run_quick() {
 		return
 	fi
 	go_test quick -p 4 -race -skip "$limits" $(go list ./... | except_commands)
-	go_test quick -run "$limits" $(grep -rl '^func Test.*AreBounded(' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
+	go_test quick -run "$limits" $(grep -rlE '^func Test(.*AreBounded|EveryDamage)\(' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 	go_test quick -p 4 ./cmd/acceptance/... ./cmd/internal/cli
 }
 
@@ -111,8 +112,8 @@ run_rest() {
 	) &
 	background=$!
 	for dir in $(dirname $files | sort -u | except_commands); do
-		run_named others "$dir" "$(full_tests "$dir" | grep -v "$limits")" $race
-		run_named others "$dir" "$(full_tests "$dir" | grep "$limits")"
+		run_named others "$dir" "$(full_tests "$dir" | grep -Ev "$limits")" $race
+		run_named others "$dir" "$(full_tests "$dir" | grep -E "$limits")"
 	done
 	wait $background || status=1
 }

@@ -300,10 +300,10 @@ func (c *nameChecker) recordPath(path []string) {
 	}
 }
 
-// usedTypes returns the types of the scope without unused steps and hosts, because expr
+// usedTypes returns the types of the scope without unused names, steps and hosts, because expr
 // takes time for every type.
 func (c *nameChecker) usedTypes() types.Map {
-	used := maps.Clone(c.Types)
+	used := pick(c.Types, slices.Collect(maps.Keys(c.e.roots)))
 	if steps, ok := used["steps"].(types.Map); ok && c.unqualified["steps"] == 0 {
 		used["steps"] = pick(steps, c.e.Steps)
 	}
@@ -311,14 +311,11 @@ func (c *nameChecker) usedTypes() types.Map {
 	if !ok {
 		return used
 	}
-	delete(used, "hosts")
-	if c.e.Remote { // all hosts have the same type
-		one := maps.Clone(hosts[types.Extra].(types.Map))
-		if c.dynamicRemote == 0 {
-			one["steps"] = pick(one["steps"].(types.Map), c.e.RemoteSteps)
-		}
-		used["hosts"], used[HostList] = types.Map{types.Extra: one}, types.Array(one)
+	one := maps.Clone(hosts[types.Extra].(types.Map)) // All hosts have the same type.
+	if c.dynamicRemote == 0 {
+		one["steps"] = pick(one["steps"].(types.Map), c.e.RemoteSteps)
 	}
+	used["hosts"], used[HostList] = types.Map{types.Extra: one}, types.Array(one)
 	return used
 }
 

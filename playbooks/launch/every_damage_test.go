@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -23,18 +24,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSampleOfEveryDamage(t *testing.T) { tryDamages(t, 13) }
-
-// tryDamages damages each file of a master and of a worker in each way, under each setting of a site, and repairs the
+// TestEveryDamage damages each file of a master and of a worker in each way, under each setting of a site, and repairs the
 // cluster. The checks, the diagnosis, the repair's loop and the plans of its runs are the real ones. Only the changes
 // that a plan names are simulated, so the test fails wherever a check and a run disagree.
 //
-// testdata/every_damage.txt has the outcome of each case. Only one case in every few is tried.
-func tryDamages(t *testing.T, every int) {
+// testdata/every_damage.txt has the outcome of each case. CERTBOOK_UPDATE=1 records them again.
+func TestEveryDamage(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // Little stays alive, so the collector would run all the time.
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
 	own, foreign := newIssuer(t), newIssuer(t)
 	var outcomes sync.Map
-	cases := 0
 	t.Run("with", func(t *testing.T) {
 		for _, s := range siteSettings {
 			healthy := s.filesOf(own, 300*day)
@@ -42,9 +41,6 @@ func tryDamages(t *testing.T, every int) {
 				for _, host := range []string{"m2", "w1"} {
 					for _, file := range slices.Sorted(maps.Keys(healthy[host])) {
 						if !d.appliesTo(host, file, healthy[host][file]) {
-							continue
-						}
-						if cases++; cases%every != 0 {
 							continue
 						}
 						name := fmt.Sprintf("%s %s %s %s", s.name, host, strings.ReplaceAll(shortName(file), "/", "-"), d.name)
@@ -59,7 +55,7 @@ func tryDamages(t *testing.T, every int) {
 			}
 		}
 	})
-	compareOutcomes(t, &outcomes, every == 1 && os.Getenv("CERTBOOK_UPDATE") != "")
+	compareOutcomes(t, &outcomes, os.Getenv("CERTBOOK_UPDATE") != "")
 }
 
 // siteSetting is one way in which a site differs from kubeadm's defaults.

@@ -99,15 +99,17 @@ func (f *Fake) list(dir string) []string {
 		return nil
 	}
 	var names []string
-	for p := range f.files {
-		if path.Dir(p) == real {
-			names = append(names, path.Base(p))
+	prefix := strings.TrimSuffix(real, "/") + "/"
+	add := func(p string) {
+		if name, isBelow := strings.CutPrefix(p, prefix); isBelow && name != "" && !strings.Contains(name, "/") {
+			names = append(names, name)
 		}
 	}
+	for p := range f.files {
+		add(p)
+	}
 	for p := range f.dirs {
-		if path.Dir(p) == real && p != "/" {
-			names = append(names, path.Base(p))
-		}
+		add(p)
 	}
 	slices.Sort(names)
 	return names
