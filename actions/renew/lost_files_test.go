@@ -197,18 +197,20 @@ func TestRightsAreNeverGuessedUpward(t *testing.T) {
 	}
 }
 
-func TestAWrongKeyHidesNoWrongSubject(t *testing.T) {
+func TestNoFaultHidesAWrongSubject(t *testing.T) {
 	m1, _ := twoMasters(t)
 	const name = "apiserver-kubelet-client"
-	m1.putPair(pkiDir+name, nodetest.IssueFor(t, &m1.ca, "nobody", m1.now.AddDate(0, 0, -1), m1.now.AddDate(1, 0, 0), x509.ExtKeyUsageClientAuth))
+	m1.putPair(pkiDir+name, nodetest.IssueFor(t, nil, "nobody", m1.now.AddDate(0, 0, -1), m1.now.AddDate(1, 0, 0), x509.ExtKeyUsageClientAuth))
 	found := kube.Inventory(m1.layout(), nil)
 	old := kube.Find(found, name)
-	old.Fault = kube.OtherKey
-	successor := (&RenewCerts{}).newTarget(old, kube.Find(found, "ca"), m1.now)
 	facts := m1.facts()
 	facts.probe = withoutCluster{facts.probe}
-	successor.design(t.Context(), facts, found)
-	require.Equal(t, "kube-"+name, successor.want.Subject.CommonName)
+	for _, fault := range []kube.Fault{kube.OtherKey, kube.OtherSigner, kube.OtherCA, kube.NotAccepted, kube.ForbiddenByCA} {
+		old.Fault = fault
+		successor := (&RenewCerts{}).newTarget(old, kube.Find(found, "ca"), m1.now)
+		successor.design(t.Context(), facts, found)
+		require.Equal(t, "kube-"+name, successor.want.Subject.CommonName, fault)
+	}
 }
 
 // withoutCluster is a host in a directory, which has no API server that could confirm the rights of a subject.

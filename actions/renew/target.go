@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
@@ -108,13 +108,16 @@ func (t *target) design(ctx context.Context, facts hostFacts, found []kube.Found
 }
 
 // withOwnFault returns the old certificate with the fault that its successor must not inherit. A certificate only
-// carries its first fault, so a wrong key may hide a wrong subject.
+// carries its first fault, which may hide a wrong subject. So it is examined again without its CA and its key.
 func (t *target) withOwnFault(ctx context.Context, facts hostFacts) kube.Found {
 	old := t.Found
-	if old.Fault == kube.OtherKey {
-		withoutKeys := examine.WithKeys(ctx, facts.probe, facts.layout, kube.Inventory(facts.layout, nil), nil)
-		old.Fault = kube.Find(withoutKeys, t.Name).Fault
+	if old.Fault == "" || old.Fault == kube.OtherSubject {
+		return old
 	}
+	alone := old
+	alone.CA, alone.KeyFile = "", ""
+	examined := kube.Examine(facts.layout, []kube.Found{alone}, nil)
+	old.Fault = kubeapi.ConfirmRights(ctx, facts.probe, facts.layout, examined)[0].Fault
 	return old
 }
 
