@@ -8,7 +8,6 @@ import (
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
-	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -93,9 +92,16 @@ func (h Host) unconfirmedChange(known []Host) (_ engine.Finding, exists bool) {
 		return engine.Finding{}, false
 	}
 	for _, shared := range h.Expiry.Trust.Authorities {
-		if slices.ContainsFunc(h.Uses, func(u node.Use) bool { return u.Path == shared.Path && kube.Usage(u.State) == kube.Stale }) {
+		var stale []string
+		for _, use := range h.Uses {
+			if use.Path == shared.Path && kube.Usage(use.State) == kube.Stale {
+				stale = append(stale, use.Component)
+			}
+		}
+		if len(stale) > 0 {
 			what := display.Message("%s has changed since the control plane has loaded it, and no other master could be read to tell which one is right", shared.Path)
-			fix := advice.Manual(display.Message("start another master, and repair again; if you know that the new file is right, 'certbook run' restarts what needs it"))
+			fix := advice.Manual(display.Message("start another master, and repair again; if you know that the new file is right, restart %s here instead",
+				display.Names(slices.Compact(stale), 0)))
 			return engine.Finding{Code: codes.CADamaged, What: what}.With(fix), true
 		}
 	}
