@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"certbook/engine/internal/resume"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -220,9 +221,9 @@ func (p *Plan) Undecided(flag string) error {
 
 // resumeWith returns the command that resumes the operation with an answer about steps.
 func (p *Plan) resumeWith(flag, answer string, steps ...string) string {
-	argv := []string{"certbook", "resume", p.Run.operation()}
+	argv := []string{"resume", p.Run.operation()}
 	for _, step := range steps {
 		argv = append(argv, answer, step)
 	}
-	return Command{Argv: argv}.Line() + flag
+	return advice.Program() + " " + Command{Argv: argv}.Line() + flag
 }

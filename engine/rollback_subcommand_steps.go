@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -102,7 +103,7 @@ type remainsAction struct{ s *stepRun }
 func (a remainsAction) Check(context.Context, Probe) (Result, error) {
 	s := a.s
 	var left, reasons []string
-	argv := []string{"certbook", "rollback", s.undoes}
+	argv := []string{"rollback", s.undoes}
 	for _, step := range s.plan.toUndo[s.h.name] {
 		undidIt := func(r *StepReport) bool { return r.ID == step.undoneBy && r.Status != StatusFailed }
 		if slices.ContainsFunc(s.h.reports, undidIt) {
@@ -122,6 +123,6 @@ func (a remainsAction) Check(context.Context, Probe) (Result, error) {
 		return Result{Warnings: []string{"a rollback cannot undo these steps: " + steps}}, nil
 	}
 	s.h.dirty = true
-	command := Command{Argv: argv}.Line() + s.Lock.Flag
+	command := advice.Program() + " " + Command{Argv: argv}.Line() + s.Lock.Flag
 	return Result{}, errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, command))
 }

@@ -12,6 +12,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/release"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -140,8 +141,8 @@ func (r *Run) CheckDocuments(documents map[string]string, flag string) error {
 	if r.Finished.IsZero() { // it has not released its locks
 		again += " with --break-lock, which takes over its locks"
 	}
-	return fmt.Errorf("cannot resume run %s: %w\nnext: %s\nnext: or undo it: certbook rollback %[1]s%[4]s\nnext: or %[5]s",
-		r.ID, changedDocuments(changed), fix, flag, again)
+	return fmt.Errorf("cannot resume run %s: %w\nnext: %s\nnext: or undo it: %s\nnext: or %s",
+		r.ID, changedDocuments(changed), fix, advice.Program()+" rollback "+r.ID+flag, again)
 }
 
 // changedDocuments is the cause in an error of [Run.CheckDocuments].

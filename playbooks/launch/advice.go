@@ -72,7 +72,7 @@ func (j *Job) addAdvice(r *Result, after nextstep.Aftermath) {
 	j.adviserOf(r).Diagnose(r.Report, nil)
 	after.ShareWith(r.Report)
 	r.aftermath = after
-	r.Next = after.Lines(j.Scope())
+	r.Next = after.Lines(j.Scope().ForUser())
 }
 
 // Scope returns what an advised command needs to work on all hosts of this job. Paths are as they were given.

@@ -74,7 +74,7 @@ func (j *Job) runIfDue(ctx context.Context, ctl Control) (r *Result, tried *Job,
 	case hasWork:
 		r.Outcome, r.Err = j.mayRun(ctx, plan, r.Report)
 		r.aftermath = j.checkAfterFailure(ctx, r, m)
-		r.Next = r.aftermath.Lines(j.Scope())
+		r.Next = r.aftermath.Lines(j.Scope().ForUser())
 	}
 	if r.Outcome == Busy || r.Outcome == Interrupted {
 		return r, j, nil

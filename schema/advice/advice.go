@@ -7,6 +7,7 @@
 package advice
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -59,7 +60,8 @@ type Advice struct {
 
 	Flags Words `json:"flags,omitempty" doc:"the flags for the inventory, the run directory, the overlays and the other variables"`
 
-	textIsReason bool // The text explains the command, and asks nothing of a person. Stored advice does not have this.
+	textIsReason bool   // The text explains the command, and asks nothing of a person. Stored advice does not have this.
+	program      string // The command begins with it in place of "certbook". Stored advice does not have this either.
 }
 
 // Manual returns advice that has no command of certbook.
@@ -156,7 +158,7 @@ func (a Advice) Command() string {
 	if !a.HasCommand() {
 		return ""
 	}
-	return "certbook " + string(Join(a.Arguments()...))
+	return cmp.Or(a.program, "certbook") + " " + string(Join(a.Arguments()...))
 }
 
 // String returns the text and the command. It is a [display.Message], and can be translated.

@@ -23,6 +23,8 @@ type Scope struct {
 
 	// Settings returns the overlays and variables that a playbook takes over. It may be nil.
 	Settings func(playbook string) Settings
+
+	program string // It is set by [Scope.ForUser].
 }
 
 // Settings are the flags that change what a playbook does.
@@ -42,7 +44,11 @@ func (s Scope) Complete(a Advice) Advice {
 	// These two commands advise themselves with flags that no scope knows, such as --force or --user.
 	advisesItself := a.Verb == VerbRollback || a.Verb == VerbKubeconfig
 	isComplete := advisesItself && a.Flags != ""
-	if !a.HasCommand() || isComplete {
+	if !a.HasCommand() {
+		return a
+	}
+	a.program = s.program
+	if isComplete {
 		return a
 	}
 	var flags []string

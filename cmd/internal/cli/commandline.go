@@ -1,16 +1,13 @@
 package cli
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/spf13/pflag"
 
 	"certbook/engine"
 	"certbook/schema"
-	"certbook/schema/lazy"
+	"certbook/schema/advice"
 )
 
 // sameHosts returns a function for command lines of certbook that concern the same hosts as the
@@ -18,29 +15,12 @@ import (
 // their files are on the controller.
 func sameHosts(given *pflag.FlagSet) func(args ...string) string {
 	words := sameHostsWords(given)
-	return func(args ...string) string { return sudoPrefix() + engine.Command{Argv: words(args...)}.Line() }
+	return func(args ...string) string { return commandLine(words(args...)[1:]...) }
 }
 
-// sudoPrefix returns "sudo " if that is how the user has started this program. An advised command needs the same rights.
-func sudoPrefix() string {
-	if isStartedBySudo() {
-		return "sudo "
-	}
-	return ""
-}
-
-// nextCommand matches the beginning of a command that an error advises, after "next:" or on the line below that.
-var nextCommand = lazy.Regexp(`(?m)(^\S+: .*: |^ +)(certbook (?:repair|run|resume|rollback)\b)`)
-
-// withSudo puts [sudoPrefix] in front of the commands that an error advises.
-func withSudo(message string) string {
-	return nextCommand().ReplaceAllString(message, "${1}"+sudoPrefix()+"${2}")
-}
-
-// isStartedBySudo is false in a shell that sudo has started, since SUDO_COMMAND then names that shell.
-func isStartedBySudo() bool {
-	program, _, _ := strings.Cut(os.Getenv("SUDO_COMMAND"), " ")
-	return filepath.Base(program) == "certbook" && os.Getenv("SUDO_USER") != "root"
+// commandLine returns a command of certbook as the user has to type it.
+func commandLine(args ...string) string {
+	return advice.Program() + " " + engine.Command{Argv: args}.Line()
 }
 
 // sameHostsWords is sameHosts for callers that change the words of the command line before they print it.

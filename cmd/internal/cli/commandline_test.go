@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"errors"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,12 +38,4 @@ func TestAdviceKeepsSudo(t *testing.T) {
 		t.Setenv("SUDO_COMMAND", started)
 		require.Equal(t, want, sameHosts(checkCommand(streams{}).Flags())("repair"), started)
 	}
-}
-
-func TestAdviceAfterFailureKeepsSudo(t *testing.T) {
-	t.Setenv("SUDO_USER", "ops")
-	t.Setenv("SUDO_COMMAND", "/usr/local/bin/certbook repair")
-	var printed strings.Builder
-	exitCode(streams{err: &printed}, errors.New("it has failed\nnext: to go on: certbook repair\nnext: or undo it:\n      certbook rollback 7"))
-	require.Equal(t, "certbook: it has failed\nnext: to go on: sudo certbook repair\nnext: or undo it:\n      sudo certbook rollback 7\n", printed.String())
 }

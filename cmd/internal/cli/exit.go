@@ -77,7 +77,7 @@ func exitCode(std streams, err error) int {
 		code = 2
 	}
 	style := std.style(std.err, false)
-	text, prefix := withSudo(translateLines(err.Error(), style)), "certbook: "
+	text, prefix := translateLines(err.Error(), style), "certbook: "
 	if _, ok := errors.AsType[*schema.Diagnostic](err); ok {
 		prefix = "" // each line starts with file:line:column, which editors can jump to
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"certbook/actions/certs/overview"
@@ -52,7 +51,7 @@ func glanceHere(ctx context.Context, std streams) error {
 			return fmt.Errorf("cannot examine this machine: %w", err)
 		}
 		master.Root = true
-		master.Sudo = isStartedBySudo()
+		master.Sudo = advice.Program() != "certbook"
 		master.Due = slices.ContainsFunc(master.Found.Route(), func(s advice.Step) bool { return s.Advice.Runs(advice.Renew, advice.Recover) })
 	}
 	master.Text(std.out, std.style(std.out, false), inventory)
@@ -77,7 +76,7 @@ func glanceElsewhere(ctx context.Context, std streams, h engine.Probe, inventory
 		return fmt.Errorf("cannot examine this machine: %w", err)
 	}
 	found.Language = style.Language
-	return overview.Text(std.out, found, style, func(args ...string) string { return sudoPrefix() + "certbook " + strings.Join(args, " ") })
+	return overview.Text(std.out, found, style, commandLine)
 }
 
 // checkHere returns what 'certbook check' finds on this machine. The host has the name of its node.

@@ -49,7 +49,7 @@ func (l job) load(ctx context.Context, playbook string) (_ job, err error) {
 
 // advice returns what is needed to say what to do after a run.
 func (l job) advice(r result) advice.Run {
-	return advice.Run{Report: r.Report, Origin: r.Origin, Dir: l.runDir, Scope: new(l.Scope()), Workers: l.Workers()}
+	return advice.Run{Report: r.Report, Origin: r.Origin, Dir: l.runDir, Scope: new(l.Scope().ForUser()), Workers: l.Workers()}
 }
 
 // result is the report of a run or a plan.

@@ -79,7 +79,8 @@ func chooseRun(opt options) error {
 		return usageError{display.Errorf("which run? %s has none that can be rolled back; use --run-dir for other runs", opt.runDir)}
 	}
 	flag := launch.RunDirFlag(opt.runDir)
-	return usageError{display.Errorf("which run? 'certbook runs%s' lists them\nnext: to roll back the last one: certbook rollback %s%s", flag, run.ID, flag)}
+	command := commandLine("rollback", run.ID) + flag
+	return usageError{display.Errorf("which run? 'certbook runs%s' lists them\nnext: to roll back the last one: %s", flag, command)}
 }
 
 func rollback(ctx context.Context, std streams, docs documents, opt options, name string, force bool, done []string) (err error) {
