@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -140,8 +141,8 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		HA: layout.HA, EtcdMembers: len(etcd.EtcdMembers()), EmbeddedConf: layout.Kubelet.Embedded,
 	}
 	res := engine.Result{Findings: s.copies}
-	var problems []string
-	problem := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
+	var problems []error
+	problem := func(err error) { problems = append(problems, err) }
 
 	hasOnlyEtcdUnit := isEtcdUnitHost(layout)
 	for _, f := range a.obstacles(layout, s.facts) {
@@ -149,7 +150,7 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 			res.Warnings = append(res.Warnings, f.What+"; "+f.Cure)
 			continue
 		}
-		problem("%s; %s", f.What, f.Cure)
+		problem(display.WithFix(errors.New(f.What), f.Cure))
 	}
 	judge(p, s.facts, problem, &res)
 	if err := a.clock(ctx, p, layout, &out, problem); err != nil {
@@ -160,14 +161,14 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		switch err := versions(layout, s.kubeadm, s.kubeadmErr, &out); {
 		case err == nil, a.Signer == "certbook":
 		case a.Signer == "":
-			problem("%v", err)
+			problem(err)
 		default:
-			problem("%s", display.Message("%v, or renew without kubeadm: --set signer=certbook", err))
+			problem(display.Errorf("%v, or renew without kubeadm: --set signer=certbook", err))
 		}
 	}
 	a.noteOtherSigners(ctx, p, s)
 	for _, f := range examine.SharedFilesInTheWay(layout, s.found) {
-		problem("%s", f.Cure)
+		problem(errors.New(f.Cure))
 	}
 	if a.SkipCAs {
 		s.found = slices.DeleteFunc(s.found, func(f kube.Found) bool { return f.Kind == kube.KindCA })
@@ -178,7 +179,7 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	}
 	if a.Running && layout.Unused() {
 		missing := startup.MissingManifests(ctx, p, layout)[0]
-		problem("%s: %s", missing.What, missing.Cure)
+		problem(fmt.Errorf("%s: %s", missing.What, missing.Cure))
 	}
 	if layout.Node.Name == "" && !hasOnlyEtcdUnit {
 		res.Warnings = append(res.Warnings, "cannot tell the node's name from any certificate on this host")
@@ -189,10 +190,15 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		res.Warnings = append(res.Warnings, err.Error())
 	}
 	res.Outputs = out
-	if len(problems) > 0 {
-		return res, errors.New(strings.Join(problems, "; "))
+	return res, inOneLine(problems)
+}
+
+// inOneLine is errors.Join with semicolons in place of line breaks.
+func inOneLine(errs []error) error {
+	if len(errs) <= 1 {
+		return cmp.Or(errs...)
 	}
-	return res, nil
+	return fmt.Errorf("%w; %w", errs[0], inOneLine(errs[1:]))
 }
 
 // machine reads the user, the free space, and what else changes certificates on the host.
@@ -209,13 +215,14 @@ func (a *Preflight) machine(ctx context.Context, p engine.Probe) (engine.Output,
 }
 
 // judge evaluates what preflightScript says about the user, and about other programs that renew certificates.
-func judge(p engine.Probe, facts engine.Output, problem func(string, ...any), res *engine.Result) {
+func judge(p engine.Probe, facts engine.Output, problem func(error), res *engine.Result) {
 	for line := range strings.Lines(string(facts.Stdout)) {
 		key, value, _ := strings.Cut(strings.TrimRight(line, "\n"), " ")
 		switch key {
 		case "uid":
 			if value != "0" && p.Path("/") == "/" {
-				problem("commands run as user id %s, but kubeadm needs root; log in as root or allow the user to use sudo", value)
+				problem(display.WithFix(display.Errorf("commands run as user id %s, but kubeadm needs root", value),
+					display.Message("log in as root or allow the user to use sudo")))
 			}
 		case "renews":
 			if name, file, ok := strings.Cut(value, "\t"); ok && len(res.Warnings) < node.MaxNamed {
@@ -285,16 +292,18 @@ func (a *Preflight) withAdded(found []kube.Found) []kube.Found {
 // secretsDue is how long before its expiry a copy in a Secret is reported.
 const secretsDue = 30 * 24 * time.Hour
 
-func (a *Preflight) clock(ctx context.Context, p engine.Probe, layout kube.Layout, out *Readiness, problem func(string, ...any)) error {
+func (a *Preflight) clock(ctx context.Context, p engine.Probe, layout kube.Layout, out *Readiness, problem func(error)) error {
 	c, err := node.ReadClock(ctx, p, a.now)
 	if err != nil {
 		return fmt.Errorf("clock: %w", err)
 	}
 	out.ClockSkew = c.Ahead.Seconds()
 	if c.Differs(a.MaxClockSkew.Std()) {
-		problem("the clock differs from the controller's by %s; correct it first, because expiry is checked against it", roughly(c.Ahead))
+		problem(display.WithFix(display.Errorf("the clock differs from the controller's by %s", roughly(c.Ahead)),
+			display.Message("correct it first, because expiry is checked against it")))
 	} else if c.CompareServers(ctx, p, layout); c.Apart.Abs() > a.MaxClockSkew.Std() {
-		problem("the clock differs from that of the API server %s by %s; correct the wrong one first", c.Other, roughly(c.Apart))
+		problem(display.WithFix(display.Errorf("the clock differs from that of the API server %s by %s", c.Other, roughly(c.Apart)),
+			display.Message("correct the wrong one first")))
 	}
 	return nil
 }
@@ -340,7 +349,7 @@ func (a *Preflight) noteOtherSigners(ctx context.Context, p engine.Probe, s surv
 
 // keys checks that every private key matches its certificate, and returns the mismatched
 // certificates that kubeadm can renew with a new key.
-func keys(layout kube.Layout, found []kube.Found, public map[string][]byte, problem func(string, ...any)) (mismatched []string) {
+func keys(layout kube.Layout, found []kube.Found, public map[string][]byte, problem func(error)) (mismatched []string) {
 	for _, f := range found {
 		key, isReadable := public[f.KeyFile]
 		hasBothFiles := f.Leaf() != nil && !f.Unused && layout.Exists(f.KeyFile)
@@ -353,9 +362,10 @@ func keys(layout kube.Layout, found []kube.Found, public map[string][]byte, prob
 			mismatched = append(mismatched, f.Name)
 		case layout.Judge(f, kube.OK, catalog.Site{}).ByRenewal: // The steps for the kubelet replace it.
 		case !isReadable:
-			problem("%s: %s has no readable private key; keys with a passphrase are not supported", f.Name, f.KeyFile)
+			problem(display.Errorf("%s: %s has no readable private key; keys with a passphrase are not supported", f.Name, f.KeyFile))
 		default:
-			problem("%s: the key %s does not match the certificate %s; 'certbook check' shows what repairs it", f.Name, f.KeyFile, path.Base(f.Path))
+			problem(display.WithFix(display.Errorf("%s: the key %s does not match the certificate %s", f.Name, f.KeyFile, path.Base(f.Path)),
+				display.Message("'certbook check' shows what repairs it")))
 		}
 	}
 	return mismatched

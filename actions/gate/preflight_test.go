@@ -214,7 +214,7 @@ func TestPreflightNamesRenewals(t *testing.T) {
 				nodetest.Put(t, at(path), data, 0o644)
 			}
 			res := engine.Result{}
-			problem := func(format string, args ...any) { t.Errorf(format, args...) }
+			problem := func(err error) { t.Error(err) }
 			facts, err := (&Preflight{}).machine(t.Context(), h)
 			require.NoError(t, err)
 			judge(h, facts, problem, &res)

@@ -61,9 +61,11 @@ func (v Version) Known() bool { return v != Version{} }
 func (v Version) Supported() error {
 	switch {
 	case v.Major != 1:
-		return display.Errorf("kubeadm %s is not supported; use %s or a later 1.x", v, KubeconfigsRenewed.Since())
+		return display.WithFix(display.Errorf("kubeadm %s is not supported", v),
+			display.Message("use %s or a later 1.x", KubeconfigsRenewed.Since()))
 	case !v.Has(KubeconfigsRenewed):
-		return display.Errorf("kubeadm %s does not renew kubeconfigs; use kubeadm %s or later", v, KubeconfigsRenewed.Since())
+		return display.WithFix(display.Errorf("kubeadm %s does not renew kubeconfigs", v),
+			display.Message("use kubeadm %s or later", KubeconfigsRenewed.Since()))
 	}
 	return nil
 }
@@ -73,7 +75,8 @@ func (v Version) Supported() error {
 func Skew(kubeadm, cluster Version) error {
 	minorsAhead := kubeadm.Minor - cluster.Minor
 	if kubeadm.Major != cluster.Major || minorsAhead < 0 || minorsAhead > 1 {
-		return display.Errorf("kubeadm %s does not support cluster version %s; use kubeadm v%d.%d", kubeadm, cluster, cluster.Major, cluster.Minor)
+		return display.WithFix(display.Errorf("kubeadm %s does not support cluster version %s", kubeadm, cluster),
+			display.Message("use kubeadm v%d.%d", cluster.Major, cluster.Minor))
 	}
 	return nil
 }

@@ -17,7 +17,8 @@ func KubeadmVersion(ctx context.Context, p engine.Probe) (kube.Version, error) {
 	out, err := p.Query(ctx, engine.Command{Argv: []string{"kubeadm", "version", "-o", "short"}})
 	var exit *engine.ExitError
 	if errors.As(err, &exit) && exit.Code == 127 {
-		return kube.Version{}, display.Errorf("there is no kubeadm on this host; install the version of the cluster")
+		return kube.Version{}, display.WithFix(display.Errorf("there is no kubeadm on this host"),
+			display.Message("install the version of the cluster"))
 	}
 	if err != nil {
 		return kube.Version{}, err
@@ -30,13 +31,14 @@ func KubeadmVersion(ctx context.Context, p engine.Probe) (kube.Version, error) {
 }
 
 // errOutside is returned for a host with neither kubeadm nor any of its certificates.
-var errOutside = errors.New("this host is not a node of a kubeadm cluster: it has neither kubeadm nor any of its certificates; run certbook on a master, or name the masters: -i m1,m2,m3")
+var errOutside = display.WithFix(display.Errorf("this host is not a node of a kubeadm cluster: it has neither kubeadm nor any of its certificates"),
+	display.Message("run certbook on a master, or name the masters: -i m1,m2,m3"))
 
 // WhyOutside explains why nothing can be renewed on a host with neither kubeadm nor any of its
 // certificates.
 func WhyOutside(ctx context.Context, p engine.Probe) error {
 	if other := OtherCluster(ctx, p); len(other) > 0 {
-		return fmt.Errorf("%s; %s", other[0].What, other[0].Cure)
+		return display.WithFix(errors.New(other[0].What), other[0].Cure)
 	}
 	return errOutside
 }

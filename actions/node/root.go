@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"certbook/actions/kube"
@@ -32,7 +31,9 @@ func CheckRoot(ctx context.Context, p engine.Probe) error {
 		return err
 	}
 	if l, ok := p.(interface{ Login() string }); ok && l.Login() == "" { // this machine
-		return errors.New("reading the keys needs root; run the same command with sudo")
+		return display.WithFix(display.Errorf("reading the keys needs root"),
+			display.Message("run the same command with sudo"))
 	}
-	return display.Errorf("commands run as user %s, but kubeadm needs root; log in as root, or allow the user to use sudo", user)
+	return display.WithFix(display.Errorf("commands run as user %s, but kubeadm needs root", user),
+		display.Message("log in as root, or allow the user to use sudo"))
 }

@@ -5,7 +5,6 @@ package ping
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -65,12 +64,14 @@ var stages = []host.Stage{host.StageConnect, host.StageHostKey, host.StageLogin,
 func Unreachable(name string, err error) Result {
 	h := Result{Name: name}
 	failed := slices.Index(stages, host.FailedStage(err))
+	connecting := failure(string(stages[failed]), err)
+	connecting.Problem = strings.TrimPrefix(connecting.Problem, name+": ")
 	for i, stage := range stages {
 		switch {
 		case i < failed:
 			h.Checks = append(h.Checks, Check{Name: string(stage), State: OK})
 		case i == failed:
-			h.Checks = append(h.Checks, failure(string(stage), strings.TrimPrefix(err.Error(), name+": ")))
+			h.Checks = append(h.Checks, connecting)
 		default:
 			h.Checks = append(h.Checks, Check{Name: string(stage), State: Unknown})
 		}
@@ -81,11 +82,10 @@ func Unreachable(name string, err error) Result {
 	return h
 }
 
-// failure returns a failed check. Messages say what is wrong before the first semicolon, and
-// what to do after it.
-func failure(name, message string) Check {
-	problem, fix, _ := strings.Cut(display.Line(message), "; ")
-	return Check{Name: name, State: Failed, Problem: problem, Fix: fix}
+// failure returns a check that has failed with err.
+func failure(name string, err error) Check {
+	problem, fix := display.SplitFixes(err)
+	return Check{Name: name, State: Failed, Problem: display.Line(problem), Fix: display.Line(fix)}
 }
 
 // Reached checks a host after connecting to it. master says whether the inventory has it as a
@@ -129,7 +129,7 @@ func Reached(ctx context.Context, name string, m engine.Machine, master bool, no
 	h.add(kubectlCheck, kubectlErr)
 	h.Ahead = clock.Ahead.Seconds()
 	for _, f := range clock.Findings() {
-		clockErr = fmt.Errorf("%s; %s", f.What, f.Cure)
+		clockErr = display.WithFix(errors.New(f.What), f.Cure)
 	}
 	h.add(clockCheck, clockErr)
 	switch {
@@ -179,7 +179,8 @@ func (h *Result) tryLock(ctx context.Context, m engine.Machine) error {
 	res, _ := (&gate.LockCluster{Kubeconfig: kube.ConfigDir + "/admin.conf"}).Check(ctx, m) // another run may hold it
 	lock, _ := res.Outputs.(gate.ClusterLock)
 	if h.Unlocked = lock.Reason; lock.NoKubectl {
-		return display.Errorf("there is no kubectl to lock the cluster, so a timer will renew nothing; install kubectl in /usr/bin or /usr/local/bin")
+		return display.WithFix(display.Errorf("there is no kubectl to lock the cluster, so a timer will renew nothing"),
+			display.Message("install kubectl in /usr/bin or /usr/local/bin"))
 	}
 	return nil
 }
@@ -187,7 +188,7 @@ func (h *Result) tryLock(ctx context.Context, m engine.Machine) error {
 // add adds a check that failed with err, or succeeded.
 func (h *Result) add(name string, err error) {
 	if err != nil {
-		h.Checks = append(h.Checks, failure(name, err.Error()))
+		h.Checks = append(h.Checks, failure(name, err))
 		return
 	}
 	h.Checks = append(h.Checks, Check{Name: name, State: OK})
@@ -212,7 +213,8 @@ func (h *Result) describe(layout kube.Layout) {
 func suitable(layout kube.Layout, kubeadm kube.Version, kubeadmErr error, master bool) error {
 	switch {
 	case layout.Worker && master:
-		return errors.New("this host is a worker, not a master; remove it from the group masters")
+		return display.WithFix(display.Errorf("this host is a worker, not a master"),
+			display.Message("remove it from the group masters"))
 	case layout.Worker: // needs no kubeadm
 		return nil
 	case kubeadmErr != nil:

@@ -21,17 +21,18 @@ func TestReached(t *testing.T) {
 		set    func(*nodetest.FakeNode)
 		worker bool // the inventory does not have it as a master
 		failed string
-		text   string // in the failed check
+		text   string // in the failed check, with a bar between the problem and the fix
 	}{
 		"ready":           {set: func(*nodetest.FakeNode) {}},
 		"no kubeadm":      {set: func(n *nodetest.FakeNode) { n.Kubeadm = "" }, failed: "kubeadm", text: "kubeadm"},
-		"wrong kubeadm":   {set: func(n *nodetest.FakeNode) { n.Kubeadm = "v1.30.1" }, failed: "kubeadm", text: "kubeadm v1.30.1 does not support cluster version v1.34.3; use kubeadm v1.34"},
+		"wrong kubeadm":   {set: func(n *nodetest.FakeNode) { n.Kubeadm = "v1.30.1" }, failed: "kubeadm", text: "kubeadm v1.30.1 does not support cluster version v1.34.3 | use kubeadm v1.34"},
 		"clock":           {set: func(n *nodetest.FakeNode) { n.Advance(-time.Hour) }, failed: "clock", text: "the clock is 1h behind the controller's"},
-		"not root":        {set: func(n *nodetest.FakeNode) { n.Handle("id", user("ops")) }, failed: "sudo", text: "commands run as user ops, but kubeadm needs root; log in as root"},
-		"no kubectl":      {set: func(n *nodetest.FakeNode) { n.Handle("kubectl", missing) }, failed: "kubectl", text: "a timer will renew nothing; install kubectl"},
+		"not root":        {set: func(n *nodetest.FakeNode) { n.Handle("id", user("ops")) }, failed: "sudo", text: "commands run as user ops, but kubeadm needs root | log in as root"},
+		"no kubectl":      {set: func(n *nodetest.FakeNode) { n.Handle("kubectl", missing) }, failed: "kubectl", text: "a timer will renew nothing | install kubectl"},
 		"little space":    {set: func(n *nodetest.FakeNode) { n.Facts = "uid 0\nfree 2 7\n" }, failed: "preflight", text: "/var/lib/certbook has only 7 MiB free, and needs 100"},
+		"two problems":    {set: func(n *nodetest.FakeNode) { n.Facts = "uid 7\nfree 2 7\n" }, failed: "preflight", text: "; commands run as user id 7, but kubeadm needs root | delete files"},
 		"no API":          {set: func(n *nodetest.FakeNode) { n.NoAPI = "connection refused" }},
-		"a worker":        {set: worker, failed: "kubeadm", text: "this host is a worker, not a master; remove it"},
+		"a worker":        {set: worker, failed: "kubeadm", text: "this host is a worker, not a master | remove it"},
 		"a worker, ready": {set: worker, worker: true},
 		"no node":         {set: func(n *nodetest.FakeNode) { keep(n, "none") }, failed: "kubeadm", text: "this host is not a node of a kubeadm cluster"},
 	} {
@@ -56,7 +57,7 @@ func TestReached(t *testing.T) {
 					continue
 				}
 				require.Equal(t, Failed, check.State)
-				require.Contains(t, check.Problem+"; "+check.Fix, c.text)
+				require.Contains(t, check.Problem+" | "+check.Fix, c.text)
 			}
 		})
 	}
@@ -99,7 +100,8 @@ func TestText(t *testing.T) {
 		return Result{Name: name, Ready: true, Role: "master", Kubeadm: "v1.34.3", Login: "ops with sudo"}
 	}
 	refused := func(i int) Result {
-		return Unreachable(fmt.Sprint("m", i), fmt.Errorf("m%d: 10.0.1.%d:22: connection refused; check the address and port in the inventory, and that sshd is running", i, i))
+		return Unreachable(fmt.Sprint("m", i), display.WithFix(fmt.Errorf("m%d: 10.0.1.%d:22: connection refused", i, i),
+			"check the address and port in the inventory, and that sshd is running"))
 	}
 	print := func(list []Result) string {
 		var out strings.Builder

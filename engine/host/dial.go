@@ -101,8 +101,8 @@ func dial(ctx context.Context, opt SSHOptions) (*Host, error) {
 	}
 	r.freeSession = h.shells.stopIdle
 
-	errTimeout := display.Errorf("%s accepts the login of user %s, but runs no command within %v; check what its processes are waiting for",
-		machine.address(), h.user, opt.ConnectTimeout)
+	errTimeout := display.WithFix(display.Errorf("%s accepts the login of user %s, but runs no command within %v", machine.address(), h.user, opt.ConnectTimeout),
+		display.Message("check what its processes are waiting for"))
 	ctx, untimed, stop := pausableTimeout(ctx, opt.ConnectTimeout, errTimeout)
 	defer stop()
 	if ask := opt.SudoPassword; ask != nil {
@@ -190,8 +190,8 @@ func (h *Host) becomeRoot(ctx context.Context, opt SSHOptions) error {
 
 // handshake runs the SSH handshake and logs in.
 func (p *hop) handshake(ctx context.Context, conn net.Conn, opt SSHOptions) (*ssh.Client, error) {
-	errTimeout := display.Errorf("%s accepts connections, but the SSH handshake takes longer than %v; "+
-		"check whether sshd hangs there, or another program uses its port", p.address(), p.ConnectTimeout)
+	errTimeout := display.WithFix(display.Errorf("%s accepts connections, but the SSH handshake takes longer than %v", p.address(), p.ConnectTimeout),
+		display.Message("check whether sshd hangs there, or another program uses its port"))
 	ctx, untimed, stop := pausableTimeout(ctx, p.ConnectTimeout, errTimeout)
 	defer stop()
 	keys, err := p.keyring(ctx, opt, untimed)
@@ -232,8 +232,8 @@ func (p *hop) explainHandshake(err error, trust *hostKeyVerifier, login *login) 
 		if mismatch.What == "host key" && len(trust.recorded()) > 0 {
 			return trust.otherType(mismatch)
 		}
-		return display.Errorf("%s only offers algorithms that are no longer secure; allow others in its sshd_config, or update OpenSSH there (%w)",
-			p.address(), err)
+		return display.WithFix(&explainedError{display.Message("%s only offers algorithms that are no longer secure", p.address()), err},
+			display.Message("allow others in its sshd_config, or update OpenSSH there (%v)", err))
 	}
 	err = login.explainDisconnect(err)
 	if trust.checked {

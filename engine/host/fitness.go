@@ -56,16 +56,20 @@ func explainUnfit(line string) error {
 	programs := strings.Fields(detail)
 	switch {
 	case kind == "missing":
-		return display.Errorf("missing on the host: %s; install %s", strings.Join(programs, ", "), packagesOf(programs))
+		return display.WithFix(display.Errorf("missing on the host: %s", strings.Join(programs, ", ")),
+			display.Message("install %s", packagesOf(programs)))
 	case kind == "busybox":
-		return display.Errorf("the host has only busybox's version of %s, which lacks options that a run needs; install %s",
-			strings.Join(programs, ", "), packagesOf(programs))
+		return display.WithFix(display.Errorf("the host has only busybox's version of %s, which lacks options that a run needs", strings.Join(programs, ", ")),
+			display.Message("install %s", packagesOf(programs)))
 	case detail == "No space left on device", detail == "Disk quota exceeded":
-		return display.Errorf("the disk of %s is full (%s); delete files there, as a run keeps its lock and the old files in that directory", engine.LockDir, detail)
+		return display.WithFix(display.Errorf("the disk of %s is full (%s)", engine.LockDir, detail),
+			display.Message("delete files there, as a run keeps its lock and the old files in that directory"))
 	case detail == "Permission denied":
-		return display.Errorf("cannot write to %s (%s); runs that change something need root", engine.LockDir, detail)
+		return display.WithFix(display.Errorf("cannot write to %s (%s)", engine.LockDir, detail),
+			display.Message("runs that change something need root"))
 	}
-	return display.Errorf("cannot write to %s (%s); make it a writable directory, as a run keeps its lock and the old files there", engine.LockDir, detail)
+	return display.WithFix(display.Errorf("cannot write to %s (%s)", engine.LockDir, detail),
+		display.Message("make it a writable directory, as a run keeps its lock and the old files there"))
 }
 
 // packagesOf names the packages that contain some programs.

@@ -37,8 +37,8 @@ func (h *Host) greet(ctx context.Context) (greeting, error) {
 	hello, ok := parseGreeting(string(text))
 	switch {
 	case code != 0 && len(reason) == 0:
-		return greeting{}, display.Errorf("user %s can log in, but the login shell runs no commands (exit status %d); check the shell in /etc/passwd there",
-			h.user, code)
+		return greeting{}, display.WithFix(display.Errorf("user %s can log in, but the login shell runs no commands (exit status %d)", h.user, code),
+			display.Message("check the shell in /etc/passwd there"))
 	case code != 0:
 		return greeting{}, fmt.Errorf("user %s can log in, but the host runs no commands: %s", h.user, strings.TrimSpace(string(reason)))
 	case !ok:

@@ -11,7 +11,6 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"io"
 	"math/big"
@@ -22,12 +21,14 @@ import (
 
 	"certbook/engine"
 
+	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
 
 // ErrNoOpenSSL is returned if openssl is missing on a machine. Without it, private keys
 // would have to be sent to the controller.
-var ErrNoOpenSSL = errors.New("openssl is not installed on the host, and private keys never leave it; install the package openssl")
+var ErrNoOpenSSL = display.WithFix(display.Errorf("openssl is not installed on the host, and private keys never leave it"),
+	display.Message("install the package openssl"))
 
 // maxKeys is the maximum number of users' keys that are read from one kubeconfig.
 const maxKeys = 64

@@ -123,9 +123,8 @@ func (v *hostKeyVerifier) check(_ string, _ net.Addr, key ssh.PublicKey) error {
 // verify returns nil if the host may be trusted with this key. With --accept-new, the first key of a host is recorded.
 func (v *hostKeyVerifier) verify(key ssh.PublicKey) error {
 	if r := v.known.Revoked(v.name, key); r != nil {
-		return &hostKeyError{ErrHostKeyRevoked, display.Message(
-			"the host key %s is revoked in %s:%d; do not connect until the host has a new key",
-			ssh.FingerprintSHA256(key), r.File, r.Line)}
+		return display.WithFix(&hostKeyError{ErrHostKeyRevoked, display.Message("the host key %s is revoked in %s:%d", ssh.FingerprintSHA256(key), r.File, r.Line)},
+			display.Message("do not connect until the host has a new key"))
 	}
 	if cert, isCertificate := key.(*ssh.Certificate); isCertificate {
 		if v.trustsAuthority(cert.SignatureKey) {
@@ -154,10 +153,8 @@ func (v *hostKeyVerifier) verify(key ssh.PublicKey) error {
 		newlyRecorded.Store(string(key.Marshal()), true)
 		return v.reportRecorded(key)
 	}
-	return &hostKeyError{ErrHostKeyUnknown, display.Message(
-		"unknown host key: %s presents %s %s, and there is no key for it in %s; "+
-			"compare the fingerprint on the host with 'ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub', then record it with ssh or use --accept-new",
-		v.name, key.Type(), ssh.FingerprintSHA256(key), strings.Join(v.files, ", "))}
+	return display.WithFix(&hostKeyError{ErrHostKeyUnknown, display.Message("unknown host key: %s presents %s %s, and there is no key for it in %s", v.name, key.Type(), ssh.FingerprintSHA256(key), strings.Join(v.files, ", "))},
+		display.Message("compare the fingerprint on the host with 'ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub', then record it with ssh or use --accept-new"))
 }
 
 // trustsAuthority reports whether the files name a key as an authority for this host. No authority is trusted
@@ -183,8 +180,8 @@ func (v *hostKeyVerifier) reportRecorded(key ssh.PublicKey) error {
 func (v *hostKeyVerifier) verifyCertificate(cert *ssh.Certificate) error {
 	checker := ssh.CertChecker{IsHostAuthority: func(ssh.PublicKey, string) bool { return true }}
 	if err := checker.CheckHostKey(net.JoinHostPort(v.name.Host, "22"), nil, cert); err != nil {
-		return &hostKeyError{ErrHostKeyChanged, display.Message("the host certificate %q of %s is invalid: %s; sign a new one",
-			cert.KeyId, v.name, strings.TrimPrefix(err.Error(), "ssh: "))}
+		return display.WithFix(&hostKeyError{ErrHostKeyChanged, display.Message("the host certificate %q of %s is invalid: %s", cert.KeyId, v.name, strings.TrimPrefix(err.Error(), "ssh: "))},
+			display.Message("sign a new one"))
 	}
 	return nil
 }
@@ -194,10 +191,8 @@ func (v *hostKeyVerifier) keyChanged(key ssh.PublicKey, want []openssh.Recorded)
 	if v.pinned != nil {
 		fix = "pin the new key there"
 	}
-	return &hostKeyError{ErrHostKeyChanged, display.Message(
-		"THE HOST KEY HAS CHANGED: %s presents %s %s, but the recorded key is%s; "+
-			"this may be a man-in-the-middle attack, or the host was reinstalled: find out which, and only then %s",
-		v.name, key.Type(), ssh.FingerprintSHA256(key), describeKeys(want), fix)}
+	return display.WithFix(&hostKeyError{ErrHostKeyChanged, display.Message("THE HOST KEY HAS CHANGED: %s presents %s %s, but the recorded key is%s", v.name, key.Type(), ssh.FingerprintSHA256(key), describeKeys(want))},
+		display.Message("this may be a man-in-the-middle attack, or the host was reinstalled: find out which, and only then %s", fix))
 }
 
 // otherType explains that the server has no key of a recorded type, or only supports an
@@ -206,13 +201,11 @@ func (v *hostKeyVerifier) otherType(mismatch *ssh.AlgorithmNegotiationError) err
 	offersSHA1 := slices.Contains(mismatch.RequestedAlgorithms, ssh.KeyAlgoRSA)
 	hasRecordedRSA := slices.ContainsFunc(v.recorded(), func(r openssh.Recorded) bool { return r.Key.Type() == ssh.KeyAlgoRSA })
 	if offersSHA1 && hasRecordedRSA {
-		return display.Errorf("%s only supports ssh-rsa (SHA-1) for its host key, which is no longer secure; "+
-			"allow rsa-sha2-512 in HostKeyAlgorithms of its sshd_config, or update OpenSSH there", v.name)
+		return display.WithFix(display.Errorf("%s only supports ssh-rsa (SHA-1) for its host key, which is no longer secure", v.name),
+			display.Message("allow rsa-sha2-512 in HostKeyAlgorithms of its sshd_config, or update OpenSSH there"))
 	}
-	return &hostKeyError{ErrHostKeyChanged, display.Message(
-		"THE HOST KEY HAS CHANGED: %s has no key of a recorded type; the recorded key is%s; "+
-			"check its current keys with ssh-keyscan, and compare them on the host (%v)",
-		v.name, describeKeys(v.recorded()), mismatch)}
+	return display.WithFix(&hostKeyError{ErrHostKeyChanged, display.Message("THE HOST KEY HAS CHANGED: %s has no key of a recorded type; the recorded key is%s", v.name, describeKeys(v.recorded()))},
+		display.Message("check its current keys with ssh-keyscan, and compare them on the host (%v)", mismatch))
 }
 
 // describeKeys lists recorded keys and where they are recorded.

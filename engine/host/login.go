@@ -130,19 +130,19 @@ func (l *login) refused() error {
 	case l.answered:
 		return authError(fmt.Sprintf("%s rejects the password of user %s", at, user))
 	case !slices.Contains(l.allowed, "publickey"):
-		return authError(display.Message("%s accepts no keys from user %s, only %s; run on a terminal, or add ssh_password to the secrets of the inventory",
-			at, user, strings.Join(l.allowed, " or ")))
+		return display.WithFix(authError(display.Message("%s accepts no keys from user %s, only %s", at, user, strings.Join(l.allowed, " or "))),
+			display.Message("run on a terminal, or add ssh_password to the secrets of the inventory"))
 	case outOfDate != nil:
 		return outOfDate
 	case len(l.keys.list) == 0:
-		text := display.Message("user %s: no key to log in with; add one to the agent, or set identity in the inventory or IdentityFile in ~/.ssh/config", user)
+		fix := display.Message("add one to the agent, or set identity in the inventory or IdentityFile in ~/.ssh/config")
 		if tried != "" {
-			text += "; tried: " + tried
+			fix += "; tried: " + tried
 		}
-		return authError(text)
+		return display.WithFix(authError(display.Message("user %s: no key to log in with", user)), fix)
 	}
-	return authError(display.Message("%s rejects the login of user %s with these keys: %s; "+
-		"check the name of the user, or add one of the keys to authorized_keys there", at, user, tried))
+	return display.WithFix(authError(display.Message("%s rejects the login of user %s with these keys: %s", at, user, tried)),
+		display.Message("check the name of the user, or add one of the keys to authorized_keys there"))
 }
 
 // outOfDateCertificate returns an error if the user has SSH certificates, and none of them is valid now. A
@@ -166,16 +166,18 @@ func (l *login) outOfDateCertificate() error {
 	}
 	date := func(seconds uint64) string { return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02 15:04 UTC") }
 	if now < newest.ValidAfter {
-		return authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q is not valid before %s; "+
-			"check the clocks of this machine and of your SSH CA",
-			l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidAfter)))
+		return display.WithFix(authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q is not valid before %s", l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidAfter))),
+			display.Message("check the clocks of this machine and of your SSH CA"))
 	}
-	return authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q expired at %s; get a new one from your SSH CA",
-		l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidBefore)))
+	return display.WithFix(authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q expired at %s", l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidBefore))),
+		display.Message("get a new one from your SSH CA"))
 }
 
 // explainDisconnect explains why the server closed the connection during login.
 func (l *login) explainDisconnect(err error) error {
+	if reason, ok := errors.AsType[*display.FixableError](err); ok {
+		return reason
+	}
 	if reason := authError(""); errors.As(err, &reason) {
 		return reason
 	}
@@ -183,9 +185,8 @@ func (l *login) explainDisconnect(err error) error {
 		if outOfDate := l.outOfDateCertificate(); outOfDate != nil {
 			return outOfDate
 		}
-		return authError(display.Message("%s closes the connection of user %s after too many keys (MaxAuthTries); "+
-			"choose one with identity in the inventory, or with IdentityFile and IdentitiesOnly yes in ~/.ssh/config; tried: %s",
-			l.hop.address(), l.hop.User, strings.Join(l.keys.tried, ", ")))
+		return display.WithFix(authError(display.Message("%s closes the connection of user %s after too many keys (MaxAuthTries)", l.hop.address(), l.hop.User)),
+			display.Message("choose one with identity in the inventory, or with IdentityFile and IdentitiesOnly yes in ~/.ssh/config; tried: %s", strings.Join(l.keys.tried, ", ")))
 	}
 	return err
 }

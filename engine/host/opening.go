@@ -3,12 +3,13 @@ package host
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"sync"
 	"syscall"
 	"time"
+
+	"certbook/schema/display"
 )
 
 const (
@@ -52,7 +53,8 @@ func (h *Host) open(ctx context.Context, program []string, p process) (int, erro
 	switch {
 	case err != nil:
 	case code == 0 && !ran:
-		return -1, errors.New("the host runs a different command than requested; check ForceCommand in its sshd_config, and command= in authorized_keys")
+		return -1, display.WithFix(display.Errorf("the host runs a different command than requested"),
+			display.Message("check ForceCommand in its sshd_config, and command= in authorized_keys"))
 	case code != 0 && ctx.Err() != nil:
 		err = context.Cause(ctx)
 	case code == 128+int(syscall.SIGHUP) && h.sudo != nil:

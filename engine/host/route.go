@@ -49,7 +49,8 @@ func route(ctx context.Context, opt SSHOptions) ([]*hop, error) {
 // hopsTo returns the hops before p, and p.
 func hopsTo(ctx context.Context, opt SSHOptions, p *hop, depth int) ([]*hop, error) {
 	if depth > maxHops {
-		return nil, display.Errorf("more than %d jump hosts to %s; check ProxyJump for a cycle", maxHops, p.HostName)
+		return nil, display.WithFix(display.Errorf("more than %d jump hosts to %s", maxHops, p.HostName),
+			display.Message("check ProxyJump for a cycle"))
 	}
 	var hops []*hop
 	for i, spec := range p.ProxyJump {

@@ -97,7 +97,8 @@ func (r *remote) sendKeepAlives(every time.Duration) {
 			timeout.Stop()
 			return
 		case <-timeout.C:
-			r.setLostErr(display.Errorf("no response from the host for %v; check that it is running", maxMissedKeepAlives*every))
+			r.setLostErr(display.WithFix(display.Errorf("no response from the host for %v", maxMissedKeepAlives*every),
+				display.Message("check that it is running")))
 			r.hangUp()
 			return
 		}
@@ -214,8 +215,8 @@ func (r *remote) giveUp(refusal error, try int) error {
 	others := len(r.slots) - 1 // One slot is that of the refused session.
 	switch {
 	case longLived > 0 && others <= longLived:
-		return display.Errorf("the SSH server allows only one session per connection, which is used by the lock; "+
-			"set MaxSessions in its sshd_config to 2 or more (%w)", refusal)
+		return display.WithFix(&explainedError{display.Message("the SSH server allows only one session per connection, which is used by the lock"), refusal},
+			display.Message("set MaxSessions in its sshd_config to 2 or more (%v)", refusal))
 	case others <= 0 && try > maxTriesAlone: // Until then, the server may not have ended the last session.
 		return refusal
 	}

@@ -211,7 +211,8 @@ func (k *keyring) readKey(ctx context.Context, name string, opt SSHOptions, unti
 	}
 	switch {
 	case isLocked && pub == nil:
-		return nil, display.Errorf("key file %s is encrypted in an old format, and %s.pub is missing; convert it with ssh-keygen -p -o -f %s", name, name, name)
+		return nil, display.WithFix(display.Errorf("key file %s is encrypted in an old format, and %s.pub is missing", name, name),
+			display.Message("convert it with ssh-keygen -p -o -f %s", name))
 	case isLocked:
 		return &lockedKey{pub: pub, unlock: sync.OnceValues(func() (ssh.Signer, error) {
 			s, err := unlock(ctx, name, data, opt, untimed)
@@ -221,9 +222,11 @@ func (k *keyring) readKey(ctx context.Context, name string, opt SSHOptions, unti
 			return s, err
 		})}, checkPermissions(name)
 	case pub != nil && strings.HasPrefix(pub.Type(), "sk-"):
-		return nil, display.Errorf("key file %s: the key is on a hardware token; add it to the agent with ssh-add", name)
+		return nil, display.WithFix(display.Errorf("key file %s: the key is on a hardware token", name),
+			display.Message("add it to the agent with ssh-add"))
 	case pub != nil:
-		return nil, display.Errorf("key file %s only contains a public key, and the agent does not have the private key; add it with ssh-add", name)
+		return nil, display.WithFix(display.Errorf("key file %s only contains a public key, and the agent does not have the private key", name),
+			display.Message("add it with ssh-add"))
 	}
 	return nil, fmt.Errorf("key file %s: %w", name, err)
 }
@@ -239,7 +242,8 @@ func checkPermissions(name string) error {
 	isOwnFile := hasOwner && owner == os.Getuid()
 	othersHaveAccess := info.Mode().Perm()&0o077 != 0
 	if isOwnFile && othersHaveAccess {
-		return display.Errorf("key file %s can be read by other users; run chmod 600 %s", name, name)
+		return display.WithFix(display.Errorf("key file %s can be read by other users", name),
+			display.Message("run chmod 600 %s", name))
 	}
 	return nil
 }
@@ -292,7 +296,8 @@ func readSmall(name string) ([]byte, error) {
 // unlock asks for the passphrase of a key, and decrypts the key.
 func unlock(ctx context.Context, name string, data []byte, opt SSHOptions, untimed func(func())) (ssh.Signer, error) {
 	if opt.Passphrase == nil {
-		return nil, authError(display.Message("key file %s has a passphrase; add the key to the agent with ssh-add", name))
+		return nil, display.WithFix(authError(display.Message("key file %s has a passphrase", name)),
+			display.Message("add the key to the agent with ssh-add"))
 	}
 	var phrase string
 	var err error

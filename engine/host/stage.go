@@ -63,25 +63,31 @@ func explainDial(address string, err error) error {
 	var dns *net.DNSError
 	var refused *ssh.OpenChannelError
 	var timeout net.Error
-	var text string
+	var text, fix string
 	switch {
 	case errors.As(err, &dns) && dns.IsNotFound:
-		text = display.Message("the name %s does not resolve; check it for typos, or set the host's address in the inventory", dns.Name)
+		text = display.Message("the name %s does not resolve", dns.Name)
+		fix = display.Message("check it for typos, or set the host's address in the inventory")
 	case errors.As(err, &dns):
-		text = display.Message("cannot resolve the name %s (%s); check DNS on this machine, or set the host's address in the inventory", dns.Name, dns.Err)
+		text = display.Message("cannot resolve the name %s (%s)", dns.Name, dns.Err)
+		fix = display.Message("check DNS on this machine, or set the host's address in the inventory")
 	case errors.Is(err, syscall.ECONNREFUSED):
-		text = display.Message("%s: connection refused; check the address and port in the inventory, and that sshd is running", address)
+		text = display.Message("%s: connection refused", address)
+		fix = display.Message("check the address and port in the inventory, and that sshd is running")
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		text = display.Message("%s: no route to this address; check it in the inventory, and that the host is running", address)
+		text = display.Message("%s: no route to this address", address)
+		fix = display.Message("check it in the inventory, and that the host is running")
 	case errors.As(err, &timeout) && timeout.Timeout():
-		text = display.Message("%s: connection timed out; check the address and port in the inventory, and firewalls", address)
+		text = display.Message("%s: connection timed out", address)
+		fix = display.Message("check the address and port in the inventory, and firewalls")
 	case errors.As(err, &refused) && refused.Reason == ssh.Prohibited:
-		text = display.Message("the jump host before %s does not allow forwarding; enable it in its sshd_config: AllowTcpForwarding yes, PermitOpen any", address)
+		text = display.Message("the jump host before %s does not allow forwarding", address)
+		fix = display.Message("enable it in its sshd_config: AllowTcpForwarding yes, PermitOpen any")
 	case errors.As(err, &refused):
-		text = display.Message("the jump host cannot connect to %s: %s; check the address and port in the inventory, and that sshd is running",
-			address, refused.Message)
+		text = display.Message("the jump host cannot connect to %s: %s", address, refused.Message)
+		fix = display.Message("check the address and port in the inventory, and that sshd is running")
 	default:
 		return err
 	}
-	return &explainedError{text, err}
+	return display.WithFix(&explainedError{text, err}, fix)
 }

@@ -84,7 +84,8 @@ func probeSudo(ctx context.Context, h *Host, mode SudoMode, refusal string, ask 
 		return s, nil
 	}
 	if s.doas {
-		return nil, sudoError(display.Message("%s may not use doas without a password; add \"permit nopass %s\" to doas.conf (%v)", h.userLabel(), h.user, err))
+		return nil, display.WithFix(sudoError(display.Message("%s may not use doas without a password", h.userLabel())),
+			display.Message("add \"permit nopass %s\" to doas.conf (%v)", h.user, err))
 	}
 	if !wantsPassword.MatchString(err.Error()) {
 		return nil, explainSudo(h, err)
@@ -98,8 +99,9 @@ func probeSudo(ctx context.Context, h *Host, mode SudoMode, refusal string, ask 
 // trySudoPassword asks for the password, stores it in h.sudo, and tries whether sudo accepts it. ask may be nil.
 func (h *Host) trySudoPassword(ctx context.Context, ask func(context.Context, string) (string, error)) error {
 	if ask == nil {
-		needed := sudoError(display.Message("%s needs a password for sudo; use --ask-sudo-pass, or set NOPASSWD in sudoers", h.userLabel()))
-		return cmp.Or(h.checkSudoRules(ctx), error(needed))
+		needed := display.WithFix(sudoError(display.Message("%s needs a password for sudo", h.userLabel())),
+			display.Message("use --ask-sudo-pass, or set NOPASSWD in sudoers"))
+		return cmp.Or(h.checkSudoRules(ctx), needed)
 	}
 	password, err := ask(ctx, h.name)
 	h.sudo.password = password
@@ -147,9 +149,8 @@ func (h *Host) shellRefused(reason string) error {
 	if h.sudo.password != "" {
 		rule = h.user + " ALL=(root) ALL"
 	}
-	return sudoError(display.Message("%s may not use sudo to run sh, which starts every command of Certbook (%s); "+
-		"add \"%s\" to sudoers, after the other rules for this user",
-		h.userLabel(), reason, rule))
+	return display.WithFix(sudoError(display.Message("%s may not use sudo to run sh, which starts every command of Certbook (%s)", h.userLabel(), reason)),
+		display.Message("add \"%s\" to sudoers, after the other rules for this user", rule))
 }
 
 func (h *Host) userLabel() string { return h.name + ": user " + h.user }
@@ -161,9 +162,11 @@ func explainSudo(h *Host, err error) error {
 	case errors.Is(err, ErrSudo):
 		return sudoError(h.userLabel() + ": " + text)
 	case strings.Contains(text, "must have a tty"):
-		return sudoError(display.Message("%s: sudo requires a terminal; add \"Defaults:%s !requiretty\" to sudoers", h.userLabel(), h.user))
+		return display.WithFix(sudoError(display.Message("%s: sudo requires a terminal", h.userLabel())),
+			display.Message("add \"Defaults:%s !requiretty\" to sudoers", h.user))
 	case strings.Contains(text, "sh: Permission denied"):
-		return sudoError(display.Message("%s: sudo does not allow commands to start others; add \"Defaults:%s !noexec\" to sudoers", h.userLabel(), h.user))
+		return display.WithFix(sudoError(display.Message("%s: sudo does not allow commands to start others", h.userLabel())),
+			display.Message("add \"Defaults:%s !noexec\" to sudoers", h.user))
 	case strings.Contains(text, "sudo: not found"), strings.Contains(text, "sudo: command not found"):
 		return sudoError(h.userLabel() + " is not root, and sudo is not installed")
 	case refusesCommand().MatchString(text):

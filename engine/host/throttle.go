@@ -45,9 +45,8 @@ func (p *hop) connect(ctx context.Context, via *ssh.Client, opt SSHOptions) (*ss
 			return c, err
 		}
 		if time.Since(begin) > 3*p.ConnectTimeout {
-			return nil, display.Errorf("%s closes the connection without a response (%d attempts in %v); "+
-				"check its log for the reason, and increase MaxStartups in its sshd_config if there are many connections at once",
-				p.address(), try, time.Since(begin).Round(time.Second))
+			return nil, display.WithFix(display.Errorf("%s closes the connection without a response (%d attempts in %v)", p.address(), try, time.Since(begin).Round(time.Second)),
+				display.Message("check its log for the reason, and increase MaxStartups in its sshd_config if there are many connections at once"))
 		}
 		throttled.LoadOrStore(p.address(), make(chan struct{}, maxLogins))
 		pause := time.NewTimer(min(time.Duration(try)*100*time.Millisecond, p.ConnectTimeout/4) + rand.N(100*time.Millisecond))
@@ -87,7 +86,8 @@ func (p *hop) connectOnce(ctx context.Context, via *ssh.Client, opt SSHOptions) 
 // may take its place among those that are worked on at a time.
 func (p *hop) dialInTime(ctx context.Context, via *ssh.Client) (net.Conn, error) {
 	dialCtx, cancel := context.WithTimeoutCause(ctx, p.ConnectTimeout,
-		display.Errorf("no connection to %s within %v; check the address, the port and firewalls", p.address(), p.ConnectTimeout))
+		display.WithFix(display.Errorf("no connection to %s within %v", p.address(), p.ConnectTimeout),
+			display.Message("check the address, the port and firewalls")))
 	defer cancel()
 	leave, enter := engine.Places(ctx)
 	silence := time.AfterFunc(quickAnswer, leave)

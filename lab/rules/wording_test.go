@@ -30,10 +30,6 @@ var mayReadMessages = map[string]string{
 	// Released formats have only the text.
 	"engine/log_message_parsing.go": "audit logs",
 	"actions/plugin/plugin.go":      "the description of a plug-in",
-
-	// These change how an error of any package is printed, and decide nothing else.
-	"actions/ping/ping.go":            "it shows the problem and the fix in two columns",
-	"cmd/internal/cli/commandline.go": "it puts sudo in front of commands",
 }
 
 // TestNoDecisionByWording keeps messages free to be reworded: no code searches in one, or compares it with a text

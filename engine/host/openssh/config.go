@@ -120,7 +120,8 @@ func (d Destination) check() error {
 	}
 	for _, file := range slices.Concat(d.IdentityFiles, d.KnownHosts) {
 		if strings.Contains(file, "${") { // file names appear in messages, and the variable may be secret
-			return display.Errorf("ssh: %s: environment variables are only supported in the ssh configuration; write the full name, or use ~ for your home directory", file)
+			return display.WithFix(display.Errorf("ssh: %s: environment variables are only supported in the ssh configuration", file),
+				display.Message("write the full name, or use ~ for your home directory"))
 		}
 	}
 	if d.Host == "" {
@@ -163,7 +164,8 @@ func newSettings(v values, d Destination, me *user.User) (*Settings, error) {
 		s.ProxyCommand = x.tokens("ProxyCommand", p)
 	}
 	if s.User == "" {
-		return nil, display.Errorf("ssh: no user to log in to %s; set one in the inventory (ssh: {user: ...}) or in the ssh configuration", d.Host)
+		return nil, display.WithFix(display.Errorf("ssh: no user to log in to %s", d.Host),
+			display.Message("set one in the inventory (ssh: {user: ...}) or in the ssh configuration"))
 	}
 	switch {
 	case len(d.IdentityFiles) == 0:

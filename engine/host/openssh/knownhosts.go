@@ -74,7 +74,8 @@ func ReadKnownHosts(files ...string) (KnownHosts, error) {
 			switch line.marker {
 			case "@revoked":
 				if _, ok := line.read(); !ok {
-					return nil, display.Errorf("known hosts: %s:%d revokes an invalid key; fix or remove the line", name, n)
+					return nil, display.WithFix(display.Errorf("known hosts: %s:%d revokes an invalid key", name, n),
+						display.Message("fix or remove the line"))
 				}
 			case "", "@cert-authority":
 			default:

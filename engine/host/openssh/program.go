@@ -21,12 +21,16 @@ type UnsupportedError struct {
 	What string
 }
 
-func (e *UnsupportedError) Error() string {
+func (e *UnsupportedError) Error() string { return e.Unwrap().Error() }
+
+// Unwrap returns the problem and its fix as separate values.
+func (e *UnsupportedError) Unwrap() error {
 	place := e.File
 	if e.Line > 0 {
 		place += ":" + strconv.Itoa(e.Line)
 	}
-	return display.Message("ssh configuration %s: %s is only supported by OpenSSH's client, which is not installed; install openssh-client, simplify the line, or ignore the configuration with --ssh-config none", place, e.What)
+	return display.WithFix(display.Errorf("ssh configuration %s: %s is only supported by OpenSSH's client, which is not installed", place, e.What),
+		display.Message("install openssh-client, simplify the line, or ignore the configuration with --ssh-config none"))
 }
 
 // queryProgram runs ssh -G to evaluate the configuration.

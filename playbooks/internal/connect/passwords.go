@@ -2,7 +2,6 @@ package connect
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -26,9 +25,11 @@ func (d *Dialer) checkKeySource(name string) error {
 	case d.Inventory.HostKeys(name) != nil: // the connection fails unless the host has one of them
 		return nil
 	case d.Inventory.PinsHostKeys():
-		return display.Errorf("the inventory's secrets have the keys of other hosts but not of this one, so no passwords or secrets are sent to it; %s", pin)
+		return display.WithFix(display.Errorf("the inventory's secrets have the keys of other hosts but not of this one, so no passwords or secrets are sent to it"),
+			pin)
 	case d.Inventory.SSHOf(name).KnownHosts != nil:
-		return display.Errorf("the inventory sets known_hosts, so anyone who can edit it could have passwords and secrets sent to another machine; %s, or remove known_hosts from the inventory to use your own ~/.ssh/known_hosts", pin)
+		return display.WithFix(display.Errorf("the inventory sets known_hosts, so anyone who can edit it could have passwords and secrets sent to another machine"),
+			display.Message("%s, or remove known_hosts from the inventory to use your own ~/.ssh/known_hosts", pin))
 	}
 	return nil
 }
@@ -44,7 +45,8 @@ func (d *Dialer) keyRecorded(name, key string) error {
 	return nil
 }
 
-var errNewHost = errors.New("its key was recorded in this run, and no passwords or secrets are sent to a new host; verify the key, then try again; where known_hosts is not kept, as in CI, pin the keys as described in docs/secrets.md")
+var errNewHost = display.WithFix(display.Errorf("its key was recorded in this run, and no passwords or secrets are sent to a new host"),
+	display.Message("verify the key, then try again; where known_hosts is not kept, as in CI, pin the keys as described in docs/secrets.md"))
 
 func (d *Dialer) isNewHost(name string) bool {
 	_, found := d.Memory.newHosts.Load(name)
@@ -56,7 +58,8 @@ func (d *Dialer) passphrase(ctx context.Context, file string) (string, error) {
 	if phrase, ok := d.Inventory.KeyPassphrase(file, openssh.Home()); ok {
 		return phrase, nil
 	}
-	return d.Prompter.Password(ctx, "passphrase for "+file, display.Errorf("key %s has a passphrase, and there is no terminal to ask for it; load the key into ssh-agent", file))
+	return d.Prompter.Password(ctx, "passphrase for "+file, display.WithFix(display.Errorf("key %s has a passphrase, and there is no terminal to ask for it", file),
+		display.Message("load the key into ssh-agent")))
 }
 
 // sudo returns the sudo password for a host. Options take precedence over the secrets.
@@ -74,7 +77,8 @@ func (d *Dialer) sudo(ctx context.Context, host string) (string, error) {
 	if password, ok := d.Inventory.SudoPassword(host); ok {
 		return d.tryPassword(ctx, host, "sudo", password, nil)
 	}
-	return "", errors.New("a password is required; use --ask-sudo-pass or --sudo-password-file, or add it to the inventory's secrets")
+	return "", display.WithFix(display.Errorf("a password is required"),
+		display.Message("use --ask-sudo-pass or --sudo-password-file, or add it to the inventory's secrets"))
 }
 
 // tryPassword returns a password once the first host that it was sent to has accepted it.

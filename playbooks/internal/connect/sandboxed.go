@@ -26,7 +26,8 @@ func (d *Dialer) checkRoot(root string) error {
 			return nil
 		}
 	}
-	return display.Errorf("root %s is not allowed, as programs in it would run on this machine; if you trust this sandbox, set %s to it or to a parent directory", root, "CERTBOOK_SANDBOX")
+	return display.WithFix(display.Errorf("root %s is not allowed, as programs in it would run on this machine", root),
+		display.Message("if you trust this sandbox, set %s to it or to a parent directory", "CERTBOOK_SANDBOX"))
 }
 
 // within reports whether path is dir or inside it. Both must be free of links.
