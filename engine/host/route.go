@@ -69,7 +69,7 @@ func hopsTo(ctx context.Context, opt SSHOptions, p *hop, depth int) ([]*hop, err
 	}
 	hops = append(hops, p)
 	if len(hops) > maxHops+1 {
-		return nil, fmt.Errorf("more than %d jump hosts to %s", maxHops, p.HostName)
+		return nil, display.Errorf("more than %d jump hosts to %s", maxHops, p.HostName)
 	}
 	return hops, nil
 }

@@ -135,7 +135,7 @@ func (k *keyring) sshIdentity(file string, data []byte) (age.Identity, error) {
 		return nil, display.Errorf("is encrypted in an old format; convert it with ssh-keygen -p -o -f %s", file)
 	}
 	return agessh.NewEncryptedSSHIdentity(locked.PublicKey, data, func() ([]byte, error) {
-		phrase, err := k.ask("passphrase for "+file, fmt.Errorf("key %s has a passphrase, and there is no terminal to ask for it", file))
+		phrase, err := k.ask("passphrase for "+file, display.Errorf("key %s has a passphrase, and there is no terminal to ask for it", file))
 		if err != nil {
 			k.err = err
 			return nil, err

@@ -63,7 +63,8 @@ func (a *readEtcd) Check(ctx context.Context, p engine.Probe) (res engine.Result
 		return res, err
 	}
 	if clock.Differs(time.Minute) {
-		return res, display.Errorf("the clock differs from the controller's by %s; correct it first, because expiry is checked against it", clock.Ahead.Round(time.Second))
+		return res, display.WithFix(display.Errorf("the clock differs from the controller's by %s", clock.Ahead.Round(time.Second)),
+			display.Message("correct it first, because expiry is checked against it"))
 	}
 	s, err := open(ctx, p)
 	if err != nil {
