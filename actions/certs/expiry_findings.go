@@ -69,7 +69,8 @@ func (a *CheckExpiry) concernAbout(f kube.Found, layout kube.Layout, found []kub
 	}
 	c.cure, c.byRenewal = layout.Advice(f)
 	if verdict.Obstacle == catalog.NotGenerated {
-		c.cure = advice.Run(advice.Renew, "missing=generate").After(display.Message("restore it from a backup, or make it again"))
+		repair := advice.Advice{Verb: advice.VerbRepair, Set: "missing=generate"} // It finds out which master has to come first.
+		c.cure = repair.After(display.Message("restore it from a backup, or make it again"))
 		c.byRenewal = false
 	}
 	if c.cure == advice.Run(advice.Extend) {

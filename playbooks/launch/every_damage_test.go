@@ -181,13 +181,19 @@ func (agreeing) Confirm(context.Context, string) (bool, error) { return true, ni
 
 var moveCommand = regexp.MustCompile(`'mv (\S+) \S+'`)
 
-// repairUntilDone repairs the cluster, and repeats that after a person has moved a file away as advised. It returns
-// what has happened.
+// repairUntilDone repairs the cluster. It repeats that after a person has moved a file away, or with other variables,
+// if that is the advice. It returns what has happened.
 func (c *trial) repairUntilDone() string {
 	for {
 		left := c.repair()
 		if len(left) == 0 {
 			return cmp.Or(strings.Join(c.history, ", "), "fine")
+		}
+		if next := left[0].Advice; next.Verb == advice.VerbRepair && next.Set != "" {
+			require.NotContains(c.t, c.history, string(next.Set), "the advice has not helped")
+			c.cluster.opt.Set = next.Set.List()
+			c.history = append(c.history, string(next.Set))
+			continue
 		}
 		moved := moveCommand.FindStringSubmatch(left[0].Advice.Text)
 		if moved == nil || slices.Contains(c.history, "mv") {

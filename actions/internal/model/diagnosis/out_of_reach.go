@@ -43,7 +43,7 @@ func markHosts(hosts, known []Host) []Host {
 // keepsRunsAway reports whether a finding is about a file that only a person can make again, or about a worker that was reset.
 func keepsRunsAway(f engine.Finding) bool {
 	isDamage := f.Code == codes.CertificateUnreadable || f.Code == codes.CertificateBroken
-	return isDamage && !f.Renewal && ownAdvice(f).NeedsPerson() || f.Code == codes.WorkerEmpty
+	return isDamage && !f.Renewal && ownAdvice(f).Verb != advice.VerbRun || f.Code == codes.WorkerEmpty
 }
 
 // withoutPlaceInCluster returns the one finding of a worker that has another CA than the masters, or the identity of a
