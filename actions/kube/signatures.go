@@ -10,12 +10,16 @@ import (
 )
 
 // Several steps of a run examine the same certificates, and a repair does so before and after each run. Verifying
-// signatures is the dearest part of that, and its result depends on nothing but the certificates. So it is remembered.
-// Certificates hold no secret.
+// signatures is the slowest part of that. Its result depends on nothing but the certificates, not even on the clock.
+// So it is remembered, whether it is an error or nil. The caches are made for parsers: their method Parse calls a
+// function unless it has seen the same bytes before.
 var (
-	verifiedSignatures = input.Cache[struct{}]{Most: 2 << 20}
-	verifiedChains     = input.Cache[struct{}]{Most: 2 << 20}
+	verifiedSignatures = input.Cache[struct{}]{Most: rememberedBytes}
+	verifiedChains     = input.Cache[struct{}]{Most: rememberedBytes}
 )
+
+// rememberedBytes limits the certificates in each cache. They hold no secret.
+const rememberedBytes = 2 << 20
 
 // verifySignature returns an error unless the key of ca has signed c. Unlike CheckSignatureFrom it accepts SHA-1, as old peers do.
 func verifySignature(ca, c *x509.Certificate) error {

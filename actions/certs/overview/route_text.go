@@ -75,6 +75,7 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 	repair := command("repair")
 	switch {
 	case repair == "" || !slices.ContainsFunc(steps, advice.Step.IsAutomatic):
+	case steps[0].Advice.Verb == advice.VerbRepair: // That step has the command, with the flags that it needs.
 	case steps[0].Cost.Postponed != "":
 		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("Once the maintenance window is open, one command does this, and asks first:"), repair)
 	case steps[0].IsAutomatic():
@@ -89,7 +90,7 @@ func (command Command) line(a advice.Advice) string {
 	if a.Verb == advice.VerbRun && a.Flags == "" {
 		return command(a.Arguments()...)
 	}
-	return a.Command()
+	return a.ForUser().Command()
 }
 
 // stepText returns the lines of a step, without the indentation of the first. The command may be "".

@@ -77,6 +77,14 @@ func TestRepairKeepsItsLimitWithoutMasterThatWasReset(t *testing.T) {
 	require.Regexp(t, `certbook run recover .* --limit 'm1,m2,m3,!m3'`, output)
 }
 
+func TestRepairThatNeedsMoreHostsDoesNotAdviseItsLimit(t *testing.T) {
+	e := newEmergency(t)
+	_, output := e.certbook("repair", "--dry-run", "--limit", "m2")
+	require.Contains(t, output, "the repair cannot succeed within --limit")
+	require.Regexp(t, `(?m)^ +certbook repair `, output)
+	require.NotRegexp(t, `certbook repair .*(-l|--limit) m2`, output)
+}
+
 // TestRepairOfKeyOnMasterWithoutKeyOfCA has a damaged private key on a master for which only the others can sign.
 func TestRepairOfKeyOnMasterWithoutKeyOfCA(t *testing.T) {
 	e := newEmergency(t)

@@ -186,6 +186,6 @@ func (p *repairPrinter) sayHealthy() {
 	}
 	if !slices.ContainsFunc(access.OwnFiles(), exists) {
 		create := p.Scope().Complete(advice.Advice{Verb: advice.VerbKubeconfig})
-		fmt.Fprintln(p.prompts.std.out, display.Labeled(style.Say("You have no kubeconfig here. To get one:"), create.Command(), style.Width))
+		fmt.Fprintln(p.prompts.std.out, display.Labeled(style.Say("You have no kubeconfig here. To get one:"), create.ForUser().Command(), style.Width))
 	}
 }
