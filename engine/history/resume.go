@@ -103,7 +103,7 @@ func (r *Run) checkResumable() error {
 	case r.succeeded():
 		return display.Errorf("run %s succeeded; there is nothing to resume", r.ID)
 	case r.Origin.Undoes != "":
-		return display.Errorf("run %s is a rollback and cannot be resumed; retry with 'certbook rollback %s'", r.ID, r.Origin.Undoes)
+		return display.Errorf("run %s is a rollback and cannot be resumed; retry with '%s'", r.ID, advice.Rollback(r.Origin.Undoes).ForUser().Command())
 	}
 	if in := r.Origin.Invocation; in != nil && slices.ContainsFunc(in.Set, func(set string) bool { return strings.Contains(set, "REDACTED") }) {
 		return errors.New("cannot resume: the log does not have the values of all --set flags, as they looked like secrets; start a new run with the same flags")

@@ -239,7 +239,7 @@ func (p *hop) explainHandshake(err error, trust *hostKeyVerifier, login *login) 
 	if trust.checked {
 		return failedAt(StageLogin, err)
 	}
-	return err
+	return display.WithFix(err, display.Message("check whether sshd hangs there, or another program uses its port"))
 }
 
 // sshHandshake runs the SSH handshake, and returns when ctx ends even if the handshake

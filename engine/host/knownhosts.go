@@ -187,9 +187,9 @@ func (v *hostKeyVerifier) verifyCertificate(cert *ssh.Certificate) error {
 }
 
 func (v *hostKeyVerifier) keyChanged(key ssh.PublicKey, want []openssh.Recorded) error {
-	fix := fmt.Sprintf("remove the old key with 'ssh-keygen -R \"%s\" -f %s'", v.name, want[0].File)
+	fix := display.Message("remove the old key with 'ssh-keygen -R \"%s\" -f %s'", v.name, want[0].File)
 	if v.pinned != nil {
-		fix = "pin the new key there"
+		fix = display.Message("pin the new key there")
 	}
 	return display.WithFix(&hostKeyError{ErrHostKeyChanged, display.Message("THE HOST KEY HAS CHANGED: %s presents %s %s, but the recorded key is%s", v.name, key.Type(), ssh.FingerprintSHA256(key), describeKeys(want))},
 		display.Message("this may be a man-in-the-middle attack, or the host was reinstalled: find out which, and only then %s", fix))

@@ -23,7 +23,7 @@ func (a Advice) ForUser() Advice {
 	return a
 }
 
-// ForUser returns a scope that applies [Advice.ForUser] to all advice that it completes.
+// ForUser returns a scope whose method [Scope.Complete] also does what [Advice.ForUser] does.
 func (s Scope) ForUser() Scope {
 	s.program = Program()
 	return s

@@ -2,11 +2,11 @@ package display
 
 import "strings"
 
-// FixableError is a problem together with what a person can do about it. Its text has both. A command that shows
-// them apart calls [SplitFixes], so either part may be reworded freely.
+// FixableError is a problem together with what a person can do about it. Its text has both, with a semicolon
+// between them. A command that shows them apart calls [SplitFixes], since either part may have semicolons of its own.
 type FixableError struct {
 	Problem error
-	Fix     string // It is a [Message].
+	Fix     string // Make it with [Message], so that it can be translated.
 }
 
 // WithFix adds to an error what a person can do about it.
