@@ -101,7 +101,8 @@ func dial(ctx context.Context, opt SSHOptions) (*Host, error) {
 	}
 	r.freeSession = h.shells.stopIdle
 
-	errTimeout := display.WithFix(display.Errorf("%s accepts the login of user %s, but runs no command within %v", machine.address(), h.user, opt.ConnectTimeout),
+	errTimeout := display.WithFix(display.Errorf("%s accepts the login of user %s, but runs no command within %v",
+		machine.address(), h.user, opt.ConnectTimeout),
 		display.Message("check what its processes are waiting for"))
 	ctx, untimed, stop := pausableTimeout(ctx, opt.ConnectTimeout, errTimeout)
 	defer stop()

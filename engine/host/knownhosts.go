@@ -123,7 +123,8 @@ func (v *hostKeyVerifier) check(_ string, _ net.Addr, key ssh.PublicKey) error {
 // verify returns nil if the host may be trusted with this key. With --accept-new, the first key of a host is recorded.
 func (v *hostKeyVerifier) verify(key ssh.PublicKey) error {
 	if r := v.known.Revoked(v.name, key); r != nil {
-		return display.WithFix(&hostKeyError{ErrHostKeyRevoked, display.Message("the host key %s is revoked in %s:%d", ssh.FingerprintSHA256(key), r.File, r.Line)},
+		return display.WithFix(&hostKeyError{ErrHostKeyRevoked, display.Message("the host key %s is revoked in %s:%d",
+			ssh.FingerprintSHA256(key), r.File, r.Line)},
 			display.Message("do not connect until the host has a new key"))
 	}
 	if cert, isCertificate := key.(*ssh.Certificate); isCertificate {
@@ -191,7 +192,8 @@ func (v *hostKeyVerifier) keyChanged(key ssh.PublicKey, want []openssh.Recorded)
 	if v.pinned != nil {
 		fix = display.Message("pin the new key there")
 	}
-	return display.WithFix(&hostKeyError{ErrHostKeyChanged, display.Message("THE HOST KEY HAS CHANGED: %s presents %s %s, but the recorded key is%s", v.name, key.Type(), ssh.FingerprintSHA256(key), describeKeys(want))},
+	return display.WithFix(&hostKeyError{ErrHostKeyChanged, display.Message("THE HOST KEY HAS CHANGED: %s presents %s %s, but the recorded key is%s",
+		v.name, key.Type(), ssh.FingerprintSHA256(key), describeKeys(want))},
 		display.Message("this may be a man-in-the-middle attack, or the host was reinstalled: find out which, and only then %s", fix))
 }
 
@@ -204,7 +206,8 @@ func (v *hostKeyVerifier) otherType(mismatch *ssh.AlgorithmNegotiationError) err
 		return display.WithFix(display.Errorf("%s only supports ssh-rsa (SHA-1) for its host key, which is no longer secure", v.name),
 			display.Message("allow rsa-sha2-512 in HostKeyAlgorithms of its sshd_config, or update OpenSSH there"))
 	}
-	return display.WithFix(&hostKeyError{ErrHostKeyChanged, display.Message("THE HOST KEY HAS CHANGED: %s has no key of a recorded type; the recorded key is%s", v.name, describeKeys(v.recorded()))},
+	return display.WithFix(&hostKeyError{ErrHostKeyChanged, display.Message("THE HOST KEY HAS CHANGED: %s has no key of a recorded type; the recorded key is%s",
+		v.name, describeKeys(v.recorded()))},
 		display.Message("check its current keys with ssh-keyscan, and compare them on the host (%v)", mismatch))
 }
 

@@ -166,10 +166,12 @@ func (l *login) outOfDateCertificate() error {
 	}
 	date := func(seconds uint64) string { return time.Unix(int64(seconds), 0).UTC().Format("2006-01-02 15:04 UTC") }
 	if now < newest.ValidAfter {
-		return display.WithFix(authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q is not valid before %s", l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidAfter))),
+		return display.WithFix(authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q is not valid before %s",
+			l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidAfter))),
 			display.Message("check the clocks of this machine and of your SSH CA"))
 	}
-	return display.WithFix(authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q expired at %s", l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidBefore))),
+	return display.WithFix(authError(display.Message("%s rejects the login of user %s, whose SSH certificate %q expired at %s",
+		l.hop.address(), l.hop.User, newest.KeyId, date(newest.ValidBefore))),
 		display.Message("get a new one from your SSH CA"))
 }
 
@@ -185,7 +187,8 @@ func (l *login) explainDisconnect(err error) error {
 		if outOfDate := l.outOfDateCertificate(); outOfDate != nil {
 			return outOfDate
 		}
-		return display.WithFix(authError(display.Message("%s closes the connection of user %s after too many keys (MaxAuthTries)", l.hop.address(), l.hop.User)),
+		return display.WithFix(authError(display.Message("%s closes the connection of user %s after too many keys (MaxAuthTries)",
+			l.hop.address(), l.hop.User)),
 			display.Message("choose one with identity in the inventory, or with IdentityFile and IdentitiesOnly yes in ~/.ssh/config; tried: %s", strings.Join(l.keys.tried, ", ")))
 	}
 	return err

@@ -149,7 +149,8 @@ func (h *Host) shellRefused(reason string) error {
 	if h.sudo.password != "" {
 		rule = h.user + " ALL=(root) ALL"
 	}
-	return display.WithFix(sudoError(display.Message("%s may not use sudo to run sh, which starts every command of Certbook (%s)", h.userLabel(), reason)),
+	return display.WithFix(sudoError(display.Message("%s may not use sudo to run sh, which starts every command of Certbook (%s)",
+		h.userLabel(), reason)),
 		display.Message("add \"%s\" to sudoers, after the other rules for this user", rule))
 }
 

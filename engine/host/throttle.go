@@ -45,7 +45,8 @@ func (p *hop) connect(ctx context.Context, via *ssh.Client, opt SSHOptions) (*ss
 			return c, err
 		}
 		if time.Since(begin) > 3*p.ConnectTimeout {
-			return nil, display.WithFix(display.Errorf("%s closes the connection without a response (%d attempts in %v)", p.address(), try, time.Since(begin).Round(time.Second)),
+			return nil, display.WithFix(display.Errorf("%s closes the connection without a response (%d attempts in %v)",
+				p.address(), try, time.Since(begin).Round(time.Second)),
 				display.Message("check its log for the reason, and increase MaxStartups in its sshd_config if there are many connections at once"))
 		}
 		throttled.LoadOrStore(p.address(), make(chan struct{}, maxLogins))

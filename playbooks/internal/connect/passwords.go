@@ -58,7 +58,8 @@ func (d *Dialer) passphrase(ctx context.Context, file string) (string, error) {
 	if phrase, ok := d.Inventory.KeyPassphrase(file, openssh.Home()); ok {
 		return phrase, nil
 	}
-	return d.Prompter.Password(ctx, "passphrase for "+file, display.WithFix(display.Errorf("key %s has a passphrase, and there is no terminal to ask for it", file),
+	return d.Prompter.Password(ctx, "passphrase for "+file, display.WithFix(display.Errorf("key %s has a passphrase, and there is no terminal to ask for it",
+		file),
 		display.Message("load the key into ssh-agent")))
 }
 
