@@ -131,7 +131,8 @@ func hasSigned(ca, c *x509.Certificate) bool {
 	if !bytes.Equal(c.RawIssuer, ca.RawSubject) {
 		return false
 	}
-	err := verifySignature(ca, c)
+	// CheckSignatureFrom would refuse SHA-1, which old peers accept.
+	err := ca.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature)
 	hasUnknownKeyType := ca.PublicKey == nil && errors.Is(err, x509.ErrUnsupportedAlgorithm)
 	return err == nil || hasUnknownKeyType
 }

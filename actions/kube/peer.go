@@ -64,7 +64,7 @@ func (l Layout) refusal(f, ca Found) (Fault, string) {
 func (l Layout) chainRefusal(peer handshake.Peer, f, ca Found) (Fault, string) {
 	trusted, _ := l.Chain(l.trustFile(f.Cert)) // The result is empty if the file is on another host.
 	trusted = slices.Concat(ca.Chain, trusted)
-	err := verifyChain(peer, f.Chain, trusted)
+	err := peer.Verify(f.Chain, trusted)
 	if err == nil {
 		return "", ""
 	}
