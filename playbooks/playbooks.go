@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"certbook/playbooks/internal/parsed"
 	"certbook/schema"
 )
 
@@ -74,11 +75,9 @@ func Declares(variable string) bool { return declared()[variable] }
 var declared = sync.OnceValue(func() map[string]bool {
 	all := map[string]bool{}
 	for _, name := range Names() {
-		if src, err := Source(name); err == nil {
-			if book, err := schema.ParsePlaybook(src); err == nil {
-				for variable := range book.Vars {
-					all[variable] = true
-				}
+		if book, err := parsed.Playbook(name, Source); err == nil {
+			for variable := range book.Vars {
+				all[variable] = true
 			}
 		}
 	}

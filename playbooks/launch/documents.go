@@ -94,7 +94,7 @@ var sharedKeyFile = lazy.Regexp(`/(ca|ca-key|front-proxy-ca|sa)\.(crt|key|pem|pu
 type LintCache struct{ cache documents.Cache }
 
 // ReadPlaybook reads a shipped playbook, given its name, or a file.
-func ReadPlaybook(name string) (*schema.Playbook, error) { return documents.ReadPlaybook(name) }
+func ReadPlaybook(name string) (*schema.Playbook, error) { return documents.ReadUnsharedPlaybook(name) }
 
 // ReadOverlay reads the file of an overlay.
 func ReadOverlay(name string) (*schema.Overlay, error) { return documents.ReadOverlay(name) }

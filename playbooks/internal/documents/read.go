@@ -3,15 +3,25 @@ package documents
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"certbook/playbooks"
+	"certbook/playbooks/internal/parsed"
 	"certbook/schema"
 	"certbook/schema/display"
 )
 
-// ReadPlaybook reads a shipped playbook, given its name, or a file.
+// ReadPlaybook reads a shipped playbook, given its name, or a file. The copies of a shipped one share their values.
 func ReadPlaybook(name string) (*schema.Playbook, error) {
+	if slices.Contains(playbooks.Names(), playbooks.Listed(name)) {
+		return parsed.Playbook(name, playbooks.Source)
+	}
+	return ReadUnsharedPlaybook(name)
+}
+
+// ReadUnsharedPlaybook is like ReadPlaybook, for a caller that may change any part of the result.
+func ReadUnsharedPlaybook(name string) (*schema.Playbook, error) {
 	isPath := strings.ContainsAny(name, "/.")
 	if !isPath {
 		src, err := playbooks.Source(name)
