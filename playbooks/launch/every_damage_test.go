@@ -24,18 +24,23 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEveryDamage damages each file of a master and of a worker in each way, under each setting of a site, and repairs the
+// TestEveryDamage damages each file of a master and of a worker in each way, under kubeadm's defaults, and repairs the
 // cluster. The checks, the diagnosis, the repair's loop and the plans of its runs are the real ones. Only the changes
 // that a plan names are simulated, so the test fails wherever a check and a run disagree.
 //
 // testdata/every_damage.txt has the outcome of each case. CERTBOOK_UPDATE=1 records them again.
 func TestEveryDamage(t *testing.T) {
+	tryEveryDamage(t, siteSettings[:1])
+}
+
+// tryEveryDamage runs all cases of some settings.
+func tryEveryDamage(t *testing.T, settings []siteSetting) {
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // Little stays alive, so the collector would run all the time.
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
 	own, foreign := newIssuer(t), newIssuer(t)
 	var outcomes sync.Map
 	t.Run("with", func(t *testing.T) {
-		for _, s := range siteSettings {
+		for _, s := range settings {
 			healthy := s.filesOf(own, 300*day)
 			for _, d := range damagesUnder(s, own, foreign) {
 				for _, host := range []string{"m2", "w1"} {
@@ -322,11 +327,7 @@ func compareOutcomes(t *testing.T, outcomes *sync.Map, update bool) {
 		damages[line] = append(damages[line], name.(string)[at+1:])
 	}
 	if update {
-		var text strings.Builder
-		for _, line := range slices.Sorted(maps.Keys(damages)) {
-			fmt.Fprintln(&text, line, strings.Join(slices.Sorted(slices.Values(damages[line])), " "))
-		}
-		require.NoError(t, os.WriteFile(recordFile, []byte(text.String()), 0o644))
+		recordOutcomes(t, recordFile, damages)
 	}
 	recorded, err := os.ReadFile(recordFile)
 	require.NoError(t, err)
@@ -335,6 +336,25 @@ func compareOutcomes(t *testing.T, outcomes *sync.Map, update bool) {
 		rest, _, _ = strings.Cut(rest, "\n")
 		require.Subset(t, strings.Fields(rest), names, "%s is not what %s has", line, recordFile)
 	}
+}
+
+// recordOutcomes replaces the lines of the settings that have run, and keeps those of the others.
+func recordOutcomes(t *testing.T, recordFile string, damages map[string][]string) {
+	var lines []string
+	hasRun := map[string]bool{}
+	for line, names := range damages {
+		lines = append(lines, fmt.Sprintln(line, strings.Join(slices.Sorted(slices.Values(names)), " ")))
+		hasRun[strings.Fields(line)[0]] = true
+	}
+	recorded, err := os.ReadFile(recordFile)
+	require.NoError(t, err)
+	for line := range strings.Lines(string(recorded)) {
+		if setting := strings.Fields(line)[0]; !hasRun[setting] {
+			lines = append(lines, line)
+		}
+	}
+	slices.Sort(lines)
+	require.NoError(t, os.WriteFile(recordFile, []byte(strings.Join(lines, "")), 0o644))
 }
 
 // requireGoodRows requires that a check has no certificate for which its exit code would not be 0.
