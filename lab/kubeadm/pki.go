@@ -19,8 +19,9 @@ const (
 
 // Layout creates the tree of a control-plane node by running the phases of the real
 // `kubeadm init`: certificates, kubeconfigs, static pod manifests, the kubelet's
-// configuration, and a kubelet.conf that refers to the kubelet's own certificate. It
-// takes one to three seconds, mostly for RSA keys.
+// configuration, and a kubelet.conf that refers to the kubelet's own certificate. That
+// takes one to three seconds, so later tests that ask for the same kind of tree get a copy.
+// Within one test and its parents, each call without Shared still gives another cluster.
 //
 // It requires root, because kubeadm's --rootfs uses chroot. Otherwise the test is
 // skipped, or fails if CI is set.
@@ -45,7 +46,7 @@ func Layout(tb testing.TB, opt Options) Tree {
 	} else if opt.ExternalEtcd {
 		t.makeEtcdCA(tb)
 	}
-	t.phases(tb, opt)
+	t.fillOnce(tb, opt)
 	if opt.NoSuperAdmin || opt.Shared != nil {
 		if err := os.RemoveAll(t.Path(kubernetesDir + "/super-admin.conf")); err != nil {
 			tb.Fatalf("tree: %v", err)
