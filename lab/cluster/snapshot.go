@@ -65,11 +65,8 @@ func (l *Lab) Reset(ctx context.Context) error {
 	if err := l.docker.start(ctx, l.Out); err != nil {
 		return err
 	}
-	for _, n := range l.all() { // a fault may have stopped it
-		_, _ = l.docker.run(ctx, nil, "unpause", container(n.Host))
-		if _, err := l.docker.run(ctx, nil, "start", container(n.Host)); err != nil {
-			return err
-		}
+	if err := each(l.all(), func(n Node) error { return l.revive(ctx, n) }); err != nil {
+		return err
 	}
 	if err := l.Halt(ctx, l.all()...); err != nil {
 		return err
@@ -95,6 +92,19 @@ func (l *Lab) Reset(ctx context.Context) error {
 		return err
 	}
 	return l.note()
+}
+
+// revive starts a node that a fault has paused or switched off, and waits until its systemd has booted. It does not wait
+// for any one service, because a fault may have stopped that too.
+func (l *Lab) revive(ctx context.Context, n Node) error {
+	_ = l.Unpause(ctx, n) // This fails for a node that is not paused.
+	if _, err := l.docker.run(ctx, nil, "start", container(n.Host)); err != nil {
+		return err
+	}
+	return l.await(ctx, patience, func(ctx context.Context) error {
+		_, err := l.Run(ctx, n, "systemctl", "is-active", "-q", "multi-user.target")
+		return err
+	})
 }
 
 // has reports whether all nodes have a snapshot.
