@@ -4,14 +4,15 @@
 #        test.sh only ./PACKAGE FLAG...
 #
 #   quick  make test: the tests without a build tag. They need only Go and openssl, and none may
-#          be skipped. RACE=1 adds the race detector, which needs gcc.
+#          be skipped. Go repeats only those whose code has changed, unless CI is set. RACE=1 adds
+#          the race detector, which needs gcc.
 #   setup  make test-setup: installs what the other tests need.
 #   rest   make test-rest: installs that, and runs only those tests.
 #   all    make test-all: both, with the race detector if there is a gcc, and compat for every release.
 #   compat make compat: compares the program with earlier releases.
 #   only   runs go test on one package, and summarizes its output like the others.
 #
-# SHORT=1 leaves out the race detector and the tests in long-tests.txt, and passes -short to the
+# SHORT=1 leaves out the race detector and most tests in long-tests.txt, and passes -short to the
 # others. If TEST_LOGS names a directory, the output of go test is also kept there.
 # shellcheck disable=SC2046,SC2086 # names of packages and flags contain no spaces
 set -eu
@@ -22,6 +23,7 @@ status=0
 race=
 tally_flags=
 short=${SHORT:+-short}
+count=-count=1 # This flag keeps Go from using the result of an earlier run.
 
 # The compiler and the many short-lived programs of the tests are faster if they collect their garbage less often.
 export GOGC="${GOGC:-400}"
@@ -29,13 +31,13 @@ export GOGC="${GOGC:-400}"
 # Tests whose names end with AreBounded try huge inputs, in one goroutine. The race detector finds nothing
 # there, but makes them take minutes, and more memory than they allow. TestEveryDamage is too long for it as well;
 # TestRandomDamages runs the same code with the race detector.
-limits='AreBounded$|^TestEveryDamage$'
+limits='AreBounded$|^TestEveryDamage'
 
 # go_test LOG ARGUMENT... runs go test and adds its output to a log. go vet is left to make lint.
 go_test() {
 	log=$logs/$1
 	shift
-	go test "$@" $short -vet=off -count=1 -timeout 70m -json >>"$log" || status=1
+	go test "$@" $short $count -vet=off -timeout 70m -json >>"$log" || status=1
 }
 
 # The packages with the tests of the command line. The slowest comes first, so that it starts first.
@@ -47,9 +49,10 @@ except_commands() {
 }
 
 # skip_long ./DIR... prints the flag of go test that leaves out the long tests of these packages, if SHORT is set.
+# It keeps those whose turn it is today.
 skip_long() {
 	[ -n "$short" ] || return 0
-	long=$(awk -v dirs=" $* " 'index(dirs, " ./" $1 " ") { print $2 }' lab/long-tests.txt | paste -s -d '|' -)
+	long=$(sh lab/long-tests.sh other | awk -v dirs=" $* " 'index(dirs, " ./" $1 " ") { print $2 }' | paste -s -d '|' -)
 	[ -z "$long" ] || echo "-skip=^($long)\$"
 }
 
@@ -58,6 +61,22 @@ set_up() {
 	PATH=$PATH:$tools:$tools/node_modules/.bin
 	sh lab/test-setup.sh "$tools" $short
 	if [ -z "$short" ] && command -v gcc >/dev/null 2>&1; then race=-race; fi
+}
+
+# reads_checkout_unseen prints the packages whose tests let another program read the checkout, such as the go command.
+# Go does not see what that program reads, so it would keep a result that is out of date.
+reads_checkout_unseen() {
+	go list ./lab/...
+	go list -f '{{range .TestGoFiles}}{{$.Dir}}/{{.}} {{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{.}} {{end}}' ./... |
+		xargs grep -lE 'exec\.Command.*"(go|git|make)"' | xargs -r -n 1 dirname | xargs -r go list
+}
+
+# run_changed runs the quick tests, except those that have passed with the same code and files.
+run_changed() {
+	always=$(reads_checkout_unseen | sort -u)
+	go_test quick -p 4 $always
+	count=
+	go_test quick -p 4 $(go list ./... | grep -vxF "$always")
 }
 
 # Many tests wait for processes, so more packages run at once than a small machine has processors.
@@ -100,6 +119,10 @@ run_named() {
 }
 
 run_rest() {
+	if [ -n "$short" ]; then
+		echo "Of the tests in lab/long-tests.txt, it is the turn of these. TEST_DATE=${TEST_DATE:-$(date -u +%F)} chooses them again."
+		sh lab/long-tests.sh today
+	fi
 	files=$(full_files)
 	(
 		# The tests of the command line start the program and kubeadm hundreds of times and mostly
@@ -126,7 +149,9 @@ case ${1:-} in
 quick)
 	race=${RACE:+-race}
 	tally_flags=-no-skips
-	run_quick
+	# make build compiles with these flags, so each package is compiled only once for both. The race detector needs cgo.
+	[ -n "$race" ] || export CGO_ENABLED=0 GOFLAGS="$(go env GOFLAGS) -trimpath"
+	if [ -n "$race${CI:-}" ]; then run_quick; else run_changed; fi
 	;;
 setup)
 	set_up
@@ -156,6 +181,5 @@ only)
 	;;
 esac
 [ -z "${TEST_LOGS:-}" ] || cat "$logs"/* >"$TEST_LOGS/${logs##*/}"
-[ -z "$short" ] || echo "SHORT=1 leaves out the tests in lab/long-tests.txt."
 go run ./lab/tally $tally_flags "$logs"/* || status=1
 exit $status

@@ -2,21 +2,52 @@ package rules_test
 
 import (
 	"os"
+	"os/exec"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
-// TestLongTestsExist notices that a test which CI leaves out was renamed, so that CI would run it again.
-func TestLongTestsExist(t *testing.T) {
-	const file = "lab/long-tests.txt"
-	list, err := os.ReadFile(file)
+const longTestsFile = "lab/long-tests.txt"
+
+func longTests(t *testing.T) (tests []string) {
+	list, err := os.ReadFile(longTestsFile)
 	require.NoError(t, err)
 	for line := range strings.Lines(string(list)) {
 		line = strings.TrimSpace(line)
 		if line != "" && !strings.HasPrefix(line, "#") {
-			require.Empty(t, missing(t, line), "correct or remove this line of %s", file)
+			tests = append(tests, line)
 		}
 	}
+	return tests
+}
+
+// TestLongTestsExist notices that a long test was renamed, so that CI would run it every time.
+func TestLongTestsExist(t *testing.T) {
+	for _, test := range longTests(t) {
+		require.Empty(t, missing(t, test), "correct or remove this line of %s", longTestsFile)
+	}
+}
+
+func TestEachLongTestRunsWithinAWeek(t *testing.T) {
+	chosen := func(which string, day time.Time) []string {
+		cmd := exec.CommandContext(t.Context(), "sh", "lab/long-tests.sh", which)
+		cmd.Env = append(os.Environ(), "TEST_DATE="+day.Format(time.DateOnly))
+		out, err := cmd.Output()
+		require.NoError(t, err)
+		return strings.Split(strings.TrimSpace(string(out)), "\n")
+	}
+	all := longTests(t)
+	var inWeek []string
+	for i := range 7 {
+		day := time.Date(2026, time.December, 28+i, 0, 0, 0, 0, time.UTC)
+		today := chosen("today", day)
+		require.LessOrEqual(t, len(today), 3)
+		require.ElementsMatch(t, all, slices.Concat(today, chosen("other", day)), "each test is either run or left out")
+		inWeek = append(inWeek, today...)
+	}
+	require.Subset(t, inWeek, all, "%s has become too long", longTestsFile)
 }

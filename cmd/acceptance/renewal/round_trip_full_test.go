@@ -23,8 +23,7 @@ func TestLostFileComesBackOnManyClusters(t *testing.T) {
 
 func TestLostFileComesBackWithRealKubeadm(t *testing.T) {
 	t.Parallel()
-	versions := kubeadm.Versions()
-	for _, version := range []string{versions[0], versions[len(versions)-1]} {
+	for _, version := range kubeadm.Versions() {
 		for seed := uint64(1); seed <= 3; seed++ {
 			t.Run(fmt.Sprint(version, "/", seed), func(t *testing.T) {
 				t.Parallel()
