@@ -62,6 +62,9 @@ type Context struct {
 	// IgnoreWindows lets the run pass each step of maintenance-window, even if that window is closed.
 	IgnoreWindows bool
 
+	// NotForcing is that of [renew.Operator].
+	NotForcing bool
+
 	// CallerDiagnoses leaves the symptoms among the findings of a report, for a caller that knows more than the hosts.
 	CallerDiagnoses bool
 
@@ -77,12 +80,13 @@ type Context struct {
 func Registry(c Context) engine.Registry {
 	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, BeyondLimit: c.BeyondLimit, Flags: c.Flags}
 	operator := basic.Operator{Ask: c.Ask, Unattended: c.Unattended, Yes: c.Yes, RealRun: c.RealRun}
+	renewal := renew.Operator{Unattended: c.Unattended, NotForcing: c.NotForcing}
 	windows := window.Controller{Now: c.Now, RealRun: c.RealRun, Ignore: c.IgnoreWindows}
 	return engine.Registry{
 		// Checks before a renewal.
 		"check-expiry":    c.diagnosing(expiry.CheckExpirySpec()), // decides which certificates are due
 		"preflight":       gate.PreflightSpec(c.Now),              // finds what would make a renewal fail halfway
-		"find-work":       renew.FindWorkSpec(),                   // finds out whether a master will be changed
+		"find-work":       renewal.FindWorkSpec(),                 // finds out whether a master will be changed
 		"compare-masters": gate.CompareMastersSpec(),              // finds out whether masters can be changed one at a time
 		"health-gate":     gate.HealthGateSpec(),                  // waits until the cluster can run without this master
 		"check-cluster":   gate.CheckClusterSpec(),                // reports what renewing the masters does not fix
@@ -99,7 +103,7 @@ func Registry(c Context) engine.Registry {
 		"prune-kept":  replaced.PruneKeptSpec(), // removes old backups, which contain private keys
 
 		// New certificates.
-		"renew-certs":          renew.RenewCertsSpec(),         // runs the host's kubeadm on copies
+		"renew-certs":          renewal.RenewCertsSpec(),       // runs the host's kubeadm on copies
 		"gen-kubeconfig":       renew.GenKubeconfigSpec(),      // replaces a kubeconfig that is missing or has the wrong certificate
 		"renew-kubelet-server": renew.RenewKubeletServerSpec(), // renews kubelet.crt, which kubeadm does not
 		"restore-worker":       renew.RestoreWorkerSpec(),      // makes the lost and damaged files of a worker again

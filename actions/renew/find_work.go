@@ -35,6 +35,7 @@ type findWork struct {
 	Others othercerts.Others `yaml:"others" doc:"as for check-expiry"`
 
 	workspace  engine.Workspace
+	operator   Operator
 	laterSteps func(ctx context.Context, like engine.Action, outputs any) (actions []engine.Action, complete bool)
 }
 
@@ -177,7 +178,7 @@ func (a *findWork) findCertificates(ctx context.Context, p engine.Probe, layout 
 	if len(renewals) == 0 {
 		renewals = append(renewals, &RenewCerts{
 			Before: a.Before, Force: a.Force, Names: a.Names, Missing: a.Missing, External: "skip",
-			Validity: a.Validity, Signer: a.Signer, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs,
+			Validity: a.Validity, Signer: a.Signer, AddSANs: a.AddSANs, RemoveSANs: a.RemoveSANs, operator: a.operator,
 		})
 	}
 	out = work{NeedsRenewal: !complete, NeedsBackup: !complete, External: []string{}}
@@ -222,6 +223,7 @@ func (a *findWork) examineRenewal(ctx context.Context, p engine.Probe, renewal *
 	if chosen.warnings, err = renewal.checkValidityApplies(chosen.found); err != nil {
 		return chosen, err
 	}
+	chosen.warnings = append(chosen.warnings, renewal.warnOfKeptIssuers(chosen.found, now)...)
 	if renewal.certbookSigns() && len(renewal.targets) > 0 {
 		if err := signer.Ready(ctx, p); err != nil {
 			return chosen, err

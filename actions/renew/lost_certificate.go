@@ -55,7 +55,7 @@ func (t *target) reconstruct(ctx context.Context, facts hostFacts, found []kube.
 			warnings = append(warnings, t.chooseNames(ctx, facts, earlier, others, kube.ChainOf(found, t.CA)))
 		}
 	}
-	return append(warnings, t.changeOfIssuer(kube.ChainOf(found, t.CA), models...)...)
+	return append(warnings, t.noteChangeOfIssuer(kube.ChainOf(found, t.CA), models...)...)
 }
 
 // findPredecessor returns the certificate that is still served, or else the one for the key that is left, or else the
@@ -210,18 +210,6 @@ func rightsOf(subject pkix.Name) int {
 		return 1
 	}
 	return 0
-}
-
-// changeOfIssuer warns if one of the certificates, which may be nil, names another issuer than the cluster's CA. A CA
-// keeps its common name when it is rotated.
-func (t *target) changeOfIssuer(ca []*x509.Certificate, certificates ...*x509.Certificate) (warnings []string) {
-	for _, c := range certificates {
-		if c != nil && len(ca) > 0 && !hasCommonName(ca[:1], c.Issuer) {
-			return []string{display.Message("%s gets the cluster's CA as its issuer, in place of %q; whoever trusts only that issuer will refuse it",
-				t.Path, c.Issuer.String())}
-		}
-	}
-	return nil
 }
 
 func hasCommonName(cas []*x509.Certificate, name pkix.Name) bool {

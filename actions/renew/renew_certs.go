@@ -36,6 +36,7 @@ type RenewCerts struct {
 	RemoveSANs []string        `yaml:"remove_sans" examples:"[[old.example]]" doc:"those that it must not have"`
 
 	workspace engine.Workspace
+	operator  Operator
 
 	// The first Check decides these.
 	targets        []target             // the certificates to renew
@@ -105,6 +106,9 @@ follows the host's files, the cluster's configuration, and what all other master
 have in common. Each guess is a warning, and so is a change of the issuer. What kubeadm does not keep of a certificate made with another
 tool (country, unit, URIs, more key usages, an odd type of key) is a warning, also in
 a plan.
+
+A working certificate of another issuer is left alone by validity, and by force unless
+the command has --set force=true. An unattended run never changes an issuer.
 
 If the key of its CA is on another master only, such a certificate is signed there,
 and so is one that has expired.
@@ -248,6 +252,9 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, facts hostFact
 		warnings = append(warnings, t.warnings...)
 		if obstacle := t.obstacle(facts.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
 			problems = append(problems, t.Name+": "+obstacle)
+		}
+		if problem := a.whyIssuerMustStay(t); problem != "" {
+			problems = append(problems, problem)
 		}
 		if !t.certbookSigns && !slices.Contains(facts.version.Names(), t.Name) {
 			problems = append(problems, display.Message("kubeadm %s does not know %s; %s", facts.version, t.Name, moveAway(t.Path)))

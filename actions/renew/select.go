@@ -118,6 +118,9 @@ type decision struct {
 // wants. It notes those wishes in the target.
 func (a *RenewCerts) decide(t *target, ca kube.Found, layout kube.Layout, now time.Time) decision {
 	state := t.State(now, a.Before.Std())
+	if a.staysWithIssuer(t.Found, ca.Chain, now) {
+		return a.leaveToIssuer(t.Found, state)
+	}
 	d := a.decideByVerdict(t.Found, state, layout.Judge(t.Found, state, catalog.Site{Missing: a.Missing}))
 	if a.changesNamesOf(t.Name) {
 		d.problem = cmp.Or(d.problem, t.changeSANs(layout, a.sansChange()))
@@ -151,8 +154,6 @@ func (a *RenewCerts) decideByVerdict(f kube.Found, state kube.State, v catalog.V
 		return a.decideOnMissing(f, v)
 	case (v.IsFine() || isLeftToPerson) && !isForced:
 		return decision{}
-	case v.Obstacle == catalog.OtherIssuer && !isForced:
-		return decision{skipped: Outcome{Name: f.Name, Result: "external-ca", Detail: "it is from " + f.Leaf().Issuer.String()}}
 	case f.External:
 		return a.decideOnExternal(f, state)
 	}

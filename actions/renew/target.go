@@ -46,6 +46,7 @@ type target struct {
 
 	intermediates []*x509.Certificate // They followed a lost certificate in its file.
 	namesAdvice   advice.Advice       // It lists the names that were guessed, and adds one.
+	formerIssuer  string              // It is "" unless the successor gets another issuer.
 }
 
 // changeSANs notes a change of the subject alternative names. It returns why the change cannot be made, or "".
@@ -95,7 +96,7 @@ func (t *target) design(ctx context.Context, facts hostFacts, found []kube.Found
 	if t.Leaf() == nil || t.isOfAnotherMaster(facts) {
 		warnings = t.reconstruct(ctx, facts, found)
 	} else {
-		warnings = append(t.inherit(t.withOwnFault(ctx, facts), facts), t.changeOfIssuer(ca, t.Leaf())...)
+		warnings = append(t.inherit(t.withOwnFault(ctx, facts), facts), t.noteChangeOfIssuer(ca, t.Leaf())...)
 	}
 	if t.Kind == kube.KindKubeconfig {
 		chosen := facts.findCluster(ctx, t.Path, ca)

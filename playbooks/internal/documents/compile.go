@@ -54,6 +54,7 @@ func (l *Loaded) Warnings(plan *engine.Plan) []string {
 // Actions returns the actions that the steps of these documents can use.
 func (l *Loaded) Actions(controller actions.Context) engine.Registry {
 	controller.IgnoreWindows = l.ignoresWindows()
+	controller.NotForcing = !l.commandForces()
 	return withPlugins(actions.Registry(controller), l.plugins)
 }
 

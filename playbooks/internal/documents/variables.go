@@ -99,3 +99,11 @@ func flagVariablesOf(earlier *engine.Invocation) map[string]schema.Value {
 	}
 	return lastWins(append(layers, set)...)
 }
+
+// commandForces reports whether the command itself sets force. A file of --vars does not count, since it may have
+// stood there for years.
+func (l *Loaded) commandForces() bool {
+	typed, _ := schema.ParseSet(l.request.Set) // Load has reported its errors.
+	force, isSet := typed["force"]
+	return isSet && isWrittenTrue(force)
+}
