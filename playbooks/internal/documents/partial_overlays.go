@@ -22,7 +22,8 @@ func (l *Loaded) takePart(file schema.Text, playbook string, book *schema.Playbo
 }
 
 // narrowOverlays replaces each overlay of -f that fits renew, but not this playbook, by the part that does. If that
-// part is empty, the overlay stays as it is, and compiling reports its errors.
+// part is empty, the overlay stays as it is, and compiling reports its errors. A check takes it even then, because it
+// judges the cluster by what a renewal with that overlay would do.
 func (l *Loaded) narrowOverlays(r Request) {
 	for i, file := range r.Overlays {
 		whole := l.overlays[i]
@@ -34,7 +35,7 @@ func (l *Loaded) narrowOverlays(r Request) {
 		renewal, _ := l.cache.readPlaybook("renew") // The shipped ones are valid.
 		_, unfit := withFitting(renewal, l.written[:slices.Index(l.written, whole)]).With(whole)
 		hasNothingElse := len(whole.Vars)+len(whole.ForPlaces(earlier).Insert) == 0
-		if unfit != nil || hasNothingElse {
+		if unfit != nil || hasNothingElse && l.BasedOn() != "check" {
 			continue
 		}
 		part, notice := l.takePart(schema.Text{Value: file}, l.Playbook.Name.Value, book, whole, earlier)
