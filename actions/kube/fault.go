@@ -148,6 +148,7 @@ const maxLinks = 8
 // keyProblem says what is wrong with the private key of a certificate, or returns "".
 func (l Layout) keyProblem(f Found, public map[string][]byte) string {
 	isExternalCA := f.Kind == KindCA && (l.Worker || !l.Exists(f.KeyFile))
+	file, _ := l.File(f.KeyFile)
 	switch key := public[f.KeyFile]; {
 	case f.KeyFile == "", isExternalCA:
 		return ""
@@ -155,6 +156,8 @@ func (l Layout) keyProblem(f Found, public map[string][]byte) string {
 		return display.Message("the private key %s is missing", f.KeyFile)
 	case public == nil, certificate.HasKeyOf(key, f.Leaf()):
 		return ""
+	case key == nil && file.Err != "":
+		return display.Message("%s cannot be read: %s", f.KeyFile, file.Err)
 	case key == nil:
 		return display.Message("%s has no readable private key", f.KeyFile)
 	case f.Kind == KindCA:

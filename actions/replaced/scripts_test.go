@@ -55,4 +55,13 @@ func TestRetire(t *testing.T) {
 	require.Equal(t, Regenerated, files[0].New)
 	require.True(t, files[0].Untouched())
 	require.Equal(t, "old", nodetest.Text(t, at(files[0].Saved)))
+
+	require.NoError(t, os.Symlink("/mnt/gone/key", at("/pki/kubelet.key")))
+	s = Stash{Dir: engine.ReplacedDir + "/two/step"}
+	require.NoError(t, s.Retire(t.Context(), h, "/pki/kubelet.key"))
+	_, err = os.Lstat(at("/pki/kubelet.key"))
+	require.ErrorIs(t, err, os.ErrNotExist)
+	target, err := os.Readlink(at(s.Dir + "/pki/kubelet.key"))
+	require.NoError(t, err)
+	require.Equal(t, "/mnt/gone/key", target)
 }

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Copies files before their owner generates new ones, and lists them, with "*" for the unknown hash
-# of the new version.
+# of the new version. A symbolic link is saved as a link, also if its target is gone.
 #
 #	retire.sh LIST [FILE COPY NAME]...
 set -eu
@@ -10,8 +10,8 @@ shift
 mkdir -p -- "$(dirname -- "$list")"
 while [ $# -gt 0 ]; do
 	mkdir -p -- "$(dirname -- "$2")"
-	[ -e "$2" ] || cp -aT -- "$1" "$2"
-	sum=$(sha256sum <"$1")
+	[ -e "$2" ] || [ -L "$2" ] || cp -aT -- "$1" "$2"
+	if [ -L "$1" ]; then sum='link'; else sum=$(sha256sum <"$1"); fi
 	printf '%s\t%s\t*\t%s\n' "$now" "${sum%% *}" "$3" >>"$list"
 	sync -- "$2" "$list" 2>/dev/null || sync
 	shift 3
