@@ -6,6 +6,7 @@ import (
 
 	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/connections"
+	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -26,7 +27,7 @@ func Expected(p engine.Probe, ip string) {
 	runtime, _ := node.FindRuntime(ctx, p, kube.Layout{Kubelet: kube.Kubelet{Endpoint: "unix:///run/containerd/containerd.sock"}})
 	runtime.Tool = "crictl"
 	_, _ = runtime.List(ctx, p, kube.Components()...)
-	_, _ = p.PublicKeys(ctx, usualKeys()...)
+	_, _ = p.PublicKeys(ctx, examine.UsualKeys()...)
 	kubeletState(ctx, p)
 	connections.Expected(ctx, p)
 

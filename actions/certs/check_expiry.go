@@ -109,7 +109,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		return engine.Result{}, err
 	}
 	layout, now, before := host.layout, host.clock.Latest(), a.Before.Std()
-	found := examine.WithKeys(ctx, p, layout, host.onDisk, host.publicKeys)
+	found := a.Others.Adopt(host.examined.Found)
 	unmanaged := a.withoutListed(kube.Unmanaged(layout))
 
 	out := a.summarize(layout, slices.Concat(found, host.inMemory), now)
@@ -163,13 +163,12 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 type reading struct {
 	layout   kube.Layout
 	clock    node.Clock
-	onDisk   []kube.Found // Their faults are not known yet; see kube.Examine.
+	examined examine.Examination
 	inMemory []kube.Found
 
 	otherDistributions []engine.Finding // These say that the host is a master of k3s, RKE2 or the like.
 
 	// The check goes on without the keys or the kubeconfigs in home directories, and reports their errors.
-	publicKeys     map[string][]byte // by the path of the private key; nil unless the step compares keys
 	publicKeysErr  error
 	homeConfigs    []engine.File
 	homeConfigsErr error
@@ -194,27 +193,28 @@ func (a *CheckExpiry) readCertificates(ctx context.Context, p engine.Probe, host
 	if err != nil {
 		return err
 	}
-	host.onDisk = a.Others.Adopt(kube.Inventory(host.layout, nil))
 	requests := []func() error{
 		func() error { host.inMemory = node.InMemory(ctx, p, host.layout, kube.Components()...); return nil },
 		func() error { host.clock.CompareServers(ctx, p, host.layout); return nil },
 		func() error { a.askAhead(ctx, p, host.layout); return nil },
 	}
-	if node.Outside(host.onDisk) {
+	if node.Outside(kube.Inventory(host.layout, nil)) {
 		requests = append(requests, func() error { host.otherDistributions = node.OtherCluster(ctx, p); return nil })
 	}
-	if a.Final || a.Keys {
-		requests = append(requests, func() error {
-			host.publicKeys, host.publicKeysErr = publicKeys(ctx, p, host.layout, host.onDisk)
-			return nil
-		})
-	}
+	requests = append(requests, func() error {
+		if a.Final || a.Keys {
+			host.examined, host.publicKeysErr = examine.Host(ctx, p, host.layout)
+		} else {
+			host.examined = examine.WithoutKeys(ctx, p, host.layout)
+		}
+		return nil
+	})
 	return node.Parallel(requests...)
 }
 
 // sharedWithMasters describes the host's CAs and keys, which Controller.conclude compares with those of the other masters.
 func (a *CheckExpiry) sharedWithMasters(ctx context.Context, p engine.Probe, host *reading, found []kube.Found) (trust.Held, error) {
-	held := trust.HeldBy(host.layout, found, host.publicKeys)
+	held := trust.HeldBy(host.layout, found, host.examined.PublicKeys)
 	if err := cafiles.NoteNewKeys(ctx, p, &held); err != nil {
 		return trust.Held{}, err
 	}

@@ -72,7 +72,7 @@ type Certificate struct {
 	UsedBy     []string `expr:"used_by" examples:"[[kube-apiserver]]" doc:"the components that use it" json:"used_by,omitempty"`
 	Listed     bool     `expr:"listed" doc:"whether other_certificates lists it" json:"listed,omitempty"`
 
-	isObstructed bool // Something that cannot be overwritten is in its place. Logs do not have this.
+	verdict *catalog.Verdict // It is what the check has concluded. Logs do not have it, and neither has a certificate that is fine.
 }
 
 // century is the time left on a host without any certificate that can expire.
@@ -93,7 +93,9 @@ func (a *CheckExpiry) summarize(layout kube.Layout, found []kube.Found, now time
 		out.count(f, byDates, verdict)
 		row := describeCertificate(f, byDates, now)
 		row.State = string(a.state(f, now))
-		row.isObstructed = verdict.Obstacle == catalog.InTheWay
+		if !verdict.IsFine() {
+			row.verdict = &verdict
+		}
 		out.Certificates = append(out.Certificates, row)
 		if expiryMatters(f) {
 			out.DaysLeft = min(out.DaysLeft, row.DaysLeft)
@@ -238,9 +240,12 @@ func shortSANs(leaf *x509.Certificate) []string {
 	return names
 }
 
-// Verdict returns the verdict on a certificate in the outputs of a check. Those do not show every reason why only a
-// person can make a file again, but the check has given such a file a finding without a command.
+// Verdict returns the verdict of the check on a certificate. Outputs that were stored are judged again. Those do not show
+// every reason why only a person can make a file again, but the check has given such a file a finding without a command.
 func (c Certificate) Verdict() catalog.Verdict {
+	if c.verdict != nil {
+		return *c.verdict
+	}
 	row := catalog.Named(c.Name)
 	if c.IsCA && row.Form != catalog.CopyOfCA { // It may be the CA of one of the site's own services.
 		row.Form = catalog.Authority

@@ -1,12 +1,8 @@
 package certs
 
 import (
-	"context"
 	"errors"
 	"testing"
-
-	"certbook/actions/kube"
-	"certbook/engine"
 
 	"github.com/stretchr/testify/require"
 )
@@ -32,25 +28,4 @@ func TestKeysThatCannotBeReadAreAFinding(t *testing.T) {
 	findings := m.check(&CheckExpiry{Keys: true}).Findings
 	require.Len(t, findings, 1)
 	require.Equal(t, "the private keys were not checked: openssl is missing", findings[0].What)
-}
-
-// keyRequests is a host that only notes for which keys it is asked.
-type keyRequests struct {
-	engine.Probe
-	files []string
-}
-
-func (k *keyRequests) PublicKeys(_ context.Context, files ...string) (map[string][]byte, error) {
-	k.files = files
-	return nil, nil
-}
-
-func TestOnlyUnusualKeysThatExistAreAddedToTheRequest(t *testing.T) {
-	m := newMaster(t)
-	m.Put(pkiDir+"own.key", m.issue("own", 100).KeyPEM(t))
-	found := []kube.Found{{KeyFile: pkiDir + "apiserver.key"}, {KeyFile: pkiDir + "own.key"}, {KeyFile: pkiDir + "absent.key"}}
-	var asked keyRequests
-	_, err := publicKeys(t.Context(), &asked, m.layout(), found)
-	require.NoError(t, err)
-	require.Equal(t, append(usualKeys(), pkiDir+"own.key"), asked.files)
 }

@@ -237,7 +237,7 @@ func (s hostSteps) preferRenewal(findings []engine.Finding) {
 func (s hostSteps) preferOtherSigner(findings []engine.Finding, verdict trust.Verdict) {
 	for _, c := range s.expiry.Certificates {
 		signer := cmp.Or(c.CA, catalog.Named(c.Name).Signer)
-		if c.Reason == "" || c.isObstructed || !slices.Contains(verdict.GetsKeys, signer) {
+		if c.Reason == "" || c.Verdict().Obstacle == catalog.InTheWay || !slices.Contains(verdict.GetsKeys, signer) {
 			continue
 		}
 		for i, f := range findings {

@@ -37,7 +37,8 @@ func hasUnhealthyController(ctx context.Context, p engine.Probe, layout kube.Lay
 // isDamaged reports whether a component is stopped by a certificate that has expired or that its CA can replace, or
 // whether its process still uses an old one.
 func isDamaged(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, now time.Time) bool {
-	found, _, _ := examine.Host(ctx, p, layout) // If the keys cannot be read, they are not compared.
+	examined, _ := examine.Host(ctx, p, layout) // If the keys cannot be read, they are not compared.
+	found := examined.Found
 	for i, v := range pki.JudgeAll(layout, found, now) {
 		if v.Stops(m.Component) && (v.NeedsDates || kube.Find(found, found[i].CA).Sound()) {
 			return true
@@ -48,8 +49,8 @@ func isDamaged(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.M
 
 // judgeHost returns the verdicts on the certificates of a host.
 func judgeHost(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) pki.Verdicts {
-	found, _, _ := examine.Host(ctx, p, layout) // If the keys cannot be read, they are not compared.
-	return pki.JudgeAll(layout, found, now)
+	examined, _ := examine.Host(ctx, p, layout) // If the keys cannot be read, they are not compared.
+	return pki.JudgeAll(layout, examined.Found, now)
 }
 
 // usesOldCertificate reports whether the process of a component has not loaded a certificate that was replaced.

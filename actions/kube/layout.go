@@ -1,8 +1,11 @@
 package kube
 
 import (
+	"crypto/sha256"
 	"crypto/x509"
+	"encoding/hex"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path"
 	"strings"
@@ -136,6 +139,17 @@ func (l Layout) File(path string) (File, bool) {
 		return File{}, false
 	}
 	return l.files[i], true
+}
+
+// Digest is the same for two surveys only if they have read the same files, and give the host the same role.
+func (l Layout) Digest() string {
+	sum := sha256.New()
+	fmt.Fprintln(sum, l.Worker, l.EtcdOnly)
+	for _, f := range l.files {
+		fmt.Fprintf(sum, "%q %q %q %t %d %d %d\n", f.Path, f.Target, f.Err, f.Pending, f.ModTime.UnixNano(), f.Size, len(f.Data))
+		sum.Write(f.Data)
+	}
+	return hex.EncodeToString(sum.Sum(nil))
 }
 
 // Newest returns the most recently modified file.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -26,7 +27,11 @@ func (a *GenKubeconfig) examineExisting(ctx context.Context, p engine.Probe, lay
 	if err != nil || old.client.Leaf() == nil {
 		return old, err
 	}
-	for _, f := range kube.Examine(layout, kube.Inventory(layout, nil), nil) {
+	examined, err := examine.Host(ctx, p, layout)
+	if err != nil {
+		return old, err
+	}
+	for _, f := range examined.Found {
 		if f.IsCopy() && f.Path == a.path() {
 			old.hasWrongCA = !f.Sound()
 		} else if isRefused(f) && f.Leaf().Equal(old.client.Leaf()) {
@@ -36,7 +41,10 @@ func (a *GenKubeconfig) examineExisting(ctx context.Context, p engine.Probe, lay
 			old.cluster.Server, old.file.Data = "", nil
 		}
 	}
-	publicKeys, err := p.PublicKeys(ctx, old.client.KeyFile)
+	publicKeys := examined.PublicKeys
+	if publicKeys[old.client.KeyFile] == nil { // The file may be one that kubeadm does not know.
+		publicKeys, err = p.PublicKeys(ctx, old.client.KeyFile)
+	}
 	if !certificate.HasKeyOf(publicKeys[old.client.KeyFile], old.client.Leaf()) {
 		old.client.Fault = kube.OtherKey
 	}

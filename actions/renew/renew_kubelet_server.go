@@ -76,8 +76,8 @@ func (a *RenewKubeletServer) readPair(ctx context.Context, p engine.Probe) (*own
 	if err != nil {
 		return nil, err
 	}
-	all, _, err := examine.Host(ctx, p, layout)
-	found, isOwn := kube.OwnPair(all)
+	examined, err := examine.Host(ctx, p, layout)
+	found, isOwn := kube.OwnPair(examined.Found)
 	if err != nil || !isOwn {
 		return nil, err
 	}

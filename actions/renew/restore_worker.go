@@ -73,10 +73,11 @@ func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	if err != nil {
 		return engine.Result{}, err
 	}
-	found, _, err := examine.Host(ctx, p, layout)
+	examined, err := examine.Host(ctx, p, layout)
 	if err != nil {
 		return engine.Result{}, err
 	}
+	found := examined.Found
 	changes := damagedFilesOfWorker(layout, found)
 	if a.applied || len(changes) == 0 {
 		return engine.Result{Changes: changes, Done: a.planned, Warnings: a.warnings}, nil

@@ -29,10 +29,11 @@ type selection struct {
 
 // selectTargets examines the certificates of the host, and sets a.targets and a.skipped.
 func (a *RenewCerts) selectTargets(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (selection, error) {
-	found, publicKeys, err := examine.Host(ctx, p, layout)
+	examined, err := examine.Host(ctx, p, layout)
 	if err != nil {
 		return selection{}, err
 	}
+	found := examined.Found
 	if err := a.checkNames(found); err != nil {
 		return selection{}, refusal.Of(err, kube.ConfigDir+"/manifests")
 	}
@@ -65,7 +66,7 @@ func (a *RenewCerts) selectTargets(ctx context.Context, p engine.Probe, layout k
 			chosen.problems = append(chosen.problems, d.problem)
 		}
 	}
-	caProblems, caWarnings := a.checkCAs(found, publicKeys, now)
+	caProblems, caWarnings := a.checkCAs(found, examined.PublicKeys, now)
 	chosen.problems = append(chosen.problems, caProblems...)
 	chosen.warnings = caWarnings
 	return chosen, nil

@@ -4,6 +4,7 @@ package examine
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -15,16 +16,42 @@ import (
 	"certbook/engine"
 )
 
-// Host returns the certificates of a host with their faults, and the public key of each private key by its path.
-// If the keys cannot be read, it returns that error together with the faults that show without them.
-func Host(ctx context.Context, p engine.Probe, layout kube.Layout) (found []kube.Found, public map[string][]byte, err error) {
-	found = kube.Inventory(layout, nil)
-	public, err = node.PublicKeysOf(ctx, p, layout, found)
-	return WithKeys(ctx, p, layout, found, public), public, err
+// Examination is what is known about the certificates of a host, as one survey has read them.
+type Examination struct {
+	Found      []kube.Found      // the certificates, with their faults
+	PublicKeys map[string][]byte // the public key of each private key, by the path of that; it must not be changed
 }
 
-// WithKeys is [Host] for a caller that has read the certificates and the keys. If public is nil, keys are not compared.
-func WithKeys(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, public map[string][]byte) []kube.Found {
+// Host examines the certificates of a survey, with their keys. If the keys cannot be read, it returns that error together
+// with the faults that show without them.
+//
+// The steps of a check or a plan share one examination of a host. It belongs to the bytes of the survey, and is dropped
+// when a step would change the host. A run that changes hosts examines them again each time.
+func Host(ctx context.Context, p engine.Probe, layout kube.Layout) (Examination, error) {
+	e, err := engine.Recall(ctx, "examination of "+NameOf(p)+" "+layout.Digest(), func() (Examination, error) {
+		found := kube.Inventory(layout, nil)
+		public, err := publicKeys(ctx, p, layout, found)
+		return Examination{findFaults(ctx, p, layout, found, public), public}, cmp.Or(err, ctx.Err())
+	})
+	e.Found = slices.Clone(e.Found) // Callers add what they know, such as a signer on another master.
+	return e, err
+}
+
+// WithoutKeys is [Host] for a step that is told not to read private keys.
+func WithoutKeys(ctx context.Context, p engine.Probe, layout kube.Layout) Examination {
+	return Examination{Found: findFaults(ctx, p, layout, kube.Inventory(layout, nil), nil)}
+}
+
+// NameOf returns the name that the inventory has for a host, or "" outside a run.
+func NameOf(p engine.Probe) (name string) {
+	if host, isInRun := p.(interface{ InventoryEntry() (string, []string) }); isInRun {
+		name, _ = host.InventoryEntry()
+	}
+	return name
+}
+
+// findFaults gives the certificates their faults. If public is nil, keys are not compared.
+func findFaults(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found, public map[string][]byte) []kube.Found {
 	found = kubeapi.ConfirmRights(ctx, p, layout, kube.Examine(layout, found, public))
 	if own, seemsOwn := kube.OwnPair(found); seemsOwn && own.Leaf() == nil && servesCertificateOfSite(ctx, p, layout) {
 		lost := &found[slices.IndexFunc(found, func(f kube.Found) bool { return f.Name == catalog.KubeletServer })]

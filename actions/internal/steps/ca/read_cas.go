@@ -76,9 +76,11 @@ func (a *readCAs) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	var found []kube.Found
 	var down outage
 	if a.Master {
-		if found, _, err = examine.Host(ctx, p, layout); err != nil {
+		examined, err := examine.Host(ctx, p, layout)
+		if err != nil {
 			return engine.Result{}, err
 		}
+		found = examined.Found
 		down = findOutage(ctx, p, layout, found, pairs, now)
 		out.Down = down.stopped[pki.EtcdCA] || down.stopped[pki.ClusterCA]
 		out.EtcdWorks = down.etcdWorks

@@ -1,0 +1,58 @@
+package examine
+
+import (
+	"context"
+	"testing"
+
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/actions/node/nodetest"
+	"certbook/engine"
+
+	"github.com/stretchr/testify/require"
+)
+
+const pkiDir = kube.DefaultCertificatesDir + "/"
+
+// keyRequests is a host that only notes for which keys it is asked.
+type keyRequests struct {
+	engine.Probe
+	files []string
+}
+
+func (k *keyRequests) PublicKeys(_ context.Context, files ...string) (map[string][]byte, error) {
+	k.files = files
+	return nil, nil
+}
+
+func survey(t *testing.T, p engine.Probe) kube.Layout {
+	layout, err := node.Survey(t.Context(), p)
+	require.NoError(t, err)
+	return layout
+}
+
+func TestOnlyUnusualKeysThatExistAreAddedToTheRequest(t *testing.T) {
+	m, ca := nodetest.Serving(t)
+	m.Put(pkiDir+"own.key", ca.KeyPEM(t))
+	found := []kube.Found{{KeyFile: pkiDir + "apiserver.key"}, {KeyFile: pkiDir + "own.key"}, {KeyFile: pkiDir + "absent.key"}}
+	var asked keyRequests
+	_, err := publicKeys(t.Context(), &asked, survey(t, m), found)
+	require.NoError(t, err)
+	require.Equal(t, append(UsualKeys(), pkiDir+"own.key"), asked.files)
+}
+
+func TestExaminationBelongsToTheBytesOfItsSurvey(t *testing.T) {
+	digest := func(f kube.File) string { return kube.Survey([]kube.File{f}).Digest() }
+	original := kube.File{Path: pkiDir + "ca.crt", Data: []byte("one")}
+	require.Equal(t, digest(original), digest(kube.File{Path: original.Path, Data: []byte("one")}))
+	for _, other := range []kube.File{
+		{Path: original.Path, Data: []byte("two")},
+		{Path: pkiDir + "apiserver.crt", Data: original.Data},
+		{Path: original.Path, Data: original.Data, Pending: true},
+		{Path: original.Path, Data: original.Data, Target: "/mnt/ca.crt"},
+	} {
+		require.NotEqual(t, digest(original), digest(other), "%+v", other)
+	}
+	master, _ := nodetest.Serving(t)
+	require.NotEqual(t, survey(t, master).Digest(), survey(t, master).AsWorker().Digest())
+}
