@@ -27,6 +27,7 @@ var reasons = map[string]string{
 	"l": "is a broken symbolic link",
 	"n": "has a newline in its name",
 	"u": "cannot be read",
+	"c": "has lines that are too long to be searched for secrets",
 }
 
 // TooLarge returns the message for a file of size bytes that is too large to read.

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"certbook/engine"
 )
 
 // awks returns the installed versions of awk, busybox's through a link.
@@ -53,6 +55,29 @@ func TestRedactAWK(t *testing.T) {
 				want += "\n" // awk ends every line
 			}
 			require.Equal(t, want, string(awkRedact(t, awk, []byte(c[0]))), "%s: %s", awk, name)
+		}
+	}
+}
+
+// TestRedactAWKIsQuick fills a file of the largest size with lines that make regular expressions backtrack.
+func TestRedactAWKIsQuick(t *testing.T) {
+	for _, awk := range awks(t) {
+		for _, line := range []struct{ begin, middle, end string }{
+			{"-----BEGIN ", "PRIVATE KEY", ""},
+			{"TOKEN=SECRET", " ", "x"},
+			{`key "`, `\"`, " token: SECRET"},
+			{"", "a", "token: SECRET"},
+			{"", "{token: SECRET},", ""},
+		} {
+			for _, length := range []int{9000, engine.MaxFileSize} {
+				text := line.begin + strings.Repeat(line.middle, length/len(line.middle)) + line.end + "\n"
+				cmd := exec.Command("sh", "-c", `ulimit -t 5; exec "$@"`, "sh", awk, "BEGIN { drop = -1 }\n{ redact($0) }\n"+redactAWK)
+				cmd.Env = []string{"LC_ALL=C", "PATH=/usr/bin:/bin"}
+				cmd.Stdin = strings.NewReader(strings.Repeat(text, engine.MaxFileSize/length))
+				out, err := cmd.Output()
+				require.NoError(t, err, "%s: %v", awk, line)
+				require.False(t, bytes.Contains(out, []byte("SECRET")), "%s: %v", awk, line)
+			}
 		}
 	}
 }

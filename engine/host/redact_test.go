@@ -2,6 +2,7 @@ package host
 
 import (
 	"encoding/base64"
+	"os"
 	"strings"
 	"testing"
 
@@ -47,6 +48,8 @@ func redactions() map[string][2]string {
 		"encoded":               {"data:\n  tls.crt: " + cert + "\n  other: " + encode(key) + "\n", "data:\n  tls.crt: " + cert + "\n  other: REDACTED\n"},
 		"crlf":                  {"token: SECRET\r\nx: 1\r\n", "token: REDACTED\nx: 1\r\n"},
 		"many in a line":        {strings.Repeat(`{"token":"SECRET"},`, 600), strings.Repeat(`{"token":"REDACTED"},`, 499) + `{"token":"REDACTED"REDACTED`},
+		"other markers first":   {"-----BEGIN A-----BEGIN B-----BEGIN PRIVATE KEY-----SECRET-----END A-----END PRIVATE KEY-----x\n", "-----BEGIN A-----BEGIN Bx\n"},
+		"flags in a list":       {"[--token=SECRET,  -a, --token=SECRET , ] \n", "[--token=REDACTED,  -a, --token=REDACTED , ] \n"},
 		"no newline":            {"token: SECRET", "token: REDACTED"},
 		"empty":                 {"", ""},
 	}
@@ -66,4 +69,16 @@ func TestRedact(t *testing.T) {
 	hidden := "x: " + encode("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n-----BEGIN PRIVATE KEY-----\nAA\n-----END PRIVATE KEY-----\n")
 	got, _ := Redact([]byte(hidden))
 	require.Equal(t, "x: REDACTED", string(got), "a key behind a certificate")
+}
+
+func TestFileThatIsTooIntricateIsNotRead(t *testing.T) {
+	dir := t.TempDir()
+	certificates := "data: " + encode(strings.Repeat("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", 10_000)) + "\n"
+	require.NoError(t, os.WriteFile(dir+"/a", []byte("-----BEGIN "+strings.Repeat("PRIVATE KEY", 90_000)), 0o600))
+	require.NoError(t, os.WriteFile(dir+"/b", []byte(certificates), 0o600))
+	h, _ := started(t, false)
+	files, err := h.ReadFiles(t.Context(), dir+"/*")
+	require.NoError(t, err)
+	require.Contains(t, files[0].Err, "too long to be searched for secrets")
+	require.Len(t, files[1].Data, len(certificates), "a long line in base64 is no problem")
 }

@@ -94,10 +94,10 @@ func (h *Host) withCommandTimeout(ctx context.Context) (_ context.Context, stop 
 }
 
 // shellLine returns the line with which a persistent shell runs a program. A script of this package needs no
-// wrapper, unless it has variables.
+// wrapper, unless it has variables. The shell's function watch_input ends it with the connection.
 func shellLine(argv, env []string, how effect) string {
 	if how == reads && len(env) == 0 {
-		return quote(scriptWords(argv)) + " </dev/null"
+		return "watch_input; " + quote(scriptWords(argv)) + " </dev/null"
 	}
 	return quote(wrap(argv, env, 0, "", false))
 }

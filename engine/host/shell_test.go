@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -197,4 +198,40 @@ func TestAnswer(t *testing.T) {
 		require.Equal(t, 1, stray, "%q", bad)
 		require.Empty(t, code)
 	}
+}
+
+// TestReadEndsWithItsConnection gives up a read that would never end, at the login and later.
+func TestReadEndsWithItsConnection(t *testing.T) {
+	const endless = `echo $$ >"$1"; exec sleep 600`
+	for _, atLogin := range []bool{false, true} {
+		h, _ := started(t, false)
+		noted := t.TempDir() + "/pid"
+		read := func(ctx context.Context, h *Host) error {
+			_, err := h.queryScript(ctx, `sh -c "$1" sh "$2"`, engine.MaxOutput, endless, noted)
+			return err
+		}
+		h.transport = outlivesSession{h.transport}
+		ctx, cancel := context.WithCancel(t.Context())
+		if atLogin {
+			_, ok := h.startFirstShell(ctx, func(p engine.Probe, _ string) { _ = read(ctx, p.(*Host)) }, false)
+			require.True(t, ok)
+		}
+		ended := make(chan error, 1)
+		go func() { ended <- read(ctx, h) }()
+		var pid []byte
+		require.Eventually(t, func() bool { pid, _ = os.ReadFile(noted); return len(pid) > 0 }, 20*time.Second, 10*time.Millisecond)
+		cancel()
+		require.Eventually(t, func() bool {
+			command, _ := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/cmdline")
+			return len(command) == 0
+		}, 20*time.Second, 10*time.Millisecond)
+		require.Error(t, <-ended)
+	}
+}
+
+// outlivesSession is a transport that, like sshd, only closes the input of a program that is given up.
+type outlivesSession struct{ transport }
+
+func (o outlivesSession) run(ctx context.Context, p process) (int, error) {
+	return o.transport.run(context.WithoutCancel(ctx), p)
 }

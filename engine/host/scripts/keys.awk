@@ -15,7 +15,7 @@ function look(number, file, most,   s, size, list, data, more, n) {
 		if (size > most) break
 		pem(s)
 		if (found) continue
-		if (more && s ~ /^[ \t]*[A-Za-z0-9+\/]+=*[ \t\r]*$/) { gsub(/[ \t\r]/, "", s); data = data s; continue }
+		if (more && length(data) < 65536 && s ~ /^[ \t]*[A-Za-z0-9+\/]+=*[ \t\r]*$/) { gsub(/[ \t\r]/, "", s); data = data s; continue }
 		if (data != "") list = list number "\n" data "\n"
 		more = 0; data = ""
 		while (n < 64 && match(s, /client-key-data["\047]?[ \t]*:[ \t]*/)) {

@@ -29,7 +29,7 @@ BEGIN {
 	exit
 }
 function cat(file, most,   line, rc, size) {
-	pem = 0; drop = -1; pend = 0; quo = ""; red = 0; size = 0
+	pem = 0; drop = -1; pend = 0; quo = ""; red = work = refused = size = 0
 	while ((rc = (getline line < file)) > 0) {
 		size += length(line) + 1
 		if (size > most + 1) break
@@ -38,5 +38,6 @@ function cat(file, most,   line, rc, size) {
 	close(file)
 	if (rc < 0) print "E u"
 	else if (rc > 0) print "E s"
+	else if (refused) print "E c"
 	else print "D " red
 }

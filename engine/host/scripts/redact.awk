@@ -1,17 +1,44 @@
 # The same algorithm as in redact.go, where it is documented, to run on the machine. The variables
 # correspond to the fields of redactor; keep both in sync. named is defined in redact.go.
+#
+# In every awk, some of these expressions read the rest of a line again for each blank, quote or bracket.
+# too_intricate therefore limits that work for a whole file, and the time grows only with its size.
+function too_intricate(s,   size, at, part) {
+	size = length(s)
+	for (at = 1; at <= size && work <= 1e8; at += 4096) {
+		part = substr(s, at, 4096)
+		work += size * gsub("[^A-Za-z0-9+/]", "", part)
+	}
+	return work > 1e8
+}
 function closing(s, q) {
 	if (q == "\"") return match(s, /^([^"\\]|\\.)*"/)
 	return match(s, /^([^\047]|\047\047)*\047/)
+}
+# key_marker is match for the line that begins or ends a private key. One expression would make mawk backtrack.
+function key_marker(s, word,   skipped) {
+	while (match(s, "-----" word " [A-Z0-9 ]*-----")) {
+		if (index(substr(s, RSTART, RLENGTH), "PRIVATE KEY")) return RSTART += skipped
+		skipped += RSTART + RLENGTH - 6
+		s = substr(s, RSTART + RLENGTH - 5)
+	}
+	return 0
+}
+# word_end returns where wordEnd matches. Its expressions begin before a run of blanks, so that they read each run once.
+function word_end(s,   last, next_word) {
+	last = match(s, /[^]}, \t\r][]}, \t\r]*$/) + 1
+	if (!match(s, /[^ \t][ \t]+(-|\\\r?$|[A-Za-z_][A-Za-z0-9_]*=)/)) return last
+	next_word = RSTART + (substr(s, RSTART, 1) != ",")
+	return next_word < last ? next_word : last
 }
 function blocks(s,   hit, n) {
 	res = ""; hit = pem
 	for (n = 0; ; n++) {
 		if (pem) {
-			if (!match(s, /-----END [A-Z0-9 ]*PRIVATE KEY[A-Z0-9 ]*-----/)) break
+			if (!key_marker(s, "END")) break
 			s = substr(s, RSTART + RLENGTH); pem = 0
 		}
-		if (!match(s, /-----BEGIN [A-Z0-9 ]*PRIVATE KEY[A-Z0-9 ]*-----/)) { res = res s; break }
+		if (!key_marker(s, "BEGIN")) { res = res s; break }
 		if (n == 500) { res = res "REDACTED"; pem = hit = 1; break }
 		res = res substr(s, 1, RSTART - 1)
 		s = substr(s, RSTART + RLENGTH); pem = hit = 1
@@ -31,7 +58,9 @@ function encoded(s,   out, n) {
 	return out s
 }
 function redact(s) {
+	if (refused) return
 	if (!pem && quo == "" && drop < 0 && !pend && plain(tolower(s))) { print "+" s; return }
+	if (too_intricate(s)) { refused = 1; return }
 	if (!blocks(s)) return
 	s = encoded(res)
 	if (quo != "") {
@@ -72,7 +101,7 @@ function values(s,   low, at, out, from, flow, q, n, name, open) {
 		low = tolower(s)
 		if (!named(low)) return out s
 		if (n == 500) { red = 1; drop = 0; return out "REDACTED" }
-		for (at = RSTART; at > 1 && substr(low, at - 1, 1) ~ /[a-z0-9_.-]/; at--) ;
+		for (at = RSTART; at > 1 && at > RSTART - 256 && substr(low, at - 1, 1) ~ /[a-z0-9_.-]/; at--) ;
 		from = RSTART + RLENGTH
 		name = substr(low, at, from - at)
 		open = quoting(open, substr(s, 1, from - 1))
@@ -84,8 +113,7 @@ function values(s,   low, at, out, from, flow, q, n, name, open) {
 		if (name !~ /:$/ && s ~ /^[^ \t\r"\047]/) {
 			red = 1
 			out = out "REDACTED"
-			match(s, /,?[ \t]+(-|\\\r?$|[A-Za-z_][A-Za-z0-9_]*=)|[]}, \t\r]*$/)
-			from = RSTART
+			from = word_end(s)
 			if (open != "" && closing(substr(s, 1, from - 1), open)) from = RLENGTH
 			s = substr(s, from)
 			if (s ~ /^[ \t\r]*$/ && name !~ /^--/) drop = at

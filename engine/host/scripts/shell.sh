@@ -5,15 +5,30 @@
 # it, it prints the marker and the exit status on both streams. SAY is for ready.sh.
 #
 # The first shell of a connection has more arguments: it prints what hello.sh does, and runs some
-# lines before it reads others. They need no wrapper (wrap.sh), as they end by themselves.
+# lines before it reads others. They change nothing, so watch_input takes the place of the wrapper (wrap.sh).
 . ./ready.sh
 shift
+watcher=
 
-# Runs SCRIPT ARGUMENT... in a subshell, which takes less than half the time of another sh. It has no
-# wrapper, because it ends by itself. The script has none of the variables of this file and hello.sh.
+# Ends this shell and all that it has started if the connection ends during the present line. No other
+# input arrives before that line's marker.
+watch_input() {
+	{
+		{
+			read -r _ <&3 || {
+				read -r _ _ _ _ group _ </proc/self/stat
+				[ "$group" -le 1 ] || kill -s TERM -- "-$group"
+			}
+		} >/dev/null 2>&1 &
+	} 3<&0
+	watcher=$!
+}
+
+# Runs SCRIPT ARGUMENT... in a subshell, which takes less than half the time of another sh. The script
+# has none of the variables of this file and hello.sh.
 script() (
 	. ./environment.sh
-	unset code size mark name id
+	unset code size mark name id watcher
 	eval "shift
 $1"
 )
@@ -21,6 +36,11 @@ $1"
 run() {
 	eval "$2"
 	code=$?
+	if [ -n "$watcher" ]; then
+		kill -s KILL "$watcher"
+		wait "$watcher"
+		watcher=
+	fi 2>/dev/null
 	printf '\001%s %d\n' "$1" "$code"
 	printf '\001%s %d\n' "$1" "$code" >&2
 }
@@ -29,10 +49,11 @@ if [ $# -gt 0 ]; then
 		. ./environment.sh
 		. ./hello.sh
 		while [ $# -gt 0 ]; do
-			run "$1" "$2"
+			watch_input
+			run "$1" "$2" </dev/null
 			shift 2
 		done
-	) </dev/null
+	)
 fi
 while read -r size mark; do
 	run "$mark" "$(head -c "$size")"
