@@ -105,10 +105,15 @@ func (l login) serverName() string {
 }
 
 func (l login) proxy(request *http.Request) (*url.URL, error) {
-	if proxy := input.Text(l.cluster.file.settings("cluster", l.cluster.Name), "proxy-url"); proxy != "" {
-		return url.Parse(proxy)
+	choose := http.ProxyFromEnvironment
+	if address := input.Text(l.cluster.file.settings("cluster", l.cluster.Name), "proxy-url"); address != "" {
+		choose = func(*http.Request) (*url.URL, error) { return url.Parse(address) }
 	}
-	return http.ProxyFromEnvironment(request)
+	proxy, err := choose(request)
+	if err != nil { // That error quotes the address, which may have a password.
+		return nil, display.Errorf("the address of its proxy is no URL")
+	}
+	return proxy, nil
 }
 
 // addCredentials gives a request the user's certificate, token or password. If it cannot, the request still shows
@@ -119,7 +124,11 @@ func (l login) addCredentials(request *http.Request, config *tls.Config) error {
 		return display.Errorf("its user logs in with a program, or has no credentials")
 	}
 	settings := f.settings("user", l.user.Name)
-	token := cmp.Or(string(f.field(nil, input.Text(settings, "tokenFile"))), input.Text(settings, "token"))
+	tokenFile := input.Text(settings, "tokenFile")
+	token := cmp.Or(string(f.field(nil, tokenFile)), input.Text(settings, "token"))
+	if tokenFile != "" && token == "" {
+		return display.Errorf("the tokenFile of its user, %s, is empty or cannot be read", tokenFile)
+	}
 	if name := input.Text(settings, "username"); name != "" {
 		request.SetBasicAuth(name, input.Text(settings, "password"))
 	}

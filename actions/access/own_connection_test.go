@@ -96,6 +96,8 @@ func TestOwnKubeconfigIsTried(t *testing.T) {
 		"another cluster":         {config: of(elsewhere, foreign, "gone")},
 		"address of another one":  {config: of(elsewhere, ca, "gone"), untried: "no certificate of this cluster"},
 		"plug-in":                 {config: plugin, untried: "logs in with a program"},
+		"lost token file":         {config: with("{tokenFile: /gone/token}"), untried: "/gone/token, is empty or cannot be read"},
+		"damaged proxy":           {config: strings.Replace(of(api, ca, "jane"), "    server:", "    proxy-url: http://me:hunter2@a b\n    server:", 1), untried: "proxy is no URL"},
 		"missing name":            {config: withName(of(api, ca, "jane")), cure: `certbook run renew --set 'add_sans=["api.example"]' -i m1`},
 		"missing name of plug-in": {config: withName(plugin), cure: "add_sans"},
 		"only the former CA":      {config: of(api, former, "jane"), cure: "certbook kubeconfig -i m1"},
@@ -110,6 +112,7 @@ func TestOwnKubeconfigIsTried(t *testing.T) {
 			require.Equal(t, c.untried != "", len(untried) > 0, untried)
 			require.Contains(t, fmt.Sprint(findings), c.cure)
 			require.Contains(t, fmt.Sprint(untried), c.untried)
+			require.NotContains(t, fmt.Sprint(untried), "hunter2")
 		})
 	}
 	require.Zero(t, requestsElsewhere.Load(), "another cluster gets no credentials")
