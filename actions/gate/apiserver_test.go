@@ -82,7 +82,7 @@ func (m wholeTree) allSecrets(t *testing.T, api kubeadm.API, layout kube.Layout)
 		return fmt.Sprintf(`{"metadata":{"name":"s%03d","labels":{"a":"b","namespace":"other"}},"type":"kubernetes.io/tls","data":{"tls.crt":%q,"tls.key":%q}}`,
 			i, map[bool]string{true: client, false: other}[i < 510], key)
 	})
-	found, err := secretCopies(t.Context(), m, layout, kube.Inventory(layout, nil), time.Now().AddDate(1, 0, 0), secretsDue)
+	found, _, err := secretCopies(t.Context(), m, layout, kube.Inventory(layout, nil), time.Now().AddDate(1, 0, 0), secretsDue)
 	require.NoError(t, err)
 	require.Len(t, found, 510)
 	require.Contains(t, found[509].What, "Secret default/s509 has a client certificate for etcd (kube-apiserver-etcd-client)")

@@ -242,18 +242,23 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 	}
 	paths := append([]string{kube.ConfigurationPath}, kube.RenewalPaths(layout.Node.Name, a.Cluster)...)
 	var answers [][]byte
+	var doubtful []string
 	var copiesErr error
 	err := node.Parallel(
 		func() (err error) { answers, err = node.QueryCluster(ctx, p, layout, paths...); return err },
 		func() error {
 			if a.Cluster && p.Path("/") == "/" {
-				copies, copiesErr = secretCopies(ctx, p, layout, found, a.now(), secretsDue)
+				copies, doubtful, copiesErr = secretCopies(ctx, p, layout, found, a.now(), secretsDue)
 			}
 			return nil
 		},
 	)
 	if err != nil {
 		return unansweredWarnings(err), copies
+	}
+	if len(doubtful) > 0 {
+		warnings = append(warnings, display.Message("these Secrets have a certificate of etcd's CA that is due or has expired; update those that a client of etcd uses: %s",
+			display.Names(doubtful, node.MaxNamed)))
 	}
 	if copiesErr != nil {
 		warnings = append(warnings, fmt.Sprintf("cannot look for copies of etcd's client certificate in Secrets: %v", copiesErr))

@@ -10,7 +10,10 @@ import (
 
 	"certbook/actions/internal/hostio/kubeapi"
 	"certbook/actions/kube"
+	"certbook/actions/kube/kubetest"
+	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
+	"certbook/engine"
 	"certbook/schema"
 
 	"github.com/stretchr/testify/require"
@@ -96,4 +99,44 @@ func TestPreflightFindsSecretCopies(t *testing.T) {
 	res, err = a.Check(t.Context(), n)
 	require.NoError(t, err)
 	require.Empty(t, res.Findings, "another host looks for it")
+}
+
+func TestOnlySecretsOfTheAdministratorAreFindings(t *testing.T) {
+	n, _ := nodetest.Serving(t)
+	ca := kubetest.NewCA(t, "etcd-ca")
+	n.Put("/etc/kubernetes/pki/etcd/ca.crt", ca.PEM())
+	layout, err := node.Survey(t.Context(), n)
+	require.NoError(t, err)
+	secret := func(namespace string, daysLeft int, usages ...x509.ExtKeyUsage) string {
+		template := kubetest.Leaf(t, "m1")
+		template.NotAfter, template.ExtKeyUsage = kubetest.Noon.AddDate(0, 0, daysLeft), usages
+		return string(secretList(t, namespace, "copy", map[string][]byte{"cert": kubetest.Issue(t, ca, template).PEM()}))
+	}
+	search := func() ([]engine.Finding, []string, error) {
+		return secretCopies(t.Context(), n, layout, kube.Inventory(layout, nil), kubetest.Noon, secretsDue)
+	}
+	const client, server = x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth
+	for name, c := range map[string]struct {
+		list               string
+		findings, doubtful int
+	}{
+		"served by etcd":       {secret("shop", 5, server, client), 0, 1},
+		"for every usage":      {secret("shop", 5), 0, 1},
+		"not due":              {secret("shop", 50, server, client), 0, 0},
+		"only for clients":     {secret("monitoring", 5, client), 1, 0},
+		"in kube-system":       {secret("kube-system", -5, server, client), 1, 0},
+		"expired for too long": {secret("kube-system", -40, client), 0, 1},
+	} {
+		n.API = map[string]string{kube.SecretsPath(): c.list}
+		findings, doubtful, err := search()
+		require.NoError(t, err)
+		require.Len(t, findings, c.findings, name)
+		require.Len(t, doubtful, c.doubtful, name)
+	}
+
+	n.API = map[string]string{systemSecretsPath(): secret("kube-system", 5, client)}
+	n.APIErrors = map[string]string{kube.SecretsPath(): "timeout"}
+	findings, _, err := search()
+	require.Error(t, err)
+	require.Len(t, findings, 1, "the Secrets of tenants hide none of kube-system")
 }
