@@ -72,7 +72,7 @@ and for nodes that no longer report, and asks those masters for the certificates
 that they serve. It is a finding if the ConfigMap cluster-info would keep nodes
 from joining. This never fails the step; see check-expiry. Without fail, it also
 reports a kubelet that is not running, and a load balancer that does not answer,
-and tries the rights of admin.conf, the tokens of the host's pods, and the API
+and tries the rights of admin.conf, some tokens of pods on the host, and the API
 server's connections to kubelets and aggregated APIs.`,
 		Example: `- id: verify
   action: verify-certs

@@ -123,10 +123,10 @@ func replacesTokens(t *testing.T, p *person, first reply) {
 	if strings.Contains(first.words(), "systemctl restart kubelet") {
 		shell(t, lab.Workers[0], first.advice(t, "systemctl"))
 	}
-	for quoted := range strings.SplitSeq(first.words(), "'") {
-		if strings.HasPrefix(quoted, "kubectl -n") {
-			require.Zero(t, p.types(t, quoted).code)
-		}
+	if strings.Contains(first.words(), "signed again") {
+		typesAdvice("kubectl get secrets")(t, p, first)
+		typesAdvice("kubectl -n kube-system rollout restart")(t, p, first)
+		require.Zero(t, p.types(t, "kubectl rollout restart deployments").code) // These are the other pods that use the API.
 	}
 	eventually(t, func() error { return p.tryConnections(t) })
 	within(t, patience, func() error { // The kubelet gives one pod after the other its token.

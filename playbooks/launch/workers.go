@@ -25,7 +25,7 @@ func (j *Job) addWorkers(ctx context.Context, rep *engine.Report, m mode, stop <
 	if master == "" || len(workers) == 0 || rep.Outcome == engine.OutcomeInterrupted {
 		return
 	}
-	checked, err := j.checkHosts(ctx, workers, dueWithin, m, stop)
+	checked, err := j.checkHosts(certs.WithMasters(ctx, rep), workers, dueWithin, m, stop)
 	unchecked := map[string]string{}
 	for _, name := range workers {
 		if problem := cmp.Or(err, workerProblem(checked, name)); problem != nil {

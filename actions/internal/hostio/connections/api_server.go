@@ -1,11 +1,14 @@
 package connections
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"net/http"
 	"net/url"
 	"slices"
+	"sync"
 	"time"
 
 	"certbook/actions/internal/hostio/kubeapi"
@@ -60,7 +63,21 @@ func (h host) whyAdminFails(ctx context.Context) []engine.Finding {
 
 // tryAPIServer tries the connections of a master on which kubectl has reached the API server with admin.conf.
 func (h host) tryAPIServer(ctx context.Context) []connection.Attempt {
-	nodes := h.reportingNodes(ctx)
+	return h.tryNodes(ctx, inOrderOfDay(h.reportingNodes(ctx), h.now))
+}
+
+// inOrderOfDay shuffles nodes in the same way all day, so that daily checks do not always leave out the same ones.
+func inOrderOfDay(nodes []string, now time.Time) []string {
+	rank := func(name string) []byte {
+		hash := sha256.Sum256([]byte(now.UTC().Format(time.DateOnly) + name))
+		return hash[:]
+	}
+	slices.SortFunc(nodes, func(a, b string) int { return bytes.Compare(rank(a), rank(b)) })
+	return nodes
+}
+
+// tryNodes is tryAPIServer for the kubelets of some nodes.
+func (h host) tryNodes(ctx context.Context, nodes []string) []connection.Attempt {
 	asked := nodes[:min(len(nodes), maxKubelets)]
 	requests := append(slices.Clone(adminRequests), request{path: apiServicesPath})
 	for _, name := range asked { // The API server uses the same connection as for kubectl logs.
@@ -74,6 +91,7 @@ func (h host) tryAPIServer(ctx context.Context) []connection.Attempt {
 	if admin.Answer != connection.Accepted {
 		return []connection.Attempt{admin}
 	}
+	h.askAgain(ctx, requests[3:], ofKubelets)
 	attempts := h.tryAggregatedAPIs(ctx, apiServices)
 	for i, name := range nodes {
 		attempt := connection.Attempt{Kind: connection.Kubelet, Name: name, Fix: connection.Fix{User: h.kubeletClient()}}
@@ -84,6 +102,36 @@ func (h host) tryAPIServer(ctx context.Context) []connection.Attempt {
 		attempts = append(attempts, attempt)
 	}
 	return attempts
+}
+
+// askAgain fills in the responses that are missing because an earlier request has used up the time of their connection.
+// It spreads their requests over several connections, so that one more slow server hides only a few.
+func (h host) askAgain(ctx context.Context, requests []request, responses []response) {
+	const connections = 8
+	rest := afterFirstMissing(responses)
+	requests = requests[len(requests)-len(rest):]
+	size := (len(rest) + connections - 1) / connections
+	var all sync.WaitGroup
+	for from := 0; from < len(rest); from += size {
+		to := min(from+size, len(rest))
+		all.Go(func() {
+			copy(rest[from:to], h.exchange(ctx, h.askAsAdmin(requests[from:to]), to-from))
+			hidden := afterFirstMissing(rest[from:to])
+			for i := range hidden {
+				hidden[i].Reply = connection.Untried(display.Message("the time was used up by others that have not answered"))
+			}
+		})
+	}
+	all.Wait()
+}
+
+// afterFirstMissing returns the part of some responses that follows the first one that is missing.
+func afterFirstMissing(responses []response) []response {
+	i := slices.IndexFunc(responses, func(r response) bool { return r.status == 0 })
+	if i < 0 {
+		return nil
+	}
+	return responses[i+1:]
 }
 
 // maxKubelets limits the time of a check, since the API server asks one kubelet after the other.
@@ -153,10 +201,12 @@ func (h host) tryAggregatedAPIs(ctx context.Context, list response) (attempts []
 	for _, s := range aggregated {
 		requests = append(requests, request{path: s.path()})
 	}
-	for i, r := range h.exchange(ctx, h.askAsAdmin(requests), len(requests)) {
+	responses := h.exchange(ctx, h.askAsAdmin(requests), len(requests))
+	h.askAgain(ctx, requests, responses)
+	for i, r := range responses {
 		s := aggregated[i]
 		if why := s.whyUnavailable(); why != "" {
-			r.Reply = h.tryAsFrontProxy(ctx, s, why)
+			r.Reply = h.tryUnavailable(ctx, s, why)
 		}
 		if r.Answer == connection.Forbidden { // It has accepted the certificate, and has rules of its own for users.
 			r.Answer = connection.Accepted
@@ -168,13 +218,17 @@ func (h host) tryAggregatedAPIs(ctx context.Context, list response) (attempts []
 }
 
 // refusedProbe matches what the API server notes if an aggregated API has refused its probe. The group is the address.
-var refusedProbe = lazy.Regexp(`bad status from https://([-.:\[\]\w]+)/\S*: 40[13]\b`)
+var refusedProbe = lazy.Regexp(`^[^"]*?: bad status from https://([-.:\[\]\w]+)/\S*: 40[13]\b`)
 
-// tryAsFrontProxy repeats the API server's probe of an aggregated API that is unavailable, if that was refused. The
-// API server's note may be half a minute old, and so from before a repair.
-func (h host) tryAsFrontProxy(ctx context.Context, s apiService, whyUnavailable string) connection.Reply {
+// tryUnavailable interprets why an aggregated API is unavailable. Since Kubernetes 1.36, that may be its certificate.
+// If it has refused the API server's probe, that is repeated: the note may be half a minute old, and so from before a
+// repair of front-proxy-client.crt.
+func (h host) tryUnavailable(ctx context.Context, s apiService, whyUnavailable string) connection.Reply {
 	probe := refusedProbe().FindStringSubmatch(whyUnavailable)
 	if probe == nil {
+		if reply := connection.OfError(whyUnavailable); reply.Answer != connection.Unauthorized {
+			return reply
+		}
 		return connection.Untried(whyUnavailable)
 	}
 	requests := []request{{path: s.path(), headers: "X-Remote-User: system:kube-aggregator\r\nX-Remote-Group: system:masters\r\n"}}

@@ -1,5 +1,5 @@
 // Package connections tries the connections that a cluster's certificates are for, from the hosts on which the
-// credentials lie. It changes nothing. The package connection of the model judges the replies.
+// credentials lie. It changes no object. The package connection of the model judges the replies.
 //
 // A check has to be quick, and kubectl needs a process for each request. So openssl sends many requests over one
 // connection. No key or token leaves its host, or is an argument of a program.
@@ -34,6 +34,8 @@ type host struct {
 	layout kube.Layout
 	found  []kube.Found
 	now    time.Time
+
+	seconds string // A server gets so long for all requests of a connection.
 }
 
 // Try returns the findings about the connections of a host. It notes in the host's view of the cluster what could not
@@ -42,7 +44,7 @@ func (t *Trials) Try(ctx context.Context, p engine.Probe, l kube.Layout, view *t
 	if kubeapi.Simulated(p) {
 		return nil
 	}
-	h := host{probe: p, layout: l, found: kube.Inventory(l, nil), now: now}
+	h := host{probe: p, layout: l, found: kube.Inventory(l, nil), now: now, seconds: usualSeconds}
 	if view.Problem != "" { // Nothing else can be tried, and the view already says so. The question is only why.
 		refusal := h.whyAdminFails(ctx)
 		view.Refused = len(refusal) > 0

@@ -8,7 +8,6 @@ import (
 	"log"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -23,6 +22,7 @@ import (
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -36,7 +36,10 @@ type site struct {
 
 	mu      sync.Mutex
 	answers map[string]answer // by path; any other path is found
-	seen    []string          // the token or the user of each request
+	seen    []string          // the signature of the token or the user of each request
+
+	systemPods       []string // in JSON
+	forbidsAnonymous bool
 }
 
 type answer struct {
@@ -79,16 +82,30 @@ func (s *site) kubeconfigOf(user string) string {
 	return string(kubetest.Kubeconfig("https://"+s.address, s.ca, client, kubetest.B64(client.KeyPEM(s))))
 }
 
-// ServeHTTP refuses the tokens that begin with "old".
+// ServeHTTP refuses the tokens whose signature begins with "old". It never answers for a server whose name begins with "slow".
 func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if strings.Contains(r.URL.Path, "/slow") {
+		<-s.Context().Done()
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	client := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+	assert.Equal(s, "certbook", r.UserAgent())
+	token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+	client := token[strings.LastIndex(token, ".")+1:]
 	for _, c := range r.TLS.PeerCertificates {
 		client = c.Subject.CommonName
 	}
 	s.seen = append(s.seen, client)
-	if a, exists := s.answers[r.URL.Path]; exists {
+	if client == "" {
+		assert.Equal(s, "/readyz", r.URL.Path, "intrusion detection reports other anonymous requests")
+	}
+	if client == "" && s.forbidsAnonymous {
+		w.WriteHeader(http.StatusUnauthorized)
+	} else if r.URL.Path == "/api/v1/namespaces/kube-system/pods" {
+		assert.Equal(s, "spec.nodeName=w1", r.URL.Query().Get("fieldSelector"))
+		fmt.Fprintf(w, `{"items":[%s]}`, strings.Join(s.systemPods, ","))
+	} else if a, exists := s.answers[r.URL.Path]; exists {
 		w.WriteHeader(a.status)
 		fmt.Fprint(w, a.body)
 	} else if strings.HasPrefix(client, "old") {
@@ -101,75 +118,7 @@ func (s *site) put(file, text string) { nodetest.Put(s.T, s.at(file), text, 0o60
 func (s *site) host() host {
 	layout, err := node.Survey(s.Context(), s.probe)
 	require.NoError(s, err)
-	return host{probe: s.probe, layout: layout, found: kube.Inventory(layout, nil), now: time.Now()}
-}
-
-// addPod gives the node a pod with a token in a volume, and returns the control group of its process.
-func (s *site) addPod(name, volume, token string, ca kubetest.Signer) (cgroup string) {
-	number := len(name)
-	uid := fmt.Sprintf("%08d-1111-2222-3333-444444444444", number)
-	dir := "/var/lib/kubelet/pods/" + uid + "/volumes/kubernetes.io~" + volume
-	s.put(dir+"/token", token)
-	s.put(dir+"/ca.crt", string(ca.PEM()))
-	s.put("/var/log/pods/shop_"+name+"_"+uid+"/0.log", "")
-	cgroup = fmt.Sprintf("/proc/%d/cgroup", number)
-	s.put(cgroup, "0::/kubepods.slice/kubepods-pod"+strings.ReplaceAll(uid, "-", "_")+".slice/cri.scope\n")
-	return s.at(cgroup)
-}
-
-func (s *site) pluginKubeconfig(ca kubetest.Signer, token string) string {
-	return fmt.Sprintf("kind: Config\nclusters:\n- name: a\n  cluster:\n    certificate-authority-data: %q\nusers:\n- name: b\n  user:\n    token: %q\n", kubetest.B64(ca.PEM()), token)
-}
-
-func TestTokens(t *testing.T) {
-	s := newSite(t, "kubernetes.default.svc")
-	other := issue(t, nil, "kubernetes")
-	const usual = "projected/kube-api-access-abcde"
-	s.addPod("ok", usual, "good", s.ca) // The names have different lengths, from which the pods get their UIDs.
-	s.addPod("web", usual, "old.web", s.ca)
-	s.addPod("vault", "projected/vault", "old.audience", s.ca)
-	s.addPod("legacy", "secret/default-token-abcde", "old.legacy", s.ca)
-	s.addPod("foreign", "secret/argo-token-abcde", "old.foreign", other)
-	require.NoError(t, os.Remove(s.addPod("finished", usual, "old.finished", s.ca)))
-	s.addPod("distrusts", usual, "good", other)
-	s.addPod("calico-node-abcde", usual, "good", s.ca)
-	s.put("/etc/cni/net.d/calico-kubeconfig", s.pluginKubeconfig(s.ca, "old.calico"))
-	s.put("/etc/cni/net.d/other.d/other.kubeconfig", s.pluginKubeconfig(other, "old.other"))
-
-	findings, untried := connection.Judge(s.host().tryTokens(t.Context()))
-	require.Len(t, untried, 1)
-	require.Contains(t, untried[0].Why, "other.kubeconfig")
-	require.Len(t, findings, 4)
-	require.Regexp(t, `\(Unauthorized\).*: shop/web$`, findings[0].What)
-	require.Contains(t, findings[0].Cure, "'systemctl restart kubelet' on w1")
-	require.Regexp(t, `unknown authority\): shop/distrusts$`, findings[1].What)
-	require.Contains(t, findings[2].Cure, "'kubectl -n shop delete secret default-token-abcde --ignore-not-found; kubectl -n shop delete pod legacy'")
-	require.Contains(t, findings[3].Cure, "'kubectl -n shop delete pod calico-node-abcde'")
-	require.NotContains(t, fmt.Sprint(findings), "old.")
-	require.ElementsMatch(t, []string{"", "good", "old.web", "old.finished", "good", "good", "old.legacy", "old.calico", ""}, s.seen,
-		"a token for another audience or cluster is shown to nobody")
-}
-
-func TestTokensAreOnlyShownToTheAPIServer(t *testing.T) {
-	otherName, otherCA := newSite(t, "a-kubelet"), newSite(t, "kubernetes.default.svc")
-	otherCA.ca = issue(t, nil, "kubernetes")
-	otherCA.put("/etc/kubernetes/pki/ca.crt", string(otherCA.ca.PEM()))
-	for _, s := range []*site{otherName, otherCA} {
-		s.addPod("web", "projected/kube-api-access-abcde", "old.web", s.ca)
-		findings, untried := connection.Judge(s.host().tryTokens(t.Context()))
-		require.Empty(t, s.seen)
-		require.Empty(t, findings)
-		require.Len(t, untried, 1)
-	}
-}
-
-func TestServerThatIsNotReadyRefusesNoToken(t *testing.T) {
-	s := newSite(t, "kubernetes.default.svc")
-	s.answers["/readyz"] = answer{500, "[-]etcd failed"}
-	s.addPod("web", "projected/kube-api-access-abcde", "old.web", s.ca)
-	findings, untried := connection.Judge(s.host().tryTokens(t.Context()))
-	require.Empty(t, findings)
-	require.Equal(t, []trust.Untried{{What: "the tokens of pods", Why: "w1: the API server is not ready"}}, untried)
+	return host{probe: s.probe, layout: layout, found: kube.Inventory(layout, nil), now: time.Now(), seconds: usualSeconds}
 }
 
 // newMaster returns a site whose admin.conf has the key of another user before that of the administrator.
@@ -224,6 +173,8 @@ func TestAggregatedAPIs(t *testing.T) {
 		{"repaired", refused, answer{status: 200}},
 		{"refuses", refused, answer{status: 401}},
 		{"distrusted", "", answer{503, `{"message":"error trying to reach service: x509: certificate signed by unknown authority"}`}},
+		{"expired", `failing or missing response from https://10.0.0.1:443/apis/a/v1: Get "https://10.0.0.1:443/apis/a/v1": ` +
+			"tls: failed to verify certificate: x509: certificate has expired or is not yet valid", answer{503, "service unavailable"}},
 		{"down", "endpoints have no addresses", answer{503, "service unavailable"}},
 	} {
 		s.answers["/apis/"+api.group+"/v1"] = api.answer
@@ -234,11 +185,38 @@ func TestAggregatedAPIs(t *testing.T) {
 	s.answers["/apis/apiregistration.k8s.io/v1/apiservices"] = answer{200, `{"items":[{"spec":{"group":"local"}},` + strings.Join(items, ",") + `]}`}
 
 	findings, untried := connection.Judge(s.host().tryAPIServer(t.Context()))
-	require.Len(t, findings, 2)
-	require.Contains(t, findings[0].What, "v1.refuses (Unauthorized)")
-	require.Contains(t, findings[1].Cure, "distrusted.n.svc")
+	require.Len(t, findings, 3)
+	require.Contains(t, findings[0].Cure, "distrusted.n.svc")
+	require.Contains(t, findings[1].What, "v1.expired (x509: certificate has expired")
+	require.Contains(t, findings[2].What, "v1.refuses (Unauthorized)")
 	require.Equal(t, []trust.Untried{{What: "an aggregated API", Why: "v1.down: endpoints have no addresses"}}, untried)
 	require.Contains(t, s.seen, "front-proxy-client")
+}
+
+func TestSlowKubeletHidesNoOther(t *testing.T) {
+	s := newMaster(t)
+	s.answers["/apis/apiregistration.k8s.io/v1/apiservices"] = answer{200, `{}`}
+	s.answers["/api/v1/nodes/refuses/proxy/healthz"] = answer{status: 401}
+	h := s.host()
+	h.seconds = "3"
+	findings, untried := connection.Judge(h.tryNodes(t.Context(), []string{"a", "slow", "b", "refuses"}))
+	require.Len(t, findings, 1)
+	require.Contains(t, findings[0].What, "kubelet of refuses ")
+	require.Equal(t, []trust.Untried{{What: "some kubelets", Why: "slow: the server has not answered"}}, untried)
+}
+
+func TestDailyChecksReachEveryKubelet(t *testing.T) {
+	var nodes []string
+	for i := range 2 * maxKubelets {
+		nodes = append(nodes, fmt.Sprint("w", i))
+	}
+	asked := map[string]bool{}
+	for day := range 20 {
+		for _, name := range inOrderOfDay(nodes, kubetest.Noon.AddDate(0, 0, day))[:maxKubelets] {
+			asked[name] = true
+		}
+	}
+	require.Len(t, asked, len(nodes))
 }
 
 func TestMastersOnlyShareATrialIfTheirFlagsAreEqual(t *testing.T) {

@@ -34,11 +34,10 @@ var scripts embed.FS
 var (
 	certificateScript = script.Read(scripts, "ask-with-certificate.sh")
 	tokensScript      = script.Read(scripts, "ask-with-tokens.sh")
-	runningPodsScript = script.Read(scripts, "running-pods.sh")
 )
 
-// seconds is how long a server gets for all requests of a connection.
-const seconds = "10"
+// usualSeconds is how long a server gets for all requests of a connection.
+const usualSeconds = "10"
 
 // exchangeTimeout also covers the time that the host needs to start the programs.
 const exchangeTimeout = 25 * time.Second
@@ -76,9 +75,18 @@ type response struct {
 
 // exchange runs a script that makes some requests, and returns a response for each of them.
 func (h host) exchange(ctx context.Context, command engine.Command, requests int) []response {
+	out, err := h.query(ctx, command)
+	return responsesIn(out, err, requests)
+}
+
+func (h host) query(ctx context.Context, command engine.Command) (engine.Output, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
-	out, err := h.probe.Query(ctx, command) // A command that was stopped may have printed the first responses.
+	return h.probe.Query(ctx, command)
+}
+
+// responsesIn returns a response for each request of a script. One that has failed may have printed the first of them.
+func responsesIn(out engine.Output, err error, requests int) []response {
 	missing := response{Reply: connection.Untried(whyUnanswered(out, err))}
 	printed := bufio.NewReader(bytes.NewReader(out.Stdout))
 	responses := make([]response, requests)
@@ -120,7 +128,7 @@ func whyUnanswered(out engine.Output, err error) string {
 // askAs returns the command that sends requests to an address with a client certificate of the host. They are an
 // argument, because a command with an input needs a session of its own, which costs two more round trips.
 func (h host) askAs(client kube.Found, address string, requests []request) engine.Command {
-	return engine.Script("try connections with "+client.Name, certificateScript, seconds, address,
+	return engine.Script("try connections with "+client.Name, certificateScript, h.seconds, address,
 		string(certificate.EncodeChain(client.Chain)), h.probe.Path(cmp.Or(client.KeyFile, client.KeyPath)), strconv.Itoa(h.embeddedKey(client)),
 		string(pipeline(address, requests)))
 }

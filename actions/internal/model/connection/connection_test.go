@@ -71,3 +71,15 @@ func TestKubeletAdviceDependsOnTheAnswer(t *testing.T) {
 		require.Contains(t, findings[0].Cure, want)
 	}
 }
+
+func TestOneCauseHasOneCure(t *testing.T) {
+	cure := func(kind Kind, name string, answer Answer) string {
+		findings, _ := Judge([]Attempt{{Kind: kind, Name: name, Reply: Reply{Answer: answer}}})
+		require.NotContains(t, findings[0].Cure, "delete")
+		return findings[0].Cure
+	}
+	for _, kind := range []Kind{Pod, PodWithSecret, NetworkPlugin, Kubelet} {
+		require.Equal(t, cure(kind, "a", Unauthorized), cure(kind, "b", Unauthorized))
+		require.Equal(t, cure(kind, "a", UnknownAuthority), cure(kind, "b", MissingName))
+	}
+}

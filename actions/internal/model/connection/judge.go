@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"cmp"
 	"slices"
 
 	"certbook/actions/internal/model/codes"
@@ -31,13 +32,10 @@ type Attempt struct {
 	Fix  Fix
 }
 
-// Fix has the names that the advice for a refusal needs.
+// Fix has the names that the advice for a refusal needs. It has no node, so that one cause gets one step.
 type Fix struct {
-	Node string // The pod or the network plug-in is on this node.
-
-	Namespace string
-	Object    string // It is the Secret of a pod, the pod of a network plug-in, or the Service of an aggregated API.
-	Pod       string // It is the pod that has the Secret.
+	Namespace string // It is that of the Service.
+	Object    string // It is the Service of an aggregated API, or the DaemonSet of a network plug-in in kube-system.
 	User      string // It is the user as which the API server connects to a kubelet.
 }
 
@@ -46,7 +44,8 @@ type Fix struct {
 func Judge(attempts []Attempt) (findings []engine.Finding, untried []trust.Untried) {
 	var groups []Attempt
 	names := map[Attempt][]string{}
-	for _, a := range attempts {
+	inOrder := func(a, b Attempt) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) }
+	for _, a := range slices.SortedStableFunc(slices.Values(attempts), inOrder) {
 		name := trust.Clip(a.Name)
 		a.Name = ""
 		if names[a] == nil {
@@ -55,7 +54,7 @@ func Judge(attempts []Attempt) (findings []engine.Finding, untried []trust.Untri
 		names[a] = append(names[a], name)
 	}
 	for _, g := range groups {
-		list := display.Names(slices.Compact(slices.Sorted(slices.Values(names[g]))), mostNames)
+		list := display.Names(slices.Compact(names[g]), mostNames)
 		switch g.Answer {
 		case Accepted:
 		case NotTried:
@@ -88,7 +87,7 @@ func (a Attempt) finding(names string) engine.Finding {
 		return a.adminFinding()
 	case Kubelet:
 		what := display.Message("the API server cannot use the kubelet of %s (%s), so kubectl logs and exec fail there", names, answer)
-		return engine.Finding{Code: codes.KubeletRefused, What: what, Cure: a.kubeletCure(names)}
+		return engine.Finding{Code: codes.KubeletRefused, What: what, Cure: a.kubeletCure()}
 	case AggregatedAPI:
 		what := display.Message("the API server cannot use the aggregated API %s (%s)", names, answer)
 		return engine.Finding{Code: codes.AggregatedAPIRefused, What: what, Cure: a.aggregatedCure(names)}
@@ -120,47 +119,53 @@ func (a Attempt) adminFinding() engine.Finding {
 	}
 }
 
+// signTokensAgain deletes no Secret, because Kubernetes does not make each of them again. It fills in a missing token.
+const signTokensAgain = `kubectl get secrets -A --field-selector type=kubernetes.io/service-account-token -o json | ` +
+	`kubectl patch -f - --type merge -p "data: {token: null}"`
+
 func (a Attempt) podFinding(pods string) engine.Finding {
 	if a.Answer != Unauthorized {
 		return engine.Finding{
 			Code: codes.TokenRefused,
 			What: display.Message("these pods have a copy of the CA with which they refuse the API server (%s): %s", string(a.Answer), pods),
-			Cure: display.Message("make sure that kube-controller-manager runs with the cluster's ca.crt as its --root-ca-file; then run 'systemctl restart kubelet' on %s, "+
-				"and restart the pods that read the CA only once", a.Fix.Node),
+			Cure: display.Message("run 'systemctl restart kubelet', once kube-controller-manager runs with the cluster's ca.crt as its --root-ca-file; " +
+				"then restart the pods that read the CA only once"),
 		}
 	}
 	finding := engine.Finding{
 		Code: codes.TokenRefused,
-		What: display.Message("the API server refuses the tokens of these pods (Unauthorized), as after a change of sa.key: %s", pods),
-		Cure: display.Message("run 'systemctl restart kubelet' on %s, which gives its pods new tokens; then restart the pods that read their token only once", a.Fix.Node),
+		What: display.Message("the API server refuses the tokens of these pods, and probably of others (Unauthorized), as after a change of sa.key: %s", pods),
+		Cure: display.Message("run 'systemctl restart kubelet', which gives the pods new tokens; then restart the pods that read their token only once"),
 	}
 	if a.Kind == PodWithSecret {
-		finding.Cure = display.Message("have the token signed again, and restart the pod: '%s; %s'",
-			a.Fix.kubectl("delete", "secret", a.Fix.Object, "--ignore-not-found"), a.Fix.kubectl("delete", "pod", a.Fix.Pod))
+		finding.Cure = display.Message("the pods have their tokens from Secrets, so have all of those signed again, once for the cluster: '%s'; "+
+			"then restart the pods that use the API, beginning with '%s'", signTokensAgain, "kubectl -n kube-system rollout restart daemonsets,deployments")
 	}
 	return finding
 }
 
 func (a Attempt) pluginCure() string {
 	if a.Fix.Object == "" {
-		return display.Message("restart the pod of the network plug-in on %s, which writes that file; '%s' lists the pods there",
-			a.Fix.Node, command("kubectl", "get", "pods", "-A", "--field-selector", "spec.nodeName="+a.Fix.Node))
+		return display.Message("restart the pod of the network plug-in, which writes that file; 'kubectl get pods -A -o wide' lists the pods with their nodes")
 	}
-	return display.Message("restart the pod of the network plug-in, which writes that file: '%s'", a.Fix.kubectl("delete", "pod", a.Fix.Object))
+	return display.Message("restart the pod of the network plug-in, which writes that file: '%s'",
+		command("kubectl", "-n", "kube-system", "rollout", "restart", "daemonset", a.Fix.Object))
 }
 
-func (a Attempt) kubeletCure(nodes string) string {
+func (a Attempt) kubeletCure() string {
 	switch a.Answer {
 	case Unauthorized:
-		return display.Message("on %s, let authentication.x509.clientCAFile in /var/lib/kubelet/config.yaml name the cluster's ca.crt, and run 'systemctl restart kubelet'", nodes)
+		return display.Message("on each node whose kubelet refuses the API server, let authentication.x509.clientCAFile in /var/lib/kubelet/config.yaml " +
+			"name the cluster's ca.crt, and run 'systemctl restart kubelet'")
 	case Forbidden:
 		return display.Message("give the API server the right to use kubelets: '%s'",
 			command("kubectl", "create", "clusterrolebinding", "apiserver-kubelet-api-admin", "--clusterrole", "system:kubelet-api-admin", "--user", a.Fix.User))
 	case NoCertificate:
-		return display.Message("approve the requests of %s for serving certificates: 'kubectl get csr' lists them, and 'kubectl certificate approve NAME' approves one", nodes)
+		return display.Message("approve the requests of the kubelets for serving certificates: 'kubectl get csr' lists them, and 'kubectl certificate approve NAME' approves one")
 	}
-	return display.Message("kube-apiserver verifies kubelets with --kubelet-certificate-authority, so each needs a serving certificate from that CA; on %s, "+
-		"set serverTLSBootstrap: true in /var/lib/kubelet/config.yaml and run 'systemctl restart kubelet'; then approve the request that 'kubectl get csr' lists", nodes)
+	return display.Message("kube-apiserver verifies kubelets with --kubelet-certificate-authority, so each needs a serving certificate from that CA; " +
+		"on each node that it refuses, set serverTLSBootstrap: true in /var/lib/kubelet/config.yaml and run 'systemctl restart kubelet'; " +
+		"then approve the request that 'kubectl get csr' lists")
 }
 
 func (a Attempt) aggregatedCure(api string) string {

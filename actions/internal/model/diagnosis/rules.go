@@ -66,7 +66,7 @@ var rules = map[string]rule{
 
 	codes.AdminRefused:         {treatment: refusal, at: reachAPI, isSymptom: filesExplainRefusal}, // A run needs those rights.
 	codes.NameMissing:          {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
-	codes.TokenRefused:         {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
+	codes.TokenRefused:         {isSymptom: filesExplainRefusal}, // Its step names the hosts, and its advice does not.
 	codes.AggregatedAPIRefused: {treatment: refusal, at: byHand, isSymptom: filesExplainRefusal},
 	codes.KubeletRefused:       {treatment: refusal, at: byHand, isSymptom: kubeletLacksCertificate},
 

@@ -9,7 +9,7 @@
 # NUMBER says which of the embedded keys is meant.
 key() {
 	if [ "$2" = 0 ]; then
-		cat -- "$1"
+		sed -n '/BEGIN .*PRIVATE[ ]KEY/,$p' <"$1" # A kubelet's file begins with its certificate.
 	else
 		awk -v wanted="$2" 'sub(/^[^#]*client-key-data"?: *["\047]?/, "") && ++seen == wanted {
 			sub(/[^A-Za-z0-9+\/=].*/, ""); print
