@@ -49,8 +49,8 @@ func dueTime(f kube.Found, before time.Duration) (_ time.Time, exists bool) {
 	}
 	_, end := f.Validity()
 	anotherProgramRenews := f.RenewedBy == kube.ByIssuer && !f.External
-	if anotherProgramRenews { // That program may act at the last moment, so only the expiry of a certificate in use counts.
-		return end, len(f.Consumers) > 0
+	if anotherProgramRenews { // A run can only report it, which matters if the certificate is in use.
+		return end.Add(-f.DueThreshold(leadTime(f, before))), len(f.Consumers) > 0
 	}
 	return end.Add(-leadTime(f, before)), true
 }

@@ -27,7 +27,9 @@ func TestNextDue(t *testing.T) {
 	require.Equal(t, noon.Add(10*day), nextDue(append(found, ends(40, "")), 30*day), "a CA")
 	foreign := ends(20, kube.ByIssuer)
 	foreign.Consumers = []string{kube.APIServer}
-	require.Equal(t, noon.Add(20*day), nextDue(append(found, foreign, ends(5, kube.ByIssuer)), 30*day))
+	require.Equal(t, noon.Add(18*day), nextDue(append(found, foreign, ends(5, kube.ByIssuer)), 30*day), "a program renews one that is so short-lived")
+	foreign.Renewable = true
+	require.Equal(t, noon.Add(-10*day), nextDue(append(found, foreign), 30*day), "it is in the place of one of kubeadm's")
 }
 
 func TestLeadTimeIsLongEnoughForADailyTimer(t *testing.T) {

@@ -33,7 +33,7 @@ type Expiry struct {
 	Unreadable   int           `expr:"unreadable" doc:"files without a readable certificate" json:"unreadable"`
 	Broken       int           `expr:"broken" doc:"certificates that cannot work whatever their dates are; see fault below" json:"broken"`
 	DaysLeft     int           `expr:"days_left" doc:"whole days until the first certificate expires; negative if one has expired" json:"days_left"`
-	NextDue      string        `expr:"next_due" doc:"when the first certificate that a run renews is due, or another one expires, RFC 3339, UTC; empty if there is none" json:"next_due,omitempty"`
+	NextDue      string        `expr:"next_due" doc:"when the first certificate in use is due, RFC 3339, UTC; empty if there is none" json:"next_due,omitempty"`
 	DueWithin    string        `expr:"due_within" doc:"the argument before: a certificate that expires within this time is due" json:"due_within,omitempty"`
 	StaleCopies  []string      `expr:"stale_copies" examples:"[[/home/ops/.kube/config]]" doc:"files in home directories with an older certificate or CA than admin.conf" json:"stale_copies"`
 	CAs          string        `expr:"cas" doc:"fingerprint of the CA certificates: the same on all masters of a cluster; empty on a worker" json:"cas"`

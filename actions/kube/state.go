@@ -40,19 +40,21 @@ func (f Found) State(now time.Time, before time.Duration) State {
 		return Expired
 	case now.Before(notBefore):
 		return NotYetValid
-	case notAfter.Sub(now) <= f.dueThreshold(before, notAfter.Sub(notBefore)):
+	case notAfter.Sub(now) <= f.DueThreshold(before):
 		return Due
 	}
 	return OK
 }
 
-// dueThreshold returns the time left at which a certificate with this lifetime becomes due. That is usually before.
+// DueThreshold returns the time left at which the certificate becomes due. That is usually before.
 //
 // A certificate that another program renews is only due once that program has evidently failed, which is at a tenth of the
 // lifetime, if that is less. The kubelet rotates its certificates when at most 30 percent of their lifetime is left. A
 // certificate of another issuer that would be due from its first day must also be renewed by some program. In
 // the place of one of kubeadm's, it matters too much to rely on that.
-func (f Found) dueThreshold(before, lifetime time.Duration) time.Duration {
+func (f Found) DueThreshold(before time.Duration) time.Duration {
+	notBefore, notAfter := f.Validity()
+	lifetime := notAfter.Sub(notBefore)
 	isRotatedByKubelet := f.Kind == KindPEM
 	isShortLived := f.RenewedBy == ByIssuer && lifetime <= before && !f.Renewable
 	if isRotatedByKubelet || isShortLived {
