@@ -119,6 +119,8 @@ type Origin struct {
 	BreakLock bool                `json:"break_lock,omitempty"` // it takes the place of unfinished runs on its hosts
 	Displaces map[string][]string `json:"displaces,omitempty"`  // by run: the hosts where it cleans up after that one
 
+	LeftOut []string `json:"left_out,omitempty"` // the masters of the inventory that it does not work on
+
 	Previous *PreviousRun `json:"previous,omitempty"` // the run before this one on the same controller
 }
 

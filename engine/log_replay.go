@@ -80,6 +80,7 @@ func (r *Replay) Report() *Report {
 	if attempt.locked {
 		rep.Err = loggedLockError{cmp.Or(rep.Err, errors.New("locked by another run"))}
 	}
+	rep.addLeftOut(attempt.origin.LeftOut, r.readLeftOut)
 	r.Registry.conclude(rep)
 	return rep
 }

@@ -51,10 +51,11 @@ type loggedAttempt struct {
 
 // loggedHost is what the events say about one host.
 type loggedHost struct {
-	listed  bool // The host is in loggedOperation.order.
-	outcome Outcome
-	err     error // of the latest attempt
-	dialErr error // of the latest attempt
+	listed    bool // The host is in loggedOperation.order.
+	isLeftOut bool // It is in Origin.LeftOut.
+	outcome   Outcome
+	err       error // of the latest attempt
+	dialErr   error // of the latest attempt
 
 	plays map[string]*loggedPlay
 	steps map[string]*loggedStep // by ID
@@ -146,6 +147,9 @@ func (op *loggedOperation) beginAttempt(e Event) {
 	for _, h := range op.hosts {
 		h.err = nil
 		h.dialErr = nil
+	}
+	for _, name := range op.attempt.origin.LeftOut {
+		op.host(name).isLeftOut = true
 	}
 	for _, name := range e.Hosts {
 		h := op.host(name)

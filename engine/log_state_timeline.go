@@ -97,7 +97,7 @@ func (h *loggedHost) addToTimeline(e Event, spec Spec, now int) {
 		h.observe(e, spec, now)
 	case StepOK, StepChanged, StepSkipped, StepFailed, StepPlanned, StepPending:
 		h.closeChange(e, now)
-		if h.listed && h.addResult(e, spec, now) {
+		if (h.listed || h.isLeftOut) && h.addResult(e, spec, now) {
 			h.observe(e, spec, now)
 		}
 	}

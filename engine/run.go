@@ -137,6 +137,7 @@ type execution struct {
 
 	mu              sync.Mutex                // guards the writing of events, the results of hosts, and the fields below
 	replay          *Replay                   // the events of the whole operation; nil for a plan
+	leftOut         []string                  // see Origin.LeftOut
 	views           map[string]map[string]any // the hosts as expressions see them
 	ranOn           map[string]string         // by step with once: the host on which it has run
 	places          placesState               // what the places of the run have to know of each other
@@ -189,6 +190,7 @@ func newExecution(r *Runner, plan *Plan) *execution {
 // start emits the first event of the run.
 func (x *execution) start(origin Origin) {
 	x.undoes = origin.Undoes
+	x.leftOut = origin.LeftOut
 	x.undecided = x.plan.Undecided(x.Lock.Flag)
 	x.actions = Registry{}
 	if !x.plan.Run.Plan {

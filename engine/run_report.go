@@ -27,6 +27,9 @@ type Report struct {
 	Plays         []PlayReport             // in order
 	Route         []advice.Step            // what to do about the findings, in order
 
+	// LeftOut has the hosts of [Origin.LeftOut], with what steps have read there. It is nil if there are none.
+	LeftOut *Report
+
 	// Deprecated: use AttentionOnly.
 	Waits bool
 }
@@ -141,6 +144,7 @@ func (x *execution) report(ctx context.Context) *Report {
 	if x.replay != nil {
 		x.replay.complete(rep)
 	}
+	rep.addLeftOut(x.leftOut, x.readLeftOut)
 	x.actions.conclude(rep)
 	x.notify(ctx, rep, errs.ErrorOrNil())
 	x.emit(Event{Kind: RunFinished, Outcome: rep.Outcome, Left: rep.Left, Waits: rep.AttentionOnly, Locked: IsLocked(errs.ErrorOrNil())})

@@ -170,6 +170,9 @@ func (s *secrets) report(rep *Report) {
 		text, _ = s.clean(key, text)
 		return text
 	}
+	if rep.LeftOut != nil {
+		s.report(rep.LeftOut)
+	}
 	rep.Err = s.error(rep.Err)
 	for _, h := range rep.Hosts {
 		h.Err = s.error(h.Err)

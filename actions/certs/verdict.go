@@ -51,6 +51,7 @@ func (c Controller) conclude(rep *engine.Report) {
 		}
 	}
 	reportEmptyMasters(rep)
+	c.concludeLeftOut(rep)
 	c.addFlags(rep)
 }
 

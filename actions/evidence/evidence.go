@@ -58,6 +58,7 @@ type view struct {
 	Failures string        // one a line
 	Problems []report.Note
 	Warnings []report.Note
+	LeftOut  []report.Note // the problems of the masters that were left out, for which no test fails
 
 	// PastWarnings are the warnings of a run that has succeeded. They tell how it went, as that the API server was
 	// down when a recovery began. What is still wrong afterwards is in Problems.
@@ -96,6 +97,7 @@ func (e Evidence) view() view {
 		Run: rep.Run.ID, Plan: rep.Run.Plan && !e.Check, Hosts: rep.Order, Certificates: certificates(rep, found), Time: e.Time.UTC(),
 	}
 	v.Printed = report.Printed(rep)
+	v.LeftOut = leftOut(rep)
 	counted := tallyOf(v.Certificates)
 	v.Tally = counted.String()
 	v.Title, v.Verdict, v.Tone = e.verdict(found, counted)
@@ -130,6 +132,14 @@ func (e Evidence) view() view {
 	return v
 }
 
+// leftOut returns the problems of the masters that a run has not worked on.
+func leftOut(rep *engine.Report) []report.Note {
+	if rep.LeftOut == nil {
+		return nil
+	}
+	return report.Problems(rep.LeftOut)
+}
+
 // verdict returns the title, how it ended, and how good that is.
 func (e Evidence) verdict(found overview.Overview, counted tally) (title, verdict string, t tone) {
 	rep := e.Report
@@ -138,6 +148,9 @@ func (e Evidence) verdict(found overview.Overview, counted tally) (title, verdic
 		where = display.Count(len(rep.Order), "host")
 	}
 	urgency := map[certs.Urgency]tone{certs.Fine: good, certs.Needed: minor, certs.Urgent: bad}[found.Urgency()]
+	if urgency == good && len(leftOut(rep)) > 0 {
+		urgency = minor
+	}
 	needs := map[tone]string{good: "Good", minor: "Needs attention", bad: "Urgent"}[urgency]
 	title = "Run of " + e.Origin.Playbook + " on " + where
 	if rep.Run.Plan {

@@ -26,13 +26,13 @@ func markdown(w io.Writer, v view) error {
 	if v.Log != nil {
 		line("- Last hash of the log, which has %d lines: `%s`", v.Log.Lines, v.Log.Head)
 	}
-	if v.Failures != "" || len(v.Problems)+len(v.Warnings) > 0 {
+	if v.Failures != "" || len(v.Problems)+len(v.LeftOut)+len(v.Warnings) > 0 {
 		line("\n## Needs attention\n")
 	}
 	for failure := range strings.Lines(v.Failures) {
 		line("- %s", display.Markdown(failure))
 	}
-	for _, n := range slices.Concat(v.Problems, v.Warnings) {
+	for _, n := range slices.Concat(v.Problems, v.LeftOut, v.Warnings) {
 		line("- %s: %s", display.Markdown(display.Names(n.Hosts, 8)), display.Markdown(n.What))
 		if n.Cure != "" {
 			line("  - %s", display.Markdown(n.Cure))

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
@@ -26,6 +27,7 @@ type Cluster struct {
 	Machine string               `json:"machine" doc:"from which the hosts were checked"`
 	Checked time.Time            `json:"checked" doc:"when the last run or check ended"`
 	Outcome engine.Outcome       `json:"outcome" enum:"ok|unchanged|reverted|partial|interrupted|running|cut off" doc:"how it ended"`
+	ByCheck bool                 `json:"by_check,omitempty" doc:"whether it was 'certbook check' or the check of a repair, which write no log"`
 	Error   string               `json:"error,omitempty" doc:"why it failed"`
 	Waits   bool                 `json:"waits,omitempty" doc:"it only waits for somebody, such as the owner of an external CA"`
 	Run     *Run                 `json:"run,omitempty" doc:"the last run; checks that found nothing to do are not counted"`
@@ -48,6 +50,12 @@ type Cluster struct {
 	partial bool              // it is about some of the hosts only
 	changed []string          // hosts whose certificates the run may have replaced
 	holders []string          // hosts that are known to have certificates, unlike a bastion
+
+	members  []string  // hosts whose records are kept, although the run has not seen them
+	worked   []string  // hosts that the run or check has worked on
+	surveyed []string  // hosts whose files it has read, without a look at their processes
+	unread   []string  // masters that it has left out and not read
+	started  time.Time // when it began
 
 	earlier map[string]time.Time // hosts on which only earlier attempts have worked, and until when
 }
@@ -78,7 +86,13 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 			h.Expiry.NextDue = min(h.Expiry.NextDue, due.UTC().Format(time.RFC3339))
 		}
 		c.Hosts[i].Host = c.hostName(h.Host)
+		c.worked = append(c.worked, c.hostName(h.Host))
+		if !slices.ContainsFunc(rep.Steps[h.Host], hasLookedAtProcesses) {
+			c.surveyed = append(c.surveyed, c.hostName(h.Host))
+		}
 	}
+	c.started = rep.Run.Started
+	c.addLeftOut(rep.LeftOut)
 	if rep.Err != nil {
 		c.Error, c.Waits = rep.Err.Error(), rep.AttentionOnly
 	}
@@ -113,6 +127,27 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 	}
 }
 
+func hasLookedAtProcesses(step *engine.StepReport) bool {
+	_, isProof := step.Outputs.(certs.Proofs)
+	return isProof
+}
+
+// addLeftOut adds the masters that a run has left out, if it has looked at certificates at all. leftOut may be nil.
+func (c *Cluster) addLeftOut(leftOut *engine.Report) {
+	checked := slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool { return h.Expiry != nil })
+	if leftOut == nil || checked < 0 {
+		return
+	}
+	othersMayHaveTimers := c.Hosts[checked].Expiry.Trust.Unattended // Then it is no problem that this one cannot read them.
+	for _, h := range overview.New(leftOut, c.Checked).Hosts {
+		if h.Expiry != nil {
+			c.Hosts, c.surveyed = append(c.Hosts, h), append(c.surveyed, h.Host)
+		} else if !othersMayHaveTimers {
+			c.unread = append(c.unread, h.Host)
+		}
+	}
+}
+
 // hostName returns the name of a host for people elsewhere. Without an inventory, the only host is
 // called localhost, as on every other machine.
 func (c Cluster) hostName(host string) string {
@@ -137,45 +172,6 @@ func newCluster(in *engine.Invocation, now time.Time) Cluster {
 
 // Fail records that a check has failed without a change.
 func (c *Cluster) Fail(reason string) { c.Outcome, c.Error = engine.OutcomeUnchanged, reason }
-
-// with completes c with what was known before: about hosts that were not checked this time.
-func (c *Cluster) with(old Cluster) {
-	if c.Run == nil {
-		c.Run = old.Run
-	}
-	for _, known := range old.Hosts {
-		if known.Expiry != nil {
-			c.holders = append(c.holders, known.Host)
-		}
-		i := slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool { return h.Host == known.Host })
-		at, earlier := c.earlier[known.Host]
-		switch {
-		case i < 0 && c.partial:
-			c.Hosts = append(c.Hosts, known)
-		case i >= 0 && earlier && c.Outcome != engine.OutcomeOK && old.Checked.After(at), // it may have been rolled back in between
-			i >= 0 && c.Hosts[i].Expiry == nil && known.Expiry != nil && !slices.Contains(c.changed, known.Host): // a rollback changes certificates without a check
-			known.Error = c.Hosts[i].Error
-			for _, f := range c.Hosts[i].Findings { // or nobody would hear of them
-				if !slices.ContainsFunc(known.Findings, func(k engine.Finding) bool { return timeless(k.What) == timeless(f.What) }) {
-					known.Findings = append(known.Findings, f)
-				}
-			}
-			c.Hosts[i] = known
-		}
-	}
-	c.NextDue, c.Unchecked = time.Time{}, nil
-	for _, h := range c.Hosts {
-		if h.Expiry == nil {
-			if slices.Contains(c.changed, h.Host) && slices.Contains(c.holders, h.Host) || slices.Contains(old.Unchecked, h.Host) {
-				c.Unchecked = append(c.Unchecked, h.Host)
-			}
-			continue
-		}
-		if due, err := time.Parse(time.RFC3339, h.Expiry.NextDue); err == nil && (c.NextDue.IsZero() || due.Before(c.NextDue)) {
-			c.NextDue = due
-		}
-	}
-}
 
 // Name returns what people call the cluster: its name, its inventory, or the name of this machine.
 func (c Cluster) Name() string {

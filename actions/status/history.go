@@ -28,7 +28,7 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 	}
 	for _, r := range slices.Backward(runs) {
 		in := r.Origin.Invocation
-		if in == nil || in.Playbook == access.Playbook || seen[keyOf(in)] {
+		if !countsForStatus(in) || seen[keyOf(in)] {
 			continue
 		}
 		seen[keyOf(in)] = true // only the last run matters
@@ -39,7 +39,7 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 			if !list[i].catchUp(r) {
 				list[i].addLogged(runs, r)
 			}
-		} else if c := &list[i]; !r.Running && (c.Run == nil || c.Run.ID != r.ID) && !r.Started.Before(c.Checked) {
+		} else if c := &list[i]; c.hasMissed(r) {
 			c.catchUp(r)
 		}
 		list[i].choice = in.HostChoice
@@ -74,6 +74,14 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 	})
 }
 
+// countsForStatus reports whether a run says anything about the state of its cluster. Its invocation may be nil.
+func countsForStatus(in *engine.Invocation) bool { return in != nil && in.Playbook != access.Playbook }
+
+// hasMissed reports whether a run has ended since the last result without recording its own.
+func (c Cluster) hasMissed(r *history.Run) bool {
+	return !r.Running && (c.Run == nil || c.Run.ID != r.ID) && !r.Started.Before(c.Checked)
+}
+
 // isOutdatedStart reports whether c is only a failed start that could not even tell the name of its cluster, and no
 // longer matters. A later run has read that inventory, or no timer has repeated the mistake for five weeks.
 func (c Cluster) isOutdatedStart(later []Cluster, now time.Time) bool {
@@ -87,12 +95,11 @@ func (c Cluster) isOutdatedStart(later []Cluster, now time.Time) bool {
 // within reports whether other has all masters of c. A master is known by its node and the CAs of
 // its cluster, and not by the CAs alone: with those, one hostile host could hide another cluster.
 func (c Cluster) within(other Cluster) bool {
-	type master struct{ node, cas string }
 	masters := func(hosts []overview.HostCheck) map[master]bool {
 		list := map[master]bool{}
 		for _, h := range hosts {
-			if h.Expiry != nil && h.Expiry.CAs != "" {
-				list[master{h.Expiry.Node, h.Expiry.CAs}] = true
+			if m := masterOf(h); m != (master{}) {
+				list[m] = true
 			}
 		}
 		return list
@@ -104,6 +111,16 @@ func (c Cluster) within(other Cluster) bool {
 		}
 	}
 	return len(own) > 0
+}
+
+type master struct{ node, cas string }
+
+// masterOf returns by what a master is known, or the zero value for another host.
+func masterOf(h overview.HostCheck) master {
+	if h.Expiry == nil || h.Expiry.CAs == "" {
+		return master{}
+	}
+	return master{h.Expiry.Node, h.Expiry.CAs}
 }
 
 func lastSign(r *history.Run) time.Time {
@@ -131,9 +148,9 @@ func (c *Cluster) addRun(r *history.Run, flags string) {
 	}
 }
 
-// addUnchecked adds how to find out about certificates that a run has changed without a check.
+// addUnchecked adds how to find out about certificates that a run has changed without a check, or has not read.
 func (c *Cluster) addUnchecked(flags string) {
-	if len(c.Unchecked) == 0 {
+	if len(c.Unchecked)+len(c.hostErrors()) == 0 {
 		return
 	}
 	c.Next = append(c.Next, display.Message("check the certificates: %s", c.check(scopeWith(flags)).Command()))

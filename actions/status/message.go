@@ -60,15 +60,16 @@ func (c Cluster) hostNames() string {
 
 // title says in one line what happened.
 func (c Cluster) title(about string, ran bool) string {
+	worked := cmp.Or(display.Names(c.worked, most), c.hostNames()) // The status also has the hosts that a run has left out.
 	switch {
 	case about == notify.Failed && !ran:
-		return "could not check " + cmp.Or(c.hostNames(), c.Name())
+		return "could not check " + cmp.Or(worked, c.Name())
 	case about == notify.Failed:
-		return fmt.Sprintf("%s on %s: %s", display.Line(c.Run.Playbook), c.hostNames(), outcome(c.Outcome))
+		return fmt.Sprintf("%s on %s: %s", display.Line(c.Run.Playbook), worked, outcome(c.Outcome))
 	case about == notify.Renewed && c.Run.Renewed > 0:
-		return fmt.Sprintf("renewed %s on %s", display.Count(c.Run.Renewed, "certificate"), c.hostNames())
+		return fmt.Sprintf("renewed %s on %s", display.Count(c.Run.Renewed, "certificate"), worked)
 	case about == notify.Renewed:
-		return fmt.Sprintf("%s has changed %s", display.Line(c.Run.Playbook), c.hostNames())
+		return fmt.Sprintf("%s has changed %s", display.Line(c.Run.Playbook), worked)
 	case len(c.Unfinished)+len(c.Locks) > 0:
 		return "a run on " + c.hostNames() + " is unfinished"
 	case len(c.Faults) > 0:
@@ -81,7 +82,7 @@ func (c Cluster) title(about string, ran bool) string {
 func (c Cluster) details(ran bool) string {
 	var text strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
-	failures := append(strings.Split(c.Error, "\n"), c.Faults...)
+	failures := slices.Concat(strings.Split(c.Error, "\n"), c.Faults, c.hostErrors())
 	for _, problem := range failures[:min(len(failures), most)] {
 		line("%s", display.Short(display.Line(strings.TrimSpace(problem)), maxLine))
 	}

@@ -34,6 +34,8 @@ type file struct {
 	Reported map[string]time.Time            `json:"reported,omitempty"` // when each problem was reported last
 	Notified map[string]map[string]time.Time `json:"notified,omitempty"` // the same for each set of channels
 	Phrases  []display.Phrase                `json:"phrases,omitempty"`  // to translate its texts
+
+	RenewBefore time.Duration `json:"renew_before,omitempty"` // that of the last run, if a check has followed it
 }
 
 // repeat is after what time a problem that is still there is reported again: a week, for a timer
@@ -100,14 +102,18 @@ func (s Store) SaveFor(c *Cluster, channels string) (news []string, err error) {
 	if c.Inventory == "" && old.Hosts == nil && c.overview().NoMaster() {
 		return news, nil
 	}
-	text, err := json.Marshal(now)
+	return news, s.write(now)
+}
+
+func (s Store) write(f file) error {
+	text, err := json.Marshal(f)
 	if err != nil {
-		return news, err
+		return err
 	}
 	if err := os.MkdirAll(string(s), 0o700); err != nil {
-		return news, err
+		return err
 	}
-	return news, system.Replace(s.path(*c), text, 0o600)
+	return system.Replace(s.path(f.Cluster), text, 0o600)
 }
 
 // Outbox returns the directory for messages about a cluster that have not arrived yet.
@@ -116,6 +122,14 @@ func (s Store) Outbox(c Cluster) string { return strings.TrimSuffix(s.path(c), "
 // All returns what is known of all clusters. The errors are those of files that cannot be read.
 func (s Store) All() (list []Cluster, errs []error) {
 	list = []Cluster{}
+	files, errs := s.files()
+	for _, f := range files {
+		list = append(list, f.Cluster)
+	}
+	return list, errs
+}
+
+func (s Store) files() (list []file, errs []error) {
 	names, err := filepath.Glob(filepath.Join(string(s), "*.json"))
 	if err != nil {
 		return list, []error{err}
@@ -126,7 +140,7 @@ func (s Store) All() (list []Cluster, errs []error) {
 			errs = append(errs, err)
 			continue
 		}
-		list = append(list, f.Cluster)
+		list = append(list, f)
 	}
 	return list, errs
 }
@@ -149,6 +163,7 @@ func (c Cluster) phrases() []display.Phrase {
 	for _, p := range c.attention() {
 		texts = append(texts, p.What, p.Cure)
 	}
+	texts = slices.Concat(texts, c.Faults, c.hostErrors())
 	for _, lock := range c.Locks {
 		texts = append(texts, lock.What)
 	}

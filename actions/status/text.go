@@ -23,10 +23,21 @@ func (c Cluster) Urgency(now time.Time) certs.Urgency {
 	if end := c.firstEnd(); !end.IsZero() && end.Before(now) {
 		return certs.Urgent
 	}
-	if len(c.Next)+len(c.Locks)+len(c.Faults) > 0 || c.Outcome != engine.OutcomeOK || !c.NextDue.IsZero() && c.NextDue.Before(now) {
+	if len(c.Next)+len(c.Locks)+len(c.Faults)+len(c.hostErrors()) > 0 || c.Outcome != engine.OutcomeOK || !c.NextDue.IsZero() && c.NextDue.Before(now) {
 		urgency = max(urgency, certs.Needed)
 	}
 	return urgency
+}
+
+// hostErrors says why hosts that the last run or check has left alone were not in order before, or are not known.
+// A failure has an error of its own.
+func (c Cluster) hostErrors() (list []string) {
+	for _, h := range c.Hosts {
+		if h.Error != "" && c.Outcome == engine.OutcomeOK {
+			list = append(list, display.Message("%s: %s", h.Host, h.Error))
+		}
+	}
+	return list
 }
 
 // firstEnd returns when the first certificate expires or has expired, except those that the kubelet
@@ -55,9 +66,9 @@ func (c Cluster) firstExpiryText(l display.Language, end, now time.Time) string 
 	isAlarming := end.Before(now.Add(soon)) || !c.NextDue.IsZero() && c.NextDue.Before(now)
 	isFromFirstRelease := c.FromLogs && c.Outcome == engine.OutcomeOK // Later releases store a check when a run ends.
 	switch {
-	case c.knowsAllCertificates():
+	case c.knowsAllCertificates() && len(c.overview().Unchecked()) == 0:
 		return l.Until(end, now)
-	case isAlarming || isFromFirstRelease:
+	case c.knowsAllCertificates(), isAlarming, isFromFirstRelease:
 		return l.Say("%s, or earlier", l.Until(end, now))
 	}
 	return l.Say("unknown, because not all certificates were checked")
@@ -122,7 +133,7 @@ func (c Cluster) text(l display.Language, w io.Writer, now time.Time, width int)
 		}
 		line(l.Say("last run"), text)
 	}
-	if c.Run == nil || c.Checked.After(c.Run.Ended) {
+	if c.Run == nil || c.ByCheck || c.Checked.After(c.Run.Ended) {
 		line(l.Say("last check"), l.Until(c.Checked, now)+": "+l.Text(outcome(c.Outcome)))
 	}
 	for _, reason := range c.Postponed {
@@ -132,8 +143,8 @@ func (c Cluster) text(l display.Language, w io.Writer, now time.Time, width int)
 	for _, u := range c.Unfinished {
 		line(wrong, l.Text(u.String()))
 	}
-	for _, fault := range c.Faults {
-		line(wrong, fault)
+	for _, fault := range slices.Concat(c.Faults, c.hostErrors()) {
+		line(wrong, l.Text(fault))
 	}
 	for _, lock := range c.otherLocks() {
 		line(wrong, lock.Host+": "+l.Text(lock.What))

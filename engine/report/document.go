@@ -22,6 +22,8 @@ type Document struct {
 	Next       []string       `json:"next,omitempty" examples:"[[fix the problem and try again]]" doc:"what to do next"`
 	Hosts      []Host         `json:"hosts" doc:"the hosts, in the order in which the run changed them"`
 
+	LeftOut []Host `json:"left_out,omitempty" doc:"the masters that the run has not worked on, without steps; due is missing if it has not read them"`
+
 	Version   string            `json:"version,omitempty" doc:"in a saved plan: the version of Certbook that made it"`
 	Documents map[string]string `json:"documents,omitempty" examples:"[{renew.yaml: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855}]" doc:"in a saved plan: name and SHA-256 of each document"`
 	Set       map[string]string `json:"set,omitempty" examples:"[{force: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855}]" doc:"in a saved plan: name and salted hash of each value of --set, without what looks like a secret"`
@@ -86,6 +88,12 @@ func NewDocument(rep *engine.Report, next ...string) Document {
 				Tolerated: s.Tolerated, Postponed: s.Postponed, Outputs: outputs(s), Millis: s.Duration.Milliseconds()})
 		}
 		doc.Hosts = append(doc.Hosts, h)
+	}
+	if rep.LeftOut != nil {
+		for _, name := range rep.LeftOut.Order {
+			h := rep.LeftOut.Hosts[name]
+			doc.LeftOut = append(doc.LeftOut, Host{Name: name, Outcome: engine.OutcomeNotReached, Due: h.Due, Findings: h.Findings, Steps: []Step{}})
+		}
 	}
 	return doc
 }

@@ -176,30 +176,58 @@ func NotNow(rep *engine.Report, hosts []string) []string {
 	return reasons
 }
 
-// nextRun says from when on a run has something to do on any host. Nothing may start one then.
+// nextRun says from when on a run has something to do on any host, also on a master that this one has left out.
+// Nothing may start one then.
 func nextRun(rep *engine.Report, s Style) []Line {
-	var first time.Time
-	for _, host := range rep.Order {
-		if due := rep.Hosts[host].Due; !due.IsZero() && (first.IsZero() || due.Before(first)) {
-			first = due
-		}
+	own, _ := firstDue(rep)
+	first, knowsAll := own, true
+	if rep.LeftOut != nil {
+		var other time.Time
+		other, knowsAll = firstDue(rep.LeftOut)
+		first = earlier(own, other)
 	}
-	if first.IsZero() {
-		return nil
-	}
-	if !first.After(rep.Ended) {
+	switch {
+	case !first.IsZero() && !first.After(rep.Ended):
 		return []Line{{s.Say("next"), s.Say("renewal is due now")}}
+	case own.IsZero():
+		return nil
+	case !knowsAll:
+		return []Line{{s.Say("next"), s.Say("when a renewal is due is unknown, because not all masters were checked")}}
 	}
 	return []Line{{s.Say("next"), s.Say("renewal is due on %s", first.UTC().Format(s.Say("2 Jan 2006")))}}
 }
 
-// Findings writes the problems found on the hosts and how to fix them. Hosts with the same
-// problem share an entry.
+// firstDue returns when the first host of a report is due, or zero, and whether that time is known for all hosts.
+func firstDue(rep *engine.Report) (first time.Time, knowsAll bool) {
+	knowsAll = true
+	for _, host := range rep.Order {
+		first = earlier(first, rep.Hosts[host].Due)
+		knowsAll = knowsAll && !rep.Hosts[host].Due.IsZero()
+	}
+	return first, knowsAll
+}
+
+// earlier returns the earlier of two times. Zero means unknown.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// Findings writes the problems found on the hosts and how to fix them, and then those of the masters that were left
+// out. Hosts with the same problem share an entry.
 func Findings(w io.Writer, rep *engine.Report, s Style) {
-	list := Problems(rep)
+	writeProblems(w, s.Say("Needs attention:"), Problems(rep), s)
+	if rep.LeftOut != nil {
+		writeProblems(w, s.Say("Still to do on the masters that were left out:"), Problems(rep.LeftOut), s)
+	}
+}
+
+func writeProblems(w io.Writer, heading string, list []Note, s Style) {
 	slices.SortStableFunc(list, func(a, b Note) int { return a.Compare(b.Finding) })
 	if len(list) > 0 {
-		fmt.Fprintln(w, s.paint(yellow, s.Say("Needs attention:")))
+		fmt.Fprintln(w, s.paint(yellow, heading))
 	}
 	for _, n := range list {
 		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(s.Names(n.Hosts, mostNames)+": "+display.Line(s.Text(n.What)), s.Width, 2), display.Fix(display.Line(s.Text(n.Cure)), s.Width, 6))

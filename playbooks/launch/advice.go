@@ -3,6 +3,7 @@ package launch
 import (
 	"context"
 	"io"
+	"maps"
 	"slices"
 
 	"certbook/engine"
@@ -34,6 +35,11 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 		Access:     o.accessFlags(),
 		HasWorkers: len(workers) > 0,
 		Compiles:   c.compiles,
+	}
+	masters, _ := inventory.Members("masters")
+	adviser.Members = slices.Concat(masters, workers)
+	if origin.Invocation.Limit != "" {
+		adviser.Members = slices.Collect(maps.Keys(inventory.Hosts))
 	}
 	if o.RunDir != DefaultRunDir() {
 		adviser.RunDir = o.RunDir
@@ -86,8 +92,11 @@ func (j *Job) RepeatFlags() []string {
 
 // Diagnose adds to the result of a check what this machine knows: the user's own kubeconfig, and the operation that
 // it has left unfinished on the cluster. The commands of the report's route get the flags of this job.
+// If the status knows the cluster, it gets the result.
 func (j *Job) Diagnose(check *Result) {
-	j.adviserOf(check).DiagnoseCheck(check.Report, j.cluster.allRuns())
+	runs := j.cluster.allRuns()
+	j.adviserOf(check).DiagnoseCheck(check.Report, runs)
+	j.saveCheck(check, runs, false)
 }
 
 // OutdatedKubeconfig returns the kubeconfig of this machine's user if it lacks what the masters have

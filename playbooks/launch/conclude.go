@@ -3,6 +3,7 @@ package launch
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"time"
 
@@ -39,6 +40,20 @@ func (j *Job) concludeRun(ctx context.Context, r *Result, m mode) *conclusion {
 		end.unfinished = found.Open(rep.Run.ID)
 	}
 	return end
+}
+
+// saveCheck leaves the result of a check in the status, if that knows the cluster, or with create. Anybody may check, so
+// it is no fault if the run directory is missing or cannot be written. One of another user is left alone, because
+// that user could not replace the file.
+func (j *Job) saveCheck(check *Result, runs history.Runs, create bool) {
+	store := status.In(j.cluster.opt.RunDir)
+	_, err := os.Stat(string(store))
+	knowsNothing := err != nil && len(runs) == 0
+	isOfAnotherUser := errors.As(history.CheckWriters(string(store)), new(*history.UntrustedError))
+	if knowsNothing && !create || isOfAnotherUser || check.Outcome == Interrupted {
+		return
+	}
+	_ = store.SaveCheck(j.adviser().Status(check.Report, nextstep.Aftermath{}), runs, create)
 }
 
 // hostsWhere returns the hosts of a report for which a condition holds, in their order.

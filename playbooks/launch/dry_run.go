@@ -81,6 +81,9 @@ func (j *Job) dryRun(ctx context.Context, plan *engine.Plan, m mode, ctl Control
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	origin := j.originOf(plan)
+	if m.addsHosts {
+		origin.LeftOut = nil
+	}
 	rep := j.runner(plan, m, ctl, log).Run(ctx, plan, origin)
 	if ctl.Workers {
 		j.addWorkers(ctx, rep, m, ctl.Stop)

@@ -37,6 +37,7 @@ type Job struct {
 type mode struct {
 	dryRun     bool // No step is applied.
 	unattended bool // A timer or a rollout has started it, so there is nobody to ask.
+	addsHosts  bool // It checks some hosts for the report of another run, which speaks of the rest.
 
 	set       map[string]schema.Value // variables that override those of the documents
 	onlyHost  string                  // takes the place of --limit, unless it is ""
@@ -107,6 +108,9 @@ func (j *Job) originOf(plan *engine.Plan) engine.Origin {
 	origin.Version = j.cluster.opt.Version
 	origin.Playbook = plan.Name
 	origin.Documents = plan.Documents
+	masters, _ := j.docs.Inventory.Members("masters")
+	hosts := plan.HostNames()
+	origin.LeftOut = slices.DeleteFunc(slices.Clone(masters), func(name string) bool { return slices.Contains(hosts, name) })
 	return origin
 }
 

@@ -209,6 +209,9 @@ func (r *repair) take(ctx context.Context, next proposal) error {
 	if next.Advice.Verb == advice.VerbKubeconfig {
 		work = func(ctx context.Context, _ Control) (*Result, error) { return r.updateKubeconfig(ctx, next.Advice) }
 	}
+	if len(r.Steps) == 0 && next.Advice.Verb == advice.VerbRun { // The run may be stopped before it has read anything.
+		r.site.saveCheck(r.Check, r.site.cluster.allRuns(), true)
+	}
 	result, err := r.Start(ctx, next.job, next.Step, work)
 	if result == nil {
 		return err
@@ -248,7 +251,7 @@ func (r *repair) canAsk() bool {
 	return !isAbsent && !r.options().Yes && !r.DryRun
 }
 
-// report tells the channels and the metrics how the repair has ended. Without those, only its runs record anything.
+// report tells the channels and the metrics how the repair has ended. Without those, its runs and checks have recorded all.
 func (r *repair) report(ctx context.Context, c *Cluster, err error) {
 	isWatched := c.opt.Notify != nil || c.opt.Metrics != ""
 	if !isWatched || r.DryRun || r.hasFailedRun {

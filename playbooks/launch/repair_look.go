@@ -117,7 +117,9 @@ func (r *repair) look(ctx context.Context, ctl Control) (*Result, error) {
 	r.site.warnOfUnread(check)
 	rep := check.Report
 	taken := mapped(r.Steps, func(s TakenStep) *engine.Report { return s.Result.Report })
-	r.site.adviserOf(check).DiagnoseForRepair(rep, r.site.cluster.allRuns(), taken)
+	runs := r.site.cluster.allRuns()
+	r.site.adviserOf(check).DiagnoseForRepair(rep, runs, taken)
+	r.site.saveCheck(check, runs, false)
 	for i, step := range rep.Route {
 		if isChoiceForCluster := !step.IsAutomatic() && step.Advice.Runs(advice.Restore); !isChoiceForCluster {
 			rep.Route[i].Advice = r.withOwnFlags(step.Advice)

@@ -26,6 +26,8 @@ type Overview struct {
 	Unasked bool // no step has asked an API server for the other masters and the nodes
 
 	route []advice.Step // It is nil if the hosts have not been diagnosed, or need nothing.
+
+	leftOut *engine.Report // the masters that the run has not worked on; may be nil
 }
 
 // HostCheck is what was found on one host.
@@ -49,7 +51,7 @@ type HostCheck struct {
 // New collects it from the outputs of a run's steps. If a host has several steps of an action,
 // the last one counts that is still true, which in a renewal is the one after the changes.
 func New(rep *engine.Report, now time.Time) Overview {
-	o := Overview{Time: now, Unasked: true, route: rep.Route}
+	o := Overview{Time: now, Unasked: true, route: rep.Route, leftOut: rep.LeftOut}
 	for _, name := range rep.Order {
 		o.Unasked = o.Unasked && !slices.ContainsFunc(rep.Steps[name], askedCluster)
 		h := newHostCheck(name, rep.Hosts[name], rep.Steps[name])
@@ -57,6 +59,14 @@ func New(rep *engine.Report, now time.Time) Overview {
 		o.Hosts = append(o.Hosts, h)
 	}
 	return o
+}
+
+// leftOutHosts returns what was found on the masters that the run has not worked on.
+func (o Overview) leftOutHosts() []HostCheck {
+	if o.leftOut == nil {
+		return nil
+	}
+	return New(o.leftOut, o.Time).Hosts
 }
 
 func isMaster(rep *engine.Report, host string) bool {

@@ -31,7 +31,7 @@ func Metrics(o Overview) []metrics.Family {
 	verdict.Set(float64(slices.Index(verdicts, o.Verdict())))
 	masters := metrics.Family{Name: "certbook_unchecked_masters", Help: "Masters of the cluster whose files were not checked."}
 	masters.Set(float64(len(o.Unchecked())))
-	for _, h := range o.Hosts {
+	for _, h := range slices.Concat(o.Hosts, o.leftOutHosts()) {
 		checked.Set(number(h.Error == "" && h.Expiry != nil), "host", h.Host)
 		if h.Expiry == nil {
 			continue

@@ -24,6 +24,8 @@ func RouteText(w io.Writer, o Overview, s report.Style, command Command) error {
 	if o.route = o.Route(); len(o.route) > 0 {
 		o.writeCauses(&out, s, o.causesForRepair(), screen)
 		o.writeRoute(&out, s, 0, command)
+	} else {
+		o.writeLeftOut(&out, s)
 	}
 	_, err := w.Write(out.Bytes())
 	return err

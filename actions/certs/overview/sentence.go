@@ -43,6 +43,9 @@ func (o Overview) Sentence() string {
 			clauses = append(clauses, c)
 		}
 	}
+	if others := o.leftOutWithFindings(); len(others) > 0 {
+		clauses = append(clauses, o.Say("other masters that need attention: %s", o.Names(others, most)))
+	}
 	if others := o.Unchecked(); len(others) > 0 {
 		clauses = append(clauses, o.Say("other masters, not checked: %s", o.Names(others, most)))
 	}
@@ -63,6 +66,16 @@ func (o Overview) Sentence() string {
 		subject = o.Say("%d of %s", len(checked), o.Count(len(o.Hosts), noun))
 	}
 	return subject + ": " + o.join(clauses...)
+}
+
+// leftOutWithFindings returns the masters that the run has left out, although they need attention.
+func (o Overview) leftOutWithFindings() (names []string) {
+	for _, h := range o.leftOutHosts() {
+		if len(h.Findings) > 0 {
+			names = append(names, h.Host)
+		}
+	}
+	return names
 }
 
 // RenewedAgain says after a rollback that the restored certificates are due, so that the next run

@@ -60,6 +60,7 @@ func Table(w io.Writer, o Overview, rows []Row, s report.Style, wide bool, comma
 		t.write(&out, rows, wide)
 	}
 	o.writeAdvice(&out, s, 0, command)
+	o.writeLeftOut(&out, s)
 	_, err := w.Write(out.Bytes())
 	return err
 }

@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/kube"
+	"certbook/engine"
 	"certbook/engine/report"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -29,8 +30,17 @@ func Text(w io.Writer, o Overview, s report.Style, command Command) error {
 	}
 	o.writeStates(&out, s, 24)
 	o.writeAdvice(&out, s, screen, command)
+	o.writeLeftOut(&out, s)
 	_, err := w.Write(out.Bytes())
 	return err
+}
+
+// writeLeftOut writes what is still to do on the masters that --limit leaves out.
+func (o Overview) writeLeftOut(w io.Writer, s report.Style) {
+	if len(o.leftOutWithFindings()) > 0 {
+		fmt.Fprintln(w)
+		report.Findings(w, &engine.Report{LeftOut: o.leftOut}, s)
+	}
 }
 
 // writeStates writes the sentence, and the certificates and processes that are not good. A line with more than

@@ -74,7 +74,7 @@ func TestRunCheckReadsWorkers(t *testing.T) {
 	const lost = "w1: /var/lib/kubelet/pki/kubelet-client-current.pem"
 	output := s.Ends(3, append([]string{"run", "check", "--yes"}, flags...)...)
 	require.Contains(t, output, lost)
-	require.Regexp(t, `not checked +w2\n`, output)
+	require.Regexp(t, `not checked +m2, m3, w2\n`, output)
 	_, status, _ := clitest.Certbook(t, "status", "--run-dir", s.Runs)
 	require.Contains(t, status, lost)
 

@@ -117,6 +117,9 @@ func withoutFindings(rep *engine.Report) *engine.Report {
 		without.Findings = nil
 		shown.Hosts[name] = &without
 	}
+	if rep.LeftOut != nil {
+		shown.LeftOut = withoutFindings(rep.LeftOut)
+	}
 	return &shown
 }
 
@@ -157,7 +160,7 @@ func (p *repairPrinter) end(ctx context.Context, repaired *launch.Repaired, err 
 		return exit
 	}
 	if err == nil {
-		p.sayHealthy()
+		p.sayHealthy(repaired.Check.Report)
 	}
 	return err
 }
@@ -175,9 +178,10 @@ func (p *repairPrinter) endWithFailure(ctx context.Context, rep result) error {
 	return p.outcome(rep)
 }
 
-func (p *repairPrinter) sayHealthy() {
+func (p *repairPrinter) sayHealthy(check *engine.Report) {
 	style := p.style()
-	if !p.hasTakenStep {
+	othersNeedRepair := check.LeftOut != nil && len(report.Problems(check.LeftOut)) > 0
+	if !p.hasTakenStep && !othersNeedRepair {
 		p.say(style.Say("There is nothing to repair."))
 	}
 	exists := func(file string) bool {

@@ -33,6 +33,8 @@ type Adviser struct {
 
 	HasWorkers bool // The inventory has a group of workers.
 
+	Members []string // The status keeps what it knows of these hosts, even if the run has not seen them.
+
 	BeyondLimit *engine.Report // It is a check of the masters that --limit leaves out, or nil.
 
 	// Compiles reports whether a playbook can be compiled for this cluster with some settings.
@@ -73,6 +75,7 @@ func (a Adviser) Diagnose(rep *engine.Report, runs history.Runs) {
 	circumstances := status.Circumstances(runs, a.IsOfCluster, a.Scope())
 	circumstances.BeyondLimit = a.BeyondLimit
 	overview.Diagnose(rep, circumstances)
+	a.adviseLeftOut(rep)
 }
 
 // DiagnoseCheck is Diagnose for a check that somebody reads now. It also looks at that user's own kubeconfig.
@@ -96,6 +99,7 @@ func (a Adviser) DiagnoseForRepair(check *engine.Report, runs history.Runs, take
 		circumstances.LacksKubeconfig = files
 	}
 	overview.Diagnose(check, circumstances)
+	a.adviseLeftOut(check)
 }
 
 func exists(file string) bool {
@@ -110,7 +114,8 @@ func (a Adviser) Status(rep *engine.Report, after Aftermath) status.Cluster {
 	if after.hosts != nil { // The check is newer, and has looked at everything.
 		found.Hosts = slices.Clone(after.hosts)
 	}
-	scope := a.scope(a.Origin.Invocation)
+	found.SetMembers(a.Members)
+	scope := a.withLeftOut(a.scope(a.Origin.Invocation), rep)
 	found.Diagnose(status.Circumstances(nil, a.IsOfCluster, scope))
 	found.Next = after.Lines(scope)
 	return found

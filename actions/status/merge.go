@@ -1,0 +1,120 @@
+package status
+
+import (
+	"slices"
+	"time"
+
+	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// A run sees only a part of a cluster. This file joins that part with what was known before, so that a problem leaves
+// the status only when somebody has looked at it again.
+
+// SetMembers names the hosts that still belong to the cluster. What is known of them is kept if a run has not seen them.
+func (c *Cluster) SetMembers(hosts []string) {
+	c.members, c.partial = nil, false
+	for _, host := range hosts {
+		c.members = append(c.members, c.hostName(host))
+	}
+}
+
+// with completes c with what was known before: about hosts that were not checked this time.
+func (c *Cluster) with(old Cluster) {
+	if c.Run == nil {
+		c.Run = old.Run
+	}
+	for _, known := range old.Hosts {
+		c.addKnown(known, old.Checked)
+	}
+	for _, host := range c.unread {
+		if c.indexOf(host) < 0 {
+			c.Hosts = append(c.Hosts, overview.HostCheck{Host: host, Error: display.Message("no run has read its certificates")})
+		}
+	}
+	c.NextDue, c.Unchecked = time.Time{}, nil
+	for i, h := range c.Hosts {
+		c.Hosts[i].Unchecked = slices.DeleteFunc(slices.Clone(h.Unchecked), c.hasRecordOf)
+		if h.Expiry == nil {
+			if slices.Contains(c.changed, h.Host) && slices.Contains(c.holders, h.Host) || slices.Contains(old.Unchecked, h.Host) {
+				c.Unchecked = append(c.Unchecked, h.Host)
+			}
+			continue
+		}
+		if due, err := time.Parse(time.RFC3339, h.Expiry.NextDue); err == nil && (c.NextDue.IsZero() || due.Before(c.NextDue)) {
+			c.NextDue = due
+		}
+	}
+}
+
+func (c Cluster) indexOf(host string) int {
+	return slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool { return h.Host == host })
+}
+
+// hasRecordOf reports whether the certificates of a master are known. It may be named by its node.
+func (c Cluster) hasRecordOf(master string) bool {
+	return slices.ContainsFunc(c.Hosts, func(h overview.HostCheck) bool {
+		return h.Expiry != nil && (h.Host == master || h.Expiry.Node == master)
+	})
+}
+
+// addKnown adds what was known of a host at some time, as far as the run has found out nothing better.
+func (c *Cluster) addKnown(known overview.HostCheck, knownAt time.Time) {
+	if known.Expiry != nil {
+		c.holders = append(c.holders, known.Host)
+	}
+	i := c.indexOf(known.Host)
+	if i < 0 {
+		c.addUnseen(known)
+		return
+	}
+	seen := &c.Hosts[i]
+	workedAt, isOfEarlierAttempt := c.earlier[known.Host]
+	mayBeRolledBack := isOfEarlierAttempt && c.Outcome != engine.OutcomeOK && knownAt.After(workedAt)
+	isUnreadAndUnchanged := seen.Expiry == nil && known.Expiry != nil && !slices.Contains(c.changed, known.Host)
+	hasOnlyReadFiles := slices.Contains(c.surveyed, known.Host) && len(seen.Uses) == 0
+	switch {
+	case mayBeRolledBack, isUnreadAndUnchanged:
+		known.Error, known.Unreachable = seen.Error, seen.Unreachable
+		known.Findings = withFindings(known.Findings, seen.Findings) // Otherwise nobody would hear of the new ones.
+		*seen = known
+	case hasOnlyReadFiles && len(known.Uses) > 0 && haveSameCertificates(seen.Expiry, known.Expiry):
+		used := seen.Expiry.WithUses(known.Uses)
+		seen.Expiry, seen.Uses, seen.Cluster = &used, known.Uses, known.Cluster
+		isJudgedAgain := func(f engine.Finding) bool { return f.OnlyDue }
+		seen.Findings = withFindings(seen.Findings, slices.DeleteFunc(slices.Clone(known.Findings), isJudgedAgain))
+	}
+}
+
+// addUnseen keeps the record of a host that the run does not list, if that still belongs to the cluster.
+func (c *Cluster) addUnseen(known overview.HostCheck) {
+	isWorkerThatIsDown := slices.ContainsFunc(c.Hosts, func(h overview.HostCheck) bool { return h.UncheckedWorkers[known.Host] != "" })
+	if isWorkerThatIsDown { // It is only named, as in a check.
+		known.Error = ""
+	}
+	isMember := c.partial || slices.Contains(c.members, known.Host)
+	if isMember && (known.Expiry != nil || !isWorkerThatIsDown) {
+		c.Hosts = append(c.Hosts, known)
+	}
+}
+
+// withFindings returns a list with those other findings that it lacks.
+func withFindings(list, others []engine.Finding) []engine.Finding {
+	list = slices.Clone(list)
+	for _, f := range others {
+		if !slices.ContainsFunc(list, func(k engine.Finding) bool { return timeless(k.What) == timeless(f.What) }) {
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+// haveSameCertificates reports whether no certificate was replaced between two checks, which may be nil.
+func haveSameCertificates(a, b *certs.Expiry) bool {
+	isReplaced := func(old certs.Certificate) bool {
+		return slices.ContainsFunc(a.Certificates, func(now certs.Certificate) bool { return now.Name == old.Name && now.SHA256 != old.SHA256 })
+	}
+	return a != nil && b != nil && !slices.ContainsFunc(b.Certificates, isReplaced)
+}

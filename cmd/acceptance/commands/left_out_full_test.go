@@ -1,0 +1,49 @@
+//go:build full
+
+package commands_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"certbook/actions/node/nodetest"
+	"certbook/cmd/internal/clitest"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestLimitedRunSpeaksOfTheCluster(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 9*nodetest.Day, func(string) {})
+	show := func(want int, args ...string) string {
+		t.Helper()
+		code, stdout, stderr := clitest.Certbook(t, append(args, "--run-dir", s.Runs)...)
+		require.Equal(t, want, code, stdout+stderr)
+		return stdout
+	}
+	metrics := filepath.Join(t.TempDir(), "certbook.prom")
+	const stillDue = "m2, m3: certificates are due to be renewed"
+
+	show(3, "check", "-i", s.Inventory)
+	require.NoDirExists(t, filepath.Join(s.Runs, ".status"))
+
+	summary := s.Ends(0, "run", "--yes", "--limit", "m1", "--metrics", metrics)
+	require.Contains(t, summary, "renewal is due now")
+	for _, text := range []string{summary, show(3, "status"), show(0, "report", "-o", "markdown"), show(0, "check", "-i", s.Inventory, "--limit", "m1")} {
+		require.Contains(t, text, stillDue)
+	}
+	require.Contains(t, nodetest.Text(t, metrics), `x509_cert_not_after{host="m3"`)
+
+	_, command, _ := strings.Cut(summary[strings.Index(summary, stillDue):], "certbook ")
+	command, _, _ = strings.Cut(command, "\n")
+	code, _, stderr := clitest.Certbook(t, append(strings.Fields(command), "--yes")...)
+	require.Zero(t, code, stderr)
+	require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m3", "ca.crt"), s.PKI("m3", "apiserver.crt"), 300))
+	show(0, "status")
+
+	require.NoError(t, os.Remove(s.PKI("m2", "front-proxy-client.crt")))
+	show(3, "check", "-i", s.Inventory)
+	require.Contains(t, show(3, "status"), "front-proxy-client.crt")
+}
