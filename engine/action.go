@@ -167,10 +167,12 @@ type Change struct {
 
 	DownSince time.Time `json:"down_since,omitzero" doc:"when that began, by the clock of the machine that ran Certbook"`
 
+	Also []string `json:"also,omitempty" examples:"[[/etc/kubernetes/pki/apiserver.key]]" doc:"other files that may be written with it, such as its private key"`
+
 	Restarts string `json:"restarts,omitempty" doc:"the process that is restarted for it, if the action does more than restart its subjects"`
 
 	// Warnings say how the new file at Path may differ from what its owner expects, as when its names were guessed.
-	// A repair shows them before it asks. They belong into [Result.Warnings] as well, which the log and the report have.
+	// They are shown before the change is made. They belong into [Result.Warnings] as well, which the report has.
 	Warnings []string `json:"-"`
 
 	// Advice is the one of the Warnings that ends with a command, if there is one. A repair adds the user's flags to it.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"reflect"
 
 	"certbook/schema"
@@ -41,6 +42,14 @@ type Spec struct {
 	// RestartsKubernetes is for a [Follower]. It reports whether a step with these changes has restarted
 	// Kubernetes itself, which 'certbook rollback' restarts anyway. It may be nil.
 	RestartsKubernetes func([]Change) bool
+
+	// OldRuns is for an action that leaves a directory for each run on the host, such as a backup. It returns their
+	// parent, and those of earlier runs that are not kept once this run has made its own. A plan names them, and the
+	// engine removes them after the step has made its changes. It may be nil.
+	OldRuns func(ctx context.Context, p Probe, a Action, run string, vars map[string]any) (parent string, old []string, err error)
+
+	// ReadsVars names the variables that OldRuns follows.
+	ReadsVars []string
 
 	// Conclude adds to a report what follows from the outputs on all hosts together. It may be nil.
 	Conclude func(*Report)

@@ -47,6 +47,9 @@ func anyResultType() types.Map { return types.Map{types.Extra: types.Any} }
 
 // newPlannedStep returns the part of a step that is the same on all hosts.
 func (b *builder) newPlannedStep(written schema.Step, spec Spec) *PlannedStep {
+	for _, name := range spec.ReadsVars {
+		b.readVars[name] = true
+	}
 	id := written.ID.Value
 	step := &PlannedStep{
 		ID:         id,

@@ -48,14 +48,14 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 	onlyReads := s.step.spec.effect(action) == Reads
 	switch reason := s.whyPending(probe, onlyReads, res, err); {
 	case reason != "":
-		s.end(StatusPending, Event{Kind: StepPending, Message: reason}, res)
+		s.endInPlan(ctx, StatusPending, Event{Kind: StepPending, Message: reason}, res)
 	case err != nil:
 		s.fail(ctx, err, res)
 	case len(res.Changes) == 0:
 		s.end(StatusOK, Event{Kind: StepOK}, res)
 	default:
 		s.recordPlanned(res.Changes)
-		s.end(StatusPlanned, Event{Kind: StepPlanned, Changes: res.Changes}, res)
+		s.endInPlan(ctx, StatusPlanned, Event{Kind: StepPlanned, Changes: res.Changes}, res)
 	}
 }
 
@@ -88,11 +88,11 @@ func (s *stepRun) withholdQuery(line string) {
 }
 
 // endPending ends a step that cannot be checked yet, so that it is unknown what it would change.
-func (s *stepRun) endPending(reason string) {
+func (s *stepRun) endPending(ctx context.Context, reason string) {
 	if s.step.bound(s.h.name).effect != Reads {
 		s.recordOther()
 	}
-	s.end(StatusPending, Event{Kind: StepPending, Message: reason}, Result{})
+	s.endInPlan(ctx, StatusPending, Event{Kind: StepPending, Message: reason}, Result{})
 }
 
 // recordPlanned records what the step would change, for the steps after it.

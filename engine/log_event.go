@@ -63,10 +63,11 @@ type Event struct {
 	Attempt   int            `json:"attempt,omitempty"` // from 1
 	Message   string         `json:"message,omitempty"`
 	Error     string         `json:"error,omitempty"`
-	Changes   []Change       `json:"changes,omitempty"` // planned or intended
-	Done      []Change       `json:"done,omitempty"`    // made and verified
-	Warnings  []string       `json:"warnings,omitempty"`
-	Printed   string         `json:"printed,omitempty"` // at the end of a step: the text that it shows, such as the output of a command
+	Changes   []Change       `json:"changes,omitempty"`  // planned or intended
+	Done      []Change       `json:"done,omitempty"`     // made and verified
+	Removed   []string       `json:"removed,omitempty"`  // at the end of a step: see StepReport.Removed
+	Warnings  []string       `json:"warnings,omitempty"` // on step-intent: those of its changes; on run-started: those about the documents
+	Printed   string         `json:"printed,omitempty"`  // at the end of a step: the text that it shows, such as the output of a command
 	Findings  []Finding      `json:"findings,omitempty"`
 	Argv      string         `json:"argv,omitempty"`   // of a command, secrets masked
 	Code      int            `json:"code,omitempty"`   // its exit status

@@ -59,6 +59,7 @@ func (r *Replay) Report() *Report {
 		AttentionOnly: attempt.attentionOnly,
 		Left:          attempt.left,
 		Plays:         attempt.plays,
+		Warnings:      attempt.warnings,
 		Order:         op.order,
 		Hosts:         map[string]*HostReport{},
 		Steps:         map[string][]*StepReport{},
@@ -139,6 +140,7 @@ func (t *timeline) stepReports() []*StepReport {
 // what events do not have: the types of errors, and details of the run's own steps.
 func (r *Replay) complete(rep *Report) {
 	rep.Order = r.log.order
+	rep.Warnings = r.log.attempt.warnings
 	for _, name := range rep.Order {
 		h := r.log.hosts[name]
 		for _, own := range rep.Steps[name] {
@@ -157,13 +159,15 @@ func (r *Replay) complete(rep *Report) {
 	}
 }
 
-// addDetails replaces a result with the fuller report that the run has made of the same step. The status and
-// the changes remain, because they include the work of earlier attempts.
+// addDetails replaces a result with the fuller report that the run has made of the same step. The status, the
+// changes and the warnings remain, because they include the work of earlier attempts.
 func (r *loggedResult) addDetails(own *StepReport) {
 	logged := r.StepReport
 	r.StepReport = *own
 	r.Status = logged.Status
 	r.Done = logged.Done
+	r.Removed = logged.Removed
+	r.Warnings = logged.Warnings
 	if len(own.Changes) == 0 {
 		r.Changes = logged.Changes
 	}

@@ -38,6 +38,7 @@ type loggedAttempt struct {
 	startedAt int
 	started   time.Time
 	plays     []PlayReport
+	warnings  []string
 
 	interrupted bool
 
@@ -140,7 +141,7 @@ func (op *loggedOperation) addRunEvent(e Event) {
 
 // beginAttempt starts the next attempt. Hosts that it does not work on keep their outcome.
 func (op *loggedOperation) beginAttempt(e Event) {
-	op.attempt = loggedAttempt{id: e.Run, started: e.Time, startedAt: op.eventNumber}
+	op.attempt = loggedAttempt{id: e.Run, started: e.Time, startedAt: op.eventNumber, warnings: e.Warnings}
 	if e.Origin != nil {
 		op.attempt.origin = *e.Origin
 	}

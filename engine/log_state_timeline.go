@@ -40,14 +40,17 @@ type loggedChange struct {
 	action   string
 	intent   []Change
 	done     []Change
-	outdates bool // see Spec.Outdates
+	warnings []string // They say how the new files may differ from the old ones.
+	outdates bool     // see Spec.Outdates
 	at       int
 	undoneAt int  // A rollback last worked on the change at this time.
 	undone   bool // That rollback has succeeded.
 }
 
-// observation is what a step has found. It is kept even if a later attempt repeats the step.
+// observation is what a step has found. It is kept even if a later attempt repeats the step, but may lose its findings.
 type observation struct {
+	playStep
+	run       string
 	action    string
 	spec      Spec
 	at        int
@@ -86,7 +89,7 @@ func (h *loggedHost) addToTimeline(e Event, spec Spec, now int) {
 		h.outcome = OutcomeStopped // This holds until the play ends on the host.
 		h.play(e.Play).open = true
 		h.changes = append(h.changes, loggedChange{
-			runStep: runStep{e.Run, e.Step}, action: e.Action, intent: e.Changes, outdates: spec.Outdates, at: now,
+			runStep: runStep{e.Run, e.Step}, action: e.Action, intent: e.Changes, warnings: e.Warnings, outdates: spec.Outdates, at: now,
 		})
 	case FileWritten:
 		h.wroteFiles = true
@@ -98,6 +101,7 @@ func (h *loggedHost) addToTimeline(e Event, spec Spec, now int) {
 	case StepOK, StepChanged, StepSkipped, StepFailed, StepPlanned, StepPending:
 		h.closeChange(e, now)
 		if (h.listed || h.isLeftOut) && h.addResult(e, spec, now) {
+			h.dropObsoleteFindings(e)
 			h.observe(e, spec, now)
 		}
 	}
@@ -105,8 +109,25 @@ func (h *loggedHost) addToTimeline(e Event, spec Spec, now int) {
 
 func (t *timeline) observe(e Event, spec Spec, now int) {
 	t.observations = append(t.observations, observation{
+		playStep: playStep{e.Play, e.Step}, run: e.Run,
 		action: e.Action, spec: spec, at: now, status: statusAfter[e.Kind], tolerated: e.Tolerated, findings: e.Findings, due: e.Due,
 	})
+}
+
+// dropObsoleteFindings forgets what earlier attempts have found with a step that has now succeeded. What they have found
+// about a change that is still in place remains true, although the step has no reason to say it again.
+func (t *timeline) dropObsoleteFindings(e Event) {
+	if e.Kind != StepOK && e.Kind != StepChanged {
+		return
+	}
+	for i := range t.observations {
+		earlier := &t.observations[i]
+		isRepeated := earlier.playStep == playStep{e.Play, e.Step} && earlier.run != e.Run
+		changeIsInPlace := earlier.status == StatusChanged && !t.rolledBack(earlier.at)
+		if isRepeated && !changeIsInPlace {
+			earlier.findings = nil
+		}
+	}
 }
 
 // addRevert marks the changes and the results of a step that is rolled back.
@@ -160,6 +181,7 @@ func (t *timeline) addResult(e Event, spec Spec, now int) bool {
 	case old.Status == StatusChanged:
 		if e.Kind == StepChanged {
 			result.Done = mergeChanges(old.Done, result.Done)
+			result.Removed = withNew(old.Removed, result.Removed)
 			*old = *result
 		}
 		return true
@@ -200,12 +222,17 @@ func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 		Status: statusAfter[e.Kind], Reason: cmp.Or(e.Error, e.Message),
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: postponement(e),
 		FromOverlay: e.Overlay != "", Name: e.Overlay, Finally: e.Finally,
-		Changes: e.Changes, Done: e.Done, Warnings: e.Warnings, Printed: e.Printed,
+		Changes: e.Changes, Done: e.Done, Removed: e.Removed, Warnings: e.Warnings, Printed: e.Printed,
 		Outputs: loggedOutputs(e.Outputs, spec.Outputs), logged: e.Outputs,
 		Started: t.stepStarted, Duration: time.Duration(e.Millis) * time.Millisecond,
 	}
 	if action := spec.New(Workspace{}); action != nil {
 		s.Effect = spec.effect(action)
+	}
+	for _, change := range t.changes { // A check that finds the new files in place no longer knows what was guessed.
+		if change.step == e.Step && !change.undone {
+			s.Warnings = withNew(s.Warnings, change.warnings)
+		}
 	}
 	switch e.Kind {
 	case StepChanged:

@@ -42,6 +42,9 @@ type Runner struct {
 	// FromOverlay reports whether an overlay of the user has inserted a step. Reports name such steps. It may be nil.
 	FromOverlay func(id, action string) bool
 
+	// Warnings are about the documents of the plan. The log and the report of the run have them.
+	Warnings []string
+
 	// Lock says in whose name hosts are locked.
 	Lock Locking
 
@@ -202,7 +205,7 @@ func (x *execution) start(origin Origin) {
 	origin.Playbook = x.plan.Name
 	origin.Documents = x.plan.Documents
 	origin.Plan = x.plan.Run.Plan
-	x.emit(Event{Kind: RunStarted, Hosts: x.plan.HostNames(), Origin: &origin})
+	x.emit(Event{Kind: RunStarted, Hosts: x.plan.HostNames(), Origin: &origin, Warnings: x.Warnings})
 	if x.replay != nil && x.Earlier == nil {
 		x.replay.inherited = x.plan.past
 	}

@@ -26,6 +26,7 @@ type Report struct {
 	Steps         map[string][]*StepReport // by host, in order
 	Plays         []PlayReport             // in order
 	Route         []advice.Step            // what to do about the findings, in order
+	Warnings      []string                 // about the documents of a run; the steps have all others
 
 	// LeftOut has the hosts of [Origin.LeftOut], with what steps have read there. It is nil if there are none.
 	LeftOut *Report
@@ -85,6 +86,8 @@ type StepReport struct {
 	Withheld     string // the program that the plan did not run, because a document names it
 	Changes      []Change
 	Done         []Change
+	SavesIn      string   // where on the host it keeps backups or replaced files, or ""; logs do not have this
+	Removed      []string // the directories of old runs that were removed after it; in a plan, that would be
 	Restarts     []string // what its changes restart; if it is pending, all that it may restart
 	Warnings     []string
 	Printed      string // the text that it shows, such as the output of a command

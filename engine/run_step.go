@@ -28,6 +28,8 @@ type stepRun struct {
 	intent  []Change // what the latest try has set out to change
 	action  Action   // the action of the latest try, or nil
 
+	savesIn string // see StepReport.SavesIn
+
 	earlier           earlierStep // what the runs that this one resumes mean for the step
 	keepsLoggedResult bool        // see Event.Stands
 
@@ -52,7 +54,7 @@ func (s *stepRun) run(ctx context.Context) {
 	}
 	for _, e := range bound.exprs {
 		if pendingStep := s.source().dependsOnPending(e); pendingStep != "" {
-			s.endPending(display.Message("its arguments depend on step %s", pendingStep))
+			s.endPending(ctx, display.Message("its arguments depend on step %s", pendingStep))
 			return
 		}
 	}
@@ -150,7 +152,7 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 		if err := s.refusalOfArguments(ctx); err != nil {
 			s.fail(ctx, err, Result{})
 		} else {
-			s.endPending(display.Message("its condition depends on step %s", pendingStep))
+			s.endPending(ctx, display.Message("its condition depends on step %s", pendingStep))
 		}
 		return false
 	}
@@ -229,7 +231,7 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 		e.Message = postponedPrefix + res.Postponed
 		s.h.postpone(s.play.Name, res.Postponed)
 	}
-	res.Warnings = slices.Concat(res.Warnings, s.unconfinedWarnings(status))
+	res.Warnings = withNew(nil, slices.Concat(res.Warnings, s.unconfinedWarnings(status)))
 	s.h.addFindings(s.step, status, e.Tolerated, res.Findings)
 	if !res.Due.IsZero() {
 		s.h.due = res.Due
@@ -270,6 +272,7 @@ func (s *stepRun) newReport(status Status, e Event, res Result) *StepReport {
 		Status: status, Reason: e.Message,
 		Disabled: e.Disabled, Tolerated: e.Tolerated, Postponed: res.Postponed,
 		Changes: e.Changes, Done: e.Done, Warnings: res.Warnings, Printed: e.Printed,
+		SavesIn: s.savesIn, Removed: e.Removed,
 		Outputs: res.Outputs, public: res.Public,
 		Started: s.started, Duration: s.Now().Sub(s.started),
 	}

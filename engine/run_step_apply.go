@@ -28,7 +28,7 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 			}
 		}
 		if err == nil {
-			s.succeed(applied, res)
+			s.succeed(ctx, applied, res)
 			return
 		}
 		mayRetry := s.attempt < retry.Attempts && ctx.Err() == nil && !s.halted(ctx)
@@ -114,14 +114,35 @@ func (s *stepRun) checkUntil(until *language.Expression, changed bool, res Resul
 }
 
 // succeed ends a step whose last Check has found nothing left to change.
-func (s *stepRun) succeed(applied bool, res Result) {
-	if applied && !res.Unchanged {
-		s.end(StatusChanged, Event{Kind: StepChanged, Done: res.Done, Attempt: s.attempt}, res)
-		return
-	}
+func (s *stepRun) succeed(ctx context.Context, applied bool, res Result) {
 	// After a retry, nobody knows whether one of the failed tries has changed something.
 	appliedInVain := applied && s.attempt == 1
-	s.end(StatusOK, Event{Kind: StepOK, Done: res.Done, Attempt: s.attempt, Void: appliedInVain}, res)
+	status, e := StatusOK, Event{Kind: StepOK, Done: res.Done, Attempt: s.attempt, Void: appliedInVain}
+	if applied && !res.Unchanged {
+		removed, warnings := s.removeOldRuns(ctx)
+		res.Warnings = slices.Concat(res.Warnings, warnings)
+		status, e = StatusChanged, Event{Kind: StepChanged, Done: res.Done, Removed: removed, Attempt: s.attempt}
+	}
+	if err := s.doubtAboutProblems(ctx, res); err != nil {
+		s.h.aborted = ctx.Err() != nil
+		s.fail(ctx, err, Result{})
+		return
+	}
+	s.end(status, e, res)
+}
+
+// doubtAboutProblems returns an error if a step reports problems, and the run has lost its host or was cancelled. An
+// action that puts up with errors cannot tell those from a problem on the host, so it may not have done its work.
+func (s *stepRun) doubtAboutProblems(ctx context.Context, res Result) error {
+	if len(res.Findings)+len(res.Warnings) == 0 {
+		return nil
+	}
+	machine := s.machine()
+	if machine.lock != nil { // The lock ends with the connection.
+		return s.stillLocked(ctx, machine, machine.lock.Check)
+	}
+	_, err := machine.conn.Now(ctx)
+	return err
 }
 
 // checkAndApply is one try of a step: it runs Check, and if there are changes, makes and verifies them.
@@ -181,11 +202,25 @@ func (s *stepRun) logIntent(ctx context.Context, changes []Change) error {
 		return err
 	}
 	s.intent = changes
-	s.event(Event{Kind: StepIntent, Changes: changes, Attempt: s.attempt})
+	var warnings []string
+	for _, c := range changes {
+		warnings = withNew(warnings, c.Warnings)
+	}
+	s.event(Event{Kind: StepIntent, Changes: changes, Warnings: warnings, Attempt: s.attempt})
 	if s.reverting { // An incomplete rollback is worse than one that is not logged.
 		return nil
 	}
 	return s.eventLogErr()
+}
+
+// withNew returns a list with those texts that it does not have yet.
+func withNew(list, texts []string) []string {
+	for _, text := range texts {
+		if !slices.Contains(list, text) {
+			list = append(slices.Clip(list), text)
+		}
+	}
+	return list
 }
 
 // timeoutError is the error of a step that has reached its timeout.

@@ -143,6 +143,7 @@ func (s *secrets) event(e Event) Event {
 	e.Path = clean("", e.Path)
 	e.Changes = MapTexts(e.Changes, clean)
 	e.Done = MapTexts(e.Done, clean)
+	e.Removed = MapTexts(e.Removed, clean)
 	e.Warnings = MapTexts(e.Warnings, clean)
 	e.Findings = MapTexts(e.Findings, clean)
 
@@ -174,6 +175,7 @@ func (s *secrets) report(rep *Report) {
 		s.report(rep.LeftOut)
 	}
 	rep.Err = s.error(rep.Err)
+	rep.Warnings = MapTexts(rep.Warnings, text)
 	for _, h := range rep.Hosts {
 		h.Err = s.error(h.Err)
 		h.Findings = MapTexts(h.Findings, text)
@@ -185,6 +187,8 @@ func (s *secrets) report(rep *Report) {
 			step.Withheld = text("", step.Withheld)
 			step.Changes = MapTexts(step.Changes, text)
 			step.Done = MapTexts(step.Done, text)
+			step.SavesIn = text("", step.SavesIn)
+			step.Removed = MapTexts(step.Removed, text)
 			step.Restarts = MapTexts(step.Restarts, text)
 			step.Warnings = MapTexts(step.Warnings, text)
 			step.Outputs = MapTexts(step.Outputs, text)

@@ -18,6 +18,8 @@ version: 1
 name: classic
 description: The classic procedure for renewing kubeadm's certificates, step by step, made safe. Also called seed.
 
+include_vars: [vars/retention.yaml]
+
 vars:
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
   backup_root: {default: /var/backups/certbook, about: "Directory for backups on each master, with one subdirectory (0700) per run."}
@@ -92,12 +94,22 @@ plays:
       # ones.
       - id: backup_kubernetes
         action: backup-dir
-        with: {src: /etc/kubernetes, leave_out: [tmp, "**/ca.key", "**/front-proxy-ca.key", "**/sa.key"], dest: "${vars.backup_root}"}
+        with:
+          src: /etc/kubernetes
+          leave_out: [tmp, "**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]
+          dest: ${vars.backup_root}
+          keep: ${vars.keep_backups}
+          keep_for: ${vars.keep_for}
 
       - id: backup_pki
         action: backup-dir
         when: not (steps.expiry.certificates_dir startsWith "/etc/kubernetes/")
-        with: {src: "${steps.expiry.certificates_dir}", leave_out: ["**/ca.key", "**/front-proxy-ca.key", "**/sa.key"], dest: "${vars.backup_root}"}
+        with:
+          src: ${steps.expiry.certificates_dir}
+          leave_out: ["**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]
+          dest: ${vars.backup_root}
+          keep: ${vars.keep_backups}
+          keep_for: ${vars.keep_for}
 
       - id: renew
         action: renew-certs

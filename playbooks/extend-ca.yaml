@@ -22,7 +22,7 @@ vars:
   update_copies: {default: [], about: "Secrets and ConfigMaps, as NAMESPACE/NAME, whose copies of the CAs are updated. Their pods are rolled."}
   all_at_once: {default: false, about: "Restart all masters at once, because the control plane is down although its files have not expired."}
 
-include_vars: [vars/source-of-cas.yaml, vars/renewal.yaml, vars/restarts.yaml]
+include_vars: [vars/source-of-cas.yaml, vars/renewal.yaml, vars/restarts.yaml, vars/retention.yaml]
 
 plays:
   - name: lock

@@ -16,12 +16,13 @@ version: 1
 name: external-etcd
 description: Renew an external etcd, one member at a time, and the masters' client certificate for it.
 
+include_vars: [vars/retention.yaml]
+
 vars:
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
   exchange: {default: certbook-requests, about: Directory on the controller for certificate requests. It holds no secrets.}
   client_validity: {default: 365d, type: duration, about: Validity of a new client certificate.}
   backup_root: {default: /var/backups/certbook, about: "Directory for backups on each host, with one subdirectory (0700) per run."}
-  keep_backups: {default: 10, about: How many backups to keep on each host.}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}
   restart_all: {default: false, about: "Always restart etcd and kube-apiserver, one host at a time; see renew."}
   restart_grace: {default: 5s, type: duration, about: How long a container may take to stop before it is killed; see renew.}
@@ -126,6 +127,7 @@ plays:
           leave_out: [tmp, "**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]
           dest: ${vars.backup_root}
           keep: ${vars.keep_backups}
+          keep_for: ${vars.keep_for}
 
       - id: renew_etcd
         action: renew-certs

@@ -22,6 +22,8 @@ version: 1
 name: kubelets
 description: Renew the serving certificates of kubelets, and recover workers whose client certificate has expired.
 
+include_vars: [vars/retention.yaml]
+
 vars:
   # A kubelet renews its own certificate as long as that is still valid.
   before: {default: 1h, type: duration, about: A kubelet's certificate is renewed here if it expires within this time.}

@@ -10,10 +10,10 @@ version: 1
 name: prune
 description: Remove old backups and replaced files, which contain private keys.
 
+include_vars: [vars/retention.yaml]
+
 vars:
-  keep_backups: {default: 10, about: For how many runs to keep files on each host.}
   backup_root: {default: /var/backups/certbook, about: "Directory for backups on each host, with one subdirectory (0700) per run."}
-  keep_for: {default: 90d, type: duration, about: How long to keep them at most.}
 
 plays:
   - name: prune

@@ -18,7 +18,7 @@ version: 1
 name: recover
 description: Recover a control plane whose certificates have expired on several masters.
 
-include_vars: [vars/renewal.yaml, vars/restarts.yaml]
+include_vars: [vars/renewal.yaml, vars/restarts.yaml, vars/retention.yaml]
 
 vars:
   auto_recover: {default: false, about: "With --unattended: start without the cluster's lock if all masters are reachable."}
@@ -45,18 +45,12 @@ plays:
 
       # Changing all masters at once is only right if the control plane is down:
       # expired certificates left etcd without a quorum, or no API server answers
-      # (lock-cluster has tried). The warning says why the gates of renew do not
-      # apply.
+      # (lock-cluster has tried). So the gates of renew do not apply.
       - id: broken
         action: assert
         with:
           that: ${steps.all_masters.are_down || not steps.all_masters.need_certificates}
           message: the control plane still works with the certificates that have not expired; use 'certbook run renew', which changes one master at a time and keeps the API available
-          warning: >-
-            ${len(steps.all_masters.expired) > 0
-            ? "certificates have expired on " + join(steps.all_masters.expired, ", ")
-            + ": the control plane is down already, so all masters are changed at once, and the gates for etcd, API servers and leases do not apply"
-            : ""}
 
       - include: steps/require-same-cas.yaml
 

@@ -113,7 +113,7 @@ plays:
     steps:
       - place: after_run
 
-include_vars: [vars/renewal.yaml, vars/restarts.yaml]
+include_vars: [vars/renewal.yaml, vars/restarts.yaml, vars/retention.yaml]
 
 vars:
   include_workers: {default: false, about: "After the masters, check the group workers, and renew the serving certificates of their kubelets in batches."}

@@ -24,7 +24,7 @@ vars:
   revoked: {default: false, about: "Accept the master in from even if a rotation has revoked its key, which then signs again."}
   copy_keys: {default: false, about: Also copy the private keys to masters that neither have nor read them.}
 
-include_vars: [vars/source-of-cas.yaml, vars/renewal.yaml, vars/restarts.yaml]
+include_vars: [vars/source-of-cas.yaml, vars/renewal.yaml, vars/restarts.yaml, vars/retention.yaml]
 
 plays:
   - name: lock

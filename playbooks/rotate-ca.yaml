@@ -28,7 +28,7 @@ vars:
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, a run makes one stage, and you restart."}
   kubeconfig_users: {default: [], about: Users of each master whose ~/.kube/config is updated.}
 
-include_vars: [vars/restarts.yaml]
+include_vars: [vars/restarts.yaml, vars/retention.yaml]
 
 plays:
   - name: lock

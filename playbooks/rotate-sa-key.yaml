@@ -22,7 +22,7 @@ vars:
 
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, a run makes one stage, and you restart."}
 
-include_vars: [vars/restarts.yaml]
+include_vars: [vars/restarts.yaml, vars/retention.yaml]
 
 plays:
   - name: lock

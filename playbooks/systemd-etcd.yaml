@@ -23,10 +23,9 @@ vars:
   force: {default: false, about: Also renew certificates that are not due.}
   validity: {default: 0, type: duration, about: "Validity of a new certificate; 0 is that of the old one, at least a year. None outlasts the CA."}
   ca_validity: {default: 3650d, type: duration, about: "New validity of etcd's CA if it expires within a year; 0 leaves it alone."}
-  keep_backups: {default: 10, about: How many backups to keep on each host.}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew. With none, etcd is not restarted either."}
 
-include_vars: [vars/restarts.yaml]
+include_vars: [vars/restarts.yaml, vars/retention.yaml]
 
 plays:
   - name: lock
@@ -90,7 +89,7 @@ plays:
       - id: backup_expired
         action: backup-dir
         when: steps.etcd_certs.down
-        with: {src: "${steps.etcd_certs.dir}", leave_out: [ca-key.pem], dest: "${vars.backup_root}", keep: "${vars.keep_backups}"}
+        with: {src: "${steps.etcd_certs.dir}", leave_out: [ca-key.pem], dest: "${vars.backup_root}", keep: "${vars.keep_backups}", keep_for: "${vars.keep_for}"}
 
       - id: renew_expired
         action: renew-etcd-certs
@@ -177,7 +176,7 @@ plays:
       - id: backup_etcd
         action: backup-dir
         when: len(steps.this_host.due) > 0 && not steps.etcd_certs.down
-        with: {src: "${steps.etcd_certs.dir}", leave_out: [ca-key.pem], dest: "${vars.backup_root}", keep: "${vars.keep_backups}"}
+        with: {src: "${steps.etcd_certs.dir}", leave_out: [ca-key.pem], dest: "${vars.backup_root}", keep: "${vars.keep_backups}", keep_for: "${vars.keep_for}"}
 
       - id: renew_etcd
         action: renew-etcd-certs

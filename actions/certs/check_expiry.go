@@ -136,6 +136,10 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	if host.homeConfigsErr != nil {
 		copyWarnings = append(copyWarnings, host.homeConfigsErr.Error())
 	}
+	var memoryWarnings []string
+	if a.Final { // Otherwise a renewal follows, which restarts the process.
+		memoryWarnings = node.MemoryWarnings(host.inMemory, now, before)
+	}
 	keyFindings, err := a.keyFindings(ctx, p, host, found)
 	if err != nil {
 		return engine.Result{}, err
@@ -143,7 +147,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	return engine.Result{
 		Outputs:  out,
 		Due:      due,
-		Warnings: slices.Concat(kube.Warnings(layout, found), copyWarnings, node.MemoryWarnings(host.inMemory, now, before)),
+		Warnings: slices.Concat(kube.Warnings(layout, found), copyWarnings, memoryWarnings),
 		Findings: slices.Concat(
 			host.clock.Findings(),
 			host.clock.Impossible(layout, found),

@@ -57,8 +57,9 @@ func TestCheckExpiryMemory(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = h.Close() })
 
+	final := false
 	look := func() (engine.Result, map[string]Certificate) {
-		res, err := (&CheckExpiry{Before: schema.Duration(30 * nodetest.Day)}).Check(t.Context(), h)
+		res, err := (&CheckExpiry{Before: schema.Duration(30 * nodetest.Day), Final: final}).Check(t.Context(), h)
 		require.NoError(t, err)
 		rows := map[string]Certificate{}
 		for _, c := range res.Outputs.(Expiry).Certificates {
@@ -77,6 +78,10 @@ func TestCheckExpiryMemory(t *testing.T) {
 	require.Equal(t, 19, res.Outputs.(Expiry).DaysLeft)
 	require.Zero(t, res.Outputs.(Expiry).Expired)
 	require.Empty(t, res.Findings, "a run restarts it")
+	require.Empty(t, res.Warnings)
+	final = true
+	res, _ = look()
+	final = false
 	require.Contains(t, res.Warnings, "the in-memory certificate of kube-apiserver expires "+end.UTC().Format(time.DateOnly)+
 		": a renewal restarts it; restart aggregated API servers of the same age, such as metrics-server, yourself, as they have such a certificate too")
 	require.Contains(t, res.Warnings, "the in-memory certificate of kube-controller-manager expires "+now.Add(-nodetest.Day).UTC().Format(time.DateOnly)+

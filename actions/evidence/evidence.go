@@ -60,8 +60,8 @@ type view struct {
 	Warnings []report.Note
 	LeftOut  []report.Note // the problems of the masters that were left out, for which no test fails
 
-	// PastWarnings are the warnings of a run that has succeeded. They tell how it went, as that the API server was
-	// down when a recovery began. What is still wrong afterwards is in Problems.
+	// PastWarnings are the warnings of a run that has succeeded. They tell how it went, as that a name was
+	// guessed. What is still wrong afterwards is in Problems.
 	PastWarnings []report.Note
 
 	Run          string

@@ -107,7 +107,7 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 		if state == kube.OK && a.Force {
 			why = display.Message("forced")
 		}
-		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), Why: why, Cost: node.ReplacementCost(t, now, 100*time.Millisecond),
+		res.Changes = append(res.Changes, engine.Change{Subject: t.Name, Path: t.Path, Also: issue.KeyFile(t), Before: t.Evidence(), Why: why, Cost: node.ReplacementCost(t, now, 100*time.Millisecond),
 			From: fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), To: "as in " + a.signed[t.Name].Path})
 	}
 	return res, nil

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"certbook/actions/internal/hostio/credentials"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -44,6 +43,7 @@ func BackupDirSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &BackupDir{} },
 		Outputs: Backup{},
+		OldRuns: oldBackups,
 		Verb:    "back up",
 		Object:  "path",
 		Scope:   engine.ScopeAnyHost,
@@ -204,13 +204,18 @@ func (a *BackupDir) Apply(ctx context.Context, h engine.Host) error {
 	if err := a.prove(ctx, h, temp); err != nil {
 		return err
 	}
-	listOld := append(replaced.PruneArgs(h, a.runDir(), a.Keep, a.KeepFor.Std()), "list")
-	old, err := h.Exec(ctx, engine.Script("rename the copy", finalScript, append([]string{h.Path(temp), h.Path(a.target())}, listOld...)...))
-	if err != nil {
-		return err
+	_, err := h.Exec(ctx, engine.Script("rename the copy", finalScript, h.Path(temp), h.Path(a.target())))
+	a.made = err == nil
+	return err
+}
+
+// oldBackups implements [engine.Spec.OldRuns].
+func oldBackups(ctx context.Context, p engine.Probe, action engine.Action, _ string, _ map[string]any) (string, []string, error) {
+	a := action.(*BackupDir)
+	if a.Dest == "" { // A plan does not know it yet.
+		return "", nil, nil
 	}
-	a.made = true
-	return credentials.RemoveOldRuns(ctx, h, path.Dir(a.runDir()), old.Stdout)
+	return replaced.OldRuns(ctx, p, a.runDir(), a.Keep, a.KeepFor.Std())
 }
 
 func (a *BackupDir) checkSpace(ctx context.Context, h engine.Host) error {

@@ -185,15 +185,14 @@ func TestBackupDirKeeps(t *testing.T) {
 	nodetest.Put(t, at("/var/backups/certbook/20240101T000000Z-aa/precious"), "", 0o600)
 	a := backup()
 	a.Keep = 2
-	nodetest.RunStep(t, a, h)
-	entries, err := os.ReadDir(at("/var/backups/certbook"))
-	require.NoError(t, err)
-	var names []string
-	for _, e := range entries {
-		names = append(names, e.Name())
+	for _, when := range []string{"in a plan", "after the backup"} {
+		_, old, err := BackupDirSpec().OldRuns(t.Context(), h, a, a.Run, nil)
+		require.NoError(t, err)
+		require.Equal(t, []string{"/var/backups/certbook/20250101T000000Z-aa", "/var/backups/certbook/20250102T000000Z-aa"}, old,
+			"%s: the newest two stay, and what has no marker", when)
+		require.NoError(t, os.RemoveAll(at(a.target())))
+		nodetest.RunStep(t, backup(), h)
 	}
-	require.Equal(t, []string{"20240101T000000Z-aa", "20250103T000000Z-aa", "20260102T030405Z-aa"}, names,
-		"the newest two, and what has no marker")
 }
 
 func TestBackupDirRefuses(t *testing.T) {

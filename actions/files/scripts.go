@@ -3,7 +3,6 @@ package files
 import (
 	"embed"
 
-	"certbook/actions/replaced"
 	"certbook/engine/script"
 )
 
@@ -16,7 +15,7 @@ var (
 	countScript         = script.Read(scripts, "count.sh")
 	dropScript          = script.Read(scripts, "drop.sh")
 	existScript         = script.Read(scripts, "exist.sh")
-	finalScript         = script.Read(scripts, "finish.sh") + replaced.PruneScript
+	finalScript         = script.Read(scripts, "finish.sh")
 	grownScript         = script.Read(scripts, "grown.sh")
 	hashScript          = script.Read(scripts, "hash.sh")
 	homeScript          = script.Read(scripts, "home.sh")

@@ -26,6 +26,18 @@ func needsRepair(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
 	return slices.ContainsFunc(layout.Pods.Manifests, func(m kube.Manifest) bool { return isDamaged(ctx, p, layout, m, now) })
 }
 
+// hasFailedCertificate reports whether a certificate of this master has expired, or is lost or damaged. It is then no
+// news that the API cannot be asked from here, and the operator can do nothing about it but let the run go on.
+func hasFailedCertificate(layout kube.Layout, now time.Time) bool {
+	hasFailed := func(f kube.Found) bool {
+		isNeeded := !f.Optional && (f.Renewable || f.Kind == kube.KindCA)
+		state := f.State(now, 0)
+		return isNeeded && (f.Fault == kube.OtherSigner || state != kube.OK && state != kube.Due)
+	}
+	isMaster := len(layout.Pods.Manifests) > 0
+	return isMaster && slices.ContainsFunc(kube.Examine(layout, kube.Inventory(layout, nil), nil), hasFailed)
+}
+
 // hasUnhealthyController reports whether kube-controller-manager or kube-scheduler is not healthy on this host.
 func hasUnhealthyController(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
 	return slices.ContainsFunc([]string{kube.ControllerManager, kube.Scheduler}, func(name string) bool {

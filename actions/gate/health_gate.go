@@ -51,11 +51,11 @@ the other API servers must be a majority: /readyz and /livez of each are
 requested from here, at its own address;
 
 the leases of kube-controller-manager and kube-scheduler must be fresh: renewed
-recently, or between two checks. A stale lease is only a warning if this host's
+recently, or between two checks. A stale lease does not count if this host's
 component uses an expired, damaged or old certificate, because a renewal fixes that.
 
 A master with such a certificate may be repaired if it is down already, since the others
-lose nothing by that. The problems of etcd are only warnings if its member has no leader,
+lose nothing by that. The problems of etcd do not count if its member has no leader,
 and those of the API servers if its own is not ready.
 
 Clocks and CAs are checked earlier: clocks by preflight, and CAs by comparing the
@@ -100,11 +100,8 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	isDown := members.isDown || servers.isDown || hasUnhealthyController(ctx, p, layout)
 	members.out.AlreadyDown = isDown && needsRepair(ctx, p, layout)
 	for _, g := range []*gate{&members, &servers} {
-		if len(g.problems) > 0 && g.isDown && members.out.AlreadyDown {
-			g.warnings = append(g.warnings, g.problems...)
-			g.warn("this master is down already, and has certificates to repair: the others lose nothing by its restart")
-			g.problems = nil
-			g.missed = nil
+		if g.isDown && members.out.AlreadyDown { // The run is there to repair this.
+			g.problems, g.warnings, g.missed = nil, nil, nil
 		}
 	}
 	members.out.Servers = servers.out.Servers
@@ -267,7 +264,9 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 		return nil
 	}
 	if err != nil {
-		g.warn("cannot check the other masters' API servers and the leases: %v", err)
+		if now, clockErr := p.Now(ctx); clockErr != nil || !hasFailedCertificate(g.layout, now) {
+			g.warn("cannot check the other masters' API servers and the leases: %v", err)
+		}
 		g.isDown = master && node.HealthProblem(ctx, p, node.Authorities(g.layout, api), api.HealthURL()) != ""
 		return nil
 	}
@@ -300,9 +299,8 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 		m, _ := g.layout.Pods.Component(component)
 		if m.Args.IsOn("leader-elect", true) {
 			name := cmp.Or(m.Args.Value("leader-elect-resource-name"), component)
-			if stale := a.lease(g, leases, name, now); stale != "" && isDamaged(ctx, p, g.layout, m, now) {
-				g.warn("%s; the one on this host has an expired certificate, or still uses an old one: the renewal fixes both", stale)
-			} else if stale != "" {
+			// If the component on this host has an expired certificate, or still uses an old one, the renewal fixes that.
+			if stale := a.lease(g, leases, name, now); stale != "" && !isDamaged(ctx, p, g.layout, m, now) {
 				g.problem("%s", stale)
 			}
 		}

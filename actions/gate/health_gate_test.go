@@ -103,7 +103,7 @@ func TestHealthGate(t *testing.T) {
 		"no leader because of an expired certificate": {func(n *nodetest.FakeNode, now time.Time) {
 			n.RenewFiles("controller-manager.conf")
 			n.API[kube.LeasesPath] = nodetest.LeaseList(now.Add(-90*time.Second), now.Add(time.Minute))
-		}, nil, []string{"kube-controller-manager has no leader: its lease, held by m2_1, was last renewed at "}, all},
+		}, nil, nil, all},
 		"no leader, while another component is outdated": {func(n *nodetest.FakeNode, now time.Time) {
 			n.RenewFiles("scheduler.conf")
 			n.API[kube.LeasesPath] = nodetest.LeaseList(now.Add(-90*time.Second), now.Add(time.Minute))
@@ -119,10 +119,12 @@ func TestHealthGate(t *testing.T) {
 				n.Put(file, []byte(strings.ReplaceAll(string(f.Data), "--leader-elect=true", "--leader-elect=false")))
 			}
 		}, nil, nil, all},
-		"the API cannot be asked": {func(n *nodetest.FakeNode, _ time.Time) { n.NoAPI = "The connection to the server was refused" },
-			nil, []string{"cannot check the other masters' API servers and the leases: kubectl get --raw: exit status 1: The connection to the server was refused"}, Health{Members: 3, Healthy: 3}},
+		"the API cannot be asked": {func(n *nodetest.FakeNode, now time.Time) {
+			nodetest.ControlPlane(t, n.Fake, now)
+			n.NoAPI = "The connection to the server was refused"
+		}, nil, []string{"cannot check the other masters' API servers and the leases: kubectl get --raw: exit status 1: The connection to the server was refused"}, Health{Members: 3, Healthy: 3}},
 		"no admin.conf": {func(n *nodetest.FakeNode, _ time.Time) { n.Delete("/etc/kubernetes/admin.conf") },
-			nil, []string{"cannot query the API server: there is no /etc/kubernetes/admin.conf"}, Health{Members: 3, Healthy: 3}},
+			nil, nil, Health{Members: 3, Healthy: 3}},
 		"hostile answers": {func(n *nodetest.FakeNode, _ time.Time) {
 			n.API[kube.ServersPath] = nodetest.MirrorPods("169.254.169.254/latest:80", "example.org:6443", "172.30.0.12:6443@x", "172.30.0.12:99999", "172.30.0.12:6443")
 		}, nil, nil, Health{Members: 3, Healthy: 3, Servers: []string{"172.30.0.12:6443"}}},

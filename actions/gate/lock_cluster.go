@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,9 +53,10 @@ const NoKubectl = "the host has no kubectl"
 // LockClusterSpec describes the action lock-cluster.
 func LockClusterSpec(by engine.Locking) engine.Spec {
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &LockCluster{by: by} },
-		Outputs: ClusterLock{},
-		Summary: "lock the cluster against other runs until this one ends",
+		New:      func(engine.Workspace) engine.Action { return &LockCluster{by: by} },
+		Outputs:  ClusterLock{},
+		Conclude: dropWarningsIfLocked,
+		Summary:  "lock the cluster against other runs until this one ends",
 		Doc: `Acquires the Lease certbook in kube-system (coordination.k8s.io/v1) with kubectl
 on the host, renews it every 30 seconds, and releases it when the run ends. The
 Lease names the owner and the run. Fails if another run holds it, and says which.
@@ -63,7 +66,8 @@ So does --break-lock, if that run was started on this machine and has ended.
 If another run takes over the Lease anyway, no further steps are started.
 
 If the API does not answer, or the host has no kubectl (1.16 or later), this is
-only a warning: the locks on the hosts still prevent two runs on the same host.`,
+only a warning: the locks on the hosts still prevent two runs on the same host.
+There is none if the reason is a certificate of this master.`,
 		Example: `- id: cluster_lock
   action: lock-cluster`,
 	}
@@ -99,6 +103,9 @@ func (a *LockCluster) look(ctx context.Context, p engine.Probe) (lease, engine.R
 	l, err := readLease(ctx, p, a.Kubeconfig)
 	if err != nil {
 		res, err := unlocked(ctx, err)
+		if layout, surveyErr := node.Survey(ctx, p); surveyErr == nil && hasFailedCertificate(layout, now) {
+			res.Warnings = nil
+		}
 		return l, res, err
 	}
 	res := engine.Result{Outputs: ClusterLock{Held: true}}
@@ -132,6 +139,24 @@ func unlocked(ctx context.Context, err error) (engine.Result, error) {
 		Outputs:  ClusterLock{Reason: reason, NoKubectl: noKubectl},
 		Warnings: []string{"cannot lock the cluster, only the hosts of this run are locked: " + reason},
 	}, nil
+}
+
+// dropWarningsIfLocked takes back the warnings of masters that could not lock the cluster, if a later one could.
+func dropWarningsIfLocked(rep *engine.Report) {
+	var failed []*engine.StepReport
+	isHeld := false
+	for _, step := range slices.Concat(slices.Collect(maps.Values(rep.Steps))...) {
+		lock, isLock := step.Outputs.(ClusterLock)
+		isHeld = isHeld || lock.Held
+		if isLock && !lock.Held {
+			failed = append(failed, step)
+		}
+	}
+	for _, step := range failed {
+		if isHeld {
+			step.Warnings = nil
+		}
+	}
 }
 
 // Acquire implements engine.RunLocker. It starts with the lease that Check has read. If that has

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/node/nodetest"
 	"certbook/engine"
 	"certbook/engine/host/hosttest"
 
@@ -341,4 +342,26 @@ func TestKubeconfigOfOthers(t *testing.T) {
 	require.NoError(t, a.Validate())
 	a.Kubeconfig = "/home/ops/admin.conf"
 	require.EqualError(t, a.Validate(), `kubeconfig: "/home/ops/admin.conf" is not below /etc/kubernetes; others than root could have written it, so copy it there`)
+}
+
+func TestLockWarnsOnlyOfAnUnexpectedOutage(t *testing.T) {
+	for age, warnings := range map[time.Duration]int{0: 1, 366 * nodetest.Day: 0} {
+		n := nodetest.NewNode(t, "crictl")
+		now, err := n.Now(t.Context())
+		require.NoError(t, err)
+		nodetest.ControlPlane(t, n.Fake, now.Add(-age))
+		n.NoAPI = "The connection to the server was refused"
+		res, err := clusterLock("ann@ctl", "20260102T030405Z-aaaaaa").Check(t.Context(), n)
+		require.NoError(t, err)
+		require.False(t, res.Outputs.(ClusterLock).Held)
+		require.Len(t, res.Warnings, warnings, age)
+	}
+}
+
+func TestLockOfAnotherMasterEndsTheWarning(t *testing.T) {
+	for _, isHeld := range []bool{false, true} {
+		failed := &engine.StepReport{Outputs: ClusterLock{}, Warnings: []string{"cannot lock the cluster"}}
+		dropWarningsIfLocked(&engine.Report{Steps: map[string][]*engine.StepReport{"m1": {failed}, "m2": {{Outputs: ClusterLock{Held: isHeld}}}}})
+		require.Equal(t, isHeld, failed.Warnings == nil)
+	}
 }

@@ -173,10 +173,7 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	if a.SkipCAs {
 		s.found = slices.DeleteFunc(s.found, func(f kube.Found) bool { return f.Kind == kube.KindCA })
 	}
-	for _, name := range keys(layout, s.found, s.public, problem) {
-		out.HalfRenewed = append(out.HalfRenewed, name)
-		res.Warnings = append(res.Warnings, display.Message("%s: the private key does not match the certificate, as after an interrupted renewal; it must be renewed", name))
-	}
+	out.HalfRenewed = keys(layout, s.found, s.public, problem)
 	if a.Running && layout.Unused() {
 		missing := startup.MissingManifests(ctx, p, layout)[0]
 		problem(fmt.Errorf("%s: %s", missing.What, missing.Cure))
@@ -238,7 +235,7 @@ func judge(p engine.Probe, facts engine.Output, problem func(error), res *engine
 func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) (warnings []string, copies []engine.Finding) {
 	// Each request starts a kubectl, and a recovery would wait for them only to have them refused.
 	if _, err := kubeapi.Local(p, layout); err == nil && kube.Find(found, catalog.AdminConf).State(a.now(), 0) == kube.Expired {
-		return unansweredWarnings(errors.New("admin.conf has expired")), nil
+		return nil, nil
 	}
 	paths := append([]string{kube.ConfigurationPath}, kube.RenewalPaths(layout.Node.Name, a.Cluster)...)
 	var answers [][]byte
@@ -254,7 +251,7 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 		},
 	)
 	if err != nil {
-		return unansweredWarnings(err), copies
+		return unansweredWarnings(err, hasFailedCertificate(layout, a.now())), copies
 	}
 	if len(doubtful) > 0 {
 		warnings = append(warnings, display.Message("these Secrets have a certificate of etcd's CA that is due or has expired; update those that a client of etcd uses: %s",
@@ -275,9 +272,9 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 }
 
 // unansweredWarnings says what is not checked because the API server has not answered. A host that is no master has
-// nothing to check.
-func unansweredWarnings(err error) []string {
-	if errors.Is(err, node.ErrNoCluster) {
+// nothing to check, and on one with a failed certificate no answer was expected.
+func unansweredWarnings(err error, isExpected bool) []string {
+	if isExpected || errors.Is(err, node.ErrNoCluster) {
 		return nil
 	}
 	return []string{fmt.Sprintf("cannot look for kucero, ekco and Cluster API, nor check names in the cluster's configuration: %v", err)}

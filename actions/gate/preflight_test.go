@@ -117,7 +117,6 @@ func TestPreflightNamesRenewalsInTheCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, _ := nodetest.Serving(t)
-			n.Put("/etc/kubernetes/admin.conf", []byte("x"))
 			n.Facts, n.Kubeadm = "uid 0\n", "v1.34.3"
 			n.API, n.NoAPI = map[string]string{c.path: c.answer}, c.noAPI
 			now, err := n.Now(t.Context())
@@ -161,7 +160,7 @@ func TestPreflightAsksNothingWithAnExpiredAdminConf(t *testing.T) {
 
 	requests, warnings := ask(overAYear)
 	require.Zero(t, requests)
-	require.Equal(t, []string{"cannot look for kucero, ekco and Cluster API, nor check names in the cluster's configuration: admin.conf has expired"}, warnings)
+	require.Empty(t, warnings, "the run is there to renew it")
 }
 
 // TestPreflightNamesRenewals checks real files: enabled timers and crontabs that renew

@@ -27,12 +27,10 @@ func (a *RenewCerts) chooseConfig(ctx context.Context, p engine.Probe, facts hos
 	if err != nil {
 		return nil, err
 	}
-	problem := a.adminConfProblem(facts)
-	if problem == "" {
+	if a.kubeadmCanUseAdminConf(facts) {
 		return nil, nil
 	}
 	a.fellBack = true
-	a.warnings = append(a.warnings, display.Message("admin.conf is %s, so the cluster's configuration cannot be read; %s", problem, fromDisk))
 	return config, nil
 }
 
@@ -50,17 +48,14 @@ func (a *RenewCerts) givenConfig(ctx context.Context, p engine.Probe) ([]byte, e
 	return files[0].Data, nil
 }
 
-// adminConfProblem says why kubeadm cannot use its copy of admin.conf, or returns "".
-func (a *RenewCerts) adminConfProblem(facts hostFacts) string {
+// kubeadmCanUseAdminConf reports whether kubeadm can read the cluster's configuration with its copy of admin.conf.
+func (a *RenewCerts) kubeadmCanUseAdminConf(facts hostFacts) bool {
 	admin := kube.Find(kube.Inventory(facts.layout, nil), catalog.AdminConf)
 	if state := admin.State(facts.now, 0); state != kube.OK && state != kube.Due {
-		return string(state)
+		return false
 	}
 	getsStandIn := func(t target) bool { return t.Name == admin.Name && t.expected().NeedsStandIn(facts.layout) }
-	if !issue.KubeadmReads(facts.layout, admin.Path) || slices.ContainsFunc(a.targets, getsStandIn) {
-		return "not as kubeadm wrote it"
-	}
-	return ""
+	return issue.KubeadmReads(facts.layout, admin.Path) && !slices.ContainsFunc(a.targets, getsStandIn)
 }
 
 // fromDisk ends the warning that kubeadm cannot read the cluster's configuration.

@@ -2,7 +2,6 @@ package renew
 
 import (
 	"errors"
-	"strings"
 	"testing"
 
 	"certbook/actions/internal/hostio/issue"
@@ -39,17 +38,17 @@ func TestUnreadableConfiguration(t *testing.T) {
 
 func TestConfigurationIsGeneratedIfKubeadmCannotUseAdminConf(t *testing.T) {
 	for name, c := range map[string]struct {
-		set     func(*fakeMaster)
-		targets []target
-		warning string
+		set      func(*fakeMaster)
+		targets  []target
+		fellBack bool
 	}{
 		"a good one":               {set: func(*fakeMaster) {}},
 		"one in its last second":   {set: func(m *fakeMaster) { m.putKubeconfig(admin, m.issue("kubernetes-admin", 0)) }},
 		"another file is repaired": {set: func(*fakeMaster) {}, targets: []target{{Found: unreadable(serverRole), damage: "unreadable"}}},
-		"an expired one":           {set: func(m *fakeMaster) { m.putKubeconfig(admin, m.issue("kubernetes-admin", -1)) }, warning: "admin.conf is expired"},
-		"a missing one":            {set: func(m *fakeMaster) { m.Delete(admin) }, warning: "admin.conf is missing"},
-		"one without its key":      {set: func(m *fakeMaster) { m.editAdminConf(" *client-key-data.*\n", "") }, warning: "not as kubeadm wrote it"},
-		"one that gets a stand-in": {set: func(*fakeMaster) {}, targets: []target{{Found: missing(adminRole), damage: "any"}}, warning: "not as kubeadm wrote it"},
+		"an expired one":           {set: func(m *fakeMaster) { m.putKubeconfig(admin, m.issue("kubernetes-admin", -1)) }, fellBack: true},
+		"a missing one":            {set: func(m *fakeMaster) { m.Delete(admin) }, fellBack: true},
+		"one without its key":      {set: func(m *fakeMaster) { m.editAdminConf(" *client-key-data.*\n", "") }, fellBack: true},
+		"one that gets a stand-in": {set: func(*fakeMaster) {}, targets: []target{{Found: missing(adminRole), damage: "any"}}, fellBack: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newFakeMaster(t)
@@ -57,9 +56,9 @@ func TestConfigurationIsGeneratedIfKubeadmCannotUseAdminConf(t *testing.T) {
 			step := &RenewCerts{targets: c.targets}
 			config, err := step.chooseConfig(t.Context(), m, m.facts())
 			require.NoError(t, err)
-			require.Equal(t, c.warning != "", config != nil)
-			require.Equal(t, c.warning != "", step.fellBack)
-			require.Contains(t, strings.Join(step.warnings, "\n"), c.warning)
+			require.Equal(t, c.fellBack, config != nil)
+			require.Equal(t, c.fellBack, step.fellBack)
+			require.Empty(t, step.warnings, "the run makes a new admin.conf, so nobody has to act")
 		})
 	}
 }

@@ -203,6 +203,9 @@ func (a *GenKubeconfig) planNewCertificate(
 	if old.client.Leaf() != nil {
 		change.Why = old.client.State(now, a.Before.Std()).Why(a.Before.Std())
 	}
+	if a.rotates() {
+		change.Also = []string{layout.Kubelet.ClientPEM}
+	}
 	change.Warnings, a.warnings = cluster.warnings, cluster.warnings
 	return engine.Result{Changes: []engine.Change{change}, Warnings: a.warnings}, nil
 }

@@ -20,6 +20,13 @@ import (
 
 // This file designs a certificate without an old one, from the sources in sources.go.
 
+// defaultsWarning stands for all guesses that are Kubernetes' defaults, and that no source contradicts. It names no
+// file, so that a run has it once.
+func defaultsWarning() string {
+	return display.Message("lost files get Kubernetes' default subjects and names, and the cluster's usual server; " +
+		"the old ones may have had others, so repeat any change that you had made to them")
+}
+
 // predecessor is the best account of a lost certificate. Its Chain is nil if there is none.
 type predecessor struct {
 	kube.Found
@@ -132,8 +139,12 @@ func (t *target) chooseNames(ctx context.Context, facts hostFacts, earlier prede
 	names := sans.Of(t.sansChange.Apply(t.want))
 	text := display.Message("%s gets the subject %q and the names %s; the lost one may have had others",
 		t.Path, t.want.Subject.String(), strings.Join(names, ", "))
+	usual, _ := facts.layout.Usual(t.Name, facts.version, nil)
+	isUsual := len(without(names, sans.Of(usual))) == 0 && t.want.Subject.String() == usual.Subject.String()
 	if doubtful := without(slices.Concat(likely, without(sans.Of(earlier.older), likely)), names); len(doubtful) > 0 {
 		text = display.Message("%s, such as %s", text, strings.Join(doubtful, ", "))
+	} else if isUsual && t.Name != sans.Certificate { // Many sites give the API server more names, but few do that for etcd.
+		return defaultsWarning()
 	}
 	if facts.layout.EtcdOnly { // The playbook for such a host cannot add names.
 		return text
@@ -197,6 +208,9 @@ func (t *target) chooseSubject(usual pkix.Name, earlier predecessor, others []co
 	}
 	if catalog.Named(t.Name).IsServer() { // The warning about its names has the subject too.
 		return nil
+	}
+	if chosen == usual.String() {
+		return []string{defaultsWarning()}
 	}
 	return []string{display.Message("%s gets the subject %q; the lost one may have had another", t.Path, chosen)}
 }

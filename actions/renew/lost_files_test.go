@@ -193,7 +193,9 @@ func TestRightsAreNeverGuessedUpward(t *testing.T) {
 		}
 		require.Equal(t, subjects[want].String(), successor.want.Subject.String(), i)
 		require.Len(t, warnings, 1, i)
-		require.Equal(t, want == earlier && want == other, strings.HasSuffix(warnings[0], "may have had another"), i)
+		isUndisputed := want == earlier && want == other
+		require.Equal(t, isUndisputed && want == usual, warnings[0] == defaultsWarning(), i)
+		require.Equal(t, isUndisputed && want != usual, strings.HasSuffix(warnings[0], "may have had another"), i)
 	}
 }
 
@@ -244,7 +246,7 @@ func TestLostAdminConfGetsItsLoadBalancerBack(t *testing.T) {
 			want = "https://" + ownAddress + ":6443"
 		}
 		require.Equal(t, want, chosen.server, source)
-		require.Contains(t, strings.Join(chosen.warnings, ""), "gets the server "+want, source)
+		require.Equal(t, []string{defaultsWarning()}, chosen.warnings, source)
 	}
 }
 

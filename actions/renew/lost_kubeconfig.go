@@ -82,8 +82,13 @@ func (facts hostFacts) findCluster(ctx context.Context, file string, ca []*x509.
 	// The components of a master all use one server, so their other files are as good as the record. People edit their
 	// kubeconfigs between two runs, so the record of such a file may be out of date.
 	hasGoodSource := recorded.server != "" && usersOf(file) != people || usersOf(file) == components && len(servers) > 0
-	isCertain := hasGoodSource && !slices.ContainsFunc(clues, chosen.differsFrom)
-	if own.server == "" && !isCertain {
+	isContradicted := slices.ContainsFunc(clues, chosen.differsFrom)
+	hasNoDefault := facts.layout.Worker && len(servers) == 0 // A worker gets its server from whoever joins it.
+	switch {
+	case own.server != "", hasGoodSource && !isContradicted:
+	case !isContradicted && !hasNoDefault:
+		chosen.warnings = []string{defaultsWarning()}
+	default:
 		change := engine.Command{Argv: []string{"kubectl", "--kubeconfig", file, "config", "set-cluster", "kubernetes", "--server", "URL"}}
 		chosen.warnings = []string{display.Message("%s gets the server %s and trusts %s; the lost one may have had others; to change the server: %s",
 			file, chosen.server, namesOfCAs(chosen.cas), change.Line())}

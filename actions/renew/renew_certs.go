@@ -103,7 +103,7 @@ refuses its usages, key, signature or subject; it gets kubeadm's. It keeps its n
 lost one, that of another master, or one made for another purpose is made like the
 one that is still served, or that Certbook has last installed or seen. Otherwise it
 follows the host's files, the cluster's configuration, and what all other masters
-have in common. Each guess is a warning, and so is a change of the issuer. What kubeadm does not keep of a certificate made with another
+have in common. Each guess is a warning, and so is a change of the issuer. Kubernetes' defaults share one warning. What kubeadm does not keep of a certificate made with another
 tool (country, unit, URIs, more key usages, an odd type of key) is a warning, also in
 a plan.
 
@@ -211,7 +211,7 @@ func (a *RenewCerts) plannedChange(t target, now time.Time) engine.Change {
 	if a.certbookSigns() {
 		takes = signingTakes
 	}
-	change := engine.Change{Subject: t.Name, Path: t.Path, Before: t.Evidence(), To: "renewed", Cost: node.ReplacementCost(t.Found, now, takes)}
+	change := engine.Change{Subject: t.Name, Path: t.Path, Also: issue.KeyFile(t.Found), Before: t.Evidence(), To: "renewed", Cost: node.ReplacementCost(t.Found, now, takes)}
 	change.Warnings, change.Advice = t.warnings, t.namesAdvice
 	if t.damage != "" {
 		change.From = t.damage

@@ -105,7 +105,10 @@ func TestRenewCertsFinds(t *testing.T) {
 			}
 			require.Len(t, res.Changes, 1)
 			got := res.Changes[0]
-			require.Equal(t, engine.Change{Subject: c.renewed, Path: apiserver + ".crt", From: c.from, To: "renewed", Why: c.why, Before: got.Before, Cost: got.Cost}, got)
+			require.Equal(t, engine.Change{
+				Subject: c.renewed, Path: apiserver + ".crt", Also: []string{apiserver + ".key"},
+				From: c.from, To: "renewed", Why: c.why, Before: got.Before, Cost: got.Cost,
+			}, got)
 		})
 	}
 }

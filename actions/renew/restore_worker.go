@@ -105,6 +105,7 @@ func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	}
 	layout.Worker = true // The inventory says so, whatever files the host has.
 	cluster := hostFacts{layout: layout, sources: newSources(ctx, p)}.findCluster(ctx, layout.Kubelet.Kubeconfig, master.ca.Chain)
+	changes[0].Also = []string{layout.Kubelet.Kubeconfig, layout.Kubelet.ClientPEM}
 	changes[0].Warnings, a.warnings = cluster.warnings, cluster.warnings
 	a.conf = GenKubeconfig{
 		Name:              kubelet,

@@ -158,7 +158,7 @@ func (a *RenewCerts) signingWarnings(found []kube.Found, now time.Time) (warning
 			lastClientEnd = end
 		}
 	}
-	if a.Validity != 0 && !lastClientEnd.IsZero() {
+	if a.Validity.Std() > year && !lastClientEnd.IsZero() {
 		warnings = append(warnings, display.Message("client certificates cannot be revoked: "+
 			"whoever gets a copy of one, such as admin.conf, can use it until %s, unless the CA is rotated", date(lastClientEnd)))
 	}

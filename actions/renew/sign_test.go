@@ -136,7 +136,8 @@ func TestWarningsAboutTheValidity(t *testing.T) {
 		"none for a server for a year":  {[]target{server}, 365, 365, nil},
 		"one if the CA ends first":      {[]target{server, server}, 365, 364, []string{cutShort}},
 		"more than a year":              {[]target{server}, 366, 3000, []string{notForKubelets}},
-		"a client":                      {[]target{repaired, client}, 100, 3000, []string{irrevocable}},
+		"a client":                      {[]target{repaired, client}, 366, 3000, []string{irrevocable, notForKubelets}},
+		"a client for less than a year": {[]target{client}, 100, 3000, nil},
 		"a client that keeps its dates": {[]target{repaired}, 100, 50, nil},
 		"a client of the usual length":  {[]target{client}, 0, 3000, nil},
 	} {

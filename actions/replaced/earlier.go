@@ -74,6 +74,6 @@ func restoreEarlier(ctx context.Context, h engine.Host, earlier engine.Attempt, 
 	if err := allowed(files); err != nil {
 		return err
 	}
-	stash := &Stash{Dir: earlier.Workspace.Replaced() + ".undone", User: user, Undoes: true}
+	stash := &Stash{Dir: earlier.Workspace.Replaced() + ".undone", User: user}
 	return errors.Join(restore(ctx, h, files, stash), NotRestored(slices.Sorted(maps.Keys(keep))))
 }

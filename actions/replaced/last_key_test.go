@@ -27,10 +27,9 @@ func TestPruningKeepsTheLastKey(t *testing.T) {
 	m1.Put(last, c.Etcd.KeyPEM(t))
 	m1.Put(revoked, dropped.KeyPEM(t))
 
-	next := Stash{Dir: run(KeepReplaced+1) + "/step"}
-	require.NoError(t, next.Prepare(t.Context(), m1))
-	require.FileExists(t, m1.At(last))
-	require.NoDirExists(t, m1.At(run(1)))
+	_, old, err := OldRuns(t.Context(), m1, run(KeepReplaced+1), KeepReplaced, KeepFor)
+	require.NoError(t, err)
+	require.Equal(t, []string{run(1)}, old)
 
 	res := nodetest.RunStep(t, &PruneKept{Dirs: []string{engine.ReplacedDir}, Keep: 2}, m1)
 	require.FileExists(t, m1.At(last))

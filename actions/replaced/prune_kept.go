@@ -21,10 +21,6 @@ const Marker = ".certbook-backup"
 // RevokedKey is what summaries call a file with a key that a rotation has dropped.
 const RevokedKey = "revoked key"
 
-// KeepFor is how long old files are kept on a host. They contain private keys, whose
-// certificates have usually expired by then.
-const KeepFor = 90 * 24 * time.Hour
-
 // PruneKept removes backups and replaced files from a host.
 type PruneKept struct {
 	Dirs    []string        `yaml:"dirs" default:"[/var/backups/certbook, /var/lib/certbook/replaced]" doc:"directories that have one subdirectory per run"`
@@ -40,7 +36,7 @@ func PruneKeptSpec() engine.Spec {
 		Object:  "old backup",
 		Scope:   engine.ScopeAnyHost,
 		Summary: "remove old backups and replaced files, which contain private keys",
-		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules as this action. Use this action on hosts where runs no longer change anything. A run whose files are removed can no longer be rolled back. Only directories that Certbook created are removed.
+		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules as this action, with the variables keep_backups and keep_for. Use this action on hosts where runs no longer change anything. A run whose files are removed can no longer be rolled back. Only directories that Certbook created are removed.
 
 Whatever their age, it also removes the keys that a rotation has dropped from these directories. It keeps a directory with the last copy of the key of a trusted CA, and reports it.`,
 		Example: `- id: prune
@@ -91,12 +87,7 @@ func (a *PruneKept) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 func (a *PruneKept) find(ctx context.Context, p engine.Probe) (old []string, lastCopies []credentials.LastCopy, revoked []string, err error) {
 	var markers []string
 	for _, dir := range a.Dirs {
-		args := append(PruneArgs(p, path.Join(dir, "-"), a.Keep, a.KeepFor.Std()), "list")
-		out, err := p.Query(ctx, engine.Script("list old backups in "+dir, pruneKeptScript, args...))
-		if err != nil {
-			return nil, nil, nil, fmt.Errorf("%s: %w", dir, err)
-		}
-		dirs, kept, err := credentials.Prunable(ctx, p, dir, out.Stdout)
+		dirs, kept, err := findOld(ctx, p, path.Join(dir, "-"), a.Keep, a.KeepFor.Std())
 		if err != nil {
 			return nil, nil, nil, err
 		}

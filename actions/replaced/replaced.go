@@ -252,7 +252,7 @@ func Restore(ctx context.Context, h engine.Host, files []File, dir string) (home
 	}
 	homes = map[string]error{}
 	for _, user := range slices.Sorted(maps.Keys(byUser)) { // "" is the first
-		stash := &Stash{Dir: dir, User: user, Undoes: true}
+		stash := &Stash{Dir: dir, User: user}
 		if user == "" {
 			err = restore(ctx, h, byUser[user], stash)
 			continue

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/actions/internal/hostio/credentials"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -20,7 +19,7 @@ import (
 type Stash struct {
 	Dir    string
 	User   string   // the files are in this user's home directory, and are replaced with their rights; "" is root
-	Undoes bool     // undoes another run, whose saved files must not be pruned now
+	Undoes bool     // has no effect: a rollback removes no old runs
 	paths  []string // in the order of replacement
 	New    []string // files that did not exist before
 	was    map[string]engine.File
@@ -117,22 +116,12 @@ func (s *Stash) note(ctx context.Context, h engine.Host, files ...string) error 
 	return nil
 }
 
-// KeepReplaced is for how many runs replaced files are kept on a host. They contain old
-// private keys.
-const KeepReplaced = 10
-
-// Prepare creates and marks the run's directory, the parent of Dir, and removes those of the
-// oldest runs, unless they have the last copy of a trusted CA's key.
+// Prepare creates and marks the run's directory, the parent of Dir.
 func (s *Stash) Prepare(ctx context.Context, h engine.Host) error {
-	run, keep, most := path.Dir(s.Dir), KeepReplaced, KeepFor
-	if s.Undoes {
-		keep, most = keep+1, 0
-	}
-	old, err := h.Exec(ctx, engine.Script("create it", prepareScript, append(PruneArgs(h, run, keep, most), "list")...))
-	if err != nil {
+	if _, err := h.Exec(ctx, engine.Script("create it", prepareScript, h.Path(path.Dir(s.Dir)))); err != nil {
 		return fmt.Errorf("directory for replaced files: %w", err)
 	}
-	return credentials.RemoveOldRuns(ctx, h, path.Dir(run), old.Stdout)
+	return nil
 }
 
 // Revert restores the replaced files, all together if possible, and removes new ones. If one

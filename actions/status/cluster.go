@@ -70,6 +70,8 @@ type Run struct {
 	Changed  bool           `json:"changed" doc:"whether it changed anything"`
 
 	Postponed bool `json:"postponed,omitempty" doc:"whether it has left work to a later run"`
+
+	Warnings []string `json:"warnings,omitempty" examples:"[['m1, m2: the key was not replaced']]" doc:"its warnings, each once after its hosts"`
 }
 
 // Of returns what a run or a plan found. in says how it was started.
@@ -101,6 +103,7 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 		return
 	}
 	c.Run = &Run{ID: rep.Run.ID, Playbook: strings.TrimSuffix(filepath.Base(in.Playbook), ".yaml"), Ended: c.Checked, Outcome: rep.Outcome, Postponed: len(c.Postponed) > 0}
+	c.Run.Warnings = report.WarningLines(rep)
 	c.earlier = map[string]time.Time{}
 	for host, steps := range rep.Steps {
 		if n := len(steps); n > 0 && steps[n-1].Started.Before(rep.Run.Started) {

@@ -102,6 +102,9 @@ func (c Cluster) details(ran bool) string {
 	if more := len(list) - most; more > 0 {
 		line("and %s more", display.Count(more, "problem"))
 	}
+	if ran {
+		text.WriteString(warningsText(c.Run.Warnings))
+	}
 	for _, reason := range c.Postponed[:min(len(c.Postponed), most)] {
 		line("not now: %s", display.Short(display.Line(reason), maxLine))
 	}
@@ -111,6 +114,17 @@ func (c Cluster) details(ran bool) string {
 		line("\nto finish the run, on %s: certbook resume %s\nor undo it there: certbook rollback %[2]s", display.Line(c.Machine), c.Run.ID)
 	}
 	return strings.TrimSpace(text.String())
+}
+
+// warningsText returns the lines about the warnings of a run.
+func warningsText(warnings []string) (text string) {
+	for _, warning := range warnings[:min(len(warnings), most)] {
+		text += "warning: " + display.Short(display.Line(warning), maxLine) + "\n"
+	}
+	if more := len(warnings) - most; more > 0 {
+		text += fmt.Sprintf("and %s more, which 'certbook report' shows\n", display.Count(more, "warning"))
+	}
+	return text
 }
 
 // fix returns how to fix the problem. It is never cut, because it may be a command.

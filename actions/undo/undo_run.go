@@ -112,7 +112,7 @@ func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]replaced.File, er
 			return f.Run == run || a.logged(run)[f.Path] != "" && slices.Contains(a.runs()[:i], f.Run)
 		}
 		if len(a.logged(run)) > 0 && !slices.ContainsFunc(files, kept) {
-			return nil, fmt.Errorf("cannot undo the run: its files in %s have been removed (files are kept for the last %d runs, and for %d days)", path.Join(engine.ReplacedDir, run), replaced.KeepReplaced, int(replaced.KeepFor.Hours()/24))
+			return nil, fmt.Errorf("cannot undo the run: its files in %s have been removed (keep_for and keep_backups say how long they are kept)", path.Join(engine.ReplacedDir, run))
 		}
 	}
 	return files, nil

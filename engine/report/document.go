@@ -24,6 +24,8 @@ type Document struct {
 
 	LeftOut []Host `json:"left_out,omitempty" doc:"the masters that the run has not worked on, without steps; due is missing if it has not read them"`
 
+	Warnings []string `json:"warnings,omitempty" examples:"[['m1, m2: the key was not replaced']]" doc:"the warnings that stand at the end, each once after its hosts"`
+
 	Version   string            `json:"version,omitempty" doc:"in a saved plan: the version of Certbook that made it"`
 	Documents map[string]string `json:"documents,omitempty" examples:"[{renew.yaml: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855}]" doc:"in a saved plan: name and SHA-256 of each document"`
 	Set       map[string]string `json:"set,omitempty" examples:"[{force: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855}]" doc:"in a saved plan: name and salted hash of each value of --set, without what looks like a secret"`
@@ -40,6 +42,8 @@ type Host struct {
 	Findings []engine.Finding `json:"findings,omitempty" doc:"problems on the host that the run does not fix"`
 	Steps    []Step           `json:"steps" doc:"the steps, in the order in which they ran"`
 
+	Directories []string `json:"directories,omitempty" examples:"[[/etc/kubernetes, /var/lib/certbook]]" doc:"in a plan: where files would change, including all below"`
+
 	Unchecked []string `json:"unchecked_masters,omitempty" examples:"[[m2, m3]]" doc:"other masters of its cluster, whose files were not checked"`
 }
 
@@ -55,6 +59,8 @@ type Step struct {
 	Warnings []string        `json:"warnings,omitempty" examples:"[[the clock is 20s behind the controller's]]" doc:"what somebody should know, but does not fail the step"`
 	Outputs  map[string]any  `json:"outputs,omitempty" examples:"[{changed: true, due: 3}]" doc:"outputs of the action, as listed by 'certbook actions ACTION', except possible secrets"`
 	Millis   int64           `json:"ms" doc:"duration in milliseconds"`
+
+	Removed []string `json:"removed,omitempty" examples:"[[/var/backups/certbook/20250102T030405Z-5f2c61]]" doc:"the backups and replaced files of old runs that were removed after the step; in a plan, that would be"`
 
 	Printed string `json:"printed,omitempty" doc:"what the step has shown: the message of print, or an output with log_output"`
 
@@ -77,14 +83,16 @@ func NewDocument(rep *engine.Report, next ...string) Document {
 	if rep.Err != nil {
 		doc.Error = rep.Err.Error()
 	}
+	doc.Warnings = WarningLines(rep)
 	for _, name := range rep.Order {
 		h := Host{Name: name, Outcome: rep.Hosts[name].Outcome, Due: rep.Hosts[name].Due, Findings: rep.Hosts[name].Findings, Steps: []Step{}, Unchecked: rep.Hosts[name].Unchecked}
+		h.Directories = directories(rep, name)
 		if err := rep.Hosts[name].Err; err != nil {
 			h.Error = err.Error()
 		}
 		for _, s := range rep.Steps[name] {
 			h.Steps = append(h.Steps, Step{ID: s.ID, Action: s.Action, On: s.On, Status: s.Status, Reason: s.Reason,
-				Changes: s.Changes, Done: s.Done, Warnings: s.Warnings, Printed: s.Printed,
+				Changes: s.Changes, Done: s.Done, Removed: s.Removed, Warnings: s.Warnings, Printed: s.Printed,
 				Tolerated: s.Tolerated, Postponed: s.Postponed, Outputs: outputs(s), Millis: s.Duration.Milliseconds()})
 		}
 		doc.Hosts = append(doc.Hosts, h)

@@ -33,8 +33,12 @@ func Plan(w io.Writer, rep *engine.Report, s Style) {
 			p.writeRows(w, strings.TrimSuffix(play.Name+": "+s.Text(pace(play)), ": "), rows, s)
 		}
 	}
+	writeDirectories(w, rep, s)
 	writePrinted(w, rep, s)
-	p.writeWarnings(w, s)
+	if warnings := Warnings(rep); len(warnings) > 0 {
+		fmt.Fprintln(w)
+		writeWarnings(w, warnings, s)
+	}
 	if slices.ContainsFunc(rep.Order, func(host string) bool { return len(rep.Hosts[host].Findings) > 0 }) {
 		fmt.Fprintln(w)
 	}
@@ -102,7 +106,7 @@ func readPlan(rep *engine.Report, l display.Language) *planned {
 			if i < 0 {
 				continue
 			}
-			for place, r := range rowsOf(rep.Steps[host][i]) {
+			for place, r := range append(rowsOf(rep.Steps[host][i]), removalOf(rep.Steps[host][i])...) {
 				r.place = place
 				rows = join(rows, r, host)
 			}
@@ -173,6 +177,18 @@ func rowsOf(s *engine.StepReport) []*row {
 		rows[i].subjects = append(rows[i].subjects, c.Subject)
 	}
 	return rows
+}
+
+// oldBackup is what a directory is called that a run removes, whether it has a backup or replaced files.
+const oldBackup = "old backup"
+
+// removalOf returns a row for the directories of old runs that would be removed after a step, if there are any.
+func removalOf(s *engine.StepReport) []*row {
+	if len(s.Removed) == 0 {
+		return nil
+	}
+	why := display.Message("beyond keep_for or keep_backups")
+	return []*row{{step: s, verb: display.Message("remove"), object: oldBackup, subjects: s.Removed, why: why}}
 }
 
 // join adds a host's row to the same row of other hosts. Rows are also the same if they differ

@@ -26,6 +26,7 @@ func planSteps(w io.Writer, rep *engine.Report, s Style) {
 			}
 		}
 	}
+	writeDirectories(w, rep, s)
 	writePrinted(w, rep, s)
 	Findings(w, rep, s)
 	switch {
@@ -64,6 +65,9 @@ func planStep(w io.Writer, step *engine.StepReport, s Style) {
 		fmt.Fprintf(w, "  %-22s %s\n", step.ID, s.reason("would fail:", step))
 	default:
 		fmt.Fprintf(w, "  %-22s nothing to change\n", step.ID)
+	}
+	for _, dir := range step.Removed {
+		fmt.Fprintf(w, "      %s %s: removed\n", s.paint(yellow, "-"), display.Line(dir))
 	}
 	for _, warning := range step.Warnings {
 		text := display.Wrap("warning: "+display.Line(warning), s.Width, 8)

@@ -216,13 +216,9 @@ func unbroken(text string) string { return strings.ReplaceAll(display.Line(text)
 // broken returns a wrapped text with its spaces.
 func broken(text string) string { return strings.ReplaceAll(text, glue, " ") }
 
-// writeWarnings writes each warning once, with the hosts that have it.
-func (p *planned) writeWarnings(w io.Writer, s Style) {
-	list := Warnings(p.rep)
-	if len(list) > 0 {
-		fmt.Fprintf(w, "\n%s\n", s.paint(yellow, s.Say("Warnings:")))
-	}
-	for _, n := range list {
-		fmt.Fprintf(w, "  %s\n", display.Wrap(s.Names(n.Hosts, mostHosts)+": "+display.Line(s.Text(n.What)), s.Width, 2))
+// writeDirectories says where on the hosts a run writes files.
+func writeDirectories(w io.Writer, rep *engine.Report, s Style) {
+	if dirs := directories(rep, rep.Order...); len(dirs) > 0 {
+		fmt.Fprintf(w, "\n%s\n", display.Wrap(display.Line(s.Say("Files change in %s.", strings.Join(dirs, ", "))), s.Width, 2))
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Result writes how a run ended: the outcome first, then what was changed and verified, when
-// the next run is due, and what needs attention. With s.Verbose it first lists every change
+// the next run is due, the warnings, and what needs attention. With s.Verbose it first lists every change
 // by host and step.
 func Result(w io.Writer, rep *engine.Report, s Style) {
 	if s.Verbose {
@@ -43,6 +43,7 @@ func Result(w io.Writer, rep *engine.Report, s Style) {
 		hostOutcomes(w, rep, s)
 	}
 	s.table(w, lines(rep, list, mostLines, s))
+	writeWarnings(w, Warnings(rep), s)
 	Findings(w, rep, s)
 }
 
@@ -245,10 +246,24 @@ func Problems(rep *engine.Report) []Note {
 	return notes(rep, func(host string) []engine.Finding { return rep.Hosts[host].Findings })
 }
 
-// Warnings returns the warnings of all steps, each once. If an action has looked again, only what
-// it has found then counts; an assertion is another question each time.
+// writeWarnings writes each warning once, with the hosts that have it.
+func writeWarnings(w io.Writer, list []Note, s Style) {
+	if len(list) > 0 {
+		fmt.Fprintln(w, s.paint(yellow, s.Say("Warnings:")))
+	}
+	for _, n := range list {
+		fmt.Fprintf(w, "  %s\n", display.Wrap(s.Names(n.Hosts, mostNames)+": "+display.Line(s.Text(n.What)), s.Width, 2))
+	}
+}
+
+// Warnings returns the warnings of a run and of all steps, each once. Plans, summaries, reports and messages all take
+// them from here. If an action has looked again, only what it has found then counts; an assertion is another question
+// each time.
 func Warnings(rep *engine.Report) []Note {
 	return notes(rep, func(host string) (list []engine.Finding) {
+		for _, text := range rep.Warnings {
+			list = append(list, engine.Finding{What: text})
+		}
 		for i, step := range rep.Steps[host] {
 			again := func(later *engine.StepReport) bool {
 				return later.Action == step.Action && later.Outputs != nil && later.Effect == engine.Reads && later.Status == engine.StatusOK && !later.Discarded
@@ -262,6 +277,14 @@ func Warnings(rep *engine.Report) []Note {
 		}
 		return list
 	})
+}
+
+// WarningLines returns [Warnings] as texts that begin with their hosts.
+func WarningLines(rep *engine.Report) (lines []string) {
+	for _, n := range Warnings(rep) {
+		lines = append(lines, display.Message("%s: %s", display.Names(n.Hosts, mostNames), n.What))
+	}
+	return lines
 }
 
 func notes(rep *engine.Report, of func(host string) []engine.Finding) (list []Note) {
@@ -289,6 +312,9 @@ func steps(w io.Writer, rep *engine.Report, s Style) {
 		for _, step := range rep.Steps[host] {
 			for _, c := range step.Done {
 				fmt.Fprintf(w, "  %-22s %s\n", step.ID, display.Wrap(Describe(c), s.Width, reasonColumn))
+			}
+			for _, dir := range step.Removed {
+				fmt.Fprintf(w, "  %-22s %s: removed\n", step.ID, display.Line(dir))
 			}
 			if step.Status == engine.StatusFailed {
 				fmt.Fprintf(w, "  %-22s %s\n", step.ID, s.reason("failed:", step))

@@ -29,12 +29,16 @@ type subject struct {
 }
 
 // tallies sums up what is changed and verified at the end of a run, in the order of its steps,
-// and then where the backups are.
+// then which old backups are gone, and where the new ones are.
 func tallies(rep *engine.Report, s Style) []*tally {
 	var list []*tally
 	backups := &tally{label: s.Say("backup")}
+	removed := &tally{label: s.past("remove"), object: oldBackup}
 	for _, host := range rep.Order {
 		for _, step := range rep.Steps[host] {
+			for _, dir := range step.Removed { // A rollback of the step does not bring them back.
+				removed.add(host, engine.Change{Subject: dir})
+			}
 			changed := step.Status == engine.StatusChanged && changesHost(step)
 			if !changed && (step.Status != engine.StatusOK || changesHost(step) || step.Discarded) {
 				continue
@@ -62,7 +66,7 @@ func tallies(rep *engine.Report, s Style) []*tally {
 			}
 		}
 	}
-	return append(list, backups)
+	return append(list, removed, backups)
 }
 
 func (t *tally) add(host string, c engine.Change) {

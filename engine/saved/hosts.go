@@ -28,6 +28,9 @@ func (p *Plan) byHost() map[string]map[fact]string {
 			if s.Status == engine.StatusPending {
 				facts[fact{step: s.ID}] = ""
 			}
+			for _, dir := range s.Removed {
+				facts[fact{s.ID, dir}] = "removed"
+			}
 			for _, c := range s.Changes {
 				facts[fact{s.ID, general(c.Subject)}] = strings.Join([]string{general(c.To), c.Before["serial"], c.Before["sha256"], c.After["sha256"],
 					c.Before["modified"], c.After["modified"], c.After["without_secrets"]}, "\n")

@@ -58,7 +58,7 @@ func (j *Job) compile(id string, m mode) (*engine.Plan, error) {
 			j.cluster.noticeOnce(display.Line(note.Line()))
 		}
 	}
-	j.warn(warnings...)
+	j.warnOfDocuments(m, warnings...)
 	return j.continued(plan)
 }
 
@@ -101,5 +101,13 @@ func (j *Job) warnOfUnused(plan *engine.Plan) {
 func (j *Job) warn(warnings ...string) {
 	for _, text := range warnings {
 		j.cluster.noticeOnce("warning: " + display.Line(text))
+	}
+}
+
+// warnOfDocuments prints warnings now, and keeps them for the summary and the message of a run.
+func (j *Job) warnOfDocuments(m mode, warnings ...string) {
+	j.warn(warnings...)
+	if m.warnings != nil {
+		*m.warnings = append(*m.warnings, warnings...)
 	}
 }

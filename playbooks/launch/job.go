@@ -43,6 +43,8 @@ type mode struct {
 	onlyHost  string                  // takes the place of --limit, unless it is ""
 	displaces map[string][]string     // the hosts, by run, whose abandoned locks --break-lock takes over; nil keeps those of the resumed run
 
+	warnings *[]string // collects the warnings about the documents, for the end of a run; may be nil
+
 	beyondLimit func() *engine.Report // waits for the check of the masters that --limit leaves out; may be nil
 	mayBeOff    []string              // hosts that are not worth a long wait, besides those that --limit excludes by name
 }

@@ -41,9 +41,9 @@ func (j *Job) withoutMisfits(docs *documents.Loaded, m mode) *documents.Loaded {
 		return fitting
 	}
 	for _, misfit := range misfits {
-		j.warn(misfit.Warning())
+		j.warnOfDocuments(m, misfit.Warning())
 		if misfit.IsCleanup {
-			j.warn(display.Message("the clean-up in the step %s will not happen; if another step drains a node or stops something, you must undo that by hand",
+			j.warnOfDocuments(m, display.Message("the clean-up in the step %s will not happen; if another step drains a node or stops something, you must undo that by hand",
 				misfit.Step))
 		}
 	}

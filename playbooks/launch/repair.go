@@ -53,7 +53,7 @@ var ErrDeclined = display.Errorf("cancelled")
 // needs a person. It takes only steps that it has shown, and to which [Options.Prompter] or [Options.Yes] has agreed.
 // Every ending goes to [Options.Notify] and [Options.Metrics]. The result is never nil.
 func (c *Cluster) Repair(ctx context.Context, ctl RepairControl) (*Repaired, error) {
-	r := &repair{RepairControl: ctl, Repaired: &Repaired{}}
+	r := &repair{RepairControl: ctl, Repaired: &Repaired{}, guessIn: map[string]string{}}
 	if r.Show == nil {
 		r.Show = func(*Result) error { return nil }
 	}
@@ -86,6 +86,8 @@ type repair struct {
 	site    *Job // It is a renewal with the user's inventory, limit, overlays and variables. Each run takes them from here.
 	checker *Job // It has made the last check.
 	agreed  agreement
+
+	guessIn map[string]string // by a warning in the cost of a step: the text that the run gives it
 
 	hasFailedRun bool // That run has reported the ending.
 }
@@ -205,7 +207,7 @@ func wasPostponed(rep *engine.Report) bool {
 
 // take starts a step. If that does not succeed, the repair has its outcome.
 func (r *repair) take(ctx context.Context, next proposal) error {
-	work := Work(next.job.Run)
+	work := r.announcingGuesses(next.job.Run)
 	if next.Advice.Verb == advice.VerbKubeconfig {
 		work = func(ctx context.Context, _ Control) (*Result, error) { return r.updateKubeconfig(ctx, next.Advice) }
 	}
@@ -217,7 +219,6 @@ func (r *repair) take(ctx context.Context, next proposal) error {
 		return err
 	}
 	r.Steps = append(r.Steps, TakenStep{next.Step, result})
-	r.warnAboutNewFiles(result.Report)
 	if result.Outcome.OK() {
 		r.warnOfFindings(result.Report)
 	} else {

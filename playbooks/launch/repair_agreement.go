@@ -10,7 +10,6 @@ import (
 
 	"certbook/actions"
 	"certbook/engine"
-	"certbook/engine/report"
 	"certbook/schema/advice"
 	"certbook/schema/display"
 )
@@ -57,8 +56,8 @@ func (r *repair) agree(ctx context.Context) (next proposal, isAgreed bool, err e
 	if next, err = r.propose(ctx, route[0]); err != nil {
 		return next, false, err
 	}
-	// If the API is down and nobody is asked, a plan would only make the outage longer.
-	isInHurry := yes && !r.DryRun && next.Cost.API == advice.OutageOngoing
+	// If the API is down and nobody is asked, a plan would only make the outage longer, unless it has guesses to show.
+	isInHurry := yes && !r.DryRun && next.Cost.API == advice.OutageOngoing && !hasDamagedFiles(r.Check.Report)
 	if !isInHurry && !r.agreed.covers(next) {
 		if next.Cost, err = r.plannedCost(ctx, next); err != nil {
 			return next, false, err
@@ -212,40 +211,6 @@ func (r *repair) plannedCost(ctx context.Context, p proposal) (advice.Cost, erro
 	}
 	cost := withRestarts(p.Cost, restarts)
 	cost.Hosts, cost.Planned = slices.Compact(hosts), true
-	cost.Warnings = r.fileWarnings(plan.Report, engine.StatusPlanned)
+	cost.Warnings = r.fileWarnings(plan.Report)
 	return cost, nil
-}
-
-// fileWarnings returns the warnings about the files of the steps with a status, each once and with its hosts. They say
-// how a new file may differ from the old one, as in its names, and no later check can tell that.
-func (r *repair) fileWarnings(rep *engine.Report, status engine.Status) (list []string) {
-	var aboutFiles []string
-	advised := map[string]advice.Advice{} // by the text of its warning
-	for _, step := range slices.Concat(slices.Collect(maps.Values(rep.Steps))...) {
-		for _, change := range step.Changes {
-			if step.Status == status {
-				aboutFiles = append(aboutFiles, change.Warnings...)
-				advised[change.Advice.String()] = change.Advice
-			}
-		}
-	}
-	for _, warning := range report.Warnings(rep) {
-		text := warning.What
-		if fix, exists := advised[text]; exists {
-			fix.Limit = strings.Join(warning.Hosts, ",")
-			text = r.site.Scope().Complete(fix).String()
-		}
-		if slices.Contains(aboutFiles, warning.What) {
-			list = append(list, display.Message("%s: %s", display.Names(warning.Hosts, 8), text))
-		}
-	}
-	return list
-}
-
-// warnAboutNewFiles gives those warnings about the files of a run that were not shown with its step.
-func (r *repair) warnAboutNewFiles(run *engine.Report) {
-	wasShown := func(warning string) bool {
-		return slices.ContainsFunc(r.agreed, func(p proposal) bool { return slices.Contains(p.Cost.Warnings, warning) })
-	}
-	r.site.warn(slices.DeleteFunc(r.fileWarnings(run, engine.StatusChanged), wasShown)...)
 }

@@ -61,6 +61,7 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	m.warnings = new([]string)
 	plan, err := j.compile(ctl.ID, m)
 	if err != nil {
 		return nil, err
@@ -76,6 +77,7 @@ func (j *Job) run(ctx context.Context, m mode, ctl Control) (*Result, error) {
 		return writeErr
 	})
 	runner.Earlier = earlierAttempts
+	runner.Warnings = *m.warnings
 	r := j.execute(ctx, runner, plan, missed, m, ctl)
 
 	r.Log = j.cluster.runs().Log(plan.Run.ID)

@@ -13,6 +13,7 @@ steps:
       leave_out: [tmp, "**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]
       dest: ${vars.backup_root}
       keep: ${vars.keep_backups}
+      keep_for: ${vars.keep_for}
 
   # The certificates directory needs its own copy if it is somewhere else (certificatesDir).
   - id: backup_pki
@@ -23,3 +24,4 @@ steps:
       leave_out: ["**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]
       dest: ${vars.backup_root}
       keep: ${vars.keep_backups}
+      keep_for: ${vars.keep_for}

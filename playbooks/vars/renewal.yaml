@@ -10,7 +10,6 @@ vars:
   signer: {default: kubeadm, about: "Who signs: kubeadm, or certbook, which needs only openssl on the masters."}
   add_sans: {default: [], about: Names and addresses to add to the API server's certificate.}
   remove_sans: {default: [], about: "Names and addresses to remove from it, unless they are in use."}
-  keep_backups: {default: 10, about: How many backups to keep on each master.}
 
   # etcd loads a renewed certificate at the next handshake. kube-apiserver (1.26.2
   # and later) serves it within a second, and uses its new client certificate for

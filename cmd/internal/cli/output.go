@@ -46,6 +46,8 @@ type takenStep struct {
 	Run     string         `json:"run,omitempty" doc:"ID of its run"`
 	Outcome launch.Outcome `json:"outcome" enum:"not-due|changed|waiting|postponed|busy|offline|failed|manual|interrupted" doc:"how it has ended"`
 	Log     string         `json:"log,omitempty" doc:"path of its audit log"`
+
+	Warnings []string `json:"warnings,omitempty" examples:"[['m1, m2: the key was not replaced']]" doc:"the warnings of its run, each once after its hosts"`
 }
 
 type runsDocument struct {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"certbook/actions/certs/overview"
+	"certbook/engine/report"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
@@ -86,7 +87,8 @@ func newRepairDocument(repaired *launch.Repaired, exit error) repairDocument {
 		doc.Error = display.Text(exit.Error())
 	}
 	for _, s := range repaired.Steps {
-		doc.Steps = append(doc.Steps, takenStep{Step: s.Step, Run: s.Result.Report.Run.ID, Outcome: s.Result.Outcome, Log: s.Result.Log})
+		run := s.Result.Report
+		doc.Steps = append(doc.Steps, takenStep{Step: s.Step, Run: run.Run.ID, Outcome: s.Result.Outcome, Log: s.Result.Log, Warnings: report.WarningLines(run)})
 	}
 	return doc
 }

@@ -21,7 +21,7 @@ import (
 )
 
 // repairPrinter prints what is wrong, the route, the result of each run, and how the cluster is at the end. The steps
-// of the runs are in the audit logs, and so are most of their warnings, which only say that the cluster was down.
+// of the runs are in the audit logs.
 type repairPrinter struct {
 	job                      // It is the job that the repair has started last.
 	command overview.Command // It returns a command line with the user's flags.
@@ -97,7 +97,7 @@ func (p *repairPrinter) afterStep(ctx context.Context, step advice.Step, rep res
 	case step.Advice.Verb == advice.VerbKubeconfig:
 		p.sayUpdated(step.Advice, rep.Result)
 		return nil
-	case rep.Outcome == launch.Interrupted, onlyWaits(rep.Result):
+	case rep.Outcome == launch.Interrupted && len(report.Warnings(rep.Report)) == 0, onlyWaits(rep.Result):
 		return nil
 	}
 	report.Result(p.prompts.std.out, withoutFindings(rep.Report), p.style())

@@ -101,6 +101,9 @@ func (o *Output) Start(opt Options) {
 		if e.Kind == engine.HostLocked || e.Kind == engine.HostUnreachable && !e.Tolerated {
 			return // it is the error with which the run ends
 		}
+		if e.Kind == engine.RunStarted {
+			e.Warnings = nil // They were printed when the documents were read.
+		}
 		plain.Emit(o.withoutKnown(e))
 	}
 	switch {

@@ -11,5 +11,6 @@ description: settings of this site
 vars:
   renew_before: 30d           # a certificate is due if it expires within this time
   # keep_backups: 10          # backups to keep on each master
+  # keep_for: 90d             # and how long, at most
   # kubeconfig_users: [ops]   # users whose ~/.kube/config gets the renewed admin certificate
   # restart_grace: 5s         # how long a container may take to stop

@@ -105,22 +105,8 @@ func caWithKeyNamed(own pki.Credentials, file string) (ca pki.Pair, ok bool) {
 	return pki.Pair{}, false
 }
 
-// RemoveOldRuns removes the directories of runs that a script of package replaced has listed, except those
-// with the last copy of a trusted CA's key. list has their names below parent, each followed by a NUL.
-func RemoveOldRuns(ctx context.Context, h engine.Host, parent string, list []byte) error {
-	dirs, _, err := Prunable(ctx, h, parent, list)
-	if err != nil || len(dirs) == 0 {
-		return err
-	}
-	argv := []string{"rm", "-rf", "--"}
-	for _, dir := range dirs {
-		argv = append(argv, h.Path(dir))
-	}
-	_, err = h.Exec(ctx, engine.Command{Argv: argv})
-	return err
-}
-
-// Prunable returns the directories that RemoveOldRuns would remove, and the keys for which it keeps others.
+// Prunable returns the directories of runs that a script of package replaced has listed, and apart from them the last
+// copies of trusted CAs' keys, whose directories must stay. list has their names below parent, each followed by a NUL.
 func Prunable(ctx context.Context, p engine.Probe, parent string, list []byte) (dirs []string, kept []LastCopy, err error) {
 	for name := range strings.SplitSeq(string(list), "\x00") {
 		if isPlainName(name) {

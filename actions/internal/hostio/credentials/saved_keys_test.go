@@ -39,13 +39,9 @@ func TestLastCopyIsNotPruned(t *testing.T) {
 	m1.Delete(dir + "etcd/ca.crt")
 	assert.Equal(t, leaves, prunable(m1), "m2 trusts the CA")
 
-	require.NoError(t, RemoveOldRuns(t.Context(), m1, "/old", list))
-	assert.NoDirExists(t, m1.At("/old/two"))
-	assert.DirExists(t, m1.At("/old/one"))
-	assert.FileExists(t, m1.At("/old/young/file"))
-
 	m2.Host = unreadable{m2.Host}
-	require.ErrorContains(t, RemoveOldRuns(t.Context(), m1, "/old", []byte("one\x00")), "old files in /old: cannot read what m2 trusts")
+	_, _, err := Prunable(t.Context(), m1, "/old", []byte("one\x00"))
+	require.ErrorContains(t, err, "old files in /old: cannot read what m2 trusts")
 }
 
 func TestRevokedKeys(t *testing.T) {
@@ -84,6 +80,7 @@ func TestSavedKeysReportEveryFailure(t *testing.T) {
 		if _, err := RevokedKeys(t.Context(), failing(m1), []string{"/old/a"}); err != nil {
 			return err
 		}
-		return RemoveOldRuns(t.Context(), failing(m1), "/old", []byte("a\x00"))
+		_, _, err := Prunable(t.Context(), failing(m1), "/old", []byte("a\x00"))
+		return err
 	})
 }

@@ -244,3 +244,9 @@ func (r Request) baseline() *x509.Certificate {
 	}
 	return &baseline
 }
+
+// KeyFile returns the file with the private key of a certificate, for [engine.Change.Also]. It returns none if the
+// certificate's own file has the key.
+func KeyFile(f kube.Found) []string {
+	return slices.DeleteFunc([]string{f.KeyPath}, func(file string) bool { return file == "" || file == f.Path })
+}

@@ -94,7 +94,7 @@ func (f *Files) Rollback(ctx context.Context, h engine.Host, files []replaced.Fi
 	if err := CheckRollback(ctx, h, files); err != nil {
 		return nil, err
 	}
-	stash := replaced.Stash{Dir: f.Dir, Undoes: true}
+	stash := replaced.Stash{Dir: f.Dir}
 	if err := stash.Prepare(ctx, h); err != nil {
 		return nil, err
 	}

@@ -107,7 +107,7 @@ func (a *renewEtcd) changes(s store) (list []engine.Change, err error) {
 		return nil, err
 	}
 	change := func(f kube.Found, why string, end time.Time) {
-		list = append(list, engine.Change{Subject: f.Name, Path: f.Path, From: f.Expiry(), To: display.Message("expires %s", end.UTC().Format(time.DateOnly)),
+		list = append(list, engine.Change{Subject: f.Name, Path: f.Path, Also: issue.KeyFile(f), From: f.Expiry(), To: display.Message("expires %s", end.UTC().Format(time.DateOnly)),
 			Why: why, Before: f.Evidence(), Cost: node.KeepsAPI(takes)})
 	}
 	end, signs := agreed.NotAfter, a.ends(agreed, s.now)

@@ -146,7 +146,8 @@ const takes = 400 * time.Millisecond
 func (w work) changes() (list []engine.Change) {
 	for _, c := range w.due {
 		list = append(list, engine.Change{
-			Subject: c.Name, Path: c.Path, From: c.Expiry(), To: "renewed", Why: w.policy.why(c), Before: c.Evidence(), Cost: node.KeepsAPI(takes),
+			Subject: c.Name, Path: c.Path, Also: issue.KeyFile(c.Found),
+			From: c.Expiry(), To: "renewed", Why: w.policy.why(c), Before: c.Evidence(), Cost: node.KeepsAPI(takes),
 		})
 	}
 	for _, c := range w.copies {

@@ -230,7 +230,7 @@ func (a *reissueCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	res := engine.Result{Outputs: reissue{found.others}, Done: a.issued, Warnings: found.warnings}
 	for _, l := range found.todo {
 		res.Changes = append(res.Changes, engine.Change{
-			Subject: l.Name, Path: l.Path, From: "signed by the other CA", To: "signed by the CA that remains",
+			Subject: l.Name, Path: l.Path, Also: issue.KeyFile(l.Found), From: "signed by the other CA", To: "signed by the CA that remains",
 			Why: display.Message("stage 2: sign with the key that remains"), Before: l.Evidence(), Cost: node.KeepsAPI(keyTakes),
 		})
 	}

@@ -1,0 +1,69 @@
+package launch
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"certbook/engine"
+	"certbook/engine/report"
+	"certbook/schema/advice"
+	"certbook/schema/display"
+)
+
+// This file shows what a repair guesses, before it writes the file.
+
+// hasDamagedFiles reports whether a check has found a certificate that cannot serve as the model for its successor.
+func hasDamagedFiles(check *engine.Report) bool {
+	return slices.ContainsFunc(report.Problems(check), func(problem report.Note) bool { return problem.Path != "" })
+}
+
+// fileWarnings returns the warnings about the files that some steps are to write, each once and with its hosts. They
+// say how a new file may differ from the old one, as in its names, and no later check can tell that.
+func (r *repair) fileWarnings(rep *engine.Report) (list []string) {
+	var aboutFiles []string
+	advised := map[string]advice.Advice{} // by the text of its warning
+	for _, step := range slices.Concat(slices.Collect(maps.Values(rep.Steps))...) {
+		for _, change := range step.Changes {
+			aboutFiles = append(aboutFiles, change.Warnings...)
+			advised[change.Advice.String()] = change.Advice
+		}
+	}
+	for _, warning := range report.Warnings(rep) {
+		text := warning.What
+		if fix, exists := advised[text]; exists {
+			fix.Limit = strings.Join(warning.Hosts, ",")
+			text = r.site.Scope().Complete(fix).String()
+		}
+		if slices.Contains(aboutFiles, warning.What) {
+			line := display.Message("%s: %s", display.Names(warning.Hosts, 8), text)
+			list = append(list, line)
+			r.guessIn[line] = warning.What
+		}
+	}
+	return list
+}
+
+// announcingGuesses lets a run print the warnings about a file before it writes that file, unless they were shown with
+// the step of the route. No plan can foresee what follows from the steps before it.
+func (r *repair) announcingGuesses(run Work) Work {
+	var shown []string
+	for _, p := range r.agreed {
+		shown = append(shown, mapped(p.Cost.Warnings, func(line string) string { return r.guessIn[line] })...)
+	}
+	return func(ctx context.Context, ctl Control) (*Result, error) {
+		follow := ctl.Events
+		ctl.Events = func(e engine.Event) {
+			if e.Kind == engine.StepIntent {
+				step := &engine.StepReport{Changes: e.Changes}
+				step.Warnings = slices.DeleteFunc(slices.Clone(e.Warnings), func(text string) bool { return slices.Contains(shown, text) })
+				r.site.warn(r.fileWarnings(&engine.Report{Order: []string{e.Host}, Steps: map[string][]*engine.StepReport{e.Host: {step}}})...)
+			}
+			if follow != nil {
+				follow(e)
+			}
+		}
+		return run(ctx, ctl)
+	}
+}
