@@ -66,13 +66,14 @@ func (h host) showTokens(ctx context.Context, holders []holder) (attempts []conn
 		return h.untriedTokens(display.Message("the API server is not ready"))
 	}
 	responses = responses[1:]
-	acceptedKeys := map[string]bool{}
+	// If the kubelet has a good token for one pod, it renews the others by itself, or is denied them for another reason.
+	kubeletHasGoodToken := false
 	for i, r := range responses {
-		acceptedKeys[keys[i]] = acceptedKeys[keys[i]] || r.status == http.StatusOK
+		kubeletHasGoodToken = kubeletHasGoodToken || holders[i].Kind == connection.Pod && r.status == http.StatusOK
 	}
 	for i, r := range responses {
 		attempt := holders[i].Attempt
-		keyIsPresent := acceptedKeys[keys[i]] || h.masterHasKey(ctx, keys[i])
+		isOfEarlierKey := keys[i] != noToken && !h.masterHasKey(ctx, keys[i])
 		switch {
 		case r.status == 0:
 			attempt.Reply = r.Reply
@@ -80,8 +81,9 @@ func (h host) showTokens(ctx context.Context, holders []holder) (attempts []conn
 			attempt.Answer = holders[i].trust
 		case r.status != http.StatusUnauthorized:
 			attempt.Answer = connection.Accepted
-		case attempt.Kind != connection.NetworkPlugin && (keys[i] == noToken || keyIsPresent):
-			attempt.Reply = connection.Untried(display.Message("the token is refused, but not because of sa.key; its service account may have been deleted"))
+		case attempt.Kind != connection.NetworkPlugin && !isOfEarlierKey, attempt.Kind == connection.Pod && kubeletHasGoodToken:
+			attempt.Reply = connection.Untried(display.Message("the token is refused, although the cluster has its key or accepts other pods of the node; " +
+				"its service account may have been deleted"))
 		default:
 			attempt.Answer = connection.Unauthorized
 		}

@@ -55,10 +55,10 @@ func (s *site) tryTokens() ([]engine.Finding, []trust.Untried) {
 func TestTokens(t *testing.T) {
 	s := newSite(t, "kubernetes.default.svc")
 	other := issue(t, nil, "kubernetes")
-	s.addPod("ok", ofDaemonSet, usualVolume, signed("new", "good"), s.ca)
+	s.addPod("ok", ofDaemonSet, "secret/own-token-abcde", signed("new", "good"), s.ca)
 	s.addPod("proxy", ofDaemonSet, usualVolume, signed("earlier", "old-proxy"), s.ca)
 	s.addPod("legacy", ofDaemonSet, "secret/own-token-abcde", signed("earlier", "old-legacy"), s.ca)
-	s.addPod("distrusts", ofDaemonSet, usualVolume, signed("new", "good"), other)
+	s.addPod("distrusts", ofDaemonSet, usualVolume, signed("earlier", "old-distrusts"), other)
 	s.put(networkDir+"/10-calico.conflist", `{"kubeconfig": "/etc/cni/net.d/calico-kubeconfig", "more": "/etc/cni/net.d/other.d/other.kubeconfig"}`)
 	s.addPlugin("calico-kubeconfig", s.ca, signed("new", "old-expired"))
 	s.addPlugin("other.d/other.kubeconfig", other, "old-other")
@@ -73,7 +73,7 @@ func TestTokens(t *testing.T) {
 	require.Contains(t, findings[2].Cure, "kubectl patch")
 	require.Contains(t, findings[3].Cure, "'kubectl -n kube-system rollout restart daemonset calico-node'")
 	require.NotContains(t, fmt.Sprint(findings), "old-")
-	require.ElementsMatch(t, []string{"system:node:w1", "system:node:w1", "", "good", "old-proxy", "old-legacy", "good", "old-expired"}, s.seen)
+	require.ElementsMatch(t, []string{"system:node:w1", "system:node:w1", "", "good", "old-proxy", "old-legacy", "old-distrusts", "old-expired"}, s.seen)
 }
 
 func TestOdditiesAreNotTried(t *testing.T) {
@@ -104,10 +104,6 @@ func TestOdditiesAreNotTried(t *testing.T) {
 func TestRefusalOnlyCountsIfTheKeyIsGone(t *testing.T) {
 	key := issue(t, nil, "sa")
 	for name, showKey := range map[string]func(s *site) []string{
-		"another token": func(s *site) []string {
-			s.addPod("ok", ofDaemonSet, usualVolume, signed(string(key.SPKI()), "good"), s.ca)
-			return nil
-		},
 		"a master": func(*site) []string { return []string{pki.KeyID(key.SPKI()), ""} },
 		"its own API server": func(s *site) []string {
 			host, port, _ := strings.Cut(s.address, ":")
@@ -127,9 +123,19 @@ func TestRefusalOnlyCountsIfTheKeyIsGone(t *testing.T) {
 			require.Len(t, findings, 1)
 			require.Regexp(t, `sa.key: kube-system/stale$`, findings[0].What)
 			require.Len(t, untried, 1)
-			require.Contains(t, untried[0].Why, "account-deleted: the token is refused, but not because of sa.key")
+			require.Contains(t, untried[0].Why, "account-deleted: the token is refused, although")
 		})
 	}
+}
+
+// A pod without its service account keeps its last token for ever, also after a restart of the kubelet.
+func TestOldTokenIsNoFindingIfTheKubeletHasNewOnes(t *testing.T) {
+	s := newSite(t, "kubernetes.default.svc")
+	s.addPod("account-deleted", ofDaemonSet, usualVolume, signed("earlier", "old"), s.ca)
+	s.addPod("proxy", ofDaemonSet, usualVolume, signed("new", "good"), s.ca)
+	findings, untried := s.tryTokens()
+	require.Empty(t, findings)
+	require.Len(t, untried, 1)
 }
 
 func TestKubeletWithARotatedCertificateListsItsPods(t *testing.T) {
