@@ -26,7 +26,9 @@ func Warnings(l Layout, found []Found) []string {
 		warn("%s %s", l.Kubelet.Kubeconfig, l.Kubelet.NotRotated())
 	}
 	for _, f := range found {
-		if f.isOriginalCA() && !certificate.IsChain(f.Chain) {
+		// A CA keeps its name when it is rotated or signed again, and its file then has both versions on purpose.
+		isOtherCA := func(c *x509.Certificate) bool { return c.Subject.CommonName != f.Leaf().Subject.CommonName }
+		if f.isOriginalCA() && !certificate.IsChain(f.Chain) && slices.ContainsFunc(f.Chain, isOtherCA) {
 			warn("%s has %d certificates: all are trusted, and kubeadm signs with the first one", f.Path, len(f.Chain))
 		}
 	}

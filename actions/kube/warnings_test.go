@@ -44,7 +44,7 @@ func TestWarnings(t *testing.T) {
 		}, []string{"/etc/kubernetes/pki/apiserver.crt is not valid for lb.example.org, which clients use to connect"}},
 		"a CA is being rotated": {func(h *host) {
 			h.put("/etc/kubernetes/pki/ca.crt", append(h.ca.PEM(), kubetest.NewCA(t, "kubernetes").PEM()...))
-		}, []string{"/etc/kubernetes/pki/ca.crt has 2 certificates: all are trusted, and kubeadm signs with the first one"}},
+		}, nil},
 		"an intermediate CA with its issuers": {func(h *host) {
 			root, middle := kubetest.NewCA(t, "root"), kubetest.NewCA(t, "middle")
 			middle = kubetest.Sign(t, middle.Cert, &root, middle.Key)
@@ -58,7 +58,7 @@ func TestWarnings(t *testing.T) {
 		}, []string{"/etc/kubernetes/pki/ca.crt has 3 certificates: all are trusted, and kubeadm signs with the first one"}},
 		"a CA that was regenerated with its key": {func(h *host) {
 			h.put("/etc/kubernetes/pki/ca.crt", slices.Concat(h.ca.PEM(), kubetest.Sign(t, h.ca.Cert, nil, h.ca.Key).PEM()))
-		}, []string{"/etc/kubernetes/pki/ca.crt has 2 certificates: all are trusted, and kubeadm signs with the first one"}},
+		}, nil},
 		"a kubeconfig of another CA": {func(h *host) {
 			h.put("/etc/kubernetes/scheduler.conf", kubetest.Kubeconfig("https://172.30.0.11:6443", kubetest.NewCA(t, "kubernetes"), kubetest.Issue(t, h.ca, kubetest.Leaf(t, "system:kube-scheduler")), kubeconfig.Redacted))
 		}, []string{"the CA in /etc/kubernetes/scheduler.conf is not the one in /etc/kubernetes/pki/ca.crt"}},

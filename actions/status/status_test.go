@@ -123,6 +123,21 @@ func TestFindingsWithoutCertificates(t *testing.T) {
 	require.NotNil(t, c.Hosts[1].Expiry)
 }
 
+func TestMessageHasTheWarningsOfItsRun(t *testing.T) {
+	rep := renewed(lost)
+	for _, host := range rep.Order {
+		rep.Steps[host] = append(rep.Steps[host], &engine.StepReport{ID: "names", Warnings: []string{"a name is missing"}})
+	}
+	s := Store(t.TempDir())
+	_, _, m := save(t, s, rep, inventory, now)
+	require.Contains(t, m.Text, "\nwarning: m1, m2: a name is missing")
+
+	failedCheck := found(true, 20)
+	failedCheck.Run.ID, failedCheck.Outcome = "20261128T090000Z-00000b", engine.OutcomeUnchanged
+	_, _, m = save(t, s, failedCheck, inventory, now.Add(time.Hour))
+	require.NotContains(t, m.Text, "a name is missing")
+}
+
 func TestMessages(t *testing.T) {
 	s := Store(t.TempDir())
 	_, _, m := save(t, s, renewed(lost), inventory, now)

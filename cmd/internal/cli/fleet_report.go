@@ -178,6 +178,9 @@ func summarizeOperation(op history.Operation) (summary fleetview.Operation, prob
 	for _, deed := range report.Deeds(e.Report) {
 		summary.Changes = append(summary.Changes, strings.TrimSpace(deed.Label+" "+deed.Text))
 	}
+	for _, warning := range report.WarningLines(e.Report) {
+		summary.Changes = append(summary.Changes, "warning: "+warning)
+	}
 	summary.Failure = report.Failures(e.Report)
 	if op.First().Origin.Undoes != "" { // A rollback also replaces certificates, but renews none.
 		summary.Playbook = fleet.RollbackPlaybook
