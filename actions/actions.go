@@ -56,6 +56,9 @@ type Context struct {
 	// Lock says who owns the lock of lock-cluster, and which locks it may take over.
 	Lock engine.Locking
 
+	// HasLog reports whether the controller has the log of a run, and so can roll it back. If it is nil, it has all.
+	HasLog func(run string) bool
+
 	// RealRun is true unless the actions are for a plan. maintenance-window then refuses to preview another time.
 	RealRun bool
 
@@ -163,8 +166,8 @@ func Registry(c Context) engine.Registry {
 		"forget-keys":          rotate.ForgetKeysSpec(),                    // removes the keys that were kept for backing out
 
 		// Repair and rollback.
-		"repair-run": undo.RepairRunSpec(),    // cleans up after an interrupted run
-		"undo-run":   undo.UndoRunSpec(c.Now), // restores what an earlier run has replaced
+		"repair-run": undo.RepairRunSpec(),                 // cleans up after an interrupted run
+		"undo-run":   undo.UndoRunSpecFor(c.Now, c.HasLog), // restores what an earlier run has replaced
 
 		"print":        basic.PrintSpec(),                        // shows a message or a value
 		"write-file":   replaced.Saving(files.WriteFileSpec()),   // writes the configuration of another program

@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -121,6 +122,8 @@ type Origin struct {
 	Displaces map[string][]string `json:"displaces,omitempty"`  // by run: the hosts where it cleans up after that one
 
 	LeftOut []string `json:"left_out,omitempty"` // the masters of the inventory that it does not work on
+
+	Repair advice.Advice `json:"repair,omitzero"` // the command of the repair that has started it, with absolute paths
 
 	Previous *PreviousRun `json:"previous,omitempty"` // the run before this one on the same controller
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"certbook/engine/internal/resume"
-	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -225,5 +224,5 @@ func (p *Plan) resumeWith(flag, answer string, steps ...string) string {
 	for _, step := range steps {
 		argv = append(argv, answer, step)
 	}
-	return advice.Program() + " " + Command{Argv: argv}.Line() + flag
+	return display.Command("certbook " + Command{Argv: argv}.Line() + flag)
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"certbook/schema"
-	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -123,6 +122,6 @@ func (a remainsAction) Check(context.Context, Probe) (Result, error) {
 		return Result{Warnings: []string{"a rollback cannot undo these steps: " + steps}}, nil
 	}
 	s.h.dirty = true
-	command := advice.Program() + " " + Command{Argv: argv}.Line() + s.Lock.Flag
+	command := display.Command("certbook " + Command{Argv: argv}.Line() + s.Lock.Flag)
 	return Result{}, errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, command))
 }

@@ -108,7 +108,7 @@ type ClusterLockedError struct {
 func (e *ClusterLockedError) Error() string {
 	expires := e.Expires.UTC().Format("15:04:05")
 	if e.Resumable {
-		return fmt.Sprintf("an earlier run was interrupted and still locks the cluster: finish it with 'certbook resume %s', or wait until %s UTC", e.Lock.Run+e.Flag, expires)
+		return display.Message("an earlier run was interrupted and still locks the cluster: finish it with 'certbook resume %s', or wait until %s UTC", e.Lock.Run+e.Flag, expires)
 	}
 	return display.Message("the cluster is locked by %s; wait for that run or stop it; if it has crashed, its lock expires at %s UTC", e.Lock, expires)
 }

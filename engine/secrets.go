@@ -152,6 +152,7 @@ func (s *secrets) event(e Event) Event {
 	for _, f := range e.Findings {
 		e.Phrases = append(e.Phrases, display.Phrases(f.What, f.Cure)...)
 	}
+	e.Phrases = append(e.Phrases, display.Phrases(withCommands(append([]string{e.Error}, e.Warnings...))...)...)
 	// An output with a secret is dropped, not masked, because a resumed run would use the masked value.
 	e.Outputs = maps.Clone(e.Outputs)
 	maps.DeleteFunc(e.Outputs, func(_ string, value any) bool { return slices.ContainsFunc(textsOf(value), s.isRevealedBy) })
@@ -236,6 +237,11 @@ func (s *secrets) hash(file, hash string) string {
 		return Withheld
 	}
 	return hash
+}
+
+// withCommands returns the texts that may name a command of certbook. A report of the log completes those.
+func withCommands(texts []string) []string {
+	return slices.DeleteFunc(texts, func(text string) bool { return !strings.Contains(text, "certbook ") })
 }
 
 // MapTexts returns v with every text in exported fields, lists and maps replaced by f. key is the

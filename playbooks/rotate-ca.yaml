@@ -73,7 +73,9 @@ plays:
 
       - id: only_cas
         action: assert
-        with: {that: '${not ("sa" in vars.cas)}', message: "sa is no CA; 'certbook run rotate-sa-key' replaces it"}
+        with:
+          that: ${not ("sa" in vars.cas)}
+          message: sa is no CA; 'certbook run rotate-sa-key' replaces it
 
       # As the step restarted, for etcd as a systemd unit.
       - id: etcd_restarted

@@ -116,7 +116,7 @@ func (t ownTrial) wrongIdentity(own login, files fileList) engine.Finding {
 		context := files.freeName("admin")
 		use := advice.Join("kubectl", "config", "use-context", context, "--kubeconfig", files[0].name)
 		finding.Cure = display.Message("add a context for the administrator, and switch to it: '%s'",
-			withFlags(t.update, "--context", context).Command()+" && "+string(use))
+			display.Command(withFlags(t.update, "--context", context).Command()+" && "+string(use)))
 	}
 	return finding
 }

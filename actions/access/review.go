@@ -249,7 +249,7 @@ func (p *planner) command(context string, client *x509.Certificate) string {
 			argv = append(argv, "--kubeconfig", name)
 		}
 	}
-	return engine.Command{Argv: argv}.Line() + p.Flags
+	return display.Command(engine.Command{Argv: argv}.Line() + p.Flags)
 }
 
 // withSudo returns the command that fulfils a request for the administrator as root. sudo drops $KUBECONFIG.

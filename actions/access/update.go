@@ -78,7 +78,7 @@ func (a *update) Check(ctx context.Context, p engine.Probe) (res engine.Result, 
 	a.warn(a.planned.warnings...)
 	res.Warnings = slices.Clone(a.warnings)
 	if admin := a.master.admins[0]; a.request.User == "" && admin.Leaf() != nil && isDue(admin.Leaf(), a.master.now) {
-		res.Warnings = append(res.Warnings, display.Message("admin.conf itself %s; renew it with %s, then run this again", expiry(admin.Leaf(), a.master.now), "'certbook run"+a.request.Flags+"'"))
+		res.Warnings = append(res.Warnings, display.Message("admin.conf itself %s; renew it with '%s', then run this again", expiry(admin.Leaf(), a.master.now), display.Command("certbook run"+a.request.Flags)))
 	}
 	return res, nil
 }

@@ -15,6 +15,7 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -25,6 +26,7 @@ type Evidence struct {
 	Time   time.Time     // of which it is true: when a run or a check has ended
 	Origin engine.Origin // who has started it, where, and with which documents
 	Log    *Log          // nil without a log
+	Scope  *advice.Scope // It completes the commands in the messages, and may be nil.
 }
 
 // Log is what is known about the log of a run.
@@ -42,7 +44,18 @@ func Formats() []string { return []string{"html", "markdown", "junit"} }
 // Write writes the evidence in one of [Formats]. The error is that of w.
 func (e Evidence) Write(w io.Writer, format string) error {
 	write := map[string]func(io.Writer, view) error{"html": html, "markdown": markdown, "junit": junit}[format]
-	return write(w, engine.MapTexts(e.view(), func(_, text string) string { return display.Text(text) }))
+	return write(w, engine.MapTexts(e.view().completed(e.Scope), func(_, text string) string { return display.Text(text) }))
+}
+
+// completed returns the view with commands that can be pasted. The events stay as they were logged.
+func (v view) completed(scope *advice.Scope) view {
+	complete := func(_, text string) string { return scope.Text(display.English, text) }
+	v.Failures = complete("", v.Failures)
+	v.Problems = engine.MapTexts(v.Problems, complete)
+	v.Warnings = engine.MapTexts(v.Warnings, complete)
+	v.PastWarnings = engine.MapTexts(v.PastWarnings, complete)
+	v.Steps = engine.MapTexts(v.Steps, complete)
+	return v
 }
 
 // view is what all formats show, without control characters.

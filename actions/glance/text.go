@@ -14,7 +14,7 @@ import (
 // Text writes a few lines about a master, and the next command. inventory is the path of an
 // inventory that the user has, or "".
 func (m *Master) Text(w io.Writer, s report.Style, inventory string) {
-	m.Found.Language = s.Language
+	m.Found.Language, m.Found.Scope = s.Language, s.Scope
 	if m.Root && m.needsRepair() {
 		fmt.Fprintln(w, display.Wrap(display.Line(m.versions(s.Language)), s.Width, 0))
 		_ = overview.Text(w, m.Found, s, func(args ...string) string { // Like the other lines, this is lost with its terminal.

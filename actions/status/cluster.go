@@ -47,6 +47,7 @@ type Cluster struct {
 
 	route   []advice.Step     // It is set by Diagnose.
 	choice  engine.HostChoice // of its last run
+	flags   string            // that commands need to find its runs, such as " --run-dir runs"
 	partial bool              // it is about some of the hosts only
 	changed []string          // hosts whose certificates the run may have replaced
 	holders []string          // hosts that are known to have certificates, unlike a bastion

@@ -50,6 +50,7 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 			circumstances.Stopped = stopped.forDiagnosis(scopeWith(flags))
 		}
 		list[i].Diagnose(circumstances)
+		advisesRepair := r.Origin.Repair.HasCommand() && circumstances.Stopped != nil || list[i].hasStoredRepair()
 		for k, h := range list[i].Hosts { // Unfinished has these runs, with more ways to end them.
 			list[i].Hosts[k].Findings = slices.DeleteFunc(h.Findings, func(f engine.Finding) bool { return f.Code == codes.RunUnfinished })
 		}
@@ -57,13 +58,17 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 			list[i].Next = append(list[i].Next, u.Next...)
 		}
 		list[i].addRun(r, flags)
-		list[i].addRepair(circumstances.Scope, now)
+		if !advisesRepair {
+			list[i].addRepair(circumstances.Scope, now)
+		}
 		if list[i].Outcome == "" {
 			list[i].Outcome = list[i].Run.Outcome
 		}
 	}
 	for i := range list {
+		list[i].flags = flags
 		list[i].addUnchecked(flags)
+		list[i].Next = eachOnce(list[i].Next)
 	}
 	slices.SortFunc(list, func(a, b Cluster) int { return cmp.Or(b.Checked.Compare(a.Checked), len(b.Hosts)-len(a.Hosts)) })
 	var later []Cluster
@@ -143,7 +148,11 @@ func (c *Cluster) addRun(r *history.Run, flags string) {
 	case r.Outcome != engine.OutcomePartial && r.Outcome != engine.OutcomeInterrupted:
 		return
 	}
-	if r.Resumable() && !c.isUnfinished(r.ID) { // it has changed nothing
+	switch {
+	case r.Running, c.isUnfinished(r.ID):
+	case r.Origin.Repair.HasCommand():
+		c.Next = append(c.Next, display.Message("finish the repair: %s", r.Origin.Repair.Command()))
+	case r.Resumable(): // it has changed nothing
 		c.Next = append(c.Next, display.Message("finish the last run: %s", scopeWith(flags).Complete(advice.Resume(r.ID)).Command()))
 	}
 }
@@ -161,6 +170,22 @@ func (c Cluster) check(scope advice.Scope) advice.Advice {
 	scope.Hosts = ScopeOf(&engine.Invocation{HostChoice: c.choice, Inventory: c.Inventory, Root: c.Root}).Hosts
 	scope.Cluster = c.Given
 	return scope.Complete(advice.Run("check"))
+}
+
+// eachOnce returns the next steps without those that come again later, as the way out of several unfinished runs does.
+func eachOnce(steps []string) (once []string) {
+	for i, step := range steps {
+		if !slices.Contains(steps[i+1:], step) {
+			once = append(once, step)
+		}
+	}
+	return once
+}
+
+// hasStoredRepair reports whether a failed run has stored next steps for something that has stopped working. The last
+// of those is the command that takes them all.
+func (c Cluster) hasStoredRepair() bool {
+	return len(c.Next) > 0 && slices.ContainsFunc(c.route, func(s advice.Step) bool { return s.Kind == advice.KindRepair })
 }
 
 // addRepair adds the command that takes all steps, if something has stopped working or has expired since the last check.

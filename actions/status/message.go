@@ -9,6 +9,7 @@ import (
 	"certbook/actions/certs"
 	"certbook/engine"
 	"certbook/engine/notify"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -84,48 +85,54 @@ func (c Cluster) details(ran bool) string {
 	line := func(format string, args ...any) { fmt.Fprintf(&text, format+"\n", args...) }
 	failures := slices.Concat(strings.Split(c.Error, "\n"), c.Faults, c.hostErrors())
 	for _, problem := range failures[:min(len(failures), most)] {
-		line("%s", display.Short(display.Line(strings.TrimSpace(problem)), maxLine))
+		line("%s", display.Short(display.Line(c.completed(strings.TrimSpace(problem))), maxLine))
 	}
 	if more := len(failures) - most; more > 0 {
 		line("and %s more", display.Count(more, "line"))
 	}
 	for _, next := range c.Next {
-		line("next: %s", display.Line(next))
+		line("next: %s", display.Line(c.completed(next)))
 	}
 	if sentence := c.overview().Sentence(); sentence != "" {
 		line("%s", sentence)
 	}
 	list := c.attention()
 	for _, p := range list[:min(len(list), most)] {
+		p.What, p.Cure = c.completed(p.What), c.completed(p.Cure)
 		line("%s: %s\n    %s", display.Names(p.hosts, most), display.Short(display.Line(p.What), maxLine), p.fix())
 	}
 	if more := len(list) - most; more > 0 {
 		line("and %s more", display.Count(more, "problem"))
 	}
 	if ran {
-		text.WriteString(warningsText(c.Run.Warnings))
+		text.WriteString(c.warningsText(c.Run.Warnings))
 	}
 	for _, reason := range c.Postponed[:min(len(c.Postponed), most)] {
 		line("not now: %s", display.Short(display.Line(reason), maxLine))
 	}
 	if open := c.Open(""); open != nil {
-		line("\nas seen from %s:\n%s", display.Line(c.Machine), strings.Join(open, "\n"))
+		line("\nas seen from %s:\n%s", display.Line(c.Machine), c.completed(strings.Join(open, "\n")))
 	} else if ran && (c.Outcome == engine.OutcomePartial || c.Outcome == engine.OutcomeInterrupted) {
-		line("\nto finish the run, on %s: certbook resume %s\nor undo it there: certbook rollback %[2]s", display.Line(c.Machine), c.Run.ID)
+		scope := c.readerScope()
+		line("\nto finish the run, on %s: %s", display.Line(c.Machine), scope.Complete(advice.Resume(c.Run.ID)).Command())
+		line("or undo it there: %s", scope.Complete(advice.Rollback(c.Run.ID)).Command())
 	}
 	return strings.TrimSpace(text.String())
 }
 
 // warningsText returns the lines about the warnings of a run.
-func warningsText(warnings []string) (text string) {
+func (c Cluster) warningsText(warnings []string) (text string) {
 	for _, warning := range warnings[:min(len(warnings), most)] {
-		text += "warning: " + display.Short(display.Line(warning), maxLine) + "\n"
+		text += "warning: " + display.Short(display.Line(c.completed(warning)), maxLine) + "\n"
 	}
 	if more := len(warnings) - most; more > 0 {
-		text += fmt.Sprintf("and %s more, which 'certbook report' shows\n", display.Count(more, "warning"))
+		text += c.completed(display.Message("and %s more, which 'certbook report' shows", display.Count(more, "warning"))) + "\n"
 	}
 	return text
 }
+
+// completed returns a text for a message, with commands that can be pasted on the machine that sends it.
+func (c Cluster) completed(text string) string { return c.readerScope().Text(display.English, text) }
 
 // fix returns how to fix the problem. It is never cut, because it may be a command.
 func (p problem) fix() string {

@@ -22,6 +22,15 @@ func ScopeOf(in *engine.Invocation) advice.Scope {
 	return scope
 }
 
+// readerScope returns the scope that completes the commands in the status of the cluster and in its messages.
+func (c Cluster) readerScope() *advice.Scope {
+	scope := advice.Scope{Hosts: ScopeOf(&engine.Invocation{HostChoice: c.choice, Inventory: c.Inventory, Root: c.Root}).Hosts, Cluster: c.Given}
+	if flags := advice.Words(c.flags).List(); len(flags) == 2 && flags[0] == "--run-dir" {
+		scope.RunDir = flags[1]
+	}
+	return new(scope.ForUser())
+}
+
 // Diagnose leaves only the causes among the findings of all hosts, and gives each the advice that can be followed now.
 func (c *Cluster) Diagnose(circumstances diagnosis.Circumstances) {
 	found := c.overview().Diagnosed(circumstances)

@@ -46,6 +46,9 @@ func lastStopped(runs history.Runs, open []history.Operation, isOfCluster func(*
 // Finish returns the command that takes the operation to its end, or the zero value if there is none.
 func (s Stopped) Finish(scope advice.Scope) advice.Advice {
 	r := s.Last()
+	if r.Origin.Repair.HasCommand() { // The run was only one of its steps.
+		return r.Origin.Repair
+	}
 	if r.Resumable() {
 		return scope.Complete(advice.Resume(r.ID))
 	}
@@ -74,6 +77,8 @@ func (s Stopped) Ways(scope advice.Scope) (lines []string) {
 		lines = append(lines, byHand.String())
 	case finish.Verb == advice.VerbResume:
 		lines = append(lines, display.Message("finish the run: %s", finish.Command()))
+	case finish.Verb == advice.VerbRepair:
+		lines = append(lines, display.Message("finish the repair: %s", finish.Command()))
 	case finish.Verb == advice.VerbRollback:
 		lines = append(lines, display.Message("finish the rollback: %s", finish.Command()))
 	}

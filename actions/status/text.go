@@ -93,7 +93,7 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 	}
 	switch all := l.Count(len(list), "cluster"); {
 	case len(list) == 0:
-		fmt.Fprintln(w, l.Say("No cluster is known here yet. To check one and record it: %s", advice.Run("check").Command()))
+		fmt.Fprintln(w, l.Say("No cluster is known here yet. To check one and record it: %s", advice.Run("check").ForUser().Command()))
 	case waiting == 0:
 		fmt.Fprintln(w, l.Say("%s: nothing needs attention", all))
 	case waiting == 1:
@@ -102,14 +102,14 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 		fmt.Fprintln(w, l.Say("%s: %d need attention", all, waiting))
 	}
 	for _, c := range list {
-		c.text(l, w, now, width)
+		c.text(report.Style{Language: l, Scope: c.readerScope()}, w, now, width)
 	}
 	if len(list) > 0 && !timer {
-		fmt.Fprintf(w, "\n%s\n", display.Wrap(l.Say(NoTimer), width, 0))
+		fmt.Fprintf(w, "\n%s\n", display.Wrap(list[0].readerScope().Text(l, display.Message(NoTimer)), width, 0))
 	}
 }
 
-func (c Cluster) text(l display.Language, w io.Writer, now time.Time, width int) {
+func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	fmt.Fprintf(w, "\n%s\n", c.Name())
 	line := func(name, text string) {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(name, 13), display.Wrap(display.Line(text), width, 16))
@@ -153,10 +153,10 @@ func (c Cluster) text(l display.Language, w io.Writer, now time.Time, width int)
 		line(l.Say("certificates"), l.Say("unknown on %s since a run changed them", l.Names(c.Unchecked, most)))
 	}
 	if c.FromLogs {
-		line(l.Say("certificates"), l.Say("only those that runs have replaced are known; 'certbook check' shows all"))
+		line(l.Say("certificates"), l.Text(display.Message("only those that runs have replaced are known; 'certbook check' shows all")))
 	}
 	if end := c.firstEnd(); !end.IsZero() {
-		line(l.Say("first expiry"), c.firstExpiryText(l, end, now))
+		line(l.Say("first expiry"), c.firstExpiryText(l.Language, end, now))
 	}
 	if !c.NextDue.IsZero() && (c.knowsAllCertificates() || c.NextDue.Before(now)) {
 		day := c.NextDue.Format(l.Say("2 Jan 2006"))

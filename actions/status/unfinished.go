@@ -38,7 +38,7 @@ func (s Store) Locks(c Cluster) []Lock {
 // SetUnfinished records which of the open operations are on this cluster. flags are added to the
 // commands that it suggests.
 func (c *Cluster) SetUnfinished(open []history.Operation, flags string) {
-	c.Unfinished = nil
+	c.Unfinished, c.flags = nil, flags
 	scope := scopeWith(flags)
 	for _, op := range open {
 		if in := op.Last().Origin.Invocation; in == nil || keyOf(in) != c.key() {

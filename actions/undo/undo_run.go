@@ -26,8 +26,9 @@ type UndoRun struct {
 	Resumes    map[string]map[string]string `yaml:"resumes" examples:"[{20261124T090000Z-3d4e5f: {}}]" doc:"the runs that resumed it, which are undone with it, each with its hashes; set by certbook rollback"`
 	VerifyOnly bool                         `yaml:"verify_only" doc:"change nothing, but fail if the files cannot be restored"`
 
-	now       func() time.Time // the controller's clock
-	clock     node.Clock       // the host's, when it was last checked
+	now       func() time.Time      // the controller's clock
+	hasLog    func(run string) bool // whether the controller has the log of a run; nil if it has all
+	clock     node.Clock            // the host's, when it was last checked
 	files     issue.Files
 	homes     map[string]error // why the files of a user could not be restored
 	before    []replaced.File  // the files before Apply
@@ -38,9 +39,12 @@ type UndoRun struct {
 }
 
 // UndoRunSpec describes the action undo-run.
-func UndoRunSpec(now func() time.Time) engine.Spec {
+func UndoRunSpec(now func() time.Time) engine.Spec { return UndoRunSpecFor(now, nil) }
+
+// UndoRunSpecFor is [UndoRunSpec] for a controller that has the logs of only some runs.
+func UndoRunSpecFor(now func() time.Time, hasLog func(run string) bool) engine.Spec {
 	return engine.Spec{
-		New:     func(w engine.Workspace) engine.Action { return &UndoRun{now: now, workspace: w} },
+		New:     func(w engine.Workspace) engine.Action { return &UndoRun{now: now, hasLog: hasLog, workspace: w} },
 		Verb:    "restore",
 		Object:  "file",
 		Scope:   engine.ScopeAnyHostAsRoot,
@@ -233,6 +237,10 @@ func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []repl
 	later, err := replaced.LastWriter(ctx, p, files)
 	if err != nil || later == "" || slices.Contains(a.runs(), later) {
 		return what + " changed since the run" + such(files) + display.Message("; use --force to restore the old version anyway"), err
+	}
+	if a.hasLog != nil && !a.hasLog(later) {
+		return display.Message("%s changed by a later run, %s, whose log is not in this run directory; "+
+			"roll that one back first, on the machine and with the --run-dir with which it was started; or use --force", what, later), nil
 	}
 	return display.Message("%s changed by a later run, %s; undo that one first: 'certbook rollback %[2]s'; or use --force", what, later), nil
 }

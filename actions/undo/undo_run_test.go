@@ -45,6 +45,10 @@ func TestUndoNamesTheLaterRun(t *testing.T) {
 	undo := &UndoRun{Run: "20260101T000000Z-1", now: time.Now}
 	_, err := undo.Check(t.Context(), h)
 	require.EqualError(t, err, "2 files were changed by a later run, 20260102T000000Z-1; undo that one first: 'certbook rollback 20260102T000000Z-1'; or use --force")
+	undo.hasLog = func(run string) bool { return run == undo.Run }
+	_, err = undo.Check(t.Context(), h)
+	require.ErrorContains(t, err, "by a later run, 20260102T000000Z-1, whose log is not in this run directory")
+	require.NotContains(t, err.Error(), "certbook rollback", "that command would not find the run")
 	for _, file := range files {
 		nodetest.Put(t, at(file), "by hand", 0o600)
 	}

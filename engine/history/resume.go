@@ -12,7 +12,6 @@ import (
 	"certbook/engine"
 	"certbook/engine/release"
 	"certbook/schema"
-	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -103,7 +102,7 @@ func (r *Run) checkResumable() error {
 	case r.succeeded():
 		return display.Errorf("run %s succeeded; there is nothing to resume", r.ID)
 	case r.Origin.Undoes != "":
-		return display.Errorf("run %s is a rollback and cannot be resumed; retry with '%s'", r.ID, advice.Rollback(r.Origin.Undoes).ForUser().Command())
+		return display.Errorf("run %s is a rollback and cannot be resumed; retry with 'certbook rollback %s'", r.ID, r.Origin.Undoes)
 	}
 	if in := r.Origin.Invocation; in != nil && slices.ContainsFunc(in.Set, func(set string) bool { return strings.Contains(set, "REDACTED") }) {
 		return errors.New("cannot resume: the log does not have the values of all --set flags, as they looked like secrets; start a new run with the same flags")
@@ -142,7 +141,7 @@ func (r *Run) CheckDocuments(documents map[string]string, flag string) error {
 		again += " with --break-lock, which takes over its locks"
 	}
 	return fmt.Errorf("cannot resume run %s: %w\nnext: %s\nnext: or undo it: %s\nnext: or %s",
-		r.ID, changedDocuments(changed), fix, advice.Program()+" rollback "+r.ID+flag, again)
+		r.ID, changedDocuments(changed), fix, display.Command("certbook rollback "+r.ID+flag), again)
 }
 
 // changedDocuments is the cause in an error of [Run.CheckDocuments].

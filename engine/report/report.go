@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -22,7 +23,12 @@ type Style struct {
 	Width   int  // columns of the terminal; 0: unknown, so that lines are not broken
 
 	display.Language // of sentences and labels; events are always in English
+
+	Scope *advice.Scope // of the command that the reader has typed; nil leaves the commands in messages as they are
 }
+
+// Text returns a message in the language of the style, with commands that the reader can paste.
+func (s Style) Text(message string) string { return s.Scope.Text(s.Language, message) }
 
 // The colors have a fixed value, unlike the first sixteen, of which yellow cannot be read on white.
 // Each has a contrast of at least 3.5 with black, white and both backgrounds of Solarized.

@@ -32,7 +32,7 @@ func everythingExpired(t *testing.T) {
 	refused := play(t)
 	require.Equal(t, 1, refused.code)
 	require.Equal(t, "unchanged", refused.Outcome)
-	require.Contains(t, refused.stderr, "run 'certbook run recover'")
+	require.Contains(t, refused.stderr, ": certbook run recover -i ")
 
 	began := time.Now()
 	r := succeeds(t, "recover")

@@ -75,6 +75,7 @@ func (j *Job) actionContext(m mode) actions.Context {
 		Now:         time.Now,
 		Exchange:    cmp.Or(o.Exchange, DefaultExchange),
 		Lock:        j.locking(),
+		HasLog:      j.cluster.hasLog,
 		RealRun:     !m.dryRun,
 		Unattended:  m.unattended,
 		Excluded:    len(j.docs.ExcludedMasters()),
@@ -82,6 +83,11 @@ func (j *Job) actionContext(m mode) actions.Context {
 
 		CallerDiagnoses: m.dryRun, // A run publishes its findings before it has ended.
 	}
+}
+
+// hasLog reports whether a run is in the run directory. The ID comes from a host, so it is not used as a path.
+func (c *Cluster) hasLog(id string) bool {
+	return slices.ContainsFunc(c.allRuns(), func(r *history.Run) bool { return r.ID == id })
 }
 
 // Unused returns a note for each variable and each change of an overlay that has no effect on a plan of this job.

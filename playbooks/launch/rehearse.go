@@ -48,7 +48,7 @@ func (j *Job) Rehearse(ctx context.Context, ctl Control) (*Result, error) {
 	errs = append(errs, j.unfitHosts(ctx, r.Report)...)
 	for _, problem := range report.Problems(r.Report) {
 		if problem.Urgent {
-			errs = append(errs, fmt.Errorf("%s: %s\nnext: %s", display.Names(problem.Hosts, 8), problem.What, problem.Advised().ForUser()))
+			errs = append(errs, fmt.Errorf("%s: %s\nnext: %s", display.Names(problem.Hosts, 8), problem.What, problem.Advised()))
 		}
 	}
 	if reason := gate.Unlocked(r.Report); reason != "" {

@@ -147,7 +147,8 @@ func TestHostsThatRunsCannotChange(t *testing.T) {
 			advice: "because it needs m1 too",
 		},
 		"sa.key has changed, and no other master can be read": {
-			limit: "!m1,!m3", off: "m1 m3", arrange: replaceAccountsKey, advice: "start another master, and repair again; if you know that the new file is right, restart kube-apiserver",
+			limit: "!m1,!m3", off: "m1 m3", arrange: replaceAccountsKey,
+			advice: `restart kube-apiserver, kube-controller-manager here instead, in a root shell: 'crictl stop -t 30 $(crictl ps -q --name "^(kube-apiserver|kube-controller-manager)$")'`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

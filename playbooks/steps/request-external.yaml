@@ -18,4 +18,4 @@ steps:
     with:
       that: ${sum(values(hosts), len(.steps?.requests?.unsigned ?? [])) == 0}
       attention: true
-      message: some certificates need an external CA; sign each NAME.csr in ${vars.exchange}/HOST, save the certificate next to it as NAME.crt, and run again; for an external etcd, 'certbook run external-etcd' does this; for that of Kubespray or KubeKey, use the playbook systemd-etcd
+      message: some certificates need an external CA; sign each NAME.csr in ${vars.exchange}/HOST, save the certificate next to it as NAME.crt, and run again; for an external etcd, the playbook external-etcd does this; for that of Kubespray or KubeKey, use the playbook systemd-etcd

@@ -3,7 +3,8 @@
 //
 // Who finds a problem knows only the playbook and the variables that fix it, such as Run(Restore, "from=m1").
 // Who has started the run knows the inventory, the run directory and the overlays, and adds them with
-// [Scope.Complete]. Only [Advice.Command] turns the result into a command line.
+// [Scope.Complete]. Only [Advice.Command] turns the result into a command line. Who prints a message passes it
+// through [Scope.Text], which adds the reader's sudo, and completes the commands that the message only names.
 package advice
 
 import (
@@ -158,7 +159,7 @@ func (a Advice) Command() string {
 	if !a.HasCommand() {
 		return ""
 	}
-	return cmp.Or(a.program, "certbook") + " " + string(Join(a.Arguments()...))
+	return display.Command(cmp.Or(a.program, "certbook") + " " + string(Join(a.Arguments()...)))
 }
 
 // String returns the text and the command. It is a [display.Message], and can be translated.

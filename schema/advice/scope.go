@@ -16,6 +16,7 @@ type Scope struct {
 	Access  []string // the flags that are needed to reach them, such as --ssh-config
 	RunDir  string   // "" is the default
 	Cluster string   // the value of --cluster
+	Fleet   string   // the file of the fleet, if the command works on one
 
 	Without string // the value of --limit if that only leaves out hosts, which may no longer exist
 
@@ -51,7 +52,15 @@ func (s Scope) Complete(a Advice) Advice {
 	if isComplete {
 		return a
 	}
-	var flags []string
+	a.Flags = Join(s.flagsFor(a)...)
+	if s.NoWorkers && a.Runs(Kubelets) {
+		a = a.After(display.Message("name the workers in the group workers of an inventory, then"))
+	}
+	return a
+}
+
+// flagsFor returns the flags of the scope that the command of some advice takes.
+func (s Scope) flagsFor(a Advice) (flags []string) {
 	if a.Verb != VerbResume && a.Verb != VerbRollback { // These two find the rest in the log of their run.
 		flags = s.hostFlags(a)
 	}
@@ -66,11 +75,7 @@ func (s Scope) Complete(a Advice) Advice {
 	if canLeaveOutHosts {
 		flags = appendFlag(flags, "--limit", s.Without)
 	}
-	a.Flags = Join(flags...)
-	if s.NoWorkers && a.Runs(Kubelets) {
-		a = a.After(display.Message("name the workers in the group workers of an inventory, then"))
-	}
-	return a
+	return flags
 }
 
 // hostFlags returns the flags that choose the hosts, except one that the advice replaces.

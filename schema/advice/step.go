@@ -45,6 +45,8 @@ func (s Step) Purpose() string {
 		return a.Text
 	case a.Verb == VerbResume:
 		return display.Message("finish the run that has stopped")
+	case a.Verb == VerbRepair:
+		return display.Message("finish the repair that has stopped")
 	case a.Runs(CheckOnly):
 		return display.Message("clean up after the run that has stopped")
 	case a.Verb == VerbRollback:

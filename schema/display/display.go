@@ -139,8 +139,8 @@ func Fix(s string, width, indent int) string {
 		return s
 	}
 	wrapped := Wrap(s, width, indent)
-	if prose, arguments, found := strings.Cut(s, ": certbook "); found && wrapped != s {
-		return Wrap(prose+":", width, indent) + "\n" + strings.Repeat(" ", indent) + "certbook " + arguments
+	if parts := proseAndCommand().FindStringSubmatch(s); parts != nil && wrapped != s {
+		return Wrap(parts[1], width, indent) + "\n" + strings.Repeat(" ", indent) + parts[2]
 	}
 	return wrapped
 }
@@ -158,7 +158,10 @@ func Labeled(label, command string, width int) string {
 }
 
 // command matches a fix that is only a command.
-var command = lazy.Regexp(`^(certbook|cp|etcdctl|kubeadm|kubectl|mkdir|mv|rm|systemctl|\{) `)
+var command = lazy.Regexp(`^((sudo )?certbook|cp|etcdctl|kubeadm|kubectl|mkdir|mv|rm|systemctl|\{) `)
+
+// proseAndCommand captures the two parts of a fix that ends with a command of certbook.
+var proseAndCommand = lazy.Regexp(`(?s)^(.*?:) ((?:sudo )?certbook .*)`)
 
 // unbroken matches a quoted command or a word.
 var unbroken = lazy.Regexp(`\(?'[^'\s][^'\n]*'\S*|\S+`)

@@ -67,7 +67,10 @@ func (b *phrasebook) record(text, format string, args []any) {
 	// "%s is locked\nnext: %s" becomes two phrases, and each gets the arguments of its own verbs.
 	for lineFormat := range strings.SplitSeq(format, adviceSeparator) {
 		verbs := min(strings.Count(lineFormat, "%"), len(arguments))
-		b.add(append(Phrase{lineFormat}, arguments[:verbs]...))
+		isOnlyArgument := lineFormat == "%w" || lineFormat == "%s" && lineFormat != format // That has a phrase of its own.
+		if !isOnlyArgument {
+			b.add(append(Phrase{lineFormat}, arguments[:verbs]...))
+		}
 		arguments = arguments[verbs:]
 	}
 }

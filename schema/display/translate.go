@@ -1,6 +1,7 @@
 package display
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -38,10 +39,15 @@ const (
 	maxSubjects = 8  // The search for a message ends after so many names, such as those of a host and a file.
 )
 
-// translator translates into Korean.
+// translator translates into Korean, and completes commands.
 type translator struct {
 	phrases *phrasebook  // The messages are looked up here.
 	onUse   func(Phrase) // It is called with each phrase that the translation needs.
+
+	// These are set by [Language.Completed].
+	keepsEnglish bool
+	typed        string
+	withFlags    func(arguments string) string
 }
 
 // text translates all messages in a text. The parts between its semicolons are called clauses here. A clause may
@@ -54,7 +60,7 @@ func (t translator) text(english string) string {
 	var out strings.Builder
 	for len(clauses) > 0 {
 		translation, count := t.firstMessage(clauses)
-		stayedEnglish := translation == strings.Join(clauses[:count], messageSeparator)
+		stayedEnglish := t.keepsEnglish || translation == strings.Join(clauses[:count], messageSeparator)
 		clauses = clauses[count:]
 
 		out.WriteString(translation)
@@ -107,7 +113,7 @@ func (t translator) message(english string) (translation string, found bool) {
 	// The texts of errors.New and of the shipped playbooks are not in the phrasebook. One that has both a
 	// problem and its advice is too specific to be a user's by chance, so the catalog alone may decide.
 	if translation = translateConstant(english); translation != "" && strings.Contains(english, messageSeparator) {
-		return translation, true
+		return t.constant(english, translation), true
 	}
 	p, known := t.phrases.find(english)
 	if !known {
@@ -117,12 +123,37 @@ func (t translator) message(english string) (translation string, found bool) {
 		t.onUse(p)
 		return english, true
 	}
+	if p.format() == commandFormat {
+		t.onUse(p)
+		return cmp.Or(t.typed, "certbook") + " " + strings.TrimPrefix(english, program), true
+	}
 	koreanFormat := koreanMessages()[p.format()]
 	if koreanFormat == "" {
 		return "", false
 	}
 	t.onUse(p)
-	return fmt.Sprintf(koreanFormat, t.arguments(p)...), true
+	if t.keepsEnglish {
+		return t.completing(p.format(), func(format string) string { return t.inEnglish(format, p.arguments()) }), true
+	}
+	return t.completing(koreanFormat, func(format string) string { return fmt.Sprintf(format, t.arguments(p)...) }), true
+}
+
+// constant returns a message without arguments, given its translation.
+func (t translator) constant(english, translation string) string {
+	if t.keepsEnglish {
+		translation = english
+	}
+	return t.completing(translation, func(text string) string { return text })
+}
+
+// inEnglish puts the texts of a phrase into its English format. They may be messages with commands, too.
+func (t translator) inEnglish(format string, arguments []string) string {
+	p := Phrase{format}
+	for _, argument := range arguments {
+		p = append(p, t.text(argument))
+	}
+	text, _ := p.english() // The phrasebook has only phrases that fit their format.
+	return text
 }
 
 // arguments translates the arguments of a phrase, because they may be messages too. A phrase has a text for each

@@ -20,11 +20,12 @@ type note struct {
 	hosts []string
 }
 
-func (n note) text(l display.Language) string {
-	if n.Code == codes.OwnKubeconfig || n.Code == codes.NameMissing { // That file is on this machine, and not on the host.
-		return display.Line(l.Text(n.What))
+func (n note) text(o Overview) string {
+	// The user's kubeconfig and the log of a run are on this machine, and the host only happens to report them.
+	if slices.Contains([]string{codes.OwnKubeconfig, codes.NameMissing, codes.RunUnfinished}, n.Code) {
+		return display.Line(o.Text(n.What))
 	}
-	return l.Names(n.hosts, most) + ": " + display.Line(l.Text(n.What))
+	return o.Names(n.hosts, most) + ": " + display.Line(o.Text(n.What))
 }
 
 // findings returns the findings of all hosts that a run does not fix, each once. If that makes more
@@ -121,7 +122,7 @@ func (o Overview) untried() (kinds []string) {
 // Findings writes the findings, one a line, for formats that have no place for them.
 func Findings(w io.Writer, o Overview) {
 	for _, n := range o.findings(0) {
-		fmt.Fprintf(w, "%s: %s\n", n.text(o.Language), display.Line(o.Text(n.Cure)))
+		fmt.Fprintf(w, "%s: %s\n", n.text(o), display.Line(o.Text(n.Cure)))
 	}
 }
 
@@ -182,7 +183,7 @@ func Errors(w io.Writer, o Overview, most int) {
 		}
 	}
 	for _, n := range first(list, most) {
-		fmt.Fprintln(w, n.text(o.Language))
+		fmt.Fprintln(w, n.text(o))
 	}
 	o.more(w, most, len(list)-most, "more host")
 }
@@ -198,6 +199,6 @@ func first(list []note, most int) []note {
 // more counts the notes that [first] has left out.
 func (o Overview) more(w io.Writer, most, left int, noun string) {
 	if most > 0 && left > 0 {
-		fmt.Fprintf(w, "  %s\n", o.Say("and %s; 'certbook check --all' shows them", o.Count(left, noun)))
+		fmt.Fprintf(w, "  %s\n", o.Text(display.Message("and %s; 'certbook check --all' shows them", o.Count(left, noun))))
 	}
 }

@@ -20,6 +20,8 @@ import (
 type Overview struct {
 	display.Language // of sentences about it
 
+	Scope *advice.Scope // of the command that the reader has typed; nil leaves the commands in messages as they are
+
 	Time  time.Time
 	Hosts []HostCheck // in the order of the plan
 
@@ -29,6 +31,9 @@ type Overview struct {
 
 	leftOut *engine.Report // the masters that the run has not worked on; may be nil
 }
+
+// Text returns a message in the language of the overview, with commands that the reader can paste.
+func (o Overview) Text(message string) string { return o.Scope.Text(o.Language, message) }
 
 // HostCheck is what was found on one host.
 type HostCheck struct {

@@ -47,7 +47,7 @@ func (o Overview) writeCauses(w io.Writer, s report.Style, causes []note, most i
 		fmt.Fprintf(w, "\n%s\n", s.Yellow(o.Say("Needs attention:")))
 	}
 	for _, n := range first(causes, most) {
-		fmt.Fprintf(w, "  %s\n", display.Wrap(n.text(o.Language), s.Width-2, 4))
+		fmt.Fprintf(w, "  %s\n", display.Wrap(n.text(o), s.Width-2, 4))
 	}
 	o.more(w, most, len(causes)-most, "more problem")
 }
@@ -78,6 +78,8 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 	switch {
 	case repair == "" || !slices.ContainsFunc(steps, advice.Step.IsAutomatic):
 	case steps[0].Advice.Verb == advice.VerbRepair: // That step has the command, with the flags that it needs.
+	case slices.ContainsFunc(o.route, resumesRun):
+		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("Or give up the rest of that run, and only repair what is broken or due:"), repair)
 	case steps[0].Cost.Postponed != "":
 		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("Once the maintenance window is open, one command does this, and asks first:"), repair)
 	case steps[0].IsAutomatic():
@@ -86,6 +88,9 @@ func (o Overview) writeRoute(w io.Writer, s report.Style, most int, command Comm
 		fmt.Fprintf(w, "\n%s\n  %s\n", o.Say("After your part, one command does the rest:"), repair)
 	}
 }
+
+// resumesRun reports whether a step finishes a run that a repair would give up.
+func resumesRun(s advice.Step) bool { return s.IsAutomatic() && s.Advice.Verb == advice.VerbResume }
 
 // line returns the whole command of some advice, or "" if it has none.
 func (command Command) line(a advice.Advice) string {

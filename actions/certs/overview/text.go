@@ -106,7 +106,7 @@ func (o Overview) writeAdvice(w io.Writer, s report.Style, most int, command Com
 		fmt.Fprintln(w)
 	}
 	for _, n := range first(remarks, most) {
-		fmt.Fprintln(w, display.Wrap(n.text(o.Language), s.Width, 4))
+		fmt.Fprintln(w, display.Wrap(n.text(o), s.Width, 4))
 	}
 	o.more(w, most, len(remarks)-most, "more remark")
 
@@ -133,7 +133,7 @@ func (o Overview) writeFindings(w io.Writer, s report.Style, findings []note, mo
 		if fix := n.Advised(); isPlainRenewal(fix) {
 			cure = command(append([]string{"run"}, renewalArguments(fix)...)...)
 		}
-		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(n.text(o.Language), s.Width-2, 4), display.Fix(display.Line(cure), s.Width, 6))
+		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(n.text(o), s.Width-2, 4), display.Fix(display.Line(cure), s.Width, 6))
 	}
 	o.more(w, most, len(findings)-most, "more problem")
 }

@@ -167,7 +167,7 @@ func TestRestoreCA(t *testing.T) {
 		s.refuses(t, "most keys on m3 are not those of m1", "restore-ca", "--set", "from=m1", "--set", "cas=[sa]")
 		s.refuses(t, `"m9" is not a master of this run`, "restore-ca", "--set", "from=m9")
 		s.refuses(t, `there is no CA "etcd"`, "restore-ca", "--set", "cas=[etcd]")
-		s.refuses(t, "run 'certbook run restore-ca' first", "extend-ca", "--set", "from=m1")
+		s.refuses(t, "is damaged or another one; run 'certbook run restore-ca -i ", "extend-ca", "--set", "from=m1")
 		losePKI(t, s.trees["m2"], "etcd/ca.key")
 		whole := s.files(t)
 		losePKI(t, s.trees["m2"], "ca.key", "sa.key", "sa.pub")

@@ -220,11 +220,11 @@ func TestRotateCA(t *testing.T) {
 		}
 		s := newCASite(t, map[string]kubeadm.Tree{"m1": m1})
 		s.refuses(t, "ten years are 3650d", "rotate-ca", "--set", "ca_validity=10d", "--set", "cas=[ca]")
-		s.refuses(t, "'certbook run rotate-sa-key' replaces it", "rotate-ca", "--set", "cas=[sa]")
+		s.refuses(t, "sa is no CA; 'certbook run rotate-sa-key -i ", "rotate-ca", "--set", "cas=[sa]")
 		askOpenSSL(t, "x509", "-in", m1.CertFile("front-proxy-ca"), "-CA", foreign.CertFile("ca"), "-CAkey", foreign.KeyFile("ca"), "-set_serial", "2", "-out", s.trees["m1"].CertFile("front-proxy-ca"))
 		s.refuses(t, "front-proxy-ca.crt is signed by another CA", "rotate-ca")
 		endCAs(t, s.trees["m1"], -1)
-		s.refuses(t, "'certbook run extend-ca' must come first", "rotate-ca")
+		s.refuses(t, "is not valid now, so that 'certbook run extend-ca -i ", "rotate-ca")
 	})
 }
 

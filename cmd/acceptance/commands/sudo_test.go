@@ -12,6 +12,27 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// TestNamedCommandsAreCompleted has an error that only names a command, and a user's message that names the same one.
+func TestNamedCommandsAreCompleted(t *testing.T) {
+	t.Setenv("SUDO_USER", "ops")
+	t.Setenv("SUDO_COMMAND", "/usr/local/bin/certbook run")
+	dir, runs := t.TempDir(), t.TempDir()
+	_, _, stderr := clitest.Certbook(t, "rollback", "nope", "--run-dir", runs)
+	require.Contains(t, stderr, "list runs with 'sudo certbook runs --run-dir "+runs+"'")
+
+	playbook := filepath.Join(dir, "p.yaml")
+	const own = "not today; list runs with 'certbook runs'"
+	const text = "version: 1\nname: p\nplays: [{name: one, hosts: all, steps: [{id: ask, action: assert, with: {that: false, message: \"" + own + "\"}}]}]\n"
+	require.NoError(t, os.WriteFile(playbook, []byte(text), 0o600))
+	_, _, stderr = clitest.Certbook(t, "run", playbook, "--root", dir, "--run-dir", runs)
+	require.Contains(t, stderr, "'sudo certbook plan "+playbook+" --root "+dir+" --run-dir "+runs+"'")
+	_, _, stderr = clitest.Certbook(t, "run", playbook, "--root", dir, "--run-dir", runs, "--yes")
+	require.Contains(t, stderr, own)
+	_, stdout, _ := clitest.Certbook(t, "status", "--run-dir", runs)
+	require.Contains(t, stdout, own)
+	require.Contains(t, stdout, "'sudo certbook install-timer --root "+dir+" --run-dir "+runs+"'")
+}
+
 // TestAdviceAfterFailureKeepsSudo looks at each error with a next command that a failed run leads to.
 func TestAdviceAfterFailureKeepsSudo(t *testing.T) {
 	t.Setenv("SUDO_USER", "ops")

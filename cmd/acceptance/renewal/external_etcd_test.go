@@ -26,7 +26,7 @@ func TestTrapExternalEtcd(t *testing.T) {
 	before := clitest.Snapshot(t, tree)
 	code, _, stderr := m.Run(t, "run", "renew")
 	require.Equal(t, 3, code)
-	require.Contains(t, stderr, "for an external etcd, 'certbook run external-etcd' does this")
+	require.Contains(t, stderr, "for an external etcd, the playbook external-etcd does this")
 	require.Equal(t, before, clitest.Snapshot(t, tree))
 	require.FileExists(t, filepath.Join(requests, "localhost", "apiserver-etcd-client.csr"))
 }

@@ -158,7 +158,7 @@ func TestTrapsRefused(t *testing.T) {
 			func(t *testing.T, tree kubeadm.Tree) {
 				kubeadm.Reissue(t, tree, []string{"ca"}, time.Now().Add(-48*time.Hour), time.Now().Add(-24*time.Hour))
 			},
-			[]string{"CA ca expired on ", "renewing certificates does not help; run 'certbook run extend-ca'"},
+			[]string{"CA ca expired on ", "renewing certificates does not help; run 'certbook run extend-ca --"},
 		},
 		"no kubeadm": {
 			remove("/usr/local/bin/kubeadm"),

@@ -296,7 +296,7 @@ func TestTrapKubeletServing(t *testing.T) {
 		}
 		require.Subset(t, asked, []string{"health-gate"}, out)
 		_, out, stderr = clitest.Certbook(t, append([]string{"plan", "recover"}, m.Flags...)...)
-		require.Contains(t, out+stderr, "the control plane still works with the certificates that have not expired; use 'certbook run renew'")
+		require.Contains(t, out+stderr, "the control plane still works with the certificates that have not expired; use 'certbook run renew -")
 	})
 }
 

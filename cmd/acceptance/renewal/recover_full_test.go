@@ -19,7 +19,7 @@ func TestRecoverExplainsItsLimits(t *testing.T) {
 		_, out, stderr := clitest.Certbook(t, args...)
 		return out + stderr
 	}
-	const refused = "the control plane still works with the certificates that have not expired; use 'certbook run renew'"
+	const refused = "the control plane still works with the certificates that have not expired; use 'certbook run renew -"
 	ends("apiserver.crt", map[string]int{"m1": -1, "m2": 300, "m3": -1})
 	require.NotContains(t, plan(), refused, "no API server answers")
 	ends("apiserver.crt", map[string]int{"m1": 5, "m3": 300})

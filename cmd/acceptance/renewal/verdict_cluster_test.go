@@ -122,6 +122,6 @@ func TestNewCAOnOneOfSeveral(t *testing.T) {
 	require.Contains(t, stderr, "other masters were not checked")
 	code, stdout, _ := clitest.Certbook(t, append([]string{"check"}, hosts...)...)
 	require.Equal(t, 3, code)
-	require.Regexp(t, `front-proxy-client.crt is not signed by .*\n +run 'certbook check' with an inventory of all masters`, stdout)
+	require.Regexp(t, `front-proxy-client.crt is not signed by .*\n +run 'certbook check -i INVENTORY[^']*' with an inventory of all masters`, stdout)
 	require.NotContains(t, stdout, "certbook run")
 }

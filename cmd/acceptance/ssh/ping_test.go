@@ -61,7 +61,7 @@ func TestPing(t *testing.T) {
 	code, stdout, _ = clitest.Certbook(t, "ping", "-i", inventory, "--ssh-config", "none", "--limit", "node")
 	require.Zero(t, code)
 	require.Equal(t, "The host is ready for a renewal.\n\nready: node (master, kubeadm v1.34.3, login as root)\n\n"+
-		"node: a timer renews nothing while the cluster cannot be locked: The connection to the server was refused\n\nnext: certbook check -i "+inventory+"\n", stdout)
+		"node: a timer renews nothing while the cluster cannot be locked: The connection to the server was refused\n\nnext: certbook check -i "+inventory+" --ssh-config none\n", stdout)
 	require.Equal(t, before, clitest.Snapshot(t, tree), "it changes nothing")
 	clitest.Certbook(t, "ping", "-i", inventory, "--ssh-config", "none")
 }

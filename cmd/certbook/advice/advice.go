@@ -293,5 +293,5 @@ func Untrusted(err error) error {
 	return fmt.Errorf("%w\nnext: read the log: %s\n"+
 		"next: if it is correct, copy the runs to a directory that only you can write to: %s ~/certbook-runs\n"+
 		"next: try again with run %s and --run-dir ~/certbook-runs",
-		err, line("certbook", "audit", "show", untrusted.Log), line("cp", "-rT", filepath.Clean(runDir)), run)
+		err, display.Command(line("certbook", "audit", "show", untrusted.Log)), line("cp", "-rT", filepath.Clean(runDir)), run)
 }

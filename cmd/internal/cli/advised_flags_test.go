@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 var (
@@ -24,7 +25,7 @@ var (
 	longFlag       = regexp.MustCompile(`(?:^|[ (])--([a-z][a-z-]+)`)
 
 	// quotedCommand matches a command line in a message, whose flags belong to that command.
-	quotedCommand = regexp.MustCompile(`'[a-z][^']* --[^']*'|certbook [a-z].*`)
+	quotedCommand = regexp.MustCompile(`'[a-z][^']* --[^']*'|(certbook|crictl) [a-z].*`)
 )
 
 // TestAdvisedFlagsExist reads every text in the source. A flag that follows a command must be one of that command.
@@ -67,6 +68,18 @@ func TestAdvisedFlagsExist(t *testing.T) {
 		require.NoError(t, err)
 		requireFlags(command, scope.Complete(a).Command(), "advice.Scope")
 	}
+
+	scope.Fleet, found = "f", 0
+	for place, text := range textsOfProduct(t) {
+		completed := scope.Text(display.English, text)
+		for _, advised := range advisedCommand.FindAllStringSubmatch(completed, -1) {
+			if command, _, err := root.Find(strings.Fields(advised[1])); err == nil && completed != text {
+				requireFlags(command, advised[1], place)
+				found++
+			}
+		}
+	}
+	require.Greater(t, found, 10, "these messages name a command, which the scope completes")
 }
 
 // textsOfProduct returns the string literals of the product by their places.

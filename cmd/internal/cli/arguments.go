@@ -3,7 +3,6 @@ package cli
 import (
 	"os"
 
-	"certbook/engine"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -18,7 +17,7 @@ func onlyFlags(cmd *cobra.Command, args []string) error {
 	if _, err := os.Stat(args[0]); err == nil {
 		hosts = args[0]
 	}
-	line := engine.Command{Argv: []string{"certbook", cmd.Name(), "-i", hosts}}.Line()
+	line := commandLine(cmd.Name(), "-i", hosts)
 	return usageError{display.Errorf("unexpected argument %q; hosts and inventories are given with -i: %s", args[0], line)}
 }
 

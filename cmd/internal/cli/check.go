@@ -137,7 +137,7 @@ func check(ctx context.Context, std streams, docs documents, opt options, v view
 		return &exitError{code: code}
 	}
 	if slices.Contains(evidence.Formats(), v.output) {
-		err = evidence.Evidence{Report: rep.Report, Check: true, Time: found.Time}.Write(std.out, v.output)
+		err = evidence.Evidence{Report: rep.Report, Check: true, Time: found.Time, Scope: std.scope}.Write(std.out, v.output)
 	} else {
 		err = v.print(std, found)
 	}
@@ -191,7 +191,7 @@ func dueWithin(found overview.Overview) (longest time.Duration) {
 
 // print prints what was found, and on stderr which hosts could not be checked.
 func (v view) print(std streams, found overview.Overview) (err error) {
-	found.Language = std.style(std.out, false).Language
+	found.Language, found.Scope = std.style(std.out, false).Language, std.scope
 	listed, most := found.With(v.states), 8
 	if v.all {
 		most = 0
@@ -246,7 +246,8 @@ func reportNotRun(std streams, rep *engine.Report) {
 		}
 	}
 	for _, id := range steps {
-		fmt.Fprintf(std.err, "%s: step %s was not run, as check only reads; to run it, use 'certbook run check'\n", display.Names(hosts[id], 8), display.Line(id))
+		text := display.Message("step %s was not run, as check only reads; to run it, use 'certbook run check'", display.Line(id))
+		fmt.Fprintf(std.err, "%s: %s\n", display.Names(hosts[id], 8), std.style(std.err, false).Text(text))
 	}
 }
 

@@ -3,12 +3,33 @@ package cli
 import (
 	"slices"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/advice"
 )
+
+// typedScope returns what the flags of a command tell about its hosts and its runs. A job knows more, once it is loaded.
+func typedScope(cmd *cobra.Command, operands []string) advice.Scope {
+	given := cmd.Flags()
+	scope := advice.Scope{
+		Hosts:  wordsOfFlags(given, isAmong("inventory", "root", "masters", "workers", "etcd", "ansible-config")),
+		Access: wordsOfFlags(given, isAmong("ask-sudo-pass", "sudo-password-file", "age-identity", "ssh-config")),
+	}
+	if given.Changed("run-dir") {
+		scope.RunDir = given.Lookup("run-dir").Value.String()
+	}
+	if cmd.HasParent() && cmd.Parent().Name() == "fleet" && len(operands) > 0 {
+		scope.Fleet = operands[0]
+	}
+	return scope.ForUser()
+}
+
+func isAmong(names ...string) func(string) bool {
+	return func(name string) bool { return slices.Contains(names, name) }
+}
 
 // sameHosts returns a function for command lines of certbook that concern the same hosts as the
 // flags that were given: it adds those that choose and reach hosts, set variables, and say where
@@ -30,9 +51,19 @@ func sameHostsWords(given *pflag.FlagSet) func(args ...string) []string {
 	new(connection).flags(common)
 	new(options).exchangeFlag(common)
 	new(options).runDirFlag(common)
-	var flags [][]string // for each its long name, and then its words on the command line
+	return func(args ...string) []string {
+		isKept := func(name string) bool {
+			isReplaced := name != "set" && slices.Contains(args, "--"+name)
+			return common.Lookup(name) != nil && !isReplaced
+		}
+		return slices.Concat([]string{"certbook"}, args, wordsOfFlags(given, isKept))
+	}
+}
+
+// wordsOfFlags returns some of the flags that were given, as words for a command line. isWanted gets their long names.
+func wordsOfFlags(given *pflag.FlagSet, isWanted func(name string) bool) (words []string) {
 	given.Visit(func(f *pflag.Flag) {
-		if common.Lookup(f.Name) == nil {
+		if !isWanted(f.Name) {
 			return
 		}
 		name := "--" + f.Name
@@ -40,7 +71,7 @@ func sameHostsWords(given *pflag.FlagSet) func(args ...string) []string {
 			name = "-" + f.Shorthand
 		}
 		if f.Value.Type() == "bool" {
-			flags = append(flags, []string{"--" + f.Name, name})
+			words = append(words, name)
 			return
 		}
 		values := []string{f.Value.String()}
@@ -49,17 +80,8 @@ func sameHostsWords(given *pflag.FlagSet) func(args ...string) []string {
 		}
 		for _, v := range values {
 			v, _ = schema.Scrub("", v) // somebody may have set a password
-			flags = append(flags, []string{"--" + f.Name, name, v})
+			words = append(words, name, v)
 		}
 	})
-	return func(args ...string) []string {
-		argv := append([]string{"certbook"}, args...)
-		for _, flag := range flags {
-			isReplaced := flag[0] != "--set" && slices.Contains(args, flag[0])
-			if !isReplaced {
-				argv = append(argv, flag[1:]...)
-			}
-		}
-		return argv
-	}
+	return words
 }

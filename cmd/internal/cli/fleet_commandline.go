@@ -6,6 +6,7 @@ import (
 
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/display"
 
 	"github.com/spf13/pflag"
 )
@@ -48,7 +49,7 @@ func (j *fleetJob) commandLine(args, flags []string) string {
 }
 
 func fleetCommandLine(args, more []string) string {
-	return engine.Command{Argv: slices.Concat([]string{"certbook", "fleet"}, args, more)}.Line()
+	return display.Command(engine.Command{Argv: slices.Concat([]string{"certbook", "fleet"}, args, more)}.Line())
 }
 
 // givenFlags returns those of the named flags that were given, as arguments for another command.

@@ -3,8 +3,6 @@ package cli
 import (
 	"slices"
 	"strings"
-
-	"certbook/engine"
 )
 
 // fixCommand returns the command line that rolls fix, a playbook with its flags, out to some clusters. It keeps the
@@ -14,9 +12,9 @@ func (j *fleetJob) fixCommand(fix, clusters []string) string {
 	if j.forTimer { // The reader of a timer's message is in another directory.
 		file = j.Fleet.File
 	}
-	return engine.Command{Argv: slices.Concat(
-		[]string{"certbook", "fleet", "run", file}, fix,
+	return fleetCommandLine([]string{"run", file}, slices.Concat(
+		fix,
 		[]string{"--limit", strings.Join(clusters, ",")},
 		j.givenFlags(asGiven, "run-dir", "age-identity", "sudo-password-file", "ssh-config", "sign-key"),
-	)}.Line()
+	))
 }

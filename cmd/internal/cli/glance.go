@@ -75,7 +75,7 @@ func glanceElsewhere(ctx context.Context, std streams, h engine.Probe, inventory
 	if err != nil {
 		return fmt.Errorf("cannot examine this machine: %w", err)
 	}
-	found.Language = style.Language
+	found.Language, found.Scope = style.Language, style.Scope
 	return overview.Text(std.out, found, style, commandLine)
 }
 

@@ -124,7 +124,7 @@ func (o *first) masters(ctx context.Context, std streams) (inv *schema.Inventory
 	}
 	inv, err = starter.Cluster(ctx, o.kubeconfig)
 	if err != nil {
-		return nil, "", fmt.Errorf("cannot list the masters of the cluster: %w\nnext: use another kubeconfig (--kubeconfig FILE), or name the masters: certbook init -i m1,m2,m3", err)
+		return nil, "", fmt.Errorf("cannot list the masters of the cluster: %w\nnext: use another kubeconfig (--kubeconfig FILE), or name the masters: %s", err, commandLine("init", "-i", "m1,m2,m3"))
 	}
 	source = "the cluster of " + o.kubeconfig
 	if o.kubeconfig == "" {

@@ -22,6 +22,7 @@ type job struct {
 	settings launch.Options
 	prompts  *prompter
 	expected *saved.Plan // run only if the changes are still these; may be nil
+	playbook string      // as it was typed after 'certbook run'; "" for other commands
 }
 
 // newJob turns flags and the environment into the settings of a job.
@@ -47,6 +48,13 @@ func (l job) load(ctx context.Context, playbook string) (_ job, err error) {
 	return l, err
 }
 
+// shareScope lets the commands in all later messages have the flags of the job. A resumed run has those of its log.
+func (l job) shareScope() {
+	if scope := l.prompts.std.scope; scope != nil && l.Job != nil {
+		*scope = l.Scope().ForUser()
+	}
+}
+
 // advice returns what is needed to say what to do after a run.
 func (l job) advice(r result) advice.Run {
 	return advice.Run{Report: r.Report, Origin: r.Origin, Dir: l.runDir, Scope: new(l.Scope().ForUser()), Workers: l.Workers()}
@@ -63,6 +71,7 @@ type result struct {
 func (l job) execute(ctx context.Context, quiet bool, start func(context.Context, launch.Control) (*launch.Result, error)) (result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	l.shareScope()
 	progress := l.prompts.std.progress(live.Mode(l.progress), l.verbose)
 	progress.Quiet = progress.Quiet || quiet
 	l.prompts.out.Start(progress)

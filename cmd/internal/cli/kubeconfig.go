@@ -184,5 +184,5 @@ func (l job) kubeconfigHint(rep result) string {
 		return ""
 	}
 	style := l.prompts.std.style(l.prompts.std.err, false)
-	return display.Labeled(style.Say("%s has an older certificate than the masters; to update it:", display.Line(file)), command, style.Width)
+	return display.Labeled(style.Say("%s has an older certificate than the masters; to update it:", display.Line(file)), style.Text(command), style.Width)
 }

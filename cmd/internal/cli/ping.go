@@ -9,6 +9,7 @@ import (
 	"certbook/actions/ping"
 	"certbook/engine"
 	"certbook/playbooks/launch"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -79,16 +80,11 @@ func pingHosts(ctx context.Context, std streams, docs documents, conn connection
 		return &exitError{code: 1}
 	}
 	if output == "text" {
-		fmt.Fprintf(std.out, "\nnext: %s\n", docs.command("check"))
+		scope := *std.scope
+		scope.Hosts = docs.Flags(docs.Inventory) // After init, that is the new inventory.
+		fmt.Fprintf(std.out, "\nnext: %s\n", scope.Complete(advice.Check()).Command())
 	}
 	return nil
-}
-
-// command returns a command line of Certbook for the same hosts.
-func (o *documents) command(words ...string) string {
-	argv := append([]string{"certbook"}, words...)
-	argv = append(argv, o.Flags(o.Inventory)...)
-	return engine.Command{Argv: argv}.Line()
 }
 
 // pingEach checks hosts in parallel.

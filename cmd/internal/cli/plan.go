@@ -9,6 +9,8 @@ import (
 	"certbook/actions/evidence"
 	"certbook/engine"
 	"certbook/engine/report"
+	"certbook/playbooks/launch"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -80,7 +82,7 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 			report.Files(&text, rep.Report, std.style(std.out, opt.verbose))
 		}
 	default:
-		err = evidence.Evidence{Report: rep.Report, Time: rep.Report.Ended, Origin: rep.Origin}.Write(&text, opt.output)
+		err = evidence.Evidence{Report: rep.Report, Time: rep.Report.Ended, Origin: rep.Origin, Scope: std.scope}.Write(&text, opt.output)
 	}
 	if err != nil {
 		return err
@@ -89,6 +91,9 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 		return fmt.Errorf("cannot print the plan: %w", err)
 	}
 	if style := std.style(std.out, false); rep.Err != nil && style.Width > 0 && opt.output == "text" {
+		if len(rep.Next) > 0 {
+			return l.failedPlan(rep, display.Message("this run cannot work as the cluster is now"))
+		}
 		return l.failedPlan(rep, "")
 	}
 	if err := l.outcome(rep); err != nil {
@@ -106,15 +111,26 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 		if err := l.savePlan(rep); err != nil {
 			return err
 		}
-		next = []string{"certbook", "run", opt.out}
+		next = append([]string{"certbook", "run", opt.out}, advice.Words(launch.RunDirFlag(opt.runDir)).List()...)
 	}
 	if opt.output == "text" && rep.HasStep(engine.StatusPlanned) {
-		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, engine.Command{Argv: next}.Line())
+		fmt.Fprintf(std.out, "\n%s\n  %s\n", heading, commandLine(next[1:]...))
 	}
 	if detailed && (rep.HasStep(engine.StatusPlanned) || rep.Attention) {
 		return &exitError{code: 3}
 	}
 	return nil
+}
+
+// planCommand returns the command that plans what the job is to run.
+func (l job) planCommand() string {
+	o, scope := l.settings, l.Scope()
+	plan := advice.Advice{Verb: advice.VerbPlan, Limit: o.Limit}
+	if l.playbook != playbookName(nil) {
+		plan.Playbook = l.playbook
+	}
+	scope.Settings = nil // The plan needs all of them, also those that other advice does not inherit.
+	return scope.Complete(plan).WithSettings(advice.Settings{Overlays: o.Overlays, Vars: o.Vars, Set: o.Set, Exchange: l.exchange}).Command()
 }
 
 // dryRun finds out what a run would change.

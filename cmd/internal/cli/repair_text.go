@@ -49,7 +49,7 @@ func (p *repairPrinter) show(check *launch.Result, again bool) (overview.Overvie
 		return p.command(args...)
 	}
 	found := overview.New(check.Report, time.Now())
-	found.Language = p.style().Language
+	found.Language, found.Scope = p.style().Language, p.style().Scope
 	if p.hasTakenStep {
 		fmt.Fprintln(p.prompts.std.out)
 	}

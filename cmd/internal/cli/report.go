@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions"
 	"certbook/actions/evidence"
+	"certbook/actions/status"
 	"certbook/engine"
 	"certbook/engine/audit"
 	"certbook/engine/history"
@@ -65,6 +66,11 @@ func reportRun(std streams, file, format string, signers *audit.Signers) error {
 	if e.Report == nil {
 		return problem
 	}
+	if in := e.Origin.Invocation; in != nil && std.scope != nil {
+		scope := status.ScopeOf(in).ForUser()
+		scope.RunDir = std.scope.RunDir
+		e.Scope = &scope
+	}
 	if err := e.Write(std.out, format); err != nil {
 		return err
 	}
@@ -84,6 +90,7 @@ func readEvidence(file string, signers *audit.Signers) (evidence.Evidence, error
 	replay := engine.Replay{Registry: actions.Registry(actions.Context{})}
 	add := func(event engine.Event) {
 		e.Time, log.Events = event.Time, append(log.Events, event)
+		display.Learn(event.Phrases)
 		replay.Add(event)
 	}
 	err := audit.Read(file, func(r audit.Record) error {

@@ -78,9 +78,8 @@ func chooseRun(opt options) error {
 	if run == nil {
 		return usageError{display.Errorf("which run? %s has none that can be rolled back; use --run-dir for other runs", opt.runDir)}
 	}
-	flag := launch.RunDirFlag(opt.runDir)
-	command := commandLine("rollback", run.ID) + flag
-	return usageError{display.Errorf("which run? 'certbook runs%s' lists them\nnext: to roll back the last one: %s", flag, command)}
+	command := commandLine("rollback", run.ID) + launch.RunDirFlag(opt.runDir)
+	return usageError{display.Errorf("which run? 'certbook runs' lists them\nnext: to roll back the last one: %s", command)}
 }
 
 func rollback(ctx context.Context, std streams, docs documents, opt options, name string, force bool, done []string) (err error) {

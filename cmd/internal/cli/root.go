@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"github.com/spf13/cobra"
@@ -14,10 +15,14 @@ import (
 // run executes a command line and returns its exit code.
 func run(args []string, std streams) int {
 	std.language = cmp.Or(std.language, new(display.Language)) // --lang sets it for the error, too
+	std.scope = new(advice.Scope{}.ForUser())
 	cmd := rootCommand(std)
 	cmd.SetArgs(args)
 	hasBegun := false
-	cmd.PersistentPreRun = func(*cobra.Command, []string) { hasBegun = true }
+	cmd.PersistentPreRun = func(typed *cobra.Command, operands []string) {
+		hasBegun = true
+		*std.scope = typedScope(typed, operands)
+	}
 	used, err := cmd.ExecuteContextC(context.Background())
 	if err != nil && !hasBegun {
 		recordWrongCommandLine(context.Background(), std, used, args, err)

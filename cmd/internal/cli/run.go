@@ -12,7 +12,6 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/actions/status"
 	"certbook/cmd/certbook/advice"
-	"certbook/engine"
 	"certbook/engine/report"
 	"certbook/engine/timer"
 	"certbook/playbooks/launch"
@@ -91,6 +90,7 @@ func runPlaybook(ctx context.Context, std streams, docs documents, opt options, 
 	if run, err = run.load(ctx, playbook); err != nil {
 		return err
 	}
+	run.playbook = playbook
 	if opt.try {
 		return run.rehearse(ctx, docs, playbook)
 	}
@@ -121,7 +121,10 @@ func (l job) confirmPlan(ctx context.Context) error {
 		if _, err := l.Compile(); err != nil {
 			return err
 		}
-		return usageError{errors.New("no terminal to ask for confirmation; check the plan with 'certbook plan', then use --yes")}
+		if l.playbook == "" {
+			return usageError{display.Errorf("no terminal to ask for confirmation; use --yes")}
+		}
+		return usageError{display.Errorf("no terminal to ask for confirmation; check the plan with '%s', then use --yes", l.planCommand())}
 	}
 	rep, err := l.dryRun(ctx)
 	if err != nil {
@@ -183,7 +186,7 @@ func (l job) finish(ctx context.Context, rep result) error {
 		}
 	}
 	for _, line := range rep.Unfinished {
-		fmt.Fprintln(std.err, line)
+		fmt.Fprintln(std.err, style.Scope.Text(display.English, line))
 	}
 	copyErr := l.copyCheckpoint(ctx, rep)
 	if outcome := l.outcome(rep); outcome != nil {
@@ -203,7 +206,7 @@ func (l job) timerHint(rep result) string {
 		status.Of(rep.Report, in, time.Now()).Run.Renewed == 0 || timer.Installed(timer.Dir) {
 		return ""
 	}
-	argv := []string{"certbook", "install-timer"}
+	argv := []string{"install-timer"}
 	switch {
 	case strings.ContainsAny(in.Playbook, "/."): // a file
 		argv = append(argv, in.Playbook)
@@ -211,7 +214,7 @@ func (l job) timerHint(rep result) string {
 		return ""
 	}
 	argv = append(argv, l.RepeatFlags()...)
-	return display.Labeled(style.Say("to renew automatically from now on:"), engine.Command{Argv: argv}.Line(), style.Width)
+	return display.Labeled(style.Say("to renew automatically from now on:"), commandLine(argv...), style.Width)
 }
 
 // printReport prints the report of a run. The JSON form includes what to do next.

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/saved"
 	"certbook/playbooks/launch"
@@ -34,7 +33,7 @@ func (l job) savePlan(rep result) error {
 	if err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	fmt.Fprintf(l.prompts.std.err, "saved; to make exactly these changes: %s%s\n", engine.Command{Argv: []string{"certbook", "run", l.out}}.Line(), launch.RunDirFlag(l.runDir))
+	fmt.Fprintf(l.prompts.std.err, "saved; to make exactly these changes: %s%s\n", commandLine("run", l.out), launch.RunDirFlag(l.runDir))
 	return nil
 }
 
@@ -87,5 +86,5 @@ func (l job) checkExpected(rep result) error {
 		differences = append(differences[:most], fmt.Sprintf("and %d more differences", more))
 	}
 	return errors.New("nothing was changed, because the plan of " + display.Line(l.expected.Started.UTC().Format("2 Jan 2006, 15:04 UTC")) + " is out of date:\n  " +
-		strings.Join(differences, "\n  ") + "\nnext: make and check a new plan: certbook plan")
+		strings.Join(differences, "\n  ") + "\nnext: make and check a new plan: " + l.planCommand())
 }

@@ -51,13 +51,14 @@ func showStatus(std streams, runDir, output string) error {
 			return err
 		}
 	} else if style := std.style(std.out, false); len(list) == 0 {
-		record := advice.Run("check").Command() + launch.RunDirFlag(runDir)
+		record := advice.Run("check").ForUser().Command() + launch.RunDirFlag(runDir)
 		fmt.Fprintln(std.out, style.Say("No cluster is known here yet. To check one and record it: %s", record))
 	} else {
 		status.TextIn(style.Language, std.out, list, now, timer.Installed(timer.Dir), style.Width)
 	}
 	if names := fleet.Names(runDir); names != nil {
-		fmt.Fprintln(std.err, std.style(std.err, false).Say("Fleets are not shown here (%s): certbook fleet status FILE", display.Line(display.Names(names, 5))))
+		show := commandLine("fleet", "status", "FILE") + launch.RunDirFlag(runDir)
+		fmt.Fprintln(std.err, std.style(std.err, false).Say("Fleets are not shown here (%s): %s", display.Line(display.Names(names, 5)), show))
 	}
 	errs = append(errs, unread...)
 	for _, err := range errs {

@@ -11,6 +11,7 @@ import (
 	"certbook/engine"
 	"certbook/engine/report"
 	"certbook/engine/report/live"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"golang.org/x/term"
@@ -23,6 +24,7 @@ type streams struct {
 	out, err io.Writer
 
 	language *display.Language // that of --lang; nil is English
+	scope    *advice.Scope     // that of the command that was typed, as far as it is known by now; may be nil
 	terse    bool              // without a terminal, show progress only if it is asked for
 
 	alter func(*engine.Runner) // changes the runner before a run; only for tests
@@ -44,7 +46,7 @@ func localeLanguage() display.Language {
 // style returns the style for one of the streams. It has color only on a terminal, and not if
 // NO_COLOR is set or TERM is dumb. It has a width only on a terminal; COLUMNS overrides it.
 func (s streams) style(w io.Writer, verbose bool) report.Style {
-	style := report.Style{Verbose: verbose}
+	style := report.Style{Verbose: verbose, Scope: s.scope}
 	if s.language != nil {
 		style.Language = *s.language
 	}

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -62,6 +63,16 @@ func (a Adviser) scope(in *engine.Invocation) advice.Scope {
 		return find.(func() advice.Settings)()
 	}
 	return scope
+}
+
+// Repair returns the command of a repair with the flags of the run. It works in any directory, since it is read later.
+func (a Adviser) Repair() advice.Advice {
+	scope := a.scope(a.Origin.Invocation)
+	scope.Without = a.Typed.Limit // The same hosts are repaired, however they were chosen.
+	if scope.RunDir != "" {
+		scope.RunDir, _ = filepath.Abs(scope.RunDir) // It only fails without a working directory.
+	}
+	return scope.Complete(advice.Advice{Verb: advice.VerbRepair})
 }
 
 // IsOfCluster reports whether another run was for the same hosts. Its invocation may be nil.

@@ -70,7 +70,8 @@ func (a Adviser) stepsBeforeRetry(found overview.Overview, failedRun string) []a
 	route := found.Route()
 	isRetry := func(s advice.Step) bool {
 		isSameRoutine := s.Kind == advice.KindRoutine && s.Advice.Runs(a.Origin.Invocation.Playbook)
-		return s.Advice.Run == failedRun || isSameRoutine || a.repeats(s.Advice)
+		isSameRepair := s.Advice.Verb == advice.VerbRepair && s.Advice.Set == ""
+		return s.Advice.Run == failedRun || isSameRepair || isSameRoutine || a.repeats(s.Advice)
 	}
 	if i := slices.IndexFunc(route, isRetry); i >= 0 {
 		return route[:i]

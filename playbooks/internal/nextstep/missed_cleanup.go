@@ -29,7 +29,7 @@ func (a Adviser) MissedCleanupError(missed []history.MissedCleanup) error {
 	}
 	lines = append(lines, display.Message("no new run begins until they are done; nothing was changed"))
 	stopped := status.Stopped{Operation: missed[0].Operation}
-	for _, way := range stopped.Ways(a.Scope().ForUser()) {
+	for _, way := range stopped.Ways(a.Scope()) {
 		lines = append(lines, "next: "+way)
 	}
 	lines = append(lines, "next: "+display.Message("or do those steps by hand, and repeat this command with --break-lock"))

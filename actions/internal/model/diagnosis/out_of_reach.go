@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"slices"
+	"strings"
 
 	"certbook/actions/certs"
 	"certbook/actions/internal/model/catalog"
@@ -94,18 +95,31 @@ func (h Host) unconfirmedChange(known []Host) (_ engine.Finding, exists bool) {
 	for _, shared := range h.Expiry.Trust.Authorities {
 		var stale []string
 		for _, use := range h.Uses {
-			if use.Path == shared.Path && kube.Usage(use.State) == kube.Stale {
+			if use.Path == shared.Path && kube.Usage(use.State) == kube.Stale && !slices.Contains(stale, use.Component) {
 				stale = append(stale, use.Component)
 			}
 		}
 		if len(stale) > 0 {
 			what := display.Message("%s has changed since the control plane has loaded it, and no other master could be read to tell which one is right", shared.Path)
-			fix := advice.Manual(display.Message("start another master, and repair again; if you know that the new file is right, restart %s here instead",
-				display.Names(slices.Compact(stale), 0)))
+			fix := advice.Manual(display.Message("start another master, and repair again; if you know that the new file is right, restart %s here instead, "+
+				"in a root shell: '%s'", display.Names(stale, 0), restartCommand(stale)))
 			return engine.Finding{Code: codes.CADamaged, What: what}.With(fix), true
 		}
 	}
 	return engine.Finding{}, false
+}
+
+// restartCommand returns a line for a shell that restarts components. The kubelet replaces each container that stops.
+func restartCommand(components []string) string {
+	var commands []string
+	containers := slices.DeleteFunc(slices.Clone(components), func(name string) bool { return name == "kubelet" })
+	if len(containers) < len(components) {
+		commands = append(commands, "systemctl restart kubelet")
+	}
+	if len(containers) > 0 {
+		commands = append(commands, `crictl stop -t 30 $(crictl ps -q --name "^(`+strings.Join(containers, "|")+`)$")`)
+	}
+	return strings.Join(commands, " && ")
 }
 
 // concernsFilesOfHost reports whether a finding is about the files of its host. The others are about the cluster, and

@@ -93,7 +93,7 @@ func (c cluster) requireOthers(all map[string]Verdict) {
 	}
 }
 
-var checkAll = advice.Manual(display.Message("run 'certbook check' with an inventory of all masters, which 'certbook init' writes"))
+var checkAll = advice.Manual(display.Message("run 'certbook check -i INVENTORY' with an inventory of all masters, which 'certbook init' writes"))
 
 // addMaster judges a master by what it serves.
 func (v *Verdict) addMaster(witness Host, m Master) {
@@ -119,7 +119,7 @@ func (v *Verdict) addMaster(witness Host, m Master) {
 	if v.Due.IsZero() || due.Before(v.Due) {
 		v.Due = due
 	}
-	cure := advice.Manual(display.Message("run 'certbook run' on that master, or here with an inventory that has it"))
+	cure := advice.Manual(display.Message("run 'sudo certbook run' on that master, or here with an inventory that has it"))
 	switch {
 	case now.After(end):
 		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its certificate %s expired on %s", m.Node, first.Name, end.Format(time.DateOnly)), repair)
@@ -136,7 +136,7 @@ func (v *Verdict) addNodes(view View, c cluster) {
 		case i >= 0 && c[i].Explained:
 		case i >= 0 || slices.ContainsFunc(view.Masters, func(m Master) bool { return m.Node == n.Node }):
 			v.add(codes.MasterSilent, display.Message("the kubelet of the master %s has not reported since %s", n.Node, n.Heard),
-				advice.Manual(display.Message("on that master: certbook check; journalctl -u kubelet")))
+				advice.Manual(display.Message("on that master: sudo certbook check; journalctl -u kubelet")))
 		default:
 			v.add(codes.WorkerSilent, display.Message("the kubelet of the worker %s has not reported since %s: its certificate may have expired", n.Node, n.Heard), advice.Run(advice.Kubelets))
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/engine/report"
 	"certbook/schema/display"
 )
 
@@ -22,7 +23,7 @@ func (d *FleetDocument) CSV(w io.Writer) error {
 		rows = append(rows, slices.Concat(
 			textCells(d.Fleet, c.Name, c.Wave, c.State, strconv.FormatBool(c.Attention), timestamp(c.Expires)),
 			[]string{d.daysLeft(c)},
-			textCells(timestamp(c.Seen), c.Run, c.reason(display.English), strings.Join(c.advice(), "; "), c.Inventory),
+			textCells(timestamp(c.Seen), c.Run, c.reason(report.Style{}), strings.Join(c.advice(), "; "), c.Inventory),
 			labelCells(c, labels),
 		))
 	}
@@ -42,7 +43,7 @@ func (r *RolloutReport) csv(w io.Writer) error {
 			textCells(timestamp(row.Started), timestamp(row.Ended), row.By),
 			textCells(strconv.Itoa(row.Renewed), timestamp(row.OldExpiry), timestamp(row.NewExpiry)),
 			textCells(strings.Join(row.Changes, "; "), row.Failure, row.LogHead, row.LogProblem),
-			textCells(c.State, timestamp(c.Expires), c.reason(display.English)),
+			textCells(c.State, timestamp(c.Expires), c.reason(report.Style{})),
 			labelCells(c, labels),
 		))
 	}

@@ -10,6 +10,7 @@ import (
 
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
+	"certbook/engine/report"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
 )
@@ -257,7 +258,9 @@ func (d *FleetDocument) Quiet() bool {
 
 // advice returns what to do about a cluster, each with a command at its end.
 func (c FleetCluster) advice() []string {
-	command := func(args ...string) string { return engine.Command{Argv: append([]string{"certbook"}, args...)}.Line() }
+	command := func(args ...string) string {
+		return display.Command(engine.Command{Argv: append([]string{"certbook"}, args...)}.Line())
+	}
 	switch {
 	case c.level() <= pending:
 		return nil
@@ -281,13 +284,21 @@ func (c FleetCluster) advice() []string {
 var excerpt = lazy.Regexp(`^ +\d* \|`)
 
 // oneLine returns the reason of a cluster or a fault in one line.
-func oneLine(l display.Language, text string) string {
+func oneLine(s report.Style, text string) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	lines = slices.DeleteFunc(lines, excerpt().MatchString)
 	for i, line := range lines {
-		lines[i] = l.Text(strings.TrimSpace(line))
+		lines[i] = s.Text(strings.TrimSpace(line))
 	}
 	return display.Line(strings.Join(lines, "; "))
 }
 
-func (c FleetCluster) reason(l display.Language) string { return oneLine(l, c.Reason) }
+// reason returns the reason of the cluster in one line. The commands in it are for that cluster, and not for the fleet.
+func (c FleetCluster) reason(s report.Style) string {
+	if s.Scope != nil && c.Inventory != "" {
+		own := *s.Scope
+		own.Hosts, own.RunDir = []string{"-i", c.Inventory}, c.RunDir
+		s.Scope = &own
+	}
+	return oneLine(s, c.Reason)
+}

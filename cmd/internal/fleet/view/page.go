@@ -10,6 +10,7 @@ import (
 
 	"certbook/actions/evidence"
 	"certbook/cmd/internal/fleet"
+	"certbook/engine/report"
 	"certbook/schema/display"
 )
 
@@ -117,7 +118,7 @@ func (d *FleetDocument) writePage(w io.Writer, p page) error {
 	templates, err := template.New("page").Funcs(template.FuncMap{
 		"names":     func(clusters []FleetCluster) string { return display.Names(names(clusters), 3) },
 		"tone":      func(c FleetCluster) string { return tone(c) },
-		"reason":    func(c FleetCluster) string { return c.reason(display.English) },
+		"reason":    func(c FleetCluster) string { return c.reason(report.Style{}) },
 		"advice":    FleetCluster.advice,
 		"labels":    FleetCluster.labelList,
 		"renewed":   Operation.renewedText,

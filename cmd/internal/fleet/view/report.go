@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"certbook/cmd/internal/fleet"
+	"certbook/engine/report"
 	"certbook/schema/display"
 )
 
@@ -238,7 +239,7 @@ func (r *RolloutReport) markdown(w io.Writer) error {
 	}
 
 	for _, group := range r.Status.reasons() {
-		problems = append(problems, "- "+display.Markdown(display.Names(names(group), 8)+" now: "+group[0].reason(display.English)))
+		problems = append(problems, "- "+display.Markdown(display.Names(names(group), 8)+" now: "+group[0].reason(report.Style{})))
 		for _, advice := range group[0].advice() {
 			problems = append(problems, "  - "+display.Markdown(advice))
 		}

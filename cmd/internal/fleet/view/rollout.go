@@ -91,7 +91,7 @@ func (d *FleetDocument) ShowOutlook(o fleet.Outlook) {
 		c.State, c.Reason = string(fleet.Urgent), warning
 		c.Next = []string{display.Message("renew it alone at its site, with 'certbook run'")}
 		if c.Inventory != "" {
-			alone := engine.Command{Argv: []string{"certbook", "run", "-i", c.Inventory}}.Line()
+			alone := display.Command(engine.Command{Argv: []string{"certbook", "run", "-i", c.Inventory}}.Line())
 			c.Next = []string{display.Message("to renew it alone: %s", alone)}
 		}
 	}

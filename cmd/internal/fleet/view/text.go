@@ -39,7 +39,7 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 		out.WriteString("\n" + display.Wrap(d.course(s.Language, all), s.Width, 0) + "\n")
 	}
 	if d.Fault != "" {
-		end.WriteString(display.Wrap(s.Say("The last attempt to roll out has a problem: %s", oneLine(s.Language, d.Fault)), s.Width, 2) + "\n")
+		end.WriteString(display.Wrap(s.Say("The last attempt to roll out has a problem: %s", oneLine(s, d.Fault)), s.Width, 2) + "\n")
 	}
 	isOldNews := d.Command == Check && d.phase() == fleet.Complete
 	if !isOldNews {
@@ -48,10 +48,10 @@ func (d *FleetDocument) Text(w io.Writer, s report.Style, all bool) error {
 		}
 	}
 	if label, command := d.next(s.Language); command != "" {
-		end.WriteString(display.Labeled(label, command, s.Width) + "\n")
+		end.WriteString(display.Labeled(label, s.Text(display.Command(command)), s.Width) + "\n")
 	}
 	for _, way := range d.waysOut(s.Language) {
-		end.WriteString(display.Labeled(way[0], way[1], s.Width) + "\n")
+		end.WriteString(display.Labeled(way[0], s.Text(display.Command(way[1])), s.Width) + "\n")
 	}
 	room := screen - rows(out.String()+end.String(), s) - 3
 	notes, cut := d.notes(s, all, room)
@@ -182,7 +182,7 @@ func (d *FleetDocument) reasons() [][]FleetCluster {
 // notes returns the reasons with their advice: all, or those that have room in so many rows, and at least one.
 func (d *FleetDocument) notes(s report.Style, all bool, room int) (text string, cut bool) {
 	for i, group := range d.reasons() {
-		reason, most := group[0].reason(s.Language), 0
+		reason, most := group[0].reason(s), 0
 		if short := display.Short(reason, 300); !all {
 			reason, most, cut = short, 4, cut || short != reason
 		}

@@ -174,7 +174,7 @@ func (c Cluster) manual(left *leftover) fleet.Report {
 	r := left.Last()
 	out := fleet.Report{Result: fleet.Result{Outcome: fleet.Manual, Run: r.ID}, Reason: display.Message("run %s of %s is unfinished: %s", r.ID, r.Origin.Playbook, r.Ended())}
 	if r.Origin.Undoes != "" {
-		out.Next = []string{display.Message("finish the rollback: %s", "certbook rollback "+r.Origin.Undoes+c.flagsFor(r))}
+		out.Next = []string{display.Message("finish the rollback: %s", display.Command("certbook rollback "+r.Origin.Undoes+c.flagsFor(r)))}
 		return out
 	}
 	if r.Resumable() {
@@ -186,7 +186,7 @@ func (c Cluster) manual(left *leftover) fleet.Report {
 
 // command returns the command line that resumes a run of this cluster, or rolls it back.
 func (c Cluster) command(name string, r *history.Run) string {
-	return "certbook " + name + " " + r.ID + c.flagsFor(r)
+	return display.Command("certbook " + name + " " + r.ID + c.flagsFor(r))
 }
 
 // flagsFor returns the flags with which a command finds a run and reaches its hosts, with a space in front.

@@ -1,0 +1,66 @@
+package display
+
+import (
+	"strings"
+
+	"certbook/schema/lazy"
+)
+
+// A message is made without knowing who will read it, and with which flags that person works. So its commands of
+// certbook are completed when it is printed. They are found as its translation is: by the phrasebook. A text of a user
+// or of another program is not in there, and stays as it is, whatever commands it names.
+
+const (
+	// program begins each command in a message.
+	program = "certbook "
+
+	// commandFormat is the format of the phrases that [Command] records.
+	commandFormat = program + "%s"
+
+	// commandMark stands before and after the arguments of a named command while a message is put together.
+	commandMark = "\x00"
+)
+
+// namedCommand matches a command in the format of a message, and captures its arguments. One that begins with sudo
+// is meant for another machine, and does not match.
+var namedCommand = lazy.Regexp(`'certbook ([a-z][^']*)'`)
+
+// Command returns a command line of certbook that has all its flags. It lets [Language.Completed] know the line,
+// be it a whole text or an argument of a message.
+func Command(line string) string {
+	if arguments, found := strings.CutPrefix(line, program); found {
+		knownPhrases.add(Phrase{commandFormat, arguments})
+	}
+	return line
+}
+
+// Completed is [Language.Text] for a reader who starts Certbook as typed, such as "sudo certbook". Each [Command]
+// then begins with that. So does each command that a message names in single quotes, and withFlags replaces its arguments.
+func (l Language) Completed(english, typed string, withFlags func(arguments string) string) string {
+	if !strings.Contains(english, program) {
+		return l.Text(english)
+	}
+	t := translator{phrases: knownPhrases, onUse: func(Phrase) {}, keepsEnglish: l == English, typed: typed, withFlags: withFlags}
+	if translation := translateConstant(english); translation != "" {
+		return t.constant(english, translation)
+	}
+	lines := strings.Split(english, "\n")
+	for i, line := range lines {
+		lines[i] = t.text(line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// completing returns the text that fill makes of a format, with the commands that the format names completed. Their
+// arguments may only be known after fill, as in 'certbook rollback %s'.
+func (t translator) completing(format string, fill func(format string) string) string {
+	if t.withFlags == nil || !namedCommand().MatchString(format) {
+		return fill(format)
+	}
+	marked := namedCommand().ReplaceAllString(format, "'"+commandMark+"${1}"+commandMark+"'")
+	parts := strings.Split(fill(marked), commandMark)
+	for i := 1; i < len(parts); i += 2 {
+		parts[i] = t.typed + " " + t.withFlags(parts[i])
+	}
+	return strings.Join(parts, "")
+}
