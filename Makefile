@@ -113,7 +113,7 @@ faults: ## interrupt a renewal at every point, and check what it leaves behind
 	@sh lab/faults.sh
 
 search: ## run random sequences of commands on sandboxes, and check that none makes a cluster worse; COUNT=300 FIRST=1, or REPLAY='...'
-	go test -count=1 -timeout 0 -v -run '^TestSearch$$' ./lab/sequences -seeds $(or $(COUNT),300) -first $(or $(FIRST),1) \
+	go test -tags full -count=1 -timeout 0 -parallel $$((2 * $$(nproc))) -v -run '^TestSearch$$' ./lab/sequences -seeds $(or $(COUNT),300) -first $(or $(FIRST),1) \
 		-restarts $(or $(RESTARTS),80) -replay '$(REPLAY)' -program '$(abspath $(PROGRAM))' -counts '$(CURDIR)/.e2e/counts.txt'
 
 # What catches most in ten minutes.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -94,10 +95,18 @@ func (c *cluster) ask(args ...string) *step {
 // and give up soon.
 func (c *cluster) paste(command string) *step {
 	c.Helper()
+	return c.runPasted(&step{command: command, pasted: true}, command)
+}
+
+func (c *cluster) runPasted(s *step, command string) *step {
+	c.Helper()
 	words, err := exec.CommandContext(c.Context(), "sh", "-c", `printf '%s\n' `+command).Output()
 	require.NoError(c, err)
 	args := strings.Split(strings.TrimSpace(string(words)), "\n")
-	s := &step{command: command, pasted: true, manual: slices.Contains(args, "restart=none")}
+	s.manual = slices.Contains(args, "restart=none")
+	if i := slices.Index(args, "--run-dir"); i >= 0 && args[i+1] != c.runDirOf(s) {
+		s.runDir = filepath.Base(args[i+1])
+	}
 	if args[0] == "run" {
 		s.playbook = "renew"
 		if !strings.HasPrefix(args[1], "-") {

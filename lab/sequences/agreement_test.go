@@ -95,6 +95,7 @@ func (c *cluster) judgeRepair(s *step, killAfter int, flags []string) {
 	c.expect(json.Unmarshal([]byte(dry.output), &document) == nil, "rule 7: the dry run has failed:\n%s", dry.output+dry.errors)
 
 	s.op = &judge.Operation{}
+	s.checked = c.selected(s.command)
 	before, stages, impersonations := c.footprints(judged...), c.stages(), c.judge.Impersonations()
 	c.execute(s, killAfter, append(args, "--yes", "--progress", "json"))
 	ending := s.output

@@ -4,7 +4,6 @@ package sequences
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -43,6 +42,8 @@ type cluster struct {
 	moved   map[string]string // where each moved file is now, by its old path
 	off     string            // the master that is switched off, or ""
 	service string            // the overlay that lists the certificate of a service, or ""
+
+	readsStatements bool // The judge also reads the plan, the summary, the status and the metrics of each command.
 }
 
 // step is a command that has run.
@@ -54,6 +55,11 @@ type step struct {
 	run      string   // the ID; it is empty if the command has started no run
 	started  []string // the playbooks of its runs
 	runDir   string   // It is "" for the usual run directory.
+	sudo     bool
+	checked  []string // the masters that a check or a repair reads
+	plan     *judge.Plan
+	progress []judge.Event
+	status   string // the output of 'certbook status' afterwards
 	exit     int
 	output   string
 	errors   string // standard error, without the progress
@@ -98,6 +104,9 @@ func (c *cluster) do(command string) {
 	case "repair":
 		c.repair()
 		return
+	case "paste":
+		c.pasteLastAdvice()
+		return
 	}
 	s := &step{command: strings.TrimSpace(command)}
 	c.record(s)
@@ -107,6 +116,7 @@ func (c *cluster) do(command string) {
 		c.Logf("%d: %s", len(c.history), s.command)
 		events[words[0]](c, words)
 		require.NoError(c, c.judge.Accept())
+		c.judge.ForgetProblems()
 		return
 	}
 	killAfter := 0
@@ -122,6 +132,16 @@ func (c *cluster) do(command string) {
 		case "frozen":
 			flags = append(flags, "-f", c.freeze())
 			words = words[1:]
+		case "warned":
+			flags = append(flags, "-f", c.warning())
+			words = words[1:]
+		case "sudo":
+			require.Zero(c, os.Geteuid(), "only root can be the user of sudo")
+			s.sudo = true
+			words = words[1:]
+		case "check":
+			c.runCheck(s, words[1:])
+			return
 		case "stranger":
 			c.repairWithStranger(s, words[1:])
 			return
@@ -150,6 +170,10 @@ func (c *cluster) record(s *step) {
 // execute runs certbook for the last step, and has the result judged.
 func (c *cluster) execute(s *step, killAfter int, args []string) {
 	c.Helper()
+	if c.readsStatements && args[0] != "check" {
+		s.plan = c.plan(s, args)
+		args = append(slices.Clip(args), "--metrics", c.metricsFile())
+	}
 	c.certbook(s, killAfter, args)
 	c.Logf("%d: %s (exit code %d, changed %t)%s", len(c.history), s.command, s.exit, c.check(s), s.complaint())
 	if s.manual && s.exit != killed && s.op.Changed() {
@@ -165,14 +189,24 @@ func (c *cluster) check(s *step) bool {
 	if len(violations) == 0 {
 		violations = s.violations
 	}
+	if c.readsStatements {
+		violations = append(violations, c.checkStatements(s)...)
+	}
 	if strings.Contains(s.errors, "\ngoroutine ") {
 		violations = append(violations, "certbook has crashed")
 	}
 	if len(violations) == 0 {
 		return s.op.Changed()
 	}
+	said := s.output + s.errors
+	if s.plan != nil {
+		said += "\nIts plan:\n" + s.plan.Text
+	}
+	if s.status != "" {
+		said += "\nThe status:\n" + s.status
+	}
 	c.Fatalf("command %d, with exit code %d, has broken the rules:\n%s\n\nIts output:\n%s\nTo replay it:\n%s",
-		len(c.history), s.exit, summary(violations), s.output+s.errors, c.replayCommand())
+		len(c.history), s.exit, summary(violations), said, c.replayCommand())
 	return false
 }
 
@@ -269,12 +303,18 @@ func (c *cluster) earlier(word string) *step {
 
 // certbook runs the program under test. Unless killAfter is 0, it kills the program when that many files are written.
 func (c *cluster) certbook(s *step, killAfter int, args []string) {
+	if s.runDir != "" && !slices.Contains(args, "--run-dir") {
+		args = append(slices.Clip(args), "--run-dir", c.runDirOf(s))
+	}
 	cmd := exec.CommandContext(c.Context(), program(c.T), args...)
 	cmd.Dir = c.home
 	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + c.home, "CERTBOOK_SANDBOX=" + c.box.Dir,
-		"CERTBOOK_RUN_DIR=" + filepath.Join(c.home, cmp.Or(s.runDir, "runs")),
-		"GOMAXPROCS=1", "GOGC=400", // These two only save CPU time.
+		"CERTBOOK_RUN_DIR=" + filepath.Join(c.home, "runs"),
+		"GOMAXPROCS=1", "GOGC=400", "GODEBUG=tlsmlkem=0", // These three only save CPU time.
+	}
+	if s.sudo {
+		cmd.Env = append(cmd.Env, "SUDO_USER=nobody", "SUDO_UID=65534", "SUDO_GID=65534", "SUDO_COMMAND=certbook")
 	}
 	var stdout, stderr strings.Builder
 	cmd.Stdout = &stdout
@@ -284,13 +324,12 @@ func (c *cluster) certbook(s *step, killAfter int, args []string) {
 	written, judged := 0, 0
 	lines := bufio.NewScanner(progress)
 	for lines.Buffer(nil, 16<<20); lines.Scan(); {
-		var event struct {
-			Event, Run string
-			Origin     struct{ Playbook string }
-		}
+		var event judge.Event
 		if json.Unmarshal(lines.Bytes(), &event) != nil {
 			fmt.Fprintln(&stderr, lines.Text())
+			continue
 		}
+		s.progress = append(s.progress, event)
 		switch event.Event {
 		case "run-started":
 			s.run = event.Run
@@ -338,9 +377,7 @@ func (c *cluster) restart(hosts ...string) {
 		}
 		c.onMaster(master, "systemctl", "restart", "kubelet")
 		old := c.containers(master)
-		for _, id := range old {
-			c.onMaster(master, "crictl", "stop", "-t", "60", id)
-		}
+		c.onMaster(master, "crictl", append([]string{"stop", "-t", "60"}, old...)...)
 		require.Eventually(c, func() bool {
 			now := c.containers(master)
 			return len(now) == len(old) && !slices.ContainsFunc(now, func(id string) bool { return slices.Contains(old, id) })
@@ -353,9 +390,12 @@ type container struct {
 	Metadata struct{ Name string }
 }
 
+// running returns the containers of a master. It reads the file that the sandbox's crictl prints, which saves a process.
 func (c *cluster) running(master string) []container {
+	text, err := os.ReadFile(filepath.Join(c.root(master), "run/demo/crictl-ps.json")) // It is replaced, and never missing.
+	require.NoError(c, err)
 	var list struct{ Containers []container }
-	require.NoError(c, json.Unmarshal(c.onMaster(master, "crictl", "ps", "-o", "json"), &list))
+	require.NoError(c, json.Unmarshal(text, &list))
 	return list.Containers
 }
 
@@ -368,11 +408,10 @@ func (c *cluster) containers(master string) []string {
 }
 
 // onMaster runs one of the sandbox's emulated programs.
-func (c *cluster) onMaster(master, name string, args ...string) []byte {
+func (c *cluster) onMaster(master, name string, args ...string) {
 	root := filepath.Join(c.box.Dir, master)
 	cmd := exec.CommandContext(c.Context(), filepath.Join(root, "usr/bin", name), args...)
 	cmd.Env = []string{"CERTBOOK_ROOT=" + root}
 	out, err := cmd.CombinedOutput()
 	require.NoError(c, err, "%s", out)
-	return out
 }

@@ -8,11 +8,16 @@
 //	rollback N [NAME=VALUE...] [--FLAG...]     certbook rollback of the run that command N has started
 //	resume N                                   certbook resume of that run
 //	once repair [--limit=HOSTS]                certbook repair --yes, compared with its dry run
-//	kill K COMMAND                             one of these four, killed after it has written K files
+//	check [--limit=HOSTS]                      certbook check
+//	paste                                      the first run, resume or rollback that the last command, or the status after it, has advised
+//	kill K COMMAND                             a run, rollback, resume or repair, killed after it has written K files
 //	window HOST[-STAGE] COMMAND                the maintenance window closes before that host, or before that stage on it
 //	frozen COMMAND                             with an overlay that has a change freeze
 //	listed COMMAND                             with the overlay that lists the certificate of the service
+//	warned COMMAND                             with an overlay that warns on each master
+//	sudo COMMAND                               with the environment of sudo; the test must run as root
 //	elsewhere COMMAND                          with a second run directory
+//	age HOSTS [FILE]                           let this certificate, or all of kubeadm's, end in nine days, and make the backups a year old
 //	service HOST CA                            give a master a service with a certificate and a copy of that CA
 //	restore HOSTS N [etc]                      go back to the files from before command N; with etc, only /etc/kubernetes
 //	off HOST                                   switch a master off

@@ -3,7 +3,6 @@
 package sequences
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -26,6 +25,7 @@ var events = map[string]func(c *cluster, words []string){
 	"cut":     (*cluster).changeFiles,
 	"forge":   (*cluster).changeFiles,
 	"prepend": (*cluster).changeFiles,
+	"age":     (*cluster).age,
 	"rekey":   (*cluster).replaceSAKey,
 	"return":  (*cluster).returnFiles,
 	"restore": (*cluster).restore,
@@ -93,11 +93,7 @@ func (c *cluster) switchOff(words []string) {
 	require.Contains(c, masters, words[1])
 	master := words[1]
 	c.shell(c.root(master), "mv etc/kubernetes/manifests manifests")
-	hasStopped := func() bool {
-		text, _ := os.ReadFile(filepath.Join(c.root(master), "run/demo/crictl-ps.json")) // It is replaced, and never missing.
-		var list struct{ Containers []container }
-		return json.Unmarshal(text, &list) == nil && len(list.Containers) == 0
-	}
+	hasStopped := func() bool { return len(c.running(master)) == 0 }
 	require.Eventually(c, hasStopped, 5*time.Minute, 50*time.Millisecond)
 	require.NoError(c, os.Rename(c.root(master), c.offlineDisk()))
 	c.shell(c.offlineDisk(), "mv manifests etc/kubernetes")

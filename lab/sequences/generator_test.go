@@ -21,6 +21,8 @@ type generator struct {
 	cas     string // the variable for rotate-ca and extend-ca
 	manual  bool   // The runs have restart=none.
 	spared  string // This master is never restored.
+
+	isOrdinary bool // The sequence has no damage and no rotation.
 }
 
 // issued are the certificates of each authority: kubeadm's name, and the file below /etc/kubernetes.
@@ -48,6 +50,7 @@ func newGenerator(c *cluster, seed uint64) *generator {
 	}
 	g.manual = g.percent(100 - *restarts)
 	g.spared = oneOf(g, masters...)
+	g.isOrdinary = seed%5 >= 2
 	return g
 }
 
@@ -85,6 +88,9 @@ func (g *generator) choose(choices []choice) string {
 
 // next returns the next command.
 func (g *generator) next() string {
+	if g.isOrdinary {
+		return g.nextOrdinary()
+	}
 	last := len(g.history)
 	if last == 0 && g.subject.Name != "sa" && g.percent(25) {
 		return fmt.Sprintf("service %s %s", oneOf(g, masters...), g.subject.Name)
@@ -100,7 +106,7 @@ func (g *generator) next() string {
 	for tries := 0; g.isPointless(command) && tries < 20; tries++ {
 		command = g.choose(slices.Concat(g.rotationChoices(), g.otherChoices()))
 	}
-	if isEvent(command) {
+	if isEvent(command) || command == "check" {
 		return command
 	}
 	if unfinished > 0 {
@@ -243,6 +249,7 @@ func (g *generator) otherChoices() []choice {
 		{min(5, 2*len(g.history)), "run prune " + oneOf(g, "keep_backups=1", "keep_for=1s")},
 		{losses, g.loss()},
 		{returns, "return"},
+		{min(8, 4*len(g.history)), "check"},
 	}
 	if slices.ContainsFunc(g.history, func(s *step) bool { return s.op != nil && s.op.Rotates && s.op.Changed() }) {
 		choices = append(choices, choice{20, g.restoration()})

@@ -1,5 +1,8 @@
 //go:build linux
 
+// The sandbox makes thousands of handshakes, which need no protection against quantum computers.
+//go:debug tlsmlkem=0
+
 package sequences
 
 import (
@@ -14,7 +17,6 @@ import (
 	"time"
 
 	"certbook/cmd/certbook/sandbox"
-	"certbook/lab/counts"
 
 	"github.com/stretchr/testify/require"
 	"gopkg.in/yaml.v3"
@@ -22,13 +24,8 @@ import (
 
 var (
 	programFlag = flag.String("program", "", "absolute path of the certbook to test (default: build it from this source)")
-	firstSeed   = flag.Uint64("first", 1, "the seed of the first sequence")
-	seeds       = flag.Uint64("seeds", 2, "the number of sequences")
-	length      = flag.Int("commands", 8, "the number of commands in a sequence")
 	restarts    = flag.Int("restarts", 80, "percentage of sequences in which Certbook restarts the components; the others have restart=none")
 	wait        = flag.Duration("wait", 15*time.Second, "how long a run waits for an unhealthy component; raise it on a busy machine")
-	replay      = flag.String("replay", "", "run this sequence instead of random ones")
-	countsFile  = flag.String("counts", "", "append the line with the count of the search to this file")
 )
 
 // scratch is a directory for the files that all sequences share.
@@ -47,59 +44,16 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// TestSearch runs random sequences of commands, and then repairs the cluster. Each is a subtest, whose name has its seed.
-func TestSearch(t *testing.T) {
-	if *replay != "" {
-		c := newCluster(t)
-		for command := range strings.SplitSeq(*replay, ";") {
-			c.do(command)
-		}
-		return
-	}
-	tally := counts.New(t, searchScenario(t))
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
-		tally.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) string {
-			t.Parallel()
-			g := newGenerator(newCluster(t), seed)
-			for range *length {
-				g.do(g.next())
-			}
-			if g.off != "" {
-				g.repair()
-				g.do("on")
-			}
-			outcome := g.repair()
-			if g.percent(25) {
-				g.do("stranger " + oneOf(g, "ca etcd-ca front-proxy-ca sa", "ca sa", "front-proxy-ca", "sa"))
-			}
-			return outcome
-		})
-	}
-}
-
-// searchScenario describes the search for the line with its count.
-func searchScenario(t *testing.T) counts.Scenario {
-	commit := counts.Commit(t.Context(), ".")
-	if *programFlag != "" {
-		commit = "unknown"
-	}
-	setting := fmt.Sprintf("seeds %d to %d, %d commands, %d%% with restarts", *firstSeed, *firstSeed+*seeds-1, *length, *restarts)
-	return counts.Scenario{Setting: setting, Cases: int(*seeds), Commit: commit, File: *countsFile}
-}
-
-// TestRotationWithLostFile has a component that runs with credentials whose file is lost. A rotation
-// could not replace them, and would cut the component off.
-func TestRotationWithLostFile(t *testing.T) {
-	t.Parallel()
+// TestLimitThenTheRest is the sequence that operators go through most often.
+func TestLimitThenTheRest(t *testing.T) {
 	c := newCluster(t)
-	for _, file := range []string{"scheduler.conf", "pki/apiserver-etcd-client.crt", "pki/etcd/server.key"} {
-		c.do("move m2 " + file)
-		c.do("run rotate-ca")
-		refused := c.history[len(c.history)-1]
-		require.Contains(t, refused.errors, "m2: nothing_lost: ")
-		require.False(t, refused.op.Changed())
-		c.do("return")
-	}
+	c.readsStatements = true
+	c.do("age m1,m2 pki/front-proxy-client.crt")
+	c.do("warned run renew --limit=m1")
+	c.do("check")
+	c.do("paste")
+	c.do("check")
+	require.Zero(t, c.history[len(c.history)-1].exit)
 }
 
 var build = sync.OnceValues(func() ([]byte, error) {

@@ -34,6 +34,7 @@ func (c *cluster) repairWithStranger(s *step, lost []string) {
 	require.NoError(c, os.WriteFile(inventory, fmt.Appendf(nil, text, c.root("m1"), c.root("m2"), root), 0o600))
 
 	s.op = &judge.Operation{}
+	c.readsStatements = false // They are about another inventory now.
 	c.execute(s, 0, []string{"repair", "-i", inventory, "-f", shortWaits(c.T, "renew"), "--yes", "--progress", "json"})
 	for _, a := range judge.Authorities {
 		ours, _ := os.ReadFile(filepath.Join(c.root("m1"), a.Key)) // An earlier command may have lost it.

@@ -6,6 +6,14 @@
 //   - Rule 4: a rollback undoes only its own operation.
 //   - Rule 5: a dropped key is never trusted again, even if a master was restored from a backup that has it.
 //
+// It also reads what Certbook has said about the command:
+//
+//   - Rule 9: no stated expiry is later than the true one.
+//   - Rule 10: neither the status nor the metrics call a cluster fine in which a command has seen a problem.
+//   - Rule 11: no file changes or goes that the plan has not named.
+//   - Rule 12: each warning of a run is in its summary.
+//   - Rule 13: an advised command works for the user who reads it.
+//
 // It imports only the standard library, so that it cannot share a mistake with Certbook.
 package judge
 
@@ -20,10 +28,13 @@ import (
 type Judge struct {
 	dir      string
 	now      *snapshot
+	before   *snapshot           // the one before now
 	accepted map[acceptance]bool // in now
 	signed   map[keyID]bool      // the keys that have ever been a master's signing key
 	dropped  map[keyID]bool      // the keys that a command has taken out of the trust of all masters
 	restored map[string]bool     // the masters that the test has restored, until they agree with the others again
+
+	known map[string]*knowledge // by run directory
 }
 
 // Operation is a run, together with the runs that resume it.
@@ -39,6 +50,7 @@ type Operation struct {
 // New reads the masters, each of which has its root directory below dir.
 func New(dir string, masters []string) (*Judge, error) {
 	j := &Judge{dir: dir, now: &snapshot{masters: masters}, signed: map[keyID]bool{}, dropped: map[keyID]bool{}, restored: map[string]bool{}}
+	j.known = map[string]*knowledge{}
 	return j, j.Accept()
 }
 
@@ -51,7 +63,10 @@ func (j *Judge) Accept() error {
 	if err != nil {
 		return err
 	}
-	j.now = now
+	j.before, j.now = j.now, now
+	for _, k := range j.known {
+		k.allowFor(j.before, now)
+	}
 	j.accepted = now.acceptances()
 	for key := range now.trusted() {
 		if !j.signed[key] { // The first stage of a rotation has failed, and is repeated with the same new key.

@@ -66,17 +66,21 @@ type snapshot struct {
 	masters []string
 	files   map[place][]byte  // what the components read
 	secrets map[place][]keyID // the private keys in any file of a master
+	disk    map[place][]byte  // all files below /etc, /root and /var
+	links   map[place]string  // the file to which each symbolic link leads
 }
 
 // next reads some directories of the masters, each of which has its root directory below dir. A master without that
 // directory is switched off, and keeps its files.
 func (s *snapshot) next(dir string, trees ...string) (*snapshot, error) {
 	next := &snapshot{masters: s.masters, files: map[place][]byte{}, secrets: map[place][]keyID{}}
+	next.disk, next.links = map[place][]byte{}, map[place]string{}
 	for _, master := range s.masters {
 		root := filepath.Join(dir, master)
 		if _, err := os.Stat(root); errors.Is(err, fs.ErrNotExist) {
 			copyOfMaster(next.files, s.files, master)
 			copyOfMaster(next.secrets, s.secrets, master)
+			copyOfMaster(next.disk, s.disk, master)
 			continue
 		}
 		for _, tree := range trees {
@@ -120,14 +124,15 @@ func (s *snapshot) addTree(root, master, tree string) error {
 		case entry.IsDir():
 			return nil
 		}
-		return s.add(root, place{master, file})
+		return s.add(root, place{master, file}, entry.Type()&fs.ModeSymlink != 0)
 	})
 }
 
-func (s *snapshot) add(root string, at place) error {
+func (s *snapshot) add(root string, at place, isLink bool) error {
 	path := filepath.Join(root, at.file)
-	if target, err := os.Readlink(path); err == nil && filepath.IsAbs(target) && !strings.HasPrefix(target, root) {
-		path = filepath.Join(root, target)
+	if isLink {
+		path = linkTarget(root, path)
+		s.links[at] = strings.TrimPrefix(path, root+"/")
 	}
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) { // It is a link to a lost file.
@@ -140,7 +145,24 @@ func (s *snapshot) add(root string, at place) error {
 	if isCredential(at.file) {
 		s.files[at] = data
 	}
+	if tree, _, _ := strings.Cut(at.file, "/"); tree == "etc" || tree == "root" || tree == "var" {
+		s.disk[at] = data
+	}
 	return nil
+}
+
+// linkTarget returns the file on this machine to which a symbolic link of a master leads.
+func linkTarget(root, link string) string {
+	target, err := os.Readlink(link)
+	switch {
+	case err != nil: // A running command has just replaced the link.
+		return link
+	case !filepath.IsAbs(target):
+		return filepath.Join(filepath.Dir(link), target)
+	case strings.HasPrefix(target, root):
+		return target
+	}
+	return filepath.Join(root, target)
 }
 
 // isCredential reports whether a file is one that the components read.
@@ -279,11 +301,19 @@ func blocks(data []byte) []*pem.Block {
 func privateKeys(data []byte) []keyID {
 	var ids []keyID
 	for _, block := range blocks(data) {
-		if key := remember(&parsedKeys, string(block.Bytes), func() crypto.Signer { return parsePrivateKey(block) }); key != nil {
-			ids = append(ids, idOf(key.Public()))
+		if id := remember(&parsedKeys, string(block.Bytes), func() keyID { return idOfPrivateKey(block) }); id != "" {
+			ids = append(ids, id)
 		}
 	}
 	return ids
+}
+
+// idOfPrivateKey returns "" if the block is no private key.
+func idOfPrivateKey(block *pem.Block) keyID {
+	if key := parsePrivateKey(block); key != nil {
+		return idOf(key.Public())
+	}
+	return ""
 }
 
 // parsePrivateKey returns nil if the block is no private key.
