@@ -164,6 +164,9 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 	ctx = s.reportWaiting(ctx)
 	host := s.recorder()
 	res, err = action.Check(ctx, readOnly{host})
+	if taker, ok := action.(noteTaker); ok && err == nil && s.h.lock != nil {
+		taker.TakeNotes(ctx, s.h.host)
+	}
 	if locker, ok := action.(RunLocker); ok && err == nil {
 		res, err = s.acquire(ctx, locker)
 		return false, res, err
@@ -321,4 +324,10 @@ func (s *stepRun) reportWaiting(ctx context.Context) context.Context {
 		last, at = what, now
 		s.event(Event{Kind: StepWaiting, Message: what, Until: until.UTC(), Attempt: s.attempt})
 	})
+}
+
+// noteTaker is an action that keeps what its Check has seen in [LockDir], for later runs. Like the lock, such notes are
+// no change of the host, so they are neither logged nor rolled back. A plan takes none.
+type noteTaker interface {
+	TakeNotes(ctx context.Context, h Host)
 }

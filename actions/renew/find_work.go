@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
@@ -37,6 +38,10 @@ type findWork struct {
 	workspace  engine.Workspace
 	operator   Operator
 	laterSteps func(ctx context.Context, like engine.Action, outputs any) (actions []engine.Action, complete bool)
+
+	// Check leaves these for TakeNotes.
+	layout kube.Layout
+	found  []kube.Found
 }
 
 // work is what findWork finds.
@@ -120,6 +125,11 @@ func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 	return engine.Result{Outputs: out, Warnings: warnings}, ctx.Err()
 }
 
+// TakeNotes is called by the engine after Check, if the run has locked the host.
+func (a *findWork) TakeNotes(ctx context.Context, h engine.Host) {
+	issue.RefreshRecord(ctx, h, a.layout, a.found)
+}
+
 // wouldChange reports whether one of the actions has something to do. An error counts as that, and is reported by
 // the action's own step.
 func wouldChange[T engine.Action](ctx context.Context, p engine.Probe, actions []T) bool {
@@ -194,6 +204,7 @@ func (a *findWork) findCertificates(ctx context.Context, p engine.Probe, layout 
 		targets = append(targets, renewal.targets...)
 		warnings = append(warnings, chosen.warnings...)
 	}
+	a.layout, a.found = layout, found
 	external := a.dueWithExternalCA(layout, found, now)
 	for _, f := range external {
 		out.External = append(out.External, f.Name)

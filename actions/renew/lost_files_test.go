@@ -276,3 +276,22 @@ func TestKubeconfigOfAnotherMasterIsWrittenAnew(t *testing.T) {
 	server, _ := m1.designed("apiserver")
 	require.Empty(t, server.damage, "the certificate of this master is not to blame")
 }
+
+func TestRecordFollowsWhatARunHasSeen(t *testing.T) {
+	m, _ := twoMasters(t)
+	recordAfterRun := func() []byte {
+		step := &findWork{Before: month, Names: []string{"apiserver"}, Restart: "none"}
+		m.check(step)
+		step.TakeNotes(t.Context(), m)
+		return issue.ReadRecord(t.Context(), m)[apiserver+".crt"]
+	}
+	require.Nil(t, recordAfterRun(), "a run that changes nothing leaves no file on a new host")
+
+	m.record(apiserver+".crt", m.text(apiserver+".crt"))
+	byHand := m.withName("by-hand.example")
+	m.putPair(apiserver, byHand)
+	require.Equal(t, byHand.CertPEM(), recordAfterRun())
+
+	m.Put(apiserver+".crt", m.withName("without-key.example").CertPEM())
+	require.Equal(t, byHand.CertPEM(), recordAfterRun(), "a file that does not work is no model")
+}

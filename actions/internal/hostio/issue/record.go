@@ -1,6 +1,7 @@
 package issue
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
@@ -12,7 +13,7 @@ import (
 )
 
 // RecordFile has the certificates and kubeconfigs of a host, without their private keys, as they were when Certbook
-// last changed one of them. A file that gets lost later is made again from it. The copies that a run saves for a
+// last changed or saw them. A file that gets lost later is made again from it. The copies that a run saves for a
 // rollback cannot serve for that, because they have the names from before that run.
 const RecordFile = engine.LockDir + "/certificates.json"
 
@@ -40,18 +41,32 @@ func UpdateRecord(ctx context.Context, h engine.Host) {
 		func() error { record = ReadRecord(ctx, h); return nil },
 	)
 	found := kube.Examine(layout, kube.Inventory(layout, nil), nil)
-	found = slices.DeleteFunc(found, func(f kube.Found) bool {
+	if err == nil {
+		writeRecord(ctx, h, record, layout, slices.DeleteFunc(found, func(f kube.Found) bool { return !IsModel(f) }))
+	}
+}
+
+// RefreshRecord records those files of an examination that work, and that somebody else has changed. Otherwise the
+// record would outrank what a later run has seen. A host without a record gets none.
+func RefreshRecord(ctx context.Context, h engine.Host, layout kube.Layout, found []kube.Found) {
+	if record := ReadRecord(ctx, h); len(record) > 0 {
+		writeRecord(ctx, h, record, layout, slices.DeleteFunc(slices.Clone(found), func(f kube.Found) bool { return !f.Sound() }))
+	}
+}
+
+// writeRecord adds the files of some certificates to the record of a host, unless it has them already.
+func writeRecord(ctx context.Context, h engine.Host, record Record, layout kube.Layout, found []kube.Found) {
+	isOutdated := false
+	for _, f := range found {
 		// The copy of the CA stands for kubelet.conf, which has no certificate of its own.
 		isKubeletConf := f.IsCopy() && f.Path == layout.Kubelet.Kubeconfig
 		isRecorded := f.Renewable || isKubeletConf
-		return !isRecorded || !IsModel(f)
-	})
-	if err != nil || len(found) == 0 {
-		return
+		if file, _ := layout.File(f.Path); isRecorded && !bytes.Equal(record[f.Path], file.Data) {
+			record[f.Path], isOutdated = file.Data, true
+		}
 	}
-	for _, f := range found {
-		file, _ := layout.File(f.Path)
-		record[f.Path] = file.Data
+	if !isOutdated {
+		return
 	}
 	text, _ := json.Marshal(map[string]Record{"files": record}) // Strings and bytes can always be encoded.
 	_ = h.WriteFile(ctx, RecordFile, text, engine.FileOptions{})
