@@ -36,6 +36,7 @@ import (
 	"certbook/actions/undo"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 )
 
 // Context is what actions need from the controller.
@@ -65,6 +66,9 @@ type Context struct {
 	// IgnoreWindows lets the run pass each step of maintenance-window, even if that window is closed.
 	IgnoreWindows bool
 
+	// Restraint is that of [certs.Controller].
+	Restraint func(certs.Need) advice.Advice
+
 	// NotForcing is that of [renew.Operator].
 	NotForcing bool
 
@@ -82,6 +86,7 @@ type Context struct {
 // them.
 func Registry(c Context) engine.Registry {
 	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, BeyondLimit: c.BeyondLimit, Flags: c.Flags}
+	expiry.Restraint = c.Restraint
 	operator := basic.Operator{Ask: c.Ask, Unattended: c.Unattended, Yes: c.Yes, RealRun: c.RealRun}
 	renewal := renew.Operator{Unattended: c.Unattended, NotForcing: c.NotForcing}
 	windows := window.Controller{Now: c.Now, RealRun: c.RealRun, Ignore: c.IgnoreWindows}

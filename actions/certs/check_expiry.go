@@ -14,6 +14,7 @@ import (
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 )
 
 // CheckExpiry reads every certificate of a control plane and checks when it expires, by the
@@ -34,6 +35,9 @@ type CheckExpiry struct {
 	now        func() time.Time
 	unattended bool
 	excluded   int
+	restraint  func(Need) advice.Advice
+
+	host string // Check sets it to the name in the inventory.
 }
 
 // CheckExpirySpec describes the action check-expiry.
@@ -44,7 +48,7 @@ func (c Controller) CheckExpirySpec() engine.Spec {
 	return engine.Spec{
 		Conclude: c.conclude,
 		New: func(engine.Workspace) engine.Action {
-			return &CheckExpiry{now: c.Now, unattended: c.Unattended, excluded: c.Excluded}
+			return &CheckExpiry{now: c.Now, unattended: c.Unattended, excluded: c.Excluded, restraint: c.Restraint}
 		},
 		Outputs: Expiry{},
 		Logged:  true,
@@ -91,6 +95,7 @@ var _ engine.Action = (*CheckExpiry)(nil)
 
 // Check implements engine.Action.
 func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (res engine.Result, err error) {
+	a.host = examine.NameOf(p)
 	if a.OnlyOthers {
 		out := a.summarize(kube.Layout{}, nil, time.Time{})
 		out.OnlyOthers = true

@@ -11,6 +11,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -85,7 +86,7 @@ func (a *CheckExpiry) summarize(layout kube.Layout, found []kube.Found, now time
 		if f.Name == catalog.KubeletConf && layout.IgnoresKubeletConf(found, now) {
 			f.Vital = false
 		}
-		verdict := a.judge(layout, f, now)
+		verdict, _ := a.judge(layout, f, now)
 		if f.Absent && verdict.IsFine() {
 			continue
 		}
@@ -104,9 +105,13 @@ func (a *CheckExpiry) summarize(layout kube.Layout, found []kube.Found, now time
 	return out
 }
 
-// judge returns the verdict on a certificate, with the thresholds and the settings of this step.
-func (a *CheckExpiry) judge(layout kube.Layout, f kube.Found, now time.Time) catalog.Verdict {
-	return layout.Judge(f, a.stateByDates(f, now), catalog.Site{Missing: a.Missing})
+// judge returns the verdict on a certificate, with the thresholds of this step and the settings of the site. If one of
+// those is the obstacle, restraint is the advice that names it.
+func (a *CheckExpiry) judge(layout kube.Layout, f kube.Found, now time.Time) (_ catalog.Verdict, restraint advice.Advice) {
+	state, site := a.stateByDates(f, now), catalog.Site{Missing: a.Missing}
+	restraint = a.restraintOn(layout, f, layout.Judge(f, state, site))
+	site.Excludes = !restraint.IsZero()
+	return layout.Judge(f, state, site), restraint
 }
 
 // stateByDates returns the state of a certificate without regard to its faults. A CA has a threshold of its own.

@@ -62,7 +62,7 @@ type concern struct {
 // if the renewal that follows will fix it, or if another finding covers it.
 func (a *CheckExpiry) concernAbout(f kube.Found, layout kube.Layout, found []kube.Found, now time.Time) (c concern, needsFinding bool) {
 	c = concern{Found: f, state: a.state(f, now)}
-	verdict := a.judge(layout, f, now)
+	verdict, restraint := a.judge(layout, f, now)
 	isFaultOfCopy := c.state == kube.OK // The copy of the CA in a kubeconfig has a finding of its own.
 	if verdict.IsFine() || isFaultOfCopy || a.isReportedWithCA(c, verdict, layout, found, now) {
 		return c, false
@@ -72,6 +72,9 @@ func (a *CheckExpiry) concernAbout(f kube.Found, layout kube.Layout, found []kub
 		repair := advice.Advice{Verb: advice.VerbRepair, Set: "missing=generate"} // It finds out which master has to come first.
 		c.cure = repair.After(display.Message("restore it from a backup, or make it again"))
 		c.byRenewal = false
+	}
+	if !restraint.IsZero() {
+		c.cure, c.byRenewal = restraint, false
 	}
 	if c.cure == advice.Run(advice.Extend) {
 		c.cure = a.adviceToExtend(layout, found, now)

@@ -39,7 +39,8 @@ func TestCountsOfOneCertificate(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := &CheckExpiry{Before: month, CABefore: 2 * month}
 			var counts Expiry
-			counts.count(c.found, a.stateByDates(c.found, noon), a.judge(kube.Layout{}, c.found, noon))
+			verdict, _ := a.judge(kube.Layout{}, c.found, noon)
+			counts.count(c.found, a.stateByDates(c.found, noon), verdict)
 			require.Equal(t, c.want, counts)
 		})
 	}

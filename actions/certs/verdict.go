@@ -23,6 +23,10 @@ type Controller struct {
 	// BeyondLimit waits for a check of those masters, with which the others are compared. It may be nil, or return nil.
 	BeyondLimit func() *engine.Report
 
+	// Restraint returns the advice about a setting of the site that keeps a run from doing something, or the zero
+	// value if there is none. It may be nil.
+	Restraint func(Need) advice.Advice
+
 	// Flags returns what makes 'certbook run' of a playbook work on the same hosts, with a space in
 	// front. ok is false if the inventory lacks the hosts for that playbook. Flags may be nil, because
 	// package launch adds the flags to the advice of all actions.
@@ -40,6 +44,7 @@ func (c Controller) conclude(rep *engine.Report) {
 		host.Unchecked = unchecked[name]
 		host.Due = steps.correctDue(host.Due, verdict, rep.Outcome)
 		host.Findings = steps.correctFindings(host.Findings, verdict, caIsPublished)
+		host.Findings = c.withRestraintOnRestarts(name, host, steps.proofs)
 
 		isExplained := len(host.Findings) > 0 || steps.changed || host.Err != nil
 		if unproven := Unproven(steps.proofs.Uses); len(unproven) > 0 && !isExplained {

@@ -80,6 +80,7 @@ func (j *Job) actionContext(m mode) actions.Context {
 		Unattended:  m.unattended,
 		Excluded:    len(j.docs.ExcludedMasters()),
 		BeyondLimit: m.beyondLimit,
+		Restraint:   j.restraintOn,
 
 		CallerDiagnoses: m.dryRun, // A run publishes its findings before it has ended.
 	}

@@ -46,7 +46,11 @@ func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job
 	case a.Limit != "":
 		o.Limit = strings.TrimSuffix(a.Limit+","+scope.Without, ",")
 	}
-	return j.cluster.with(o).Load(ctx, a.Playbook)
+	advised, err := j.cluster.with(o).Load(ctx, a.Playbook)
+	if err == nil && a.Verb == advice.VerbCheck && j.restraints != nil { // A check takes only the variables that it declares.
+		advised.restraints = j.restraints
+	}
+	return advised, err
 }
 
 // leftOut returns the overlays of this job that an advised run cannot take with -f. It takes them as if the inventory

@@ -25,6 +25,8 @@ type Job struct {
 	// misfitsElsewhere returns the steps at places that do not fit other playbooks. Only [Cluster.Load] sets it.
 	misfitsElsewhere func() []documents.Misfit
 
+	restraints restraints // Only [Cluster.Load] sets it.
+
 	earlier earlierRuns // empty unless the job resumes or rolls back
 	answers answers     // from [Job.Decide]
 
@@ -68,7 +70,9 @@ func (c *Cluster) Load(ctx context.Context, playbook string, overlays ...string)
 		return nil, err
 	}
 	origin := engine.Origin{Invocation: invocation}
-	return &Job{cluster: c, docs: docs, key: key, origin: origin, misfitsElsewhere: sync.OnceValue(docs.MisfitsElsewhere)}, nil
+	job := &Job{cluster: c, docs: docs, key: key, origin: origin, misfitsElsewhere: sync.OnceValue(docs.MisfitsElsewhere)}
+	job.restraints = job.newRestraints()
+	return job, nil
 }
 
 // BasedOn returns the name of the shipped playbook that the job runs, or of which it runs a copy. It is "" for

@@ -95,7 +95,8 @@ func (s Scope) SettingsFor(a Advice) Settings {
 	settings := s.Settings(cmp.Or(a.Playbook, Renew)) // A repair takes the settings of a renewal.
 	settings.Set = slices.DeleteFunc(slices.Clone(settings.Set), func(assignment string) bool {
 		name, _, _ := strings.Cut(assignment, "=")
-		return slices.Contains(oneOff, name) || a.Variable(name) != ""
+		liftsRestriction := assignment == "names=[all]" // It overrides an overlay, which every advised run would take again.
+		return slices.Contains(oneOff, name) && !liftsRestriction || a.Variable(name) != ""
 	})
 	return settings
 }

@@ -55,6 +55,10 @@ const (
 // Site has the settings that change a verdict. The zero value has the defaults.
 type Site struct {
 	Missing string // the variable missing: generate, skip or fail
+
+	// Excludes is set if a variable, an argument or a disabled step keeps a renewal from replacing this file, or from
+	// restarting its reader.
+	Excludes bool
 }
 
 // Verdict is what follows from a file. The zero value says that the file is fine.
@@ -94,6 +98,7 @@ const (
 	OtherIssuer           // See Seen.HasOtherIssuer.
 	NotGenerated          // The site does not let runs generate missing files.
 	NoSigningKey          // No master has the key of the CA, and no request can be made from the file.
+	Excluded              // See Site.Excludes.
 )
 
 // Effect says what a file does to the process that reads it.
@@ -155,6 +160,8 @@ func obstacleFor(row Row, seen Seen, site Site, isDamaged bool) Obstacle {
 		return NoSigningKey
 	case seen.State == Missing && !isGenerated:
 		return NotGenerated
+	case site.Excludes:
+		return Excluded
 	}
 	return NoObstacle
 }

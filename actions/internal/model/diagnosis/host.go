@@ -73,7 +73,7 @@ func (h Host) needsNewCertificate() bool {
 		stillWorks := f.OnlyDue || f.Component != ""
 		return f.Renewal && !stillWorks && isRenewal(ownAdvice(f))
 	}
-	return slices.ContainsFunc(h.Findings, isRepairedByRenewal) || h.hasUse(kube.Refused)
+	return slices.ContainsFunc(h.Findings, isRepairedByRenewal) || h.hasUse(kube.Refused) && !h.isKeptFromRestarts()
 }
 
 // hasWorkForRenewal reports whether a renewal has something to do on the host. That is not always a finding: a
@@ -82,7 +82,7 @@ func (h Host) hasWorkForRenewal() bool {
 	switch {
 	case h.awaitsPerson:
 		return false
-	case h.hasUse(kube.Stale, kube.Refused):
+	case h.hasUse(kube.Stale, kube.Refused) && !h.isKeptFromRestarts():
 		return true
 	case h.isWorker(): // A renewal leaves it alone.
 		return false
@@ -93,6 +93,13 @@ func (h Host) hasWorkForRenewal() bool {
 		return c.Verdict().ByRenewal && !hasOwnPlaybook
 	})
 	return hasCertificateToRenew || h.needsNewCertificate()
+}
+
+// isKeptFromRestarts reports whether processes of the host use old certificates, and a renewal would restart none of them.
+func (h Host) isKeptFromRestarts() bool {
+	hasOldCertificate := func(f engine.Finding) bool { return f.Code == codes.OldCertificateInUse }
+	isMendedByRenewal := func(f engine.Finding) bool { return hasOldCertificate(f) && f.Renewal }
+	return slices.ContainsFunc(h.Findings, hasOldCertificate) && !slices.ContainsFunc(h.Findings, isMendedByRenewal)
 }
 
 func isRenewal(a advice.Advice) bool { return a.Runs(advice.Renew, advice.Recover) }

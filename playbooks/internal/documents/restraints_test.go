@@ -1,0 +1,75 @@
+package documents
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"certbook/actions/certs"
+
+	"github.com/stretchr/testify/require"
+)
+
+// otherVariables says of each other variable of a renewal why it keeps no file from being mended.
+var otherVariables = map[string][]string{
+	"a check has the same threshold, or advises the run with its own": {"renew_before", "kubelet_before", "before"},
+	"it only adds work, and never changes an issuer by itself": {
+		"force", "validity", "add_sans", "remove_sans", "restart_all", "kubeconfig_users", "include_workers", "other_certificates", "auto_recover",
+	},
+	"a check advises the run with it":     {"approve_requests", "signer"},
+	"Restraints.On asks it with restart":  {"verify_served"},
+	"it says how or where a step does it": {"config", "exchange", "backup_root", "keep_backups", "keep_for", "restart_grace"},
+}
+
+func TestEachVariableSaysWhetherItMattersToTheVerdict(t *testing.T) {
+	known := slices.Concat(slices.Collect(maps.Values(otherVariables))...)
+	for _, v := range restrainingVariables {
+		known = append(known, v.name)
+	}
+	for _, name := range []string{"renew", "kubelets"} {
+		book, err := ReadPlaybook(name)
+		require.NoError(t, err)
+		for variable := range book.Vars {
+			require.Contains(t, known, variable, "can it keep %s from mending a file? Add it to restrainingVariables or to otherVariables", name)
+		}
+	}
+}
+
+func TestRestraintsNameTheSettingAndItsPlace(t *testing.T) {
+	needs := map[string]certs.Need{
+		"due":     {Action: "renew-certs", Name: "scheduler.conf"},
+		"lost":    {Action: "renew-certs", Name: "apiserver", IsMissing: true},
+		"client":  {Action: "gen-kubeconfig"},
+		"server":  {Action: "renew-kubelet-server"},
+		"restart": {Action: "restart-container"},
+	}
+	const ownRestart = "\ninsert: [{after: restart, steps: [{id: ours, action: run-command, with: {argv: [sync]}}]}]"
+	for _, c := range []struct {
+		overlay, names string
+		restrained     []string
+	}{
+		{"vars: {names: [apiserver]}", "variable names", []string{"due", "client", "server"}},
+		{"vars: {missing: fail}", "variable missing", []string{"lost"}},
+		{"vars: {restart: none}", "variable restart", []string{"server", "restart"}},
+		{"vars: {restart: none, verify_served: false}", "variable restart", []string{"server"}},
+		{"vars: {renew_kubelet_server: false}", "variable renew_kubelet_server", []string{"server"}},
+		{"steps: [{id: renew, with: {names: [apiserver]}}]", "argument names of the step renew", []string{"due"}},
+		{"steps: [{id: kubelet_conf, when: 'false'}]", "condition of the step kubelet_conf", []string{"client"}},
+		{"steps: [{id: restart, off: we restart by hand}]", "step restart is disabled", []string{"restart"}},
+		{"steps: [{id: restart, off: our step does it}]" + ownRestart, "", nil},
+		{"vars: {validity: 730d, restart: manifest}", "", nil},
+	} {
+		overlay := siteFile(t, "version: 1\nname: site\n"+c.overlay+"\n")
+		restraints, err := loadOnOneMaster(t, Request{Playbook: "renew", Overlays: overlay}).Restraints()
+		require.NoError(t, err, c.overlay)
+		for title, need := range needs {
+			need.Host = "m1"
+			fix := restraints.On(need)
+			require.Equal(t, slices.Contains(c.restrained, title), !fix.IsZero(), "%s: %s", c.overlay, title)
+			if !fix.IsZero() {
+				require.Contains(t, fix.Text, c.names)
+				require.Contains(t, fix.Text, overlay[0]+":3:")
+			}
+		}
+	}
+}

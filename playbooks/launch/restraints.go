@@ -1,0 +1,56 @@
+package launch
+
+import (
+	"context"
+	"io"
+	"sync"
+
+	"certbook/actions/certs"
+	"certbook/playbooks/internal/documents"
+	"certbook/schema/advice"
+)
+
+// A check advises runs, and those take over the site's settings. This file tells the check what they would leave undone.
+
+// restraints finds the restraints of the playbooks that mend files, by their names. A function returns nil if its
+// playbook has none, or does not compile. Each loads its playbook when it is first called, which a healthy cluster never does.
+type restraints map[string]func() *documents.Restraints
+
+func (j *Job) newRestraints() restraints {
+	all := restraints{}
+	for _, playbook := range []string{advice.Renew, advice.Kubelets} {
+		all[playbook] = sync.OnceValue(func() *documents.Restraints { return j.loadRestraints(playbook) })
+	}
+	return all
+}
+
+// loadRestraints loads a playbook as the command would that this job advises.
+func (j *Job) loadRestraints(playbook string) *documents.Restraints {
+	if !j.docs.HasSettings() {
+		return nil
+	}
+	o, settings := j.cluster.opt, j.Scope().SettingsFor(advice.Run(playbook))
+	o.Overlays, o.Vars, o.Set = settings.Overlays, settings.Vars, settings.Set
+	o.Limit = ""
+	o.Notices = io.Discard
+	docs, err := j.cluster.with(o).loadDocuments(context.Background(), playbook) // The inventory has been read, so nothing waits.
+	if err != nil {
+		return nil
+	}
+	found, err := docs.Restraints()
+	if err != nil { // The advised run reports that itself.
+		return nil
+	}
+	return found
+}
+
+// restraintOn returns the advice about a setting that keeps an advised run from meeting a need, or the zero value.
+func (j *Job) restraintOn(need certs.Need) advice.Advice {
+	// A run that has left the kubelet's serving certificate alone prints the commands that replace it by hand.
+	hasOwnAdvice := need.Action == "renew-kubelet-server" && !j.isCheck()
+	load := j.restraints[need.Playbook]
+	if hasOwnAdvice || load == nil || load() == nil {
+		return advice.Advice{}
+	}
+	return load().On(need)
+}
