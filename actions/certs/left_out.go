@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema"
@@ -29,6 +30,7 @@ func (c Controller) concludeLeftOut(rep *engine.Report) {
 	if c.BeyondLimit != nil {
 		source = cmp.Or(c.BeyondLimit(), source)
 	}
+	verdicts := trust.Judge(slices.Concat(hostsToCompare(rep), hostsToCompare(source)))
 	var readNodes, unread []string
 	for _, name := range rep.LeftOut.Order {
 		found, ofSteps := sumUpSteps(source.Steps[name]).expiry, source.Hosts[name]
@@ -47,7 +49,7 @@ func (c Controller) concludeLeftOut(rep *engine.Report) {
 		due, _ := time.Parse(time.RFC3339, found.NextDue) // It is zero if nothing will ever be due.
 		findings := slices.DeleteFunc(slices.Clone(ofSteps.Findings), func(f engine.Finding) bool { return !isExpiryBeyondRenewal(f) })
 		findings = append(findings, found.workLeft(!due.IsZero() && due.Before(rep.Run.Started))...)
-		rep.LeftOut.Hosts[name] = &engine.HostReport{Due: due, Findings: findings}
+		rep.LeftOut.Hosts[name] = &engine.HostReport{Due: due, Findings: afterRestoration(verdicts[name], findings)}
 		rep.LeftOut.Steps[name] = []*engine.StepReport{{Status: engine.StatusOK, Outputs: found}}
 		readNodes = append(readNodes, found.Node)
 	}
@@ -60,6 +62,19 @@ func (c Controller) concludeLeftOut(rep *engine.Report) {
 	if !isNamedByCluster {
 		rep.Hosts[rep.Order[first]].Unchecked = unread
 	}
+}
+
+// afterRestoration adds to the findings of a master the CAs in which it differs from the others, as after a limited
+// extension. Their restoration comes first, and is then the advice for all findings.
+func afterRestoration(verdict trust.Verdict, findings []engine.Finding) []engine.Finding {
+	mismatches := slices.DeleteFunc(verdict.Findings, func(f engine.Finding) bool { return f.Code != codes.CADamaged })
+	if len(mismatches) == 0 {
+		return findings
+	}
+	for _, f := range findings {
+		mismatches = append(mismatches, f.With(mismatches[0].Advised()))
+	}
+	return mismatches
 }
 
 // isExpiryBeyondRenewal reports whether a finding is about the end of a certificate that a renewal does not replace.
@@ -110,18 +125,19 @@ func (e Expiry) workLeft(isOverdue bool) []engine.Finding {
 	if isOverdue && !hasDueRow {
 		dueEnds = renewableEnds
 	}
-	repair := advice.Advice{Verb: advice.VerbRepair} // It finds out which playbook helps, and on which master first.
+	// A repair finds out which playbook helps, and on which master first. The status does that itself, from Own.
+	renewal, repair := advice.Run(advice.Renew), advice.Advice{Verb: advice.VerbRepair}
 	switch {
 	case len(damaged) > 0 && e.Urgency() == Urgent:
 		what := display.Message("certificates have expired or are not valid yet: %s", display.Names(damaged, 4))
-		return []engine.Finding{engine.Finding{Code: codes.CertificateExpired, What: what}.With(repair)}
+		return []engine.Finding{engine.Finding{Code: codes.CertificateExpired, What: what, Renewal: true, Own: renewal}.With(repair)}
 	case len(damaged) > 0:
 		what := display.Message("certificates are missing or damaged: %s", display.Names(damaged, 4))
-		return []engine.Finding{engine.Finding{Code: codes.CertificateBroken, What: what}.With(repair)}
+		return []engine.Finding{engine.Finding{Code: codes.CertificateBroken, What: what, Renewal: true, Own: renewal}.With(repair)}
 	case len(dueEnds) > 0:
 		day, _, _ := strings.Cut(slices.Min(dueEnds), "T")
 		what := display.Message("certificates are due to be renewed, and the first expires on %s", day)
-		return []engine.Finding{engine.Finding{Code: codes.CertificateDue, What: what, Renewal: true, OnlyDue: true}.With(advice.Run(advice.Renew))}
+		return []engine.Finding{engine.Finding{Code: codes.CertificateDue, What: what, Renewal: true, OnlyDue: true}.With(renewal)}
 	}
 	return nil
 }

@@ -34,17 +34,25 @@ func (c *Cluster) adviser(origin engine.Origin, inventory *schema.Inventory) nex
 		Cluster:    o.Name,
 		Access:     o.accessFlags(),
 		HasWorkers: len(workers) > 0,
+		Members:    membersAfter(origin.Invocation, inventory),
 		Compiles:   c.compiles,
-	}
-	masters, _ := inventory.Members("masters")
-	adviser.Members = slices.Concat(masters, workers)
-	if origin.Invocation.Limit != "" {
-		adviser.Members = slices.Collect(maps.Keys(inventory.Hosts))
 	}
 	if o.RunDir != DefaultRunDir() {
 		adviser.RunDir = o.RunDir
 	}
 	return adviser
+}
+
+// membersAfter returns the hosts that the status keeps if a run has not seen them. A whole check or renewal reads
+// all hosts that have certificates of the site's own services, so any other host no longer has one.
+func membersAfter(in *engine.Invocation, inventory *schema.Inventory) []string {
+	readsAll := in.Limit == "" && (in.Playbook == checkPlaybook || in.Playbook == advice.Renew)
+	if !readsAll {
+		return slices.Collect(maps.Keys(inventory.Hosts))
+	}
+	masters, _ := inventory.Members("masters")
+	workers, _ := inventory.Members("workers")
+	return slices.Concat(masters, workers)
 }
 
 // accessFlags returns the flags that a command needs to reach the hosts.

@@ -38,6 +38,7 @@ func TestLimitedRunSpeaksOfTheCluster(t *testing.T) {
 
 	_, command, _ := strings.Cut(summary[strings.Index(summary, stillDue):], "certbook ")
 	command, _, _ = strings.Cut(command, "\n")
+	require.True(t, strings.HasPrefix(command, "run renew "), command)
 	code, _, stderr := clitest.Certbook(t, append(strings.Fields(command), "--yes")...)
 	require.Zero(t, code, stderr)
 	require.True(t, clitest.OpenSSLAccepts(t, s.PKI("m3", "ca.crt"), s.PKI("m3", "apiserver.crt"), 300))
@@ -46,4 +47,15 @@ func TestLimitedRunSpeaksOfTheCluster(t *testing.T) {
 	require.NoError(t, os.Remove(s.PKI("m2", "front-proxy-client.crt")))
 	show(3, "check", "-i", s.Inventory)
 	require.Contains(t, show(3, "status"), "front-proxy-client.crt")
+}
+
+func TestLimitedExtensionNamesTheMastersWithTheOldCA(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 200*nodetest.Day, func(string) {})
+	summary := s.Ends(0, "run", "extend-ca", "--yes", "--limit", "m1", "--set", "cas=[front-proxy-ca]", "--set", "ca_validity=7300d",
+		"--set", "restart=none", "--set", "verify_served=false")
+	require.Contains(t, summary, "m2, m3: /etc/kubernetes/pki/front-proxy-ca.crt differs from that of m1")
+	require.Contains(t, summary, "certbook run restore-ca --set 'cas=[front-proxy-ca]' --set from=m1 -i "+s.Inventory)
+	code, shown, _ := clitest.Certbook(t, "status", "--run-dir", s.Runs)
+	require.Equal(t, 3, code, shown)
 }

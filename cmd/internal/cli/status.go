@@ -22,9 +22,9 @@ func statusCommand(std streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the last run of each cluster, and what needs attention",
-		Long: `Shows what this machine knows about each cluster since the last run or the last
-check of a timer: how it ended, when the next renewal is due, and what somebody
-has to do. It connects to no host; 'certbook check' does.
+		Long: `Shows what this machine knows about each cluster from its runs and checks: how
+the last run ended, when the next renewal is due, and what somebody has to do.
+It connects to no host; 'certbook check' does.
 
 The exit code is 3 if something needs attention, and 4 if a certificate has
 expired.`,

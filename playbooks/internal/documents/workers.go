@@ -49,9 +49,12 @@ func (l *Loaded) CheckOfWorkers(workers []string, dueWithin string) (*Loaded, er
 	threshold.Default = schema.Literal(dueWithin, "--warn")
 	playbook.Vars["renew_before"] = threshold
 
-	check := &Loaded{Playbook: playbook, Inventory: l.Inventory, plugins: l.plugins, mayBeUnused: anyVariable}
+	check := &Loaded{Playbook: playbook, Inventory: l.Inventory, plugins: l.plugins, mayBeUnused: anyVariable, set: map[string]schema.Value{}}
 	if _, isSet := l.set["renew_before"]; isSet {
-		check.set = map[string]schema.Value{"renew_before": threshold.Default}
+		check.set["renew_before"] = threshold.Default
+	}
+	if missing, isSet := l.set["missing"]; isSet { // Otherwise a file that the site does without would be reported.
+		check.set["missing"] = missing
 	}
 	return check, nil
 }
