@@ -134,13 +134,14 @@ func typeText(t types.Type) string {
 }
 
 // TestGoPrograms runs a program that was written against a release with that release's packages, and with
-// today's.
+// today's. If that release is not tried, the next one that is stands in for it, so that no other has to be built.
 func TestGoPrograms(t *testing.T) {
 	t.Parallel()
 	for _, file := range glob(t, "testdata/*/main.go") {
 		file, err := filepath.Abs(file)
 		require.NoError(t, err)
-		old, err := tool(released(t, filepath.Base(filepath.Dir(file))).source, "go", "run", file, t.TempDir())
+		first := triedSince(t, filepath.Base(filepath.Dir(file)))[0]
+		old, err := tool(released(t, first.Number).source, "go", "run", file, t.TempDir())
 		require.NoError(t, err)
 		now, err := tool(checkout, "go", "run", file, t.TempDir())
 		require.NoError(t, err)
