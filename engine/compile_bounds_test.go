@@ -1,3 +1,5 @@
+//go:build full
+
 package engine_test
 
 import (
@@ -60,12 +62,4 @@ func TestTextsAndPatternsAreBounded(t *testing.T) {
 	}
 	_, err := schema.ParsePlaybook(&schema.Source{Name: "p", Data: []byte(one(each(50000, "  - {id: s%d, action: look}\n")))})
 	require.ErrorContains(t, err, "the limit for playbooks")
-}
-
-func each(n int, line string) string {
-	var b strings.Builder
-	for i := range n {
-		fmt.Fprintf(&b, line, i)
-	}
-	return b.String()
 }

@@ -1,6 +1,8 @@
 package engine_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"certbook/engine"
@@ -167,4 +169,12 @@ func TestEachIsBounded(t *testing.T) {
 	plays := "vars: {many: '${map(1..1000, #)}'}\nplays:\n- name: p\n  hosts: all\n  steps:\n" + each(300, "  - {id: s%d, action: put, each: '${vars.many}', with: {key: '${item}'}}\n")
 	_, err := compiler(t, plays).Compile()
 	require.ErrorContains(t, err, "evaluating the documents takes too long")
+}
+
+func each(n int, line string) string {
+	var b strings.Builder
+	for i := range n {
+		fmt.Fprintf(&b, line, i)
+	}
+	return b.String()
 }

@@ -13,3 +13,6 @@ func TestScriptWithPrograms(t *testing.T) {
 	hosttest.Needs(t, "ssh-keygen", "systemd-analyze")
 	runScripts(t, "testdata/script-full")
 }
+
+// TestLongScript is TestScript for the scripts that take too long for make test.
+func TestLongScript(t *testing.T) { runScripts(t, "testdata/script-long") }

@@ -1,3 +1,5 @@
+//go:build full
+
 package customizing_test
 
 import (
