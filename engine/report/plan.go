@@ -19,7 +19,7 @@ func Plan(w io.Writer, rep *engine.Report, s Style) {
 		planSteps(w, rep, s)
 		return
 	}
-	p := readPlan(rep, s.Language)
+	p := readPlan(rep, s)
 	fmt.Fprintln(w, s.paint(bold, broken(display.Wrap(p.summary(), s.Width, 0))))
 	p.writeUnreachable(w, s)
 	if len(p.plays) < 2 {
@@ -48,7 +48,7 @@ func Plan(w io.Writer, rep *engine.Report, s Style) {
 // Planned returns what a run would change: in a few sentences, and each change once for all hosts
 // that have it.
 func Planned(rep *engine.Report) (summary string, changes []Line) {
-	p := readPlan(rep, display.English)
+	p := readPlan(rep, Style{})
 	for _, r := range p.rows {
 		changes = append(changes, Line{r.verb, broken(p.text(r))})
 	}
@@ -57,7 +57,7 @@ func Planned(rep *engine.Report) (summary string, changes []Line) {
 
 // planned is what a plan has found out, with the hosts that agree joined.
 type planned struct {
-	display.Language
+	Style
 	rep    *engine.Report
 	plays  []engine.PlayReport // those that would change something
 	hosts  []string            // those that would be changed
@@ -97,8 +97,8 @@ const (
 // disabled begins the reason of steps that an overlay disables.
 const disabled = "disabled: "
 
-func readPlan(rep *engine.Report, l display.Language) *planned {
-	p := &planned{Language: l, rep: rep}
+func readPlan(rep *engine.Report, s Style) *planned {
+	p := &planned{Style: s, rep: rep}
 	for _, id := range stepOrder(rep) {
 		var rows []*row
 		for _, host := range rep.Order {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"certbook/cmd/internal/clitest"
@@ -31,6 +32,13 @@ func TestNamedCommandsAreCompleted(t *testing.T) {
 	_, stdout, _ := clitest.Certbook(t, "status", "--run-dir", runs)
 	require.Contains(t, stdout, own)
 	require.Contains(t, stdout, "'sudo certbook install-timer --root "+dir+" --run-dir "+runs+"'")
+
+	const shipped = "sa is no CA; 'certbook run rotate-sa-key' replaces it" // The playbook rotate-ca has this message.
+	require.NoError(t, os.WriteFile(playbook, []byte(strings.Replace(text, own, shipped, 1)), 0o600))
+	_, stdout, stderr = clitest.Certbook(t, "plan", playbook, "--root", dir, "--run-dir", runs)
+	completed := "'sudo certbook run rotate-sa-key --root " + dir + " --run-dir " + runs + "'"
+	require.Contains(t, stdout, completed)
+	require.Contains(t, stderr, completed)
 }
 
 // TestAdviceAfterFailureKeepsSudo looks at each error with a next command that a failed run leads to.

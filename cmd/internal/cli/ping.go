@@ -8,6 +8,7 @@ import (
 
 	"certbook/actions/ping"
 	"certbook/engine"
+	"certbook/engine/report"
 	"certbook/playbooks/launch"
 	"certbook/schema/advice"
 	"certbook/schema/display"
@@ -71,7 +72,7 @@ func pingHosts(ctx context.Context, std streams, docs documents, conn connection
 		err = printJSON(std, pingDocument{apiVersion, list})
 	} else {
 		style := std.style(std.out, false)
-		ping.Text(std.out, list, style.Width, style.Language)
+		ping.Text(std.out, withCompleteCommands(list, style), style.Width, style.Language)
 	}
 	if err != nil {
 		return err
@@ -85,6 +86,16 @@ func pingHosts(ctx context.Context, std streams, docs documents, conn connection
 		fmt.Fprintf(std.out, "\nnext: %s\n", scope.Complete(advice.Check()).Command())
 	}
 	return nil
+}
+
+// withCompleteCommands returns the results with commands that can be pasted. Texts without one stay in English.
+func withCompleteCommands(list []ping.Result, style report.Style) []ping.Result {
+	return engine.MapTexts(list, func(_, text string) string {
+		if completed := style.Text(text); completed != style.Language.Text(text) {
+			return completed
+		}
+		return text
+	})
 }
 
 // pingEach checks hosts in parallel.
