@@ -51,11 +51,23 @@ func (e Evidence) Write(w io.Writer, format string) error {
 func (v view) completed(scope *advice.Scope) view {
 	complete := func(_, text string) string { return scope.Text(display.English, text) }
 	v.Failures = complete("", v.Failures)
-	v.Problems = engine.MapTexts(v.Problems, complete)
+	v.Problems = withFlags(engine.MapTexts(v.Problems, complete), scope)
+	v.LeftOut = withFlags(engine.MapTexts(v.LeftOut, complete), scope)
 	v.Warnings = engine.MapTexts(v.Warnings, complete)
 	v.PastWarnings = engine.MapTexts(v.PastWarnings, complete)
 	v.Steps = engine.MapTexts(v.Steps, complete)
 	return v
+}
+
+// withFlags gives the flags of a scope, which may be nil, to the fixes that have none. Those in a log are like that.
+func withFlags(notes []report.Note, scope *advice.Scope) []report.Note {
+	notes = slices.Clone(notes)
+	for i, n := range notes {
+		if fix := n.Advised(); scope != nil && fix.HasCommand() && fix.Flags == "" {
+			notes[i].Finding = n.With(scope.Complete(fix))
+		}
+	}
+	return notes
 }
 
 // view is what all formats show, without control characters.

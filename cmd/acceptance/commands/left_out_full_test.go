@@ -34,6 +34,7 @@ func TestLimitedRunSpeaksOfTheCluster(t *testing.T) {
 	for _, text := range []string{summary, show(3, "status"), show(0, "report", "-o", "markdown"), show(0, "check", "-i", s.Inventory, "--limit", "m1")} {
 		require.Contains(t, text, stillDue)
 	}
+	require.Contains(t, show(0, "report", "-o", "markdown"), "certbook run renew -i ")
 	require.Contains(t, nodetest.Text(t, metrics), `x509_cert_not_after{host="m3"`)
 
 	_, command, _ := strings.Cut(summary[strings.Index(summary, stillDue):], "certbook ")
