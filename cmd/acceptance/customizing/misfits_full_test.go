@@ -45,7 +45,7 @@ insert:
 	require.Contains(t, s.Ends(2, "repair", "--run-dir", s.Runs), warning, "it is named before the question")
 	repair := s.Ends(0, "repair", "--yes", "--run-dir", s.Runs)
 	require.FileExists(t, s.PKI("m2", "front-proxy-ca.crt"))
-	require.Equal(t, 1, strings.Count(repair, "runs without"))
+	require.Equal(t, 2, strings.Count(repair, "runs without"), "once before the run, and once in its summary")
 	require.NoFileExists(t, s.Dir+"/m2/srv/new", "the repair has made no backup")
 	require.Equal(t, "restore-ca", nodetest.Text(t, s.Dir+"/m2/srv/last"), "the other steps have run")
 
