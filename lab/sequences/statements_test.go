@@ -120,7 +120,7 @@ func (c *cluster) pasteLastAdvice() {
 	c.Logf("the advice: certbook %s", advice.Line)
 	s := c.runPasted(&step{command: "paste", sudo: advice.Sudo}, advice.Line)
 	mayFail := c.mayNeedHands() || strings.Contains(s.errors, "--break-lock")
-	isRefused := s.exit == 2 || s.exit == 1 && !mayFail
+	isRefused := s.exit == 2 || (s.exit == 1 || s.exit == 5) && !mayFail
 	c.expect(!isRefused, "rule 13: the advice is refused:\n%s\n%s", adviser.output+adviser.errors+adviser.status, s.output+s.errors)
 }
 
