@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	firstSeed  = flag.Uint64("first", 1, "the seed of the first sequence")
+	firstSeed  = flag.Uint64("first", 8, "the seed of the first sequence")
 	seeds      = flag.Uint64("seeds", 1, "the number of sequences")
 	length     = flag.Int("commands", 8, "the number of commands in a sequence")
 	replay     = flag.String("replay", "", "run this sequence instead of random ones")
