@@ -6,6 +6,7 @@ import (
 	"flag"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -32,10 +33,23 @@ func TestVersions(t *testing.T) {
 			runtime, etcd := lab.Software()
 			figures(t, "%s, etcd %s", runtime, etcd)
 			var pace time.Duration
-			_ = t.Run("rollback", func(t *testing.T) { pace = rollBackRenewal(t) }) &&
+			hasRecovered := t.Run("rollback", func(t *testing.T) { pace = rollBackRenewal(t) }) &&
 				t.Run("renewal", func(t *testing.T) { renewAlive(t, pace) }) &&
 				t.Run("recovery", recoverAlive)
+			if isDefault := i == 0; isDefault && hasRecovered { // These two use this lab only because it is there.
+				t.Run("limit", renewOneAndThenTheRest)
+				t.Run("reset", resetAfterPowerFailure)
+			}
 		})
+	}
+}
+
+// resetAfterPowerFailure resets the lab while a master is switched off, so that its systemd has yet to boot.
+func resetAfterPowerFailure(t *testing.T) {
+	require.NoError(t, lab.Fault(t.Context(), "killed", lab.Nodes[2]))
+	require.NoError(t, lab.Reset(t.Context()))
+	for _, n := range slices.Concat(lab.Nodes, lab.Workers) {
+		require.Equal(t, "active", strings.TrimSpace(shell(t, n, "systemctl is-active kubelet")), n.Host)
 	}
 }
 
