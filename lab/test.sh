@@ -150,7 +150,10 @@ quick)
 	race=${RACE:+-race}
 	tally_flags=-no-skips
 	# make build compiles with these flags, so each package is compiled only once for both. The race detector needs cgo.
-	[ -n "$race" ] || export CGO_ENABLED=0 GOFLAGS="$(go env GOFLAGS) -trimpath"
+	if [ -z "$race" ]; then
+		GOFLAGS="$(go env GOFLAGS) -trimpath"
+		export GOFLAGS CGO_ENABLED=0
+	fi
 	if [ -n "$race${CI:-}" ]; then run_quick; else run_changed; fi
 	;;
 setup)
