@@ -99,6 +99,9 @@ type decider struct {
 	progress    map[string][]*Progress // by host, in the order of the plays
 	playActedAt map[string]int         // by play: when it last acted on any host
 	actedAt     int                    // when any play last acted on any host
+
+	// lastWrite is the ID of the last step in the plan that writes something and is no command.
+	lastWrite string
 }
 
 // addBatch finds out how far a play has come on the hosts of a batch.
@@ -117,6 +120,9 @@ func (d *decider) addBatch(play Play, batch []HostPlay) {
 		}
 		d.progress[p.Host] = append(d.progress[p.Host], p)
 		for _, step := range p.Steps {
+			if writes := !step.ReadOnly && !step.IsCommand && !step.TakesLock; writes {
+				d.lastWrite = step.ID
+			}
 			if p.hasActed(step) {
 				d.playActedAt[play.Name] = max(d.playActedAt[play.Name], step.IntentAt)
 				d.actedAt = max(d.actedAt, step.IntentAt)
@@ -146,7 +152,7 @@ func (d *decider) decideHost(plays []*Progress) {
 			d.decideStep(p, step, ranAfterLastStep)
 		}
 		for _, step := range slices.Backward(p.Steps) {
-			builtOn = builtOn || p.hasActed(step)
+			builtOn = builtOn || p.hasActed(step) || d.concludesOperation(step)
 			historyCounts := builtOn || p.stepsEnded || d.otherHostsBuiltOn(p, step)
 			d.decideStep(p, step, historyCounts)
 		}
@@ -166,6 +172,14 @@ func (d *decider) decideHost(plays []*Progress) {
 // since. Even if the play had nothing to do on the first host, it must not look at that host anew.
 func (d *decider) hasMovedOn(p *Progress) bool {
 	return p.allResultsAt > 0 && p.allResultsAt < d.playActedAt[p.play]
+}
+
+// concludesOperation reports whether a step that needs no rollback has begun to write the end of an operation, such as
+// the removal of the keys that a rotation has kept. The hosts that were changed keep their results from before. If this
+// host were looked at anew, a step that compares the hosts would see a state that has never existed.
+func (d *decider) concludesOperation(s Step) bool {
+	hasWritten := s.Prepares && s.beganChange() && !s.outdated
+	return hasWritten && s.ID == d.lastWrite && d.actedAt > 0
 }
 
 // otherHostsBuiltOn reports whether a step has looked at something that all hosts share, and the operation

@@ -220,6 +220,30 @@ func TestStepsAfterTheLastChangeRunAnew(t *testing.T) {
 	}
 }
 
+// A step that compares the hosts must not see one of them before the operation, and another one after it.
+func TestHostThatHasOnlyPrepared(t *testing.T) {
+	play := func(name, host string, s resume.Step) resume.Play {
+		return resume.Play{Name: name, Batches: [][]resume.HostPlay{{{Host: host, Steps: []resume.Step{s}}}}}
+	}
+	prepare := func(h resume.History) resume.Play {
+		return play("prepare", "m1", step("prepare", resume.Definition{Idempotent: true, Prepares: true}, h))
+	}
+	survey := play("survey", "m1", step("it", check, ended(resume.OK, 1)))
+	changeOther := play("change", "m2", step("change", change, changed(20)))
+	install := play("install", "m2", step("install", change, resume.History{}))
+	for name, c := range map[string]struct {
+		plays []resume.Play
+		want  resume.Verdict
+	}{
+		"after the change of another host": {[]resume.Play{survey, changeOther, prepare(ranHarmlessly(30))}, resume.Recheck},
+		"before that change":               {[]resume.Play{survey, prepare(ranHarmlessly(10)), changeOther}, resume.Run},
+		"with nothing to prepare":          {[]resume.Play{survey, changeOther, prepare(ended(resume.OK, 30))}, resume.Run},
+		"for a later change":               {[]resume.Play{survey, changeOther, prepare(ranHarmlessly(30)), install}, resume.Run},
+	} {
+		require.Equal(t, c.want, resume.Decide(resume.Operation{Plays: c.plays}).Steps[it].Verdict, name)
+	}
+}
+
 func TestAnswers(t *testing.T) {
 	named := []string{"m1/it"}
 	for name, c := range map[string]struct {
