@@ -11,14 +11,17 @@ import (
 )
 
 // readDraft returns the new key that make-keys has made on a host for this rotation. found is false if
-// there is none, if it is from another rotation, or if its private key is missing.
+// there is none, if it is from another rotation or was backed out, or if its private key is missing.
 func readDraft(ctx context.Context, p engine.Probe, r pki.Rotation) (draft pki.Member, found bool, err error) {
 	files, err := p.ReadFiles(ctx, pki.DraftFile(r.Name))
 	if err != nil || len(files) == 0 {
 		return pki.Member{}, false, err
 	}
 	draft = pki.FirstMember(string(files[0].Data))
-	if !draft.Replaces(pki.FirstMember(r.Other).ID) {
+	old := pki.FirstMember(r.Other)
+	// A back-out that was interrupted has left its draft behind. That key must never be trusted again.
+	wasGivenUp := r.Order.Prefers(old.ID, draft.ID) || r.Order.Revokes(draft.ID)
+	if !draft.Replaces(old.ID) || wasGivenUp {
 		return pki.Member{}, false, nil
 	}
 	keyFile := pki.KeptKey(r.Name, draft.ID)

@@ -121,6 +121,22 @@ func TestKeyThatWasTakenAwayIsInstalledAgain(t *testing.T) {
 	require.Equal(t, fs.FileMode(0o600), info.Mode())
 }
 
+func TestKeyThatWasBackedOutIsNotUsedAgain(t *testing.T) {
+	t.Parallel()
+	m1 := clustertest.New(t).Master("m1")
+	r, later := begin(t, m1, pki.EtcdCA, "etcd/ca", "etcd/ca.crt")
+	old, fresh := pki.FirstMember(later.Other).ID, pki.FirstMember(later.Target).ID
+	makeAgain := func() *makeKeys {
+		return &makeKeys{Rotations: []pki.Rotation{r}, Host: "m1", Validity: schema.Lifetime(400 * day)}
+	}
+	r.Order = r.Order.Towards(old, fresh)
+	nodetest.RequireClean(t, makeAgain(), m1) // A rotation that was only interrupted keeps its key.
+
+	r.Order = r.Order.Towards(fresh, old)
+	nodetest.RunStep(t, makeAgain(), m1)
+	require.NotEqual(t, fresh, pki.FirstMember(m1.Text(pki.DraftFile(r.Name))).ID)
+}
+
 func TestForgetKeysKeepsTheLastCopy(t *testing.T) {
 	t.Parallel()
 	c := clustertest.New(t)
