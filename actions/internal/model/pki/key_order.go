@@ -81,6 +81,9 @@ func (o KeyOrder) Revokes(id string) bool {
 	return o.Has(id) && o.rank(id) < len(o.ids())-inUse
 }
 
+// IsRotating reports whether the key with an ID is one of the two keys of a rotation that has not finished.
+func (o KeyOrder) IsRotating(id string) bool { return !o.isFinished() && o.Has(id) && !o.Revokes(id) }
+
 // RevokesPartOf reports whether a rotation has dropped one of the keys in a PEM text.
 func (o KeyOrder) RevokesPartOf(public string) bool {
 	return slices.ContainsFunc(ParseBundle([]byte(public)), func(m Member) bool { return o.Revokes(m.ID) })

@@ -98,6 +98,11 @@ func (c cluster) restoration(authority string, names []string, standards map[str
 		return c.withoutSuccessor(authority)
 	}
 	names = slices.DeleteFunc(slices.Clone(names), c.lostSuccessor)
+	for _, name := range names {
+		if source := c.sourceAfterLostRotation(name, standards[name]); source != "" {
+			return c.endOfLostRotation(name, source, names, standards)
+		}
+	}
 	for _, h := range c {
 		lacksOne := slices.ContainsFunc(names, func(name string) bool { return !c.canGive(h, name, standards[name]) })
 		if !lacksOne {

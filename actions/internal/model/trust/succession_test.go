@@ -55,3 +55,34 @@ func TestAdviceFollowsTheRecordedDirection(t *testing.T) {
 	h.Authorities[0].NoOldKey = true
 	require.Contains(t, said(h), "stage=drop", "there is no way back")
 }
+
+func TestRotationWhoseCertificatesAreLost(t *testing.T) {
+	lost := func(name, privateKey, order string) Host {
+		h := master(name, "1A34")
+		h.Authorities[1] = Authority{Name: pki.EtcdCA, Damage: "lost", Private: privateKey != "", OtherKey: privateKey}
+		h.Authorities[1].Lineage = rotated(name, "1A3", order).Authorities[1].Lineage
+		return h
+	}
+	sound := func(name string) Host {
+		h := master(name, "1A34")
+		h.Authorities[1].Private = true
+		return h
+	}
+	for name, c := range map[string]struct {
+		m2, m3    Host
+		from      string
+		isDecided bool // by a person
+	}{
+		"the keys are lost, too":       {lost("m2", "", "A B"), lost("m3", "", "A B"), "m1", true},
+		"a back-out has begun":         {lost("m2", "", "A B A"), lost("m3", "", "A B A"), "m1", true},
+		"the new key is left":          {lost("m2", "B", "A B"), lost("m3", "B", "A B"), "m2", true},
+		"the old key still signs":      {lost("m2", "A", "A B"), lost("m3", "A", "A B"), "m1", false},
+		"most masters use the old key": {sound("m2"), lost("m3", "", "A B"), "m1", false},
+		"the back-out is over":         {lost("m2", "", "A B A finished"), lost("m3", "", "A B A finished"), "m1", false},
+	} {
+		mend := Judge([]Host{sound("m1"), c.m2, c.m3})["m3"].Mend
+		require.Equal(t, c.from, mend.Variable("from"), name)
+		require.Equal(t, c.isDecided, mend.Variable("minority") == "true", name)
+		require.Equal(t, c.isDecided, mend.NeedsPerson(), name)
+	}
+}
