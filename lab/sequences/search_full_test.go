@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	firstSeed  = flag.Uint64("first", 8, "the seed of the first sequence")
-	seeds      = flag.Uint64("seeds", 1, "the number of sequences")
+	firstSeed  = flag.Uint64("first", 1, "the seed of the first sequence")
+	seeds      = flag.Uint64("seeds", 2, "the number of sequences")
 	length     = flag.Int("commands", 8, "the number of commands in a sequence")
 	replay     = flag.String("replay", "", "run this sequence instead of random ones")
 	countsFile = flag.String("counts", "", "append the line with the count of the search to this file")
