@@ -11,11 +11,12 @@ import (
 // This file is the only place where a run removes what earlier runs have left on a host, unless a step is there for
 // that purpose. So plans and summaries name every such removal.
 
-// removeOldRuns removes the directories that [Spec.OldRuns] returns. In a plan it only finds them. A failure is a
-// warning, because the work of the step does not depend on this.
+// removeOldRuns removes the directories of old runs after a step has made its changes, and records where the step
+// saves files. A failure is a warning, because the work of the step does not depend on this.
 func (s *stepRun) removeOldRuns(ctx context.Context) (removed, warnings []string) {
-	dirs, err := s.findOldRuns(ctx)
-	if len(dirs) > 0 && err == nil && !s.plan.Run.Plan {
+	savesIn, dirs, err := s.findOldRuns(ctx)
+	s.savesIn = savesIn
+	if len(dirs) > 0 && err == nil {
 		host := s.recorder()
 		argv := []string{"rm", "-rf", "--"}
 		for _, dir := range dirs {
@@ -24,38 +25,54 @@ func (s *stepRun) removeOldRuns(ctx context.Context) (removed, warnings []string
 		_, err = host.Exec(ctx, Command{Argv: argv})
 	}
 	if err != nil {
-		return nil, []string{display.Message("cannot remove the files of old runs, which contain private keys: %v", err)}
+		return nil, []string{oldRunsWarning(err)}
 	}
 	return dirs, nil
 }
 
-// findOldRuns leaves out what a rollback of this operation would need, and what an earlier step has named.
-func (s *stepRun) findOldRuns(ctx context.Context) ([]string, error) {
+// endInPlan ends a step that a run would or might apply. It records where the step would save files, and what
+// [stepRun.removeOldRuns] would remove after it.
+func (s *stepRun) endInPlan(ctx context.Context, status Status, e Event, res Result) {
+	var err error
+	s.savesIn, e.Removed, err = s.findOldRuns(ctx)
+	if err != nil {
+		e.Removed, res.Warnings = nil, append(slices.Clone(res.Warnings), oldRunsWarning(err))
+	}
+	s.end(status, e, res)
+}
+
+func oldRunsWarning(err error) string {
+	return display.Message("cannot remove the files of old runs, which contain private keys: %v", err)
+}
+
+// findOldRuns returns the directory in which the step saves files, and the directories of old runs in it that are
+// to be removed. It changes nothing.
+func (s *stepRun) findOldRuns(ctx context.Context) (savesIn string, dirs []string, err error) {
 	isRollback := s.plan.toUndo != nil // It restores files from the directories of earlier runs.
 	if s.step.spec.OldRuns == nil || isRollback {
-		return nil, nil
-	}
-	action := s.action
-	if action == nil { // The step is pending in a plan.
-		action, _ = s.newAction()
-	}
-	if action == nil { // Only the run knows its arguments.
-		action = s.step.spec.New(Workspace{})
+		return "", nil, nil
 	}
 	run := s.plan.Run
-	parent, dirs, err := s.step.spec.OldRuns(ctx, readOnly{s.recorder()}, action, run.ID, s.play.vars[s.h.name].Vars)
-	s.savesIn = parent
-	return slices.DeleteFunc(dirs, func(dir string) bool {
-		isOfThisOperation := run.operation() <= path.Base(dir) && path.Base(dir) <= run.ID // The IDs of runs sort by time.
-		isNamed := slices.ContainsFunc(s.h.reports, func(r *StepReport) bool { return slices.Contains(r.Removed, dir) })
-		return isOfThisOperation || isNamed
+	savesIn, dirs, err = s.step.spec.OldRuns(ctx, readOnly{s.recorder()}, s.actionAsFarAsKnown(), run.ID, s.play.vars[s.h.name].Vars)
+
+	// An operation is a run together with the runs that resume it. A rollback undoes them as one, so it needs the
+	// directories of all of them. The IDs of runs sort by time.
+	firstRun := run.operation()
+	return savesIn, slices.DeleteFunc(dirs, func(dir string) bool {
+		isNeededForRollback := firstRun <= path.Base(dir) && path.Base(dir) <= run.ID
+		isTakenByEarlierStep := slices.ContainsFunc(s.h.reports, func(r *StepReport) bool { return slices.Contains(r.Removed, dir) })
+		return isNeededForRollback || isTakenByEarlierStep
 	}), err
 }
 
-// endInPlan ends a step that a run would or might apply.
-func (s *stepRun) endInPlan(ctx context.Context, status Status, e Event, res Result) {
-	var warnings []string
-	e.Removed, warnings = s.removeOldRuns(ctx)
-	res.Warnings = slices.Concat(res.Warnings, warnings)
-	s.end(status, e, res)
+// actionAsFarAsKnown returns the step's action, even if a plan could not check the step because it depends on the
+// changes of earlier ones.
+func (s *stepRun) actionAsFarAsKnown() Action {
+	if s.action != nil { // The step has been checked.
+		return s.action
+	}
+	if action, _ := s.newAction(); action != nil { // The plan can work out the step's arguments.
+		return action
+	}
+	return s.step.spec.New(Workspace{}) // The arguments need outputs that only a run has, so they are left unset.
 }
