@@ -97,7 +97,7 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 	c.started = rep.Run.Started
 	c.addLeftOut(rep.LeftOut)
 	if rep.Err != nil {
-		c.Error, c.Waits = rep.Err.Error(), rep.AttentionOnly
+		c.Error, c.Waits = report.Failures(rep), rep.AttentionOnly
 	}
 	c.choice, c.partial, c.Postponed = in.HostChoice, in.Limit != "", report.NotNow(rep, rep.Postponed())
 	if rep.Run.Plan {

@@ -168,6 +168,19 @@ or undo it there: certbook rollback 20261127T090000Z-00000a`, m.Text)
 	require.Equal(t, []string{notify.Due}, m.About, "it waits for an external CA, and has not failed")
 }
 
+func TestSharedErrorIsShownOnce(t *testing.T) {
+	rep := found(false, 20)
+	rep.Outcome, rep.Err = engine.OutcomeUnchanged, errors.New("m1: no quorum\nm2: no quorum")
+	rep.Hosts["m1"].Err, rep.Hosts["m2"].Err = errors.New("no quorum"), errors.New("no quorum")
+	c, _, m := save(t, Store(t.TempDir()), rep, inventory, now)
+	var out bytes.Buffer
+	Text(&out, []Cluster{c}, now, true, 0)
+	for _, said := range []string{out.String(), m.Text} {
+		require.Contains(t, said, "m1, m2: no quorum\n")
+		require.Equal(t, 1, strings.Count(said, "no quorum"), said)
+	}
+}
+
 // TestLongMessages checks that one host cannot make a message so long that nobody gets it.
 func TestLongMessages(t *testing.T) {
 	long := strings.Repeat("x", 1<<20)
