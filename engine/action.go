@@ -175,7 +175,8 @@ type Change struct {
 	// They are shown before the change is made. They belong into [Result.Warnings] as well, which the report has.
 	Warnings []string `json:"-"`
 
-	// Advice is the one of the Warnings that ends with a command, if there is one. A repair adds the user's flags to it.
+	// Advice is the one of the Warnings that ends with a command, if there is one. That warning begins with its text.
+	// A repair limits the command to the hosts that have the warning.
 	Advice advice.Advice `json:"-"`
 
 	Controller string   `json:"-"` // the file on the controller that Apply writes, if any

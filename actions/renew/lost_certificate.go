@@ -149,12 +149,12 @@ func (t *target) chooseNames(ctx context.Context, facts hostFacts, earlier prede
 	if facts.layout.EtcdOnly { // The playbook for such a host cannot add names.
 		return text
 	}
-	variables := []string{advice.List("add_sans", "NAME")}
+	variables := []string{"add_sans=NAME"}
 	if t.Name != sans.Certificate {
-		variables = append(variables, advice.List("names", t.Name))
+		variables = append(variables, "names="+t.Name)
 	}
 	t.namesAdvice = advice.Run(advice.Renew, variables...).After(display.Message("%s; to add one", text))
-	return t.namesAdvice.String()
+	return display.Message("%s: run 'certbook run renew --set %s'", t.namesAdvice.Text, strings.Join(variables, " --set "))
 }
 
 // likelyNames returns the names that kubeadm gives the server, those in the cluster's configuration, and those that all

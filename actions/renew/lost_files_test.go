@@ -19,6 +19,8 @@ import (
 	"certbook/actions/kube/kubetest"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 const (
@@ -127,7 +129,11 @@ func TestALostCertificateOnlyGetsTheNamesThatAllOtherMastersHave(t *testing.T) {
 			require.Subset(t, names, []string{"api.example", "m1", ownAddress})
 			require.Equal(t, names, without(names, []string{"m2", otherAddress, "m3.example"}))
 			require.Equal(t, []string{apiserver + `.crt gets the subject "CN=kube-apiserver" and the names ` + strings.Join(names, ", ") +
-				"; the lost one may have had others; to add one: certbook run renew --set 'add_sans=[NAME]'"}, warnings)
+				"; the lost one may have had others; to add one: run 'certbook run renew --set add_sans=NAME'"}, warnings)
+			scope := advice.Scope{Hosts: []string{"-i", "inv.yaml"}, RunDir: "runs"}
+			for _, language := range []display.Language{display.English, display.Korean} {
+				require.Contains(t, scope.Text(language, warnings[0]), "'certbook run renew --set add_sans=NAME -i inv.yaml --run-dir runs'")
+			}
 		})
 	}
 }

@@ -70,7 +70,7 @@ func planStep(w io.Writer, step *engine.StepReport, s Style) {
 		fmt.Fprintf(w, "      %s %s: removed\n", s.paint(yellow, "-"), display.Line(dir))
 	}
 	for _, warning := range step.Warnings {
-		text := display.Wrap("warning: "+display.Line(warning), s.Width, 8)
+		text := display.Wrap("warning: "+display.Line(s.Text(warning)), s.Width, 8)
 		fmt.Fprintf(w, "      %s\n", strings.Replace(text, "warning:", s.paint(yellow, "warning:"), 1))
 	}
 }

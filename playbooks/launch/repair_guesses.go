@@ -23,16 +23,18 @@ func hasDamagedFiles(check *engine.Report) bool {
 // say how a new file may differ from the old one, as in its names, and no later check can tell that.
 func (r *repair) fileWarnings(rep *engine.Report) (list []string) {
 	var aboutFiles []string
-	advised := map[string]advice.Advice{} // by the text of its warning
+	var advised []advice.Advice
 	for _, step := range slices.Concat(slices.Collect(maps.Values(rep.Steps))...) {
 		for _, change := range step.Changes {
 			aboutFiles = append(aboutFiles, change.Warnings...)
-			advised[change.Advice.String()] = change.Advice
+			advised = append(advised, change.Advice)
 		}
 	}
 	for _, warning := range report.Warnings(rep) {
 		text := warning.What
-		if fix, exists := advised[text]; exists {
+		isOfWarning := func(a advice.Advice) bool { return a.Text != "" && strings.HasPrefix(warning.What, a.Text) }
+		if i := slices.IndexFunc(advised, isOfWarning); i >= 0 {
+			fix := advised[i]
 			fix.Limit = strings.Join(warning.Hosts, ",")
 			text = r.site.Scope().Complete(fix).String()
 		}
