@@ -18,12 +18,10 @@ func reportEmptyMasters(rep *engine.Report) {
 	var intact Expiry
 	for _, name := range mastersOf(rep) {
 		steps := sumUpSteps(rep.Steps[name])
-		hasNoCertificate := steps.expiry.Missing > 0 && !slices.ContainsFunc(steps.expiry.Certificates, isLeftInConfigDir)
 		// If the kubelet's own directory is left, the host has the findings of a worker that has lost its files.
-		looksLikeWorker := !slices.ContainsFunc(steps.expiry.Certificates, func(c Certificate) bool { return c.Name == catalog.APIServing })
-		hasNoOtherExplanation := looksLikeWorker || len(rep.Hosts[name].Findings) == 0
+		hasNoOtherExplanation := steps.expiry.looksLikeWorker() || len(rep.Hosts[name].Findings) == 0
 		switch {
-		case hasNoCertificate && len(steps.proofs.Uses) == 0 && hasNoOtherExplanation:
+		case steps.expiry.hasNoCertificate() && len(steps.proofs.Uses) == 0 && hasNoOtherExplanation:
 			empty = append(empty, name)
 		case len(steps.expiry.Trust.Authorities) > 0:
 			intact = steps.expiry
@@ -33,12 +31,25 @@ func reportEmptyMasters(rep *engine.Report) {
 		return
 	}
 	for _, name := range empty {
-		rep.Hosts[name].Findings = []engine.Finding{{
-			Code: codes.MasterEmpty,
-			What: display.Message("it has no certificates and no manifests, as after 'kubeadm reset'"),
-			Cure: joinAgain(intact),
-		}}
+		rep.Hosts[name].Findings = emptyMaster(intact)
 	}
+}
+
+// emptyMaster returns the findings of a master that was reset.
+func emptyMaster(intact Expiry) []engine.Finding {
+	return []engine.Finding{{
+		Code: codes.MasterEmpty,
+		What: display.Message("it has no certificates and no manifests, as after 'kubeadm reset'"),
+		Cure: joinAgain(intact),
+	}}
+}
+
+func (e Expiry) hasNoCertificate() bool {
+	return e.Missing > 0 && !slices.ContainsFunc(e.Certificates, isLeftInConfigDir)
+}
+
+func (e Expiry) looksLikeWorker() bool {
+	return !slices.ContainsFunc(e.Certificates, func(c Certificate) bool { return c.Name == catalog.APIServing })
 }
 
 // isLeftInConfigDir reports whether a certificate exists, and is none of those that the kubelet keeps for itself.

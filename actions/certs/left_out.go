@@ -49,7 +49,11 @@ func (c Controller) concludeLeftOut(rep *engine.Report) {
 		due, _ := time.Parse(time.RFC3339, found.NextDue) // It is zero if nothing will ever be due.
 		findings := slices.DeleteFunc(slices.Clone(ofSteps.Findings), func(f engine.Finding) bool { return !isExpiryBeyondRenewal(f) })
 		findings = append(findings, found.workLeft(!due.IsZero() && due.Before(rep.Run.Started))...)
-		rep.LeftOut.Hosts[name] = &engine.HostReport{Due: due, Findings: afterRestoration(verdicts[name], findings)}
+		findings = afterRestoration(verdicts[name], findings)
+		if wasReset := found.hasNoCertificate() && found.looksLikeWorker(); wasReset && len(own.Trust.Authorities) > 0 {
+			findings = emptyMaster(own)
+		}
+		rep.LeftOut.Hosts[name] = &engine.HostReport{Due: due, Findings: findings}
 		rep.LeftOut.Steps[name] = []*engine.StepReport{{Status: engine.StatusOK, Outputs: found}}
 		readNodes = append(readNodes, found.Node)
 	}

@@ -4,6 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/codes"
+	"certbook/actions/internal/model/trust"
 	"certbook/actions/kube"
 	"certbook/engine"
 
@@ -58,4 +61,27 @@ func TestMastersThatAreLeftOut(t *testing.T) {
 			require.Equal(t, []string{"node-c"}, rep.Hosts["m1"].Unchecked)
 		})
 	}
+}
+
+func TestLeftOutMasterThatWasReset(t *testing.T) {
+	own := Expiry{Node: "node-a", DueWithin: "30d"}
+	own.Trust.Authorities = []trust.Authority{{}}
+	reset := Expiry{Node: "node-b", DueWithin: "30d", Missing: 1, Certificates: []Certificate{
+		{Name: "ca", State: string(kube.Missing), IsCA: true},
+		{Name: catalog.KubeletClient, State: string(kube.OK)},
+	}}
+	rep := &engine.Report{
+		Run: engine.RunInfo{Started: noon}, Order: []string{"m1"},
+		Hosts: map[string]*engine.HostReport{"m1": {}},
+		Steps: map[string][]*engine.StepReport{"m1": {{Outputs: own}}},
+		LeftOut: &engine.Report{
+			Order: []string{"m2"},
+			Hosts: map[string]*engine.HostReport{"m2": {}},
+			Steps: map[string][]*engine.StepReport{"m2": {{Outputs: reset}}},
+		},
+	}
+	Controller{}.concludeLeftOut(rep)
+
+	require.Len(t, rep.LeftOut.Hosts["m2"].Findings, 1)
+	require.Equal(t, codes.MasterEmpty, rep.LeftOut.Hosts["m2"].Findings[0].Code)
 }

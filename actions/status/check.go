@@ -18,7 +18,8 @@ import (
 )
 
 // A check knows the hosts, and nothing of timers, locks or channels. So it replaces what the status says of the hosts,
-// and leaves the rest. It sends no message, and what it has found is still news to the next run that does.
+// and leaves the rest. A check sends no notification, so it marks no problem as reported. The next run that has
+// notification channels will report the problems that the check has found.
 
 // SaveCheck adds the result of a check to the clusters that are known already, from this store or from runs. With
 // create, it also adds an unknown cluster.
@@ -35,6 +36,12 @@ func (s Store) SaveCheck(check Cluster, runs history.Runs, create bool) error {
 	var errs []error
 	for _, f := range stored {
 		found := check.about(f.Cluster)
+		hasReadAllMasters := f.within(check) // Each master in the file is also among the hosts of the check.
+		if check.hasInventoryOf(f.Cluster) || hasReadAllMasters {
+			f.MarkedElsewhere = nil
+		} else {
+			found.Hosts = f.acceptFromElsewhere(found.Hosts)
+		}
 		last := f.lastRun(runs)
 		runKnowsBetter := last != nil && last.Running || f.Checked.After(check.started)
 		if len(found.Hosts) == 0 || runKnowsBetter {
@@ -60,26 +67,65 @@ func (c Cluster) lastRun(runs history.Runs) *history.Run {
 }
 
 // about returns what a check has found out about a known cluster, under the names that the status has for it. If the
-// check has named the hosts in another way, masters are recognized as in [Cluster.within]. Such a check clears the
-// problems of a master only if it has seen all of them, so that no single host can vouch for another cluster.
+// check has used another inventory, or none, a master is recognized by the name of its node and by its CAs.
 func (c Cluster) about(known Cluster) Cluster {
 	found := c
 	found.Given, found.Inventory, found.Root = known.Given, known.Inventory, known.Root
 	found.Hosts = slices.Clone(c.Hosts)
-	if c.Inventory == known.Inventory && c.Root == known.Root {
+	if c.hasInventoryOf(known) {
 		return found
 	}
 	found.Hosts, found.unread, found.partial = nil, nil, true
 	found.Outcome, found.Error = engine.OutcomeOK, ""
 	for _, h := range c.Hosts {
 		i := slices.IndexFunc(known.Hosts, func(k overview.HostCheck) bool { return masterOf(k) == masterOf(h) })
-		hasProblem := overview.Overview{Hosts: []overview.HostCheck{h}}.Urgency() != certs.Fine
-		if i >= 0 && masterOf(h) != (master{}) && (hasProblem || known.within(c)) {
+		if i >= 0 && masterOf(h) != (master{}) {
 			h.Host = known.Hosts[i].Host
 			found.Hosts = append(found.Hosts, h)
 		}
 	}
 	return found
+}
+
+func (c Cluster) hasInventoryOf(other Cluster) bool {
+	return c.Inventory == other.Inventory && c.Root == other.Root
+}
+
+// acceptFromElsewhere returns the results that count of a check which has read only some of the masters, and has not
+// used the cluster's inventory. Such a check may add problems. It may only clear a master that was healthy until such a
+// check, so that a single host cannot hide what a look at the whole cluster has found.
+func (f *file) acceptFromElsewhere(results []overview.HostCheck) (accepted []overview.HostCheck) {
+	for _, h := range results {
+		if hasProblem(h) {
+			if !hasProblem(f.Hosts[f.indexOf(h.Host)]) {
+				f.MarkedElsewhere = append(f.MarkedElsewhere, h.Host)
+			}
+			accepted = append(accepted, withoutHostFlags(h))
+		} else if i := slices.Index(f.MarkedElsewhere, h.Host); i >= 0 {
+			f.MarkedElsewhere = slices.Delete(f.MarkedElsewhere, i, i+1)
+			accepted = append(accepted, h)
+		}
+	}
+	return accepted
+}
+
+func hasProblem(h overview.HostCheck) bool {
+	return h.Error != "" || overview.Overview{Hosts: []overview.HostCheck{h}}.Urgency() != certs.Fine
+}
+
+// withoutHostFlags returns a result whose commands have no flags, so that the status adds those of its own inventory.
+// A run with the flags of the check would fix the problem, but would leave it in the status.
+func withoutHostFlags(h overview.HostCheck) overview.HostCheck {
+	bare := func(a advice.Advice) advice.Advice {
+		a.Flags, a.Limit, a.Masters = "", "", ""
+		return a
+	}
+	h.Findings = slices.Clone(h.Findings)
+	for i, f := range h.Findings {
+		f.Own = bare(f.Own)
+		h.Findings[i] = f.With(bare(f.Advised()))
+	}
+	return h
 }
 
 // addCheck replaces what a file says about the hosts of a check.

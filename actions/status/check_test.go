@@ -3,14 +3,18 @@ package status
 import (
 	"bytes"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"certbook/actions/certs"
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/engine/metrics"
 	"certbook/engine/notify"
+	"certbook/schema/advice"
 
 	"github.com/stretchr/testify/require"
 )
@@ -145,7 +149,19 @@ func TestCheckThroughAnotherInventory(t *testing.T) {
 		require.NoError(t, m.store.SaveCheck(m.result(rep, &engine.Invocation{Inventory: "m1,m2"}), nil, false))
 		return m.text()
 	}
-	require.Contains(t, check(only("m2", found(true, 3))), "1 cluster: 1 needs attention")
+	renewal := advice.Run(advice.Renew)
+	renewal.Flags, renewal.Limit = "-i m1,m2", "m2"
+	due := engine.NewFinding("apiserver is due", renewal)
+	for range 2 {
+		shown := check(only("m2", found(true, 3, due)))
+		require.Contains(t, shown, "1 cluster: 1 needs attention")
+		require.Contains(t, shown, "certbook run renew -i /etc/certbook/prod.yaml\n")
+	}
+	require.Contains(t, check(only("m2", found(true, 300))), allIsWell, "it clears what it has added")
+
+	m.check(found(true, 3))
+	m.check(only("m1", found(true, 300)))
+	check(only("m2", found(true, 3)))
 	require.NotContains(t, check(only("m2", found(true, 300))), allIsWell, "one host cannot vouch for a cluster")
 	require.Contains(t, check(found(true, 300)), allIsWell)
 }
@@ -185,6 +201,53 @@ func TestReadingFilesDoesNotClearWhatACheckHasFound(t *testing.T) {
 	require.Contains(t, m.text(), lost.What)
 	m.run(leavingOut(withOutputs(found(true, 365), func(e *certs.Expiry) { e.Certificates[0].SHA256 = "renewed elsewhere" })))
 	require.Contains(t, m.text(), allIsWell)
+}
+
+func TestProcessesOfALeftOutMasterAreUnknown(t *testing.T) {
+	m := newMachine(t)
+	m.run(leavingOut(found(true, 300)))
+	require.Contains(t, m.text(), "not checked   the processes on m2;")
+	require.Contains(t, m.text(), allIsWell)
+
+	var samples bytes.Buffer
+	require.NoError(t, metrics.Write(&samples, m.result(leavingOut(found(true, 300)), inventory).families()...))
+	require.Contains(t, samples.String(), `{host="m1",state="stale"`)
+	require.Contains(t, samples.String(), `{host="m2",state="expired"`)
+	require.NotRegexp(t, `host="m2",state="(stale|refused)"`, samples.String())
+
+	m.check(found(true, 300))
+	require.NotContains(t, m.text(), "not checked")
+}
+
+func TestKnownMasterThatWasNotReadIsNamed(t *testing.T) {
+	m := newMachine(t)
+	m.run(renewed())
+	limited := leavingOut(nil)
+	limited.Hosts["m1"].Unchecked = []string{"m2"}
+	m.check(limited)
+	require.Contains(t, m.text(), "not checked   m2\n")
+	m.check(only("m2", found(true, 300)))
+	require.NotContains(t, m.text(), "not checked")
+}
+
+func TestLastCheckIsOnlyOKWithoutProblems(t *testing.T) {
+	m := newMachine(t)
+	m.run(renewed())
+	m.check(found(true, 3))
+	require.Regexp(t, `last check .*: something needs attention\n`, m.text())
+	m.check(found(true, 300))
+	require.Regexp(t, `last check .*: ok\n`, m.text())
+}
+
+func TestDamagedFileIsListedOnce(t *testing.T) {
+	m := newMachine(t)
+	m.run(renewed())
+	checked := found(true, 300, lost, engine.Finding{Code: codes.CertificateUnreadable, What: "front-proxy-client.crt cannot be read", Renewal: true})
+	checked.Steps["m2"] = append(checked.Steps["m2"], &engine.StepReport{Outputs: certs.Proofs{Uses: []node.Use{{State: "current"}}}})
+	m.check(checked)
+	m.run(leavingOut(found(true, 300, engine.Finding{Code: codes.CertificateBroken, What: "missing or damaged: front-proxy-client", Renewal: true})))
+	require.Equal(t, 1, strings.Count(m.text(), "front-proxy-client"), m.text())
+	require.Contains(t, m.text(), lost.What)
 }
 
 func TestRunOnSomeHostsKeepsTheOthers(t *testing.T) {

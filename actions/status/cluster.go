@@ -145,6 +145,7 @@ func (c *Cluster) addLeftOut(leftOut *engine.Report) {
 	othersMayHaveTimers := c.Hosts[checked].Expiry.Trust.Unattended // Then it is no problem that this one cannot read them.
 	for _, h := range overview.New(leftOut, c.Checked).Hosts {
 		if h.Expiry != nil {
+			h.FilesOnly = true
 			c.Hosts, c.surveyed = append(c.Hosts, h), append(c.surveyed, h.Host)
 		} else if !othersMayHaveTimers {
 			c.unread = append(c.unread, h.Host)
@@ -192,6 +193,9 @@ func (c Cluster) attention() []problem {
 	var list []problem
 	for _, h := range c.Hosts {
 		for _, f := range h.Findings {
+			if lacksInventory := c.Inventory != "" && f.Advice.HasCommand() && f.Advice.Flags == ""; lacksInventory {
+				f = f.With(c.readerScope().Complete(f.Advice))
+			}
 			i := slices.IndexFunc(list, func(p problem) bool { return p.Finding == f })
 			if i < 0 {
 				i = len(list)

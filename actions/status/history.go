@@ -93,8 +93,7 @@ func (c Cluster) isOutdatedStart(later []Cluster, now time.Time) bool {
 	if c.Given != "" || c.Run != nil || len(c.Hosts) > 0 {
 		return false
 	}
-	hasSameInventory := func(other Cluster) bool { return other.Inventory == c.Inventory && other.Root == c.Root }
-	return slices.ContainsFunc(later, hasSameInventory) || now.Sub(c.Checked) > 35*24*time.Hour
+	return slices.ContainsFunc(later, c.hasInventoryOf) || now.Sub(c.Checked) > 35*24*time.Hour
 }
 
 // within reports whether other has all masters of c. A master is known by its node and the CAs of

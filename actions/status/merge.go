@@ -6,6 +6,7 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
+	"certbook/actions/internal/model/codes"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -53,10 +54,11 @@ func (c Cluster) indexOf(host string) int {
 	return slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool { return h.Host == host })
 }
 
-// hasRecordOf reports whether the certificates of a master are known. It may be named by its node.
+// hasRecordOf reports whether the certificates of a master are known. It may be named by its node. An earlier record
+// does not count for a master that this run or check has left out and not read.
 func (c Cluster) hasRecordOf(master string) bool {
 	return slices.ContainsFunc(c.Hosts, func(h overview.HostCheck) bool {
-		return h.Expiry != nil && (h.Host == master || h.Expiry.Node == master)
+		return h.Expiry != nil && (h.Host == master || h.Expiry.Node == master) && !slices.Contains(c.unread, h.Host)
 	})
 }
 
@@ -83,9 +85,15 @@ func (c *Cluster) addKnown(known overview.HostCheck, knownAt time.Time) {
 	case hasOnlyReadFiles && len(known.Uses) > 0 && haveSameCertificates(seen.Expiry, known.Expiry):
 		used := seen.Expiry.WithUses(known.Uses)
 		seen.Expiry, seen.Uses, seen.Cluster = &used, known.Uses, known.Cluster
-		isJudgedAgain := func(f engine.Finding) bool { return f.OnlyDue }
+		namesDamagedFiles := slices.ContainsFunc(seen.Findings, isAboutDamagedFile)
+		isJudgedAgain := func(f engine.Finding) bool { return f.OnlyDue || namesDamagedFiles && isAboutDamagedFile(f) }
 		seen.Findings = withFindings(seen.Findings, slices.DeleteFunc(slices.Clone(known.Findings), isJudgedAgain))
 	}
+}
+
+// isAboutDamagedFile reports whether a finding is about an expired, missing or damaged certificate that a renewal replaces.
+func isAboutDamagedFile(f engine.Finding) bool {
+	return f.Renewal && slices.Contains([]string{codes.CertificateExpired, codes.CertificateBroken, codes.CertificateUnreadable}, f.Code)
 }
 
 // addUnseen keeps the record of a host that the run does not list, if that still belongs to the cluster.

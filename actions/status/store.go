@@ -36,6 +36,9 @@ type file struct {
 	Phrases  []display.Phrase                `json:"phrases,omitempty"`  // to translate its texts
 
 	RenewBefore time.Duration `json:"renew_before,omitempty"` // that of the last run, if a check has followed it
+
+	// MarkedElsewhere has the masters that were healthy until a check without the cluster's inventory found a problem.
+	MarkedElsewhere []string `json:"marked_elsewhere,omitempty"`
 }
 
 // repeat is after what time a problem that is still there is reported again: a week, for a timer

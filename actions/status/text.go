@@ -74,6 +74,24 @@ func (c Cluster) firstExpiryText(l display.Language, end, now time.Time) string 
 	return l.Say("unknown, because not all certificates were checked")
 }
 
+// filesOnly returns the masters that were left out, and of which only the files were read.
+func (c Cluster) filesOnly() (names []string) {
+	for _, h := range c.Hosts {
+		if h.FilesOnly {
+			names = append(names, h.Host)
+		}
+	}
+	return names
+}
+
+// checkResult says how the last check ended. One that came to its end is only called ok if nothing needed attention.
+func (c Cluster) checkResult(l display.Language) string {
+	if c.Outcome == engine.OutcomeOK && c.Urgency(c.Checked) != certs.Fine {
+		return l.Say("something needs attention")
+	}
+	return l.Text(outcome(c.Outcome))
+}
+
 // NoTimer says that certificates are not renewed automatically, and how to change that.
 const NoTimer = "This machine has no timer that renews certificates. To install one, use 'certbook install-timer'."
 
@@ -94,6 +112,7 @@ func TextIn(l display.Language, w io.Writer, list []Cluster, now time.Time, time
 	switch all := l.Count(len(list), "cluster"); {
 	case len(list) == 0:
 		fmt.Fprintln(w, l.Say("No cluster is known here yet. To check one and record it: %s", advice.Run("check").ForUser().Command()))
+		fmt.Fprintln(w, l.Say("That checks this machine. To name the masters, add -i m1,m2,m3 or -i FILE."))
 	case waiting == 0:
 		fmt.Fprintln(w, l.Say("%s: nothing needs attention", all))
 	case waiting == 1:
@@ -120,6 +139,9 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	if others := c.overview().Unchecked(); len(others) > 0 {
 		line(l.Say("not checked"), l.Names(others, most))
 	}
+	if names := c.filesOnly(); len(names) > 0 {
+		line(l.Say("not checked"), l.Say("the processes on %s; only the files were read there", l.Names(names, most)))
+	}
 	if r := c.Run; r != nil {
 		text := fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(outcome(r.Outcome)))
 		if r.Postponed && r.Outcome == engine.OutcomeOK {
@@ -134,7 +156,7 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		line(l.Say("last run"), text)
 	}
 	if c.Run == nil || c.ByCheck || c.Checked.After(c.Run.Ended) {
-		line(l.Say("last check"), l.Until(c.Checked, now)+": "+l.Text(outcome(c.Outcome)))
+		line(l.Say("last check"), l.Until(c.Checked, now)+": "+c.checkResult(l.Language))
 	}
 	for _, reason := range c.Postponed {
 		line(l.Say("not now"), reason)

@@ -43,6 +43,8 @@ type HostCheck struct {
 	Uses     []node.Use    `json:"uses,omitempty" doc:"which processes use which certificates"`
 	Warnings []string      `json:"warnings,omitempty" examples:"[[/etc/kubernetes/pki/apiserver.crt cannot be read]]" doc:"problems with the certificates; uses have their own reasons"`
 
+	FilesOnly bool `json:"files_only,omitempty" doc:"whether it was left out, so that its files were read, but not its processes"`
+
 	Findings []engine.Finding `json:"findings,omitempty" doc:"problems on the host that a renewal does not fix"`
 
 	Unchecked []string `json:"unchecked_masters,omitempty" examples:"[[node-c]]" doc:"other masters of its cluster, by the names of their nodes, whose files were not checked"`
@@ -71,7 +73,11 @@ func (o Overview) leftOutHosts() []HostCheck {
 	if o.leftOut == nil {
 		return nil
 	}
-	return New(o.leftOut, o.Time).Hosts
+	hosts := New(o.leftOut, o.Time).Hosts
+	for i := range hosts {
+		hosts[i].FilesOnly = true
+	}
+	return hosts
 }
 
 func isMaster(rep *engine.Report, host string) bool {

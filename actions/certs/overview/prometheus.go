@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"certbook/actions/certs"
+	"certbook/actions/kube"
 	"certbook/engine/metrics"
 )
 
@@ -50,7 +51,10 @@ func Metrics(o Overview) []metrics.Family {
 			}
 		}
 		for _, s := range states {
-			count.Set(float64(byState[s]), "host", h.Host, "state", s)
+			isOfProcesses := s == string(kube.Stale) || s == string(kube.Refused)
+			if isUnknown := h.FilesOnly && isOfProcesses && byState[s] == 0; !isUnknown {
+				count.Set(float64(byState[s]), "host", h.Host, "state", s)
+			}
 		}
 	}
 	return []metrics.Family{after, before, expired, count, findings, checked, masters, verdict, at}

@@ -53,6 +53,7 @@ func showStatus(std streams, runDir, output string) error {
 	} else if style := std.style(std.out, false); len(list) == 0 {
 		record := advice.Run("check").ForUser().Command() + launch.RunDirFlag(runDir)
 		fmt.Fprintln(std.out, style.Say("No cluster is known here yet. To check one and record it: %s", record))
+		fmt.Fprintln(std.out, style.Say("That checks this machine. To name the masters, add -i m1,m2,m3 or -i FILE."))
 	} else {
 		status.TextIn(style.Language, std.out, list, now, timer.Installed(timer.Dir), style.Width)
 	}
