@@ -36,6 +36,8 @@ type Cluster struct {
 
 	Next []string `json:"next,omitempty" examples:"[[fix the problem and try again]]" doc:"what to do about the last run"`
 
+	Warnings []string `json:"warnings,omitempty" examples:"[['m1, m2: the key was not replaced']]" doc:"if the last result is that of a run: its warnings, each once after its hosts"`
+
 	Unchecked []string `json:"unchecked,omitempty" examples:"[[m2]]" doc:"hosts whose files a run has changed without checking the certificates afterwards"`
 	FromLogs  bool     `json:"from_logs,omitempty" doc:"no check was stored: hosts has only the certificates that runs have replaced"`
 
@@ -71,8 +73,6 @@ type Run struct {
 	Changed  bool           `json:"changed" doc:"whether it changed anything"`
 
 	Postponed bool `json:"postponed,omitempty" doc:"whether it has left work to a later run"`
-
-	Warnings []string `json:"warnings,omitempty" examples:"[['m1, m2: the key was not replaced']]" doc:"its warnings, each once after its hosts"`
 }
 
 // Of returns what a run or a plan found. in says how it was started.
@@ -104,7 +104,7 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 		return
 	}
 	c.Run = &Run{ID: rep.Run.ID, Playbook: strings.TrimSuffix(filepath.Base(in.Playbook), ".yaml"), Ended: c.Checked, Outcome: rep.Outcome, Postponed: len(c.Postponed) > 0}
-	c.Run.Warnings = report.WarningLines(rep)
+	c.Warnings = report.WarningLines(rep)
 	c.earlier = map[string]time.Time{}
 	for host, steps := range rep.Steps {
 		if n := len(steps); n > 0 && steps[n-1].Started.Before(rep.Run.Started) {

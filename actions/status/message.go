@@ -105,7 +105,7 @@ func (c Cluster) details(ran bool) string {
 		line("and %s more", display.Count(more, "problem"))
 	}
 	if ran {
-		text.WriteString(c.warningsText(c.Run.Warnings))
+		text.WriteString(c.warningsText(c.Warnings))
 	}
 	for _, reason := range c.Postponed[:min(len(c.Postponed), most)] {
 		line("not now: %s", display.Short(display.Line(reason), maxLine))
