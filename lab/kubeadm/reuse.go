@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// This file lets kubeadm make each kind of tree only once in a process.
+// This file lets kubeadm make the files of each kind of node, a [Tree], only once in a process. A later test gets a copy,
+// in which Layout then signs the certificates again if Options.Remaining asks for that.
 
 // kind is everything that decides what kubeadm writes into a tree.
 type kind struct {
@@ -81,7 +82,8 @@ func (t Tree) kindOf(tb testing.TB, opt Options) kind {
 	return kind{options: opt, shared: shared.String()}
 }
 
-// originalFor returns an original that neither this test nor one of its parents has got before.
+// originalFor returns an original that neither this test nor one of its parents has got before. All tests share the
+// first original of a kind, all that ask twice share the second, and so on.
 func originalFor(test string, wanted kind) *original {
 	made.Lock()
 	defer made.Unlock()
