@@ -109,7 +109,7 @@ func (a *CheckExpiry) summarize(layout kube.Layout, found []kube.Found, now time
 // those is the obstacle, restraint is the advice that names it.
 func (a *CheckExpiry) judge(layout kube.Layout, f kube.Found, now time.Time) (_ catalog.Verdict, restraint advice.Advice) {
 	state, site := a.stateByDates(f, now), catalog.Site{Missing: a.Missing}
-	restraint = a.restraintOn(layout, f, layout.Judge(f, state, site))
+	restraint = a.restraintOn(layout, f, state, layout.Judge(f, state, site))
 	site.Excludes = !restraint.IsZero()
 	return layout.Judge(f, state, site), restraint
 }

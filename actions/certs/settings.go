@@ -33,12 +33,16 @@ func restartOn(host string) Need {
 
 // restraintOn returns the advice about the setting that keeps a run from replacing a file, or the zero value. verdict is
 // the one on that file without regard to such settings.
-func (a *CheckExpiry) restraintOn(layout kube.Layout, f kube.Found, verdict catalog.Verdict) (fix advice.Advice) {
+func (a *CheckExpiry) restraintOn(layout kube.Layout, f kube.Found, state kube.State, verdict catalog.Verdict) (fix advice.Advice) {
 	isWorkOfRun := verdict.ByRenewal && verdict.Maker == catalog.ThisHost || verdict.Obstacle == catalog.NotGenerated
 	if !isWorkOfRun || !a.Final || a.restraint == nil || layout.Pending(f) {
 		return fix
 	}
+	isOnlyDue := state == kube.Due && f.Fault == ""
 	for _, need := range needsOf(a.host, layout, f) {
+		if isOnlyDue && need == restartOn(a.host) { // The site renews this file in time, and restarts its reader by itself.
+			continue
+		}
 		fix = cmp.Or(fix, a.restraint(need))
 	}
 	return fix
