@@ -25,6 +25,8 @@ func TestAlone(t *testing.T) {
 	program, err := exec.LookPath("certbook") // TestMain has put it into PATH
 	require.NoError(t, err)
 	clitest.CopyFile(t, program, filepath.Join(s.Dir, "certbook"))
+	// The result must not depend on whether this machine has a tool for a container runtime.
+	require.NoError(t, os.WriteFile(tree.Path("/usr/local/bin/crictl"), []byte("#!/bin/sh\necho 'connection refused' >&2\nexit 1\n"), 0o755))
 	before := clitest.Snapshot(t, tree)
 	try := func(user string, args ...string) (engine.Output, error) {
 		opt := s.Options()

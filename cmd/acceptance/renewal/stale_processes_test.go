@@ -41,7 +41,7 @@ func TestStaleProcesses(t *testing.T) {
 
 	touch(s, "m1", "admin.conf", "controller-manager.conf", "scheduler.conf")
 	said := s.Ends(3, "check", "--limit", "m1")
-	require.Regexp(t, `^m1: 11 certificates expire in 8 days .*; 3 processes still use old ones\n`, said, "stale ones are due, too")
+	require.Regexp(t, `^m1: 11 certificates expire in 8 days .*; 3 processes still use old ones; other masters that need attention: m2, m3\n`, said, "stale ones are due, too")
 	plan := s.Ends(0, "plan")
 	require.Regexp(t, `restart .*kube-vip`, plan)
 	require.NotContains(t, plan, "Needs attention")
