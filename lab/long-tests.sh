@@ -7,7 +7,7 @@ set -eu
 day=$(($(date -u -d "${TEST_DATE:-now}" +%s) / 86400))
 
 # Neighbours in the list do similar work, so they get different days.
-awk -v wanted="$1" -v day="$day" -v per_day=3 '
+awk -v wanted="$1" -v day="$day" -v per_day=2 '
 	/^[^#]/ { tests[count++] = $0 }
 	END {
 		days = int((count + per_day - 1) / per_day)

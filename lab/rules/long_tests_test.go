@@ -32,7 +32,7 @@ func TestLongTestsExist(t *testing.T) {
 	}
 }
 
-func TestEachLongTestRunsWithinAWeek(t *testing.T) {
+func TestEachLongTestRunsWithinNineDays(t *testing.T) {
 	chosen := func(which string, day time.Time) []string {
 		cmd := exec.CommandContext(t.Context(), "sh", "lab/long-tests.sh", which)
 		cmd.Env = append(os.Environ(), "TEST_DATE="+day.Format(time.DateOnly))
@@ -41,13 +41,13 @@ func TestEachLongTestRunsWithinAWeek(t *testing.T) {
 		return strings.Split(strings.TrimSpace(string(out)), "\n")
 	}
 	all := longTests(t)
-	var inWeek []string
-	for i := range 7 {
+	var taken []string
+	for i := range 9 {
 		day := time.Date(2026, time.December, 28+i, 0, 0, 0, 0, time.UTC)
 		today := chosen("today", day)
-		require.LessOrEqual(t, len(today), 3)
+		require.LessOrEqual(t, len(today), 2)
 		require.ElementsMatch(t, all, slices.Concat(today, chosen("other", day)), "each test is either run or left out")
-		inWeek = append(inWeek, today...)
+		taken = append(taken, today...)
 	}
-	require.Subset(t, inWeek, all, "%s has become too long", longTestsFile)
+	require.Subset(t, taken, all, "%s has become too long", longTestsFile)
 }
