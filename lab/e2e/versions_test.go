@@ -36,7 +36,7 @@ func TestVersions(t *testing.T) {
 			hasRecovered := t.Run("rollback", func(t *testing.T) { pace = rollBackRenewal(t) }) &&
 				t.Run("renewal", func(t *testing.T) { renewAlive(t, pace) }) &&
 				t.Run("recovery", recoverAlive)
-			if isDefault := i == 0; isDefault && hasRecovered { // These two use this lab only because it is there.
+			if isDefault := i == 0; isDefault && hasRecovered && !testing.Short() { // These two only share this lab.
 				t.Run("limit", renewOneAndThenTheRest)
 				t.Run("reset", resetAfterPowerFailure)
 			}
