@@ -2,7 +2,8 @@
 //
 //	TestRandomDamage/1.34.3 (3 masters, 1 worker, seeds 1 to 30) at 1a2b3c4: 29 of 30 passed
 //
-// docs/development/lab.md quotes counts only as such lines, so each of them comes from one run of one build.
+// The table of counts in docs/development/lab.md is made from such lines, which are in published.txt. So each of its rows
+// comes from one run of one build.
 package counts
 
 import (

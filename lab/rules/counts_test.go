@@ -1,6 +1,8 @@
 package rules_test
 
 import (
+	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -10,35 +12,57 @@ import (
 	"certbook/lab/counts"
 )
 
+const publishedCounts = "lab/counts/published.txt"
+
 // TestCountsAreLinesOfRuns keeps the page on the lab from stating a count that no single run has measured.
 func TestCountsAreLinesOfRuns(t *testing.T) {
-	require.Empty(t, unprovenCounts(markdown(t)["docs/development/lab.md"]),
-		"docs/development/lab.md may quote a count only as a line of .e2e/counts.txt, from a whole run of a commit")
+	lines, err := os.ReadFile(publishedCounts)
+	require.NoError(t, err)
+	table, refused := tableOfCounts(string(lines))
+	require.Empty(t, refused, "%s may only have lines of .e2e/counts.txt, from a whole run of a commit", publishedCounts)
 
+	page := markdown(t)["docs/development/lab.md"]
+	require.True(t, strings.Contains(page, "\n\n"+table+"\n"), "copy this table into docs/development/lab.md:\n%s", table)
+	require.Empty(t, statedCount.FindAllString(page, -1), "docs/development/lab.md may state a count only in its table")
+}
+
+func TestUnprovenCountsAreRefused(t *testing.T) {
 	const line = "TestRepair/1.34.3 (3 masters, 1 worker) at 1a2b3c4: 40 of 41 passed; 40 repaired by one command"
-	require.Empty(t, unprovenCounts("One master of 1.20 runs 2 of them.\n```text\n"+line+"\n```\n"))
+	table, refused := tableOfCounts(line)
+	require.Empty(t, refused)
+	require.Contains(t, table, "| `TestRepair/1.34.3` | 3 masters, 1 worker | 1a2b3c4 | 41 | 40 | 40 repaired by one command |\n")
+
 	for _, text := range []string{
-		"| three masters | 30 of 30 |",
-		"There, 41 out of\n41 situations end well.",
-		"It mends 30/30 rounds.",
 		strings.Replace(line, "1a2b3c4", "1a2b3c4-dirty", 1),
 		strings.Replace(line, " at 1a2b3c4", "", 1),
 		line + " [partial: a whole run has 45 cases]",
 		line + " [repeated after a failure]",
 	} {
-		require.Len(t, unprovenCounts(text), 1, text)
+		_, refused = tableOfCounts(text)
+		require.Equal(t, []string{text}, refused)
+	}
+
+	require.NotRegexp(t, statedCount, "One master of 1.20 runs 2 of them.")
+	for _, text := range []string{"| three masters | 30 of 30 |", "There, 41 out of\n41 situations end well.", "It mends 30/30 rounds."} {
+		require.Regexp(t, statedCount, text)
 	}
 }
 
 var statedCount = regexp.MustCompile(`(?:^|[\s(])\d[\d,]*(?:\s+(?:out\s+)?of\s+(?:the\s+)?|/)\d[\d,]*(?:\.?\s|\.?$|[;:)])`)
 
-// unprovenCounts returns the counts on a page, except those in lines that may be published.
-func unprovenCounts(page string) []string {
-	var rest strings.Builder
-	for text := range strings.Lines(page) {
-		if line, isLine := counts.Parse(text); !isLine || !line.MayBePublished() {
-			rest.WriteString(text)
+// tableOfCounts returns a table with a row for each line that may be published, and the other lines.
+func tableOfCounts(lines string) (table string, refused []string) {
+	var rows strings.Builder
+	rows.WriteString("| scenario | setting | commit | cases | passed | how they passed |\n|---|---|---|---|---|---|\n")
+	for text := range strings.Lines(lines) {
+		line, isLine := counts.Parse(text)
+		if !isLine || !line.MayBePublished() {
+			refused = append(refused, text)
+			continue
 		}
+		test, setting, _ := strings.Cut(strings.TrimSuffix(line.Scenario, ")"), " (")
+		endings := strings.TrimPrefix(line.Endings, "; ")
+		fmt.Fprintf(&rows, "| `%s` | %s | %s | %d | %d | %s |\n", test, setting, line.Commit, line.Ran, line.Passed, endings)
 	}
-	return statedCount.FindAllString(rest.String(), -1)
+	return rows.String(), refused
 }
