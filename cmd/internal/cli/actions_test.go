@@ -49,10 +49,8 @@ func actionsPage() string {
 			describeAction(&page, name, spec, described)
 		}
 	}
-	page.WriteString("\n## Private steps\n\nThe shipped playbooks use these, and you rarely need them in your own. `certbook actions NAME` describes each in full.\n\n")
-	for _, name := range private.names {
-		fmt.Fprintf(&page, "- `%s`: %s\n", name, registry[name].Summary)
-	}
+	page.WriteString("\n## Private steps\n\nThe shipped playbooks use these, and you rarely need them in your own. `certbook actions` says what each does.\n\n")
+	fmt.Fprintf(&page, "`%s`\n", strings.Join(private.names, "`, `"))
 	return page.String()
 }
 

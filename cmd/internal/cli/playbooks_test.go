@@ -39,6 +39,8 @@ Set a variable for one command with ` + "`--set NAME=VALUE`" + `, or [keep it](.
 // variablesPage describes renew first. For the other playbooks, it only names the variables that are the same there.
 func variablesPage(t *testing.T) string {
 	others := slices.DeleteFunc(playbooks.Names(), func(name string) bool { return name == "renew" })
+	renew, err := launch.ReadPlaybook("renew")
+	require.NoError(t, err)
 	rowsOfRenew := map[string]bool{}
 	var page strings.Builder
 	page.WriteString(variablesIntroduction)
@@ -48,7 +50,7 @@ func variablesPage(t *testing.T) string {
 		var rows, shared []string
 		for _, name := range variableNames(book) {
 			row := variableRow(name, book)
-			if rowsOfRenew[row] {
+			if rowsOfRenew[row] || refersToRenew(name, book, renew) {
 				shared = append(shared, "`"+name+"`")
 				continue
 			}
@@ -64,6 +66,14 @@ func variablesPage(t *testing.T) string {
 		}
 	}
 	return page.String()
+}
+
+// refersToRenew reports whether the description of a variable ends with a reference to that of renew, and both have
+// the same default.
+func refersToRenew(name string, book, renew *schema.Playbook) bool {
+	v := book.Vars[name]
+	original, isInRenew := renew.Vars[name]
+	return isInRenew && strings.HasSuffix(v.About, "; see renew.") && v.Default.String() == original.Default.String()
 }
 
 func variableRow(name string, book *schema.Playbook) string {

@@ -28,14 +28,40 @@ func TestManualPages(t *testing.T) {
 
 const commandsIntroduction = `# Commands
 
-This page is generated from the help. It has the first paragraph and the flags of each command; ` + "`certbook COMMAND --help`" + ` has the details and examples.
+This page is generated from the help. It has a summary and the flags of each command; ` + "`certbook COMMAND --help`" + ` has the details and examples.
 Without a command, ` + "`certbook`" + ` says what this machine is and what to do next. [Exit codes](../exit-codes.md) and
 [certbook-fleet](fleet-commands.md) have pages of their own.
 `
+
+// guides has the pages that explain commands, as links from docs/reference.
+var guides = map[string]string{
+	"check":          "../checking.md",
+	"fleet check":    "../fleet.md#check-them",
+	"fleet report":   "audit-log.md#reports-of-fleets",
+	"fleet rollback": "../fleet.md#undo-a-rollout",
+	"fleet run":      "rollouts.md#how-a-rollout-proceeds",
+	"fleet status":   "../halted.md#1-see-which-cluster-has-failed-and-why",
+	"init":           "../inventory.md#1-write-the-inventory",
+	"kubeconfig":     "../kubeconfig.md",
+	"ping":           "inventories.md#the-checks-of-ping",
+	"repair":         "../expired.md",
+	"run":            "../renewing.md",
+	"audit verify":   "../audit.md#verify-a-log",
+	"locks":          "resuming.md#locks",
+	"prune":          "../backups.md#how-long-they-are-kept",
+	"report":         "../audit.md#reports",
+	"resume":         "../interrupted.md",
+	"rollback":       "resuming.md#roll-back",
+	"status":         "../checking.md#status",
+	"install-timer":  "../unattended.md#a-systemd-timer",
+	"notify":         "../unattended.md#messages",
+	"actions test":   "plugins.md#2-test-it",
+	"inventory":      "../inventory.md#use-the-inventory-of-another-tool",
+}
 
 // TestCommandsPage checks that docs/reference/commands.md says what the help says.
 func TestCommandsPage(t *testing.T) {
 	t.Setenv("CERTBOOK_RUN_DIR", "/var/lib/certbook/runs") // the default of root
 	root := rootCommand(streams{in: os.Stdin, out: io.Discard, err: io.Discard})
-	helptest.RequirePage(t, "../../../docs/reference/commands.md", commandsIntroduction+helptest.Reference(root))
+	helptest.RequirePage(t, "../../../docs/reference/commands.md", commandsIntroduction+helptest.Reference(root, guides))
 }

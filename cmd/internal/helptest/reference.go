@@ -28,19 +28,20 @@ func RequirePage(t *testing.T, file, page string) {
 }
 
 // Reference returns a section of Markdown for each command below root. A flag that means the same in several
-// commands is described once, in a last section.
-func Reference(root *cobra.Command) string {
+// commands is described once: with their parent if only its subcommands have it, and otherwise in a last section.
+//
+// guides has links to the pages that explain commands, by the name of the command. Such a command only gets its
+// short description and that link.
+func Reference(root *cobra.Command, guides map[string]string) string {
 	commands := commandsBelow(root)
 	shared := sharedFlags(commands)
 
 	var page strings.Builder
 	for _, cmd := range commands {
-		page.WriteString(section(cmd, shared))
+		page.WriteString(section(cmd, shared, guides))
 	}
 	page.WriteString("\n## Shared flags\n\n")
-	for _, name := range slices.Sorted(maps.Keys(shared)) {
-		page.WriteString(shared[name])
-	}
+	page.WriteString(listOf(shared))
 	page.WriteString("\nEvery command takes `--help`, and:\n\n")
 	root.PersistentFlags().VisitAll(func(flag *pflag.Flag) { page.WriteString(describe(flag)) })
 	return page.String()
@@ -106,23 +107,57 @@ func summary(cmd *cobra.Command) string {
 	return first
 }
 
-func section(cmd *cobra.Command, shared map[string]string) string {
-	text := fmt.Sprintf("\n## %s\n\n", strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" "))
+// flagsOfSubcommands returns the descriptions that several subcommands have, and that are not among the shared ones.
+func flagsOfSubcommands(parent *cobra.Command, shared map[string]string) map[string]string {
+	if !parent.HasParent() || parent.Name() == "completion" {
+		return nil
+	}
+	common := sharedFlags(commandsBelow(parent))
+	maps.DeleteFunc(common, func(name, description string) bool { return shared[name] == description })
+	return common
+}
+
+// listOf returns the descriptions of flags in the order of their names.
+func listOf(flags map[string]string) string {
+	var list strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(flags)) {
+		list.WriteString(flags[name])
+	}
+	return list.String()
+}
+
+func section(cmd *cobra.Command, shared, guides map[string]string) string {
+	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+	text := fmt.Sprintf("\n## %s\n\n", name)
 	if _, arguments, takesSome := strings.Cut(cmd.Use, " "); takesSome {
 		text += fmt.Sprintf("`%s %s`\n\n", cmd.CommandPath(), arguments)
 	}
-	text += summary(cmd) + "\n"
+	if guide, hasGuide := guides[name]; hasGuide {
+		text += fmt.Sprintf("%s ([guide](%s)).\n", cmd.Short, guide)
+	} else {
+		text += summary(cmd) + "\n"
+	}
+	if common := flagsOfSubcommands(cmd, shared); len(common) > 0 {
+		text += "\nSeveral of its commands have these flags:\n\n" + listOf(common)
+	}
 
-	var own, sharedNames []string
+	ofSiblings := flagsOfSubcommands(cmd.Parent(), shared)
+	var own, siblingNames, sharedNames []string
 	for _, flag := range flagsOf(cmd) {
-		if describe(flag) == shared[flag.Name] {
+		switch describe(flag) {
+		case shared[flag.Name]:
 			sharedNames = append(sharedNames, "`--"+flag.Name+"`")
-		} else {
+		case ofSiblings[flag.Name]:
+			siblingNames = append(siblingNames, "`--"+flag.Name+"`")
+		default:
 			own = append(own, describe(flag))
 		}
 	}
 	if len(own) > 0 {
 		text += "\n" + strings.Join(own, "")
+	}
+	if len(siblingNames) > 0 {
+		text += fmt.Sprintf("\n[Flags of %s](#%[1]s): %s.\n", cmd.Parent().Name(), strings.Join(siblingNames, ", "))
 	}
 	if len(sharedNames) > 0 {
 		text += fmt.Sprintf("\n[Shared flags](#shared-flags): %s.\n", strings.Join(sharedNames, ", "))
