@@ -18,8 +18,8 @@ import (
 )
 
 var (
-	firstSeed = flag.Int("first-seed", 0, "the seed of the first round of TestRandomDamage; by default 1")
-	seeds     = flag.Int("seeds", 0, "how many rounds TestRandomDamage has; by default 30 with three masters, and 10 with one")
+	firstSeed = flag.Int("first-seed", 0, "the seed of the first round of TestRandomDamage or TestRandomOddities; by default 1")
+	seeds     = flag.Int("seeds", 0, "how many rounds each of them has; by default 30 with three masters, and 10 with one")
 )
 
 // TestRandomDamage damages random files of random nodes in random ways, and requires that one 'certbook repair' mends
