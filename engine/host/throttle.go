@@ -96,7 +96,11 @@ func (p *hop) dialInTime(ctx context.Context, via *ssh.Client) (net.Conn, error)
 	if !silence.Stop() {
 		enter()
 	}
-	if err != nil && dialCtx.Err() != nil {
+	// The socket has the same deadline as the context, and may notice it a moment earlier.
+	deadline, _ := dialCtx.Deadline()
+	isOver := dialCtx.Err() != nil || !time.Now().Before(deadline)
+	if err != nil && isOver {
+		<-dialCtx.Done()
 		return nil, context.Cause(dialCtx)
 	}
 	return conn, err
