@@ -120,11 +120,13 @@ const componentEnv = "CERTBOOK_DEMO_COMPONENT"
 
 // Run acts as the kubelets until ctx is cancelled: it starts a process for every manifest,
 // restarts it if it ends, and stops it when the manifest is removed. ready is closed when
-// all ports with certificates respond.
+// all ports with certificates respond. If a kubelet fails, all of them stop.
 func (s *Sandbox) Run(ctx context.Context, ready chan<- struct{}) error {
 	if os.Getenv(componentEnv) != "" {
 		return errors.New("a component of a sandbox cannot run another sandbox; this program must pass the command demo-emulate to Emulate")
 	}
+	ctx, stopAll := context.WithCancel(ctx)
+	defer stopAll()
 	results := make(chan error, len(s.masters))
 	started := make(chan struct{}, len(s.masters))
 	for _, m := range s.masters {
@@ -151,6 +153,7 @@ func (s *Sandbox) Run(ctx context.Context, ready chan<- struct{}) error {
 	var errs []error
 	for range s.masters {
 		errs = append(errs, <-results)
+		stopAll() // If one kubelet has failed, the sandbox can never become ready.
 	}
 	_ = s.held.Close() // nothing was sent
 	return errors.Join(errs...)
