@@ -181,7 +181,7 @@ case " $* " in *' stop '*)
 	if %s; then
 		run=$PPID
 		until [ "$run" -le 1 ] || [ "/proc/$run/exe" -ef '%s' ]; do
-			run=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$run/status")
+			run=$(sed -n 's/^PPid:[[:space:]]*//p' "/proc/$run/status") || run=0 # Another stop has killed the run already.
 		done
 		[ "$run" -le 1 ] || kill -KILL "$(cat '%s')" "$run"
 		exit 1
