@@ -1,6 +1,6 @@
 // Command tally summarizes the output of go test -json: failures with their output,
 // skipped tests with the reason, the slowest tests, and a final line. With -no-skips, a skipped test is an error.
-// With -brief, failures are only named, and packages and skipped tests are not listed.
+// With -brief, only the beginning of each failure is shown, and packages and skipped tests are not listed.
 package main
 
 import (
@@ -35,7 +35,7 @@ type options struct{ noSkips, brief bool }
 func main() {
 	var opt options
 	flag.BoolVar(&opt.noSkips, "no-skips", false, "fail if a test was skipped")
-	flag.BoolVar(&opt.brief, "brief", false, "print only the names of failed tests, the slowest tests and the counts")
+	flag.BoolVar(&opt.brief, "brief", false, "print only the beginning of each failure, the slowest tests and the counts")
 	flag.Parse()
 	if flag.NArg() == 0 {
 		fmt.Fprintln(os.Stderr, "usage: tally [-no-skips] [-brief] FILE...")
@@ -62,7 +62,7 @@ func summarize(w io.Writer, logs []string, opt options) error {
 	t.failed += len(t.unfinished)
 	if opt.brief {
 		for _, key := range t.bad {
-			fmt.Fprintln(w, "FAIL", key)
+			fmt.Fprintf(w, "FAIL %s\n%s", key, t.beginningOfError(key))
 		}
 	} else {
 		t.printDetails(w)
@@ -128,6 +128,19 @@ func (t *tally) add(e event) {
 			t.skipped = append(t.skipped, key)
 		}
 	}
+}
+
+// errorLines is the number of lines that -brief shows of a failed test.
+const errorLines = 15
+
+// beginningOfError returns the first lines of the first assertion that has failed in a test.
+func (t *tally) beginningOfError(key string) string {
+	lines := t.output[key]
+	first := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, "Error Trace:") })
+	if first < 0 {
+		return ""
+	}
+	return strings.Join(lines[first:min(first+errorLines, len(lines))], "")
 }
 
 func (t *tally) printDetails(w io.Writer) {

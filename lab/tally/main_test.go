@@ -77,3 +77,15 @@ func TestErrorsOfTheCompilerAndTimeoutsAreShown(t *testing.T) {
 	require.Contains(t, summary.String(), "FAIL b TestHangs\npanic: test timed out")
 	require.Contains(t, summary.String(), "0 passed, 1 failed")
 }
+
+func TestBriefSummaryHasTheBeginningOfAFailure(t *testing.T) {
+	line := func(text string) string {
+		return `{"Action":"output","Package":"a","Test":"TestOne","Output":"` + text + `\n"}` + "\n"
+	}
+	events := line("progress") + line("Error Trace: one_test.go:7") + strings.Repeat(line("detail"), 100) +
+		`{"Action":"fail","Package":"a","Test":"TestOne"}`
+	var summary strings.Builder
+	require.NoError(t, summarize(&summary, writeLog(t, events), options{brief: true}))
+	require.Equal(t, "FAIL a TestOne\nError Trace: one_test.go:7\n"+strings.Repeat("detail\n", errorLines-1)+"0 passed, 1 failed, 0 skipped\n",
+		summary.String())
+}
