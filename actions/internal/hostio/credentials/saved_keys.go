@@ -148,6 +148,7 @@ func RevokedKeys(ctx context.Context, p engine.Probe, dirs []string) ([]string, 
 				files = append(files, key.path)
 			}
 		}
+		slices.Sort(files) // The order of a search depends on the file system.
 		return files
 	}
 	if len(revoked(nil)) == 0 {
