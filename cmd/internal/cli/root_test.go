@@ -44,6 +44,7 @@ var guides = map[string]string{
 	"init":           "../inventory.md#1-write-the-inventory",
 	"kubeconfig":     "../kubeconfig.md",
 	"ping":           "inventories.md#the-checks-of-ping",
+	"plan":           "../tutorial.md#3-plan",
 	"repair":         "../expired.md",
 	"run":            "../renewing.md",
 	"audit verify":   "../audit.md#verify-a-log",
@@ -57,6 +58,7 @@ var guides = map[string]string{
 	"notify":         "../unattended.md#messages",
 	"actions test":   "plugins.md#2-test-it",
 	"inventory":      "../inventory.md#use-the-inventory-of-another-tool",
+	"demo":           "../tutorial.md#1-start-the-sandbox",
 }
 
 // TestCommandsPage checks that docs/reference/commands.md says what the help says.
