@@ -73,7 +73,11 @@ that they serve. It is a finding if the ConfigMap cluster-info would keep nodes
 from joining. This never fails the step; see check-expiry. Without fail, it also
 reports a kubelet that is not running, and a load balancer that does not answer,
 and tries the rights of admin.conf, some tokens of pods on the host, and the API
-server's connections to kubelets and aggregated APIs.`,
+server's connections to kubelets and aggregated APIs.
+
+Without fail, or after a renewal, it warns of admission webhooks whose certificate
+is refused or expires soon. Until 30 days after the certificates that a renewal has
+replaced have expired, it also names the Secrets that have a copy of one.`,
 		Example: `- id: verify
   action: verify-certs
   retry: {attempts: 10, delay: 2s}`,
@@ -103,6 +107,7 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	res.Findings = append(res.Findings, missingManifests...)
 	res.Findings = append(res.Findings, a.lookFurther(ctx, p, layout, &proofs, now)...)
 	res.Outputs = proofs
+	res.Warnings = append(res.Warnings, proofs.Cluster.Warnings...)
 	problems := a.reportUses(&res, proofs.Uses, layout.Foreign)
 	if !a.Fail {
 		res.Warnings = append(res.Warnings, problems...)
@@ -138,8 +143,14 @@ func (a *VerifyCerts) lookFurther(ctx context.Context, p engine.Probe, layout ku
 	if !a.Fail && a.trials != nil {
 		requests = append(requests, func() error { ofConnections = a.trials.Try(ctx, p, layout, &proofs.Cluster, now); return nil })
 	}
+	var others connections.Dependents
+	if a.trials != nil {
+		requests = append(requests, func() error { others = a.trials.TryDependents(ctx, p, layout, view, now, !a.Fail); return nil })
+	}
 	_ = node.Parallel(requests...) // Each of them reports its errors as findings.
-	return slices.Concat(ofClusterInfo, ofKubelet, elsewhere, ofConnections)
+	proofs.Cluster.Untried = slices.Concat(proofs.Cluster.Untried, others.Untried)
+	proofs.Cluster.Warnings = others.Warnings
+	return slices.Concat(ofClusterInfo, ofKubelet, elsewhere, ofConnections, others.Findings)
 }
 
 // reportNoComponents returns the result for a master that has certificates, but the manifest of no component.

@@ -56,6 +56,7 @@ func (v view) completed(scope *advice.Scope) view {
 	v.Warnings = engine.MapTexts(v.Warnings, complete)
 	v.PastWarnings = engine.MapTexts(v.PastWarnings, complete)
 	v.Steps = engine.MapTexts(v.Steps, complete)
+	v.Deeds = engine.MapTexts(v.Deeds, complete)
 	return v
 }
 
@@ -95,6 +96,7 @@ type view struct {
 	Hosts        []string
 	Certificates []certificate
 	Tally        string // how many of them there are
+	Replaced     []report.Replaced
 	Steps        []step
 
 	Timeline *timeline // nil without certificates
@@ -141,6 +143,7 @@ func (e Evidence) view() view {
 	default:
 		v.Done = "What was done"
 		v.Deeds, v.Course = report.Deeds(rep), newCourse(rep)
+		v.Replaced = report.ReplacedIn(rep)
 	}
 	if e.Log != nil {
 		log := *e.Log

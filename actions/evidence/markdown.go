@@ -44,6 +44,12 @@ func markdown(w io.Writer, v view) error {
 	for _, d := range v.Deeds {
 		line("- %s %s", d.Label, display.Markdown(d.Text))
 	}
+	if len(v.Replaced) > 0 {
+		line("\n## Old certificates of administrators\n\nWhoever still uses a copy appears like this in the logs of the API server.\n")
+	}
+	for _, old := range v.Replaced {
+		line("- %s of %s, until %s: %s, %s", old.Name, display.Markdown(old.Host), old.NotAfter.UTC().Format(date+", 15:04 UTC"), old.Serial, display.Markdown(old.CredentialID))
+	}
 	if len(v.Printed) > 0 {
 		line("\n## Printed by steps")
 	}

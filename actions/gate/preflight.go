@@ -14,6 +14,7 @@ import (
 	"certbook/actions/internal/hostio/examine"
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/hostio/secrets"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
@@ -74,9 +75,9 @@ Warns of anything else that renews certificates: timers and crontabs that run
 kubeadm, or a script that does (it knows those of kubespray and KubeKey), and, if
 the API server answers, kucero, ekco and Cluster API. It then also warns of names
 in the cluster's configuration (certSANs) that this host's certificates lack, and
-reports each Secret with a copy of a client certificate for etcd that expires
-within 30 days, as Calico, Cilium and Prometheus use. Only the certificates in
-these Secrets leave the host.
+reports each Secret with a copy of admin.conf, of another client of kubeadm, or of
+a client of etcd, that expires within 30 days. Namespaces other than kube-system
+get a second for that. Only the certificates in these Secrets leave the host.
 
 With report_only it is the part of a check that explains why nothing runs. It
 reports swap, a full disk, duplicate manifests and kubeadm, and also a kubelet, a
@@ -100,7 +101,7 @@ type surveyed struct {
 	kubeadm    kube.Version
 	kubeadmErr error
 	inCluster  []string         // warnings about the cluster
-	copies     []engine.Finding // of client certificates for etcd
+	copies     []engine.Finding // of client certificates, in Secrets
 }
 
 // survey reads everything at the same time.
@@ -230,35 +231,33 @@ func judge(p engine.Probe, facts engine.Output, problem func(error), res *engine
 }
 
 // inCluster warns of software in the cluster that renews certificates and of names in the
-// cluster's configuration that certificates lack, and reports Secrets with a copy of etcd's
+// cluster's configuration that certificates lack, and reports Secrets with a copy of a
 // client certificate that expires soon. An API server that does not answer is no problem.
 func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) (warnings []string, copies []engine.Finding) {
 	// Each request starts a kubectl, and a recovery would wait for them only to have them refused.
-	if _, err := kubeapi.Local(p, layout); err == nil && kube.Find(found, catalog.AdminConf).State(a.now(), 0) == kube.Expired {
+	client, noClient := kubeapi.Local(p, layout)
+	if noClient == nil && kube.Find(found, catalog.AdminConf).State(a.now(), 0) == kube.Expired {
 		return nil, nil
 	}
 	paths := append([]string{kube.ConfigurationPath}, kube.RenewalPaths(layout.Node.Name, a.Cluster)...)
 	var answers [][]byte
-	var doubtful []string
+	var inSecrets []secrets.Copy
 	var copiesErr error
 	err := node.Parallel(
 		func() (err error) { answers, err = node.QueryCluster(ctx, p, layout, paths...); return err },
 		func() error {
-			if a.Cluster && p.Path("/") == "/" {
-				copies, doubtful, copiesErr = secretCopies(ctx, p, layout, found, a.now(), secretsDue)
+			if a.Cluster && noClient == nil {
+				inSecrets, copiesErr = secrets.Search(ctx, client, found)
 			}
 			return nil
 		},
 	)
+	copies, warnings = secrets.Judge(inSecrets, nil, a.now())
 	if err != nil {
 		return unansweredWarnings(err, hasFailedCertificate(layout, a.now())), copies
 	}
-	if len(doubtful) > 0 {
-		warnings = append(warnings, display.Message("these Secrets have a certificate of etcd's CA that is due or has expired; update those that a client of etcd uses: %s",
-			display.Names(doubtful, node.MaxNamed)))
-	}
 	if copiesErr != nil {
-		warnings = append(warnings, fmt.Sprintf("cannot look for copies of etcd's client certificate in Secrets: %v", copiesErr))
+		warnings = append(warnings, display.Message("not all Secrets were searched for copies of certificates: %v", copiesErr))
 	}
 	names, err := kube.NameWarnings(layout, a.withAdded(found), answers[0])
 	if err != nil {
@@ -290,9 +289,6 @@ func (a *Preflight) withAdded(found []kube.Found) []kube.Found {
 	}
 	return found
 }
-
-// secretsDue is how long before its expiry a copy in a Secret is reported.
-const secretsDue = 30 * 24 * time.Hour
 
 func (a *Preflight) clock(ctx context.Context, p engine.Probe, layout kube.Layout, out *Readiness, problem func(error)) error {
 	c, err := node.ReadClock(ctx, p, a.now)

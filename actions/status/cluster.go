@@ -38,6 +38,8 @@ type Cluster struct {
 
 	Warnings []string `json:"warnings,omitempty" examples:"[['m1, m2: the key was not replaced']]" doc:"if the last result is that of a run: its warnings, each once after its hosts"`
 
+	Replaced []report.Replaced `json:"replaced,omitempty" doc:"the certificates of administrators that runs have replaced, until they expire"`
+
 	Unchecked []string `json:"unchecked,omitempty" examples:"[[m2]]" doc:"hosts whose files a run has changed without checking the certificates afterwards"`
 	FromLogs  bool     `json:"from_logs,omitempty" doc:"no check was stored: hosts has only the certificates that runs have replaced"`
 
@@ -105,6 +107,10 @@ func (c *Cluster) add(rep *engine.Report, in *engine.Invocation) {
 	}
 	c.Run = &Run{ID: rep.Run.ID, Playbook: strings.TrimSuffix(filepath.Base(in.Playbook), ".yaml"), Ended: c.Checked, Outcome: rep.Outcome, Postponed: len(c.Postponed) > 0}
 	c.Warnings = report.WarningLines(rep)
+	for _, old := range report.ReplacedIn(rep) {
+		old.Host = c.hostName(old.Host)
+		c.Replaced = append(c.Replaced, old)
+	}
 	c.earlier = map[string]time.Time{}
 	for host, steps := range rep.Steps {
 		if n := len(steps); n > 0 && steps[n-1].Started.Before(rep.Run.Started) {

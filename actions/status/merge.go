@@ -8,6 +8,7 @@ import (
 	"certbook/actions/certs/overview"
 	"certbook/actions/internal/model/codes"
 	"certbook/engine"
+	"certbook/engine/report"
 	"certbook/schema/display"
 )
 
@@ -35,6 +36,9 @@ func (c *Cluster) with(old Cluster) {
 			c.Hosts = append(c.Hosts, overview.HostCheck{Host: host, Error: display.Message("no run has read its certificates")})
 		}
 	}
+	isKnown := func(r report.Replaced) bool { return slices.Contains(c.Replaced, r) } // A resume has it again.
+	c.Replaced = slices.Concat(slices.DeleteFunc(slices.Clone(old.Replaced), isKnown), c.Replaced)
+	c.Replaced = c.replacedAt(c.Checked)
 	c.NextDue, c.Unchecked = time.Time{}, nil
 	for i, h := range c.Hosts {
 		c.Hosts[i].Unchecked = slices.DeleteFunc(slices.Clone(h.Unchecked), c.hasRecordOf)
@@ -48,6 +52,17 @@ func (c *Cluster) with(old Cluster) {
 			c.NextDue = due
 		}
 	}
+}
+
+// replacedAt returns the replaced certificates that have not expired by some time, and that no rollback has brought back.
+func (c Cluster) replacedAt(now time.Time) []report.Replaced {
+	return slices.DeleteFunc(slices.Clone(c.Replaced), func(old report.Replaced) bool {
+		isOld := func(present certs.Certificate) bool { return "X509SHA256="+present.SHA256 == old.CredentialID }
+		hasItAgain := func(h overview.HostCheck) bool {
+			return h.Host == old.Host && h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, isOld)
+		}
+		return old.NotAfter.Before(now) || slices.ContainsFunc(c.Hosts, hasItAgain)
+	})
 }
 
 func (c Cluster) indexOf(host string) int {

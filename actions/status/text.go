@@ -188,6 +188,9 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		}
 		line(l.Say("renew again"), renew)
 	}
+	for _, copies := range report.Copies(c.replacedAt(now), now, l) {
+		line(copies.Label, copies.Text)
+	}
 	for problem := range strings.Lines(c.Error) {
 		line(l.Say("error"), l.Text(strings.TrimSpace(problem)))
 	}

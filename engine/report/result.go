@@ -73,6 +73,7 @@ func lines(rep *engine.Report, list []*tally, most int, s Style) (all []Line) {
 		all = append(all, t.lines(len(rep.Order), most, s)...)
 	}
 	all = append(all, overlayLines(rep, s)...)
+	all = append(all, Copies(ReplacedIn(rep), rep.Ended, s)...)
 	var unchecked []string
 	for _, h := range rep.Hosts {
 		unchecked = append(unchecked, h.Unchecked...)

@@ -118,15 +118,16 @@ func addSecrets(t *testing.T, api kubeadm.API, tree kubeadm.Tree, n int) (copies
 		return base64.StdEncoding.EncodeToString(text)
 	}
 	ca, key, server, client := field(tree.CertFile("ca")), field(tree.KeyFile("apiserver")), field(tree.CertFile("apiserver")), field(tree.CertFile("apiserver-etcd-client"))
-	api.Create(t, "/api/v1/namespaces/default/secrets", n, func(i int) string {
-		cert := server
-		if (i+1)%(n/40) == 0 {
-			cert = client
+	secret := func(cert string) func(int) string {
+		return func(i int) string {
+			return fmt.Sprintf(`{"metadata":{"name":"tls-%05d"},"type":"kubernetes.io/tls","data":{"ca.crt":%q,"tls.crt":%q,"tls.key":%q}}`, i, ca, cert, key)
 		}
-		return fmt.Sprintf(`{"metadata":{"name":"tls-%05d"},"type":"kubernetes.io/tls","data":{"ca.crt":%q,"tls.crt":%q,"tls.key":%q}}`, i, ca, cert, key)
-	})
-	for i := n/40 - 1; i < n; i += n / 40 {
-		copies = append(copies, fmt.Sprintf("default/tls-%05d", i))
+	}
+	const copied = 40
+	api.Create(t, "/api/v1/namespaces/default/secrets", n, secret(server))
+	api.Create(t, "/api/v1/namespaces/kube-system/secrets", copied, secret(client))
+	for i := range copied {
+		copies = append(copies, fmt.Sprintf("kube-system/tls-%05d", i))
 	}
 	return copies
 }

@@ -57,6 +57,7 @@ func (c *cluster) requireSoundEnding(s *step, document string, flags []string) {
 	c.expect(json.Unmarshal([]byte(document), &ended) == nil, "rule 8: the repair has not checked the cluster:\n%s", s.errors)
 	if ended.endsWithRun() {
 		lastRun := s.errors[strings.LastIndex(s.errors, "\n==> ")+1:]
+		lastRun = strings.ReplaceAll(lastRun, "and 'certbook kubeconfig", "") // The line about copies is no next step.
 		c.expect(adviceAfterRun.MatchString(lastRun), "rule 8: the repair has failed without a next step:\n%s", s.errors)
 		return
 	}

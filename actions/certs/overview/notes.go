@@ -154,8 +154,16 @@ func (o Overview) remarks(all bool) []note {
 		for _, w := range h.Warnings {
 			list = append(list, engine.Finding{What: display.Message("warning: %s", w)})
 		}
-		return list
+		return append(h.clusterWarnings(), list...)
 	})
+}
+
+// clusterWarnings returns the warnings about what fails in the cluster, although the host is right.
+func (h HostCheck) clusterWarnings() (list []engine.Finding) {
+	for _, w := range h.Cluster.Warnings {
+		list = append(list, engine.Finding{What: display.Message("warning: %s", w)})
+	}
+	return list
 }
 
 func (o Overview) notes(of func(HostCheck) []engine.Finding) (list []note) {

@@ -16,11 +16,15 @@ import (
 
 // If something has stopped working, the text has three parts: the causes, the route, and the one command that follows it.
 
-// RouteText is [Text] for a repair. It has no remarks, and has the whole route, even if certificates are only due.
-// It names few certificates, so that the causes are still on the screen when the question comes.
+// RouteText is [Text] for a repair. Of the remarks, it only has those about webhooks and Secrets. It has the whole
+// route, even if certificates are only due. It names few certificates, so that the causes are still on the screen when
+// the question comes.
 func RouteText(w io.Writer, o Overview, s report.Style, command Command) error {
 	var out bytes.Buffer
 	o.writeStates(&out, s, 4)
+	for _, n := range first(o.notes(HostCheck.clusterWarnings), screen) {
+		fmt.Fprintln(&out, display.Wrap(n.text(o), s.Width, 4))
+	}
 	if o.route = o.Route(); len(o.route) > 0 {
 		o.writeCauses(&out, s, o.causesForRepair(), screen)
 		o.writeRoute(&out, s, 0, command)

@@ -160,7 +160,7 @@ func (p *repairPrinter) end(ctx context.Context, repaired *launch.Repaired, err 
 		return exit
 	}
 	if err == nil {
-		p.sayHealthy(repaired.Check.Report)
+		p.sayHealthy(repaired.Check.Report, found)
 	}
 	return err
 }
@@ -178,10 +178,11 @@ func (p *repairPrinter) endWithFailure(ctx context.Context, rep result) error {
 	return p.outcome(rep)
 }
 
-func (p *repairPrinter) sayHealthy(check *engine.Report) {
+func (p *repairPrinter) sayHealthy(check *engine.Report, found overview.Overview) {
 	style := p.style()
 	othersNeedRepair := check.LeftOut != nil && len(report.Problems(check.LeftOut)) > 0
-	if !p.hasTakenStep && !othersNeedRepair {
+	hasWarned := slices.ContainsFunc(found.Hosts, func(h overview.HostCheck) bool { return len(h.Cluster.Warnings) > 0 })
+	if !p.hasTakenStep && !othersNeedRepair && !hasWarned {
 		p.say(style.Say("There is nothing to repair."))
 	}
 	exists := func(file string) bool {

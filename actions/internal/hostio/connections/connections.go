@@ -26,6 +26,8 @@ import (
 // same flags share one trial of that server's connections. The zero value is ready to use.
 type Trials struct {
 	ofClusters sync.Map // The key stands for a cluster and those flags. The value is a function that tries once.
+
+	dependents sync.Map // The key stands for a cluster. The value is a *clusterDependents.
 }
 
 // host is a node on which connections are tried.

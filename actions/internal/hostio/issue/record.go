@@ -3,11 +3,15 @@ package issue
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"encoding/json"
+	"maps"
 	"slices"
+	"time"
 
 	"certbook/actions/internal/hostio/credentials"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
 )
@@ -20,26 +24,65 @@ const RecordFile = engine.LockDir + "/certificates.json"
 // Record is the content of RecordFile. It maps the path of each file to its text.
 type Record map[string][]byte
 
-// ReadRecord returns the record of a host. It is empty if the host has none, or a damaged one.
-func ReadRecord(ctx context.Context, p engine.Probe) Record {
-	var stored struct{ Files Record }
-	files, _ := p.ReadFiles(ctx, RecordFile)
-	if len(files) == 0 || json.Unmarshal(files[0].Data, &stored) != nil || stored.Files == nil {
-		return Record{}
-	}
-	return stored.Files
+// storedRecord is all that RecordFile has.
+type storedRecord struct {
+	Files    Record   `json:"files"`
+	Replaced Replaced `json:"replaced,omitempty"`
 }
 
-// UpdateRecord records the files that a host has now. One that is lost or does not work keeps its earlier entry.
+// Replaced has the certificates that renewals have replaced on a host. It maps the fingerprint of each to its end.
+type Replaced map[string]time.Time
+
+// CopiesMatter is how long before its end a copy of a certificate is reported, and for how long after that.
+const CopiesMatter = 30 * 24 * time.Hour
+
+// forget removes the certificates that have expired long ago.
+func (r Replaced) forget(now time.Time) {
+	maps.DeleteFunc(r, func(_ string, end time.Time) bool { return now.Sub(end) > CopiesMatter })
+}
+
+// readRecord returns what a host has stored. That is empty if the host has no record, or a damaged one.
+func readRecord(ctx context.Context, p engine.Probe) storedRecord {
+	var stored storedRecord
+	files, _ := p.ReadFiles(ctx, RecordFile)
+	if len(files) == 0 || json.Unmarshal(files[0].Data, &stored) != nil || stored.Files == nil {
+		return storedRecord{Files: Record{}}
+	}
+	return stored
+}
+
+// ReadRecord returns the record of a host. It is empty if the host has none, or a damaged one.
+func ReadRecord(ctx context.Context, p engine.Probe) Record { return readRecord(ctx, p).Files }
+
+// ReadReplaced returns the replaced certificates of a host, of which copies may still be in use. It leaves out
+// those that a rollback has brought back.
+func ReadReplaced(ctx context.Context, p engine.Probe, present []kube.Found, now time.Time) Replaced {
+	replaced := readRecord(ctx, p).Replaced
+	replaced.forget(now)
+	for _, f := range present {
+		delete(replaced, f.Evidence()["sha256"])
+	}
+	return replaced
+}
+
+// UpdateRecord records the files that a host has now, and the certificates that were renewed. A file that is lost or
+// does not work keeps its earlier entry.
 //
 // A failure is not reported: the files themselves are in order, and whoever reads the record has other sources too.
-func UpdateRecord(ctx context.Context, h engine.Host) {
+func UpdateRecord(ctx context.Context, h engine.Host, renewed ...*x509.Certificate) {
 	var layout kube.Layout
-	var record Record
+	var record storedRecord
 	err := node.Parallel(
 		func() (err error) { layout, err = credentials.Layout(ctx, h); return err },
-		func() error { record = ReadRecord(ctx, h); return nil },
+		func() error { record = readRecord(ctx, h); return nil },
 	)
+	replaced := Replaced{}
+	maps.Copy(replaced, record.Replaced)
+	for _, old := range renewed {
+		replaced[certificate.Fingerprint(old)] = old.NotAfter
+	}
+	replaced.forget(time.Now())
+	record.Replaced = replaced
 	found := kube.Examine(layout, kube.Inventory(layout, nil), nil)
 	if err == nil {
 		writeRecord(ctx, h, record, layout, slices.DeleteFunc(found, func(f kube.Found) bool { return !IsModel(f) }))
@@ -49,26 +92,26 @@ func UpdateRecord(ctx context.Context, h engine.Host) {
 // RefreshRecord records those files of an examination that work, and that somebody else has changed. Otherwise the
 // record would outrank what a later run has seen. A host without a record gets none.
 func RefreshRecord(ctx context.Context, h engine.Host, layout kube.Layout, found []kube.Found) {
-	if record := ReadRecord(ctx, h); len(record) > 0 {
+	if record := readRecord(ctx, h); len(record.Files) > 0 {
 		writeRecord(ctx, h, record, layout, slices.DeleteFunc(slices.Clone(found), func(f kube.Found) bool { return !f.Sound() }))
 	}
 }
 
 // writeRecord adds the files of some certificates to the record of a host, unless it has them already.
-func writeRecord(ctx context.Context, h engine.Host, record Record, layout kube.Layout, found []kube.Found) {
+func writeRecord(ctx context.Context, h engine.Host, record storedRecord, layout kube.Layout, found []kube.Found) {
 	isOutdated := false
 	for _, f := range found {
 		// The copy of the CA stands for kubelet.conf, which has no certificate of its own.
 		isKubeletConf := f.IsCopy() && f.Path == layout.Kubelet.Kubeconfig
 		isRecorded := f.Renewable || isKubeletConf
-		if file, _ := layout.File(f.Path); isRecorded && !bytes.Equal(record[f.Path], file.Data) {
-			record[f.Path], isOutdated = file.Data, true
+		if file, _ := layout.File(f.Path); isRecorded && !bytes.Equal(record.Files[f.Path], file.Data) {
+			record.Files[f.Path], isOutdated = file.Data, true
 		}
 	}
 	if !isOutdated {
 		return
 	}
-	text, _ := json.Marshal(map[string]Record{"files": record}) // Strings and bytes can always be encoded.
+	text, _ := json.Marshal(record) // Strings, bytes and the dates of certificates can always be encoded.
 	_ = h.WriteFile(ctx, RecordFile, text, engine.FileOptions{})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/kube"
+	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/display"
@@ -145,9 +146,21 @@ func Replace(ctx context.Context, h engine.Host, job Job) (result Result, err er
 		return err
 	})
 	if err == nil {
-		UpdateRecord(ctx, h)
+		UpdateRecord(ctx, h, renewedClients(job.Requests, result.New)...)
 	}
 	return result, err
+}
+
+// renewedClients returns the old client certificates of kubeadm whose successors have the same signer. If that
+// changes, a rotation takes care of their copies.
+func renewedClients(requests []Request, fresh []kube.Found) (old []*x509.Certificate) {
+	for i, r := range requests {
+		wasClient := r.Renewable && r.Leaf() != nil && !slices.Contains(r.Leaf().ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+		if wasClient && certificate.SignedBy(r.Leaf(), r.CAs) == certificate.SignedBy(fresh[i].Leaf(), r.CAs) {
+			old = append(old, r.Leaf())
+		}
+	}
+	return old
 }
 
 // issueAll calls each issuer once, with all of its requests and a directory of its own.

@@ -47,6 +47,8 @@ type Holder struct {
 	Updated   string // This is the time that was last given to ReplaceBlocks, or "".
 	Immutable bool
 	Blocks    []Block
+
+	KeyFields []string // These fields begin with a private key. Only FindFirstCertificates notes them.
 }
 
 // ID returns NAMESPACE/NAME, or only the name of an object without a namespace.
@@ -68,6 +70,7 @@ type Block struct {
 	Text int
 
 	ForServer bool // The block is where a kubeconfig, or a cluster of Argo CD, has the CAs of its server.
+	ForUser   bool // The block is where a kubeconfig, as kubectl writes it, has the certificate of a user.
 
 	Cert      *x509.Certificate // This is nil for a private key.
 	PublicKey []byte            // This is the public part of a private key.
@@ -93,9 +96,9 @@ func (c Client) searchPages(ctx context.Context, kind, path string, keep func(Ho
 	})
 }
 
-// FindFirstCertificates is [Client.FindHolders] for the Secrets of the list at a path, and for only the certificate
-// with which a value begins. That is quick enough to do before each renewal. If a page fails, it returns the error
-// together with the Secrets of the pages before.
+// FindFirstCertificates is [Client.FindHolders] for the Secrets of the list at a path, and for only kubeconfigs and the
+// certificate with which a value begins. That is quick enough to do before each renewal. If a page fails, it returns
+// the error together with the Secrets of the pages before.
 func (c Client) FindFirstCertificates(ctx context.Context, path string, keep func(Holder) bool) ([]Holder, error) {
 	return followPages(path, parserOfHolders(KindSecret, keep), func(page string) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, Timeout)
@@ -144,12 +147,14 @@ type blockReport struct {
 		Namespace, Name, Version, Updated, Controller string
 
 		Immutable bool
+		KeyFields []string `json:"key_fields"`
 		Fields    []struct {
 			Name   string
 			Blocks []struct {
 				Text, Certificate, Key int
 
 				ForServer bool `json:"for_server"`
+				ForUser   bool `json:"for_user"`
 			}
 		}
 	}
@@ -174,13 +179,14 @@ func parseHolders(kind string, text []byte) (holders []Holder, err error) {
 	}
 	for _, item := range report.Items {
 		h := Holder{Kind: kind, Namespace: item.Namespace, Name: item.Name, Version: item.Version, Immutable: item.Immutable}
+		h.KeyFields = append(h.KeyFields, item.KeyFields...)
 		h.Controller = input.Clip(display.Line(item.Controller)) // The API does not validate these names.
 		if updated, err := time.Parse(time.RFC3339, item.Updated); err == nil {
 			h.Updated = updated.UTC().Format(time.RFC3339)
 		}
 		for _, field := range item.Fields {
 			for i, b := range field.Blocks {
-				block := Block{Field: field.Name, Number: i + 1, Text: b.Text, ForServer: b.ForServer}
+				block := Block{Field: field.Name, Number: i + 1, Text: b.Text, ForServer: b.ForServer, ForUser: b.ForUser}
 				block.Cert, block.PublicKey = certs[b.Certificate], keys[b.Key]
 				if block.Cert != nil || len(block.PublicKey) > 0 {
 					h.Blocks = append(h.Blocks, block)

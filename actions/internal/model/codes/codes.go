@@ -16,6 +16,7 @@ const (
 	CertificatePrivileged  = "certificate-privileged"    // A certificate has the group system:masters, which kubeadm no longer uses there.
 	OldCertificateInUse    = "old-certificate-in-use"    // A process still uses a certificate that was replaced on disk.
 	RequestPending         = "request-pending"           // A kubelet waits for somebody to approve its request for a certificate.
+	SecretCopy             = "secret-copy"               // A Secret has a copy of admin.conf or of another client certificate, which expires soon or has expired.
 	OwnKubeconfig          = "own-kubeconfig"            // The kubeconfig of whoever has typed the command does not work, or soon will not.
 )
 

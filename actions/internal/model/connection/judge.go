@@ -22,6 +22,7 @@ const (
 	NetworkPlugin             // a kubeconfig in /etc/cni/net.d to the API
 	Kubelet                   // an API server to a kubelet
 	AggregatedAPI             // an API server to an aggregated API
+	Webhook                   // an API server to an admission webhook; a refusal is only a warning, so Judge gets none
 )
 
 // Attempt is one connection that was tried. Its texts come from a host.
@@ -76,6 +77,7 @@ func (k Kind) inFewWords() string {
 		NetworkPlugin: display.Message("the network plug-in"),
 		Kubelet:       display.Message("some kubelets"),
 		AggregatedAPI: display.Message("an aggregated API"),
+		Webhook:       display.Message("some webhooks"),
 	}[k]
 }
 

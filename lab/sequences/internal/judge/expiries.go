@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -21,6 +22,7 @@ var (
 	expiryInStatus = regexp.MustCompile(`first expiry +in [^(\n]*\(` + date + `(.*)`)
 	dueInStatus    = regexp.MustCompile(`renew again +from ` + date + `(.*)`)
 	validUntil     = regexp.MustCompile(`valid until ` + date + `(.*)`)
+	copiesExpire   = regexp.MustCompile(`admin\.conf expired? on ` + date + `(.*)`)
 
 	endInMetrics = regexp.MustCompile(`(?m)^x509_cert_not_after\{host="([^"]*)".*filepath="/([^"]*)".* (\d+)$`)
 	dueInMetrics = regexp.MustCompile(`(?m)^certbook_next_renewal_timestamp_seconds\S* (\d+)$`)
@@ -90,11 +92,14 @@ func endsIn(metrics string) map[place]time.Time {
 	return ends
 }
 
-// lateRenewals checks rule 9 for what a summary says about the certificates that were issued. That of a resumed run
-// includes the work of earlier attempts, so only a run with a plan is judged.
+// lateRenewals checks rule 9 for what a summary says about the certificates that were issued, and about the copies of
+// the old ones. That of a resumed run includes the work of earlier attempts, so only a run with a plan is judged.
 func (j *Judge) lateRenewals(c Command) (violations []string) {
-	var last time.Time
+	var last, lastCopy time.Time
 	for _, at := range changedOnDisk(j.before, j.now) {
+		if end := j.before.end(at); end.After(lastCopy) && strings.HasSuffix(at.file, "admin.conf") {
+			lastCopy = end
+		}
 		if end := j.now.end(at); end.After(last) && !isKept(at.file) {
 			last = end
 		}
@@ -104,6 +109,9 @@ func (j *Judge) lateRenewals(c Command) (violations []string) {
 	}
 	for _, statement := range datesAfter(last, validUntil, c.Text) {
 		violations = append(violations, fmt.Sprintf("rule 9: the summary says %q, but the new certificates end by %s", statement, last.Format(day)))
+	}
+	for _, statement := range datesAfter(cmp.Or(lastCopy, last), copiesExpire, c.Text) {
+		violations = append(violations, fmt.Sprintf("rule 9: the summary says %q, but the old certificates end by %s", statement, lastCopy.Format(day)))
 	}
 	return violations
 }

@@ -89,6 +89,11 @@ func TestValidityOfRenewedCertificates(t *testing.T) {
 	f.write(someLeaf, f.read(f.foreign, someLeaf), "m1")
 	text := "renewed  apiserver, valid until " + time.Now().Add(year).Format(day)
 	require.Contains(t, f.objections(Command{Plan: &Plan{}, Text: text}), "but the new certificates end by")
+
+	const admin = "etc/kubernetes/admin.conf"
+	f.write(admin, f.read(f.foreign, admin), "m1")
+	text = "copies  of the old admin.conf expire on " + time.Now().Add(3*year).Format(day)
+	require.Contains(t, f.objections(Command{Plan: &Plan{}, Text: text}), "but the old certificates end by")
 }
 
 func TestRunDirectoryKnowsOnlyWhatItHasRead(t *testing.T) {

@@ -3,7 +3,7 @@
 # A block may be part of a longer text, indented or escaped, and that text may be in base64 several times.
 #
 #	pem-blocks.awk list                    prints the certificates of each object in a page of a list
-#	pem-blocks.awk first                   is list for only the certificate with which a value of a Secret begins
+#	pem-blocks.awk first                   is list for only kubeconfigs, and the certificate with which a value begins
 #	pem-blocks.awk inspect                 prints those of one object, and the public parts of its keys
 #	pem-blocks.awk replace VERSION EDITS   prints one object with some of its blocks replaced
 #
@@ -103,7 +103,8 @@ function visit_value(value,   section) {
 function is_in_owner() { return depth == object_depth + 3 && key[object_depth + 1] == "ownerReferences" }
 
 function visit_field(name, value) {
-	if (only_first) value = first_certificate(value)
+	if (only_first && begins_with_key(value)) key_fields = with_comma(key_fields) "\"" name "\""
+	if (only_first && !has_client_data(value)) value = first_certificate(value)
 	field = name
 	blocks = ""
 	block_count = text_count = 0
@@ -114,6 +115,15 @@ function visit_field(name, value) {
 	}
 	if (blocks_of[value] != "") fields = with_comma(fields) "{\"name\":\"" name "\",\"blocks\":[" blocks_of[value] "]}"
 	return value
+}
+
+# begins_with_key reports whether a value in base64 begins with a private key of PKCS 8, RSA or EC.
+function begins_with_key(value) { return substr(value, 1, 32) ~ /^LS0tLS1CRUdJTiB(QUklWQVRF|SU0EgUFJJ|FQyBQUklW)/ }
+
+# has_client_data reports whether a value in base64 has client-certificate-data, or the certData of Argo CD. Each of these
+# words has three forms there.
+function has_client_data(value) {
+	return value ~ /Y2xpZW50LWNlcnRp|bGllbnQtY2VydGlm|aWVudC1jZXJ0aWZp|ImNlcnRE|Y2VydERh|ZXJ0RGF0/
 }
 
 # first_certificate returns the part of a value in base64 that has its first certificate, or "" if the value begins
@@ -130,9 +140,9 @@ function end_object() {
 	if (fields != "") {
 		objects[++object_count] = "{\"namespace\":\"" metadata["namespace"] "\",\"name\":\"" metadata["name"] \
 			"\",\"version\":\"" found_version "\",\"updated\":\"" updated "\",\"immutable\":" boolean(immutable) \
-			",\"controller\":\"" controller "\",\"fields\":[" fields "]}"
+			",\"controller\":\"" controller "\",\"key_fields\":[" key_fields "],\"fields\":[" fields "]}"
 	}
-	fields = updated = controller = webhook = ""
+	fields = key_fields = updated = controller = webhook = ""
 	immutable = webhook_count = 0
 }
 
@@ -177,7 +187,8 @@ function visit_block(label, body, text_id, for_server,   der, edit, line_break, 
 	block_count++
 	der = without_space(body)
 	if (mode != "replace") {
-		blocks = with_comma(blocks) "{\"text\":" text_id ",\"for_server\":" boolean(for_server) "," note_block(label, der) "}"
+		blocks = with_comma(blocks) "{\"text\":" text_id ",\"for_server\":" boolean(for_server) \
+			",\"for_user\":" boolean(for_user) "," note_block(label, der) "}"
 		return ""
 	}
 	if (!((field, block_count) in edits)) return "-----BEGIN " label "-----" body "-----END " label "-----"
@@ -229,7 +240,9 @@ function visit_encoded(text,   words, count, i, next_start, start, end, copied, 
 		while (substr(text, end, 1) == "=") end++
 		if (plain == "") continue
 		before = (start > 50) ? substr(text, start - 50, 50) : substr(text, 1, start - 1)
+		for_user = before ~ /\n +client-certificate-data: $/
 		edited = visit_text(plain, before ~ /(certificate-authority-data|caData)[^A-Za-z]*$/)
+		for_user = 0
 		if (mode == "replace" && edited != plain) {
 			out = out substr(text, copied, start - copied) encode(edited)
 			copied = end

@@ -1,0 +1,183 @@
+package connections
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"certbook/actions/internal/model/connection"
+	"certbook/actions/internal/model/trust"
+	"certbook/actions/kube"
+	"certbook/actions/node"
+	"certbook/schema/display"
+)
+
+// This file shakes hands with the admission webhooks as the API server does. It sends them no request.
+
+// webhookKinds are the kinds of the objects that register webhooks.
+var webhookKinds = []string{"MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"}
+
+// webhook is the part of a webhook's configuration that says how the API server calls it.
+type webhook struct {
+	Name, FailurePolicy string
+	Rules               []struct{}
+	ClientConfig        struct {
+		URL      string
+		CABundle []byte
+		Service  service
+	}
+
+	owner string // It is the kind and the name of the configuration.
+}
+
+// service is the Service of a webhook. It is zero for a webhook with a URL.
+type service struct {
+	Namespace, Name string
+	Port            int
+}
+
+func (s service) path() string {
+	return "/api/v1/namespaces/" + url.PathEscape(s.Namespace) + "/services/" + url.PathEscape(s.Name)
+}
+
+// webhookServer is where a webhook is called. Many webhooks share one.
+type webhookServer struct {
+	service service
+	address string // For a Service, it is empty until that has been read.
+	name    string // The certificate must have this name.
+}
+
+func (w webhook) server() webhookServer {
+	if s := w.ClientConfig.Service; s.Name != "" {
+		return webhookServer{service: s, name: s.Name + "." + s.Namespace + ".svc"}
+	}
+	address := addressOf(w.ClientConfig.URL)
+	return webhookServer{address: address, name: trust.HostOf(address)}
+}
+
+// greeting is what has come of a handshake.
+type greeting struct {
+	chain  [][]byte
+	whyNot string // It says why there is no chain.
+}
+
+// maxWebhookServers limits the connections that a master opens at once.
+const maxWebhookServers = 100
+
+// webhookTimeout is short, because the pods behind a Service may be those of a tenant.
+const webhookTimeout = time.Second
+
+// tryWebhooks warns of each webhook whose certificate is refused, or will soon be.
+func (h host) tryWebhooks(ctx context.Context) (d Dependents) {
+	webhooks, attempts := h.listWebhooks(ctx)
+	greetings := h.greet(ctx, webhooks)
+	var problems []connection.WebhookProblem
+	for _, w := range webhooks {
+		server := w.server()
+		reply, problem := connection.Untried(greetings[server].whyNot), ""
+		if chain := greetings[server].chain; chain != nil {
+			reply, problem = connection.OfWebhook(chain, w.ClientConfig.CABundle, server.name, h.now)
+		}
+		attempts = append(attempts, connection.Attempt{Kind: connection.Webhook, Name: w.Name, Reply: reply})
+		if problem != "" {
+			problems = append(problems, connection.WebhookProblem{
+				Name: w.Name, Owner: w.owner, Server: server.name, IsIgnored: w.FailurePolicy == "Ignore", Problem: problem,
+			})
+		}
+	}
+	_, d.Untried = connection.Judge(attempts)
+	d.Warnings = connection.WebhookWarnings(problems, node.MaxNamed)
+	return d
+}
+
+// listWebhooks returns the webhooks that the API server calls, and an attempt for each kind that it has not listed.
+func (h host) listWebhooks(ctx context.Context) (webhooks []webhook, unlisted []connection.Attempt) {
+	var requests []request
+	for _, kind := range webhookKinds {
+		requests = append(requests, request{path: "/apis/admissionregistration.k8s.io/v1/" + strings.ToLower(kind) + "s"})
+	}
+	for i, r := range h.exchange(ctx, h.askAsAdmin(requests), len(requests)) {
+		var list struct {
+			Items []struct {
+				Metadata struct{ Name string }
+				Webhooks []webhook
+			}
+		}
+		if r.status != http.StatusOK || json.Unmarshal(r.body, &list) != nil {
+			reply := connection.Untried(display.Message("the API server has not listed them"))
+			unlisted = append(unlisted, connection.Attempt{Kind: connection.Webhook, Name: webhookKinds[i] + "s", Reply: reply})
+		}
+		for _, configuration := range list.Items {
+			for _, w := range configuration.Webhooks {
+				w.owner = webhookKinds[i] + " " + configuration.Metadata.Name
+				webhooks = append(webhooks, w)
+			}
+		}
+	}
+	return slices.DeleteFunc(webhooks, func(w webhook) bool { return len(w.Rules) == 0 }), unlisted
+}
+
+// greet makes one handshake with each server of some webhooks, all at the same time.
+func (h host) greet(ctx context.Context, webhooks []webhook) map[webhookServer]*greeting {
+	api, _ := h.layout.Pods.Component(kube.APIServer)
+	greetings := map[webhookServer]*greeting{}
+	var servers []webhookServer
+	for _, w := range webhooks {
+		switch server := w.server(); {
+		case greetings[server] != nil:
+		case api.Args.Value("egress-selector-config-file") != "":
+			greetings[server] = &greeting{whyNot: display.Message("the API server has an egress selector, so the master may reach other servers")}
+		case len(servers) == maxWebhookServers:
+			greetings[server] = &greeting{whyNot: display.Message("a check tries at most %d servers", maxWebhookServers)}
+		default:
+			greetings[server] = &greeting{whyNot: display.Message("its Service is missing, or has no cluster IP")}
+			servers = append(servers, server)
+		}
+	}
+	addresses := h.clusterAddresses(ctx, servers)
+	ctx, cancel := context.WithTimeout(ctx, webhookTimeout)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, server := range servers {
+		if address := cmp.Or(server.address, addresses[server.service]); address != "" {
+			all.Go(func() {
+				var err error
+				if greetings[server].chain, err = h.probe.Handshake(ctx, address, server.name); err != nil {
+					greetings[server].whyNot = err.Error()
+				}
+			})
+		}
+	}
+	all.Wait()
+	return greetings
+}
+
+// clusterAddresses returns HOST:PORT for the Services of some servers. One of the type ExternalName gets none, because
+// its owner would choose where a master connects.
+func (h host) clusterAddresses(ctx context.Context, servers []webhookServer) map[service]string {
+	servers = slices.DeleteFunc(slices.Clone(servers), func(s webhookServer) bool { return s.service.Name == "" })
+	if len(servers) == 0 {
+		return nil
+	}
+	var requests []request
+	for _, s := range servers {
+		requests = append(requests, request{path: s.service.path()})
+	}
+	addresses := map[service]string{}
+	for i, r := range h.exchange(ctx, h.askAsAdmin(requests), len(requests)) {
+		var object struct{ Spec struct{ ClusterIP string } }
+		if json.Unmarshal(r.body, &object) == nil && net.ParseIP(object.Spec.ClusterIP) != nil {
+			s := servers[i].service
+			addresses[s] = net.JoinHostPort(object.Spec.ClusterIP, strconv.Itoa(cmp.Or(s.Port, 443)))
+		}
+	}
+	return addresses
+}

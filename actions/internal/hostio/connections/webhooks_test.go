@@ -1,0 +1,92 @@
+package connections
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"certbook/actions/kube/kubetest"
+
+	"github.com/stretchr/testify/require"
+)
+
+// serveWebhook starts a server whose certificate has begun and ends so many hours from now. It returns its port.
+func serveWebhook(t *testing.T, ca kubetest.Signer, from, until time.Duration) int {
+	template := kubetest.Leaf(t, "webhook")
+	template.NotBefore, template.NotAfter = time.Now().Add(from*time.Hour), time.Now().Add(until*time.Hour)
+	template.DNSNames, template.IPAddresses, template.ExtKeyUsage = []string{"hook.shop.svc"}, []net.IP{{127, 0, 0, 1}}, nil
+	served := kubetest.Issue(t, ca, template)
+	server := httptest.NewUnstartedServer(nil)
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{served.Cert.Raw}, PrivateKey: served.Key}}}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return server.Listener.Addr().(*net.TCPAddr).Port
+}
+
+func TestWebhooks(t *testing.T) {
+	const year = 8760
+	authority := func(until time.Duration) kubetest.Signer {
+		template := issue(t, nil, "addon").Cert
+		template.NotBefore, template.NotAfter = time.Now().Add(-year*time.Hour), time.Now().Add(until*time.Hour)
+		template.PublicKey = nil
+		return kubetest.Sign(t, template, nil, kubetest.NewKey(t))
+	}
+	s, ca, ending := newMaster(t), authority(year), authority(48)
+	mute, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer mute.Close()
+	good, expired := serveWebhook(t, ca, -1, year), serveWebhook(t, ca, -year, -1)
+	service := func(name string, port int) string {
+		return fmt.Sprintf(`"service":{"namespace":"shop","name":%q,"port":%d}`, name, port)
+	}
+	var items []string
+	add := func(name, policy, server string, bundle []byte) {
+		items = append(items, fmt.Sprintf(`{"metadata":{"name":%q},"webhooks":[{"name":"%[1]s.test","failurePolicy":%q,"rules":[{}],"clientConfig":{%s,"caBundle":%q}}]}`,
+			name, policy, server, kubetest.B64(bundle)))
+	}
+	add("good", "Fail", service("hook", good), ca.PEM())
+	add("rotates", "Fail", service("hook", serveWebhook(t, ca, -20, 4)), ca.PEM())
+	add("expired", "Fail", fmt.Sprintf(`"url":"https://127.0.0.1:%d/validate"`, expired), ca.PEM())
+	add("soon", "Ignore", service("hook", serveWebhook(t, ca, -year, 48)), ca.PEM())
+	add("ca-soon", "Fail", service("hook", serveWebhook(t, ending, -1, year)), ending.PEM())
+	add("other-ca", "Fail", service("hook", good), s.ca.PEM())
+	add("other-name", "Fail", service("other", good), ca.PEM())
+	add("public", "Fail", service("hook", good), nil)
+	add("external", "Fail", service("external", expired), ca.PEM())
+	add("mute", "Fail", service("hook", mute.Addr().(*net.TCPAddr).Port), ca.PEM())
+	add("unused", "Fail", service("hook", expired), ca.PEM())
+	items[len(items)-1] = strings.Replace(items[len(items)-1], "[{}]", "[]", 1)
+
+	const group, services = "/apis/admissionregistration.k8s.io/v1/", "/api/v1/namespaces/shop/services/"
+	s.answers[group+"validatingwebhookconfigurations"] = answer{200, `{"items":[` + strings.Join(items, ",") + `]}`}
+	s.answers[group+"mutatingwebhookconfigurations"] = answer{status: 403}
+	s.answers[services+"hook"] = answer{200, `{"spec":{"clusterIP":"127.0.0.1"}}`}
+	s.answers[services+"other"] = s.answers[services+"hook"]
+	s.answers[services+"external"] = answer{200, `{"spec":{"type":"ExternalName","externalName":"localhost"}}`}
+
+	found := s.host().tryWebhooks(t.Context())
+	wanted := []string{
+		`^webhook expired.test of ValidatingWebhookConfiguration expired, at 127.0.0.1: its certificate expired on .*Fail, .* fail`,
+		`^webhook soon.test .* at hook.shop.svc: its certificate works only until .*Ignore, .* pass unchecked`,
+		`^webhook ca-soon.test .* works only until ` + ending.Cert.NotAfter.UTC().Format("2006-01-02 15:04"),
+		`^webhook other-ca.test .* unknown authority`,
+		`^webhook other-name.test .* not other.shop.svc`,
+	}
+	require.Len(t, found.Warnings, len(wanted))
+	for i, pattern := range wanted {
+		require.Regexp(t, pattern, found.Warnings[i])
+	}
+	var untried []string
+	for _, u := range found.Untried {
+		name, _, _ := strings.Cut(u.Why, ":")
+		untried = append(untried, name)
+	}
+	require.Equal(t, []string{"MutatingWebhookConfigurations", "external.test", "mute.test", "public.test"}, untried)
+}
