@@ -161,6 +161,9 @@ func (r *round) drawDamages(random *rand.Rand, count int, keeper cluster.Node, w
 		d.way = pick(random, ways(d.file))
 		donors := slices.DeleteFunc(everyNode(), func(n cluster.Node) bool { return n == d.node || !slices.Contains(filesOf(n), d.file) })
 		if d.way == ofOtherNode || d.way == copiedPair {
+			if len(donors) == 0 {
+				continue // The only master has files that no worker has.
+			}
 			d.donor = pick(random, donors)
 		}
 		mustSurvive := d.node == keeper && isShared(d.file) && d.file != pki+"sa.pub"

@@ -39,7 +39,7 @@ func TestRandomOddities(t *testing.T) {
 				}
 				requireQuiet(t)
 				breakConnection(t, r) // It comes first, because some odd pods do not survive the reboots of a damage.
-				return "quiet, and then " + tryDamage(t, seed)
+				return "quiet, and then " + tryDamage(t, r)
 			})
 		}
 	})

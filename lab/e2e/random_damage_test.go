@@ -38,7 +38,12 @@ func TestRandomDamage(t *testing.T) {
 					if !isUsable {
 						on(t, layout.Options)
 					}
-					return tryDamage(t, seed)
+					r := rand.New(rand.NewPCG(uint64(seed), 0))
+					ending := tryDamage(t, r)
+					if lab.Life {
+						breakConnection(t, r)
+					}
+					return ending
 				})
 			}
 		})
@@ -65,12 +70,11 @@ func damageLayouts() []damageLayout {
 	}
 }
 
-// tryDamage is one round. It returns how that has ended.
-func tryDamage(t *testing.T, seed int) (ending string) {
+// tryDamage damages files, and has them repaired. It returns how that has ended.
+func tryDamage(t *testing.T, r *rand.Rand) (ending string) {
 	p := onThisMachine(t)
 	p.copyAdminConf(t)
 	shared := sharedKeys(t)
-	r := rand.New(rand.NewPCG(uint64(seed), 0))
 	drawn := drawRound(r)
 	drawn.arrange(t, p)
 
@@ -91,9 +95,6 @@ func tryDamage(t *testing.T, seed int) (ending string) {
 	}
 	figures(t, "mended in %.0f s", repair.took.Seconds())
 	requireCheckAgrees(t, p, true)
-	if lab.Life {
-		breakConnection(t, r)
-	}
 	return ending
 }
 
