@@ -109,13 +109,17 @@ func sweep(t *testing.T, s clitest.Customized, flags []string, few ...string) {
 	require.Contains(t, wantChanged, s.Dir+"/m1/etc/kubernetes/pki/apiserver.crt")
 	t.Log(wantTold)
 	operations := map[string][]string{"a few": few}
+	steps := 0
 	require.NoError(t, audit.Read(s.Runs().Logs()[0], func(r audit.Record) error {
 		e := r.Event
 		if e.Host != "m1" && e.Host != "other" {
 			return nil
 		}
 		if e.Kind == engine.StepStarted {
-			operations["every step"] = append(operations["every step"], clitest.EventName(e))
+			steps++
+			if !testing.Short() || steps%10 == 0 { // CI has time for every tenth.
+				operations["every step"] = append(operations["every step"], clitest.EventName(e))
+			}
 		}
 		waited := e.Action == "wait-ready" // which depends on the machine's speed
 		if os.Getenv("FAULTS") == "all" && (e.Kind == engine.StepStarted || e.Kind == engine.StepChanged && !waited) {
