@@ -53,6 +53,7 @@ func get(ctx context.Context, kubeconfig, path string) ([]byte, error) {
 		argv = append(argv, "--kubeconfig="+kubeconfig)
 	}
 	cmd := exec.CommandContext(ctx, "kubectl", argv...)
+	cmd.Env = append(cmd.Environ(), "KUBERC=off") // A default for the output of get would make --raw fail.
 	cmd.WaitDelay = time.Second
 	var answer, stderr limited
 	cmd.Stdout, cmd.Stderr = &answer, &stderr

@@ -29,6 +29,17 @@ func TestLongError(t *testing.T) {
 	require.Less(t, len(err.Error()), 600)
 }
 
+func TestPreferencesOfKubectlAreOff(t *testing.T) {
+	dir := t.TempDir()
+	script := "#!/bin/sh\n[ \"$KUBERC\" = off ] || { echo '--raw and --output are mutually exclusive' >&2; exit 1; }\necho '" + threeMasters + "'\n"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "kubectl"), []byte(script), 0o700))
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	t.Setenv("KUBERC", "/home/ops/kuberc")
+	inv, err := Cluster(t.Context(), "")
+	require.NoError(t, err)
+	require.Len(t, inv.Hosts, 3)
+}
+
 // TestHostileServer checks that nothing but names and addresses gets into the inventory.
 func TestHostileServer(t *testing.T) {
 	node := func(name, address string) []byte {

@@ -290,3 +290,8 @@ func TestRuntimeArgv(t *testing.T) {
 	require.Equal(t, "ctr --address /run/c.sock -n k8s.io tasks ls", line(CtrTasksArgv("/run/c.sock")))
 	require.Equal(t, "ctr --address /run/c.sock -n k8s.io tasks kill -s SIGTERM abc", line(CtrKillArgv("/run/c.sock", "abc", "SIGTERM")))
 }
+
+func TestCtrExecEndsItsOwnFlags(t *testing.T) {
+	argv := CtrExecArgv("/run/c.sock", "id", "name", "etcdctl", "--write-out=json")
+	require.Equal(t, []string{"--exec-id", "name", "--", "id", "etcdctl", "--write-out=json"}, argv[len(argv)-6:])
+}

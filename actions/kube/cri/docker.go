@@ -138,9 +138,9 @@ func ParseCtrList(data []byte) ([]Container, error) {
 }
 
 // CtrExecArgv returns the command that runs a program in a container. name must be new for
-// every call.
+// every call. Without the separator, ctr 2.4.0 takes the flags of the program for its own.
 func CtrExecArgv(address, id, name string, argv ...string) []string {
-	return append([]string{"ctr", "--address", address, "-n", "k8s.io", "tasks", "exec", "--exec-id", name, id}, argv...)
+	return append([]string{"ctr", "--address", address, "-n", "k8s.io", "tasks", "exec", "--exec-id", name, "--", id}, argv...)
 }
 
 // CtrTasksArgv returns the command that lists the running processes.
