@@ -380,6 +380,10 @@ func (a *ansible) readGroup(p pair, depth int) *group {
 					a.addChild(g, child, e.at)
 				}
 			case "hosts":
+				if name, _, isAssignment := strings.Cut(e.key, "="); isAssignment || strings.HasPrefix(name, "ansible_") && text(e.value) != "" {
+					a.inv.Notes.Add(e.at, "%s looks like a variable, and has no effect here; write it below vars, or below the name of a host", name)
+					continue
+				}
 				for _, name := range a.pattern(g, e.key, e.at) {
 					for _, v := range pairs(e.value) {
 						a.set(name, v.key, v.value)

@@ -12,6 +12,9 @@ import (
 var (
 	section   = lazy.Regexp(`^\[([^:\]\s]+)(?::([\pL\pN_]+))?\]\s*(?:#.*)?$`)
 	groupName = lazy.Regexp(`^([^:\]\s]+)\s*(?:#.*)?$`)
+
+	// assignment matches a line that sets a variable, also in the way of YAML, and captures its name.
+	assignment = lazy.Regexp(`^([\pL_][\pL\pN_]*)(?:\s*=|:\s+\S)`)
 )
 
 // ini reads an inventory in Ansible's INI format.
@@ -68,6 +71,8 @@ func (a *ansible) ini(src *schema.Source) {
 			}
 			trimmed := strings.TrimLeft(value, " \t")
 			a.set(g.name, strings.TrimSpace(key), iniValue(strings.TrimSpace(value), at.Move(len([]rune(key))+1+len(value)-len(trimmed))))
+		case assignment().MatchString(line):
+			a.misplacedVariable(g, part, line, at)
 		case part == "children":
 			m := groupName().FindStringSubmatch(line)
 			if m == nil {
@@ -85,6 +90,21 @@ func (a *ansible) ini(src *schema.Source) {
 			a.Add(u.at, "%s: no group %q", u.text, u.name)
 		}
 	}
+}
+
+// misplacedVariable reports a variable in a list of hosts or groups. Ansible takes a single word for a host, and so
+// have earlier releases, so that is only a note. The value may be a password, and is not shown.
+func (a *ansible) misplacedVariable(g *group, part, line string, at schema.Pos) {
+	to := &a.Diagnostics
+	if part != "children" && strings.Contains(strings.Fields(line)[0], "=") {
+		to = &a.inv.Notes
+	}
+	section := g.name
+	if section == "ungrouped" {
+		section = "all"
+	}
+	name := assignment().FindStringSubmatch(line)[1]
+	to.Add(at, "%s looks like a variable, and has no effect here; write %[1]s=VALUE below [%s:vars], or behind the name of a host", name, section)
 }
 
 // hostLine reads a line with a host, or a pattern of hosts, and its variables.

@@ -28,6 +28,9 @@ hosts.ini:4:1: want the name of a group in [a:children]
 hosts.ini:5:1: want the name of a group in [a:children]
 hosts.ini:7:4: want name=value after the host
 hosts.ini:7:10: want name=value after the host`},
+		{"a variable as a host", "hosts.ini", "ansible_user=ops\nm1\n", `hosts.ini:1:1: ansible_user looks like a variable, and has no effect here; write ansible_user=VALUE below [all:vars]`},
+		{"a variable as a group", "hosts.ini", "[a:children]\nport = 22\n", `hosts.ini:2:1: port looks like a variable, and has no effect here; write port=VALUE below [a:vars]`},
+		{"a variable as a host in YAML", "hosts.yaml", "all:\n  hosts:\n    m1:\n    ansible_user: ops\n", `hosts.yaml:4:5: ansible_user looks like a variable`},
 		{"a remark without #", "hosts.ini", "m1 the first one\nm2 x\n", `hosts.ini:1:4: want name=value after the host
 hosts.ini:2:4: want name=value after the host`},
 		{"warnings of Ansible", "hosts", "[WARNING]: Invalid characters were found, use\n-vvvv to see details\n{\n    \"_meta\": {}\n}\n", `hosts:1:1: there is other text before the output of ansible-inventory --list`},
