@@ -4,6 +4,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"certbook/engine/language"
 	"certbook/schema"
@@ -153,8 +154,16 @@ func (b *builder) tryCondition(e *language.Expression, host PlannedHost) {
 	}
 }
 
-// compileCondition compiles an expression that must be true or false.
+// compileCondition compiles an expression that must be true or false. A place or an include may have joined it from
+// several. Each of those is checked first, so that an error quotes what somebody has written.
 func (b *builder) compileCondition(condition schema.Text, scope language.Scope) *language.Expression {
+	if parts := condition.Parts(); len(parts) > 1 {
+		for _, part := range parts {
+			if b.compileCondition(part, scope) == nil {
+				return nil
+			}
+		}
+	}
 	return b.compileExpression(condition.Value, condition.At, scope, expr.AsBool())
 }
 
@@ -177,6 +186,9 @@ func (b *builder) compileExpression(code string, at language.Places, scope langu
 	e := language.Compile(code, at, scope, &b.errs, options...)
 	b.recordUsage(e, usage)
 	if e != nil {
+		if own, isAtPlace := strings.CutPrefix(code, whenActive+" && "); isAtPlace { // Messages leave out what the place has added.
+			e.Text, e.Pos = own, at(len(code)-len(own))
+		}
 		b.expressions[key] = e
 		b.cacheExpression(memoKey{b.stepID, key}, e, usage)
 	}

@@ -21,6 +21,9 @@ import (
 // that host. The opener of before_run then reads its result on all hosts.
 const lookAhead = "look_ahead"
 
+// whenActive begins the condition of each step at a place.
+const whenActive = language.Change + ".active"
+
 // placedStep is what the engine knows about a step that is at a place, or opens one.
 type placedStep struct {
 	place  string            // the name of the place, or lookAhead
@@ -184,7 +187,7 @@ func (e *placeExpander) expand(play int, place schema.Place) []schema.Step {
 
 // adaptToPlace returns a step of an overlay as it runs at a place.
 func (e *placeExpander) adaptToPlace(step schema.Step, place string) schema.Step {
-	condition := language.Change + ".active"
+	condition := whenActive
 	if e.needsBackup(step) {
 		condition += " && " + language.Change + `.backup != ""`
 	}

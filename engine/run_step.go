@@ -164,9 +164,17 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 	if err != nil {
 		s.fail(ctx, source.explainMissing(when, err), Result{})
 	} else if !holds {
-		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: "condition is false: " + when.Text}, Result{})
+		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: source.whySkipped(when)}, Result{})
 	}
 	return holds
+}
+
+// whySkipped says why the condition of the step is false.
+func (s *stepRun) whySkipped(when *language.Expression) string {
+	if at := s.step.placed; at != nil && !at.opens() && !s.changeAt(s.h.name, at.opener).Active {
+		return "the steps at " + at.place + " have nothing to do here"
+	}
+	return "condition is false: " + when.Text
 }
 
 // newAction returns the step's action with the values of its arguments.

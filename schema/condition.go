@@ -30,6 +30,14 @@ func (t Text) And(other *Text) *Text {
 	return both
 }
 
+// Parts returns the conditions that [Text.And] has joined, as they were written. Any other text is its only part.
+func (t Text) Parts() []Text {
+	if t.parts[0] == nil {
+		return []Text{t}
+	}
+	return append(t.parts[0].text.Parts(), t.parts[1].text.Parts()...)
+}
+
 // textPart is a text within a longer one.
 type textPart struct {
 	text   Text

@@ -65,7 +65,8 @@ type Places func(n int) schema.Pos
 
 // Expression is a compiled expr-lang expression.
 type Expression struct {
-	Text          string
+	Text          string // as messages quote it
+	code          string // as it was compiled
 	Pos           schema.Pos
 	program       *vm.Program
 	rewrites      []ast.Visitor   // what was done to its tree
@@ -138,7 +139,7 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 			options = append(slices.Clone(options), expr.Patch(formerNames{in: &before, tree: tree.Node}))
 		}})
 	}
-	names := &nameChecker{Scope: in, text: text, at: at, d: d, elements: elements{}, e: &Expression{Text: text, Pos: at(0), roots: map[string]bool{}, Members: map[string]bool{}}}
+	names := &nameChecker{Scope: in, text: text, at: at, d: d, elements: elements{}, e: &Expression{Text: text, code: text, Pos: at(0), roots: map[string]bool{}, Members: map[string]bool{}}}
 	ast.Walk(&tree.Node, &names.optional)
 	ast.Walk(&tree.Node, names.elements)
 	ast.Walk(&tree.Node, names)

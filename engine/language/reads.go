@@ -17,7 +17,7 @@ func (e *Expression) Reads(step, output string) bool {
 	case !slices.Contains(e.Steps, step) && !slices.Contains(e.RemoteSteps, step):
 		return false
 	}
-	tree, err := parser.Parse(e.Text)
+	tree, err := parser.Parse(e.code)
 	if err != nil {
 		return true
 	}
