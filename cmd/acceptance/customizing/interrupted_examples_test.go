@@ -145,7 +145,7 @@ func withAllExamples(t *testing.T) clitest.Customized {
 	overlays, err := filepath.Glob("../../../playbooks/examples/*/overlay.yaml")
 	require.NoError(t, err)
 	for _, file := range overlays {
-		if name := filepath.Base(filepath.Dir(file)); name != "hsm" {
+		if name := filepath.Base(filepath.Dir(file)); name != "hsm" && name != "pause" {
 			s.Examples = append(s.Examples, name)
 		}
 	}

@@ -22,7 +22,7 @@ import (
 // cluster. Each of their steps must be in the plan.
 func TestGeneralExamplesFitEveryPlaybook(t *testing.T) {
 	t.Parallel()
-	general := []string{"change-request", "drain", "etcd-snapshot", "load-balancer", "notify", "silence", "window"}
+	general := []string{"change-request", "drain", "etcd-snapshot", "load-balancer", "notify", "pause", "silence", "window"}
 	var overlays []*schema.Overlay
 	for _, name := range general {
 		overlay, err := launch.ReadOverlay(fmt.Sprintf("../../../playbooks/examples/%s/overlay.yaml", name))

@@ -1,0 +1,25 @@
+# yaml-language-server: $schema=../../../schema/overlay.schema.json
+# certbook run -i inventory.yaml -f overlay.yaml
+version: 1
+name: pause
+description: wait some minutes between two masters, but not after the last one
+
+vars:
+  pause: 5m    # as the program sleep takes it: 90s, 5m, 1h
+
+insert:
+  # Give this overlay last, so that a drained master is back in service before the
+  # pause. After the pause, the gate of the next master checks the cluster again.
+  - at: always_after_host
+    steps:
+      - id: pause
+        action: run-command
+        # The place before_run knows all hosts that the run changes, in their order.
+        when: >-
+          let masters = filter(steps?.before_run?.hosts ?? [], # in groups.masters);
+          host.name in masters && host.name != last(masters) &&
+          not change.failed && not change.emergency
+        with:
+          argv: [sleep, "${vars.pause}"]
+          harmless: true
+        timeout: 24h
