@@ -22,7 +22,7 @@ import (
 func lintCommand(std streams) *cobra.Command {
 	var docs documents
 	cmd := &cobra.Command{
-		Use:        "lint [FLEET] [PLAYBOOK...]",
+		Use:        "lint [FLEET] [PLAYBOOK|DIRECTORY...]",
 		SuggestFor: []string{"validate", "verify"},
 		Short:      "Find errors in playbooks, overlays and inventories",
 		Long: `Checks each playbook together with the overlays and the inventory, and prints
@@ -32,6 +32,9 @@ code is 2 if there are errors.
 An overlay given as PLAYBOOK is checked with the shipped playbook that it
 changes. After the file of a fleet, the playbooks (default: renew) are checked
 with all its clusters.
+
+In a directory it checks all documents of Certbook. Playbooks and overlays are
+checked with the inventories beside them, unless you give one with -i.
 
 Without PLAYBOOK it checks renew if there are overlays; otherwise every shipped
 playbook whose groups are in the inventory. With renew, it tries the steps at
@@ -43,51 +46,59 @@ playbooks that you name, or else on any of those that it checks.
 The inventory's secrets are decrypted only with --age-identity. Without it, lint
 lists the variables that they must contain.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 && isFleet(args[0]) {
-				// Each cluster leaves garbage and little else, so the collector would run all the time.
-				defer debug.SetGCPercent(debug.SetGCPercent(300))
-				return lintFleets(cmd.Context(), std, docs, args)
+			if slices.ContainsFunc(args, isDirectory) {
+				return lintDirectories(cmd.Context(), std, docs, args)
 			}
-			cluster := docs.examined(std)
-			checksAll := len(args) == 0 && len(docs.Overlays) == 0
-			if checksAll {
-				args = playbooksFor(cmd.Context(), std, cluster)
-			} else if len(args) == 0 { // an overlay is for one playbook, usually this one
-				args = []string{"renew"}
-			}
-			var unusedByPlaybook [][]*schema.Diagnostic
-			var errs *multierror.Error
-			foundWith := map[string][]string{} // by mistake; every playbook meets those of the inventory
-			for _, name := range args {
-				unused, err := lint(cmd.Context(), std, cluster, name)
-				if err != nil {
-					for _, mistake := range mistakesIn(err) {
-						text := mistake.Error()
-						if foundWith[text] == nil {
-							errs = multierror.Append(errs, mistake)
-						}
-						foundWith[text] = append(foundWith[text], name)
-					}
-					continue
-				}
-				if checksAll {
-					unusedByPlaybook = append(unusedByPlaybook, unused)
-				} else {
-					printNotes(std, unused)
-				}
-				fmt.Fprintf(std.out, "%s: ok\n", name)
-			}
-			if errs == nil {
-				printNotes(std, unusedByAll(unusedByPlaybook))
-				return nil
-			}
-			namePlaybooks(errs.Errors, foundWith, len(args))
-			errs.ErrorFormat = display.Errors
-			return usageError{errs}
+			return lintAll(cmd.Context(), std, docs, args)
 		},
 	}
 	docs.flags(cmd.Flags())
 	return cmd
+}
+
+// lintAll checks a fleet or some playbooks. Without arguments, it chooses the playbooks.
+func lintAll(ctx context.Context, std streams, docs documents, args []string) error {
+	if len(args) > 0 && isFleet(args[0]) {
+		// Each cluster leaves garbage and little else, so the collector would run all the time.
+		defer debug.SetGCPercent(debug.SetGCPercent(300))
+		return lintFleets(ctx, std, docs, args)
+	}
+	cluster := docs.examined(std)
+	checksAll := len(args) == 0 && len(docs.Overlays) == 0
+	if checksAll {
+		args = playbooksFor(ctx, std, cluster)
+	} else if len(args) == 0 { // an overlay is for one playbook, usually this one
+		args = []string{"renew"}
+	}
+	var unusedByPlaybook [][]*schema.Diagnostic
+	var errs *multierror.Error
+	foundWith := map[string][]string{} // by mistake; every playbook meets those of the inventory
+	for _, name := range args {
+		unused, err := lint(ctx, std, cluster, name)
+		if err != nil {
+			for _, mistake := range mistakesIn(err) {
+				text := mistake.Error()
+				if foundWith[text] == nil {
+					errs = multierror.Append(errs, mistake)
+				}
+				foundWith[text] = append(foundWith[text], name)
+			}
+			continue
+		}
+		if checksAll {
+			unusedByPlaybook = append(unusedByPlaybook, unused)
+		} else {
+			printNotes(std, unused)
+		}
+		fmt.Fprintf(std.out, "%s: ok\n", name)
+	}
+	if errs == nil {
+		printNotes(std, unusedByAll(unusedByPlaybook))
+		return nil
+	}
+	namePlaybooks(errs.Errors, foundWith, len(args))
+	errs.ErrorFormat = display.Errors
+	return usageError{errs}
 }
 
 // namePlaybooks adds to each mistake with which playbooks it was found, unless all that were checked have it.
