@@ -40,6 +40,9 @@ func flags(command, help string) facts {
 func (u *upgrade) keepsCommands(program string, release, today version) []string {
 	help := func(v version, command string) string {
 		cmd := u.command(v, command+" --help")
+		if command == "" { // Only this form describes each command on a line of its own.
+			cmd = u.command(v, "help")
+		}
 		cmd.Env = []string{"HOME=" + u.dir} // others change defaults
 		out, _ := cmd.Output()              // without the command there is no usage
 		_, usage, _ := strings.Cut(string(out), "Usage:")

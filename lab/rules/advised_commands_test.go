@@ -36,6 +36,7 @@ var mayNameBareCommands = map[string]string{
 	"engine/history/resume.go":         "it is the name of a document",
 	"schema/starter/starter.go":        "it is a comment in an inventory",
 	"cmd/internal/cli/flaghints.go":    "the flags could not be read",
+	"cmd/internal/cli/help.go":         "it is the help of the program",
 	"cmd/internal/cli/timer_window.go": "it says which flags to change",
 	"schema/foreign/ansible.go":        "the command reads another inventory",
 	"schema/foreign/clusters.go":       "the command reads another inventory",

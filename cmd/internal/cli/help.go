@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -23,6 +25,49 @@ func usageTemplate(template string) string {
 	addTemplateFuncs()
 	template = strings.ReplaceAll(template, ".LocalFlags.FlagUsages", "flagUsages .LocalFlags")
 	return template + "{{if .HasParent}}" + exitHint + "{{else}}" + exitHelp + "{{end}}"
+}
+
+// firstCommands are those that most people need.
+const firstCommands = `  certbook                          say what this machine is and what to do next
+  certbook repair                   repair a cluster with expired certificates
+  certbook init                     write an inventory of your masters
+  certbook check -i inventory.yaml  show which certificates expire soon
+  certbook plan  -i inventory.yaml  show what a renewal would change
+  certbook run   -i inventory.yaml  renew`
+
+// briefHelp fits on a screen of 24 lines, with the prompt after it. It gets the commands and the flags.
+const briefHelp = `certbook renews the certificates of kubeadm control planes, here or over SSH.
+
+Usage:
+` + firstCommands + `
+
+%s
+Flags:
+%s
+'certbook COMMAND --help' explains one command.
+'certbook help' says what each of them does, and lists the exit codes.
+`
+
+// shortenHelp makes 'certbook --help' print briefHelp. 'certbook help' prints the whole help.
+func shortenHelp(root *cobra.Command) {
+	whole := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		if cmd != root || !root.Flags().Changed("help") {
+			whole(cmd, args)
+			return
+		}
+		names := map[string][]string{} // by group
+		for _, sub := range root.Commands() {
+			if sub.IsAvailableCommand() {
+				names[sub.GroupID] = append(names[sub.GroupID], sub.Name())
+			}
+		}
+		lines := ""
+		for _, group := range append(slices.Clone(root.Groups()), &cobra.Group{}) {
+			lines += "  " + strings.Join(names[group.ID], ", ") + "\n"
+		}
+		fmt.Fprintf(root.OutOrStdout(), briefHelp, lines, flagUsages(root.LocalFlags()))
+	})
 }
 
 // flagUsages describes flags. If there are more than ten, the everyday ones come first.

@@ -57,3 +57,17 @@ func TestWrongNumberOfArguments(t *testing.T) {
 	}
 	visit(rootCommand(streams{}))
 }
+
+func TestProgramsHelpFitsOnAScreen(t *testing.T) {
+	for _, flag := range []string{"--help", "-h"} {
+		code, text, _ := certbook(t, flag)
+		require.Zero(t, code)
+		require.Less(t, strings.Count(text, "\n"), 24, "the prompt needs a line, too")
+		require.NotRegexp(t, `.{81}`, text)
+		for _, cmd := range rootCommand(streams{}).Commands() {
+			if cmd.IsAvailableCommand() {
+				require.Regexp(t, " "+cmd.Name()+"[,\n]", text)
+			}
+		}
+	}
+}

@@ -46,12 +46,7 @@ with an inventory, on all masters over SSH. It makes a backup first, restarts
 only what has to be restarted, verifies that the new certificates are in use,
 and rolls back if a step fails. Each run has a tamper-evident audit log.
 
-  certbook                          say what this machine is and what to do next
-  certbook repair                   repair a cluster with expired certificates
-  certbook init                     write an inventory of your masters
-  certbook check -i inventory.yaml  show which certificates expire soon
-  certbook plan  -i inventory.yaml  show what a renewal would change
-  certbook run   -i inventory.yaml  renew`,
+` + firstCommands,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return glanceHere(cmd.Context(), std) },
@@ -60,6 +55,7 @@ and rolls back if a step fails. Each run has a tamper-evident audit log.
 	root.SetOut(std.out)
 	root.SetErr(std.err)
 	root.SetUsageTemplate(usageTemplate(root.UsageTemplate()))
+	shortenHelp(root)
 	root.SetFlagErrorFunc(flagError)
 	root.PersistentFlags().Func("lang", "`language` of results: en or ko (default: the locale's)", func(code string) (err error) {
 		*std.language, err = display.ParseLanguage(code)
