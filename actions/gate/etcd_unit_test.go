@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
 
@@ -44,4 +45,9 @@ func TestHealthGateOfEtcdUnit(t *testing.T) {
 	fails = errors.New("no quorum")
 	_, err = a.Check(t.Context(), n)
 	require.ErrorContains(t, err, "cannot check etcd's members")
+
+	n.Handle("env", func(context.Context, engine.Command) (engine.Output, error) { return engine.Output{Code: 127}, nil })
+	_, err = a.Check(t.Context(), n)
+	require.ErrorContains(t, err, "there is no etcdctl")
+	require.True(t, refusal.IsFinal(err))
 }

@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"certbook/actions/internal/hostio/kubeapi"
+	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -22,7 +25,8 @@ type HealthGate struct {
 	MaxLeaseAge schema.Duration `yaml:"max_lease_age" default:"40s" doc:"maximum age of the leases of kube-controller-manager and kube-scheduler, by this host's clock"`
 	EtcdUnit    bool            `yaml:"etcd_unit" doc:"also check the members of an etcd that is a systemd unit here, with the host's etcdctl"`
 
-	leases map[string]time.Time // renewal time of each at the first check
+	leases  map[string]time.Time      // renewal time of each at the first check
+	watches map[string]*startup.Watch // by other master and component, from one check to the next
 }
 
 // Health is what HealthGate finds.
@@ -65,7 +69,9 @@ The masters and the leases are read from this host's API server, with kubectl an
 admin.conf. What cannot be checked is a warning, and so is an unavailable member
 or API server if enough others are left. All problems are reported together. It
 changes nothing. Use it with retries if another master has just been changed. It is
-not tried again if another master is down because of its certificates.`,
+not tried again if etcd has raised an alarm, or if another master is down for a
+reason that stays: its certificates, a lost manifest, or a kubelet, a container
+runtime or a component that is stopped or keeps exiting.`,
 		Example: `- id: gate
   action: health-gate
   retry: {attempts: 10, delay: 3s}`,
@@ -85,7 +91,7 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 		func() error { members.etcd(ctx, p); return nil },
 		func() error {
 			if a.EtcdUnit && layout.Etcd.Unit.Component != "" { // then there is no static pod
-				members.etcdUnit(ctx, p)
+				return members.etcdUnit(ctx, p)
 			}
 			return nil
 		},
@@ -106,20 +112,37 @@ func (a *HealthGate) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	}
 	members.out.Servers = servers.out.Servers
 	res := engine.Result{Outputs: members.out, Warnings: append(members.warnings, servers.warnings...)}
-	if problems := append(members.problems, servers.problems...); len(problems) > 0 {
-		if down := othersDown(ctx, p, members, servers); len(down) > 0 {
-			return res, errOthersDown(strings.Join(problems, "; "), down)
+	return res, a.refuse(ctx, p, members, servers)
+}
+
+// refuse returns the error for the problems, or nil if there are none. A cause that stays is named in their place,
+// or after them, and ends the retries.
+func (a *HealthGate) refuse(ctx context.Context, p engine.Probe, members, servers gate) error {
+	problems := strings.Join(slices.Concat(members.problems, servers.problems), "; ")
+	if problems == "" {
+		return nil
+	}
+	if len(members.problems) > 0 {
+		if alarm := node.EtcdAlarm(ctx, p, members.layout, members.member); alarm != nil {
+			return alarm
 		}
-		return res, errors.New(strings.Join(problems, "; ") + display.Message("; fix that first; if a master no longer exists, "+
-			"remove it from etcd ('etcdctl member remove ID') and from the cluster ('kubectl delete node NAME'); "+
+	}
+	if err := a.othersDown(ctx, p, members, servers, problems); err != nil {
+		return err
+	}
+	if onlyLeases := len(members.problems)+len(servers.missed) == 0; onlyLeases {
+		return errors.New(problems + display.Message("; its log says why: 'kubectl -n kube-system logs -l tier=control-plane --prefix'; "+
 			"'certbook check' shows whether certificates are the reason, and what repairs them"))
 	}
-	return res, nil
+	return errors.New(problems + display.Message("; fix that first; if a master no longer exists, "+
+		"remove it from etcd ('etcdctl member remove ID') and from the cluster ('kubectl delete node NAME'); "+
+		"'certbook check' shows whether certificates are the reason, and what repairs them"))
 }
 
 // gate is the result of checking etcd, or the API servers.
 type gate struct {
 	layout             kube.Layout
+	member             kube.Manifest // this host's member of etcd, if that was checked
 	out                Health
 	problems, warnings []string
 
@@ -151,6 +174,7 @@ func (g *gate) etcd(ctx context.Context, p engine.Probe) {
 	if !ok {
 		return
 	}
+	g.member = m
 	var members []kube.EtcdMember
 	var own string
 	err := node.Parallel(
@@ -192,13 +216,18 @@ func (g *gate) trustOwnMember(members []kube.EtcdMember, etcd kube.Manifest) {
 }
 
 // etcdUnit does the same for a systemd unit, which has no address for its health or metrics.
-func (g *gate) etcdUnit(ctx context.Context, p engine.Probe) {
-	members, err := node.EtcdMembers(ctx, p, g.layout, g.layout.Etcd.Unit)
-	if err != nil {
+func (g *gate) etcdUnit(ctx context.Context, p engine.Probe) error {
+	g.member = g.layout.Etcd.Unit
+	members, err := node.EtcdMembers(ctx, p, g.layout, g.member)
+	switch {
+	case refusal.IsFinal(err):
+		return err
+	case err != nil:
 		g.problem("cannot check etcd's members: %v", err)
-		return
+	default:
+		g.count(members)
 	}
-	g.count(members)
+	return nil
 }
 
 // count judges the members that etcdctl has listed.
@@ -229,7 +258,8 @@ func (g *gate) metrics(ctx context.Context, p engine.Probe, m kube.Manifest, why
 	g.out.Members, g.out.Healthy = q.Members, 1+q.Connected
 	switch {
 	case !q.HasLeader:
-		g.isDown = true // The member's health may not have said so yet.
+		g.isDown = true  // The member's health may not have said so yet.
+		g.problems = nil // If it has, that is the same fact.
 		g.problem("etcd has no leader: too few of its %d members are running", q.Members)
 	case q.Connected < q.Members-1:
 		g.unhealthy([]string{display.Message("the etcd member on this host is connected to %d of the %d others; without it, etcd needs %d for a quorum", q.Connected, q.Members-1, q.Needed())},

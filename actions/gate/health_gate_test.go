@@ -67,7 +67,7 @@ func TestHealthGate(t *testing.T) {
 			n.Etcdctl = nil
 			n.Respond(nodetest.HealthURLs["etcd"], 503, `{"health":"false","reason":"RAFT NO LEADER"}`)
 			n.Respond(metrics, 200, strings.Replace(peers(3, 0), "has_leader 1", "has_leader 0", 1))
-		}, []string{`the etcd member on this host is not healthy: http://127.0.0.1:2381/health: status 503: {"health":"false","reason":"RAFT NO LEADER"}`, "etcd has no leader: too few of its 3 members are running", "'certbook check'"}, nil, Health{}},
+		}, []string{"etcd has no leader: too few of its 3 members are running; fix", "'certbook check'"}, nil, Health{}},
 		"by the metrics": {func(n *nodetest.FakeNode, _ time.Time) {
 			n.Etcdctl = nil
 			n.Respond(metrics, 200, peers(3, 2))

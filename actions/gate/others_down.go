@@ -2,54 +2,84 @@ package gate
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
+	"strings"
 
+	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
 // The gate is tried for minutes, because the master before this one may still be starting. A master that is down
-// because of its certificates does not come back by itself, so the gate gives up at once in that case.
+// because of its certificates, or of a service that is stopped, does not come back by itself, so the gate gives up then.
 
 // otherHosts is implemented by the Probe that the engine gives to an action.
 type otherHosts interface {
 	OtherHosts(ctx context.Context, wanted func(groups []string, active bool) bool) map[string]engine.Probe
 }
 
-// othersDownError says that other masters must be repaired before this one can be spared.
-type othersDownError struct{ error }
-
-// Permanent tells the engine not to retry the step.
-func (othersDownError) Permanent() bool { return true }
-
-func errOthersDown(problems string, masters []string) error {
-	return othersDownError{display.Errorf("%s; the certificates of %s keep etcd or the API server down there, so waiting does not help; "+
-		"'certbook check' shows what repairs them", problems, display.Names(masters, 0))}
-}
-
-// othersDown returns the other masters whose certificates explain the problems with etcd's members or with the API servers.
-func othersDown(ctx context.Context, p engine.Probe, members, servers gate) (down []string) {
+// othersDown returns an error if the problems with etcd's members or with the API servers are due to other masters
+// that do not come back by themselves.
+func (a *HealthGate) othersDown(ctx context.Context, p engine.Probe, members, servers gate, problems string) error {
 	run, ok := p.(otherHosts)
 	if !ok {
 		return nil
 	}
+	var damaged, stopped []string
 	masters := run.OtherHosts(ctx, func(groups []string, _ bool) bool { return slices.Contains(groups, "masters") })
 	for _, name := range slices.Sorted(maps.Keys(masters)) {
 		layout, now, err := node.SurveyNow(ctx, masters[name])
 		if err != nil {
 			continue // A master that cannot be read may be starting.
 		}
-		verdicts := judgeHost(ctx, masters[name], layout, now)
 		api, _ := layout.Pods.Component(kube.APIServer)
-		isMissed := slices.ContainsFunc(servers.missed, func(address string) bool { return isOwnServer(api, address) })
-		explainsEtcd := len(members.problems) > 0 && verdicts.TakeDown(kube.Etcd)
-		explainsAPI := isMissed && verdicts.TakeDown(kube.APIServer, kube.Etcd)
-		if explainsEtcd || explainsAPI {
-			down = append(down, name)
+		var missed []string // The first of these components needs the others.
+		if slices.ContainsFunc(servers.missed, func(address string) bool { return isOwnServer(api, address) }) {
+			missed = []string{kube.APIServer, kube.Etcd}
+		} else if len(members.problems) > 0 {
+			missed = []string{kube.Etcd}
+		} else {
+			continue
+		}
+		if judgeHost(ctx, masters[name], layout, now).TakeDown(missed...) {
+			damaged = append(damaged, name)
+		} else if why := a.whyStopped(ctx, name, masters[name], layout, missed[0]); why != nil {
+			stopped = append(stopped, display.Message("on %s: %s", name, why))
 		}
 	}
-	return down
+	all := max(len(masters)+1, members.out.Members, len(servers.out.Servers))
+	switch {
+	case len(damaged) > 0:
+		return refusal.Final(display.Errorf("%s; the certificates of %s keep etcd or the API server down there, so waiting does not help; "+
+			"'certbook check' shows what repairs them", problems, display.Names(damaged, 0)), advice.Advice{})
+	case len(stopped) > 0 && !node.CanSpareOne(all-len(stopped), all):
+		err := display.Errorf("the cluster cannot do without this master while another one is down; %s", strings.Join(stopped, "; "))
+		return refusal.Final(err, advice.Manual(display.Message("when all masters are running, try again")))
+	}
+	return nil
+}
+
+// whyStopped returns an error if a component of another master cannot come up. A service that is only restarting
+// looks the same at first, so this may take several checks.
+func (a *HealthGate) whyStopped(ctx context.Context, name string, master engine.Probe, layout kube.Layout, component string) error {
+	if _, hasManifest := layout.Pods.Component(component); !hasManifest {
+		if lost := startup.MissingManifests(ctx, master, layout); len(lost) > 0 {
+			return errors.New(lost[0].What) // The check after the failure has the fix.
+		}
+		return nil
+	}
+	if a.watches == nil {
+		a.watches = map[string]*startup.Watch{}
+	}
+	key := name + "/" + component
+	if a.watches[key] == nil {
+		a.watches[key] = startup.ForComponent(master, layout, component)
+	}
+	return a.watches[key].Check(ctx)
 }

@@ -18,12 +18,14 @@ import (
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/internal/steps/sans"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -164,12 +166,13 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		case a.Signer == "":
 			problem(err)
 		default:
-			problem(display.Errorf("%v, or renew without kubeadm: --set signer=certbook", err))
+			withoutKubeadm := advice.Advice{Text: display.Message("to do it without kubeadm"), Set: "signer=certbook"}
+			problem(refusal.Final(display.Errorf("%v, or renew without kubeadm: --set signer=certbook", err), withoutKubeadm))
 		}
 	}
 	a.noteOtherSigners(ctx, p, s)
 	for _, f := range examine.SharedFilesInTheWay(layout, s.found) {
-		problem(errors.New(f.Cure))
+		problem(display.WithFix(errors.New(f.What), f.Cure))
 	}
 	if a.SkipCAs {
 		s.found = slices.DeleteFunc(s.found, func(f kube.Found) bool { return f.Kind == kube.KindCA })

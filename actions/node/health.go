@@ -33,7 +33,7 @@ func AwaitHealthy(ctx context.Context, p engine.Probe, layout kube.Layout, m kub
 		problem := HealthProblem(ctx, p, ca, urls...)
 		if problem != "" {
 			good = 0
-			return false, problem, watch.Check(ctx)
+			return false, problem, cmp.Or(EtcdAlarm(ctx, p, layout, m), watch.Check(ctx))
 		}
 		good++
 		return good >= 2 || !restarted, "", nil
@@ -79,7 +79,7 @@ func unhealthy(ctx context.Context, p engine.Probe, ca []*x509.Certificate, url 
 	case (r.Status == 401 || r.Status == 403 || r.Status == 404) && !kubeapi.Simulated(p) && apiHealth().MatchString(url):
 		return unhealthyAPI(ctx, p, ca, url, r.Status)
 	case r.Status != 200:
-		return fmt.Sprintf("%s: status %d: %s", url, r.Status, cmp.Or(failedChecks(string(r.Body)), FirstWords(r.Body)))
+		return fmt.Sprintf("%s: status %d: %s", url, r.Status, cmp.Or(failedChecks(string(r.Body)), whyUnhealthy(r.Body), FirstWords(r.Body)))
 	case strings.Contains(string(r.Body), `"health":"false"`):
 		return fmt.Sprintf("%s: %s", url, FirstWords(r.Body))
 	}

@@ -28,13 +28,7 @@ func LostMembers(ctx context.Context, p engine.Probe, layout kube.Layout, pods [
 	if err != nil {
 		return nil // health-gate and wait-ready report an unhealthy etcd
 	}
-	etcdctl := func(verb string, one kube.EtcdMember) string {
-		argv := append([]string{"kubectl", "-n", "kube-system", "exec", "etcd-" + m.Args.Value("name"), "--"}, m.EtcdctlArgv(m.ClientURL(), "member", verb, one.ID)...)
-		if slices.ContainsFunc(argv, func(word string) bool { return !plainWord.MatchString(word) }) { // a malicious manifest could make users run something else
-			return "ETCDCTL_API=3 etcdctl member " + verb + " " + one.ID
-		}
-		return strings.ReplaceAll(engine.Command{Argv: argv}.Line(), "'", `"`) // the command is in single quotes
-	}
+	etcdctl := func(verb string, one kube.EtcdMember) string { return etcdctlLine(m, "member", verb, one.ID) }
 	healthy, voters := 0, 0
 	for _, one := range members {
 		if !one.Learner {
@@ -66,6 +60,18 @@ func LostMembers(ctx context.Context, p engine.Probe, layout kube.Layout, pods [
 		})
 	}
 	return list
+}
+
+// etcdctlLine returns the command with which a person runs etcdctl on the host of a member.
+func etcdctlLine(m kube.Manifest, words ...string) string {
+	argv := m.EtcdctlArgv(m.ClientURL(), words...)
+	if m.Unit == "" {
+		argv = append([]string{"kubectl", "-n", "kube-system", "exec", "etcd-" + m.Args.Value("name"), "--"}, argv...)
+	}
+	if slices.ContainsFunc(argv, func(word string) bool { return !plainWord.MatchString(word) }) { // a malicious manifest could make users run something else
+		return "ETCDCTL_API=3 etcdctl " + strings.Join(words, " ")
+	}
+	return strings.ReplaceAll(engine.Command{Argv: argv}.Line(), "'", `"`) // the command is in single quotes
 }
 
 // LostQuorum adds to an error of etcd that it has no quorum, if so, and how to fix that.

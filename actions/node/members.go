@@ -8,8 +8,11 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/excerpt"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 // etcdctlTimeout is the timeout of one call of etcdctl, which itself waits 5s for a member.
@@ -18,22 +21,9 @@ const etcdctlTimeout = 20 * time.Second
 // EtcdMembers returns the members of etcd with their health, from etcdctl in the container
 // of this host's member, or beside its unit. It fails if etcd has no quorum.
 func EtcdMembers(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest) ([]kube.EtcdMember, error) {
-	if p.Path("/") != "/" {
-		return nil, errors.New("there are no containers with a separate root directory")
-	}
-	own := m.ClientURL()
-	if own == "" {
-		return nil, fmt.Errorf("%s has no client URL", m.Path)
-	}
-	query, err := besideEtcd(ctx, p, layout, m)
+	etcdctl, err := findEtcdctl(ctx, p, layout, m)
 	if err != nil {
 		return nil, err
-	}
-	etcdctl := func(words ...string) ([]byte, error) {
-		ctx, cancel := context.WithTimeout(ctx, etcdctlTimeout)
-		defer cancel()
-		out, err := query(ctx, m.EtcdctlArgv(own, words...))
-		return out.Stdout, excerpt.Failure("etcdctl "+strings.Join(words, " "), err)
 	}
 	var list, health []byte
 	var healthErr error // also set if a member is not healthy
@@ -54,11 +44,36 @@ func EtcdMembers(ctx context.Context, p engine.Probe, layout kube.Layout, m kube
 	return members, nil
 }
 
+// findEtcdctl returns a function that runs etcdctl against this host's member, and returns its output.
+func findEtcdctl(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest) (func(words ...string) ([]byte, error), error) {
+	if p.Path("/") != "/" {
+		return nil, errors.New("there are no containers with a separate root directory")
+	}
+	own := m.ClientURL()
+	if own == "" {
+		return nil, fmt.Errorf("%s has no client URL", m.Path)
+	}
+	query, err := besideEtcd(ctx, p, layout, m)
+	if err != nil {
+		return nil, err
+	}
+	return func(words ...string) ([]byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, etcdctlTimeout)
+		defer cancel()
+		out, err := query(ctx, m.EtcdctlArgv(own, words...))
+		return out.Stdout, excerpt.Failure("etcdctl "+strings.Join(words, " "), err)
+	}, nil
+}
+
 // besideEtcd returns a function that runs a query where a member has its etcdctl.
 func besideEtcd(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest) (func(context.Context, []string) (engine.Output, error), error) {
 	if m.Unit != "" {
 		return func(ctx context.Context, argv []string) (engine.Output, error) {
-			return p.Query(ctx, engine.Command{Argv: argv})
+			out, err := p.Query(ctx, engine.Command{Argv: argv})
+			if isMissing := out.Code == 127; isMissing {
+				err = refusal.Final(display.Errorf("there is no etcdctl beside the program of %s; install it", m.Unit), advice.Advice{})
+			}
+			return out, err
 		}, nil
 	}
 	c, err := FindRuntime(ctx, p, layout)

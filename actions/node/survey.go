@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/engine"
+	"certbook/schema/advice"
 )
 
 // maxReads is the maximum number of round trips of a survey.
@@ -57,7 +59,7 @@ func SurveyRunning(ctx context.Context, p engine.Probe) (kube.Layout, error) {
 	layout, err := Survey(ctx, p)
 	if err == nil && layout.Unused() {
 		f := Unused(layout)
-		err = fmt.Errorf("%s: %s", f.What, f.Cure)
+		err = refusal.Final(fmt.Errorf("%s: %s", f.What, f.Cure), advice.Advice{})
 	}
 	return layout, err
 }

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/age"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -16,7 +18,8 @@ import (
 // or the proof if it was restarted.
 func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Containers, layout kube.Layout, m kube.Manifest, list node.Listing) (change, done *engine.Change, err error) {
 	if a.Method == "container" && c.Tool == "" && m.Unit == "" {
-		return nil, nil, display.Errorf("%w, or restart with the method auto (--set restart=auto)", c.Missing())
+		withoutTool := advice.Advice{Text: display.Message("to do it without that tool"), Set: "restart=auto"}
+		return nil, nil, refusal.Final(display.Errorf("%w, or restart with the method auto (--set restart=auto)", c.Missing()), withoutTool)
 	}
 	running := list.Of(m.Component)
 	if len(running) == 0 {

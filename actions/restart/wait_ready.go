@@ -1,6 +1,7 @@
 package restart
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"fmt"
@@ -51,7 +52,7 @@ use its new client certificate.
 
 It fails within 30 seconds, and quotes the log, if a component keeps exiting for a
 reason of its own, or has no process while the kubelet or the container runtime is
-down.
+down. An alarm of etcd, such as NOSPACE, ends the wait at once.
 
 With node, it also checks that the kubelet renews its lease in the cluster, which
 it does every ten seconds. This also proves that its client certificate works.`,
@@ -133,12 +134,9 @@ func (a *WaitReady) Apply(ctx context.Context, h engine.Host) error {
 			if problem == "" || t.watch == nil {
 				return problem == "", problem, nil
 			}
-			return false, problem, t.watch.Check(ctx)
+			return false, problem, cmp.Or(node.EtcdAlarm(ctx, h, t.layout, t.manifest), t.watch.Check(ctx))
 		})
-		if t.etcd != nil {
-			err = node.LostQuorum(ctx, h, *t.etcd, err)
-		}
-		if err != nil {
+		if err = node.LostQuorum(ctx, h, t.manifest, err); err != nil {
 			return fmt.Errorf("%s is not healthy: %w", t.name, err)
 		}
 	}
@@ -146,13 +144,13 @@ func (a *WaitReady) Apply(ctx context.Context, h engine.Host) error {
 }
 
 type target struct {
-	name   string
-	urls   []string
-	ca     []*x509.Certificate // CAs to verify the server, if any
-	etcd   *kube.Manifest      // set for etcd
-	layout kube.Layout
-	node   bool           // whether the kubelet reports to the API server
-	watch  *startup.Watch // ends the wait if the target cannot come up; nil for a URL
+	name     string
+	urls     []string
+	ca       []*x509.Certificate // CAs to verify the server, if any
+	manifest kube.Manifest       // of a component
+	layout   kube.Layout
+	node     bool           // whether the kubelet reports to the API server
+	watch    *startup.Watch // ends the wait if the target cannot come up; nil for a URL
 
 	kubelets bool // whether the API server reaches kubelets
 }
@@ -179,11 +177,8 @@ func (a *WaitReady) targets(ctx context.Context, p engine.Probe) ([]target, erro
 		}
 		for _, name := range a.Components {
 			if m, ok := layout.Pods.Component(name); ok && m.HealthURL() != "" {
-				t := target{name: name, urls: m.HealthURLs(), ca: node.Authorities(layout, m), layout: layout, watch: startup.ForComponent(p, layout, name)}
-				if name == kube.Etcd {
-					t.etcd = &m
-				}
-				list = append(list, t)
+				watch := startup.ForComponent(p, layout, name)
+				list = append(list, target{name: name, urls: m.HealthURLs(), ca: node.Authorities(layout, m), manifest: m, layout: layout, watch: watch})
 			}
 			if name == kube.APIServer {
 				list = append(list, target{name: "connections of " + name + " to kubelets", layout: layout, kubelets: true})

@@ -8,4 +8,4 @@ steps:
     action: assert
     with:
       that: ${steps.all_masters.have_quorum}
-      message: etcd has no quorum, because its certificates have expired or are damaged on too many masters; renewing one master at a time cannot work; the playbook recover renews all of them at once
+      message: etcd has no quorum, because its certificates have expired or are damaged on too many masters; renewing one master at a time cannot work

@@ -65,7 +65,7 @@ func TestQuorumLost(t *testing.T) {
 			_, out, stderr := clitest.Certbook(t, args...)
 			return out + stderr
 		}
-		const refused = "etcd has no quorum, because its certificates have expired or are damaged on too many masters; renewing one master at a time cannot work; the playbook recover renews"
+		const refused = "etcd has no quorum, because its certificates have expired or are damaged on too many masters; renewing one master at a time cannot work"
 		ends("etcd/peer.crt", map[string]int{"m1": -1, "m2": 300, "m3": 300})
 		require.NotContains(t, plan(), refused)
 		ends("etcd/peer.crt", map[string]int{"m3": -1})

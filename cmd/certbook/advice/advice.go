@@ -42,7 +42,7 @@ func (s Step) String() string {
 	if s.Command == "" {
 		return s.Text
 	}
-	return s.Text + ": " + s.Command
+	return display.Message("%s: %s", s.Text, s.Command)
 }
 
 // Text writes steps as lines that begin with "next: ", in a language. On a terminal, of which width
@@ -87,6 +87,9 @@ func (r Run) Next(logged error) []Step {
 		if r.AttentionOnly || engine.IsLocked(r.Err) || errors.As(r.Err, new(*engine.AbandonedError)) {
 			return list // the message says what to do
 		}
+		if way := r.wayOut(); way.Text != "" {
+			return append(list, Step{Text: way.Text, Command: r.again()})
+		}
 		if first := cmp.Or(r.Origin.Resumes, r.Origin.Undoes); first != "" && (r.Origin.Undoes != "" || r.Outcome == engine.OutcomeUnchanged) {
 			return append(list, Step{Text: display.Message("the changes of run %s are still in place: fix the problem and try again", first), Command: r.again()})
 		}
@@ -95,6 +98,16 @@ func (r Run) Next(logged error) []Step {
 		return append(append(list, r.failedHosts()...), r.commands()...)
 	}
 	return nil
+}
+
+// wayOut returns what the error of a new run says about another try. It is zero if the error says nothing.
+func (r Run) wayOut() advice.Advice {
+	var known interface{ WayOut() advice.Advice }
+	isNewRun := r.Origin.Resumes == "" && r.Origin.Undoes == ""
+	if !isNewRun || !errors.As(r.Err, &known) {
+		return advice.Advice{}
+	}
+	return known.WayOut()
 }
 
 // again returns the command that tries the same once more, or "" if the run was not started by one.
@@ -108,11 +121,12 @@ func (r Run) again() string {
 	case r.Origin.Resumes != "" && r.Outcome == engine.OutcomeUnchanged:
 		return scope.Complete(advice.Resume(r.Origin.Resumes)).Command()
 	}
-	run := advice.Run(in.Playbook)
+	run := advice.Run(in.Playbook, r.wayOut().Set.List()...)
 	inherited := scope.SettingsFor(run).Set
-	var oneOff []string // Another try needs the variables that other advice does not inherit, such as force.
+	oneOff := run.Set.List() // Another try also needs the variables that other advice does not inherit, such as force.
 	for _, assignment := range in.Set {
-		if !slices.Contains(inherited, assignment) {
+		name, _, _ := strings.Cut(assignment, "=")
+		if !slices.Contains(inherited, assignment) && run.Variable(name) == "" {
 			scrubbed, _ := schema.Scrub("", assignment)
 			oneOff = append(oneOff, scrubbed)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 
 	"github.com/stretchr/testify/require"
@@ -70,4 +71,17 @@ func TestFailedHosts(t *testing.T) {
 		{Text: "m3 was left partly changed at step restart: check that it is running and fix the problem; the original files are on that host in /var/lib/certbook/replaced/R; a manifest that was moved away is on that host in /var/lib/certbook/parked/R"},
 		{Text: "m4 has no changes left: fix the problem"},
 	}, Run{Report: rep}.failedHosts())
+}
+
+// unfitError knows a variable with which the run works.
+type unfitError struct{ error }
+
+func (unfitError) WayOut() advice.Advice {
+	return advice.Advice{Text: "to do it without kubeadm", Set: "signer=certbook"}
+}
+
+func TestNextCommandHasTheWayOut(t *testing.T) {
+	rep := &engine.Report{Outcome: engine.OutcomeUnchanged, Err: fmt.Errorf("m1: %w", unfitError{errors.New("too old")})}
+	run := Run{Report: rep, Origin: engine.Origin{Invocation: &engine.Invocation{Playbook: "renew", Set: []string{"signer=kubeadm", "force=true"}}}}
+	require.Equal(t, []Step{{"to do it without kubeadm", "certbook run renew --set signer=certbook --set force=true"}}, run.Next(nil))
 }

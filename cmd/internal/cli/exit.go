@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -12,7 +13,9 @@ import (
 	"certbook/engine/report"
 	"certbook/playbooks/launch"
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // exitHelp is printed with the program's help, and exitHint with that of its commands.
@@ -41,7 +44,7 @@ Exit codes:
   129, 130, 131, 143  interrupted by SIGHUP, SIGINT, SIGQUIT, SIGTERM
 `
 	exitHint = `
-Exit codes are listed by 'certbook --help'.
+Exit codes are listed by 'certbook help'.
 `
 )
 
@@ -100,14 +103,14 @@ func translateLines(text string, style report.Style) string {
 	return strings.Join(lines, "\n")
 }
 
-// wrapProse wraps the lines of a message up to the first that says what to do next: people copy
-// commands from there. The line of a document above a caret is shortened instead.
+// wrapProse wraps the lines of a message. In those that say what to do next, a command stays whole, because people
+// copy it. The line of a document above a caret is shortened instead.
 func wrapProse(text string, width int) string {
 	lines := strings.Split(text, "\n")
 	for i := 0; i < len(lines); i++ {
 		line := lines[i]
-		if strings.HasPrefix(line, "next: ") || strings.HasPrefix(line, display.Korean.Say("next:")) {
-			break
+		if isNextStep(line) {
+			return strings.Join(append(lines[:i], wrapNextSteps(lines[i:], width)...), "\n")
 		}
 		if i+1 < len(lines) {
 			if fitted, ok := fitSourceLine(line, lines[i+1], width); ok {
@@ -123,6 +126,25 @@ func wrapProse(text string, width int) string {
 	}
 	return strings.Join(lines, "\n")
 }
+
+func isNextStep(line string) bool {
+	return strings.HasPrefix(line, "next: ") || strings.HasPrefix(line, display.Korean.Say("next:"))
+}
+
+// wrapNextSteps gives the command of certbook at the end of a long step a line of its own. Any other step may have
+// a command anywhere, so it stays as it is.
+func wrapNextSteps(lines []string, width int) []string {
+	for i, line := range lines {
+		label, step, _ := strings.Cut(line, " ")
+		indent := display.Width(label) + 1
+		if isNextStep(line) && endsWithCommand().MatchString(step) {
+			lines[i] = label + " " + display.Fix(step, width, indent)
+		}
+	}
+	return lines
+}
+
+var endsWithCommand = lazy.Regexp(`^[^:]*: (sudo )?certbook `)
 
 // isCobraUsage reports whether err is one of cobra's own errors about arguments.
 func isCobraUsage(err error) bool {
@@ -155,10 +177,11 @@ func (l job) outcome(r result) error {
 		return nil
 	}
 	exit := &exitError{code: cmp.Or(map[launch.Outcome]int{launch.Waiting: r.attentionCode(), launch.Manual: 5}[r.Outcome], 1)}
-	if r.Outcome == launch.Waiting { // All hosts usually wait for the same thing.
-		exit.text = r.withNext(report.Failures(r.Report))
+	isOnTerminal := l.prompts.std.style(l.prompts.std.err, false).Width > 0
+	if r.Outcome == launch.Waiting || isOnTerminal { // Hosts often fail, or wait, for the same reason.
+		exit.text = l.withNext(r, report.Failures(r.Report))
 	} else if r.Err != nil {
-		exit.text = r.withNext(r.Err.Error())
+		exit.text = l.withNext(r, r.Err.Error())
 	}
 	return exit
 }
@@ -171,9 +194,17 @@ func (r result) attentionCode() int {
 	return 3
 }
 
-// withNext adds the commands that its failure names to a text about a result.
-func (r result) withNext(text string) string {
-	for _, next := range r.Next {
+// withNext adds the commands that its failure names to a text about a result. A plan also gets the run that avoids
+// its error, if the error knows one. For a run, [job.finish] adds that.
+func (l job) withNext(r result, text string) string {
+	lines := slices.Clone(r.Next)
+	var known interface{ WayOut() advice.Advice }
+	if r.Report.Run.Plan && errors.As(r.Err, &known) && known.WayOut().Set != "" {
+		for _, step := range l.advice(r).Next(nil) {
+			lines = append(lines, step.String())
+		}
+	}
+	for _, next := range lines {
 		text += "\nnext: " + display.Line(next)
 	}
 	return strings.TrimPrefix(text, "\n")

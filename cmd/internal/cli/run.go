@@ -168,7 +168,7 @@ func (l job) confirmPlan(ctx context.Context) error {
 func (l job) failedPlan(rep result, text string) error {
 	err := l.outcome(rep)
 	if exit, ok := errors.AsType[*exitError](err); ok && rep.Outcome != launch.Interrupted {
-		exit.text = rep.withNext(cmp.Or(report.OtherFailures(rep.Report), text))
+		exit.text = l.withNext(rep, cmp.Or(report.OtherFailures(rep.Report), text))
 	}
 	return err
 }

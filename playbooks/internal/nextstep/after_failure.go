@@ -98,8 +98,11 @@ func (a Adviser) repeats(advised advice.Advice) bool {
 	return advised.Runs(in.Playbook) && advised.Limit == in.Limit && !slices.ContainsFunc(advised.Set.List(), isNew)
 }
 
-// Lines returns the steps as sentences, with the flags of a scope.
+// Lines returns the steps as sentences, with the flags of a scope. If a repair would take them, that is named too:
+// first of all, unless a person has to act before it.
 func (a Aftermath) Lines(scope advice.Scope) (list []string) {
+	canRepair := len(a.steps) > 0 && !overview.New(a.check, time.Now()).Repair().IsZero()
+	repairComesFirst := canRepair && a.steps[0].Kind == advice.KindRepair
 	for i, s := range a.steps {
 		line := scope.Complete(s.Worded()).String()
 		switch {
@@ -107,15 +110,20 @@ func (a Aftermath) Lines(scope advice.Scope) (list []string) {
 			list = append(list, line)
 		case s.Advice.Limit != "": // Its text says that it comes first.
 			list = append(list, line)
-		case i == 0:
-			list = append(list, display.Message("first, %s", line))
-		default:
+		case i > 0:
 			list = append(list, display.Message("then, %s", line))
+		case repairComesFirst:
+			list = append(list, display.Message("or instead, %s", line))
+		default:
+			list = append(list, display.Message("first, %s", line))
 		}
 	}
-	if len(a.steps) > 0 && !overview.New(a.check, time.Now()).Repair().IsZero() {
-		repair := scope.Complete(advice.Advice{Verb: advice.VerbRepair})
-		list = append(list, display.Message("to repair the cluster with one command: %s", repair.Command()))
+	repair := display.Message("to repair the cluster with one command: %s", scope.Complete(advice.Advice{Verb: advice.VerbRepair}).Command())
+	switch {
+	case repairComesFirst:
+		return append([]string{repair}, list...)
+	case canRepair:
+		return append(list, repair)
 	}
 	return list
 }

@@ -1,4 +1,4 @@
-// Package refusal marks the errors of actions that a plan can rely on.
+// Package refusal marks the errors of actions that a plan can rely on, and those that end a wait.
 //
 // A plan usually takes an error after a planned change for one that may go away, because the change is not made yet.
 // The run would then fail halfway, and be rolled back. A refusal says what it depends on, so the plan can tell.
