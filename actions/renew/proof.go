@@ -75,6 +75,9 @@ func SortOut(list []Judged, res *engine.Result) []Judged {
 		res.Done = append(res.Done, j.change)
 		good = append(good, j)
 		for _, f := range j.findings {
+			if f.Kind == kube.ValidityChanged { // The summary has the new date, and one that is too soon is a finding.
+				continue
+			}
 			warning := f.String()
 			if namesByWarning[warning] == nil {
 				warnings = append(warnings, warning)

@@ -32,6 +32,13 @@ func TestCertificateThatWasNotReplacedIsNotProven(t *testing.T) {
 	require.Equal(t, "a new one", judged[0].change.To)
 }
 
+func TestAnotherValidityIsNoWarning(t *testing.T) {
+	var res engine.Result
+	SortOut([]Judged{{findings: []kube.Finding{{Kind: kube.ValidityChanged, Text: "period"}, {Kind: kube.OutlivesCA, Text: "outlives"}}}}, &res)
+	require.Len(t, res.Warnings, 1)
+	require.Contains(t, res.Warnings[0], "outlives")
+}
+
 func TestFindingsOfARenewalAreOutcomes(t *testing.T) {
 	var results []string
 	for _, outcome := range outcomesOfRenewal("apiserver", []kube.Finding{{Kind: kube.OutlivesCA}, {Kind: kube.ValidityChanged}}) {

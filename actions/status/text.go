@@ -142,7 +142,9 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	if names := c.filesOnly(); len(names) > 0 {
 		line(l.Say("not checked"), l.Say("the processes on %s; only the files were read there", l.Names(names, most)))
 	}
-	if r := c.Run; r != nil {
+	// That the playbook check has come to its end says nothing about what it has found.
+	isOnlyCheck := c.Run == nil || c.Run.Playbook == advice.CheckOnly && c.Run.Outcome == engine.OutcomeOK
+	if r := c.Run; !isOnlyCheck {
 		text := fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(outcome(r.Outcome)))
 		if r.Postponed && r.Outcome == engine.OutcomeOK {
 			text = l.Say("%s, %s: postponed", r.Playbook, l.Until(r.Ended, now))
@@ -155,7 +157,7 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		}
 		line(l.Say("last run"), text)
 	}
-	if c.Run == nil || c.ByCheck || c.Checked.After(c.Run.Ended) {
+	if isOnlyCheck || c.ByCheck || c.Checked.After(c.Run.Ended) {
 		line(l.Say("last check"), l.Until(c.Checked, now)+": "+c.checkResult(l.Language))
 	}
 	for _, reason := range c.Postponed {

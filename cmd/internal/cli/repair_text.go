@@ -100,7 +100,11 @@ func (p *repairPrinter) afterStep(ctx context.Context, step advice.Step, rep res
 	case rep.Outcome == launch.Interrupted && len(report.Warnings(rep.Report)) == 0, onlyWaits(rep.Result):
 		return nil
 	}
-	report.Result(p.prompts.std.out, withoutFindings(rep.Report), p.style())
+	shown := withoutFindings(rep.Report)
+	if own, _ := p.OutdatedKubeconfig(rep.Result); own != "" && p.settings.Inventory == "" { // This machine is the master.
+		shown.Steps = withoutWarningsAbout(own, shown.Steps)
+	}
+	report.Result(p.prompts.std.out, shown, p.style())
 	p.windowHint = p.job.windowHint(rep)
 	return p.copyCheckpoint(ctx, rep)
 }
@@ -121,6 +125,20 @@ func withoutFindings(rep *engine.Report) *engine.Report {
 		shown.LeftOut = withoutFindings(rep.LeftOut)
 	}
 	return &shown
+}
+
+// withoutWarningsAbout returns a copy of the steps of a run that has no warning about the user's own kubeconfig. The
+// repair updates that file next, and if it does not, its last check warns again.
+func withoutWarningsAbout(kubeconfig string, all map[string][]*engine.StepReport) map[string][]*engine.StepReport {
+	shown := map[string][]*engine.StepReport{}
+	for host, steps := range all {
+		for _, step := range steps {
+			without := *step
+			without.Warnings = slices.DeleteFunc(slices.Clone(step.Warnings), func(text string) bool { return strings.HasPrefix(text, kubeconfig+" ") })
+			shown[host] = append(shown[host], &without)
+		}
+	}
+	return shown
 }
 
 func (p *repairPrinter) sayUpdated(update advice.Advice, updated *launch.Result) {

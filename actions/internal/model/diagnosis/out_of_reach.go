@@ -102,7 +102,7 @@ func (h Host) unconfirmedChange(known []Host) (_ engine.Finding, exists bool) {
 		if len(stale) > 0 {
 			what := display.Message("%s has changed since the control plane has loaded it, and no other master could be read to tell which one is right", shared.Path)
 			fix := advice.Manual(display.Message("start another master, and repair again; if you know that the new file is right, restart %s here instead, "+
-				"in a root shell: '%s'", display.Names(stale, 0), restartCommand(stale)))
+				"in a root shell: '%s'; without crictl, end those processes with kill, and the kubelet starts them again", display.Names(stale, 0), restartCommand(stale)))
 			return engine.Finding{Code: codes.CADamaged, What: what}.With(fix), true
 		}
 	}

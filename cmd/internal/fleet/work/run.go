@@ -3,6 +3,8 @@ package work
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +14,7 @@ import (
 	"certbook/cmd/internal/fleet"
 	"certbook/engine"
 	"certbook/engine/history"
+	"certbook/engine/report"
 	"certbook/playbooks/launch"
 	"certbook/schema/display"
 )
@@ -68,7 +71,7 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 		return job.Unattended(ctx, 0, ctl)
 	}
 	if ended := c.ended(rec.Run); ended != "" {
-		return concluded(start(ctx, launch.Control{ID: ended}))
+		return c.concluded(start(ctx, launch.Control{ID: ended}))
 	}
 	resumed, err := c.resumption(ctx, left, playbook)
 	switch {
@@ -95,16 +98,20 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 		return failure(err)
 	}
 	c.Control.ID = rec.Run
-	out := concluded(start(ctx, c.Control))
+	out := c.concluded(start(ctx, c.Control))
 	if resumed != nil && left.open && out.Outcome == fleet.NotDue { // only proofs were left
 		out.Outcome = fleet.Changed
 	}
 	return out
 }
 
-func concluded(r *launch.Result, err error) fleet.Report {
+// concluded returns the report about a run, and prints its warnings.
+func (c Cluster) concluded(r *launch.Result, err error) fleet.Report {
 	if err != nil {
 		return failure(err)
+	}
+	for _, warning := range report.WarningLines(r.Report) {
+		fmt.Fprintf(cmp.Or(c.Notices, io.Discard), "warning: %s\n", display.Line(c.Name+": "+warning))
 	}
 	return reportOf(r)
 }
