@@ -118,8 +118,9 @@ func (a remainsAction) Check(context.Context, Probe) (Result, error) {
 		return Result{}, nil
 	}
 	steps := strings.Join(left, ", ") + strings.Join(slices.Compact(reasons), "")
-	if s.plan.Run.Plan {
-		return Result{Warnings: []string{"a rollback cannot undo these steps: " + steps}}, nil
+	if s.plan.Run.Plan { // Without the host's name, all hosts share one warning.
+		steps = strings.ReplaceAll(" "+steps, " "+s.h.name+"/", " ")
+		return Result{Warnings: []string{"a rollback cannot undo these steps:" + steps}}, nil
 	}
 	s.h.dirty = true
 	command := display.Command("certbook " + Command{Argv: argv}.Line() + s.Lock.Flag)

@@ -58,8 +58,8 @@ func (l Layout) adviceForPerson(f Found, obstacle catalog.Obstacle) advice.Advic
 	switch {
 	case obstacle == catalog.InTheWay:
 		file := l.obstruction(f)
-		return advice.Manual(display.Message("%s: %s; if it is on a disk that is gone, bring that back; otherwise move it away with 'mv %s', and repair again",
-			file.Path, file.Err, advice.Join(file.Path, file.Path+".old")))
+		return advice.Manual(display.Message("if %s is on a disk that is gone, bring that back; otherwise move it away with 'mv %s', and repair again",
+			file.Path, advice.Join(file.Path, file.Path+".old")))
 	case obstacle == catalog.Constraint:
 		return advice.Run(advice.Renew).After(display.Message("restore the CA's certificate from a backup, or have it signed again with the same key " +
 			"and without that constraint; put it on all hosts, then"))

@@ -112,7 +112,7 @@ func readPlan(rep *engine.Report, s Style) *planned {
 			}
 		}
 		slices.SortStableFunc(rows, func(a, b *row) int { return a.place - b.place })
-		p.rows = joinChecks(append(p.rows, rows...))
+		p.rows = joinChecks(append(p.rows, byHosts(rows, rep.Order)...))
 	}
 	changed := map[string]bool{}
 	for _, r := range p.rows {
@@ -207,6 +207,39 @@ func join(rows []*row, r *row, host string) []*row {
 	}
 	rows[i].hosts, rows[i].place = append(rows[i].hosts, host), max(rows[i].place, r.place)
 	return rows
+}
+
+// longList is the length of a list of subjects that is too long to be read twice.
+const longList = 300
+
+// byHosts divides the long rows of a step that differ only in some subjects, so that each subject is named once,
+// with all hosts that have it.
+func byHosts(rows []*row, order []string) (list []*row) {
+	for _, r := range rows {
+		isAlike := func(other *row) bool { return other.verb == r.verb && other.why == r.why }
+		if len(strings.Join(r.subjects, "")) <= longList {
+			list = append(list, r)
+			continue
+		}
+		for _, subject := range r.subjects {
+			part := *r
+			part.subjects = nil
+			part.hosts = slices.DeleteFunc(slices.Clone(order), func(host string) bool {
+				return !slices.ContainsFunc(rows, func(other *row) bool {
+					return isAlike(other) && slices.Contains(other.hosts, host) && slices.Contains(other.subjects, subject)
+				})
+			})
+			i := slices.IndexFunc(list, func(other *row) bool { return isAlike(other) && slices.Equal(other.hosts, part.hosts) })
+			if i < 0 {
+				i = len(list)
+				list = append(list, &part)
+			}
+			if !slices.Contains(list[i].subjects, subject) {
+				list[i].subjects = append(list[i].subjects, subject)
+			}
+		}
+	}
+	return list
 }
 
 // generalize replaces a host's name in texts by the expression for it in a playbook.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 	"strings"
 
@@ -166,8 +167,12 @@ func (p *planned) writeRows(w io.Writer, title string, rows []*row, s Style) {
 // text says what a row is about, on which hosts, and why.
 func (p *planned) text(r *row) string {
 	subjects := make([]string, len(r.subjects))
+	isLong := len(strings.Join(r.subjects, "")) > longList
 	for i, subject := range r.subjects {
 		subjects[i] = unbroken(subject)
+		if isLong && i > 0 && path.IsAbs(subject) && path.Dir(subject) == path.Dir(r.subjects[i-1]) {
+			subjects[i] = unbroken(path.Base(subject)) // The file before it has named the directory.
+		}
 	}
 	text := strings.Join(subjects, ", ")
 	if more := len(subjects) - mostSubjects; more > 0 {

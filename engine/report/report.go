@@ -54,6 +54,10 @@ type Progress struct {
 	Times bool // start each line with the time of the event, in UTC
 	Brief bool // only the start of the run, and what goes wrong
 	width int  // of the longest host name
+
+	changing   map[string]string // by host and step: the subject that the step is changing
+	said       map[string]string // by step: the latest error that was shown
+	hasChanges bool              // A step has begun to change something.
 }
 
 // inBrief reports whether Progress shows events of a kind with Brief.
@@ -67,6 +71,9 @@ func inBrief(k engine.Kind) bool {
 
 // Emit writes the line for an event, if it has one.
 func (p *Progress) Emit(e engine.Event) {
+	if !p.Verbose && !p.Times {
+		e = p.withoutRepetition(e)
+	}
 	if p.Brief && !inBrief(e.Kind) {
 		e = engine.Event{Time: e.Time, Host: e.Host, Step: e.Step, Warnings: e.Warnings, Printed: e.Printed}
 	}
@@ -111,10 +118,10 @@ func (p *Progress) Emit(e engine.Event) {
 	case engine.StepWaiting:
 		p.step(e, dim, "waiting", e.Message)
 	case engine.StepRetry:
-		p.step(e, yellow, "retry", e.Message+": "+e.Error)
+		p.step(e, yellow, "retry", strings.TrimSuffix(e.Message+": "+e.Error, ": "))
 	case engine.StepFailed:
 		if e.Tolerated {
-			p.step(e, yellow, "failed", e.Error+"; the run continues")
+			p.step(e, yellow, "failed", strings.TrimPrefix(e.Error+"; the run continues", "; "))
 			break
 		}
 		p.step(e, red, "failed", e.Error)
@@ -145,6 +152,47 @@ func (p *Progress) Emit(e engine.Event) {
 	}
 }
 
+// withoutRepetition returns an event without what was shown before, or will be at the end of the run. A command and its
+// error would otherwise be printed for each attempt and for each host.
+func (p *Progress) withoutRepetition(e engine.Event) engine.Event {
+	if p.said == nil {
+		p.changing, p.said = map[string]string{}, map[string]string{}
+	}
+	step := e.Host + "/" + e.Step
+	p.hasChanges = p.hasChanges || e.Kind == engine.StepIntent
+	if e.Kind == engine.StepIntent && len(e.Changes) == 1 {
+		subject := e.Changes[0].Subject
+		if e.Attempt > 1 && p.changing[step] == subject {
+			return engine.Event{}
+		}
+		p.changing[step] = subject
+	}
+	isShownFailure := e.Kind == engine.StepFailed || e.Kind == engine.StepRetry && !p.Brief
+	if !isShownFailure {
+		return e
+	}
+	e.Error = strings.TrimPrefix(e.Error, p.changing[step]+": ")
+	if e.Error == p.said[e.Step] {
+		e.Error = ""
+		return e
+	}
+	p.said[e.Step] = e.Error
+	endsRunAtOnce := e.Kind == engine.StepFailed && !e.Tolerated && !p.hasChanges // There is nothing to roll back.
+	switch {
+	case endsRunAtOnce && len(e.Error) > longError:
+		e.Error = ""
+	case p.Brief && p.Width > 0:
+		e.Error = display.Short(display.Line(p.Text(e.Error)), p.Width-detailIndent)
+	}
+	return e
+}
+
+// longError is the length of an error that is not worth reading twice within a moment.
+const longError = 120
+
+// detailIndent is the indentation of the details that do not fit into the line of their step.
+const detailIndent = 6
+
 // clock is the format of times at the start of lines.
 const clock = "15:04:05.000Z"
 
@@ -169,11 +217,10 @@ func (p *Progress) step(e engine.Event, color, word, detail string) {
 		column += len(clock) + 1
 	}
 	line += p.paint(color, word)
-	const indent = 6
 	switch detail = display.Line(p.Text(detail)); {
 	case detail == "":
 	case p.Width > 0 && column+2+display.Width(detail) > p.Width:
-		line += "\n" + strings.Repeat(" ", indent) + display.Wrap(detail, p.Width, indent)
+		line += "\n" + strings.Repeat(" ", detailIndent) + display.Wrap(detail, p.Width, detailIndent)
 	default:
 		line += "  " + detail
 	}

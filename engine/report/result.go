@@ -292,10 +292,11 @@ func notes(rep *engine.Report, of func(host string) []engine.Finding) (list []No
 	index := map[engine.Finding]int{}
 	for _, host := range rep.Order {
 		for _, f := range of(host) {
-			i, known := index[f]
+			words := engine.Finding{What: f.What, Cure: f.Cure} // Two steps may find the same, and give it different codes.
+			i, known := index[words]
 			if !known {
 				i = len(list)
-				index[f] = i
+				index[words] = i
 				list = append(list, Note{Finding: f})
 			}
 			if !slices.Contains(list[i].Hosts, host) {

@@ -151,6 +151,9 @@ func (h HostCheck) processes() (list []problem) {
 		if p.state == stopped && h.isDown() { // The sentence says that.
 			continue
 		}
+		if p.state == string(kube.Stale) && h.isWrongSharedFile(u.Path) { // The file is at fault, and not the process.
+			continue
+		}
 		i, found := last[u.Component+p.state]
 		if !found {
 			i = len(list)
@@ -162,6 +165,12 @@ func (h HostCheck) processes() (list []problem) {
 		}
 	}
 	return list
+}
+
+// isWrongSharedFile reports whether a file that a process reads is a CA or a key, on a host that has a wrong one.
+func (h HostCheck) isWrongSharedFile(file string) bool {
+	isOwnCertificate := func(c certs.Certificate) bool { return c.Path == file && !c.IsCA }
+	return len(h.wrongSharedFiles()) > 0 && !slices.ContainsFunc(h.Expiry.Certificates, isOwnCertificate)
 }
 
 // notMaster reports whether a host has none of the certificates.

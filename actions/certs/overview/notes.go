@@ -169,7 +169,7 @@ func (h HostCheck) clusterWarnings() (list []engine.Finding) {
 func (o Overview) notes(of func(HostCheck) []engine.Finding) (list []note) {
 	for _, h := range o.Hosts {
 		for _, f := range of(h) {
-			i := slices.IndexFunc(list, func(n note) bool { return n.Finding == f })
+			i := slices.IndexFunc(list, func(n note) bool { return n.What == f.What && n.Cure == f.Cure })
 			if i < 0 {
 				i = len(list)
 				list = append(list, note{Finding: f})

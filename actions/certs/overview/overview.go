@@ -27,6 +27,8 @@ type Overview struct {
 
 	Unasked bool // no step has asked an API server for the other masters and the nodes
 
+	hasProofStep bool // A step has been run that would ask.
+
 	route []advice.Step // It is nil if the hosts have not been diagnosed, or need nothing.
 
 	leftOut *engine.Report // the masters that the run has not worked on; may be nil
@@ -61,6 +63,7 @@ func New(rep *engine.Report, now time.Time) Overview {
 	o := Overview{Time: now, Unasked: true, route: rep.Route, leftOut: rep.LeftOut}
 	for _, name := range rep.Order {
 		o.Unasked = o.Unasked && !slices.ContainsFunc(rep.Steps[name], askedCluster)
+		o.hasProofStep = o.hasProofStep || slices.ContainsFunc(rep.Steps[name], isProofStep)
 		h := newHostCheck(name, rep.Hosts[name], rep.Steps[name])
 		h.Unreachable = rep.Hosts[name].Unreachable && isMaster(rep, name)
 		o.Hosts = append(o.Hosts, h)
@@ -97,6 +100,11 @@ func askedCluster(step *engine.StepReport) bool {
 		return out.Asked
 	}
 	return false
+}
+
+func isProofStep(step *engine.StepReport) bool {
+	_, isProof := step.Outputs.(certs.Proofs)
+	return isProof
 }
 
 func newHostCheck(name string, h *engine.HostReport, steps []*engine.StepReport) HostCheck {

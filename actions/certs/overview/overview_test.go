@@ -173,3 +173,21 @@ func TestStaleHidesNothing(t *testing.T) {
 	require.Contains(t, Overview{Hosts: []HostCheck{{Expiry: &e, Uses: uses}}}.Sentence(), "3 certificates expire")
 	require.Equal(t, "attention", Overview{Hosts: []HostCheck{{Expiry: &certs.Expiry{}, Uses: []node.Use{{Path: "sa.key", State: "stale"}}}}}.Verdict())
 }
+
+func TestSentenceNamesAWrongSharedKey(t *testing.T) {
+	const key = "/etc/kubernetes/pki/sa.key"
+	h := master("m2", 300*day)
+	h.Uses = []node.Use{{Component: kube.APIServer, Path: key, State: string(kube.Stale)}}
+	h.Findings = []engine.Finding{{Code: "ca-damaged", What: key + " differs from that of m1"}}
+	require.Equal(t, "2 masters: on m2, "+key+" differs from that of m1", Overview{Time: now, Hosts: []HostCheck{master("m1", 300*day), h}}.Sentence())
+}
+
+func TestProcessesThatWereNotLookedAtAreNotFine(t *testing.T) {
+	o := Overview{Time: now, Hosts: []HostCheck{master("m1", 300*day)}}
+	for filesOnly, want := range map[bool]string{false: "0", true: "3"} {
+		o.Hosts[0].FilesOnly = filesOnly
+		var out strings.Builder
+		require.NoError(t, Prometheus(&out, o))
+		require.Contains(t, out.String(), "\ncertbook_verdict "+want+"\n")
+	}
+}

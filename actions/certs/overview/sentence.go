@@ -6,8 +6,10 @@ import (
 
 	"certbook/actions/certs"
 	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
 	"certbook/actions/node"
+	"certbook/engine"
 	"certbook/schema/display"
 )
 
@@ -33,6 +35,9 @@ func (o Overview) Sentence() string {
 		if c := o.clause(state, problems, len(clauses) > 0); c != "" {
 			clauses = append(clauses, c)
 		}
+	}
+	if len(clauses) == 0 {
+		clauses = o.sharedFiles()
 	}
 	if len(clauses) == 0 {
 		clauses = o.good()
@@ -66,6 +71,24 @@ func (o Overview) Sentence() string {
 		subject = o.Say("%d of %s", len(checked), o.Count(len(o.Hosts), noun))
 	}
 	return subject + ": " + o.join(clauses...)
+}
+
+// sharedFiles is what the sentence says if a CA or sa.key is wrong, although each certificate is fine by itself.
+func (o Overview) sharedFiles() []string {
+	found := o.notes(HostCheck.wrongSharedFiles)
+	if len(found) == 0 {
+		return nil
+	}
+	clauses := []string{o.Say("on %s, %s", o.Names(found[0].hosts, most), display.Line(o.Text(found[0].What)))}
+	if all := len(o.findings(0)); all > 1 {
+		clauses = append(clauses, o.Say("%s found", o.Count(all, "problem")))
+	}
+	return clauses
+}
+
+// wrongSharedFiles returns the findings about a CA or sa.key that is damaged, or is not that of the other masters.
+func (h HostCheck) wrongSharedFiles() []engine.Finding {
+	return slices.DeleteFunc(slices.Clone(h.Findings), func(f engine.Finding) bool { return f.Code != codes.CADamaged })
 }
 
 // leftOutWithFindings returns the masters that the run has left out, although they need attention.
@@ -237,7 +260,24 @@ func (o Overview) good() []string {
 		return []string{o.Say("%s found", o.Count(found, "problem")), o.Say("the %d certificates that were checked are valid", n), ends}
 	}
 	if o.Unasked {
-		return []string{text, ends, o.Say("the cluster was not asked")}
+		return []string{text, ends, o.Say("nodes and connections were not checked, because %s", o.whyUnasked())}
 	}
 	return []string{text, ends}
+}
+
+// whyUnasked says why no API server was asked about the cluster.
+func (o Overview) whyUnasked() string {
+	var uses []node.Use
+	for _, h := range o.Hosts {
+		uses = append(uses, h.Uses...)
+	}
+	switch {
+	case !o.hasProofStep:
+		return o.Say("this run has only read files")
+	case slices.ContainsFunc(uses, func(u node.Use) bool { return u.Component == kube.APIServer }):
+		return o.Say("a sandbox or --root has no cluster")
+	case len(uses) == 0 && o.countMasters() > 0:
+		return o.Say("verify_served is false")
+	}
+	return o.Say("there is no API server here")
 }

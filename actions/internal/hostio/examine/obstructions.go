@@ -28,7 +28,11 @@ func SharedFilesInTheWay(layout kube.Layout, found []kube.Found) (findings []eng
 			continue
 		}
 		fix, _ := layout.Advice(f)
-		what := display.Message("a file of %s cannot be read or replaced", f.Name)
+		file, _ := layout.File(f.Path)
+		if file.Err == "" {
+			file, _ = layout.File(f.KeyPath)
+		}
+		what := display.Message("%s cannot be read: %s", file.Path, file.Err)
 		findings = append(findings, engine.Finding{Code: codes.CertificateUnreadable, What: what}.With(fix))
 	}
 	return findings
