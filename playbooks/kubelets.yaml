@@ -149,7 +149,6 @@ plays:
           name: kubelet
           reads: [/etc/kubernetes/kubelet.conf]
           force: ${steps.restore_worker.changed || steps.install.changed || steps.kubelet_pair.changed}
-          health_url: http://127.0.0.1:10248/healthz
 
       # The kubelet reports to the API server with the new certificate.
       - id: heard
