@@ -29,6 +29,7 @@ func apiServer(root string, m kube.Manifest, address string, since time.Time) se
 		handler.Handle(path, needsEtcd)
 	}
 	handler.Handle("/api", clients.protect(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "ok") }))
+	handler.Handle(kube.NodeLeasePath("")+"{node}", clients.protect(serveNodeLease))
 	handler.Handle("/", clients.protect(needsEtcd))
 
 	loopback, _ := m.Memory()
@@ -41,6 +42,11 @@ func apiServer(root string, m kube.Manifest, address string, since time.Time) se
 		return forOthers(hello)
 	}
 	return server{address: address, handler: handler, certificate: certificate, clientAuth: tls.RequestClientCert}
+}
+
+// serveNodeLease answers as if the kubelet that asks had just renewed its lease.
+func serveNodeLease(w http.ResponseWriter, _ *http.Request) {
+	fmt.Fprintf(w, `{"spec": {"renewTime": %q}}`, time.Now().UTC().Format(time.RFC3339Nano))
 }
 
 // authenticator checks the certificates of the API server's clients.
