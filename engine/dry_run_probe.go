@@ -22,7 +22,7 @@ type memory struct {
 type memoryKey struct{}
 
 // Recall returns the result of find, or what it has returned before for the same host and key.
-// The latter happens only in a plan, and only until a step would change something. The result
+// The latter happens in a plan until a step would change something, and with [Recalling]. The result
 // is shared and must not be changed. ctx comes from the engine.
 func Recall[T any](ctx context.Context, key string, find func() (T, error)) (T, error) {
 	m, _ := ctx.Value(memoryKey{}).(*memory)
@@ -32,6 +32,15 @@ func Recall[T any](ctx context.Context, key string, find func() (T, error)) (T, 
 // Recalls reports whether Recall remembers, and requests of a later step cost nothing if they
 // were made before.
 func Recalls(ctx context.Context) bool { return ctx.Value(memoryKey{}) != nil }
+
+// Recalling returns a context in which Recall remembers, also in a run. It is for one Check that takes a single look at
+// a host: that must not wait for a change, and must not keep the context.
+func Recalling(ctx context.Context) context.Context {
+	if Recalls(ctx) {
+		return ctx
+	}
+	return context.WithValue(ctx, memoryKey{}, &memory{})
+}
 
 func recall[T any](m *memory, key string, find func() (T, error)) (T, error) {
 	if m == nil {

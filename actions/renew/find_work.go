@@ -98,6 +98,7 @@ func later[T engine.Action](ctx context.Context, a *findWork, outputs work) (act
 
 // Check implements engine.Action.
 func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
+	ctx = engine.Recalling(ctx) // The steps that are asked here share one survey and one examination.
 	layout, now, err := node.SurveyNow(ctx, p)
 	if err != nil {
 		return engine.Result{}, err

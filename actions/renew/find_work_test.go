@@ -142,3 +142,24 @@ func TestLaterStepsDecide(t *testing.T) {
 		require.Equal(t, c.want, got, name)
 	}
 }
+
+// keyCounter counts the requests for public keys, of which each examination makes one.
+type keyCounter struct {
+	*fakeMaster
+	requests int
+}
+
+func (k *keyCounter) PublicKeys(ctx context.Context, paths ...string) (map[string][]byte, error) {
+	k.requests++
+	return k.fakeMaster.PublicKeys(ctx, paths...)
+}
+
+func TestEachCheckOfFindWorkExaminesTheHostOnce(t *testing.T) {
+	m := &keyCounter{fakeMaster: newFakeMaster(t)}
+	step := &findWork{Before: month, Missing: "skip", KubeletServer: true}
+	for checks := 1; checks <= 2; checks++ {
+		_, err := step.Check(t.Context(), m)
+		require.NoError(t, err)
+		require.Equal(t, checks, m.requests)
+	}
+}

@@ -26,7 +26,7 @@ type Examination struct {
 // with the faults that show without them.
 //
 // The steps of a check or a plan share one examination of a host. It belongs to the bytes of the survey, and is dropped
-// when a step would change the host. A run that changes hosts examines them again each time.
+// when a step would change the host. In a run that changes hosts, no step uses the examination of another.
 func Host(ctx context.Context, p engine.Probe, layout kube.Layout) (Examination, error) {
 	e, err := engine.Recall(ctx, "examination of "+NameOf(p)+" "+layout.Digest(), func() (Examination, error) {
 		found := kube.Inventory(layout, nil)
