@@ -3,6 +3,7 @@ package certs
 import (
 	"testing"
 
+	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
 	"certbook/engine"
 	"certbook/schema/advice"
@@ -12,7 +13,7 @@ import (
 
 func TestRenewalIsAdvisedForTheKubeletsServingCertificate(t *testing.T) {
 	const remove = "rm kubelet.crt kubelet.key && systemctl restart kubelet"
-	expired := []engine.Finding{{What: "kubelet-server has expired", Cure: remove, Renewal: true}}
+	expired := []engine.Finding{{Code: codes.CertificateExpired, What: "kubelet-server has expired", Cure: remove, Renewal: true}}
 	require.Equal(t, "certbook run renew", concluded(trust.Held{}, expired)[0].Cure)
 
 	turnedOff := &engine.StepReport{Role: engine.RoleRenewsKubelet, Status: engine.StatusSkipped}
@@ -21,9 +22,9 @@ func TestRenewalIsAdvisedForTheKubeletsServingCertificate(t *testing.T) {
 
 func TestOtherAdviceIsNotReplacedByARenewal(t *testing.T) {
 	for name, finding := range map[string]engine.Finding{
-		"a command that no renewal runs": {Cure: "systemctl restart kubelet"},
-		"advice in words":                {Cure: "ask the owner", Renewal: true},
-		"another playbook":               engine.Finding{Renewal: true}.With(advice.Run(advice.Recover)),
+		"a command that no renewal runs": {Code: codes.CertificateDue, Cure: "systemctl restart kubelet"},
+		"the command of a plug-in":       {Code: "ours", Cure: "systemctl restart haproxy", Renewal: true},
+		"another playbook":               engine.Finding{Code: codes.CertificateExpired, Renewal: true}.With(advice.Run(advice.Recover)),
 	} {
 		require.Equal(t, finding.Cure, concluded(trust.Held{}, []engine.Finding{finding})[0].Cure, name)
 	}
@@ -38,7 +39,7 @@ func TestAdvisedRenewalSaysWhetherTheCertificateIsOnlyDue(t *testing.T) {
 		"expired":            {Certificate{Name: "kubelet-server"}, false},
 		"another one is due": {Certificate{Name: "apiserver", Due: true}, false},
 	} {
-		findings := []engine.Finding{{Cure: removeServing, Renewal: true}}
+		findings := []engine.Finding{{Code: codes.CertificateDue, Cure: removeServing, Renewal: true}}
 		hostSteps{expiry: Expiry{Certificates: []Certificate{c.row}}}.preferRenewal(findings)
 		require.Equal(t, c.onlyDue, findings[0].OnlyDue, name)
 	}

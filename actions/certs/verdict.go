@@ -222,6 +222,11 @@ func (s hostSteps) isTakenCareOf(f engine.Finding) bool {
 	return renewalFollows && f.Renewal && f.OnlyDue
 }
 
+// certificateCodes are the codes of the findings about a certificate that needs a successor.
+var certificateCodes = []string{
+	codes.CertificateDue, codes.CertificateExpired, codes.CertificateNotYetValid, codes.CertificateBroken, codes.CertificateUnreadable,
+}
+
 // preferRenewal advises a renewal for the kubelet's serving certificate, in place of the commands that remove it
 // without a backup. Those stay if the playbook has the step for it, since its variables have then turned that step off.
 func (s hostSteps) preferRenewal(findings []engine.Finding) {
@@ -230,8 +235,8 @@ func (s hostSteps) preferRenewal(findings []engine.Finding) {
 	}
 	isDue := slices.ContainsFunc(s.expiry.Certificates, func(c Certificate) bool { return c.Name == catalog.KubeletServer && c.Due })
 	for i, f := range findings {
-		advisesShellCommand := display.IsCommand(f.Cure) && !f.Advised().HasCommand()
-		if f.Renewal && advisesShellCommand {
+		// All other certificates that a renewal replaces have that renewal as their advice.
+		if f.Renewal && slices.Contains(certificateCodes, f.Code) && !f.Advised().HasCommand() {
 			f.OnlyDue = isDue
 			findings[i] = f.With(advice.Run(advice.Renew))
 		}

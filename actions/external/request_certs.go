@@ -11,6 +11,7 @@ import (
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/csr"
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -185,8 +186,10 @@ func elsewhere(ctx context.Context, p engine.Probe, before time.Duration, names 
 		if !kube.Among(names, f.Name) {
 			continue
 		}
-		switch s := f.State(now, before); {
-		case s == kube.Missing && f.Optional || s == kube.OK && !force || s == kube.Unused:
+		state := f.State(now, before)
+		isForced := force && state == kube.OK
+		switch {
+		case layout.Judge(f, state, catalog.Site{}).IsFine() && !isForced:
 		case f.Leaf() == nil:
 			problems = append(problems, display.Message("%s: %s: %s; without the old certificate, its subject and names are unknown", f.Name, f.Path, f.Reason))
 		default:

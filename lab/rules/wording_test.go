@@ -60,6 +60,7 @@ func TestDecisionsByWordingAreFound(t *testing.T) {
 		`_ = gate.NoKubectl == lock.Reason`:                  true,
 		`_ = f.What == display.Message("it is down")`:        true,
 		`_ = pattern().MatchString(message)`:                 true,
+		`_ = display.IsCommand(f.Cure)`:                      true,
 		`switch c.Why { case "forced": }`:                    true,
 		`_ = step.Advice.Text != ""`:                         true,
 		`_ = f.What == c.Reason`:                             true,
@@ -100,10 +101,11 @@ var (
 	messageFields    = []string{"What", "Cure", "Reason", "Why", "Message", "Postponed", "Verb"}
 	messageVariables = []string{"what", "cure", "reason", "why", "message", "warning"}
 
-	// searches are the functions of strings and regexp that look into a text.
+	// searches are the functions of strings, regexp and display that look into a text.
 	searches = []string{
 		"Contains", "HasPrefix", "HasSuffix", "Cut", "CutPrefix", "CutSuffix", "Index", "LastIndex",
 		"Replace", "ReplaceAll", "Split", "SplitN", "EqualFold", "MatchString", "FindString", "FindStringSubmatch", "ReplaceAllString",
+		"IsCommand",
 	}
 )
 
