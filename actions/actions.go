@@ -69,8 +69,9 @@ type Context struct {
 	// Restraint is that of [certs.Controller].
 	Restraint func(certs.Need) advice.Advice
 
-	// NotForcing is that of [renew.Operator].
-	NotForcing bool
+	// NotForcing and ChangesIssuer are those of [renew.Operator].
+	NotForcing    bool
+	ChangesIssuer bool
 
 	// CallerDiagnoses leaves the symptoms among the findings of a report, for a caller that knows more than the hosts.
 	CallerDiagnoses bool
@@ -88,7 +89,10 @@ func Registry(c Context) engine.Registry {
 	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, BeyondLimit: c.BeyondLimit, Flags: c.Flags}
 	expiry.Restraint = c.Restraint
 	operator := basic.Operator{Ask: c.Ask, Unattended: c.Unattended, Yes: c.Yes, RealRun: c.RealRun}
-	renewal := renew.Operator{Unattended: c.Unattended, NotForcing: c.NotForcing}
+	renewal := renew.Operator{Unattended: c.Unattended, NotForcing: c.NotForcing, Yes: c.Yes, ChangesIssuer: c.ChangesIssuer}
+	if c.RealRun {
+		renewal.Ask = c.Ask
+	}
 	windows := window.Controller{Now: c.Now, RealRun: c.RealRun, Ignore: c.IgnoreWindows}
 	return engine.Registry{
 		// Checks before a renewal.

@@ -1,8 +1,10 @@
 package renew
 
 import (
+	"context"
 	"crypto/x509"
 	"slices"
+	"sync"
 	"time"
 
 	"certbook/actions/kube"
@@ -14,20 +16,30 @@ import (
 // A site may replace a certificate of kubeadm with one of its own CA. The cluster's CA would sign the successor, and
 // clients that trust only the site's CA would refuse that. This file says when a renewal may change the issuer:
 //
-//   - A certificate that works only gets another issuer ahead of its time if a person has asked for that in this command.
-//     A setting that stands in a document, such as a validity, is no request.
+//   - A person must have asked for that in this command. A setting that stands in a document, such as a validity, is no
+//     request, and neither is --yes.
+//   - If a certificate needs a successor, the run may ask the person.
 //   - An unattended run never changes an issuer.
 
 // Operator is who has started a renewal. The zero value is a person who has chosen the arguments for this one run.
 type Operator struct {
 	Unattended bool // A timer or a rollout has started it.
 	NotForcing bool // The command does not set force, so that argument can only come from a document.
+	Yes        bool // The command has --yes, so nobody reads a question.
+
+	ChangesIssuer bool // The command sets change_issuer.
+
+	// Ask puts a question to the person. It is nil in a plan, which only shows the change.
+	Ask func(ctx context.Context, question string) (bool, error)
 }
 
 // RenewCertsSpec describes the action renew-certs.
 func (o Operator) RenewCertsSpec() engine.Spec {
+	answers := &sync.Map{} // All masters of a run share them.
 	spec := RenewCertsSpec()
-	spec.New = func(w engine.Workspace) engine.Action { return &RenewCerts{workspace: w, operator: o} }
+	spec.New = func(w engine.Workspace) engine.Action {
+		return &RenewCerts{workspace: w, operator: o, answers: answers}
+	}
 	return spec
 }
 
@@ -44,10 +56,15 @@ func hasOtherIssuer(c *x509.Certificate, ca []*x509.Certificate) bool {
 	return c != nil && len(ca) > 0 && !hasCommonName(ca[:1], c.Issuer)
 }
 
+// isNewIssuerRequested reports whether the command itself asks for the cluster's CA in place of other issuers.
+func (a *RenewCerts) isNewIssuerRequested() bool {
+	isForced := a.Force && !a.operator.NotForcing
+	return (isForced || a.operator.ChangesIssuer) && !a.operator.Unattended
+}
+
 // staysWithIssuer reports whether a certificate works, is from another issuer, and must not be replaced by this run.
 func (a *RenewCerts) staysWithIssuer(f kube.Found, ca []*x509.Certificate, now time.Time) bool {
-	isRequested := a.Force && !a.operator.NotForcing && !a.operator.Unattended
-	if isRequested || f.External || !f.Sound() || !hasOtherIssuer(f.Leaf(), ca) {
+	if a.isNewIssuerRequested() || f.External || !f.Sound() || !hasOtherIssuer(f.Leaf(), ca) {
 		return false
 	}
 	switch f.State(now, a.Before.Std()) {
@@ -102,10 +119,35 @@ func (t *target) noteChangeOfIssuer(ca []*x509.Certificate, certificates ...*x50
 }
 
 // whyIssuerMustStay says why this run must not make the successor that was designed for a target, or returns "".
-func (a *RenewCerts) whyIssuerMustStay(t *target) string {
-	if t.formerIssuer == "" || !a.operator.Unattended {
+func (a *RenewCerts) whyIssuerMustStay(ctx context.Context, t *target) string {
+	if t.formerIssuer == "" || a.mayReplaceIssuerOf(ctx, t) {
 		return ""
 	}
-	return display.Message("%s needs a successor, but an unattended run does not replace its issuer %q with the cluster's CA; "+
-		"get a new one from that issuer, or run 'certbook repair'", t.Path, t.formerIssuer)
+	return display.Message("%s needs a successor, but nobody has asked to replace its issuer %q with the cluster's CA; "+
+		"get a new one from that issuer, or run 'certbook repair --set change_issuer=true'", t.Path, t.formerIssuer)
+}
+
+// mayReplaceIssuerOf reports whether the cluster's CA may sign the successor of a certificate of another issuer.
+func (a *RenewCerts) mayReplaceIssuerOf(ctx context.Context, t *target) bool {
+	isOnlyDamage := t.Fault == kube.OtherSigner // The cluster itself does not trust that issuer.
+	switch {
+	case a.operator.Unattended:
+		return false
+	case a.isNewIssuerRequested(), isOnlyDamage:
+		return true
+	case a.operator.Yes:
+		return false
+	}
+	return a.operator.Ask == nil || a.askOnce(ctx, t)
+}
+
+// askOnce asks the person about the issuer of a target, unless the run has done that for another certificate.
+func (a *RenewCerts) askOnce(ctx context.Context, t *target) bool {
+	question := display.Message("%s needs a successor. Let the cluster's CA sign in place of %q, although some clients may trust only that issuer?",
+		t.Path, t.formerIssuer)
+	answer, _ := a.answers.LoadOrStore(t.formerIssuer, sync.OnceValue(func() bool {
+		yes, err := a.operator.Ask(ctx, question)
+		return yes && err == nil
+	}))
+	return answer.(func() bool)()
 }

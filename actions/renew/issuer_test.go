@@ -1,12 +1,15 @@
 package renew
 
 import (
+	"context"
 	"crypto/x509"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"certbook/actions/kube"
+	"certbook/actions/node/nodetest"
+	"certbook/engine"
 )
 
 // ofCorp returns a certificate with another issuer. mark is what the examination says about who renews it.
@@ -48,14 +51,64 @@ func TestOnlyAPersonChangesAnIssuer(t *testing.T) {
 	}
 }
 
-func TestUnattendedRunRefusesToMendACertificateOfAnotherIssuer(t *testing.T) {
+// masterWithDamagedCertificateOfCorp returns a master whose API server has lost the key for a certificate of another issuer.
+func masterWithDamagedCertificateOfCorp(t *testing.T) *fakeMaster {
 	m := newFakeMaster(t)
-	m.ca.Cert.Subject.CommonName, m.ca.Cert.RawSubject = "Corp", nil
+	corp := nodetest.Issue(t, nil, "Corp", m.ca.Cert.NotBefore, m.ca.Cert.NotAfter)
+	m.Put(kube.DefaultCertificatesDir+"/ca.crt", append(m.ca.CertPEM(), corp.CertPEM()...))
+	m.ca = corp
 	m.putPair(apiserver, m.withName("api.corp"))
 	m.Delete(apiserver + ".key")
+	return m
+}
 
-	_, err := (&RenewCerts{Before: month, Names: []string{"apiserver"}, operator: Operator{Unattended: true}}).Check(t.Context(), m)
-	require.ErrorContains(t, err, `does not replace its issuer "CN=Corp"`)
-	res := m.check(&RenewCerts{Before: month, Names: []string{"apiserver"}})
+func TestDamagedCertificateOnlyGetsAnotherIssuerOnRequest(t *testing.T) {
+	answer := func(yes bool) func(context.Context, string) (bool, error) {
+		return func(context.Context, string) (bool, error) { return yes, nil }
+	}
+	for title, c := range map[string]struct {
+		operator  Operator
+		force     bool
+		isRenewed bool
+	}{
+		"a plan":                       {Operator{}, false, true},
+		"the person agrees":            {Operator{Ask: answer(true)}, false, true},
+		"the person declines":          {Operator{Ask: answer(false)}, false, false},
+		"--yes":                        {Operator{Yes: true, Ask: answer(true)}, false, false},
+		"--yes and change_issuer":      {Operator{Yes: true, ChangesIssuer: true}, false, true},
+		"--yes and force":              {Operator{Yes: true}, true, true},
+		"--yes and force in a file":    {Operator{Yes: true, NotForcing: true}, true, false},
+		"a timer, whatever it is told": {Operator{Unattended: true, ChangesIssuer: true}, true, false},
+	} {
+		step := c.operator.RenewCertsSpec().New(engine.Workspace{}).(*RenewCerts)
+		step.Before, step.Names, step.Force = month, []string{"apiserver"}, c.force
+		res, err := step.Check(t.Context(), masterWithDamagedCertificateOfCorp(t))
+		if c.isRenewed {
+			require.NoError(t, err, title)
+			require.Len(t, res.Changes, 1, title)
+		} else {
+			require.ErrorContains(t, err, `nobody has asked to replace its issuer "CN=Corp"`, title)
+		}
+	}
+}
+
+func TestRunAsksOnceAboutAnIssuer(t *testing.T) {
+	questions := 0
+	spec := Operator{Ask: func(context.Context, string) (bool, error) { questions++; return true, nil }}.RenewCertsSpec()
+	for range 2 {
+		step := spec.New(engine.Workspace{}).(*RenewCerts)
+		step.Before, step.Names = month, []string{"apiserver"}
+		require.Len(t, masterWithDamagedCertificateOfCorp(t).check(step).Changes, 1)
+	}
+	require.Equal(t, 1, questions)
+}
+
+func TestCertificateThatTheClusterDoesNotTrustIsOnlyDamage(t *testing.T) {
+	m := newFakeMaster(t)
+	m.ca = nodetest.Issue(t, nil, "Stranger", m.ca.Cert.NotBefore, m.ca.Cert.NotAfter)
+	m.putPair(apiserver, m.withName("api.corp"))
+	res := m.check(&RenewCerts{Before: month, Names: []string{"apiserver"}, operator: Operator{Yes: true}})
 	require.Len(t, res.Changes, 1)
+	_, err := (&RenewCerts{Before: month, Names: []string{"apiserver"}, operator: Operator{Unattended: true}}).Check(t.Context(), m)
+	require.ErrorContains(t, err, "nobody has asked")
 }

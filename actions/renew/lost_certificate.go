@@ -49,14 +49,14 @@ func (t *target) reconstruct(ctx context.Context, facts hostFacts, found []kube.
 	usual.KeyUsage = issue.KubeadmUsage
 	t.want = usual
 	models := []*x509.Certificate{earlier.Leaf()}
-	for _, other := range others {
-		models = append(models, other.Leaf())
-	}
 	if earlier.Leaf() != nil {
 		warnings = t.inherit(earlier.Found, facts)
 		t.intermediates = earlier.Chain[1:]
 	}
 	if !earlier.isServed { // Somebody may have changed the file since any other source was written.
+		for _, other := range others {
+			models = append(models, other.Leaf())
+		}
 		warnings = append(warnings, t.chooseSubject(usual.Subject, earlier, others)...)
 		if catalog.Named(t.Name).IsServer() {
 			warnings = append(warnings, t.chooseNames(ctx, facts, earlier, others, kube.ChainOf(found, t.CA)))

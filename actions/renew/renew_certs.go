@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
@@ -37,6 +38,7 @@ type RenewCerts struct {
 
 	workspace engine.Workspace
 	operator  Operator
+	answers   *sync.Map // see askOnce
 
 	// The first Check decides these.
 	targets        []target             // the certificates to renew
@@ -108,7 +110,8 @@ tool (country, unit, URIs, more key usages, an odd type of key) is a warning, al
 a plan.
 
 A working certificate of another issuer is left alone by validity, and by force unless
-the command has --set force=true. An unattended run never changes an issuer.
+the command has --set force=true. If it needs a successor, the run asks first; with
+--yes it needs --set change_issuer=true. An unattended run never changes an issuer.
 
 If the key of its CA is on another master only, such a certificate is signed there,
 and so is one that has expired.
@@ -253,7 +256,7 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, facts hostFact
 		if obstacle := t.obstacle(facts.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
 			problems = append(problems, t.Name+": "+obstacle)
 		}
-		if problem := a.whyIssuerMustStay(t); problem != "" {
+		if problem := a.whyIssuerMustStay(ctx, t); problem != "" {
 			problems = append(problems, problem)
 		}
 		if !t.certbookSigns && !slices.Contains(facts.version.Names(), t.Name) {

@@ -37,7 +37,7 @@ func (j *Job) loadAdvised(ctx context.Context, a advice.Advice, o Options) (*Job
 		o.SiteOverlays = slices.Concat(o.SiteOverlays, j.leftOut(a, settings))
 	}
 	o.Overlays, o.Vars = settings.Overlays, settings.Vars
-	o.Set = slices.Concat(settings.Set, windowOverride(o.Set), a.Set.List())
+	o.Set = slices.Concat(settings.Set, permissionsAmong(o.Set), a.Set.List())
 	o.Masters = cmp.Or(a.Masters, o.Masters)
 	o.BreakLock = o.BreakLock || a.BreakLock
 	switch {

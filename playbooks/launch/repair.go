@@ -105,7 +105,7 @@ func (r *repair) load(ctx context.Context, c *Cluster) (err error) {
 	inherited := r.site.Scope().SettingsFor(advice.Run(advice.Renew)).Set
 	for _, assignment := range c.opt.Set {
 		name, _, _ := strings.Cut(assignment, "=")
-		if !slices.Contains(inherited, assignment) && name != documents.IgnoreWindow {
+		if !slices.Contains(inherited, assignment) && !documents.IsPermission(name) {
 			return usageError{display.Errorf("--set %s: a repair finds out itself what each run has to do; to decide that yourself, use 'certbook run'", name)}
 		}
 	}

@@ -152,12 +152,15 @@ func (r *repair) withOwnFlags(a advice.Advice) advice.Advice {
 		a.Limit = strings.Trim(o.Limit+","+a.Limit, ",")
 	}
 	a.BreakLock = a.BreakLock || o.BreakLock
-	return a.WithSettings(advice.Settings{Set: windowOverride(o.Set)})
+	return a.WithSettings(advice.Settings{Set: permissionsAmong(o.Set)})
 }
 
-// windowOverride returns those assignments that let a run pass a closed window.
-func windowOverride(assignments []string) []string {
-	isOtherVariable := func(assignment string) bool { return !strings.HasPrefix(assignment, documents.IgnoreWindow+"=") }
+// permissionsAmong returns those assignments that allow a run what it would otherwise refuse, such as passing a closed window.
+func permissionsAmong(assignments []string) []string {
+	isOtherVariable := func(assignment string) bool {
+		name, _, _ := strings.Cut(assignment, "=")
+		return !documents.IsPermission(name)
+	}
 	return slices.DeleteFunc(slices.Clone(assignments), isOtherVariable)
 }
 

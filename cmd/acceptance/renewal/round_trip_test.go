@@ -198,7 +198,7 @@ func (s *site) roundTrip(file string) {
 		require.NoError(s, os.Remove(keyOf(file)))
 	}
 	_, announced := s.certbook("repair", "--dry-run")
-	code, output := s.certbook("repair", "--yes")
+	code, output := s.certbook("repair", "--yes", "--set", fmt.Sprint("change_issuer=", s.hasOwnCA))
 	require.Contains(s, []int{0, 3}, code, output)
 
 	after := s.traits(file)
@@ -312,6 +312,9 @@ func TestCertificateOfTheSiteStaysWithItsIssuer(t *testing.T) {
 
 	endsIn(-1)
 	_, output = s.certbook("repair", "--yes")
+	require.Contains(t, output, "'certbook repair --set change_issuer=true -i ")
+	require.Contains(t, s.traits(file), "issuer:CN = Corp", "--yes is no request")
+	_, output = s.certbook("repair", "--yes", "--set", "change_issuer=true")
 	require.Contains(t, output, `in place of "CN=Corp"`)
 	require.Contains(t, s.traits(file), "issuer:CN = kubernetes", "its peers refuse an expired one")
 }

@@ -16,7 +16,7 @@ import (
 // compiler returns a compiler that has the documents, and so knows the values of their variables.
 func (l *Loaded) compiler() engine.Compiler {
 	return engine.Compiler{
-		Playbook:  l.withIgnoreWindow(),
+		Playbook:  l.withPermissions(),
 		Overlays:  slices.Concat(l.site, l.overlays),
 		Inventory: l.Inventory,
 		Set:       l.set,
@@ -54,7 +54,8 @@ func (l *Loaded) Warnings(plan *engine.Plan) []string {
 // Actions returns the actions that the steps of these documents can use.
 func (l *Loaded) Actions(controller actions.Context) engine.Registry {
 	controller.IgnoreWindows = l.ignoresWindows()
-	controller.NotForcing = !l.commandForces()
+	controller.NotForcing = !l.isTypedTrue("force")
+	controller.ChangesIssuer = l.isTypedTrue(changeIssuer)
 	return withPlugins(actions.Registry(controller), l.plugins)
 }
 

@@ -24,8 +24,8 @@ func siteFile(t *testing.T, text string) []string {
 }
 
 func TestOnlySetMakesForceARequest(t *testing.T) {
-	require.True(t, loadOnOneMaster(t, Request{Playbook: "renew", Set: []string{"force=true"}}).commandForces())
-	require.False(t, loadOnOneMaster(t, Request{Playbook: "renew", Vars: siteFile(t, "force: true\n")}).commandForces())
+	require.True(t, loadOnOneMaster(t, Request{Playbook: "renew", Set: []string{"force=true"}}).isTypedTrue("force"))
+	require.False(t, loadOnOneMaster(t, Request{Playbook: "renew", Vars: siteFile(t, "force: true\n")}).isTypedTrue("force"))
 	overlay := siteFile(t, "version: 1\nname: site\nvars: {force: true}\n")
-	require.False(t, loadOnOneMaster(t, Request{Playbook: "renew", Overlays: overlay}).commandForces())
+	require.False(t, loadOnOneMaster(t, Request{Playbook: "renew", Overlays: overlay}).isTypedTrue("force"))
 }

@@ -47,8 +47,8 @@ func (l *Loaded) unusedVariables(plan *engine.Plan) []*schema.Diagnostic {
 		for name, value := range vars {
 			_, isFormer := former[name] // The compiler warns of these.
 			isFromCommandLine := value == l.set[name]
-			opensWindows := name == IgnoreWindow && isFromCommandLine
-			isUsed := plan.Reads(name) || opensWindows || slices.Contains(controls, name)
+			permits := IsPermission(name) && isFromCommandLine
+			isUsed := plan.Reads(name) || permits || slices.Contains(controls, name)
 			asksForRecovery := name == "auto_recover" && isWrittenTrue(value)
 			switch {
 			case isUsed && asksForRecovery && MastersToRecover(plan) == nil:
@@ -70,7 +70,7 @@ func (l *Loaded) unusedVariables(plan *engine.Plan) []*schema.Diagnostic {
 func (l *Loaded) howToUse(name string) string {
 	_, isDeclared := l.Playbook.Vars[name]
 	switch {
-	case name == IgnoreWindow:
+	case IsPermission(name):
 		return fmt.Sprintf("it only works on the command line: --set %s=true", name)
 	case isDeclared && l.BasedOn() == "" && playbooks.Declares(name):
 		return "if this is a copy of a shipped playbook, name that one in it, as in based_on: renew"

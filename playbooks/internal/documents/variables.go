@@ -100,10 +100,10 @@ func flagVariablesOf(earlier *engine.Invocation) map[string]schema.Value {
 	return lastWins(append(layers, set)...)
 }
 
-// commandForces reports whether the command itself sets force. A file of --vars does not count, since it may have
-// stood there for years.
-func (l *Loaded) commandForces() bool {
+// isTypedTrue reports whether the command itself sets a variable to true. A file of --vars does not count, since it may
+// have stood there for years.
+func (l *Loaded) isTypedTrue(name string) bool {
 	typed, _ := schema.ParseSet(l.request.Set) // Load has reported its errors.
-	force, isSet := typed["force"]
-	return isSet && isWrittenTrue(force)
+	value, isSet := typed[name]
+	return isSet && isWrittenTrue(value)
 }
