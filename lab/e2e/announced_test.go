@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"certbook/actions/kube/kubetest"
@@ -52,7 +53,7 @@ func TestWhatFailsWasAnnounced(t *testing.T) {
 		}
 		code, stdout, stderr, _ := call(t, append(args, "--run-dir", runs)...)
 		t.Logf("certbook %s: exit code %d\n%.6000s\n%.6000s", args[0], code, stdout, stderr)
-		require.Equal(t, want, code, "the exit code of certbook %s", args[0])
+		assert.Equal(t, want, code, "the exit code of certbook %s", args[0])
 		return strings.Join(strings.Fields(stdout), " ")
 	}
 
@@ -60,7 +61,7 @@ func TestWhatFailsWasAnnounced(t *testing.T) {
 	addWebhooks(t, 1, 20, 9443, time.Now().AddDate(1, 0, 0))
 	with := timeOfCheck(t)
 	figures(t, "a healthy check takes %.2f s, and %.2f s with 20 webhooks (%+.0f%%)", without, with, 100*(with/without-1))
-	require.NotContains(t, says(0, "check", "--all"), "webhook", "all are tried, and none is named")
+	assert.NotContains(t, says(0, "check", "--all"), "webhook", "all are tried, and none is named")
 
 	end := time.Now().Add(3 * time.Minute).UTC().Truncate(time.Second)
 	redate(t, dates{end: end}, controlPlane, lab.Nodes...)
@@ -74,11 +75,11 @@ func TestWhatFailsWasAnnounced(t *testing.T) {
 	minute := end.Format("2006-01-02 15:04 UTC")
 	secret := "Secret default/ci has a copy of admin.conf that is valid until " + minute
 	const webhook = "webhook hook-21.lab.test of ValidatingWebhookConfiguration hook-21, at hook-21.default.svc: its certificate "
-	require.Contains(t, summary, copies)
-	require.Contains(t, summary, secret)
-	require.Contains(t, summary, webhook+"works only until "+minute)
-	require.Len(t, slices.Compact(regexp.MustCompile(`hook-\d+\.lab`).FindAllString(summary, -1)), 1, "no other webhook is named")
-	require.Contains(t, says(attention, "status"), copies)
+	assert.Contains(t, summary, copies)
+	assert.Contains(t, summary, secret)
+	assert.Contains(t, summary, webhook+"works only until "+minute)
+	assert.Len(t, slices.Compact(regexp.MustCompile(`hook-\d+\.lab`).FindAllString(summary, -1)), 1, "no other webhook is named")
+	assert.Contains(t, says(attention, "status"), copies)
 	report := says(0, "report", "-o", "markdown")
 
 	useCopy := func() (string, error) {
@@ -95,30 +96,30 @@ func TestWhatFailsWasAnnounced(t *testing.T) {
 	require.NoError(t, err, "%v before the end", time.Until(end))
 	fingerprint := regexp.MustCompile(`X509SHA256=\w+`).FindString(user)
 	require.NotEmpty(t, fingerprint, user)
-	require.Contains(t, report, fingerprint)
+	assert.Contains(t, report, fingerprint)
 	_, err = useSecret()
 	require.NoError(t, err, "%v before the end", time.Until(end))
-	require.NotContains(t, useWebhook(21), "x509", "%v before the end", time.Until(end))
+	assert.NotContains(t, useWebhook(21), "x509", "%v before the end", time.Until(end))
 
 	time.Sleep(time.Until(end.Add(2 * time.Second)))
 	_, err = useCopy()
-	require.Error(t, err, "the copy on the controller")
+	assert.Error(t, err, "the copy on the controller")
 	_, err = useSecret()
-	require.Error(t, err, "the copy in the Secret")
-	require.Contains(t, useWebhook(21), "certificate has expired")
-	require.NotContains(t, useWebhook(1), "x509")
+	assert.Error(t, err, "the copy in the Secret")
+	assert.Contains(t, useWebhook(21), "certificate has expired")
+	assert.NotContains(t, useWebhook(1), "x509")
 	serial := "SN=" + credentials(t, onController).Certificates[0].Leaf.SerialNumber.String()
-	require.Contains(t, report, serial+",")
+	assert.Contains(t, report, serial+",")
 	var logs string
 	for _, n := range lab.Nodes {
 		logs += shell(t, n, "grep -h 'Unable to authenticate' /var/log/pods/kube-system_kube-apiserver-*/*/*.log || true")
 	}
-	require.Contains(t, logs, serial+",")
+	assert.Contains(t, logs, serial+",")
 	requireWorks(t)
 
 	check := says(attention, "check")
-	require.Contains(t, check, secret)
-	require.Contains(t, check, webhook+"expired on "+minute)
+	assert.Contains(t, check, secret)
+	assert.Contains(t, check, webhook+"expired on "+minute)
 	advice := regexp.MustCompile(`renewed master: '([^']+)'`).FindStringSubmatch(check)
 	require.NotNil(t, advice)
 	shell(t, master, advice[1])
@@ -128,8 +129,8 @@ func TestWhatFailsWasAnnounced(t *testing.T) {
 	_, err = useCopy()
 	require.NoError(t, err, "after the advice")
 	repair := says(0, "repair", "--yes")
-	require.Contains(t, repair, webhook+"expired on "+minute)
-	require.NotContains(t, repair, "nothing to repair")
+	assert.Contains(t, repair, webhook+"expired on "+minute)
+	assert.NotContains(t, repair, "nothing to repair")
 }
 
 // timeOfCheck returns the median of the seconds that several checks take.

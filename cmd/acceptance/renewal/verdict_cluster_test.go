@@ -88,7 +88,7 @@ func TestWorkerIsNamed(t *testing.T) {
 	t.Parallel()
 	s := newSeenFrom(t, 0)
 	check, timer, status := s.ends(0)
-	require.Regexp(t, `^m1: all \d+ certificates are valid and in use; .*not checked: node-b; workers, not checked: w1; not tried: the API server.s connections\n$`, check)
+	require.Regexp(t, `^m1: all \d+ certificates are valid and in use; .*not checked: node-b; workers, not checked: w1; not tried: some webhooks, the API server.s connections\n$`, check)
 	require.Empty(t, timer)
 	require.Contains(t, status, "not checked   node-b\n")
 
