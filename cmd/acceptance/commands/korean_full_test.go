@@ -28,7 +28,7 @@ func TestKoreanRecovery(t *testing.T) {
 	require.Regexp(t, `^마스터 3대: 인증서 33개가 26시간 전\(.*\d+월 \d+일 \d\d:\d\d UTC\)에 만료되었습니다\n\n만료됨  m1, m2, m3에서 26시간 전\(.*\): apiserver, `, stdout)
 	require.Regexp(t, `\n다음 순서로 진행하십시오:\n  1\. 모든 마스터를 .*:\n +certbook run recover -i .*\n\n명령 하나로 .*:\n  certbook repair -i .*\n$`, stdout)
 	_, stdout, stderr := clitest.Certbook(t, "plan", "-i", box.Inventory(), "--lang", "ko", "--run-dir", t.TempDir())
-	require.Contains(t, stdout+stderr, "recover 플레이북이 모든 마스터를")
+	require.Contains(t, stdout+stderr, "etcd에 쿼럼이 없습니다")
 	require.NotContains(t, stdout+stderr, "no quorum")
 	code, stdout, stderr = clitest.Certbook(t, "run", "recover", "-i", box.Inventory(), "--lang", "ko", "--yes", "--run-dir", t.TempDir())
 	require.Zero(t, code, stderr)
