@@ -123,4 +123,6 @@ type Report struct {
 
 	Fix     []string `json:"fix,omitempty"`     // the playbook, with its flags, whose rollout fixes what needs attention
 	Outline string   `json:"outline,omitempty"` // what a run would change, in words that may leave the site
+
+	Warnings []string `json:"warnings,omitempty"` // of a run, each with its hosts
 }

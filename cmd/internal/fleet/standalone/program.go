@@ -84,6 +84,10 @@ func (d *driver) Start(t fleet.Task, done func(fleet.Result)) {
 // note keeps the texts of a report, which the rollout does not have.
 func (d *driver) note(t fleet.Task, report fleet.Report) {
 	d.Progress.Task(t, &report.Result, describe(t, report))
+	for _, warning := range report.Warnings {
+		d.Progress.Line(display.Message("warning: %s", t.Cluster+": "+display.Line(warning)))
+	}
+	report.Warnings = nil // The cluster's own log and status keep them.
 	d.unsaved = d.unsaved || t.Step != fleet.Look && t.Step != fleet.Recheck
 	if report.Outcome == fleet.Changed {
 		d.changed++

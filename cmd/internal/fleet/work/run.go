@@ -3,8 +3,6 @@ package work
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -71,7 +69,7 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 		return job.Unattended(ctx, 0, ctl)
 	}
 	if ended := c.ended(rec.Run); ended != "" {
-		return c.concluded(start(ctx, launch.Control{ID: ended}))
+		return concluded(start(ctx, launch.Control{ID: ended}))
 	}
 	resumed, err := c.resumption(ctx, left, playbook)
 	switch {
@@ -98,22 +96,20 @@ func (c Cluster) change(ctx context.Context, rec *record) fleet.Report {
 		return failure(err)
 	}
 	c.Control.ID = rec.Run
-	out := c.concluded(start(ctx, c.Control))
+	out := concluded(start(ctx, c.Control))
 	if resumed != nil && left.open && out.Outcome == fleet.NotDue { // only proofs were left
 		out.Outcome = fleet.Changed
 	}
 	return out
 }
 
-// concluded returns the report about a run, and prints its warnings.
-func (c Cluster) concluded(r *launch.Result, err error) fleet.Report {
+func concluded(r *launch.Result, err error) fleet.Report {
 	if err != nil {
 		return failure(err)
 	}
-	for _, warning := range report.WarningLines(r.Report) {
-		fmt.Fprintf(cmp.Or(c.Notices, io.Discard), "warning: %s\n", display.Line(c.Name+": "+warning))
-	}
-	return reportOf(r)
+	out := reportOf(r)
+	out.Warnings = report.WarningLines(r.Report)
+	return out
 }
 
 // ended returns the last attempt of a run's operation if that has come to its end, and was not undone.
