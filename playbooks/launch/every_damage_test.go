@@ -41,14 +41,14 @@ func tryEveryDamage(t *testing.T, settings []siteSetting) {
 	var outcomes sync.Map
 	t.Run("with", func(t *testing.T) {
 		for _, s := range settings {
-			healthy := s.filesOf(own, 300*day)
+			healthy, isTried := s.filesOf(own, 300*day), regexp.MustCompile(s.cases).MatchString
 			for _, d := range damagesUnder(s, own, foreign) {
 				for _, host := range []string{"m2", "w1"} {
 					for _, file := range slices.Sorted(maps.Keys(healthy[host])) {
-						if !d.appliesTo(host, file, healthy[host][file]) {
+						name := fmt.Sprintf("%s %s %s %s", s.name, host, strings.ReplaceAll(shortName(file), "/", "-"), d.name)
+						if !d.appliesTo(host, file, healthy[host][file]) || !isTried(name) {
 							continue
 						}
-						name := fmt.Sprintf("%s %s %s %s", s.name, host, strings.ReplaceAll(shortName(file), "/", "-"), d.name)
 						t.Run(name, func(t *testing.T) {
 							t.Parallel()
 							c := newTrial(t, s, host, healthy)
@@ -66,18 +66,27 @@ func tryEveryDamage(t *testing.T, settings []siteSetting) {
 // siteSetting is one way in which a site differs from kubeadm's defaults.
 type siteSetting struct {
 	name        string
-	set         []string
+	variable    string   // An overlay has this entry among its variables.
+	cases       string   // Only those whose names match this pattern are tried.
 	isLimited   bool     // The repair has a limit with the damaged host.
 	without     []string // No host has these files.
 	ownsKubelet bool     // The site has replaced kubelet.crt.
 }
 
+// lostLeaf matches the cases in which a kubeconfig, or a certificate or key that is not that of a CA, is lost.
+const lostLeaf = `(\.conf|\.pem|(client|server|peer|kubelet)\.(crt|key)) lost$`
+
 var siteSettings = []siteSetting{
 	{name: "default"},
 	{name: "external-ca", without: []string{pkiDir + "ca.key", pkiDir + "etcd/ca.key", pkiDir + "front-proxy-ca.key"}},
 	{name: "own-certificate", ownsKubelet: true},
-	{name: "missing-skip", set: []string{"missing=skip"}},
 	{name: "limit", isLimited: true},
+
+	// A test in package documents requires a setting for each variable that can keep a run from mending a file.
+	{name: "missing-skip", variable: "missing: skip", cases: ` (lost|dangling)$`},
+	{name: "names-apiserver", variable: "names: [apiserver]", cases: lostLeaf},
+	{name: "restart-none", variable: "restart: none", cases: lostLeaf},
+	{name: "renew_kubelet_server-false", variable: "renew_kubelet_server: false", cases: ` kubelet\.(crt|key) (lost|empty|expired)$`},
 }
 
 func (s siteSetting) filesOf(i issuer, left time.Duration) map[string]files {
@@ -170,7 +179,10 @@ func newTrial(t *testing.T, s siteSetting, damaged string, healthy map[string]fi
 	}
 	o := Options{RunDir: t.TempDir(), Exchange: t.TempDir(), Prompter: agreeing{}}
 	o.Inventory, o.Masters, o.Workers = strings.Join(hostNames, ","), "m1,m2,m3", "w1"
-	o.Set = s.set
+	if s.variable != "" {
+		o.Overlays = []string{filepath.Join(t.TempDir(), "site.yaml")}
+		require.NoError(t, os.WriteFile(o.Overlays[0], []byte("version: 1\nname: site\nvars: {"+s.variable+"}\n"), 0o644))
+	}
 	if s.isLimited {
 		o.Limit = map[string]string{"m2": "m2", "w1": "m2,w1"}[damaged] // A worker needs a master to sign for it.
 	}

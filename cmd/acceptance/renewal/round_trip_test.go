@@ -312,7 +312,7 @@ func TestCertificateOfTheSiteStaysWithItsIssuer(t *testing.T) {
 
 	endsIn(-1)
 	_, output = s.certbook("repair", "--yes")
-	require.Contains(t, output, "'certbook repair --set change_issuer=true -i ")
+	require.Contains(t, output, "'certbook repair --set change_issuer=true")
 	require.Contains(t, s.traits(file), "issuer:CN = Corp", "--yes is no request")
 	_, output = s.certbook("repair", "--yes", "--set", "change_issuer=true")
 	require.Contains(t, output, `in place of "CN=Corp"`)

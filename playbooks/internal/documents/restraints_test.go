@@ -2,7 +2,9 @@ package documents
 
 import (
 	"maps"
+	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"certbook/actions/certs"
@@ -32,6 +34,14 @@ func TestEachVariableSaysWhetherItMattersToTheVerdict(t *testing.T) {
 		for variable := range book.Vars {
 			require.Contains(t, known, variable, "can it keep %s from mending a file? Add it to restrainingVariables or to otherVariables", name)
 		}
+	}
+}
+
+func TestTableOfDamagesHasEachRestrainingVariable(t *testing.T) {
+	table, err := os.ReadFile("../../launch/testdata/every_damage.txt")
+	require.NoError(t, err)
+	for _, v := range restrainingVariables {
+		require.True(t, strings.Contains(string(table), "\n"+v.name+"-"), "add a setting %s-VALUE to siteSettings in playbooks/launch", v.name)
 	}
 }
 
