@@ -66,7 +66,7 @@ func formatFiles(out io.Writer, names []string, check bool) error {
 	errs := &multierror.Error{ErrorFormat: display.Errors}
 	var changed []string
 	for _, name := range names {
-		files, err := documentsIn(name)
+		files, _, err := documentsIn(name, ours)
 		errs = multierror.Append(errs, err)
 		for _, file := range files {
 			different, err := formatFile(file, check)
@@ -87,13 +87,12 @@ func formatFiles(out io.Writer, names []string, check bool) error {
 }
 
 // documentsIn returns the documents of Certbook in a directory and those below it, or name itself
-// if it is a file.
-func documentsIn(name string) ([]string, error) {
+// if it is a file. others are the YAML files that isDocument rejects.
+func documentsIn(name string, isDocument func(data []byte) bool) (files, others []string, err error) {
 	if info, err := os.Stat(name); err != nil || !info.IsDir() {
-		return []string{name}, nil // an error is reported when it is read
+		return []string{name}, nil, nil // an error is reported when it is read
 	}
-	var files []string
-	err := filepath.WalkDir(name, func(path string, entry fs.DirEntry, err error) error {
+	err = filepath.WalkDir(name, func(path string, entry fs.DirEntry, err error) error {
 		hidden := path != name && strings.HasPrefix(entry.Name(), ".")
 		switch {
 		case err != nil:
@@ -104,12 +103,14 @@ func documentsIn(name string) ([]string, error) {
 			return nil
 		}
 		src, err := schema.ReadSource(path)
-		if err == nil && ours(schema.PlainText(src.Data)) {
+		if err == nil && isDocument(schema.PlainText(src.Data)) {
 			files = append(files, path)
+		} else {
+			others = append(others, path)
 		}
 		return err
 	})
-	return files, err
+	return files, others, err
 }
 
 var (

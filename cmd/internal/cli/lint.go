@@ -207,6 +207,8 @@ func lint(ctx context.Context, std streams, cluster *launch.Cluster, name string
 			if name = changedBy(overlay); name != "renew" {
 				fmt.Fprintf(std.err, "%s is for the playbook %s\n", overlay.Source.Name, name)
 			}
+		} else if isMeantAsOverlay(name) {
+			return nil, err
 		}
 	}
 	l, err := cluster.Load(ctx, name, overlays...)

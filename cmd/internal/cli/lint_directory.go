@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"certbook/playbooks"
 	"certbook/schema"
@@ -26,9 +27,13 @@ func isDirectory(name string) bool {
 func lintDirectories(ctx context.Context, std streams, docs documents, args []string) error {
 	var files []string
 	for _, name := range args {
-		found, err := documentsIn(name)
+		found, others, err := documentsIn(name, isMeantForCertbook)
 		if err != nil {
 			return usageError{err}
+		}
+		if len(others) > 0 {
+			note := display.Message("not checked, because they do not look like documents of Certbook: %s", display.Line(strings.Join(others, ", ")))
+			fmt.Fprintln(std.err, std.style(std.err, false).Text(note))
 		}
 		if len(found) == 0 {
 			return usageError{display.Errorf("%s has no playbook, overlay, inventory or fleet", name)}
@@ -82,10 +87,36 @@ func lintFile(ctx context.Context, std streams, docs documents, file string, inv
 var (
 	playsKey = lazy.Regexp(`(?m)^plays:`)
 	hostsKey = lazy.Regexp(`(?m)^hosts:`)
+	stepsKey = lazy.Regexp(`\bsteps:`)
+	nameKey  = lazy.Regexp(`(?m)^name:`)
+
+	// ownVersion matches the version of Certbook's documents, and not that of a Helm chart, such as 1.2.0.
+	ownVersion = lazy.Regexp(`(?m)^version:[ \t]+1(\s|$)`)
+
+	// insertion matches the key insert, or an item of its list, which is still there if the key is misspelled.
+	insertion = lazy.Regexp(`(?m)^insert:|^ {0,4}- +\{? *(at|before|after): `)
 
 	// fileName matches a comment, or the name of a YAML file.
 	fileName = lazy.Regexp(`#.*|[^\s"'\[\]{},]+\.ya?ml\b`)
 )
+
+// isMeantForCertbook is like [ours], but also takes a document that lacks its version or has a misspelled key.
+// fmt leaves such a file alone, because it must not rewrite those of other programs.
+func isMeantForCertbook(data []byte) bool {
+	hasVersionAndName := ownVersion().Match(data) && nameKey().Match(data)
+	hasInsertedSteps := insertion().Match(data) && stepsKey().Match(data)
+	return ours(data) || hasVersionAndName || playsKey().Match(data) || hasInsertedSteps
+}
+
+// isMeantAsOverlay reports whether a file inserts steps, even if it contains errors.
+func isMeantAsOverlay(file string) bool {
+	src, err := schema.ReadSource(file)
+	if err != nil {
+		return false
+	}
+	text := schema.PlainText(src.Data)
+	return insertion().Match(text) && !playsKey().Match(text)
+}
 
 // sortDocuments returns the files that are checked by themselves, and the inventories. Any other file is named in one
 // of those and checked with it, like a list of steps that a playbook includes.
