@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"certbook/schema"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -101,15 +102,16 @@ type remainsAction struct{ s *stepRun }
 // Check implements Action.
 func (a remainsAction) Check(context.Context, Probe) (Result, error) {
 	s := a.s
-	var left, reasons []string
-	argv := []string{"rollback", s.undoes}
+	var left, reasons, doneFlags []string
+	hasFailedUndo := false
 	for _, step := range s.plan.toUndo[s.h.name] {
 		undidIt := func(r *StepReport) bool { return r.ID == step.undoneBy && r.Status != StatusFailed }
 		if slices.ContainsFunc(s.h.reports, undidIt) {
 			continue
 		}
 		left = append(left, step.String())
-		argv = append(argv, "--done", step.Host+"/"+step.Step)
+		doneFlags = append(doneFlags, "--done", step.Host+"/"+step.Step)
+		hasFailedUndo = hasFailedUndo || step.undoneBy != ""
 		if step.whyNot != nil {
 			reasons = append(reasons, "; "+step.whyNot.Error())
 		}
@@ -123,6 +125,20 @@ func (a remainsAction) Check(context.Context, Probe) (Result, error) {
 		return Result{Warnings: []string{"a rollback cannot undo these steps:" + steps}}, nil
 	}
 	s.h.dirty = true
+	argv := append([]string{"rollback", s.undoes}, doneFlags...)
 	command := display.Command("certbook " + Command{Argv: argv}.Line() + s.Lock.Flag)
-	return Result{}, errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, command))
+	err := errors.New(display.Message("the files were restored, but a rollback cannot undo these steps: %s; undo them by hand, then say so: %s", steps, command))
+	if hasFailedUndo { // That may work on another try.
+		return Result{}, err
+	}
+	return Result{}, noUndoError{err, doneFlags}
 }
+
+// noUndoError is about steps that have no undo, so that the same rollback would fail again.
+type noUndoError struct {
+	error
+	doneFlags []string
+}
+
+// WayOut returns the flags with which the next rollback succeeds.
+func (e noUndoError) WayOut() advice.Advice { return advice.Advice{Flags: advice.Join(e.doneFlags...)} }

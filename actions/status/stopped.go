@@ -183,11 +183,36 @@ func (s Stopped) wasStoppedByGate() bool {
 	return step != nil && actions.RoleOf(step.Action) == engine.RoleGuardsHealth
 }
 
-// failedStep returns a step at which the last attempt has failed, and its host. The step is nil if there is none.
-func (s Stopped) failedStep() (host string, step *engine.StepReport) {
+func (s Stopped) lastReport() *engine.Report {
 	var replay engine.Replay
 	_ = history.DirOf(s.Last().Log).Events(s.Last().ID, replay.Add) // If the log cannot be read, resume says so.
-	rep := replay.Report()
+	return replay.Report()
+}
+
+// remainsStep is the last step of a rollback. It fails if something was not undone.
+const remainsStep = "remains"
+
+// undoByHand returns what a person must do if a rollback has left steps that have no undo, and has failed at nothing
+// else. The error of the first such host has the command. Otherwise it returns the zero value.
+func (s Stopped) undoByHand() (byHand advice.Advice) {
+	rep := s.lastReport()
+	for _, host := range slices.Backward(rep.Order) {
+		for _, step := range rep.Steps[host] {
+			if step.Status != engine.StatusFailed {
+				continue
+			}
+			if step.ID != remainsStep {
+				return advice.Advice{}
+			}
+			byHand = advice.Advice{Text: display.Line(step.Reason), Run: s.Last().Origin.Undoes}
+		}
+	}
+	return byHand
+}
+
+// failedStep returns a step at which the last attempt has failed, and its host. The step is nil if there is none.
+func (s Stopped) failedStep() (host string, step *engine.StepReport) {
+	rep := s.lastReport()
 	for _, host := range rep.Order {
 		for _, step := range slices.Backward(rep.Steps[host]) {
 			isFailure := step.Status == engine.StatusFailed && !step.Tolerated
@@ -200,8 +225,11 @@ func (s Stopped) failedStep() (host string, step *engine.StepReport) {
 }
 
 // failedAgain returns what a person must do if a step has failed in a resumed run, and no later run has changed the
-// cluster. One more resume would fail in the same way. Otherwise it returns the zero value.
+// cluster. One more resume would fail in the same way. For a rollback, see undoByHand. Otherwise it returns the zero value.
 func (s Stopped) failedAgain(scope advice.Scope) advice.Advice {
+	if s.Last().Origin.Undoes != "" && s.hasFailed() {
+		return s.undoByHand()
+	}
 	isResumed := s.Last().Origin.Resumes != "" && s.Last().Resumable()
 	if !isResumed || !s.hasFailed() {
 		return advice.Advice{}

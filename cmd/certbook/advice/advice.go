@@ -185,7 +185,7 @@ func (r Run) failedHosts() []Step {
 	var order []state
 	for _, name := range r.Order {
 		h := r.Hosts[name]
-		if h.Err == nil {
+		if h.Err == nil || len(r.doneFlags(name)) > 0 {
 			continue
 		}
 		s := state{partial: h.Outcome == engine.OutcomePartial}
@@ -276,6 +276,10 @@ func (r Run) commands() []Step {
 	}
 	stopped := status.Stopped{Operation: history.Operation{Attempts: history.Runs{run}}}
 	finish := stopped.Finish(r.scope())
+	if done := r.doneFlags(r.Order...); len(done) > 0 && finish.Verb == advice.VerbRollback {
+		finish.Flags = advice.Join(append(finish.Flags.List(), done...)...)
+		return []Step{{display.Message("undo by hand what the rollback cannot undo, then say so"), finish.Command()}}
+	}
 	if r.Origin.Undoes != "" {
 		return []Step{{display.Message("then try again"), finish.Command()}}
 	}
@@ -287,6 +291,17 @@ func (r Run) commands() []Step {
 		list = append(list, Step{undo.Text, undo.Command()})
 	}
 	return list
+}
+
+// doneFlags returns --done for each step that a rollback has left on some hosts, because it has no undo.
+func (r Run) doneFlags(hosts ...string) (flags []string) {
+	for _, name := range hosts {
+		var known interface{ WayOut() advice.Advice }
+		if errors.As(r.Hosts[name].Err, &known) {
+			flags = append(flags, known.WayOut().Flags.List()...)
+		}
+	}
+	return flags
 }
 
 func (r Run) scope() advice.Scope {

@@ -71,7 +71,8 @@ func (a Adviser) stepsBeforeRetry(found overview.Overview, failedRun string) []a
 	isRetry := func(s advice.Step) bool {
 		isSameRoutine := s.Kind == advice.KindRoutine && s.Advice.Runs(a.Origin.Invocation.Playbook)
 		isSameRepair := s.Advice.Verb == advice.VerbRepair && s.Advice.Set == ""
-		return s.Advice.Run == failedRun || isSameRepair || isSameRoutine || a.repeats(s.Advice)
+		isRestOfRollback := !s.Advice.HasCommand() && s.Advice.Run != "" && s.Advice.Run == a.Origin.Undoes
+		return s.Advice.Run == failedRun || isSameRepair || isRestOfRollback || isSameRoutine || a.repeats(s.Advice)
 	}
 	if i := slices.IndexFunc(route, isRetry); i >= 0 {
 		return route[:i]
