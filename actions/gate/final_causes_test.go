@@ -55,6 +55,11 @@ func TestMasterWithoutManifestsEndsTheWait(t *testing.T) {
 	require.Error(t, err)
 	require.False(t, refusal.IsFinal(err), "it may be starting: %v", err)
 
+	other.Delete("/etc/kubernetes/manifests/etcd.yaml")
+	_, err = newGate().Check(t.Context(), master)
+	require.ErrorContains(t, err, "on m3: its API server needs a local etcd, but /etc/kubernetes/manifests has no manifest of etcd")
+	require.True(t, refusal.IsFinal(err))
+
 	for file := range other.Files() {
 		if strings.Contains(file, "/manifests/") {
 			other.Delete(file)

@@ -51,6 +51,9 @@ func (a *HealthGate) othersDown(ctx context.Context, p engine.Probe, members, se
 			damaged = append(damaged, name)
 		} else if why := a.whyStopped(ctx, name, masters[name], layout, missed[0]); why != nil {
 			stopped = append(stopped, display.Message("on %s: %s", name, why))
+		} else if hasEtcdPod(members.layout) && hasLostEtcd(layout) {
+			why := display.Message("its API server needs a local etcd, but %s has no manifest of etcd", layout.ManifestsDir)
+			stopped = append(stopped, display.Message("on %s: %s", name, why))
 		}
 	}
 	all := max(len(masters)+1, members.out.Members, len(servers.out.Servers))
@@ -63,6 +66,21 @@ func (a *HealthGate) othersDown(ctx context.Context, p engine.Probe, members, se
 		return refusal.Final(err, advice.Manual(display.Message("when all masters are running, try again")))
 	}
 	return nil
+}
+
+func hasEtcdPod(layout kube.Layout) bool {
+	etcd, exists := layout.Pods.Component(kube.Etcd)
+	return exists && etcd.Unit == ""
+}
+
+// hasLostEtcd reports whether the API server of a master asks an etcd on loopback, as kubeadm sets it up, while the
+// master has neither a manifest nor a unit of etcd.
+func hasLostEtcd(layout kube.Layout) bool {
+	_, hasEtcd := layout.Pods.Component(kube.Etcd)
+	isLocal := func(url string) bool {
+		return strings.HasPrefix(url, "https://127.0.0.1:") || strings.HasPrefix(url, "https://[::1]:")
+	}
+	return !hasEtcd && layout.Etcd.Unit.Component == "" && slices.ContainsFunc(layout.Etcd.Endpoints, isLocal)
 }
 
 // whyStopped returns an error if a component of another master cannot come up. A service that is only restarting
