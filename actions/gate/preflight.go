@@ -180,7 +180,7 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	out.HalfRenewed = keys(layout, s.found, s.public, problem)
 	if a.Running && layout.Unused() {
 		missing := startup.MissingManifests(ctx, p, layout)[0]
-		problem(fmt.Errorf("%s: %s", missing.What, missing.Cure))
+		problem(display.WithFix(errors.New(missing.What), missing.Cure))
 	}
 	if layout.Node.Name == "" && !hasOnlyEtcdUnit {
 		res.Warnings = append(res.Warnings, "cannot tell the node's name from any certificate on this host")

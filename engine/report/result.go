@@ -232,7 +232,10 @@ func writeProblems(w io.Writer, heading string, list []Note, s Style) {
 		fmt.Fprintln(w, s.paint(yellow, heading))
 	}
 	for _, n := range list {
-		fmt.Fprintf(w, "  %s\n      %s\n", display.Wrap(s.Names(n.Hosts, mostNames)+": "+display.Line(s.Text(n.What)), s.Width, 2), display.Fix(display.Line(s.Text(n.Cure)), s.Width, 6))
+		fmt.Fprintf(w, "  %s\n", display.Wrap(s.Names(n.Hosts, mostNames)+": "+display.Line(s.Text(n.What)), s.Width, 2))
+		if n.Cure != "" {
+			fmt.Fprintf(w, "      %s\n", display.Fix(display.Line(s.Text(n.Cure)), s.Width, 6))
+		}
 	}
 }
 

@@ -77,7 +77,7 @@ func showPlan(ctx context.Context, std streams, docs documents, opt options, pla
 	case "json":
 		err = report.JSON(&text, rep.Report)
 	case "text":
-		report.Plan(&text, rep.Report, std.style(std.out, opt.verbose))
+		report.Plan(&text, rep.shownOn(std.style(std.out, false)), std.style(std.out, opt.verbose))
 		if opt.diff {
 			report.Files(&text, rep.Report, std.style(std.out, opt.verbose))
 		}

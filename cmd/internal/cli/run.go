@@ -147,7 +147,7 @@ func (l job) confirmPlan(ctx context.Context) error {
 		found.Language = style.Language
 		fmt.Fprintln(std.err, display.Wrap(found.Resuming(rep.Origin.Playbook)+".", style.Width, 0))
 	}
-	report.Plan(std.err, rep.Report, style)
+	report.Plan(std.err, rep.shownOn(style), style)
 	l.prompts.out.Warned(rep.Report)
 	if rep.Err != nil {
 		return l.failedPlan(rep, display.Message("the run was not started"))
