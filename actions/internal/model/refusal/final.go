@@ -6,8 +6,10 @@ import (
 	"certbook/schema/advice"
 )
 
-// Final marks an error that no waiting removes, so that its step is not tried again. wayOut is what the run then
-// advises in place of "fix the problem and try again": its text, and the variables that the next command needs.
+// Final marks an error that will not go away by itself, such as a full etcd, so that its step is not retried.
+//
+// wayOut may be zero. Otherwise the run prints wayOut.Text in place of "fix the problem and try again", and adds
+// wayOut.Set to the command that it suggests, as in --set signer=certbook.
 func Final(err error, wayOut advice.Advice) error { return &final{err, wayOut} }
 
 // IsFinal reports whether an error is from [Final].
@@ -18,10 +20,10 @@ type final struct {
 	wayOut advice.Advice
 }
 
-// Permanent is what the engine asks of an error before it tries a step again.
+// Permanent tells the engine not to retry the step. It is the engine's word for a final error.
 func (*final) Permanent() bool { return true }
 
-// WayOut is what the advice after a run asks of its error.
+// WayOut returns the advice that was given to [Final].
 func (f *final) WayOut() advice.Advice { return f.wayOut }
 
 func (f *final) Unwrap() error { return f.error }
