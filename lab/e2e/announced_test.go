@@ -17,14 +17,22 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"certbook/actions/kube/kubetest"
+	"certbook/lab/cluster"
 )
 
-// webhookBehindService takes a number, a port and a caBundle. It only judges ConfigMaps with its number in a label.
+// webhookBehindService takes a number, a port, a caBundle and the server's address. It only judges ConfigMaps with its number in a label.
 const webhookBehindService = `---
 apiVersion: v1
 kind: Service
 metadata: {name: hook-%[1]d, namespace: default}
 spec: {clusterIP: 10.96.99.%[1]d, ports: [{port: %[2]d}]}
+---
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata: {name: hook-%[1]d, namespace: default, labels: {kubernetes.io/service-name: hook-%[1]d}}
+addressType: IPv4
+endpoints: [{addresses: [%[4]s]}]
+ports: [{name: "", port: %[2]d}]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -43,7 +51,7 @@ webhooks:
 // TestWhatFailsWasAnnounced renews certificates that end in minutes, and waits for that end. A copy on the controller,
 // a copy in a Secret and a webhook must then fail, as the renewal has said, and nothing else.
 func TestWhatFailsWasAnnounced(t *testing.T) {
-	reset(t)
+	on(t, cluster.Options{Life: true})
 	const kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf "
 	master, runs := lab.Nodes[0], filepath.Join(t.TempDir(), "runs")
 	says := func(want int, args ...string) string {
@@ -63,7 +71,7 @@ func TestWhatFailsWasAnnounced(t *testing.T) {
 	figures(t, "a healthy check takes %.2f s, and %.2f s with 20 webhooks (%+.0f%%)", without, with, 100*(with/without-1))
 	assert.NotContains(t, says(0, "check", "--all"), "webhook", "all are tried, and none is named")
 
-	end := time.Now().Add(3 * time.Minute).UTC().Truncate(time.Second)
+	end := time.Now().Add(4 * time.Minute).UTC().Truncate(time.Second)
 	redate(t, dates{end: end}, controlPlane, lab.Nodes...)
 	addWebhooks(t, 21, 21, 9444, end)
 	onController := filepath.Join(t.TempDir(), "copy.conf")
@@ -146,26 +154,26 @@ func timeOfCheck(t *testing.T) float64 {
 	return seconds[len(seconds)/2]
 }
 
-// addWebhooks registers the webhooks with some numbers, whose certificate has an end. The default lab has no
-// kube-proxy, so each master answers for their cluster IPs itself.
+// addWebhooks registers the webhooks with some numbers, whose certificate has an end. Their server runs on the
+// worker, and kube-proxy leads to it.
 func addWebhooks(t *testing.T, first, last, port int, end time.Time) {
 	t.Helper()
 	template := kubetest.Leaf(t, "webhook")
 	template.NotBefore, template.NotAfter = time.Now().AddDate(-1, 0, 0), end
 	template.DNSNames, template.ExtKeyUsage = []string{"*.default.svc"}, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	pair := kubetest.Sign(t, template, nil, kubetest.NewKey(t))
-	for _, n := range lab.Nodes {
-		shell(t, n, fmt.Sprintf(`ip route replace local 10.96.99.0/24 dev lo
-echo '%s%s' >/run/webhook-%[3]d.pem
+	worker := lab.Workers[0]
+	shell(t, worker, fmt.Sprintf(`echo '%s%s' >/run/webhook-%[3]d.pem
 systemd-run -q --collect --unit webhook-%[3]d openssl s_server -quiet -www -accept %[3]d -cert /run/webhook-%[3]d.pem`, pair.PEM(), pair.KeyPEM(t), port))
+	var manifests string
+	for number := first; number <= last; number++ {
+		manifests += fmt.Sprintf(webhookBehindService, number, port, kubetest.B64(pair.PEM()), worker.Address)
+	}
+	apply(t, manifests)
+	for _, n := range lab.Nodes {
 		eventually(t, func() error {
-			_, err := lab.Shell(t.Context(), n, fmt.Sprintf("timeout 5 openssl s_client -connect 10.96.99.%d:%d </dev/null", first, port))
+			_, err := lab.Shell(t.Context(), n, fmt.Sprintf("timeout 5 openssl s_client -connect 10.96.99.%d:%d </dev/null", last, port))
 			return err
 		})
 	}
-	var manifests string
-	for number := first; number <= last; number++ {
-		manifests += fmt.Sprintf(webhookBehindService, number, port, kubetest.B64(pair.PEM()))
-	}
-	apply(t, manifests)
 }
