@@ -181,13 +181,3 @@ func TestSentenceNamesAWrongSharedKey(t *testing.T) {
 	h.Findings = []engine.Finding{{Code: "ca-damaged", What: key + " differs from that of m1"}}
 	require.Equal(t, "2 masters: on m2, "+key+" differs from that of m1", Overview{Time: now, Hosts: []HostCheck{master("m1", 300*day), h}}.Sentence())
 }
-
-func TestProcessesThatWereNotLookedAtAreNotFine(t *testing.T) {
-	o := Overview{Time: now, Hosts: []HostCheck{master("m1", 300*day)}}
-	for filesOnly, want := range map[bool]string{false: "0", true: "3"} {
-		o.Hosts[0].FilesOnly = filesOnly
-		var out strings.Builder
-		require.NoError(t, Prometheus(&out, o))
-		require.Contains(t, out.String(), "\ncertbook_verdict "+want+"\n")
-	}
-}

@@ -47,7 +47,9 @@ func understands(args []string) error {
 	if len(args) > 0 && (placeholder.MatchString(args[0]) || strings.HasPrefix(args[0], "ssh-")) { // a line of allowed_signers
 		return nil
 	}
-	cmd, rest, err := cli.Commands().Find(args)
+	root := cli.Commands()
+	root.InitDefaultHelpCmd()
+	cmd, rest, err := root.Find(args)
 	if err != nil {
 		return err
 	}
