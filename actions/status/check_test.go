@@ -262,3 +262,18 @@ func TestRunOnSomeHostsKeepsTheOthers(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, m.text(), allIsWell, "m2 has left the inventory")
 }
+
+func TestStatusRepeatsTheWarningsAboutWebhooks(t *testing.T) {
+	m, rep := newMachine(t), found(true, 365)
+	m.run(renewed())
+	var proofs certs.Proofs
+	proofs.Cluster.Warnings = []string{"webhook a.test: its certificate has expired"}
+	for _, host := range rep.Order {
+		rep.Steps[host] = append(rep.Steps[host], &engine.StepReport{ID: "verify", Status: engine.StatusOK, Outputs: proofs})
+	}
+	m.check(rep)
+	require.Equal(t, 1, strings.Count(m.text(), "warning       webhook a.test"), m.text())
+
+	m.check(found(true, 365))
+	require.NotContains(t, m.text(), "webhook")
+}

@@ -200,7 +200,18 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		line(wrong, l.Names(p.hosts, most)+": "+l.Text(p.What))
 		fmt.Fprintf(w, "%16s%s\n", "", display.Fix(display.Line(l.Text(p.Cure)), width, 16))
 	}
+	for _, warning := range c.clusterWarnings() {
+		line(l.Text(display.Message("warning")), l.Text(warning))
+	}
 	for _, next := range c.Next {
 		fmt.Fprintf(w, "  %s %s\n", display.Pad(l.Say("next"), 13), display.Line(l.Text(next)))
 	}
+}
+
+// clusterWarnings returns the warnings about webhooks and Secrets, each once.
+func (c Cluster) clusterWarnings() (warnings []string) {
+	for _, h := range c.Hosts {
+		warnings = append(warnings, h.Cluster.Warnings...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(warnings)))
 }
