@@ -73,7 +73,9 @@ func (h host) showTokens(ctx context.Context, holders []holder) (attempts []conn
 	}
 	for i, r := range responses {
 		attempt := holders[i].Attempt
-		isOfEarlierKey := keys[i] != noToken && !h.masterHasKey(ctx, keys[i])
+		hasUnknownKey := keys[i] != noToken && !h.masterHasKey(ctx, keys[i])
+		keyMayBeRight := attempt.Kind != connection.NetworkPlugin && !hasUnknownKey
+		otherPodsWork := attempt.Kind == connection.Pod && kubeletHasGoodToken
 		switch {
 		case r.status == 0:
 			attempt.Reply = r.Reply
@@ -81,7 +83,7 @@ func (h host) showTokens(ctx context.Context, holders []holder) (attempts []conn
 			attempt.Answer = holders[i].trust
 		case r.status != http.StatusUnauthorized:
 			attempt.Answer = connection.Accepted
-		case attempt.Kind != connection.NetworkPlugin && !isOfEarlierKey, attempt.Kind == connection.Pod && kubeletHasGoodToken:
+		case keyMayBeRight || otherPodsWork:
 			attempt.Reply = connection.Untried(display.Message("the token is refused, although the cluster has its key or accepts other pods of the node; " +
 				"its service account may have been deleted"))
 		default:
