@@ -128,7 +128,7 @@ func TestWhatFailsWasAnnounced(t *testing.T) {
 	check := says(attention, "check")
 	assert.Contains(t, check, secret)
 	assert.Contains(t, check, webhook+"expired on "+minute)
-	advice := regexp.MustCompile(`renewed master: '([^']+)'`).FindStringSubmatch(check)
+	advice := regexp.MustCompile(`master with a renewed \S+: '([^']+)'`).FindStringSubmatch(check)
 	require.NotNil(t, advice)
 	shell(t, master, advice[1])
 	_, err = useSecret()

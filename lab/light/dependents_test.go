@@ -34,7 +34,7 @@ kubectl -n kube-system create secret tls files --cert pki/front-proxy-client.crt
 	require.Contains(t, host.Must(t, "certbook report"), id)
 
 	check := exits(t, host, 0, "certbook check")
-	commands := regexp.MustCompile(`renewed master: '([^']+)'`).FindAllStringSubmatch(check, -1)
+	commands := regexp.MustCompile(`master with a renewed \S+: '([^']+)'`).FindAllStringSubmatch(check, -1)
 	require.Len(t, commands, 3, check)
 	for _, command := range commands {
 		host.Must(t, command[1])

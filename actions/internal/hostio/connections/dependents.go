@@ -59,7 +59,7 @@ func (t *Trials) TryDependents(ctx context.Context, p engine.Probe, l kube.Layou
 		func() error {
 			if len(readReplaced()) > 0 {
 				shared.search.Do(func() { shared.copies, shared.searchErr = secrets.Search(ctx, client, h.found) })
-				copies = shared.judgeCopies(readReplaced(), now)
+				copies = shared.judgeCopies(readReplaced(), now, isCheck)
 			}
 			return nil
 		},
@@ -67,9 +67,13 @@ func (t *Trials) TryDependents(ctx context.Context, p engine.Probe, l kube.Layou
 	return Dependents{copies.Findings, slices.Concat(webhooks.Warnings, copies.Warnings), slices.Concat(webhooks.Untried, copies.Untried)}
 }
 
-// judgeCopies leaves the clients of etcd to the preflight, which reports them before each renewal.
-func (c *clusterDependents) judgeCopies(replaced record.Replaced, now time.Time) (d Dependents) {
-	d.Findings, d.Warnings = secrets.Judge(slices.DeleteFunc(slices.Clone(c.copies), secrets.Copy.IsOfEtcd), replaced, now)
+// judgeCopies leaves out the clients of etcd in a renewal, because its preflight has reported them.
+func (c *clusterDependents) judgeCopies(replaced record.Replaced, now time.Time, isCheck bool) (d Dependents) {
+	copies := c.copies
+	if !isCheck {
+		copies = slices.DeleteFunc(slices.Clone(copies), secrets.Copy.IsOfEtcd)
+	}
+	d.Findings, d.Warnings = secrets.Judge(copies, replaced, now)
 	if c.searchErr != nil {
 		why := display.Message("not all Secrets were searched for copies of certificates: %v", trust.Clip(c.searchErr.Error()))
 		d.Untried = []trust.Untried{{What: display.Message("some Secrets"), Why: why}}

@@ -96,8 +96,8 @@ func (c Client) searchPages(ctx context.Context, kind, path string, keep func(Ho
 	})
 }
 
-// FindFirstCertificates is [Client.FindHolders] for the Secrets of the list at a path, and for only kubeconfigs and the
-// certificate with which a value begins. That is quick enough to do before each renewal. If a page fails, it returns
+// FindFirstCertificates is [Client.FindHolders] for the Secrets of the list at a path, and for only kubeconfigs and values
+// that begin with a certificate or its key. That is quick enough to do before each renewal. If a page fails, it returns
 // the error together with the Secrets of the pages before.
 func (c Client) FindFirstCertificates(ctx context.Context, path string, keep func(Holder) bool) ([]Holder, error) {
 	return followPages(path, parserOfHolders(KindSecret, keep), func(page string) ([]byte, error) {

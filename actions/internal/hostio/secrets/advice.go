@@ -29,7 +29,8 @@ func (c Copy) cure() string {
 	}
 	command := fmt.Sprintf(`(%s && printf "{\"data\":{%s}}" %s | %s patch secret %s --patch-file /dev/stdin)`,
 		strings.Join(steps, " && "), strings.Join(entries, ","), strings.Join(arguments, " "), kubectl, c.secret.Name)
-	return display.Message("if it is meant to have these rights, run this as root on a renewed master: '%s'; then restart the pods that use it", command)
+	return display.Message("if it is meant to have these rights, run this as root on a master with a renewed %s: '%s'; then restart the pods that use it",
+		c.original.Name, command)
 }
 
 // value is a field of a Secret, and the command that prints its new content in base64.
@@ -51,7 +52,7 @@ func (c Copy) newValues(kubectl string) []value {
 	}
 	fromKubeconfig := catalog.Named(c.original.Name).Form == catalog.Kubeconfig
 	const decodedValue = 2 // The first text of a field is its base64.
-	isPair := c.block.Text == decodedValue && len(keys) == 1
+	isPair := c.block.Text == decodedValue && len(keys) == 1 && keys[0] != field
 	switch {
 	case c.block.ForUser && fromKubeconfig: // The copy keeps its own server and contexts.
 		const takeUser = `awk "NR==FNR {new[\$1]=\$2; next} /^ *client-(certificate|key)-data:/ {sub(/: .*/, \": \" new[\$1])} 1"`

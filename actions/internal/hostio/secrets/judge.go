@@ -25,7 +25,7 @@ func Judge(copies []Copy, replaced issue.Replaced, now time.Time) (findings []en
 		left := c.block.Cert.NotAfter.Sub(now)
 		isDue, isAbandoned := left <= issue.CopiesMatter, left < -issue.CopiesMatter
 		_, isReplaced := replaced[certificate.Fingerprint(c.block.Cert)]
-		deservesAdvice := c.isOfAdministrator() && !isAbandoned // The advice would give a tenant a key.
+		deservesAdvice := c.isOfAdministrator() && !isAbandoned // The advised command adds a key, which no tenant may get.
 		switch {
 		case !isDue && !isReplaced:
 		case isDue && deservesAdvice:
@@ -53,8 +53,9 @@ func Judge(copies []Copy, replaced issue.Replaced, now time.Time) (findings []en
 // IsOfEtcd reports whether etcd's CA has signed the copy.
 func (c Copy) IsOfEtcd() bool { return c.isOfEtcd }
 
-// isOfAdministrator reports whether no tenant can have made a copy. etcd shows the certificates with which it serves to
-// everybody who reaches its port, and the components show theirs to the servers that they call.
+// isOfAdministrator reports whether no tenant can have made a copy. That holds for all of kube-system, and elsewhere only
+// for certificates that no tenant sees. etcd shows those with which it serves to everybody who reaches its port, and the
+// components show theirs to the servers that they call.
 func (c Copy) isOfAdministrator() bool {
 	isAdmin := c.original.Name == catalog.AdminConf || c.original.Name == catalog.SuperAdminConf
 	return c.secret.Namespace == systemNamespace || isAdmin || c.isOfEtcd && isOnlyForClients(c.block.Cert.ExtKeyUsage)

@@ -99,6 +99,9 @@ func TestFormsOfCopies(t *testing.T) {
 		"patch-pair":   {"ca.crt": string(m.ca.PEM()), "tls.crt": cert, "tls.key": key},
 		"edit-argo":    {"config": `{"tlsClientConfig":{"certData":"` + kubetest.B64(admin.PEM()) + `"}}`},
 		"edit-joined":  {"pem": cert + key},
+		"edit-key-0":   {"pem": key + cert},
+		"edit-key-1":   {"pem": key + "\n" + cert},
+		"edit-key-2":   {"pem": key + "\n\n" + cert},
 		"edit-keys":    {"tls.crt": cert, "tls.key": key, "other.key": string(jane.KeyPEM(t))},
 		"edit-several": {"config": config + "- name: jane\n  user:\n    client-certificate-data: " + kubetest.B64(jane.PEM())},
 	}

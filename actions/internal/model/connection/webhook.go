@@ -91,7 +91,7 @@ func WebhookWarnings(problems []WebhookProblem, most int) (warnings []string) {
 		if g.IsIgnored {
 			effect = display.Message("with failurePolicy Ignore, the requests that it should judge then pass unchecked")
 		}
-		warnings = append(warnings, display.Message("webhook %s of %s, at %s: %s; %s; renew it in the way of its add-on, and restart its pods",
+		warnings = append(warnings, display.Message("webhook %s of %s, at %s: %s; %s; give it a new certificate in the way of its add-on, and restart it",
 			display.Names(names[g], mostNames), trust.Clip(g.Owner), trust.Clip(g.Server), g.Problem, effect))
 	}
 	if more := len(groups) - most; more > 0 {

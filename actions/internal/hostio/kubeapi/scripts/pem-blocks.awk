@@ -3,7 +3,7 @@
 # A block may be part of a longer text, indented or escaped, and that text may be in base64 several times.
 #
 #	pem-blocks.awk list                    prints the certificates of each object in a page of a list
-#	pem-blocks.awk first                   is list for only kubeconfigs, and the certificate with which a value begins
+#	pem-blocks.awk first                   is list for only kubeconfigs, and values that begin with a certificate or its key
 #	pem-blocks.awk inspect                 prints those of one object, and the public parts of its keys
 #	pem-blocks.awk replace VERSION EDITS   prints one object with some of its blocks replaced
 #
@@ -104,7 +104,7 @@ function is_in_owner() { return depth == object_depth + 3 && key[object_depth + 
 
 function visit_field(name, value) {
 	if (only_first && begins_with_key(value)) key_fields = with_comma(key_fields) "\"" name "\""
-	if (only_first && !has_client_data(value)) value = first_certificate(value)
+	if (only_first && !has_client_data(value) && !is_key_and_certificate(value)) value = first_certificate(value)
 	field = name
 	blocks = ""
 	block_count = text_count = 0
@@ -119,6 +119,12 @@ function visit_field(name, value) {
 
 # begins_with_key reports whether a value in base64 begins with a private key of PKCS 8, RSA or EC.
 function begins_with_key(value) { return substr(value, 1, 32) ~ /^LS0tLS1CRUdJTiB(QUklWQVRF|SU0EgUFJJ|FQyBQUklW)/ }
+
+# is_key_and_certificate reports whether a value in base64 begins with a key, and also has the line BEGIN CERTIFICATE in one
+# of its three forms.
+function is_key_and_certificate(value) {
+	return begins_with_key(value) && value ~ /QkVHSU4gQ0VSVElG|JFR0lOIENFUlRJ|CRUdJTiBDRVJUSU/
+}
 
 # has_client_data reports whether a value in base64 has client-certificate-data, or the certData of Argo CD. Each of these
 # words has three forms there.
