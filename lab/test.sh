@@ -22,7 +22,6 @@ trap 'rm -rf "$logs"' EXIT
 status=0
 race=
 tally_flags=
-priority= # This command, such as nice, is put in front of go test.
 short=${SHORT:+-short}
 count=-count=1 # This flag keeps Go from using the result of an earlier run.
 
@@ -38,7 +37,7 @@ limits='AreBounded$|^TestEveryDamage'
 go_test() {
 	log=$logs/$1
 	shift
-	$priority go test "$@" $short $count -vet=off -timeout 70m -json >>"$log" || status=1
+	go test "$@" $short $count -vet=off -timeout 70m -json >>"$log" || status=1
 }
 
 # The packages with the tests of the command line. The slowest comes first, so that it starts first.
@@ -135,20 +134,11 @@ run_rest() {
 		exit $status
 	) &
 	background=$!
-	table=TestEveryDamageUnderOtherSettings
-	(
-		# This test only computes and has no time limit, so it fills the time in which the others wait.
-		priority='nice -n 19'
-		run_named table ./playbooks/launch $table
-		exit $status
-	) &
-	filler=$!
 	for dir in $(dirname $files | sort -u | except_commands); do
 		run_named others "$dir" "$(full_tests "$dir" | grep -Ev "$limits")" $race
-		run_named others "$dir" "$(full_tests "$dir" | grep -E "$limits" | grep -vx $table)"
+		run_named others "$dir" "$(full_tests "$dir" | grep -E "$limits")"
 	done
 	wait $background || status=1
-	wait $filler || status=1
 }
 
 run_compat() {
