@@ -74,7 +74,7 @@ func TestViewsAgreeWithTheHost(t *testing.T) {
 	require.NotContains(t, page, "8 days")
 	clitest.Certbook(t, "run", "check", "--yes", "-i", s.Inventory, "--run-dir", runs)
 	shown, _ = views()
-	require.Regexp(t, `(?s)last run +check.*of renew is unfinished`, shown)
+	require.Regexp(t, `(?s)last check .*of renew is unfinished`, shown)
 
 	require.NoError(t, os.WriteFile(s.Dir+"/m1/fine", nil, 0o600))
 	require.Contains(t, start(0, "resume"), "  renewed ")
