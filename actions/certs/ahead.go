@@ -7,6 +7,7 @@ import (
 	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/connections"
 	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -30,6 +31,7 @@ func Expected(p engine.Probe, ip string) {
 	_, _ = p.PublicKeys(ctx, examine.UsualKeys()...)
 	kubeletState(ctx, p)
 	connections.Expected(ctx, p)
+	issue.ReadRecord(ctx, p)
 
 	// The remaining requests come last, because a home directory or an API server may hang.
 	_, _ = homeConfigs(ctx, p, []string{"/root", "/home/*"})

@@ -140,12 +140,15 @@ func (a *VerifyCerts) lookFurther(ctx context.Context, p engine.Probe, layout ku
 			return nil
 		})
 	}
-	if !a.Fail && a.trials != nil {
-		requests = append(requests, func() error { ofConnections = a.trials.Try(ctx, p, layout, &proofs.Cluster, now); return nil })
-	}
 	var others connections.Dependents
 	if a.trials != nil {
-		requests = append(requests, func() error { others = a.trials.TryDependents(ctx, p, layout, view, now, !a.Fail); return nil })
+		requests = append(requests, func() error {
+			if !a.Fail { // It comes first, because it also lists the webhooks.
+				ofConnections = a.trials.Try(ctx, p, layout, &proofs.Cluster, now)
+			}
+			others = a.trials.TryDependents(ctx, p, layout, view, now, !a.Fail)
+			return nil
+		})
 	}
 	_ = node.Parallel(requests...) // Each of them reports its errors as findings.
 	proofs.Cluster.Untried = slices.Concat(proofs.Cluster.Untried, others.Untried)

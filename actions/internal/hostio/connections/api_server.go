@@ -80,18 +80,24 @@ func inOrderOfDay(nodes []string, now time.Time) []string {
 func (h host) tryNodes(ctx context.Context, nodes []string) []connection.Attempt {
 	asked := nodes[:min(len(nodes), maxKubelets)]
 	requests := append(slices.Clone(adminRequests), request{path: apiServicesPath})
+	firstWebhook := len(requests) // These lists share the connection, which saves a process and a round trip.
+	requests = append(requests, webhookRequests()...)
+	firstKubelet := len(requests)
 	for _, name := range asked { // The API server uses the same connection as for kubectl logs.
 		requests = append(requests, request{path: "/api/v1/nodes/" + url.PathEscape(name) + "/proxy/healthz"})
 	}
 	responses := h.exchange(ctx, h.askAsAdmin(requests), len(requests))
-	admin, apiServices, ofKubelets := adminAttempt(responses[0], responses[1]), responses[2], responses[3:]
+	admin, apiServices, ofKubelets := adminAttempt(responses[0], responses[1]), responses[2], responses[firstKubelet:]
+	if lists := responses[firstWebhook:firstKubelet]; h.webhookLists != nil {
+		h.webhookLists.Store(&lists)
+	}
 	if admin.Answer == connection.Unauthorized { // kubectl was accepted, so it has used other credentials than openssl.
 		admin.Reply = connection.Untried(display.Message("its user logs in with more than a certificate"))
 	}
 	if admin.Answer != connection.Accepted {
 		return []connection.Attempt{admin}
 	}
-	h.askAgain(ctx, requests[3:], ofKubelets)
+	h.askAgain(ctx, requests[firstKubelet:], ofKubelets)
 	attempts := h.tryAggregatedAPIs(ctx, apiServices)
 	for i, name := range nodes {
 		attempt := connection.Attempt{Kind: connection.Kubelet, Name: name, Fix: connection.Fix{User: h.kubeletClient()}}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"certbook/actions/internal/hostio/clusterview"
@@ -38,6 +39,9 @@ type host struct {
 	now    time.Time
 
 	seconds string // A server gets so long for all requests of a connection.
+
+	// webhookLists has the responses to webhookRequests, once a master of the cluster has them. It is nil on a worker.
+	webhookLists *atomic.Pointer[[]response]
 }
 
 // Try returns the findings about the connections of a host. It notes in the host's view of the cluster what could not
@@ -66,6 +70,7 @@ func (t *Trials) tryAPIServerOnce(ctx context.Context, h host, view trust.View) 
 	if !view.Answered() { // The host is no master.
 		return nil
 	}
+	h.webhookLists = &t.dependentsOf(h, view).webhookLists
 	try := sync.OnceValue(func() []connection.Attempt { return h.tryAPIServer(ctx) })
 	if engine.Recalls(ctx) {
 		shared, _ := t.ofClusters.LoadOrStore(clusterview.ClusterKey(h.layout, h.found, view)+h.flagsOfAPIServer(), try)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"certbook/actions/internal/hostio/clusterview"
@@ -27,12 +28,19 @@ type Dependents struct {
 
 // clusterDependents has the results of the work that one master does for all of its cluster.
 type clusterDependents struct {
+	webhookLists atomic.Pointer[[]response]
+
 	trial    sync.Once
 	webhooks Dependents
 
 	search    sync.Once
 	copies    []secrets.Copy
 	searchErr error
+}
+
+func (t *Trials) dependentsOf(h host, view trust.View) *clusterDependents {
+	stored, _ := t.dependents.LoadOrStore(clusterview.ClusterKey(h.layout, h.found, view), &clusterDependents{})
+	return stored.(*clusterDependents)
 }
 
 // TryDependents tries the webhooks in a check, or on a master with replaced certificates. Only on such a master it
@@ -43,8 +51,8 @@ func (t *Trials) TryDependents(ctx context.Context, p engine.Probe, l kube.Layou
 		return Dependents{}
 	}
 	h := host{probe: p, layout: l, found: kube.Inventory(l, nil), now: now, seconds: usualSeconds}
-	stored, _ := t.dependents.LoadOrStore(clusterview.ClusterKey(l, h.found, view), &clusterDependents{})
-	shared := stored.(*clusterDependents)
+	shared := t.dependentsOf(h, view)
+	h.webhookLists = &shared.webhookLists
 	readReplaced := sync.OnceValue(func() record.Replaced { return record.ReadReplaced(ctx, p, h.found, now) })
 
 	var webhooks, copies Dependents

@@ -98,13 +98,25 @@ func (h host) tryWebhooks(ctx context.Context) (d Dependents) {
 	return d
 }
 
-// listWebhooks returns the webhooks that the API server calls, and an attempt for each kind that it has not listed.
-func (h host) listWebhooks(ctx context.Context) (webhooks []webhook, unlisted []connection.Attempt) {
-	var requests []request
+// webhookRequests lists the objects of each of the webhookKinds.
+func webhookRequests() (requests []request) {
 	for _, kind := range webhookKinds {
 		requests = append(requests, request{path: "/apis/admissionregistration.k8s.io/v1/" + strings.ToLower(kind) + "s"})
 	}
-	for i, r := range h.exchange(ctx, h.askAsAdmin(requests), len(requests)) {
+	return requests
+}
+
+// askForWebhooks returns the responses to webhookRequests. A check has them already, from the trial of the API server.
+func (h host) askForWebhooks(ctx context.Context) []response {
+	if h.webhookLists != nil && h.webhookLists.Load() != nil {
+		return *h.webhookLists.Load()
+	}
+	return h.exchange(ctx, h.askAsAdmin(webhookRequests()), len(webhookKinds))
+}
+
+// listWebhooks returns the webhooks that the API server calls, and an attempt for each kind that it has not listed.
+func (h host) listWebhooks(ctx context.Context) (webhooks []webhook, unlisted []connection.Attempt) {
+	for i, r := range h.askForWebhooks(ctx) {
 		var list struct {
 			Items []struct {
 				Metadata struct{ Name string }
