@@ -55,6 +55,11 @@ type Progress struct {
 	Brief bool // only the start of the run, and what goes wrong
 	width int  // of the longest host name
 
+	shown *shownProgress // It is a pointer, so that values of Progress can be compared.
+}
+
+// shownProgress is what a Progress has printed so far.
+type shownProgress struct {
 	changing   map[string]string // by host and step: the subject that the step is changing
 	said       map[string]string // by step: the latest error that was shown
 	hasChanges bool              // A step has begun to change something.
@@ -155,29 +160,29 @@ func (p *Progress) Emit(e engine.Event) {
 // withoutRepetition returns an event without what was shown before, or will be at the end of the run. A command and its
 // error would otherwise be printed for each attempt and for each host.
 func (p *Progress) withoutRepetition(e engine.Event) engine.Event {
-	if p.said == nil {
-		p.changing, p.said = map[string]string{}, map[string]string{}
+	if p.shown == nil {
+		p.shown = &shownProgress{changing: map[string]string{}, said: map[string]string{}}
 	}
 	step := e.Host + "/" + e.Step
-	p.hasChanges = p.hasChanges || e.Kind == engine.StepIntent
+	p.shown.hasChanges = p.shown.hasChanges || e.Kind == engine.StepIntent
 	if e.Kind == engine.StepIntent && len(e.Changes) == 1 {
 		subject := e.Changes[0].Subject
-		if e.Attempt > 1 && p.changing[step] == subject {
+		if e.Attempt > 1 && p.shown.changing[step] == subject {
 			return engine.Event{}
 		}
-		p.changing[step] = subject
+		p.shown.changing[step] = subject
 	}
 	isShownFailure := e.Kind == engine.StepFailed || e.Kind == engine.StepRetry && !p.Brief
 	if !isShownFailure {
 		return e
 	}
-	e.Error = strings.TrimPrefix(e.Error, p.changing[step]+": ")
-	if e.Error == p.said[e.Step] {
+	e.Error = strings.TrimPrefix(e.Error, p.shown.changing[step]+": ")
+	if e.Error == p.shown.said[e.Step] {
 		e.Error = ""
 		return e
 	}
-	p.said[e.Step] = e.Error
-	endsRunAtOnce := e.Kind == engine.StepFailed && !e.Tolerated && !p.hasChanges // There is nothing to roll back.
+	p.shown.said[e.Step] = e.Error
+	endsRunAtOnce := e.Kind == engine.StepFailed && !e.Tolerated && !p.shown.hasChanges // There is nothing to roll back.
 	switch {
 	case endsRunAtOnce && len(e.Error) > longError:
 		e.Error = ""
