@@ -100,7 +100,8 @@ func TestNoComponentUsesTheCertificates(t *testing.T) {
 		"wait": &WaitReady{Components: restart("auto").Components}, "preflight": preflight,
 	} {
 		_, err := a.Check(t.Context(), n)
-		require.ErrorContains(t, err, "nothing uses the certificates in /etc/kubernetes/pki: there are no static pods of the control plane in /etc/kubernetes/manifests, and no unit kube-apiserver.service: restore the manifests", name)
+		require.ErrorContains(t, err, "nothing uses the certificates in /etc/kubernetes/pki: there are no static pods of the control plane in /etc/kubernetes/manifests, and no unit kube-apiserver.service", name)
+		require.Regexp(t, `\.service[:;] restore the manifests`, err.Error(), name)
 	}
 	tells := verifying()
 	tells.Fail = false
