@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -30,6 +31,10 @@ func (u *upgrade) sandbox(flags string) {
 	require.NoError(u, err)
 	demo.Stderr = u.Output()
 	demo.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM} // A test that times out cleans nothing up.
+	// That signal comes when the thread that has started the demo ends, and a test with a light host ends the thread that
+	// it happens to get. So this test keeps its thread.
+	runtime.LockOSThread()
+	u.Cleanup(runtime.UnlockOSThread)
 	require.NoError(u, demo.Start())
 	u.Cleanup(func() {
 		require.NoError(u, demo.Process.Signal(syscall.SIGTERM))
