@@ -112,6 +112,7 @@ func (a *makeKeys) Check(ctx context.Context, p engine.Probe) (res engine.Result
 	list, err := a.missing(ctx, p)
 	for _, r := range list {
 		change := engine.Change{Subject: pki.DraftFile(r.Name), From: "missing", To: "a new key", Cost: engine.Cost{Takes: keyTakes}}
+		change.Also = []string{pki.KeptKey(r.Name, "*")} // The name has the key's ID, which is not known yet.
 		res.Changes = append(res.Changes, change)
 	}
 	return res, err

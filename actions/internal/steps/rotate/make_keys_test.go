@@ -1,6 +1,7 @@
 package rotate
 
 import (
+	"path/filepath"
 	"testing"
 
 	"certbook/actions/internal/hostio/credentials/clustertest"
@@ -26,4 +27,21 @@ func TestOnlyRotationsWithTwoKeysTurn(t *testing.T) {
 	recorded := pki.KeyOrder(m1.Text(pki.OrderFile(pki.ClusterCA)))
 	require.True(t, recorded.GoesBack(pki.ParseBundle([]byte(m1.Text(pkiDir+"ca.crt")))))
 	require.NoFileExists(t, m1.At(pki.OrderFile(pki.EtcdCA)))
+}
+
+func TestThePlanNamesTheFileOfANewKey(t *testing.T) {
+	t.Parallel()
+	c := clustertest.New(t)
+	m1 := c.Master("m1")
+	a := &makeKeys{Rotations: []pki.Rotation{{Name: pki.SA, From: "m1", Other: m1.Text(pkiDir + "sa.pub")}}, Host: "m1"}
+	plan, err := a.Check(t.Context(), m1)
+	require.NoError(t, err)
+
+	nodetest.RunStep(t, a, m1)
+
+	require.Len(t, plan.Changes, 1)
+	require.Len(t, plan.Changes[0].Also, 1)
+	keys, err := filepath.Glob(m1.At(plan.Changes[0].Also[0]))
+	require.NoError(t, err)
+	require.Len(t, keys, 1)
 }

@@ -70,14 +70,15 @@ func (e Event) changes() []Change {
 }
 
 // names reports whether a change is about a file. A certificate stands for its key too, a directory for its files, and
-// the kubelet's link for the file to which it leads.
+// the kubelet's link for the file to which it leads. A star stands for the ID of a key that has yet to be made.
 func (c Change) names(file string) bool {
 	file = "/" + file
 	return slices.ContainsFunc(append([]string{c.Path, c.Subject}, c.Also...), func(name string) bool {
 		isKeyOf := strings.HasSuffix(name, ".crt") && file == strings.TrimSuffix(name, ".crt")+".key"
 		isInside := strings.HasPrefix(name, "/var/") && strings.HasPrefix(file, name+"/")
 		isLinked := name == "/"+kubeletClient && strings.HasPrefix(file, "/"+kubeletDir+"kubelet-client-")
-		return file == name || isKeyOf || isInside || isLinked
+		fitsPattern, _ := path.Match(name, file) // A name that is no pattern can still be the file's.
+		return file == name || fitsPattern || isKeyOf || isInside || isLinked
 	})
 }
 
