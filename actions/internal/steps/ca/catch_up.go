@@ -19,14 +19,21 @@ func gapOfRestored(host string, chosen pki.ChosenCA, own pki.Pair, layout kube.L
 	g := gap{chosen: chosen, own: own, layout: layout, isBehind: true}
 	g.lacksKey = chosen.ReplacesKey(own.Record(host, true))
 	g.lacksPublic = !chosen.Is(own.Public) || own.Bundle.Stage() != ""
-	present := pki.ParseBundle([]byte(chosen.Public))
+	present := g.presentBundle()
 	if chosen.Bundle != "" {
-		present = g.bundleOfRotation()
 		g.lacksPublic = own.Bundle.String() != present.String()
 		g.lacksKey = g.lacksKey && present.Index(pki.KeyID(own.Key)) < 0
 	}
 	g.outdatedCopies = cafiles.CopiesOf(layout, catchesUp(chosen.Order, present), own.File, pki.SignerFile(own.File))
 	return g
+}
+
+// presentBundle returns the keys that the other masters trust now.
+func (g gap) presentBundle() pki.Bundle {
+	if g.chosen.Bundle != "" {
+		return g.bundleOfRotation()
+	}
+	return pki.ParseBundle([]byte(g.chosen.Public))
 }
 
 // bundleOfRotation returns the public file for a host during a rotation. If the key that signs on the host is one of

@@ -10,15 +10,21 @@ import (
 )
 
 // lacksSignerFile reports whether the static pod of kube-controller-manager needs a file with only the chosen CA.
+// That depends on the CA's file as this step will leave it.
 func (g gap) lacksSignerFile() bool {
 	manager, _ := g.layout.Pods.Component(kube.ControllerManager)
 	isLeftToRotation := g.chosen.Bundle != "" && !g.isBehind
 	if g.chosen.Name != pki.ClusterCA || isLeftToRotation || manager.Unit != "" {
 		return false
 	}
+	bundle := g.own.Bundle
+	if g.isBehind && g.lacksPublic {
+		bundle = g.presentBundle()
+	}
+	signer := pki.SharedPart(g.chosen.Name, []byte(bundle.String()))
 	file, _ := g.layout.File(pki.SignerFile(g.own.File))
-	hasEarlierCA := g.isBehind && pki.SignsWith(g.layout, pki.SignerFile(g.own.File)) && string(file.Data) != g.own.Public
-	return hasEarlierCA || pki.SignsWithBundle(g.layout, g.own.File, g.own.Bundle)
+	hasEarlierCA := g.isBehind && pki.SignsWith(g.layout, pki.SignerFile(g.own.File)) && string(file.Data) != signer
+	return hasEarlierCA || pki.SignsWithBundle(g.layout, g.own.File, bundle)
 }
 
 // separateSigner gives kube-controller-manager that file, if it needs one now that the CA is in place.
