@@ -190,7 +190,7 @@ func (c *cluster) requireShown(s *step) {
 func (c *cluster) stages() map[judge.Authority]judge.Stage {
 	stages := map[judge.Authority]judge.Stage{}
 	for _, a := range judge.Authorities {
-		stages[a] = c.judge.Stage(a)
+		stages[a] = c.judge.StageBeforeLoss(a)
 	}
 	return stages
 }

@@ -34,6 +34,8 @@ type Judge struct {
 	dropped  map[keyID]bool      // the keys that a command has taken out of the trust of all masters
 	restored map[string]bool     // the masters that the test has restored, until they agree with the others again
 
+	lastTrusted map[place][]keyID // what each authority's public file had when it was last readable
+
 	known map[string]*knowledge // by run directory
 }
 
@@ -50,7 +52,7 @@ type Operation struct {
 // New reads the masters, each of which has its root directory below dir.
 func New(dir string, masters []string) (*Judge, error) {
 	j := &Judge{dir: dir, now: &snapshot{masters: masters}, signed: map[keyID]bool{}, dropped: map[keyID]bool{}, restored: map[string]bool{}}
-	j.known = map[string]*knowledge{}
+	j.known, j.lastTrusted = map[string]*knowledge{}, map[place][]keyID{}
 	return j, j.Accept()
 }
 
@@ -80,6 +82,9 @@ func (j *Judge) Accept() error {
 		for _, authority := range Authorities {
 			for _, key := range now.keys(place{master, authority.Key}) {
 				j.signed[key] = true
+			}
+			if keys := now.keys(place{master, authority.Trusted}); len(keys) > 0 {
+				j.lastTrusted[place{master, authority.Trusted}] = keys
 			}
 		}
 	}
@@ -274,10 +279,17 @@ const (
 )
 
 // Stage returns the stage of the master that is furthest in the rotation of an authority.
-func (j *Judge) Stage(authority Authority) Stage {
+func (j *Judge) Stage(authority Authority) Stage { return j.stage(authority, j.now.keys) }
+
+// StageBeforeLoss is like Stage, but a public file that is lost counts as it was. To put it back is no new stage.
+func (j *Judge) StageBeforeLoss(authority Authority) Stage {
+	return j.stage(authority, func(at place) []keyID { return j.lastTrusted[at] })
+}
+
+func (j *Judge) stage(authority Authority, keysIn func(place) []keyID) Stage {
 	stage := NotRotating
 	for _, master := range j.now.masters {
-		keys := j.now.keys(place{master, authority.Trusted})
+		keys := keysIn(place{master, authority.Trusted})
 		switch {
 		case len(keys) < 2:
 		case j.signed[keys[1]]: // The old key has moved to the second place.

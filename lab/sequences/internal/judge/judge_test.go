@@ -171,3 +171,15 @@ func TestRefusedFiles(t *testing.T) {
 	require.NoError(t, f.Accept())
 	require.Empty(t, f.RefusedFiles("m2", "kube-apiserver"), "no other master has a say")
 }
+
+func TestALostFileKeepsItsStage(t *testing.T) {
+	const public = pkiDir + "sa.pub"
+	f := newFixture(t)
+	f.write(public, f.read(f.own, public)+f.read(f.foreign, public), masters...)
+	require.NoError(t, f.Accept())
+	f.write(public, "", masters...)
+	require.NoError(t, f.Accept())
+
+	require.Equal(t, NotRotating, f.Stage(Authorities[3]))
+	require.Equal(t, TrustsBoth, f.StageBeforeLoss(Authorities[3]))
+}
