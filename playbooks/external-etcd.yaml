@@ -49,6 +49,7 @@ plays:
       # clocks and matching keys. Warns of anything else that renews certificates.
       - id: preflight
         action: preflight
+        with: {copies: false}
 
       - id: this_master
         action: find-work

@@ -56,12 +56,12 @@ plays:
           validity: ${vars.validity}
           ca_validity: ${vars.ca_validity}
 
-      # Also reports copies of the client certificate in Secrets. It would refuse a
-      # damaged pair, which is renewed below.
+      # Before a renewal it also reports copies of the client certificate in Secrets.
+      # It would refuse a damaged pair, which is renewed below.
       - id: preflight
         action: preflight
         when: '"masters" in host.groups && not steps.etcd_certs.down'
-        with: {running: '${vars.restart != "none"}'}
+        with: {running: '${vars.restart != "none"}', copies: "${len(steps.this_host.due) > 0}"}
 
   # Overlays insert steps at the places (docs/customizing.md). A play that has
   # only a place is left out if none does.

@@ -11,6 +11,7 @@ import (
 
 	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/connections"
+	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
@@ -30,6 +31,8 @@ type VerifyCerts struct {
 	clusterInfos *clusterview.ClusterInfos // shared by all hosts of a run; nil if cluster-info is not checked
 	trials       *connections.Trials       // shared in the same way; nil if no connections are tried
 	onlyHost     bool                      // The API server is not asked for the masters and nodes.
+
+	search *issue.Search // Check leaves this for TakeNotes.
 }
 
 // Proofs is what VerifyCerts finds.
@@ -76,8 +79,8 @@ and tries the rights of admin.conf, some tokens of pods on the host, and the API
 server's connections to kubelets and aggregated APIs.
 
 Without fail, or after a renewal, it warns of admission webhooks whose certificate
-is refused or expires soon. Until 30 days after the certificates that a renewal has
-replaced have expired, it also names the Secrets that have a copy of one.`,
+is refused or expires soon. With fail, it searches the Secrets for copies once
+after a client certificate was replaced. Later it only reads those that had one.`,
 		Example: `- id: verify
   action: verify-certs
   retry: {attempts: 10, delay: 2s}`,
@@ -122,6 +125,13 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	return res, nil
 }
 
+// TakeNotes is called by the engine after Check, if the run has locked the host.
+func (a *VerifyCerts) TakeNotes(ctx context.Context, h engine.Host) {
+	if a.search != nil {
+		issue.RecordSearch(ctx, h, *a.search)
+	}
+}
+
 // lookFurther asks for cluster-info, looks at the kubelet and the load balancer, and tries the connections. It does
 // all that at the same time, and adds to the proofs.
 func (a *VerifyCerts) lookFurther(ctx context.Context, p engine.Probe, layout kube.Layout, proofs *Proofs, now time.Time) []engine.Finding {
@@ -143,7 +153,7 @@ func (a *VerifyCerts) lookFurther(ctx context.Context, p engine.Probe, layout ku
 	var others connections.Dependents
 	if a.trials != nil {
 		requests = append(requests, func() error {
-			if !a.Fail { // It comes first, because it also lists the webhooks.
+			if !a.Fail { // It comes first, because it also tries the webhooks.
 				ofConnections = a.trials.Try(ctx, p, layout, &proofs.Cluster, now)
 			}
 			others = a.trials.TryDependents(ctx, p, layout, view, now, !a.Fail)
@@ -153,6 +163,7 @@ func (a *VerifyCerts) lookFurther(ctx context.Context, p engine.Probe, layout ku
 	_ = node.Parallel(requests...) // Each of them reports its errors as findings.
 	proofs.Cluster.Untried = slices.Concat(proofs.Cluster.Untried, others.Untried)
 	proofs.Cluster.Warnings = others.Warnings
+	a.search = others.Search
 	return slices.Concat(ofClusterInfo, ofKubelet, elsewhere, ofConnections, others.Findings)
 }
 

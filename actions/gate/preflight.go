@@ -35,6 +35,7 @@ type Preflight struct {
 	FreeMiB      int             `yaml:"free_mib" default:"100" doc:"free space that the file systems of paths need, in MiB"`
 	FreeInodes   int             `yaml:"free_inodes" default:"1000" doc:"free inodes that the file systems of paths need; file systems that do not count inodes are skipped"`
 	Cluster      bool            `yaml:"cluster" default:"true" doc:"also look for software in the cluster that renews certificates, such as kucero and ekco; one host of a cluster is enough"`
+	Copies       bool            `yaml:"copies" default:"true" doc:"with cluster, also search the Secrets for copies of client certificates"`
 	Running      bool            `yaml:"running" default:"true" doc:"fail if the host has a control plane's certificates, but no static pod or systemd unit uses them"`
 	SkipCAs      bool            `yaml:"skip_cas" doc:"do not compare the CAs with their keys, because a later step restores them"`
 	Paths        []string        `yaml:"paths" default:"[/etc/kubernetes, /var/lib, /var/lib/certbook]" doc:"paths whose file systems are checked"`
@@ -249,7 +250,7 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 	err := node.Parallel(
 		func() (err error) { answers, err = node.QueryCluster(ctx, p, layout, paths...); return err },
 		func() error {
-			if a.Cluster && noClient == nil {
+			if a.Cluster && a.Copies && noClient == nil {
 				inSecrets, copiesErr = secrets.Search(ctx, client, found)
 			}
 			return nil

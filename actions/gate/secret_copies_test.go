@@ -49,7 +49,7 @@ func TestPreflightFindsSecretCopies(t *testing.T) {
 	n.Facts, n.Kubeadm = "uid 0\n", "v1.34.3"
 	n.API = map[string]string{kube.SecretsPath(): string(secretList(t, "kube-system", "of-my-own",
 		map[string][]byte{"etcd-cert": client.PEM(), "etcd-key": client.KeyPEM(t)}))}
-	a := &Preflight{MaxClockSkew: schema.Duration(time.Minute), Cluster: true, now: func() time.Time { return now }}
+	a := &Preflight{MaxClockSkew: schema.Duration(time.Minute), Cluster: true, Copies: true, now: func() time.Time { return now }}
 	res, err := a.Check(t.Context(), n)
 	require.NoError(t, err)
 	require.Len(t, res.Findings, 1)
@@ -74,7 +74,12 @@ func TestPreflightFindsSecretCopies(t *testing.T) {
 	require.Len(t, res.Findings, maxCopies+1)
 	require.Equal(t, "7 more client certificates in Secrets expire soon", res.Findings[maxCopies].What)
 
-	a.Cluster = false
+	a.Copies = false
+	res, err = a.Check(t.Context(), n)
+	require.NoError(t, err)
+	require.Empty(t, res.Findings, "a later step looks for it")
+
+	a.Cluster, a.Copies = false, true
 	res, err = a.Check(t.Context(), n)
 	require.NoError(t, err)
 	require.Empty(t, res.Findings, "another host looks for it")

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,7 +24,7 @@ import (
 
 // TestLargeCluster makes plans for a master whose real API server has NODES nodes, and twice as many
 // TLS Secrets. What must be found is spread over all pages, up to the last object. A renewal reads only
-// the leases of nodes, so the second plan has the step of recover that reads them all.
+// the leases of nodes, and its plan no Secrets, so the second plan has the steps that read them all.
 func TestLargeCluster(t *testing.T) {
 	nodes, err := strconv.Atoi(cmp.Or(os.Getenv("NODES"), "5000"))
 	require.NoError(t, err, "NODES")
@@ -49,12 +50,12 @@ func TestLargeCluster(t *testing.T) {
 	}
 	inventory := fleetOf(t, tree, api.Address, programs).inventory(t, 1, 0, nil)
 	plan := func(name, playbook string, want ...string) client {
-		c := client{name: name, want: copies[0], argv: []string{
+		c := client{name: name, want: want[0], argv: []string{
 			"sh", "-c", `"$@" || [ $? = 3 ]`, "sh", certbook, "plan", playbook, "-i", inventory, "--ssh-config", "none", "--run-dir", t.TempDir(),
 		}}
 		out, err := exec.Command(c.argv[0], append(c.argv[1:], "-o", "json")...).CombinedOutput()
 		require.NoError(t, err, "%s", out)
-		for _, finding := range append(want, copies...) {
+		for _, finding := range want {
 			require.True(t, bytes.Contains(out, []byte(finding)), "%s has lost %s: %.2000s", c.name, finding, warnings.FindAll(out, -1))
 		}
 		return c
@@ -66,7 +67,7 @@ func TestLargeCluster(t *testing.T) {
 			argv: []string{api.Kubectl, "--kubeconfig", tree.CertFile("admin.conf"), "--cache-dir", t.TempDir(), "get", "nodes,secrets", "-A"},
 		},
 		plan("certbook plan", "renew", silent...),
-		plan("a plan of preflight and check-cluster", both, append(silent, unready...)...),
+		plan("a plan of preflight and check-cluster", both, slices.Concat(copies, silent, unready)...),
 	})
 }
 

@@ -15,6 +15,7 @@ steps:
     action: preflight
     with:
       cluster: ${(steps?.cluster_lock?.held ?? false) || true not in gather("cluster_lock.held")}
+      copies: false         # verify-certs searches the Secrets, and only after a renewal
       running: ${vars.restart != "none"}
       signer: ${vars.signer}
       add_sans: ${vars.add_sans}

@@ -15,7 +15,6 @@ import (
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
-	"certbook/schema/display"
 )
 
 // Dependents is what is known of the certificates in a cluster that no renewal replaces: those of the admission
@@ -24,6 +23,8 @@ type Dependents struct {
 	Findings []engine.Finding
 	Warnings []string
 	Untried  []trust.Untried
+
+	Search *record.Search // It belongs into the host's record. It is nil unless the Secrets have just been searched.
 }
 
 // clusterDependents has the results of the work that one master does for all of its cluster.
@@ -33,9 +34,7 @@ type clusterDependents struct {
 	trial    sync.Once
 	webhooks Dependents
 
-	search    sync.Once
-	copies    []secrets.Copy
-	searchErr error
+	copies secrets.Finder
 }
 
 func (t *Trials) dependentsOf(h host, view trust.View) *clusterDependents {
@@ -43,8 +42,14 @@ func (t *Trials) dependentsOf(h host, view trust.View) *clusterDependents {
 	return stored.(*clusterDependents)
 }
 
-// TryDependents tries the webhooks in a check, or on a master with replaced certificates. Only on such a master it
-// searches the Secrets, so a check does without that for most of the year.
+func (c *clusterDependents) tryWebhooksOnce(ctx context.Context, h host) Dependents {
+	h.webhookLists = &c.webhookLists
+	c.trial.Do(func() { c.webhooks = h.tryWebhooks(ctx) })
+	return c.webhooks
+}
+
+// TryDependents tries the webhooks in a check, or on a master with replaced certificates. It also reports the copies
+// in Secrets, which only a run searches for.
 func (t *Trials) TryDependents(ctx context.Context, p engine.Probe, l kube.Layout, view trust.View, now time.Time, isCheck bool) Dependents {
 	client, err := kubeapi.Local(p, l)
 	if err != nil || !view.Answered() {
@@ -52,39 +57,25 @@ func (t *Trials) TryDependents(ctx context.Context, p engine.Probe, l kube.Layou
 	}
 	h := host{probe: p, layout: l, found: kube.Inventory(l, nil), now: now, seconds: usualSeconds}
 	shared := t.dependentsOf(h, view)
-	h.webhookLists = &shared.webhookLists
-	readReplaced := sync.OnceValue(func() record.Replaced { return record.ReadReplaced(ctx, p, h.found, now) })
+	replaced, last := record.ReadReplaced(ctx, p, h.found, now)
+	master := secrets.Master{Client: client, Found: h.found, Replaced: replaced, Last: last, Now: now}
+	maySearch := !isCheck && !engine.Recalls(ctx) // A plan recalls, and cannot record what it finds.
 
-	var webhooks, copies Dependents
+	var webhooks Dependents
+	var copies secrets.Report
 	_ = node.Parallel( // An error is something that was not tried.
 		func() error {
-			if isCheck || len(readReplaced()) > 0 {
-				shared.trial.Do(func() { shared.webhooks = h.tryWebhooks(ctx) })
-				webhooks = shared.webhooks
+			if isCheck || len(replaced) > 0 {
+				webhooks = shared.tryWebhooksOnce(ctx, h)
 			}
 			return nil
 		},
-		func() error {
-			if len(readReplaced()) > 0 {
-				shared.search.Do(func() { shared.copies, shared.searchErr = secrets.Search(ctx, client, h.found) })
-				copies = shared.judgeCopies(readReplaced(), now, isCheck)
-			}
-			return nil
-		},
+		func() error { copies = shared.copies.Look(ctx, master, maySearch); return nil },
 	)
-	return Dependents{copies.Findings, slices.Concat(webhooks.Warnings, copies.Warnings), slices.Concat(webhooks.Untried, copies.Untried)}
-}
-
-// judgeCopies leaves out the clients of etcd in a renewal, because its preflight has reported them.
-func (c *clusterDependents) judgeCopies(replaced record.Replaced, now time.Time, isCheck bool) (d Dependents) {
-	copies := c.copies
-	if !isCheck {
-		copies = slices.DeleteFunc(slices.Clone(copies), secrets.Copy.IsOfEtcd)
+	return Dependents{
+		Findings: copies.Findings,
+		Warnings: slices.Concat(webhooks.Warnings, copies.Warnings),
+		Untried:  slices.Concat(webhooks.Untried, copies.Untried),
+		Search:   copies.Search,
 	}
-	d.Findings, d.Warnings = secrets.Judge(copies, replaced, now)
-	if c.searchErr != nil {
-		why := display.Message("not all Secrets were searched for copies of certificates: %v", trust.Clip(c.searchErr.Error()))
-		d.Untried = []trust.Untried{{What: display.Message("some Secrets"), Why: why}}
-	}
-	return d
 }

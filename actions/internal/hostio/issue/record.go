@@ -28,10 +28,26 @@ type Record map[string][]byte
 type storedRecord struct {
 	Files    Record   `json:"files"`
 	Replaced Replaced `json:"replaced,omitempty"`
+	Search   Search   `json:"search,omitzero"`
 }
 
 // Replaced has the certificates that renewals have replaced on a host. It maps the fingerprint of each to its end.
 type Replaced map[string]time.Time
+
+// Search is what is remembered of the last search for copies of certificates in the Secrets of the host's cluster.
+type Search struct {
+	IsDue     bool        `json:"due,omitempty"`     // A client certificate has been replaced since.
+	IsPartial bool        `json:"partial,omitempty"` // There may be more copies than these.
+	Copies    []KnownCopy `json:"copies,omitempty"`
+}
+
+// KnownCopy says where a search has found a copy.
+type KnownCopy struct {
+	ID []byte `json:"id"` // It is NAMESPACE/NAME of the Secret. As plain text, some names would be redacted when the record is read.
+
+	End           time.Time `json:"end"`
+	MayBeOfTenant bool      `json:"tenant,omitempty"`
+}
 
 // CopiesMatter is how long before its end a copy of a certificate is reported, and for how long after that.
 const CopiesMatter = 30 * 24 * time.Hour
@@ -55,14 +71,22 @@ func readRecord(ctx context.Context, p engine.Probe) storedRecord {
 func ReadRecord(ctx context.Context, p engine.Probe) Record { return readRecord(ctx, p).Files }
 
 // ReadReplaced returns the replaced certificates of a host, of which copies may still be in use. It leaves out
-// those that a rollback has brought back.
-func ReadReplaced(ctx context.Context, p engine.Probe, present []kube.Found, now time.Time) Replaced {
-	replaced := readRecord(ctx, p).Replaced
-	replaced.forget(now)
+// those that a rollback has brought back. It also returns what is known of the copies in Secrets.
+func ReadReplaced(ctx context.Context, p engine.Probe, present []kube.Found, now time.Time) (Replaced, Search) {
+	record := readRecord(ctx, p)
+	record.Replaced.forget(now)
 	for _, f := range present {
-		delete(replaced, f.Evidence()["sha256"])
+		delete(record.Replaced, f.Evidence()["sha256"])
 	}
-	return replaced
+	return record.Replaced, record.Search
+}
+
+// RecordSearch stores the result of a search. If that fails, the search stays due, and the next run repeats it.
+func RecordSearch(ctx context.Context, h engine.Host, search Search) {
+	if record := readRecord(ctx, h); len(record.Files) > 0 {
+		record.Search = search
+		record.write(ctx, h)
+	}
 }
 
 // UpdateRecord records the files that a host has now, and the certificates that were renewed. A file that is lost or
@@ -80,6 +104,7 @@ func UpdateRecord(ctx context.Context, h engine.Host, renewed ...*x509.Certifica
 	maps.Copy(replaced, record.Replaced)
 	for _, old := range renewed {
 		replaced[certificate.Fingerprint(old)] = old.NotAfter
+		record.Search.IsDue = true
 	}
 	replaced.forget(time.Now())
 	record.Replaced = replaced
@@ -108,10 +133,13 @@ func writeRecord(ctx context.Context, h engine.Host, record storedRecord, layout
 			record.Files[f.Path], isOutdated = file.Data, true
 		}
 	}
-	if !isOutdated {
-		return
+	if isOutdated {
+		record.write(ctx, h)
 	}
-	text, _ := json.Marshal(record) // Strings, bytes and the dates of certificates can always be encoded.
+}
+
+func (r storedRecord) write(ctx context.Context, h engine.Host) {
+	text, _ := json.Marshal(r) // Strings, bytes and the dates of certificates can always be encoded.
 	_ = h.WriteFile(ctx, RecordFile, text, engine.FileOptions{})
 }
 

@@ -17,6 +17,9 @@ import (
 // maxFindings is how many copies get a finding of their own. All findings of a step must fit into one line of the log.
 const maxFindings = 1000
 
+// etcdCopyCode is the name of the action that first reported copies for etcd. Scripts know that finding by it.
+const etcdCopyCode = "preflight"
+
 // Judge reports the copies that are due, and those of certificates that were replaced. A copy is only a finding if it
 // is due, may still be in use, and cannot come from a tenant.
 func Judge(copies []Copy, replaced issue.Replaced, now time.Time) (findings []engine.Finding, warnings []string) {
@@ -50,9 +53,6 @@ func Judge(copies []Copy, replaced issue.Replaced, now time.Time) (findings []en
 	return findings, warnings
 }
 
-// IsOfEtcd reports whether etcd's CA has signed the copy.
-func (c Copy) IsOfEtcd() bool { return c.isOfEtcd }
-
 // isOfAdministrator reports whether no tenant can have made a copy. That holds for all of kube-system, and elsewhere only
 // for certificates that no tenant sees. etcd shows those with which it serves to everybody who reaches its port, and the
 // components show theirs to the servers that they call.
@@ -64,7 +64,8 @@ func (c Copy) isOfAdministrator() bool {
 func (c Copy) finding(now time.Time) engine.Finding {
 	leaf := c.block.Cert
 	finding := engine.Finding{Cure: c.cure(), OnlyDue: leaf.NotAfter.After(now)}
-	if c.isOfEtcd { // Scripts know this finding by the name of its action, so it gets no code.
+	if c.isOfEtcd {
+		finding.Code = etcdCopyCode
 		finding.What, _ = kube.SecretCopy{Namespace: c.secret.Namespace, Secret: c.secret.Name, Leaf: leaf}.Due(leaf.NotAfter, 0)
 		return finding
 	}
