@@ -70,13 +70,16 @@ func (t *Trials) tryAPIServerOnce(ctx context.Context, h host, view trust.View) 
 	if !view.Answered() { // The host is no master.
 		return nil
 	}
-	h.webhookLists = &t.dependentsOf(h, view).webhookLists
+	dependents := t.dependentsOf(h, view)
+	h.webhookLists = &dependents.webhookLists
 	try := sync.OnceValue(func() []connection.Attempt { return h.tryAPIServer(ctx) })
 	if engine.Recalls(ctx) {
 		shared, _ := t.ofClusters.LoadOrStore(clusterview.ClusterKey(h.layout, h.found, view)+h.flagsOfAPIServer(), try)
 		try = shared.(func() []connection.Attempt)
 	}
-	return try()
+	attempts := try()
+	dependents.tryWebhooksOnce(ctx, h) // The tokens are still being tried. TryDependents picks up the result.
+	return attempts
 }
 
 // flagsOfAPIServer returns the flags of the host's API server without its own address, in which all masters differ.

@@ -25,6 +25,9 @@ import (
 // webhookKinds are the kinds of the objects that register webhooks.
 var webhookKinds = []string{"MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"}
 
+// fromCache spares etcd a request. The API server calls its webhooks by what it has cached, too.
+const fromCache = "?resourceVersion=0"
+
 // webhook is the part of a webhook's configuration that says how the API server calls it.
 type webhook struct {
 	Name, FailurePolicy string
@@ -45,7 +48,7 @@ type service struct {
 }
 
 func (s service) path() string {
-	return "/api/v1/namespaces/" + url.PathEscape(s.Namespace) + "/services/" + url.PathEscape(s.Name)
+	return "/api/v1/namespaces/" + url.PathEscape(s.Namespace) + "/services/" + url.PathEscape(s.Name) + fromCache
 }
 
 // webhookServer is where a webhook is called. Many webhooks share one.
@@ -101,7 +104,7 @@ func (h host) tryWebhooks(ctx context.Context) (d Dependents) {
 // webhookRequests lists the objects of each of the webhookKinds.
 func webhookRequests() (requests []request) {
 	for _, kind := range webhookKinds {
-		requests = append(requests, request{path: "/apis/admissionregistration.k8s.io/v1/" + strings.ToLower(kind) + "s"})
+		requests = append(requests, request{path: "/apis/admissionregistration.k8s.io/v1/" + strings.ToLower(kind) + "s" + fromCache})
 	}
 	return requests
 }
