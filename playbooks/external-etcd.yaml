@@ -49,7 +49,7 @@ plays:
       # clocks and matching keys. Warns of anything else that renews certificates.
       - id: preflight
         action: preflight
-        with: {copies: false}
+        with: {copies: "${steps.expiry.due > 0}"}
 
       - id: this_master
         action: find-work

@@ -34,6 +34,9 @@ kubectl -n kube-system create secret tls files --cert pki/front-proxy-client.crt
 		require.Empty(t, asked, line)
 	}
 
+	_, asked := requestsForSecrets(t, host, "certbook plan --set renew_before=366d --set validity=730d")
+	require.ElementsMatch(t, []string{"/", "kube-system/"}, asked, "the plan of a renewal that is due searches")
+
 	renewal, asked := requestsForSecrets(t, host, "certbook run --yes --set force=true")
 	require.ElementsMatch(t, []string{"/", "kube-system/"}, asked, "one search")
 	require.Contains(t, renewal, "copies of the old admin.conf, super-admin.conf expire on ")

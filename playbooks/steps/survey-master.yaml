@@ -15,7 +15,7 @@ steps:
     action: preflight
     with:
       cluster: ${(steps?.cluster_lock?.held ?? false) || true not in gather("cluster_lock.held")}
-      copies: false         # verify-certs searches the Secrets, and only after a renewal
+      copies: ${steps.expiry.due > 0}       # a night with nothing to do reads no Secrets
       running: ${vars.restart != "none"}
       signer: ${vars.signer}
       add_sans: ${vars.add_sans}
