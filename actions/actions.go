@@ -73,6 +73,9 @@ type Context struct {
 	NotForcing    bool
 	ChangesIssuer bool
 
+	// KeepsIssuers is set if the run plans or resumes an unattended one. Like that, it changes no issuer.
+	KeepsIssuers bool
+
 	// CallerDiagnoses leaves the symptoms among the findings of a report, for a caller that knows more than the hosts.
 	CallerDiagnoses bool
 
@@ -89,16 +92,16 @@ func Registry(c Context) engine.Registry {
 	expiry := certs.Controller{Now: c.Now, Unattended: c.Unattended, Excluded: c.Excluded, BeyondLimit: c.BeyondLimit, Flags: c.Flags}
 	expiry.Restraint = c.Restraint
 	operator := basic.Operator{Ask: c.Ask, Unattended: c.Unattended, Yes: c.Yes, RealRun: c.RealRun}
-	renewal := renew.Operator{Unattended: c.Unattended, NotForcing: c.NotForcing, Yes: c.Yes, ChangesIssuer: c.ChangesIssuer}
+	renewal := renew.Operator{Unattended: c.Unattended || c.KeepsIssuers, NotForcing: c.NotForcing, Yes: c.Yes, ChangesIssuer: c.ChangesIssuer}
 	if c.RealRun {
-		renewal.Ask = c.Ask
+		renewal.Ask, renewal.Answers = c.Ask, &sync.Map{}
 	}
 	windows := window.Controller{Now: c.Now, RealRun: c.RealRun, Ignore: c.IgnoreWindows}
 	return engine.Registry{
 		// Checks before a renewal.
 		"check-expiry":    c.diagnosing(expiry.CheckExpirySpec()), // decides which certificates are due
 		"preflight":       gate.PreflightSpec(c.Now),              // finds what would make a renewal fail halfway
-		"find-work":       renewal.FindWorkSpec(),                 // finds out whether a master will be changed
+		"find-work":       renewal.For(renew.FindWorkSpec()),      // finds out whether a master will be changed
 		"compare-masters": gate.CompareMastersSpec(),              // finds out whether masters can be changed one at a time
 		"health-gate":     gate.HealthGateSpec(),                  // waits until the cluster can run without this master
 		"check-cluster":   gate.CheckClusterSpec(),                // reports what renewing the masters does not fix
@@ -115,14 +118,14 @@ func Registry(c Context) engine.Registry {
 		"prune-kept":  replaced.PruneKeptSpec(),                // removes old backups, which contain private keys
 
 		// New certificates.
-		"renew-certs":          replaced.Saving(renewal.RenewCertsSpec()),       // runs the host's kubeadm on copies
-		"gen-kubeconfig":       replaced.Saving(renew.GenKubeconfigSpec()),      // replaces a kubeconfig that is missing or has the wrong certificate
-		"renew-kubelet-server": replaced.Saving(renew.RenewKubeletServerSpec()), // renews kubelet.crt, which kubeadm does not
-		"restore-worker":       replaced.Saving(renew.RestoreWorkerSpec()),      // makes the lost and damaged files of a worker again
-		"request-certs":        external.RequestCertsSpec(),                     // writes requests for an external CA
-		"sign-certs":           external.SignCertsSpec(),                        // signs them on the host that has the CA's key
-		"install-certs":        replaced.Saving(external.InstallCertsSpec()),    // installs what was signed
-		"copy-file":            replaced.Saving(files.CopyFileSpec(c.Exchange)), // copies admin.conf to users' kubeconfigs
+		"renew-certs":          replaced.Saving(renewal.For(renew.RenewCertsSpec())),    // runs the host's kubeadm on copies
+		"gen-kubeconfig":       replaced.Saving(renewal.For(renew.GenKubeconfigSpec())), // replaces a kubeconfig that is missing or has the wrong certificate
+		"renew-kubelet-server": replaced.Saving(renew.RenewKubeletServerSpec()),         // renews kubelet.crt, which kubeadm does not
+		"restore-worker":       replaced.Saving(renewal.For(renew.RestoreWorkerSpec())), // makes the lost and damaged files of a worker again
+		"request-certs":        external.RequestCertsSpec(),                             // writes requests for an external CA
+		"sign-certs":           external.SignCertsSpec(),                                // signs them on the host that has the CA's key
+		"install-certs":        replaced.Saving(external.InstallCertsSpecFor(renewal)),  // installs what was signed
+		"copy-file":            replaced.Saving(files.CopyFileSpec(c.Exchange)),         // copies admin.conf to users' kubeconfigs
 
 		// Kubelets with serverTLSBootstrap.
 		"read-kubelet":     kubelets.ReadKubeletSpec(),     // finds the names and addresses of a host

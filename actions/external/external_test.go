@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"certbook/actions/node/nodetest"
+	"certbook/actions/renew"
 	"certbook/engine"
 	"certbook/schema"
 
@@ -69,6 +70,32 @@ func TestSignedElsewhere(t *testing.T) {
 
 	request.To = at(pkiDir+etcdClient+".crt") + "/m1"
 	require.ErrorContains(t, request.Apply(t.Context(), master), "on the controller: ", "a request that cannot be saved there is not requested")
+}
+
+func TestAnswerOfOwnCAOnlyReplacesAnotherIssuerOnRequest(t *testing.T) {
+	now := time.Now()
+	n, ca, old := masterOfEtcd(t, now)
+	corp := nodetest.Issue(t, nil, "Corp", ca.Cert.NotBefore, ca.Cert.NotAfter)
+	client := nodetest.IssueFor(t, &corp, old.Cert.Subject.CommonName, old.Cert.NotBefore, old.Cert.NotAfter, x509.ExtKeyUsageClientAuth)
+	n.Put(pkiDir+"etcd/ca.crt", append(ca.CertPEM(), corp.CertPEM()...))
+	n.Put(pkiDir+etcdClient+".crt", client.CertPEM())
+	n.Put(pkiDir+etcdClient+".key", client.KeyPEM(t))
+	etcd, _ := nodetest.OnDisk(t, n)
+	n.Delete(pkiDir + "etcd/ca.key")
+	master, _ := nodetest.OnDisk(t, n)
+	exchange, before := t.TempDir(), schema.Duration(30*nodetest.Day)
+	nodetest.RunStep(t, &RequestCerts{To: exchange + "/m1", Before: before, Dir: requestsDir}, master)
+	nodetest.RunStep(t, &SignCerts{From: exchange, Names: []string{etcdClient}, Validity: schema.Duration(365 * nodetest.Day)}, etcd)
+
+	install := &InstallCerts{From: exchange + "/m1", Before: before, Dir: requestsDir, operator: renew.Operator{Unattended: true}}
+	_, err := install.Check(t.Context(), master)
+	require.ErrorContains(t, err, `nobody has asked to replace its issuer "CN=Corp"`)
+
+	install.operator = renew.Operator{Yes: true, ChangesIssuer: true}
+	res, err := install.Check(t.Context(), master)
+	require.NoError(t, err)
+	require.Len(t, res.Changes, 1)
+	require.Len(t, res.Warnings, 1)
 }
 
 // TestAllSignedAreInstalled: two certificates are requested, signed and installed together.

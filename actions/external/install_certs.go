@@ -35,6 +35,7 @@ type InstallCerts struct {
 	files     issue.Files
 	applied   bool
 	workspace engine.Workspace
+	operator  renew.Operator
 
 	// Deprecated: the workspace has the directories.
 	Stash string
@@ -46,9 +47,12 @@ type Installation struct {
 }
 
 // InstallCertsSpec describes the action install-certs.
-func InstallCertsSpec() engine.Spec {
+func InstallCertsSpec() engine.Spec { return InstallCertsSpecFor(renew.Operator{}) }
+
+// InstallCertsSpecFor is [InstallCertsSpec] for a run that knows who has started it.
+func InstallCertsSpecFor(operator renew.Operator) engine.Spec {
 	return engine.Spec{
-		New:     func(w engine.Workspace) engine.Action { return &InstallCerts{workspace: w} },
+		New:     func(w engine.Workspace) engine.Action { return &InstallCerts{workspace: w, operator: operator} },
 		Outputs: Installation{},
 		Verb:    "install",
 		Object:  "certificate",
@@ -100,6 +104,9 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 		return engine.Result{}, err
 	}
 	res := engine.Result{Outputs: Installation{}, Findings: a.findings}
+	if res.Warnings, err = a.checkIssuers(ctx); err != nil {
+		return res, err
+	}
 	for _, t := range targets {
 		_, notAfter := t.Validity()
 		state := t.State(now, a.Before.Std())
@@ -111,6 +118,23 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 			From: fmt.Sprintf("%s (%s)", state, kube.TimeLeft(now, notAfter)), To: "as in " + a.signed[t.Name].Path})
 	}
 	return res, nil
+}
+
+// checkIssuers applies the rule for a change of the issuer to the answers of the cluster's own CA, which sign-certs makes
+// without a person. If the owner of an external CA answers with another one of its CAs, that is its own decision.
+func (a *InstallCerts) checkIssuers(ctx context.Context) (warnings []string, err error) {
+	for _, r := range a.requests {
+		ca, answer := r.CAs[:min(len(r.CAs), 1)], a.signed[r.Name].Certs
+		if !kube.Leads(answer[:1], ca) || kube.Leads(r.Chain, ca) {
+			continue
+		}
+		ofRequest, err := a.operator.CheckIssuer(ctx, r.Found, ca, a.Force)
+		if err != nil {
+			return nil, err
+		}
+		warnings = append(warnings, ofRequest...)
+	}
+	return warnings, nil
 }
 
 // onlySigned returns the certificates whose request has been signed, and notes the others.

@@ -144,7 +144,7 @@ func wouldChange[T engine.Action](ctx context.Context, p engine.Probe, actions [
 func (a *findWork) wouldGenerate(ctx context.Context, p engine.Probe, soFar work, renewsAll bool) bool {
 	steps, complete := later[*GenKubeconfig](ctx, a, soFar)
 	if len(steps) == 0 && renewsAll {
-		steps = append(steps, &GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true, Signer: a.Signer})
+		steps = append(steps, &GenKubeconfig{Name: kubelet, Before: a.KubeletBefore, Rotate: true, Signer: a.Signer, operator: a.operator})
 	}
 	return !complete || wouldChange(ctx, p, steps)
 }

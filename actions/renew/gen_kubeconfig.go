@@ -37,6 +37,7 @@ type GenKubeconfig struct {
 	Signer        string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"as for renew-certs"`
 
 	workspace engine.Workspace
+	operator  Operator
 
 	// A worker must not choose what a master signs for it. restore-worker sets this when it has confirmed ClientName.
 	isConfirmedWorker bool
@@ -135,6 +136,11 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 		return engine.Result{}, err
 	}
 	problem := a.certificateProblem(old, layout, now)
+	if problem != "" && a.staysWithIssuer(old.client, layout, now) {
+		a.warnings = []string{display.Message("%s is from %q, so it is not replaced; get a new one from that issuer, "+
+			"or let the cluster's CA sign it with --set change_issuer=true", a.path(), old.client.Leaf().Issuer.String())}
+		problem = ""
+	}
 	a.onlyCAIsWrong = problem == "" && old.hasWrongCA
 	change := engine.Change{Subject: a.path(), Path: a.path()}
 	switch {
@@ -150,7 +156,7 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 		change.After = old.client.Evidence()
 		return engine.Result{Done: []engine.Change{change}, Findings: a.findings, Warnings: a.warnings}, nil
 	}
-	return engine.Result{}, nil
+	return engine.Result{Warnings: a.warnings}, nil
 }
 
 // certificateProblem says why the existing file needs a new certificate, or returns "".
@@ -192,6 +198,11 @@ func (a *GenKubeconfig) planNewCertificate(
 	if err := a.checkCanGenerate(ctx, p, old, cluster.server, layout, now); err != nil {
 		return engine.Result{}, err
 	}
+	ofIssuer, err := a.checkIssuer(ctx, old.client, layout)
+	if err != nil {
+		return engine.Result{}, err
+	}
+	a.warnings = slices.Concat(cluster.warnings, ofIssuer)
 	change := engine.Change{
 		Subject: a.path(),
 		Path:    a.path(),
@@ -206,7 +217,7 @@ func (a *GenKubeconfig) planNewCertificate(
 	if a.rotates() {
 		change.Also = []string{layout.Kubelet.ClientPEM}
 	}
-	change.Warnings, a.warnings = cluster.warnings, cluster.warnings
+	change.Warnings = a.warnings
 	return engine.Result{Changes: []engine.Change{change}, Warnings: a.warnings}, nil
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // A site may replace a certificate of kubeadm with one of its own CA. The cluster's CA would sign the successor, and
-// clients that trust only the site's CA would refuse that. This file says when a renewal may change the issuer:
+// clients that trust only the site's CA would refuse that. This file says when a run may change the issuer:
 //
 //   - A person must have asked for that in this command. A setting that stands in a document, such as a validity, is no
 //     request, and neither is --yes.
@@ -31,23 +31,29 @@ type Operator struct {
 
 	// Ask puts a question to the person. It is nil in a plan, which only shows the change.
 	Ask func(ctx context.Context, question string) (bool, error)
+
+	// Answers has what the person has answered, by the issuer. All steps of a run share it. Ask needs it.
+	Answers *sync.Map
 }
 
-// RenewCertsSpec describes the action renew-certs.
-func (o Operator) RenewCertsSpec() engine.Spec {
-	answers := &sync.Map{} // All masters of a run share them.
-	spec := RenewCertsSpec()
+// For returns the description of an action of this package, whose steps then follow the operator.
+func (o Operator) For(spec engine.Spec) engine.Spec {
+	newAction := spec.New
 	spec.New = func(w engine.Workspace) engine.Action {
-		return &RenewCerts{workspace: w, operator: o, answers: answers}
+		action := newAction(w)
+		action.(interface{ follow(Operator) }).follow(o)
+		return action
 	}
 	return spec
 }
 
-// FindWorkSpec describes the action find-work.
-func (o Operator) FindWorkSpec() engine.Spec {
-	spec := FindWorkSpec()
-	spec.New = func(w engine.Workspace) engine.Action { return &findWork{workspace: w, operator: o} }
-	return spec
+func (a *RenewCerts) follow(o Operator)    { a.operator = o }
+func (a *GenKubeconfig) follow(o Operator) { a.operator = o }
+func (a *restoreWorker) follow(o Operator) { a.operator = o }
+
+func (a *findWork) follow(o Operator) {
+	a.operator = o
+	a.operator.Ask = nil // The step that makes the change asks.
 }
 
 // hasOtherIssuer reports whether a certificate, which may be nil, names another issuer than the CA that signs on the
@@ -56,15 +62,16 @@ func hasOtherIssuer(c *x509.Certificate, ca []*x509.Certificate) bool {
 	return c != nil && len(ca) > 0 && !hasCommonName(ca[:1], c.Issuer)
 }
 
-// isNewIssuerRequested reports whether the command itself asks for the cluster's CA in place of other issuers.
-func (a *RenewCerts) isNewIssuerRequested() bool {
-	isForced := a.Force && !a.operator.NotForcing
-	return (isForced || a.operator.ChangesIssuer) && !a.operator.Unattended
+// requestsNewIssuer reports whether the command itself asks for the cluster's CA in place of other issuers. force is that
+// argument of the step.
+func (o Operator) requestsNewIssuer(force bool) bool {
+	isForced := force && !o.NotForcing
+	return (isForced || o.ChangesIssuer) && !o.Unattended
 }
 
 // staysWithIssuer reports whether a certificate works, is from another issuer, and must not be replaced by this run.
 func (a *RenewCerts) staysWithIssuer(f kube.Found, ca []*x509.Certificate, now time.Time) bool {
-	if a.isNewIssuerRequested() || f.External || !f.Sound() || !hasOtherIssuer(f.Leaf(), ca) {
+	if a.operator.requestsNewIssuer(a.Force) || f.External || !f.Sound() || !hasOtherIssuer(f.Leaf(), ca) {
 		return false
 	}
 	switch f.State(now, a.Before.Std()) {
@@ -118,36 +125,60 @@ func (t *target) noteChangeOfIssuer(ca []*x509.Certificate, certificates ...*x50
 		t.Path, t.formerIssuer)}
 }
 
-// whyIssuerMustStay says why this run must not make the successor that was designed for a target, or returns "".
-func (a *RenewCerts) whyIssuerMustStay(ctx context.Context, t *target) string {
-	if t.formerIssuer == "" || a.mayReplaceIssuerOf(ctx, t) {
-		return ""
+// CheckIssuer is for a step that replaces a certificate by one that the first CA in ca signs. If that changes the issuer,
+// it returns a warning, and an error unless the person wants the change. force is that argument of the step.
+func (o Operator) CheckIssuer(ctx context.Context, old kube.Found, ca []*x509.Certificate, force bool) (warnings []string, err error) {
+	t := &target{Found: old}
+	warnings = t.noteChangeOfIssuer(ca, old.Leaf())
+	return warnings, o.refuseOtherIssuer(ctx, t, force)
+}
+
+// refuseOtherIssuer returns an error if this run must not make the successor that was designed for a target.
+func (o Operator) refuseOtherIssuer(ctx context.Context, t *target, force bool) error {
+	if t.formerIssuer == "" || o.mayReplaceIssuerOf(ctx, t, force) {
+		return nil
 	}
-	return display.Message("%s needs a successor, but nobody has asked to replace its issuer %q with the cluster's CA; "+
+	return display.Errorf("%s needs a successor, but nobody has asked to replace its issuer %q with the cluster's CA; "+
 		"get a new one from that issuer, or run 'certbook repair --set change_issuer=true'", t.Path, t.formerIssuer)
 }
 
 // mayReplaceIssuerOf reports whether the cluster's CA may sign the successor of a certificate of another issuer.
-func (a *RenewCerts) mayReplaceIssuerOf(ctx context.Context, t *target) bool {
+func (o Operator) mayReplaceIssuerOf(ctx context.Context, t *target, force bool) bool {
 	isOnlyDamage := t.Fault == kube.OtherSigner // The cluster itself does not trust that issuer.
 	switch {
-	case a.operator.Unattended:
+	case o.Unattended:
 		return false
-	case a.isNewIssuerRequested(), isOnlyDamage:
+	case o.requestsNewIssuer(force), isOnlyDamage:
 		return true
-	case a.operator.Yes:
+	case o.Yes:
 		return false
 	}
-	return a.operator.Ask == nil || a.askOnce(ctx, t)
+	return o.Ask == nil || o.askOnce(ctx, t)
 }
 
 // askOnce asks the person about the issuer of a target, unless the run has done that for another certificate.
-func (a *RenewCerts) askOnce(ctx context.Context, t *target) bool {
+func (o Operator) askOnce(ctx context.Context, t *target) bool {
 	question := display.Message("%s needs a successor. Let the cluster's CA sign in place of %q, although some clients may trust only that issuer?",
 		t.Path, t.formerIssuer)
-	answer, _ := a.answers.LoadOrStore(t.formerIssuer, sync.OnceValue(func() bool {
-		yes, err := a.operator.Ask(ctx, question)
+	answer, _ := o.Answers.LoadOrStore(t.formerIssuer, sync.OnceValue(func() bool {
+		yes, err := o.Ask(ctx, question)
 		return yes && err == nil
 	}))
 	return answer.(func() bool)()
+}
+
+// staysWithIssuer reports whether the client certificate works, is from another issuer, and must not be replaced by this run.
+func (a *GenKubeconfig) staysWithIssuer(client kube.Found, layout kube.Layout, now time.Time) bool {
+	stillWorks := client.Sound() && client.State(now, 0) == kube.OK
+	wouldChangeIssuer := hasKeyOfCA(layout) && hasOtherIssuer(client.Leaf(), clusterCA(layout).Chain)
+	return stillWorks && wouldChangeIssuer && !a.operator.requestsNewIssuer(a.Force)
+}
+
+// checkIssuer is [Operator.CheckIssuer] for the client certificate. Without a key of the CA, the step signs nothing.
+func (a *GenKubeconfig) checkIssuer(ctx context.Context, client kube.Found, layout kube.Layout) (warnings []string, err error) {
+	if !hasKeyOfCA(layout) && a.remoteSigner.Host == nil {
+		return nil, nil
+	}
+	client.Path = a.path()
+	return a.operator.CheckIssuer(ctx, client, clusterCA(layout).Chain, a.Force)
 }

@@ -3,6 +3,8 @@ package renew
 import (
 	"context"
 	"crypto/x509"
+	"fmt"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -80,7 +82,8 @@ func TestDamagedCertificateOnlyGetsAnotherIssuerOnRequest(t *testing.T) {
 		"--yes and force in a file":    {Operator{Yes: true, NotForcing: true}, true, false},
 		"a timer, whatever it is told": {Operator{Unattended: true, ChangesIssuer: true}, true, false},
 	} {
-		step := c.operator.RenewCertsSpec().New(engine.Workspace{}).(*RenewCerts)
+		c.operator.Answers = &sync.Map{}
+		step := c.operator.For(RenewCertsSpec()).New(engine.Workspace{}).(*RenewCerts)
 		step.Before, step.Names, step.Force = month, []string{"apiserver"}, c.force
 		res, err := step.Check(t.Context(), masterWithDamagedCertificateOfCorp(t))
 		if c.isRenewed {
@@ -94,7 +97,8 @@ func TestDamagedCertificateOnlyGetsAnotherIssuerOnRequest(t *testing.T) {
 
 func TestRunAsksOnceAboutAnIssuer(t *testing.T) {
 	questions := 0
-	spec := Operator{Ask: func(context.Context, string) (bool, error) { questions++; return true, nil }}.RenewCertsSpec()
+	ask := func(context.Context, string) (bool, error) { questions++; return true, nil }
+	spec := Operator{Ask: ask, Answers: &sync.Map{}}.For(RenewCertsSpec())
 	for range 2 {
 		step := spec.New(engine.Workspace{}).(*RenewCerts)
 		step.Before, step.Names = month, []string{"apiserver"}
@@ -111,4 +115,35 @@ func TestCertificateThatTheClusterDoesNotTrustIsOnlyDamage(t *testing.T) {
 	require.Len(t, res.Changes, 1)
 	_, err := (&RenewCerts{Before: month, Names: []string{"apiserver"}, operator: Operator{Unattended: true}}).Check(t.Context(), m)
 	require.ErrorContains(t, err, "nobody has asked")
+}
+
+func TestGeneratedKubeconfigOnlyGetsAnotherIssuerOnRequest(t *testing.T) {
+	timer, yes, request := Operator{Unattended: true}, Operator{Yes: true}, Operator{Yes: true, ChangesIssuer: true}
+	for title, c := range map[string]struct {
+		operator Operator
+		daysLeft int
+		want     string
+	}{
+		"due, and a timer":           {timer, 3, "so it is not replaced"},
+		"due, and --yes":             {yes, 3, "so it is not replaced"},
+		"due, and change_issuer":     {request, 3, "gets the cluster's CA as its issuer"},
+		"expired, and a timer":       {timer, -1, "nobody has asked"},
+		"expired, and --yes":         {yes, -1, "nobody has asked"},
+		"expired, and change_issuer": {request, -1, "gets the cluster's CA as its issuer"},
+	} {
+		m := newFakeMaster(t)
+		m.installOpenssl()
+		own, corp := m.ca, nodetest.Issue(t, nil, "Corp", m.ca.Cert.NotBefore, m.ca.Cert.NotAfter)
+		m.Put(kube.DefaultCertificatesDir+"/ca.crt", append(own.CertPEM(), corp.CertPEM()...))
+		m.ca = corp
+		client := m.issue("kubernetes-admin", c.daysLeft)
+		m.ca = own
+		m.putKubeconfig(admin, client)
+
+		step := c.operator.For(GenKubeconfigSpec()).New(engine.Workspace{}).(*GenKubeconfig)
+		step.Name, step.Before, step.Signer = "admin", month, byCertbook
+		res, err := step.Check(t.Context(), m)
+		require.Contains(t, fmt.Sprint(res.Warnings, err), c.want, title)
+		require.Equal(t, c.operator.ChangesIssuer, len(res.Changes) > 0, title)
+	}
 }

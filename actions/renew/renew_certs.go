@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
@@ -38,7 +37,6 @@ type RenewCerts struct {
 
 	workspace engine.Workspace
 	operator  Operator
-	answers   *sync.Map // see askOnce
 
 	// The first Check decides these.
 	targets        []target             // the certificates to renew
@@ -256,8 +254,8 @@ func (a *RenewCerts) prepare(ctx context.Context, p engine.Probe, facts hostFact
 		if obstacle := t.obstacle(facts.layout, kube.ChainOf(found, t.CA)); obstacle != "" {
 			problems = append(problems, t.Name+": "+obstacle)
 		}
-		if problem := a.whyIssuerMustStay(ctx, t); problem != "" {
-			problems = append(problems, problem)
+		if err := a.operator.refuseOtherIssuer(ctx, t, a.Force); err != nil {
+			problems = append(problems, err.Error())
 		}
 		if !t.certbookSigns && !slices.Contains(facts.version.Names(), t.Name) {
 			problems = append(problems, display.Message("kubeadm %s does not know %s; %s", facts.version, t.Name, moveAway(t.Path)))

@@ -29,6 +29,7 @@ type restoreWorker struct {
 	Before  schema.Duration     `yaml:"before" default:"30d" doc:"the kubelet's certificate is also replaced if it expires within this time"`
 
 	workspace engine.Workspace
+	operator  Operator
 
 	// The first Check decides these.
 	ca       []byte        // the content for ca.crt, or nil if that file is right
@@ -117,6 +118,7 @@ func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Resul
 		Rotate:            true,
 		Signer:            byCertbook,
 		workspace:         a.workspace,
+		operator:          a.operator,
 		isConfirmedWorker: true,
 	}
 	a.planned = changes

@@ -82,6 +82,7 @@ func (j *Job) actionContext(m mode) actions.Context {
 		BeyondLimit: m.beyondLimit,
 		Restraint:   j.restraintOn,
 
+		KeepsIssuers:    j.isUnattended(m) || j.earlier.wasUnattended,
 		CallerDiagnoses: m.dryRun, // A run publishes its findings before it has ended.
 	}
 }

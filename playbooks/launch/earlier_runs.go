@@ -19,6 +19,8 @@ type earlierRuns struct {
 	started      time.Time   // the start of the run that expressions see; zero is now
 	done         engine.Past // what is not repeated
 
+	wasUnattended bool // A timer has started the operation.
+
 	// These are for a rollback.
 	undo     *engine.Undo
 	rotation *rollback.Rotation // the only rotation that the job may back out of; may be nil

@@ -3,7 +3,10 @@ package launch
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
+	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema/display"
@@ -37,5 +40,13 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	j.docs.Playbook = past.Playbook(j.docs.Playbook)
 	j.origin = engine.Origin{Invocation: run.Origin.Invocation, Resumes: run.ID, Displaces: run.Origin.Displaces}
 	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, firstAttempt: past.Operation.First().ID, done: past.Done}
+	j.earlier.wasUnattended = c.wasUnattended(j.earlier.firstAttempt)
 	return j, nil
+}
+
+// wasUnattended reports whether a timer has started a run. Its log says so with what it has found on each master.
+func (c *Cluster) wasUnattended(run string) bool {
+	replay, _ := c.replay(run) // A resume has read this log before.
+	sawTimer := func(h overview.HostCheck) bool { return h.Expiry != nil && h.Expiry.Trust.Unattended }
+	return slices.ContainsFunc(overview.New(replay.Report(), time.Now()).Hosts, sawTimer)
 }
