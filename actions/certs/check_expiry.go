@@ -161,6 +161,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 			keyFindings,
 			settingFindings(layout, found),
 			examine.Worker(layout, found),
+			examine.DirectoriesInTheWay(ctx, p, found),
 			examine.SharedFilesInTheWay(layout, found),
 			a.emptyCopyOfRoot(layout, host.homeConfigs, found),
 			a.certificateFindings(layout, found, now),

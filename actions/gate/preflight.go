@@ -172,7 +172,7 @@ func (a *Preflight) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		}
 	}
 	a.noteOtherSigners(ctx, p, s)
-	for _, f := range examine.SharedFilesInTheWay(layout, s.found) {
+	for _, f := range append(examine.DirectoriesInTheWay(ctx, p, s.found), examine.SharedFilesInTheWay(layout, s.found)...) {
 		problem(display.WithFix(errors.New(f.What), f.Cure))
 	}
 	if a.SkipCAs {
