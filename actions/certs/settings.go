@@ -17,14 +17,7 @@ import (
 // or a process needs of that run. The controller, which has the documents, says which setting stands in the way.
 
 // Need is something that a step of a shipped playbook has to do on a host.
-type Need struct {
-	Host     string
-	Playbook string
-	Action   string
-
-	Name      string // the certificate, if the action takes names
-	IsMissing bool   // Its file does not exist.
-}
+type Need = catalog.Need
 
 // restartOn is what a master needs if one of its processes does not reload a file.
 func restartOn(host string) Need {

@@ -20,6 +20,9 @@ func (j *Job) adviser() nextstep.Adviser { return j.cluster.adviser(j.origin, j.
 func (j *Job) adviserOf(r *Result) nextstep.Adviser {
 	adviser := j.adviser()
 	adviser.BeyondLimit = r.beyondLimit
+	if r.Origin.Playbook == checkPlaybook { // The settings of any other run may have been meant for that one alone.
+		adviser.Restraint = j.restraintOn
+	}
 	return adviser
 }
 

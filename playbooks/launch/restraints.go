@@ -18,7 +18,7 @@ type restraints map[string]func() *documents.Restraints
 
 func (j *Job) newRestraints() restraints {
 	all := restraints{}
-	for _, playbook := range []string{advice.Renew, advice.Kubelets} {
+	for _, playbook := range []string{advice.Renew, advice.Recover, advice.Restore, advice.Extend, advice.SystemdEtcd, advice.Kubelets} {
 		all[playbook] = sync.OnceValue(func() *documents.Restraints { return j.loadRestraints(playbook) })
 	}
 	return all

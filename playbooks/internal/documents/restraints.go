@@ -2,6 +2,7 @@ package documents
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -73,7 +74,7 @@ func (r *Restraints) On(need certs.Need) (fix advice.Advice) {
 	}
 	for _, step := range r.stepsFor(need) {
 		ofStep := r.onStep(step, need)
-		if ofStep.IsZero() {
+		if ofStep.IsZero() && need.Action != "install-cas" { // Each step that installs CAs does so on other hosts.
 			return ofStep
 		}
 		fix = cmp.Or(fix, ofStep)
@@ -87,7 +88,8 @@ func (r *Restraints) stepsFor(need certs.Need) (steps []schema.Step) {
 		for _, planned := range play.Steps {
 			step := r.steps[planned.ID]
 			makesNoFile := step.With["only_remove"].Node != nil
-			if planned.Action == need.Action && !makesNoFile && slices.Contains(play.Hosts(), need.Host) {
+			restartsOnlyEtcd := step.With["components"].Node != nil && reflect.DeepEqual(step.With["components"].Plain(), []any{"etcd"})
+			if planned.Action == need.Action && !makesNoFile && !restartsOnlyEtcd && slices.Contains(play.Hosts(), need.Host) {
 				steps = append(steps, step)
 			}
 		}

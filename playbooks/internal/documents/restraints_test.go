@@ -12,15 +12,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// otherVariables says of each other variable of a renewal why it keeps no file from being mended.
+// otherVariables says of each other variable of a repair's runs why it keeps no file from being mended.
 var otherVariables = map[string][]string{
 	"a check has the same threshold, or advises the run with its own": {"renew_before", "kubelet_before", "before"},
 	"it only adds work, and never changes an issuer by itself": {
 		"force", "validity", "add_sans", "remove_sans", "restart_all", "kubeconfig_users", "include_workers", "other_certificates", "auto_recover",
 	},
-	"a check advises the run with it":     {"approve_requests", "signer"},
-	"Restraints.On asks it with restart":  {"verify_served"},
-	"it says how or where a step does it": {"config", "exchange", "backup_root", "keep_backups", "keep_for", "restart_grace"},
+	"a check advises the run with it":          {"approve_requests", "signer", "cas", "from", "minority", "adopt", "revoked", "copy_keys"},
+	"Restraints.On asks it with restart":       {"verify_served"},
+	"it says how or where a step does it":      {"config", "exchange", "backup_root", "keep_backups", "keep_for", "restart_grace"},
+	"it says how far a change of the CAs goes": {"ca_validity", "roll_namespaces", "update_copies", "all_at_once"},
 }
 
 func TestEachVariableSaysWhetherItMattersToTheVerdict(t *testing.T) {
@@ -28,7 +29,7 @@ func TestEachVariableSaysWhetherItMattersToTheVerdict(t *testing.T) {
 	for _, v := range restrainingVariables {
 		known = append(known, v.name)
 	}
-	for _, name := range []string{"renew", "kubelets"} {
+	for _, name := range []string{"renew", "recover", "restore-ca", "extend-ca", "systemd-etcd", "kubelets"} {
 		book, err := ReadPlaybook(name)
 		require.NoError(t, err)
 		for variable := range book.Vars {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"certbook/actions/access"
+	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/status"
 	"certbook/engine"
@@ -37,6 +38,9 @@ type Adviser struct {
 	Members []string // The status keeps what it knows of these hosts, even if the run has not seen them.
 
 	BeyondLimit *engine.Report // It is a check of the masters that --limit leaves out, or nil.
+
+	// Restraint is that of [certs.Controller]. It may be nil.
+	Restraint func(certs.Need) advice.Advice
 
 	// Compiles reports whether a playbook can be compiled for this cluster with some settings.
 	Compiles func(playbook string, settings advice.Settings) bool
@@ -85,6 +89,7 @@ func (a Adviser) IsOfCluster(other *engine.Invocation) bool {
 func (a Adviser) Diagnose(rep *engine.Report, runs history.Runs) {
 	circumstances := status.Circumstances(runs, a.IsOfCluster, a.Scope())
 	circumstances.BeyondLimit = a.BeyondLimit
+	circumstances.Restraint = a.Restraint
 	overview.Diagnose(rep, circumstances)
 	a.adviseLeftOut(rep)
 }
@@ -104,6 +109,7 @@ func (a Adviser) DiagnoseForRepair(check *engine.Report, runs history.Runs, take
 	circumstances := status.Circumstances(runs, a.IsOfCluster, scope)
 	circumstances.ForRepair = true
 	circumstances.BeyondLimit = a.BeyondLimit
+	circumstances.Restraint = a.Restraint
 	circumstances.Taken = taken
 	isOnMaster := a.Typed.Inventory == "" && cmp.Or(a.Typed.Root, "/") == "/"
 	if files := access.OwnFiles(); isOnMaster && !slices.ContainsFunc(files, exists) {

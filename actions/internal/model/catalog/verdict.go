@@ -61,6 +61,16 @@ type Site struct {
 	Excludes bool
 }
 
+// Need is something that a step of a shipped playbook has to do on a host. A setting of the site may prevent it.
+type Need struct {
+	Host     string
+	Playbook string
+	Action   string
+
+	Name      string // the certificate, if the action takes names
+	IsMissing bool   // Its file does not exist.
+}
+
 // Verdict is what follows from a file. The zero value says that the file is fine.
 type Verdict struct {
 	NeedsDates bool // It is due, has expired, or is not valid yet.

@@ -25,6 +25,7 @@ type cluster struct {
 	stopped     *Stopped
 	forRepair   bool
 	taken       []*engine.Report
+	restraint   func(catalog.Need) advice.Advice
 
 	verdicts  map[string]trust.Verdict // by host
 	unchecked map[string][]string      // the nodes of the masters that were not checked, by the host that has seen them

@@ -21,6 +21,7 @@ import (
 	"strings"
 
 	"certbook/actions/certs"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/node"
@@ -58,6 +59,9 @@ type Circumstances struct {
 
 	// BeyondLimit is a check of the masters that --limit leaves out, or nil.
 	BeyondLimit *engine.Report
+
+	// Restraint is that of [certs.Controller]. It is nil if the site's settings are not known.
+	Restraint func(catalog.Need) advice.Advice
 
 	Scope advice.Scope // It gives each command the flags that it needs for these hosts.
 
@@ -118,6 +122,7 @@ func diagnose(hosts, beyondLimit []Host, c Circumstances) Diagnosis {
 	}
 	for _, one := range clustersOf(hosts, beyondLimit) {
 		one.stopped, one.forRepair, one.taken = c.Stopped, c.ForRepair, c.Taken
+		one.restraint = c.Restraint
 		c.Stopped = nil // A run is for one cluster, so it is only reported once.
 		r := one.route()
 		for _, cause := range r.causes {

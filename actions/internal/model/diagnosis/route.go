@@ -71,6 +71,7 @@ func (c *cluster) route() route {
 	p.addRenewalWithoutFinding()
 	p.addExtension()
 	p.signWithoutKubeadm()
+	p.replaceRestrainedRuns()
 	p.addAbsentMasters()
 	if c.forRepair {
 		p.planRepair()
