@@ -28,14 +28,19 @@ func needsRepair(ctx context.Context, p engine.Probe, layout kube.Layout) bool {
 
 // hasFailedCertificate reports whether a certificate of this master has expired, or is lost or damaged. It is then no
 // news that the API cannot be asked from here, and the operator can do nothing about it but let the run go on.
-func hasFailedCertificate(layout kube.Layout, now time.Time) bool {
-	hasFailed := func(f kube.Found) bool {
-		isNeeded := !f.Optional && (f.Renewable || f.Kind == kube.KindCA)
-		state := f.State(now, 0)
-		return isNeeded && (f.Fault == kube.OtherSigner || state != kube.OK && state != kube.Due)
+func hasFailedCertificate(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) bool {
+	if isMaster := len(layout.Pods.Manifests) > 0; !isMaster {
+		return false
 	}
-	isMaster := len(layout.Pods.Manifests) > 0
-	return isMaster && slices.ContainsFunc(kube.Examine(layout, kube.Inventory(layout, nil), nil), hasFailed)
+	examined, _ := examine.Host(ctx, p, layout) // If the keys cannot be read, they are not compared.
+	verdicts := pki.JudgeAll(layout, examined.Found, now)
+	for i, f := range examined.Found {
+		isNeeded := !f.Optional && (f.Renewable || f.Kind == kube.KindCA)
+		if isNeeded && !verdicts[i].IsFine() {
+			return true
+		}
+	}
+	return false
 }
 
 // hasUnhealthyController reports whether kube-controller-manager or kube-scheduler is not healthy on this host.

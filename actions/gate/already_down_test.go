@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
 
 	"github.com/stretchr/testify/assert"
@@ -50,4 +51,16 @@ func TestGateLetsAMasterThatIsDownBeRepaired(t *testing.T) {
 		_, err := newGate().Check(t.Context(), n)
 		assert.Equal(t, c.passes, err == nil, "%s: %v", name, err)
 	}
+}
+
+func TestFailedCertificatesAreJudgedWithTheirKeys(t *testing.T) {
+	n, ca := nodetest.Serving(t)
+	hasFailed := func() bool {
+		layout, now, err := node.SurveyNow(t.Context(), n)
+		assert.NoError(t, err)
+		return hasFailedCertificate(t.Context(), n, layout, now)
+	}
+	assert.False(t, hasFailed())
+	n.Put("/etc/kubernetes/pki/apiserver.key", ca.KeyPEM(t))
+	assert.True(t, hasFailed())
 }

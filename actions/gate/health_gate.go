@@ -294,7 +294,7 @@ func (g *gate) cluster(ctx context.Context, p engine.Probe, a *HealthGate) error
 		return nil
 	}
 	if err != nil {
-		if now, clockErr := p.Now(ctx); clockErr != nil || !hasFailedCertificate(g.layout, now) {
+		if now, clockErr := p.Now(ctx); clockErr != nil || !hasFailedCertificate(ctx, p, g.layout, now) {
 			g.warn("cannot check the other masters' API servers and the leases: %v", err)
 		}
 		g.isDown = master && node.HealthProblem(ctx, p, node.Authorities(g.layout, api), api.HealthURL()) != ""

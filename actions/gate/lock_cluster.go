@@ -103,7 +103,7 @@ func (a *LockCluster) look(ctx context.Context, p engine.Probe) (lease, engine.R
 	l, err := readLease(ctx, p, a.Kubeconfig)
 	if err != nil {
 		res, err := unlocked(ctx, err)
-		if layout, surveyErr := node.Survey(ctx, p); surveyErr == nil && hasFailedCertificate(layout, now) {
+		if layout, surveyErr := node.Survey(ctx, p); surveyErr == nil && hasFailedCertificate(ctx, p, layout, now) {
 			res.Warnings = nil
 		}
 		return l, res, err

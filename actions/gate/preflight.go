@@ -258,7 +258,7 @@ func (a *Preflight) inCluster(ctx context.Context, p engine.Probe, layout kube.L
 	)
 	copies, warnings = secrets.Judge(inSecrets, nil, a.now())
 	if err != nil {
-		return unansweredWarnings(err, hasFailedCertificate(layout, a.now())), copies
+		return unansweredWarnings(err, hasFailedCertificate(ctx, p, layout, a.now())), copies
 	}
 	if copiesErr != nil {
 		warnings = append(warnings, display.Message("not all Secrets were searched for copies of certificates: %v", copiesErr))

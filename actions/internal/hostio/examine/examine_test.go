@@ -56,3 +56,23 @@ func TestExaminationBelongsToTheBytesOfItsSurvey(t *testing.T) {
 	master, _ := nodetest.Serving(t)
 	require.NotEqual(t, survey(t, master).Digest(), survey(t, master).AsWorker().Digest())
 }
+
+func TestAnExaminationIsSharedOnlyWhileTheFilesAreTheSame(t *testing.T) {
+	m, ca := nodetest.Serving(t)
+	sharing := engine.Recalling(t.Context())
+	faultIn := func(ctx context.Context) kube.Fault {
+		examined, err := Host(ctx, m, survey(t, m))
+		require.NoError(t, err)
+		return kube.Find(examined.Found, "apiserver").Fault
+	}
+	require.Empty(t, faultIn(sharing))
+	var asked keyRequests
+	_, err := Host(sharing, &asked, survey(t, m))
+	require.NoError(t, err)
+	require.Empty(t, asked.files, "the same files are not examined again")
+
+	m.Put(pkiDir+"apiserver.key", ca.KeyPEM(t))
+	require.Equal(t, kube.OtherKey, faultIn(t.Context()), "the steps of a run share nothing")
+	m.Delete(pkiDir + "apiserver.key")
+	require.Equal(t, kube.OtherKey, faultIn(sharing), "another survey gets another examination")
+}
