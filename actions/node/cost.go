@@ -3,6 +3,7 @@ package node
 import (
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/engine"
 )
@@ -16,16 +17,18 @@ const KubeletRestart = 2 * time.Second
 // KeepsAPI returns the cost of a change that leaves a master's API server running.
 func KeepsAPI(takes time.Duration) engine.Cost { return engine.Cost{Takes: takes, Keeps: API} }
 
-// ReplacementCost returns the cost of replacing a certificate. If the API needs it and it has expired,
-// the API is down already.
+// ReplacementCost returns the cost of replacing a certificate. If the API needs it and it is outside its
+// dates, the API is down already.
 func ReplacementCost(f kube.Found, now time.Time, takes time.Duration) engine.Cost {
-	if f.Vital && f.Kind == kube.KindPKI && f.State(now, 0) == kube.Expired {
+	// What a file does to its reader depends neither on the host's other files nor on the site's settings.
+	verdict := kube.Layout{}.Judge(f, f.State(now, 0), catalog.Site{})
+	switch {
+	case !verdict.TakesDown(kube.APIServer, kube.Etcd):
+		return KeepsAPI(takes)
+	case verdict.NeedsDates:
 		return engine.Cost{Takes: takes, Restores: API}
 	}
-	if f.Vital && f.Kind == kube.KindPKI && !f.Sound() { // processes may still have an earlier file
-		return engine.Cost{}
-	}
-	return KeepsAPI(takes)
+	return engine.Cost{} // The processes may still have an earlier file.
 }
 
 // RestartCost returns the cost of restarting a component until it is healthy again. The times

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/signer"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
@@ -34,8 +35,7 @@ type store struct {
 // leaf is a certificate that the CA has signed. Its paths are without links.
 type leaf struct {
 	kube.Found
-	used bool   // by etcd or the API server of this host; both installers also leave the pairs of other hosts here
-	key  []byte // public part of the private key; nil if that cannot be read
+	used bool // by etcd or the API server of this host; both installers also leave the pairs of other hosts here
 }
 
 // open reads the directory. It fails for whatever would make a renewal fail halfway.
@@ -129,6 +129,9 @@ func (s *store) add(files map[string]engine.File, keys map[string][]byte, file s
 	if err != nil || slices.ContainsFunc(s.leaves, func(l leaf) bool { return l.Path == f.Path }) {
 		return err
 	}
+	if !certificate.HasKeyOf(keys[s.dir.KeyOf(file)], f.Leaf()) {
+		f.Fault, f.Reason = kube.OtherKey, display.Message("its private key is missing or does not match")
+	}
 	_, unknown := signer.Algorithm(f.Leaf().RawSubjectPublicKeyInfo)
 	problem, dir := "", path.Dir(s.ca.Path)
 	switch {
@@ -138,13 +141,13 @@ func (s *store) add(files map[string]engine.File, keys map[string][]byte, file s
 		problem = display.Message("%s is not signed by the CA in %s", file, s.ca.Path)
 	case unknown != nil:
 		problem = file + " " + unknown.Error()
-	case !used && !s.signs && !certificate.HasKeyOf(keys[s.dir.KeyOf(file)], f.Leaf()):
+	case !used && !s.signs && !f.Sound():
 		// Anybody can get the certificate of another host. That alone must not get this one a key for it.
 		problem = display.Message("%s has no matching key on this host, which does not use it", file)
 	}
 	switch {
 	case problem == "":
-		s.leaves = append(s.leaves, leaf{f, used, keys[s.dir.KeyOf(file)]})
+		s.leaves = append(s.leaves, leaf{f, used})
 	case used:
 		return display.Errorf("%s; have its issuer renew it", problem)
 	case len(s.warnings) < node.MaxNamed:
@@ -155,15 +158,15 @@ func (s *store) add(files map[string]engine.File, keys map[string][]byte, file s
 
 // why returns the reason for renewing a leaf, or "".
 func (l leaf) why(now time.Time, before time.Duration) string {
-	if !certificate.HasKeyOf(l.key, l.Leaf()) {
-		return display.Message("its private key is missing or does not match")
-	}
-	return l.State(now, before).Why(before)
+	return cmp.Or(l.Reason, l.State(now, before).Why(before))
 }
 
 // down reports whether etcd or the API server of this host cannot make new connections with these files.
 func (s store) down() bool {
-	return s.ca.State(s.now, 0) == kube.Expired || slices.ContainsFunc(s.leaves, func(l leaf) bool { return l.used && l.why(s.now, 0) != "" })
+	hasFailed := func(l leaf) bool {
+		return l.used && !s.layout.Judge(l.Found, l.State(s.now, 0), catalog.Site{}).IsFine()
+	}
+	return s.ca.State(s.now, 0) == kube.Expired || slices.ContainsFunc(s.leaves, hasFailed)
 }
 
 // member reports whether etcd runs on this host.

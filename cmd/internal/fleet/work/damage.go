@@ -71,14 +71,12 @@ func hasNoControlPlane(h overview.HostCheck) bool {
 
 func damagedCertificates(h overview.HostCheck) (list []damage) {
 	for _, c := range h.Expiry.Certificates {
-		var text string
-		switch kube.State(c.State) {
-		case kube.Missing, kube.Unreadable:
-			text = display.Message("%s cannot be read: %s", c.Path, c.Reason)
-		case kube.Broken:
-			text = c.Reason
-		default:
+		if !c.Verdict().IsDamaged {
 			continue
+		}
+		text := c.Reason // That of a fault names the file.
+		if c.Fault == "" {
+			text = display.Message("%s cannot be read: %s", c.Path, c.Reason)
 		}
 		list = append(list, damage{
 			Host: h.Host, Subject: cmp.Or(c.Path, c.Name), Kind: cmp.Or(c.Fault, c.State),
