@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
@@ -67,7 +68,7 @@ func HeldBy(l kube.Layout, found []kube.Found, public map[string][]byte) Held {
 	for _, f := range found {
 		if f.Kind == kube.KindCA && !f.IsCopy() {
 			a := authority(l, f, found)
-			a.noteSigners(f, found, public[f.KeyPath])
+			a.noteSigners(l, f, found, public[f.KeyPath])
 			held.Authorities = append(held.Authorities, a)
 		}
 	}
@@ -127,11 +128,11 @@ func authority(l kube.Layout, ca kube.Found, found []kube.Found) Authority {
 
 // noteSigners notes which key has signed the certificates of the host. That may be the CA in its own file, its private
 // key, or the CA in a kubeconfig. key is the public part of the private key.
-func (a *Authority) noteSigners(ca kube.Found, found []kube.Found, key []byte) {
+func (a *Authority) noteSigners(l kube.Layout, ca kube.Found, found []kube.Found, key []byte) {
 	for _, f := range found {
 		switch {
 		case f.CA != ca.Name || f.Leaf() == nil || f.Leaf().IsCA:
-		case kube.Leads(f.Chain, ca.Chain):
+		case wasVerifiedWith(l, f, ca), kube.Leads(f.Chain, ca.Chain):
 			a.Signed++
 		case pki.HasSigned(key, f.Leaf()) && pki.KeyID(key) != a.Key:
 			a.OtherKey = pki.KeyID(key)
@@ -142,6 +143,14 @@ func (a *Authority) noteSigners(ca kube.Found, found []kube.Found, key []byte) {
 			}
 		}
 	}
+}
+
+// wasVerifiedWith reports whether the examination has accepted a certificate with no other CAs than those in one file.
+// Its signature then need not be verified again.
+func wasVerifiedWith(l kube.Layout, f, ca kube.Found) bool {
+	verifier := catalog.Named(f.Name).Verifier
+	isAccepted := f.Sound() && !f.Unused && ca.Sound()
+	return isAccepted && file(l, verifier.Component, verifier.CAFlag) == ca.Path
 }
 
 func (a *Authority) noteRotation(public []byte) {
