@@ -8,6 +8,7 @@ import (
 	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
@@ -136,8 +137,13 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 		out.NextDue = timestamp(due)
 	}
 
+	out.staleCopies = olderCopies(host.homeConfigs, found, now)
 	var copyWarnings []string
-	out.StaleCopies, copyWarnings = olderCopies(host.homeConfigs, found, now)
+	for _, c := range out.staleCopies {
+		out.StaleCopies = append(out.StaleCopies, c.path)
+		copyWarnings = append(copyWarnings, c.warnings...)
+	}
+	out.StaleCopies = slices.Compact(out.StaleCopies)
 	if host.homeConfigsErr != nil {
 		copyWarnings = append(copyWarnings, host.homeConfigsErr.Error())
 	}
@@ -224,7 +230,11 @@ func (a *CheckExpiry) readCertificates(ctx context.Context, p engine.Probe, host
 
 // sharedWithMasters describes the host's CAs and keys, which Controller.conclude compares with those of the other masters.
 func (a *CheckExpiry) sharedWithMasters(ctx context.Context, p engine.Probe, host *reading, found []kube.Found) (trust.Held, error) {
-	held := trust.HeldBy(host.layout, found, host.examined.PublicKeys)
+	// A file that the site does without needs no key to sign it.
+	isNotWanted := func(f kube.Found) bool {
+		return f.Renewable && f.Absent && host.layout.Judge(f, kube.Missing, catalog.Site{Missing: a.Missing}).IsFine()
+	}
+	held := trust.HeldBy(host.layout, slices.DeleteFunc(slices.Clone(found), isNotWanted), host.examined.PublicKeys)
 	if err := cafiles.NoteNewKeys(ctx, p, &held); err != nil {
 		return trust.Held{}, err
 	}

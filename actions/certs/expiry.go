@@ -44,6 +44,8 @@ type Expiry struct {
 
 	OtherUses  []node.Use `expr:"other_uses" doc:"how services use the certificates of the argument others" json:"other_uses,omitempty"`
 	OnlyOthers bool       `expr:"only_others" doc:"whether only those were checked" json:"only_others,omitempty"`
+
+	staleCopies []staleCopy // These are the files of StaleCopies with their warnings. Logs do not have them.
 }
 
 // Certificate is one certificate of a host.

@@ -90,12 +90,27 @@ func findHomeConfigs(ctx context.Context, p engine.Probe, homes []string) (map[s
 // a user has put there.
 func kubeDirIn(home string) string { return path.Join(home, ".kube") + "/" }
 
-// olderCopies finds copies of admin.conf with an older certificate or CA, and returns
-// their paths and a warning for each.
-func olderCopies(files []engine.File, found []kube.Found, now time.Time) (paths, warnings []string) {
+// staleCopy is a file with an older certificate or CA than admin.conf.
+type staleCopy struct {
+	path     string
+	warnings []string
+}
+
+// WarningsAboutCopy returns the warnings that the step has given about a file in StaleCopies. Stored outputs have none.
+func (e Expiry) WarningsAboutCopy(file string) []string {
+	for _, c := range e.staleCopies {
+		if c.path == file {
+			return c.warnings
+		}
+	}
+	return nil
+}
+
+// olderCopies finds copies of admin.conf with an older certificate or CA.
+func olderCopies(files []engine.File, found []kube.Found, now time.Time) (copies []staleCopy) {
 	admin := kube.Find(found, catalog.AdminConf)
 	if admin.Leaf() == nil {
-		return nil, nil
+		return nil
 	}
 	ca := kube.Find(found, admin.CA)
 	for _, file := range files {
@@ -103,20 +118,22 @@ func olderCopies(files []engine.File, found []kube.Found, now time.Time) (paths,
 		if err != nil {
 			continue
 		}
+		var warnings []string
 		for _, leaf := range config.Older(admin.Leaf(), ca.Chain) {
-			paths = append(paths, file.Path)
 			warnings = append(warnings, fmt.Sprintf(
 				"%s has an older certificate for %s than admin.conf, and it %s: copy admin.conf again, or add the user to kubeconfig_users",
 				file.Path, short(leaf.Subject.CommonName), expiresOn(leaf, now)))
 		}
-		if old := olderCA(config, admin.Leaf(), ca.Leaf()); old != nil && !slices.Contains(paths, file.Path) {
-			paths = append(paths, file.Path)
+		if old := olderCA(config, admin.Leaf(), ca.Leaf()); old != nil && warnings == nil {
 			warnings = append(warnings, fmt.Sprintf(
 				"%s has an older copy of the CA than this master, and it %s: copy admin.conf again, or add the user to kubeconfig_users",
 				file.Path, expiresOn(old, now)))
 		}
+		if warnings != nil {
+			copies = append(copies, staleCopy{file.Path, warnings})
+		}
 	}
-	return slices.Compact(paths), warnings
+	return copies
 }
 
 // emptyCopyOfRoot reports a kubeconfig of root that has no content, unless a renewal follows, which fills it. A common

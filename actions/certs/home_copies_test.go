@@ -122,12 +122,13 @@ func TestCopyWithTheCAFromBeforeAnExtension(t *testing.T) {
 				{Path: "/damaged", Data: []byte("{")},
 				{Path: "/copy", Data: []byte(nodetest.Kubeconfig(t, c.ca, c.client, "k", "u"))},
 			}
-			paths, warnings := olderCopies(files, found, m.now)
+			copies := olderCopies(files, found, m.now)
 			if c.warning == "" {
-				require.Empty(t, paths)
+				require.Empty(t, copies)
 				return
 			}
-			require.Equal(t, []string{"/copy"}, paths)
+			require.Len(t, copies, 1)
+			warnings := Expiry{staleCopies: copies}.WarningsAboutCopy("/copy")
 			require.Len(t, warnings, 1)
 			require.Contains(t, warnings[0], c.warning)
 		})

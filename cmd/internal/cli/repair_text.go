@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"certbook/actions/access"
+	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/engine"
 	"certbook/engine/report"
@@ -133,8 +134,9 @@ func withoutWarningsAbout(kubeconfig string, all map[string][]*engine.StepReport
 	shown := map[string][]*engine.StepReport{}
 	for host, steps := range all {
 		for _, step := range steps {
-			without := *step
-			without.Warnings = slices.DeleteFunc(slices.Clone(step.Warnings), func(text string) bool { return strings.HasPrefix(text, kubeconfig+" ") })
+			expiry, _ := step.Outputs.(certs.Expiry) // No other step warns of that file.
+			unwanted, without := expiry.WarningsAboutCopy(kubeconfig), *step
+			without.Warnings = slices.DeleteFunc(slices.Clone(step.Warnings), func(text string) bool { return slices.Contains(unwanted, text) })
 			shown[host] = append(shown[host], &without)
 		}
 	}
