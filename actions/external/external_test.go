@@ -183,3 +183,19 @@ func TestSignCertsArguments(t *testing.T) {
 	require.ErrorContains(t, (&SignCerts{Names: []string{"admin.conf"}, Validity: day}).Validate(), `names: "admin.conf" cannot be signed for another host`)
 	require.ErrorContains(t, (&SignCerts{Names: []string{etcdClient}, Validity: day - 1}).Validate(), "is less than a day")
 }
+
+func TestAMissingFileThatNothingReadsMayBeSkipped(t *testing.T) {
+	n, _ := nodetest.Serving(t)
+	n.Delete(pkiDir + "etcd/ca.key")
+	n.Delete(pkiDir + "etcd/healthcheck-client.crt")
+	check := func(missing string) error {
+		_, requestErr := (&RequestCerts{To: t.TempDir(), Dir: requestsDir, Missing: missing}).Check(t.Context(), n)
+		_, installErr := (&InstallCerts{From: t.TempDir(), Dir: requestsDir, Missing: missing, Partly: true}).Check(t.Context(), n)
+		require.Equal(t, requestErr, installErr)
+		return requestErr
+	}
+	require.ErrorContains(t, check("generate"), "healthcheck-client.crt")
+	require.NoError(t, check("skip"))
+	n.Delete(pkiDir + "etcd/peer.crt")
+	require.ErrorContains(t, check("skip"), "peer.crt")
+}

@@ -21,12 +21,13 @@ import (
 
 // InstallCerts installs certificates that were signed elsewhere.
 type InstallCerts struct {
-	From   string          `yaml:"from" required:"true" examples:"[\"requests/${host.name}\"]" doc:"the directory on the controller with NAME.crt; the same as for request-certs"`
-	Before schema.Duration `yaml:"before" default:"30d" doc:"replace certificates that expire within this time"`
-	Names  []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates; all if not set, or [all]"`
-	Force  bool            `yaml:"force" doc:"also replace certificates that are not due"`
-	Dir    string          `yaml:"dir" default:"/var/lib/certbook/requests" doc:"the directory on the host with the keys; the same as for request-certs"`
-	Partly bool            `yaml:"partly" doc:"install those that are signed, and report the others instead of failing"`
+	From    string          `yaml:"from" required:"true" examples:"[\"requests/${host.name}\"]" doc:"the directory on the controller with NAME.crt; the same as for request-certs"`
+	Before  schema.Duration `yaml:"before" default:"30d" doc:"replace certificates that expire within this time"`
+	Names   []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates; all if not set, or [all]"`
+	Force   bool            `yaml:"force" doc:"also replace certificates that are not due"`
+	Dir     string          `yaml:"dir" default:"/var/lib/certbook/requests" doc:"the directory on the host with the keys; the same as for request-certs"`
+	Partly  bool            `yaml:"partly" doc:"install those that are signed, and report the others instead of failing"`
+	Missing string          `yaml:"missing" default:"fail" enum:"fail|skip|generate" doc:"with skip, a missing file is fine unless a component reads it; any other missing file fails the step"`
 
 	targets   []kube.Found          // the certificates to replace, as Check found them
 	signed    map[string]csr.Answer // the new certificate of each, as judge accepted it
@@ -86,7 +87,7 @@ func (a *InstallCerts) Check(ctx context.Context, p engine.Probe) (engine.Result
 	if a.applied {
 		return a.prove(ctx, p)
 	}
-	targets, err := elsewhere(ctx, p, a.Before.Std(), a.Names, a.Force)
+	targets, err := elsewhere(ctx, p, a.Before.Std(), a.Names, a.Force, a.Missing)
 	if err != nil {
 		return engine.Result{}, err
 	}
@@ -139,7 +140,7 @@ func (a *InstallCerts) checkIssuers(ctx context.Context) (warnings []string, err
 
 // onlySigned returns the certificates whose request has been signed, and notes the others.
 func (a *InstallCerts) onlySigned(ctx context.Context, p engine.Probe, targets []kube.Found) (ready []kube.Found, err error) {
-	res, err := (&RequestCerts{To: a.From, Before: a.Before, Names: a.Names, Force: a.Force, Dir: a.Dir}).Check(ctx, p)
+	res, err := (&RequestCerts{To: a.From, Before: a.Before, Names: a.Names, Force: a.Force, Dir: a.Dir, Missing: a.Missing}).Check(ctx, p)
 	if err != nil {
 		return nil, err
 	}

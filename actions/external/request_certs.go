@@ -28,6 +28,7 @@ type RequestCerts struct {
 	Force    bool            `yaml:"force" doc:"also request certificates that are not due"`
 	Identify bool            `yaml:"identify" doc:"also sign the request with the key of the old certificate; required for a kubelet's certificate that a master signs"`
 	Dir      string          `yaml:"dir" default:"/var/lib/certbook/requests" doc:"a directory on the host (0700) for the new private keys"`
+	Missing  string          `yaml:"missing" default:"fail" enum:"fail|skip|generate" doc:"with skip, a missing file is fine unless a component reads it; any other missing file fails the step"`
 }
 
 // Requests is what RequestCerts finds.
@@ -69,7 +70,7 @@ var _ engine.Applier = (*RequestCerts)(nil)
 
 // Check implements engine.Action.
 func (a *RequestCerts) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	targets, err := elsewhere(ctx, p, a.Before.Std(), a.Names, a.Force)
+	targets, err := elsewhere(ctx, p, a.Before.Std(), a.Names, a.Force, a.Missing)
 	if err != nil {
 		return engine.Result{}, err
 	}
@@ -152,7 +153,7 @@ func (a *RequestCerts) identify(ctx context.Context, p engine.Probe, t kube.Foun
 
 // Apply implements engine.Applier.
 func (a *RequestCerts) Apply(ctx context.Context, h engine.Host) error {
-	targets, err := elsewhere(ctx, h, a.Before.Std(), a.Names, a.Force)
+	targets, err := elsewhere(ctx, h, a.Before.Std(), a.Names, a.Force, a.Missing)
 	if err != nil {
 		return err
 	}
@@ -171,7 +172,7 @@ func (a *RequestCerts) Apply(ctx context.Context, h engine.Host) error {
 }
 
 // elsewhere lists the certificates that are due, but cannot be signed on the host.
-func elsewhere(ctx context.Context, p engine.Probe, before time.Duration, names []string, force bool) ([]kube.Found, error) {
+func elsewhere(ctx context.Context, p engine.Probe, before time.Duration, names []string, force bool, missing string) ([]kube.Found, error) {
 	layout, now, err := node.SurveyNow(ctx, p)
 	if err != nil {
 		return nil, err
@@ -189,7 +190,7 @@ func elsewhere(ctx context.Context, p engine.Probe, before time.Duration, names 
 		state := f.State(now, before)
 		isForced := force && state == kube.OK
 		switch {
-		case layout.Judge(f, state, catalog.Site{}).IsFine() && !isForced:
+		case layout.Judge(f, state, catalog.Site{Missing: missing}).IsFine() && !isForced:
 		case f.Leaf() == nil:
 			problems = append(problems, display.Message("%s: %s: %s; without the old certificate, its subject and names are unknown", f.Name, f.Path, f.Reason))
 		default:

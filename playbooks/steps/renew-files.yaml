@@ -32,6 +32,7 @@ steps:
       names: "${'all' in vars.names ? ['all'] : steps.this_master.external}"
       partly: ${steps.all_masters.cannot_wait}
       before: ${vars.renew_before}
+      missing: ${vars.missing}
 
   # Step 4 of a renewal: renew the kubelet's own client certificate, which kubeadm
   # does not.

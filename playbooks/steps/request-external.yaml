@@ -9,6 +9,7 @@ steps:
       to: ${vars.exchange}/${host.name}
       names: "${'all' in vars.names ? ['all'] : steps.this_master.external}"
       before: ${vars.renew_before}
+      missing: ${vars.missing}
 
   # If other certificates end sooner, the run renews those first, and reports
   # what is not signed yet.
