@@ -95,14 +95,14 @@ func (c *Cluster) addKnown(known overview.HostCheck, knownAt time.Time) {
 	switch {
 	case mayBeRolledBack, isUnreadAndUnchanged:
 		known.Error, known.Unreachable = seen.Error, seen.Unreachable
-		known.Findings = withFindings(known.Findings, seen.Findings) // Otherwise nobody would hear of the new ones.
+		known.Findings = withOlder(seen.Findings, known.Findings) // Otherwise nobody would hear of the new ones.
 		*seen = known
 	case hasOnlyReadFiles && len(known.Uses) > 0 && haveSameCertificates(seen.Expiry, known.Expiry):
 		used := seen.Expiry.WithUses(known.Uses)
 		seen.Expiry, seen.Uses, seen.Cluster = &used, known.Uses, known.Cluster
 		namesDamagedFiles := slices.ContainsFunc(seen.Findings, isAboutDamagedFile)
 		isJudgedAgain := func(f engine.Finding) bool { return f.OnlyDue || namesDamagedFiles && isAboutDamagedFile(f) }
-		seen.Findings = withFindings(seen.Findings, slices.DeleteFunc(slices.Clone(known.Findings), isJudgedAgain))
+		seen.Findings = withOlder(seen.Findings, slices.DeleteFunc(slices.Clone(known.Findings), isJudgedAgain))
 	}
 }
 
@@ -123,15 +123,12 @@ func (c *Cluster) addUnseen(known overview.HostCheck) {
 	}
 }
 
-// withFindings returns a list with those other findings that it lacks.
-func withFindings(list, others []engine.Finding) []engine.Finding {
-	list = slices.Clone(list)
-	for _, f := range others {
-		if !slices.ContainsFunc(list, func(k engine.Finding) bool { return timeless(k.What) == timeless(f.What) }) {
-			list = append(list, f)
-		}
+// withOlder returns the findings of a run, and then the older ones of those kinds that the run has not reported.
+func withOlder(findings, older []engine.Finding) []engine.Finding {
+	isReportedAgain := func(old engine.Finding) bool {
+		return slices.ContainsFunc(findings, func(f engine.Finding) bool { return kindOf(f) == kindOf(old) })
 	}
-	return list
+	return slices.Concat(findings, slices.DeleteFunc(slices.Clone(older), isReportedAgain))
 }
 
 // haveSameCertificates reports whether no certificate was replaced between two checks, which may be nil.

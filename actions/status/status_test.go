@@ -384,3 +384,39 @@ func TestResumeKeepsNewerFacts(t *testing.T) {
 	c, _, _ := save(t, s, resumed, inventory, now.Add(time.Hour))
 	require.Equal(t, restored.NextDue, c.NextDue)
 }
+
+func TestAProblemIsKnownByItsKindAndItsFix(t *testing.T) {
+	silent := func(node, since string) engine.Finding {
+		return engine.Finding{Code: "worker-silent", What: node + " was last seen " + since, Cure: "kubectl describe node " + node}
+	}
+	unchecked := func(master string) engine.Finding {
+		return engine.Finding{Code: "master-not-checked", What: master + " does not answer", Cure: "repair it"}
+	}
+	s := Store(t.TempDir())
+	for hour, night := range []struct {
+		findings []engine.Finding
+		isNews   bool
+		why      string
+	}{
+		{[]engine.Finding{silent("worker-1", "47 hours ago")}, true, "it is the first problem"},
+		{[]engine.Finding{silent("worker-1", "3 days ago")}, false, "it has only lasted longer"},
+		{[]engine.Finding{silent("worker-2", "3 days ago")}, true, "it is another node, whose name differs in a digit"},
+		{[]engine.Finding{unchecked("m3")}, true, "it is of another kind"},
+		{[]engine.Finding{unchecked("m3"), unchecked("m4")}, true, "there is one more of that kind"},
+		{[]engine.Finding{unchecked("m4")}, false, "one of them is left"},
+	} {
+		_, news, _ := save(t, s, found(true, 300, night.findings...), inventory, now.Add(time.Duration(hour)*time.Hour))
+		require.Equal(t, night.isNews, news != nil, night.why)
+	}
+}
+
+func TestWhatAnEarlierReleaseHasReportedIsNoNews(t *testing.T) {
+	s := Store(t.TempDir())
+	reportedByRelease := map[string]time.Time{"m2: node w is lost: its kubelet was last seen  ago": now}
+	require.NoError(t, s.write(file{Cluster: Of(found(true, 300, lost), inventory, now), Reported: reportedByRelease}))
+
+	for _, after := range []time.Duration{24 * time.Hour, 48 * time.Hour, repeat} {
+		_, news, _ := save(t, s, found(true, 300, lost), inventory, now.Add(after))
+		require.Equal(t, after == repeat, news != nil, "after %s", after)
+	}
+}

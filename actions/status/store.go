@@ -7,17 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"certbook/actions/kube"
 	"certbook/engine"
-	"certbook/engine/notify"
 	"certbook/engine/system"
 	"certbook/schema/display"
 )
@@ -40,10 +36,6 @@ type file struct {
 	// MarkedElsewhere has the masters that were healthy until a check without the cluster's inventory found a problem.
 	MarkedElsewhere []string `json:"marked_elsewhere,omitempty"`
 }
-
-// repeat is after what time a problem that is still there is reported again: a week, for a timer
-// that does not start at the same second every time.
-const repeat = 7*24*time.Hour - 12*time.Hour
 
 // key tells a cluster from all others. The name alone would not: a copy of an inventory has it, too.
 func (c Cluster) key() string {
@@ -77,12 +69,9 @@ func (s Store) SaveFor(c *Cluster, channels string) (news []string, err error) {
 		old = file{} // it is replaced
 	}
 	c.with(old.Cluster)
-	problems := c.problems()
+	topics := c.topics()
 	lasting := func(reported map[string]time.Time) map[string]time.Time {
-		kept := map[string]time.Time{}
-		maps.Copy(kept, reported)
-		maps.DeleteFunc(kept, func(problem string, at time.Time) bool { return problems[problem] == "" || c.Checked.Sub(at) >= repeat })
-		return kept
+		return recentlyReported(topics, reported, c.Checked)
 	}
 	now := file{Cluster: *c, Reported: lasting(old.Reported), Notified: map[string]map[string]time.Time{}, Phrases: c.phrases()}
 	for key, reported := range old.Notified {
@@ -95,9 +84,9 @@ func (s Store) SaveFor(c *Cluster, channels string) (news []string, err error) {
 		reported = lasting(old.Notified[channels])
 		now.Notified[channels] = reported
 	}
-	for problem, about := range problems {
-		if _, known := reported[problem]; !known {
-			reported[problem], news = c.Checked, append(news, about)
+	for _, p := range topics {
+		if _, known := reported[p.key]; !known {
+			reported[p.key], news = c.Checked, append(news, p.about)
 		}
 	}
 	slices.Sort(news)
@@ -172,38 +161,3 @@ func (c Cluster) phrases() []display.Phrase {
 	}
 	return display.Phrases(texts...)
 }
-
-// problems returns what needs attention, as keys, and what a message about it is about. The keys
-// have no digits, as many texts say how long something has lasted.
-func (c Cluster) problems() map[string]string {
-	list := map[string]string{}
-	if c.Outcome == engine.OutcomeOK { // the message about a failure has them anyway
-		for _, u := range c.Unfinished {
-			list["unfinished: "+u.Run] = notify.Findings
-		}
-		for _, l := range c.otherLocks() {
-			list[l.Host+": locked by "+l.Run] = notify.Findings
-		}
-	}
-	for _, fault := range c.Faults {
-		list[timeless(fault)] = notify.Findings
-	}
-	for _, h := range c.Hosts {
-		for _, f := range h.Findings {
-			list[h.Host+": "+timeless(f.What)] = notify.Findings
-		}
-		if h.Expiry == nil {
-			continue
-		}
-		for _, cert := range h.Expiry.Certificates {
-			if cert.State != string(kube.OK) && cert.State != string(kube.Unused) {
-				list[h.Host+": "+cert.Name+" is "+cert.State] = notify.Due
-			}
-		}
-	}
-	return list
-}
-
-func timeless(text string) string { return numbers.ReplaceAllString(text, "") }
-
-var numbers = regexp.MustCompile(`[0-9]+[smhd]?`)
