@@ -109,6 +109,11 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	res := a.reportUncheckedProcesses(processErr)
 	res.Findings = append(res.Findings, missingManifests...)
 	res.Findings = append(res.Findings, a.lookFurther(ctx, p, layout, &proofs, now)...)
+	isAPIServerUnaccounted := len(missingManifests) == 0 && slices.Contains(a.Components, kube.APIServer) && startup.LacksAPIServer(layout)
+	if isAPIServerUnaccounted { // It is no finding, because a site may run its API server in a way that Certbook does not know.
+		proofs.Cluster.Warnings = append(proofs.Cluster.Warnings, display.Message("no API server was checked on the node %s, which has no manifest for one in %s and no unit; "+
+			"if one should run there, restore its manifest from a backup", layout.Node.Name, layout.ManifestsDir))
+	}
 	res.Outputs = proofs
 	res.Warnings = append(res.Warnings, proofs.Cluster.Warnings...)
 	problems := a.reportUses(&res, proofs.Uses, layout.Foreign)

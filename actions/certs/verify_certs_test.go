@@ -237,6 +237,24 @@ func TestMissingManifestIsAFindingOnlyInACheck(t *testing.T) {
 	require.Equal(t, []string{codes.ManifestMissing}, codesOf(m.check(a).Findings))
 }
 
+func TestMasterWithoutAPIServerGetsAWarning(t *testing.T) {
+	m := newMaster(t)
+	m.Handle("find", func(context.Context, engine.Command) (engine.Output, error) { return engine.Output{}, nil })
+	m.Delete("/etc/kubernetes/manifests/kube-scheduler.yaml")
+	require.Empty(t, m.check(verify()).Warnings, "a master is of use without a scheduler")
+
+	m.Delete("/etc/kubernetes/manifests/kube-apiserver.yaml")
+	for _, isInRun := range []bool{true, false} {
+		a := verify()
+		a.Fail = isInRun
+		res := m.check(a)
+		require.Empty(t, res.Findings)
+		require.Len(t, res.Warnings, 1)
+		require.Contains(t, res.Warnings[0], "no API server was checked on the node m1")
+		require.Equal(t, res.Warnings, res.Outputs.(Proofs).Cluster.Warnings, "a check and the status show these")
+	}
+}
+
 func TestMasterWithoutAnyManifestIsNotProven(t *testing.T) {
 	m := newMaster(t)
 	for _, component := range kube.Components() {

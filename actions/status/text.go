@@ -208,7 +208,7 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 	}
 }
 
-// clusterWarnings returns the warnings about webhooks and Secrets, each once.
+// clusterWarnings returns the warnings of all hosts about the cluster, each once.
 func (c Cluster) clusterWarnings() (warnings []string) {
 	for _, h := range c.Hosts {
 		warnings = append(warnings, h.Cluster.Warnings...)

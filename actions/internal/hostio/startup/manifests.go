@@ -71,6 +71,11 @@ func NoManifests(layout kube.Layout) engine.Finding {
 	}
 }
 
+// LacksAPIServer reports whether a master has the certificate of an API server, but neither a manifest nor a unit for one.
+func LacksAPIServer(layout kube.Layout) bool {
+	return slices.Contains(missingComponents(layout), kube.APIServer)
+}
+
 // missingComponents returns the components for which a master has certificates, but neither a manifest nor a unit.
 func missingComponents(layout kube.Layout) []string {
 	has := func(file string) bool { return layout.Exists(path.Join(layout.CertificatesDir, file)) }

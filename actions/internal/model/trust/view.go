@@ -13,7 +13,7 @@ type View struct {
 	Refused bool      `expr:"refused" doc:"whether the problem is that the API server refuses admin.conf" json:"refused,omitempty"`
 	Untried []Untried `expr:"untried" doc:"the connections that a check could not try" json:"untried,omitempty"`
 
-	Warnings []string `expr:"warnings" examples:"[[the certificate of a webhook expires soon]]" doc:"webhooks and copies in Secrets that fail or will fail, and are no findings" json:"warnings,omitempty"`
+	Warnings []string `expr:"warnings" examples:"[[the certificate of a webhook expires soon]]" doc:"what fails or will fail, and is no finding: webhooks, copies in Secrets, a missing API server" json:"warnings,omitempty"`
 }
 
 // Untried is a connection of which nobody knows whether it works.
