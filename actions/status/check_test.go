@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"certbook/actions/certs"
+	"certbook/actions/certs/overview"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -201,6 +202,17 @@ func TestReadingFilesDoesNotClearWhatACheckHasFound(t *testing.T) {
 	require.Contains(t, m.text(), lost.What)
 	m.run(leavingOut(withOutputs(found(true, 365), func(e *certs.Expiry) { e.Certificates[0].SHA256 = "renewed elsewhere" })))
 	require.Contains(t, m.text(), allIsWell)
+}
+
+func TestVerdictInTheMetricsOfACheckIsThatOfTheCluster(t *testing.T) {
+	for _, c := range []struct {
+		m2      *engine.Report
+		verdict string
+	}{{found(true, 300), "0"}, {found(true, 20), "1"}, {nil, "0"}} {
+		var samples bytes.Buffer
+		require.NoError(t, overview.Prometheus(&samples, overview.New(leavingOut(c.m2), now)))
+		require.Contains(t, samples.String(), "\ncertbook_verdict "+c.verdict+"\n")
+	}
 }
 
 func TestProcessesOfALeftOutMasterAreUnknown(t *testing.T) {

@@ -160,6 +160,12 @@ func (o Overview) Verdict() string {
 	return "fine"
 }
 
+// verdictOfCluster is [Overview.Verdict] with the masters that a limit has left out, as far as they were read.
+func (o Overview) verdictOfCluster() string {
+	read := slices.DeleteFunc(o.leftOutHosts(), func(h HostCheck) bool { return h.Expiry == nil })
+	return Overview{Time: o.Time, Hosts: slices.Concat(o.Hosts, read)}.Verdict()
+}
+
 // verdicts are in the order of the exit codes of a plugin of Nagios.
 var verdicts = []string{"fine", "attention", "urgent", "unknown"}
 

@@ -29,7 +29,7 @@ func Metrics(o Overview) []metrics.Family {
 	at := metrics.Family{Name: "certbook_check_timestamp_seconds", Help: "When the hosts were checked, in Unix time."}
 	at.Set(float64(o.Time.Unix()))
 	verdict := metrics.Family{Name: "certbook_verdict", Help: "0: fine, 1: needs attention, 2: urgent, 3: a host could not be checked."}
-	verdict.Set(float64(slices.Index(verdicts, o.Verdict())))
+	verdict.Set(float64(slices.Index(verdicts, o.verdictOfCluster())))
 	masters := metrics.Family{Name: "certbook_unchecked_masters", Help: "Masters of the cluster whose files were not checked."}
 	masters.Set(float64(len(o.Unchecked())))
 	for _, h := range slices.Concat(o.Hosts, o.leftOutHosts()) {
