@@ -40,8 +40,9 @@ go_test() {
 	go test "$@" $short $count -vet=off -timeout 70m -json >>"$log" || status=1
 }
 
-# The packages with the tests of the command line. The slowest comes first, so that it starts first.
-commands="./cmd/acceptance/renewal $(printf '%s\n' ./cmd/acceptance/* | grep -vx ./cmd/acceptance/renewal) ./cmd/internal/cli"
+# The packages with the tests of the command line, except that of the manual's pages. The slowest comes first, so that it starts first.
+pages=./cmd/acceptance/pages
+commands="./cmd/acceptance/renewal $(printf '%s\n' ./cmd/acceptance/* | grep -vx -e ./cmd/acceptance/renewal -e $pages) ./cmd/internal/cli"
 
 # except_commands copies a list of directories or import paths, without those packages.
 except_commands() {
@@ -124,6 +125,9 @@ run_rest() {
 		sh lab/long-tests.sh today
 	fi
 	files=$(full_files)
+	# Each page has a terminal, and so a session of its own. Linux may share the processors among sessions, and not
+	# among processes. Beside the pages, all other tests together would get so little time that kubeadm misses its limit.
+	run_named commands $pages "$(full_tests $pages)" -parallel 8
 	(
 		# The tests of the command line start the program and kubeadm hundreds of times and mostly
 		# wait for them. Sixteen of them run at once, in two packages, beside the other tests.
