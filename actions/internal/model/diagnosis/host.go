@@ -95,6 +95,15 @@ func (h Host) hasWorkForRenewal() bool {
 	return hasCertificateToRenew || h.needsNewCertificate()
 }
 
+// hasWorkForOtherCertificates reports whether a renewal has to replace a certificate that other_certificates lists, or
+// has to make its service load it.
+func (h Host) hasWorkForOtherCertificates() bool {
+	return h.hasWorkForRenewal() && h.hasCertificate(func(c certs.Certificate) bool {
+		isNotLoaded := func(u node.Use) bool { return u.Path == c.Path && u.State == string(kube.Stale) }
+		return c.Listed && (c.Verdict().ByRenewal || slices.ContainsFunc(h.Uses, isNotLoaded))
+	})
+}
+
 // isKeptFromRestarts reports whether processes of the host use old certificates, and a renewal would restart none of them.
 func (h Host) isKeptFromRestarts() bool {
 	hasOldCertificate := func(f engine.Finding) bool { return f.Code == codes.OldCertificateInUse }

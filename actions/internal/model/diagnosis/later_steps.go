@@ -10,8 +10,8 @@ import (
 	"certbook/schema/display"
 )
 
-// addExtension adds the extension of CAs that has to wait for their restoration. A restoration also renews, so of all
-// the runs that wait for it, only this one will still be needed afterwards.
+// addExtension adds the extension of CAs that has to wait for their restoration. A restoration also renews kubeadm's
+// certificates, so those need no later step.
 func (p *planner) addExtension() {
 	if !p.caFix.Runs(advice.Restore) {
 		return
@@ -22,6 +22,14 @@ func (p *planner) addExtension() {
 			return
 		}
 	}
+}
+
+// addRenewalOfOthers adds the renewal for the site's other certificates, which the playbooks for the CAs leave alone.
+func (p *planner) addRenewalOfOthers() {
+	if !p.caFix.Runs(advice.Restore, advice.Extend) || !slices.ContainsFunc(p.hosts, Host.hasWorkForOtherCertificates) {
+		return
+	}
+	p.add(automatic(maintain, advice.Run(advice.Renew)))
 }
 
 // addWaysBack adds the command that backs out of each unfinished rotation, as the alternative to its next stage.

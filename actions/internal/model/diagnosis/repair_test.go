@@ -3,9 +3,11 @@ package diagnosis
 import (
 	"testing"
 
+	"certbook/actions/certs"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/model/trust"
+	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema/advice"
 
@@ -113,5 +115,24 @@ func TestCostSaysWhetherAPIIsAway(t *testing.T) {
 		advice.OutageOngoing: threeMasters(machine{expired: true}),
 	} {
 		require.Equal(t, want, Diagnose(hosts, Circumstances{ForRepair: true}).Route[0].Cost.API)
+	}
+}
+
+func TestOtherCertificatesAreRenewedAfterTheCAs(t *testing.T) {
+	extend := advice.Run(advice.Extend)
+	for name, c := range map[string]struct {
+		state, use string
+		want       []string
+	}{
+		"it is due":            {"due", "current", []string{"repair: certbook run extend-ca", "routine: certbook run renew"}},
+		"it is not yet loaded": {"ok", "stale", []string{"repair: certbook run extend-ca", "routine: certbook run renew"}},
+		"it is fine":           {"ok", "current", []string{"repair: certbook run extend-ca"}},
+	} {
+		hosts := threeMasters(machine{due: true})
+		hosts[0].Expiry.Certificates = append(hosts[0].Expiry.Certificates, certs.Certificate{Name: "ca", IsCA: true, State: "expired"})
+		hosts[0].Findings = append(hosts[0].Findings, finding(codes.CAExpired, extend))
+		hosts[1].Expiry.Certificates = append(hosts[1].Expiry.Certificates, certs.Certificate{Name: "/srv/tls.crt", Path: "/srv/tls.crt", State: c.state, Listed: true})
+		hosts[1].Uses = []node.Use{{Path: "/srv/tls.crt", State: c.use}}
+		require.Equal(t, c.want, firstSteps(Diagnose(hosts, Circumstances{ForRepair: true})), name)
 	}
 }

@@ -70,6 +70,7 @@ func (c *cluster) route() route {
 	}
 	p.addRenewalWithoutFinding()
 	p.addExtension()
+	p.addRenewalOfOthers()
 	p.signWithoutKubeadm()
 	p.replaceRestrainedRuns()
 	p.addAbsentMasters()
