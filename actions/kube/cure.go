@@ -37,7 +37,7 @@ func (l Layout) Advice(f Found) (fix advice.Advice, renewed bool) {
 	} else if f.IsCopy() && l.copyProblem(f, Inventory(l, nil)) != "" { // The caller may not have examined it.
 		f.Fault = OtherCA
 	}
-	v := l.Judge(f, state, catalog.Site{})
+	v := l.Verdict(f, state)
 	switch {
 	case l.EtcdDir().Has(f.Path) && (f.Sound() || f.Fault == OtherKey):
 		return advice.Run(advice.SystemdEtcd), false
@@ -65,7 +65,7 @@ func (l Layout) adviceForPerson(f Found, obstacle catalog.Obstacle) advice.Advic
 			"and without that constraint; put it on all hosts, then"))
 	case f.Name == catalog.KubeletServer:
 		return advice.Manual(display.Message("get a new one from its issuer, replace the file and restart the kubelet"))
-	case obstacle == catalog.OtherIssuer && f.Renewable:
+	case obstacle == catalog.OtherIssuer && (f.Renewable || IsKubeletClient(f.Name)):
 		return adviceForOtherIssuer(f)
 	case f.isOriginalCA():
 		return advice.Manual(display.Message("its key is elsewhere: have its owner sign it again with the same key, "+
@@ -78,6 +78,9 @@ func (l Layout) adviceForPerson(f Found, obstacle catalog.Obstacle) advice.Advic
 func adviceForOtherIssuer(f Found) advice.Advice {
 	issuer := input.Clip(display.Line(f.Leaf().Issuer.String()))
 	text := display.Message("%s is from %q: get a new one there, put it into that file, and repair again", f.Path, issuer)
+	if IsKubeletClient(f.Name) { // The variable names does not select it.
+		return advice.Manual(display.Message("%s; to let the cluster's CA sign it instead, renew with --set change_issuer=true", text))
+	}
 	if f.Kind == KindPKI {
 		request := advice.Join("openssl", "x509", "-x509toreq", "-copy_extensions", "copy", "-in", f.Path, "-signkey", f.KeyPath)
 		text = display.Message("%s; OpenSSL 3 prints the request with '%s'", text, request)

@@ -3,7 +3,9 @@ package examine
 import (
 	"context"
 	"crypto/x509"
+	"math"
 	"slices"
+	"time"
 
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
@@ -14,13 +16,22 @@ import (
 // that CA, so no renewal may take its place. One that is refused already is only broken, and gets no mark.
 func leaveToIssuers(ctx context.Context, p engine.Probe, layout kube.Layout, found []kube.Found) {
 	for i, f := range found {
-		if !f.Renewable || f.External || !f.Sound() || !isOfTrustedStranger(layout, f, kube.ChainOf(found, f.CA)) {
+		isReplacedByRuns := f.Renewable || kube.IsKubeletClient(f.Name)
+		if !isReplacedByRuns || f.External || !f.Sound() || !isOfTrustedStranger(layout, f, kube.ChainOf(found, f.CA)) {
 			continue
 		}
-		if now, err := p.Now(ctx); err == nil && slices.Contains([]kube.State{kube.OK, kube.Due}, f.State(now, 0)) {
+		if now, err := p.Now(ctx); err == nil && awaitsIssuer(f, now) {
 			found[i].RenewedBy = kube.ByIssuer
 		}
 	}
+}
+
+// awaitsIssuer reports whether a certificate still works, and gets no successor unless a person asks its issuer. The
+// kubelet asks for the successor of its rotated certificate by itself, and has evidently failed once that is due.
+func awaitsIssuer(f kube.Found, now time.Time) bool {
+	const longestThreshold = math.MaxInt64
+	state := f.State(now, longestThreshold)
+	return state == kube.Due || state == kube.OK && f.RenewedBy != kube.ByKubelet
 }
 
 // isOfTrustedStranger reports whether a certificate is from another CA than the one that signs on the host, and its
