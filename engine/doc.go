@@ -117,6 +117,9 @@
 // ([RunLocker]), and the engine holds them for the run. They are not changes: a plan
 // takes none, and a resumed run takes them again.
 //
+// Steps can share what they have found out about the same files ([Remember]), until one
+// of them changes a host.
+//
 // # Plans
 //
 // A plan finds out everything about a host only once ([Recall]), so that all steps see the

@@ -160,7 +160,7 @@ func (s *stepRun) checkRecovering(ctx context.Context, action Action, p Probe) (
 			err = fmt.Errorf("internal error in action %s: %v", s.step.Action, p)
 		}
 	}()
-	return action.Check(ctx, readOnly{p})
+	return s.check(ctx, action, p)
 }
 
 // dependsOnPending returns the step, skipped by a plan, whose result an expression

@@ -144,6 +144,7 @@ type execution struct {
 	views           map[string]map[string]any // the hosts as expressions see them
 	ranOn           map[string]string         // by step with once: the host on which it has run
 	places          placesState               // what the places of the run have to know of each other
+	remembered      map[string]*memory        // by host; see Remember
 	anyFailed       bool                      // A step has failed, or a host could not be reached.
 	interruptLogged bool
 	logErr          error          // why events can no longer be logged
@@ -159,6 +160,7 @@ type execution struct {
 
 func newExecution(r *Runner, plan *Plan) *execution {
 	x := &execution{
+		remembered:      map[string]*memory{},
 		Runner:          r,
 		plan:            plan,
 		secrets:         plan.secrets.clone(),

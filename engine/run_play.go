@@ -234,7 +234,7 @@ func (x *execution) playOnOneHost(ctx context.Context, p *PlannedPlay, h *hostSt
 		_ = h.conn.Close() // Nothing is pending on this connection.
 		h.conn = nil
 		h.host = nil
-		h.memory = nil
+		x.forgetHost(h)
 	}
 }
 

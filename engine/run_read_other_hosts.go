@@ -28,6 +28,31 @@ type hostObserver interface {
 
 	// InventoryEntry returns the name and the groups of the probe's own host.
 	InventoryEntry() (name string, groups []string)
+
+	// Variable returns the value of a variable for the probe's own host. It returns nil if the playbook does not read it.
+	Variable(name string) any
+}
+
+// Variable implements hostObserver.
+func (r *recorder) Variable(name string) any {
+	if !r.s.plan.Reads(name) {
+		return nil
+	}
+	host, _ := r.InventoryEntry()
+	return r.s.plan.Hosts[host].Vars[name]
+}
+
+// Variable implements hostObserver.
+func (r readOnly) Variable(name string) any { return variableOf(r.Probe, name) }
+
+// Variable implements hostObserver.
+func (f *planProbe) Variable(name string) any { return variableOf(f.Probe, name) }
+
+func variableOf(p Probe, name string) any {
+	if observer, ok := p.(hostObserver); ok {
+		return observer.Variable(name)
+	}
+	return nil
 }
 
 // InventoryEntry implements hostObserver.

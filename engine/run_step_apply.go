@@ -37,6 +37,7 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 			s.fail(ctx, err, res)
 			return
 		}
+		s.forgetAllHosts() // The next try hopes that something has changed.
 		delay = min(delay*retry.Backoff, maxDelay)
 	}
 }
@@ -163,7 +164,7 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 	}()
 	ctx = s.reportWaiting(ctx)
 	host := s.recorder()
-	res, err = action.Check(ctx, readOnly{host})
+	res, err = s.check(ctx, action, host)
 	if taker, ok := action.(noteTaker); ok && err == nil && s.h.lock != nil {
 		taker.TakeNotes(ctx, s.h.host)
 	}
@@ -185,10 +186,10 @@ func (s *stepRun) checkAndApply(ctx context.Context, action Action) (applied boo
 	isFirstApply := s.applied() == nil
 	wasDirty := s.h.dirty
 	s.markApplied(applier)
-	if err := applier.Apply(ctx, host); err != nil {
+	if err := s.apply(ctx, applier, host); err != nil {
 		return false, res, err
 	}
-	res, err = action.Check(ctx, readOnly{host})
+	res, err = s.check(ctx, action, host)
 	if err == nil && res.Unchanged && isFirstApply { // There is nothing to revert after all.
 		s.h.applied = s.h.applied[:len(s.h.applied)-1]
 		s.h.dirty = wasDirty

@@ -8,7 +8,6 @@ import (
 	"certbook/actions/internal/hostio/cafiles"
 	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/examine"
-	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/trust"
 	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
@@ -209,6 +208,7 @@ func (a *CheckExpiry) readCertificates(ctx context.Context, p engine.Probe, host
 	if err != nil {
 		return err
 	}
+	host.layout.Site.Missing = a.Missing
 	requests := []func() error{
 		func() error { host.inMemory = node.InMemory(ctx, p, host.layout, kube.Components()...); return nil },
 		func() error { host.clock.CompareServers(ctx, p, host.layout); return nil },
@@ -230,11 +230,7 @@ func (a *CheckExpiry) readCertificates(ctx context.Context, p engine.Probe, host
 
 // sharedWithMasters describes the host's CAs and keys, which Controller.conclude compares with those of the other masters.
 func (a *CheckExpiry) sharedWithMasters(ctx context.Context, p engine.Probe, host *reading, found []kube.Found) (trust.Held, error) {
-	// A file that the site does without needs no key to sign it.
-	isNotWanted := func(f kube.Found) bool {
-		return f.Renewable && f.Absent && host.layout.Judge(f, kube.Missing, catalog.Site{Missing: a.Missing}).IsFine()
-	}
-	held := trust.HeldBy(host.layout, slices.DeleteFunc(slices.Clone(found), isNotWanted), host.examined.PublicKeys)
+	held := trust.HeldBy(host.layout, found, host.examined.PublicKeys)
 	if err := cafiles.NoteNewKeys(ctx, p, &held); err != nil {
 		return trust.Held{}, err
 	}

@@ -110,8 +110,8 @@ func (a *CheckExpiry) summarize(layout kube.Layout, found []kube.Found, now time
 // judge returns the verdict on a certificate, with the thresholds of this step and the settings of the site. If one of
 // those is the obstacle, restraint is the advice that names it.
 func (a *CheckExpiry) judge(layout kube.Layout, f kube.Found, now time.Time) (_ catalog.Verdict, restraint advice.Advice) {
-	state, site := a.stateByDates(f, now), catalog.Site{Missing: a.Missing}
-	restraint = a.restraintOn(layout, f, state, layout.Judge(f, state, site))
+	state, site := a.stateByDates(f, now), layout.Site
+	restraint = a.restraintOn(layout, f, state, layout.Verdict(f, state))
 	site.Excludes = !restraint.IsZero()
 	return layout.Judge(f, state, site), restraint
 }

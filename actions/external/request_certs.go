@@ -11,7 +11,6 @@ import (
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/csr"
 	"certbook/actions/internal/hostio/issue"
-	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -177,6 +176,7 @@ func elsewhere(ctx context.Context, p engine.Probe, before time.Duration, names 
 	if err != nil {
 		return nil, err
 	}
+	layout.Site.Missing = missing
 	var list []kube.Found
 	var known, problems []string
 	for _, f := range kube.Inventory(layout, nil) {
@@ -190,7 +190,7 @@ func elsewhere(ctx context.Context, p engine.Probe, before time.Duration, names 
 		state := f.State(now, before)
 		isForced := force && state == kube.OK
 		switch {
-		case layout.Judge(f, state, catalog.Site{Missing: missing}).IsFine() && !isForced:
+		case layout.Verdict(f, state).IsFine() && !isForced:
 		case f.Leaf() == nil:
 			problems = append(problems, display.Message("%s: %s: %s; without the old certificate, its subject and names are unknown", f.Name, f.Path, f.Reason))
 		default:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -40,7 +41,7 @@ func hasFailedCertificate(ctx context.Context, p engine.Probe, layout kube.Layou
 			return true
 		}
 	}
-	return false
+	return kube.Find(examined.Found, catalog.AdminConf).Absent // A site may do without it.
 }
 
 // hasUnhealthyController reports whether kube-controller-manager or kube-scheduler is not healthy on this host.

@@ -114,11 +114,13 @@ func (a *Preflight) survey(ctx context.Context, p engine.Probe) (s surveyed, err
 			if s.layout, err = node.Survey(ctx, p); err != nil {
 				return err
 			}
-			s.found = kube.Inventory(s.layout, nil)
-			return node.Parallel(
-				func() (err error) { s.public, err = node.PublicKeysOf(ctx, p, s.layout, s.found); return err },
-				func() error { s.inCluster, s.copies = a.inCluster(ctx, p, s.layout, s.found); return nil },
-			)
+			examined, err := examine.Host(ctx, p, s.layout)
+			if err != nil {
+				return err
+			}
+			s.found, s.public = examined.Found, examined.PublicKeys
+			s.inCluster, s.copies = a.inCluster(ctx, p, s.layout, s.found)
+			return nil
 		},
 		func() (err error) { s.facts, err = a.machine(ctx, p); return err },
 		func() error { s.kubeadm, s.kubeadmErr = node.KubeadmVersion(ctx, p); return nil },
@@ -362,7 +364,7 @@ func keys(layout kube.Layout, found []kube.Found, public map[string][]byte, prob
 		switch {
 		case kube.HalfRenewed(layout, f, public):
 			mismatched = append(mismatched, f.Name)
-		case layout.Judge(f, kube.OK, catalog.Site{}).ByRenewal: // The steps for the kubelet replace it.
+		case layout.Verdict(f, kube.OK).ByRenewal: // The steps for the kubelet replace it.
 		case !isReadable:
 			problem(display.Errorf("%s: %s has no readable private key; keys with a passphrase are not supported", f.Name, f.KeyFile))
 		default:

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 )
@@ -53,6 +54,10 @@ type Layout struct {
 	ServiceAccountKey bool              // whether sa.key exists
 	EtcdOnly          bool              // whether the host is a member of an external etcd and not a master
 	Worker            bool              // whether the host is a node without control plane and etcd
+
+	// Site has the settings by which the files are judged. A survey takes them from the variables of the run, and a
+	// step that has its own argument for one of them puts that here.
+	Site catalog.Site
 
 	files   []File
 	index   map[string]int // index into files, by path
@@ -146,7 +151,10 @@ func (l Layout) Digest() string {
 	sum := sha256.New()
 	fmt.Fprintln(sum, l.Worker, l.EtcdOnly)
 	for _, f := range l.files {
-		fmt.Fprintf(sum, "%q %q %q %t %d %d %d\n", f.Path, f.Target, f.Err, f.Pending, f.ModTime.UnixNano(), f.Size, len(f.Data))
+		fmt.Fprintf(sum, "%q %q %q %t %d %d\n", f.Path, f.Target, f.Err, f.Pending, f.Size, len(f.Data))
+		if f.Path != kernelHostname { // Only the times show that a private key has changed, because Data does not have it.
+			fmt.Fprintln(sum, f.ModTime.UnixNano(), f.ChangeTime.UnixNano())
+		}
 		sum.Write(f.Data)
 	}
 	return hex.EncodeToString(sum.Sum(nil))

@@ -6,7 +6,11 @@ import (
 	"certbook/actions/internal/model/catalog"
 )
 
-// Judge returns the verdict on a certificate of this host. state is the result of [Found.State] for the caller's threshold.
+// Verdict returns the verdict on a certificate of this host, with the settings of its site. state is the result of
+// [Found.State] for the caller's threshold.
+func (l Layout) Verdict(f Found, state State) catalog.Verdict { return l.Judge(f, state, l.Site) }
+
+// Judge is [Layout.Verdict] with other settings.
 func (l Layout) Judge(f Found, state State, site catalog.Site) catalog.Verdict {
 	if state == OK && f.Fault == "" { // Most files are fine, and need no further look at the host.
 		return catalog.Verdict{}

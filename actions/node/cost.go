@@ -3,7 +3,6 @@ package node
 import (
 	"time"
 
-	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/engine"
 )
@@ -21,7 +20,7 @@ func KeepsAPI(takes time.Duration) engine.Cost { return engine.Cost{Takes: takes
 // dates, the API is down already.
 func ReplacementCost(f kube.Found, now time.Time, takes time.Duration) engine.Cost {
 	// What a file does to its reader depends neither on the host's other files nor on the site's settings.
-	verdict := kube.Layout{}.Judge(f, f.State(now, 0), catalog.Site{})
+	verdict := kube.Layout{}.Verdict(f, f.State(now, 0))
 	switch {
 	case !verdict.TakesDown(kube.APIServer, kube.Etcd):
 		return KeepsAPI(takes)

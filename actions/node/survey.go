@@ -20,7 +20,7 @@ const maxReads = 5
 
 // Survey reads the files of kubeadm and the kubelet on a host. It takes one round trip, a
 // second one if flags refer to certificates elsewhere, and another one for each configuration
-// that refers to more files.
+// that refers to more files. In a run, the layout also has the settings that the site has made for the host.
 func Survey(ctx context.Context, p engine.Probe) (kube.Layout, error) {
 	var name string // A step may also survey other hosts than its own.
 	var groups []string
@@ -31,6 +31,9 @@ func Survey(ctx context.Context, p engine.Probe) (kube.Layout, error) {
 	// The inventory says what a host is. Whatever its files claim, they do not give a worker the rights of a master.
 	if slices.Contains(groups, "workers") && !slices.Contains(groups, "masters") && !slices.Contains(groups, "etcd") {
 		layout = layout.AsWorker()
+	}
+	if host, isInRun := p.(interface{ Variable(name string) any }); isInRun {
+		layout.Site.Missing, _ = host.Variable("missing").(string)
 	}
 	return layout, err
 }

@@ -7,7 +7,6 @@ import (
 
 	"certbook/actions/internal/hostio/issue"
 	"certbook/actions/internal/hostio/signer"
-	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/internal/steps/othercerts"
 	"certbook/actions/kube"
@@ -98,11 +97,12 @@ func later[T engine.Action](ctx context.Context, a *findWork, outputs work) (act
 
 // Check implements engine.Action.
 func (a *findWork) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	ctx = engine.Recalling(ctx) // The steps that are asked here share one survey and one examination.
+	ctx = engine.Recalling(ctx) // The steps that are asked here share one survey.
 	layout, now, err := node.SurveyNow(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
 	}
+	layout.Site.Missing = a.Missing
 	out, warnings, err := a.findCertificates(ctx, p, layout, now)
 	if err != nil {
 		return engine.Result{}, err
@@ -262,7 +262,7 @@ func (a *findWork) examineRenewal(ctx context.Context, p engine.Probe, renewal *
 // in other_certificates, whose entries say who signs them.
 func (a *findWork) dueWithExternalCA(layout kube.Layout, found []kube.Found, now time.Time) (external []kube.Found) {
 	for _, f := range found {
-		verdict := layout.Judge(f, f.State(now, a.Before.Std()), catalog.Site{Missing: a.Missing})
+		verdict := layout.Verdict(f, f.State(now, a.Before.Std()))
 		isSelected := kube.Among(a.Names, f.Name) && !a.Others.Has(f.Path)
 		if verdict.NeedsDates && f.External && isSelected {
 			external = append(external, f)

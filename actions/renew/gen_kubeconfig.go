@@ -162,7 +162,7 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 // certificateProblem says why the existing file needs a new certificate, or returns "".
 func (a *GenKubeconfig) certificateProblem(old existingKubeconfig, layout kube.Layout, now time.Time) string {
 	leaf, state := old.client.Leaf(), old.client.State(now, a.Before.Std())
-	verdict := layout.Judge(old.client, state, catalog.Site{})
+	verdict := layout.Verdict(old.client, state)
 	switch {
 	case !old.exists:
 		return "missing"

@@ -83,7 +83,7 @@ func (a *RenewKubeletServer) readPair(ctx context.Context, p engine.Probe) (*own
 	}
 	pair := &ownPair{found: found, state: found.State(now, a.Before.Std()), now: now}
 	switch {
-	case !layout.Judge(found, pair.state, catalog.Site{}).IsDamaged: // If both files are missing, the kubelet makes them at its next start.
+	case !layout.Verdict(found, pair.state).IsDamaged: // If both files are missing, the kubelet makes them at its next start.
 	case found.Absent || !layout.Exists(found.KeyPath):
 		pair.damage = "certificate or key is missing"
 	case found.Leaf() == nil:

@@ -128,7 +128,7 @@ func (a *restoreWorker) Check(ctx context.Context, p engine.Probe) (engine.Resul
 // damagedFilesOfWorker returns a change for each damaged file that a worker gets from a master.
 func damagedFilesOfWorker(layout kube.Layout, found []kube.Found) (changes []engine.Change) {
 	for _, f := range found {
-		v := layout.Judge(f, f.State(time.Time{}, 0), catalog.Site{}) // Damage does not depend on the time.
+		v := layout.Verdict(f, f.State(time.Time{}, 0)) // Damage does not depend on the time.
 		isInUse := !f.Optional || f.IsCopy()
 		if isInUse && v.IsDamaged && v.Maker == catalog.AnotherMaster && catalog.Named(f.Name).On&catalog.Worker != 0 {
 			changes = append(changes, engine.Change{Subject: f.Name, Path: f.Path, From: damageOf(f), To: "restored", Cost: node.KeepsAPI(signingTakes)})

@@ -29,6 +29,7 @@ type selection struct {
 
 // selectTargets examines the certificates of the host, and sets a.targets and a.skipped.
 func (a *RenewCerts) selectTargets(ctx context.Context, p engine.Probe, layout kube.Layout, now time.Time) (selection, error) {
+	layout.Site.Missing = a.Missing
 	examined, err := examine.Host(ctx, p, layout)
 	if err != nil {
 		return selection{}, err
@@ -122,7 +123,7 @@ func (a *RenewCerts) decide(t *target, ca kube.Found, layout kube.Layout, now ti
 	if a.staysWithIssuer(t.Found, ca.Chain, now) {
 		return a.leaveToIssuer(t.Found, state)
 	}
-	d := a.decideByVerdict(t.Found, state, layout.Judge(t.Found, state, catalog.Site{Missing: a.Missing}))
+	d := a.decideByVerdict(t.Found, state, layout.Verdict(t.Found, state))
 	if a.changesNamesOf(t.Name) {
 		d.problem = cmp.Or(d.problem, t.changeSANs(layout, a.sansChange()))
 	}

@@ -82,6 +82,7 @@ func TestDecisionAboutOneCertificate(t *testing.T) {
 	} {
 		t.Run(title, func(t *testing.T) {
 			c.step.Before = month
+			layout.Site.Missing = c.step.Missing
 			ca := caEndingIn(cmp.Or(c.ca, 3000))
 			target := c.step.newTarget(c.found, ca, noon)
 			require.Equal(t, c.want, c.step.decide(&target, ca, layout, noon).summary())

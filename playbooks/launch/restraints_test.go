@@ -1,12 +1,18 @@
 package launch
 
 import (
+	"bytes"
+	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
+	"certbook/engine"
 	"certbook/engine/host/hosttest"
+	"certbook/schema/advice"
 
 	"github.com/stretchr/testify/require"
 )
@@ -59,4 +65,46 @@ func TestRepairNamesDirectoryThatIsBrokenLink(t *testing.T) {
 	m2.PutFile(pkiDir+"etcd", hosttest.FakeFile{Link: "/mnt/gone/etcd"})
 	require.Contains(t, trial.repair()[0].Advice.Text, "'mv "+pkiDir+"etcd ")
 	require.Empty(t, trial.history)
+}
+
+func TestFileThatTheSiteDoesWithoutNeedsNoKeyOfItsCA(t *testing.T) {
+	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
+	healthy := siteSetting{}.filesOf(newIssuer(t), 300*day)
+	for variable, needsKey := range map[string]bool{"missing: generate": true, "missing: skip": false} {
+		trial := newTrial(t, siteSetting{variable: variable}, "m2", healthy)
+		trial.hosts["m2"].Delete(pkiDir + "etcd/ca.key")
+		trial.hosts["m2"].Delete(pkiDir + "etcd/healthcheck-client.crt")
+		job, err := trial.cluster.Load(t.Context(), advice.Restore)
+		require.NoError(t, err)
+		plan, err := job.Check(t.Context(), "", Control{Undiagnosed: true})
+		require.NoError(t, err)
+		require.NoError(t, plan.Err)
+		steps := plan.Report.Steps["m2"]
+		cas, err := json.Marshal(steps[slices.IndexFunc(steps, func(s *engine.StepReport) bool { return s.Action == "read-cas" })].Outputs)
+		require.NoError(t, err)
+		require.Equal(t, needsKey, bytes.Contains(cas, []byte(`"must_sign":true`)), variable)
+	}
+}
+
+func TestDueKubeletCertificateOfTheSitesCAIsLeftToItsIssuer(t *testing.T) {
+	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
+	own := newIssuer(t)
+	corp := issuer{t, maps.Clone(own.cas)}
+	corp.cas["ca"] = own.cas["site"]
+	for left, wantsPerson := range map[time.Duration]bool{200 * day: false, 10 * day: true} {
+		healthy := siteSetting{}.filesOf(own, 300*day)
+		for _, onHost := range healthy {
+			onHost[pkiDir+"ca.crt"] = append(onHost[pkiDir+"ca.crt"], own.cas["site"].PEM()...)
+		}
+		healthy["m2"][kubeletPEM] = corp.filesOf("m2", left, false)[kubeletPEM]
+		signsNothing := siteSetting{without: []string{}} // kube-controller-manager cannot sign with a file of two CAs.
+		trial := newTrial(t, signsNothing, "m2", healthy)
+		route := trial.repair()
+		require.Empty(t, trial.history, "no run can help")
+		require.Equal(t, wantsPerson, len(route) > 0, "%v", route)
+		if wantsPerson {
+			require.Contains(t, route[0].Advice.Text, `is from "CN=Corp"`)
+			require.Contains(t, route[0].Advice.Text, "--set change_issuer=true")
+		}
+	}
 }

@@ -25,10 +25,11 @@ type Examination struct {
 // Host examines the certificates of a survey, with their keys. If the keys cannot be read, it returns that error together
 // with the faults that show without them.
 //
-// The steps of a check or a plan share one examination of a host. It belongs to the bytes of the survey, and is dropped
-// when a step would change the host. In a run that changes hosts, no step uses the examination of another.
+// All steps of a run share one examination of a host. It belongs to the bytes of the survey, so a file that somebody else
+// has changed gets a new one. It is also dropped when a step changes any host. [kube.Layout.Verdict] judges its
+// certificates with the settings of the site.
 func Host(ctx context.Context, p engine.Probe, layout kube.Layout) (Examination, error) {
-	e, err := engine.Recall(ctx, "examination of "+NameOf(p)+" "+layout.Digest(), func() (Examination, error) {
+	e, err := engine.Remember(ctx, "examination of "+NameOf(p)+" "+layout.Digest(), func() (Examination, error) {
 		found := kube.Inventory(layout, nil)
 		public, err := publicKeys(ctx, p, layout, found)
 		return Examination{findFaults(ctx, p, layout, found, public), public}, cmp.Or(err, ctx.Err())

@@ -3,6 +3,7 @@ package examine
 import (
 	"context"
 	"testing"
+	"time"
 
 	"certbook/actions/kube"
 	"certbook/actions/node"
@@ -50,6 +51,7 @@ func TestExaminationBelongsToTheBytesOfItsSurvey(t *testing.T) {
 		{Path: pkiDir + "apiserver.crt", Data: original.Data},
 		{Path: original.Path, Data: original.Data, Pending: true},
 		{Path: original.Path, Data: original.Data, Target: "/mnt/ca.crt"},
+		{Path: original.Path, Data: original.Data, ChangeTime: time.Unix(1, 0)},
 	} {
 		require.NotEqual(t, digest(original), digest(other), "%+v", other)
 	}
@@ -72,7 +74,7 @@ func TestAnExaminationIsSharedOnlyWhileTheFilesAreTheSame(t *testing.T) {
 	require.Empty(t, asked.files, "the same files are not examined again")
 
 	m.Put(pkiDir+"apiserver.key", ca.KeyPEM(t))
-	require.Equal(t, kube.OtherKey, faultIn(t.Context()), "the steps of a run share nothing")
+	require.Equal(t, kube.OtherKey, faultIn(t.Context()), "a step that changes the host remembers nothing")
 	m.Delete(pkiDir + "apiserver.key")
 	require.Equal(t, kube.OtherKey, faultIn(sharing), "another survey gets another examination")
 }

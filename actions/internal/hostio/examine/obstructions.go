@@ -27,7 +27,7 @@ func SharedFilesInTheWay(layout kube.Layout, found []kube.Found) (findings []eng
 		}
 	}
 	for _, f := range shared {
-		if layout.Judge(f, kube.Unreadable, catalog.Site{}).Obstacle != catalog.InTheWay {
+		if layout.Verdict(f, kube.Unreadable).Obstacle != catalog.InTheWay {
 			continue
 		}
 		fix, _ := layout.Advice(f)

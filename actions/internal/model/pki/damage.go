@@ -18,7 +18,7 @@ func LacksKeyForRepair(layout kube.Layout, found []kube.Found, ca string) bool {
 
 // NeedsKeyOfOtherMaster reports whether one certificate of a master is lost or damaged, and the key of its CA is not there.
 func NeedsKeyOfOtherMaster(layout kube.Layout, f kube.Found) bool {
-	return LacksKeyOf(layout, f) && layout.Judge(f, f.State(time.Time{}, 0), catalog.Site{}).Obstacle == catalog.NoSigningKey
+	return LacksKeyOf(layout, f) && layout.Verdict(f, f.State(time.Time{}, 0)).Obstacle == catalog.NoSigningKey
 }
 
 // LacksKeyOf reports whether a master would renew one of its certificates itself if it had the key of its CA.
@@ -33,7 +33,7 @@ type Verdicts []catalog.Verdict
 // JudgeAll returns the verdicts at a time. No certificate counts as due.
 func JudgeAll(layout kube.Layout, found []kube.Found, now time.Time) (all Verdicts) {
 	for _, f := range found {
-		all = append(all, layout.Judge(f, f.State(now, 0), catalog.Site{}))
+		all = append(all, layout.Verdict(f, f.State(now, 0)))
 	}
 	return all
 }

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/signer"
-	"certbook/actions/internal/model/catalog"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/node"
@@ -164,7 +163,7 @@ func (l leaf) why(now time.Time, before time.Duration) string {
 // down reports whether etcd or the API server of this host cannot make new connections with these files.
 func (s store) down() bool {
 	hasFailed := func(l leaf) bool {
-		return l.used && !s.layout.Judge(l.Found, l.State(s.now, 0), catalog.Site{}).IsFine()
+		return l.used && !s.layout.Verdict(l.Found, l.State(s.now, 0)).IsFine()
 	}
 	return s.ca.State(s.now, 0) == kube.Expired || slices.ContainsFunc(s.leaves, hasFailed)
 }
