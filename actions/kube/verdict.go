@@ -24,7 +24,7 @@ func (l Layout) Judge(f Found, state State, site catalog.Site) catalog.Verdict {
 		Fault:          kindOfFault[f.Fault],
 		Optional:       f.Optional,
 		Vital:          f.Vital,
-		IsRead:         l.isRead(f.Path),
+		IsRead:         state == Missing && !f.Optional && l.isRead(f.Path), // It is slow to find out, and matters only then.
 		HasOtherIssuer: hasOtherIssuer(f),
 		IsObstructed:   l.obstruction(f).Err != "",
 		KeyOfCA:        l.placeOfSigningKey(f),
