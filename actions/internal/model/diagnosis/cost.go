@@ -57,13 +57,14 @@ func (c *cluster) keysChangedBy(run advice.Advice) []string {
 	return nil
 }
 
-// isUndisputed reports whether the masters have exactly one version of a CA or of SA, if they have any.
+// isUndisputed reports whether the masters have exactly one version of a CA or of SA, if they have any. A file that
+// trusts a second key is another version, even if the same key signs.
 func (c *cluster) isUndisputed(name string) bool {
 	all := c.authorities(name)
 	versions := map[string]bool{}
 	for _, a := range all {
 		if a.Key != "" {
-			versions[a.Key+a.SHA256] = true
+			versions[a.Key+a.SHA256+a.Stage+a.Former] = true
 		}
 	}
 	return len(versions) == 1 || len(all) == 0

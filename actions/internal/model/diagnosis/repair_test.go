@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"strings"
 	"testing"
 
 	"certbook/actions/certs"
@@ -91,18 +92,20 @@ func TestWhatCountsAsChangeOfKey(t *testing.T) {
 	restore := advice.Run(advice.Restore, advice.List("cas", pki.EtcdCA))
 	for name, c := range map[string]struct {
 		run     advice.Advice
-		keys    []string // of etcd's CA on each master; "" is lost
+		keys    []string // of etcd's CA on each master; "" is lost, and "a+b" also trusts b
 		changes bool
 	}{
 		"a lost copy is put back": {restore, []string{"a", "", "a"}, false},
 		"a key is replaced":       {restore, []string{"a", "b", "a"}, true},
+		"a second key is dropped": {restore, []string{"a", "a+b", "a"}, true},
 		"it is signed again":      {restore, []string{"", "", ""}, true},
 		"it is extended":          {advice.Run(advice.Extend, advice.List("cas", pki.EtcdCA)), []string{"a", "a", "a"}, true},
 		"it is handed out":        {advice.Run(advice.Extend, "ca_validity=0"), []string{"a", "a", "a"}, false},
 	} {
 		masters := &cluster{hosts: threeMasters(machine{})}
 		for i, key := range c.keys {
-			masters.hosts[i].Expiry.Trust.Authorities = []trust.Authority{{Name: pki.EtcdCA, Key: key}}
+			signing, trusted, _ := strings.Cut(key, "+")
+			masters.hosts[i].Expiry.Trust.Authorities = []trust.Authority{{Name: pki.EtcdCA, Key: signing, Former: trusted}}
 		}
 		require.Equal(t, c.changes, len(masters.keysChangedBy(c.run)) > 0, name)
 	}
