@@ -56,7 +56,9 @@ func (c *cluster) repair() string {
 		}
 		c.expect(pastes <= mostPastes, "rule 6: the advice does not come to an end:\n%s", said)
 		pasted := c.paste(command)
-		if strings.Contains(pasted.errors, ignoreWindow) {
+		if _, again, isAdvised := strings.Cut(pasted.errors, "start the run again:"); isAdvised {
+			pasted = c.paste(firstAdvice(again))
+		} else if strings.Contains(pasted.errors, ignoreWindow) {
 			pasted = c.paste(command + " " + ignoreWindow)
 		}
 		c.expect(pasted.exit == 0 || pasted.exit == 3, "rule 6: the advice has failed:\n%s\n%s", said, pasted.output+pasted.errors)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"certbook/engine"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -47,5 +48,18 @@ func (l job) windowHint(rep result) string {
 		return ""
 	}
 	style := l.prompts.std.style(l.prompts.std.err, false)
+	if rep.Origin.Resumes != "" { // A resume takes no variables, and the run has now ended.
+		command := l.commandPastWindow(rep.Origin.Invocation)
+		return display.Labeled(style.Say("if this cannot wait for the window, start the run again:"), style.Text(command), style.Width)
+	}
 	return display.Wrap(style.Say("if this cannot wait for the window, repeat the command with --set ignore_window=true"), style.Width, 0)
+}
+
+// commandPastWindow returns the command that repeats a run with all of its variables, and passes a closed window.
+func (l job) commandPastWindow(earlier *engine.Invocation) string {
+	run := advice.Run(earlier.Playbook, "ignore_window=true")
+	run.Limit = earlier.Limit
+	inherited := l.Scope().SettingsFor(run).Set
+	forOneRun := slices.DeleteFunc(slices.Clone(earlier.Set), func(assignment string) bool { return slices.Contains(inherited, assignment) })
+	return l.Scope().ForUser().Complete(run).WithSettings(advice.Settings{Set: forOneRun}).Command()
 }
