@@ -142,7 +142,7 @@ func (e *AbandonedError) Error() string {
 	if e.Lock.Undoes != "" {
 		fix = fmt.Sprintf("'certbook rollback %s'", e.Lock.Undoes)
 	}
-	return display.Message("locked by %s, which is no longer running (last seen %s ago); run %s on that controller, or take over the lock with --break-lock", e.Lock, display.Duration(e.Lock.Silence()), fix)
+	return display.Message("locked by %s, which is no longer running (last seen %s ago); run %s on that controller and with the run directory of that run, or take over the lock with --break-lock", e.Lock, display.Duration(e.Lock.Silence()), fix)
 }
 
 // Locking says in whose name a run locks its hosts, and which abandoned locks it takes

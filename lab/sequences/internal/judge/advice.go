@@ -62,6 +62,9 @@ func (a Advice) flaw(typed Typed) string {
 
 var runID = regexp.MustCompile(`^\d{8}T\d{6}Z-[0-9a-f]+`)
 
+// forOwnerOfLock matches the commands that are said to be for somebody else. A lock does not record its run directory.
+var forOwnerOfLock = regexp.MustCompile(`run '[^;]+' on that controller and with the run directory of that run`)
+
 // unusableAdvice checks the half of rule 13 that can be seen without running the advice.
 func unusableAdvice(c Command) (violations []string) {
 	texts := map[string]string{"the command": c.Text}
@@ -72,7 +75,7 @@ func unusableAdvice(c Command) (violations []string) {
 		texts["the plan"] = c.Plan.Text
 	}
 	for speaker, text := range texts {
-		for _, advice := range AdviceIn(text) {
+		for _, advice := range AdviceIn(forOwnerOfLock.ReplaceAllString(text, "")) {
 			if flaw := advice.flaw(c.Typed); flaw != "" {
 				violations = append(violations, fmt.Sprintf("rule 13: %s advises %q, which %s", speaker, "certbook "+advice.Line, flaw))
 			}
