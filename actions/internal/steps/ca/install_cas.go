@@ -172,7 +172,7 @@ func (a *installCAs) warnOfMissingKey(g gap) []string {
 		return nil
 	}
 	return []string{display.Message("this master has no private key of CA %s, which stays on %s; "+
-		"if it should have that key, run restore-ca with --set copy_keys=true", g.chosen.Name, g.chosen.From)}
+		"if it should have that key, run 'certbook run restore-ca --set copy_keys=true'", g.chosen.Name, g.chosen.From)}
 }
 
 // mustRecordChoice reports whether the host's record still calls the key revoked that the user has chosen.
