@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
@@ -82,6 +83,17 @@ func (c *cluster) renewMemoryOfOldMaster() {
 
 func (c *cluster) addRootsKubeconfig(master string) {
 	c.put(master, rootsConfig, c.read(master, "etc/kubernetes/admin.conf"))
+}
+
+// addSuperAdmins gives each master the super-admin.conf that a sandbox lacks.
+func (c *cluster) addSuperAdmins() {
+	const file = "etc/kubernetes/super-admin.conf"
+	for _, master := range []string{"m1", "m2", "m3"} {
+		c.put(master, file, c.read(master, "etc/kubernetes/admin.conf"))
+		c.reissue(master, file, c.ownCAs(), func(cert *x509.Certificate) {
+			cert.Subject = pkix.Name{CommonName: "kubernetes-super-admin", Organization: []string{"system:masters"}}
+		})
+	}
 }
 
 // addWorker adds a worker to the inventory. It is a master of a second sandbox, of which only the kubelet is left.

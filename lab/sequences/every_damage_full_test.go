@@ -41,6 +41,9 @@ func TestEveryDamageForReal(t *testing.T) {
 			c := newCluster(t)
 			c.renewMemoryOfOldMaster()
 			c.addRootsKubeconfig("m2")
+			if d.file == "super-admin.conf" {
+				c.addSuperAdmins()
+			}
 			if d.host == worker {
 				c.addWorker()
 			}

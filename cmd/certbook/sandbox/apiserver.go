@@ -17,8 +17,14 @@ import (
 func apiServer(root string, m kube.Manifest, address string, since time.Time) server {
 	file := func(flag string) string { return below(root, m.Args.Value(flag)) }
 	etcd := newEtcdClient(file("etcd-cafile"), file("etcd-certfile"), file("etcd-keyfile"))
+	toEtcd := &lastPair{cert: etcd.cert, key: etcd.key}
+	_, _ = toEtcd.load() // The health check reports an error.
 	needsEtcd := healthHandler(func(ctx context.Context) error {
-		if err := etcd.get(ctx, m.Args.Value("etcd-servers")+"/health"); err != nil {
+		own, err := toEtcd.load()
+		if err == nil {
+			err = request(ctx, m.Args.Value("etcd-servers")+"/health", etcd.trusted, own)
+		}
+		if err != nil {
 			return fmt.Errorf("[-]etcd failed: %w", err)
 		}
 		return nil
@@ -90,4 +96,21 @@ func (a *authenticator) accepts(chain []*x509.Certificate) bool {
 	}
 	_, err := chain[0].Verify(options)
 	return err == nil
+}
+
+// lastPair is the API server's certificate for etcd. A real server keeps its connection if the files get lost.
+type lastPair struct {
+	cert, key string // files
+	loaded    atomic.Pointer[tls.Certificate]
+}
+
+// load returns the pair in the files, or else the last one that they had.
+func (p *lastPair) load() (tls.Certificate, error) {
+	pair, err := tls.LoadX509KeyPair(p.cert, p.key)
+	if err == nil {
+		p.loaded.Store(&pair)
+	} else if last := p.loaded.Load(); last != nil {
+		return *last, nil
+	}
+	return pair, err
 }
