@@ -102,7 +102,11 @@ func (c *cluster) lastAdvice() (judge.Advice, bool) {
 		return judge.Advice{}, false
 	}
 	last := c.history[len(c.history)-1]
-	for _, advice := range judge.AdviceIn(last.output + last.errors + last.status) {
+	said := last.output + last.errors
+	if !strings.Contains(last.status, "No cluster is known") { // That advice is for this machine, and not for the inventory.
+		said += last.status
+	}
+	for _, advice := range judge.AdviceIn(said) {
 		if slices.Contains([]string{"run", "resume", "rollback"}, advice.Verb()) {
 			return advice, true
 		}
