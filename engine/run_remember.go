@@ -4,12 +4,16 @@ import "context"
 
 // Several steps of a run need to know the same thing about the same files, such as which certificates are damaged. The
 // first one finds it out, and the others read its result, so that they cannot disagree.
+//
+// Recall does that for the answers of a host, and only in a plan, where nothing changes. Remember also works in a real
+// run, because each step still reads the files itself, and only shares what follows from them.
 
 type rememberedKey struct{}
 
-// Remember returns the result of find, or what it has returned for the same evidence since a step last changed a host.
-// evidence must identify the host and the content of all files that find looks at, because somebody else may change
-// those at any time. The result is shared and must not be changed. Outside a Check, it is the same as [Recall].
+// Remember returns the result of find, or what it has returned for the same evidence since the last Apply, revert or
+// retry on any host. evidence must identify the host and the content of all files that find looks at, because somebody
+// else may change those at any time. An error is not remembered. The result is shared and must not be changed.
+// Outside a Check, Remember is the same as [Recall].
 func Remember[T any](ctx context.Context, evidence string, find func() (T, error)) (T, error) {
 	if remembered, isInCheck := ctx.Value(rememberedKey{}).(*memory); isInCheck {
 		return recall(remembered, evidence, find)

@@ -26,12 +26,13 @@ func leaveToIssuers(ctx context.Context, p engine.Probe, layout kube.Layout, fou
 	}
 }
 
-// awaitsIssuer reports whether a certificate still works, and gets no successor unless a person asks its issuer. The
-// kubelet asks for the successor of its rotated certificate by itself, and has evidently failed once that is due.
+// awaitsIssuer reports whether a certificate is within its dates, and gets no successor unless a person asks its issuer.
 func awaitsIssuer(f kube.Found, now time.Time) bool {
-	const longestThreshold = math.MaxInt64
-	state := f.State(now, longestThreshold)
-	return state == kube.Due || state == kube.OK && f.RenewedBy != kube.ByKubelet
+	if f.RenewedBy == kube.ByKubelet { // The kubelet asks by itself, and has failed if only a tenth of the lifetime is left.
+		const noOtherThreshold = math.MaxInt64
+		return f.State(now, noOtherThreshold) == kube.Due
+	}
+	return slices.Contains([]kube.State{kube.OK, kube.Due}, f.State(now, 0))
 }
 
 // isOfTrustedStranger reports whether a certificate is from another CA than the one that signs on the host, and its
