@@ -325,12 +325,35 @@ func checkReverts(t *testing.T, w *world, plan *engine.Plan, rep *engine.Report,
 			continue
 		}
 		if report.Err != nil && (policy[play] == "rollback" || policy[play] == "isolate") && play == lastPlay(w, host) {
+			applied = slices.DeleteFunc(applied, func(step string) bool { return isReliedOn(w, plan, host, step) })
 			slices.Reverse(applied)
 			require.Equal(t, strings.Join(applied, " "), strings.Join(undone, " "), "%s\n%s", host, note)
 		} else {
 			require.Empty(t, undone, "%s\n%s", host, note)
 		}
 	}
+}
+
+// isReliedOn reports whether a step has run once on a host, and another host of its batch has succeeded with that result.
+func isReliedOn(w *world, plan *engine.Plan, host, step string) bool {
+	hasNoResult := func(e engine.Event) bool { return e.Host == host && e.Step == step && e.Kind == engine.StepFailed }
+	if slices.ContainsFunc(w.events, hasNoResult) {
+		return false
+	}
+	for _, p := range plan.Plays {
+		if p.OnFailure != "isolate" || !slices.ContainsFunc(p.Steps, func(s engine.PlannedStep) bool { return s.ID == step && s.Once }) {
+			continue
+		}
+		batch := p.Batches[slices.IndexFunc(p.Batches, func(hosts []string) bool { return slices.Contains(hosts, host) })]
+		return slices.ContainsFunc(batch, func(other string) bool {
+			hasSkipped := func(e engine.Event) bool { return e.Host == other && e.Step == step && e.Kind == engine.StepSkipped }
+			hasFailed := func(e engine.Event) bool {
+				return e.Host == other && e.Play == p.Name && e.Kind == engine.StepFailed && !e.Tolerated
+			}
+			return slices.ContainsFunc(w.events, hasSkipped) && !slices.ContainsFunc(w.events, hasFailed)
+		})
+	}
+	return false
 }
 
 // lastPlay returns the play in which the host was last finished.
