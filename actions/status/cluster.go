@@ -49,12 +49,13 @@ type Cluster struct {
 
 	Faults []string `json:"faults,omitempty" examples:"[['--metrics: no such directory']]" doc:"why the last result has not reached the status, the metrics or a channel"`
 
-	route   []advice.Step     // It is set by Diagnose.
-	choice  engine.HostChoice // of its last run
-	flags   string            // that commands need to find its runs, such as " --run-dir runs"
-	partial bool              // it is about some of the hosts only
-	changed []string          // hosts whose certificates the run may have replaced
-	holders []string          // hosts that are known to have certificates, unlike a bastion
+	route    []advice.Step     // It is set by Diagnose.
+	choice   engine.HostChoice // of its last run
+	flags    string            // that commands need to find its runs, such as " --run-dir runs"
+	noMaster bool              // Its last run has only found that this machine has no certificates.
+	partial  bool              // it is about some of the hosts only
+	changed  []string          // hosts whose certificates the run may have replaced
+	holders  []string          // hosts that are known to have certificates, unlike a bastion
 
 	members  []string  // hosts whose records are kept, although the run has not seen them
 	worked   []string  // hosts that the run or check has worked on

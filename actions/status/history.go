@@ -75,7 +75,7 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 	return slices.DeleteFunc(list, func(c Cluster) bool {
 		again := slices.ContainsFunc(later, c.within) || c.isOutdatedStart(later, now)
 		later = append(later, c)
-		return len(c.Unfinished) == 0 && (again || now.Sub(c.Checked) > forgotten)
+		return len(c.Unfinished) == 0 && (again || c.noMaster || now.Sub(c.Checked) > forgotten)
 	})
 }
 

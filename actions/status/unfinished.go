@@ -95,6 +95,7 @@ func (c *Cluster) catchUp(r *history.Run) bool {
 	now := Cluster{Given: c.Given, Inventory: c.Inventory, Root: c.Root, Machine: r.Origin.Machine, Checked: lastSign(r), Locks: c.Locks}
 	now.add(replay.Report(), r.Origin.Invocation)
 	known := c.Hosts != nil
+	c.noMaster = !known && c.Inventory == "" && r.Outcome == engine.OutcomeOK && now.overview().NoMaster()
 	for i, h := range now.Hosts {
 		if h.Expiry != nil && h.Expiry.NextDue == "" { // the first release has logged only some outputs
 			now.Hosts[i].Expiry = nil

@@ -234,7 +234,8 @@ func (l job) printReport(rep result, next []advice.Step) error {
 		report.Result(&text, rep.Report, style)
 		found := overview.New(rep.Report, time.Now())
 		found.Language = style.Language
-		if len(rep.Report.Postponed()) > 0 && found.Sentence() != "" {
+		hasFoundNothing := rep.Outcome.OK() && found.NoMaster()
+		if (len(rep.Report.Postponed()) > 0 || hasFoundNothing) && found.Sentence() != "" {
 			fmt.Fprintln(&text, display.Wrap(found.Sentence(), style.Width, 0))
 		}
 		if again := found.RenewedAgain(); again != "" && rep.Origin.Undoes != "" {
