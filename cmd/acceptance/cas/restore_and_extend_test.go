@@ -341,6 +341,7 @@ func TestCrashWithCAs(t *testing.T) {
 			}
 			for _, cure := range []string{"resume", "rollback"} {
 				t.Run(fmt.Sprintf("%s %03d %s", args[1], i+1, cure), func(t *testing.T) {
+					t.Parallel()
 					t.Log(names[i])
 					newCASite(t, trees).survives(t, i+1, cure, args)
 				})

@@ -85,7 +85,7 @@ func Local(t *testing.T, tree kubeadm.Tree) Machine {
 	bin := tree.Path("/usr/local/bin")
 	require.NoError(t, os.MkdirAll(bin, 0o755))
 	require.NoError(t, os.Symlink(tree.Binary, filepath.Join(bin, "kubeadm")))
-	noAPI(t, tree)
+	nothingRuns(t, tree)
 	return Machine{Tree: tree, Flags: []string{"--root", tree.Root}, RunDir: t.TempDir()}
 }
 
@@ -98,7 +98,7 @@ func ServeSSH(t *testing.T, tree kubeadm.Tree) *hosttest.Server {
 		binds[dir] = tree.Path(dir)
 	}
 	CopyFile(t, tree.Binary, tree.Path("/usr/local/bin/kubeadm"))
-	noAPI(t, tree)
+	nothingRuns(t, tree)
 	return hosttest.SSHD(t, hosttest.SSHDOptions{Binds: binds})
 }
 
@@ -115,10 +115,14 @@ groups: {masters: {hosts: [node]}}
 	return Machine{Tree: tree, Flags: []string{"-i", inventory, "--ssh-config", "none"}, RunDir: t.TempDir()}
 }
 
-// noAPI gives a machine a kubectl that cannot reach an API server, in place of one that
-// this machine may have.
-func noAPI(t *testing.T, tree kubeadm.Tree) {
+// nothingRuns gives a machine a kubectl and a ctr that reach no server. They take the place of those that this machine
+// may have, which would ask its own servers, or wait ten seconds for a containerd that is not there.
+func nothingRuns(t *testing.T, tree kubeadm.Tree) {
 	t.Helper()
-	require.NoError(t, os.WriteFile(tree.Path("/usr/local/bin/kubectl"),
-		[]byte("#!/bin/sh\necho 'The connection to the server was refused' >&2\nexit 1\n"), 0o755))
+	for program, complaint := range map[string]string{
+		"kubectl": "The connection to the server was refused",
+		"ctr":     "ctr: failed to dial containerd",
+	} {
+		require.NoError(t, os.WriteFile(tree.Path("/usr/local/bin/"+program), []byte("#!/bin/sh\necho '"+complaint+"' >&2\nexit 1\n"), 0o755))
+	}
 }
