@@ -2,9 +2,11 @@
 // checkout. They come from conda-forge if it has them and micromamba is installed.
 // Otherwise they are built from published Go modules:
 //
-//	kubernetes-1.34  kubeadm, kubelet, kubectl, kube-proxy and the control plane
-//	etcd-3.6         etcd, etcdctl, etcdutl
-//	node             our own small programs that run on the lab's nodes
+//	kubernetes-X.Y  kubeadm, kubelet, kubectl, kube-proxy and the control plane
+//	etcd-X.Y        etcd, etcdctl, etcdutl
+//	containerd-X.Y  containerd, its shim, ctr
+//	crictl-X.Y      crictl
+//	node            our own small programs that run on the lab's nodes
 //
 // Each of these directories is a separate module, because Certbook itself does not
 // depend on Kubernetes.

@@ -10,11 +10,14 @@ import (
 	"strings"
 )
 
-// Versions that can also be built on a machine without micromamba.
+// The versions that the tests usually run with.
 const (
-	KubernetesModule = "1.34.3"
-	EtcdModule       = "3.6.5"
+	UsualKubernetes = "1.34.3"
+	UsualEtcd       = "3.6.5"
 )
+
+// crictl is the version of cri-tools. It serves each containerd of the lab, but not docker.
+const crictl = "1.37.0"
 
 // Nodes returns the programs that the lab's nodes run, for a version of Kubernetes and
 // one of etcd.
@@ -23,15 +26,16 @@ func Nodes(kubernetes, etcd string) ([]Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := Source{Name: "kubernetes", Version: kubernetes, Conda: []string{"kubernetes-server", "kubernetes-node", "kubernetes-client"}}
-	if kubernetes == KubernetesModule {
-		k.Dir, k.Packages, k.LDFlags = filepath.Join(dir, "kubernetes-"+minor(kubernetes)), []string{"tool"}, Kubernetes(kubernetes)
+	k := fromModule(dir, "kubernetes", kubernetes, "tool")
+	k.Conda = []string{"kubernetes-server", "kubernetes-node", "kubernetes-client"}
+	if k.Dir != "" {
+		k.LDFlags = Kubernetes(kubernetes)
 	}
-	e := Source{Name: "etcd", Version: etcd, Conda: []string{"etcd"}} // conda-forge ends with 3.4
-	if etcd == EtcdModule {
-		e.Dir, e.Packages, e.Conda = filepath.Join(dir, "etcd-"+minor(etcd)), []string{"tool", "./etcd"}, nil
+	e := fromModule(dir, "etcd", etcd, "tool", "./etcd")
+	if e.Dir == "" { // conda-forge ends with 3.4.
+		e.Conda = []string{"etcd"}
 	}
-	others := []Source{e, {Name: "node", Version: "1", Dir: filepath.Join(dir, "node"), Packages: []string{"./crictl", "./life", "./pause"}}}
+	others := []Source{e, {Name: "node", Version: "1", Dir: filepath.Join(dir, "node"), Packages: []string{"./life", "./pause"}}}
 	if kubernetes == "1.20.1" { // conda-forge has no kubectl of this version.
 		k.Conda = []string{"kubernetes-server", "kubernetes-node"}
 		others = append(others, Source{Name: "kubectl", Version: "1.20.3", Conda: []string{"kubernetes-client"}})
@@ -39,15 +43,33 @@ func Nodes(kubernetes, etcd string) ([]Source, error) {
 	return append([]Source{k}, others...), nil
 }
 
-// minor returns "1.34" for "1.34.3".
-func minor(version string) string { return strings.TrimSuffix(version, filepath.Ext(version)) }
-
-// BuildNodes builds all of them and returns their directories.
-func BuildNodes(ctx context.Context, kubernetes, etcd string, progress io.Writer) ([]string, error) {
-	sources, err := Nodes(kubernetes, etcd)
+// Containerd returns crictl, and containerd with its shim and ctr. Without a version it leaves those to Debian's package.
+func Containerd(version string) ([]Source, error) {
+	dir, err := here()
 	if err != nil {
 		return nil, err
 	}
+	sources := []Source{fromModule(dir, "crictl", crictl, "tool")}
+	if version != "" {
+		sources = append(sources, fromModule(dir, "containerd", version, "tool"))
+	}
+	return sources, nil
+}
+
+// fromModule returns a source that is built from the module of its minor version in dir, if there is one.
+func fromModule(dir, name, version string, packages ...string) Source {
+	source := Source{Name: name, Version: version}
+	if module := filepath.Join(dir, name+"-"+minor(version)); isDir(module) {
+		source.Dir, source.Packages = module, packages
+	}
+	return source
+}
+
+// minor returns "1.34" for "1.34.3".
+func minor(version string) string { return strings.TrimSuffix(version, filepath.Ext(version)) }
+
+// BuildAll builds some sources and returns their directories.
+func BuildAll(ctx context.Context, sources []Source, progress io.Writer) ([]string, error) {
 	var dirs []string
 	for _, s := range sources { // parallel builds would repeat work
 		dir, err := Build(ctx, s, progress)

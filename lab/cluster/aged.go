@@ -10,10 +10,6 @@ import (
 	"certbook/lab/authority"
 )
 
-// olderAPI is the previous version of kubeadm's configuration. kubeadm still reads it,
-// and clusters that were created with an earlier version have it.
-const olderAPI = "v1beta3"
-
 // grow changes a new cluster to resemble one after years of upgrades, mergers and
 // manual changes, and saves that state for Reset. Everything works, but much of it is
 // unusual.
@@ -99,7 +95,7 @@ func (l *Lab) oldObjects(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	patch, err := json.Marshal(object{"data": object{"ClusterConfiguration": l.clusterConfig(olderAPI)}})
+	patch, err := json.Marshal(object{"data": object{"ClusterConfiguration": l.clusterConfig(l.release().oldestAPI())}})
 	if err != nil {
 		return err
 	}

@@ -81,6 +81,9 @@ func Open(dir string, opt Options, out io.Writer) (*Lab, error) {
 	if len(number) != 1 || !strings.Contains("0123456789", number) {
 		return nil, fmt.Errorf("CERTBOOK_LAB=%s: want a digit", number)
 	}
+	if wanted := os.Getenv(versionVariable); wanted != "" && wanted != Versions()[0] {
+		return nil, fmt.Errorf("%s=%s: a lab can have %q", versionVariable, wanted, Versions())
+	}
 	if opt.Version == "" {
 		opt.Version = Versions()[0]
 	}

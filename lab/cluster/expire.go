@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"certbook/lab/kubeadm"
 )
 
 // Expire replaces the nodes' certificates by ones with the given remaining validity; if
@@ -27,7 +29,7 @@ kind: ClusterConfiguration
 kubernetesVersion: v%s
 controlPlaneEndpoint: %s
 certificateValidityPeriod: %s
-%s`, n.Address, l.registration(n), Versions()[0], l.Balancer(), validity, l.etcdConfig())
+%s`, n.Address, l.registration(n), kubeadm.Usual, l.Balancer(), validity, l.etcdConfig())
 		issuer, whose := n, "own"
 		if slices.Contains(l.Workers, n) {
 			issuer, whose = l.Nodes[0], "another's"

@@ -42,11 +42,14 @@ type made struct {
 // prepare builds what is missing in the cache and the engine.
 func (l *Lab) prepare(ctx context.Context) (made, error) {
 	var m made
-	var err error
-	if m.programs, err = binaries.BuildNodes(ctx, l.Version, l.release().etcd, l.Out); err != nil {
+	sources, err := l.release().sources()
+	if err != nil {
 		return m, err
 	}
-	if m.reissue, err = kubeadm.Build(ctx, Versions()[0], l.Out); err != nil {
+	if m.programs, err = binaries.BuildAll(ctx, sources, l.Out); err != nil {
+		return m, err
+	}
+	if m.reissue, err = kubeadm.Build(ctx, kubeadm.Usual, l.Out); err != nil {
 		return m, err
 	}
 	if m.node, err = l.nodeImage(ctx); err != nil {

@@ -55,10 +55,7 @@ func (l *Lab) start(ctx context.Context, n Node, m made) error {
 		"--add-host", n.Name + ":" + n.Address, "-v", l.Path("nodes/resolv.conf") + ":/etc/resolv.conf:ro",
 		"-v", l.Path("nodes") + ":/etc/lab:ro", "-v", m.archive + ":/opt/lab/images.tar:ro",
 	}
-	for _, p := range []string{"kubeadm", "kubelet", "kubectl", "crictl"} {
-		if p == "crictl" && !l.crictl(n) {
-			continue
-		}
+	for _, p := range l.systemPrograms(n) {
 		file, err := find(m.programs, p)
 		if err != nil {
 			return err
@@ -111,9 +108,18 @@ func (l *Lab) hostKeys(ctx context.Context) error {
 	return os.WriteFile(l.KnownHosts(), []byte(known.String()), 0o644)
 }
 
-// crictl reports whether a node has crictl. The others only have containerd's ctr, as
-// with recent packages of kubeadm.
-func (l *Lab) crictl(n Node) bool { return n.Host == "m1" && !l.release().docker() }
+// systemPrograms returns the programs that a node gets in /usr/bin. Only m1 has crictl. The others only have
+// containerd's ctr, as with recent packages of kubeadm.
+func (l *Lab) systemPrograms(n Node) []string {
+	programs := []string{"kubeadm", "kubelet", "kubectl"}
+	if n.Host == "m1" && !l.release().docker() {
+		programs = append(programs, "crictl")
+	}
+	if l.release().containerd != "" {
+		programs = append(programs, "containerd", "containerd-shim-runc-v2", "ctr")
+	}
+	return programs
+}
 
 // patience is how long the lab waits for something to happen. A busy machine takes many
 // times as long as an idle one.

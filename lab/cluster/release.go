@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,23 +11,35 @@ import (
 )
 
 // release is a version of Kubernetes that the lab can have, and the etcd that it runs with.
-type release struct{ version, etcd string }
-
-// releases returns them, the default first. The others need micromamba.
-func releases() []release {
-	return []release{
-		{binaries.KubernetesModule, binaries.EtcdModule},
-		{"1.32.3", binaries.EtcdModule},
-		{"1.29.4", binaries.EtcdModule},
-		{"1.25.3", binaries.EtcdModule},
-		{"1.23.6", "3.4.16"},
-		{"1.20.3", "3.4.13"},
-		{"1.18.8", "3.4.3"},
-		{"1.17.5", "3.4.3"},
-	}
+type release struct {
+	version, etcd string
+	containerd    string // If it is empty, the nodes keep the container runtime of Debian.
 }
 
-// UpgradableVersion is the minor version before the default one. It is not among Versions, because only the
+// versionVariable names another default version than the usual one, so that each scenario can run with it.
+const versionVariable = "CERTBOOK_LAB_VERSION"
+
+// releases returns them, the default first. Those without a module in lab/binaries need micromamba.
+func releases() []release {
+	all := []release{
+		{version: binaries.UsualKubernetes, etcd: binaries.UsualEtcd},
+		{version: "1.37.2", etcd: "3.7.4", containerd: "2.4.2"},
+		{version: "1.35.4", etcd: binaries.UsualEtcd},
+		{version: "1.32.3", etcd: binaries.UsualEtcd},
+		{version: "1.29.4", etcd: binaries.UsualEtcd},
+		{version: "1.25.3", etcd: binaries.UsualEtcd},
+		{version: "1.23.6", etcd: "3.4.16"},
+		{version: "1.20.3", etcd: "3.4.13"},
+		{version: "1.18.8", etcd: "3.4.3"},
+		{version: "1.17.5", etcd: "3.4.3"},
+	}
+	if i := slices.IndexFunc(all, func(r release) bool { return r.version == os.Getenv(versionVariable) }); i > 0 {
+		all[0], all[i] = all[i], all[0]
+	}
+	return all
+}
+
+// UpgradableVersion is the minor version before the usual one. It is not among Versions, because only the
 // scenarios that call Upgrade use it. It needs micromamba.
 const UpgradableVersion = "1.33.4"
 
@@ -36,7 +49,7 @@ const QuickOldVersion = "1.20.1"
 
 // allReleases also returns those that are not among Versions.
 func allReleases() []release {
-	return append(releases(), release{UpgradableVersion, binaries.EtcdModule}, release{QuickOldVersion, "3.4.13"})
+	return append(releases(), release{version: UpgradableVersion, etcd: binaries.UsualEtcd}, release{version: QuickOldVersion, etcd: "3.4.13"})
 }
 
 // Versions returns the supported versions of Kubernetes, the default first.
@@ -69,6 +82,24 @@ func (r release) api() string {
 		return "v1beta3"
 	}
 	return "v1beta2"
+}
+
+// oldestAPI returns the version of kubeadm's configuration that a cluster may still have after years of upgrades.
+func (r release) oldestAPI() string {
+	if r.since(37) {
+		return r.api()
+	}
+	return "v1beta3"
+}
+
+// sources returns what the programs of the nodes are built from.
+func (r release) sources() ([]binaries.Source, error) {
+	sources, err := binaries.Nodes(r.version, r.etcd)
+	if err != nil || r.docker() {
+		return sources, err
+	}
+	forContainerd, err := binaries.Containerd(r.containerd)
+	return append(sources, forContainerd...), err
 }
 
 // kubelet returns additional lines of the kubelet's configuration.

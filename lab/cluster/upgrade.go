@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"certbook/lab/binaries"
 )
 
-// Upgrade takes a disposable lab of the version UpgradableVersion to the default version, as the manual of kubeadm
+// Upgrade takes a disposable lab of the version UpgradableVersion to the usual version, as the manual of kubeadm
 // says: 'kubeadm upgrade apply' on the first master, 'kubeadm upgrade node' on the others, and then the kubelets.
 func (l *Lab) Upgrade(ctx context.Context) error {
 	if l.Version != UpgradableVersion || !l.Disposable {
@@ -16,7 +18,7 @@ func (l *Lab) Upgrade(ctx context.Context) error {
 	if err := os.RemoveAll(l.Path("lab.json")); err != nil { // The lab will no longer be what that file says.
 		return err
 	}
-	l.Version = Versions()[0]
+	l.Version = binaries.UsualKubernetes
 	next, err := l.prepare(ctx)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"certbook/lab/binaries"
 	"certbook/lab/cluster"
 )
 
@@ -46,7 +47,7 @@ func requireUpgradesAndGrows(t *testing.T) {
 	require.NoError(t, lab.Upgrade(t.Context()))
 	requireServed(t, before) // kubeadm has renewed the certificates.
 	for _, n := range lab.Nodes {
-		require.Contains(t, shell(t, n, "curl -sk https://"+n.Address+":6443/version"), `"v`+cluster.Versions()[0])
+		require.Contains(t, shell(t, n, "curl -sk https://"+n.Address+":6443/version"), `"v`+binaries.UsualKubernetes)
 	}
 
 	last := lab.Nodes[len(lab.Nodes)-1]

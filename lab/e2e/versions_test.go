@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"certbook/lab/binaries"
 	"certbook/lab/cluster"
 )
 
@@ -28,7 +27,6 @@ func TestVersions(t *testing.T) {
 			return
 		}
 		t.Run(version, func(t *testing.T) {
-			require.True(t, i == 0 || binaries.HasConda(), "this version needs micromamba")
 			on(t, cluster.Options{Version: version, Life: true, Disposable: i > 0})
 			runtime, etcd := lab.Software()
 			figures(t, "%s, etcd %s", runtime, etcd)

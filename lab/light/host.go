@@ -51,7 +51,7 @@ const patience = 3 * time.Minute
 // checkout), kubeadm, kubectl, etcdctl and etcdutl, and those of this machine, such as openssl.
 func Start(tb testing.TB, opt Options) *Host {
 	tb.Helper()
-	layout := kubeadm.Options{Version: binaries.KubernetesModule, ECDSA: !opt.RSA, Endpoint: "-", ServiceSubnet: opt.ServiceSubnet}
+	layout := kubeadm.Options{Version: binaries.UsualKubernetes, ECDSA: !opt.RSA, Endpoint: "-", ServiceSubnet: opt.ServiceSubnet}
 	if opt.Endpoint != "" {
 		layout.Endpoint = opt.Endpoint + ":6443"
 	}
@@ -101,7 +101,7 @@ func (h *Host) buildCertbook(tb testing.TB) {
 // programs returns the paths of the real programs, which are those of the lab.
 func programs(tb testing.TB) (paths []string) {
 	tb.Helper()
-	sources, err := binaries.Nodes(binaries.KubernetesModule, binaries.EtcdModule)
+	sources, err := binaries.Nodes(binaries.UsualKubernetes, binaries.UsualEtcd)
 	require.NoError(tb, err)
 	wanted := map[string][]string{
 		"kubernetes": {"kubeadm", "kubectl", "kube-apiserver", "kube-controller-manager", "kube-scheduler"},

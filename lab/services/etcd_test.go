@@ -17,7 +17,7 @@ import (
 // names of cfssl. etcd reads them at each handshake, so nothing is reloaded.
 func TestEtcd(t *testing.T) {
 	t.Parallel()
-	sources, err := binaries.Nodes(binaries.KubernetesModule, binaries.EtcdModule)
+	sources, err := binaries.Nodes(binaries.UsualKubernetes, binaries.UsualEtcd)
 	require.NoError(t, err)
 	isEtcd := func(source binaries.Source) bool { return source.Name == "etcd" }
 	bin, err := binaries.Build(t.Context(), sources[slices.IndexFunc(sources, isEtcd)], os.Stderr)
