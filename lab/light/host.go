@@ -5,6 +5,7 @@ package light
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -27,6 +28,9 @@ type Options struct {
 	Endpoint      string // A name for controlPlaneEndpoint, without a port. It resolves to the host itself.
 	ServiceSubnet string // The default is 10.96.0.0/12.
 	RSA           bool   // RSA keys take more time.
+
+	// Kubernetes and Etcd choose other versions than the usual ones. The package kubeadm must know that of Kubernetes.
+	Kubernetes, Etcd string
 
 	// FewControllers leaves kube-controller-manager only the controllers for certificates and tokens, so no workload
 	// gets pods. Its restarts then cost the API server much less.
@@ -51,7 +55,9 @@ const patience = 3 * time.Minute
 // checkout), kubeadm, kubectl, etcdctl and etcdutl, and those of this machine, such as openssl.
 func Start(tb testing.TB, opt Options) *Host {
 	tb.Helper()
-	layout := kubeadm.Options{Version: binaries.UsualKubernetes, ECDSA: !opt.RSA, Endpoint: "-", ServiceSubnet: opt.ServiceSubnet}
+	opt.Kubernetes = cmp.Or(opt.Kubernetes, binaries.UsualKubernetes)
+	opt.Etcd = cmp.Or(opt.Etcd, binaries.UsualEtcd)
+	layout := kubeadm.Options{Version: opt.Kubernetes, ECDSA: !opt.RSA, Endpoint: "-", ServiceSubnet: opt.ServiceSubnet}
 	if opt.Endpoint != "" {
 		layout.Endpoint = opt.Endpoint + ":6443"
 	}
@@ -61,7 +67,7 @@ func Start(tb testing.TB, opt Options) *Host {
 	if opt.Prepare != nil {
 		opt.Prepare(h.Tree)
 	}
-	h.boot(tb)
+	h.boot(tb, opt)
 	h.Must(tb, "systemctl restart kubelet")
 	h.serveKubeletHealth(tb)
 	h.pods = runStaticPods(tb, h, opt)
@@ -99,9 +105,9 @@ func (h *Host) buildCertbook(tb testing.TB) {
 }
 
 // programs returns the paths of the real programs, which are those of the lab.
-func programs(tb testing.TB) (paths []string) {
+func programs(tb testing.TB, opt Options) (paths []string) {
 	tb.Helper()
-	sources, err := binaries.Nodes(binaries.UsualKubernetes, binaries.UsualEtcd)
+	sources, err := binaries.Nodes(opt.Kubernetes, opt.Etcd)
 	require.NoError(tb, err)
 	wanted := map[string][]string{
 		"kubernetes": {"kubeadm", "kubectl", "kube-apiserver", "kube-controller-manager", "kube-scheduler"},
@@ -118,7 +124,7 @@ func programs(tb testing.TB) (paths []string) {
 }
 
 // boot creates the namespaces. They end with the test, also if its process is killed.
-func (h *Host) boot(tb testing.TB) {
+func (h *Host) boot(tb testing.TB, opt Options) {
 	tb.Helper()
 	var outside []string
 	for _, kind := range []string{"mnt", "net", "uts"} {
@@ -127,7 +133,7 @@ func (h *Host) boot(tb testing.TB) {
 		outside = append(outside, namespace)
 	}
 	args := []string{"-c", bootScript, "boot.sh", strings.Join(outside, " "), h.Root, h.Node, h.Address}
-	cmd := exec.Command("sh", append(args, programs(tb)...)...)
+	cmd := exec.Command("sh", append(args, programs(tb, opt)...)...)
 	cmd.Env = environment()
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWUTS | syscall.CLONE_NEWPID}
 	var problems bytes.Buffer
