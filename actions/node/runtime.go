@@ -12,6 +12,7 @@ import (
 	"certbook/actions/kube"
 	"certbook/engine"
 	"certbook/schema/display"
+	"certbook/schema/lazy"
 )
 
 // Containers accesses a host's container runtime with the available tool: docker, crictl, or
@@ -123,7 +124,7 @@ func (c Containers) all(ctx context.Context, p engine.Probe, components []string
 			return c.withCtr().all(ctx, p, components)
 		}
 		if err != nil {
-			return nil, err
+			return nil, withoutConfigWarning(err)
 		}
 		return cri.ParseCrictlPS(out.Stdout)
 	case "docker":
@@ -182,7 +183,7 @@ func (c Containers) stop(ctx context.Context, h engine.Host, id string, grace ti
 	if c.tooOld(err) {
 		return c.withCtr().stop(ctx, h, id, grace)
 	}
-	return err
+	return withoutConfigWarning(err)
 }
 
 // tooOld reports whether containerd is too old for crictl: newer versions of crictl need
@@ -199,6 +200,21 @@ func (c Containers) env() []string {
 		return nil
 	}
 	return []string{"CONTAINERD_SUPPRESS_DEPRECATION_WARNINGS=1"}
+}
+
+// configWarning is the line with which crictl begins on a host that has no crictl.yaml.
+var configWarning = lazy.Regexp(`time="[^"]*" level=warning msg="Config .* does not exist, trying next: .*\n`)
+
+// withoutConfigWarning removes that line from the error of a command, where it would look like the cause. crictl needs
+// no configuration here, because each command names the endpoint.
+func withoutConfigWarning(err error) error {
+	var exit *engine.ExitError
+	if !errors.As(err, &exit) {
+		return err
+	}
+	shorter := *exit
+	shorter.Stderr = configWarning().ReplaceAllString(exit.Stderr, "")
+	return &shorter
 }
 
 func (c Containers) withCtr() Containers {
@@ -249,7 +265,7 @@ func (c Containers) query(ctx context.Context, p engine.Probe, id string, comman
 	if c.tooOld(err) {
 		return c.withCtr().query(ctx, p, id, command...)
 	}
-	return out, err
+	return out, withoutConfigWarning(err)
 }
 
 // PollInterval is the interval for polling a host.

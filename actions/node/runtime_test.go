@@ -132,3 +132,19 @@ func TestCtrOfContainerd2(t *testing.T) {
 	_, err := Containers{Tool: "ctr"}.query(t.Context(), h, "id", "etcdctl")
 	require.EqualError(t, excerpt.Failure("etcdctl", err), "etcdctl: exit status 1: ctr: no running task found")
 }
+
+// TestCrictlWithoutConfiguration has a crictl that begins as version 1.37 does on a host without /etc/crictl.yaml.
+func TestCrictlWithoutConfiguration(t *testing.T) {
+	const warning = `time="2026-12-30T23:28:36Z" level=warning msg="Config \"/etc/crictl.yaml\" does not exist, trying next: \"/usr/bin/crictl.yaml\""`
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/usr/bin/crictl"), "#!/bin/sh\ncat >&2 <<'END'\n"+warning+"\nthe real cause\nEND\nexit 1\n", 0o755)
+	c := Containers{Tool: "crictl", Runtime: kube.Runtime{Kind: kube.Containerd, Endpoint: "unix:///run/containerd/containerd.sock"}}
+
+	_, listErr := c.List(t.Context(), h, kube.Etcd)
+	_, queryErr := c.query(t.Context(), h, "id", "etcdctl")
+	stopErr := c.Stop(t.Context(), h, kube.Etcd, "id", time.Second)
+
+	for _, err := range []error{listErr, queryErr, stopErr} {
+		require.ErrorContains(t, err, "exit status 1: the real cause")
+	}
+}
