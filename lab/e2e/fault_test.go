@@ -21,15 +21,14 @@ import (
 
 // TestConnectionLostMidway cuts a renewal off when it has come to a step of a master,
 // and resumes it: by the end of the controller, by a master that stands still for
-// a minute. A kubelet that does not run any more it starts itself.
+// a minute. If somebody stops the kubelet, the run fails, and says how to start it before the resume.
 func TestConnectionLostMidway(t *testing.T) {
 	for _, c := range []struct {
 		name, host, step string
 		long             bool // only with e2e-all
 		lab              cluster.Options
-		overlay          string
 		cut              func(t *testing.T, n cluster.Node, run *exec.Cmd)
-		mends            bool // the run does it by itself
+		advice           string // The run must advise this command, which a person types on the master.
 	}{
 		{
 			name: "controller killed", host: "m2", step: "restart",
@@ -52,7 +51,7 @@ func TestConnectionLostMidway(t *testing.T) {
 			},
 		},
 		{
-			name: "kubelet stopped", host: "m1", step: "restart", long: true, overlay: "steps:\n- {id: restart, with: {wait: 1m}}\n", mends: true,
+			name: "kubelet stopped", host: "m1", step: "restart", long: true, advice: "systemctl start kubelet",
 			cut: func(t *testing.T, n cluster.Node, _ *exec.Cmd) {
 				require.NoError(t, lab.Fault(t.Context(), "kubelet-down", n))
 			},
@@ -66,13 +65,8 @@ func TestConnectionLostMidway(t *testing.T) {
 			require.NoError(t, lab.Expire(t.Context(), 24*time.Hour, lab.Nodes...))
 			before := serials(t)
 			n := lab.Nodes[c.host[1]-'1']
-			runs, flags := filepath.Join(t.TempDir(), "runs"), []string{}
-			if c.overlay != "" {
-				file := filepath.Join(t.TempDir(), "overlay.yaml")
-				require.NoError(t, os.WriteFile(file, []byte("version: 1\nname: fault\n"+c.overlay), 0o644))
-				flags = []string{"-f", file}
-			}
-			cmd := exec.CommandContext(t.Context(), certbook, append([]string{"run", "-i", lab.Path("inventory.yaml"), "--yes", "--run-dir", runs}, flags...)...)
+			runs := filepath.Join(t.TempDir(), "runs")
+			cmd := exec.CommandContext(t.Context(), certbook, "run", "-i", lab.Path("inventory.yaml"), "--yes", "--run-dir", runs)
 			var said strings.Builder
 			cmd.Stderr = &said
 			require.NoError(t, cmd.Start())
@@ -80,8 +74,10 @@ func TestConnectionLostMidway(t *testing.T) {
 			c.cut(t, n, cmd)
 			err := cmd.Wait()
 			t.Logf("%v\n%s", err, said.String())
-			if c.mends {
-				require.NoError(t, err)
+			if c.advice != "" {
+				require.Error(t, err)
+				require.Contains(t, said.String(), "next: first, on "+c.host+": "+c.advice)
+				shell(t, n, c.advice)
 			}
 			if err != nil {
 				code, stdout, stderr, took := call(t, "resume", "--yes", "--run-dir", runs)
