@@ -147,3 +147,10 @@ func TestCommandsOfTheManual(t *testing.T) {
 		}
 	}
 }
+
+// TestStopOfAProcessThatHasJustEnded is the race in which a container ends between its listing and a signal.
+func TestStopOfAProcessThatHasJustEnded(t *testing.T) {
+	ended := exec.CommandContext(t.Context(), "true")
+	require.NoError(t, ended.Run())
+	require.NoError(t, stop(ended.Process.Pid, 0))
+}

@@ -124,7 +124,7 @@ func stopContainers(c call) error {
 
 // stop stops a process and waits for it to end.
 func stop(pid int, grace time.Duration) error {
-	if err := syscall.Kill(pid, syscall.SIGTERM); err != nil {
+	if err := signalIfRunning(pid, syscall.SIGTERM); err != nil {
 		return err
 	}
 	ticker := time.NewTicker(20 * time.Millisecond)
@@ -134,7 +134,15 @@ func stop(pid int, grace time.Duration) error {
 			return nil
 		}
 	}
-	return syscall.Kill(pid, syscall.SIGKILL)
+	return signalIfRunning(pid, syscall.SIGKILL)
+}
+
+// signalIfRunning sends a signal to a process. As for the real crictl, it is no error if the process has just ended.
+func signalIfRunning(pid int, signal syscall.Signal) error {
+	if err := syscall.Kill(pid, signal); !errors.Is(err, syscall.ESRCH) {
+		return err
+	}
+	return nil
 }
 
 // askToStop has the kubelet stop a container, whose process a confined command cannot see, and waits for that.
