@@ -2,8 +2,8 @@
 # make faults: make every step of a renewal fail, interrupt a renewal at every point
 # (SIGKILL of the controller) and in every other way that can happen to a host or its
 # connection, and print how many of these it survived. First with real kubeadm and sshd
-# on this machine, then a sample on the lab. Requires root, takes about two hours on two cores, and
-# leaves the lab running.
+# on this machine, then a sample on the lab. Requires root, takes about two hours on
+# two cores, and leaves the lab running.
 set -u
 cd "$(dirname "$0")/.." || exit
 logs=$(mktemp -d)

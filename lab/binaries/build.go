@@ -1,6 +1,6 @@
 // Package binaries puts the programs that tests and the lab need into a cache outside the
 // checkout. They come from conda-forge if it has them and micromamba is installed.
-// Otherwise they are built from published Go modules:
+// Otherwise they are built from published Go modules, one for each minor version:
 //
 //	kubernetes-X.Y  kubeadm, kubelet, kubectl, kube-proxy and the control plane
 //	etcd-X.Y        etcd, etcdctl, etcdutl

@@ -19,7 +19,7 @@ type release struct {
 // versionVariable names another default version than the usual one, so that each scenario can run with it.
 const versionVariable = "CERTBOOK_LAB_VERSION"
 
-// releases returns them, the default first. Those without a module in lab/binaries need micromamba.
+// releases returns the lab's versions, the default first. Those without a module in lab/binaries need micromamba.
 func releases() []release {
 	all := []release{
 		{version: binaries.UsualKubernetes, etcd: binaries.UsualEtcd},
