@@ -4,6 +4,7 @@ package e2e_test
 
 import (
 	"context"
+	"errors"
 	"os/exec"
 	"regexp"
 	"testing"
@@ -16,6 +17,9 @@ import (
 
 // refusalCode matches the findings about connections that a check has tried, in its JSON.
 var refusalCode = regexp.MustCompile(`"code": "(name-missing|(admin|token|kubelet|aggregated-api)-refused)"`)
+
+// untriedList matches the beginning of what a check could not try, in its JSON.
+var untriedList = regexp.MustCompile(`"untried"[^]]*`)
 
 // TestNoFalseAlarms checks clusters that are unusual, and in which all connections work.
 func TestNoFalseAlarms(t *testing.T) {
@@ -69,13 +73,19 @@ func checkRepeatedly(ctx context.Context) (documents []string) {
 	return documents
 }
 
-// requireNoAlarm waits until the lab's pod and its aggregated API work. A check must then try all connections, and
-// find none that is refused.
+// requireNoAlarm waits until the lab's pod and its aggregated API work. From then on no check may find a refused
+// connection. One must soon try them all: a kubelet may still remember that a starting API server has refused access.
 func requireNoAlarm(t *testing.T) {
 	t.Helper()
 	eventually(t, func() error { return lab.Alive(t.Context()) })
-	_, document, stderr, _ := call(t, "check", "-i", lab.Path("inventory.yaml"), "-o", "json")
-	require.Contains(t, document, `"verdict"`, stderr)
-	require.NotRegexp(t, refusalCode, document)
-	require.NotContains(t, document, `"untried"`)
+	within(t, time.Minute, func() error {
+		_, document, stderr, _ := call(t, "check", "-i", lab.Path("inventory.yaml"), "-o", "json")
+		require.Contains(t, document, `"verdict"`, stderr)
+		require.NotRegexp(t, refusalCode, document)
+		if untried := untriedList.FindString(document); untried != "" {
+			t.Log(untried)
+			return errors.New(untried)
+		}
+		return nil
+	})
 }

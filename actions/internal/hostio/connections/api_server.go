@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"crypto/x509/pkix"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -98,9 +100,10 @@ func (h host) tryNodes(ctx context.Context, nodes []string) []connection.Attempt
 		return []connection.Attempt{admin}
 	}
 	h.askAgain(ctx, requests[firstKubelet:], ofKubelets)
+	h.discountRememberedRefusals(ctx, ofKubelets)
 	attempts := h.tryAggregatedAPIs(ctx, apiServices)
 	for i, name := range nodes {
-		attempt := connection.Attempt{Kind: connection.Kubelet, Name: name, Fix: connection.Fix{User: h.kubeletClient()}}
+		attempt := connection.Attempt{Kind: connection.Kubelet, Name: name, Fix: connection.Fix{User: h.kubeletClient().CommonName}}
 		attempt.Reply = connection.Untried(display.Message("a check tries at most %d kubelets", maxKubelets))
 		if i < len(asked) {
 			attempt.Reply = ofKubelets[i].Reply
@@ -109,6 +112,35 @@ func (h host) tryNodes(ctx context.Context, nodes []string) []connection.Attempt
 	}
 	return attempts
 }
+
+// discountRememberedRefusals takes Forbidden from a kubelet for no answer if the API server does have the right to use
+// kubelets. A kubelet asks an API server about that right, and remembers a refusal for 30 seconds. So it may still repeat
+// what a starting API server has said, or what was true before somebody restored the binding.
+func (h host) discountRememberedRefusals(ctx context.Context, ofKubelets []response) {
+	hasRight := sync.OnceValue(func() bool { return h.mayUseKubelets(ctx) })
+	for i, r := range ofKubelets {
+		if r.Answer == connection.Forbidden && hasRight() {
+			ofKubelets[i].Reply = connection.Untried(display.Message("the API server has the right to use kubelets, but one may remember a refusal (Forbidden) for 30 seconds"))
+		}
+	}
+}
+
+// mayUseKubelets reports whether the API server confirms that the owner of its client certificate may use all kubelets.
+func (h host) mayUseKubelets(ctx context.Context) bool {
+	client := h.kubeletClient()
+	groups := slices.Concat(client.Organization, []string{"system:authenticated"})
+	quotedUser, _ := json.Marshal(client.CommonName) // Strings can always be encoded.
+	quotedGroups, _ := json.Marshal(groups)
+	review := request{path: "/apis/authorization.k8s.io/v1/subjectaccessreviews", body: fmt.Sprintf(kubeletReview, quotedUser, quotedGroups)}
+
+	var result struct{ Status struct{ Allowed bool } }
+	responses := h.exchange(ctx, h.askAsAdmin([]request{review}), 1)
+	return json.Unmarshal(responses[0].body, &result) == nil && result.Status.Allowed
+}
+
+// kubeletReview asks what a kubelet asks before it serves kubectl logs. Its placeholders take a user and its groups.
+const kubeletReview = `{"apiVersion":"authorization.k8s.io/v1","kind":"SubjectAccessReview",` +
+	`"spec":{"user":%s,"groups":%s,"resourceAttributes":{"verb":"get","resource":"nodes","subresource":"proxy"}}}`
 
 // askAgain fills in the responses that are missing because an earlier request has used up the time of their connection.
 // It spreads their requests over several connections, so that one more slow server hides only a few.
@@ -155,12 +187,12 @@ func (h host) reportingNodes(ctx context.Context) (names []string) {
 	return names
 }
 
-// kubeletClient returns the user as which the API server connects to kubelets.
-func (h host) kubeletClient() string {
+// kubeletClient returns the subject as which the API server connects to kubelets.
+func (h host) kubeletClient() pkix.Name {
 	if leaf := kube.Find(h.found, catalog.APIToKubelet).Leaf(); leaf != nil {
-		return leaf.Subject.CommonName
+		return leaf.Subject
 	}
-	return "kube-apiserver-kubelet-client"
+	return pkix.Name{CommonName: "kube-apiserver-kubelet-client"}
 }
 
 // apiServicesPath leaves out the APIs that the API server serves itself.

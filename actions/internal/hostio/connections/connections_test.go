@@ -205,6 +205,37 @@ func TestSlowKubeletHidesNoOther(t *testing.T) {
 	require.Equal(t, []trust.Untried{{What: "some kubelets", Why: "slow: the server has not answered"}}, untried)
 }
 
+func TestKubeletThatRemembersARefusalIsNoFinding(t *testing.T) {
+	for name, c := range map[string]struct {
+		review    answer
+		isFinding bool
+	}{
+		"has the right":   {answer{201, `{"status":{"allowed":true}}`}, false},
+		"lacks the right": {answer{201, `{"status":{"allowed":false}}`}, true},
+		"is not reviewed": {answer{500, `{"status":"Failure"}`}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newMaster(t)
+			s.answers["/apis/apiregistration.k8s.io/v1/apiservices"] = answer{200, `{}`}
+			s.answers["/apis/authorization.k8s.io/v1/subjectaccessreviews"] = c.review
+			s.answers["/api/v1/nodes/forbids/proxy/healthz"] = answer{403, "Forbidden (user=kube-apiserver-kubelet-client, verb=get, resource=nodes)"}
+			s.answers["/api/v1/nodes/distrusts/proxy/healthz"] = answer{status: 401}
+
+			findings, untried := connection.Judge(s.host().tryNodes(t.Context(), []string{"works", "forbids", "distrusts"}))
+			require.Contains(t, findings[0].What, "kubelet of distrusts (Unauthorized)")
+			if c.isFinding {
+				require.Len(t, findings, 2)
+				require.Contains(t, findings[1].What, "kubelet of forbids (Forbidden)")
+				require.Empty(t, untried)
+				return
+			}
+			require.Len(t, findings, 1)
+			require.Len(t, untried, 1)
+			require.Regexp(t, `^forbids: .* for 30 seconds$`, untried[0].Why)
+		})
+	}
+}
+
 func TestDailyChecksReachEveryKubelet(t *testing.T) {
 	var nodes []string
 	for i := range 2 * maxKubelets {
