@@ -107,7 +107,7 @@ func (s Source) ways() []func(context.Context, string, io.Writer) error {
 
 // compile builds the packages into draft.
 func (s Source) compile(ctx context.Context, draft string, progress io.Writer) error {
-	fmt.Fprintf(progress, "%s %s: building, a few minutes the first time\n", s.Name, s.Version)
+	fmt.Fprintf(progress, "%s %s: building once; Kubernetes may take half an hour, the others some minutes\n", s.Name, s.Version)
 	args := []string{"build", "-mod=readonly", "-buildvcs=false", "-trimpath", "-ldflags", "-s -w " + s.LDFlags, "-o", filepath.Join(draft, s.Program) + s.slash()}
 	cmd := exec.CommandContext(ctx, "go", append(args, s.Packages...)...)
 	cmd.Dir = s.Dir

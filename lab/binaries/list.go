@@ -43,7 +43,8 @@ func Nodes(kubernetes, etcd string) ([]Source, error) {
 	return append([]Source{k}, others...), nil
 }
 
-// Containerd returns crictl, and containerd with its shim and ctr. Without a version it leaves those to Debian's package.
+// Containerd returns crictl, and that version of containerd with its shim and ctr. Without a version it returns only
+// crictl, because the nodes then keep Debian's containerd.
 func Containerd(version string) ([]Source, error) {
 	dir, err := here()
 	if err != nil {
@@ -57,6 +58,7 @@ func Containerd(version string) ([]Source, error) {
 }
 
 // fromModule returns a source that is built from the module of its minor version in dir, if there is one.
+// Among packages, "tool" is Go's pattern for the programs that the module's go.mod lists as tools.
 func fromModule(dir, name, version string, packages ...string) Source {
 	source := Source{Name: name, Version: version}
 	if module := filepath.Join(dir, name+"-"+minor(version)); isDir(module) {

@@ -16,7 +16,8 @@ type release struct {
 	containerd    string // If it is empty, the nodes keep the container runtime of Debian.
 }
 
-// versionVariable names another default version than the usual one, so that each scenario can run with it.
+// versionVariable replaces the default version, so that each scenario can run with another one. Open refuses a
+// value that is not among Versions.
 const versionVariable = "CERTBOOK_LAB_VERSION"
 
 // releases returns the lab's versions, the default first. Those without a module in lab/binaries need micromamba.
@@ -86,10 +87,10 @@ func (r release) api() string {
 
 // oldestAPI returns the version of kubeadm's configuration that a cluster may still have after years of upgrades.
 func (r release) oldestAPI() string {
-	if r.since(37) {
-		return r.api()
+	if r.since(22) && !r.since(37) { // Only these versions of kubeadm read v1beta3.
+		return "v1beta3"
 	}
-	return "v1beta3"
+	return r.api()
 }
 
 // sources returns what the programs of the nodes are built from.
@@ -105,7 +106,7 @@ func (r release) sources() ([]binaries.Source, error) {
 // kubelet returns additional lines of the kubelet's configuration.
 func (r release) kubelet() string {
 	switch {
-	case r.since(31):
+	case r.since(31): // The machine may have cgroup v1, which a kubelet refuses by default from 1.35 on.
 		return "failCgroupV1: false\n"
 	case r.since(20) && !r.since(21): // a kubelet that has just registered has no storage yet, and rejects etcd for good
 		return "featureGates: {LocalStorageCapacityIsolation: false}\n"

@@ -59,13 +59,13 @@ type damageLayout struct {
 
 // damageLayouts returns a new cluster and an old one. In CI, it returns the lab of the scenarios before and after it.
 func damageLayouts() []damageLayout {
-	newest := cluster.Versions()[0]
+	defaultVersion := cluster.Versions()[0]
 	if testing.Short() {
 		const severeSeed = 3 // It damages eight files, hides the kubelet's log, and reboots the master.
-		return []damageLayout{{cluster.Options{Version: newest, Masters: 1}, severeSeed, 1}}
+		return []damageLayout{{cluster.Options{Version: defaultVersion, Masters: 1}, severeSeed, 1}}
 	}
 	return []damageLayout{
-		{cluster.Options{Version: newest, Masters: 3, Life: true}, 1, 30},
+		{cluster.Options{Version: defaultVersion, Masters: 3, Life: true}, 1, 30},
 		{cluster.Options{Version: cluster.QuickOldVersion, Masters: 1}, 1, 10},
 	}
 }

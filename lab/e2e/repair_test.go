@@ -46,11 +46,11 @@ type situation struct {
 // repairLayouts returns an old and small cluster, a new one with three masters, and those with life. In CI, it returns the
 // cheapest one, which the next scenario needs too.
 func repairLayouts() []cluster.Options {
-	newest := cluster.Versions()[0]
+	defaultVersion := cluster.Versions()[0]
 	if testing.Short() {
-		return []cluster.Options{{Version: newest, Masters: 1}}
+		return []cluster.Options{{Version: defaultVersion, Masters: 1}}
 	}
-	return append([]cluster.Options{{Version: cluster.QuickOldVersion, Masters: 1, Worker: true}, {Version: newest, Masters: 3, Worker: true}}, lifeLayouts()...)
+	return append([]cluster.Options{{Version: cluster.QuickOldVersion, Masters: 1, Worker: true}, {Version: defaultVersion, Masters: 3, Worker: true}}, lifeLayouts()...)
 }
 
 func (s situation) fits(layout cluster.Options) bool {

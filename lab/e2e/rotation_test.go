@@ -21,7 +21,7 @@ import (
 
 const rollAll = "roll_namespaces=[kube-system, default]"
 
-// shapes runs a scenario on three masters with life, in the newest version and in 1.20.
+// shapes runs a scenario on three masters with life, in the default version and in 1.20.
 func shapes(t *testing.T, scenario func(t *testing.T)) {
 	for _, version := range []string{cluster.Versions()[0], "1.20.3"} {
 		t.Run(version, func(t *testing.T) {
