@@ -113,20 +113,21 @@ func (h host) tryNodes(ctx context.Context, nodes []string) []connection.Attempt
 	return attempts
 }
 
-// discountRememberedRefusals takes Forbidden from a kubelet for no answer if the API server does have the right to use
+// discountRememberedRefusals treats a kubelet's Forbidden as inconclusive if the API server does have the right to use
 // kubelets. A kubelet asks an API server about that right, and remembers a refusal for 30 seconds. So it may still repeat
 // what a starting API server has said, or what was true before somebody restored the binding.
 func (h host) discountRememberedRefusals(ctx context.Context, ofKubelets []response) {
-	hasRight := sync.OnceValue(func() bool { return h.mayUseKubelets(ctx) })
+	hasRight := sync.OnceValue(func() bool { return h.apiServerMayUseKubelets(ctx) })
 	for i, r := range ofKubelets {
 		if r.Answer == connection.Forbidden && hasRight() {
-			ofKubelets[i].Reply = connection.Untried(display.Message("the API server has the right to use kubelets, but one may remember a refusal (Forbidden) for 30 seconds"))
+			ofKubelets[i].Reply = connection.Untried(display.Message("the kubelet still answers Forbidden, although the API server has the right to use it; check again in 30 seconds"))
 		}
 	}
 }
 
-// mayUseKubelets reports whether the API server confirms that the owner of its client certificate may use all kubelets.
-func (h host) mayUseKubelets(ctx context.Context) bool {
+// apiServerMayUseKubelets asks the API server whether the user in its own client certificate may use all kubelets. An
+// error counts as no.
+func (h host) apiServerMayUseKubelets(ctx context.Context) bool {
 	client := h.kubeletClient()
 	groups := slices.Concat(client.Organization, []string{"system:authenticated"})
 	quotedUser, _ := json.Marshal(client.CommonName) // Strings can always be encoded.

@@ -231,7 +231,7 @@ func TestKubeletThatRemembersARefusalIsNoFinding(t *testing.T) {
 			}
 			require.Len(t, findings, 1)
 			require.Len(t, untried, 1)
-			require.Regexp(t, `^forbids: .* for 30 seconds$`, untried[0].Why)
+			require.Regexp(t, `^forbids: .* in 30 seconds$`, untried[0].Why)
 		})
 	}
 }
