@@ -33,6 +33,8 @@ func TestSandboxAnswersLikeCrictl(t *testing.T) {
 		require.NotEmpty(t, emulated)
 		assert.Subset(t, fieldsOfJSON(t, onLab(line)), emulated)
 	})
+	const stopUnknown = "crictl stop 0123456789abcdef"
+	hasContainerd2 := strings.Contains(onLab("containerd --version"), "containerd/v2 ")
 	for _, line := range []string{
 		"crictl ps --name '^etcd$'",
 		"crictl ps -o table --name scheduler",
@@ -43,11 +45,14 @@ func TestSandboxAnswersLikeCrictl(t *testing.T) {
 		"crictl ps -o json --name nothing",
 		"crictl ps --name '('",
 		"crictl stop",
-		"crictl stop 0123456789abcdef",
+		stopUnknown,
 		"crictl stop -t 30 $(crictl ps -q --name '^kube-scheduler$')",
 		"crictl stop $(crictl ps -q --name '^kube-controller-manager$' | cut -c 1-13)",
 	} {
 		t.Run(line, func(t *testing.T) {
+			if line == stopUnknown && hasContainerd2 {
+				t.Skip("The sandbox refuses this like containerd 1.6, whereas containerd 2 reports success.")
+			}
 			withExitCode := "code=0; " + line + " || code=$?; echo exit code $code"
 			assert.Equal(t, withoutParticulars(onLab(withExitCode)), withoutParticulars(onSandbox(withExitCode)))
 		})
