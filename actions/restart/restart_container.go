@@ -338,7 +338,7 @@ func (a *RestartContainer) restart(ctx context.Context, h engine.Host, c node.Co
 		case err != nil:
 		case change != nil:
 			stopped = append(stopped, m)
-			err = a.stop(ctx, h, c, layout, m)
+			err = a.stop(ctx, h, c, layout, m, newestID(running, component))
 		case slices.Contains(a.notRunning, component):
 			// The kubelet has started it meanwhile. It may be about to exit again, and only a wait finds out why.
 			stopped = append(stopped, m)
@@ -364,8 +364,17 @@ func aboutComponent(component string, err error) error {
 	return fmt.Errorf("%s: %w", component, err)
 }
 
-// stop stops one component, so that it restarts.
-func (a *RestartContainer) stop(ctx context.Context, h engine.Host, c node.Containers, layout kube.Layout, m kube.Manifest) error {
+// newestID returns the ID of a component's newest container, or "" if none runs.
+func newestID(running node.Listing, component string) string {
+	if containers := running.Of(component); len(containers) > 0 {
+		return containers[0].ID
+	}
+	return ""
+}
+
+// stop stops one component, so that it restarts. judged is the container that the component had when that was
+// decided, or "" if it had none.
+func (a *RestartContainer) stop(ctx context.Context, h engine.Host, c node.Containers, layout kube.Layout, m kube.Manifest, judged string) error {
 	if m.Component == kube.Etcd {
 		if err := quorum.BeforeRestart(ctx, h); err != nil {
 			return err
@@ -383,15 +392,19 @@ func (a *RestartContainer) stop(ctx context.Context, h engine.Host, c node.Conta
 			return err
 		}
 	}
-	running, err := c.Running(ctx, h, m.Component)
+	running, err := c.List(ctx, h, m.Component)
 	if err != nil {
 		return err
 	}
-	old := ""
-	if len(running) > 0 {
-		old = running[0].ID
-	}
+	old := newestID(running, m.Component)
 	a.outages.begin(m.Component)
+	if old != judged {
+		// The kubelet may have started a container during the waits above. That one stays if it has read the new files.
+		if change, _, err := a.judge(ctx, h, c, layout, m, running); change == nil {
+			a.restarted[m.Component] = judged
+			return err
+		}
+	}
 	switch {
 	case m.Unit != "":
 		err = node.RestartUnit(ctx, h, m.Unit, true)
