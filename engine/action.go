@@ -163,9 +163,9 @@ type Change struct {
 	Before  map[string]string `json:"before,omitempty" examples:"[{serial: 5f2c, not_after: '2026-12-01T08:00:00Z'}]" doc:"details of the old state, such as the serial number"`
 	After   map[string]string `json:"after,omitempty" examples:"[{serial: 61d0, not_after: '2027-12-01T08:00:00Z'}]" doc:"the same details of the new state"`
 	Backup  string            `json:"backup,omitempty" doc:"where on the host a copy of the old state is"`
-	Down    int64             `json:"down_ms,omitempty" doc:"how long this service was down for its clients, at most, in milliseconds"`
+	Down    int64             `json:"down_ms,omitempty" doc:"how long this service was down for its clients, at most, in milliseconds; missing if it was already down"`
 
-	DownSince time.Time `json:"down_since,omitzero" doc:"when that began, by the clock of the machine that ran Certbook"`
+	DownSince time.Time `json:"down_since,omitzero" doc:"when it was stopped or found down, by the clock of the machine that ran Certbook"`
 
 	Also []string `json:"also,omitempty" examples:"[[/etc/kubernetes/pki/apiserver.key]]" doc:"other files that may be written with it, such as its private key"`
 

@@ -81,12 +81,16 @@ func newCourse(rep *engine.Report) *course {
 
 // outages adds when API servers that the run has restarted did not answer.
 func (c *course) outages(rep *engine.Report, at func(time.Time, time.Duration) bar) {
-	var hosts []string
+	var hosts, downBefore []string
 	var longest time.Duration
 	for _, host := range rep.Order {
 		for _, s := range rep.Steps[host] {
 			for _, change := range s.Done {
 				if change.Subject != kube.APIServer || change.DownSince.IsZero() {
+					continue
+				}
+				if change.Down == 0 {
+					downBefore = append(downBefore, host)
 					continue
 				}
 				down := time.Duration(change.Down) * time.Millisecond
@@ -101,6 +105,9 @@ func (c *course) outages(rep *engine.Report, at func(time.Time, time.Duration) b
 	c.Down = "No API server was restarted."
 	if len(hosts) > 0 {
 		c.Down = fmt.Sprintf("The API server on %s was restarted, and did not answer for at most %s.", display.Names(hosts, 8), span(longest))
+	}
+	if len(downBefore) > 0 {
+		c.Down += fmt.Sprintf(" The one on %s was already down, for an unknown time, and came back during the run.", display.Names(downBefore, 8))
 	}
 }
 

@@ -137,6 +137,15 @@ func TestCourse(t *testing.T) {
 	}
 }
 
+func TestCourseGivesNoLengthForAnOutageThatBeganEarlier(t *testing.T) {
+	scene := scenes()["three"]
+	step := scene.Report.Steps["m1"][0]
+	step.Done = append(step.Done, engine.Change{Subject: "kube-apiserver", From: "not running", DownSince: scene.Report.Run.Started})
+	c := scene.view().Course
+	require.Len(t, c.Outages, 1)
+	require.Regexp(t, `^The API server on m3 was .* 2.4 s. The one on m1 was already down, for an unknown time`, c.Down)
+}
+
 // TestEvents: an event of a step that ran on another machine names it, and the last one says how
 // the run ended.
 func TestEvents(t *testing.T) {

@@ -69,3 +69,15 @@ func TestContainerThatStartsMeanwhileIsNotStopped(t *testing.T) {
 		}
 	}
 }
+
+func TestOutageThatBeganEarlierHasNoLength(t *testing.T) {
+	for listings := 1; listings <= 5; listings++ {
+		synctest.Test(t, func(t *testing.T) {
+			n := &busyKubelet{nodetest.NewNode(t, "crictl"), kube.APIServer, listings}
+			n.endContainer()
+			done := n.restartOnly(t)
+			require.NotZero(t, done.DownSince, listings)
+			require.Zero(t, done.Down, listings)
+		})
+	}
+}

@@ -10,13 +10,24 @@ type outage struct {
 	first time.Time // when it began
 	since time.Time // zero while the component serves
 	total time.Duration
+
+	wentDownEarlier bool // The step has not stopped the component, so total is only the end of the outage.
 }
 
-// begin notes that a component is about to be stopped. A second attempt to restart it belongs
-// to the same outage.
-func (o outages) begin(component string) {
+// atMost returns how long the outage has lasted at most, or 0 if its beginning is unknown.
+func (o outage) atMost() time.Duration {
+	if o.wentDownEarlier {
+		return 0
+	}
+	return o.total
+}
+
+// begin notes that a component is about to be stopped, or was found down. A second attempt to
+// restart it belongs to the same outage.
+func (o outages) begin(component string, wentDownEarlier bool) {
 	if now := o[component]; now.since.IsZero() {
 		now.since = time.Now()
+		now.wentDownEarlier = now.wentDownEarlier || wentDownEarlier
 		if now.first.IsZero() {
 			now.first = now.since
 		}
@@ -26,8 +37,9 @@ func (o outages) begin(component string) {
 
 // end notes that a component serves again. It does nothing for one that was not stopped.
 func (o outages) end(component string) {
-	if o[component].since.IsZero() {
-		return
+	if now := o[component]; !now.since.IsZero() {
+		now.total += time.Since(now.since)
+		now.since = time.Time{}
+		o[component] = now
 	}
-	o[component] = outage{first: o[component].first, total: o[component].total + time.Since(o[component].since)}
 }

@@ -193,7 +193,7 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 			res.Changes = append(res.Changes, *change)
 		} else if done != nil {
 			if component == kube.APIServer || component == kube.Etcd { // the others have no clients
-				done.Down, done.DownSince = a.outages[component].total.Milliseconds(), a.outages[component].first.UTC()
+				done.Down, done.DownSince = a.outages[component].atMost().Milliseconds(), a.outages[component].first.UTC()
 			}
 			res.Done = append(res.Done, *done)
 		}
@@ -397,7 +397,8 @@ func (a *RestartContainer) stop(ctx context.Context, h engine.Host, c node.Conta
 		return err
 	}
 	old := newestID(running, m.Component)
-	a.outages.begin(m.Component)
+	wentDownEarlier := old == "" || old != judged
+	a.outages.begin(m.Component, wentDownEarlier)
 	if old != judged {
 		// The kubelet may have started a container during the waits above. That one stays if it has read the new files.
 		if change, _, err := a.judge(ctx, h, c, layout, m, running); change == nil {
@@ -450,7 +451,7 @@ func (a *RestartContainer) drain(ctx context.Context, h engine.Host, c node.Cont
 	if err != nil || change == nil || len(containers) == 0 {
 		return err
 	}
-	a.outages.begin(kube.APIServer)
+	a.outages.begin(kube.APIServer, false)
 	if err := c.Stop(ctx, h, kube.APIServer, containers[0].ID, a.grace(kube.APIServer)); err != nil {
 		return err
 	}

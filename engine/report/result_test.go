@@ -81,6 +81,15 @@ func TestSummary(t *testing.T) {
 	require.Equal(t, string(want), text.String())
 }
 
+func TestSummaryGivesNoLengthForAnOutageThatBeganEarlier(t *testing.T) {
+	rep := renewed(3)
+	restart := rep.Steps["m1"][4]
+	restart.Done = append(restart.Done, engine.Change{Subject: "kube-apiserver", From: "not running", DownSince: rep.Run.Started})
+	var text bytes.Buffer
+	report.Result(&text, rep, report.Style{Width: 200})
+	require.Contains(t, text.String(), "kube-apiserver on m1, m3\n")
+}
+
 // TestNotNow names the hosts on which a play was postponed, unless these are all.
 func TestNotNow(t *testing.T) {
 	rep := renewed(3)

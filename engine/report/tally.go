@@ -26,6 +26,8 @@ type subject struct {
 	ends  []string      // when its certificates expire, RFC 3339
 	down  time.Duration // the longest that it was down, 0 if unknown
 	why   string
+
+	wentDownEarlier bool // On some host, nobody knows how long it was down.
 }
 
 // tallies sums up what is changed and verified at the end of a run, in the order of its steps,
@@ -83,6 +85,10 @@ func (t *tally) add(host string, c engine.Change) {
 		s.ends = append(s.ends, end)
 	}
 	s.down, s.why = max(s.down, time.Duration(c.Down)*time.Millisecond), cmp.Or(s.why, c.Why)
+	s.wentDownEarlier = s.wentDownEarlier || c.Down == 0 && !c.DownSince.IsZero()
+	if s.wentDownEarlier {
+		s.down = 0
+	}
 }
 
 // mostLines is how many lines a summary has for the same verb.
