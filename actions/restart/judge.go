@@ -28,6 +28,9 @@ func (a *RestartContainer) judge(ctx context.Context, p engine.Probe, c node.Con
 	newest := running[0]
 	stopped, restarted := a.restarted[m.Component]
 	older, why := a.older(ctx, p, layout, m, newest.StartedAt), display.Message("new certificates are read only at startup")
+	if reloadsWhatChanged := olderThanFiles(ctx, p, layout, m, newest.StartedAt, false) == ""; reloadsWhatChanged {
+		why = display.Message("this run does not rely on reloading")
+	}
 	if older == "" {
 		why = ""
 		older = notReloaded(ctx, p, layout, m, newest.StartedAt)
@@ -93,9 +96,14 @@ func (a *RestartContainer) manual(ctx context.Context, p engine.Probe) ([]engine
 // older says that m's process was started before one of its credential files was written, or
 // would be written in this plan. It returns "" if not.
 func (a *RestartContainer) older(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, started time.Time) string {
+	return olderThanFiles(ctx, p, layout, m, started, a.All)
+}
+
+// olderThanFiles is older, with a choice whether the files count that the process reloads by itself.
+func olderThanFiles(ctx context.Context, p engine.Probe, layout kube.Layout, m kube.Manifest, started time.Time, alsoReloaded bool) string {
 	for _, r := range layout.Reads(m) {
 		f, _ := layout.File(r.Path)
-		if r.Live && !a.All || age.OfProcess(ctx, p, started, f) != age.Older {
+		if r.Live && !alsoReloaded || age.OfProcess(ctx, p, started, f) != age.Older {
 			continue
 		}
 		if f.Pending {

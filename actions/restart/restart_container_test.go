@@ -79,6 +79,21 @@ func TestRestartContainer(t *testing.T) {
 	}
 }
 
+func TestReasonForRestartingWhatReloads(t *testing.T) {
+	n := nodetest.NewNode(t, "crictl")
+	n.RenewFiles("pki/etcd/server.crt", "scheduler.conf")
+	res, err := restart("auto").Check(t.Context(), n)
+	require.NoError(t, err)
+	reasons := map[string]string{}
+	for _, c := range res.Changes {
+		reasons[c.Subject] = c.Why
+	}
+	require.Equal(t, map[string]string{
+		kube.Etcd:      "this run does not rely on reloading",
+		kube.Scheduler: "new certificates are read only at startup",
+	}, reasons)
+}
+
 // TestRestartContainerDowntime has components that are not healthy at once: for those with
 // clients, the result says how long they did not serve.
 func TestRestartContainerDowntime(t *testing.T) {
