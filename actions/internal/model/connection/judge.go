@@ -160,7 +160,7 @@ func (a Attempt) kubeletCure() string {
 		return display.Message("on each node whose kubelet refuses the API server, let authentication.x509.clientCAFile in /var/lib/kubelet/config.yaml " +
 			"name the cluster's ca.crt, and run 'systemctl restart kubelet'")
 	case Forbidden:
-		return display.Message("give the API server the right to use kubelets: '%s'",
+		return display.Message("give the API server the right to use kubelets, which they notice within 30 seconds: '%s'",
 			command("kubectl", "create", "clusterrolebinding", "apiserver-kubelet-api-admin", "--clusterrole", "system:kubelet-api-admin", "--user", a.Fix.User))
 	case NoCertificate:
 		return display.Message("approve the requests of the kubelets for serving certificates: 'kubectl get csr' lists them, and 'kubectl certificate approve NAME' approves one")
@@ -176,7 +176,8 @@ func (a Attempt) aggregatedCure(api string) string {
 	if a.Answer == Unauthorized {
 		return display.Message("it does not accept front-proxy-client.crt; restart its pods, so that they read the front proxy's CA again: '%s'", restart)
 	}
-	return display.Message("give it a valid certificate for %s from the CA in the caBundle of the APIService %s, or correct that caBundle; then restart its pods: '%s'",
+	return display.Message("the aggregated API needs a valid certificate with the name %s, and the caBundle of the APIService %s must contain its CA; "+
+		"if you replace the certificate, restart the pods: '%s'",
 		a.Fix.Object+"."+a.Fix.Namespace+".svc", api, restart)
 }
 
