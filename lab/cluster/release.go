@@ -10,7 +10,7 @@ import (
 	"certbook/lab/binaries"
 )
 
-// release is a version of Kubernetes that the lab can have, and the etcd that it runs with.
+// release is a version of Kubernetes that the lab can have, with the etcd and the containerd that it runs with.
 type release struct {
 	version, etcd string
 	containerd    string // If it is empty, the nodes keep the container runtime of Debian.
@@ -20,7 +20,8 @@ type release struct {
 // value that is not among Versions.
 const versionVariable = "CERTBOOK_LAB_VERSION"
 
-// releases returns the lab's versions, the default first. Those without a module in lab/binaries need micromamba.
+// releases returns the lab's versions, the default first. That is the usual version, unless versionVariable names
+// another. Those without a module in lab/binaries need micromamba.
 func releases() []release {
 	all := []release{
 		{version: binaries.UsualKubernetes, etcd: binaries.UsualEtcd},
@@ -99,14 +100,14 @@ func (r release) sources() ([]binaries.Source, error) {
 	if err != nil || r.docker() {
 		return sources, err
 	}
-	forContainerd, err := binaries.Containerd(r.containerd)
+	forContainerd, err := binaries.Containerd(r.containerd) // With Debian's containerd, this is only crictl.
 	return append(sources, forContainerd...), err
 }
 
 // kubelet returns additional lines of the kubelet's configuration.
 func (r release) kubelet() string {
 	switch {
-	case r.since(31): // The machine may have cgroup v1, which a kubelet refuses by default from 1.35 on.
+	case r.since(31): // This setting exists since 1.31. From 1.35 on, a kubelet needs it on a machine with cgroup v1.
 		return "failCgroupV1: false\n"
 	case r.since(20) && !r.since(21): // a kubelet that has just registered has no storage yet, and rejects etcd for good
 		return "featureGates: {LocalStorageCapacityIsolation: false}\n"
