@@ -118,18 +118,22 @@ func (r *Replay) hostReport(name string) *HostReport {
 		Findings:    found.openFindings(),
 		Unreachable: h.dialErr != nil,
 		Due:         due,
-		Outdated:    h.changedSince(0),
+		Outdated:    h.outdatedAt() > 0,
 	}
 }
 
 // stepReports returns the results of a host's steps, and marks the evidence that is no longer true.
 func (t *timeline) stepReports() []*StepReport {
 	var steps []*StepReport
+	outdatedAt := t.outdatedAt()
 	for _, result := range t.results {
+		if result.replaced {
+			continue
+		}
 		step := result.StepReport
 		if result.evidence {
 			step.Discarded = t.rolledBack(result.at)
-			step.Outdated = step.Discarded || t.changedSince(result.at)
+			step.Outdated = step.Discarded || result.at < outdatedAt
 		}
 		steps = append(steps, &step)
 	}

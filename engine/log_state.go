@@ -67,6 +67,8 @@ type loggedHost struct {
 
 // loggedPlay is what the events say about one play on one host.
 type loggedPlay struct {
+	steps []string // These are the IDs of the steps that have been reached. A later play may have reused one.
+
 	firstChange runStep // the step that first began to change the host; zero if there is none
 	closedAt    int     // The play ended here at this time, and no step was cut off.
 	open        bool    // A step has begun to act, and the play has not succeeded since.
@@ -191,13 +193,13 @@ func (op *loggedOperation) addHostEvent(e Event) {
 func (op *loggedOperation) finishPlay(h *loggedHost, e Event) {
 	cutOff := false
 	rolledBack := false
-	for _, step := range h.steps {
-		if step.play == e.Play {
+	play := h.play(e.Play)
+	for _, id := range play.steps {
+		if step := h.steps[id]; step.play == e.Play {
 			cutOff = cutOff || step.cutOff()
 			rolledBack = rolledBack || step.UndoneAt > step.ResultAt
 		}
 	}
-	play := h.play(e.Play)
 	if !cutOff {
 		play.closedAt = op.eventNumber
 	}

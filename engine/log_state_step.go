@@ -49,6 +49,8 @@ func (op *loggedOperation) addStepEvent(e Event) {
 	if s == nil || s.play != e.Play { // The plays that repair different runs use the same IDs.
 		s = &loggedStep{play: e.Play, action: e.Action, on: e.On}
 		h.steps[e.Step] = s
+		play := h.play(e.Play)
+		play.steps = append(play.steps, e.Step)
 	}
 	if !e.Due.IsZero() {
 		h.due = e.Due

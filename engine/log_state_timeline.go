@@ -11,8 +11,12 @@ import (
 type timeline struct {
 	results      []*loggedResult
 	latest       map[playStep]*loggedResult
-	changes      []loggedChange
-	observations []observation
+	changes      []*loggedChange
+	observations []*observation
+	undoneSpans  undoneSpans
+
+	// byStep has the same entries by the ID of their step, so that an event costs no more in a long playbook.
+	byStep map[string]*stepEntries
 
 	actions    []string // those that have succeeded or announced a change, each once
 	wroteFiles bool
@@ -21,6 +25,24 @@ type timeline struct {
 	stepStarted time.Time
 	stepIntent  []Change
 	changing    string // its ID, once it has announced a change
+}
+
+// stepEntries are the entries of a timeline that belong to one step.
+type stepEntries struct {
+	results      []*loggedResult
+	changes      []*loggedChange
+	observations []*observation
+}
+
+// entriesOf returns the entries of a step, which it creates if necessary.
+func (t *timeline) entriesOf(step string) *stepEntries {
+	if t.byStep == nil {
+		t.byStep = map[string]*stepEntries{}
+	}
+	if t.byStep[step] == nil {
+		t.byStep[step] = &stepEntries{}
+	}
+	return t.byStep[step]
 }
 
 // playStep identifies a step in a play.
@@ -32,6 +54,7 @@ type loggedResult struct {
 	run      string
 	at       int
 	evidence bool // The step's outputs describe the host, see Spec.Logged.
+	replaced bool // The report shows the result of a later attempt instead.
 }
 
 // loggedChange is a change that a step has announced.
@@ -43,8 +66,7 @@ type loggedChange struct {
 	warnings []string // They say how the new files may differ from the old ones.
 	outdates bool     // see Spec.Outdates
 	at       int
-	undoneAt int  // A rollback last worked on the change at this time.
-	undone   bool // That rollback has succeeded.
+	undone   bool // A rollback of the change has succeeded.
 }
 
 // observation is what a step has found. It is kept even if a later attempt repeats the step, but may lose its findings.
@@ -88,7 +110,7 @@ func (h *loggedHost) addToTimeline(e Event, spec Spec, now int) {
 		h.changing = e.Step
 		h.outcome = OutcomeStopped // This holds until the play ends on the host.
 		h.play(e.Play).open = true
-		h.changes = append(h.changes, loggedChange{
+		h.addChange(&loggedChange{
 			runStep: runStep{e.Run, e.Step}, action: e.Action, intent: e.Changes, warnings: e.Warnings, outdates: spec.Outdates, at: now,
 		})
 	case FileWritten:
@@ -107,11 +129,33 @@ func (h *loggedHost) addToTimeline(e Event, spec Spec, now int) {
 	}
 }
 
+func (t *timeline) addChange(change *loggedChange) {
+	own := t.entriesOf(change.step)
+	own.changes = append(own.changes, change)
+	t.changes = append(t.changes, change)
+}
+
+// dropChanges forgets the changes that a step has announced in one attempt.
+func (t *timeline) dropChanges(of runStep) {
+	isDropped := func(c *loggedChange) bool { return c.runStep == of }
+	own := t.entriesOf(of.step)
+	for _, change := range own.changes {
+		if isDropped(change) {
+			i, _ := slices.BinarySearchFunc(t.changes, change.at, func(c *loggedChange, at int) int { return c.at - at })
+			t.changes = slices.Delete(t.changes, i, i+1)
+		}
+	}
+	own.changes = slices.DeleteFunc(own.changes, isDropped)
+}
+
 func (t *timeline) observe(e Event, spec Spec, now int) {
-	t.observations = append(t.observations, observation{
+	seen := &observation{
 		playStep: playStep{e.Play, e.Step}, run: e.Run,
 		action: e.Action, spec: spec, at: now, status: statusAfter[e.Kind], tolerated: e.Tolerated, findings: e.Findings, due: e.Due,
-	})
+	}
+	own := t.entriesOf(e.Step)
+	own.observations = append(own.observations, seen)
+	t.observations = append(t.observations, seen)
 }
 
 // dropObsoleteFindings forgets what earlier attempts have found with a step that has now succeeded. What they have found
@@ -120,9 +164,8 @@ func (t *timeline) dropObsoleteFindings(e Event) {
 	if e.Kind != StepOK && e.Kind != StepChanged {
 		return
 	}
-	for i := range t.observations {
-		earlier := &t.observations[i]
-		isRepeated := earlier.playStep == playStep{e.Play, e.Step} && earlier.run != e.Run
+	for _, earlier := range t.entriesOf(e.Step).observations {
+		isRepeated := earlier.play == e.Play && earlier.run != e.Run
 		changeIsInPlace := earlier.status == StatusChanged && !t.rolledBack(earlier.at)
 		if isRepeated && !changeIsInPlace {
 			earlier.findings = nil
@@ -132,36 +175,35 @@ func (t *timeline) dropObsoleteFindings(e Event) {
 
 // addRevert marks the changes and the results of a step that is rolled back.
 func (t *timeline) addRevert(e Event, now int) {
-	for i := range t.changes {
-		if change := &t.changes[i]; change.step == e.Step && !change.undone {
-			change.undoneAt = now
+	own := t.entriesOf(e.Step)
+	for _, change := range own.changes {
+		if !change.undone {
+			t.undoneSpans.add(change.at, now)
 			change.undone = e.Kind == StepReverted
 		}
 	}
 	if e.Kind != StepReverted || e.Tolerated { // A step with on_error: warn is still shown as failed.
 		return
 	}
-	for _, result := range t.results {
-		if result.ID == e.Step {
-			result.Status = StatusReverted
-			result.Tolerated = false
-		}
+	for _, result := range own.results {
+		result.Status = StatusReverted
+		result.Tolerated = false
 	}
 }
 
 // closeChange records how the change of a step that ends has turned out.
 func (t *timeline) closeChange(e Event, now int) {
 	t.changing = ""
-	isOwn := func(c loggedChange) bool { return c.runStep == runStep{e.Run, e.Step} }
+	step := runStep{e.Run, e.Step}
 	last := len(t.changes) - 1
 	switch {
 	case e.Void:
-		t.changes = slices.DeleteFunc(t.changes, isOwn)
+		t.dropChanges(step)
 	case e.Kind != StepChanged, len(e.Done) == 0:
-	case last >= 0 && isOwn(t.changes[last]):
+	case last >= 0 && t.changes[last].runStep == step:
 		t.changes[last].done = e.Done
 	default: // A verified change counts even if the events lack its announcement.
-		t.changes = append(t.changes, loggedChange{runStep: runStep{e.Run, e.Step}, action: e.Action, done: e.Done, at: now})
+		t.addChange(&loggedChange{runStep: step, action: e.Action, done: e.Done, at: now})
 	}
 }
 
@@ -186,8 +228,10 @@ func (t *timeline) addResult(e Event, spec Spec, now int) bool {
 		}
 		return true
 	default:
-		t.results = slices.DeleteFunc(t.results, func(r *loggedResult) bool { return r == old })
+		old.replaced = true
 	}
+	own := t.entriesOf(e.Step)
+	own.results = append(own.results, result)
 	t.results = append(t.results, result)
 	t.latest[key] = result
 	return true
@@ -229,8 +273,8 @@ func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 	if action := spec.New(Workspace{}); action != nil {
 		s.Effect = spec.effect(action)
 	}
-	for _, change := range t.changes { // A check that finds the new files in place no longer knows what was guessed.
-		if change.step == e.Step && !change.undone {
+	for _, change := range t.entriesOf(e.Step).changes { // A check that finds the new files in place no longer knows what was guessed.
+		if !change.undone {
 			s.Warnings = withNew(s.Warnings, change.warnings)
 		}
 	}
@@ -249,9 +293,8 @@ func (t *timeline) stepReport(e Event, spec Spec) StepReport {
 
 // changeOfEarlierAttempt returns what another attempt has changed with an event's step and has not undone, or nil.
 func (t *timeline) changeOfEarlierAttempt(e Event) *loggedChange {
-	for i := range t.changes {
-		change := &t.changes[i]
-		if byEarlierAttempt := change.step == e.Step && change.run != e.Run; byEarlierAttempt && !change.undone {
+	for _, change := range t.entriesOf(e.Step).changes {
+		if byEarlierAttempt := change.run != e.Run; byEarlierAttempt && !change.undone {
 			return change
 		}
 	}
@@ -259,11 +302,14 @@ func (t *timeline) changeOfEarlierAttempt(e Event) *loggedChange {
 }
 
 // rolledBack reports whether the state that the host had at a time was rolled back later.
-func (t *timeline) rolledBack(at int) bool {
-	return slices.ContainsFunc(t.changes, func(c loggedChange) bool { return c.at < at && at < c.undoneAt })
-}
+func (t *timeline) rolledBack(at int) bool { return t.undoneSpans.contain(at) }
 
-// changedSince reports whether a later change that outdates evidence may still be in place.
-func (t *timeline) changedSince(at int) bool {
-	return slices.ContainsFunc(t.changes, func(c loggedChange) bool { return c.outdates && at < c.at && !c.undone })
+// outdatedAt returns the time of the last change that outdates evidence and may still be in place, or zero.
+func (t *timeline) outdatedAt() int {
+	for _, change := range slices.Backward(t.changes) {
+		if change.outdates && !change.undone {
+			return change.at
+		}
+	}
+	return 0
 }
