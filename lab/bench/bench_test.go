@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +24,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"certbook/engine/host/hosttest"
@@ -58,16 +60,28 @@ func (c client) run(t *testing.T, times int) cost {
 	if c.before != nil {
 		c.before()
 	}
-	cmd := exec.Command(c.argv[0], c.argv[1:]...)
-	cmd.Env = append(os.Environ(), c.env...)
+	figures := filepath.Join(t.TempDir(), "figures")
+	cmd := exec.Command(measure, append([]string{figures}, c.argv...)...)
+	cmd.Env = slices.Concat(os.Environ(), []string{"GOGC=100"}, c.env) // A developer may have raised GOGC for the compiler.
 	var out, errOut bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errOut
-	began := time.Now()
 	err := cmd.Run()
-	wall := time.Since(began)
 	require.NoError(t, err, "%s: %s%s", c.name, &out, &errOut)
 	require.GreaterOrEqual(t, strings.Count(out.String()+errOut.String(), c.want), times, "%s: %s%s", c.name, &out, &errOut)
-	return cost{wall, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss}
+	text, err := os.ReadFile(figures)
+	require.NoError(t, err)
+	var took cost
+	_, err = fmt.Sscan(string(text), &took.wall, &took.cpu, &took.memory)
+	require.NoError(t, err)
+	return took
+}
+
+// TestMemoryIsThatOfTheClient measures a program that needs 64 MiB, while the test itself holds much more.
+func TestMemoryIsThatOfTheClient(t *testing.T) {
+	ballast := bytes.Repeat([]byte{1}, 300<<20)
+	took := client{name: "dd", argv: []string{"dd", "if=/dev/zero", "of=/dev/null", "bs=64M", "count=1"}}.run(t, 0)
+	runtime.KeepAlive(ballast)
+	require.InDelta(t, 64, took.memory>>10, 16)
 }
 
 // race runs the clients in turns and prints the median of each, and its ratio to
@@ -98,6 +112,14 @@ func race(t *testing.T, title string, times int, clients []client) (medians []co
 	return medians
 }
 
+// assertScales compares what one item costs in a small input and in a large one.
+func assertScales(t *testing.T, what string, inSmall, inLarge time.Duration, allowedRatio float64) {
+	t.Helper()
+	ratio := float64(inLarge) / float64(inSmall)
+	fmt.Printf("%s, large input against small: %.2f\n\n", what, ratio)
+	assert.LessOrEqual(t, ratio, allowedRatio, "%s grows with the input", what)
+}
+
 func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
 func median(list []cost) cost {
@@ -116,9 +138,24 @@ func median(list []cost) cost {
 	}
 }
 
+// measure is the path of the program through which each client is started.
+var measure string
+
 func TestMain(m *testing.M) {
 	hosttest.Private()
-	os.Exit(m.Run())
+	dir, err := os.MkdirTemp("", "bench-")
+	if err != nil {
+		log.Fatal(err)
+	}
+	measure = filepath.Join(dir, "measure")
+	code := 1
+	if out, err := exec.Command("go", "build", "-o", measure, "./measure").CombinedOutput(); err != nil {
+		log.Printf("%v: %s", err, out)
+	} else {
+		code = m.Run()
+	}
+	os.RemoveAll(dir)
+	os.Exit(code)
 }
 
 // build builds a program of this module with the release options.
@@ -328,10 +365,12 @@ func sizes(t *testing.T) []int {
 	return list
 }
 
-// TestSteps runs steps that do nothing on this machine.
+// TestSteps runs steps that do nothing on this machine. A step must cost about the same in a long playbook as in a short one.
 func TestSteps(t *testing.T) {
 	certbook, loop := build(t, "certbook/cmd/certbook"), build(t, "certbook/lab/bench/loop")
-	for _, steps := range []int{100, 1500} { // a playbook can have about 2,000 of them
+	const short, long = 100, 1500 // A playbook can have about 2,000 steps.
+	costs := map[int]cost{}
+	for _, steps := range []int{short, long} {
 		dir := t.TempDir()
 		var book strings.Builder
 		book.WriteString("version: 1\nname: steps\nplays:\n- name: one\n  hosts: all\n  steps:\n")
@@ -339,12 +378,15 @@ func TestSteps(t *testing.T) {
 			fmt.Fprintf(&book, "  - {id: s%d, action: run-command, with: {argv: [echo, done-%d]}}\n", i, i)
 		}
 		n := strconv.Itoa(steps)
-		race(t, n+" steps that do nothing, on this machine", steps, []client{
+		medians := race(t, n+" steps that do nothing, on this machine", steps, []client{
 			{name: "floor: Go, with a log synced before and after each", argv: []string{loop, n, filepath.Join(dir, "log")}, want: "done-"},
 			{name: "the same without a log", argv: []string{loop, n}, want: "done-"},
 			{name: "certbook run", argv: []string{certbook, "run", write(t, dir, "steps.yaml", book.String()), "--yes", "--run-dir", filepath.Join(dir, "runs")}, want: "changed"},
 		})
+		costs[steps] = medians[len(medians)-1]
 	}
+	assertScales(t, "the time of a step", costs[short].wall/short, costs[long].wall/long, 1.3)
+	assertScales(t, "the CPU of a step", costs[short].cpu/short, costs[long].cpu/long, 1.3)
 }
 
 func write(t *testing.T, dir, name, text string) string {

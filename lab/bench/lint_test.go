@@ -6,16 +6,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 )
 
-// The most that lint may need for the largest inputs.
-const (
-	lintCPU    = 10 * time.Second
-	lintMemory = 400e6
-)
+// lintMemory is the most that lint may need for the largest inputs, in bytes.
+const lintMemory = 400e6
 
 // fleetOfStores writes a fleet whose clusters share an overlay, and differ in names, addresses and a variable.
 func fleetOfStores(t *testing.T, clusters int) string {
@@ -67,8 +63,9 @@ func TestLint(t *testing.T) {
 		"lint of a fleet":      {fleet(500), fleet(5_000)},
 		"lint of an inventory": {inventory(2_000), inventory(20_000)},
 	} {
-		large := race(t, title, 1, clients)[1]
-		assert.Less(t, large.cpu, lintCPU, title)
+		costs := race(t, title, 1, clients)
+		small, large := costs[0], costs[1]
+		assertScales(t, "the CPU for each entry in "+title, small.cpu, large.cpu/10, 1.5)
 		assert.Less(t, large.memory<<10, int64(lintMemory), title)
 	}
 }
