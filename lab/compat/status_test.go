@@ -1,0 +1,59 @@
+//go:build compat
+
+package compat
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestStatusOfACheck reads what a check of the release has found. A check writes no log, so only the status has that.
+func TestStatusOfACheck(t *testing.T) {
+	eachReleaseSince(t, "0.8.0", func(u *upgrade) {
+		const lost = "box/m2/etc/kubernetes/pki/front-proxy-ca.crt"
+		const check = "check --warn 1d" + allMasters
+		u.sandbox("--try")
+		u.want(3, u.old, "run check --unattended"+allMasters) // A check only updates the status of a cluster that has had a run.
+		certificate := u.take(lost)
+		u.want(3, u.old, check)
+
+		require.Contains(u, u.alike("status"), `"by_check": true`)
+		require.Contains(u, u.want(3, u.now, "status").stdout, "front-proxy-ca")
+
+		require.NoError(u, os.WriteFile(u.path(lost), []byte(certificate), 0o644))
+		u.want(0, u.now, check)
+		require.NotContains(u, u.run(u.now, "status").stdout, "front-proxy-ca", "today's check must replace that of the release")
+	})
+}
+
+// TestKeysOfNotifications lets the release report a finding. Today's timer must not report it again, but must report a new one.
+func TestKeysOfNotifications(t *testing.T) {
+	eachReleaseSince(t, "0.8.0", func(u *upgrade) {
+		const timer = "run check --unattended --notify notify.yaml" + allMasters
+		messages := make(chan string, 8)
+		server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body) // The test notices an incomplete body by what it lacks.
+			messages <- string(body)
+		}))
+		defer server.Close()
+		u.write("notify.yaml", "version: 1\nchannels: [{webhook: '"+server.URL+"'}]\n")
+		u.sandbox("--try")
+
+		require.NoError(u, os.Remove(u.path("box/m2/etc/kubernetes/pki/front-proxy-ca.crt")))
+		u.want(3, u.old, timer)
+		require.Len(u, messages, 1)
+		require.Contains(u, <-messages, "front-proxy-ca")
+		u.want(3, u.now, timer)
+		require.Empty(u, messages, "the release has already reported this")
+
+		require.NoError(u, os.Remove(u.path("box/m3/etc/kubernetes/pki/sa.pub")))
+		u.want(3, u.now, timer)
+		require.Len(u, messages, 1)
+		require.Contains(u, <-messages, "sa.pub")
+	})
+}
