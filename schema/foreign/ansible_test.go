@@ -84,8 +84,7 @@ func generated(t *testing.T, seed uint64) string {
 // read the same hosts, groups, settings and variables.
 func TestSameAsAnsible(t *testing.T) {
 	needs(t, "ansible-inventory")
-	first := rand.Uint64N(1 << 32)
-	for seed := first; seed < first+3; seed++ {
+	for seed := range uint64(3) {
 		file := generated(t, seed)
 		dir := t.TempDir()
 		cmd := exec.Command("ansible-inventory", "-i", file, "--list")
@@ -109,7 +108,7 @@ func TestSSHDestinationAsAnsible(t *testing.T) {
 	dir := t.TempDir()
 	spy := filepath.Join(dir, "ssh")
 	require.NoError(t, os.WriteFile(spy, fmt.Appendf(nil, "#!/bin/sh\nssh -F none -G \"$@\" | grep -E '^(user|hostname|port|identityfile|proxyjump|proxycommand) '\n"), 0o700))
-	file := generated(t, rand.Uint64N(1<<32))
+	file := generated(t, 3)
 	cmd := exec.Command("ansible", "all", "-i", file, "-m", "raw", "-a", "true", "-e", "ansible_ssh_executable="+spy)
 	cmd.Env = append(os.Environ(), "HOME="+dir, "ANSIBLE_NOCOLOR=1")
 	out, err := cmd.CombinedOutput()

@@ -142,11 +142,11 @@ func TestFailureAnywhere(t *testing.T) {
 		ended = append(ended, tree)
 	}
 	nothingRuns := clitest.Overlay(t, "- {id: kubelet, off: nothing runs here}\n- {id: etcd, off: likewise}\n- {id: restart, off: likewise}\n- {id: healthy, off: likewise}\n- {id: verify, off: likewise}\n")
-	for _, c := range sampled([]struct {
+	for _, c := range []struct {
 		playbook string
 		trees    []kubeadm.Tree
 		flags    []string
-	}{{"renew", fresh, clitest.IdleFlags("renew")}, {"seed", fresh, clitest.IdleFlags("seed")}, {"recover", ended, nothingRuns}}) {
+	}{{"renew", fresh, clitest.IdleFlags("renew")}, {"seed", fresh, clitest.IdleFlags("seed")}, {"recover", ended, nothingRuns}} {
 		t.Run(c.playbook, func(t *testing.T) {
 			t.Parallel()
 			var all faults
@@ -154,7 +154,7 @@ func TestFailureAnywhere(t *testing.T) {
 			code, stderr := f.run(t, all.inject, append([]string{"run", c.playbook}, append(c.flags, f.Flags...)...)...)
 			require.Zero(t, code, stderr)
 			require.Greater(t, len(all.seen), 8)
-			for _, one := range sampled(all.seen) {
+			for _, one := range sampled(t, all.seen) {
 				t.Run(one.host+" "+one.step, func(t *testing.T) {
 					t.Parallel()
 					f := newFailure(t, c.trees)
@@ -165,13 +165,14 @@ func TestFailureAnywhere(t *testing.T) {
 	}
 }
 
-// sampled returns all faults with FAULTS=all, otherwise one at random.
-func sampled[T any](list []T) []T {
+// sampled returns all faults with FAULTS=all. Otherwise it returns the renewal of the second master.
+func sampled(t *testing.T, all []fault) []fault {
 	if os.Getenv("FAULTS") == "all" {
-		return list
+		return all
 	}
-	i := int(time.Now().UnixNano() % int64(len(list)))
-	return list[i : i+1]
+	chosen := fault{host: "m2", step: "renew", changes: true}
+	require.Contains(t, all, chosen)
+	return []fault{chosen}
 }
 
 // failure is a cluster of masters on which a run should fail.

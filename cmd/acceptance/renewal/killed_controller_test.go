@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"certbook/cmd/internal/clitest"
 	"certbook/engine"
@@ -60,15 +59,14 @@ func points(t *testing.T, m clitest.Machine) []string {
 	return list
 }
 
-// sample returns which of n points to test: all with FAULTS=all, otherwise a few at
-// random.
+// sample returns which of n points to test: all with FAULTS=all, otherwise every twelfth.
 func sample(n int) []int {
 	step := 12
 	if os.Getenv("FAULTS") == "all" {
 		step = 1
 	}
 	var list []int
-	for i := 1 + int(time.Now().UnixNano()%int64(step)); i <= n; i += step {
+	for i := 1 + step/2; i <= n; i += step {
 		list = append(list, i)
 	}
 	return list
