@@ -8,7 +8,7 @@ DOCKER ?= docker
 BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 
 .DEFAULT_GOAL := help
-.PHONY: help build build-fleet install image demo fleet-demo test test-all test-setup test-rest compat race bench bench-compare size fuzz report-test pictures lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-light e2e-all e2e-versions faults search security mutants
+.PHONY: help build build-fleet install image demo fleet-demo test test-all test-parts test-setup test-selected compat race race-engine bench bench-compare size fuzz report-test pictures lint schemas clean dist dist-test lab-up lab-down lab-reset e2e e2e-fleet e2e-light e2e-all e2e-versions faults search security mutants
 
 help: ## list the commands
 	@sed -n 's/^\([a-z0-9-]*\):.*## /  make \1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -62,17 +62,23 @@ fleet-demo: build build-fleet ## renew sandboxes at two sites through Temporal; 
 test: ## run the quick tests; needs only Go and openssl. RACE=1 adds the race detector
 	@RACE=$(RACE) sh lab/test.sh quick
 
-test-all: ## install what the other tests need, such as real kubeadm and sshd, and run all tests; as root on Debian
-	@sh lab/test.sh all
+test-all: ## install what the other tests need, such as real kubeadm and sshd, and run all tests; as root on Debian. PART=NAME for one part
+	@sh lab/test.sh all '$(PART)'
+
+test-parts: ## list the parts of test-all
+	@sh lab/test.sh parts
 
 test-setup: ## only install what test-all needs
 	@sh lab/test.sh setup
 
-test-rest: ## like test-all, but without the tests of make test; SHORT=1 for the part that CI runs
-	@sh lab/test.sh rest
+test-selected: ## run the full tests that CI runs, which are listed in lab/ci-tests.txt; as root on Debian
+	@sh lab/test.sh selected
 
 compat: ## check that what worked with the oldest and the newest release still does; ALL=1 for every release, RUN=TestName for one test, SHORT=1 for the part that CI runs
-	@sh lab/test.sh compat $(if $(RUN),-run '$(RUN)') $(if $(ALL)$(RUN),-every-release)
+	@sh lab/test.sh compat -parallel 6 $(if $(RUN),-run '$(RUN)') $(if $(ALL)$(RUN),-every-release)
+
+race-engine: ## run the quick tests of engine and the packages below it with the race detector; needs gcc
+	@sh lab/test.sh race-engine
 
 race: ## run the command line's tests with the race detector, which make test-all does not
 	go test -tags full -race -count=1 -timeout 90m -p 2 ./cmd/internal/cli ./cmd/acceptance/...
@@ -116,14 +122,15 @@ search: ## run random sequences of commands on sandboxes, and check that none ma
 	go test -tags full -count=1 -timeout 0 -parallel $$((2 * $$(nproc))) -v -run '^TestSearch$$' ./lab/sequences -seeds $(or $(COUNT),300) -first $(or $(FIRST),1) \
 		-restarts $(or $(RESTARTS),80) -replay '$(REPLAY)' -program '$(abspath $(PROGRAM))' -counts '$(CURDIR)/.e2e/counts.txt'
 
-# What catches most in ten minutes.
+# These scenarios catch most in a quarter of an hour.
 SHORT_SCENARIOS := ^Test(RandomDamage|Repair|RotateOneMaster|Versions)$$
 
-# CI wants the summary of lab/test.sh. A person wants to see the progress.
-E2E = $(if $(CI),sh lab/test.sh only,go test -count=1 -timeout 75m -v)
-
-e2e: ## run the short scenarios on the lab, as CI does; RUN=TestName for another one
-	$(E2E) ./lab/e2e -tags e2e -short -run '$(or $(RUN),$(SHORT_SCENARIOS))'
+e2e: ## run the short scenarios on the lab; RUN=TestName for another one, SHORT=1 for the renewal and the repair that CI runs
+ifdef SHORT
+	@sh lab/test.sh e2e $(if $(RUN),-run '$(RUN)')
+else
+	go test -count=1 -timeout 75m -v ./lab/e2e -tags e2e -short -run '$(or $(RUN),$(SHORT_SCENARIOS))'
+endif
 
 e2e-fleet: ## kill and freeze workers and the Temporal server during rollouts on sandboxes; needs no lab
 	go test -C $(FLEET) -tags full,e2e -count=1 -timeout 60m -v -run '$(or $(RUN),^TestFault)' .
@@ -135,7 +142,7 @@ e2e-light: ## run the scenarios on light hosts; needs root, but no lab
 PART_SCENARIOS = $(shell awk -v part='$(PART)' '$$1 == part { print $$2 }' lab/e2e/parts.txt | paste -sd'|' -)
 PART_PATTERN = ^($(or $(PART_SCENARIOS),$(error lab/e2e/parts.txt has no part $(PART))))$$
 
-# CI runs these with SHORT=1. Here they run whole, unless only some scenarios are asked for.
+# CI runs only some of these. Here they run whole, unless only some scenarios are asked for.
 SHORTENED_IN_CI = $(if $(PART)$(RUN),,lint test-all)
 
 e2e-all: $(SHORTENED_IN_CI) $(if $(PART),,e2e-fleet e2e-light) ## run what CI leaves out, and all scenarios: timers, CAs, other topologies, faults, figures of restarts; PART=1 for a part of lab/e2e/parts.txt

@@ -1,24 +1,15 @@
 #!/bin/sh
-# Usage: test.sh quick|setup|rest|all
-#        test.sh compat FLAG...
-#        test.sh only ./PACKAGE FLAG...
+# Usage: test.sh quick|race-engine|setup|selected|parts
+#        test.sh all [PART]
+#        test.sh compat|e2e FLAG...
 #
-#   quick  make test: the tests without a build tag. They need only Go and openssl, and none may
-#          be skipped. Go repeats only those whose code has changed, unless CI is set. RACE=1 adds
-#          the race detector, which needs gcc.
-#   setup  make test-setup: installs what the other tests need.
-#   rest   make test-rest: installs that, and runs only those tests.
-#   all    make test-all: both, with the race detector if there is a gcc, and compat for every release.
-#   compat make compat: compares the program with earlier releases.
-#   only   runs go test on one package, and summarizes its output like the others.
-#
-# SHORT=1 leaves out the race detector and most tests in long-tests.txt, and passes -short to the
-# others. If TEST_LOGS names a directory, the output of go test is also kept there.
+# The Makefile says what each of these does. SHORT=1 passes -short to the tests, and limits compat and e2e to those in
+# ci-tests.txt. If TEST_LOGS names a directory, the output of go test is also kept there.
 # shellcheck disable=SC2046,SC2086 # names of packages and flags contain no spaces
-set -eu
+set -euf
 cd "$(dirname "$0")/.."
-logs=$(mktemp -d)
-trap 'rm -rf "$logs"' EXIT
+log=$(mktemp)
+trap 'rm -f "$log"' EXIT
 status=0
 race=
 tally_flags=
@@ -33,35 +24,19 @@ export GOGC="${GOGC:-400}"
 # TestRandomDamages runs the same code with the race detector.
 limits='AreBounded$|^TestEveryDamage'
 
-# go_test LOG ARGUMENT... runs go test and adds its output to a log. go vet is left to make lint.
+# go_test ARGUMENT... runs go test and adds its output to the log. go vet is left to make lint.
 go_test() {
-	log=$logs/$1
-	shift
 	go test "$@" $short $count -vet=off -timeout 70m -json >>"$log" || status=1
-}
-
-# The packages with the tests of the command line, except that of the manual's pages. The slowest comes first, so that it starts first.
-pages=./cmd/acceptance/pages
-commands="./cmd/acceptance/renewal $(printf '%s\n' ./cmd/acceptance/* | grep -vx -e ./cmd/acceptance/renewal -e $pages) ./cmd/internal/cli"
-
-# except_commands copies a list of directories or import paths, without those packages.
-except_commands() {
-	grep -Ev '/cmd/(acceptance/|internal/cli$)'
-}
-
-# skip_long ./DIR... prints the flag of go test that leaves out the long tests of these packages, if SHORT is set.
-# It keeps those whose turn it is today.
-skip_long() {
-	[ -n "$short" ] || return 0
-	long=$(sh lab/long-tests.sh other | awk -v dirs=" $* " 'index(dirs, " ./" $1 " ") { print $2 }' | paste -s -d '|' -)
-	[ -z "$long" ] || echo "-skip=^($long)\$"
 }
 
 set_up() {
 	tools=${XDG_CACHE_HOME:-$HOME/.cache}/certbook/tools
 	PATH=$PATH:$tools:$tools/node_modules/.bin
 	sh lab/test-setup.sh "$tools" $short
-	if [ -z "$short" ] && command -v gcc >/dev/null 2>&1; then race=-race; fi
+	if [ -z "$short" ] && command -v gcc >/dev/null 2>&1; then
+		race=-race
+		export CGO_ENABLED=1
+	fi
 }
 
 # reads_checkout_unseen prints the packages whose tests let another program read the checkout, such as the go command.
@@ -75,78 +50,81 @@ reads_checkout_unseen() {
 # run_changed runs the quick tests, except those that have passed with the same code and files.
 run_changed() {
 	always=$(reads_checkout_unseen | sort -u)
-	go_test quick -p 4 $always
+	go_test -p 4 $always
 	count=
-	go_test quick -p 4 $(go list ./... | grep -vxF "$always")
+	go_test -p 4 $(go list ./... | grep -vxF "$always")
 }
 
 # Many tests wait for processes, so more packages run at once than a small machine has processors.
 # The tests of the command line run without the race detector; make race uses it.
 run_quick() {
 	if [ -z "$race" ]; then
-		go_test quick -p 4 ./...
+		go_test -p 4 ./...
 		return
 	fi
-	go_test quick -p 4 -race -skip "$limits" $(go list ./... | except_commands)
-	go_test quick -run "$limits" $(grep -rlE '^func Test(.*AreBounded|EveryDamage)\(' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
-	go_test quick -p 4 ./cmd/acceptance/... ./cmd/internal/cli
+	go_test -p 4 -race -skip "$limits" $(go list ./... | grep -Ev '/cmd/(acceptance/|internal/cli$)')
+	go_test -run "$limits" $(grep -rlE '^func Test(.*AreBounded|EveryDamage)\(' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
+	go_test -p 4 ./cmd/acceptance/... ./cmd/internal/cli
 }
 
-# full_files prints the test files that are only compiled with the tag "full".
-full_files() {
-	template='{{range .TestGoFiles}}{{$.ImportPath}}/{{.}} {{end}}{{range .XTestGoFiles}}{{$.ImportPath}}/{{.}} {{end}}'
-	untagged=$(go list -f "$template" ./...)
-	tagged=$(go list -tags full -f "$template" ./...)
-	printf '%s\n' $tagged | grep -vxF "$(printf '%s\n' $untagged)" | sed 's|^certbook/|./|'
+# pattern reads names of tests and subtests, and prints the value of -run that selects exactly those.
+pattern() {
+	sed 's|/|$/^|g; s|.*|^&$|' | paste -s -d '|' -
 }
 
-# full_tests DIR... prints the names of the tests in those files of these packages.
-full_tests() {
-	for dir; do
-		for file in $files; do
-			[ "${file%/*}" != "$dir" ] || sed -En 's/^func ((Test|Fuzz|Example)[A-Za-z0-9_]*)\(.*/\1/p' "$file"
-		done
-	done
+# tests_of DIR reads lines with a directory and a test, and prints the tests of this directory.
+tests_of() {
+	awk -v dir="$1" '$1 == dir { print $2 }'
 }
 
-# run_named LOG DIRS NAMES FLAG... runs these tests of these packages, if there are any.
+# run_named DIR NAMES FLAG... runs these full tests of a package, if there are any.
 run_named() {
-	[ -n "$3" ] || return 0
-	name=$1
-	packages=$2
-	pattern="^($(printf '%s\n' $3 | paste -s -d '|' -))\$"
-	shift 3
-	go_test "$name" $packages -tags full -run "$pattern" $(skip_long $packages) "$@"
+	[ -n "$2" ] || return 0
+	package=$1
+	names=$(echo "$2" | pattern)
+	shift 2
+	go_test -C "$package" -tags full -run "$names" "$@"
 }
 
-run_rest() {
-	if [ -n "$short" ]; then
-		echo "Of the tests in lab/long-tests.txt, it is the turn of these. TEST_DATE=${TEST_DATE:-$(date -u +%F)} chooses them again."
-		sh lab/long-tests.sh today
-	fi
-	files=$(full_files)
-	# Each page has a terminal, and so a session of its own. Linux may share the processors among sessions, and not
-	# among processes. Beside the pages, all other tests together would get so little time that kubeadm misses its limit.
-	run_named commands $pages "$(full_tests $pages)" -parallel 8
-	(
-		# The tests of the command line start the program and kubeadm hundreds of times and mostly
-		# wait for them. Sixteen of them run at once, in two packages, beside the other tests.
-		run_named commands "$commands" "$(full_tests $commands)" -p 2 -parallel 8
-		# This is a module of its own, so none of its tests is among the quick ones. They install Temporal's
-		# server with micromamba, unless it is in the PATH. With the race detector, the SDK would be compiled a second time.
-		go_test commands -C cmd/certbook-fleet -tags full $(skip_long ./cmd/certbook-fleet) ./...
-		exit $status
-	) &
-	background=$!
-	for dir in $(dirname $files | sort -u | except_commands); do
-		run_named others "$dir" "$(full_tests "$dir" | grep -Ev "$limits")" $race
-		run_named others "$dir" "$(full_tests "$dir" | grep -E "$limits")"
+# run_full LINES runs full tests; each line has a directory and a test. The packages run one after the other, because
+# their servers have time limits. The tests of the command line mostly wait for programs, so eight of them run at once.
+run_full() {
+	for dir in $(echo "$1" | cut -d ' ' -f 1 | sort -u); do
+		tests=$(echo "$1" | tests_of "$dir")
+		case $dir in
+		cmd/acceptance/* | cmd/internal/cli) run_named "$dir" "$tests" -parallel 8 ;;
+		cmd/certbook-fleet) run_named "$dir" "$tests" ;; # The race detector would compile Temporal's SDK again.
+		*)
+			run_named "$dir" "$(echo "$tests" | grep -Ev "$limits")" $race
+			run_named "$dir" "$(echo "$tests" | grep -E "$limits")"
+			;;
+		esac
 	done
-	wait $background || status=1
 }
 
-run_compat() {
-	go_test compat ./lab/compat -tags compat -parallel 6 $(skip_long ./lab/compat) "$@"
+# run_selected runs the full tests in ci-tests.txt.
+run_selected() {
+	all=$(sh lab/test-list.sh)
+	run_full "$(grep -Ev '^(#|$|lab/compat |lab/e2e )' lab/ci-tests.txt | while read -r dir name; do
+		if [ -n "$name" ]; then echo "$dir $name"; else echo "$all" | cut -d ' ' -f 2- | grep "^$dir "; fi
+	done)"
+}
+
+parts() {
+	printf '%s\n' quick packages
+	awk '/^[a-z]/ && !seen[$1]++ { print $1 }' lab/test-parts.txt
+	sed -n 's/.*{Number: "\([0-9.]*\)".*/compat-\1/p' engine/release/release.go
+}
+
+run_part() {
+	case $1 in
+	quick) run_quick ;;
+	compat-*) go_test ./lab/compat -tags compat -parallel 6 -release "${1#compat-}" ;;
+	*)
+		all=$(sh lab/test-list.sh)
+		run_full "$(echo "$all" | sed -n "s/^$1 //p")"
+		;;
+	esac
 }
 
 case ${1:-} in
@@ -160,33 +138,41 @@ quick)
 	fi
 	if [ -n "$race${CI:-}" ]; then run_quick; else run_changed; fi
 	;;
+race-engine)
+	export CGO_ENABLED=1
+	go_test -race -skip "$limits" ./engine/...
+	;;
 setup)
 	set_up
 	exit
 	;;
-rest)
+selected)
+	short=-short
 	set_up
-	run_rest
+	run_selected
+	;;
+parts)
+	parts
+	exit
 	;;
 all)
+	if [ -n "${2:-}" ] && ! parts | grep -xF -e "$2" >/dev/null; then
+		echo "there is no part $2; choose one of:" $(parts) >&2
+		exit 2
+	fi
 	set_up
-	run_quick
-	run_rest
-	run_compat -every-release
+	for part in ${2:-$(parts)}; do run_part "$part"; done
 	;;
-compat)
+compat | e2e)
+	suite=$1
 	shift
-	run_compat "$@"
-	;;
-only)
-	shift
-	go_test only "$@" $(skip_long "$1")
+	go_test "./lab/$suite" -tags "$suite" ${short:+-run $(tests_of "lab/$suite" <lab/ci-tests.txt | pattern)} "$@"
 	;;
 *)
-	echo "usage: test.sh quick|setup|rest|all, test.sh compat FLAG..., or test.sh only ./PACKAGE FLAG..." >&2
+	echo "usage: test.sh quick|race-engine|setup|selected|parts, test.sh all [PART], or test.sh compat|e2e FLAG..." >&2
 	exit 2
 	;;
 esac
-[ -z "${TEST_LOGS:-}" ] || cat "$logs"/* >"$TEST_LOGS/${logs##*/}"
-go run ./lab/tally $tally_flags "$logs"/* || status=1
+[ -z "${TEST_LOGS:-}" ] || cp "$log" "$TEST_LOGS"
+go run ./lab/tally $tally_flags "$log" || status=1
 exit $status

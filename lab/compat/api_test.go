@@ -34,7 +34,7 @@ func TestGoNames(t *testing.T) {
 	}
 	now := t.TempDir()
 	require.NoError(t, describe(checkout, now))
-	for _, r := range triedSince(t, unlessShort("0.1.0")) {
+	for _, r := range triedSince(t, "0.1.0") {
 		t.Run(r.Number, func(t *testing.T) {
 			u := &upgrade{T: t, old: released(t, r.Number)}
 			old := cached(t, r.Commit+"-api-"+apidiffVersion, func(dir string) error { return describe(u.old.source, dir) })
@@ -140,7 +140,11 @@ func TestGoPrograms(t *testing.T) {
 	for _, file := range glob(t, "testdata/*/main.go") {
 		file, err := filepath.Abs(file)
 		require.NoError(t, err)
-		first := triedSince(t, filepath.Base(filepath.Dir(file)))[0]
+		writtenFor := filepath.Base(filepath.Dir(file))
+		if *onlyRelease != "" && *onlyRelease != writtenFor {
+			continue
+		}
+		first := triedSince(t, writtenFor)[0]
 		old, err := tool(released(t, first.Number).source, "go", "run", file, t.TempDir())
 		require.NoError(t, err)
 		now, err := tool(checkout, "go", "run", file, t.TempDir())

@@ -208,7 +208,7 @@ func inserted(where, id, step string) string {
 // TestDocumentsThatChangePlaybooks uses every variable, play and step of the release's playbooks in
 // overlays for today's.
 func TestDocumentsThatChangePlaybooks(t *testing.T) {
-	eachReleaseSince(t, unlessShort("0.1.0"), func(u *upgrade) {
+	eachRelease(t, func(u *upgrade) {
 		u.write("inventory.yaml", everyGroup)
 		actions := u.actions(u.old)
 		for _, name := range u.copyPlaybooks() {

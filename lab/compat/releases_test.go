@@ -120,15 +120,31 @@ func position(t *testing.T, number string) int {
 	return i
 }
 
-var everyRelease = flag.Bool("every-release", false, "also try the releases between the oldest and the newest")
+var (
+	everyRelease = flag.Bool("every-release", false, "also try the releases between the oldest and the newest")
+	onlyRelease  = flag.String("release", "", "try only the release with this number")
+)
 
-// triedSince returns the releases to try, from the first one that has a feature. Unless every release is asked for,
-// those between the oldest and the newest are left out, so that a new release does not make the tests take longer.
-func triedSince(t *testing.T, first string) []release.Release {
+// isTried leaves out the releases between the oldest and the newest unless they are asked for, so that a new release
+// does not make the tests take longer. With -short, it also leaves out the oldest.
+func isTried(t *testing.T, r release.Release) bool {
 	oldest, newest := release.Earlier[0], release.Earlier[len(release.Earlier)-1]
+	switch {
+	case *onlyRelease != "":
+		return r == release.Earlier[position(t, *onlyRelease)]
+	case *everyRelease:
+		return true
+	case testing.Short():
+		return r == newest
+	}
+	return r == oldest || r == newest
+}
+
+// triedSince returns the releases to try, from the first one that has a feature.
+func triedSince(t *testing.T, first string) []release.Release {
 	var tried []release.Release
 	for _, r := range release.Earlier[position(t, first):] {
-		if *everyRelease || r == oldest || r == newest {
+		if isTried(t, r) {
 			tried = append(tried, r)
 		}
 	}
@@ -149,12 +165,4 @@ func eachReleaseSince(t *testing.T, first string, test func(*upgrade)) {
 			test(newUpgrade(t, r.Number))
 		})
 	}
-}
-
-// unlessShort returns the first release for a test that takes long. With -short, that is the last one.
-func unlessShort(first string) string {
-	if testing.Short() {
-		return release.Earlier[len(release.Earlier)-1].Number
-	}
-	return first
 }

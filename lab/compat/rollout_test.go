@@ -52,7 +52,7 @@ func (u *upgrade) requireCompleted(id string) {
 // TestRolloutHalted has a canary that loses a scheduler at the end of its renewal. The halt must survive the
 // upgrade, also if that has changed the shipped playbook, and end when the canary is repaired.
 func TestRolloutHalted(t *testing.T) {
-	eachReleaseSince(t, unlessShort("0.3.0"), func(u *upgrade) {
+	eachReleaseSince(t, "0.3.0", func(u *upgrade) {
 		u.sandbox("--fleet 2 --try")
 		manifest := u.path("box/c1/m3/etc/kubernetes/manifests/kube-scheduler.yaml")
 		aside := u.path("box/c1/m3/kube-scheduler.yaml") // Since 0.4.0, a command cannot write outside its master.
@@ -91,7 +91,7 @@ func (u *upgrade) awaitHealthy(inventory string) {
 
 // TestRolloutKilled kills the rollout and its run on c2, as a loss of power would, when m1 is renewed there.
 func TestRolloutKilled(t *testing.T) {
-	eachReleaseSince(t, unlessShort("0.3.0"), func(u *upgrade) {
+	eachReleaseSince(t, "0.3.0", func(u *upgrade) {
 		u.sandbox("--fleet 2 --try")
 		u.write("fleet.yaml", fmt.Sprintf(twoClusters, ""))
 		u.alike("fleet check fleet.yaml")

@@ -114,7 +114,7 @@ func (c realAPI) requireRecordIsUnderstood(pair, stage string) {
 
 // TestRotationRecordInTheCluster continues rotations with the ConfigMap that the release has written.
 func TestRotationRecordInTheCluster(t *testing.T) {
-	eachReleaseSince(t, unlessShort("0.3.0"), func(u *upgrade) {
+	eachReleaseSince(t, "0.3.0", func(u *upgrade) {
 		c := newRealAPI(u)
 		c.stage(u.old, "rotate-sa-key --set stage=trust")
 		c.stage(u.old, "rotate-sa-key --set stage=sign")

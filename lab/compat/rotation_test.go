@@ -51,7 +51,7 @@ func eachRotation(t *testing.T, playbooks []string, test func(*rotation)) {
 	if os.Getenv("FAULTS") == "all" {
 		playbooks = bothPlaybooks
 	}
-	eachReleaseSince(t, unlessShort("0.3.0"), func(u *upgrade) {
+	eachReleaseSince(t, "0.3.0", func(u *upgrade) {
 		for _, playbook := range playbooks {
 			u.Run(playbook, func(t *testing.T) {
 				t.Parallel()

@@ -248,7 +248,7 @@ func TestRunKilled(t *testing.T) {
 }
 
 func TestRunKilledDuringARecovery(t *testing.T) {
-	eachReleaseSince(t, unlessShort("0.1.0"), func(u *upgrade) {
+	eachRelease(t, func(u *upgrade) {
 		u.masters("--expired")
 		u.want(4, u.old, "check"+hosts)
 		u.alike("check" + hosts)

@@ -111,7 +111,7 @@ func (u *upgrade) worker(fleet, certbook version, fleetAndServer string) *tempor
 // TestTemporalRollout replaces the worker on a real server while a rollout waits for an approval. It also
 // compares the commands of certbook-fleet.
 func TestTemporalRollout(t *testing.T) {
-	eachReleaseSince(t, unlessShort("0.3.0"), func(u *upgrade) {
+	eachReleaseSince(t, "0.3.0", func(u *upgrade) {
 		old, now := u.fleetPrograms()
 		require.Contains(u, u.keepsCommands("certbook-fleet", old, now), " approve")
 

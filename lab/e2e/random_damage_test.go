@@ -57,7 +57,7 @@ type damageLayout struct {
 	usualRounds int
 }
 
-// damageLayouts returns a new cluster and an old one. In CI, it returns the lab of the scenarios before and after it.
+// damageLayouts returns a new cluster and an old one. With -short, it returns the lab of the scenarios before and after it.
 func damageLayouts() []damageLayout {
 	defaultVersion := cluster.Versions()[0]
 	if testing.Short() {

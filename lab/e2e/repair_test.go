@@ -26,7 +26,7 @@ type situation struct {
 	needsLife         bool
 	needsSuperAdmin   bool // kubeadm writes that file since 1.29.
 	isRefusal         bool // All certificates are valid, so only a check that tries the connections finds the cause.
-	isShort           bool // It also runs in CI.
+	isShort           bool // It also runs with -short.
 	needsReset        bool // The next situation cannot use the repaired cluster.
 
 	// who returns the person who repairs. By default that is ops on the only master, or somebody with an inventory.
@@ -43,7 +43,7 @@ type situation struct {
 	mostRows int // The repair of a single master leaves at most so many rows on the terminal.
 }
 
-// repairLayouts returns an old and small cluster, a new one with three masters, and those with life. In CI, it returns the
+// repairLayouts returns an old and small cluster, a new one with three masters, and those with life. With -short, it returns the
 // cheapest one, which the next scenario needs too.
 func repairLayouts() []cluster.Options {
 	defaultVersion := cluster.Versions()[0]

@@ -117,7 +117,7 @@ func sweep(t *testing.T, s clitest.Customized, flags []string, few ...string) {
 		}
 		if e.Kind == engine.StepStarted {
 			steps++
-			if !testing.Short() || steps%10 == 0 { // CI has time for every tenth.
+			if !testing.Short() || steps%10 == 0 {
 				operations["every step"] = append(operations["every step"], clitest.EventName(e))
 			}
 		}
