@@ -20,6 +20,7 @@ import (
 	"certbook/actions/external"
 	"certbook/actions/files"
 	"certbook/actions/gate"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/diagnosis"
 	"certbook/actions/internal/steps/ca"
 	"certbook/actions/internal/steps/etcd"
@@ -53,6 +54,10 @@ type Context struct {
 
 	// Exchange is the controller's directory where copy-file may read and write secrets.
 	Exchange string
+
+	// RunDir is the directory with the logs of the runs. The old versions of fetched files are kept there, or in Exchange
+	// if it is "".
+	RunDir string
 
 	// Lock says who owns the lock of lock-cluster, and which locks it may take over.
 	Lock engine.Locking
@@ -118,14 +123,14 @@ func Registry(c Context) engine.Registry {
 		"prune-kept":  replaced.PruneKeptSpec(),                // removes old backups, which contain private keys
 
 		// New certificates.
-		"renew-certs":          replaced.Saving(renewal.For(renew.RenewCertsSpec())),    // runs the host's kubeadm on copies
-		"gen-kubeconfig":       replaced.Saving(renewal.For(renew.GenKubeconfigSpec())), // replaces a kubeconfig that is missing or has the wrong certificate
-		"renew-kubelet-server": replaced.Saving(renew.RenewKubeletServerSpec()),         // renews kubelet.crt, which kubeadm does not
-		"restore-worker":       replaced.Saving(renewal.For(renew.RestoreWorkerSpec())), // makes the lost and damaged files of a worker again
-		"request-certs":        external.RequestCertsSpec(),                             // writes requests for an external CA
-		"sign-certs":           external.SignCertsSpec(),                                // signs them on the host that has the CA's key
-		"install-certs":        replaced.Saving(external.InstallCertsSpecFor(renewal)),  // installs what was signed
-		"copy-file":            replaced.Saving(files.CopyFileSpec(c.Exchange)),         // copies admin.conf to users' kubeconfigs
+		"renew-certs":          replaced.Saving(renewal.For(renew.RenewCertsSpec())),         // runs the host's kubeadm on copies
+		"gen-kubeconfig":       replaced.Saving(renewal.For(renew.GenKubeconfigSpec())),      // replaces a kubeconfig that is missing or has the wrong certificate
+		"renew-kubelet-server": replaced.Saving(renew.RenewKubeletServerSpec()),              // renews kubelet.crt, which kubeadm does not
+		"restore-worker":       replaced.Saving(renewal.For(renew.RestoreWorkerSpec())),      // makes the lost and damaged files of a worker again
+		"request-certs":        external.RequestCertsSpec(),                                  // writes requests for an external CA
+		"sign-certs":           external.SignCertsSpec(),                                     // signs them on the host that has the CA's key
+		"install-certs":        replaced.Saving(external.InstallCertsSpecFor(renewal)),       // installs what was signed
+		"copy-file":            replaced.Saving(c.recording(files.CopyFileSpec(c.Exchange))), // copies admin.conf to users' kubeconfigs
 
 		// Kubelets with serverTLSBootstrap.
 		"read-kubelet":     kubelets.ReadKubeletSpec(),     // finds the names and addresses of a host
@@ -178,14 +183,14 @@ func Registry(c Context) engine.Registry {
 		"forget-keys":          rotate.ForgetKeysSpec(),                    // removes the keys that were kept for backing out
 
 		// Repair and rollback.
-		"repair-run": undo.RepairRunSpec(),                 // cleans up after an interrupted run
-		"undo-run":   undo.UndoRunSpecFor(c.Now, c.HasLog), // restores what an earlier run has replaced
+		"repair-run": undo.RepairRunSpec(),                              // cleans up after an interrupted run
+		"undo-run":   c.recording(undo.UndoRunSpecFor(c.Now, c.HasLog)), // restores what an earlier run has replaced
 
 		"print":        basic.PrintSpec(),                        // shows a message or a value
 		"write-file":   replaced.Saving(files.WriteFileSpec()),   // writes the configuration of another program
 		"kube-object":  replaced.Saving(object.KubeObjectSpec()), // changes an object in the cluster
 		"http-request": basic.HTTPRequestSpec(),                  // calls an API of a site: chat, alerts, load balancers
-		"run-command":  basic.RunCommandSpec(),                   // runs any other program
+		"run-command":  watched(basic.RunCommandSpec()),          // runs any other program
 	}
 }
 
@@ -220,4 +225,27 @@ func TakesOtherCertificates(action string) bool {
 	spec, known := builtIn()[action]
 	isList := func(f schema.Field) bool { return f.Type == reflect.TypeFor[othercerts.Others]() && f.Name == "others" }
 	return known && slices.ContainsFunc(schema.Fields(spec.Arguments()), isList)
+}
+
+// recording tells the actions that change files of the controller where the record of those files is.
+func (c Context) recording(spec engine.Spec) engine.Spec {
+	controller := record.Controller{RunDir: c.RunDir, Exchange: c.Exchange}
+	newAction := spec.New
+	spec.New = func(w engine.Workspace) engine.Action {
+		action := newAction(w)
+		switch action := action.(type) {
+		case *files.CopyFile:
+			action.Controller = controller
+		case *undo.UndoRun:
+			action.Controller = controller
+		}
+		return action
+	}
+	return spec
+}
+
+// watched returns the description of an action that can change any file, so that its changes are recorded.
+func watched(spec engine.Spec) engine.Spec {
+	spec.Watch = record.Watch
+	return spec
 }

@@ -223,7 +223,8 @@ type Attempt struct {
 	Replaced map[string]string // by path: the SHA-256 that a file had before; the last files may be missing
 	Verified bool              // the step has succeeded
 
-	restored bool // a later rollback has restored the files of the host
+	wroteFiles bool // It is also set for a command, whose files are not in Replaced.
+	restored   bool // a later rollback has restored the files of the host
 }
 
 // Repeater is an action whose Check cannot always tell whether an earlier run has applied it.

@@ -51,6 +51,11 @@ type Spec struct {
 	// ReadsVars names the variables that OldRuns follows.
 	ReadsVars []string
 
+	// Watch is for an action that can change any file without saying so, as a command can. It calls run, which applies
+	// or undoes the step. What changes meanwhile in the files that the earlier steps have written or backed up, it adds
+	// to their records, so that their rollback undoes it. It may be nil.
+	Watch func(ctx context.Context, h Host, step string, earlier []Attempt, run func()) (changed []string, err error)
+
 	// Conclude adds to a report what follows from the outputs on all hosts together. It may be nil.
 	Conclude func(*Report)
 

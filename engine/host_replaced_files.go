@@ -9,8 +9,9 @@ import (
 )
 
 // ReplacedList is the name of the file in a FileOptions.Save directory that lists the
-// files saved there. It has one line per file, which is on stable storage before the
-// first file of the same call is renamed.
+// files saved there. It has a line for each file, which is on stable storage before the
+// first file of the same call is renamed. Lines with its real path and its attributes may
+// follow, which package actions/internal/hostio/record describes.
 const ReplacedList = ".certbook-files"
 
 // Replaced is a line of that list. Its fields are separated by tabs: the time, which

@@ -126,8 +126,11 @@ func (op *loggedOperation) beginChange(s *loggedStep, e Event) {
 // addWrittenFile records the hash that a file had before the step first wrote it.
 func (s *loggedStep) addWrittenFile(e Event) {
 	attempt := s.lastApplied()
+	if attempt == nil {
+		return
+	}
+	attempt.wroteFiles = true
 	switch {
-	case attempt == nil:
 	case e.After == Withheld: // The file has a secret now, so a rollback must not log its hash either.
 		attempt.Replaced[e.Path] = Withheld
 	case e.Before != "" && attempt.Replaced[e.Path] == "":

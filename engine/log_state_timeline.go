@@ -182,6 +182,9 @@ func (t *timeline) addRevert(e Event, now int) {
 			change.undone = e.Kind == StepReverted
 		}
 	}
+	for _, result := range own.results {
+		result.Warnings = withNew(result.Warnings, e.Warnings)
+	}
 	if e.Kind != StepReverted || e.Tolerated { // A step with on_error: warn is still shown as failed.
 		return
 	}

@@ -100,6 +100,10 @@ func (x *execution) rollback(ctx context.Context, p *PlannedPlay, h *hostState) 
 			err := s.revert(ctx, a)
 			complete = complete && err == nil
 			keptFiles = keptFiles || isKept(err)
+			leavesFiles := err != nil && !isKept(err) && a.step.savesFiles()
+			if leavesFiles && !s.cutOff(ctx, err) {
+				h.err = display.Errorf("%w; step %s is not rolled back completely: %s", h.err, a.step.ID, strings.ReplaceAll(err.Error(), "\n", "; "))
+			}
 		}
 	}
 	for _, a := range h.applied {
@@ -184,7 +188,9 @@ func (s *stepRun) revert(ctx context.Context, a *appliedStep) error {
 	defer cancel()
 	onlyThisStep := !s.reverting
 	s.event(Event{Kind: StepReverting, Tolerated: onlyThisStep})
-	err := s.revertAllAttempts(ctx, a)
+	s.undoing, s.warnings = true, nil
+	guards := s.guardsAmong(s.h.applied[:slices.Index(s.h.applied, a)])
+	err := s.watched(ctx, s.step, guards, func() error { return s.revertAllAttempts(s.collectWarnings(ctx), a) })
 	cancelled := err != nil && errors.Is(ctx.Err(), context.Canceled)
 	if cancelled && onlyThisStep { // The host fails, so that a resumed run reverts the step.
 		s.h.err = fmt.Errorf("%s: %w", s.step.ID, ctx.Err())
@@ -293,6 +299,12 @@ func (s *stepRun) prepareReapply(ctx context.Context, a *appliedStep) error {
 func (s *stepRun) endRevert(err error) {
 	onlyThisStep := !s.reverting // It has failed with on_error: warn, and the play goes on.
 	e := Event{Kind: StepReverted, Attempt: s.attempt, Millis: s.Now().Sub(s.started).Milliseconds(), Tolerated: onlyThisStep}
+	e.Warnings = s.warnings
+	for _, report := range s.h.reports {
+		if report.ID == s.step.ID {
+			report.Warnings = withNew(report.Warnings, s.warnings)
+		}
+	}
 	if err == nil {
 		s.markReverted(onlyThisStep)
 		s.event(e)

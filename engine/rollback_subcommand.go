@@ -32,6 +32,7 @@ type originalStep struct {
 	play     *PlannedPlay
 	step     *PlannedStep
 	attempts []Attempt // what has to be undone; nil if the step is in finally, and has yet to run
+	guards   []Attempt // the steps whose files are watched during the undo, see [Spec.Watch]
 }
 
 // isUndo reports whether the step of the rollback undoes the original. It is false for nil.
@@ -51,7 +52,7 @@ type stepToUndo struct {
 // Undoing returns the plan of a rollback with the steps that only the operation's documents know.
 // On each host, they run in this order:
 //
-//  1. the undo of each command that ran after the first file was written, the last one first;
+//  1. the undo of each command from the first step that changed a file on, the last one first;
 //  2. the step [Undo].Files, which restores all files at once;
 //  3. the undo of each earlier command, the last one first;
 //  4. the steps up to [Undo].Processes, and then each [Follower] again, the first one first;
@@ -102,6 +103,7 @@ type undoBuilder struct {
 
 	original  *execution // evaluates the expressions of the operation
 	originals map[resume.StepKey]originalStep
+	guards    map[string][]Attempt // by host: the attempts that have saved files, oldest first
 
 	// The new steps, by their place in the rollback.
 	beforeFiles, afterFiles, followers, finally, afterAllHosts []PlannedStep
@@ -177,6 +179,11 @@ func (b *undoBuilder) addUndoSteps() {
 	if b.Plan == nil { // Without the documents finally cannot run, so the user must learn what it was for.
 		applied = b.Past.appliedOrUnclosed()
 	}
+	b.guards = map[string][]Attempt{}
+	for _, a := range applied {
+		step := b.originals[resume.StepKey{Host: a.Host, Step: a.Step}].step
+		b.guards[a.Host] = append(b.guards[a.Host], step.guards(a.Attempts)...)
+	}
 	for i, a := range slices.Backward(applied) {
 		if !slices.Contains(b.hosts, a.Host) || b.Covers(a) {
 			continue
@@ -186,13 +193,13 @@ func (b *undoBuilder) addUndoSteps() {
 			continue
 		}
 		wroteFilesHere := func(earlier Applied) bool { return earlier.Host == a.Host && earlier.replacedFiles() }
-		b.addUndoStep(a, slices.ContainsFunc(applied[:i], wroteFilesHere))
+		b.addUndoStep(a, slices.ContainsFunc(applied[:i+1], wroteFilesHere))
 	}
 }
 
 // replacedFiles reports whether the step has replaced files.
 func (a Applied) replacedFiles() bool {
-	return slices.ContainsFunc(a.Attempts, func(a Attempt) bool { return len(a.Replaced) > 0 })
+	return slices.ContainsFunc(a.Attempts, func(a Attempt) bool { return len(a.Replaced) > 0 || a.wroteFiles })
 }
 
 // addUndoneByHand adds a step that only logs what the user has said with --done.
@@ -224,6 +231,7 @@ func (b *undoBuilder) addUndoStep(a Applied, ranAfterFirstFile bool) {
 		case len(b.hostsRelyingOn(a, original)) > 0:
 			b.afterAllHosts = append(b.afterAllHosts, step)
 		case ranAfterFirstFile:
+			original.guards = b.guards[a.Host]
 			b.beforeFiles = append(b.beforeFiles, step)
 		default:
 			b.afterFiles = append(b.afterFiles, step)

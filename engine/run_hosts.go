@@ -59,6 +59,7 @@ func (h *hostState) postpone(play, reason string) {
 type appliedStep struct {
 	step    *PlannedStep
 	action  Applier   // nil if this run has not applied the step
+	intent  []Change  // what this run has set out to change with it
 	earlier []Attempt // oldest first
 
 	// final is set if the step is not reverted any more: its batch has finished, reverting it has

@@ -35,7 +35,7 @@ func (s *stepRun) check(ctx context.Context, action Action, p Probe) (Result, er
 // apply calls the Apply of an action. Even one that fails may have changed something.
 func (s *stepRun) apply(ctx context.Context, action Applier, h Host) error {
 	defer s.forgetAllHosts()
-	return action.Apply(ctx, h)
+	return action.Apply(s.collectWarnings(ctx), h)
 }
 
 // forgetAllHosts drops what steps have remembered. A change on one host may matter to all, as when it starts the API

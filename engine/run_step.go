@@ -28,12 +28,14 @@ type stepRun struct {
 	intent  []Change // what the latest try has set out to change
 	action  Action   // the action of the latest try, or nil
 
-	savesIn string // see StepReport.SavesIn
+	warnings []string // see Warn
+	savesIn  string   // see StepReport.SavesIn
 
 	earlier           earlierStep // what the runs that this one resumes mean for the step
 	keepsLoggedResult bool        // see Event.Stands
 
 	dirtyBefore bool // The host was dirty before the step.
+	undoing     bool // The Revert of its action is being called.
 	reverting   bool // The step is being rolled back together with its play.
 }
 
@@ -239,7 +241,7 @@ func (s *stepRun) end(status Status, e Event, res Result) {
 		e.Message = postponedPrefix + res.Postponed
 		s.h.postpone(s.play.Name, res.Postponed)
 	}
-	res.Warnings = withNew(nil, slices.Concat(res.Warnings, s.unconfinedWarnings(status)))
+	res.Warnings = withNew(nil, slices.Concat(res.Warnings, s.warnings, s.unconfinedWarnings(status)))
 	s.h.addFindings(s.step, status, e.Tolerated, res.Findings)
 	if !res.Due.IsZero() {
 		s.h.due = res.Due

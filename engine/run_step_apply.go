@@ -20,7 +20,7 @@ func (s *stepRun) runWithRetries(ctx context.Context, bound *boundStep, action A
 	delay := float64(retry.Delay)
 	for s.attempt = 1; ; s.attempt++ {
 		s.action = action
-		applied, res, err := s.checkAndApply(ctx, action)
+		applied, res, err := s.watchedTry(ctx, action)
 		if err == nil && bound.until != nil {
 			err = s.source().checkUntil(bound.until, applied && !res.Unchanged, res)
 			if err != nil {
@@ -243,9 +243,9 @@ func (e *timeoutError) Unwrap() error { return e.err }
 // markApplied records, before Apply, that the step may have changed the host.
 func (s *stepRun) markApplied(a Applier) {
 	if known := s.applied(); known == nil {
-		s.h.applied = append(s.h.applied, &appliedStep{step: s.step, action: a})
+		s.h.applied = append(s.h.applied, &appliedStep{step: s.step, action: a, intent: s.intent})
 	} else if known.action == nil {
-		known.action = a
+		known.action, known.intent = a, s.intent
 	}
 	if s.step.spec.effect(a) == Changes {
 		s.h.dirty = true

@@ -2,6 +2,7 @@ package files
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -10,7 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
+	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/schema"
@@ -28,8 +31,9 @@ type BackupDir struct {
 
 	LeaveOut []string `yaml:"leave_out" examples:"[[tmp, \"**/ca.key\"]]" doc:"names directly in src to exclude, such as tmp, where kubeadm leaves etcd's data at each upgrade; **/NAME excludes files with that name in all subdirectories, such as keys of CAs"`
 
-	made  bool
-	grown []string // files that grew while they were copied
+	workspace engine.Workspace
+	made      bool
+	grown     []string // files that grew while they were copied
 }
 
 // Backup is the result of BackupDir.
@@ -41,7 +45,7 @@ type Backup struct {
 // BackupDirSpec describes the action backup-dir.
 func BackupDirSpec() engine.Spec {
 	return engine.Spec{
-		New:     func(engine.Workspace) engine.Action { return &BackupDir{} },
+		New:     func(w engine.Workspace) engine.Action { return &BackupDir{workspace: w} },
 		Outputs: Backup{},
 		OldRuns: oldBackups,
 		Verb:    "back up",
@@ -53,10 +57,12 @@ extended attributes, in a new directory (0700) for each run. The copy cannot be
 inside the source or a static pod manifests directory (the kubelet runs every file
 there). Free space is checked first. Afterwards both trees are compared by hash,
 mode and owner, and only then is the copy renamed to its final name, so a
-directory with that name is always a complete backup. A rollback restores from it.
+directory with that name is always a complete backup.
 
-A file that grows while it is copied, such as an audit log, is excluded, so a
-rollback does not truncate it.`,
+A rollback restores what has changed in src while a later command or plug-in ran,
+and keeps a copy of what it overwrites. It leaves all else, as well as logs, files
+that a process has open for writing, and the data of a running etcd. A file that
+grows while it is copied, such as an audit log, is not in the backup.`,
 		Example: `- id: backup
   action: backup-dir
   with: {src: /etc/kubernetes, dest: /var/backups/certbook, keep: 10}`,
@@ -75,7 +81,7 @@ func (a *BackupDir) Validate() error {
 		return fmt.Errorf("src: %q is not the absolute path of a directory to back up", a.Src)
 	case !path.IsAbs(a.Dest) || path.Clean(a.Dest) == "/":
 		return fmt.Errorf("dest: %q is not an absolute path", a.Dest)
-	case inside(a.Dest, a.Src):
+	case record.IsWithin(a.Dest, a.Src):
 		return display.Errorf("dest: %q is inside src %q; the backup would contain itself", a.Dest, a.Src)
 	case strings.Contains(path.Clean(a.Dest)+"/", "/manifests/"):
 		return display.Errorf("dest: %q is in a manifests directory; the kubelet would run the files copied there", a.Dest)
@@ -113,8 +119,12 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	if !exists[0] {
 		return engine.Result{}, refusal.Of(fmt.Errorf("src: no directory %s on this host", a.Src), a.Src)
 	}
+	warnings, err := a.warnOfEtcdData(ctx, p)
+	if err != nil {
+		return engine.Result{}, err
+	}
 	if !exists[1] {
-		return engine.Result{Outputs: out, Changes: []engine.Change{{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
+		return engine.Result{Outputs: out, Warnings: warnings, Changes: []engine.Change{{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
 			Why: display.Message("so that a rollback can restore it"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}}}, nil
 	}
 	counted, err := p.Query(ctx, engine.Script("count the files", countScript, p.Path(a.target())))
@@ -124,7 +134,7 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	if err != nil {
 		return engine.Result{}, fmt.Errorf("%s: %w", a.target(), err)
 	}
-	res := engine.Result{Outputs: out}
+	res := engine.Result{Outputs: out, Warnings: warnings}
 	for _, name := range a.grown {
 		res.Warnings = append(res.Warnings, fmt.Sprintf("%s grew while it was copied, and is not in the backup", path.Join(a.Src, name)))
 	}
@@ -171,7 +181,7 @@ func (a *BackupDir) findArgs() []string {
 }
 
 // everywhere is the prefix of names that are excluded from all directories.
-const everywhere = "**/"
+const everywhere = record.Everywhere
 
 // removeExcluded removes files from the copy that are excluded from all directories.
 func (a *BackupDir) removeExcluded(ctx context.Context, h engine.Host, backup string) error {
@@ -204,7 +214,11 @@ func (a *BackupDir) Apply(ctx context.Context, h engine.Host) error {
 	if err := a.prove(ctx, h, temp); err != nil {
 		return err
 	}
-	_, err := h.Exec(ctx, engine.Script("rename the copy", finalScript, h.Path(temp), h.Path(a.target())))
+	description, err := json.Marshal(record.Backup{Source: path.Clean(a.Src), Copy: a.target(), LeaveOut: a.LeaveOut})
+	if err != nil {
+		return err
+	}
+	_, err = h.Exec(ctx, engine.Script("rename the copy", finalScript, h.Path(temp), h.Path(a.target()), h.Path(record.DescriptionOf(a.target())), string(description)))
 	a.made = err == nil
 	return err
 }
@@ -243,16 +257,21 @@ func (a *BackupDir) checkSpace(ctx context.Context, h engine.Host) error {
 // it that have grown since.
 func (a *BackupDir) prove(ctx context.Context, h engine.Host, backup string) error {
 	a.grown = nil
-	copied, live, err := trees(ctx, h, backup, a.Src)
+	var copied, live tree
+	err := node.Parallel(
+		func() (err error) { copied, err = record.Tree(ctx, h, backup, nil); return err },
+		func() (err error) { live, err = record.Tree(ctx, h, a.Src, a.LeaveOut); return err },
+	)
 	if err != nil {
 		return err
 	}
 	for _, c := range append(difference(live, copied), difference(copied, live)...) {
 		saved, original := copied[c.Subject], live[c.Subject]
-		if saved.kind == "" && slices.Contains(a.LeaveOut, everywhere+path.Base(c.Subject)) {
+		if top, _, _ := strings.Cut(c.Subject, "/"); copied[top].Kind == record.Absent { // It is newer than the copy.
 			continue
 		}
-		if saved.kind != "f" || original.kind != "f" || saved.mode != original.mode || saved.owner != original.owner {
+		areReadFiles := saved.Kind == record.File && original.Kind == record.File && saved.Content != record.Unreadable
+		if !areReadFiles || saved.Mode != original.Mode || saved.Owner != original.Owner {
 			return fmt.Errorf("%s: the copy differs from %s: %s is %s, not %s", backup, a.Src, c.Subject, c.From, c.To)
 		}
 		if slices.Contains(a.grown, c.Subject) {
@@ -266,11 +285,11 @@ func (a *BackupDir) prove(ctx context.Context, h engine.Host, backup string) err
 	return nil
 }
 
-// Revert implements engine.Reverter: it restores the directory from the copy.
+// Revert implements engine.Reverter.
 func (a *BackupDir) Revert(ctx context.Context, h engine.Host) error {
 	if !a.made {
 		_, err := h.Exec(ctx, engine.Command{Argv: []string{"rm", "-rf", "--", h.Path(a.partial())}})
 		return err
 	}
-	return restore(ctx, h, a.target(), a.Src)
+	return a.Restore(ctx, h, attemptOf(a.workspace, nil))
 }

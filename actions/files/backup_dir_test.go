@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/node/nodetest"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -19,7 +20,22 @@ import (
 )
 
 func backup() *BackupDir {
-	return &BackupDir{Src: "/etc/kubernetes", Dest: "/var/backups/certbook", Run: "20260102T030405Z-aa", Keep: 10}
+	return &BackupDir{Src: "/etc/kubernetes", Dest: "/var/backups/certbook", Run: "20260102T030405Z-aa", Keep: 10,
+		workspace: engine.Workspace{Run: "r", Step: "backup"}}
+}
+
+// duringCommand calls change as the engine calls a command after a backup.
+func duringCommand(t *testing.T, h engine.Host, a *BackupDir, change func()) {
+	t.Helper()
+	step := engine.Attempt{Workspace: a.workspace, Changes: []engine.Change{{Path: a.target(), Backup: a.target()}}}
+	_, err := record.Watch(t.Context(), h, "command", []engine.Attempt{step}, change)
+	require.NoError(t, err)
+}
+
+// differences lists how dest differs from the copy src.
+func differences(ctx context.Context, p engine.Probe, src, dest string) ([]engine.Change, error) {
+	want, have, err := (&RestoreDir{Src: src, Dest: dest}).readTrees(ctx, p)
+	return difference(want, have), err
 }
 
 const backedUp = "/var/backups/certbook/20260102T030405Z-aa/etc@kubernetes"
@@ -83,10 +99,12 @@ func TestBackupDirReverts(t *testing.T) {
 	kubernetes(t, at)
 	a := backup()
 	nodetest.RunStep(t, a, h)
-	nodetest.Put(t, at("/etc/kubernetes/admin.conf"), "changed", 0o666)
-	require.NoError(t, os.Remove(at("/etc/kubernetes/pki/ca.key")))
-	require.NoError(t, os.Remove(at("/etc/kubernetes/dangling")))
-	require.NoError(t, os.Chmod(at("/etc/kubernetes/pki"), 0o777))
+	duringCommand(t, h, a, func() {
+		nodetest.Put(t, at("/etc/kubernetes/admin.conf"), "changed", 0o666)
+		require.NoError(t, os.Remove(at("/etc/kubernetes/pki/ca.key")))
+		require.NoError(t, os.Remove(at("/etc/kubernetes/dangling")))
+		require.NoError(t, os.Chmod(at("/etc/kubernetes/pki"), 0o777))
+	})
 	require.NoError(t, a.Revert(t.Context(), h))
 	left, err := differences(t.Context(), h, a.target(), a.Src)
 	require.NoError(t, err)
@@ -108,8 +126,10 @@ done
 exec "$real" "$@"`)
 	a := backup()
 	nodetest.RunStep(t, a, h)
-	nodetest.Put(t, at("/etc/kubernetes/admin.conf"), "other", 0o640)
-	nodetest.Put(t, at("/etc/kubernetes/odd \\name"), "new", 0o600)
+	duringCommand(t, h, a, func() {
+		nodetest.Put(t, at("/etc/kubernetes/admin.conf"), "other", 0o640)
+		nodetest.Put(t, at("/etc/kubernetes/odd \\name"), "new", 0o600)
+	})
 	require.NoError(t, a.Revert(t.Context(), h))
 	require.Equal(t, "admin", nodetest.Text(t, at("/etc/kubernetes/admin.conf")))
 	require.Equal(t, "odd", nodetest.Text(t, at("/etc/kubernetes/odd \\name")))
@@ -135,7 +155,9 @@ func TestBackupDirGrowingFile(t *testing.T) {
 	require.Equal(t, []string{"/etc/kubernetes/audit/audit.log grew while it was copied, and is not in the backup"}, res.Warnings)
 	require.NoDirExists(t, at(backedUp+"/tmp"))
 	require.NoFileExists(t, at(backedUp+"/audit/audit.log"))
-	nodetest.Put(t, at("/etc/kubernetes/admin.conf"), "other", 0o640)
+	duringCommand(t, h, a, func() {
+		nodetest.Put(t, at("/etc/kubernetes/admin.conf"), "other", 0o640)
+	})
 	require.NoError(t, a.Revert(t.Context(), h))
 	require.Equal(t, "admin", nodetest.Text(t, at("/etc/kubernetes/admin.conf")))
 	require.Regexp(t, `^1\n(2\n)+$`, nodetest.Text(t, at("/etc/kubernetes/audit/audit.log")))
@@ -268,7 +290,9 @@ func TestBackupDirWithoutKeys(t *testing.T) {
 	require.Regexp(t, `verified; kept until 20\d\d-\d\d-\d\d or there are 10 newer backups$`, res.Done[0].To)
 	require.NoFileExists(t, at(backedUp+"/pki/ca.key"))
 	require.NoFileExists(t, at(backedUp+"/pki/etcd/ca.key"))
-	nodetest.Put(t, at("/etc/kubernetes/pki/apiserver.key"), "new", 0o600)
+	duringCommand(t, h, a, func() {
+		nodetest.Put(t, at("/etc/kubernetes/pki/apiserver.key"), "new", 0o600)
+	})
 	require.NoError(t, a.Revert(t.Context(), h))
 	require.Equal(t, "pki/apiserver.key", nodetest.Text(t, at("/etc/kubernetes/pki/apiserver.key")))
 	require.Equal(t, "pki/ca.key", nodetest.Text(t, at("/etc/kubernetes/pki/ca.key")))

@@ -7,15 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/kube/kubeconfig"
 
 	"certbook/actions/controller"
@@ -26,7 +25,6 @@ import (
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/engine/host"
-	"certbook/engine/system"
 	"certbook/schema/display"
 )
 
@@ -45,14 +43,18 @@ type CopyFile struct {
 	Secret   bool     `yaml:"secret" doc:"allow a src with a private key, token or password to be copied between host and controller; the file then has mode 0600, and must be below --exchange on the controller"`
 	Optional bool     `yaml:"optional" doc:"do not fail if a copy cannot be made: leave its dest unchanged, and report a finding with a fix"`
 
-	text      *string                    // what to copy instead of a file of the controller
-	exchange  string                     // the controller's directory for secrets
-	replaced  map[string]*replaced.Stash // by user
-	written   map[string]bool            // dests that were written
-	failures  map[string]engine.Finding  // why a user did not get an optional copy, which is not retried
-	cas       []*x509.Certificate        // of the cluster
-	context   string                     // of the administrator in src, if it is not the current one
+	// Controller has the record of the files on the controller. actions.Registry sets its run directory.
+	Controller record.Controller
+
+	text      *string                   // what to copy instead of a file of the controller
+	exchange  string                    // the controller's directory for secrets
+	written   map[string]bool           // dests that were written
+	failures  map[string]engine.Finding // why a user did not get an optional copy, which is not retried
+	cas       []*x509.Certificate       // of the cluster
+	context   string                    // of the administrator in src, if it is not the current one
 	workspace engine.Workspace
+
+	hasDirectory bool // The last Check has found that dest must be written, and that its directory exists.
 
 	// Deprecated: the workspace has the directories.
 	Save string
@@ -61,7 +63,9 @@ type CopyFile struct {
 // CopyFileSpec describes the action copy-file.
 func CopyFileSpec(exchange string) engine.Spec {
 	return engine.Spec{
-		New:     func(w engine.Workspace) engine.Action { return &CopyFile{exchange: exchange, workspace: w} },
+		New: func(w engine.Workspace) engine.Action {
+			return &CopyFile{Controller: record.Controller{Exchange: exchange}, exchange: exchange, workspace: w}
+		},
 		Verb:    "write",
 		Object:  "file",
 		Scope:   engine.ScopeAnyHost,
@@ -69,7 +73,7 @@ func CopyFileSpec(exchange string) engine.Spec {
 		Doc: `Replaces dest atomically. Owner and mode are preserved unless set. The replaced
 file is saved for a rollback. A file may have any size, except with merge or from
 a host to the controller: then at most 1 MiB. Missing directories are created, with
-mode 0755, or 0700 with users; a rollback leaves them.
+mode 0755, or 0700 with users.
 
 With merge: kubeconfig, dest may be a kubeconfig with several clusters: only the
 entry of the user in src (its certificate and key) is replaced, and an outdated or
@@ -139,6 +143,7 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 	if a.To == "controller" {
 		return a.checkPull(ctx, p)
 	}
+	a.hasDirectory = false
 	res := engine.Result{}
 	if a.From == "controller" && a.text == nil {
 		res.Controller = controller.Abs(a.Src)
@@ -170,6 +175,8 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 				return err
 			} else if lacks {
 				change.Why = display.Message("missing, and so is the directory %s", path.Dir(d.path))
+			} else {
+				a.hasDirectory = d.user == ""
 			}
 			a.compare(ctx, p, &change, src, have, d)
 			res.Changes = append(res.Changes, change)
@@ -192,16 +199,15 @@ func lacksDirectory(ctx context.Context, p engine.Probe, have *engine.File, d de
 }
 
 // makeDirectory creates the directory of a destination if it is missing.
-func makeDirectory(ctx context.Context, h engine.Host, have *engine.File, d destination) error {
-	dir, umask := path.Dir(d.path), "077"
+func (a *CopyFile) makeDirectory(ctx context.Context, h engine.Host, have *engine.File, d destination) error {
+	if have != nil || a.hasDirectory {
+		return nil
+	}
+	umask := "077"
 	if d.user == "" {
-		if lacks, err := lacksDirectory(ctx, h, have, d); err != nil || !lacks {
-			return err
-		}
 		umask = "022" // the mode of the file decides who can read it
 	}
-	_, err := h.ActAs(d.user).Exec(ctx, engine.Script("make "+dir, makeDirectoryScript, h.Path(dir), umask))
-	return err
+	return record.MakeDirectory(ctx, h, d.user, a.workspace.Replaced(), path.Dir(d.path), umask)
 }
 
 // look reads a destination and says why it must be replaced, or "". It returns an error if
@@ -457,9 +463,12 @@ func (a *CopyFile) Apply(ctx context.Context, h engine.Host) error {
 		return err
 	}
 	_, err = a.each(ctx, h, func(ctx context.Context, d destination) error {
-		have, problem, err := a.look(ctx, h, src, d)
-		if err != nil || problem == "" {
-			return err
+		var have *engine.File
+		if isDecided := a.hasDirectory && a.Merge == "" && a.Create; !isDecided { // Otherwise the host reads the old file as it saves it.
+			var problem string
+			if have, problem, err = a.look(ctx, h, src, d); err != nil || problem == "" {
+				return err
+			}
 		}
 		if err := a.put(ctx, h, src, have, d); err != nil {
 			return fmt.Errorf("%s: %w", d.path, err)
@@ -471,17 +480,9 @@ func (a *CopyFile) Apply(ctx context.Context, h engine.Host) error {
 }
 
 func (a *CopyFile) put(ctx context.Context, h engine.Host, src source, have *engine.File, d destination) error {
-	mode := a.mode()
-	opt := engine.FileOptions{Mode: mode, Owner: d.owner}
-	stash := a.replaced[d.user]
-	if stash == nil {
-		stash = &replaced.Stash{Dir: a.workspace.Replaced(), User: d.user}
-		if a.replaced == nil {
-			a.replaced = map[string]*replaced.Stash{}
-		}
-		a.replaced[d.user] = stash
-	}
-	if err := makeDirectory(ctx, h, have, d); err != nil {
+	opt := engine.FileOptions{Mode: a.mode(), Owner: d.owner, Save: a.workspace.Replaced()}
+	asUser := h.ActAs(d.user)
+	if err := a.makeDirectory(ctx, h, have, d); err != nil {
 		return err
 	}
 	switch {
@@ -498,18 +499,18 @@ func (a *CopyFile) put(ctx context.Context, h engine.Host, src source, have *eng
 		if err != nil {
 			return err
 		}
-		return stash.Write(ctx, h, d.path, merged, opt)
+		return asUser.WriteFile(ctx, d.path, merged, opt)
 	case src.large != nil:
 		f, err := src.large.Open()
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		return stash.Upload(ctx, h, d.path, engine.Data{Reader: f, Size: src.file.Size, SHA256: src.hash}, opt)
+		return asUser.Upload(ctx, d.path, engine.Data{Reader: f, Size: src.file.Size, SHA256: src.hash}, opt)
 	case a.From == "controller":
-		return stash.Write(ctx, h, d.path, src.file.Data, opt)
+		return asUser.WriteFile(ctx, d.path, src.file.Data, opt)
 	}
-	return stash.Install(ctx, h, a.Src, d.path, opt)
+	return asUser.Install(ctx, a.Src, d.path, opt)
 }
 
 // sourceBytes returns the whole source. A file of the controller is not read again, because its
@@ -560,25 +561,13 @@ func (a *CopyFile) pull(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(a.Dest), 0o700); err != nil {
-		return fmt.Errorf("dest on the controller: %w", err)
-	}
-	if err := system.Replace(a.Dest, data, a.mode()); err != nil {
+	if err := a.Controller.Write(record.OriginOf(a.workspace, h), a.Dest, data, a.mode(), a.Secret); err != nil {
 		return fmt.Errorf("dest on the controller: %w", err)
 	}
 	return nil
 }
 
-// Revert implements engine.Reverter. A file that was copied to the controller stays, and so
-// does an optional copy that cannot be reverted: its owner may have changed it, which must
-// not fail the rollback.
+// Revert implements engine.Reverter.
 func (a *CopyFile) Revert(ctx context.Context, h engine.Host) error {
-	var errs []error
-	for _, user := range slices.Sorted(maps.Keys(a.replaced)) {
-		err := a.withTimeout(ctx, user, func(ctx context.Context) error { return a.replaced[user].Revert(ctx, h) })
-		if !a.Optional || user == "" {
-			errs = append(errs, err)
-		}
-	}
-	return errors.Join(errs...)
+	return a.Restore(ctx, h, attemptOf(a.workspace, a.written))
 }

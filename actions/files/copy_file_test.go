@@ -75,6 +75,9 @@ func TestCopyFileMakesDirectories(t *testing.T) {
 		require.Equal(t, mode, info.Mode().Perm(), name)
 	}
 	require.NoError(t, a.Revert(t.Context(), h))
+	require.NoDirExists(t, at("/srv"))
+
+	require.NoError(t, os.MkdirAll(at("/srv/app"), 0o755))
 	res, err = copyOf("/src", "/srv/app/config").Check(t.Context(), h)
 	require.NoError(t, err)
 	require.Equal(t, "missing", res.Changes[0].From)

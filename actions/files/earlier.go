@@ -2,26 +2,50 @@ package files
 
 import (
 	"context"
+	"errors"
 
-	"certbook/actions/replaced"
+	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/record"
 	"certbook/engine"
+	"certbook/schema/display"
 )
+
+// Each of these actions is undone from its record alone. So its Revert is its Restore for the present run.
 
 // Restore implements engine.Restorer.
 func (a *CopyFile) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return replaced.RestoreStep(ctx, h, earlier, a.Optional)
+	if a.To == "controller" && a.Controller == (record.Controller{}) { // A Go program has named no directory for the record.
+		return display.Errorf("%s on the controller is not restored", a.Dest)
+	}
+	onController := a.Controller.Revert(ctx, record.OriginOf(earlier.Workspace, h))
+	if a.To == "controller" {
+		return onController
+	}
+	return errors.Join(onController, issue.RevertStep(ctx, h, earlier))
 }
 
 // Restore implements engine.Restorer.
 func (a *WriteFile) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return replaced.RestoreStep(ctx, h, earlier, false)
+	return issue.RevertStep(ctx, h, earlier)
 }
 
 // Restore implements engine.Restorer.
 func (a *RestoreDir) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	return replaced.RestoreStep(ctx, h, earlier, false)
+	return issue.RevertStep(ctx, h, earlier)
 }
 
-// Restore implements engine.Restorer. It does not restore the directory: the copy may be weeks old,
-// and would undo what others have done since. Each step restores its own files.
-func (a *BackupDir) Restore(context.Context, engine.Host, engine.Attempt) error { return nil }
+// Restore implements engine.Restorer. It undoes what has changed in the directory while later commands ran.
+func (a *BackupDir) Restore(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
+	revertErr := issue.RevertStep(ctx, h, earlier)
+	unknown, err := record.Unwatched(ctx, h, record.Pattern(earlier.Workspace.Replaced()), nil)
+	return errors.Join(revertErr, record.AsError(unknown), err)
+}
+
+// attemptOf returns the attempt of the present run, which has written some files. Their hashes are only in the record.
+func attemptOf(w engine.Workspace, written map[string]bool) engine.Attempt {
+	attempt := engine.Attempt{Workspace: w, Replaced: map[string]string{}}
+	for name := range written {
+		attempt.Replaced[name] = engine.Withheld
+	}
+	return attempt
+}

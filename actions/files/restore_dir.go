@@ -4,11 +4,10 @@ import (
 	"context"
 	"fmt"
 	"path"
-	"slices"
-	"strings"
 
-	"certbook/actions/replaced"
+	"certbook/actions/internal/hostio/record"
 	"certbook/engine"
+	"certbook/schema/display"
 )
 
 // RestoreDir restores a directory from a backup of backup-dir.
@@ -16,7 +15,7 @@ type RestoreDir struct {
 	Src  string `yaml:"src" required:"true" examples:"[/var/backups/certbook/20261124T080000Z-0a1b2c/etc@kubernetes]" doc:"the backup, for example /var/backups/certbook/RUN/etc@kubernetes"`
 	Dest string `yaml:"dest" required:"true" examples:"[/etc/kubernetes]" doc:"the directory to restore"`
 
-	replaced  replaced.Stash
+	written   map[string]bool
 	workspace engine.Workspace
 
 	// Deprecated: the workspace has the directories.
@@ -31,7 +30,7 @@ func RestoreDirSpec() engine.Spec {
 		Object:  "file",
 		Scope:   engine.ScopeAnyHost,
 		Summary: "restore a directory from a backup",
-		Doc:     `Compares both trees by hash, mode and owner, and replaces the files that differ, each atomically. Restored files get the current time, so that restart-container restarts the processes that read them. Files that are not in the backup are not removed.`,
+		Doc:     `Compares both trees by hash, mode and owner, and replaces the files that differ, each atomically. Restored files get the current time, so that restart-container restarts the processes that read them. Files that are not in the backup are not removed. It refuses to change the data of a running etcd. A file that a process has open for writing stays as it is, and is reported.`,
 		Example: `- id: restore
   action: restore-dir
   with:
@@ -60,122 +59,92 @@ func (a *RestoreDir) Validate() error {
 // Check implements engine.Action.
 func (a *RestoreDir) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	a.workspace = a.workspace.At(a.Save, "", "")
-	exists, err := exist(ctx, p, a.Src)
+	exists, err := exist(ctx, p, a.Src, a.Dest)
 	if err != nil {
 		return engine.Result{}, err
 	}
 	if !exists[0] {
 		return engine.Result{}, fmt.Errorf("src: no backup %s on this host", a.Src)
 	}
-	d, err := differences(ctx, p, a.Src, a.Dest)
-	for i := range d {
-		d[i].Path = path.Join(a.Dest, d[i].Subject)
-		if ext := path.Ext(d[i].Path); ext != ".crt" && ext != ".key" { // it is not read, and may hold a password
-			a.workspace.Withhold(d[i].Path)
-		}
+	if !exists[1] {
+		return engine.Result{}, display.Errorf("dest: no directory %s on this host; create it first", a.Dest)
 	}
-	return engine.Result{Changes: d}, err
+	_, res, err := a.compare(ctx, p)
+	return res, err
 }
 
-// differences lists the differences of dest from the copy src.
-func differences(ctx context.Context, p engine.Probe, src, dest string) ([]engine.Change, error) {
-	want, have, err := trees(ctx, p, src, dest)
+// compare returns what has to be replaced, and the same as the result of Check.
+func (a *RestoreDir) compare(ctx context.Context, p engine.Probe) (replacements []record.Replacement, res engine.Result, err error) {
+	want, have, err := a.readTrees(ctx, p)
 	if err != nil {
-		return nil, err
+		return nil, res, err
 	}
-	return difference(want, have), nil
+	changes := difference(want, have)
+	var differing []record.Found
+	for _, c := range changes {
+		differing = append(differing, have[c.Subject])
+	}
+	uses, err := record.InUse(ctx, p, differing)
+	if err != nil {
+		return nil, res, err
+	}
+	for _, c := range changes {
+		c.Path = path.Join(a.Dest, c.Subject)
+		r := record.Replacement{Name: c.Path, Now: have[c.Subject], Want: want[c.Subject].Entry, Source: path.Join(a.Src, c.Subject)}
+		switch use := uses[r.Now.Path]; {
+		case use == record.DataOfRunningEtcd:
+			return nil, engine.Result{}, display.Errorf("%s belongs to a running etcd, so nothing is restored; the backup is in %s; "+
+				"stop etcd first, and if it is a static pod, move its manifest away", c.Path, a.Src)
+		case r.Now.Kind == record.Directory && r.Want.Kind != record.Directory:
+			return nil, engine.Result{}, display.Errorf("%s is a directory, but not in the backup; move it away first", c.Path)
+		case use != 0:
+			res.Findings = append(res.Findings, engine.Finding{
+				What: display.Message("%s is not restored: %v", c.Path, use.Reason()),
+				Cure: display.Message("stop that process and run again; the backup is in %s", a.Src),
+			})
+			continue
+		}
+		if ext := path.Ext(c.Path); ext != ".crt" && ext != ".key" { // it is not read, and may hold a password
+			a.workspace.Withhold(c.Path)
+		}
+		replacements = append(replacements, r)
+		res.Changes = append(res.Changes, c)
+	}
+	return replacements, res, nil
+}
+
+// readTrees reads the backup, and the same paths in dest. The rest of dest may be large.
+func (a *RestoreDir) readTrees(ctx context.Context, p engine.Probe) (want, have tree, err error) {
+	if want, err = record.Tree(ctx, p, a.Src, nil); err != nil {
+		return nil, nil, err
+	}
+	delete(want, ".")
+	var paths []string
+	for name := range want {
+		paths = append(paths, path.Join(a.Dest, name))
+	}
+	found, err := record.Read(ctx, p, paths...)
+	have = tree{}
+	for name := range want {
+		have[name] = found[path.Join(a.Dest, name)]
+	}
+	return want, have, err
 }
 
 // Apply implements engine.Applier.
 func (a *RestoreDir) Apply(ctx context.Context, h engine.Host) error {
-	a.replaced.Dir = a.workspace.Replaced()
-	return restoreWith(ctx, h, a.Src, a.Dest, &a.replaced, nil)
+	replacements, _, err := a.compare(ctx, h)
+	if err != nil || len(replacements) == 0 {
+		return err
+	}
+	if err := record.Put(ctx, h, "", a.workspace.Replaced(), replacements); err != nil {
+		return err
+	}
+	a.written = map[string]bool{a.Dest: true}
+	return nil
 }
 
 // Revert implements engine.Reverter.
 func (a *RestoreDir) Revert(ctx context.Context, h engine.Host) error {
-	return a.replaced.Revert(ctx, h)
-}
-
-// restore restores dest from the copy src for a rollback. It does not restore expired
-// certificates (the step that renewed them reports that), nor logs.
-func restore(ctx context.Context, h engine.Host, src, dest string) error {
-	changes, err := differences(ctx, h, src, dest)
-	if err != nil {
-		return err
-	}
-	var copies []engine.Copy
-	for _, c := range changes {
-		copies = append(copies, engine.Copy{Src: path.Join(src, c.Subject), Dst: path.Join(dest, c.Subject)})
-	}
-	keep, err := replaced.Outlived(ctx, h, "", copies)
-	if err != nil {
-		return err
-	}
-	for _, c := range copies {
-		if path.Ext(c.Dst) == ".log" {
-			keep[c.Dst] = true
-		}
-	}
-	return restoreWith(ctx, h, src, dest, nil, keep)
-}
-
-// restoreWith restores dest from the copy src, except the files in keep.
-func restoreWith(ctx context.Context, h engine.Host, src, dest string, stash *replaced.Stash, keep map[string]bool) error {
-	want, have, err := trees(ctx, h, src, dest)
-	if err != nil {
-		return err
-	}
-	kept := func(c engine.Change) bool { return keep[path.Join(dest, c.Subject)] }
-	changes := slices.DeleteFunc(difference(want, have), kept)
-	slices.SortStableFunc(changes, func(a, b engine.Change) int { // directories before their content
-		return strings.Count(a.Subject, "/") - strings.Count(b.Subject, "/")
-	})
-	var together []engine.Copy // keys are replaced with their certificates
-	for _, c := range changes {
-		want, have := want[c.Subject], have[c.Subject]
-		from, to := path.Join(src, c.Subject), path.Join(dest, c.Subject)
-		if want.kind == "f" && have.kind == "f" && want.mode == have.mode && want.owner == have.owner {
-			together = append(together, engine.Copy{Src: from, Dst: to})
-			continue
-		}
-		if err := restoreNode(ctx, h, want, have, from, to, stash); err != nil {
-			return fmt.Errorf("%s: %w", to, err)
-		}
-	}
-	if err := restoreFiles(ctx, h, together, stash); err != nil {
-		return err
-	}
-	left, err := differences(ctx, h, src, dest)
-	if left = slices.DeleteFunc(left, kept); err != nil || len(left) > 0 {
-		if err == nil {
-			err = fmt.Errorf("%s differs from the backup after it was restored", path.Join(dest, left[0].Subject))
-		}
-		return err
-	}
-	return nil
-}
-
-// restoreFiles replaces files that only differ in content.
-func restoreFiles(ctx context.Context, h engine.Host, files []engine.Copy, stash *replaced.Stash) error {
-	if stash == nil {
-		return h.InstallAll(ctx, files, engine.FileOptions{})
-	}
-	return stash.InstallAll(ctx, h, files)
-}
-
-func restoreNode(ctx context.Context, h engine.Host, want, have entry, from, to string, stash *replaced.Stash) error {
-	if want.kind != "f" || have.kind != "" && have.kind != "f" {
-		_, err := h.Exec(ctx, engine.Script("restore "+to, nodeScript, want.kind, h.Path(from), h.Path(to)))
-		return err
-	}
-	mode, err := parseMode(want.mode)
-	if err != nil {
-		return err
-	}
-	opt := engine.FileOptions{Mode: mode, Owner: want.owner}
-	if stash == nil {
-		return h.Install(ctx, from, to, opt)
-	}
-	return stash.Install(ctx, h, from, to, opt)
+	return a.Restore(ctx, h, attemptOf(a.workspace, a.written))
 }

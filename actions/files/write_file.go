@@ -28,7 +28,7 @@ func WriteFileSpec() engine.Spec {
 		Summary: "write a text to a file on the host",
 		Doc: `Replaces dest atomically. Owner and mode are preserved unless set. The replaced
 file is saved for a rollback. 'certbook plan --diff' shows how the text changes.
-Missing directories are created with mode 0755; a rollback leaves them.
+Missing directories are created with mode 0755.
 
 As in all arguments, ${...} is replaced by its value, also in an included file;
 $${ is a literal ${. Secret variables are allowed; then set a mode that keeps

@@ -14,7 +14,7 @@ func TestWriteFile(t *testing.T) {
 	h, at := nodetest.TempHost(t)
 	nodetest.Put(t, at("/etc/proxy.cfg"), "old", 0o640)
 	write := func(dest, text, mode string) *WriteFile {
-		a := WriteFileSpec().New(engine.Workspace{Run: "run", Step: "write"}).(*WriteFile)
+		a := WriteFileSpec().New(engine.Workspace{Run: "run", Step: "write" + mode}).(*WriteFile)
 		a.Dest, a.Text, a.Mode = dest, text, mode
 		require.NoError(t, a.Validate())
 		return a

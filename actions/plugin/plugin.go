@@ -19,6 +19,7 @@ import (
 	"sync"
 	"time"
 
+	"certbook/actions/internal/hostio/record"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/host"
@@ -247,6 +248,7 @@ func (p *program) spec() engine.Spec {
 		New:     func(w engine.Workspace) engine.Action { return p.action(w) },
 		Summary: p.Summary, Doc: p.Doc, Example: p.example(),
 		Program: p.file, SHA256: p.sha256,
+		Watch: record.Watch,
 	}
 	if p.has("apply") {
 		s.Verb, s.Object = cmp.Or(p.Verb, "run"), "action"

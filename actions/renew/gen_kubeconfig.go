@@ -48,11 +48,10 @@ type GenKubeconfig struct {
 	warnings      []string  // They say what was guessed.
 
 	// Apply leaves these for the second Check and for Revert.
-	applied   bool
-	files     issue.Files
-	findings  []engine.Finding
-	old       kube.Found // the previous client certificate
-	movedLink string     // the path of kubelet-client-current.pem if that link was changed, or ""
+	applied  bool
+	files    issue.Files
+	findings []engine.Finding
+	old      kube.Found // the previous client certificate
 
 	// Deprecated: the workspace has the directories.
 	Stash, Scratch string
@@ -349,9 +348,6 @@ func (a *GenKubeconfig) Revert(ctx context.Context, h engine.Host) error {
 	}
 	if a.applied && a.old.State(now, 0) == kube.Expired {
 		return replaced.NotRestored([]string{a.path()})
-	}
-	if err := a.restoreLink(ctx, h); err != nil {
-		return err
 	}
 	return a.files.Revert(ctx, h)
 }

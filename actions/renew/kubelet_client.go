@@ -2,7 +2,6 @@ package renew
 
 import (
 	"context"
-	"fmt"
 	"path"
 	"time"
 
@@ -108,24 +107,14 @@ func (a *GenKubeconfig) rotatePair(ctx context.Context, h engine.Host, facts hos
 // moveLink makes a link refer to another file in its directory. It saves the link itself for a rollback,
 // and does not change the old target.
 func (a *GenKubeconfig) moveLink(ctx context.Context, h engine.Host, link, target string) error {
+	if err := a.files.Include(ctx, h, link); err != nil {
+		return err
+	}
 	saved := path.Join(a.workspace.Replaced(), link)
 	list := path.Join(a.workspace.Replaced(), engine.ReplacedList)
 	if _, err := h.Exec(ctx, engine.Script("save the link "+link, saveLinkScript, h.Path(link), h.Path(saved), h.Path(list), link)); err != nil {
 		return err
 	}
-	a.movedLink = link
 	_, err := h.Exec(ctx, engine.Script("move the link "+link, linkScript, path.Base(target), h.Path(link)))
 	return err
-}
-
-// restoreLink undoes moveLink, if that has saved a link.
-func (a *GenKubeconfig) restoreLink(ctx context.Context, h engine.Host) error {
-	if a.movedLink == "" {
-		return nil
-	}
-	saved := path.Join(a.workspace.Replaced(), a.movedLink)
-	if _, err := h.Exec(ctx, engine.Script("restore the link", relinkScript, h.Path(saved), h.Path(a.movedLink))); err != nil {
-		return fmt.Errorf("%s: %w", a.movedLink, err)
-	}
-	return nil
 }

@@ -14,5 +14,4 @@ var (
 	immutableScript = script.Read(scripts, "immutable.sh")
 	saveLinkScript  = script.Read(scripts, "keep-link.sh")
 	linkScript      = script.Read(scripts, "link.sh")
-	relinkScript    = script.Read(scripts, "relink.sh")
 )

@@ -42,6 +42,7 @@ func TestRotatingLink(t *testing.T) {
 	}
 
 	a := &GenKubeconfig{workspace: engine.Workspace{Run: "run", Step: "kubelet-conf"}}
+	a.files.Dir = a.workspace.Replaced()
 	list := path.Join(a.workspace.Replaced(), engine.ReplacedList)
 	require.NoError(t, a.moveLink(t.Context(), h, link, pem))
 	leads(path.Base(pem))
@@ -50,12 +51,12 @@ func TestRotatingLink(t *testing.T) {
 	require.Equal(t, []string{link, "link", "link"}, []string{noted[0].Path, noted[0].Old, noted[0].New})
 
 	for range 2 { // it may be repeated
-		_, err := h.Exec(t.Context(), engine.Script("test", relinkScript, at(path.Join(a.workspace.Replaced(), link)), at(link)))
-		require.NoError(t, err)
+		require.NoError(t, a.Revert(t.Context(), h))
 		leads("old.pem")
 	}
-	_, err := h.Exec(t.Context(), engine.Script("test", relinkScript, at("/no copy"), at(link)))
-	require.NoError(t, err)
-	_, err = os.Lstat(at(link))
+	const newLink = "/pki/another-current.pem"
+	require.NoError(t, a.moveLink(t.Context(), h, newLink, pem))
+	require.NoError(t, a.Revert(t.Context(), h))
+	_, err := os.Lstat(at(newLink))
 	require.ErrorIs(t, err, os.ErrNotExist, "there was none")
 }

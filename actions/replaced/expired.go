@@ -1,6 +1,7 @@
 package replaced
 
 import (
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
 	"context"
@@ -52,12 +53,13 @@ func fileExpiry(ctx context.Context, p engine.Probe, f engine.File) (end time.Ti
 // kubeconfig that refers to a certificate file is skipped if that file is among restored, the
 // files that are restored with it.
 func Expired(ctx context.Context, p engine.Probe, saved, restored []string, now time.Time) ([]string, error) {
-	files, err := p.ReadFiles(ctx, saved...)
+	files, err := record.ReadFiles(ctx, p, saved)
 	if err != nil {
 		return nil, err
 	}
 	var list []string
-	for _, f := range files {
+	for _, name := range saved {
+		f := files[name]
 		config, err := kubeconfig.ParseKubeconfig(f.Data)
 		if err == nil && slices.ContainsFunc(config.FileRefs(f.Path), func(n kubeconfig.FileRef) bool { return n.Certificate() && slices.Contains(restored, n.Path) }) {
 			continue
@@ -106,21 +108,21 @@ func Outlived(ctx context.Context, p engine.Probe, user string, files []engine.C
 		}
 	}
 	asUser := p.LookAs(user)
-	var oldFiles, newFiles []engine.File
+	var read, newFiles map[string]engine.File
 	var oldKeys, newKeys map[string][]byte
 	err = node.Parallel(
-		func() (err error) { oldFiles, err = p.ReadFiles(ctx, old...); return err },
-		func() (err error) { newFiles, err = asUser.ReadFiles(ctx, current...); return err },
-		func() (err error) { oldKeys, err = p.PublicKeys(ctx, old...); return err },
-		func() (err error) { newKeys, err = asUser.PublicKeys(ctx, slices.Concat(current, keys)...); return err },
+		func() (err error) { read, err = record.ReadFiles(ctx, p, old); return err },
+		func() (err error) { newFiles, err = record.ReadFiles(ctx, asUser, current); return err },
+		func() (err error) { oldKeys, err = record.PublicKeys(ctx, p, old); return err },
+		func() (err error) {
+			newKeys, err = record.PublicKeys(ctx, asUser, slices.Concat(current, keys))
+			return err
+		},
 	)
 	if err != nil {
 		return nil, err
 	}
-	read := map[string]engine.File{}
-	for _, f := range slices.Concat(oldFiles, newFiles) {
-		read[f.Path] = f
-	}
+	maps.Copy(read, newFiles)
 	keep := map[string]bool{}
 	for _, f := range files {
 		before, hasOld := fileExpiry(ctx, p, read[f.Src])

@@ -43,8 +43,9 @@ func TestRestore(t *testing.T) {
 
 // TestRestoreFails: only a file outside home directories makes the rollback fail.
 func TestRestoreFails(t *testing.T) {
-	h, _ := nodetest.TempHost(t)
-	homes, err := Restore(t.Context(), h, []File{{Path: "/home/x/config", User: "no-such-user", Saved: "/lost", Old: "a"}}, "/undo/step")
+	h, at := nodetest.TempHost(t)
+	nodetest.Put(t, at("/saved"), "old", 0o600)
+	homes, err := Restore(t.Context(), h, []File{{Path: "/home/x/config", User: "no-such-user", Saved: "/saved", Old: "a"}}, "/undo/step")
 	require.NoError(t, err)
 	require.ErrorContains(t, homes["no-such-user"], "no-such-user")
 	homes, err = Restore(t.Context(), h, []File{{Path: "/etc/a", Saved: "/lost", Old: "a"}}, "/undo/step")

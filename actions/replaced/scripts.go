@@ -11,12 +11,9 @@ var scripts embed.FS
 
 // The comment at the top of each script says what it does, and with which arguments.
 var (
-	retireScript      = script.Read(scripts, "retire.sh")
-	restoreLinkScript = script.Read(scripts, "back.sh")
-	prepareScript     = script.Read(scripts, "prepare.sh")
-	pruneKeptScript   = script.Read(scripts, "prune-kept.sh")
-	stateScript       = script.Read(scripts, "state.sh")
-	sumScript         = script.Read(scripts, "sums.sh")
+	retireScript    = script.Read(scripts, "retire.sh")
+	prepareScript   = script.Read(scripts, "prepare.sh")
+	pruneKeptScript = script.Read(scripts, "prune-kept.sh")
 )
 
 // PruneScript removes old directories of runs; PruneArgs returns its arguments.

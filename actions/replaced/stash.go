@@ -4,25 +4,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
 
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/node"
 	"certbook/engine"
-	"certbook/schema/display"
 )
 
 // Stash replaces files for a step, and saves their old versions below Dir on the host, under
 // their full paths.
 type Stash struct {
 	Dir    string
-	User   string   // the files are in this user's home directory, and are replaced with their rights; "" is root
-	Undoes bool     // has no effect: a rollback removes no old runs
-	paths  []string // in the order of replacement
-	New    []string // files that did not exist before
-	was    map[string]engine.File
+	User   string                 // the files are in this user's home directory, and are replaced with their rights; "" is root
+	Undoes bool                   // has no effect: a rollback removes no old runs
+	paths  []string               // in the order of replacement
+	New    []string               // files that did not exist before
+	was    map[string]engine.File // all that were noted; zero for a new one
 }
 
 // Install replaces dst with src, and saves the old dst.
@@ -64,6 +63,11 @@ func (s *Stash) Upload(ctx context.Context, h engine.Host, dst string, data engi
 	return h.ActAs(s.User).Upload(ctx, dst, data, opt)
 }
 
+// Include makes Revert undo files that the caller is about to change and to record in Dir by itself.
+func (s *Stash) Include(ctx context.Context, h engine.Host, files ...string) error {
+	return s.note(ctx, h, files...)
+}
+
 // Retire moves files aside, so that their owner generates new ones.
 func (s *Stash) Retire(ctx context.Context, h engine.Host, files ...string) error {
 	if err := s.note(ctx, h, files...); err != nil {
@@ -102,12 +106,13 @@ func (s *Stash) note(ctx context.Context, h engine.Host, files ...string) error 
 	if err != nil {
 		return err
 	}
+	if s.was == nil {
+		s.was = map[string]engine.File{}
+	}
 	for _, f := range files {
+		s.was[f] = engine.File{}
 		if i := slices.IndexFunc(have, func(h engine.File) bool { return h.Path == f }); i >= 0 {
 			s.paths = append(s.paths, f)
-			if s.was == nil {
-				s.was = map[string]engine.File{}
-			}
 			s.was[f] = have[i]
 		} else {
 			s.New = append(s.New, f)
@@ -124,93 +129,44 @@ func (s *Stash) Prepare(ctx context.Context, h engine.Host) error {
 	return nil
 }
 
-// Revert restores the replaced files, all together if possible, and removes new ones. If one
-// file cannot be restored, the others still are. Expired certificates are not restored.
+// Revert is [RestoreStep] for the files of this stash.
 func (s *Stash) Revert(ctx context.Context, h engine.Host) error {
-	asUser := h.ActAs(s.User)
-	changed, err := s.changed(ctx, h)
-	errs := []error{err}
-	var copies []engine.Copy
-	for _, c := range changed {
-		copies = append(copies, engine.Copy{Src: c.saved.Path, Dst: c.path})
+	names := slices.Concat(s.paths, s.New)
+	if len(names) == 0 {
+		return nil
 	}
-	keep, err := Outlived(ctx, h, s.User, copies)
-	errs = append(errs, err, NotRestored(slices.Sorted(maps.Keys(keep))))
-	changed = slices.DeleteFunc(changed, func(c replacement) bool { return keep[c.path] })
-	var together []engine.Copy
-	for _, c := range changed {
-		if c.sameAttributes {
-			together = append(together, engine.Copy{Src: c.saved.Path, Dst: c.path})
-		}
-	}
-	if asUser.InstallAll(ctx, together, engine.FileOptions{}) != nil {
-		together = nil // one by one, to restore as many as possible
-	}
-	for _, c := range slices.Backward(changed) {
-		if c.sameAttributes && together != nil {
-			continue
-		}
-		opt := engine.FileOptions{Mode: c.saved.Mode, Owner: fmt.Sprintf("%d:%d", c.saved.UID, c.saved.GID)}
-		if err := asUser.Install(ctx, c.saved.Path, c.path, opt); err != nil {
-			errs = append(errs, display.Errorf("%s: %w; its old version is %s", c.path, err, c.saved.Path))
-		}
-	}
-	for _, p := range slices.Backward(s.New) {
-		if !keep[p] { // the key of a certificate that stays
-			errs = append(errs, asUser.Remove(ctx, p, ""))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// replacement is a file that differs from its old version.
-type replacement struct {
-	path           string
-	saved          engine.File // path of the old version
-	sameAttributes bool        // only the content differs
-}
-
-// changed lists the files that differ from their old versions. Files that were noted but not
-// replaced are not included: perhaps they cannot be replaced.
-func (s *Stash) changed(ctx context.Context, h engine.Host) ([]replacement, error) {
-	if len(s.paths) == 0 {
-		return nil, nil
-	}
-	var names []string
-	for _, p := range s.paths {
-		names = append(names, path.Join(s.Dir, p))
-	}
-	asUser := h.ActAs(s.User)
-	var kept, list []engine.File
-	var old, now []string
-	err := node.Parallel(
-		func() (err error) { kept, err = h.ReadFiles(ctx, names...); return err },
-		func() (err error) { list, err = asUser.ReadFiles(ctx, s.paths...); return err },
-		func() (err error) { old, err = sums(ctx, h, names...); return err },
-		func() (err error) { now, err = sums(ctx, asUser, s.paths...); return err },
-	)
+	changes, err := record.OfStep(ctx, h, s.Dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	files := map[string]engine.File{}
-	for _, f := range slices.Concat(kept, list) {
-		files[f.Path] = f
-	}
-	var out []replacement
-	var missing []error
-	for i, p := range s.paths {
-		saved, ok := files[path.Join(s.Dir, p)]
-		if !ok {
-			if now := files[p]; !now.ModTime.Equal(s.was[p].ModTime) || now.Size != s.was[p].Size {
-				missing = append(missing, fmt.Errorf("%s was replaced, but its old version %s no longer exists", p, path.Join(s.Dir, p)))
-			}
+	var errs []error
+	isOwn := map[string]bool{} // by name and by real path; another stash may have the same directory
+	for _, name := range names {
+		i := slices.IndexFunc(changes, func(c record.Change) bool { return c.Name == path.Clean(name) })
+		if i < 0 {
+			errs = append(errs, s.revertUnrecorded(ctx, h, name))
 			continue
 		}
-		current, ok := files[p]
-		same := ok && current.Mode == saved.Mode && current.UID == saved.UID && current.GID == saved.GID
-		if !same || old[i] != now[i] {
-			out = append(out, replacement{path: p, saved: saved, sameAttributes: same})
-		}
+		isOwn[changes[i].Name] = true
+		isOwn[changes[i].Path] = true
 	}
-	return out, errors.Join(missing...)
+	changes = slices.DeleteFunc(changes, func(c record.Change) bool {
+		isRemovedDirectory := c.Old.Kind == record.Directory // A command has removed it with the files in it.
+		return !isOwn[c.Name] && !isRemovedDirectory
+	})
+	all := func([]File) error { return nil }
+	return errors.Join(append(errs, reversal{host: h, dir: s.Dir, allowed: all}.undo(ctx, changes))...)
+}
+
+// revertUnrecorded deals with a file that the record lacks. Usually the step has failed before it could write that file.
+func (s *Stash) revertUnrecorded(ctx context.Context, h engine.Host, name string) error {
+	was, isNoted := s.was[name]
+	if !isNoted { // The caller has created the file, and has added it to New.
+		return h.ActAs(s.User).Remove(ctx, name, "")
+	}
+	files, err := record.ReadFiles(ctx, h.ActAs(s.User), []string{name})
+	if now := files[name]; err == nil && (!now.ModTime.Equal(was.ModTime) || now.Size != was.Size) {
+		return fmt.Errorf("%s was replaced, but its old version %s no longer exists", name, path.Join(s.Dir, name))
+	}
+	return err
 }

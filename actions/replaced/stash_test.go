@@ -1,16 +1,11 @@
 package replaced
 
 import (
-	"context"
-	"errors"
-	"strings"
 	"testing"
-	"time"
 
 	"certbook/actions/node"
 	"certbook/actions/node/nodetest"
 	"certbook/engine"
-	"certbook/engine/host/hosttest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -42,27 +37,17 @@ func TestStashReverts(t *testing.T) {
 }
 
 func TestStashGoesOn(t *testing.T) {
-	f := hosttest.NewFake()
-	f.Handle("sh", func(_ context.Context, c engine.Command) (engine.Output, error) {
-		if c.Purpose == "compute the hashes of files" {
-			return engine.Output{Stdout: []byte(strings.Join(c.Argv[4:], "\x00") + "\x00")}, nil // each is another
-		}
-		return engine.Output{}, nil
-	})
-	for _, p := range []string{"/a", "/b", "/c"} {
-		f.Put(p, []byte("old"))
-	}
+	h, at := nodetest.TempHost(t)
 	s := Stash{Dir: "/stash"}
 	for _, p := range []string{"/a", "/b", "/c"} {
-		require.NoError(t, s.Write(t.Context(), f, p, []byte("new"), engine.FileOptions{}))
+		nodetest.Put(t, at(p), "old", 0o600)
+		require.NoError(t, s.Write(t.Context(), h, p, []byte("new"), engine.FileOptions{}))
 	}
-	f.Advance(time.Second)
-	f.Fail("Install", 1, errors.New("together"))
-	f.Fail("Install", 3, errors.New("boom"))
-	err := s.Revert(t.Context(), f)
-	require.ErrorContains(t, err, "/b: install /stash/b as /b: boom; its old version is /stash/b")
+	nodetest.Program(t, at, "mv", `for word; do case $word in */b) echo boom >&2; exit 1 ;; esac; done; exec "$real" "$@"`)
+	err := s.Revert(t.Context(), h)
+	require.ErrorContains(t, err, "install /stash/b as /b: cannot replace it: boom")
+	require.ErrorContains(t, err, "/b is not restored; its old version is /stash/b")
 	for p, want := range map[string]string{"/a": "old", "/b": "new", "/c": "old"} {
-		file, _ := f.File(p)
-		require.Equal(t, want, string(file.Data), p)
+		require.Equal(t, want, nodetest.Text(t, at(p)), p)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,6 +29,7 @@ type RestartService struct {
 	HealthURL    string          `yaml:"health_url" examples:"[\"http://127.0.0.1:8080/healthz\"]" doc:"an http or https URL that must return 200 afterwards, requested from the host; for the kubelet the default is taken from its configuration"`
 	Wait         schema.Duration `yaml:"wait" default:"2m" doc:"how long to wait until the service is active and healthy"`
 
+	follows   bool // A rollback has changed the files again.
 	restarted bool
 	before    node.Unit
 	health    string // URL, or ""
@@ -64,7 +66,7 @@ var (
 )
 
 // Follow implements engine.Follower.
-func (a *RestartService) Follow() { a.restarted = false }
+func (a *RestartService) Follow() { a.restarted, a.follows = false, true }
 
 // Validate implements engine.Validator.
 func (a *RestartService) Validate() error {
@@ -168,6 +170,7 @@ func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Resu
 	}
 	if a.isKubelet() {
 		change.Cost = node.KeepsAPI(node.KubeletRestart)
+		a.markOwnFiles(&change)
 	}
 	return engine.Result{Changes: []engine.Change{change}}, nil
 }
@@ -186,6 +189,13 @@ func (a *RestartService) unreadFile(ctx context.Context, p engine.Probe, started
 			continue
 		}
 		return f.Path, nil
+	}
+	// A rollback may also remove a file, or turn a link to an older one. No date shows that.
+	for _, pattern := range a.Reads {
+		isPlainFile := slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == pattern && f.Target == "" && !f.ModTime.IsZero() })
+		if a.follows && !isPlainFile {
+			return pattern, nil
+		}
 	}
 	return "", nil
 }

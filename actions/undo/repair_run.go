@@ -168,13 +168,13 @@ func findLeftovers(ctx context.Context, p engine.Probe, run string, withHomes bo
 func torn(files []replaced.File) []replaced.File {
 	var list []replaced.File
 	for _, f := range files {
-		if !f.Untouched() && f.Now != f.Last.Old {
+		if !hasLastVersion(f) && f.Now != f.Last.Old {
 			continue
 		}
 		found := [2]bool{}
 		for _, other := range files {
 			if other.Last.Time.Equal(f.Last.Time) && other.Last.Old != other.New {
-				found[0] = found[0] || other.Untouched()
+				found[0] = found[0] || hasLastVersion(other)
 				found[1] = found[1] || other.Now == other.Last.Old
 			}
 		}
@@ -183,6 +183,11 @@ func torn(files []replaced.File) []replaced.File {
 		}
 	}
 	return list
+}
+
+// hasLastVersion reports whether a file has the content that its last batch has given it.
+func hasLastVersion(f replaced.File) bool {
+	return f.Now == f.New || f.New == replaced.Regenerated && f.Now != f.Last.Old
 }
 
 func (l leftovers) changes() []engine.Change {

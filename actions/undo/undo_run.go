@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -26,12 +27,16 @@ type UndoRun struct {
 	Resumes    map[string]map[string]string `yaml:"resumes" examples:"[{20261124T090000Z-3d4e5f: {}}]" doc:"the runs that resumed it, which are undone with it, each with its hashes; set by certbook rollback"`
 	VerifyOnly bool                         `yaml:"verify_only" doc:"change nothing, but fail if the files cannot be restored"`
 
+	// Controller has the record of the files on the controller. actions.Registry sets it.
+	Controller record.Controller
+
 	now       func() time.Time      // the controller's clock
 	hasLog    func(run string) bool // whether the controller has the log of a run; nil if it has all
 	clock     node.Clock            // the host's, when it was last checked
 	files     issue.Files
 	homes     map[string]error // why the files of a user could not be restored
 	before    []replaced.File  // the files before Apply
+	fetched   []engine.Change  // what Apply has restored on the controller
 	workspace engine.Workspace
 
 	// Deprecated: the workspace has the directories.
@@ -53,9 +58,9 @@ func UndoRunSpecFor(now func() time.Time, hasLog func(run string) bool) engine.S
 		Doc: `The old version of every file that a run replaced is stored below
 /var/lib/certbook/replaced/RUN on its host. This action verifies the old versions,
 by the hashes stored there and those in the run's audit log, and restores them,
-keys together with their certificates. Files that the run created are removed. The
-current files are saved in the same way, so the rollback itself can be rolled
-back.
+keys together with their certificates, with their modes and owners. Links and
+fetched files come back too, and what the run created is removed. The current
+files are saved in the same way, so the rollback itself can be rolled back.
 
 Unless forced, it does not restore certificates that have expired in the
 meantime, or overwrite files that were changed since the run. It never restores an
@@ -112,8 +117,10 @@ func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]replaced.File, er
 		return nil, err
 	}
 	for i, run := range a.runs() {
+		isOfRun := func(c record.Change) bool { return path.Base(path.Dir(c.Dir)) == run }
 		kept := func(f replaced.File) bool {
-			return f.Run == run || a.logged(run)[f.Path] != "" && slices.Contains(a.runs()[:i], f.Run)
+			hasChange := f.Run == run || f.History != nil && slices.ContainsFunc(f.History.Changes, isOfRun)
+			return hasChange || a.logged(run)[f.Path] != "" && slices.Contains(a.runs()[:i], f.Run)
 		}
 		if len(a.logged(run)) > 0 && !slices.ContainsFunc(files, kept) {
 			return nil, fmt.Errorf("cannot undo the run: its files in %s have been removed (keep_for and keep_backups say how long they are kept)", path.Join(engine.ReplacedDir, run))
@@ -124,28 +131,19 @@ func (a *UndoRun) read(ctx context.Context, p engine.Probe) ([]replaced.File, er
 
 // Check implements engine.Action.
 func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	files, err := a.read(ctx, p)
-	if err != nil {
-		return engine.Result{}, err
-	}
-	if err := a.checkRules(ctx, p, files); err != nil {
-		return engine.Result{}, err
-	}
-	err = a.judge(ctx, p, files)
-	res := engine.Result{Findings: a.clock.Findings()}
+	files, res, err := a.choose(ctx, p)
 	if err != nil || a.VerifyOnly {
+		return engine.Result{Findings: a.clock.Findings()}, err
+	}
+	if err := a.checkController(p, &res); err != nil {
 		return res, err
 	}
-	files, notRestored, err := a.passOver(ctx, p, files)
-	if err != nil {
-		return res, err
-	}
-	res.Findings = append(res.Findings, notRestored...)
 	for _, f := range files {
 		hash := f.Old
 		if a.secret(f) {
 			hash = engine.Withheld
 			a.workspace.Withhold(f.Path)
+			a.workspace.Withhold(f.History.Now.Path)
 		}
 		if !f.Restored() {
 			to := "restored"
@@ -202,7 +200,7 @@ func (a *UndoRun) judge(ctx context.Context, p engine.Probe, files []replaced.Fi
 			changed = append(changed, f)
 		}
 		restored = append(restored, f.Path)
-		if f.Old != "-" && f.Old != "link" && f.New != replaced.Regenerated {
+		if record.ParseWord(f.Old).Kind == record.File && f.New != replaced.Regenerated {
 			saved = append(saved, f.Saved)
 		}
 	}
@@ -236,7 +234,7 @@ func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []repl
 	}
 	later, err := replaced.LastWriter(ctx, p, files)
 	if err != nil || later == "" || slices.Contains(a.runs(), later) {
-		return what + " changed since the run" + such(files) + display.Message("; use --force to restore the old version anyway"), err
+		return what + " changed since the run" + such(files) + display.Message("; use --force to restore the old version anyway, and to keep a copy of the present one"), err
 	}
 	if a.hasLog != nil && !a.hasLog(later) {
 		return display.Message("%s changed by a later run, %s, whose log is not in this run directory; "+
@@ -245,12 +243,16 @@ func (a *UndoRun) changedSince(ctx context.Context, p engine.Probe, files []repl
 	return display.Message("%s changed by a later run, %s; undo that one first: 'certbook rollback %[2]s'; or use --force", what, later), nil
 }
 
-// such names the first of several files.
+// such names the files if there are several.
 func such(files []replaced.File) string {
 	if len(files) == 1 {
 		return ""
 	}
-	return ", such as " + files[0].Path
+	var names []string
+	for _, f := range files {
+		names = append(names, f.Path)
+	}
+	return ": " + record.Names(names)
 }
 
 // passOver leaves out files in home directories that cannot be restored, and reports why:
@@ -297,19 +299,16 @@ func (a *UndoRun) Apply(ctx context.Context, h engine.Host) error {
 			return err
 		}
 	}
-	files, err := a.read(ctx, h)
+	files, res, err := a.choose(ctx, h)
 	if err != nil {
 		return err
 	}
-	if err := a.judge(ctx, h, files); err != nil {
-		return err
-	}
-	if files, _, err = a.passOver(ctx, h, files); err != nil {
-		return err
-	}
+	engine.Warn(ctx, res.Warnings...) // The next Check no longer sees what was overwritten.
 	a.before = files
-	a.homes, err = a.files.Rollback(ctx, h, files)
-	return err
+	if a.homes, err = a.files.Rollback(ctx, h, files); err != nil {
+		return err
+	}
+	return a.undoOnController(ctx, h)
 }
 
 // Revert implements engine.Reverter: it restores the files from before this run, and
@@ -322,7 +321,7 @@ func (a *UndoRun) Revert(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	var problems []error
+	problems := []error{a.Controller.Revert(ctx, record.OriginOf(a.workspace, h))}
 	for _, was := range a.before {
 		i := slices.IndexFunc(now, func(f replaced.File) bool { return f.Path == was.Path })
 		if was.User == "" && (i < 0 || now[i].Now != was.Now) {

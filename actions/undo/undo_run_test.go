@@ -53,7 +53,8 @@ func TestUndoNamesTheLaterRun(t *testing.T) {
 		nodetest.Put(t, at(file), "by hand", 0o600)
 	}
 	_, err = undo.Check(t.Context(), h)
-	require.EqualError(t, err, "2 files were changed since the run, such as /etc/kubernetes/a.conf; use --force to restore the old version anyway")
+	require.EqualError(t, err, "2 files were changed since the run: /etc/kubernetes/a.conf, /etc/kubernetes/b.conf; "+
+		"use --force to restore the old version anyway, and to keep a copy of the present one")
 
 	nodetest.Put(t, at(engine.ScratchDir+"/20260102T000000Z-1/key"), "secret", 0o600)
 	for _, file := range files {

@@ -1,11 +1,13 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"strconv"
 
@@ -47,7 +49,7 @@ func asUser(user string, argv, env []string) []string {
 
 // saveOld lets the machine itself save the old version of a user's file before it is
 // replaced. newHash is the hash of the new content, "-" if the file is removed.
-func (u *userHost) saveOld(ctx context.Context, file, save, newHash string) error {
+func (u *userHost) saveOld(ctx context.Context, file, save, newHash string, newMode fs.FileMode) error {
 	if save == "" {
 		return nil
 	}
@@ -70,7 +72,8 @@ func (u *userHost) saveOld(ctx context.Context, file, save, newHash string) erro
 		oldHash = hashOf(old)
 	}
 	_, err = u.machine.script(ctx, keepScript, contentOf(old), u.Path(path.Clean(save)), file, u.actAs, oldHash, newHash,
-		strconv.Itoa(len(old)), fmt.Sprintf("%04o", oldFile.Mode.Perm()), fmt.Sprintf("%d:%d", oldFile.UID, oldFile.GID))
+		strconv.Itoa(len(old)), fmt.Sprintf("%04o", oldFile.Mode.Perm()), fmt.Sprintf("%d:%d", oldFile.UID, oldFile.GID),
+		fmt.Sprintf("%o", cmp.Or(newMode, oldFile.Mode, 0o600).Perm()))
 	if err != nil {
 		return fmt.Errorf("save the old version: %w", err)
 	}
@@ -106,7 +109,7 @@ func (u *userHost) WriteFile(ctx context.Context, file string, data []byte, opt 
 	if err := checkPath(file); err != nil {
 		return fmt.Errorf("write %s: %w", file, err)
 	}
-	if err := u.saveOld(ctx, file, opt.Save, hashOf(data)); err != nil {
+	if err := u.saveOld(ctx, file, opt.Save, hashOf(data), opt.Mode); err != nil {
 		return fmt.Errorf("write %s: %w", file, err)
 	}
 	return u.Host.WriteFile(ctx, file, data, engine.FileOptions{Mode: opt.Mode})
@@ -117,7 +120,7 @@ func (u *userHost) Upload(ctx context.Context, file string, data engine.Data, op
 	if err := checkPath(file); err != nil {
 		return fmt.Errorf("write %s: %w", file, err)
 	}
-	if err := u.saveOld(ctx, file, opt.Save, data.SHA256); err != nil {
+	if err := u.saveOld(ctx, file, opt.Save, data.SHA256, opt.Mode); err != nil {
 		return fmt.Errorf("write %s: %w", file, err)
 	}
 	return u.Host.Upload(ctx, file, data, engine.FileOptions{Mode: opt.Mode})
@@ -143,7 +146,7 @@ func (u *userHost) InstallAll(ctx context.Context, files []engine.Copy, opt engi
 
 // Remove implements engine.Host.
 func (u *userHost) Remove(ctx context.Context, file, save string) error {
-	err := u.saveOld(ctx, file, save, "-")
+	err := u.saveOld(ctx, file, save, "-", 0)
 	if err != nil {
 		return fmt.Errorf("remove %s: %w", file, err)
 	}

@@ -74,6 +74,7 @@ func (j *Job) actionContext(m mode) actions.Context {
 		Yes:         o.Yes,
 		Now:         time.Now,
 		Exchange:    cmp.Or(o.Exchange, DefaultExchange),
+		RunDir:      o.RunDir,
 		Lock:        j.locking(),
 		HasLog:      j.cluster.hasLog,
 		RealRun:     !m.dryRun,

@@ -1,5 +1,9 @@
 #!/bin/sh
-# Renames a copy once it is on disk: finish.sh NEW-DIRECTORY COPY
+# Writes the description of a copy to FILE, and renames the copy once both are on disk.
+#
+#	finish.sh NEW-DIRECTORY COPY FILE DESCRIPTION
 set -eu
+umask 077
+printf '%s\n' "$4" >"$3"
 sync -f -- "$1" 2>/dev/null || sync
 mv -T -- "$1" "$2"

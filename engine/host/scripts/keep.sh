@@ -2,13 +2,15 @@
 # Saves the old version of a user's file, and adds it to the list of replaced files, like
 # write.sh. It reads the old version from standard input.
 #
-#	keep.sh DIRECTORY FILE USER OLD-HASH NEW-HASH SIZE MODE OWNER
+#	keep.sh DIRECTORY FILE USER OLD-HASH NEW-HASH SIZE MODE OWNER NEW-MODE
 #
 # A hash is "-" if there is no such version.
 set -eu
+. ./record.sh
 umask 077
-save=$1 name=$2 user=$3 old=$4 new=$5 size=$6 mode=$7 owner=$8
+save=$1 name=$2 user=$3 old=$4 new=$5 size=$6 mode=$7 owner=$8 new_mode=$9
 mkdir -p -- "$save${name%/*}"
+make_record "$save"
 kept=$save$name
 if [ "$old" != - ] && [ ! -e "$kept" ]; then
 	cat >"$kept.certbook-new"
@@ -22,4 +24,5 @@ if [ "$old" != - ] && [ ! -e "$kept" ]; then
 	mv -T -- "$kept.certbook-new" "$kept"
 fi
 printf '%s\t%s\t%s\t%s\t%s\n' "$(date +%s%N)" "$old" "$new" "$user" "$name" >>"$save/.certbook-files"
+[ "$new" = - ] || printf 'now %s\n' "$new_mode" >>"$save/.certbook-files"
 sync -- "$save/.certbook-files" 2>/dev/null || sync

@@ -3,13 +3,17 @@
 #
 #	remove.sh FILE KEPT LIST NAME
 set -eu
+. ./record.sh
 umask 077
 [ -e "$1" ] || [ -L "$1" ] || exit 0
 if [ -n "$2" ]; then
 	mkdir -p -- "${2%/*}"
+	make_record "${3%/*}"
+	real_path "$1"
+	old_details "$(stat -c "$attributes" -- "$1")"
 	[ -e "$2" ] || [ -L "$2" ] || cp -aT -- "$1" "$2"
 	if [ -L "$1" ]; then sum='link'; else sum=$(sha256sum <"$1"); fi
-	printf '%s\t%s\t-\t%s\n' "$(date +%s%N)" "${sum%% *}" "$4" >>"$3"
+	printf '%s\t%s\t-\t%s\nat %s\n%s' "$(date +%s%N)" "${sum%% *}" "$4" "$real" "$details" >>"$3"
 	sync -- "$2" "$3" 2>/dev/null || sync
 fi
 rm -f -- "$1"

@@ -21,6 +21,7 @@
 # the new one is not accessible to its group.
 # shellcheck disable=SC2086 # lists are split at newlines (IFS)
 set -eu
+. ./record.sh
 mode=$1 owner=$2 save=$3 size=$4 hash=$5
 shift 5
 own=
@@ -166,6 +167,7 @@ if [ -z "$sources$renamed" ]; then
 fi
 if [ -n "$parts" ]; then
 	mkdir -p -- $parts
+	make_record "$save"
 	into saveall $saves
 	each saveone $links
 	flush $kept
@@ -211,25 +213,30 @@ if [ -n "$save" ]; then
 	else
 		sums=$(sha256sum -- $tmps $olds)$nl
 	fi
-	next() { # sets sum to the next checksum in sums
+	stats=$(stat -c "$attributes" -- $tmps $olds)$nl
+	next() { # sets sum and stat to those of the next file
 		sum=${sums%%"$nl"*} sums=${sums#*"$nl"}
 		sum=${sum#\\} # precedes a quoted name
 		sum=${sum%% *}
+		stat=${stats%%"$nl"*} stats=${stats#*"$nl"}
 	}
 	new=
 	for tmp in $tmps; do
 		next
-		new=$new$sum$nl
+		new=$new$sum" now "${stat%,*}$nl
 	done
 	set -- $moves
-	while [ $# -gt 0 ]; do
-		sum=-
-		[ "$3" = - ] || next
-		list=$list$now$tab$sum$tab${new%%"$nl"*}$tab$2$nl
-		new=${new#*"$nl"}
+	for entry in $new; do
+		sum=- details=
+		if [ "$3" != - ]; then
+			next
+			old_details "$stat"
+		fi
+		real_path "${1%/*/*}/${1##*/}"
+		list=$list$now$tab$sum$tab${entry%% *}$tab$2${nl}"at "$real$nl$details${entry#* }$nl
 		shift 3
 	done
-	mkdir -p -- "$save"
+	make_record "$save"
 	printf %s "$list" >>"$save/.certbook-files"
 	flush "$save/.certbook-files" "$save"
 fi

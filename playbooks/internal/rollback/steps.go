@@ -4,8 +4,9 @@ package rollback
 
 import (
 	"certbook/actions"
-	"certbook/actions/restart"
 	"certbook/engine"
+	"slices"
+	"strings"
 )
 
 // Covered returns a function that reports whether the steps of the playbook rollback are enough to
@@ -37,7 +38,7 @@ func restartsKubernetes(spec engine.Spec, step engine.Applied) bool {
 
 // restartsKubelet reports whether a step has worked on the kubelet's unit, whatever its action is.
 func restartsKubelet(step engine.Applied) bool {
-	return restart.RestartServiceSpec().RestartsKubernetes(changesOf(step))
+	return slices.ContainsFunc(changesOf(step), func(c engine.Change) bool { return strings.TrimSuffix(c.Subject, ".service") == "kubelet" })
 }
 
 // changesOf returns what all attempts have set out to change with a step.

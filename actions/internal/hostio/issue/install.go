@@ -2,9 +2,6 @@ package issue
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"path"
 
 	"certbook/actions/internal/hostio/credentials"
 	"certbook/actions/internal/model/pki"
@@ -23,7 +20,6 @@ type Files struct {
 	Dir string // where the old versions are saved: engine.Workspace.Replaced
 
 	stash   replaced.Stash
-	removed []string
 	written []string // Their hard links must follow them back in Revert.
 	checker checker
 }
@@ -87,7 +83,9 @@ func (f *Files) Remove(ctx context.Context, h engine.Host, file string) error {
 	if err := f.check(ctx, h, credentials.Edit{Path: file, Remove: true}); err != nil {
 		return err
 	}
-	f.removed = append(f.removed, file)
+	if err := f.Include(ctx, h, file); err != nil {
+		return err
+	}
 	return h.Remove(ctx, file, f.Dir)
 }
 
@@ -99,9 +97,9 @@ func (f *Files) Retire(ctx context.Context, h engine.Host, files ...string) erro
 	return f.saving().Retire(ctx, h, files...)
 }
 
-// Created records that the step has created a file in another way, so that Revert removes it.
-func (f *Files) Created(file string) {
-	f.stash.New = append(f.stash.New, file)
+// Include makes Revert undo a file that the step is about to change and to record in another way.
+func (f *Files) Include(ctx context.Context, h engine.Host, file string) error {
+	return f.saving().Include(ctx, h, file)
 }
 
 // Revert undoes the changes of the step. It is the body of an action's Revert.
@@ -109,23 +107,7 @@ func (f *Files) Created(file string) {
 // It is not checked. It returns the host to where it was moments ago, under the same locks, and the hosts
 // of a batch do so at the same time: each would refuse because of the others, who have yet to go back.
 func (f *Files) Revert(ctx context.Context, h engine.Host) error {
-	return keepingHardLinks(ctx, h, f.written, func() error {
-		return errors.Join(f.bringBackRemoved(ctx, h), f.saving().Revert(ctx, h))
-	})
-}
-
-// bringBackRemoved undoes Remove.
-func (f *Files) bringBackRemoved(ctx context.Context, h engine.Host) error {
-	var errs []error
-	for _, file := range f.removed {
-		saved, err := h.ReadFiles(ctx, path.Join(f.Dir, file))
-		errs = append(errs, err)
-		for _, old := range saved { // There is none if nothing was removed.
-			opt := engine.FileOptions{Mode: old.Mode, Owner: fmt.Sprintf("%d:%d", old.UID, old.GID)}
-			errs = append(errs, h.Install(ctx, old.Path, file, opt))
-		}
-	}
-	return errors.Join(errs...)
+	return keepingHardLinks(ctx, h, f.written, func() error { return f.saving().Revert(ctx, h) })
 }
 
 // CheckDestroy returns the error with which Destroy would refuse. An action calls it in its Check.

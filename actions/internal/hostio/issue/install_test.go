@@ -97,8 +97,7 @@ func TestRevertBringsBackWhatWasRemoved(t *testing.T) {
 	require.NoError(t, f.Remove(t.Context(), m1, signer))
 	require.NoError(t, f.Remove(t.Context(), m1, "/none"))
 	assert.NoFileExists(t, m1.At(signer))
-	m1.Put(created, nil)
-	f.Created(created)
+	require.NoError(t, f.Write(t.Context(), m1, created, nil, engine.FileOptions{}))
 
 	require.NoError(t, f.Revert(t.Context(), m1))
 	info, err := os.Stat(m1.At(signer))

@@ -3,11 +3,13 @@ package issue
 import (
 	"context"
 	"errors"
+	"maps"
 	"path"
 	"slices"
 	"strings"
 
 	"certbook/actions/internal/hostio/credentials"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/pki"
 	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/replaced"
@@ -55,7 +57,7 @@ func checkRevokedCAs(ctx context.Context, p engine.Probe, files []replaced.File)
 
 // readVersions returns the present and the old version of each file that gets its old content back.
 func readVersions(ctx context.Context, p engine.Probe, files []replaced.File) (restored []pki.RestoredFile, err error) {
-	files = slices.DeleteFunc(toRestore(files), func(f replaced.File) bool { return f.Old == "-" || f.Old == "link" })
+	files = slices.DeleteFunc(toRestore(files), func(f replaced.File) bool { return !wasFile(f) })
 	if len(files) == 0 {
 		return nil, nil
 	}
@@ -63,25 +65,21 @@ func readVersions(ctx context.Context, p engine.Probe, files []replaced.File) (r
 	for _, f := range files {
 		paths = append(paths, f.Path, f.Saved)
 	}
-	versions, err := p.ReadFiles(ctx, paths...)
+	versions, err := record.ReadFiles(ctx, p, paths)
 	if err != nil {
 		return nil, err
 	}
 	for _, f := range files {
-		now, old := certificatesOf(versions, f.Path), certificatesOf(versions, f.Saved)
+		now, old := certificatesOf(versions[f.Path]), certificatesOf(versions[f.Saved])
 		restored = append(restored, pki.RestoredFile{Path: f.Path, Now: now, Old: old, Changed: !f.Untouched()})
 	}
 	return restored, nil
 }
 
-// certificatesOf returns the certificates in one of some files, which may be a kubeconfig.
-func certificatesOf(files []engine.File, name string) pki.Bundle {
-	i := slices.IndexFunc(files, func(f engine.File) bool { return f.Path == name })
-	if i < 0 {
-		return nil
-	}
-	b := pki.ParseBundle(files[i].Data)
-	config, _ := kubeconfig.ParseKubeconfig(files[i].Data) // Any other file has no entries.
+// certificatesOf returns the certificates in a file, which may be a kubeconfig.
+func certificatesOf(file engine.File) pki.Bundle {
+	b := pki.ParseBundle(file.Data)
+	config, _ := kubeconfig.ParseKubeconfig(file.Data) // Any other file has no entries.
 	if cluster, user, err := config.Current(); err == nil {
 		b = slices.Concat(b, pki.ParseBundle(user.CertData), pki.ParseBundle(cluster.CAData))
 	}
@@ -106,12 +104,14 @@ func (f *Files) Rollback(ctx context.Context, h engine.Host, files []replaced.Fi
 	return homes, err
 }
 
-// RevertRollback undoes the Rollback of a run whose later step has failed. Like Revert, it is not checked.
+// RevertRollback undoes the Rollback of a run whose later step has failed. Like Revert, it is not checked. It leaves
+// what somebody else has changed since.
 func RevertRollback(ctx context.Context, h engine.Host, run string) error {
 	files, err := replaced.Read(ctx, h, run)
 	if err != nil {
 		return err
 	}
+	files = slices.DeleteFunc(files, func(f replaced.File) bool { return !f.Untouched() })
 	return keepingHardLinks(ctx, h, overwritten(files), func() error {
 		_, err := replaced.Restore(ctx, h, files, engine.Workspace{Run: run, Step: "undone"}.Replaced())
 		return err
@@ -121,23 +121,40 @@ func RevertRollback(ctx context.Context, h engine.Host, run string) error {
 // RestoreStep undoes the changes that a step has made in an earlier run. It is the body of an action's Restore.
 // Unlike Revert it is checked, because the other hosts may have moved on since that run.
 func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt) error {
-	var links hardLinks
-	err := replaced.RestoreStepIf(ctx, h, earlier, func(files []replaced.File) (err error) {
-		if err := new(checker).check(ctx, h, pki.StepReversal, restorations(h, files)); err != nil {
-			return err
-		}
-		if links, err = findHardLinks(ctx, h, overwritten(files)); err != nil {
-			return err
-		}
-		return links.hold(ctx, h)
+	return restoreStepIf(ctx, h, earlier, func(files []replaced.File) error {
+		return new(checker).check(ctx, h, pki.StepReversal, restorations(h, files))
 	})
-	return errors.Join(err, links.rejoin(ctx, h))
 }
 
-// overwritten returns the paths of the files that get their old content back, and not a link or nothing.
+// RevertStep is RestoreStep without the check, for the actions that do with any file what they are told.
+func RevertStep(ctx context.Context, h engine.Host, step engine.Attempt) error {
+	return restoreStepIf(ctx, h, step, func([]replaced.File) error { return nil })
+}
+
+// restoreStepIf is replaced.RestoreStepIf, with the hard links of the files following them.
+func restoreStepIf(ctx context.Context, h engine.Host, step engine.Attempt, allowed func([]replaced.File) error) error {
+	held := hardLinks{}
+	err := replaced.RestoreStepIf(ctx, h, step, func(files []replaced.File) error {
+		if err := allowed(files); err != nil {
+			return err
+		}
+		links, err := findHardLinks(ctx, h, overwritten(files))
+		if err != nil {
+			return err
+		}
+		maps.Copy(held, links)
+		return links.hold(ctx, h)
+	})
+	return errors.Join(err, held.rejoin(ctx, h))
+}
+
+// wasFile reports whether the old version is a regular file.
+func wasFile(f replaced.File) bool { return record.ParseWord(f.Old).Kind == record.File }
+
+// overwritten returns the paths of the files that get their old content back, and whose other names are to get it too.
 func overwritten(files []replaced.File) (paths []string) {
 	for _, f := range toRestore(files) {
-		if f.Old != "-" && f.Old != "link" {
+		if wasFile(f) && f.History != nil && f.History.SharesOldInode() {
 			paths = append(paths, f.Path)
 		}
 	}
@@ -155,11 +172,11 @@ func restorations(p engine.Probe, files []replaced.File) (edits []credentials.Ed
 	files = toRestore(files)
 	for _, f := range files {
 		edit := credentials.Edit{Path: f.Path, From: f.Saved}
-		switch f.Old {
-		case "-":
-			edit = credentials.Edit{Path: f.Path, Remove: true}
-		case "link":
+		switch {
+		case f.Old == "link":
 			edit.From = linkedContent(p, f, files)
+		case !wasFile(f):
+			edit = credentials.Edit{Path: f.Path, Remove: true}
 		}
 		edits = append(edits, edit)
 	}

@@ -11,6 +11,7 @@ for file; do
 	if [ -f "$file" ] && [ "$(stat -c %i -- "$file")" != "$(stat -c %i -- "$held")" ]; then
 		chmod u+w -- "$held"
 		cat -- "$file" >"$held"
+		[ "$(stat -c %u:%g -- "$file")" = "$(stat -c %u:%g -- "$held")" ] || chown --reference="$file" -- "$held"
 		chmod --reference="$file" -- "$held"
 		sync -- "$held" 2>/dev/null || sync
 		mv -f -- "$held" "$file"

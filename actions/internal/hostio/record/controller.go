@@ -1,0 +1,178 @@
+package record
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+
+	"certbook/actions/controller"
+	"certbook/engine"
+	"certbook/engine/system"
+)
+
+// Controller is the record of the files that runs write on the machine that runs Certbook. No host keeps any of it,
+// because a host must neither see these files nor say which of them a rollback writes. The zero value records nothing.
+type Controller struct {
+	RunDir   string // The list and the old files of a run are in RunDir/RUN/replaced. If it is "", Exchange serves.
+	Exchange string // Old files with a secret are in Exchange/.replaced/RUN, since a run directory has no secrets.
+}
+
+// Origin says which step writes a file on the controller, and for which host.
+type Origin struct {
+	Run  string `json:"run"`
+	Step string `json:"step"`
+	Host string `json:"host"`
+}
+
+// OriginOf returns the origin of a step that works on the host of a probe.
+func OriginOf(w engine.Workspace, p engine.Probe) Origin {
+	origin := Origin{Run: w.Run, Step: w.Step}
+	if host, isInRun := p.(interface{ InventoryEntry() (string, []string) }); isInRun {
+		origin.Host, _ = host.InventoryEntry()
+	}
+	return origin
+}
+
+// localChange is a change on the controller, as its list has it.
+type localChange struct {
+	Origin
+	Path   string `json:"path"`
+	Old    Entry  `json:"old"`
+	New    Entry  `json:"new"`
+	Copy   string `json:"copy,omitempty"` // of the old file
+	Secret bool   `json:"secret,omitempty"`
+
+	isForced bool // Undoing the change overwrites the version of somebody else.
+}
+
+// controllerLock is held while files of the controller are compared or changed, because the hosts of a batch work at once.
+var controllerLock sync.Mutex
+
+// dirOf returns the directory with the old files of a run.
+func (c Controller) dirOf(run string, isSecret bool) string {
+	if isSecret || c.RunDir == "" {
+		return controller.Abs(filepath.Join(c.Exchange, ".replaced", run))
+	}
+	return controller.Abs(filepath.Join(c.RunDir, run, "replaced"))
+}
+
+func (c Controller) listOf(run string) string {
+	return filepath.Join(c.dirOf(run, false), "files.json")
+}
+
+func (c Controller) read(run string) (changes []localChange, err error) {
+	if c == (Controller{}) {
+		return nil, nil
+	}
+	data, err := os.ReadFile(c.listOf(run))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err == nil {
+		err = errors.Join(controller.CheckOwner(c.listOf(run)), json.Unmarshal(data, &changes))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", c.listOf(run), err)
+	}
+	return changes, nil
+}
+
+// Write replaces a file of the controller as system.Replace does, creates its directory, and records both.
+func (c Controller) Write(by Origin, name string, data []byte, mode fs.FileMode, isSecret bool) error {
+	controllerLock.Lock()
+	defer controllerLock.Unlock()
+	name = controller.Abs(name)
+	if err := c.makeDirectory(by, filepath.Dir(name)); err != nil {
+		return err
+	}
+	change := localChange{Origin: by, Path: name, New: Entry{Kind: File, Content: controller.HashOf(data)}, Secret: isSecret}
+	return c.change(&change, func() error { return system.Replace(name, data, mode) })
+}
+
+func (c Controller) makeDirectory(by Origin, dir string) error {
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+		return err
+	}
+	if err := c.makeDirectory(by, filepath.Dir(dir)); err != nil {
+		return err
+	}
+	return c.change(&localChange{Origin: by, Path: dir, New: Entry{Kind: Directory}}, func() error { return os.MkdirAll(dir, 0o700) })
+}
+
+// change saves the entry at the path of a change, records the change, and calls do to make it.
+func (c Controller) change(change *localChange, do func() error) error {
+	if c == (Controller{}) {
+		return do()
+	}
+	earlier, err := c.read(change.Run)
+	if err != nil {
+		return err
+	}
+	var content []byte
+	if change.Old, content, err = readLocal(change.Path); err != nil {
+		return err
+	}
+	if change.Old.Kind == File {
+		isSecret := change.Secret || controller.HasSecret(content, change.Old.Content)
+		change.Copy = filepath.Join(c.dirOf(change.Run, isSecret), strconv.Itoa(len(earlier)+1), filepath.Base(change.Path))
+		if err := writePrivate(change.Copy, content); err != nil {
+			return err
+		}
+	}
+	store := func() error {
+		list, err := json.MarshalIndent(append(slices.Clone(earlier), *change), "", "  ")
+		if err != nil {
+			return err
+		}
+		return writePrivate(c.listOf(change.Run), list)
+	}
+	if err := store(); err != nil {
+		return err
+	}
+	if err := do(); err != nil {
+		return err
+	}
+	if change.New, _, err = readLocal(change.Path); err != nil { // Only now are its mode and its owner known.
+		return err
+	}
+	return store()
+}
+
+func writePrivate(name string, data []byte) error {
+	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return err
+	}
+	return system.Replace(name, data, 0o600)
+}
+
+// readLocal returns the entry at a path of the controller, and the content of a file.
+func readLocal(name string) (entry Entry, content []byte, err error) {
+	info, err := os.Lstat(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Entry{}, nil, nil
+	}
+	if err != nil {
+		return Entry{}, nil, err
+	}
+	entry.Mode = strconv.FormatUint(uint64(info.Mode().Perm()), 8)
+	if user, group, ok := system.Owner(info); ok && os.Geteuid() == 0 { // Nobody else could restore the owner.
+		entry.Owner = fmt.Sprintf("%d:%d", user, group)
+	}
+	switch {
+	case info.IsDir():
+		entry.Kind = Directory
+	case info.Mode()&fs.ModeSymlink != 0:
+		entry.Kind = Link
+		entry.Content, err = os.Readlink(name)
+	default:
+		content, err = controller.Read(name)
+		entry.Kind, entry.Content = File, controller.HashOf(content)
+	}
+	return entry, content, err
+}

@@ -1,0 +1,195 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"certbook/actions/controller"
+	"certbook/engine"
+	"certbook/engine/system"
+	"certbook/schema/display"
+)
+
+// Selection says which changes on the controller are to be undone.
+type Selection struct {
+	Runs  []string // oldest first
+	Host  string
+	Step  string // "" selects all steps
+	Force bool   // What others have changed since is overwritten too.
+}
+
+// Pending returns the paths that Undo would change, and a finding for each conflict.
+func (c Controller) Pending(s Selection) (paths []string, conflicts []engine.Finding, err error) {
+	controllerLock.Lock()
+	defer controllerLock.Unlock()
+	undos, conflicts, err := c.plan(s)
+	for _, undo := range undos {
+		paths = append(paths, undo.Path)
+	}
+	return paths, conflicts, err
+}
+
+// Undo takes changes back, and records that as the work of another step. It returns a finding for each conflict.
+func (c Controller) Undo(ctx context.Context, by Origin, s Selection) (conflicts []engine.Finding, err error) {
+	controllerLock.Lock()
+	defer controllerLock.Unlock()
+	undos, _, err := c.plan(s)
+	errs := []error{err}
+	for _, undo := range undos {
+		change := localChange{Origin: by, Path: undo.Path, New: undo.Old, Secret: undo.Secret}
+		errs = append(errs, c.change(&change, undo.restore))
+		if undo.isForced && change.Copy != "" {
+			engine.Warn(ctx, display.Message("the rollback overwrites the changes of others to %s; it keeps their versions below %s", undo.Path, filepath.Dir(change.Copy)))
+		}
+	}
+	left, conflicts, err := c.plan(s)
+	for _, undo := range left {
+		errs = append(errs, display.Errorf("%s on the controller is not restored", undo.Path))
+	}
+	return conflicts, errors.Join(append(errs, err)...)
+}
+
+// Revert undoes the changes of one step. A conflict is an error.
+func (c Controller) Revert(ctx context.Context, step Origin) error {
+	by := step
+	by.Step += ".undone"
+	conflicts, err := c.Undo(ctx, by, Selection{Runs: []string{step.Run}, Host: step.Host, Step: step.Step})
+	return errors.Join(err, AsError(conflicts))
+}
+
+// AsError joins findings into an error, which is nil if there are none.
+func AsError(findings []engine.Finding) error {
+	var errs []error
+	for _, f := range findings {
+		errs = append(errs, errors.New(f.What+"; "+f.Cure))
+	}
+	return errors.Join(errs...)
+}
+
+// plan returns a change for each path that is to get the old entry of that change. A directory follows what is in it.
+func (c Controller) plan(s Selection) (undos []localChange, conflicts []engine.Finding, err error) {
+	byPath := map[string][]localChange{}
+	for _, run := range s.Runs {
+		changes, err := c.read(run)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, change := range changes {
+			byPath[change.Path] = append(byPath[change.Path], change)
+		}
+	}
+	removed := map[string]int{} // by directory: how many of its entries are removed
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(byPath))) {
+		changes := byPath[name]
+		first := slices.IndexFunc(changes, s.includes)
+		if removed[name] > 0 { // The last host that leaves a new directory removes it, whichever has made it.
+			first = 0
+		}
+		if first < 0 {
+			continue
+		}
+		now, _, err := readLocal(name)
+		if err != nil {
+			return nil, nil, err
+		}
+		undo, hasConflict := undoLocal(changes, first, now)
+		if hasConflict && s.Force {
+			undo = changes[first]
+			undo.isForced = true
+		} else if hasConflict {
+			conflicts = append(conflicts, changes[first].conflict())
+		}
+		inside, _ := os.ReadDir(name) // Only a directory has entries.
+		if undo.Old == now || now.Kind == Directory && len(inside) > removed[name] {
+			continue
+		}
+		if undo.Old.Kind == Absent {
+			removed[filepath.Dir(name)]++
+		}
+		undos = append(undos, undo)
+	}
+	return undos, conflicts, nil
+}
+
+func (s Selection) includes(c localChange) bool {
+	return c.Host == s.Host && c.Step == cmp.Or(s.Step, c.Step)
+}
+
+// undoLocal takes back the changes of a path from the index first on. The later ones may be those of other hosts.
+func undoLocal(all []localChange, first int, now Entry) (undo localChange, hasConflict bool) {
+	var changes []Change
+	for _, c := range all {
+		changes = append(changes, Change{Path: c.Path, Old: c.Old, New: c.New})
+	}
+	isUndoneFurther := slices.ContainsFunc(changes[:first], func(c Change) bool { return c.Old == now && all[first].Host != all[0].Host })
+	want, left := Undo(changes[first:], now)
+	if isUndoneFurther { // Another host had written the path before this one, and is rolled back already.
+		want, left = now, 0
+	}
+	undo = all[min(first+left, len(all)-1)]
+	undo.Old = want
+	return undo, left > 0
+}
+
+func (c localChange) conflict() engine.Finding {
+	finding := engine.Finding{
+		What: display.Message("somebody else has also changed %s on the controller, and their version stays", c.Path),
+		Cure: display.Message("it did not exist before the run"),
+	}
+	if old := cmp.Or(c.Copy, c.Old.Content); old != "" {
+		finding.Cure = display.Message("its old version is %s", old)
+	}
+	return finding
+}
+
+// restore puts the old entry of the change back.
+func (c localChange) restore() error {
+	if c.Old.Kind == Absent {
+		return os.Remove(c.Path)
+	}
+	if err := os.MkdirAll(filepath.Dir(c.Path), 0o700); err != nil {
+		return err
+	}
+	if err := c.restoreContent(); err != nil {
+		return err
+	}
+	var user, group int
+	if known, _ := fmt.Sscanf(c.Old.Owner, "%d:%d", &user, &group); known == 2 {
+		if err := os.Lchown(c.Path, user, group); err != nil {
+			return err
+		}
+	}
+	if c.Old.Kind == Link {
+		return nil
+	}
+	mode, err := strconv.ParseUint(c.Old.Mode, 8, 32)
+	if err != nil {
+		return err
+	}
+	return os.Chmod(c.Path, fs.FileMode(mode))
+}
+
+func (c localChange) restoreContent() error {
+	switch c.Old.Kind {
+	case Directory:
+		return os.MkdirAll(c.Path, 0o700)
+	case Link:
+		if err := os.Remove(c.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return os.Symlink(c.Old.Content, c.Path)
+	}
+	content, err := controller.Read(c.Copy)
+	if err != nil || controller.HashOf(content) != c.Old.Content {
+		return display.Errorf("%s: its old version %s is missing or was altered", c.Path, c.Copy)
+	}
+	return system.Replace(c.Path, content, 0o600)
+}

@@ -1,0 +1,157 @@
+package record
+
+import (
+	"cmp"
+	"context"
+
+	"certbook/engine"
+)
+
+// History is what has happened to one entry, and what a rollback can do about it.
+type History struct {
+	Changes []Change // oldest first
+	Name    string   // the path by which the user knows the entry
+	Now     Found
+
+	// Want is what a rollback puts there, and Base is the change that has saved it. With a conflict, they say what a
+	// forced rollback does.
+	Want   Entry
+	Base   Change
+	Source string // the copy that has the content of Want
+	Saved  Entry  // what is at Source now
+
+	Conflict      bool // Somebody else has changed the entry since the last change.
+	EditedBetween bool // Somebody else has changed the entry between two changes, and Want is their version.
+}
+
+// Histories groups changes by their entries, and compares each with the host. The changes must be those of one user.
+func Histories(ctx context.Context, p engine.Probe, changes []Change) ([]History, error) {
+	if len(changes) == 0 {
+		return nil, nil
+	}
+	asUser := p.LookAs(changes[0].User)
+	now, err := readPresent(ctx, asUser, changes)
+	if err != nil {
+		return nil, err
+	}
+	var copies []string
+	for _, c := range changes {
+		if c.Old.NeedsCopy() {
+			copies = append(copies, c.Copy())
+		}
+	}
+	saved, err := Read(ctx, p, copies...)
+	if err != nil {
+		return nil, err
+	}
+
+	var histories []History
+	indexOf := map[string]int{}
+	for _, c := range changes {
+		entry := now.of(c)
+		if _, isKnown := indexOf[entry.Path]; !isKnown {
+			indexOf[entry.Path] = len(histories)
+			histories = append(histories, History{Name: now.nameOf(c), Now: entry})
+		}
+		history := &histories[indexOf[entry.Path]]
+		history.Changes = append(history.Changes, c.completedFrom(saved[c.Copy()].Entry))
+	}
+	for i := range histories {
+		histories[i].decide()
+		histories[i].Saved = saved[histories[i].Source].Entry
+	}
+	return histories, nil
+}
+
+// completedFrom returns the change with what its list lacks of the old entry. The copy of that entry has it.
+func (c Change) completedFrom(saved Entry) Change {
+	if saved.Kind == c.Old.Kind {
+		c.Old.Content = cmp.Or(c.Old.Content, saved.Content)
+		c.Old.Mode = cmp.Or(c.Old.Mode, saved.Mode)
+		c.Old.Owner = cmp.Or(c.Old.Owner, saved.Owner)
+	}
+	if c.User != "" { // A file that is written with a user's rights always belongs to that user.
+		c.Old.Owner, c.New.Owner = "", ""
+	}
+	return c
+}
+
+func (h *History) decide() {
+	want, left := Undo(h.Changes, h.Now.Entry)
+	if left == len(h.Changes) {
+		h.Conflict = true
+		want, left = h.Changes[0].Old, 0
+	}
+	h.Want = want
+	h.Base = h.Changes[left]
+	h.Source = h.Base.Copy()
+	h.EditedBetween = left > 0
+}
+
+// IsRestored reports whether the entry is as a rollback would leave it.
+func (h History) IsRestored() bool { return !h.Conflict && h.Now.Entry == h.Want }
+
+// SharesOldInode reports whether the file has hard links that have changed with it. Links that somebody has made to a
+// new inode are not the run's business. Releases up to 0.8.0 have not recorded the inode.
+func (h History) SharesOldInode() bool {
+	return h.Now.HasHardLinks && (h.Base.Inode == h.Now.sharedInode() || h.Base.Path == "")
+}
+
+// Command returns the last command during which the entry has changed, or "".
+func (h History) Command() (step string) {
+	for _, c := range h.Changes {
+		step = cmp.Or(c.During, step)
+	}
+	return step
+}
+
+// present is what is now at the paths of some changes.
+type present struct {
+	entries map[string]Found
+	targets map[string]string // where the names lead that are symbolic links, or have one in their directory
+}
+
+func readPresent(ctx context.Context, p engine.Probe, changes []Change) (present, error) {
+	var names, paths []string
+	for _, c := range changes {
+		if c.mayFollowLink() {
+			names = append(names, c.Name)
+		}
+	}
+	now := present{targets: map[string]string{}}
+	files, err := ReadFiles(ctx, p, names)
+	if err != nil {
+		return now, err
+	}
+	for _, f := range files {
+		now.targets[f.Path] = f.Target
+	}
+	for _, c := range changes {
+		paths = append(paths, now.pathOf(c))
+	}
+	now.entries, err = Read(ctx, p, paths...)
+	return now, err
+}
+
+// mayFollowLink reports whether a file may have been written through a symbolic link.
+func (c Change) mayFollowLink() bool {
+	writesFile := c.New.Kind == File || c.New.Kind == Anything
+	return writesFile && c.Old.Kind != Link && c.Name != c.Path
+}
+
+func (now present) pathOf(c Change) string {
+	if c.mayFollowLink() {
+		return cmp.Or(c.Path, now.targets[c.Name], c.Name)
+	}
+	return cmp.Or(c.Path, c.Name)
+}
+
+func (now present) of(c Change) Found { return now.entries[now.pathOf(c)] }
+
+// nameOf returns the name of a change if that is known to lead to its entry, and otherwise the real path.
+func (now present) nameOf(c Change) string {
+	if c.Path == "" || c.Path == now.targets[c.Name] {
+		return c.Name
+	}
+	return c.Path
+}

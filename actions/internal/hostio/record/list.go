@@ -1,0 +1,215 @@
+package record
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"certbook/engine"
+)
+
+// The directory of a step has a list of its changes, and the old entries under their full paths. Each change begins
+// with the line that engine.Replaced describes. These lines may follow it; releases up to 0.8.0 have written none:
+//
+//	at PATH               the path without symbolic links
+//	was MODE UID:GID      the old attributes
+//	now MODE UID:GID      the new attributes
+//	inode NUMBER          the old inode, if the file had hard links
+//	from "TARGET"         the old target of a link
+//	to "TARGET"           the new target of a link
+//	during "STEP"         the command during which the change was noticed
+//	backup "PATH"         the backup that has guarded the entry during that command
+//	busy yes              the entry was in use, so it was not copied
+
+// Change is one change of an entry.
+type Change struct {
+	Time     time.Time // Files that were replaced together have the same time.
+	Dir      string    // the directory whose list has the change
+	Name     string    // the path as the step has named it
+	Path     string    // the path without symbolic links; "" if the list does not have it
+	User     string    // see engine.Host.ActAs
+	Old, New Entry
+	Inode    string // of the old file, if that had hard links
+
+	// IsFirstWrite is set if the run has not changed this name before, and a host has written the file. The audit log
+	// then has the old hash too.
+	IsFirstWrite bool
+
+	During string // the command during which [Watch] has noticed the change; "" if an action has made it
+	Backup string // the backup that has guarded the entry during that command, if any
+	Busy   bool   // The entry was in use then, so only the backup has an old version.
+}
+
+// Copy returns the path at which the old entry is saved.
+func (c Change) Copy() string { return path.Join(c.Dir, c.Name) }
+
+// OfStep returns the changes that belong to the step with this directory, oldest first. They include those that later
+// commands have made to the step's files.
+func OfStep(ctx context.Context, p engine.Probe, dir string) ([]Change, error) {
+	return readLists(ctx, p, dirsOfStep(dir))
+}
+
+// OfRuns returns the changes of some runs, oldest first.
+func OfRuns(ctx context.Context, p engine.Probe, runs []string) ([]Change, error) {
+	var patterns []string
+	for _, run := range runs {
+		patterns = append(patterns, path.Join(engine.ReplacedDir, run, "*"))
+	}
+	return readLists(ctx, p, patterns)
+}
+
+// byCommand follows the directory of a step in the name of another, which has what one command did to the step's files.
+const byCommand = ".by-command-"
+
+func dirsOfStep(dir string) []string { return []string{Pattern(dir), Pattern(dir) + byCommand + "*"} }
+
+// readLists reads the lists in the directories that match some patterns.
+func readLists(ctx context.Context, p engine.Probe, dirs []string) ([]Change, error) {
+	var patterns []string
+	for _, dir := range dirs {
+		patterns = append(patterns, path.Join(dir, engine.ReplacedList))
+	}
+	lists, err := p.ReadFiles(ctx, patterns...)
+	if err != nil {
+		return nil, err
+	}
+	var changes []Change
+	for _, list := range lists {
+		data, err := wholeContent(ctx, p, list)
+		if err != nil {
+			return nil, err
+		}
+		changes = append(changes, parseList(path.Dir(list.Path), data)...)
+	}
+	slices.SortStableFunc(changes, func(a, b Change) int { return a.Time.Compare(b.Time) })
+	isKnown := map[string]bool{}
+	for i, c := range changes {
+		nameInRun := path.Dir(c.Dir) + c.Name
+		changes[i].IsFirstWrite = !isKnown[nameInRun] && c.During == "" && isPlain(c.Old) && isPlain(c.New)
+		isKnown[nameInRun] = true
+	}
+	return changes, nil
+}
+
+// wholeContent returns the content of a file without secrets, even if it is large or has a path that looks like a secret.
+func wholeContent(ctx context.Context, p engine.Probe, f engine.File) ([]byte, error) {
+	if f.Err == "" && int64(len(f.Data)) == f.Size && !bytes.Contains(f.Data, []byte("REDACTED")) {
+		return f.Data, nil
+	}
+	out, err := p.Query(ctx, engine.Command{Argv: []string{"cat", "--", p.Path(f.Path)}})
+	return out.Stdout, err
+}
+
+// parseList parses the list in a directory. It ignores an incomplete line, as a power failure may leave one.
+func parseList(dir string, data []byte) (changes []Change) {
+	for line := range bytes.Lines(data) {
+		if first := engine.ParseReplaced(line); len(first) == 1 {
+			r := first[0]
+			changes = append(changes, Change{Time: r.Time, Dir: dir, Name: r.Path, User: r.User, Old: ParseWord(r.Old), New: ParseWord(r.New)})
+		} else if text, isComplete := strings.CutSuffix(string(line), "\n"); isComplete && len(changes) > 0 {
+			changes[len(changes)-1].addDetail(text)
+		}
+	}
+	return changes
+}
+
+func (c *Change) addDetail(line string) {
+	key, value, _ := strings.Cut(line, " ")
+	if unquoted, err := strconv.Unquote(value); err == nil {
+		value = unquoted
+	}
+	switch key {
+	case "at":
+		c.Path = path.Join("/", value)
+	case "was":
+		c.Old.Mode, c.Old.Owner, _ = strings.Cut(value, " ")
+	case "now":
+		c.New.Mode, c.New.Owner, _ = strings.Cut(value, " ")
+	case "inode":
+		c.Inode = value
+	case "from":
+		c.Old.Content = value
+	case "to":
+		c.New.Content = value
+	case "during":
+		c.During = value
+	case "backup":
+		c.Backup = value
+	case "busy":
+		c.Busy = true
+	}
+}
+
+// lines returns the change as a list has it, but without its time.
+func (c Change) lines() string {
+	name := c.Name
+	if c.User != "" {
+		name = c.User + "\t" + name
+	}
+	text := fmt.Sprintf("\t%s\t%s\t%s\n", c.Old.Word(), c.New.Word(), name)
+	add := func(isKnown bool, key, value string) {
+		if isKnown {
+			text += key + " " + value + "\n"
+		}
+	}
+	add(c.Path != "", "at", strconv.Quote(c.Path))
+	add(c.Old.Mode != "", "was", c.Old.Mode+" "+c.Old.Owner)
+	add(c.New.Mode != "", "now", c.New.Mode+" "+c.New.Owner)
+	add(c.Inode != "", "inode", c.Inode)
+	add(c.Old.Kind == Link, "from", strconv.Quote(c.Old.Content))
+	add(c.New.Kind == Link, "to", strconv.Quote(c.New.Content))
+	add(c.During != "", "during", strconv.Quote(c.During))
+	add(c.Backup != "", "backup", strconv.Quote(c.Backup))
+	add(c.Busy, "busy", "yes")
+	return text
+}
+
+// draft is a change that is not in the record yet.
+type draft struct {
+	Change
+	original string // where the old entry can be copied from; "" if it is not to be copied
+}
+
+// add saves the old entries of some changes in a directory, and then adds the changes to its list.
+func add(ctx context.Context, h engine.Host, dir string, drafts []draft) error {
+	if len(drafts) == 0 {
+		return nil
+	}
+	var copies []engine.Copy
+	var text strings.Builder
+	for _, d := range drafts {
+		d.Dir = dir
+		d.Name = strings.ReplaceAll(d.Name, "\n", `\n`) // The first line cannot have a newline, but Path keeps it.
+		if d.original != "" && d.Old.NeedsCopy() {
+			copies = append(copies, engine.Copy{Src: d.original, Dst: d.Copy()})
+		}
+		text.WriteString(d.lines())
+	}
+	if err := copyAll(ctx, h, copies); err != nil {
+		return err
+	}
+	return appendTo(ctx, h, dir, engine.ReplacedList, text.String())
+}
+
+func appendTo(ctx context.Context, h engine.Host, dir, name, text string) error {
+	command := engine.Script("record the changes in "+dir, appendScript, h.Path(dir), name)
+	command.Stdin = []byte(text)
+	_, err := h.Exec(ctx, command)
+	return err
+}
+
+func copyAll(ctx context.Context, h engine.Host, copies []engine.Copy) error {
+	var pairs []string
+	for _, c := range copies {
+		pairs = append(pairs, h.Path(c.Src), h.Path(c.Dst))
+	}
+	return inBatches(pairs, 2, func(batch []string) error {
+		_, err := h.Exec(ctx, engine.Script("save the old versions", copyScript, batch...))
+		return err
+	})
+}

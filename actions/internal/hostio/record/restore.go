@@ -1,0 +1,83 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// Restore gives entries of one user the state that their histories want. It records that in the directory save, unless
+// that is "". It is the only function with which a rollback changes the files of a host.
+func Restore(ctx context.Context, h engine.Host, user, save string, histories []History) error {
+	var replacements []Replacement
+	for _, history := range histories {
+		replacements = append(replacements, Replacement{Name: history.Name, Now: history.Now, Want: history.Want, Source: history.Source})
+	}
+	err := Put(ctx, h, user, save, replacements)
+	return errors.Join(err, relink(ctx, h, histories))
+}
+
+// relink makes restored files hard links to their other names again, if the run has parted them from those.
+func relink(ctx context.Context, h engine.Host, histories []History) error {
+	parted := map[string][]string{} // by old inode
+	for _, history := range histories {
+		if inode := history.Base.Inode; inode != "" && !history.SharesOldInode() {
+			parted[inode] = append(parted[inode], history.Now.Path)
+		}
+	}
+	for _, inode := range slices.Sorted(maps.Keys(parted)) {
+		args := []string{h.Path("/"), inode}
+		for _, name := range parted[inode] {
+			args = append(args, h.Path(name))
+		}
+		out, err := h.Exec(ctx, engine.Script("restore the hard links", relinkScript, args...))
+		if err != nil {
+			return err
+		}
+		if len(out.Stdout) > 0 {
+			engine.Warn(ctx, display.Message("%s is restored, but no longer as a hard link, because its other names have changed or were not found", Names(parted[inode])))
+		}
+	}
+	return nil
+}
+
+// MayBeForeign reports whether the present entry may be the work of somebody else, so that a rollback has to keep a copy
+// if it overwrites the entry. Nobody can tell a command's changes from those that others have made while it ran.
+func (h History) MayBeForeign() bool { return h.Conflict || h.Command() != "" }
+
+// KeepPresent saves the entries that may be foreign in a directory, before they are restored.
+func KeepPresent(ctx context.Context, h engine.Host, dir string, histories []History) error {
+	var drafts []draft
+	for _, history := range histories {
+		if history.MayBeForeign() {
+			change := Change{Name: history.Name, Path: history.Now.Path, Old: history.Now.Entry, New: history.Want}
+			drafts = append(drafts, draft{Change: change, original: history.Now.Path})
+		}
+	}
+	return add(ctx, h, dir, drafts)
+}
+
+// Overwrites returns warnings that name the entries that may be foreign. dir is where their copies are kept.
+func Overwrites(histories []History, dir string) (warnings []string) {
+	var forced []string
+	byCommand := map[string][]string{}
+	for _, h := range histories {
+		if h.Conflict {
+			forced = append(forced, h.Name)
+		} else if h.MayBeForeign() && !h.IsRestored() {
+			byCommand[h.Command()] = append(byCommand[h.Command()], h.Name)
+		}
+	}
+	if len(forced) > 0 {
+		warnings = append(warnings, display.Message("the rollback overwrites the changes of others to %s; it keeps their versions below %s", Names(forced), dir))
+	}
+	for _, step := range slices.Sorted(maps.Keys(byCommand)) {
+		warnings = append(warnings, display.Message("the rollback undoes what has changed while step %s ran: %s; it keeps the versions that it replaces below %s",
+			step, Names(byCommand[step]), dir))
+	}
+	return warnings
+}

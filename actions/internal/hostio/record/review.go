@@ -1,0 +1,230 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"slices"
+
+	"certbook/actions/kube/certificate"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// Review says which entries a rollback has to leave as they are, and what it tells the user about them.
+type Review struct {
+	Findings []engine.Finding // Each says that something is not as before the run.
+	Warnings []string
+
+	pending []History // not restored yet, sorted by path
+	stays   map[string]bool
+	left    map[reason][]string // the names of the entries that stay
+}
+
+// reason says why entries stay, and where their old versions are.
+type reason struct{ why, oldVersions string }
+
+// NewReview reviews the histories of one user. The caller decides with objection what becomes of conflicts and of
+// damaged copies: it returns why an entry has to stay, or "".
+func NewReview(ctx context.Context, p engine.Probe, histories []History, objection func(History) string) (*Review, error) {
+	r := &Review{stays: map[string]bool{}, left: map[reason][]string{}}
+	for _, h := range histories {
+		r.noteEditsOfOthers(h)
+		if !h.IsRestored() {
+			r.pending = append(r.pending, h)
+		}
+	}
+	if len(r.pending) == 0 {
+		return r, nil
+	}
+	slices.SortFunc(r.pending, func(a, b History) int { return cmp.Compare(a.Now.Path, b.Now.Path) })
+	if err := r.leaveWhatIsInUse(ctx, p); err != nil {
+		return nil, err
+	}
+	for _, h := range r.pending {
+		if why := objection(h); why != "" {
+			r.leave(h, why)
+		}
+	}
+	asUser := p.LookAs(histories[0].Base.User)
+	for _, rule := range []func(context.Context, engine.Probe) error{r.leavePartners, r.leaveWithoutDirectory, r.leaveFullDirectories} {
+		if err := rule(ctx, asUser); err != nil {
+			return nil, err
+		}
+	}
+	for reason, names := range r.left {
+		what := display.Message("the rollback leaves %s, because %s", Names(names), reason.why)
+		r.Findings = append(r.Findings, engine.Finding{What: what, Cure: reason.oldVersions})
+	}
+	slices.SortFunc(r.Findings, func(a, b engine.Finding) int { return cmp.Compare(a.What, b.What) })
+	return r, nil
+}
+
+// ChangedByOthers is the objection to restoring an entry that has a conflict.
+func ChangedByOthers() string {
+	return display.Message("somebody else has changed it after the run did")
+}
+
+// Stays reports whether the rollback must not touch an entry.
+func (r *Review) Stays(h History) bool { return r.stays[h.Now.Path] }
+
+// leave keeps the rollback from touching an entry. The first reason counts.
+func (r *Review) leave(h History, why string) {
+	if r.Stays(h) {
+		return
+	}
+	r.stays[h.Now.Path] = true
+	key := reason{why, h.Base.WhereOldIs()}
+	r.left[key] = append(r.left[key], h.Name)
+}
+
+// WhereOldIs tells the user where to find the entry as it was before the change.
+func (c Change) WhereOldIs() string {
+	switch {
+	case c.Busy:
+		return display.Message("the backup is in %s", c.Backup)
+	case c.Old.Kind == Absent:
+		return display.Message("it did not exist before the run")
+	case c.Old.Kind == Directory:
+		return display.Message("it was a directory with the mode %s and the owner %s", c.Old.Mode, c.Old.Owner)
+	case c.Backup != "":
+		return display.Message("its old version is %s, and the backup is in %s", c.Copy(), c.Backup)
+	}
+	return display.Message("its old version is %s", c.Copy())
+}
+
+// noteEditsOfOthers tells of an entry that the rollback restores with a change of somebody else in it.
+func (r *Review) noteEditsOfOthers(h History) {
+	old := h.Base.Old
+	keepsAttributes := cmp.Or(old.Mode, h.Want.Mode) != h.Want.Mode || cmp.Or(old.Owner, h.Want.Owner) != h.Want.Owner
+	switch {
+	case h.wasBusy():
+	case h.EditedBetween:
+		r.Findings = append(r.Findings, engine.Finding{
+			What: display.Message("somebody else has changed %s between two steps of the run, so the rollback returns to their version", h.Name),
+			Cure: h.Changes[0].WhereOldIs(),
+		})
+	case keepsAttributes && !h.IsRestored():
+		r.Warnings = append(r.Warnings, display.Message("somebody else has changed the mode or the owner of %s, and the rollback keeps that", h.Name))
+	}
+}
+
+func (h History) wasBusy() bool {
+	return slices.ContainsFunc(h.Changes, func(c Change) bool { return c.Busy })
+}
+
+// leaveWhatIsInUse leaves the entries that are in use now, or were when they changed.
+func (r *Review) leaveWhatIsInUse(ctx context.Context, p engine.Probe) error {
+	var entries []Found
+	for _, h := range r.pending {
+		entries = append(entries, h.Now)
+	}
+	uses, err := InUse(ctx, p, entries)
+	for _, h := range r.pending {
+		switch use := uses[h.Now.Path]; {
+		case h.wasBusy() && IsLog(h.Name):
+			r.stays[h.Now.Path] = true
+			r.Warnings = append(r.Warnings, display.Message("the rollback leaves the log %s; %s", h.Name, h.Base.WhereOldIs()))
+		case use != 0:
+			r.leave(h, use.Reason())
+		case h.wasBusy():
+			r.leave(h, display.Message("a process was writing there during step %s", h.Command()))
+		}
+	}
+	return err
+}
+
+// leavePartners leaves the entries that only work together with one that stays: all data of an etcd member, and a
+// certificate and its key.
+func (r *Review) leavePartners(ctx context.Context, p engine.Probe) error {
+	if len(r.left) == 0 {
+		return nil
+	}
+	var names []string
+	for _, h := range r.pending {
+		if h.Now.Kind == File {
+			names = append(names, h.Name)
+		}
+	}
+	pairs, err := findKeyPairs(ctx, p, names)
+	staying := slices.DeleteFunc(slices.Clone(r.pending), func(h History) bool { return !r.Stays(h) })
+	for _, partner := range staying {
+		dataDir := EtcdDataDir(partner.Now.Path)
+		for _, h := range r.pending {
+			sharesDataDir := dataDir != "" && IsWithin(h.Now.Path, dataDir+"/member")
+			if sharesDataDir || pairs[keyPair{partner.Name, h.Name}] || pairs[keyPair{h.Name, partner.Name}] {
+				r.leave(h, display.Message("it belongs to %s, which stays", partner.Name))
+			}
+		}
+	}
+	return err
+}
+
+type keyPair struct{ certificate, key string }
+
+// findKeyPairs returns the certificates among some files that have their key in another of them.
+func findKeyPairs(ctx context.Context, p engine.Probe, names []string) (map[keyPair]bool, error) {
+	files, err := ReadFiles(ctx, p, names)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := PublicKeys(ctx, p, names)
+	pairs := map[keyPair]bool{}
+	for name, f := range files {
+		if chain, err := certificate.ParseChain(f.Data); err == nil {
+			for keyFile, key := range keys {
+				pairs[keyPair{name, keyFile}] = certificate.HasKeyOf(key, chain[0])
+			}
+		}
+	}
+	return pairs, err
+}
+
+// leaveWithoutDirectory leaves the entries that cannot come back, because somebody else has removed their directory.
+func (r *Review) leaveWithoutDirectory(ctx context.Context, p engine.Probe) error {
+	var parents []string
+	for _, h := range r.pending {
+		if parent := path.Dir(h.Now.Path); h.Now.Kind == Absent && parent != "/" {
+			parents = append(parents, parent)
+		}
+	}
+	found, err := Read(ctx, p, parents...)
+	for _, h := range r.pending {
+		if parent, isRead := found[path.Dir(h.Now.Path)]; isRead && parent.Kind != Directory {
+			r.leave(h, display.Message("its directory is gone"))
+		} else if !r.Stays(h) && h.Want.Kind == Directory {
+			found[h.Now.Path] = Found{Entry: h.Want}
+		}
+	}
+	return err
+}
+
+// leaveFullDirectories leaves the directories in which something stays.
+func (r *Review) leaveFullDirectories(ctx context.Context, p engine.Probe) error {
+	removed := map[string]int{} // by directory: how many of its entries the rollback removes
+	for _, h := range slices.Backward(r.pending) {
+		if !r.Stays(h) && h.Now.Kind == Directory && h.Want.Kind != Directory {
+			countEntries := []string{"find", p.Path(h.Now.Path), "-mindepth", "1", "-maxdepth", "1", "-printf", "x"}
+			out, err := p.Query(ctx, engine.Command{Argv: countEntries})
+			if err != nil {
+				return err
+			}
+			if len(out.Stdout) > removed[h.Now.Path] {
+				r.leaveFullDirectory(h)
+			}
+		}
+		if !r.Stays(h) && h.Want.Kind == Absent && h.Now.Kind != Absent {
+			removed[path.Dir(h.Now.Path)]++
+		}
+	}
+	return nil
+}
+
+func (r *Review) leaveFullDirectory(h History) {
+	if h.Want.Kind != Absent {
+		r.leave(h, display.Message("it is a directory with other files in it"))
+		return
+	}
+	r.stays[h.Now.Path] = true
+	r.Warnings = append(r.Warnings, display.Message("the new directory %s stays, because other files are in it", h.Name))
+}

@@ -1,0 +1,17 @@
+#!/bin/sh
+# Copies files and links with all their attributes. An existing copy stays, and a missing original is skipped.
+#
+#	copy.sh [ORIGINAL COPY]...
+set -eu
+umask 077
+exists() { [ -e "$1" ] || [ -L "$1" ]; }
+while [ $# -gt 0 ]; do
+	if exists "$1" && ! exists "$2"; then
+		part=${2%/*}/.certbook-part
+		[ -d "${2%/*}" ] || mkdir -p -- "${2%/*}"
+		cp -aT --remove-destination -- "$1" "$part"
+		if [ -f "$part" ] && [ ! -L "$part" ]; then sync -- "$part" 2>/dev/null || sync; fi
+		mv -T -- "$part" "$2"
+	fi
+	shift 2
+done

@@ -1,0 +1,37 @@
+#!/bin/sh
+# Puts an entry at a path. KIND is d for a directory, or empty for nothing. Any other entry becomes a copy of SOURCE.
+# A directory is only removed if it is empty. MODE and OWNER may be empty.
+#
+#	put.sh PATH KIND MODE OWNER SOURCE
+set -eu
+umask 077
+path=$1 kind=$2 mode=$3 owner=$4 source=$5
+is_directory() { [ -d "$path" ] && [ ! -L "$path" ]; }
+set_attributes() {
+	[ -z "$owner" ] || chown -h -- "$owner" "$1"
+	# Without the zeros, chmod would not clear the setgid bit of a directory.
+	[ -z "$mode" ] || [ -L "$1" ] || chmod -- "0000$mode" "$1"
+}
+
+if [ "$kind" = d ]; then
+	if ! is_directory; then
+		rm -f -- "$path"
+		mkdir -- "$path"
+	fi
+	set_attributes "$path"
+	exit
+fi
+if is_directory; then rmdir -- "$path"; fi
+if [ -z "$kind" ]; then
+	rm -f -- "$path"
+	exit
+fi
+stage=$(mktemp -d -- "${path%/*}/.certbook.XXXXXXXXXX")
+trap 'rm -rf -- "$stage"' EXIT
+cp -aT -- "$source" "$stage/new"
+set_attributes "$stage/new"
+if [ "$kind" = f ]; then
+	touch -- "$stage/new"
+	sync -- "$stage/new" 2>/dev/null || sync
+fi
+mv -fT -- "$stage/new" "$path"

@@ -1,0 +1,126 @@
+package replaced
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"certbook/actions/internal/hostio/record"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// RestoreStep undoes the changes in the record of a step, of this run or an earlier one. What somebody else has changed
+// since stays, and so does a valid certificate whose old version has expired. It only returns nil after it has compared
+// all entries with the record.
+//
+// The last argument has no effect: a file that stays in a home directory is always reported.
+func RestoreStep(ctx context.Context, h engine.Host, earlier engine.Attempt, _ bool) error {
+	return RestoreStepIf(ctx, h, earlier, func([]File) error { return nil })
+}
+
+// RestoreStepIf is [RestoreStep] with a last check of the files that it is about to restore for one user.
+// If allowed returns an error, none of them is restored.
+func RestoreStepIf(ctx context.Context, h engine.Host, earlier engine.Attempt, allowed func([]File) error) error {
+	dir := earlier.Workspace.Replaced()
+	changes, err := record.OfStep(ctx, h, dir)
+	if err != nil {
+		return err
+	}
+	if len(changes) == 0 && len(earlier.Replaced) > 0 {
+		return fmt.Errorf("the old files in %s have been removed", dir)
+	}
+	return reversal{host: h, dir: dir, logged: earlier.Replaced, allowed: allowed}.undo(ctx, changes)
+}
+
+// reversal is the rollback of one step.
+type reversal struct {
+	host    engine.Host
+	dir     string            // the directory of the step
+	logged  map[string]string // the hashes in the log, by path
+	allowed func([]File) error
+}
+
+// undone follows the directory of a step in the name of that in which its rollback keeps what it overwrites.
+const undone = ".undone"
+
+func (r reversal) undo(ctx context.Context, changes []record.Change) error {
+	var errs []error
+	for user, own := range byUser(changes) {
+		errs = append(errs, withRightsOf(ctx, user, func(ctx context.Context) error { return r.undoAs(ctx, user, own) }))
+	}
+	return errors.Join(errs...)
+}
+
+// undoAs undoes the changes that were made with the rights of one user.
+func (r reversal) undoAs(ctx context.Context, user string, changes []record.Change) error {
+	histories, err := record.Histories(ctx, r.host, changes)
+	if err != nil {
+		return err
+	}
+	histories, outlived, err := withoutOutlived(ctx, r.host, user, histories)
+	if err != nil {
+		return err
+	}
+	review, err := record.NewReview(ctx, r.host, histories, r.objection)
+	if err != nil {
+		return err
+	}
+	engine.Warn(ctx, review.Warnings...)
+	histories = slices.DeleteFunc(histories, func(h record.History) bool { return h.IsRestored() || review.Stays(h) })
+	return errors.Join(r.restore(ctx, user, histories), record.AsError(review.Findings), NotRestored(outlived))
+}
+
+func (r reversal) objection(h record.History) string {
+	if h.Conflict {
+		return record.ChangedByOthers()
+	}
+	if fileOf(h).Verify(r.logged) != nil {
+		return display.Message("its old version is missing or was altered")
+	}
+	return ""
+}
+
+// withoutOutlived takes the files that [Outlived] keeps out of some histories, and returns their names.
+func withoutOutlived(ctx context.Context, p engine.Probe, user string, histories []record.History) ([]record.History, []string, error) {
+	var copies []engine.Copy
+	for _, h := range histories {
+		if h.Want.Kind == record.File && h.Want.Content != h.Now.Content {
+			copies = append(copies, engine.Copy{Src: h.Source, Dst: h.Name})
+		}
+	}
+	keep, err := Outlived(ctx, p, user, copies)
+	return slices.DeleteFunc(histories, func(h record.History) bool { return keep[h.Name] }), slices.Sorted(maps.Keys(keep)), err
+}
+
+// restore restores entries, and then compares them with the record. It saves no copy of what an action has written, so
+// that it also works if the disk is nearly full.
+func (r reversal) restore(ctx context.Context, user string, histories []record.History) error {
+	if len(histories) == 0 {
+		return nil
+	}
+	var files []File
+	var changes []record.Change
+	for _, h := range histories {
+		files = append(files, fileOf(h))
+		changes = append(changes, h.Changes...)
+	}
+	if err := r.allowed(files); err != nil {
+		return err
+	}
+	if err := record.KeepPresent(ctx, r.host, r.dir+undone, histories); err != nil {
+		return err
+	}
+	engine.Warn(ctx, record.Overwrites(histories, r.dir+undone)...)
+	errs := []error{record.Restore(ctx, r.host, user, "", histories)}
+
+	histories, err := record.Histories(ctx, r.host, changes)
+	for _, h := range histories {
+		if !h.IsRestored() {
+			errs = append(errs, display.Errorf("%s is not restored; %s", h.Name, h.Base.WhereOldIs()))
+		}
+	}
+	return errors.Join(append(errs, err)...)
+}

@@ -1,0 +1,36 @@
+package undo
+
+import (
+	"certbook/actions/internal/hostio/record"
+	"certbook/engine"
+	"context"
+)
+
+// This file undoes what copy-file has fetched from a host to the controller.
+
+func (a *UndoRun) selection(p engine.Probe) record.Selection {
+	return record.Selection{Runs: a.runs(), Host: record.OriginOf(a.workspace, p).Host, Force: a.Force}
+}
+
+// checkController adds the files on the controller to the result of Check.
+func (a *UndoRun) checkController(p engine.Probe, res *engine.Result) error {
+	paths, conflicts, err := a.Controller.Pending(a.selection(p))
+	for _, name := range paths {
+		res.Changes = append(res.Changes, engine.Change{
+			Subject: name + " on the controller", From: "from run " + a.Run, To: "restored", Why: "to the state before run " + a.Run,
+		})
+	}
+	res.Done = append(res.Done, a.fetched...)
+	res.Findings = append(res.Findings, conflicts...)
+	return err
+}
+
+func (a *UndoRun) undoOnController(ctx context.Context, h engine.Host) error {
+	var before engine.Result
+	if err := a.checkController(h, &before); err != nil {
+		return err
+	}
+	a.fetched = before.Changes
+	_, err := a.Controller.Undo(ctx, record.OriginOf(a.workspace, h), a.selection(h)) // The next Check reports the conflicts.
+	return err
+}

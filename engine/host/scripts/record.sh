@@ -1,0 +1,29 @@
+# shellcheck shell=sh
+# Has the functions with which write.sh, remove.sh and keep.sh add to a list of replaced files.
+
+# Creates the directory of a step, and marks that of its run, so that later runs clean it up.
+make_record() {
+	[ -d "$1" ] || mkdir -p -- "$1"
+	case $1 in */var/lib/certbook/replaced/*/*) : >"${1%/*}/.certbook-backup" ;; esac
+}
+
+# Sets real to a path without symbolic links, as the host knows it. The host may have a root directory of its own.
+real_path() {
+	cd -P -- "${CERTBOOK_ROOT:-/}" || return
+	real=${PWD%/}
+	cd -P -- "${1%/*}/" || return
+	real=${PWD#"$real"}
+	real=${real%/}/${1##*/}
+}
+
+# With this format, stat prints the attributes of an old file as old_details expects them.
+# shellcheck disable=SC2034 # the other scripts use it
+attributes='%a %u:%g,%h %i'
+
+# Sets details to the lines that describe an old file.
+old_details() {
+	details="was ${1%,*}
+"
+	case $1 in *,"1 "*) ;; *) details="${details}inode ${1##* }
+" ;; esac
+}
