@@ -1,0 +1,123 @@
+//go:build full
+
+package rollbacks
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// judge follows who changes what, and then says whether a rollback was right.
+type judge struct {
+	first, latest snapshot
+
+	expected map[string]entry // the first tree, with the changes of the second writer
+	byRun    map[string]entry // what the run has changed, as it was before that
+	byWriter map[string]bool
+
+	conflicts map[string]bool // The second writer has changed these after the run.
+	cutOff    map[string]bool // A command has changed these, and was killed.
+}
+
+func newJudge(first snapshot) *judge {
+	return &judge{
+		first: first, latest: first, expected: maps.Clone(first.entries),
+		byRun: map[string]entry{}, byWriter: map[string]bool{}, conflicts: map[string]bool{}, cutOff: map[string]bool{},
+	}
+}
+
+// sawRun takes all changes since the last snapshot for those of the run.
+func (j *judge) sawRun(now snapshot, commandWasCutOff bool) {
+	for _, name := range differing(j.latest.entries, now.entries) {
+		if _, isKnown := j.byRun[name]; !isKnown {
+			j.byRun[name] = j.latest.entries[name]
+		}
+		j.cutOff[name] = commandWasCutOff
+	}
+	j.latest = now
+}
+
+// sawWriter takes all changes since the last snapshot for those of the second writer.
+func (j *judge) sawWriter(now snapshot) {
+	for _, name := range differing(j.latest.entries, now.entries) {
+		old, wasChangedByRun := j.byRun[name]
+		if wasChangedByRun && old == j.latest.entries[name] && !j.conflicts[name] { // The run has changed it back by itself.
+			delete(j.byRun, name)
+			wasChangedByRun = false
+		}
+		j.conflicts[name] = wasChangedByRun
+		j.byWriter[name] = true
+		j.expected[name] = now.entries[name]
+	}
+	j.latest = now
+}
+
+// verdict checks the tree after the rollback. said is what Certbook has printed about exceptions, and everywhere has all
+// files of the host and the controller. It returns how many exceptions there were.
+func (j *judge) verdict(t *testing.T, end, everywhere snapshot, said string) (exceptions int) {
+	t.Helper()
+	isNamed := func(name string) bool {
+		return regexp.MustCompile(regexp.QuoteMeta(name) + `([\s,;:]|$)`).MatchString(said)
+	}
+	claimsSuccess := strings.Contains(said, "all changes were rolled back") || strings.Contains(said, "no changes were left")
+
+	for _, name := range differing(j.expected, end.entries) {
+		exceptions++
+		if !j.mayBeException(name) {
+			assert.Equal(t, j.expected[name], end.entries[name], "%s is wrong, although nothing is in the way", name)
+		}
+		assert.True(t, isNamed(name), "%s is %+v, not %+v, and is not named", name, end.entries[name], j.expected[name])
+	}
+	for name, hasConflict := range j.conflicts {
+		old, theirs := j.byRun[name], j.expected[name]
+		if !hasConflict || old.Content == theirs.Content {
+			continue
+		}
+		exceptions++
+		assert.True(t, isNamed(name), "the conflict in %s is not named", name)
+		assert.True(t, everywhere.hasContent(old), "the old version of %s is lost", name)
+		if strings.Contains(theirs.Content, writersMark) {
+			assert.True(t, everywhere.hasContent(theirs), "the second writer's version of %s is lost", name)
+		}
+		if end.entries[name].Content != old.Content {
+			assert.False(t, claimsSuccess, "%s is not as before the run", name)
+		}
+	}
+	for name, inode := range j.first.inodes {
+		for other, otherInode := range j.first.inodes {
+			isParted := inode == otherInode && end.inodes[name] != end.inodes[other]
+			if isParted && !j.byWriter[name] && !j.byWriter[other] {
+				assert.True(t, isNamed(name) || isNamed(other), "%s and %s are no hard links any more", name, other)
+			}
+		}
+	}
+	return exceptions
+}
+
+// mayBeException reports whether a rollback can have a reason not to give an entry its expected state. Otherwise it is
+// no excuse to name the entry.
+func (j *judge) mayBeException(name string) bool {
+	if _, isRuns := j.byRun[name]; !isRuns {
+		return false
+	}
+	for other := range j.byWriter {
+		if strings.HasPrefix(other, name+"/") {
+			return true
+		}
+	}
+	isInTheWay := func(other string) bool {
+		isRelated := strings.HasPrefix(name+"/", other+"/") || strings.HasPrefix(other, name+"/")
+		return isRelated && (j.conflicts[other] || j.cutOff[other])
+	}
+	return slices.ContainsFunc(slices.Collect(maps.Keys(j.byRun)), isInTheWay)
+}
+
+// hasObstacle reports whether anything has happened for which a rollback may ask for --force.
+func (j *judge) hasObstacle() bool {
+	return slices.Contains(slices.Collect(maps.Values(j.conflicts)), true) || slices.Contains(slices.Collect(maps.Values(j.cutOff)), true)
+}

@@ -1,0 +1,3 @@
+#!/bin/sh
+# Stands in for sync. Certbook calls that between all stages of a write, so these are good points to kill it.
+[ ! -e "${CERTBOOK_ROOT-}/srv/control/pause-in-sync" ] || exec pause sync
