@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// Warn gives the step warnings from within Apply or Revert, which have no [Result]. ctx comes from the engine; with any
+// Warn gives the step warnings from code that has no [Result], as in Apply or Revert. ctx comes from the engine; with any
 // other, Warn does nothing.
 func Warn(ctx context.Context, warnings ...string) {
 	if add, ok := ctx.Value(warnKey{}).(func([]string)); ok {

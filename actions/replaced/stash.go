@@ -73,6 +73,9 @@ func (s *Stash) Retire(ctx context.Context, h engine.Host, files ...string) erro
 	if err := s.note(ctx, h, files...); err != nil {
 		return err
 	}
+	for _, f := range s.New { // Their owner is about to create them, without a record.
+		delete(s.was, f)
+	}
 	argv, remove := []string{h.Path(path.Join(s.Dir, engine.ReplacedList))}, []string{"rm", "-f", "--"}
 	for _, f := range s.paths {
 		argv = append(argv, h.Path(f), h.Path(path.Join(s.Dir, f)), f)
@@ -161,7 +164,7 @@ func (s *Stash) Revert(ctx context.Context, h engine.Host) error {
 // revertUnrecorded deals with a file that the record lacks. Usually the step has failed before it could write that file.
 func (s *Stash) revertUnrecorded(ctx context.Context, h engine.Host, name string) error {
 	was, isNoted := s.was[name]
-	if !isNoted { // The caller has created the file, and has added it to New.
+	if !isNoted { // The file is in New, and the caller has had it created.
 		return h.ActAs(s.User).Remove(ctx, name, "")
 	}
 	files, err := record.ReadFiles(ctx, h.ActAs(s.User), []string{name})

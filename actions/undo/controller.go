@@ -13,8 +13,8 @@ func (a *UndoRun) selection(p engine.Probe) record.Selection {
 }
 
 // checkController adds the files on the controller to the result of Check.
-func (a *UndoRun) checkController(p engine.Probe, res *engine.Result) error {
-	paths, conflicts, err := a.Controller.Pending(a.selection(p))
+func (a *UndoRun) checkController(ctx context.Context, p engine.Probe, res *engine.Result) error {
+	paths, conflicts, err := a.Controller.Pending(ctx, a.selection(p))
 	for _, name := range paths {
 		res.Changes = append(res.Changes, engine.Change{
 			Subject: name + " on the controller", From: "from run " + a.Run, To: "restored", Why: "to the state before run " + a.Run,
@@ -27,7 +27,7 @@ func (a *UndoRun) checkController(p engine.Probe, res *engine.Result) error {
 
 func (a *UndoRun) undoOnController(ctx context.Context, h engine.Host) error {
 	var before engine.Result
-	if err := a.checkController(h, &before); err != nil {
+	if err := a.checkController(ctx, h, &before); err != nil {
 		return err
 	}
 	a.fetched = before.Changes

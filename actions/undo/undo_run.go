@@ -135,7 +135,7 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 	if err != nil || a.VerifyOnly {
 		return engine.Result{Findings: a.clock.Findings()}, err
 	}
-	if err := a.checkController(p, &res); err != nil {
+	if err := a.checkController(ctx, p, &res); err != nil {
 		return res, err
 	}
 	for _, f := range files {

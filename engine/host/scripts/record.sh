@@ -18,12 +18,11 @@ real_path() {
 
 # With this format, stat prints the attributes of an old file as old_details expects them.
 # shellcheck disable=SC2034 # the other scripts use it
-attributes='%a %u:%g,%h %i'
+attributes='%a %u:%g,%i %h'
 
 # Sets details to the lines that describe an old file.
 old_details() {
 	details="was ${1%,*}
+inode ${1#*,}
 "
-	case $1 in *,"1 "*) ;; *) details="${details}inode ${1##* }
-" ;; esac
 }

@@ -45,7 +45,7 @@ type localChange struct {
 	Path   string `json:"path"`
 	Old    Entry  `json:"old"`
 	New    Entry  `json:"new"`
-	Copy   string `json:"copy,omitempty"` // of the old file
+	Copy   string `json:"copy,omitempty"` // It has the content of the old file, or the target of the old link.
 	Secret bool   `json:"secret,omitempty"`
 
 	isForced bool // Undoing the change overwrites the version of somebody else.
@@ -107,7 +107,7 @@ func (c Controller) makeDirectory(by Origin, dir string) error {
 
 // change saves the entry at the path of a change, records the change, and calls do to make it.
 func (c Controller) change(change *localChange, do func() error) error {
-	if c == (Controller{}) {
+	if c == (Controller{}) || change.Origin == (Origin{}) {
 		return do()
 	}
 	earlier, err := c.read(change.Run)
@@ -118,8 +118,8 @@ func (c Controller) change(change *localChange, do func() error) error {
 	if change.Old, content, err = readLocal(change.Path); err != nil {
 		return err
 	}
-	if change.Old.Kind == File {
-		isSecret := change.Secret || controller.HasSecret(content, change.Old.Content)
+	if change.Old.NeedsCopy() {
+		isSecret := change.Secret || controller.HasSecret(content, controller.HashOf(content))
 		change.Copy = filepath.Join(c.dirOf(change.Run, isSecret), strconv.Itoa(len(earlier)+1), filepath.Base(change.Path))
 		if err := writePrivate(change.Copy, content); err != nil {
 			return err
@@ -151,7 +151,7 @@ func writePrivate(name string, data []byte) error {
 	return system.Replace(name, data, 0o600)
 }
 
-// readLocal returns the entry at a path of the controller, and the content of a file.
+// readLocal returns the entry at a path of the controller, and the content of a file or the target of a link.
 func readLocal(name string) (entry Entry, content []byte, err error) {
 	info, err := os.Lstat(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -170,6 +170,7 @@ func readLocal(name string) (entry Entry, content []byte, err error) {
 	case info.Mode()&fs.ModeSymlink != 0:
 		entry.Kind = Link
 		entry.Content, err = os.Readlink(name)
+		content = []byte(entry.Content)
 	default:
 		content, err = controller.Read(name)
 		entry.Kind, entry.Content = File, controller.HashOf(content)

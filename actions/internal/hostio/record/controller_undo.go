@@ -27,21 +27,22 @@ type Selection struct {
 }
 
 // Pending returns the paths that Undo would change, and a finding for each conflict.
-func (c Controller) Pending(s Selection) (paths []string, conflicts []engine.Finding, err error) {
+func (c Controller) Pending(ctx context.Context, s Selection) (paths []string, conflicts []engine.Finding, err error) {
 	controllerLock.Lock()
 	defer controllerLock.Unlock()
-	undos, conflicts, err := c.plan(s)
+	undos, conflicts, err := c.plan(ctx, s)
 	for _, undo := range undos {
 		paths = append(paths, undo.Path)
 	}
 	return paths, conflicts, err
 }
 
-// Undo takes changes back, and records that as the work of another step. It returns a finding for each conflict.
+// Undo takes changes back, and records that as the work of the step by, unless that is zero.
+// It returns a finding for each conflict.
 func (c Controller) Undo(ctx context.Context, by Origin, s Selection) (conflicts []engine.Finding, err error) {
 	controllerLock.Lock()
 	defer controllerLock.Unlock()
-	undos, _, err := c.plan(s)
+	undos, _, err := c.plan(ctx, s)
 	errs := []error{err}
 	for _, undo := range undos {
 		change := localChange{Origin: by, Path: undo.Path, New: undo.Old, Secret: undo.Secret}
@@ -50,18 +51,16 @@ func (c Controller) Undo(ctx context.Context, by Origin, s Selection) (conflicts
 			engine.Warn(ctx, display.Message("the rollback overwrites the changes of others to %s; it keeps their versions below %s", undo.Path, filepath.Dir(change.Copy)))
 		}
 	}
-	left, conflicts, err := c.plan(s)
+	left, conflicts, err := c.plan(ctx, s)
 	for _, undo := range left {
 		errs = append(errs, display.Errorf("%s on the controller is not restored", undo.Path))
 	}
 	return conflicts, errors.Join(append(errs, err)...)
 }
 
-// Revert undoes the changes of one step. A conflict is an error.
+// Revert undoes the changes of one step. A conflict is an error. It keeps no copy of what was fetched, which may be a key.
 func (c Controller) Revert(ctx context.Context, step Origin) error {
-	by := step
-	by.Step += ".undone"
-	conflicts, err := c.Undo(ctx, by, Selection{Runs: []string{step.Run}, Host: step.Host, Step: step.Step})
+	conflicts, err := c.Undo(ctx, Origin{}, Selection{Runs: []string{step.Run}, Host: step.Host, Step: step.Step})
 	return errors.Join(err, AsError(conflicts))
 }
 
@@ -75,7 +74,7 @@ func AsError(findings []engine.Finding) error {
 }
 
 // plan returns a change for each path that is to get the old entry of that change. A directory follows what is in it.
-func (c Controller) plan(s Selection) (undos []localChange, conflicts []engine.Finding, err error) {
+func (c Controller) plan(ctx context.Context, s Selection) (undos []localChange, conflicts []engine.Finding, err error) {
 	byPath := map[string][]localChange{}
 	for _, run := range s.Runs {
 		changes, err := c.read(run)
@@ -107,8 +106,13 @@ func (c Controller) plan(s Selection) (undos []localChange, conflicts []engine.F
 		} else if hasConflict {
 			conflicts = append(conflicts, changes[first].conflict())
 		}
-		inside, _ := os.ReadDir(name) // Only a directory has entries.
-		if undo.Old == now || now.Kind == Directory && len(inside) > removed[name] {
+		if undo.Old == now {
+			continue
+		}
+		if inside, _ := os.ReadDir(name); now.Kind == Directory && len(inside) > removed[name] {
+			if len(conflicts) > 0 || !hasOnlyFetched(name, inside, byPath) {
+				engine.Warn(ctx, display.Message("the new directory %s stays, because other files are in it", name))
+			}
 			continue
 		}
 		if undo.Old.Kind == Absent {
@@ -117,6 +121,11 @@ func (c Controller) plan(s Selection) (undos []localChange, conflicts []engine.F
 		undos = append(undos, undo)
 	}
 	return undos, conflicts, nil
+}
+
+// hasOnlyFetched reports whether the run has made all entries of a directory. The rollback of another host may yet remove them.
+func hasOnlyFetched(dir string, inside []fs.DirEntry, byPath map[string][]localChange) bool {
+	return !slices.ContainsFunc(inside, func(e fs.DirEntry) bool { return byPath[filepath.Join(dir, e.Name())] == nil })
 }
 
 func (s Selection) includes(c localChange) bool {
@@ -144,8 +153,8 @@ func (c localChange) conflict() engine.Finding {
 		What: display.Message("somebody else has also changed %s on the controller, and their version stays", c.Path),
 		Cure: display.Message("it did not exist before the run"),
 	}
-	if old := cmp.Or(c.Copy, c.Old.Content); old != "" {
-		finding.Cure = display.Message("its old version is %s", old)
+	if c.Copy != "" {
+		finding.Cure = display.Message("its old version is %s", c.Copy)
 	}
 	return finding
 }

@@ -94,7 +94,8 @@ func (h History) IsRestored() bool { return !h.Conflict && h.Now.Entry == h.Want
 // SharesOldInode reports whether the file has hard links that have changed with it. Links that somebody has made to a
 // new inode are not the run's business. Releases up to 0.8.0 have not recorded the inode.
 func (h History) SharesOldInode() bool {
-	return h.Now.HasHardLinks && (h.Base.Inode == h.Now.sharedInode() || h.Base.Path == "")
+	hasOldInode := h.Base.Inode.HasHardLinks() && h.Base.Inode.Number == h.Now.Inode.Number
+	return h.Now.Inode.HasHardLinks() && (hasOldInode || h.Base.Path == "")
 }
 
 // Command returns the last command during which the entry has changed, or "".

@@ -63,10 +63,11 @@ func InUse(ctx context.Context, p engine.Probe, entries []Found) (map[string]Use
 				return nil, err
 			}
 		}
+		isOpenButRemoved := entry.Kind == Absent && processes.deletedFiles[p.Path(entry.Path)]
 		switch {
 		case etcdRunsIn[dir] || processes.keepEtcdDataAt(p.Path(entry.Path)):
 			uses[entry.Path] = DataOfRunningEtcd
-		case processes.openInodes[entry.Inode] || processes.deletedFiles[p.Path(entry.Path)] && entry.Kind == Absent:
+		case processes.openInodes[entry.Device+":"+entry.Inode.Number], isOpenButRemoved:
 			uses[entry.Path] = OpenForWriting
 		}
 	}
@@ -91,7 +92,7 @@ func readProcesses(ctx context.Context, p engine.Probe, entries []Found) (proces
 	hasOtherNames := false
 	for _, entry := range entries {
 		baseNames[path.Base(entry.Path)] = true
-		hasOtherNames = hasOtherNames || entry.HasHardLinks
+		hasOtherNames = hasOtherNames || entry.Inode.HasHardLinks()
 	}
 
 	var descriptors []string

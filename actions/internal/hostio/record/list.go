@@ -19,7 +19,7 @@ import (
 //	at PATH               the path without symbolic links
 //	was MODE UID:GID      the old attributes
 //	now MODE UID:GID      the new attributes
-//	inode NUMBER          the old inode, if the file had hard links
+//	inode NUMBER LINKS    the old inode and the count of its names
 //	from "TARGET"         the old target of a link
 //	to "TARGET"           the new target of a link
 //	during "STEP"         the command during which the change was noticed
@@ -34,7 +34,7 @@ type Change struct {
 	Path     string    // the path without symbolic links; "" if the list does not have it
 	User     string    // see engine.Host.ActAs
 	Old, New Entry
-	Inode    string // of the old file, if that had hard links
+	Inode    Inode // of the old file
 
 	// IsFirstWrite is set if the run has not changed this name before, and a host has written the file. The audit log
 	// then has the old hash too.
@@ -131,7 +131,7 @@ func (c *Change) addDetail(line string) {
 	case "now":
 		c.New.Mode, c.New.Owner, _ = strings.Cut(value, " ")
 	case "inode":
-		c.Inode = value
+		_, _ = fmt.Sscan(value, &c.Inode.Number, &c.Inode.Links) // A damaged line gives no hard links.
 	case "from":
 		c.Old.Content = value
 	case "to":
@@ -160,7 +160,7 @@ func (c Change) lines() string {
 	add(c.Path != "", "at", strconv.Quote(c.Path))
 	add(c.Old.Mode != "", "was", c.Old.Mode+" "+c.Old.Owner)
 	add(c.New.Mode != "", "now", c.New.Mode+" "+c.New.Owner)
-	add(c.Inode != "", "inode", c.Inode)
+	add(c.Inode.Links > 0, "inode", c.Inode.Number+" "+strconv.Itoa(c.Inode.Links))
 	add(c.Old.Kind == Link, "from", strconv.Quote(c.Old.Content))
 	add(c.New.Kind == Link, "to", strconv.Quote(c.New.Content))
 	add(c.During != "", "during", strconv.Quote(c.During))

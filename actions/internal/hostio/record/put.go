@@ -121,7 +121,7 @@ func (w writer) put(ctx context.Context, r Replacement) error {
 func (w writer) putWithScript(ctx context.Context, r Replacement) error {
 	at := r.Now.Path
 	if w.save != "" {
-		change := draft{Change: Change{Name: at, Path: at, User: w.user, Old: r.Now.Entry, New: r.Want, Inode: r.Now.sharedInode()}}
+		change := draft{Change: Change{Name: at, Path: at, User: w.user, Old: r.Now.Entry, New: r.Want, Inode: r.Now.Inode}}
 		if w.user == "" {
 			change.original = at
 		}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"certbook/engine"
@@ -14,19 +15,19 @@ import (
 // Found is an entry as it is on a host.
 type Found struct {
 	Entry
-	Path         string // without symbolic links in its directory
-	Inode        string // DEVICE:INODE
-	HasHardLinks bool
+	Path   string // without symbolic links in its directory
+	Device string
+	Inode  Inode
 }
 
-// sharedInode returns the inode of a file that has other names, or "".
-func (f Found) sharedInode() string {
-	if !f.HasHardLinks {
-		return ""
-	}
-	_, inode, _ := strings.Cut(f.Inode, ":") // The number of a device can change at a reboot.
-	return inode
+// Inode identifies a file within its file system. The number of the device is no part of it, as that can change at a reboot.
+type Inode struct {
+	Number string
+	Links  int // how many names a regular file has
 }
+
+// HasHardLinks reports whether the file has more than one name.
+func (i Inode) HasHardLinks() bool { return i.Links > 1 }
 
 // Read returns the entry at each path. It follows none of these paths if it is a symbolic link, not even on the way to
 // another one.
@@ -105,10 +106,11 @@ func parseEntries(text string) (map[string]Found, error) {
 		if len(words) != 6 || len(fields) == 2 {
 			return nil, fmt.Errorf("unexpected output: %.200q", fields[0])
 		}
-		entry := Found{Entry: Entry{Kind: Kind(words[0]), Mode: words[1], Owner: words[2], Content: words[5]}, Inode: words[4]}
+		entry := Found{Entry: Entry{Kind: Kind(words[0]), Mode: words[1], Owner: words[2], Content: words[5]}}
+		entry.Device, entry.Inode.Number, _ = strings.Cut(words[4], ":")
 		if entry.Kind == File {
 			entry.Content = Unreadable
-			entry.HasHardLinks = words[3] != "1"
+			entry.Inode.Links, _ = strconv.Atoi(words[3]) // Anything else is no count.
 		}
 		entries[strings.TrimPrefix(fields[1], "./")] = entry
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strconv"
 
 	"certbook/engine"
 	"certbook/schema/display"
@@ -24,13 +25,18 @@ func Restore(ctx context.Context, h engine.Host, user, save string, histories []
 // relink makes restored files hard links to their other names again, if the run has parted them from those.
 func relink(ctx context.Context, h engine.Host, histories []History) error {
 	parted := map[string][]string{} // by old inode
+	links := map[string]int{}       // by old inode: how many names it had before the run has replaced the first
 	for _, history := range histories {
-		if inode := history.Base.Inode; inode != "" && !history.SharesOldInode() {
-			parted[inode] = append(parted[inode], history.Now.Path)
+		if old := history.Base.Inode; history.Want.Kind == File && !history.SharesOldInode() {
+			parted[old.Number] = append(parted[old.Number], history.Now.Path)
+			links[old.Number] = max(links[old.Number], old.Links)
 		}
 	}
 	for _, inode := range slices.Sorted(maps.Keys(parted)) {
-		args := []string{h.Path("/"), inode}
+		if links[inode] < 2 {
+			continue
+		}
+		args := []string{h.Path("/"), inode, strconv.Itoa(links[inode])}
 		for _, name := range parted[inode] {
 			args = append(args, h.Path(name))
 		}
@@ -39,7 +45,7 @@ func relink(ctx context.Context, h engine.Host, histories []History) error {
 			return err
 		}
 		if len(out.Stdout) > 0 {
-			engine.Warn(ctx, display.Message("%s is restored, but no longer as a hard link, because its other names have changed or were not found", Names(parted[inode])))
+			engine.Warn(ctx, display.Message("%s is restored, but is no hard link to all of its former names, because those have changed or were not found", Names(parted[inode])))
 		}
 	}
 	return nil

@@ -152,7 +152,7 @@ func (w *watch) finish(ctx context.Context) (changed []string, err error) {
 	drafts := map[*guard][]draft{}
 	for _, after := range differing {
 		before, g := w.before[after.Path], w.guardOf(after.Path)
-		d := draft{Change: Change{Name: after.Path, Path: after.Path, Old: before.Entry, New: after.Entry, Inode: before.sharedInode(), During: w.command}}
+		d := draft{Change: Change{Name: after.Path, Path: after.Path, Old: before.Entry, New: after.Entry, Inode: before.Inode, During: w.command}}
 		if g.backup != nil {
 			g.backup.complete(&d, uses[after.Path])
 		}

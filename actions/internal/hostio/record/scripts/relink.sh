@@ -1,11 +1,11 @@
 #!/bin/sh
 # Makes restored files hard links to their old inode again. If no name of that is left, it links them to each other.
-# It prints "apart" if a file stays alone. The file system may be large, so the search takes 20 seconds at most.
+# It prints "apart" if a file then has fewer names than LINKS. The search takes 20 seconds at most.
 #
-#	relink.sh ROOT INODE FILE...
+#	relink.sh ROOT INODE LINKS FILE...
 set -eu
-root=${1%/} inode=$2
-shift 2
+root=${1%/} inode=$2 links=$3
+shift 3
 [ -f "$1" ] || exit 0
 dir=${1%/*}
 device=$(stat -c %d -- "$1")
@@ -38,5 +38,5 @@ for file; do
 	rmdir -- "$stage"
 done
 for file; do
-	[ "$(stat -c %h -- "$file")" != 1 ] || printf apart
+	[ "$(stat -c %h -- "$file")" -ge "$links" ] || printf apart
 done

@@ -1,0 +1,194 @@
+package record_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"certbook/actions/files"
+	"certbook/actions/internal/hostio/record"
+	"certbook/actions/node/nodetest"
+	"certbook/actions/replaced"
+	"certbook/engine"
+)
+
+// site is a host with some files that have the text "old", and with the steps that a run has applied to it.
+type site struct {
+	t     *testing.T
+	host  engine.Host
+	at    func(string) string
+	steps []engine.Attempt
+}
+
+func newSite(t *testing.T, names ...string) *site {
+	s := &site{t: t}
+	s.host, s.at = nodetest.TempHost(t)
+	for _, name := range names {
+		s.put(name, "old")
+	}
+	return s
+}
+
+func (s *site) put(name, text string) { nodetest.Put(s.t, s.at(name), text, 0o600) }
+
+func (s *site) has(name, text string) {
+	s.t.Helper()
+	require.Equal(s.t, text, nodetest.Text(s.t, s.at(name)), name)
+}
+
+func (s *site) apply(w engine.Workspace, action engine.Applier) engine.Result {
+	res, err := action.Check(s.t.Context(), s.host)
+	require.NoError(s.t, err)
+	require.NoError(s.t, action.Apply(s.t.Context(), s.host))
+	s.steps = append(s.steps, engine.Attempt{Workspace: w, Changes: res.Changes})
+	return res
+}
+
+func (s *site) backUp(dir string) (*files.BackupDir, engine.Result) {
+	w := engine.Workspace{Run: "run", Step: "backup"}
+	a := files.BackupDirSpec().New(w).(*files.BackupDir)
+	a.Src, a.Dest, a.Run = dir, "/backups", "run"
+	return a, s.apply(w, a)
+}
+
+func (s *site) write(name string) *files.WriteFile {
+	w := engine.Workspace{Run: "run", Step: filepath.Base(name)}
+	a := files.WriteFileSpec().New(w).(*files.WriteFile)
+	a.Dest, a.Text = name, "new"
+	s.apply(w, a)
+	return a
+}
+
+func (s *site) command(do func()) {
+	_, err := record.Watch(s.t.Context(), s.host, "command", s.steps, do)
+	require.NoError(s.t, err)
+}
+
+func (s *site) keepOpen(name string) {
+	f, err := os.OpenFile(s.at(name), os.O_WRONLY, 0)
+	require.NoError(s.t, err)
+	s.t.Cleanup(func() { f.Close() })
+}
+
+func TestOnlyTheTimeOfACommandCounts(t *testing.T) {
+	const odd = "/srv/a\nb\t[c] password: d"
+	s := newSite(t, "/srv/before", "/srv/both", "/srv/during", "/srv/after", odd)
+	backup, _ := s.backUp("/srv")
+	s.put("/srv/before", "theirs")
+	s.put("/srv/both", "theirs")
+	s.command(func() {
+		for _, name := range []string{"/srv/both", "/srv/during", "/srv/made/file", odd} {
+			s.put(name, "command")
+		}
+	})
+	s.put("/srv/after", "theirs")
+
+	require.NoError(t, backup.Revert(t.Context(), s.host))
+	for name, text := range map[string]string{"/srv/before": "theirs", "/srv/both": "theirs", "/srv/during": "old", "/srv/after": "theirs", odd: "old"} {
+		s.has(name, text)
+	}
+	require.NoDirExists(t, s.at("/srv/made"))
+	s.has(engine.ReplacedDir+"/run/backup.undone/srv/during", "command")
+}
+
+func TestACommandMayEditAWrittenFile(t *testing.T) {
+	s := newSite(t, "/srv/file")
+	write := s.write("/srv/file")
+	s.command(func() { s.put("/srv/file", "command") })
+	require.NoError(t, write.Revert(t.Context(), s.host))
+	s.has("/srv/file", "old")
+}
+
+func TestFilesInUseStay(t *testing.T) {
+	const db, oldWAL = "/srv/etcd/member/snap/db", "/srv/etcd/member/wal/0.wal"
+	s := newSite(t, db, oldWAL, "/srv/journal", "/srv/closed")
+	backup, plan := s.backUp("/srv")
+	require.Regexp(t, "/srv/etcd is the data directory of etcd.*etcd-snapshot", plan.Warnings)
+	s.keepOpen(db)
+	s.keepOpen("/srv/journal")
+	s.command(func() {
+		require.NoError(t, os.Remove(s.at(oldWAL)))
+		for _, name := range []string{db, "/srv/journal", "/srv/closed"} {
+			s.put(name, "newer")
+		}
+	})
+	requireKept := func() {
+		s.has(db, "newer")
+		s.has("/srv/journal", "newer")
+		require.NoFileExists(t, s.at(oldWAL))
+	}
+
+	err := backup.Revert(t.Context(), s.host)
+	require.ErrorContains(t, err, db+", "+oldWAL+", because a running etcd keeps its data there; the backup is in /backups/run/srv")
+	require.ErrorContains(t, err, "/srv/journal, because a process is writing there; the backup is in /backups/run/srv")
+	s.has("/srv/closed", "old")
+	requireKept()
+
+	restore := &files.RestoreDir{Src: "/backups/run/srv", Dest: "/srv"}
+	require.ErrorContains(t, restore.Apply(t.Context(), s.host), "belongs to a running etcd")
+	require.NoError(t, os.RemoveAll(s.at("/backups/run/srv/etcd")))
+	require.Regexp(t, "/srv/journal is not restored", s.apply(engine.Workspace{}, restore).Findings)
+	requireKept()
+}
+
+func TestAStaticPodOfEtcdCountsAsRunning(t *testing.T) {
+	const db, manifest = "/data/member/snap/db", "/etc/kubernetes/manifests/etcd.yaml"
+	s := newSite(t, "/saved/member/snap/db")
+	s.put(db, "newer")
+	s.put(manifest, "apiVersion: v1\nkind: Pod\nmetadata: {name: etcd}\nspec: {containers: [{name: etcd, command: [etcd, --data-dir=/data]}]}\n")
+	restore := &files.RestoreDir{Src: "/saved", Dest: "/data"}
+	require.ErrorContains(t, restore.Apply(t.Context(), s.host), "belongs to a running etcd")
+	require.NoError(t, os.Remove(s.at(manifest)))
+	require.NoError(t, restore.Apply(t.Context(), s.host))
+	s.has(db, "old")
+}
+
+func TestHardLinksAndDirectories(t *testing.T) {
+	s := newSite(t, "/srv/file")
+	require.NoError(t, os.Link(s.at("/srv/file"), s.at("/other")))
+	for _, name := range []string{"/srv/file", "/srv/made/below/new"} {
+		require.NoError(t, s.write(name).Revert(t.Context(), s.host))
+	}
+	require.NoDirExists(t, s.at("/srv/made"))
+	s.put("/other", "through the link")
+	s.has("/srv/file", "through the link")
+}
+
+func TestAKeyStaysWithItsEditedCertificate(t *testing.T) {
+	s := newSite(t, "/tls/server.pem", "/tls/private", "/tls/other")
+	pair := nodetest.Issue(t, nil, "server", time.Now(), time.Now().Add(time.Hour))
+	stash := replaced.Stash{Dir: "/stash"}
+	for name, data := range map[string][]byte{"/tls/server.pem": pair.CertPEM(), "/tls/private": pair.KeyPEM(t), "/tls/other": nil} {
+		require.NoError(t, stash.Write(t.Context(), s.host, name, data, engine.FileOptions{}))
+	}
+	s.put("/tls/server.pem", string(pair.CertPEM())+string(pair.CertPEM()))
+
+	require.ErrorContains(t, stash.Revert(t.Context(), s.host), "/tls/private, because it belongs to /tls/server.pem")
+	s.has("/tls/private", string(pair.KeyPEM(t)))
+	s.has("/tls/other", "old")
+}
+
+func TestARollbackIsCompared(t *testing.T) {
+	s := newSite(t, "/srv/file")
+	write := s.write("/srv/file")
+	nodetest.Program(t, s.at, "mv", "exit 0")
+	require.ErrorContains(t, write.Revert(t.Context(), s.host), "/srv/file is not restored; its old version is ")
+}
+
+func TestHostsThatFetchToOnePath(t *testing.T) {
+	for _, order := range [][]string{{"m1", "m2"}, {"m2", "m1"}} {
+		c, name := record.Controller{RunDir: t.TempDir(), Exchange: t.TempDir()}, filepath.Join(t.TempDir(), "key")
+		nodetest.Put(t, name, "mine", 0o600)
+		for _, host := range []string{"m1", "m2"} {
+			require.NoError(t, c.Write(record.Origin{Run: "run", Step: "fetch", Host: host}, name, []byte(host), 0, true))
+		}
+		require.FileExists(t, c.Exchange+"/.replaced/run/1/key", "a secret does not belong into the run directory")
+		for _, host := range order {
+			require.NoError(t, c.Revert(t.Context(), record.Origin{Run: "run", Step: "fetch", Host: host}))
+		}
+		require.Equal(t, "mine", nodetest.Text(t, name))
+	}
+}
