@@ -1,4 +1,4 @@
 #!/bin/sh
 # Like prune.sh, but does nothing if there is no such directory.
-[ -d "$(dirname -- "$1")" ] || exit 0
+[ -d "${1%/*}/" ] || exit 0
 . ./prune.sh

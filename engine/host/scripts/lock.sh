@@ -29,7 +29,7 @@ dir=$2 wait=$3 patience=$4 line=$5 marked=$6 turn=$7 programs=$8
 [ "$turn" != check ] || exit 0
 [ "$turn" != wait ] || read -r _ || exit 0
 # shellcheck disable=SC2174 # its parent directories are not ours
-mkdir -p -m 700 -- "$dir" || exit 1
+[ -d "$dir" ] || mkdir -p -m 700 -- "$dir" || exit 1
 umask 077
 (: >>"$file") 2>/dev/null || die "cannot write $file; runs that change something need root"
 chmod 600 -- "$file" && exec 9>>"$file" || exit 1

@@ -8,11 +8,21 @@ unfit() {
 	printf 'unfit %s\n' "$1"
 	exit 0
 }
+
+# The programs of busybox are links to it. Only links are asked for their version, because starting programs takes most of the time.
+may_be_busybox() {
+	rest=$PATH:
+	while [ -n "$rest" ] && [ ! -x "${rest%%:*}/$1" ]; do rest=${rest#*:}; done
+	# shellcheck disable=SC3013 # dash, bash and busybox have -ef
+	[ -z "$rest" ] || [ -L "${rest%%:*}/$1" ] || [ "${rest%%:*}/$1" -ef "$busybox" ]
+}
+busybox=$(command -v busybox)
 missing= limited=
 for p in $programs; do
 	command -v "$p" >/dev/null || missing="$missing $p"
 	case $p in
 	cp | date | find | flock | stat | timeout)
+		may_be_busybox "$p" || continue
 		case $("$p" --version 2>&1 </dev/null) in *BusyBox*) limited="$limited $p" ;; esac
 		;;
 	esac
