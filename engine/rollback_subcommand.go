@@ -33,6 +33,8 @@ type originalStep struct {
 	step     *PlannedStep
 	attempts []Attempt // what has to be undone; nil if the step is in finally, and has yet to run
 	guards   []Attempt // the steps whose files are watched during the undo, see [Spec.Watch]
+
+	restoresFiles string // the action with which the rollback does that
 }
 
 // isUndo reports whether the step of the rollback undoes the original. It is false for nil.
@@ -74,9 +76,10 @@ func (p *Plan) Undoing(u Undo) *Plan {
 	if u.Plan != nil {
 		b.loadOriginal()
 	}
+	files := play.index(u.Files)
+	b.restoresFiles = play.Steps[files].Action
 	b.addUndoSteps()
 
-	files := play.index(u.Files)
 	afterProcesses := max(files, play.index(u.Processes)) + 1
 	last := b.lastPlay(play, play.Steps[files].Action)
 	play.Steps = slices.Concat(
@@ -100,6 +103,8 @@ type undoBuilder struct {
 	Undo
 	plan  *Plan    // of the rollback
 	hosts []string // of the rollback
+
+	restoresFiles string // the action of the step Undo.Files
 
 	original  *execution // evaluates the expressions of the operation
 	originals map[resume.StepKey]originalStep
@@ -217,6 +222,7 @@ func (b *undoBuilder) addUndoneByHand(a Applied) {
 func (b *undoBuilder) addUndoStep(a Applied, ranAfterFirstFile bool) {
 	original := b.originals[resume.StepKey{Host: a.Host, Step: a.Step}]
 	original.attempts = a.Attempts
+	original.restoresFiles = b.restoresFiles
 	how, whyNot := b.how(a, original)
 	if how == NothingToRevert {
 		return

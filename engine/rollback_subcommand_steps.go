@@ -46,6 +46,14 @@ func (x *execution) markOriginalReverted(p *PlannedPlay, h *hostState) {
 	}
 }
 
+// mustFollowAgain reports whether the step restarts a process although the rollback has had to leave some files. The
+// original step then does not count as undone, so that the rollback that restores those files repeats it.
+func (s *stepRun) mustFollowAgain() bool {
+	_, follows := s.step.spec.New(Workspace{}).(Follower)
+	isAboutFiles := func(f actionFinding) bool { return f.action == s.step.original.restoresFiles }
+	return follows && slices.ContainsFunc(s.h.findings, isAboutFiles)
+}
+
 // newUndoAction returns the action that undoes what some attempts have done with a step of the operation.
 func (s *stepRun) newUndoAction(attempts []Attempt) (Action, error) {
 	action, err := s.earlierAction(attempts)

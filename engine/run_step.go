@@ -214,7 +214,7 @@ func (s *stepRun) event(e Event) {
 	switch original := s.step.original; {
 	case original.isOwedFinally():
 		e.Closes = original.play.Name + "/" + original.step.ID
-	case original.isUndo() && !s.reverting:
+	case original.isUndo() && !s.reverting && !s.mustFollowAgain():
 		e.Undoes = original.step.ID
 	}
 	if e.Kind == StepIntent {

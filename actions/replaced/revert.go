@@ -75,7 +75,7 @@ func (r reversal) undoAs(ctx context.Context, user string, changes []record.Chan
 
 func (r reversal) objection(h record.History) string {
 	if h.Conflict {
-		return record.ChangedByOthers()
+		return record.ObjectToConflict(h)
 	}
 	if fileOf(h).Verify(r.logged) != nil {
 		return display.Message("its old version is missing or was altered")

@@ -74,8 +74,8 @@ func (a *UndoRun) review(ctx context.Context, p engine.Probe, user string, files
 // objection leaves a file that has changed during a command and again since. The run may never have touched it, so it
 // must not stop the rollback. A conflict in a file that an action has written does that, see judge.
 func (a *UndoRun) objection(h record.History) string {
-	if h.Conflict && h.Base.During != "" && !a.Force {
-		return record.ChangedByOthers()
+	if h.Base.During != "" && !a.Force {
+		return record.ObjectToConflict(h)
 	}
 	return ""
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/actions/restart"
@@ -135,7 +136,9 @@ func findLeftovers(ctx context.Context, p engine.Probe, run string, withHomes bo
 	if err != nil {
 		return l, err
 	}
-	l.torn = torn(files)
+	if l.torn, err = tornAndRestorable(ctx, p, files); err != nil {
+		return l, err
+	}
 	layout, err := node.Survey(ctx, p)
 	if err != nil {
 		return l, err
@@ -161,6 +164,26 @@ func findLeftovers(ctx context.Context, p engine.Probe, run string, withHomes bo
 		})
 	}
 	return l, ctx.Err()
+}
+
+// tornAndRestorable is torn without the files that a rollback has to leave, such as an open certificate and its key.
+// A batch looks partially replaced after a rollback has restored all but those.
+func tornAndRestorable(ctx context.Context, p engine.Probe, files []replaced.File) ([]replaced.File, error) {
+	list := torn(files)
+	if len(list) == 0 {
+		return nil, nil
+	}
+	var histories []record.History
+	for _, f := range files {
+		if f.User == "" {
+			histories = append(histories, *f.History)
+		}
+	}
+	review, err := record.NewReview(ctx, p, histories, record.ObjectToConflict)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(list, func(f replaced.File) bool { return f.User == "" && review.Stays(*f.History) }), nil
 }
 
 // torn returns the files of batches that were only partially replaced. A file that somebody has changed since

@@ -1,7 +1,9 @@
 package undo
 
 import (
+	"os"
 	"testing"
+	"time"
 
 	"certbook/actions/node/nodetest"
 	"certbook/actions/replaced"
@@ -27,4 +29,22 @@ func TestRepairLeavesLaterChanges(t *testing.T) {
 	nodetest.RunStep(t, &RepairRun{Run: "one"}, h)
 	require.Equal(t, "old", nodetest.Text(t, at("/a")))
 	require.Equal(t, "later", nodetest.Text(t, at("/c")))
+}
+
+// TestAnOpenFileIsNoTornBatch has a rollback that restores one file of a batch, and has to leave the other.
+func TestAnOpenFileIsNoTornBatch(t *testing.T) {
+	h, at := nodetest.TempHost(t)
+	for file, text := range map[string]string{"/new": "new", "/open": "old", "/closed": "old"} {
+		nodetest.Put(t, at(file), text, 0o600)
+	}
+	stash := replaced.Stash{Dir: engine.Workspace{Run: "one", Step: "step"}.Replaced()}
+	require.NoError(t, stash.InstallAll(t.Context(), h, []engine.Copy{{Src: "/new", Dst: "/open"}, {Src: "/new", Dst: "/closed"}}))
+	open, err := os.OpenFile(at("/open"), os.O_WRONLY, 0)
+	require.NoError(t, err)
+	defer open.Close()
+
+	res := nodetest.RunStep(t, &UndoRun{Run: "one", now: time.Now, workspace: engine.Workspace{Run: "two", Step: "undo"}}, h)
+	require.Regexp(t, "leaves /open, because a process is writing", res.Findings)
+	require.Equal(t, "new", nodetest.Text(t, at("/open")))
+	require.Equal(t, "old", nodetest.Text(t, at("/closed")))
 }

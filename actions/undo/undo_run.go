@@ -151,7 +151,7 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 				to = "removed"
 			}
 			res.Changes = append(res.Changes, engine.Change{Subject: f.Path, Path: f.Path, From: "from run " + a.Run, To: to, Why: "to the state before run " + a.Run})
-		} else if a.files.Dir != "" {
+		} else if a.hasRestored(f) {
 			res.Done = append(res.Done, engine.Change{Subject: f.Path, To: "restored", After: map[string]string{"sha256": hash}})
 		}
 	}
@@ -167,6 +167,11 @@ func (a *UndoRun) Check(ctx context.Context, p engine.Probe) (engine.Result, err
 		res.Changes = append(left.changes(), res.Changes...)
 	}
 	return res, nil
+}
+
+// hasRestored reports whether Apply has changed a file. An earlier rollback may have restored it already.
+func (a *UndoRun) hasRestored(f replaced.File) bool {
+	return slices.ContainsFunc(a.before, func(was replaced.File) bool { return was.History.Now.Path == f.History.Now.Path && !was.Restored() })
 }
 
 // checkRules returns an error if the rollback would do harm that no force permits. It comes before judge,

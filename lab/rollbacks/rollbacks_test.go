@@ -31,7 +31,9 @@ var (
 	program = flag.String("program", "", "the absolute path of the program to test; by default it is built")
 )
 
-func TestRollbacks(t *testing.T) {
+// built returns the path of the program.
+func built(t *testing.T) string {
+	t.Helper()
 	hosttest.Needs(t, "root")
 	certbook := *program
 	if certbook == "" {
@@ -39,12 +41,37 @@ func TestRollbacks(t *testing.T) {
 		out, err := exec.Command("go", "build", "-o", certbook, "certbook/cmd/certbook").CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
+	return certbook
+}
+
+func TestRollbacks(t *testing.T) {
+	certbook := built(t)
 	for seed := *first; seed < *first+*seeds; seed++ {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			newScene(t, certbook, seed).play()
 		})
 	}
+}
+
+// TestASecondRollbackRestartsTheService has a first rollback that must leave the service's file, because it is open.
+func TestASecondRollbackRestartsTheService(t *testing.T) {
+	const file = site + "/conf.d/open.cfg"
+	s := newScene(t, built(t), 1)
+	steps := []step{
+		{"write", "write-file", arguments{"dest": file, "text": "run"}},
+		{"restart", "restart-service", arguments{"name": "proxy", "reads": []string{file}}},
+	}
+	s.writePlaybook(steps, false)
+	_, code := s.run(steps, -1)
+	require.Zero(t, code)
+	open, err := os.OpenFile(s.root+file, os.O_WRONLY, 0)
+	require.NoError(t, err)
+	require.Contains(t, s.rollBack(), "stop that process, and repeat the rollback")
+	require.NoError(t, open.Close())
+	s.rollBack()
+	require.NoFileExists(t, s.root+file)
+	s.checkService()
 }
 
 // scene is a host and a controller, both below one root directory.

@@ -60,8 +60,11 @@ func NewReview(ctx context.Context, p engine.Probe, histories []History, objecti
 	return r, nil
 }
 
-// ChangedByOthers is the objection to restoring an entry that has a conflict.
-func ChangedByOthers() string {
+// ObjectToConflict is an objection for [NewReview] that leaves each entry with a conflict.
+func ObjectToConflict(h History) string {
+	if !h.Conflict {
+		return ""
+	}
 	return display.Message("somebody else has changed it after the run did")
 }
 
@@ -101,7 +104,7 @@ func (r *Review) noteEditsOfOthers(h History) {
 	case h.wasBusy():
 	case h.EditedBetween:
 		r.Findings = append(r.Findings, engine.Finding{
-			What: display.Message("somebody else has changed %s between two steps of the run, so the rollback returns to their version", h.Name),
+			What: display.Message("somebody else has changed %s before a later step or an undo changed it again, so the rollback returns to their version", h.Name),
 			Cure: h.Changes[0].WhereOldIs(),
 		})
 	case keepsAttributes && !h.IsRestored():
@@ -125,6 +128,8 @@ func (r *Review) leaveWhatIsInUse(ctx context.Context, p engine.Probe) error {
 		case h.wasBusy() && IsLog(h.Name):
 			r.stays[h.Now.Path] = true
 			r.Warnings = append(r.Warnings, display.Message("the rollback leaves the log %s; %s", h.Name, h.Base.WhereOldIs()))
+		case use == OpenForWriting && !h.wasBusy():
+			r.leave(h, display.Message("a process is writing there; stop that process, and repeat the rollback"))
 		case use != 0:
 			r.leave(h, use.Reason())
 		case h.wasBusy():

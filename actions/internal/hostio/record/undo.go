@@ -14,7 +14,8 @@ func Undo(changes []Change, now Entry) (result Entry, left int) {
 		// A change may have failed, or an earlier rollback may have undone it, perhaps with those before it.
 		isUndone := slices.ContainsFunc(changes[:i+1], func(earlier Change) bool { return earlier.beganWith(result) })
 
-		// Releases up to 0.8.0 have not recorded what their commands did between two changes.
+		// Outside home directories, only releases up to 0.8.0 have recorded a written file without its real path. They
+		// have not watched their commands either, so a gap between two changes counts as the run's own, as it did for them.
 		mayLackCommand := c.Path == "" && c.User == "" && i < len(changes)-1
 
 		switch {
@@ -30,7 +31,8 @@ func Undo(changes []Change, now Entry) (result Entry, left int) {
 	return result, 0
 }
 
-// beganWith reports whether an entry is as it was before the change, in all that the change has set.
+// beganWith reports whether an entry is as it was before the change, in all that the change has set. An attribute
+// is not compared if the record lacks one of its values.
 func (c Change) beganWith(e Entry) bool {
 	isOld := func(before, after, now string) bool {
 		return now == before || before == after || before == "" || after == ""
@@ -39,7 +41,7 @@ func (c Change) beganWith(e Entry) bool {
 }
 
 // endedWith reports whether an entry is as the change has left it, in all that the change has set. An attribute may
-// also have its old value again.
+// also have its old value again, and is not compared if the record lacks its new value.
 func (c Change) endedWith(e Entry) bool {
 	isOurs := func(before, after, now string) bool {
 		return now == after || now == before || before == after || after == ""

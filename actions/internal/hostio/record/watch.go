@@ -27,12 +27,12 @@ func Watch(ctx context.Context, h engine.Host, command string, earlier []engine.
 		return nil, errors.Join(display.Errorf("the step was not started, because its changes to files could not be recorded: %w", err), w.cleanUp(ctx))
 	}
 	run()
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) { // After a cancellation, the user wants the program to end at once.
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), timeToFinish)
 		defer cancel()
 	}
-	if changed, err = w.finish(ctx); err != nil {
+	if changed, err = w.finish(ctx); err != nil { // The directory of the watch stays, so that Unwatched reports this command.
 		return changed, display.Errorf("the changes of the step to files could not be recorded: %w", err)
 	}
 	return changed, w.cleanUp(ctx)
@@ -154,13 +154,13 @@ func (w *watch) finish(ctx context.Context) (changed []string, err error) {
 		before, g := w.before[after.Path], w.guardOf(after.Path)
 		d := draft{Change: Change{Name: after.Path, Path: after.Path, Old: before.Entry, New: after.Entry, Inode: before.Inode, During: w.command}}
 		if g.backup != nil {
-			g.backup.complete(&d, uses[after.Path])
+			g.backup.findOriginal(&d, uses[after.Path])
 		}
 		if !d.Busy {
 			changed = append(changed, d.Name)
 		}
-		owner := w.ownerOf(d.Change, differing)
-		drafts[owner] = append(drafts[owner], d)
+		recipient := w.recipientOf(d.Change, differing)
+		drafts[recipient] = append(drafts[recipient], d)
 	}
 	for _, g := range w.guards {
 		if err := add(ctx, w.host, g.dir+byCommand+w.id, drafts[g]); err != nil {
@@ -170,9 +170,9 @@ func (w *watch) finish(ctx context.Context) (changed []string, err error) {
 	return changed, nil
 }
 
-// ownerOf returns the step whose record gets a change. That is its guard, unless a later step needs the change undone
+// recipientOf returns the step whose record gets a change. That is its guard, unless a later step needs the change undone
 // before it can be rolled back itself: a file needs its directory back, and a new directory must be empty.
-func (w *watch) ownerOf(c Change, differing []Found) *guard {
+func (w *watch) recipientOf(c Change, differing []Found) *guard {
 	related := []string{c.Path}
 	if c.Old.Kind == Absent {
 		for dir := path.Dir(c.Path); dir != "/"; dir = path.Dir(dir) {

@@ -149,8 +149,9 @@ func (b *watchedBackup) saveNewer(ctx context.Context, h engine.Host, command, d
 // IsLog reports whether a file is a log, which a rollback never takes back to its backup.
 func IsLog(name string) bool { return path.Ext(name) == ".log" }
 
-// complete says where the old entry of a change is. use is that of the entry after the command.
-func (b *watchedBackup) complete(d *draft, use Use) {
+// findOriginal gives a change the copy of its old entry, or marks it as busy, so that no rollback restores it.
+// use is that of the entry after the command.
+func (b *watchedBackup) findOriginal(d *draft, use Use) {
 	d.Name = path.Join(b.Source, b.relative(d.Path))
 	wasInUse := d.Old.NeedsCopy() && b.originals[d.Path] == ""
 	d.Backup = b.Copy
