@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"certbook/engine/language"
 	"certbook/schema/advice"
 )
 
@@ -132,6 +133,9 @@ type Result struct {
 	// Public is set if outputs that may hold a secret hold none, so that the log and
 	// the report may contain them.
 	Public bool
+
+	// Unknown has the outputs that have no true value, by their names in expressions. A step that reads one fails.
+	Unknown map[string]language.Unknown
 
 	// Unchanged is set after Apply if it changed nothing after all. The step is then
 	// ok, not changed.

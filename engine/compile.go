@@ -45,6 +45,10 @@ type Compiler struct {
 	// documents declares a variable; nil if there is none.
 	Declared func(name string) bool
 
+	// AcceptSlips makes warnings of the errors about slips; see [schema.Source.Slips]. It is for the documents of a
+	// run that has begun, which must not be edited. A run with an Operation always accepts them.
+	AcceptSlips bool
+
 	// Cache lets lint runs share their work; nil for none. A plan that was compiled with it must not be run.
 	Cache *Cache
 
@@ -78,6 +82,7 @@ func (c Compiler) Compile() (*Plan, error) {
 		release := b.Cache.lend(b)
 		defer release()
 	}
+	b.checkSlips()
 	b.addHosts()
 	b.specs = b.loadSpecs()
 	b.applyLimit()
@@ -90,6 +95,7 @@ func (c Compiler) Compile() (*Plan, error) {
 		b.checkUnusedVariables()
 		b.warnOfMissingPlaces(missing)
 		b.warnOfMisleadingTexts()
+		b.warnOfDoubts()
 	}
 	return b.finish()
 }
@@ -183,7 +189,20 @@ func newBuilder(c Compiler, playbook *schema.Playbook, placed map[string]*placed
 // that it runs the same steps. playbook is the result of applying all overlays.
 func (c Compiler) documentHashes(playbook *schema.Playbook) map[string]string {
 	hashes := map[string]string{}
-	add := func(source *schema.Source) { hashes[source.Name] = source.SHA256() }
+	for _, source := range c.documents(playbook) {
+		hashes[source.Name] = source.SHA256()
+	}
+	return hashes
+}
+
+// documents returns the documents of a run, with the files that they include.
+func (c Compiler) documents(playbook *schema.Playbook) []*schema.Source {
+	var sources []*schema.Source
+	add := func(source *schema.Source) {
+		if !slices.Contains(sources, source) {
+			sources = append(sources, source)
+		}
+	}
 	addIfIncluded := func(source *schema.Source) {
 		if source != nil && source.Included.Source != nil {
 			add(source)
@@ -206,7 +225,7 @@ func (c Compiler) documentHashes(playbook *schema.Playbook) map[string]string {
 	if encrypted := c.Inventory.Sealed; encrypted != nil {
 		add(encrypted) // The hash of the decrypted file would let somebody guess the secrets.
 	}
-	return hashes
+	return sources
 }
 
 // loadSpecs returns the Spec of each step's action, by the ID of the step. It loads the plug-ins that are used.

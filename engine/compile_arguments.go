@@ -21,6 +21,7 @@ import (
 // argumentsWithDefaults returns the arguments of a step as they are written, and the defaults of the others.
 func (b *builder) argumentsWithDefaults(step schema.Step, spec Spec) map[string]schema.Value {
 	step = b.withoutFormerArguments(step) // This is not cached, because every compilation needs its warnings.
+	b.checkEmptyArguments(step, spec)
 	args, known := b.memo.arguments[step.ID.Value]
 	if !known {
 		args = withDefaults(step, spec)
@@ -263,10 +264,14 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 	if err == nil {
 		err = validate(action)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("arguments: %v", err)
+	if err == nil {
+		return action, nil
 	}
-	return action, nil
+	err = fmt.Errorf("arguments: %v", err)
+	if !isShipped(s.pos) {
+		err = expressionError{err}
+	}
+	return nil, err
 }
 
 // evaluateRequired evaluates an expression in an argument. A missing output of a step is an error, because the

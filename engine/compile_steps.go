@@ -84,6 +84,7 @@ func (b *builder) newPlannedStep(written schema.Step, spec Spec) *PlannedStep {
 		b.checkOtherMachine(written, spec)
 	}
 	b.linkToPlace(step)
+	step.hasOwnCondition = step.written.When != nil && b.isOwn(step.written.When.Pos)
 	return step
 }
 

@@ -41,7 +41,7 @@ type Plan struct {
 	Hosts         map[string]PlannedHost // every host of the inventory
 	Documents     map[string]string      // name to SHA-256 of each document
 	Unused        []string               // what this playbook does not use, with its place: values in the inventory, and optional changes of overlays
-	Warnings      []string               // the former names that the documents use, with their places
+	Warnings      []string               // what is valid in the documents, but outdated or hardly meant, with its position
 	AssumedSecret []string               // variables that are assumed to be in the inventory's secrets, which are not open
 
 	// NotApplied has the optional changes of overlays that do not fit this playbook, and their steps at places
@@ -146,6 +146,8 @@ type PlannedStep struct {
 	args map[string]schema.Value // as written, with defaults added
 
 	written schema.Step // as its document has it, without what a place adds
+
+	hasOwnCondition bool // The user has written its condition.
 
 	// Most hosts use the bound step in shared, so hosts alone says nothing about a step. Read these
 	// fields with the methods bound and bounds. A step with each has only items.

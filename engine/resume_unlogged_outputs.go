@@ -135,6 +135,8 @@ func (s *stepRun) firstResultWithOutputsOf(answer Result) *stepResult {
 	if logged, ok := first.outputs.(map[string]any); ok && outputs != nil {
 		maps.Copy(outputs, logged)
 		first.outputs = outputs
+		first.unknown = maps.Clone(answer.Unknown)
+		maps.DeleteFunc(first.unknown, func(name string, _ language.Unknown) bool { return logged[name] != nil })
 	}
 	return &first
 }

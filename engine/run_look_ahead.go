@@ -148,7 +148,7 @@ func (f *foresight) foresee(ctx context.Context, s *stepRun) (*stepResult, error
 	if err != nil {
 		return nil, err
 	}
-	result := &stepResult{status: StatusOK, outputs: res.Outputs, postponed: res.Postponed}
+	result := &stepResult{status: StatusOK, outputs: res.Outputs, unknown: res.Unknown, postponed: res.Postponed}
 	if len(res.Changes) > 0 {
 		result.status = StatusChanged
 		f.record(s.step, res.Changes)

@@ -79,6 +79,7 @@ type StepReport struct {
 	Status       Status
 	Reason       string // why it was skipped, failed or is pending
 	Disabled     bool   // it was skipped because an overlay disables it
+	Unmet        bool   // it was skipped because a condition that the user has written is false; logs do not have this
 	Finally      bool   // it is in finally of its play
 	FromOverlay  bool   // an overlay of the user has inserted it, see Runner.FromOverlay
 	Tolerated    bool   // it failed with on_error: warn, and the run continued

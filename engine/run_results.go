@@ -42,6 +42,8 @@ type stepResult struct {
 	noticed   bool     // see Result.Noticed
 	postponed string   // see Result.Postponed
 
+	unknown map[string]language.Unknown // see Result.Unknown
+
 	items []*stepResult // of a step with each, whose outputs are lists
 }
 
@@ -87,6 +89,7 @@ func stepValues(spec Spec, r *stepResult) map[string]any {
 			}
 		}
 	}
+	r.markUnknownOutputs(spec, m)
 	m["status"] = string(r.status)
 	m["changed"] = r.hasChanged()
 	m["skipped"] = r.status == StatusSkipped
@@ -125,6 +128,9 @@ func typedOutputs(logged map[string]any, t reflect.Type) map[string]any {
 }
 
 func typedOutput(v any, t reflect.Type) any {
+	if t.Kind() == reflect.Interface {
+		return v
+	}
 	switch v := v.(type) {
 	case float64:
 		if t.Kind() == reflect.Int || t.Kind() == reflect.Int64 {

@@ -164,19 +164,26 @@ func (s *stepRun) conditionHolds(ctx context.Context, when *language.Expression)
 	}
 	holds, err := when.EvalBool(source.values(when))
 	if err != nil {
-		s.fail(ctx, source.explainMissing(when, err), Result{})
+		s.fail(ctx, source.explainExpression(when, err), Result{})
 	} else if !holds {
 		s.end(StatusSkipped, Event{Kind: StepSkipped, Message: source.whySkipped(when)}, Result{})
+		s.h.reports[len(s.h.reports)-1].Unmet = s.step.hasOwnCondition && !source.isAtIdlePlace()
 	}
 	return holds
 }
 
 // whySkipped says why the condition of the step is false.
 func (s *stepRun) whySkipped(when *language.Expression) string {
-	if at := s.step.placed; at != nil && !at.opens() && !s.changeAt(s.h.name, at.opener).Active {
-		return "the steps at " + at.place + " have nothing to do here"
+	if s.isAtIdlePlace() {
+		return "the steps at " + s.step.placed.place + " have nothing to do here"
 	}
 	return "condition is false: " + when.Text
+}
+
+// isAtIdlePlace reports whether the step is at a place where nothing changes on this host.
+func (s *stepRun) isAtIdlePlace() bool {
+	at := s.step.placed
+	return at != nil && !at.opens() && !s.changeAt(s.h.name, at.opener).Active
 }
 
 // newAction returns the step's action with the values of its arguments.
@@ -196,7 +203,7 @@ func (s *stepRun) actionIn(run string) (Action, error) {
 	if err := s.checkLostOutputs(exprs...); err != nil {
 		return nil, err
 	}
-	action, err := s.step.action(run, s.h.name, s.values(exprs...), s.secrets, s.explainMissing)
+	action, err := s.step.action(run, s.h.name, s.values(exprs...), s.secrets, s.explainExpression)
 	if p, ok := action.(predictor); ok {
 		p.SeeLaterSteps(s.laterActions)
 	}
@@ -228,6 +235,7 @@ func (s *stepRun) event(e Event) {
 func (s *stepRun) end(status Status, e Event, res Result) {
 	res = s.postponeRun(status, res)
 	result := &stepResult{status: status, tolerated: e.Tolerated, outputs: res.Outputs, noticed: res.Noticed, postponed: res.Postponed}
+	result.unknown = res.Unknown
 	result.changes = slices.Concat(s.intent, e.Changes)
 	s.setResult(s.resultInOperation(result, res))
 
@@ -316,4 +324,5 @@ func (s *stepRun) addOutputs(e *Event, res Result) {
 		e.Outputs = publicOutputs(res)
 		maps.DeleteFunc(e.Outputs, func(name string, _ any) bool { return !s.plan.outputs[name] })
 	}
+	logUnknownOutputs(e.Outputs, res.Unknown)
 }

@@ -99,7 +99,7 @@ func (s *stepRun) sleepUnlessStopped(ctx context.Context, wait time.Duration) er
 
 // checkUntil returns an error unless the expression until is true for the result of the latest try.
 func (s *stepRun) checkUntil(until *language.Expression, changed bool, res Result) error {
-	result := &stepResult{status: StatusOK, outputs: res.Outputs, noticed: res.Noticed}
+	result := &stepResult{status: StatusOK, outputs: res.Outputs, unknown: res.Unknown, noticed: res.Noticed}
 	if changed {
 		result.status = StatusChanged
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"certbook/engine/language"
 	"certbook/schema/display"
 )
 
@@ -72,6 +73,24 @@ func (s *stepRun) whyHostCannotContinue(ctx context.Context) error {
 		return s.lostLock(s.h, err)
 	}
 	return nil
+}
+
+// expressionError is the error of an expression whose values a resumed run would take over, and so fail again.
+type expressionError struct{ error }
+
+func (e expressionError) Unwrap() error { return e.error }
+
+// NeedsEdit tells whoever gives advice that the document has to be corrected.
+func (expressionError) NeedsEdit() {}
+
+// explainExpression returns the error of an expression with its likely cause.
+func (s *stepRun) explainExpression(e *language.Expression, err error) error {
+	explained := s.explainMissing(e, err)
+	lacksResult := errors.Unwrap(explained) != nil // The step that it reads may succeed in a resumed run.
+	if lacksResult || isShipped(e.Pos) {
+		return explained
+	}
+	return expressionError{err}
 }
 
 // hostError is an error that may quote a host. Only its first line begins at the left margin, because the

@@ -2,8 +2,13 @@ package schema
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"strings"
+
+	"certbook/schema/lazy"
+
+	"gopkg.in/yaml.v3"
 )
 
 // Most authors of playbooks come from Ansible. This file says what to write in place of its modules and keywords.
@@ -68,4 +73,50 @@ func insteadOfKey(name string, known []string) string {
 		return ""
 	}
 	return cmp.Or(insteadOf(name, ansibleKeywords), insteadOf(name, ansibleModules))
+}
+
+// conditionKeys are the keys at which Ansible accepts a list of conditions that must all hold.
+var conditionKeys = []string{"when", "until", "failed_when", "changed_when", "that"}
+
+// refuseConditionList reports a list of conditions, with the line to write instead.
+func (d *Decoder) refuseConditionList(v Value, f Field, target reflect.Value) bool {
+	isList := v.Node.Kind == yaml.SequenceNode && len(v.Node.Content) > 0
+	if !isList || !slices.Contains(conditionKeys, f.Name) || target.Kind() == reflect.Slice || v.Secret() {
+		return false
+	}
+	var all *Text
+	for _, item := range slices.Backward(v.Items()) {
+		if !item.isScalar() {
+			return false
+		}
+		all = Text{Value: item.Node.Value}.And(all)
+	}
+	condition := all.Value
+	if target.Kind() == reflect.Bool {
+		condition = "${" + condition + "}"
+	}
+	d.Add(v.Pos(), "a list of conditions is Ansible's; write %s: '%s'", f.Name, strings.ReplaceAll(condition, "'", "''"))
+	return true
+}
+
+// unquotedJinja matches a value that begins with {{ }}, and captures what is between the braces.
+var unquotedJinja = lazy.Regexp(`^[^"']*[:-] +\{\{ *([a-z][^{}]*?) *\}\}`)
+
+// isJinja reports whether a node is {{ x }}, which YAML reads as a mapping whose key is a mapping.
+func isJinja(n *yaml.Node) bool {
+	hasOneKey := func(n *yaml.Node) bool {
+		return n.Kind == yaml.MappingNode && len(n.Content) == 2 && n.Content[1].Tag == "!!null"
+	}
+	return hasOneKey(n) && hasOneKey(n.Content[0])
+}
+
+// insteadOfJinja returns the error for an expression between {{ and }}.
+func insteadOfJinja(code string) string {
+	switch {
+	case code == "inventory_hostname":
+		code = "host.name"
+	case varName.MatchString(code) && code != "item":
+		code = "vars." + code
+	}
+	return "{{ }} is Ansible's; write ${" + code + "}, or in a condition only " + code
 }

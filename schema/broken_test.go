@@ -197,7 +197,7 @@ func TestBytesThatAreNoDocument(t *testing.T) {
 			{"2:7", "anchors (&n) are not supported; use a variable"}, {"3:7", "anchors (&v) are not supported; use a variable"},
 			{"4:6", "aliases (*n) are not supported; use a variable"}, {"5:7", "merge keys (<<) are not supported; use a variable or an overlay"},
 			{"5:11", "aliases (*v) are not supported; use a variable"}, {"6:6", "anchors (&c) are not supported; use a variable"}, {"6:10", "aliases (*n) are not supported; use a variable"}}},
-		{"alias without anchor", "version: 1\nname: *nobody\n", []mistake{{"2:13", "not valid YAML: unknown anchor 'nobody' referenced"}}},
+		{"alias without anchor", "version: 1\nname: *nobody\n", []mistake{{"2:13", "not valid YAML: unknown anchor 'nobody' referenced; put a text that begins with * in quotes"}}},
 		{"tag", "version: 1\nname: !secret x\nvars: {a: !!binary aGk=, b: !!str {}}\n", []mistake{
 			{"2:7", "the tag !secret is not supported"}, {"3:11", "the tag !!binary is not supported"}, {"3:29", "the tag !!str is not supported"}}},
 		{"deep", "version: 1\nname: " + deep + "\n", []mistake{{"2:71", "values are nested more than 64 deep"}}},

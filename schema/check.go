@@ -12,7 +12,7 @@ import (
 
 // decodeField decodes a value into a field, and checks it against the field's enum and limits.
 func (d *Decoder) decodeField(v Value, f Field, target reflect.Value) {
-	if d.refuseCommandLine(v, f) {
+	if d.refuseCommandLine(v, f) || d.refuseConditionList(v, f, target) {
 		return
 	}
 	before := d.Len()

@@ -111,7 +111,8 @@ func (d *Decoder) checkKeys(v Value) {
 
 var unmarshalerType = reflect.TypeFor[unmarshaler]()
 
-// Decode decodes v into target, a pointer. Errors are added to the Diagnostics.
+// Decode decodes v into target, a pointer. Errors are added to the Diagnostics. A target of the type any gets
+// the value as JSON would have it.
 func (d *Decoder) Decode(v Value, target any) {
 	d.decodeValue(v, reflect.ValueOf(target).Elem())
 }
@@ -132,7 +133,7 @@ func (d *Decoder) Arguments(args map[string]Value, at Pos, target any) {
 	names := fieldNames(fields)
 	for _, name := range slices.Sorted(maps.Keys(args)) {
 		if !slices.Contains(names, name) {
-			d.Add(args[name].Pos(), "unknown argument %q%s", name, suggestOrList(name, names))
+			d.Add(args[name].Pos(), "unknown argument %q%s", name, cmp.Or(likelySlip(name, args[name], names), suggestOrList(name, names)))
 		}
 	}
 }
@@ -172,6 +173,10 @@ func (d *Decoder) decodeValue(v Value, target reflect.Value) {
 		d.decodeMap(v, target)
 	case reflect.Slice:
 		d.decodeList(v, target)
+	case reflect.Interface:
+		if value := v.convert(jsonScalar); value != nil {
+			target.Set(reflect.ValueOf(value))
+		}
 	default:
 		d.decodeScalar(v, target)
 	}
@@ -284,7 +289,11 @@ func (d *Decoder) decodeStruct(v Value, target reflect.Value) {
 		given[name] = true
 		i := slices.Index(names, name)
 		if i < 0 {
-			d.Add(e.key.Pos(), "unknown key %q%s", v.Source.shown(name), unknownKeyHint(name, fields)).Minor = true
+			hint := unknownKeyHint(name, fields)
+			if v.Node.Style&yaml.FlowStyle != 0 {
+				hint = cmp.Or(likelySlip(name, e.value, names), hint)
+			}
+			d.Add(e.key.Pos(), "unknown key %q%s", v.Source.shown(name), hint).Minor = true
 			continue
 		}
 		d.decodeField(e.value, fields[i], target.FieldByIndex(fields[i].index))
@@ -318,6 +327,15 @@ func unknownKeyHint(name string, fields []Field) string {
 		}
 	}
 	return cmp.Or(insteadOfKey(name, fieldNames(fields)), suggestOrList(name, fieldNames(fields)))
+}
+
+// likelySlip returns the end of the error for an unknown key that was probably not meant as a key, or "".
+func likelySlip(key string, value Value, known []string) string {
+	isMisspelled := mostSimilar(key, known) != "" && !keyWithoutSpace().MatchString(key)
+	if !value.IsNull() || value.Node.Value != "" || value.Secret() || isMisspelled {
+		return ""
+	}
+	return slipInKey(key)
 }
 
 // entry is one key of a mapping, with its value.

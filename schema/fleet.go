@@ -54,6 +54,12 @@ func ParseFleet(src *Source) (*Fleet, error) {
 	if !ok || refuseOther(top, KindFleet, &d.Diagnostics) {
 		return nil, d.Err()
 	}
+	findSlips(top, false)
+	for _, slip := range src.slips { // No compiler sees a fleet, and its file may be corrected during a rollout.
+		if !slip.Minor {
+			d.Add(slip.Pos, "%s", slip.Message).Hint = slip.Hint
+		}
+	}
 	d.Decode(top, f)
 	checkVersion(&d, top, f.Version)
 	if f.Clusters != nil && len(f.Clusters) == 0 {

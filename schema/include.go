@@ -176,6 +176,11 @@ func (a *Arguments) unmarshal(d *Decoder, v Value) {
 			given[name] = d.includeText(argument)
 		}
 	}
+	for key, value := range v.pairs() {
+		if value.IsNull() && value.Node.Value == "" { // There is nothing at the position of such a value.
+			value.Node.Line, value.Node.Column = key.Node.Line, key.Node.Column
+		}
+	}
 	*a = given
 }
 

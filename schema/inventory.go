@@ -91,6 +91,7 @@ func ParseInventory(src *Source) (*Inventory, error) {
 	if !ok || refuseOther(top, KindInventory, &d.Diagnostics) {
 		return nil, d.Err()
 	}
+	findSlips(top, false)
 	d.Decode(top, inv)
 	checkVersion(&d, top, inv.Version)
 	inv.check(&d, top)

@@ -186,6 +186,7 @@ func (inv *Inventory) addOrigin(part *Inventory) {
 	if part.SecretsUnopened() {
 		inv.Sealed = part.Sealed
 	}
+	inv.Source.slips = append(inv.Source.slips, part.Source.slips...)
 	inv.Overlays = append(inv.Overlays, part.Overlays...)
 	inv.Files = append(inv.Files, part.Files...)
 	inv.Notes.Append(&part.Notes)

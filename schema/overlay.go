@@ -324,7 +324,7 @@ func (a *Arguments) patched(changes Arguments) Arguments {
 	for name, v := range changes {
 		// A key with nothing after it has the effect of null. Such a key stays, so that an action can warn of it.
 		isWrittenNull := v.IsNull() && v.Node.Value != ""
-		if isWrittenNull {
+		if _, wasGiven := out[name]; isWrittenNull && wasGiven { // Any other name stays, because it may be misspelled.
 			delete(out, name)
 		} else {
 			out[name] = v

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"regexp"
+	"slices"
 	"sort"
 	"strings"
 	"unicode/utf8"
@@ -65,7 +66,11 @@ func parseSteps(src *Source, d *Diagnostics) (Value, bool) {
 		d.Add(Pos{Source: src, Line: 1, Column: 1}, "the document has more than %d values, the limit for playbooks and overlays", maxStepValues)
 		return Value{}, false
 	}
-	return Parse(src, d)
+	top, ok := Parse(src, d)
+	if ok {
+		findSlips(top, false)
+	}
+	return top, ok
 }
 
 // Documents parses the first YAML documents in src, at most the given number, and keeps
@@ -173,6 +178,10 @@ func addSyntaxError(src *Source, err error, d *Diagnostics) {
 		d.Add(at, "not valid YAML from here on; put text with special characters in single quotes, and double any single quote in it")
 	case strings.Contains(message, "escape"), strings.Contains(message, "hexdecimal"):
 		d.Add(at, "in double quotes, a backslash begins an escape such as \\n; %s", backslashes)
+	case strings.Contains(message, "unknown anchor"):
+		d.Add(at, "not valid YAML: %s", strings.TrimPrefix(message, yamlLine.FindString(message))).Hint = "put a text that begins with * in quotes"
+	case unquotedJinja().MatchString(line):
+		d.Add(at, "%s", insteadOfJinja(unquotedJinja().FindStringSubmatch(line)[1]))
 	case isCausedByExpression(src, message):
 		d.Add(at, "not valid YAML: %s", strings.TrimPrefix(message, yamlLine.FindString(message))).Hint = quoteExpression
 	default:
@@ -234,7 +243,9 @@ func checkPlain(v Value, depth int, d *Diagnostics) bool {
 	case n.Anchor != "":
 		d.Add(v.Pos(), "anchors (&%s) are not supported; use a variable", v.Source.shown(n.Anchor))
 	case hasTag && !isText:
-		d.Add(v.Pos(), "the tag %s is not supported", v.Source.shown(n.Tag))
+		d.Add(v.Pos(), "the tag %s is not supported", v.Source.shown(n.Tag)).Hint = tagHint(v)
+	case isJinja(n) && !v.Secret():
+		d.Add(v.Pos(), "%s", insteadOfJinja(n.Content[0].Content[0].Value))
 	}
 	for i, c := range n.Content {
 		child := Value{Node: c, Source: v.Source}
@@ -250,6 +261,15 @@ func checkPlain(v Value, depth int, d *Diagnostics) bool {
 		checkPlain(child, depth+1, d)
 	}
 	return d.Len() == before
+}
+
+// tagHint says how to write a negation that YAML has taken for a tag, as in "when: !vars.force".
+func tagHint(v Value) string {
+	isTagOfOtherTool := slices.Contains([]string{"!vault", "!unsafe", "!secret", "!include"}, v.Node.Tag)
+	if strings.HasPrefix(v.Node.Tag, "!!") || isTagOfOtherTool || v.Secret() {
+		return ""
+	}
+	return quoteNegation
 }
 
 // kindName returns the kind of a node for messages.

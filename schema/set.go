@@ -30,6 +30,7 @@ func ParseSet(flags []string) (map[string]Value, error) {
 // flagValue returns the value of one --set flag: what YAML reads if that loses nothing, and otherwise the text itself.
 func flagValue(src *Source) Value {
 	if v, ok := flagAsYAML(src); ok {
+		findSlips(v, true)
 		return v
 	}
 	return Value{Node: &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: string(src.Data), Line: 1, Column: 1}, Source: src}
@@ -66,6 +67,7 @@ func ParseVars(src *Source) (map[string]Value, error) {
 		d.Add(top.keyPos("vars"), "want only NAME: VALUE on each line; if this is an overlay, use it with -f")
 		return nil, d.Err()
 	}
+	findSlips(top, true)
 	var vars map[string]Value
 	d.Decode(top, &vars)
 	d.checkVars(top)

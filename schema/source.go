@@ -33,6 +33,8 @@ type Source struct {
 
 	file bool     // Name is its path
 	form textForm // how Data was saved, once it is decoded
+
+	slips []Diagnostic // see Slips
 }
 
 // shown returns a part of the document for use in a message.

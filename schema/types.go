@@ -13,7 +13,7 @@ func assignable(actual, target reflect.Type) bool {
 	}
 	isDuration := actual == reflect.TypeFor[time.Duration]() || actual == reflect.TypeFor[Duration]()
 	switch {
-	case target == reflect.TypeFor[Value]():
+	case target == reflect.TypeFor[Value](), target.Kind() == reflect.Interface:
 		return true
 	case target == reflect.TypeFor[Duration](), target == reflect.TypeFor[Lifetime]():
 		return isDuration || actual.Kind() == reflect.String

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"encoding/json"
 	"reflect"
 	"slices"
 	"strconv"
@@ -131,22 +132,41 @@ func (d *Decoder) Read(v Value, kind string) any {
 // map[string]any. A scalar is a number or a boolean only if it is written as it would
 // be printed. Everything else is text: the mode 0644, the version 1.30, a serial number
 // of 23 digits.
-func (v Value) Plain() any {
+func (v Value) Plain() any { return v.convert(plainScalar) }
+
+// convert returns lists as []any, mappings as map[string]any, and each scalar as a function reads it.
+func (v Value) convert(scalar func(*yaml.Node) any) any {
 	n := v.Node
 	switch n.Kind {
 	case yaml.SequenceNode:
 		list := make([]any, len(n.Content))
 		for i, c := range n.Content {
-			list[i] = Value{Node: c, Source: v.Source}.Plain()
+			list[i] = Value{Node: c, Source: v.Source}.convert(scalar)
 		}
 		return list
 	case yaml.MappingNode:
 		m := make(map[string]any, len(n.Content)/2)
 		for key, value := range v.pairs() {
-			m[key.Node.Value] = value.Plain()
+			m[key.Node.Value] = value.convert(scalar)
 		}
 		return m
 	}
+	return scalar(n)
+}
+
+// jsonScalar reads a scalar for another program. True is a boolean there, and 1.0 is a number with these digits.
+// What JSON cannot write as a number, such as 0644, stays a text.
+func jsonScalar(n *yaml.Node) any {
+	switch isNumber := n.Tag == "!!int" || n.Tag == "!!float"; {
+	case n.Tag == "!!bool":
+		return strings.EqualFold(n.Value, "true")
+	case isNumber && json.Valid([]byte(n.Value)):
+		return json.Number(n.Value)
+	}
+	return plainScalar(n)
+}
+
+func plainScalar(n *yaml.Node) any {
 	switch n.Tag {
 	case "!!null":
 		return nil

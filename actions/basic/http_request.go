@@ -12,6 +12,7 @@ import (
 
 	"certbook/actions/controller"
 	"certbook/engine"
+	"certbook/engine/language"
 	"certbook/engine/request"
 	"certbook/schema"
 )
@@ -32,6 +33,8 @@ type HTTPRequest struct {
 	sent   bool // an attempt may have changed something
 	unsent bool // every attempt has failed before the server got the request
 	result *HTTPResponse
+
+	unknown map[string]language.Unknown // the outputs in result that have no true value
 }
 
 // call is what is sent.
@@ -45,7 +48,7 @@ type call struct {
 // HTTPResponse is what the server has answered.
 type HTTPResponse struct {
 	Code int    `expr:"code" doc:"status code"`
-	Body string `expr:"body" secret:"true" doc:"the beginning of the response, at most 64 KiB; for JSON use fromJSON(steps.ID.body)"`
+	Body string `expr:"body" secret:"true" doc:"the response, unknown beyond 1 MiB; for JSON use fromJSON(steps.ID.body)"`
 }
 
 // HTTPRequestSpec describes the action http-request.
@@ -126,7 +129,7 @@ func (c call) String() string {
 // Check implements engine.Action.
 func (a *HTTPRequest) Check(context.Context, engine.Probe) (engine.Result, error) {
 	if a.result != nil {
-		return engine.Result{Outputs: *a.result, Public: a.LogOutput}, nil
+		return engine.Result{Outputs: *a.result, Unknown: a.unknown, Public: a.LogOutput && len(a.result.Body) <= maxLogged}, nil
 	}
 	res := engine.Result{Changes: []engine.Change{{Subject: a.String(), To: "sent"}}}
 	if a.CA != "" {
@@ -160,7 +163,8 @@ func (a *HTTPRequest) Apply(ctx context.Context, h engine.Host) error {
 	if err != nil {
 		return err
 	}
-	a.result = &HTTPResponse{Code: resp.Status, Body: clip(resp.Body)}
+	a.unknown = map[string]language.Unknown{}
+	a.result = &HTTPResponse{Code: resp.Status, Body: keep("body", resp.Body, a.unknown)}
 	return nil
 }
 
@@ -169,7 +173,7 @@ func (a *HTTPRequest) Printed() string {
 	if !a.LogOutput || a.result == nil {
 		return ""
 	}
-	return a.result.Body
+	return shown(a.result.Body)
 }
 
 // Repeat implements engine.Repeater.
@@ -205,7 +209,7 @@ func (a *HTTPRequest) send(ctx context.Context, h engine.Host, c call) (request.
 	if err != nil {
 		return request.Response{}, err
 	}
-	r := request.Request{Method: c.Method, URL: c.URL, Header: http.Header{}, Roots: roots, Within: a.Within.Std()}
+	r := request.Request{Method: c.Method, URL: c.URL, Header: http.Header{}, Roots: roots, Within: a.Within.Std(), MaxBody: maxKept + 1}
 	if a.elsewhere {
 		r.Dial = h.Dial
 	}
@@ -213,7 +217,9 @@ func (a *HTTPRequest) send(ctx context.Context, h engine.Host, c call) (request.
 		r.Header.Set(name, value)
 	}
 	if c.Body.Node != nil {
-		if r.Body, err = json.Marshal(c.Body.Plain()); err != nil {
+		var body any
+		new(schema.Decoder).Decode(c.Body, &body) // Every value fits this type.
+		if r.Body, err = json.Marshal(body); err != nil {
 			return request.Response{}, fmt.Errorf("body: %w", err)
 		}
 	}

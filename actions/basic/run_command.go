@@ -1,7 +1,6 @@
 package basic
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,8 @@ import (
 	"sync"
 
 	"certbook/engine"
+	"certbook/engine/language"
+	"certbook/schema/display"
 
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/vm"
@@ -27,24 +28,26 @@ type RunCommand struct {
 	Undo        []string `yaml:"undo" command:"true" examples:"[[systemctl, start, haproxy]]" doc:"the program and its arguments that undo the command, with the same env and stdin; a rollback runs it, also if the command has failed"`
 	Harmless    bool     `yaml:"harmless" doc:"a rollback has nothing to undo: the command only tells somebody, or a step in finally undoes it; a resumed run repeats it if it was cut off, or if finally has run since"`
 
+	step    string // see engine.Workspace
 	ran     bool
 	absent  bool // every attempt has failed because there is no such program
 	started bool // an attempt may have changed something
 	result  CommandResult
+	unknown map[string]language.Unknown // the outputs in result that have no true value; nil before the first try
 }
 
 // CommandResult is what a command did.
 type CommandResult struct {
 	RC      int    `expr:"rc" doc:"exit status"`
-	Stdout  string `expr:"stdout" secret:"true" doc:"standard output, at most 64 KiB"`
-	Stderr  string `expr:"stderr" secret:"true" doc:"standard error, at most 64 KiB"`
+	Stdout  string `expr:"stdout" secret:"true" doc:"standard output, with its last newline; unknown beyond 1 MiB"`
+	Stderr  string `expr:"stderr" secret:"true" doc:"standard error, likewise"`
 	Changed bool   `expr:"did_change" doc:"the result of changed_when"`
 }
 
 // RunCommandSpec describes the action run-command.
 func RunCommandSpec() engine.Spec {
 	return engine.Spec{
-		New:      func(engine.Workspace) engine.Action { return &RunCommand{} },
+		New:      func(w engine.Workspace) engine.Action { return &RunCommand{step: w.Step} },
 		Outputs:  CommandResult{},
 		Anywhere: true,
 		Verb:     "run",
@@ -88,7 +91,7 @@ func (a *RunCommand) Validate() error {
 	}
 	for name, text := range map[string]string{"changed_when": a.ChangedWhen, "failed_when": a.FailedWhen} {
 		if _, err := a.compile(text); err != nil {
-			return fmt.Errorf("%s: %v", name, err)
+			return display.Errorf(`%s: %s; write a condition with rc, stdout and stderr, as in rc != 0 || stdout contains "error"`, name, language.Reason(err))
 		}
 	}
 	if a.ReadOnly && a.Creates != "" {
@@ -117,12 +120,12 @@ func (a *RunCommand) compile(text string) (*vm.Program, error) {
 	return program, err
 }
 
-func (a *RunCommand) judge(text string) (bool, error) {
+func (a *RunCommand) judge(text string, out engine.Output) (bool, error) {
 	program, err := a.compile(text)
 	if err != nil {
 		return false, err
 	}
-	v, err := expr.Run(program, map[string]any{"rc": a.result.RC, "stdout": a.result.Stdout, "stderr": a.result.Stderr})
+	v, err := expr.Run(program, map[string]any{"rc": out.Code, "stdout": string(out.Stdout), "stderr": string(out.Stderr)})
 	if err != nil {
 		return false, err
 	}
@@ -143,22 +146,25 @@ func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	if a.ReadOnly {
 		err := a.run(ctx, p.Query)
 		changed := a.result.Changed && a.ChangedWhen != "true" // which is the default
-		return engine.Result{Outputs: a.result, Public: a.LogOutput, Noticed: changed}, err
+		return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput(), Noticed: changed}, err
 	}
 	if a.Creates != "" {
 		files, err := p.ReadFiles(ctx, a.Creates)
 		if err != nil {
 			return engine.Result{}, err
 		}
+		if wasTried := a.unknown != nil; len(files) > 0 && !wasTried {
+			return engine.Result{Outputs: a.result, Unknown: notRunOutputs(a.step), Public: true}, nil
+		}
 		if len(files) > 0 {
-			return engine.Result{Outputs: a.result, Public: a.LogOutput || !a.ran}, nil
+			return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput()}, nil
 		}
 		if a.ran {
 			return engine.Result{}, fmt.Errorf("%s: the command ran, but did not create %s", a.command(), a.Creates)
 		}
 	}
 	if a.ran {
-		return engine.Result{Outputs: a.result, Public: a.LogOutput, Unchanged: !a.result.Changed}, nil
+		return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput(), Unchanged: !a.result.Changed}, nil
 	}
 	return engine.Result{Changes: []engine.Change{{Subject: a.command().String(), To: "run"}}}, nil
 }
@@ -214,10 +220,13 @@ func (a *RunCommand) run(ctx context.Context, exec func(context.Context, engine.
 	out, err := exec(ctx, a.command())
 	var exit *engine.ExitError
 	if err != nil && !errors.As(err, &exit) {
+		cutOff := language.Unknown{Reason: display.Message("the command did not come to its end")}
+		a.unknown = map[string]language.Unknown{"rc": cutOff, "stdout": cutOff, "stderr": cutOff}
 		return err
 	}
-	a.result = CommandResult{RC: out.Code, Stdout: clip(out.Stdout), Stderr: clip(out.Stderr)}
-	failed, evalErr := a.judge(a.FailedWhen)
+	a.unknown = map[string]language.Unknown{}
+	a.result = CommandResult{RC: out.Code, Stdout: keep("stdout", out.Stdout, a.unknown), Stderr: keep("stderr", out.Stderr, a.unknown)}
+	failed, evalErr := a.judge(a.FailedWhen, out)
 	switch {
 	case evalErr != nil:
 		return fmt.Errorf("failed_when: %v", evalErr)
@@ -226,20 +235,16 @@ func (a *RunCommand) run(ctx context.Context, exec func(context.Context, engine.
 	case failed:
 		return &engine.ExitError{Command: a.command().String(), Code: out.Code, Stderr: fmt.Sprintf("failed_when %q is true", a.FailedWhen)}
 	}
-	a.result.Changed, evalErr = a.judge(a.ChangedWhen)
+	a.result.Changed, evalErr = a.judge(a.ChangedWhen, out)
 	if evalErr != nil {
 		return fmt.Errorf("changed_when: %v", evalErr)
 	}
 	return nil
 }
 
-func clip(b []byte) string {
-	const most = 64 << 10
-	if len(b) > most {
-		b = b[:most]
-		b = b[:bytes.LastIndexByte(b, '\n')+1] // whole lines, because a truncated secret would not be redacted
-	}
-	return string(b)
+// logsOutput reports whether the log and the report get the outputs.
+func (a *RunCommand) logsOutput() bool {
+	return a.LogOutput && max(len(a.result.Stdout), len(a.result.Stderr)) <= maxLogged
 }
 
 // Printed returns what the engine shows of the step, also after a failure.
@@ -247,5 +252,5 @@ func (a *RunCommand) Printed() string {
 	if !a.LogOutput {
 		return ""
 	}
-	return strings.TrimLeft(strings.TrimSuffix(a.result.Stdout, "\n")+"\n"+a.result.Stderr, "\n")
+	return strings.TrimLeft(strings.TrimSuffix(shown(a.result.Stdout), "\n")+"\n"+shown(a.result.Stderr), "\n")
 }

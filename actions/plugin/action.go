@@ -70,8 +70,20 @@ func (a *reader) Check(ctx context.Context, _ engine.Probe) (engine.Result, erro
 	}
 	if a.outputs.IsValid() {
 		res.Outputs = a.outputs.Elem().Interface()
+	} else if a.outputsType != nil && a.has("apply") && !a.applied {
+		res.Unknown = a.outputsOfApply()
 	}
 	return res, nil
+}
+
+// outputsOfApply returns all outputs as unknown, for a step that has had nothing to apply.
+func (a *reader) outputsOfApply() map[string]language.Unknown {
+	reason := display.Message("the plug-in had nothing to change, and its check has printed no outputs; give a default with ??")
+	unknown := map[string]language.Unknown{}
+	for _, output := range schema.Fields(a.outputsType) {
+		unknown[output.Name] = language.Unknown{Reason: reason}
+	}
+	return unknown
 }
 
 // Apply implements engine.Applier.

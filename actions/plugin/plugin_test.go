@@ -279,3 +279,18 @@ func TestDocumentedProtocol(t *testing.T) {
 	require.EqualError(t, err, "x: exit status 0: the pool has no other host")
 	require.ErrorAs(t, err, new(*refusal))
 }
+
+func TestOpenObjectKeepsTypes(t *testing.T) {
+	file := install(t, `"operations": ["check"], "arguments": {"properties": {"extra": {"type": "object"}}}`, "")
+	a, _ := action(t, file, `extra={"a":1.50,"b":True,"c":"2","d":[3,null]}`)
+	_, err := a.Check(t.Context(), nil)
+	require.NoError(t, err)
+	require.JSONEq(t, `{"extra": {"a": 1.5, "b": true, "c": "2", "d": [3, null]}}`, read(t, file, "args"))
+}
+
+func TestOutputsWithoutApplyAreUnknown(t *testing.T) {
+	a, _ := action(t, install(t, drainDescription, ""), "")
+	res, err := a.Check(t.Context(), nil)
+	require.NoError(t, err)
+	require.Contains(t, res.Unknown, "left")
+}

@@ -118,7 +118,7 @@ func (p *property) goType() (reflect.Type, error) {
 		}
 		var item property
 		if json.Unmarshal(p.Additional, &item) != nil { // true, or missing
-			item.Type = "string"
+			return reflect.TypeFor[map[string]any](), nil
 		}
 		if item.WriteOnly {
 			return nil, errInnerSecret

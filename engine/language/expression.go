@@ -70,6 +70,7 @@ type Expression struct {
 	Pos           schema.Pos
 	program       *vm.Program
 	rewrites      []ast.Visitor   // what was done to its tree
+	options       []expr.Option   // those with which it was compiled, without the types
 	Type          reflect.Type    // type of its value; nil if known at run time only
 	regexpSize    int             // size of its regular expressions, see regexpSize
 	roots         map[string]bool // top-level names that it uses
@@ -155,10 +156,12 @@ func Compile(text string, at Places, in Scope, d *schema.Diagnostics, options ..
 	if names.e.Remote {
 		options = append(slices.Clone(options), expr.Patch(hostLister{}))
 	}
-	program, err := expr.Compile(text, append([]expr.Option{
-		expr.Env(names.usedTypes()), expr.MaxNodes(maxExpressionNodes), in.Budget.options(), expr.DisableBuiltin("now"),
+	names.e.options = append([]expr.Option{
+		expr.MaxNodes(maxExpressionNodes), in.Budget.options(), expr.DisableBuiltin("now"),
 		expr.DisableBuiltin("duration"), expr.Function("duration", duration, new(func(string) time.Duration)),
-	}, options...)...)
+		expr.DisableBuiltin("fromJSON"), expr.Function("fromJSON", fromJSON, new(func(string) any)),
+	}, options...)
+	program, err := expr.Compile(text, append([]expr.Option{expr.Env(names.usedTypes())}, names.e.options...)...)
 	if err != nil {
 		addExpressionError(err, text, at, in, d)
 		return nil
@@ -184,6 +187,9 @@ const Fallback = "fallback environment"
 
 // Eval evaluates the expression in env. Errors begin with its position and text.
 func (e *Expression) Eval(env map[string]any) (any, error) {
+	if err := e.checkUnknownOutputs(env); err != nil {
+		return nil, err
+	}
 	v, err := expr.Run(e.program, env)
 	if other, ok := env[Fallback].(func(map[string]any) map[string]any); ok && (err != nil || v == nil && len(e.Requires) > 0) {
 		v, err = expr.Run(e.program, other(env))
@@ -210,6 +216,10 @@ func (e *Expression) EvalBool(env map[string]any) (bool, error) {
 var unknownName = regexp.MustCompile(`^unknown name (\S+)`)
 
 func addExpressionError(err error, text string, at Places, in Scope, d *schema.Diagnostics) {
+	if ours := fromAnsible(text, in); ours != "" {
+		d.Add(at(0), "expression %q is written as in Ansible; write %s", text, ours)
+		return
+	}
 	var fe *file.Error
 	if !errors.As(err, &fe) {
 		d.Add(at(0), "expression %q: %s", text, firstLine(err.Error()))

@@ -184,14 +184,15 @@ func toNode(v any, near *yaml.Node) *yaml.Node {
 		for _, key := range slices.Sorted(maps.Keys(v)) {
 			n.Content = append(n.Content, toNode(key, near), toNode(v[key], near))
 		}
-	case map[any]any: // which fromPairs returns
-		byName := make(map[string]any, len(v))
-		for key, item := range v {
-			byName[fmt.Sprint(key)] = item
-		}
-		return toNode(byName, near)
 	default:
 		list := reflect.ValueOf(v)
+		if list.Kind() == reflect.Map { // fromPairs and groupBy return maps of other types.
+			byName := make(map[string]any, list.Len())
+			for key, item := range list.Seq2() {
+				byName[fmt.Sprint(key)] = item.Interface()
+			}
+			return toNode(byName, near)
+		}
 		if list.Kind() != reflect.Slice {
 			n.Kind = yaml.ScalarNode
 			n.Tag, n.Value = scalarNode(v)

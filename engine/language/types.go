@@ -1,6 +1,7 @@
 package language
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -91,6 +92,9 @@ func ValueOf(v reflect.Value) any {
 	case reflect.Bool:
 		return v.Bool()
 	case reflect.String:
+		if v.Type() == reflect.TypeFor[json.Number]() { // The arguments of a plug-in have these.
+			return json.Number(v.String())
+		}
 		return v.String()
 	case reflect.Int, reflect.Int64:
 		return int(v.Int())

@@ -33,6 +33,7 @@ func Plan(w io.Writer, rep *engine.Report, s Style) {
 			p.writeRows(w, strings.TrimSuffix(play.Name+": "+s.Text(pace(play)), ": "), rows, s)
 		}
 	}
+	writeSkipped(w, rep, s)
 	writeDirectories(w, rep, s)
 	writePrinted(w, rep, s)
 	if warnings := Warnings(rep); len(warnings) > 0 {

@@ -3,6 +3,7 @@ package request
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -39,6 +40,8 @@ type Request struct {
 	Body   []byte         // JSON; nil for none
 	Roots  *x509.CertPool // the CAs that may sign the server's certificate; nil for those of the system
 	Within time.Duration
+
+	MaxBody int64 // how many bytes of the response are returned; 0 for the constant MaxBody
 
 	// Dial connects from another machine, over whose network the request is then sent. If nil,
 	// this machine sends it, through the proxy that it uses.
@@ -100,7 +103,7 @@ func (r Request) Send(ctx context.Context) (resp Response, err error) {
 	if err == nil {
 		defer answer.Body.Close()
 		resp.Status, resp.RetryAfter = answer.StatusCode, retryAfter(answer.Header)
-		resp.Body, err = io.ReadAll(io.LimitReader(answer.Body, MaxBody))
+		resp.Body, err = io.ReadAll(io.LimitReader(answer.Body, cmp.Or(r.MaxBody, MaxBody)))
 	}
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapped.Err

@@ -28,6 +28,7 @@ func (c *Cluster) loadDocuments(ctx context.Context, playbook string) (*document
 		AnyVariables: o.AnyVariables,
 		Terse:        o.Terse,
 		Lint:         o.Lint,
+		AcceptSlips:  o.continuesRun,
 		Notice:       c.noticeOnce,
 	}
 	if o.Lint && o.LintCache != nil {

@@ -47,7 +47,8 @@ type Options struct {
 	Prompter Prompter  // nil if there is nobody to ask
 	Notices  io.Writer // gets warnings as lines, from several goroutines; may be nil
 
-	isMending bool // see [Cluster.mending]
+	isMending    bool // see [Cluster.mending]
+	continuesRun bool // see [Cluster.continuing]
 }
 
 // Documents say on which hosts a playbook runs, and with which variables.

@@ -22,7 +22,7 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	o, run := c.mending().opt, past.Run
+	o, run := c.continuing().opt, past.Run
 	if in := run.Origin.Invocation; o.Rollout == "" { // A run that somebody resumes by hand still belongs to its rollout.
 		o.Fleet, o.Rollout = in.Fleet, in.Rollout
 	}
@@ -42,6 +42,14 @@ func (c *Cluster) Resume(ctx context.Context, name string) (*Job, error) {
 	j.earlier = earlierRuns{operation: &past.Operation, owns: past.Owns, firstAttempt: past.Operation.First().ID, done: past.Done}
 	j.earlier.wasUnattended = c.wasUnattended(j.earlier.firstAttempt)
 	return j, nil
+}
+
+// continuing returns the cluster for resuming or undoing a run. An earlier release may have begun that run with
+// documents that are refused today, and they must stay as they are.
+func (c *Cluster) continuing() *Cluster {
+	o := c.mending().opt
+	o.continuesRun = true
+	return c.with(o)
 }
 
 // wasUnattended reports whether a timer has started a run. Its log says so with what it has found on each master.

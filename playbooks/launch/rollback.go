@@ -25,7 +25,7 @@ func (c *Cluster) Rollback(ctx context.Context, name string) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	c = c.mending()
+	c = c.continuing()
 	if rollback.Rotates(past) {
 		return c.backOut(ctx, past)
 	}

@@ -23,6 +23,8 @@ func (l *Loaded) compiler() engine.Compiler {
 		Limit:     l.limit,
 		Declared:  l.mayBeUnused,
 		Cache:     l.cache.engineCache(),
+
+		AcceptSlips: l.request.AcceptSlips,
 	}
 }
 

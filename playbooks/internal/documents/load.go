@@ -24,6 +24,7 @@ type Request struct {
 	AnyVariables bool // The documents may set variables that no shipped playbook has.
 	Terse        bool // No notice says how the inventory was understood.
 	Lint         bool // The documents are only examined.
+	AcceptSlips  bool // See [engine.Compiler.AcceptSlips].
 
 	Cache  *Cache                // may be nil
 	Notice func(lines ...string) // prints what the user should know about the documents

@@ -1,0 +1,116 @@
+package doubts
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"certbook/schema"
+	"certbook/schema/display"
+	"certbook/schema/lazy"
+)
+
+// A document may serve several inventories, so a name that this one lacks is no mistake by itself. m4 beside m1, or
+// prod-m1 beside test-m1, is a host of another cluster. m01 and mastres are slips.
+
+// usualGroups are the groups of the shipped playbooks, which an inventory may lack.
+var usualGroups = []string{"masters", "workers", "etcd"}
+
+// hostName warns of a name that should be a host's. code is the expression that has it.
+func (c Checker) hostName(name, code string, at schema.Pos) {
+	if _, isHost := c.Inventory.Hosts[name]; isHost {
+		return
+	}
+	if _, isGroup := c.Inventory.Groups[name]; isGroup {
+		c.report(at, display.Message("%q is a group, not a host; write %q in host.groups", name, name))
+	} else if meant := nearMiss(name, slices.Sorted(maps.Keys(c.Inventory.Hosts)), code); meant != "" {
+		c.report(at, display.Message("the inventory has no host %q; did you mean %q?", name, meant))
+	}
+}
+
+// groupName warns of a name that should be a group's. code is the expression that has it.
+func (c Checker) groupName(name, code string, at schema.Pos) {
+	if _, isGroup := c.Inventory.Groups[name]; isGroup || slices.Contains(usualGroups, name) {
+		return
+	}
+	groups := append(slices.Sorted(maps.Keys(c.Inventory.Groups)), usualGroups...)
+	if _, isHost := c.Inventory.Hosts[name]; isHost {
+		c.report(at, display.Message("%q is a host, not a group; write host.name == %q", name, name))
+	} else if meant := nearMiss(name, groups, code); meant != "" {
+		c.report(at, display.Message("the inventory has no group %q; did you mean %q?", name, meant))
+	}
+}
+
+// Groups warns of a group in the inventory that is probably meant to be one of the usual ones.
+func (c Checker) Groups() {
+	for _, usual := range usualGroups {
+		if _, exists := c.Inventory.Groups[usual]; exists {
+			continue
+		}
+		for name, group := range c.Inventory.Groups {
+			if isTypo(name, usual) && len(group.Hosts) > 0 && !c.Ignores(group.Hosts[0].Pos) {
+				c.report(group.Hosts[0].Pos, display.Message("the shipped playbooks do not know the group %q; did you mean %q?", name, usual))
+			}
+		}
+	}
+}
+
+// components warns of a misspelled component. Any name is valid, because a site may have static pods of its own.
+func (c Checker) components(list schema.Value) {
+	known := []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
+	for _, item := range list.Items() {
+		name := item.Node.Value
+		if meant := nearMiss(name, known, ""); meant != "" && meant != name {
+			c.report(item.Pos(), display.Message("%q is no component of kubeadm; did you mean %q?", name, meant))
+		}
+	}
+}
+
+// nearMiss returns the known name of which a name is a misspelling, or "". If an expression has both, its author knows
+// that inventories spell the name differently.
+func nearMiss(name string, known []string, code string) string {
+	for _, other := range known {
+		lacksDomain := strings.HasPrefix(other, name+".")
+		if !lacksDomain && !isMisspelling(name, other) {
+			continue
+		}
+		if strings.Contains(code, `"`+other+`"`) || strings.Contains(code, "'"+other+"'") {
+			return ""
+		}
+		return other
+	}
+	return ""
+}
+
+// namePart matches a word, or a number without its leading zeros.
+var namePart = lazy.Regexp(`\pL+|[1-9]\d*|0\b`)
+
+// isMisspelling reports whether two names differ only in case, separators, leading zeros, or by a typo in a word.
+func isMisspelling(a, b string) bool {
+	partsOf := func(name string) []string { return namePart().FindAllString(strings.ToLower(name), -1) }
+	return slices.EqualFunc(partsOf(a), partsOf(b), func(a, b string) bool { return a == b || isTypo(a, b) })
+}
+
+// isTypo reports whether one letter of a word is lost, added, wrong, or swapped with the next. Short words and last
+// letters tell machines apart, as in lb and db, or nodea and nodeb, so another letter there does not count.
+func isTypo(a, b string) bool {
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	if len(b) < 4 || strings.ContainsAny(a+b, "0123456789") {
+		return false
+	}
+	i := 0 // This becomes the index of the first difference.
+	for i < len(a) && a[i] == b[i] {
+		i++
+	}
+	if len(a) < len(b) {
+		return a[i:] == b[i+1:]
+	}
+	if i >= len(a)-1 {
+		return false
+	}
+	isSwapped := a[i] == b[i+1] && a[i+1] == b[i] && a[i+2:] == b[i+2:]
+	isReplaced := len(a) > 5 && i > 1 && a[i+1:] == b[i+1:]
+	return isSwapped || isReplaced
+}

@@ -1,0 +1,181 @@
+package doubts
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"certbook/engine/language"
+	"certbook/schema"
+	"certbook/schema/display"
+	"certbook/schema/lazy"
+
+	"github.com/expr-lang/expr/parser"
+	"gopkg.in/yaml.v3"
+)
+
+var (
+	// firstPath matches the beginning of an expression such as vars.units, groups["lb"] or join(vars.units, ",").
+	firstPath = lazy.Regexp(`^(?:\w+\()*(vars|steps|groups|hosts?|run|change|item)(?:(?:\.|\[["'])(\w+)|$)`)
+
+	// brokenBraces matches ${a.b} with a character lost or wrong, and captures a.b.
+	brokenBraces = lazy.Regexp(`(?:(?:^|[^${%])\{|\$\(?)([a-z]+(?:\.\w+)+|item\})`)
+
+	wholeVariable = lazy.Regexp(`^\$\{ *vars\.(\w+) *\}$`)
+	wholeAnswer   = lazy.Regexp(`^ *(?:trim\()?steps\.(\w+)\.(stdout|body)\)? *$`)
+	itemField     = lazy.Regexp(`\bitem\??\.(\w+)`)
+)
+
+// scalars yields the scalars in a value, without the keys of mappings.
+func scalars(v schema.Value) iter.Seq[schema.Value] {
+	return func(yield func(schema.Value) bool) {
+		for queue := []*yaml.Node{v.Node}; len(queue) > 0; queue = queue[1:] {
+			n := queue[0]
+			if n.Kind == yaml.ScalarNode && !yield(schema.Value{Node: n, Source: v.Source}) {
+				return
+			}
+			for i, child := range n.Content {
+				if n.Kind != yaml.MappingNode || i%2 == 1 {
+					queue = append(queue, child)
+				}
+			}
+		}
+	}
+}
+
+// value checks the expressions in a value, and the texts that look like one.
+func (c Checker) value(v schema.Value) {
+	for scalar := range scalars(v) {
+		at := scalar.Pos()
+		check := func(code string, _ language.Places) (any, bool) {
+			c.expression(code, at)
+			c.skippedAnswer(code, at)
+			return "\x00", true // No pattern below matches this character.
+		}
+		keep := func(v schema.Value) *yaml.Node { return v.Node }
+		text := language.Interpolate(scalar, check, keep, new(schema.Diagnostics)).Node.Value
+		candidates := []string{text}
+		for _, match := range brokenBraces().FindAllStringSubmatch(text, -1) {
+			candidates = append(candidates, strings.TrimSuffix(match[1], "}"))
+		}
+		if i := slices.IndexFunc(candidates, c.isExpression); i >= 0 {
+			c.reportText(candidates[i], candidates[i], at)
+		}
+	}
+}
+
+func (c Checker) reportText(text, code string, at schema.Pos) {
+	c.report(at, display.Message("%s is taken as text; for its value, write ${%s}", text, code))
+}
+
+// isExpression reports whether a text is an expression that begins with something that exists. Names of files, such as
+// vars.yaml, run.sh or hosts.allow, are none.
+func (c Checker) isExpression(text string) bool {
+	const maxLength = 200
+	match := firstPath().FindStringSubmatch(text)
+	if match == nil || len(text) > maxLength {
+		return false
+	}
+	if _, err := parser.Parse(text); err != nil {
+		return false
+	}
+	switch root, name := match[1], match[2]; root {
+	case "vars":
+		return c.Written[name] != nil
+	case "steps":
+		return c.Steps[name].ID.Value != ""
+	case "groups", "hosts":
+		_, exists := c.Inventory.Members(name)
+		return exists
+	case "item":
+		return c.step.Each != nil
+	default:
+		return slices.Contains(knownFields, root+"."+name)
+	}
+}
+
+var knownFields = strings.Fields(`host.name host.addr host.groups host.vars run.id run.started
+	change.node change.playbook change.backup change.certificates change.stage`)
+
+// skippedAnswer warns if a file gets the output of a step that may be skipped. That output counts as empty.
+func (c Checker) skippedAnswer(code string, at schema.Pos) {
+	match := wholeAnswer().FindStringSubmatch(code)
+	if match == nil || c.step.When != nil || c.step.Action.Value != "write-file" {
+		return
+	}
+	if source := c.stepCalled(match[1], at); source.When != nil && !source.Once {
+		c.report(at, display.Message("where step %s is skipped, its %s is empty; add when: not steps.%[1]s.skipped, or give a default with ??", match[1], match[2]))
+	}
+}
+
+// items checks the list of each.
+func (c Checker) items(each schema.Value) {
+	c.value(each)
+	text := each.Node.Value
+	_, isGroup := c.Inventory.Groups[text]
+	switch {
+	case strings.HasPrefix(text, "groups."), strings.HasPrefix(text, "vars."), strings.HasPrefix(text, "steps."):
+		c.reportText(text, text, each.Pos())
+	case len(itemsOf(c.Values(text))) > 0:
+		c.reportText(text, "vars."+text, each.Pos())
+	case isGroup && slices.Contains(usualGroups[:2], text): // etcd is also the name of a service.
+		c.reportText(text, "groups."+text, each.Pos())
+	}
+	c.list(each)
+	c.itemKeys(each)
+}
+
+// itemKeys warns of a misspelled key of an item. The step would use the default of the key that it reads.
+func (c Checker) itemKeys(each schema.Value) {
+	var read []string
+	for _, match := range itemField().FindAllStringSubmatch(fmt.Sprint(c.step.When, c.step.With), -1) {
+		read = append(read, match[1])
+	}
+	for _, item := range each.Items() {
+		mapping, _ := item.Plain().(map[string]any)
+		for key := range mapping {
+			if meant := nearMiss(key, read, ""); meant != "" && mapping[meant] == nil && !slices.Contains(read, key) {
+				c.report(item.Pos(), display.Message("the step does not read the key %q of this item; did you mean %q?", key, meant))
+			}
+		}
+	}
+}
+
+// body warns of what looks like a number or a boolean in the body of a request, but is sent as a text. A variable keeps
+// 1.30 and True as texts, because they may be a version and the status of a condition.
+func (c Checker) body(body schema.Value) {
+	for scalar := range scalars(body) {
+		var sent any
+		new(schema.Decoder).Decode(scalar, &sent)
+		c.sentAsText(scalar, sent)
+		match := wholeVariable().FindStringSubmatch(scalar.Node.Value)
+		if match == nil {
+			continue
+		}
+		declared := c.Declared[match[1]]
+		isDeclaredScalar := declared.Type != "" && declared.Type != "list" && declared.Type != "mapping"
+		hasClearDefault := declared.HasDefault() && kindOf(declared.Default.Plain()) != "" && !isAmbiguous(declared.Default, declared.Default.Plain())
+		if isDeclaredScalar || hasClearDefault || slices.ContainsFunc(c.Values(match[1]), func(v any) bool { return kindOf(v) == "boolean" }) {
+			continue
+		}
+		for _, written := range c.Written[match[1]] {
+			for part := range scalars(written) {
+				c.sentAsText(part, part.Plain())
+			}
+		}
+	}
+}
+
+func (c Checker) sentAsText(written schema.Value, sent any) {
+	if isAmbiguous(written, sent) && c.mayQuote(written) {
+		c.report(written.Pos(), display.Message("step %s sends this as a text; put it in quotes, or write it as in true, false, 1 and 0.5", c.step.ID.Value))
+	}
+}
+
+// isAmbiguous reports whether a scalar has become a text, although YAML or Ansible would take it for something else.
+func isAmbiguous(written schema.Value, value any) bool {
+	text, isText := value.(string)
+	isNumberOrBoolean := slices.Contains([]string{"!!int", "!!float", "!!bool"}, written.Node.Tag)
+	return isText && written.Node.Style == 0 && (isNumberOrBoolean || slices.Contains([]string{"yes", "no", "on", "off"}, text))
+}

@@ -1,0 +1,42 @@
+package language
+
+import (
+	"encoding/json"
+	"strconv"
+	"strings"
+)
+
+// fromJSON replaces the function of expr, which makes a float of every number. That changes the last digits of a
+// long ID, and writes 1234567 as 1.234567e+06.
+func fromJSON(arguments ...any) (any, error) {
+	text := arguments[0].(string) // expr turns the panic for any other type into an error.
+	if err := json.Unmarshal([]byte(text), new(json.RawMessage)); err != nil {
+		return nil, err // A decoder would ignore what follows the first value.
+	}
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	var value any
+	err := decoder.Decode(&value)
+	return withNumbers(value), err
+}
+
+// withNumbers replaces each json.Number in a value by an int or a float64.
+func withNumbers(value any) any {
+	switch v := value.(type) {
+	case json.Number:
+		if whole, err := strconv.Atoi(v.String()); err == nil {
+			return whole
+		}
+		number, _ := v.Float64() // A number that is too large becomes infinite.
+		return number
+	case []any:
+		for i, item := range v {
+			v[i] = withNumbers(item)
+		}
+	case map[string]any:
+		for key, item := range v {
+			v[key] = withNumbers(item)
+		}
+	}
+	return value
+}

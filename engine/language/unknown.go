@@ -1,0 +1,108 @@
+package language
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/expr-lang/expr"
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/parser"
+)
+
+// An output may have no true value, for example because its command did not run. To leave it out is not enough,
+// because expr accepts nil in many places: nil contains "NotReady" is just false. So an expression that could read
+// such an output is first evaluated with a check in front of each name that it selects. A branch that is not taken
+// reads nothing, as in: steps.make.changed && steps.make.stdout contains "new".
+
+// Unknown says why expressions cannot read an output of a step.
+type Unknown struct {
+	Reason      string
+	IsTruncated bool // The output exists, so not even a default may stand in for it.
+}
+
+// UnknownOutputs is the key under which the result of a step has a map[string]Unknown, by the names of the outputs.
+const UnknownOutputs = "unknown outputs"
+
+// checkFunction is the name of a function that no document can call.
+const checkFunction = "check output"
+
+// checkUnknownOutputs returns an error if evaluating the expression reads an output that is unknown.
+func (e *Expression) checkUnknownOutputs(env map[string]any) error {
+	if !e.mayReadUnknownOutput(env) {
+		return nil
+	}
+	var problem error
+	check := func(arguments ...any) (any, error) {
+		result, name, hasDefault := arguments[0], arguments[1].(string), arguments[2].(bool)
+		if unknown, isUnknown := unknownOutputsOf(result)[name]; isUnknown && (unknown.IsTruncated || !hasDefault) {
+			problem = fmt.Errorf("%s: %q cannot read %s: %s", e.Pos, e.Text, name, unknown.Reason)
+		}
+		return result, problem
+	}
+	program, err := expr.Compile(e.code, slices.Concat(e.options, []expr.Option{
+		expr.Function(checkFunction, check), expr.Patch(outputChecker{e.optionalReads()}), expr.MaxNodes(0), expr.AsAny(),
+	})...)
+	if err != nil {
+		return fmt.Errorf("%s: %q: %s", e.Pos, e.Text, Reason(err))
+	}
+	_, err = expr.Run(program, env)
+	if other, ok := env[Fallback].(func(map[string]any) map[string]any); ok && err != nil && problem == nil {
+		_, _ = expr.Run(program, other(env)) // The real evaluation reports any other error.
+	}
+	return problem
+}
+
+// mayReadUnknownOutput reports whether the expression names a step that has an unknown output on some host.
+func (e *Expression) mayReadUnknownOutput(env map[string]any) bool {
+	isOnHost := func(host map[string]any, ids []string, readsAnyStep bool) bool {
+		steps, _ := host["steps"].(map[string]any)
+		if readsAnyStep {
+			ids = slices.Collect(maps.Keys(steps))
+		}
+		return slices.ContainsFunc(ids, func(id string) bool { return len(unknownOutputsOf(steps[id])) > 0 })
+	}
+	hosts, _ := env["hosts"].(map[string]any)
+	for _, host := range hosts {
+		if values, _ := host.(map[string]any); isOnHost(values, e.RemoteSteps, e.AnyRemoteStep) {
+			return true
+		}
+	}
+	return isOnHost(env, e.Steps, e.AnyStep)
+}
+
+func unknownOutputsOf(result any) map[string]Unknown {
+	values, _ := result.(map[string]any)
+	unknown, _ := values[UnknownOutputs].(map[string]Unknown)
+	return unknown
+}
+
+// optionalReads returns the offsets of the names that the expression can do without, such as X in X ?? Y.
+func (e *Expression) optionalReads() map[int]bool {
+	tree, _ := parser.Parse(e.code) // Compile has parsed it before.
+	var nodes optional
+	ast.Walk(&tree.Node, &nodes)
+	offsets := map[int]bool{}
+	for node := range nodes {
+		offsets[node.Location().From] = true
+	}
+	return offsets
+}
+
+// outputChecker replaces each X.name by check(X, "name", hasDefault).name.
+type outputChecker struct{ optional map[int]bool }
+
+// Visit implements ast.Visitor.
+func (c outputChecker) Visit(node *ast.Node) {
+	member, ok := (*node).(*ast.MemberNode)
+	if !ok || member.Method {
+		return
+	}
+	if name, ok := member.Property.(*ast.StringNode); ok {
+		hasDefault := member.Optional || c.optional[name.Location().From]
+		member.Node = &ast.CallNode{
+			Callee:    &ast.IdentifierNode{Value: checkFunction},
+			Arguments: []ast.Node{member.Node, &ast.StringNode{Value: name.Value}, &ast.BoolNode{Value: hasDefault}},
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package engine
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+
+	"certbook/engine/language"
+	"certbook/schema/display"
+)
+
+// This file keeps track of the outputs that have no true value; see [Result.Unknown].
+
+// unknownOutputs returns the outputs of a step that expressions must not take for empty.
+func (r *stepResult) unknownOutputs(spec Spec) map[string]language.Unknown {
+	logged, isFromLog := r.outputs.(map[string]any)
+	hasNoAnswer := r.outputs == nil && (r.status == StatusFailed || r.status == StatusUnreachable)
+	if spec.Outputs == nil || !isFromLog && !hasNoAnswer && r.items == nil {
+		return r.unknown
+	}
+	unknown := map[string]language.Unknown{}
+	for field := range reflect.TypeOf(spec.Outputs).Fields() {
+		name := field.Tag.Get("expr")
+		value, isLogged := logged[name]
+		isAnswer := field.Tag.Get("secret") == "true" // It is what a program or a server has said, such as stdout.
+		mayBeNull := slices.Contains([]reflect.Kind{reflect.Slice, reflect.Map, reflect.Pointer, reflect.Interface}, field.Type.Kind())
+		switch {
+		case hasNoAnswer && isAnswer && r.items == nil:
+			unknown[name] = language.Unknown{Reason: display.Message("its step has failed")}
+		case isLogged && value == nil && !mayBeNull: // See logUnknownOutputs.
+			unknown[name] = language.Unknown{Reason: display.Message("its step had nothing to do in the run that this one resumes")}
+		}
+	}
+	for _, item := range r.items {
+		maps.Copy(unknown, item.unknownOutputs(spec))
+	}
+	maps.Copy(unknown, r.unknown)
+	return unknown
+}
+
+// markUnknownOutputs replaces the unknown outputs among the values of a step by their reasons.
+func (r *stepResult) markUnknownOutputs(spec Spec, values map[string]any) {
+	unknown := r.unknownOutputs(spec)
+	if len(unknown) == 0 {
+		return
+	}
+	values[language.UnknownOutputs] = unknown
+	if r.items == nil { // With a default, an expression gets the outputs of the other items.
+		for name := range unknown {
+			delete(values, name)
+		}
+	}
+}
+
+// logUnknownOutputs changes the outputs for the log, so that a resumed run does not take an unknown one for empty.
+func logUnknownOutputs(logged map[string]any, unknown map[string]language.Unknown) {
+	for name := range unknown {
+		if _, isLogged := logged[name]; isLogged {
+			logged[name] = nil
+		}
+	}
+}
