@@ -49,7 +49,7 @@ func (s Stopped) Finish(scope advice.Scope) advice.Advice {
 	if r.Origin.Repair.HasCommand() { // The run was only one of its steps.
 		return r.Origin.Repair
 	}
-	if r.Resumable() {
+	if r.Resumable() && s.editedDocument() == "" {
 		return scope.Complete(advice.Resume(r.ID))
 	}
 	if r.Origin.Undoes == "" {
@@ -81,6 +81,8 @@ func (s Stopped) Ways(scope advice.Scope) (lines []string) {
 		lines = append(lines, display.Message("finish the repair: %s", finish.Command()))
 	case finish.Verb == advice.VerbRollback:
 		lines = append(lines, display.Message("finish the rollback: %s", finish.Command()))
+	case s.Last().Resumable():
+		lines = append(lines, display.Message("it cannot be resumed, because %s was edited; restore that file, or start a new run", s.editedDocument()))
 	}
 	if undo := s.Undo(scope); undo.HasCommand() {
 		lines = append(lines, undo.String())
@@ -230,7 +232,7 @@ func (s Stopped) failedAgain(scope advice.Scope) advice.Advice {
 	if s.Last().Origin.Undoes != "" && s.hasFailed() {
 		return s.undoByHand()
 	}
-	isResumed := s.Last().Origin.Resumes != "" && s.Last().Resumable()
+	isResumed := s.Last().Origin.Resumes != "" && s.Last().Resumable() && s.editedDocument() == ""
 	if !isResumed || !s.hasFailed() {
 		return advice.Advice{}
 	}

@@ -38,6 +38,9 @@ func (j *Job) concludeRun(ctx context.Context, r *Result, m mode) *conclusion {
 	end.sent = j.cluster.publish(ctx, &found, rep.Run.ID)
 	if rep.Outcome == engine.OutcomeOK { // A failure has advice of its own.
 		end.unfinished = found.Open(rep.Run.ID)
+		if !j.isUnattended(m) {
+			end.unfinished = nextstep.OpenInBrief(found)
+		}
 	}
 	return end
 }

@@ -284,7 +284,16 @@ func (r Run) commands() []Step {
 		return []Step{{display.Message("then try again"), finish.Command()}}
 	}
 	var list []Step
-	if finish.HasCommand() && !r.NeedsAnswer() {
+	var mistake interface{ NeedsEdit() }
+	isOwnPlaybook := r.Origin.Invocation != nil && strings.ContainsAny(r.Origin.Invocation.Playbook, "/.")
+	switch {
+	case errors.As(r.Err, &mistake):
+		list = append(list, Step{display.Message("correct that step in its file, and start a new run"), r.again()})
+	case !finish.HasCommand() || r.NeedsAnswer():
+	case isOwnPlaybook && r.Outcome == engine.OutcomePartial:
+		list = append(list, Step{display.Message("then resume the run"), finish.Command()},
+			Step{display.Message("or, if you have to edit the playbook, start a new run"), r.again()})
+	default:
 		list = append(list, Step{display.Message("then resume the run"), finish.Command()})
 	}
 	if undo := stopped.Undo(r.scope()); undo.HasCommand() && run.HasReplaced() {

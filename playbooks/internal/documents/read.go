@@ -1,6 +1,7 @@
 package documents
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -39,7 +40,11 @@ func ReadUnsharedPlaybook(name string) (*schema.Playbook, error) {
 	if err != nil {
 		return nil, err
 	}
-	return schema.ParsePlaybook(src)
+	book, err := schema.ParsePlaybook(src)
+	if err != nil {
+		err = cmp.Or(incompleteCopy(src), err)
+	}
+	return book, err
 }
 
 // ReadOverlay reads the file of an overlay.

@@ -1,0 +1,27 @@
+package nextstep
+
+import (
+	"slices"
+
+	"certbook/actions/status"
+	"certbook/schema/display"
+)
+
+// OpenInBrief is [status.Cluster.Open] for a person whose run has just succeeded. All unfinished runs share one line,
+// because somebody who tries out a playbook leaves many of them.
+func OpenInBrief(found status.Cluster) []string {
+	unfinished := found.Unfinished
+	isOfUnfinishedRun := func(lock status.Lock) bool {
+		return slices.ContainsFunc(unfinished, func(u status.Unfinished) bool { return u.Run == lock.Run })
+	}
+	found.Unfinished = nil
+	found.Locks = slices.DeleteFunc(slices.Clone(found.Locks), isOfUnfinishedRun)
+	lines := found.Open("")
+	switch len(unfinished) {
+	case 0:
+		return lines
+	case 1:
+		return append(lines, display.Message("%s; 'certbook status' says what to do", display.Line(unfinished[0].String())))
+	}
+	return append(lines, display.Message("%d earlier runs are unfinished; 'certbook status' says what to do", len(unfinished)))
+}
