@@ -92,8 +92,9 @@ func (f *slipFinder) visit(v Value, in region) {
 		}
 	default:
 		if in == freeForm {
-			f.checkText(v)
+			f.checkComment(v)
 		}
+		f.checkQuotes(v, in)
 	}
 }
 
@@ -162,12 +163,12 @@ func (f *slipFinder) checkItem(item, list Value) {
 	}
 }
 
-// checkText warns of a text that has lost its end to a comment, or has lost its opening quote.
-func (f *slipFinder) checkText(v Value) {
-	if !isPlainText(v) {
+// checkQuotes warns of a text that has lost its opening quote.
+func (f *slipFinder) checkQuotes(v Value, in region) {
+	isProseOrCondition := in == structure && strings.Contains(v.Node.Value, " ")
+	if !isPlainText(v) || isProseOrCondition {
 		return
 	}
-	f.checkComment(v)
 	isUnopened := func(quote string) bool {
 		return strings.HasSuffix(v.Node.Value, quote) && strings.Count(v.Node.Value, quote)%2 == 1
 	}
@@ -176,6 +177,7 @@ func (f *slipFinder) checkText(v Value) {
 	}
 }
 
+// checkComment warns of a text that has lost its end to a comment.
 func (f *slipFinder) checkComment(v Value) {
 	if isPlainText(v) && beginsTightComment(f.textAfter(v)) {
 		f.warn(v.Pos(), "this text ends at the #, which begins a comment; put the text in quotes, or a space after the #")

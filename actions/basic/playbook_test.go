@@ -138,6 +138,7 @@ func TestWarnings(t *testing.T) {
 		when + `vars.release >= "1.9"`:                                               "by the alphabet",
 		when + `host.name == "${vars.first}"`:                                        "write vars.first, without quotes",
 		echo + "each: groups.masters":                                                "write ${groups.masters}",
+		run + "{argv: [curl, 'htps://a', 'http://a', 'ftps://a']}":                   "write https",
 		echo + "each: ports":                                                         "write ${vars.ports}",
 		echo + "each: [haproxy keepalived]":                                          "put a comma",
 		echo + "each:\n- haproxy\n  - keepalived":                                    "indented further",
@@ -171,7 +172,8 @@ func TestWarnings(t *testing.T) {
 	}
 	for hosts, count := range map[string]int{
 		"[m3, m1]\n  serial: 1": 1, "[m3, masters]\n  serial: [1, all]": 1, "[m3, m1]": 0, "[m1, masters, '!m2']\n  serial: 1": 0,
-		"mastrs\n  may_be_empty: true": 1, "workers\n  may_be_empty: true": 0,
+		"[masters '!m3']\n  may_be_empty: true": 1,
+		"mastrs\n  may_be_empty: true":          1, "workers\n  may_be_empty: true": 0,
 	} {
 		assert.Len(t, compileSteps(t, hosts, echo).Warnings, count, hosts)
 	}

@@ -65,7 +65,9 @@ func (c Checker) Play(play schema.Play) {
 		if !play.MayBeEmpty || c.Ignores(name.Pos) {
 			continue
 		}
-		if _, exists := c.Inventory.Members(written); !exists {
+		if strings.ContainsAny(written, " ,!'\"") {
+			c.report(name.Pos, display.Message(`no host or group can have the name %q; write several names as in [masters, "!m3"]`, written))
+		} else if _, exists := c.Inventory.Members(written); !exists {
 			c.groupName(written, "", name.Pos)
 			c.hostName(written, "", name.Pos)
 		}

@@ -66,6 +66,14 @@ func (c Checker) components(list schema.Value) {
 	}
 }
 
+// scheme warns of a URL such as htps://example.org. A step whose arguments depend on the run would only refuse it then.
+func (c Checker) scheme(text string, at schema.Pos) {
+	scheme, _, isURL := strings.Cut(text, "://")
+	if isURL && !strings.Contains(scheme, "http") && (isTypo(scheme, "https") || isTypo(scheme, "http")) {
+		c.report(at, display.Message("this URL begins with %q; write https or http", scheme))
+	}
+}
+
 // nearMiss returns the known name of which a name is a misspelling, or "". If an expression has both, its author knows
 // that inventories spell the name differently.
 func nearMiss(name string, known []string, code string) string {

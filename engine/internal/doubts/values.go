@@ -55,6 +55,7 @@ func (c Checker) value(v schema.Value) {
 		}
 		keep := func(v schema.Value) *yaml.Node { return v.Node }
 		text := language.Interpolate(scalar, check, keep, new(schema.Diagnostics)).Node.Value
+		c.scheme(text, at)
 		candidates := []string{text}
 		for _, match := range brokenBraces().FindAllStringSubmatch(text, -1) {
 			candidates = append(candidates, strings.TrimSuffix(match[1], "}"))
