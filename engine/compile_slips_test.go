@@ -78,8 +78,13 @@ func TestAnsibleConditions(t *testing.T) {
 		require.NoError(t, w.run(t, plays(answer)).Err)
 		require.Equal(t, holds, w.keys["m1/b"] != "", "%s became %s", condition, answer)
 	}
+	for condition, want := range map[string]string{"vars.f": "yes and no are texts", `not vars.f == "a"`: `write not (vars.f == "a")`} {
+		_, err := compiler(t, "vars: {f: no}\n"+one("  - {id: a, action: look, when: "+condition+"}\n")).Compile()
+		require.ErrorContains(t, err, want)
+	}
 	for condition, want := range map[string]string{
 		`[a || b, c == 'x']`: `write when: '(a || b) && c == ''x'''`,
+		`"a" in host.groups`: "put parentheses",
 		"{{ flag }}":         "in a condition only vars.flag",
 		"{{ n }} > 1":        "in a condition only vars.n",
 	} {

@@ -332,10 +332,41 @@ func (r *variableResolver) kindOf(name string, value schema.Value) string {
 	}
 	_, isPlainText := value.Plain().(string)
 	wouldBeText := kind == "text" || kind == "" && isPlainText
-	if wouldBeText && slices.Contains(r.booleanVariables(), name) {
+	if wouldBeText && (slices.Contains(r.booleanVariables(), name) || r.isSentAsBoolean(name)) {
 		return "boolean"
 	}
 	return kind
+}
+
+// isSentAsBoolean reports whether a variable is a whole value in the body of a request, and nothing takes it for a text:
+// neither its declaration nor any other expression.
+func (b *builder) isSentAsBoolean(name string) bool {
+	declared := b.Playbook.Vars[name]
+	if declared.Type != "" || declared.HasDefault() && declared.Default.Node.Tag != "!!bool" {
+		return false
+	}
+	sent, used := 0, 0
+	for _, step := range b.allSteps {
+		if body := step.With["body"]; body.Node != nil {
+			sent += strings.Count(body.String(), `"${vars.`+name+`}"`)
+		}
+	}
+	for _, use := range variableUse.FindAllStringSubmatch(b.textOfExpressions(), -1) {
+		if use[1] == name {
+			used++
+		}
+	}
+	return sent > 0 && sent == used
+}
+
+// textOfExpressions returns all values of the playbook that may have expressions, as one text.
+func (b *builder) textOfExpressions() string {
+	var text strings.Builder
+	fmt.Fprintln(&text, defaultsOf(b.playbook))
+	for _, step := range b.allSteps {
+		fmt.Fprintln(&text, step.When, step.With, step.Each, step.Retry)
+	}
+	return text.String()
 }
 
 // booleanVariables returns the variables that the playbook's expressions use as true or false.

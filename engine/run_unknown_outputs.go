@@ -9,7 +9,7 @@ import (
 	"certbook/schema/display"
 )
 
-// This file keeps track of the outputs that have no true value; see [Result.Unknown].
+// This file keeps track of the outputs that are missing or truncated; see [Result.Unknown].
 
 // unknownOutputs returns the outputs of a step that expressions must not take for empty.
 func (r *stepResult) unknownOutputs(spec Spec) map[string]language.Unknown {
@@ -26,7 +26,7 @@ func (r *stepResult) unknownOutputs(spec Spec) map[string]language.Unknown {
 		mayBeNull := slices.Contains([]reflect.Kind{reflect.Slice, reflect.Map, reflect.Pointer, reflect.Interface}, field.Type.Kind())
 		switch {
 		case hasNoAnswer && isAnswer && r.items == nil:
-			unknown[name] = language.Unknown{Reason: display.Message("its step has failed")}
+			unknown[name] = language.Unknown{Reason: display.Message("its step has failed; test steps.ID.failed first, or let a command succeed with its argument failed_when")}
 		case isLogged && value == nil && !mayBeNull: // See logUnknownOutputs.
 			unknown[name] = language.Unknown{Reason: display.Message("its step had nothing to do in the run that this one resumes")}
 		}

@@ -118,5 +118,5 @@ func insteadOfJinja(code string) string {
 	case varName.MatchString(code) && code != "item":
 		code = "vars." + code
 	}
-	return "{{ }} is Ansible's; write ${" + code + "}, or in a condition only " + code
+	return "{{ }} is Ansible's; write '${" + code + "}', or in a condition only " + code
 }

@@ -180,6 +180,8 @@ func addSyntaxError(src *Source, err error, d *Diagnostics) {
 		d.Add(at, "in double quotes, a backslash begins an escape such as \\n; %s", backslashes)
 	case strings.Contains(message, "unknown anchor"):
 		d.Add(at, "not valid YAML: %s", strings.TrimPrefix(message, yamlLine.FindString(message))).Hint = "put a text that begins with * in quotes"
+	case quotedOperand().MatchString(line):
+		d.Add(at, "YAML ends a value that begins with a quote at the next quote; put parentheses around the whole condition")
 	case unquotedJinja().MatchString(line):
 		d.Add(at, "%s", insteadOfJinja(unquotedJinja().FindStringSubmatch(line)[1]))
 	case isCausedByExpression(src, message):
@@ -188,6 +190,9 @@ func addSyntaxError(src *Source, err error, d *Diagnostics) {
 		d.Add(at, "not valid YAML: %s", strings.TrimPrefix(message, yamlLine.FindString(message)))
 	}
 }
+
+// quotedOperand matches a condition that begins with a text, as in when: "masters" in host.groups.
+var quotedOperand = lazy.Regexp(`(when|until): +("[^"]*"|'[^']*') +(in|not|==|!=) `)
 
 // quoteExpression is the advice for an expression whose colon, braces or quotes YAML has taken for its own.
 const quoteExpression = `put single quotes around a value with such an expression, as in '${a ? "b" : "c"}'`

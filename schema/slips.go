@@ -13,6 +13,7 @@ import (
 // A slip is a typing mistake that leaves valid YAML with another meaning. For example, YAML drops the ! of
 // "when: ! x", and it ends the text of {text: a, b} at the comma. Parsing only records the slips of a document, and the
 // compiler refuses them. That way a run which an earlier release has begun with such a document can be finished.
+// What only shows with the actions or the inventory is found later, in engine/internal/doubts.
 
 // Slips returns the typing mistakes that parsing has found. Those that are Minor may be meant, and deserve a warning.
 func (s *Source) Slips() []Diagnostic { return s.slips }
@@ -24,11 +25,12 @@ const (
 )
 
 var (
-	keyWithoutSpace  = lazy.Regexp(`^([\w.-]+)[:=](\S.*)$`)
-	lineWithoutSpace = lazy.Regexp(`^(-[^-\s\d]|[a-z_]+:[^\s/]|[a-z_]+:/[^/])`)
+	keyWithoutSpace  = lazy.Regexp(`^([\w.-]+)[:=](\S.*)$`)                     // mode:0644
+	lineWithoutSpace = lazy.Regexp(`^(-[^-\s\d]|[a-z_]+:[^\s/]|[a-z_]+:/[^/])`) // -haproxy, or mode:0644, but no URL
+	tightComment     = lazy.Regexp(`^( #[^\s#]| +#\d)`)                         // the end of "ticket #42", but no usual comment
 )
 
-// slipFinder compares the values of a document with its text.
+// slipFinder compares the values of a document with its text. Add records an error, and warn a warning.
 type slipFinder struct {
 	Diagnostics
 	lines [][]rune
@@ -45,10 +47,10 @@ func findSlips(top Value, hasOnlyValues bool) {
 	} else {
 		f.visit(top, structure)
 	}
-	if f.Empty() {
+	if f.Empty() { // A shipped document is shared, and must not be written to.
 		return
 	}
-	top.Source.slips = nil
+	top.Source.slips = nil // It may have been parsed before.
 	for _, slip := range f.sorted() {
 		top.Source.slips = append(top.Source.slips, *slip)
 	}
@@ -108,7 +110,7 @@ func (f *slipFinder) visitMapping(mapping Value, in region) {
 			f.checkEmptyEntry(key, previous, mapping, in)
 		case isEmpty && name == "when" && in == structure:
 			f.warn(key.Pos(), "when has no value, so the step has no condition; if you mean that, write when: null")
-		case isEmpty && in == structure && strings.HasPrefix(f.textAfter(key), ": #{"):
+		case isEmpty && in == structure && strings.HasPrefix(f.textAfter(key), ": #{"): // The settings of a host are commented out.
 			f.checkEmptyEntry(key, previous, mapping, in)
 		case isPlainText(value) && value.Node.Line > key.Node.Line && lineWithoutSpace().MatchString(value.Node.Value):
 			f.warn(value.Pos(), "this is one text; for a list or a mapping, put a space after the dash or the colon")
@@ -132,12 +134,12 @@ func (f *slipFinder) checkEmptyEntry(key, previous, mapping Value, in region) {
 	name := key.Node.Value
 	after, hasColon := strings.CutPrefix(strings.TrimLeft(f.textAfter(key), " \t"), ":")
 	isInBraces := mapping.Node.Style&yaml.FlowStyle != 0
-	followsValue := previous.Node != nil && !previous.IsNull()
+	followsValue := previous.Node != nil && !previous.IsNull() // Otherwise it may be a set, such as {m1, m2}.
 	switch {
 	case isInBraces && !hasColon && (followsValue || keyWithoutSpace().MatchString(name)):
 		f.Add(key.Pos(), "YAML takes this for a key without a value%s", slipInKey(name))
-	case beginsTightComment(after):
-		f.warn(key.Pos(), "%s has no value, because # begins a comment; put the value in quotes, or a space after the #", name)
+	case tightComment().MatchString(after):
+		f.warn(key.Pos(), "%s has no value, because # begins a comment; put a value in quotes, and begin a real comment with # and a space", name)
 	case hasColon && in == freeForm:
 		f.warn(key.Pos(), "%s has no value; indent what belongs to it, or write null", name)
 	}
@@ -179,15 +181,9 @@ func (f *slipFinder) checkQuotes(v Value, in region) {
 
 // checkComment warns of a text that has lost its end to a comment.
 func (f *slipFinder) checkComment(v Value) {
-	if isPlainText(v) && beginsTightComment(f.textAfter(v)) {
-		f.warn(v.Pos(), "this text ends at the #, which begins a comment; put the text in quotes, or a space after the #")
+	if isPlainText(v) && tightComment().MatchString(f.textAfter(v)) {
+		f.warn(v.Pos(), "this text ends at the #, which begins a comment; put a text with # in quotes, and begin a real comment with # and a space")
 	}
-}
-
-// beginsTightComment reports whether a text begins like the end of "see ticket #42", and not like a usual comment.
-func beginsTightComment(text string) bool {
-	comment, found := strings.CutPrefix(text, " #")
-	return found && comment != "" && !strings.ContainsAny(comment[:1], " \t#")
 }
 
 // isPlainText reports whether a value is a text without quotes.

@@ -34,7 +34,7 @@ type HTTPRequest struct {
 	unsent bool // every attempt has failed before the server got the request
 	result *HTTPResponse
 
-	unknown map[string]language.Unknown // the outputs in result that have no true value
+	unknown map[string]language.Unknown // the outputs in result that are missing or truncated
 }
 
 // call is what is sent.

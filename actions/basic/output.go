@@ -41,7 +41,10 @@ var stepID = lazy.Regexp(`^.*?([a-z]\w*)(\.\d+)?$`)
 
 // notRunOutputs returns the outputs that are unknown if a command does not run because of creates.
 func notRunOutputs(workspace string) map[string]language.Unknown {
-	reason := display.Message("the command did not run, because the path in creates exists; add when: steps.%s.changed, or give a default with ??",
-		stepID().ReplaceAllString(workspace, "$1"))
+	id := stepID().ReplaceAllString(workspace, "$1")
+	reason := display.Message(`the command did not run, because the path in creates exists; add when: steps.%s.changed, or write (steps.%[1]s.stdout ?? "DEFAULT")`, id)
+	if isItem := !strings.HasSuffix(workspace, id); isItem {
+		reason = display.Message("the command did not run for an item, because the path in creates exists; (steps.%s.stdout ?? []) has the other items", id)
+	}
 	return map[string]language.Unknown{"stdout": {Reason: reason}, "stderr": {Reason: reason}}
 }

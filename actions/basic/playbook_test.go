@@ -20,7 +20,7 @@ import (
 // compileSteps compiles a play with some steps, of which the first has the ID a, and the next b.
 func compileSteps(t *testing.T, hosts string, steps ...string) *engine.Plan {
 	t.Helper()
-	text := "version: 1\nname: mine\nvars: {first: m01, ports: [80, 443], ratio: 1.0, count: 3, release: '1.30'}\n" +
+	text := "version: 1\nname: mine\nvars: {first: m01, ports: [80, 443], ratio: 1.0, count: 3, flag: False, release: '1.30'}\n" +
 		"plays:\n- name: mine\n  hosts: " + hosts + "\n  steps:\n"
 	for i, step := range steps {
 		text += "  - id: " + string(rune('a'+i)) + "\n    " + strings.ReplaceAll(step, "\n", "\n    ") + "\n"
@@ -76,7 +76,8 @@ func TestOutputsAreTrueOrUnknown(t *testing.T) {
 		{strings.Replace(tooLong, "}", ", failed_when: stdout contains 'NotReady'}", 1), "true", "failed_when"},
 		{notRun, `steps.a.stdout not contains "NotReady"`, "add when: steps.a.changed"},
 		{notRun, `hosts.m1.steps.a.stdout != "x"`, "did not run"},
-		{notRun + "\neach: [x, y]", `len(steps.a.stdout) == 0`, "add when: steps.a.changed"},
+		{notRun + "\neach: [x, y]", `len(steps.a.stdout) == 0`, "has the other items"},
+		{notRun, `not (steps.a?.stdout contains "x")`, "did not run"},
 		{notRun, `not steps.a.changed || steps.a.stdout contains "x"`, ""},
 		{notRun, `(steps.a.stdout ?? "none") == "none" && steps.a.rc == 0 && len(gather("a.stdout")) == 0`, ""},
 		{notRun, `all(values(hosts), .steps?.a?.stdout == nil) && date(run.started).Year() > 0 && duration("1d").Hours() == 24`, ""},
@@ -102,9 +103,9 @@ func TestLongOutputIsShownInPart(t *testing.T) {
 
 func TestBodyKeepsTypes(t *testing.T) {
 	s := newAPI(t, httptest.NewServer)
-	body := `[True, 0.50, 1e3, "1.0", 0644, "${vars.count}", "${vars.release}", '${fromJSON("9007199254740993")}', '${groupBy([1], "k")}']`
+	body := `[True, "${vars.flag}", 0.50, 1e3, "1.0", 0644, "${vars.count}", "${vars.release}", '${fromJSON("9007199254740993")}', '${groupBy([1], "k")}']`
 	require.NoError(t, runSteps(t, "action: http-request\nwith: {url: '"+s.URL+"', body: "+body+"}").Err)
-	require.Equal(t, []string{`POST /  [true,0.50,1e3,"1.0","0644",3,"1.30",9007199254740993,{"k":[1]}]`}, s.got)
+	require.Equal(t, []string{`POST /  [true,false,0.50,1e3,"1.0","0644",3,"1.30",9007199254740993,{"k":[1]}]`}, s.got)
 }
 
 // TestWarnings lists steps with the one warning that they get, or with "" if they may well be meant.
@@ -160,7 +161,9 @@ func TestWarnings(t *testing.T) {
 		send + "\n    text: a\n    harmless: true":                                   "a part of body",
 		send + "\n    text: a\n    status: up":                                       "",
 		send + "\n    labels:\n    site: a":                                          "labels has no value",
-		send + " ['${vars.ratio}']":                                                  "sends this as a text",
+		send + " ['${vars.ratio}']":                                                  `sends "1.0" as a text`,
+		send + ` '{"a": 1}'`:                                                         "one JSON string",
+		run + "\n  argv: [sh]\n  stdin: |\n    date\n    when: false":                "a part of stdin",
 		send + " ['${vars.release}', '${vars.ports}', 1.0]":                          "",
 	} {
 		warnings := compileSteps(t, "masters", echo, step).Warnings

@@ -33,7 +33,7 @@ type RunCommand struct {
 	absent  bool // every attempt has failed because there is no such program
 	started bool // an attempt may have changed something
 	result  CommandResult
-	unknown map[string]language.Unknown // the outputs in result that have no true value; nil before the first try
+	unknown map[string]language.Unknown // the outputs in result that are missing or truncated; nil before the first try
 }
 
 // CommandResult is what a command did.

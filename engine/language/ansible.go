@@ -136,3 +136,20 @@ func fromTest(match []string, in Scope) string {
 	}
 	return match[0]
 }
+
+var (
+	negatedComparison = lazy.Regexp(`^not +([\w.?]+ +(?:==|!=|in|contains|matches) +(?:` + quotedText + `|[\w.]+))$`)
+	loneVariable      = lazy.Regexp(`^(?:not +)?vars\.(\w+)$`)
+)
+
+// conditionHint returns the end of the error about a condition that is spelled as in Ansible, but has another meaning there.
+func conditionHint(text string, in Scope) string {
+	if match := negatedComparison().FindStringSubmatch(text); match != nil {
+		return "; a negation needs parentheses here, so write not (" + match[1] + ")"
+	}
+	vars, _ := in.Types["vars"].(types.Map)
+	if match := loneVariable().FindStringSubmatch(text); match != nil && vars[match[1]] != nil && vars[match[1]].Equal(types.String) {
+		return "; set " + match[1] + " to true or false, without quotes, or compare it with a value; yes and no are texts"
+	}
+	return ""
+}

@@ -222,7 +222,7 @@ func addExpressionError(err error, text string, at Places, in Scope, d *schema.D
 	}
 	var fe *file.Error
 	if !errors.As(err, &fe) {
-		d.Add(at(0), "expression %q: %s", text, firstLine(err.Error()))
+		d.Add(at(0), "expression %q: %s%s", text, firstLine(err.Error()), conditionHint(text, in))
 		return
 	}
 	p := at(byteIndex(text, fe.From))
@@ -237,7 +237,7 @@ func addExpressionError(err error, text string, at Places, in Scope, d *schema.D
 	case strings.Contains(text, "${"):
 		m = d.Add(p, "expression %q: %s; this is already an expression, write it without ${}", text, firstLine(fe.Message))
 	default:
-		m = d.Add(p, "expression %q: %s", text, firstLine(fe.Message))
+		m = d.Add(p, "expression %q: %s%s", text, firstLine(fe.Message), conditionHint(text, in))
 	}
 	if p.Source != nil && p.Source.Text { // such as a script, where ${NAME} means something else
 		m.Hint = escapeHint

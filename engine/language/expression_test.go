@@ -163,7 +163,7 @@ func TestEval(t *testing.T) {
 	for text, want := range map[string]string{
 		`any(fromJSON("{}").result, # == 1)`: "missing, want a list",
 		`all(fromJSON('{"a": 1}'), # == 1)`:  "a mapping, want a list",
-		`join(fromJSON("[1]"))`:              "a number, want text",
+		`join(fromJSON("[1]"))`:              "a whole number, want text",
 		`trim(fromJSON("[]"))`:               "a list, want text",
 		`not fromJSON('"no"')`:               "text, want true or false",
 		`int(fromJSON("null"))`:              "missing",

@@ -361,6 +361,10 @@ func (c *nameChecker) check(path []string, last ast.Node) {
 				c.fail(last, "no variable %q in this play; it is only for the steps of play %q", name, play)
 				return
 			}
+			if name == "stdout_lines" && m["stdout"] != nil {
+				c.fail(last, `stdout_lines is Ansible's; write split(trim(%s.stdout), "\n")`, strings.Join(path[:i], "."))
+				return
+			}
 			c.fail(last, "%s%s", describeMissing(path), suggest(name, m))
 			return
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/expr-lang/expr/parser"
 )
 
-// An output may have no true value, for example because its command did not run. To leave it out is not enough,
+// An output may be unknown, for example because its command did not run. To leave it out is not enough,
 // because expr accepts nil in many places: nil contains "NotReady" is just false. So an expression that could read
 // such an output is first evaluated with a check in front of each name that it selects. A branch that is not taken
 // reads nothing, as in: steps.make.changed && steps.make.stdout contains "new".
@@ -47,6 +47,7 @@ func (e *Expression) checkUnknownOutputs(env map[string]any) error {
 		return fmt.Errorf("%s: %q: %s", e.Pos, e.Text, Reason(err))
 	}
 	_, err = expr.Run(program, env)
+	// Like Eval, the trial is repeated with empty outputs for the skipped steps. It may get further then.
 	if other, ok := env[Fallback].(func(map[string]any) map[string]any); ok && err != nil && problem == nil {
 		_, _ = expr.Run(program, other(env)) // The real evaluation reports any other error.
 	}
@@ -77,9 +78,13 @@ func unknownOutputsOf(result any) map[string]Unknown {
 	return unknown
 }
 
-// optionalReads returns the offsets of the names that the expression can do without, such as X in X ?? Y.
+// optionalReads returns the offsets of the names that the expression can do without, such as X in X ?? Y. expr
+// parses the text itself for the trial, so only their offsets identify the nodes there.
 func (e *Expression) optionalReads() map[int]bool {
 	tree, _ := parser.Parse(e.code) // Compile has parsed it before.
+	for _, visitor := range e.rewrites {
+		ast.Walk(&tree.Node, visitor)
+	}
 	var nodes optional
 	ast.Walk(&tree.Node, &nodes)
 	offsets := map[int]bool{}
@@ -90,7 +95,7 @@ func (e *Expression) optionalReads() map[int]bool {
 }
 
 // outputChecker replaces each X.name by check(X, "name", hasDefault).name.
-type outputChecker struct{ optional map[int]bool }
+type outputChecker struct{ withDefault map[int]bool }
 
 // Visit implements ast.Visitor.
 func (c outputChecker) Visit(node *ast.Node) {
@@ -99,7 +104,7 @@ func (c outputChecker) Visit(node *ast.Node) {
 		return
 	}
 	if name, ok := member.Property.(*ast.StringNode); ok {
-		hasDefault := member.Optional || c.optional[name.Location().From]
+		hasDefault := c.withDefault[name.Location().From]
 		member.Node = &ast.CallNode{
 			Callee:    &ast.IdentifierNode{Value: checkFunction},
 			Arguments: []ast.Node{member.Node, &ast.StringNode{Value: name.Value}, &ast.BoolNode{Value: hasDefault}},

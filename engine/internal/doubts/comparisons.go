@@ -153,7 +153,7 @@ func (c comparisons) types(comparison *ast.BinaryNode, left, right []any) {
 func (c comparisons) order(comparison *ast.BinaryNode, operand ast.Node, values []any) {
 	mayHaveAnyLength := strings.HasPrefix(pathOf(operand), "vars.") || strings.Contains(operand.String(), "stdout")
 	if mayHaveAnyLength && slices.ContainsFunc(textsOf(values), numberAsText().MatchString) {
-		c.report(c.at, display.Message(`%s compares texts by the alphabet, so "10" is less than "9"; convert them with int() or float()`, comparison.String()))
+		c.report(c.at, display.Message(`%s compares texts by the alphabet, so "10" is less than "9"; compare int(X), or of a version int(split(X, ".")[1])`, comparison.String()))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 var (
 	twoWords    = lazy.Regexp(`^[\w./=@:-]+ +([\w./=@:-]+|".*"|'.*')$`)
+	lastWordKey = lazy.Regexp(` ([a-z_]+):\S+$`)
 	lastLineKey = lazy.Regexp(`\n *([a-z_]+): .*\n?$`)
 )
 
@@ -70,9 +71,12 @@ func (c Checker) swallowedArgument(name string, v schema.Value, arguments []sche
 		if match := lastLineKey().FindStringSubmatch(n.Value); match != nil {
 			last, isAmbiguous = match[1], strings.Count(n.Value, ": ") > 1
 		}
+	case n.Style == 0 && !v.Source.Text && lastWordKey().MatchString(n.Value):
+		last = lastWordKey().FindStringSubmatch(n.Value)[1]
 	}
+	isKeyOfStep := !isAmbiguous && slices.Contains([]string{"when", "each", "once", "on_error", "retry"}, last)
 	isLast := func(f schema.Field) bool { return f.Name == last && (!isAmbiguous || f.Type.Kind() == reflect.Bool) }
-	if slices.ContainsFunc(arguments, isLast) && c.step.With[last].Node == nil {
+	if isKeyOfStep || slices.ContainsFunc(arguments, isLast) && c.step.With[last].Node == nil {
 		c.report(v.Pos(), display.Message("%s is indented so far that it is a part of %s; indent it less, or put it in quotes", last, name))
 	}
 }

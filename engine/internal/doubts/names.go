@@ -22,7 +22,7 @@ func (c Checker) hostName(name, code string, at schema.Pos) {
 		return
 	}
 	if _, isGroup := c.Inventory.Groups[name]; isGroup {
-		c.report(at, display.Message("%q is a group, not a host; write %q in host.groups", name, name))
+		c.report(at, display.Message("%q is a group, not a host; write (%q in host.groups)", name, name))
 	} else if meant := nearMiss(name, slices.Sorted(maps.Keys(c.Inventory.Hosts)), code); meant != "" {
 		c.report(at, display.Message("the inventory has no host %q; did you mean %q?", name, meant))
 	}

@@ -146,6 +146,9 @@ func (c Checker) itemKeys(each schema.Value) {
 // body warns of what looks like a number or a boolean in the body of a request, but is sent as a text. A variable keeps
 // 1.30 and True as texts, because they may be a version and the status of a condition.
 func (c Checker) body(body schema.Value) {
+	if strings.HasPrefix(body.Node.Value, `{"`) || strings.HasPrefix(body.Node.Value, "${toJSON(") {
+		c.report(body.Pos(), display.Message("this body is sent as one JSON string, not as an object; write it as a mapping"))
+	}
 	for scalar := range scalars(body) {
 		var sent any
 		new(schema.Decoder).Decode(scalar, &sent)
@@ -160,7 +163,10 @@ func (c Checker) body(body schema.Value) {
 		if isDeclaredScalar || hasClearDefault || slices.ContainsFunc(c.Values(match[1]), func(v any) bool { return kindOf(v) == "boolean" }) {
 			continue
 		}
-		for _, written := range c.Written[match[1]] {
+		for _, written := range append([]schema.Value{declared.Default}, c.Written[match[1]]...) { // The default decides the type.
+			if written.Node == nil {
+				continue
+			}
 			for part := range scalars(written) {
 				c.sentAsText(part, part.Plain())
 			}
@@ -170,7 +176,7 @@ func (c Checker) body(body schema.Value) {
 
 func (c Checker) sentAsText(written schema.Value, sent any) {
 	if isAmbiguous(written, sent) && c.mayQuote(written) {
-		c.report(written.Pos(), display.Message("step %s sends this as a text; put it in quotes, or write it as in true, false, 1 and 0.5", c.step.ID.Value))
+		c.report(written.Pos(), display.Message("step %s sends %q as a text; write a boolean or number as in true, 1 or 0.5, and a text in quotes", c.step.ID.Value, written.Node.Value))
 	}
 }
 
