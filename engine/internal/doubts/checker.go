@@ -52,6 +52,8 @@ func (c Checker) Step(step schema.Step, arguments []schema.Field) {
 		case step.Action.Value == "restart-container" && argument.Name == "components":
 			c.components(value)
 			c.list(value)
+		case step.Action.Value == "renew-other-certs" && argument.Name == "certificates":
+			c.caHosts(value)
 		default:
 			c.list(value)
 		}

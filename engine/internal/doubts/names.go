@@ -1,6 +1,7 @@
 package doubts
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -62,6 +63,18 @@ func (c Checker) components(list schema.Value) {
 		name := item.Node.Value
 		if meant := nearMiss(name, known, ""); meant != "" && meant != name {
 			c.report(item.Pos(), display.Message("%q is no component of kubeadm; did you mean %q?", name, meant))
+		}
+	}
+}
+
+// caHosts warns of an entry whose CA is on a host that the inventory lacks. The action only finds that out on a host.
+func (c Checker) caHosts(entries schema.Value) {
+	for _, entry := range entries.Items() {
+		keys, _ := entry.Plain().(map[string]any)
+		name := fmt.Sprint(keys["ca_host"])
+		isLiteral := keys["ca_host"] != nil && name != "" && !strings.Contains(name, "${")
+		if _, isHost := c.Inventory.Hosts[name]; isLiteral && !isHost && c.step.When == nil {
+			c.report(entry.Pos(), display.Message("ca_host: the inventory has no host %q; name one of its hosts", name))
 		}
 	}
 }
