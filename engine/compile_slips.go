@@ -45,6 +45,7 @@ func (b *builder) checkEmptyArguments(step schema.Step, spec Spec) {
 		fields := schema.Fields(spec.Arguments())
 		i := slices.IndexFunc(fields, func(f schema.Field) bool { return f.Name == strings.TrimSuffix(name, ":") }) // {names:} keeps its colon.
 		isWrittenNull := value.Node.Value != ""
+		hasOwnWarning := spec.Postpones && name == "open" // These are the hours of a maintenance window.
 		switch {
 		case i < 0:
 			var decoder schema.Decoder
@@ -54,7 +55,7 @@ func (b *builder) checkEmptyArguments(step schema.Step, spec Spec) {
 					b.reportSlip(problem)
 				}
 			})
-		case !isWrittenNull && !(spec.Postpones && name == "open"): // A maintenance window has a warning of its own.
+		case !isWrittenNull && !hasOwnWarning:
 			b.warn(display.Message("%s: %s has no value, so it has its default; give it a value, or write null", value.Pos(), fields[i].Name))
 		}
 	}
