@@ -14,6 +14,8 @@ type Finding struct {
 	What string `json:"what" doc:"what is wrong and where"`
 	Cure string `json:"cure" doc:"how to fix it, with a command if there is one"`
 
+	Subject string `json:"subject,omitempty" doc:"the nodes, certificates or other things that have the problem, separated by a comma and a space"`
+
 	Renewal bool `json:"renewal,omitempty" doc:"whether 'certbook run' fixes it, too"`
 
 	Advice    advice.Advice `json:"advice,omitzero" doc:"the parts of cure, if it has a command of certbook"`

@@ -110,10 +110,10 @@ func (c concern) ownFinding(renewalHelps bool) (_ engine.Finding, exists bool) {
 		return engine.Finding{Code: codes.CertificateBroken, What: c.Reason, Path: c.Path, Renewal: c.byRenewal}, true
 	case isDue && c.Kind == kube.KindCA:
 		what := display.Message("the CA %s %s, and with it everything that it has signed", c.Name, c.Expiry())
-		return engine.Finding{Code: codes.CADue, What: what}, true
+		return engine.Finding{Code: codes.CADue, Subject: c.Name, What: what}, true
 	case isDue && isMadeByKubelet && renewalHelps:
 		what := display.Message("%s %s, and the kubelet does not renew it by itself", c.Name, c.Expiry())
-		return engine.Finding{Code: codes.CertificateDue, What: what, Renewal: c.byRenewal}, true
+		return engine.Finding{Code: codes.CertificateDue, Subject: c.Name, What: what, Renewal: c.byRenewal}, true
 	}
 	return engine.Finding{}, false
 }
@@ -185,7 +185,7 @@ func addTo(groups []group, g group) []group {
 }
 
 func (g group) finding() engine.Finding {
-	return engine.Finding{Code: g.code(), What: g.what(), Renewal: g.byRenewal, OnlyDue: g.state == kube.Due}.With(g.cure)
+	return engine.Finding{Code: g.code(), Subject: strings.Join(g.names, ", "), What: g.what(), Renewal: g.byRenewal, OnlyDue: g.state == kube.Due}.With(g.cure)
 }
 
 func (g group) code() string {
@@ -247,7 +247,7 @@ func (a *CheckExpiry) unmanagedFindings(layout kube.Layout, unmanaged []kube.Fou
 		if layout.EtcdDir().Has(f.Path) {
 			fix = advice.Run(advice.SystemdEtcd)
 		}
-		findings = append(findings, engine.Finding{Code: codes.CertificateUnmanaged, What: what}.With(fix))
+		findings = append(findings, engine.Finding{Code: codes.CertificateUnmanaged, Subject: f.Name, What: what}.With(fix))
 	}
 	return findings
 }
@@ -263,7 +263,7 @@ func settingFindings(layout kube.Layout, found []kube.Found) []engine.Finding {
 	}
 	for _, f := range found {
 		if what, cure := kube.Privileged(layout, f); what != "" {
-			findings = append(findings, engine.Finding{Code: codes.CertificatePrivileged, What: what, Cure: cure})
+			findings = append(findings, engine.Finding{Code: codes.CertificatePrivileged, Subject: f.Name, What: what, Cure: cure})
 		}
 	}
 	return findings

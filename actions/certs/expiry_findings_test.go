@@ -33,13 +33,13 @@ func TestExpiredFindings(t *testing.T) {
 				f.Put("/etc/kubernetes/pki/"+file+".crt", pair.CertPEM())
 				f.Put("/etc/kubernetes/pki/"+file+".key", pair.KeyPEM(t))
 			}
-		}, nil, []engine.Finding{{Code: "certificate-expired", What: "apiserver, etcd-peer have expired", Cure: "certbook run renew", Renewal: true}}},
+		}, nil, []engine.Finding{{Code: "certificate-expired", Subject: "apiserver, etcd-peer", What: "apiserver, etcd-peer have expired", Cure: "certbook run renew", Renewal: true}}},
 		"the kubelet's own, expired": {func(f *hosttest.Fake, _ nodetest.Pair, now time.Time) {
 			putServing(t, f, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(-time.Second)))
-		}, nil, []engine.Finding{{Code: "certificate-expired", What: "kubelet-server has expired", Cure: removeServing, Renewal: true}}},
+		}, nil, []engine.Finding{{Code: "certificate-expired", Subject: "kubelet-server", What: "kubelet-server has expired", Cure: removeServing, Renewal: true}}},
 		"the kubelet's own, due": {func(f *hosttest.Fake, _ nodetest.Pair, now time.Time) {
 			putServing(t, f, nodetest.Issue(t, nil, "m1@1700000000", now.Add(-nodetest.Day), now.Add(nodetest.Day)))
-		}, nil, []engine.Finding{{Code: "certificate-due", What: "kubelet-server expires 2026-01-03, and the kubelet does not renew it by itself", Cure: removeServing, Renewal: true}}},
+		}, nil, []engine.Finding{{Code: "certificate-due", Subject: "kubelet-server", What: "kubelet-server expires 2026-01-03, and the kubelet does not renew it by itself", Cure: removeServing, Renewal: true}}},
 		"a pair of which only the key is new": {func(f *hosttest.Fake, ca nodetest.Pair, now time.Time) {
 			pair := nodetest.Issue(t, &ca, "x", now.Add(-nodetest.Day), now.Add(300*nodetest.Day))
 			for _, file := range []string{"apiserver", "etcd/ca"} {
@@ -140,29 +140,30 @@ func TestFindingsOnAMaster(t *testing.T) {
 		"one finding for each state": {
 			found: []kube.Found{endingIn(10, apiserver), endingIn(-1, adminConf), endingIn(10, etcdPeer), endingIn(400, etcdServer)},
 			want: []engine.Finding{
-				{Code: "certificate-due", What: "due to be renewed: apiserver, etcd-peer", Cure: renew, Renewal: true, OnlyDue: true},
-				{Code: "certificate-expired", What: "admin.conf has expired", Cure: renew, Renewal: true},
-				{Code: "certificate-not-yet-valid", What: "not valid yet: etcd-server", Cure: renew, Renewal: true},
+				{Code: "certificate-due", Subject: "apiserver, etcd-peer", What: "due to be renewed: apiserver, etcd-peer", Cure: renew, Renewal: true, OnlyDue: true},
+				{Code: "certificate-expired", Subject: "admin.conf", What: "admin.conf has expired", Cure: renew, Renewal: true},
+				{Code: "certificate-not-yet-valid", Subject: "etcd-server", What: "not valid yet: etcd-server", Cure: renew, Renewal: true},
 			},
 		},
 		"a CA that is due, without its copies": {
 			found: []kube.Found{endingIn(10, clusterCA), endingIn(10, copyOfCA), endingIn(100, etcdCA)},
 			want: []engine.Finding{{
-				Code: "ca-due",
-				What: "the CA ca expires 2026-06-11, and with it everything that it has signed",
-				Cure: "certbook run extend-ca --set 'cas=[ca]'",
+				Code:    "ca-due",
+				Subject: "ca",
+				What:    "the CA ca expires 2026-06-11, and with it everything that it has signed",
+				Cure:    "certbook run extend-ca --set 'cas=[ca]'",
 			}},
 		},
 		"one command for all expired CAs": {
 			found: []kube.Found{endingIn(-1, clusterCA), endingIn(-1, etcdCA), endingIn(-1, kubeletServer)},
 			want: []engine.Finding{
-				{Code: "ca-expired", What: "ca, etcd-ca have expired", Cure: "certbook run extend-ca --set 'cas=[ca,etcd-ca]'"},
-				{Code: "certificate-expired", What: "kubelet-server has expired", Cure: removeServing, Renewal: true},
+				{Code: "ca-expired", Subject: "ca, etcd-ca", What: "ca, etcd-ca have expired", Cure: "certbook run extend-ca --set 'cas=[ca,etcd-ca]'"},
+				{Code: "certificate-expired", Subject: "kubelet-server", What: "kubelet-server has expired", Cure: removeServing, Renewal: true},
 			},
 		},
 		"which leaves out a damaged CA": {
 			found: []kube.Found{endingIn(-1, clusterCA), withFault(kube.OtherKey, endingIn(-1, etcdCA))},
-			want:  []engine.Finding{{Code: "ca-expired", What: "ca has expired", Cure: "certbook run extend-ca --set 'cas=[ca]'"}},
+			want:  []engine.Finding{{Code: "ca-expired", Subject: "ca", What: "ca has expired", Cure: "certbook run extend-ca --set 'cas=[ca]'"}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

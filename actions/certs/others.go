@@ -85,7 +85,7 @@ func (a *CheckExpiry) addOthers(res *engine.Result, listed []*othercerts.Certifi
 
 func trustsRevokedKey(file string) engine.Finding {
 	what := display.Message("%s still trusts a key that a rotation has revoked", file)
-	return engine.Finding{Code: codes.KeyRevoked, What: what}.With(advice.Run(advice.Renew))
+	return engine.Finding{Code: codes.KeyRevoked, Subject: file, What: what}.With(advice.Run(advice.Renew))
 }
 
 // describeOther returns the row of a listed certificate. state is its state by the dates alone.
@@ -118,9 +118,10 @@ func reportUse(res *engine.Result, c *othercerts.Certificate) {
 	case use.State == string(kube.NotProven): // The service is not known to have an old certificate.
 	case len(c.Consumers) == 0: // The entry names no service that a renewal could reload.
 		res.Findings = append(res.Findings, engine.Finding{
-			Code: codes.OldCertificateInUse,
-			What: describeUse(use),
-			Cure: display.Message("reload its service, and name that as reload, restart or container in its entry"),
+			Code:    codes.OldCertificateInUse,
+			Subject: c.Name,
+			What:    describeUse(use),
+			Cure:    display.Message("reload its service, and name that as reload, restart or container in its entry"),
 		})
 	default:
 		res.Findings = append(res.Findings, usesOldCertificate(use))

@@ -3,6 +3,7 @@ package connection
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
@@ -55,13 +56,18 @@ func Judge(attempts []Attempt) (findings []engine.Finding, untried []trust.Untri
 		names[a] = append(names[a], name)
 	}
 	for _, g := range groups {
-		list := display.Names(slices.Compact(names[g]), mostNames)
+		subjects := slices.Compact(names[g])
+		list := display.Names(subjects, mostNames)
 		switch g.Answer {
 		case Accepted:
 		case NotTried:
 			untried = append(untried, trust.Untried{What: g.Kind.inFewWords(), Why: display.Message("%s: %s", list, g.Reason)})
 		default:
-			findings = append(findings, g.finding(list))
+			finding := g.finding(list)
+			if isSample := g.Kind == Pod || g.Kind == PodWithSecret; !isSample { // Other pods may be tried the next time.
+				finding.Subject = strings.Join(subjects, ", ")
+			}
+			findings = append(findings, finding)
 		}
 	}
 	return findings, untried

@@ -56,7 +56,7 @@ func (c cluster) compare(all map[string]Verdict, strangers []string) {
 			cure = bringBack(lost, strangers)
 		}
 		v := all[m.host]
-		v.add(codes.CADamaged, m.what, cure)
+		v.add(codes.CADamaged, "", m.what, cure)
 		v.Mend = cmp.Or(v.Mend, cure)
 		all[m.host] = v
 	}
@@ -77,7 +77,7 @@ func (c cluster) examine(host string, a Authority, s standard, v *Verdict) strin
 			a.Path, display.Names(c.signers(a), mostNames))
 	case s.isRotating && a.Damage != "":
 		cure := c.mendDuringRotation(a)
-		v.add(codes.CADamaged, a.Damage, cure)
+		v.add(codes.CADamaged, a.Name, a.Damage, cure)
 		if a.Name != pki.SA { // No certificate depends on SA, so a renewal need not wait for its rotation.
 			v.Mend = cmp.Or(v.Mend, cure)
 		}

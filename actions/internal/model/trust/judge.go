@@ -3,6 +3,7 @@ package trust
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -68,15 +69,15 @@ func Judge(hosts []Host, beyondLimit ...Host) map[string]Verdict {
 		v.addRevoked(current)
 		if witness.Problem != "" && !witness.Refused { // A refusal has a finding of its own.
 			what := display.Message("the other masters and the nodes were not checked, because no API server could be asked: %s", witness.Problem)
-			v.add(codes.APIDown, what, MendTheRest())
+			v.add(codes.APIDown, "", what, MendTheRest())
 		}
 		all[witness.Name] = v
 	}
 	return all
 }
 
-func (v *Verdict) add(code, what string, fix advice.Advice) {
-	v.Findings = append(v.Findings, engine.Finding{Code: code, What: what}.With(fix))
+func (v *Verdict) add(code, subject, what string, fix advice.Advice) {
+	v.Findings = append(v.Findings, engine.Finding{Code: code, Subject: subject, What: what}.With(fix))
 }
 
 // requireOthers finds the masters on which a run would refuse to issue certificates under a replaced
@@ -100,14 +101,14 @@ func (v *Verdict) addMaster(witness Host, m Master) {
 	repair := advice.Manual(display.Message("run 'sudo certbook repair' on each master that was not checked, or here with an inventory of all masters, " +
 		"which 'certbook init' writes"))
 	if m.Problem != "" {
-		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), repair)
+		v.add(codes.MasterNotChecked, m.Node, display.Message("the master %s was not checked, and its API server does not answer: %s", m.Node, m.Problem), repair)
 	}
 	if len(m.Served) == 0 {
 		return
 	}
 	for _, s := range m.Served {
 		if s.Namesake {
-			v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its certificate %s is not signed by %s of this one", m.Node, s.Name, witness.authority(s.CA).Path), checkAll)
+			v.add(codes.MasterNotChecked, m.Node, display.Message("the master %s was not checked, and its certificate %s is not signed by %s of this one", m.Node, s.Name, witness.authority(s.CA).Path), checkAll)
 		}
 	}
 	first := slices.MinFunc(m.Served, func(a, b Served) int { return strings.Compare(a.NotAfter, b.NotAfter) })
@@ -122,9 +123,9 @@ func (v *Verdict) addMaster(witness Host, m Master) {
 	cure := advice.Manual(display.Message("run 'sudo certbook run' on that master, or here with an inventory that has it"))
 	switch {
 	case now.After(end):
-		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its certificate %s expired on %s", m.Node, first.Name, end.Format(time.DateOnly)), repair)
+		v.add(codes.MasterNotChecked, m.Node, display.Message("the master %s was not checked, and its certificate %s expired on %s", m.Node, first.Name, end.Format(time.DateOnly)), repair)
 	case !now.Before(due):
-		v.add(codes.MasterNotChecked, display.Message("the master %s was not checked, and its certificate %s expires on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
+		v.add(codes.MasterNotChecked, m.Node, display.Message("the master %s was not checked, and its certificate %s expires on %s", m.Node, first.Name, end.Format(time.DateOnly)), cure)
 	}
 }
 
@@ -135,14 +136,14 @@ func (v *Verdict) addNodes(view View, c cluster) {
 		switch {
 		case i >= 0 && c[i].Explained:
 		case i >= 0 || slices.ContainsFunc(view.Masters, func(m Master) bool { return m.Node == n.Node }):
-			v.add(codes.MasterSilent, display.Message("the kubelet of the master %s has not reported since %s", n.Node, n.Heard),
+			v.add(codes.MasterSilent, n.Node, display.Message("the kubelet of the master %s has not reported since %s", n.Node, n.Heard),
 				advice.Manual(display.Message("on that master: sudo certbook check; journalctl -u kubelet")))
 		default:
-			v.add(codes.WorkerSilent, display.Message("the kubelet of the worker %s has not reported since %s: its certificate may have expired", n.Node, n.Heard), advice.Run(advice.Kubelets))
+			v.add(codes.WorkerSilent, n.Node, display.Message("the kubelet of the worker %s has not reported since %s: its certificate may have expired", n.Node, n.Heard), advice.Run(advice.Kubelets))
 		}
 	}
 	if view.More > 0 {
-		v.add(codes.WorkerSilent, display.Message("the kubelets of %d more nodes no longer report", view.More), advice.Run(advice.Kubelets))
+		v.add(codes.WorkerSilent, strconv.Itoa(view.More)+" more", display.Message("the kubelets of %d more nodes no longer report", view.More), advice.Run(advice.Kubelets))
 	}
 }
 

@@ -93,23 +93,23 @@ func (v *Verdict) addRotations(c cluster) {
 			case c.goesBack(name):
 				backwards = append(backwards, name)
 			case c.lostNewKey(name):
-				v.add(codes.RotationUnfinished, display.Message("the rotation of %s cannot be finished: no master that was checked has its new key in %s",
+				v.add(codes.RotationUnfinished, "", display.Message("the rotation of %s cannot be finished: no master that was checked has its new key in %s",
 					name, pki.KeysDir), pki.RotateCommand(pki.StageBack, name))
 			default:
 				names = append(names, name)
 			}
 		}
 		if len(backwards) > 0 {
-			v.add(codes.RotationUnfinished, display.Message("the rotation of %s is being backed out: the new key is still trusted; "+
+			v.add(codes.RotationUnfinished, "", display.Message("the rotation of %s is being backed out: the new key is still trusted; "+
 				"until it is over, do not upgrade or add a master", strings.Join(backwards, ", ")), pki.RotateCommand(pki.StageBack, backwards...))
 		}
 		switch list := strings.Join(names, ", "); {
 		case len(names) == 0:
 		case slices.ContainsFunc(names, c.oldKeySigns):
-			v.add(codes.RotationUnfinished, display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; "+
+			v.add(codes.RotationUnfinished, "", display.Message("the rotation of %s is at stage 1 of 3: the old key still signs; "+
 				"until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageSign, names...))
 		default:
-			v.add(codes.RotationUnfinished, display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; "+
+			v.add(codes.RotationUnfinished, "", display.Message("the rotation of %s is at stage 2 of 3: the new key signs, and the old one is still trusted; "+
 				"until it is over, do not upgrade or add a master", list), pki.RotateCommand(pki.StageDrop, names...))
 		}
 	}

@@ -101,7 +101,7 @@ func (v *Verdict) addRevoked(c cluster) {
 		if !s.Order.Revokes(a.Key) {
 			continue
 		}
-		v.add(codes.KeyRevoked, display.Message("%s has a key that a rotation has revoked, and no master that was checked has its successor", a.Path),
+		v.add(codes.KeyRevoked, a.Name, display.Message("%s has a key that a rotation has revoked, and no master that was checked has its successor", a.Path),
 			pki.RotateCommand(pki.StageSign, name).After(display.Message("put the files from after the rotation back on one master; "+
 				"or keep the revoked key: run restore-ca with %s; or replace the key once more", flagsToKeepRevoked(name, s.Ahead[0]))))
 	}
