@@ -43,15 +43,20 @@ func (c Controller) conclude(rep *engine.Report) {
 		host, verdict, steps := rep.Hosts[name], verdicts[name], sumUpSteps(rep.Steps[name])
 		host.Unchecked = unchecked[name]
 		host.Due = steps.correctDue(host.Due, verdict, rep.Outcome)
+		if steps.skipsKubeletServer && !slices.ContainsFunc(rep.Steps[name], hasTriedKubeletServer) {
+			steps.skipsKubeletServer = !c.renewsKubeletServerNextTime(name, steps.expiry)
+		}
 		host.Findings = steps.correctFindings(host.Findings, verdict, caIsPublished)
 		host.Findings = c.withRestraintOnRestarts(name, host, steps.proofs)
+		warnOfAggregatedAPIs(rep.Steps[name])
 
 		isExplained := len(host.Findings) > 0 || steps.changed || host.Err != nil
 		if unproven := Unproven(steps.proofs.Uses); len(unproven) > 0 && !isExplained {
 			host.Findings = []engine.Finding{{
-				Code: codes.ProcessDown,
-				What: describeUse(unproven[len(unproven)-1]),
-				Cure: display.Message("find out why on the host: journalctl -u kubelet"),
+				Code:    codes.ProcessDown,
+				Subject: unproven[len(unproven)-1].Component,
+				What:    describeUse(unproven[len(unproven)-1]),
+				Cure:    display.Message("find out why on the host: journalctl -u kubelet"),
 			}}
 		}
 	}
@@ -79,9 +84,10 @@ type hostSteps struct {
 	plansEtcd       bool     // A plan would renew the etcd of Kubespray or KubeKey.
 
 	// These say which kinds of steps the playbook has, whether or not they have run.
-	canChange             bool
-	canRenew              bool
-	canRenewKubeletServer bool
+	canChange bool
+	canRenew  bool
+
+	skipsKubeletServer bool // The playbook has the step for that certificate, so another run would leave it, too.
 }
 
 func sumUpSteps(steps []*engine.StepReport) (s hostSteps) {
@@ -104,7 +110,7 @@ func sumUpSteps(steps []*engine.StepReport) (s hostSteps) {
 		s.changed = s.changed || changesOrWould(step)
 		s.canChange = s.canChange || step.Effect == engine.Changes
 		s.canRenew = s.canRenew || step.Role == engine.RoleRenewsDue
-		s.canRenewKubeletServer = s.canRenewKubeletServer || step.Role == engine.RoleRenewsKubelet
+		s.skipsKubeletServer = s.skipsKubeletServer || step.Role == engine.RoleRenewsKubelet
 	}
 	return s
 }
@@ -228,9 +234,9 @@ var certificateCodes = []string{
 }
 
 // preferRenewal advises a renewal for the kubelet's serving certificate, in place of the commands that remove it
-// without a backup. Those stay if the playbook has the step for it, since its variables have then turned that step off.
+// without a backup. Those stay if the site has turned off the step for it.
 func (s hostSteps) preferRenewal(findings []engine.Finding) {
-	if s.canRenewKubeletServer {
+	if s.skipsKubeletServer {
 		return
 	}
 	isDue := slices.ContainsFunc(s.expiry.Certificates, func(c Certificate) bool { return c.Name == catalog.KubeletServer && c.Due })
@@ -241,6 +247,21 @@ func (s hostSteps) preferRenewal(findings []engine.Finding) {
 			findings[i] = f.With(advice.Run(advice.Renew))
 		}
 	}
+}
+
+func hasTriedKubeletServer(step *engine.StepReport) bool {
+	return step.Role == engine.RoleRenewsKubelet && step.Status != engine.StatusSkipped
+}
+
+// renewsKubeletServerNextTime reports whether the kubelet's serving certificate is due, and only a variable for this one
+// run, such as names, has left it out.
+func (c Controller) renewsKubeletServerNextTime(host string, e Expiry) bool {
+	if c.Restraint == nil { // A log does not have the site's settings, but it shows whether a renewal has to follow anyway.
+		return e.Due > 0
+	}
+	isLeft := slices.ContainsFunc(e.Certificates, func(c Certificate) bool { return c.Name == catalog.KubeletServer && !c.Verdict().IsFine() })
+	need := Need{Host: host, Playbook: advice.Renew, Action: "renew-kubelet-server", Name: catalog.KubeletServer}
+	return isLeft && c.Restraint(need).IsZero()
 }
 
 // preferOtherSigner changes the advice for damaged certificates that the host cannot sign, if another master has the key.

@@ -47,7 +47,8 @@ func (j *Job) loadRestraints(playbook string) *documents.Restraints {
 // restraintOn returns the advice about a setting that keeps an advised run from meeting a need, or the zero value.
 func (j *Job) restraintOn(need certs.Need) advice.Advice {
 	// A run that has left the kubelet's serving certificate alone prints the commands that replace it by hand.
-	hasOwnAdvice := need.Action == "renew-kubelet-server" && !j.isCheck()
+	// It asks for that certificate by name to find out whether a plain renewal would do instead.
+	hasOwnAdvice := need.Action == "renew-kubelet-server" && need.Name == "" && !j.isCheck()
 	load := j.restraints[need.Playbook]
 	if hasOwnAdvice || load == nil || load() == nil {
 		return advice.Advice{}

@@ -50,6 +50,13 @@ func TestLimitedRunSpeaksOfTheCluster(t *testing.T) {
 	require.Contains(t, show(3, "status"), "front-proxy-client.crt")
 }
 
+func TestRunWithNamesAdvisesARenewalForTheKubelet(t *testing.T) {
+	t.Parallel()
+	s := clitest.NewSandbox(t, 9*nodetest.Day, func(string) {})
+	summary := s.Ends(3, "run", "--yes", "--limit", "m1", "--set", "names=[admin.conf]")
+	require.Regexp(t, `kubelet-server expires .*\n +certbook run renew `, summary)
+}
+
 func TestLimitedExtensionNamesTheMastersWithTheOldCA(t *testing.T) {
 	t.Parallel()
 	s := clitest.NewSandbox(t, 200*nodetest.Day, func(string) {})
