@@ -104,9 +104,11 @@ func TestCheckWithAShortThresholdHidesNothing(t *testing.T) {
 	m := newMachine(t)
 	m.run(renewed())
 	for range 2 {
-		m.check(withOutputs(found(true, 8), func(e *certs.Expiry) {
+		short := withOutputs(found(true, 8), func(e *certs.Expiry) {
 			e.DueWithin, e.NextDue, e.Certificates[0].State = "1d", now.AddDate(0, 0, 7).Format(time.RFC3339), "ok"
-		}))
+		})
+		warn := &engine.Invocation{Playbook: "check", Inventory: inventory.Inventory, Set: []string{"renew_before=1d"}}
+		require.NoError(t, m.store.SaveCheck(m.result(short, warn), nil, false))
 		require.Contains(t, m.text(), "overdue since 5 Nov 2026")
 		require.Contains(t, m.text(), "m1, m2: due to be renewed: apiserver")
 	}
@@ -124,6 +126,7 @@ func TestCheckLeavesWhatOnlyATimerKnows(t *testing.T) {
 	for range 2 {
 		m.check(found(true, 300))
 		require.Contains(t, m.text(), "the last run could not start: unknown flag --yse")
+		require.Contains(t, m.text(), "check again: certbook run check -i ")
 		require.NotContains(t, m.text(), allIsWell)
 	}
 	m.run(found(true, 300))

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"certbook/actions/access"
+	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
-	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/diagnosis"
+	"certbook/actions/status/internal/identity"
+	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/schema/advice"
@@ -20,63 +22,108 @@ const forgotten = 400 * 24 * time.Hour
 
 // WithRuns completes a list of clusters with the runs of a run directory: those of clusters of
 // which only runs are known, and what to do about a run that did not succeed. flags are added to
-// the commands that it suggests. Of several inventories for one cluster, it keeps the last one.
+// the commands that it suggests. Each cluster is listed once, the newest first.
 func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []Cluster {
-	seen, open := map[string]bool{}, runs.Open()
-	for i := range list {
-		list[i].Unfinished = nil // the logs know better
+	all := oneForEach(list)
+	for i, r := range all.lastRuns(runs) {
+		if r != nil && all[i].hasMissed(r) {
+			all[i].catchUp(r)
+		}
 	}
+	all = oneForEach(append(all, all.onlyLogged(runs)...))
+	open := runs.Open()
+	for i, last := range all.lastRuns(runs) {
+		c := &all[i]
+		*c = c.concluded()
+		c.advise(runs, open, last, flags, now)
+		if len(c.memory.files) > 0 && c.Urgency(now) != certs.Fine && slices.ContainsFunc(all[:i], c.hasLostInventoryTo) {
+			remove := advice.Join(append([]string{"rm"}, c.memory.files...)...)
+			c.Next = append(c.Next, display.Message("its inventory now leads to another cluster, so restore that file first; or, if this cluster is gone: %s", string(remove)))
+		}
+	}
+	return slices.DeleteFunc(all, func(c Cluster) bool { return c.isForgotten(now) })
+}
+
+func (c Cluster) hasLostInventoryTo(later Cluster) bool {
+	return c.Inventory != "-" && slices.Equal(c.scope().Hosts, later.scope().Hosts) && len(later.evidence().Masters) > 0
+}
+
+// lastRuns returns the newest run on each cluster, or nil.
+func (all records) lastRuns(runs history.Runs) []*history.Run {
+	last, isTaken := make([]*history.Run, len(all)), map[identity.Source]bool{}
 	for _, r := range slices.Backward(runs) {
 		in := r.Origin.Invocation
-		if !countsForStatus(in) || seen[keyOf(in)] {
+		if !countsForStatus(in) {
 			continue
 		}
-		seen[keyOf(in)] = true // only the last run matters
-		i := slices.IndexFunc(list, func(c Cluster) bool { return c.key() == keyOf(in) })
-		if i < 0 {
-			i = len(list)
-			list = append(list, Cluster{Given: in.Cluster, Inventory: in.Inventory, Root: in.Root, Machine: r.Origin.Machine, Checked: lastSign(r), Outcome: r.Outcome})
-			if !list[i].catchUp(r) {
-				list[i].addLogged(runs, r)
-			}
-		} else if c := &list[i]; c.hasMissed(r) {
-			c.catchUp(r)
+		i := slices.IndexFunc(all, func(c Cluster) bool { return c.Run != nil && c.Run.ID == r.ID })
+		if i < 0 && !isTaken[sourceOf(in)] {
+			i = slices.IndexFunc(all, func(c Cluster) bool { return c.wasReachedBy(in) })
 		}
-		list[i].choice = in.HostChoice
-		list[i].SetUnfinished(open, flags)
-		circumstances := diagnosis.Circumstances{Scope: ScopeOf(in), ScopeIsPartial: true}
-		circumstances.Scope.Access = scopeWith(flags).Access
-		if stopped, found := lastStopped(runs, open, func(other *engine.Invocation) bool { return keyOf(other) == keyOf(in) }); found {
-			circumstances.Stopped = stopped.forDiagnosis(scopeWith(flags))
-		}
-		list[i].Diagnose(circumstances)
-		advisesRepair := r.Origin.Repair.HasCommand() && circumstances.Stopped != nil || list[i].hasStoredRepair()
-		for k, h := range list[i].Hosts { // Unfinished has these runs, with more ways to end them.
-			list[i].Hosts[k].Findings = slices.DeleteFunc(h.Findings, func(f engine.Finding) bool { return f.Code == codes.RunUnfinished })
-		}
-		for _, u := range slices.Backward(list[i].Unfinished) { // The newest must be finished first.
-			list[i].Next = append(list[i].Next, u.Next...)
-		}
-		list[i].addRun(r, flags)
-		if !advisesRepair {
-			list[i].addRepair(circumstances.Scope, now)
-		}
-		if list[i].Outcome == "" {
-			list[i].Outcome = list[i].Run.Outcome
+		isTaken[sourceOf(in)] = true
+		if i >= 0 && last[i] == nil {
+			last[i] = r
 		}
 	}
-	for i := range list {
-		list[i].flags = flags
-		list[i].addUnchecked(flags)
-		list[i].Next = eachOnce(list[i].Next)
+	return last
+}
+
+// onlyLogged returns a record for each source that has runs, but has left no result.
+func (all records) onlyLogged(runs history.Runs) (logged records) {
+	for _, r := range slices.Backward(runs) {
+		in := r.Origin.Invocation
+		isKnown := func(c Cluster) bool { return c.wasReachedBy(in) }
+		if !countsForStatus(in) || slices.ContainsFunc(all, isKnown) || slices.ContainsFunc(logged, isKnown) {
+			continue
+		}
+		c := newCluster(in, lastSign(r))
+		c.Machine, c.Outcome = r.Origin.Machine, r.Outcome
+		if !c.catchUp(r) {
+			c.addLogged(runs, r)
+		}
+		logged = append(logged, c)
 	}
-	slices.SortFunc(list, func(a, b Cluster) int { return cmp.Or(b.Checked.Compare(a.Checked), len(b.Hosts)-len(a.Hosts)) })
-	var later []Cluster
-	return slices.DeleteFunc(list, func(c Cluster) bool {
-		again := slices.ContainsFunc(later, c.within) || c.isOutdatedStart(later, now)
-		later = append(later, c)
-		return len(c.Unfinished) == 0 && (again || c.noMaster || now.Sub(c.Checked) > forgotten)
-	})
+	return logged
+}
+
+// isForgotten reports whether a record no longer matters. That is soon so for a failed start that could not even tell
+// the name of its cluster, once no timer repeats the mistake.
+func (c Cluster) isForgotten(now time.Time) bool {
+	age := now.Sub(c.Checked)
+	isOldMistake := c.Given == "" && c.Run == nil && len(c.Hosts) == 0 && age > 35*24*time.Hour
+	wasNeverMaster := len(c.memory.files) == 0 && c.Outcome == engine.OutcomeOK && c.isNoMaster()
+	return len(c.Unfinished) == 0 && (age > forgotten || isOldMistake || wasNeverMaster)
+}
+
+// advise adds what to do about the cluster. last is its newest run, or nil.
+func (c *Cluster) advise(runs history.Runs, open []history.Operation, last *history.Run, flags string, now time.Time) {
+	circumstances := diagnosis.Circumstances{Scope: c.scope(), ScopeIsPartial: true}
+	if last != nil && sourceOf(last.Origin.Invocation) == c.source() {
+		in := *last.Origin.Invocation
+		in.Set = slices.DeleteFunc(slices.Clone(in.Set), threshold.IsSetBy)
+		c.memory.Choice, circumstances.Scope = in.HostChoice, ScopeOf(&in)
+	}
+	circumstances.Scope.Access = slices.Concat(c.memory.Access, scopeWith(flags).Access)
+	c.SetUnfinished(open, flags)
+	if stopped, found := lastStopped(runs, open, c.wasReachedBy); found {
+		circumstances.Stopped = stopped.forDiagnosis(scopeWith(flags))
+	}
+	c.Diagnose(circumstances)
+	advisesRepair := last != nil && last.Origin.Repair.HasCommand() && circumstances.Stopped != nil || c.hasStoredRepair()
+	for i, h := range c.Hosts { // Unfinished has the stopped runs, with more ways to end them.
+		c.Hosts[i] = withoutController(h)
+	}
+	for _, u := range slices.Backward(c.Unfinished) { // The newest must be finished first.
+		c.Next = append(c.Next, u.Next...)
+	}
+	if last != nil {
+		c.addRun(last, flags)
+		c.Outcome = cmp.Or(c.Outcome, c.Run.Outcome)
+	}
+	if !advisesRepair {
+		c.addRepair(circumstances.Scope, now)
+	}
+	c.Next = eachOnce(append(c.Next, c.lastStep(now)...))
 }
 
 // countsForStatus reports whether a run says anything about the state of its cluster. Its invocation may be nil.
@@ -85,46 +132,6 @@ func countsForStatus(in *engine.Invocation) bool { return in != nil && in.Playbo
 // hasMissed reports whether a run has ended since the last result without recording its own.
 func (c Cluster) hasMissed(r *history.Run) bool {
 	return !r.Running && (c.Run == nil || c.Run.ID != r.ID) && !r.Started.Before(c.Checked)
-}
-
-// isOutdatedStart reports whether c is only a failed start that could not even tell the name of its cluster, and no
-// longer matters. A later run has read that inventory, or no timer has repeated the mistake for five weeks.
-func (c Cluster) isOutdatedStart(later []Cluster, now time.Time) bool {
-	if c.Given != "" || c.Run != nil || len(c.Hosts) > 0 {
-		return false
-	}
-	return slices.ContainsFunc(later, c.hasInventoryOf) || now.Sub(c.Checked) > 35*24*time.Hour
-}
-
-// within reports whether other has all masters of c. A master is known by its node and the CAs of
-// its cluster, and not by the CAs alone: with those, one hostile host could hide another cluster.
-func (c Cluster) within(other Cluster) bool {
-	masters := func(hosts []overview.HostCheck) map[master]bool {
-		list := map[master]bool{}
-		for _, h := range hosts {
-			if m := masterOf(h); m != (master{}) {
-				list[m] = true
-			}
-		}
-		return list
-	}
-	own, all := masters(c.Hosts), masters(other.Hosts)
-	for m := range own {
-		if !all[m] {
-			return false
-		}
-	}
-	return len(own) > 0
-}
-
-type master struct{ node, cas string }
-
-// masterOf returns by what a master is known, or the zero value for another host.
-func masterOf(h overview.HostCheck) master {
-	if h.Expiry == nil || h.Expiry.CAs == "" {
-		return master{}
-	}
-	return master{h.Expiry.Node, h.Expiry.CAs}
 }
 
 func lastSign(r *history.Run) time.Time {
@@ -149,6 +156,7 @@ func (c *Cluster) addRun(r *history.Run, flags string) {
 	}
 	switch {
 	case r.Running, c.isUnfinished(r.ID):
+	case c.Outcome == engine.OutcomeOK && c.ByCheck && c.hostsAreFine(): // A later check has found nothing to do.
 	case r.Origin.Repair.HasCommand():
 		c.Next = append(c.Next, display.Message("finish the repair: %s", r.Origin.Repair.Command()))
 	case r.Resumable(): // it has changed nothing
@@ -156,19 +164,29 @@ func (c *Cluster) addRun(r *history.Run, flags string) {
 	}
 }
 
-// addUnchecked adds how to find out about certificates that a run has changed without a check, or has not read.
-func (c *Cluster) addUnchecked(flags string) {
-	if len(c.Unchecked)+len(c.hostErrors()) == 0 {
-		return
+// lastStep returns the command that a cluster which needs attention still lacks, if any. After a fix by hand that is a
+// check, because the status cannot know of the fix.
+func (c Cluster) lastStep(now time.Time) []string {
+	check := c.command(advice.Run(advice.CheckOnly)).Command()
+	hasCommand := len(c.Next) > 0 || slices.ContainsFunc(c.attention(), func(p problem) bool { return p.Advised().HasCommand() })
+	due := slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool {
+		return !nextDue(h).IsZero() && nextDue(h).Before(now) && h.Expiry.CAs != ""
+	})
+	namesProblem := c.Error != "" || len(c.Faults)+len(c.Locks)+len(c.attention()) > 0
+	switch {
+	case len(c.Unchecked)+len(c.hostErrors()) > 0:
+	case hasCommand, c.Urgency(now) == certs.Fine, c.Run != nil && c.Run.Outcome == Running:
+		return nil
+	case due >= 0:
+		renewal := c.command(threshold.Renew(threshold.Of(c.Hosts[due].Expiry))).Command()
+		if namesProblem {
+			return []string{display.Message("once that is solved, renew the certificates: %s", renewal)}
+		}
+		return []string{display.Message("renew the certificates that are due: %s", renewal)}
+	case namesProblem:
+		return []string{display.Message("once that is solved, check again: %s", check)}
 	}
-	c.Next = append(c.Next, display.Message("check the certificates: %s", c.check(scopeWith(flags)).Command()))
-}
-
-// check returns the command that checks the cluster and records what it finds.
-func (c Cluster) check(scope advice.Scope) advice.Advice {
-	scope.Hosts = ScopeOf(&engine.Invocation{HostChoice: c.choice, Inventory: c.Inventory, Root: c.Root}).Hosts
-	scope.Cluster = c.Given
-	return scope.Complete(advice.Run("check"))
+	return []string{display.Message("check the certificates: %s", check)}
 }
 
 // eachOnce returns the next steps without those that come again later, as the way out of several unfinished runs does.

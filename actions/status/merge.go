@@ -1,109 +1,182 @@
 package status
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"certbook/actions/certs"
 	"certbook/actions/certs/overview"
 	"certbook/actions/internal/model/codes"
+	"certbook/actions/status/internal/news"
+	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
-	"certbook/engine/report"
 	"certbook/schema/display"
 )
 
-// A run sees only a part of a cluster. This file joins that part with what was known before, so that a problem leaves
-// the status only when somebody has looked at it again.
-
-// SetMembers names the hosts that still belong to the cluster. What is known of them is kept if a run has not seen them.
-func (c *Cluster) SetMembers(hosts []string) {
-	c.members, c.partial = nil, false
-	for _, host := range hosts {
-		c.members = append(c.members, c.hostName(host))
+// merge returns the record of a cluster after a run or a check, which replaces only what it has looked at. It changes
+// neither argument. With follows, the record takes the inventory of that run or check.
+func merge(known, seen Cluster, follows bool) Cluster {
+	sources := union(union(known.memory.Sources, seen.memory.Sources...), known.source(), seen.source())
+	if mayOnlyLackName := seen.Run == nil || !seen.source().HasPathOf(known.source()); mayOnlyLackName {
+		seen.Given = cmp.Or(seen.Given, known.source().ChosenName())
 	}
+	if follows {
+		known = known.through(seen)
+	} else {
+		seen = known.acceptFromElsewhere(seen)
+	}
+
+	c := seen
+	c.Run = cmp.Or(seen.Run, known.Run)
+	if seen.Run == nil && known.runHasWaited() {
+		c.memory.WaitingRun = known.Run.ID
+	}
+	if seen.ByCheck { // A check knows the hosts, and nothing of timers, locks or channels.
+		c.Locks, c.Postponed = union(known.Locks, seen.Locks...), union(known.Postponed, seen.Postponed...)
+		c.Faults = union(known.faultsOfTimer(), seen.Faults...)
+	}
+	if !seen.visit.isRenewal {
+		c.memory.Settings = cmp.Or(known.memory.Settings, seen.memory.Settings)
+	}
+	c.memory.Sources, c.memory.files = sources, union(known.memory.files, seen.memory.files...)
+	c.memory.Log = known.memory.With(seen.memory.Log)
+	c.mergeHosts(known, seen)
+	c.Replaced = union(known.Replaced, seen.Replaced...)
+	c.Replaced = c.replacedAt(c.Checked)
+	return c
 }
 
-// with completes c with what was known before: about hosts that were not checked this time.
-func (c *Cluster) with(old Cluster) {
-	if c.Run == nil {
-		c.Run = old.Run
-	}
-	for _, known := range old.Hosts {
-		c.addKnown(known, old.Checked)
-	}
-	for _, host := range c.unread {
-		if c.indexOf(host) < 0 {
-			c.Hosts = append(c.Hosts, overview.HostCheck{Host: host, Error: display.Message("no run has read its certificates")})
+func (c *Cluster) mergeHosts(known, seen Cluster) {
+	c.Hosts, c.Unchecked, c.memory.Observations = nil, nil, map[string]observation{}
+	add := func(h overview.HostCheck, o observation) {
+		c.Hosts, c.memory.Observations[h.Host] = append(c.Hosts, h), o
+		hasCertificates := known.host(h.Host).Expiry != nil || slices.Contains(union(known.Unchecked, seen.Unchecked...), h.Host)
+		if h.Expiry == nil && hasCertificates {
+			c.Unchecked = append(c.Unchecked, h.Host)
 		}
 	}
-	isKnown := func(r report.Replaced) bool { return slices.Contains(c.Replaced, r) } // A resume has it again.
-	c.Replaced = slices.Concat(slices.DeleteFunc(slices.Clone(old.Replaced), isKnown), c.Replaced)
-	c.Replaced = c.replacedAt(c.Checked)
-	c.NextDue, c.Unchecked = time.Time{}, nil
+	for _, h := range seen.Hosts {
+		add(mergeHost(known, seen, h))
+	}
+	for _, h := range known.Hosts {
+		isWorkerThatIsDown := slices.ContainsFunc(seen.Hosts, func(m overview.HostCheck) bool { return m.UncheckedWorkers[h.Host] != "" })
+		if isWorkerThatIsDown { // It is only named, as in a check.
+			h.Error = ""
+		}
+		isMember := seen.visit.partial || slices.Contains(seen.visit.members, h.Host)
+		if c.host(h.Host).Host == "" && isMember && (h.Expiry != nil || !isWorkerThatIsDown) {
+			add(h, known.observationOf(h))
+		}
+	}
+	for _, host := range seen.visit.unread {
+		if c.host(host).Host == "" {
+			add(overview.HostCheck{Host: host, Error: display.Message("no run has read its certificates")}, observation{})
+		}
+	}
 	for i, h := range c.Hosts {
 		c.Hosts[i].Unchecked = slices.DeleteFunc(slices.Clone(h.Unchecked), c.hasRecordOf)
-		if h.Expiry == nil {
-			if slices.Contains(c.changed, h.Host) && slices.Contains(c.holders, h.Host) || slices.Contains(old.Unchecked, h.Host) {
-				c.Unchecked = append(c.Unchecked, h.Host)
-			}
-			continue
-		}
-		if due, err := time.Parse(time.RFC3339, h.Expiry.NextDue); err == nil && (c.NextDue.IsZero() || due.Before(c.NextDue)) {
-			c.NextDue = due
-		}
 	}
 }
 
-// replacedAt returns the replaced certificates that have not expired by some time, and that no rollback has brought back.
-func (c Cluster) replacedAt(now time.Time) []report.Replaced {
-	return slices.DeleteFunc(slices.Clone(c.Replaced), func(old report.Replaced) bool {
-		isOld := func(present certs.Certificate) bool { return "X509SHA256="+present.SHA256 == old.CredentialID }
-		hasItAgain := func(h overview.HostCheck) bool {
-			return h.Host == old.Host && h.Expiry != nil && slices.ContainsFunc(h.Expiry.Certificates, isOld)
+// mergeHost joins what was seen on a host with what was known of it.
+func mergeHost(known, seen Cluster, h overview.HostCheck) (overview.HostCheck, observation) {
+	old := known.host(h.Host)
+	before, now := known.observationOf(old), seen.observationOf(h)
+	isOlder := old.Host != "" && isBetween(before.At, now.At, seen.Checked)
+	isUnreadAndUnchanged := h.Expiry == nil && old.Expiry != nil && !slices.Contains(union(seen.visit.outdated, seen.Unchecked...), h.Host)
+	if isOlder || isUnreadAndUnchanged {
+		old.Error, old.Unreachable = h.Error, h.Unreachable
+		old.Findings = withOlder(h.Findings, old.Findings) // Otherwise nobody would hear of the new ones.
+		return old, before
+	}
+
+	if !now.Master.IsKnown() {
+		now.Master = before.Master
+	}
+	now.Threshold = cmp.Or(now.Threshold, before.Threshold, known.usualThreshold())
+	if h.Expiry != nil && now.At.Equal(seen.Checked) {
+		origin := seen.visit.origin
+		if h.Expiry.Trust.Unattended && origin != threshold.Other {
+			origin = threshold.Timer
 		}
-		return old.NotAfter.Before(now) || slices.ContainsFunc(c.Hosts, hasItAgain)
-	})
+		now.Threshold = now.Threshold.After(threshold.Of(h.Expiry), origin, now.At)
+	}
+	if now.OnlyFiles && len(h.Uses) == 0 && len(old.Uses) > 0 && haveSameCertificates(h.Expiry, old.Expiry) {
+		h = withProcessesOf(known.judge(old), h)
+	}
+	return h, now
 }
 
-func (c Cluster) indexOf(host string) int {
-	return slices.IndexFunc(c.Hosts, func(h overview.HostCheck) bool { return h.Host == host })
+// usualThreshold returns the threshold that a new host has until a command tells its own.
+func (c Cluster) usualThreshold() (usual threshold.Site) {
+	for _, h := range c.Hosts {
+		usual = cmp.Or(usual, c.memory.Observations[h.Host].Threshold)
+	}
+	return usual
+}
+
+// isBetween reports whether something was stored while a command was working, or was waiting for the store. A time far
+// beyond that comes from a clock that was wrong, and must not keep later results out.
+func isBetween(stored, started, ended time.Time) bool {
+	return stored.After(started) && stored.Before(ended.Add(time.Minute))
+}
+
+// withProcessesOf completes a look at the files of a host with what a deeper one has found.
+func withProcessesOf(old, h overview.HostCheck) overview.HostCheck {
+	h.Expiry, h.Uses, h.Cluster = new(h.Expiry.WithUses(old.Uses)), old.Uses, old.Cluster
+	namesDamagedFiles := slices.ContainsFunc(h.Findings, isAboutDamagedFile)
+	isJudgedAgain := func(f engine.Finding) bool { return f.OnlyDue || namesDamagedFiles && isAboutDamagedFile(f) }
+	h.Findings = withOlder(h.Findings, slices.DeleteFunc(slices.Clone(old.Findings), isJudgedAgain))
+	return h
+}
+
+// acceptFromElsewhere returns what counts of a result that has not used the cluster's inventory. If it has only some of
+// the masters, it may add problems, and clear those that were added in this way. Any host can show the public keys of
+// another cluster, and must not hide a problem with them. Only a run for which the user has named the host is believed.
+func (c Cluster) acceptFromElsewhere(seen Cluster) Cluster {
+	accepted := seen.through(c)
+	accepted.visit.partial = true
+	if len(seen.evidence().Masters) >= len(c.evidence().Masters) {
+		return accepted
+	}
+	hasProblem := func(h overview.HostCheck) bool {
+		return overview.Overview{Hosts: []overview.HostCheck{c.judge(h)}}.Verdict() != "fine"
+	}
+	marked := c.memory.MarkedElsewhere
+	accepted.Hosts = slices.DeleteFunc(slices.Clone(accepted.Hosts), func(h overview.HostCheck) bool {
+		if hasProblem(h) && !hasProblem(c.host(h.Host)) {
+			marked = union(marked, h.Host)
+		}
+		isNamed := seen.Inventory == "" || slices.Contains(strings.Split(seen.Inventory, ","), h.Host)
+		counts := hasProblem(h) || slices.Contains(marked, h.Host) || isNamed && !seen.ByCheck
+		return !counts
+	})
+	accepted.memory.MarkedElsewhere = marked
+	return accepted
+}
+
+// faultsOfTimer returns the problems that no check can disprove. Among them is a timer that has not got as far as a run
+// for a reason that the hosts do not show, such as a mistake in its command line.
+func (c Cluster) faultsOfTimer() []string {
+	isErrorOfRun := c.Run != nil && c.Run.Outcome != engine.OutcomeOK && !c.Checked.After(c.Run.Ended)
+	isErrorOfHost := slices.ContainsFunc(c.Hosts, func(h overview.HostCheck) bool {
+		wasNotRead := h.Unreachable || h.Expiry == nil || c.observationOf(h).At.Before(c.Checked)
+		return h.Error != "" && (wasNotRead || c.overview().Urgency() != certs.Fine)
+	})
+	if c.Error == "" || c.ByCheck || c.Waits || isErrorOfRun || isErrorOfHost {
+		return c.Faults
+	}
+	return union(c.Faults, display.Message("the last run could not start: %s", display.Short(display.Line(c.Error), maxLine)))
 }
 
 // hasRecordOf reports whether the certificates of a master are known. It may be named by its node. An earlier record
 // does not count for a master that this run or check has left out and not read.
 func (c Cluster) hasRecordOf(master string) bool {
 	return slices.ContainsFunc(c.Hosts, func(h overview.HostCheck) bool {
-		return h.Expiry != nil && (h.Host == master || h.Expiry.Node == master) && !slices.Contains(c.unread, h.Host)
+		return h.Expiry != nil && (h.Host == master || h.Expiry.Node == master) && !slices.Contains(c.visit.unread, h.Host)
 	})
-}
-
-// addKnown adds what was known of a host at some time, as far as the run has found out nothing better.
-func (c *Cluster) addKnown(known overview.HostCheck, knownAt time.Time) {
-	if known.Expiry != nil {
-		c.holders = append(c.holders, known.Host)
-	}
-	i := c.indexOf(known.Host)
-	if i < 0 {
-		c.addUnseen(known)
-		return
-	}
-	seen := &c.Hosts[i]
-	workedAt, isOfEarlierAttempt := c.earlier[known.Host]
-	mayBeRolledBack := isOfEarlierAttempt && c.Outcome != engine.OutcomeOK && knownAt.After(workedAt)
-	isUnreadAndUnchanged := seen.Expiry == nil && known.Expiry != nil && !slices.Contains(c.changed, known.Host)
-	hasOnlyReadFiles := slices.Contains(c.surveyed, known.Host) && len(seen.Uses) == 0
-	switch {
-	case mayBeRolledBack, isUnreadAndUnchanged:
-		known.Error, known.Unreachable = seen.Error, seen.Unreachable
-		known.Findings = withOlder(seen.Findings, known.Findings) // Otherwise nobody would hear of the new ones.
-		*seen = known
-	case hasOnlyReadFiles && len(known.Uses) > 0 && haveSameCertificates(seen.Expiry, known.Expiry):
-		used := seen.Expiry.WithUses(known.Uses)
-		seen.Expiry, seen.Uses, seen.Cluster = &used, known.Uses, known.Cluster
-		namesDamagedFiles := slices.ContainsFunc(seen.Findings, isAboutDamagedFile)
-		isJudgedAgain := func(f engine.Finding) bool { return f.OnlyDue || namesDamagedFiles && isAboutDamagedFile(f) }
-		seen.Findings = withOlder(seen.Findings, slices.DeleteFunc(slices.Clone(known.Findings), isJudgedAgain))
-	}
 }
 
 // isAboutDamagedFile reports whether a finding is about an expired, missing or damaged certificate that a renewal replaces.
@@ -111,22 +184,10 @@ func isAboutDamagedFile(f engine.Finding) bool {
 	return f.Renewal && slices.Contains([]string{codes.CertificateExpired, codes.CertificateBroken, codes.CertificateUnreadable}, f.Code)
 }
 
-// addUnseen keeps the record of a host that the run does not list, if that still belongs to the cluster.
-func (c *Cluster) addUnseen(known overview.HostCheck) {
-	isWorkerThatIsDown := slices.ContainsFunc(c.Hosts, func(h overview.HostCheck) bool { return h.UncheckedWorkers[known.Host] != "" })
-	if isWorkerThatIsDown { // It is only named, as in a check.
-		known.Error = ""
-	}
-	isMember := c.partial || slices.Contains(c.members, known.Host)
-	if isMember && (known.Expiry != nil || !isWorkerThatIsDown) {
-		c.Hosts = append(c.Hosts, known)
-	}
-}
-
 // withOlder returns the findings of a run, and then the older ones of those kinds that the run has not reported.
 func withOlder(findings, older []engine.Finding) []engine.Finding {
 	isReportedAgain := func(old engine.Finding) bool {
-		return slices.ContainsFunc(findings, func(f engine.Finding) bool { return kindOf(f) == kindOf(old) })
+		return slices.ContainsFunc(findings, func(f engine.Finding) bool { return news.KindOf(f) == news.KindOf(old) && f.Subject == old.Subject })
 	}
 	return slices.Concat(findings, slices.DeleteFunc(slices.Clone(older), isReportedAgain))
 }

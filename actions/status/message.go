@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"certbook/actions/certs"
+	"certbook/actions/kube"
+	"certbook/actions/status/internal/news"
 	"certbook/engine"
 	"certbook/engine/notify"
 	"certbook/schema/advice"
@@ -47,6 +49,31 @@ func (c Cluster) Message(id string, news []string) *notify.Message {
 	return &m
 }
 
+// topics returns all that needs attention in the cluster.
+func (c Cluster) topics() []news.Topic {
+	list := news.OfFaults(c.Faults, notify.Findings)
+	if c.Outcome == engine.OutcomeOK { // The message about a failure has these anyway.
+		for _, u := range c.Unfinished {
+			list = append(list, news.Topic{Key: "unfinished: " + u.Run, About: notify.Findings})
+		}
+		for _, l := range c.otherLocks() {
+			list = append(list, news.Topic{Key: l.Host + ": locked by " + l.Run, About: notify.Findings})
+		}
+	}
+	for _, h := range c.Hosts {
+		list = append(list, news.OfFindings(h.Host, h.Findings, notify.Findings)...)
+		if h.Expiry == nil {
+			continue
+		}
+		for _, cert := range h.Expiry.Certificates {
+			if cert.State != string(kube.OK) && cert.State != string(kube.Unused) {
+				list = append(list, news.Topic{Key: h.Host + ": " + cert.Name + " is " + cert.State, About: notify.Due})
+			}
+		}
+	}
+	return list
+}
+
 func (c Cluster) hasUrgentFinding() bool {
 	return slices.ContainsFunc(c.attention(), func(p problem) bool { return p.Urgent })
 }
@@ -61,16 +88,16 @@ func (c Cluster) hostNames() string {
 
 // title says in one line what happened.
 func (c Cluster) title(about string, ran bool) string {
-	worked := cmp.Or(display.Names(c.worked, most), c.hostNames()) // The status also has the hosts that a run has left out.
+	worked := cmp.Or(display.Names(c.visit.worked, most), c.hostNames()) // The status also has the hosts that a run has left out.
 	switch {
 	case about == notify.Failed && !ran:
 		return "could not check " + cmp.Or(worked, c.Name())
 	case about == notify.Failed:
 		return fmt.Sprintf("%s on %s: %s", display.Line(c.Run.Playbook), worked, outcome(c.Outcome))
 	case about == notify.Renewed && c.Run.Renewed > 0:
-		return fmt.Sprintf("renewed %s on %s", display.Count(c.Run.Renewed, "certificate"), worked)
+		return fmt.Sprintf("renewed %s on %s", display.Count(c.Run.Renewed, "certificate"), cmp.Or(display.Names(c.visit.renewed, most), worked))
 	case about == notify.Renewed:
-		return fmt.Sprintf("%s has changed %s", display.Line(c.Run.Playbook), worked)
+		return fmt.Sprintf("%s has changed %s", display.Line(c.Run.Playbook), cmp.Or(display.Names(c.visit.changed, most), worked))
 	case len(c.Unfinished)+len(c.Locks) > 0:
 		return "a run on " + c.hostNames() + " is unfinished"
 	case len(c.Faults) > 0:

@@ -29,7 +29,7 @@ func (c Cluster) WriteMetrics(name string) error {
 
 func (c Cluster) families() []metrics.Family {
 	check := metrics.Family{Name: "certbook_check_success", Help: "Whether the last run or check succeeded."}
-	check.Set(number(c.Outcome == engine.OutcomeOK && len(c.Faults) == 0))
+	check.Set(number((c.Outcome == engine.OutcomeOK || c.onlyWaits()) && len(c.Faults) == 0))
 	due := metrics.Family{Name: "certbook_next_renewal_timestamp_seconds", Help: "When the next certificate is due to be renewed, in Unix time."}
 	if !c.NextDue.IsZero() {
 		due.Set(float64(c.NextDue.Unix()))
@@ -39,7 +39,7 @@ func (c Cluster) families() []metrics.Family {
 	renewed := metrics.Family{Name: "certbook_last_run_renewed_certificates", Help: "Certificates that the last run renewed."}
 	if c.Run != nil {
 		ended.Set(float64(c.Run.Ended.Unix()))
-		success.Set(number(c.Run.Outcome == engine.OutcomeOK))
+		success.Set(number(c.Run.Outcome == engine.OutcomeOK || c.runHasWaited()))
 		renewed.Set(float64(c.Run.Renewed))
 	}
 	unfinished := metrics.Family{Name: "certbook_unfinished_runs", Help: "Runs that have left changes halfway, and locks that other runs have abandoned."}

@@ -1,7 +1,10 @@
 package status
 
 import (
+	"slices"
+
 	"certbook/actions/internal/model/diagnosis"
+	"certbook/actions/status/internal/threshold"
 	"certbook/engine"
 	"certbook/schema/advice"
 )
@@ -22,9 +25,25 @@ func ScopeOf(in *engine.Invocation) advice.Scope {
 	return scope
 }
 
+// scope returns what a command needs to work on the cluster, except the run directory.
+func (c Cluster) scope() advice.Scope {
+	hosts := ScopeOf(&engine.Invocation{HostChoice: c.memory.Choice, Inventory: c.Inventory, Root: c.Root}).Hosts
+	return advice.Scope{Hosts: hosts, Cluster: c.Given, Access: c.memory.Access}
+}
+
+// command returns some advice with the flags for the cluster and its run directory.
+func (c Cluster) command(a advice.Advice) advice.Advice {
+	scope := c.scope()
+	scope.Access = slices.Concat(scope.Access, advice.Words(c.flags).List())
+	if !a.Runs(advice.CheckOnly) {
+		scope.Access = append(c.memory.Settings.List(), scope.Access...)
+	}
+	return scope.Complete(a)
+}
+
 // readerScope returns the scope that completes the commands in the status of the cluster and in its messages.
 func (c Cluster) readerScope() *advice.Scope {
-	scope := advice.Scope{Hosts: ScopeOf(&engine.Invocation{HostChoice: c.choice, Inventory: c.Inventory, Root: c.Root}).Hosts, Cluster: c.Given}
+	scope := c.scope()
 	if flags := advice.Words(c.flags).List(); len(flags) == 2 && flags[0] == "--run-dir" {
 		scope.RunDir = flags[1]
 	}
@@ -35,4 +54,8 @@ func (c Cluster) readerScope() *advice.Scope {
 func (c *Cluster) Diagnose(circumstances diagnosis.Circumstances) {
 	found := c.overview().Diagnosed(circumstances)
 	c.Hosts, c.route = found.Hosts, found.Route()
+	if scope := circumstances.Scope; !circumstances.ScopeIsPartial {
+		renewal := advice.Run(advice.Renew)
+		c.memory.Access, c.memory.Settings = scope.Access, threshold.Without(renewal.WithSettings(scope.SettingsFor(renewal))).Flags
+	}
 }

@@ -11,12 +11,15 @@ import (
 	"time"
 
 	"certbook/actions/certs"
+	"certbook/actions/status/internal/news"
 	"certbook/engine"
 	"certbook/engine/history"
 	"certbook/engine/notify"
 
 	"github.com/stretchr/testify/require"
 )
+
+const repeat = news.Repeat
 
 var now = time.Date(2026, 11, 27, 9, 0, 0, 0, time.UTC)
 
@@ -313,13 +316,13 @@ func TestOneClusterOfSeveralInventories(t *testing.T) {
 }
 
 // TestHostsHideNoOtherCluster checks that a host with the CA certificates of another cluster, which
-// are public, does not remove that cluster from the list.
+// are public, removes neither that cluster nor one of its problems from the list.
 func TestHostsHideNoOtherCluster(t *testing.T) {
 	s := Store(t.TempDir())
 	for hours, name := range []string{"prod.yaml", "test.yaml"} {
-		rep := found(true, 300)
+		rep := found(true, 3)
 		if name == "test.yaml" {
-			rep.Order = rep.Order[:1]
+			rep = only("m1", found(true, 300))
 		}
 		for host, steps := range rep.Steps {
 			expiry := steps[0].Outputs.(certs.Expiry)
@@ -332,7 +335,11 @@ func TestHostsHideNoOtherCluster(t *testing.T) {
 	}
 	list, errs := s.All()
 	require.Empty(t, errs)
-	require.Len(t, WithRuns(list, nil, "", now), 2)
+	prod := WithRuns(list, nil, "", now)[0]
+	require.Equal(t, "prod.yaml", prod.Name())
+	for _, host := range []string{"m1", "m2"} {
+		require.Equal(t, certs.Needed, prod.host(host).Expiry.Urgency(), host)
+	}
 }
 
 func TestText(t *testing.T) {
@@ -385,35 +392,12 @@ func TestResumeKeepsNewerFacts(t *testing.T) {
 	require.Equal(t, restored.NextDue, c.NextDue)
 }
 
-func TestAProblemIsKnownByItsKindAndItsFix(t *testing.T) {
-	silent := func(node, since string) engine.Finding {
-		return engine.Finding{Code: "worker-silent", What: node + " was last seen " + since, Cure: "kubectl describe node " + node}
-	}
-	unchecked := func(master string) engine.Finding {
-		return engine.Finding{Code: "master-not-checked", What: master + " does not answer", Cure: "repair it"}
-	}
-	s := Store(t.TempDir())
-	for hour, night := range []struct {
-		findings []engine.Finding
-		isNews   bool
-		why      string
-	}{
-		{[]engine.Finding{silent("worker-1", "47 hours ago")}, true, "it is the first problem"},
-		{[]engine.Finding{silent("worker-1", "3 days ago")}, false, "it has only lasted longer"},
-		{[]engine.Finding{silent("worker-2", "3 days ago")}, true, "it is another node, whose name differs in a digit"},
-		{[]engine.Finding{unchecked("m3")}, true, "it is of another kind"},
-		{[]engine.Finding{unchecked("m3"), unchecked("m4")}, true, "there is one more of that kind"},
-		{[]engine.Finding{unchecked("m4")}, false, "one of them is left"},
-	} {
-		_, news, _ := save(t, s, found(true, 300, night.findings...), inventory, now.Add(time.Duration(hour)*time.Hour))
-		require.Equal(t, night.isNews, news != nil, night.why)
-	}
-}
-
 func TestWhatAnEarlierReleaseHasReportedIsNoNews(t *testing.T) {
 	s := Store(t.TempDir())
 	reportedByRelease := map[string]time.Time{"m2: node w is lost: its kubelet was last seen  ago": now}
-	require.NoError(t, s.write(file{Cluster: Of(found(true, 300, lost), inventory, now), Reported: reportedByRelease}))
+	stored := Of(found(true, 300, lost), inventory, now)
+	stored.memory = memory{Log: news.Log{Reported: reportedByRelease}}
+	require.NoError(t, s.write(stored, nil))
 
 	for _, after := range []time.Duration{24 * time.Hour, 48 * time.Hour, repeat} {
 		_, news, _ := save(t, s, found(true, 300, lost), inventory, now.Add(after))

@@ -249,7 +249,7 @@ func (s Stopped) wasRepairedSince() bool {
 	last := s.Last()
 	runs, _ := history.DirOf(last.Log).Runs() // 'certbook status' names logs that cannot be read.
 	return slices.ContainsFunc(runs, func(r *history.Run) bool {
-		isOfCluster := r.Origin.Invocation != nil && keyOf(r.Origin.Invocation) == keyOf(last.Origin.Invocation)
+		isOfCluster := r.Origin.Invocation != nil && sourceOf(r.Origin.Invocation) == sourceOf(last.Origin.Invocation)
 		hasRepaired := r.Outcome == engine.OutcomeOK && r.HasReplaced()
 		return isOfCluster && hasRepaired && r.Started.After(last.Started)
 	})

@@ -13,8 +13,12 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/status/internal/identity"
+	"certbook/actions/status/internal/news"
 	"certbook/engine"
+	"certbook/engine/history"
 	"certbook/engine/system"
+	"certbook/schema/advice"
 	"certbook/schema/display"
 )
 
@@ -27,32 +31,33 @@ func In(runDir string) Store { return Store(filepath.Join(runDir, ".status")) }
 // file is what a store has of a cluster.
 type file struct {
 	Cluster
-	Reported map[string]time.Time            `json:"reported,omitempty"` // when each problem was reported last
-	Notified map[string]map[string]time.Time `json:"notified,omitempty"` // the same for each set of channels
-	Phrases  []display.Phrase                `json:"phrases,omitempty"`  // to translate its texts
+	memory
+	Phrases []display.Phrase `json:"phrases,omitempty"` // to translate its texts
+}
 
-	RenewBefore time.Duration `json:"renew_before,omitempty"` // that of the last run, if a check has followed it
+// memory is the part of a record that is not shown.
+type memory struct {
+	news.Log
+	commandLine
 
-	// MarkedElsewhere has the masters that were healthy until a check without the cluster's inventory found a problem.
+	Observations map[string]observation `json:"observations,omitempty"`
+	Sources      []identity.Source      `json:"sources,omitempty"`      // Commands have reached the cluster through these.
+	WaitingRun   string                 `json:"waiting_run,omitempty"`  // This run has only waited for somebody.
+	RenewBefore  time.Duration          `json:"renew_before,omitempty"` // Release 0.8.0 has stored one threshold for all hosts.
+
+	// MarkedElsewhere has the masters that were healthy until a command without the cluster's inventory found a problem.
 	MarkedElsewhere []string `json:"marked_elsewhere,omitempty"`
+
+	files []string // The record was read from these.
 }
 
-// key tells a cluster from all others. The name alone would not: a copy of an inventory has it, too.
-func (c Cluster) key() string {
-	key := c.Inventory + "\x00" + c.Root
-	if c.Given != "" {
-		key += "\x00" + c.Given
-	}
-	return key
-}
+// commandLine is what an advised command needs beside the inventory.
+type commandLine struct {
+	Choice   engine.HostChoice `json:"choice,omitzero"`
+	Access   []string          `json:"access,omitempty"`   // These flags are needed to reach the hosts.
+	Settings advice.Words      `json:"settings,omitempty"` // These give a renewal its overlays and variables.
 
-func keyOf(in *engine.Invocation) string {
-	return Cluster{Given: in.Cluster, Inventory: in.Inventory, Root: in.Root}.key()
-}
-
-func (s Store) path(c Cluster) string {
-	key := sha256.Sum256([]byte(c.key()))
-	return filepath.Join(string(s), hex.EncodeToString(key[:8])+".json")
+	isGone bool // The file of the inventory no longer exists.
 }
 
 // Save replaces what is known of a cluster, and completes c with what is still known of hosts that
@@ -64,89 +69,134 @@ func (s Store) Save(c *Cluster) (news []string, err error) { return s.SaveFor(c,
 // SaveFor is Save for the channels with this [notify.Config.Key]. What was reported to others, or
 // only printed, is still news to them.
 func (s Store) SaveFor(c *Cluster, channels string) (news []string, err error) {
-	old, err := read(s.path(*c))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		old = file{} // it is replaced
-	}
-	c.with(old.Cluster)
-	topics := c.topics()
-	lasting := func(reported map[string]time.Time) map[string]time.Time {
-		return recentlyReported(topics, reported, c.Checked)
-	}
-	now := file{Cluster: *c, Reported: lasting(old.Reported), Notified: map[string]map[string]time.Time{}, Phrases: c.phrases()}
-	for key, reported := range old.Notified {
-		if kept := lasting(reported); len(kept) > 0 {
-			now.Notified[key] = kept
+	seen := *c
+	err = s.update(func(all records) records {
+		known, _ := all.take(seen)
+		// The message and the metrics of a run have its own inventory, name and threshold.
+		*c = merge(known, seen, true).concluded(seen.visit.worked...)
+		c.Given, c.memory.files, c.memory.Log = seen.Given, nil, seen.memory.Log
+		all = all.with(seen)
+		all[0].memory.Log, news = all[0].memory.Tell(channels, c.topics(), all[0].concluded().topics(), c.Checked)
+		if known.Hosts == nil && seen.isNoMaster() {
+			return nil
 		}
-	}
-	reported := now.Reported
-	if channels != "" {
-		reported = lasting(old.Notified[channels])
-		now.Notified[channels] = reported
-	}
-	for _, p := range topics {
-		if _, known := reported[p.key]; !known {
-			reported[p.key], news = c.Checked, append(news, p.about)
-		}
-	}
-	slices.Sort(news)
-	news = slices.Compact(news)
-	if c.Inventory == "" && old.Hosts == nil && c.overview().NoMaster() {
-		return news, nil
-	}
-	return news, s.write(now)
+		return all
+	})
+	return news, err
 }
 
-func (s Store) write(f file) error {
-	text, err := json.Marshal(f)
+func (c Cluster) isNoMaster() bool { return c.Inventory == "" && c.overview().NoMaster() }
+
+// SaveCheck adds the result of a check to its cluster, if that is known already from this store or from runs. With
+// create, it also adds an unknown cluster. A check sends no message, so it counts no problem as reported.
+func (s Store) SaveCheck(check Cluster, runs history.Runs, create bool) error {
+	return s.update(func(all records) records { return all.withCheck(check, runs, create) })
+}
+
+// update changes the records under a lock, and writes the first one that change returns, if any. change may be called
+// twice. It is called even if the store cannot be written, because a message must then still be sent.
+func (s Store) update(change func(records) records) error {
+	if _, err := os.Stat(string(s)); err != nil && change(nil) == nil {
+		return nil
+	}
+	lock, err := s.openLock()
+	if err == nil {
+		defer lock.Close()
+		err = system.Lock(lock)
+	}
+	all, _ := s.records() // 'certbook status' names the files that cannot be read.
+	if all = change(all); all == nil {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
+	return s.write(all[0], all[1:])
+}
+
+func (s Store) openLock() (*os.File, error) {
 	if err := os.MkdirAll(string(s), 0o700); err != nil {
-		return err
+		return nil, err
 	}
-	return system.Replace(s.path(f.Cluster), text, 0o600)
+	name := filepath.Join(string(s), ".lock")
+	lock, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
+	if errors.Is(err, fs.ErrPermission) { // A run with sudo has made it.
+		return os.OpenFile(name, os.O_RDONLY|os.O_CREATE, 0o644)
+	}
+	return lock, err
+}
+
+// write stores a record in a file that none of the others has, and removes its former files.
+func (s Store) write(c Cluster, others records) error {
+	name := s.stem(c) + ".json"
+	hasName := func(other Cluster) bool { return slices.Contains(other.memory.files, name) }
+	for n := 2; slices.ContainsFunc(others, hasName); n++ {
+		name = fmt.Sprintf("%s-%d.json", s.stem(c), n)
+	}
+	c.NextDue = c.concluded().NextDue // Earlier releases read it.
+	text, err := json.Marshal(file{c, c.memory, c.phrases()})
+	if err == nil {
+		err = system.Replace(name, text, 0o600)
+	}
+	for _, former := range c.memory.files {
+		if former != name && err == nil {
+			err = os.Remove(former)
+		}
+	}
+	return err
+}
+
+// stem returns the path of a cluster's file without the extension. All releases derive it in this way.
+func (s Store) stem(c Cluster) string {
+	key := c.Inventory + "\x00" + c.Root
+	if c.Given != "" {
+		key += "\x00" + c.Given
+	}
+	sum := sha256.Sum256([]byte(key))
+	return filepath.Join(string(s), hex.EncodeToString(sum[:8]))
 }
 
 // Outbox returns the directory for messages about a cluster that have not arrived yet.
-func (s Store) Outbox(c Cluster) string { return strings.TrimSuffix(s.path(c), ".json") + ".outbox" }
+func (s Store) Outbox(c Cluster) string { return s.stem(c) + ".outbox" }
 
 // All returns what is known of all clusters. The errors are those of files that cannot be read.
 func (s Store) All() (list []Cluster, errs []error) {
-	list = []Cluster{}
-	files, errs := s.files()
-	for _, f := range files {
-		list = append(list, f.Cluster)
+	list, errs = s.records()
+	for i, c := range list {
+		list[i] = c.concluded()
 	}
 	return list, errs
 }
 
-func (s Store) files() (list []file, errs []error) {
-	names, err := filepath.Glob(filepath.Join(string(s), "*.json"))
-	if err != nil {
-		return list, []error{err}
-	}
-	for _, name := range names {
-		f, err := read(name)
-		if err != nil {
-			errs = append(errs, err)
+func (s Store) records() (list records, errs []error) {
+	entries, _ := os.ReadDir(string(s)) // Without the directory, no cluster is known.
+	for _, entry := range entries {
+		if filepath.Ext(entry.Name()) != ".json" {
 			continue
 		}
-		list = append(list, f)
+		if c, err := read(filepath.Join(string(s), entry.Name())); err != nil {
+			errs = append(errs, err)
+		} else {
+			list = append(list, c)
+		}
 	}
-	return list, errs
+	return oneForEach(list), errs
 }
 
-func read(name string) (f file, err error) {
+func read(name string) (Cluster, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
-		return f, err
+		return Cluster{}, err
 	}
+	var f file
 	if err := json.Unmarshal(text, &f); err != nil {
-		return f, fmt.Errorf("%s: %w", name, err)
+		return Cluster{}, fmt.Errorf("%s: %w", name, err)
 	}
 	display.Learn(f.Phrases)
-	return f, nil
+	_, err = os.Stat(f.Inventory)
+	f.files, f.isGone = []string{name}, filepath.IsAbs(f.Inventory) && errors.Is(err, fs.ErrNotExist)
+	f.Cluster.memory = f.memory
+	return f.Cluster, nil
 }
 
 // phrases returns what a later process needs to show the cluster in another language.
@@ -155,7 +205,7 @@ func (c Cluster) phrases() []display.Phrase {
 	for _, p := range c.attention() {
 		texts = append(texts, p.What, p.Cure)
 	}
-	texts = slices.Concat(texts, c.Faults, c.hostErrors())
+	texts = slices.Concat(texts, c.Faults, c.hostErrors(), c.clusterWarnings())
 	for _, lock := range c.Locks {
 		texts = append(texts, lock.What)
 	}

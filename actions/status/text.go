@@ -41,12 +41,13 @@ func (c Cluster) hostErrors() (list []string) {
 }
 
 // firstEnd returns when the first certificate expires or has expired, except those that the kubelet
-// has renewed itself by then, and those whose expiry before the last check did no harm.
+// has renewed itself by then, and those whose expiry before the last check of their host did no harm.
 func (c Cluster) firstEnd() time.Time {
 	for _, row := range c.overview().Rows("ends") {
 		end, err := time.Parse(time.RFC3339, row.NotAfter)
 		urgent := certs.Expiry{Certificates: []certs.Certificate{row.Certificate}}.Urgency() == certs.Urgent
-		if err == nil && (urgent || end.After(c.Checked) && row.State != string(kube.Unused) && row.RenewedBy != kube.ByKubelet) {
+		wasValid := end.After(c.observationOf(c.host(row.Host)).At)
+		if err == nil && (urgent || wasValid && row.State != string(kube.Unused) && row.RenewedBy != kube.ByKubelet) {
 			return end
 		}
 	}
@@ -86,10 +87,17 @@ func (c Cluster) filesOnly() (names []string) {
 
 // checkResult says how the last check ended. One that came to its end is only called ok if nothing needed attention.
 func (c Cluster) checkResult(l display.Language) string {
-	if c.Outcome == engine.OutcomeOK && c.Urgency(c.Checked) != certs.Fine {
+	if c.onlyWaits() {
+		return l.Text(report.Waiting())
+	}
+	if c.Outcome == engine.OutcomeOK && !c.hostsAreFine() {
 		return l.Say("something needs attention")
 	}
 	return l.Text(outcome(c.Outcome))
+}
+
+func (c Cluster) hostsAreFine() bool {
+	return c.overview().Urgency() == certs.Fine && len(c.hostErrors())+len(c.Unchecked) == 0
 }
 
 // NoTimer says that certificates are not renewed automatically, and how to change that.
@@ -149,7 +157,7 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		if r.Postponed && r.Outcome == engine.OutcomeOK {
 			text = l.Say("%s, %s: postponed", r.Playbook, l.Until(r.Ended, now))
 		}
-		if c.Waits && r.Outcome == engine.OutcomeUnchanged && !c.Checked.After(r.Ended) {
+		if r.Outcome == engine.OutcomeUnchanged && c.runHasWaited() {
 			text = fmt.Sprintf("%s, %s: %s", r.Playbook, l.Until(r.Ended, now), l.Text(report.Waiting()))
 		}
 		if r.Renewed > 0 {
@@ -194,7 +202,11 @@ func (c Cluster) text(l report.Style, w io.Writer, now time.Time, width int) {
 		line(copies.Label, copies.Text)
 	}
 	for problem := range strings.Lines(c.Error) {
-		line(l.Say("error"), l.Text(strings.TrimSpace(problem)))
+		label := l.Say("error")
+		if c.onlyWaits() {
+			label = l.Say("waiting")
+		}
+		line(label, l.Text(strings.TrimSpace(problem)))
 	}
 	for _, p := range c.attention() {
 		line(wrong, l.Names(p.hosts, most)+": "+l.Text(p.What))

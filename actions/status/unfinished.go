@@ -31,8 +31,9 @@ type Lock struct {
 
 // Locks returns the abandoned locks that were last seen on a cluster.
 func (s Store) Locks(c Cluster) []Lock {
-	old, _ := read(s.path(c)) // without it, none are known
-	return old.Locks
+	all, _ := s.records() // 'certbook status' names the files that cannot be read.
+	known, _ := all.take(c)
+	return known.Locks
 }
 
 // SetUnfinished records which of the open operations are on this cluster. flags are added to the
@@ -41,13 +42,13 @@ func (c *Cluster) SetUnfinished(open []history.Operation, flags string) {
 	c.Unfinished, c.flags = nil, flags
 	scope := scopeWith(flags)
 	for _, op := range open {
-		if in := op.Last().Origin.Invocation; in == nil || keyOf(in) != c.key() {
+		if !c.wasReachedBy(op.Last().Origin.Invocation) {
 			continue
 		}
 		stopped := Stopped{op, true}
 		u := stopped.unfinished()
 		u.Next = stopped.Ways(scope)
-		byHand := c.check(scope)
+		byHand := c.command(advice.Run(advice.CheckOnly))
 		byHand.BreakLock = true
 		u.Next = append(u.Next, display.Message("or, if you have done the rest by hand: %s", byHand.Command()))
 		c.Unfinished = append(c.Unfinished, u)
@@ -92,19 +93,19 @@ func (c *Cluster) catchUp(r *history.Run) bool {
 	if history.DirOf(r.Log).Events(r.ID, replay.Add) != nil {
 		return false
 	}
-	now := Cluster{Given: c.Given, Inventory: c.Inventory, Root: c.Root, Machine: r.Origin.Machine, Checked: lastSign(r), Locks: c.Locks}
+	now := newCluster(r.Origin.Invocation, lastSign(r))
+	now.Machine, now.Checked, now.Locks, now.memory.Access = r.Origin.Machine, lastSign(r), c.Locks, c.memory.Access
 	now.add(replay.Report(), r.Origin.Invocation)
 	known := c.Hosts != nil
-	c.noMaster = !known && c.Inventory == "" && r.Outcome == engine.OutcomeOK && now.overview().NoMaster()
+	wasNeverMaster := !known && r.Outcome == engine.OutcomeOK && now.isNoMaster()
 	for i, h := range now.Hosts {
-		if h.Expiry != nil && h.Expiry.NextDue == "" { // the first release has logged only some outputs
+		if h.Expiry != nil && h.Expiry.NextDue == "" && !wasNeverMaster { // the first release has logged only some outputs
 			now.Hosts[i].Expiry = nil
 		}
 		known = known || now.Hosts[i].Expiry != nil
 	}
 	if known {
-		now.with(*c)
-		*c = now
+		*c = merge(*c, now, c.follows(now)).concluded()
 	}
 	return known
 }

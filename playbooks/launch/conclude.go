@@ -3,6 +3,7 @@ package launch
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"certbook/playbooks/internal/monitoring"
 	"certbook/playbooks/internal/nextstep"
 	"certbook/schema"
+	"certbook/schema/display"
 )
 
 // This file hands the end of a run to the package monitoring.
@@ -46,7 +48,7 @@ func (j *Job) concludeRun(ctx context.Context, r *Result, m mode) *conclusion {
 }
 
 // saveCheck leaves the result of a check in the status, if that knows the cluster, or with create. Anybody may check, so
-// it is no fault if the run directory is missing or cannot be written. One of another user is left alone, because
+// a run directory that cannot be written only causes a warning. One of another user is left alone, because
 // that user could not replace the file.
 func (j *Job) saveCheck(check *Result, runs history.Runs, create bool) {
 	store := status.In(j.cluster.opt.RunDir)
@@ -56,7 +58,11 @@ func (j *Job) saveCheck(check *Result, runs history.Runs, create bool) {
 	if knowsNothing && !create || isOfAnotherUser || check.Outcome == Interrupted {
 		return
 	}
-	_ = store.SaveCheck(j.adviser().Status(check.Report, nextstep.Aftermath{}), runs, create)
+	adviser := j.adviser()
+	adviser.Warn = check.warn
+	if err := store.SaveCheck(adviser.Status(check.Report, nextstep.Aftermath{}), runs, create); err != nil {
+		fmt.Fprintf(j.cluster.opt.Notices, "warning: the status lacks the result of this check, because it cannot be saved: %s\n", display.Line(err.Error()))
+	}
 }
 
 // hostsWhere returns the hosts of a report for which a condition holds, in their order.

@@ -56,10 +56,14 @@ func (j *Job) Check(ctx context.Context, warn string, ctl Control) (*Result, err
 		m.set = map[string]schema.Value{"renew_before": schema.Literal(warn, "--warn")}
 	}
 	r, err := j.check(ctx, m, ctl)
-	if err == nil && j.endsRollout(r) {
+	if err != nil {
+		return nil, err
+	}
+	if j.endsRollout(r) {
 		r = j.concludeLook(ctx, r, ctl)
 	}
-	return r, err
+	r.warn = warn
+	return r, nil
 }
 
 // check compiles the job in a mode that is a dry run, and executes it without a log.

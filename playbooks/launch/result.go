@@ -47,6 +47,7 @@ type Result struct {
 
 	Unfinished []string // lines about other runs that have left changes halfway, and what to do
 
+	warn        string // of a check: the value of --warn
 	aftermath   nextstep.Aftermath
 	beyondLimit *engine.Report // of a check: that of the masters which --limit leaves out, or nil
 

@@ -33,6 +33,8 @@ type Adviser struct {
 	RunDir  string   // the value of --run-dir; "" for the default
 	Access  []string // the flags that are needed to reach the hosts
 
+	Warn string // It is the value of --warn, which no advised command gets.
+
 	HasWorkers bool // The inventory has a group of workers.
 
 	Members []string // The status keeps what it knows of these hosts, even if the run has not seen them.
@@ -127,7 +129,11 @@ func exists(file string) bool {
 // Status returns what a run or a check has found, for the status of the cluster. Its advice works in any directory,
 // since it is read later.
 func (a Adviser) Status(rep *engine.Report, after Aftermath) status.Cluster {
-	found := status.Of(rep, a.Origin.Invocation, time.Now())
+	in := *a.Origin.Invocation
+	if a.Warn != "" {
+		in.Set = append(slices.Clip(in.Set), "renew_before="+a.Warn)
+	}
+	found := status.Of(rep, &in, time.Now())
 	if after.hosts != nil { // The check is newer, and has looked at everything.
 		found.Hosts = slices.Clone(after.hosts)
 	}

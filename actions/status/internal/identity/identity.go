@@ -1,0 +1,114 @@
+// Package identity decides whether two records are about the same cluster. No single sign is enough: clusters may share
+// a company's CA, sites that were built alike have the same node names, and one path may lead to several clusters in turn.
+package identity
+
+import (
+	"net"
+	"slices"
+
+	"certbook/schema/lazy"
+)
+
+// Source is how a command has named a cluster.
+type Source struct {
+	Name      string `json:"name,omitempty"`
+	Inventory string `json:"inventory,omitempty"` // It is "" for this machine.
+	Root      string `json:"root,omitempty"`
+}
+
+// HasPathOf reports whether two sources differ at most in their names.
+func (s Source) HasPathOf(other Source) bool {
+	return s.Inventory == other.Inventory && s.Root == other.Root
+}
+
+// ChosenName returns the name, or "" if Certbook has made it from the list of masters, with which it changes.
+func (s Source) ChosenName() string {
+	if endsInHash().MatchString(s.Name) {
+		return ""
+	}
+	return s.Name
+}
+
+var endsInHash = lazy.Regexp(`-[0-9a-f]{8}$`)
+
+// Evidence is what a record knows about the identity of its cluster.
+type Evidence struct {
+	Source
+	Former  []Source // Other commands have reached the cluster through these.
+	IsGone  bool     // The file of its inventory no longer exists.
+	Hosts   []string // These are the names in the inventory, sorted.
+	Masters []Master
+}
+
+// Same reports whether two records are about the same cluster. In doubt they are not, because a cluster that is listed
+// twice does less harm than one that is hidden.
+func Same(a, b Evidence) bool {
+	sameName := a.Name != "" && a.Name == b.Name
+	shared, different := compareKeys(a.Masters, b.Masters)
+	if shared+different == 0 { // One of them has read no master, so only what the user has typed can be compared.
+		hasMoved := sameName && (a.IsGone || b.IsGone) && slices.Equal(a.Hosts, b.Hosts)
+		return hasMoved || a.answersTo(b.Source) || b.answersTo(a.Source)
+	}
+
+	samePath := a.HasPathOf(b.Source)
+	mayBeOneFile := samePath || a.IsGone || b.IsGone
+	sharesNode := anyPair(a.Masters, b.Masters, isSameNode)
+	namesDiffer := a.ChosenName() != "" && b.ChosenName() != "" && !sameName
+	switch {
+	case namesDiffer: // It was renamed, unless both names are still in use, as for clones of one image.
+		return different == 0 && sharesNode && mayBeOneFile
+	case different == 0:
+		return sharesNode || sameName || a.Source == b.Source
+	}
+
+	// Keys were replaced by hand, or the cluster was built again.
+	sharesMachine := anyPair(a.Masters, b.Masters, isSameMachine)
+	isThisMachine := a.Inventory == ""
+	keepsMostKeys := shared > different && sharesNode && a.Name == b.Name
+	keepsName := sameName && !a.hadOtherName() && !b.hadOtherName() // Otherwise --cluster may have named the wrong one.
+	return samePath && (keepsName || isThisMachine || keepsMostKeys) || mayBeOneFile && sharesMachine
+}
+
+// Find returns the index of the record that is about the same cluster as e, or -1. Of several, it prefers the one with
+// most keys in common, then one with the same source, and then the first.
+func Find(records []Evidence, e Evidence) int {
+	best, bestRank := -1, -1
+	for i, record := range records {
+		if !Same(record, e) {
+			continue
+		}
+		shared, _ := compareKeys(record.Masters, e.Masters)
+		rank := 2 * shared
+		if record.Source == e.Source {
+			rank++
+		}
+		if rank > bestRank {
+			best, bestRank = i, rank
+		}
+	}
+	return best
+}
+
+func (e Evidence) hadOtherName() bool {
+	return slices.ContainsFunc(e.Former, func(s Source) bool { return s.ChosenName() != "" && s.Name != e.Name })
+}
+
+// answersTo reports whether the cluster was reached through a source. That lacks the name if its inventory cannot be read.
+func (e Evidence) answersTo(s Source) bool {
+	lacksOnlyName := s.Name == "" && e.ChosenName() != "" && e.HasPathOf(s)
+	return s == e.Source || lacksOnlyName || slices.Contains(e.Former, s)
+}
+
+func isSameNode(a, b Master) bool {
+	return a.Node == b.Node && (a.Address == b.Address || a.Address == "" || b.Address == "")
+}
+
+func isSameMachine(a, b Master) bool {
+	return a.Node == b.Node && a.Address == b.Address && net.ParseIP(a.Address).IsGlobalUnicast()
+}
+
+func anyPair(a, b []Master, matches func(a, b Master) bool) bool {
+	return slices.ContainsFunc(a, func(one Master) bool {
+		return slices.ContainsFunc(b, func(other Master) bool { return matches(one, other) })
+	})
+}

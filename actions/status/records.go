@@ -1,0 +1,167 @@
+package status
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+
+	"certbook/actions/certs/overview"
+	"certbook/actions/status/internal/identity"
+	"certbook/engine"
+	"certbook/engine/history"
+	"certbook/schema/advice"
+)
+
+// records has one record for each cluster, the newest first.
+type records []Cluster
+
+// oneForEach joins the records that are about the same cluster. Releases up to 0.8.0 have one for each inventory.
+func oneForEach(list []Cluster) records {
+	all := records{}
+	byAge := func(a, b Cluster) int { return cmp.Or(a.Checked.Compare(b.Checked), len(a.Hosts)-len(b.Hosts)) }
+	for _, c := range slices.SortedStableFunc(slices.Values(list), byAge) {
+		all = all.absorb(c)
+	}
+	return all
+}
+
+// with returns the records after a run or a check. That of its cluster is the first.
+func (all records) with(seen Cluster) records {
+	known, others := all.take(seen)
+	return others.absorb(merge(known, seen, known.follows(seen)))
+}
+
+// withCheck returns the records after a check, or nil if that does not count.
+func (all records) withCheck(check Cluster, runs history.Runs, create bool) records {
+	check.ByCheck, check.Next, check.Hosts = true, nil, slices.Clone(check.Hosts)
+	for i, h := range check.Hosts {
+		check.Hosts[i] = withoutController(h)
+	}
+	known, others := all.take(check)
+	isStored := len(others) < len(all)
+	last := append(records{known}, others...).lastRuns(runs)[0]
+	isUnknown := !isStored && (last == nil || check.isNoMaster())
+	runKnowsBetter := last != nil && last.Running || !known.ByCheck && isBetween(known.Checked, check.visit.started, check.Checked)
+	if isUnknown && !create || runKnowsBetter || len(check.Hosts) == 0 {
+		return nil
+	}
+	if last != nil && known.hasMissed(last) && known.catchUp(last) {
+		all = append(records{known}, others...)
+	}
+	return all.with(check)
+}
+
+// absorb puts a record first, in place of all older ones about its cluster.
+func (all records) absorb(c Cluster) records {
+	c.visit = visit{}
+	if older, others := all.take(c); len(others) < len(all) {
+		return others.absorb(merge(older, c, older.follows(c)))
+	}
+	return append(records{c}, all...)
+}
+
+// take returns the record of a cluster, which is empty if there is none, and the other records.
+func (all records) take(c Cluster) (known Cluster, others records) {
+	var evidence []identity.Evidence
+	for _, record := range all {
+		evidence = append(evidence, record.evidence())
+	}
+	i := identity.Find(evidence, c.evidence())
+	if i < 0 {
+		return Cluster{Given: c.Given, Inventory: c.Inventory, Root: c.Root}, all
+	}
+	return all[i], slices.Concat(all[:i], all[i+1:])
+}
+
+func (c Cluster) evidence() identity.Evidence {
+	e := identity.Evidence{Source: c.source(), Former: c.memory.Sources, IsGone: c.memory.isGone}
+	for _, h := range c.Hosts {
+		e.Hosts = append(e.Hosts, h.Host)
+		if m := c.observationOf(h).Master; m.IsKnown() {
+			e.Masters = append(e.Masters, m)
+		}
+	}
+	slices.Sort(e.Hosts)
+	return e
+}
+
+func (c Cluster) source() identity.Source {
+	return identity.Source{Name: c.Given, Inventory: c.Inventory, Root: c.Root}
+}
+
+func sourceOf(in *engine.Invocation) identity.Source {
+	return identity.Source{Name: in.Cluster, Inventory: in.Inventory, Root: in.Root}
+}
+
+// wasReachedBy reports whether the source of a run is one of those that have led to the cluster. in may be nil.
+func (c Cluster) wasReachedBy(in *engine.Invocation) bool {
+	return in != nil && (sourceOf(in) == c.source() || slices.Contains(c.memory.Sources, sourceOf(in)))
+}
+
+// follows reports whether a record takes the inventory of a later result for its own. That inventory then says which
+// hosts belong to the cluster, and the advice names it.
+func (c Cluster) follows(seen Cluster) bool {
+	isSameFile := c.source().HasPathOf(seen.source()) && c.memory.Choice.Masters == seen.memory.Choice.Masters
+	hasMoved := c.memory.isGone && filepath.IsAbs(seen.Inventory)
+	isBetter := seen.hasHostsOf(c) && (!seen.ByCheck || !c.hasHostsOf(seen))
+	isOutdated := seen.memory.isGone && !c.memory.isGone
+	return c.source() == seen.source() || isSameFile || (hasMoved || isBetter) && !isOutdated
+}
+
+// hasHostsOf reports whether c has all hosts on which another record knows certificates.
+func (c Cluster) hasHostsOf(other Cluster) bool {
+	return !slices.ContainsFunc(other.Hosts, func(h overview.HostCheck) bool {
+		hasCertificates := h.Expiry != nil || slices.Contains(other.Unchecked, h.Host)
+		return hasCertificates && c.host(c.nameFor(h)).Host == "" && !slices.Contains(c.visit.members, h.Host)
+	})
+}
+
+// nameFor returns what c calls a host of another record. Two inventories may have different names for one node.
+func (c Cluster) nameFor(h overview.HostCheck) string {
+	if h.Expiry == nil || h.Expiry.Node == "" || c.host(h.Host).Host != "" {
+		return h.Host
+	}
+	for _, own := range c.Hosts {
+		if own.Expiry != nil && own.Expiry.Node == h.Expiry.Node || c.memory.Observations[own.Host].Master.Node == h.Expiry.Node {
+			return own.Host
+		}
+	}
+	return h.Host
+}
+
+// through returns a record as if it had been made with the inventory of another one. Its commands lose their flags, and
+// get those of that inventory when the status is read.
+func (c Cluster) through(other Cluster) Cluster {
+	if c.source() == other.source() {
+		return c
+	}
+	bare := func(a advice.Advice) advice.Advice {
+		a.Flags, a.Limit, a.Masters = "", "", ""
+		return a
+	}
+	moved := c
+	moved.Hosts, moved.Next, moved.memory.Observations = nil, nil, map[string]observation{}
+	for _, h := range c.Hosts {
+		seen := c.observationOf(h)
+		h.Host, h.Findings = other.nameFor(h), slices.Clone(h.Findings)
+		for i, f := range h.Findings {
+			f.Own = bare(f.Own)
+			h.Findings[i] = f.With(bare(f.Advised()))
+		}
+		moved.Hosts, moved.memory.Observations[h.Host] = append(moved.Hosts, h), seen
+	}
+	moved.Given, moved.Inventory, moved.Root = other.Given, other.Inventory, other.Root
+	moved.memory.commandLine = other.memory.commandLine
+	return moved
+}
+
+// union returns a new list with the items that are not in it yet at its end.
+func union[T comparable](list []T, more ...T) []T {
+	list = slices.Clone(list)
+	for _, item := range more {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
+		}
+	}
+	return list
+}
