@@ -57,6 +57,7 @@ type step struct {
 	runDir   string   // It is "" for the usual run directory.
 	sudo     bool
 	checked  []string // the masters that a check or a repair reads
+	isCheck  bool
 	plan     *judge.Plan
 	progress []judge.Event
 	status   string // the output of 'certbook status' afterwards

@@ -45,6 +45,8 @@ func TestSearch(t *testing.T) {
 				g.do("on")
 			}
 			outcome := g.repair()
+			g.do("check") // Rule 14 holds in both run directories, whatever has happened before.
+			g.do("elsewhere check")
 			if g.percent(25) {
 				g.do("stranger " + oneOf(g, "ca etcd-ca front-proxy-ca sa", "ca sa", "front-proxy-ca", "sa"))
 			}

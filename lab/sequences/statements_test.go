@@ -16,7 +16,7 @@ import (
 	"certbook/lab/sequences/internal/judge"
 )
 
-// Rules 9 to 13 of the search: what Certbook says is as true as the files. This file collects the statements for the judge.
+// Rules 9 to 14 of the search: what Certbook says is as true as the files. This file collects the statements for the judge.
 
 func (c *cluster) runDirOf(s *step) string { return filepath.Join(c.home, cmp.Or(s.runDir, "runs")) }
 
@@ -77,6 +77,7 @@ func (c *cluster) checkStatements(s *step) []string {
 		Text:     text,
 		Progress: s.progress,
 		Checked:  s.checked,
+		IsCheck:  s.isCheck,
 		Plan:     s.plan,
 		Status:   s.status,
 		Metrics:  string(metrics),
@@ -92,7 +93,7 @@ func (c *cluster) selected(command string) []string {
 func (c *cluster) runCheck(s *step, flags []string) {
 	c.Helper()
 	s.op = &judge.Operation{}
-	s.checked = c.selected(s.command)
+	s.checked, s.isCheck = c.selected(s.command), true
 	c.execute(s, 0, slices.Concat([]string{"check"}, c.site(), flags))
 }
 

@@ -13,6 +13,7 @@
 //   - Rule 11: no file changes or goes that the plan has not named.
 //   - Rule 12: each warning of a run is in its summary.
 //   - Rule 13: an advised command works for the user who reads it.
+//   - Rule 14: the status lists the cluster once, and calls it fine after a check of all masters that has found nothing.
 //
 // It imports only the standard library, so that it cannot share a mistake with Certbook.
 package judge

@@ -167,6 +167,19 @@ func (k *knowledge) falseCalm(c Command) (violations []string) {
 	return violations
 }
 
+// falseAlarm checks rule 14.
+func (j *Judge) falseAlarm(c Command) []string {
+	headline, _, _ := strings.Cut(c.Status, "\n")
+	hasFoundNothing := c.IsCheck && c.Exit == 0 && len(c.Checked) == len(j.now.masters)
+	switch {
+	case strings.Contains(headline, " clusters: "):
+		return []string{fmt.Sprintf("rule 14: there is one cluster, but the status says %q", headline)}
+	case hasFoundNothing && !c.hasEmptyStatus() && !strings.Contains(headline, "nothing needs attention"):
+		return []string{fmt.Sprintf("rule 14: a check of all masters has found nothing, but the status says %q", headline)}
+	}
+	return nil
+}
+
 var failureMetrics = regexp.MustCompile(`(?m)^(certbook_check_success\S* 0|certbook_unfinished_runs\S* [1-9]\d*)$`)
 
 // reportsFailure reports whether the metrics raise an alert about a run, whatever they say about the certificates.

@@ -12,6 +12,7 @@ type Command struct {
 	Text     string   // what it has printed for people, without the progress
 	Progress []Event  // of all its runs
 	Checked  []string // the masters that a check or a repair was asked to read
+	IsCheck  bool     // It is 'certbook check'.
 	Plan     *Plan    // It is nil if no plan can be made for the command, as for a resume.
 	Status   string   // the output of 'certbook status' afterwards
 	Metrics  string   // the file of --metrics, or ""
@@ -49,6 +50,7 @@ func (j *Judge) CheckStatements(c Command) []string {
 		known.lateExpiries(c),
 		j.lateRenewals(c),
 		known.falseCalm(c),
+		j.falseAlarm(c),
 		j.unplannedChanges(c),
 		lostWarnings(c),
 		unusableAdvice(c),

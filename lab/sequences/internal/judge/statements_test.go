@@ -96,6 +96,16 @@ func TestValidityOfRenewedCertificates(t *testing.T) {
 	require.Contains(t, f.objections(Command{Plan: &Plan{}, Text: text}), "but the old certificates end by")
 }
 
+func TestFalseAlarm(t *testing.T) {
+	f := newRenewedFixture(t)
+	const alarm = "1 cluster: 1 needs attention\n"
+	require.Contains(t, f.objections(Command{IsCheck: true, Checked: masters, Status: alarm}), "rule 14: a check of all masters")
+	require.Contains(t, f.objections(Command{Status: "2 clusters: nothing needs attention\n"}), "rule 14: there is one cluster")
+	require.Empty(t, f.objections(Command{IsCheck: true, Checked: masters, Status: calm}))
+	require.Empty(t, f.objections(Command{IsCheck: true, Checked: masters[:1], Status: alarm}))
+	require.Empty(t, f.objections(Command{IsCheck: true, Checked: masters, Exit: 3, Status: alarm}))
+}
+
 func TestRunDirectoryKnowsOnlyWhatItHasRead(t *testing.T) {
 	f := newRenewedFixture(t)
 	status := calm + "  first expiry  in 300 days (" + time.Now().AddDate(0, 0, 300).Format(day) + ")"
