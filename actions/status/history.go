@@ -36,12 +36,25 @@ func WithRuns(list []Cluster, runs history.Runs, flags string, now time.Time) []
 		c := &all[i]
 		*c = c.concluded()
 		c.advise(runs, open, last, flags, now)
-		if len(c.memory.files) > 0 && c.Urgency(now) != certs.Fine && slices.ContainsFunc(all[:i], c.hasLostInventoryTo) {
-			remove := advice.Join(append([]string{"rm"}, c.memory.files...)...)
-			c.Next = append(c.Next, display.Message("its inventory now leads to another cluster, so restore that file first; or, if this cluster is gone: %s", string(remove)))
+		if len(c.memory.files) > 0 && c.Urgency(now) != certs.Fine {
+			c.Next = append(c.Next, c.aboutInventory(all[:i])...)
 		}
 	}
 	return slices.DeleteFunc(all, func(c Cluster) bool { return c.isForgotten(now) })
+}
+
+// aboutInventory says what to do if the advised commands may not reach the cluster.
+func (c Cluster) aboutInventory(later records) []string {
+	remove := string(advice.Join(append([]string{"rm"}, c.memory.files...)...))
+	switch {
+	case c.Run == nil && len(c.Hosts) == 0:
+		return []string{display.Message("or, if there is no such cluster: %s", remove)}
+	case c.memory.isGone:
+		return []string{display.Message("its inventory no longer exists, so give -i the new path")}
+	case slices.ContainsFunc(later, c.hasLostInventoryTo):
+		return []string{display.Message("its inventory now leads to another cluster, so give -i the right one; or, if this cluster is gone: %s", remove)}
+	}
+	return nil
 }
 
 func (c Cluster) hasLostInventoryTo(later Cluster) bool {

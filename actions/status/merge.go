@@ -16,14 +16,15 @@ import (
 )
 
 // merge returns the record of a cluster after a run or a check, which replaces only what it has looked at. It changes
-// neither argument. With follows, the record takes the inventory of that run or check.
+// neither argument. With follows, which [Cluster.follows] decides, the record takes the inventory of that run or check.
 func merge(known, seen Cluster, follows bool) Cluster {
 	sources := union(union(known.memory.Sources, seen.memory.Sources...), known.source(), seen.source())
-	if mayOnlyLackName := seen.Run == nil || !seen.source().HasPathOf(known.source()); mayOnlyLackName {
+	mayDropName := seen.Run != nil && seen.source().HasPathOf(known.source()) // A check has no flag --cluster.
+	if !mayDropName {
 		seen.Given = cmp.Or(seen.Given, known.source().ChosenName())
 	}
 	if follows {
-		known = known.through(seen)
+		known = known.withInventoryOf(seen)
 	} else {
 		seen = known.acceptFromElsewhere(seen)
 	}
@@ -136,7 +137,7 @@ func withProcessesOf(old, h overview.HostCheck) overview.HostCheck {
 // the masters, it may add problems, and clear those that were added in this way. Any host can show the public keys of
 // another cluster, and must not hide a problem with them. Only a run for which the user has named the host is believed.
 func (c Cluster) acceptFromElsewhere(seen Cluster) Cluster {
-	accepted := seen.through(c)
+	accepted := seen.withInventoryOf(c)
 	accepted.visit.partial = true
 	if len(seen.evidence().Masters) >= len(c.evidence().Masters) {
 		return accepted
@@ -165,7 +166,8 @@ func (c Cluster) faultsOfTimer() []string {
 		wasNotRead := h.Unreachable || h.Expiry == nil || c.observationOf(h).At.Before(c.Checked)
 		return h.Error != "" && (wasNotRead || c.overview().Urgency() != certs.Fine)
 	})
-	if c.Error == "" || c.ByCheck || c.Waits || isErrorOfRun || isErrorOfHost {
+	hasTimerFailed := c.Error != "" && !c.ByCheck && !c.Waits && !isErrorOfRun
+	if !hasTimerFailed || isErrorOfHost {
 		return c.Faults
 	}
 	return union(c.Faults, display.Message("the last run could not start: %s", display.Short(display.Line(c.Error), maxLine)))

@@ -70,7 +70,9 @@ func (all records) take(c Cluster) (known Cluster, others records) {
 	if i < 0 {
 		return Cluster{Given: c.Given, Inventory: c.Inventory, Root: c.Root}, all
 	}
-	return all[i], slices.Concat(all[:i], all[i+1:])
+	known = all[i]
+	known.memory.isTaken = slices.ContainsFunc(all[:i], known.hasLostInventoryTo)
+	return known, slices.Concat(all[:i], all[i+1:])
 }
 
 func (c Cluster) evidence() identity.Evidence {
@@ -102,10 +104,25 @@ func (c Cluster) wasReachedBy(in *engine.Invocation) bool {
 // hosts belong to the cluster, and the advice names it.
 func (c Cluster) follows(seen Cluster) bool {
 	isSameFile := c.source().HasPathOf(seen.source()) && c.memory.Choice.Masters == seen.memory.Choice.Masters
-	hasMoved := c.memory.isGone && filepath.IsAbs(seen.Inventory)
-	isBetter := seen.hasHostsOf(c) && (!seen.ByCheck || !c.hasHostsOf(seen))
-	isOutdated := seen.memory.isGone && !c.memory.isGone
-	return c.source() == seen.source() || isSameFile || (hasMoved || isBetter) && !isOutdated
+	wasUsedBefore := slices.Contains(c.memory.Sources, seen.source())
+	switch {
+	case c.source() == seen.source(), isSameFile:
+		return true
+	case seen.memory.isGone && !c.memory.isGone && (wasUsedBefore || seen.ByCheck): // A rollback has the path of its run.
+		return false
+	case !seen.hasHostsOf(c): // That is only right if the inventory was moved, and a host has left it.
+		return c.memory.isGone && filepath.IsAbs(seen.Inventory) && !wasUsedBefore
+	case !c.hasHostsOf(seen):
+		return true
+	case c.hasLastingInventory():
+		return seen.hasLastingInventory() && !seen.ByCheck
+	}
+	return seen.hasLastingInventory() || !seen.ByCheck
+}
+
+// hasLastingInventory reports whether the inventory is this machine, or a file that still leads to the cluster.
+func (c Cluster) hasLastingInventory() bool {
+	return c.Inventory == "" || filepath.IsAbs(c.Inventory) && !c.memory.isGone && !c.memory.isTaken
 }
 
 // hasHostsOf reports whether c has all hosts on which another record knows certificates.
@@ -118,20 +135,24 @@ func (c Cluster) hasHostsOf(other Cluster) bool {
 
 // nameFor returns what c calls a host of another record. Two inventories may have different names for one node.
 func (c Cluster) nameFor(h overview.HostCheck) string {
-	if h.Expiry == nil || h.Expiry.Node == "" || c.host(h.Host).Host != "" {
+	if c.host(h.Host).Host != "" {
 		return h.Host
 	}
+	node := h.Host
+	if h.Expiry != nil {
+		node = cmp.Or(h.Expiry.Node, node)
+	}
 	for _, own := range c.Hosts {
-		if own.Expiry != nil && own.Expiry.Node == h.Expiry.Node || c.memory.Observations[own.Host].Master.Node == h.Expiry.Node {
+		if own.Expiry != nil && own.Expiry.Node == node || c.memory.Observations[own.Host].Master.Node == node {
 			return own.Host
 		}
 	}
 	return h.Host
 }
 
-// through returns a record as if it had been made with the inventory of another one. Its commands lose their flags, and
+// withInventoryOf returns c with the inventory and the host names of another record. Its commands lose their flags, and
 // get those of that inventory when the status is read.
-func (c Cluster) through(other Cluster) Cluster {
+func (c Cluster) withInventoryOf(other Cluster) Cluster {
 	if c.source() == other.source() {
 		return c
 	}
@@ -143,6 +164,9 @@ func (c Cluster) through(other Cluster) Cluster {
 	moved.Hosts, moved.Next, moved.memory.Observations = nil, nil, map[string]observation{}
 	for _, h := range c.Hosts {
 		seen := c.observationOf(h)
+		if slices.Contains(c.Unchecked, h.Host) {
+			moved.Unchecked = union(moved.Unchecked, other.nameFor(h))
+		}
 		h.Host, h.Findings = other.nameFor(h), slices.Clone(h.Findings)
 		for i, f := range h.Findings {
 			f.Own = bare(f.Own)

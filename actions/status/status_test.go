@@ -351,6 +351,7 @@ func TestText(t *testing.T) {
 	_, _, _ = save(t, s, local, &engine.Invocation{Playbook: "renew"}, now)
 	list, errs := s.All()
 	require.Empty(t, errs)
+	list[0].memory.isGone = false // The text must not depend on the files of this machine.
 	cut := &history.Run{ID: "20261128T090000Z-00000b", Started: now.Add(24 * time.Hour), Origin: engine.Origin{Playbook: "renew", Machine: "ctl", Invocation: &engine.Invocation{Inventory: "m7,m8"}}}
 	list = WithRuns(list, history.Runs{cut}, " --run-dir /srv/runs", now)
 	for width, file := range map[int]string{80: "status80.txt", 200: "status200.txt"} {

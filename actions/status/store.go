@@ -46,6 +46,7 @@ type memory struct {
 	RenewBefore  time.Duration          `json:"renew_before,omitempty"` // Release 0.8.0 has stored one threshold for all hosts.
 
 	// MarkedElsewhere has the masters that were healthy until a command without the cluster's inventory found a problem.
+	// The next command with that inventory empties it.
 	MarkedElsewhere []string `json:"marked_elsewhere,omitempty"`
 
 	files []string // The record was read from these.
@@ -57,7 +58,8 @@ type commandLine struct {
 	Access   []string          `json:"access,omitempty"`   // These flags are needed to reach the hosts.
 	Settings advice.Words      `json:"settings,omitempty"` // These give a renewal its overlays and variables.
 
-	isGone bool // The file of the inventory no longer exists.
+	isGone  bool // The file of the inventory no longer exists.
+	isTaken bool // It has since led to another cluster.
 }
 
 // Save replaces what is known of a cluster, and completes c with what is still known of hosts that
@@ -70,6 +72,7 @@ func (s Store) Save(c *Cluster) (news []string, err error) { return s.SaveFor(c,
 // only printed, is still news to them.
 func (s Store) SaveFor(c *Cluster, channels string) (news []string, err error) {
 	seen := *c
+	seen.memory.isGone = isGone(seen.Inventory)
 	err = s.update(func(all records) records {
 		known, _ := all.take(seen)
 		// The message and the metrics of a run have its own inventory, name and threshold.
@@ -193,10 +196,14 @@ func read(name string) (Cluster, error) {
 		return Cluster{}, fmt.Errorf("%s: %w", name, err)
 	}
 	display.Learn(f.Phrases)
-	_, err = os.Stat(f.Inventory)
-	f.files, f.isGone = []string{name}, filepath.IsAbs(f.Inventory) && errors.Is(err, fs.ErrNotExist)
+	f.files, f.isGone = []string{name}, isGone(f.Inventory)
 	f.Cluster.memory = f.memory
 	return f.Cluster, nil
+}
+
+func isGone(inventory string) bool {
+	_, err := os.Stat(inventory)
+	return filepath.IsAbs(inventory) && errors.Is(err, fs.ErrNotExist)
 }
 
 // phrases returns what a later process needs to show the cluster in another language.

@@ -122,6 +122,51 @@ func TestTimerOfOneMasterReportsOnlyThatMaster(t *testing.T) {
 	require.Equal(t, certs.Needed, list[0].host("m2").Expiry.Urgency())
 }
 
+func TestWhichInventoryTheStatusNames(t *testing.T) {
+	m, dir := newMachine(t), t.TempDir()
+	withKey := func(key string, rep *engine.Report) *engine.Report {
+		return withOutputs(rep, func(e *certs.Expiry) {
+			e.Trust.Authorities = []trust.Authority{{Name: "ca", Key: strings.Repeat(key, 64)}}
+		})
+	}
+	found := func(isPlan bool, days int) *engine.Report { return withKey("a", found(isPlan, days)) }
+	create := func(name string) string {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+		return filepath.Join(dir, name)
+	}
+	run := func(path string, rep *engine.Report) {
+		_, err := m.store.Save(new(m.result(rep, &engine.Invocation{Inventory: path})))
+		require.NoError(t, err)
+	}
+	check := func(path string, rep *engine.Report) {
+		c := m.result(rep, &engine.Invocation{Inventory: path})
+		c.SetMembers(rep.Order)
+		require.NoError(t, m.store.SaveCheck(c, nil, false))
+	}
+	first, part, moved, spare := create("first"), create("part"), create("moved"), create("spare")
+	run(first, found(false, 3))
+	run("-", found(false, 3))
+	check(part, only("m1", found(true, 3)))
+	require.Contains(t, m.text(), "run renew -i "+first)
+
+	require.NoError(t, os.Remove(first))
+	check(part, only("m1", found(true, 300)))
+	require.Contains(t, m.text(), "its inventory no longer exists")
+	check(moved, found(true, 300))
+	run(first, found(false, 3)) // A rollback has the path of its run.
+	require.Contains(t, m.text(), "run renew -i "+moved)
+
+	run(moved, withKey("b", renewed()))
+	require.Contains(t, m.text(), "its inventory now leads to another cluster")
+	check(spare, found(true, 3))
+	require.Contains(t, m.text(), "run renew -i "+spare)
+
+	typo := Failed(&engine.Invocation{Inventory: "fist"}, "no such file", m.now)
+	_, err := m.store.Save(&typo)
+	require.NoError(t, err)
+	require.Contains(t, m.text(), "no such cluster: rm "+m.store.stem(typo)+".json\n")
+}
+
 func TestWaitingIsNoFailure(t *testing.T) {
 	m := newMachine(t)
 	for _, isPlan := range []bool{false, true} {

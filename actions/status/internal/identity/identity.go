@@ -12,7 +12,7 @@ import (
 // Source is how a command has named a cluster.
 type Source struct {
 	Name      string `json:"name,omitempty"`
-	Inventory string `json:"inventory,omitempty"` // It is "" for this machine.
+	Inventory string `json:"inventory,omitempty"` // It is "" for this machine, and "-" for standard input.
 	Root      string `json:"root,omitempty"`
 }
 
@@ -62,11 +62,14 @@ func Same(a, b Evidence) bool {
 	}
 
 	// Keys were replaced by hand, or the cluster was built again.
-	sharesMachine := anyPair(a.Masters, b.Masters, isSameMachine)
+	if mayBeOneFile && anyPair(a.Masters, b.Masters, isSameMachine) {
+		return true
+	}
 	isThisMachine := a.Inventory == ""
 	keepsMostKeys := shared > different && sharesNode && a.Name == b.Name
-	keepsName := sameName && !a.hadOtherName() && !b.hadOtherName() // Otherwise --cluster may have named the wrong one.
-	return samePath && (keepsName || isThisMachine || keepsMostKeys) || mayBeOneFile && sharesMachine
+	mayBeMisnamed := a.Inventory == "-" || a.hadOtherName() || b.hadOtherName() // A pasted --cluster may have met another inventory.
+	keepsName := sameName && !mayBeMisnamed
+	return samePath && (isThisMachine || keepsMostKeys || keepsName)
 }
 
 // Find returns the index of the record that is about the same cluster as e, or -1. Of several, it prefers the one with

@@ -45,12 +45,13 @@ func TestSame(t *testing.T) {
 }
 
 func TestAWrongNameHidesNoCluster(t *testing.T) {
-	prod, staging := record("prod", "-", "m1@10.0.0.1", "a b c"), record("staging", "-", "m1@10.0.1.1", "x y z")
+	prod, staging := record("prod", "/a", "m1@10.0.0.1", "a b c"), record("staging", "/a", "m1@10.0.1.1", "x y z")
 	misnamed := staging
 	misnamed.Name = "prod"
 	assert.Equal(t, 1, Find([]Evidence{prod, staging}, misnamed))
 	misnamed.Former = []Source{staging.Source}
 	assert.False(t, Same(prod, misnamed))
+	assert.False(t, Same(record("prod", "-", "m1", "a b c"), record("prod", "-", "m1", "x y z")))
 }
 
 func TestAStrayMasterJoinsNoClusters(t *testing.T) {
