@@ -40,7 +40,7 @@ plays:
   steps:
   - {id: comes_back, action: copy-file, with: {src: /new, dest: /old}}
   - {id: stays, action: copy-file, with: {src: /new, dest: /older}}
-  - {id: block, action: run-command, with: {argv: [sh, -c, 'rm older; mkdir older']}}
+  - {id: block, action: run-command, with: {argv: [sh, -c, 'rm older; mkdir -p older/full']}}
   - {id: fail, action: run-command, with: {argv: [sh, -c, 'cat "$1"; exit 1', sh, %s]}}
 - name: left
   hosts: m1
