@@ -92,7 +92,15 @@ func (c Controller) Write(by Origin, name string, data []byte, mode fs.FileMode,
 		return err
 	}
 	change := localChange{Origin: by, Path: name, New: Entry{Kind: File, Content: controller.HashOf(data)}, Secret: isSecret}
-	return c.change(&change, func() error { return system.Replace(name, data, mode) })
+	return c.change(&change, func() error {
+		old, statErr := os.Lstat(name)
+		err := system.Replace(name, data, mode)
+		if keepsOwner := statErr == nil && old.Mode().IsRegular() && !isSecret && os.Geteuid() == 0; err == nil && keepsOwner {
+			user, group, _ := system.Owner(old)
+			return os.Lchown(name, user, group)
+		}
+		return err
+	})
 }
 
 func (c Controller) makeDirectory(by Origin, dir string) error {

@@ -131,7 +131,8 @@ func parseEntries(text string) (map[string]Found, error) {
 // Pattern returns the pattern for engine.Probe.ReadFiles that matches only this path.
 func Pattern(name string) string { return quoteWildcards.Replace(name) }
 
-var quoteWildcards = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, "]", `\]`)
+// quoteWildcards uses brackets, because a shell keeps the backslashes of a word that has no other wildcard.
+var quoteWildcards = strings.NewReplacer(`\`, `[\\]`, "*", "[*]", "?", "[?]", "[", "[[]")
 
 // ReadFiles is engine.Probe.ReadFiles for any number of paths, which are no patterns. It skips those with a newline.
 func ReadFiles(ctx context.Context, p engine.Probe, paths []string) (map[string]engine.File, error) {
