@@ -13,7 +13,7 @@ import (
 // tally is everything that the steps of a run did with the same verb, such as all renewals.
 type tally struct {
 	label    string // what was done: "renewed"
-	changed  bool   // false for evidence that changes have taken effect, and for backups
+	changed  bool   // false for evidence that changes have taken effect, and for removed backups
 	object   string // what the subjects are, or "" if the steps differ in that
 	kind     string // what the changes say that their subjects are; it replaces object
 	subjects []*subject
@@ -36,6 +36,17 @@ func tallies(rep *engine.Report, s Style) []*tally {
 	var list []*tally
 	backups := &tally{label: s.Say("backup")}
 	removed := &tally{label: s.past("remove"), object: oldBackup}
+	count := func(host string, c engine.Change, like tally) {
+		i := slices.IndexFunc(list, func(t *tally) bool { return t.label == like.label && t.changed == like.changed && t.kind == like.kind })
+		if i < 0 {
+			i = len(list)
+			list = append(list, &like)
+		}
+		if list[i].object != like.object {
+			list[i].object = ""
+		}
+		list[i].add(host, c)
+	}
 	for _, host := range rep.Order {
 		for _, step := range rep.Steps[host] {
 			for _, dir := range step.Removed { // A rollback of the step does not bring them back.
@@ -54,17 +65,13 @@ func tallies(rep *engine.Report, s Style) []*tally {
 			for _, c := range done {
 				if c.Backup != "" {
 					backups.add(host, engine.Change{Subject: c.Backup})
+					backups.changed = true
 					continue
 				}
-				i := slices.IndexFunc(list, func(t *tally) bool { return t.label == label && t.changed == changed && t.kind == c.Object })
-				if i < 0 {
-					i = len(list)
-					list = append(list, &tally{label: label, changed: changed, object: step.Object, kind: c.Object})
+				count(host, c, tally{label: label, changed: changed, object: step.Object, kind: c.Object})
+				if changed && c.Restarts != "" {
+					count(host, engine.Change{Subject: c.Restarts}, tally{label: s.past("restart"), changed: true, object: "component"})
 				}
-				if list[i].object != step.Object {
-					list[i].object = ""
-				}
-				list[i].add(host, c)
 			}
 		}
 	}
