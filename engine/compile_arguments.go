@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -100,13 +101,21 @@ func (b *builder) checkArguments(step *PlannedStep, pos schema.Pos, host Planned
 	}
 	hasNoErrors := decoder.Empty() && b.errs.Len() == errsBefore
 	if hasNoErrors && len(ev.deferred) == 0 { // Validate would mistake a deferred value for a missing one.
-		if err := validate(action); err != nil {
+		if err := validate(action); b.isExcused(err) {
+			bound.isExcused = true
+		} else if err != nil {
 			decoder.Add(step.pos, "step %q: %v", step.ID, err)
 		} else if step.spec.Postpones {
 			bound.postponer = action
 		}
 	}
 	b.errs.Append(&decoder.Diagnostics)
+}
+
+// isExcused reports whether an error of Validate only applies to new runs, and this one continues or undoes another.
+func (b *builder) isExcused(err error) bool {
+	var marked interface{ OnlyForNewRuns() }
+	return b.plan.Run.Operation != "" && errors.As(err, &marked)
 }
 
 // validate checks the action's own rules for its arguments, if it has any.
@@ -261,7 +270,7 @@ func (s *PlannedStep) action(run, host string, env map[string]any, known *secret
 	action := s.spec.New(Workspace{Run: run, Step: s.workspace, On: s.On, secrets: known})
 	decoder.Arguments(args, s.pos, argumentsOf(action))
 	err := decoder.Err()
-	if err == nil {
+	if err == nil && !bound.isExcused {
 		err = validate(action)
 	}
 	if err == nil {

@@ -98,14 +98,17 @@ func (f *planProbe) ReadFiles(ctx context.Context, patterns ...string) ([]File, 
 	files = slices.Clone(files)
 	// A file that an earlier step would create is already there, but it is empty.
 	for _, name := range slices.Sorted(maps.Keys(f.pending)) {
-		matches := func(pattern string) bool { ok, _ := path.Match(pattern, name); return ok }
-		exists := slices.ContainsFunc(files, func(f File) bool { return f.Path == name })
+		matches := func(pattern string) bool {
+			ok, _ := path.Match(strings.ReplaceAll(pattern, "//", "/"), name)
+			return ok
+		}
+		exists := slices.ContainsFunc(files, func(f File) bool { return path.Clean(f.Path) == name })
 		if err == nil && !exists && slices.ContainsFunc(patterns, matches) {
 			files = append(files, File{Path: name, Data: []byte{}})
 		}
 	}
 	for i := range files {
-		step, ok := f.pending[files[i].Path]
+		step, ok := f.pending[path.Clean(files[i].Path)]
 		if !ok {
 			step, ok = f.pending[files[i].Target]
 		}

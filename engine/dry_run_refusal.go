@@ -28,13 +28,32 @@ func (s *stepRun) isCertain(err error) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	written := slices.Collect(maps.Keys(s.h.pending))
+	if s.step.On != "" { // The steps of any host may have written to that machine.
+		written = s.plannedFiles
+	}
+	// What the same step does on other hosts does not prepare this one.
+	mayWriteAnything := slices.ContainsFunc(s.unknownWriters, func(id string) bool { return id != s.step.ID })
 	for _, path := range refused.DependsOn() {
 		isWritten := func(pending string) bool { return related(path, pending) }
-		if s.anyUnknownFiles || slices.ContainsFunc(slices.Collect(maps.Keys(s.h.pending)), isWritten) {
+		if mayWriteAnything || slices.ContainsFunc(written, isWritten) {
 			return false
 		}
 	}
 	return true
+}
+
+// mayBeMended reports whether an error is a refusal about a path that an earlier step of the same host may write.
+func (s *stepRun) mayBeMended(err error) bool {
+	refused, ok := errors.AsType[refusal](err)
+	if !ok {
+		return false
+	}
+	mayWriteAnything := func(earlier *StepReport) bool { return earlier.Status == StatusPending && earlier.Effect == Changes }
+	return slices.ContainsFunc(refused.DependsOn(), func(path string) bool {
+		isWritten := func(pending string) bool { return related(path, pending) }
+		return slices.ContainsFunc(s.h.reports, mayWriteAnything) || slices.ContainsFunc(slices.Collect(maps.Keys(s.h.pending)), isWritten)
+	})
 }
 
 // recordUnknownFiles records that a step of a plan may write files which it does not name, on any machine.
@@ -49,7 +68,7 @@ func (s *stepRun) recordUnknownFiles(status Status, changes []Change) {
 	if mayWrite || s.step.isCommand() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.anyUnknownFiles = true
+		s.unknownWriters = appendNew(s.unknownWriters, s.step.ID)
 	}
 }
 

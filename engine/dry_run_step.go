@@ -1,10 +1,12 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 
 	"certbook/engine/language"
@@ -18,7 +20,11 @@ import (
 // preview finds out what the step would change.
 func (s *stepRun) preview(ctx context.Context, action Action) {
 	if querier, ok := action.(Querier); ok && querier.QueryLine() != "" && !s.Queries {
-		s.withholdQuery(querier.QueryLine())
+		if err := s.rehearse(ctx, action, s.recorder()); err != nil {
+			s.fail(ctx, err, Result{})
+		} else {
+			s.withholdQuery(querier.QueryLine())
+		}
 		return
 	}
 	checking := ctx
@@ -32,7 +38,7 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 		if s.h.memory == nil {
 			s.h.memory = &memory{}
 		}
-		probe.pending = s.h.pending
+		probe.pending = s.pendingFiles()
 		probe.memory = s.h.memory
 		// An action may only reuse its conclusions while no earlier step would change what they were drawn from.
 		if len(s.h.pending) == 0 && !s.h.pendingOther {
@@ -44,6 +50,12 @@ func (s *stepRun) preview(ctx context.Context, action Action) {
 	if err == nil && res.Postponed != "" {
 		s.end(StatusOK, Event{Kind: StepOK}, res)
 		return
+	}
+	if err == nil && len(res.Changes) > 0 {
+		if err := s.rehearse(checking, action, probe); err != nil {
+			s.fail(ctx, err, res)
+			return
+		}
 	}
 	onlyReads := s.step.spec.effect(action) == Reads
 	switch reason := s.whyPending(probe, onlyReads, res, err); {
@@ -101,6 +113,11 @@ func (s *stepRun) recordPlanned(changes []Change) {
 		s.h.pending = map[string]string{}
 	}
 	for _, c := range changes {
+		if file := cmp.Or(c.Controller, c.Path); file != "" {
+			s.mu.Lock()
+			s.plannedFiles = append(s.plannedFiles, file)
+			s.mu.Unlock()
+		}
 		switch {
 		case c.Controller != "":
 			s.mu.Lock()
@@ -109,7 +126,7 @@ func (s *stepRun) recordPlanned(changes []Change) {
 		case c.Path == "":
 			s.recordOther()
 		default:
-			s.h.pending[c.Path] = s.step.ID
+			s.h.pending[path.Clean(c.Path)] = s.step.ID
 		}
 	}
 }
@@ -150,7 +167,7 @@ func (s *stepRun) otherPending() bool {
 // resolve any error, and a command may read any file.
 func (s *stepRun) mayResolve(err error) bool {
 	var exit *ExitError
-	return s.h.pendingOther || len(s.h.pending) > 0 && errors.As(err, &exit)
+	return s.h.pendingOther || len(s.h.pending) > 0 && errors.As(err, &exit) || s.mayBeMended(err)
 }
 
 // checkRecovering calls Check, and turns a panic of the action into an error.

@@ -179,6 +179,7 @@ type boundStep struct {
 	postponer Action // see HostStep.Action
 
 	mayRestart []string // see Restarter
+	isExcused  bool     // An earlier release has begun the run with arguments that a new run must not have.
 }
 
 // expressions returns all expressions of the step.

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"iter"
 	"slices"
 
 	"certbook/engine/language"
@@ -41,6 +42,33 @@ func (p *Plan) MayRestart() (names []string) {
 	}
 	p.visit(isRestarter, func(_ string, _ *PlannedStep, bound *boundStep) { names = appendNew(names, bound.mayRestart...) })
 	return names
+}
+
+// RestartsAtOnce yields each step that can restart a process on several hosts at the same time, with the hosts of
+// one batch.
+func (p *Plan) RestartsAtOnce(process string) iter.Seq2[schema.Step, []string] {
+	restarts := func(bound *boundStep) bool { return bound != nil && slices.Contains(bound.mayRestart, process) }
+	return func(yield func(schema.Step, []string) bool) {
+		for _, play := range p.Plays {
+			for _, step := range slices.Concat(play.Steps, play.Finally) {
+				if step.Off != "" || step.Once || !slices.ContainsFunc(step.bounds(), restarts) {
+					continue
+				}
+				isSpared := func(host string) bool {
+					restartsHere := func(item *PlannedStep) bool { return restarts(item.bound(host)) }
+					return !slices.ContainsFunc(step.itemsFor(host), restartsHere) || isAlwaysFalse(step.written.When, play.vars[host])
+				}
+				for _, batch := range play.Batches {
+					if len(batch) < 2 {
+						continue
+					}
+					if hosts := slices.DeleteFunc(slices.Clone(batch), isSpared); len(hosts) > 1 && !yield(step.written, hosts) {
+						return
+					}
+				}
+			}
+		}
+	}
 }
 
 // visit calls a function for the wanted steps, on each host where they may run.

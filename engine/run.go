@@ -154,7 +154,8 @@ type execution struct {
 
 	// These are only used by a plan.
 	anyPendingOther bool              // On some host, an earlier step would change something other than files.
-	anyUnknownFiles bool              // In a plan, a step may write files that it does not name.
+	unknownWriters  []string          // In a plan, these steps may write files that they do not name.
+	plannedFiles    []string          // In a plan, steps would write these files, on any machine.
 	controllerFiles map[string]string // by file on the controller: the HOST/STEP that would write it
 }
 

@@ -1,16 +1,19 @@
 package basic
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"slices"
 	"strings"
 
 	"certbook/actions/controller"
+	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
 	"certbook/engine/language"
 	"certbook/engine/request"
@@ -20,7 +23,7 @@ import (
 // HTTPRequest sends an HTTP request from the controller, or from the machine in on.
 type HTTPRequest struct {
 	call
-	Status   []int           `yaml:"status" examples:"[[200, 404]]" doc:"status codes that mean success; any 2xx if left out"`
+	Status   []int           `yaml:"status" examples:"[[200, 404]]" doc:"status codes that mean success; any 2xx if left out; for undo, both count"`
 	CA       string          `yaml:"ca" examples:"[/etc/ssl/certs/our-ca.pem]" doc:"a file on the controller with the CAs that may sign the server's certificate; those of the system if left out"`
 	Within   schema.Duration `yaml:"within" default:"10s" doc:"how long one attempt may take"`
 	Undo     *call           `yaml:"undo" secret:"true" doc:"the request that undoes this one: url, method, headers and body; a rollback sends it, also if this one has failed"`
@@ -33,6 +36,7 @@ type HTTPRequest struct {
 	sent   bool // an attempt may have changed something
 	unsent bool // every attempt has failed before the server got the request
 	result *HTTPResponse
+	answer string // the body of the last response, whatever its status
 
 	unknown map[string]language.Unknown // the outputs in result that are missing or truncated
 }
@@ -42,7 +46,7 @@ type call struct {
 	URL     string            `yaml:"url" required:"true" secret:"true" examples:"[\"https://chat.example.net/hooks/certbook\"]" doc:"an http or https URL; plans, logs and messages only name its host"`
 	Method  string            `yaml:"method" default:"POST" enum:"GET|HEAD|POST|PUT|PATCH|DELETE" doc:"the method"`
 	Headers map[string]string `yaml:"headers" secret:"true" examples:"[{Authorization: \"Bearer ${vars.chat_token}\"}]" doc:"more headers, such as Authorization"`
-	Body    schema.Value      `yaml:"body" secret:"true" examples:"[{text: \"${host.name} is renewed\"}]" doc:"any YAML, sent as JSON"`
+	Body    schema.Value      `yaml:"body" secret:"true" examples:"[{text: \"${host.name} is renewed\"}]" doc:"any YAML, sent as JSON; with another Content-Type in headers, a text is sent as it is, and a mapping can be a form"`
 }
 
 // HTTPResponse is what the server has answered.
@@ -77,7 +81,7 @@ Secret variables are allowed in url, headers, body and undo.
 If the server cannot be reached or answers with another status, the step fails; use
 retry to try again, and on_error: warn if the renewal must not depend on it. A
 rollback cannot undo a request, and the run then needs manual attention, unless the
-step has undo or harmless. GET and HEAD have nothing to undo.`,
+step has undo or harmless. GET and HEAD need neither.`,
 		Example: `- id: tell
   action: http-request
   with:
@@ -96,14 +100,22 @@ var (
 
 // Validate implements engine.Validator.
 func (a *HTTPRequest) Validate() error {
-	if err := a.check(); err != nil || a.Undo == nil {
+	if err := a.checkCalls(call.check); err != nil {
 		return err
 	}
-	if err := a.Undo.check(); err != nil {
-		return fmt.Errorf("undo: %w", err)
-	}
-	if a.Harmless {
+	if a.Undo != nil && a.Harmless {
 		return errors.New("undo and harmless: give at most one of them")
+	}
+	return refusal.ForNewRuns(cmp.Or(a.checkCalls(call.checkCanBeSent), checkStatus(a.Status), refusal.IfNoTime("within", a.Within)))
+}
+
+// checkCalls applies a check to the request and to its undo.
+func (a *HTTPRequest) checkCalls(check func(call) error) error {
+	if err := check(a.call); err != nil || a.Undo == nil {
+		return err
+	}
+	if err := check(*a.Undo); err != nil {
+		return fmt.Errorf("undo: %w", err)
 	}
 	return nil
 }
@@ -129,14 +141,16 @@ func (c call) String() string {
 // Check implements engine.Action.
 func (a *HTTPRequest) Check(context.Context, engine.Probe) (engine.Result, error) {
 	if a.result != nil {
-		return engine.Result{Outputs: *a.result, Unknown: a.unknown, Public: a.LogOutput && len(a.result.Body) <= maxLogged}, nil
+		return engine.Result{Outputs: *a.result, Unknown: a.unknown, Public: a.LogOutput && len(a.result.Body) <= maxLogged, Warnings: a.warnings()}, nil
 	}
-	res := engine.Result{Changes: []engine.Change{{Subject: a.String(), To: "sent"}}}
+	res := engine.Result{Changes: []engine.Change{{Subject: a.String(), To: "sent"}}, Warnings: a.warnings()}
 	if a.CA != "" {
 		res.Controller = controller.Abs(a.CA)
 	}
-	_, err := a.roots()
-	return res, err
+	if _, err := a.roots(); err != nil { // Without changes, a plan knows that an earlier step may fetch the file.
+		return engine.Result{Controller: res.Controller}, refusal.Of(err, res.Controller)
+	}
+	return res, nil
 }
 
 // roots returns the CAs of the server, nil for those of the system.
@@ -145,6 +159,9 @@ func (a *HTTPRequest) roots() (*x509.CertPool, error) {
 		return nil, nil
 	}
 	data, err := controller.Read(a.CA)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, lookup.NoFileOnController("ca", a.CA)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("ca: %w", err)
 	}
@@ -158,6 +175,7 @@ func (a *HTTPRequest) roots() (*x509.CertPool, error) {
 // Apply implements engine.Applier.
 func (a *HTTPRequest) Apply(ctx context.Context, h engine.Host) error {
 	resp, err := a.send(ctx, h, a.call)
+	a.answer = shown(string(resp.Body))
 	a.sent = a.sent || resp.Sent
 	a.unsent = !a.sent
 	if err != nil {
@@ -170,15 +188,15 @@ func (a *HTTPRequest) Apply(ctx context.Context, h engine.Host) error {
 
 // Printed returns what the engine shows of the step.
 func (a *HTTPRequest) Printed() string {
-	if !a.LogOutput || a.result == nil {
+	if !a.LogOutput {
 		return ""
 	}
-	return shown(a.result.Body)
+	return a.answer
 }
 
 // Repeat implements engine.Repeater.
 func (a *HTTPRequest) Repeat() engine.Repeat {
-	if a.Method == http.MethodGet || a.Method == http.MethodHead {
+	if onlyAsks := a.Method == http.MethodGet || a.Method == http.MethodHead; onlyAsks && a.Undo == nil {
 		return engine.RepeatAsks
 	}
 	return engine.RepeatActs
@@ -200,7 +218,10 @@ func (a *HTTPRequest) Rollback() engine.Rollback {
 
 // Revert implements engine.Reverter.
 func (a *HTTPRequest) Revert(ctx context.Context, h engine.Host) error {
-	_, err := a.send(ctx, h, *a.Undo)
+	resp, err := a.send(ctx, h, *a.Undo)
+	if resp.Status/100 == 2 { // The argument status may only name the answers to the first request.
+		return nil
+	}
 	return err
 }
 
@@ -216,12 +237,8 @@ func (a *HTTPRequest) send(ctx context.Context, h engine.Host, c call) (request.
 	for name, value := range c.Headers {
 		r.Header.Set(name, value)
 	}
-	if c.Body.Node != nil {
-		var body any
-		new(schema.Decoder).Decode(c.Body, &body) // Every value fits this type.
-		if r.Body, err = json.Marshal(body); err != nil {
-			return request.Response{}, fmt.Errorf("body: %w", err)
-		}
+	if r.Body, err = c.encodeBody(); err != nil {
+		return request.Response{}, fmt.Errorf("body: %w", err)
 	}
 	resp, err := r.Send(ctx)
 	if err == nil && !slices.Contains(a.Status, resp.Status) && (len(a.Status) > 0 || resp.Status/100 != 2) {

@@ -124,7 +124,7 @@ func TestHTTPRequestCA(t *testing.T) {
 	require.ErrorContains(t, a.Apply(t.Context(), f), "unknown authority")
 	a.CA = filepath.Join(t.TempDir(), "ca.crt")
 	res, err := a.Check(t.Context(), f)
-	require.ErrorContains(t, err, "ca: on the controller: ")
+	require.ErrorContains(t, err, "ca: the controller has no file ")
 	require.Equal(t, a.CA, res.Controller, "another step may write it")
 	require.NoError(t, os.WriteFile(a.CA, []byte("none"), 0o600))
 	_, err = a.Check(t.Context(), f)
@@ -140,7 +140,7 @@ func TestHTTPRequestRefuses(t *testing.T) {
 		"headers: Authorization has a line break":                    func(a *HTTPRequest) { a.Headers = map[string]string{"Authorization": "T0KEN\n"} },
 		"undo and harmless: give at most one of them":                func(a *HTTPRequest) { a.Undo, a.Harmless = &a.call, true },
 	} {
-		a := &HTTPRequest{call: call{URL: "https://x"}}
+		a := &HTTPRequest{call: call{URL: "https://x"}, Within: schema.Duration(time.Second)}
 		require.NoError(t, a.Validate())
 		change(a)
 		require.EqualError(t, a.Validate(), want)

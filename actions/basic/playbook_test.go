@@ -162,7 +162,6 @@ func TestWarnings(t *testing.T) {
 		send + "\n    text: a\n    status: up":                                       "",
 		send + "\n    labels:\n    site: a":                                          "labels has no value",
 		send + " ['${vars.ratio}']":                                                  `sends "1.0" as a text`,
-		send + ` '{"a": 1}'`:                                                         "one JSON string",
 		run + "\n  argv: [sh]\n  stdin: |\n    date\n    when: false":                "a part of stdin",
 		send + " ['${vars.release}', '${vars.ports}', 1.0]":                          "",
 	} {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
 	"certbook/engine/language"
 	"certbook/schema/display"
@@ -34,6 +35,8 @@ type RunCommand struct {
 	started bool // an attempt may have changed something
 	result  CommandResult
 	unknown map[string]language.Unknown // the outputs in result that are missing or truncated; nil before the first try
+
+	warnings []string // The first Check finds them.
 }
 
 // CommandResult is what a command did.
@@ -103,7 +106,7 @@ func (a *RunCommand) Validate() error {
 	if undo := a.Undo != nil; undo && a.Harmless || undo && a.ReadOnly || a.Harmless && a.ReadOnly {
 		return errors.New("undo, harmless and read_only: give at most one of them")
 	}
-	return nil
+	return refusal.ForNewRuns(a.checkValues())
 }
 
 // programs contains the compiled expressions by their text: most commands use the defaults.
@@ -157,16 +160,17 @@ func (a *RunCommand) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 			return engine.Result{Outputs: a.result, Unknown: notRunOutputs(a.step), Public: true}, nil
 		}
 		if len(files) > 0 {
-			return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput()}, nil
+			return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput(), Unchanged: a.ran && !a.result.Changed, Warnings: a.warnings}, nil
 		}
 		if a.ran {
 			return engine.Result{}, fmt.Errorf("%s: the command ran, but did not create %s", a.command(), a.Creates)
 		}
 	}
 	if a.ran {
-		return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput(), Unchanged: !a.result.Changed}, nil
+		return engine.Result{Outputs: a.result, Unknown: a.unknown, Public: a.logsOutput(), Unchanged: !a.result.Changed, Warnings: a.warnings}, nil
 	}
-	return engine.Result{Changes: []engine.Change{{Subject: a.command().String(), To: "run"}}}, nil
+	a.warnings = a.warnOfUndo(ctx, p)
+	return engine.Result{Changes: []engine.Change{{Subject: a.command().String(), To: "run"}}, Warnings: a.warnings}, nil
 }
 
 // Apply implements engine.Applier.

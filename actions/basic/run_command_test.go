@@ -92,23 +92,6 @@ func TestRunCommandQuestion(t *testing.T) {
 	require.Empty(t, f.Calls("Exec"), "a question is only asked")
 }
 
-func TestRunCommandRefuses(t *testing.T) {
-	for want, change := range map[string]func(*RunCommand){
-		"argv: needs a program":                      func(a *RunCommand) { a.Argv = nil },
-		"failed_when: ":                              func(a *RunCommand) { a.FailedWhen = "rcc != 0" },
-		"changed_when: ":                             func(a *RunCommand) { a.ChangedWhen = "stdout" },
-		"creates: cannot be combined with read_only": func(a *RunCommand) { a.ReadOnly, a.Creates = true, "/x" },
-		"undo: needs a program":                      func(a *RunCommand) { a.Undo = []string{} },
-		"undo, harmless and read_only: give at most one of them": func(a *RunCommand) { a.Undo, a.Harmless = []string{"x"}, true },
-		"harmless and read_only: give at most one":               func(a *RunCommand) { a.ReadOnly, a.Harmless = true, true },
-	} {
-		a := command("true")
-		change(a)
-		require.ErrorContains(t, a.Validate(), want)
-	}
-	require.NoError(t, command("true").Validate())
-}
-
 func TestAssert(t *testing.T) {
 	res, err := (&Assert{That: true, Message: "m"}).Check(t.Context(), hosttest.NewFake())
 	require.NoError(t, err)

@@ -15,6 +15,7 @@ import (
 	"certbook/engine"
 	"certbook/schema"
 	"certbook/schema/advice"
+	"certbook/schema/display"
 )
 
 // CheckExpiry reads every certificate of a control plane and checks when it expires, by the
@@ -87,7 +88,10 @@ certificate is due: use its outputs in conditions.`,
 - id: backup
   action: backup-dir
   when: steps.expiry.due > 0
-  with: {src: /etc/kubernetes, dest: /var/backups/certbook}`,
+  with:
+    src: /etc/kubernetes
+    dest: /var/backups/certbook
+    leave_out: [tmp, "**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]`,
 	}
 }
 
@@ -100,6 +104,9 @@ func (a *CheckExpiry) Check(ctx context.Context, p engine.Probe) (res engine.Res
 		out := a.summarize(kube.Layout{}, nil, time.Time{})
 		out.OnlyOthers = true
 		res.Outputs = out
+		if hasNoList := a.Others.Host == ""; hasNoList {
+			res.Warnings = []string{display.Message("only_others is set without others, so nothing is checked")}
+		}
 	} else if res, err = a.checkKubernetes(ctx, p); err != nil {
 		return res, err
 	}
@@ -146,6 +153,7 @@ func (a *CheckExpiry) checkKubernetes(ctx context.Context, p engine.Probe) (engi
 	if host.homeConfigsErr != nil {
 		copyWarnings = append(copyWarnings, host.homeConfigsErr.Error())
 	}
+	copyWarnings = append(copyWarnings, missingHomes(ctx, p, a.Homes)...)
 	var memoryWarnings []string
 	if a.Final { // Otherwise a renewal follows, which restarts the process.
 		memoryWarnings = node.MemoryWarnings(host.inMemory, now, before)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/kube"
@@ -51,6 +52,15 @@ func homeConfigs(ctx context.Context, p engine.Probe, homes []string) ([]engine.
 		err = fmt.Errorf("cannot look for copies of admin.conf in %s: %w", strings.Join(homes, ", "), err)
 	}
 	return slices.Concat(configs...), err
+}
+
+// missingHomes warns of the entries of the argument homes that match nothing. A host need not have the default ones.
+func missingHomes(ctx context.Context, p engine.Probe, homes []string) []string {
+	ctx, cancel := context.WithTimeout(ctx, replaced.HomeTimeout)
+	defer cancel()
+	isDefault := func(home string) bool { return home == "/root" || home == "/home/*" }
+	warnings, _ := lookup.Unmatched(ctx, p, "homes", slices.DeleteFunc(slices.Clone(homes), isDefault)...) // homeConfigs has the same error.
+	return warnings
 }
 
 // rootOwner is the user that engine.Probe.LookAs takes for root.

@@ -12,6 +12,7 @@ import (
 	"certbook/actions/internal/hostio/clusterview"
 	"certbook/actions/internal/hostio/connections"
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/codes"
 	"certbook/actions/internal/model/trust"
@@ -101,6 +102,15 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 	if layout.Unused() {
 		return a.reportNoComponents(ctx, p, layout)
 	}
+	unknownComponents, err := lookup.Components(layout, a.Components)
+	if err != nil && a.Fail {
+		return engine.Result{}, err
+	} else if err != nil {
+		unknownComponents = []string{err.Error()}
+	}
+	if len(a.Components) == 0 {
+		unknownComponents = []string{display.Message("%s is an empty list, so the step does nothing", "components")}
+	}
 	var missingManifests []engine.Finding
 	if !a.Fail && !a.onlyHost {
 		missingManifests = startup.MissingManifests(ctx, p, layout)
@@ -114,8 +124,11 @@ func (a *VerifyCerts) Check(ctx context.Context, p engine.Probe) (engine.Result,
 		proofs.Cluster.Warnings = append(proofs.Cluster.Warnings, display.Message("no API server was checked on the node %s, which has no manifest for one in %s and no unit; "+
 			"if one should run there, restore its manifest from a backup", layout.Node.Name, layout.ManifestsDir))
 	}
+	if !a.Processes && len(proofs.Uses) == 0 {
+		res.Warnings = append(res.Warnings, display.Message("nothing is proven, because processes is false, and none of the components serves a certificate from disk"))
+	}
 	res.Outputs = proofs
-	res.Warnings = append(res.Warnings, proofs.Cluster.Warnings...)
+	res.Warnings = slices.Concat(res.Warnings, unknownComponents, proofs.Cluster.Warnings)
 	problems := a.reportUses(&res, proofs.Uses, layout.Foreign)
 	if !a.Fail {
 		res.Warnings = append(res.Warnings, problems...)

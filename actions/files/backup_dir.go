@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/node"
@@ -24,7 +26,7 @@ import (
 type BackupDir struct {
 	Src  string `yaml:"src" required:"true" examples:"[/etc/kubernetes]" doc:"the directory to copy"`
 	Dest string `yaml:"dest" required:"true" examples:"[/var/backups/certbook]" doc:"the directory for all backups; the copy is DEST/RUN/SRC, with each / in SRC replaced by @"`
-	Run  string `yaml:"run" default:"${run.id}" doc:"name of the subdirectory for this run; names must sort by time"`
+	Run  string `yaml:"run" default:"${run.id}" doc:"name of the subdirectory for this run; names must sort by time, and a backup that exists is never replaced"`
 	Keep int    `yaml:"keep" default:"10" doc:"for how many runs to keep backups in dest, including this one; 0 for no limit"`
 
 	KeepFor schema.Duration `yaml:"keep_for" default:"90d" doc:"how long to keep backups in dest, which contain private keys; 0 for no limit"`
@@ -32,6 +34,7 @@ type BackupDir struct {
 	LeaveOut []string `yaml:"leave_out" examples:"[[tmp, \"**/ca.key\"]]" doc:"names directly in src to exclude, such as tmp, where kubeadm leaves etcd's data at each upgrade; **/NAME excludes files with that name in all subdirectories, such as keys of CAs"`
 
 	workspace engine.Workspace
+	warnings  []string // The first Check finds them.
 	made      bool
 	grown     []string // files that grew while they were copied
 }
@@ -65,7 +68,10 @@ that a process has open for writing, and the data of a running etcd. A file that
 grows while it is copied, such as an audit log, is not in the backup.`,
 		Example: `- id: backup
   action: backup-dir
-  with: {src: /etc/kubernetes, dest: /var/backups/certbook, keep: 10}`,
+  with:
+    src: /etc/kubernetes
+    dest: /var/backups/certbook
+    leave_out: [tmp, "**/ca.key", "**/front-proxy-ca.key", "**/sa.key"]`,
 	}
 }
 
@@ -95,13 +101,18 @@ func (a *BackupDir) Validate() error {
 			return fmt.Errorf("leave_out: %q is not the name of something directly in src", name)
 		}
 	}
-	return nil
+	return refusal.ForNewRuns(cmp.Or(lookup.CheckLiteral("src", a.Src), lookup.CheckLiteral("dest", a.Dest)))
 }
 
 func (a *BackupDir) runDir() string { return path.Join(a.Dest, a.Run) }
 
 func (a *BackupDir) target() string {
-	return path.Join(a.runDir(), strings.ReplaceAll(strings.Trim(path.Clean(a.Src), "/"), "/", "@"))
+	return path.Join(a.runDir(), nameOfBackup(a.Src))
+}
+
+// nameOfBackup returns the name that the copy of a directory has in the directory of a run.
+func nameOfBackup(dir string) string {
+	return strings.ReplaceAll(strings.Trim(path.Clean(dir), "/"), "/", "@")
 }
 
 // partial is the temporary path of the copy.
@@ -117,12 +128,18 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		return engine.Result{}, err
 	}
 	if !exists[0] {
-		return engine.Result{}, refusal.Of(fmt.Errorf("src: no directory %s on this host", a.Src), a.Src)
+		return engine.Result{}, noDirectory(ctx, p, "src", a.Src)
 	}
 	warnings, err := a.warnOfEtcdData(ctx, p)
 	if err != nil {
 		return engine.Result{}, err
 	}
+	if !a.made {
+		if a.warnings, err = a.warnOfArguments(ctx, p, exists[1]); err != nil {
+			return engine.Result{}, err
+		}
+	}
+	warnings = append(warnings, a.warnings...)
 	if !exists[1] {
 		return engine.Result{Outputs: out, Warnings: warnings, Changes: []engine.Change{{Subject: a.Src, Path: a.target(), Backup: a.target(), To: "copied to " + a.target(),
 			Why: display.Message("so that a rollback can restore it"), Cost: engine.Cost{Takes: 200 * time.Millisecond}}}}, nil
@@ -146,6 +163,12 @@ func (a *BackupDir) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 		res.Done = []engine.Change{{Subject: a.Src, Backup: a.target(), To: display.Message("copied to %s, %d files, verified; %s", a.target(), out.Files, replaced.KeptUntil(now, a.Keep, a.KeepFor.Std()))}}
 	}
 	return res, nil
+}
+
+// noDirectory returns the refusal for an argument that names no directory of the host.
+func noDirectory(ctx context.Context, p engine.Probe, argument, dir string) error {
+	problem := display.Message("%s: no directory %s on this host", argument, dir)
+	return refusal.Of(errors.New(lookup.WithNearest(ctx, p, problem, dir)), dir)
 }
 
 // exist reports which of dirs exist.
@@ -200,7 +223,7 @@ func (a *BackupDir) removeExcluded(ctx context.Context, h engine.Host, backup st
 
 // Apply implements engine.Applier.
 func (a *BackupDir) Apply(ctx context.Context, h engine.Host) error {
-	if err := a.checkSpace(ctx, h); err != nil {
+	if err := a.Rehearse(ctx, h); err != nil {
 		return err
 	}
 	temp := a.partial()
@@ -232,7 +255,22 @@ func oldBackups(ctx context.Context, p engine.Probe, action engine.Action, _ str
 	return replaced.OldRuns(ctx, p, a.runDir(), a.Keep, a.KeepFor.Std())
 }
 
-func (a *BackupDir) checkSpace(ctx context.Context, h engine.Host) error {
+// Rehearse returns an error if dest cannot take the copy. A plan calls it too.
+func (a *BackupDir) Rehearse(ctx context.Context, p engine.Probe) error {
+	if _, err := lookup.CheckDirectory(ctx, p, "dest", a.target()); err != nil {
+		return err
+	}
+	out, err := p.Query(ctx, engine.Command{Argv: []string{"readlink", "-mz", "--", p.Path(a.Src), p.Path(a.target())}})
+	if err != nil {
+		return err
+	}
+	if src, target, _ := strings.Cut(strings.TrimSuffix(string(out.Stdout), "\x00"), "\x00"); record.IsWithin(target, src) {
+		return refusal.Of(display.Errorf("dest: %q is inside src %q; the backup would contain itself", a.Dest, a.Src))
+	}
+	return a.checkSpace(ctx, p)
+}
+
+func (a *BackupDir) checkSpace(ctx context.Context, h engine.Probe) error {
 	out, err := h.Query(ctx, engine.Script("measure the directory", spaceScript, append([]string{h.Path(a.Src), h.Path(a.Dest)}, a.findArgs()...)...))
 	if err != nil {
 		return fmt.Errorf("free space: %w", err)
@@ -248,20 +286,26 @@ func (a *BackupDir) checkSpace(ctx context.Context, h engine.Host) error {
 	}
 	const reserve = 16 << 10 // KiB
 	if free < need+reserve {
-		return display.Errorf("%s: only %d KiB free, but the copy of %s needs %d and a reserve of %d; free up space, or use leave_out to exclude large files that are not configuration", a.Dest, free, a.Src, need, reserve)
+		full := display.Errorf("%s: only %d KiB free, but the copy of %s needs %d and a reserve of %d; free up space, or use leave_out to exclude large files that are not configuration", a.Dest, free, a.Src, need, reserve)
+		return refusal.Of(full, a.Dest)
 	}
 	return nil
+}
+
+// readTrees reads a copy, and what the step copies of its source.
+func (a *BackupDir) readTrees(ctx context.Context, p engine.Probe, backup string) (copied, live tree, err error) {
+	err = node.Parallel(
+		func() (err error) { copied, err = record.Tree(ctx, p, backup, nil); return err },
+		func() (err error) { live, err = record.Tree(ctx, p, a.Src, a.LeaveOut); return err },
+	)
+	return copied, live, err
 }
 
 // prove compares the copy with its source by content, mode and owner, and removes files from
 // it that have grown since.
 func (a *BackupDir) prove(ctx context.Context, h engine.Host, backup string) error {
 	a.grown = nil
-	var copied, live tree
-	err := node.Parallel(
-		func() (err error) { copied, err = record.Tree(ctx, h, backup, nil); return err },
-		func() (err error) { live, err = record.Tree(ctx, h, a.Src, a.LeaveOut); return err },
-	)
+	copied, live, err := a.readTrees(ctx, h, backup)
 	if err != nil {
 		return err
 	}

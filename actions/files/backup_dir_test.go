@@ -152,7 +152,7 @@ func TestBackupDirGrowingFile(t *testing.T) {
 	a.LeaveOut = []string{"tmp"}
 	require.NoError(t, a.Validate())
 	res := nodetest.RunStep(t, a, h)
-	require.Equal(t, []string{"/etc/kubernetes/audit/audit.log grew while it was copied, and is not in the backup"}, res.Warnings)
+	require.Contains(t, res.Warnings, "/etc/kubernetes/audit/audit.log grew while it was copied, and is not in the backup")
 	require.NoDirExists(t, at(backedUp+"/tmp"))
 	require.NoFileExists(t, at(backedUp+"/audit/audit.log"))
 	duringCommand(t, h, a, func() {
@@ -237,7 +237,7 @@ func TestBackupDirRefuses(t *testing.T) {
 
 	h, _ := nodetest.TempHost(t)
 	_, err := backup().Check(t.Context(), h)
-	require.EqualError(t, err, "src: no directory /etc/kubernetes on this host")
+	require.EqualError(t, err, `src: no directory /etc/kubernetes on this host: there is no "etc" in /`)
 }
 
 func TestRestoreDir(t *testing.T) {
@@ -270,7 +270,7 @@ func TestRestoreDir(t *testing.T) {
 	require.Equal(t, os.FileMode(0o666), info.Mode(), "the mode comes back too")
 
 	_, err = (&RestoreDir{Src: "/nowhere", Dest: "/etc/kubernetes"}).Check(t.Context(), h)
-	require.EqualError(t, err, "src: no backup /nowhere on this host")
+	require.EqualError(t, err, `src: no backup /nowhere on this host: there is no "nowhere" in /`)
 	require.ErrorContains(t, (&RestoreDir{Src: "x", Dest: "/etc"}).Validate(), `src: "x" is not`)
 	require.ErrorContains(t, (&RestoreDir{Src: "/x", Dest: "/"}).Validate(), `dest: "/" is not`)
 }

@@ -2,6 +2,7 @@ package files
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -10,32 +11,33 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strconv"
 	"strings"
+	"sync"
 	"time"
-
-	"certbook/actions/internal/hostio/record"
-	"certbook/actions/kube/kubeconfig"
 
 	"certbook/actions/controller"
 	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
+	"certbook/actions/kube/kubeconfig"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
 	"certbook/engine/host"
+	"certbook/schema"
 	"certbook/schema/display"
 )
 
 // CopyFile copies one file.
 type CopyFile struct {
-	Src      string   `yaml:"src" required:"true" examples:"[/etc/kubernetes/admin.conf]" doc:"the file to copy"`
+	Src      string   `yaml:"src" required:"true" examples:"[/etc/kubernetes/admin.conf]" doc:"the file to copy; on the controller, a relative path begins in the current directory"`
 	Dest     string   `yaml:"dest" required:"true" examples:"[/srv/backup/admin.conf, .kube/config]" doc:"the path to copy to; with users, relative to each user's home directory"`
 	From     string   `yaml:"from" default:"host" enum:"host|controller" doc:"machine that src is on"`
 	To       string   `yaml:"to" default:"host" enum:"host|controller" doc:"machine that dest is on"`
 	Users    []string `yaml:"users" examples:"[[root, ops]]" doc:"users of the host to copy the file to, each of whom owns their copy"`
-	Owner    string   `yaml:"owner" examples:"['root:ops']" doc:"user[:group] of dest; by default its owner is unchanged"`
+	Owner    string   `yaml:"owner" examples:"['root:ops']" doc:"user[:group] of dest on a host, without users; by default its owner is unchanged"`
 	Mode     string   `yaml:"mode" examples:"[0640]" doc:"octal mode of dest; by default its mode is unchanged, or 0600 for a new file"`
 	Merge    string   `yaml:"merge" enum:"|kubeconfig" doc:"kubeconfig: copy only the user entry of src into dest, and keep the rest of dest"`
 	User     string   `yaml:"user" examples:"[kubernetes-admin]" doc:"with merge: name of the entry in dest; by default the one whose certificate has the same common name and CA"`
@@ -52,9 +54,11 @@ type CopyFile struct {
 	failures  map[string]engine.Finding // why a user did not get an optional copy, which is not retried
 	cas       []*x509.Certificate       // of the cluster
 	context   string                    // of the administrator in src, if it is not the current one
+	fetches   *sync.Map                 // All steps of a run share it; see checkOtherHosts.
 	workspace engine.Workspace
 
 	hasDirectory bool // The last Check has found that dest must be written, and that its directory exists.
+	replacesLink bool // dest on the controller was a symbolic link.
 
 	// Deprecated: the workspace has the directories.
 	Save string
@@ -62,9 +66,10 @@ type CopyFile struct {
 
 // CopyFileSpec describes the action copy-file.
 func CopyFileSpec(exchange string) engine.Spec {
+	fetches := &sync.Map{}
 	return engine.Spec{
 		New: func(w engine.Workspace) engine.Action {
-			return &CopyFile{Controller: record.Controller{Exchange: exchange}, exchange: exchange, workspace: w}
+			return &CopyFile{Controller: record.Controller{Exchange: exchange}, exchange: exchange, fetches: fetches, workspace: w}
 		},
 		Verb:    "write",
 		Object:  "file",
@@ -107,20 +112,21 @@ var (
 
 // Validate implements engine.Validator.
 func (a *CopyFile) Validate() error {
-	if _, err := parseMode(a.Mode); err != nil {
+	mode, err := parseMode(a.Mode)
+	if err != nil {
 		return fmt.Errorf("mode: %w", err)
 	}
 	switch {
-	case a.Secret && strings.TrimLeft(a.Mode, "0") != "" && strings.TrimLeft(a.Mode, "0") != "600":
+	case a.Secret && mode != 0 && mode != 0o600:
 		return errors.New("mode: must be 0600 with secret: true")
 	case a.From == "controller" && a.To == "controller":
 		return errors.New("from and to: one of them must be host")
 	case a.From == "host" && !path.IsAbs(a.Src):
-		return fmt.Errorf("src: %q is not an absolute path", a.Src)
+		return lookup.CheckAbsolute("src", a.Src)
 	case a.Users != nil && (path.IsAbs(a.Dest) || strings.HasPrefix(path.Clean(a.Dest), "..")):
 		return fmt.Errorf("dest: %q must be relative to the users' homes", a.Dest)
 	case a.Users == nil && a.To == "host" && !path.IsAbs(a.Dest):
-		return fmt.Errorf("dest: %q is not an absolute path", a.Dest)
+		return lookup.CheckAbsolute("dest", a.Dest)
 	case a.Merge != "" && a.To == "controller":
 		return errors.New("merge: only works on the host")
 	case a.To == "controller" && len(a.Users) > 0:
@@ -134,27 +140,37 @@ func (a *CopyFile) Validate() error {
 	case a.To == "controller" && !a.Secret && alwaysHasKey(a.Src):
 		return needsSecret(a.Src)
 	}
+	return refusal.ForNewRuns(cmp.Or(a.checkDest(), a.checkAttributes(mode)))
+}
+
+// MayRestart implements engine.Restarter. The kubelet restarts a component whose manifest changes.
+func (a *CopyFile) MayRestart() []string {
+	for _, component := range kube.Components() {
+		if a.To == "host" && path.Clean(a.Dest) == kube.ConfigDir+"/manifests/"+component+".yaml" {
+			return []string{component}
+		}
+	}
 	return nil
 }
 
 // Check implements engine.Action.
 func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	a.workspace = a.workspace.At(a.Save, "", "")
-	if a.To == "controller" {
-		return a.checkPull(ctx, p)
-	}
 	a.hasDirectory = false
 	res := engine.Result{}
 	if a.From == "controller" && a.text == nil {
 		res.Controller = controller.Abs(a.Src)
 	}
 	src, err := a.source(ctx, p)
-	if a.Optional && errors.Is(err, errNoSource) {
+	if a.Optional && errors.As(err, new(missingSource)) {
 		res.Findings = []engine.Finding{{What: display.Message("%s, so copies of it are not updated", err), Cure: display.Message("if this is intended, disable this step (off) and make copies by hand")}}
 		return res, nil
 	}
 	if err != nil {
 		return res, a.refuseSource(err)
+	}
+	if a.To == "controller" {
+		return a.checkPull(ctx, p, src)
 	}
 	res.Findings, err = a.each(ctx, p, func(ctx context.Context, d destination) error {
 		have, problem, err := a.look(ctx, p, src, d)
@@ -178,10 +194,19 @@ func (a *CopyFile) Check(ctx context.Context, p engine.Probe) (engine.Result, er
 			} else {
 				a.hasDirectory = d.user == ""
 			}
+			if have != nil && have.Target != "" && d.user == "" {
+				change.Also = []string{have.Target}
+			}
+			if pods := a.MayRestart(); pods != nil && problem == "different" {
+				change.Why = display.Message("different; the kubelet then restarts %s", pods[0])
+			}
 			a.compare(ctx, p, &change, src, have, d)
 			res.Changes = append(res.Changes, change)
 		case a.written[d.path]:
 			res.Done = append(res.Done, engine.Change{Subject: d.path, To: a.newState()})
+		}
+		if willExist := have != nil || a.Create; willExist && d.user == "" && !src.isYetToBeMade() {
+			res.Warnings = lookup.StrayManifest(ctx, p, d.path, src.file.Data)
 		}
 		return nil
 	})
@@ -194,8 +219,8 @@ func lacksDirectory(ctx context.Context, p engine.Probe, have *engine.File, d de
 	if have != nil || d.user != "" {
 		return false, nil
 	}
-	out, err := p.Query(ctx, engine.Script("check whether "+path.Dir(d.path)+" exists", existScript, p.Path(path.Dir(d.path))))
-	return string(out.Stdout) == "no\n", err
+	exists, err := lookup.CheckDirectory(ctx, p, "dest", path.Dir(d.path))
+	return !exists, err
 }
 
 // makeDirectory creates the directory of a destination if it is missing.
@@ -230,9 +255,9 @@ func (a *CopyFile) look(ctx context.Context, p engine.Probe, src source, d desti
 // is needed.
 func (a *CopyFile) readFile(ctx context.Context, p engine.Probe, name string) (*engine.File, error) {
 	if a.Merge != "" || a.To == "controller" {
-		return node.ReadFile(ctx, p, name)
+		return node.ReadFile(ctx, p, record.Pattern(name))
 	}
-	files, err := p.ReadFiles(ctx, name)
+	files, err := p.ReadFiles(ctx, record.Pattern(name))
 	if err != nil || len(files) == 0 {
 		return nil, err
 	}
@@ -242,7 +267,8 @@ func (a *CopyFile) readFile(ctx context.Context, p engine.Probe, name string) (*
 	return &files[0], nil
 }
 
-var errNoSource = errors.New("src: this host has no file")
+// missingSource is the error for a src that does not exist.
+type missingSource struct{ error }
 
 // source is the file to copy.
 type source struct {
@@ -250,6 +276,9 @@ type source struct {
 	hash  string              // not set for a merge
 	large *controller.Scanned // a file of the controller without Data
 }
+
+// isYetToBeMade reports whether the file does not exist, and an earlier step of a plan would create it.
+func (s source) isYetToBeMade() bool { return s.file.Pending && s.file.Size == 0 }
 
 func (a *CopyFile) source(ctx context.Context, p engine.Probe) (source, error) {
 	if a.text != nil {
@@ -268,6 +297,9 @@ func (a *CopyFile) source(ctx context.Context, p engine.Probe) (source, error) {
 	}
 	if a.From == "controller" {
 		data, err := controller.Read(a.Src)
+		if errors.Is(err, fs.ErrNotExist) {
+			return source{}, missingSource{lookup.NoFileOnController("src", a.Src)}
+		}
 		if err != nil {
 			return source{}, fmt.Errorf("src: %w", err)
 		}
@@ -286,7 +318,7 @@ func (a *CopyFile) source(ctx context.Context, p engine.Probe) (source, error) {
 		return source{}, err
 	}
 	if f == nil {
-		return source{}, fmt.Errorf("%w %s", errNoSource, a.Src)
+		return source{}, missingSource{lookup.NoFile(ctx, p, "src", a.Src)}
 	}
 	if a.Merge == "kubeconfig" && a.To != "controller" {
 		return source{file: f}, nil
@@ -385,9 +417,11 @@ func hashOn(ctx context.Context, p engine.Probe, f *engine.File) (string, error)
 func (a *CopyFile) problem(ctx context.Context, p engine.Probe, src source, have *engine.File, d destination) (string, error) {
 	switch {
 	case have == nil:
-		return "missing", nil
+		return "missing", a.checkCanBecomeCopy(src, d)
 	case a.Merge == "kubeconfig" && examine.IsBlank(*have):
-		return "empty", nil
+		return "empty", a.checkCanBecomeCopy(src, d)
+	case have.Pending && a.Merge == "":
+		return display.Message("an earlier step writes it too"), nil
 	case src.file.Pending:
 		if a.Merge == "kubeconfig" {
 			_, damaged := a.merge(ctx, p, src.file.Data, src.file.Data) // then it will be another file
@@ -397,16 +431,14 @@ func (a *CopyFile) problem(ctx context.Context, p engine.Probe, src source, have
 		}
 		return "older than " + a.Src + " will be", nil
 	}
-	if wrong := a.wrongMode(have.Mode); wrong != "" {
-		return wrong, nil
+	if problem, err := a.contentProblem(ctx, p, src, have, d); problem != "" || err != nil {
+		return cmp.Or(a.wrongMode(have.Mode), wrongOwner(have, d.owner), problem), err
 	}
-	owner := strconv.Itoa(have.UID)
-	if strings.Contains(d.owner, ":") {
-		owner += ":" + strconv.Itoa(have.GID)
-	}
-	if numeric := strings.Trim(d.owner, "0123456789:") == ""; numeric && d.owner != "" && d.owner != owner {
-		return fmt.Sprintf("owned by %s, not %s", owner, d.owner), nil
-	}
+	return a.wrongAttributes(ctx, p, have, d)
+}
+
+// contentProblem says how the content of a destination is wrong, or returns "".
+func (a *CopyFile) contentProblem(ctx context.Context, p engine.Probe, src source, have *engine.File, d destination) (string, error) {
 	if a.Merge == "kubeconfig" {
 		return a.mergeProblem(ctx, p, src, have, d)
 	}
@@ -423,6 +455,8 @@ func (a *CopyFile) mergeProblem(ctx context.Context, p engine.Probe, src source,
 	from, _ := host.Redact(src.file.Data)
 	merged, err := a.merge(ctx, p, have.Data, from)
 	switch {
+	case errors.Is(err, kubeconfig.ErrNoUser) && a.User != "":
+		return "", fmt.Errorf("user: %s has no entry %q%s", d.path, a.User, schema.Suggest(a.User, usersIn(have.Data)))
 	case errors.Is(err, kubeconfig.ErrNoUser):
 		return "", &replaced.Problem{What: display.Message("%s has no certificate of this cluster's administrator, and was not changed", d.path), Cure: display.Message("if it should be a copy of %s, %s", a.Src, a.byHand(d))}
 	case err != nil:
@@ -520,51 +554,6 @@ func (a *CopyFile) sourceBytes(ctx context.Context, h engine.Host, src source) (
 		return src.file.Data, nil
 	}
 	return h.ReadSecret(ctx, a.Src)
-}
-
-// checkPull compares a file on the controller with one on the host.
-func (a *CopyFile) checkPull(ctx context.Context, p engine.Probe) (engine.Result, error) {
-	src, err := a.source(ctx, p)
-	if err != nil {
-		return engine.Result{}, a.refuseSource(err)
-	}
-	isFutureSecret := a.Secret && src.file.Pending && src.file.Size == 0 // An earlier step of a plan will create it.
-	if !complete(src.file) || isFutureSecret {
-		if err := a.checkSecret(a.Src, a.Dest); err != nil {
-			return engine.Result{}, err
-		}
-	}
-	data, err := controller.Read(a.Dest)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return engine.Result{}, refusal.Of(fmt.Errorf("dest: %w", err), a.Dest)
-	}
-	from := "missing"
-	if info, statErr := os.Stat(a.Dest); err == nil && statErr == nil {
-		from = a.wrongMode(info.Mode())
-		if controller.HashOf(data) != src.hash {
-			from = "different"
-		}
-	}
-	if from == "" {
-		return engine.Result{}, nil
-	}
-	change := engine.Change{Subject: a.Dest + " on the controller", Object: fetchedFile, Controller: controller.Abs(a.Dest), From: from, To: "as in " + a.Src}
-	return engine.Result{Changes: []engine.Change{change}}, nil
-}
-
-// fetchedFile is the object of a change on the controller. A summary lists these files apart from those of the hosts.
-const fetchedFile = "fetched file"
-
-// pull copies the host's file to the controller, atomically.
-func (a *CopyFile) pull(ctx context.Context, h engine.Host) error {
-	data, err := h.ReadSecret(ctx, a.Src)
-	if err != nil {
-		return err
-	}
-	if err := a.Controller.Write(record.OriginOf(a.workspace, h), a.Dest, data, a.mode(), a.Secret); err != nil {
-		return fmt.Errorf("dest on the controller: %w", err)
-	}
-	return nil
 }
 
 // Revert implements engine.Reverter.

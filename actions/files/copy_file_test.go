@@ -53,7 +53,7 @@ func TestCopyFile(t *testing.T) {
 	require.NoFileExists(t, at("/fresh"))
 
 	_, err = copyOf("/none", "/dest").Check(t.Context(), h)
-	require.EqualError(t, err, "src: this host has no file /none")
+	require.EqualError(t, err, `src: this host has no file /none: there is no "none" in /`)
 	res, err := (&CopyFile{Src: "/none", Dest: ".kube/config", From: "host", To: "host", Users: []string{"root"}, Optional: true}).Check(t.Context(), h)
 	require.NoError(t, err, "a convenience")
 	require.Len(t, res.Findings, 1)
@@ -266,25 +266,6 @@ func TestCopyFileMergeFromController(t *testing.T) {
 	problem, ok := errors.AsType[*replaced.Problem](err)
 	require.True(t, ok)
 	require.Equal(t, "if it should be a copy of "+exchange+"/admin.conf, replace it with that file of the controller", problem.Cure)
-}
-
-func TestCopyFileRefuses(t *testing.T) {
-	for want, change := range map[string]func(*CopyFile){
-		`mode: "9" is not a file mode`:       func(a *CopyFile) { a.Mode = "9" },
-		"one of them must be host":           func(a *CopyFile) { a.From, a.To = "controller", "controller" },
-		`src: "x" is not an absolute path`:   func(a *CopyFile) { a.Src = "x" },
-		`dest: "x" is not an absolute path`:  func(a *CopyFile) { a.Dest = "x" },
-		`dest: "/b" must be relative to`:     func(a *CopyFile) { a.Users = []string{"root"} },
-		`dest: "a/../../b" must be relative`: func(a *CopyFile) { a.Users, a.Dest = []string{"root"}, "a/../../b" },
-		"merge: only works on the host":      func(a *CopyFile) { a.To, a.Merge = "controller", "kubeconfig" },
-		"users: only works with to: host":    func(a *CopyFile) { a.To, a.Users, a.Dest = "controller", []string{"root"}, "x" },
-		"user: needs merge: kubeconfig":      func(a *CopyFile) { a.User = "x" },
-	} {
-		a := copyOf("/a", "/b")
-		change(a)
-		require.ErrorContains(t, a.Validate(), want)
-	}
-	require.NoError(t, copyOf("/a", "/b").Validate())
 }
 
 // TestCopyFileExchangeLink: the exchange directory is in the working directory, where a

@@ -27,7 +27,7 @@ type destination struct {
 // optional: then each error becomes a finding.
 func (a *CopyFile) each(ctx context.Context, p engine.Probe, do func(context.Context, destination) error) ([]engine.Finding, error) {
 	users := a.Users
-	if users == nil {
+	if users == nil || a.To == "controller" {
 		users = []string{""}
 	}
 	var found []engine.Finding
@@ -96,7 +96,8 @@ func (a *CopyFile) locate(ctx context.Context, p engine.Probe, user string) (des
 	}
 	uid, home, _ := strings.Cut(strings.TrimSuffix(string(out.Stdout), "\n"), ":")
 	if !path.IsAbs(home) {
-		return destination{}, &replaced.Problem{What: display.Message("users: no user %q on this host", user), Cure: display.Message("add the user")}
+		unknown := display.Message("users: no user %q on this host%s", user, suggestAccount(ctx, p, usersFile, user))
+		return destination{}, &replaced.Problem{What: unknown, Cure: display.Message("add the user")}
 	}
 	d := destination{path: path.Join(home, a.Dest), owner: uid, user: user, home: path.Clean(home)}
 	src := ""
@@ -114,6 +115,8 @@ func (a *CopyFile) locate(ctx context.Context, p engine.Probe, user string) (des
 		return d, &replaced.Problem{What: display.Message("users: %s is a link out of the home directory of %q, to %s", d.path, user, target), Cure: display.Message("remove the link")}
 	case "none":
 		d.absent, d.blocked = true, &replaced.Problem{What: display.Message("the home directory of %s, %s, does not exist", user, d.home), Cure: display.Message("create it")}
+	case "file":
+		d.blocked = &replaced.Problem{What: display.Message("%s: %s is not a directory", "dest", target), Cure: display.Message("fix that and run again")}
 	case "closed":
 		d.blocked = &replaced.Problem{What: display.Message("%s is not writable by %s", target, user), Cure: display.Message("check its owner, whether it is mounted read-only, and its attributes (lsattr)")}
 	}

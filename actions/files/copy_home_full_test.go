@@ -96,7 +96,7 @@ func TestCopyFileOptionalWrite(t *testing.T) {
 	nodetest.NeedRoot(t)
 	h, at := nodetest.TempHost(t)
 	nodetest.Put(t, at("/etc/kubernetes/admin.conf"), "new", 0o600)
-	nodetest.Put(t, at("/bin/.kube"), "a file where the directory should be", 0o600)
+	require.NoError(t, os.MkdirAll(at("/bin/.kube"), 0o755)) // It belongs to root.
 	for uid, home := range []string{"/root", "/usr/sbin", "/bin"} {
 		require.NoError(t, os.MkdirAll(at(home), 0o755))
 		require.NoError(t, os.Chown(at(home), uid, uid))

@@ -1,13 +1,19 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
+	"certbook/actions/kube/kubeconfig"
 	"certbook/engine"
 	"certbook/schema/display"
 	"certbook/schema/lazy"
@@ -16,7 +22,9 @@ import (
 // This file has the refusals of copy-file that lint or a plan can give, before anything has changed.
 
 // accountFiles say which users and groups a host has.
-var accountFiles = []string{"/etc/passwd", "/etc/group"}
+var accountFiles = []string{usersFile, groupsFile}
+
+const usersFile, groupsFile = "/etc/passwd", "/etc/group"
 
 // ownerName matches USER or USER:GROUP, as a host accepts them.
 var ownerName = lazy.Regexp(`^\w[\w.-]*(:\w[\w.-]*)?$`)
@@ -52,20 +60,65 @@ func (a *CopyFile) refuseSource(err error) error {
 	return refusal.Of(err, a.Src, certificate)
 }
 
-// checkOwner returns an error unless the host knows the user and the group of the argument owner.
-func (a *CopyFile) checkOwner(ctx context.Context, p engine.Probe) error {
-	if strings.Trim(a.Owner, "0123456789:") == "" {
+// checkDest refuses a dest that would become another path than its author has meant.
+func (a *CopyFile) checkDest() error {
+	inHome, hasTilde := strings.CutPrefix(a.Dest, "~/")
+	switch last := path.Base(a.Dest); {
+	case hasTilde && a.Users != nil:
+		return display.Errorf("dest: with users, the path begins in each home directory already; write %q", inHome)
+	case last == "." || last == "..":
+		return fmt.Errorf("dest: %q is a directory, not a file", a.Dest)
+	case slices.Contains(a.Users, ""):
+		return errors.New("users: a name is empty")
+	}
+	return lookup.CheckLiteral("dest", a.Dest)
+}
+
+// checkAttributes refuses a mode or an owner that the copy would not get.
+func (a *CopyFile) checkAttributes(mode fs.FileMode) error {
+	isNotOwner := func(user string) bool { return a.Owner != user && a.Owner != user+":"+user }
+	switch {
+	case a.Mode != "" && (mode == 0 || mode > fs.ModePerm):
+		return display.Errorf("mode: %s is not from 0001 to 0777; set any other mode with chmod in a run-command step", a.Mode)
+	case a.Owner != "" && a.To == "controller":
+		return display.Errorf("owner: it cannot be set for a file on the controller; remove the argument")
+	case a.Owner != "" && slices.ContainsFunc(a.Users, isNotOwner):
+		return display.Errorf("owner: with users, each user owns their copy; remove one of the two arguments")
+	}
+	return nil
+}
+
+// checkCanBecomeCopy refuses a merge into a missing or empty file, if a plain copy of src is not what the step asks for.
+func (a *CopyFile) checkCanBecomeCopy(src source, d destination) error {
+	if a.Merge == "" || src.file.Pending {
 		return nil
 	}
-	// find looks the names up as chown does, and changes nothing.
-	user, group, hasGroup := strings.Cut(a.Owner, ":")
-	argv := []string{"find", "/", "-prune", "-user", user}
-	if hasGroup {
-		argv = append(argv, "-group", group)
+	switch users := usersIn(src.file.Data); {
+	case len(users) == 0:
+		return fmt.Errorf("merge: %s is no kubeconfig with a user", a.Src)
+	case a.User != "" && !slices.Contains(users, a.User):
+		return display.Errorf("user: %s would become a copy of %s, which has no entry %q; leave user out, or set create: false", d.path, a.Src, a.User)
 	}
-	_, err := p.Query(ctx, engine.Command{Argv: argv})
-	if exit, ok := errors.AsType[*engine.ExitError](err); ok && !exit.NotStarted {
-		return display.Errorf("owner: this host has no user or group %q; add it first, or write its number", a.Owner)
+	return nil
+}
+
+// usersIn returns the names of the user entries in a kubeconfig. A damaged one has none.
+func usersIn(data []byte) (names []string) {
+	config, _ := kubeconfig.ParseKubeconfig(data)
+	for _, user := range config.Users {
+		names = append(names, user.Name)
 	}
-	return nil // Any other trouble shows again when the file is written.
+	return names
+}
+
+// Rehearse lets a plan fail if a file exists, but its directory does not allow replacing it.
+func (a *CopyFile) Rehearse(ctx context.Context, p engine.Probe) error {
+	if a.To == "controller" || a.Users != nil || a.Optional {
+		return nil
+	}
+	have, err := a.readFile(ctx, p, a.Dest)
+	if have != nil {
+		_, err = lookup.CheckDirectory(ctx, p, "dest", path.Dir(cmp.Or(have.Target, a.Dest)))
+	}
+	return err
 }

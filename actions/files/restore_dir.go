@@ -2,10 +2,13 @@ package files
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/record"
+	"certbook/actions/internal/model/refusal"
 	"certbook/engine"
 	"certbook/schema/display"
 )
@@ -13,7 +16,7 @@ import (
 // RestoreDir restores a directory from a backup of backup-dir.
 type RestoreDir struct {
 	Src  string `yaml:"src" required:"true" examples:"[/var/backups/certbook/20261124T080000Z-0a1b2c/etc@kubernetes]" doc:"the backup, for example /var/backups/certbook/RUN/etc@kubernetes"`
-	Dest string `yaml:"dest" required:"true" examples:"[/etc/kubernetes]" doc:"the directory to restore"`
+	Dest string `yaml:"dest" required:"true" examples:"[/etc/kubernetes]" doc:"the directory to restore, which must exist, and keeps its own mode and owner"`
 
 	written   map[string]bool
 	workspace engine.Workspace
@@ -53,6 +56,9 @@ func (a *RestoreDir) Validate() error {
 			return fmt.Errorf("%s: %q is not the absolute path of a directory", name, p)
 		}
 	}
+	if record.IsWithin(a.Dest, a.Src) {
+		return refusal.ForNewRuns(fmt.Errorf("dest: %q is inside src %q", a.Dest, a.Src))
+	}
 	return nil
 }
 
@@ -64,10 +70,13 @@ func (a *RestoreDir) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 		return engine.Result{}, err
 	}
 	if !exists[0] {
-		return engine.Result{}, fmt.Errorf("src: no backup %s on this host", a.Src)
+		return engine.Result{}, refusal.Of(errors.New(lookup.WithNearest(ctx, p, "src: no backup "+a.Src+" on this host", a.Src)), a.Src)
 	}
 	if !exists[1] {
-		return engine.Result{}, display.Errorf("dest: no directory %s on this host; create it first", a.Dest)
+		return engine.Result{}, noDirectory(ctx, p, "dest", a.Dest)
+	}
+	if err := a.checkLevel(ctx, p); err != nil {
+		return engine.Result{}, err
 	}
 	_, res, err := a.compare(ctx, p)
 	return res, err
@@ -77,6 +86,9 @@ func (a *RestoreDir) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 func (a *RestoreDir) compare(ctx context.Context, p engine.Probe) (replacements []record.Replacement, res engine.Result, err error) {
 	want, have, err := a.readTrees(ctx, p)
 	if err != nil {
+		return nil, res, err
+	}
+	if res.Warnings, err = a.warnOfContent(ctx, p, want); err != nil {
 		return nil, res, err
 	}
 	changes := difference(want, have)
@@ -96,7 +108,7 @@ func (a *RestoreDir) compare(ctx context.Context, p engine.Probe) (replacements 
 			return nil, engine.Result{}, display.Errorf("%s belongs to a running etcd, so nothing is restored; the backup is in %s; "+
 				"stop etcd first, and if it is a static pod, move its manifest away", c.Path, a.Src)
 		case r.Now.Kind == record.Directory && r.Want.Kind != record.Directory:
-			return nil, engine.Result{}, display.Errorf("%s is a directory, but not in the backup; move it away first", c.Path)
+			return nil, engine.Result{}, refusal.Of(display.Errorf("%s is a directory, but not in the backup; move it away first", c.Path), c.Path)
 		case use != 0:
 			res.Findings = append(res.Findings, engine.Finding{
 				What: display.Message("%s is not restored: %v", c.Path, use.Reason()),

@@ -19,6 +19,7 @@ var (
 	grownScript = script.Read(scripts, "grown.sh")
 	hashScript  = script.Read(scripts, "hash.sh")
 	homeScript  = script.Read(scripts, "home.sh")
+	namesScript = script.Read(scripts, "names.sh")
 	spaceScript = script.Read(scripts, "space.sh")
 	wayScript   = script.Read(scripts, "way.sh")
 )

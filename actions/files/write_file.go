@@ -63,6 +63,14 @@ func (a *WriteFile) Check(ctx context.Context, p engine.Probe) (engine.Result, e
 	return a.copyText().Check(ctx, p)
 }
 
+// Rehearse is that of [CopyFile].
+func (a *WriteFile) Rehearse(ctx context.Context, p engine.Probe) error {
+	return a.copyText().Rehearse(ctx, p)
+}
+
+// MayRestart implements engine.Restarter.
+func (a *WriteFile) MayRestart() []string { return a.copyText().MayRestart() }
+
 // Apply implements engine.Applier.
 func (a *WriteFile) Apply(ctx context.Context, h engine.Host) error {
 	return a.copyText().Apply(ctx, h)

@@ -14,6 +14,9 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/model/refusal"
+	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/actions/replaced"
 	"certbook/engine"
@@ -133,6 +136,21 @@ func (a *KubeObject) Validate() error {
 			return fmt.Errorf("files: %q is not an absolute path", file)
 		}
 	}
+	return refusal.ForNewRuns(a.checkNoKeyTwice())
+}
+
+// checkNoKeyTwice returns an error if the API server would take a value from stringData in place of a file.
+func (a *KubeObject) checkNoKeyTwice() error {
+	stringData, isGiven := a.Manifest["stringData"]
+	if !isGiven {
+		return nil
+	}
+	texts, _ := stringData.Plain().(map[string]any)
+	for _, key := range slices.Sorted(maps.Keys(a.Files)) {
+		if _, isTwice := texts[key]; isTwice {
+			return display.Errorf("files: the key %q is also in stringData; remove one of them", key)
+		}
+	}
 	return nil
 }
 
@@ -166,6 +184,11 @@ func (a *KubeObject) Check(ctx context.Context, p engine.Probe) (engine.Result, 
 	id, err := a.identity()
 	if err != nil {
 		return engine.Result{}, err
+	}
+	if a.Kubeconfig != kube.ConfigDir+"/admin.conf" {
+		if file, err := node.ReadFile(ctx, p, a.Kubeconfig); err == nil && file == nil {
+			return engine.Result{}, lookup.NoFile(ctx, p, "kubeconfig", a.Kubeconfig)
+		}
 	}
 	change := engine.Change{Subject: id.String()}
 	switch a.Verb {
@@ -207,13 +230,12 @@ func (a *KubeObject) difference(ctx context.Context, p engine.Probe) (string, er
 		return "", err
 	}
 	for _, name := range names {
-		i := slices.IndexFunc(files, func(f engine.File) bool { return f.Path == name })
-		if i < 0 {
-			return "", fmt.Errorf("files: this host has no file %s", name)
+		if !slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == name }) {
+			return "", lookup.NoFile(ctx, p, "files", name)
 		}
-		if files[i].Pending {
-			return "older than " + name + " will be", nil
-		}
+	}
+	if i := slices.IndexFunc(files, func(f engine.File) bool { return f.Pending }); i >= 0 {
+		return "older than " + files[i].Path + " will be", nil
 	}
 	diff, err := a.send(p, "compare", "diff")
 	if err != nil {

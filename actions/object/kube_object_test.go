@@ -93,7 +93,7 @@ func TestKubeObjectSecret(t *testing.T) {
 		return a
 	}
 	_, err := secret("r0").Check(t.Context(), c)
-	require.EqualError(t, err, "files: this host has no file /pki/client.crt")
+	require.ErrorContains(t, err, "files: this host has no file /pki/client.crt")
 
 	nodetest.Put(t, c.at("/pki/client.crt"), "certificate\n", 0o644)
 	nodetest.Put(t, c.at("/pki/client.key"), strings.Repeat("T0KEN ", 40), 0o600) // more than a line of base64

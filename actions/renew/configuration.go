@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -41,7 +42,7 @@ func (a *RenewCerts) givenConfig(ctx context.Context, p engine.Probe) ([]byte, e
 	case err != nil:
 		return nil, err
 	case len(files) == 0:
-		return nil, refusal.Of(fmt.Errorf("config: no file %s", a.Config), a.Config)
+		return nil, lookup.NoFile(ctx, p, "config", a.Config)
 	case files[0].Err != "":
 		return nil, refusal.Of(fmt.Errorf("config: %s: %s", a.Config, files[0].Err), a.Config)
 	}

@@ -90,7 +90,7 @@ func TestGivenConfiguration(t *testing.T) {
 	n, _, now := master(t)
 	n.Put("/root/kubeadm.yaml", []byte("kind: ClusterConfiguration\n"))
 	n.Mkdir("/root/directory")
-	for file, want := range map[string]string{"/root/kubeadm.yaml": "", "/none": "config: no file /none", "/root/directory": "config: /root/directory: "} {
+	for file, want := range map[string]string{"/root/kubeadm.yaml": "", "/none": "config: this host has no file /none", "/root/directory": "config: /root/directory: "} {
 		data, err := (&RenewCerts{Config: file}).chooseConfig(t.Context(), n, hostFacts{now: now})
 		if want == "" {
 			require.NoError(t, err)
@@ -100,5 +100,5 @@ func TestGivenConfiguration(t *testing.T) {
 		}
 	}
 	_, err := (&RenewCerts{Before: schema.Duration(30 * nodetest.Day), Config: "/none"}).Check(t.Context(), n)
-	require.ErrorContains(t, err, "config: no file /none", "a plan says so")
+	require.ErrorContains(t, err, "config: this host has no file /none", "a plan says so")
 }

@@ -2,9 +2,12 @@ package renew
 
 import (
 	"context"
+	"crypto/x509"
 	"slices"
 
 	"certbook/actions/internal/hostio/examine"
+	"certbook/actions/internal/hostio/record"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -41,6 +44,9 @@ func (a *GenKubeconfig) examineExisting(ctx context.Context, p engine.Probe, lay
 			old.cluster.Server, old.file.Data = "", nil
 		}
 	}
+	if isExamined := slices.ContainsFunc(examined.Found, func(f kube.Found) bool { return f.Path == a.path() }); !isExamined && !a.rotates() {
+		old.compareWithCA(clusterCA(layout).Chain)
+	}
 	publicKeys := examined.PublicKeys
 	if publicKeys[old.client.KeyFile] == nil { // The file may be one that kubeadm does not know.
 		publicKeys, err = p.PublicKeys(ctx, old.client.KeyFile)
@@ -49,6 +55,21 @@ func (a *GenKubeconfig) examineExisting(ctx context.Context, p engine.Probe, lay
 		old.client.Fault = kube.OtherKey
 	}
 	return old, err
+}
+
+// compareWithCA finds the faults that a rotation or an extension of the CA leaves in a file that kubeadm does not know.
+// Another issuer or another CA for the server may be the site's choice, and so may any entry of a file with several.
+func (old *existingKubeconfig) compareWithCA(ca []*x509.Certificate) {
+	config, _ := kubeconfig.ParseKubeconfig(old.file.Data) // readExisting has parsed it.
+	if len(ca) == 0 || hasExtraEntries(config) || hasOtherIssuer(old.client.Leaf(), ca) {
+		return
+	}
+	if certificate.SignedBy(old.client.Leaf(), ca) == nil {
+		old.client.Fault = kube.OtherSigner
+	}
+	copied, _ := certificate.ParseChain(old.cluster.CAData) // A damaged copy has no certificates.
+	isOfSite := len(copied) > 0 && !hasCommonName(copied, ca[0].Subject)
+	old.hasWrongCA = old.cluster.HasCA && !isOfSite && !slices.ContainsFunc(copied, ca[0].Equal)
 }
 
 // isRefused reports whether the API server refuses a client certificate, but would accept a new one. Whether a
@@ -60,9 +81,9 @@ func isRefused(f kube.Found) bool {
 
 // readExisting reads the existing file and its certificate. A damaged file is no error, because the step replaces it.
 func (a *GenKubeconfig) readExisting(ctx context.Context, p engine.Probe, layout kube.Layout) (existingKubeconfig, error) {
-	file, err := node.ReadFile(ctx, p, a.path())
+	file, err := node.ReadFile(ctx, p, record.Pattern(a.path()))
 	if err != nil || file == nil {
-		return existingKubeconfig{}, err
+		return existingKubeconfig{}, refusal.Of(err, a.path())
 	}
 	old := existingKubeconfig{exists: true, file: kube.File(*file), client: kube.Found{KeyFile: a.path()}}
 	if layout.OwnContext(a.path()) != "" { // Somebody has switched the context. In the layout's version of the file, it is the administrator's.

@@ -1,6 +1,7 @@
 package renew
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,8 +11,10 @@ import (
 	"time"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/kube/certificate"
 	"certbook/actions/kube/kubeconfig"
@@ -27,9 +30,9 @@ import (
 type GenKubeconfig struct {
 	Name          string          `yaml:"name" required:"true" examples:"[kubelet, ops]" doc:"admin, super-admin, controller-manager, scheduler, kubelet, or a name of your own"`
 	ClientName    string          `yaml:"client_name" examples:"[jane]" doc:"common name of the certificate; for the five known names the default is that of the existing file, or else kubeadm's"`
-	Organizations []string        `yaml:"organizations" examples:"[[ops]]" doc:"organizations (groups) of the certificate; for the five known names the default is those of the existing file, or else kubeadm's"`
+	Organizations []string        `yaml:"organizations" examples:"[[ops]]" doc:"organizations (groups) of the certificate; for the five known names the default is those of the existing file, or else kubeadm's; a new client_name in another path gets none"`
 	Path          string          `yaml:"path" examples:"[/etc/kubernetes/ops.conf]" doc:"path of the kubeconfig; /etc/kubernetes/NAME.conf if not set"`
-	Server        string          `yaml:"server" examples:"[https://10.0.0.1:6443]" doc:"server URL for a new file; an existing file keeps its own"`
+	Server        string          `yaml:"server" examples:"[https://10.0.0.1:6443]" doc:"server URL for a new file; an existing file keeps its own, with a warning"`
 	Before        schema.Duration `yaml:"before" default:"30d" doc:"replace the file if its certificate expires within this time"`
 	Force         bool            `yaml:"force" doc:"replace the file even if it is valid"`
 	Rotate        bool            `yaml:"rotate" default:"true" doc:"for kubelet: write certificate and key to the file that the kubelet rotates (kubelet-client-current.pem), and refer to it in kubelet.conf"`
@@ -43,9 +46,10 @@ type GenKubeconfig struct {
 	isConfirmedWorker bool
 
 	// The first Check decides these.
-	onlyCAIsWrong bool      // The certificate is good, so only the copy of the CA is replaced.
-	remoteSigner  signer.CA // Its Host is nil unless another master signs.
-	warnings      []string  // They say what was guessed.
+	onlyCAIsWrong  bool      // The certificate is good, so only the copy of the CA is replaced.
+	lacksDirectory bool      // The directory of the file has to be made.
+	remoteSigner   signer.CA // Its Host is nil unless another master signs.
+	warnings       []string  // They say what was guessed.
 
 	// Apply leaves these for the second Check and for Revert.
 	applied  bool
@@ -69,9 +73,10 @@ temporary directory, with mode 0600, and checked: it must parse, certificate and
 key must match, and the common name, organizations and CA must be correct. It gets
 the server URL and CA bundle of the existing file, and then replaces it
 atomically, with the same owner and mode. If anything fails, the old file is
-unchanged.
+unchanged. Missing directories are created with mode 0755.
 
-A valid file is not changed: renew-certs already renews admin.conf,
+A file with another client_name or other organizations is replaced. Otherwise a
+valid file is not changed: renew-certs already renews admin.conf,
 controller-manager.conf and scheduler.conf. One that is damaged, lacks its key or is
 not signed by the CA is replaced, and keeps its dates unless it is due. If only its
 copy of the CA is damaged, foreign or outdated, only that is replaced, for which the
@@ -102,20 +107,20 @@ func (a *GenKubeconfig) Validate() error {
 	if a.Path != "" && !path.IsAbs(a.Path) {
 		return fmt.Errorf("path: %q is not an absolute path", a.Path)
 	}
-	_, isOfKubeadm := kube.IssuedConf(a.Name)
-	hasDefaultName := isOfKubeadm || a.Name == kubelet
-	if !hasDefaultName && a.ClientName == "" {
-		return fmt.Errorf("client_name: the common name is required for %q", a.Name)
+	if !a.hasKnownName() && a.ClientName == "" {
+		short := strings.TrimSuffix(strings.TrimPrefix(a.Name, "kube-"), ".conf")
+		suggestion := schema.Suggest(short, []string{"admin", "super-admin", "controller-manager", "scheduler", kubelet})
+		return fmt.Errorf("client_name: the common name is required for %q%s", a.Name, suggestion)
 	}
 	if strings.ContainsAny(a.Server, "|\\&\n\r ") {
 		return fmt.Errorf("server: %q is not a URL", a.Server)
 	}
-	return nil
+	return refusal.ForNewRuns(a.checkValues())
 }
 
 func (a *GenKubeconfig) path() string {
 	if a.Path != "" {
-		return a.Path
+		return path.Clean(a.Path)
 	}
 	return path.Join(kube.ConfigDir, a.Name+".conf")
 }
@@ -134,6 +139,16 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 	if err != nil {
 		return engine.Result{}, err
 	}
+	res, err := a.checkExisting(ctx, p, old, layout, now)
+	if err != nil {
+		return res, err
+	}
+	res.Warnings = slices.Concat(res.Warnings, a.warnOfUser(old), a.warnOfUnusedArguments(ctx, p, old, layout), lookup.StrayManifest(ctx, p, a.path(), nil))
+	return res, nil
+}
+
+// checkExisting returns the change that the existing file needs, or the proof that it has been made.
+func (a *GenKubeconfig) checkExisting(ctx context.Context, p engine.Probe, old existingKubeconfig, layout kube.Layout, now time.Time) (engine.Result, error) {
 	problem := a.certificateProblem(old, layout, now)
 	if problem != "" && a.staysWithIssuer(old.client, layout, now) {
 		a.warnings = []string{display.Message("%s is from %q, so it is not replaced; get a new one from that issuer, "+
@@ -155,7 +170,7 @@ func (a *GenKubeconfig) Check(ctx context.Context, p engine.Probe) (engine.Resul
 		change.After = old.client.Evidence()
 		return engine.Result{Done: []engine.Change{change}, Findings: a.findings, Warnings: a.warnings}, nil
 	}
-	return engine.Result{Warnings: a.warnings}, nil
+	return engine.Result{Warnings: slices.Concat(a.warnings, a.warnOfGroups(old, false))}, nil
 }
 
 // certificateProblem says why the existing file needs a new certificate, or returns "".
@@ -173,6 +188,8 @@ func (a *GenKubeconfig) certificateProblem(old existingKubeconfig, layout kube.L
 		return damageOf(old.client)
 	case a.ClientName != "" && leaf.Subject.CommonName != a.ClientName:
 		return "for " + leaf.Subject.CommonName
+	case a.hasOtherGroups(leaf.Subject):
+		return display.Message("has the groups %q, not %q", leaf.Subject.Organization, a.Organizations)
 	case a.mustStartRotation(layout, now):
 		return layout.Kubelet.NotRotated()
 	case a.Force && !a.applied:
@@ -193,6 +210,9 @@ func (a *GenKubeconfig) planNewCertificate(
 		}
 		return engine.Result{}, display.Errorf("%s (%s); have one signed by the CA, or restore the file from a backup", what, problem)
 	}
+	if err := a.checkDestination(ctx, p, old, layout); err != nil {
+		return engine.Result{}, err
+	}
 	cluster := a.cluster(ctx, p, layout, old)
 	if err := a.checkCanGenerate(ctx, p, old, cluster.server, layout, now); err != nil {
 		return engine.Result{}, err
@@ -201,7 +221,7 @@ func (a *GenKubeconfig) planNewCertificate(
 	if err != nil {
 		return engine.Result{}, err
 	}
-	a.warnings = slices.Concat(cluster.warnings, ofIssuer)
+	a.warnings = slices.Concat(cluster.warnings, ofIssuer, a.warnOfGroups(old, true))
 	change := engine.Change{
 		Subject: a.path(),
 		Path:    a.path(),
@@ -212,6 +232,9 @@ func (a *GenKubeconfig) planNewCertificate(
 	}
 	if old.client.Leaf() != nil {
 		change.Why = old.client.State(now, a.Before.Std()).Why(a.Before.Std())
+	}
+	if a.lacksDirectory {
+		change.Why = display.Message("missing, and so is the directory %s", path.Dir(a.path()))
 	}
 	if a.rotates() {
 		change.Also = []string{layout.Kubelet.ClientPEM}
@@ -267,10 +290,11 @@ func (a *GenKubeconfig) checkCanGenerate(ctx context.Context, p engine.Probe, ol
 	if server == "" {
 		return display.Errorf("no file on this host has the address of the API server for %s; set server", a.path())
 	}
+	var config []byte
 	if a.Signer != byCertbook && version.Has(kube.KubeconfigConfig) {
-		_, err = a.configuration(ctx, p, layout, version)
+		config, err = a.configuration(ctx, p, layout, version)
 	}
-	return err
+	return cmp.Or(err, a.checkLastsLongEnough(config))
 }
 
 // Apply implements engine.Applier.

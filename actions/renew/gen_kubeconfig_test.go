@@ -232,7 +232,7 @@ func TestPlanOfAKubeconfigFailsWhereTheRunWould(t *testing.T) {
 		"without the key of the CA":        {step: forced, set: (*fakeMaster).loseKeyOfCA, err: "the key of the CA is not on this host (forced)"},
 		"with a damaged CA":                {step: forced, set: func(m *fakeMaster) { m.Put(pkiDir+"ca.crt", []byte("x")) }, err: "ca.crt is unreadable"},
 		"without kubeadm":                  {step: forced, set: func(m *fakeMaster) { m.Kubeadm = "" }, err: "kubeadm"},
-		"without the configuration":        {step: withConfig, err: "config: no file /none"},
+		"without the configuration":        {step: withConfig, err: "config: this host has no file /none"},
 		"which kubeadm 1.19 does not read": {step: withConfig, set: func(m *fakeMaster) { m.Kubeadm = "v1.19.0" }, from: "forced"},
 		"and Certbook's signer does not":   {step: byOpenssl, set: (*fakeMaster).installOpenssl, from: "forced"},
 		"but that one does need openssl":   {step: byOpenssl, err: "install the package openssl"},

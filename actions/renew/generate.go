@@ -6,14 +6,14 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
-	"fmt"
 	"path"
 
 	"certbook/actions/internal/hostio/issue"
+	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/record"
 	"certbook/actions/internal/hostio/signer"
 	"certbook/actions/internal/model/catalog"
 	"certbook/actions/internal/model/pki"
-	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -40,38 +40,15 @@ func (a *GenKubeconfig) generate(ctx context.Context, h engine.Host, facts hostF
 	if request.Issuer, err = a.issuer(ctx, h, facts, old, subject); err != nil {
 		return err
 	}
+	if a.lacksDirectory {
+		if err := record.MakeDirectory(ctx, h, "", a.workspace.Replaced(), path.Dir(a.path()), "022"); err != nil {
+			return err
+		}
+	}
 	if a.rotates() {
 		return a.rotatePair(ctx, h, facts, request)
 	}
 	return a.replace(ctx, h, request)
-}
-
-// subject returns the subject for the new certificate: from the step's arguments, or else the
-// existing certificate, or else kubeadm's default. A kubelet gets the name of its node if that is known.
-func (a *GenKubeconfig) subject(old existingKubeconfig, layout kube.Layout, version kube.Version) (pkix.Name, error) {
-	subject := pkix.Name{CommonName: a.ClientName, Organization: a.Organizations}
-	if a.ClientName != "" {
-		return subject, nil
-	}
-	if a.Name == kubelet && layout.Node.Name != "" {
-		return pkix.Name{CommonName: nodeUser(layout), Organization: []string{catalog.NodesGroup}}, nil
-	}
-	if leaf := old.client.Leaf(); leaf != nil {
-		subject.CommonName = leaf.Subject.CommonName
-		if a.Organizations == nil {
-			subject.Organization = leaf.Subject.Organization
-		}
-	}
-	if subject.CommonName != "" {
-		return subject, nil
-	}
-	if a.Name == kubelet {
-		return subject, errors.New("cannot tell the node's name from any certificate on this host; set client_name: system:node:NAME")
-	}
-	if usual, isOfKubeadm := kube.IssuedConf(a.Name); isOfKubeadm {
-		return pkix.Name{CommonName: usual.User, Organization: usual.Groups(version)}, nil
-	}
-	return subject, nil
 }
 
 // cluster returns the server and the CAs for the file. The server is the old file's, or else that of the argument, or
@@ -135,7 +112,7 @@ func (a *GenKubeconfig) configuration(ctx context.Context, p engine.Probe, layou
 		return nil, err
 	}
 	if f == nil {
-		return nil, refusal.Of(fmt.Errorf("config: no file %s", a.Config), a.Config)
+		return nil, lookup.NoFile(ctx, p, "config", a.Config)
 	}
 	return f.Data, nil
 }

@@ -47,6 +47,8 @@ type RenewCerts struct {
 	version        kube.Version         // the version of kubeadm, or else that of the cluster
 	config         []byte               // the configuration for kubeadm; nil lets it read the cluster's
 
+	unusedArguments []string // These warnings name the arguments that have no effect on the host.
+
 	// Apply leaves these for the second Check and for Revert. The first Check may set the last two.
 	applied  bool
 	files    issue.Files
@@ -189,6 +191,8 @@ func (a *RenewCerts) find(ctx context.Context, p engine.Probe, layout kube.Layou
 	if len(chosen.problems) > 0 {
 		return res, errors.New(strings.Join(chosen.problems, "; "))
 	}
+	a.unusedArguments = a.warnOfUnusedArguments(ctx, p, chosen.found, now)
+	res.Warnings = append(res.Warnings, a.unusedArguments...)
 	if len(a.targets) == 0 {
 		return res, nil
 	}
@@ -285,7 +289,7 @@ func (a *RenewCerts) targetFiles() (files []string) {
 // prove checks the certificates on disk against the previous ones.
 func (a *RenewCerts) prove(ctx context.Context, p engine.Probe) (engine.Result, error) {
 	out := Renewal{FellBack: a.fellBack, Outcomes: slices.Clone(a.skipped)}
-	res := engine.Result{Warnings: slices.Clone(a.warnings)}
+	res := engine.Result{Warnings: slices.Concat(a.unusedArguments, a.warnings)}
 	judged, err := judgeAll(ctx, p, a.targets, "a proven renewal")
 	if err != nil {
 		return res, err

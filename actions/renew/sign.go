@@ -76,7 +76,7 @@ func isVersion1CA(ca *x509.Certificate) bool { return ca != nil && ca.Version ==
 func checkValidity(validity, before schema.Duration) error {
 	if validity != 0 && validity <= before {
 		return display.Errorf("validity is %s, but renew_before is %s, so every run would renew again; "+
-			"set a longer validity, such as 1825d, or a shorter renew_before", validity, before)
+			"set a longer validity, such as 1825d, or a shorter renew_before, which a step calls before", validity, before)
 	}
 	return schema.Lifetime(validity).Check()
 }

@@ -97,7 +97,7 @@ func TestSignerUsesTheValidityThatKubeadmWould(t *testing.T) {
 		"then the cluster":               {stored: inCluster("certificateValidityPeriod: 72h"), want: 3 * day},
 		"where a year is the default":    {stored: inCluster("kind: ClusterConfiguration"), want: year},
 		"then the certificates on disk":  {want: 200 * day},
-		"a file that does not exist":     {step: RenewCerts{Config: "/none"}, err: "config: no file /none"},
+		"a file that does not exist":     {step: RenewCerts{Config: "/none"}, err: "config: this host has no file /none"},
 		"a wrong value in the ConfigMap": {stored: inCluster("certificateValidityPeriod: 1y"), err: "ConfigMap kube-system/kubeadm-config: "},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -8,8 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/quorum"
 	"certbook/actions/internal/hostio/startup"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
 	"certbook/actions/node"
 	"certbook/engine"
@@ -25,7 +27,7 @@ type RestartContainer struct {
 	All          bool            `yaml:"all" doc:"also restart components that reload changed files by themselves: etcd, and kube-apiserver from 1.26.2"`
 	Others       bool            `yaml:"others" doc:"then also restart other running static pods, such as kube-vip, that are older than a kubeconfig or certificate that they read"`
 	Force        bool            `yaml:"force" doc:"also restart components that were started after their files were written"`
-	Grace        schema.Duration `yaml:"grace" default:"5s" doc:"how long a container may take to stop before it is killed (at least 30s for etcd); an API server finishes its requests quickly, but waits for watches the whole time"`
+	Grace        schema.Duration `yaml:"grace" default:"5s" doc:"with the method container: how long a container may take to stop before it is killed (at least 30s for etcd); an API server finishes its requests quickly, but waits for watches the whole time"`
 	Wait         schema.Duration `yaml:"wait" default:"3m" doc:"how long to wait until a new container is healthy"`
 	MemoryBefore schema.Duration `yaml:"memory_before" default:"30d" doc:"also restart kube-apiserver if its in-memory certificate expires within this time, or before the next renewal, which is this long before the certificates on disk expire; 0 skips this check"`
 	Alone        bool            `yaml:"alone" doc:"the run has only this master: if its etcd runs and misses the other members, restart what needs it, but wait for nothing"`
@@ -107,8 +109,11 @@ kube-system, the component's name, a static pod.
 
 A component that runs as a systemd unit instead
 (kube-apiserver.service, kube-controller-manager.service, kube-scheduler.service)
-is restarted with systemctl. A component that does not exist on the host is
-skipped; if the host has certificates but none of the components, the step fails.`,
+is restarted with systemctl. One of the four that the host lacks is skipped; if it has
+certificates but none of them, the step fails. Another name that matches nothing is
+a warning, or is refused if it resembles a component of the host.
+
+Give the play serial: 1. The plan warns if etcd could lose its quorum without that.`,
 		Example: `- id: restart
   action: restart-container
   with: {components: [kube-controller-manager, kube-scheduler]}
@@ -156,7 +161,11 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 	}
 	if a.Method == "none" {
 		findings, err := a.manual(ctx, p)
-		return engine.Result{Outputs: out, Findings: findings}, err
+		res := engine.Result{Outputs: out, Findings: findings}
+		if a.Force {
+			res.Warnings = []string{display.Message("force restarts nothing, because the method is none")}
+		}
+		return res, err
 	}
 	layout, err := node.SurveyRunning(ctx, p)
 	if err != nil {
@@ -174,11 +183,13 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 	res := engine.Result{Outputs: out}
 	a.adopt(ctx, p, layout, running)
 	a.notRunning = slices.DeleteFunc(slices.Clone(a.Components), func(component string) bool { return len(running.Of(component)) > 0 })
+	notParked := slices.Clone(a.Components)
 	for _, component := range a.Components {
 		m, ok := layout.Pods.Component(component)
 		if !ok {
 			if parked, err := a.parked(ctx, p, component); err != nil || parked != "" {
 				res.Changes = append(res.Changes, engine.Change{Subject: component, From: "its manifest is parked at " + parked, To: "moved back"})
+				notParked = slices.DeleteFunc(notParked, func(name string) bool { return name == component })
 			}
 			continue
 		}
@@ -196,6 +207,11 @@ func (a *RestartContainer) Check(ctx context.Context, p engine.Probe) (engine.Re
 				done.Down, done.DownSince = a.outages[component].atMost().Milliseconds(), a.outages[component].first.UTC()
 			}
 			res.Done = append(res.Done, *done)
+		}
+	}
+	if !a.following { // A rollback may have removed a manifest.
+		if res.Warnings, err = lookup.Components(layout, notParked); err != nil {
+			return engine.Result{}, err
 		}
 	}
 	for name, older := range a.others(ctx, p, layout, running) {
@@ -487,5 +503,5 @@ func (a *RestartContainer) Validate() error {
 			return fmt.Errorf("components: %q is listed twice", c)
 		}
 	}
-	return nil
+	return refusal.ForNewRuns(refusal.IfNoTime("wait", a.Wait))
 }

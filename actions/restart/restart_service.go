@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"certbook/actions/internal/hostio/age"
+	"certbook/actions/internal/hostio/lookup"
 	"certbook/actions/internal/hostio/startup"
 	"certbook/actions/internal/model/refusal"
 	"certbook/actions/kube"
@@ -48,7 +50,8 @@ func RestartServiceSpec() engine.Spec {
 		Doc: `Without reads, the service is restarted once. With reads, it is restarted only if
 one of these files was written after it was started, or if it is not running. If
 the unit does not exist, the error lists units with similar names, unless optional is
-set.
+set. An entry of reads that matches no file is a warning. So is a health_url that
+fails while no restart is needed.
 
 Restarting the kubelet does not restart static pods; see restart-container. If the
 kubelet keeps exiting, the step fails within 30 seconds and quotes its log.`,
@@ -76,7 +79,11 @@ func (a *RestartService) Validate() error {
 	if a.HealthURL != "" && !strings.HasPrefix(a.HealthURL, "http://") && !strings.HasPrefix(a.HealthURL, "https://") {
 		return fmt.Errorf("health_url: %q is not an http or https URL", a.HealthURL)
 	}
-	return nil
+	err := cmp.Or(lookup.CheckAbsolute("reads", a.Reads...), refusal.IfNoTime("wait", a.Wait))
+	if err == nil && a.HealthURL != "" {
+		err = lookup.CheckURL("health_url", a.HealthURL)
+	}
+	return refusal.ForNewRuns(err)
 }
 
 // unitDirs are the directories in which an earlier step could create a unit.
@@ -129,7 +136,12 @@ func (a *RestartService) notFound(ctx context.Context, p engine.Probe) error {
 }
 
 // MayRestart implements engine.Restarter.
-func (a *RestartService) MayRestart() []string { return []string{cmp.Or(a.Name, "a service")} }
+func (a *RestartService) MayRestart() []string {
+	if a.Name == kube.Etcd+".service" { // The warning about the quorum looks for the short name.
+		return []string{kube.Etcd}
+	}
+	return []string{cmp.Or(a.Name, "a service")}
+}
 
 // Check implements engine.Action.
 func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Result, error) {
@@ -137,6 +149,23 @@ func (a *RestartService) Check(ctx context.Context, p engine.Probe) (engine.Resu
 	if err != nil || u.Load == "not-found" {
 		return engine.Result{}, err
 	}
+	res, err := a.checkUnit(ctx, p, u)
+	if err != nil || a.follows { // A rollback may have removed what the service reads.
+		return res, err
+	}
+	if len(res.Changes) > 0 && u.Load == "masked" {
+		masked := display.Errorf("%s is masked, so systemd does not start it; run 'systemctl unmask %s' first", a.Name, a.Name)
+		return engine.Result{}, refusal.Of(masked, unitDirs...)
+	}
+	res.Warnings, err = a.warnOfReads(ctx, p)
+	if staysAsItIs := len(res.Changes) == 0 && !a.restarted; staysAsItIs {
+		res.Warnings = append(res.Warnings, a.warnOfHealth(ctx, p)...)
+	}
+	return res, err
+}
+
+// checkUnit says whether a unit that exists must be restarted, or proves that it was.
+func (a *RestartService) checkUnit(ctx context.Context, p engine.Probe, u node.Unit) (engine.Result, error) {
 	change := engine.Change{Subject: a.Name, To: "restarted", Before: map[string]string{"invocation": u.Invocation, "started": u.Started.Format(time.RFC3339)}}
 	switch {
 	case u.Active != "active":
@@ -190,6 +219,14 @@ func (a *RestartService) unreadFile(ctx context.Context, p engine.Probe, started
 		}
 		return f.Path, nil
 	}
+	isPlain := func(pattern string) bool {
+		return slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == pattern && f.Err == "" })
+	}
+	for _, pattern := range a.Reads {
+		if !isPlain(pattern) && getsNewFile(ctx, p, pattern) {
+			return pattern, nil
+		}
+	}
 	// A rollback may also remove a file, or turn a link to an older one. No date shows that.
 	for _, pattern := range a.Reads {
 		isPlainFile := slices.ContainsFunc(files, func(f engine.File) bool { return f.Path == pattern && f.Target == "" && !f.ModTime.IsZero() })
@@ -198,6 +235,13 @@ func (a *RestartService) unreadFile(ctx context.Context, p engine.Probe, started
 		}
 	}
 	return "", nil
+}
+
+// getsNewFile reports whether an earlier step of a plan would write into a directory that matches a pattern. That
+// gives the directory a new date.
+func getsNewFile(ctx context.Context, p engine.Probe, pattern string) bool {
+	files, _ := p.ReadFiles(ctx, path.Join(pattern, "*")) // The directory may be too large to be read.
+	return slices.ContainsFunc(files, func(f engine.File) bool { return f.Pending })
 }
 
 func (a *RestartService) isKubelet() bool { return strings.TrimSuffix(a.Name, ".service") == "kubelet" }

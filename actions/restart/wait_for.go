@@ -7,6 +7,8 @@ import (
 	"net"
 	"strings"
 
+	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/model/refusal"
 	"certbook/actions/node"
 	"certbook/engine"
 	"certbook/schema"
@@ -60,7 +62,29 @@ func (a *WaitFor) Validate() error {
 	if a.URL != "" && !strings.HasPrefix(a.URL, "http://") && !strings.HasPrefix(a.URL, "https://") {
 		return fmt.Errorf("url: %q is not an http or https URL", a.URL)
 	}
-	return nil
+	return refusal.ForNewRuns(a.checkCanSucceed())
+}
+
+// checkCanSucceed returns an error if the step would wait in vain on any host.
+func (a *WaitFor) checkCanSucceed() error {
+	switch {
+	case a.URL != "":
+		return lookup.CheckURL("url", a.URL)
+	case a.Port != "":
+		_, port, _ := net.SplitHostPort(a.Port) // Validate has checked it.
+		return lookup.CheckPort("port", port)
+	case a.Argv[0] == "":
+		return errors.New("argv: needs a program")
+	}
+	return refusal.IfNoTime("within", a.Within)
+}
+
+// Rehearse lets a plan fail if the program does not exist.
+func (a *WaitFor) Rehearse(ctx context.Context, p engine.Probe) error {
+	if len(a.Argv) == 0 {
+		return nil
+	}
+	return lookup.CheckProgram(ctx, p, "argv", engine.Command{Argv: a.Argv, Confined: true})
 }
 
 // Check implements engine.Action.

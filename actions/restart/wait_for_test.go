@@ -46,11 +46,4 @@ func TestWaitFor(t *testing.T) {
 		time.AfterFunc(10*time.Second, func() { ready.Store(true) })
 		nodetest.RunStep(t, program, n)
 	})
-	for want, a := range map[string]*WaitFor{
-		"set one of port, url and argv": {},
-		`"8443" is not an address`:      {Port: "8443"},
-		`"ftp://x" is not an http or`:   {URL: "ftp://x"},
-	} {
-		require.ErrorContains(t, engine.Validator(a).Validate(), want)
-	}
 }

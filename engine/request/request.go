@@ -37,7 +37,7 @@ type Request struct {
 	Method string
 	URL    string
 	Header http.Header
-	Body   []byte         // JSON; nil for none
+	Body   []byte         // JSON, unless Header has another Content-Type; nil for none
 	Roots  *x509.CertPool // the CAs that may sign the server's certificate; nil for those of the system
 	Within time.Duration
 

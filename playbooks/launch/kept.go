@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 
@@ -39,6 +40,7 @@ func (j *Job) useDocumentsOf(run *history.Run) error {
 			return err
 		}
 	}
+	j.earlier.firstAttempt = cmp.Or(j.earlier.firstAttempt, run.ID) // That run may have arguments that a new one must not have.
 	plan, err := j.Compile()
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ func TestMistakesAfterARenewalAreRefusedBeforeIt(t *testing.T) {
 	})
 	const (
 		admin   = "action: copy-file, with: {src: /etc/kubernetes/admin.conf, "
-		command = "{id: first, action: run-command, with: {argv: [make-it], harmless: true}}, "
+		command = "{id: first, action: run-command, with: {argv: [touch, /made], harmless: true}}, "
 		written = "{id: first, action: write-file, with: {dest: /etc/systemd/system/new.service, text: x}}, "
 	)
 	for _, c := range []struct {

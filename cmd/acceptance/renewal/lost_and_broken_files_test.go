@@ -247,7 +247,7 @@ func TestTrapDeadEnds(t *testing.T) {
 			expire(o, "kubelet.conf")
 			code, _, stderr := clitest.Local(o.T, o.tree).Run(o.T, "plan", "renew", "--set", "config=/none")
 			require.Equal(o, 1, code)
-			require.Contains(o, stderr, "config: no file /none")
+			require.Contains(o, stderr, "config: this host has no file /none")
 		},
 		"a token is not thrown away": func(o byOpenSSL) {
 			o.edit(dir+"admin.conf", `client-certificate-data.*\n.*`, "token: abc")

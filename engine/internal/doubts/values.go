@@ -146,9 +146,6 @@ func (c Checker) itemKeys(each schema.Value) {
 // body warns of what looks like a number or a boolean in the body of a request, but is sent as a text. A variable keeps
 // 1.30 and True as texts, because they may be a version and the status of a condition.
 func (c Checker) body(body schema.Value) {
-	if strings.HasPrefix(body.Node.Value, `{"`) || strings.HasPrefix(body.Node.Value, "${toJSON(") {
-		c.report(body.Pos(), display.Message("this body is sent as one JSON string, not as an object; write it as a mapping"))
-	}
 	for scalar := range scalars(body) {
 		var sent any
 		new(schema.Decoder).Decode(scalar, &sent)

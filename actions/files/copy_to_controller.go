@@ -1,0 +1,123 @@
+package files
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"certbook/actions/controller"
+	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/record"
+	"certbook/actions/internal/model/refusal"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// fetchedFile is the object of a change on the controller. A summary lists these files apart from those of the hosts.
+const fetchedFile = "fetched file"
+
+// checkPull compares a file on the controller with one on the host.
+func (a *CopyFile) checkPull(ctx context.Context, p engine.Probe, src source) (res engine.Result, err error) {
+	if !complete(src.file) || a.Secret && src.isYetToBeMade() {
+		if err := a.checkSecret(a.Src, a.Dest); err != nil {
+			return res, err
+		}
+	}
+	if res.Warnings, err = a.checkOtherHosts(p, src); err != nil {
+		return res, err
+	}
+	res.Findings, err = a.each(ctx, p, func(context.Context, destination) error {
+		problem, err := a.problemOnController(src)
+		if err != nil || problem == "" {
+			return refusal.Of(err, a.Dest)
+		}
+		info, err := os.Lstat(a.Dest)
+		a.replacesLink = err == nil && info.Mode()&fs.ModeSymlink != 0
+		res.Changes = []engine.Change{{Subject: a.Dest + " on the controller", Object: fetchedFile, Controller: controller.Abs(a.Dest), From: problem, To: "as in " + a.Src}}
+		return nil
+	})
+	if a.replacesLink { // Following it would let whoever has made the link choose a file for root to write.
+		res.Warnings = append(res.Warnings, display.Message("dest: the symbolic link %s on the controller is replaced by a file, and its target stays as it is", a.Dest))
+	}
+	return res, err
+}
+
+// problemOnController says why dest must be written, or returns "".
+func (a *CopyFile) problemOnController(src source) (string, error) {
+	info, err := os.Stat(a.Dest)
+	isAbsent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+	switch {
+	case isAbsent && !a.Create:
+		return "", nil
+	case isAbsent:
+		return "missing", lookup.CheckDirectoryOnController("dest", filepath.Dir(a.Dest))
+	case err != nil:
+		return "", fmt.Errorf("dest: %w", err)
+	case info.IsDir():
+		return "", display.Errorf("dest: %s on the controller is a directory; add the name of the file", a.Dest)
+	}
+	switch data, err := controller.Read(a.Dest); {
+	case err != nil:
+		return "", fmt.Errorf("dest: %w", err)
+	case src.file.Pending:
+		return "older than " + a.Src + " will be", nil
+	case controller.HashOf(data) != src.hash:
+		return "different", nil
+	}
+	return a.wrongMode(info.Mode()), nil
+}
+
+// fetch is the copy of a host's file to the controller.
+type fetch struct {
+	record.Origin
+	hash    string
+	started []string // the hosts of its batch, and of the earlier ones
+}
+
+// checkOtherHosts finds out whether another host copies other content to the same file. Hosts that take turns may
+// each use the file before the next one comes, so that is only a warning.
+func (a *CopyFile) checkOtherHosts(p engine.Probe, src source) (warnings []string, err error) {
+	run, isInRun := p.(interface {
+		Outlook() ([]engine.Action, []string)
+	})
+	if !isInRun || a.fetches == nil {
+		return nil, nil
+	}
+	own := fetch{Origin: record.OriginOf(a.workspace, p), hash: src.hash}
+	if src.file.Pending {
+		own.hash = ""
+	}
+	_, own.started = run.Outlook()
+	stored, _ := a.fetches.LoadOrStore(controller.Abs(a.Dest), own)
+	first := stored.(fetch)
+	knowsBoth := first.hash != "" && own.hash != ""
+	if first.Host == own.Host || knowsBoth && first.hash == own.hash {
+		return nil, nil
+	}
+	clash := display.Errorf("dest: several hosts write %s on the controller, so only one of their files would remain; "+
+		"put ${host.name} into dest, or give the step once: true", a.Dest)
+	if isAtOnce := first.Step == own.Step && slices.Contains(first.started, own.Host); isAtOnce && knowsBoth {
+		return nil, refusal.Of(clash)
+	}
+	return []string{clash.Error()}, nil
+}
+
+// pull copies the host's file to the controller, atomically.
+func (a *CopyFile) pull(ctx context.Context, h engine.Host) error {
+	data, err := h.ReadSecret(ctx, a.Src)
+	if err != nil {
+		return err
+	}
+	_, err = a.each(ctx, h, func(context.Context, destination) error {
+		if err := a.Controller.Write(record.OriginOf(a.workspace, h), a.Dest, data, a.mode(), a.Secret); err != nil {
+			return fmt.Errorf("dest on the controller: %w", err)
+		}
+		return nil
+	})
+	return err
+}

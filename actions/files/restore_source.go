@@ -1,0 +1,100 @@
+package files
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/hostio/record"
+	"certbook/actions/internal/model/refusal"
+	"certbook/actions/replaced"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// This file judges src of restore-dir. backup-dir copies /etc/kubernetes to DEST/RUN/etc@kubernetes, and marks
+// DEST/RUN. Where that mark is shows whether src is above a backup, or is one or a part of one.
+
+// checkLevel refuses a src whose files would land beside the damaged ones.
+func (a *RestoreDir) checkLevel(ctx context.Context, p engine.Probe) error {
+	src := path.Clean(a.Src)
+	var patterns []string
+	for dir := path.Dir(src); dir != "/"; dir = path.Dir(dir) {
+		patterns = append(patterns, path.Join(record.Pattern(dir), replaced.Marker))
+	}
+	patterns = append(patterns, path.Join(record.Pattern(src), replaced.Marker), path.Join(record.Pattern(src), "*", replaced.Marker))
+	marks, err := p.ReadFiles(ctx, patterns...)
+	if err != nil || len(marks) == 0 { // A copy that somebody has made by hand has no mark.
+		return err
+	}
+	if inRun, isInRun := strings.CutPrefix(src, path.Dir(marks[0].Path)+"/"); isInRun {
+		name, below, _ := strings.Cut(inRun, "/")
+		return a.checkOrigin(ctx, p, path.Join("/", strings.ReplaceAll(name, "@", "/"), below))
+	}
+	newestRun := path.Dir(marks[len(marks)-1].Path)
+	return a.refuseRun(ctx, p, newestRun)
+}
+
+// refuseRun returns the error for a src above the backups, with the copy of dest in the directory of a run.
+func (a *RestoreDir) refuseRun(ctx context.Context, p engine.Probe, run string) error {
+	dest := path.Clean(a.Dest)
+	var copies []string
+	for dir := dest; dir != "/"; dir = path.Dir(dir) {
+		copies = append(copies, path.Join(run, nameOfBackup(dir), strings.TrimPrefix(dest, dir)))
+	}
+	exists, err := exist(ctx, p, copies...)
+	if err != nil {
+		return err
+	}
+	if i := slices.Index(exists, true); i >= 0 {
+		return refusal.Of(display.Errorf("src: %s holds backups, and is not one itself; for %s, write src: %s", a.Src, dest, copies[i]))
+	}
+	return refusal.Of(display.Errorf("src: %s is the directory of a run, and has no backup of %s; name a directory below it", run, dest))
+}
+
+// checkOrigin refuses a dest that is above the directory that was backed up, or is one of its subdirectories.
+// Any other place is fine, because people also restore a backup to look at it.
+func (a *RestoreDir) checkOrigin(ctx context.Context, p engine.Probe, origin string) error {
+	dest := path.Clean(a.Dest)
+	if origin == dest {
+		return nil
+	}
+	if isAbove := record.IsWithin(origin, dest); isAbove {
+		return refusal.Of(display.Errorf("src: %s is the backup of %s, and not of %s; write %s", a.Src, origin, dest, "dest: "+origin))
+	}
+	below, isBelow := strings.CutPrefix(dest, origin+"/")
+	if !isBelow {
+		return nil
+	}
+	part := path.Join(a.Src, below)
+	if exists, err := exist(ctx, p, part); err != nil || !exists[0] {
+		return err
+	}
+	return refusal.Of(display.Errorf("src: %s is the backup of %s, and not of %s; write %s", a.Src, origin, dest, "src: "+part))
+}
+
+// warnOfContent says that the backup is empty, or brings a stray file into the directory of the manifests.
+func (a *RestoreDir) warnOfContent(ctx context.Context, p engine.Probe, backup tree) (warnings []string, err error) {
+	if len(backup) == 0 {
+		return []string{display.Message("src: %s is empty, so nothing is restored", a.Src)}, nil
+	}
+	destinations := map[string]string{}
+	for name, entry := range backup {
+		if dest := path.Join(a.Dest, name); entry.Kind == record.File && path.Base(path.Dir(dest)) == "manifests" {
+			destinations[path.Join(a.Src, name)] = dest
+		}
+	}
+	sources := slices.Sorted(maps.Keys(destinations))
+	files, err := record.ReadFiles(ctx, p, sources)
+	if err != nil {
+		return nil, err
+	}
+	ctx = engine.Recalling(ctx) // The host is surveyed once for all files.
+	for _, source := range sources {
+		warnings = append(warnings, lookup.StrayManifest(ctx, p, destinations[source], files[source].Data)...)
+	}
+	return warnings, nil
+}

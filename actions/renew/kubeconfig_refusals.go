@@ -1,0 +1,74 @@
+package renew
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"path"
+	"slices"
+	"strings"
+
+	"certbook/actions/internal/hostio/lookup"
+	"certbook/actions/internal/model/catalog"
+	"certbook/actions/internal/model/refusal"
+	"certbook/actions/kube"
+	"certbook/engine"
+	"certbook/schema/display"
+)
+
+// This file has the arguments that gen-kubeconfig cannot honour, and refuses before any change.
+
+// checkValues refuses what no host could honour.
+func (a *GenKubeconfig) checkValues() error {
+	isNoGroup := func(group string) bool { return group == "" || strings.Contains(group, ",") && a.Signer != byCertbook }
+	switch {
+	case strings.HasSuffix(a.Path, "/"):
+		return fmt.Errorf("path: %q is a directory, not a file", a.Path)
+	case slices.Contains([]string{".crt", ".key", ".pub"}, path.Ext(a.Path)):
+		return fmt.Errorf("path: %q is the name of a certificate or a key, not of a kubeconfig", a.Path)
+	case slices.ContainsFunc(a.Organizations, isNoGroup):
+		return display.Errorf("organizations: a name is empty or has a comma; make each group an item of the list")
+	case a.Name == kubelet && a.Organizations != nil && !slices.Contains(a.Organizations, catalog.NodesGroup):
+		return display.Errorf("organizations: a kubelet has no rights without the group %s; add it", catalog.NodesGroup)
+	case a.Server != "" && !strings.HasPrefix(a.Server, "https://") && !isHostAndPort(a.Server):
+		return display.Errorf("server: %q does not begin with https://, which a client certificate needs", a.Server)
+	case a.Server != "":
+		if err := lookup.CheckURL("server", "https://"+strings.TrimPrefix(a.Server, "https://")); err != nil {
+			return err
+		}
+	}
+	return lookup.CheckAbsolute("path", a.path())
+}
+
+// isHostAndPort reports whether a server has the short form that kubectl accepts too.
+func isHostAndPort(server string) bool {
+	_, _, err := net.SplitHostPort(server)
+	return err == nil && !strings.Contains(server, "/")
+}
+
+// checkDestination refuses a path to which the new certificate cannot or must not be written.
+func (a *GenKubeconfig) checkDestination(ctx context.Context, p engine.Probe, old existingKubeconfig, layout kube.Layout) error {
+	if a.Path == "" || a.Path == layout.Kubelet.Kubeconfig {
+		return nil
+	}
+	isForOtherNode := a.ClientName != "" && layout.Node.Name != "" && a.ClientName != nodeUser(layout)
+	if a.rotates() && isForOtherNode {
+		return refusal.Of(display.Errorf("the certificate for %s would replace that of this host's kubelet in %s; set rotate: false",
+			a.ClientName, layout.Kubelet.ClientPEM))
+	}
+	exists, err := lookup.CheckDirectory(ctx, p, "path", path.Dir(cmp.Or(old.file.Target, a.Path)))
+	a.lacksDirectory = !exists
+	return err
+}
+
+// checkLastsLongEnough refuses a value of before with which the new certificate would be due at once. config is
+// that for kubeadm, or nil.
+func (a *GenKubeconfig) checkLastsLongEnough(config []byte) error {
+	configured, _ := kube.ConfiguredValidity(config) // kubeadm reports a wrong configuration itself.
+	validity := max(configured, year)
+	if a.rotates() || a.Before.Std() < validity { // What the kubelet rotates becomes due by another rule.
+		return nil
+	}
+	return refusal.Of(display.Errorf("before is %s, but a new certificate is only valid for %s; set a shorter time", a.Before, display.Duration(validity)))
+}

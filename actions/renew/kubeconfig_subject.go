@@ -1,0 +1,110 @@
+package renew
+
+import (
+	"cmp"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"path"
+	"slices"
+
+	"certbook/actions/internal/model/catalog"
+	"certbook/actions/kube"
+	"certbook/schema/display"
+)
+
+// This file decides for which user and groups gen-kubeconfig issues a certificate. Organizations is nil if the step
+// leaves the groups open, and empty if it asks for none.
+
+// subject returns the subject for the new certificate. What the arguments leave out comes from defaultSubject.
+func (a *GenKubeconfig) subject(old existingKubeconfig, layout kube.Layout, version kube.Version) (pkix.Name, error) {
+	subject := a.defaultSubject(old, layout, version)
+	subject.CommonName = cmp.Or(a.ClientName, subject.CommonName)
+	if a.Organizations != nil {
+		subject.Organization = asSet(a.Organizations)
+	}
+	if subject.CommonName == "" && a.Name == kubelet {
+		return pkix.Name{}, errors.New("cannot tell the node's name from any certificate on this host; set client_name: system:node:NAME")
+	}
+	return subject, nil
+}
+
+// defaultSubject returns the subject of the existing certificate, or else kubeadm's. A kubelet gets the name of its
+// node if that is known. There is no default unless the argument name is a known one.
+func (a *GenKubeconfig) defaultSubject(old existingKubeconfig, layout kube.Layout, version kube.Version) pkix.Name {
+	usual, isOfKubeadm := kube.IssuedConf(a.Name)
+	switch leaf := old.client.Leaf(); {
+	case a.isForNewUser(leaf):
+		return pkix.Name{}
+	case a.Name == kubelet && layout.Node.Name != "":
+		return pkix.Name{CommonName: nodeUser(layout), Organization: []string{catalog.NodesGroup}}
+	case a.hasKnownName() && leaf != nil && leaf.Subject.CommonName != "":
+		return pkix.Name{CommonName: leaf.Subject.CommonName, Organization: leaf.Subject.Organization}
+	case a.Name == kubelet:
+		return pkix.Name{Organization: []string{catalog.NodesGroup}}
+	case isOfKubeadm:
+		return pkix.Name{CommonName: usual.User, Organization: usual.Groups(version)}
+	}
+	return pkix.Name{}
+}
+
+// hasKnownName reports whether the argument name is that of a kubeconfig of kubeadm or the kubelet.
+func (a *GenKubeconfig) hasKnownName() bool {
+	_, isOfKubeadm := kube.IssuedConf(a.Name)
+	return isOfKubeadm || a.Name == kubelet
+}
+
+// isForNewUser reports whether client_name is neither kubeadm's user nor that of the old certificate, which may be nil.
+// Such a user must not inherit the groups of an administrator. Only kubeadm's own files keep theirs, to go on working.
+func (a *GenKubeconfig) isForNewUser(old *x509.Certificate) bool {
+	usual, isOfKubeadm := kube.IssuedConf(a.Name)
+	isOldUser := old != nil && old.Subject.CommonName == a.ClientName
+	return isOfKubeadm && !a.hasUsualPath() && a.ClientName != "" && a.ClientName != usual.User && !isOldUser
+}
+
+func (a *GenKubeconfig) hasUsualPath() bool {
+	return a.path() == path.Join(kube.ConfigDir, a.Name+".conf")
+}
+
+// warnOfUser says that the arguments name and client_name, or name and the file at path, are about different users.
+func (a *GenKubeconfig) warnOfUser(old existingKubeconfig) []string {
+	user := ""
+	if a.hasUsualPath() {
+		user = a.ClientName
+	} else if leaf := old.client.Leaf(); leaf != nil && a.ClientName == "" {
+		user = leaf.Subject.CommonName
+	}
+	usual, isOfKubeadm := kube.IssuedConf(a.Name)
+	if !isOfKubeadm || user == "" || user == usual.User {
+		return nil
+	}
+	return []string{display.Message("%s is for the user %s, who may have other rights than %s needs; kubeadm uses client_name: %s", a.path(), user, a.Name, usual.User)}
+}
+
+// hasOtherGroups reports whether the step names groups, and a subject does not have exactly those.
+func (a *GenKubeconfig) hasOtherGroups(subject pkix.Name) bool {
+	return a.Organizations != nil && !slices.Equal(asSet(a.Organizations), asSet(subject.Organization))
+}
+
+// warnOfGroups names the rights that somebody keeps or lacks, although the step suggests otherwise.
+func (a *GenKubeconfig) warnOfGroups(old existingKubeconfig, isReplaced bool) []string {
+	leaf := old.client.Leaf()
+	if a.Organizations == nil && a.isForNewUser(leaf) {
+		return []string{display.Message("the user %s in %s gets no groups; name them in organizations", a.ClientName, a.path())}
+	}
+	keepsGroups := a.Organizations == nil && a.hasKnownName()
+	if leaf == nil || keepsGroups || a.Name == kubelet {
+		return nil
+	}
+	extra := slices.DeleteFunc(asSet(leaf.Subject.Organization), func(group string) bool { return slices.Contains(a.Organizations, group) })
+	switch {
+	case len(extra) == 0:
+		return nil
+	case isReplaced:
+		return []string{display.Message("a certificate cannot be revoked, so any copy of the old %s keeps the groups %q until %s",
+			a.path(), extra, date(leaf.NotAfter))}
+	}
+	return []string{display.Message("%s has the groups %q until it gets a new certificate; name them in organizations, or write organizations: []", a.path(), extra)}
+}
+
+func asSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

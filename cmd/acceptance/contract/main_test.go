@@ -1,0 +1,15 @@
+// Package contract_test holds the actions for users' playbooks to docs/reference/contract.md.
+//
+// Each action has a file of cases in testdata, whose keys the type testCase describes. Every case is planned, run and
+// run again with the program, on a sandbox of its own, and must keep the rules in rules_test.go. To run one:
+//
+//	go test -run 'TestContract/copy-file/a_pattern' ./cmd/acceptance/contract
+package contract_test
+
+import (
+	"testing"
+
+	"certbook/cmd/internal/clitest"
+)
+
+func TestMain(m *testing.M) { clitest.Main(m, nil) }

@@ -1,0 +1,49 @@
+# shellcheck shell=sh
+# Functions for the scripts of the cases. None of them uses Certbook.
+umask 022
+
+# put FILE LINE writes a file, and makes its directory.
+put() { mkdir -p "$(dirname "$1")" && printf '%s\n' "$2" >"$1"; }
+
+# has FILE TEXT compares the content of a file, without its last line breaks.
+has() { test -f "$1" && test "$(cat "$1")" = "$2"; }
+
+# stat_is FORMAT FILE VALUE
+stat_is() { test "$(stat -L -c "$1" "$2")" = "$3"; }
+
+# field NAME KUBECONFIG decodes an embedded certificate.
+field() { sed -n "s/^ *$1-data: //p" "$2" | tr -d '"' | base64 -d; }
+
+# x509 FILE OPTION... runs openssl on a certificate, or on that of a kubeconfig.
+x509() {
+	file=$1
+	shift
+	case $file in
+	*.crt | *.pem) cat "$file" ;;
+	*) field client-certificate "$file" ;;
+	esac | openssl x509 -noout "$@"
+}
+
+# subject_is FILE SUBJECT
+subject_is() { test "$(x509 "$1" -subject -nameopt RFC2253)" = "subject=$2"; }
+
+# lasts FILE DAYS succeeds if a certificate expires within a day of that time.
+lasts() { x509 "$1" -checkend $((($2 - 1) * 86400)) && ! x509 "$1" -checkend $((($2 + 1) * 86400)); }
+
+# requested LINE looks for the first line of the last request, or for one of its headers.
+requested() { grep -qxF "$1" ../request; }
+
+# fake_kubectl installs a kubectl whose cluster is the file ../object.
+fake_kubectl() {
+	cat >usr/bin/kubectl <<-END
+		#!/bin/sh
+		cd "$PWD/.."
+		printf '%s\n' "\$*" >kubectl-arguments
+		case " \$* " in
+		*" diff "*) cmp -s - object || exit 1 ;;
+		*" apply "*) cat >object ;;
+		*" delete "*) rm object ;;
+		*" get "*) [ ! -e object ] || cat object ;;
+		esac
+	END
+}

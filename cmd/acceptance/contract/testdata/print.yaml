@@ -1,0 +1,4 @@
+- {name: a text, with: {message: "this is ${host.name}"}, says: this is m1}
+- {name: a list, with: {message: [a, 1, "<b>"]}, says: '["a",1,"<b>"]'}
+- {name: a version, with: {message: 1.30}, says: "1.30"}
+- {name: nothing, with: {}, refused: message}

@@ -1,0 +1,13 @@
+- {name: an open port, with: {port: HTTP_SERVER}, says: ": ok"}
+- {name: a closed port, with: {port: CLOSED_PORT, within: 200ms}, fails: tested}
+- {name: a URL, with: {url: "https://TLS_SERVER/ready"}, judge: requested 'GET /ready'}
+- {name: a URL that fails, with: {url: "http://HTTP_SERVER/503", within: 200ms}, fails: tested}
+- {name: a program, with: {argv: ["true"]}, says: ": ok"}
+- {name: a misspelled program, with: {argv: [sytemctl], within: 200ms}, refused: 'did you mean "systemctl"?'}
+- {name: only a number, with: {port: 6443}, refused: such as 127.0.0.1:8443}
+- {name: no such port, with: {port: "127.0.0.1:64430000"}, refused: from 1 to 65535}
+- {name: a URL without a host, with: {url: "http://"}, refused: want a URL}
+- {name: a port and a URL, with: {port: HTTP_SERVER, url: "http://HTTP_SERVER"}, refused: set one of}
+- {name: no time, with: {argv: ["true"], within: 0}, refused: give up at once}
+- {name: nothing to wait for, with: {}, refused: set one of}
+- {name: another protocol, with: {url: "ftp://HTTP_SERVER"}, refused: not an http or https URL}
