@@ -28,6 +28,7 @@ type RenewKubeletServer struct {
 	OnlyRemove bool `yaml:"only_remove" doc:"only move aside a damaged pair, or that of another node; a later step must restart the kubelet"`
 
 	files     issue.Files
+	removed   []string // what only_remove has moved aside
 	applied   bool
 	failure   error // why Apply has restored the old pair, or nil
 	workspace engine.Workspace
@@ -190,7 +191,7 @@ func (a *RenewKubeletServer) Apply(ctx context.Context, h engine.Host) error {
 		}
 	}
 	if a.OnlyRemove {
-		a.applied = true
+		a.applied, a.removed = true, []string{pair.found.Path, pair.found.KeyPath}
 		return nil
 	}
 	err = a.restart(ctx, h)
@@ -231,7 +232,7 @@ func (a *RenewKubeletServer) restart(ctx context.Context, h engine.Host) error {
 // Revert implements engine.Reverter.
 func (a *RenewKubeletServer) Revert(ctx context.Context, h engine.Host) error {
 	if a.OnlyRemove { // With the damaged files, the kubelet would not start again.
-		return nil
+		return replaced.NotRestored(a.removed)
 	}
 	if err := a.files.Revert(ctx, h); err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"certbook/actions/kube"
 	"certbook/actions/node/nodetest"
+	"certbook/actions/replaced"
 	"certbook/actions/undo"
 	"certbook/engine"
 	"certbook/engine/host"
@@ -242,6 +243,7 @@ func TestOnlyRemoveLeavesNoDamagedPair(t *testing.T) {
 			nodetest.RequireClean(t, step, h) // A pair that is only due is left to a step that can prove the new one.
 			require.NoError(t, damage(at))
 			nodetest.RunStep(t, step, h)
+			require.ErrorIs(t, step.Revert(t.Context(), h), replaced.ErrNotRestored, "a rollback says that it leaves this change")
 			require.NoFileExists(t, at(kubeletCrt))
 			require.NoFileExists(t, at(kubeletKey))
 			require.Empty(t, nodetest.Text(t, at("/restarts")))

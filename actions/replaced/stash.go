@@ -154,8 +154,8 @@ func (s *Stash) Revert(ctx context.Context, h engine.Host) error {
 		isOwn[changes[i].Path] = true
 	}
 	changes = slices.DeleteFunc(changes, func(c record.Change) bool {
-		isRemovedDirectory := c.Old.Kind == record.Directory // A command has removed it with the files in it.
-		return !isOwn[c.Name] && !isRemovedDirectory
+		isDirectory := c.Old.Kind == record.Directory || c.New.Kind == record.Directory // It was made or removed with the files.
+		return !isOwn[c.Name] && !isDirectory
 	})
 	all := func([]File) error { return nil }
 	return errors.Join(append(errs, reversal{host: h, dir: s.Dir, allowed: all}.undo(ctx, changes))...)
