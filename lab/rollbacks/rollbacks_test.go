@@ -227,7 +227,7 @@ func hasEnded(pid string) bool {
 func (s *scene) rollBack() string {
 	runs, err := filepath.Glob(s.root + "/controller/runs/[0-9]*")
 	require.NoError(s.t, err)
-	require.Len(s.t, runs, 1)
+	require.NotEmpty(s.t, runs) // The IDs sort by time.
 	try := func(flags ...string) string {
 		out, err := s.command(append([]string{"rollback", filepath.Base(runs[0])}, flags...)...).CombinedOutput()
 		s.t.Logf("$ certbook rollback %s: %v\n%s", flags, err, out)

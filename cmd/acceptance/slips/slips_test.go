@@ -24,6 +24,9 @@ var (
 func TestSlips(t *testing.T) {
 	counts := map[string]int{}
 	for _, d := range documents(t) {
+		if showsMistakes := strings.HasPrefix(d.name, "docs/reference/contract.md"); showsMistakes {
+			continue
+		}
 		valid := d.lint(t, d.text)
 		if valid.err != nil {
 			t.Logf("left out: %s: %.150q", d.name, valid.err)

@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2034 # the scripts that include this one read its variables
 # Has the functions with which write.sh, remove.sh and keep.sh add to a list of replaced files.
 
 # Creates the directory of a step, and marks that of its run, so that later runs clean it up.
@@ -17,7 +17,6 @@ real_path() {
 }
 
 # With this format, stat prints the attributes of an old file as old_details expects them.
-# shellcheck disable=SC2034 # the other scripts use it
 attributes='%a %u:%g,%i %h'
 
 # Sets details to the lines that describe an old file.

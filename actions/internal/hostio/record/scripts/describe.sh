@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2034 # the scripts that include this one read its variables
 # Has the functions that entries.sh and tree.sh share. The first argument of both is the root directory of the host.
 cd -P -- "$1" || exit
 root=${PWD%/}
