@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"certbook/actions/node/nodetest"
@@ -52,6 +53,9 @@ plays:
 
 	// This stands in for a kernel that refuses.
 	nodetest.Put(t, master+"/.sandbox/confine", "#!/bin/sh\necho no namespaces >&2\nexit 1\n", 0o755)
+	_, stdout, _ = clitest.Certbook(t, append([]string{"plan"}, flags...)...)
+	require.Contains(t, stdout, "/usr/bin/own is no executable file", "the command would look for it on this machine")
+	nodetest.Put(t, book, strings.Replace(nodetest.Text(t, book), "argv: /usr/bin/own", "argv: [sh, /usr/bin/own]", 1), 0o600)
 	_, stdout, _ = clitest.Certbook(t, append([]string{"plan"}, flags...)...)
 	require.Contains(t, stdout, "the command of step wait acts on this machine, not on the simulated host: no namespaces")
 }
