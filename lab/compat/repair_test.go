@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -134,7 +135,11 @@ func TestRepairKilled(t *testing.T) {
 		restore()
 		certificate := read(u, u.dir, "box/m2/etc/kubernetes/pki/apiserver.crt")
 
-		u.keepsDiagnosis("repair resume")
+		firstStep := "repair repair"
+		if slices.Contains([]string{"0.5.0", "0.6.0", "0.7.0"}, u.old.name) { // These have advised resuming the run of the repair.
+			firstStep = "repair resume"
+		}
+		u.keepsDiagnosis(firstStep)
 		u.want(0, u.now, repairAll)
 		u.requireRepaired()
 		require.Equal(u, certificate, read(u, u.dir, "box/m2/etc/kubernetes/pki/apiserver.crt"), "nothing is renewed twice")
