@@ -47,8 +47,9 @@ func (c Controller) Undo(ctx context.Context, by Origin, s Selection) (conflicts
 	for _, undo := range undos {
 		change := localChange{Origin: by, Path: undo.Path, New: undo.Old, Secret: undo.Secret}
 		errs = append(errs, c.change(&change, undo.restore))
-		if undo.isForced && change.Copy != "" {
-			engine.Warn(ctx, display.Message("the rollback overwrites the changes of others to %s; it keeps their versions below %s", undo.Path, filepath.Dir(change.Copy)))
+		if undo.isForced {
+			keptIn := filepath.Dir(cmp.Or(change.Copy, c.listOf(by.Run))) // Of a removal, there is only the line in the list.
+			engine.Warn(ctx, display.Message("the rollback overwrites the changes of others to %s; it keeps their versions below %s", undo.Path, keptIn))
 		}
 	}
 	left, conflicts, err := c.plan(ctx, s)

@@ -88,6 +88,14 @@ func (h *History) decide() {
 	h.EditedBetween = left > 0
 }
 
+// label returns the name for a message, with the real path if the name leads through a link.
+func (h History) label() string {
+	if h.Name == h.Now.Path {
+		return h.Name
+	}
+	return h.Name + " -> " + h.Now.Path
+}
+
 // IsRestored reports whether the entry is as a rollback would leave it.
 func (h History) IsRestored() bool { return !h.Conflict && h.Now.Entry == h.Want }
 

@@ -158,7 +158,7 @@ func (ps processes) runEtcdIn(ctx context.Context, p engine.Probe, dir string) (
 	return found[member].Path == dir+"/member", err
 }
 
-// inodesAt returns the inodes of the files at or below some paths of the machine.
+// inodesAt returns the inodes of the files below one directory of the machine, or behind some descriptors.
 func inodesAt(ctx context.Context, p engine.Probe, paths ...string) (map[string]bool, error) {
 	inodes := map[string]bool{}
 	err := inBatches(paths, 1, func(batch []string) error {

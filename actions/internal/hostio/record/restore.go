@@ -73,7 +73,7 @@ func Overwrites(histories []History, dir string) (warnings []string) {
 	byCommand := map[string][]string{}
 	for _, h := range histories {
 		if h.Conflict {
-			forced = append(forced, h.Name)
+			forced = append(forced, h.label())
 		} else if h.MayBeForeign() && !h.IsRestored() {
 			byCommand[h.Command()] = append(byCommand[h.Command()], h.Name)
 		}

@@ -78,7 +78,7 @@ func (r *Review) leave(h History, why string) {
 	}
 	r.stays[h.Now.Path] = true
 	key := reason{why, h.Base.WhereOldIs()}
-	r.left[key] = append(r.left[key], h.Name)
+	r.left[key] = append(r.left[key], h.label())
 }
 
 // WhereOldIs tells the user where to find the entry as it was before the change.
@@ -104,11 +104,11 @@ func (r *Review) noteEditsOfOthers(h History) {
 	case h.wasBusy():
 	case h.EditedBetween:
 		r.Findings = append(r.Findings, engine.Finding{
-			What: display.Message("somebody else has changed %s before a later step or an undo changed it again, so the rollback returns to their version", h.Name),
+			What: display.Message("somebody else has changed %s before a later step or an undo changed it again, so the rollback returns to their version", h.label()),
 			Cure: h.Changes[0].WhereOldIs(),
 		})
 	case keepsAttributes && !h.IsRestored():
-		r.Warnings = append(r.Warnings, display.Message("somebody else has changed the mode or the owner of %s, and the rollback keeps that", h.Name))
+		r.Warnings = append(r.Warnings, display.Message("somebody else has changed the mode or the owner of %s, and the rollback keeps that", h.label()))
 	}
 }
 
