@@ -108,7 +108,9 @@ func TestHomesRace(t *testing.T) {
 				require.NoError(t, err)
 				require.NoError(t, a.Apply(t.Context(), h))
 				if try%2 == 0 {
-					require.NoError(t, a.Revert(t.Context(), h))
+					if err := a.Revert(t.Context(), h); err != nil { // It names the files that it leaves to the user.
+						require.ErrorContains(t, err, ".kube")
+					}
 				} else {
 					undo := undoing("run", "undo")
 					undo.Force = true
