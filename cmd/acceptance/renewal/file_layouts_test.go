@@ -52,7 +52,7 @@ func TestTrapCertificatesDir(t *testing.T) {
 			code, _, stderr := m.Run(t, "run", "renew")
 			require.Equal(t, 0, code, stderr)
 			requireRenewed(t, tree, old, before)
-			backups, err := filepath.Glob(tree.Path("/var/backups/certbook/*/*@*"))
+			backups, err := filepath.Glob(tree.Path("/var/backups/certbook/*/[^.]*@*"))
 			require.NoError(t, err)
 			require.Len(t, backups, c.copies)
 			found, err := filepath.Glob(tree.Path("/var/backups/certbook/*/" + c.backup + "/apiserver.crt"))
