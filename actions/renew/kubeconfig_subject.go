@@ -59,7 +59,8 @@ func (a *GenKubeconfig) hasKnownName() bool {
 func (a *GenKubeconfig) isForNewUser(old *x509.Certificate) bool {
 	usual, isOfKubeadm := kube.IssuedConf(a.Name)
 	isOldUser := old != nil && old.Subject.CommonName == a.ClientName
-	return isOfKubeadm && !a.hasUsualPath() && a.ClientName != "" && a.ClientName != usual.User && !isOldUser
+	namesAnotherUser := a.ClientName != "" && a.ClientName != usual.User && !isOldUser
+	return isOfKubeadm && !a.hasUsualPath() && namesAnotherUser
 }
 
 func (a *GenKubeconfig) hasUsualPath() bool {

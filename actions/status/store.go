@@ -122,9 +122,9 @@ func (s Store) openLock() (*os.File, error) {
 		return nil, err
 	}
 	name := filepath.Join(string(s), ".lock")
-	lock, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
-	if errors.Is(err, fs.ErrPermission) { // A run with sudo has made it.
-		return os.OpenFile(name, os.O_RDONLY|os.O_CREATE, 0o644)
+	lock, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644) // #nosec G302 -- The file is empty, and a user must open it after a run with sudo.
+	if errors.Is(err, fs.ErrPermission) {                        // A run with sudo has made it.
+		return os.OpenFile(name, os.O_RDONLY|os.O_CREATE, 0o644) // #nosec G302 -- The file is empty, and a user must open it after a run with sudo.
 	}
 	return lock, err
 }

@@ -47,7 +47,8 @@ func (c Cluster) firstEnd() time.Time {
 		end, err := time.Parse(time.RFC3339, row.NotAfter)
 		urgent := certs.Expiry{Certificates: []certs.Certificate{row.Certificate}}.Urgency() == certs.Urgent
 		wasValid := end.After(c.observationOf(c.host(row.Host)).At)
-		if err == nil && (urgent || wasValid && row.State != string(kube.Unused) && row.RenewedBy != kube.ByKubelet) {
+		isUsedAndNotRotated := row.State != string(kube.Unused) && row.RenewedBy != kube.ByKubelet
+		if err == nil && (urgent || wasValid && isUsedAndNotRotated) {
 			return end
 		}
 	}

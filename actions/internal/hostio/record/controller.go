@@ -95,7 +95,9 @@ func (c Controller) Write(by Origin, name string, data []byte, mode fs.FileMode,
 	return c.change(&change, func() error {
 		old, statErr := os.Lstat(name)
 		err := system.Replace(name, data, mode)
-		if keepsOwner := statErr == nil && old.Mode().IsRegular() && !isSecret && os.Geteuid() == 0; err == nil && keepsOwner {
+		replacesFile := statErr == nil && old.Mode().IsRegular()
+		keepsOwner := replacesFile && !isSecret && os.Geteuid() == 0
+		if err == nil && keepsOwner {
 			user, group, _ := system.Owner(old)
 			return os.Lchown(name, user, group)
 		}

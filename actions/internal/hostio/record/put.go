@@ -64,7 +64,8 @@ func order(replacements []Replacement) (first, together, last []Replacement) {
 func (r Replacement) onlyChangesContent() bool {
 	keepsMode := cmp.Or(r.Want.Mode, r.Now.Mode) == r.Now.Mode
 	keepsOwner := cmp.Or(r.Want.Owner, r.Now.Owner) == r.Now.Owner
-	return r.isPlainFile() && r.Now.Kind == File && r.Want.Kind == File && keepsMode && keepsOwner
+	staysAFile := r.Now.Kind == File && r.Want.Kind == File
+	return r.isPlainFile() && staysAFile && keepsMode && keepsOwner
 }
 
 // isPlainFile reports whether the methods of a host can make the replacement. They refuse a newline in a path.

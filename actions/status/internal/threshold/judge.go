@@ -52,7 +52,8 @@ func judgeCertificates(e certs.Expiry, before time.Duration, at time.Time) (_ ce
 		if !exists {
 			continue
 		}
-		if c.Renewable || c.External || c.IsCA || c.RenewedBy != kube.ByKubelet && len(c.UsedBy) > 0 {
+		isUsedAndNotRotated := c.RenewedBy != kube.ByKubelet && len(c.UsedBy) > 0
+		if c.Renewable || c.External || c.IsCA || isUsedAndNotRotated {
 			e.NextDue = min(e.NextDue, trust.Stamp(due))
 		}
 		switch {
