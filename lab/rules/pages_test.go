@@ -107,7 +107,7 @@ func TestLinks(t *testing.T) {
 		}
 	}
 	require.Equal(t, []string{"a.md#b", "#c"}, links("[a `x`](a.md#b)\n```\n[x](y)\n```\n[c](#c)"))
-	require.Equal(t, []string{"what-it-does-not-do", "a-b_c", "x"}, places("# What it does *not* do?\n```\n# no\n```\n## `a b_c`\n<a id=\"x\"></a>"))
+	require.Equal(t, []string{"what-it-does-not-do", "a-b_c", "x-y"}, places("# What it does *not* do?\n```\n# no\n```\n## `a b_c`\n<a id=\"x-y\"></a>"))
 }
 
 // TestNoHeadingIsRepeated notices a section that a page has twice, as after a merge.
@@ -175,7 +175,7 @@ func markdown(t *testing.T) map[string]string {
 var (
 	codeBlock = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
 	pageLink  = regexp.MustCompile(`\]\(([^()\s]+)\)`)
-	placeName = regexp.MustCompile(`(?m)^#+ (.+)$|<a id="(\w+)">`)
+	placeName = regexp.MustCompile(`(?m)^#+ (.+)$|<a id="([^"]+)">`)
 	notInName = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
