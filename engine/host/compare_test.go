@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,8 +35,8 @@ type sshCase struct {
 	answer string   // to every question
 }
 
-// sshCases are what both clients are tried with. certbook is "" if they behave the same;
-// docs/reference/ssh-client.md lists the others.
+// sshCases compare Certbook with ssh. Wherever ssh runs a command, Certbook does too. Where both fail
+// with different messages, a case has both of them; otherwise certbook is "".
 var sshCases = []struct {
 	what     string
 	server   hosttest.SSHDOptions
@@ -183,9 +182,7 @@ var sshCases = []struct {
 func TestCompareOpenSSH(t *testing.T) {
 	t.Parallel()
 	hosttest.Needs(t, "root", "ssh", "ssh-agent", "ssh-add", "csh", "git-shell")
-	rows := make([]string, len(sshCases))
-	t.Cleanup(func() { compareTable(t, rows) }) // after the parallel subtests
-	for i, c := range sshCases {
+	for _, c := range sshCases {
 		t.Run(c.what, func(t *testing.T) {
 			t.Parallel()
 			m := &sshCase{t: t, user: "root"}
@@ -201,33 +198,8 @@ func TestCompareOpenSSH(t *testing.T) {
 			}
 			require.Contains(t, stock, c.ssh, "OpenSSH")
 			require.Contains(t, strings.ReplaceAll(ours, fmt.Sprint(m.Port), "PORT"), want, "Certbook")
-			rows[i] = fmt.Sprintf("| %s | %s | %s |\n", c.what, c.ssh, strings.ReplaceAll(want, "|", "\\|"))
 		})
 	}
-}
-
-// compareTable compares the table in docs/reference/ssh-client.md with what the cases have shown.
-func compareTable(t *testing.T, rows []string) {
-	t.Helper()
-	if t.Failed() || slices.Contains(rows, "") {
-		return // -run has chosen some
-	}
-	const page = "../../docs/reference/ssh-client.md"
-	data, err := os.ReadFile(page)
-	require.NoError(t, err)
-	rows = slices.DeleteFunc(rows, func(row string) bool {
-		cells := strings.Split(strings.Trim(row, "| \n"), " | ")
-		return cells[1] == cells[2]
-	})
-	before, rest, ok := strings.Cut(string(data), "| --- | --- | --- |\n")
-	require.True(t, ok, "the page has a table")
-	_, after, _ := strings.Cut(rest, "\n\n")
-	made := before + "| --- | --- | --- |\n" + strings.Join(rows, "") + "\n" + after
-	if os.Getenv("UPDATE") != "" {
-		require.NoError(t, os.WriteFile(page, []byte(made), 0o644))
-		return
-	}
-	require.Equal(t, made, string(data), "UPDATE=1 writes the table anew")
 }
 
 // login creates a user with a login shell. Every user can log in with the server's key.

@@ -461,9 +461,9 @@ docs/ssh.md:
     tests: [actions/gate TestHealthGate, engine/report TestPlanWithoutAPI, lab/e2e TestServerDown]
 
 docs/reference/alternatives.md:
-  - case: renews all certificates of a master, with etcd's
+  - case: renews all certificates of a node, including etcd's
     tests: [cmd/acceptance/renewal TestShippedPlaybooksWithRealKubeadm]
-  - case: renews all masters with one command
+  - case: renews all control-plane nodes with one command
     tests: [lab/e2e TestRenewalUnderLoad]
   - case: renews only what expires soon
     tests: [lab/e2e TestNothingDue]
@@ -471,11 +471,11 @@ docs/reference/alternatives.md:
     tests: [cmd/acceptance/commands/testdata/script/plan.txtar]
   - case: makes a backup
     tests: [actions/files TestBackupDir]
-  - case: checks etcd and the other API servers before each master
+  - case: checks etcd and the other API servers before each node
     tests: [lab/e2e TestMemberDown]
   - case: restarts only what still uses an old certificate
     tests: [actions/restart TestRestartContainer/only what is older]
-  - case: proves that the new certificates are in use
+  - case: verifies that the new certificates are in use
     tests: [actions/certs TestVerifyCertsStates]
   - case: restores the files if something fails
     tests: [lab/e2e TestUnhealthyAfterRestart]

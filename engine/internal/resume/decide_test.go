@@ -120,7 +120,7 @@ func table() []row {
 				"Later steps that read its result get that of the earlier attempt, so they decide as they did then.",
 			[]example{{"a check", halfway(step("it", check, ended(resume.OK, 10))), nil, resume.Recheck}},
 		},
-		{"A change has failed, was cut off or was rolled back.", "It looks at the host, and does what is left.", []example{
+		{"A change has failed, was killed or was rolled back.", "It looks at the host, and does what is left.", []example{
 			{"failed", thenMore(step("it", change, failed(10))), nil, resume.Rerun},
 			{"cut off", thenMore(step("it", change, cutOff(10))), nil, resume.Rerun},
 			{"reverted", halfway(step("it", change, reverted(changed(10), 60))), nil, resume.Run},
@@ -140,7 +140,7 @@ func table() []row {
 			},
 		},
 		{
-			"A command was cut off, or its `undo` has failed.",
+			"A command was killed, or its `undo` has failed.",
 			"[You decide](#what-only-you-can-decide), unless the command is [safe to repeat](#commands-that-are-safe-to-repeat).",
 			[]example{
 				{"cut off", thenMore(step("it", command, cutOff(10))), nil, resume.AskUser},
@@ -150,7 +150,7 @@ func table() []row {
 			},
 		},
 		{
-			"A `harmless` command was cut off, or `finally` has run after it.",
+			"A `harmless` command was killed, or `finally` has run after it.",
 			"It runs again, because `finally` may have taken it back. For example, a node that was uncordoned is drained again.",
 			[]example{
 				{"cut off", thenMore(step("it", command, harmlessCutOff)), nil, resume.Rerun},
