@@ -54,3 +54,29 @@ func TestOutlineOfRenewNamesEveryStep(t *testing.T) {
 	}
 	require.ElementsMatch(t, ids, named)
 }
+
+// The comment is on the line of the include, so the printed playbook has the steps in place of both.
+func TestIncludesOfRenewNameTheirActions(t *testing.T) {
+	text, err := files.ReadFile("renew.yaml")
+	require.NoError(t, err)
+	printed, err := Source("renew")
+	require.NoError(t, err)
+
+	includes := regexp.MustCompile(`- include: (\S+) +(# .+: (.+))`).FindAllStringSubmatch(string(text), -1)
+	require.NotEmpty(t, includes)
+	require.Len(t, includes, strings.Count(string(text), "include: "), "each include needs a comment: # PURPOSE: ACTION, ACTION")
+	actionLine := regexp.MustCompile(`(?m)^    action: (\S+)`)
+	for _, include := range includes {
+		file, comment, named := include[1], include[2], include[3]
+		steps, err := files.ReadFile(file)
+		require.NoError(t, err)
+		var actions []string
+		for _, line := range actionLine.FindAllStringSubmatch(string(steps), -1) {
+			if !slices.Contains(actions, line[1]) {
+				actions = append(actions, line[1])
+			}
+		}
+		require.Equal(t, strings.Join(actions, ", "), named, file)
+		require.NotContains(t, string(printed.Data), comment)
+	}
+}

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../schema/playbook.schema.json
 # Renews the certificates of a kubeadm control plane.
 #
-#   certbook plan  -i inventory.yaml     show the changes, by master
+#   certbook plan  -i inventory.yaml     show the changes on each node
 #   certbook run   -i inventory.yaml     make them
 #
 # Seven steps do the work:
@@ -19,17 +19,17 @@
 #
 #   guards          cluster_lock, preflight, this_master, all_masters, quorum,
 #                   same_cas, gate, healthy_before
-#   proofs          healthy_after, verify, result, renewed_good
+#   verification    healthy_after, verify, result, renewed_good
 #   an external CA  requests, signed, install
 #   new SANs        check_sans, verify_sans, publish_sans
 #   other files     backup_pki, user_kubeconfigs, kubelet_pair, kubelet_server
 #
-# Step 1 runs on all masters first; if one is not ready, nothing is changed anywhere.
-# Steps 2 to 7 run on one master at a time. If a step fails, that master is rolled
+# Step 1 runs on all control-plane nodes first; if one is not ready, nothing changes.
+# Steps 2 to 7 run on one node at a time. If a step fails, that node is rolled
 # back and the run ends. A second run changes nothing.
 #
-# The variables are at the end. To change a step for your site, write an overlay; do
-# not copy this file. 'certbook playbooks' lists examples.
+# The variables are at the end. To change a step, write an overlay; do not copy this
+# file. 'certbook playbooks' lists examples.
 version: 1
 name: renew
 description: Renew the certificates that are due, one master at a time, and prove that the new ones are in use.
@@ -40,7 +40,7 @@ plays:
     serial: 1
     on_failure: stop
     steps:
-      - include: steps/lock-cluster.yaml
+      - include: steps/lock-cluster.yaml      # Keep other runs out: lock-cluster
 
   # Check everything before changing anything.
   - name: survey
@@ -48,26 +48,26 @@ plays:
     serial: all
     on_failure: stop
     steps:
-      - include: steps/survey-master.yaml
+      - include: steps/survey-master.yaml     # Find out what is due: check-expiry, preflight, check-sans, find-work
 
-      - include: steps/compare-masters.yaml
+      - include: steps/compare-masters.yaml   # Compare the nodes: compare-masters
 
-      - include: steps/require-quorum.yaml
+      - include: steps/require-quorum.yaml    # Stop if etcd has no quorum: assert
 
-      - include: steps/require-same-cas.yaml
+      - include: steps/require-same-cas.yaml  # Stop if the CAs differ: assert
 
   # Certificates signed elsewhere (by an external CA, or for an external etcd):
-  # create the requests, collect them on the controller, and stop until all of them
+  # create the CSRs, collect them on the controller, and stop until all of them
   # are signed.
   - name: requests
     hosts: masters
     serial: all
     on_failure: stop
     steps:
-      - include: steps/request-external.yaml
+      - include: steps/request-external.yaml  # Create CSRs, and stop until they are signed: request-certs, assert
 
-  # Overlays insert steps at the places (docs/customizing.md). A play that has
-  # only a place is left out if none does.
+  # Each "place" is a hook point, where overlays add steps (docs/customizing.md).
+  # A play with only an unused hook point is left out.
   - name: before run
     hosts: masters
     on_failure: stop
@@ -80,12 +80,12 @@ plays:
 
   - name: renew
     hosts: masters
-    serial: 1               # never two masters at once: etcd needs its quorum
+    serial: 1               # never two nodes at once: etcd needs its quorum
     on_failure: rollback
     steps:
-      - include: steps/gate.yaml
+      - include: steps/gate.yaml              # Check that the cluster can tolerate losing this node: health-gate
 
-      - include: steps/await-health.yaml
+      - include: steps/await-health.yaml      # Wait until this node is healthy: wait-ready
 
       - place: before_host
         ignore: [root_kubeconfig, user_kubeconfigs]
@@ -94,15 +94,15 @@ plays:
           kubeadm: ${steps.preflight.kubeadm}
           down: ${steps.expiry.control_plane_expired > 0}
 
-      - include: steps/back-up.yaml
+      - include: steps/back-up.yaml           # Back up /etc/kubernetes: backup-dir
 
-      - include: steps/renew-files.yaml
+      - include: steps/renew-files.yaml       # Renew certificates and kubeconfigs: renew-certs, install-certs, gen-kubeconfig, copy-file
 
-      - include: steps/restart-kubelet.yaml
+      - include: steps/restart-kubelet.yaml   # Have the kubelet use new certificates: renew-kubelet-server, restart-service
 
-      - include: steps/restart-master.yaml
+      - include: steps/restart-master.yaml    # Restart static pods that use old certificates: restart-container, wait-ready
 
-      - include: steps/prove.yaml
+      - include: steps/prove.yaml             # Verify the result: verify-certs, verify-sans, publish-sans, check-expiry, assert
 
       - place: after_host
     finally:
