@@ -19,7 +19,7 @@ var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 // effects are shell conditions that must hold after the block of docs/install.md that has a certain text.
 var effects = map[string]string{
 	"sudo make install": "test -x /usr/local/bin/certbook",
-	"sudo rm":           "test ! -e /usr/local/bin/certbook",
+	"sudo rm -f":        "test ! -e /usr/local/bin/certbook",
 	"dpkg --purge":      "test ! -e /usr/bin/certbook",
 	"rpm -e":            "test ! -e /usr/bin/certbook",
 	"scp ":              "cmp certbook-linux-amd64 /usr/local/bin/certbook",

@@ -435,13 +435,13 @@ docs/ssh.md:
     tests: [cmd/acceptance/ssh TestMistakesWithHosts/name that does not resolve]
   - case: kubeadm is missing
     tests: [cmd/acceptance/ssh TestMistakesWithMasters/kubeadm missing]
-  - case: started on a machine that is not a master
+  - case: started outside the control plane
     tests: [actions/ping TestReached/no node]
-  - case: the masters belong to k3s, RKE2, k0s or MicroK8s
+  - case: the nodes belong to k3s, RKE2, k0s or MicroK8s
     tests: [actions/node TestOtherCluster]
   - case: a wrong clock
     tests: [actions/ping TestReached/clock]
-  - case: no group plainly means the masters
+  - case: no recognized control-plane group
     tests: [cmd/acceptance/commands/testdata/script/mistakes.txtar]
   - case: another file as inventory, playbook or overlay
     tests: [cmd/acceptance/commands/testdata/script/mistakes.txtar]

@@ -81,15 +81,19 @@ func TestDemo(t *testing.T) {
 	require.Empty(t, processes(t, dir))
 }
 
-// TestReadmePlaybook runs the playbook of README.md on the masters of the demo.
+// TestReadmePlaybook runs the playbook and the overlay of README.md on the masters of the demo.
 func TestReadmePlaybook(t *testing.T) {
 	t.Parallel()
 	readme, err := os.ReadFile("../../../README.md")
 	require.NoError(t, err)
 	_, text, _ := strings.Cut(string(readme), "```yaml\n")
-	text, _, _ = strings.Cut(text, "```")
+	text, rest, _ := strings.Cut(text, "```")
 	book := filepath.Join(t.TempDir(), "mine.yaml")
 	require.NoError(t, os.WriteFile(book, []byte(text), 0o600))
+	_, text, _ = strings.Cut(rest, "```yaml\n")
+	text, _, _ = strings.Cut(text, "```")
+	overlay := filepath.Join(t.TempDir(), "production.yaml")
+	require.NoError(t, os.WriteFile(overlay, []byte(text), 0o600))
 	program, err := os.Executable()
 	require.NoError(t, err)
 	box, err := sandbox.New(filepath.Join(t.TempDir(), "sandbox"), program, sandbox.ValidFor)
@@ -99,7 +103,7 @@ func TestReadmePlaybook(t *testing.T) {
 	before, err := box.Served(t.Context())
 	require.NoError(t, err)
 
-	flags := []string{book, "--run-dir", t.TempDir(), "-i", box.Inventory()}
+	flags := []string{book, "-f", overlay, "--run-dir", t.TempDir(), "-i", box.Inventory()}
 	code, stdout, stderr := clitest.Certbook(t, append([]string{"plan"}, flags...)...)
 	require.Zero(t, code, stderr)
 	require.Contains(t, stdout, "missing, and so is the directory /root/.kube")
@@ -119,6 +123,14 @@ func TestReadmePlaybook(t *testing.T) {
 		copied, err := os.ReadFile(filepath.Join(box.Dir, master, "root/.kube/config"))
 		require.NoError(t, err)
 		require.Equal(t, admin, copied, master)
+
+		backups, err := filepath.Glob(filepath.Join(box.Dir, master, "srv/backups/production/*/etc@kubernetes/pki"))
+		require.NoError(t, err)
+		require.Len(t, backups, 1, master)
+		require.FileExists(t, filepath.Join(backups[0], "apiserver.key"))
+		for _, key := range []string{"ca.key", "etcd/ca.key", "front-proxy-ca.key", "sa.key"} {
+			require.NoFileExists(t, filepath.Join(backups[0], key))
+		}
 	}
 }
 
