@@ -10,10 +10,10 @@ import (
 )
 
 // TestDifferences has what the first release accepted and the second refused. Either it works again, or
-// the error is the one in docs/upgrading.md.
+// the error is the one in the manual.
 func TestDifferences(t *testing.T) {
 	t.Parallel()
-	page := read(t, checkout, "docs/upgrading.md")
+	page := documentedDifferences(t)
 	const echo = "{id: echo, action: run-command, with: {argv: [echo], read_only: true}}, "
 	holds := func(code string) string {
 		return `{id: holds, action: assert, with: {that: "${` + code + `}", message: it does not}}`

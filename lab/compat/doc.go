@@ -1,7 +1,12 @@
 // Package compat holds today's program to what the releases accepted, printed and stored: make compat.
 //
 // Nothing is recorded here. Each release is built from the repository's history, once, and is itself
-// the judge of what has to work. A difference is allowed only if docs/upgrading.md names it, in the
-// section of that release or a later one. The releases between the oldest and the newest are tried
+// the judge of what has to work. A difference is allowed only if the manual names it in backquotes, in the
+// section "What differs from" that release or a later one. docs/upgrading.md has the newest section, and
+// docs/reference/release-differences.md the others. The releases between the oldest and the newest are tried
 // only with the flags -every-release or -release.
+//
+// Each release also begins work that today's program must finish. Today's sandbox stands in for Kubernetes with both
+// programs. Some tests need a real server instead: TestConnections and TestRecordOfSecrets need root,
+// TestRotationRecordInTheCluster needs root and micromamba, and the rollouts with Temporal need temporal or micromamba.
 package compat

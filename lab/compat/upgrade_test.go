@@ -92,10 +92,23 @@ func (u *upgrade) had(command, word string) bool {
 	return strings.Contains(u.want(0, u.old, command+" --help").stdout, "  "+word+" ")
 }
 
-// broken reports what no longer works, unless docs/upgrading.md names it for this release or a later one.
+// documentedDifferences returns the manual's "What differs from" sections, with the oldest release first.
+func documentedDifferences(tb testing.TB) string {
+	tb.Helper()
+	const heading = "\n## What differs from "
+	var sections strings.Builder
+	for _, page := range []string{"docs/reference/release-differences.md", "docs/upgrading.md"} {
+		_, rest, found := strings.Cut(read(tb, checkout, page), heading)
+		require.True(tb, found, "%s has no section about a release", page)
+		sections.WriteString(heading + rest)
+	}
+	return sections.String()
+}
+
+// broken reports what no longer works, unless the manual names it for this release or a later one.
 func (u *upgrade) broken(name, format string, args ...any) {
 	u.Helper()
-	_, section, _ := strings.Cut(read(u, checkout, "docs/upgrading.md"), "\n## What differs from "+u.old.name+"\n")
+	_, section, _ := strings.Cut(documentedDifferences(u), "\n## What differs from "+u.old.name+"\n")
 	if !strings.Contains(section, "`"+name+"`") {
 		u.Errorf("%s: %s", name, fmt.Sprintf(format, args...))
 	}
