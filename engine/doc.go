@@ -12,7 +12,7 @@
 //
 // The names of the files begin with their stage: compile, plan, run, resume and rollback. Those that
 // begin with log define the events, and fold them into the state that reports, resumed runs and
-// rollbacks read. docs/development/architecture.md says where to start in each.
+// rollbacks read. docs/development/architecture.md shows how the stages fit together.
 //
 // # The step loop
 //

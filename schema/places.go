@@ -22,6 +22,10 @@ type placeKind struct {
 }
 
 // placeKinds has all places, in the order in which a run reaches them.
+//
+// To add one, also say which steps it watches in the engine's placeExpander.watched, and when it is active in
+// opener.Check; by default it behaves like after_host. Then run 'make schemas', and declare it in each shipped playbook.
+// TestGeneralExamplesFitEveryPlaybook fails until all have it.
 var placeKinds = []placeKind{
 	{name: BeforeRun, precedes: true, isForWholeRun: true},
 	{name: BeforeHost, precedes: true},

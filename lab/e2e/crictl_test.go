@@ -22,6 +22,8 @@ import (
 
 // TestSandboxAnswersLikeCrictl types the same command lines on a real master and on one of the sandbox. People rehearse
 // their playbooks there, so whatever the sandbox's crictl answers must have the form of the real answer.
+//
+// Like containerd 1.6, and unlike 2.4, the sandbox refuses to stop an unknown container.
 func TestSandboxAnswersLikeCrictl(t *testing.T) {
 	reset(t)
 	onSandbox := sandboxShell(t)

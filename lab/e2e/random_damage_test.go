@@ -26,6 +26,11 @@ var (
 // all of them. Only a dangling link may need a person first. A round takes over the cluster that the previous one has repaired.
 //
 //	go test -tags e2e -timeout 0 -v ./lab/e2e -run TestRandomDamage/1.34 -first-seed 51 -seeds 10
+//
+// Files expire, are not valid yet, are removed, emptied, truncated or filled with zeros, become dangling links, or come
+// from another node. A round may also remove a directory, let everything expire, hide the kubelets' logs, and reboot
+// nodes. After the repair openssl judges the files, all nodes must be ready, 'kubectl logs' must work on each, and no
+// CA or shared key may have changed. With --life, the round then breaks one connection, as TestRepair does.
 func TestRandomDamage(t *testing.T) {
 	for _, layout := range damageLayouts() {
 		t.Run(layout.Version, func(t *testing.T) {

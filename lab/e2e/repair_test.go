@@ -71,6 +71,11 @@ const (
 // cluster that the previous one has repaired.
 //
 //	make e2e-all RUN=TestRepair/1.20/swap
+//
+// The terminal has 80 columns. Afterwards all nodes must be ready, and kubectl judges the connections: the person's
+// own, 'kubectl logs' on each node, and with --life a pod's request and the aggregated API. A check must end with 0
+// exactly if they work. The situations in refusals_test.go break one of them while all certificates stay valid. Those
+// that need pods run on labs of their own (RUN=TestRepair/life).
 func TestRepair(t *testing.T) {
 	for _, layout := range repairLayouts() {
 		name := layout.Version

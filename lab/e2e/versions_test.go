@@ -21,6 +21,8 @@ import (
 var allVersions = flag.Bool("versions", false, "run TestVersions with every version, not only the default")
 
 // TestVersions renews, rolls back and recovers three masters with life on a worker.
+// The default version has two more stages, which -short leaves out: a renewal with --limit, and a reset of the lab while
+// a master is off.
 func TestVersions(t *testing.T) {
 	for i, version := range cluster.Versions() {
 		if i > 0 && !*allVersions {

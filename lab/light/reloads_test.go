@@ -31,6 +31,9 @@ const slowestReload = 5*time.Minute + 30*time.Second
 // A file that the table calls reloaded must be read again, or else a process would keep an old certificate. The opposite
 // only costs a restart, so the test merely lists those files. TestVersions of the lab shows that a process also uses what
 // it has read: there the old certificates expire.
+//
+// With 1.34.3 and 1.37.2, kube-controller-manager also rereads the certificate and key with which it signs, and
+// kube-apiserver 1.37 its --kubelet-certificate-authority. Certbook still restarts them for these files.
 func TestWhatIsReloaded(t *testing.T) {
 	for kubernetes, etcd := range map[string]string{binaries.UsualKubernetes: binaries.UsualEtcd, "1.37.2": "3.7.4"} {
 		t.Run(kubernetes, func(t *testing.T) {

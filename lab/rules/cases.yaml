@@ -16,11 +16,8 @@ docs/development/failures.md:
   - case: kubeadm stops halfway through its list.
     tests: [cmd/acceptance/renewal TestTrapAllLost]
     sources: [s3]
-  - case: kubeadm cannot reach the cluster, and falls back to its defaults.
-    tests: [cmd/acceptance/renewal TestTrapClusterUnreachable]
-    sources: [s17]
-  - case: kubeadm cannot get a configuration at all.
-    tests: [cmd/acceptance/renewal TestTrapDeadEnds]
+  - case: kubeadm cannot read the cluster's configuration.
+    tests: [cmd/acceptance/renewal TestTrapClusterUnreachable, cmd/acceptance/renewal TestTrapDeadEnds]
     sources: [s17, s50]
   - case: The cluster's kubeadm configuration is years old.
     tests: [actions/kube TestMigration]
@@ -34,9 +31,6 @@ docs/development/failures.md:
   - case: kubeadm hangs.
     tests: [cmd/acceptance/renewal TestTrapKubeadmEnds]
     sources: []
-  - case: Another kubeadm is running on the host.
-    tests: [actions/gate TestPreflight]
-    sources: []
   - case: Something else renews certificates as well.
     tests: [actions/gate TestPreflightNamesRenewals]
     sources: [s30]
@@ -48,10 +42,10 @@ docs/development/failures.md:
   - case: "`ca.key` does not match `ca.crt`, or `ca.crt` is a bundle or was replaced."
     tests: [cmd/acceptance/renewal TestTrapsRefused]
     sources: [s16]
-  - case: The key of a CA is not on the master.
+  - case: The CA key is not on the node.
     tests: [cmd/acceptance/renewal TestExternalCA]
     sources: [s13]
-  - case: The CA's key has a passphrase.
+  - case: The CA key has a passphrase.
     tests: [actions/gate TestPreflight]
     sources: [s68]
   - case: An intermediate CA signs the certificates.
@@ -71,16 +65,16 @@ docs/development/failures.md:
     sources: [s27]
 
   # What is in a certificate
-  - case: A certificate loses a name.
+  - case: A certificate loses a SAN.
     tests: [actions/kube TestJudge]
     sources: [s10, s11]
-  - case: Certificates were copied from another master.
+  - case: Certificates were copied from another node.
     tests: [cmd/acceptance/renewal TestTrapTwoMasters, cmd/acceptance/renewal TestTrapDeadEnds]
     sources: [s10, s11]
   - case: A renewed certificate has other groups than the old one.
     tests: [actions/kube TestJudgeOrganization]
     sources: [versions]
-  - case: "`super-admin.conf` is on one master only."
+  - case: "`super-admin.conf` is on one node only."
     tests: [cmd/acceptance/renewal TestTrapTwoMasters]
     sources: [versions]
   - case: A certificate was created by hand.
@@ -120,44 +114,35 @@ docs/development/failures.md:
     sources: []
 
   # The kubelet
-  - case: "`kubelet.conf` embeds a certificate that nothing renews."
-    tests: [cmd/acceptance/renewal TestTrapKubeletEmbedded]
-    sources: [s5, s6]
-  - case: That embedded certificate has expired, but the kubelet runs with a valid one.
-    tests: [actions/certs TestCheckExpiry]
+  - case: "`kubelet.conf` embeds or names a certificate that nothing renews."
+    tests: [cmd/acceptance/renewal TestTrapKubeletEmbedded, cmd/acceptance/renewal TestTrapKubeletForms]
+    sources: [s5, s6, s48]
+  - case: An expired kubelet certificate is mistaken for a control-plane outage.
+    tests: [actions/certs TestCheckExpiry, cmd/acceptance/renewal TestTrapKubeletServing]
     sources: [s5, s6]
   - case: The kubelet's client certificate has expired.
-    tests: [cmd/acceptance/renewal TestTrapKubeletEmbedded]
-    sources: [s7]
+    tests: [cmd/acceptance/renewal TestTrapKubeletEmbedded, actions/gate TestCheckCluster]
+    sources: [s7, s45, s5, s52]
   - case: The node's name differs from the host's name.
-    tests: [actions/kube TestNodeName]
-    sources: [s8]
-  - case: "`kubelet.conf` was generated again for the wrong node."
-    tests: [cmd/acceptance/renewal TestTrapKubeletEmbedded]
-    sources: [s70]
-  - case: "`kubelet.conf` names the two files of an old bootstrap."
-    tests: [cmd/acceptance/renewal TestTrapKubeletForms]
-    sources: [s48]
+    tests: [actions/kube TestNodeName, cmd/acceptance/renewal TestTrapKubeletEmbedded]
+    sources: [s8, s70]
   - case: "`kubelet-client-current.pem` is a dangling link."
     tests: [cmd/acceptance/renewal TestTrapKubeletForms]
     sources: [s48]
   - case: The kubelet cannot rotate its client certificate.
     tests: [cmd/acceptance/renewal TestTrapKubeletForms]
     sources: [s6, s49]
-  - case: Short-lived client certificates always seem about to expire.
-    tests: [actions/certs TestCheckExpiry]
+  - case: Short-lived certificates always seem about to expire.
+    tests: [actions/certs TestCheckExpiry, actions/kube TestShortLivedElsewhere]
     sources: [s44, s45]
-  - case: The serving certificate that the kubelet made for itself has expired.
+  - case: The kubelet's self-signed serving certificate has expired.
     tests: [actions/renew TestRenewKubeletServer]
     sources: [s38, s34]
-  - case: That serving certificate is mistaken for an outage of the control plane.
-    tests: [cmd/acceptance/renewal TestTrapKubeletServing]
-    sources: []
   - case: The kubelet gets its serving certificate from elsewhere.
     tests: [actions/renew TestRenewKubeletServerUnmanaged, actions/kube TestKubeletCustomServingCertificate]
     sources: [s38]
-  - case: The kubelet's serving certificate waits for approval.
-    tests: [actions/kube TestServingRequest]
+  - case: A kubelet's CSR waits for approval.
+    tests: [actions/kube TestServingRequest, actions/gate TestCheckCluster]
     sources: [s26]
   - case: "`serverTLSBootstrap` was turned off, but `kubelet-server-current.pem` is still there."
     tests: [actions/kube TestKubeletCertificates]
@@ -168,13 +153,10 @@ docs/development/failures.md:
   - case: The kubelet reports its health on another port, or not at all.
     tests: [actions/restart TestRestartService]
     sources: [s46]
-  - case: Swap was turned on after the kubelet started.
-    tests: [actions/gate TestPreflight]
-    sources: [s62]
 
   # Restarts
   - case: Static pods do not restart by themselves.
-    tests: [actions/restart TestRestartContainer]
+    tests: [actions/restart TestRestartContainer, actions/restart TestArm]
     sources: [s18]
   - case: Certificates were renewed, but nothing was restarted.
     tests: [lab/e2e TestRenewedNotRestarted]
@@ -204,11 +186,8 @@ docs/development/failures.md:
     tests: [actions/restart TestFirstRequestToKubelets]
     sources: [s80]
   - case: The runtime is docker, containerd or CRI-O, and other pods have similar names.
-    tests: [actions/restart TestRestartContainerRuntimes]
+    tests: [actions/restart TestRestartContainerRuntimes, actions/kube TestDetectRuntime]
     sources: [versions, s20]
-  - case: The kubelet's files name no runtime.
-    tests: [actions/kube TestDetectRuntime]
-    sources: [versions]
   - case: crictl is newer than containerd.
     tests: [actions/node TestOldContainerd]
     sources: [s61]
@@ -221,7 +200,7 @@ docs/development/failures.md:
   - case: The kubelet has lost track of a static pod, or waits for minutes before it starts it again.
     tests: [actions/restart TestRestartContainerForgotten]
     sources: [s64]
-  - case: An API server does not tell its health.
+  - case: An API server does not report its health.
     tests: [actions/node TestHealthWithoutAnonymous]
     sources: [s63]
   - case: The components are systemd units, not static pods.
@@ -231,16 +210,13 @@ docs/development/failures.md:
     tests: [actions/restart TestNoComponentUsesTheCertificates]
     sources: []
 
-  # Certificates that are only in memory
-  - case: kube-apiserver's certificate for its own clients expires.
-    tests: [cmd/acceptance/commands TestDemo]
-    sources: [versions]
+  # Loopback and other in-memory certificates
+  - case: An API server's loopback certificate expires.
+    tests: [cmd/acceptance/commands TestDemo, actions/certs TestCheckExpiryMemory]
+    sources: [versions, s35]
   - case: An API server with such an expired certificate stays ready.
     tests: [actions/restart TestLoopbackHealth]
     sources: [versions]
-  - case: Aggregated API servers, such as metrics-server, have such a certificate too.
-    tests: [actions/certs TestCheckExpiryMemory]
-    sources: [s35]
   - case: The controller manager and the scheduler serve a certificate of 365 days from memory.
     tests: [actions/certs TestCheckExpiryMemory]
     sources: [s34]
@@ -255,9 +231,6 @@ docs/development/failures.md:
   - case: Only a configuration file names a certificate.
     tests: [actions/kube TestConfigurations]
     sources: [s41]
-  - case: A certificate from elsewhere lives only for a day or a week.
-    tests: [actions/kube TestShortLivedElsewhere]
-    sources: []
   - case: A certificate that has nothing to do with the run has expired.
     tests: [cmd/acceptance/renewal TestTrapKubeletServing]
     sources: [s38]
@@ -266,34 +239,28 @@ docs/development/failures.md:
   - case: etcd loses its quorum during a renewal.
     tests: [lab/e2e TestMemberDown]
     sources: [s9]
-  - case: etcd is external, and kubeadm skips the API servers' client certificate.
-    tests: [actions/kube TestExternalEtcd]
-    sources: [s12]
-  - case: etcd is a systemd unit, as with Kubespray and KubeKey.
-    tests: [actions/kube TestEtcdUnit]
-    sources: [s39]
+  - case: etcd is external, or a systemd unit.
+    tests: [actions/kube TestExternalEtcd, actions/kube TestEtcdUnit]
+    sources: [s12, s39]
   - case: etcd is older than 3.4, as with kubeadm 1.15 and 1.16.
     tests: [actions/kube TestOldEtcdctl]
     sources: [s76]
   - case: A Secret has a copy of etcd's client certificate.
     tests: [actions/gate TestPreflightFindsSecretCopies]
     sources: [s43]
-  - case: A network plug-in has hard links to the API server's certificate and key for etcd.
+  - case: A CNI plugin has hard links to etcd's client certificate and key.
     tests: [actions/internal/hostio/issue TestHardLinksAreRenewedAndRestored]
     sources: []
   - case: Workers have a copy of etcd's client certificate.
     tests: [actions/kube TestWorkerLayout]
     sources: [s65]
-  - case: A master no longer exists.
-    tests: [cmd/certbook/advice TestNextWithLostMaster]
+  - case: A control-plane node was removed or reset.
+    tests: [cmd/certbook/advice TestNextWithLostMaster, cmd/acceptance/renewal TestRepairWithoutMasterThatWasReset]
     sources: [s9]
-  - case: One master of several is repaired alone.
+  - case: One node of several is repaired alone.
     tests: [cmd/acceptance/renewal TestRepairOnEachMasterInTurn]
     sources: [s9]
-  - case: A master was reset.
-    tests: [cmd/acceptance/renewal TestRepairWithoutMasterThatWasReset]
-    sources: [s9]
-  - case: Two of three masters are lost.
+  - case: Two of three control-plane nodes are lost.
     tests: [actions/restart TestLostQuorum]
     sources: [s9, s56]
   - case: A member was removed from etcd while its host was away, or is a learner.
@@ -301,19 +268,13 @@ docs/development/failures.md:
     sources: [s57]
 
   # Workers
-  - case: The workers' certificates have expired during an outage of the control plane.
-    tests: [actions/gate TestCheckCluster]
-    sources: [s45, s5, s52]
   - case: A node asks for the certificate of another node.
     tests: [actions/kube TestNodeRequestIdentity]
     sources: [s53]
   - case: The API shows a node as ready that has been down for weeks.
     tests: [actions/gate TestCheckCluster]
     sources: [s54, s55]
-  - case: Kubelets wait for a certificate that somebody has to approve.
-    tests: [actions/gate TestCheckCluster]
-    sources: [s26]
-  - case: A kubeconfig that you create for a lost worker leads to one master.
+  - case: A kubeconfig that you create for a lost worker leads to one API server.
     tests: [actions/kube TestNodeCommands]
     sources: [versions]
   - case: The cluster's version is unknown, because its images have no tags.
@@ -321,7 +282,7 @@ docs/development/failures.md:
     sources: [versions]
 
   # Files and backups
-  - case: The backup is useless.
+  - case: The backup is incomplete, or lies in the manifests directory.
     tests: [actions/files TestBackupDir]
     sources: [s4]
   - case: Old copies of etcd's data fill the backup.
@@ -339,28 +300,19 @@ docs/development/failures.md:
   - case: "Certificates were made immutable with `chattr +i`."
     tests: [cmd/acceptance/renewal TestTrapImmutableFile]
     sources: []
-  - case: The disk is full, or becomes read-only.
-    tests: [cmd/acceptance/renewal TestTrapsRefused]
-    sources: []
+  - case: Swap is on, the disk is full, or another kubeadm is running.
+    tests: [cmd/acceptance/renewal TestTrapsRefused, actions/gate TestPreflight]
+    sources: [s62]
 
   # Failures during a run
-  - case: A step fails on a master.
-    tests: [cmd/acceptance/renewal TestTrapNotInUse]
-    sources: []
-  - case: A container never comes back, or is unhealthy afterwards.
-    tests: [actions/restart TestRestartContainerGone]
+  - case: A step fails, or a container does not come back.
+    tests: [cmd/acceptance/renewal TestTrapNotInUse, actions/restart TestRestartContainerGone]
     sources: []
   - case: A retry renews everything again.
     tests: [engine TestRetryDoesNotApplyWhatIsDone]
     sources: [s3]
-  - case: The host is paused, or the connection is lost.
-    tests: [engine/host TestKeepAlive]
-    sources: []
-  - case: The controller dies while a manifest is moved away.
-    tests: [actions/restart TestArm]
-    sources: []
-  - case: A successful renewal has to be undone.
-    tests: [cmd/acceptance/renewal TestRollbackRefuses]
+  - case: A run is interrupted, or has to be undone.
+    tests: [engine/host TestKeepAlive, cmd/acceptance/renewal TestRollbackRefuses]
     sources: []
 
   # Connections and sudo
@@ -371,11 +323,8 @@ docs/development/failures.md:
     tests: [engine/host TestConfigurationDoesNotTrust]
     sources: [s79]
   - case: "sudo needs a password or a terminal, or sets another `PATH`."
-    tests: [engine/host TestEachShell]
-    sources: [s32]
-  - case: sudo starts to ask for a password during a run.
-    tests: [engine/host TestSudoStartsToAsk]
-    sources: [s33]
+    tests: [engine/host TestEachShell, engine/host TestSudoStartsToAsk]
+    sources: [s32, s33]
   - case: sudo asks in German or Japanese, or is sudo-rs.
     tests: [engine/host TestSudoLanguages]
     sources: [s33]

@@ -30,7 +30,7 @@ func TestUnprovenCountsAreRefused(t *testing.T) {
 	const line = "TestRepair/1.34.3 (3 masters, 1 worker) at 1a2b3c4: 40 of 41 passed; 40 repaired by one command"
 	table, refused := tableOfCounts(line)
 	require.Empty(t, refused)
-	require.Contains(t, table, "| `TestRepair/1.34.3` | 3 masters, 1 worker | 1a2b3c4 | 41 | 40 | 40 repaired by one command |\n")
+	require.Contains(t, table, "| `TestRepair/1.34.3` | 3 masters, 1 worker | 41 | 40 | 40 repaired by one command |\n")
 
 	for _, text := range []string{
 		strings.Replace(line, "1a2b3c4", "1a2b3c4-dirty", 1),
@@ -53,7 +53,7 @@ var statedCount = regexp.MustCompile(`(?:^|[\s(])\d[\d,]*(?:\s+(?:out\s+)?of\s+(
 // tableOfCounts returns a table with a row for each line that may be published, and the other lines.
 func tableOfCounts(lines string) (table string, refused []string) {
 	var rows strings.Builder
-	rows.WriteString("| scenario | setting | commit | cases | passed | how they passed |\n|---|---|---|---|---|---|\n")
+	rows.WriteString("| scenario | setting | cases | passed | how they passed |\n|---|---|---|---|---|\n")
 	for text := range strings.Lines(lines) {
 		line, isLine := counts.Parse(text)
 		if !isLine || !line.MayBePublished() {
@@ -62,7 +62,7 @@ func tableOfCounts(lines string) (table string, refused []string) {
 		}
 		test, setting, _ := strings.Cut(strings.TrimSuffix(line.Scenario, ")"), " (")
 		endings := strings.TrimPrefix(line.Endings, "; ")
-		fmt.Fprintf(&rows, "| `%s` | %s | %s | %d | %d | %s |\n", test, setting, line.Commit, line.Ran, line.Passed, endings)
+		fmt.Fprintf(&rows, "| `%s` | %s | %d | %d | %s |\n", test, setting, line.Ran, line.Passed, endings)
 	}
 	return rows.String(), refused
 }

@@ -1,6 +1,63 @@
 // Package sequences searches for sequences of commands that make a cluster worse. Its tests run
 // random commands on a sandbox, and after each of them an independent judge reads the files.
-// CONTRIBUTING.md says how to run a long search, and how to replay what it finds.
+//
+// # What is judged
+//
+// 'make search' runs random sequences of eight commands on sandboxes. Three in five are ordinary: certificates become
+// due, a run with '--limit' and then the rest, checks in between, and a second run directory. The others have the
+// stages of rotations, kills and resumes, lost files, masters that are restored or switched off, and windows that
+// close. During and after each command, a judge reads the masters' files. It uses only Go's standard library, and fails
+// the sequence if:
+//
+//   - a peer that accepted a master's certificate or tokens no longer does,
+//   - the last copy of a trusted key is gone,
+//   - a rollback has changed what belongs to another operation, or
+//   - a dropped key is trusted again.
+//
+// The judge also reads the plan, the summary, the status and the metrics of each command. It allows for what a run
+// directory cannot know, such as a colleague's rollback, and fails the sequence if:
+//
+//   - a stated expiry or renewal is later than the true one,
+//   - the status or the metrics call the cluster fine, although a command has seen a problem,
+//   - the status lists the cluster twice, or needs attention after a check of all masters that has found nothing,
+//   - a file has changed or gone that the plan did not name (in a resume or a repair: that its step did not name),
+//   - a warning of the progress is not in the summary, or
+//   - an advised command lacks the 'sudo', the inventory or the run directory of the typed one, or is refused when it
+//     is pasted.
+//
+// Some commands are repairs, with a random limit, freeze or kill, or with a master of another cluster, which must get
+// no key. Every repair of the cluster's own masters must keep to its limit and its freeze, and to these rules:
+//
+//   - Unless it ends with 0, it names a next step. It ends with no finding that a fresh check lacks.
+//   - A step that it takes removes its finding.
+//   - Each host that changes, and each process that restarts, was in its dry run.
+//   - No master gets a certificate for another one, and no process is restarted with a key that its peers refuse.
+//
+// After each sequence, the search runs 'certbook repair', and pastes the commands that it leaves to a person. Each must
+// work. Afterwards the judge must accept the cluster, unless a file is lost and the repair says what a person has to do
+// by hand. One more repair must change no byte.
+//
+// # Running a search
+//
+// A search ends with a line that has its count; see package counts.
+//
+//	make search COUNT=20 FIRST=301        # the seeds 301 to 320
+//	make search RESTARTS=25               # only 25% of the sequences restart components, which is faster
+//	make search PROGRAM=/path/to/certbook # test another build, such as a release
+//	make search REPLAY='run renew force=true; run rotate-ca; run rotate-ca stage=drop; rollback 1 --force'
+//
+// TestSeveralDamages damages several masters at once, in a dozen ways, and follows the advice. TestEveryDamageForReal
+// damages each file in each way, and repairs it; 'make test-all' takes four of its cases. These commands run all cases:
+//
+//	go test -tags full -run TestSeveralDamages ./lab/sequences -all-damages
+//	go test -tags full -timeout 0 -run TestEveryDamageForReal ./lab/sequences -damage-cases 0
+//
+// A failure prints the command that replays it. Remove steps from that until it is short. The choice of a command
+// depends on what the earlier ones did, so a seed can give another sequence with another build. 'make test' runs one
+// fixed sequence, and 'make test-all' two seeds. With 'TMPDIR=/dev/shm' the search is faster, but some other tests
+// cannot use that directory.
+//
+// # Syntax
 //
 // A sequence is a list of commands, separated by semicolons. They are numbered from 1.
 //

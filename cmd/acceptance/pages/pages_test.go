@@ -38,7 +38,7 @@ const (
 )
 
 // TestPages does what the README, the tutorial and the pages of tasks tell their readers to do, and compares the
-// output that they show. CONTRIBUTING.md describes how to write such a page.
+// output that they show. The package comment describes how to write such a page.
 func TestPages(t *testing.T) {
 	t.Parallel()
 	hosttest.Needs(t, "root", "bash")

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file reads the pages that TestPages follows. CONTRIBUTING.md describes how to write them.
+// This file reads the pages that TestPages follows. The package comment describes how to write them.
 
 // pageList has a line for each page of tasks.
 const pageList = "testdata/pages.txt"
