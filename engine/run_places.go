@@ -15,7 +15,7 @@ import (
 
 // placeChange is the output of a step that opens a place. The steps at the place read it as change.
 type placeChange struct {
-	Active   bool `expr:"active" json:"active" doc:"whether the steps at this place run on this host"`
+	Active   bool `expr:"active" json:"active" doc:"whether the hooks at this hook point run on this host"`
 	Changing bool `expr:"changing" json:"changing" doc:"whether the run has changes to make here; it stays true if they fail or are rolled back"`
 
 	Playbook string `expr:"playbook" json:"playbook" doc:"the name of the playbook"`
@@ -30,7 +30,7 @@ type placeChange struct {
 	Backup       string   `expr:"backup" json:"backup,omitempty" doc:"the path of the backup that the playbook has made on the host"`
 
 	Down      bool `expr:"down" json:"down,omitempty" doc:"whether the host's control plane does not work before the change"`
-	Emergency bool `expr:"emergency" json:"emergency,omitempty" doc:"whether the steps before the run and before a host are skipped"`
+	Emergency bool `expr:"emergency" json:"emergency,omitempty" doc:"whether the before_run and before_host hooks are skipped"`
 	Failed    bool `expr:"failed" json:"failed,omitempty" doc:"whether the work has failed or was interrupted"`
 }
 

@@ -5,13 +5,13 @@
 #   certbook run check -i inventory.yaml   runs this playbook
 version: 1
 name: check
-description: Check when each certificate of the control plane expires.
+description: Check when each control plane certificate expires.
 
 vars:
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
   verify_served: {default: true, about: "Check whether processes use the certificates on disk, by TLS handshakes and process start times."}
   missing: {default: generate, about: "What a renewal does about a missing file. With skip, one that no component reads is fine."}
-  signer: {default: kubeadm, about: "Who signs in a renewal. With certbook, a master needs no kubeadm."}
+  signer: {default: kubeadm, about: "Who signs in a renewal. With certbook, kubeadm is not required."}
 
 plays:
   - name: check

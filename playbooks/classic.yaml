@@ -16,15 +16,15 @@
 # use it unless you want exactly these steps.
 version: 1
 name: classic
-description: The classic procedure for renewing kubeadm's certificates, step by step, made safe. Also called seed.
+description: The classic procedure for renewing kubeadm certificates, with safety checks. Also called seed.
 
 include_vars: [vars/retention.yaml]
 
 vars:
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
-  backup_root: {default: /var/backups/certbook, about: "Directory for backups on each master, with one subdirectory (0700) per run."}
+  backup_root: {default: /var/backups/certbook, about: "Directory for backups on each host, with one subdirectory (0700) per run."}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}
-  kubeconfig_users: {default: [root], about: Users of each master whose ~/.kube/config gets the renewed admin certificate.}
+  kubeconfig_users: {default: [root], about: Users on each control-plane node whose ~/.kube/config gets the renewed admin certificate.}
 
 plays:
   - name: lock

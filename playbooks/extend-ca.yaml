@@ -13,14 +13,14 @@
 # A second run only brings the CAs to hosts that the first has not reached.
 version: 1
 name: extend-ca
-description: Give the CAs a later expiry, with the same keys, also after they have expired.
+description: Extend the CAs with their existing keys, even after they have expired.
 
 vars:
   cas: {default: [ca, etcd-ca, front-proxy-ca], about: The CAs to extend.}
   ca_validity: {default: 3650d, type: duration, about: "How long the CAs are valid from now. A CA that still has 90% of this time left is only copied to hosts that lack it. Set 0 to copy without extending."}
   roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to read the CA again. Other pods are reported.}
   update_copies: {default: [], about: "Secrets and ConfigMaps, as NAMESPACE/NAME, whose copies of the CAs are updated. Their pods are rolled."}
-  all_at_once: {default: false, about: "Restart all masters at once, because the control plane is down although its files have not expired."}
+  all_at_once: {default: false, about: "Restart all control-plane nodes at once, because the control plane is down although its files have not expired."}
 
 include_vars: [vars/source-of-cas.yaml, vars/renewal.yaml, vars/restarts.yaml, vars/retention.yaml]
 

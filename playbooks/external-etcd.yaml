@@ -14,13 +14,13 @@
 # A second run changes nothing.
 version: 1
 name: external-etcd
-description: Renew an external etcd, one member at a time, and the masters' client certificate for it.
+description: Renew an external etcd, one member at a time, and the API servers' etcd client certificate.
 
 include_vars: [vars/retention.yaml]
 
 vars:
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
-  exchange: {default: certbook-requests, about: Directory on the controller for certificate requests. It holds no secrets.}
+  exchange: {default: certbook-requests, about: Directory on the controller for CSRs. It holds no secrets.}
   client_validity: {default: 365d, type: duration, about: Validity of a new client certificate.}
   backup_root: {default: /var/backups/certbook, about: "Directory for backups on each host, with one subdirectory (0700) per run."}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}

@@ -20,7 +20,7 @@
 # A second run changes nothing.
 version: 1
 name: kubelets
-description: Renew the serving certificates of kubelets, and recover workers whose client certificate has expired.
+description: Renew kubelet serving certificates, and recover workers whose client certificate has expired.
 
 include_vars: [vars/retention.yaml]
 
@@ -28,11 +28,11 @@ vars:
   # A kubelet renews its own certificate as long as that is still valid.
   before: {default: 1h, type: duration, about: A kubelet's certificate is renewed here if it expires within this time.}
   validity: {default: 365d, type: duration, about: Validity of the new certificate. The kubelet rotates it long before it expires.}
-  exchange: {default: certbook-requests, about: Directory on the controller for certificate requests. It holds no secrets.}
+  exchange: {default: certbook-requests, about: Directory on the controller for CSRs. It holds no secrets.}
 
   renew_before: {default: 30d, type: duration, about: A serving certificate is due if it expires within this time.}
   renew_kubelet_server: {default: true, about: "Have a worker's kubelet regenerate its own serving certificate when it is due, which restarts the kubelet."}
-  approve_requests: {default: false, about: "Approve the requests of kubelets with serverTLSBootstrap that are exactly their node's."}
+  approve_requests: {default: false, about: "Approve kubelet serving CSRs (serverTLSBootstrap) that exactly match their node."}
 
 plays:
   - name: lock

@@ -16,14 +16,14 @@
 # A second run changes nothing.
 version: 1
 name: recover
-description: Recover a control plane whose certificates have expired on several masters.
+description: Recover a control plane whose certificates have expired on several nodes.
 
 include_vars: [vars/renewal.yaml, vars/restarts.yaml, vars/retention.yaml]
 
 vars:
-  auto_recover: {default: false, about: "With --unattended: start without the cluster's lock if all masters are reachable."}
-  include_workers: {default: false, about: No effect here; a renewal that starts this playbook may have it.}
-  approve_requests: {default: false, about: No effect here; a renewal that starts this playbook may have it.}
+  auto_recover: {default: false, about: "With --unattended: start without the cluster's lock if all control-plane nodes are reachable."}
+  include_workers: {default: false, about: No effect here; accepted because renew can start this playbook.}
+  approve_requests: {default: false, about: No effect here; accepted because renew can start this playbook.}
 
 plays:
   - name: lock

@@ -32,7 +32,7 @@
 # file. 'certbook playbooks' lists examples.
 version: 1
 name: renew
-description: Renew the certificates that are due, one master at a time, and prove that the new ones are in use.
+description: Renew the certificates that are due, one control-plane node at a time, and verify that the new ones are in use.
 
 plays:
   - name: lock
@@ -116,9 +116,9 @@ plays:
 include_vars: [vars/renewal.yaml, vars/restarts.yaml, vars/retention.yaml]
 
 vars:
-  include_workers: {default: false, about: "After the masters, check the group workers, and renew the serving certificates of their kubelets in batches."}
-  approve_requests: {default: false, about: "Approve the requests of kubelets with serverTLSBootstrap that are exactly their node's."}
+  include_workers: {default: false, about: "After the control plane, check the workers group and renew its kubelet serving certificates in batches."}
+  approve_requests: {default: false, about: "Approve kubelet serving CSRs (serverTLSBootstrap) that exactly match their node."}
 
   other_certificates: {default: [], about: "Certificates of your own services, such as haproxy; see docs/other-certificates.md."}
 
-  auto_recover: {default: false, about: "With --unattended: run the playbook recover if expired certificates keep the control plane down, and all masters are reachable."}
+  auto_recover: {default: false, about: "With --unattended: run the recover playbook if expired certificates keep the control plane down, and all its nodes are reachable."}

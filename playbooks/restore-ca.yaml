@@ -16,13 +16,13 @@
 # A second run changes nothing.
 version: 1
 name: restore-ca
-description: Restore a CA or sa.key that is missing, damaged or different on a master.
+description: Restore a CA or sa.key that is missing, damaged or different on a control-plane node.
 
 vars:
   cas: {default: [ca, etcd-ca, front-proxy-ca, sa], about: What to restore; sa is sa.key and sa.pub.}
-  ca_validity: {default: 3650d, type: duration, about: Validity of a CA's certificate that is lost and must be signed again.}
-  revoked: {default: false, about: "Accept the master in from even if a rotation has revoked its key, which then signs again."}
-  copy_keys: {default: false, about: Also copy the private keys to masters that neither have nor read them.}
+  ca_validity: {default: 3650d, type: duration, about: Validity of a lost CA certificate when it is reissued.}
+  revoked: {default: false, about: "Accept the node in from even if a rotation has revoked its key, which then signs again."}
+  copy_keys: {default: false, about: Also copy the private keys to control-plane nodes that neither have nor read them.}
 
 include_vars: [vars/source-of-cas.yaml, vars/renewal.yaml, vars/restarts.yaml, vars/retention.yaml]
 

@@ -19,13 +19,13 @@ vars:
   force: {default: false, about: "Also restore expired certificates, and overwrite files that were changed since the run."}
   hashes: {default: {}, about: "Original SHA-256 of each file, by host and path, from the run's log."}
   resumes: {default: {}, about: "The same for the runs that resumed it, by host, run and path."}
-  other_hosts: {default: [], about: "Hosts on which the run had nothing to do with Kubernetes, such as a bastion."}
-  etcd_hosts: {default: [], about: Hosts on which the run renewed the etcd of Kubespray or KubeKey.}
+  other_hosts: {default: [], about: "Hosts on which the run did not touch Kubernetes, such as a bastion."}
+  etcd_hosts: {default: [], about: Hosts on which the run renewed a Kubespray or KubeKey etcd.}
   # By default that of the run.
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew."}
-  verify_served: {default: true, about: Prove that the restored certificates are in use.}
-  health_gate: {default: true, about: Only change a master if the cluster can do without it.}
+  verify_served: {default: true, about: Verify that the restored certificates are in use.}
+  health_gate: {default: true, about: Only change a control-plane node if the cluster can tolerate losing it.}
 
 plays:
   # Prevents two runs from changing the same cluster at once, wherever they were

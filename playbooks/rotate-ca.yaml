@@ -15,18 +15,18 @@
 # a run may end anywhere.
 version: 1
 name: rotate-ca
-description: Give the CAs new keys, in stages that may be days apart.
+description: Rotate the CA keys, in stages that may be days apart.
 
 vars:
-  stage: {default: sign, about: "How far to go: trust, sign or drop; back returns to the old CAs."}
-  cas: {default: [ca, etcd-ca, front-proxy-ca], about: The CAs that get new keys.}
+  stage: {default: sign, about: "The target stage: trust, sign or drop; back returns to the old CAs."}
+  cas: {default: [ca, etcd-ca, front-proxy-ca], about: The CAs to rotate.}
   ca_validity: {default: 3650d, type: duration, about: How long the new CAs are valid.}
   roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to read the CAs again. Other pods stop the run.}
   update_copies: {default: [], about: "Secrets and ConfigMaps, as NAMESPACE/NAME, whose copies of the CAs are updated. Their pods are rolled."}
-  leave_out: {default: [], about: "What may stay behind: workers by their node names, pods, Secrets and ConfigMaps as NAMESPACE/NAME or NAMESPACE/*, and files."}
+  leave_out: {default: [], about: "What may stay behind: workers by node name, pods, Secrets and ConfigMaps as NAMESPACE/NAME or NAMESPACE/*, and files."}
 
-  restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, a run makes one stage, and you restart."}
-  kubeconfig_users: {default: [], about: Users of each master whose ~/.kube/config is updated.}
+  restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, each run performs one stage, and you restart them."}
+  kubeconfig_users: {default: [], about: Users on each control-plane node whose ~/.kube/config is updated.}
 
 include_vars: [vars/restarts.yaml, vars/retention.yaml]
 

@@ -13,14 +13,14 @@
 # for what any of them lacks of an earlier one.
 version: 1
 name: rotate-sa-key
-description: Replace the key of service accounts, in stages that may be days apart.
+description: Rotate the service account key, in stages that may be days apart.
 
 vars:
-  stage: {default: sign, about: "How far to go: trust, sign or drop; back returns to the old key."}
-  roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to get new tokens. Other pods stop the stage drop.}
+  stage: {default: sign, about: "The target stage: trust, sign or drop; back returns to the old key."}
+  roll_namespaces: {default: [kube-system], about: Namespaces whose workloads are rolled to get new tokens. Other pods stop the drop stage.}
   leave_out: {default: [], about: "What may stay behind: pods as NAMESPACE/POD, NAMESPACE/* or the name of their node, and files that have the old key."}
 
-  restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, a run makes one stage, and you restart."}
+  restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none. With none, each run performs one stage, and you restart them."}
 
 include_vars: [vars/restarts.yaml, vars/retention.yaml]
 

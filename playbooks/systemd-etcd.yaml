@@ -16,12 +16,12 @@
 # A second run changes nothing.
 version: 1
 name: systemd-etcd
-description: Renew the etcd of Kubespray or KubeKey, one member at a time, and the masters' client certificate for it.
+description: Renew a Kubespray or KubeKey etcd, one member at a time, and the API servers' etcd client certificate.
 
 vars:
   renew_before: {default: 30d, type: duration, about: A certificate is due if it expires within this time.}
   force: {default: false, about: Also renew certificates that are not due.}
-  validity: {default: 0, type: duration, about: "Validity of a new certificate; 0 is that of the old one, at least a year. None outlasts the CA."}
+  validity: {default: 0, type: duration, about: "Validity of a new certificate; 0 keeps the old validity, at least a year. None outlasts the CA."}
   ca_validity: {default: 3650d, type: duration, about: "New validity of etcd's CA if it expires within a year; 0 leaves it alone."}
   restart: {default: auto, about: "How to restart static pods: auto, container, manifest or none; see renew. With none, etcd is not restarted either."}
 

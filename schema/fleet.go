@@ -3,33 +3,33 @@ package schema
 // Fleet is a YAML document that lists clusters, and the order in which a playbook is rolled out to them.
 type Fleet struct {
 	Version    int            `yaml:"version" required:"true" doc:"the version of the language; 1"`
-	Name       Text           `yaml:"name" examples:"[stores]" doc:"what the fleet is called in the run directory, messages and metrics; by default the name of this file"`
+	Name       Text           `yaml:"name" examples:"[stores]" doc:"the fleet's name in the run directory, notifications and metrics; by default the name of this file"`
 	Clusters   []FleetCluster `yaml:"clusters" required:"true" examples:"[[{inventory: dev.yaml}, {inventory: prod.yaml}]]" doc:"the clusters"`
 	Waves      []Wave         `yaml:"waves" examples:"[[{name: canary, selector: {env: dev}, soak: 1h}, {name: rest, parallel: 5}]]" doc:"groups of clusters that are changed one after the other; by default one wave with all clusters"`
-	Retries    int            `yaml:"retries" default:"2" min:"0" max:"10000" doc:"how often a rollout tries a cluster again that is offline, busy or postponed"`
-	RetryAfter Duration       `yaml:"retry_after" default:"15s" doc:"the time between these tries"`
-	Resume     bool           `yaml:"resume" default:"true" doc:"whether a rollout resumes a run that was cut off or interrupted; otherwise that cluster counts as failed"`
+	Retries    int            `yaml:"retries" default:"2" min:"0" max:"10000" doc:"how many times a rollout retries a cluster that is offline, busy or postponed"`
+	RetryAfter Duration       `yaml:"retry_after" default:"15s" doc:"the delay between retries"`
+	Resume     bool           `yaml:"resume" default:"true" doc:"whether a rollout resumes a run that was killed or interrupted; otherwise that cluster counts as failed"`
 
 	Source *Source
 }
 
 // FleetCluster is a cluster of a fleet, or all whose inventories match a pattern.
 type FleetCluster struct {
-	Name      Text            `yaml:"name" examples:"[prod]" doc:"what the cluster is called; by default the name of its inventory, or the part of the path that a pattern stands for"`
+	Name      Text            `yaml:"name" examples:"[prod]" doc:"the cluster's name; by default the name of its inventory, or the part of the path that a pattern matches"`
 	Inventory Text            `yaml:"inventory" required:"true" examples:"[prod.yaml, stores/*.yaml]" doc:"its inventory, or a pattern with *, ? or [...] for many clusters; the path is relative to this file"`
 	Overlays  []Text          `yaml:"overlays" examples:"[[window.yaml]]" doc:"overlays for its runs, after those that its inventory names and before those of -f; the paths are relative to this file"`
-	Labels    map[string]Text `yaml:"labels" examples:"[{env: prod}]" doc:"what the selectors of waves match; name and site are labels, too"`
+	Labels    map[string]Text `yaml:"labels" examples:"[{env: prod}]" doc:"labels for wave selectors; name and site are labels, too"`
 	Site      Text            `yaml:"site" examples:"[seoul]" doc:"for certbook-fleet: the controller that reaches the cluster and keeps its logs"`
 }
 
 // Wave is a group of clusters that are changed before those of the next one.
 type Wave struct {
-	Name        Text             `yaml:"name" examples:"[canary]" doc:"what the wave is called; by default its number"`
+	Name        Text             `yaml:"name" examples:"[canary]" doc:"the wave's name; by default its number"`
 	Selector    map[string]Hosts `yaml:"selector" examples:"[{env: dev}, {name: [a, b]}]" doc:"the labels that its clusters have, each with one or several values; by default all clusters that are in no earlier wave"`
 	Parallel    int              `yaml:"parallel" default:"1" min:"1" max:"500" doc:"how many clusters are changed at a time"`
 	MaxFailures MaxFailures      `yaml:"max_failures" examples:"[2, 5%]" doc:"how many of its clusters may fail before the rollout halts, as a number or a percentage; by default none"`
 	Soak        Duration         `yaml:"soak" examples:"[1h]" doc:"how long after its change a cluster has to be healthy, before the next wave starts"`
-	Approval    bool             `yaml:"approval" default:"false" doc:"whether somebody has to approve the plans of its clusters first"`
+	Approval    bool             `yaml:"approval" default:"false" doc:"whether someone has to approve the plans of its clusters first"`
 
 	Pos Pos
 }

@@ -15,16 +15,16 @@ type Steps []Step
 
 // Inclusion is an item of a list of steps that includes those of another file.
 type Inclusion struct {
-	Include Text  `yaml:"include" required:"true" examples:"[drain.yaml]" doc:"the file with the steps, in the directory of this document or below it"`
-	As      Text  `yaml:"as" examples:"[workers]" doc:"a name that the ids of these steps get in front, so that a file can be included more than once: drain becomes NAME_drain. Within the file it is still steps.drain"`
-	When    *Text `yaml:"when" examples:"[steps.expiry.due > 0]" doc:"an expression that is added to the condition of each of these steps"`
+	Include Text  `yaml:"include" required:"true" examples:"[drain.yaml]" doc:"the steps file, in or below this file's directory"`
+	As      Text  `yaml:"as" examples:"[workers]" doc:"a prefix for the step ids, so that a file can be included more than once: drain becomes NAME_drain. Within the file it is still steps.drain"`
+	When    *Text `yaml:"when" examples:"[steps.expiry.due > 0]" doc:"a condition that is added to each included step"`
 }
 
 // StepFile is a YAML document with steps that several plays can include.
 type StepFile struct {
 	Version     int    `yaml:"version" required:"true" doc:"the version of the language; 1"`
 	Description string `yaml:"description" doc:"what the steps do"`
-	Steps       []Step `yaml:"steps" required:"true" doc:"the steps, in the order in which they run"`
+	Steps       []Step `yaml:"steps" required:"true" doc:"the steps, in order"`
 }
 
 // Arguments are the arguments of a step by their names.
@@ -32,7 +32,7 @@ type Arguments map[string]Value
 
 // TextFile is an argument whose text is in a file of its own.
 type TextFile struct {
-	Include Text `yaml:"include" required:"true" examples:"[haproxy.cfg]" doc:"a file in the directory of this document or below it; its text is the argument, in which ${...} is replaced as always"`
+	Include Text `yaml:"include" required:"true" examples:"[haproxy.cfg]" doc:"a file in or below this file's directory; its content becomes the argument, with ${...} expanded"`
 }
 
 // includedSize is how much text a document has included.

@@ -7,13 +7,13 @@ import (
 
 // Insertion adds steps or plays to a playbook.
 type Insertion struct {
-	At       *Text  `yaml:"at" examples:"[before_host, always_after_host]" doc:"insert the steps at this place, in any playbook: before_run, before_host, after_host, always_after_host or after_run"`
+	At       *Text  `yaml:"at" examples:"[before_host, always_after_host]" doc:"insert the steps at this hook point, in any playbook: before_run, before_host, after_host, always_after_host or after_run"`
 	Before   *Text  `yaml:"before" examples:"[backup_kubernetes]" doc:"insert the steps before this step, or the plays before this play"`
 	After    *Text  `yaml:"after" examples:"[verify]" doc:"insert the steps after this step, or the plays after this play"`
 	Finally  *Text  `yaml:"finally" examples:"[renew]" doc:"add the steps to finally of this play: they always run, even after a failure"`
 	Steps    Steps  `yaml:"steps" doc:"the steps"`
 	Plays    []Play `yaml:"plays" doc:"the plays"`
-	Optional bool   `yaml:"optional" doc:"insert nothing if the playbook does not have that step or play; 'certbook lint' reports it"`
+	Optional bool   `yaml:"optional" doc:"insert nothing if the playbook lacks that step or play; 'certbook lint' reports it"`
 }
 
 // check reports what the field types cannot express. The names of the new plays and the ids of the new steps

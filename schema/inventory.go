@@ -11,11 +11,11 @@ import (
 // Inventory is a YAML document that defines hosts, groups, connections and variables.
 type Inventory struct {
 	Version     int              `yaml:"version" required:"true" doc:"the version of the language; 1"`
-	Name        Text             `yaml:"name" examples:"[prod]" doc:"what the cluster is called in its status, messages and metrics"`
+	Name        Text             `yaml:"name" examples:"[prod]" doc:"the cluster's name in its status, notifications and metrics"`
 	Description string           `yaml:"description" doc:"a description of these hosts"`
 	Vars        map[string]Value `yaml:"vars" examples:"[{renew_before: 60d}]" doc:"variables of all hosts; they override those of the playbook and the overlay"`
 	SSH         SSH              `yaml:"ssh" doc:"connection settings of all hosts"`
-	Secrets     Text             `yaml:"secrets" examples:"[secrets.yaml.age]" doc:"a file encrypted with age that contains passwords and secret variables; the path is relative to the inventory"`
+	Secrets     Text             `yaml:"secrets" examples:"[secrets.yaml.age]" doc:"an age-encrypted file with passwords and secret variables, relative to the inventory"`
 	Overlays    []Text           `yaml:"overlays" examples:"[[site.yaml]]" doc:"overlays for every run on these hosts, before those of -f; the paths are relative to the inventory"`
 	Hosts       map[string]Host  `yaml:"hosts" required:"true" examples:"[{m1: {address: 10.0.0.1}, m2: {address: 10.0.0.2}}]" doc:"the hosts by name"`
 	Groups      map[string]Group `yaml:"groups" examples:"[{masters: {hosts: [m1, m2]}}]" doc:"the groups by name"`
@@ -56,7 +56,7 @@ type Host struct {
 // Group is a set of hosts, listed by name or as other groups.
 type Group struct {
 	Hosts  []Text           `yaml:"hosts" examples:"[[m1, m2, m3]]" doc:"hosts of the group"`
-	Groups []Text           `yaml:"groups" examples:"[[masters, workers]]" doc:"groups that are part of the group"`
+	Groups []Text           `yaml:"groups" examples:"[[masters, workers]]" doc:"nested groups"`
 	SSH    SSH              `yaml:"ssh" doc:"connection settings of the group's hosts"`
 	Vars   map[string]Value `yaml:"vars" examples:"[{renew_before: 60d}]" doc:"variables of the group's hosts"`
 }
@@ -73,10 +73,10 @@ const (
 // default.
 type SSH struct {
 	User           Text      `yaml:"user" examples:"[ops]" doc:"the login name"`
-	Port           int       `yaml:"port" min:"1" max:"65535" examples:"[2222]" doc:"the port of sshd"`
+	Port           int       `yaml:"port" min:"1" max:"65535" examples:"[2222]" doc:"the SSH port"`
 	Identity       []Text    `yaml:"identity" examples:"[[~/.ssh/id_ed25519]]" doc:"private key files"`
 	Jump           []Text    `yaml:"jump" examples:"[[ops@bastion.example.com:2222]]" doc:"jump hosts in order, each as [user@]host[:port]"`
-	KnownHosts     []Text    `yaml:"known_hosts" examples:"[[known_hosts]]" doc:"files with the public keys of hosts"`
+	KnownHosts     []Text    `yaml:"known_hosts" examples:"[[known_hosts]]" doc:"known_hosts files"`
 	Sudo           string    `yaml:"sudo" enum:"auto|always|never|doas" doc:"whether commands run through sudo; auto: if the login user is not root; doas: likewise, but through doas"`
 	ConnectTimeout *Duration `yaml:"connect_timeout" examples:"[30s]" doc:"the time limit for each of connecting, the SSH handshake and the first response; 10s"`
 	KeepAlive      *Duration `yaml:"keepalive" examples:"[15s]" doc:"the interval of keepalive probes, three of which must fail to close the connection; 15s, 0 for never"`

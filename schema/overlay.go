@@ -16,8 +16,8 @@ type Overlay struct {
 	Name        Text             `yaml:"name" doc:"the overlay's name; by default that of its file"`
 	Description string           `yaml:"description" doc:"what it is for"`
 	Vars        map[string]Value `yaml:"vars" examples:"[{renew_before: 60d}]" doc:"variables; they override those of the playbook and its plays"`
-	Plays       []PlayPatch      `yaml:"plays" doc:"changes of plays"`
-	Steps       []StepPatch      `yaml:"steps" doc:"changes of steps"`
+	Plays       []PlayPatch      `yaml:"plays" doc:"changes to plays"`
+	Steps       []StepPatch      `yaml:"steps" doc:"changes to steps"`
 	Insert      []Insertion      `yaml:"insert" doc:"steps and plays to add"`
 
 	Source *Source
@@ -26,29 +26,29 @@ type Overlay struct {
 // PlayPatch changes the play with this name. Fields that are not set remain unchanged.
 type PlayPatch struct {
 	Name      Text             `yaml:"name" required:"true" doc:"the play to change"`
-	Hosts     Hosts            `yaml:"hosts" examples:"[[masters, '!m3']]" doc:"other hosts"`
+	Hosts     Hosts            `yaml:"hosts" examples:"[[masters, '!m3']]" doc:"replacement hosts"`
 	Vars      map[string]Value `yaml:"vars" examples:"[{patience: 10m}]" doc:"variables to set for the steps of this play"`
-	Serial    *Serial          `yaml:"serial" examples:"[1, [1, 3, 25%]]" doc:"another batch size"`
-	OnFailure string           `yaml:"on_failure" enum:"rollback|isolate|stop|continue" doc:"another failure policy"`
+	Serial    *Serial          `yaml:"serial" examples:"[1, [1, 3, 25%]]" doc:"the new batch size"`
+	OnFailure string           `yaml:"on_failure" enum:"rollback|isolate|stop|continue" doc:"the new failure policy"`
 
 	MaxFailures *MaxFailures `yaml:"max_failures" examples:"[1, 5%]" doc:"how many hosts may fail before the run ends"`
 
-	Optional bool `yaml:"optional" doc:"change nothing if the playbook does not have this play; 'certbook lint' reports it"`
+	Optional bool `yaml:"optional" doc:"change nothing if the playbook lacks this play; 'certbook lint' reports it"`
 }
 
 // StepPatch changes the step with this ID. Fields that are not set remain unchanged.
 type StepPatch struct {
 	ID       Text          `yaml:"id" required:"true" examples:"[backup_kubernetes]" doc:"the step to change"`
-	Action   *Text         `yaml:"action" examples:"[run-command]" doc:"another action; the step then loses its arguments and retries, and keeps the rest"`
+	Action   *Text         `yaml:"action" examples:"[run-command]" doc:"the new action; the step then loses its arguments and retries, and keeps the rest"`
 	With     Arguments     `yaml:"with" examples:"[{keep: 20}]" doc:"arguments to set; null resets an argument to its default"`
-	Each     Change[Items] `yaml:"each" examples:"[[haproxy, keepalived]]" doc:"another list of items; null removes it"`
-	On       Change[Text]  `yaml:"on" examples:"[controller, lb1]" doc:"another machine; null: the step's own host"`
-	When     Change[Text]  `yaml:"when" examples:"[steps.expiry.due > 0]" doc:"another condition; null removes it"`
-	Retry    Change[Retry] `yaml:"retry" doc:"other retries; null removes them"`
-	Timeout  *Duration     `yaml:"timeout" examples:"[20m]" doc:"another timeout"`
+	Each     Change[Items] `yaml:"each" examples:"[[haproxy, keepalived]]" doc:"the new items; null removes them"`
+	On       Change[Text]  `yaml:"on" examples:"[controller, lb1]" doc:"the new machine; null: the step's own host"`
+	When     Change[Text]  `yaml:"when" examples:"[steps.expiry.due > 0]" doc:"the new condition; null removes it"`
+	Retry    Change[Retry] `yaml:"retry" doc:"the new retries; null removes them"`
+	Timeout  *Duration     `yaml:"timeout" examples:"[20m]" doc:"the new timeout"`
 	OnError  string        `yaml:"on_error" enum:"fail|warn" doc:"what happens if the step fails"`
 	Off      Change[Text]  `yaml:"off" examples:"[our storage snapshots /etc every hour]" doc:"disables the step; the text is the reason, which the plan and the log show; null enables a step that an earlier overlay has disabled"`
-	Optional bool          `yaml:"optional" doc:"change nothing if the playbook does not have this step; 'certbook lint' reports it"`
+	Optional bool          `yaml:"optional" doc:"change nothing if the playbook lacks this step; 'certbook lint' reports it"`
 }
 
 // Change is a new value for an optional setting, which null removes. The zero value

@@ -13,11 +13,11 @@ import (
 type Playbook struct {
 	Version     int                 `yaml:"version" required:"true" doc:"the version of the language; 1"`
 	Name        Text                `yaml:"name" required:"true" doc:"the playbook's name"`
-	BasedOn     Text                `yaml:"based_on" examples:"[renew]" doc:"the shipped playbook of which this is a copy; it then gets the steps that variables such as other_certificates add to that one"`
+	BasedOn     Text                `yaml:"based_on" examples:"[renew]" doc:"the shipped playbook that this was copied from; it then gets the steps that variables such as other_certificates add"`
 	Description string              `yaml:"description" doc:"what it does"`
-	IncludeVars []Text              `yaml:"include_vars" examples:"[[vars/renewal.yaml]]" doc:"files with more variables, in the directory of this document or below it; those in vars win"`
+	IncludeVars []Text              `yaml:"include_vars" examples:"[[vars/renewal.yaml]]" doc:"variable files in or below this file's directory; vars overrides them"`
 	Vars        map[string]Variable `yaml:"vars" examples:"[{renew_before: 30d, region: {type: text, about: where the cluster is}}]" doc:"the variables that it declares, each as its default value or as a mapping with default, type and about"`
-	Plays       []Play              `yaml:"plays" required:"true" doc:"the plays, in the order in which they run"`
+	Plays       []Play              `yaml:"plays" required:"true" doc:"the plays, in order"`
 
 	Placed     []PlacedSteps // what overlays insert at places; the compiler copies it to each of them
 	NotApplied []*Diagnostic // optional changes of overlays for steps and plays that it does not have
@@ -34,9 +34,9 @@ type Play struct {
 	OnFailure string           `yaml:"on_failure" default:"rollback" enum:"rollback|isolate|stop|continue" doc:"what happens if a step fails: rollback reverts the hosts of the batch and ends the run, isolate reverts the failed host and continues with the others, stop ends the run, continue continues with the other hosts"`
 
 	MaxFailures *MaxFailures `yaml:"max_failures" examples:"[1, 5%]" doc:"with on_failure: isolate or continue, how many hosts may fail: a number or a percentage; if more have failed, the run ends after the current batch; by default all may"`
-	MayBeEmpty  bool         `yaml:"may_be_empty" doc:"the inventory need not have the groups in hosts; without any host, the play does nothing"`
+	MayBeEmpty  bool         `yaml:"may_be_empty" doc:"allow groups in hosts that the inventory lacks; without hosts, the play does nothing"`
 
-	Steps   Steps `yaml:"steps" required:"true" doc:"the steps, in the order in which they run"`
+	Steps   Steps `yaml:"steps" required:"true" doc:"the steps, in order"`
 	Finally Steps `yaml:"finally" doc:"steps that always run on every host of a batch, even after a failure"`
 
 	Places []Place // those that Steps and Finally declare, in their order
@@ -52,7 +52,7 @@ type Step struct {
 	On      *Text     `yaml:"on" examples:"[controller, lb1]" doc:"run the step on this machine, not on its host: controller, where certbook runs, or a host of the inventory; for run-command, wait-for and http-request"`
 	When    *Text     `yaml:"when" examples:"[steps.renew.changed]" doc:"an expression; the step is skipped when it is false"`
 	Retry   *Retry    `yaml:"retry" doc:"how a failed step is retried"`
-	Timeout Duration  `yaml:"timeout" default:"10m" doc:"how long one attempt may take"`
+	Timeout Duration  `yaml:"timeout" default:"10m" doc:"timeout for each attempt"`
 	Once    bool      `yaml:"once" doc:"run the step on one host of the play only: the first that has not failed and whose condition is true; all hosts see its result"`
 	OnError string    `yaml:"on_error" default:"fail" enum:"fail|warn" doc:"what happens if the step fails: fail does what on_failure of the play says; warn undoes what this step did, reports the failure at the end (exit code 3), and continues"`
 

@@ -34,7 +34,7 @@ type Secrets struct {
 
 // Secret contains the secrets of a group or a host.
 type Secret struct {
-	HostKeys     []Text           `yaml:"host_keys" examples:"[[ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGJp0a7VPsqTsNc6cO1N8N9kRlvWmEJ6G5b9P4d2hS3q]]" doc:"public SSH keys, as in /etc/ssh/ssh_host_ed25519_key.pub: only a host with one of these keys receives anything from this document"`
+	HostKeys     []Text           `yaml:"host_keys" examples:"[[ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGJp0a7VPsqTsNc6cO1N8N9kRlvWmEJ6G5b9P4d2hS3q]]" doc:"public SSH keys, as in /etc/ssh/ssh_host_ed25519_key.pub: only a host with one of these keys receives anything from this file"`
 	SudoPassword Text             `yaml:"sudo_password" doc:"the sudo password"`
 	SSHPassword  Text             `yaml:"ssh_password" doc:"the login password"`
 	Vars         map[string]Value `yaml:"vars" examples:"[{chat_token: the token}]" doc:"secret variables"`

@@ -11,9 +11,9 @@ import (
 // Assert fails unless a value is true.
 type Assert struct {
 	That      bool   `yaml:"that" required:"true" doc:"the condition, an expression: \"${steps.expiry.expired == 0}\""`
-	Attention bool   `yaml:"attention" doc:"a false value is not an error, but somebody has to do something first; if only this stops a run before it has changed anything, the exit code is 3"`
+	Attention bool   `yaml:"attention" doc:"treat a false condition as a request for manual action; if it alone stops a run before any change, the exit code is 3"`
 	Message   string `yaml:"message" default:"the assertion does not hold" doc:"the message if it is false"`
-	Warning   string `yaml:"warning" doc:"a warning if it is true; none when empty"`
+	Warning   string `yaml:"warning" doc:"an optional warning if it is true"`
 }
 
 // AssertSpec describes the action assert.
@@ -22,7 +22,8 @@ func AssertSpec() engine.Spec {
 		New:     func(engine.Workspace) engine.Action { return &Assert{} },
 		Scope:   engine.ScopeAnyHost,
 		Summary: "fail unless an expression is true",
-		Doc:     `Reads and changes nothing on the host. In a plan, an assertion about the result of a step that would make changes is shown as pending.`,
+		Doc: `Does not access the host. In a plan, an assertion about the result of a step that
+would make changes is shown as pending.`,
 		Example: `- id: no_expired_ca
   action: assert
   with:

@@ -12,7 +12,7 @@ import (
 // Confirm asks the user for confirmation.
 type Confirm struct {
 	Message    string `yaml:"message" required:"true" doc:"the question"`
-	Unattended string `yaml:"unattended" enum:"postpone|pass" doc:"what an unattended run does, which has nobody to ask; by default it passes with a warning"`
+	Unattended string `yaml:"unattended" enum:"postpone|pass" doc:"what to do in an unattended run; by default the step passes with a warning"`
 
 	operator Operator
 	answered bool
@@ -48,10 +48,12 @@ func (o Operator) ConfirmSpec() engine.Spec {
 		Summary: "ask for confirmation before continuing",
 		Doc: `Asks on the terminal, and fails unless the answer is yes. With --yes it does not ask; without a terminal and without --yes it fails.
 
-A timer or a rollout has nobody to ask. With unattended: postpone, the step then does what postpone does, so it must come before the steps that change the host. Otherwise it passes, and the log says that nobody was asked.`,
+Timers and rollouts cannot prompt. With unattended: postpone, the step then acts
+like postpone, so it must come before the steps that change the host. Otherwise it
+passes, and the log says that nobody was asked.`,
 		Example: `- id: go_on
   action: confirm
-  with: {message: "Change this master now?", unattended: postpone}`,
+  with: {message: "Change this node now?", unattended: postpone}`,
 	}
 }
 

@@ -23,13 +23,13 @@ import (
 // HTTPRequest sends an HTTP request from the controller, or from the machine in on.
 type HTTPRequest struct {
 	call
-	Status   []int           `yaml:"status" examples:"[[200, 404]]" doc:"status codes that mean success; any 2xx if left out; for undo, both count"`
-	CA       string          `yaml:"ca" examples:"[/etc/ssl/certs/our-ca.pem]" doc:"a file on the controller with the CAs that may sign the server's certificate; those of the system if left out"`
-	Within   schema.Duration `yaml:"within" default:"10s" doc:"how long one attempt may take"`
-	Undo     *call           `yaml:"undo" secret:"true" doc:"the request that undoes this one: url, method, headers and body; a rollback sends it, also if this one has failed"`
-	Harmless bool            `yaml:"harmless" doc:"a rollback has nothing to undo: the request only tells somebody, or a step in finally undoes it; a resumed run repeats it if it was cut off, or if finally has run since"`
+	Status   []int           `yaml:"status" examples:"[[200, 404]]" doc:"status codes that mean success; any 2xx by default; undo accepts both"`
+	CA       string          `yaml:"ca" examples:"[/etc/ssl/certs/our-ca.pem]" doc:"a CA bundle on the controller for verifying the server; by default the system's CAs"`
+	Within   schema.Duration `yaml:"within" default:"10s" doc:"timeout for each attempt"`
+	Undo     *call           `yaml:"undo" secret:"true" doc:"the request that undoes this one: url, method, headers and body; a rollback sends it, even if this one failed"`
+	Harmless bool            `yaml:"harmless" doc:"the request needs no undo; see harmless of run-command"`
 
-	LogOutput bool `yaml:"log_output" doc:"the response is not secret: it is printed, logged and reported, and available to a resumed run"`
+	LogOutput bool `yaml:"log_output" doc:"print, log and report the response; see log_output of run-command"`
 
 	elsewhere bool // not from the controller
 
@@ -45,8 +45,8 @@ type HTTPRequest struct {
 type call struct {
 	URL     string            `yaml:"url" required:"true" secret:"true" examples:"[\"https://chat.example.net/hooks/certbook\"]" doc:"an http or https URL; plans, logs and messages only name its host"`
 	Method  string            `yaml:"method" default:"POST" enum:"GET|HEAD|POST|PUT|PATCH|DELETE" doc:"the method"`
-	Headers map[string]string `yaml:"headers" secret:"true" examples:"[{Authorization: \"Bearer ${vars.chat_token}\"}]" doc:"more headers, such as Authorization"`
-	Body    schema.Value      `yaml:"body" secret:"true" examples:"[{text: \"${host.name} is renewed\"}]" doc:"any YAML, sent as JSON; with another Content-Type in headers, a text is sent as it is, and a mapping can be a form"`
+	Headers map[string]string `yaml:"headers" secret:"true" examples:"[{Authorization: \"Bearer ${vars.chat_token}\"}]" doc:"additional headers, such as Authorization"`
+	Body    schema.Value      `yaml:"body" secret:"true" examples:"[{text: \"${host.name} is renewed\"}]" doc:"any YAML, sent as JSON; with another Content-Type in headers, a string is sent unchanged, and a mapping can be a form"`
 }
 
 // HTTPResponse is what the server has answered.
@@ -67,18 +67,17 @@ func HTTPRequestSpec() engine.Spec {
 		Object:   "request",
 		Scope:    engine.ScopeAnyHost,
 		Summary:  "send an HTTP request from the controller",
-		Doc: `The controller sends the request, not the host, once for each host of the play. The
-hosts need neither curl nor access to the server. A plan sends nothing; it names the
-method and the host of the URL. Redirects are not followed, and a proxy is taken from
-the controller's environment (HTTPS_PROXY).
+		Doc: `The request is sent once for each host in the play. The hosts need neither curl nor
+access to the server. A plan sends nothing; it names the method and the host of the
+URL. Redirects are not followed, and a proxy is taken from the controller's
+environment (HTTPS_PROXY).
 
 If only another host can reach the server, name that host with on. The request then
-goes through the SSH connection to that host, which needs no curl either, and uses no
-proxy.
+goes through the SSH connection to that host, without a proxy.
 
 Secret variables are allowed in url, headers, body and undo.
 
-If the server cannot be reached or answers with another status, the step fails; use
+If the server cannot be reached or returns an unexpected status, the step fails; use
 retry to try again, and on_error: warn if the renewal must not depend on it. A
 rollback cannot undo a request, and the run then needs manual attention, unless the
 step has undo or harmless. GET and HEAD need neither.`,

@@ -9,7 +9,7 @@ import (
 
 // Postpone ends a play on a host, without an error.
 type Postpone struct {
-	Reason string `yaml:"reason" required:"true" doc:"why the host is not changed now, in a few words"`
+	Reason string `yaml:"reason" required:"true" doc:"a short reason for the delay"`
 }
 
 // PostponeSpec describes the action postpone.
@@ -19,9 +19,14 @@ func PostponeSpec() engine.Spec {
 		Postpones: true,
 		Scope:     engine.ScopeAnyHost,
 		Summary:   "end the play on this host without an error, and leave the rest to a later run",
-		Doc: `For days and times, use maintenance-window. For any other reason to wait, give this step a condition (when). If it is true, the other steps of the play are skipped on this host, except those in finally. The reason is in the plan and in the report, and the exit code is 0. Later plays run as usual.
+		Doc: `For days and times, use maintenance-window. For any other reason to wait, give this
+step a condition (when). If it is true, the other steps of the play are skipped on
+this host, except those in finally. The plan and the report show the reason, and the
+exit code is 0. Later plays run as usual.
 
-The step must come before the steps that change the host, so that no host is left half done. For the same reason a resumed run does not postpone a play that has already changed something on the host.`,
+The step must come before the steps that change the host, so that no host is left
+half done. For the same reason a resumed run does not postpone a play that has
+already changed the host.`,
 		Example: `- id: not_m3
   action: postpone
   when: host.name == "m3"

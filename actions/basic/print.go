@@ -15,7 +15,7 @@ import (
 
 // printValue shows a message or a value to whoever runs the playbook.
 type printValue struct {
-	Message schema.Value `yaml:"message" required:"true" examples:"[\"${host.name} is done\", \"${groups.masters}\"]" doc:"a text, or any other value; a list or a mapping is shown as JSON"`
+	Message schema.Value `yaml:"message" required:"true" examples:"[\"${host.name} is done\", \"${groups.masters}\"]" doc:"any value; lists and mappings are shown as JSON"`
 
 	text string
 }
@@ -27,8 +27,8 @@ func PrintSpec() engine.Spec {
 		Scope:   engine.ScopeAnyHost,
 		Summary: "show a message or a value",
 		Doc: `Shows it on the terminal, in the audit log and in the report. A plan shows it too,
-unless the value depends on a change. Secret variables are refused, and whatever
-looks like a key, a token or a password is replaced.`,
+unless the value depends on a change. Secret variables are refused, and anything
+that looks like a key, a token or a password is redacted.`,
 		Example: `- id: show
   action: print
   with: {message: "${host.name} is one of ${len(groups.all)} hosts"}`,

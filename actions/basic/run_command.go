@@ -22,12 +22,12 @@ type RunCommand struct {
 	Env         []string `yaml:"env" examples:"[[LANG=C]]" doc:"additional environment variables, NAME=value"`
 	Stdin       string   `yaml:"stdin" secret:"true" examples:"[\"${vars.chat_token}\"]" doc:"standard input; never logged, so use it for secret variables"`
 	Creates     string   `yaml:"creates" examples:"[/etc/haproxy/client.pem]" doc:"a path that the command creates; if it exists, the command is not run"`
-	ReadOnly    bool     `yaml:"read_only" doc:"the command only reads; a plan shows it, and runs it only with --run-queries"`
+	ReadOnly    bool     `yaml:"read_only" doc:"treat the command as a query that changes nothing"`
 	ChangedWhen string   `yaml:"changed_when" default:"true" doc:"an expression with rc, stdout and stderr: whether the command changed something; with read_only, whether the step counts as changed for others, which by default it does not"`
 	LogOutput   bool     `yaml:"log_output" doc:"the output is not secret: it is printed, logged and reported, and available to a resumed run"`
 	FailedWhen  string   `yaml:"failed_when" default:"rc != 0" doc:"an expression with rc, stdout and stderr: whether the command failed"`
-	Undo        []string `yaml:"undo" command:"true" examples:"[[systemctl, start, haproxy]]" doc:"the program and its arguments that undo the command, with the same env and stdin; a rollback runs it, also if the command has failed"`
-	Harmless    bool     `yaml:"harmless" doc:"a rollback has nothing to undo: the command only tells somebody, or a step in finally undoes it; a resumed run repeats it if it was cut off, or if finally has run since"`
+	Undo        []string `yaml:"undo" command:"true" examples:"[[systemctl, start, haproxy]]" doc:"the program and its arguments that undo the command, with the same env and stdin; a rollback runs it, even if the command failed"`
+	Harmless    bool     `yaml:"harmless" doc:"the command needs no undo, because it only notifies someone or finally undoes it; a resumed run repeats it if it was killed, or if finally has run since"`
 
 	step    string // see engine.Workspace
 	ran     bool
@@ -42,7 +42,7 @@ type RunCommand struct {
 // CommandResult is what a command did.
 type CommandResult struct {
 	RC      int    `expr:"rc" doc:"exit status"`
-	Stdout  string `expr:"stdout" secret:"true" doc:"standard output, with its last newline; unknown beyond 1 MiB"`
+	Stdout  string `expr:"stdout" secret:"true" doc:"standard output, including the trailing newline; unknown beyond 1 MiB"`
 	Stderr  string `expr:"stderr" secret:"true" doc:"standard error, likewise"`
 	Changed bool   `expr:"did_change" doc:"the result of changed_when"`
 }
@@ -58,15 +58,14 @@ func RunCommandSpec() engine.Spec {
 		Scope:    engine.ScopeAnyHost,
 		Summary:  "run a program",
 		Doc: `Passes argv to the program unchanged; nothing is expanded. The command runs on the
-host, or on the machine that the step names with on, once per attempt, unless the
-path in creates exists. With read_only it counts as a query, not as a change. A
-plan shows queries but runs them only with --run-queries; otherwise steps that use
+host, or on the machine that the step names with on, once per attempt. A plan shows
+read_only commands but runs them only with --run-queries; otherwise steps that use
 their output are pending.
 
 A rollback cannot undo a command, and the run then needs manual attention, unless the
 step has undo or harmless.
 
-In the sandbox, the command is confined to the files of its simulated master. Where
+In the sandbox, the command is confined to the files of its simulated node. Where
 the kernel does not allow that, the plan says that it acts on this machine.
 
 The output may contain secrets, so it is neither logged nor reported unless

@@ -25,12 +25,12 @@ type CheckExpiry struct {
 	Before   schema.Duration `yaml:"before" default:"30d" doc:"a certificate that expires within this time is due"`
 	CABefore schema.Duration `yaml:"ca_before" default:"365d" doc:"a CA that expires within this time is due; renewing certificates does not help then"`
 	Homes    []string        `yaml:"homes" default:"[/root, '/home/*']" doc:"home directories to search for copies of admin.conf with an older certificate"`
-	Final    bool            `yaml:"final" doc:"no renewal follows: report every certificate that needs one as a finding, with a fix"`
+	Final    bool            `yaml:"final" doc:"report all certificate problems as findings, because no renewal follows"`
 	Missing  string          `yaml:"missing" default:"generate" enum:"fail|skip|generate" doc:"as for renew-certs; with skip, a missing file is fine unless a component reads it"`
-	Keys     bool            `yaml:"keys" doc:"compare each certificate with its private key, as final always does"`
+	Keys     bool            `yaml:"keys" doc:"compare each certificate, and sa.pub, with its private key; implied by final"`
 
-	Others     othercerts.Others `yaml:"others" doc:"the certificates of the site's own services; the shipped playbooks set it from other_certificates"`
-	OnlyOthers bool              `yaml:"only_others" doc:"check only those, because the host is no node of the cluster"`
+	Others     othercerts.Others `yaml:"others" doc:"the certificates of your own services; shipped playbooks set it from other_certificates"`
+	OnlyOthers bool              `yaml:"only_others" doc:"check only those, for hosts outside the cluster"`
 
 	// These fields are copied from the Controller.
 	now        func() time.Time
@@ -53,25 +53,25 @@ func (c Controller) CheckExpirySpec() engine.Spec {
 		},
 		Outputs: Expiry{},
 		Logged:  true,
-		Summary: "check when each certificate of the control plane expires",
-		Doc: `Checks the certificates directory (taken from kube-apiserver's flags, so
-kubespray's /etc/kubernetes/ssl is found), the certificates of a stacked etcd, the
-client certificate and CA in each kubeconfig, the kubelet's client and serving
-certificates, the three CAs, and copies of admin.conf in home directories. It
-finds certificates that their peer would refuse (for the signer, algorithm, key,
-usages, subject, an address that clients use, or a constraint of the CA), and
-kubeconfigs with a foreign or outdated CA. With final, it also
-compares each certificate, and sa.pub, with its private key. What no renewal fixes
-is a finding with a fix, such as a CA that is due, or a kubelet whose certificate
-request waits for approval; with final, so is everything else.
+		Summary: "check when each control plane certificate expires",
+		Doc: `Checks the certificates directory (taken from kube-apiserver's flags, so kubespray's
+/etc/kubernetes/ssl is found), the certificates of a stacked etcd, the client
+certificate and CA in each kubeconfig, the kubelet's client and serving
+certificates, the three CAs, and copies of admin.conf in home directories. It finds
+certificates that their peer would refuse (for the signer, algorithm, key, usages,
+subject, an address that clients use, or a constraint of the CA), and kubeconfigs
+with a foreign or outdated CA. Problems that a renewal cannot fix, such as an
+expiring CA or a pending kubelet CSR, are reported as findings.
 
-At the end of the run, the masters are compared with each other: one whose CA or
-sa.key is damaged or differs is a finding. So is what verify-certs has seen of the
-rest of the cluster: another master that is due, a node that no longer reports.
+At the end of the run, the control-plane nodes are compared with each other: a
+damaged or different CA or sa.key is reported as a finding. So are problems that
+verify-certs found elsewhere in the cluster, such as another control-plane node that
+is due or a node that no longer reports.
 
-Some processes generate a certificate at startup and keep it only in memory. It
-is read from the process's port and listed as, for example, "kube-apiserver (in
-memory)". Only a restart renews it; see restart-container.
+Some processes generate a certificate at startup and keep it only in memory, such as
+the API server's loopback certificate. It is read from the process's port and listed
+as, for example, "kube-apiserver (in memory)". Only a restart renews it; see
+restart-container.
 
 It also lists certificates that kubeadm does not manage: those in flags,
 configuration files and etcd's systemd unit (--tls-cert-file, --tls-sni-cert-key,

@@ -20,29 +20,29 @@ import (
 // Expiry is what CheckExpiry finds.
 type Expiry struct {
 	Certificates []Certificate `expr:"certificates" doc:"every certificate; see below" json:"certificates"`
-	Due          int           `expr:"due" doc:"certificates that renew-certs would renew: due, expired or not yet valid, with the CA's key on this host" json:"due"`
+	Due          int           `expr:"due" doc:"certificates that renew-certs would renew: due, expired or not yet valid, with the CA key on this host" json:"due"`
 	KubeletDue   int           `expr:"kubelet_due" doc:"1 if the kubelet's client certificate is due, expired, missing or unreadable" json:"kubelet_due"`
-	ExternalDue  int           `expr:"external_due" doc:"certificates that are due, but whose CA's key is not on this host" json:"external_due"`
+	ExternalDue  int           `expr:"external_due" doc:"certificates that are due, but whose CA key is not on this host" json:"external_due"`
 	CADue        int           `expr:"ca_due" doc:"CAs that expire within ca_before" json:"ca_due"`
 	Expired      int           `expr:"expired" doc:"expired certificates, including CAs" json:"expired"`
-	PlaneExpired int           `expr:"control_plane_expired" doc:"certificates that have expired or that their peer refuses in the handshake, and that the control plane needs to work: serving certificates of the API server and etcd, client certificates for etcd, the kubeconfigs of the controller manager and the scheduler, the kubelet's client certificate" json:"control_plane_expired"`
-	APIExpired   int           `expr:"api_expired" doc:"those of them that this host's API server or etcd needs to answer" json:"api_expired"`
-	EtcdExpired  int           `expr:"etcd_expired" doc:"those of them that etcd presents to peers and clients" json:"etcd_expired"`
-	EtcdDown     bool          `expr:"etcd_down" doc:"whether this host's member of etcd has a missing, damaged or expired certificate, or is not healthy while another file that it needs is so" json:"etcd_down,omitempty"`
+	PlaneExpired int           `expr:"control_plane_expired" doc:"expired or rejected certificates that the control plane needs: API server and etcd serving certificates, etcd and kubelet client certificates, and the controller manager and scheduler kubeconfigs" json:"control_plane_expired"`
+	APIExpired   int           `expr:"api_expired" doc:"the subset that this host's API server or etcd needs" json:"api_expired"`
+	EtcdExpired  int           `expr:"etcd_expired" doc:"the subset that etcd presents to peers and clients" json:"etcd_expired"`
+	EtcdDown     bool          `expr:"etcd_down" doc:"whether this host's etcd member has a missing, damaged or expired certificate, or is unhealthy and needs another file in that state" json:"etcd_down,omitempty"`
 	NotYetValid  int           `expr:"not_yet_valid" doc:"certificates that are not valid yet" json:"not_yet_valid"`
-	Missing      int           `expr:"missing" doc:"certificates that are missing" json:"missing"`
+	Missing      int           `expr:"missing" doc:"missing certificates" json:"missing"`
 	Unreadable   int           `expr:"unreadable" doc:"files without a readable certificate" json:"unreadable"`
-	Broken       int           `expr:"broken" doc:"certificates that cannot work whatever their dates are; see fault below" json:"broken"`
+	Broken       int           `expr:"broken" doc:"certificates that are unusable regardless of their dates; see fault" json:"broken"`
 	DaysLeft     int           `expr:"days_left" doc:"whole days until the first certificate expires; negative if one has expired" json:"days_left"`
 	NextDue      string        `expr:"next_due" doc:"when the first certificate in use is due, RFC 3339, UTC; empty if there is none" json:"next_due,omitempty"`
-	DueWithin    string        `expr:"due_within" doc:"the argument before: a certificate that expires within this time is due" json:"due_within,omitempty"`
+	DueWithin    string        `expr:"due_within" doc:"the value of the before argument" json:"due_within,omitempty"`
 	StaleCopies  []string      `expr:"stale_copies" examples:"[[/home/ops/.kube/config]]" doc:"files in home directories with an older certificate or CA than admin.conf" json:"stale_copies"`
-	CAs          string        `expr:"cas" doc:"fingerprint of the CA certificates: the same on all masters of a cluster; empty on a worker" json:"cas"`
+	CAs          string        `expr:"cas" doc:"fingerprint of the CA certificates: identical on all control-plane nodes; empty on a worker" json:"cas"`
 	Dir          string        `expr:"certificates_dir" doc:"the certificates directory in use, with symbolic links resolved" json:"certificates_dir"`
-	Node         string        `expr:"node" doc:"the node's name in the cluster" json:"node"`
-	Trust        trust.Held    `expr:"trust" doc:"what this master shares with the others" json:"trust,omitzero"`
+	Node         string        `expr:"node" doc:"the node name" json:"node"`
+	Trust        trust.Held    `expr:"trust" doc:"what this node shares with the others" json:"trust,omitzero"`
 
-	OtherUses  []node.Use `expr:"other_uses" doc:"how services use the certificates of the argument others" json:"other_uses,omitempty"`
+	OtherUses  []node.Use `expr:"other_uses" doc:"how services use the certificates in others" json:"other_uses,omitempty"`
 	OnlyOthers bool       `expr:"only_others" doc:"whether only those were checked" json:"only_others,omitempty"`
 
 	staleCopies []staleCopy // These are the files of StaleCopies with their warnings. Logs do not have them.
@@ -51,11 +51,11 @@ type Expiry struct {
 // Certificate is one certificate of a host.
 type Certificate struct {
 	Name      string `expr:"name" doc:"kubeadm's name, or kubelet-client, kubelet-server, ca, etcd-ca, front-proxy-ca, FILE/ca, COMPONENT (in memory); the path if kubeadm does not know the certificate" json:"name"`
-	Path      string `expr:"path" doc:"the file; empty if only a process has it, in memory" json:"path"`
-	State     string `expr:"state" doc:"ok, due, expired, not-yet-valid, missing, unreadable, broken (see fault), or unused (another one is used in its place)" json:"state"`
+	Path      string `expr:"path" doc:"the file; empty for an in-memory certificate" json:"path"`
+	State     string `expr:"state" doc:"ok, due, expired, not-yet-valid, missing, unreadable, broken (see fault), or unused (another one is used instead)" json:"state"`
 	Reason    string `expr:"reason" doc:"why it is missing, unreadable or broken" json:"reason,omitempty"`
-	Fault     string `expr:"fault" doc:"other-signer: its CA has not signed it; other-address: it lacks a name by which clients connect; other-key: its private key is missing or does not fit; other-ca: a foreign or outdated copy of the CA; not-accepted: its peer refuses its usages, key, signature algorithm or extensions; other-subject: its common name or groups do not fit its role; forbidden-by-ca: a constraint of its CA rules it out" json:"fault,omitempty"`
-	Due       bool   `expr:"due" doc:"whether it is due, even if its state is a worse one" json:"due,omitempty"`
+	Fault     string `expr:"fault" doc:"other-signer: not signed by its CA; other-address: it lacks a SAN that clients use; other-key: its private key is missing or does not match; other-ca: a foreign or outdated copy of the CA; not-accepted: its peer refuses its usages, key, signature algorithm or extensions; other-subject: its common name or groups do not match its role; forbidden-by-ca: it violates a CA constraint" json:"fault,omitempty"`
+	Due       bool   `expr:"due" doc:"whether it is due, regardless of state" json:"due,omitempty"`
 	NotBefore string `expr:"not_before" doc:"start of its validity, RFC 3339, UTC" json:"not_before,omitempty"`
 	NotAfter  string `expr:"not_after" doc:"expiry time, RFC 3339, UTC" json:"not_after,omitempty"`
 	DaysLeft  int    `expr:"days_left" doc:"whole days until it expires; negative if it has expired" json:"days_left"`
@@ -63,15 +63,15 @@ type Certificate struct {
 	SHA256    string `expr:"sha256" doc:"fingerprint, hexadecimal" json:"sha256,omitempty"`
 	Subject   string `expr:"subject" doc:"subject, RFC 2253" json:"subject,omitempty"`
 	CA        string `expr:"ca" doc:"name of the CA that signs it" json:"ca,omitempty"`
-	IsCA      bool   `expr:"is_ca" doc:"whether it is the certificate of a CA" json:"is_ca,omitempty"`
+	IsCA      bool   `expr:"is_ca" doc:"whether it is a CA certificate" json:"is_ca,omitempty"`
 	Renewable bool   `expr:"renewable" doc:"whether kubeadm renews it" json:"renewable,omitempty"`
-	External  bool   `expr:"external" doc:"whether its CA's key is missing on this host" json:"external,omitempty"`
+	External  bool   `expr:"external" doc:"whether its CA key is missing on this host" json:"external,omitempty"`
 	Optional  bool   `expr:"optional" doc:"whether a healthy host may lack it" json:"optional,omitempty"`
 	Issuer    string `expr:"issuer" doc:"common name of its issuer" json:"issuer,omitempty"`
 	RenewedBy string `expr:"renewed_by" doc:"kubeadm, kubelet, certbook, a restart, or its issuer; empty for a CA" json:"renewed_by,omitempty"`
 
 	CommonName string   `expr:"common_name" doc:"common name of its subject" json:"common_name,omitempty"`
-	SANs       []string `expr:"sans" examples:"[['DNS:kubernetes', 'IP:10.96.0.1']]" doc:"subject alternative names, such as DNS:kubernetes and IP:10.96.0.1" json:"sans,omitempty"`
+	SANs       []string `expr:"sans" examples:"[['DNS:kubernetes', 'IP:10.96.0.1']]" doc:"SANs, such as DNS:kubernetes and IP:10.96.0.1" json:"sans,omitempty"`
 	UsedBy     []string `expr:"used_by" examples:"[[kube-apiserver]]" doc:"the components that use it" json:"used_by,omitempty"`
 	Listed     bool     `expr:"listed" doc:"whether other_certificates lists it" json:"listed,omitempty"`
 

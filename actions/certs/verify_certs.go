@@ -25,9 +25,9 @@ import (
 // VerifyCerts proves that the control plane uses the certificates on disk.
 type VerifyCerts struct {
 	Components []string `yaml:"components" default:"[etcd, kube-apiserver, kube-controller-manager, kube-scheduler]" doc:"the control plane components to check"`
-	Processes  bool     `yaml:"processes" default:"true" doc:"also prove that each process was started after the files that it reads only once were written"`
-	Enabled    bool     `yaml:"enabled" default:"true" doc:"false skips the proof, with a warning"`
-	Fail       bool     `yaml:"fail" default:"true" doc:"fail if something is not proven; if false, only report it in the outputs"`
+	Processes  bool     `yaml:"processes" default:"true" doc:"also verify that each process is newer than the files it reads only at startup"`
+	Enabled    bool     `yaml:"enabled" default:"true" doc:"false skips the verification, with a warning"`
+	Fail       bool     `yaml:"fail" default:"true" doc:"fail if verification fails; if false, only set the outputs"`
 
 	clusterInfos *clusterview.ClusterInfos // shared by all hosts of a run; nil if cluster-info is not checked
 	trials       *connections.Trials       // shared in the same way; nil if no connections are tried
@@ -41,7 +41,7 @@ type Proofs struct {
 	Uses    []node.Use `expr:"uses" doc:"one entry for each port and each process" json:"uses"`
 	Stale   int        `expr:"stale" doc:"processes and ports that still use a certificate replaced on disk" json:"stale"`
 	Refused int        `expr:"refused" doc:"processes whose certificate is no longer accepted" json:"refused"`
-	Cluster trust.View `expr:"cluster" doc:"the other masters and the nodes, as this master sees them" json:"cluster,omitzero"`
+	Cluster trust.View `expr:"cluster" doc:"the rest of the cluster, as seen from this node" json:"cluster,omitzero"`
 }
 
 // VerifyCertsSpec describes the action verify-certs.
@@ -52,32 +52,32 @@ func VerifyCertsSpec() engine.Spec {
 		Outputs: Proofs{},
 		Logged:  true,
 		Object:  "process",
-		Summary: "prove that the certificates on disk are in use",
+		Summary: "verify that the certificates on disk are in use",
 		Doc: `Connects by TLS, from the host itself, to kube-apiserver and to etcd's client and
 peer ports: each must serve the certificate on disk. kube-controller-manager and
 kube-scheduler serve certificates that they generate in memory, and their health
 endpoints return 200 even if their client certificate has expired. They read their
-kubeconfigs only once, so the proof is that the container or systemd unit was
+kubeconfigs only once, so this action checks that the container or systemd unit was
 started after the file was written. If it was not, its last log lines show whether
 the API server already rejects it.
 
-A handshake cannot show which client certificates kube-apiserver presents to
-etcd, kubelets and aggregated API servers. If it was started before such a file
-was written, but its version reloads the file, the state is "by-version": known,
-but not proven.
+A handshake cannot show which client certificates kube-apiserver presents to etcd,
+kubelets and aggregated API servers. If it was started before such a file was
+written, but its version reloads the file, the state is "by-version": known, but not
+verified.
 
 It fails, and names every port and process that uses another certificate; for a
 certificate that kubeadm does not renew, and for other static pods that mount a
 kubeconfig, such as kube-vip, this is only a finding. Use it with retries: a
 process may need a second to reload a file.
 
-With kube-apiserver among the components, it also asks that for the other masters
-and for nodes that no longer report, and asks those masters for the certificates
-that they serve. It is a finding if the ConfigMap cluster-info would keep nodes
-from joining. This never fails the step; see check-expiry. Without fail, it also
-reports a kubelet that is not running, and a load balancer that does not answer,
-and tries the rights of admin.conf, some tokens of pods on the host, and the API
-server's connections to kubelets and aggregated APIs.
+With kube-apiserver among the components, it also queries the API for nodes that no
+longer report, and checks the certificates that the other control-plane nodes serve.
+It is a finding if the ConfigMap cluster-info would keep nodes from joining. This
+never fails the step; see check-expiry. Without fail, it also reports a kubelet that
+is not running, and a load balancer that does not answer, and tests the permissions
+of admin.conf, some pod tokens on the host, and the API server's connections to
+kubelets and aggregated APIs.
 
 Without fail, or after a renewal, it warns of admission webhooks whose certificate
 is refused or expires soon. With fail, it searches the Secrets for copies once

@@ -21,13 +21,13 @@ import (
 
 // InstallCerts installs certificates that were signed elsewhere.
 type InstallCerts struct {
-	From    string          `yaml:"from" required:"true" examples:"[\"requests/${host.name}\"]" doc:"the directory on the controller with NAME.crt; the same as for request-certs"`
+	From    string          `yaml:"from" required:"true" examples:"[\"requests/${host.name}\"]" doc:"the directory on the controller with NAME.crt, as for request-certs"`
 	Before  schema.Duration `yaml:"before" default:"30d" doc:"replace certificates that expire within this time"`
-	Names   []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates; all if not set, or [all]"`
+	Names   []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates; all by default, or with [all]"`
 	Force   bool            `yaml:"force" doc:"also replace certificates that are not due"`
-	Dir     string          `yaml:"dir" default:"/var/lib/certbook/requests" doc:"the directory on the host with the keys; the same as for request-certs"`
+	Dir     string          `yaml:"dir" default:"/var/lib/certbook/requests" doc:"the key directory on the host, as for request-certs"`
 	Partly  bool            `yaml:"partly" doc:"install those that are signed, and report the others instead of failing"`
-	Missing string          `yaml:"missing" default:"fail" enum:"fail|skip|generate" doc:"with skip, a missing file is fine unless a component reads it; any other missing file fails the step"`
+	Missing string          `yaml:"missing" default:"fail" enum:"fail|skip|generate" doc:"skip ignores missing files that no component reads; any other missing file fails the step"`
 
 	targets   []kube.Found          // the certificates to replace, as Check found them
 	signed    map[string]csr.Answer // the new certificate of each, as judge accepted it
@@ -58,14 +58,14 @@ func InstallCertsSpecFor(operator renew.Operator) engine.Spec {
 		Verb:    "install",
 		Object:  "certificate",
 		Summary: "install certificates that were signed elsewhere",
-		Doc: `Takes the certificate that fits the key which request-certs has created on the
-host. Its file in from can have any name, and be PEM, DER, base64 or PKCS#7, with
-a chain in any order. Files that fit no request are named if one is unsigned.
+		Doc: `Takes the certificate that matches the key that request-certs created on the host.
+Its file in from can have any name, and be PEM, DER, base64 or PKCS#7, with a chain
+in any order. If a CSR is still unsigned, unmatched files are listed.
 
-Every certificate is checked before anything is replaced: it must have a
-new serial number, a later expiry, the same subject, names, usages and key type as
-the old one, match the new key on this host, and be signed by the CA on disk. If
-any check fails, it is reported and nothing is installed.
+Every certificate is checked before anything is replaced: it must have a new serial
+number, a later expiry, the same subject, SANs, usages and key type as the old one,
+match the new key on this host, and be signed by the CA on disk. If any check fails,
+it is reported and nothing is installed.
 
 Keys and certificates then replace the old ones together; kubeconfigs are updated
 on the host. The replaced files are saved for a rollback. Keys and requests stay

@@ -23,11 +23,11 @@ import (
 type RequestCerts struct {
 	To       string          `yaml:"to" required:"true" examples:"[\"requests/${host.name}\"]" doc:"a directory on the controller for NAME.csr; save the signed certificate next to it as NAME.crt"`
 	Before   schema.Duration `yaml:"before" default:"30d" doc:"request certificates that expire within this time"`
-	Names    []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates; all if not set, or [all]"`
+	Names    []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates; all by default, or with [all]"`
 	Force    bool            `yaml:"force" doc:"also request certificates that are not due"`
-	Identify bool            `yaml:"identify" doc:"also sign the request with the key of the old certificate; required for a kubelet's certificate that a master signs"`
+	Identify bool            `yaml:"identify" doc:"also sign the CSR with the old key; required for kubelet certificates that a control-plane node signs"`
 	Dir      string          `yaml:"dir" default:"/var/lib/certbook/requests" doc:"a directory on the host (0700) for the new private keys"`
-	Missing  string          `yaml:"missing" default:"fail" enum:"fail|skip|generate" doc:"with skip, a missing file is fine unless a component reads it; any other missing file fails the step"`
+	Missing  string          `yaml:"missing" default:"fail" enum:"fail|skip|generate" doc:"skip ignores missing files that no component reads; any other missing file fails the step"`
 }
 
 // Requests is what RequestCerts finds.
@@ -45,11 +45,11 @@ func RequestCertsSpec() engine.Spec {
 		Outputs: Requests{},
 		Verb:    "request",
 		Object:  "certificate",
-		Summary: "create signing requests for certificates that cannot be signed on the host",
-		Doc: `For each certificate that is due and whose CA's key is not on the host (an
-external CA or etcd), the host creates a new private key, which never leaves it,
-and a request with the same subject, names, usages and key type as the old
-certificate. The requests are copied to the controller as NAME.csr.
+		Summary: "create CSRs for certificates that cannot be signed on the host",
+		Doc: `For each certificate that is due and whose CA key is not on the host (an external CA
+or etcd), the host creates a new private key, which never leaves it, and a CSR with
+the same subject, SANs, usages and key type as the old certificate. The CSRs are
+copied to the controller as NAME.csr.
 
 Nothing that the cluster uses is changed. An existing request that still matches
 is reused, so a certificate that was signed in the meantime stays valid. Sign the
@@ -57,8 +57,8 @@ requests (for an external etcd, sign-certs does this on its host; for your own C
 follow its procedure), save each certificate next to its request as NAME.crt, and
 use install-certs to install them.
 
-If another of your hosts signs the requests (sign-certs), identify proves that a
-request comes from the node that it names.`,
+If another of your hosts signs the requests (sign-certs), identify lets it check
+that a request comes from the node that it names.`,
 		Example: `- id: requests
   action: request-certs
   with: {to: "requests/${host.name}"}`,

@@ -24,10 +24,10 @@ import (
 // SignCerts signs requests from other hosts with a CA of this host.
 type SignCerts struct {
 	From     string          `yaml:"from" required:"true" examples:"[requests]" doc:"a directory on the controller with one subdirectory per host, as request-certs creates them; NAME.crt is written next to NAME.csr"`
-	Names    []string        `yaml:"names" default:"[apiserver-etcd-client]" doc:"the certificates to sign: client certificates for etcd, or for kubelets (kubelet-client, kubelet.conf)"`
+	Names    []string        `yaml:"names" default:"[apiserver-etcd-client]" doc:"which etcd or kubelet client certificates to sign (kubelet-client, kubelet.conf)"`
 	Validity schema.Duration `yaml:"validity" default:"365d" doc:"validity of the certificates, at most until the CA expires"`
 
-	Hosts inventoryHosts `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all hosts of the inventory; a kubelet gets no certificate for the node of another one"`
+	Hosts inventoryHosts `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all inventory hosts; prevents a kubelet from getting another node's certificate"`
 
 	// Deprecated: signing needs no directory.
 	Scratch string
@@ -49,21 +49,18 @@ func SignCertsSpec() engine.Spec {
 		Outputs: Signatures{},
 		Verb:    "sign",
 		Object:  "request",
-		Summary: "sign other hosts' requests for client certificates with the CA of this host",
-		Doc: `For an external etcd, whose CA's key is on its own hosts while the masters need a
-client certificate, and for kubelets on workers. Takes the requests that
-request-certs has copied to the controller, signs those without a certificate with
-openssl on this host, and saves the certificates next to them. Private keys never
-leave their host.
+		Summary: "sign other hosts' client CSRs with this host's CA",
+		Doc: `Signs the pending CSRs from request-certs with openssl on this host. Use it for
+kubelets on workers, and for clients of an external etcd, whose CA key is only on
+the etcd hosts. Private keys never leave their host.
 
 It signs nothing else: the common name must be the one that kubeadm uses for that
-certificate, with the usage clientAuth only, no alternative names, and no CA. A
-kubelet only gets a certificate for its own node: its old certificate must be
-signed by this cluster's CA, and the key of that must have signed the request
-(identify in request-certs), and no other of the hosts may be that node. Any other
-request of a kubelet is skipped and reported.
-Requests are not accepted from a directory on the controller that belongs to
-another user or is world-writable.`,
+certificate, with the usage clientAuth only, no SANs, and no CA. A kubelet only gets
+a certificate for its own node: its old certificate must be signed by this cluster's
+CA, the old key must have signed the request (identify in request-certs), and no
+other host may be that node. Any other kubelet CSR is skipped and reported. Requests
+are not accepted from a directory on the controller that belongs to another user or
+is world-writable.`,
 		Example: `- id: sign
   action: sign-certs
   with: {from: requests}`,

@@ -26,12 +26,12 @@ import (
 type BackupDir struct {
 	Src  string `yaml:"src" required:"true" examples:"[/etc/kubernetes]" doc:"the directory to copy"`
 	Dest string `yaml:"dest" required:"true" examples:"[/var/backups/certbook]" doc:"the directory for all backups; the copy is DEST/RUN/SRC, with each / in SRC replaced by @"`
-	Run  string `yaml:"run" default:"${run.id}" doc:"name of the subdirectory for this run; names must sort by time, and a backup that exists is never replaced"`
-	Keep int    `yaml:"keep" default:"10" doc:"for how many runs to keep backups in dest, including this one; 0 for no limit"`
+	Run  string `yaml:"run" default:"${run.id}" doc:"name of the subdirectory for this run; names must sort by time, and an existing backup is never replaced"`
+	Keep int    `yaml:"keep" default:"10" doc:"how many runs' backups to keep, including this one; 0 for no limit"`
 
-	KeepFor schema.Duration `yaml:"keep_for" default:"90d" doc:"how long to keep backups in dest, which contain private keys; 0 for no limit"`
+	KeepFor schema.Duration `yaml:"keep_for" default:"90d" doc:"how long to keep backups, which contain private keys; 0 for no limit"`
 
-	LeaveOut []string `yaml:"leave_out" examples:"[[tmp, \"**/ca.key\"]]" doc:"names directly in src to exclude, such as tmp, where kubeadm leaves etcd's data at each upgrade; **/NAME excludes files with that name in all subdirectories, such as keys of CAs"`
+	LeaveOut []string `yaml:"leave_out" examples:"[[tmp, \"**/ca.key\"]]" doc:"top-level names to exclude, such as tmp, where kubeadm upgrades leave etcd data; **/NAME matches files at any depth. CA keys and sa.key are copied unless excluded"`
 
 	workspace engine.Workspace
 	warnings  []string // The first Check finds them.
@@ -62,8 +62,8 @@ there). Free space is checked first. Afterwards both trees are compared by hash,
 mode and owner, and only then is the copy renamed to its final name, so a
 directory with that name is always a complete backup.
 
-A rollback restores what has changed in src while a later command or plug-in ran,
-and keeps a copy of what it overwrites. It leaves all else, as well as logs, files
+A rollback restores what has changed in src while a later command or plugin ran, and
+keeps a copy of what it overwrites. It does not restore other changes, logs, files
 that a process has open for writing, and the data of a running etcd. A file that
 grows while it is copied, such as an audit log, is not in the backup.`,
 		Example: `- id: backup

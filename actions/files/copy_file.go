@@ -32,18 +32,18 @@ import (
 
 // CopyFile copies one file.
 type CopyFile struct {
-	Src      string   `yaml:"src" required:"true" examples:"[/etc/kubernetes/admin.conf]" doc:"the file to copy; on the controller, a relative path begins in the current directory"`
+	Src      string   `yaml:"src" required:"true" examples:"[/etc/kubernetes/admin.conf]" doc:"the file to copy; on the controller, relative to the current directory"`
 	Dest     string   `yaml:"dest" required:"true" examples:"[/srv/backup/admin.conf, .kube/config]" doc:"the path to copy to; with users, relative to each user's home directory"`
 	From     string   `yaml:"from" default:"host" enum:"host|controller" doc:"machine that src is on"`
 	To       string   `yaml:"to" default:"host" enum:"host|controller" doc:"machine that dest is on"`
-	Users    []string `yaml:"users" examples:"[[root, ops]]" doc:"users of the host to copy the file to, each of whom owns their copy"`
-	Owner    string   `yaml:"owner" examples:"['root:ops']" doc:"user[:group] of dest on a host, without users; by default its owner is unchanged"`
-	Mode     string   `yaml:"mode" examples:"[0640]" doc:"octal mode of dest; by default its mode is unchanged, or 0600 for a new file"`
+	Users    []string `yaml:"users" examples:"[[root, ops]]" doc:"users on the host who each get their own copy"`
+	Owner    string   `yaml:"owner" examples:"['root:ops']" doc:"user[:group] of dest on a host, without users; unchanged by default"`
+	Mode     string   `yaml:"mode" examples:"[0640]" doc:"octal mode of dest; unchanged by default, or 0600 for a new file"`
 	Merge    string   `yaml:"merge" enum:"|kubeconfig" doc:"kubeconfig: copy only the user entry of src into dest, and keep the rest of dest"`
 	User     string   `yaml:"user" examples:"[kubernetes-admin]" doc:"with merge: name of the entry in dest; by default the one whose certificate has the same common name and CA"`
 	Create   bool     `yaml:"create" default:"true" doc:"create dest if it does not exist; if false, skip it"`
 	Secret   bool     `yaml:"secret" doc:"allow a src with a private key, token or password to be copied between host and controller; the file then has mode 0600, and must be below --exchange on the controller"`
-	Optional bool     `yaml:"optional" doc:"do not fail if a copy cannot be made: leave its dest unchanged, and report a finding with a fix"`
+	Optional bool     `yaml:"optional" doc:"if a copy fails, leave its dest unchanged and report a finding instead of failing"`
 
 	// Controller has the record of the files on the controller. actions.Registry sets its run directory.
 	Controller record.Controller
@@ -75,10 +75,9 @@ func CopyFileSpec(exchange string) engine.Spec {
 		Object:  "file",
 		Scope:   engine.ScopeAnyHost,
 		Summary: "copy a file on the host, or between host and controller",
-		Doc: `Replaces dest atomically. Owner and mode are preserved unless set. The replaced
-file is saved for a rollback. A file may have any size, except with merge or from
-a host to the controller: then at most 1 MiB. Missing directories are created, with
-mode 0755, or 0700 with users.
+		Doc: `Replaces dest atomically. The replaced file is saved for a rollback. Files that are
+merged, or fetched to the controller, are limited to 1 MiB. Missing directories are
+created, with mode 0755, or 0700 with users.
 
 With merge: kubeconfig, dest may be a kubeconfig with several clusters: only the
 entry of the user in src (its certificate and key) is replaced, and an outdated or
@@ -87,11 +86,11 @@ name and CA, because several clusters may use the same name; if several match, a
 are replaced. If none does, and src is on the host, it is the one with the same name
 and server. If dest does not exist, it becomes a copy of src.
 
-Files in home directories are read and written with the user's own rights. With
-users, dest may be a link to src, which needs no copy, but no other link out of
-the home directory. With optional: true, home directories cannot fail the step: a
-problem, such as one that does not respond, is not writable or has another
-cluster's kubeconfig, is reported, also by a plan.`,
+Files in home directories are read and written with the user's own permissions. With
+users, dest may be a link to src, which needs no copy, but no other link out of the
+home directory. With optional: true, home directories cannot fail the step: a
+problem, such as one that does not respond, is not writable or has another cluster's
+kubeconfig, is reported, also by a plan.`,
 		Example: `- id: kubeconfigs
   action: copy-file
   with:

@@ -8,10 +8,10 @@ import (
 
 // WriteFile writes a text to a file.
 type WriteFile struct {
-	Text  string `yaml:"text" required:"true" secret:"true" examples:"[\"server ${host.name} ${host.addr}:6443\"]" doc:"the text of the file; {include: FILE} takes it from a file next to the playbook"`
+	Text  string `yaml:"text" required:"true" secret:"true" examples:"[\"server ${host.name} ${host.addr}:6443\"]" doc:"the content; {include: FILE} reads it from a file next to the playbook"`
 	Dest  string `yaml:"dest" required:"true" examples:"[/etc/haproxy/haproxy.cfg]" doc:"absolute path of the file"`
-	Owner string `yaml:"owner" examples:"['haproxy:haproxy']" doc:"user[:group] of the file; by default its owner is unchanged"`
-	Mode  string `yaml:"mode" examples:"[0640]" doc:"octal mode of the file; by default its mode is unchanged, or 0600 for a new file"`
+	Owner string `yaml:"owner" examples:"['haproxy:haproxy']" doc:"user[:group] of the file; unchanged by default"`
+	Mode  string `yaml:"mode" examples:"[0640]" doc:"octal mode; unchanged by default, or 0600 for a new file"`
 
 	copy CopyFile // of the text
 }
@@ -25,21 +25,20 @@ func WriteFileSpec() engine.Spec {
 		Verb:    "write",
 		Object:  "file",
 		Scope:   engine.ScopeAnyHost,
-		Summary: "write a text to a file on the host",
-		Doc: `Replaces dest atomically. Owner and mode are preserved unless set. The replaced
-file is saved for a rollback. 'certbook plan --diff' shows how the text changes.
-Missing directories are created with mode 0755.
+		Summary: "write text to a file on the host",
+		Doc: `Replaces dest atomically. The replaced file is saved for a rollback. 'certbook plan
+--diff' shows how the text changes. Missing directories are created with mode 0755.
 
-As in all arguments, ${...} is replaced by its value, also in an included file;
-$${ is a literal ${. Secret variables are allowed; then set a mode that keeps
-other users out.`,
+As in all arguments, ${...} is replaced by its value, even in an included file; $${
+is a literal ${. Secret variables are allowed; then set a mode that keeps other
+users out.`,
 		Example: `- id: greeting
   action: write-file
   with:
     dest: /etc/motd
     mode: 0644
     text: |
-      ${host.name} is a master of the production cluster.
+      ${host.name} belongs to the production cluster.
 `,
 	}
 }

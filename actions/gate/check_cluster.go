@@ -22,7 +22,7 @@ import (
 // control plane.
 type CheckCluster struct {
 	Within      schema.Duration `yaml:"within" default:"1m" doc:"how long to wait for nodes to report again"`
-	SkipServing bool            `yaml:"skip_serving" doc:"leave the requests of kubelets for serving certificates to approve-kubelets"`
+	SkipServing bool            `yaml:"skip_serving" doc:"leave kubelet serving CSRs to approve-kubelets"`
 
 	waited           bool
 	balancerDeadline time.Time // It is zero until the load balancer has been seen down.
@@ -34,7 +34,7 @@ type ClusterState struct {
 	Nodes    int      `expr:"nodes" doc:"number of nodes" json:"nodes"`
 	Lost     []string `expr:"lost" doc:"nodes that no longer report" json:"lost"`
 	NotReady []string `expr:"not_ready" doc:"nodes that report, but are not ready" json:"not_ready"`
-	Requests []string `expr:"requests" doc:"pending certificate signing requests" json:"requests"`
+	Requests []string `expr:"requests" doc:"pending CSRs" json:"requests"`
 }
 
 // CheckClusterSpec describes the action check-cluster.
@@ -47,9 +47,8 @@ func CheckClusterSpec() engine.Spec {
 		Object:  "object",
 		Role:    engine.RoleAwaitsNodes,
 		Summary: "report nodes and etcd members that have not recovered, each with a fix",
-		Doc: `Reads from this host's API server the nodes, the leases that their kubelets renew
-every ten seconds, and the pending certificate signing requests, and from etcd its
-members. Running it on one master of a cluster is enough.
+		Doc: `Reads the nodes, their leases (renewed every ten seconds) and pending CSRs from this
+host's API server, and the member list from etcd. Run it on one control-plane node.
 
 A kubelet renews its certificate when between a tenth and a third of its lifetime
 is left. If the cluster cannot sign certificates for a long time, those of the

@@ -21,40 +21,40 @@ type compareMasters struct {
 	APIExpired   map[string]int      `yaml:"api_expired" examples:"[{m1: 4}]" doc:"the output of check-expiry with this name, for each host"`
 	PlaneExpired map[string]int      `yaml:"control_plane_expired" examples:"[{m1: 6}]" doc:"the output of check-expiry with this name, for each host"`
 	Held         map[string]bool     `yaml:"held" examples:"[{m1: true}]" doc:"the output of lock-cluster with this name, for each host"`
-	Work         map[string]pki.Work `yaml:"work" examples:"[{m1: {due: true}}]" doc:"the output summary of find-work, by host"`
+	Work         map[string]pki.Work `yaml:"work" examples:"[{m1: {due: true}}]" doc:"the summary output of find-work, by host"`
 
-	Group  string              `yaml:"group" examples:"[etcd]" doc:"compare only the hosts of this group; by default the group masters and all hosts that were checked"`
+	Group  string              `yaml:"group" examples:"[etcd]" doc:"compare only the hosts in this group; by default the masters group and all checked hosts"`
 	Groups map[string][]string `yaml:"groups" default:"${fromPairs(map(values(hosts), [.name, .groups]))}" doc:"the groups of all hosts"`
 
-	Masters []master `yaml:"masters" examples:"[[{name: m1, checked: true, etcd_expired: 2}]]" doc:"in place of the other arguments: one item for every master, also for those that were not checked"`
+	Masters []master `yaml:"masters" examples:"[[{name: m1, checked: true, etcd_expired: 2}]]" doc:"instead of the other arguments: one item per control-plane node, including unchecked ones"`
 }
 
 // master is what earlier steps have found on one master.
 type master struct {
 	Name         string   `yaml:"name" examples:"[m1]" doc:"its name in the inventory"`
 	Checked      bool     `yaml:"checked" doc:"whether check-expiry has run there"`
-	CAs          string   `yaml:"cas" examples:"[9f86d081]" doc:"of check-expiry"`
-	Node         string   `yaml:"node" examples:"[node-a]" doc:"of check-expiry"`
-	Unconfirmed  []string `yaml:"unconfirmed" examples:"[[node-c]]" doc:"of trust of check-expiry"`
-	EtcdExpired  int      `yaml:"etcd_expired" examples:"[2]" doc:"of check-expiry"`
-	APIExpired   int      `yaml:"api_expired" examples:"[4]" doc:"of check-expiry"`
-	PlaneExpired int      `yaml:"control_plane_expired" examples:"[6]" doc:"of check-expiry"`
-	Held         bool     `yaml:"held" doc:"of lock-cluster"`
+	CAs          string   `yaml:"cas" examples:"[9f86d081]" doc:"from check-expiry"`
+	Node         string   `yaml:"node" examples:"[node-a]" doc:"from check-expiry"`
+	Unconfirmed  []string `yaml:"unconfirmed" examples:"[[node-c]]" doc:"from the trust output of check-expiry"`
+	EtcdExpired  int      `yaml:"etcd_expired" examples:"[2]" doc:"from check-expiry"`
+	APIExpired   int      `yaml:"api_expired" examples:"[4]" doc:"from check-expiry"`
+	PlaneExpired int      `yaml:"control_plane_expired" examples:"[6]" doc:"from check-expiry"`
+	Held         bool     `yaml:"held" doc:"from lock-cluster"`
 	Due          bool     `yaml:"due" doc:"whether it gets new certificates"`
-	CannotWait   bool     `yaml:"cannot_wait" doc:"of find-work"`
+	CannotWait   bool     `yaml:"cannot_wait" doc:"from find-work"`
 }
 
 // comparison is what compareMasters concludes.
 type comparison struct {
-	Quorum     bool     `expr:"have_quorum" doc:"whether a renewed member of etcd finds a quorum: expired or damaged files stop at most one member, or are known to leave most of them working" json:"have_quorum"`
-	SameCAs    bool     `expr:"have_same_cas" doc:"whether all checked masters have the same CAs, and no other master may disagree about one that was replaced" json:"have_same_cas"`
+	Quorum     bool     `expr:"have_quorum" doc:"whether a renewed etcd member finds a quorum: expired or damaged files stop at most one member, or are known to leave most of them working" json:"have_quorum"`
+	SameCAs    bool     `expr:"have_same_cas" doc:"whether all checked control-plane nodes have the same CAs, and no other one may disagree about one that was replaced" json:"have_same_cas"`
 	Down       bool     `expr:"are_down" doc:"whether no majority of etcd or no API server is known to have valid certificates, or some have expired and no API server answers" json:"are_down"`
-	Due        bool     `expr:"need_certificates" doc:"whether any master gets new certificates" json:"need_certificates"`
-	CannotWait bool     `expr:"cannot_wait" doc:"whether any master cannot wait for certificates that are signed elsewhere" json:"cannot_wait"`
-	Expired    []string `expr:"expired" doc:"the masters with an expired certificate that the control plane needs" json:"expired"`
+	Due        bool     `expr:"need_certificates" doc:"whether any control-plane node gets new certificates" json:"need_certificates"`
+	CannotWait bool     `expr:"cannot_wait" doc:"whether any control-plane node cannot wait for certificates that are signed elsewhere" json:"cannot_wait"`
+	Expired    []string `expr:"expired" doc:"the control-plane nodes with an expired certificate that the control plane needs" json:"expired"`
 
-	AddSANs    []string `expr:"common_add_sans" examples:"[[api.example]]" doc:"the names that all checked masters get" json:"common_add_sans,omitempty"`
-	RemoveSANs []string `expr:"common_remove_sans" examples:"[[old.example]]" doc:"the names that all of them lose" json:"common_remove_sans,omitempty"`
+	AddSANs    []string `expr:"common_add_sans" examples:"[[api.example]]" doc:"the SANs that are added on all checked control-plane nodes" json:"common_add_sans,omitempty"`
+	RemoveSANs []string `expr:"common_remove_sans" examples:"[[old.example]]" doc:"the SANs that are removed from all of them" json:"common_remove_sans,omitempty"`
 }
 
 // CompareMastersSpec describes the action compare-masters.
@@ -62,10 +62,10 @@ func CompareMastersSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &compareMasters{} },
 		Outputs: comparison{},
-		Summary: "conclude from all masters whether they can be renewed one at a time",
-		Doc: `Reads and changes nothing on the host. A master that was not checked counts for the
-size of etcd, but never as working. In the shipped playbooks this is the step
-all_masters.`,
+		Summary: "decide whether the control-plane nodes can be renewed one at a time",
+		Doc: `Does not access the host. A control-plane node that was not checked counts toward
+the size of the etcd cluster, but never as working. In the shipped playbooks this is
+the all_masters step.`,
 		Example: `- id: expiry
   action: check-expiry
 - id: all_masters

@@ -22,8 +22,8 @@ import (
 
 // HealthGate fails if the cluster could not run without this host.
 type HealthGate struct {
-	MaxLeaseAge schema.Duration `yaml:"max_lease_age" default:"40s" doc:"maximum age of the leases of kube-controller-manager and kube-scheduler, by this host's clock"`
-	EtcdUnit    bool            `yaml:"etcd_unit" doc:"also check the members of an etcd that is a systemd unit here, with the host's etcdctl"`
+	MaxLeaseAge schema.Duration `yaml:"max_lease_age" default:"40s" doc:"maximum age of the kube-controller-manager and kube-scheduler leases, by this host's clock"`
+	EtcdUnit    bool            `yaml:"etcd_unit" doc:"also check an etcd that runs as a systemd unit, using the host's etcdctl"`
 
 	leases  map[string]time.Time      // renewal time of each at the first check
 	watches map[string]*startup.Watch // by other master and component, from one check to the next
@@ -31,11 +31,11 @@ type HealthGate struct {
 
 // Health is what HealthGate finds.
 type Health struct {
-	Members int      `expr:"members" doc:"voting members of etcd; 0 if unknown or not on this host" json:"members"`
+	Members int      `expr:"members" doc:"voting etcd members; 0 if unknown or not on this host" json:"members"`
 	Healthy int      `expr:"healthy" doc:"healthy members among them" json:"healthy"`
 	Servers []string `expr:"servers" doc:"the API servers that were checked, host:port" json:"servers"`
 
-	AlreadyDown bool `expr:"already_down" doc:"whether a component of this host is down, and a certificate needs a repair or a process uses an old one" json:"already_down,omitempty"`
+	AlreadyDown bool `expr:"already_down" doc:"whether a component here is down, and a certificate needs repair or is stale" json:"already_down,omitempty"`
 }
 
 // HealthGateSpec describes the action health-gate.
@@ -44,7 +44,7 @@ func HealthGateSpec() engine.Spec {
 		New:     func(engine.Workspace) engine.Action { return &HealthGate{} },
 		Outputs: Health{},
 		Role:    engine.RoleGuardsHealth,
-		Summary: "fail while the cluster cannot run without this host",
+		Summary: "fail if the cluster cannot tolerate losing this host",
 		Doc: `Checks the whole cluster from this host, before the host is changed:
 
 the other etcd members must have a quorum, unless the cluster is too small for
@@ -58,20 +58,20 @@ the leases of kube-controller-manager and kube-scheduler must be fresh: renewed
 recently, or between two checks. A stale lease does not count if this host's
 component uses an expired, damaged or old certificate, because a renewal fixes that.
 
-A master with such a certificate may be repaired if it is down already, since the others
-lose nothing by that. The problems of etcd do not count if its member has no leader,
-and those of the API servers if its own is not ready.
+A control-plane node with such a certificate may be repaired if it is down already,
+since the others lose nothing by that. The problems of etcd do not count if its
+member has no leader, and those of the API servers if its own is not ready.
 
 Clocks and CAs are checked earlier: clocks by preflight, and CAs by comparing the
-output cas of check-expiry.
+cas output of check-expiry.
 
-The masters and the leases are read from this host's API server, with kubectl and
-admin.conf. What cannot be checked is a warning, and so is an unavailable member
-or API server if enough others are left. All problems are reported together. It
-changes nothing. Use it with retries if another master has just been changed. It is
-not tried again if etcd has raised an alarm, or if another master is down for a
-reason that stays: its certificates, a lost manifest, or a kubelet, a container
-runtime or a component that is stopped or keeps exiting.`,
+The control-plane nodes and the leases are read from this host's API server, with
+kubectl and admin.conf. What cannot be checked is a warning, and so is an
+unavailable member or API server if enough others are left. All problems are
+reported together. It changes nothing. Use it with retries if another node has just
+been changed. It is not retried if etcd has raised an alarm, or if another
+control-plane node is down for a lasting reason: its certificates, a lost manifest,
+or a kubelet, a container runtime or a component that is stopped or keeps exiting.`,
 		Example: `- id: gate
   action: health-gate
   retry: {attempts: 10, delay: 3s}`,

@@ -24,7 +24,7 @@ const (
 // LockCluster prevents two runs from changing the same cluster at once, even if they share
 // no host.
 type LockCluster struct {
-	Kubeconfig string `yaml:"kubeconfig" default:"/etc/kubernetes/admin.conf" doc:"the kubeconfig on the host for access to the API, below /etc/kubernetes"`
+	Kubeconfig string `yaml:"kubeconfig" default:"/etc/kubernetes/admin.conf" doc:"a kubeconfig under /etc/kubernetes on the host"`
 	Run        string `yaml:"run" default:"${run.id}" doc:"the run that owns the lock"`
 
 	by    engine.Locking
@@ -44,7 +44,7 @@ type ClusterLock struct {
 	Held   bool   `expr:"held" doc:"whether the run holds the lock; in a plan, whether it could take it" json:"held"`
 	Reason string `expr:"reason" doc:"why it does not, for example because the API does not answer" json:"reason,omitempty"`
 
-	NoKubectl bool `expr:"no_kubectl" doc:"whether the reason is that the host has no kubectl" json:"no_kubectl,omitempty"`
+	NoKubectl bool `expr:"no_kubectl" doc:"whether the reason is a missing kubectl" json:"no_kubectl,omitempty"`
 }
 
 // NoKubectl is the reason in a [ClusterLock] on a host without kubectl.
@@ -57,17 +57,17 @@ func LockClusterSpec(by engine.Locking) engine.Spec {
 		Outputs:  ClusterLock{},
 		Conclude: dropWarningsIfLocked,
 		Summary:  "lock the cluster against other runs until this one ends",
-		Doc: `Acquires the Lease certbook in kube-system (coordination.k8s.io/v1) with kubectl
-on the host, renews it every 30 seconds, and releases it when the run ends. The
-Lease names the owner and the run. Fails if another run holds it, and says which.
-A Lease that was not renewed for 5 minutes counts as abandoned, and is taken over
-with a warning. resume and rollback take over the Lease of their run immediately.
-So does --break-lock, if that run was started on this machine and has ended.
-If another run takes over the Lease anyway, no further steps are started.
+		Doc: `Acquires the certbook Lease in kube-system (coordination.k8s.io/v1) with kubectl on
+the host, renews it every 30 seconds, and releases it when the run ends. The Lease
+names the owner and the run. Fails if another run holds it, and says which. A Lease
+that was not renewed for 5 minutes counts as abandoned, and is taken over with a
+warning. resume and rollback take over the Lease of their run immediately. So does
+--break-lock, if that run was started on this machine and has ended. If another run
+takes over the Lease anyway, no further steps are started.
 
-If the API does not answer, or the host has no kubectl (1.16 or later), this is
-only a warning: the locks on the hosts still prevent two runs on the same host.
-There is none if the reason is a certificate of this master.`,
+If the API does not answer, or the host has no kubectl (1.16 or later), this is only
+a warning: the locks on the hosts still prevent two runs on the same host. The
+warning is omitted if one of this node's certificates is the cause.`,
 		Example: `- id: cluster_lock
   action: lock-cluster`,
 	}

@@ -32,29 +32,29 @@ import (
 // Preflight fails on a host where a renewal would fail halfway.
 type Preflight struct {
 	MaxClockSkew schema.Duration `yaml:"max_clock_skew" default:"1m" doc:"maximum difference between the host's clock and the controller's"`
-	FreeMiB      int             `yaml:"free_mib" default:"100" doc:"free space that the file systems of paths need, in MiB"`
-	FreeInodes   int             `yaml:"free_inodes" default:"1000" doc:"free inodes that the file systems of paths need; file systems that do not count inodes are skipped"`
-	Cluster      bool            `yaml:"cluster" default:"true" doc:"also look for software in the cluster that renews certificates, such as kucero and ekco; one host of a cluster is enough"`
+	FreeMiB      int             `yaml:"free_mib" default:"100" doc:"free space required for each of paths, in MiB"`
+	FreeInodes   int             `yaml:"free_inodes" default:"1000" doc:"free inodes required for each of paths, if its file system counts them"`
+	Cluster      bool            `yaml:"cluster" default:"true" doc:"also look for software in the cluster that renews certificates, such as kucero and ekco; one host is enough"`
 	Copies       bool            `yaml:"copies" default:"true" doc:"with cluster, also search the Secrets for copies of client certificates"`
 	Running      bool            `yaml:"running" default:"true" doc:"fail if the host has a control plane's certificates, but no static pod or systemd unit uses them"`
 	SkipCAs      bool            `yaml:"skip_cas" doc:"do not compare the CAs with their keys, because a later step restores them"`
 	Paths        []string        `yaml:"paths" default:"[/etc/kubernetes, /var/lib, /var/lib/certbook]" doc:"paths whose file systems are checked"`
 	Signer       string          `yaml:"signer" enum:"kubeadm|certbook" doc:"as for renew-certs; certbook needs no kubeadm"`
 	AddSANs      []string        `yaml:"add_sans" examples:"[[api.example]]" doc:"as for renew-certs; these are not reported as missing"`
-	ReportOnly   bool            `yaml:"report_only" doc:"do not fail: report as findings what keeps the control plane from starting, or a renewal from beginning"`
+	ReportOnly   bool            `yaml:"report_only" doc:"report problems that block the control plane or a renewal as findings, instead of failing"`
 
 	now func() time.Time
 }
 
 // Readiness is what Preflight finds.
 type Readiness struct {
-	Node         string   `expr:"node" doc:"the node's name in the cluster" json:"node"`
+	Node         string   `expr:"node" doc:"the node name" json:"node"`
 	Kubeadm      string   `expr:"kubeadm" doc:"version of the host's kubeadm, for example v1.34.3" json:"kubeadm"`
 	Cluster      string   `expr:"cluster" doc:"version of the host's kube-apiserver; empty if unknown" json:"cluster"`
 	Runtime      string   `expr:"runtime" doc:"docker, containerd, crio or cri; empty if unknown" json:"runtime"`
 	ExternalCAs  []string `expr:"external_cas" doc:"CAs whose key is not on this host" json:"external_cas"`
 	ExternalEtcd bool     `expr:"external_etcd" doc:"whether etcd does not run as a static pod on this host" json:"external_etcd"`
-	HA           bool     `expr:"ha" doc:"whether the cluster has several masters" json:"ha"`
+	HA           bool     `expr:"ha" doc:"whether the control plane has several nodes (HA)" json:"ha"`
 	EtcdMembers  int      `expr:"etcd_members" doc:"how many members etcd had when this one joined; 0 for an external etcd" json:"etcd_members"`
 	ClockSkew    float64  `expr:"clock_skew" doc:"the host's clock minus the controller's, in seconds" json:"clock_skew"`
 	HalfRenewed  []string `expr:"half_renewed" doc:"certificates that do not match their private key, as after an interrupted renewal; renew-certs renews them" json:"half_renewed"`
@@ -67,20 +67,20 @@ func PreflightSpec(now func() time.Time) engine.Spec {
 		New:     func(engine.Workspace) engine.Action { return &Preflight{now: now} },
 		Outputs: Readiness{},
 		Summary: "fail if a renewal would fail halfway",
-		Doc: `Checks that commands run as root; that kubeadm is installed, can renew
-certificates and matches the cluster's version; that no other kubeadm is running;
-that there is enough free space; that swap does not prevent a running kubelet from
-restarting; that the host's clock agrees with the controller's; that every private
-key (including those of the CAs) matches its certificate, or can be renewed with
-it; and that the manifests directory has only one manifest for each component.
+		Doc: `Checks that commands run as root; that kubeadm is installed, can renew certificates
+and matches the cluster's version; that no other kubeadm is running; that there is
+enough free space; that swap does not prevent a running kubelet from restarting;
+that the host's clock agrees with the controller's; that every private key
+(including CA keys) matches its certificate, or can be renewed with it; and that the
+manifests directory has only one manifest for each component.
 
 Warns of anything else that renews certificates: timers and crontabs that run
 kubeadm, or a script that does (it knows those of kubespray and KubeKey), and, if
-the API server answers, kucero, ekco and Cluster API. It then also warns of names
-in the cluster's configuration (certSANs) that this host's certificates lack, and
-reports each Secret with a copy of admin.conf, of another client of kubeadm, or of
-a client of etcd, that expires within 30 days. Namespaces other than kube-system
-get a second for that. Only the certificates in these Secrets leave the host.
+the API server answers, kucero, ekco and Cluster API. It then also warns of names in
+the cluster's configuration (certSANs) that this host's certificates lack, and
+reports each Secret with a copy of admin.conf, or of another kubeadm or etcd client
+certificate, that expires within 30 days. The search outside kube-system is limited
+to one second. Only the certificates in these Secrets leave the host.
 
 With report_only it is the part of a check that explains why nothing runs. It
 reports swap, a full disk, duplicate manifests and kubeadm, and also a kubelet, a

@@ -19,12 +19,12 @@ import (
 type Use struct {
 	Component string `expr:"component" doc:"name of the component" json:"component"`
 	Path      string `expr:"path" doc:"the file on disk" json:"path"`
-	State     string `expr:"state" doc:"current; by-version: this version reloads a changed file, but no handshake can prove it; stale: the process still uses the previous certificate; refused: the previous certificate is no longer accepted; not-proven" json:"state"`
+	State     string `expr:"state" doc:"current; by-version: this version reloads a changed file, but no handshake can verify it; stale: the process still uses the previous certificate; refused: the previous certificate is no longer accepted; not-proven" json:"state"`
 	Reason    string `expr:"reason" doc:"why it is not current" json:"reason,omitempty"`
 	Address   string `expr:"address" doc:"address that serves it, host:port; empty for a client certificate" json:"address,omitempty"`
 	Serial    string `expr:"serial" doc:"serial number of the served certificate, hexadecimal" json:"serial,omitempty"`
 	Since     string `expr:"since" doc:"when the process was started, RFC 3339" json:"since,omitempty"`
-	Stopped   bool   `expr:"stopped" doc:"whether it is not proven because the component is not running" json:"stopped,omitempty"`
+	Stopped   bool   `expr:"stopped" doc:"whether it is unverified because the component is stopped" json:"stopped,omitempty"`
 }
 
 // PortUse compares the certificate that a port serves with the one on disk.

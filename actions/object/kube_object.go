@@ -27,9 +27,9 @@ import (
 // KubeObject creates, changes, deletes or reads an object of the cluster.
 type KubeObject struct {
 	Manifest   map[string]schema.Value `yaml:"manifest" required:"true" secret:"true" examples:"[{apiVersion: v1, kind: Secret, metadata: {name: etcd-client, namespace: monitoring}}]" doc:"the object, as in a file for 'kubectl apply'; for get and delete its apiVersion, kind and metadata are enough"`
-	Files      map[string]string       `yaml:"files" examples:"[{tls.crt: /etc/kubernetes/pki/etcd/healthcheck-client.crt}]" doc:"for a Secret: files on the host that become its data, by key; their content never reaches the controller"`
+	Files      map[string]string       `yaml:"files" examples:"[{tls.crt: /etc/kubernetes/pki/etcd/healthcheck-client.crt}]" doc:"for a Secret: the file on the host for each data key"`
 	Verb       string                  `yaml:"verb" default:"apply" enum:"apply|delete|get" doc:"what to do with the object"`
-	Kubeconfig string                  `yaml:"kubeconfig" default:"/etc/kubernetes/admin.conf" doc:"the kubeconfig on the host for access to the API, below /etc/kubernetes"`
+	Kubeconfig string                  `yaml:"kubeconfig" default:"/etc/kubernetes/admin.conf" doc:"a kubeconfig under /etc/kubernetes on the host"`
 
 	workspace engine.Workspace
 	saved     bool // what was there before is in a file
@@ -71,13 +71,14 @@ func KubeObjectSpec() engine.Spec {
 		Object:         "object",
 		Scope:          engine.ScopeAnyHostAsRoot,
 		ChangesObjects: true,
-		Summary:        "create, change, delete or read an object of the cluster",
+		Summary:        "create, change, delete or read a Kubernetes object",
 		Doc: `Uses kubectl (1.18 or later) and admin.conf on the host. The API server compares the
-object with the manifest (server-side apply as a dry run); if they are the same, there is
-nothing to do. Fields that the manifest does not have remain as they are.
+object with the manifest (server-side apply as a dry run); if they are the same,
+there is nothing to do. Fields outside the manifest are unchanged.
 
-The old object is saved on the host, and a rollback restores it. A later 'certbook
-rollback' does not: it only restores files.
+The old object is saved on the host, and an automatic rollback restores it. So does
+'certbook rollback', provided that the run's playbook, overlays and inventory are
+unchanged.
 
 Secret variables are allowed in the manifest. With files, a Secret gets the content of files
 on the host, such as a renewed certificate and its key. The host sends it to the API server;

@@ -26,12 +26,12 @@ type Result struct {
 	Ready   bool    `json:"ready" doc:"whether no check has failed"`
 	Checks  []Check `json:"checks" doc:"what was checked, in this order"`
 	Login   string  `json:"login,omitempty" doc:"the login user, and how it becomes root"`
-	Role    string  `json:"role,omitempty" enum:"master|worker|etcd" doc:"what the host is in its cluster"`
+	Role    string  `json:"role,omitempty" enum:"master|worker|etcd" doc:"the host's role in its cluster"`
 	Kubeadm string  `json:"kubeadm,omitempty" doc:"version of the host's kubeadm"`
 	Cluster string  `json:"cluster,omitempty" doc:"version of the host's kube-apiserver"`
 	Ahead   float64 `json:"clock_ahead,omitempty" doc:"the host's clock minus the controller's, in seconds"`
 
-	Unlocked string `json:"unlocked,omitempty" doc:"why a master cannot lock the cluster at present, which a timer needs"`
+	Unlocked string `json:"unlocked,omitempty" doc:"why a control-plane node cannot lock the cluster right now, which a timer needs"`
 }
 
 // Check is one thing that a run needs of a host.

@@ -30,7 +30,7 @@ type findWork struct {
 	KubeletBefore schema.Duration `yaml:"kubelet_before" default:"15d" doc:"the kubelet's client certificate is due if it expires within this time"`
 	KubeletServer bool            `yaml:"kubelet_server" default:"true" doc:"whether the kubelet's serving certificate is renewed"`
 	Restart       string          `yaml:"restart" default:"auto" doc:"the method of restart-container"`
-	RestartAll    bool            `yaml:"restart_all" doc:"all of restart-container"`
+	RestartAll    bool            `yaml:"restart_all" doc:"the all argument of restart-container"`
 
 	Others othercerts.Others `yaml:"others" doc:"as for check-expiry"`
 
@@ -49,7 +49,7 @@ type work struct {
 	NeedsBackup  bool     `expr:"needs_backup" doc:"whether a readable certificate of the control plane, or kubelet.conf, will be replaced" json:"needs_backup"`
 	NeedsRenewal bool     `expr:"needs_renewal" doc:"whether renew-certs has something to renew, or to refuse" json:"needs_renewal"`
 	External     []string `expr:"external" doc:"certificates that are due and must be signed elsewhere" json:"external"`
-	CannotWait   bool     `expr:"cannot_wait" doc:"whether what can be renewed here is damaged or ends before those, none of which has stopped a component" json:"cannot_wait"`
+	CannotWait   bool     `expr:"cannot_wait" doc:"whether a locally renewable certificate is damaged or expires before the external ones, none of which has stopped a component" json:"cannot_wait"`
 	Damaged      bool     `expr:"damaged" doc:"whether a component needs a certificate that is missing, damaged or not accepted" json:"damaged"`
 
 	Summary pki.Work `expr:"summary" doc:"for compare-masters" json:"summary,omitzero"`
@@ -61,12 +61,13 @@ func FindWorkSpec() engine.Spec {
 		New:     func(w engine.Workspace) engine.Action { return &findWork{workspace: w} },
 		Outputs: work{},
 		Logged:  true,
-		Summary: "find out whether a renewal will change this master",
+		Summary: "find out whether a renewal will change this node",
 		Doc: `Asks the later steps of a renewal what they would do, with the arguments that they
-really have, and changes nothing. Its own arguments stand in for a step that is missing,
-disabled or replaced. Its outputs are for the conditions of other steps, such as a backup,
-a drain or an approval. What cannot be known yet counts as a change. Copies of admin.conf
-in home directories do not count. In the shipped playbooks this is the step this_master.`,
+really have, and changes nothing. Its own arguments stand in for a step that is
+missing, disabled or replaced. Its outputs are for the conditions of other steps,
+such as a backup, a drain or an approval. What cannot be known yet counts as a
+change. Copies of admin.conf in home directories do not count. In the shipped
+playbooks this is the this_master step.`,
 		Example: `- id: this_master
   action: find-work
 - id: ask

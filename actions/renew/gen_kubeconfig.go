@@ -30,7 +30,7 @@ import (
 type GenKubeconfig struct {
 	Name          string          `yaml:"name" required:"true" examples:"[kubelet, ops]" doc:"admin, super-admin, controller-manager, scheduler, kubelet, or a name of your own"`
 	ClientName    string          `yaml:"client_name" examples:"[jane]" doc:"common name of the certificate; for the five known names the default is that of the existing file, or else kubeadm's"`
-	Organizations []string        `yaml:"organizations" examples:"[[ops]]" doc:"organizations (groups) of the certificate; for the five known names the default is those of the existing file, or else kubeadm's; a new client_name in another path gets none"`
+	Organizations []string        `yaml:"organizations" examples:"[[ops]]" doc:"organizations (groups), with defaults as for client_name; a new client_name in another path gets none"`
 	Path          string          `yaml:"path" examples:"[/etc/kubernetes/ops.conf]" doc:"path of the kubeconfig; /etc/kubernetes/NAME.conf if not set"`
 	Server        string          `yaml:"server" examples:"[https://10.0.0.1:6443]" doc:"server URL for a new file; an existing file keeps its own, with a warning"`
 	Before        schema.Duration `yaml:"before" default:"30d" doc:"replace the file if its certificate expires within this time"`
@@ -80,7 +80,7 @@ valid file is not changed: renew-certs already renews admin.conf,
 controller-manager.conf and scheduler.conf. One that is damaged, lacks its key or is
 not signed by the CA is replaced, and keeps its dates unless it is due. If only its
 copy of the CA is damaged, foreign or outdated, only that is replaced, for which the
-CA's key is not needed.
+CA key is not needed.
 
 For kubelet, the node's name is taken from the existing certificate, never from
 the hostname. If kubelet.conf embeds a certificate or refers to another one, but

@@ -24,16 +24,16 @@ import (
 // RenewCerts renews the certificates of a control plane, with the host's kubeadm or without.
 type RenewCerts struct {
 	Before   schema.Duration `yaml:"before" default:"30d" doc:"renew certificates that expire within this time"`
-	Names    []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates, by kubeadm's names; all if not set, or [all]"`
+	Names    []string        `yaml:"names" examples:"[[apiserver, front-proxy-client]]" doc:"only these certificates, by kubeadm's names; all by default, or with [all]"`
 	Force    bool            `yaml:"force" doc:"also renew certificates that are not due"`
 	Missing  string          `yaml:"missing" default:"fail" enum:"fail|skip|generate" doc:"what to do if a required certificate is missing"`
-	External string          `yaml:"external" default:"fail" enum:"fail|skip" doc:"what to do if a certificate is due, but the key of its CA is not on this host"`
+	External string          `yaml:"external" default:"fail" enum:"fail|skip" doc:"what to do if a certificate is due, but its CA key is not on this host"`
 	Config   string          `yaml:"config" examples:"[/etc/kubernetes/kubeadm.yaml]" doc:"a kubeadm configuration file on the host; by default the cluster's, or one generated from the files on disk if the API cannot be reached"`
 
-	Validity   schema.Duration `yaml:"validity" examples:"[1825d]" doc:"Certbook signs, for this long but never past the CA's expiry, and also renews what was issued for another time"`
+	Validity   schema.Duration `yaml:"validity" examples:"[1825d]" doc:"have Certbook sign for this period, up to the CA's expiry; also renews certificates with a different validity"`
 	Signer     string          `yaml:"signer" default:"kubeadm" enum:"kubeadm|certbook" doc:"certbook needs only openssl on the host"`
-	AddSANs    []string        `yaml:"add_sans" examples:"[[api.example, 192.0.2.7]]" doc:"names and addresses that apiserver must have; if names lacks it, the servers of etcd that names has"`
-	RemoveSANs []string        `yaml:"remove_sans" examples:"[[old.example]]" doc:"those that it must not have"`
+	AddSANs    []string        `yaml:"add_sans" examples:"[[api.example, 192.0.2.7]]" doc:"SANs to add to apiserver or, if names excludes it, to the selected etcd serving certificates"`
+	RemoveSANs []string        `yaml:"remove_sans" examples:"[[old.example]]" doc:"SANs to remove"`
 
 	workspace engine.Workspace
 	operator  Operator
@@ -64,7 +64,7 @@ type RenewCerts struct {
 type Renewal struct {
 	Renewed  []string  `expr:"renewed" doc:"names of the certificates that were renewed and verified" json:"renewed"`
 	Outcomes []Outcome `expr:"outcomes" doc:"one entry for each certificate that is not simply ok" json:"outcomes"`
-	FellBack bool      `expr:"fell_back" doc:"whether the cluster's configuration could not be read, and one was generated from the files on disk" json:"fell_back"`
+	FellBack bool      `expr:"fell_back" doc:"whether a configuration was generated because the cluster's was unreadable" json:"fell_back"`
 }
 
 // Outcome is the result for one certificate.
@@ -98,32 +98,34 @@ Certbook avoids that.) If kubeadm cannot read the cluster's configuration, it
 would use defaults (RSA, one year, the default directory); Certbook then provides
 a configuration generated from the certificates on disk.
 
-A certificate is also issued again, whatever its dates are, if it is missing (see missing) or
-damaged, is not signed by its CA, lacks its key or the host's address, or is in a
-kubeconfig with a damaged, foreign or outdated copy of the CA. So is one whose peer
-refuses its usages, key, signature or subject; it gets kubeadm's. It keeps its names. A
-lost one, that of another master, or one made for another purpose is made like the
-one that is still served, or that Certbook has last installed or seen. Otherwise it
-follows the host's files, the cluster's configuration, and what all other masters
-have in common. Each guess is a warning, and so is a change of the issuer. Kubernetes' defaults share one warning. What kubeadm does not keep of a certificate made with another
-tool (country, unit, URIs, more key usages, an odd type of key) is a warning, also in
-a plan.
+A certificate is also reissued, regardless of its dates, if it is missing (see
+missing) or damaged, is not signed by its CA, lacks its key or the host's address,
+or is in a kubeconfig with a damaged, foreign or outdated copy of the CA. So is one
+whose peer refuses its usages, key, signature or subject; it gets kubeadm's defaults
+for these, and keeps its SANs. A certificate that is lost, belongs to another node
+or has another purpose is modeled on the one that is still served, or that Certbook
+has last installed or seen. Otherwise it follows the host's files, the cluster's
+configuration, and what all other control-plane nodes have in common. Each guess is
+a warning, and so is a change of the issuer. Kubernetes' defaults share one warning.
+Plans and runs also warn if kubeadm would drop attributes of a certificate from
+another tool (country, unit, URIs, extra key usages, an unusual key type).
 
-A working certificate of another issuer is left alone by validity, and by force unless
-the command has --set force=true. If it needs a successor, the run asks first; with
---yes it needs --set change_issuer=true. An unattended run never changes an issuer.
+A working certificate of another issuer is left alone by validity, and by force
+unless the command has --set force=true. If it must be replaced, the run asks first;
+with --yes it needs --set change_issuer=true. An unattended run never changes an
+issuer.
 
-If the key of its CA is on another master only, such a certificate is signed there,
-and so is one that has expired.
+If the CA key is on another control-plane node only, such a certificate is signed
+there, and so is one that has expired.
 
-A certificate that is not due keeps its dates when it is repaired or gets other
-names, unless force or another validity is set. Certbook signs it with openssl.
+A certificate that is not due keeps its dates when it is repaired or gets different
+SANs, unless force or another validity is set. Certbook signs it with openssl.
 
 CAs are never renewed. If the CA expires before the new certificate, there is a
-warning. The step fails before anything is changed if the CA has expired, if its
-key does not match, or if its file is damaged, even if nothing is due. It also
-fails if the play would then wait for an etcd that has no quorum, because other
-masters have expired too; the playbook recover is for that.`,
+warning. The step fails before anything is changed if the CA has expired, if its key
+does not match, or if its file is damaged, even if nothing is due. It also fails if
+the play would then wait for an etcd that has no quorum, because other control-plane
+nodes have expired too; use the recover playbook in that case.`,
 		Example: `- id: renew
   action: renew-certs
   with: {before: 30d}

@@ -50,8 +50,8 @@ serves the new certificate. Pods are not restarted.
 
 If the kubelet does not generate a new pair, or does not start, the old one is
 restored; this is reported as a finding and does not fail the run. If the kubelet
-did not generate the certificate itself (tlsCertFile, serverTLSBootstrap, or a
-file that somebody has replaced), nothing is changed.`,
+did not generate the certificate itself (tlsCertFile, serverTLSBootstrap, or a file
+that someone has replaced), nothing is changed.`,
 		Example: `- id: kubelet_server
   action: renew-kubelet-server
   with: {before: 30d}`,

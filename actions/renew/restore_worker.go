@@ -25,7 +25,7 @@ import (
 type restoreWorker struct {
 	Host    string              `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 	Address string              `yaml:"address" default:"${host.addr}" doc:"its address there"`
-	Hosts   []pki.InventoryHost `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all hosts of the inventory; a worker gets no certificate for the node of another one"`
+	Hosts   []pki.InventoryHost `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all inventory hosts; prevents a worker from getting another node's certificate"`
 	Before  schema.Duration     `yaml:"before" default:"30d" doc:"the kubelet's certificate is also replaced if it expires within this time"`
 
 	workspace engine.Workspace
@@ -50,17 +50,17 @@ func RestoreWorkerSpec() engine.Spec {
 		Verb:     "restore",
 		Object:   "file",
 		Outdates: true,
-		Summary:  "make the lost and damaged files of a worker again",
-		Doc: `The worker gets ca.crt from a master, and a new kubelet.conf and client certificate
-as from gen-kubeconfig, as far as they are missing, damaged or another node's. A
-master signs, and no private key leaves its host.
+		Summary:  "regenerate a worker's lost and damaged files",
+		Doc: `The worker gets ca.crt from a control-plane node, and a new kubelet.conf and client
+certificate as from gen-kubeconfig, if they are missing, damaged or another node's.
+The control-plane node signs, and no private key leaves its host.
 
 The certificate is only for the worker's own node. One of these must confirm its
 name: the worker has the key of an earlier certificate for that node, the inventory
 calls the host by that name, or the node in the cluster has the host's address. A name
 that only the inventory has counts if the cluster has such a node.
 
-A worker whose files are all of another CA is refused.`,
+A worker whose files all belong to another CA is refused.`,
 		Example: `- id: worker_files
   action: restore-worker`,
 	}

@@ -38,7 +38,9 @@ func PruneKeptSpec() engine.Spec {
 		Summary: "remove old backups and replaced files, which contain private keys",
 		Doc: `Each run that changes something saves the old files, and removes those of old runs by the same rules as this action, with the variables keep_backups and keep_for. Use this action on hosts where runs no longer change anything. A run whose files are removed can no longer be rolled back. Only directories that Certbook created are removed.
 
-Whatever their age, it also removes the keys that a rotation has dropped from these directories. It keeps a directory with the last copy of the key of a trusted CA, and reports it.`,
+Whatever their age, it also removes the keys that a rotation has dropped from these
+directories. It keeps a directory with the last copy of a trusted CA key, and
+reports it.`,
 		Example: `- id: prune
   action: prune-kept
   with: {keep: 3, keep_for: 30d}`,

@@ -23,14 +23,14 @@ import (
 // were written.
 type RestartContainer struct {
 	Components   []string        `yaml:"components" default:"[etcd, kube-apiserver, kube-controller-manager, kube-scheduler]" doc:"the components to restart, in this order"`
-	Method       string          `yaml:"method" default:"auto" enum:"auto|container|manifest|none" doc:"container: stop the container, and the kubelet starts a new one; manifest: move the manifest out and back; auto: container if a container tool is available, otherwise manifest; none: restart nothing"`
+	Method       string          `yaml:"method" default:"auto" enum:"auto|container|manifest|none" doc:"container stops the container; manifest moves the manifest; auto uses container if a container tool is available, otherwise manifest; none restarts nothing"`
 	All          bool            `yaml:"all" doc:"also restart components that reload changed files by themselves: etcd, and kube-apiserver from 1.26.2"`
 	Others       bool            `yaml:"others" doc:"then also restart other running static pods, such as kube-vip, that are older than a kubeconfig or certificate that they read"`
 	Force        bool            `yaml:"force" doc:"also restart components that were started after their files were written"`
-	Grace        schema.Duration `yaml:"grace" default:"5s" doc:"with the method container: how long a container may take to stop before it is killed (at least 30s for etcd); an API server finishes its requests quickly, but waits for watches the whole time"`
+	Grace        schema.Duration `yaml:"grace" default:"5s" doc:"with the container method: how long a container may take to stop before it is killed (at least 30s for etcd); an API server finishes its requests quickly, but waits for watches the whole time"`
 	Wait         schema.Duration `yaml:"wait" default:"3m" doc:"how long to wait until a new container is healthy"`
-	MemoryBefore schema.Duration `yaml:"memory_before" default:"30d" doc:"also restart kube-apiserver if its in-memory certificate expires within this time, or before the next renewal, which is this long before the certificates on disk expire; 0 skips this check"`
-	Alone        bool            `yaml:"alone" doc:"the run has only this master: if its etcd runs and misses the other members, restart what needs it, but wait for nothing"`
+	MemoryBefore schema.Duration `yaml:"memory_before" default:"30d" doc:"also restart kube-apiserver if its loopback certificate expires within this time, or before the next renewal (this long before the certificates on disk expire); 0 disables the check"`
+	Alone        bool            `yaml:"alone" doc:"the run covers only this node: if its etcd is waiting for other members, restart without waiting"`
 
 	isAlone         bool              // etcd runs, and misses the other members
 	restarted       map[string]string // component to the id of its stopped container
@@ -78,25 +78,25 @@ certificate for kubelets within five minutes. These two are restarted only if th
 still serve an old certificate after that. Because only the current state matters,
 a run after a crash makes up for missed restarts, and nothing is restarted twice.
 
-At startup, kube-apiserver also generates a certificate for itself, which it
-keeps only in memory: for 365 days up to 1.32, for three years from 1.33. Once
-that has expired, no pod can be created through it, whatever is on disk. So
-kube-apiserver is also restarted if this certificate expires within memory_before,
-or would expire before the next renewal. That renewal is expected when the first certificate
-on disk has only memory_before left. With certificates for a year, this happens at every renewal up to
-1.32, and at every third one from 1.33. Aggregated API servers such as
+At startup, kube-apiserver also generates a loopback certificate, which it keeps
+only in memory: for 365 days up to 1.32, for three years from 1.33. Once that has
+expired, no pod can be created through it, whatever is on disk. So kube-apiserver is
+also restarted if this certificate expires within memory_before, or would expire
+before the next renewal. That renewal is expected when the first certificate on disk
+has only memory_before left. With certificates for a year, this happens at every
+renewal up to 1.32, and at every third one from 1.33. Aggregated API servers such as
 metrics-server have the same kind of certificate; restart those yourself.
 
-The components are restarted one at a time, in the given order; each must be
-running and healthy before the next one is restarted. There are two exceptions.
+The components are restarted one at a time, in the given order; each must be running
+and healthy before the next one is restarted. There are two exceptions.
 kube-controller-manager and kube-scheduler restart together, because neither has
 clients. An API server that must restart with its etcd member is stopped first, so
-clients never reach an API server without etcd. An etcd member is not stopped if
-the others would have no quorum, unless the missing members run, and wait for this
-one to load the CA of their certificates. If etcd's certificates have expired on
-so many other masters that no quorum can come, the step fails at once and names recover.
-If the kubelet, the runtime or the component keeps exiting, it fails within 30
-seconds and quotes the log.
+clients never reach an API server without etcd. An etcd member is not stopped if the
+others would have no quorum, unless the missing members run, and wait for this one
+to load the CA of their certificates. If etcd's certificates have expired on so many
+other control-plane nodes that a quorum is impossible, the step fails at once and
+suggests the recover playbook. If the kubelet, the runtime or the component keeps
+exiting, it fails within 30 seconds and quotes the log.
 
 Before a manifest is moved out, the host is set up to move it back by itself in
 case the controller loses its connection.

@@ -24,7 +24,7 @@ import (
 // RestartService restarts a systemd service.
 type RestartService struct {
 	Name         string          `yaml:"name" required:"true" examples:"[kubelet, haproxy]" doc:"the unit, for example kubelet or kubelet.service"`
-	Reads        []string        `yaml:"reads" examples:"[[/etc/kubernetes/admin.conf]]" doc:"files (or patterns) that the service reads only at startup; if set, it is restarted only if one of them was written after it was started"`
+	Reads        []string        `yaml:"reads" examples:"[[/etc/kubernetes/admin.conf]]" doc:"files (or patterns) that the service reads only at startup"`
 	Force        bool            `yaml:"force" doc:"restart it even if it was started after these files were written"`
 	DaemonReload bool            `yaml:"daemon_reload" default:"true" doc:"run 'systemctl daemon-reload' first"`
 	Optional     bool            `yaml:"optional" doc:"do nothing if the host has no such unit"`

@@ -16,9 +16,9 @@ import (
 
 // WaitFor waits until a port accepts connections, a URL answers, or a program succeeds.
 type WaitFor struct {
-	Port   string          `yaml:"port" examples:"['127.0.0.1:8443']" doc:"address with port that must accept connections from the host"`
+	Port   string          `yaml:"port" examples:"['127.0.0.1:8443']" doc:"host:port that must accept connections from the host"`
 	URL    string          `yaml:"url" examples:"['http://127.0.0.1:8080/ready']" doc:"http or https URL that must answer the host with a status below 400; its certificate is not verified"`
-	Argv   []string        `yaml:"argv" command:"true" examples:"[[systemctl, is-active, haproxy]]" doc:"program with its arguments that must end with exit status 0 on the host; it runs again and again, and must change nothing"`
+	Argv   []string        `yaml:"argv" command:"true" examples:"[[systemctl, is-active, haproxy]]" doc:"a command that must exit with 0 on the host; it runs repeatedly, and must change nothing"`
 	Within schema.Duration `yaml:"within" default:"3m" doc:"how long to wait"`
 
 	succeeded bool // Argv has
@@ -36,7 +36,7 @@ func WaitForSpec() engine.Spec {
 		Summary:  "wait until a port accepts connections, a URL answers, or a program succeeds",
 		Doc: `Tries from the host itself, or from the machine that the step names with on, several
 times a second. Use it for your own programs, such as a load balancer; wait-ready
-knows the control plane. A plan does not run the program.`,
+covers the control plane. A plan does not run the program.`,
 		Example: `- id: balancer
   action: wait-for
   with: {port: "10.0.0.10:6443", within: 1m}`,

@@ -22,14 +22,14 @@ type WaitReady struct {
 	URLs       []string        `yaml:"urls" examples:"[[\"https://127.0.0.1:8443/readyz\"]]" doc:"additional http or https URLs, requested from the host; their certificates are not verified"`
 	Node       bool            `yaml:"node" doc:"also wait until this host's kubelet reports to the API server, which is checked with the kubelet's own certificate"`
 	Within     schema.Duration `yaml:"within" default:"3m" doc:"how long to wait"`
-	Alone      bool            `yaml:"alone" doc:"the run has only this master: if its etcd runs and misses the other members, report that, and do not wait"`
+	Alone      bool            `yaml:"alone" doc:"the run covers only this node: if its etcd is waiting for other members, report that without waiting"`
 
 	missesOthers bool
 }
 
 // waited is what WaitReady has found.
 type waited struct {
-	MissesOthers bool `expr:"misses_others" doc:"with alone: whether etcd has no quorum without masters that the run does not have" json:"misses_others,omitempty"`
+	MissesOthers bool `expr:"misses_others" doc:"with alone: whether etcd needs nodes outside the run for a quorum" json:"misses_others,omitempty"`
 }
 
 // WaitReadySpec describes the action wait-ready.
@@ -41,21 +41,21 @@ func WaitReadySpec() engine.Spec {
 		Verb:    "wait for",
 		Object:  "component",
 		Summary: "wait until the control plane is healthy",
-		Doc: `Checks, from the host itself, kube-apiserver's /readyz and /livez, etcd's /health
-on its metrics address (which succeeds only with a quorum), and the probes in the
-manifests of the other components. It changes nothing. To check whether the
-cluster can run without this host, use health-gate.
+		Doc: `Checks, from the host itself, kube-apiserver's /readyz and /livez, etcd's /health on
+its metrics address (which succeeds only with a quorum), and the probes in the
+manifests of the other components. It changes nothing. To check whether the cluster
+can tolerate losing this host, use health-gate.
 
-After a renewal, it also asks a kubelet something through kube-apiserver: the
-first such request, such as 'kubectl logs', fails when kube-apiserver begins to
-use its new client certificate.
+After a renewal, it also sends a request to a kubelet through kube-apiserver: the
+first such request, such as 'kubectl logs', fails when kube-apiserver begins to use
+its new client certificate.
 
 It fails within 30 seconds, and quotes the log, if a component keeps exiting for a
 reason of its own, or has no process while the kubelet or the container runtime is
-down. An alarm of etcd, such as NOSPACE, ends the wait at once.
+down. An etcd alarm, such as NOSPACE, ends the wait at once.
 
-With node, it also checks that the kubelet renews its lease in the cluster, which
-it does every ten seconds. This also proves that its client certificate works.`,
+With node, it also checks that the kubelet renews its lease in the cluster, which it
+does every ten seconds. This also verifies that its client certificate works.`,
 		Example: `- id: ready
   action: wait-ready
   with: {within: 5m}`,

@@ -21,12 +21,12 @@ type Cluster struct {
 	Inventory string `json:"inventory,omitempty" doc:"as given with -i; missing for the machine itself"`
 	Root      string `json:"root,omitempty" doc:"as given with --root"`
 
-	Machine string               `json:"machine" doc:"from which the hosts were checked"`
+	Machine string               `json:"machine" doc:"the machine from which the hosts were checked"`
 	Checked time.Time            `json:"checked" doc:"when the last run or check ended"`
 	Outcome engine.Outcome       `json:"outcome" enum:"ok|unchanged|reverted|partial|interrupted|running|cut off" doc:"how it ended"`
 	ByCheck bool                 `json:"by_check,omitempty" doc:"whether it was 'certbook check' or the check of a repair, which write no log"`
 	Error   string               `json:"error,omitempty" doc:"why it failed"`
-	Waits   bool                 `json:"waits,omitempty" doc:"it only waits for somebody, such as the owner of an external CA"`
+	Waits   bool                 `json:"waits,omitempty" doc:"it only waits for someone, such as the owner of an external CA"`
 	Run     *Run                 `json:"run,omitempty" doc:"the last run; checks that found nothing to do are not counted"`
 	NextDue time.Time            `json:"next_due,omitzero" doc:"when the next certificate is due to be renewed"`
 	Hosts   []overview.HostCheck `json:"hosts" doc:"what was found on each host, as in 'certbook check -o json'"`
@@ -35,7 +35,7 @@ type Cluster struct {
 
 	Warnings []string `json:"warnings,omitempty" examples:"[['m1, m2: the key was not replaced']]" doc:"if the last result is that of a run: its warnings, each once after its hosts"`
 
-	Replaced []report.Replaced `json:"replaced,omitempty" doc:"the certificates of administrators that runs have replaced, until they expire"`
+	Replaced []report.Replaced `json:"replaced,omitempty" doc:"the admin certificates that runs have replaced, until they expire"`
 
 	Unchecked []string `json:"unchecked,omitempty" examples:"[[m2]]" doc:"hosts whose files a run has changed without checking the certificates afterwards"`
 	FromLogs  bool     `json:"from_logs,omitempty" doc:"no check was stored: hosts has only the certificates that runs have replaced"`

@@ -69,7 +69,7 @@ repair-run. Afterwards, restart processes that still use the newer certificates.
 
 Even if forced, it restores nothing if another host would then refuse this one or be
 refused by it, if a key that a rotation has dropped would be trusted again, or if
-the last copy of a trusted CA's key would be removed.`,
+the last copy of a trusted CA key would be removed.`,
 		Example: `- id: undo
   action: undo-run
   with: {run: 20261124T041500Z-0a1b2c}`,

@@ -32,9 +32,9 @@ func checkCommand(conn *connection) *cobra.Command {
 	o := checking{absentAfter: defaultLimits.AbsentAfter}
 	cmd := &cobra.Command{
 		Use:   "check FILE",
-		Short: "Show when each cluster of all sites expires, and which need attention",
-		Long: `Has the worker of each site check its clusters, as 'certbook fleet check' does.
-It changes nothing, and may run during a rollout.
+		Short: "Show when clusters at all sites expire, and which need attention",
+		Long: `Runs 'certbook fleet check' on each site's worker. It changes nothing, and may
+run during a rollout.
 
 The exit code is 4 if a certificate has expired, else 1 if a cluster could not
 be checked, else 3 if one is due or needs attention.`,
@@ -58,7 +58,7 @@ be checked, else 3 if one is due or needs attention.`,
 	f := cmd.Flags()
 	f.StringVarP(&o.output, "output", "o", "text", "output `format`: text, json, html, csv or prometheus")
 	f.BoolVar(&o.all, "all", false, "list every cluster")
-	f.StringVar(&o.metrics, "metrics", "", "write metrics for the textfile collector of node_exporter to this `file`")
+	f.StringVar(&o.metrics, "metrics", "", "write metrics to this `file` for node_exporter's textfile collector")
 	f.Var((*duration)(&o.absentAfter), "absent-after", "how long a worker may be silent before its site counts as absent")
 	return cmd
 }

@@ -34,12 +34,12 @@ func (c *connection) flags(f *pflag.FlagSet) {
 		f.StringVar(p, name, cmp.Or(os.Getenv(variable), otherwise), usage+"; $"+variable)
 	}
 	add(&c.address, "address", "TEMPORAL_ADDRESS", client.DefaultHostPort, "`host:port` of the Temporal server")
-	add(&c.namespace, "namespace", "TEMPORAL_NAMESPACE", client.DefaultNamespace, "`name` of the namespace there")
+	add(&c.namespace, "namespace", "TEMPORAL_NAMESPACE", client.DefaultNamespace, "`name` of the Temporal namespace")
 	add(&c.cert, "tls-cert-path", "TEMPORAL_TLS_CLIENT_CERT_PATH", "", "`file` with the client certificate")
-	add(&c.key, "tls-key-path", "TEMPORAL_TLS_CLIENT_KEY_PATH", "", "`file` with its key")
+	add(&c.key, "tls-key-path", "TEMPORAL_TLS_CLIENT_KEY_PATH", "", "`file` with the client key")
 	add(&c.ca, "tls-ca-path", "TEMPORAL_TLS_SERVER_CA_CERT_PATH", "", "`file` with the server's CA, if the system does not know it")
 	add(&c.serverName, "tls-server-name", "TEMPORAL_TLS_SERVER_NAME", "", "`name` in the server's certificate, if it is not the host")
-	f.BoolVar(&c.insecure, "insecure", false, "accept a server beyond loopback without mTLS, where whoever reaches it can start rollouts")
+	f.BoolVar(&c.insecure, "insecure", false, "allow a non-loopback server without mTLS; anyone who reaches it can start rollouts")
 }
 
 // needsMutual reports whether the server is acceptable only with mTLS.

@@ -17,10 +17,10 @@ func approveCommand(conn *connection) *cobra.Command {
 	var plans string
 	cmd := &cobra.Command{
 		Use:   "approve FILE|FLEET WAVE",
-		Short: "Approve the plans that the clusters of a wave have now",
-		Long: `Approves the plans that the clusters of a wave have now. The command status
-shows them, and prints this command with --plans, so that it approves no others.
-A cluster whose plan changes needs another approval.`,
+		Short: "Approve the current plans of a wave",
+		Long: `Approves the current plans of a wave. The status command shows them, and prints
+this command with --plans, so that it approves no others. A cluster whose plan
+changes needs another approval.`,
 		Args: arguments(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := conn.openNamed(cmd, args[0])
@@ -31,7 +31,7 @@ A cluster whose plan changes needs another approval.`,
 			return s.approve(cmd.Context(), args[1], plans)
 		},
 	}
-	cmd.Flags().StringVar(&plans, "plans", "", "approve only if the plans are still those with this `ID`, which status has printed")
+	cmd.Flags().StringVar(&plans, "plans", "", "approve only if the plans still have this `ID`, as printed by status")
 	return cmd
 }
 
@@ -74,7 +74,7 @@ func (s session) approve(ctx context.Context, wave, plans string) error {
 func cancelCommand(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "cancel FILE|FLEET",
-		Short: "Start no other cluster, and let the running ones end",
+		Short: "Cancel a rollout, letting running clusters finish",
 		Args:  arguments(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := conn.openNamed(cmd, args[0])

@@ -67,16 +67,16 @@ func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "certbook-fleet",
 		Short: "Roll a playbook out with several controllers, through Temporal",
-		Long: `Rolls a playbook out to clusters that no single controller reaches. The document
-is that of 'certbook fleet'. Each site has a worker, which keeps its keys and
-logs. A Temporal server keeps the state of the rollout.
+		Long: `Rolls a playbook out to clusters that no single controller reaches. It uses the
+same fleet file as 'certbook fleet'. Each site has a worker, which keeps its
+keys and logs. A Temporal server keeps the state of the rollout.
 
 Exit codes:
-  0  success; of status and --wait: the rollout is complete
-  1  failed; of a rollout: a cluster has failed or was left out
-  2  wrong usage or an invalid document
+  0  success; for status and --wait: the rollout is complete
+  1  failed; for a rollout: a cluster has failed or was left out
+  2  wrong usage or an invalid fleet file
   3  the rollout has not ended, was cancelled, or a cluster needs attention
-  4  of check: a certificate has expired
+  4  for check: a certificate has expired
   5  a cluster has failed and needs manual attention`,
 		Version:       version(),
 		SilenceErrors: true,

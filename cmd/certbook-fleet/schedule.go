@@ -22,9 +22,9 @@ func scheduleCommand(conn *connection) *cobra.Command {
 	var remove bool
 	cmd := &cobra.Command{
 		Use:   "schedule FILE",
-		Short: "Have Temporal start a rollout regularly",
-		Long: `Sets, shows or removes the schedule of a fleet. Each time, a worker reads the
-document anew and does what start does, unless a rollout is still running.`,
+		Short: "Schedule regular rollouts in Temporal",
+		Long: `Sets, shows or removes the schedule of a fleet. Each time, a worker rereads the
+fleet file and starts a rollout, unless one is still running.`,
 		Example: `  certbook-fleet schedule fleet.yaml --cron '30 2 * * *'
   certbook-fleet schedule fleet.yaml --cron 'CRON_TZ=Asia/Seoul 0 3 * * MON'`,
 		Args: arguments(1),
@@ -56,7 +56,7 @@ document anew and does what start does, unless a rollout is still running.`,
 	}
 	o.flags(cmd.Flags())
 	cmd.Flags().StringVar(&cron, "cron", "", "the `times`, as in a crontab; in UTC, unless they begin with CRON_TZ=ZONE")
-	cmd.Flags().BoolVar(&remove, "remove", false, "remove the schedule; a running rollout goes on")
+	cmd.Flags().BoolVar(&remove, "remove", false, "remove the schedule; a running rollout continues")
 	return cmd
 }
 

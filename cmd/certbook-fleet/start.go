@@ -28,7 +28,7 @@ func (o *order) flags(f *pflag.FlagSet) {
 	f.StringVar(&o.Playbook, "playbook", defaultPlaybook, "`name` of a playbook that the workers allow")
 	f.StringArrayVar(&o.Set, "set", nil, "set a variable that the workers allow: `NAME=VALUE`, with VALUE in YAML; Temporal stores it; can be repeated")
 	f.Var((*duration)(&o.AbsentAfter), "absent-after", "how long a worker may be silent before its site counts as absent")
-	f.Var((*duration)(&o.LostAfter), "lost-after", "how long to wait for a worker that fell silent during a run, before that cluster has failed")
+	f.Var((*duration)(&o.LostAfter), "lost-after", "how long a worker may be silent during a run before its cluster fails")
 }
 
 // load reads the document for an order.
@@ -65,7 +65,7 @@ func startCommand(conn *connection) *cobra.Command {
 	var anew bool
 	cmd := &cobra.Command{
 		Use:   "start FILE",
-		Short: "Start a rollout, or continue one that has not come to its end",
+		Short: "Start a rollout, or continue an unfinished one",
 		Args:  arguments(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := o.load(args[0])
@@ -98,7 +98,7 @@ func startCommand(conn *connection) *cobra.Command {
 	o.flags(cmd.Flags())
 	show.flags(cmd.Flags())
 	cmd.Flags().BoolVar(&anew, "restart", false, "begin a new rollout, without the approvals and failed runs of the last one; unhealthy clusters still stop it")
-	cmd.Flags().StringSliceVar(&o.dismiss, "dismiss", nil, "go on although these `clusters` are unhealthy, offline or postponed")
+	cmd.Flags().StringSliceVar(&o.dismiss, "dismiss", nil, "continue even if these `clusters` are unhealthy, offline or postponed")
 	return cmd
 }
 

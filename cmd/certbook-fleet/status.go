@@ -51,7 +51,7 @@ func statusCommand(conn *connection) *cobra.Command {
 		},
 	}
 	o.flags(cmd.Flags())
-	cmd.Flags().StringVarP(&o.output, "output", "o", "text", "output `format`: text, or json as of 'certbook fleet status'")
+	cmd.Flags().StringVarP(&o.output, "output", "o", "text", "output `format`: text, or json as in 'certbook fleet status'")
 	return cmd
 }
 

@@ -35,12 +35,13 @@ func workerCommand(conn *connection) *cobra.Command {
 	var notifyFile string
 	cmd := &cobra.Command{
 		Use:   "worker FILE [-- FLAGS]",
-		Short: "Do the work of one site, with its inventories, keys and logs",
-		Long: `Does the tasks for the clusters of one site, each in a process of certbook.
-FLAGS are those of 'certbook run', for all of them.
+		Short: "Run a site's worker, which holds its inventories, keys and logs",
+		Long: `Runs the tasks for one site's clusters, each in its own certbook process. FLAGS
+are 'certbook run' flags for every task.
 
-Ctrl-C or SIGTERM takes no new task, and waits for the running ones. If the
-worker is killed, they go on, and the next worker collects their results.`,
+After Ctrl-C or SIGTERM, the worker accepts no new tasks and waits for the
+running ones. If the worker is killed, they continue, and the next worker
+collects their results.`,
 		Example: "  certbook-fleet worker fleet.yaml --site seoul -- --sign-key /etc/certbook/key",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if dash := cmd.ArgsLenAtDash(); dash >= 0 {
@@ -86,12 +87,12 @@ worker is killed, they go on, and the next worker collects their results.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&s.name, "site", fleet.DefaultSite, "`name` of this site in the document")
+	f.StringVar(&s.name, "site", fleet.DefaultSite, "`name` of this site in the fleet file")
 	f.StringVar(&runner.RunDir, "run-dir", launch.DefaultRunDir(), "`directory` for the logs, on a disk that outlives this machine")
-	f.StringVar(&runner.Program, "certbook", "", "the `program` certbook; by default the one beside this program, or in the PATH")
-	f.StringArrayVar(&allowed, "playbook", []string{defaultPlaybook}, "a `playbook` that rollouts may name: a shipped one, or a file, called like it without .yaml; can be repeated")
-	f.StringSliceVar(&s.variables, "allow-set", nil, "`names` of the variables that rollouts may give a value with --set, such as stage")
-	f.StringVar(&notifyFile, "notify", "", "send the messages of all rollouts as configured in this `file`; see docs/reference/temporal.md")
+	f.StringVar(&runner.Program, "certbook", "", "the certbook `program`; by default the one beside this program, or in the PATH")
+	f.StringArrayVar(&allowed, "playbook", []string{defaultPlaybook}, "allow this `playbook`: a shipped one, or a file, which rollouts name without .yaml; can be repeated")
+	f.StringSliceVar(&s.variables, "allow-set", nil, "`names` of the variables that rollouts may change with --set, such as stage")
+	f.StringVar(&notifyFile, "notify", "", "send rollout notifications as configured in this `file`; see docs/reference/temporal.md")
 	return cmd
 }
 

@@ -56,7 +56,7 @@ func TestInstallPage(t *testing.T) {
 	}
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	require.Equal(t, 2, strings.Count(string(out), "certbook-repair - Find out what is wrong"), "each package has man pages:\n%s", out)
+	require.Equal(t, 2, strings.Count(string(out), "certbook-repair - Diagnose and repair"), "each package has man pages:\n%s", out)
 	require.Contains(t, string(out), "certbook"+versionAndCommit(t))
 }
 

@@ -31,20 +31,20 @@ func Kinds() []string { return slices.Clone(kinds) }
 // Config is the document that says who is notified of what.
 type Config struct {
 	Version  int       `yaml:"version" required:"true" doc:"the version of the language; 1"`
-	Channels []Channel `yaml:"channels" required:"true" doc:"where messages are sent"`
+	Channels []Channel `yaml:"channels" required:"true" doc:"where notifications are sent"`
 }
 
 // Channel is one webhook, command or list of mail addresses.
 type Channel struct {
 	On []schema.Text `yaml:"on" doc:"renewed, failed, due, findings; all of them if left out"`
 
-	Webhook schema.Text            `yaml:"webhook" doc:"URL that gets a POST request with the message as JSON"`
+	Webhook schema.Text            `yaml:"webhook" doc:"URL that gets a POST request with the notification as JSON"`
 	Secret  schema.Text            `yaml:"secret" doc:"key that signs the request, as in Standard Webhooks: whsec_ and at least 24 bytes in base64"`
-	Headers map[string]schema.Text `yaml:"headers" doc:"more headers of the request, such as Authorization"`
-	Body    schema.Value           `yaml:"body" doc:"another body, for services with a format of their own: any YAML, sent as JSON, with ${title}, ${text}, ${severity}, ${about}, ${name}, ${machine}, ${time}, ${until} and ${id}"`
+	Headers map[string]schema.Text `yaml:"headers" doc:"additional request headers, such as Authorization"`
+	Body    schema.Value           `yaml:"body" doc:"a custom body, for services with a format of their own: any YAML, sent as JSON, with ${title}, ${text}, ${severity}, ${about}, ${name}, ${machine}, ${time}, ${until} and ${id}"`
 	MaxText int                    `yaml:"max_text" doc:"bytes to which ${text} is shortened; 4000 if left out"`
 
-	Command []schema.Text `yaml:"command" command:"true" doc:"program and arguments; it gets the message as JSON on its standard input"`
+	Command []schema.Text `yaml:"command" command:"true" doc:"program and arguments; it gets the notification as JSON on its standard input"`
 
 	Mail []schema.Text `yaml:"mail" doc:"addresses that get an e-mail from the local sendmail"`
 	From schema.Text   `yaml:"from" doc:"sender of the e-mail; the local mail server's default if left out"`

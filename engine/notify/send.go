@@ -17,12 +17,12 @@ const limit = 30 * time.Second
 // Message is what a channel gets. Its text holds no secrets.
 type Message struct {
 	APIVersion string    `json:"apiVersion" enum:"certbook/v1" doc:"the version of this format"`
-	ID         string    `json:"id" doc:"the same for every try to deliver this message"`
-	Time       time.Time `json:"time" doc:"when the message was written"`
+	ID         string    `json:"id" doc:"the same for every attempt to deliver this notification"`
+	Time       time.Time `json:"time" doc:"when the notification was written"`
 	About      []string  `json:"about" examples:"[[renewed]]" doc:"what happened: renewed, failed, due, findings"`
 	Severity   string    `json:"severity" enum:"info|warning|critical" doc:"info if there is nothing to do, critical if a certificate has expired or a run has failed"`
 	Title      string    `json:"title" doc:"one line"`
-	Text       string    `json:"text" doc:"the title, and what there is to know and to do"`
+	Text       string    `json:"text" doc:"the title, the details and what to do"`
 	Cluster    any       `json:"cluster" doc:"the cluster after the run, as in 'certbook status -o json'"`
 	Name       string    `json:"name,omitempty" doc:"what people call the cluster: its name, its inventory, or the name of the machine"`
 }

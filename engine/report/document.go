@@ -22,15 +22,15 @@ type Document struct {
 	Next       []string       `json:"next,omitempty" examples:"[[fix the problem and try again]]" doc:"what to do next"`
 	Hosts      []Host         `json:"hosts" doc:"the hosts, in the order in which the run changed them"`
 
-	LeftOut []Host `json:"left_out,omitempty" doc:"the masters that the run has not worked on, without steps; due is missing if it has not read them"`
+	LeftOut []Host `json:"left_out,omitempty" doc:"the control-plane nodes that the run has not worked on, without steps; due is missing if it has not read them"`
 
-	Warnings []string `json:"warnings,omitempty" examples:"[['m1, m2: the key was not replaced']]" doc:"the warnings that stand at the end, each once after its hosts"`
+	Warnings []string `json:"warnings,omitempty" examples:"[['m1, m2: the key was not replaced']]" doc:"the warnings in the summary, each listed once after its hosts"`
 
 	Version   string            `json:"version,omitempty" doc:"in a saved plan: the version of Certbook that made it"`
-	Documents map[string]string `json:"documents,omitempty" examples:"[{renew.yaml: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855}]" doc:"in a saved plan: name and SHA-256 of each document"`
+	Documents map[string]string `json:"documents,omitempty" examples:"[{renew.yaml: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855}]" doc:"in a saved plan: name and SHA-256 of each input file"`
 	Set       map[string]string `json:"set,omitempty" examples:"[{force: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855}]" doc:"in a saved plan: name and salted hash of each value of --set, without what looks like a secret"`
 	Overlays  []string          `json:"overlays,omitempty" examples:"[[e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855]]" doc:"in a saved plan: the SHA-256 of the overlays, in their order"`
-	Queries   bool              `json:"queries,omitempty" doc:"in a saved plan: whether it ran the read-only programs of documents (--run-queries)"`
+	Queries   bool              `json:"queries,omitempty" doc:"in a saved plan: whether it ran the read-only programs of playbooks and overlays (--run-queries)"`
 }
 
 // Host is a host in a Document.
@@ -44,7 +44,7 @@ type Host struct {
 
 	Directories []string `json:"directories,omitempty" examples:"[[/etc/kubernetes, /var/lib/certbook]]" doc:"in a plan: where files would change, including all below"`
 
-	Unchecked []string `json:"unchecked_masters,omitempty" examples:"[[m2, m3]]" doc:"other masters of its cluster, whose files were not checked"`
+	Unchecked []string `json:"unchecked_masters,omitempty" examples:"[[m2, m3]]" doc:"other control-plane nodes of its cluster, whose files were not checked"`
 }
 
 // Step is a step of a Host.
@@ -56,7 +56,7 @@ type Step struct {
 	Reason   string          `json:"reason,omitempty" doc:"why the step was skipped, failed or is pending"`
 	Changes  []engine.Change `json:"changes,omitempty" doc:"what the step would change, or was to change"`
 	Done     []engine.Change `json:"done,omitempty" doc:"what the step changed, verified"`
-	Warnings []string        `json:"warnings,omitempty" examples:"[[the clock is 20s behind the controller's]]" doc:"what somebody should know, but does not fail the step"`
+	Warnings []string        `json:"warnings,omitempty" examples:"[[the clock is 20s behind the controller's]]" doc:"warnings, which do not fail the step"`
 	Outputs  map[string]any  `json:"outputs,omitempty" examples:"[{changed: true, due: 3}]" doc:"outputs of the action, as listed by 'certbook actions ACTION', except possible secrets"`
 	Millis   int64           `json:"ms" doc:"duration in milliseconds"`
 

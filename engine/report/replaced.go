@@ -14,11 +14,11 @@ var copiedFiles = []string{"admin.conf", "super-admin.conf"}
 
 // Replaced is the certificate of an administrator that a run has replaced. Copies of it fail when it expires.
 type Replaced struct {
-	Host         string    `json:"host" doc:"the master that had it"`
+	Host         string    `json:"host" doc:"the control-plane node that had it"`
 	Name         string    `json:"name" doc:"admin.conf or super-admin.conf"`
 	NotAfter     time.Time `json:"not_after" doc:"when it expires"`
 	Serial       string    `json:"serial" doc:"its serial number in decimal, as in the log of the API server"`
-	CredentialID string    `json:"credential_id" doc:"its fingerprint, as in an audit log of Kubernetes"`
+	CredentialID string    `json:"credential_id" doc:"its fingerprint, as in a Kubernetes audit log"`
 }
 
 // ReplacedIn returns those that a run has replaced, and has not rolled back.

@@ -5,11 +5,11 @@ vars:
   force: {default: false, about: Also renew certificates that are not due.}
   names: {default: [all], about: "Renew only these certificates, by kubeadm's names, such as apiserver or admin.conf."}
   missing: {default: generate, about: "What to do about a missing certificate or kubeconfig: generate, skip or fail."}
-  config: {default: "", about: "A kubeadm configuration file on each master, in place of the cluster's."}
-  validity: {default: 0, type: duration, about: "How long certificates are valid, such as 1825d; others are renewed now. With 0, kubeadm decides."}
-  signer: {default: kubeadm, about: "Who signs: kubeadm, or certbook, which needs only openssl on the masters."}
-  add_sans: {default: [], about: Names and addresses to add to the API server's certificate.}
-  remove_sans: {default: [], about: "Names and addresses to remove from it, unless they are in use."}
+  config: {default: "", about: "A kubeadm configuration file on each node, instead of the cluster's."}
+  validity: {default: 0, type: duration, about: "How long certificates are valid, such as 1825d; those with another validity are renewed now. With 0, kubeadm decides."}
+  signer: {default: kubeadm, about: "Who signs: kubeadm, or certbook, which needs only openssl on the nodes."}
+  add_sans: {default: [], about: SANs to add to the API server's certificate.}
+  remove_sans: {default: [], about: "SANs to remove from it, unless they are in use."}
 
   # etcd loads a renewed certificate at the next handshake. kube-apiserver (1.26.2
   # and later) serves it within a second, and uses its new client certificate for
@@ -20,10 +20,10 @@ vars:
 
   exchange:
     default: certbook-requests
-    about: Directory on the controller for certificate requests to an external CA. It holds no secrets.
+    about: Directory on the controller for CSRs to an external CA. It holds no secrets.
 
   # root's ~/.kube/config is updated if it exists.
-  kubeconfig_users: {default: [], about: Users of each master whose ~/.kube/config gets the renewed admin certificate.}
+  kubeconfig_users: {default: [], about: Users on each control-plane node whose ~/.kube/config gets the renewed admin certificate.}
 
   # The kubelet normally renews this certificate long before. If less than this is
   # left, that has failed, and it is renewed here.
@@ -31,4 +31,4 @@ vars:
 
   renew_kubelet_server:
     default: true
-    about: Have the kubelet regenerate its own serving certificate when it is due, which restarts the kubelet. If false, only report it, with what to do.
+    about: Have the kubelet regenerate its own serving certificate when it is due, which restarts the kubelet. If false, only report it.

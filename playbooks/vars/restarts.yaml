@@ -1,7 +1,7 @@
 version: 1
 description: The variables of all playbooks that back up a host, restart its components and prove the result.
 vars:
-  backup_root: {default: /var/backups/certbook, about: "Directory for backups on each master, with one subdirectory (0700) per run."}
+  backup_root: {default: /var/backups/certbook, about: "Directory for backups on each host, with one subdirectory (0700) per run."}
 
   #   auto       container if docker, crictl or ctr is available, otherwise manifest
   #   container  stop the container; the kubelet starts a new one
@@ -18,4 +18,4 @@ vars:
 
   # The proof is made by TLS handshakes and the start times of processes. Leave
   # it enabled unless restart is none.
-  verify_served: {default: true, about: Prove that the new certificates are in use.}
+  verify_served: {default: true, about: Verify that the new certificates are in use.}

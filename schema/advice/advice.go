@@ -51,11 +51,11 @@ type Advice struct {
 	Playbook  string `json:"playbook,omitempty" doc:"the playbook to run"`
 	Run       string `json:"run,omitempty" doc:"ID of the run to resume or to roll back"`
 	Set       Words  `json:"set,omitempty" doc:"the variables that the fix needs, each as NAME=VALUE, quoted as for a shell"`
-	Masters   string `json:"masters,omitempty" doc:"the masters of the cluster, if the inventory has several clusters"`
+	Masters   string `json:"masters,omitempty" doc:"the control-plane nodes of the cluster, if the inventory has several clusters"`
 	Limit     string `json:"limit,omitempty" doc:"the value of --limit"`
 	BreakLock bool   `json:"break_lock,omitempty" doc:"whether the command needs --break-lock"`
 
-	Sources Words `json:"sources,omitempty" doc:"if a person has to choose a key: for each key the masters that have it, with commas; the variable from names one of them"`
+	Sources Words `json:"sources,omitempty" doc:"if a person has to choose a key: for each key the control-plane nodes that have it, with commas; the variable from names one of them"`
 
 	Kubeconfig string `json:"kubeconfig,omitempty" doc:"the file to update, if it is not the one that kubectl reads by default"`
 

@@ -11,10 +11,10 @@ type Cost struct {
 	Hosts     []string `json:"hosts,omitempty" examples:"[[m1]]" doc:"the hosts that it may change"`
 	Restarts  []string `json:"restarts,omitempty" examples:"[[kubelet]]" doc:"what it may restart"`
 	Planned   bool     `json:"planned,omitempty" doc:"whether hosts and restarts are those of a plan; otherwise they are all that the playbook can reach"`
-	API       Outage   `json:"api,omitempty" enum:"none|brief|ongoing" doc:"none: the API stays available; brief: it is away during a restart; ongoing: it is down already"`
-	Keys      []string `json:"keys,omitempty" examples:"[[etcd-ca]]" doc:"the CAs that it changes, and sa for the key of service accounts"`
+	API       Outage   `json:"api,omitempty" enum:"none|brief|ongoing" doc:"none: the API stays available; brief: it is down during a restart; ongoing: it is down already"`
+	Keys      []string `json:"keys,omitempty" examples:"[[etcd-ca]]" doc:"the CAs that it changes, and sa for the service account key"`
 	CleansUp  string   `json:"cleans_up,omitempty" doc:"ID of the unfinished run that it cleans up after, and gives up"`
-	Missed    []string `json:"missed,omitempty" examples:"[[m1/uncordon]]" doc:"the steps at always_after_host of that run that it makes up for"`
+	Missed    []string `json:"missed,omitempty" examples:"[[m1/uncordon]]" doc:"the unfinished run's always_after_host hooks, which it runs now"`
 	Postponed string   `json:"postponed,omitempty" doc:"why a maintenance window would postpone it now"`
 	Warnings  []string `json:"warnings,omitempty" examples:"[['m1: /etc/kubernetes/admin.conf was lost']]" doc:"how the files that it writes may differ from the old ones, as when their names are guessed"`
 }

@@ -49,12 +49,12 @@ type HostCheck struct {
 
 	Findings []engine.Finding `json:"findings,omitempty" doc:"problems on the host that a renewal does not fix"`
 
-	Unchecked []string `json:"unchecked_masters,omitempty" examples:"[[node-c]]" doc:"other masters of its cluster, by the names of their nodes, whose files were not checked"`
+	Unchecked []string `json:"unchecked_masters,omitempty" examples:"[[node-c]]" doc:"names of the cluster's other control-plane nodes whose files were not checked"`
 
-	UncheckedWorkers map[string]string `json:"unchecked_workers,omitempty" examples:"[{w1: connection refused}]" doc:"why workers of the inventory could not be checked, by name; on one master only"`
+	UncheckedWorkers map[string]string `json:"unchecked_workers,omitempty" examples:"[{w1: connection refused}]" doc:"why workers of the inventory could not be checked, by name; on one control-plane node only"`
 
-	Unreachable bool       `json:"unreachable,omitempty" doc:"whether it is a master that could not be reached"`
-	Cluster     trust.View `json:"cluster,omitzero" doc:"the other masters and the nodes, as this master sees them"`
+	Unreachable bool       `json:"unreachable,omitempty" doc:"whether it is a control-plane node that could not be reached"`
+	Cluster     trust.View `json:"cluster,omitzero" doc:"the rest of the cluster, as seen from this node"`
 }
 
 // New collects it from the outputs of a run's steps. If a host has several steps of an action,

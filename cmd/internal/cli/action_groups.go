@@ -18,14 +18,14 @@ var buildingBlocks = []actionGroup{
 	{"Basic actions", []string{"check-expiry", "backup-dir", "renew-certs", "gen-kubeconfig", "copy-file", "restart-service", "restart-container"}},
 	{"Commands, files and requests", []string{"run-command", "write-file", "restore-dir", "http-request", "kube-object", "print"}},
 	{"Conditions and waits", []string{"assert", "confirm", "maintenance-window", "postpone", "wait-for"}},
-	{"Locks, health and proofs", []string{"preflight", "lock-cluster", "health-gate", "wait-ready", "verify-certs", "check-cluster"}},
+	{"Locks, health and verification", []string{"preflight", "lock-cluster", "health-gate", "wait-ready", "verify-certs", "check-cluster"}},
 	{"More certificates, and external CAs", []string{"renew-kubelet-server", "renew-other-certs", "request-certs", "sign-certs", "install-certs"}},
 }
 
 // groupActions returns all actions of a registry, with those first that most people need. A built-in
 // action that is not among the building blocks counts as a private step of a shipped playbook.
 func groupActions(registry engine.Registry) []actionGroup {
-	plugins := actionGroup{title: "Plug-ins on this machine"}
+	plugins := actionGroup{title: "Plugins on this machine"}
 	private := actionGroup{title: "Private steps of the shipped playbooks, which you rarely need in your own"}
 	for _, name := range slices.Sorted(maps.Keys(registry)) {
 		isBuildingBlock := slices.ContainsFunc(buildingBlocks, func(g actionGroup) bool { return slices.Contains(g.names, name) })

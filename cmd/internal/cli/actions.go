@@ -22,8 +22,8 @@ func actionsCommand(std streams) *cobra.Command {
 		Use:   "actions [NAME]",
 		Short: "List the actions for playbooks, or describe one",
 		Long: `Lists the actions for playbooks, the basic ones first, or describes one with an
-example. Plug-ins that are installed on this machine are included;
-docs/reference/plugins.md says how to write one.`,
+example. Installed plugins are included; docs/reference/plugins.md says how to
+write one.`,
 		Args: arguments(0, 1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return slices.Sorted(maps.Keys(launch.Actions())), cobra.ShellCompDirectiveNoFileComp
@@ -90,10 +90,10 @@ func testActionCommand(std streams) *cobra.Command {
 	var apply bool
 	cmd := &cobra.Command{
 		Use:   "test FILE",
-		Short: "Check whether a program can be used as a plug-in",
+		Short: "Check whether a program can be used as a plugin",
 		Long: `Checks whether FILE, a program called certbook-action-NAME, does what Certbook
-expects of a plug-in. It runs describe and check. With --apply it also runs
-apply and revert, which really change something.`,
+expects of a plugin. It runs describe and check. With --apply it also runs apply
+and revert, which really change something.`,
 		Example: "  certbook actions test ./certbook-action-drain --set pool=test --apply",
 		Args:    arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -120,7 +120,7 @@ func documentAction(w io.Writer, width int, name string, spec engine.Spec) error
 		}
 	}
 	if spec.Program != "" {
-		fmt.Fprintf(w, "Plug-in: %s\n\n", spec.Program)
+		fmt.Fprintf(w, "Plugin: %s\n\n", spec.Program)
 	}
 	fmt.Fprint(w, "Arguments:\n")
 	for _, f := range schema.Fields(spec.Arguments()) {
@@ -161,7 +161,7 @@ func documentField(w io.Writer, width int, name, kind string, notes []string, do
 
 func rollbackText(spec engine.Spec) string {
 	if _, ok := spec.New(engine.Workspace{}).(engine.Undoer); ok && spec.Program == "" { // a plug-in says it for all arguments
-		return "only as its arguments say"
+		return "depends on its arguments"
 	}
 	switch spec.Rollback() {
 	case engine.Reverted:

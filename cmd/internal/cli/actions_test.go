@@ -40,6 +40,9 @@ func actionsPage() string {
 	page.WriteString("- [Private steps of the shipped playbooks](#private-steps)\n")
 	described := map[reflect.Type]string{}
 	for _, group := range buildingBlocks {
+		if anchor, wasRenamed := formerAnchors[group.title]; wasRenamed {
+			fmt.Fprintf(&page, "\n<a id=%q></a>\n", anchor)
+		}
 		fmt.Fprintf(&page, "\n## %s\n", group.title)
 		for _, name := range group.names {
 			spec := registry[name]
@@ -53,6 +56,9 @@ func actionsPage() string {
 	fmt.Fprintf(&page, "`%s`\n", strings.Join(private.names, "`, `"))
 	return page.String()
 }
+
+// formerAnchors keep links to renamed groups working.
+var formerAnchors = map[string]string{"Locks, health and verification": "locks-health-and-proofs"}
 
 // groupsInFull have the actions whose rules no other page explains.
 var groupsInFull = []string{"Commands, files and requests", "Conditions and waits"}
@@ -69,14 +75,14 @@ func beginningOf(doc string) string {
 func actionsIntroduction() string {
 	return `# Actions
 
-What a step of a playbook can do. The [language reference](language.md) says how to write a step. For the actions that renew, restart and check, this page has
-only the beginning of the description. ` + "`certbook actions NAME`" + ` prints all of it, and has [plug-ins](plugins.md) too.
+Each playbook step runs one action. The [language reference](language.md) explains how to write a step. For the actions that renew, restart and check, this page has
+only the beginning of the description. ` + "`certbook actions NAME`" + ` prints all of it, and also covers [plugins](plugins.md).
 
 Every action has the outputs ` + "`changed`, `skipped`, `failed` and `reverted`" + `, which are true or false, and ` + "`status`" + `:
 ` + "`" + strings.Join(engine.Statuses, "`, `") + "`. Expressions read them as `steps.ID.NAME`" + `. Unless an action says otherwise,
 it leaves nothing for a rollback to undo.
 
-The seven basic actions are the steps of a renewal by hand. The [README](../../README.md#a-playbook-of-your-own) has a playbook that is made of them.
+The seven basic actions are the steps of a manual renewal. The [README](../../README.md#a-playbook-of-your-own) has a playbook that uses them.
 
 `
 }

@@ -49,7 +49,7 @@ Hashes alone cannot show that a whole log was rewritten. Signed checkpoints can:
 	f := cmd.Flags()
 	outputFlag(f, &v.output, textFormats)
 	f.StringVar(&v.runDir, "run-dir", launch.DefaultRunDir(), runDirUsage)
-	f.StringVar(&v.signersFile, "allowed-signers", "", "require checkpoints signed by the keys in this `file`, which has the format of ssh-keygen -Y verify")
+	f.StringVar(&v.signersFile, "allowed-signers", "", "require checkpoints signed by the keys in this `file`, in ssh-keygen -Y verify format")
 	f.BoolVar(&v.copies, "copies", false, "compare the log with the checkpoints on the hosts")
 	v.docs.hostFlags(f)
 	v.conn.flags(f)

@@ -44,14 +44,14 @@ func checkCommand(std streams) *cobra.Command {
 		Use:        "check",
 		SuggestFor: []string{"expiry", "expiration", "show"},
 		Short:      "Show which certificates expire soon and whether all are in use",
-		Long: `Checks the control plane's certificates on every host of the group masters: when
+		Long: `Checks the certificates on every control-plane node (the masters group): when
 they expire, who signed them, and whether running processes use them. It
-compares the masters, and asks the cluster for other masters and for silent
-nodes. It also reads the group workers; a worker that cannot be reached is only
-named. If something is wrong, it also looks at the kubelet, the container
-runtime, the manifests and the disk. It tries the connections of your own
-kubeconfig, admin.conf, pods, kubelets and aggregated APIs. It changes nothing;
-'certbook repair' takes the steps that it advises.
+compares these nodes, and queries the cluster for other control-plane nodes and
+for nodes that no longer report. It also reads the workers group; unreachable
+workers are only listed. If something is wrong, it also looks at the kubelet,
+the container runtime, the manifests and the disk. It tests the connections of
+your own kubeconfig, admin.conf, pods, kubelets and aggregated APIs. It changes
+nothing; 'certbook repair' applies the recommended fixes.
 
 It prints a summary, and then only what needs attention. --all lists every
 certificate, and so do --sort and --state. Formats:
@@ -72,14 +72,14 @@ The exit code is 3 if a certificate is due, missing, unreadable, broken or
 stale, or if anything else needs attention, and 4 if one has expired, is not
 valid yet, or is refused.
 
-  broken     its peer refuses it, as for its signer, usage, names or subject
+  broken     its peer rejects its signer, usage, SANs or subject, for example
   stale      renewed on disk, but the process still uses the old certificate,
              which is still valid
   refused    the same, but the old certificate is no longer accepted
   in memory  not in any file: the process creates the certificate when it starts
 
 'certbook run' restarts the processes that still use an old certificate, and
-kube-apiserver before its certificate in memory expires.`,
+kube-apiserver before its loopback certificate expires.`,
 		Args: onlyFlags,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v.all = v.all || cmd.Flags().Changed("sort") || len(v.states) > 0
@@ -97,7 +97,7 @@ kube-apiserver before its certificate in memory expires.`,
 	docs.flags(cmd.Flags())
 	opt.conn.flags(cmd.Flags())
 	opt.runDirFlag(cmd.Flags())
-	cmd.Flags().StringVar(&v.warn, "warn", defaultWarn, "report certificates as due that expire within this `time`; without it, renew_before counts if you have set that")
+	cmd.Flags().StringVar(&v.warn, "warn", defaultWarn, "report certificates that expire within this `time` as due; falls back to your renew_before")
 	cmd.Flags().BoolVarP(&v.all, "all", "a", false, "list every certificate")
 	cmd.Flags().StringVar(&v.sort, "sort", "host", "list every certificate in this `order`: "+strings.Join(overview.Orders(), ", "))
 	cmd.Flags().StringSliceVar(&v.states, "state", nil, "list only certificates in these `states`: "+strings.Join(overview.States(), ", "))

@@ -29,11 +29,11 @@ func demoCommand(std streams) *cobra.Command {
 	var clusters int
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Renew the certificates of three simulated masters here",
-		Long: `Creates three simulated masters in a temporary directory, with certificates that
-are about to expire and TLS servers on loopback that serve them. Then it renews
-them: check, plan, run, a comparison of the served certificates, check, audit
-verify, and a second run.
+		Short: "Renew the certificates of a simulated cluster",
+		Long: `Creates three simulated control-plane nodes in a temporary directory, with
+certificates that are about to expire and TLS servers on loopback that serve
+them. Then it renews them: check, plan, run, a comparison of the served
+certificates, check, audit verify, and a second run.
 
 It needs neither root nor Kubernetes, and asks no questions.`,
 		Args: arguments(0, 0),
@@ -44,8 +44,8 @@ It needs neither root nor Kubernetes, and asks no questions.`,
 			return demo(cmd.Context(), std, keep, clusters, try, expired)
 		},
 	}
-	cmd.Flags().BoolVar(&try, "try", false, "run no commands: keep the masters running until Ctrl-C, so that you can try commands yourself")
-	cmd.Flags().BoolVar(&expired, "expired", false, "like --try, with certificates that have expired, to practice a repair")
+	cmd.Flags().BoolVar(&try, "try", false, "keep the simulated nodes running until Ctrl-C, so that you can try commands yourself")
+	cmd.Flags().BoolVar(&expired, "expired", false, "like --try, with expired certificates, to practice a repair")
 	cmd.Flags().IntVar(&clusters, "fleet", 0, "create this `number` of clusters, and a fleet.yaml for 'certbook fleet'")
 	cmd.Flags().StringVar(&keep, "keep", "", "create the sandbox in `directory` and keep it, with the runs and their audit logs")
 	return cmd

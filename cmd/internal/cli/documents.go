@@ -20,8 +20,8 @@ func (o *documents) flags(f *pflag.FlagSet) {
 
 // hostFlags adds the flags that select hosts.
 func (o *documents) hostFlags(f *pflag.FlagSet) {
-	f.VarP(inventories{&o.Documents}, "inventory", "i", "inventory `file` of Certbook, Ansible, KubeKey or KubeOne; - for standard input; or a list of hosts, such as m1,ops@10.0.0.2:2222; can be repeated (default: only this machine)")
-	f.VarP(hostList{&o.Limit}, "limit", "l", "use only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one; checks that concern all hosts still read from the others")
+	f.VarP(inventories{&o.Documents}, "inventory", "i", "Certbook, Ansible, KubeKey or KubeOne inventory `file`; - for standard input; or a list of hosts, such as m1,ops@10.0.0.2:2222; can be repeated (default: only this machine)")
+	f.VarP(hostList{&o.Limit}, "limit", "l", "use only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one; cluster-wide checks still read from the others")
 	f.StringArrayVar(&o.Identities, "age-identity", nil, "`file` with a key to decrypt the inventory's secrets, from age-keygen or an SSH private key; can be repeated (default $CERTBOOK_AGE_IDENTITY)")
 	f.StringVar(&o.Root, "root", "/", "use `directory` as the root directory of this machine, for tests and sandboxes; not with an inventory")
 	o.roleFlags(f)
@@ -29,14 +29,14 @@ func (o *documents) hostFlags(f *pflag.FlagSet) {
 
 // roleFlags adds the flags that say how to understand an inventory.
 func (o *documents) roleFlags(f *pflag.FlagSet) {
-	f.Var(hostList{&o.Masters}, "masters", "`groups` or hosts of the inventory that are the masters")
+	f.Var(hostList{&o.Masters}, "masters", "`groups` or hosts that are the control-plane nodes")
 	f.Var(hostList{&o.Workers}, "workers", "`groups` or hosts that are the workers")
 	f.Var(hostList{&o.Etcd}, "etcd", "`groups` or hosts of an external etcd")
 	o.ansibleFlag(f)
 }
 
 func (o *documents) ansibleFlag(f *pflag.FlagSet) {
-	f.StringVar(&o.AnsibleConfig, "ansible-config", "", "ansible.cfg `file`, its directory, or none (default: the nearest one beside or above an inventory of Ansible)")
+	f.StringVar(&o.AnsibleConfig, "ansible-config", "", "ansible.cfg `file`, its directory, or none (default: the nearest one beside or above an Ansible inventory)")
 }
 
 func (o *documents) varsFlag(f *pflag.FlagSet) {

@@ -25,7 +25,7 @@ Exit codes:
   0  success
   1  failed; the hosts are unchanged or were restored: refused, locked by
      another run, unreachable, or rolled back and verified
-  2  wrong usage or an invalid document; no host was contacted
+  2  wrong usage or an invalid YAML file; no host was contacted
   3  needs attention:
        check                     a certificate is due, missing, unreadable or
                                  stale

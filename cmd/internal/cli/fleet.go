@@ -76,8 +76,8 @@ func (j *fleetJob) flags(f *pflag.FlagSet) {
 // hostFlags adds the flags for reaching the clusters.
 func (j *fleetJob) hostFlags(f *pflag.FlagSet) {
 	j.conn.flags(f)
-	f.Lookup("forks").Usage = "`number` of clusters to look at in parallel"
-	f.StringArrayVar(&j.docs.Identities, "age-identity", nil, "`file` with a key to decrypt the secrets of inventories; see 'certbook run --help'")
+	f.Lookup("forks").Usage = "`number` of clusters to check in parallel"
+	f.StringArrayVar(&j.docs.Identities, "age-identity", nil, "key `file` for decrypting inventory secrets; see 'certbook run --help'")
 }
 
 // playbookFlags adds the flags that change the playbook for all clusters.
@@ -204,9 +204,9 @@ func fleetCheckCommand(std streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check FLEET",
 		Short: "Show when each cluster expires, and which need attention",
-		Long: `Does what 'certbook check' does, on all clusters. It changes nothing. With
--o html it writes a web page, and with -o csv a table for spreadsheets. It also
-says if the last rollout has halted or waits.
+		Long: `Runs 'certbook check' on all clusters. It changes nothing. With -o html it
+writes a web page, and with -o csv a table for spreadsheets. It also says if the
+last rollout has halted or is waiting.
 
 A cluster whose inventory has an error fails; the others are still checked.
 
@@ -243,8 +243,8 @@ be checked, else 3 if one is due or needs attention.`,
 	}
 	j.flags(cmd.Flags())
 	j.hostFlags(cmd.Flags())
-	cmd.Flags().StringVar(&warn, "warn", "", "report clusters as due that expire within this `time` (default: their renew_before, or 30d)")
-	cmd.Flags().StringVar(&j.reporting.metrics, "metrics", "", "write metrics for the textfile collector of node_exporter to this `file`")
+	cmd.Flags().StringVar(&warn, "warn", "", "report clusters that expire within this `time` as due (default: their renew_before, or 30d)")
+	cmd.Flags().StringVar(&j.reporting.metrics, "metrics", "", "write metrics to this `file` for node_exporter's textfile collector")
 	return cmd
 }
 
@@ -287,12 +287,12 @@ func fleetStatusCommand(std streams) *cobra.Command {
 	j := &fleetJob{std: std}
 	cmd := &cobra.Command{
 		Use:   "status FLEET",
-		Short: "Show the last rollout, and what is known of each cluster",
+		Short: "Show the last rollout and each cluster's state",
 		Long: `Shows where the last rollout stands, also while it is running, and what it or a
 later check has found. It connects to no host.
 
 The exit code is 4 if a certificate has expired, and 3 if a cluster is due,
-needs attention, or was never looked at.`,
+needs attention, or was never checked.`,
 		Args: arguments(1, 1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := j.open(args); err != nil {

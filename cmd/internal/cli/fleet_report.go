@@ -27,9 +27,9 @@ func fleetReportCommand(std streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "report FLEET [ROLLOUT]",
 		Short: "Show a whole rollout as a web page, a ticket or a spreadsheet",
-		Long: `Writes what a rollout has done to each cluster, for people who were not there.
-ROLLOUT is an ID; the default is the last rollout that has started a run. The
-command reads and verifies the logs of the clusters, and connects to no host.
+		Long: `Writes a report of what a rollout did to each cluster. ROLLOUT is an ID; the
+default is the last rollout that has started a run. The command reads and
+verifies the logs of the clusters, and connects to no host.
 
 The exit code is 1 if a log was changed or cannot be read; the report says so.`,
 		Example: `  certbook fleet report fleet.yaml > rollout.html

@@ -22,13 +22,13 @@ func fleetRollbackCommand(std streams) *cobra.Command {
 		Use:        "rollback FLEET [ROLLOUT]",
 		SuggestFor: []string{"undo", "revert", "restore"},
 		Short:      "Undo a rollout, the last wave first",
-		Long: `Does what 'certbook rollback' does, on each cluster that a rollout has changed.
-ROLLOUT is an ID; the default is the last rollout that has changed a cluster.
+		Long: `Runs 'certbook rollback' on each cluster that a rollout has changed. ROLLOUT is
+an ID; the default is the last rollout that has changed a cluster.
 
 The last wave goes first. Each wave keeps its parallel and max_failures, but
-none soaks or waits for an approval. The command shows its plan and asks;
-without a terminal it needs --yes. Repeat it to undo what it has left out. It
-names each cluster that is not healthy afterwards.
+none soaks or waits for an approval. The command shows its plan and asks for
+confirmation; without a terminal it needs --yes. Repeat it to undo what it has
+left out. It names each cluster that is not healthy afterwards.
 
 The exit code is 5 if a cluster needs manual attention, else 1 if one has failed
 or stayed offline or busy, else 3 if something is left or needs attention.`,
@@ -51,10 +51,10 @@ or stayed offline or busy, else 3 if something is left or needs attention.`,
 	j.reporting.flags(f)
 	j.docs.varsFlag(f)
 	j.exchangeFlag(f)
-	f.StringArrayVarP(&j.docs.Overlays, "overlay", "f", nil, "overlay `file` for the playbook rollback; can be repeated")
-	f.StringArrayVar(&j.docs.Set, "set", nil, "set a variable of the playbook rollback: `NAME=VALUE`, with VALUE in YAML")
-	f.StringVar(&j.sign.file, "sign-key", os.Getenv("CERTBOOK_SIGN_KEY"), "`file` with a key that signs the logs; see 'certbook run --help'")
-	f.BoolVar(&force, "force", false, "also restore certificates that have expired, and overwrite files that were changed since")
+	f.StringArrayVarP(&j.docs.Overlays, "overlay", "f", nil, "overlay `file` for the rollback playbook; can be repeated")
+	f.StringArrayVar(&j.docs.Set, "set", nil, "set a variable of the rollback playbook: `NAME=VALUE`, with VALUE in YAML")
+	f.StringVar(&j.sign.file, "sign-key", os.Getenv("CERTBOOK_SIGN_KEY"), "key `file` for signing the logs; see 'certbook run --help'")
+	f.BoolVar(&force, "force", false, "also restore expired certificates, and overwrite files changed since the run")
 	f.BoolVar(&planOnly, "plan", false, "only show what would be undone")
 	f.BoolVarP(&j.yes, "yes", "y", false, "do not ask for confirmation")
 	f.StringVar(&j.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty, plain, json, or auto")

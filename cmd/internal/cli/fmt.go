@@ -27,12 +27,12 @@ func fmtCommand(std streams) *cobra.Command {
 		Use:        "fmt FILE|DIRECTORY...",
 		SuggestFor: []string{"format"},
 		Short:      "Format playbooks, overlays and inventories",
-		Long: `Formats documents in the layout of the shipped playbooks, and prints the names
+		Long: `Formats YAML files in the layout of the shipped playbooks, and prints the names
 of the files that it changes. It changes only white space: indentation, spaces
-and empty lines. Comments stay where they belong.
+and empty lines. Comments are preserved.
 
-In a directory it formats all documents of Certbook and no other YAML files. For
-an editor, - formats standard input to standard output.`,
+In a directory it formats only Certbook's own YAML files. For an editor, -
+formats standard input to standard output.`,
 		Example: `  certbook fmt site.yaml
   certbook fmt --check .      # in CI: exit code 3 if a file is not formatted`,
 		Args: arguments(1, math.MaxInt),
@@ -43,7 +43,7 @@ an editor, - formats standard input to standard output.`,
 			return formatFiles(std.out, args, check)
 		},
 	}
-	cmd.Flags().BoolVar(&check, "check", false, "change no file; the exit code is 3 if one is not formatted")
+	cmd.Flags().BoolVar(&check, "check", false, "only check; exit with 3 if a file is not formatted")
 	return cmd
 }
 

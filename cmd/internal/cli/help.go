@@ -30,7 +30,7 @@ func usageTemplate(template string) string {
 // firstCommands are those that most people need.
 const firstCommands = `  certbook                          say what this machine is and what to do next
   certbook repair                   repair a cluster with expired certificates
-  certbook init                     write an inventory of your masters
+  certbook init                     write an inventory of your control plane
   certbook check -i inventory.yaml  show which certificates expire soon
   certbook plan  -i inventory.yaml  show what a renewal would change
   certbook run   -i inventory.yaml  renew`

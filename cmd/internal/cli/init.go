@@ -31,15 +31,14 @@ func initCommand(std streams) *cobra.Command {
 	var o first
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Write an inventory of your masters, and check that they work",
-		Long: `Finds the masters of a cluster and writes two files: inventory.yaml, which says
-how to reach them, and site.yaml, an overlay with the settings of your site. It
+		Short: "Write an inventory of your control-plane nodes, and test it",
+		Long: `Finds the control-plane nodes of a cluster and writes two files: inventory.yaml,
+which says how to reach them, and site.yaml, an overlay with your settings. It
 never overwrites them. Their schemas, for your editor, are in .certbook. Then it
-checks every master, like 'certbook ping'.
+checks every node, like 'certbook ping'.
 
-The masters are those of a running cluster, which kubectl lists, or of an
-inventory of Ansible, KubeKey or KubeOne. If the API server is down, name them
-with -i.`,
+The nodes come from a running cluster, through kubectl, or from an Ansible,
+KubeKey or KubeOne inventory. If the API server is down, name them with -i.`,
 		Example: `  certbook init --kubeconfig admin.conf --user ops
   certbook init -i inventory/prod/hosts.yaml
   certbook init -i ops@10.0.0.1,ops@10.0.0.2,ops@10.0.0.3`,
@@ -47,12 +46,12 @@ with -i.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context(), std) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.kubeconfig, "kubeconfig", "", "find the masters with this kubeconfig `file` (default "+adminConf+" if it is readable, else that of kubectl)")
-	f.VarP(inventories{&o.docs.Documents}, "inventory", "i", "take the masters from this inventory `file` or comma-separated list of hosts")
+	f.StringVar(&o.kubeconfig, "kubeconfig", "", "find the control-plane nodes with this kubeconfig `file` (default "+adminConf+" if it is readable, otherwise kubectl's)")
+	f.VarP(inventories{&o.docs.Documents}, "inventory", "i", "take the control-plane nodes from this inventory `file` or comma-separated list of hosts")
 	f.VarP(hostList{&o.docs.Limit}, "limit", "l", "take only these `hosts` or groups of the inventory: NAME[,NAME...], or !NAME to exclude one")
 	f.Lookup("limit").DefValue = "masters"
 	o.docs.roleFlags(f)
-	f.StringVar(&o.user, "user", "", "login `name` for all masters")
+	f.StringVar(&o.user, "user", "", "login `name` for all nodes")
 	f.StringVar(&o.dir, "dir", ".", "`directory` for the new files")
 	o.conn.flags(f)
 	return cmd

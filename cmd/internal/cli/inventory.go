@@ -18,7 +18,7 @@ func inventoryCommand(std streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "inventory FILE",
 		Short: "Print an inventory in Certbook's format",
-		Long: `Reads an inventory of Certbook, Ansible, KubeKey or KubeOne, just as the flag -i
+		Long: `Reads a Certbook, Ansible, KubeKey or KubeOne inventory, just as the -i flag
 does, and prints it in Certbook's format. It connects to no host.
 
 FILE can also be an Ansible inventory directory, - for standard input, or a

@@ -24,18 +24,19 @@ func kubeconfigCommand(std streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "kubeconfig",
 		Short: "Update your kubeconfig, or issue one for a user",
-		Long: `Gives this cluster's entries in your kubeconfig the present certificate of
-admin.conf and the present CA. It recognizes them by the CA, and keeps their
+		Long: `Updates this cluster's entries in your kubeconfig with the current admin.conf
+certificate and the current CA. It recognizes them by the CA, and keeps their
 names, their server address and all other entries. If there are none, it adds
 them. The old file is saved beside it. If kubectl still could not use one of
 this cluster's contexts, it says why and how to repair that, and exits with 3.
 
 With --user it issues a certificate for a person or a CI job instead, into
-NAME.kubeconfig. The key is created on this machine, and the CA's key stays on
-the master. The certificate cannot be revoked, and has no rights until you give
-them to its user or groups. Run it again to renew it when it is due.
+NAME.kubeconfig. The key is created on this machine, and the CA key stays on the
+control-plane node. The certificate cannot be revoked, and has no permissions
+until you grant them to its user or groups. Run it again to renew it when it is
+due.
 
-A master's API server must accept a certificate before it is written. No host is
+An API server must accept a certificate before it is written. No host is
 changed, and a second run changes nothing.`,
 		Example: `  certbook kubeconfig -i inventory.yaml
   certbook kubeconfig -i inventory.yaml --user jane --group dev --validity 90d
@@ -53,11 +54,11 @@ changed, and a second run changes nothing.`,
 	}
 	f := cmd.Flags()
 	f.StringArrayVar(&request.Files, "kubeconfig", nil, "the `file` to update or create; can be repeated, in the order of $KUBECONFIG (default $KUBECONFIG or ~/.kube/config; with --user, NAME.kubeconfig)")
-	f.StringVar(&request.Context, "context", "", "update only the context with this `name`, even if it has another CA, as after a rotation; or add it")
+	f.StringVar(&request.Context, "context", "", "update or add only the context with this `name`, even if its CA differs, as after a rotation")
 	f.StringVar(&request.Server, "server", "", "`URL` of the API server (default: that in the file, or in admin.conf)")
 	f.StringVar(&request.User, "user", "", "issue a certificate for the Kubernetes user with this `name`")
-	f.StringSliceVar(&request.Groups, "group", nil, "`name` of a group of that user; can be repeated (default: those of the certificate in the file)")
-	f.StringVar(&validity, "validity", "", "`time` for which it is valid, such as 8h or 90d; never past the CA's end (default: as the one in the file, or 365d)")
+	f.StringSliceVar(&request.Groups, "group", nil, "group `name` for that user; can be repeated (default: the existing certificate's groups)")
+	f.StringVar(&validity, "validity", "", "validity `time`, such as 8h or 90d, up to the CA's expiry (default: the existing certificate's, or 365d)")
 	f.BoolVar(&plan, "plan", false, "show what would change, without changing it")
 	f.BoolVarP(&opt.yes, "yes", "y", false, "do not ask before changing a context that may be another cluster's or another user's")
 	docs.hostFlags(f)

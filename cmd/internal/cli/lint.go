@@ -30,15 +30,15 @@ every error with its file, line and column. It connects to no host. The exit
 code is 2 if there are errors.
 
 An overlay given as PLAYBOOK is checked with the shipped playbook that it
-changes. After the file of a fleet, the playbooks (default: renew) are checked
-with all its clusters.
+changes. If you give a fleet file first, the playbooks (default: renew) are
+checked with all its clusters.
 
-In a directory it checks all documents of Certbook. Playbooks and overlays are
-checked with the inventories beside them, unless you give one with -i.
+In a directory it checks all of Certbook's YAML files. Playbooks and overlays
+are checked with the inventories beside them, unless you give one with -i.
 
 Without PLAYBOOK it checks renew if there are overlays; otherwise every shipped
-playbook whose groups are in the inventory. With renew, it tries the steps at
-places in the other playbooks, too, and warns of those that do not fit.
+playbook whose groups are in the inventory. With renew, it also checks your
+hooks against the other playbooks, and warns about those that do not work there.
 
 It also names the variables and changes of overlays that have no effect: on the
 playbooks that you name, or else on any of those that it checks.

@@ -15,9 +15,9 @@ import (
 func notifyCommand(std streams) *cobra.Command {
 	return &cobra.Command{
 		Use:   "notify FILE",
-		Short: "Send a test message, to try a file for --notify",
-		Long: `Sends a test message to all channels in FILE, whatever events they are for, and
-prints the results. docs/unattended.md describes the file.`,
+		Short: "Send a test notification to check a --notify file",
+		Long: `Sends a test notification to all channels in FILE, whatever events they are for,
+and prints the results. docs/unattended.md describes the file.`,
 		Example: "  certbook notify /etc/certbook/notify.yaml",
 		Args:    arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -65,7 +65,7 @@ func (o *options) timerFlags(f *pflag.FlagSet) {
 	o.sign.flags(f)
 	o.reporting.flags(f)
 	o.runDirFlag(f)
-	f.StringVar(&o.cluster, "cluster", "", "`name` of the cluster in its status, messages and metrics (default: that in the inventory)")
+	f.StringVar(&o.cluster, "cluster", "", "`name` of the cluster in its status, notifications and metrics (default: from the inventory)")
 }
 
 // runFlags adds the flags of every command that starts one run.
@@ -77,7 +77,7 @@ func (o *options) runFlags(f *pflag.FlagSet) {
 // changeFlags adds the flags of every command that starts runs.
 func (o *options) changeFlags(f *pflag.FlagSet) {
 	o.timerFlags(f)
-	f.BoolVar(&o.breakLock, "break-lock", false, "take over locks that another run left behind, and clean up after it; never those of a run that is still running")
+	f.BoolVar(&o.breakLock, "break-lock", false, "take over locks that another run left behind, and clean up after it; never affects an active run")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "show the plan with all steps by host, and every command, every file written and every change")
 	f.StringVar(&o.progress, "progress", defaultProgress(), "`how` to show the progress on stderr: tty (updated in place), plain (lines), json (events), or auto: tty on a terminal, else plain")
@@ -85,8 +85,8 @@ func (o *options) changeFlags(f *pflag.FlagSet) {
 }
 
 func (o *options) unattendedFlags(f *pflag.FlagSet) {
-	f.BoolVar(&o.forTimer, "unattended", false, "for timers: ask nothing, print nothing if nothing is due, and wait while another run is working")
-	f.BoolVar(&o.try, "try", false, "with --unattended: change nothing, but try what it will need on the day when something is due")
+	f.BoolVar(&o.forTimer, "unattended", false, "for timers: never prompt, print nothing if nothing is due, and wait while another run is active")
+	f.BoolVar(&o.try, "try", false, "with --unattended: test the prerequisites of a future renewal without changing anything")
 }
 
 func (o *options) runDirFlag(f *pflag.FlagSet) {

@@ -28,7 +28,7 @@ const apiVersion = "certbook/v1"
 
 type checkDocument struct {
 	APIVersion string               `json:"apiVersion" enum:"certbook/v1" doc:"the version of this format"`
-	Verdict    string               `json:"verdict" enum:"fine|attention|urgent|unknown" doc:"how the cluster is; unknown if a host could not be checked and nothing is urgent"`
+	Verdict    string               `json:"verdict" enum:"fine|attention|urgent|unknown" doc:"the cluster's state; unknown if a host could not be checked and nothing is urgent"`
 	Hosts      []overview.HostCheck `json:"hosts" doc:"what was found on each host"`
 	Route      []advice.Step        `json:"route,omitempty" doc:"the steps that lead to a healthy cluster, in their order"`
 }

@@ -23,11 +23,11 @@ func pingCommand(std streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ping",
 		Short: "Check that hosts can be reached and are ready for a renewal",
-		Long: `Connects to every host of the group masters and checks what a renewal needs: the
-connection, the host key, the login, root rights, kubeadm and its version,
-kubectl and the cluster's lock, the clock, and what a run checks before it
-starts, such as programs and free space. It says how to fix what is missing,
-and changes nothing.
+		Long: `Connects to every control-plane node (the masters group) and checks what a
+renewal needs: the connection, the host key, the login, root access, kubeadm and
+its version, kubectl and the cluster's lock, the clock, and what a run checks
+before it starts, such as programs and free space. It says how to fix what is
+missing, and changes nothing.
 
 To check other hosts, name them or their group with --limit; all means every
 host. The exit code is 1 if a host is not ready.`,

@@ -24,14 +24,14 @@ func planCommand(std streams) *cobra.Command {
 		Use:   "plan [PLAYBOOK]",
 		Short: "Show what a run would change, without changing anything",
 		Long: `Connects to the hosts and shows what a run would change there, in which order
-and why. It runs only commands that read. What can only be checked after a
+and why. It runs only read-only commands. What can only be checked after a
 change is listed as such. --verbose lists all steps by host, including those
 that have nothing to change, and --diff shows the content of kubeconfigs, and of
-other files that everybody may read. Secrets are never shown.
+other world-readable files. Secrets are never shown.
 
 Programs that a playbook or overlay runs to read something (run-command with
 read_only: true) are shown but not run, so that it is safe to plan a playbook
-that somebody else wrote. --run-queries runs them.
+that someone else wrote. --run-queries runs them.
 
 The log is RUN-DIR/plans/RUN/audit.jsonl. The newest hundred are kept.
 
@@ -46,7 +46,7 @@ attention.`,
 	docs.flags(cmd.Flags())
 	opt.conn.flags(cmd.Flags())
 	opt.exchangeFlag(cmd.Flags())
-	cmd.Flags().BoolVarP(&opt.yes, "yes", "y", false, "no effect, as a plan never asks; accepted so that run and plan take the same flags")
+	cmd.Flags().BoolVarP(&opt.yes, "yes", "y", false, "ignored; accepted so that run and plan take the same flags")
 	cmd.Flags().BoolVarP(&opt.verbose, "verbose", "v", false, "list all steps by host, and show every command")
 	outputFlag(cmd.Flags(), &opt.output, planFormats)
 	cmd.Flag("output").Usage += "; see 'certbook report'"

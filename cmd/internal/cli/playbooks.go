@@ -76,7 +76,7 @@ func placesComment(src *schema.Source) string {
 	if list.Len() == 0 {
 		return ""
 	}
-	return "\n# Places for the steps of an overlay (insert with at), and the plays with them:\n" + list.String()
+	return "\n# Hook points for overlays (insert with at), and the plays that have them:\n" + list.String()
 }
 
 // withSchema returns a shipped document that names its schema in the current directory, where the

@@ -62,7 +62,7 @@ func variablesPage(t *testing.T) string {
 			fmt.Fprintf(&page, "\n| variable | type | default | meaning |\n|---|---|---|---|\n%s", strings.Join(rows, ""))
 		}
 		if len(shared) > 0 {
-			fmt.Fprintf(&page, "\nIt shares these variables with [`renew`](#renew): %s.\n", strings.Join(shared, ", "))
+			fmt.Fprintf(&page, "\nShared with [`renew`](#renew): %s.\n", strings.Join(shared, ", "))
 		}
 	}
 	return page.String()

@@ -14,7 +14,7 @@ func pruneCommand(std streams) *cobra.Command {
 are older than 90 days. A run whose files were removed cannot be rolled back.
 
 Whatever their age, it also removes the keys that a rotation has dropped from
-these directories. It never removes the last copy of the key of a trusted CA.
+these directories. It never removes the last copy of a trusted CA key.
 
 prune runs the shipped playbook of that name, and writes a log like any other
 run.`,

@@ -20,27 +20,28 @@ func repairCommand(std streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "repair",
 		SuggestFor: []string{"fix", "recover", "heal", "doctor"},
-		Short:      "Find out what is wrong with the certificates, and repair it",
-		Long: `Says what is wrong, shows the steps that lead to a healthy cluster with what
-each of them changes and restarts, and asks. Then it runs the shipped playbooks
-that are needed, with backups and audit logs, and checks again after each. At
-the end it updates your own kubeconfig; under sudo, that is not root's. On a
-healthy cluster it changes nothing.
+		Short:      "Diagnose and repair certificate problems",
+		Long: `Reports what is wrong, shows the steps that lead to a healthy cluster with what
+each of them changes and restarts, and asks for confirmation. Then it runs the
+shipped playbooks that are needed, with backups and audit logs, and checks again
+after each. At the end it updates your own kubeconfig; under sudo, that is the
+invoking user's, not root's. On a healthy cluster it changes nothing.
 
 If a later check calls for more, it shows that and asks again. With --yes it
-goes on, but stops before a change of a CA or of sa.key that it did not show
+continues, but stops before a change of a CA or of sa.key that it did not show
 at first.
 
-Without -i it repairs the master on which it runs. Workers are repaired if the
-inventory lists them. Overlays and variables are those of 'certbook run'.
+Without -i it repairs the control-plane node on which it runs. Workers are
+repaired if the inventory lists them. Overlays and variables are those of
+'certbook run'.
 
-It never takes a stage of a rotation, adopts an unknown host, or changes the
-settings of the kubelet or the machine. If such a step is needed, it says what
-you have to do, and stops. Run it again after that, or after an interruption.
-It cleans up after a run that has stopped, and does not resume it.
+It never advances a rotation, adopts an unknown host, or changes the settings of
+the kubelet or the machine. If such a step is needed, it says what you have to
+do, and stops. Run it again after that, or after an interruption. It cleans up
+after a run that has stopped, and does not resume it.
 
-If a master cannot be reached, it asks whether to go on without it. With --yes,
-leave that master out with --limit '!NAME'.
+If a control-plane node cannot be reached, it asks whether to continue without
+it. With --yes, leave that node out with --limit '!NAME'.
 
 The exit code is 0 only if 'certbook check' finds nothing afterwards. It is 3 or
 4 if something is left to do, and that of the run if a run has failed.`,
@@ -57,7 +58,7 @@ The exit code is 0 only if 'certbook check' finds nothing afterwards. It is 3 or
 	}
 	docs.flags(cmd.Flags())
 	opt.runFlags(cmd.Flags())
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the steps and what each would change and restart, and change nothing")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show the steps, and what each would change and restart")
 	return cmd
 }
 

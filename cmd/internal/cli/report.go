@@ -22,10 +22,9 @@ func reportCommand(std streams) *cobra.Command {
 	var output, runDir, signersFile string
 	cmd := &cobra.Command{
 		Use:   "report [RUN|FILE]",
-		Short: "Show a run to others: a web page, a ticket, a test report",
-		Long: `Writes what a run has done, by default the newest one, for people who were not
-there. It reads and verifies only the run's log and those of the runs that it
-resumed, and connects to no host.
+		Short: "Export a run as a web page, a ticket or a test report",
+		Long: `Writes a report of a run, by default the newest one. It reads and verifies only
+the run's log and those of the runs that it resumed, and connects to no host.
 
   html      one file that needs no network: when the certificates expire, what
             happened when, each certificate before and after, what needs

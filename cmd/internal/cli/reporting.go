@@ -16,8 +16,8 @@ type reporting struct {
 }
 
 func (o *reporting) flags(f *pflag.FlagSet) {
-	f.StringVar(&o.notifyFile, "notify", "", "send messages as configured in this `file`; see docs/unattended.md")
-	f.StringVar(&o.metrics, "metrics", "", "write metrics for the textfile collector of node_exporter to this `file`, such as certbook.prom")
+	f.StringVar(&o.notifyFile, "notify", "", "send notifications as configured in this `file`; see docs/unattended.md")
+	f.StringVar(&o.metrics, "metrics", "", "write metrics to this `file`, such as certbook.prom, for node_exporter's textfile collector")
 }
 
 // check reads the file of --notify.

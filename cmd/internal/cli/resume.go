@@ -22,14 +22,14 @@ func resumeCommand(std streams) *cobra.Command {
 Ctrl-C, or that failed and left changes. Without RUN it resumes the newest one,
 ignoring runs that have changed nothing.
 
-Your playbook, overlays and inventory must be unchanged. On the hosts that
-the run did not finish, resume first cleans up what an interrupted run can leave
+Your playbook, overlays and inventory must be unchanged. On the hosts that the
+run did not finish, resume first cleans up what an interrupted run can leave
 behind (a manifest that was moved away, a key without its certificate, scratch
-directories). Then it does what is left. What the run had observed, decided and
-done on a host stands; gates and proofs are asked again.
+directories). Then it does what is left. It keeps the run's earlier results and
+decisions, but repeats health gates and verifications.
 
-If a command was cut off, resume names it and changes nothing until you say
-whether it has had its effect (--done) or not (--again).
+If a command was killed, resume names it and changes nothing until you say
+whether it took effect (--done) or not (--again).
 
 resume starts a new run with its own log, and takes over the locks that the old
 run left on the hosts.`,
@@ -43,8 +43,8 @@ run left on the hosts.`,
 	opt.runFlags(cmd.Flags())
 	docs.ansibleFlag(cmd.Flags())
 	cmd.Flags().VarP(inventories{&docs.Documents}, "inventory", "i", "inventory `file` (default: that of the run)")
-	cmd.Flags().StringArrayVar(&docs.Identities, "age-identity", nil, "`file` with a key to decrypt the inventory's secrets; see 'certbook run --help'")
-	cmd.Flags().StringArrayVar(&done, "done", nil, "do not run this `HOST/STEP`: it has had its effect; can be repeated")
+	cmd.Flags().StringArrayVar(&docs.Identities, "age-identity", nil, "key `file` for decrypting the inventory's secrets; see 'certbook run --help'")
+	cmd.Flags().StringArrayVar(&done, "done", nil, "skip this `HOST/STEP` because it already took effect; can be repeated")
 	cmd.Flags().StringArrayVar(&again, "again", nil, "run this `HOST/STEP` again, and use its new result; can be repeated")
 	return cmd
 }

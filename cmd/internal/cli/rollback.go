@@ -27,19 +27,20 @@ hashes, and checks the health of each host before it continues with the next.
 The run may have succeeded, failed or been interrupted. It is undone together
 with the runs that it resumed, and those that resumed it.
 
-If the documents of the run are unchanged, rollback also runs the undo of their
-steps, and a finally that the run did not reach. It names the steps that it
-cannot undo, and exits with code 5.
+If the run's playbook, overlays and inventory are unchanged, rollback also
+restores Kubernetes objects, runs the undo of their steps, and runs any finally
+steps that the run did not reach. It names the steps that it cannot undo, and
+exits with code 5.
 
-A master is only changed if the cluster can do without it. If the run itself has
-broken the cluster, use --set health_gate=false.
+A control-plane node is only changed if the cluster can tolerate losing it. If
+the run itself has broken the cluster, use --set health_gate=false.
 
 Without --force, rollback does not restore certificates that have expired since,
-and does not overwrite files that somebody else changed after the run.
+and does not overwrite files that someone else changed after the run.
 
 Even with --force, it changes no host if one would then be refused by its peers,
 if a key that a rotation has dropped would be trusted again, or if the last copy
-of a CA's key would be removed. The rollback of a rotation backs out of that
+of a CA key would be removed. The rollback of a rotation backs out of that
 rotation, and is refused if it was finished or another one has begun.
 
 rollback starts a new run with its own log and backup, which can be rolled back
@@ -59,11 +60,11 @@ playbook, use 'certbook playbooks rollback'.`,
 	docs.ansibleFlag(f)
 	docs.varsFlag(f)
 	f.VarP(inventories{&docs.Documents}, "inventory", "i", "inventory `file` (default: that of the run)")
-	f.StringArrayVarP(&docs.Overlays, "overlay", "f", nil, "overlay `file` for the playbook rollback; can be repeated")
+	f.StringArrayVarP(&docs.Overlays, "overlay", "f", nil, "overlay `file` for the rollback playbook; can be repeated")
 	f.VarP(hostList{&docs.Limit}, "limit", "l", "use only these `hosts` or groups: NAME[,NAME...], or !NAME to exclude one")
-	f.StringArrayVar(&docs.Set, "set", nil, "set a variable of the playbook rollback: `NAME=VALUE`, with VALUE in YAML")
-	f.StringArrayVar(&docs.Identities, "age-identity", nil, "`file` with a key to decrypt the inventory's secrets; see 'certbook run --help'")
-	f.BoolVar(&force, "force", false, "also restore certificates that have expired, and overwrite files that were changed since")
+	f.StringArrayVar(&docs.Set, "set", nil, "set a variable of the rollback playbook: `NAME=VALUE`, with VALUE in YAML")
+	f.StringArrayVar(&docs.Identities, "age-identity", nil, "key `file` for decrypting the inventory's secrets; see 'certbook run --help'")
+	f.BoolVar(&force, "force", false, "also restore expired certificates, and overwrite files changed since the run")
 	f.StringArrayVar(&done, "done", nil, "this `HOST/STEP` was undone by hand; can be repeated")
 	opt.runFlags(f)
 	return cmd

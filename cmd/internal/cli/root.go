@@ -42,9 +42,9 @@ func rootCommand(std streams) *cobra.Command {
 		Use:   "certbook",
 		Short: "Renew the certificates of kubeadm control planes",
 		Long: `certbook renews the certificates of kubeadm control planes, on this machine or,
-with an inventory, on all masters over SSH. It makes a backup first, restarts
-only what has to be restarted, verifies that the new certificates are in use,
-and rolls back if a step fails. Each run has a tamper-evident audit log.
+with an inventory, on all control-plane nodes over SSH. It makes a backup first,
+restarts only what has to be restarted, verifies that the new certificates are
+in use, and rolls back if a step fails. Each run has a tamper-evident audit log.
 
 ` + firstCommands,
 		SilenceErrors: true,

@@ -27,7 +27,7 @@ func runCommand(std streams) *cobra.Command {
 		Use:        "run [PLAYBOOK|PLAN]",
 		SuggestFor: []string{"renew", "apply", "start"},
 		Short:      "Run a playbook (default: renew, which renews certificates)",
-		Long: `Renews the certificates that expire within 30 days, on this master or on those
+		Long: `Renews the certificates that expire within 30 days, on this node or on those
 that -i names. It shows the plan and asks before it changes anything; without a
 terminal it needs --yes. If they have expired already, use 'certbook repair'.
 
@@ -37,7 +37,7 @@ variables that --set takes, see 'certbook playbooks renew --vars'.
 Ctrl-C stops the run after the current step, and a second Ctrl-C stops it at
 once. 'certbook resume' finishes it later.
 
-PLAYBOOK selects another task than renew: the name of a shipped playbook
+PLAYBOOK selects a task other than renew: the name of a shipped playbook
 ('certbook playbooks' lists them), or the path of a file.
 
 PLAN is a file from 'certbook plan --out'. It is run with the flags that it was

@@ -20,9 +20,9 @@ func runsCommand(std streams) *cobra.Command {
 		Short:      "List past runs and how they ended",
 		Long: `Lists the runs in the run directory, newest last, and how they ended.
 
-A run that was "cut off" is one whose process ended early, for example in a
-crash. Use 'certbook resume' to continue it, or 'certbook rollback' to restore
-the files that it replaced.`,
+A run that is listed as "cut off" was killed, for example in a crash. Use
+'certbook resume' to continue it, or 'certbook rollback' to restore the files
+that it replaced.`,
 		Args: arguments(0, 0),
 		RunE: func(*cobra.Command, []string) error {
 			if err := checkOutput(output, tableFormats); err != nil {
@@ -96,10 +96,10 @@ type runLine struct {
 	Run      string            `json:"run" doc:"ID of the run"`
 	Playbook string            `json:"playbook" doc:"name of its playbook"`
 	Started  time.Time         `json:"started" doc:"when it started"`
-	Finished time.Time         `json:"finished,omitzero" doc:"when it ended; missing if it is running or was cut off"`
+	Finished time.Time         `json:"finished,omitzero" doc:"when it ended; missing if it is running or was killed"`
 	State    string            `json:"state" enum:"ok|unchanged|reverted|partial|interrupted|running|cut off" doc:"how it ended; cut off if its process ended early"`
 	Hosts    []string          `json:"hosts" examples:"[[m1, m2, m3]]" doc:"the hosts of the run"`
-	InFlight map[string]string `json:"in_flight,omitempty" examples:"[{m2: restart}]" doc:"the step that was changing a host when the run was cut off, by host"`
+	InFlight map[string]string `json:"in_flight,omitempty" examples:"[{m2: restart}]" doc:"the step that was changing a host when the run was killed, by host"`
 	Resumes  string            `json:"resumes,omitempty" doc:"ID of the run that it continues"`
 	Undoes   string            `json:"undoes,omitempty" doc:"ID of the run that it rolls back"`
 	Log      string            `json:"log" doc:"path of its audit log"`

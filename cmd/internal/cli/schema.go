@@ -25,19 +25,19 @@ func schemaCommand(std streams) *cobra.Command {
 	var builtin, save bool
 	cmd := &cobra.Command{
 		Use:   "schema playbook|overlay|steps|inventory|fleet|secrets|report",
-		Short: "Print the JSON Schema of a document, for editors",
-		Long: `Prints the JSON Schema (draft-07) of a type of document. With --save, it writes
-the schemas of all types into the directory .certbook, as 'certbook init' does;
-do this again after an update. Editors such as VS Code, Neovim and Helix use a
-schema if the document starts with this line:
+		Short: "Print the JSON Schema of a file type, for editors",
+		Long: `Prints the JSON Schema (draft-07) of a file type. With --save, it writes the
+schemas of all types into the directory .certbook, as 'certbook init' does; do
+this again after an update. Editors such as VS Code, Neovim and Helix use a
+schema if the file starts with this line:
 
   # yaml-language-server: $schema=.certbook/playbook.schema.json
 
-It knows the plug-ins that are installed here. Use --no-plugins if the schema is
-for others, too.
+The schema includes the installed plugins. Use --no-plugins if the schema is for
+others, too.
 
-The type report is what run, plan, resume, rollback, check, repair, runs, locks
-and audit verify print with -o json.`,
+The report type describes what run, plan, resume, rollback, check, repair, runs,
+locks and audit verify print with -o json.`,
 		ValidArgs: schemaKinds,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if save {
@@ -57,8 +57,8 @@ and audit verify print with -o json.`,
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&builtin, "no-plugins", false, "leave out the plug-ins that are installed here")
-	cmd.Flags().BoolVar(&save, "save", false, "write the schemas of all documents into "+schemaDir)
+	cmd.Flags().BoolVar(&builtin, "no-plugins", false, "omit the installed plugins")
+	cmd.Flags().BoolVar(&save, "save", false, "write all schemas into "+schemaDir)
 	return cmd
 }
 

@@ -23,8 +23,8 @@ func statusCommand(std streams) *cobra.Command {
 		Use:   "status",
 		Short: "Show the last run of each cluster, and what needs attention",
 		Long: `Shows what this machine knows about each cluster from its runs and checks: how
-the last run ended, when the next renewal is due, and what somebody has to do.
-It connects to no host; 'certbook check' does.
+the last run ended, when the next renewal is due, and what you have to do. It
+connects to no host; 'certbook check' does.
 
 The exit code is 3 if something needs attention, and 4 if a certificate has
 expired.`,

@@ -30,25 +30,25 @@ func installTimerCommand(std streams) *cobra.Command {
 	unit := timer.Timer{Dir: timer.Dir, Run: timer.Run, Env: timer.Environment()}
 	cmd := &cobra.Command{
 		Use:   "install-timer [FLEET] [PLAYBOOK]",
-		Short: "Renew certificates regularly, by a systemd timer",
+		Short: "Renew certificates regularly with a systemd timer",
 		Long: `Installs a systemd timer that runs 'certbook run --unattended' with the playbook
 and flags that are given here. It renews what is due, and does nothing on other
-days. Given the file of a fleet, it runs 'certbook fleet run --unattended'.
+days. Given a fleet file, it runs 'certbook fleet run --unattended'.
 
-Install it on each master, or with -i on one machine for all masters. The
-masters do not start together, and a run waits while another one is working on
-the cluster.
+Install it on each control-plane node, or with -i on one machine for all of
+them. The timers do not start together, and a run waits while another one is
+working on the cluster.
 
-If the documents have a maintenance window, the timer gets a time inside it.
+If you have configured a maintenance window, the timer is scheduled inside it.
 Times that can miss the window, or the days of renew_before, are refused.
 
 The units are readable by all users, so flags with secrets are refused: put them
-into the inventory's secrets. Documents that other users can write to are
-refused, too. The timer keeps the present HTTPS_PROXY, HTTP_PROXY, NO_PROXY,
+into the inventory's secrets. YAML files that other users can write to are
+refused, too. The timer keeps the current HTTPS_PROXY, HTTP_PROXY, NO_PROXY,
 SSL_CERT_FILE and SSL_CERT_DIR.
 
-systemd then tries what the timer will need on the day when something is due,
-which changes nothing. The exit code is 3 if something is missing.`,
+systemd then tests the prerequisites of a future renewal, without changing
+anything. The exit code is 3 if something is missing.`,
 		Example: `  certbook install-timer
   certbook install-timer --print -i /etc/certbook/inventory.yaml
   certbook install-timer --name prod -i /etc/prod.yaml --calendar 'Sat 02:00'`,
@@ -98,7 +98,7 @@ which changes nothing. The exit code is 3 if something is missing.`,
 	opt.timerFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&print, "print", false, "print the units without installing them")
 	cmd.Flags().StringVar(&unit.Calendar, "calendar", timer.Calendar, "`time` to start, as in OnCalendar= of systemd; see 'man systemd.time'")
-	cmd.Flags().StringVar(&unit.Delay, "delay", timer.Delay, "start up to this `time` later; each machine has its own delay")
+	cmd.Flags().StringVar(&unit.Delay, "delay", timer.Delay, "maximum `time` to delay the start; each machine has its own delay")
 	timerNameFlag(cmd.Flags(), &unit)
 	return cmd
 }
@@ -107,7 +107,7 @@ func uninstallTimerCommand(std streams) *cobra.Command {
 	unit := timer.Timer{Dir: timer.Dir, Run: timer.Run}
 	cmd := &cobra.Command{
 		Use:   "uninstall-timer",
-		Short: "Remove the timer that install-timer has installed",
+		Short: "Remove the timer that install-timer created",
 		Args:  arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			found, err := unit.Uninstall(cmd.Context())

@@ -41,10 +41,56 @@ func Reference(root *cobra.Command, guides map[string]string) string {
 		page.WriteString(section(cmd, shared, guides))
 	}
 	page.WriteString("\n## Shared flags\n\n")
+	for _, set := range flagSets {
+		if set.isAmong(slices.Collect(maps.Keys(shared))) {
+			fmt.Fprintf(&page, "The **%s** are %s.\n\n", set.title, strings.Join(asCode(set.names), ", "))
+		}
+	}
 	page.WriteString(listOf(shared))
 	page.WriteString("\nEvery command takes `--help`, and:\n\n")
 	root.PersistentFlags().VisitAll(func(flag *pflag.Flag) { page.WriteString(describe(flag)) })
 	return page.String()
+}
+
+// flagSet is a group of shared flags that many commands take together. The page lists its members once.
+type flagSet struct {
+	title string
+	names []string
+}
+
+var flagSets = []flagSet{
+	{"SSH flags", []string{"accept-new", "ask-sudo-pass", "ssh-config", "sudo-password-file"}},
+	{"inventory flags", []string{"age-identity", "ansible-config", "etcd", "inventory", "limit", "masters", "root", "workers"}},
+	{"run flags", []string{
+		"break-lock", "cluster", "copy-checkpoint", "exchange", "forks", "metrics", "notify",
+		"output", "progress", "run-dir", "sign-key", "verbose", "yes",
+	}},
+}
+
+// isAmong reports whether names includes every flag of the set.
+func (s flagSet) isAmong(names []string) bool {
+	return !slices.ContainsFunc(s.names, func(name string) bool { return !slices.Contains(names, name) })
+}
+
+// abbreviate returns the titles of the complete sets among these flags, followed by the remaining flags.
+func abbreviate(names []string) []string {
+	var titles []string
+	rest := slices.Clone(names)
+	for _, set := range flagSets {
+		if set.isAmong(rest) {
+			titles = append(titles, set.title)
+			rest = slices.DeleteFunc(rest, func(name string) bool { return slices.Contains(set.names, name) })
+		}
+	}
+	return append(titles, asCode(rest)...)
+}
+
+// asCode formats the names of flags for Markdown.
+func asCode(names []string) (list []string) {
+	for _, name := range names {
+		list = append(list, "`--"+name+"`")
+	}
+	return list
 }
 
 // sharedFlags returns the descriptions that several commands have, by the name of the flag. If a name has several
@@ -146,9 +192,9 @@ func section(cmd *cobra.Command, shared, guides map[string]string) string {
 	for _, flag := range flagsOf(cmd) {
 		switch describe(flag) {
 		case shared[flag.Name]:
-			sharedNames = append(sharedNames, "`--"+flag.Name+"`")
+			sharedNames = append(sharedNames, flag.Name)
 		case ofSiblings[flag.Name]:
-			siblingNames = append(siblingNames, "`--"+flag.Name+"`")
+			siblingNames = append(siblingNames, flag.Name)
 		default:
 			own = append(own, describe(flag))
 		}
@@ -157,10 +203,10 @@ func section(cmd *cobra.Command, shared, guides map[string]string) string {
 		text += "\n" + strings.Join(own, "")
 	}
 	if len(siblingNames) > 0 {
-		text += fmt.Sprintf("\n[Flags of %s](#%[1]s): %s.\n", cmd.Parent().Name(), strings.Join(siblingNames, ", "))
+		text += fmt.Sprintf("\n[Flags of %s](#%[1]s): %s.\n", cmd.Parent().Name(), strings.Join(asCode(siblingNames), ", "))
 	}
 	if len(sharedNames) > 0 {
-		text += fmt.Sprintf("\n[Shared flags](#shared-flags): %s.\n", strings.Join(sharedNames, ", "))
+		text += fmt.Sprintf("\n[Shared flags](#shared-flags): %s.\n", strings.Join(abbreviate(sharedNames), ", "))
 	}
 	return text
 }

@@ -6,7 +6,7 @@
 # operations/kubernetes/Cert_Renewal_for_Kubernetes_and_Bare_Metal_EtcD.md.
 version: 1
 name: admin-kubeconfig
-description: give the renewed admin certificate to kubeconfigs on hosts that are not masters, such as a bastion
+description: copy the renewed admin certificate to kubeconfigs on hosts outside the control plane, such as a bastion
 
 vars:
   admins: [ops]               # users of these hosts

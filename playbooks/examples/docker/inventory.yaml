@@ -2,7 +2,7 @@
 # Three masters with docker as the container runtime (dockershim or cri-dockerd).
 # Certbook detects this from the kubelet's configuration.
 version: 1
-description: three masters with docker
+description: three control-plane nodes with docker
 
 ssh:
   user: ops                 # a user with sudo; commands then run as root

@@ -2,7 +2,7 @@
 # certbook run -i inventory.yaml -f overlay.yaml
 version: 1
 name: drain
-description: drain each master before it is changed, and uncordon it afterwards, even after a failure
+description: drain each control-plane node before it is changed, and uncordon it afterwards, even after a failure
 
 insert:
   # If the node cannot be drained, it is not changed, and the run ends. On a master

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/inventory.schema.json
 # certbook run -i production.yaml
 version: 1
-description: production; it is changed in the night to Saturday, with a snapshot and a drain
+description: production; it is changed on Friday night, with a snapshot and a drain
 overlays: [rules.yaml]
 
 vars:

@@ -3,7 +3,7 @@
 # production.yaml name this file, and set the variables in which they differ.
 version: 1
 name: rules
-description: a window, a snapshot, a load balancer, a drain and a message
+description: a window, a snapshot, a load balancer, a drain and a notification
 
 vars:
   careful: true     # Save a snapshot of etcd, and drain the masters.

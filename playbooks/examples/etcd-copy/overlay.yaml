@@ -2,7 +2,7 @@
 # certbook run -i inventory.yaml -f overlay.yaml
 version: 1
 name: etcd-copy
-description: copy a renewed client certificate for etcd to hosts that are not masters
+description: copy a renewed etcd client certificate to hosts outside the control plane
 
 vars:
   etcd_client_of: m1          # the master whose certificate is copied; each has its own

@@ -2,7 +2,7 @@
 # certbook run -i inventory.yaml -f overlay.yaml
 version: 1
 name: etcd-secret
-description: keep a Secret with a client certificate for etcd up to date, such as that of Prometheus
+description: keep a Secret with an etcd client certificate up to date, such as the one Prometheus uses
 
 vars:
   etcd_client_of: m1          # the master whose certificate is used; each has its own

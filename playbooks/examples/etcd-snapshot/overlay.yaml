@@ -5,7 +5,7 @@
 # astribot/station/bootstrap/upgrade.sh.
 version: 1
 name: etcd-snapshot
-description: save a snapshot of etcd before the first master is changed
+description: save an etcd snapshot before the first control-plane node is changed
 
 insert:
   # If there is no snapshot, nothing is changed. It is saved on the first master that

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/inventory.schema.json
 # An etcd on its own hosts: certbook run external-etcd -i inventory.yaml
 version: 1
-description: three masters and an external etcd of three members
+description: three control-plane nodes and an external etcd of three members
 ssh: {user: ops}
 hosts:
   m1: {address: 10.0.0.11}

@@ -6,7 +6,7 @@
 # HAProxy's Data Plane API 3; its servers have the names of the masters.
 version: 1
 name: load-balancer
-description: take each master out of the load balancer before it is changed, and put it back afterwards, even after a failure
+description: take each control-plane node out of the load balancer before it is changed, and put it back afterwards, even after a failure
 
 vars:
   haproxy: http://haproxy.example.net:5555

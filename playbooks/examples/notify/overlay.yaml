@@ -4,7 +4,7 @@
 # For one message about the whole run, use --notify instead (docs/unattended.md).
 version: 1
 name: notify
-description: tell a webhook how the work on each host ended; if it does not answer, that changes nothing
+description: tell a webhook how the work on each host ended; the run continues if it does not answer
 
 vars:
   webhook: https://chat.example.net/hooks/certbook    # may be in the inventory's secrets

@@ -3,7 +3,7 @@
 #
 # check, renew, timers and rotate-ca treat the listed certificates like kubeadm's.
 version: 1
-description: three masters, two load balancers, and an etcd that was set up by hand
+description: three control-plane nodes, two load balancers, and an etcd that was set up by hand
 
 hosts:
   m1: {address: 10.0.0.1}

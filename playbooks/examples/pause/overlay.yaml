@@ -2,7 +2,7 @@
 # certbook run -i inventory.yaml -f overlay.yaml
 version: 1
 name: pause
-description: wait some minutes between two masters, but not after the last one
+description: wait a few minutes between control-plane nodes, but not after the last one
 
 vars:
   pause: 5m    # as the program sleep takes it: 90s, 5m, 1h

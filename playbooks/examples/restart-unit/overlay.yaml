@@ -2,7 +2,7 @@
 # certbook run -i inventory.yaml -f overlay.yaml
 version: 1
 name: restart-unit
-description: restart a systemd unit that reads admin.conf, on the masters that have it
+description: restart a systemd unit that reads admin.conf, on the control-plane nodes that have it
 
 vars:
   unit: cluster-backup

@@ -4,7 +4,7 @@
 # started before their certificates were renewed, and proves that the new
 # certificates are in use.
 version: 1
-description: masters whose control plane runs as systemd units, reached through a jump host
+description: nodes whose control plane runs as systemd units, reached through a jump host
 
 ssh:
   user: root

@@ -5,7 +5,7 @@
 # To change masters outside the window: certbook run --set ignore_window=true
 version: 1
 name: window
-description: change masters only in a maintenance window, and not in a change freeze
+description: change control-plane nodes only in a maintenance window, and not in a change freeze
 
 vars:
   at: ""

@@ -25,8 +25,8 @@ type ChoiceRequest struct {
 // Choice is the answer of ChooseCAs. It is the output of choose-cas.
 type Choice struct {
 	CAs     []ChosenCA `expr:"cas" doc:"what all hosts must have; for install-cas" json:"cas"`
-	Working []string   `expr:"working" examples:"[[m2]]" doc:"the hosts that work now, and whose CAs are replaced all the same" json:"working"`
-	Down    bool       `expr:"down" doc:"whether expired or lost certificates leave no API server, or etcd without a quorum, or the repair of one master would" json:"down"`
+	Working []string   `expr:"working" examples:"[[m2]]" doc:"the working hosts whose CAs are replaced anyway" json:"working"`
+	Down    bool       `expr:"down" doc:"whether expired or lost certificates leave no API server, or etcd without a quorum, or the repair of one control-plane node would" json:"down"`
 }
 
 // ChooseCAs decides which CAs all hosts must have, and which of them are signed again. It returns an

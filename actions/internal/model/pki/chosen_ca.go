@@ -20,10 +20,10 @@ type ChosenCA struct {
 	Until   string `yaml:"until" expr:"until" examples:"['2036-12-01T08:00:00Z']" doc:"if that host signs a new certificate: its expiry, RFC 3339" json:"until"`
 	Bundle  string `yaml:"bundle" expr:"bundle" examples:"['-----BEGIN CERTIFICATE-----']" doc:"during a rotation: both keys, as PEM; only hosts that have lost the public file, are behind, or need the private key for a repair are changed" json:"bundle,omitempty"`
 
-	Behind   []string `yaml:"behind" expr:"behind" examples:"[[m2]]" doc:"the masters that have missed a rotation or a part of one, as after a restoration from a backup" json:"behind,omitempty"`
-	Order    KeyOrder `yaml:"order" expr:"order" examples:"[9f86d081]" doc:"the keys in the order in which rotations have chosen them, for the masters to record" json:"order,omitempty"`
+	Behind   []string `yaml:"behind" expr:"behind" examples:"[[m2]]" doc:"the control-plane nodes that have missed a rotation or a part of one, as after a restoration from a backup" json:"behind,omitempty"`
+	Order    KeyOrder `yaml:"order" expr:"order" examples:"[9f86d081]" doc:"the keys in the order in which rotations have chosen them, for the control-plane nodes to record" json:"order,omitempty"`
 	Revoked  bool     `yaml:"revoked" expr:"revoked" doc:"whether the user has chosen a key that a rotation has revoked" json:"revoked,omitempty"`
-	CopyKeys bool     `yaml:"copy_keys" expr:"copy_keys" doc:"whether masters that have no private key get it" json:"copy_keys,omitempty"`
+	CopyKeys bool     `yaml:"copy_keys" expr:"copy_keys" doc:"whether control-plane nodes that have no private key get it" json:"copy_keys,omitempty"`
 }
 
 // Is reports whether a host's SharedPart is the chosen one. A certificate that is signed during the run

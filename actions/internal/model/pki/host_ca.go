@@ -12,21 +12,21 @@ import (
 type HostCA struct {
 	Name     string   `yaml:"name" expr:"name" doc:"ca, etcd-ca, front-proxy-ca or sa" json:"name"`
 	Host     string   `yaml:"host" expr:"host" examples:"[m1]" doc:"the host" json:"host"`
-	Master   bool     `yaml:"master" expr:"master" doc:"whether that is a master" json:"master"`
+	Master   bool     `yaml:"master" expr:"master" doc:"whether that is a control-plane node" json:"master"`
 	File     string   `yaml:"file" expr:"file" examples:"[/etc/kubernetes/pki/ca.crt]" doc:"path of the certificate, or of sa.pub" json:"file"`
 	Public   string   `yaml:"public" expr:"public" examples:"['-----BEGIN CERTIFICATE-----']" doc:"its first certificate, or its public keys, as PEM; empty if it is missing or damaged" json:"public"`
 	KeyFile  string   `yaml:"key_file" expr:"key_file" examples:"[/etc/kubernetes/pki/ca.key]" doc:"path of the private key" json:"key_file"`
 	KeyID    string   `yaml:"key_id" expr:"key_id" examples:"[9f86d081]" doc:"SHA-256 of its public part; empty if it is missing or damaged" json:"key_id"`
 	NeedsKey bool     `yaml:"needs_key" expr:"needs_key" doc:"whether that file exists, or a component names it" json:"needs_key"`
-	Spare    string   `yaml:"spare" expr:"spare" examples:"['-----BEGIN CERTIFICATE-----']" doc:"if public is lost or does not fit the key: what the host has in its place" json:"spare"`
+	Spare    string   `yaml:"spare" expr:"spare" examples:"['-----BEGIN CERTIFICATE-----']" doc:"if public is lost or does not match the key: a substitute found on the host" json:"spare"`
 	Bundle   string   `yaml:"bundle" expr:"bundle" examples:"['-----BEGIN CERTIFICATE-----']" doc:"all certificates or public keys of that file, as PEM" json:"bundle"`
 	Kept     []string `yaml:"kept" expr:"kept" examples:"[[9f86d081]]" doc:"the private keys that a rotation keeps on the host, by the SHA-256 of their public parts" json:"kept"`
-	Draft    string   `yaml:"draft" expr:"draft" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the new certificate or public key of a rotation, as PEM, if this host has made it" json:"draft,omitempty"`
+	Draft    string   `yaml:"draft" expr:"draft" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the new certificate or public key of a rotation, as PEM, if this host has generated it" json:"draft,omitempty"`
 	Earlier  []string `yaml:"earlier" expr:"earlier" examples:"[['-----BEGIN CERTIFICATE-----']]" doc:"if public is lost while a rotation keeps keys: what the host has of earlier versions of that file, the newest last" json:"earlier,omitempty"`
 	Obstacle string   `yaml:"obstacle" expr:"obstacle" examples:"[a unit signs with it]" doc:"why it cannot be rotated on this host; empty if it can" json:"obstacle"`
 	InUse    bool     `yaml:"in_use" expr:"in_use" doc:"whether the key, or without one the certificate, has signed a certificate of the host" json:"in_use"`
 	Serves   bool     `yaml:"serves" expr:"serves" doc:"whether it is the CA of this host's API server or etcd" json:"serves"`
-	Expired  bool     `yaml:"expired" expr:"expired" doc:"whether it has expired, or a certificate of it that these need" json:"expired"`
+	Expired  bool     `yaml:"expired" expr:"expired" doc:"whether the CA has expired, or a certificate signed by it that these components need" json:"expired"`
 
 	Written     string `yaml:"written" expr:"written" examples:"['2026-01-01T08:00:00Z']" doc:"when the certificate was written, or for sa the private key, RFC 3339" json:"written,omitempty"`
 	Loaded      bool   `yaml:"loaded" expr:"loaded" doc:"for sa: whether the running components have loaded this key" json:"loaded,omitempty"`
@@ -38,7 +38,7 @@ type HostCA struct {
 
 	Order KeyOrder `yaml:"order" expr:"order" examples:"[9f86d081]" doc:"the keys in the order in which rotations have chosen them, one in each line" json:"order,omitempty"`
 
-	Moved MovedPair `yaml:"moved" expr:"moved" doc:"if the private key is lost: a copy in another folder of the host" json:"moved,omitzero"`
+	Moved MovedPair `yaml:"moved" expr:"moved" doc:"if the private key is lost: a copy in another directory of the host" json:"moved,omitzero"`
 }
 
 // MovedPair is a CA, or SA, that somebody has moved out of its place.

@@ -26,10 +26,10 @@ type RotationRequest struct {
 type RotationPlan struct {
 	Rotations []Rotation `expr:"rotations" doc:"each pair that changes" json:"rotations"`
 	Names     []string   `expr:"names" examples:"[[ca]]" doc:"their names" json:"names"`
-	Stages    []string   `expr:"stages" examples:"[[trust, sign]]" doc:"the stages that this run makes, or makes up for" json:"stages"`
-	Sign      bool       `expr:"sign" doc:"whether this run goes on to the stage sign" json:"sign"`
-	Drop      bool       `expr:"drop" doc:"whether it goes on to the stage drop" json:"drop"`
-	Open      bool       `expr:"open" doc:"whether a master or host of etcd still trusts a key that is to go" json:"open"`
+	Stages    []string   `expr:"stages" examples:"[[trust, sign]]" doc:"the stages that this run performs or completes" json:"stages"`
+	Sign      bool       `expr:"sign" doc:"whether this run goes on to the sign stage" json:"sign"`
+	Drop      bool       `expr:"drop" doc:"whether it goes on to the drop stage" json:"drop"`
+	Open      bool       `expr:"open" doc:"whether a control-plane node or etcd host still trusts an outgoing key" json:"open"`
 }
 
 // PlanRotation reads from the hosts how far the rotations are, and decides what a run does. A run always

@@ -18,8 +18,8 @@ type Rotation struct {
 	Name   string `yaml:"name" expr:"name" doc:"ca, etcd-ca, front-proxy-ca or sa" json:"name"`
 	From   string `yaml:"from" expr:"from" examples:"[m1]" doc:"the host that has both keys, and signs" json:"from"`
 	Key    string `yaml:"key_file" expr:"key_file" examples:"[/etc/kubernetes/pki/ca.key]" doc:"path of the key that is in use there" json:"key_file"`
-	Target string `yaml:"target" expr:"target" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the certificate or public key that is to remain, as PEM; empty if it is yet to be made" json:"target"`
-	Other  string `yaml:"other" expr:"other" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the one that is to go; empty if it is gone from all masters" json:"other"`
+	Target string `yaml:"target" expr:"target" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the certificate or public key to keep, as PEM; empty if it has not been generated yet" json:"target"`
+	Other  string `yaml:"other" expr:"other" examples:"['-----BEGIN CERTIFICATE-----']" doc:"the outgoing one; empty if no control-plane node has it any more" json:"other"`
 
 	Back  bool     `yaml:"back" expr:"back" doc:"whether the target is the key from before the rotation" json:"back,omitempty"`
 	Order KeyOrder `yaml:"order" expr:"order" examples:"[9f86d081]" doc:"the keys in the order in which rotations have chosen them, for the hosts to record" json:"order,omitempty"`

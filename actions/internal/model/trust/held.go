@@ -21,10 +21,10 @@ import (
 type Held struct {
 	Address     string      `expr:"address" doc:"IP address of its API server" json:"address,omitempty"`
 	Endpoint    string      `expr:"endpoint" doc:"the address that all API servers share, host:port; empty if there is none" json:"endpoint,omitempty"`
-	Authorities []Authority `expr:"authorities" doc:"its CAs, and its key for service accounts" json:"authorities,omitempty"`
+	Authorities []Authority `expr:"authorities" doc:"its CAs, and its service account key" json:"authorities,omitempty"`
 	Rotation    string      `expr:"rotation" doc:"during a rotation: fingerprint of the CAs that it trusts, whichever key signs" json:"rotation,omitempty"`
-	Unconfirmed []string    `expr:"unconfirmed" examples:"[[node-c]]" doc:"if a CA of this host has not signed all of its certificates: the node names of the other masters that are not seen to use that CA" json:"unconfirmed,omitempty"`
-	Excluded    int         `expr:"excluded" doc:"how many masters of the inventory --limit has left out" json:"excluded,omitempty"`
+	Unconfirmed []string    `expr:"unconfirmed" examples:"[[node-c]]" doc:"if a CA of this host has not signed all of its certificates: the node names of the other control-plane nodes that are not seen to use that CA" json:"unconfirmed,omitempty"`
+	Excluded    int         `expr:"excluded" doc:"how many control-plane nodes of the inventory --limit has left out" json:"excluded,omitempty"`
 	Unattended  bool        `expr:"unattended" doc:"whether a timer has started the run" json:"unattended,omitempty"`
 
 	Joined []string `expr:"joined" examples:"[[9f86d081]]" doc:"on a worker: SHA-256 of the public keys of the CAs that it trusts" json:"joined,omitempty"`
@@ -46,7 +46,7 @@ type Authority struct {
 	Former   string `expr:"former_sha256" doc:"during a rotation: SHA-256 of the old public key" json:"former_sha256,omitempty"`
 	NoNewKey bool   `expr:"no_new_key" doc:"during a rotation: whether this host lacks the new private key" json:"no_new_key,omitempty"`
 	NoOldKey bool   `expr:"no_old_key" doc:"during a rotation: whether this host lacks the old private key" json:"no_old_key,omitempty"`
-	Moved    bool   `expr:"moved" doc:"whether its private key is not in its place, but in another folder of this host" json:"moved,omitempty"`
+	Moved    bool   `expr:"moved" doc:"whether its private key is not in its place, but in another directory of this host" json:"moved,omitempty"`
 	MustSign bool   `expr:"must_sign" doc:"whether this host has a damaged certificate, and lacks the private key to replace it" json:"must_sign,omitempty"`
 	Pending  bool   `expr:"pending" doc:"in a plan: an earlier step would replace one of its files" json:"pending,omitempty"`
 

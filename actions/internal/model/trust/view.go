@@ -4,16 +4,16 @@ import "net"
 
 // View is the rest of a cluster, as one master sees it.
 type View struct {
-	Time    string   `expr:"time" doc:"when it was looked at, by the host's clock, RFC 3339, UTC; empty if it was not" json:"time,omitempty"`
+	Time    string   `expr:"time" doc:"when it was checked, by the host's clock, RFC 3339, UTC; empty if it was not" json:"time,omitempty"`
 	Problem string   `expr:"problem" doc:"why the API server could not be asked" json:"problem,omitempty"`
-	Masters []Master `expr:"masters" doc:"the other masters" json:"masters,omitempty"`
+	Masters []Master `expr:"masters" doc:"the other control-plane nodes" json:"masters,omitempty"`
 	Silent  []Silent `expr:"silent" doc:"the first nodes whose kubelet no longer reports" json:"silent,omitempty"`
 	More    int      `expr:"more_silent" doc:"how many more there are" json:"more_silent,omitempty"`
 
 	Refused bool      `expr:"refused" doc:"whether the problem is that the API server refuses admin.conf" json:"refused,omitempty"`
 	Untried []Untried `expr:"untried" doc:"the connections that a check could not try" json:"untried,omitempty"`
 
-	Warnings []string `expr:"warnings" examples:"[[the certificate of a webhook expires soon]]" doc:"what fails or will fail, and is no finding: webhooks, copies in Secrets, a missing API server" json:"warnings,omitempty"`
+	Warnings []string `expr:"warnings" examples:"[[the certificate of a webhook expires soon]]" doc:"current or upcoming failures that are not findings: webhooks, copies in Secrets, a missing API server" json:"warnings,omitempty"`
 }
 
 // Untried is a connection of which nobody knows whether it works.
@@ -25,7 +25,7 @@ type Untried struct {
 // Master is another master, from the outside.
 type Master struct {
 	Node    string   `expr:"node" doc:"its name in the cluster" json:"node"`
-	Address string   `expr:"address" doc:"of its API server, host:port" json:"address"`
+	Address string   `expr:"address" doc:"the address of its API server, host:port" json:"address"`
 	Problem string   `expr:"problem" doc:"why its API server has shown no certificate" json:"problem,omitempty"`
 	Served  []Served `expr:"served" doc:"the certificates of its API server and its etcd" json:"served,omitempty"`
 }

@@ -14,15 +14,15 @@ import (
 
 // chooseCAs decides which CAs all hosts must have.
 type chooseCAs struct {
-	Found    []pki.HostCA    `yaml:"found" required:"true" examples:"[[{name: ca, host: m1}]]" doc:"the output cas of read-cas, of all masters and hosts of etcd, in one list"`
+	Found    []pki.HostCA    `yaml:"found" required:"true" examples:"[[{name: ca, host: m1}]]" doc:"the cas output of read-cas, of all control-plane nodes and etcd hosts, in one list"`
 	Names    []string        `yaml:"names" default:"[ca, etcd-ca, front-proxy-ca]" doc:"which of ca, etcd-ca, front-proxy-ca and sa"`
-	From     string          `yaml:"from" examples:"[m1]" doc:"the host whose files are right; needed if hosts have different keys"`
+	From     string          `yaml:"from" examples:"[m1]" doc:"the host with the correct files; required if hosts have different keys"`
 	Minority bool            `yaml:"minority" doc:"accept that host even if more hosts use another key"`
 	Revoked  bool            `yaml:"revoked" doc:"accept that host even if a rotation has revoked its key"`
-	CopyKeys bool            `yaml:"copy_keys" doc:"have private keys also copied to masters that neither have nor read them"`
-	Adopt    []string        `yaml:"adopt" examples:"[[m3]]" doc:"masters that may be changed although their files do not show that they belong to this cluster"`
-	Extend   bool            `yaml:"extend" doc:"have CAs signed again that have less than nine tenths of validity left, or no subject key identifier"`
-	Validity schema.Lifetime `yaml:"validity" default:"3650d" doc:"how long a certificate is valid if it is signed again; with 0, none is"`
+	CopyKeys bool            `yaml:"copy_keys" doc:"also copy private keys to control-plane nodes that neither have nor read them"`
+	Adopt    []string        `yaml:"adopt" examples:"[[m3]]" doc:"control-plane nodes that may be changed although their files do not show that they belong to this cluster"`
+	Extend   bool            `yaml:"extend" doc:"reissue CAs that have less than 90% of validity left, or no subject key identifier"`
+	Validity schema.Lifetime `yaml:"validity" default:"3650d" doc:"validity of reissued certificates; 0 disables reissuing"`
 
 	Excluded []string `yaml:"excluded" default:"${map(filter(values(hosts), .excluded), .name)}" doc:"hosts that --limit excludes; no CA is signed or restored there"`
 }
@@ -32,18 +32,19 @@ func ChooseCAsSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &chooseCAs{} },
 		Outputs: pki.Choice{},
-		Summary: "decide which CAs all hosts must have, and which are signed again",
-		Doc: `The source of a CA is the host in from, whose certificate must fit its key. Without
-from, it is the key that is in use; if several are, it fails. The certificate that
-expires last is taken; if none is left, a copy; if there is no copy, a new one is
-signed for the issuer that the certificates of this key name.
+		Summary: "decide which CAs all hosts must have, and which to reissue",
+		Doc: `The source of a CA is the host in from, whose certificate must match its key.
+Without from, it is the key that is in use; if several are, it fails. The
+certificate that expires last is taken; if none is left, a copy; if there is no
+copy, a new one is signed for the issuer that the certificates of this key name.
 
-A key that a rotation has chosen beats the one that it replaces, however many hosts
-have that. During a rotation, it only restores a public file that is lost or has missed
-a stage, with both keys, or a private key that a master needs for a repair.
+A key that a rotation has chosen takes precedence over the one that it replaces,
+however many hosts have that. During a rotation, it only restores a public file that
+is lost or has missed a stage, with both keys, or a private key that a control-plane
+node needs for a repair.
 
-It fails if a key is lost, or if a CA must be signed again but is signed by another
-CA or has its key elsewhere. It changes nothing.`,
+It fails if a key is lost, or if a CA must be reissued but is signed by another CA
+or has its key elsewhere. It changes nothing.`,
 		Example: example,
 	}
 }

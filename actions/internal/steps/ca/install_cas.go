@@ -19,9 +19,9 @@ import (
 
 // installCAs gives a host the chosen CAs.
 type installCAs struct {
-	CAs    []pki.ChosenCA `yaml:"cas" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output cas of choose-cas, or a part of it"`
+	CAs    []pki.ChosenCA `yaml:"cas" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the cas output of choose-cas, or a part of it"`
 	Host   string         `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
-	Master bool           `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a master; no other host gets a private key"`
+	Master bool           `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a control-plane node; no other host gets a private key"`
 
 	isInPlan  bool
 	written   []string
@@ -39,17 +39,17 @@ func InstallCAsSpec(isInPlan bool) engine.Spec {
 		Outdates: true,
 		Verb:     "write",
 		Object:   "file",
-		Summary:  "give a host the CAs that choose-cas has chosen",
+		Summary:  "install the CAs that choose-cas selected",
 		Doc: `Run it on the source of a CA first: there it restores the certificate, or signs a new
 one with openssl. Other hosts get the same bytes from there. Other certificates of
 the same CA are also replaced in the kubeconfigs in /etc/kubernetes, and in bundles
 that components name; other CAs in these stay.
 
-A private key passes from the source to a master through the controller's memory
-only, and is checked before it is written. A master without a key gets none, unless a
-component names that file, its own pair was moved into a folder such as pki.bak, or
-choose-cas had copy_keys. Any other host is refused if it seems to belong to another
-cluster. Replaced files are saved for a rollback.
+A private key passes from the source to a control-plane node through the
+controller's memory only, and is checked before it is written. A node without a key
+gets none, unless a component names that file, its own pair was moved into a
+directory such as pki.bak, or choose-cas had copy_keys. Any other host is refused if
+it seems to belong to another cluster. Replaced files are saved for a rollback.
 
 If ca.crt has several certificates, kube-controller-manager cannot sign with it. Its
 manifest then gets ca-signer.crt, which has only the CA that signs.`,

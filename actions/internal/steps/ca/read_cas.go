@@ -21,7 +21,7 @@ import (
 // readCAs describes the CAs of a host.
 type readCAs struct {
 	Host    string `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
-	Master  bool   `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a master"`
+	Master  bool   `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a control-plane node"`
 	Backups string `yaml:"backups" default:"/var/backups/certbook" doc:"where backup-dir keeps its copies"`
 }
 
@@ -29,12 +29,12 @@ type readCAs struct {
 type reading struct {
 	CAs []pki.HostCA `expr:"cas" doc:"each CA of the host, and sa; for choose-cas" json:"cas"`
 
-	Down bool `expr:"down" doc:"whether damaged or expired certificates keep the etcd or the API server of this master from serving" json:"down,omitempty"`
+	Down bool `expr:"down" doc:"whether damaged or expired certificates keep the etcd or the API server of this node from serving" json:"down,omitempty"`
 
-	EtcdWorks bool `expr:"etcd_works" doc:"whether this master has such certificates, and its member of etcd is healthy all the same" json:"etcd_works,omitempty"`
+	EtcdWorks bool `expr:"etcd_works" doc:"whether this node has such certificates, and its etcd member is healthy anyway" json:"etcd_works,omitempty"`
 
-	EtcdMember bool   `expr:"etcd_member" doc:"whether a member of etcd runs on the host" json:"etcd_member"`
-	EtcdDir    string `expr:"etcd_dir" examples:"[/etc/ssl/etcd/ssl]" doc:"where the host has the certificates of an etcd of Kubespray or KubeKey; empty for any other etcd" json:"etcd_dir"`
+	EtcdMember bool   `expr:"etcd_member" doc:"whether an etcd member runs on the host" json:"etcd_member"`
+	EtcdDir    string `expr:"etcd_dir" examples:"[/etc/ssl/etcd/ssl]" doc:"where the host has the certificates of a Kubespray or KubeKey etcd; empty for any other etcd" json:"etcd_dir"`
 }
 
 // ReadCAsSpec describes the action read-cas.
@@ -42,10 +42,10 @@ func ReadCAsSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &readCAs{} },
 		Outputs: reading{},
-		Summary: "describe the CAs of a host and its key for service accounts",
-		Doc: `If a certificate is lost or does not fit its key, it looks for a copy in kubeconfigs,
-backups and replaced files. It also finds files that were moved into a folder such as
-pki/old. It changes nothing, and private keys stay on the host.`,
+		Summary: "describe the CAs of a host and its service account key",
+		Doc: `If a certificate is lost or does not match its key, it looks for a copy in
+kubeconfigs, backups and replaced files. It also finds files that were moved into a
+directory such as pki/old. It changes nothing, and private keys stay on the host.`,
 		Example: `- id: own_cas
   action: read-cas`,
 	}

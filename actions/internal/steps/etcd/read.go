@@ -14,7 +14,7 @@ import (
 
 // readEtcd surveys a host for renewEtcd.
 type readEtcd struct {
-	Running bool   `yaml:"running" default:"true" doc:"also look at the unit and its port"`
+	Running bool   `yaml:"running" default:"true" doc:"also check the unit and its port"`
 	Host    string `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 
 	now func() time.Time // the controller's clock
@@ -33,8 +33,8 @@ type holder struct {
 type reading struct {
 	Holder    holder `expr:"holder" doc:"for renew-etcd-certs" json:"holder"`
 	Dir       string `expr:"dir" doc:"the directory of the certificates" json:"dir"`
-	Member    bool   `expr:"member" doc:"whether etcd is a unit of this host" json:"member"`
-	Serves    bool   `expr:"serves" doc:"whether that accepts its own certificate" json:"serves"`
+	Member    bool   `expr:"member" doc:"whether etcd runs as a systemd unit on this host" json:"member"`
+	Serves    bool   `expr:"serves" doc:"whether etcd accepts its own certificate" json:"serves"`
 	Down      bool   `expr:"down" doc:"whether the CA or a pair in use has expired, or is damaged" json:"down"`
 	CAExpired bool   `expr:"ca_expired" doc:"whether the CA has expired" json:"ca_expired"`
 }
@@ -44,8 +44,9 @@ func ReadSpec(now func() time.Time) engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &readEtcd{now: now} },
 		Outputs: reading{},
-		Summary: "read the certificates of an etcd of Kubespray or KubeKey",
-		Doc:     `Fails for another layout, an unreadable certificate, a wrong clock or a stopped unit.`,
+		Summary: "read the certificates of a Kubespray or KubeKey etcd",
+		Doc: `Fails on an unsupported layout, an unreadable certificate, a wrong clock or a
+stopped unit.`,
 		Example: readExample,
 	}
 }

@@ -20,11 +20,11 @@ import (
 
 // renewEtcd replaces what is due in a host's store.
 type renewEtcd struct {
-	Hosts      []holder        `yaml:"hosts" required:"true" examples:"[[{name: m1}]]" doc:"holder of read-etcd-certs, of all hosts"`
-	Before     schema.Duration `yaml:"before" default:"30d" doc:"renew what expires within this time"`
-	Force      bool            `yaml:"force" doc:"also renew what is not due, except the CA"`
-	Validity   schema.Lifetime `yaml:"validity" examples:"[3650d]" doc:"of a new certificate; 0 is that of the old one, at least a year"`
-	CAValidity schema.Lifetime `yaml:"ca_validity" default:"3650d" doc:"of a CA that expires within a year; 0 leaves it alone"`
+	Hosts      []holder        `yaml:"hosts" required:"true" examples:"[[{name: m1}]]" doc:"the holder output of read-etcd-certs, from all hosts"`
+	Before     schema.Duration `yaml:"before" default:"30d" doc:"renew certificates that expire within this time"`
+	Force      bool            `yaml:"force" doc:"also renew certificates that are not due, except the CA"`
+	Validity   schema.Lifetime `yaml:"validity" examples:"[3650d]" doc:"validity of new certificates; 0 keeps the old validity, but at least a year"`
+	CAValidity schema.Lifetime `yaml:"ca_validity" default:"3650d" doc:"new validity of a CA that expires within a year; 0 leaves it unchanged"`
 	FindOnly   bool            `yaml:"find_only" doc:"change nothing: only set the output, or fail"`
 
 	done      []engine.Change
@@ -50,10 +50,10 @@ func RenewSpec() engine.Spec {
 		Object:   "certificate",
 		Scope:    engine.ScopeEtcd,
 		Role:     engine.RoleRenewsEtcd,
-		Summary:  "renew the certificates of an etcd of Kubespray or KubeKey",
-		Doc: `Each pair gets a new key, and keeps its subject, names and usages. No key leaves its
-host. A CA keeps its key. A pair that is only repaired keeps its dates. Run it on one
-host at a time.`,
+		Summary:  "renew the certificates of a Kubespray or KubeKey etcd",
+		Doc: `Each pair gets a new key, and keeps its subject, SANs and usages. No key leaves its
+host. A CA keeps its key. A pair that is only repaired keeps its dates. Run it on
+one host at a time.`,
 		Example: readExample + `
 - id: renew
   action: renew-etcd-certs

@@ -15,7 +15,7 @@ import (
 
 // restartEtcd restarts the units of etcd that have read an older CA.
 type restartEtcd struct {
-	Wait schema.Duration `yaml:"wait" default:"3m" doc:"how long to wait until the other members can do without one, and until it is healthy again"`
+	Wait schema.Duration `yaml:"wait" default:"3m" doc:"how long to wait until etcd can tolerate losing this member, and until it is healthy again"`
 
 	restarted []string // the names of the units
 }
@@ -28,10 +28,10 @@ func RestartSpec() engine.Spec {
 		Verb:         "restart",
 		OnlyRestarts: true,
 		Object:       "service",
-		Summary:      "restart the units of an etcd of Kubespray or KubeKey that are older than their CA",
-		Doc: `This concerns etcd.service, and other running units of etcd with the same ca.pem, such
-as etcd-events.service. A healthy member is only stopped if the others keep their
-quorum, which the host's etcdctl tells. Afterwards it must be healthy and serve the
+		Summary:      "restart the units of a Kubespray or KubeKey etcd that are older than their CA",
+		Doc: `Applies to etcd.service, and other running etcd units with the same ca.pem, such as
+etcd-events.service. A healthy member is only stopped if the others keep their
+quorum, according to the host's etcdctl. Afterwards it must be healthy and serve the
 certificates on disk. A host without such a unit is skipped. Run it on one host at a
 time, unless etcd is down.`,
 		Example: `- id: restart_etcd

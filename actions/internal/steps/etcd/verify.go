@@ -17,7 +17,7 @@ import (
 
 // verifyEtcd waits for the proof that a host's store is in use.
 type verifyEtcd struct {
-	Process bool            `yaml:"process" default:"true" doc:"the unit must also be younger than ca.pem, which it reads only once"`
+	Process bool            `yaml:"process" default:"true" doc:"the unit must also be newer than ca.pem, which it reads only once"`
 	Within  schema.Duration `yaml:"within" default:"3m" doc:"how long to wait"`
 }
 
@@ -28,9 +28,10 @@ func VerifySpec() engine.Spec {
 		Effect:  engine.Waits,
 		Verb:    "wait for",
 		Object:  "component",
-		Summary: "prove that an etcd of Kubespray or KubeKey works with its certificates",
-		Doc: `The ports of etcd.service, and of other units of etcd with the same CA, must serve the
-files on disk. etcd must report a quorum to its own pair and to kube-apiserver's.`,
+		Summary: "verify that a Kubespray or KubeKey etcd works with its certificates",
+		Doc: `The ports of etcd.service, and of other etcd units with the same CA, must serve the
+files on disk. etcd must report a quorum when queried with its own certificate and
+with kube-apiserver's.`,
 		Example: `- id: proof
   action: verify-etcd-certs`,
 	}

@@ -40,11 +40,12 @@ func ApproveKubeletsSpec() engine.Spec {
 		Effect:  engine.Prepares,
 		Verb:    "approve",
 		Object:  "request",
-		Summary: "approve the requests of kubelets for serving certificates that are exactly their node's",
-		Doc: `Run it on one master. The requester and the subject must be the node. The names and
-addresses must be all those of the Node and no others, belong to its host, and not to
-the API or another node. Any other request is a finding, and is not denied. Only a
-kubelet's last request is approved. A handshake proves that it serves the certificate.`,
+		Summary: "approve kubelet serving CSRs that exactly match their node",
+		Doc: `Run it on one control-plane node. The requester and the subject must be the node.
+The names and addresses must be all those of the Node and no others, belong to its
+host, and not to the API or another node. Any other request is a finding, and is not
+denied. Only a kubelet's last request is approved. A handshake verifies that it
+serves the certificate.`,
 		Example: `- id: own_kubelet
   action: read-kubelet
 - id: approve

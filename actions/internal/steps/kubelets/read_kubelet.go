@@ -23,7 +23,7 @@ import (
 type readKubelet struct {
 	Host    string `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 	Address string `yaml:"address" default:"${host.addr}" doc:"its address there, which counts as one of its own"`
-	Master  bool   `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a master"`
+	Master  bool   `yaml:"master" default:"${'masters' in host.groups}" doc:"whether it is a control-plane node"`
 }
 
 // reading is what readKubelet finds.
@@ -36,8 +36,8 @@ type kubelet struct {
 	Host    string   `yaml:"host" expr:"host" examples:"[w1]" doc:"the host" json:"host"`
 	Node    string   `yaml:"node" expr:"node" examples:"[node-w]" doc:"its name in the cluster" json:"node"`
 	Names   []string `yaml:"names" expr:"names" examples:"[[node-w, 10.0.0.7]]" doc:"its names and addresses" json:"names"`
-	API     []string `yaml:"api" expr:"api" examples:"[[node-a, 10.0.0.1]]" doc:"of a master: those that it shares with its own API server" json:"api"`
-	Written string   `yaml:"written" expr:"written" examples:"['2026-12-01T08:00:00Z']" doc:"when it got its present certificate, RFC 3339; empty if it has none" json:"written"`
+	API     []string `yaml:"api" expr:"api" examples:"[[node-a, 10.0.0.1]]" doc:"on a control-plane node: those that it shares with its API server" json:"api"`
+	Written string   `yaml:"written" expr:"written" examples:"['2026-12-01T08:00:00Z']" doc:"when it got its current certificate, RFC 3339; empty if it has none" json:"written"`
 }
 
 // ReadKubeletSpec describes the action read-kubelet.

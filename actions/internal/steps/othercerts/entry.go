@@ -23,10 +23,10 @@ type Entry struct {
 	Hosts schema.Hosts `yaml:"hosts" examples:"[[masters, lb1]]" doc:"the hosts and groups that have it; by default all that get the list"`
 
 	CA       string `yaml:"ca" examples:"[/etc/site-ca/ca.crt, ca]" doc:"the file of the CA that signs it, or one of the cluster's: ca, etcd-ca or front-proxy-ca"`
-	CAKey    string `yaml:"ca_key" examples:"[/etc/site-ca/private/ca.key]" doc:"the CA's key; by default ca.key or ca-key.pem beside a file named ca.crt or ca.pem"`
-	CAHost   string `yaml:"ca_host" examples:"[m1]" doc:"the host that has these two files; by default the certificate's own, or a master for a CA of the cluster"`
-	External bool   `yaml:"external" doc:"no host has the CA's key: write a signing request, and install the answer"`
-	CACopy   string `yaml:"ca_copy" examples:"[/etc/haproxy/clients-ca.pem]" doc:"a file from which the service trusts this CA; it follows when the CA is extended or rotated"`
+	CAKey    string `yaml:"ca_key" examples:"[/etc/site-ca/private/ca.key]" doc:"the CA key; by default ca.key or ca-key.pem beside a file named ca.crt or ca.pem"`
+	CAHost   string `yaml:"ca_host" examples:"[m1]" doc:"the host that has these two files; by default the certificate's own, or a control-plane node for a cluster CA"`
+	External bool   `yaml:"external" doc:"no host has the CA key: write a CSR, and install the signed certificate"`
+	CACopy   string `yaml:"ca_copy" examples:"[/etc/haproxy/clients-ca.pem]" doc:"a file from which the service trusts this CA; it is updated when the CA is extended or rotated"`
 
 	Reload    string `yaml:"reload" examples:"[haproxy]" doc:"the systemd unit to reload"`
 	Restart   string `yaml:"restart" examples:"[registry]" doc:"the systemd unit to restart"`
@@ -36,14 +36,14 @@ type Entry struct {
 	Address string `yaml:"address" examples:"[10.0.0.5]" doc:"the address of that port as the host reaches it; by default 127.0.0.1"`
 
 	Validity schema.Lifetime `yaml:"validity" examples:"[825d]" doc:"how long a new certificate is valid; by default as long as the old one was"`
-	Allow    []string        `yaml:"allow" examples:"[[api.example.com]]" doc:"names of the API server, and users and groups of Kubernetes, that a CA of the cluster may sign for a host that is no master"`
+	Allow    []string        `yaml:"allow" examples:"[[api.example.com]]" doc:"API server SANs, and Kubernetes users and groups, that a cluster CA may sign for a host outside the control plane"`
 }
 
 // List is the entries that a host gets, with what selects those that apply to it.
 type List struct {
 	Certificates []Entry  `yaml:"certificates" required:"true" examples:"[[{file: /etc/haproxy/tls.pem, ca: ca}]]" doc:"the certificates, as in the variable other_certificates"`
 	Host         string   `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
-	Groups       []string `yaml:"groups" default:"${host.groups}" doc:"its groups, which say what it may get"`
+	Groups       []string `yaml:"groups" default:"${host.groups}" doc:"its groups, which limit what may be signed"`
 }
 
 // entries returns those that apply to the host.

@@ -129,7 +129,7 @@ func (x exchange) send(ctx context.Context, h engine.Host) error {
 type requestOthers struct {
 	List
 	Before   schema.Duration `yaml:"before" default:"30d" doc:"request certificates that expire within this time"`
-	Exchange string          `yaml:"exchange" default:"certbook-requests/${host.name}" doc:"the directory on the controller for the requests and their answers"`
+	Exchange string          `yaml:"exchange" default:"certbook-requests/${host.name}" doc:"the directory on the controller for CSRs and signed certificates"`
 }
 
 // RequestSpec describes the action request-other-certs.
@@ -140,10 +140,10 @@ func RequestSpec() engine.Spec {
 		Verb:    "request",
 		Object:  "certificate",
 		Scope:   engine.ScopeSiteService,
-		Summary: "create signing requests for the certificates of a site with an external CA",
+		Summary: "create CSRs for your own certificates that have an external CA",
 		Doc: `Does for entries with external what request-certs does for kubeadm's certificates.
-renew-other-certs installs the answers, and also creates the requests if this step has
-not.`,
+renew-other-certs installs the signed certificates, and also creates the requests if
+this step has not.`,
 		Example: `- id: requests
   action: request-other-certs
   with:

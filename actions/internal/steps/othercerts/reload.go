@@ -14,8 +14,8 @@ import (
 // reloadOthers has services load their certificates, and proves that they have.
 type reloadOthers struct {
 	List
-	Wait      schema.Duration `yaml:"wait" default:"1m" doc:"how long a service may take until it serves its new certificate"`
-	CAChanged bool            `yaml:"ca_changed" doc:"another step may have changed a file that is a ca_copy; reload its service unless Certbook knows that it has the present one"`
+	Wait      schema.Duration `yaml:"wait" default:"1m" doc:"how long to wait for a service to serve its new certificate"`
+	CAChanged bool            `yaml:"ca_changed" doc:"another step may have changed a file that is a ca_copy; reload its service unless Certbook knows that it has the current one"`
 
 	done     []engine.Change
 	warnings []string
@@ -28,7 +28,7 @@ func ReloadSpec() engine.Spec {
 		Verb:    "reload",
 		Object:  "service",
 		Scope:   engine.ScopeSiteService,
-		Summary: "reload the services of a site that still use an old certificate",
+		Summary: "reload your own services that still use an old certificate",
 		Doc: `Reloads or restarts each unit and container once, and waits until its ports serve
 the files on disk. It is the second half of renew-other-certs, which does the same
 unless its argument reload is false.`,

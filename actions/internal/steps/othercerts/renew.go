@@ -21,14 +21,14 @@ import (
 // renewOthers replaces the listed certificates that are due, reloads their services, and proves the result.
 type renewOthers struct {
 	List
-	Before   schema.Duration `yaml:"before" default:"30d" doc:"renew what expires within this time"`
-	Force    bool            `yaml:"force" doc:"also renew what is not due, unless its CA is external"`
-	Validity schema.Lifetime `yaml:"validity" examples:"[365d]" doc:"of new certificates whose entry has none; 0 is that of the old one"`
-	Exchange string          `yaml:"exchange" default:"certbook-requests/${host.name}" doc:"the directory on the controller for requests to an external CA, and its answers"`
-	Reload   bool            `yaml:"reload" default:"true" doc:"if false, no unit or container is reloaded; reload-other-certs can do that later"`
-	Wait     schema.Duration `yaml:"wait" default:"1m" doc:"how long a service may take until it serves its new certificate"`
+	Before   schema.Duration `yaml:"before" default:"30d" doc:"renew certificates that expire within this time"`
+	Force    bool            `yaml:"force" doc:"also renew certificates that are not due, unless their CA is external"`
+	Validity schema.Lifetime `yaml:"validity" examples:"[365d]" doc:"default validity of new certificates; 0 keeps the old validity"`
+	Exchange string          `yaml:"exchange" default:"certbook-requests/${host.name}" doc:"the directory on the controller for external CSRs and signed certificates"`
+	Reload   bool            `yaml:"reload" default:"true" doc:"if false, leave reloading to a later reload-other-certs step"`
+	Wait     schema.Duration `yaml:"wait" default:"1m" doc:"how long to wait for a service to serve its new certificate"`
 
-	Rotations []pki.Rotation `yaml:"rotations" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation; then only these change anything, and no date does"`
+	Rotations []pki.Rotation `yaml:"rotations" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation; if set, expiry dates trigger no renewal"`
 	Stage     string         `yaml:"stage" default:"sign" enum:"trust|sign|drop" doc:"the stage of these rotations"`
 
 	reloader  reloadOthers
@@ -42,7 +42,7 @@ type renewOthers struct {
 
 // renewal is what renewOthers has done.
 type renewal struct {
-	Renewed []string `expr:"renewed" examples:"[[/etc/haproxy/tls.pem]]" doc:"the files of the certificates that were replaced" json:"renewed"`
+	Renewed []string `expr:"renewed" examples:"[[/etc/haproxy/tls.pem]]" doc:"the certificate files that were replaced" json:"renewed"`
 }
 
 // RenewSpec describes the action renew-other-certs.
@@ -57,19 +57,19 @@ func RenewSpec() engine.Spec {
 		Object:   "certificate",
 		Scope:    engine.ScopeSiteService,
 		Role:     engine.RoleRenewsDue,
-		Summary:  "renew the certificates of a site's own services, reload these, and prove it",
+		Summary:  "renew your own services' certificates, then reload and verify the services",
 		Doc: `Each certificate that is due gets a new key, which stays on its host. It keeps its
-subject, names, usages and chain, and its files keep their owner, mode and links. The
-CA signs on the host that has its key. For an external CA the step writes a request,
-and installs the answer when it runs again. The old files are saved for a rollback.
+subject, SANs, usages and chain, and its files keep their owner, mode and links. The
+CA signs on the host that has its key. For an external CA the step writes a CSR, and
+installs the certificate on a later run. The old files are saved for a rollback.
 
 Then each unit or container is reloaded once, and its port must serve the new
 certificate. After a rollback it is reloaded again.
 
 A certificate that cannot be renewed is a finding, and does not hold up the others.
-That is so if its key does not fit, its CA has not signed it, or its port does not
-answer. For a host that is no master, a CA of the cluster signs no name of the API
-server and no user or group of Kubernetes, unless the entry allows it.`,
+This happens if its key does not match, its CA has not signed it, or its port does
+not answer. For a host outside the control plane, a cluster CA does not sign API
+server SANs or Kubernetes users and groups, unless the entry allows it.`,
 		Example: `- id: haproxy
   action: renew-other-certs
   with:

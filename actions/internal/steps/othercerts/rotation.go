@@ -14,12 +14,12 @@ import (
 // findOthers finds the listed certificates that still depend on the CA which a rotation drops.
 type findOthers struct {
 	List
-	Rotations []pki.Rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
+	Rotations []pki.Rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation"`
 }
 
 // dependents is what findOthers finds.
 type dependents struct {
-	Left []string `expr:"left" examples:"[[/etc/haproxy/tls.pem]]" doc:"the files that the CA which is to go has signed, or whose service still serves such a certificate" json:"left"`
+	Left []string `expr:"left" examples:"[[/etc/haproxy/tls.pem]]" doc:"the files that the outgoing CA has signed, or whose service still serves such a certificate" json:"left"`
 }
 
 // FindSpec describes the action find-other-certs.
@@ -28,9 +28,9 @@ func FindSpec() engine.Spec {
 		New:     func(engine.Workspace) engine.Action { return &findOthers{} },
 		Outputs: dependents{},
 		Scope:   engine.ScopeSiteService,
-		Summary: "find the certificates of a site that a rotation has yet to sign again",
-		Doc: `Its output is for require-nothing-left. What would keep renew-other-certs from signing
-one of them is a finding. It changes nothing.`,
+		Summary: "find your own certificates that a rotation still has to reissue",
+		Doc: `Its output is for require-nothing-left. Anything that would keep renew-other-certs
+from signing one of them is a finding. It changes nothing.`,
 		Example: `- id: others
   action: find-other-certs
   with:

@@ -15,7 +15,7 @@ import (
 
 // forgetKeys removes the keys that a finished rotation has kept.
 type forgetKeys struct {
-	Names []string `yaml:"names" required:"true" examples:"[[ca]]" doc:"the output names of plan-rotation"`
+	Names []string `yaml:"names" required:"true" examples:"[[ca]]" doc:"the names output of plan-rotation"`
 }
 
 // ForgetKeysSpec describes the action forget-keys.

@@ -19,7 +19,7 @@ import (
 
 // makeKeys creates the new keys of a rotation, and their certificates.
 type makeKeys struct {
-	Rotations []pki.Rotation  `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
+	Rotations []pki.Rotation  `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation"`
 	Validity  schema.Lifetime `yaml:"validity" default:"3650d" doc:"how long a new CA is valid"`
 	Host      string          `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 }
@@ -35,10 +35,10 @@ func MakeKeysSpec() engine.Spec {
 		Summary: "create the new keys of a rotation, on the host that signs",
 		Doc: `openssl creates a key of the same kind as the old one in /var/lib/certbook/rotation.
 A new CA has the old one's name, and a serial number in its subject that says which
-key it replaces. Nobody trusts it before rotate-files.
+key it replaces. It is not trusted until rotate-files runs.
 
 If a rotation that has begun changes its direction, every host records that in
-/var/lib/certbook/key-order. Checks then advise to go on in that direction.`,
+/var/lib/certbook/key-order. Checks then recommend continuing in that direction.`,
 		Example: Example + `
 - id: new_keys
   action: make-keys

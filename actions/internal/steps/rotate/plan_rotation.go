@@ -9,10 +9,10 @@ import (
 
 // planRotation reads from the hosts how far a rotation is, and decides what a run does.
 type planRotation struct {
-	Found    []pki.HostCA `yaml:"found" required:"true" examples:"[[{name: ca, host: m1}]]" doc:"the output cas of read-cas, of all masters and hosts of etcd, in one list"`
+	Found    []pki.HostCA `yaml:"found" required:"true" examples:"[[{name: ca, host: m1}]]" doc:"the cas output of read-cas, of all control-plane nodes and etcd hosts, in one list"`
 	Names    []string     `yaml:"names" default:"[ca, etcd-ca, front-proxy-ca]" doc:"which of ca, etcd-ca, front-proxy-ca and sa"`
-	Stage    string       `yaml:"stage" default:"sign" enum:"trust|sign|drop|back" doc:"how far to go; back returns to the old keys and drops the new ones"`
-	Stepwise bool         `yaml:"stepwise" doc:"go at most one stage further than the hosts are, because somebody else restarts"`
+	Stage    string       `yaml:"stage" default:"sign" enum:"trust|sign|drop|back" doc:"the target stage; back returns to the old keys and drops the new ones"`
+	Stepwise bool         `yaml:"stepwise" doc:"advance by at most one stage, because you restart the components yourself"`
 }
 
 // PlanRotationSpec describes the action plan-rotation.
@@ -21,9 +21,10 @@ func PlanRotationSpec() engine.Spec {
 		New:     func(engine.Workspace) engine.Action { return &planRotation{} },
 		Outputs: pki.RotationPlan{},
 		Role:    engine.RolePlansRotation,
-		Summary: "read from the hosts how far a rotation of keys is, and decide what this run does",
-		Doc: `With the stages trust and sign, it continues a rotation that has begun, or begins one.
-With drop, the new key must sign on all hosts. With back, all must still have the old one.
+		Summary: "find the current stage of a key rotation, and decide what this run does",
+		Doc: `With the trust and sign stages, it continues a rotation that has begun, or begins
+one. With drop, the new key must sign on all hosts. With back, all must still have
+the old one.
 
 It fails if the hosts disagree or have damaged files, or if a CA has expired, is signed by
 another CA or has its key elsewhere. It changes nothing.`,

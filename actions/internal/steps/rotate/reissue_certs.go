@@ -23,13 +23,13 @@ import (
 
 // reissueCerts has the target of a rotation sign a host's certificates.
 type reissueCerts struct {
-	Rotations []pki.Rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
+	Rotations []pki.Rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation"`
 	Node      string         `yaml:"node" required:"true" examples:"[node-a]" doc:"the host's name in the cluster, from preflight; a worker gets certificates for no other"`
-	Groups    []string       `yaml:"groups" default:"${host.groups}" doc:"the host's groups, which say what it may get"`
+	Groups    []string       `yaml:"groups" default:"${host.groups}" doc:"the host's groups, which limit what may be signed"`
 
 	Host     string              `yaml:"host" default:"${host.name}" doc:"the host's name in the inventory"`
 	Address  string              `yaml:"address" default:"${host.addr}" doc:"its address there"`
-	Hosts    []pki.InventoryHost `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all hosts of the inventory; a worker gets no name of another one"`
+	Hosts    []pki.InventoryHost `yaml:"hosts" examples:"[[{name: m1, node: node-a}]]" doc:"all inventory hosts; prevents a worker from getting another host's name"`
 	APINames []string            `yaml:"api_names" examples:"[['DNS:api.example']]" doc:"sans of the API servers, from check-expiry; a worker gets none of them"`
 
 	Others othercerts.Others `yaml:"others" doc:"as for check-expiry; they are left to renew-other-certs"`
@@ -42,7 +42,7 @@ type reissueCerts struct {
 
 // reissue is what reissueCerts leaves.
 type reissue struct {
-	Others []string `expr:"others" examples:"[[/etc/kubernetes/konnectivity-server.conf]]" doc:"files with a certificate that is not kubeadm's or the kubelet's, and that only the CA which is to go has signed" json:"others"`
+	Others []string `expr:"others" examples:"[[/etc/kubernetes/konnectivity-server.conf]]" doc:"files with a certificate that is not kubeadm's or the kubelet's, and that only the outgoing CA has signed" json:"others"`
 }
 
 // ReissueCertsSpec describes the action reissue-certs.
@@ -55,19 +55,20 @@ func ReissueCertsSpec() engine.Spec {
 		Outdates: true,
 		Verb:     "renew",
 		Object:   "certificate",
-		Summary:  "have the new CA of a rotation sign the certificates of a host",
-		Doc: `Each certificate of kubeadm and the kubelet that the old CA has signed gets a new key,
-which stays on its host. It keeps its subject, names, usages and dates, within the end
-of the new CA. One that expires within 30 days gets a year. The CA's key signs on the host
-that has it. The same holds for all pairs of an etcd of Kubespray or KubeKey, also for
-copies of other hosts' pairs. Other certificates of the old CA are a finding.
+		Summary:  "reissue a host's certificates with the new CA of a rotation",
+		Doc: `Each certificate of kubeadm and the kubelet that the old CA has signed gets a new
+key, which stays on its host. It keeps its subject, SANs, usages and dates, but
+never outlasts the new CA. One that expires within 30 days gets a year. The CA key
+signs on the host that has it. The same holds for all pairs of a Kubespray or
+KubeKey etcd, also for copies of other hosts' pairs. Other certificates of the old
+CA are a finding.
 
 A worker only gets the certificates of its own kubelet. The inventory must name its
-node, or it must have the key of a certificate that the masters' CA has signed for that
-node. A serving certificate must have no name of the API or of another host.
+node, or it must have the key of a certificate that the cluster CA has signed for
+that node. A serving certificate must have no name of the API or of another host.
 
-Until the old CA is dropped, the API server also presents the new CA as signed by the
-old one. So clients that only know the old CA go on working.`,
+Until the old CA is dropped, the API server also presents the new CA as signed by
+the old one. So clients that only know the old CA keep working.`,
 		Example: Example + `
 - id: leaves
   action: reissue-certs

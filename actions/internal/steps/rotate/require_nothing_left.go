@@ -14,9 +14,9 @@ import (
 // requireNothingLeft stops a rotation before the drop while files that it does not change depend on the
 // key that is to go.
 type requireNothingLeft struct {
-	Certificates []string `yaml:"certificates" examples:"[[/etc/kubernetes/konnectivity-server.conf]]" doc:"the output others of reissue-certs, of all hosts, in one list"`
-	OldKeyFiles  []string `yaml:"old_key_files" examples:"[[/etc/kubernetes/pki/old-sa.pub]]" doc:"the output old_key_files of rotate-files, of all hosts, in one list"`
-	Listed       []string `yaml:"listed" examples:"[[/etc/haproxy/tls.pem]]" doc:"the output left of find-other-certs, of all hosts, in one list"`
+	Certificates []string `yaml:"certificates" examples:"[[/etc/kubernetes/konnectivity-server.conf]]" doc:"the others output of reissue-certs, of all hosts, in one list"`
+	OldKeyFiles  []string `yaml:"old_key_files" examples:"[[/etc/kubernetes/pki/old-sa.pub]]" doc:"the old_key_files output of rotate-files, of all hosts, in one list"`
+	Listed       []string `yaml:"listed" examples:"[[/etc/haproxy/tls.pem]]" doc:"the left output of find-other-certs, of all hosts, in one list"`
 	LeaveOut     []string `yaml:"leave_out" examples:"[[/etc/kubernetes/pki/old-sa.pub]]" doc:"files that may stay as they are"`
 }
 
@@ -24,10 +24,11 @@ type requireNothingLeft struct {
 func RequireNothingLeftSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &requireNothingLeft{} },
-		Summary: "stop before the drop while other files depend on the key that is to go",
-		Doc: `Fails and names the files if a certificate would stop working, or if a component would
-go on using the old key from a file that the rotation does not change. If only this
-stops a run before it has changed anything, the exit code is 3. It changes nothing.`,
+		Summary: "stop before the drop stage if other files depend on the outgoing key",
+		Doc: `Fails and names the files if a certificate would stop working, or if a component
+would keep using the old key from a file that the rotation does not change. If only
+this stops a run before it has changed anything, the exit code is 3. It changes
+nothing.`,
 		Example: Example + `
 - id: files
   action: rotate-files

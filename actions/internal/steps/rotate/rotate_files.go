@@ -20,9 +20,9 @@ import (
 
 // rotateFiles takes the CAs of a host, and their copies, to a stage of a rotation.
 type rotateFiles struct {
-	Rotations []pki.Rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
+	Rotations []pki.Rotation `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation"`
 	Stage     string         `yaml:"stage" required:"true" enum:"trust|sign|drop" doc:"trust: add the new CA; sign: put it first, with its key; drop: remove the old one"`
-	Groups    []string       `yaml:"groups" default:"${host.groups}" doc:"the host's groups; only masters get private keys, and hosts of etcd that of etcd-ca"`
+	Groups    []string       `yaml:"groups" default:"${host.groups}" doc:"the host's groups; only control-plane nodes get private keys, and etcd hosts get the etcd-ca key"`
 
 	Others othercerts.Others `yaml:"others" doc:"as for check-expiry; their copies of the CA are left to renew-other-certs"`
 
@@ -42,11 +42,11 @@ func RotateFilesSpec() engine.Spec {
 		Verb:     "write",
 		Object:   "file",
 		Role:     engine.RoleStoresKeys,
-		Summary:  "take the CAs of a host, and their copies, to a stage of a rotation",
-		Doc: `Changes the CA's file or sa.pub, the kubeconfigs in /etc/kubernetes, and the bundles that
-components name. Other CAs in them stay, and so does what a later stage has done. A host
-that has a key gets the new one too, through the controller's memory only. Any other file
-from which a component takes the key that is to go is a finding.
+		Summary:  "advance a host's CAs, and their copies, to a rotation stage",
+		Doc: `Changes the CA's file or sa.pub, the kubeconfigs in /etc/kubernetes, and the bundles
+that components name. Other CAs in them stay, and so does what a later stage has
+done. A host that has a key gets the new one too, through the controller's memory
+only. Any other file from which a component reads the outgoing key is a finding.
 
 kube-controller-manager signs only with a file of one certificate. While ca.crt has two,
 its manifest names ca-signer.crt. Replaced files are saved for a rollback.`,
@@ -61,7 +61,7 @@ var _ engine.Reverter = (*rotateFiles)(nil)
 
 // filesReport is the output of rotateFiles.
 type filesReport struct {
-	OldKeyFiles []string `expr:"old_key_files" examples:"[[/etc/kubernetes/pki/old-sa.pub]]" doc:"other files from which a component takes the key or CA that is to go, and that the rotation does not change" json:"old_key_files"`
+	OldKeyFiles []string `expr:"old_key_files" examples:"[[/etc/kubernetes/pki/old-sa.pub]]" doc:"other files from which a component reads the outgoing key or CA, and that the rotation does not change" json:"old_key_files"`
 }
 
 // edit is a change of one or more files that is made as a whole.

@@ -22,9 +22,10 @@ type checkSANs struct {
 func CheckSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &checkSANs{} },
-		Summary: "fail if the API server's names cannot be changed like this",
-		Doc: `A name is in use if it is the master's own or that of the Service kubernetes, or is
-in a kubeconfig of this host, kubeadm-config, cluster-info or kube-proxy's configuration.`,
+		Summary: "fail if the API server's SANs cannot be changed as requested",
+		Doc: `A SAN is in use if it is the name of this node or of the kubernetes Service, or is
+in a kubeconfig of this host, kubeadm-config, cluster-info or kube-proxy's
+configuration.`,
 		Example: `- id: names
   action: check-sans
   with: {remove: [old.example]}`,

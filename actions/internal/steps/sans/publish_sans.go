@@ -14,8 +14,8 @@ import (
 
 // publishSANs makes kubeadm's configuration follow, for masters that join later.
 type publishSANs struct {
-	Add    []string `yaml:"add" examples:"[[api.example, 192.0.2.7]]" doc:"names that all masters have"`
-	Remove []string `yaml:"remove" examples:"[[old.example]]" doc:"names that none has"`
+	Add    []string `yaml:"add" examples:"[[api.example, 192.0.2.7]]" doc:"SANs that all control-plane nodes have"`
+	Remove []string `yaml:"remove" examples:"[[old.example]]" doc:"SANs that none of them has"`
 
 	made Change // what Apply has tried to change
 }
@@ -27,8 +27,8 @@ func PublishSpec() engine.Spec {
 		Verb:           "change",
 		Object:         "object",
 		ChangesObjects: true,
-		Summary:        "change certSANs in kubeadm-config, for masters that join later",
-		Doc:            `Other settings stay as they are. A rollback takes back only these names.`,
+		Summary:        "change certSANs in kubeadm-config, for control-plane nodes that join later",
+		Doc:            `Other settings stay as they are. A rollback reverts only these SANs.`,
 		Example: `- id: cluster_names
   action: publish-sans
   once: true

@@ -21,8 +21,8 @@ type verifySANs checkSANs
 func VerifySpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &verifySANs{} },
-		Summary: "prove the API server's names by a handshake under each",
-		Doc:     `Connects to this master's API server, so DNS and load balancers need not be ready.`,
+		Summary: "verify each of the API server's SANs with a TLS handshake",
+		Doc:     `Connects to this node's API server, so DNS and load balancers need not be ready.`,
 		Example: `- id: served_names
   action: verify-sans
   with: {add: [api.example]}`,

@@ -14,8 +14,8 @@ import (
 type maintenanceWindow struct {
 	Zone    string        `yaml:"zone" required:"true" examples:"[Europe/Berlin, Asia/Seoul, UTC]" doc:"the time zone of all days and times, or an offset such as UTC+9"`
 	Open    []weeklyHours `yaml:"open" examples:"[[{days: [fri], from: '22:00', to: '04:00'}]]" doc:"when hosts may be changed; by default always, except in freezes"`
-	Freezes []freezeDates `yaml:"freezes" examples:"[[{from: '2026-12-15', to: '2027-01-06'}]]" doc:"when nothing is changed, even in those hours"`
-	At      string        `yaml:"at" examples:"['2026-01-09 23:00']" doc:"for plans only: preview this time in the zone instead of the present time. A run refuses it"`
+	Freezes []freezeDates `yaml:"freezes" examples:"[[{from: '2026-12-15', to: '2027-01-06'}]]" doc:"change freezes, which override open"`
+	At      string        `yaml:"at" examples:"['2026-01-09 23:00']" doc:"preview this time, in zone, instead of now; allowed only in plans"`
 
 	controller Controller
 }
@@ -32,9 +32,9 @@ type state struct {
 	Open  bool   `expr:"open" json:"open" doc:"whether the window is open"`
 	Opens string `expr:"opens" json:"opens,omitempty" doc:"when it opens next, RFC 3339 with the offset of its zone; empty if it is open"`
 
-	TooLate bool `expr:"too_late" json:"too_late,omitempty" doc:"whether a certificate of Kubernetes on this host expires before then"`
+	TooLate bool `expr:"too_late" json:"too_late,omitempty" doc:"whether a Kubernetes certificate on this host expires before then"`
 
-	Preview string `expr:"preview" json:"preview,omitempty" doc:"the time in at, if a plan has judged that instead of the present time"`
+	Preview string `expr:"preview" json:"preview,omitempty" doc:"the value of at, if a plan used it"`
 }
 
 // Spec describes the action maintenance-window.
@@ -50,12 +50,12 @@ func Spec(controller Controller) engine.Spec {
 		Conclude:  reportOtherHosts,
 		Scope:     engine.ScopeAnyHost,
 		Summary:   "postpone changes until a maintenance window is open",
-		Doc: `If the window is closed, the step does what postpone does, and the plan and the
-report say when it opens next. A certificate that expires before then is a
-finding: the exit code is 3, and a timer fails and sends a critical message.
+		Doc: `If the window is closed, the step acts like postpone, and the plan and the report
+say when it opens next. A certificate that expires before then is a finding: the
+exit code is 3, and a timer fails and sends a critical notification.
 
 Each item of open has days, from and to. The days are those on which the window
-opens, such as [fri] or [mon-thu, sat]. It closes when the clock next shows to,
+opens, such as [fri] or [mon-thu, sat]. It closes at the next occurrence of to,
 which may be after midnight. For more than a day, write {from: Fri 22:00, to: Mon
 06:00}; for whole days, give only days. With {weeks: 2, since: 2026-01-04} it opens
 in the seven days from that date, and in every second week from then on.
@@ -64,16 +64,15 @@ Each item of freezes has from, to and a reason. A date without a time includes
 that whole day. Times may also be written as 10pm or 22:00:00, and dates as
 24.12.2027 or 2027-12-24T08:00.
 
-The window is open whenever the clocks of the zone show one of its times. When
-daylight saving time begins, the skipped hour is missing from it; when that ends,
-the repeated hour counts twice. The controller's clock decides, and it needs no
-zone files.
+The window follows local time in its zone. When daylight saving time begins, the
+skipped hour is missing from it; when that ends, the repeated hour counts twice. The
+controller's clock decides, and it needs no zone files.
 
-The window only decides whether changes begin. A host that is being changed is
-finished, also by a resumed run, even if the window has closed.
+The window only decides whether changes begin. Work on a host is always finished,
+including by a resumed run, even if the window has closed.
 
-If a change cannot wait, add --set ignore_window=true to the command. That passes
-every step of this action, with a warning. No document has to declare the variable.`,
+If a change cannot wait, add --set ignore_window=true to the command. This bypasses
+every window, with a warning. You need not declare the variable.`,
 		Example: `- id: window
   action: maintenance-window
   with:

@@ -16,8 +16,8 @@ import (
 type weeklyHours struct {
 	Days  []string `yaml:"days" examples:"[[fri], [mon-thu, sat]]" doc:"the days on which it opens, or ranges of days; by default all"`
 	From  string   `yaml:"from" default:"'00:00'" examples:"['22:00', 'Fri 22:00']" doc:"when it opens; it may name the day in place of days"`
-	To    string   `yaml:"to" default:"'24:00'" examples:"['04:00', 'Mon 06:00']" doc:"it closes when the clock next shows this time, or this day and time"`
-	Weeks int      `yaml:"weeks" default:"1" min:"1" max:"52" doc:"it opens only in one of so many weeks"`
+	To    string   `yaml:"to" default:"'24:00'" examples:"['04:00', 'Mon 06:00']" doc:"the closing time, optionally with a day; its next occurrence counts"`
+	Weeks int      `yaml:"weeks" default:"1" min:"1" max:"52" doc:"open only every this many weeks"`
 	Since string   `yaml:"since" examples:"['2026-01-04']" doc:"with weeks: the first day of any seven days in which it opens"`
 }
 
@@ -25,7 +25,7 @@ type weeklyHours struct {
 type freezeDates struct {
 	From   string `yaml:"from" required:"true" examples:"['2026-12-15', '2026-12-15 18:00']" doc:"its first day, or the day and time at which it begins"`
 	To     string `yaml:"to" examples:"['2027-01-06', '2027-01-07 08:00']" doc:"its last day, or the day and time at which it ends; by default the day of from"`
-	Reason string `yaml:"reason" examples:"[end of the year]" doc:"what the plan says about it"`
+	Reason string `yaml:"reason" examples:"[end of the year]" doc:"the reason that the plan shows"`
 }
 
 // parseCalendar returns the calendar that the arguments of a step describe.

@@ -15,13 +15,13 @@ import (
 
 // checkIssuer finds out whether services outside the cluster may verify its tokens with a copy of sa.pub.
 type checkIssuer struct {
-	Found []pki.HostCA `yaml:"found" required:"true" examples:"[[{name: sa, host: m1}]]" doc:"the output cas of read-cas, of all masters, in one list"`
+	Found []pki.HostCA `yaml:"found" required:"true" examples:"[[{name: sa, host: m1}]]" doc:"the cas output of read-cas, of all control-plane nodes, in one list"`
 	Stage string       `yaml:"stage" default:"sign" enum:"trust|sign|drop|back" doc:"the stage of the rotation that the run was asked for"`
 }
 
 // issuerCheck is the output of checkIssuer.
 type issuerCheck struct {
-	Pause bool `expr:"pause" doc:"whether the run must end after the stage trust, so that such services can get the new key" json:"pause"`
+	Pause bool `expr:"pause" doc:"whether the run must end after the trust stage, so that such services can get the new key" json:"pause"`
 }
 
 // CheckIssuerSpec describes the action check-issuer.
@@ -29,11 +29,12 @@ func CheckIssuerSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &checkIssuer{} },
 		Outputs: issuerCheck{},
-		Summary: "say that services which verify tokens need the new sa.pub before it signs",
-		Doc: `A service with a fixed set of keys, such as the login of pods at a cloud, refuses the
-tokens of a key that it does not know. Until the new key signs, this action warns of
-that. It is a finding if --service-account-issuer or --service-account-jwks-uri names
-an address outside the cluster, which suggests such a service. It changes nothing.`,
+		Summary: "warn that services which verify tokens need the new sa.pub before it signs",
+		Doc: `A service with a fixed set of keys, such as a cloud provider's workload identity,
+rejects tokens signed by a key that it does not know. Until the new key signs, this
+action warns of that. It is a finding if --service-account-issuer or
+--service-account-jwks-uri names an address outside the cluster, which suggests such
+a service. It changes nothing.`,
 		Example: `- id: own_cas
   action: read-cas
 - id: issuer

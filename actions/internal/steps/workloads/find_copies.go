@@ -13,9 +13,9 @@ import (
 
 // findCopies reports the Secrets and ConfigMaps that a rotation or an extension leaves behind.
 type findCopies struct {
-	Rotations []pki.Rotation `yaml:"rotations" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
-	Extended  []pki.ChosenCA `yaml:"extended" examples:"[[{name: ca, from: m1}]]" doc:"for an extension: the output cas of choose-cas"`
-	Stages    []string       `yaml:"stages" examples:"[[trust, sign]]" doc:"the output stages of plan-rotation"`
+	Rotations []pki.Rotation `yaml:"rotations" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation"`
+	Extended  []pki.ChosenCA `yaml:"extended" examples:"[[{name: ca, from: m1}]]" doc:"for an extension: the cas output of choose-cas"`
+	Stages    []string       `yaml:"stages" examples:"[[trust, sign]]" doc:"the stages output of plan-rotation"`
 	Ahead     bool           `yaml:"ahead" doc:"before these stages: fail if one of them would break a copy"`
 	Update    []string       `yaml:"update" examples:"[[kube-system/calico-etcd-secrets]]" doc:"the objects that update-copies is going to update, as NAMESPACE/NAME"`
 	LeaveOut  []string       `yaml:"leave_out" examples:"[[\"shop/*\"]]" doc:"objects and pods that may stop working, as NAMESPACE/NAME, with * for any text"`
@@ -25,15 +25,16 @@ type findCopies struct {
 func FindCopiesSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &findCopies{} },
-		Summary: "report Secrets and ConfigMaps with a CA that changes, or with a certificate of it",
-		Doc: `Searches all Secrets and ConfigMaps for certificates in PEM, also inside kubeconfigs,
-other texts and base64. The search runs on the master, and only certificates and public
-keys leave it. Objects that Kubernetes or Certbook keep up to date are skipped. It also
-searches the caBundle of webhooks, APIServices and CRDs, which stops no stage.
+		Summary: "report Secrets and ConfigMaps that contain a changing CA or its certificates",
+		Doc: `Searches all Secrets and ConfigMaps for certificates in PEM, also inside
+kubeconfigs, other texts and base64. The search runs on the control-plane node, and
+only certificates and public keys leave it. Objects that Kubernetes or Certbook keep
+up to date are skipped. It also searches the caBundle of webhooks, APIServices and
+CRDs, but a match there does not block a stage.
 
-Each copy that is not going to be updated is a finding. So are the master's own
-certificates if an extension has given their CA a key identifier that they do not name.
-It changes nothing.`,
+Each copy that is not going to be updated is a finding. So are the node's own
+certificates if an extension has given their CA a key identifier that they do not
+name. It changes nothing.`,
 		Example: rotate.Example + `
 - id: copies
   action: find-copies

@@ -23,7 +23,7 @@ type findLeftOut struct {
 func FindLeftOutSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &findLeftOut{} },
-		Summary: "report nodes and members of etcd that do not get an extended CA",
+		Summary: "report nodes and etcd members that do not get an extended CA",
 		Doc: `Compares the nodes of the cluster, and the servers of an external etcd in the flags of
 kube-apiserver, with those of the run. Workers only matter for ca. It is also a finding
 if the API does not answer. It changes nothing.`,

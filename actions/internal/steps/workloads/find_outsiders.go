@@ -15,7 +15,7 @@ import (
 
 // findOutsiders reports who loses access when a rotation drops the old key.
 type findOutsiders struct {
-	Names []string `yaml:"names" required:"true" examples:"[[ca]]" doc:"the output names of plan-rotation"`
+	Names []string `yaml:"names" required:"true" examples:"[[ca]]" doc:"the names output of plan-rotation"`
 }
 
 // FindOutsidersSpec describes the action find-outsiders.

@@ -24,7 +24,7 @@ import (
 
 // publishCA puts this master's CA into the ConfigMap from which joining nodes take it.
 type publishCA struct {
-	Within schema.Duration `yaml:"within" default:"2m" doc:"how long to wait until kube-controller-manager hands the CA to pods"`
+	Within schema.Duration `yaml:"within" default:"2m" doc:"how long to wait until kube-controller-manager distributes the CA to pods"`
 }
 
 // PublishCASpec describes the action publish-ca.
@@ -35,11 +35,12 @@ func PublishCASpec() engine.Spec {
 		Object:  "object",
 		Role:    engine.RolePublishesCA,
 		Summary: "put the extended CA into cluster-info, for nodes that join later",
-		Doc: `Waits until new pods get this master's ca.crt (ConfigMap kube-root-ca.crt, where it
-exists). Then it replaces other certificates of the same CA in kube-public/cluster-info,
-and notes the time there for roll-pods. Tokens and the discovery hash stay valid. A
-rollback leaves it so, because both certificates verify the same servers. Another CA
-is replaced only if it does not verify this master's API server.`,
+		Doc: `Waits until new pods get this node's ca.crt (ConfigMap kube-root-ca.crt, where it
+exists). Then it replaces other certificates of the same CA in
+kube-public/cluster-info, and notes the time there for roll-pods. Tokens and the
+discovery hash stay valid. A rollback does not revert this, because both
+certificates verify the same servers. Another CA is replaced only if it does not
+verify this node's API server.`,
 		Example: `- id: cluster_info
   action: publish-ca
   once: true`,

@@ -20,11 +20,11 @@ import (
 
 // publishRotation brings a stage of a rotation to the objects of the API that have a CA or a token.
 type publishRotation struct {
-	Rotations []pki.Rotation  `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
-	Stage     string          `yaml:"stage" required:"true" enum:"trust|sign|drop" doc:"the stage that all masters have reached"`
-	Within    schema.Duration `yaml:"within" default:"3m" doc:"how long to wait until the control plane has handed on what pods get"`
+	Rotations []pki.Rotation  `yaml:"rotations" required:"true" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation"`
+	Stage     string          `yaml:"stage" required:"true" enum:"trust|sign|drop" doc:"the stage that all control-plane nodes have reached"`
+	Within    schema.Duration `yaml:"within" default:"3m" doc:"how long to wait until the control plane has distributed the change to pods"`
 
-	BeforeRestart bool `yaml:"before_restart" doc:"the stage has changed the masters' files, and somebody else has yet to restart the components"`
+	BeforeRestart bool `yaml:"before_restart" doc:"the stage has changed the control plane's files, but you have not restarted the components yet"`
 }
 
 // published is the output of publishRotation.
@@ -40,10 +40,11 @@ func PublishRotationSpec() engine.Spec {
 		Verb:    "change",
 		Object:  "object",
 		Role:    engine.RolePublishesCA,
-		Summary: "bring a stage of a rotation to cluster-info, aggregated APIs and new pods",
-		Doc: `Changes the CAs in cluster-info. With drop, it removes the old ones from the ConfigMap
-extension-apiserver-authentication, to which API servers only ever add. It waits until
-that has the new CAs, and so has what pods mount in every namespace.
+		Summary: "publish a rotation stage to cluster-info, aggregated APIs and new pods",
+		Doc: `Changes the CAs in cluster-info. With drop, it removes the old ones from the
+ConfigMap extension-apiserver-authentication, to which API servers only ever add. It
+waits until the new CAs are in that ConfigMap and in the bundle that pods mount in
+every namespace.
 
 For sa, service accounts get new token Secrets where pods still use those. With drop,
 the older Secrets get a token of the new key. It waits for these tokens, and reports

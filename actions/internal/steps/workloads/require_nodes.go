@@ -16,13 +16,13 @@ import (
 // requireNodes stops a rotation before a stage if a node or a member of etcd does not take part. That
 // machine would stay at an earlier stage, and the others would refuse it.
 type requireNodes struct {
-	Servers  map[string]string `yaml:"servers" examples:"[{m1: node-a}]" doc:"the node names of the masters and hosts of etcd that take part, by host"`
+	Servers  map[string]string `yaml:"servers" examples:"[{m1: node-a}]" doc:"the node names of the control-plane nodes and etcd hosts that take part, by host"`
 	Workers  map[string]string `yaml:"workers" examples:"[{w1: node-w}]" doc:"those of the workers"`
-	Proofs   map[string]string `yaml:"proofs" examples:"[{w1: ok}]" doc:"by host, the status of the step that proves the previous stage on a worker; if set, only workers count on which it is ok or skipped"`
+	Proofs   map[string]string `yaml:"proofs" examples:"[{w1: ok}]" doc:"by host, the status of the step that verifies the previous stage on a worker; if set, only workers count on which it is ok or skipped"`
 	Excluded []string          `yaml:"excluded" default:"${map(filter(values(hosts), .excluded), .name)}" doc:"hosts that do not count, because --limit excludes them"`
 	Nodes    []string          `yaml:"nodes" examples:"[[node-a, node-b]]" doc:"in place of these four: the nodes that are ready for the next stage, by their names in the cluster"`
-	Etcd     int               `yaml:"etcd" examples:"[3]" doc:"how many hosts of an external etcd are"`
-	Names    []string          `yaml:"names" required:"true" examples:"[[ca]]" doc:"the output names of plan-rotation"`
+	Etcd     int               `yaml:"etcd" examples:"[3]" doc:"how many external etcd hosts are ready"`
+	Names    []string          `yaml:"names" required:"true" examples:"[[ca]]" doc:"the names output of plan-rotation"`
 	Stage    string            `yaml:"stage" default:"sign" enum:"trust|sign|drop|back" doc:"the stage that the run was asked for, with which it is to be repeated for those left out"`
 	LeaveOut []string          `yaml:"leave_out" examples:"[[node-w]]" doc:"workers that may stay behind"`
 }
@@ -31,10 +31,10 @@ type requireNodes struct {
 func RequireNodesSpec() engine.Spec {
 	return engine.Spec{
 		New:     func(engine.Workspace) engine.Action { return &requireNodes{} },
-		Summary: "fail if a node or member of etcd would be left behind by a rotation",
-		Doc: `Compares like find-left-out, but fails, also if the API does not answer or two hosts
-claim to be one node. Workers in leave_out are only a finding. Masters cannot be left
-out. It changes nothing.`,
+		Summary: "fail if a node or etcd member would be left behind by a rotation",
+		Doc: `Compares like find-left-out, but fails, even if the API does not answer or two hosts
+claim to be one node. Workers in leave_out are only a finding. Control-plane nodes
+cannot be left out. It changes nothing.`,
 		Example: `- id: everybody
   action: require-nodes
   once: true

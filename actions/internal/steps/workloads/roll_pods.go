@@ -19,7 +19,7 @@ import (
 type rollPods struct {
 	Namespaces []string        `yaml:"namespaces" default:"[kube-system]" doc:"where workloads are rolled; pods elsewhere are reported"`
 	Wait       schema.Duration `yaml:"wait" default:"10m" doc:"how long a workload may make no progress"`
-	Rotated    []string        `yaml:"rotated" examples:"[[ca]]" doc:"the pairs of a rotation; then the pods are those from before publish-rotation, not publish-ca"`
+	Rotated    []string        `yaml:"rotated" examples:"[[ca]]" doc:"the rotated key pairs; if set, pods are compared with the time of publish-rotation, not publish-ca"`
 	Require    bool            `yaml:"require" doc:"fail if such pods remain, except those in leave_out"`
 	Ahead      bool            `yaml:"ahead" doc:"before a rotation begins: roll nothing, and fail if pods would remain"`
 	LeaveOut   []string        `yaml:"leave_out" examples:"[[shop/db-0, \"batch/*\", node-w]]" doc:"pods that may remain: NAMESPACE/POD, with * for any text, or the name of their node"`
@@ -37,16 +37,18 @@ func RollPodsSpec() engine.Spec {
 		OnlyRestarts: true,
 		Object:       "object",
 		Summary:      "roll workloads whose pods are older than the extended CA",
-		Doc: `Most programs read the CA of their service account only at startup. This action finds
-the pods that mount it and were started before publish-ca. It rolls their DaemonSets,
-Deployments and StatefulSets as 'kubectl rollout restart' does, one at a time, kube-proxy
-first. It waits for as long as a workload makes progress, and stops at the first that
-makes none. None is rolled twice. If a rollout could take more pods away than a disruption
-budget allows, the pods are evicted instead. So are old pods that outlive a rollout.
+		Doc: `Most programs read the CA of their service account only at startup. This action
+finds the pods that mount it and were started before publish-ca. It rolls their
+DaemonSets, Deployments and StatefulSets as 'kubectl rollout restart' does, one at a
+time, kube-proxy first. It waits for as long as a workload makes progress, and stops
+at the first that makes none. None is rolled twice. If a rollout could take more
+pods away than a PodDisruptionBudget allows, the pods are evicted instead. So are
+old pods that outlive a rollout.
 
-The remaining pods are a finding: those of other namespaces and owners, and of workloads
-that could never finish. Such a workload is paused, has the strategy OnDelete or a
-partition, has a pod that finds no node, or needs evictions that its budget forbids.`,
+The remaining pods are a finding: those of other namespaces and owners, and of
+workloads that could never finish. Such a workload is paused, has the strategy
+OnDelete or a partition, has an unschedulable pod, or needs evictions that its
+budget forbids.`,
 		Example: `- id: pods
   action: roll-pods
   once: true

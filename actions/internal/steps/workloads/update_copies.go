@@ -21,10 +21,10 @@ import (
 
 // updateCopies brings a stage of a rotation, or an extension, to Secrets and ConfigMaps and to their pods.
 type updateCopies struct {
-	Rotations []pki.Rotation  `yaml:"rotations" examples:"[[{name: ca, from: m1}]]" doc:"the output rotations of plan-rotation"`
-	Extended  []pki.ChosenCA  `yaml:"extended" examples:"[[{name: ca, from: m1}]]" doc:"for an extension: the output cas of choose-cas"`
+	Rotations []pki.Rotation  `yaml:"rotations" examples:"[[{name: ca, from: m1}]]" doc:"the rotations output of plan-rotation"`
+	Extended  []pki.ChosenCA  `yaml:"extended" examples:"[[{name: ca, from: m1}]]" doc:"for an extension: the cas output of choose-cas"`
 	Stage     string          `yaml:"stage" default:"trust" enum:"trust|sign|drop" doc:"the stage of the rotation that all hosts have reached"`
-	Stages    []string        `yaml:"stages" examples:"[[trust, sign]]" doc:"the output stages of plan-rotation; the step fails if the next one would break a copy"`
+	Stages    []string        `yaml:"stages" examples:"[[trust, sign]]" doc:"the stages output of plan-rotation; the step fails if the next one would break a copy"`
 	Update    []string        `yaml:"update" examples:"[[kube-system/calico-etcd-secrets]]" doc:"the objects to update, as NAMESPACE/NAME, with * for any text"`
 	LeaveOut  []string        `yaml:"leave_out" examples:"[[\"shop/*\"]]" doc:"objects and pods that may stop working, in the same form, and nodes whose pods may"`
 	Roll      bool            `yaml:"roll" default:"true" doc:"roll the workloads that use an updated object"`
@@ -43,15 +43,15 @@ func UpdateCopiesSpec() engine.Spec {
 		Verb:    "change",
 		Object:  "object",
 		Summary: "update copies of a CA in Secrets and ConfigMaps, and roll the workloads that use them",
-		Doc: `Changes only the objects in update, and in them only the certificates and their keys.
-After the stage trust, a copy of the old CA gets the new one beside it. After sign, a
-client certificate of the old CA gets a new key, and the new CA signs it. That needs the
-old key in the same object. After drop, the old CA is removed. An extension replaces the
-CA's certificate. Keys stay on the master.
+		Doc: `Changes only the objects in update, and in them only the certificates and their
+keys. After the trust stage, a copy of the old CA gets the new one beside it. After
+sign, a client certificate of the old CA gets a new key, and the new CA signs it.
+That needs the old key in the same object. After drop, the old CA is removed. An
+extension replaces the CA's certificate. Keys stay on the control-plane node.
 
-Then it rolls the workloads whose pods are older than such a change, as roll-pods does.
-It fails if the run's next stage would break a copy or such a pod. A rollback leaves the
-objects as they are; backing out of the rotation takes them back.`,
+Then it rolls the workloads whose pods are older than such a change, as roll-pods
+does. It fails if the run's next stage would break a copy or such a pod. A rollback
+leaves the objects as they are; backing out of the rotation reverts them.`,
 		Example: rotate.Example + `
 - id: copies
   action: update-copies

@@ -20,13 +20,13 @@ type FleetDocument struct {
 	APIVersion string         `json:"apiVersion" enum:"certbook/v1" doc:"the version of this format"`
 	Fleet      string         `json:"fleet" doc:"name of the fleet"`
 	Command    string         `json:"command" enum:"check|plan|run|status" doc:"which command has printed this"`
-	Time       time.Time      `json:"time" doc:"when it has"`
-	Rollout    *FleetRollout  `json:"rollout,omitempty" doc:"of check, run and status: the last rollout"`
+	Time       time.Time      `json:"time" doc:"when it was printed"`
+	Rollout    *FleetRollout  `json:"rollout,omitempty" doc:"for check, run and status: the last rollout"`
 	Waves      []FleetWave    `json:"waves" doc:"the waves, in their order"`
-	Clusters   []FleetCluster `json:"clusters" doc:"the clusters, in the order of the document"`
+	Clusters   []FleetCluster `json:"clusters" doc:"the clusters, in the order of the fleet file"`
 
 	WaitsFor []string `json:"waits_for,omitempty" examples:"[[dev]]" doc:"the clusters that hold later waves up, because they are offline, busy or postponed"`
-	StandIn  string   `json:"stand_in,omitempty" doc:"of plan: the cluster of a later wave that would be the canary"`
+	StandIn  string   `json:"stand_in,omitempty" doc:"for plan: the cluster of a later wave that would be the canary"`
 	Fault    string   `json:"fault,omitempty" doc:"why the last rollout could not begin, or could not report its result"`
 
 	starving, haltsAt []string // see [fleet.Outlook]
@@ -53,9 +53,9 @@ type FleetRollout struct {
 	Expires   time.Time `json:"first_left_expires,omitzero" doc:"when that one expires"`
 	Command   string    `json:"command" doc:"the command line that continues it"`
 
-	Undoes    string   `json:"undoes,omitempty" doc:"of a rollback: the ID of the rollout that it undoes"`
+	Undoes    string   `json:"undoes,omitempty" doc:"for a rollback: the ID of the rollout that it undoes"`
 	Unproven  []string `json:"unproven,omitempty" examples:"[[dev]]" doc:"the clusters that have halted it because they are not healthy"`
-	NextStage string   `json:"next_stage,omitempty" doc:"in the phase waiting: the stage for which a rotation of keys waits"`
+	NextStage string   `json:"next_stage,omitempty" doc:"in the waiting phase: the stage that a key rotation is waiting for"`
 }
 
 // FleetWave is a wave in a [FleetDocument].
@@ -78,13 +78,13 @@ func Waves(waves []fleet.Wave) (list []FleetWave) {
 // FleetCluster is a cluster in a [FleetDocument].
 type FleetCluster struct {
 	Name      string            `json:"name" doc:"name of the cluster"`
-	State     string            `json:"state" enum:"urgent|manual|lost|unhealthy|interrupted|failed|offline|busy|waiting|attention|postponed|unknown|unapproved|due|running|soaking|changed|healthy|not-due|fine|undone|untouched" doc:"how it is, or how far a rollout has got with it"`
+	State     string            `json:"state" enum:"urgent|manual|lost|unhealthy|interrupted|failed|offline|busy|waiting|attention|postponed|unknown|unapproved|due|running|soaking|changed|healthy|not-due|fine|undone|untouched" doc:"its state, or its progress in a rollout"`
 	Attention bool              `json:"attention,omitempty" doc:"there is a problem that the playbook does not fix"`
 	Urgent    bool              `json:"urgent,omitempty" doc:"a certificate expires before the postponed run can take place"`
 	Reason    string            `json:"reason,omitempty" doc:"why it has this state, what needs attention, or what a run would do"`
 	Next      []string          `json:"next,omitempty" examples:"[['or undo it: certbook rollback RUN']]" doc:"what to do about it"`
 	Expires   time.Time         `json:"expires,omitzero" doc:"when its first certificate expires; if it is offline, as last seen"`
-	Seen      time.Time         `json:"seen,omitzero" doc:"when it was last looked at"`
+	Seen      time.Time         `json:"seen,omitzero" doc:"when it was last checked"`
 	Wave      string            `json:"wave" doc:"name of its wave"`
 	Canary    bool              `json:"canary,omitempty" doc:"the rollout has verified it after its change, or has chosen it for that"`
 	Labels    map[string]string `json:"labels" examples:"[{env: prod}]" doc:"its labels"`
