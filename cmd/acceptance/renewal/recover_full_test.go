@@ -16,17 +16,20 @@ func TestRecoverExplainsItsLimits(t *testing.T) {
 	inventory, ends := threeMasters(t)
 	plan := func() string {
 		args := append([]string{"plan", "recover", "-i", inventory}, clitest.Overlay(t, "- {id: preflight, off: these are no machines}\n")...)
-		_, out, stderr := clitest.Certbook(t, args...)
-		return out + stderr
+		code, out, stderr := clitest.Certbook(t, args...)
+		require.Equal(t, 1, code, out)
+		return stderr
 	}
 	const refused = "the control plane still works with the certificates that have not expired; use 'certbook run renew -"
+	// These hosts have no CAs, so a plan that gets past the refusal fails when it reaches the renewal.
+	const reachesRenewal = "certbook: m1, m2, m3: renew: CA ca: /etc/kubernetes/pki/ca.crt: no such file"
 	ends("apiserver.crt", map[string]int{"m1": -1, "m2": 300, "m3": -1})
-	require.NotContains(t, plan(), refused, "no API server answers")
+	require.Contains(t, plan(), reachesRenewal, "no API server answers")
 	ends("apiserver.crt", map[string]int{"m1": 5, "m3": 300})
 	require.Contains(t, plan(), refused)
 
 	ends("etcd/peer.crt", map[string]int{"m1": -1, "m2": -1, "m3": 300})
-	require.NotContains(t, plan(), refused, "etcd has no quorum")
+	require.Contains(t, plan(), reachesRenewal, "etcd has no quorum")
 
 	code, out, _ := clitest.Local(t, good(t, "1.34.3")).Run(t, "plan", "recover") // as in a second run
 	require.Zero(t, code)
