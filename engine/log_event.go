@@ -34,7 +34,7 @@ const (
 	RevertFailed    Kind = "revert-failed"
 	CommandRun      Kind = "command"
 	FileWritten     Kind = "file-written"
-	LockLost        Kind = "lock-lost" // nothing more is changed on the host, or the lock could not be released
+	LockLost        Kind = "lock-lost" // nothing more is changed on the host, or a lock has expired or could not be released
 	HostFinished    Kind = "host-finished"
 	Interrupted     Kind = "interrupted"
 	Notified        Kind = "notified" // a message about the run was sent, or could not be sent: Error

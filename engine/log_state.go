@@ -172,6 +172,8 @@ func (op *loggedOperation) addHostEvent(e Event) {
 		if brokeLock(e) {
 			op.attempt.origin.BreakLock = true
 		}
+	case LockLost:
+		op.attempt.warnings = slices.Concat(op.attempt.warnings, e.Warnings)
 	case HostUnreachable:
 		h.dialErr = errors.New(e.Error)
 		h.err = h.dialErr

@@ -33,6 +33,7 @@ func (x *execution) play(ctx context.Context, p *PlannedPlay) bool {
 	x.observed.note(x.hosts)
 	failed := 0
 	for _, batch := range p.Batches {
+		x.regainRunLocks(ctx)
 		if x.halted(ctx) {
 			return false
 		}

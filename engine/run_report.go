@@ -26,7 +26,7 @@ type Report struct {
 	Steps         map[string][]*StepReport // by host, in order
 	Plays         []PlayReport             // in order
 	Route         []advice.Step            // what to do about the findings, in order
-	Warnings      []string                 // about the documents of a run; the steps have all others
+	Warnings      []string                 // about the documents and the locks of a run; the steps have all others
 
 	// LeftOut has the hosts of [Origin.LeftOut], with what steps have read there. It is nil if there are none.
 	LeftOut *Report

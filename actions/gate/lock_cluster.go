@@ -31,6 +31,8 @@ type LockCluster struct {
 	seen  *seenLease // by Check
 	lease lease      // as last written
 	lost  bool       // another run has taken it over
+
+	whyNotRenewed error // It is nil if the latest Renew has written the lease.
 }
 
 // seenLease is a lease with the result of checking it.
@@ -190,24 +192,45 @@ func (a *LockCluster) Acquire(ctx context.Context, h engine.Host) (engine.Result
 	}
 }
 
-// Renew implements engine.RunLocker. An API that does not answer is no error: the lease lasts
-// longer than the restart of an API server.
+// Renew implements engine.RunLocker. An API that does not answer is no error, because the lease lasts
+// longer than the restart of an API server. The engine learns of that from [LockCluster.ExtendedBy].
 func (a *LockCluster) Renew(ctx context.Context, h engine.Host) error {
+	for range maxTries {
+		if a.whyNotRenewed = a.writeRenewal(ctx, h); !isConflict(a.whyNotRenewed) {
+			break
+		}
+		if err := a.reread(ctx, h); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeRenewal writes the lease with the current time of the host.
+func (a *LockCluster) writeRenewal(ctx context.Context, h engine.Host) error {
 	now, err := h.Now(ctx)
 	if err != nil {
-		return nil
+		return err
 	}
 	next := a.lease
 	next.Spec.RenewTime = microTime(now)
 	written, err := writeLease(ctx, h, a.Kubeconfig, next)
 	if err == nil {
 		a.lease = written
-		return nil
 	}
-	if !isConflict(err) {
-		return nil
+	return err
+}
+
+// ExtendedBy returns how long the lease lasts from the latest Acquire or Renew, or why Renew could not write it.
+// The engine then renews it through another control-plane node, and warns if it expires.
+func (a *LockCluster) ExtendedBy() (time.Duration, error) {
+	if exit, ok := errors.AsType[*engine.ExitError](a.whyNotRenewed); ok && exit.Stderr != "" {
+		return 0, errors.New(node.FirstWords([]byte(exit.Stderr)))
 	}
-	return a.reread(ctx, h)
+	if a.whyNotRenewed != nil {
+		return 0, a.whyNotRenewed
+	}
+	return leaseDuration, nil
 }
 
 // reread reads the lease again after a conflict: another run has changed it, or a renewal
